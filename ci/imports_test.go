@@ -16,8 +16,8 @@ import (
 const (
 	module = "github.com/effectonce/effectonce"
 	// These two hold helpers for tests. No import rule allows them, so that only tests can import them.
-	testHarness = module + "/scenarios/internal/testharness"
-	testServers = module + "/scenarios/internal/testservers"
+	testHarness = module + "/scenarios/internal/fixture/testharness"
+	testServers = module + "/scenarios/internal/fixture/testservers"
 )
 
 // listed is one package in the output of go list, without its test files.
@@ -53,8 +53,10 @@ func importRules() []importRule {
 	// engine allows model, and each name as a package of the engine if there is one, else as one of the module.
 	engine := func(packages ...string) []string {
 		for i, name := range packages {
-			if _, err := os.Stat(filepath.Join(root, "scenarios", "internal", name)); err == nil {
-				packages[i] = "scenarios/internal/" + name
+			for _, group := range []string{"", "engine/", "store/", "delivery/", "output/"} {
+				if _, err := os.Stat(filepath.Join(root, "scenarios", "internal", group, name)); err == nil {
+					packages[i] = "scenarios/internal/" + group + name
+				}
 			}
 		}
 		return own(append(packages, "model")...)
@@ -92,33 +94,33 @@ func importRules() []importRule {
 		{"adapters/examples/tablegrowth", append(own("model", "adapters/postgres"), pgx, "github.com/bits-and-blooms/bloom/v3")},
 
 		// The engine behind scenarios. Each package may import only packages above it.
-		{"scenarios/internal/envelope", own("adapters")},
-		{"scenarios/internal/goexit", nil},
-		{"scenarios/internal/runfolder", nil},
-		{"scenarios/internal/secrets", nil},
-		{"scenarios/internal/timeout", engine("goexit")},
-		{"scenarios/internal/plan", own("model", "chaos/proxy")},
-		{"scenarios/internal/keptplan", engine("checker/inputfile", "runfolder", "secrets", "plan")},
-		{"scenarios/internal/target", engine("adapters", "plan")},
-		{"scenarios/internal/generate", append(engine("plan", "target"), "pgregory.net/rapid")},
-		{"scenarios/internal/handwritten", engine("checker", "plan", "target", "generate")},
-		{"scenarios/internal/worker", engine("secrets", "adapters", "goexit", "timeout", "plan", "target")},
-		{"scenarios/internal/sandbox", engine("adapters/namespaces", "secrets", "chaos/proxy", "goexit", "runfolder", "timeout", "plan", "target", "worker")},
-		{"scenarios/internal/run", engine("chaos/proxy", "checker", "goexit", "timeout", "plan", "target", "worker", "sandbox")},
-		{"scenarios/internal/chaostier", engine("chaos/...", "goexit", "timeout", "plan", "worker", "sandbox", "run")},
-		{"scenarios/internal/tally", engine("checker", "plan", "target", "run")},
-		{"scenarios/internal/shrink", engine("checker", "plan", "run")},
+		{"scenarios/internal/delivery/envelope", own("adapters")},
+		{"scenarios/internal/engine/goexit", nil},
+		{"scenarios/internal/output/runfolder", nil},
+		{"scenarios/internal/output/secrets", nil},
+		{"scenarios/internal/engine/timeout", engine("goexit")},
+		{"scenarios/internal/engine/plan", own("model", "chaos/proxy")},
+		{"scenarios/internal/output/keptplan", engine("checker/inputfile", "runfolder", "secrets", "plan")},
+		{"scenarios/internal/store/target", engine("adapters", "plan")},
+		{"scenarios/internal/store/generate", append(engine("plan", "target"), "pgregory.net/rapid")},
+		{"scenarios/internal/store/handwritten", engine("checker", "plan", "target", "generate")},
+		{"scenarios/internal/store/worker", engine("secrets", "adapters", "goexit", "timeout", "plan", "target")},
+		{"scenarios/internal/store/sandbox", engine("adapters/namespaces", "secrets", "chaos/proxy", "goexit", "runfolder", "timeout", "plan", "target", "worker")},
+		{"scenarios/internal/store/run", engine("chaos/proxy", "checker", "goexit", "timeout", "plan", "target", "worker", "sandbox")},
+		{"scenarios/internal/store/chaostier", engine("chaos/...", "goexit", "timeout", "plan", "worker", "sandbox", "run")},
+		{"scenarios/internal/store/tally", engine("checker", "plan", "target", "run")},
+		{"scenarios/internal/engine/shrink", engine("checker", "plan", "run")},
 		{"scenarios/internal/config", engine("checker/inputfile", "runfolder", "plan", "target", "worker")},
-		{"scenarios/internal/probe", append(engine("timeout", "plan", "target", "generate", "worker", "sandbox", "config"), "golang.org/x/sys/unix")},
-		{"scenarios/internal/campaign", append(engine("checker", "goexit", "timeout", "plan", "target", "generate", "handwritten", "worker", "sandbox", "run",
+		{"scenarios/internal/store/probe", append(engine("timeout", "plan", "target", "generate", "worker", "sandbox", "config"), "golang.org/x/sys/unix")},
+		{"scenarios/internal/store/campaign", append(engine("checker", "goexit", "timeout", "plan", "target", "generate", "handwritten", "worker", "sandbox", "run",
 			"chaostier", "tally", "shrink", "keptplan", "config", "probe"), errgroup)},
-		{"scenarios/internal/report", engine("checker", "checker/page", "runfolder", "keptplan", "plan", "target", "run", "config")},
-		{"scenarios/internal/experiment", append(engine("checker", "goexit", "runfolder", "plan", "target", "generate", "sandbox", "run", "config", "campaign"), errgroup)},
+		{"scenarios/internal/output/report", engine("checker", "checker/page", "runfolder", "keptplan", "plan", "target", "run", "config")},
+		{"scenarios/internal/store/experiment", append(engine("checker", "goexit", "runfolder", "plan", "target", "generate", "sandbox", "run", "config", "campaign"), errgroup)},
 		{"scenarios/internal/selfcheck", append(engine("adapters", "checker", "handlertest", "looptest", "plan", "target", "generate", "config", "campaign"), errgroup)},
-		{"scenarios/internal/scene", engine("plan")},
-		{"scenarios/internal/playscenes", engine("adapters", "adapters/namespaces", "chaos/proxy", "checker", "timeout", "plan", "keptplan", "scene", "config")},
-		{"scenarios/internal/handlertest", append(engine("adapters", "chaos/proxy", "checker", "goexit", "timeout", "plan", "scene", "playscenes", "config"), "golang.org/x/sync/semaphore")},
-		{"scenarios/internal/looptest", append(engine("adapters", "chaos/proxy", "checker", "envelope", "goexit", "timeout", "plan", "scene", "playscenes", "config"), "golang.org/x/sync/...")},
+		{"scenarios/internal/delivery/scene", engine("plan")},
+		{"scenarios/internal/delivery/playscenes", engine("adapters", "adapters/namespaces", "chaos/proxy", "checker", "timeout", "plan", "keptplan", "scene", "config")},
+		{"scenarios/internal/delivery/handlertest", append(engine("adapters", "chaos/proxy", "checker", "goexit", "timeout", "plan", "scene", "playscenes", "config"), "golang.org/x/sync/semaphore")},
+		{"scenarios/internal/delivery/looptest", append(engine("adapters", "chaos/proxy", "checker", "envelope", "goexit", "timeout", "plan", "scene", "playscenes", "config"), "golang.org/x/sync/...")},
 		{"scenarios", engine("checker/inputfile", "secrets", "adapters", "checker", "goexit", "plan", "target", "worker", "config", "campaign", "report", "experiment", "handlertest", "looptest", "selfcheck")},
 
 		// Tests of a handler, one package for each server.
@@ -130,11 +132,11 @@ func importRules() []importRule {
 		{"scenarios/demo", own("checker", "scenarios")},
 
 		// Stores for tests only.
-		{"scenarios/internal/broken", own("model", "adapters")},
-		{"scenarios/internal/broken/onserver", append(own("model", "adapters", "scenarios/internal/broken"), pgx, goRedis)},
-		{"scenarios/internal/correct/...", own("model", "adapters")},
-		{"scenarios/internal/testharness", own("model", "checker", "adapters", "adapters/memory", "scenarios", "scenarios/internal/broken")},
-		{"scenarios/internal/testservers", own("model", "adapters/...")},
+		{"scenarios/internal/fixture/broken", own("model", "adapters")},
+		{"scenarios/internal/fixture/broken/onserver", append(own("model", "adapters", "scenarios/internal/fixture/broken"), pgx, goRedis)},
+		{"scenarios/internal/fixture/correct/...", own("model", "adapters")},
+		{"scenarios/internal/fixture/testharness", own("model", "checker", "adapters", "adapters/memory", "scenarios", "scenarios/internal/fixture/broken")},
+		{"scenarios/internal/fixture/testservers", own("model", "adapters/...")},
 		{"ci/...", own("checker/inputfile", "model", "checker", "ci/...")},
 	}
 }
@@ -268,7 +270,7 @@ func TestOnlyDockerCommandNeedsTestcontainers(t *testing.T) {
 }
 
 func TestOnlyTestsImportBrokenStores(t *testing.T) {
-	broken := module + "/scenarios/internal/broken"
+	broken := module + "/scenarios/internal/fixture/broken"
 	for path, p := range list(t) {
 		if !inModule(path) || path == testHarness || path == broken || strings.HasPrefix(path, broken+"/") {
 			continue

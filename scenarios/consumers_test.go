@@ -9,7 +9,7 @@ import (
 	"github.com/effectonce/effectonce/adapters/consume"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
-	"github.com/effectonce/effectonce/scenarios/internal/testservers"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/testservers"
 )
 
 // These tests check a whole consumer: package consume over each store, where the store commits the effect together with

@@ -6,9 +6,9 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
-	"github.com/effectonce/effectonce/scenarios/internal/experiment"
-	"github.com/effectonce/effectonce/scenarios/internal/handlertest"
-	"github.com/effectonce/effectonce/scenarios/internal/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/handlertest"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/experiment"
 )
 
 // How a store, an inbox or a consumer is plugged in; package adapters describes each type.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/selfcheck"
-	"github.com/effectonce/effectonce/scenarios/internal/target"
-	"github.com/effectonce/effectonce/scenarios/internal/worker"
+	"github.com/effectonce/effectonce/scenarios/internal/store/target"
+	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
 )
 
 // SelfCheck shows whether [Test] would find a bug in your store. It spoils the store on purpose, in about twenty ways: it

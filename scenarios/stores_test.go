@@ -11,7 +11,7 @@ import (
 	"github.com/effectonce/effectonce/adapters/redis"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
-	"github.com/effectonce/effectonce/scenarios/internal/testservers"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/testservers"
 )
 
 // The tests of this folder check the stores of this repository in the same way as a test of your own store. A harness

@@ -9,10 +9,10 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
-	"github.com/effectonce/effectonce/scenarios/internal/report"
-	"github.com/effectonce/effectonce/scenarios/internal/secrets"
-	"github.com/effectonce/effectonce/scenarios/internal/target"
-	"github.com/effectonce/effectonce/scenarios/internal/worker"
+	"github.com/effectonce/effectonce/scenarios/internal/output/report"
+	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
+	"github.com/effectonce/effectonce/scenarios/internal/store/target"
+	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
 )
 
 // Test tests the handler or the store that a harness opens. If something went wrong that cannot be right, the test fails with a

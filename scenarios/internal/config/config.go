@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker/inputfile"
-	"github.com/effectonce/effectonce/scenarios/internal/plan"
-	"github.com/effectonce/effectonce/scenarios/internal/runfolder"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/output/runfolder"
 )
 
 // Option changes one setting.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/effectonce/effectonce/scenarios/internal/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
 )
 
 const envPrefix = "EFFECTONCE_"

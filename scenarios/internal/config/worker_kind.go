@@ -7,9 +7,9 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/effectonce/effectonce/scenarios/internal/plan"
-	"github.com/effectonce/effectonce/scenarios/internal/target"
-	"github.com/effectonce/effectonce/scenarios/internal/worker"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/target"
+	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
 )
 
 // WorkerKind is how a worker of a concurrent plan runs.

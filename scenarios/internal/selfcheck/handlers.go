@@ -8,7 +8,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
-	"github.com/effectonce/effectonce/scenarios/internal/handlertest"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/handlertest"
 )
 
 // handlerSaboteur makes a correct handler wrong in one way.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/target"
+	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 
 // exact reports whether the kit judges instants to the unit of the store's precision.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
-	"github.com/effectonce/effectonce/scenarios/internal/looptest"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/looptest"
 )
 
 // loopSaboteur makes a correct consume loop wrong in one way, by what its messages do.

@@ -6,8 +6,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/generate"
-	"github.com/effectonce/effectonce/scenarios/internal/target"
+	"github.com/effectonce/effectonce/scenarios/internal/store/generate"
+	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 
 func isDone(c *target.Call) bool {

@@ -8,11 +8,11 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/broken"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/broken"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/selfcheck"
-	"github.com/effectonce/effectonce/scenarios/internal/target"
-	"github.com/effectonce/effectonce/scenarios/internal/testharness"
+	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 
 func run(t *testing.T, h adapters.Harness) (*selfcheck.Result, error) {

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/target"
+	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 
 // sharesAnswers lets a claim attempt wait for another one that is under way, and gives both the same answer, as request

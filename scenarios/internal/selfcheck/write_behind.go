@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/target"
+	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 
 // writesLater acknowledges a completion before the store has it. The worker's next call writes it. Until then other

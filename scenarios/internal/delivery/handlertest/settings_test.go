@@ -1,0 +1,58 @@
+package handlertest
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+)
+
+func rightHandler() *adapters.Harness {
+	shared := &memory{done: map[string]time.Time{}}
+	return &adapters.Harness{Name: "h", OpenHandler: func(context.Context, adapters.Env) (adapters.Handler, error) {
+		return once(shared, byID, time.Hour), nil
+	}}
+}
+
+func TestOnlyChoosesScenesOrRandomPlans(t *testing.T) {
+	const random = 12
+	for _, c := range []struct {
+		only           []plan.Tier
+		scenes, random bool
+	}{
+		{nil, true, true},
+		{[]plan.Tier{plan.Handwritten, plan.Chaos}, true, false},
+		{[]plan.Tier{plan.Concurrent}, false, true},
+	} {
+		r, err := Run(t.Context(), rightHandler(), &config.Config{Lease: 100 * time.Millisecond, LeaseIsKnown: true, Budget: time.Minute, Plans: random, Only: c.only}, func(checker.Report) {})
+		if err != nil || r.Verdict != checker.Pass {
+			t.Fatalf("%v: %v\n%s", c.only, err, r.Explain())
+		}
+		if scenes := len(r.HandWritten); (scenes > 1) != c.scenes || (r.Counts.Plans == scenes+random) != c.random {
+			t.Errorf("%v: %d scenes and %d plans", c.only, scenes, r.Counts.Plans)
+		}
+	}
+}
+
+func TestSettingsOfStoresAreRefused(t *testing.T) {
+	for want, c := range map[string]config.Config{
+		"Only and Without leave nothing to run": {Only: []plan.Tier{plan.Stepped, plan.Chaos}},
+		"Classes is for the chaos tier":         {Classes: []plan.FaultClass{plan.ClassRequest}},
+		"Require names optional interfaces":     {Require: []string{"Fencer"}},
+		"always goroutines":                     {Workers: config.Processes},
+	} {
+		h := rightHandler()
+		h.Prepare = func(context.Context, string) error {
+			t.Errorf("%s: the test began", want)
+			return nil
+		}
+		if _, err := Run(t.Context(), h, &c, func(checker.Report) {}); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}

@@ -1,0 +1,124 @@
+package playscenes
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
+)
+
+// First plays the scene in which nothing goes wrong, and returns its outcome if it fails. It also finds code that uses the kit in a
+// wrong way.
+func (s *Series) First(ctx context.Context, undisturbed scene.Scene) (failed *Outcome, err error) {
+	o, err := s.PlayAlone(ctx, undisturbed)
+	if err != nil {
+		return nil, err
+	}
+	if o.Misuse != nil {
+		return nil, fmt.Errorf("scenarios: %s: %w", s.Name, o.Misuse)
+	}
+	if o.Violated() {
+		if err := s.checkCalled(ctx, o); err != nil {
+			return nil, err
+		}
+		if failed, err = s.maybeDoubt(ctx, o); err != nil {
+			return nil, err
+		}
+		o = failed
+	}
+	if s.Config.Shard.IsFirst() || failed != nil { // every shard plays it, and it counts once
+		s.Add(o)
+	}
+	return failed, nil
+}
+
+// checkCalled returns an error if the code under test never calls the kit. Its effects may then happen, but the kit cannot count
+// them. Code that takes a new message for a duplicate calls the kit only when a message comes again, so a few more scenes run.
+func (s *Series) checkCalled(ctx context.Context, lost *Outcome) error {
+	if lost.Report.Reasons[0].Wrong != "LOST" || s.Called.Load() {
+		return nil
+	}
+	for _, one := range s.Scenes()[0] { // alone, because the player still learns from the first scene
+		if _, err := s.PlayAlone(ctx, one); err != nil || s.Called.Load() {
+			return err
+		}
+	}
+	return fmt.Errorf("scenarios: %s: the test never called m.ApplyTx or m.Apply, so the kit cannot see your work; call one of them in its place. "+
+		"If the call is there, your code never reached it: it took each message for a duplicate, swallowed an error, or returned before the work was done", s.Name)
+}
+
+// maybeDoubt looks again at a message that did not end in time. A lost or doubled effect is no question of time.
+func (s *Series) maybeDoubt(ctx context.Context, o *Outcome) (*Outcome, error) {
+	if o.isProof() {
+		return o, nil
+	}
+	return s.Doubt(ctx, o)
+}
+
+// triesOfDoubtful is how often a doubtful scene runs again.
+const triesOfDoubtful = 5
+
+// playDoubtful plays each doubtful scene alone, until the machine is fast enough for it or the time budget is over. It returns the
+// first one that loses or doubles an effect then.
+func (s *Series) playDoubtful(ctx context.Context, outcomes []Outcome) (*Outcome, error) {
+	until := time.Now().Add(s.Config.Budget)
+	for i := range outcomes {
+		again := &outcomes[i]
+		for try := 0; try < triesOfDoubtful && again.Doubtful && time.Now().Before(until); try++ {
+			var err error
+			if again, err = s.PlayAlone(ctx, again.Scene); err != nil {
+				return nil, err
+			}
+		}
+		if again.Violated() && again.isProof() {
+			return again, nil
+		}
+		if again.Doubtful {
+			s.doubtful++
+		}
+	}
+	return nil, nil
+}
+
+// firstConfirmed returns the first violation that also happens when its plan runs alone, and lists the others by their titles.
+//
+// An effect that was lost or doubled is proved, even if it does not happen again. A message that did not end in time is not:
+// plans side by side can disturb each other. One lock for all messages is enough.
+func (s *Series) firstConfirmed(ctx context.Context, outcomes []Outcome) (*Outcome, error) {
+	var first, proved *Outcome
+	for i := range outcomes {
+		o := &outcomes[i]
+		switch {
+		case !o.Violated():
+			s.Add(o)
+			continue
+		case first != nil:
+			if also := strings.ToLower(o.Report.Reasons[0].Wrong) + " when " + o.Scene.Title; !slices.Contains(s.also, also) {
+				s.also = append(s.also, also)
+			}
+			continue
+		}
+		again, err := s.PlayAlone(ctx, o.Scene)
+		if err != nil && o.isProof() {
+			return o, nil // the time of the test may be over, and the violation counts all the same
+		}
+		if err != nil {
+			return nil, err
+		}
+		if again.Violated() {
+			if again, err = s.maybeDoubt(ctx, again); err != nil || !again.Violated() {
+				return again, err
+			}
+		}
+		if s.Add(again); again.Violated() {
+			first = again
+		} else if proved == nil && o.isProof() {
+			proved = o
+		}
+	}
+	return cmp.Or(first, proved), nil
+}

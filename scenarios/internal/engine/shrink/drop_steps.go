@@ -1,0 +1,187 @@
+package shrink
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+)
+
+// trySequential tries the calls of a concurrent plan one at a time, in the order in which they were made. If that fails,
+// the plan needs no luck any more.
+func (r *Shrinker) trySequential(ctx context.Context) bool {
+	p := *r.best.Plan
+	p.Tier, p.Steps = plan.Stepped, nil
+	next := 0
+	for _, at := range r.best.Result.Steps {
+		for ; next < len(r.best.Plan.Steps) && next <= at; next++ {
+			if s := r.best.Plan.Steps[next]; !s.IsCall() {
+				p.Steps = append(p.Steps, s)
+			}
+		}
+		p.Steps = append(p.Steps, r.best.Plan.Steps[at])
+	}
+	return r.tryOther(ctx, &p)
+}
+
+// tryStepped tries what the violated message met in the chaos tier as a stepped plan: first alone, then with the others.
+func (r *Shrinker) tryStepped(ctx context.Context) bool {
+	p, key := r.best.Plan, r.violatedKey()
+	for _, alone := range []bool{true, false} {
+		steps := slices.DeleteFunc(slices.Clone(r.best.Result.Chaos.Trace), func(s plan.Step) bool {
+			return alone && key > 0 && s.Key != 0 && s.Key != key
+		})
+		if r.tryOther(ctx, &plan.Plan{Tier: plan.Stepped, Zones: p.Zones, Keys: p.Keys, Steps: plan.JoinClockSteps(steps)}) {
+			return true
+		}
+	}
+	return false
+}
+
+// tryOther keeps a plan of another tier if it fails, whatever the reason.
+func (r *Shrinker) tryOther(ctx context.Context, p *plan.Plan) bool {
+	r.runs++
+	f := r.Fails(ctx, p)
+	if f != nil {
+		r.keep(f)
+	}
+	return f != nil
+}
+
+// dropFaults leaves out messages, faults and workers of a chaos plan while it still fails in most runs.
+func (r *Shrinker) dropFaults(ctx context.Context) {
+	if r.flaky = true; r.Fails(ctx, r.best.Plan) == nil || r.slow {
+		return
+	}
+	r.dropMessages(ctx)
+	r.dropSteps(ctx)
+	for r.try(ctx, plan.WithoutLastWorker(r.best.Plan)) {
+		continue
+	}
+}
+
+// dropMessages leaves out runs of messages, long ones first.
+func (r *Shrinker) dropMessages(ctx context.Context) {
+	for size := (len(r.best.Plan.Keys) + 1) / 2; size >= 1; size /= 2 {
+		for from := 1; from <= len(r.best.Plan.Keys) && len(r.best.Plan.Keys) > size && !r.spent(ctx); {
+			if !r.try(ctx, plan.OnlyKeys(r.best.Plan, func(k int) bool { return k < from || k >= from+size })) {
+				from += size
+			}
+		}
+	}
+}
+
+// dropSteps leaves out runs of steps, long ones first.
+func (r *Shrinker) dropSteps(ctx context.Context) {
+	for size := (len(r.best.Plan.Steps) + 1) / 2; size >= 1; size /= 2 {
+		for at := 0; at < len(r.best.Plan.Steps) && !r.spent(ctx); {
+			steps := r.best.Plan.Steps
+			fewer := slices.Concat(steps[:at], steps[min(at+size, len(steps)):])
+			if len(fewer) == 0 || !r.try(ctx, plan.With(r.best.Plan, fewer)) {
+				at += size
+			}
+		}
+	}
+}
+
+// maxKeysDropped limits how many keys dropKeys tries.
+const maxKeysDropped = 20
+
+// dropKeys leaves out all steps of one message, because a claim and its completion may be needless only together.
+func (r *Shrinker) dropKeys(ctx context.Context) {
+	for k := min(len(r.best.Plan.Keys), maxKeysDropped); k > 0 && len(r.best.Plan.Keys) > 1; k-- {
+		fewer := slices.DeleteFunc(slices.Clone(r.best.Plan.Steps), func(s plan.Step) bool { return s.Key == k })
+		if len(fewer) > 0 && len(fewer) < len(r.best.Plan.Steps) {
+			r.try(ctx, plan.With(r.best.Plan, fewer))
+		}
+	}
+}
+
+// violatedOperation is the operation whose answer shows the violation.
+func (r *Shrinker) violatedOperation() *model.Operation {
+	return &r.best.Result.History.Operations[r.shownBy()-1]
+}
+
+func (r *Shrinker) shownBy() int {
+	return max(r.best.Judgement.Reason.WrongOperation, r.best.Judgement.Reason.ShownBy)
+}
+
+// violatedKey is the number of its message in the plan; 0: it has none.
+func (r *Shrinker) violatedKey() int {
+	return slices.Index(r.best.Plan.Keys, r.violatedOperation().Key) + 1
+}
+
+// violatedKeysUpToViolation is usually all that matters. It is tried first, because a whole plan may take seconds where
+// real time has to pass.
+func (r *Shrinker) violatedKeysUpToViolation() *plan.Plan {
+	return plan.With(r.best.Plan, plan.JoinClockSteps(r.ofViolatedKeys(r.upToViolation(false).Steps)))
+}
+
+// upToViolation drops the steps after the violation. withEnds keeps the last call of each key, which shows how it ended.
+func (r *Shrinker) upToViolation(withEnds bool) *plan.Plan {
+	last := r.best.Result.Steps[r.shownBy()-1]
+	all := r.best.Plan.Steps
+	steps := slices.Clone(all[:last+1])
+	if ends := len(all) - len(r.best.Plan.Keys); withEnds && ends > last {
+		steps = append(steps, all[ends:]...)
+	}
+	return plan.With(r.best.Plan, steps)
+}
+
+func (r *Shrinker) violatedKeysOnly() *plan.Plan {
+	return plan.With(r.best.Plan, r.ofViolatedKeys(r.best.Plan.Steps))
+}
+
+// ofViolatedKeys keeps the steps of the messages that the reason names.
+func (r *Shrinker) ofViolatedKeys(all []plan.Step) []plan.Step {
+	keys := map[model.Key]bool{}
+	for _, id := range r.best.Judgement.Reason.Operations {
+		keys[r.best.Result.History.Operations[id-1].Key] = true
+	}
+	var steps []plan.Step
+	for _, s := range all {
+		if s.Key == 0 || keys[r.best.Plan.Keys[s.Key-1]] {
+			steps = append(steps, s)
+		}
+	}
+	return steps
+}
+
+// nearbyKeys is how many messages on each side of the violated one remain in a plan that cannot be shrunk by trying.
+const nearbyKeys = 10
+
+func (r *Shrinker) nearbyKeysOnly() *plan.Plan {
+	p, key := r.best.Plan, r.violatedKey()
+	if key == 0 || len(p.Keys) <= 2*nearbyKeys {
+		return plan.OnlyKeys(p, func(k int) bool {
+			return slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Key == k })
+		})
+	}
+	steps := plan.JoinClockSteps(slices.DeleteFunc(slices.Clone(p.Steps), func(s plan.Step) bool {
+		return s.Key != 0 && (s.Key < key-nearbyKeys || s.Key > key+nearbyKeys)
+	}))
+	near := plan.With(p, steps)
+	if smaller := plan.WithoutUnusedKeysAndWorkers(near); smaller != nil {
+		near = smaller
+	}
+	return near
+}
+
+// askHowKeysEnded adds a claim of each key at the end. A small plan can leave two invariants open as the reason, for
+// example whether a prune removed too little or the record had vanished before; one more claim decides that.
+func (r *Shrinker) askHowKeysEnded(ctx context.Context) bool {
+	steps := slices.Clone(r.best.Plan.Steps)
+	for k := range r.best.Plan.Keys {
+		steps = append(steps, plan.Step{Worker: 1, Verb: model.Begin, Key: k + 1, Lease: time.Hour})
+	}
+	r.runs++
+	f := r.Fails(ctx, plan.With(r.best.Plan, steps))
+	if f == nil || f.Judgement.Reason.Invariant == r.best.Judgement.Reason.Invariant {
+		return false
+	}
+	r.keep(f)
+	r.reasonFixed = true
+	return true
+}

@@ -1,0 +1,55 @@
+package report_test
+
+import (
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/broken"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
+)
+
+// The test starts its binary again with this variable, because the test of a broken store fails.
+const storeWithFlaw = "STORE_WITH_FLAW"
+
+func TestRunHasAttributes(t *testing.T) {
+	if flaw, isChild := os.LookupEnv(storeWithFlaw); isChild {
+		scenarios.Test(t, testharness.Broken(broken.Flaw(flaw)), scenarios.Only(scenarios.Handwritten))
+		return
+	}
+	for flaw, want := range map[broken.Flaw][]string{
+		broken.None:          {"verdict pass\n", "seed 7\n", "plans "},
+		broken.DoneForgotten: {"verdict violated\n", "seed 7\n", "plans ", "invariant DoneStaysDone\n"},
+	} {
+		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestRunHasAttributes$", "-test.v", "-test.timeout=1m")
+		cmd.Dir = t.TempDir() // the failing plan is kept there
+		cmd.Env = append(os.Environ(), storeWithFlaw+"="+string(flaw), "EFFECTONCE_SEED=7", "TMPDIR="+t.TempDir())
+		out, _ := cmd.CombinedOutput()
+		if n := strings.Count(string(out), "=== ATTR "); n != len(want) {
+			t.Errorf("%d attributes, want %d:\n%s", n, len(want), out)
+		}
+		for _, attribute := range want {
+			if !strings.Contains(string(out), "=== ATTR  TestRunHasAttributes effectonce."+attribute) {
+				t.Errorf("no attribute %q:\n%s", attribute, out)
+			}
+		}
+	}
+}
+
+// In the output of go test -json, each checked invariant is a subtest.
+func TestInvariantsAreSubtests(t *testing.T) {
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestRunHasAttributes$", "-test.v=test2json", "-test.timeout=1m")
+	cmd.Dir = t.TempDir()
+	cmd.Env = append(os.Environ(), storeWithFlaw+"="+string(broken.DoneForgotten), "TMPDIR="+t.TempDir())
+	out, _ := cmd.CombinedOutput()
+	for _, want := range []string{"--- FAIL: TestRunHasAttributes/DoneStaysDone (", "--- SKIP: TestRunHasAttributes/NoLostEffect ("} {
+		if !strings.Contains(string(out), want) {
+			t.Errorf("no line %q:\n%s", want, out)
+		}
+	}
+	if strings.Contains(string(out), "TestRunHasAttributes/SurvivesRestart") {
+		t.Errorf("a store without a server has no SurvivesRestart:\n%s", out)
+	}
+}

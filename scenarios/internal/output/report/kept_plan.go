@@ -1,0 +1,31 @@
+package report
+
+import (
+	"strings"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/output/keptplan"
+)
+
+// Keep writes a failing plan to the testdata of the package under test. It returns the line of the failure that names the file,
+// or says why there is none. A test never fails because its plan cannot be kept.
+func Keep(r *checker.Report, c *config.Config) string {
+	switch {
+	case r.Kept != "":
+		return keptLine(r.Kept + " (an earlier run has kept this plan; if the mistake was in the test, delete the file)")
+	case r.Verdict != checker.Violated || r.Plan == "":
+		return ""
+	case c.NotKept != "":
+		return keptLine("no, because " + c.NotKept)
+	}
+	showed, _, _ := strings.Cut(r.Explain(), "\n")
+	path, err := keptplan.Write(c.Test, r.Reasons[0].Invariant, r.Plan, showed)
+	if err != nil {
+		return keptLine("no, because the file cannot be written: " + err.Error())
+	}
+	r.Kept = path
+	return keptLine(path + " (each run of the test now begins with this plan; if the mistake was in the test, delete the file)")
+}
+
+func keptLine(text string) string { return "kept:        " + text + "\n" }

@@ -1,0 +1,85 @@
+package campaign
+
+import (
+	"slices"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/shrink"
+	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
+	"github.com/effectonce/effectonce/scenarios/internal/store/run"
+)
+
+// requiredSituations lists what the tiers that ran must have reached. A pass that missed one of them would show nothing
+// about it.
+func (g *Campaign) requiredSituations() []string {
+	var names []string
+	if g.Config.HasTier(plan.Stepped) {
+		names = append(names, g.Planner.Profile.RequiredSituations()...)
+	}
+	if g.Config.HasTier(plan.Concurrent) {
+		names = append(names, run.Overlapped)
+		if g.program != nil {
+			names = append(names, run.WorkerProcesses)
+		}
+	}
+	return names
+}
+
+func (g *Campaign) missedSituations(t *Totals) []string {
+	reached := t.tally.PlansBySituation()
+	return slices.DeleteFunc(g.requiredSituations(), func(name string) bool { return reached[name] > 0 })
+}
+
+// aliveNeverAsked says what was not tried with an in-process consumer.
+const aliveNeverAsked = "Env.Alive: the consumer never reads it, so no plan could crash it in the middle of a delivery"
+
+// report is the report of a run in which every plan passed.
+func (g *Campaign) report(t *Totals) checker.Report {
+	t.tally.Counts.Distinct = t.tally.Distinct()
+	r := checker.Report{
+		Schema: checker.Schema, Store: g.Target.Name, Scenario: "default", Seed: g.Config.Seed, Verdict: checker.Pass,
+		Counts: t.tally.Counts, Effects: t.tally.Effects, Reached: t.tally.PlansBySituation(), Facts: g.Target.Contract.Facts(),
+	}
+	r.Capabilities, r.Missing = g.Target.OptionalInterfaces(&g.found)
+	r.Gaps = slices.Clone(g.gaps)
+	if g.Target.OpenConsumer != nil && g.Target.Upstream == "" && !g.Server.Asked.Alive.Load() {
+		r.Gaps = append(r.Gaps, aliveNeverAsked)
+	}
+	r.Unchecked, r.Waivers = g.uncheckedInvariants(t.tally.Counts), checker.WaiversOf(g.Target.Contract)
+	r.HandWritten, r.MissedSituations = t.handwritten, g.missedSituations(t)
+	if g.Config.HasTier(plan.Handwritten) || g.Config.HasTier(plan.Stepped) { // the other tiers do not aim at single calls
+		r.Coverage = handwritten.FaultCoverage(g.Planner.Profile, t.laterPlaces, t.tally.FaultsMet)
+	}
+	if g.Config.HasTier(plan.Chaos) {
+		r.Matrix = t.tally.Matrix(g.Planner.Profile, g.Config.HasClass)
+	}
+	r.Bounds = t.tally.Bounds(g.requiredSituations())
+	if limit := g.tooLittle(t); limit != "" {
+		r.Verdict, r.Limit, r.OnlyMissed = checker.Inconclusive, limit, len(t.missed.plans)+len(g.missedClasses(t)) == 0
+	} else if t.tally.Counts.Plans == 0 {
+		r.Verdict, r.Limit = checker.Inconclusive, "no plan ran in the time; raise Budget (EFFECTONCE_BUDGET)"
+	}
+	if g.Config.Shard.Of > 0 {
+		t.tally.FillShard(&r)
+	}
+	return r
+}
+
+// reportFailure is the report of a run with a plan that did not pass.
+func (g *Campaign) reportFailure(t *Totals, f *shrink.Failure) checker.Report {
+	r := g.report(t)
+	judge := checker.Judge{Together: f.Together}
+	of := judge.Report(f.Result.History, f.Judgement)
+	r.Verdict, r.Limit, r.OnlyMissed, r.Reasons, r.History = of.Verdict, of.Limit, false, of.Reasons, f.Result.History.Print()
+	r.Plan, r.Scenario, r.Kept = f.Plan.Print(), string(f.Plan.Tier), t.kept.Path
+	for i := range r.Reasons {
+		if hint := judge.MissingFacts(f.Result.History, &r.Reasons[i]); hint != "" {
+			r.Reasons[i].Sentence += " " + hint
+		}
+	}
+	if hint := g.harnessHint(f); hint != "" {
+		r.Reasons[0].Sentence += " " + hint
+	}
+	return r
+}

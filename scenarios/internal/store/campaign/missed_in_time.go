@@ -1,0 +1,82 @@
+package campaign
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+	"github.com/effectonce/effectonce/scenarios/internal/store/target"
+)
+
+// missed is what the time did not suffice for, and the budget that would suffice.
+type missed struct {
+	plans  []string // names of hand-written plans
+	budget time.Duration
+	byTest bool // go test's own timeout ended the run
+}
+
+// margin is added to an estimate, because some plans take longer than others.
+const margin = 1.5
+
+func (m *missed) need(d time.Duration, shareOfBudget float64) {
+	m.budget = max(m.budget, time.Duration(margin*float64(d)/shareOfBudget))
+}
+
+// missedClasses lists the fault classes of which no plan ran.
+func (g *Campaign) missedClasses(t *Totals) []string {
+	var names []string
+	if !g.Config.HasTier(plan.Chaos) {
+		return nil
+	}
+	for _, c := range g.Planner.Profile.FaultClasses() {
+		if g.Config.HasClass(c) && !t.tally.HasTried(c) {
+			names = append(names, string(c))
+		}
+	}
+	return names
+}
+
+// tooLittle says what did not happen in the time, and which budget would suffice; empty: nothing is missing.
+func (g *Campaign) tooLittle(t *Totals) string {
+	var parts []string
+	m, budget := t.missed, g.budget()
+	if len(m.plans) > 0 {
+		parts = append(parts, "these hand-written plans did not end: "+target.QuoteAll(m.plans))
+	}
+	if situations := g.missedSituations(t); len(situations) > 0 {
+		parts = append(parts, "no plan reached "+target.QuoteAll(situations))
+		m.budget = max(m.budget, 2*budget)
+	}
+	if classes := g.missedClasses(t); len(classes) > 0 {
+		parts = append(parts, "no plan tried the faults "+target.QuoteAll(classes))
+		m.budget = max(m.budget, 2*budget)
+	}
+	if len(parts) == 0 {
+		return ""
+	}
+	text := "too little happened: " + strings.Join(parts, "; ")
+	if m.byTest {
+		text += "; the run ended because of go test's -timeout"
+	}
+	if timeout.MachineIsBusy() && !g.Config.IdleMachine && g.Config.Plans == 0 {
+		return text + "; this machine is busy with other work: run the test again when it is idle, or with a larger EFFECTONCE_BUDGET"
+	}
+	return text + "; " + g.sufficient(m.budget)
+}
+
+// sufficient names the setting that would give the run enough time.
+func (g *Campaign) sufficient(budget time.Duration) string {
+	if g.Config.Short {
+		budget *= shortShare
+	}
+	seconds := func(d time.Duration) time.Duration { return (d + time.Second - 1).Truncate(time.Second) }
+	switch {
+	case g.Config.Plans > 0 && g.Config.Duration == 0:
+		return fmt.Sprintf("raise Plans (EFFECTONCE_PLANS), with a Budget of at least %v", seconds(budget))
+	case g.Config.Duration > 0:
+		return fmt.Sprintf("as measured, a Duration of %v would suffice (EFFECTONCE_DURATION)", seconds(slowBudgets*budget))
+	}
+	return fmt.Sprintf("as measured, a Budget of %v would suffice (EFFECTONCE_BUDGET)", seconds(budget))
+}

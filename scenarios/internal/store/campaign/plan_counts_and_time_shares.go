@@ -1,0 +1,92 @@
+package campaign
+
+import (
+	"runtime"
+	"time"
+
+	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+)
+
+// How many random plans a tier runs, if the time suffices.
+const (
+	plansInProcess  = 2000
+	plansOnServer   = 400
+	concurrentShare = 5       // one concurrent plan for so many stepped ones
+	shortShare      = 2       // -short divides budget and plans by this
+	unlimitedPlans  = 1 << 40 // the time bounds a long run
+)
+
+// How much time the parts of a run get.
+const (
+	// The hand-written plans have a time of their own, because there is a fixed number of them.
+	// On a busy machine they take many times as long as usual.
+	handwrittenBudgets = 120
+	handwrittenLimit   = 12 * config.DefaultBudget
+
+	steppedShare  = 2 // of the budget, where the concurrent tier has 1
+	chaosShare    = 4 // the chaos tier gets this fraction of the budget on top
+	shrinkBudgets = 2 // for making a failing plan small
+
+	turnOfLongRun = 20 * time.Second
+
+	// A run that misses a required situation goes on for at least minExtensions budgets and for extensionLimit. On a slow
+	// machine its time would be wasted otherwise.
+	minExtensions  = 2
+	extensionLimit = 3 * config.DefaultBudget
+)
+
+// How many sandboxes run at once.
+const (
+	SandboxesOnServer  = 4
+	sandboxesThatWait  = 16 // each waits for real time to pass, or for a slow store
+	sandboxesProcesses = 4  // each has up to six worker processes
+	spoiledAtOnce      = 4  // campaigns that share the sandboxes
+)
+
+// porcupineEvery is how many plans share one that porcupine checks, too.
+const porcupineEvery = 64
+
+// size is how many sandboxes and plans a tier gets.
+func (g *Campaign) size(tier plan.Tier) (sandboxes, plans int) {
+	sandboxes, plans = runtime.GOMAXPROCS(0), plansInProcess
+	if g.Target.Upstream != "" {
+		sandboxes, plans = SandboxesOnServer, plansOnServer
+	}
+	if g.Target.RealTime() || g.waits() {
+		sandboxes = sandboxesThatWait
+	}
+	if g.program != nil && tier == plan.Concurrent {
+		sandboxes = min(sandboxes, sandboxesProcesses)
+	}
+	if g.OneAtATime() {
+		sandboxes = 1
+	}
+	if g.spoiled {
+		sandboxes = max(1, sandboxes/spoiledAtOnce)
+	}
+	if g.Config.Plans > 0 {
+		plans = g.Config.Plans
+	}
+	if g.Config.Duration > 0 {
+		return min(sandboxes, unlimitedPlans), unlimitedPlans
+	}
+	if tier == plan.Concurrent || tier == plan.Chaos && len(g.Config.ChosenTiers()) > 1 {
+		plans = max(1, plans/concurrentShare)
+	}
+	if g.Config.Short {
+		plans = max(1, plans/shortShare)
+	}
+	return min(sandboxes, plans), plans
+}
+
+// SpoiledAtOnce is how many spoiled campaigns can run at once, with as many sandboxes as this campaign has.
+func (g *Campaign) SpoiledAtOnce() int {
+	sandboxes, _ := g.size(plan.Stepped)
+	return min(sandboxes, spoiledAtOnce)
+}
+
+// OneAtATime reports whether plans must not run side by side: their namespaces share the records or the clock.
+func (g *Campaign) OneAtATime() bool {
+	return g.Target.Contract.SharedNamespace || g.Target.Advance != nil
+}

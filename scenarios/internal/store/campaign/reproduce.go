@@ -1,0 +1,161 @@
+package campaign
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/shrink"
+	"github.com/effectonce/effectonce/scenarios/internal/store/probe"
+	"github.com/effectonce/effectonce/scenarios/internal/store/run"
+	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
+)
+
+// shrinker makes failing plans of this campaign small, in the given sandbox.
+func (g *Campaign) shrinker(b *sandbox.Sandbox) *shrink.Shrinker {
+	s := &shrink.Shrinker{
+		Run: func(ctx context.Context, p *plan.Plan, fresh bool) (*run.Result, error) {
+			if fresh {
+				b.Discard()
+			}
+			return RunPlan(ctx, b, p)
+		},
+		NamespacesAreSlow: g.Target.Upstream != "",
+		Until:             time.Now().Add(shrinkBudgets * g.Config.Budget),
+	}
+	if g.Target.RealTime() {
+		s.ShortWhile = g.Planner.Profile.ShortWhile()
+	}
+	return s
+}
+
+// reproduce runs a failed stepped plan again in a fresh namespace. If it passes there, earlier plans may have left state
+// behind, so they are replayed together with it as one plan. It returns false if nothing fails again; the failure then
+// counts only if no better one is found.
+func (g *Campaign) reproduce(ctx context.Context, b *sandbox.Sandbox, f *shrink.Failure) (*shrink.Failure, bool) {
+	before := b.Passed()
+	b.Discard()
+	if f.Judgement.Verdict != checker.Violated || f.Judgement.Reason.Invariant == model.EveryCallReturns || f.Plan.Tier != plan.Stepped {
+		return f, true // a concurrent plan may pass the next time, and is true all the same
+	}
+	s := g.shrinker(b)
+	if s.Fails(ctx, f.Plan) != nil {
+		return f, true
+	}
+	if len(before) > 0 && g.Target.Contract.Clock == model.CallerClock {
+		for n := 1; ; n *= 4 {
+			n = min(n, len(before))
+			joined := plan.Join(append(slices.Clone(before[len(before)-n:]), f.Plan))
+			if again := s.Fails(ctx, joined); again != nil {
+				again.Number = f.Number
+				return again, true
+			}
+			if n == len(before) {
+				break
+			}
+		}
+	}
+	b.Discard()
+	return f, false
+}
+
+// Report shrinks a failing plan and reports.
+func (g *Campaign) Report(ctx context.Context, t *Totals) (checker.Report, error) {
+	if t.failure == nil {
+		return g.withOpenDecision(g.report(t)), nil
+	}
+	b := g.newSandbox()
+	s, f := g.shrinker(b), t.failure
+	if f.Judgement.Verdict == checker.Violated {
+		g.separate = probe.WorkersAreSeparate(ctx, b)
+		if g.Found != nil {
+			g.Found(g.reportFailure(t, f))
+		}
+		if !t.kept.IsSmall() {
+			f = g.withFurtherCauses(ctx, s.Shrink(ctx, f))
+		}
+	}
+	report := g.reportFailure(t, f)
+	if f.Judgement.Verdict == checker.Violated && ctx.Err() == nil {
+		report.Replay = timesFailed(s.Replay(ctx, f))
+	}
+	return report, b.Close(context.WithoutCancel(ctx))
+}
+
+func timesFailed(failed, runs int) string { return fmt.Sprintf("%d of %d", failed, runs) }
+
+// How often a plan that passes runs again. Concurrent workers may violate an invariant only now and then.
+const (
+	replaysStepped    = 5
+	replaysConcurrent = 100
+)
+
+// repeat runs a plan until it fails, or so often that a pass means something, or until the budget is over.
+func (g *Campaign) repeat(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan) (last *shrink.Failure, runs int, err error) {
+	times, until := replaysConcurrent, time.Now().Add(g.Config.Budget)
+	if g.Config.Plans > 0 {
+		times = g.Config.Plans
+	} else if p.Tier == plan.Stepped {
+		times = replaysStepped
+	}
+	for runs < times && (runs == 0 || time.Now().Before(until) && ctx.Err() == nil) {
+		if runs > 0 {
+			b.Discard()
+		}
+		r, err := RunPlan(ctx, b, p)
+		if err != nil {
+			return nil, runs, err
+		}
+		runs++
+		last = &shrink.Failure{Plan: p, Result: r, Judgement: r.Judge(&checker.Judge{CheckTwice: runs == 1, ByKey: p.Tier == plan.Chaos})}
+		if last.Judgement.Verdict != checker.Pass {
+			break
+		}
+	}
+	return last, runs, nil
+}
+
+// planNamed is the plan of a text: the plan itself, or how it is drawn.
+func (g *Campaign) planNamed(text string) (*plan.Plan, error) {
+	if d, err := plan.ParseDrawn(text); err == nil {
+		return g.Planner.DrawAgain(d)
+	}
+	return plan.Parse(text)
+}
+
+// Replay runs the one plan that the settings name, and says how often it fails.
+func (g *Campaign) Replay(ctx context.Context) (checker.Report, error) {
+	text, err := g.Config.PlanText()
+	if err != nil {
+		return checker.Report{}, err
+	}
+	p, err := g.planNamed(text)
+	if err != nil {
+		return checker.Report{}, err
+	}
+	b := g.newSandbox()
+	f, runs, err := g.repeat(ctx, b, p)
+	if err != nil {
+		return checker.Report{}, errors.Join(err, b.Close(context.WithoutCancel(ctx)))
+	}
+	t := newTotals()
+	t.tally.AddRandom(p, f.Result.History, &f.Judgement)
+	if p.Tier == plan.Chaos {
+		t.tally.AddToMatrix(p, f.Result, &f.Judgement)
+	}
+	report := g.reportFailure(t, f)
+	report.MissedSituations, report.Bounds, report.Coverage = nil, nil, nil // one plan does not have to reach everything
+	report.Matrix = slices.DeleteFunc(report.Matrix, func(c checker.MatrixCell) bool { return c.Plans == 0 })
+	failed := 0
+	if f.Judgement.Verdict == checker.Violated {
+		again, of := g.shrinker(b).Replay(ctx, f)
+		failed, runs = 1+again, runs+of
+	}
+	report.Replay = timesFailed(failed, runs)
+	return report, b.Close(context.WithoutCancel(ctx))
+}

@@ -1,0 +1,36 @@
+package campaign
+
+import (
+	"testing"
+	"time"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/store/run"
+)
+
+// A change of the machine's clock can make a correct store look wrong. Such a run is repeated a few times, and is then
+// undecided.
+func TestRunIsRepeatedAfterClockChange(t *testing.T) {
+	violated := func(clockWasSet bool) *run.Result {
+		neverClaimed := model.Operation{ID: 1, Worker: 1, Handle: 1, Kind: model.Complete, Key: model.Key{Consumer: "orders", ID: "m1"},
+			Now: model.InstantOf(time.Unix(1, 0)), Call: 1, Return: 2, Answer: model.Answer{Outcome: model.OK}}
+		return &run.Result{History: &model.History{Operations: []model.Operation{neverClaimed}}, ClockWasSet: clockWasSet}
+	}
+	passed := &run.Result{History: &model.History{}}
+	for name, c := range map[string]struct {
+		results []*run.Result
+		want    checker.Verdict
+	}{
+		"violated, steady clock":                  {[]*run.Result{violated(false)}, checker.Violated},
+		"clock was set, then passed":              {[]*run.Result{violated(true), passed}, checker.Pass},
+		"clock was set, then violated":            {[]*run.Result{violated(true), violated(false)}, checker.Violated},
+		"clock was set in each of the three runs": {[]*run.Result{violated(true), violated(true), violated(true)}, checker.Undecided},
+	} {
+		runs, fresh := 0, 0
+		_, j, err := judgeUntilClockIsSteady(&checker.Judge{}, func() (*run.Result, error) { runs++; return c.results[runs-1], nil }, func() { fresh++ })
+		if err != nil || j.Verdict != c.want || runs != len(c.results) || fresh != runs-1 {
+			t.Errorf("%s: %s after %d runs and %d new namespaces, %v; want %s after %d runs", name, j.Verdict, runs, fresh, err, c.want, len(c.results))
+		}
+	}
+}

@@ -1,0 +1,65 @@
+package campaign
+
+import (
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+)
+
+// uncheckedInvariants lists the invariants that this run did not check, with the reason. Some were measured all the same.
+func (g *Campaign) uncheckedInvariants(measured checker.Counts) []checker.UncheckedInvariant {
+	var cells []checker.UncheckedInvariant
+	add := func(id model.InvariantID, why string) {
+		cells = append(cells, checker.UncheckedInvariant{Invariant: id, Why: why})
+	}
+	offered := g.Target.Operations(&g.found)
+	for _, i := range model.Invariants() {
+		if i.ID == model.StaleClaimRefused && g.completesByKey() {
+			cells = append(cells, g.uncheckedLateOwner(measured))
+			continue
+		}
+		ofHandlers := i.Kinds == nil
+		if !ofHandlers && !slices.ContainsFunc(i.Kinds, func(k model.Kind) bool { return slices.Contains(offered, k) }) {
+			add(i.ID, g.Target.WhyUnchecked(i.Kinds))
+		}
+	}
+	for _, u := range g.uncheckedByContract() {
+		if u.is && !slices.ContainsFunc(cells, func(c checker.UncheckedInvariant) bool { return c.Invariant == u.id }) {
+			add(u.id, u.why)
+		}
+	}
+	for _, w := range g.Target.Contract.Waivers {
+		add(w.Invariant, "waived: "+w.Reason)
+	}
+	for _, w := range g.expired {
+		add(w.Invariant, "checked again: its waiver ended on "+w.Until.Format(time.DateOnly))
+	}
+	return cells
+}
+
+type uncheckedIf struct {
+	is  bool
+	id  model.InvariantID
+	why string
+}
+
+func (g *Campaign) uncheckedByContract() []uncheckedIf {
+	c, p := g.Target.Contract.WithDefaults(), g.Planner.Profile
+	longWindow := p.RealTime && c.Window > p.MaxWait()
+	return []uncheckedIf{
+		{p.WhyNotTried(plan.ClassServerCrash) != "", model.SurvivesRestart, p.WhyNotTried(plan.ClassServerCrash)},
+		{c.LosesOnCrash, model.SurvivesRestart, "a crash or a restart may lose acknowledged records"},
+		{c.NoAttempts, model.AttemptsCountClaims, "the store does not count attempts"},
+		{c.LeaseIsRecord, model.AttemptsCountClaims, "an expired claim leaves no record, so attempts start again"},
+		{c.NoLease, model.NoEarlySteal, "a claim is final"},
+		{c.NoLease, model.TakeoverAfterExpiry, "a claim is final"},
+		{c.TokenPerRecord && p.Fences, model.StaleClaimRefusedAfterForgetting, "tokens start again after Prune"},
+		{longWindow, model.RememberedInWindow, "beyond " + p.MaxWait().String() + ": without Advance the kit would have to wait for days"},
+		{longWindow && c.Retention == model.ByItself, model.ForgottenAfterWindow,
+			"the store forgets after more than " + p.MaxWait().String() + ": give the test's store a short Window"},
+		{g.Target.Upstream != "" && g.Target.Control == nil, model.EveryCallReturns, "without Control no time bound is checked"},
+	}
+}

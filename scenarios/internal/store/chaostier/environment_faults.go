@@ -1,0 +1,148 @@
+package chaostier
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/run"
+)
+
+// environmentFault breaks something for all workers, or for one, from one moment to another.
+type environmentFault struct {
+	step       plan.Step
+	until      int // the round in which it ends
+	from, to   int64
+	repair     func(ctx context.Context) error
+	repairedAt time.Time
+	// breaksCalls says that calls may fail or hang by it. Faults of clocks and of the broker do not do that.
+	breaksCalls bool
+	stuckWorker bool // a worker was left behind while it was active
+	outage      outage
+	detail      string // for people
+	period      int    // its number in the history; 0: no call has met it
+}
+
+// injectFaults begins the faults of this round. Those of the server wait for the round's first call, so that they hit
+// calls in progress; the returned function waits for them.
+func (c *chaosRun) injectFaults(ctx context.Context) (wait func() error, err error) {
+	var all sync.WaitGroup
+	var mu sync.Mutex
+	var failed error
+	roundOver, first := make(chan struct{}), c.firstCall.Load()
+	for _, s := range c.byRound[c.round.Load()] {
+		f := &environmentFault{step: s, until: s.Round + max(s.Rounds, 1), from: c.run.Log.Next()}
+		c.environment = append(c.environment, f)
+		if !s.Fault.OfServer() {
+			if err := c.begin(ctx, f); err != nil {
+				close(roundOver)
+				all.Wait()
+				return nil, errors.Join(err, failed)
+			}
+			continue
+		}
+		f.breaksCalls = true
+		c.active.Add(1) // from now on, because a call in progress may meet it
+		all.Go(func() {
+			select {
+			case <-first.sent:
+			case <-roundOver:
+			}
+			if err := c.breakServer(ctx, f); err != nil {
+				mu.Lock()
+				defer mu.Unlock()
+				failed = errors.Join(failed, err)
+			}
+		})
+	}
+	return func() error {
+		close(roundOver)
+		all.Wait()
+		return failed
+	}, nil
+}
+
+// begin starts a fault of a clock, the broker or the network.
+func (c *chaosRun) begin(ctx context.Context, f *environmentFault) error {
+	s := &f.step
+	switch {
+	case s.Fault == plan.PruneRuns: // the worker does it in its own loop
+		return nil
+	case s.Fault == plan.ClockJumped:
+		c.countFired(s.Fault)
+		return c.advance(ctx, s.By)
+	case s.Fault.OfNetwork():
+		return c.breakNetwork(f)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	w := s.Worker - 1
+	repair := func() {}
+	switch s.Fault {
+	case plan.ClockSkewed:
+		c.skews[w] = s.By
+		repair = func() { c.skews[w] = 0 }
+	case plan.ClockFrozen:
+		c.frozen[w] = c.run.Now()
+		repair = func() { c.frozen[w] = notFrozen }
+	case plan.Reordered:
+		c.broker.Reorder(func(n int) int { return n - 1 })
+		repair = func() { c.broker.Reorder(nil) }
+	default:
+		return fmt.Errorf("chaostier: %q is not a fault of the environment", s.Fault)
+	}
+	f.repair = func(context.Context) error {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		repair()
+		return nil
+	}
+	c.fired[s.Fault]++
+	return nil
+}
+
+// prunes reports whether a worker has to prune in this round.
+func (c *chaosRun) prunes(number int) bool {
+	return slices.ContainsFunc(c.byRound[c.round.Load()], func(s plan.Step) bool { return s.Fault == plan.PruneRuns && s.Worker == number })
+}
+
+// broken reports whether an active fault may break calls.
+func (c *chaosRun) broken() bool { return c.active.Load() > 0 }
+
+// recovering reports whether workers may still be reconnecting after a repair.
+func (c *chaosRun) recovering() bool {
+	return time.Since(time.Unix(0, c.repairedAt.Load())) < run.RecoveryTime
+}
+
+// repairDue ends the faults whose last round is over.
+func (c *chaosRun) repairDue(ctx context.Context) error {
+	return c.repair(ctx, func(f *environmentFault) bool { return int64(f.until) <= c.round.Load() })
+}
+
+// repairAll ends every fault.
+func (c *chaosRun) repairAll(ctx context.Context) error {
+	err := c.repair(ctx, func(*environmentFault) bool { return true })
+	c.repaired.Store(true)
+	return err
+}
+
+func (c *chaosRun) repair(ctx context.Context, due func(*environmentFault) bool) error {
+	var err error
+	for _, f := range c.environment {
+		if f.to != 0 || !due(f) {
+			continue
+		}
+		if f.repair != nil {
+			err = errors.Join(err, f.repair(ctx))
+		}
+		f.to, f.repairedAt = c.run.Log.Next(), time.Now()
+		if f.breaksCalls {
+			c.repairedAt.Store(f.repairedAt.UnixNano())
+		}
+	}
+	return err
+}

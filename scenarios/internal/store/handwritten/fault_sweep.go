@@ -1,0 +1,240 @@
+package handwritten
+
+import (
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/target"
+)
+
+// The fault sweep tries every operation on a record in every state with every fault. A run on a slow server has too few
+// random plans for that. If a call turns out to make several requests, a follow-up plan loses each of them, and the reply to
+// each, because a COMMIT matters most.
+
+const faultSweepName = "every operation is tried with every fault in every state"
+
+const (
+	// maxSweptRequests bounds the requests of one call that are broken or held back in turn.
+	maxSweptRequests = 20
+	// maxSweptCuts bounds the places at which one pipelined request is cut.
+	maxSweptCuts = 8
+	// callsOfDelivery is how many calls a usual consumer makes for one message.
+	callsOfDelivery = 4
+)
+
+// sweptCall is an operation on a record in a state.
+type sweptCall struct {
+	operation model.Kind
+	state     model.State
+}
+
+// sweptCalls lists the operations with each state that their record can have.
+func sweptCalls(p target.Profile) []sweptCall {
+	states := []model.State{model.Absent, model.Processing, model.Done}
+	if p.DeadLetters {
+		states = append(states, model.Dead)
+	}
+	var all []sweptCall
+	for _, operation := range p.Operations {
+		for _, state := range states {
+			if reachable(p, operation, state) {
+				all = append(all, sweptCall{operation, state})
+			}
+		}
+	}
+	return all
+}
+
+// reachable reports whether a plan can make a call in a state, so that a fault changes something.
+func reachable(p target.Profile, operation model.Kind, state model.State) bool {
+	switch {
+	case operation == model.Prune && (state == model.Absent || p.Contract.Retention == model.ByItself):
+		return false // with nothing to remove, the store may answer without its server
+	case p.OneCall == model.ApplyOnce:
+		return state == model.Absent || state == model.Done
+	case operation.Fenced() && state == model.Absent: // the claim is older than the Prune that removed its record
+		return p.Contract.Retention == model.UntilPruned
+	case p.OneCall == model.Deliver && state == model.Processing:
+		return p.HasServer && operation == model.Deliver // only a fault leaves a delivery unfinished
+	}
+	return true
+}
+
+// sweptFaults lists the faults that every call is tried with. Without a server only the worker can lose an answer.
+func sweptFaults(p target.Profile) []plan.Fault {
+	if !p.HasServer {
+		return []plan.Fault{plan.Unseen, plan.CrashBefore, plan.CrashAfter}
+	}
+	return append(plan.RequestFaults(), plan.CrashBefore, plan.CrashAfter)
+}
+
+func faultSweep(p target.Profile) []Case {
+	var all []Case
+	for _, call := range sweptCalls(p) {
+		all = append(all, sweepCase(p, call, firstFaults(p, call.operation), (*planBuilder).sweepCall))
+	}
+	if p.Batches {
+		all = append(all, sweepCase(p, sweptCall{operation: model.Deliver}, firstFaults(p, model.Deliver), (*planBuilder).sweepBatch))
+	}
+	return all
+}
+
+// sweepCase breaks the first request of a call. A follow-up breaks the others, once it is known how many there are.
+func sweepCase(p target.Profile, call sweptCall, faults []requestFault, sweep func(*planBuilder, sweptCall, []requestFault)) Case {
+	undisturbed := 0
+	c := Case{Name: faultSweepName, Plan: build(p, plan.Stepped, 2, func(b *planBuilder) {
+		sweep(b, call, faults)
+		b.pruneAll()
+		undisturbed = b.undisturbed
+	})}
+	if p.HasServer {
+		c.FollowUp = func(calls plan.Traffic) *Case {
+			traffic := calls[undisturbed]
+			later := laterFaults(traffic)
+			if len(later) == 0 {
+				return nil
+			}
+			next := sweepCase(p, call, later, sweep)
+			next.FollowUp, next.Places = nil, laterPlaces(call, traffic.Requests)
+			return &next
+		}
+	}
+	return c
+}
+
+// requestFault is a fault at one request of a call, from 1; 0: the fault does not depend on a request. The zero value is
+// no fault.
+type requestFault struct {
+	fault    plan.Fault
+	request  int
+	commands int // of a batch that is cut
+}
+
+// firstFaults lists the faults for the first plan of a call, when the number of its requests is still unknown.
+func firstFaults(p target.Profile, operation model.Kind) []requestFault {
+	var all []requestFault
+	for _, f := range sweptFaults(p) {
+		if !f.AtRequest() {
+			all = append(all, requestFault{fault: f})
+			continue
+		}
+		if all = append(all, requestFault{fault: f, request: 1}); f == plan.RequestLost {
+			all = append(all, requestFault{}) // tells the number of requests
+		}
+	}
+	if operation == model.Deliver && !p.HasServer {
+		for r := range callsOfDelivery {
+			all = append(all, requestFault{fault: plan.CrashWithin, request: r + 1})
+		}
+	}
+	return all
+}
+
+// laterFaults loses each later request of a call and each later reply, and cuts pipelined commands apart. Losing a
+// request is not the same as losing the reply before it: a driver may repeat only the request that it got no answer to.
+func laterFaults(call plan.CallTraffic) []requestFault {
+	var all []requestFault
+	for r := 1; r <= min(call.Requests, maxSweptRequests); r++ {
+		if r > 1 {
+			all = append(all, requestFault{fault: plan.RequestLost, request: r}, requestFault{fault: plan.ReplyLost, request: r})
+		}
+		for commands := 1; commands <= min(call.Cuts, maxSweptCuts); commands++ {
+			all = append(all, requestFault{fault: plan.BatchCut, request: r, commands: commands})
+		}
+	}
+	return all
+}
+
+// sweepCall makes the call once for each fault, on a message of its own. Then the worker may repeat the call, and another
+// worker takes the message over.
+func (b *planBuilder) sweepCall(call sweptCall, faults []requestFault) {
+	b.useMessages(len(faults))
+	b.byKey = call.operation == model.Complete
+	for i, f := range faults {
+		b.key = i + 1
+		b.prepareState(call)
+		b.call(1, call.operation)
+		b.breakLastCall(f)
+		if b.noteUndisturbed(f) {
+			continue
+		}
+		switch {
+		case f.fault == plan.BatchCut:
+			b.add(plan.Step{Worker: 1, Verb: plan.CrashStep})
+		case !f.mayHideLoss():
+			b.call(1, call.operation)
+		}
+		b.takeOver()
+	}
+}
+
+// mayHideLoss reports whether a repeated call would hide that the store answered "ok" to a lost request. The first request
+// is lost in two ways, and the call is repeated after one of them.
+func (f requestFault) mayHideLoss() bool {
+	return f.fault == plan.HalfRequest || f.fault == plan.RequestLost && f.request > 1
+}
+
+// prepareState brings the message into the state in which the call is made.
+func (b *planBuilder) prepareState(call sweptCall) {
+	if call.state == model.Absent && !call.operation.Fenced() {
+		return
+	}
+	b.begin(1)
+	switch {
+	case b.OneCall == model.Deliver && call.state == model.Processing:
+		b.breakLastCall(requestFault{fault: plan.ReplyLost, request: 2}) // the first request has claimed the message
+	case call.state == model.Absent:
+		b.finish(1)
+		b.moveClock(b.Contract.Precision + b.ClockMargin())
+		b.add(plan.Step{Worker: 1, Verb: model.Prune})
+	case call.state == model.Done:
+		b.finish(1)
+	case call.state == model.Dead:
+		b.call(1, model.Bury)
+	}
+	if call.operation == model.Prune && call.state == model.Done {
+		b.moveClock(b.Contract.Precision + b.ClockMargin())
+	}
+}
+
+// breakLastCall adds a fault to the last call.
+func (b *planBuilder) breakLastCall(f requestFault) {
+	b.last().Fault, b.last().Request, b.last().Commands = f.fault, f.request, f.commands
+}
+
+// noteUndisturbed remembers the last call if it has no fault, because its traffic tells how many requests it makes. It
+// returns false if the call has a fault.
+func (b *planBuilder) noteUndisturbed(f requestFault) bool {
+	if f != (requestFault{}) {
+		return false
+	}
+	b.undisturbed = len(b.p.Steps) - 1
+	return true
+}
+
+// takeOver lets another worker try to claim the message before and after the end of the lease, and complete it.
+func (b *planBuilder) takeOver() {
+	b.begin(2)
+	b.endLease()
+	b.begin(2)
+	b.finish(2)
+}
+
+// sweepBatch breaks calls that deliver two messages each. Then the broker delivers all of them again.
+func (b *planBuilder) sweepBatch(_ sweptCall, faults []requestFault) {
+	const size = 2
+	b.useMessages(size * len(faults))
+	for i, f := range faults {
+		for k := range size {
+			b.key = size*i + k + 1
+			b.begin(1)
+			if b.last().Batch = i + 1; k == 0 {
+				b.breakLastCall(f)
+				b.noteUndisturbed(f)
+			}
+		}
+		for k := range size {
+			b.key = size*i + k + 1
+			b.takeOver()
+		}
+	}
+}

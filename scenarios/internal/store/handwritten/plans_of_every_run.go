@@ -1,0 +1,217 @@
+package handwritten
+
+import (
+	"time"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/generate"
+	"github.com/effectonce/effectonce/scenarios/internal/store/target"
+)
+
+// Case is one hand-written plan, or one plan of the fault sweep.
+type Case struct {
+	Name string // as reports print it
+	Plan *plan.Plan
+	// BreaksServer is set if no other plan can run on the server at the same time.
+	BreaksServer bool
+	// Afresh asks for a namespace that no plan has used, because another plan may have the same messages.
+	Afresh bool
+	// FollowUp returns the case that continues this one, once it is known how the calls used their connections. It may be
+	// nil or return nil.
+	FollowUp func(calls plan.Traffic) *Case
+	// Places are the faults that a follow-up of the fault sweep tries, for [FaultCoverage].
+	Places []checker.FaultPlace
+}
+
+// All returns the plans that every run begins with, in this order.
+func All(p target.Profile) []Case {
+	all := append(singlePlans(p), faultSweep(p)...)
+	// The concurrent plan is the last one, because a violation is easier to read if a stepped plan shows it, too.
+	all = append(all, Case{Name: "six consumers at once handle a message once", Plan: build(p, plan.Concurrent, 6, (*planBuilder).sixConcurrentWorkers)})
+	for i := range all {
+		generate.InsertPlanNumber(all[i].Plan, i)
+	}
+	return all
+}
+
+func singlePlans(p target.Profile) []Case {
+	var all []Case
+	add := func(name string, workers int, steps func(*planBuilder)) *Case {
+		all = append(all, Case{Name: name, Plan: build(p, plan.Stepped, workers, steps)})
+		return &all[len(all)-1]
+	}
+	add("a duplicate delivery is handled once", 3, (*planBuilder).duplicateDelivery)
+	if (p.Fences || p.CommitsEffects) && !p.Contract.NoLease && !p.RealTime && p.Contract.MaxAttempts == 0 {
+		// It comes early, because the tokens are still short in a new namespace.
+		add("the first owner stays refused after many takeovers", 2, (*planBuilder).staleTokens)
+	}
+	add("unusual amounts, results and reasons are kept", 2, (*planBuilder).edgeValues)
+	for _, groups := range confusableGroups(p) {
+		add("confusable message ids stay apart, and Prune removes them all", 2, func(b *planBuilder) { b.confusableMessages(groups) })
+	}
+	if p.OneCall == "" && !p.Contract.NoLease {
+		add("a handler that fails twice is tried a third time", 1, (*planBuilder).twoFailures)
+		add("a crash holds the message until its lease ends", 3, (*planBuilder).workerCrash)
+	}
+	if p.OneCall != model.ApplyOnce && !p.Contract.NoLease && !p.RealTime {
+		add("a message is tried again after many failures", 1, (*planBuilder).manyFailures)
+	}
+	_, many := manyMessages(p)
+	add(many, 1, (*planBuilder).manyMessages)
+	if p.HasServer {
+		c := add("another worker acts between the requests of a call", 2, (*planBuilder).countRequests)
+		counted, name := c.Plan, c.Name
+		c.FollowUp = func(calls plan.Traffic) *Case {
+			if next := interleaveRequests(p, func(verb plan.Verb) int { return calls.Most(counted, verb).Requests }); next != nil {
+				return &Case{Name: name, Plan: next}
+			}
+			return nil
+		}
+	}
+	if p.ServerClock && p.OneCall == "" {
+		add("a worker's wrong clock does not change its lease", 3, (*planBuilder).skewedClocks)
+	}
+	if p.Prunes && p.Contract.Retention == model.UntilPruned {
+		add("prune defines the window", 2, (*planBuilder).pruneAroundWindow)
+	}
+	if p.Batches && !p.RealTime {
+		add("one message of a batch is DONE or unfinished, the others are new", 2, (*planBuilder).mixedBatches)
+	}
+	if !p.RealTime {
+		add("a message waits in the broker for longer than the window", 2, (*planBuilder).brokerOutage)
+	}
+	if p.WhyNotTried(plan.ClassServerCrash) == "" {
+		add("acknowledged records survive a crash of the server", 2, (*planBuilder).serverCrash).BreaksServer = true
+	}
+	return all
+}
+
+func (b *planBuilder) duplicateDelivery() {
+	b.begin(1)
+	b.finish(1)
+	b.begin(2)
+	b.begin(3)
+}
+
+// twoFailures lets a handler fail twice. A failed handler keeps its claim until the lease ends.
+func (b *planBuilder) twoFailures() { b.failBeforeSuccess(2) }
+
+func (b *planBuilder) failBeforeSuccess(failures int) {
+	for range failures {
+		b.begin(1)
+		b.endLease()
+	}
+	b.begin(1)
+	b.finish(1)
+	b.begin(1)
+}
+
+const (
+	attemptsBeyondByte = 260
+	failuresOfConsumer = 19
+)
+
+// manyFailures lets a message fail so often that hidden limits show:
+//   - A store may count attempts in one byte.
+//   - A consumer may double its backoff at each failure. If it starts with a second, the backoff is longer than a day
+//     after 17 failures.
+//
+// A consumer gets each redelivery as late as the contract allows. It gets two messages that fail a different number of
+// times, because the backoff of one of them may just have ended.
+func (b *planBuilder) manyFailures() {
+	if b.OneCall == "" {
+		b.failBeforeSuccess(attemptsBeyondByte)
+		return
+	}
+	b.useMessages(2)
+	for key := range b.p.Keys {
+		b.key = key + 1
+		for range failuresOfConsumer + key {
+			b.begin(1)
+			b.interruptDelivery()
+			b.moveClock(b.Contract.Redelivery)
+		}
+		b.begin(1)
+	}
+}
+
+// workerCrash expects that the message is refused until the lease ends, is then claimed as the second attempt, and is
+// never claimed again once it is DONE.
+func (b *planBuilder) workerCrash() {
+	b.begin(1)
+	b.add(plan.Step{Worker: 1, Verb: plan.CrashStep})
+	b.moveClock(b.lease() - max(b.Contract.Precision, b.ClockMargin()))
+	b.begin(2)
+	b.moveClock(max(b.Contract.Precision, 2*b.ClockMargin()))
+	b.begin(2)
+	b.finish(2)
+	for range 3 {
+		b.moveClock(b.lease())
+		b.begin(3)
+	}
+}
+
+// serverCrash expects that claims, DONE records and effects are still there after the crash. The first message is only
+// claimed before it; its claim lasts until the lease ends.
+func (b *planBuilder) serverCrash() {
+	b.useMessages(3)
+	for key := range b.p.Keys {
+		b.key = key + 1
+		b.begin(1)
+		if key > 0 {
+			b.finish(1)
+		}
+	}
+	b.add(plan.Step{Verb: plan.ServerCrashStep})
+	for key := range b.p.Keys {
+		b.key = key + 1
+		b.begin(2)
+	}
+	if b.OneCall != "" {
+		return
+	}
+	b.key = 1
+	b.endLease()
+	b.begin(2)
+	b.finish(2)
+	b.begin(1)
+}
+
+// skewedClocks lets workers claim with clocks that are an hour wrong. The server's clock decides, so their leases last as
+// long as any other.
+func (b *planBuilder) skewedClocks() {
+	b.useMessages(2)
+	for i, skew := range []time.Duration{time.Hour, -time.Hour} {
+		b.key = i + 1
+		b.add(plan.Step{Worker: 1, Verb: plan.SkewStep, By: skew})
+		b.add(plan.Step{Worker: 2, Verb: plan.SkewStep, By: -skew})
+		b.begin(1)
+		b.begin(2)
+		b.begin(3)
+		b.moveClock(b.lease() + 2*b.ClockMargin())
+		b.begin(3)
+		b.begin(2)
+		b.finish(3)
+		b.begin(1)
+	}
+}
+
+// pruneAroundWindow prunes right before and right after the end of the window. The window starts at the completion, so a
+// store that counts from the claim forgets the message too early.
+func (b *planBuilder) pruneAroundWindow() {
+	window := b.Contract.Window
+	if b.RealTime { // a plan cannot wait for days, so it prunes as if the window was over
+		window = 0
+	}
+	b.begin(1)
+	b.moveClock(b.ShortWhile())
+	b.finish(1)
+	b.moveClock(window + b.ClockMargin())
+	b.add(plan.Step{Worker: 2, Verb: model.Prune, By: -window - 2*b.ClockMargin()})
+	b.begin(2)
+	b.moveClock(max(b.Contract.Precision, b.ClockMargin()))
+	b.add(plan.Step{Worker: 2, Verb: model.Prune, By: -window})
+	b.begin(2)
+}

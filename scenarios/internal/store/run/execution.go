@@ -1,0 +1,147 @@
+package run
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
+	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
+)
+
+// Execution is one run of one plan.
+type Execution struct {
+	Sandbox *sandbox.Sandbox
+	Plan    *plan.Plan
+	Clock   worker.Clock
+	Workers []worker.Worker
+	Log     Log
+
+	// Traffic is how the undisturbed calls used their connections. Only a stepped run fills it in.
+	Traffic plan.Traffic
+
+	// The chaos tier sets these. Disturbed reports whether a fault of the environment may delay or break any call; while
+	// SettleLater is set, unknown outcomes stay open until the environment is healthy again; OnCall is told of each call.
+	Disturbed   func() bool
+	SettleLater bool
+	OnCall      func()
+
+	time        atomic.Int64 // the plan's, in ns since the epoch
+	handles     int          // opened so far
+	reconnected []bool       // by worker: a fault ended its connection, so that the new one needs a warm-up
+	barriers    []*barrier   // by worker: for its next call
+	hung        bool         // a worker was given up
+	current     int          // stepped tier: the step that runs
+	next        int          // stepped tier: the step after it
+}
+
+// New prepares the sandbox and the run of a plan.
+func New(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan) (*Execution, error) {
+	if err := b.Prepare(ctx, p.Tier); err != nil {
+		return nil, err
+	}
+	p = b.WithUnusedIDs(p).WithDeliveryNumbers()
+	x := &Execution{Sandbox: b, Plan: p, Clock: b.NewClock()}
+	x.Workers = worker.NewTeam(p, &x.Clock, p.Tier == plan.Stepped)
+	x.reconnected, x.barriers = make([]bool, len(p.Zones)), make([]*barrier, len(p.Zones))
+	x.Log.pending = make([]pending, len(p.Zones))
+	x.Log.notes = make([]Note, 0, len(p.Steps))
+	x.Log.history = model.History{
+		Store: b.Target.Name, Scenario: string(p.Tier), Epoch: model.InstantOf(x.Clock.Epoch), Contract: b.Target.Contract, Zones: p.Zones,
+		Operations: make([]model.Operation, 0, len(p.Steps)),
+	}
+	return x, nil
+}
+
+// Now is the plan's time since the epoch.
+func (x *Execution) Now() time.Duration { return time.Duration(x.time.Load()) }
+
+func (x *Execution) disturbed() bool { return x.Disturbed != nil && x.Disturbed() }
+
+// Hung reports whether a worker was given up.
+func (x *Execution) Hung() bool { return x.hung }
+
+// Open gives a worker its handle, if it has none, and numbers the handle. cold skips the warm-up.
+func (x *Execution) Open(ctx context.Context, w *worker.Worker, cold bool) error {
+	open := x.Sandbox.Open
+	if cold && x.Sandbox.Handle(w.Number) == nil {
+		open = x.Sandbox.OpenCold
+	}
+	h, err := open(ctx, w)
+	if err != nil {
+		return err
+	}
+	if w.HandleNumber == 0 {
+		x.handles++
+		w.HandleNumber = x.handles
+		h.StartPlan(x.Plan, w, x.Sandbox.Server.Advanced())
+	}
+	x.Log.Do(func(history *model.History, _ []Note) {
+		if history.Capabilities == nil {
+			history.Capabilities = x.Sandbox.Target.OptionalOperations(&h.Capabilities)
+		}
+	})
+	return nil
+}
+
+// Crash takes a worker away: its handle and all that it remembers.
+func (x *Execution) Crash(w *worker.Worker) error {
+	err := x.Sandbox.Crash(w.Number)
+	w.Crash()
+	return err
+}
+
+// Advance moves the plan's time, and the server's clock with it. Where nothing but waiting moves that clock, it waits.
+func (x *Execution) Advance(ctx context.Context, by time.Duration) error {
+	x.time.Add(int64(by))
+	t := x.Sandbox.Target
+	switch {
+	case !x.Clock.Server && t.Advance == nil, by == 0:
+		return nil
+	case by < 0 && x.Clock.Server:
+		return fmt.Errorf("scenarios: %s: the plan sets the server's clock back by %v, which is impossible", t.Name, -by)
+	case by < 0:
+		return nil
+	case t.Advance != nil:
+		return x.Sandbox.Advance(ctx, by)
+	}
+	// The plan's own time has to pass. This is not a guess at when something else is ready.
+	wait := time.NewTimer(x.Now() - x.Clock.Elapsed())
+	defer wait.Stop()
+	select {
+	case <-wait.C:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// WarmUpReconnected warms up the connections that faults have ended. No other worker may prune meanwhile, because its
+// Prune would count the records of the warm-up.
+func (x *Execution) WarmUpReconnected(ctx context.Context) {
+	for i, needed := range x.reconnected {
+		if x.reconnected[i] = false; needed && x.Sandbox.Handle(i+1) != nil {
+			x.Sandbox.WarmUp(ctx, i+1)
+		}
+	}
+}
+
+// AddPlanToPanic lets a panic of the store go on and adds the plan, because nothing else would show it. It is deferred.
+func (x *Execution) AddPlanToPanic() {
+	if p := recover(); p != nil {
+		panic(fmt.Sprintf("%v\n\nscenarios: %s: while this plan ran: EFFECTONCE_PLAN='%s'", p, x.Sandbox.Target.Name, x.Plan.OneLine()))
+	}
+}
+
+// explainCrash adds the plan to the error of a worker process that crashed by itself.
+func (x *Execution) explainCrash(err error) error {
+	var crash *worker.CrashError
+	if !errors.As(err, &crash) {
+		return err
+	}
+	return fmt.Errorf("scenarios: %s: while this plan ran: EFFECTONCE_WORKERS=process EFFECTONCE_PLAN='%s': %w", x.Sandbox.Target.Name, x.Plan.OneLine(), err)
+}

@@ -1,0 +1,87 @@
+package run
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/effectonce/effectonce/chaos/proxy"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
+)
+
+// armed is a fault that waits in a worker's proxy for one request of one call. A nil *armed is no fault.
+type armed struct {
+	fault  *proxy.ArmedFault
+	proxy  *proxy.Proxy
+	before int // requests that the worker had made
+}
+
+// fired is what the proxy knows after a call with a fault.
+type fired struct {
+	fired           bool
+	detail          string // what the proxy saw, for people
+	unknownProtocol bool
+	over            bool // nothing of the call can take effect any more
+	notExecuted     bool // the server executed nothing of it
+}
+
+// arm prepares the fault that a step asks for.
+func (x *Execution) arm(s *plan.Step) (*armed, error) {
+	if !s.Fault.AtRequest() || x.Sandbox.Target.Upstream == "" {
+		return nil, nil
+	}
+	p := x.Sandbox.Proxy(s.Worker)
+	before := p.Requests()
+	f, err := p.Arm(proxy.Fault{Kind: proxy.Kind(s.Fault), Request: max(s.Request, 1), Commands: s.Commands})
+	if err != nil {
+		return nil, fmt.Errorf("scenarios: %s: %w", x.Sandbox.Target.Name, err)
+	}
+	return &armed{f, p, before}, nil
+}
+
+// settle disarms the fault. If it fired, settle waits until the server has ended the connection, because until then an
+// open transaction holds its locks.
+func (a *armed) settle(ctx context.Context) fired {
+	if a == nil {
+		return fired{}
+	}
+	state := a.fault.Disarm()
+	if !state.Fired {
+		return fired{}
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout.OfConnectionEnd)
+	defer cancel()
+	select {
+	case <-a.fault.Over():
+		state = a.fault.State()
+	case <-ctx.Done():
+	}
+	f := fired{fired: true, detail: state.String(), unknownProtocol: state.Protocol == proxy.UnknownProtocol}
+	if outcome := state.Outcome(); outcome == proxy.NotExecuted || outcome == proxy.Executed || outcome == proxy.Closed {
+		f.over = a.proxy.Unanswered() == 0
+		// If the call made several requests, earlier ones may have been executed, or later ones that the driver made instead.
+		f.notExecuted = f.over && outcome == proxy.NotExecuted && a.proxy.Requests()-a.before == 1
+	}
+	return f
+}
+
+// traffic counts a worker's requests so far.
+type traffic struct{ requests, cuts int }
+
+func (x *Execution) traffic(w *worker.Worker) (t traffic) {
+	if p := x.Sandbox.Proxy(w.Number); p != nil {
+		t.requests, t.cuts = p.Requests(), p.Cuts()
+	}
+	return t
+}
+
+// learnTraffic notes how an undisturbed call used its connection. at is its step of the plan.
+func (x *Execution) learnTraffic(at int, before, after traffic) {
+	if x.Traffic != nil {
+		x.Traffic[at] = plan.CallTraffic{Requests: after.requests - before.requests, Cuts: after.cuts - before.cuts}
+	}
+}
+
+var errNotSettled = errors.New("run: the harness has no Settled")

@@ -1,0 +1,119 @@
+package run
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+)
+
+// Result is what came of one run.
+type Result struct {
+	History     *model.History
+	Steps       []int // by operation: its step of the plan, or -1
+	ClockWasSet bool  // somebody set the machine's clock during a run that depends on it
+	Traffic     plan.Traffic
+	Chaos       ChaosResult
+}
+
+// ChaosResult is what a run of the chaos tier adds.
+type ChaosResult struct {
+	Trace       []plan.Step        // what was done, as steps of a stepped plan
+	Fired       map[plan.Fault]int // how often each fault changed something
+	Outstanding int                // deliveries that were still due at the end
+	Dead        map[int]bool       // by key: messages that ended as dead letters
+	Reversed    int                // duplicate effects that were taken back
+}
+
+// Finish reads the effects and returns the result. After a hung call it leaves the sandbox to that call.
+func (x *Execution) Finish(ctx context.Context) (*Result, error) {
+	r := &Result{Traffic: x.Traffic, ClockWasSet: x.Clock.WasSet(x.Sandbox.Target.Contract.WithDefaults().ClockError)}
+	if x.hung {
+		x.Sandbox.Abandon()
+	} else if err := x.readEffects(ctx); err != nil {
+		return nil, err
+	}
+	if x.Plan.Tier != plan.Stepped {
+		x.countOverlaps()
+	}
+	x.Log.Do(func(h *model.History, notes []Note) {
+		history := *h
+		if x.hung { // the rest of the run may still write
+			history.Operations, history.Faults, history.Situations = slices.Clone(h.Operations), slices.Clone(h.Faults), slices.Clone(h.Situations)
+		}
+		r.History, r.Steps = &history, make([]int, len(notes))
+		for i := range notes {
+			r.Steps[i] = notes[i].Step
+		}
+		for i := range h.Operations {
+			if isOpen(&h.Operations[i]) {
+				x.Sandbox.Discard() // it may still take effect, and no other plan may meet that
+			}
+		}
+	})
+	return r, nil
+}
+
+// readEffects adds the effects of this plan's messages to the history.
+func (x *Execution) readEffects(ctx context.Context) error {
+	committed := false
+	for i := range x.Log.history.Operations {
+		committed = committed || x.Log.history.Operations[i].Effect.ID != ""
+	}
+	if !committed || !x.Sandbox.CountsEffects() {
+		return nil
+	}
+	found, err := x.Sandbox.ReadEffects(ctx)
+	if err != nil {
+		return err
+	}
+	ours := make(map[model.Key]bool, len(x.Plan.Keys))
+	for _, k := range x.Plan.Keys {
+		ours[k] = true
+	}
+	h := &x.Log.history
+	h.LedgerRead = x.Log.Next()
+	for _, a := range found {
+		if key := (model.Key{Consumer: a.Consumer, ID: a.MessageID}); ours[key] {
+			h.Effects = append(h.Effects, model.EffectRow{Key: key, Effect: a.Effect})
+		}
+	}
+	return nil
+}
+
+// Judge decides what the history shows. If the machine's clock was set, what looks wrong may be right; if deliveries are
+// left, what looks right may be wrong.
+func (r *Result) Judge(by *checker.Judge) checker.Judgement {
+	j := by.Judge(r.History)
+	if j.Verdict == checker.Violated && r.ClockWasSet {
+		j.Verdict, j.Reason = checker.Undecided, nil
+		j.Limit = "the machine's clock was set while a plan ran on the server's clock; run it again"
+	}
+	if j.Verdict == checker.Pass && r.Chaos.Outstanding > 0 {
+		j.Verdict = checker.Undecided
+		j.Limit = fmt.Sprintf("%d deliveries were still due after every fault was repaired", r.Chaos.Outstanding)
+	}
+	return j
+}
+
+// Overlapped is the situation of two concurrent calls on one key.
+const Overlapped = "two calls on one key overlapped"
+
+// countOverlaps counts the pairs of calls on one key that were open at the same time.
+func (x *Execution) countOverlaps() {
+	pairs := 0
+	ops := x.Log.history.Operations
+	for i := range ops {
+		for k := i + 1; k < len(ops) && (ops[i].Return == 0 || ops[k].Call < ops[i].Return); k++ {
+			if ops[i].Kind.Keyed() && ops[i].Key == ops[k].Key {
+				pairs++
+			}
+		}
+	}
+	for range pairs {
+		x.Log.Reach(Overlapped)
+	}
+}

@@ -1,0 +1,128 @@
+package run
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
+)
+
+// Stepped runs a plan one operation at a time.
+func (x *Execution) Stepped(ctx context.Context) (*Result, error) {
+	x.Traffic = make(plan.Traffic, len(x.Plan.Steps))
+	x.Sandbox.WarmOnly(x.callsBrokenFirst)
+	finished := make(chan error, 1)
+	go goexit.Run(ctx, func() (err error) {
+		defer x.AddPlanToPanic()
+		for err == nil && x.next < len(x.Plan.Steps) {
+			err = x.takeStep(ctx)
+		}
+		return err
+	}, func(err error) { finished <- err })
+	watch := time.NewTicker(WatchEvery)
+	defer watch.Stop()
+	for {
+		select {
+		case err := <-finished:
+			if err != nil {
+				return nil, err
+			}
+			return x.Finish(ctx)
+		case <-watch.C:
+		}
+		for i := range x.Workers {
+			if hangs, err := x.Hangs(ctx, i+1); err != nil {
+				x.Sandbox.Abandon()
+				return nil, err
+			} else if hangs {
+				return x.Finish(ctx)
+			}
+		}
+	}
+}
+
+// callsBrokenFirst lists the calls of a worker that the rest of the plan breaks, or holds, at a request the first time
+// that it makes them. A call that was made undisturbed before needs no warm-up.
+func (x *Execution) callsBrokenFirst(number int) []model.Kind {
+	var broken []model.Kind
+	made := map[model.Kind]bool{}
+	for i := x.current; i < len(x.Plan.Steps); i++ {
+		s := &x.Plan.Steps[i]
+		if s.Worker != number || made[s.Verb] {
+			continue
+		}
+		if s.Verb == plan.CrashStep {
+			break // the next handle has a warm-up of its own
+		}
+		if made[s.Verb] = !s.Cancelled; s.Fault.AtRequest() || s.Held > 0 {
+			broken = append(broken, s.Verb)
+		}
+		if s.Fault.CrashesWorker() {
+			break
+		}
+	}
+	return broken
+}
+
+// takeStep takes the next step, or the steps of one batch.
+func (x *Execution) takeStep(ctx context.Context) error {
+	at := x.next
+	n := x.Plan.BatchSize(at)
+	x.current, x.next = at, at+n
+	s := &x.Plan.Steps[at]
+	if !s.IsCall() {
+		return x.betweenCalls(ctx, s)
+	}
+	w := &x.Workers[s.Worker-1]
+	if s.Verb == model.External {
+		return x.externalStep(ctx, w, s, at)
+	}
+	if err := x.Open(ctx, w, false); err != nil {
+		return err
+	}
+	called, err := x.Call(ctx, w, x.Plan.Steps[at:at+n], at)
+	if err == nil && called.Operations != nil && s.Fault.CrashesWorker() {
+		err = x.Crash(w)
+	}
+	if errors.Is(err, ErrGivenUp) {
+		return err
+	}
+	x.current = x.next // a warm-up concerns the rest of the plan only
+	x.WarmUpReconnected(ctx)
+	return err
+}
+
+// betweenCalls takes a step that is not a call.
+func (x *Execution) betweenCalls(ctx context.Context, s *plan.Step) error {
+	switch s.Verb {
+	case plan.ClockStep:
+		err := x.Advance(ctx, s.By)
+		for i := range x.Workers {
+			x.Workers[i].Time = x.Now()
+		}
+		return err
+	case plan.SkewStep:
+		x.Workers[s.Worker-1].Skew = s.By
+	case plan.CrashStep:
+		return x.Crash(&x.Workers[s.Worker-1])
+	case plan.ServerCrashStep:
+		return x.crashServer(ctx)
+	}
+	return nil
+}
+
+// externalStep requests an external effect. A worker that has not opened its store has no reason to.
+func (x *Execution) externalStep(ctx context.Context, w *worker.Worker, s *plan.Step, at int) error {
+	if w.HandleNumber == 0 {
+		return nil
+	}
+	if err := x.Sandbox.OpenExternal(ctx); err != nil {
+		return err
+	}
+	_, err := x.External(ctx, w, s, at)
+	return errors.Join(err, ctx.Err())
+}

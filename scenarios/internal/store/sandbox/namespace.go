@@ -1,0 +1,67 @@
+package sandbox
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+)
+
+type namespace struct {
+	name      string // empty: none is open
+	plans     int    // that ran in it
+	passed    []*plan.Plan
+	discarded bool
+}
+
+// maxPlans bounds the plans of a namespace, because its effects and its claims that nobody finishes only grow.
+const maxPlans = 100
+
+func (n *namespace) usable() bool { return n.name != "" && !n.discarded && n.plans < maxPlans }
+
+// Namespace is the name of the open namespace.
+func (b *Sandbox) Namespace() string { return b.namespace.name }
+
+// Passed lists the plans that passed in this namespace.
+func (b *Sandbox) Passed() []*plan.Plan { return b.namespace.passed }
+
+// AddPassed notes a plan that passed.
+func (b *Sandbox) AddPassed(p *plan.Plan) { b.namespace.passed = append(b.namespace.passed, p) }
+
+func (b *Sandbox) openNamespace(ctx context.Context) error {
+	name := b.Server.newName()
+	if b.Target.Prepare != nil {
+		if err := b.CallHarness(ctx, func(ctx context.Context) error { return b.Target.Prepare(ctx, name) }); err != nil {
+			return fmt.Errorf("scenarios: %s: prepare namespace: %w", b.Target.Name, err)
+		}
+	}
+	b.namespace = namespace{name: name, plans: 1}
+	return nil
+}
+
+func (b *Sandbox) closeNamespace(ctx context.Context) error {
+	err := b.CloseHandles(ctx)
+	b.external.close()
+	defer b.closeCrashed(ctx)
+	name := b.namespace.name
+	b.namespace.name = ""
+	if name == "" || b.Target.Drop == nil {
+		return err
+	}
+	if dropping := b.CallHarness(ctx, func(ctx context.Context) error { return b.Target.Drop(ctx, name) }); dropping != nil {
+		return errors.Join(err, fmt.Errorf("scenarios: %s: drop namespace: %w", b.Target.Name, dropping))
+	}
+	return err
+}
+
+// pruneAll removes every DONE record. It reports false if the namespace cannot be used again.
+func (b *Sandbox) pruneAll(ctx context.Context) bool {
+	for _, h := range b.handles.open {
+		if h != nil && h.Pruner != nil {
+			clock := b.NewClock()
+			return h.PruneAll(ctx, clock.Epoch)
+		}
+	}
+	return true
+}

@@ -1,0 +1,93 @@
+package tally
+
+import (
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/run"
+	"github.com/effectonce/effectonce/scenarios/internal/store/target"
+)
+
+// cellID is a place in the guarantee matrix.
+type cellID struct {
+	mode  plan.EffectMode
+	class plan.FaultClass
+}
+
+func (t *Tally) cell(at cellID) *checker.MatrixCell {
+	c := t.matrix[at]
+	if c == nil {
+		c = &checker.MatrixCell{EffectMode: string(at.mode), FaultClass: string(at.class)}
+		t.matrix[at] = c
+	}
+	return c
+}
+
+// AddToMatrix counts what became of the messages, by effect mode.
+func (t *Tally) AddToMatrix(p *plan.Plan, r *run.Result, j *checker.Judgement) {
+	fired := 0
+	for _, n := range r.Chaos.Fired {
+		fired += n
+	}
+	counted := map[plan.EffectMode]bool{}
+	for i, k := range p.Keys {
+		mode := p.Chaos.EffectModes[i]
+		c := t.cell(cellID{mode, p.Chaos.Class})
+		if !counted[mode] {
+			counted[mode] = true
+			c.Plans++
+			c.Faults += fired
+		}
+		e := j.ByKey[k]
+		if mode.Guard() != "" && r.Chaos.Reversed > 0 {
+			c.Reversed += e.Extra
+		}
+		c.Messages++
+		c.Extra += e.Extra
+		switch {
+		case e.Once+e.More == 0 && r.Chaos.Dead[i+1]:
+			c.Dead++
+		case e.Once+e.More == 0:
+			c.Lost++
+		case e.More > 0:
+			c.Repeated++
+		default:
+			c.Once++
+		}
+	}
+}
+
+// HasTried reports whether a plan of the fault class ran.
+func (t *Tally) HasTried(class plan.FaultClass) bool {
+	for at := range t.matrix {
+		if at.class == class {
+			return true
+		}
+	}
+	return false
+}
+
+// Matrix lists all cells of the wanted classes, including those that could not be tried, with the reason.
+func (t *Tally) Matrix(profile target.Profile, wanted func(plan.FaultClass) bool) checker.Matrix {
+	var m checker.Matrix
+	for _, class := range plan.FaultClasses() {
+		if !wanted(class) {
+			continue
+		}
+		for _, mode := range profile.EffectModes() {
+			c := checker.MatrixCell{EffectMode: string(mode), FaultClass: string(class)}
+			if tried := t.matrix[cellID{mode, class}]; tried != nil {
+				c = *tried
+			}
+			c.NotTried = profile.WhyNotTried(class)
+			if c.NotTried == "" && c.Plans == 0 {
+				c.NotTried = "no time"
+			}
+			if c.NotTried == "" && c.Faults == 0 && class != plan.ClassNone {
+				c.NotTried = "the faults changed nothing"
+			}
+			c.Guaranteed = profile.GuaranteesOnce(mode, class)
+			m = append(m, c)
+		}
+	}
+	return m
+}

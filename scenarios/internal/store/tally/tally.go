@@ -1,0 +1,120 @@
+// Package tally counts what the plans of a run showed.
+package tally
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/run"
+)
+
+// Tally adds up what many plans showed.
+type Tally struct {
+	Counts    checker.Counts
+	Effects   checker.Effects
+	FaultsMet map[checker.FaultPlace]int
+
+	distinct map[uint64]bool // hashes of the random plans
+	// Situations that random plans reached, by plans: those that the model knows, and those of the run itself.
+	reached      map[model.Situations]int
+	reachedByRun map[string]int
+	matrix       map[cellID]*checker.MatrixCell
+}
+
+// New returns an empty tally.
+func New() Tally {
+	return Tally{
+		FaultsMet: map[checker.FaultPlace]int{}, distinct: map[uint64]bool{}, reached: map[model.Situations]int{},
+		reachedByRun: map[string]int{}, matrix: map[cellID]*checker.MatrixCell{},
+	}
+}
+
+// AddRandom counts a random plan.
+func (t *Tally) AddRandom(p *plan.Plan, h *model.History, j *checker.Judgement) {
+	t.distinct[p.Hash()] = true
+	t.reached[j.Situations]++
+	for _, m := range h.Situations {
+		t.reachedByRun[m.Name]++
+	}
+	t.AddHandwritten(h, j)
+}
+
+// AddHandwritten counts a hand-written plan. Its situations do not count, because their bounds are about random plans and a
+// hand-written plan always reaches the same ones.
+func (t *Tally) AddHandwritten(h *model.History, j *checker.Judgement) {
+	t.Counts.Add(j.Counts)
+	t.Effects.Add(j.Effects)
+	for _, p := range j.FaultPlaces {
+		t.FaultsMet[p]++
+	}
+	for _, m := range h.Situations {
+		if m.Name == run.Overlapped {
+			t.Counts.Overlaps += m.Count
+		}
+	}
+}
+
+// AddChaos counts a plan of the chaos tier.
+func (t *Tally) AddChaos(p *plan.Plan, r *run.Result, j *checker.Judgement) {
+	t.distinct[p.Hash()] = true
+	t.Counts.Add(j.Counts)
+	t.AddToMatrix(p, r, j)
+}
+
+// Add adds another tally of the same run.
+func (t *Tally) Add(u *Tally) {
+	for h := range u.distinct {
+		t.distinct[h] = true
+	}
+	t.Counts.Add(u.Counts)
+	t.Effects.Add(u.Effects)
+	addAll(t.reached, u.reached)
+	addAll(t.reachedByRun, u.reachedByRun)
+	addAll(t.FaultsMet, u.FaultsMet)
+	for at, c := range u.matrix {
+		t.cell(at).Add(*c)
+	}
+}
+
+func addAll[K comparable](to, from map[K]int) {
+	for k, n := range from {
+		to[k] += n
+	}
+}
+
+// Distinct is how many different random plans ran.
+func (t *Tally) Distinct() int { return len(t.distinct) }
+
+// Bounds says how rare violations are in the plans that reached each of these situations.
+func (t *Tally) Bounds(situations []string) (all []checker.Bound) {
+	reached := t.PlansBySituation()
+	for _, name := range situations {
+		if n := reached[name]; n > 0 { // the same plan may have been drawn twice, which is no more evidence
+			all = append(all, checker.BoundOf(name, min(n, t.Distinct())))
+		}
+	}
+	return all
+}
+
+// FillShard adds to a report what the gate needs to add up all shards.
+func (t *Tally) FillShard(r *checker.Report) {
+	r.PlanHashes = slices.Sorted(maps.Keys(t.distinct))
+	if r.Coverage != nil {
+		r.Coverage.Hit = slices.SortedFunc(maps.Keys(t.FaultsMet), checker.FaultPlace.Compare)
+	}
+}
+
+// PlansBySituation counts the random plans that reached each situation.
+func (t *Tally) PlansBySituation() map[string]int {
+	plans := map[string]int{}
+	for situations, n := range t.reached {
+		for _, name := range situations.Names() {
+			plans[name] += n
+		}
+	}
+	addAll(plans, t.reachedByRun)
+	return plans
+}

@@ -1,0 +1,36 @@
+package target
+
+import (
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+)
+
+// EffectModes lists the ways in which a message can have its effect with this target. In the first one, the store alone
+// prevents a second effect.
+func (p Profile) EffectModes() []plan.EffectMode {
+	switch p.OneCall {
+	case model.Deliver:
+		return []plan.EffectMode{plan.ByConsumer}
+	case model.ApplyOnce:
+		return []plan.EffectMode{plan.InInbox}
+	}
+	var all []plan.EffectMode
+	if p.CommitsEffects {
+		all = append(all, plan.Committed)
+	}
+	for _, g := range model.Guards() {
+		all = append(all, plan.EffectMode(g))
+	}
+	return all
+}
+
+// GuaranteesOnce reports whether an effect mode guarantees exactly one effect for each message under a class of faults.
+func (p Profile) GuaranteesOnce(mode plan.EffectMode, class plan.FaultClass) bool {
+	switch mode {
+	case plan.Committed, plan.InInbox, plan.ByConsumer:
+		return !p.Contract.LosesOnCrash || class != plan.ClassServerCrash && class != plan.ClassServerRestart && class != plan.ClassFailover
+	case plan.AtMostOnce, plan.AtLeastOnce, plan.EffectMode(model.Unguarded), plan.EffectMode(model.FencingToken):
+		return false
+	}
+	return true
+}

@@ -1,0 +1,44 @@
+package target
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+)
+
+// longWaits is how many times the longest wait of a random plan a plan from elsewhere may wait in real time.
+const longWaits = 10
+
+// Misfit finds a line of a plan that makes no sense with this target, and says why. Such a step would be skipped, and the plan
+// would pass, or it would wait for days. The line is empty if the plan can run.
+func (p Profile) Misfit(of *plan.Plan) (line, why string) {
+	if of.Tier == plan.Handler || of.Tier == plan.Loop {
+		return "tier " + string(of.Tier), "this test has a store"
+	}
+	if of.Chaos != nil {
+		for i, mode := range of.Chaos.EffectModes {
+			if !slices.Contains(p.EffectModes(), mode) {
+				return fmt.Sprintf("effect k%d %s", i+1, mode), "the store has no such effect"
+			}
+		}
+	}
+	now := time.Duration(0)
+	for i := range of.Steps {
+		s := &of.Steps[i]
+		if s.Verb == plan.ClockStep {
+			now += s.By
+		}
+		switch {
+		case s.IsCall() && s.Verb != model.External && !slices.Contains(p.Operations, s.Verb):
+			return s.Line(), "the store has no such operation"
+		case s.Verb == plan.ClockStep && s.By < 0 && p.ServerClock:
+			return s.Line(), "the server's clock cannot go back"
+		case p.RealTime && now > longWaits*p.MaxWait():
+			return s.Line(), fmt.Sprintf("the test would wait for %v, because the server's clock decides", now)
+		}
+	}
+	return "", ""
+}

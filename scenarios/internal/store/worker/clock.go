@@ -1,0 +1,70 @@
+package worker
+
+import (
+	"time"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/target"
+)
+
+// Clock tells the time of one run of a plan.
+//
+// If callers pass the time, it is the plan's own. If the server's clock decides, a clock step advances the server's
+// clock, or waits for as long. The server then reads its clock at an instant that is only known to lie between the
+// call and the return of an operation.
+type Clock struct {
+	Epoch time.Time
+	// Server says that the server's clock decides, RealTime that nothing but waiting moves it.
+	Server, RealTime bool
+	started          time.Time // with a monotonic reading
+}
+
+// NewClock starts a run's clock. advanced is how far the server's clock was moved before.
+func NewClock(t target.Target, advanced time.Duration) Clock {
+	c := Clock{Epoch: plan.Epoch, started: time.Now(), Server: t.Contract.Clock == model.ServerClock}
+	if c.Server {
+		c.RealTime = t.RealTime()
+		c.Epoch = c.started.Round(0).UTC().Add(advanced)
+	}
+	return c
+}
+
+// Elapsed is the real time since the run began.
+func (c *Clock) Elapsed() time.Duration { return time.Since(c.started) }
+
+// now is how far the time has come when the plan's time is planned.
+func (c *Clock) now(planned time.Duration) time.Duration {
+	if c.RealTime {
+		return c.Elapsed()
+	}
+	return planned
+}
+
+// AtCall is the server's time at a call, or slightly before it.
+func (c *Clock) AtCall(planned time.Duration) model.Instant {
+	if !c.Server {
+		return model.NoInstant
+	}
+	return model.InstantOf(c.Epoch.Add(c.now(planned)))
+}
+
+// AtReturn is the server's time at a return, or slightly after it. A server's clock that can be advanced may also run
+// on by itself.
+func (c *Clock) AtReturn(planned time.Duration) model.Instant {
+	if !c.Server {
+		return model.NoInstant
+	}
+	if !c.RealTime {
+		planned += c.Elapsed()
+	}
+	return model.InstantOf(c.Epoch.Add(c.now(planned)))
+}
+
+// WasSet reports whether somebody set the machine's clock by more than tolerance during the run. Comparing such a clock
+// with the time that really passed would accuse a correct store.
+func (c *Clock) WasSet(tolerance time.Duration) bool {
+	now := time.Now()
+	difference := now.Round(0).Sub(c.started.Round(0)) - now.Sub(c.started)
+	return c.Server && difference.Abs() > tolerance
+}

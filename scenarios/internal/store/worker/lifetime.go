@@ -1,0 +1,44 @@
+package worker
+
+import (
+	"context"
+	"sync/atomic"
+
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+)
+
+// lifetime is a worker's Env.Alive. It can end when the store asks for the k-th time whether it has ended. This is how
+// a plan crashes an in-process consumer between two steps of its work, where no connection could be cut.
+type lifetime struct {
+	context.Context
+	end      context.CancelFunc
+	asksLeft atomic.Int64 // until it ends by itself; 0: it does not
+	asked    *atomic.Bool // set when somebody asks; nil: not needed
+}
+
+func newLifetime(asked *atomic.Bool) *lifetime {
+	l := &lifetime{asked: asked}
+	l.Context, l.end = context.WithCancel(context.Background())
+	return l
+}
+
+// Err implements context.Context and counts the calls. Contexts derived from this one ask without being counted.
+func (l *lifetime) Err() error {
+	if l.asked != nil {
+		l.asked.Store(true)
+	}
+	if l.asksLeft.Load() > 0 && l.asksLeft.Add(-1) == 0 {
+		l.end()
+	}
+	return l.Context.Err()
+}
+
+// endWithin makes the lifetime end in the middle of the next call if the step's fault says so.
+func (l *lifetime) endWithin(s *plan.Step) {
+	if s.Fault == plan.CrashWithin {
+		l.asksLeft.Store(int64(max(s.Request, 1)))
+	}
+}
+
+// keep takes endWithin back after the call, because the consumer may have asked less often.
+func (l *lifetime) keep() { l.asksLeft.Store(0) }

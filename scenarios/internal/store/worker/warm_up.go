@@ -1,0 +1,125 @@
+package worker
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+)
+
+// The messages of a warm-up are older than any instant of a plan, so that a plan's Prune and the warm-up's Prune do not
+// meet each other's records.
+const (
+	warmUpConsumer = "effectonce warm-up"
+	warmUpAge      = 1000 * 24 * time.Hour
+)
+
+// WarmUp makes each of the calls once, on messages of its own. Some stores connect, prepare a statement or load a script
+// in their first call. Without a warm-up, the k-th request of a call would be another one on a new handle, and a plan
+// would not fail again in the same way.
+//
+// The answers do not matter here. number makes the message ids unique.
+func (h *Handle) WarmUp(ctx context.Context, number int, needed func(model.Kind) bool) {
+	ctx, cancel := context.WithTimeout(ctx, timeout.OfCall)
+	defer cancel()
+	if h.process != nil {
+		h.process.warmUp(ctx, number)
+		return
+	}
+	now := plan.Epoch.Add(-warmUpAge)
+	old := now.Add(time.Hour)
+	if h.target.Contract.Clock == model.ServerClock {
+		old = time.Unix(0, 0).Add(24 * time.Hour) // the records carry the server's time and are as young as the plan's
+	}
+	switch id := fmt.Sprintf("w%d %d", h.worker, number); {
+	case h.Store == nil && h.prunesWarmUps():
+	case h.Inbox != nil:
+		_, _ = h.Inbox.ApplyOnce(ctx, warmUpConsumer, id, now, warmUpEffect(id))
+	case h.Consumer != nil:
+		_ = h.deliverWarmUp(ctx, id, now)
+	default:
+		h.warmUpStore(ctx, id, now, needed)
+	}
+	if h.Reader != nil && needed(model.Lookup) {
+		_, _, _ = h.Reader.Lookup(ctx, warmUpConsumer, "w")
+	}
+	for range warmUpPrunes {
+		if h.Pruner == nil {
+			return
+		}
+		if n, err := h.Pruner.Prune(ctx, old); n == 0 && err == nil || ctx.Err() != nil {
+			return // the plan's own Prune would count what is left
+		}
+	}
+}
+
+// warmUpPrunes is enough for a store whose Prune removes few records at a time, or sometimes fails.
+const warmUpPrunes = 10
+
+// Ping makes one call on a message of its own and returns its error. number makes the message id unique.
+func (h *Handle) Ping(ctx context.Context, number int) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout.OfCall)
+	defer cancel()
+	id, now := fmt.Sprintf("after a crash %d", number), plan.Epoch.Add(-warmUpAge)
+	switch {
+	case h.Store != nil:
+		_, _, err = h.Store.Begin(ctx, warmUpConsumer, id, now, time.Second)
+		return err
+	case h.prunesWarmUps():
+		return nil
+	case h.Inbox != nil:
+		_, err = h.Inbox.ApplyOnce(ctx, warmUpConsumer, id, now, warmUpEffect(id))
+	case h.Consumer != nil:
+		err = h.deliverWarmUp(ctx, id, now)
+	}
+	if err == nil && h.Pruner != nil { // the plan's own Prune must not count the record
+		_, _ = h.Pruner.Prune(ctx, now.Add(time.Hour))
+	}
+	return err
+}
+
+// deliverWarmUp sets the handle's clock for one message, because a consumer has no other clock.
+func (h *Handle) deliverWarmUp(ctx context.Context, id string, now time.Time) error {
+	before := h.clock.Load()
+	if !h.target.RealTime() {
+		h.clock.Store(now.UnixNano())
+	}
+	defer h.clock.Store(before)
+	_, err := h.Consumer.Deliver(ctx, model.Message{Consumer: warmUpConsumer, ID: id, Delivery: 1, Effect: warmUpEffect(id)})
+	return err
+}
+
+func (h *Handle) warmUpStore(ctx context.Context, id string, now time.Time, needed func(model.Kind) bool) {
+	begin := func(how string) (string, model.Record) {
+		r, _, _ := h.Store.Begin(ctx, warmUpConsumer, id+" "+how, now, time.Hour)
+		return id + " " + how, r
+	}
+	toComplete := func(claimed string) string {
+		if h.target.Contract.Clock == model.ServerClock { // a DONE record would carry the server's time
+			return claimed + " absent"
+		}
+		return claimed
+	}
+	key, r := begin("by key")
+	if needed(model.Complete) {
+		_ = h.Store.Complete(ctx, warmUpConsumer, toComplete(key), now)
+	}
+	if h.Fencer != nil && needed(model.CompleteClaim) {
+		key, r = begin("by claim")
+		_ = h.Fencer.CompleteClaim(ctx, warmUpConsumer, toComplete(key), r, now)
+	}
+	if h.Committer != nil && h.target.Effects != nil && needed(model.CommitEffect) {
+		key, r = begin("with effect")
+		_ = h.Committer.CommitEffect(ctx, warmUpConsumer, toComplete(key), r, now, warmUpEffect(key))
+	}
+	if h.Rebeginner != nil && needed(model.BeginAs) {
+		_, _, _ = h.Rebeginner.BeginAs(ctx, warmUpConsumer, key, "warm-up", now, time.Hour)
+	}
+}
+
+func warmUpEffect(id string) model.Effect {
+	return model.Effect{ID: "warm-up " + id, Account: "warm-up"}
+}
