@@ -18,6 +18,11 @@ type Database[DB any] struct {
 	// proxies of this worker. The connections close when alive ends.
 	Connect func(alive context.Context, namespace string, addrs []string) (DB, error)
 
+	// Data has one entry for each upstream. It is optional.
+	Data []Data
+	// Server can crash the first upstream. Set it only if no other test uses that server meanwhile.
+	Server Server
+
 	// These are the fields of [Harness] with the same names. They are nil if the server has no transactions.
 	Prepare, Drop   func(ctx context.Context, namespace string) error
 	Effects         func(ctx context.Context, namespace string) ([]model.Applied, error)
@@ -55,7 +60,7 @@ func (d Database[DB]) Loop(l *Loop, run func(ctx context.Context, env LoopEnv, d
 
 func (d Database[DB]) harness() Harness {
 	return Harness{
-		Upstream: d.Upstreams[0], MoreUpstreams: d.Upstreams[1:],
+		Upstream: d.Upstreams[0], MoreUpstreams: d.Upstreams[1:], Data: d.Data, Server: d.Server,
 		Prepare: d.Prepare, Drop: d.Drop, Effects: d.Effects, EffectStatement: d.EffectStatement,
 	}
 }
@@ -85,6 +90,9 @@ func Both[A, B any](a Database[A], b Database[B]) Database[Two[A, B]] {
 			return two, err
 		},
 	}
+	both.Server, both.Data = a.Server, make([]Data, len(both.Upstreams))
+	copy(both.Data, a.Data)
+	copy(both.Data[len(a.Upstreams):], b.Data)
 	if a.EffectStatement == nil {
 		both.Effects, both.EffectStatement = b.Effects, b.EffectStatement
 	}

@@ -54,6 +54,8 @@ type Harness struct {
 	// MoreUpstreams are further servers of a handler, such as a Redis beside its Postgres. The proxy of each worker stands in
 	// front of them, too. [Both] fills them in.
 	MoreUpstreams []string
+	// Data has one entry for Upstream and one for each of MoreUpstreams. It is optional.
+	Data []Data
 	// Server can kill, pause and restart the server. Without it the kit tests no server crashes.
 	Server Server
 

@@ -1,0 +1,21 @@
+package adapters
+
+import (
+	"context"
+	"time"
+)
+
+// Data is the kit's own access to one namespace on one server, beside the workers and outside their faults. The packages pgtest,
+// mariadbtest and redistest below scenarios fill it in. Every field is optional, and a function returns [errors.ErrUnsupported]
+// if the server's rights do not allow it. The kit then falls back to real time, and the report says so.
+type Data struct {
+	// Blockers returns the sessions that hold a lock for which this session waits; none if it is not waiting. A session has the
+	// number that the server gave it: the process id on Postgres, the connection id on MySQL.
+	Blockers func(ctx context.Context, namespace string, session uint32) ([]uint32, error)
+	// Age makes the data older, as if this time had passed: it moves recent timestamps back and shortens TTLs. The kit calls it
+	// only while no worker has a transaction open.
+	Age func(ctx context.Context, namespace string, by time.Duration) error
+	// Save remembers the data. Each call of restore brings it back, while no worker has a transaction open.
+	Save func(ctx context.Context, namespace string) (restore func(context.Context) error, err error)
+	_    struct{}
+}
