@@ -1,219 +1,86 @@
-// Package shrink makes a failing plan small. It knows plans and a function that runs one, and no store.
+// Package shrink makes a failing plan small. It serves stores, handlers and loops alike, because it knows only plans and a
+// function that says whether one still fails.
 package shrink
 
 import (
 	"context"
-	"fmt"
-	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
-	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 )
 
-// Failure is a plan that did not pass.
-type Failure struct {
-	Number    int
-	Plan      *plan.Plan
-	Result    *run.Result
-	Judgement checker.Judgement
-	// Together are the messages of the plan if it fails only because of the calls for all of them.
-	Together []model.Key
-}
-
-// Shrinker makes failing plans small.
-//
-// It keeps a smaller plan if that fails for the same reason, or for a wider one with fewer steps: a failure that does
-// not need a prune was not caused by the prune.
+// Shrinker replaces Plan by smaller plans that fail in the same way.
 type Shrinker struct {
-	// Run runs a plan. fresh asks for a namespace that no plan has used.
-	Run func(ctx context.Context, p *plan.Plan, fresh bool) (*run.Result, error)
-	// NamespacesAreSlow makes the shrinker try a plan in the used namespace first, because most candidates pass.
-	NamespacesAreSlow bool
-	// ShortWhile is more than zero if a plan has to wait in real time until leases end. A call that comes so much later is
-	// certainly late.
-	ShortWhile time.Duration
-	Until      time.Time
+	// Plan is the smallest failing plan so far.
+	Plan *plan.Plan
+	// FirstFailing runs candidates and returns the index of the first one that fails in the same way, or -1. That
+	// candidate becomes Plan, so the function can keep its result. A candidate that cannot run does not fail.
+	FirstFailing func(ctx context.Context, candidates []*plan.Plan) int
+	// AtOnce is how many candidates FirstFailing gets at most. Plans that mostly wait can run side by side. Zero means one.
+	AtOnce int
+	// Until is the deadline for starting a candidate.
+	Until time.Time
 
-	runs int
-	best *Failure
-	used bool // the open namespace has seen a violation
-	// flaky says that the plan fails by luck, because it needs real concurrency. A candidate has to fail in most runs then.
-	flaky       bool
-	slow        bool // a run takes seconds, so that there is time for only a few
-	reasonFixed bool // one more claim has decided the reason, so that no other one is accepted
+	calls int
 }
 
-const (
-	maxRuns = 400
-	replays = 5
-	// slowRun is typical of a plan whose handle never recovers.
-	slowRun = 4 * time.Second
-)
+// maxCalls ends the shrinking of fast plans at the same point on every machine.
+const maxCalls = 400
 
-// Shrink returns the smallest plan that it finds.
-func (r *Shrinker) Shrink(ctx context.Context, f *Failure) *Failure {
-	first := *f
-	r.best = &first
-	if f.Plan.Tier == plan.Chaos && !r.tryStepped(ctx) {
-		r.dropFaults(ctx)
-		return r.best
-	}
-	if f.Plan.Tier == plan.Concurrent && !r.trySequential(ctx) {
-		if r.flaky = true; r.Fails(ctx, f.Plan) == nil {
-			r.best.Plan = r.nearbyKeysOnly() // it cannot be repeated, and therefore not be shrunk by trying
-			return r.best
-		}
-	}
-	if first.Judgement.Reason.Invariant == model.EveryCallReturns {
-		r.try(ctx, r.upToViolation(false)) // every run takes as long as the watchdog waits
-		return r.best
-	}
-	r.waitInsteadOfSlowCalls(ctx)
-	if !r.try(ctx, r.violatedKeysUpToViolation()) {
-		if !r.try(ctx, r.upToViolation(false)) {
-			r.try(ctx, r.upToViolation(true))
-		}
-		r.try(ctx, r.violatedKeysOnly())
-	}
-	r.waitLonger(ctx)
-	r.try(ctx, plan.WithSimpleKeys(r.best.Plan)) // early, because plans with simple keys can share a namespace
-	r.simplify(ctx)
-	if r.askHowKeysEnded(ctx) || r.testReportedTimes(ctx) {
-		r.simplify(ctx)
-	}
-	r.waitLonger(ctx) // once more, because a wait may have been dropped
-	r.showConsequence(ctx)
-	r.showOtherMessages(ctx)
-	return r.best
-}
+// Pass tries one kind of change on the shrinker's plan.
+type Pass func(ctx context.Context, s *Shrinker)
 
-func (r *Shrinker) simplify(ctx context.Context) {
-	for before := -1; before != r.size() && !r.spent(ctx); {
-		before = r.size()
-		r.dropSteps(ctx)
-		r.dropKeys(ctx)
-		r.simplifySteps(ctx)
-		r.simplifyDurations(ctx)
-		r.try(ctx, plan.WithoutUnusedKeysAndWorkers(r.best.Plan))
-		r.try(ctx, plan.WithoutZones(r.best.Plan))
-		if !r.try(ctx, plan.WithSimpleKeys(r.best.Plan)) {
-			r.shortenKeys(ctx)
+// Shrink drops steps and messages and runs the other passes, until that gains nothing or the time is over.
+func (s *Shrinker) Shrink(ctx context.Context, others ...Pass) *plan.Plan {
+	for before := -1; before != size(s.Plan) && !s.Spent(ctx); {
+		before = size(s.Plan)
+		DropSteps(ctx, s)
+		dropStepsOfOneKey(ctx, s)
+		for _, pass := range others {
+			pass(ctx, s)
 		}
 	}
+	return s.Plan
 }
 
 // size is what the shrinker brings down. Steps count most.
-func (r *Shrinker) size() int { return 1000*len(r.best.Plan.Steps) + len(r.best.Plan.Print()) }
+func size(p *plan.Plan) int { return 1000*len(p.Steps) + len(p.Print()) }
 
-func (r *Shrinker) spent(ctx context.Context) bool {
-	return r.runs >= maxRuns || time.Now().After(r.Until) || ctx.Err() != nil
+// Spent reports whether the shrinker starts no more candidates.
+func (s *Shrinker) Spent(ctx context.Context) bool {
+	return s.calls >= maxCalls || time.Now().After(s.Until) || ctx.Err() != nil
 }
 
-// keep makes a failure the best one.
-func (r *Shrinker) keep(f *Failure) {
-	f.Number = r.best.Number
-	r.best = f
+// Try keeps a candidate if it fails. nil is no candidate.
+func (s *Shrinker) Try(ctx context.Context, p *plan.Plan) bool {
+	return p != nil && s.keepFirst(ctx, []*plan.Plan{p}) == 0
 }
 
-// try keeps a candidate that fails for the same reason, or for a wider one. nil is no candidate.
-func (r *Shrinker) try(ctx context.Context, p *plan.Plan) bool {
-	if p == nil || r.spent(ctx) {
-		return false
+func (s *Shrinker) keepFirst(ctx context.Context, candidates []*plan.Plan) int {
+	if len(candidates) == 0 || s.Spent(ctx) {
+		return -1
 	}
-	r.runs++
-	if !r.mayFail(ctx, p) {
-		return false
+	s.calls++
+	i := s.FirstFailing(ctx, candidates)
+	if i >= 0 {
+		s.Plan = candidates[i]
 	}
-	f := r.Fails(ctx, p)
-	if waits(p) < waits(r.best.Plan) {
-		f = r.withFastCalls(ctx, f)
-	}
-	if f == nil || !r.asGood(f) {
-		return false
-	}
-	r.keep(f)
-	return true
+	return i
 }
 
-// mayFail runs a candidate in the namespace that is open, with message ids of its own. Only if it fails there is a fresh
-// namespace worth its time.
-func (r *Shrinker) mayFail(ctx context.Context, p *plan.Plan) bool {
-	if !r.NamespacesAreSlow || !plan.HasSimpleKeys(p) || r.flaky {
-		return true
-	}
-	q := plan.With(p, p.Steps)
-	q.Keys = slices.Clone(p.Keys)
-	for k := range q.Keys {
-		q.Keys[k].ID = fmt.Sprintf("%s-%d", q.Keys[k].ID, r.runs)
-	}
-	return r.failsOnce(ctx, q, false) != nil
-}
-
-func (r *Shrinker) asGood(f *Failure) bool {
-	is, was := f.Judgement.Reason.Invariant, r.best.Judgement.Reason.Invariant
-	if is == was || r.reasonFixed {
-		return is == was
-	}
-	if is == model.TypedAnswers {
-		return false // a smaller plan is no gain if it hides what the wrong answer leads to
-	}
-	// TypedAnswers is the reason if there is no better one. And an effect that seemed lost was confused with another
-	// message's effect if two keys are enough to show that.
-	saysMore := was == model.TypedAnswers || was == model.NoLostEffect && is == model.KeysIndependent
-	return len(f.Plan.Steps) < len(r.best.Plan.Steps) && (checker.IsWider(is, was) || saysMore)
-}
-
-// Fails runs a plan in a fresh namespace. It returns nil if nothing is violated. A flaky plan has to fail in two of three
-// runs.
-func (r *Shrinker) Fails(ctx context.Context, p *plan.Plan) *Failure {
-	first := r.failsOnce(ctx, p, true)
-	if !r.flaky {
-		return first
-	}
-	second := r.failsOnce(ctx, p, true)
-	switch {
-	case first != nil && second != nil:
-		return first
-	case first == nil && second == nil:
-		return nil
-	}
-	return r.failsOnce(ctx, p, true)
-}
-
-func (r *Shrinker) failsOnce(ctx context.Context, p *plan.Plan, fresh bool) *Failure {
-	started := time.Now()
-	result, err := r.Run(ctx, p, fresh || r.used)
-	r.used = false
-	r.slow = r.slow || time.Since(started) > slowRun
-	if err != nil {
-		return nil
-	}
-	if r.best != nil {
-		result.History.Seed = r.best.Result.History.Seed
-	}
-	j := result.Judge(&checker.Judge{})
-	if j.Verdict != checker.Violated {
-		return nil
-	}
-	r.used = true
-	return &Failure{Plan: p, Result: result, Judgement: j}
-}
-
-// Replay says how often the plan fails for its reason when it runs again.
-func (r *Shrinker) Replay(ctx context.Context, f *Failure) (failed, runs int) {
-	runs = replays
-	if f.Judgement.Reason.Invariant == model.EveryCallReturns || r.slow {
-		runs = 1
-	}
-	r.flaky = false // each run counts
-	for range runs {
-		again := r.Fails(ctx, f.Plan)
-		if again != nil && again.Judgement.Reason.Invariant == f.Judgement.Reason.Invariant {
-			failed++
+// sweep tries the variants of the plan from 0 to count. A variant is nil or simpler than the plan. After a gain the same
+// number is tried again, because it names another variant of the new plan.
+func (s *Shrinker) sweep(ctx context.Context, count func() int, variant func(n int) *plan.Plan) {
+	for next := 0; next < count() && !s.Spent(ctx); {
+		var candidates []*plan.Plan
+		var numbers []int
+		for ; next < count() && len(candidates) < max(1, s.AtOnce); next++ {
+			if p := variant(next); p != nil {
+				candidates, numbers = append(candidates, p), append(numbers, next)
+			}
+		}
+		if i := s.keepFirst(ctx, candidates); i >= 0 {
+			next = numbers[i]
 		}
 	}
-	return failed, runs
 }

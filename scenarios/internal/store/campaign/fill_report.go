@@ -5,7 +5,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/shrink"
+	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 )
@@ -67,7 +67,7 @@ func (g *Campaign) report(t *Totals) checker.Report {
 }
 
 // reportFailure is the report of a run with a plan that did not pass.
-func (g *Campaign) reportFailure(t *Totals, f *shrink.Failure) checker.Report {
+func (g *Campaign) reportFailure(t *Totals, f *diagnose.Failure) checker.Report {
 	r := g.report(t)
 	judge := checker.Judge{Together: f.Together}
 	of := judge.Report(f.Result.History, f.Judgement)

@@ -10,7 +10,7 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/shrink"
+	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
 )
 
@@ -29,11 +29,11 @@ const furtherSteps = 12
 //
 // Each search runs under a contract that allows what is known already. Only stepped plans on the caller's clock can be
 // joined, because the clock has to go back between them.
-func (g *Campaign) withFurtherCauses(ctx context.Context, first *shrink.Failure) *shrink.Failure {
+func (g *Campaign) withFurtherCauses(ctx context.Context, first *diagnose.Failure) *diagnose.Failure {
 	if first.Plan.Tier != plan.Stepped || g.Target.Contract.Clock != model.CallerClock || !g.Config.HasTier(plan.Stepped) {
 		return first
 	}
-	causes := []*shrink.Failure{first}
+	causes := []*diagnose.Failure{first}
 	until := time.Now().Add(g.Config.Budget / furtherBudgets)
 	next := max(0, g.plans[plan.Stepped]-1) // the plans before it have passed
 	for last := next + furtherPlans; len(causes) < checker.MaxReasons; {
@@ -50,7 +50,7 @@ func (g *Campaign) withFurtherCauses(ctx context.Context, first *shrink.Failure)
 		b := g.newSandbox()
 		b.Target.Harness = &known
 		f, err := g.nextCause(ctx, b, &next, last, until)
-		for err == nil && f != nil && slices.ContainsFunc(causes, func(known *shrink.Failure) bool { return g.sameCause(known, f) }) {
+		for err == nil && f != nil && slices.ContainsFunc(causes, func(known *diagnose.Failure) bool { return g.sameCause(known, f) }) {
 			f, err = g.nextCause(ctx, b, &next, last, until)
 		}
 		if err = errors.Join(err, b.Close(context.WithoutCancel(ctx))); err != nil || f == nil {
@@ -73,7 +73,7 @@ func (g *Campaign) withFurtherCauses(ctx context.Context, first *shrink.Failure)
 }
 
 // underOwnContract judges a failure again, because it was found under a contract that allows the known causes.
-func (g *Campaign) underOwnContract(f *shrink.Failure) *shrink.Failure {
+func (g *Campaign) underOwnContract(f *diagnose.Failure) *diagnose.Failure {
 	again, result, h := *f, *f.Result, *f.Result.History
 	h.Contract = g.Target.Contract
 	result.History = &h
@@ -82,7 +82,7 @@ func (g *Campaign) underOwnContract(f *shrink.Failure) *shrink.Failure {
 }
 
 // byConsequence orders failures, the worst consequence first.
-func byConsequence(a, b *shrink.Failure) int {
+func byConsequence(a, b *diagnose.Failure) int {
 	return cmp.Compare(a.Judgement.Reason.Consequence(), b.Judgement.Reason.Consequence())
 }
 
@@ -90,7 +90,7 @@ func byConsequence(a, b *shrink.Failure) int {
 //   - the same kind of answer shows both
 //   - both depend on the names of the messages, or on other messages
 //   - it starts with a violation that is known already, and that changed more than one answer
-func (g *Campaign) sameCause(known, f *shrink.Failure) bool {
+func (g *Campaign) sameCause(known, f *diagnose.Failure) bool {
 	if checker.SameCause(known.Judgement.Reason, f.Judgement.Reason) || !plan.HasSimpleKeys(known.Plan) && !plan.HasSimpleKeys(f.Plan) || known.Together != nil && f.Together != nil {
 		return true
 	}
@@ -99,7 +99,7 @@ func (g *Campaign) sameCause(known, f *shrink.Failure) bool {
 }
 
 // nextCause runs random plans until one fails again in a fresh namespace, and makes it small.
-func (g *Campaign) nextCause(ctx context.Context, b *sandbox.Sandbox, next *int, last int, until time.Time) (*shrink.Failure, error) {
+func (g *Campaign) nextCause(ctx context.Context, b *sandbox.Sandbox, next *int, last int, until time.Time) (*diagnose.Failure, error) {
 	judge := &checker.Judge{}
 	for *next < last && time.Now().Before(until) && ctx.Err() == nil {
 		number := *next
@@ -117,7 +117,7 @@ func (g *Campaign) nextCause(ctx context.Context, b *sandbox.Sandbox, next *int,
 		s.Until = time.Now().Add(g.Config.Budget / furtherBudgets)
 		if again := s.Fails(ctx, p); again != nil {
 			r.History.Seed = g.Config.Seed
-			if f := s.Shrink(ctx, &shrink.Failure{Number: number, Plan: p, Result: r, Judgement: j}); len(f.Plan.Steps) <= furtherSteps {
+			if f := s.Shrink(ctx, &diagnose.Failure{Number: number, Plan: p, Result: r, Judgement: j}); len(f.Plan.Steps) <= furtherSteps {
 				return f, nil
 			}
 		}
@@ -126,7 +126,7 @@ func (g *Campaign) nextCause(ctx context.Context, b *sandbox.Sandbox, next *int,
 }
 
 // joinCauses makes one plan that shows each cause, the one with the worst consequence first; nil: it does not show them all.
-func (g *Campaign) joinCauses(ctx context.Context, causes []*shrink.Failure) *shrink.Failure {
+func (g *Campaign) joinCauses(ctx context.Context, causes []*diagnose.Failure) *diagnose.Failure {
 	number := causes[0].Number
 	slices.SortStableFunc(causes, byConsequence)
 	var plans []*plan.Plan
@@ -148,7 +148,7 @@ func (g *Campaign) joinCauses(ctx context.Context, causes []*shrink.Failure) *sh
 	}
 	r.History.Seed = g.Config.Seed
 	judge := checker.Judge{Together: together}
-	f := &shrink.Failure{Number: number, Plan: joined, Result: r, Judgement: r.Judge(&judge), Together: together}
+	f := &diagnose.Failure{Number: number, Plan: joined, Result: r, Judgement: r.Judge(&judge), Together: together}
 	if f.Judgement.Verdict != checker.Violated || len(judge.Report(r.History, f.Judgement).Reasons) != len(causes) {
 		return nil
 	}

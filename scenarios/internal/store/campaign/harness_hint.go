@@ -6,11 +6,11 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/shrink"
+	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 )
 
 // harnessHint says what the harness may do wrong if the violation looks like that. It is empty otherwise.
-func (g *Campaign) harnessHint(f *shrink.Failure) string {
+func (g *Campaign) harnessHint(f *diagnose.Failure) string {
 	if f.Judgement.Verdict != checker.Violated {
 		return ""
 	}

@@ -10,15 +10,15 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/shrink"
+	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/probe"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
 )
 
 // shrinker makes failing plans of this campaign small, in the given sandbox.
-func (g *Campaign) shrinker(b *sandbox.Sandbox) *shrink.Shrinker {
-	s := &shrink.Shrinker{
+func (g *Campaign) shrinker(b *sandbox.Sandbox) *diagnose.Shrinker {
+	s := &diagnose.Shrinker{
 		Run: func(ctx context.Context, p *plan.Plan, fresh bool) (*run.Result, error) {
 			if fresh {
 				b.Discard()
@@ -37,7 +37,7 @@ func (g *Campaign) shrinker(b *sandbox.Sandbox) *shrink.Shrinker {
 // reproduce runs a failed stepped plan again in a fresh namespace. If it passes there, earlier plans may have left state
 // behind, so they are replayed together with it as one plan. It returns false if nothing fails again; the failure then
 // counts only if no better one is found.
-func (g *Campaign) reproduce(ctx context.Context, b *sandbox.Sandbox, f *shrink.Failure) (*shrink.Failure, bool) {
+func (g *Campaign) reproduce(ctx context.Context, b *sandbox.Sandbox, f *diagnose.Failure) (*diagnose.Failure, bool) {
 	before := b.Passed()
 	b.Discard()
 	if f.Judgement.Verdict != checker.Violated || f.Judgement.Reason.Invariant == model.EveryCallReturns || f.Plan.Tier != plan.Stepped {
@@ -96,7 +96,7 @@ const (
 )
 
 // repeat runs a plan until it fails, or so often that a pass means something, or until the budget is over.
-func (g *Campaign) repeat(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan) (last *shrink.Failure, runs int, err error) {
+func (g *Campaign) repeat(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan) (last *diagnose.Failure, runs int, err error) {
 	times, until := replaysConcurrent, time.Now().Add(g.Config.Budget)
 	if g.Config.Plans > 0 {
 		times = g.Config.Plans
@@ -112,7 +112,7 @@ func (g *Campaign) repeat(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan)
 			return nil, runs, err
 		}
 		runs++
-		last = &shrink.Failure{Plan: p, Result: r, Judgement: r.Judge(&checker.Judge{CheckTwice: runs == 1, ByKey: p.Tier == plan.Chaos})}
+		last = &diagnose.Failure{Plan: p, Result: r, Judgement: r.Judge(&checker.Judge{CheckTwice: runs == 1, ByKey: p.Tier == plan.Chaos})}
 		if last.Judgement.Verdict != checker.Pass {
 			break
 		}

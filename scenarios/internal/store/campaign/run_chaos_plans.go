@@ -9,7 +9,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/shrink"
+	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
 )
@@ -94,7 +94,7 @@ func (g *Campaign) runChaosPlan(ctx context.Context, b *sandbox.Sandbox, own *To
 	own.tally.AddChaos(p, r, &j)
 	if j.Verdict != checker.Pass {
 		b.Discard()
-		own.failure = &shrink.Failure{Number: i, Plan: p, Result: r, Judgement: j}
+		own.failure = &diagnose.Failure{Number: i, Plan: p, Result: r, Judgement: j}
 	}
 	return nil
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/shrink"
+	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
 	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
 )
@@ -81,7 +81,7 @@ func (g *Campaign) runCase(ctx context.Context, b *sandbox.Sandbox, own *Totals,
 	if j.Verdict != checker.Pass {
 		b.Discard()
 		queue.Stop()
-		own.failure = &shrink.Failure{Number: i, Plan: c.Plan, Result: r, Judgement: j}
+		own.failure = &diagnose.Failure{Number: i, Plan: c.Plan, Result: r, Judgement: j}
 		return nil
 	}
 	queue.Pass(i, r.Traffic, time.Since(started))

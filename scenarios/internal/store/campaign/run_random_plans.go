@@ -7,7 +7,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/shrink"
+	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
 )
 
@@ -58,7 +58,7 @@ func (g *Campaign) runRandomPlan(ctx context.Context, b *sandbox.Sandbox, own *T
 		b.AddPassed(p)
 		return false, nil
 	}
-	first := &shrink.Failure{Number: i, Plan: p, Result: r, Judgement: j}
+	first := &diagnose.Failure{Number: i, Plan: p, Result: r, Judgement: j}
 	if g.spoiled {
 		b.Discard()
 		own.failure = first

@@ -2,8 +2,8 @@ package campaign
 
 import (
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/shrink"
 	"github.com/effectonce/effectonce/scenarios/internal/output/keptplan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/tally"
 )
 
@@ -13,15 +13,15 @@ type Totals struct {
 	laterPlaces   []checker.FaultPlace // of the fault sweep, at later requests than the first
 	handwritten   []string             // names of the hand-written plans that passed
 	missed        missed
-	failure       *shrink.Failure
-	notReproduced *shrink.Failure // it failed once, and not when it ran again
-	kept          keptplan.File   // of the failure; zero: it is new
+	failure       *diagnose.Failure
+	notReproduced *diagnose.Failure // it failed once, and not when it ran again
+	kept          keptplan.File     // of the failure; zero: it is new
 }
 
 func newTotals() *Totals { return &Totals{tally: tally.New()} }
 
 // Failure returns the first plan that did not pass; nil: every plan passed.
-func (t *Totals) Failure() *shrink.Failure { return t.failure }
+func (t *Totals) Failure() *diagnose.Failure { return t.failure }
 
 // Plans returns how many plans ran.
 func (t *Totals) Plans() int { return t.tally.Counts.Plans }
@@ -32,7 +32,7 @@ func (t *Totals) add(u *Totals) {
 	t.notReproduced = earlier(t.notReproduced, u.notReproduced)
 }
 
-func earlier(a, b *shrink.Failure) *shrink.Failure {
+func earlier(a, b *diagnose.Failure) *diagnose.Failure {
 	if a == nil || b != nil && b.Number < a.Number {
 		return b
 	}

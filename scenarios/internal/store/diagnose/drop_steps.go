@@ -1,4 +1,4 @@
-package shrink
+package diagnose
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/shrink"
 )
 
 // trySequential tries the calls of a concurrent plan one at a time, in the order in which they were made. If that fails,
@@ -42,7 +43,6 @@ func (r *Shrinker) tryStepped(ctx context.Context) bool {
 
 // tryOther keeps a plan of another tier if it fails, whatever the reason.
 func (r *Shrinker) tryOther(ctx context.Context, p *plan.Plan) bool {
-	r.runs++
 	f := r.Fails(ctx, p)
 	if f != nil {
 		r.keep(f)
@@ -55,47 +55,8 @@ func (r *Shrinker) dropFaults(ctx context.Context) {
 	if r.flaky = true; r.Fails(ctx, r.best.Plan) == nil || r.slow {
 		return
 	}
-	r.dropMessages(ctx)
-	r.dropSteps(ctx)
-	for r.try(ctx, plan.WithoutLastWorker(r.best.Plan)) {
-		continue
-	}
-}
-
-// dropMessages leaves out runs of messages, long ones first.
-func (r *Shrinker) dropMessages(ctx context.Context) {
-	for size := (len(r.best.Plan.Keys) + 1) / 2; size >= 1; size /= 2 {
-		for from := 1; from <= len(r.best.Plan.Keys) && len(r.best.Plan.Keys) > size && !r.spent(ctx); {
-			if !r.try(ctx, plan.OnlyKeys(r.best.Plan, func(k int) bool { return k < from || k >= from+size })) {
-				from += size
-			}
-		}
-	}
-}
-
-// dropSteps leaves out runs of steps, long ones first.
-func (r *Shrinker) dropSteps(ctx context.Context) {
-	for size := (len(r.best.Plan.Steps) + 1) / 2; size >= 1; size /= 2 {
-		for at := 0; at < len(r.best.Plan.Steps) && !r.spent(ctx); {
-			steps := r.best.Plan.Steps
-			fewer := slices.Concat(steps[:at], steps[min(at+size, len(steps)):])
-			if len(fewer) == 0 || !r.try(ctx, plan.With(r.best.Plan, fewer)) {
-				at += size
-			}
-		}
-	}
-}
-
-// maxKeysDropped limits how many keys dropKeys tries.
-const maxKeysDropped = 20
-
-// dropKeys leaves out all steps of one message, because a claim and its completion may be needless only together.
-func (r *Shrinker) dropKeys(ctx context.Context) {
-	for k := min(len(r.best.Plan.Keys), maxKeysDropped); k > 0 && len(r.best.Plan.Keys) > 1; k-- {
-		fewer := slices.DeleteFunc(slices.Clone(r.best.Plan.Steps), func(s plan.Step) bool { return s.Key == k })
-		if len(fewer) > 0 && len(fewer) < len(r.best.Plan.Steps) {
-			r.try(ctx, plan.With(r.best.Plan, fewer))
-		}
+	for _, pass := range []shrink.Pass{shrink.DropMessages, shrink.DropSteps, shrink.Rewrite(plan.WithoutLastWorker)} {
+		pass(ctx, &r.small)
 	}
 }
 
@@ -176,7 +137,6 @@ func (r *Shrinker) askHowKeysEnded(ctx context.Context) bool {
 	for k := range r.best.Plan.Keys {
 		steps = append(steps, plan.Step{Worker: 1, Verb: model.Begin, Key: k + 1, Lease: time.Hour})
 	}
-	r.runs++
 	f := r.Fails(ctx, plan.With(r.best.Plan, steps))
 	if f == nil || f.Judgement.Reason.Invariant == r.best.Judgement.Reason.Invariant {
 		return false

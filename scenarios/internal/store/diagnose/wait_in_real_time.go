@@ -1,4 +1,4 @@
-package shrink
+package diagnose
 
 import (
 	"context"
@@ -26,12 +26,12 @@ func (r *Shrinker) waitLonger(ctx context.Context) {
 		}
 		return plan.With(r.best.Plan, steps)
 	}
-	if r.try(ctx, longer(func(int) bool { return true })) {
+	if r.small.Try(ctx, longer(func(int) bool { return true })) {
 		return
 	}
 	for at, s := range r.best.Plan.Steps {
 		if s.Verb == plan.ClockStep {
-			r.try(ctx, longer(func(i int) bool { return i == at }))
+			r.small.Try(ctx, longer(func(i int) bool { return i == at }))
 		}
 	}
 }

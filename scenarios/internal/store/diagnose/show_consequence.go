@@ -1,4 +1,4 @@
-package shrink
+package diagnose
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 // second effect, or a second worker that is told that it has completed the message.
 func (r *Shrinker) showConsequence(ctx context.Context) {
 	key := r.violatedKey()
-	if key == 0 || r.flaky || r.slow || r.spent(ctx) || len(r.best.Judgement.Reason.Effects) > 1 || !checker.LeadsToTwoOwners(r.best.Judgement.Reason.Invariant) {
+	if key == 0 || r.flaky || r.slow || r.small.Spent(ctx) || len(r.best.Judgement.Reason.Effects) > 1 || !checker.LeadsToTwoOwners(r.best.Judgement.Reason.Invariant) {
 		return
 	}
 	can := func(k model.Kind) bool { return slices.Contains(r.best.Result.History.Capabilities, k) }
@@ -50,7 +50,6 @@ func (r *Shrinker) tryCompletions(ctx context.Context, key int, kind model.Kind,
 			steps[i].Effect = amount
 		}
 	}
-	r.runs++
 	f := r.Fails(ctx, plan.With(r.best.Plan, steps))
 	if f == nil || f.Judgement.Reason.Invariant != r.best.Judgement.Reason.Invariant || !shows(f) {
 		return false
@@ -134,7 +133,6 @@ func (r *Shrinker) testReportedTimes(ctx context.Context) bool {
 			steps = append(steps, plan.Step{Verb: plan.ClockStep, By: at - now})
 		}
 		steps = append(steps, plan.Step{Worker: wrong.Worker, Verb: model.Begin, Key: key, Lease: time.Hour})
-		r.runs++
 		if f := r.Fails(ctx, plan.With(r.best.Plan, steps)); f != nil && isAboutTime(f.Judgement.Reason.Invariant) {
 			r.keep(f)
 			r.reasonFixed = true
@@ -191,11 +189,10 @@ func (r *Shrinker) timeAtEnd(worker int) time.Duration {
 // several messages under one lock, or forget one for another.
 func (r *Shrinker) showOtherMessages(ctx context.Context) {
 	key := r.violatedKey()
-	if key == 0 || len(r.best.Plan.Keys) < 2 || r.flaky || r.slow || r.spent(ctx) || r.best.Judgement.Reason.Invariant == model.KeysIndependent {
+	if key == 0 || len(r.best.Plan.Keys) < 2 || r.flaky || r.slow || r.small.Spent(ctx) || r.best.Judgement.Reason.Invariant == model.KeysIndependent {
 		return
 	}
 	alone := slices.DeleteFunc(slices.Clone(r.best.Plan.Steps), func(s plan.Step) bool { return s.Key != 0 && s.Key != key })
-	r.runs++
 	if r.Fails(ctx, plan.With(r.best.Plan, alone)) == nil && ctx.Err() == nil {
 		r.best.Together = r.best.Plan.Keys
 		r.best.Judgement = r.best.Result.Judge(&checker.Judge{Together: r.best.Together})

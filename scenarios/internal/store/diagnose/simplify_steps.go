@@ -1,4 +1,4 @@
-package shrink
+package diagnose
 
 import (
 	"context"
@@ -7,24 +7,12 @@ import (
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/shrink"
 )
 
-// simplifySteps tries simpler variants of each step.
-func (r *Shrinker) simplifySteps(ctx context.Context) {
-	for i := 0; i < len(r.best.Plan.Steps) && !r.spent(ctx); i++ {
-		for _, simpler := range simplerSteps(r.best.Plan.Steps, i) {
-			r.try(ctx, plan.With(r.best.Plan, simpler))
-			if i >= len(r.best.Plan.Steps) {
-				break
-			}
-		}
-	}
-}
-
-// simplerSteps returns the steps with simpler variants of step i.
-func simplerSteps(steps []plan.Step, i int) [][]plan.Step {
-	var all [][]plan.Step
-	for _, change := range []func(*plan.Step){
+// simplerSteps lists the changes that make a step simpler.
+func simplerSteps() []func(*plan.Step) {
+	return []func(*plan.Step){
 		func(s *plan.Step) { s.Fault, s.Request, s.Commands = plan.NoFault, 0, 0 },
 		func(s *plan.Step) {
 			if s.Fault.AtRequest() {
@@ -55,28 +43,17 @@ func simplerSteps(steps []plan.Step, i int) [][]plan.Step {
 				s.By = s.By.Truncate(time.Second)
 			}
 		},
-	} {
-		simpler := slices.Clone(steps)
-		if change(&simpler[i]); simpler[i] != steps[i] {
-			all = append(all, simpler)
-		}
 	}
-	if i > 0 && steps[i].Verb == plan.ClockStep && steps[i-1].Verb == plan.ClockStep {
-		joined := slices.Concat(steps[:i], steps[i+1:])
-		joined[i-1].By += steps[i].By
-		all = append(all, joined)
-	}
-	return all
 }
 
 // simplifyDurations makes each odd duration a plain one, wherever the plan has it. The clock often moves by exactly the
 // length of a lease, so both have to change together.
-func (r *Shrinker) simplifyDurations(ctx context.Context) {
+func (r *Shrinker) simplifyDurations(ctx context.Context, small *shrink.Shrinker) {
 	if r.ShortWhile > 0 {
 		return // such durations are short, and a plain one would be waited for
 	}
 	var odd []time.Duration
-	for _, s := range r.best.Plan.Steps {
+	for _, s := range small.Plan.Steps {
 		for _, d := range []time.Duration{s.Lease, s.By} {
 			if d > 0 && (d%time.Second != 0 || d > 24*time.Hour && d%time.Hour != 0) && !slices.Contains(odd, d) {
 				odd = append(odd, d)
@@ -84,7 +61,7 @@ func (r *Shrinker) simplifyDurations(ctx context.Context) {
 		}
 	}
 	for _, d := range odd {
-		steps := slices.Clone(r.best.Plan.Steps)
+		steps := slices.Clone(small.Plan.Steps)
 		for i := range steps {
 			if steps[i].Lease == d {
 				steps[i].Lease = plainDuration
@@ -93,21 +70,24 @@ func (r *Shrinker) simplifyDurations(ctx context.Context) {
 				steps[i].By = plainDuration
 			}
 		}
-		r.try(ctx, plan.With(r.best.Plan, steps))
+		small.Try(ctx, plan.With(small.Plan, steps))
 	}
 }
 
 const plainDuration = 30 * time.Second
 
-// shortenKeys cuts long keys that cannot be replaced by simple ones. Some stores cut or hash a key, so that two keys are
+// simplifyKeys replaces the keys by simple ones, or else cuts long ones. Some stores cut or hash a key, so that two keys are
 // equal only from a certain length on. All long keys get shorter by the same number of bytes.
-func (r *Shrinker) shortenKeys(ctx context.Context) {
+func simplifyKeys(ctx context.Context, small *shrink.Shrinker) {
+	if small.Try(ctx, plan.WithSimpleKeys(small.Plan)) {
+		return
+	}
 	longest := 0
-	for _, k := range r.best.Plan.Keys {
+	for _, k := range small.Plan.Keys {
 		longest = max(longest, len(k.Consumer), len(k.ID))
 	}
 	for cut := longest / 2; cut > 0 && longest > shortKey; cut /= 2 {
-		for r.try(ctx, plan.WithShorterKeys(r.best.Plan, cut, shortKey)) {
+		for small.Try(ctx, plan.WithShorterKeys(small.Plan, cut, shortKey)) {
 			longest -= cut
 		}
 	}

@@ -1,0 +1,206 @@
+// Package diagnose turns a store's failing plan into a small one that shows the cause. It adds to package shrink the passes
+// that need a store's history.
+package diagnose
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/shrink"
+	"github.com/effectonce/effectonce/scenarios/internal/store/run"
+)
+
+// Failure is a plan that did not pass.
+type Failure struct {
+	Number    int
+	Plan      *plan.Plan
+	Result    *run.Result
+	Judgement checker.Judgement
+	// Together are the messages of the plan if it fails only because of the calls for all of them.
+	Together []model.Key
+}
+
+// Shrinker makes failing plans small.
+//
+// It keeps a smaller plan if that fails for the same reason, or for a wider one with fewer steps: a failure that does
+// not need a prune was not caused by the prune.
+type Shrinker struct {
+	// Run runs a plan. fresh asks for a namespace that no plan has used.
+	Run func(ctx context.Context, p *plan.Plan, fresh bool) (*run.Result, error)
+	// NamespacesAreSlow makes the shrinker try a plan in the used namespace first, because most candidates pass.
+	NamespacesAreSlow bool
+	// ShortWhile is more than zero if a plan has to wait in real time until leases end. A call that comes so much later is
+	// certainly late.
+	ShortWhile time.Duration
+	Until      time.Time
+
+	small shrink.Shrinker // its plan is that of best
+	runs  int
+	best  *Failure
+	used  bool // the open namespace has seen a violation
+	// flaky says that the plan fails by luck, because it needs real concurrency. A candidate has to fail in most runs then.
+	flaky       bool
+	slow        bool // a run takes seconds, so that there is time for only a few
+	reasonFixed bool // one more claim has decided the reason, so that no other one is accepted
+}
+
+const (
+	replays = 5
+	// slowRun is typical of a plan whose handle never recovers.
+	slowRun = 4 * time.Second
+)
+
+// Shrink returns the smallest plan that it finds.
+func (r *Shrinker) Shrink(ctx context.Context, f *Failure) *Failure {
+	first := *f
+	r.best = &first
+	r.small = shrink.Shrinker{Plan: f.Plan, Until: r.Until, FirstFailing: r.firstFailing}
+	if f.Plan.Tier == plan.Chaos && !r.tryStepped(ctx) {
+		r.dropFaults(ctx)
+		return r.best
+	}
+	if f.Plan.Tier == plan.Concurrent && !r.trySequential(ctx) {
+		if r.flaky = true; r.Fails(ctx, f.Plan) == nil {
+			r.best.Plan = r.nearbyKeysOnly() // it cannot be repeated, and therefore not be shrunk by trying
+			return r.best
+		}
+	}
+	if first.Judgement.Reason.Invariant == model.EveryCallReturns {
+		r.small.Try(ctx, r.upToViolation(false)) // every run takes as long as the watchdog waits
+		return r.best
+	}
+	r.waitInsteadOfSlowCalls(ctx)
+	if !r.small.Try(ctx, r.violatedKeysUpToViolation()) {
+		if !r.small.Try(ctx, r.upToViolation(false)) {
+			r.small.Try(ctx, r.upToViolation(true))
+		}
+		r.small.Try(ctx, r.violatedKeysOnly())
+	}
+	r.waitLonger(ctx)
+	r.small.Try(ctx, plan.WithSimpleKeys(r.best.Plan)) // early, because plans with simple keys can share a namespace
+	r.simplify(ctx)
+	if r.askHowKeysEnded(ctx) || r.testReportedTimes(ctx) {
+		r.simplify(ctx)
+	}
+	r.waitLonger(ctx) // once more, because a wait may have been dropped
+	r.showConsequence(ctx)
+	r.showOtherMessages(ctx)
+	return r.best
+}
+
+func (r *Shrinker) simplify(ctx context.Context) {
+	r.small.Shrink(ctx, shrink.SimplifySteps(simplerSteps()...), shrink.JoinClockSteps, r.simplifyDurations,
+		shrink.Rewrite(plan.WithoutUnusedKeysAndWorkers), shrink.Rewrite(plan.WithoutZones), simplifyKeys)
+}
+
+// keep makes a failure the best one.
+func (r *Shrinker) keep(f *Failure) {
+	f.Number = r.best.Number
+	r.best, r.small.Plan = f, f.Plan
+}
+
+func (r *Shrinker) firstFailing(ctx context.Context, candidates []*plan.Plan) int {
+	return slices.IndexFunc(candidates, func(p *plan.Plan) bool { return r.keepIfAsGood(ctx, p) })
+}
+
+// keepIfAsGood keeps a candidate that fails for the same reason, or for a wider one.
+func (r *Shrinker) keepIfAsGood(ctx context.Context, p *plan.Plan) bool {
+	r.runs++
+	if !r.mayFail(ctx, p) {
+		return false
+	}
+	f := r.Fails(ctx, p)
+	if waits(p) < waits(r.best.Plan) {
+		f = r.withFastCalls(ctx, f)
+	}
+	if f == nil || !r.asGood(f) {
+		return false
+	}
+	r.keep(f)
+	return true
+}
+
+// mayFail runs a candidate in the namespace that is open, with message ids of its own. Only if it fails there is a fresh
+// namespace worth its time.
+func (r *Shrinker) mayFail(ctx context.Context, p *plan.Plan) bool {
+	if !r.NamespacesAreSlow || !plan.HasSimpleKeys(p) || r.flaky {
+		return true
+	}
+	q := plan.With(p, p.Steps)
+	q.Keys = slices.Clone(p.Keys)
+	for k := range q.Keys {
+		q.Keys[k].ID = fmt.Sprintf("%s-%d", q.Keys[k].ID, r.runs)
+	}
+	return r.failsOnce(ctx, q, false) != nil
+}
+
+func (r *Shrinker) asGood(f *Failure) bool {
+	is, was := f.Judgement.Reason.Invariant, r.best.Judgement.Reason.Invariant
+	if is == was || r.reasonFixed {
+		return is == was
+	}
+	if is == model.TypedAnswers {
+		return false // a smaller plan is no gain if it hides what the wrong answer leads to
+	}
+	// TypedAnswers is the reason if there is no better one. And an effect that seemed lost was confused with another
+	// message's effect if two keys are enough to show that.
+	saysMore := was == model.TypedAnswers || was == model.NoLostEffect && is == model.KeysIndependent
+	return len(f.Plan.Steps) < len(r.best.Plan.Steps) && (checker.IsWider(is, was) || saysMore)
+}
+
+// Fails runs a plan in a fresh namespace. It returns nil if nothing is violated. A flaky plan has to fail in two of three
+// runs.
+func (r *Shrinker) Fails(ctx context.Context, p *plan.Plan) *Failure {
+	first := r.failsOnce(ctx, p, true)
+	if !r.flaky {
+		return first
+	}
+	second := r.failsOnce(ctx, p, true)
+	switch {
+	case first != nil && second != nil:
+		return first
+	case first == nil && second == nil:
+		return nil
+	}
+	return r.failsOnce(ctx, p, true)
+}
+
+func (r *Shrinker) failsOnce(ctx context.Context, p *plan.Plan, fresh bool) *Failure {
+	started := time.Now()
+	result, err := r.Run(ctx, p, fresh || r.used)
+	r.used = false
+	r.slow = r.slow || time.Since(started) > slowRun
+	if err != nil {
+		return nil
+	}
+	if r.best != nil {
+		result.History.Seed = r.best.Result.History.Seed
+	}
+	j := result.Judge(&checker.Judge{})
+	if j.Verdict != checker.Violated {
+		return nil
+	}
+	r.used = true
+	return &Failure{Plan: p, Result: result, Judgement: j}
+}
+
+// Replay says how often the plan fails for its reason when it runs again.
+func (r *Shrinker) Replay(ctx context.Context, f *Failure) (failed, runs int) {
+	runs = replays
+	if f.Judgement.Reason.Invariant == model.EveryCallReturns || r.slow {
+		runs = 1
+	}
+	r.flaky = false // each run counts
+	for range runs {
+		again := r.Fails(ctx, f.Plan)
+		if again != nil && again.Judgement.Reason.Invariant == f.Judgement.Reason.Invariant {
+			failed++
+		}
+	}
+	return failed, runs
+}
