@@ -62,9 +62,10 @@ func importRules() []importRule {
 		return own(append(packages, "model")...)
 	}
 	return []importRule{
-		{"model", nil},
+		{"model/textfile", nil},
+		{"model", own("model/textfile")},
 		{"checker", append(own("model"), "github.com/anishathalye/porcupine")},
-		{"checker/inputfile", nil},
+		{"checker/inputfile", own("model/textfile")},
 		{"checker/page", own("checker", "model")},
 		{"chaos", nil},
 		{"chaos/broker", own("model")},
@@ -99,7 +100,7 @@ func importRules() []importRule {
 		{"scenarios/internal/output/runfolder", nil},
 		{"scenarios/internal/output/secrets", nil},
 		{"scenarios/internal/engine/timeout", engine("goexit")},
-		{"scenarios/internal/engine/plan", own("model", "chaos/proxy")},
+		{"scenarios/internal/engine/plan", own("model", "model/textfile", "chaos/proxy")},
 		{"scenarios/internal/output/keptplan", engine("checker/inputfile", "runfolder", "secrets", "plan")},
 		{"scenarios/internal/store/target", engine("adapters", "plan")},
 		{"scenarios/internal/store/generate", append(engine("plan", "target"), "pgregory.net/rapid")},

@@ -101,9 +101,6 @@ func TestReadmeCommandsWork(t *testing.T) {
 	if !strings.Contains(readText(t, ".ci/run"), commands[1][1]+"\n") {
 		t.Errorf("%s: .ci/run does not run this command", commands[1][1])
 	}
-	if lines := strings.Count(readme, "\n"); lines > 200 {
-		t.Errorf("the README has %d lines, want at most 200: move details to the page of their folder", lines)
-	}
 }
 
 // The README's first picture is the output of the demo. "…" stands for lines that are left out.

@@ -115,10 +115,11 @@ func (c *ChaosSettings) parse(rest string) error {
 		durationField("lease", &c.Lease), durationField("ack-timeout", &c.AckTimeout),
 		durationField("tick", &c.Tick), numberField("rounds", &c.Rounds), numberField("dead-after", &c.DeadAfter), numberField("partitions", &c.Partitions),
 	}
-	for _, word := range strings.Fields(rest) {
-		if err := setField(fields, word); err != nil {
-			return err
-		}
+	if err := setFields(fields, strings.Fields(rest)); err != nil {
+		return err
+	}
+	if c.Partitions > maxPartitions || c.DeadAfter > maxRounds {
+		return fmt.Errorf("want at most %d partitions, and dead-after at most %d", maxPartitions, maxRounds)
 	}
 	if c.Class == "" || c.Lease <= 0 || c.AckTimeout <= 0 || c.Tick <= 0 || c.Rounds < 0 || c.DeadAfter < 0 || c.Partitions < 0 {
 		return fmt.Errorf("want a class, and a lease, an ack-timeout and a tick above zero")

@@ -27,7 +27,7 @@ func (d Drawn) String() string {
 // ParseDrawn reads what String has printed.
 func ParseDrawn(text string) (Drawn, error) {
 	var d Drawn
-	lines := SplitLines(text)
+	lines, _ := numberedLines(text)
 	if len(lines) != 2 || lines[0] != Header {
 		return d, errors.New("plan: not the name of a drawn plan")
 	}

@@ -61,6 +61,9 @@ func withNewNames(line string, newNames map[string]string) string {
 		return tier
 	}
 	words := strings.Split(line, " ")
+	if !slices.ContainsFunc(words, func(word string) bool { _, old := newNames[word]; return old || word == "external" }) {
+		return line
+	}
 	crashes := slices.Contains(words, "trouble=crash")
 	fault := ""
 	words = slices.DeleteFunc(words, func(word string) bool {
@@ -97,23 +100,7 @@ func withNewNames(line string, newNames map[string]string) string {
 			fault = "fault=" + string(CrashAfter)
 		}
 	}
-	return strings.Join(slices.Insert(words, placeOfFault(words), fault), " ")
-}
-
-// placeOfFault is where a step prints its fault: before the first field that follows it.
-func placeOfFault(words []string) int {
-	var later []string
-	for _, f := range stepFields(&Step{}) {
-		if later != nil || f.name == "fault" {
-			later = append(later, f.name)
-		}
-	}
-	for i, word := range words {
-		if name, _, field := strings.Cut(word, "="); field && slices.Contains(later, name) {
-			return i
-		}
-	}
-	return len(words)
+	return strings.Join(append(words, fault), " ")
 }
 
 // TierNamed returns the tier with a name, which may be an old one.

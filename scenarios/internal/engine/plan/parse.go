@@ -8,50 +8,50 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/textfile"
 )
 
-// Parse reads a printed plan, on several lines or on one. It refuses a text that is cut or changed, with the number of
-// the line. It also reads the names that older versions printed. Comments may stand before the plan, in lines that begin with #.
+// Parse reads a plan, on several lines or on one, in any spelling that package textfile accepts. It refuses a text that is
+// cut short or ambiguous, with the number of the line. It also reads the names that older versions printed.
 func Parse(text string) (*Plan, error) {
-	p := &Plan{Tier: Stepped}
-	comments, text := cutComments(text)
-	lines := SplitLines(strings.TrimRight(text, " \t\r\n"))
-	if len(lines) == 0 || lines[0] != Header {
-		return nil, fmt.Errorf("plan: line %d: want %q", comments+1, Header)
+	p, newNames := &Plan{Tier: Stepped}, oldNames()
+	lines, numbers := numberedLines(text)
+	if len(lines) == 0 {
+		return nil, fmt.Errorf("plan: line 1: want %q", Header)
 	}
-	newNames := oldNames()
-	for i, line := range lines[1:] {
-		lines[i+1] = withNewNames(line, newNames)
-		if err := p.parseLine(lines[i+1], i == len(lines)-2); err != nil {
-			return nil, fmt.Errorf("plan: line %d: %w", comments+i+2, err)
+	isEnd := func(i int) bool { return strings.HasPrefix(lines[i], "end ") }
+	for i, line := range lines {
+		var err error
+		switch {
+		case i == 0 && line != Header:
+			err = fmt.Errorf("want %q", Header)
+		case i > 0 && isEnd(i-1):
+			err = errors.New("text after the end")
+		case i == len(lines)-1 && !isEnd(i):
+			err = errors.New("the plan is cut short: want the end line")
+		case i > 0:
+			err = p.parseLine(withNewNames(line, newNames))
+		}
+		if err != nil {
+			return nil, fmt.Errorf("plan: line %d: %w", numbers[i], err)
 		}
 	}
-	return p, p.checkPrinted(lines, comments)
+	return p, nil
 }
 
-// cutComments returns how many lines the comments before a plan have, and the plan. Git may have given each line the end that
-// Windows uses.
-func cutComments(text string) (lines int, plan string) {
-	text = strings.ReplaceAll(text, "\r\n", "\n")
-	for strings.HasPrefix(text, "#") {
-		_, text, _ = strings.Cut(text, "\n")
-		lines++
-	}
-	return lines, text
-}
-
-// checkPrinted refuses lines that the plan would print in another way, because a part of them was not understood.
-func (p *Plan) checkPrinted(lines []string, comments int) error {
-	printed := p.lines()
-	for i, want := range printed {
-		if i >= len(lines) || lines[i] != want {
-			return fmt.Errorf("plan: line %d: want %q", comments+i+1, want)
+// numberedLines counts each part of a one-line plan as a line.
+func numberedLines(text string) (lines []string, numbers []int) {
+	extra := 0
+	for number, line := range textfile.Lines(text) {
+		parts := SplitLines(strings.TrimSuffix(line, ";"))
+		for i, part := range parts {
+			if part = strings.TrimSpace(part); part != "" {
+				lines, numbers = append(lines, part), append(numbers, number+extra+i)
+			}
 		}
+		extra += len(parts) - 1
 	}
-	if len(lines) > len(printed) {
-		return fmt.Errorf("plan: line %d: text after the end", comments+len(printed)+1)
-	}
-	return nil
+	return lines, numbers
 }
 
 // SplitLines splits at line ends and at "; " outside of quotes.
@@ -77,37 +77,38 @@ func SplitLines(text string) []string {
 	return append(lines, text[start:])
 }
 
-// parseLine reads one line. last says that it is the plan's last one.
-func (p *Plan) parseLine(line string, last bool) error {
+func (p *Plan) parseLine(line string) error {
 	verb, rest, _ := strings.Cut(line, " ")
-	switch {
-	case verb == "end":
+	switch verb {
+	case "end":
 		return p.parseEnd(rest)
-	case last:
-		return fmt.Errorf("the plan is cut short: want the end line")
-	case verb == "tier":
-		if !slices.Contains([]Tier{Concurrent, Chaos, Handler, Loop}, Tier(rest)) || len(p.Zones) > 0 {
-			return fmt.Errorf("want the tier %s, %s, %s or %s, before the workers", Concurrent, Chaos, Handler, Loop)
+	case "tier":
+		isFirst := p.Tier == Stepped && len(p.Zones)+len(p.Steps) == 0
+		if !slices.Contains([]Tier{Stepped, Concurrent, Chaos, Handler, Loop}, Tier(rest)) || !isFirst {
+			return fmt.Errorf("want the tier %s, %s, %s or %s, once, before the workers", Concurrent, Chaos, Handler, Loop)
 		}
 		p.Tier = Tier(rest)
 		return nil
-	case verb == "chaos":
+	case "chaos":
 		if p.Tier != Chaos || p.Chaos != nil {
 			return fmt.Errorf("want one chaos line, in the chaos tier only")
 		}
 		p.Chaos = &ChaosSettings{}
 		return p.Chaos.parse(rest)
-	case verb == "effect":
+	case "effect":
 		return p.parseEffectMode(rest)
-	case verb == "worker":
-		_, zone, _ := strings.Cut(rest, " zone=")
+	case "worker":
+		zone, isNext := strings.CutPrefix(rest, fmt.Sprintf("w%d zone=", len(p.Zones)+1))
+		if !isNext {
+			return fmt.Errorf("want the worker w%d and its zone", len(p.Zones)+1)
+		}
 		seconds, err := strconv.Atoi(zone)
 		if err != nil || seconds < -86400 || seconds > 86400 {
 			return fmt.Errorf("%q is not a time zone in seconds east of UTC", zone)
 		}
 		p.Zones = append(p.Zones, seconds)
 		return nil
-	case verb == "key":
+	case "key":
 		return p.parseKey(rest)
 	}
 	return p.ParseStep(line)
@@ -121,10 +122,18 @@ func (p *Plan) parseEnd(count string) error {
 }
 
 func (p *Plan) parseKey(rest string) error {
-	var name string
+	rest, isNext := strings.CutPrefix(rest, fmt.Sprintf("k%d ", len(p.Keys)+1))
+	if !isNext {
+		return fmt.Errorf("want the key k%d, a consumer and a message id", len(p.Keys)+1)
+	}
 	var k model.Key
-	if _, err := fmt.Sscanf(rest, "%s %q %q", &name, &k.Consumer, &k.ID); err != nil {
-		return fmt.Errorf("want a name, a consumer and a message id: %w", err)
+	var err error
+	consumer, id := textfile.CutWord(rest)
+	if k.Consumer, err = textfile.Unquote(consumer); err == nil {
+		k.ID, err = textfile.Unquote(id)
+	}
+	if err != nil {
+		return fmt.Errorf("want a consumer and a message id: %w", err)
 	}
 	p.Keys = append(p.Keys, k)
 	return nil
@@ -163,27 +172,31 @@ func (p *Plan) ParseStep(line string) error {
 		}
 		s.Key, words = n, words[1:]
 	}
-	fields := stepFields(&s)
-	for _, word := range words {
-		if err := setField(fields, word); err != nil {
-			return err
-		}
+	if err := setFields(stepFields(&s), words); err != nil {
+		return err
 	}
 	p.Steps = append(p.Steps, s)
 	return s.check(p.Tier)
 }
 
-func setField(fields []stepField, word string) error {
-	name, value, _ := strings.Cut(word, "=")
-	for _, f := range fields {
-		if f.name == name {
-			if err := f.set(value); err != nil {
-				return fmt.Errorf("%s: %w", name, err)
-			}
-			return nil
+// setFields reads name=value words, in any order.
+func setFields(fields []stepField, words []string) error {
+	given := make([]bool, len(fields))
+	for _, word := range words {
+		name, value, _ := strings.Cut(word, "=")
+		i := slices.IndexFunc(fields, func(f stepField) bool { return f.name == name })
+		if i < 0 {
+			return fmt.Errorf("unexpected %q", word)
+		}
+		if given[i] {
+			return fmt.Errorf("%s is given twice", name)
+		}
+		given[i] = true
+		if err := fields[i].set(value); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
-	return fmt.Errorf("unexpected %q", word)
+	return nil
 }
 
 func numbered(word, prefix string, most int) (int, error) {

@@ -2,7 +2,6 @@ package plan_test
 
 import (
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/effectonce/effectonce/model"
@@ -21,19 +20,6 @@ func drawnPlans() []*plan.Plan {
 		drawn = append(drawn, planner.ChaosPlan(1, class, 0))
 	}
 	return drawn
-}
-
-func TestBlankLineIsRefused(t *testing.T) {
-	text := drawnPlans()[0].Print()
-	for _, blank := range []string{"\n", " \n", "\n\n", "; ", "\t\n"} {
-		at := strings.LastIndex(text[:len(text)-1], "\n") + 1
-		if _, err := plan.Parse(text[:at] + blank + text[at:]); err == nil || !strings.Contains(err.Error(), "blank") {
-			t.Errorf("with %q in it: %v", blank, err)
-		}
-	}
-	if _, err := plan.Parse(text + "\n \n"); err != nil {
-		t.Errorf("with blank lines at its end: %v", err)
-	}
 }
 
 // FuzzParse checks that a text that parses prints as a text that parses to the same plan, and that no text panics.
@@ -58,5 +44,16 @@ func FuzzParse(f *testing.F) {
 		plan.WithSimpleKeys(p)
 		plan.Join([]*plan.Plan{p, p.WithDeliveryNumbers()})
 		plan.JoinClockSteps(slices.Clone(p.Steps))
+	})
+}
+
+func FuzzParseDrawn(f *testing.F) {
+	f.Add(plan.Drawn{Tier: plan.Chaos, Class: plan.ClassAll, Seed: 7, Number: 3}.String() + "\r\n")
+	f.Fuzz(func(t *testing.T, text string) {
+		if d, err := plan.ParseDrawn(text); err == nil {
+			if again, err := plan.ParseDrawn(d.String()); err != nil || again != d {
+				t.Errorf("%v is read back as %v, %v", d, again, err)
+			}
+		}
 	})
 }
