@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+
+	"github.com/effectonce/effectonce/model"
 )
 
 // Loop is a team's own consume loop and the broker that it reads from. The packages kafkatest and natstest below scenarios
@@ -14,12 +16,24 @@ type Loop struct {
 	// Run is one instance of the team's program. It runs until ctx ends. If it returns earlier, the kit starts it again, as a
 	// supervisor does.
 	Run func(ctx context.Context, env LoopEnv) error
-	// Body makes the body of a message. It must hold the id, because the kit recognises the message by it. nil: the body is JSON
-	// with the fields id, customer and amount.
+	// Body makes the body of a message. nil: the body is JSON with the fields id, customer and amount.
 	Body func(id string) []byte
+	// Key and Headers make the rest of a message; nil: the kit chooses the key, and there are no headers. One of Body, Key and
+	// Headers must depend on the id. Headers need a [Sender].
+	Key     func(id string) []byte
+	Headers func(id string) map[string]string
+	// Topic and Group are the names that the team's program uses; empty: the broker chooses them.
+	Topic, Group string
+
 	// Acks says that the broker acknowledges single messages, as NATS JetStream does. Kafka commits offsets.
 	Acks bool
-	_    struct{}
+	// Declares says that a message reaches the loop only once the loop has declared its queue or consumer. The kit then
+	// publishes when [BrokerProxy].Trouble of an instance is empty, and not before the first instance starts.
+	Declares bool
+	// Faults are the ways in which the broker breaks. nil: each [Disturbance] of this package is tried.
+	Faults []BrokerFault
+	Words  model.BrokerWords
+	_      struct{}
 }
 
 // BodyOf returns the body of a message.
@@ -34,7 +48,7 @@ func (l *Loop) BodyOf(id string) []byte {
 type LoopEnv struct {
 	Env                // Addr is the proxy of the instance in front of its database; empty if the harness has no Upstream
 	Client BrokerProxy // what [Broker].Connect has returned
-	// Message returns the message that the loop has read. value is its body, or any part of it that holds the id.
+	// Message returns the message that the loop has read. value is its body, its key, a header, or any text with the id.
 	Message func(value []byte) Message
 	_       struct{}
 }
@@ -44,7 +58,8 @@ type LoopEnv struct {
 type Broker interface {
 	// Publish appends a message to a partition and returns its offset.
 	Publish(ctx context.Context, partition int, key, body []byte) (offset int64, err error)
-	// Committed returns how far the group has come in each partition. No instance is connected.
+	// Committed returns how far the group has come in each partition. The answer must be exact only if no instance
+	// is connected.
 	Committed(ctx context.Context) ([]Progress, error)
 	// Elsewhere returns the bodies that lie in other topics, such as a retry topic.
 	Elsewhere(ctx context.Context) ([]Elsewhere, error)
@@ -64,7 +79,7 @@ type Skipper interface {
 	SkipTo(ctx context.Context, offset int64) error
 }
 
-// Disturbance is a fault of the whole broker.
+// Disturbance names a [BrokerFault].
 type Disturbance string
 
 // The disturbances.
@@ -83,8 +98,9 @@ var ErrNotSupported = errors.New("this broker cannot be broken in this way")
 type Elsewhere struct {
 	Topic  string
 	Body   []byte
-	IsRead bool // by a group of consumers
-	Passed bool // that group has committed an offset behind the message
+	Labels []byte // the key and the values of the headers, which may hold the id
+	IsRead bool   // by a group of consumers
+	Passed bool   // that group has committed an offset behind the message
 	_      struct{}
 }
 

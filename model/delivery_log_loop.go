@@ -4,7 +4,7 @@ import "slices"
 
 // The steps that only the log of a consume loop has.
 const (
-	Published DeliveryStep = "published" // one for each copy of a message. It is the first event of such a log.
+	Published DeliveryStep = "published" // one for each copy of a message.
 
 	OffsetCommitted DeliveryStep = "offset-committed" // a commit has passed the message; Offset is the last one that it covers
 	RefusedCommit   DeliveryStep = "commit-refused"   // the same for a commit that got an error
@@ -15,6 +15,10 @@ const (
 	LoopStarted     DeliveryStep = "loop-started"
 	LoopReturned    DeliveryStep = "loop-returned" // by itself, or because its context has ended
 	BrokerDisturbed DeliveryStep = "broker-disturbed"
+	LoopPanicked    DeliveryStep = "loop-panicked" // the kit's panic was not recovered, and ended the loop
+	NeverWorks      DeliveryStep = "never-works"   // no loop can handle the message; Detail says why
+	LoopStalled     DeliveryStep = "loop-stalled"  // nothing was broken, and the message waited for the recovery time, which is Detail
+	BrokerSaw       DeliveryStep = "broker-saw"    // Detail is what the broker knew of the worker at that time
 
 	// The end of the plan, for each copy of a message without an effect.
 	EndsPassed    DeliveryStep = "ends-passed"    // it lies before the committed offset: nobody reads it again
@@ -25,10 +29,13 @@ const (
 	EndsDropped   DeliveryStep = "ends-dropped"   // the broker delivers it no more, because it came too often; Detail says how often
 
 	// Facts about the loop.
-	NeverCommits DeliveryStep = "never-commits" // its group has no offset
-	MayRepeat    DeliveryStep = "may-repeat"    // the team accepts repeated effects
-	AcksMessages DeliveryStep = "acks-messages" // the broker acknowledges single messages; offsets are their numbers in the stream
-	KeepsOrder   DeliveryStep = "keeps-order"   // the team wants the effects of one key in their order; Detail of Published is the key
+	NeverCommits  DeliveryStep = "never-commits" // its group has no offset
+	MayRepeat     DeliveryStep = "may-repeat"    // the team accepts repeated effects
+	AcksMessages  DeliveryStep = "acks-messages" // the broker acknowledges single messages; offsets are their numbers in the stream
+	KeepsOrder    DeliveryStep = "keeps-order"   // the team wants the effects of one key in their order; Detail of Published is the key
+	StopsCleanly  DeliveryStep = "stops-cleanly" // the team wants no repeated effect after an orderly stop
+	MaySkip       DeliveryStep = "may-skip"      // the team accepts that the loop drops a message after its retries
+	WordsOfBroker DeliveryStep = "broker-words"  // see [BrokerWords]
 )
 
 // ManyCopies is more than a loop writes after a rebalance or two.
@@ -41,7 +48,7 @@ func loopSteps() []DeliveryStep {
 	return []DeliveryStep{
 		Published, OffsetCommitted, RefusedCommit, UnseenCommit, CommittedEarly, OffsetsReset, SessionOver, LoopStarted, LoopReturned,
 		BrokerDisturbed, EndsPassed, EndsWaiting, EndsElsewhere, EndsRepeated, EndsUnclear, EndsDropped, NeverCommits, MayRepeat,
-		AcksMessages, KeepsOrder,
+		AcksMessages, KeepsOrder, LoopPanicked, NeverWorks, LoopStalled, BrokerSaw, StopsCleanly, MaySkip, WordsOfBroker,
 	}
 }
 
@@ -52,11 +59,13 @@ func (s DeliveryStep) HasOffset() bool {
 
 // OfWorker reports whether such an event of a consume loop concerns everything that its worker does.
 func (s DeliveryStep) OfWorker() bool {
-	return slices.Contains([]DeliveryStep{WorkerCrashed, ContextEnded, SessionOver, LoopStarted, LoopReturned, BrokerDisturbed}, s)
+	return slices.Contains([]DeliveryStep{WorkerCrashed, ContextEnded, SessionOver, LoopStarted, LoopReturned, BrokerDisturbed, BrokerSaw}, s)
 }
 
 // OfLoop reports whether the log belongs to a consume loop, and not to a handler.
-func (l *DeliveryLog) OfLoop() bool { return len(l.Events) > 0 && l.Events[0].What == Published }
+func (l *DeliveryLog) OfLoop() bool {
+	return len(l.Events) > 0 && (l.Events[0].What == Published || l.Events[0].What == LoopStarted)
+}
 
 // Has reports whether such a step is in the log.
 func (l *DeliveryLog) Has(s DeliveryStep) bool {

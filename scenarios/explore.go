@@ -91,6 +91,9 @@ func runPlans(ctx context.Context, t target.Target, c *config.Config, found func
 	if c.MayRepeat || c.KeepsOrder {
 		return checker.Report{}, fmt.Errorf("scenarios: %s: AtLeastOnce and InOrder are for a consume loop", t.Name)
 	}
+	if c.Loop != (config.LoopDemands{}) {
+		return checker.Report{}, fmt.Errorf("scenarios: %s: RecoversWithin, SkipsPoison, SkipsUndecodable and StopsCleanly are for a consume loop", t.Name)
+	}
 	if t.OpenHandler != nil {
 		return handlertest.Run(ctx, t.Harness, c, found)
 	}

@@ -53,6 +53,7 @@ type Config struct {
 
 	MayRepeat  bool // the effects of a consume loop
 	KeepsOrder bool // the effects of a consume loop must happen in the order of their messages, for each key
+	Loop       LoopDemands
 
 	Messages int // of each row of the delivery experiment; 0: the default
 

@@ -72,15 +72,19 @@ const (
 	FetchFails       Fault = "fetch-fails"       // the broker answers a few fetches with an error
 	WriteFails       Fault = "write-fails"       // the broker refuses the next message that the loop writes to another topic
 	OffsetsReset     Fault = "offsets-reset"     // after all is done, the group begins again at the first message
+	FailsForEver     Fault = "fails-for-ever"    // the handler fails at every delivery, and is never repaired
+	Undecodable      Fault = "undecodable"       // the body is in no known format
+	EmptyBody        Fault = "empty-body"        // as that of a tombstone
 )
 
 func loopFaults() []Fault {
 	return []Fault{
 		CrashOncePassed, SessionOver, TakenOver, MessageArrives, InstanceJoins, CommitRefused, CommitReplyLost, LeaderMoved, CoordinatorMoved, NodeRemoved, FetchFails, WriteFails, OffsetsReset,
+		FailsForEver, Undecodable, EmptyBody,
 	}
 }
 
-func (f Fault) ofLoop() bool { return slices.Contains(loopFaults(), f) }
+func (f Fault) ofLoop() bool { return slices.Contains(loopFaults(), f) || f.ofOneBroker() }
 
 // RequestFaults lists the faults that can happen at every request.
 func RequestFaults() []Fault {

@@ -77,7 +77,7 @@ func stepFields(s *Step) []stepField {
 		textField("claim", &s.Claim, allClaims),
 		numberField("amount", &s.Effect), textField("reason", &s.Reason, func() []ReasonValue { return Reasons()[1:] }),
 		textField("result", &s.Result, func() []ResultValue { return Results()[1:] }),
-		textField("fault", &s.Fault, allFaults), numberField("request", &s.Request), numberField("commands", &s.Commands),
+		faultField(&s.Fault), numberField("request", &s.Request), numberField("commands", &s.Commands),
 		numberField("held", &s.Held), flagField("context", &s.Cancelled, "cancelled"),
 		textField("point", &s.Point, allPoints),
 		numberField("round", &s.Round), numberField("rounds", &s.Rounds), numberField("partition", &s.Partition),

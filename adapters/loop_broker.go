@@ -1,0 +1,65 @@
+package adapters
+
+import "context"
+
+// BrokerFault is one way in which a broker breaks. The kit plays a scene for each, and draws them in random plans.
+type BrokerFault struct {
+	// Name stands in plans: lower-case words with hyphens.
+	Name Disturbance
+	// Title completes the sentence "When …, the message was lost", in the broker's words: "the channel was closed".
+	Title string
+	// Inject breaks the broker while an instance handles a message of a partition. It returns [ErrNotSupported] if this
+	// server does not allow the fault. If the fault waits for traffic, hit reports whether some came; otherwise hit is nil.
+	//
+	// If Inject is nil, the kit calls [Broker].Disturb, or injects the fault itself if it is one of those below.
+	Inject func(ctx context.Context, instance BrokerProxy, partition int) (hit func() bool, err error)
+
+	Redelivers    bool // the instance loses its unacknowledged messages, and they come again
+	HitsWrites    bool // it breaks a message that the loop publishes, so its scene makes the loop write a dead letter
+	TwoPartitions bool // its scene needs messages in a second partition
+	_             struct{}
+}
+
+// The faults that the kit injects itself, if [Loop].Faults lists them.
+const (
+	CommitRefused   Disturbance = "commit-refused"    // by [RefuseCommit]
+	CommitReplyLost Disturbance = "commit-reply-lost" // by [LoseCommitReply]
+	SessionOver     Disturbance = "session-over"      // by [BrokerProxy].Expire
+	TakenOver       Disturbance = "taken-over"        // the same, and a new instance gets the message that the old one still handles
+	OffsetsReset    Disturbance = "offsets-reset"     // by [Broker].Rewind
+)
+
+// Outgoing is a message that the kit publishes.
+type Outgoing struct {
+	ID        string
+	Partition int
+	Key, Body []byte
+	Headers   map[string]string
+	_         struct{}
+}
+
+// Sender is implemented by a [Broker] whose messages have more than a key and a body. The kit calls Send in place of Publish.
+type Sender interface {
+	// Send returns the message's offset. A broker that drops a duplicate returns the offset of the first copy.
+	Send(ctx context.Context, m Outgoing) (offset int64, err error)
+}
+
+// Watcher is implemented by a [BrokerProxy] that can tell what the broker sees of its instance.
+type Watcher interface {
+	// IsConsuming reports whether the instance is a member of the group, or subscribed, right now.
+	IsConsuming() bool
+	// Seen describes the instance in the failure of a loop that has stopped: "is no member of the group; last fetch 12s ago".
+	Seen() string
+}
+
+// Redeliverer is implemented by a [BrokerProxy] whose broker repeats an unacknowledged message after a timeout.
+type Redeliverer interface {
+	// Redeliver lets that timeout run out now, and reports whether the instance had such a message.
+	Redeliver(ctx context.Context) (bool, error)
+}
+
+// Flusher is implemented by a [BrokerProxy] whose clients do not wait for the reply to an acknowledgement.
+type Flusher interface {
+	// Flush waits until the broker has everything that the instance sent before its loop returned.
+	Flush(ctx context.Context)
+}
