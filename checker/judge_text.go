@@ -1,11 +1,16 @@
 package checker
 
-import "github.com/effectonce/effectonce/model"
+import (
+	"fmt"
+
+	"github.com/effectonce/effectonce/model"
+)
 
 // JudgeText judges a printed history of a store or of a message handler, whatever program wrote it. An error says which line
 // cannot be read.
 //
-// A history does not say which keys the store refuses. So a key that was never accepted counts as one that it cannot hold.
+// A history does not say which keys the store refuses. So a key that was never accepted counts as one that it cannot hold,
+// and [Report.Gaps] names it.
 func JudgeText(text string) (Report, error) {
 	if model.IsDeliveryLog(text) {
 		l, err := model.ParseDeliveryLog(text)
@@ -30,5 +35,14 @@ func JudgeText(text string) (Report, error) {
 		}
 		return nil
 	}
-	return Check(h), nil
+	r := Check(h)
+	listed := map[model.Key]bool{}
+	for i := range h.Operations {
+		o := &h.Operations[i]
+		if o.Kind.Keyed() && o.Answer.Outcome == model.NotApplied && o.Fault == 0 && !accepted[o.Key] && !listed[o.Key] {
+			listed[o.Key] = true
+			r.Gaps = append(r.Gaps, fmt.Sprintf("the store accepted no call for the key %+q %+q, and a history does not say whether it has to hold that key", o.Key.Consumer, o.Key.ID))
+		}
+	}
+	return r, nil
 }

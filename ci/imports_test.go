@@ -139,7 +139,7 @@ func importRules() []importRule {
 		{"scenarios/internal/fixture/correct/...", own("model", "adapters")},
 		{"scenarios/internal/fixture/testharness", own("model", "checker", "adapters", "adapters/memory", "scenarios", "scenarios/internal/fixture/broken")},
 		{"scenarios/internal/fixture/testservers", own("model", "adapters/...")},
-		{"ci/...", own("checker/inputfile", "model", "checker", "ci/...")},
+		{"ci/...", own("checker/inputfile", "model", "model/textfile", "checker", "ci/...")},
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/effectonce/effectonce/model/textfile"
 )
 
 // contractField prints and parses one field of a Contract. A field with its zero value is left out of the text.
@@ -106,7 +108,7 @@ func contractFields() []contractField {
 			}
 			return strconv.Quote(c.CompletesByKey)
 		}, func(c *Contract, s string) (err error) {
-			c.CompletesByKey, err = unquote(s)
+			c.CompletesByKey, err = textfile.Unquote(s)
 			return err
 		}},
 	}

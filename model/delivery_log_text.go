@@ -2,10 +2,13 @@ package model
 
 import (
 	"fmt"
+	"math"
 	"slices"
-	"strconv"
+	"sort"
 	"strings"
 	"time"
+
+	"github.com/effectonce/effectonce/model/textfile"
 )
 
 // deliveryLogHeader is the first line of a printed [DeliveryLog].
@@ -13,7 +16,10 @@ const deliveryLogHeader = "effectonce deliveries 1"
 
 // IsDeliveryLog reports whether a text is a printed [DeliveryLog], and not a [History].
 func IsDeliveryLog(text string) bool {
-	return strings.HasPrefix(text, deliveryLogHeader+"\n")
+	for _, line := range textfile.Lines(text) {
+		return line == deliveryLogHeader
+	}
+	return false
 }
 
 // Print writes the log as text, one event on each line.
@@ -38,74 +44,77 @@ func (e *DeliveryEvent) line() string {
 	return line
 }
 
-// ParseDeliveryLog reads what Print has written. It refuses a text that was cut or changed.
+// ParseDeliveryLog reads a log as Print writes it, in any spelling that package textfile accepts. It refuses a text that is
+// truncated or impossible, and names the line.
 func ParseDeliveryLog(text string) (*DeliveryLog, error) {
-	l := &DeliveryLog{}
-	head, rest := text, ""
-	if at := lineEnd(text, 6); at > 0 {
-		head, rest = text[:at], text[at:]
+	l, p := &DeliveryLog{}, &lineParser{}
+	head := []struct {
+		verb string
+		set  func(string) error
+	}{
+		{"handler", quoted(&l.Handler)}, {"scene", quoted(&l.Scene)}, {"advice", quoted(&l.Advice)},
+		{"seed", unsigned(&l.Seed)}, {"lease", parsed(&l.Lease, time.ParseDuration)},
 	}
-	var lease string
-	if _, err := fmt.Sscanf(head, deliveryLogHeader+"\nhandler %q\nscene %q\nadvice %q\nseed %d\nlease %s\n", &l.Handler, &l.Scene, &l.Advice, &l.Seed, &lease); err != nil {
-		return nil, fmt.Errorf("model: delivery log: the first 6 lines: %w", err)
-	}
-	var err error
-	if l.Lease, err = time.ParseDuration(lease); err != nil {
+	var lines []int // of the events
+	err := p.parse(text, deliveryLogHeader, func() error {
+		first, _ := p.next()
+		switch {
+		case len(head) > 0 && first != head[0].verb:
+			return fmt.Errorf("want the line %q, not %q", head[0].verb, first)
+		case len(head) > 0:
+			set := head[0].set
+			head = head[1:]
+			return p.word(set)
+		case first == "end":
+			return p.end(len(l.Events), "events")
+		}
+		e, err := p.deliveryEvent(first)
+		l.Events, lines = append(l.Events, e), append(lines, p.number)
+		return err
+	})
+	if err != nil {
 		return nil, fmt.Errorf("model: delivery log: %w", err)
 	}
-	lines := strings.Split(strings.TrimSuffix(rest, "\n"), "\n")
-	for i, line := range lines[:len(lines)-1] {
-		e, err := parseDeliveryEvent(line)
-		if err != nil {
-			return nil, fmt.Errorf("model: delivery log: %w", &LineError{i + 7, err})
-		}
-		l.Events = append(l.Events, e)
+	if err := l.Validate(); err != nil {
+		wrong := sort.Search(len(lines)-1, func(i int) bool { return (&DeliveryLog{Events: l.Events[:i+1]}).Validate() != nil })
+		return nil, &LineError{lines[wrong], err}
 	}
-	if again := l.Print(); again != text {
-		line, want := firstDifference(text, again)
-		return nil, fmt.Errorf("model: delivery log: %w", &LineError{line, fmt.Errorf("the text was cut or changed; want %q", want)})
-	}
-	return l, l.Validate()
+	return l, nil
 }
 
-// lineEnd returns the position after the nth line; 0: there are fewer.
-func lineEnd(text string, n int) int {
-	at := 0
-	for range n {
-		next := strings.IndexByte(text[at:], '\n')
-		if next < 0 {
-			return 0
-		}
-		at += next + 1
-	}
-	return at
-}
-
-func parseDeliveryEvent(line string) (e DeliveryEvent, err error) {
-	words := strings.SplitN(line, " ", 6)
-	if len(words) < 5 || DeliveryStep(words[4]).HasOffset() && len(words) < 6 {
-		return e, fmt.Errorf("want a time, a message, a delivery, a worker and what happened")
-	}
-	if e.At, err = time.ParseDuration(words[0]); err != nil {
+// deliveryEvent reads the words after an event's time.
+func (p *lineParser) deliveryEvent(at string) (e DeliveryEvent, err error) {
+	if e.At, err = time.ParseDuration(at); err != nil {
 		return e, err
 	}
-	if _, err = fmt.Sscanf(strings.Join(words[1:4], " "), "m%d delivery=%d w%d", &e.Message, &e.Delivery, &e.Worker); err != nil {
-		return e, err
+	err = p.word(numbered("m", &e.Message, maxMessage), numbered("delivery=", &e.Delivery, math.MaxInt32), numbered("w", &e.Worker, maxWorker), e.setStep)
+	if err == nil && e.What.HasOffset() {
+		err = p.word(e.setPlace)
 	}
-	if e.What = DeliveryStep(words[4]); !slices.Contains(deliverySteps(), e.What) {
-		return e, fmt.Errorf("unknown event %q", words[4])
-	}
-	if e.What.HasOffset() {
-		place, detail, more := strings.Cut(words[5], " ")
-		if _, err := fmt.Sscanf(place, "%d/%d", &e.Partition, &e.Offset); err != nil {
-			return e, fmt.Errorf("%q is not a partition and an offset: %w", place, err)
-		}
-		if words = words[:5]; more {
-			words = append(words, detail)
-		}
-	}
-	if len(words) == 6 {
-		e.Detail, err = strconv.Unquote(words[5])
+	if err == nil && p.rest != "" {
+		err = p.word(quoted(&e.Detail))
 	}
 	return e, err
+}
+
+func (e *DeliveryEvent) setStep(word string) error {
+	e.What = DeliveryStep(word)
+	ofDelivery := []DeliveryStep{Acknowledged, HandlerError, LostRequest, LostReply, EffectApplied, CommittedEffect}
+	switch {
+	case !slices.Contains(deliverySteps(), e.What):
+		return fmt.Errorf("unknown event %q", word)
+	case e.What == Published && e.Message == 0:
+		return fmt.Errorf("the event %s needs a message, from 1", word)
+	case slices.Contains(ofDelivery, e.What) && e.Message > 0 && e.Delivery == 0:
+		return fmt.Errorf("the event %s needs a delivery, from 1", word)
+	}
+	return nil
+}
+
+func (e *DeliveryEvent) setPlace(word string) error {
+	partition, offset, _ := strings.Cut(word, "/")
+	if integer(&e.Partition)(partition) != nil || moment(&e.Offset)(offset) != nil {
+		return fmt.Errorf("%q is not a partition and an offset, such as 0/7", word)
+	}
+	return nil
 }

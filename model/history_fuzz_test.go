@@ -9,8 +9,7 @@ import (
 	"github.com/effectonce/effectonce/model"
 )
 
-// FuzzHistoryText checks that a text that parses prints as the same text, except for old names, and that no step
-// panics.
+// FuzzHistoryText checks that a text that parses has a stable printed form, and that no step panics.
 func FuzzHistoryText(f *testing.F) {
 	f.Add(rich().Print())
 	f.Add((&model.History{}).Print())
@@ -26,8 +25,8 @@ func FuzzHistoryText(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if again := h.Print(); again != model.WithNewNames(text) {
-			t.Fatalf("parsed\n%s\nbut prints\n%s", text, again)
+		if again, err := model.Parse(h.Print()); err != nil || again.Print() != h.Print() {
+			t.Fatalf("parsed\n%s\nbut its printed form does not parse to the same history: %v", text, err)
 		}
 		judge(h)
 	})

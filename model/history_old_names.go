@@ -1,6 +1,10 @@
 package model
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/effectonce/effectonce/model/textfile"
+)
 
 // oldNames maps names in the text of older histories to the names that replaced them. Parse still reads the old ones;
 // Print writes only the new ones.
@@ -33,15 +37,6 @@ var oldNames = map[string]string{
 	`"fail-over"`:                         `"server-failed-over"`,
 }
 
-// withNewNames replaces the old names in a history's text, line by line, so that errors still name the right line.
-func withNewNames(text string) string {
-	lines := strings.Split(text, "\n")
-	for i, line := range lines {
-		lines[i] = lineWithNewNames(line)
-	}
-	return strings.Join(lines, "\n")
-}
-
 // lineWithNewNames replaces a name only where it has its meaning, because a message id may contain the same words.
 func lineWithNewNames(line string) string {
 	word, rest, _ := strings.Cut(line, " ")
@@ -50,9 +45,9 @@ func lineWithNewNames(line string) string {
 		return oldNames[word] + " " + rest
 	case "fault": // fault 1 "name" worker=0 ...
 		number, named, _ := strings.Cut(rest, " ")
-		name, after, _ := strings.Cut(named, " worker=")
+		name, after := textfile.CutWord(named)
 		if renamed, old := oldNames[name]; old {
-			return "fault " + number + " " + renamed + " worker=" + after
+			return "fault " + number + " " + renamed + " " + after
 		}
 	case "op": // op 1 ... -> pending late fault=1
 		const flag = " late"

@@ -2,216 +2,105 @@ package model
 
 import (
 	"fmt"
-	"strconv"
+	"slices"
 	"strings"
 	"time"
 )
 
-// Parse reads a history that [History.Print] wrote. It refuses a text that is truncated, or that differs from what
-// Print would write, and names the line. So an edited history is either read exactly as it stands or refused.
-// Histories that use older names are read, too.
+// Parse reads a history as [History.Print] writes it, in any spelling that package textfile accepts and with fields in any
+// order. It refuses a text that is truncated, incomplete or ambiguous, and names the line. Histories that use older names are
+// read, too.
 func Parse(text string) (*History, error) {
-	text = withNewNames(text)
-	p := parser{h: &History{}}
-	if err := p.parse(text); err != nil {
-		return nil, fmt.Errorf("model: history: %w", &LineError{p.number, err})
+	p := &parser{h: &History{}}
+	p.sections = p.allSections()
+	if err := p.parse(text, historyHeader, p.line); err != nil {
+		return nil, fmt.Errorf("model: history: %w", err)
 	}
 	if err := p.h.Validate(); err != nil {
 		return nil, err
 	}
-	if again := p.h.Print(); again != text {
-		line, want := firstDifference(text, again)
-		return nil, fmt.Errorf("model: history: %w", &LineError{line, fmt.Errorf("differs from the printed form; want %q", want)})
-	}
 	return p.h, nil
 }
 
-// LineError says which line of a text is wrong.
-type LineError struct {
-	Line int // from 1
-	Err  error
-}
-
-func (e *LineError) Error() string { return fmt.Sprintf("line %d: %v", e.Line, e.Err) }
-
-func (e *LineError) Unwrap() error { return e.Err }
-
-// firstDifference returns the number of the first line that differs, and the line that was expected.
-func firstDifference(got, want string) (line int, text string) {
-	g, w := strings.Split(got, "\n"), strings.Split(want, "\n")
-	for i := range w {
-		if i >= len(g) || g[i] != w[i] {
-			return i + 1, w[i]
-		}
-	}
-	return len(w), ""
-}
-
 type parser struct {
-	h      *History
-	number int
-	ended  bool
-	// the unread part of the current line
-	rest string
+	lineParser
+	h        *History
+	sections []section // those that may still come
 }
 
-func (p *parser) parse(text string) error {
-	p.number = 1
-	if text == "" {
-		return fmt.Errorf("empty; want %q", historyHeader)
-	}
-	for text != "" {
-		line, after, whole := strings.Cut(text, "\n")
-		if !whole {
-			return fmt.Errorf("truncated: the line has no newline")
-		}
-		if p.ended {
-			return fmt.Errorf("text after the end line")
-		}
-		if err := p.line(line); err != nil {
-			return err
-		}
-		text = after
-		if text != "" {
-			p.number++
-		}
-	}
-	if !p.ended {
-		p.number++
-		return fmt.Errorf("truncated: the end line is missing")
-	}
-	return nil
+// section is the lines that begin with one verb.
+type section struct {
+	verb              string
+	required, repeats bool
+	read              func() error
 }
 
-func (p *parser) line(line string) error {
-	if p.number == 1 {
-		if line != historyHeader {
-			return fmt.Errorf("want %q", historyHeader)
-		}
-		return nil
+func (p *parser) allSections() []section {
+	h := p.h
+	return []section{
+		{verb: "store", required: true, read: func() error { return p.word(quoted(&h.Store)) }},
+		{verb: "scenario", required: true, read: func() error { return p.word(quoted(&h.Scenario)) }},
+		{verb: "seed", required: true, read: func() error { return p.word(unsigned(&h.Seed)) }},
+		{verb: "epoch", required: true, read: p.epoch},
+		{verb: "contract", required: true, read: p.contract},
+		{verb: "waiver", repeats: true, read: p.waiver},
+		{verb: "capabilities", required: true, read: p.capabilities},
+		{verb: "zone", repeats: true, read: p.zone},
+		{verb: "fault", repeats: true, read: p.fault},
+		{verb: "situation", repeats: true, read: p.situation},
+		{verb: "op", repeats: true, read: p.validOperation},
+		{verb: "ledger", read: p.ledger},
+		{verb: "effect", repeats: true, read: p.effect},
+		{verb: "end", read: func() error { return p.end(len(h.Operations), "operations") }},
 	}
-	p.rest = line
-	verb, err := p.next()
-	if err != nil {
-		return err
-	}
-	switch verb {
-	case "store":
-		return p.text(&p.h.Store)
-	case "scenario":
-		return p.text(&p.h.Scenario)
-	case "seed":
-		p.h.Seed, err = strconv.ParseUint(p.rest, 10, 64)
-		return err
-	case "epoch":
-		return p.epoch()
-	case "contract":
-		return p.contract()
-	case "waiver":
-		return p.waiver()
-	case "capabilities":
-		for _, k := range strings.Fields(p.rest) {
-			p.h.Capabilities = append(p.h.Capabilities, Kind(k))
-		}
-		return nil
-	case "zone":
-		return p.zone()
-	case "fault":
-		return p.fault()
-	case "situation":
-		return p.situation()
-	case "op":
-		return p.operation()
-	case "ledger":
-		return p.fields(map[string]func(string) error{"read": moment(&p.h.LedgerRead)})
-	case "effect":
-		return p.effect()
-	case "end":
-		p.ended = true
-		if n, err := strconv.Atoi(p.rest); err != nil || n != len(p.h.Operations) {
-			return fmt.Errorf("the end line counts %q operations, but there are %d", p.rest, len(p.h.Operations))
-		}
-		return nil
-	}
-	return fmt.Errorf("unknown line %q", verb)
 }
 
-// next takes the next word of the line. A quoted string belongs to its word, even if it contains spaces.
-func (p *parser) next() (string, error) {
-	if p.rest == "" {
-		return "", fmt.Errorf("truncated: a word is missing")
-	}
-	end := 0
-	for end < len(p.rest) && p.rest[end] != ' ' {
-		if p.rest[end] == '"' {
-			quoted, err := strconv.QuotedPrefix(p.rest[end:])
-			if err != nil {
-				return "", fmt.Errorf("a quoted string has no closing quote")
+func (p *parser) line() error {
+	p.rest = lineWithNewNames(p.rest)
+	verb, _ := p.next()
+	for i, s := range p.sections {
+		if s.verb == verb {
+			if !s.repeats {
+				i++
 			}
-			end += len(quoted)
-			continue
+			p.sections = p.sections[i:]
+			return s.read()
 		}
-		end++
+		if s.required {
+			return fmt.Errorf("want the line %q, not %q", s.verb, verb)
+		}
 	}
-	word := p.rest[:end]
-	p.rest = strings.TrimPrefix(p.rest[end:], " ")
-	return word, nil
+	return fmt.Errorf("the line %q is unknown, or comes too late", verb)
 }
 
-func (p *parser) text(to *string) error {
-	word, err := p.next()
-	if err != nil {
-		return err
-	}
-	*to, err = unquote(word)
+// epoch also takes a space between the date and the time, as Python and Postgres print it.
+func (p *parser) epoch() (err error) {
+	p.h.Epoch, err = parseInstant(strings.Replace(p.rest, " ", "T", 1))
+	p.rest = ""
 	return err
 }
 
-func unquote(s string) (string, error) {
-	text, err := strconv.Unquote(s)
+func parseInstant(s string) (Instant, error) {
+	t, err := time.Parse(time.RFC3339Nano, s)
 	if err != nil {
-		return "", fmt.Errorf("%s is not a quoted string", s)
+		return 0, fmt.Errorf("%q is not an RFC 3339 time with a zone, such as 2026-01-01T00:00:00Z", s)
 	}
-	return text, nil
-}
-
-// fields reads the rest of the line as name=value words. Each name may appear once.
-func (p *parser) fields(known map[string]func(string) error) error {
-	seen := map[string]bool{}
-	for p.rest != "" {
-		word, err := p.next()
-		if err != nil {
-			return err
-		}
-		name, value, _ := strings.Cut(word, "=")
-		set := known[name]
-		if set == nil || seen[name] {
-			return fmt.Errorf("unexpected %q", word)
-		}
-		seen[name] = true
-		if err := set(value); err != nil {
-			return fmt.Errorf("%s: %w", name, err)
-		}
+	i := InstantOf(t)
+	if !i.Time().Equal(t) {
+		return 0, fmt.Errorf("%s is outside the years 1678 to 2261, or is the start of 1970, which stands for no time", s)
 	}
-	return nil
-}
-
-func (p *parser) epoch() error {
-	t, err := time.Parse(time.RFC3339Nano, p.rest)
-	if err != nil {
-		return fmt.Errorf("epoch %q is not an RFC 3339 time", p.rest)
-	}
-	p.h.Epoch = InstantOf(t)
-	return nil
+	return i, nil
 }
 
 func (p *parser) contract() error {
+	var seen []string
 	for p.rest != "" {
-		word, err := p.next()
-		if err != nil {
-			return err
-		}
+		word, _ := p.next()
 		name, value, _ := strings.Cut(word, "=")
+		if slices.Contains(seen, name) {
+			return fmt.Errorf("the fact %s is given twice", name)
+		}
+		seen = append(seen, name)
 		if err := parseContractField(&p.h.Contract, name, value); err != nil {
 			return err
 		}
@@ -233,86 +122,80 @@ func (p *parser) waiver() error {
 			return err
 		},
 		"reason": quoted(&w.Reason),
-	})
+	}, "until", "reason")
 	p.h.Contract.Waivers = append(p.h.Contract.Waivers, w)
 	return err
 }
 
+func (p *parser) capabilities() error {
+	for p.rest != "" {
+		kind, _ := p.next()
+		p.h.Capabilities = append(p.h.Capabilities, Kind(kind))
+	}
+	return nil
+}
+
 func (p *parser) zone() error {
-	if _, err := p.next(); err != nil {
+	var worker, seconds int
+	if err := p.word(numbered("w", &worker, maxWorker), integer(&seconds)); err != nil {
 		return err
 	}
-	seconds, err := strconv.Atoi(p.rest)
-	p.h.Zones = append(p.h.Zones, seconds)
-	return err
+	if p.h.Zones = append(p.h.Zones, seconds); worker != len(p.h.Zones) {
+		return fmt.Errorf("want the zone of w%d", len(p.h.Zones))
+	}
+	return nil
 }
 
 func (p *parser) fault() error {
 	var f Fault
-	if err := p.integer(&f.ID); err != nil {
-		return err
-	}
-	if err := p.text(&f.Name); err != nil {
+	if err := p.word(integer(&f.ID), quoted(&f.Name)); err != nil {
 		return err
 	}
 	err := p.fields(map[string]func(string) error{
-		"worker": integer(&f.Worker), "request": integer(&f.Request), "from": moment(&f.From), "to": moment(&f.To), "detail": quoted(&f.Detail),
-	})
+		"worker": numbered("", &f.Worker, maxWorker), "request": integer(&f.Request), "from": moment(&f.From), "to": moment(&f.To), "detail": quoted(&f.Detail),
+	}, "worker", "from", "to")
 	p.h.Faults = append(p.h.Faults, f)
 	return err
 }
 
 func (p *parser) situation() error {
 	var m SituationCount
-	if err := p.text(&m.Name); err != nil {
+	err := p.word(quoted(&m.Name), integer(&m.Count))
+	p.h.Situations = append(p.h.Situations, m)
+	return err
+}
+
+// validOperation checks an operation while its line is known.
+func (p *parser) validOperation() error {
+	i, lastCall := len(p.h.Operations), int64(0)
+	if i > 0 {
+		lastCall = p.h.Operations[i-1].Call
+	}
+	if err := p.operation(); err != nil {
 		return err
 	}
-	err := p.integer(&m.Count)
-	p.h.Situations = append(p.h.Situations, m)
+	if err := p.h.validate(i, &p.h.Operations[i], lastCall); err != nil {
+		return fmt.Errorf("operation %d: %w", i+1, err)
+	}
+	return nil
+}
+
+func (p *parser) ledger() error {
+	err := p.fields(map[string]func(string) error{"read": moment(&p.h.LedgerRead)})
+	if err == nil && p.h.LedgerRead == 0 {
+		return fmt.Errorf("want the moment at which the ledger was read, from 1")
+	}
 	return err
 }
 
 func (p *parser) effect() error {
 	var e EffectRow
-	if err := p.text(&e.Key.Consumer); err != nil {
-		return err
-	}
-	if err := p.text(&e.Key.ID); err != nil {
+	if err := p.word(quoted(&e.Key.Consumer), quoted(&e.Key.ID)); err != nil {
 		return err
 	}
 	err := p.fields(map[string]func(string) error{
-		"id": quoted(&e.Effect.ID), "account": quoted(&e.Effect.Account),
-		"amount": moment(&e.Effect.Amount),
-	})
+		"id": quoted(&e.Effect.ID), "account": quoted(&e.Effect.Account), "amount": moment(&e.Effect.Amount),
+	}, "id", "account", "amount")
 	p.h.Effects = append(p.h.Effects, e)
 	return err
-}
-
-func (p *parser) integer(to *int) error {
-	word, err := p.next()
-	if err != nil {
-		return err
-	}
-	return integer(to)(word)
-}
-
-func integer(to *int) func(string) error {
-	return func(s string) (err error) {
-		*to, err = strconv.Atoi(s)
-		return err
-	}
-}
-
-func moment(to *int64) func(string) error {
-	return func(s string) (err error) {
-		*to, err = strconv.ParseInt(s, 10, 64)
-		return err
-	}
-}
-
-func quoted(to *string) func(string) error {
-	return func(s string) (err error) {
-		*to, err = unquote(s)
-		return err
-	}
 }

@@ -10,7 +10,7 @@ import (
 // epoch.
 func (h *History) ParseOperation(line string) (Operation, error) {
 	p := parser{h: &History{Epoch: h.Epoch}}
-	rest, is := strings.CutPrefix(withNewNames(line), "op ")
+	rest, is := strings.CutPrefix(lineWithNewNames(line), "op ")
 	if !is {
 		return Operation{}, fmt.Errorf("model: operation: %q does not begin with \"op\"", line)
 	}
@@ -23,15 +23,16 @@ func (h *History) ParseOperation(line string) (Operation, error) {
 
 func (p *parser) operation() error {
 	var o Operation
-	if err := p.integer(&o.ID); err != nil {
+	if err := p.word(integer(&o.ID)); err != nil {
 		return err
 	}
 	worker, err := p.next()
 	if err != nil {
 		return err
 	}
-	if _, err := fmt.Sscanf(worker, "w%d/%d", &o.Worker, &o.Handle); err != nil {
-		return fmt.Errorf("%q is not a worker and its handle, such as w1/1", worker)
+	number, handle, _ := strings.Cut(worker, "/")
+	if numbered("w", &o.Worker, maxWorker)(number) != nil || integer(&o.Handle)(handle) != nil {
+		return fmt.Errorf("%q is not a worker up to w%d and its handle, such as w1/1", worker, maxWorker)
 	}
 	kind, err := p.next()
 	if err != nil {
@@ -43,10 +44,7 @@ func (p *parser) operation() error {
 		return fmt.Errorf("unknown kind %q", kind)
 	}
 	if sh.key {
-		if err := p.text(&o.Key.Consumer); err != nil {
-			return err
-		}
-		if err := p.text(&o.Key.ID); err != nil {
+		if err := p.word(quoted(&o.Key.Consumer), quoted(&o.Key.ID)); err != nil {
 			return err
 		}
 	}
@@ -66,9 +64,10 @@ func (p *parser) invocation(sh shape, o *Operation) error {
 		"call": moment(&o.Call), "return": moment(&o.Return), "closed": moment(&o.Closed),
 		"called-at": p.instantTo(&o.CalledAt), "returned-at": p.instantTo(&o.ReturnedAt),
 	}
+	required := []string{"call"}
 	add := func(wanted bool, name string, set func(string) error) {
 		if wanted {
-			known[name] = set
+			known[name], required = set, append(required, name)
 		}
 	}
 	add(sh.delivery, "delivery", integer(&o.Delivery))
@@ -89,7 +88,7 @@ func (p *parser) invocation(sh shape, o *Operation) error {
 		return fmt.Errorf("truncated: the operation has no answer")
 	}
 	p.rest = before
-	if err := p.fields(known); err != nil {
+	if err := p.fields(known, required...); err != nil {
 		return err
 	}
 	p.rest = after
@@ -129,6 +128,9 @@ func (p *parser) response(sh shape, o *Operation) error {
 	default:
 		return fmt.Errorf("unknown outcome %q", outcome)
 	}
+	if (outcome == "pending") != (o.Return == 0) {
+		return fmt.Errorf("a call has either a return or the outcome pending")
+	}
 	if a.Outcome == OK && sh.yes != "" {
 		word, err := p.next()
 		if err != nil {
@@ -147,6 +149,9 @@ func (p *parser) response(sh shape, o *Operation) error {
 		if a.DeliveryResult, err = parseResult(word); err != nil {
 			return err
 		}
+	}
+	if a.Outcome == OK && sh.count {
+		return p.fields(p.answers(sh, o), "count")
 	}
 	return p.fields(p.answers(sh, o))
 }
@@ -203,15 +208,15 @@ func (p *parser) instantTo(to *Instant) func(string) error {
 			return nil
 		}
 		if far, is := strings.CutPrefix(s, "@"); is {
-			t, err := time.Parse(time.RFC3339Nano, far)
-			*to = InstantOf(t)
-			return err
+			return parsed(to, parseInstant)(far)
 		}
 		d, err := time.ParseDuration(s)
 		if err != nil {
 			return fmt.Errorf("%q is not an offset from the epoch", s)
 		}
-		*to = p.h.Epoch + Instant(d)
+		if *to = p.h.Epoch + Instant(d); *to == NoInstant || p.h.Offset(*to) != d {
+			return fmt.Errorf("%s from the epoch is outside the years 1678 to 2261, or is the start of 1970", s)
+		}
 		return nil
 	}
 }

@@ -13,7 +13,7 @@ var namesALine = regexp.MustCompile(`^model: history: line \d+: `)
 
 func TestTruncatedHistoryIsRefused(t *testing.T) {
 	text := rich().Print()
-	for n := range text {
+	for n := range strings.TrimSpace(text) {
 		if _, err := model.Parse(text[:n]); err == nil {
 			t.Fatalf("cut after %d of %d bytes, but parsed", n, len(text))
 		} else if !namesALine.MatchString(err.Error()) {
@@ -53,29 +53,26 @@ var edits = []struct{ name, old, replacement, want string }{
 	{"an unknown fact", " precision=1ms", " precison=1ms", "line 6: unknown fact"},
 	{"a fact twice", " precision=1ms", " precision=1ms precision=1ms", "line 6"},
 	{"a fact with the strict value", " precision=1ms", " precision=1ms no-lease=no", "fact no-lease"},
-	{"facts in another order", "precision=1ms window=100h0m0s", "window=100h0m0s precision=1ms", "line 6"},
 	{"an unknown field", " lease=30s", " lesae=30s", "unexpected"},
 	{"a field of another kind", " claim=#1 now=4s", " claim=#1 nonce=\"n\" now=4s", "unexpected"},
+	{"a missing field", " lease=30s", "", "the field lease is missing"},
+	{"a word too many", `store "table"`, `store "table" "x"`, "line 2: unexpected"},
+	{"an answer without a return", "call=1 return=2", "call=1", "either a return or"},
+	{"an offset beyond the last instant", "now=0s", "now=2500000h", "outside the years"},
+	{"a worker beyond the limit", "op 1 w1/1", "op 1 w10001/1", "up to w10000"},
 	{"a field twice", " lease=30s", " lease=30s lease=30s", "unexpected"},
-	{"fields in another order", "now=0s lease=30s", "lease=30s now=0s", "differs from the printed form"},
-	{"two spaces", "now=0s lease", "now=0s  lease", "line"},
-	{"a space at the end", "capabilities complete-claim lookup\n", "capabilities complete-claim lookup \n", "differs from the printed form"},
-	{"carriage returns", "\n", "\r\n", "line 1"},
-	{"a lease in other words", "lease=30s", "lease=0.5m", "differs from the printed form"},
 	{"an unquoted string", `store "table"`, `store table`, "not a quoted string"},
-	{"another way to quote", `store "table"`, "store `table`", "differs from the printed form"},
+	{"another way to quote", `store "table"`, "store `table`", "not a quoted string"},
 	{"an open quote", `store "table"`, `store "table`, "no closing quote"},
 	{"a word for a number", "call=1 ", "call=one ", "call:"},
 	{"a number too large", "call=1 ", "call=99999999999999999999 ", "call:"},
-	{"a number with a sign", "call=1 ", "call=+1 ", "differs from the printed form"},
 	{"an operation out of order", "op 2 ", "op 3 ", "operation 2: numbered 3"},
 	{"a call out of order", "call=3 ", "call=1 ", "operation 2: called at 1"},
 	{"an answer before its call", "call=1 return=2", "call=2 return=1", "operation 1: returned at 1"},
 	{"a claim by a later operation", "claim=#1 now=4s", "claim=#9 now=4s", "operation 5: presents the claim of operation 9"},
 	{"a claim that is not granted", "claim=#1 now=4s", "claim=#2 now=4s", "operation 5: presents the claim of operation 2"},
-	{"a claim without its sign", "claim=#1 now=4s", "claim=1 now=4s", "differs from the printed form"},
 	{"an invalid worker", "op 1 w1/1", "op 1 x1/1", "not a worker"},
-	{"a worker with more", "op 1 w1/1", "op 1 w1/1/1", "differs from the printed form"},
+	{"a worker with more", "op 1 w1/1", "op 1 w1/1/1", "not a worker"},
 	{"an unknown kind", "op 1 w1/1 begin ", "op 1 w1/1 steal ", "unknown kind"},
 	{"an unknown outcome", "-> ok claimed", "-> fine claimed", "unknown outcome"},
 	{"an unknown word", "-> ok claimed", "-> ok grabbed", "neither"},
@@ -86,25 +83,18 @@ var edits = []struct{ name, old, replacement, want string }{
 	{"no arrow", " -> ok claimed", " ok claimed", "line"},
 	{"an unknown invariant", "waiver TypedAnswers", "waiver TypedAnswer", "unknown invariant"},
 	{"an end that counts wrongly", "end 19", "end 17", "the end line counts"},
-	{"text after the end", "end 19\n", "end 19\n\n", "after the end"},
-	{"an epoch in another zone", "epoch 2024-03-01T12:00:00Z", "epoch 2024-03-01T13:00:00+01:00", "differs from the printed form"},
+	{"text after the end", "end 19\n", "end 19\nend 19\n", "after the end"},
 	{"an invalid epoch", "epoch 2024-03-01T12:00:00Z", "epoch yesterday", "not an RFC 3339 time"},
 	{"an epoch after the last", "epoch 2024-", "epoch 9024-", "line"},
 	{"an invalid offset", "now=0s", "now=soon", "not an offset"},
 	{"an offset too long for a duration", "now=0s", "now=9999999h", "not an offset"},
-	{"a near instant printed as a far one", "now=0s", "now=@2024-03-01T12:00:00Z", "differs from the printed form"},
-	{"a byte order mark", "effectonce history", "\ufeffeffectonce history", "line 1"},
 }
 
 func TestInvalidEditIsRefused(t *testing.T) {
 	text := rich().Print()
 	for _, e := range edits {
 		t.Run(e.name, func(t *testing.T) {
-			n := 1
-			if e.old == "\n" {
-				n = -1
-			}
-			edited := strings.Replace(text, e.old, e.replacement, n)
+			edited := strings.Replace(text, e.old, e.replacement, 1)
 			if edited == text {
 				t.Fatalf("the text has no %q:\n%s", e.old, text)
 			}
@@ -174,6 +164,30 @@ func TestOldFaultNamesAreTranslated(t *testing.T) {
 		h, err := model.Parse((&model.History{Faults: []model.Fault{{ID: 1, Name: old, From: 1}}}).Print())
 		if err != nil || h.Faults[0].Name != renamed {
 			t.Errorf("%q: %v, want %q", old, err, renamed)
+		}
+	}
+}
+
+func TestOtherSpellingsGiveTheSameHistory(t *testing.T) {
+	text := rich().Print()
+	for name, edit := range map[string][2]string{
+		"facts in another order":              {"precision=1ms window=100h0m0s", "window=100h0m0s precision=1ms"},
+		"fields in another order":             {"now=0s lease=30s", "lease=30s now=0s"},
+		"two spaces":                          {"now=0s lease", "now=0s  lease"},
+		"a space at the end":                  {"capabilities complete-claim lookup\n", "capabilities complete-claim lookup \n"},
+		"carriage returns":                    {"\n", "\r\n"},
+		"a lease in other words":              {"lease=30s", "lease=0.5m"},
+		"a number with a sign":                {"call=1 ", "call=+1 "},
+		"a claim without its sign":            {"claim=#1 now=4s", "claim=1 now=4s"},
+		"an epoch in another zone":            {"epoch 2024-03-01T12:00:00Z", "epoch 2024-03-01T13:00:00+01:00"},
+		"a near instant printed as a far one": {"now=0s", "now=@2024-03-01T12:00:00Z"},
+		"a byte order mark":                   {"effectonce history", "\ufeffeffectonce history"},
+		"comments and blank lines":            {"\n", "\t# note\n\n"},
+		"an epoch as Python prints it":        {"epoch 2024-03-01T12:00:00Z", "epoch 2024-03-01 12:00:00.000000+00:00"},
+	} {
+		edited := strings.ReplaceAll(text, edit[0], edit[1])
+		if h, err := model.Parse(edited); edited == text || err != nil || h.Print() != text {
+			t.Errorf("%s: not the same history: %v", name, err)
 		}
 	}
 }

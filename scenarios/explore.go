@@ -80,7 +80,7 @@ func runPlans(ctx context.Context, t target.Target, c *config.Config, found func
 		return checker.Report{}, err
 	}
 	if c.History != "" {
-		return judgeFile(c.History)
+		return judgeFile(c.History, t.Harness)
 	}
 	if c.IsLeftOut() {
 		return checker.Report{Schema: checker.Schema, Store: t.Name, Seed: c.Seed, Verdict: checker.Pass}, nil
@@ -115,33 +115,32 @@ func runPlans(ctx context.Context, t target.Target, c *config.Config, found func
 	return g.Report(ctx, totals)
 }
 
-// Judge checks a recorded history, also that of a handler. The history says what the store guarantees; a contract other than the zero one
-// replaces that.
+// Judge checks a recorded history, also that of a handler, as [checker.JudgeText] and the command ci/judge do. The history says
+// what the store guarantees; a contract other than the zero one replaces that, and says which keys the store may refuse.
 func Judge(history []byte, contract model.Contract) (checker.Report, error) {
-	if model.IsDeliveryLog(string(history)) {
-		l, err := model.ParseDeliveryLog(string(history))
-		if err != nil {
-			return checker.Report{}, err
-		}
-		return checker.JudgeDeliveries(l), nil
+	text := string(history)
+	if reflect.ValueOf(contract).IsZero() || model.IsDeliveryLog(text) {
+		return checker.JudgeText(text)
 	}
-	h, err := model.Parse(string(history))
+	h, err := model.Parse(text)
 	if err != nil {
 		return checker.Report{}, err
 	}
-	if !reflect.ValueOf(contract).IsZero() {
-		if err := contract.Validate(); err != nil {
-			return checker.Report{}, err
-		}
-		h.Contract = contract
+	if err := contract.Validate(); err != nil {
+		return checker.Report{}, err
 	}
+	h.Contract = contract
 	return checker.Check(h), nil
 }
 
-func judgeFile(name string) (checker.Report, error) {
+func judgeFile(name string, harness *Harness) (checker.Report, error) {
 	text, err := inputfile.Read(name)
 	if err != nil {
 		return checker.Report{}, fmt.Errorf("scenarios: EFFECTONCE_HISTORY: %w", err)
+	}
+	if h, err := model.Parse(string(text)); err == nil && h.Store == harness.Name {
+		h.Contract.AcceptsKey = harness.Contract.AcceptsKey // the one fact that a history cannot hold
+		return checker.Check(h), nil
 	}
 	return Judge(text, model.Contract{})
 }

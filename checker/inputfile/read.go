@@ -8,6 +8,8 @@ import (
 	"os"
 	"syscall"
 	"time"
+
+	"github.com/effectonce/effectonce/model/textfile"
 )
 
 // MaxSize is large enough for the history of a hundred thousand operations.
@@ -30,6 +32,12 @@ func Read(path string) ([]byte, error) {
 		}
 		time.Sleep(pause)
 	}
+}
+
+// ReadText is [Read] for a text in any encoding that [textfile.Decode] knows.
+func ReadText(path string) (string, error) {
+	text, err := Read(path)
+	return textfile.Decode(string(text)), err
 }
 
 func readOnce(path string) ([]byte, error) {

@@ -56,7 +56,7 @@ func HTML(r *checker.Report) ([]byte, error) {
 		}
 		v.Timeline = template.JS(data)
 	}
-	v.Style, v.Script = template.CSS(all("*.css")), template.JS(all("*.js"))
+	v.Style, v.Script = template.CSS(all(assets, "*.css")), template.JS(all(assets, "*.js"))
 	v.StyleHash, v.ScriptHash = hash(string(v.Style)), hash(string(v.Script))
 	page, err := template.ParseFS(assets, "assets/page.html")
 	if err != nil {
@@ -70,14 +70,15 @@ func HTML(r *checker.Report) ([]byte, error) {
 }
 
 // all joins the files of one kind, in the order of their names.
-func all(pattern string) string {
+func all(files fs.FS, pattern string) string {
 	var b strings.Builder
-	names, _ := fs.Glob(assets, "assets/"+pattern) // the pattern is valid
+	names, _ := fs.Glob(files, "assets/"+pattern) // the pattern is valid
 	for _, name := range names {
-		text, _ := assets.ReadFile(name) // embedded, so it exists
+		text, _ := fs.ReadFile(files, name) // embedded, so it exists
 		b.Write(text)
 	}
-	return b.String()
+	// A browser turns CRLF into LF before it checks the hash, and git may have checked the files out with CRLF.
+	return strings.ReplaceAll(b.String(), "\r\n", "\n")
 }
 
 // hash is how a Content-Security-Policy names a script or a style.

@@ -21,6 +21,9 @@ func merge(shards []input) input {
 		for _, h := range one.PlanHashes {
 			distinct[h] = true
 		}
+		if n := len(one.PlanHashes); n > 0 && n < one.Counts.Distinct {
+			r.Gaps = append(r.Gaps, fmt.Sprintf("shard %s: only %d of its %d distinct plans are in %s, and count as distinct", one.Shard, n, one.Counts.Distinct, hashesFile))
+		}
 		r.Counts.Add(one.Counts)
 		r.Effects.Add(one.Effects)
 		r.Seconds += one.Seconds

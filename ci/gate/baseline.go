@@ -34,11 +34,15 @@ func compare(dir string, now []input) *comparison {
 	}
 	for i := range now {
 		r := &now[i].report
-		if old := before[testOf(r)]; old != nil && now[i].err == nil {
+		of := testOf(r)
+		if before[of] == nil {
+			of.importPath = "" // older reports name no package
+		}
+		if old := before[of]; old != nil && now[i].err == nil {
 			if r.Verdict == checker.Pass {
 				c.add(testOf(r), old, r)
 			}
-			delete(before, testOf(r))
+			delete(before, of)
 		}
 	}
 	for of := range before {

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/inputfile"
+	"github.com/effectonce/effectonce/model/textfile"
 )
 
 // The files that a run leaves beside its report. The report contains their text, too.
@@ -29,12 +31,12 @@ func contradictions(in *input) []input {
 	}
 	for _, f := range []struct{ name, reported string }{{planFile, r.Plan}, {historyFile, r.History}} {
 		path := filepath.Join(dir, f.name)
-		text, err := inputfile.Read(path)
-		if errors.Is(err, fs.ErrNotExist) || err == nil && in.err == nil && string(text) == f.reported {
+		text, err := inputfile.ReadText(path)
+		if errors.Is(err, fs.ErrNotExist) || err == nil && in.err == nil && slices.Equal(content(text), content(f.reported)) {
 			continue // a report may also be read alone
 		}
 		if err == nil && f.name == historyFile {
-			found = append(found, judge(path, string(text))...)
+			found = append(found, judge(path, text)...)
 		}
 		if in.err == nil {
 			found = append(found, input{path: path, err: errors.New("this file and the report beside it are of different runs")})
@@ -53,4 +55,12 @@ func judge(path, text string) []input {
 		return []input{{path: path, report: r}}
 	}
 	return nil
+}
+
+// content leaves out what an editor or a checkout may have changed.
+func content(text string) (lines []string) {
+	for _, line := range textfile.Lines(text) {
+		lines = append(lines, line)
+	}
+	return lines
 }

@@ -15,7 +15,7 @@ import (
 
 // These limits stop one long text from hiding the rest of the summary.
 const (
-	maxInlineChars = 200
+	maxInlineChars = 1000
 	maxLineChars   = 1000
 	maxBlockLines  = 200
 )
@@ -89,5 +89,5 @@ func cut(s string, most int) string {
 	if utf8.RuneCountInString(s) <= most {
 		return s
 	}
-	return string([]rune(s)[:most]) + "..."
+	return string([]rune(s)[:most]) + "... (cut)"
 }

@@ -55,7 +55,7 @@ func (r *result) markdown() string {
 		}
 		return lines
 	}))
-	section(&b, "Gaps in the harness or the contract", r.each(func(w *row) []string { return codeLines(w.report.Gaps) }))
+	section(&b, "Gaps: what else was not checked", r.each(func(w *row) []string { return codeLines(w.gaps()) }))
 	section(&b, "Lost or repeated effects without a guarantee", r.each(func(w *row) (lines []string) {
 		for _, c := range w.report.Matrix {
 			if !c.Guaranteed && (c.Lost > 0 || c.Extra > 0) {

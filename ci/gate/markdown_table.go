@@ -35,13 +35,7 @@ func columns() []column {
 			e := w.report.Effects
 			return fmt.Sprintf("%d / %d / %d", e.None, e.Once, e.More)
 		}},
-		{"not checked", "---", true, func(w *row) string {
-			var names []string
-			for _, u := range w.uncheckedInvariants() {
-				names = append(names, string(u.Invariant))
-			}
-			return inlineCodes(names)
-		}},
+		{"not checked", "---", false, (*row).notCheckedCell},
 		{"waivers", "---", true, func(w *row) string {
 			var names []string
 			for _, v := range w.waivers {

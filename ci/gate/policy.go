@@ -110,9 +110,12 @@ func (p *policy) judge(inputs []input) result {
 		}
 		all.rows = append(all.rows, p.row(in))
 	}
-	for _, name := range p.require {
-		if !slices.ContainsFunc(all.rows, func(r row) bool { return r.report.Store == name }) {
-			all.unusable = append(all.unusable, fmt.Sprintf("store %q has no report, but %s asks for one; %s", name, p.source("require", name), all.otherStores()))
+	hasReport := func(name string) bool {
+		return slices.ContainsFunc(all.rows, func(r row) bool { return r.report.Store == name })
+	}
+	for _, value := range p.require {
+		for _, name := range p.missing(value, hasReport) {
+			all.unusable = append(all.unusable, fmt.Sprintf("store %q has no report, but %s asks for one; %s", name, p.source("require", value), all.otherStores()))
 		}
 	}
 	for i := range all.rows {

@@ -1,14 +1,18 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/effectonce/effectonce/checker/inputfile"
+	"github.com/effectonce/effectonce/model/textfile"
 )
 
 // A policy file keeps the rules in the user's repository, so that a review sees each change. A line is a flag's name without the
@@ -28,17 +32,21 @@ func readPolicyFile(path string, today time.Time) (*policy, error) {
 	if err != nil {
 		return nil, fmt.Errorf("-policy %s: %w", path, withoutPath(err))
 	}
+	return parsePolicy(path, string(text), today)
+}
+
+func parsePolicy(path, text string, today time.Time) (*policy, error) {
 	p := &policy{lines: map[string]string{}}
 	number := 0
-	for line := range strings.Lines(strings.TrimPrefix(string(text), "\ufeff")) { // some editors begin a file with this mark
+	for line := range strings.Lines(textfile.Decode(text)) {
 		number++
 		line = strings.TrimSpace(strings.ReplaceAll(line, "\t", " "))
 		if line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}
-		rule, value, _ := strings.Cut(line, " ")
+		rule, value := textfile.CutWord(line)
 		at := fmt.Sprintf("%s:%d", path, number)
-		name, err := p.readRule(rule, strings.TrimSpace(value), at, today)
+		name, err := p.readRule(rule, value, at, today)
 		if first := p.lines[rule+" "+name]; err == nil && first != "" {
 			err = fmt.Errorf("%s says the same; delete one of the two lines", first)
 		}
@@ -60,12 +68,19 @@ func (p *policy) readRule(rule, value, at string, today time.Time) (name string,
 	}
 	switch rule {
 	case "require":
+		if !utf8.ValidString(withoutComment(value)) {
+			return "", errors.New("the name is not UTF-8; save the file as UTF-8")
+		}
 		p.require = append(p.require, value)
 		return value, nil
 	case "promised":
-		p.promised = append(p.promised, value)
-		return value, knownInvariant(value)
+		value = withoutComment(value)
+		if err := list(&p.promised)(value); err != nil {
+			return "", err
+		}
+		return value, p.validate()
 	case "min-plans":
+		value = withoutComment(value)
 		if p.minPlans, err = strconv.Atoi(value); err != nil || p.minPlans < 0 {
 			return "", fmt.Errorf("min-plans is %q; write a number from 0", value)
 		}
@@ -74,6 +89,41 @@ func (p *policy) readRule(rule, value, at string, today time.Time) (name string,
 		return p.readWaiver(value, at, today)
 	}
 	return "", fmt.Errorf("unknown rule %q; the rules are %s", rule, strings.Join(slices.Sorted(maps.Keys(examples())), ", "))
+}
+
+// commentStarts returns where a comment may begin: at each # after white space.
+func commentStarts(value string) (starts []int) {
+	afterSpace := false
+	for i, r := range value {
+		if r == '#' && afterSpace {
+			starts = append(starts, i)
+		}
+		afterSpace = unicode.IsSpace(r)
+	}
+	return starts
+}
+
+func withoutComment(value string) string {
+	return strings.TrimSpace(value[:append(commentStarts(value), len(value))[0]])
+}
+
+// missing returns the names in a value of require that have no report. A name may contain a comma or " #" itself, so the value
+// is a list with a comment only if no report has it as its name.
+func (p *policy) missing(value string, hasReport func(string) bool) []string {
+	names := []string{value}
+	// Beside "require shop", the line "require shop #2" can only mean another store.
+	if bare := withoutComment(value); p.lines["require"] != "" && (bare == value || !slices.Contains(p.require, bare)) {
+		for _, end := range append(commentStarts(value), len(value)) {
+			if hasReport(strings.TrimSpace(value[:end])) {
+				return nil
+			}
+		}
+		names = strings.Split(strings.TrimSuffix(bare, ","), ",")
+	}
+	for i := range names {
+		names[i] = strings.TrimSpace(names[i])
+	}
+	return slices.DeleteFunc(names, hasReport)
 }
 
 // examples has a line for each rule.

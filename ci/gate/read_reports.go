@@ -89,11 +89,11 @@ func addFolder(dir string, add func(input)) {
 }
 
 func load(path string) (checker.Report, error) {
-	text, err := inputfile.Read(path)
+	text, err := inputfile.ReadText(path)
 	if err != nil {
 		return checker.Report{}, withoutPath(err)
 	}
-	return decode(text)
+	return decode([]byte(text))
 }
 
 // runningPlans reads which plans ran when the process of a run died.
@@ -104,8 +104,8 @@ func runningPlans(dir string) []string {
 		if !strings.HasPrefix(e.Name(), "running-plan-") {
 			continue
 		}
-		if text, err := inputfile.Read(filepath.Join(dir, e.Name())); err == nil {
-			plans = append(plans, strings.TrimSpace(string(text)))
+		if text, err := inputfile.ReadText(filepath.Join(dir, e.Name())); err == nil {
+			plans = append(plans, strings.TrimSpace(text))
 		}
 	}
 	return plans

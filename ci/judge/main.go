@@ -50,7 +50,7 @@ func run(paths []string, stdout, stderr io.Writer) (code int) {
 
 // judge prints the verdict on one file. An error names the line that is wrong, and says what to do.
 func judge(path string, to io.Writer) (checker.Verdict, error) {
-	text, err := inputfile.Read(path)
+	text, err := inputfile.ReadText(path)
 	if err != nil {
 		var at *fs.PathError
 		if errors.As(err, &at) {
@@ -58,14 +58,17 @@ func judge(path string, to io.Writer) (checker.Verdict, error) {
 		}
 		return unusable, fmt.Errorf("%s: %w; name a file that holds a whole history", path, err)
 	}
-	r, err := checker.JudgeText(string(text))
+	r, err := checker.JudgeText(text)
 	if err != nil {
-		return unusable, fmt.Errorf("%s; %s", place(path, err), advice(string(text)))
+		return unusable, fmt.Errorf("%s; %s", place(path, err), advice(text))
 	}
 	if r.Verdict == checker.Pass && r.Counts.Operations == 0 {
 		r.Verdict, r.Limit = checker.Inconclusive, "the history has no operation, so it shows nothing"
 	}
 	fmt.Fprintf(to, "%s: %s (operations: %d)\n", path, r.Verdict, r.Counts.Operations)
+	for _, gap := range r.Gaps {
+		fmt.Fprintf(to, "  not checked: %s\n", gap)
+	}
 	if r.Verdict != checker.Pass {
 		_, err = fmt.Fprintf(to, "\n%s", r.Explain())
 	}
@@ -83,13 +86,13 @@ func place(path string, err error) string {
 
 // advice says what to do about a text that cannot be read.
 func advice(text string) string {
-	version := regexp.MustCompile(`^effectonce (?:history|deliveries) (\d+)\n`).FindStringSubmatch(text)
+	version := regexp.MustCompile(`(?m)^\s*effectonce (?:history|deliveries) (\d+)`).FindStringSubmatch(text)
 	switch {
 	case text == "":
 		return "the program that should write the history has written nothing"
 	case version != nil && version[1] != "1":
 		return "this is format " + version[1] + ", and this command reads format 1; use the version of effectonce that wrote the file, or write it again"
-	case !regexp.MustCompile(`(?:^|\n)end \d+\n$`).MatchString(text):
+	case !regexp.MustCompile(`(?m)^\s*end\s+\d+`).MatchString(text):
 		return "a history ends with the line \"end\" and the number of operations; write or copy the whole file again"
 	}
 	return "the format is documented in ci/judge/README.md"

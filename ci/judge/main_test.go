@@ -29,7 +29,7 @@ func judgeFiles(paths ...string) (code int, stdout, stderr string) {
 }
 
 // page returns the README and its blocks of text.
-func page(t *testing.T) (text string, blocks []string) {
+func page(t testing.TB) (text string, blocks []string) {
 	t.Helper()
 	readme, err := os.ReadFile("README.md")
 	if err != nil {
@@ -38,8 +38,8 @@ func page(t *testing.T) (text string, blocks []string) {
 	for _, b := range regexp.MustCompile("(?s)\n```text\n(.*?)```\n").FindAllStringSubmatch(string(readme), -1) {
 		blocks = append(blocks, b[1])
 	}
-	if len(blocks) != 2 {
-		t.Fatalf("the README has %d blocks of text, want the example and the kinds", len(blocks))
+	if len(blocks) != 3 {
+		t.Fatalf("the README has %d blocks of text, want the example, the kinds and a delivery log", len(blocks))
 	}
 	return string(readme), blocks
 }
@@ -88,6 +88,7 @@ func TestPageShowsEachKind(t *testing.T) {
 func TestPageShowsEachFact(t *testing.T) {
 	readme, blocks := page(t)
 	_, table, _ := strings.Cut(readme, "\n| fact |")
+	table, _, _ = strings.Cut(table, "\n\n")
 	facts := regexp.MustCompile("`([^`]+)`").FindAllStringSubmatch(table, -1)
 	const withoutText = 3 // AcceptsKey, Waivers, and the unnamed field
 	if want := reflect.TypeFor[model.Contract]().NumField() - withoutText; len(facts) != want {
@@ -105,16 +106,17 @@ func TestUnusableHistoryNamesItsLine(t *testing.T) {
 	good := blocks[0]
 	deliveries := "effectonce deliveries 1\nhandler \"shop\"\nscene \"a\"\nadvice \"\"\nseed 7\nlease 500ms\n0s m1 delivery=1 w1 delivered\n"
 	for name, c := range map[string]struct{ text, want string }{
-		"empty":             {"", "history.txt:1: empty; want \"effectonce history 1\"; the program that should write the history has written nothing"},
-		"cut at a line":     {good[:strings.Index(good, "op 4")], "history.txt:11: truncated: the end line is missing; a history ends with the line \"end\""},
-		"cut in a line":     {good[:strings.Index(good, "op 4")+9], "history.txt:11: truncated: the line has no newline; a history ends"},
-		"older format":      {strings.Replace(good, "history 1", "history 0", 1), "history.txt:1: want \"effectonce history 1\"; this is format 0, and this command reads format 1; use the version"},
-		"other text":        {"{}\n", "history.txt:1: want \"effectonce history 1\"; "},
-		"wrong field":       {strings.Replace(good, "lease=30s", "lease=30", 1), "history.txt:8: lease: "},
-		"other order":       {strings.Replace(good, "now=11s call=4", "call=4 now=11s", 1), "history.txt:10: differs from the printed form; want \"op 3 w1/1 complete"},
-		"cut deliveries":    {deliveries, "history.txt:7: the text was cut or changed; want \"end 0\"; a history ends with"},
-		"wrong delivery":    {deliveries + "0s m1 delivery=1 w1 vanished\nend 2\n", "history.txt:8: unknown event \"vanished\"; the format is documented in ci/judge/README.md"},
-		"return comes late": {strings.Replace(good, "return=8", "return=6", 1), "operation 4: returned at 6, but called at 7"},
+		"empty":              {"", "history.txt:1: empty; want \"effectonce history 1\"; the program that should write the history has written nothing"},
+		"cut at a line":      {good[:strings.Index(good, "op 4")], "history.txt:11: truncated: the end line is missing; a history ends with the line \"end\""},
+		"cut in a line":      {good[:strings.Index(good, "op 4")+9], "history.txt:11: truncated: a word is missing; a history ends"},
+		"older format":       {strings.Replace(good, "history 1", "history 0", 1), "history.txt:1: want \"effectonce history 1\"; this is format 0, and this command reads format 1; use the version"},
+		"other text":         {"{}\n", "history.txt:1: want \"effectonce history 1\"; "},
+		"wrong field":        {strings.Replace(good, "lease=30s", "lease=30", 1), "history.txt:8: lease: "},
+		"missing field":      {strings.Replace(good, "now=11s ", "", 1), "history.txt:10: the field now is missing"},
+		"cut deliveries":     {deliveries, "history.txt:8: truncated: the end line is missing; a history ends with"},
+		"delivery not begun": {deliveries + "\n0s m1 delivery=2 w1 effect\n0s m1 delivery=1 w1 effect\nend 3", "history.txt:9: "},
+		"wrong delivery":     {deliveries + "0s m1 delivery=1 w1 vanished\nend 2\n", "history.txt:8: unknown event \"vanished\"; the format is documented in ci/judge/README.md"},
+		"return comes late":  {strings.Replace(good, "return=8", "return=6", 1), "operation 4: returned at 6, but called at 7"},
 	} {
 		if code, _, stderr := judgeText(t, c.text); code != 2 || !strings.Contains(stderr, c.want) {
 			t.Errorf("%s: exit code %d, want 2 and %q:\n%s", name, code, c.want, stderr)

@@ -171,12 +171,12 @@ func (c *Config) ChooseSeed() {
 
 // PlanText is the text of the one plan to run.
 func (c *Config) PlanText() (string, error) {
-	if strings.HasPrefix(c.Plan, plan.Header) {
+	if strings.Contains(c.Plan, plan.Header) {
 		return c.Plan, nil
 	}
-	text, err := inputfile.Read(c.Plan)
+	text, err := inputfile.ReadText(c.Plan)
 	if err != nil {
 		return "", fmt.Errorf("scenarios: EFFECTONCE_PLAN is neither a plan nor a readable file: %w", err)
 	}
-	return strings.TrimRight(string(text), "\n") + "\n", nil
+	return strings.TrimRight(text, "\n") + "\n", nil
 }

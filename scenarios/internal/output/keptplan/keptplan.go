@@ -45,19 +45,19 @@ func Read(test string) ([]File, error) {
 	}
 	var files []File
 	for _, e := range entries {
-		if filepath.Ext(e.Name()) != extension {
+		if !strings.EqualFold(filepath.Ext(e.Name()), extension) || strings.HasPrefix(e.Name(), "._") { // macOS keeps metadata in ._NAME
 			continue
 		}
 		path := filepath.Join(dir, e.Name())
-		text, err := inputfile.Read(path)
+		text, err := inputfile.ReadText(path)
 		if err != nil {
 			return nil, fmt.Errorf("scenarios: read the kept plan %s: %w", path, err)
 		}
-		p, err := plan.Parse(string(text))
+		p, err := plan.Parse(text)
 		if err != nil {
 			return nil, fmt.Errorf("scenarios: the kept plan %s cannot be read: %w; correct the file, or delete it", path, err)
 		}
-		files = append(files, File{path, p, string(text)})
+		files = append(files, File{path, p, text})
 	}
 	return files, nil
 }

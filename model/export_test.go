@@ -1,4 +1,0 @@
-package model
-
-// WithNewNames exports withNewNames for tests.
-var WithNewNames = withNewNames
