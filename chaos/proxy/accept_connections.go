@@ -48,13 +48,14 @@ const (
 type Proxy struct {
 	name     string
 	protocol Protocol
-	links    *links
 	alive    context.Context // ends with Cut
 	cancel   context.CancelFunc
 	running  sync.WaitGroup // the accept loops, their dials, both directions of each connection
 
 	mu          sync.Mutex
 	cut         bool
+	refusing    bool
+	gate        Gate
 	ports       []*port
 	generation  int // how often all connections were ended
 	accepted    int // connections so far
@@ -84,11 +85,7 @@ func Open(o Options) (*Proxy, error) {
 	if !slices.Contains(wire.Protocols(), o.Protocol) {
 		return nil, fmt.Errorf("proxy %s: protocol %q is not one of %q", o.Name, o.Protocol, wire.Protocols())
 	}
-	links, err := newLinks(o.Name)
-	if err != nil {
-		return nil, fmt.Errorf("proxy %s: %w", o.Name, err)
-	}
-	p := &Proxy{name: o.Name, protocol: o.Protocol, links: links, connections: map[*connection]struct{}{}}
+	p := &Proxy{name: o.Name, protocol: o.Protocol, connections: map[*connection]struct{}{}}
 	p.alive, p.cancel = context.WithCancel(context.Background())
 	if _, err := p.AddServer(o.Upstream); err != nil {
 		p.cancel()

@@ -31,6 +31,24 @@ const (
 	BatchCut Kind = "batch-cut"
 )
 
+// The faults that make the real server raise an error in place of a request. The connection lives on. They do not fire
+// where a real server cannot fail: at a rollback, at the release of an advisory lock, and in a transaction that has failed.
+// They also spare a Postgres pipeline of several round trips.
+const (
+	// ServerError is a transient error: 53100 on Postgres, 1021 on MySQL. A COMMIT that meets it rolls back. On Redis
+	// each command of the request fails, and so does the EXEC of its transaction.
+	ServerError Kind = "server-error"
+	// Conflict is a serialization failure on Postgres (40001), and on MySQL a deadlock (1213), which rolls the
+	// transaction back. It does not fire on Redis, at a BEGIN or at a prepare.
+	Conflict Kind = "conflict"
+)
+
+func (k Kind) raisesError() bool { return k == ServerError || k == Conflict }
+
+func (k Kind) breaksRequest() bool {
+	return k == BatchCut || k.raisesError() || slices.Contains(RequestKinds(), k)
+}
+
 // RequestKinds lists the faults that can break every request. BatchCut is missing, because it needs a batch.
 func RequestKinds() []Kind {
 	return []Kind{RequestLost, ReplyLost, HalfRequest, HalfReply, ConnectionCut}
@@ -68,7 +86,7 @@ func (p *Proxy) Arm(f Fault) (*ArmedFault, error) {
 	defer p.mu.Unlock()
 	var err error
 	switch {
-	case f.Kind != BatchCut && !slices.Contains(RequestKinds(), f.Kind):
+	case !f.Kind.breaksRequest():
 		err = errors.New("this fault cannot break a request")
 	case f.Request < 1:
 		err = errors.New("requests are counted from 1")
@@ -80,8 +98,12 @@ func (p *Proxy) Arm(f Fault) (*ArmedFault, error) {
 	if err != nil {
 		return nil, fmt.Errorf("proxy %s: arm %q at request %d: %w", p.name, f.Kind, f.Request, err)
 	}
-	p.armed = &ArmedFault{proxy: p, target: p.requests + f.Request, commands: max(f.Commands, 1), over: make(chan struct{}), state: State{Kind: f.Kind}}
+	p.armed = p.newFault(f)
 	return p.armed, nil
+}
+
+func (p *Proxy) newFault(f Fault) *ArmedFault {
+	return &ArmedFault{proxy: p, target: p.requests + f.Request, commands: max(f.Commands, 1), over: make(chan struct{}), state: State{Kind: f.Kind}}
 }
 
 // Disarm takes the fault back unless it has fired, and returns its state. If the request has come already, the proxy

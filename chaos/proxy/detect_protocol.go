@@ -13,7 +13,7 @@ func (c *connection) detectProtocol() error {
 		c.follow(UnknownProtocol, nil)
 		return nil
 	}
-	protocol, err := wire.Detect(c.held, c.proxy.protocol)
+	protocol, err := wire.Detect(c.held.Bytes, c.proxy.protocol)
 	if err == nil && protocol != AutoDetect {
 		c.follow(protocol, nil)
 	}
@@ -23,7 +23,7 @@ func (c *connection) detectProtocol() error {
 // refuseTLS ends a connection whose client begins to speak TLS. It always returns true.
 func (c *connection) refuseTLS(err error) (last bool) {
 	c.proxy.tls = fmt.Errorf("proxy %s: %w", c.proxy.name, err)
-	c.finished, c.held = true, nil
+	c.finished, c.held = true, batch{}
 	return true
 }
 
@@ -32,7 +32,7 @@ func (c *connection) greet(b []byte) {
 	c.greeting = append(c.greeting, b...)
 	if protocol := wire.DetectGreeting(c.greeting, c.proxy.protocol); protocol != AutoDetect {
 		c.follow(protocol, nil)
-		c.findMessageEnds(c.greeting)
+		c.readReplies(c.greeting)
 		c.greeting = nil
 	}
 }

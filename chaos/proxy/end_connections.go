@@ -36,6 +36,16 @@ func (p *Proxy) Drain(ctx context.Context) error {
 	return nil
 }
 
+// Refuse begins or ends an outage. It ends the current connections as Disconnect does, and resets new ones until
+// Refuse(false).
+func (p *Proxy) Refuse(refuse bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.refusing = refuse; refuse {
+		p.disconnect()
+	}
+}
+
 // Redirect sends new connections to another server (host:port), as after a failover. It ends the current ones as
 // Disconnect does. Servers of AddServer stay.
 func (p *Proxy) Redirect(upstream string) {
@@ -89,10 +99,9 @@ func (p *Proxy) disconnect() int {
 	ended := 0
 	for c := range p.connections {
 		if !c.clientEnded {
-			c.clientEnded = true
 			ended++
 		}
-		_ = c.client.Close() // it may have ended by itself
+		c.closeClient()
 	}
 	return ended
 }
@@ -144,34 +153,32 @@ func (c *connection) stopWriting() {
 // requestsDone tells the server that its client is gone. The server still finishes its work, and its answers are still
 // read. If a fault ended the client's requests, the client's side ends, too.
 func (c *connection) requestsDone() {
-	defer c.proxy.running.Done()
 	_ = c.server.CloseWrite() // fails only if the server has ended the connection already
 	c.proxy.mu.Lock()
-	defer c.proxy.mu.Unlock()
 	c.partDone()
-	if c.finished {
-		close(c.endClient)
+	finished := c.finished
+	c.proxy.mu.Unlock()
+	if finished {
+		c.replies.finish()
 	}
 }
 
 // repliesDone ends the client's side after the client got everything that it may see.
 func (c *connection) repliesDone() {
-	defer c.proxy.running.Done()
-	_ = c.client.Close()
 	c.proxy.mu.Lock()
 	defer c.proxy.mu.Unlock()
-	c.clientEnded = true
+	c.closeClient()
 	c.partDone()
 }
 
 // serverDone notes that the server has ended its side. No request on this connection can take effect any more.
 func (c *connection) serverDone() {
 	p := c.proxy
-	defer p.running.Done()
 	_ = c.server.Close()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c.serverEnded = true
+	c.endGated(false)
 	c.partDone()
 	a := c.fault
 	if a == nil || !a.state.Ended.IsZero() {

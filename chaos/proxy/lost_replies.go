@@ -3,6 +3,8 @@ package proxy
 import (
 	"slices"
 	"time"
+
+	"github.com/effectonce/effectonce/chaos/internal/wire"
 )
 
 // fromServer takes bytes of the server. It returns what to pass to the client now, and whether the client's connection
@@ -17,13 +19,30 @@ func (c *connection) fromServer(b []byte, at time.Time) (out []byte, last bool) 
 		c.greet(b)
 		return b, false
 	}
-	ends := c.findMessageEnds(b)
+	b, ends := c.readReplies(b)
+	if len(b) == 0 {
+		return nil, false
+	}
 	if !c.counted && !c.finished {
 		return b, false // no reply to a request: a handshake, a push, or the rest of a reply of an unknown protocol
 	}
 	status := c.conversation.Status()
 	complete := c.counted && status.Answered
-	a := c.fault
+	out, last = c.breakReply(b, ends, status, at)
+	c.clientEnded = c.clientEnded || last
+	if complete {
+		c.endGated(true)
+		if a := c.fault; a != nil && !c.finished && (!a.state.Fired || a.state.Kind.raisesError()) {
+			a.unarm() // the connection outlives the fault
+			c.fault = nil
+		}
+	}
+	return out, last
+}
+
+// breakReply returns what the fault leaves of bytes of a reply, and whether the client's connection ends with it.
+func (c *connection) breakReply(b []byte, ends []int, status wire.Status, at time.Time) (out []byte, last bool) {
+	a, complete := c.fault, c.counted && status.Answered
 	if complete {
 		c.counted = false
 		if a != nil && a.state.Forwarded == ForwardedAll {
@@ -34,10 +53,6 @@ func (c *connection) fromServer(b []byte, at time.Time) (out []byte, last bool) 
 	case c.finished:
 		return nil, false // requestsDone ends the client's side
 	case a == nil || a.disarmed && !a.state.Fired, !a.state.Kind.breaksReply():
-		if complete && a != nil && !a.state.Fired {
-			a.unarm() // the request passed unharmed
-			c.fault = nil
-		}
 		return b, false
 	case !a.state.Fired && !complete && status.WantsRest:
 		return b, false // without this message the client would wait for ever
@@ -49,21 +64,42 @@ func (c *connection) fromServer(b []byte, at time.Time) (out []byte, last bool) 
 	return c.halfOfReply(b, ends, complete)
 }
 
-// findMessageEnds reads bytes of the server and returns the positions in them where messages end.
-func (c *connection) findMessageEnds(b []byte) (ends []int) {
-	for at := 0; at < len(b); {
-		n, end, err := c.conversation.ReadReply(b[at:])
+// readReplies reads bytes of the server. It returns those that are meant for the client, and the positions in them where
+// messages end.
+func (c *connection) readReplies(b []byte) (out []byte, ends []int) {
+	out = make([]byte, 0, len(b))
+	for len(b) > 0 && !c.answersUnlock() {
+		n, end, err := c.conversation.ReadReply(b)
 		if err != nil {
 			c.follow(UnknownProtocol, err)
-			_, _, _ = c.conversation.ReadReply(b[at:])
-			return ends
+			continue
 		}
-		at += n
-		if end {
-			ends = append(ends, at)
+		message, status := b[:n], c.conversation.Status()
+		if b = b[n:]; c.partial != nil {
+			message, c.partial = append(c.partial, message...), nil
+		}
+		r := c.gated
+		if end && r != nil && status.Message == wire.LockWait {
+			c.gateCalls = append(c.gateCalls, func() { r.gate.Waits(r) })
+		}
+		mayHide := !c.passing && c.protocol != UnknownProtocol && (r != nil || c.fault != nil && c.fault.state.Kind.raisesError())
+		switch {
+		case mayHide && !end && len(message) < maxReply:
+			c.partial = message
+		case mayHide && end && status.Message != wire.ForClient:
+		default:
+			out, c.passing = append(out, message...), !end
+			if end {
+				ends = append(ends, len(out))
+			}
 		}
 	}
-	return ends
+	return out, ends
+}
+
+// answersUnlock reports whether the server's next bytes answer the command of unlock, which the conversation has not read.
+func (c *connection) answersUnlock() bool {
+	return c.unlocking && (!c.counted || c.conversation.Status().Answered || c.fault != nil && c.fault.state.Outcome() == NotExecuted)
 }
 
 // halfOfReply keeps the reply until it is complete or longer than maxReply. Then it returns the first half, cut inside a

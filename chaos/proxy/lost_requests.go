@@ -6,7 +6,7 @@ import "time"
 // end with it. incomplete says that more bytes of the request are to come.
 func (c *connection) breakRequest(b []byte, incomplete bool) (out []byte, last bool) {
 	a := c.fault
-	if a == nil || len(b) == 0 || !c.counted {
+	if a == nil || len(b) == 0 || !c.counted || a.state.Fired && a.state.Kind.raisesError() {
 		return b, false
 	}
 	s, now := &a.state, time.Now()
@@ -20,7 +20,15 @@ func (c *connection) breakRequest(b []byte, incomplete bool) (out []byte, last b
 		case HalfRequest:
 			a.fire(now)
 			s.Forwarded, s.ForwardedAt = ForwardedPart, now
-			return b[:max(1, min(c.executesAfter, len(b))/2)], true
+			return b[:max(1, min(c.held.executesAfter, len(b))/2)], true
+		case ServerError, Conflict:
+			if incomplete {
+				break
+			}
+			if failing := c.conversation.Fail(c.held.Batch, s.Kind == Conflict); failing != nil {
+				a.fire(now)
+				return failing, false
+			}
 		case BatchCut:
 			if end := c.endOfCommand(a.commands); end > 0 {
 				a.fire(now)
@@ -45,12 +53,12 @@ func (c *connection) breakRequest(b []byte, incomplete bool) (out []byte, last b
 // endOfCommand returns where the n-th command of a held batch ends. It is zero if nothing comes after that command.
 func (c *connection) endOfCommand(n int) int {
 	switch {
-	case c.commands < 2:
+	case c.held.commands < 2:
 		return 0
 	case n == 1:
-		return c.executesAfter
-	case n < len(c.cuts):
-		return c.cuts[n-1]
+		return c.held.executesAfter
+	case n < len(c.held.cuts):
+		return c.held.cuts[n-1]
 	}
 	return 0
 }

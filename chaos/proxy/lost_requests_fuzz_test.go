@@ -14,7 +14,7 @@ const setCommand = "*3\r\n$3\r\nset\r\n$1\r\nk\r\n$1\r\nv\r\n"
 
 // proxied sends pieces of a client through a new connection and returns what the proxy forwards.
 func proxied(p *Proxy, pieces []string) (c *connection, forwarded string) {
-	c = &connection{proxy: p, client: &net.TCPConn{}, endClient: make(chan struct{})}
+	c = &connection{proxy: p, client: &net.TCPConn{}}
 	var all strings.Builder
 	for _, piece := range pieces {
 		out, last := c.fromClient([]byte(piece))

@@ -76,8 +76,8 @@ func (p *Proxy) connect(at *port, client *net.TCPConn) {
 		return
 	}
 	c := &connection{
-		proxy: p, port: at, client: client, first: first, server: server.(*net.TCPConn), parts: 3,
-		endClient: make(chan struct{}), networkBroken: make(chan struct{}), dropped: make(chan struct{}), done: make(chan struct{}),
+		proxy: p, port: at, client: client, server: server.(*net.TCPConn), parts: 3,
+		networkBroken: make(chan struct{}), dropped: make(chan struct{}), done: make(chan struct{}),
 	}
 	p.mu.Lock()
 	if p.cut || p.generation != generation { // all connections were ended during the dial
@@ -94,17 +94,19 @@ func (p *Proxy) connect(at *port, client *net.TCPConn) {
 		c.breakNetwork(p.network)
 	}
 	p.mu.Unlock()
-	p.running.Add(3) // requestsDone, repliesDone, serverDone
-	p.links.start(c, fmt.Sprintf("%s#%d", p.name, c.number))
+	c.start(first)
 }
 
 // dialTarget returns the server for a new connection and the current generation. The server is empty while the network
-// is Down.
+// is Down, and while the proxy refuses connections.
 func (p *Proxy) dialTarget(at *port) (upstream string, generation int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if n := p.network; n != nil && n.fault.Kind == Down {
 		n.state.Dials++
+		return "", p.generation
+	}
+	if p.refusing {
 		return "", p.generation
 	}
 	return at.upstream, p.generation

@@ -38,6 +38,7 @@ func (c *mysqlConversation) readGreeting(body []byte) error {
 	if version < 0 || len(body) < at+8+reserved {
 		return errLogin
 	}
+	c.id = binary.LittleEndian.Uint32(body[version+1:])
 	lower, upper := binary.LittleEndian.Uint16(body[at:]), binary.LittleEndian.Uint16(body[at+5:])
 	c.offered = uint64(lower) | uint64(upper)<<16
 	if c.offered&mariaDBExtension == 0 {

@@ -3,9 +3,10 @@ package wire
 // mysqlMessage reads the messages of one direction. A message is one packet, or several if it is longer than maxPacket. A
 // packet is a length of three bytes, a sequence number, and a body.
 type mysqlMessage struct {
-	number byte   // of its first packet; 0: it begins a command
-	size   int    // of the body
-	body   []byte // its first bytes, at most maxBody
+	commands bool   // it reads the client
+	number   byte   // of its first packet; 0: it begins a command
+	size     int    // of the body
+	body     []byte // its first bytes, at most maxBody; a command is kept whole
 
 	header [4]byte
 	have   int // bytes of header
@@ -32,7 +33,11 @@ func (m *mysqlMessage) read(b []byte) (n int, end bool) {
 			m.beginPacket()
 		}
 		took := min(m.left, len(b)-n)
-		m.body = append(m.body, b[n:n+min(took, maxBody-len(m.body))]...)
+		keep := maxBody
+		if m.commands {
+			keep = maxMessage
+		}
+		m.body = append(m.body, b[n:n+min(took, keep-len(m.body))]...)
 		m.left, n = m.left-took, n+took
 		if m.left > 0 {
 			return n, false

@@ -50,6 +50,7 @@ func (c *mysqlConversation) ReadReply(b []byte) (int, bool, error) {
 }
 
 func (c *mysqlConversation) readServerMessage(body []byte) error {
+	c.summary.last = ForClient
 	if !c.greeted {
 		c.greeted = true
 		return c.readGreeting(body)
@@ -58,9 +59,14 @@ func (c *mysqlConversation) readServerMessage(body []byte) error {
 	case len(body) == 0:
 		return errMySQLReply
 	case body[0] == mysqlError:
+		const deadlock = "1213"  // rolls back, and an error has no status flags to say so
 		const progress = "65535" // a report of MariaDB, which ends nothing
 		if code := mysqlErrorCode(body); code != progress {
 			c.answer = "error " + code
+			c.summary.readMySQLError(code, body)
+			if code == deadlock {
+				c.transaction = 'I'
+			}
 			c.answered()
 		}
 		return nil
@@ -77,6 +83,7 @@ func (c *mysqlConversation) readServerMessage(body []byte) error {
 // answered notes that the answer to the first expected command is complete.
 func (c *mysqlConversation) answered() {
 	c.reply = mysqlReply{}
+	c.summary.endAnswer()
 	if len(c.expected) > 0 {
 		c.expected = slices.Delete(c.expected, 0, 1)
 	}
@@ -151,9 +158,12 @@ func (c *mysqlConversation) skipMessage(body []byte) error {
 
 // readRow reads a row or the end of the rows. A row that begins like the end holds a value of more than maxPacket bytes.
 func (c *mysqlConversation) readRow(body []byte) error {
-	switch {
-	case body[0] != mysqlEnd || c.server.size > maxPacket:
+	if body[0] != mysqlEnd || c.server.size > maxPacket {
+		c.summary.readMySQLRow(body)
 		return nil
+	}
+	c.summary.addRows()
+	switch {
 	case c.agreed&mysqlNoEOF != 0 && c.server.size >= 7:
 		return c.readOK(body)
 	case len(body) < 5:
@@ -173,6 +183,7 @@ func (c *mysqlConversation) readOK(body []byte) error {
 	}
 	if body[0] == mysqlOK {
 		c.answer = fmt.Sprintf("ok, rows affected: %d", affected)
+		c.summary.add("OK, " + countOf(int(affected), "row") + " affected")
 	}
 	c.readStatus(binary.LittleEndian.Uint16(body[at:]))
 	return nil

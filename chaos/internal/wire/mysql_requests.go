@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -45,7 +46,9 @@ type mysqlConversation struct {
 	offered, agreed uint64 // capabilities, of the server and of both
 	transaction     byte   // as the server said last: 'I' none, 'T' open
 	answer          string
-	size            int // bytes of this request so far
+	summary         summary
+	id              uint32 // of the connection
+	size            int    // bytes of this request so far
 
 	expected   []mysqlPending // the answers that the server owes
 	reply      mysqlReply     // the first of them
@@ -59,11 +62,14 @@ type mysqlPending struct {
 }
 
 func newMySQLConversation() *mysqlConversation {
-	return &mysqlConversation{transaction: 'I', statements: map[string]preparedStatement{}}
+	return &mysqlConversation{client: mysqlMessage{commands: true}, transaction: 'I', statements: map[string]preparedStatement{}}
 }
 
 func (c *mysqlConversation) Status() Status {
-	return Status{InRequest: c.size > 0, Answered: c.size == 0 && len(c.expected) == 0, Answer: c.answer}
+	return Status{
+		InRequest: c.size > 0, Answered: c.size == 0 && len(c.expected) == 0, Answer: c.answer,
+		Session: c.id, InTransaction: c.transaction != 'I', Message: c.summary.last,
+	}
 }
 
 func (c *mysqlConversation) ReadRequest(b []byte) (int, Request, error) {
@@ -91,20 +97,23 @@ func (c *mysqlConversation) readClientMessage(body []byte) (Request, error) {
 	}
 	switch command, rest := body[0], body[1:]; command {
 	case mysqlQuery:
-		name, isPing := readMySQLStatement(rest, c.client.size-1, c.transaction)
+		s := readMySQLStatement(rest, c.transaction)
 		c.expect(mysqlPending{kind: resultAnswer})
-		return c.executes("query: "+name, isPing), nil
+		return c.executes("query: "+s.name, s.sql, s.isPing), nil
 	case mysqlPrepare:
-		name, isPing := readMySQLStatement(rest, c.client.size-1, c.transaction)
-		c.expect(mysqlPending{kind: prepareAnswer, prepares: preparedStatement{name, isPing}})
-		return Request{}, nil
+		s := readMySQLStatement(rest, c.transaction)
+		c.expect(mysqlPending{kind: prepareAnswer, prepares: s})
+		if s.isPing {
+			return Request{}, nil
+		}
+		return Request{Prepares: []string{s.sql}}, nil
 	case mysqlExecute, mariaDBBulkExecute:
 		s := c.statements[statementID(rest)]
 		if s.name == "" {
 			s.name = "?"
 		}
 		c.expect(mysqlPending{kind: resultAnswer})
-		return c.executes("execute: "+s.name, s.isPing && c.transaction == 'I'), nil
+		return c.executes("execute: "+s.name, s.sql, s.isPing && c.transaction == 'I'), nil
 	case mysqlCloseStatement:
 		delete(c.statements, statementID(rest))
 		return Request{}, nil
@@ -127,7 +136,7 @@ func (c *mysqlConversation) readRareCommand(command byte) (Request, error) {
 		kind = rowsAnswer
 	case mysqlCreateDB, mysqlDropDB, mysqlRefresh, mysqlShutdown, mysqlKill:
 		c.expect(mysqlPending{kind: kind})
-		return c.executes(fmt.Sprintf("command %d", command), false), nil
+		return c.executes(fmt.Sprintf("command %d", command), "", false), nil
 	default:
 		return Request{}, errors.New("a command of an unknown type, as replication uses it")
 	}
@@ -136,16 +145,17 @@ func (c *mysqlConversation) readRareCommand(command byte) (Request, error) {
 }
 
 // executes describes the current request, which ends with the message just read.
-func (c *mysqlConversation) executes(name string, isPing bool) Request {
+func (c *mysqlConversation) executes(name, sql string, isPing bool) Request {
 	if isPing {
 		return Request{}
 	}
-	return Request{ExecutesAfter: c.size, Name: name, Commands: 1}
+	return Request{ExecutesAfter: c.size, Name: name, Commands: 1, Executes: []string{cmp.Or(sql, name)}}
 }
 
 func (c *mysqlConversation) expect(p mysqlPending) {
 	if len(c.expected) == 0 {
 		c.answer = ""
+		c.summary.reset()
 	}
 	c.expected = append(c.expected, p)
 }
@@ -155,18 +165,12 @@ func statementID(b []byte) string { return string(b[:min(len(b), 4)]) }
 
 // readMySQLStatement is readStatement for the SQL of MySQL. There a comment can hold a statement, and SET can change the
 // whole server or begin another statement.
-func readMySQLStatement(text []byte, size int, transaction byte) (name string, isPing bool) {
-	name, isPing = readStatement(text, size, transaction)
-	if !isPing {
-		return name, false
-	}
-	sql := strings.ToUpper(string(text))
+func readMySQLStatement(text []byte, transaction byte) preparedStatement {
+	s := MySQL.readStatement(string(text), transaction)
 	for _, word := range []string{"/*!", "/*M!", "GLOBAL", "PERSIST", "PASSWORD", "STATEMENT"} {
-		if strings.Contains(sql, word) {
-			return strings.Replace(name, "nothing", "?", 1), false
-		}
+		s.isPing = s.isPing && s.name != "RESET" && !strings.Contains(strings.ToUpper(s.sql), word)
 	}
-	return name, name != "RESET"
+	return s
 }
 
 // mysqlErrorCode returns the number of an error, such as 1062.

@@ -10,7 +10,7 @@ import (
 type postgresMessage struct {
 	kind byte
 	size int    // of the body
-	body []byte // its first bytes, at most maxBody
+	body []byte // its first bytes, at most maxBody; SQL is kept whole
 
 	header [5]byte
 	have   int // bytes of header
@@ -19,7 +19,7 @@ type postgresMessage struct {
 }
 
 const (
-	maxBody    = 1 << 10 // enough for names and short statements
+	maxBody    = 1 << 10 // enough for names and errors
 	maxMessage = 1 << 30
 )
 
@@ -44,7 +44,11 @@ func (m *postgresMessage) read(b []byte, typed bool) (n int, end bool, err error
 		m.body = m.body[:0]
 	}
 	took := min(m.left, len(b)-n)
-	m.body = append(m.body, b[n:n+min(took, maxBody-len(m.body))]...)
+	keep := maxBody
+	if typed && (m.kind == 'Q' || m.kind == 'P') {
+		keep = m.size
+	}
+	m.body = append(m.body, b[n:n+min(took, keep-len(m.body))]...)
 	m.left, n = m.left-took, n+took
 	if m.left > 0 {
 		return n, false, nil

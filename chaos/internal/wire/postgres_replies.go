@@ -17,6 +17,7 @@ func (c *postgresConversation) ReadReply(b []byte) (int, bool, error) {
 
 func (c *postgresConversation) readServerMessage(kind byte, body []byte) error {
 	c.wantsCopyData = kind == 'G'
+	c.summary.readPostgres(kind, body)
 	switch kind {
 	case 'Z': // ReadyForQuery
 		if len(body) > 0 {

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 )
@@ -29,6 +30,7 @@ type postgresConversation struct {
 	transaction    byte   // as the server said last: 'I' none, 'T' open, 'E' failed
 	backend        uint32 // from BackendKeyData
 	answer         string
+	summary        summary
 
 	size    int // bytes of this request so far
 	request Request
@@ -37,6 +39,7 @@ type postgresConversation struct {
 	adding, expected []byte
 	skipping         bool // the server found an error and ignores everything up to a Sync
 	unsynced         bool // something was executed, and no Sync has ended its transaction yet
+	alone            bool // the server owed nothing when the last request came
 	wantsCopyData    bool // the server's last message asks for the data of a COPY
 
 	statements, portals map[string]preparedStatement
@@ -44,6 +47,7 @@ type postgresConversation struct {
 
 type preparedStatement struct {
 	name   string
+	sql    string
 	isPing bool
 }
 
@@ -59,7 +63,7 @@ func newPostgresConversation() *postgresConversation {
 func (c *postgresConversation) Status() Status {
 	return Status{
 		InRequest: c.size > 0, Answered: c.size == 0 && len(c.expected) == 0, WantsRest: c.wantsCopyData,
-		Answer: c.answer, Backend: c.backend,
+		Answer: c.answer, Backend: c.backend, Session: c.backend, InTransaction: c.transaction != 'I', Message: c.summary.last,
 	}
 }
 
@@ -108,16 +112,21 @@ func (c *postgresConversation) readStartup(body []byte) error {
 func (c *postgresConversation) readClientMessage(kind byte, body []byte) error {
 	switch kind {
 	case 'Q': // Query
-		name, isPing := readStatement(body, c.client.size, c.transaction)
-		c.executes("query: "+name, isPing)
+		sql, _, _ := bytes.Cut(body, []byte{0})
+		s := Postgres.readStatement(string(sql), c.transaction)
+		c.executes("query: "+s.name, s.sql, s.isPing)
 		c.endRequest()
 	case 'F': // FunctionCall
-		c.executes("function call", false)
+		c.executes("function call", "", false)
 		c.endRequest()
 	case 'P': // Parse
 		name, sql, _ := bytes.Cut(body, []byte{0})
-		shown, isPing := readStatement(sql, c.client.size-len(name)-1, c.transaction)
-		remember(c.statements, string(name), preparedStatement{shown, isPing})
+		sql, _, _ = bytes.Cut(sql, []byte{0})
+		s := Postgres.readStatement(string(sql), c.transaction)
+		remember(c.statements, string(name), s)
+		if !s.isPing {
+			c.request.Prepares = append(c.request.Prepares, s.sql)
+		}
 		c.adding = append(c.adding, kind)
 	case 'B': // Bind
 		portal, rest, _ := bytes.Cut(body, []byte{0})
@@ -130,7 +139,7 @@ func (c *postgresConversation) readClientMessage(kind byte, body []byte) error {
 		if s.name == "" {
 			s.name = "?"
 		}
-		c.executes("execute: "+s.name, s.isPing && c.transaction == 'I')
+		c.executes("execute: "+s.name, s.sql, s.isPing && c.transaction == 'I')
 		c.adding = append(c.adding, kind)
 	case 'C': // Close
 		if len(body) > 1 && body[0] == 'S' {
@@ -142,7 +151,7 @@ func (c *postgresConversation) readClientMessage(kind byte, body []byte) error {
 		c.adding = append(c.adding, kind)
 	case 'S': // Sync
 		if c.unsynced && c.request.ExecutesAfter == 0 {
-			c.executes("sync", false)
+			c.executes("sync", "", false)
 		}
 		c.endRequest()
 	case 'H': // Flush
@@ -157,7 +166,7 @@ func (c *postgresConversation) readClientMessage(kind byte, body []byte) error {
 }
 
 // executes notes that the message just read makes the server execute something, unless it is a ping.
-func (c *postgresConversation) executes(name string, isPing bool) {
+func (c *postgresConversation) executes(name, sql string, isPing bool) {
 	if isPing {
 		return
 	}
@@ -165,6 +174,7 @@ func (c *postgresConversation) executes(name string, isPing bool) {
 		c.request.ExecutesAfter, c.request.Name = c.size, name
 	}
 	c.request.Commands++
+	c.request.Executes = append(c.request.Executes, cmp.Or(sql, name))
 }
 
 // endRequest notes that the server answers the message just read with a ReadyForQuery. An implicit transaction ends
@@ -176,7 +186,9 @@ func (c *postgresConversation) endRequest() {
 
 // expectAnswers adds the answers to the request that is now complete.
 func (c *postgresConversation) expectAnswers() {
+	c.alone = len(c.expected) == 0 && !c.skipping
 	if len(c.adding) > 0 && len(c.expected) == 0 {
+		c.summary.reset()
 		c.answer = ""
 	}
 	for _, kind := range c.adding {

@@ -20,7 +20,8 @@ const (
 // MULTI, each queued command and EXEC are ordinary requests. If the client sends them in one write, the proxy treats
 // them as one batch.
 type redisConversation struct {
-	unanswered int // commands
+	unanswered int  // commands
+	inMulti    bool // after the commands so far
 
 	line      []byte // the line being read
 	arguments int    // bulk strings of this command still to come
@@ -34,7 +35,10 @@ type redisConversation struct {
 }
 
 func (c *redisConversation) Status() Status {
-	return Status{InRequest: c.size > 0, Answered: c.unanswered == 0 && c.size == 0, Answer: c.replies.answer}
+	return Status{
+		InRequest: c.size > 0, Answered: c.unanswered == 0 && c.size == 0, Answer: c.replies.answer,
+		InTransaction: c.inMulti, Message: c.replies.summary.last,
+	}
 }
 
 func (c *redisConversation) ReadRequest(b []byte) (n int, _ Request, err error) {
@@ -123,6 +127,11 @@ func (c *redisConversation) endCommand() (Request, error) {
 	if c.have > 0 {
 		if c.unanswered++; c.unanswered == 1 {
 			c.replies.answer = ""
+			c.replies.summary.reset()
+		}
+		switch name {
+		case "multi", "exec", "discard", "reset":
+			c.inMulti = name == "multi"
 		}
 		if !onlyPrepares(name, subcommand) {
 			r.ExecutesAfter, r.Name, r.Commands = c.size, name, 1

@@ -8,10 +8,11 @@ import (
 
 // redisReplies reads the answers of a Redis server in RESP 2 and 3.
 type redisReplies struct {
-	line   []byte
-	skip   int         // bytes left of the current bulk string, with its line end
-	open   []aggregate // the arrays, maps and the like being read, the outermost first
-	answer string
+	line    []byte
+	skip    int         // bytes left of the current bulk string, with its line end
+	open    []aggregate // the arrays, maps and the like being read, the outermost first
+	answer  string
+	summary summary
 }
 
 // aggregate is an array, a map or the like whose elements are being read.
@@ -27,7 +28,9 @@ var errReply = errors.New("the answer is not valid RESP")
 
 func (c *redisConversation) ReadReply(b []byte) (n int, end bool, err error) {
 	n, end, isAnswer, err := c.replies.read(b)
+	c.replies.summary.last = ForClient
 	if isAnswer && c.unanswered > 0 {
+		c.replies.summary.endAnswer()
 		c.unanswered--
 	}
 	return n, end, err
@@ -69,6 +72,9 @@ func (r *redisReplies) read(b []byte) (n int, end, isAnswer bool, err error) {
 func (r *redisReplies) beginValue(line []byte) (end, isAnswer bool, err error) {
 	if len(line) == 0 {
 		return false, false, errReply
+	}
+	if len(r.open) == 0 || !r.open[0].noAnswer {
+		r.summary.readRedis(line)
 	}
 	switch line[0] {
 	case '-':

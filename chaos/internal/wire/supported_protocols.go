@@ -61,6 +61,11 @@ type Conversation interface {
 	ReadReply(b []byte) (n int, end bool, err error)
 	// Status says where both sides are now.
 	Status() Status
+	// Summary describes the answers since the server last owed nothing, and reports whether one of them is an error.
+	Summary() (text string, failed bool)
+	// Fail returns what to send in place of a complete batch, so that the server raises a transient error or a conflict.
+	// The conversation then expects the answers to that. The result is nil if the batch cannot fail so.
+	Fail(b Batch, conflict bool) []byte
 }
 
 // Request is what a Conversation knows about the current request.
@@ -71,6 +76,8 @@ type Request struct {
 	ExecutesAfter int
 	Name          string // of that first command, without arguments
 	Commands      int    // how many commands in it are executed
+	// Executes and Prepares hold its SQL.
+	Executes, Prepares []string
 	// Refusal is sent to the client instead of passing the request to the server. 0: pass it on.
 	Refusal     byte
 	Unencrypted bool // the client begins to speak without encryption
@@ -83,9 +90,21 @@ type Status struct {
 	WantsRest bool // the last message of the server asks for the rest of a request, as a COPY does
 	// Answer is the last notable answer since the server owed nothing, such as "COMMIT" or "error 23505". It holds
 	// no data.
-	Answer  string
-	Backend uint32 // the process number that a Postgres server announced; 0: unknown
+	Answer        string
+	Backend       uint32 // the process number that a Postgres server announced; 0: unknown
+	Session       uint32 // Backend, or the connection id of MySQL
+	InTransaction bool
+	Message       Message // the server's last complete one
 }
+
+// Message says for whom a message of the server is.
+type Message int
+
+const (
+	ForClient Message = iota
+	ForProxy          // it answers a command that Fail added, or is a notice of log_lock_waits
+	LockWait          // the notice of log_lock_waits that the statement waits
+)
 
 // tlsHandshake is the first byte of a client that begins with TLS.
 const tlsHandshake = 0x16

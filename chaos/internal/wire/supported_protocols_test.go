@@ -214,7 +214,7 @@ func TestPostgresRequests(t *testing.T) {
 		{"flushed", fromClient(startup(), parse("", "insert"), flush, bind(""), execute, flush, sync, sync),
 			[]string{"-", "-", "execute: INSERT", "sync", "-"}},
 		{"a long statement", fromClient(startup(), query("insert into t values ('"+strings.Repeat("x", 5000)+"')"), query("-- "+strings.Repeat("x", 5000))),
-			[]string{"-", "query: INSERT", "query: ?"}},
+			[]string{"-", "query: INSERT", "-"}},
 		{"terminate", fromClient(startup(), &pgproto3.Close{ObjectType: 'S', Name: "s"}, sync, &pgproto3.Terminate{}), []string{"-", "-", "-"}},
 		{"invalid", fromClient(startup()) + "~~~~~~~~~~~", []string{"-", "-"}},
 	} {
@@ -301,10 +301,10 @@ func TestPostgresAnswers(t *testing.T) {
 // Inside a transaction every statement counts as a request.
 func TestPingsInTransactions(t *testing.T) {
 	for sql, isPing := range map[string]bool{"select 1": true, "SET x = y": true, "insert into t values (1)": false} {
-		if _, got := readStatement([]byte(sql+"\x00"), len(sql)+1, 'I'); got != isPing {
+		if got := Postgres.readStatement(sql, 'I').isPing; got != isPing {
 			t.Errorf("%q outside a transaction: ping %v", sql, got)
 		}
-		if _, got := readStatement([]byte(sql+"\x00"), len(sql)+1, 'T'); got {
+		if got := Postgres.readStatement(sql, 'T').isPing; got {
 			t.Errorf("%q inside a transaction is a ping", sql)
 		}
 	}

@@ -1,0 +1,88 @@
+package wire
+
+import (
+	"slices"
+	"strings"
+)
+
+// sqlOperations splits SQL into its statements. It drops comments and masks literals.
+func (p Protocol) sqlOperations(sql string) (all []operation) {
+	var text strings.Builder
+	var tokens []string // in upper case
+	endStatement := func() {
+		if len(tokens) > 0 {
+			all = append(all, operation{text.String(), sqlRole(tokens), slices.ContainsFunc(tokens, unlocks)})
+		}
+		text.Reset()
+		tokens = tokens[:0]
+	}
+	spaced := false
+	for kind, token := range p.sqlTokens(sql) {
+		switch {
+		case kind == spaceToken:
+			spaced = true
+			continue
+		case token == ";":
+			endStatement()
+			continue
+		case kind == literalToken, len(tokens) > 0 && tokens[len(tokens)-1] == "SAVEPOINT": // gorm's have random names
+			token = "?"
+		}
+		if spaced && len(tokens) > 0 {
+			text.WriteByte(' ')
+		}
+		text.WriteString(token)
+		tokens, spaced = append(tokens, strings.ToUpper(token)), false
+	}
+	endStatement()
+	return all
+}
+
+func sqlRole(tokens []string) Role {
+	has := func(word string) bool { return slices.Contains(tokens, word) }
+	switch first := tokens[0]; {
+	case has("PREPARED"), has("ATOMIC"), first == "START" && has("SNAPSHOT"): // these do more than their first word says
+	case first == "BEGIN", first == "START" && has("TRANSACTION"):
+		return Begin
+	case first == "COMMIT", first == "END":
+		return Commit
+	case first == "ROLLBACK", first == "ABORT":
+		return Rollback
+	case slices.Contains([]string{"SELECT", "WITH", "VALUES", "TABLE", "SHOW"}, first) && onlyReads(tokens):
+		return Read
+	}
+	return Statement
+}
+
+// onlyReads reports whether a query takes no lock, changes no row and calls only built-in functions without side effects.
+func onlyReads(tokens []string) bool {
+	for i := 1; i < len(tokens); i++ {
+		switch before := tokens[i-1]; tokens[i] {
+		case "INSERT", "UPDATE", "DELETE", "MERGE", "INTO", "FOR", "LOCK", "NEXTVAL":
+			return false
+		case "(":
+			isName, qualified := len(before) > 1 || isWordByte(before[0]), i > 1 && tokens[i-2] == "."
+			if isName && (qualified || !harmlessBeforeParenthesis(before)) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+func harmlessBeforeParenthesis(word string) bool {
+	switch word {
+	case "SELECT", "FROM", "JOIN", "ON", "USING", "WHERE", "HAVING", "BY", "AS", "AND", "OR", "NOT", "IN", "ANY", "ALL", "EXISTS",
+		"VALUES", "UNION", "DISTINCT", "CASE", "WHEN", "THEN", "ELSE", "BETWEEN", "OVER", "FILTER", "ARRAY", "ROW", "INTERVAL",
+		"COUNT", "SUM", "MIN", "MAX", "AVG", "BOOL_AND", "BOOL_OR", "ARRAY_AGG", "STRING_AGG", "UNNEST",
+		"CAST", "COALESCE", "NULLIF", "IF", "IFNULL", "GREATEST", "LEAST", "ABS", "ROUND", "LOWER", "UPPER", "LENGTH", "CONCAT", "MD5",
+		"NOW", "CLOCK_TIMESTAMP", "STATEMENT_TIMESTAMP", "CURRENT_TIMESTAMP", "UTC_TIMESTAMP", "UNIX_TIMESTAMP", "TO_TIMESTAMP",
+		"EXTRACT", "MAKE_INTERVAL", "DATE_TRUNC", "DATE_ADD", "DATE_SUB", "TIMESTAMPDIFF", "VERSION", "DATABASE", "CURRENT_SCHEMA":
+		return true
+	}
+	return false
+}
+
+func unlocks(word string) bool {
+	return strings.HasPrefix(word, "PG_ADVISORY_UNLOCK") || word == "RELEASE_LOCK" || word == "RELEASE_ALL_LOCKS"
+}

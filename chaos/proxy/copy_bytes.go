@@ -1,0 +1,82 @@
+package proxy
+
+import (
+	"bytes"
+	"io"
+	"time"
+)
+
+// start begins to copy the bytes of a connection. In the end it calls requestsDone, repliesDone and serverDone, once each.
+// first is what was read of the client before.
+func (c *connection) start(first []byte) {
+	c.requests = &outlet{connection: c, up: true, write: c.writeToServer, done: c.requestsDone}
+	c.replies = &outlet{connection: c, write: c.writeToClient, done: c.repliesDone}
+	input := make(chan []byte)
+	c.proxy.running.Go(func() {
+		defer close(input)
+		readPieces(io.MultiReader(bytes.NewReader(first), c.client), func(b []byte) { input <- b })
+	})
+	c.proxy.running.Go(func() { c.copyRequests(input) })
+	c.proxy.running.Go(c.copyReplies)
+}
+
+// readPieces hands over a copy of each piece, until an error or the end.
+func readPieces(r io.Reader, take func([]byte)) {
+	buffer := make([]byte, 32<<10)
+	for {
+		n, err := r.Read(buffer)
+		if n > 0 {
+			take(bytes.Clone(buffer[:n]))
+		}
+		if err != nil {
+			return
+		}
+	}
+}
+
+func (c *connection) copyRequests(input <-chan []byte) {
+	var next []byte
+	for last := false; !last; {
+		if next == nil {
+			next = <-input
+		}
+		var out forwarding
+		if next == nil {
+			out = forwarding{c.clientLeft(), true}
+		} else {
+			out.bytes, out.last = c.fromClient(next)
+		}
+		if next = nil; c.arrived != nil {
+			out, next = c.waitAtGate(input)
+		}
+		c.callGate()
+		c.waitWhileHeld()
+		c.requests.send(out.bytes)
+		last = out.last
+	}
+	c.requests.finish()
+	for range input { // discard everything until the client's side has ended
+		continue
+	}
+}
+
+// copyReplies reads the server's answers to their end, even if the client does not get them any more.
+func (c *connection) copyReplies() {
+	readPieces(c.server, func(b []byte) {
+		out, last := c.fromServer(b, time.Now())
+		c.callGate()
+		c.replies.send(out)
+		if last {
+			c.replies.finish()
+		}
+	})
+	c.serverDone()
+	c.callGate()
+	c.replies.finish()
+}
+
+func (c *connection) writeToClient(b []byte) {
+	if _, err := c.client.Write(b); err != nil {
+		c.client.Close() // tells the other direction that the client is gone
+	}
+}

@@ -1,0 +1,196 @@
+package proxy
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/effectonce/effectonce/chaos/internal/wire"
+)
+
+// Gate decides when each request reaches the server, and whether it breaks. Handshakes and pings bypass it. What a
+// client sends while it waits for a reply belongs to the request of that reply.
+//
+// The proxy calls the methods without its lock, one at a time for each connection. They may call every method of the
+// proxy except Drain and Close, which wait for them.
+type Gate interface {
+	// Arrived is called before the server sees a byte of the request. The request waits until [Request.Release].
+	Arrived(*Request)
+	// Waits is called when Postgres reports that the request waits for a lock. The session needs log_lock_waits=on,
+	// client_min_messages=log and English messages. The client does not get these notices.
+	Waits(*Request)
+	// Ended is called once for each request, before the client can see the end of the reply or of the connection. If the
+	// connection ends before Release, the request never reaches the server. If it ends before the reply, the server may
+	// still be at work; see [Proxy.Ending].
+	Ended(*Request, Reply)
+}
+
+// SetGate sends all further requests through g; nil removes it. A request that has arrived stays with its gate.
+func (p *Proxy) SetGate(g Gate) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.gate = g
+}
+
+// Role says what a request means for the data and for its transaction.
+type Role = wire.Role
+
+const (
+	// Statement is every request without another role, and a batch of mixed roles.
+	Statement = wire.Statement
+	// Read is plainly read-only: a SELECT without locks or unknown functions, GET, EXISTS, WATCH and the like.
+	Read = wire.Read
+	// Begin is BEGIN, START TRANSACTION or MULTI.
+	Begin = wire.Begin
+	// Commit is COMMIT or EXEC.
+	Commit = wire.Commit
+	// Rollback is ROLLBACK, ROLLBACK TO, DISCARD or UNWATCH.
+	Rollback = wire.Rollback
+	// Prepare is a round trip that only prepares statements. Requests, Arm and Hold do not count it.
+	Prepare = wire.Prepare
+)
+
+// Request is a request at a [Gate].
+type Request struct {
+	Server   int    // 0 is Options.Upstream; those of AddServer follow
+	Session  uint32 // the backend's pid on Postgres, the connection id on MySQL, else 0
+	Protocol Protocol
+	Name     string // as [State.Request]
+	// Text is the statements or commands on one line. A question mark stands for each SQL literal and Redis value.
+	Text          string
+	Role          Role
+	InTransaction bool // before the request
+
+	connection *connection
+	gate       Gate
+	decided    bool            // it was released or dropped; the proxy's mu guards it
+	decision   chan forwarding // has room for the one decision
+}
+
+// forwarding is what the server gets of a request, and whether the client's requests end with it.
+type forwarding struct {
+	bytes []byte
+	last  bool
+}
+
+// Reply is what became of a [Request].
+type Reply struct {
+	// Summary is "INSERT 0 1", "1 row: true", "OK", "nil", "error 23505: ...", "no reply" or the like. Of the user's
+	// data it shows only booleans and integers of one digit.
+	Summary       string
+	Failed        bool // the server answered with an error
+	Lost          bool // the client does not get the reply
+	Executed      bool // the server got the real request, or the first commands of a cut batch
+	Broken        Kind // the fault that fired, if any
+	InTransaction bool // after the request; false if the connection ends
+}
+
+// Release lets the request go, broken by this fault. It passes unharmed if the kind is empty or cannot apply to it. A
+// fault that [Proxy.Arm] aimed at the same request takes precedence.
+//
+// Any goroutine may call Release. It does nothing if the request was released or dropped before.
+func (r *Request) Release(kind Kind) {
+	c := r.connection
+	c.proxy.mu.Lock()
+	defer c.proxy.mu.Unlock()
+	if r.decided {
+		return
+	}
+	if kind.breaksRequest() && (c.fault == nil || c.fault.disarmed) {
+		c.attach(c.proxy.newFault(Fault{Kind: kind}))
+	}
+	r.decided = true
+	out, last := c.release()
+	r.decision <- forwarding{out, last}
+}
+
+// arrive stops the held bytes at the gate. The caller holds p.mu.
+func (c *connection) arrive() {
+	text, role := c.protocol.Describe(c.held.Batch)
+	status := c.conversation.Status()
+	if status.InRequest { // longer than maxGated
+		role = Statement
+	}
+	r := &Request{
+		Server: slices.Index(c.proxy.ports, c.port), Session: status.Session, Protocol: c.protocol,
+		Name: c.held.title(), Text: cmp.Or(text, c.held.title()), Role: role, InTransaction: c.held.InTransaction,
+		connection: c, gate: c.proxy.gate, decision: make(chan forwarding, 1),
+	}
+	c.gated, c.arrived = r, r
+	c.gateCalls = append(c.gateCalls, func() { r.gate.Arrived(r) })
+}
+
+// endGated ends the request that came through the gate, if there is one. The caller holds p.mu.
+func (c *connection) endGated(answered bool) {
+	r := c.gated
+	if r == nil {
+		return
+	}
+	reply := Reply{Summary: "no reply", Lost: !answered, Executed: r.decided}
+	if a := c.fault; a != nil && a.state.Fired {
+		reply.Broken, reply.Executed = a.state.Kind, a.state.Outcome() != NotExecuted
+		reply.Lost = reply.Lost || a.state.Kind.breaksReply()
+	}
+	if answered {
+		reply.Summary, reply.Failed = c.conversation.Summary()
+		reply.InTransaction = !reply.Lost && c.conversation.Status().InTransaction
+	}
+	if !r.decided {
+		r.decided, c.counted, c.finished, c.holding = true, false, true, nil
+		r.decision <- forwarding{c.unlock(), true}
+	}
+	c.gated = nil
+	c.gateCalls = append(c.gateCalls, func() { r.gate.Ended(r, reply) })
+}
+
+// callGate makes the calls that were queued under p.mu. When it returns, all of them have returned.
+func (c *connection) callGate() {
+	c.calling.Lock()
+	defer c.calling.Unlock()
+	p := c.proxy
+	p.mu.Lock()
+	for len(c.gateCalls) > 0 {
+		call := c.gateCalls[0] // stays in the queue while it runs, so that closeClient waits for it
+		p.mu.Unlock()
+		call()
+		p.mu.Lock()
+		c.gateCalls = c.gateCalls[1:]
+	}
+	p.mu.Unlock()
+}
+
+// closeClient ends the client's side as soon as the gate knows how its request ended. The caller holds p.mu.
+func (c *connection) closeClient() {
+	c.clientEnded = true
+	c.endGated(false)
+	if len(c.gateCalls) == 0 {
+		c.client.Close()
+		return
+	}
+	c.gateCalls = append(c.gateCalls, func() { c.client.Close() })
+	c.proxy.running.Go(c.callGate)
+}
+
+// waitAtGate waits for the decision about the request that has just arrived. It reads on to notice a client that leaves,
+// and returns what it read.
+func (c *connection) waitAtGate(input <-chan []byte) (_ forwarding, read []byte) {
+	r := c.arrived
+	c.arrived = nil
+	c.callGate()
+	for {
+		select {
+		case decision := <-r.decision:
+			return decision, read
+		case b, open := <-input:
+			read = append(read, b...)
+			left := !open || r.Protocol.IsGoodbye(read)
+			if left {
+				c.proxy.mu.Lock()
+				c.closeClient()
+				c.proxy.mu.Unlock()
+			}
+			if left || len(read) > maxGated {
+				input = nil
+			}
+		}
+	}
+}

@@ -1,0 +1,62 @@
+package proxy
+
+import "slices"
+
+// Sessions returns [Request.Session] of every Postgres and MySQL session that the server has not ended, in ascending order.
+func (p *Proxy) Sessions() (ids []uint32) {
+	p.eachSession(func(c *connection) {
+		if id := c.conversation.Status().Session; id != 0 {
+			ids = append(ids, id)
+		}
+	})
+	slices.Sort(ids)
+	return ids
+}
+
+// InTransaction reports whether a session has an unfinished transaction, even if its client is gone. A statement that
+// the server is executing counts as a transaction. On Redis, MULTI begins one.
+func (p *Proxy) InTransaction() (open bool) {
+	p.eachSession(func(c *connection) {
+		if r := c.gated; r != nil && !r.decided {
+			open = open || r.InTransaction
+		} else {
+			open = open || c.counted || c.conversation.Status().InTransaction
+		}
+	})
+	return open
+}
+
+// Ending returns the number of connections whose client is gone, and whose session may still hold locks. A session
+// that waits for a lock ends only after it got the lock. On MySQL the number is exact only while a gate is set.
+func (p *Proxy) Ending() (n int) {
+	p.eachSession(func(c *connection) {
+		if c.clientEnded || c.finished {
+			n++
+		}
+	})
+	return n
+}
+
+func (p *Proxy) eachSession(visit func(*connection)) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for c := range p.connections {
+		if c.conversation != nil && !c.serverEnded {
+			visit(c)
+		}
+	}
+}
+
+// unlock returns the last command for a session behind a gate, if its server needs one to make Ending exact. The caller
+// holds p.mu.
+func (c *connection) unlock() []byte {
+	if c.proxy.gate == nil || c.conversation == nil {
+		return nil
+	}
+	if s := c.conversation.Status(); s.InRequest || !c.served {
+		return nil
+	}
+	command := c.protocol.Unlock()
+	c.unlocking = command != nil
+	return command
+}
