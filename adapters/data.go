@@ -10,12 +10,13 @@ import (
 // if the server's rights do not allow it. The kit then falls back to real time, and the report says so.
 type Data struct {
 	// Blockers returns the sessions that hold a lock for which this session waits; none if it is not waiting. A session has the
-	// number that the server gave it: the process id on Postgres, the connection id on MySQL.
+	// number that the server gave it: the process id on Postgres, the connection id on MySQL. 0 stands for an unknown holder.
 	Blockers func(ctx context.Context, namespace string, session uint32) ([]uint32, error)
 	// Age makes the data older, as if this time had passed: it moves recent timestamps back and shortens TTLs. The kit calls it
-	// only while no worker has a transaction open.
+	// only while no worker has a transaction open. A negative duration moves timestamps forward and leaves TTLs alone.
 	Age func(ctx context.Context, namespace string, by time.Duration) error
-	// Save remembers the data. Each call of restore brings it back, while no worker has a transaction open.
+	// Save remembers the data. Each call of restore brings it back, while no worker has a transaction open. Timestamps come
+	// back unchanged, and TTLs with the time that they had left. Sequences keep counting.
 	Save func(ctx context.Context, namespace string) (restore func(context.Context) error, err error)
 	_    struct{}
 }

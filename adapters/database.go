@@ -20,10 +20,10 @@ type Database[DB any] struct {
 
 	// Data has one entry for each upstream. It is optional.
 	Data []Data
-	// Server can crash the first upstream. Set it only if no other test uses that server meanwhile.
+	// Server can crash the first upstream. Kill returns [errors.ErrUnsupported] while another namespace uses that server.
 	Server Server
 
-	// These are the fields of [Harness] with the same names. They are nil if the server has no transactions.
+	// These are the fields of [Harness] with the same names. The last two are nil if the server has no transactions.
 	Prepare, Drop   func(ctx context.Context, namespace string) error
 	Effects         func(ctx context.Context, namespace string) ([]model.Applied, error)
 	EffectStatement func(namespace, messageID, effectID string) string
@@ -97,7 +97,8 @@ func Both[A, B any](a Database[A], b Database[B]) Database[Two[A, B]] {
 		both.Effects, both.EffectStatement = b.Effects, b.EffectStatement
 	}
 	shared := slices.IndexFunc(b.Upstreams, func(upstream string) bool { return slices.Contains(a.Upstreams, upstream) })
-	if shared >= 0 && a.Prepare != nil && b.Prepare != nil { // each would create a database with the same name
+	numbered := a.Data != nil && a.Effects == nil // as on Redis
+	if shared >= 0 && a.Prepare != nil && b.Prepare != nil && !numbered { // each would create a database with the same name
 		both.Prepare = func(context.Context, string) error {
 			return fmt.Errorf("adapters: Both is for two servers, but both databases are on %s: put their tables into one schema", b.Upstreams[shared])
 		}

@@ -126,18 +126,19 @@ func importRules() []importRule {
 		{"scenarios", engine("checker/inputfile", "secrets", "adapters", "checker", "goexit", "plan", "target", "worker", "config", "campaign", "report", "experiment", "handlertest", "looptest", "selfcheck")},
 
 		// Tests of a handler, one package for each server.
-		{"scenarios/pgtest", append(own("adapters/backend/pgserver", "model", "scenarios"), pgx)},
+		{"scenarios/internal/database/...", own("checker/inputfile")},
+		{"scenarios/pgtest", append(own("adapters", "scenarios/internal/database/...", "adapters/backend/pgserver", "model", "scenarios"), pgx)},
 		{"scenarios/kafkatest", own("adapters", "chaos/kafka", "scenarios")},
 		{"scenarios/natstest", append(own("adapters", "chaos/nats", "scenarios"), nats)},
-		{"scenarios/redistest", append(own("adapters/backend/redisserver", "scenarios"), goRedis)},
-		{"scenarios/mariadbtest", append(own("adapters/backend/mariadbserver", "model", "scenarios"), "github.com/go-sql-driver/mysql")},
+		{"scenarios/redistest", append(own("adapters", "scenarios/internal/database/...", "adapters/backend/redisserver", "scenarios"), goRedis)},
+		{"scenarios/mariadbtest", append(own("adapters", "scenarios/internal/database/...", "adapters/backend/mariadbserver", "model", "scenarios"), "github.com/go-sql-driver/mysql")},
 		{"scenarios/demo", own("checker", "scenarios")},
 
 		// Stores for tests only.
 		{"scenarios/internal/fixture/broken", own("model", "adapters")},
 		{"scenarios/internal/fixture/broken/onserver", append(own("model", "adapters", "scenarios/internal/fixture/broken"), pgx, goRedis)},
 		{"scenarios/internal/fixture/correct/...", own("model", "adapters")},
-		{"scenarios/internal/fixture/testharness", own("model", "checker", "adapters", "adapters/memory", "scenarios", "scenarios/internal/fixture/broken")},
+		{"scenarios/internal/fixture/testharness", own("model", "checker", "adapters", "adapters/namespaces", "adapters/memory", "scenarios", "scenarios/internal/fixture/broken")},
 		{"scenarios/internal/fixture/testservers", own("model", "adapters/...")},
 		{"ci/...", own("checker/inputfile", "model", "model/textfile", "checker", "ci/...")},
 	}

@@ -45,7 +45,7 @@ func Harness(t TB, s adapters.TestServer, tables string) adapters.Harness {
 		return admin.createTables(ctx, namespace, tables)
 	}
 	h.Drop, h.Effects, h.ExternalSystem = admin.Drop, admin.Effects, admin.ExternalSystem
-	h.Settled, h.Control = admin.Settled, admin.Control
+	h.Settled, h.Control, h.Blocked = admin.Settled, admin.Control, admin.Blocked
 	return h
 }
 

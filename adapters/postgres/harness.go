@@ -164,6 +164,13 @@ func (a *Admin) awaitNone(ctx context.Context, op, namespace, count string) erro
 	}
 }
 
+// Blocked returns the server processes that hold a lock for which this one waits; none if it is not waiting.
+func (a *Admin) Blocked(ctx context.Context, pid uint32) ([]uint32, error) {
+	var by []uint32
+	err := a.pool.QueryRow(ctx, "select pg_blocking_pids($1::int)::bigint[]", int32(pid)).Scan(&by)
+	return by, a.replaceDead(failed("blocked", err))
+}
+
 // Effects reads the namespace's ledger, in no particular order. It contains the effects of the store, of the inbox and
 // of [ExternalSystem].
 func (a *Admin) Effects(ctx context.Context, namespace string) ([]model.Applied, error) {

@@ -34,6 +34,6 @@ func harness(t *testing.T) scenarios.Harness {
 	s := server.Need(t)
 	return scenarios.Harness{
 		Contract: postgres.Contract(), Upstream: s.Addr, Prepare: server.admin.Prepare, Drop: server.admin.Drop,
-		Effects: server.admin.Effects, Settled: server.admin.Settled, Control: server.admin.Control,
+		Effects: server.admin.Effects, Settled: server.admin.Settled, Blocked: server.admin.Blocked, Control: server.admin.Control,
 	}
 }

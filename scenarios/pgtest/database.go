@@ -7,8 +7,10 @@ import (
 	"net/url"
 	"strconv"
 	"sync"
+	"sync/atomic"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/effectonce/effectonce/model"
@@ -18,12 +20,28 @@ import (
 type databases struct {
 	dsn, schema string
 
-	mu      sync.Mutex
-	readers map[string]*pgxpool.Pool // by database: see reader
+	mu     sync.Mutex
+	byName map[string]*database
 }
 
-// The table of effects lies in a schema of its own, beside the handler's tables.
-const effectTable = `CREATE SCHEMA effectonce; CREATE TABLE effectonce.effects (message_id text NOT NULL, effect_id text NOT NULL)`
+// database is the kit's own access to one namespace.
+type database struct {
+	*pgxpool.Pool
+	tables   atomic.Pointer[[]table] // as of the last save
+	restores atomic.Int64
+}
+
+// The table of effects lies in a schema of its own, beside the handler's tables. Every role may write to it.
+const effectTable = `CREATE SCHEMA effectonce; CREATE TABLE effectonce.effects (message_id text NOT NULL, effect_id text NOT NULL);
+	GRANT USAGE ON SCHEMA effectonce TO PUBLIC; GRANT INSERT ON effectonce.effects TO PUBLIC`
+
+// announceLockWaits makes the server send a notice to a session that begins to wait for a lock. It needs a superuser.
+const announceLockWaits = `ALTER DATABASE %[1]s SET deadlock_timeout = '1ms'; ALTER DATABASE %[1]s SET log_lock_waits = on;
+	ALTER DATABASE %[1]s SET client_min_messages = log`
+
+// kitSession sets up the kit's own connections. As a replica, a session fires no triggers.
+const kitSession = `SET lock_timeout = '3s'; SET default_transaction_isolation = 'read committed'; SET extra_float_digits = 3; SET jit = off;
+	DO $$BEGIN SET session_replication_role = replica; EXCEPTION WHEN insufficient_privilege THEN END$$`
 
 func effectStatement(_, messageID, effectID string) string {
 	return fmt.Sprintf("INSERT INTO effectonce.effects (message_id, effect_id) VALUES ('%s', '%s')", messageID, effectID)
@@ -36,21 +54,29 @@ func (d *databases) create(ctx context.Context, name string) error {
 	if err := d.exec(ctx, name, d.schema); err != nil {
 		return fmt.Errorf("pgtest: apply the schema of the test: %w", err)
 	}
-	return d.exec(ctx, name, effectTable)
+	db, err := d.open(ctx, name)
+	if err != nil {
+		return err
+	}
+	if _, err := db.Exec(ctx, fmt.Sprintf(announceLockWaits, name)); err != nil && sqlState(err) != insufficientPrivilege {
+		return failed("configure the test's database", err)
+	}
+	_, err = db.Exec(ctx, effectTable)
+	return failed("create the table of effects", err)
 }
 
 func (d *databases) drop(ctx context.Context, name string) error {
 	d.mu.Lock()
-	if r := d.readers[name]; r != nil {
+	if r := d.byName[name]; r != nil {
 		r.Close()
-		delete(d.readers, name)
+		delete(d.byName, name)
 	}
 	d.mu.Unlock()
 	return d.exec(ctx, "", "DROP DATABASE IF EXISTS "+name+" WITH (FORCE)")
 }
 
 func (d *databases) effects(ctx context.Context, name string) (all []model.Applied, err error) {
-	r, err := d.reader(ctx, name)
+	r, err := d.open(ctx, name)
 	if err != nil {
 		return nil, err
 	}
@@ -64,27 +90,33 @@ func (d *databases) effects(ctx context.Context, name string) (all []model.Appli
 	})
 }
 
-// reader returns connections for reading the effects. They stay open until drop, because a test reads the effects hundreds of
-// times, and a new connection can take longer than the query.
-func (d *databases) reader(ctx context.Context, name string) (*pgxpool.Pool, error) {
+// open returns the kit's connections to a database. They stay open until drop, because a new connection takes longer than a query.
+func (d *databases) open(ctx context.Context, name string) (*database, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if r := d.readers[name]; r != nil {
-		return r, nil
+	if db := d.byName[name]; db != nil {
+		return db, nil
 	}
 	config, err := d.configOf(name, "")
 	if err != nil {
 		return nil, err
 	}
-	r, err := newPool(ctx, config)
+	config.AfterConnect = func(ctx context.Context, conn *pgconn.PgConn) error { return conn.Exec(ctx, kitSession).Close() }
+	pool, err := newPool(ctx, config)
 	if err != nil {
 		return nil, err
 	}
-	if d.readers == nil {
-		d.readers = map[string]*pgxpool.Pool{}
+	d.byName[name] = &database{Pool: pool}
+	return d.byName[name], nil
+}
+
+// disconnect closes the kit's connections. The next call opens new ones.
+func (d *databases) disconnect() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, db := range d.byName {
+		db.Reset()
 	}
-	d.readers[name] = r
-	return r, nil
 }
 
 func newPool(ctx context.Context, config *pgx.ConnConfig) (*pgxpool.Pool, error) {

@@ -20,12 +20,13 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
 
+	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/adapters/backend/pgserver"
 	"github.com/effectonce/effectonce/scenarios"
 )
 
-// server is shared by all tests of the process. It ends with the process, even if that is killed.
-var server = pgserver.Share()
+// server is the pool for all tests of the process. Its servers end with the process, even if that is killed.
+var server = pgserver.Pool()
 
 // Handler returns a harness for [scenarios.Test]. Its server is the one that EFFECTONCE_POSTGRES_DSN names, or a private
 // process. Without either, the test is skipped and says what to install.
@@ -42,10 +43,11 @@ func Handler[DB *sql.DB | *pgxpool.Pool | string](t testing.TB, schema string, o
 // Database returns the database that [Handler] uses.
 func Database[DB *sql.DB | *pgxpool.Pool | string](t testing.TB, schema string) scenarios.Database[DB] {
 	t.Helper()
-	s := server.Need(t)
-	d := &databases{dsn: s.DSN(), schema: schema}
+	s := server.Take(t)
+	d := &databases{dsn: s.DSN(), schema: schema, byName: map[string]*database{}}
 	return scenarios.Database[DB]{
-		Upstreams: []string{s.Addr}, Prepare: d.create, Drop: d.drop, Effects: d.effects, EffectStatement: effectStatement,
+		Upstreams: []string{s.Addr}, Prepare: s.Prepare(d.create), Drop: s.Drop(d.drop), Effects: d.effects, EffectStatement: effectStatement,
+		Data: []adapters.Data{{Blockers: d.blockers, Age: d.age, Save: d.save}}, Server: s.Faults(d.disconnect),
 		Connect: func(alive context.Context, namespace string, addrs []string) (db DB, err error) {
 			config, err := d.configOf(namespace, addrs[0])
 			if err != nil {

@@ -13,17 +13,18 @@ package redistest
 
 import (
 	"context"
-	"errors"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/adapters/backend/redisserver"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
 )
 
-// server is shared by all tests of the process. It ends with the process, even if that is killed.
-var server = redisserver.Share()
+// server is the pool for all tests of the process. Its servers end with the process, even if that is killed.
+var server = redisserver.Pool()
 
 // Handler returns a harness for [scenarios.Test]. Its server is the one that EFFECTONCE_REDIS_URL names, or a private
 // process. Without either, the test is skipped and says what to install.
@@ -38,15 +39,21 @@ func Handler(t testing.TB, open func(*redis.Client) scenarios.Handler) scenarios
 // Database returns the database that [Handler] uses.
 func Database(t testing.TB) scenarios.Database[*redis.Client] {
 	t.Helper()
-	s := server.Need(t)
+	s := server.Take(t)
+	d := &databases{url: s.DSN(), times: ageing.NewText(), byName: map[string]*redisserver.Borrowed{}}
+	t.Cleanup(func() {
+		if d.refused != nil {
+			t.Log("redistest: the handler's keys stay on the server, because the test got no logical database of its own:", d.refused)
+		}
+	})
 	return scenarios.Database[*redis.Client]{
-		Upstreams: []string{s.Addr},
-		Connect: func(alive context.Context, _ string, addrs []string) (*redis.Client, error) {
-			o, err := redis.ParseURL(s.DSN())
+		Upstreams: []string{s.Addr}, Prepare: s.Prepare(d.create), Drop: s.Drop(d.drop),
+		Data: []adapters.Data{{Age: d.age, Save: d.save}}, Server: s.Faults(func() {}), // go-redis notices a closed connection
+		Connect: func(alive context.Context, namespace string, addrs []string) (*redis.Client, error) {
+			o, err := d.optionsOf(namespace, addrs[0])
 			if err != nil {
-				return nil, errors.New("redistest: the server's URL cannot be read (it is not shown, because it may contain a password)")
+				return nil, err
 			}
-			o.Addr, o.TLSConfig = addrs[0], nil // the proxy has to read what it breaks
 			client := redis.NewClient(o)
 			context.AfterFunc(alive, func() { _ = client.Close() })
 			return client, nil

@@ -22,3 +22,6 @@ func Open(ctx context.Context, o Options) (*server.Server, error) {
 
 // Share returns one server for many tests. The first test that needs it starts it, with the options of the environment.
 func Share() *server.Shared { return server.Share(Open) }
+
+// Pool returns the servers of package mariadbtest.
+func Pool() *server.Pool { return server.NewPool(Open) }

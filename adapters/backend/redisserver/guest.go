@@ -148,8 +148,11 @@ func (g *redisGuest) alive(ctx context.Context, owner, run string) (bool, error)
 	}
 }
 
-// removeKeys removes every key that contains a namespace of one process.
+// removeKeys removes every key that contains a namespace of one process, and the keys of its handlers.
 func (g *redisGuest) removeKeys(ctx context.Context, owner string) (removed int, err error) {
+	if removed, err = returnDatabases(ctx, g.client, owner); err != nil {
+		return removed, err
+	}
 	for cursor := uint64(0); ; {
 		keys, next, err := g.client.Scan(ctx, cursor, "*"+owner+"*", scanCount).Result()
 		if err != nil {

@@ -53,7 +53,7 @@ func onPostgres(t testing.TB, name string, c model.Contract, open func(context.C
 			}
 			return store, err
 		},
-		Prepare: server.admin.Prepare, Drop: server.admin.Drop, Effects: server.admin.Effects, Settled: server.admin.Settled,
+		Prepare: server.admin.Prepare, Drop: server.admin.Drop, Effects: server.admin.Effects, Settled: server.admin.Settled, Blocked: server.admin.Blocked,
 		Control: server.admin.Control,
 	}
 }

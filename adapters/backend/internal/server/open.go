@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"fmt"
+	"slices"
 )
 
 // Opener opens the servers of one name. Each server has a package with its Opener, because that needs the server's driver.
@@ -12,6 +13,8 @@ type Opener struct {
 	Connect func(ctx context.Context, address string) (*Server, error)
 	// Start starts a private process.
 	Start func(context.Context, Options) (*Server, error)
+	// Settings are added to those of a private process.
+	Settings []string
 }
 
 // Open returns the server that the options choose.
@@ -34,5 +37,6 @@ func (by Opener) Open(ctx context.Context, o Options) (*Server, error) {
 	case o.Force == KindDSN:
 		return nil, Missing(o, by.Name, fmt.Sprintf("%s=dsn, but %s is not set", EnvBackend, variable))
 	}
+	o.Settings = slices.Concat(by.Settings, o.Settings)
 	return by.Start(ctx, o)
 }

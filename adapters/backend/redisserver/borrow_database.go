@@ -1,0 +1,130 @@
+package redisserver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/effectonce/effectonce/adapters/backend/internal/server"
+)
+
+// A handler chooses its own keys, so only a logical database can tell them from other keys. A namespace borrows one that is empty
+// and that no client has selected, and marks it with a key. The key's value is the time of the run's last sign of life.
+const (
+	borrowedPrefix = "effectonce:borrowed:"
+
+	// borrowScript gets the mark and the databases to leave alone. It prefers high numbers, because programs prefer low ones.
+	borrowScript = `
+local last = 0
+while last < 255 and not redis.pcall('SELECT', last + 1).err do last = last + 1 end
+for db = last, 1, -1 do
+	redis.call('SELECT', db)
+	if redis.call('DBSIZE') == 0 and not string.find(ARGV[2], ' db=' .. db .. ' ', 1, true) then
+		redis.call('SET', ARGV[1], redis.call('TIME')[1])
+		return db
+	end
+end
+return redis.error_reply('ERR no other logical database is empty and unused')`
+
+	renewScript = `redis.call('SET', KEYS[1], redis.call('TIME')[1], 'XX') return 0`
+)
+
+// Borrowed is a logical database in which all keys belong to one namespace.
+type Borrowed struct {
+	*redis.Client
+	Mark string // the one key that is the kit's own
+
+	stop    context.CancelFunc
+	stopped chan struct{}
+}
+
+// Borrow finds a logical database for a namespace. The error is [errors.ErrUnsupported] if the server has none to spare.
+func Borrow(ctx context.Context, url, namespace string) (*Borrowed, error) {
+	home, err := singleConnectionClient(url)
+	if err != nil {
+		return nil, err
+	}
+	defer home.Close()
+	b := &Borrowed{Mark: borrowedPrefix + namespace, stopped: make(chan struct{})}
+	number := 0
+	clients, err := home.ClientList(ctx).Result()
+	if err == nil {
+		number, err = home.Eval(ctx, borrowScript, nil, b.Mark, clients).Int()
+	}
+	if _, refused := errors.AsType[redis.Error](err); refused {
+		return nil, fmt.Errorf("%w: %w", err, errors.ErrUnsupported)
+	} else if err != nil {
+		return nil, err
+	}
+	b.Client = clientFor(home, number)
+	ctx, b.stop = context.WithCancel(context.WithoutCancel(ctx))
+	go b.renew(ctx)
+	return b, nil
+}
+
+// clientFor returns a client for another logical database of the same server.
+func clientFor(c *redis.Client, database int) *redis.Client {
+	o := c.Options()
+	return redis.NewClient(&redis.Options{
+		Addr: o.Addr, Username: o.Username, Password: o.Password, TLSConfig: o.TLSConfig, DB: database,
+		Protocol: 2, MaxRetries: -1, DialerRetries: 1, ContextTimeoutEnabled: true,
+	})
+}
+
+func (b *Borrowed) renew(ctx context.Context) {
+	defer close(b.stopped)
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(server.RenewEvery):
+			if checkListening(ctx, b.Options().Addr) == nil { // go-redis would log a failed dial
+				b.Eval(ctx, renewScript, []string{b.Mark}) // after an error the next attempt connects again
+			}
+		}
+	}
+}
+
+// Return empties the database, if it still has its mark, and closes the client.
+func (b *Borrowed) Return(ctx context.Context) error {
+	b.stop()
+	<-b.stopped
+	const empty = `
+if redis.call('EXISTS', KEYS[1]) == 1 then
+	for _, key in ipairs(redis.call('KEYS', '*')) do redis.call('DEL', key) end
+end
+return 0`
+	return errors.Join(b.Eval(ctx, empty, []string{b.Mark}).Err(), b.Close())
+}
+
+// returnDatabases cleans the databases that a killed process has borrowed. A key that was used after the process's end stays,
+// because another program may have moved in since.
+func returnDatabases(ctx context.Context, home *redis.Client, owner string) (removed int, err error) {
+	const clean = `
+local seen, removed = redis.call('GET', KEYS[1]), 0
+if not seen then return 0 end
+local silent = redis.call('TIME')[1] - seen - ARGV[1]
+redis.call('DEL', KEYS[1])
+for _, key in ipairs(redis.call('KEYS', '*')) do
+	local idle = redis.pcall('OBJECT', 'IDLETIME', key)
+	if type(idle) == 'number' and idle >= silent then removed = removed + redis.call('DEL', key) end
+end
+return removed`
+	for line := range strings.Lines(home.Info(ctx, "keyspace").Val()) {
+		number := 0
+		if _, err := fmt.Sscanf(line, "db%d:", &number); err != nil || number == 0 {
+			continue
+		}
+		c := clientFor(home, number)
+		for marks := c.Scan(ctx, 0, borrowedPrefix+owner+"*", scanCount).Iterator(); marks.Next(ctx); {
+			n, cleaning := c.Eval(ctx, clean, []string{marks.Val()}, 3*server.RenewEvery.Seconds()).Int()
+			removed, err = removed+n, errors.Join(err, cleaning)
+		}
+		err = errors.Join(err, c.Close())
+	}
+	return removed, err
+}

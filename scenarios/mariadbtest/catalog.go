@@ -1,0 +1,110 @@
+package mariadbtest
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+)
+
+type table struct {
+	name    string
+	columns []column // without generated columns
+}
+
+type column struct {
+	name, dataType string
+	inKey          bool // part of a unique or foreign key
+}
+
+func quote(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
+
+// queryText returns the rows of all statements in the query. NULL is empty.
+func queryText(ctx context.Context, db *sql.DB, query string) (all [][]string, err error) {
+	rows, err := db.QueryContext(ctx, query)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	for more := true; more; more = rows.NextResultSet() {
+		names, err := rows.Columns()
+		if err != nil {
+			return nil, err
+		}
+		cells, into := make([]sql.NullString, len(names)), make([]any, len(names))
+		for i := range cells {
+			into[i] = &cells[i]
+		}
+		for rows.Next() {
+			if err := rows.Scan(into...); err != nil {
+				return nil, err
+			}
+			row := make([]string, len(cells))
+			for i, cell := range cells {
+				row[i] = cell.String
+			}
+			all = append(all, row)
+		}
+	}
+	return all, rows.Err()
+}
+
+const listColumns = `
+SELECT table_name, column_name, data_type,
+	(table_name, column_name) IN (SELECT table_name, column_name FROM information_schema.key_column_usage WHERE table_schema = DATABASE())
+FROM information_schema.columns
+WHERE table_schema = DATABASE() AND coalesce(generation_expression, '') = '' AND table_name IN
+	(SELECT table_name FROM information_schema.tables WHERE table_schema = DATABASE() AND table_type IN ('BASE TABLE', 'SYSTEM VERSIONED'))
+ORDER BY CAST(table_name AS BINARY), ordinal_position`
+
+// readTables lists the tables of a database, and makes their triggers ignore the kit.
+func readTables(ctx context.Context, db *sql.DB) (tables []table, err error) {
+	rows, err := queryText(ctx, db, listColumns)
+	if err != nil {
+		return nil, err
+	}
+	for i, row := range rows {
+		if i == 0 || row[0] != rows[i-1][0] {
+			tables = append(tables, table{name: row[0]})
+		}
+		t := &tables[len(tables)-1]
+		t.columns = append(t.columns, column{name: row[1], dataType: row[2], inKey: row[3] == "1"})
+	}
+	return tables, guardTriggers(ctx, db)
+}
+
+// kitVariable is set in the kit's own sessions.
+const kitVariable = "@effectonce_session"
+
+// guardTriggers wraps the body of each trigger in a condition, because a session cannot switch triggers off.
+func guardTriggers(ctx context.Context, db *sql.DB) error {
+	names, err := queryText(ctx, db, `SELECT trigger_name FROM information_schema.triggers
+		WHERE trigger_schema = DATABASE() AND action_statement NOT LIKE '%`+kitVariable+`%' ORDER BY action_order`)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		shown, err := queryText(ctx, db, "SHOW CREATE TRIGGER "+quote(name[0]))
+		if err != nil {
+			return err
+		}
+		mode, original := shown[0][1], shown[0][2]
+		parts := regexp.MustCompile(`(?is)^(.*?\bFOR\s+EACH\s+ROW\b)(.*?)[;\s]*$`).FindStringSubmatch(original)
+		if parts == nil {
+			return fmt.Errorf("the trigger %s cannot be switched off: %w", name[0], errors.ErrUnsupported)
+		}
+		replace := func(create string) error {
+			_, err := db.ExecContext(ctx, fmt.Sprintf("SET sql_mode = '%s'; DROP TRIGGER IF EXISTS %s; %s\n; SET sql_mode = %s", mode, quote(name[0]), create, kitMode))
+			return err
+		}
+		if err := replace(fmt.Sprintf("%s IF %s IS NULL THEN %s\n; END IF", parts[1], kitVariable, parts[2])); err != nil {
+			if err := replace(original); err != nil {
+				return err
+			}
+			return fmt.Errorf("the trigger %s cannot be switched off: %w: %w", name[0], err, errors.ErrUnsupported)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,163 @@
+package mariadbtest
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+
+	"github.com/go-sql-driver/mysql"
+
+	"github.com/effectonce/effectonce/model"
+)
+
+// databases creates a database for each namespace.
+type databases struct {
+	config *mysql.Config
+	admin  *sql.DB // has the rights of the server's DSN
+	schema string
+
+	mu     sync.Mutex
+	byName map[string]*database
+}
+
+// database is the kit's own access to one namespace.
+type database struct {
+	*sql.DB
+	login  *mysql.Config
+	tables atomic.Pointer[[]table] // as of the last save
+}
+
+const (
+	effectTable = `CREATE TABLE effectonce_effects (message_id VARCHAR(64) NOT NULL, effect_id VARCHAR(64) NOT NULL) ENGINE=InnoDB`
+	// kitMode lets the kit write back every value that it has read.
+	kitMode = "'NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES'"
+)
+
+func effectStatement(namespace, messageID, effectID string) string {
+	return fmt.Sprintf("INSERT INTO %s.effectonce_effects (message_id, effect_id) VALUES ('%s', '%s')", namespace, messageID, effectID)
+}
+
+func newDatabases(dsn, schema string) (*databases, error) {
+	config, err := mysql.ParseDSN(dsn)
+	if err != nil {
+		return nil, errors.New("mariadbtest: the server's DSN cannot be read (it is not shown, because it may contain a password)")
+	}
+	config.ParseTime = true // as most programs have it
+	admin, err := openForScripts(config)
+	return &databases{config: config, admin: admin, schema: schema, byName: map[string]*database{}}, err
+}
+
+func openDB(config *mysql.Config) (*sql.DB, error) {
+	config = config.Clone()
+	config.Logger = &mysql.NopLogger{} // it would log each connection that the kit breaks
+	connector, err := mysql.NewConnector(config)
+	if err != nil {
+		return nil, fmt.Errorf("mariadbtest: %w", err)
+	}
+	return sql.OpenDB(connector), nil
+}
+
+// openForScripts allows several statements in one request.
+func openForScripts(config *mysql.Config) (*sql.DB, error) {
+	config = config.Clone()
+	config.MultiStatements = true
+	return openDB(config)
+}
+
+func (d *databases) create(ctx context.Context, name string) error {
+	if _, err := d.admin.ExecContext(ctx, "CREATE DATABASE "+quote(name)); err != nil {
+		return fmt.Errorf("mariadbtest: create a database for this test: %w", err)
+	}
+	login := d.config.Clone()
+	login.DBName = name
+	if err := d.applySchema(ctx, login); err != nil {
+		return fmt.Errorf("mariadbtest: apply the schema of the test: %w", err)
+	}
+	own := login.Clone()
+	own.Params = map[string]string{
+		kitVariable: "1", "sql_mode": kitMode, "foreign_key_checks": "0", "sql_safe_updates": "0", "autocommit": "1", "time_zone": "'+00:00'",
+		"innodb_lock_wait_timeout": "3", "lock_wait_timeout": "3",
+	}
+	db, err := openForScripts(own)
+	if err != nil {
+		return err
+	}
+	d.mu.Lock()
+	d.byName[name] = &database{DB: db, login: login}
+	d.mu.Unlock()
+	_, err = db.ExecContext(ctx, effectTable)
+	return failed("create the table of effects", err)
+}
+
+func (d *databases) applySchema(ctx context.Context, login *mysql.Config) error {
+	db, err := openForScripts(login)
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	_, err = db.ExecContext(ctx, d.schema)
+	return err
+}
+
+func (d *databases) open(name string) (*database, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if db := d.byName[name]; db != nil {
+		return db, nil
+	}
+	return nil, fmt.Errorf("mariadbtest: the namespace %s was not prepared", name)
+}
+
+// disconnect closes the kit's idle connections.
+func (d *databases) disconnect() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	closeIdle := func(db *sql.DB) {
+		db.SetMaxIdleConns(0)
+		db.SetMaxIdleConns(2)
+	}
+	closeIdle(d.admin)
+	for _, db := range d.byName {
+		closeIdle(db.DB)
+	}
+}
+
+func (d *databases) drop(ctx context.Context, name string) error {
+	d.mu.Lock()
+	db := d.byName[name]
+	delete(d.byName, name)
+	d.mu.Unlock()
+	if db != nil {
+		_ = db.Close() // a broken connection is closed, too
+	}
+	defer d.disconnect()
+	_, err := d.admin.ExecContext(ctx, "DROP DATABASE IF EXISTS "+quote(name))
+	return err
+}
+
+func (d *databases) effects(ctx context.Context, name string) ([]model.Applied, error) {
+	db, err := d.open(name)
+	if err != nil {
+		return nil, err
+	}
+	rows, err := queryText(ctx, db.DB, "SELECT message_id, effect_id FROM effectonce_effects")
+	all := make([]model.Applied, len(rows))
+	for i, row := range rows {
+		all[i].MessageID, all[i].Effect.ID = row[0], row[1]
+	}
+	return all, failed("read the effects", err)
+}
+
+// configOf is a worker's configuration for one database, dialled at addr.
+func (d *databases) configOf(name, addr string) (*mysql.Config, error) {
+	db, err := d.open(name)
+	if err != nil {
+		return nil, err
+	}
+	config := db.login.Clone()
+	config.Net, config.Addr, config.TLSConfig, config.TLS = "tcp", addr, "", nil // the proxy has to read what it breaks
+	return config, nil
+}

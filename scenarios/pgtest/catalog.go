@@ -1,0 +1,54 @@
+package pgtest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+)
+
+// table is a table or a partition that holds rows. Names are quoted for SQL.
+type table struct {
+	Name     string
+	Columns  []column // without generated columns
+	Triggers bool     // a trigger or row security applies even to the kit's session
+}
+
+type column struct {
+	Name, Type string
+	InKey      bool // part of a unique, foreign or partition key
+}
+
+const listTables = `
+SELECT format('%I.%I', nspname, relname),
+	(SELECT json_agg(json_build_object(
+		'Name', quote_ident(attname),
+		'Type', coalesce(nullif(typbasetype, 0), atttypid)::regtype::text,
+		'InKey', attidentity <> ''
+			OR EXISTS (SELECT FROM pg_index WHERE indrelid = r.oid AND indisunique AND attnum = ANY (indkey[0:indnkeyatts-1]))
+			OR EXISTS (SELECT FROM pg_constraint WHERE conrelid = r.oid AND contype = 'f' AND attnum = ANY (conkey))
+			OR EXISTS (SELECT FROM pg_partition_ancestors(r.oid) JOIN pg_partitioned_table ON partrelid = relid
+				JOIN pg_attribute k ON k.attrelid = relid AND (k.attnum = ANY (partattrs) OR strpos(pg_get_expr(partexprs, relid), k.attname) > 0)
+				WHERE k.attname = a.attname)) ORDER BY attnum)
+	FROM pg_attribute a JOIN pg_type t ON t.oid = atttypid
+	WHERE attrelid = r.oid AND attnum > 0 AND NOT attisdropped AND attgenerated = ''),
+	row_security_active(r.oid) OR EXISTS (SELECT FROM pg_trigger WHERE tgrelid = r.oid AND NOT tgisinternal
+		AND tgenabled::text IN ('A', CASE current_setting('session_replication_role') WHEN 'replica' THEN 'R' ELSE 'O' END))
+FROM pg_class r JOIN pg_namespace n ON n.oid = relnamespace
+WHERE relkind = 'r' AND relnatts > 0 AND nspname !~ '^(pg_|information_schema$)'
+	AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = r.oid AND deptype = 'e')
+ORDER BY 1`
+
+// readTables lists the tables of a database, except those of extensions.
+func readTables(ctx context.Context, pool *pgxpool.Pool) ([]table, error) {
+	rows, _ := pool.Query(ctx, listTables) // CollectRows returns the error
+	tables, err := pgx.CollectRows(rows, pgx.RowToStructByPos[table])
+	for _, t := range tables {
+		if t.Triggers {
+			return nil, fmt.Errorf("the triggers or row security of %s cannot be switched off: %w", t.Name, errors.ErrUnsupported)
+		}
+	}
+	return tables, err
+}

@@ -1,0 +1,109 @@
+package redistest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
+)
+
+// Each script gets the mark of the borrowed database as its key. Lists are flat, with a fixed number of strings for each entry.
+const (
+	prelude = `
+if redis.call('EXISTS', KEYS[1]) == 0 then return redis.error_reply('ERR the database was flushed, so it may belong to another test') end
+local keys, out = {}, {}
+for _, key in ipairs(redis.call('KEYS', '*')) do
+	if key ~= KEYS[1] then keys[#keys + 1] = key end
+end
+local function add(...) for _, s in ipairs({...}) do out[#out + 1] = s end end
+`
+	// saveScript returns key, TTL and value.
+	saveScript = prelude + `
+for _, key in ipairs(keys) do
+	local ttl = redis.call('PTTL', key)
+	if ttl == -1 or ttl > 0 then add(key, string.format('%d', math.max(ttl, 0)), redis.call('DUMP', key)) end
+end
+return out`
+	restoreScript = prelude + `
+for _, key in ipairs(keys) do redis.call('DEL', key) end
+for i = 1, #ARGV, 3 do redis.call('RESTORE', ARGV[i], ARGV[i + 1], ARGV[i + 2]) end
+return 0`
+	// expireScript shortens the TTLs. It returns type, key, field and value of everything that may hold a time.
+	expireScript = prelude + `
+for _, key in ipairs(keys) do
+	local ttl = redis.call('PTTL', key)
+	if ttl >= 0 then redis.call('PEXPIRE', key, string.format('%d', ttl - ARGV[1])) end
+	local kind, fields = redis.call('TYPE', key).ok, {}
+	if kind == 'string' then fields = {'', redis.call('GET', key)}
+	elseif kind == 'hash' then fields = redis.call('HGETALL', key)
+	elseif kind == 'zset' then fields = redis.call('ZRANGE', key, 0, -1, 'WITHSCORES') end
+	for i = 1, #fields, 2 do
+		local value = fields[i + 1]
+		if kind == 'zset' and string.find(value, 'e+', 1, true) then value = string.format('%.0f', value) end
+		if string.find(value, '%d%d%d%d') then add(kind, key, fields[i], value) end
+	end
+end
+return out`
+	// rewriteScript gets type, key, field, old and new value. It spares what a worker has changed meanwhile.
+	rewriteScript = `
+for i = 1, #ARGV, 5 do
+	local kind, key, field, old, new = unpack(ARGV, i, i + 4)
+	if kind == 'string' and redis.pcall('GET', key) == old then redis.call('SETRANGE', key, 0, new)
+	elseif kind == 'hash' and redis.pcall('HGET', key, field) == old then redis.call('HSET', key, field, new)
+	elseif kind == 'zset' and tonumber(redis.pcall('ZSCORE', key, field)) == tonumber(old) then redis.call('ZADD', key, new, field) end
+end
+return 0`
+)
+
+// failed names what failed. Missing rights become [errors.ErrUnsupported].
+func failed(what string, err error) error {
+	if err == nil {
+		return nil
+	}
+	for _, refusal := range []string{"NOPERM", "ACL failure", "can't run this command", "Unknown Redis command"} {
+		if strings.Contains(err.Error(), refusal) {
+			return fmt.Errorf("redistest: %s: %w: %w", what, err, errors.ErrUnsupported)
+		}
+	}
+	return fmt.Errorf("redistest: %s: %w", what, err)
+}
+
+func (d *databases) age(ctx context.Context, name string, by time.Duration) error {
+	db, err := d.open(name)
+	if err != nil {
+		return err
+	}
+	values, err := db.Eval(ctx, expireScript, []string{db.Mark}, max(by, 0).Milliseconds()).StringSlice()
+	var changes []string
+	for entry := range slices.Chunk(values, 4) {
+		kind, field, value := entry[0], entry[2], entry[3]
+		if kind == "hash" && ageing.IsIdentifier(field) {
+			continue
+		}
+		if aged := d.times.Age(value, by); aged != value {
+			changes = append(append(changes, entry...), aged)
+		}
+	}
+	if changes != nil {
+		err = db.Eval(ctx, rewriteScript, nil, changes).Err()
+	}
+	return failed("age the data", err)
+}
+
+func (d *databases) save(ctx context.Context, name string) (restore func(context.Context) error, err error) {
+	db, err := d.open(name)
+	if err != nil {
+		return nil, err
+	}
+	saved, err := db.Eval(ctx, saveScript, []string{db.Mark}).StringSlice()
+	if err != nil {
+		return nil, failed("save the data", err)
+	}
+	return func(ctx context.Context) error {
+		return failed("restore the data", db.Eval(ctx, restoreScript, []string{db.Mark}, saved).Err())
+	}, nil
+}
