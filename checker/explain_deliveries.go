@@ -11,7 +11,7 @@ import (
 )
 
 // maxShownEvents bounds the picture of a failure. Its middle is left out, where a message comes again and again.
-const maxShownEvents = 24
+const maxShownEvents = 48
 
 const maxShownAlso = 4 // of the other situations
 
@@ -54,7 +54,7 @@ func eventsOf(l *model.DeliveryLog, message string) []ToldEvent {
 		if isLoop && e.What == model.Delivered && passed >= 0 && all[passed].Offset == e.Offset && all[passed].Partition == e.Partition {
 			return false // the message whose commit has passed this one
 		}
-		return e.IsCheck || nameOf(e.Message) != message && !(isLoop && e.What.OfWorker())
+		return e.IsCheck || isLoop && nameOf(e.Message) != message && !e.What.OfWorker() // a handler's plan keeps only the messages that matter
 	})
 }
 

@@ -40,6 +40,10 @@ type Report struct {
 	Counts  Counts  `json:"counts"`
 	Effects Effects `json:"effects"`
 	Bounds  []Bound `json:"bounds,omitempty"`
+	// Search says which schedules were enumerated. It is nil if no search ran.
+	Search *Search `json:"search,omitempty"`
+	// Observed says what the kit has watched and measured of a handler or a loop, such as its lease.
+	Observed []string `json:"observed,omitempty"`
 	// HandWritten lists the hand-written plans that passed.
 	HandWritten []string `json:"named,omitempty"`
 	// Reached counts the plans that reached each situation. MissedSituations lists the required situations that no plan reached.

@@ -3,6 +3,8 @@ package checker
 import (
 	"fmt"
 	"maps"
+	"strings"
+	"unicode"
 
 	"github.com/effectonce/effectonce/model"
 )
@@ -26,7 +28,7 @@ func TellDeliveries(l *model.DeliveryLog) []ToldEvent {
 	committed, changes := map[delivery]bool{}, map[delivery]bool{}
 	for _, e := range l.Events {
 		committed[delivery{e.Message, e.Delivery}] = committed[delivery{e.Message, e.Delivery}] || e.What == model.CommittedEffect
-		if e.What != model.Acknowledged && (e.What != model.Delivered || e.Detail != model.AsCheck) {
+		if e.What != model.Acknowledged && e.What != model.Statement && e.What != model.ResultMatches && (e.What != model.Delivered || e.Detail != model.AsCheck) {
 			changes[delivery{e.Message, e.Delivery}] = true
 		}
 	}
@@ -34,11 +36,17 @@ func TellDeliveries(l *model.DeliveryLog) []ToldEvent {
 		of := delivery{e.Message, e.Delivery}
 		told[i] = ToldEvent{
 			DeliveryEvent: e, Text: tell(&e, words), IsCheck: !changes[of],
-			IsEffect: e.What == model.EffectApplied || e.What == model.EffectWritten && committed[of],
+			IsEffect: e.What == model.EffectApplied || e.What == model.KeyedEffect || e.What == model.EffectWritten && committed[of],
 		}
 	}
 	if l.OfLoop() {
 		tellOffsets(l, told)
+	} else if len(messagesOf(l)) > 1 {
+		for i := range told {
+			if e := &told[i]; e.What == model.Delivered {
+				e.Text = strings.Replace(e.Text, "the message", "message "+nameOf(e.Message), 1)
+			}
+		}
 	}
 	return told
 }
@@ -79,13 +87,25 @@ func tell(e *model.DeliveryEvent, words map[model.DeliveryStep]string) string {
 		text = fmt.Sprintf(text, e.Offset)
 	}
 	switch {
-	case e.Detail == "" || e.What == model.Published:
+	case e.What == model.Statement:
+		return printable(e.Detail)
+	case text == "" || e.Detail == "" || e.What == model.Published:
 	case e.What == model.Delivered:
 		text += " " + e.Detail
 	default:
 		text += ": " + short(escaped(e.Detail))
 	}
 	return text
+}
+
+// printable keeps control characters of a statement away from the terminal.
+func printable(text string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsPrint(r) {
+			return r
+		}
+		return ' '
+	}, text)
 }
 
 // wordsOf says in a few words what each step is.
@@ -109,6 +129,18 @@ func wordsOf(l *model.DeliveryLog) map[model.DeliveryStep]string {
 		model.LostLastReply:   "the last reply is lost",
 		model.DeliveryIsStuck: "does not return",
 		model.GivenUp:         "<- the kit delivers it no more",
+
+		model.WaitsForLock:   "waits for a lock",
+		model.TimePasses:     "time passes",
+		model.WindowOver:     "the dedup window is over",
+		model.ServerError:    "the server fails the request",
+		model.Retried:        "the retry worked",
+		model.NetworkBroken:  "its network breaks",
+		model.EffectPanics:   "the effect panics",
+		model.ServerCrashed:  "THE SERVER CRASHES",
+		model.ServerLostData: "the server has lost data",
+		model.KeyedEffect:    "THE EFFECT HAPPENS under a new key",
+		model.EffectReplayed: "the provider knows the key",
 
 		model.Published:       "offset %d is published",
 		model.OffsetCommitted: "commits past offset %d",

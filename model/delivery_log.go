@@ -65,8 +65,11 @@ const (
 // AsCheck is the detail of [Delivered] if the message was done already, and the kit delivers it again to see what happens.
 const AsCheck = "once more, as a check"
 
+// UnderNewID is the detail of [Delivered] if the sender tells of the same event in another message.
+const UnderNewID = "under a new id"
+
 func deliverySteps() []DeliveryStep {
-	return append(loopSteps(), []DeliveryStep{
+	return append(append(loopSteps(), laterSteps()...), []DeliveryStep{
 		Delivered, StandsBefore, StandsAfter, LateRequest, Continues, EffectFails, EffectApplied, EffectWritten, MessageAside, Acknowledged, HandlerError,
 		WorkerCrashed, ContextEnded, LostRequest, LostReply, LostLastReply, DeliveryIsStuck, CommittedEffect, GivenUp,
 	}...)

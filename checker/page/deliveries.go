@@ -59,7 +59,7 @@ func ofDeliveries(l *model.DeliveryLog, reasons []checker.Reason) *timeline {
 		c.Steps = append(c.Steps, s)
 		c.end(e)
 	}
-	t.Story = deliveriesOf(t, told, reasons, l.OfLoop())
+	t.Story = deliveriesOf(t, told, reasons)
 	return t
 }
 
@@ -126,26 +126,23 @@ func kindOf(e *checker.ToldEvent) string {
 		return "effect"
 	case e.IsWrong:
 		return wrongStep
-	}
-	switch e.What {
-	case model.WorkerCrashed, model.ContextEnded, model.LostRequest, model.LostReply, model.LostLastReply, model.LateRequest, model.StandsBefore, model.StandsAfter,
-		model.EffectFails, model.RefusedCommit, model.UnseenCommit, model.OffsetsReset, model.SessionOver, model.BrokerDisturbed:
+	case e.What.IsFault():
 		return "broken"
 	}
 	return ""
 }
 
-// shortLog is how many deliveries of a loop are shown at first. A message is often lost because of the next one.
+// shortLog is how many deliveries are shown at first. A message is often lost because of the next one.
 const shortLog = 12
 
 // deliveriesOf lists the deliveries that show the violation.
-func deliveriesOf(t *timeline, told []checker.ToldEvent, reasons []checker.Reason, ofLoop bool) []int {
+func deliveriesOf(t *timeline, told []checker.ToldEvent, reasons []checker.Reason) []int {
 	var story []int
 	for _, c := range t.Calls {
 		if told[c.Call-1].IsCheck { // nothing happened in it
 			continue
 		}
-		if ofLoop && len(t.Calls) <= shortLog || concern(reasons, c.Message) {
+		if len(t.Calls) <= shortLog || concern(reasons, c.Message) {
 			story = append(story, c.ID)
 		}
 	}

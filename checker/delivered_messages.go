@@ -1,0 +1,198 @@
+package checker
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/model"
+)
+
+// delivery is one delivery of a message, as its log tells it.
+type delivery struct {
+	number       int // among all deliveries of the log, from 1
+	worker       int
+	begun        time.Duration
+	delay        time.Duration // see ExcusedByDelay
+	returned     time.Duration // when it was acknowledged or failed; never: it crashed or did not return
+	acknowledged bool
+	afterAck     bool            // it began after the message was acknowledged
+	broken       []time.Duration // when the kit broke it: a crash, a lost request, a lost reply
+	cutOff       time.Duration   // when it lost its server, and so maybe its claim; never: it did not
+	events       []model.DeliveryEvent
+}
+
+// last returns the delivery's last event of one of these kinds.
+func (d *delivery) last(steps ...model.DeliveryStep) (model.DeliveryEvent, bool) {
+	for _, e := range slices.Backward(d.events) {
+		if slices.Contains(steps, e.What) {
+			return e, true
+		}
+	}
+	return model.DeliveryEvent{}, false
+}
+
+func (d *delivery) has(steps ...model.DeliveryStep) bool {
+	_, found := d.last(steps...)
+	return found
+}
+
+// overlaps reports whether both deliveries were at work at some time.
+func (d *delivery) overlaps(other *delivery) bool {
+	end := func(d *delivery) time.Duration {
+		if crash, found := d.last(model.WorkerCrashed); found {
+			return crash.At
+		}
+		return d.returned
+	}
+	return d != other && d.begun < end(other) && other.begun < end(d)
+}
+
+// effect is one effect that really happened.
+type effect struct {
+	name        string // empty if the message has one effect
+	at          time.Duration
+	line        int // of the log, because two effects can happen in the same microsecond
+	of          int // the delivery
+	transaction bool
+	keyed       bool // the provider honours idempotency keys
+}
+
+const never = time.Duration(1<<63 - 1)
+
+// message is everything that happened to one message.
+type message struct {
+	number     int
+	deliveries map[int]*delivery
+	effects    []effect
+	expected   []string             // the names of its effects
+	result     *model.DeliveryEvent // the first wrong result of the team's queries, or else a right one; nil: there are no queries
+	forgotten  time.Duration        // the end of the dedup window; never: it did not end
+	renews     bool                 // see [model.RenewsClaims]
+	aside      bool                 // the handler has moved it to a dead-letter table or topic
+	disturbed  bool                 // the kit broke something, or two deliveries overlapped
+	lastError  string
+	givenUp    bool
+	hangs      bool
+	ofLoop     []model.DeliveryEvent // all events of the message, if a consume loop has read it
+}
+
+// inOrder lists the deliveries as they began.
+func (m *message) inOrder() []*delivery {
+	return slices.SortedFunc(maps.Values(m.deliveries), func(a, b *delivery) int { return cmp.Compare(a.number, b.number) })
+}
+
+// hadEffect reports whether the kit has counted or observed an effect.
+func (m *message) hadEffect() bool {
+	return len(m.effects) > 0 || m.result != nil && m.result.What != model.ResultShort
+}
+
+// messagesOf groups the events of a log by message.
+func messagesOf(l *model.DeliveryLog) []*message {
+	var all []*message
+	type statement struct {
+		message, delivery int
+		name              string
+	}
+	written := map[statement]effect{}
+	isLoop, renews, deliveries := l.OfLoop(), l.Has(model.RenewsClaims), 0
+	for line, e := range l.Events {
+		if e.What == model.ServerCrashed {
+			serverCrashed(all, e.At)
+		}
+		if isLoop && e.What.OfWorker() {
+			happenedToWorker(all, &e)
+		}
+		if isLoop && (e.What.OfWorker() || e.Message == 0) {
+			continue
+		}
+		for len(all) < e.Message {
+			all = append(all, &message{number: len(all) + 1, deliveries: map[int]*delivery{}, forgotten: never, renews: renews})
+		}
+		m := all[e.Message-1]
+		if isLoop {
+			m.ofLoop = append(m.ofLoop, e)
+		}
+		if e.What == model.Delivered {
+			deliveries++
+			m.begin(&e, deliveries)
+		}
+		m.note(&e)
+		d := m.deliveries[e.Delivery]
+		if d == nil {
+			continue
+		}
+		d.note(&e)
+		switch of := (statement{e.Message, e.Delivery, e.Detail}); e.What {
+		case model.EffectApplied, model.KeyedEffect:
+			m.effects = append(m.effects, effect{name: e.Detail, at: e.At, line: line, of: e.Delivery, keyed: e.What == model.KeyedEffect})
+		case model.EffectWritten:
+			written[of] = effect{at: e.At, line: line}
+		case model.CommittedEffect:
+			w := written[of] // zero if the handler has executed the statement itself
+			m.effects = append(m.effects, effect{name: e.Detail, at: w.at, line: w.line, of: e.Delivery, transaction: true})
+		}
+	}
+	return all
+}
+
+func (m *message) begin(e *model.DeliveryEvent, number int) {
+	d := &delivery{number: number, worker: e.Worker, begun: e.At, returned: never, cutOff: never}
+	for _, earlier := range m.deliveries {
+		d.afterAck = d.afterAck || earlier.acknowledged
+		m.disturbed = m.disturbed || earlier.returned == never
+	}
+	m.deliveries[e.Delivery] = d
+}
+
+func (m *message) note(e *model.DeliveryEvent) {
+	m.disturbed = m.disturbed || e.What.IsFault()
+	switch e.What {
+	case model.OffsetCommitted, model.UnseenCommit:
+		m.committed(e)
+	case model.HandlerError:
+		m.lastError = e.Detail
+	case model.EffectExpected:
+		m.expected = append(m.expected, e.Detail)
+	case model.ResultMatches, model.ResultShort, model.ResultBeyond:
+		if m.result == nil || m.result.What == model.ResultMatches {
+			m.result = e
+		}
+	case model.WindowOver:
+		m.forgotten = min(m.forgotten, e.At)
+	case model.MessageAside, model.EndsElsewhere:
+		m.aside = true
+	case model.DeliveryIsStuck:
+		m.hangs, m.lastError = true, ""
+	case model.GivenUp:
+		m.givenUp = true
+	}
+}
+
+func (d *delivery) note(e *model.DeliveryEvent) {
+	switch e.What {
+	case model.Acknowledged, model.HandlerError:
+		d.returned, d.acknowledged = e.At, e.What == model.Acknowledged
+	case model.WorkerCrashed, model.LostRequest, model.LostReply, model.ServerError:
+		d.broken = append(d.broken, e.At)
+	case model.NetworkBroken:
+		d.cutOff = min(d.cutOff, e.At)
+	case model.Retried: // a request that the server got exactly once excuses nothing
+		if fault, found := d.last(model.LostRequest, model.LostReply, model.ServerError); found && fault.What != model.LostReply {
+			d.broken = slices.DeleteFunc(d.broken, func(at time.Duration) bool { return at == fault.At })
+		}
+	}
+	d.events = append(d.events, *e)
+}
+
+func serverCrashed(all []*message, at time.Duration) {
+	for _, m := range all {
+		m.disturbed = true
+		for _, d := range m.deliveries {
+			if d.returned == never {
+				d.cutOff = min(d.cutOff, at)
+			}
+		}
+	}
+}

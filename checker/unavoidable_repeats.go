@@ -1,0 +1,95 @@
+package checker
+
+import (
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/model"
+)
+
+// This file says when a repeated effect is forgiven: only for a cause that the log shows.
+
+// repeat is an effect that happened again.
+type repeat struct{ first, second effect }
+
+// repeats returns the repeated effects that the handler could have prevented, and counts the others.
+func (m *message) repeats(lease time.Duration) (wrong []repeat, unavoidable int) {
+	for k, second := range m.effects {
+		earlier := slices.DeleteFunc(slices.Clone(m.effects[:k]), func(e effect) bool { return e.name != second.name })
+		known := slices.IndexFunc(earlier, func(first effect) bool { return !m.isUnavoidable(first, second, lease) })
+		if known >= 0 {
+			wrong = append(wrong, repeat{earlier[known], second})
+		} else if len(earlier) > 0 {
+			unavoidable++
+		}
+	}
+	return wrong, unavoidable
+}
+
+// isUnavoidable reports whether a right handler may make the second effect after the first.
+func (m *message) isUnavoidable(first, second effect, lease time.Duration) bool {
+	a, b := m.deliveries[first.of], m.deliveries[second.of]
+	switch {
+	case a != b && max(second.at, b.begun) >= m.forgotten:
+		return true
+	case first.transaction || second.transaction: // the dedup record belongs in that transaction
+		return false
+	case first.keyed || second.keyed: // the same key would have prevented it
+		return false
+	case b.afterAck:
+		return false
+	}
+	brokenBetween := slices.ContainsFunc(a.broken, func(at time.Duration) bool { return first.at <= at && at <= second.at })
+	return brokenBetween || a != b && (m.lostClaim(a, second.at, lease) || m.lostClaim(b, first.at, lease))
+}
+
+// lostClaim reports whether a delivery had lost its claim by some time while it was at work, so that another worker was allowed
+// to take over.
+func (m *message) lostClaim(d *delivery, by, lease time.Duration) bool {
+	end := d.ends(lease)
+	return d.cutOff <= by || !m.renews && d.returned > end && by > end
+}
+
+// ends returns when the lease of a delivery may be over. Many stores keep such instants in whole seconds, so a lease of several
+// seconds can end a second early.
+func (d *delivery) ends(lease time.Duration) time.Duration {
+	early := lease / 20
+	if lease > time.Second {
+		early += time.Second
+	}
+	return d.begun + d.delay + lease - early
+}
+
+// ExcusedByDelay reports whether a repeated effect was excused only because the machine or the handler was slow: its deliveries
+// took longer than their leases, and they took up to this delay longer than the plan asked for.
+func ExcusedByDelay(l *model.DeliveryLog, delay time.Duration) bool {
+	for _, m := range messagesOf(l) {
+		before, _ := m.repeats(l.Lease)
+		for _, d := range m.deliveries {
+			d.delay = delay
+		}
+		if wrong, _ := m.repeats(l.Lease); len(wrong) > len(before) {
+			return true
+		}
+	}
+	return false
+}
+
+// isOnlySlow reports whether the one excuse for a repeat is that the work outlasted the lease. The kit held nothing, and both
+// deliveries began within the lease, so the log cannot tell a takeover from a missing claim.
+func (m *message) isOnlySlow(l *model.DeliveryLog) bool {
+	if slices.ContainsFunc(l.Events, func(e model.DeliveryEvent) bool {
+		return e.What.IsFault() || e.What == model.TimePasses || e.What == model.MayRepeat
+	}) {
+		return false
+	}
+	for k, second := range m.effects {
+		for _, first := range m.effects[:k] {
+			a, b := m.deliveries[first.of], m.deliveries[second.of]
+			if first.name == second.name && max(a.begun, b.begun) <= min(a.ends(l.Lease), b.ends(l.Lease)) {
+				return true
+			}
+		}
+	}
+	return false
+}

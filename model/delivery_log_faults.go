@@ -1,0 +1,51 @@
+package model
+
+// The steps that show a worker's requests, and how time passed.
+const (
+	Statement    DeliveryStep = "statement"      // Detail is the request without its values, and the reply
+	WaitsForLock DeliveryStep = "waits-for-lock" // Detail is the request
+	TimePasses   DeliveryStep = "time-passes"    // the kit waited, or aged the data; later events are that much later
+	WindowOver   DeliveryStep = "window-over"    // the dedup window has passed, so the message may have its effect again
+	RenewsClaims DeliveryStep = "renews-claims"  // the team says that a live worker keeps its claim
+)
+
+// Further faults that the kit injects.
+const (
+	ServerError    DeliveryStep = "server-error"     // the server failed the request that Detail names
+	Retried        DeliveryStep = "retried"          // the broken request was sent again and worked
+	NetworkBroken  DeliveryStep = "network-broken"   // between the worker and its servers; Detail says how
+	EffectPanics   DeliveryStep = "effect-panics"    // nothing was done
+	ServerCrashed  DeliveryStep = "server-crashed"   // it concerns all messages
+	ServerLostData DeliveryStep = "server-lost-data" // in its crash, so lost and repeated effects are not the handler's fault
+)
+
+// The steps of named and observed effects. Detail of an effect is its name.
+const (
+	EffectExpected DeliveryStep = "effect-expected" // a clean delivery has this effect
+	KeyedEffect    DeliveryStep = "effect-with-key" // the provider executed it under a new idempotency key
+	EffectReplayed DeliveryStep = "effect-replayed" // the provider knew the key and did nothing
+
+	// The team's own data, compared with that of clean deliveries. Detail has both.
+	ResultMatches DeliveryStep = "result-matches"
+	ResultShort   DeliveryStep = "result-short"
+	ResultBeyond  DeliveryStep = "result-beyond"
+)
+
+func laterSteps() []DeliveryStep {
+	return []DeliveryStep{
+		Statement, WaitsForLock, TimePasses, WindowOver, RenewsClaims,
+		ServerError, Retried, NetworkBroken, EffectPanics, ServerCrashed, ServerLostData,
+		EffectExpected, KeyedEffect, EffectReplayed, ResultMatches, ResultShort, ResultBeyond,
+	}
+}
+
+// IsFault reports whether the kit broke or held something in this step.
+func (s DeliveryStep) IsFault() bool {
+	switch s {
+	case WorkerCrashed, ContextEnded, LostRequest, LostReply, LostLastReply, LateRequest, StandsBefore, StandsAfter, EffectFails,
+		ServerError, NetworkBroken, EffectPanics, ServerCrashed,
+		SessionOver, RefusedCommit, UnseenCommit, OffsetsReset, BrokerDisturbed:
+		return true
+	}
+	return false
+}
