@@ -29,6 +29,15 @@ const (
 	BatchCut      = Fault(proxy.BatchCut)      // the server receives only the first of several pipelined commands, or the first Step.Commands
 )
 
+// Faults at a request or a point of a call. Package instance injects them.
+const (
+	ServerError       = Fault(proxy.ServerError) // the server fails the request with a transient error
+	Conflict          = Fault(proxy.Conflict)    // the server reports a serialization failure or a deadlock
+	Outage      Fault = "outage"                 // the server refuses the worker's connections for longer than its driver retries
+	CutOff      Fault = "cut-off"                // the worker stands still, and its heartbeat cannot reach the server
+	Panic       Fault = "panic"                  // the effect panics
+)
+
 // Faults of one delivery in the chaos tier. They happen at Step.Point of the handling.
 const (
 	AckLost           Fault = "ack-lost"
@@ -102,7 +111,7 @@ func NetworkFaults() []Fault {
 
 func allFaults() []Fault {
 	return slices.Concat(RequestFaults(), NetworkFaults(), loopFaults(), []Fault{
-		Unseen, CrashBefore, CrashAfter, CrashWithin, BatchCut,
+		Unseen, CrashBefore, CrashAfter, CrashWithin, BatchCut, ServerError, Conflict, Outage, CutOff, Panic,
 		AckLost, Duplicated, Redelivered, Crash, Stall, ContextCancelled, HandlerFailed, Poisoned, EffectRequestLost, EffectReplyLost,
 		ServerKilled, ServerPaused, ServerStopped, ConnectionsExhausted, ServerFailedOver,
 		ClockSkewed, ClockFrozen, ClockJumped, PruneRuns, Reordered,

@@ -15,6 +15,9 @@ func (s *Step) mixInto(h uint64) uint64 {
 	if s.Cancelled {
 		cancelled = 1
 	}
+	if s.Stepwise {
+		h = HashText(h, "stepwise")
+	}
 	for _, n := range [...]int{s.Worker, s.Key, s.Batch, s.Delivery, s.Nonce, s.Request, s.Commands, s.Held, cancelled, s.Round, s.Rounds, s.Partition} {
 		h = mixed(h, uint64(n))
 	}

@@ -42,7 +42,8 @@ const (
 	SkewStep  Verb = "skew"  // one worker's clock runs ahead or behind
 	CrashStep Verb = "crash" // one worker loses its handle and returns with a new one
 
-	ContinueStep Verb = "continue" // handler tier: a worker that stands still goes on
+	ContinueStep Verb = "continue" // a worker that stands still goes on
+	NextStep     Verb = "step"     // a stepwise call makes its next request or external effect, with Step.Fault or without
 
 	PublishStep Verb = "publish" // loop tier: the message is appended to a partition of the topic
 
@@ -65,7 +66,7 @@ type Step struct {
 	Batch int
 	// Delivery counts the deliveries of a message, from 1. WithDeliveryNumbers fills it in.
 	Delivery int
-	Nonce    int // of BeginAs, from 1: equal numbers are equal nonces
+	Nonce    int // of BeginAs, from 1: equal numbers are equal nonces; handler tier: the event comes under another message id
 	Claim    ClaimChoice
 	Effect   int64       // the amount that an effect writes
 	Reason   ReasonValue // why a claim is released or buried
@@ -79,6 +80,11 @@ type Step struct {
 	// Held is the request of the call, from 1, that the proxy holds back until the other workers' next steps are done.
 	// These steps therefore happen in the middle of the call.
 	Held int
+	// Stepwise says that the call begins, and then moves only at a NextStep of its worker. It runs to its end at a
+	// ContinueStep, and after the last step of the plan.
+	Stepwise bool
+	// Shared says that the delivery runs in the process of worker 1, through the same handler and pool.
+	Shared bool
 	// Cancelled says that the call's context ended before the call.
 	Cancelled bool
 
@@ -106,7 +112,7 @@ func allClaims() []ClaimChoice { return []ClaimChoice{Previous, First, Handed, N
 // IsCall reports whether the step calls the store.
 func (s *Step) IsCall() bool {
 	switch s.Verb {
-	case ClockStep, SkewStep, CrashStep, ContinueStep, PublishStep, ServerCrashStep, DeliveryFaultStep, EnvironmentFaultStep:
+	case ClockStep, SkewStep, CrashStep, ContinueStep, NextStep, PublishStep, ServerCrashStep, DeliveryFaultStep, EnvironmentFaultStep:
 		return false
 	}
 	return true

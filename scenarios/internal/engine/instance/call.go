@@ -1,0 +1,210 @@
+package instance
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"runtime"
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/chaos/proxy"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+)
+
+// Script says what happens to a call. Every field is optional.
+type Script struct {
+	// Decide returns the fault for a stop; [plan.Stall] parks the call there. At a request it must not block.
+	Decide func(*Stop) plan.Fault
+	// Stepwise parks the call at each stop whose order matters, until [Call.Continue].
+	Stepwise bool
+	// Concurrent says that several goroutines work in the call, as in a loop. Otherwise a request that arrives while the call is
+	// parked passes, because it is a heartbeat.
+	Concurrent bool
+	// Lasts bounds an outage or a network fault. They also end when the call returns.
+	Lasts time.Duration
+	// Recovers turns every panic of the call into a [PanicError]. Otherwise only an injected one becomes that.
+	Recovers bool
+
+	Log func(Event)
+	// Returned runs before the call counts as returned. It does not run in a dead instance.
+	Returned func(error)
+}
+
+// Event is something that happened at a stop.
+type Event struct {
+	At     time.Time
+	What   model.DeliveryStep
+	Detail string
+	Stop   *Stop
+}
+
+// State is what a call does.
+type State int
+
+// The states. [Group.Settle] finds out Blocked and Silent.
+const (
+	Running  State = iota
+	Parked         // at a stop
+	Blocked        // the server says that it waits for a lock of another call
+	Silent         // it does not move while another call is parked, and the server knows no reason
+	Returned       // by itself
+	Dead           // with its instance
+)
+
+// Call is one piece of work in an instance.
+type Call struct {
+	Instance *Instance
+	group    *Group
+	script   Script
+	cancel   context.CancelFunc
+	done     chan struct{}
+
+	// Instance.mu guards the rest.
+	returned   bool
+	waits      State   // Blocked, Silent or Running
+	parked     []*Stop // the oldest first
+	sent       []*Stop // requests without a reply
+	trace      []*Stop // requests with a reply
+	requests   int
+	ticket     *plan.Fault // of a step that has not come to its statement yet
+	moved      time.Time   // when the kit last let it go on
+	background bool
+	panicked   bool
+}
+
+// PanicError is the error of a call that panicked.
+type PanicError struct{ Value string }
+
+func (e PanicError) Error() string { return "panic: " + e.Value }
+
+// Go starts a call. Its context ends with the instance, and when the call has returned.
+func (g *Group) Go(ctx context.Context, i *Instance, script Script, do func(context.Context, *Call) error) *Call {
+	callCtx, cancel := context.WithCancel(ctx)
+	c := &Call{Instance: i, group: g, script: script, cancel: cancel, done: make(chan struct{}), moved: time.Now()}
+	i.mu.Lock()
+	i.calls = append(i.calls, c)
+	i.mu.Unlock()
+	g.add(c)
+	unlink := context.AfterFunc(i.Env.Alive, cancel)
+	go goexit.Run(ctx, func() error { return c.run(callCtx, do) }, func(err error) {
+		unlink()
+		c.finish(err)
+	})
+	return c
+}
+
+//go:noinline
+func (c *Call) run(ctx context.Context, do func(context.Context, *Call) error) (err error) {
+	defer func() {
+		c.Instance.mu.Lock()
+		recovers := c.script.Recovers || c.panicked
+		c.Instance.mu.Unlock()
+		if !recovers {
+			return
+		}
+		if p := recover(); p != nil {
+			err = PanicError{fmt.Sprint(p)}
+		}
+	}()
+	return do(ctx, c)
+}
+
+// isBelowRun reports whether [Call.run] can recover a panic of this goroutine. Any other panic would end the test binary.
+func isBelowRun() bool {
+	run := reflect.ValueOf((*Call).run).Pointer()
+	var stack [256]uintptr
+	return slices.ContainsFunc(stack[:runtime.Callers(0, stack[:])], func(pc uintptr) bool { return runtime.FuncForPC(pc-1).Entry() == run })
+}
+
+func (c *Call) finish(err error) {
+	i := c.Instance
+	alive := !i.IsDead()
+	if alive && c.script.Returned != nil {
+		c.script.Returned(err)
+	}
+	i.Heal()
+	c.Continue(plan.NoFault)
+	i.mu.Lock()
+	c.returned = alive
+	i.calls = slices.DeleteFunc(i.calls, func(other *Call) bool { return other == c })
+	i.mu.Unlock()
+	c.cancel()
+	close(c.done)
+	c.group.changed()
+}
+
+// Done is closed when the call's function has returned, also in a dead instance.
+func (c *Call) Done() <-chan struct{} { return c.done }
+
+// Cancel ends the context of the call.
+func (c *Call) Cancel() { c.cancel() }
+
+// State returns what the call does now.
+func (c *Call) State() State {
+	c.Instance.mu.Lock()
+	defer c.Instance.mu.Unlock()
+	switch {
+	case c.returned:
+		return Returned
+	case c.Instance.IsDead():
+		return Dead
+	case len(c.parked) > 0:
+		return Parked
+	}
+	return c.waits
+}
+
+// IsOver reports whether the call has returned or is dead.
+func (c *Call) IsOver() bool { return c.State() >= Returned }
+
+// Stop returns where the call is parked; nil: it is not.
+func (c *Call) Stop() *Stop {
+	c.Instance.mu.Lock()
+	defer c.Instance.mu.Unlock()
+	if len(c.parked) == 0 || c.Instance.IsDead() {
+		return nil
+	}
+	return c.parked[0]
+}
+
+// Step lets a stepwise call go on to its next stop, with a fault or without. It does nothing if the call is not parked.
+func (c *Call) Step(f plan.Fault) {
+	if s := c.Stop(); s != nil {
+		s.Resume(f)
+	}
+}
+
+// Continue is [Call.Step], and the call is no longer stepwise.
+func (c *Call) Continue(f plan.Fault) {
+	c.Instance.mu.Lock()
+	c.script.Stepwise = false
+	c.Instance.mu.Unlock()
+	c.Step(f)
+}
+
+// Trace returns the requests that have ended, without prepares.
+func (c *Call) Trace() []*Stop {
+	c.Instance.mu.Lock()
+	defer c.Instance.mu.Unlock()
+	return slices.Clone(c.trace)
+}
+
+// HasBackground reports whether the call made a request while it was parked, as a heartbeat does.
+func (c *Call) HasBackground() bool {
+	c.Instance.mu.Lock()
+	defer c.Instance.mu.Unlock()
+	return c.background
+}
+
+// owns reports whether a request continues a transaction of this call. The caller holds Instance.mu.
+func (c *Call) owns(r *proxy.Request) bool {
+	for _, s := range slices.Backward(c.trace) {
+		if s.Request.Server == r.Server && s.Request.Session == r.Session {
+			return s.Reply.InTransaction
+		}
+	}
+	return false
+}

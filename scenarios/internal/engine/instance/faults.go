@@ -1,0 +1,155 @@
+package instance
+
+import (
+	"time"
+
+	"github.com/effectonce/effectonce/chaos/proxy"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+)
+
+// fault is one way to break a call at a stop. To add one, give it a name in package plan and a row in faults.
+type fault struct {
+	name      plan.Fault
+	told      string // completes "When …"
+	available func(*Stop) bool
+	// Either the proxy breaks the request in this way, or inject does the work. [Call.At] returns the errors of effects.
+	wire   proxy.Kind
+	inject func(*Stop)
+	event  model.DeliveryStep // empty: the log shows only the consequences
+	parks  bool
+}
+
+func faults() []fault {
+	all := []fault{
+		{name: plan.Stall, told: "a worker stood still", available: anywhere, parks: true},
+		{name: plan.Crash, told: "a worker crashed", available: anywhere, event: model.WorkerCrashed, inject: func(s *Stop) { s.Call.Instance.Kill() }},
+		{name: plan.ContextCancelled, told: "the program shut down", available: isDirect, event: model.ContextEnded, inject: func(s *Stop) { s.Call.cancel() }},
+
+		{name: plan.EffectRequestLost, told: "the effect failed", available: beforeEffect, event: model.EffectFails},
+		{name: plan.HandlerFailed, told: "the handler failed", available: atPoint, event: model.EffectFails},
+		{name: plan.EffectReplyLost, told: "the provider's reply was lost", available: func(s *Stop) bool { return beforeEffect(s) && s.Remote }},
+		{name: plan.Panic, told: "the effect panicked", available: func(s *Stop) bool { return beforeEffect(s) && s.recoverable }, event: model.EffectPanics, inject: expectPanic},
+
+		{name: plan.RequestLost, told: "a request was lost", available: atRequest, wire: proxy.RequestLost, event: model.LostRequest},
+		{name: plan.HalfRequest, told: "half a request was lost", available: atRequest, wire: proxy.HalfRequest, event: model.LostRequest},
+		{name: plan.BatchCut, told: "a pipeline was cut", available: atRequest, wire: proxy.BatchCut, event: model.LostRequest},
+		{name: plan.ReplyLost, told: "a reply was lost", available: atRequest, wire: proxy.ReplyLost, event: model.LostReply},
+		{name: plan.HalfReply, told: "half a reply was lost", available: atRequest, wire: proxy.HalfReply, event: model.LostReply},
+		{name: plan.ConnectionCut, told: "a connection was cut", available: atRequest, wire: proxy.ConnectionCut, event: model.LostReply},
+		{name: plan.ServerError, told: "the server returned an error", available: canFail, wire: proxy.ServerError, event: model.ServerError},
+		{name: plan.Conflict, told: "a transaction met a conflict", available: canConflict, wire: proxy.Conflict, event: model.ServerError},
+
+		{name: plan.Outage, told: "the server was unreachable", available: hasServer, event: model.NetworkBroken, inject: func(s *Stop) { refuse(s, s.Call.script.Lasts) }},
+		{name: plan.CutOff, told: "a worker was cut off", available: func(s *Stop) bool { return hasServer(s) && atPoint(s) }, event: model.NetworkBroken, inject: func(s *Stop) { refuse(s, 0) }, parks: true},
+	}
+	for _, name := range plan.NetworkFaults() {
+		all = append(all, fault{name: name, told: "the network was bad (" + string(name) + ")", available: hasServer, event: model.NetworkBroken, inject: breakNetwork})
+	}
+	return all
+}
+
+func rowOf(name plan.Fault) *fault {
+	if name == plan.NoFault {
+		return nil
+	}
+	all := faults()
+	for i := range all {
+		if all[i].name == name {
+			return &all[i]
+		}
+	}
+	return nil
+}
+
+// Faults lists all faults of a call.
+func Faults() (names []plan.Fault) {
+	for _, f := range faults() {
+		names = append(names, f.name)
+	}
+	return names
+}
+
+// Tell names a fault so that it completes "When …". It is empty if a call cannot have this fault.
+func Tell(name plan.Fault) string {
+	if row := rowOf(name); row != nil {
+		return row.told
+	}
+	return ""
+}
+
+// Allows reports whether the fault can happen here.
+func (s *Stop) Allows(name plan.Fault) bool {
+	row := rowOf(name)
+	return row != nil && row.available(s)
+}
+
+// suffer injects a fault if it can happen here. It returns what the proxy has to do with the request.
+func (s *Stop) suffer(name plan.Fault) proxy.Kind {
+	row := rowOf(name)
+	if row == nil || !row.available(s) {
+		return ""
+	}
+	s.Call.Instance.mu.Lock()
+	s.Fault = name
+	s.Call.Instance.mu.Unlock()
+	switch {
+	case row.wire != "" || row.event == "": // the reply shows whether it fired
+	case row.event == model.NetworkBroken:
+		s.log(row.event, string(name))
+	default:
+		s.log(row.event, s.Name)
+	}
+	if row.inject != nil {
+		row.inject(s)
+	}
+	return row.wire
+}
+
+func anywhere(*Stop) bool       { return true }
+func atRequest(s *Stop) bool    { return s.Request != nil }
+func atPoint(s *Stop) bool      { return s.Request == nil }
+func beforeEffect(s *Stop) bool { return s.Point == plan.BeforeEffect }
+func hasServer(s *Stop) bool    { return s.Call.Instance.Proxy != nil }
+
+// isDirect is false where a cancellation would race with the provider's answer.
+func isDirect(s *Stop) bool { return !s.Relayed || beforeEffect(s) }
+
+func canFail(s *Stop) bool {
+	return atRequest(s) && s.Request.Role != proxy.Rollback && s.Request.Protocol != proxy.UnknownProtocol
+}
+
+func canConflict(s *Stop) bool { return canFail(s) && s.Request.Protocol != proxy.Redis }
+
+func expectPanic(s *Stop) {
+	s.Call.Instance.mu.Lock()
+	defer s.Call.Instance.mu.Unlock()
+	s.Call.panicked = true
+}
+
+func refuse(s *Stop, limit time.Duration) {
+	i := s.Call.Instance
+	i.Heal()
+	i.Proxy.Refuse(true)
+	i.healLater(limit, func() { i.Proxy.Refuse(i.IsDead()) })
+}
+
+// A bad network is slow enough to reorder workers, and fast enough for a short lease.
+const (
+	latency   = 10 * time.Millisecond
+	bandwidth = 20_000 // bytes per second
+)
+
+func breakNetwork(s *Stop) {
+	i, f := s.Call.Instance, proxy.NetworkFault{Kind: proxy.Kind(s.Fault)}
+	switch f.Kind {
+	case proxy.Latency, proxy.SlowClose:
+		f.Latency = latency
+	case proxy.Bandwidth:
+		f.Rate = bandwidth
+	}
+	i.Heal()
+	if broken, err := i.Proxy.BreakNetwork(f); err == nil { // else the instance is closed
+		i.healLater(s.Call.script.Lasts, func() { broken.Heal() })
+	}
+}

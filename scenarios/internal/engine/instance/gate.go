@@ -1,0 +1,127 @@
+package instance
+
+import (
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/chaos/proxy"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+)
+
+// gate turns the requests of an instance into stops of its calls. It implements [proxy.Gate].
+type gate struct{ *Instance }
+
+func (g gate) Arrived(r *proxy.Request) {
+	if g.IsDead() {
+		r.Release(proxy.RequestLost)
+		return
+	}
+	g.mu.Lock()
+	c := g.sender(r)
+	if c == nil {
+		g.mu.Unlock()
+		r.Release("")
+		return
+	}
+	s := &Stop{Call: c, Request: r}
+	g.requests[r] = s
+	heartbeat := len(c.parked) > 0 && !c.script.Concurrent
+	if heartbeat {
+		c.background = c.background || r.Role != proxy.Rollback
+	} else if r.Role != proxy.Prepare {
+		c.requests++
+		s.Number = c.requests
+	}
+	g.mu.Unlock()
+	if heartbeat {
+		r.Release("")
+	} else {
+		s.arrive()
+	}
+}
+
+// sender returns the call that made a request; nil: none runs. If calls share the instance, it is the owner of the transaction, or
+// else the call that the kit moved last and that is free to send. The caller holds mu.
+func (g gate) sender(r *proxy.Request) (sender *Call) {
+	isFree := func(c *Call) bool { return len(c.parked)+len(c.sent) == 0 }
+	for _, c := range g.calls {
+		switch {
+		case r.InTransaction && r.Session != 0 && c.owns(r):
+			return c
+		case sender == nil, isFree(c) && (!isFree(sender) || c.moved.After(sender.moved)):
+			sender = c
+		}
+	}
+	return sender
+}
+
+func (g gate) Waits(r *proxy.Request) {
+	g.mu.Lock()
+	s := g.requests[r]
+	if s != nil {
+		s.noticed = true
+	}
+	g.mu.Unlock()
+	if s != nil {
+		s.Call.group.changed()
+	}
+}
+
+func (g gate) Ended(r *proxy.Request, reply proxy.Reply) {
+	g.mu.Lock()
+	s := g.requests[r]
+	if s == nil {
+		g.mu.Unlock()
+		return
+	}
+	c, isThis := s.Call, func(other *Stop) bool { return other == s }
+	delete(g.requests, r)
+	c.parked, c.sent = slices.DeleteFunc(c.parked, isThis), slices.DeleteFunc(c.sent, isThis)
+	s.Reply, c.waits = reply, Running
+	if reply.Failed || reply.Lost {
+		c.ticket = nil
+	}
+	retried := c.retries(s)
+	if s.Number > 0 {
+		c.trace = append(c.trace, s)
+	}
+	at := s.sentAt // a COMMIT has to stand before the request that it unblocks, whichever reply comes first
+	if s.blocked || at.IsZero() {
+		at = time.Now()
+	}
+	g.mu.Unlock()
+	s.logReply(at)
+	if retried {
+		s.log(model.Retried, "")
+	}
+	c.group.changed()
+}
+
+// retries reports whether a request has made up for the one before it, which the kit broke. The caller holds mu.
+func (c *Call) retries(s *Stop) bool {
+	if len(c.trace) == 0 || s.Number == 0 || s.Reply.Failed || s.Reply.Lost {
+		return false
+	}
+	before := c.trace[len(c.trace)-1]
+	return before.Reply.Broken != "" && before.Request.Text == s.Request.Text
+}
+
+func (s *Stop) logReply(at time.Time) {
+	r, reply := s.Request, s.Reply
+	switch {
+	case r.Role == proxy.Prepare && !reply.Failed:
+	case reply.Summary == "":
+		s.logAt(at, model.Statement, r.Text)
+	default:
+		s.logAt(at, model.Statement, r.Text+" → "+reply.Summary)
+	}
+	switch row := rowOf(plan.Fault(reply.Broken)); {
+	case reply.Lost && reply.Executed:
+		s.log(model.LostReply, r.Name)
+	case reply.Lost:
+		s.log(model.LostRequest, r.Name)
+	case row != nil:
+		s.log(row.event, r.Name)
+	}
+}

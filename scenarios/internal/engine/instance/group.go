@@ -1,0 +1,168 @@
+package instance
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+)
+
+// Group is the calls of one plan.
+type Group struct {
+	// Patience is the one timer of the engine: a call is [Silent] if it has not come to rest for this time while another one is
+	// parked. That happens with a lock in the process, with polling, and with a server that does not tell its locks.
+	Patience time.Duration
+	// Guessed is how long Settle has waited for silent calls. Lost is the time in which the process got no processor meanwhile.
+	Guessed, Lost time.Duration
+
+	wake  chan struct{}
+	mu    sync.Mutex
+	calls []*Call
+}
+
+const (
+	// DefaultPatience is well above the 100 ms that an undisturbed call can take on a busy machine.
+	DefaultPatience = 250 * time.Millisecond
+	// askAfter is when a server that sends no notice is asked whether a request waits.
+	askAfter = 3 * time.Millisecond
+	// lookEvery is the pace of looking whether a server has ended a connection.
+	lookEvery = 100 * time.Microsecond
+)
+
+// NewGroup returns a group without calls.
+func NewGroup() *Group { return &Group{Patience: DefaultPatience, wake: make(chan struct{}, 1)} }
+
+func (g *Group) add(c *Call) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.calls = append(g.calls, c)
+}
+
+func (g *Group) all() []*Call {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return slices.Clone(g.calls)
+}
+
+func (g *Group) changed() {
+	select {
+	case g.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Settle waits until no call is [Running], and until the servers have released the locks of broken connections. It reports false
+// if a call still runs after the limit. One goroutine calls it at a time.
+func (g *Group) Settle(ctx context.Context, limit time.Duration) bool {
+	waited, timer := timeout.NewStopwatch(), time.NewTimer(askAfter)
+	defer func() { timer.Stop(); g.Lost += waited.Lost }()
+	for ask := false; ; waited.Tick(time.Time{}) {
+		var busy []*Call
+		parked, ending := false, false
+		for _, c := range g.all() {
+			state := c.State()
+			if state != Parked && state < Returned {
+				busy = append(busy, c)
+			}
+			parked, ending = parked || state == Parked, ending || c.Instance.isEnding()
+		}
+		switch {
+		case len(busy) == 0 && !ending:
+			return true
+		case parked && !ending && g.areBlocked(ctx, busy, ask):
+			return true
+		case parked && waited.Total > g.Patience:
+			g.Guessed += waited.Total
+			for _, c := range busy {
+				c.Instance.mu.Lock()
+				c.waits = Silent
+				c.Instance.mu.Unlock()
+			}
+			return true
+		case waited.Total > limit || ctx.Err() != nil:
+			return len(busy) == 0
+		}
+		if timer.Reset(askAfter); ending && waited.Total < askAfter {
+			timer.Reset(lookEvery)
+		}
+		select {
+		case <-g.wake:
+			ask = false
+		case <-timer.C:
+			ask = true
+		}
+	}
+}
+
+// areBlocked asks the server whether all these calls wait for the other calls of the group. Calls that wait only for each other are
+// not at rest, because the server is about to choose a victim. Without ask, it asks only about requests that are known to wait.
+func (g *Group) areBlocked(ctx context.Context, busy []*Call, ask bool) bool {
+	var stops []*Stop
+	for _, c := range busy {
+		s := c.pending(ask)
+		if s == nil {
+			return false
+		}
+		stops = append(stops, s)
+	}
+	isWaiter := func(session uint32) bool {
+		return slices.ContainsFunc(stops, func(s *Stop) bool { return s.Request.Session == session })
+	}
+	atRest := false
+	for _, s := range stops {
+		holders := g.holders(ctx, s)
+		if len(holders) == 0 {
+			return false
+		}
+		atRest = atRest || slices.ContainsFunc(holders, func(session uint32) bool { return !isWaiter(session) })
+	}
+	return atRest && !slices.ContainsFunc(stops, func(s *Stop) bool { return !s.markBlocked() })
+}
+
+// WaitsForLock asks the server whether the call waits for a lock of its group. It is for loops, which never come to rest.
+func (c *Call) WaitsForLock(ctx context.Context) bool {
+	s := c.pending(true)
+	return s != nil && len(c.group.holders(ctx, s)) > 0 && s.markBlocked()
+}
+
+// holders returns the group's sessions for which a request waits. Other locks, such as those of autovacuum, end by themselves.
+func (g *Group) holders(ctx context.Context, s *Stop) []uint32 {
+	ctx, cancel := context.WithTimeout(ctx, timeout.OfCall)
+	defer cancel()
+	sessions, err := s.Call.Instance.blockers(ctx, s.Request)
+	if err != nil {
+		return nil // Patience decides
+	}
+	const unknown = 0
+	return slices.DeleteFunc(sessions, func(session uint32) bool {
+		return session != unknown && !slices.ContainsFunc(g.all(), func(c *Call) bool { return slices.Contains(c.Instance.Proxy.Sessions(), session) })
+	})
+}
+
+// pending returns the request for whose reply the call waits. Without all, the server must have said so before.
+func (c *Call) pending(all bool) *Stop {
+	c.Instance.mu.Lock()
+	defer c.Instance.mu.Unlock()
+	if len(c.sent) > 0 && (all || c.sent[0].noticed) {
+		return c.sent[0]
+	}
+	return nil
+}
+
+// markBlocked reports false if the reply has come meanwhile.
+func (s *Stop) markBlocked() bool {
+	c := s.Call
+	c.Instance.mu.Lock()
+	waits, known := slices.Contains(c.sent, s), s.blocked
+	if waits {
+		c.waits, s.noticed, s.blocked = Blocked, true, true
+	}
+	c.Instance.mu.Unlock()
+	if waits && !known {
+		s.log(model.WaitsForLock, s.Request.Text)
+	}
+	return waits
+}

@@ -1,0 +1,165 @@
+// Package instance starts, parks, breaks and kills the code under test, for stores, handlers and loops alike.
+//
+// An [Instance] is one running copy of that code, behind its own proxy. A [Call] is one piece of work in it: an operation of a
+// store, a delivery, or a whole loop. A call comes to a [Stop] at each request and around each effect. There it goes on, suffers a
+// fault, or parks. A [Group] waits until its calls are at rest.
+//
+// The package knows no history and counts no effect. It tells the executor what happened, as [Event]s.
+package instance
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/chaos/proxy"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+)
+
+// Instance stands for one process of the team's program.
+type Instance struct {
+	Env   adapters.Env
+	Proxy *proxy.Proxy // nil: the code has no server
+	// OnKill ends what else the process has, such as its connections to a broker. It runs once, before Env.Alive ends.
+	OnKill func()
+
+	harness  *adapters.Harness
+	attached bool // the proxy belongs to the caller
+	end      context.CancelFunc
+	dead     atomic.Bool
+
+	mu       sync.Mutex // also guards the calls
+	calls    []*Call    // that have not returned
+	requests map[*proxy.Request]*Stop
+	heal     func() // ends a lasting fault; nil: there is none
+}
+
+// Start opens the proxy of a new instance. One proxy serves all servers, because a plan counts their requests together. With a
+// pool, a crash costs no new server process.
+func Start(ctx context.Context, h *adapters.Harness, namespace string, worker int, pool *struct{}) (*Instance, error) {
+	i := newInstance(ctx, h, namespace, worker)
+	if h.Upstream == "" {
+		return i, nil
+	}
+	p, err := proxy.Open(proxy.Options{Name: fmt.Sprintf("w%d", worker), Upstream: h.Upstream})
+	if err != nil {
+		return nil, err
+	}
+	i.Proxy, i.Env.Addr = p, p.Addr()
+	for _, upstream := range h.MoreUpstreams {
+		addr, err := p.AddServer(upstream)
+		if err != nil {
+			return nil, errors.Join(err, p.Close())
+		}
+		i.Env.MoreAddrs = append(i.Env.MoreAddrs, addr)
+	}
+	p.SetGate(gate{i})
+	return i, nil
+}
+
+// Attach takes control of code that already runs behind a proxy, until [Instance.Detach].
+func Attach(ctx context.Context, h *adapters.Harness, namespace string, worker int, p *proxy.Proxy) *Instance {
+	i := newInstance(ctx, h, namespace, worker)
+	i.Proxy, i.attached = p, true
+	p.SetGate(gate{i})
+	return i
+}
+
+// Detach leaves the proxy to its owner.
+func (i *Instance) Detach() {
+	i.Heal()
+	i.Proxy.SetGate(nil)
+}
+
+func newInstance(ctx context.Context, h *adapters.Harness, namespace string, worker int) *Instance {
+	i := &Instance{harness: h, Env: adapters.Env{Namespace: namespace, Worker: worker, Now: time.Now}, requests: map[*proxy.Request]*Stop{}}
+	i.Env.Alive, i.end = context.WithCancel(context.WithoutCancel(ctx))
+	return i
+}
+
+// IsDead reports whether the instance was killed.
+func (i *Instance) IsDead() bool { return i.dead.Load() }
+
+// Kill ends the instance as the death of its process does: the connections first, so that nothing that reacts to the end of a
+// context can still reach a server.
+func (i *Instance) Kill() {
+	if i.dead.Swap(true) {
+		return
+	}
+	i.Heal()
+	if i.attached {
+		i.Proxy.Cut()
+	} else if i.Proxy != nil {
+		i.Proxy.Refuse(true) // the port stays taken, or a retry of the dead code could reach another instance's proxy
+	}
+	if i.OnKill != nil {
+		i.OnKill()
+	}
+	i.end()
+	for _, c := range i.running() {
+		c.group.changed()
+	}
+}
+
+// Close kills the instance, and waits until the server has ended its sessions: none of its transactions can commit later.
+func (i *Instance) Close(ctx context.Context) error {
+	if i.Kill(); i.Proxy == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout.OfConnectionEnd)
+	defer cancel()
+	_ = i.Proxy.Drain(ctx) // after an error, Close ends the server's side itself
+	return i.Proxy.Close()
+}
+
+// Heal ends an outage or a network fault.
+func (i *Instance) Heal() {
+	i.mu.Lock()
+	heal := i.heal
+	i.heal = nil
+	i.mu.Unlock()
+	if heal != nil {
+		heal()
+	}
+}
+
+// healLater ends a lasting fault at the next Heal, or after limit if that is not zero.
+func (i *Instance) healLater(limit time.Duration, heal func()) {
+	heal = sync.OnceFunc(heal)
+	if limit > 0 {
+		time.AfterFunc(limit, heal)
+	}
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	i.heal = heal
+}
+
+// InTransaction reports whether the instance may hold row locks.
+func (i *Instance) InTransaction() bool { return i.Proxy != nil && i.Proxy.InTransaction() }
+
+// isEnding reports whether a server still has to notice that a connection is gone.
+func (i *Instance) isEnding() bool {
+	return i.IsDead() && i.Env.Alive.Err() == nil || i.Proxy != nil && i.Proxy.Ending() > 0
+}
+
+func (i *Instance) running() []*Call {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	return slices.Clone(i.calls)
+}
+
+// blockers asks the server which sessions a request waits for.
+func (i *Instance) blockers(ctx context.Context, r *proxy.Request) ([]uint32, error) {
+	switch h := i.harness; {
+	case r.Server < len(h.Data) && h.Data[r.Server].Blockers != nil:
+		return h.Data[r.Server].Blockers(ctx, i.Env.Namespace, r.Session)
+	case r.Server == 0 && h.Blocked != nil:
+		return h.Blocked(ctx, r.Session)
+	}
+	return nil, errors.ErrUnsupported
+}

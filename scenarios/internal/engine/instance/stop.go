@@ -1,0 +1,201 @@
+package instance
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/effectonce/effectonce/chaos/proxy"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+)
+
+// Stop is a place where the kit has a call in its hands: at a request, or at a point such as an effect.
+type Stop struct {
+	Call *Call
+
+	// A request. Number counts those of the call from 1, and is 0 for a prepare. Reply is set once it has ended.
+	Request *proxy.Request
+	Number  int
+	Reply   proxy.Reply
+
+	// A point. The executor fills these in for [Call.At].
+	Point   plan.Point
+	Message int    // for the executor's own use
+	Name    string // of the effect
+	// External says that others see the effect at once, so its order matters. Remote says that it is a request to a provider, which
+	// can lose its reply, and which the code can abandon.
+	External, Remote bool
+	// Relayed says that the code is not on this goroutine, but waits for an answer over the network.
+	Relayed bool
+
+	// Fault is the one that was injected here.
+	Fault plan.Fault
+
+	resumed     chan struct{} // closed when the goroutine in At may go on
+	recoverable bool
+	stalled     bool // by the plan, and not only for a step
+	sentAt      time.Time
+	noticed     bool // the server has said that the request waits
+	blocked     bool // and the log shows that
+}
+
+// The errors of [Call.At].
+var (
+	ErrEffectFailed = errors.New("the effect failed (injected by effectonce)")
+	ErrCrashed      = errors.New("this worker has crashed (injected by effectonce)")
+)
+
+// At is called by the code under test, through the executor, when it comes to a point. It returns when the call may go on, or
+// with the error of a fault.
+func (c *Call) At(ctx context.Context, s *Stop) error {
+	if c.Instance.IsDead() {
+		return ErrCrashed
+	}
+	s.Call, s.resumed, s.recoverable = c, make(chan struct{}), isBelowRun()
+	var abandoned <-chan struct{}
+	if s.Remote {
+		abandoned = ctx.Done()
+	}
+	s.arrive()
+	select {
+	case <-s.resumed:
+	case <-abandoned:
+		s.Resume(plan.NoFault)
+		<-s.resumed
+	case <-c.Instance.Env.Alive.Done():
+	}
+	switch {
+	case c.Instance.IsDead():
+		return ErrCrashed
+	case s.Fault == plan.Panic:
+		panic("the effect panicked (injected by effectonce)")
+	case s.Fault == plan.EffectRequestLost || s.Fault == plan.HandlerFailed:
+		return ErrEffectFailed
+	case s.Point == plan.BeforeEffect && s.Fault == plan.ContextCancelled:
+		return context.Canceled
+	case s.Point == plan.BeforeEffect: // the context may have ended meanwhile, for example with a lease
+		return ctx.Err()
+	}
+	return nil
+}
+
+// arrive asks the script what happens here.
+func (s *Stop) arrive() {
+	c, f := s.Call, plan.NoFault
+	if c.script.Decide != nil {
+		f = c.script.Decide(s)
+	}
+	if row := rowOf(f); row != nil && row.parks && row.available(s) {
+		s.stalled = true
+		s.log(s.standing(), "")
+		s.suffer(f)
+	}
+	c.Instance.mu.Lock()
+	parks := s.stalled
+	if f == plan.NoFault && s.hasOrder() {
+		ticket := c.ticket
+		c.ticket = nil
+		if ticket != nil && s.Request != nil {
+			f = *ticket
+		} else {
+			parks = c.script.Stepwise
+		}
+	}
+	if c.waits = Running; parks {
+		c.parked = append(c.parked, s)
+	}
+	c.Instance.mu.Unlock()
+	if parks {
+		c.group.changed()
+	} else {
+		s.leave(f)
+	}
+}
+
+// hasOrder reports whether another worker could tell when this happens. A rollback publishes nothing.
+func (s *Stop) hasOrder() bool {
+	if s.Request != nil {
+		return s.Request.Role != proxy.Rollback
+	}
+	return s.External && s.Point == plan.BeforeEffect
+}
+
+// IsPreamble reports whether a request only prepares the next one. One step takes both, so that a new connection has the same
+// schedules as a used one. The preamble is held all the same, because a prepare can take the snapshot of a transaction.
+func (s *Stop) IsPreamble() bool {
+	r := s.Request
+	if r == nil || r.Protocol == proxy.Redis {
+		return false
+	}
+	verb, _, _ := strings.Cut(r.Text, " ")
+	return r.Role == proxy.Begin || r.Role == proxy.Prepare || strings.EqualFold(verb, "SET")
+}
+
+func (s *Stop) standing() model.DeliveryStep {
+	switch {
+	case s.Request != nil:
+		return model.LateRequest
+	case s.Point == plan.AfterEffect:
+		return model.StandsAfter
+	}
+	return model.StandsBefore
+}
+
+// Resume lets a parked call go on, with a fault or without. It does nothing if the call has left the stop.
+func (s *Stop) Resume(f plan.Fault) {
+	if !s.unpark() {
+		return
+	}
+	if s.Fault == plan.CutOff {
+		s.Call.Instance.Heal()
+	}
+	if s.stalled {
+		s.log(model.Continues, "")
+	}
+	s.leave(f)
+}
+
+func (s *Stop) unpark() (wasParked bool) {
+	c := s.Call
+	c.Instance.mu.Lock()
+	defer c.Instance.mu.Unlock()
+	at := slices.Index(c.parked, s)
+	if at >= 0 {
+		c.parked, c.moved = slices.Delete(c.parked, at, at+1), time.Now()
+	}
+	return at >= 0
+}
+
+// leave injects a fault, and lets the request or the goroutine go.
+func (s *Stop) leave(f plan.Fault) {
+	c := s.Call
+	c.Instance.mu.Lock()
+	if s.IsPreamble() && c.script.Stepwise && f != plan.Crash {
+		ticket := f
+		c.ticket, f = &ticket, plan.NoFault
+	}
+	if _, open := c.Instance.requests[s.Request]; open {
+		c.sent, s.sentAt = append(c.sent, s), time.Now()
+	}
+	c.Instance.mu.Unlock()
+	kind := s.suffer(f)
+	switch {
+	case s.Request == nil:
+		close(s.resumed)
+	case c.Instance.IsDead():
+		s.Request.Release(proxy.RequestLost)
+	default:
+		s.Request.Release(kind)
+	}
+}
+
+func (s *Stop) log(what model.DeliveryStep, detail string) { s.logAt(time.Now(), what, detail) }
+
+func (s *Stop) logAt(at time.Time, what model.DeliveryStep, detail string) {
+	if c := s.Call; c.script.Log != nil && !c.Instance.IsDead() {
+		c.script.Log(Event{At: at, What: what, Detail: detail, Stop: s})
+	}
+}

@@ -1,0 +1,181 @@
+package search
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/effectonce/effectonce/chaos/proxy"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+)
+
+// Move is one step of a schedule: a call goes on to its next stop, or the leases end.
+type Move struct {
+	Call      int // its index
+	Fault     plan.Fault
+	EndsLease bool
+}
+
+// Choices says what the executor can do at this moment.
+type Choices struct {
+	Calls  []*instance.Call // stepwise, and settled
+	Faults []plan.Fault     // tried at each stop that allows them
+	// LeaseCanEnd offers the end of all leases as a fault.
+	LeaseCanEnd bool
+	// Alike says that the calls do the same, so that the first one begins.
+	Alike bool
+	// Repeats is how often an undisturbed call makes one request with one reply. A call that does it more often polls.
+	Repeats int
+}
+
+// branch is the beginning of a schedule. The rest follows from it: no further preemption or fault.
+type branch struct {
+	start int
+	moves []Move
+	seen  uint64 // what the calls had done before the last move
+	tries int
+}
+
+// Schedule leads one run. It follows its branch, and then notes each other move that the bound allows as a new branch.
+type Schedule struct {
+	Start int // the index of the start state
+
+	branch
+	left     bound
+	taken    []Move
+	last     int // the call that moved last; -1: none
+	branches []branch
+	limited  bool   // the bound forbade a preemption
+	strayed  string // why the run is not the schedule that was asked for
+}
+
+// Why a run strays.
+const (
+	differs    = "the code made other requests when a schedule ran again"
+	isSilent   = "a worker waited for something that the server did not report, such as a lock in the process"
+	background = "a worker made requests in the background, such as a heartbeat"
+	endless    = "a worker kept making requests"
+)
+
+// mostMoves ends a schedule of code that never stops. The report names that.
+const mostMoves = 2000
+
+// Next returns the move to make. If there is none, the executor lets all calls run to their end.
+func (s *Schedule) Next(c Choices) (Move, bool) {
+	depth := len(s.taken)
+	if s.strayed = whyIrregular(c.Calls, depth); s.strayed != "" {
+		return Move{}, false
+	}
+	moves, stays := s.possible(c)
+	seen := fingerprint(c.Calls)
+	if depth < len(s.moves) {
+		if !slices.Contains(moves, s.moves[depth]) || depth == len(s.moves)-1 && seen != s.seen {
+			s.strayed = differs
+			return Move{}, false
+		}
+		return s.take(s.moves[depth], stays), true
+	}
+	if len(moves) == 0 {
+		return Move{}, false
+	}
+	for _, other := range moves[1:] {
+		s.branches = append(s.branches, branch{start: s.Start, moves: append(slices.Clone(s.taken), other), seen: seen})
+	}
+	return s.take(moves[0], stays), true
+}
+
+func (s *Schedule) take(m Move, stays bool) Move {
+	s.taken = append(s.taken, m)
+	if m.EndsLease || m.Fault != plan.NoFault {
+		s.left.faults--
+	}
+	if !m.EndsLease {
+		if stays && m.Call != s.last {
+			s.left.preemptions--
+		}
+		s.last = m.Call
+	}
+	return m
+}
+
+// possible lists the moves within the bound; the first one costs nothing. stays says that the last call could go on.
+func (s *Schedule) possible(c Choices) (moves []Move, stays bool) {
+	stops := make([]*instance.Stop, len(c.Calls))
+	for i, call := range c.Calls {
+		if !polls(call, c.Repeats) { // it learns nothing new until another call has moved
+			stops[i] = call.Stop()
+		}
+	}
+	stays = s.last >= 0 && stops[s.last] != nil
+	for n := range stops {
+		i := (max(s.last, 0) + n) % len(stops)
+		switch {
+		case stops[i] == nil, c.Alike && s.last < 0 && len(moves) > 0:
+			continue
+		case stays && i != s.last && s.left.preemptions == 0:
+			s.limited = true
+			continue
+		}
+		moves = append(moves, Move{Call: i})
+		for _, f := range c.Faults {
+			if s.left.faults > 0 && stops[i].Allows(f) {
+				moves = append(moves, Move{Call: i, Fault: f})
+			}
+		}
+	}
+	if len(moves) > 0 && c.LeaseCanEnd && s.left.faults > 0 && s.last >= 0 {
+		moves = append(moves, Move{EndsLease: true})
+	}
+	return moves, stays
+}
+
+func whyIrregular(calls []*instance.Call, depth int) string {
+	switch {
+	case depth >= mostMoves:
+		return endless
+	case slices.ContainsFunc(calls, (*instance.Call).HasBackground):
+		return background
+	case slices.ContainsFunc(calls, func(c *instance.Call) bool { return c.State() == instance.Silent }):
+		return isSilent
+	}
+	return ""
+}
+
+// polls reports whether a call has had the same reply to its last request again and again. One repeat is a double check or a retry.
+func polls(c *instance.Call, usual int) bool {
+	trace := c.Trace()
+	return len(trace) > 0 && !c.Instance.InTransaction() && times(trace, trace[len(trace)-1]) > max(usual, 1)+1
+}
+
+// Repeats returns [Choices.Repeats] for the trace of an undisturbed call.
+func Repeats(trace []*instance.Stop) (most int) {
+	for _, s := range trace {
+		most = max(most, times(trace, s))
+	}
+	return most
+}
+
+func times(trace []*instance.Stop, like *instance.Stop) (n int) {
+	for _, s := range trace {
+		if s.Request.Text == like.Request.Text && s.Reply.Summary == like.Reply.Summary {
+			n++
+		}
+	}
+	return n
+}
+
+// fingerprint sums up what the calls have done. It leaves out keys and values, because each run has its own.
+func fingerprint(calls []*instance.Call) (h uint64) {
+	for _, c := range calls {
+		h = plan.HashText(h+uint64(c.State()), "call")
+		if c.State() == instance.Dead {
+			continue
+		}
+		for _, s := range c.Trace() {
+			if verb, _, _ := strings.Cut(s.Request.Text, " "); !s.IsPreamble() && s.Request.Role != proxy.Rollback {
+				h = plan.HashText(h, verb)
+			}
+		}
+	}
+	return h
+}

@@ -1,0 +1,174 @@
+// Package search enumerates the orders in which the requests of two calls reach the server, with faults among them.
+//
+// It is a depth-first search without stored states: each schedule runs the real code from its start state, so memory depends on
+// the length of a schedule and not on their number. Preemptions and faults are bounded, and the bounds grow in order. The bound
+// is a heuristic, so the report states it.
+package search
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+)
+
+// Search is the search of one test.
+type Search struct {
+	Starts int // how many start states there are
+	// Play reaches the schedule's start state, begins the calls, makes the moves that [Schedule.Next] returns, and judges the
+	// outcome. If it returns an error, the search ends; [ErrFound] is for a violation.
+	Play   func(context.Context, *Schedule) error
+	AtOnce int // schedules; above 1 only if they wait in real time and share no data
+
+	// Least is the time for the bound that every test should complete: one preemption and one fault. Wider bounds run until the
+	// whole search has taken Wider.
+	Least, Wider time.Duration
+	// Shard, from 1, is the part of Shards that this run plays. Both are zero without shards.
+	Shard, Shards int
+}
+
+// ErrFound ends a search at a violation.
+var ErrFound = errors.New("search: a schedule failed")
+
+type bound struct{ preemptions, faults int }
+
+// bounds begin without a fault, because that finds the simplest counterexample at a tenth of the cost.
+func bounds() []bound { return []bound{{1, 0}, {1, 1}, {2, 1}, {3, 1}, {3, 2}, {4, 2}, {5, 3}} }
+
+const (
+	// tries is how often a schedule may stray. A busy machine can end a real lease or delay a reply.
+	tries = 3
+	// mostStrayed schedules of one bound show that the code cannot be enumerated, if they are a tenth of it.
+	mostStrayed = 4
+
+	timeIsOver = "the time budget ended"
+)
+
+// Run searches until the time is over. The result counts also with an error.
+func (s *Search) Run(ctx context.Context) (*checker.Search, error) {
+	result, started := &checker.Search{Workers: 2, Starts: s.Starts}, time.Now()
+	var last *pass
+	for _, b := range bounds() {
+		p := &pass{Search: s, bound: b, until: started.Add(s.Wider)}
+		if b.preemptions == 1 {
+			p.until = started.Add(max(s.Least, s.Wider))
+		}
+		var err error
+		if last != nil && !last.limited && last.faults == b.faults && s.Shards <= 1 {
+			p.played = last.played // more preemptions allow no other schedule
+		} else {
+			err = p.run(ctx)
+		}
+		reached := &checker.SearchBound{Preemptions: b.preemptions, Faults: b.faults, Schedules: p.played}
+		if err == nil && p.why == "" {
+			result.Completed, last = reached, p
+			continue
+		}
+		result.Unfinished, result.Why = reached, cmp.Or(p.why, "a schedule failed")
+		if err != nil || len(p.open) > 0 || b.faults > 0 {
+			return result, err
+		}
+		last = nil // a few schedules strayed; those with a fault are still worth their time
+	}
+	return result, nil
+}
+
+// Gap says what a report has to list as not checked; empty: the search has completed one preemption and one fault.
+func Gap(s *checker.Search) string {
+	if s.Completed != nil && s.Completed.Faults > 0 {
+		return ""
+	}
+	return "all schedules with 1 preemption and 1 fault, because " + s.Why + "; drawn plans stand in for the rest"
+}
+
+// pass plays all schedules within one bound.
+type pass struct {
+	*Search
+	bound
+	until time.Time
+
+	open            [][]branch // a stack for each start state. They take turns, so that a pass that is cut short has seen them all.
+	played, strayed int
+	limited         bool
+	why             string // the pass is incomplete
+}
+
+func (p *pass) run(ctx context.Context) (failed error) {
+	type ending struct {
+		*Schedule
+		err error
+	}
+	for start := range p.Starts {
+		p.push(branch{start: start})
+	}
+	ended := make(chan ending)
+	for running := 0; ; running-- {
+		for ; running < max(p.AtOnce, 1) && len(p.open) > 0 && failed == nil && p.mayGoOn(ctx); running++ {
+			b := p.pop()
+			s := &Schedule{Start: b.start, branch: b, left: p.bound, last: -1}
+			go func() { ended <- ending{s, p.Play(ctx, s)} }()
+		}
+		if running == 0 {
+			return failed
+		}
+		e := <-ended
+		failed = cmp.Or(failed, e.err)
+		p.note(e.Schedule)
+	}
+}
+
+func (p *pass) mayGoOn(ctx context.Context) bool {
+	if ctx.Err() != nil || time.Now().After(p.until) {
+		p.why = cmp.Or(p.why, timeIsOver)
+		return false
+	}
+	return p.strayed < max(mostStrayed, p.played/10)
+}
+
+// note counts a schedule and queues its branches. Every shard plays the first schedule of a start state, to learn its branches.
+func (p *pass) note(s *Schedule) {
+	if len(s.taken) < len(s.moves) {
+		s.strayed = cmp.Or(s.strayed, differs)
+	}
+	isRoot := len(s.moves) == 0
+	switch s.tries++; {
+	case s.strayed != "" && s.tries < tries:
+		p.push(s.branch)
+		return
+	case s.strayed != "":
+		p.strayed, p.why = p.strayed+1, s.strayed
+	case !isRoot || p.Shard <= 1:
+		p.played++
+	}
+	p.limited = p.limited || s.limited
+	for _, b := range slices.Backward(s.branches) {
+		if !isRoot || p.owns(b) {
+			p.push(b)
+		}
+	}
+}
+
+func (p *pass) owns(b branch) bool {
+	return p.Shards <= 1 || plan.HashText(uint64(b.start), fmt.Sprint(b.moves))%uint64(p.Shards) == uint64(p.Shard-1)
+}
+
+func (p *pass) push(b branch) {
+	at := slices.IndexFunc(p.open, func(stack []branch) bool { return stack[0].start == b.start })
+	if at < 0 {
+		at, p.open = len(p.open), append(p.open, nil)
+	}
+	p.open[at] = append(p.open[at], b)
+}
+
+func (p *pass) pop() branch {
+	stack := p.open[0]
+	if p.open = p.open[1:]; len(stack) > 1 {
+		p.open = append(p.open, stack[:len(stack)-1])
+	}
+	return stack[len(stack)-1]
+}
