@@ -48,6 +48,7 @@ const (
 type Proxy struct {
 	name     string
 	protocol Protocol
+	pool     *SessionPool
 	alive    context.Context // ends with Cut
 	cancel   context.CancelFunc
 	running  sync.WaitGroup // the accept loops, their dials, both directions of each connection
@@ -74,9 +75,10 @@ type Proxy struct {
 
 // Options configure a proxy.
 type Options struct {
-	Name     string   // appears in errors
-	Upstream string   // host:port of the server; it is dialled once per connection and may start later
-	Protocol Protocol // AutoDetect by default
+	Name     string       // appears in errors
+	Upstream string       // host:port of the server; it is dialled once per connection and may start later
+	Protocol Protocol     // AutoDetect by default
+	Pool     *SessionPool // nil: each connection gets a new Postgres backend
 	_        struct{}
 }
 
@@ -85,7 +87,7 @@ func Open(o Options) (*Proxy, error) {
 	if !slices.Contains(wire.Protocols(), o.Protocol) {
 		return nil, fmt.Errorf("proxy %s: protocol %q is not one of %q", o.Name, o.Protocol, wire.Protocols())
 	}
-	p := &Proxy{name: o.Name, protocol: o.Protocol, connections: map[*connection]struct{}{}}
+	p := &Proxy{name: o.Name, protocol: o.Protocol, pool: o.Pool, connections: map[*connection]struct{}{}}
 	p.alive, p.cancel = context.WithCancel(context.Background())
 	if _, err := p.AddServer(o.Upstream); err != nil {
 		p.cancel()

@@ -19,7 +19,9 @@ type connection struct {
 	proxy             *Proxy
 	port              *port
 	number            int // from 1, over all connections of the proxy
-	client, server    *net.TCPConn
+	client            *net.TCPConn
+	server            serverConn
+	upstream          string
 	requests, replies *outlet
 
 	network       *BrokenNetwork // set before networkBroken is closed
@@ -158,6 +160,9 @@ func (c *connection) findRequests(at int) error {
 		h.commands += r.Commands
 		h.SQL, h.prepared = append(h.SQL, r.Executes...), append(h.prepared, r.Prepares...)
 		if r.Unencrypted {
+			if pool := c.proxy.pool; pool != nil && c.protocol == Postgres {
+				pool.postgres.Store(c.upstream, true)
+			}
 			c.tlsRefused = false
 			c.proxy.lastUnencrypted, c.proxy.tls = max(c.proxy.lastUnencrypted, c.number), nil
 		}

@@ -101,6 +101,10 @@ func (p *Proxy) disconnect() int {
 		if !c.clientEnded {
 			ended++
 		}
+		if p.cut && (p.gate != nil || p.pool != nil) {
+			// A reset frees the port at once. In TIME_WAIT, a search's thousands of proxies would use up the machine's ports.
+			_ = c.client.SetLinger(0)
+		}
 		c.closeClient()
 	}
 	return ended
@@ -174,9 +178,9 @@ func (c *connection) repliesDone() {
 // serverDone notes that the server has ended its side. No request on this connection can take effect any more.
 func (c *connection) serverDone() {
 	p := c.proxy
-	_ = c.server.Close()
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	_ = c.server.Close() // under the lock, so that a pooled backend never belongs to two proxies
 	c.serverEnded = true
 	c.endGated(false)
 	c.partDone()

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -61,22 +62,22 @@ func (p *Proxy) connect(at *port, client *net.TCPConn) {
 		client.Close()
 		return
 	}
-	first, useless := p.isUselessCancel(at, client)
-	if useless {
-		client.Close()
-		return
-	}
-	dialer := net.Dialer{Timeout: dialTimeout}
-	server, err := dialer.DialContext(p.alive, "tcp", addr)
-	if err != nil {
-		client.Close()
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.unreachable = fmt.Errorf("proxy %s: the server cannot be reached: %w", p.name, err)
-		return
+	server := p.pooled(addr)
+	var first []byte
+	if server == nil {
+		var useless bool
+		if first, useless = p.isUselessCancel(at, client); useless {
+			client.Close()
+			return
+		}
+		var err error
+		if server, err = p.dial(p.alive, addr); err != nil {
+			client.Close()
+			return
+		}
 	}
 	c := &connection{
-		proxy: p, port: at, client: client, server: server.(*net.TCPConn), parts: 3,
+		proxy: p, port: at, client: client, server: server, upstream: addr, parts: 3,
 		networkBroken: make(chan struct{}), dropped: make(chan struct{}), done: make(chan struct{}),
 	}
 	p.mu.Lock()
@@ -95,6 +96,18 @@ func (p *Proxy) connect(at *port, client *net.TCPConn) {
 	}
 	p.mu.Unlock()
 	c.start(first)
+}
+
+func (p *Proxy) dial(ctx context.Context, upstream string) (*net.TCPConn, error) {
+	dialer := net.Dialer{Timeout: dialTimeout}
+	server, err := dialer.DialContext(ctx, "tcp", upstream)
+	if err != nil {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.unreachable = fmt.Errorf("proxy %s: the server cannot be reached: %w", p.name, err)
+		return nil, err
+	}
+	return server.(*net.TCPConn), nil
 }
 
 // dialTarget returns the server for a new connection and the current generation. The server is empty while the network

@@ -1,11 +1,9 @@
 package proxy_test
 
 import (
-	"context"
 	"database/sql"
 	"errors"
 	"fmt"
-	"net"
 	"strings"
 	"testing"
 
@@ -64,10 +62,8 @@ func TestPostgresRaisesErrors(t *testing.T) {
 	for mode := pgx.QueryExecModeCacheStatement; mode <= pgx.QueryExecModeSimpleProtocol; mode++ {
 		t.Run(mode.String(), func(t *testing.T) {
 			p := newProxy(t, s.Addr)
-			cfg, err := pgx.ParseConfig(s.DSN())
-			noError(t, err)
+			cfg := configFor(t, s, p.Addr)
 			cfg.DefaultQueryExecMode = mode
-			cfg.DialFunc = func(context.Context, string, string) (net.Conn, error) { return net.Dial("tcp", p.Addr()) }
 			db := stdlib.OpenDB(*cfg)
 			defer db.Close()
 			checkServerErrors(t, p, db, "$1", postgresErrors)
