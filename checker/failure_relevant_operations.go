@@ -1,6 +1,7 @@
 package checker
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/effectonce/effectonce/model"
@@ -16,10 +17,10 @@ const maxOperationsShown = 14
 // Operations after the violation are left out, except for:
 //   - the calls that wrote the message's effects, if it has several
 //   - the completions that were accepted after a stale one
-//   - the prunes if an effect is missing, because one of them may have removed it
+//   - the prunes and the other messages if an effect is missing or wrong, because the ledger is read at the end
 //
 // If too many remain, the oldest ones go: first those that changed nothing, then those on other keys. The violating
-// operation and the claim that it presented always stay.
+// operation and the claim that it presented always stay, and so does the last call for another message that matters.
 func relevantOperations(events []model.Event, found *violation, together []model.Key) []int {
 	violating := found.event
 	consequences := append(repeatedEffects(events, found.key), furtherCompletions(events, violating)...)
@@ -29,7 +30,7 @@ func relevantOperations(events []model.Event, found *violation, together []model
 		e := &events[i]
 		ours := e.Key == found.key || slices.Contains(together, e.Key) || found.count != ""
 		began = began || ours && e.Kind.Keyed()
-		after := e.Call > max(found.moment, answeredAt(violating)) && !(found.lostEffect() && removedRecords(e)) && !slices.Contains(consequences, e.ID)
+		after := e.Call > max(found.moment, answeredAt(violating)) && !(found.byLedger() && (removedRecords(e) || ours && e.Key != found.key)) && !slices.Contains(consequences, e.ID)
 		if !after && began && (ours || !e.Kind.Keyed()) {
 			ids = append(ids, e.ID)
 		}
@@ -38,8 +39,14 @@ func relevantOperations(events []model.Event, found *violation, together []model
 	if cause := found.cause; cause != nil {
 		shown = append(shown, cause.ID, cause.Claim, cause.Presented)
 	}
-	kept := func(id int) bool { return slices.Contains(shown, id) }
 	onOtherKey := func(e *model.Event) bool { return e.Kind.Keyed() && e.Key != found.key && len(together) > 1 }
+	for _, id := range slices.Backward(ids) {
+		if onOtherKey(&events[id-1]) {
+			shown = append(shown, id)
+			break
+		}
+	}
+	kept := func(id int) bool { return slices.Contains(shown, id) }
 	anyOther := func(*model.Event) bool { return true }
 	for _, goes := range []func(*model.Event) bool{changedNothing, onOtherKey, anyOther} {
 		for i := 0; i < len(ids) && len(ids) > maxOperationsShown; {
@@ -51,6 +58,21 @@ func relevantOperations(events []model.Event, found *violation, together []model
 		}
 	}
 	return ids
+}
+
+// byLedger reports whether only the ledger shows the violation.
+func (f *violation) byLedger() bool { return f.otherEffect || f.lostEffect() }
+
+// addOtherMessages says that a violation needs the messages of Judge.Together. list adds their calls, too.
+func (j *Judge) addOtherMessages(r *Reason, list bool) {
+	e, others := &j.events[max(r.WrongOperation, r.ShownBy)-1], len(j.Together)-1
+	if r.Invariant == model.KeysIndependent || others < 1 || !slices.Contains(j.Together, e.Key) {
+		return
+	}
+	r.Sentence += fmt.Sprintf(" This needs the calls for %d other %s, too: without them, the answer is right.", others, plural(others, "message"))
+	if list {
+		r.Operations = relevantOperations(j.events, &violation{key: e.Key, event: e, otherEffect: r.Invariant == model.BalanceKept}, j.Together)
+	}
 }
 
 // furtherCompletions returns the calls with which other claims completed the message after a given completion, until a prune.

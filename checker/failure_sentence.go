@@ -149,9 +149,12 @@ func recordBefore(h *model.History, found *violation) string {
 	}
 	var states []string
 	for _, s := range found.before {
-		if d := s.Describe(h); !slices.Contains(states, d) && len(states) < maxStatesShown {
+		if d := s.Describe(h); !slices.Contains(states, d) {
 			states = append(states, d)
 		}
+	}
+	if more := len(states) - maxStatesShown; more > 0 {
+		states = append(states[:maxStatesShown], fmt.Sprintf("in %d more %s", more, plural(more, "state")))
 	}
 	return strings.Join(states, ", or ")
 }
@@ -162,10 +165,8 @@ func rightClaim(rules *model.Rules, found *violation) *model.KeyState {
 	if !found.event.Granted() {
 		return nil
 	}
-	o, asked := *found.event.Operation, *found.event
-	o.Closed, o.Fault, o.Answer = o.Return, 1, model.Answer{Refusal: model.Failed} // as if the answer was lost, so that any is possible
-	asked.Operation = &o
-	for _, s := range found.before.Next(rules, &asked) {
+	asked := withoutAnswer(found.event)
+	for _, s := range found.before.Next(rules, asked) {
 		if s.State == model.Processing && s.Claim == asked.Grants {
 			return &s
 		}
@@ -245,7 +246,7 @@ func (j *Judge) whyWrong(rules *model.Rules, id model.InvariantID, found *violat
 	case model.KeysIndependent:
 		return "the answer belongs to another key, " + shortKey(*other)
 	}
-	return j.wrongAnswer(found)
+	return j.wrongAnswer(rules, found)
 }
 
 func repeatedEffect(e *model.Event) string {
@@ -274,7 +275,7 @@ func changedDone(found *violation) string {
 }
 
 // wrongAnswer returns why an answer is wrong that violates no specific invariant.
-func (j *Judge) wrongAnswer(found *violation) string {
+func (j *Judge) wrongAnswer(rules *model.Rules, found *violation) string {
 	e := found.event
 	completed := func(s model.KeyState) bool { return s.State == model.Done && s.Claim == e.Presented }
 	current := func(s model.KeyState) bool { return s.State == model.Processing && s.Claim == e.Presented }
@@ -289,10 +290,30 @@ func (j *Judge) wrongAnswer(found *violation) string {
 		return fmt.Sprintf("%q is not a valid state (%s, %s, %s)", e.Answer.State, model.Processing, model.Done, model.Dead)
 	case e.Fault != 0 && j.sequential.faults[e.Fault-1].Name == model.ContextCancelled:
 		return "its context had ended, and the error is missing"
-	case e.Fault != 0 && e.Kind != model.Deliver:
-		return "its reply was lost, so something repeated the call"
+	case e.Fault != 0 && e.Kind != model.Deliver && losesReply(j.sequential.faults[e.Fault-1].Name) && fitsSecondRun(rules, found):
+		return "its reply was lost, and only a second call could answer so"
 	}
 	return ""
+}
+
+// losesReply reports whether the server may have executed a request that this fault broke.
+func losesReply(fault string) bool {
+	return fault == "reply-lost" || fault == "half-reply" || fault == "connection-cut"
+}
+
+// fitsSecondRun reports whether the answer would be right if the same call had run once before, unanswered.
+func fitsSecondRun(rules *model.Rules, found *violation) bool {
+	second := *found.event
+	second.Rows = min(second.Rows, 0) // the first run wrote the effect
+	return len(found.before.Next(rules, withoutAnswer(found.event)).Next(rules, &second)) > 0
+}
+
+// withoutAnswer returns the call as if its answer was lost, so that any is possible.
+func withoutAnswer(e *model.Event) *model.Event {
+	o, asked := *e.Operation, *e
+	o.Closed, o.Fault, o.Answer = o.Return, 1, model.Answer{Refusal: model.Failed}
+	asked.Operation = &o
+	return &asked
 }
 
 // numbers lists operations as "#3, #4 and #5".

@@ -147,6 +147,15 @@ func (t *operationTable) call(o *model.Operation) string {
 	if o.Effect.ID != "" {
 		b.WriteString(" effect=" + plain(quote(o.Effect.ID)))
 	}
+	if o.Effect.ID != "" && o.Effect.Amount <= 0 { // some stores take it for no effect
+		fmt.Fprintf(&b, " amount=%d", o.Effect.Amount)
+	}
+	if o.Kind == model.Release || o.Kind == model.Bury {
+		b.WriteString(" reason=" + plain(quote(o.Reason)))
+	}
+	if o.Kind == model.CompleteResult {
+		b.WriteString(" result=" + plain(quote(o.Result)))
+	}
 	return b.String()
 }
 

@@ -75,9 +75,6 @@ func (j *Judge) reason(h *model.History, rules *model.Rules, found *violation) *
 	if found.cause == found.event {
 		r.Right = rightAnswer(h, rules, found)
 	}
-	if others := len(together) - 1; other == nil && others > 0 {
-		r.Sentence += fmt.Sprintf(" This needs the calls for %d other %s, too: without them, the answer is right.", others, plural(others, "message"))
-	}
 	if rules.Retention == model.UntilPruned && (LeadsToTwoOwners(id) || id == model.AtMostOneEffect) {
 		r.Effects = repeatedEffects(j.events, found.key)
 	}

@@ -69,7 +69,8 @@ type violation struct {
 	cause *model.Event // the call that violated the invariant; event may only show it
 	idle  bool         // the cause is a completion that was accepted and changed nothing
 
-	invented bool // the cause is an answer that did not come from the server
+	otherEffect bool // the answers are right, but the ledger has another effect
+	invented    bool // the cause is an answer that did not come from the server
 }
 
 // Judge judges a history. It panics if the history is invalid. Call [model.History.Validate] first if another program
@@ -108,6 +109,9 @@ func (j *Judge) Judge(h *model.History) Judgement {
 		out.Reason = hungCallReason(hungCall(rules, events), events)
 	case limit != "":
 		out.Verdict, out.Limit = Undecided, limit
+	}
+	if out.Reason != nil {
+		j.addOtherMessages(out.Reason, found == nil)
 	}
 	return out
 }

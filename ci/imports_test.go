@@ -117,7 +117,7 @@ func importRules() []importRule {
 		{"scenarios/internal/store/diagnose", engine("checker", "plan", "shrink", "run")},
 		{"scenarios/internal/config", engine("checker/inputfile", "runfolder", "plan", "target", "worker")},
 		{"scenarios/internal/store/probe", append(engine("timeout", "plan", "target", "generate", "worker", "sandbox", "config"), "golang.org/x/sys/unix")},
-		{"scenarios/internal/store/campaign", append(engine("checker", "goexit", "timeout", "plan", "target", "generate", "handwritten", "worker", "sandbox", "run",
+		{"scenarios/internal/store/campaign", append(engine("adapters", "checker", "goexit", "timeout", "plan", "target", "generate", "handwritten", "worker", "sandbox", "run",
 			"chaostier", "tally", "diagnose", "keptplan", "config", "probe"), errgroup)},
 		{"scenarios/internal/output/report", engine("checker", "checker/page", "runfolder", "keptplan", "plan", "target", "run", "config")},
 		{"scenarios/internal/store/experiment", append(engine("checker", "goexit", "runfolder", "plan", "target", "generate", "sandbox", "run", "config", "campaign"), errgroup)},

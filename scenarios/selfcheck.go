@@ -17,8 +17,8 @@ import (
 // It needs the same harness as [Test] and nothing else. It works with a handler, a consume loop, an inbox and a consumer, too.
 // Your store must pass as it is. A store in process takes a few seconds.
 //
-// Of the options, only Seed, Plans, Budget, Require and AtLeastOnce apply. Plans and Budget are for each saboteur. Workers are
-// always goroutines.
+// Give it the options of your test: each saboteur meets the plans that [Test] runs with them, and no more. Duration, shards,
+// worker processes and faults of the server do not apply.
 func SelfCheck(t *testing.T, h Harness, opts ...Option) {
 	t.Helper()
 	nameHandler(t.Name(), &h)

@@ -101,5 +101,5 @@ func RunHandler(ctx context.Context, h *adapters.Harness, c *config.Config) (*Re
 		}
 		all = append(all, spoiledHarness{name: s.name, harness: &spoiled})
 	}
-	return runScenes(ctx, "handler", handlertest.Scenes, h, all, c)
+	return runScenes(ctx, "handler", handlertest.Scenes, handlertest.Run, h, all, c)
 }

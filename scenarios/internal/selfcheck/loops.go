@@ -72,5 +72,5 @@ func RunLoop(ctx context.Context, h *adapters.Harness, c *config.Config) (*Resul
 		}
 		all = append(all, spoiledHarness{s.name, whyNot, &spoiled})
 	}
-	return runScenes(ctx, "consume loop", looptest.Scenes, h, all, c)
+	return runScenes(ctx, "consume loop", looptest.Scenes, looptest.Run, h, all, c)
 }

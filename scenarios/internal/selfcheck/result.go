@@ -52,7 +52,7 @@ func (r *Result) String() string {
 	missed := r.Missed()
 	fmt.Fprintf(&b, "SelfCheck of %s: %d of %d saboteurs caught in %v; seed %d\n", r.Store, tried-len(missed), tried, r.Took.Round(time.Millisecond), r.Seed)
 	for _, name := range missed {
-		fmt.Fprintf(&b, "  NOT CAUGHT: the kit would not notice if your %s did this: it %s\n", r.What, name)
+		fmt.Fprintf(&b, "  NOT CAUGHT: your test would not notice if your %s did this: it %s\n", r.What, name)
 	}
 	if len(missed) > 0 {
 		b.WriteString("  What helps: more plans (EFFECTONCE_PLANS, EFFECTONCE_BUDGET); a smaller Precision or ClockError in the contract; " +

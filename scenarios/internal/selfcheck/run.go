@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -17,38 +18,29 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 
-const (
-	// defaultPlans must pass without a saboteur.
-	defaultPlans = 1000
-	// plansToCatch costs nothing if there is a violation before. Some stores have few answers that can be wrong: one saboteur
-	// needed more than 1,000 plans with every tenth seed.
-	plansToCatch = 10 * defaultPlans
-)
+// storeCheck gives each saboteur the plans that the user's own test runs.
+type storeCheck struct {
+	test  *campaign.Campaign
+	tiers []plan.Tier
+	// passes checks the store as it is. The slow tiers run only if a saboteur gets that far.
+	passes map[plan.Tier]func() error
+}
 
 // Run checks the store as it is, and then with each saboteur. If the store fails as it is, Run returns an error: a
 // saboteur would prove nothing then.
 func Run(ctx context.Context, t target.Target, c *config.Config) (*Result, error) {
-	settings := *c
-	settings.Only, settings.Without, settings.Duration = []plan.Tier{plan.Stepped, plan.Concurrent}, nil, 0
-	settings.Shard = config.Shard{}      // a saboteur is caught or not, and there is nothing to add up
-	settings.Workers = config.Goroutines // a saboteur lives in this process
-	settings.Plans = cmp.Or(c.Plans, defaultPlans)
 	started := time.Now()
-	g, err := campaign.New(ctx, t, &settings)
+	check, err := newStoreCheck(ctx, t, *c)
 	if err != nil {
 		return nil, err
 	}
-	if err := passesAsItIs(ctx, g); err != nil {
-		return nil, err
-	}
-	settings.Plans = cmp.Or(c.Plans, plansToCatch)
 	all := saboteurs()
-	result := &Result{What: "store", Store: t.Name, Seed: settings.Seed, Rows: make([]Row, len(all))}
+	result := &Result{What: "store", Store: t.Name, Seed: check.test.Config.Seed, Rows: make([]Row, len(all))}
 	var group errgroup.Group
-	group.SetLimit(g.SpoiledAtOnce())
+	group.SetLimit(check.test.SpoiledAtOnce())
 	for i := range all {
 		group.Go(func() (err error) {
-			result.Rows[i], err = all[i].try(ctx, g)
+			result.Rows[i], err = check.try(ctx, &all[i])
 			return err
 		})
 	}
@@ -57,63 +49,93 @@ func Run(ctx context.Context, t target.Target, c *config.Config) (*Result, error
 	return result, err
 }
 
-func passesAsItIs(ctx context.Context, g *campaign.Campaign) error {
-	totals, err := g.Run(ctx)
-	if err != nil || totals.Failure() == nil {
-		return err
+func newStoreCheck(ctx context.Context, t target.Target, settings config.Config) (*storeCheck, error) {
+	settings.Duration, settings.Shard = 0, config.Shard{} // a saboteur is caught or not, and there is nothing to add up
+	settings.Workers = config.Goroutines                  // a saboteur lives in this process
+	g, err := campaign.New(ctx, t, &settings)
+	if err != nil {
+		return nil, err
 	}
-	r, err := g.Report(ctx, totals)
+	chosen := func(tiers ...plan.Tier) []plan.Tier {
+		return slices.DeleteFunc(tiers, func(tier plan.Tier) bool { return !settings.HasTier(tier) })
+	}
+	fast, slow := chosen(plan.Stepped, plan.Concurrent), chosen(plan.Handwritten, plan.Chaos)
+	c := &storeCheck{test: g, tiers: slices.Concat(fast, slow), passes: map[plan.Tier]func() error{}}
+	for _, tier := range slow {
+		c.passes[tier] = sync.OnceValue(func() error {
+			totals, err := g.Again(ctx, g.Target, tier)
+			return cmp.Or(err, c.failureOf(ctx, totals))
+		})
+	}
+	if settings.Only = fast; len(fast) == 0 {
+		return c, nil
+	}
+	totals, err := g.Run(ctx)
+	return c, cmp.Or(err, c.failureOf(ctx, totals))
+}
+
+func (c *storeCheck) failureOf(ctx context.Context, unspoiled *campaign.Totals) error {
+	if unspoiled.Failure() == nil {
+		return nil
+	}
+	r, err := c.test.Report(ctx, unspoiled)
 	if err != nil {
 		return err
 	}
-	return fmt.Errorf("scenarios: SelfCheck: %s fails without any saboteur, so a saboteur would prove nothing; run Test first\n%s", g.Target.Name, r.Explain())
+	return fmt.Errorf("scenarios: SelfCheck: %s fails without any saboteur, so a saboteur would prove nothing; run Test first\n%s", r.Store, r.Explain())
 }
 
 // try runs the plans against the spoiled store until one fails.
-func (s *saboteur) try(ctx context.Context, g *campaign.Campaign) (Row, error) {
-	row := Row{Saboteur: s.name, WhyNot: s.whyNot(g.Target, g.Planner.Profile)}
+func (c *storeCheck) try(ctx context.Context, s *saboteur) (Row, error) {
+	t := c.test.Target
+	row := Row{Saboteur: s.name, WhyNot: s.whyNot(t, c.test.Planner.Profile)}
 	if row.WhyNot != "" {
 		return row, nil
 	}
 	started := time.Now()
-	err := s.catch(ctx, g, g.Target, &row)
-	if err == nil && row.CaughtAs == "" && len(g.Target.Contract.Waivers) > 0 {
-		err = s.catchWaived(ctx, g, &row)
+	err := c.catch(ctx, s, t, &row)
+	if err == nil && row.CaughtAs == "" && len(t.Contract.Waivers) > 0 {
+		err = c.catchWaived(ctx, s, &row)
 	}
 	row.Took = time.Since(started)
 	return row, err
 }
 
-// busyMachine makes the budget of a saboteur longer. That costs nothing, because a run ends with the first violation.
-const busyMachine = 5
-
-func (s *saboteur) catch(ctx context.Context, g *campaign.Campaign, t target.Target, row *Row) error {
-	settings := *g.Config
-	settings.Only = []plan.Tier{cmp.Or(s.tier, plan.Stepped)}
-	settings.Budget *= busyMachine
-	spoiled := g.Spoiled(s.spoilTarget(t, g.Planner.Profile))
-	spoiled.Config = &settings
-	totals, err := spoiled.Run(ctx)
-	if err != nil {
-		return fmt.Errorf("scenarios: SelfCheck: a store that %s: %w", s.name, err)
+// catch begins with the tier that shows the saboteur soonest.
+func (c *storeCheck) catch(ctx context.Context, s *saboteur, t target.Target, row *Row) error {
+	tiers := slices.Clone(c.tiers)
+	if best := slices.Index(tiers, s.tier); best > 0 {
+		tiers[0], tiers[best] = tiers[best], tiers[0]
 	}
-	row.Plans = totals.Plans()
-	if f := totals.Failure(); f != nil && f.Judgement.Verdict == checker.Violated {
-		row.Plans, row.CaughtAs = f.Number+1, f.Judgement.Reason.Invariant
+	for _, tier := range tiers {
+		if passes := c.passes[tier]; passes != nil {
+			if err := passes(); err != nil {
+				return err
+			}
+		}
+		totals, err := c.test.Again(ctx, s.spoilTarget(t, c.test.Planner.Profile), tier)
+		if err != nil {
+			return fmt.Errorf("scenarios: SelfCheck: a store that %s: %w", s.name, err)
+		}
+		row.Plans += totals.Plans()
+		if f := totals.Failure(); f != nil && f.Judgement.Verdict == checker.Violated {
+			row.CaughtAs = f.Judgement.Reason.Invariant
+			break
+		}
 	}
 	return nil
 }
 
 // catchWaived finds out whether a saboteur was not caught because the contract waives the invariant that it breaks.
-func (s *saboteur) catchWaived(ctx context.Context, g *campaign.Campaign, row *Row) error {
-	t, strict := g.Target, *g.Target.Harness
+func (c *storeCheck) catchWaived(ctx context.Context, s *saboteur, row *Row) error {
+	t, strict := c.test.Target, *c.test.Target.Harness
 	strict.Contract.Waivers = nil
 	t.Harness = &strict
 	var again Row
-	if err := s.catch(ctx, g, t, &again); err != nil {
+	if err := c.catch(ctx, s, t, &again); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(g.Target.Contract.Waivers, func(w model.Waiver) bool { return w.Invariant == again.CaughtAs }) {
+	if slices.ContainsFunc(c.test.Target.Contract.Waivers, func(w model.Waiver) bool { return w.Invariant == again.CaughtAs }) {
 		row.WhyNot = "waived: " + string(again.CaughtAs)
 	}
 	return nil

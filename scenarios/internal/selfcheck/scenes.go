@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -11,6 +12,7 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
 )
 
 // spoiledHarness is a team's own code with a saboteur in it.
@@ -23,10 +25,20 @@ type spoiledHarness struct {
 // harnessesAtOnce bounds the connections of the spoiled code.
 const harnessesAtOnce = 3
 
-// runScenes plays the scenes with the code as it is, and then with each saboteur. Random plans are not needed, because spoiled code
-// fails in a scene.
-func runScenes(ctx context.Context, what string, play func(context.Context, *adapters.Harness, *config.Config) (checker.Report, error),
-	h *adapters.Harness, all []spoiledHarness, c *config.Config) (*Result, error) {
+// The two ways to test a handler or a consume loop.
+type (
+	scenesOnly func(context.Context, *adapters.Harness, *config.Config) (checker.Report, error)
+	wholeTest  func(context.Context, *adapters.Harness, *config.Config, func(checker.Report)) (checker.Report, error)
+)
+
+// runScenes plays the scenes with the code as it is, and then with each saboteur. Spoiled code fails in a scene, so the whole
+// test runs only if its options leave the scenes out.
+func runScenes(ctx context.Context, what string, play scenesOnly, whole wholeTest, h *adapters.Harness, all []spoiledHarness, c *config.Config) (*Result, error) {
+	if !slices.Contains(c.ChosenTiers(), plan.Handwritten) {
+		play = func(ctx context.Context, h *adapters.Harness, c *config.Config) (checker.Report, error) {
+			return whole(ctx, h, c, func(checker.Report) {})
+		}
+	}
 	started := time.Now()
 	r, err := play(ctx, h, c)
 	if err != nil {

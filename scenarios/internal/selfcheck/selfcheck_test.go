@@ -9,6 +9,7 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/broken"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/selfcheck"
@@ -57,5 +58,23 @@ func TestWaivedInvariantIsNotMissed(t *testing.T) {
 	}
 	if len(r.Missed()) > 0 || !strings.Contains(r.String(), "waived: BalanceKept") {
 		t.Errorf("want a line about the waived BalanceKept, and nothing missed:\n%v", r)
+	}
+}
+
+// Only workers that call at the same moment can get one answer.
+func TestTierThatTestLeavesOutCatchesNothing(t *testing.T) {
+	h := testharness.Memory()
+	c := &config.Config{Seed: 1, HasSeed: true, Plans: 200, Budget: config.DefaultBudget, Only: []plan.Tier{plan.Stepped}}
+	r, err := selfcheck.Run(t.Context(), target.Target{Harness: &h}, c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !slices.Equal(r.Missed(), []string{"gives two claim attempts at the same moment one answer"}) {
+		t.Errorf("want only the race to be missed:\n%v", r)
+	}
+	for _, row := range r.Rows {
+		if row.Plans > c.Plans {
+			t.Errorf("%s: %d plans, but the test runs %d", row.Saboteur, row.Plans, c.Plans)
+		}
 	}
 }

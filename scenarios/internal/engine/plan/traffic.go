@@ -6,8 +6,9 @@ type Traffic []CallTraffic
 
 // CallTraffic is how one call used its connection.
 type CallTraffic struct {
-	Requests int
-	Cuts     int // places between two commands of one request
+	Requests    int
+	Cuts        int // places between two commands of one request
+	AliveChecks int // reads of Env.Alive by a store without a server
 }
 
 // Most combines the traffic of all calls of one kind. p is the plan that ran.

@@ -28,12 +28,12 @@ type Campaign struct {
 	// Found receives the report of a violation before the plan shrinks, which takes a while; nil: unused.
 	Found func(checker.Report)
 
-	found    target.Capabilities
-	gaps     []string        // see [checker.Report.Gaps]
-	program  *worker.Program // of worker processes; nil: workers are goroutines
-	expired  []model.Waiver  // waivers that no longer count
-	spoiled  bool            // see Spoiled
-	separate bool            // see [probe.WorkersAreSeparate]; known once a plan has failed
+	found   target.Capabilities
+	gaps    []string        // see [checker.Report.Gaps]
+	program *worker.Program // of worker processes; nil: workers are goroutines
+	expired []model.Waiver  // waivers that no longer count
+	spoiled bool            // see Again
+	outside outside         // known once a plan has failed
 
 	until      time.Time // when the current tier has to end
 	started    time.Time
@@ -69,15 +69,6 @@ func New(ctx context.Context, t target.Target, c *config.Config) (*Campaign, err
 		g.program = &worker.Program{Store: t.Name, Args: c.WorkerArgs, Env: t.Process.Env, Facts: g.Target.Facts(&g.found), Found: g.found}
 	}
 	return g, nil
-}
-
-// Spoiled returns a campaign that runs the same plans against the same store, spoiled on purpose. Its violations are
-// expected, so it ends at the first one and does not reproduce it.
-func (g *Campaign) Spoiled(t target.Target) *Campaign {
-	return &Campaign{
-		Target: t, Config: g.Config, Server: g.Server, Planner: g.Planner, found: g.found, spoiled: true,
-		plans: map[plan.Tier]int{}, chaosPlans: map[bool]int{},
-	}
 }
 
 // withoutExpiredWaivers removes the waivers whose date has passed.

@@ -42,7 +42,7 @@ func (g *Campaign) report(t *Totals) checker.Report {
 		Counts: t.tally.Counts, Effects: t.tally.Effects, Reached: t.tally.PlansBySituation(), Facts: g.Target.Contract.Facts(),
 	}
 	r.Capabilities, r.Missing = g.Target.OptionalInterfaces(&g.found)
-	r.Gaps = slices.Clone(g.gaps)
+	r.Gaps = slices.Concat(g.gaps, t.gaps)
 	if g.Target.OpenConsumer != nil && g.Target.Upstream == "" && !g.Server.Asked.Alive.Load() {
 		r.Gaps = append(r.Gaps, aliveNeverAsked)
 	}
@@ -78,8 +78,10 @@ func (g *Campaign) reportFailure(t *Totals, f *diagnose.Failure) checker.Report 
 			r.Reasons[i].Sentence += " " + hint
 		}
 	}
-	if hint := g.harnessHint(f); hint != "" {
-		r.Reasons[0].Sentence += " " + hint
+	if len(r.Reasons) > 0 {
+		if hint := g.harnessHint(f.Result.History, &r.Reasons[0]); hint != "" {
+			r.Reasons[0].Sentence += " " + hint
+		}
 	}
 	return r
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
-	"github.com/effectonce/effectonce/scenarios/internal/store/probe"
+	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
 )
@@ -25,6 +25,7 @@ func (g *Campaign) shrinker(b *sandbox.Sandbox) *diagnose.Shrinker {
 			}
 			return RunPlan(ctx, b, p)
 		},
+		PlainRace:         func() *plan.Plan { return handwritten.TwoClaimsAtOnce(g.Planner.Profile) },
 		NamespacesAreSlow: g.Target.Upstream != "",
 		Until:             time.Now().Add(shrinkBudgets * g.Config.Budget),
 	}
@@ -65,26 +66,57 @@ func (g *Campaign) reproduce(ctx context.Context, b *sandbox.Sandbox, f *diagnos
 }
 
 // Report shrinks a failing plan and reports.
-func (g *Campaign) Report(ctx context.Context, t *Totals) (checker.Report, error) {
-	if t.failure == nil {
+func (g *Campaign) Report(ctx context.Context, t *Totals) (report checker.Report, err error) {
+	b, f := g.newSandbox(), t.failure
+	defer func() { err = errors.Join(err, b.Close(context.WithoutCancel(ctx))) }()
+	switch {
+	case f != nil:
+		err = g.lookOutside(ctx, b, f)
+	case t.tally.Counts.Unknown > 0 && t.tally.Counts.Claims+t.tally.Effects.Once == 0: // a timeout is no violation
+		err = g.checkSetUp(ctx, b)
+	}
+	switch {
+	case err != nil:
+		return checker.Report{}, err
+	case f == nil:
 		return g.withOpenDecision(g.report(t)), nil
+	case f.Judgement.Verdict != checker.Violated:
+		return g.reportFailure(t, f), nil
 	}
-	b := g.newSandbox()
-	s, f := g.shrinker(b), t.failure
-	if f.Judgement.Verdict == checker.Violated {
-		g.separate = probe.WorkersAreSeparate(ctx, b)
-		if g.Found != nil {
-			g.Found(g.reportFailure(t, f))
+	if g.Found != nil {
+		g.Found(g.reportFailure(t, f))
+	}
+	s := g.shrinker(b)
+	if t.kept.IsSmall() {
+		f = s.WithOtherMessages(ctx, f)
+	} else {
+		f = g.withFurtherCauses(ctx, s.Shrink(ctx, g.orWarmUpPrune(ctx, s, f)))
+	}
+	if ctx.Err() != nil {
+		return g.reportFailure(t, f), nil
+	}
+	failed, runs := g.timesFailing(ctx, b, s, f)
+	if failed == 0 && f.Plan != t.failure.Plan { // a long plan that fails is worth more than a short one that confirms any fix
+		if again, of := g.timesFailing(ctx, b, s, t.failure); again > 0 {
+			f, failed, runs = t.failure, again, of
 		}
-		if !t.kept.IsSmall() {
-			f = g.withFurtherCauses(ctx, s.Shrink(ctx, f))
-		}
 	}
-	report := g.reportFailure(t, f)
-	if f.Judgement.Verdict == checker.Violated && ctx.Err() == nil {
-		report.Replay = timesFailed(s.Replay(ctx, f))
+	report = g.reportFailure(t, f)
+	report.Replay = timesFailed(failed, runs)
+	return report, nil
+}
+
+// timesFailing runs a failed plan again. If a few runs of a race pass, it goes on for as long as the printed command would.
+func (g *Campaign) timesFailing(ctx context.Context, b *sandbox.Sandbox, s *diagnose.Shrinker, f *diagnose.Failure) (failed, runs int) {
+	if failed, runs = s.Replay(ctx, f); failed > 0 || f.Plan.Tier == plan.Stepped {
+		return failed, runs
 	}
-	return report, b.Close(context.WithoutCancel(ctx))
+	b.Discard()
+	last, more, err := g.repeat(ctx, b, f.Plan)
+	if err == nil && last.Judgement.Verdict == checker.Violated {
+		failed++
+	}
+	return failed, runs + more
 }
 
 func timesFailed(failed, runs int) string { return fmt.Sprintf("%d of %d", failed, runs) }
@@ -140,8 +172,14 @@ func (g *Campaign) Replay(ctx context.Context) (checker.Report, error) {
 	}
 	b := g.newSandbox()
 	f, runs, err := g.repeat(ctx, b, p)
+	if err == nil {
+		err = g.lookOutside(ctx, b, f)
+	}
 	if err != nil {
 		return checker.Report{}, errors.Join(err, b.Close(context.WithoutCancel(ctx)))
+	}
+	if f.Judgement.Verdict == checker.Violated {
+		f = g.shrinker(b).WithOtherMessages(ctx, f)
 	}
 	t := newTotals()
 	t.tally.AddRandom(p, f.Result.History, &f.Judgement)

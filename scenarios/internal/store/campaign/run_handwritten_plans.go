@@ -17,6 +17,7 @@ func (g *Campaign) runHandwritten(ctx context.Context, total *Totals) error {
 	if !g.Config.HasTier(plan.Handwritten) {
 		return nil
 	}
+	total.gaps = append(total.gaps, handwritten.Gaps(g.Planner.Profile)...)
 	return g.runAllCases(ctx, slices.DeleteFunc(handwritten.All(g.Planner.Profile), func(c handwritten.Case) bool {
 		return slices.Contains(g.Config.Without, c.Plan.Tier)
 	}), total)
@@ -56,6 +57,7 @@ func (g *Campaign) runCases(ctx context.Context, cases []handwritten.Case, sandb
 	})
 	passed, open := queue.Names()
 	total.handwritten = append(total.handwritten, passed...)
+	total.gaps = append(total.gaps, queue.Gaps()...)
 	total.laterPlaces = append(total.laterPlaces, queue.Places()...)
 	if total.failure == nil && len(open) > 0 {
 		total.missed.plans = append(total.missed.plans, open...)
@@ -79,11 +81,15 @@ func (g *Campaign) runCase(ctx context.Context, b *sandbox.Sandbox, own *Totals,
 	g.progress.count(&j)
 	own.tally.AddHandwritten(r.History, &j)
 	if j.Verdict != checker.Pass {
-		b.Discard()
 		queue.Stop()
 		own.failure = &diagnose.Failure{Number: i, Plan: c.Plan, Result: r, Judgement: j}
+		if len(b.Passed()) > 0 && !g.spoiled {
+			own.failure, _ = g.reproduce(ctx, b, own.failure)
+		}
+		b.Discard()
 		return nil
 	}
+	b.AddPassed(c.Plan)
 	queue.Pass(i, r.Traffic, time.Since(started))
 	return nil
 }

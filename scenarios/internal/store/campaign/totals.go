@@ -12,6 +12,7 @@ type Totals struct {
 	tally         tally.Tally
 	laterPlaces   []checker.FaultPlace // of the fault sweep, at later requests than the first
 	handwritten   []string             // names of the hand-written plans that passed
+	gaps          []string             // what they left out
 	missed        missed
 	failure       *diagnose.Failure
 	notReproduced *diagnose.Failure // it failed once, and not when it ran again

@@ -27,6 +27,21 @@ func (r *Shrinker) trySequential(ctx context.Context) bool {
 	return r.tryOther(ctx, &p)
 }
 
+// plainRaceShare is the fraction of the shrinker's time that tryPlainRace may take.
+const plainRaceShare = 4
+
+// tryPlainRace replaces a race among random calls by one between two claims. A claim that overwrites a record can violate
+// any invariant, depending on what the other worker happened to do.
+func (r *Shrinker) tryPlainRace(ctx context.Context) {
+	if r.PlainRace == nil || slices.Contains([]model.InvariantID{model.ExclusiveClaim, model.EveryCallReturns}, r.best.Judgement.Reason.Invariant) {
+		return
+	}
+	p, until := r.PlainRace(), time.Now().Add(time.Until(r.Until)/plainRaceShare)
+	for ctx.Err() == nil && time.Now().Before(until) && !r.tryOther(ctx, p) {
+		continue
+	}
+}
+
 // tryStepped tries what the violated message met in the chaos tier as a stepped plan: first alone, then with the others.
 func (r *Shrinker) tryStepped(ctx context.Context) bool {
 	p, key := r.best.Plan, r.violatedKey()
@@ -71,6 +86,9 @@ func (r *Shrinker) shownBy() int {
 
 // violatedKey is the number of its message in the plan; 0: it has none.
 func (r *Shrinker) violatedKey() int {
+	if at := r.best.Result.Steps[r.shownBy()-1]; at >= 0 { // in a shared namespace, the history has other ids than the plan
+		return r.best.Plan.Steps[at].Key
+	}
 	return slices.Index(r.best.Plan.Keys, r.violatedOperation().Key) + 1
 }
 

@@ -185,16 +185,22 @@ func (r *Shrinker) timeAtEnd(worker int) time.Duration {
 	return now + skew
 }
 
-// showOtherMessages lists the calls for other messages in the failure if the plan passes without them. A store may keep
-// several messages under one lock, or forget one for another.
-func (r *Shrinker) showOtherMessages(ctx context.Context) {
+// WithOtherMessages lists the calls for other messages in the failure if the plan passes without them. A store may keep
+// several messages under one lock, or forget one for another. A race that passes proves nothing, so it stays as it is.
+func (r *Shrinker) WithOtherMessages(ctx context.Context, f *Failure) *Failure {
+	r.best = f
 	key := r.violatedKey()
-	if key == 0 || len(r.best.Plan.Keys) < 2 || r.flaky || r.slow || r.small.Spent(ctx) || r.best.Judgement.Reason.Invariant == model.KeysIndependent {
-		return
+	alone := slices.DeleteFunc(slices.Clone(f.Plan.Steps), func(s plan.Step) bool { return s.Key != 0 && s.Key != key })
+	if key == 0 || len(alone) == len(f.Plan.Steps) || f.Plan.Tier != plan.Stepped || f.Judgement.Reason.Invariant == model.KeysIndependent ||
+		r.Fails(ctx, plan.With(f.Plan, alone)) != nil || r.Fails(ctx, f.Plan) == nil {
+		return f
 	}
-	alone := slices.DeleteFunc(slices.Clone(r.best.Plan.Steps), func(s plan.Step) bool { return s.Key != 0 && s.Key != key })
-	if r.Fails(ctx, plan.With(r.best.Plan, alone)) == nil && ctx.Err() == nil {
-		r.best.Together = r.best.Plan.Keys
-		r.best.Judgement = r.best.Result.Judge(&checker.Judge{Together: r.best.Together})
+	with, seen := *f, map[model.Key]bool{}
+	for i := range f.Result.History.Operations {
+		if o := &f.Result.History.Operations[i]; o.Kind.Keyed() && !seen[o.Key] {
+			seen[o.Key], with.Together = true, append(with.Together, o.Key)
+		}
 	}
+	with.Judgement = f.Result.Judge(&checker.Judge{Together: with.Together})
+	return &with
 }

@@ -32,6 +32,8 @@ type Failure struct {
 type Shrinker struct {
 	// Run runs a plan. fresh asks for a namespace that no plan has used.
 	Run func(ctx context.Context, p *plan.Plan, fresh bool) (*run.Result, error)
+	// PlainRace returns a concurrent plan that has nothing but the commonest race; nil: unused.
+	PlainRace func() *plan.Plan
 	// NamespacesAreSlow makes the shrinker try a plan in the used namespace first, because most candidates pass.
 	NamespacesAreSlow bool
 	// ShortWhile is more than zero if a plan has to wait in real time until leases end. A call that comes so much later is
@@ -65,7 +67,8 @@ func (r *Shrinker) Shrink(ctx context.Context, f *Failure) *Failure {
 		return r.best
 	}
 	if f.Plan.Tier == plan.Concurrent && !r.trySequential(ctx) {
-		if r.flaky = true; r.Fails(ctx, f.Plan) == nil {
+		r.tryPlainRace(ctx)
+		if r.flaky = true; r.Fails(ctx, r.best.Plan) == nil {
 			r.best.Plan = r.nearbyKeysOnly() // it cannot be repeated, and therefore not be shrunk by trying
 			return r.best
 		}
@@ -89,8 +92,7 @@ func (r *Shrinker) Shrink(ctx context.Context, f *Failure) *Failure {
 	}
 	r.waitLonger(ctx) // once more, because a wait may have been dropped
 	r.showConsequence(ctx)
-	r.showOtherMessages(ctx)
-	return r.best
+	return r.WithOtherMessages(ctx, r.best)
 }
 
 func (r *Shrinker) simplify(ctx context.Context) {

@@ -1,6 +1,8 @@
 package handwritten
 
 import (
+	"fmt"
+
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
@@ -12,19 +14,14 @@ import (
 
 const faultSweepName = "every operation is tried with every fault in every state"
 
-const (
-	// maxSweptRequests bounds the requests of one call that are broken or held back in turn.
-	maxSweptRequests = 20
-	// maxSweptCuts bounds the places at which one pipelined request is cut.
-	maxSweptCuts = 8
-	// callsOfDelivery is how many calls a usual consumer makes for one message.
-	callsOfDelivery = 4
-)
+// maxLaterFaults bounds the faults for one call, because a Prune may make thousands of requests. The rest is a gap.
+const maxLaterFaults = 200
 
 // sweptCall is an operation on a record in a state.
 type sweptCall struct {
 	operation model.Kind
 	state     model.State
+	expired   bool // the lease is over, so a claim takes another path through the store
 }
 
 // sweptCalls lists the operations with each state that their record can have.
@@ -37,7 +34,7 @@ func sweptCalls(p target.Profile) []sweptCall {
 	for _, operation := range p.Operations {
 		for _, state := range states {
 			if reachable(p, operation, state) {
-				all = append(all, sweptCall{operation, state})
+				all = append(all, sweptCall{operation: operation, state: state})
 			}
 		}
 	}
@@ -71,6 +68,9 @@ func faultSweep(p target.Profile) []Case {
 	var all []Case
 	for _, call := range sweptCalls(p) {
 		all = append(all, sweepCase(p, call, firstFaults(p, call.operation), (*planBuilder).sweepCall))
+		if call.expired = true; call.state == model.Processing && call.operation.Claims() && p.HasServer && !p.Contract.NoLease {
+			all = append(all, sweepCase(p, call, []requestFault{{}}, (*planBuilder).sweepCall))
+		}
 	}
 	if p.Batches {
 		all = append(all, sweepCase(p, sweptCall{operation: model.Deliver}, firstFaults(p, model.Deliver), (*planBuilder).sweepBatch))
@@ -86,15 +86,20 @@ func sweepCase(p target.Profile, call sweptCall, faults []requestFault, sweep fu
 		b.pruneAll()
 		undisturbed = b.undisturbed
 	})}
-	if p.HasServer {
+	if p.HasServer || call.operation == model.Deliver {
 		c.FollowUp = func(calls plan.Traffic) *Case {
 			traffic := calls[undisturbed]
 			later := laterFaults(traffic)
 			if len(later) == 0 {
 				return nil
 			}
-			next := sweepCase(p, call, later, sweep)
-			next.FollowUp, next.Places = nil, laterPlaces(call, traffic.Requests)
+			next := sweepCase(p, call, later[:min(len(later), maxLaterFaults)], sweep)
+			if next.FollowUp = nil; !call.expired {
+				next.Places = laterPlaces(call, traffic.Requests)
+			}
+			if len(later) > maxLaterFaults {
+				next.Gap = fmt.Sprintf("faults inside %s: a call has more than %d places for one, and the later ones were left out", call.operation, maxLaterFaults)
+			}
 			return &next
 		}
 	}
@@ -122,22 +127,24 @@ func firstFaults(p target.Profile, operation model.Kind) []requestFault {
 		}
 	}
 	if operation == model.Deliver && !p.HasServer {
-		for r := range callsOfDelivery {
-			all = append(all, requestFault{fault: plan.CrashWithin, request: r + 1})
-		}
+		all = append(all, requestFault{}) // tells how often the consumer reads Env.Alive
 	}
 	return all
 }
 
 // laterFaults loses each later request of a call and each later reply, and cuts pipelined commands apart. Losing a
 // request is not the same as losing the reply before it: a driver may repeat only the request that it got no answer to.
+// Without a server, the worker crashes wherever the call reads Env.Alive.
 func laterFaults(call plan.CallTraffic) []requestFault {
 	var all []requestFault
-	for r := 1; r <= min(call.Requests, maxSweptRequests); r++ {
-		if r > 1 {
-			all = append(all, requestFault{fault: plan.RequestLost, request: r}, requestFault{fault: plan.ReplyLost, request: r})
-		}
-		for commands := 1; commands <= min(call.Cuts, maxSweptCuts); commands++ {
+	for r := 1; r <= call.AliveChecks; r++ {
+		all = append(all, requestFault{fault: plan.CrashWithin, request: r})
+	}
+	for r := 2; r <= call.Requests; r++ {
+		all = append(all, requestFault{fault: plan.RequestLost, request: r}, requestFault{fault: plan.ReplyLost, request: r})
+	}
+	for commands := 1; commands <= call.Cuts && len(all) <= maxLaterFaults; commands++ {
+		for r := 1; r <= call.Requests; r++ {
 			all = append(all, requestFault{fault: plan.BatchCut, request: r, commands: commands})
 		}
 	}
@@ -180,6 +187,8 @@ func (b *planBuilder) prepareState(call sweptCall) {
 	}
 	b.begin(1)
 	switch {
+	case call.expired:
+		b.endLease()
 	case b.OneCall == model.Deliver && call.state == model.Processing:
 		b.breakLastCall(requestFault{fault: plan.ReplyLost, request: 2}) // the first request has claimed the message
 	case call.state == model.Absent:

@@ -30,7 +30,7 @@ func storeOnServer(t *testing.T) target.Profile {
 // A transaction is several requests. The sweep loses each of them and the reply to each, the COMMIT included.
 func TestSweepLosesEachRequestAndReply(t *testing.T) {
 	profile := storeOnServer(t)
-	for requests, want := range map[int]int{0: 1, 1: 1, 2: 2, 8: 8, 100: 20} {
+	for requests, want := range map[int]int{0: 1, 1: 1, 2: 2, 8: 8, 100: 100} {
 		type loss struct {
 			fault   plan.Fault
 			request int
@@ -74,7 +74,7 @@ func trafficOf(p *plan.Plan, requests int) plan.Traffic {
 
 // Full coverage means that each request and each reply was lost, also those that the sweep leaves out.
 func TestCoverageCountsEachRequestAndReply(t *testing.T) {
-	const requests = 21 // the sweep breaks 20
+	const requests = 102 // the sweep breaks 101
 	profile := storeOnServer(t)
 	hit := map[checker.FaultPlace]int{}
 	for _, p := range handwritten.FaultCoverage(profile, nil, nil).Missing {
@@ -88,7 +88,10 @@ func TestCoverageCountsEachRequestAndReply(t *testing.T) {
 			continue
 		}
 		next := c.FollowUp(trafficOf(c.Plan, requests))
-		if got := handwritten.FaultCoverage(profile, next.Places, hit); len(got.Missing) != 2*(requests-1) {
+		if next.Gap == "" {
+			t.Error("the faults that were left out are not reported")
+		}
+		if got := handwritten.FaultCoverage(profile, next.Places, hit); next.Places != nil && len(got.Missing) != 2*(requests-1) {
 			t.Errorf("a call with %d requests misses %v, want each later request and reply", requests, got.Missing)
 		}
 	}

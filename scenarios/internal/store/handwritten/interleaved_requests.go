@@ -50,7 +50,7 @@ func (b *planBuilder) countRequests() {
 func interleaveRequests(p target.Profile, requests func(plan.Verb) int) *plan.Plan {
 	interleaved := build(p, plan.Stepped, 2, func(b *planBuilder) {
 		b.key = 0
-		for request := 2; request <= min(requests(b.beginning()), maxSweptRequests); request++ {
+		for request := 2; request <= requests(b.beginning()); request++ {
 			for _, i := range interleavings(p) {
 				b.interleaveClaim(i, request)
 			}
@@ -58,7 +58,7 @@ func interleaveRequests(p target.Profile, requests func(plan.Verb) int) *plan.Pl
 		if p.OneCall == "" {
 			for _, byKey := range []bool{false, true} {
 				b.byKey = byKey
-				for request := 2; request <= min(requests(b.finishing()), maxSweptRequests); request++ {
+				for request := 2; request <= requests(b.finishing()); request++ {
 					b.interleaveStaleOwner(request)
 				}
 			}

@@ -57,24 +57,8 @@ func (b *planBuilder) manyMessages() {
 // reading and writing may last only nanoseconds. Then they handle one message completely, and the broker delivers it to
 // all of them again.
 func (b *planBuilder) sixConcurrentWorkers() {
-	claims := concurrentClaimsInProcess
-	if b.HasServer || b.CallsInTime > 0 {
-		claims = concurrentClaimsOnServer
-	}
-	b.useMessages(1 + claims)
-	b.longLease = true
-	b.expectCalls((claims + 3) * (1 + len(b.p.Zones)))
-	for key := 2; key <= len(b.p.Keys); key++ {
-		b.key = key
-		for worker := range b.p.Zones {
-			b.begin(worker + 1)
-		}
-		separateRounds := max(b.Contract.Precision, time.Microsecond)
-		if b.RealTime {
-			separateRounds = time.Microsecond
-		}
-		b.moveClock(separateRounds)
-	}
+	b.useMessages(1 + b.concurrentClaims())
+	b.claimAtOnce(2)
 	b.key, b.longLease = 1, false
 	for worker := range b.p.Zones {
 		b.begin(worker + 1)
@@ -83,6 +67,29 @@ func (b *planBuilder) sixConcurrentWorkers() {
 	b.moveClock(b.lease())
 	for worker := range b.p.Zones {
 		b.begin(worker + 1)
+	}
+}
+
+func (b *planBuilder) concurrentClaims() int {
+	if b.HasServer || b.CallsInTime > 0 {
+		return concurrentClaimsOnServer
+	}
+	return concurrentClaimsInProcess
+}
+
+// claimAtOnce lets all workers claim each message from the given one on, in a round of its own.
+func (b *planBuilder) claimAtOnce(first int) {
+	separateRounds := max(b.Contract.Precision, time.Microsecond)
+	if b.RealTime {
+		separateRounds = time.Microsecond
+	}
+	b.longLease = true
+	b.expectCalls((len(b.p.Keys) + 2) * (1 + len(b.p.Zones)))
+	for b.key = first; b.key <= len(b.p.Keys); b.key++ {
+		for worker := range b.p.Zones {
+			b.begin(worker + 1)
+		}
+		b.moveClock(separateRounds)
 	}
 }
 

@@ -1,6 +1,7 @@
 package handwritten
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
@@ -23,6 +24,8 @@ type Case struct {
 	FollowUp func(calls plan.Traffic) *Case
 	// Places are the faults that a follow-up of the fault sweep tries, for [FaultCoverage].
 	Places []checker.FaultPlace
+	// Gap says what the case leaves out because there is too much of it; empty: nothing.
+	Gap string
 }
 
 // All returns the plans that every run begins with, in this order.
@@ -34,6 +37,18 @@ func All(p target.Profile) []Case {
 		generate.InsertPlanNumber(all[i].Plan, i)
 	}
 	return all
+}
+
+// Gaps says where the plans of [All] end for this store.
+func Gaps(p target.Profile) []string {
+	var gaps []string
+	if messages, _ := manyMessages(p); messages < messagesOnServer || !p.HasServer && messages < messagesInProcess {
+		gaps = append(gaps, fmt.Sprintf("Budget: the store is slow, so a cache or a Prune with a limit above %d records would go unnoticed", messages-1))
+	}
+	if p.RealTime {
+		gaps = append(gaps, "Advance is not set: plans that would wait long were left out (many takeovers of one message, a broker outage longer than the window, batches with unfinished messages, a Prune of many records)")
+	}
+	return gaps
 }
 
 func singlePlans(p target.Profile) []Case {

@@ -97,3 +97,15 @@ func (q *Queue) Places() []checker.FaultPlace {
 	}
 	return all
 }
+
+// Gaps lists what the cases leave out, sorted.
+func (q *Queue) Gaps() []string {
+	var all []string
+	for _, c := range q.cases {
+		if c.Gap != "" {
+			all = append(all, c.Gap)
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}

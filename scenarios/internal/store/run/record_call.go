@@ -30,7 +30,7 @@ func (x *Execution) Call(ctx context.Context, w *worker.Worker, steps []plan.Ste
 	if err != nil {
 		return Called{}, err
 	}
-	before := x.traffic(w)
+	before := x.traffic(w, h)
 	started := time.Now()
 	p := pending{since: started, excused: armed != nil}
 	if server := x.Sandbox.Proxy(w.Number); server != nil {
@@ -68,7 +68,7 @@ func (x *Execution) Call(ctx context.Context, w *worker.Worker, steps []plan.Ste
 	if err != nil && !killed {
 		return Called{}, x.explainCrash(err)
 	}
-	after := x.traffic(w)
+	after := x.traffic(w, h)
 	if armed == nil && s.Held == 0 && !x.disturbed() {
 		x.Sandbox.Server.NoteCall(took)
 	}

@@ -68,11 +68,13 @@ func (a *armed) settle(ctx context.Context) fired {
 }
 
 // traffic counts a worker's requests so far.
-type traffic struct{ requests, cuts int }
+type traffic struct{ requests, cuts, aliveChecks int }
 
-func (x *Execution) traffic(w *worker.Worker) (t traffic) {
+func (x *Execution) traffic(w *worker.Worker, h *worker.Handle) (t traffic) {
 	if p := x.Sandbox.Proxy(w.Number); p != nil {
 		t.requests, t.cuts = p.Requests(), p.Cuts()
+	} else if x.Traffic != nil {
+		t.aliveChecks = h.AliveChecks()
 	}
 	return t
 }
@@ -80,7 +82,7 @@ func (x *Execution) traffic(w *worker.Worker) (t traffic) {
 // learnTraffic notes how an undisturbed call used its connection. at is its step of the plan.
 func (x *Execution) learnTraffic(at int, before, after traffic) {
 	if x.Traffic != nil {
-		x.Traffic[at] = plan.CallTraffic{Requests: after.requests - before.requests, Cuts: after.cuts - before.cuts}
+		x.Traffic[at] = plan.CallTraffic{Requests: after.requests - before.requests, Cuts: after.cuts - before.cuts, AliveChecks: after.aliveChecks - before.aliveChecks}
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 type lifetime struct {
 	context.Context
 	end      context.CancelFunc
+	asks     atomic.Int64
 	asksLeft atomic.Int64 // until it ends by itself; 0: it does not
 	asked    *atomic.Bool // set when somebody asks; nil: not needed
 }
@@ -24,6 +25,7 @@ func newLifetime(asked *atomic.Bool) *lifetime {
 
 // Err implements context.Context and counts the calls. Contexts derived from this one ask without being counted.
 func (l *lifetime) Err() error {
+	l.asks.Add(1)
 	if l.asked != nil {
 		l.asked.Store(true)
 	}
@@ -42,3 +44,6 @@ func (l *lifetime) endWithin(s *plan.Step) {
 
 // keep takes endWithin back after the call, because the consumer may have asked less often.
 func (l *lifetime) keep() { l.asksLeft.Store(0) }
+
+// AliveChecks counts how often the store has asked whether its worker is alive.
+func (h *Handle) AliveChecks() int { return int(h.alive.asks.Load()) }

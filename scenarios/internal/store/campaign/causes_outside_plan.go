@@ -1,0 +1,104 @@
+package campaign
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
+	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
+	"github.com/effectonce/effectonce/scenarios/internal/store/probe"
+	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
+)
+
+// This file looks for causes that the history of a failing plan cannot show: the set-up, the harness, the warm-up. Each
+// of them is tested by a plan of its own before it is named.
+
+// outside is what these plans showed.
+type outside struct {
+	separate  bool // see [probe.WorkersAreSeparate]
+	noEffects bool // undisturbed first deliveries leave no effect either
+}
+
+// checkSetUp handles new messages without any fault. If one kind of call fails for all of them, the store cannot work here,
+// and its error says more than an invariant.
+func (g *Campaign) checkSetUp(ctx context.Context, b *sandbox.Sandbox) error {
+	b.Discard()
+	r, err := RunPlan(ctx, b, handwritten.FirstDeliveries(g.Planner.Profile))
+	if err != nil || ctx.Err() != nil {
+		return nil // the result of the run stands
+	}
+	calls := r.History.Operations
+	g.outside.noEffects = r.History.LedgerRead > 0 && len(r.History.Effects) == 0
+	for _, first := range calls {
+		if !slices.ContainsFunc(calls, func(o model.Operation) bool { return o.Kind == first.Kind && !hasFailed(o) }) {
+			return fmt.Errorf("scenarios: %s: set-up: %s fails for every new message, without any fault: %s", g.Target.Name, first.Kind, first.Answer.Error)
+		}
+	}
+	return nil
+}
+
+// hasFailed reports whether a call returned an error that says nothing about the record.
+func hasFailed(o model.Operation) bool {
+	return o.Answer.Refusal == model.Failed || o.Answer.Refusal == model.TimedOut || o.Answer.Refusal == model.Refused
+}
+
+// lookOutside prepares harnessHint. It returns an error if the failure comes from the set-up.
+func (g *Campaign) lookOutside(ctx context.Context, b *sandbox.Sandbox, f *diagnose.Failure) error {
+	if f.Judgement.Verdict != checker.Violated || f.Judgement.Reason.Invariant == model.EveryCallReturns {
+		return nil
+	}
+	g.outside.separate = probe.WorkersAreSeparate(ctx, b)
+	if f.Judgement.Reason.Invariant == model.NoLostEffect || slices.ContainsFunc(f.Result.History.Operations, hasFailed) {
+		return g.checkSetUp(ctx, b)
+	}
+	return nil
+}
+
+// orWarmUpPrune returns the failure of a plan that prunes as a warm-up does, if that call is wrong. No history has the calls
+// of a warm-up, so such a Prune would get a later call accused.
+func (g *Campaign) orWarmUpPrune(ctx context.Context, s *diagnose.Shrinker, f *diagnose.Failure) *diagnose.Failure {
+	if p := g.Planner.Profile; !p.HasServer || !p.Prunes || f.Judgement.Reason.Invariant == model.EveryCallReturns {
+		return f
+	}
+	with := handwritten.PruneOfWarmUp(g.Planner.Profile)
+	without := slices.DeleteFunc(slices.Clone(with.Steps), func(s plan.Step) bool { return s.Verb == model.Prune })
+	pruned := s.Fails(ctx, with)
+	if pruned == nil || s.Fails(ctx, plan.With(with, without)) != nil {
+		return f
+	}
+	pruned.Number, pruned.Result.History.Seed = f.Number, g.Config.Seed
+	return pruned
+}
+
+// harnessHint names a mistake of the harness that would give the same history. It is empty if there is none.
+func (g *Campaign) harnessHint(h *model.History, r *checker.Reason) string {
+	var shown []model.Operation
+	for _, id := range r.Operations {
+		shown = append(shown, h.Operations[id-1])
+	}
+	switch {
+	case g.outside.separate && slices.ContainsFunc(shown, func(o model.Operation) bool { return o.Handle != shown[0].Handle }):
+		return "Two workers do not see each other's records. If this is so only in the test, let Open return one store for each Env.Namespace, as scenarios.Shared does."
+	case g.outside.noEffects && r.Invariant == model.NoLostEffect:
+		return "Harness.Effects found no effect at all, even for new messages without a fault: either none is written, or it reads another place."
+	case g.ignoresClock() && needsClock(r.Invariant, shown):
+		return "The consumer never read Env.Now, so the plan's time did not pass for it."
+	}
+	return checker.ContractHint(h, time.Now())
+}
+
+func (g *Campaign) ignoresClock() bool {
+	return g.Target.OpenConsumer != nil && g.program == nil && g.Target.Contract.Clock == model.CallerClock && !g.Server.Asked.Now.Load()
+}
+
+// needsClock reports whether another clock can explain a violation: a lease or window does not end, or a Prune takes a
+// young record for an old one.
+func needsClock(id model.InvariantID, shown []model.Operation) bool {
+	return id == model.TakeoverAfterExpiry || id == model.ForgottenAfterWindow ||
+		slices.ContainsFunc(shown, func(o model.Operation) bool { return o.Kind == model.Prune && o.Answer.Count > 0 })
+}

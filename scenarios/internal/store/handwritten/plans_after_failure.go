@@ -1,0 +1,67 @@
+package handwritten
+
+import (
+	"slices"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/generate"
+	"github.com/effectonce/effectonce/scenarios/internal/store/target"
+)
+
+// These plans run only after a failure, in a namespace of their own. Each tests one possible cause.
+
+func afterFailure(p target.Profile, tier plan.Tier, steps func(*planBuilder)) *plan.Plan {
+	built := build(p, tier, 2, steps)
+	generate.InsertPlanNumber(built, 0)
+	return built
+}
+
+// FirstDeliveries handles a few new messages without any fault, in each way that completes one.
+func FirstDeliveries(p target.Profile) *plan.Plan {
+	const messages = 3
+	return afterFailure(p, plan.Stepped, func(b *planBuilder) {
+		b.key, b.longLease = 0, true
+		for _, last := range []model.Kind{p.OneCall, model.Complete, model.CompleteClaim, model.CommitEffect, model.CompleteResult} {
+			for i := 0; i < messages && slices.Contains(p.Operations, last); i++ {
+				if b.key++; last != p.OneCall {
+					b.begin(1)
+				}
+				b.call(1, last)
+			}
+		}
+		b.useMessages(b.key)
+	})
+}
+
+// PruneOfWarmUp prunes with a cut-off in the far past, which must leave a record of each state alone.
+func PruneOfWarmUp(p target.Profile) *plan.Plan {
+	return afterFailure(p, plan.Stepped, func(b *planBuilder) {
+		b.key, b.longLease = 0, true
+		for _, state := range []model.State{model.Done, model.Processing, model.Dead} {
+			if state == model.Processing && p.OneCall != "" || state == model.Dead && !p.DeadLetters {
+				continue
+			}
+			b.key++
+			b.prepareState(sweptCall{operation: b.beginning(), state: state})
+			b.add(plan.Step{Worker: 2, Verb: model.Prune, By: -plan.FarFuture})
+			b.begin(2)
+		}
+		b.useMessages(b.key)
+	})
+}
+
+// TwoClaimsAtOnce lets two workers race for many messages: new ones, and ones whose lease is over. Nothing else happens, so
+// a violation has only one reason.
+func TwoClaimsAtOnce(p target.Profile) *plan.Plan {
+	return afterFailure(p, plan.Concurrent, func(b *planBuilder) {
+		b.useMessages(b.concurrentClaims())
+		if p.OneCall == "" {
+			for b.key = 2; b.key <= len(b.p.Keys); b.key += 2 {
+				b.begin(1)
+			}
+			b.endLease()
+		}
+		b.claimAtOnce(1)
+	})
+}
