@@ -129,8 +129,8 @@ func (j *Judge) violatedInvariant(rules *model.Rules, found *violation) (model.I
 }
 
 // candidates returns the invariants to try for this violation, in order. Two claims granted at once are a likelier
-// cause than an overlapping prune that removed the first claim, so ExclusiveClaim then comes before the prune's
-// invariant.
+// cause than a short lease or an overlapping prune that removed the first claim, so ExclusiveClaim then comes before
+// their invariants.
 func (j *Judge) candidates(rules *model.Rules, found *violation) []model.InvariantID {
 	all := invariantsToTry()
 	if !j.maybeLostInCrash(found) {
@@ -148,7 +148,7 @@ func (j *Judge) candidates(rules *model.Rules, found *violation) []model.Invaria
 		return all
 	}
 	all = slices.DeleteFunc(all, func(id model.InvariantID) bool { return id == model.ExclusiveClaim })
-	return slices.Insert(all, slices.Index(all, model.PruneOnlyOldDone), model.ExclusiveClaim)
+	return slices.Insert(all, slices.Index(all, model.NoEarlySteal), model.ExclusiveClaim)
 }
 
 // tookErrorForAnswer reports whether the store seems to have taken an error for "already done": a fault broke the call, and no

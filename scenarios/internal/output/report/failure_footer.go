@@ -24,6 +24,9 @@ func Failure(r *checker.Report, c *config.Config, kept string) string {
 		fmt.Fprintf(&b, "; the plan below failed %s times when run again", r.Replay)
 	}
 	b.WriteByte('\n')
+	if neverFailedAgain(r) {
+		b.WriteString("The violation is real, but this plan does not reproduce it: a pass of the plan says nothing about a fix.\n")
+	}
 	if path := fileOf(r, pageFile); path != "" {
 		fmt.Fprintf(&b, "look at it:  %s\n", fileURL(path))
 	}
@@ -35,6 +38,10 @@ func Failure(r *checker.Report, c *config.Config, kept string) string {
 		fmt.Fprintf(&b, "files:       %s\n", filepath.Dir(r.Files[0]))
 	}
 	return b.String()
+}
+
+func neverFailedAgain(r *checker.Report) bool {
+	return r.Verdict == checker.Violated && strings.HasPrefix(r.Replay, "0 of ")
 }
 
 // fileURL names a file so that a click in a terminal opens it in the browser.

@@ -96,7 +96,8 @@ func (g *Campaign) Report(ctx context.Context, t *Totals) (report checker.Report
 		return g.reportFailure(t, f), nil
 	}
 	failed, runs := g.timesFailing(ctx, b, s, f)
-	if failed == 0 && f.Plan != t.failure.Plan { // a long plan that fails is worth more than a short one that confirms any fix
+	// A long plan that fails is worth more than a short one that confirms any fix.
+	if failed == 0 && f.Plan != t.failure.Plan && f.Judgement.Reason.Invariant == t.failure.Judgement.Reason.Invariant {
 		if again, of := g.timesFailing(ctx, b, s, t.failure); again > 0 {
 			f, failed, runs = t.failure, again, of
 		}

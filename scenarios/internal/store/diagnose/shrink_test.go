@@ -96,7 +96,7 @@ func TestShrinkEndsWhenItsTimeIsOver(t *testing.T) {
 		return runWithoutStore(ctx, p, fresh)
 	}}
 	f := fail(t, longPlan)
-	if small := s.Shrink(t.Context(), f); len(small.Plan.Steps) != len(f.Plan.Steps) || runs > 1 {
+	if small := s.Shrink(t.Context(), f); len(small.Plan.Steps) != len(f.Plan.Steps) || runs > 2 { // two runs make the reason more exact
 		t.Errorf("%d steps left of %d after %d runs, want none tried", len(small.Plan.Steps), len(f.Plan.Steps), runs)
 	}
 }
