@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 
@@ -60,11 +61,15 @@ type Request struct {
 	Role          Role
 	InTransaction bool // before the request
 
+	raw        []byte
 	connection *connection
 	gate       Gate
 	decided    bool            // it was released or dropped; the proxy's mu guards it
 	decision   chan forwarding // has room for the one decision
 }
+
+// Index returns the position of a value in the request as the client sent it, or -1. The values themselves stay hidden.
+func (r *Request) Index(value []byte) int { return bytes.Index(r.raw, value) }
 
 // forwarding is what the server gets of a request, and whether the client's requests end with it.
 type forwarding struct {
@@ -113,7 +118,7 @@ func (c *connection) arrive() {
 	r := &Request{
 		Server: slices.Index(c.proxy.ports, c.port), Session: status.Session, Protocol: c.protocol,
 		Name: c.held.title(), Text: cmp.Or(text, c.held.title()), Role: role, InTransaction: c.held.InTransaction,
-		connection: c, gate: c.proxy.gate, decision: make(chan forwarding, 1),
+		raw: bytes.Clone(c.held.Bytes), connection: c, gate: c.proxy.gate, decision: make(chan forwarding, 1),
 	}
 	c.gated, c.arrived = r, r
 	c.gateCalls = append(c.gateCalls, func() { r.gate.Arrived(r) })

@@ -30,6 +30,11 @@ type Stop struct {
 	External, Remote bool
 	// Relayed says that the code is not on this goroutine, but waits for an answer over the network.
 	Relayed bool
+	// Recovered says that the code promises to recover a panic here, on whichever goroutine.
+	Recovered bool
+
+	// While may be set by a script that parks the call here. It runs on a goroutine of its own, and its result resumes the call.
+	While func() plan.Fault
 
 	// Fault is the one that was injected here.
 	Fault plan.Fault
@@ -54,7 +59,7 @@ func (c *Call) At(ctx context.Context, s *Stop) error {
 	if c.Instance.IsDead() {
 		return ErrCrashed
 	}
-	s.Call, s.resumed, s.recoverable = c, make(chan struct{}), isBelowRun()
+	s.Call, s.resumed, s.recoverable = c, make(chan struct{}), s.Recovered || isBelowRun()
 	var abandoned <-chan struct{}
 	if s.Remote {
 		abandoned = ctx.Done()
@@ -108,6 +113,9 @@ func (s *Stop) arrive() {
 		c.parked = append(c.parked, s)
 	}
 	c.Instance.mu.Unlock()
+	if parks && s.While != nil {
+		go func() { s.Resume(s.While()) }()
+	}
 	if parks {
 		c.group.changed()
 	} else {
