@@ -79,7 +79,9 @@ func (g gate) Ended(r *proxy.Request, reply proxy.Reply) {
 	delete(g.requests, r)
 	c.parked, c.sent = slices.DeleteFunc(c.parked, isThis), slices.DeleteFunc(c.sent, isThis)
 	s.Reply, c.waits = reply, Running
-	if reply.Failed || reply.Lost {
+	if s.missedScript() {
+		c.ticket = new(plan.NoFault)
+	} else if reply.Failed || reply.Lost {
 		c.ticket = nil
 	}
 	retried := c.retries(s)

@@ -136,10 +136,15 @@ func (s *Stop) hasOrder() bool {
 func (s *Stop) IsPreamble() bool {
 	r := s.Request
 	if r == nil || r.Protocol == proxy.Redis {
-		return false
+		return s.missedScript()
 	}
 	verb, _, _ := strings.Cut(r.Text, " ")
 	return r.Role == proxy.Begin || r.Role == proxy.Prepare || strings.EqualFold(verb, "SET")
+}
+
+// missedScript reports whether Redis did not know a script yet. The driver then sends its text.
+func (s *Stop) missedScript() bool {
+	return !s.Reply.Lost && strings.Contains(s.Reply.Summary, "NOSCRIPT")
 }
 
 func (s *Stop) standing() model.DeliveryStep {

@@ -46,6 +46,7 @@ type Schedule struct {
 	last     int // the call that moved last; -1: none
 	branches []branch
 	limited  bool   // the bound forbade a preemption
+	spared   bool   // the bound forbade a fault
 	strayed  string // why the run is not the schedule that was asked for
 }
 
@@ -106,6 +107,7 @@ func (s *Schedule) possible(c Choices) (moves []Move, stays bool) {
 			stops[i] = call.Stop()
 		}
 	}
+	s.spared = s.spared || s.left.faults == 0 && (len(c.Faults) > 0 || c.LeaseCanEnd)
 	stays = s.last >= 0 && stops[s.last] != nil
 	for n := range stops {
 		i := (max(s.last, 0) + n) % len(stops)
@@ -173,7 +175,7 @@ func fingerprint(calls []*instance.Call) (h uint64) {
 		}
 		for _, s := range c.Trace() {
 			if verb, _, _ := strings.Cut(s.Request.Text, " "); !s.IsPreamble() && s.Request.Role != proxy.Rollback {
-				h = plan.HashText(h, verb)
+				h = plan.HashText(h, strings.Replace(strings.ToUpper(verb), "EVALSHA", "EVAL", 1))
 			}
 		}
 	}

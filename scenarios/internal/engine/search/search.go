@@ -28,6 +28,8 @@ type Search struct {
 	// Least is the time for the bound that every test should complete: one preemption and one fault. Wider bounds run until the
 	// whole search has taken Wider.
 	Least, Wider time.Duration
+	// First is the time for one preemption without a fault, if that is longer than Least.
+	First time.Duration
 	// Shard, from 1, is the part of Shards that this run plays. Both are zero without shards.
 	Shard, Shards int
 }
@@ -53,10 +55,14 @@ const (
 func (s *Search) Run(ctx context.Context) (*checker.Search, error) {
 	result, started := &checker.Search{Workers: 2, Starts: s.Starts}, time.Now()
 	var last *pass
+	starts := make([]explored, s.Starts)
 	for _, b := range bounds() {
-		p := &pass{Search: s, bound: b, until: started.Add(s.Wider)}
+		p := &pass{Search: s, bound: b, until: started.Add(s.Wider), starts: starts}
 		if b.preemptions == 1 {
 			p.until = started.Add(max(s.Least, s.Wider))
+		}
+		if b.faults == 0 {
+			p.until = started.Add(max(s.First, s.Least, s.Wider))
 		}
 		var err error
 		if last != nil && !last.limited && last.faults == b.faults && s.Shards <= 1 {
@@ -86,11 +92,18 @@ func Gap(s *checker.Search) string {
 	return "all schedules with 1 preemption and 1 fault, because " + s.Why + "; drawn plans stand in for the rest"
 }
 
+// explored is what the latest pass knows of a start state.
+type explored struct {
+	schedules int
+	whole     bool // no bound forbade a move, so that a wider one has the same schedules
+}
+
 // pass plays all schedules within one bound.
 type pass struct {
 	*Search
 	bound
-	until time.Time
+	until  time.Time
+	starts []explored
 
 	open            [][]branch // a stack for each start state. They take turns, so that a pass that is cut short has seen them all.
 	played, strayed int
@@ -98,27 +111,32 @@ type pass struct {
 	why             string // the pass is incomplete
 }
 
+// run takes the results in the order in which the schedules began, so that the same violation is the first one in every run.
 func (p *pass) run(ctx context.Context) (failed error) {
-	type ending struct {
+	type playing struct {
 		*Schedule
-		err error
+		ended chan error
 	}
-	for start := range p.Starts {
+	for start, before := range p.starts {
+		if before.whole {
+			p.played += before.schedules
+			continue
+		}
+		p.starts[start] = explored{whole: true}
 		p.push(branch{start: start})
 	}
-	ended := make(chan ending)
-	for running := 0; ; running-- {
-		for ; running < max(p.AtOnce, 1) && len(p.open) > 0 && failed == nil && p.mayGoOn(ctx); running++ {
+	for running := []playing{}; ; running = running[1:] {
+		for len(running) < max(p.AtOnce, 1) && len(p.open) > 0 && failed == nil && p.mayGoOn(ctx) {
 			b := p.pop()
-			s := &Schedule{Start: b.start, branch: b, left: p.bound, last: -1}
-			go func() { ended <- ending{s, p.Play(ctx, s)} }()
+			s := playing{&Schedule{Start: b.start, branch: b, left: p.bound, last: -1}, make(chan error, 1)}
+			running = append(running, s)
+			go func() { s.ended <- p.Play(ctx, s.Schedule) }()
 		}
-		if running == 0 {
+		if len(running) == 0 {
 			return failed
 		}
-		e := <-ended
-		failed = cmp.Or(failed, e.err)
-		p.note(e.Schedule)
+		failed = cmp.Or(failed, <-running[0].ended)
+		p.note(running[0].Schedule)
 	}
 }
 
@@ -144,6 +162,10 @@ func (p *pass) note(s *Schedule) {
 		p.strayed, p.why = p.strayed+1, s.strayed
 	case !isRoot || p.Shard <= 1:
 		p.played++
+		p.starts[s.Start].schedules++
+	}
+	if s.limited || s.spared || s.strayed != "" {
+		p.starts[s.Start].whole = false
 	}
 	p.limited = p.limited || s.limited
 	for _, b := range slices.Backward(s.branches) {
