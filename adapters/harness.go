@@ -90,6 +90,9 @@ type Harness struct {
 	// Process lets workers run as processes of their own, if EFFECTONCE_WORKERS=process is set. It needs Upstream. If
 	// nil, workers are goroutines.
 	Process *Process
+
+	// Deprecated: Use ExternalSystem.
+	Outside func(ctx context.Context, namespace string) (model.ExternalSystem, error)
 	_       struct{}
 }
 

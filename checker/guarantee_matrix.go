@@ -24,6 +24,15 @@ type MatrixCell struct {
 	Repeated   int  `json:"repeated"` // messages with more than one effect within their dedup window
 	Extra      int  `json:"extra"`    // effects beyond the first of each message
 	Reversed   int  `json:"reversed"` // extra external effects that were corrected afterwards
+
+	// Deprecated: Use EffectMode.
+	Style string `json:"-"`
+	// Deprecated: Use FaultClass.
+	Class string `json:"-"`
+	// Deprecated: Use Guaranteed.
+	Promised bool `json:"-"`
+	// Deprecated: Use Faults.
+	Troubles int `json:"-"`
 }
 
 // Add adds the counts of another cell with the same effect mode and fault class.
@@ -31,6 +40,7 @@ func (c *MatrixCell) Add(d MatrixCell) {
 	c.Plans += d.Plans
 	c.Messages += d.Messages
 	c.Faults += d.Faults
+	c.Troubles += d.Troubles
 	c.Lost += d.Lost
 	c.Dead += d.Dead
 	c.Once += d.Once

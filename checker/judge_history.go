@@ -18,6 +18,8 @@ type Judge struct {
 	// CheckTwice makes the Judge check keys without overlapping operations twice: in one pass, and with the porcupine
 	// library. If the results differ, the history is undecided.
 	CheckTwice bool
+	// Deprecated: Use CheckTwice.
+	Porcupine bool
 	// ByKey also counts the effects of each key.
 	ByKey bool
 	// Together are messages of which one was violated only because of the calls for the others. Its reason lists the calls
@@ -45,6 +47,11 @@ type Judgement struct {
 	ByKey      map[model.Key]Effects // nil unless Judge.ByKey is set
 	// FaultPlaces lists the places that faults hit. Keys without a known order of operations are left out.
 	FaultPlaces []FaultPlace
+
+	// Deprecated: Use Situations.
+	Marks model.Situations
+	// Deprecated: Use FaultPlaces.
+	Met []Place
 }
 
 // keyGroup holds the operations of one key.
@@ -113,6 +120,7 @@ func (j *Judge) Judge(h *model.History) Judgement {
 	if out.Reason != nil {
 		j.addOtherMessages(out.Reason, found == nil)
 	}
+	out.fillDeprecated()
 	return out
 }
 
@@ -221,7 +229,7 @@ func (j *Judge) explainKey(rules *model.Rules, g *keyGroup, counts *pruneCounts,
 		return j.checkConcurrent(rules, g, out)
 	}
 	f := j.sequential.check(rules, g, counts, out)
-	if !j.CheckTwice {
+	if !j.CheckTwice && !j.Porcupine {
 		return f, ""
 	}
 	out.Counts.ConcurrentKeys++

@@ -85,6 +85,13 @@ type Report struct {
 	// Kept is the file in the package's testdata that holds the plan, so that each run of the test begins with it.
 	Kept  string   `json:"kept,omitempty"`
 	Files []string `json:"files,omitempty"`
+
+	// Deprecated: Use HandWritten.
+	Named []string `json:"-"`
+	// Deprecated: Use MissedSituations.
+	Missed []string `json:"-"`
+	// Deprecated: Use Unchecked.
+	NotPromised []Cell `json:"-"`
 }
 
 // Report turns a judgement into a report.
@@ -107,6 +114,7 @@ func (j *Judge) Report(h *model.History, of Judgement) Report {
 		r.Reasons = j.furtherReasons(h, of.Reason)
 		r.History = h.Print()
 	}
+	r.FillDeprecated()
 	return r
 }
 
@@ -136,6 +144,9 @@ type Reason struct {
 	Symptom Symptom  `json:"symptom,omitempty"`
 	// Advice says what usually makes a handler fail like this. It is empty for stores.
 	Advice string `json:"advice,omitempty"`
+
+	// Deprecated: Use WrongOperation.
+	Guilty int `json:"-"`
 }
 
 // UncheckedInvariant is one invariant that was not checked.
@@ -189,6 +200,13 @@ type Counts struct {
 	LateRepeated     int `json:"redeliveries_after_window_repeated"`
 	// Unavoidable counts the repeated effects of handlers that no handler could have prevented.
 	Unavoidable int `json:"unavoidable_repeats,omitempty"`
+
+	// Deprecated: Use ConcurrentKeys.
+	Porcupine int `json:"-"`
+	// Deprecated: Use CompletedByOthers.
+	ByKey int `json:"-"`
+	// Deprecated: Use AcceptedFromOthers.
+	ByKeyAccepted int `json:"-"`
 }
 
 // Add adds the counts of another run.
@@ -210,6 +228,7 @@ func (c *Counts) Add(d Counts) {
 	c.LateRedeliveries += d.LateRedeliveries
 	c.LateRepeated += d.LateRepeated
 	c.Unavoidable += d.Unavoidable
+	c.addDeprecated(d)
 }
 
 // Effects counts messages by how often their effect was written: never, once, or more than once.

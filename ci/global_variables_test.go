@@ -28,6 +28,8 @@ func allowedVariables() map[string]string {
 		"scenarios/redistest.server":                                server,
 		"scenarios/mariadbtest.server":                              server,
 		"adapters/backend.ErrAbsent":                                "the public name of an error value of another package",
+		"chaos.ErrArmed":                                            "the old name of an error value",
+		"chaos.ErrDisturbed":                                        "the old name of an error value",
 		"model.invariants":                                          table,
 		"model.situationNames":                                      table,
 		"model.oldNames":                                            table,

@@ -67,7 +67,7 @@ func importRules() []importRule {
 		{"checker", append(own("model"), "github.com/anishathalye/porcupine")},
 		{"checker/inputfile", own("model/textfile")},
 		{"checker/page", own("checker", "model")},
-		{"chaos", nil},
+		{"chaos", own("chaos/broker", "chaos/proxy")},
 		{"chaos/broker", own("model")},
 		{"chaos/internal/pgpool", own("chaos/internal/wire")},
 		{"chaos/internal/wire", nil},
@@ -93,6 +93,7 @@ func importRules() []importRule {
 		// The API of testcontainers needs types from the other two.
 		{"adapters/backend/docker", append(own("adapters/backend/internal/dockerprotocol"), pgx, "github.com/go-sql-driver/mysql", "github.com/testcontainers/testcontainers-go/...",
 			"github.com/moby/moby/...", "github.com/containerd/errdefs")},
+		{"adapters/growth", append(own("model", "adapters/postgres", "adapters/examples/tablegrowth"), pgx)},
 		{"adapters/examples/tablegrowth", append(own("model", "adapters/postgres"), pgx, "github.com/bits-and-blooms/bloom/v3")},
 
 		// The engine behind scenarios. Each package may import only packages above it.
@@ -126,7 +127,7 @@ func importRules() []importRule {
 		{"scenarios/internal/delivery/playscenes", engine("adapters", "adapters/namespaces", "chaos/proxy", "checker", "timeout", "plan", "keptplan", "scene", "config")},
 		{"scenarios/internal/delivery/handlertest", append(engine("adapters", "chaos/proxy", "checker", "goexit", "timeout", "plan", "scene", "playscenes", "config"), "golang.org/x/sync/semaphore")},
 		{"scenarios/internal/delivery/looptest", append(engine("adapters", "chaos/proxy", "checker", "envelope", "goexit", "timeout", "plan", "scene", "playscenes", "config"), "golang.org/x/sync/...")},
-		{"scenarios", engine("checker/inputfile", "secrets", "adapters", "checker", "goexit", "plan", "target", "worker", "config", "campaign", "report", "experiment", "handlertest", "looptest", "selfcheck")},
+		{"scenarios", engine("chaos/proxy", "checker/inputfile", "secrets", "adapters", "checker", "goexit", "plan", "target", "worker", "config", "campaign", "report", "experiment", "handlertest", "looptest", "selfcheck")},
 
 		// Tests of a handler, one package for each server.
 		{"scenarios/internal/database/...", own("checker/inputfile")},

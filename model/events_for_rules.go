@@ -50,7 +50,7 @@ func (h *History) Events() []Event {
 		}
 	}
 	for i := range h.Operations {
-		o := &h.Operations[i]
+		o := h.Operations[i].withoutDeprecated()
 		e := Event{Operation: o, Presented: o.Claim, Grants: o.ID, Rows: -1, Crashed: o.Call < crashed}
 		if id, again := first[o.ID]; again {
 			e.Grants = id

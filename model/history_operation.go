@@ -112,6 +112,9 @@ type Answer struct {
 	Reason         string
 	Result         string
 	HasResult      bool // distinguishes an empty result from none
+
+	// Deprecated: Use DeliveryResult. The kit reads this field, and never sets it.
+	Told Result
 }
 
 // SetRecord copies a record into the answer.
@@ -186,6 +189,9 @@ type Operation struct {
 	// Unreachable is the ID of the fault that kept the worker from its server during the whole call, or zero. The store
 	// answered all the same, so the answer did not come from the server.
 	Unreachable int
+
+	// Deprecated: Use Hung. The kit reads this field, and never sets it.
+	Late bool
 }
 
 // Known reports whether the call returned with a known outcome. Only then is its answer checked.

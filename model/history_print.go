@@ -2,6 +2,7 @@ package model
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -20,7 +21,7 @@ func (h *History) Print() string {
 		p.field(f.Detail != "", "detail", quote(f.Detail))
 		p.WriteByte('\n')
 	}
-	for _, m := range h.Situations {
+	for _, m := range slices.Concat(h.Situations, h.Marks) {
 		p.line("situation %s %d", quote(m.Name), m.Count)
 	}
 	for i := range h.Operations {
@@ -137,6 +138,7 @@ func (p *printer) operation(o *Operation) {
 }
 
 func (p *printer) answer(sh shape, o *Operation) {
+	o = o.withoutDeprecated()
 	a := &o.Answer
 	if o.Return == 0 {
 		p.WriteString(" pending")

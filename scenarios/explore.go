@@ -28,7 +28,7 @@ import (
 // those that are there.
 func Explore(ctx context.Context, h Harness, opts ...Option) (checker.Report, error) {
 	nameHandler("handler", &h)
-	if other, err := worker.ServeIfWorker(target.Target{Harness: &h}); err != nil {
+	if other, err := worker.ServeIfWorker(targetOf(&h)); err != nil {
 		return checker.Report{}, err
 	} else if other != "" {
 		return checker.Report{
@@ -43,8 +43,9 @@ func Explore(ctx context.Context, h Harness, opts ...Option) (checker.Report, er
 	if err := report.Begin(c, h.Name, h.Name, ""); err != nil {
 		return checker.Report{}, err
 	}
-	r, err := verify(ctx, target.Target{Harness: &h}, c)
+	r, err := verify(ctx, targetOf(&h), c)
 	err = secrets.Mask(err)
+	r.FillDeprecated()
 	const keepFailed = false
 	return r, errors.Join(err, report.End(&r, h.Name, err, c, keepFailed))
 }
@@ -160,6 +161,6 @@ func DeliveryExperiment(ctx context.Context, h Harness, opts ...Option) (Experim
 		return Experiment{}, err
 	}
 	return goexit.Guard(ctx, func(ctx context.Context) (Experiment, error) {
-		return experiment.Run(ctx, target.Target{Harness: &h}, c)
+		return experiment.Run(ctx, targetOf(&h), c)
 	})
 }

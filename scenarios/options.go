@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
 )
 
 // Option changes one setting of a run. An environment variable overrides it, so that a printed command replays a plan
@@ -53,17 +54,17 @@ func Out(dir string) Option { return func(c *config.Config) { c.Out = dir } }
 
 // Only runs these tiers and no other. A handler has two: [Handwritten], its scenes, and [Concurrent], its random plans.
 func Only(tiers ...Tier) Option {
-	return func(c *config.Config) { c.Only = append(c.Only, tiers...) }
+	return func(c *config.Config) { c.Only = append(c.Only, renamed(tiers, plan.TierNamed)...) }
 }
 
 // Without skips these tiers.
 func Without(tiers ...Tier) Option {
-	return func(c *config.Config) { c.Without = append(c.Without, tiers...) }
+	return func(c *config.Config) { c.Without = append(c.Without, renamed(tiers, plan.TierNamed)...) }
 }
 
 // Classes restricts the chaos tier to these fault classes. A handler has no such tier, so its test refuses this option.
 func Classes(classes ...FaultClass) Option {
-	return func(c *config.Config) { c.Classes = append(c.Classes, classes...) }
+	return func(c *config.Config) { c.Classes = append(c.Classes, renamed(classes, plan.ClassNamed)...) }
 }
 
 // Require fails the test if the store lacks a capability, which is the name of an optional interface such as "Fencer". A

@@ -6,7 +6,6 @@ import (
 
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/selfcheck"
-	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
 )
 
@@ -22,7 +21,7 @@ import (
 func SelfCheck(t *testing.T, h Harness, opts ...Option) {
 	t.Helper()
 	nameHandler(t.Name(), &h)
-	of := target.Target{Harness: &h}
+	of := targetOf(&h)
 	if other, err := worker.ServeIfWorker(of); err != nil {
 		t.Fatal(err)
 	} else if other != "" {

@@ -11,7 +11,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/output/report"
 	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
-	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
 )
 
@@ -22,7 +21,7 @@ import (
 func Test(t *testing.T, h Harness, opts ...Option) {
 	t.Helper()
 	nameHandler(t.Name(), &h)
-	if other, err := worker.ServeIfWorker(target.Target{Harness: &h}); err != nil {
+	if other, err := worker.ServeIfWorker(targetOf(&h)); err != nil {
 		t.Fatal(err)
 	} else if other != "" {
 		t.Logf("%s: skipped, because this process is a worker of %s", h.Name, other)
@@ -47,7 +46,7 @@ func Test(t *testing.T, h Harness, opts ...Option) {
 	}
 	ctx, cancel := beforeDeadline(t)
 	defer cancel()
-	r, err := verify(ctx, target.Target{Harness: &h}, c)
+	r, err := verify(ctx, targetOf(&h), c)
 	err = secrets.Mask(err)
 	kept := report.Keep(&r, c)
 	const keepFailed = true

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"hash/fnv"
@@ -52,7 +53,10 @@ type Options struct {
 	// CommitIdleTimeout is the idle timeout of the transaction in CommitTx and ApplyTx, at least 1ms. If the client sends no
 	// statement for that long, the server ends the session. Until then other calls for the same key wait.
 	CommitIdleTimeout time.Duration
-	_                 struct{}
+
+	// Deprecated: Use CommitIdleTimeout, which wins if both are set.
+	CommitIdle time.Duration
+	_          struct{}
 }
 
 func (o Options) withDefaults() Options {
@@ -72,7 +76,7 @@ func (o Options) withDefaults() Options {
 		o.PruneBatch = DefaultPruneBatch
 	}
 	if o.CommitIdleTimeout == 0 {
-		o.CommitIdleTimeout = DefaultCommitIdleTimeout
+		o.CommitIdleTimeout = cmp.Or(o.CommitIdle, DefaultCommitIdleTimeout)
 	}
 	return o
 }

@@ -61,6 +61,7 @@ type Proxy struct {
 	generation  int // how often all connections were ended
 	accepted    int // connections so far
 	requests    int // requests so far
+	batches     int // requests with several commands
 	cuts        int // places at which one of them could be cut between two commands
 	armed       *ArmedFault
 	holding     *HeldRequest

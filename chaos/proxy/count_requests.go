@@ -232,6 +232,7 @@ func (c *connection) countRequest() {
 	p, b := c.proxy, &c.held
 	p.requests++
 	if b.commands > 1 {
+		p.batches++
 		p.cuts += max(1, len(b.cuts)-1)
 	}
 	if b.executesAfter == 0 {

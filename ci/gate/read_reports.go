@@ -134,7 +134,8 @@ func decode(text []byte) (checker.Report, error) {
 	var r checker.Report
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
-	if err := d.Decode(&r); err != nil {
+	type report checker.Report // without UnmarshalJSON, which accepts unknown fields
+	if err := d.Decode((*report)(&r)); err != nil {
 		return checker.Report{}, fmt.Errorf("not a report of schema %d: %w", checker.Schema, err)
 	}
 	return r, checkConsistency(&r)

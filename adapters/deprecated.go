@@ -1,0 +1,4 @@
+package adapters
+
+// Deprecated: Use [StoreWithOwnRecord].
+type Own[R any] = StoreWithOwnRecord[R]
