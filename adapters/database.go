@@ -27,7 +27,8 @@ type Database[DB any] struct {
 	Prepare, Drop   func(ctx context.Context, namespace string) error
 	Effects         func(ctx context.Context, namespace string) ([]model.Applied, error)
 	EffectStatement func(namespace, messageID, effectID string) string
-	_               struct{}
+
+	hooks []Hook
 }
 
 // Handler returns a harness for a message handler on this database. open makes the handler of one worker. It is called
@@ -59,10 +60,11 @@ func (d Database[DB]) Loop(l *Loop, run func(ctx context.Context, env LoopEnv, d
 }
 
 func (d Database[DB]) harness() Harness {
-	return Harness{
-		Upstream: d.Upstreams[0], MoreUpstreams: d.Upstreams[1:], Data: d.Data, Server: d.Server,
-		Prepare: d.Prepare, Drop: d.Drop, Effects: d.Effects, EffectStatement: d.EffectStatement,
+	h := Harness{Data: d.Data, Server: d.Server, Hooks: d.hooks, Prepare: d.Prepare, Drop: d.Drop, Effects: d.Effects, EffectStatement: d.EffectStatement}
+	if len(d.Upstreams) > 0 {
+		h.Upstream, h.MoreUpstreams = d.Upstreams[0], d.Upstreams[1:]
 	}
+	return h
 }
 
 // open opens the connections of one worker.
@@ -81,7 +83,7 @@ type Two[A, B any] struct {
 func Both[A, B any](a Database[A], b Database[B]) Database[Two[A, B]] {
 	both := Database[Two[A, B]]{
 		Upstreams: slices.Concat(a.Upstreams, b.Upstreams), Prepare: each(a.Prepare, b.Prepare), Drop: each(a.Drop, b.Drop),
-		Effects: a.Effects, EffectStatement: a.EffectStatement,
+		Effects: a.Effects, EffectStatement: a.EffectStatement, hooks: slices.Concat(a.hooks, b.hooks),
 		Connect: func(alive context.Context, namespace string, addrs []string) (two Two[A, B], err error) {
 			if two.First, err = a.Connect(alive, namespace, addrs[:len(a.Upstreams)]); err != nil {
 				return two, err
@@ -93,11 +95,14 @@ func Both[A, B any](a Database[A], b Database[B]) Database[Two[A, B]] {
 	both.Server, both.Data = a.Server, make([]Data, len(both.Upstreams))
 	copy(both.Data, a.Data)
 	copy(both.Data[len(a.Upstreams):], b.Data)
+	if len(a.Upstreams) == 0 {
+		both.Server = b.Server
+	}
 	if a.EffectStatement == nil {
 		both.Effects, both.EffectStatement = b.Effects, b.EffectStatement
 	}
 	shared := slices.IndexFunc(b.Upstreams, func(upstream string) bool { return slices.Contains(a.Upstreams, upstream) })
-	numbered := a.Data != nil && a.Effects == nil // as on Redis
+	numbered := a.Data != nil && a.Effects == nil                         // as on Redis
 	if shared >= 0 && a.Prepare != nil && b.Prepare != nil && !numbered { // each would create a database with the same name
 		both.Prepare = func(context.Context, string) error {
 			return fmt.Errorf("adapters: Both is for two servers, but both databases are on %s: put their tables into one schema", b.Upstreams[shared])

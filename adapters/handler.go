@@ -9,8 +9,8 @@ import (
 // Handler is a team's own message handler: the function that its consume loop calls for each delivery. A nil error
 // acknowledges the message. After an error the broker delivers it again.
 //
-// The kit owns the business effect. Call [Message.ApplyTx] or [Message.Apply] where the handler would book the payment
-// or write the order:
+// The kit reads the effects from your own data, see [Database.Watch]. Or call [Message.ApplyTx] or [Message.Apply] where the
+// handler would book the payment or write the order:
 //
 //	func(ctx context.Context, m scenarios.Message) error {
 //		return inbox.Once(ctx, m.ID, func(tx *sql.Tx) error { return m.ApplyTx(ctx, tx) })
@@ -21,9 +21,11 @@ type Handler func(ctx context.Context, m Message) error
 
 // Message is one delivery of a message to a [Handler].
 type Message struct {
-	// ID identifies the message. It is a UUID, and the same in each delivery. No other message of any run has it.
-	ID   string
-	Body []byte // JSON. Another message may have the same body.
+	// ID identifies the message, and is the same in each delivery. It is a UUID unless the test has the option IDs.
+	ID string
+	// Event identifies the business event. It differs from ID only in a second message about it, with the option ResendsEvents.
+	Event string
+	Body  []byte // JSON, unless the test has the option Body. Another message may have the same body.
 
 	effects EffectCounter
 }
@@ -41,7 +43,23 @@ type EffectCounter interface {
 }
 
 // NewMessage makes a message whose effects are counted by e. The kit calls it, and so can a unit test of a handler.
-func NewMessage(id string, body []byte, e EffectCounter) Message { return Message{id, body, e} }
+func NewMessage(id string, body []byte, e EffectCounter) Message { return Message{id, id, body, e} }
+
+// Named returns the message for one of several effects: m.Named("mail to the buyer").Apply(ctx). Each must happen once.
+func (m Message) Named(effect string) Message { return m.with(effect, "") }
+
+// WithKey returns the message for an effect at a provider that honours idempotency keys: m.WithKey(key).Apply(ctx). A repeat with
+// the same key does nothing. A repeat with another key is DOUBLED, even after a crash.
+func (m Message) WithKey(key string) Message { return m.with("", key) }
+
+func (m Message) with(name, key string) Message {
+	if e, ok := m.effects.(interface {
+		With(name, key string) EffectCounter
+	}); ok {
+		m.effects = e.With(name, key)
+	}
+	return m
+}
 
 var errNoEffects = errors.New("adapters: this message was not made by the kit, so its effect cannot be counted")
 

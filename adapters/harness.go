@@ -56,6 +56,8 @@ type Harness struct {
 	MoreUpstreams []string
 	// Data has one entry for Upstream and one for each of MoreUpstreams. It is optional.
 	Data []Data
+	// Hooks watch and seed the data of a handler or a loop. [Database.Watch] and its neighbours fill them in.
+	Hooks []Hook
 	// Server can kill, pause and restart the server. Without it the kit tests no server crashes.
 	Server Server
 

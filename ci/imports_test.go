@@ -105,6 +105,7 @@ func importRules() []importRule {
 		{"scenarios/internal/engine/plan", own("model", "model/textfile", "chaos/proxy")},
 		{"scenarios/internal/engine/instance", engine("adapters", "chaos/proxy", "goexit", "timeout", "plan")},
 		{"scenarios/internal/engine/search", engine("checker", "chaos/proxy", "plan", "instance")},
+		{"scenarios/internal/delivery/observe", engine("adapters", "timeout", "plan", "instance")},
 		{"scenarios/internal/output/keptplan", engine("checker/inputfile", "runfolder", "secrets", "plan")},
 		{"scenarios/internal/store/target", engine("adapters", "plan")},
 		{"scenarios/internal/store/generate", append(engine("plan", "target"), "pgregory.net/rapid")},
@@ -116,7 +117,7 @@ func importRules() []importRule {
 		{"scenarios/internal/store/tally", engine("checker", "plan", "target", "run")},
 		{"scenarios/internal/engine/shrink", engine("plan")},
 		{"scenarios/internal/store/diagnose", engine("checker", "plan", "shrink", "run")},
-		{"scenarios/internal/config", engine("checker/inputfile", "runfolder", "plan", "target", "worker")},
+		{"scenarios/internal/config", engine("adapters", "checker/inputfile", "runfolder", "plan", "target", "worker")},
 		{"scenarios/internal/store/probe", append(engine("timeout", "plan", "target", "generate", "worker", "sandbox", "config"), "golang.org/x/sys/unix")},
 		{"scenarios/internal/store/campaign", append(engine("adapters", "checker", "goexit", "timeout", "plan", "target", "generate", "handwritten", "worker", "sandbox", "run",
 			"chaostier", "tally", "diagnose", "keptplan", "config", "probe"), errgroup)},
@@ -136,6 +137,7 @@ func importRules() []importRule {
 		{"scenarios/natstest", append(own("adapters", "chaos/nats", "scenarios"), nats)},
 		{"scenarios/redistest", append(own("adapters", "scenarios/internal/database/...", "adapters/backend/redisserver", "scenarios"), goRedis)},
 		{"scenarios/mariadbtest", append(own("adapters", "scenarios/internal/database/...", "adapters/backend/mariadbserver", "model", "scenarios"), "github.com/go-sql-driver/mysql")},
+		{"scenarios/providertest", engine("scenarios", "observe")},
 		{"scenarios/demo", own("checker", "scenarios")},
 
 		// Stores for tests only.

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker/inputfile"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/output/runfolder"
@@ -51,6 +52,12 @@ type Config struct {
 	Lease        time.Duration // of a handler
 	LeaseIsKnown bool          // the user has set it
 
+	// These have options of the same or a similar name.
+	MessageID                                                  func(int64) string
+	MessageBody                                                func(adapters.Message) []byte
+	DeferredWork, RedeliveryWindow                             time.Duration
+	ResendsEvents, RenewsClaims, RecoversPanics, SharedHandler bool
+
 	MayRepeat  bool // the effects of a consume loop
 	KeepsOrder bool // the effects of a consume loop must happen in the order of their messages, for each key
 	Loop       LoopDemands
@@ -87,11 +94,11 @@ func New(options []Option, short bool) (*Config, error) {
 func (c *Config) fail(err error) { c.errs = errors.Join(c.errs, err) }
 
 // SetBudget and the other setters refuse a value that makes no sense. name is what the user has set.
-func (c *Config) SetBudget(name string, d time.Duration) { c.setDuration(name, d, &c.Budget) }
+func (c *Config) SetBudget(name string, d time.Duration) { c.SetTime(name, d, &c.Budget) }
 
-func (c *Config) SetDuration(name string, d time.Duration) { c.setDuration(name, d, &c.Duration) }
+func (c *Config) SetDuration(name string, d time.Duration) { c.SetTime(name, d, &c.Duration) }
 
-func (c *Config) setDuration(name string, d time.Duration, to *time.Duration) {
+func (c *Config) SetTime(name string, d time.Duration, to *time.Duration) {
 	if d <= 0 {
 		c.fail(fmt.Errorf("%s is %v; it must be above zero", name, d))
 		return
@@ -102,7 +109,7 @@ func (c *Config) setDuration(name string, d time.Duration, to *time.Duration) {
 // SetHandlerLease sets how long the claims of a handler last.
 func (c *Config) SetHandlerLease(d time.Duration) {
 	c.LeaseIsKnown = true
-	c.setDuration("HandlerLease", d, &c.Lease)
+	c.SetTime("HandlerLease", d, &c.Lease)
 }
 
 func (c *Config) SetPlans(name string, n int) {

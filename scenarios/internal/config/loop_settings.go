@@ -15,7 +15,7 @@ type LoopDemands struct {
 const defaultRecovery = 40 * time.Second
 
 // SetRecovery sets [LoopDemands].Recovery.
-func (c *Config) SetRecovery(d time.Duration) { c.setDuration("RecoversWithin", d, &c.Loop.Recovery) }
+func (c *Config) SetRecovery(d time.Duration) { c.SetTime("RecoversWithin", d, &c.Loop.Recovery) }
 
 // Recovery is how long a consume loop may be silent while a message waits. By default it outlasts the claim of a crashed consumer.
 func (c *Config) Recovery() time.Duration {

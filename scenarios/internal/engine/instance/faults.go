@@ -40,8 +40,8 @@ func faults() []fault {
 		{name: plan.ServerError, told: "the server returned an error", available: canFail, wire: proxy.ServerError, event: model.ServerError},
 		{name: plan.Conflict, told: "a transaction met a conflict", available: canConflict, wire: proxy.Conflict, event: model.ServerError},
 
-		{name: plan.Outage, told: "the server was unreachable", available: hasServer, event: model.NetworkBroken, inject: func(s *Stop) { refuse(s, s.Call.script.Lasts) }},
-		{name: plan.CutOff, told: "a worker was cut off", available: func(s *Stop) bool { return hasServer(s) && atPoint(s) }, event: model.NetworkBroken, inject: func(s *Stop) { refuse(s, 0) }, parks: true},
+		{name: plan.Outage, told: "the server was unreachable", available: hasServer, event: model.NetworkBroken, inject: refuse},
+		{name: plan.CutOff, told: "a worker was cut off", available: hasServer, event: model.NetworkBroken, parks: true}, // the gate loses its other requests
 	}
 	for _, name := range plan.NetworkFaults() {
 		all = append(all, fault{name: name, told: "the network was bad (" + string(name) + ")", available: hasServer, event: model.NetworkBroken, inject: breakNetwork})
@@ -127,11 +127,11 @@ func expectPanic(s *Stop) {
 	s.Call.panicked = true
 }
 
-func refuse(s *Stop, limit time.Duration) {
+func refuse(s *Stop) {
 	i := s.Call.Instance
 	i.Heal()
 	i.Proxy.Refuse(true)
-	i.healLater(limit, func() { i.Proxy.Refuse(i.IsDead()) })
+	i.healLater(s.Call.script.Lasts, func() { i.Proxy.Refuse(i.IsDead()) })
 }
 
 // A bad network is slow enough to reorder workers, and fast enough for a short lease.

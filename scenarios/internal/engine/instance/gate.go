@@ -27,6 +27,7 @@ func (g gate) Arrived(r *proxy.Request) {
 	s := &Stop{Call: c, Request: r}
 	g.requests[r] = s
 	heartbeat := len(c.parked) > 0 && !c.script.Concurrent
+	cutOff := slices.ContainsFunc(c.parked, func(s *Stop) bool { return s.Fault == plan.CutOff })
 	if heartbeat {
 		c.background = c.background || r.Role != proxy.Rollback
 	} else if r.Role != proxy.Prepare {
@@ -34,9 +35,12 @@ func (g gate) Arrived(r *proxy.Request) {
 		s.Number = c.requests
 	}
 	g.mu.Unlock()
-	if heartbeat {
+	switch {
+	case cutOff:
+		r.Release(proxy.RequestLost)
+	case heartbeat:
 		r.Release("")
-	} else {
+	default:
 		s.arrive()
 	}
 }

@@ -41,12 +41,12 @@ type Instance struct {
 
 // Start opens the proxy of a new instance. One proxy serves all servers, because a plan counts their requests together. With a
 // pool, a crash costs no new server process.
-func Start(ctx context.Context, h *adapters.Harness, namespace string, worker int, pool *struct{}) (*Instance, error) {
+func Start(ctx context.Context, h *adapters.Harness, namespace string, worker int, pool *proxy.SessionPool) (*Instance, error) {
 	i := newInstance(ctx, h, namespace, worker)
 	if h.Upstream == "" {
 		return i, nil
 	}
-	p, err := proxy.Open(proxy.Options{Name: fmt.Sprintf("w%d", worker), Upstream: h.Upstream})
+	p, err := proxy.Open(proxy.Options{Name: fmt.Sprintf("w%d", worker), Upstream: h.Upstream, Pool: pool})
 	if err != nil {
 		return nil, err
 	}

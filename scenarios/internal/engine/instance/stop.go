@@ -162,9 +162,6 @@ func (s *Stop) Resume(f plan.Fault) {
 	if !s.unpark() {
 		return
 	}
-	if s.Fault == plan.CutOff {
-		s.Call.Instance.Heal()
-	}
 	if s.stalled {
 		s.log(model.Continues, "")
 	}

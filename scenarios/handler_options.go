@@ -1,0 +1,43 @@
+package scenarios
+
+import (
+	"time"
+
+	"github.com/effectonce/effectonce/scenarios/internal/config"
+)
+
+// IDs gives messages ids in your own format instead of UUIDs. n is new for each message, and fits into 32 bits:
+//
+//	scenarios.IDs(func(n int64) string { return fmt.Sprint("evt_", n) })
+func IDs(id func(n int64) string) Option { return func(c *config.Config) { c.MessageID = id } }
+
+// Body gives messages your own body, in any encoding. It runs once for each message. Take all that differs between messages from
+// their ID and Event, because the kit compares the results of different messages.
+func Body(body func(Message) []byte) Option { return func(c *config.Config) { c.MessageBody = body } }
+
+// ResendsEvents says that the sender may tell of one business event in two messages. They have different IDs and the same
+// [Message].Event, and together they must have one effect.
+func ResendsEvents() Option { return func(c *config.Config) { c.ResendsEvents = true } }
+
+// DeferredWork says that the handler only stores a job, and that a worker which it has started does the work within this time. The
+// kit then looks for the effect at the end of a plan, and not at the acknowledgement.
+func DeferredWork(within time.Duration) Option {
+	return func(c *config.Config) { c.SetTime("DeferredWork", within, &c.DeferredWork) }
+}
+
+// RedeliveryWindow is how long your broker or sender may repeat a message. A handler that forgets a message earlier is DOUBLED. The
+// kit ages the test's data instead of waiting.
+func RedeliveryWindow(d time.Duration) Option {
+	return func(c *config.Config) { c.SetTime("RedeliveryWindow", d, &c.RedeliveryWindow) }
+}
+
+// RenewsClaims says that a live worker renews its claim. Work that takes longer than the lease then excuses no repeated effect.
+func RenewsClaims() Option { return func(c *config.Config) { c.RenewsClaims = true } }
+
+// RecoversPanics says that your program survives a panic in the effect, as net/http does. The same process must then handle the
+// message again. Without this option a panic runs the deferred functions and ends the worker.
+func RecoversPanics() Option { return func(c *config.Config) { c.RecoversPanics = true } }
+
+// SharedHandler says that your program runs deliveries at once through one handler and one pool. Without this option each worker
+// stands for a process that handles one message at a time.
+func SharedHandler() Option { return func(c *config.Config) { c.SharedHandler = true } }

@@ -1,0 +1,129 @@
+package observe
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+)
+
+// Counter counts the effects that one delivery announces or sends. It implements [adapters.EffectCounter].
+type Counter struct {
+	Harness          *adapters.Harness
+	Namespace, Event string
+	Delivery         int
+	Keys             *Keys        // of the plan
+	Called           *atomic.Bool // set by each call
+
+	Log func(what model.DeliveryStep, detail string)
+	// At gives the executor the point before and after each effect, usually for [instance.Call.At].
+	At func(context.Context, *instance.Stop) error
+
+	name, key string
+}
+
+// With implements [adapters.Message.Named] and [adapters.Message.WithKey].
+func (c Counter) With(name, key string) adapters.EffectCounter {
+	c.name, c.key = c.name+name, c.key+key
+	return c
+}
+
+// Apply implements [adapters.EffectCounter].
+func (c Counter) Apply(ctx context.Context) error {
+	return c.around(ctx, instance.Stop{Name: c.name, External: true}, func(plan.Fault) error {
+		c.execute(c.name, c.key, func() *Answer { return &Answer{} })
+		return nil
+	})
+}
+
+// ApplyTx implements [adapters.EffectCounter].
+func (c Counter) ApplyTx(ctx context.Context, insert func(string) error) error {
+	statement := c.Statement()
+	if statement == "" {
+		return errors.New("scenarios: ApplyTx: this harness has no database, so no transaction can hold the effect; use Apply")
+	}
+	return c.around(ctx, instance.Stop{Name: c.name}, func(plan.Fault) error {
+		err := insert(statement)
+		if err == nil {
+			c.Log(model.EffectWritten, c.name)
+		}
+		return err
+	})
+}
+
+// around makes an effect between its two points. The effect learns the fault of the first one.
+func (c Counter) around(ctx context.Context, at instance.Stop, effect func(plan.Fault) error) error {
+	c.Called.Store(true)
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	before, after := at, at
+	before.Point, after.Point = plan.BeforeEffect, plan.AfterEffect
+	if err := c.At(ctx, &before); err != nil {
+		return err
+	}
+	if err := effect(before.Fault); err != nil {
+		return err
+	}
+	return c.At(ctx, &after)
+}
+
+// Statement implements [adapters.EffectCounter]. The name is in hex, so that it stays text in every SQL dialect.
+func (c Counter) Statement() string {
+	if c.Called.Store(true); c.Harness.EffectStatement == nil {
+		return ""
+	}
+	return c.Harness.EffectStatement(c.Namespace, RowID(c.Event), strings.TrimSpace(fmt.Sprintf("delivery %d %x", c.Delivery, c.name)))
+}
+
+// RowID is how the kit's table of effects names an event. An id of the team may hold any character.
+func RowID(event string) string {
+	if uuids.FindString(event) == event {
+		return event
+	}
+	return fmt.Sprintf("%x", plan.HashText(0, event))
+}
+
+// PutAside implements [adapters.EffectCounter].
+func (c Counter) PutAside() {
+	c.Called.Store(true)
+	c.Log(model.MessageAside, "")
+}
+
+// Row is an effect that a delivery has committed through [Counter.Statement].
+type Row struct {
+	Delivery int
+	Name     string
+}
+
+// Committed reads the kit's table of effects, by [RowID].
+func Committed(ctx context.Context, h *adapters.Harness, namespace string) (map[string][]Row, error) {
+	if h.Effects == nil {
+		return nil, nil
+	}
+	found := map[string][]Row{}
+	err := timeout.Call(ctx, func(ctx context.Context) error {
+		rows, err := h.Effects(ctx, namespace)
+		for _, row := range rows {
+			var delivery int
+			var inHex string
+			if n, _ := fmt.Sscanf(row.Effect.ID, "delivery %d %s", &delivery, &inHex); n > 0 { // else no delivery has written it
+				name, _ := hex.DecodeString(inHex)
+				found[row.MessageID] = append(found[row.MessageID], Row{delivery, string(name)})
+			}
+		}
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("scenarios: %s: read the effects: %w", h.Name, err)
+	}
+	return found, nil
+}

@@ -1,0 +1,193 @@
+// Package observe sees the effects of handlers and loops. It stops nothing: that is the work of package instance.
+//
+// A [Counter] counts effects that the code announces, or sends to a provider. An [Oracle] needs no help from the code: it compares
+// the results of the team's queries with those after clean deliveries.
+package observe
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+)
+
+// Data is the team's data in one namespace, on all its servers.
+type Data struct {
+	harness   *adapters.Harness
+	namespace string
+	hooks     []hook
+	close     context.CancelFunc
+	restores  []func(context.Context) error
+}
+
+type hook struct {
+	adapters.Hook
+	run func(context.Context, adapters.Message) (adapters.Rows, error)
+}
+
+// Has reports whether the test has such a hook.
+func Has(h *adapters.Harness, role adapters.HookRole) bool {
+	return slices.ContainsFunc(h.Hooks, func(h adapters.Hook) bool { return h.Role == role })
+}
+
+// Open connects the test's hooks. Close the result.
+func Open(ctx context.Context, h *adapters.Harness, namespace string) (*Data, error) {
+	d := &Data{harness: h, namespace: namespace, close: func() {}}
+	return d, d.Reconnect(ctx)
+}
+
+// Reconnect is for after a crash of the server.
+func (d *Data) Reconnect(ctx context.Context) error {
+	d.Close()
+	alive, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	d.close, d.hooks = cancel, nil
+	for _, h := range d.harness.Hooks {
+		run, err := h.Open(alive, d.namespace)
+		if err != nil {
+			return fmt.Errorf("scenarios: %s: %s: %w", d.harness.Name, h.Name, err)
+		}
+		d.hooks = append(d.hooks, hook{h, run})
+	}
+	return nil
+}
+
+// Close ends the connections of the hooks.
+func (d *Data) Close() { d.close() }
+
+// Save remembers the data for [Data.Restore]. Call it once a worker is open, because that may create tables. It leaves out a
+// server that cannot be saved.
+func (d *Data) Save(ctx context.Context) error {
+	for _, server := range d.harness.Data {
+		if server.Save == nil {
+			continue
+		}
+		restore, err := server.Save(ctx, d.namespace)
+		if err == nil {
+			d.restores = append(d.restores, restore)
+		} else if !errors.Is(err, errors.ErrUnsupported) {
+			return fmt.Errorf("scenarios: %s: save the data: %w", d.harness.Name, err)
+		}
+	}
+	return nil
+}
+
+// Restore brings the saved data back. No plan may run meanwhile.
+func (d *Data) Restore(ctx context.Context) error {
+	for _, restore := range d.restores {
+		if err := restore(ctx); err != nil {
+			return fmt.Errorf("scenarios: %s: restore the data: %w", d.harness.Name, err)
+		}
+	}
+	return nil
+}
+
+// Age makes the data of all servers older. It fails if one of them cannot be aged and restored.
+func (d *Data) Age(ctx context.Context, by time.Duration) error {
+	if len(d.restores) <= len(d.harness.MoreUpstreams) || slices.ContainsFunc(d.harness.Data, func(s adapters.Data) bool { return s.Age == nil }) {
+		return errors.New("the kit cannot change this server's data")
+	}
+	for _, server := range d.harness.Data {
+		if err := server.Age(ctx, d.namespace, by); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Seed writes what the messages need.
+func (d *Data) Seed(ctx context.Context, ms *Messages) error {
+	_, err := d.each(ctx, adapters.Seeds, ms.All)
+	return err
+}
+
+// CleanUp runs the team's cleanup jobs.
+func (d *Data) CleanUp(ctx context.Context) error {
+	_, err := d.each(ctx, adapters.CleansUp, make([]adapters.Message, 1))
+	return err
+}
+
+// DeadLetters returns the numbers of the messages that the team's code has given up.
+func (d *Data) DeadLetters(ctx context.Context, ms *Messages) (dead []int, err error) {
+	found, err := d.each(ctx, adapters.FindsDeadLetter, ms.All)
+	for _, t := range found {
+		if t.message == 0 {
+			return nil, fmt.Errorf("scenarios: %s: the query of DeadLetters needs $1 for the message's id", d.harness.Name)
+		}
+		if len(t.Values) > 0 && !slices.Contains([]string{"0", "f", "NULL"}, strings.Join(t.Values[0], " ")) {
+			dead = append(dead, t.message)
+		}
+	}
+	return dead, err
+}
+
+// Read runs the watching queries.
+func (d *Data) Read(ctx context.Context, ms *Messages) (Result, error) {
+	r, err := d.each(ctx, adapters.Watches, ms.All)
+	return r.mapped(func(_ column, value string) string { return ms.Anonymous(value) }), err
+}
+
+// each runs hooks for each message. A query without $1 runs once.
+func (d *Data) each(ctx context.Context, role adapters.HookRole, messages []adapters.Message) (r Result, err error) {
+	for _, h := range d.hooks {
+		for k := 0; k < len(messages) && h.Role == role; k++ {
+			t := table{watch: h.Name, message: k + 1}
+			err := timeout.Call(ctx, func(ctx context.Context) (err error) {
+				t.Rows, err = h.run(ctx, messages[k])
+				return err
+			})
+			if err != nil {
+				return nil, fmt.Errorf("scenarios: %s: %s: %w", d.harness.Name, h.Name, err)
+			}
+			if h.Query != "" && !strings.Contains(h.Query, "$1") {
+				t.message, k = 0, len(messages)
+			}
+			r = append(r, t)
+		}
+	}
+	return r, nil
+}
+
+// Checksums returns a checksum for each table, to learn which ones a delivery writes.
+func (d *Data) Checksums(ctx context.Context) (map[string]string, error) {
+	all := map[string]string{}
+	for _, server := range d.harness.Data {
+		if server.Checksums == nil {
+			continue
+		}
+		sums, err := server.Checksums(ctx, d.namespace)
+		if err != nil {
+			return nil, fmt.Errorf("scenarios: %s: read the tables: %w", d.harness.Name, err)
+		}
+		maps.Copy(all, sums)
+	}
+	return all, nil
+}
+
+// Written sorts the tables whose checksums have changed by whether a watching query names them.
+func (d *Data) Written(before, after map[string]string) (watched, others []string) {
+	for _, name := range slices.Sorted(maps.Keys(after)) {
+		switch {
+		case before[name] == after[name]:
+		case slices.ContainsFunc(d.hooks, func(h hook) bool { return h.Role == adapters.Watches && Mentions(h.Query, name) }):
+			watched = append(watched, name)
+		default:
+			others = append(others, name)
+		}
+	}
+	return watched, others
+}
+
+// Mentions reports whether a statement names a table, with its schema or without.
+func Mentions(statement, table string) bool {
+	words := func(text string) []string {
+		return strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return strings.ContainsRune(" \t\r\n.,;()\"`", r) })
+	}
+	name := words(table)
+	return len(name) > 0 && slices.Contains(words(statement), name[len(name)-1])
+}

@@ -1,0 +1,116 @@
+package observe
+
+import (
+	"bytes"
+	"crypto/rand"
+	"fmt"
+	mathrand "math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+
+	"github.com/effectonce/effectonce/adapters"
+)
+
+// Sender makes up the messages of one test, in the team's own format if the test gives one.
+type Sender struct {
+	ID   func(n int64) string          // nil: UUIDs
+	Body func(adapters.Message) []byte // nil: a payment as JSON
+
+	last atomic.Int64
+}
+
+// Numbers of ids have ten digits and fit into 32 bits. They lie far below today's Unix time, so that ageing leaves them alone.
+const firstNumber, numbers = 1_000_000_000, 400_000_000
+
+// Messages are those of one plan. No other plan has their ids.
+type Messages struct {
+	All []adapters.Message
+
+	sender   *Sender
+	customer string   // in the default body
+	names    []string // pairs of a text that only this plan has, and its name in every plan
+}
+
+// New makes the messages of a plan. Three UUIDs differ only in their first or last digit.
+func (s *Sender) New(n int) *Messages {
+	ms := &Messages{sender: s, customer: newUUID()}
+	ms.names = []string{ms.customer, "<customer>"}
+	for k := range n {
+		id := ms.newID(k + 1)
+		if n == 3 && k > 0 && s.ID == nil {
+			id = similar(ms.All[0].ID, k == 1)
+			ms.name(id, k+1)
+		}
+		ms.All = append(ms.All, ms.make(id, id))
+	}
+	return ms
+}
+
+// Resend returns a message with a new id for the event of message k, from 1. Call it before the plan runs.
+func (ms *Messages) Resend(k int) adapters.Message { return ms.make(ms.newID(k), ms.All[k-1].Event) }
+
+func (ms *Messages) make(id, event string) adapters.Message {
+	m := adapters.Message{ID: id, Event: event, Body: fmt.Appendf(nil, `{"customer": %q, "amount": 1}`, ms.customer)}
+	if ms.sender.Body != nil {
+		m.Body = ms.sender.Body(m)
+	}
+	return m
+}
+
+func (ms *Messages) newID(k int) string {
+	s := ms.sender
+	if s.ID == nil {
+		id := newUUID()
+		ms.name(id, k)
+		return id
+	}
+	s.last.CompareAndSwap(0, firstNumber+mathrand.Int64N(numbers))
+	n := s.last.Add(1)
+	id := s.ID(n)
+	ms.name(id, k)
+	ms.name(strconv.FormatInt(n, 10), k)
+	return id
+}
+
+func (ms *Messages) name(id string, k int) { ms.names = append(ms.names, id, fmt.Sprintf("<m%d>", k)) }
+
+// Check refuses a function for ids that cannot tell messages apart.
+func (s *Sender) Check() error {
+	if all := s.New(2).All; all[0].ID == all[1].ID || len(all[0].ID) < 6 {
+		return fmt.Errorf("the function of scenarios.IDs returned %q and %q; put its whole number into each id", all[0].ID, all[1].ID)
+	}
+	return nil
+}
+
+// Anonymous replaces the ids in a text by names such as <m1>, so that texts of different plans can be compared.
+func (ms *Messages) Anonymous(text string) string {
+	for pair := range slices.Chunk(ms.names, 2) {
+		text = strings.ReplaceAll(text, pair[0], pair[1])
+	}
+	return text
+}
+
+// Find returns the number of the first message whose event is named in a text; 0: none is.
+func (ms *Messages) Find(text []byte) int {
+	return 1 + slices.IndexFunc(ms.All, func(m adapters.Message) bool { return bytes.Contains(text, []byte(m.Event)) })
+}
+
+func newUUID() string {
+	var b [16]byte
+	rand.Read(b[:])
+	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
+	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
+}
+
+func similar(id string, atEnd bool) string {
+	digits, at := []byte(id), 0
+	if atEnd {
+		at = len(id) - 1
+	}
+	if digits[at] = '0'; id[at] == '0' {
+		digits[at] = '1'
+	}
+	return string(digits)
+}

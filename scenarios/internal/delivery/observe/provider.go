@@ -1,0 +1,101 @@
+package observe
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"sync"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+)
+
+// Request is an HTTP request of the code under test to its provider.
+type Request struct {
+	Line    string // the method and the path
+	Text    []byte // all of it, to find the message that it belongs to
+	Effect  string // its name; empty: it is no effect
+	Key     string // an idempotency key that the provider honours
+	Relayed bool   // see [instance.Stop]
+	Execute func() *Answer
+}
+
+// Answer is the provider's response.
+type Answer struct {
+	Status int
+	Header http.Header
+	Body   []byte
+}
+
+// Sink takes the requests of one worker. After an error the worker gets no response.
+type Sink func(context.Context, *Request) (*Answer, error)
+
+type sinkKey struct{}
+
+// WithSink returns the context for Env.Alive, by which a provider finds the executor of its worker.
+func WithSink(alive context.Context, s Sink) context.Context {
+	return context.WithValue(alive, sinkKey{}, s)
+}
+
+// SinkOf returns the sink of a worker. Outside of workers, requests are only answered.
+func SinkOf(alive context.Context) Sink {
+	if s, found := alive.Value(sinkKey{}).(Sink); found {
+		return s
+	}
+	return func(_ context.Context, r *Request) (*Answer, error) { return r.Execute(), nil }
+}
+
+// Keys is what the provider remembers in one plan.
+type Keys struct {
+	mu      sync.Mutex
+	answers map[string]*Answer
+}
+
+var errReplyLost = errors.New("the connection ended before the response (injected by effectonce)")
+
+// Send schedules, breaks and counts a request. A failed effect is a response with status 503, because code forgets to check that.
+func (c Counter) Send(ctx context.Context, r *Request) (answer *Answer, err error) {
+	err = c.around(ctx, instance.Stop{Name: r.Effect, External: true, Remote: true, Relayed: r.Relayed}, func(f plan.Fault) error {
+		if c.Log(model.Statement, r.Line); r.Effect == "" {
+			answer = r.Execute()
+		} else {
+			answer = c.execute(r.Effect, r.Key, r.Execute)
+		}
+		if f == plan.EffectReplyLost {
+			return errReplyLost
+		}
+		return nil
+	})
+	switch {
+	case errors.Is(err, instance.ErrEffectFailed):
+		return &Answer{Status: http.StatusServiceUnavailable, Header: http.Header{}, Body: []byte(err.Error())}, nil
+	case errors.Is(err, errReplyLost), err == nil && r.Relayed && ctx.Err() != nil:
+		c.Log(model.LostReply, r.Line)
+	}
+	return answer, err
+}
+
+// execute makes an external effect, unless the provider knows its key or refuses it.
+func (c Counter) execute(name, key string, do func() *Answer) *Answer {
+	c.Keys.mu.Lock()
+	defer c.Keys.mu.Unlock()
+	if known := c.Keys.answers[key]; known != nil {
+		c.Log(model.EffectReplayed, name)
+		return known
+	}
+	answer := do()
+	switch {
+	case answer.Status >= http.StatusMultipleChoices:
+		c.Log(model.EffectFails, name)
+	case key == "":
+		c.Log(model.EffectApplied, name)
+	default:
+		if c.Keys.answers == nil {
+			c.Keys.answers = map[string]*Answer{}
+		}
+		c.Keys.answers[key] = answer
+		c.Log(model.KeyedEffect, name)
+	}
+	return answer
+}

@@ -1,0 +1,114 @@
+package observe
+
+import (
+	"fmt"
+	"math"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/effectonce/effectonce/adapters"
+)
+
+// Result is what all watching queries returned for the messages of a plan.
+type Result []table
+
+// table is the result of one query for one message.
+type table struct {
+	watch   string
+	message int // 0: the query is about all of them
+	adapters.Rows
+}
+
+// column identifies a column of a watch. Two columns can have the same name.
+type column struct {
+	watch, name string
+	index       int
+}
+
+func (c column) String() string { return c.watch + "." + c.name }
+
+// mapped returns the result with other values. Its rows are sorted, because a query need not have an order.
+func (r Result) mapped(change func(column, string) string) Result {
+	r = slices.Clone(r)
+	for i := range r {
+		t := &r[i]
+		t.Values = slices.Clone(t.Values)
+		for n, row := range t.Values {
+			t.Values[n] = make([]string, len(row))
+			for c, value := range row {
+				t.Values[n][c] = change(column{t.watch, t.Columns[c], c}, value)
+			}
+		}
+		slices.SortFunc(t.Values, slices.Compare)
+	}
+	return r
+}
+
+// Equal reports whether two results have the same rows.
+func (r Result) Equal(other Result) bool { return slices.EqualFunc(r, other, table.equal) }
+
+func (t table) equal(other table) bool { return slices.EqualFunc(t.Values, other.Values, slices.Equal) }
+
+// values returns a column, sorted.
+func (t table) values(c int) (all []string) {
+	for _, row := range t.Values {
+		all = append(all, row[c])
+	}
+	slices.Sort(all)
+	return all
+}
+
+// shownRows keeps a failure's first sentence readable.
+const shownRows = 4
+
+// describe shows the rows, first those that the other table lacks.
+func (t table) describe(other table) string {
+	var own, shared []string
+	for _, row := range t.Values {
+		var cells []string
+		for c, value := range row {
+			if strings.ContainsFunc(value, func(r rune) bool { return !strconv.IsPrint(r) }) {
+				value = strconv.Quote(value)
+			}
+			cells = append(cells, t.Columns[c]+"="+value)
+		}
+		if text := "(" + strings.Join(cells, ", ") + ")"; slices.ContainsFunc(other.Values, func(r []string) bool { return slices.Equal(r, row) }) {
+			shared = append(shared, text)
+		} else {
+			own = append(own, text)
+		}
+	}
+	switch rows := append(own, shared...); {
+	case len(rows) == 0:
+		return "no row"
+	case len(rows) > shownRows:
+		return fmt.Sprintf("%s and %d more rows", strings.Join(rows[:shownRows], " "), len(rows)-shownRows)
+	default:
+		return strings.Join(rows, " ")
+	}
+}
+
+var decimals = regexp.MustCompile(`-?\d+(\.\d+)?`)
+
+// distance says how far deliveries have moved a table from its start: in rows, in the numbers of its columns, and in its length.
+func (t table) distance(start table) []float64 {
+	var amount, length float64
+	for c := range t.Columns {
+		now, before := strings.Join(t.values(c), " "), strings.Join(start.values(c), " ")
+		amount += math.Abs(sum(now) - sum(before))
+		if strings.HasPrefix(now, before) { // a text that grows
+			length += float64(len(now) - len(before))
+		}
+	}
+	return []float64{math.Abs(float64(len(t.Values) - len(start.Values))), amount, length}
+}
+
+func sum(text string) (total float64) {
+	for _, number := range decimals.FindAllString(text, -1) {
+		n, _ := strconv.ParseFloat(number, 64)
+		total += n
+	}
+	return total
+}

@@ -1,0 +1,81 @@
+// Package providertest stands for an HTTP service that your code calls, such as a payment or mail provider. Its requests are
+// effects: the kit counts them, schedules them between database requests, fails them, and loses their responses.
+//
+//	mails := providertest.New(providertest.Provider{})
+//	both := scenarios.Both(redistest.Database(t), mails)
+//	scenarios.Test(t, both.Handler(func(on scenarios.Two[*redis.Client, providertest.Endpoint]) scenarios.Handler {
+//		mailer := shop.NewMailer(on.First, on.Second.URL)
+//		return func(ctx context.Context, m scenarios.Message) error { return mailer.Handle(ctx, m.ID) }
+//	}))
+package providertest
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+
+	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+)
+
+// Provider says how the service behaves. Every field is optional, and each function can read the request's body.
+type Provider struct {
+	// Answer writes the response. A request counts as executed if the status is below 300. By default the response is "{}".
+	Answer http.HandlerFunc
+	// Effect names the effect of a request, or returns "" if it has none. A message must have each of its effects once. By default
+	// the name is the method and the path, and GET, HEAD and OPTIONS have no effect.
+	Effect func(*http.Request) string
+	// Key returns the idempotency key of a request, if the service honours one. A request with a known key gets the first response
+	// again and has no effect. An effect under two keys is DOUBLED, even after a crash.
+	Key func(*http.Request) string
+	_   struct{}
+}
+
+// New returns the provider in the form of a database, so that [scenarios.Both] can join it with yours.
+func New(p Provider) scenarios.Database[Endpoint] {
+	return scenarios.Database[Endpoint]{Connect: func(alive context.Context, _ string, _ []string) (Endpoint, error) {
+		return open(alive, p)
+	}}
+}
+
+// read turns a request into what the kit schedules.
+func (p Provider) read(r *http.Request) (*observe.Request, error) {
+	var body []byte
+	if r.Body != nil {
+		defer r.Body.Close()
+		var err error
+		if body, err = io.ReadAll(r.Body); err != nil {
+			return nil, err
+		}
+	}
+	fresh := func() *http.Request {
+		c := r.Clone(r.Context())
+		c.Body = io.NopCloser(bytes.NewReader(body))
+		return c
+	}
+	request := &observe.Request{
+		Line: r.Method + " " + r.URL.Path, Text: fmt.Appendf(nil, "%s %v %s", r.URL, r.Header, body),
+		Execute: func() *observe.Answer { return p.answer(fresh()) },
+	}
+	if p.Effect != nil {
+		request.Effect = p.Effect(fresh())
+	} else if r.Method != http.MethodGet && r.Method != http.MethodHead && r.Method != http.MethodOptions {
+		request.Effect = request.Line
+	}
+	if p.Key != nil {
+		request.Key = p.Key(fresh())
+	}
+	return request, nil
+}
+
+func (p Provider) answer(r *http.Request) *observe.Answer {
+	if p.Answer == nil {
+		return &observe.Answer{Status: http.StatusOK, Header: http.Header{"Content-Type": {"application/json"}}, Body: []byte("{}")}
+	}
+	w := httptest.NewRecorder()
+	p.Answer(w, r)
+	return &observe.Answer{Status: w.Code, Header: w.Header(), Body: w.Body.Bytes()}
+}
