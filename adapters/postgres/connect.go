@@ -40,7 +40,8 @@ type OpenOptions struct {
 }
 
 // Open makes a store with a pool of its own, which Close ends. It sends nothing: the first call connects. Each new
-// connection prepares the store's statements, if the tables exist.
+// connection prepares the store's statements, if the tables exist. Behind a pooler such as pgbouncer, or with another
+// default_query_exec_mode in the DSN, the store uses no prepared statements.
 //
 // The store outlives ctx. To close it together with another context: context.AfterFunc(alive, store.Close).
 func Open(ctx context.Context, dsn string, opts OpenOptions) (*Store, error) {
@@ -84,6 +85,7 @@ func (h *handle) open(ctx context.Context, dsn string, opts OpenOptions, texts [
 		}
 		return err
 	}
+	adaptToPooler(config)
 	h.owned, h.opts, h.texts = true, opts.Options.withDefaults(), texts
 	if h.pool, err = pgxpool.NewWithConfig(ctx, config); err != nil {
 		return notSent(op, err)
@@ -101,9 +103,10 @@ func lookInsteadOfPing(config *pgxpool.Config) {
 
 // parseDSN hides pgx's errors about the DSN: see errNoDSN.
 func parseDSN(dsn, addr, application string) (*pgxpool.Config, error) {
+	dsn = connstring.Trim(dsn)
 	config, err := pgxpool.ParseConfig(dsn)
 	if err != nil {
-		return nil, errNoDSN
+		return nil, fmt.Errorf("%w: %s", errNoDSN, connstring.Cause(dsn, err))
 	}
 	conn := config.ConnConfig
 	if err := connstring.CheckPostgres(dsn, conn.RuntimeParams); err != nil {

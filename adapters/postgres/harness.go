@@ -40,6 +40,7 @@ func OpenAdmin(ctx context.Context, dsn string) (*Admin, error) {
 	}
 	config.MaxConns, config.MinConns, config.MinIdleConns = adminConns, 0, 0
 	lookInsteadOfPing(config)
+	adaptToPooler(config)
 	pool, err := pgxpool.NewWithConfig(ctx, config)
 	if err != nil {
 		return nil, notSent("open admin", err)

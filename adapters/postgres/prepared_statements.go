@@ -76,6 +76,9 @@ func (h *handle) warm(ctx context.Context) error {
 // prepare prepares each text under its own name. pgx finds such a statement before it looks into its statement cache,
 // and the cache never evicts it.
 func prepare(ctx context.Context, conn *pgx.Conn, texts []string) error {
+	if conn.Config().DefaultQueryExecMode != pgx.QueryExecModeCacheStatement {
+		return nil // the other modes exist to avoid named statements
+	}
 	for _, text := range texts {
 		if _, err := conn.Prepare(ctx, text, text); err != nil {
 			return err

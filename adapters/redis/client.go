@@ -139,6 +139,7 @@ func (once) NoRetry() bool { return true }
 
 // settingsFor never quotes the URL in an error, because an invalid URL can contain a part of the password.
 func settingsFor(url string, o Options) (*goredis.Options, error) {
+	url = connstring.Trim(url)
 	settings, err := goredis.ParseURL(url)
 	if err != nil || connstring.CheckRedis(url) != nil {
 		return nil, errors.New("invalid URL: want redis://user:password@host:port/db, with special characters of the " +
