@@ -85,10 +85,10 @@ func importRules() []importRule {
 		{"adapters/redisttl", append(own("model", "adapters/redis"), goRedis)},
 		{"adapters/backend", append(own("adapters/backend/internal/server", "adapters/backend/pgserver", "adapters/backend/redisserver", "adapters/backend/mariadbserver"),
 			"github.com/alicebob/miniredis/v2")},
-		{"adapters/backend/internal/server", own("adapters", "adapters/backend/internal/dockerprotocol")},
-		{"adapters/backend/pgserver", append(own("adapters/backend/internal/server", "adapters/internal/connstring", "adapters/namespaces"), pgx)},
+		{"adapters/backend/internal/server", own("adapters", "adapters/internal/connstring", "adapters/backend/internal/dockerprotocol")},
+		{"adapters/backend/pgserver", append(own("adapters", "adapters/backend/internal/server", "adapters/internal/connstring", "adapters/namespaces"), pgx)},
 		{"adapters/backend/redisserver", append(own("adapters/backend/internal/server", "adapters/internal/connstring", "adapters/namespaces"), goRedis)},
-		{"adapters/backend/mariadbserver", own("adapters/backend/internal/server", "adapters/namespaces")}, // the user's program imports the driver
+		{"adapters/backend/mariadbserver", own("adapters/internal/connstring", "adapters/backend/internal/server", "adapters/namespaces")}, // the user's program imports the driver
 		{"adapters/backend/internal/dockerprotocol", nil},
 		// The API of testcontainers needs types from the other two.
 		{"adapters/backend/docker", append(own("adapters/backend/internal/dockerprotocol"), pgx, "github.com/go-sql-driver/mysql", "github.com/testcontainers/testcontainers-go/...",
@@ -131,13 +131,13 @@ func importRules() []importRule {
 		{"scenarios", engine("chaos/proxy", "checker/inputfile", "secrets", "adapters", "checker", "goexit", "plan", "target", "worker", "config", "campaign", "report", "experiment", "handlertest", "looptest", "selfcheck")},
 
 		// Tests of a handler, one package for each server.
-		{"scenarios/internal/database/...", own("checker/inputfile")},
+		{"scenarios/internal/database/...", own("model/textfile")},
 		{"scenarios/pgtest", append(own("adapters", "scenarios/internal/database/...", "adapters/backend/pgserver", "model", "scenarios"), pgx)},
 		{"scenarios/kafkatest", own("adapters", "chaos/kafka", "scenarios")},
 		{"scenarios/natstest", append(own("adapters", "chaos/nats", "scenarios"), nats)},
 		{"scenarios/redistest", append(own("adapters", "scenarios/internal/database/...", "adapters/backend/redisserver", "scenarios"), goRedis)},
-		{"scenarios/mariadbtest", append(own("adapters", "scenarios/internal/database/...", "adapters/backend/mariadbserver", "model", "scenarios"), "github.com/go-sql-driver/mysql")},
 		{"scenarios/providertest", engine("scenarios", "observe")},
+		{"scenarios/mariadbtest", append(own("adapters", "adapters/namespaces", "scenarios/internal/database/...", "adapters/backend/mariadbserver", "model", "scenarios"), "github.com/go-sql-driver/mysql")},
 		{"scenarios/demo", own("checker", "scenarios")},
 
 		// Stores for tests only.

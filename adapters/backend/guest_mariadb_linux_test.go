@@ -29,18 +29,19 @@ func runMariaDBGuest() {
 	}
 	_, err = db.ExecContext(ctx, "CREATE TABLE "+name+" (n int)")
 	_, failed := db.ExecContext(ctx, "CREATE DATABASE "+name)
-	if err := errors.Join(err, failed); err != nil {
+	_, noUser := db.ExecContext(ctx, "CREATE USER "+namespaces.OfThisProcess()+"u ACCOUNT LOCK")
+	if err := errors.Join(err, failed, noUser); err != nil {
 		panic(err)
 	}
 	fmt.Println(name)
 	select {}
 }
 
-// namesOnMariaDB lists the kit's databases and tables.
+// namesOnMariaDB lists the kit's databases, tables and users.
 func namesOnMariaDB(ctx context.Context, db *sql.DB) (string, error) {
 	return mariaDBValue(ctx, db, `SELECT COALESCE(GROUP_CONCAT(name ORDER BY name SEPARATOR ' '), '') FROM (
 		SELECT schema_name AS name FROM information_schema.schemata UNION ALL SELECT table_name FROM information_schema.tables
-		) AS all_names WHERE name LIKE 'effectonce\_%'`)
+		UNION ALL SELECT user FROM mysql.global_priv) AS all_names WHERE name LIKE 'effectonce\_%'`)
 }
 
 func TestNextRunRemovesWhatKilledRunLeftOnMariaDB(t *testing.T) {

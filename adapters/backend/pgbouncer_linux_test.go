@@ -78,7 +78,7 @@ func TestPostgresStoreWorksBehindPgbouncer(t *testing.T) {
 		}
 		for name, h := range map[string]scenarios.Harness{"store": store, "inbox": inbox} {
 			t.Run(mode+"/"+name, func(t *testing.T) {
-				scenarios.Test(t, h, scenarios.Seed(1), scenarios.Plans(10), scenarios.Only(scenarios.Stepped))
+				scenarios.Test(t, h, scenarios.Seed(1), scenarios.Plans(100), scenarios.Only(scenarios.Stepped))
 			})
 		}
 	}

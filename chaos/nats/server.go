@@ -29,6 +29,7 @@ type Server struct {
 	server  *server.Server
 	client  *natsgo.Conn
 	folder  string // of the streams
+	remove  func() // removes the folder
 	stop    func() // ends running
 	running sync.WaitGroup
 
@@ -49,6 +50,7 @@ func Start() (_ *Server, err error) {
 	if s.folder, err = os.MkdirTemp("", "effectonce-nats-*"); err != nil {
 		return nil, fmt.Errorf("nats: start: %w", err)
 	}
+	s.remove = removeAtExit(s.folder)
 	defer func() {
 		if err != nil {
 			err = errors.Join(fmt.Errorf("nats: start: %w", err), s.Close())
@@ -98,6 +100,7 @@ func (s *Server) Close() error {
 		s.server.Shutdown()
 		s.server.WaitForShutdown()
 	}
+	s.remove()
 	return errors.Join(err, os.RemoveAll(s.folder))
 }
 

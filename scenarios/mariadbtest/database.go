@@ -17,7 +17,7 @@ import (
 type databases struct {
 	config *mysql.Config
 	admin  *sql.DB // has the rights of the server's DSN
-	schema string
+	schema schema
 
 	mu     sync.Mutex
 	byName map[string]*database
@@ -26,7 +26,7 @@ type databases struct {
 // database is the kit's own access to one namespace.
 type database struct {
 	*sql.DB
-	login  *mysql.Config
+	login  login
 	tables atomic.Pointer[[]table] // as of the last save
 }
 
@@ -40,7 +40,7 @@ func effectStatement(namespace, messageID, effectID string) string {
 	return fmt.Sprintf("INSERT INTO %s.effectonce_effects (message_id, effect_id) VALUES ('%s', '%s')", namespace, messageID, effectID)
 }
 
-func newDatabases(dsn, schema string) (*databases, error) {
+func newDatabases(dsn string, schema schema) (*databases, error) {
 	config, err := mysql.ParseDSN(dsn)
 	if err != nil {
 		return nil, errors.New("mariadbtest: the server's DSN cannot be read (it is not shown, because it may contain a password)")
@@ -71,10 +71,9 @@ func (d *databases) create(ctx context.Context, name string) error {
 	if _, err := d.admin.ExecContext(ctx, "CREATE DATABASE "+quote(name)); err != nil {
 		return fmt.Errorf("mariadbtest: create a database for this test: %w", err)
 	}
-	login := d.config.Clone()
-	login.DBName = name
-	if err := d.applySchema(ctx, login); err != nil {
-		return fmt.Errorf("mariadbtest: apply the schema of the test: %w", err)
+	login, err := d.newLogin(ctx, name)
+	if err != nil {
+		return fmt.Errorf("mariadbtest: create a user for this test: %w", err)
 	}
 	own := login.Clone()
 	own.Params = map[string]string{
@@ -88,18 +87,11 @@ func (d *databases) create(ctx context.Context, name string) error {
 	d.mu.Lock()
 	d.byName[name] = &database{DB: db, login: login}
 	d.mu.Unlock()
+	if err := d.schema(ctx, login); err != nil {
+		return fmt.Errorf("mariadbtest: apply the schema of the test: %w", err)
+	}
 	_, err = db.ExecContext(ctx, effectTable)
 	return failed("create the table of effects", err)
-}
-
-func (d *databases) applySchema(ctx context.Context, login *mysql.Config) error {
-	db, err := openForScripts(login)
-	if err != nil {
-		return err
-	}
-	defer db.Close()
-	_, err = db.ExecContext(ctx, d.schema)
-	return err
 }
 
 func (d *databases) open(name string) (*database, error) {
@@ -125,17 +117,18 @@ func (d *databases) disconnect() {
 	}
 }
 
-func (d *databases) drop(ctx context.Context, name string) error {
+func (d *databases) drop(ctx context.Context, name string) (err error) {
 	d.mu.Lock()
 	db := d.byName[name]
 	delete(d.byName, name)
 	d.mu.Unlock()
 	if db != nil {
 		_ = db.Close() // a broken connection is closed, too
+		err = d.dropUser(ctx, db.login)
 	}
 	defer d.disconnect()
-	_, err := d.admin.ExecContext(ctx, "DROP DATABASE IF EXISTS "+quote(name))
-	return err
+	_, dropping := d.admin.ExecContext(ctx, "DROP DATABASE IF EXISTS "+quote(name))
+	return errors.Join(err, dropping)
 }
 
 func (d *databases) effects(ctx context.Context, name string) ([]model.Applied, error) {

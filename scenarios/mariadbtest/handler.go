@@ -14,6 +14,8 @@ package mariadbtest
 import (
 	"context"
 	"database/sql"
+	"io/fs"
+	"sync"
 	"testing"
 
 	"github.com/go-sql-driver/mysql"
@@ -21,6 +23,7 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/adapters/backend/mariadbserver"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
 )
 
 // server is the pool for all tests of the process. Its servers end with the process, even if that is killed.
@@ -29,7 +32,7 @@ var server = mariadbserver.Pool()
 // Handler returns a harness for [scenarios.Test]. Its server is the one that EFFECTONCE_MARIADB_DSN names, or a private
 // process. Without either, the test is skipped and says what to install.
 //
-// schema is the SQL that creates the handler's tables. It is applied once, to a new database.
+// schema is the SQL that creates the handler's tables. It is applied once, to a new database, like a file of [FromFiles].
 //
 // open makes the handler of one worker. It receives an open *sql.DB, or a connection string for go-sql-driver, with which
 // gorm opens its database. It is called several times, because each worker has connections of its own.
@@ -40,6 +43,44 @@ func Handler[DB *sql.DB | string](t testing.TB, schema string, open func(DB) sce
 
 // Database returns the database that [Handler] uses.
 func Database[DB *sql.DB | string](t testing.TB, schema string) scenarios.Database[DB] {
+	t.Helper()
+	return newDatabase[DB](t, schemaOf(sqlscript.File{Name: "schema", Text: schema}))
+}
+
+// FromFiles is [Database] with a folder of migrations:
+//
+//	mariadbtest.FromFiles[*sql.DB](t, os.DirFS("../migrations")).Handler(open)
+//
+// It applies the *.sql files in the order of their numbers, without down files and Down sections. If the folder has none, it looks
+// below, so an embed.FS works as it is.
+//
+// Dumps and DELIMITER work. The database that a file creates or uses is the test's. Statements about users and rights are left out,
+// because the schema and the handler run as a user whose rights end at that database. If the server's DSN may not create that user,
+// a file that names a database is refused.
+func FromFiles[DB *sql.DB | string](t testing.TB, folder fs.FS) scenarios.Database[DB] {
+	t.Helper()
+	files, err := sqlscript.Read(folder)
+	if err != nil {
+		t.Fatal("mariadbtest: read the migrations:", err)
+	}
+	return newDatabase[DB](t, schemaOf(files...))
+}
+
+// Migrated is [Database] with the team's own migration tool. The kit calls migrate for each new, empty database.
+// The DSN is one for go-sql-driver, with multiStatements=true. Its rights end at that database if the server's DSN may create users.
+func Migrated[DB *sql.DB | string](t testing.TB, migrate func(ctx context.Context, dsn string) error) scenarios.Database[DB] {
+	t.Helper()
+	var one sync.Mutex // migration tools have global state
+	return newDatabase[DB](t, func(ctx context.Context, l login) error {
+		one.Lock()
+		defer one.Unlock()
+		config := l.Clone()
+		config.MultiStatements = true
+		return migrate(ctx, config.FormatDSN())
+	})
+}
+
+func newDatabase[DB *sql.DB | string](t testing.TB, schema schema) scenarios.Database[DB] {
 	t.Helper()
 	s := server.Take(t)
 	d, err := newDatabases(s.DSN(), schema)

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/url"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -18,7 +19,9 @@ import (
 
 // databases creates a database for each namespace, so that the team's schema can name its own schemas and extensions.
 type databases struct {
-	dsn, schema string
+	dsn     string
+	schema  schema
+	private bool // only this process uses the server
 
 	mu     sync.Mutex
 	byName map[string]*database
@@ -48,10 +51,15 @@ func effectStatement(_, messageID, effectID string) string {
 }
 
 func (d *databases) create(ctx context.Context, name string) error {
-	if err := d.exec(ctx, "", "CREATE DATABASE "+name); err != nil {
+	home, err := d.connectHome(ctx)
+	if err != nil {
+		return err
+	}
+	defer home.Close(ctx)
+	if _, err := home.Exec(ctx, "CREATE DATABASE "+name); err != nil {
 		return fmt.Errorf("pgtest: create a database for this test: %w", err)
 	}
-	if err := d.exec(ctx, name, d.schema); err != nil {
+	if err := d.applySchema(ctx, home, name); err != nil {
 		return fmt.Errorf("pgtest: apply the schema of the test: %w", err)
 	}
 	db, err := d.open(ctx, name)
@@ -72,7 +80,15 @@ func (d *databases) drop(ctx context.Context, name string) error {
 		delete(d.byName, name)
 	}
 	d.mu.Unlock()
-	return d.exec(ctx, "", "DROP DATABASE IF EXISTS "+name+" WITH (FORCE)")
+	home, err := d.connectHome(ctx)
+	if err != nil {
+		return err
+	}
+	defer home.Close(ctx)
+	if _, err = home.Exec(ctx, "DROP DATABASE IF EXISTS "+name+" WITH (FORCE)"); err == nil {
+		_, err = home.Exec(ctx, dropRoles)
+	}
+	return failed("drop the test's database", err)
 }
 
 func (d *databases) effects(ctx context.Context, name string) (all []model.Applied, err error) {
@@ -132,27 +148,23 @@ func newPool(ctx context.Context, config *pgx.ConnConfig) (*pgxpool.Pool, error)
 	return pool, nil
 }
 
-// exec runs statements in a database. An empty name is the database of the connection string.
-func (d *databases) exec(ctx context.Context, name, statements string) error {
-	config, err := d.configOf(name, "")
+// connectHome connects to the database of the connection string.
+func (d *databases) connectHome(ctx context.Context) (*pgx.Conn, error) {
+	config, err := d.configOf("", "")
 	if err != nil {
-		return err
+		return nil, err
 	}
 	conn, err := pgx.ConnectConfig(ctx, config)
-	if err != nil {
-		return err
-	}
-	defer conn.Close(ctx)
-	_, err = conn.PgConn().Exec(ctx, statements).ReadAll()
-	return err
+	return conn, failed("connect", err)
 }
 
 // configOf is the server's configuration for one database, dialled at addr if that is not empty.
 func (d *databases) configOf(name, addr string) (*pgx.ConnConfig, error) {
-	config, err := pgx.ParseConfig(d.dsn)
+	pool, err := pgxpool.ParseConfig(d.dsn) // pgx alone would send pool_max_conns to the server
 	if err != nil {
 		return nil, fmt.Errorf("pgtest: %w", err)
 	}
+	config := pool.ConnConfig
 	if name != "" {
 		config.Database = name
 	}
@@ -171,9 +183,13 @@ func (d *databases) configOf(name, addr string) (*pgx.ConnConfig, error) {
 
 // dsnOf is a configuration as a URL that every driver reads.
 func dsnOf(c *pgx.ConnConfig) string {
+	query := url.Values{"sslmode": {"disable"}}
+	for name, value := range c.RuntimeParams {
+		query.Set(name, value)
+	}
 	u := url.URL{
 		Scheme: "postgres", User: url.UserPassword(c.User, c.Password), Host: net.JoinHostPort(c.Host, strconv.Itoa(int(c.Port))),
-		Path: "/" + c.Database, RawQuery: "sslmode=disable",
+		Path: "/" + c.Database, RawQuery: strings.ReplaceAll(query.Encode(), "+", "%20"), // libpq reads + as itself
 	}
 	return u.String()
 }

@@ -14,6 +14,7 @@ package pgtest
 import (
 	"context"
 	"database/sql"
+	"io/fs"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -23,6 +24,7 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/adapters/backend/pgserver"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
 )
 
 // server is the pool for all tests of the process. Its servers end with the process, even if that is killed.
@@ -31,7 +33,7 @@ var server = pgserver.Pool()
 // Handler returns a harness for [scenarios.Test]. Its server is the one that EFFECTONCE_POSTGRES_DSN names, or a private
 // process. Without either, the test is skipped and says what to install.
 //
-// schema is the SQL that creates the handler's tables. It is applied once, to a new database.
+// schema is the SQL that creates the handler's tables. It is applied once, to a new database, like a file of [FromFiles].
 //
 // open makes the handler of one worker. It receives an open *sql.DB or *pgxpool.Pool, or, for every other driver, a
 // connection string. It is called several times, because each worker has connections of its own.
@@ -43,8 +45,38 @@ func Handler[DB *sql.DB | *pgxpool.Pool | string](t testing.TB, schema string, o
 // Database returns the database that [Handler] uses.
 func Database[DB *sql.DB | *pgxpool.Pool | string](t testing.TB, schema string) scenarios.Database[DB] {
 	t.Helper()
+	return newDatabase[DB](t, schemaOf(sqlscript.File{Name: "schema", Text: schema}))
+}
+
+// FromFiles is [Database] with a folder of migrations:
+//
+//	pgtest.FromFiles[*sql.DB](t, os.DirFS("../migrations")).Handler(open)
+//
+// It applies the *.sql files in the order of their numbers, without down files and Down sections. If the folder has none, it looks
+// below, so an embed.FS works as it is.
+//
+// Dumps of pg_dump work. The database that a file creates, connects to or alters is the test's. A role that a file needs is created, and
+// dropped after the last test that uses it.
+func FromFiles[DB *sql.DB | *pgxpool.Pool | string](t testing.TB, folder fs.FS) scenarios.Database[DB] {
+	t.Helper()
+	files, err := sqlscript.Read(folder)
+	if err != nil {
+		t.Fatal("pgtest: read the migrations:", err)
+	}
+	return newDatabase[DB](t, schemaOf(files...))
+}
+
+// Migrated is [Database] with the team's own migration tool. The kit calls migrate for each new, empty database.
+// The DSN is a URL.
+func Migrated[DB *sql.DB | *pgxpool.Pool | string](t testing.TB, migrate func(ctx context.Context, dsn string) error) scenarios.Database[DB] {
+	t.Helper()
+	return newDatabase[DB](t, func(ctx context.Context, config *pgx.ConnConfig, _ *roles) error { return migrate(ctx, dsnOf(config)) })
+}
+
+func newDatabase[DB *sql.DB | *pgxpool.Pool | string](t testing.TB, schema schema) scenarios.Database[DB] {
+	t.Helper()
 	s := server.Take(t)
-	d := &databases{dsn: s.DSN(), schema: schema, byName: map[string]*database{}}
+	d := &databases{dsn: s.DSN(), schema: schema, private: s.Kill != nil, byName: map[string]*database{}}
 	return scenarios.Database[DB]{
 		Upstreams: []string{s.Addr}, Prepare: s.Prepare(d.create), Drop: s.Drop(d.drop), Effects: d.effects, EffectStatement: effectStatement,
 		Data: []adapters.Data{{Blockers: d.blockers, Age: d.age, Save: d.save}}, Server: s.Faults(d.disconnect),

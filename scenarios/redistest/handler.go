@@ -13,6 +13,8 @@ package redistest
 
 import (
 	"context"
+	"net/url"
+	"strconv"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
@@ -29,8 +31,8 @@ var server = redisserver.Pool()
 // Handler returns a harness for [scenarios.Test]. Its server is the one that EFFECTONCE_REDIS_URL names, or a private
 // process. Without either, the test is skipped and says what to install.
 //
-// open makes the handler of one worker, with a client of its own. The handler's keys need no prefix, because each message id
-// is a new UUID.
+// open makes the handler of one worker, with a client of its own. The client has selected an empty logical database, which the
+// kit empties again at the end. If an existing server has none to spare, the client uses the URL's, and its keys stay there.
 func Handler(t testing.TB, open func(*redis.Client) scenarios.Handler) scenarios.Harness {
 	t.Helper()
 	return Database(t).Handler(open)
@@ -39,6 +41,34 @@ func Handler(t testing.TB, open func(*redis.Client) scenarios.Handler) scenarios
 // Database returns the database that [Handler] uses.
 func Database(t testing.TB) scenarios.Database[*redis.Client] {
 	t.Helper()
+	return newDatabase(t, func(alive context.Context, o *redis.Options) (*redis.Client, error) {
+		client := redis.NewClient(o)
+		context.AfterFunc(alive, func() { _ = client.Close() })
+		return client, nil
+	})
+}
+
+// URL is [Database] for code that opens its own client, with any driver. Each worker gets redis://:password@host:port/database.
+func URL(t testing.TB) scenarios.Database[string] {
+	t.Helper()
+	return newDatabase(t, func(_ context.Context, o *redis.Options) (string, error) {
+		u := url.URL{Scheme: "redis", Host: o.Addr, Path: "/" + strconv.Itoa(o.DB)}
+		if o.Username != "" || o.Password != "" {
+			u.User = url.UserPassword(o.Username, o.Password)
+		}
+		return u.String(), nil
+	})
+}
+
+// Addr is [URL] for code that takes only host:port. The address leads to the test's database, whichever one the client selects.
+// It asks for no password, so other users of this machine can reach the server's data while the worker lives.
+func Addr(t testing.TB) scenarios.Database[string] {
+	t.Helper()
+	return newDatabase(t, listenBare)
+}
+
+func newDatabase[DB any](t testing.TB, connect func(alive context.Context, o *redis.Options) (DB, error)) scenarios.Database[DB] {
+	t.Helper()
 	s := server.Take(t)
 	d := &databases{url: s.DSN(), times: ageing.NewText(), byName: map[string]*redisserver.Borrowed{}}
 	t.Cleanup(func() {
@@ -46,17 +76,15 @@ func Database(t testing.TB) scenarios.Database[*redis.Client] {
 			t.Log("redistest: the handler's keys stay on the server, because the test got no logical database of its own:", d.refused)
 		}
 	})
-	return scenarios.Database[*redis.Client]{
+	return scenarios.Database[DB]{
 		Upstreams: []string{s.Addr}, Prepare: s.Prepare(d.create), Drop: s.Drop(d.drop),
 		Data: []adapters.Data{{Age: d.age, Save: d.save}}, Server: s.Faults(func() {}), // go-redis notices a closed connection
-		Connect: func(alive context.Context, namespace string, addrs []string) (*redis.Client, error) {
+		Connect: func(alive context.Context, namespace string, addrs []string) (db DB, err error) {
 			o, err := d.optionsOf(namespace, addrs[0])
 			if err != nil {
-				return nil, err
+				return db, err
 			}
-			client := redis.NewClient(o)
-			context.AfterFunc(alive, func() { _ = client.Close() })
-			return client, nil
+			return connect(alive, o)
 		},
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/adapters/backend/internal/server"
+	"github.com/effectonce/effectonce/adapters/internal/connstring"
 )
 
 // mysqlDriver is the name under which go-sql-driver registers itself. This package does not import the driver, so that only
@@ -23,11 +24,19 @@ type mariaDBConfig struct{ user, password, addr, database string }
 // database, and the last @ before it ends the password. If the program has the driver, that has to accept the DSN, too. The
 // text of the driver's own error is dropped, because it may quote the password.
 func parseDSN(driver, dsn string) (mariaDBConfig, error) {
-	unreadable := fmt.Errorf("go-sql-driver cannot read %s (its value is hidden: it may hold a password); "+
-		"write user:password@tcp(host:port)/database", server.EnvMariaDBDSN)
+	unreadable := func(cause string) error {
+		return fmt.Errorf("go-sql-driver cannot read %s (its value is hidden: it may hold a password): %s; "+
+			"write user:password@tcp(host:port)/database", server.EnvMariaDBDSN, cause)
+	}
+	if scheme, _, isURL := strings.Cut(dsn, "://"); isURL && slices.Contains([]string{"mysql", "mariadb"}, strings.TrimPrefix(scheme, "jdbc:")) {
+		return mariaDBConfig{}, unreadable("it is a URL")
+	}
+	if connstring.IsAddress(dsn) {
+		return mariaDBConfig{}, unreadable("it is only host:port")
+	}
 	slash := strings.LastIndexByte(dsn, '/')
 	if slash < 0 {
-		return mariaDBConfig{}, unreadable
+		return mariaDBConfig{}, unreadable("the slash before the database is missing")
 	}
 	host := dsn[:slash]
 	var c mariaDBConfig
@@ -41,13 +50,13 @@ func parseDSN(driver, dsn string) (mariaDBConfig, error) {
 	case network == "unix":
 		return mariaDBConfig{}, fmt.Errorf("%s names a Unix socket; the fault proxy needs a TCP address", server.EnvMariaDBDSN)
 	case network != "" && network != "tcp":
-		return mariaDBConfig{}, unreadable
+		return mariaDBConfig{}, unreadable("the address is not inside tcp( )")
 	}
 	c.addr = withPort(addr)
 	if slices.Contains(sql.Drivers(), driver) {
 		db, err := sql.Open(driver, dsn)
 		if err != nil {
-			return mariaDBConfig{}, unreadable
+			return mariaDBConfig{}, unreadable(connstring.Cause(dsn, err))
 		}
 		_ = db.Close() // it has no connection yet
 	}

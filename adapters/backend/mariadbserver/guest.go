@@ -123,6 +123,9 @@ func removeKilledMariaDBRuns(ctx context.Context, db *sql.DB) (removed int, err 
 	if killed, err = killedMariaDBRuns(ctx, db, all); err != nil {
 		return 0, err
 	}
+	if err := dropUsers(ctx, db, killed); err != nil {
+		return 0, err
+	}
 	// The markers come last: if this run is killed, too, the next one finds the rest by them.
 	for _, markers := range []bool{false, true} {
 		for _, o := range all {
@@ -138,6 +141,22 @@ func removeKilledMariaDBRuns(ctx context.Context, db *sql.DB) (removed int, err 
 		}
 	}
 	return removed, nil
+}
+
+// dropUsers removes the users of these owners: each test of a message handler has its own.
+func dropUsers(ctx context.Context, db *sql.DB, owners map[string]bool) error {
+	for owner := range owners {
+		var accounts sql.NullString
+		const list = "SELECT group_concat(DISTINCT grantee) FROM information_schema.user_privileges WHERE locate(?, grantee) = 2"
+		err := db.QueryRowContext(ctx, list, owner).Scan(&accounts)
+		if accounts.Valid {
+			_, err = db.ExecContext(ctx, "DROP USER IF EXISTS "+accounts.String)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func listMariaDBObjects(ctx context.Context, db *sql.DB) (all []mariaDBObject, err error) {

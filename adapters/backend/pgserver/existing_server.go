@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/effectonce/effectonce/adapters/backend/internal/server"
 	"github.com/effectonce/effectonce/adapters/internal/connstring"
@@ -15,10 +16,13 @@ import (
 // parseDSN parses a connection string. It drops the text of pgx's own error, because that quotes the string and
 // masks the password only if pgx finds where it begins.
 func parseDSN(dsn string) (*pgx.ConnConfig, error) {
-	cfg, err := pgx.ParseConfig(dsn)
+	pool, err := pgxpool.ParseConfig(dsn) // pgx alone would send pool_max_conns to the server
 	if err != nil {
-		return nil, fmt.Errorf("pgx cannot read %s (its value is hidden: it may hold a password)", server.EnvPostgresDSN)
+		return nil, fmt.Errorf("pgx cannot read %s (its value is hidden: it may hold a password): %s; "+
+			"write postgres://user:password@host:port/database", server.EnvPostgresDSN, connstring.Cause(dsn, err))
 	}
+	cfg := pool.ConnConfig
+	cfg.DefaultQueryExecMode = pgx.QueryExecModeExec // works behind a pooler, too
 	if err := connstring.CheckPostgres(dsn, cfg.RuntimeParams); err != nil {
 		return nil, fmt.Errorf("%s: %w", server.EnvPostgresDSN, err)
 	}

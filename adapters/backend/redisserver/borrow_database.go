@@ -13,7 +13,7 @@ import (
 )
 
 // A handler chooses its own keys, so only a logical database can tell them from other keys. A namespace borrows one that is empty
-// and that no client has selected, and marks it with a key. The key's value is the time of the run's last sign of life.
+// and that no client has selected, and marks it with a key. That holds the time of the run's last sign of life, and its keys then.
 const (
 	borrowedPrefix = "effectonce:borrowed:"
 
@@ -24,13 +24,13 @@ while last < 255 and not redis.pcall('SELECT', last + 1).err do last = last + 1 
 for db = last, 1, -1 do
 	redis.call('SELECT', db)
 	if redis.call('DBSIZE') == 0 and not string.find(ARGV[2], ' db=' .. db .. ' ', 1, true) then
-		redis.call('SET', ARGV[1], redis.call('TIME')[1])
+		redis.call('SET', ARGV[1], cmsgpack.pack(redis.call('TIME')[1], {}))
 		return db
 	end
 end
 return redis.error_reply('ERR no other logical database is empty and unused')`
 
-	renewScript = `redis.call('SET', KEYS[1], redis.call('TIME')[1], 'XX') return 0`
+	renewScript = `redis.call('SET', KEYS[1], cmsgpack.pack(redis.call('TIME')[1], redis.call('KEYS', '*')), 'XX') return 0`
 )
 
 // Borrowed is a logical database in which all keys belong to one namespace.
@@ -102,16 +102,20 @@ return 0`
 }
 
 // returnDatabases cleans the databases that a killed process has borrowed. A key that was used after the process's end stays,
-// because another program may have moved in since.
+// because another program may have moved in since. Equal small numbers share one idle time, so there the mark's list decides.
 func returnDatabases(ctx context.Context, home *redis.Client, owner string) (removed int, err error) {
 	const clean = `
-local seen, removed = redis.call('GET', KEYS[1]), 0
-if not seen then return 0 end
+local mark, known, removed = redis.call('GET', KEYS[1]), {}, 0
+if not mark then return 0 end
+local seen, keys = cmsgpack.unpack(mark)
+for _, key in ipairs(keys) do known[key] = true end
 local silent = redis.call('TIME')[1] - seen - ARGV[1]
 redis.call('DEL', KEYS[1])
 for _, key in ipairs(redis.call('KEYS', '*')) do
 	local idle = redis.pcall('OBJECT', 'IDLETIME', key)
-	if type(idle) == 'number' and idle >= silent then removed = removed + redis.call('DEL', key) end
+	local left = known[key]
+	if type(idle) == 'number' and redis.call('OBJECT', 'REFCOUNT', key) == 1 then left = idle >= silent end
+	if left then removed = removed + redis.call('DEL', key) end
 end
 return removed`
 	for line := range strings.Lines(home.Info(ctx, "keyspace").Val()) {

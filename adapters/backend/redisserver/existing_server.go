@@ -16,7 +16,8 @@ func parseURL(rawURL string) (*redis.Options, error) {
 	}
 	opts, err := redis.ParseURL(rawURL)
 	if err != nil {
-		return nil, fmt.Errorf("go-redis cannot read %s (its value is hidden: it may hold a password)", server.EnvRedisURL)
+		return nil, fmt.Errorf("go-redis cannot read %s (its value is hidden: it may hold a password): %s; "+
+			"write redis://:password@host:port/0", server.EnvRedisURL, connstring.Cause(rawURL, err))
 	}
 	if opts.Network == "unix" {
 		return nil, fmt.Errorf("%s names a Unix socket; the fault proxy needs a TCP address", server.EnvRedisURL)
@@ -25,6 +26,9 @@ func parseURL(rawURL string) (*redis.Options, error) {
 }
 
 func connect(ctx context.Context, rawURL string) (*server.Server, error) {
+	if connstring.IsAddress(rawURL) {
+		rawURL = "redis://" + rawURL
+	}
 	opts, err := parseURL(rawURL)
 	if err != nil {
 		return nil, fmt.Errorf("backend: %w", err)

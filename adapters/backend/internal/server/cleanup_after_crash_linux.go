@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"runtime"
 	"syscall"
 	"time"
 )
@@ -156,6 +157,7 @@ func startCleanupProcess(dir string, cred *syscall.Credential) (*cleanupProcess,
 		defer close(w.done)
 		_ = end.Wait() // the exit status is ignored: Close checks the processes and the folder itself
 		_ = remove.Wait()
+		runtime.KeepAlive(held) // the garbage collector would close it, and so end a server whose caller kept only the DSN
 	}()
 	return w, nil
 }

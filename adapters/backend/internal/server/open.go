@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
+
+	"github.com/effectonce/effectonce/adapters/internal/connstring"
 )
 
 // Opener opens the servers of one name. Each server has a package with its Opener, because that needs the server's driver.
@@ -33,7 +35,12 @@ func (by Opener) Open(ctx context.Context, o Options) (*Server, error) {
 		if err := o.refuseSettings(by.Name, variable); err != nil {
 			return nil, err
 		}
-		return by.Connect(ctx, address)
+		connect := func(ctx context.Context) (*Server, error) { return by.Connect(ctx, connstring.Trim(address)) }
+		s, err := connect(ctx)
+		if err == nil {
+			s.connectAgain = connect
+		}
+		return s, err
 	case o.Force == KindDSN:
 		return nil, Missing(o, by.Name, fmt.Sprintf("%s=dsn, but %s is not set", EnvBackend, variable))
 	}

@@ -73,7 +73,11 @@ func (p *Pool) choose(t Test) *member {
 // canGrow allows at least as many servers as go test runs parallel tests by default.
 func (p *Pool) canGrow() bool {
 	first, err := p.members[0].shared.Get()
-	return err == nil && first.Kill != nil && len(p.members) < max(4, runtime.GOMAXPROCS(0))
+	if err != nil {
+		return false
+	}
+	defer p.members[0].shared.release()
+	return first.Kill != nil && len(p.members) < max(4, runtime.GOMAXPROCS(0))
 }
 
 // Taken is a server of a [Pool].

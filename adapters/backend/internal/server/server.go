@@ -40,6 +40,8 @@ type Server struct {
 	close   func() error
 	once    sync.Once
 	closed  error
+
+	connectAgain func(context.Context) (*Server, error) // nil unless KindDSN
 }
 
 // New returns a Server without a process of its own. The caller sets the exported fields. Server.Close calls end, which may be

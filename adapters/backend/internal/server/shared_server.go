@@ -38,6 +38,10 @@ type Shared struct {
 	closed  bool
 	server  *Server
 	err     error
+
+	// On an existing server the run is a guest only while it has users, so that it leaves no marker even without Close.
+	users int     // a caller of Get stays one for ever
+	visit *Server // what to close; nil between two visits
 }
 
 // Share returns a Shared that starts its server with open and the environment's Options. open is [Postgres], [Redis],
@@ -55,8 +59,27 @@ func (s *Shared) Get() (*Server, error) {
 	if !s.started {
 		s.started = true
 		s.server, s.err = s.start()
+		s.visit = s.server
 	}
+	if s.err == nil && s.visit == nil && s.server != nil {
+		visit, err := s.server.connectAgain(context.Background())
+		if err != nil {
+			return nil, err
+		}
+		s.visit = visit
+	}
+	s.users++
 	return s.server, s.err
+}
+
+// release undoes one Get.
+func (s *Shared) release() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.users--; s.users == 0 && s.visit != nil && s.server.connectAgain != nil {
+		_ = s.visit.Close() // after an error the next run removes the marker
+		s.visit = nil
+	}
 }
 
 func (s *Shared) start() (*Server, error) {
@@ -88,6 +111,9 @@ func (s *Shared) Need(t TB) *Server {
 	case err != nil:
 		t.Fatal(err)
 	}
+	if test, ok := t.(Test); ok && err == nil && server.connectAgain != nil {
+		test.Cleanup(s.release)
+	}
 	t.Log(server)
 	return server
 }
@@ -97,8 +123,8 @@ func (s *Shared) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closed = true
-	if s.server == nil {
+	if s.visit == nil {
 		return nil
 	}
-	return s.server.Close()
+	return s.visit.Close()
 }

@@ -1,0 +1,6 @@
+//go:build !unix
+
+package nats
+
+// removeAtExit needs a Unix shell. Here only Close removes the folder.
+func removeAtExit(string) (now func()) { return func() {} }

@@ -1,0 +1,28 @@
+//go:build unix
+
+package nats
+
+import (
+	"os/exec"
+	"syscall"
+)
+
+// removeAtExit starts a shell that removes the folder when its input ends. The kernel ends that input with this process, even
+// after kill -9. The returned function ends it now. Without a shell, only Close removes the folder.
+func removeAtExit(folder string) (now func()) {
+	cmd := exec.Command("/bin/sh", "-c", `trap '' HUP INT TERM; read -r _; command -p rm -rf -- "$1"`, "effectonce-cleanup", folder)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // survives a signal to the process group
+	input, err := cmd.StdinPipe()
+	if err != nil || cmd.Start() != nil {
+		return func() {}
+	}
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		_ = cmd.Wait() // also keeps the garbage collector from closing the input
+	}()
+	return func() {
+		_ = input.Close()
+		<-done
+	}
+}

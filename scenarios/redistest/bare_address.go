@@ -1,0 +1,131 @@
+package redistest
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// listenBare returns an address for clients that know neither the password nor the logical database. It logs each connection in,
+// and passes it on to the worker's proxy.
+func listenBare(alive context.Context, o *redis.Options) (string, error) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return "", failed("listen", err)
+	}
+	context.AfterFunc(alive, func() { _ = l.Close() })
+	go func() {
+		for {
+			client, err := l.Accept()
+			if err != nil {
+				return
+			}
+			go relay(alive, client, o)
+		}
+	}()
+	return l.Addr().String(), nil
+}
+
+// relay reports every error by closing the connection.
+func relay(alive context.Context, client net.Conn, o *redis.Options) {
+	defer client.Close()
+	upstream, err := new(net.Dialer).DialContext(alive, "tcp", o.Addr)
+	if err != nil {
+		return
+	}
+	defer upstream.Close()
+	defer context.AfterFunc(alive, func() { _ = upstream.Close() })()
+	replies := bufio.NewReader(upstream)
+	for _, command := range loginOf(o) {
+		if _, err := upstream.Write(appendCommand(nil, command)); err != nil {
+			return
+		}
+		if reply, _ := replies.ReadString('\n'); reply != "+OK\r\n" {
+			return
+		}
+	}
+	go func() {
+		defer client.Close()
+		_, _ = io.Copy(client, replies)
+	}()
+	var batch []byte // a pipeline stays one write, because the proxy counts it as one request
+	for commands := bufio.NewReaderSize(client, 64<<10); ; {
+		command, ok := readCommand(commands)
+		if !ok {
+			return
+		}
+		if batch = appendCommand(batch, confine(command, o)); commands.Buffered() == 0 {
+			if _, err := upstream.Write(batch); err != nil {
+				return
+			}
+			batch = batch[:0]
+		}
+	}
+}
+
+func loginOf(o *redis.Options) (commands [][]string) {
+	if o.Username != "" {
+		commands = append(commands, []string{"AUTH", o.Username, o.Password})
+	} else if o.Password != "" {
+		commands = append(commands, []string{"AUTH", o.Password})
+	}
+	return append(commands, []string{"SELECT", strconv.Itoa(o.DB)})
+}
+
+// confine keeps a client in the test's database, whatever number and password its code has. It makes the server refuse
+// administration, because the address asks for no password.
+func confine(command []string, o *redis.Options) []string {
+	switch name := strings.ToUpper(command[0]); name {
+	case "SELECT", "AUTH":
+		return []string{"SELECT", strconv.Itoa(o.DB)}
+	case "HELLO":
+		if len(command) >= 5 && strings.EqualFold(command[2], "AUTH") {
+			return slices.Delete(command, 2, 5)
+		}
+	case "ACL", "CONFIG", "DEBUG", "FAILOVER", "FLUSHALL", "MIGRATE", "MODULE", "MONITOR", "PSYNC", "REPLICAOF", "RESET", "SHUTDOWN", "SLAVEOF", "SWAPDB", "SYNC":
+		return []string{name + " needs redistest.URL"}
+	}
+	return command
+}
+
+// readCommand reads an array of bulk strings.
+func readCommand(r *bufio.Reader) (command []string, ok bool) {
+	length := func(kind byte) int {
+		line, err := r.ReadSlice('\n')
+		if err != nil || line[0] != kind {
+			return -1
+		}
+		n, err := strconv.Atoi(strings.TrimSpace(string(line[1:])))
+		if err != nil {
+			return -1
+		}
+		return n
+	}
+	for range length('*') {
+		var word strings.Builder
+		n := length('$')
+		if _, err := io.CopyN(&word, r, int64(n)); err != nil || n < 0 {
+			return nil, false
+		}
+		if _, err := r.Discard(len("\r\n")); err != nil {
+			return nil, false
+		}
+		command = append(command, word.String())
+	}
+	return command, command != nil
+}
+
+func appendCommand(to []byte, command []string) []byte {
+	to = fmt.Appendf(to, "*%d\r\n", len(command))
+	for _, word := range command {
+		to = fmt.Appendf(to, "$%d\r\n%s\r\n", len(word), word)
+	}
+	return to
+}
