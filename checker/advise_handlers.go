@@ -25,7 +25,7 @@ func (m *message) adviseOnLoss(l *model.DeliveryLog, by *delivery) string {
 	all := m.inOrder()
 	fault, failed := by.failure()
 	switch {
-	case failed && strings.EqualFold(fault.Detail, "commit"):
+	case failed && strings.HasSuffix(strings.ToUpper(fault.Detail), "COMMIT"):
 		return "The COMMIT failed, and the handler returned nil. Return the error of Commit; a deferred Commit drops it."
 	case failed && fault.What == model.EffectPanics:
 		return "The handler recovered from the panic and returned nil. Turn the panic into an error."

@@ -7,19 +7,25 @@ import (
 	"github.com/effectonce/effectonce/model"
 )
 
+// ResultsWatched is in [Report.Facts] if the effects were read from the team's own data.
+const ResultsWatched = "effects are watched by queries"
+
 // OfHandler reports whether the test was that of a message handler or a consume loop, not of a store.
 func (r *Report) OfHandler() bool { return r.Scenario == "handler" || r.Scenario == "loop" }
 
 // Outcome says what a passed test of a handler or a consume loop has shown, without a dot at its end.
 func (r *Report) Outcome() string {
 	text := "each message had its effect exactly once"
+	if slices.Contains(r.Facts, ResultsWatched) {
+		text = "the watched results equalled those of clean single deliveries"
+	}
 	if r.Effects.None > 0 {
 		text += fmt.Sprintf(", apart from %d that the %s has put aside", r.Effects.None, r.Scenario)
 	}
 	if r.Counts.Unavoidable > 0 && slices.Contains(r.Facts, RepeatsAccepted) {
 		text += fmt.Sprintf(", apart from %d repeated effects, which the test accepts", r.Counts.Unavoidable)
 	} else if r.Counts.Unavoidable > 0 {
-		text += fmt.Sprintf(", apart from %d repeated effects that no handler could have prevented, because a worker crashed or stood still between the effect and its record", r.Counts.Unavoidable)
+		text += fmt.Sprintf(", apart from %d repeated effects that no handler could have prevented, because a worker was broken or stood still between the effect and its record, or the dedup window was over", r.Counts.Unavoidable)
 	}
 	return text
 }

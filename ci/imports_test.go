@@ -125,8 +125,8 @@ func importRules() []importRule {
 		{"scenarios/internal/store/experiment", append(engine("checker", "goexit", "runfolder", "plan", "target", "generate", "sandbox", "run", "config", "campaign"), errgroup)},
 		{"scenarios/internal/selfcheck", append(engine("adapters", "checker", "handlertest", "looptest", "plan", "target", "generate", "config", "campaign"), errgroup)},
 		{"scenarios/internal/delivery/scene", engine("plan")},
-		{"scenarios/internal/delivery/playscenes", engine("adapters", "adapters/namespaces", "chaos/proxy", "checker", "timeout", "plan", "keptplan", "scene", "config")},
-		{"scenarios/internal/delivery/handlertest", append(engine("adapters", "chaos/proxy", "checker", "goexit", "timeout", "plan", "scene", "playscenes", "config"), "golang.org/x/sync/semaphore")},
+		{"scenarios/internal/delivery/playscenes", engine("search", "shrink", "adapters", "adapters/namespaces", "chaos/proxy", "checker", "timeout", "plan", "keptplan", "scene", "config")},
+		{"scenarios/internal/delivery/handlertest", append(engine("instance", "search", "observe", "adapters", "chaos/proxy", "checker", "goexit", "timeout", "plan", "scene", "playscenes", "config"), "golang.org/x/sync/...", "pgregory.net/rapid")},
 		{"scenarios/internal/delivery/looptest", append(engine("adapters", "chaos/proxy", "checker", "envelope", "goexit", "timeout", "plan", "scene", "playscenes", "config"), "golang.org/x/sync/...")},
 		{"scenarios", engine("chaos/proxy", "checker/inputfile", "secrets", "adapters", "checker", "goexit", "plan", "target", "worker", "config", "campaign", "report", "experiment", "handlertest", "looptest", "selfcheck")},
 

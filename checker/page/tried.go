@@ -16,7 +16,7 @@ func kindsOfScenes() [][2]string {
 		{"Duplicates", `twice|at once$|same content|similar ids|came again|reset`},
 		{"Crashes and shutdowns", `crashed|shut down|asked to end`},
 		{"Pauses", `stood still|lease|session|slower|busy`},
-		{"Failures", `(effect|handler|message that) failed`},
+		{"Failures", `(effect|handler|message that)( \d+)? (failed|panicked)|provider`},
 		{"Broker", ``},
 	}
 }
@@ -26,6 +26,9 @@ func faultsOfRequests() [][2]string {
 	return [][2]string{
 		{"request lost", `^(?:the request )?(".+"|request \d+)(?: to the database)? was lost$`},
 		{"reply lost", `^the reply to (".+"|request \d+)(?: of the database)? was lost$`},
+		{"server error", `^the server failed (".+")$`},
+		{"conflict", `^a serialization failure hit (".+")$`},
+		{"outage", `^an outage began at (".+")$`},
 		{"request late", `the first one's request (".+") was late$`},
 		{"late, then a crash", `^the request (".+") was late, and the worker .+ crashed$`},
 	}
@@ -48,6 +51,7 @@ func tried(r *checker.Report) []section {
 	if requests.Rows == nil {
 		return all
 	}
+	requests.dropEmptyColumns()
 	return append(all, requests)
 }
 
@@ -73,4 +77,17 @@ func (s *section) addRequest(scene string) bool {
 		return true
 	}
 	return false
+}
+
+// dropEmptyColumns leaves out the faults that no request had.
+func (s *section) dropEmptyColumns() {
+	for column := len(s.Head) - 1; column > 0; column-- {
+		if slices.ContainsFunc(s.Rows, func(row []cell) bool { return row[column].Class == "good" }) {
+			continue
+		}
+		s.Head = slices.Delete(s.Head, column, column+1)
+		for i, row := range s.Rows {
+			s.Rows[i] = slices.Delete(row, column, column+1)
+		}
+	}
 }

@@ -4,23 +4,23 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
-	"time"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/chaos/proxy"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
 
 // consumer is one instance of the team's program: its handler, with connections of its own.
 type consumer struct {
+	*instance.Instance
 	handle adapters.Handler
-	proxy  *proxy.Proxy // nil: the handler has no server
-	worn   bool         // something of it was broken
-	alive  context.Context
-	end    func() // ends alive. The handler's connections close with it.
-	gone   atomic.Bool
+	pool   *proxy.SessionPool        // nil: its server sessions are new
+	serves atomic.Pointer[execution] // nil: it has no plan yet
+	worn   atomic.Bool               // something of it was broken, so no other plan gets it
 }
 
 // OpenError is what scenarios.Must panics with, in a function that opens a handler and returns no error.
@@ -35,26 +35,21 @@ func Must[T any](v T, err error) T {
 }
 
 // take returns an idle consumer, or starts one.
-func (s *suite) take(ctx context.Context) (*consumer, error) {
+func (s *suite) take(ctx context.Context, pool *proxy.SessionPool) (*consumer, error) {
 	s.mu.Lock()
-	if last := len(s.idle) - 1; last >= 0 {
-		c := s.idle[last]
-		s.idle = s.idle[:last]
-		s.mu.Unlock()
+	if at := slices.IndexFunc(s.idle, func(c *consumer) bool { return c.pool == pool }); at >= 0 {
+		defer s.mu.Unlock()
+		c := s.idle[at]
+		s.idle = slices.Delete(s.idle, at, at+1)
 		return c, nil
 	}
 	s.opened++
 	number := s.opened
 	s.mu.Unlock()
-	c, err := s.open(ctx, number)
-	if err != nil {
-		return nil, err
-	}
-	return c, s.warmUp(ctx, c)
+	return s.open(ctx, number, pool)
 }
 
-// put keeps a consumer for the next plan, because a new connection costs more than most plans. It must be idle, and nothing
-// of it may have been broken: a server can be busy with a broken connection for a while.
+// put keeps a consumer for the next plan, because a new connection costs more than most plans.
 func (s *suite) put(c *consumer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -69,20 +64,19 @@ func (s *suite) closeIdle(ctx context.Context) error {
 	s.mu.Unlock()
 	var errs []error
 	for _, c := range idle {
-		errs = append(errs, c.close(ctx))
+		errs = append(errs, c.Close(ctx))
 	}
 	return errors.Join(errs...)
 }
 
-// open starts a consumer. Each has a proxy of its own in front of its servers.
-func (s *suite) open(ctx context.Context, number int) (*consumer, error) {
-	c, env := &consumer{}, adapters.Env{Namespace: s.namespace, Worker: number, Now: time.Now}
-	c.alive, c.end = context.WithCancel(context.WithoutCancel(ctx))
-	env.Alive = c.alive
-	var err error
-	if c.proxy, err = playscenes.OpenProxy(s.Harness, &env); err != nil {
-		return nil, errors.Join(fmt.Errorf("scenarios: %s: %w", s.Harness.Name, err), c.close(ctx))
+// open starts a consumer.
+func (s *suite) open(ctx context.Context, number int, pool *proxy.SessionPool) (*consumer, error) {
+	i, err := instance.Start(ctx, s.Harness, s.namespace, number, pool)
+	if err != nil {
+		return nil, fmt.Errorf("scenarios: %s: %w", s.Name, err)
 	}
+	c, env := &consumer{Instance: i, pool: pool}, i.Env
+	env.Alive = observe.WithSink(env.Alive, c.send)
 	err = timeout.Call(ctx, func(ctx context.Context) (err error) {
 		defer func() {
 			switch p := recover().(type) {
@@ -93,39 +87,28 @@ func (s *suite) open(ctx context.Context, number int) (*consumer, error) {
 				panic(p)
 			}
 		}()
-		c.handle, err = s.Harness.OpenHandler(ctx, env)
+		c.handle, err = s.OpenHandler(ctx, env)
 		if err == nil && c.handle == nil {
 			err = errors.New("the harness returned neither a handler nor an error")
 		}
 		return err
 	})
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("scenarios: %s: open the handler: %w", s.Harness.Name, err), c.close(ctx))
+		return nil, errors.Join(fmt.Errorf("scenarios: %s: open the handler: %w", s.Name, err), c.Close(ctx))
 	}
 	return c, nil
 }
 
-func (c *consumer) isGone() bool { return c.gone.Load() || c.alive.Err() != nil }
-
-// crash ends the consumer as the death of its process does: the connections first, so that nothing that reacts to the end
-// of a context can still reach the server.
-func (c *consumer) crash() {
-	c.gone.Store(true) // before the handler can return because of its lost connection
-	if c.proxy != nil {
-		c.proxy.Cut()
+// send takes a request to the provider. It belongs to the message that it names, or else to the consumer's latest delivery.
+func (c *consumer) send(ctx context.Context, r *observe.Request) (*observe.Answer, error) {
+	if c.IsDead() {
+		return nil, instance.ErrCrashed
 	}
-	c.end()
-}
-
-// close ends the consumer, and waits until the server has ended its sessions: none of its transactions can commit later.
-func (c *consumer) close(ctx context.Context) error {
-	if c.proxy == nil {
-		c.end()
-		return nil
+	if x := c.serves.Load(); x != nil {
+		if d, p := x.sender(c, x.messages.Find(r.Text)); d != nil && (r.Effect != "" || !d.over.Load()) {
+			r.Effect = x.withoutIDs(r.Effect)
+			return d.counter(p).Send(ctx, r)
+		}
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout.OfConnectionEnd)
-	defer cancel()
-	_ = c.proxy.Drain(ctx) // after an error, Close ends the server's side itself
-	c.crash()
-	return c.proxy.Close()
+	return r.Execute(), nil // such as a login when the program starts
 }

@@ -6,111 +6,168 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
 )
 
-// settle lets every delivery end. Then it delivers each message until it is acknowledged or the kit's patience ends, and
-// once more after that, because a broker may always repeat a message.
-func (x *execution) settle(ctx context.Context) error {
-	for d := x.nextToEnd(); d != nil; d = x.nextToEnd() {
-		x.letGo(ctx, d)
+const (
+	// hangsAfter is far longer than a delivery waits for anything but a lease, which comes on top.
+	hangsAfter = 10 * time.Second
+	// graceAfterEnd is for a handler whose context has ended.
+	graceAfterEnd = 5 * time.Second
+	// A refused message comes again so often, each time a fifth of a lease after the lease. A faster pace would use up the attempts
+	// of a handler that counts them.
+	redeliveries = 3
+)
+
+// rest waits until all deliveries have returned or stand still. It gives up on those that do neither.
+func (x *execution) rest(ctx context.Context) error {
+	s := x.suite
+	if x.probes {
+		x.group.Settle(ctx, 2*x.group.Patience)
+		return ctx.Err()
 	}
-	for key := range x.plan.Keys {
-		if x.hangs {
-			break // each further delivery would hang, too
-		}
-		if !x.isAcknowledged(key + 1) {
-			if err := x.deliverUntilDone(ctx, key+1, ""); err != nil {
+	for n := 0; n < redeliveries && s.polls && s.lease > x.waitsUpTo && x.alone && s.ages() && !x.group.Settle(ctx, x.group.Patience/10); n++ {
+		if x.canAge() && x.isPolling() {
+			if err := x.pass(ctx, s.lease*6/5); err != nil {
 				return err
 			}
+		} else if x.group.Settle(ctx, x.group.Patience) {
+			break
 		}
-		if x.hadEffect(key+1) && !isUndisturbed(x.plan) {
-			if err := x.deliverUntilDone(ctx, key+1, model.AsCheck); err != nil {
-				return err
-			}
+	}
+	if !x.group.Settle(ctx, hangsAfter+max(redeliveries*min(s.lease, s.longestPause), x.patience)) {
+		for _, d := range x.running() {
+			x.giveUp(d)
 		}
 	}
 	return ctx.Err()
 }
 
-func isFaultless(p *plan.Plan) bool {
-	return !slices.ContainsFunc(p.Steps, func(s plan.Step) bool {
-		return s.Fault != plan.NoFault || s.Held > 0 || s.Verb == plan.CrashStep
+// isPolling reports whether all running deliveries only wait for the claim of a worker that has failed.
+func (x *execution) isPolling() bool {
+	return !isFaultless(x.plan) && !slices.ContainsFunc(x.running(), func(d *delivery) bool {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		return d.effects > 0 || d.Stop() != nil || len(d.Trace()) == 0
 	})
 }
 
-// nextToEnd returns a delivery that has not returned; nil: there is none. Those that stand still come first, because the
-// others may wait for them.
-func (x *execution) nextToEnd() (next *delivery) {
-	for _, d := range x.running {
-		if d != nil && (next == nil || d.standsStill()) {
-			next = d
-		}
+// giveUp ends the context of a delivery that does not return. If that does not help either, the handler hangs.
+func (x *execution) giveUp(d *delivery) {
+	d.gaveUp = true
+	d.consumer.worn.Store(true)
+	d.Cancel()
+	d.Continue(plan.NoFault)
+	select {
+	case <-d.Done():
+	case <-time.After(graceAfterEnd):
+		d.log(model.DeliveryIsStuck, "")
+		d.consumer.Kill()
+		x.hangs = true
 	}
-	return next
 }
 
-// pace is the time between two deliveries of a message that the handler refuses, as a share of the lease. A faster pace
-// would use up the attempts of a handler that counts them.
-const pace = 1.2
+// letGo lets a delivery run to its end. It may still be running after that, if it waits for another one that stands still.
+func (x *execution) letGo(ctx context.Context, d *delivery, f plan.Fault) error {
+	for ; ; f = plan.NoFault {
+		d.Continue(f)
+		if err := x.rest(ctx); err != nil || d.State() != instance.Parked {
+			return err
+		}
+	}
+}
+
+// settle lets every delivery end. Then it delivers each message until it is acknowledged, and once more after that, because a
+// broker may always repeat a message.
+func (x *execution) settle(ctx context.Context) error {
+	for running := x.running(); len(running) > 0; running = x.running() {
+		parked := slices.IndexFunc(running, func(d *delivery) bool { return d.Stop() != nil }) // the others may wait for it
+		if err := x.letGo(ctx, running[max(parked, 0)], plan.NoFault); err != nil {
+			return err
+		}
+	}
+	for k := 1; k <= len(x.numbers) && !x.hangs; k++ {
+		if !x.happened(k, model.Acknowledged) {
+			if err := x.deliverUntilDone(ctx, k, ""); err != nil {
+				return err
+			}
+		}
+	}
+	if right, err := x.compare(ctx); err != nil || !right || isUndisturbed(x.plan) {
+		return err
+	}
+	for k := 1; k <= len(x.numbers) && !x.hangs; k++ {
+		if x.happened(k, model.Acknowledged) {
+			if err := x.deliverUntilDone(ctx, k, model.AsCheck); err != nil {
+				return err
+			}
+		}
+	}
+	_, err := x.compare(ctx)
+	return err
+}
+
+func isFaultless(p *plan.Plan) bool {
+	return !slices.ContainsFunc(p.Steps, func(s plan.Step) bool {
+		return s.Fault != plan.NoFault || s.Held > 0 || s.Stepwise || s.Verb == plan.CrashStep || s.Verb == plan.ServerCrashStep
+	})
+}
+
+// isUndisturbed reports whether the plan is a single delivery without a fault.
+func isUndisturbed(p *plan.Plan) bool { return len(p.Steps) <= 1 && isFaultless(p) }
 
 // deliverUntilDone delivers a message until the handler returns nil. Its workers take turns. If nothing has gone wrong in the
 // plan, the same worker gets the message each time: another one that keeps a lock has no excuse then.
 func (x *execution) deliverUntilDone(ctx context.Context, key int, why string) error {
 	worker := 0
-	until, wait := time.Now().Add(x.suite.patience()), time.Duration(pace*float64(x.suite.Lease))
-	for last := false; ; {
+	for waits := x.waits(); ; waits = waits[1:] {
 		if worker == 0 || !isFaultless(x.plan) {
-			worker = len(x.plan.Zones) - x.numbers[key-1]%len(x.plan.Zones)
+			worker = x.nextWorker(key, worker == 0)
 		}
-		d, err := x.deliver(ctx, plan.Step{Worker: worker, Verb: model.Deliver, Key: key}, why)
+		d, err := x.deliver(ctx, []plan.Step{{Worker: worker, Verb: model.Deliver, Key: key}}, why)
 		if err != nil {
 			return err
 		}
-		x.wait(ctx, d)
-		if x.isLastAcknowledged(key) {
-			return nil
-		}
-		if last || d.gaveUp || x.hangs || ctx.Err() != nil {
-			x.log(d, model.GivenUp, "")
-			return ctx.Err()
-		}
-		if err := pause(ctx, wait); err != nil {
+		if err := x.rest(ctx); err != nil || d.did(model.Acknowledged) {
 			return err
 		}
-		if x.suite.waitFor > 0 {
-			wait = min(2*wait, time.Until(until)) // fewer attempts of a handler that counts them
+		if len(waits) == 0 || d.gaveUp || x.hangs {
+			d.log(model.GivenUp, "")
+			return nil
 		}
-		last = time.Now().After(until)
+		if err := x.pass(ctx, waits[0]); err != nil {
+			return err
+		}
 	}
 }
 
-// isAcknowledged reports whether any delivery of a message was acknowledged: the broker has forgotten it then.
-func (x *execution) isAcknowledged(key int) bool { return x.happened(key, model.Acknowledged) }
-
-func (x *execution) isLastAcknowledged(key int) bool {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	for i := len(x.events) - 1; i >= 0; i-- {
-		if e := &x.events[i]; e.Message == key && e.Delivery == x.numbers[key-1] && e.What == model.Acknowledged {
-			return true
+// nextWorker returns who gets a message again. The first turn goes to a worker that is alive, because a new one takes time.
+func (x *execution) nextWorker(key int, first bool) int {
+	workers := len(x.consumers)
+	turn := func(n int) int { return workers - (x.numbers[key-1]+n)%workers }
+	for n := 0; first && n < workers; n++ {
+		if c := x.consumers[turn(n)-1]; c != nil && !c.IsDead() {
+			return turn(n)
 		}
 	}
-	return false
+	return turn(0)
 }
 
-// hadEffect reports whether a message has probably had its effect. Nothing but the end of the plan can tell this for sure.
-func (x *execution) hadEffect(key int) bool {
-	return x.happened(key, model.EffectApplied) || x.happened(key, model.EffectWritten) && x.isAcknowledged(key)
-}
-
-func (x *execution) happened(key int, what model.DeliveryStep) bool {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	for i := range x.events {
-		if x.events[i].Message == key && x.events[i].What == what {
-			return true
-		}
+// waits returns the pauses between the deliveries of a message that the handler refuses.
+func (x *execution) waits() []time.Duration {
+	s, wait := x.suite, x.suite.lease*6/5
+	if isUndisturbed(x.plan) { // no worker had a claim
+		wait = min(wait, config.HandlerLease)
 	}
-	return false
+	waits := slices.Repeat([]time.Duration{wait}, redeliveries)
+	for left := x.patience - redeliveries*wait; left > 0; left -= wait {
+		wait = min(2*wait, left) // fewer attempts of a handler that counts them
+		waits = append(waits, wait)
+	}
+	if x.canAge() && !s.config.LeaseIsKnown && x.patience == 0 && !isFaultless(x.plan) {
+		waits = append(waits, longestMeasured) // a back-off in the data may be longer than the lease
+	}
+	return waits
 }

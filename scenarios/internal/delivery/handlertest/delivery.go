@@ -3,141 +3,178 @@ package handlertest
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
+	"sync/atomic"
 
+	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
 )
 
-// delivery is one delivery of a message. It counts the effects, so the kit can stop the handler right before and right after
-// one.
+// delivery is one call of the handler.
 type delivery struct {
+	*instance.Call
 	of       *execution
-	worker   int
-	number   int
-	message  int
+	step     plan.Step // says where the delivery stands still or is broken
+	parts    []part    // more than one in a batch
 	consumer *consumer
-	step     plan.Step // says where the delivery stands still or crashes
+	batch    batch
+	over     atomic.Bool // the handler has returned
+	gaveUp   bool        // the kit has ended its context, because it took too long
 
-	stands   chan struct{} // closed when the delivery stands still, or has crashed
-	goOn     chan struct{} // closed when it goes on
-	wentOn   bool          // only the plan's own goroutine reads this
-	gaveUp   bool          // the kit has ended its context, because it took longer than the kit's patience; as wentOn
-	failsNow bool          // the effect, once the delivery goes on
-	returned chan struct{}
-	cancel   func() // ends the context of the delivery
-
-	mu      sync.Mutex
-	reached bool // the step's point
-	over    bool // the handler has returned
+	mu          sync.Mutex
+	effects     int  // that it has come to
+	afterEffect bool // its last stop was the request of a watched effect
+	remote      bool // it has called the provider
+	fired       bool // the step's fault
 }
 
-var (
-	errEffectFailed = errors.New("the effect failed (injected by effectonce)")
-	errCrashed      = errors.New("this worker has crashed (injected by effectonce)")
-)
+// part is one message of a delivery.
+type part struct {
+	message, number int
+	sent            adapters.Message
+}
 
-func (d *delivery) log(what model.DeliveryStep, detail string) { d.of.log(d, what, detail) }
-
-// counter counts the effects of the delivery.
-func (d *delivery) counter() *playscenes.EffectCounter {
-	return &playscenes.EffectCounter{SQL: d.statement(), Around: d.around, Called: &d.of.suite.called, Log: func(what model.DeliveryStep, detail string) {
-		d.log(what, detail)
-		if what == model.EffectWritten {
-			d.of.suite.inTransaction.Store(true)
+// deliver begins a delivery of one step, or of the steps of a batch. why is empty or [model.AsCheck].
+func (x *execution) deliver(ctx context.Context, steps []plan.Step, why string) (*delivery, error) {
+	c, err := x.consumer(ctx, &steps[0])
+	if err != nil {
+		return nil, err
+	}
+	d := &delivery{of: x, step: steps[0], consumer: c}
+	var messages []adapters.Message
+	for _, s := range steps {
+		x.numbers[s.Key-1]++
+		p := part{s.Key, x.numbers[s.Key-1], x.messages.All[s.Key-1]}
+		if s.Nonce > 0 {
+			p.sent, why = x.resent[s.Key], model.UnderNewID
 		}
-	}}
+		m := adapters.NewMessage(p.sent.ID, slices.Clone(p.sent.Body), d.counter(p))
+		m.Event = p.sent.Event
+		d.parts, messages = append(d.parts, p), append(messages, m)
+		x.logDelivery(d, p, why)
+	}
+	d.batch.others = messages[1:]
+	script := instance.Script{
+		Decide: d.decide, Stepwise: d.step.Stepwise, Lasts: x.suite.outage(), Recovers: true, Log: d.logStop, Returned: d.returned,
+	}
+	begun := make(chan struct{})
+	defer close(begun)
+	d.Call = x.group.Go(context.WithValue(ctx, batchKey{}, &d.batch), c.Instance, script, func(ctx context.Context, call *instance.Call) error {
+		<-begun
+		err := c.handle(ctx, messages[0])
+		_ = call.At(ctx, &instance.Stop{Point: plan.AfterComplete}) // the stop after a watched effect that was the last request
+		return err
+	})
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.deliveries = append(x.deliveries, d)
+	return d, nil
 }
 
-func (d *delivery) statement() string {
-	s := d.of.suite
-	return playscenes.EffectStatement(s.Harness, s.namespace, d.of.ids[d.message-1], d.number)
-}
-
-// around makes an effect, with what the plan has for the places before and after it.
-func (d *delivery) around(ctx context.Context, effect func() error) error {
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	if d.consumer.isGone() {
-		return errCrashed
-	}
-	if err := d.count(); err != nil {
-		return err
-	}
-	if err := d.at(ctx, plan.BeforeEffect); err != nil {
-		return err
-	}
-	if err := effect(); err != nil {
-		return err
-	}
-	return d.at(ctx, plan.AfterEffect)
-}
-
-// count refuses an effect after the delivery, because nothing could say whether it still belongs to it.
-func (d *delivery) count() error {
+// decide returns the step's fault if this is its place. With a point, Step.Request says which of several effects it means.
+func (d *delivery) decide(stop *instance.Stop) plan.Fault {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.over {
-		return d.of.misused("your handler makes the effect after it has returned; it has to wait for its effect, because a worker can crash after the message is acknowledged. If it writes an outbox row, call m.ApplyTx there, and not where the row is read")
+	s, point := &d.step, d.pointOf(stop)
+	f := faultAt(stop, s.Fault)
+	d.remote = d.remote || stop.Remote
+	switch {
+	case d.fired:
+		return plan.NoFault
+	case s.Held > 0 && stop.Number == s.Held:
+		f = plan.Stall
+	case s.Point == "" && s.Request > 0 && stop.Number == s.Request:
+	case s.Point != "" && point == s.Point && d.effects == max(s.Request, 1):
+	default:
+		return plan.NoFault
 	}
-	return nil
+	if d.fired = stop.Allows(f); !d.fired {
+		return plan.NoFault
+	}
+	return f
 }
 
-// at is the place before or after the effect. The delivery stands still here, crashes or fails if the plan says so.
-func (d *delivery) at(ctx context.Context, point plan.Point) error {
-	d.mu.Lock()
-	here := d.step.Point == point && !d.reached
-	d.reached = d.reached || here
-	d.mu.Unlock()
-	if !here {
+// pointOf says where a stop lies in relation to an effect. A watched effect has no points of its own, so its request stands for them.
+func (d *delivery) pointOf(stop *instance.Stop) plan.Point {
+	after := d.afterEffect
+	if stop.Request != nil && stop.Number == 0 {
+		return ""
+	}
+	d.afterEffect = stop.Request != nil && d.of.suite.effectRequest != "" && d.of.withoutIDs(stop.Request.Text) == d.of.suite.effectRequest
+	isEffect := stop.Name != "" || !stop.Remote
+	switch {
+	case after && d.step.Point == plan.AfterEffect && d.effects == max(d.step.Request, 1), isEffect && stop.Point == plan.AfterEffect:
+		return plan.AfterEffect
+	case d.afterEffect, isEffect && stop.Point == plan.BeforeEffect:
+		d.effects++
+		return plan.BeforeEffect
+	}
+	return ""
+}
+
+// faultAt lets the server fail an effect that is a request.
+func faultAt(stop *instance.Stop, f plan.Fault) plan.Fault {
+	if f == plan.EffectRequestLost && stop != nil && stop.Request != nil {
+		return plan.ServerError
+	}
+	return f
+}
+
+// counter counts the effects of one message of the delivery.
+func (d *delivery) counter(p part) observe.Counter {
+	x, s := d.of, d.of.suite
+	return observe.Counter{
+		Harness: s.Harness, Namespace: s.namespace, Event: p.sent.Event, Delivery: p.number, Keys: &x.keys, Called: &s.called, At: d.at,
+		Log: func(what model.DeliveryStep, detail string) { x.log(d, p, what, detail) },
+	}
+}
+
+// at is the place before or after an effect.
+func (d *delivery) at(ctx context.Context, stop *instance.Stop) error {
+	x := d.of
+	switch over := d.over.Load(); {
+	case x.suite.config.DeferredWork > 0 && (over || stop.Remote && d.consumer.IsDead()):
 		return nil
+	case over && stop.Point == plan.BeforeEffect:
+		return x.misused("your handler makes the effect after it has returned; it has to wait for its effect, because a worker can crash after the message is acknowledged. If it stores a job that does the work later, use the option scenarios.DeferredWork")
 	}
-	switch d.step.Fault {
-	case plan.EffectRequestLost:
-		d.log(model.EffectFails, "")
-		return errEffectFailed
-	case plan.ContextCancelled:
-		d.log(model.ContextEnded, "")
-		d.cancel()
-		if point == plan.BeforeEffect {
-			return context.Canceled
-		}
-	case plan.Crash:
-		d.of.crash(d)
-		return d.dead()
-	case plan.Stall:
-		what := model.StandsBefore
-		if point == plan.AfterEffect {
-			what = model.StandsAfter
-		}
-		d.log(what, "")
-		close(d.stands)
-		select {
-		case <-d.goOn:
-		case <-d.consumer.alive.Done():
-			return d.dead()
-		}
-		d.log(model.Continues, "")
-		if d.failsNow {
-			d.log(model.EffectFails, "")
-			return errEffectFailed
-		}
-		if point == plan.BeforeEffect { // the handler's context may have ended meanwhile, for example with its lease
-			return ctx.Err()
-		}
+	err := d.At(ctx, stop)
+	// Nothing that a crashed worker defers may run before the plan ends. Workers without a server are different: they share their
+	// memory, and a mutex that a dead worker kept would stop all of them.
+	if errors.Is(err, instance.ErrCrashed) && d.consumer.Proxy != nil {
+		<-x.ended
 	}
-	return nil
+	return err
 }
 
-// dead keeps the goroutine of a crashed worker until the plan is judged: nothing that it defers may run before.
-//
-// A handler without a server is different. Its workers share their memory, and a mutex that a dead worker kept would stop all
-// of them. So the delivery fails there.
-func (d *delivery) dead() error {
-	if d.consumer.proxy != nil {
-		<-d.of.judged
+// returned notes what the handler returned.
+func (d *delivery) returned(err error) {
+	d.over.Store(true)
+	for _, p := range d.parts {
+		if err := errorOf(p.sent.ID, err); err != nil {
+			d.of.log(d, p, model.HandlerError, err.Error())
+		} else {
+			d.of.log(d, p, model.Acknowledged, "")
+		}
 	}
-	return errCrashed
+	if _, panicked := errors.AsType[instance.PanicError](err); panicked && !d.of.suite.config.RecoversPanics {
+		d.of.logCrash(d.consumer) // for the other deliveries of its process
+		d.consumer.Kill()
+	}
+	if d.step.Fault == plan.Crash && d.step.Point == plan.AfterComplete {
+		d.mu.Lock()
+		d.fired = true
+		d.mu.Unlock()
+		d.log(model.WorkerCrashed, "")
+		d.consumer.Kill()
+	}
+}
+
+// delivers reports whether the delivery has this message.
+func (d *delivery) delivers(message int) bool {
+	return slices.ContainsFunc(d.parts, func(p part) bool { return p.message == message })
 }

@@ -1,7 +1,6 @@
-// Package handlertest tests a team's own message handler. It delivers messages, stops deliveries right before or after
-// their effect, crashes workers and loses requests. A handler has no record that the kit could read, so its package checker
+// Package handlertest tests a team's own message handler. A handler has no record that the kit could read, so package checker
 // judges the outcome: was each message acknowledged, and did it have its effect exactly once?
 //
-// Scenes come first: plans by name, each exact and short. Random plans follow. All of them run in real time, because a
-// handler's leases do.
+// A test first learns from clean deliveries what the handler does, and measures its lease. Then come three sources of plans, which
+// one executor runs: scenes, the search of schedules, and plans that rapid draws.
 package handlertest

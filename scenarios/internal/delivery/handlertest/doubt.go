@@ -3,62 +3,77 @@ package handlertest
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
-)
-
-const (
-	// longestLease is how long the kit waits for a handler whose lease it does not know. Most programs use 30 seconds or less.
-	longestLease = 40 * time.Second
-	// slowRefusal is longer than an undisturbed delivery takes on a machine with time to spare. A handler that takes longer to
-	// refuse a message may have a deadline of its own, which a busy machine misses.
-	slowRefusal = 50 * time.Millisecond
 )
 
 // Doubt finds out whether a message that seems stuck only needs more time: for a lease that is longer than the kit believes, or
 // because the machine is busy. Then nothing is wrong with the handler, and the result is inconclusive.
 func (s *suite) Doubt(ctx context.Context, stuck *playscenes.Outcome) (*playscenes.Outcome, error) {
-	leaseMayBeLonger := !s.leaseIsKnown && !isUndisturbed(stuck.Scene.Plan) // nobody had a lease when the first delivery was refused
-	if slowestRefusal(stuck.Log) < slowRefusal && !leaseMayBeLonger {
-		return stuck, nil
+	first := isUndisturbed(stuck.Scene.Plan)
+	leaseMayBeLonger := !s.config.LeaseIsKnown && !first
+	byAgeing := (stuck.Aged || stuck.Missed) && !isFaultless(stuck.Scene.Plan)
+	if byAgeing && s.lease > longestWait {
+		return unproved(stuck, stuck, fmt.Sprintf("But the kit aged the data instead of waiting for leases of %s, which proves no stuck message; use scenarios.Lease in the test", short(s.lease))), nil
 	}
-	usual := s.patience()
-	s.waitFor = longestLease
-	defer func() { s.waitFor = 0 }()
-	patient, err := s.PlayAlone(ctx, stuck.Scene)
-	if err != nil || patient.Violated() {
-		return stuck, err
-	}
-	patient.Report.Verdict, patient.Report.Limit = checker.Inconclusive, stuck.Report.Reasons[0].Sentence
-	if waited := longestRefusal(patient.Log); leaseMayBeLonger && waited > usual {
-		patient.Report.Limit += fmt.Sprintf(" But it handled the message after %v, so its lease is longer than the %v that the test assumes; use scenarios.Lease for it in the test, or tell the kit with the option scenarios.HandlerLease", waited.Round(100*time.Millisecond), s.Lease)
-	} else {
-		patient.Report.Limit += " But the same plan passed after that, so this machine may be too busy for a deadline in the handler"
-	}
-	return patient, nil
-}
-
-// isUndisturbed reports whether the plan is a single delivery without a fault.
-func isUndisturbed(p *plan.Plan) bool { return len(p.Steps) == 1 && isFaultless(p) }
-
-// slowestRefusal is the longest time after which the handler returned an error by itself.
-func slowestRefusal(l *model.DeliveryLog) (slowest time.Duration) {
-	type delivery struct{ message, number int }
-	began := map[delivery]time.Duration{}
-	for _, e := range l.Events {
-		d := delivery{e.Message, e.Delivery}
-		switch e.What {
-		case model.Delivered:
-			began[d] = e.At
-		case model.HandlerError:
-			slowest = max(slowest, e.At-began[d])
+	patient := stuck
+	if byAgeing || leaseMayBeLonger || refusesSlowly(stuck.Log) {
+		m := faithfully()
+		if m.waitsUpTo = 2 * longestWait; !first {
+			m.patience = longestWait
+		}
+		if s.lease > longestWait {
+			m.waitsUpTo = 0 // nothing was broken, so no claim is left
+		}
+		var err error
+		if patient, err = s.play(ctx, stuck.Scene, m); err != nil {
+			return stuck, err
 		}
 	}
-	return slowest
+	switch waited := longestRefusal(patient.Log); {
+	case patient.Violated() && first:
+		return nil, s.setUpError(stuck.Log.Events)
+	case patient.Violated() && byAgeing:
+		return patient, nil
+	case patient.Violated():
+		return stuck, nil
+	case leaseMayBeLonger && waited > redeliveries*s.lease:
+		return unproved(patient, stuck, fmt.Sprintf("But it handled the message after %v, so its lease is longer than the %v that the test assumes; use scenarios.Lease for it in the test, or tell the kit with the option scenarios.HandlerLease", waited.Round(100*time.Millisecond), s.lease)), nil
+	}
+	return unproved(patient, stuck, "But the same plan passed after that, so this machine may be too busy for a deadline in the handler"), nil
+}
+
+func unproved(o, stuck *playscenes.Outcome, why string) *playscenes.Outcome {
+	return o.Inconclusive(stuck.Report.Reasons[0].Sentence + " " + why)
+}
+
+// Distrust implements [playscenes.Searcher].
+func (s *suite) Distrust(o *playscenes.Outcome) bool {
+	switch {
+	case o.AgedLive:
+		s.agesLive = false
+	case o.Aged:
+		s.whyNotAged = "a plan failed with aged data and passed in real time"
+		s.longestPause = max(s.longestPause, longestWait)
+	}
+	return o.Aged || o.Log.Has(model.RenewsClaims) // a busy machine delays a heartbeat
+}
+
+// refusesSlowly reports whether the handler took long for its last error. It may have a deadline that a busy machine misses.
+func refusesSlowly(l *model.DeliveryLog) bool {
+	var refused *model.DeliveryEvent
+	for _, e := range slices.Backward(l.Events) {
+		if refused == nil && e.What == model.HandlerError {
+			refused = &e
+		}
+		if refused != nil && e.What == model.Delivered && e.Message == refused.Message && e.Delivery == refused.Delivery {
+			return refused.At-e.At >= slowDelivery
+		}
+	}
+	return false
 }
 
 // longestRefusal is the longest time for which the handler refused a message that it handled after that.

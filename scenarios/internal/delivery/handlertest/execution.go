@@ -4,178 +4,223 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
 
 // execution is one run of one plan: some messages, and some consumers of its own.
 type execution struct {
-	suite     *suite
-	plan      *plan.Plan
-	consumers []*consumer // by worker; nil: it has not started yet, or has crashed
+	suite *suite
+	plan  *plan.Plan
+	mode
+	group     *instance.Group
+	messages  *observe.Messages
+	resent    map[int]adapters.Message // by message: its event under another id
+	keys      observe.Keys
+	consumers []*consumer // by worker; nil: it has not started yet
 	used      []*consumer // all that it ever had
-	ids       []string    // of the messages
-	body      []byte      // of all messages of the plan, and of no other plan
-	running   []*delivery // by worker: its delivery that has not returned
 	numbers   []int       // deliveries so far, by message
-	hangs     bool        // a delivery does not return
-	stepsTook time.Duration
-	lostTime  time.Duration // in which the deliveries got no processor
-	judged    chan struct{}
+	ended     chan struct{}
 
-	mu      sync.Mutex
-	started time.Time
-	events  []model.DeliveryEvent
-	misuse  error
+	hangs    bool          // a delivery does not return
+	skipped  bool          // a step could not be taken
+	planned  time.Duration // by clock steps
+	agedLive bool          // the data was aged under a worker that was at work
+
+	mu         sync.Mutex
+	started    time.Time
+	aged       time.Duration
+	deliveries []*delivery
+	events     []model.DeliveryEvent
+	misuse     error
 }
 
-func (s *suite) newExecution(p *plan.Plan) *execution {
+func (s *suite) newExecution(p *plan.Plan, m mode) *execution {
 	x := &execution{
-		suite: s, plan: p, consumers: make([]*consumer, len(p.Zones)), running: make([]*delivery, len(p.Zones)),
-		numbers: make([]int, len(p.Keys)), judged: make(chan struct{}), started: time.Now(),
-		body: fmt.Appendf(nil, `{"customer": %q, "amount": 1}`, playscenes.NewID()),
+		suite: s, plan: p, mode: m, group: instance.NewGroup(), messages: s.sender.New(len(p.Keys)), resent: map[int]adapters.Message{},
+		consumers: make([]*consumer, len(p.Zones)), numbers: make([]int, len(p.Keys)), ended: make(chan struct{}), started: time.Now(),
 	}
-	for range p.Keys {
-		x.ids = append(x.ids, playscenes.NewID())
-	}
-	if len(x.ids) == 3 {
-		x.ids[1], x.ids[2] = similarIDs(x.ids[0])
+	x.group.Patience += 2 * s.takes
+	for _, step := range p.Steps {
+		if step.Nonce > 0 && step.Key > 0 {
+			x.resent[step.Key] = x.messages.Resend(step.Key)
+		}
 	}
 	return x
 }
 
-// similarIDs returns two other ids. One differs from id only at the end, the other one only at the beginning.
-func similarIDs(id string) (sameStart, sameEnd string) {
-	other := func(digit byte) string {
-		if digit == '0' {
-			return "1"
-		}
-		return "0"
-	}
-	last := len(id) - 1
-	return id[:last] + other(id[last]), other(id[0]) + id[1:]
-}
-
-// misused notes that the handler uses its message in a wrong way.
-func (x *execution) misused(how string) error {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if x.misuse == nil {
-		x.misuse = errors.New(how)
-	}
-	return x.misuse
-}
-
-func (x *execution) log(d *delivery, what model.DeliveryStep, detail string) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.events = append(x.events, model.DeliveryEvent{
-		At: time.Since(x.started).Truncate(time.Microsecond), Message: d.message, Delivery: d.number, Worker: d.worker, What: what, Detail: detail,
-	})
-}
-
-// run takes the steps of the plan, and then delivers each message until its handler is done with it. An error says that the
-// kit or the harness failed, never the handler.
-func (x *execution) run(ctx context.Context) error {
-	ctx = goexit.While(ctx, x.plan)
-	for i := range x.consumers { // before the first delivery, because opening takes longer than a short lease
-		if _, err := x.consumer(ctx, i+1); err != nil {
-			return err
+// takeSteps takes the steps of the plan. An error says that the kit or the harness failed, never the handler.
+func (x *execution) takeSteps(ctx context.Context) error {
+	for i := range x.plan.Steps { // before the first delivery, because opening can take longer than a short lease
+		if s := &x.plan.Steps[i]; s.Verb == model.Deliver {
+			if _, err := x.consumer(ctx, s); err != nil {
+				return err
+			}
 		}
 	}
 	x.started = time.Now()
-	for i := range x.plan.Steps {
-		if err := x.take(ctx, &x.plan.Steps[i]); err != nil {
+	for i := 0; i < len(x.plan.Steps); i += x.plan.BatchSize(i) {
+		if err := x.take(ctx, x.plan.Steps[i:i+x.plan.BatchSize(i)]); err != nil {
 			return err
 		}
-	}
-	x.stepsTook = time.Since(x.started)
-	return x.settle(ctx)
-}
-
-// runToEnd runs the plan and ends its consumers.
-func (x *execution) runToEnd(ctx context.Context) error {
-	workers := int64(len(x.plan.Zones))
-	if err := x.suite.slots.Acquire(ctx, workers); err != nil {
-		return err
-	}
-	defer x.suite.slots.Release(workers)
-	err := x.run(ctx)
-	return errors.Join(err, x.end(ctx))
-}
-
-// end stops the consumers. After that, the goroutines of crashed workers may go.
-func (x *execution) end(ctx context.Context) error {
-	var errs []error
-	for _, c := range x.used {
-		if c.worn || c.isGone() || x.suite.alone {
-			errs = append(errs, c.close(ctx))
-		} else {
-			x.suite.put(c)
-		}
-	}
-	close(x.judged)
-	return errors.Join(errs...)
-}
-
-// consumer returns a worker's running consumer. After a crash it is a new one.
-func (x *execution) consumer(ctx context.Context, number int) (*consumer, error) {
-	if c := x.consumers[number-1]; c != nil {
-		return c, nil
-	}
-	c, err := x.suite.take(ctx)
-	if err != nil {
-		return nil, err
-	}
-	x.consumers[number-1] = c
-	x.used = append(x.used, c)
-	return c, nil
-}
-
-func (x *execution) take(ctx context.Context, s *plan.Step) error {
-	switch s.Verb {
-	case model.Deliver:
-		if d := x.running[s.Worker-1]; d != nil {
-			x.letGo(ctx, d)
-		}
-		if x.running[s.Worker-1] != nil {
-			return nil // a worker handles one message at a time, and this one waits for another worker
-		}
-		d, err := x.deliver(ctx, *s, "")
-		if err == nil {
-			x.wait(ctx, d)
-		}
-		return err
-	case plan.ContinueStep:
-		if d := x.running[s.Worker-1]; d != nil {
-			if d.standsStill() {
-				d.failsNow = s.Fault == plan.EffectRequestLost && d.step.Point == plan.BeforeEffect
-			}
-			x.letGo(ctx, d)
-		}
-	case plan.CrashStep:
-		if d := x.running[s.Worker-1]; d != nil {
-			x.crash(d)
-			x.wait(ctx, d)
-		}
-	case plan.ClockStep:
-		return pause(ctx, s.By) // the plan's own time has to pass
-	default:
-		return fmt.Errorf("scenarios: %s: a plan for a handler cannot have the step %q", x.suite.Harness.Name, s.Verb)
 	}
 	return nil
 }
 
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
+// extend adds a step to the plan and takes it.
+func (x *execution) extend(ctx context.Context, s plan.Step) error {
+	x.plan.Steps = append(slices.Clip(x.plan.Steps), s)
+	return x.take(ctx, []plan.Step{s})
+}
+
+// take takes one step, or the steps of a batch, and waits until all deliveries are at rest.
+func (x *execution) take(ctx context.Context, steps []plan.Step) (err error) {
+	s := &steps[0]
+	d := x.runningIn(s.Worker)
+	switch {
+	case s.Verb == plan.ClockStep:
+		err = x.moveClock(ctx, s.By)
+	case s.Verb == plan.ServerCrashStep:
+		err = x.crashServer(ctx)
+	case s.Verb == model.Deliver && len(steps) > 1 && !x.suite.takesBatches:
+		return fmt.Errorf("scenarios: %s: the plan has a batch, which needs a handler of scenarios.Batch", x.suite.Name)
+	case s.Verb == model.Deliver:
+		if d != nil {
+			err = x.letGo(ctx, d, plan.NoFault)
+		}
+		if err != nil || d != nil && !d.IsOver() {
+			return err // a worker handles one message at a time, and this one waits for another worker
+		}
+		_, err = x.deliver(ctx, steps, "")
+	case s.Verb != plan.NextStep && s.Verb != plan.ContinueStep && s.Verb != plan.CrashStep:
+		return fmt.Errorf("scenarios: %s: a plan for a handler cannot have the step %q", x.suite.Name, s.Verb)
+	case d == nil:
 		return nil
-	case <-ctx.Done():
-		return ctx.Err()
+	case s.Verb == plan.NextStep:
+		d.Step(s.Fault)
+	case s.Verb == plan.ContinueStep:
+		return x.letGo(ctx, d, faultAt(d.Stop(), s.Fault))
+	default:
+		x.logCrash(d.consumer)
+		d.consumer.Kill()
 	}
+	if err != nil {
+		return err
+	}
+	return x.rest(ctx)
+}
+
+// consumer returns the running consumer for a delivery. After a crash it is a new one.
+func (x *execution) consumer(ctx context.Context, s *plan.Step) (*consumer, error) {
+	at := s.Worker - 1
+	if s.Shared {
+		at = 0
+	}
+	if c := x.consumers[at]; c != nil && !c.IsDead() {
+		return c, nil
+	}
+	var pool *proxy.SessionPool
+	if x.pooled {
+		pool = x.suite.pool
+	}
+	c, err := x.suite.take(ctx, pool)
+	if err != nil {
+		return nil, err
+	}
+	x.consumers[at], x.used = c, append(x.used, c)
+	if c.serves.Load() == nil && x.suite.warmsUp {
+		x.suite.warmUp(ctx, c)
+	}
+	c.serves.Store(x)
+	return c, nil
+}
+
+// begun returns all deliveries so far.
+func (x *execution) begun() []*delivery {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return slices.Clone(x.deliveries)
+}
+
+func (x *execution) running() []*delivery { return slices.DeleteFunc(x.begun(), (*delivery).IsOver) }
+
+func (x *execution) runningIn(worker int) *delivery {
+	for _, d := range x.running() {
+		if d.step.Worker == worker {
+			return d
+		}
+	}
+	return nil
+}
+
+// sender returns the delivery for which a consumer sends a request that names this message; 0: it names none.
+func (x *execution) sender(c *consumer, message int) (best *delivery, of part) {
+	most := 0
+	for _, d := range x.begun() {
+		for _, p := range d.parts {
+			rank := 0
+			for _, fits := range []bool{p.message == message, d.consumer == c, !d.IsOver(), d.Stop() == nil} {
+				if rank *= 2; fits {
+					rank++
+				}
+			}
+			if rank >= most {
+				best, of, most = d, p, rank
+			}
+		}
+	}
+	return best, of
+}
+
+// crashServer kills the first server and starts it again. With keepsData it only ends the connections.
+func (x *execution) crashServer(ctx context.Context) error {
+	s := x.suite
+	if !s.canCrashServer() {
+		x.skipped = true
+		return nil
+	}
+	x.logForAll(model.ServerCrashed, "")
+	for _, c := range x.used {
+		if c.worn.Store(true); x.keepsData {
+			c.Proxy.Disconnect()
+		}
+	}
+	if x.keepsData {
+		return nil
+	}
+	err := errors.Join(s.closeIdle(ctx), timeout.Call(ctx, s.Server.Kill))
+	if x.skipped = errors.Is(err, errors.ErrUnsupported); x.skipped {
+		return nil
+	}
+	if err = errors.Join(err, s.Server.Restart(context.WithoutCancel(ctx))); err != nil {
+		return fmt.Errorf("scenarios: %s: crash the server: %w", s.Name, err)
+	}
+	s.crashed.Store(true)
+	return s.data.Reconnect(ctx)
+}
+
+// end stops the consumers that no other plan may use: none of their transactions can commit later.
+func (x *execution) end(ctx context.Context) error {
+	for _, d := range x.running() {
+		d.consumer.Kill()
+	}
+	var errs []error
+	for _, c := range x.used {
+		if c.worn.Load() || c.IsDead() || c.InTransaction() || x.fresh || x.suite.config.DeferredWork > 0 {
+			errs = append(errs, c.Close(ctx))
+		} else {
+			x.suite.put(c)
+		}
+	}
+	x.used = nil
+	return errors.Join(errs...)
 }

@@ -8,79 +8,102 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
 )
 
-const (
-	// consumersAtOnce is well below what a server has connections for: a handler may open several.
-	consumersAtOnce = 16
-	// plansAtOnce are judged together, because one query reads the effects of all.
-	plansAtOnce = 12
-	// groupsOfLongRun run side by side, so that the slowest plan of a group does not leave the machine idle.
-	groupsOfLongRun = 3
-)
-
-// Run tests a handler: first the scenes, then random plans for a part of the budget. found receives the report of a violation
-// before its plan shrinks.
+// Run tests a handler: scenes, schedules, and random plans. found receives the report of a violation before its plan shrinks.
 func Run(ctx context.Context, h *adapters.Harness, c *config.Config, found func(checker.Report)) (checker.Report, error) {
 	return within(ctx, h, c, func(_ *suite, t *playscenes.Series) (checker.Report, error) { return t.Run(ctx, found) })
 }
 
-// Scenes plays the scenes only. It trusts the lease, because it is for spoiled handlers, which pass as they are.
+// Scenes plays the scenes only. It trusts the measured lease, because it is for spoiled handlers, which pass as they are.
 func Scenes(ctx context.Context, h *adapters.Harness, c *config.Config) (checker.Report, error) {
-	return within(ctx, h, c, func(s *suite, t *playscenes.Series) (checker.Report, error) {
-		s.leaseIsKnown = true
+	c.ChooseSeed()
+	own := *c
+	return within(ctx, h, &own, func(_ *suite, t *playscenes.Series) (checker.Report, error) {
+		own.LeaseIsKnown = true
 		return t.RunScenes(ctx)
 	})
 }
 
 // within prepares a namespace and plays the scene in which nothing goes wrong. If that fails, nothing else would show more.
 func within(ctx context.Context, h *adapters.Harness, c *config.Config, test func(*suite, *playscenes.Series) (checker.Report, error)) (report checker.Report, err error) {
-	if err := c.ForScenes("a handler"); err != nil {
+	s := newSuite(*h, c)
+	if err := errors.Join(c.ForScenes("a handler"), s.sender.Check()); err != nil {
 		return checker.Report{}, fmt.Errorf("scenarios: %s: %w", h.Name, err)
 	}
 	c.ChooseSeed()
-	s := &suite{Harness: h, Lease: c.Lease, leaseIsKnown: c.LeaseIsKnown, Seed: c.Seed, slots: semaphore.NewWeighted(consumersAtOnce)}
 	namespace, drop, err := playscenes.Prepare(ctx, h)
 	if err != nil {
 		return checker.Report{}, err
 	}
-	s.namespace = namespace
-	defer func() { err = errors.Join(err, s.closeIdle(ctx), drop()) }()
-	groups := 1
-	if c.Duration > 0 {
-		groups = groupsOfLongRun
-	}
-	t := &playscenes.Series{
-		Player: s, Config: c, Name: h.Name, Tier: plan.Handler, AtOnce: groups, GroupSize: plansAtOnce, Called: &s.called,
-		Slowest: s.Lease, Why: fmt.Sprintf("leases of %v end", s.Lease),
-	}
-	if h.Upstream == "" {
-		t.Gaps = []string{"the handler runs in the test process without a server, so no request was lost"}
-	}
-	t.Begin()
-	if failed, err := t.First(ctx, scene.Undisturbed()); err != nil || failed != nil {
-		return t.Failure(failed), err
-	}
-	if err := s.learnRequests(ctx); err != nil {
+	s.namespace, s.pool = namespace, proxy.NewSessionPool()
+	s.data, err = observe.Open(ctx, h, namespace)
+	defer func() {
+		err = errors.Join(err, s.closeIdle(ctx))
+		s.data.Close()
+		s.pool.Close()
+		err = errors.Join(err, drop())
+	}()
+	if err != nil {
 		return checker.Report{}, err
 	}
-	return test(s, t)
+	if err := s.watch(ctx); err != nil {
+		return checker.Report{}, err
+	}
+	t := &playscenes.Series{Player: s, Config: c, Name: h.Name, Tier: plan.Handler, AtOnce: consumersAtOnce / 2, GroupSize: 1, Called: &s.called}
+	t.Begin()
+	if failed, err := t.First(ctx, undisturbed()); err != nil || failed != nil {
+		return t.Failure(failed), err
+	}
+	if err := s.learn(ctx); err != nil {
+		return checker.Report{}, err
+	}
+	if limit, err := s.calibrate(ctx); err != nil || limit != "" {
+		return t.Inconclusive(limit), err
+	}
+	if s.isSerial() {
+		t.AtOnce = 1
+	}
+	if !s.ages() {
+		t.WaitsFor(s.lease, fmt.Sprintf("leases of %v end", s.lease))
+	}
+	report, err = test(s, t)
+	s.describe(&report)
+	return report, err
 }
 
-// Scenes implements [playscenes.Player].
-func (s *suite) Scenes() [][]scene.Scene {
-	return [][]scene.Scene{scene.Repeated(), scene.Disturbed(s.Lease, s.requests)}
+func newSuite(h adapters.Harness, c *config.Config) *suite {
+	s := &suite{
+		Harness: &h, config: c, sender: &observe.Sender{ID: c.MessageID, Body: c.MessageBody}, slots: semaphore.NewWeighted(consumersAtOnce),
+		timing:   timing{lease: c.Lease, sureLease: c.Lease, whyNotAged: "it is not calibrated", longestPause: longestWait},
+		coverage: coverage{faults: map[plan.Fault]reach{}},
+	}
+	if statement := h.EffectStatement; statement != nil {
+		h.EffectStatement = func(namespace, messageID, effectID string) string {
+			s.writesRows.Store(true)
+			return statement(namespace, messageID, effectID)
+		}
+	}
+	return s
 }
 
-// Draw implements [playscenes.Player].
-func (s *suite) Draw(number int) scene.Scene {
-	return scene.Draw(s.Seed, number, s.Lease, len(s.requests))
+// watch saves the data as the first worker finds it, and learns what the watching queries return.
+func (s *suite) watch(ctx context.Context) error {
+	c, err := s.take(ctx, s.pool)
+	if err != nil {
+		return err
+	}
+	s.put(c)
+	if err := s.data.Save(ctx); err != nil || !observe.Has(s.Harness, adapters.Watches) {
+		return err
+	}
+	s.called.Store(true)
+	s.oracle = &observe.Oracle{Clean: s.deliverCleanly}
+	return s.oracle.Learn(ctx, s.Name)
 }
-
-// SceneOf implements [playscenes.Player].
-func (s *suite) SceneOf(p *plan.Plan) scene.Scene { return scene.Of(p, s.Lease, s.requests) }

@@ -1,107 +1,198 @@
 package handlertest
 
 import (
-	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
 	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
 )
 
-// suite tests one handler in one namespace. All messages have ids of their own, so its plans run side by side.
+// suite tests one handler in one namespace. It implements [playscenes.Player].
 type suite struct {
-	Harness *adapters.Harness
-	Lease   time.Duration // of the handler
-	Seed    uint64
-
+	*adapters.Harness
+	config    *config.Config
 	namespace string
-	slots     *semaphore.Weighted // for consumers
-	requests  []string            // of an undisturbed delivery
-	alone     bool                // see playAlone
-	// leaseIsKnown says that the user has told the lease, so that nothing has to find it out.
-	leaseIsKnown bool
-	waitFor      time.Duration // for a message that the handler refuses; 0: see patience
-	// inTransaction says that the handler makes its effect in a transaction of its own database.
-	inTransaction atomic.Bool
-	called        atomic.Bool // see [playscenes.Series.Called]
+	sender    *observe.Sender
+	data      *observe.Data
+	oracle    *observe.Oracle // nil: the test watches no data
+	pool      *proxy.SessionPool
+	slots     *semaphore.Weighted // for consumers; a plan that runs alone takes all
+
+	profile
+	timing
+	coverage
+
+	called     atomic.Bool  // see [playscenes.Series.Called]
+	writesRows atomic.Bool  // the handler has asked for the statement of an effect
+	played     atomic.Int64 // plans since the data was restored
 
 	mu     sync.Mutex
 	idle   []*consumer
 	opened int // consumers so far
 }
 
-// patience is how long the kit delivers a message that the handler refuses.
-func (s *suite) patience() time.Duration { return cmp.Or(s.waitFor, 3*s.Lease) }
-
-// isLast reports whether a broken request was the last one of its delivery: the server has then done all that it was asked.
-// The name alone is not enough, because the renewal of a lease may have the same one. The number alone is not enough
-// either, because such a renewal shifts it.
-func (s *suite) isLast(name string, number int) bool {
-	last := len(s.requests)
-	return last > 0 && number >= last && name == s.requests[last-1]
+// mode says how a plan runs.
+type mode struct {
+	alone     bool          // no other plan runs, so the data can be aged and watched
+	pooled    bool          // new consumers get the server sessions of crashed ones
+	fresh     bool          // all consumers are new
+	waitsUpTo time.Duration // a shorter time passes in real time, even if the data could be aged
+	patience  time.Duration // for a refused message, if more than a few leases
+	probes    bool          // a delivery that does not return soon is left as it is
+	keepsData bool          // a server crash only ends the connections
 }
 
-// PlayAlone implements [playscenes.Player]. It ends all consumers before it judges, so that no transaction can commit
-// later.
+// quickly is for many plans. Its violations are confirmed faithfully.
+func quickly() mode    { return mode{alone: true, pooled: true} }
+func faithfully() mode { return mode{alone: true, fresh: true, waitsUpTo: shortWait} }
+
+const (
+	// consumersAtOnce is well below what a server has connections for: a handler may open several.
+	consumersAtOnce = 16
+	// The data is restored after so many plans, so that ageing and counting stay cheap. Plans side by side have to pause for that.
+	restoreAfter, restoreAtLatest = 16, 500
+)
+
+// isSerial reports whether every plan has to run alone.
+func (s *suite) isSerial() bool {
+	return s.oracle != nil || s.config.DeferredWork > 0 || s.ages() && s.lease > config.HandlerLease
+}
+
+// isQuick reports whether plans are faster one by one with ageing than side by side in real time.
+func (s *suite) isQuick() bool {
+	return s.isSerial() || s.takes < slowDelivery && s.Upstream != "" && (s.ages() || s.claimless)
+}
+
+// modeOf chooses how a plan runs. Pauses and outages stay in real time if they can, because they test the handler's own timers.
+func (s *suite) modeOf(one scene.Scene) mode {
+	has := func(is func(plan.Step) bool) bool { return slices.ContainsFunc(one.Plan.Steps, is) }
+	switch {
+	case has(func(step plan.Step) bool { return step.Verb == plan.ServerCrashStep }):
+		return mode{alone: true}
+	case s.isSerial(), s.ages() && has(func(step plan.Step) bool { return step.By > shortWait }):
+		return quickly()
+	case s.isQuick() && has(func(step plan.Step) bool { return step.Stepwise }),
+		s.isQuick() && !one.Random && !has(func(step plan.Step) bool { return step.Verb == plan.ClockStep || step.Fault == plan.Outage }):
+		return quickly()
+	}
+	return mode{}
+}
+
+// execute takes the steps of a plan, and hands the execution to then.
+func (s *suite) execute(ctx context.Context, p *plan.Plan, m mode, then func(context.Context, *execution) error) (err error) {
+	played := s.played.Add(1)
+	restores := played == restoreAtLatest || m.alone && (played > restoreAfter || s.oracle != nil || m.fresh)
+	slots := int64(min(len(p.Zones), consumersAtOnce))
+	if m.alone || restores {
+		slots = consumersAtOnce
+	}
+	if err := s.slots.Acquire(ctx, slots); err != nil {
+		return err
+	}
+	defer s.slots.Release(slots)
+	if m.fresh {
+		err = s.closeIdle(ctx)
+	}
+	if restores {
+		s.played.Store(0)
+		err = errors.Join(err, s.data.Restore(ctx))
+	}
+	x := s.newExecution(p, m)
+	defer func() {
+		err = errors.Join(err, x.end(ctx))
+		close(x.ended)
+		if x.aged > shortWait { // rows of the schema may have expired
+			err = errors.Join(err, s.data.Restore(ctx))
+		}
+	}()
+	if err = errors.Join(err, s.data.Seed(ctx, x.messages)); err != nil {
+		return err
+	}
+	ctx = goexit.While(ctx, p)
+	if err := x.takeSteps(ctx); err != nil {
+		return err
+	}
+	return then(ctx, x)
+}
+
+// play runs and judges a plan.
+func (s *suite) play(ctx context.Context, one scene.Scene, m mode) (o *playscenes.Outcome, err error) {
+	if err := s.prepareOracle(ctx, len(one.Plan.Keys)); err != nil {
+		return nil, err
+	}
+	err = s.execute(ctx, one.Plan, m, func(ctx context.Context, x *execution) (err error) {
+		o, err = x.judge(ctx, one)
+		return err
+	})
+	if err != nil || m.keepsData || !o.Log.Has(model.ServerCrashed) || !o.IsProof() {
+		return o, err
+	}
+	// The handler cannot tell a crash from the end of its connections. If only the crash hurts, the server has lost data.
+	m.keepsData = true
+	if control, err := s.play(ctx, one, m); err != nil || control.Violated() {
+		return o, err
+	}
+	lost := o.Log.Events[len(o.Log.Events)-1]
+	lost.What, lost.Detail = model.ServerLostData, ""
+	o.Log.Events = append(o.Log.Events, lost)
+	o.Report, o.Missed = checker.JudgeDeliveries(o.Log), true
+	o.Report.Plan, o.Report.Effects = one.Plan.Print(), checker.Effects{}
+	return o, nil
+}
+
+// PlayAlone implements [playscenes.Player].
 func (s *suite) PlayAlone(ctx context.Context, one scene.Scene) (*playscenes.Outcome, error) {
-	if err := s.closeIdle(ctx); err != nil {
-		return nil, err
-	}
-	s.alone = true
-	defer func() { s.alone = false }()
-	outcomes, err := s.Play(ctx, []scene.Scene{one})
-	if err != nil {
-		return nil, err
-	}
-	return &outcomes[0], nil
+	return s.play(ctx, one, faithfully())
 }
 
-// Play implements [playscenes.Player].
+// Play implements [playscenes.Player]. The plans that run alone come first. After a slow violation the rest of them is left
+// out, because a stuck handler would make each of them wait.
 func (s *suite) Play(ctx context.Context, all []scene.Scene) ([]playscenes.Outcome, error) {
-	runs, errs := make([]*execution, len(all)), make(chan error, len(all))
-	for i := range all {
-		runs[i] = s.newExecution(all[i].Plan)
-		go func() { errs <- runs[i].runToEnd(ctx) }()
-	}
-	var failed error
-	for range all {
-		failed = errors.Join(failed, <-errs)
-	}
-	if failed != nil || ctx.Err() != nil {
-		return nil, errors.Join(failed, ctx.Err())
-	}
-	committed, err := playscenes.CommittedEffects(ctx, s.Harness, s.namespace)
-	if err != nil {
-		return nil, err
-	}
 	outcomes := make([]playscenes.Outcome, len(all))
-	for i, x := range runs {
-		l := x.finish(committed, all[i])
-		o := playscenes.Outcome{Scene: all[i], Log: l, Misuse: x.misuse, Report: checker.JudgeDeliveries(l)}
-		o.Report.Plan, o.Doubtful = all[i].Plan.Print(), !o.Violated() && x.isDoubtful(l)
-		outcomes[i] = o
+	play := func(i int, m mode) error {
+		o, err := s.play(ctx, all[i], m)
+		if err == nil {
+			outcomes[i] = *o
+		}
+		return err
 	}
-	return outcomes, nil
+	var later []int
+	hangs := false
+	for i := range all {
+		m, began := s.modeOf(all[i]), time.Now()
+		switch {
+		case !m.alone:
+			later = append(later, i)
+		case hangs:
+			outcomes[i] = playscenes.Outcome{Scene: all[i]}
+		default:
+			if err := play(i, m); err != nil {
+				return nil, err
+			}
+			hangs = outcomes[i].Violated() && time.Since(began) > time.Second
+		}
+	}
+	var beside errgroup.Group
+	for _, i := range later {
+		beside.Go(func() error { return play(i, mode{}) })
+	}
+	return outcomes, beside.Wait()
 }
 
-// finish adds the committed effects to the log, and puts its events in order.
-func (x *execution) finish(committed map[string][]int, s scene.Scene) *model.DeliveryLog {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	events, end := playscenes.InOrder(x.events), time.Since(x.started).Truncate(time.Microsecond)
-	for i, id := range x.ids {
-		events = append(events, playscenes.CommittedEvents(events, i+1, committed[id], end)...)
-	}
-	return &model.DeliveryLog{
-		Handler: x.suite.Harness.Name, Scene: s.Title, Advice: s.Advice(x.suite.inTransaction.Load()), Seed: x.suite.Seed, Lease: x.suite.Lease, Events: events,
-	}
-}
+func (s *suite) canCrashServer() bool { return s.Server.Kill != nil && s.Server.Restart != nil }

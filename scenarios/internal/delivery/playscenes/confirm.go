@@ -47,51 +47,58 @@ func (s *Series) checkCalled(ctx context.Context, lost *Outcome) error {
 			return err
 		}
 	}
-	return fmt.Errorf("scenarios: %s: the test never called m.ApplyTx or m.Apply, so the kit cannot see your work; call one of them in its place. "+
+	return fmt.Errorf("scenarios: %s: the test never called m.ApplyTx or m.Apply, so the kit cannot see your work; watch your data with Database.Watch, or call one of them in its place. "+
 		"If the call is there, your code never reached it: it took each message for a duplicate, swallowed an error, or returned before the work was done", s.Name)
 }
 
 // maybeDoubt looks again at a message that did not end in time. A lost or doubled effect is no question of time.
 func (s *Series) maybeDoubt(ctx context.Context, o *Outcome) (*Outcome, error) {
-	if o.isProof() {
+	if o.IsProof() {
 		return o, nil
 	}
 	return s.Doubt(ctx, o)
 }
 
-// triesOfDoubtful is how often a doubtful scene runs again.
-const triesOfDoubtful = 5
+// A doubtful scene runs again at least twice, and more often while the budget lasts.
+const leastTries, mostTries = 2, 5
 
-// playDoubtful plays each doubtful scene alone, until the machine is fast enough for it or the time budget is over. It returns the
-// first one that loses or doubles an effect then.
+// playDoubtful plays each doubtful scene alone, until the machine is fast enough for it. It returns the first one that loses or doubles
+// an effect then, or whose doubt remains.
 func (s *Series) playDoubtful(ctx context.Context, outcomes []Outcome) (*Outcome, error) {
 	until := time.Now().Add(s.Config.Budget)
 	for i := range outcomes {
 		again := &outcomes[i]
-		for try := 0; try < triesOfDoubtful && again.Doubtful && time.Now().Before(until); try++ {
+		for try := 0; again.Doubtful && (try < leastTries || try < mostTries && time.Now().Before(until)); try++ {
 			var err error
 			if again, err = s.PlayAlone(ctx, again.Scene); err != nil {
 				return nil, err
 			}
-		}
-		if again.Violated() && again.isProof() {
-			return again, nil
+			if again.IsProof() {
+				again.alone = 1
+				return again, nil
+			}
 		}
 		if again.Doubtful {
-			s.doubtful++
+			return again.Inconclusive(fmt.Sprintf("When %s, the effect happened twice, but the work took longer than the lease of %v, so the kit cannot tell a takeover from a missing claim. "+
+				"Give the claims a lease of three times the work and tell the kit with scenarios.HandlerLease, or run the test while the machine is less busy", again.Scene.Title, again.Log.Lease)), nil
 		}
 	}
 	return nil, nil
 }
 
 // firstConfirmed returns the first violation that also happens when its plan runs alone, and lists the others by their titles.
-//
-// An effect that was lost or doubled is proved, even if it does not happen again. A message that did not end in time is not:
-// plans side by side can disturb each other. One lock for all messages is enough.
 func (s *Series) firstConfirmed(ctx context.Context, outcomes []Outcome) (*Outcome, error) {
-	var first, proved *Outcome
+	var first, unconfirmed *Outcome
 	for i := range outcomes {
-		o := &outcomes[i]
+		o, err := &outcomes[i], error(nil)
+		if o.Log == nil && !o.Violated() { // Play has left it out
+			if first != nil {
+				continue
+			}
+			if o, err = s.PlayAlone(ctx, o.Scene); err != nil {
+				return nil, err
+			}
+		}
 		switch {
 		case !o.Violated():
 			s.Add(o)
@@ -102,23 +109,47 @@ func (s *Series) firstConfirmed(ctx context.Context, outcomes []Outcome) (*Outco
 			}
 			continue
 		}
-		again, err := s.PlayAlone(ctx, o.Scene)
-		if err != nil && o.isProof() {
+		again, err := s.confirm(ctx, o)
+		switch {
+		case err != nil && o.IsProof() && !o.Suspect:
 			return o, nil // the time of the test may be over, and the violation counts all the same
+		case err != nil:
+			return nil, err
+		case again.passed():
+			s.Add(again)
+		case again.alone == 0:
+			unconfirmed = cmp.Or(unconfirmed, again)
+		case !again.Violated():
+			return again, nil
+		default:
+			s.Add(again)
+			first = again
 		}
-		if err != nil {
+	}
+	return cmp.Or(first, unconfirmed), nil
+}
+
+// confirm runs a failed plan alone, and returns the outcome that counts.
+//
+// An effect that was lost or doubled is proved, even if it does not happen again. A message that did not end in time is not:
+// plans side by side can disturb each other. One lock for all messages is enough.
+func (s *Series) confirm(ctx context.Context, o *Outcome) (again *Outcome, err error) {
+	for n := 1; n == 1 || n <= replays && o.IsProof(); n++ {
+		if again, err = s.PlayAlone(ctx, o.Scene); err != nil {
 			return nil, err
 		}
 		if again.Violated() {
-			if again, err = s.maybeDoubt(ctx, again); err != nil || !again.Violated() {
-				return again, err
+			if again, err = s.maybeDoubt(ctx, again); err == nil {
+				again.alone = n
 			}
-		}
-		if s.Add(again); again.Violated() {
-			first = again
-		} else if proved == nil && o.isProof() {
-			proved = o
+			return again, err
 		}
 	}
-	return cmp.Or(first, proved), nil
+	if searcher, is := s.Player.(Searcher); is && (o.Suspect || o.Aged) && searcher.Distrust(o) || !o.IsProof() {
+		return again, nil
+	}
+	if o.Suspect {
+		return o.Inconclusive(o.Report.Reasons[0].Sentence + " But that did not happen again with new workers and new data. Does the handler depend on chance, or on something that it keeps from earlier messages? If so, fix that in the test"), nil
+	}
+	return o, nil
 }

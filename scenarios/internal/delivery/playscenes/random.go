@@ -20,10 +20,10 @@ type played struct {
 // playRandom plays random plans until the time is over. The next group starts when one ends, so a slow plan holds up no other. After
 // a violation nothing starts any more, because it is confirmed alone.
 func (s *Series) playRandom(ctx context.Context) (*Outcome, error) {
-	if s.noRandom = s.Slowest > randomTime(s.Config) && s.Config.Plans == 0 && s.Config.HasTier(plan.Handwritten); s.noRandom {
+	if s.noRandom = s.slowest > randomTime(s.Config) && s.Config.Plans == 0 && s.Config.HasTier(plan.Handwritten); s.noRandom {
 		return nil, nil // one plan would take longer than all of them may
 	}
-	until, ended := time.Now().Add(randomTime(s.Config)), make(chan played)
+	until, ended := time.Now().Add(s.timeLeft()), make(chan played)
 	number, running := 0, 0
 	start := func() {
 		group := s.drawGroup(number)
@@ -56,11 +56,20 @@ func (s *Series) playRandom(ctx context.Context) (*Outcome, error) {
 		start()
 	}
 	if ctx.Err() != nil { // the time of the test is over, and what it has shown so far counts
-		open = slices.DeleteFunc(open, func(o Outcome) bool { return !o.Violated() || !o.isProof() })
+		open = slices.DeleteFunc(open, func(o Outcome) bool { return !o.IsProof() })
 	} else if failed != nil {
 		return nil, failed
 	}
 	return s.firstConfirmed(ctx, open)
+}
+
+// timeLeft is the time for random plans. The search takes up to half of it, unless the settings ask for a number of plans.
+func (s *Series) timeLeft() time.Duration {
+	all := randomTime(s.Config)
+	if s.Config.Plans > 0 && s.Config.Duration == 0 {
+		return all
+	}
+	return max(all-s.searched, all/2)
 }
 
 // drawGroup draws the next plans; none: all that the settings ask for have run.

@@ -17,7 +17,7 @@ import (
 
 // Player runs plans and judges them.
 type Player interface {
-	// Play runs plans side by side, and judges them when all have ended.
+	// Play runs plans side by side, and judges them. After a violation it may leave some out; those have no log.
 	Play(ctx context.Context, all []scene.Scene) ([]Outcome, error)
 	// PlayAlone runs one plan while nothing else runs.
 	PlayAlone(ctx context.Context, one scene.Scene) (*Outcome, error)
@@ -39,13 +39,31 @@ type Outcome struct {
 	Report checker.Report
 	// Doubtful says that the plan may have passed only because the machine was slow.
 	Doubtful bool
+	// Missed says that a fault or a step of the plan could not happen, so the scene has not shown what its title says.
+	Missed bool
+	// Suspect says that the player took a shortcut, so a violation counts only if it happens again alone. One shortcut is to age
+	// the data, maybe under a live worker.
+	Suspect, Aged, AgedLive bool
+
+	alone int // how many runs alone it took to fail again; 0: it did not
 }
 
-// isProof reports whether the violation needs no second run: an effect is lost or doubled for good.
-func (o *Outcome) isProof() bool {
-	id := o.Report.Reasons[0].Invariant
-	return id == model.NoLostEffect || id == model.AtMostOneEffect
+// IsProof reports whether an effect is lost or doubled for good. Other violations rest on a time.
+func (o *Outcome) IsProof() bool {
+	if !o.Violated() {
+		return false
+	}
+	r := &o.Report.Reasons[0]
+	return r.Invariant == model.NoLostEffect && r.Wrong != "MISSING" || r.Invariant == model.AtMostOneEffect
 }
+
+// Inconclusive takes the verdict back, for a reason that names the way out.
+func (o *Outcome) Inconclusive(limit string) *Outcome {
+	o.Report.Verdict, o.Report.Limit, o.Report.Reasons = checker.Inconclusive, limit, nil
+	return o
+}
+
+func (o *Outcome) passed() bool { return o.Report.Verdict == checker.Pass }
 
 // Violated reports whether the outcome is wrong.
 func (o *Outcome) Violated() bool { return o.Report.Verdict == checker.Violated }
@@ -58,23 +76,23 @@ type Series struct {
 	Tier   plan.Tier // of the plans
 	// AtOnce is how many groups of random plans run side by side, GroupSize how many plans are judged together.
 	AtOnce, GroupSize int
-	// Slowest is how long one plan may take, for a reason that Why names.
-	Slowest time.Duration
-	Why     string
-	Gaps    []string // what no plan can show
+	Gaps              []string // what no plan can show
 	// Called says that the code under test has called the kit at an effect at least once.
 	Called *atomic.Bool
 
 	report   checker.Report
+	slowest  time.Duration // see WaitsFor
+	why      string
+	searched time.Duration
 	noRandom bool            // see playRandom
-	doubtful int             // scenes, see [Outcome.Doubtful]
+	doubtful int             // random plans and schedules, see [Outcome.Doubtful]
 	also     []string        // further violations
 	plans    map[string]bool // as text, to count the distinct ones
 
 	started, told time.Time // the beginning of the run, and its last line of progress
 }
 
-// Run plays the scenes, and then random plans for a part of the budget; or the one plan that the settings name. found receives
+// Run plays the scenes, the schedules, and then random plans for a part of the budget; or the one plan that the settings name. found receives
 // the report of a violation before its plan shrinks.
 func (s *Series) Run(ctx context.Context, found func(checker.Report)) (checker.Report, error) {
 	if s.Config.Plan != "" {
@@ -89,8 +107,10 @@ func (s *Series) Run(ctx context.Context, found func(checker.Report)) (checker.R
 		return checker.Report{}, err
 	}
 	failed, err := s.playScenes(ctx, scenes)
-	if s.Config.HasTier(plan.Concurrent) && failed == nil && err == nil {
-		failed, err = s.playRandom(ctx)
+	for _, play := range []func(context.Context) (*Outcome, error){s.playSchedules, s.playRandom} {
+		if s.Config.HasTier(plan.Concurrent) && failed == nil && err == nil {
+			failed, err = play(ctx)
+		}
 	}
 	if failed == nil || err != nil {
 		return s.pass(), err

@@ -4,37 +4,45 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/shrink"
 )
 
-// shrink makes a random plan that fails shorter; a scene is as short as it can be. In each round it plays all plans with one
-// step fewer side by side, because each of them takes as long as a few leases. Package shrink would try them one after the
-// other.
-func (s *Series) shrink(ctx context.Context, best *Outcome) *Outcome {
-	for best.Scene.Random && ctx.Err() == nil && len(best.Scene.Plan.Steps) > 1 {
-		p := best.Scene.Plan
-		var shorter []scene.Scene
-		for i := range p.Steps {
-			shorter = append(shorter, best.Scene.With(plan.With(p, slices.Delete(slices.Clone(p.Steps), i, i+1))))
+// shrink makes a random plan or a schedule shorter; a scene is as short as it can be. The shorter plan has to fail alone, too.
+func (s *Series) shrink(ctx context.Context, failed *Outcome) *Outcome {
+	if !failed.Scene.Random || failed.alone == 0 {
+		return failed
+	}
+	failsAlike := func(o Outcome) bool {
+		return o.Violated() && o.Report.Reasons[0].Wrong == failed.Report.Reasons[0].Wrong
+	}
+	sceneOf := func(p *plan.Plan) scene.Scene {
+		one := failed.Scene.With(p)
+		if _, tellsPlans := s.Player.(Searcher); tellsPlans {
+			one.Title = s.SceneOf(p).Title
 		}
-		outcomes, err := s.Play(ctx, shorter)
-		if err != nil {
-			return best
+		return one
+	}
+	shrinker := shrink.Shrinker{Plan: failed.Scene.Plan, AtOnce: s.AtOnce, Until: time.Now().Add(s.Config.Budget)}
+	shrinker.FirstFailing = func(ctx context.Context, candidates []*plan.Plan) int {
+		var all []scene.Scene
+		for _, p := range candidates {
+			all = append(all, sceneOf(p))
 		}
-		smaller := false
-		for i := range outcomes {
-			if o := &outcomes[i]; !smaller && o.Violated() && o.Report.Reasons[0].Wrong == best.Report.Reasons[0].Wrong {
-				best, smaller = o, true
-			}
-		}
-		if !smaller {
-			break
+		outcomes, _ := s.Play(ctx, all) // a plan that cannot run does not fail
+		return slices.IndexFunc(outcomes, failsAlike)
+	}
+	if small := shrinker.Shrink(ctx); small != failed.Scene.Plan {
+		if o, err := s.PlayAlone(ctx, sceneOf(small)); err == nil && failsAlike(*o) && (o.IsProof() || !o.Aged) {
+			o.alone = 1
+			return o
 		}
 	}
-	return best
+	return failed
 }
 
 // replay plays the one plan that the settings name. It may fail only now and then, so it runs several times.
@@ -53,6 +61,9 @@ func (s *Series) replay(ctx context.Context) (checker.Report, error) {
 	times := max(s.Config.Plans, replays)
 	for n := 1; n <= times; n++ {
 		o, err := s.PlayAlone(ctx, s.SceneOf(p))
+		if err == nil && o.Violated() && o.Aged {
+			o, err = s.maybeDoubt(ctx, o)
+		}
 		if err != nil {
 			return checker.Report{}, err
 		}
@@ -70,17 +81,21 @@ func (s *Series) replay(ctx context.Context) (checker.Report, error) {
 // replays is how often a failing plan runs again.
 const replays = 3
 
-// timesFailed runs a failing plan again. Its runs go side by side, because each can take several leases.
+// timesFailed says how often a failing plan fails alone, as the printed command runs it. A plan that waits for a stuck message does
+// not run once more.
 func (s *Series) timesFailed(ctx context.Context, o *Outcome) (string, error) {
-	outcomes, err := s.Play(ctx, slices.Repeat([]scene.Scene{o.Scene}, replays))
-	if err != nil {
-		return "", err
+	if o.alone == 0 {
+		return fmt.Sprintf("0 of %d", replays), ctx.Err()
 	}
-	failed := 0
-	for i := range outcomes {
-		if outcomes[i].Violated() {
+	failed, runs := 1, o.alone
+	for ; runs < replays && o.IsProof(); runs++ {
+		again, err := s.PlayAlone(ctx, o.Scene)
+		if err != nil {
+			return "", err
+		}
+		if again.Violated() {
 			failed++
 		}
 	}
-	return fmt.Sprintf("%d of %d", failed, replays), nil
+	return fmt.Sprintf("%d of %d", failed, runs), nil
 }

@@ -150,6 +150,11 @@ func lateRequests(requests []string) []Scene {
 	return all
 }
 
+// Named makes a scene. steps are those of its plan, as they print; "; " separates them.
+func Named(tier plan.Tier, leastWorkers int, title, steps string) Scene {
+	return Scene{Title: title, Plan: planOf(tier, leastWorkers, steps)}
+}
+
 // planOf makes the plan of a scene. It has as many workers and messages as the steps name, and at least some workers.
 func planOf(tier plan.Tier, leastWorkers int, steps string) *plan.Plan {
 	var head strings.Builder

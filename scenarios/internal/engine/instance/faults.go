@@ -62,10 +62,13 @@ func rowOf(name plan.Fault) *fault {
 	return nil
 }
 
-// Faults lists all faults of a call.
-func Faults() (names []plan.Fault) {
+// RequestFaults lists the faults that can happen at a statement and do not park the call.
+func RequestFaults() (names []plan.Fault) {
+	statement := &Stop{Call: &Call{Instance: &Instance{Proxy: new(proxy.Proxy)}}, Request: &proxy.Request{Protocol: proxy.Postgres}}
 	for _, f := range faults() {
-		names = append(names, f.name)
+		if !f.parks && f.available(statement) {
+			names = append(names, f.name)
+		}
 	}
 	return names
 }

@@ -22,6 +22,12 @@ func handlerSummary(r *checker.Report) string {
 	for _, scene := range r.HandWritten {
 		fmt.Fprintf(&b, "    %s\n", scene)
 	}
+	if r.Search != nil {
+		fmt.Fprintf(&b, "  searched: %s\n", r.Search)
+	}
+	for _, fact := range r.Observed {
+		fmt.Fprintf(&b, "  %s\n", fact)
+	}
 	for _, gap := range r.Gaps {
 		fmt.Fprintf(&b, "  not checked: %s\n", gap)
 	}

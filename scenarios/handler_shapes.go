@@ -1,0 +1,30 @@
+package scenarios
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/handlertest"
+)
+
+// Webhook delivers messages to your http.Handler. request builds and signs what the sender would send. A status of 2xx acknowledges
+// the message, and after any other the sender tries again.
+func Webhook(h http.Handler, request func(Message) *http.Request) Handler {
+	return func(ctx context.Context, m Message) error {
+		w := httptest.NewRecorder()
+		h.ServeHTTP(w, request(m).WithContext(ctx))
+		if w.Code/100 != 2 {
+			return fmt.Errorf("status %d: %s", w.Code, strings.TrimSpace(w.Body.String()))
+		}
+		return nil
+	}
+}
+
+// Batch delivers several messages in one call, as SQS does. handle returns the IDs of those that failed, and the others are
+// acknowledged. After an error all of them come again.
+func Batch(handle func(ctx context.Context, batch []Message) (failed []string, err error)) Handler {
+	return handlertest.Batch(handle)
+}

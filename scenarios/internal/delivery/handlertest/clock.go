@@ -1,0 +1,80 @@
+package handlertest
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+)
+
+// This file lets time pass in a plan: by ageing the test's data where that can be trusted, and in real time otherwise.
+
+const (
+	// shortWait is what a test spends on one wait in real time if it could also age the data.
+	shortWait = 5 * time.Second
+	// longestWait is for a claim that ageing does not end. Most programs use leases of 30 seconds or less.
+	longestWait = 40 * time.Second
+)
+
+// moveClock takes a clock step. A step within the lease counts from the beginning of the oldest running delivery, so that slow work
+// does not end the lease.
+func (x *execution) moveClock(ctx context.Context, by time.Duration) error {
+	x.planned += by
+	if running := x.running(); len(running) > 0 && x.planned == by && by < x.suite.lease {
+		p := running[0].parts[0]
+		by -= x.now() - x.find(p.message, model.Delivered)[p.number-1].At
+	}
+	return x.pass(ctx, max(by, 0))
+}
+
+// canAge is false while a transaction is open, because its row locks would block the kit.
+func (x *execution) canAge() bool {
+	s := x.suite
+	return x.alone && s.ages() && (s.agesLive || !x.isAtWork()) && !slices.ContainsFunc(x.used, (*consumer).InTransaction)
+}
+
+func (x *execution) isAtWork() bool {
+	return slices.ContainsFunc(x.running(), func(d *delivery) bool { return len(d.Trace()) > 0 })
+}
+
+// pass lets time pass, and then runs the team's cleanup job.
+func (x *execution) pass(ctx context.Context, d time.Duration) error {
+	s := x.suite
+	switch {
+	case d > x.waitsUpTo && x.canAge():
+		if err := s.data.Age(ctx, d); err != nil {
+			s.whyNotAged = fmt.Sprintf("ageing failed (%v)", err)
+			x.skipped = true
+			return ctx.Err()
+		}
+		x.agedLive = x.agedLive || x.isAtWork()
+		x.mu.Lock()
+		x.aged += d
+		x.mu.Unlock()
+	case d > max(x.waitsUpTo, s.longestPause):
+		s.notChecked(fmt.Sprintf("a pause of more than %v while the data cannot be aged, as in a transaction or under a renewed claim; use scenarios.Lease in the test", s.longestPause))
+		x.skipped = true
+		return nil
+	default:
+		timeout.Pause(ctx, d)
+	}
+	x.logForAll(model.TimePasses, d.Round(time.Millisecond).String())
+	for k := range x.numbers {
+		if first := x.find(k+1, model.Delivered); len(first) > 0 && s.window > 0 && x.now()-first[0].At > s.window+s.takes && !x.happened(k+1, model.WindowOver) && !x.isWindowScene() {
+			x.logFor(k+1, model.WindowOver, "")
+		}
+	}
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	return s.data.CleanUp(ctx)
+}
+
+// isWindowScene reports whether the plan only asks how long a message is remembered. Its wait lies within the window, however slow
+// the machine is.
+func (x *execution) isWindowScene() bool {
+	return isFaultless(x.plan) && x.planned <= x.suite.window && !x.happened(0, model.HandlerError)
+}

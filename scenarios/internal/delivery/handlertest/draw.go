@@ -1,0 +1,70 @@
+package handlertest
+
+import (
+	"slices"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+)
+
+// crashesEvery is rare, because every other plan has to wait for the server's restart.
+const crashesEvery = 100
+
+// Draw implements [playscenes.Player]. Its plans lie beyond the bound of the search: three workers, several faults, bad networks.
+// The same seed and number draw the same plan for the same handler.
+func (s *suite) Draw(number int) scene.Scene {
+	plans := rapid.Custom(func(t *rapid.T) *plan.Plan {
+		p := planOf(rapid.SampledFrom([]string{"w3 deliver k1", "w2 deliver k1", "w3 deliver k1; w3 deliver k2"}).Draw(t, "workers and messages"))
+		p.Steps = slices.Concat(rapid.SliceOfN(rapid.Custom(func(t *rapid.T) []plan.Step { return s.drawSteps(t, p) }), 2, 6).Draw(t, "steps")...)
+		if number%crashesEvery == crashesEvery-1 && s.canCrashServer() {
+			p.Steps = slices.Insert(p.Steps, rapid.IntRange(1, len(p.Steps)).Draw(t, "server crash"), plan.Step{Verb: plan.ServerCrashStep})
+		}
+		return p
+	})
+	return s.told(plans.Example(int(plan.HashText(s.config.Seed+uint64(number)<<32, "handler") >> 33)))
+}
+
+// evenly draws from a list without rapid's bias for its beginning.
+func evenly[T any](t *rapid.T, label string, from []T) T {
+	bits := 0
+	for range 10 {
+		if bits *= 2; rapid.Bool().Draw(t, label) {
+			bits++
+		}
+	}
+	return from[bits%len(from)]
+}
+
+func (s *suite) drawSteps(t *rapid.T, p *plan.Plan) []plan.Step {
+	worker := rapid.IntRange(1, len(p.Zones)).Draw(t, "worker")
+	step := plan.Step{Verb: model.Deliver, Worker: worker, Key: rapid.IntRange(1, len(p.Keys)).Draw(t, "message")}
+	request := rapid.IntRange(1, len(s.requests)+1) // a takeover may need one more
+	switch kind := evenly(t, "kind", []string{"clean", "clock", "crash", "continue", "stall", "stall", "effect", "effect", "request", "request", "late"}); {
+	case kind == "clean":
+	case kind == "clock":
+		step = plan.Step{Verb: plan.ClockStep, By: evenly(t, "tenths", []time.Duration{3, 6, 12, 15}) * s.lease / 10}
+	case kind == "crash":
+		step = plan.Step{Verb: plan.CrashStep, Worker: worker}
+	case kind == "continue":
+		step = plan.Step{Verb: plan.ContinueStep, Worker: worker, Fault: evenly(t, "fault", []plan.Fault{plan.NoFault, plan.EffectRequestLost})}
+	case kind == "late" && s.Upstream != "":
+		other := step
+		step.Held, other.Worker = request.Draw(t, "request"), worker%len(p.Zones)+1
+		return []plan.Step{step, other}
+	case kind == "request" && s.Upstream != "":
+		step.Fault, step.Request = evenly(t, "fault", instance.RequestFaults()), request.Draw(t, "request")
+	case kind == "stall":
+		step.Fault, step.Point = plan.Stall, evenly(t, "point", []plan.Point{plan.BeforeEffect, plan.AfterEffect})
+	default:
+		step.Fault, step.Point = evenly(t, "fault", []plan.Fault{plan.Crash, plan.ContextCancelled, plan.EffectRequestLost, plan.Panic}), plan.BeforeEffect
+		if (step.Fault == plan.Crash || step.Fault == plan.ContextCancelled) && rapid.Bool().Draw(t, "after") {
+			step.Point = plan.AfterEffect
+		}
+	}
+	return []plan.Step{step}
+}

@@ -1,0 +1,210 @@
+package handlertest
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/effectonce/effectonce/chaos/proxy"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
+)
+
+// profile is what clean deliveries show of the handler.
+type profile struct {
+	requests      []request
+	repeats       int      // see [search.Choices]
+	effectNames   []string // that each message has, beside the watched ones
+	effectRequest string   // the request that writes a watched effect; empty: there is none
+	effectStops   int      // how many effects a delivery comes to
+	sendsHTTP     bool
+	takesBatches  bool
+	warmsUp       bool          // a new consumer makes other requests than a used one
+	takes         time.Duration // one delivery
+	jobTakes      time.Duration // deferred work
+	prepared      []int         // numbers of messages for which the oracle is ready
+}
+
+type request struct {
+	name, text    string
+	inTransaction bool // of an SQL server
+}
+
+// slowDelivery is longer than a delivery takes that only talks to its servers.
+const slowDelivery = 50 * time.Millisecond
+
+// learn makes clean deliveries through one consumer, and notes what they have in common.
+func (s *suite) learn(ctx context.Context) error {
+	var traces [3][]request
+	var names [][]string
+	takes := hangsAfter
+	for i := range traces {
+		err := s.execute(ctx, planOf("w1 deliver k1"), quickly(), func(ctx context.Context, x *execution) error {
+			d := x.begun()[0]
+			for _, stop := range d.Trace() {
+				r := stop.Request
+				traces[i] = append(traces[i], request{x.withoutIDs(r.Name), x.withoutIDs(r.Text), r.InTransaction && r.Protocol != proxy.Redis})
+			}
+			takes, s.repeats = min(takes, x.now()), search.Repeats(d.Trace())
+			d.mu.Lock()
+			defer d.mu.Unlock()
+			s.takesBatches, s.effectStops, s.sendsHTTP = d.over.Load() && d.batch.taken, d.effects, d.remote
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	// An effect that only the first message of a customer has, such as a welcome mail, is not expected of each.
+	two, err := s.play(ctx, named("", "w1 deliver k1; w1 deliver k2"), quickly())
+	if err != nil {
+		return err
+	}
+	for k := 1; k <= 2; k++ {
+		names = append(names, effectNames(two.Log, k))
+	}
+	s.effectNames = slices.DeleteFunc(names[0], func(name string) bool { return !slices.Contains(names[1], name) })
+	s.takes, s.requests = takes, traces[2]
+	s.warmsUp = len(traces[0]) != len(traces[2]) && !s.isSerial()
+	return s.findEffectRequest(ctx)
+}
+
+func effectNames(l *model.DeliveryLog, message int) (names []string) {
+	for _, e := range l.Events {
+		isEffect := e.What == model.EffectApplied || e.What == model.KeyedEffect || e.What == model.CommittedEffect
+		if isEffect && e.Message == message && !slices.Contains(names, e.Detail) {
+			names = append(names, e.Detail)
+		}
+	}
+	return names
+}
+
+// warmUp has a new consumer handle a message that no plan judges, so that it fills its caches.
+func (s *suite) warmUp(ctx context.Context, c *consumer) {
+	x := s.newExecution(planOf("w1 deliver k1"), mode{})
+	defer close(x.ended)
+	x.consumers[0] = c
+	c.serves.Store(x)
+	if s.data.Seed(ctx, x.messages) == nil {
+		_ = x.takeSteps(ctx) // the plan meets the same error
+	}
+}
+
+// findEffectRequest finds the request of an effect that has no points of its own. It takes a delivery step by step until the effect
+// shows. The last write to a watched table is the effect then, or else the last write of all.
+func (s *suite) findEffectRequest(ctx context.Context) error {
+	if s.oracle == nil && s.effectStops > 0 || s.Upstream == "" {
+		return nil
+	}
+	before, err := s.tablesAtStart(ctx)
+	if err != nil {
+		return err
+	}
+	var writes, tables []string
+	err = s.execute(ctx, planOf("w1 deliver k1 run=stepwise"), quickly(), func(ctx context.Context, x *execution) error {
+		d := x.begun()[0]
+		if err := x.stepUntilVisible(ctx, d); err != nil {
+			return err
+		}
+		for _, stop := range d.Trace() {
+			if stop.Request.Role == proxy.Statement {
+				writes = append(writes, x.withoutIDs(stop.Request.Text))
+			}
+		}
+		if err := x.settle(ctx); err != nil || s.oracle == nil {
+			tables = []string{"effectonce", "effectonce_effects"}
+			return err
+		}
+		after, err := s.data.Checksums(ctx)
+		var others []string
+		if tables, others = s.data.Written(before, after); len(others) > 0 {
+			s.notChecked("tables that were written, and that no watching query names: " + strings.Join(others, ", "))
+		}
+		return err
+	})
+	watched := slices.DeleteFunc(slices.Clone(writes), func(text string) bool {
+		return !slices.ContainsFunc(tables, func(table string) bool { return observe.Mentions(text, table) })
+	})
+	if writes = append(writes, watched...); len(writes) > 0 {
+		s.effectRequest = writes[len(writes)-1]
+		s.effectStops++
+	}
+	return err
+}
+
+// tablesAtStart returns the checksums of the restored data.
+func (s *suite) tablesAtStart(ctx context.Context) (map[string]string, error) {
+	if err := s.data.Restore(ctx); err != nil {
+		return nil, err
+	}
+	return s.data.Checksums(ctx)
+}
+
+func (x *execution) stepUntilVisible(ctx context.Context, d *delivery) error {
+	start, err := x.suite.data.Read(ctx, x.messages)
+	for now := start; err == nil && now.Equal(start) && d.State() == instance.Parked; {
+		if err = x.extend(ctx, plan.Step{Worker: 1, Verb: plan.NextStep}); err == nil && !d.consumer.InTransaction() {
+			now, err = x.suite.data.Read(ctx, x.messages)
+		}
+	}
+	return err
+}
+
+// prepareOracle runs before a plan, because clean deliveries need the data for themselves.
+func (s *suite) prepareOracle(ctx context.Context, messages int) error {
+	if s.oracle == nil || slices.Contains(s.prepared, messages) {
+		return nil
+	}
+	s.prepared = append(s.prepared, messages)
+	return s.oracle.Prepare(ctx, messages)
+}
+
+// deliverCleanly implements [observe.Oracle.Clean].
+func (s *suite) deliverCleanly(ctx context.Context, n int, order []int) (result observe.Result, err error) {
+	p := &plan.Plan{Tier: plan.Handler, Zones: make([]int, 1), Keys: make([]model.Key, n)}
+	m := quickly()
+	if m.fresh = len(s.prepared) == 0 && n == 1; m.fresh { // a column with the worker's name has to differ while the mask is learned
+		m.waitsUpTo = shortWait
+	}
+	err = s.execute(ctx, p, m, func(ctx context.Context, x *execution) error {
+		result, err = s.data.Read(ctx, x.messages)
+		for i := 0; i < len(order) && err == nil; i++ {
+			result, err = x.deliverOnce(ctx, order[i], result)
+		}
+		return err
+	})
+	return result, err
+}
+
+// deliverOnce returns the watched data after a clean delivery.
+func (x *execution) deliverOnce(ctx context.Context, key int, before observe.Result) (after observe.Result, err error) {
+	if err := x.deliverUntilDone(ctx, key, ""); err != nil {
+		return nil, err
+	}
+	if !x.happened(key, model.Acknowledged) {
+		return nil, x.suite.setUpError(x.find(key, model.HandlerError))
+	}
+	changed := func() (bool, error) {
+		after, err = x.suite.data.Read(ctx, x.messages)
+		return !after.Equal(before), err
+	}
+	if err = x.awaitDeferred(ctx, changed); err == nil && after.Equal(before) && len(x.numbers) == 1 {
+		time.Sleep(instance.DefaultPatience) // work in a goroutine is a loss that a scene shows, and no mistake in the query
+		_, err = changed()
+	}
+	return after, err
+}
+
+// setUpError is for a handler that fails although the kit has broken nothing.
+func (s *suite) setUpError(events []model.DeliveryEvent) error {
+	first := "it does not return"
+	if at := slices.IndexFunc(events, func(e model.DeliveryEvent) bool { return e.What == model.HandlerError }); at >= 0 {
+		first = events[at].Detail
+	}
+	return fmt.Errorf("scenarios: %s: set-up error: the handler fails for a new message although nothing was broken, so nothing was checked. Its first error:\n%s", s.Name, first)
+}

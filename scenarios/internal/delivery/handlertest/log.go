@@ -1,0 +1,160 @@
+package handlertest
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+)
+
+// This file writes and reads the events of a running plan.
+
+// now is the plan's time. It includes the time by which the data was aged.
+func (x *execution) now() time.Duration {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return time.Since(x.started) + x.aged
+}
+
+func (x *execution) log(d *delivery, p part, what model.DeliveryStep, detail string) {
+	x.logAt(time.Now(), d, p, what, detail)
+}
+
+func (x *execution) logAt(at time.Time, d *delivery, p part, what model.DeliveryStep, detail string) {
+	if what.IsFault() && what != model.StandsBefore && what != model.StandsAfter && what != model.LateRequest {
+		d.consumer.worn.Store(true)
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.events = append(x.events, model.DeliveryEvent{
+		At: (at.Sub(x.started) + x.aged).Truncate(time.Microsecond), Message: p.message, Delivery: p.number, Worker: d.step.Worker, What: what, Detail: x.messages.Anonymous(detail),
+	})
+}
+
+// log notes an event for each message of the delivery.
+func (d *delivery) log(what model.DeliveryStep, detail string) {
+	for _, p := range d.parts {
+		d.of.log(d, p, what, detail)
+	}
+}
+
+// logFor notes an event at the last delivery of a message, if it has one.
+func (x *execution) logFor(message int, what model.DeliveryStep, detail string) {
+	for _, d := range slices.Backward(x.begun()) {
+		if at := slices.IndexFunc(d.parts, func(p part) bool { return p.message == message }); at >= 0 {
+			x.log(d, d.parts[at], what, detail)
+			return
+		}
+	}
+}
+
+// logForAll notes an event of the whole plan.
+func (x *execution) logForAll(what model.DeliveryStep, detail string) {
+	if all := x.begun(); len(all) > 0 {
+		last := all[len(all)-1]
+		x.log(last, last.parts[0], what, detail)
+	}
+}
+
+// logDelivery notes that a message is delivered, and at first what the judge has to know about it.
+func (x *execution) logDelivery(d *delivery, p part, why string) {
+	if x.log(d, p, model.Delivered, why); p.number > 1 {
+		return
+	}
+	for _, name := range x.suite.effectNames {
+		x.log(d, p, model.EffectExpected, name)
+	}
+	if x.suite.config.RenewsClaims && isOnlySlowWork(x.plan) {
+		x.log(d, p, model.RenewsClaims, "")
+	}
+}
+
+// isOnlySlowWork reports whether nothing in a plan hinders the renewal of a claim.
+func isOnlySlowWork(p *plan.Plan) bool {
+	return !slices.ContainsFunc(p.Steps, func(s plan.Step) bool {
+		return s.Held > 0 || s.Stepwise || s.Verb == plan.CrashStep || s.Fault != plan.NoFault && (s.Fault != plan.Stall || s.Point != plan.BeforeEffect)
+	})
+}
+
+// logStop notes what package instance has seen.
+func (d *delivery) logStop(e instance.Event) {
+	parts := d.parts
+	switch {
+	case e.What == model.WorkerCrashed:
+		d.of.logCrash(d.consumer)
+		return
+	case e.What == model.LostReply && d.isLastRequest(e.Stop):
+		e.What = model.LostLastReply
+	case e.What == model.EffectFails && e.Stop.Remote && e.Stop.Name == "":
+		e.What, e.Detail = model.ServerError, "status 503 from the provider"
+	case e.What == model.StandsBefore && e.Stop.Point == plan.AfterComplete:
+		e.What = model.StandsAfter
+	case e.What == model.Statement || e.What == model.WaitsForLock:
+		parts = parts[:1]
+	}
+	for _, p := range parts {
+		d.of.logAt(e.At, d, p, e.What, e.Detail)
+	}
+}
+
+// isLastRequest reports whether the server has done all that the delivery would ask of it.
+func (d *delivery) isLastRequest(s *instance.Stop) bool {
+	usual := d.of.suite.requests
+	return s.Reply.Broken != "" && plan.Fault(s.Reply.Broken) != plan.ConnectionCut && plan.Fault(s.Reply.Broken) != plan.BatchCut && !s.Reply.Failed &&
+		len(d.parts) == 1 && len(usual) > 0 && s.Number >= len(usual) && d.of.withoutIDs(s.Request.Text) == usual[len(usual)-1].text
+}
+
+// logCrash notes a crash for each delivery that runs in a consumer.
+func (x *execution) logCrash(c *consumer) {
+	for _, d := range x.begun() {
+		if d.consumer == c && !d.over.Load() {
+			d.log(model.WorkerCrashed, "")
+		}
+	}
+}
+
+// withoutIDs makes a text the same for all messages.
+func (x *execution) withoutIDs(text string) string {
+	text = x.messages.Anonymous(text)
+	for k := range x.numbers {
+		text = strings.ReplaceAll(text, "<m"+strconv.Itoa(k+1)+">", "<id>")
+	}
+	return text
+}
+
+// misused notes that the handler uses its message in a wrong way.
+func (x *execution) misused(how string) error {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.misuse == nil {
+		x.misuse = errors.New(how)
+	}
+	return x.misuse
+}
+
+// find returns the events of these kinds for a message; 0: for all.
+func (x *execution) find(message int, steps ...model.DeliveryStep) (found []model.DeliveryEvent) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	for _, e := range x.events {
+		if (message == 0 || e.Message == message) && slices.Contains(steps, e.What) {
+			found = append(found, e)
+		}
+	}
+	return found
+}
+
+func (x *execution) happened(message int, steps ...model.DeliveryStep) bool {
+	return len(x.find(message, steps...)) > 0
+}
+
+// did reports whether the delivery's first message has such an event.
+func (d *delivery) did(steps ...model.DeliveryStep) bool {
+	p := d.parts[0]
+	return slices.ContainsFunc(d.of.find(p.message, steps...), func(e model.DeliveryEvent) bool { return e.Delivery == p.number })
+}

@@ -1,0 +1,174 @@
+package handlertest
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+)
+
+// compare logs whether the watched data shows the effect of each acknowledged message once. Deferred work gets its time first.
+func (x *execution) compare(ctx context.Context) (right bool, err error) {
+	var events []model.DeliveryEvent
+	err = x.awaitDeferred(ctx, func() (bool, error) {
+		if events, right, err = x.watched(ctx); err != nil || !right || x.suite.config.DeferredWork == 0 {
+			return right, err
+		}
+		return x.hasCountedEffects(ctx)
+	})
+	for _, e := range events {
+		x.logFor(e.Message, e.What, e.Detail)
+	}
+	return right, err
+}
+
+// awaitDeferred looks until the work is done or its time is over. Then it waits twice as long as a clean delivery's job took, and
+// looks again, because a second job may follow.
+func (x *execution) awaitDeferred(ctx context.Context, isDone func() (bool, error)) error {
+	if within := x.suite.config.DeferredWork; within > 0 {
+		if _, err := x.consumer(ctx, &plan.Step{Worker: 1}); err != nil {
+			return err
+		}
+		began := time.Now()
+		for done, err := isDone(); !done && time.Since(began) < within; done, err = isDone() {
+			if timeout.Pause(ctx, timeout.CheckEvery); err != nil || ctx.Err() != nil {
+				return err
+			}
+		}
+		if isUndisturbed(x.plan) {
+			x.suite.jobTakes = max(x.suite.jobTakes, time.Since(began))
+		}
+		timeout.Pause(ctx, min(2*x.suite.jobTakes, within))
+	}
+	_, err := isDone()
+	return err
+}
+
+// due returns the messages that must have had their effect by now.
+func (x *execution) due() (due []int) {
+	for k := 1; k <= len(x.numbers); k++ {
+		if x.happened(k, model.Acknowledged) && (!x.happened(k, model.MessageAside) || isFaultless(x.plan)) {
+			due = append(due, k)
+		}
+	}
+	return due
+}
+
+// watched compares the team's data with that of clean deliveries.
+func (x *execution) watched(ctx context.Context) (events []model.DeliveryEvent, right bool, err error) {
+	s := x.suite
+	dead, err := s.data.DeadLetters(ctx, x.messages)
+	for _, k := range dead {
+		if !x.happened(k, model.MessageAside) {
+			x.logFor(k, model.MessageAside, "")
+		}
+	}
+	if err != nil || s.oracle == nil {
+		return nil, true, err
+	}
+	found, err := s.data.Read(ctx, x.messages)
+	if err != nil {
+		return nil, false, err
+	}
+	events, right, err = s.oracle.Judge(ctx, found, len(x.numbers), x.due())
+	if !right && x.happened(0, model.WindowOver) { // repeats are allowed now, and the data cannot tell whose they are
+		events = slices.DeleteFunc(events, func(e model.DeliveryEvent) bool { return e.What == model.ResultBeyond })
+	}
+	return events, right, err
+}
+
+// hasCountedEffects reports whether each due message has had the effects that a clean delivery announces.
+func (x *execution) hasCountedEffects(ctx context.Context) (bool, error) {
+	s := x.suite
+	rows, err := x.committed(ctx)
+	least := len(s.effectNames)
+	if s.oracle == nil {
+		least = max(least, 1)
+	}
+	return !slices.ContainsFunc(x.due(), func(k int) bool {
+		return len(x.find(k, model.EffectApplied, model.KeyedEffect))+len(rows[observe.RowID(x.messages.All[k-1].Event)]) < least
+	}), err
+}
+
+// committed reads the kit's table of effects, unless the handler has never asked for a statement.
+func (x *execution) committed(ctx context.Context) (map[string][]observe.Row, error) {
+	if !x.suite.writesRows.Load() {
+		return nil, nil
+	}
+	return observe.Committed(ctx, x.suite.Harness, x.suite.namespace)
+}
+
+// finish ends the plan's consumers, and returns its log with the committed effects.
+func (x *execution) finish(ctx context.Context, title string) (*model.DeliveryLog, error) {
+	if err := x.end(ctx); err != nil {
+		return nil, err
+	}
+	rows, err := x.committed(ctx)
+	for _, d := range x.begun() {
+		for _, p := range d.parts {
+			for _, row := range rows[observe.RowID(p.sent.Event)] {
+				if row.Delivery == p.number {
+					x.log(d, p, model.CommittedEffect, row.Name)
+				}
+			}
+		}
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	s := x.suite
+	return &model.DeliveryLog{Handler: s.Name, Scene: title, Seed: s.config.Seed, Lease: s.sureLease, Events: playscenes.InOrder(x.events)}, err
+}
+
+// judge delivers each message until it is done, and judges the plan.
+func (x *execution) judge(ctx context.Context, one scene.Scene) (*playscenes.Outcome, error) {
+	if err := x.settle(ctx); err != nil {
+		return nil, err
+	}
+	l, err := x.finish(ctx, one.Title)
+	if err != nil {
+		return nil, err
+	}
+	o := &playscenes.Outcome{Scene: one, Log: l, Report: checker.JudgeDeliveries(l), Missed: !x.tally() || x.skipped}
+	o.Report.Plan = one.Plan.Print()
+	o.Suspect = !x.fresh && (x.pooled || l.Has(model.RenewsClaims))
+	o.Aged, o.AgedLive = x.aged > 0, x.agedLive
+	if held := x.planned + x.group.Guessed; o.Report.Verdict == checker.Inconclusive ||
+		!o.Violated() && o.Report.Counts.Unavoidable > 0 && held <= l.Lease*3/4 && checker.ExcusedByDelay(l, x.now()) {
+		o.Doubtful, o.Report.Verdict, o.Report.Limit = true, checker.Pass, ""
+	}
+	if x.group.Guessed > 0 {
+		x.suite.guessed.Add(1)
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	o.Misuse = x.misuse
+	return o, nil
+}
+
+// tally notes which of the plan's faults the handler has met, and reports whether all of them fired.
+func (x *execution) tally() (all bool) {
+	all = true
+	for _, d := range x.begun() {
+		d.mu.Lock()
+		fired := d.fired
+		d.mu.Unlock()
+		if f := d.step.Fault; f != plan.NoFault {
+			if f == plan.ServerError || f == plan.Conflict { // the proxy spares some requests
+				fired = fired && d.did(model.ServerError)
+			}
+			if f == plan.Conflict && fired && d.did(model.Acknowledged) {
+				x.suite.retriesConflicts.Store(true)
+			}
+			x.suite.noteFault(f, fired, d.did(model.Retried))
+			all = all && (fired || d.parts[0].number > 1) // a duplicate does not come to the effect
+		}
+	}
+	return all
+}

@@ -1,0 +1,204 @@
+package handlertest
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+)
+
+// Scenes are what the search of schedules does not reach: real time, more messages or faults than its bound, and code that it cannot
+// enumerate. They list no order of requests.
+
+func named(title, steps string) scene.Scene { return scene.Named(plan.Handler, 2, title, steps) }
+func planOf(steps string) *plan.Plan        { return named("", steps).Plan }
+
+// undisturbed is the first scene. A handler that fails in it would fail in every other one.
+func undisturbed() scene.Scene { return named("nothing went wrong", "w1 deliver k1") }
+
+// Scenes implements [playscenes.Player].
+func (s *suite) Scenes() [][]scene.Scene {
+	return [][]scene.Scene{repeated(), slices.Concat(s.atEffects(), s.pauses(), s.atRequests(), s.batches(), s.optional()), s.serverCrashes()}
+}
+
+const (
+	stalls      = "w1 deliver k1 fault=stall point=before-effect"
+	effectFails = "w1 deliver k1 fault=effect-request-lost point=before-effect"
+)
+
+// repeated are the scenes that only repeat a message. They take no time and find most mistakes.
+func repeated() []scene.Scene {
+	return []scene.Scene{
+		named("the message came twice, one after the other", "w1 deliver k1; w2 deliver k1"),
+		named("two messages had the same content", "w1 deliver k1; w2 deliver k2"),
+		named("three messages had similar ids", "w1 deliver k1; w2 deliver k2; w1 deliver k3"),
+		named("two workers received the message at once", stalls+"; w2 deliver k1; w1 continue"),
+	}
+}
+
+func (s *suite) atEffects() (all []scene.Scene) {
+	for n := 1; n <= max(s.effectStops, 1); n++ {
+		effect, which := "the effect", ""
+		if n > 1 {
+			effect, which = fmt.Sprintf("effect %d", n), fmt.Sprintf(" request=%d", n)
+		}
+		add := func(title string, f plan.Fault, at plan.Point) {
+			all = append(all, named(fmt.Sprintf(title, effect), fmt.Sprintf("w1 deliver k1 fault=%s%s point=%s", f, which, at)))
+		}
+		add("%s failed at first", plan.EffectRequestLost, plan.BeforeEffect)
+		add("a worker crashed right before %s", plan.Crash, plan.BeforeEffect)
+		add("a worker crashed right after %s", plan.Crash, plan.AfterEffect)
+		add("the program shut down right before %s", plan.ContextCancelled, plan.BeforeEffect)
+		add("the program shut down right after %s", plan.ContextCancelled, plan.AfterEffect)
+		add("%s panicked", plan.Panic, plan.BeforeEffect)
+		if s.sendsHTTP {
+			add("the provider's response to %s was lost", plan.EffectReplyLost, plan.BeforeEffect)
+		}
+	}
+	return append(all,
+		named("the effect failed six times", strings.Repeat(effectFails+"; ", 5)+effectFails),
+		named("a worker crashed while another one received the message", stalls+"; w2 deliver k1; w1 crash"),
+		named("a worker crashed right after it had acknowledged the message", "w1 deliver k1 fault=crash point=after-complete"))
+}
+
+func comesAgain(title string, after time.Duration) scene.Scene {
+	return named(title, fmt.Sprintf("w1 deliver k1; clock by=%v; w2 deliver k1", after))
+}
+
+func (s *suite) pauses() []scene.Scene {
+	pause, inTime := 3*s.lease/2, s.sureLease*7/10
+	if s.sureLease > time.Second { // a store that keeps whole seconds may end the lease a second early
+		inTime = min(inTime, (s.sureLease-time.Second)*8/10)
+	}
+	takesOver := func(first string, after time.Duration) string {
+		return fmt.Sprintf("%s; clock by=%v; w2 deliver k1; w1 continue", first, after)
+	}
+	all := []scene.Scene{
+		named("the lease of the first worker was not over yet", takesOver(stalls, inTime)),
+		named("a worker stood still for longer than its lease, right before the effect", takesOver(stalls, pause)),
+		named("a worker stood still for longer than its lease, right after the effect", takesOver("w1 deliver k1 fault=stall point=after-effect", pause)),
+		comesAgain("the message came again later than a lease after it was done", pause),
+		named("a worker failed after its lease was over, while another one had the message",
+			fmt.Sprintf("%s; clock by=%v; w2 deliver k1 fault=stall point=before-effect; w1 continue fault=effect-request-lost; w3 deliver k1; w2 continue", stalls, pause)),
+		named("a worker failed after its lease was over, and another one had finished the message", takesOver(stalls, pause)+" fault=effect-request-lost"),
+	}
+	if s.Upstream != "" {
+		all = append(all, named("a worker was cut off for longer than its lease", takesOver("w1 deliver k1 fault=cut-off point=before-effect", pause)))
+	}
+	return all
+}
+
+// atRequests break each request of a delivery, however many there are.
+func (s *suite) atRequests() (all []scene.Scene) {
+	for i, r := range s.requests {
+		name := r.name
+		if slices.ContainsFunc(s.requests[:i], func(earlier request) bool { return earlier.name == name }) {
+			name += fmt.Sprintf(" (request %d)", i+1)
+		}
+		add := func(title string, f plan.Fault) {
+			all = append(all, named(fmt.Sprintf(title, name), fmt.Sprintf("w1 deliver k1 fault=%s request=%d", f, i+1)))
+		}
+		add("the request %q was lost", plan.RequestLost)
+		add("the reply to %q was lost", plan.ReplyLost)
+		add("the server failed %q", plan.ServerError)
+		add("an outage began at %q", plan.Outage)
+		if r.inTransaction {
+			add("a serialization failure hit %q", plan.Conflict)
+		}
+	}
+	if len(all) > 0 {
+		all = append(all, named("the message came twice, the second time during an outage", "w1 deliver k1; w2 deliver k1 fault=outage request=1"))
+	}
+	return all
+}
+
+func (s *suite) batches() []scene.Scene {
+	if !s.takesBatches {
+		return nil
+	}
+	const others = "; w1 deliver k2 batch=1; w1 deliver k3 batch=1"
+	all := []scene.Scene{
+		named("a batch had the message twice", "w1 deliver k1 batch=1; w1 deliver k1 batch=1"),
+		named("the message came again in a batch with new ones", "w2 deliver k2; w1 deliver k1 batch=1"+others),
+	}
+	for n := 1; n <= 3*max(s.effectStops, 1); n++ {
+		for _, f := range []plan.Fault{plan.EffectRequestLost, plan.Crash, plan.ContextCancelled} {
+			all = append(all, named(fmt.Sprintf("%s, at effect %d of a batch", instance.Tell(f), n), fmt.Sprintf("w1 deliver k1 batch=1 fault=%s request=%d point=before-effect%s", f, n, others)))
+		}
+	}
+	return all
+}
+
+// optional are the scenes that options ask for.
+func (s *suite) optional() (all []scene.Scene) {
+	c := s.config
+	if c.RedeliveryWindow > 0 {
+		all = append(all, comesAgain("the message came again just before the end of the redelivery window", c.RedeliveryWindow-min(c.RedeliveryWindow/2, max(c.RedeliveryWindow/100, 2*time.Second))))
+	}
+	if c.ResendsEvents {
+		all = append(all, named("the event came twice, under two message ids", "w1 deliver k1; w2 deliver k1 nonce=1"),
+			named("two workers received the event under two ids at once", stalls+"; w2 deliver k1 nonce=1; w1 continue"))
+	}
+	if c.SharedHandler {
+		all = append(all, named("one handler received the message twice at once", stalls+"; w2 deliver k1 process=shared; w1 continue"),
+			named("one handler had the message twice, and the first effect failed", stalls+"; w2 deliver k1 process=shared; w1 continue fault=effect-request-lost"),
+			named("one handler received two messages at once", stalls+"; w2 deliver k2 process=shared; w1 continue"))
+	}
+	return all
+}
+
+func (s *suite) serverCrashes() []scene.Scene {
+	if !s.canCrashServer() {
+		return nil
+	}
+	return []scene.Scene{named("the server crashed, with one message done and one at work",
+		fmt.Sprintf("w1 deliver k1; w2 deliver k2 fault=stall point=after-effect; %s; w2 continue", plan.ServerCrashStep))}
+}
+
+// SceneOf implements [playscenes.Player].
+func (s *suite) SceneOf(p *plan.Plan) scene.Scene {
+	for _, known := range append(slices.Concat(s.Scenes()...), undisturbed()) {
+		if slices.Equal(known.Plan.Steps, p.Steps) {
+			return known.With(p)
+		}
+	}
+	return s.told(p)
+}
+
+// told names a plan by what happens in it.
+func (s *suite) told(p *plan.Plan) scene.Scene {
+	var parts []string
+	racing := 0 // the message of a stepwise delivery
+	for _, step := range p.Steps {
+		part := instance.Tell(step.Fault)
+		switch {
+		case step.Stepwise && racing == 0:
+			racing = step.Key
+		case step.Stepwise && step.Key == racing:
+			part = "two workers received the message at once"
+		case step.Stepwise:
+			part = "two workers received two messages at once"
+		case step.Held > 0:
+			part = "a request was late"
+		case step.Verb == plan.ClockStep && step.By > s.lease:
+			part = "the lease ended"
+		case step.Verb == plan.CrashStep:
+			part = instance.Tell(plan.Crash)
+		case step.Verb == model.ServerCrash:
+			part = "the server crashed"
+		}
+		if part != "" && !slices.Contains(parts, part) {
+			parts = append(parts, part)
+		}
+	}
+	title := "messages came one after the other"
+	if last := len(parts) - 1; last >= 0 {
+		title = strings.TrimPrefix(strings.Join(parts[:last], ", ")+" and "+parts[last], " and ")
+	}
+	return scene.Scene{Title: title, Plan: p, Random: true}
+}

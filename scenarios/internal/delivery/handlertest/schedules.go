@@ -1,0 +1,181 @@
+package handlertest
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/effectonce/effectonce/chaos/proxy"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
+)
+
+// race is a start state with the two stepwise deliveries that begin in it.
+type race struct {
+	plan  *plan.Plan
+	alike bool
+	// twins are two messages about one event. They race without faults, because the log has one acknowledgement for both.
+	twins bool
+}
+
+// Search implements [playscenes.Searcher].
+func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) error) (*search.Search, error) {
+	if s.Upstream == "" && !s.sendsHTTP {
+		return nil, nil
+	}
+	m, atOnce := quickly(), 1
+	if !s.isQuick() {
+		m.alone, atOnce = false, consumersAtOnce/2
+	}
+	races, err := s.races(ctx)
+	if err != nil {
+		return nil, err
+	}
+	faults := []plan.Fault{plan.Crash, plan.ServerError, plan.ReplyLost, plan.EffectRequestLost, plan.EffectReplyLost}
+	if s.retriesConflicts.Load() { // else a conflict is one more server error
+		faults = append(faults, plan.Conflict)
+	}
+	return &search.Search{Starts: len(races), AtOnce: atOnce, Play: func(ctx context.Context, schedule *search.Schedule) error {
+		o, err := s.playSchedule(ctx, races[schedule.Start], schedule, faults, m)
+		if err != nil {
+			return err
+		}
+		return judged(o)
+	}}, nil
+}
+
+func (s *suite) playSchedule(ctx context.Context, r race, schedule *search.Schedule, faults []plan.Fault, m mode) (o *playscenes.Outcome, err error) {
+	err = s.execute(ctx, plan.With(r.plan, r.plan.Steps), m, func(ctx context.Context, x *execution) (err error) {
+		if err = x.follow(ctx, r, schedule, faults); err == nil {
+			o, err = x.judge(ctx, s.told(x.plan))
+		}
+		return err
+	})
+	return o, err
+}
+
+// follow makes the moves of a schedule, and writes them into the plan.
+func (x *execution) follow(ctx context.Context, r race, schedule *search.Schedule, faults []plan.Fault) error {
+	s := x.suite
+	racers := slices.DeleteFunc(x.begun(), func(d *delivery) bool { return !d.step.Stepwise })
+	choices := search.Choices{Alike: r.alike, Repeats: s.repeats * len(racers[0].parts)}
+	for _, d := range racers {
+		choices.Calls = append(choices.Calls, d.Call)
+	}
+	for acks := 0; ; {
+		if !r.twins {
+			choices.Faults, choices.LeaseCanEnd = faults, !s.claimless && s.agesLive && x.canAge()
+		}
+		move, more := schedule.Next(choices)
+		if !more {
+			return nil
+		}
+		step := plan.Step{Worker: racers[move.Call].step.Worker, Verb: plan.NextStep, Fault: move.Fault}
+		if move.EndsLease {
+			step = plan.Step{Verb: plan.ClockStep, By: s.lease * 3 / 2}
+		}
+		if err := x.extend(ctx, step); err != nil {
+			return err
+		}
+		if now := len(x.due()); now > acks && !r.twins && s.config.DeferredWork == 0 {
+			if acks = now; x.isRepairable() {
+				if err := x.crashIfEarly(ctx); err != nil {
+					return err
+				}
+			}
+		}
+	}
+}
+
+// isRepairable reports whether a running delivery has a message that is already acknowledged.
+func (x *execution) isRepairable() bool {
+	return slices.ContainsFunc(x.running(), func(d *delivery) bool { return slices.ContainsFunc(x.due(), d.delivers) })
+}
+
+// crashIfEarly looks for the effect at its acknowledgement. If it is missing, the other worker would hide the loss, so it crashes.
+func (x *execution) crashIfEarly(ctx context.Context) error {
+	_, there, err := x.watched(ctx)
+	if there && err == nil {
+		there, err = x.hasCountedEffects(ctx)
+	}
+	for _, d := range x.running() {
+		if !there && err == nil {
+			err = x.extend(ctx, plan.Step{Worker: d.step.Worker, Verb: plan.CrashStep})
+		}
+	}
+	return err
+}
+
+// races lists each pair of deliveries from each start state.
+func (s *suite) races(ctx context.Context) (all []race, err error) {
+	starts, err := s.startStates(ctx)
+	const first, second = "w1 deliver k1 run=stepwise", "; w2 deliver k%d run=stepwise"
+	for key := 1; key <= 2; key++ {
+		all = append(all, race{plan: planOf(fmt.Sprintf(first+second, key)), alike: true})
+		for _, start := range starts {
+			all = append(all, race{plan: planOf(fmt.Sprintf("%s; w2 deliver k1 run=stepwise; w3 deliver k%d run=stepwise", start, key)), alike: key == 1})
+		}
+		if s.config.SharedHandler {
+			all = append(all, race{plan: planOf(fmt.Sprintf(first+second+" process=shared", key))})
+		}
+	}
+	if s.config.ResendsEvents {
+		all = append(all, race{plan: planOf(first + "; w2 deliver k1 nonce=1 run=stepwise"), alike: true, twins: true})
+	}
+	if s.takesBatches {
+		all = append(all, race{plan: planOf("w1 deliver k1 batch=1 run=stepwise; w1 deliver k2 batch=1; w2 deliver k2 run=stepwise")})
+	}
+	return all, err
+}
+
+// startStates returns the steps to each distinct state that one delivery can leave, apart from that of a new message.
+func (s *suite) startStates(ctx context.Context) (starts []string, err error) {
+	ways := []string{"w1 deliver k1", effectFails, "w1 deliver k1 fault=crash point=before-effect"}
+	for k := range s.requests {
+		ways = append(ways, fmt.Sprintf("w1 deliver k1 fault=crash request=%d", k+1))
+	}
+	known := map[string]bool{"": true}
+	for _, steps := range ways {
+		err := s.execute(ctx, planOf(steps), quickly(), func(_ context.Context, x *execution) error {
+			d := x.begun()[0]
+			state := d.leftBehind()
+			if d.consumer.IsDead() && state != "" && (!s.claimless || s.ages()) {
+				state, steps = state+"aged", fmt.Sprintf("%s; clock by=%v", steps, s.lease*3/2)
+			}
+			if !known[state] {
+				known[state], starts = true, append(starts, steps)
+			}
+			return nil
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return starts, nil
+}
+
+// leftBehind lists the writes of a delivery that its servers have kept.
+func (d *delivery) leftBehind() string {
+	var kept []string
+	open := map[uint32][]string{} // by session
+	for _, stop := range d.Trace() {
+		r, reply := stop.Request, stop.Reply
+		worked := reply.Executed && !reply.Failed && !reply.Lost
+		if worked && r.Role == proxy.Statement {
+			open[r.Session] = append(open[r.Session], d.of.withoutIDs(r.Text))
+		}
+		if !reply.InTransaction {
+			if worked && r.Role != proxy.Rollback {
+				kept = append(kept, open[r.Session]...)
+			}
+			delete(open, r.Session)
+		}
+	}
+	if d.did(model.Acknowledged) {
+		kept = append(kept, "done")
+	}
+	return strings.Join(kept, "\n")
+}
