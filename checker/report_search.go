@@ -26,7 +26,9 @@ func (s *Search) String() string {
 	if b := s.Completed; b != nil {
 		text = fmt.Sprintf("all %d schedules with %d workers, %s, from %d start %s", b.Schedules, s.Workers, b.limits(), s.Starts, plural(s.Starts, "state"))
 	}
-	if b := s.Unfinished; b != nil {
+	if b := s.Unfinished; b != nil && b.Schedules == 0 {
+		text += fmt.Sprintf("; not those with %s, because %s", b.limits(), s.Why)
+	} else if b != nil {
 		text += fmt.Sprintf("; only %d of those with %s, because %s", b.Schedules, b.limits(), s.Why)
 	}
 	return text

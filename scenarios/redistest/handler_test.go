@@ -43,7 +43,7 @@ func (c claims) handler(release func(context.Context, string)) scenarios.Handler
 			release(ctx, m.ID)
 			return err
 		}
-		return c.rdb.Set(ctx, m.ID, "done", 24*time.Hour).Err()
+		return c.rdb.Set(context.WithoutCancel(ctx), m.ID, "done", 24*time.Hour).Err()
 	}
 }
 

@@ -13,8 +13,10 @@ import (
 
 // handlerSaboteur makes a correct handler wrong in one way.
 type handlerSaboteur struct {
-	name  string
-	spoil func(adapters.Handler, *past) adapters.Handler
+	name string
+	// announced says that it works only on effects that the handler announces with Apply or ApplyTx.
+	announced bool
+	spoil     func(adapters.Handler, *past) adapters.Handler
 }
 
 // past is what all workers of a spoiled handler know about the messages.
@@ -35,7 +37,7 @@ var errFailedBefore = errors.New("this message has failed before")
 
 func handlerSaboteurs() []handlerSaboteur {
 	return []handlerSaboteur{
-		{"gives a message another id when it comes again", func(h adapters.Handler, p *past) adapters.Handler {
+		{"gives a message another id when it comes again", true, func(h adapters.Handler, p *past) adapters.Handler {
 			return func(ctx context.Context, m adapters.Message) error {
 				p.do(func() {
 					if p.deliveries[m.ID]++; p.deliveries[m.ID] > 1 {
@@ -45,13 +47,22 @@ func handlerSaboteurs() []handlerSaboteur {
 				return h(ctx, m)
 			}
 		}},
-		{"swallows its errors", func(h adapters.Handler, _ *past) adapters.Handler {
+		{"takes a message for done once it has seen it", false, func(h adapters.Handler, p *past) adapters.Handler {
+			return func(ctx context.Context, m adapters.Message) error {
+				seen := 0
+				if p.do(func() { seen = p.deliveries[m.ID]; p.deliveries[m.ID]++ }); seen > 0 {
+					return nil
+				}
+				return h(ctx, m)
+			}
+		}},
+		{"swallows its errors", false, func(h adapters.Handler, _ *past) adapters.Handler {
 			return func(ctx context.Context, m adapters.Message) error {
 				_ = h(ctx, m)
 				return nil
 			}
 		}},
-		{"acknowledges a message that another worker still has", func(h adapters.Handler, p *past) adapters.Handler {
+		{"acknowledges a message that another worker still has", false, func(h adapters.Handler, p *past) adapters.Handler {
 			return func(ctx context.Context, m adapters.Message) error {
 				others := 0
 				p.do(func() { others = p.running[m.ID]; p.running[m.ID]++ })
@@ -62,17 +73,17 @@ func handlerSaboteurs() []handlerSaboteur {
 				return h(ctx, m)
 			}
 		}},
-		{"does not make the effect", func(h adapters.Handler, _ *past) adapters.Handler {
+		{"does not make the effect", true, func(h adapters.Handler, _ *past) adapters.Handler {
 			return func(ctx context.Context, m adapters.Message) error {
 				return h(ctx, adapters.NewMessage(m.ID, m.Body, repeated{m, 0}))
 			}
 		}},
-		{"makes the effect twice", func(h adapters.Handler, _ *past) adapters.Handler {
+		{"makes the effect twice", true, func(h adapters.Handler, _ *past) adapters.Handler {
 			return func(ctx context.Context, m adapters.Message) error {
 				return h(ctx, adapters.NewMessage(m.ID, m.Body, repeated{m, 2}))
 			}
 		}},
-		{"refuses a message for ever once it has failed", func(h adapters.Handler, p *past) adapters.Handler {
+		{"refuses a message for ever once it has failed", false, func(h adapters.Handler, p *past) adapters.Handler {
 			return func(ctx context.Context, m adapters.Message) error {
 				failed := false
 				p.do(func() { failed = p.failed[m.ID] })
@@ -89,6 +100,10 @@ func handlerSaboteurs() []handlerSaboteur {
 
 // RunHandler is [Run] for a message handler.
 func RunHandler(ctx context.Context, h *adapters.Harness, c *config.Config) (*Result, error) {
+	announces, err := handlertest.Announces(ctx, h, c)
+	if err != nil {
+		return nil, err
+	}
 	var all []spoiledHarness
 	for _, s := range handlerSaboteurs() {
 		spoiled, p := *h, &past{deliveries: map[string]int{}, running: map[string]int{}, failed: map[string]bool{}}
@@ -99,7 +114,11 @@ func RunHandler(ctx context.Context, h *adapters.Harness, c *config.Config) (*Re
 			}
 			return s.spoil(handle, p), nil
 		}
-		all = append(all, spoiledHarness{name: s.name, harness: &spoiled})
+		whyNot := ""
+		if s.announced && !announces {
+			whyNot = "the kit only observes the effects, so it cannot spoil them"
+		}
+		all = append(all, spoiledHarness{name: s.name, whyNot: whyNot, harness: &spoiled})
 	}
 	return runScenes(ctx, "handler", handlertest.Scenes, handlertest.Run, h, all, c)
 }

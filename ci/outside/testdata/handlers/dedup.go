@@ -28,7 +28,7 @@ func (d Dedup) Claim(ctx context.Context, id string) (bool, error) {
 
 // Done remembers the message for a day.
 func (d Dedup) Done(ctx context.Context, id string) error {
-	return d.RDB.Set(ctx, id, "done", 24*time.Hour).Err()
+	return d.RDB.Set(context.WithoutCancel(ctx), id, "done", 24*time.Hour).Err()
 }
 
 // Spent counts an attempt, and reports whether there were too many.
@@ -58,5 +58,5 @@ func (c Claims) Finish(ctx context.Context, id string, failed error) error {
 		c.RDB.Del(context.WithoutCancel(ctx), id)
 		return failed
 	}
-	return c.RDB.Set(ctx, id, "done", 24*time.Hour).Err()
+	return c.RDB.Set(context.WithoutCancel(ctx), id, "done", 24*time.Hour).Err()
 }

@@ -41,7 +41,7 @@ func (l *Locks) Claim(ctx context.Context, id string) (bool, error) {
 
 // Complete marks the message as done, if the claim is still this worker's.
 func (l *Locks) Complete(ctx context.Context, id string) error {
-	tag, err := l.DB.Exec(ctx, `UPDATE locks SET status = 'done' WHERE id = $1 AND owner = $2`, id, l.owner)
+	tag, err := l.DB.Exec(context.WithoutCancel(ctx), `UPDATE locks SET status = 'done' WHERE id = $1 AND owner = $2`, id, l.owner)
 	if err == nil && tag.RowsAffected() == 0 {
 		err = ErrBusy
 	}

@@ -51,7 +51,7 @@ func TestLostRaceIsDone(t *testing.T) {
 		if err := m.Apply(ctx); err != nil {
 			return err
 		}
-		return rdb.Set(ctx, m.ID, "done", 24*time.Hour).Err()
+		return rdb.Set(context.WithoutCancel(ctx), m.ID, "done", 24*time.Hour).Err()
 	})
 }
 

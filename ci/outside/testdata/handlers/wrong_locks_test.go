@@ -75,7 +75,7 @@ func TestLocksTakeOverDone(t *testing.T) {
 		if err := m.Apply(ctx); err != nil {
 			return err
 		}
-		_, err = db.Exec(ctx, `UPDATE locks SET status = 'done' WHERE id = $1`, m.ID)
+		_, err = db.Exec(context.WithoutCancel(ctx), `UPDATE locks SET status = 'done' WHERE id = $1`, m.ID)
 		return err
 	})
 }

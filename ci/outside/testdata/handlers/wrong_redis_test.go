@@ -59,7 +59,7 @@ func TestRedisDoneKeepsLease(t *testing.T) {
 		if err := m.Apply(ctx); err != nil {
 			return err
 		}
-		return rdb.Set(ctx, m.ID, "done", redis.KeepTTL).Err()
+		return rdb.Set(context.WithoutCancel(ctx), m.ID, "done", redis.KeepTTL).Err()
 	})
 }
 
@@ -84,7 +84,7 @@ func TestRedisGetThenSet(t *testing.T) {
 	})
 }
 
-// DOUBLED: Done fails when the program shuts down, and nobody reads its error.
+// DOUBLED: Done can fail, and nobody reads its error.
 func TestRedisDoneUnchecked(t *testing.T) {
 	withRedis(t, func(ctx context.Context, rdb *redis.Client, m scenarios.Message) error {
 		dedup := Dedup{rdb, scenarios.Lease}

@@ -61,7 +61,7 @@ func (s *suite) describe(r *checker.Report) {
 		r.Observed = append(r.Observed, "leases ended in real time, because "+s.whyNotAged)
 	}
 	if n := s.guessed.Load(); n > 0 {
-		r.Observed = append(r.Observed, fmt.Sprintf("in %d plans a timer decided that a worker waits, because no server reported a lock", n))
+		r.Observed = append(r.Observed, fmt.Sprintf("plans in which a timer decided that a worker waits, because no server reported a lock: %d", n))
 	}
 	c := s.config
 	for _, gap := range []struct {

@@ -35,7 +35,7 @@ func (s *suite) Doubt(ctx context.Context, stuck *playscenes.Outcome) (*playscen
 	}
 	switch waited := longestRefusal(patient.Log); {
 	case patient.Violated() && first:
-		return nil, s.setUpError(stuck.Log.Events)
+		return nil, fmt.Errorf("scenarios: %s: %w", s.Name, setUpError(stuck.Log.Events))
 	case patient.Violated() && byAgeing:
 		return patient, nil
 	case patient.Violated():

@@ -12,7 +12,6 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
 )
 
 // A handler whose claims last longer than the kit assumes is right. A message only seems to be stuck.
@@ -63,7 +62,7 @@ func TestMissedDeadlineIsNotStuck(t *testing.T) {
 		refused[m.ID] = true
 		mu.Unlock()
 		if isLate {
-			time.Sleep(2 * slowRefusal) // what a deadline does
+			time.Sleep(2 * slowDelivery) // what a deadline does
 			return context.DeadlineExceeded
 		}
 		return nil
@@ -77,7 +76,8 @@ func TestMissedDeadlineIsNotStuck(t *testing.T) {
 func TestShortRefusalIsNoLongLease(t *testing.T) {
 	t.Parallel()
 	busy := 1 // messages that come again while the machine is busy: in all scenes of the first group, and when one runs again
-	for _, s := range scene.Repeated() {
+	busy += 2 // and those from which the kit learns
+	for _, s := range repeated() {
 		busy += len(s.Plan.Keys)
 	}
 	var mu sync.Mutex
@@ -97,13 +97,46 @@ func TestShortRefusalIsNoLongLease(t *testing.T) {
 	}
 }
 
-// Nobody waits for a handler that refuses its first message at once: nothing could change that.
-func TestHandlerThatNeverWorksIsStuckAtOnce(t *testing.T) {
+func TestHandlerThatNeverWorksIsASetUpError(t *testing.T) {
 	t.Parallel()
-	began := time.Now()
-	r := runAfter(t, func(adapters.Message) error { return errors.New("relation does not exist") })
-	if r.Verdict != checker.Violated || r.Reasons[0].Wrong != "STUCK" || time.Since(began) > longestLease/2 {
-		t.Errorf("%s after %v\n%s", r.Verdict, time.Since(began), r.Explain())
+	long := strings.Repeat("orders: ", 40) + "relation does not exist"
+	for name, handle := range map[string]adapters.Handler{
+		"error": func(context.Context, adapters.Message) error { return errors.New(long) },
+		"panic": func(context.Context, adapters.Message) error { panic(long) },
+		"error after the effect": func(ctx context.Context, m adapters.Message) error {
+			return errors.Join(m.Apply(ctx), errors.New(long))
+		},
+	} {
+		r, err := run(t, handle)
+		if err == nil || !strings.Contains(err.Error(), long) || strings.Contains(err.Error(), "lease") || r.Plan != "" || r.Reasons != nil {
+			t.Errorf("%s: %v\n%s", name, err, r.Explain())
+		}
+	}
+}
+
+// Work that outlasts the lease must not excuse every repeat.
+func TestSlowHandlerDoesNotPass(t *testing.T) {
+	t.Parallel()
+	slowly := func(ctx context.Context, m adapters.Message) error {
+		time.Sleep(120 * time.Millisecond)
+		return m.Apply(ctx)
+	}
+	if got := foundIn(t, func(*memory) adapters.Handler { return slowly }); !strings.HasPrefix(got, "DOUBLED") {
+		t.Errorf("without dedup: %q", got)
+	}
+	shared := &memory{done: map[string]time.Time{}}
+	r, err := run(t, func(ctx context.Context, m adapters.Message) error {
+		if shared.knows(m.ID) {
+			return nil
+		}
+		err := slowly(ctx, m)
+		if err == nil {
+			shared.remember(m.ID, time.Hour)
+		}
+		return err
+	})
+	if err != nil || r.Verdict != checker.Inconclusive || !strings.Contains(r.Limit, "HandlerLease") {
+		t.Errorf("without a claim: %v, %s", err, r.Explain())
 	}
 }
 
@@ -114,9 +147,6 @@ func runAfter(t *testing.T, fails func(adapters.Message) error) checker.Report {
 	h.OpenHandler = func(ctx context.Context, env adapters.Env) (adapters.Handler, error) {
 		handle, err := open(ctx, env)
 		return func(ctx context.Context, m adapters.Message) error {
-			if string(m.Body) == warmBody {
-				return nil
-			}
 			if err := fails(m); err != nil {
 				return err
 			}

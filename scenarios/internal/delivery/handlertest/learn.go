@@ -187,7 +187,7 @@ func (x *execution) deliverOnce(ctx context.Context, key int, before observe.Res
 		return nil, err
 	}
 	if !x.happened(key, model.Acknowledged) {
-		return nil, x.suite.setUpError(x.find(key, model.HandlerError))
+		return nil, fmt.Errorf("scenarios: %s: %w", x.suite.Name, setUpError(x.find(key, model.HandlerError)))
 	}
 	changed := func() (bool, error) {
 		after, err = x.suite.data.Read(ctx, x.messages)
@@ -201,10 +201,10 @@ func (x *execution) deliverOnce(ctx context.Context, key int, before observe.Res
 }
 
 // setUpError is for a handler that fails although the kit has broken nothing.
-func (s *suite) setUpError(events []model.DeliveryEvent) error {
+func setUpError(events []model.DeliveryEvent) error {
 	first := "it does not return"
 	if at := slices.IndexFunc(events, func(e model.DeliveryEvent) bool { return e.What == model.HandlerError }); at >= 0 {
 		first = events[at].Detail
 	}
-	return fmt.Errorf("scenarios: %s: set-up error: the handler fails for a new message although nothing was broken, so nothing was checked. Its first error:\n%s", s.Name, first)
+	return fmt.Errorf("set-up error: the handler fails for a new message although nothing was broken, so nothing was checked. Its first error:\n%s", first)
 }

@@ -148,7 +148,9 @@ func (x *execution) judge(ctx context.Context, one scene.Scene) (*playscenes.Out
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	o.Misuse = x.misuse
+	if o.Misuse = x.misuse; o.Misuse == nil && isUndisturbed(x.plan) && o.IsProof() && !l.Has(model.Acknowledged) {
+		o.Misuse = setUpError(l.Events) // each delivery failed after its effect
+	}
 	return o, nil
 }
 

@@ -31,6 +31,15 @@ func Scenes(ctx context.Context, h *adapters.Harness, c *config.Config) (checker
 	})
 }
 
+// Announces reports whether the kit learns of the handler's effects only through its messages.
+func Announces(ctx context.Context, h *adapters.Harness, c *config.Config) (announces bool, err error) {
+	_, err = within(ctx, h, c, func(s *suite, _ *playscenes.Series) (checker.Report, error) {
+		announces = s.oracle == nil && !s.sendsHTTP
+		return checker.Report{}, nil
+	})
+	return announces, err
+}
+
 // within prepares a namespace and plays the scene in which nothing goes wrong. If that fails, nothing else would show more.
 func within(ctx context.Context, h *adapters.Harness, c *config.Config, test func(*suite, *playscenes.Series) (checker.Report, error)) (report checker.Report, err error) {
 	s := newSuite(*h, c)

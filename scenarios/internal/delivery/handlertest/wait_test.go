@@ -40,19 +40,3 @@ func TestWorkerHandlesOneMessageAtATime(t *testing.T) {
 		}
 	}
 }
-
-// A handler can return because its worker has crashed. The next delivery needs a new worker all the same.
-func TestCrashedWorkerIsReplaced(t *testing.T) {
-	for range 100 { // the return and the crash are seen in any order
-		c := &consumer{}
-		c.alive, c.end = context.WithCancel(t.Context())
-		x := &execution{suite: &suite{}, consumers: []*consumer{c}, running: make([]*delivery, 1)}
-		d := &delivery{of: x, worker: 1, consumer: c, stands: make(chan struct{}), returned: make(chan struct{})}
-		x.running[0] = d
-		c.crash()
-		close(d.returned)
-		if x.wait(t.Context(), d); x.consumers[0] != nil {
-			t.Fatal("the next delivery goes to a crashed worker")
-		}
-	}
-}

@@ -19,7 +19,7 @@ type numbered struct {
 	play  func(number int64) checker.Report
 }
 
-func (n *numbered) Draw(int) scene.Scene { return scene.Undisturbed() }
+func (n *numbered) Draw(int) scene.Scene { return scene.Scene{} }
 
 func (n *numbered) Play(_ context.Context, all []scene.Scene) ([]Outcome, error) {
 	return []Outcome{{Scene: all[0], Log: &model.DeliveryLog{}, Report: n.play(n.drawn.Add(1))}}, nil
