@@ -21,36 +21,6 @@ type column struct {
 
 func quote(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
 
-// queryText returns the rows of all statements in the query. NULL is empty.
-func queryText(ctx context.Context, db *sql.DB, query string) (all [][]string, err error) {
-	rows, err := db.QueryContext(ctx, query)
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
-	for more := true; more; more = rows.NextResultSet() {
-		names, err := rows.Columns()
-		if err != nil {
-			return nil, err
-		}
-		cells, into := make([]sql.NullString, len(names)), make([]any, len(names))
-		for i := range cells {
-			into[i] = &cells[i]
-		}
-		for rows.Next() {
-			if err := rows.Scan(into...); err != nil {
-				return nil, err
-			}
-			row := make([]string, len(cells))
-			for i, cell := range cells {
-				row[i] = cell.String
-			}
-			all = append(all, row)
-		}
-	}
-	return all, rows.Err()
-}
-
 const listColumns = `
 SELECT table_name, column_name, data_type,
 	(table_name, column_name) IN (SELECT table_name, column_name FROM information_schema.key_column_usage WHERE table_schema = DATABASE())

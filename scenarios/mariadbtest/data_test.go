@@ -48,6 +48,8 @@ func TestBlockersSeeLockWaits(t *testing.T) {
 	d.CheckBlockers("SELECT connection_id()", "LOCK TABLES inbox WRITE", "UNLOCK TABLES")
 }
 
+func TestQueriesOnlyRead(t *testing.T) { dataOf(t, schema).CheckReads() }
+
 func TestDataSurvivesServerCrash(t *testing.T) { dataOf(t, schema).CheckCrash() }
 
 func BenchmarkData(b *testing.B) { dataOf(b, claims).Benchmark(b) }

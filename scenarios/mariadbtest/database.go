@@ -26,6 +26,7 @@ type databases struct {
 // database is the kit's own access to one namespace.
 type database struct {
 	*sql.DB
+	reader *sql.DB // for the queries of the test; its sessions cannot write
 	login  login
 	tables atomic.Pointer[[]table] // as of the last save
 }
@@ -60,10 +61,10 @@ func openDB(config *mysql.Config) (*sql.DB, error) {
 	return sql.OpenDB(connector), nil
 }
 
-// openForScripts allows several statements in one request.
+// openForScripts allows several statements in one request, and reads times as text.
 func openForScripts(config *mysql.Config) (*sql.DB, error) {
 	config = config.Clone()
-	config.MultiStatements = true
+	config.MultiStatements, config.ParseTime = true, false
 	return openDB(config)
 }
 
@@ -84,8 +85,12 @@ func (d *databases) create(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
+	reader, err := openForScripts(login.Config)
+	if err != nil {
+		return errors.Join(err, db.Close())
+	}
 	d.mu.Lock()
-	d.byName[name] = &database{DB: db, login: login}
+	d.byName[name] = &database{DB: db, reader: reader, login: login}
 	d.mu.Unlock()
 	if err := d.schema(ctx, login); err != nil {
 		return fmt.Errorf("mariadbtest: apply the schema of the test: %w", err)
@@ -114,6 +119,7 @@ func (d *databases) disconnect() {
 	closeIdle(d.admin)
 	for _, db := range d.byName {
 		closeIdle(db.DB)
+		closeIdle(db.reader)
 	}
 }
 
@@ -123,7 +129,7 @@ func (d *databases) drop(ctx context.Context, name string) (err error) {
 	delete(d.byName, name)
 	d.mu.Unlock()
 	if db != nil {
-		_ = db.Close() // a broken connection is closed, too
+		_, _ = db.Close(), db.reader.Close() // a broken connection is closed, too
 		err = d.dropUser(ctx, db.login)
 	}
 	defer d.disconnect()

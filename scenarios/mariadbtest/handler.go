@@ -90,7 +90,8 @@ func newDatabase[DB *sql.DB | string](t testing.TB, schema schema) scenarios.Dat
 	t.Cleanup(func() { _ = d.admin.Close() })
 	return scenarios.Database[DB]{
 		Upstreams: []string{s.Addr}, Prepare: s.Prepare(d.create), Drop: s.Drop(d.drop), Effects: d.effects, EffectStatement: effectStatement,
-		Data: []adapters.Data{{Blockers: d.blockers, Age: d.age, Save: d.save}}, Server: s.Faults(d.disconnect),
+		Data:   []adapters.Data{{Blockers: d.blockers, Age: d.age, Save: d.save, Query: d.query, Checksums: d.checksums}},
+		Server: s.Faults(d.disconnect),
 		Connect: func(alive context.Context, namespace string, addrs []string) (db DB, err error) {
 			config, err := d.configOf(namespace, addrs[0])
 			if err != nil {

@@ -53,6 +53,8 @@ func TestBlockersSeeLockWaits(t *testing.T) {
 	d.Want("SHOW deadlock_timeout", "1ms")
 }
 
+func TestQueriesOnlyRead(t *testing.T) { dataOf(t, schema).CheckReads() }
+
 func TestDataSurvivesServerCrash(t *testing.T) { dataOf(t, schema).CheckCrash() }
 
 func BenchmarkData(b *testing.B) { dataOf(b, claims).Benchmark(b) }

@@ -83,7 +83,7 @@ func TestExistingServerIsLeftAsItWas(t *testing.T) {
 	testservers.RunAsGuest(t, backend.EnvPostgresDSN, ` "`+s.DSN()+"&pool_max_conns=3\"\r\n",
 		"TestDumpOfWholeDatabaseStaysInside", "TestEffectIsWrittenUnderSharedRole", "TestSchemaErrorNamesFileAndLine")
 	testservers.RunAsGuest(t, backend.EnvPostgresDSN, "user = clerk password='a b' dbname=postgres host="+strings.Replace(s.Addr, ":", " port=", 1),
-		"TestRestoreKeepsForeignKeys")
+		"TestRestoreKeepsForeignKeys", "TestQueriesOnlyRead")
 	if after := state(); after != before {
 		t.Errorf("before: %s\nafter:  %s", before, after)
 	}

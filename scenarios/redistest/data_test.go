@@ -64,3 +64,20 @@ func TestRestoreBringsBackKeysAfterServerCrash(t *testing.T) {
 	testharness.Must(t, empty(ctx))
 	want(t, "keys", rdb.Exists(ctx, "claim").Val(), 0)
 }
+
+func TestQueriesOnlyRead(t *testing.T) {
+	ctx, d := t.Context(), redistest.Database(t)
+	namespace, rdb := testharness.Connect(t, d)
+	rdb.HSet(ctx, "Order:a b", "y", 2, "x", 1)
+	rdb.XAdd(ctx, &redis.XAddArgs{Stream: "log", ID: "1-1", Values: []string{"k", "v"}})
+	for query, result := range map[string]string{
+		"DEL log":          "{[] []} redistest: query: DEL is not a Redis command that only reads",
+		"GET none":         "{[value] []} <nil>",
+		"hlen Order:$1":    "{[value] [[2]]} <nil>",
+		"HGETALL Order:$1": "{[field value] [[x 1] [y 2]]} <nil>",
+		"XRANGE log - +":   "{[id value] [[1-1 [k v]]]} <nil>",
+		"KEYS *":           "{[value] [[Order:a b] [log]]} <nil>",
+	} {
+		want(t, query, fmt.Sprint(d.Data[0].Query(ctx, namespace, query, "a b")), result)
+	}
+}

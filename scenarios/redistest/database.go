@@ -15,8 +15,10 @@ import (
 // databases borrows a logical database for each namespace. Without one, the workers use the database of the URL, and the kit
 // touches no key.
 type databases struct {
-	url   string
-	times ageing.Text
+	url      string
+	times    ageing.Text
+	home     *redis.Client // reads the database of the URL
+	readOnly sync.Map      // has the names of commands that passed checkReadOnly
 
 	mu      sync.Mutex
 	byName  map[string]*redisserver.Borrowed

@@ -3,6 +3,7 @@ package redistest_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -72,5 +73,7 @@ func TestSharedDatabaseIsNeverAged(t *testing.T) {
 	}
 	d := redistest.Database(t)
 	namespace, _ := testharness.Connect(t, d)
+	rows, err := d.Data[0].Query(t.Context(), namespace, "GET $1", "lease")
+	want(t, "query", fmt.Sprint(rows, err), "{[value] [[mine]]} <nil>")
 	want(t, "unsupported", errors.Is(d.Data[0].Age(t.Context(), namespace, 2*time.Hour), errors.ErrUnsupported), true)
 }

@@ -71,14 +71,22 @@ func newDatabase[DB any](t testing.TB, connect func(alive context.Context, o *re
 	t.Helper()
 	s := server.Take(t)
 	d := &databases{url: s.DSN(), times: ageing.NewText(), byName: map[string]*redisserver.Borrowed{}}
+	home, err := d.optionsOf("", s.Addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	home.Protocol = 2
+	d.home = redis.NewClient(home)
 	t.Cleanup(func() {
+		_ = d.home.Close()
 		if d.refused != nil {
 			t.Log("redistest: the handler's keys stay on the server, because the test got no logical database of its own:", d.refused)
 		}
 	})
 	return scenarios.Database[DB]{
 		Upstreams: []string{s.Addr}, Prepare: s.Prepare(d.create), Drop: s.Drop(d.drop),
-		Data: []adapters.Data{{Age: d.age, Save: d.save}}, Server: s.Faults(func() {}), // go-redis notices a closed connection
+		Data:   []adapters.Data{{Age: d.age, Save: d.save, Query: d.query}},
+		Server: s.Faults(func() {}), // go-redis notices a closed connection
 		Connect: func(alive context.Context, namespace string, addrs []string) (db DB, err error) {
 			o, err := d.optionsOf(namespace, addrs[0])
 			if err != nil {

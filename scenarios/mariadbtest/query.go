@@ -1,0 +1,96 @@
+package mariadbtest
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
+)
+
+// query passes the id as a hexadecimal literal, which needs neither escapes nor a second round trip.
+func (d *databases) query(ctx context.Context, name, query, id string) (rows adapters.Rows, err error) {
+	query, err = sqlscript.Bind(sqlscript.MySQL, query, func() string { return fmt.Sprintf(" _utf8mb4 x'%x'", id) })
+	if err != nil {
+		return rows, failed("query", err)
+	}
+	db, err := d.open(name)
+	if err != nil {
+		return rows, err
+	}
+	rows, err = queryRows(ctx, db.reader, "SET SESSION TRANSACTION READ ONLY; "+query+"; ROLLBACK")
+	for i, column := range rows.Columns { // a column without an alias is named by its expression
+		if before, _, hasID := strings.Cut(column, "_utf8mb4 x'"); hasID {
+			rows.Columns[i] = strings.TrimRight(before, " ") + " $1"
+		}
+	}
+	for _, row := range rows.Values {
+		for i, value := range row {
+			if !utf8.ValidString(value) {
+				row[i] = fmt.Sprintf("0x%x", value)
+			}
+		}
+	}
+	return rows, failed("query", err)
+}
+
+func (d *databases) checksums(ctx context.Context, name string) (map[string]string, error) {
+	db, err := d.open(name)
+	if err != nil {
+		return nil, err
+	}
+	tables, err := queryText(ctx, db.DB, "SHOW FULL TABLES WHERE table_type NOT IN ('VIEW', 'SEQUENCE')")
+	if err != nil {
+		return nil, failed("list the tables", err)
+	}
+	var names []string
+	for _, t := range tables {
+		names = append(names, quote(t[0]))
+	}
+	rows, err := queryText(ctx, db.DB, "CHECKSUM TABLE "+strings.Join(names, ", "))
+	sums := map[string]string{}
+	for i, row := range rows {
+		sums[tables[i][0]] = row[1]
+	}
+	delete(sums, "effectonce_effects")
+	return sums, failed("read the tables", err)
+}
+
+func queryText(ctx context.Context, db *sql.DB, query string) ([][]string, error) {
+	rows, err := queryRows(ctx, db, query)
+	return rows.Values, err
+}
+
+// queryRows returns the rows of all statements in the query, and the columns of the last one that has some.
+func queryRows(ctx context.Context, db *sql.DB, query string) (all adapters.Rows, err error) {
+	rows, err := db.QueryContext(ctx, query)
+	if err != nil {
+		return all, err
+	}
+	defer rows.Close()
+	for more := true; more; more = rows.NextResultSet() {
+		if all.Columns, err = rows.Columns(); err != nil {
+			return all, err
+		}
+		cells, into := make([]sql.NullString, len(all.Columns)), make([]any, len(all.Columns))
+		for i := range cells {
+			into[i] = &cells[i]
+		}
+		for rows.Next() {
+			if err := rows.Scan(into...); err != nil {
+				return all, err
+			}
+			row := make([]string, len(cells))
+			for i, cell := range cells {
+				if row[i] = cell.String; !cell.Valid {
+					row[i] = "NULL"
+				}
+			}
+			all.Values = append(all.Values, row)
+		}
+	}
+	return all, rows.Err()
+}

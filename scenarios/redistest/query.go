@@ -1,0 +1,83 @@
+package redistest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/effectonce/effectonce/adapters"
+)
+
+func (d *databases) query(ctx context.Context, name, query, id string) (adapters.Rows, error) {
+	words := strings.Fields(strings.ToLower(query))
+	if len(words) == 0 {
+		return adapters.Rows{}, errors.New("redistest: the query is empty")
+	}
+	client, mark := d.home, ""
+	if db, err := d.open(name); err == nil {
+		client, mark = db.Client, db.Mark
+	}
+	if err := d.checkReadOnly(ctx, client, words[0]); err != nil {
+		return adapters.Rows{}, failed("query", err)
+	}
+	var command []any
+	for word := range strings.FieldsSeq(query) {
+		command = append(command, strings.ReplaceAll(word, "$1", id))
+	}
+	rows := adapters.Rows{Columns: []string{"value"}}
+	if words[0] == "hgetall" || slices.Contains(words, "withscores") {
+		rows.Columns = []string{"field", "value"}
+	} else if words[0] == "xrange" || words[0] == "xrevrange" {
+		rows.Columns = []string{"id", "value"}
+	}
+	reply, err := client.Do(ctx, command...).Result()
+	if errors.Is(err, redis.Nil) {
+		return rows, nil
+	} else if err != nil {
+		return rows, failed("query", err)
+	}
+	cells := cellsOf(reply, len(rows.Columns))
+	if words[0] == "keys" {
+		cells = slices.DeleteFunc(cells, func(key string) bool { return key == mark })
+	}
+	rows.Values = slices.Collect(slices.Chunk(cells, len(rows.Columns)))
+	if slices.Contains([]string{"hgetall", "hkeys", "hvals", "keys", "smembers", "sinter", "sunion", "sdiff"}, words[0]) {
+		slices.SortFunc(rows.Values, slices.Compare) // their order is arbitrary
+	}
+	return rows, nil
+}
+
+// cellsOf flattens so many levels of a reply.
+func cellsOf(reply any, levels int) (cells []string) {
+	list, isList := reply.([]any)
+	switch {
+	case reply == nil:
+		return []string{"NULL"}
+	case !isList || levels == 0:
+		return []string{fmt.Sprint(reply)}
+	}
+	for _, element := range list {
+		cells = append(cells, cellsOf(element, levels-1)...)
+	}
+	return cells
+}
+
+// checkReadOnly asks the server once for each command.
+func (d *databases) checkReadOnly(ctx context.Context, client *redis.Client, command string) error {
+	if _, known := d.readOnly.Load(command); known {
+		return nil
+	}
+	info, err := client.Do(ctx, "COMMAND", "INFO", command).Result()
+	if err != nil {
+		return err
+	}
+	if !slices.Contains(cellsOf(info, 3), "readonly") {
+		return fmt.Errorf("%s is not a Redis command that only reads", strings.ToUpper(command))
+	}
+	d.readOnly.Store(command, true)
+	return nil
+}
