@@ -101,7 +101,7 @@ func messagesOf(l *model.DeliveryLog) []*message {
 		if e.What == model.ServerCrashed {
 			serverCrashed(all, e.At)
 		}
-		if isLoop && e.What.OfWorker() {
+		if isLoop {
 			happenedToWorker(all, &e)
 		}
 		if isLoop && (e.What.OfWorker() || e.Message == 0) {
@@ -134,11 +134,14 @@ func messagesOf(l *model.DeliveryLog) []*message {
 			m.effects = append(m.effects, effect{name: e.Detail, at: w.at, line: w.line, of: e.Delivery, transaction: true})
 		}
 	}
+	if isLoop {
+		endAtLastWork(all)
+	}
 	return all
 }
 
 func (m *message) begin(e *model.DeliveryEvent, number int) {
-	d := &delivery{number: number, worker: e.Worker, begun: e.At, returned: never, cutOff: never}
+	d := &delivery{number: number, worker: e.Worker, begun: e.At, returned: never, cutOff: never, afterAck: m.has(model.OffsetCommitted, model.UnseenCommit)}
 	for _, earlier := range m.deliveries {
 		d.afterAck = d.afterAck || earlier.acknowledged
 		m.disturbed = m.disturbed || earlier.returned == never

@@ -54,6 +54,9 @@ func eventsOf(l *model.DeliveryLog, message string) []ToldEvent {
 		if isLoop && e.What == model.Delivered && passed >= 0 && all[passed].Offset == e.Offset && all[passed].Partition == e.Partition {
 			return false // the message whose commit has passed this one
 		}
+		if isLoop && (e.What.IsFault() || e.What == model.NeverWorks) && l.Has(model.LoopStalled) {
+			return false // a loop can stop at another message than the one that waits
+		}
 		return e.IsCheck || isLoop && nameOf(e.Message) != message && !e.What.OfWorker() // a handler's plan keeps only the messages that matter
 	})
 }

@@ -2,6 +2,7 @@ package checker
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/effectonce/effectonce/model"
@@ -35,7 +36,10 @@ func (m *message) progressAt(commit model.DeliveryEvent) progress {
 			now = atWork
 		case e.What == model.EffectWritten:
 			now = written
-		case e.What == model.EffectFails || e.What == model.HandlerError:
+		case e.What == model.Retried:
+			now = atWork
+		case slices.Contains([]model.DeliveryStep{model.EffectFails, model.HandlerError, model.EffectPanics}, e.What),
+			now != written && slices.Contains([]model.DeliveryStep{model.ServerError, model.LostRequest, model.LostReply, model.NetworkBroken}, e.What):
 			now = hadFail
 		}
 	}
@@ -54,12 +58,8 @@ func (m *message) cameAgain(at time.Duration) bool {
 }
 
 const (
-	adviceFailed  = "An error does not bring a message back: the next commit passes it. End the loop at the error, retry the message, or move it to a dead-letter topic before the next one. If your loop did read it again, it took it for a duplicate: remember a message only after its effect."
-	adviceAtWork  = "A commit covers all smaller offsets of its partition. Commit only up to the smallest offset that is still being handled."
-	adviceEarly   = "Commit only what the handler has finished. These come too early: auto-commit, ReadMessage of kafka-go with a GroupID, and a commit of the newest message that was read."
 	adviceMarked  = "Write the dedup record and the effect in one transaction. A record that is written earlier stays, although the work was never done."
 	adviceWritten = "Commit the transaction before the offset. If it fails, all of its messages have to be handled again."
-	adviceTooHigh = "Your loop commits offsets that are too high. CommitMessages of kafka-go and CommitRecords of franz-go take the message that is done, and add one by themselves."
 	adviceSkipped = "Your loop committed the message without a call of env.Message or env.Apply. Did it take the message for a duplicate? An offset is unique only within its partition. Remember a message by its id."
 	adviceUnread  = "Commit only what the handler has finished. A commit also covers the messages that wait in a buffer, a batch or a channel."
 )
@@ -72,7 +72,7 @@ func (m *message) howLost(l *model.DeliveryLog) (sentence, advice string) {
 	case found:
 		return m.lostByCommit(l, commit, own.Offset)
 	case m.has(model.CommittedEarly):
-		return fmt.Sprintf("the loop had committed past offset %d before it was even published", own.Offset), adviceTooHigh
+		return fmt.Sprintf("the loop had committed past offset %d before it was even published", own.Offset), termsOf(l).TooHigh
 	}
 	return fmt.Sprintf("offset %d lies before the committed offset, but its effect never happened", own.Offset), adviceUnread
 }
@@ -87,7 +87,7 @@ func (m *message) lostByCommit(l *model.DeliveryLog, commit model.DeliveryEvent,
 	}
 	switch {
 	case now == hadFail:
-		return sentence, adviceFailed
+		return sentence, termsOf(l).AfterFailure
 	case now == written:
 		return sentence, adviceWritten
 	case isOwn && now == atWork && m.cameAgain(commit.At):
@@ -95,13 +95,35 @@ func (m *message) lostByCommit(l *model.DeliveryLog, commit model.DeliveryEvent,
 	case isOwn && now == unread && m.isSkipped(l, commit):
 		return fmt.Sprintf("the loop committed past offset %d, but never handled it", offset), adviceSkipped
 	case isOwn && now == unread && l.Has(model.CommittedEarly):
-		return sentence, adviceTooHigh
+		return sentence, termsOf(l).TooHigh
 	case isOwn:
-		return sentence, adviceEarly
+		return sentence, termsOf(l).TooEarly
 	case now == atWork:
-		return sentence, adviceAtWork
+		return sentence, termsOf(l).WithLater
 	}
 	return sentence, adviceUnread
+}
+
+// howAcked tells which ack has ended a lost message, and what its consumer was doing with it.
+func (m *message) howAcked(l *model.DeliveryLog) (sentence, advice string) {
+	own, _ := m.last(model.EndsPassed)
+	ack, found := m.passing(own.Partition, own.Offset)
+	if !found {
+		return fmt.Sprintf("message %d counts as done, but its effect never happened", own.Offset), termsOf(l).TooEarly
+	}
+	then, verb := m.fateAfter(l, ack), "acknowledged"
+	if ack.Detail != "" {
+		verb = "ended by " + ack.Detail
+	}
+	switch {
+	case ack.Offset != own.Offset:
+		return fmt.Sprintf("message %d was %s, and message %d with it, which %s%s", ack.Offset, verb, own.Offset, m.progressAt(ack).words(), then), termsOf(l).WithLater
+	case m.progressAt(ack) == hadFail:
+		return fmt.Sprintf("message %d was %s although it had failed, and it never came again", own.Offset, verb), termsOf(l).AfterFailure
+	case m.progressAt(ack) == atWork && m.cameAgain(ack.At):
+		return fmt.Sprintf("message %d came again, and was %s without its effect", own.Offset, verb), adviceMarked
+	}
+	return fmt.Sprintf("message %d was %s before its work was done%s", own.Offset, verb, then), termsOf(l).TooEarly
 }
 
 // passing returns the first commit that passed a message for good: no earlier offset was committed after it.

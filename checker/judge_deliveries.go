@@ -18,13 +18,14 @@ func JudgeDeliveries(l *model.DeliveryLog) Report {
 		Schema: Schema, Store: l.Handler, Scenario: "handler", Seed: l.Seed, Verdict: Pass, Reached: map[string]int{},
 		Counts: Counts{Plans: 1, Operations: 0},
 	}
-	if l.OfLoop() {
-		r.Scenario = "loop"
-	}
 	all := messagesOf(l)
+	loop, violated := newLoopJudge(l, all), func(m *message) *Reason { return m.violated(l) }
+	if l.OfLoop() {
+		r.Scenario, violated = "loop", loop.violated
+	}
 	for _, m := range all {
 		r.count(l, m)
-		reason := m.violated(l)
+		reason := violated(m)
 		unclear, isUnclear := m.last(model.EndsUnclear)
 		switch {
 		case reason == nil && m.isOnlySlow(l):
@@ -39,7 +40,7 @@ func JudgeDeliveries(l *model.DeliveryLog) Report {
 			r.Verdict, r.History, r.Reasons = Violated, l.Print(), []Reason{*reason}
 		}
 	}
-	if reason := outOfOrder(l, all); reason != nil && len(r.Reasons) == 0 {
+	if reason := loop.keyOrderIsKept(); reason != nil && len(r.Reasons) == 0 {
 		r.Verdict, r.History, r.Reasons = Violated, l.Print(), []Reason{*reason}
 	}
 	if r.Verdict == Pass && r.Limit != "" {
@@ -70,9 +71,6 @@ func (r *Report) count(l *model.DeliveryLog, m *message) {
 
 // violated returns the reason why the outcome of a message is wrong; nil: it is right.
 func (m *message) violated(l *model.DeliveryLog) *Reason {
-	if m.ofLoop != nil {
-		return cmp.Or(m.atMostOneEffect(l), m.violatedInLoop(l))
-	}
 	return cmp.Or(m.atMostOneEffect(l), m.noLostEffect(l), m.everyCallReturns(l), m.everyMessageEnds(l))
 }
 

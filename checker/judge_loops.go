@@ -1,31 +1,102 @@
 package checker
 
 import (
-	"context"
 	"fmt"
 	"slices"
 
 	"github.com/effectonce/effectonce/model"
 )
 
-// This file judges consume loops. A loop returns nothing for a single message, so the committed offset counts: a message that
-// lies before it is never read again.
+// This file reads the log of a consume loop. A loop returns nothing for a single message, so the committed offset counts: a message
+// that lies before it is never read again.
 
 // RepeatsAccepted is in [Report.Facts] if the effects of a consume loop may happen twice.
 const RepeatsAccepted = "effects may happen twice"
 
-// happenedToWorker notes what concerns all deliveries that a worker has not finished.
+// loopJudge has one method for each guarantee.
+type loopJudge struct {
+	terms
+	log      *model.DeliveryLog
+	messages []*message
+	acks     bool // the loop acknowledges single messages
+}
+
+func newLoopJudge(l *model.DeliveryLog, all []*message) *loopJudge {
+	return &loopJudge{termsOf(l), l, all, l.Has(model.AcksMessages)}
+}
+
+// violated returns the reason why the outcome of a message is wrong; nil: it is right.
+func (j *loopJudge) violated(m *message) *Reason {
+	for _, guarantee := range j.guarantees() {
+		if reason := guarantee(m); reason != nil {
+			return reason
+		}
+	}
+	return nil
+}
+
+// name is "offset 2" or "message 2".
+func (j *loopJudge) name(m *message) string {
+	last, _ := m.last(model.Published)
+	return fmt.Sprintf("%s %d", j.offset, last.Offset)
+}
+
+func (j *loopJudge) keepsOwnOffsets() bool { return !j.acks && j.log.Has(model.NeverCommits) }
+
+// lacksEffect reports whether the loop still owes the message an effect.
+func (m *message) lacksEffect() bool {
+	return m.has(model.Published) && !m.hadEffect() && !m.aside && !m.has(model.NeverWorks)
+}
+
+// maySkip reports whether the team accepts that the loop has dropped the message: it failed more than once, or during an outage.
+func (j *loopJudge) maySkip(m *message) bool {
+	failures := m.count(model.EffectFails, model.EffectPanics, model.ServerError, model.LostRequest, model.LostReply)
+	return j.log.Has(model.MaySkip) && (failures > 1 || m.has(model.EndsDropped) && failures > 0 || j.log.Has(model.NetworkBroken) || j.log.Has(model.ServerCrashed))
+}
+
+// isBroken reports whether the plan has broken more than single effects. The steps in but do not count.
+func (j *loopJudge) isBroken(but ...model.DeliveryStep) bool {
+	return slices.ContainsFunc(j.log.Events, func(e model.DeliveryEvent) bool {
+		return e.Message > 0 && e.What.IsFault() && e.What != model.EffectFails && !slices.Contains(but, e.What)
+	})
+}
+
+// isOnlyShutdown reports whether nothing went wrong but that a consumer was asked to end. The kit fails no effect of such a consumer,
+// so a failure there comes from the shutdown.
+func (j *loopJudge) isOnlyShutdown() bool {
+	some, asked := false, map[int]bool{}
+	for _, e := range j.log.Events {
+		switch {
+		case e.What == model.ContextEnded:
+			some, asked[e.Worker] = some || e.Message > 0, true
+		case e.What == model.LoopStarted:
+			asked[e.Worker] = false
+		case e.What == model.NeverWorks, e.What == model.WorkerCrashed && asked[e.Worker], e.What == model.EffectFails && !asked[e.Worker]:
+			return false
+		}
+	}
+	return some && !j.isBroken(model.ContextEnded)
+}
+
+// happenedToWorker notes what concerns all deliveries that a worker has not finished. A broken request counts for the other messages,
+// too, because one request can finish a whole batch.
 func happenedToWorker(all []*message, e *model.DeliveryEvent) {
+	ends := e.What == model.LoopReturned || e.What == model.WorkerCrashed
+	if !ends && !slices.Contains([]model.DeliveryStep{model.LostRequest, model.LostReply, model.ServerError, model.NetworkBroken}, e.What) {
+		return
+	}
 	for _, m := range all {
 		for _, d := range m.deliveries {
-			if d.worker != e.Worker || d.returned != never {
+			if d.worker != e.Worker || d.returned != never || !ends && m.number == e.Message {
 				continue
 			}
-			switch e.What {
-			case model.LoopReturned:
-				d.returned = e.At
-			case model.WorkerCrashed, model.ContextEnded, model.SessionOver:
+			if e.What == model.NetworkBroken {
+				d.cutOff = min(d.cutOff, e.At)
+			} else if e.What != model.LoopReturned {
 				d.broken = append(d.broken, e.At)
+			}
+			if ends {
+				d.returned = e.At
 			}
 		}
 	}
@@ -40,109 +111,35 @@ func (m *message) committed(e *model.DeliveryEvent) {
 	}
 }
 
-func (m *message) has(steps ...model.DeliveryStep) bool {
-	return slices.ContainsFunc(m.ofLoop, func(e model.DeliveryEvent) bool { return slices.Contains(steps, e.What) })
-}
-
-// violatedInLoop returns the reason why a message of a consume loop has no effect; nil: there is none, or the loop has put the
-// message aside.
-func (m *message) violatedInLoop(l *model.DeliveryLog) *Reason {
-	var id model.InvariantID
-	var wrong, sentence, advice string
-	last, _ := m.last(model.Published)
-	acks, call := l.Has(model.AcksMessages), termsOf(l)
-	switch {
-	case m.isPutAsideForEver(l):
-		again, _ := m.last(model.EndsRepeated)
-		id, wrong = model.EveryMessageEnds, "NEVER ENDS"
-		sentence = fmt.Sprintf("the loop wrote %s %d to the %s %q again and again, because it did not %s it", call.offset, last.Offset, call.topic, again.Detail, call.commit)
-		advice = fmt.Sprintf("Once a message is in a dead-letter %s, %s, and go on with the next message.", call.topic, call.commitOffset)
-	case len(m.effects) > 0 && acks && l.Has(model.NeverCommits):
-		id, wrong = model.EveryMessageEnds, "NEVER ENDS"
-		sentence = fmt.Sprintf("the effect of message %d happened, but the loop acknowledges no message, so each comes again", last.Offset)
-		advice = "Call Ack once the work is done."
-	case len(m.effects) > 0:
-		return nil
-	case m.aside && isOnlyShutdown(l):
-		id, wrong = model.NoLostEffect, "PUT ASIDE"
-		sentence = fmt.Sprintf("the loop moved %s %d to another place, although it had only been asked to end", call.offset, last.Offset)
-		advice = fmt.Sprintf("Do not count an error as a failure of the message once the context has ended. Return and do not %s, and the message comes again.", call.commitOffset)
-	case m.aside && !isQuiet(l):
-		return nil
-	case m.aside:
-		id, wrong = model.NoLostEffect, "PUT ASIDE"
-		sentence = fmt.Sprintf("the loop moved %s %d to another place, although nothing had failed", call.offset, last.Offset)
-		advice = "Can your loop read the messages of this test? Give it your own format with the option Body."
-	case l.Has(model.NeverCommits) && !acks:
-		id, wrong = model.NoLostEffect, "MISSING"
-		sentence = fmt.Sprintf("the effect of offset %d never happened, and the loop never commits an offset", last.Offset)
-		advice = "Without a committed offset the kit cannot tell a lost message from one that still waits. Commit the offset, or keep it in the transaction of the effect."
-	case m.has(model.EndsWaiting):
-		id, wrong = model.EveryMessageEnds, "STUCK"
-		waiting, _ := m.last(model.EndsWaiting)
-		sentence = fmt.Sprintf("%s %d was never handled, although nothing was broken any more and a new consumer had started", call.offset, waiting.Offset)
-		if m.lastError != "" {
-			sentence += fmt.Sprintf("; its last error was %q", short(m.lastError))
+// endAtLastWork ends each delivery with the last thing that it did. A commit may come seconds later, and that is no slow work that
+// could have outlasted a lease.
+func endAtLastWork(all []*message) {
+	for _, m := range all {
+		for _, d := range m.deliveries {
+			d.returned = d.begun
+			for _, e := range d.events {
+				if e.What != model.CommittedEffect {
+					d.returned = e.At
+				}
+			}
 		}
-		advice = "Does something of a crashed consumer stay, such as a claim without an end? A long delay before a retry looks the same: shorten it in the test."
-	case m.has(model.EndsDropped):
-		dropped, _ := m.last(model.EndsDropped)
-		id, wrong = model.NoLostEffect, "GIVEN UP"
-		sentence = fmt.Sprintf("the server gave up on message %d after %s, and its effect never happened", last.Offset, dropped.Detail)
-		advice = "After MaxDeliver deliveries a message never comes again, and nobody is told. Move it to a dead-letter stream at the last one, or leave MaxDeliver out."
-	case acks:
-		id, wrong = model.NoLostEffect, "LOST"
-		sentence, advice = m.howAcked(l)
-	default:
-		id, wrong = model.NoLostEffect, "LOST"
-		sentence, advice = m.howLost(l)
 	}
-	return &Reason{Invariant: id, Statement: id.Statement(), MessageID: fmt.Sprintf("m%d", m.number), Wrong: wrong, Sentence: "When " + l.Scene + ", " + sentence + ".", Advice: advice}
 }
 
 // unclearPlace says why a message is not proved to be lost.
 func unclearPlace(l *model.DeliveryLog, topic string) string {
-	return fmt.Sprintf("your loop wrote to the %s %s, but no message of this test can be found in it; if it is for dead letters, call env.PutAside", termsOf(l).topic, topic)
+	return fmt.Sprintf("your loop wrote to the %s %s, but no message of this test can be found in it; if it is for dead letters, call env.PutAside", termsOf(l).Topic, topic)
 }
 
-// isPutAsideForEver reports whether the message went to another topic at each error, and came again all the same.
-func (m *message) isPutAsideForEver(l *model.DeliveryLog) bool {
-	failures := 0
+func (m *message) has(steps ...model.DeliveryStep) bool { return m.count(steps...) > 0 }
+
+func (m *message) count(steps ...model.DeliveryStep) (n int) {
 	for _, e := range m.ofLoop {
-		if e.What == model.OffsetCommitted {
-			break
-		}
-		if e.What == model.EffectFails {
-			failures++
+		if slices.Contains(steps, e.What) {
+			n++
 		}
 	}
-	return m.has(model.EndsRepeated) && failures >= model.ManyCopies && !isBroken(l)
-}
-
-// isQuiet reports whether nothing went wrong in the whole plan.
-func isQuiet(l *model.DeliveryLog) bool { return !isBroken(l) && !l.Has(model.EffectFails) }
-
-// isOnlyShutdown reports whether nothing went wrong but that a consumer was asked to end.
-func isOnlyShutdown(l *model.DeliveryLog) bool {
-	asked := false
-	for _, e := range l.Events {
-		if e.What == model.EffectFails && e.Detail != context.Canceled.Error() {
-			return false
-		}
-		asked = asked || e.What == model.ContextEnded && e.Message > 0
-	}
-	return asked && !isBroken(l, model.ContextEnded)
-}
-
-// isBroken reports whether the kit has broken more than single effects. The steps in but do not count. At the end of the plan
-// the consumers are asked to end, for no message.
-func isBroken(l *model.DeliveryLog, but ...model.DeliveryStep) bool {
-	return slices.ContainsFunc(l.Events, func(e model.DeliveryEvent) bool {
-		return e.Message > 0 && !slices.Contains(but, e.What) && slices.Contains([]model.DeliveryStep{
-			model.WorkerCrashed, model.ContextEnded, model.SessionOver, model.RefusedCommit, model.UnseenCommit, model.BrokerDisturbed,
-			model.LostRequest, model.LostReply, model.LostLastReply, model.StandsBefore, model.OffsetsReset,
-		}, e.What)
-	})
+	return n
 }
 
 // last returns the last such event of the message.
@@ -153,40 +150,6 @@ func (m *message) last(what model.DeliveryStep) (model.DeliveryEvent, bool) {
 		}
 	}
 	return model.DeliveryEvent{}, false
-}
-
-// outOfOrder returns the reason why two effects of one key happened in the wrong order; nil: they did not, or the team has not
-// asked for their order.
-func outOfOrder(l *model.DeliveryLog, all []*message) *Reason {
-	if !l.Has(model.KeepsOrder) {
-		return nil
-	}
-	type place struct {
-		partition int
-		key       string
-	}
-	last := map[place]*message{} // with an effect, by the order in the topic
-	for _, e := range l.Events {
-		if e.What != model.Published || len(all[e.Message-1].effects) == 0 {
-			continue
-		}
-		m, at := all[e.Message-1], place{e.Partition, e.Detail}
-		if first, _ := m.first(model.Published); first != e {
-			continue // another copy
-		}
-		before := last[at]
-		if before != nil && m.effects[0].line < before.effects[0].line {
-			earlier, _ := before.first(model.Published)
-			id := model.KeyOrderKept
-			return &Reason{
-				Invariant: id, Statement: id.Statement(), MessageID: fmt.Sprintf("m%d", m.number), Wrong: "OUT OF ORDER",
-				Sentence: fmt.Sprintf("When %s, the effect of offset %d happened before that of offset %d, and both have the key %q.", l.Scene, e.Offset, earlier.Offset, e.Detail),
-				Advice:   "Let one worker handle all messages of a key, one after the other.", WrongOperation: m.wrongDelivery(l.Lease),
-			}
-		}
-		last[at] = m
-	}
-	return nil
 }
 
 // first returns the first such event of the message.

@@ -141,26 +141,7 @@ func wordsOf(l *model.DeliveryLog) map[model.DeliveryStep]string {
 		model.ServerLostData: "the server has lost data",
 		model.KeyedEffect:    "THE EFFECT HAPPENS under a new key",
 		model.EffectReplayed: "the provider knows the key",
-
-		model.Published:       "offset %d is published",
-		model.OffsetCommitted: "commits past offset %d",
-		model.RefusedCommit:   "its commit past offset %d is refused",
-		model.UnseenCommit:    "commits past offset %d, but the reply is lost",
-		model.CommittedEarly:  "offset %d had been committed before",
-		model.OffsetsReset:    "the group begins again at offset %d",
-		model.SessionOver:     "its session runs out",
-		model.LoopStarted:     "the loop starts",
-		model.LoopReturned:    "the loop returns",
-		model.BrokerDisturbed: "the broker",
-		model.EndsPassed:      "in the end, offset %d lies before the committed offset",
-		model.EndsWaiting:     "in the end, offset %d still waits",
-		model.EndsElsewhere:   "in the end, the message is in another topic",
-		model.EndsRepeated:    "in the end, the message is in another topic several times",
-		model.EndsUnclear:     "in the end, the message may be in another topic",
-		model.EndsDropped:     "the broker delivers it no more",
 	}
-	if l.Has(model.AcksMessages) {
-		maps.Copy(words, ackWords())
-	}
+	maps.Copy(words, loopWords(l))
 	return words
 }

@@ -97,7 +97,6 @@ func importRules() []importRule {
 		{"adapters/examples/tablegrowth", append(own("model", "adapters/postgres"), pgx, "github.com/bits-and-blooms/bloom/v3")},
 
 		// The engine behind scenarios. Each package may import only packages above it.
-		{"scenarios/internal/delivery/envelope", own("adapters")},
 		{"scenarios/internal/engine/goexit", nil},
 		{"scenarios/internal/output/runfolder", nil},
 		{"scenarios/internal/output/secrets", nil},
@@ -127,14 +126,14 @@ func importRules() []importRule {
 		{"scenarios/internal/delivery/scene", engine("plan")},
 		{"scenarios/internal/delivery/playscenes", engine("search", "shrink", "adapters", "adapters/namespaces", "chaos/proxy", "checker", "timeout", "plan", "keptplan", "scene", "config")},
 		{"scenarios/internal/delivery/handlertest", append(engine("instance", "search", "observe", "adapters", "chaos/proxy", "checker", "goexit", "timeout", "plan", "scene", "playscenes", "config"), "golang.org/x/sync/...", "pgregory.net/rapid")},
-		{"scenarios/internal/delivery/looptest", append(engine("adapters", "chaos/proxy", "checker", "envelope", "goexit", "timeout", "plan", "scene", "playscenes", "config"), "golang.org/x/sync/...")},
+		{"scenarios/internal/delivery/looptest", append(engine("adapters", "chaos/proxy", "checker", "instance", "observe", "goexit", "timeout", "plan", "scene", "playscenes", "config"), "golang.org/x/sync/...", "pgregory.net/rapid")},
 		{"scenarios", engine("chaos/proxy", "checker/inputfile", "secrets", "adapters", "checker", "goexit", "plan", "target", "worker", "config", "campaign", "report", "experiment", "handlertest", "looptest", "selfcheck")},
 
 		// Tests of a handler, one package for each server.
 		{"scenarios/internal/database/...", own("model/textfile")},
 		{"scenarios/pgtest", append(own("adapters", "scenarios/internal/database/...", "adapters/backend/pgserver", "model", "scenarios"), pgx)},
-		{"scenarios/kafkatest", own("adapters", "chaos/kafka", "scenarios")},
-		{"scenarios/natstest", append(own("adapters", "chaos/nats", "scenarios"), nats)},
+		{"scenarios/kafkatest", own("adapters", "chaos/kafka", "model", "scenarios")},
+		{"scenarios/natstest", append(own("adapters", "chaos/nats", "model", "scenarios"), nats)},
 		{"scenarios/redistest", append(own("adapters", "scenarios/internal/database/...", "adapters/backend/redisserver", "scenarios"), goRedis)},
 		{"scenarios/providertest", engine("scenarios", "observe")},
 		{"scenarios/mariadbtest", append(own("adapters", "adapters/namespaces", "scenarios/internal/database/...", "adapters/backend/mariadbserver", "model", "scenarios"), "github.com/go-sql-driver/mysql")},

@@ -57,6 +57,7 @@ func (l *link) replaceAddresses(response kmsg.Response) error {
 			found = append(found, address{&r.Brokers[i].Host, &r.Brokers[i].Port})
 		}
 	case *kmsg.FetchResponse:
+		l.failPartition(r)
 		l.learnRecords(r)
 		for i := range r.Brokers {
 			found = append(found, address{&r.Brokers[i].Host, &r.Brokers[i].Port})

@@ -1,6 +1,8 @@
 package kafka
 
 import (
+	"errors"
+
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -13,7 +15,9 @@ func (l *link) answer(q *request) ([]byte, error) {
 		return l.versions(q)
 	case *kmsg.MetadataRequest:
 		return l.metadata(q, message)
-	case *kmsg.FindCoordinatorRequest, *kmsg.DescribeClusterRequest:
+	case *kmsg.FindCoordinatorRequest:
+		return l.findCoordinator(q, message)
+	case *kmsg.DescribeClusterRequest:
 		return l.askForAddresses(q)
 	case *kmsg.ProduceRequest:
 		return l.produce(q, message)
@@ -21,6 +25,10 @@ func (l *link) answer(q *request) ([]byte, error) {
 		return l.fetch(q, message)
 	case *kmsg.JoinGroupRequest:
 		return l.join(q, message)
+	case *kmsg.SyncGroupRequest, *kmsg.HeartbeatRequest, *kmsg.LeaveGroupRequest:
+		return l.membership(q)
+	case *kmsg.ConsumerGroupHeartbeatRequest:
+		return nil, errors.ErrUnsupported // see versions; a broker ends the connection, too
 	case *kmsg.OffsetCommitRequest:
 		return l.commit(q, message)
 	case *kmsg.TxnOffsetCommitRequest:
@@ -95,20 +103,5 @@ func (l *link) produce(q *request, message *kmsg.ProduceRequest) ([]byte, error)
 		_, err := l.upstream.Write(q.frame)
 		return nil, err
 	}
-	return l.askForAddresses(q)
-}
-
-func (l *link) fetch(q *request, message *kmsg.FetchRequest) ([]byte, error) {
-	if err := q.decode(); err != nil {
-		return nil, err
-	}
-	for _, t := range message.Topics {
-		name := l.topicName(t.Topic, t.TopicID)
-		l.mu.Lock()
-		l.seen.fetched[name] = true
-		l.mu.Unlock()
-	}
-	message.MaxWaitMillis = min(message.MaxWaitMillis, int32(maxFetchWait.Milliseconds()))
-	q.encode()
 	return l.askForAddresses(q)
 }

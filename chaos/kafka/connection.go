@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -54,6 +55,8 @@ type Connection struct {
 	options Options
 	host    string         // a loopback address of its own: a client that has outlived its test may still call an old port
 	running sync.WaitGroup // accept loops, and one goroutine for each connection of the consumer
+
+	partitionFault atomic.Pointer[partitionFault]
 
 	mu        sync.Mutex
 	cut       bool

@@ -16,6 +16,7 @@ const maxFetchWait = 50 * time.Millisecond
 type link struct {
 	*Connection
 	client, upstream net.Conn
+	fetching         map[topicPartition]bool // what its last fetch asked for
 }
 
 // addressFor returns the address that the consumer sees in place of a node's address.

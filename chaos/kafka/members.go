@@ -17,6 +17,7 @@ func (l *link) join(q *request, message *kmsg.JoinGroupRequest) ([]byte, error) 
 	l.broker.remember(l.broker.groups, m.group)
 	l.mu.Lock()
 	l.seen.groups[m.group] = true
+	delete(l.seen.assigned, m)
 	if m.id != "" {
 		l.members[m] = l.upstream
 	}

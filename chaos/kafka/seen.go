@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -13,14 +14,20 @@ type seen struct {
 	requests   int
 	notKafka   string
 	groups     map[string]bool
-	asked      map[string]bool // the topics whose nodes it has looked up
-	fetched    map[string]bool
+	asked      map[string]bool                // the topics whose nodes it has looked up
+	fetches    map[string]map[int32]time.Time // the last one, by topic and partition
+	sought     map[string]bool                // the groups whose coordinator it has looked up
+	heartbeats map[string]time.Time           // the last one, by group
+	assigned   map[member]bool
 	received   map[string]int64    // the offset of the first message, by topic
 	topicNames map[[16]byte]string // newer requests name a topic by its id
 }
 
 func newSeen() seen {
-	return seen{groups: map[string]bool{}, asked: map[string]bool{}, fetched: map[string]bool{}, received: map[string]int64{}, topicNames: map[[16]byte]string{}}
+	return seen{
+		groups: map[string]bool{}, asked: map[string]bool{}, received: map[string]int64{}, topicNames: map[[16]byte]string{},
+		fetches: map[string]map[int32]time.Time{}, sought: map[string]bool{}, heartbeats: map[string]time.Time{}, assigned: map[member]bool{},
+	}
 }
 
 // Joined returns the groups that the consumer has joined so far, also those that it has left.
@@ -34,7 +41,7 @@ func (c *Connection) Joined() []string {
 func (c *Connection) Fetched() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return slices.Sorted(maps.Keys(c.seen.fetched))
+	return slices.Sorted(maps.Keys(c.seen.fetches))
 }
 
 // Asked returns the topics whose nodes the consumer has looked up by name so far, to read or to write.

@@ -27,7 +27,7 @@ type Header struct {
 	Value []byte
 }
 
-// CreateTopic makes a topic.
+// CreateTopic makes a topic. In the test's process one node leads all its partitions, so that one fetch can ask for them all.
 func (b *Broker) CreateTopic(ctx context.Context, name string, partitions int) error {
 	if name == "" || partitions < 1 {
 		return fmt.Errorf("kafka: create topic %q with %d partitions: it needs a name and a partition", name, partitions)
@@ -37,14 +37,28 @@ func (b *Broker) CreateTopic(ctx context.Context, name string, partitions int) e
 		return fmt.Errorf("kafka: create topic %q: %w", name, err)
 	}
 	b.remember(b.topics, name)
+	for p := 1; p < partitions && b.cluster != nil; p++ {
+		if err := b.cluster.MoveTopicPartition(name, int32(p), b.cluster.LeaderFor(name, 0)); err != nil {
+			return fmt.Errorf("kafka: create topic %q: %w", name, err)
+		}
+	}
 	return nil
 }
 
 // Publish writes one message and returns its offset.
 func (b *Broker) Publish(ctx context.Context, topic string, partition int32, key, value []byte) (int64, error) {
-	written, err := b.client.ProduceSync(ctx, &kgo.Record{Topic: topic, Partition: partition, Key: key, Value: value}).First()
+	return b.PublishRecord(ctx, topic, Record{Partition: partition, Key: key, Value: value})
+}
+
+// PublishRecord is Publish for a message with headers. It ignores r.Offset.
+func (b *Broker) PublishRecord(ctx context.Context, topic string, r Record) (int64, error) {
+	record := &kgo.Record{Topic: topic, Partition: r.Partition, Key: r.Key, Value: r.Value}
+	for _, h := range r.Headers {
+		record.Headers = append(record.Headers, kgo.RecordHeader(h))
+	}
+	written, err := b.client.ProduceSync(ctx, record).First()
 	if err != nil {
-		return 0, fmt.Errorf("kafka: publish to %s/%d: %w", topic, partition, err)
+		return 0, fmt.Errorf("kafka: publish to %s/%d: %w", topic, r.Partition, err)
 	}
 	return written.Offset, nil
 }

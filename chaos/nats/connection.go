@@ -54,6 +54,7 @@ type Connection struct {
 	cut    bool
 	links  []*link
 	isNATS bool
+	pulled time.Time
 	first  uint64 // the sequence number of the first message that the consumer has got; 0: none
 }
 

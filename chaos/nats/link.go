@@ -5,6 +5,8 @@ import (
 	"bytes"
 	"cmp"
 	"net"
+	"strings"
+	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -34,6 +36,11 @@ func (l *link) fromClient() {
 		if bytes.HasPrefix(f.raw, []byte("CONNECT")) {
 			l.mu.Lock()
 			l.isNATS = true
+			l.mu.Unlock()
+		}
+		if strings.HasPrefix(f.subject, pullPrefix) {
+			l.mu.Lock()
+			l.pulled = time.Now()
 			l.mu.Unlock()
 		}
 		if m, _, isReply := deliveryOf(f.subject); isReply && endsMessage(f.payload) {

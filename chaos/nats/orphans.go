@@ -1,9 +1,12 @@
 package nats
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -13,8 +16,9 @@ import (
 func (s *Server) expire(which func(delivery) bool) error {
 	var subjects []string
 	s.mu.Lock()
-	for _, d := range s.held {
-		if which(d) {
+	inOrder := func(a, b message) int { return cmp.Compare(a.sequence, b.sequence) } // as the server repeats them
+	for _, m := range slices.SortedFunc(maps.Keys(s.held), inOrder) {
+		if d := s.held[m]; which(d) {
 			subjects = append(subjects, d.subject)
 		}
 	}

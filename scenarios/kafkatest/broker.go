@@ -1,13 +1,16 @@
 package kafkatest
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/chaos/kafka"
@@ -18,6 +21,7 @@ type broker struct {
 	kafka        *kafka.Broker
 	topic, group string
 	partitions   int
+	shownTopic   string // the same in each plan
 }
 
 const (
@@ -31,11 +35,15 @@ const (
 const EnvBrokers = "EFFECTONCE_KAFKA_BROKERS"
 
 // startBroker uses the cluster that [EnvBrokers] names, a list of host:port with commas, or starts a broker in this
-// process. Each plan has a topic of its own, because a loop may keep the offsets of its topics in a database that all plans share.
-func startBroker(ctx context.Context, partitions int) (_ adapters.Broker, err error) {
+// process. Unless the team names its topic, each plan has another name, because a loop may keep the offsets of its topics in a
+// database that all plans share.
+func startBroker(ctx context.Context, l *adapters.Loop, partitions int) (_ adapters.Broker, err error) {
 	unique := strings.ToLower(rand.Text())
-	b := &broker{topic: topicName + "-" + unique, group: groupName, partitions: partitions}
+	b := &broker{topic: cmp.Or(l.Topic, topicName+"-"+unique), shownTopic: cmp.Or(l.Topic, topicName), group: cmp.Or(l.Group, groupName), partitions: partitions}
 	if cluster := os.Getenv(EnvBrokers); cluster != "" {
+		if l.Topic != "" || l.Group != "" {
+			return nil, fmt.Errorf("kafkatest: the options Topic and Group could name real ones in the cluster of %s; unset it, or use env.Topic and env.Group", EnvBrokers)
+		}
 		b.topic, b.group = ownPrefix+unique+"-"+topicName, ownPrefix+unique+"-"+groupName
 		b.kafka, err = kafka.Attach(strings.Split(cluster, ","))
 	} else {
@@ -74,6 +82,15 @@ func (b *broker) Publish(ctx context.Context, partition int, key, body []byte) (
 	return b.kafka.Publish(ctx, b.topic, int32(partition), key, body)
 }
 
+// Send implements [adapters.Sender].
+func (b *broker) Send(ctx context.Context, m adapters.Outgoing) (int64, error) {
+	r := kafka.Record{Partition: int32(m.Partition), Key: m.Key, Value: m.Body}
+	for _, name := range slices.Sorted(maps.Keys(m.Headers)) {
+		r.Headers = append(r.Headers, kafka.Header{Key: name, Value: []byte(m.Headers[name])})
+	}
+	return b.kafka.PublishRecord(ctx, b.topic, r)
+}
+
 func (b *broker) Committed(ctx context.Context) (all []adapters.Progress, err error) {
 	offsets, err := b.committed(ctx, b.group, b.topic)
 	for _, next := range offsets {
@@ -83,7 +100,6 @@ func (b *broker) Committed(ctx context.Context) (all []adapters.Progress, err er
 }
 
 // committed returns the offset of the next message that a group will read, for each partition; -1: the group has none.
-
 func (b *broker) committed(ctx context.Context, group, topic string) ([]int64, error) {
 	found, err := b.kafka.Committed(ctx, group, topic)
 	if err != nil {
@@ -118,7 +134,10 @@ func (b *broker) Elsewhere(ctx context.Context) (all []adapters.Elsewhere, err e
 			return nil, err
 		}
 		for _, r := range records {
-			e := adapters.Elsewhere{Topic: strings.Replace(topic, b.topic, topicName, 1), Body: r.Value} // the same name in each plan
+			e := adapters.Elsewhere{Topic: strings.Replace(topic, b.topic, b.shownTopic, 1), Body: r.Value, Labels: slices.Clone(r.Key)}
+			for _, h := range r.Headers {
+				e.Labels = fmt.Appendf(e.Labels, "\n%s", h.Value)
+			}
 			if p := int(r.Partition); p < len(committed) && committed[p] >= 0 {
 				e.IsRead, e.Passed = true, r.Offset < committed[p]
 			}
@@ -130,30 +149,6 @@ func (b *broker) Elsewhere(ctx context.Context) (all []adapters.Elsewhere, err e
 
 func (b *broker) Rewind(ctx context.Context, partition int, offset int64) error {
 	return b.kafka.Commit(ctx, b.group, b.topic, map[int32]int64{int32(partition): offset})
-}
-
-// failedFetches is more than a client repeats at once.
-const failedFetches = 3
-
-func (b *broker) Disturb(ctx context.Context, d adapters.Disturbance, partition int) (err error) {
-	switch d {
-	case adapters.LeaderMoves:
-		err = b.kafka.MoveLeader(b.topic, int32(partition))
-	case adapters.CoordinatorMoves:
-		err = b.kafka.MoveCoordinator(b.group)
-	case adapters.NodeGoes:
-		err = b.kafka.RemoveNode(b.topic, int32(partition))
-	case adapters.FetchesFail:
-		_, err = b.kafka.FailFetches(b.topic, int32(partition), failedFetches)
-	case adapters.WriteFails:
-		err = b.kafka.FailWrite(ctx, b.topic)
-	default:
-		return fmt.Errorf("kafkatest: unknown disturbance %q", d)
-	}
-	if errors.Is(err, kafka.ErrNotSupported) {
-		return adapters.ErrNotSupported
-	}
-	return err
 }
 
 func (b *broker) Close() error { return b.kafka.Close() }
@@ -205,15 +200,45 @@ func (c *client) Trouble() string {
 	case c.connection.Requests() == 0:
 		return "it has never connected to the broker of this test; use env.Brokers"
 	case len(joined) > 0 && !slices.Contains(joined, c.broker.group):
-		return fmt.Sprintf("it has joined the group %q, and the messages of this test are for %q; use env.Group", joined[0], c.broker.group)
+		return fmt.Sprintf("it has joined the group %q, and the messages of this test are for %q; use env.Group, or the option kafkatest.Group", joined[0], c.broker.group)
 	case len(fetched) > 0 && !slices.Contains(fetched, c.broker.topic):
-		return fmt.Sprintf("it reads the topic %q, and the messages of this test are in %q; use env.Topic", fetched[0], c.broker.topic)
+		return fmt.Sprintf("it reads the topic %q, and the messages of this test are in %q; use env.Topic, or the option kafkatest.Topic", fetched[0], c.broker.topic)
 	case len(asked) > 0 && !slices.Contains(asked, c.broker.topic):
-		return fmt.Sprintf("it looks for the topic %q, and the messages of this test are in %q; use env.Topic", asked[0], c.broker.topic)
+		return fmt.Sprintf("it looks for the topic %q, and the messages of this test are in %q; use env.Topic, or the option kafkatest.Topic", asked[0], c.broker.topic)
+	case c.activity().AwaitsKIP848:
+		return "it has looked for its group, but never sent JoinGroup; the broker of this test does not offer the group protocol of KIP-848, so set group.protocol=classic in the test"
 	case len(joined) == 0:
 		return "it has not joined a group of consumers; set the group to env.Group"
 	}
 	return ""
+}
+
+func (c *client) activity() kafka.Activity {
+	return c.connection.Activity(c.broker.group, c.broker.topic)
+}
+
+// IsConsuming implements [adapters.Watcher].
+func (c *client) IsConsuming() bool { return c.activity().IsMember }
+
+// Seen implements [adapters.Watcher].
+func (c *client) Seen() string {
+	a := c.activity()
+	text := "not a member of the group"
+	if a.IsMember {
+		text = "a member of the group"
+	}
+	text += "; last heartbeat " + ago(a.Heartbeat)
+	for p := range int32(c.broker.partitions) {
+		text += fmt.Sprintf("; last fetch of partition %d %s", p, ago(a.Fetches[p]))
+	}
+	return text
+}
+
+func ago(t time.Time) string {
+	if t.IsZero() {
+		return "never"
+	}
+	return fmt.Sprintf("%.1fs ago", time.Since(t).Seconds())
 }
 
 func (c *client) Received() string {

@@ -17,9 +17,7 @@ import (
 // forwarding is a loop that writes to another topic: each message once it is done, or those that failed.
 func forwarding(t *testing.T, done, failed func(value []byte) []byte, options ...kgo.Opt) scenarios.Harness {
 	return kafkatest.Loop(t, func(ctx context.Context, env kafkatest.Env) error {
-		client, err := kgo.NewClient(append([]kgo.Opt{
-			kgo.SeedBrokers(env.Brokers...), kgo.ConsumeTopics(env.Topic), kgo.ConsumerGroup(env.Group), kgo.DisableAutoCommit(),
-		}, options...)...)
+		client, err := newClient(env, options...)
 		if err != nil {
 			return err
 		}

@@ -27,8 +27,8 @@ type Env struct {
 	message func([]byte) scenarios.Message
 }
 
-// Message returns the message that the loop has read. value is the value of the Kafka message, or the id in it. Use the
-// message's ApplyTx in the transaction in which your handler makes its effect.
+// Message returns the message that the loop has read. value is the value of the Kafka message, or the key or header that holds
+// the id. Use the message's ApplyTx in the transaction in which your handler makes its effect.
 func (e Env) Message(value []byte) scenarios.Message { return e.message(value) }
 
 // Apply makes the business effect of a message, outside of any database. It has the form of a handler.
@@ -41,9 +41,23 @@ func (e Env) PutAside(value []byte) { e.message(value).PutAside() }
 // Option changes how the loop is tested.
 type Option func(*adapters.Loop)
 
-// Body gives the messages your own format. The value that it returns must hold the id as text. Without it, a message is JSON
-// with the fields id, customer and amount.
+// Body gives the messages your own format. Without it, a message is JSON with the fields id, customer and amount.
+// If the body does not depend on the id, the key or a header must.
 func Body(of func(id string) []byte) Option { return func(l *adapters.Loop) { l.Body = of } }
+
+// Key gives the messages your own keys. The kit still chooses the partition.
+func Key(of func(id string) []byte) Option { return func(l *adapters.Loop) { l.Key = of } }
+
+// Headers gives the messages your own headers.
+func Headers(of func(id string) map[string]string) Option {
+	return func(l *adapters.Loop) { l.Headers = of }
+}
+
+// Topic names the topic, for a loop that cannot take env.Topic. It needs the broker in the test's process.
+func Topic(name string) Option { return func(l *adapters.Loop) { l.Topic = name } }
+
+// Group names the consumer group, for a loop that cannot take env.Group. It needs the broker in the test's process.
+func Group(name string) Option { return func(l *adapters.Loop) { l.Group = name } }
 
 // Loop returns a harness for [scenarios.Test]. run is one instance of the consumer. It runs until its context ends. If it
 // returns earlier, it is started again, as a supervisor does.
@@ -64,7 +78,10 @@ func LoopWith[DB any](t testing.TB, d scenarios.Database[DB], run func(ctx conte
 }
 
 func loopOf(options []Option) *adapters.Loop {
-	l := &adapters.Loop{Broker: startBroker}
+	l := &adapters.Loop{Faults: faults(), Words: words()}
+	l.Broker = func(ctx context.Context, partitions int) (adapters.Broker, error) {
+		return startBroker(ctx, l, partitions)
+	}
 	for _, o := range options {
 		o(l)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -23,9 +24,7 @@ func consume(ctx context.Context, env kafkatest.Env, onError func(error) error, 
 }
 
 func consumeWith(ctx context.Context, env kafkatest.Env, handle func(context.Context, []byte) error, onError func(error) error, options ...kgo.Opt) error {
-	client, err := kgo.NewClient(append([]kgo.Opt{
-		kgo.SeedBrokers(env.Brokers...), kgo.ConsumeTopics(env.Topic), kgo.ConsumerGroup(env.Group), kgo.DisableAutoCommit(),
-	}, options...)...)
+	client, err := newClient(env, options...)
 	if err != nil {
 		return err
 	}
@@ -71,8 +70,9 @@ func TestLoopThatEndsAtAnErrorPasses(t *testing.T) {
 	if err != nil || r.Verdict != "pass" {
 		t.Errorf("%v\n%s", err, r.Explain())
 	}
-	if len(r.Gaps) != 2 || !strings.Contains(r.Gaps[0], "panic") || !strings.Contains(r.Gaps[1], "a dead letter") {
-		t.Errorf("not checked: %q, want only a panic and a dead letter", r.Gaps)
+	want := []string{"RecoversPanics", "SkipsPoison", "SkipsUndecodable", "StopsCleanly", "a dead letter"}
+	if !slices.EqualFunc(r.Gaps, want, strings.Contains) {
+		t.Errorf("not checked: %q, want only %q", r.Gaps, want)
 	}
 }
 

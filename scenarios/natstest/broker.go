@@ -1,11 +1,17 @@
 package natstest
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
+	"strings"
+	"sync"
+	"time"
 
+	natsgo "github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/effectonce/effectonce/adapters"
@@ -20,30 +26,49 @@ const (
 
 // broker implements [adapters.Broker] with one stream and one durable consumer, which the team's loop creates.
 type broker struct {
-	nats   *nats.Server
-	stream string          // each plan has its own, because a loop may keep sequence numbers in a database that all plans share
-	own    map[uint64]bool // the messages of the kit; a loop may write to the stream, too
+	nats             *nats.Server
+	stream, consumer string
+	shownStream      string // the same in each plan
+	subjects         string // of the stream; the key of a message fills its wildcards
+	keyIsSubject     bool   // see [Subject]
+
+	mu  sync.Mutex
+	own map[uint64]string // the subjects of the kit's messages; a loop may write to the stream, too
 }
 
-func startBroker(ctx context.Context, partitions int) (adapters.Broker, error) {
-	if partitions > 1 {
-		return nil, errors.New("natstest: a plan for NATS JetStream has no partitions, because a stream has none")
+// starter returns the function that starts the broker of a plan. Unless the team names its stream, each plan has another name,
+// because a loop may keep sequence numbers in a database that all plans share.
+func starter(l *adapters.Loop, settings jetstream.StreamConfig) func(context.Context, int) (adapters.Broker, error) {
+	return func(ctx context.Context, partitions int) (adapters.Broker, error) {
+		if partitions > 1 {
+			return nil, errors.New("natstest: a plan for NATS JetStream has no partitions, because a stream has none")
+		}
+		server, err := nats.Start()
+		if err != nil {
+			return nil, err
+		}
+		config := settings
+		config.Name, config.Replicas = cmp.Or(config.Name, streamName+"_"+rand.Text()), min(config.Replicas, 1)
+		stream, err := server.JetStream.CreateStream(ctx, config)
+		if err == nil && len(stream.CachedInfo().Config.Subjects) == 0 {
+			err = errors.New("it has no subject to which the kit could publish")
+		}
+		if err != nil {
+			return nil, errors.Join(fmt.Errorf("natstest: create the stream %s: %w", config.Name, err), server.Close())
+		}
+		return &broker{
+			nats: server, stream: config.Name, shownStream: cmp.Or(settings.Name, streamName), consumer: cmp.Or(l.Group, consumerName),
+			subjects: stream.CachedInfo().Config.Subjects[0], keyIsSubject: l.Key != nil, own: map[uint64]string{},
+		}, nil
 	}
-	server, err := nats.Start()
-	if err != nil {
-		return nil, err
-	}
-	b := &broker{nats: server, stream: streamName + "_" + rand.Text(), own: map[uint64]bool{}}
-	// These are the default settings, so that a loop may create the stream, too.
-	if _, err := server.JetStream.CreateStream(ctx, jetstream.StreamConfig{Name: b.stream, Subjects: []string{subjects}}); err != nil {
-		return nil, errors.Join(fmt.Errorf("natstest: create a stream: %w", err), server.Close())
-	}
-	return b, nil
 }
 
 // SkipTo implements [adapters.Skipper].
 func (b *broker) SkipTo(ctx context.Context, offset int64) error {
 	stream, err := b.nats.JetStream.Stream(ctx, b.stream)
+	if err == nil && stream.CachedInfo().Config.DenyPurge {
+		return errors.New("natstest: the kit purges the new stream, so that each plan has other sequence numbers; leave DenyPurge out in the test")
+	}
 	if err == nil {
 		err = stream.Purge(ctx, jetstream.WithPurgeSequence(uint64(offset)))
 	}
@@ -54,16 +79,37 @@ func (b *broker) SkipTo(ctx context.Context, offset int64) error {
 }
 
 func (b *broker) Publish(ctx context.Context, _ int, key, body []byte) (int64, error) {
-	ack, err := b.nats.JetStream.Publish(ctx, "orders."+string(key), body)
-	if err != nil {
-		return 0, err
+	return b.Send(ctx, adapters.Outgoing{Key: key, Body: body})
+}
+
+// Send implements [adapters.Sender].
+func (b *broker) Send(ctx context.Context, out adapters.Outgoing) (int64, error) {
+	m := natsgo.NewMsg(string(out.Key))
+	if !b.keyIsSubject {
+		m.Subject = strings.NewReplacer("*", m.Subject, ">", m.Subject).Replace(b.subjects)
 	}
-	b.own[ack.Sequence] = true
+	m.Data = out.Body
+	for name, value := range out.Headers {
+		m.Header.Set(name, value)
+	}
+	ack, err := b.nats.JetStream.PublishMsg(ctx, m)
+	if err != nil {
+		return 0, fmt.Errorf("natstest: the subject is %q, and the stream takes %q: %w", m.Subject, b.subjects, err)
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.own[ack.Sequence] = m.Subject
 	return int64(ack.Sequence), nil
 }
 
+func (b *broker) published() map[uint64]string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return maps.Clone(b.own)
+}
+
 func (b *broker) Committed(ctx context.Context) ([]adapters.Progress, error) {
-	found, err := b.nats.Progress(ctx, b.stream, consumerName)
+	found, err := b.nats.Progress(ctx, b.stream, b.consumer)
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +124,19 @@ func (b *broker) Committed(ctx context.Context) ([]adapters.Progress, error) {
 }
 
 func (b *broker) Rewind(ctx context.Context, _ int, offset int64) error {
-	return b.nats.Reset(ctx, b.stream, consumerName, uint64(offset))
+	stream, err := b.nats.JetStream.Stream(ctx, b.stream)
+	if err != nil {
+		return err
+	}
+	for _, c := range consumersOf(ctx, stream) {
+		if c.Name == b.consumer && c.Config.DeliverPolicy != jetstream.DeliverAllPolicy {
+			return adapters.ErrNotSupported
+		}
+	}
+	if stream.CachedInfo().Config.Retention != jetstream.LimitsPolicy {
+		return adapters.ErrNotSupported // an acknowledged message is gone
+	}
+	return b.nats.Reset(ctx, b.stream, b.consumer, uint64(offset))
 }
 
 // Disturb implements [adapters.Broker]. One server has neither leaders nor coordinators.
@@ -95,7 +153,7 @@ type client struct {
 }
 
 func (b *broker) Connect(_ context.Context, hooks adapters.CommitHooks) (adapters.BrokerProxy, error) {
-	ofPlan := func(a nats.Ack) bool { return a.Stream == b.stream && a.Consumer == consumerName }
+	ofPlan := func(a nats.Ack) bool { return a.Stream == b.stream && a.Consumer == b.consumer }
 	commitOf := func(a nats.Ack) adapters.Commit {
 		c := adapters.Commit{Next: int64(a.Sequence) + 1, Single: !a.All}
 		if a.Term {
@@ -131,3 +189,24 @@ func (c *client) Cut(context.Context) {
 }
 
 func (c *client) Expire(context.Context) error { return c.Connection.Expire() }
+
+// Redeliver implements [adapters.Redeliverer].
+func (c *client) Redeliver(context.Context) (bool, error) {
+	return c.Activity().Unacked > 0, c.Connection.Expire()
+}
+
+// IsConsuming implements [adapters.Watcher].
+func (c *client) IsConsuming() bool { return c.Activity().IsConnected }
+
+// Seen implements [adapters.Watcher].
+func (c *client) Seen() string {
+	a := c.Activity()
+	text := "not connected"
+	if a.IsConnected {
+		text = "connected"
+	}
+	if !a.Pull.IsZero() {
+		text += fmt.Sprintf("; last pull request %.1fs ago", time.Since(a.Pull).Seconds())
+	}
+	return fmt.Sprintf("%s; unacknowledged messages: %d", text, a.Unacked)
+}

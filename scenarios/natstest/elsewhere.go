@@ -1,12 +1,15 @@
 package natstest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/effectonce/effectonce/adapters"
@@ -14,7 +17,7 @@ import (
 
 // Elsewhere implements [adapters.Broker]. A loop may also write a message to its own stream again, to retry it later.
 func (b *broker) Elsewhere(ctx context.Context) (all []adapters.Elsewhere, err error) {
-	streams := b.nats.JetStream.ListStreams(ctx)
+	own, streams := b.published(), b.nats.JetStream.ListStreams(ctx)
 	for info := range streams.Info() {
 		stream, err := b.nats.JetStream.Stream(ctx, info.Config.Name)
 		if err != nil {
@@ -22,7 +25,7 @@ func (b *broker) Elsewhere(ctx context.Context) (all []adapters.Elsewhere, err e
 		}
 		consumers := consumersOf(ctx, stream)
 		for sequence := max(1, info.State.FirstSeq); sequence <= info.State.LastSeq; sequence++ { // an empty stream has 0 and 0
-			if info.Config.Name == b.stream && b.own[sequence] {
+			if own[sequence] != "" && info.Config.Name == b.stream {
 				continue
 			}
 			m, err := stream.GetMsg(ctx, sequence)
@@ -32,7 +35,11 @@ func (b *broker) Elsewhere(ctx context.Context) (all []adapters.Elsewhere, err e
 			if err != nil {
 				return nil, fmt.Errorf("natstest: message %d of the stream %s: %w", sequence, info.Config.Name, err)
 			}
-			all = append(all, adapters.Elsewhere{Topic: strings.Replace(info.Config.Name, b.stream, streamName, 1), Body: m.Data, IsRead: len(consumers) > 0, Passed: isDone(consumers, sequence)})
+			readers := slices.DeleteFunc(slices.Clone(consumers), func(c *jetstream.ConsumerInfo) bool { return !reads(c, m.Subject) })
+			all = append(all, adapters.Elsewhere{
+				Topic: strings.Replace(info.Config.Name, b.stream, b.shownStream, 1), Body: m.Data, Labels: fmt.Append(nil, m.Subject, " ", m.Header),
+				IsRead: len(readers) > 0, Passed: isDone(readers, sequence),
+			})
 		}
 	}
 	return all, streams.Err()
@@ -43,6 +50,17 @@ func consumersOf(ctx context.Context, stream jetstream.Stream) (all []*jetstream
 		all = append(all, info)
 	}
 	return all
+}
+
+func filtersOf(c *jetstream.ConsumerInfo) []string {
+	if len(c.Config.FilterSubjects) > 0 {
+		return c.Config.FilterSubjects
+	}
+	return []string{cmp.Or(c.Config.FilterSubject, ">")}
+}
+
+func reads(c *jetstream.ConsumerInfo, subject string) bool {
+	return slices.ContainsFunc(filtersOf(c), func(filter string) bool { return server.SubjectsCollide(filter, subject) })
 }
 
 // isDone reports whether no consumer will get the message any more.
@@ -78,11 +96,11 @@ func (c *client) Trouble() string {
 		return fmt.Sprintf("it has made no JetStream consumer for the stream %q, in which the messages of this test are; use env.Stream and env.Consumer", c.broker.stream)
 	}
 	for _, found := range consumers {
-		if found.Name == consumerName {
-			return troubleOf(found)
+		if found.Name == c.broker.consumer {
+			return c.broker.troubleOf(found, stream.CachedInfo())
 		}
 	}
-	return fmt.Sprintf("it has made the consumer %q, and the kit follows the one with the durable name %q; use env.Consumer", consumers[0].Name, consumerName)
+	return fmt.Sprintf("it has made the consumer %q, and the kit follows the one with the durable name %q; use env.Consumer, or the option natstest.Consumer", consumers[0].Name, c.broker.consumer)
 }
 
 // Received implements [adapters.BrokerProxy].
@@ -93,13 +111,15 @@ func (c *client) Received() string {
 	return ""
 }
 
-// troubleOf says why a consumer does not get the messages that were published before it was made; empty: it gets them.
-func troubleOf(c *jetstream.ConsumerInfo) string {
-	if p := c.Config.DeliverPolicy; p != jetstream.DeliverAllPolicy {
-		return fmt.Sprintf("its consumer has the DeliverPolicy %q, and the messages of this test are published before it exists; use DeliverAllPolicy in the test", p)
+// troubleOf says why a consumer does not get the messages of the stream; empty: it gets them, or there are none yet.
+func (b *broker) troubleOf(c *jetstream.ConsumerInfo, stream *jetstream.StreamInfo) string {
+	if p := c.Config.DeliverPolicy; p != jetstream.DeliverAllPolicy && stream.State.Msgs > 0 && stream.State.FirstTime.Before(c.Created) {
+		return fmt.Sprintf("its consumer has the DeliverPolicy %q, and the messages of this test are published before it exists; use DeliverAllPolicy in the test, or the option natstest.Stream", p)
 	}
-	if c.Delivered.Stream == 0 && c.NumPending == 0 {
-		return fmt.Sprintf("its consumer filters by the subject %q, and the messages of this test have %q; use env.Subject", c.Config.FilterSubject, subjects)
+	for _, subject := range b.published() {
+		if !reads(c, subject) {
+			return fmt.Sprintf("its consumer filters by the subject %q, and a message of this test has %q; use env.Subject, or the option natstest.Subject", strings.Join(filtersOf(c), ", "), subject)
+		}
 	}
 	return ""
 }

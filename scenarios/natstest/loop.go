@@ -20,6 +20,8 @@ import (
 	"context"
 	"testing"
 
+	"github.com/nats-io/nats.go/jetstream"
+
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/scenarios"
 )
@@ -28,14 +30,14 @@ import (
 type Env struct {
 	URL      string // the address of the server, for this instance alone
 	Stream   string // it exists. If the loop updates it, go test -race may report a data race inside nats-server.
-	Subject  string // of all messages in the stream; it ends with a wildcard
+	Subject  string // of all messages in the stream; without the option Stream, it ends with a wildcard
 	Consumer string // the durable name for the consumer that the loop creates
 
 	message func([]byte) scenarios.Message
 }
 
-// Message returns the message that the loop has read. data is the body of the NATS message, or the id in it. Use the message's
-// ApplyTx in the transaction in which your handler makes its effect.
+// Message returns the message that the loop has read. data is the body of the NATS message, or the subject or header that holds
+// the id. Use the message's ApplyTx in the transaction in which your handler makes its effect.
 func (e Env) Message(data []byte) scenarios.Message { return e.message(data) }
 
 // Apply makes the business effect of a message, outside of any database. It has the form of a handler.
@@ -48,9 +50,28 @@ func (e Env) PutAside(data []byte) { e.message(data).PutAside() }
 // Option changes how the loop is tested.
 type Option func(*adapters.Loop)
 
-// Body gives the messages your own format. The value that it returns must hold the id as text. Without it, a message is JSON
-// with the fields id, customer and amount.
+// Body gives the messages your own format. Without it, a message is JSON with the fields id, customer and amount.
+// If the body does not depend on the id, the subject or a header must.
 func Body(of func(id string) []byte) Option { return func(l *adapters.Loop) { l.Body = of } }
+
+// Subject gives the messages your own subjects. The stream must take them.
+func Subject(of func(id string) string) Option {
+	return func(l *adapters.Loop) { l.Key = func(id string) []byte { return []byte(of(id)) } }
+}
+
+// Headers gives the messages your own headers.
+func Headers(of func(id string) map[string]string) Option {
+	return func(l *adapters.Loop) { l.Headers = of }
+}
+
+// Stream gives the stream your own name and settings, with one replica. Messages go to its first subject, and are published once
+// the loop has created its consumer, so every retention and DeliverPolicy works.
+func Stream(config jetstream.StreamConfig) Option {
+	return func(l *adapters.Loop) { l.Broker, l.Declares = starter(l, config), true }
+}
+
+// Consumer names the durable consumer, for a loop that cannot take env.Consumer.
+func Consumer(name string) Option { return func(l *adapters.Loop) { l.Group = name } }
 
 // Loop returns a harness for [scenarios.Test]. run is one instance of the consumer. It runs until its context ends. If it
 // returns earlier, it is started again, as a supervisor does.
@@ -71,7 +92,8 @@ func LoopWith[DB any](t testing.TB, d scenarios.Database[DB], run func(ctx conte
 }
 
 func loopOf(options []Option) *adapters.Loop {
-	l := &adapters.Loop{Broker: startBroker, Acks: true}
+	l := &adapters.Loop{Acks: true, Faults: faults(), Words: words()}
+	l.Broker = starter(l, jetstream.StreamConfig{Subjects: []string{subjects}}) // the default settings, so that a loop may create the stream, too
 	for _, o := range options {
 		o(l)
 	}
@@ -80,5 +102,5 @@ func loopOf(options []Option) *adapters.Loop {
 
 func envOf(env adapters.LoopEnv) Env {
 	c := env.Client.(*client)
-	return Env{URL: c.URL(), Stream: c.broker.stream, Subject: subjects, Consumer: consumerName, message: env.Message}
+	return Env{URL: c.URL(), Stream: c.broker.stream, Subject: c.broker.subjects, Consumer: c.broker.consumer, message: env.Message}
 }

@@ -13,7 +13,6 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/chaos/proxy"
-	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
@@ -148,11 +147,7 @@ func (s *suite) play(ctx context.Context, one scene.Scene, m mode) (o *playscene
 	if control, err := s.play(ctx, one, m); err != nil || control.Violated() {
 		return o, err
 	}
-	lost := o.Log.Events[len(o.Log.Events)-1]
-	lost.What, lost.Detail = model.ServerLostData, ""
-	o.Log.Events = append(o.Log.Events, lost)
-	o.Report, o.Missed = checker.JudgeDeliveries(o.Log), true
-	o.Report.Plan, o.Report.Effects = one.Plan.Print(), checker.Effects{}
+	o.BlameServer()
 	return o, nil
 }
 

@@ -2,96 +2,97 @@ package looptest
 
 import (
 	"context"
+	"slices"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
 )
 
-// hooksOf follows the commits of an instance, and breaks those that the plan names.
-func (x *execution) hooksOf(ctx context.Context, i *instance) adapters.CommitHooks {
+// hooksOf follows the commits of a consumer, and breaks those that the plan names.
+func (x *execution) hooksOf(ctx context.Context, c *consumer) adapters.CommitHooks {
 	return adapters.CommitHooks{
-		Before: func(c adapters.Commit) adapters.CommitAnswer { return x.beforeCommit(i, c) },
-		After: func(c adapters.Commit) {
-			if f := x.commit(i, c); f != nil && f.Fault == plan.Crash {
-				x.crash(ctx, i, model.DeliveryEvent{Message: f.Key, Worker: i.worker, What: model.WorkerCrashed})
+		Before: func(commit adapters.Commit) adapters.CommitAnswer {
+			if due := x.dueBefore(c, commit); x.inject(ctx, due) == plan.Crash {
+				x.crash(c, due[0].message)
+				return adapters.RefuseCommit
+			}
+			return x.answer(c, commit)
+		},
+		After: func(commit adapters.Commit) {
+			if m := x.commit(c, commit); m != nil {
+				x.crash(c, m)
 			}
 		},
 	}
 }
 
-func (x *execution) beforeCommit(i *instance, c adapters.Commit) adapters.CommitAnswer {
-	x.publishing.Lock()
-	defer x.publishing.Unlock()
-	x.mu.Lock()
+// dueBefore returns the faults that wait after an effect at which the kit cannot stop. The commit stands for that place.
+func (x *execution) dueBefore(c *consumer, commit adapters.Commit) (due []place) {
+	x.lockPublished()
 	defer x.mu.Unlock()
-	f := x.faultAtCommit(c)
-	if f == nil {
-		return adapters.PassCommit
+	for _, m := range x.passedBy(commit) {
+		if d := c.latest[m]; d != nil && !x.suite.stopsAtEffects.Load() {
+			due = append(due, d.dueAtPoint(nil, plan.AfterEffect)...)
+		}
 	}
-	f.left, f.fired = f.left-1, true
-	if f.Fault == plan.CommitRefused {
-		x.add(model.DeliveryEvent{Message: f.Key, Worker: i.worker, What: model.RefusedCommit, Partition: c.Partition, Offset: c.Next - 1, Detail: c.Detail})
-		return adapters.RefuseCommit
-	}
-	i.unseen[c.Partition] = f
-	return adapters.LoseCommitReply
+	return due
 }
 
-// faultAtCommit returns the fault of a message that the commit would pass. The caller holds x.mu.
-func (x *execution) faultAtCommit(c adapters.Commit) *fault {
-	for _, m := range x.messages {
+func (x *execution) answer(c *consumer, commit adapters.Commit) adapters.CommitAnswer {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	for _, m := range x.passedBy(commit) {
 		for _, f := range m.faults {
-			if !x.healed && f.left > 0 && f.isAtCommit() && m.isPassedBy(c, x.committed[c.Partition]) {
-				return f
+			if f.answer == adapters.PassCommit || !x.isArmed(f) {
+				continue
 			}
+			if x.fire(f); f.answer == adapters.RefuseCommit {
+				x.add(c.eventOf(commit, m, model.RefusedCommit))
+			} else {
+				c.unseen[commit.Partition] = f
+			}
+			return f.answer
 		}
 	}
-	return nil
+	return adapters.PassCommit
 }
 
-// isPassedBy reports whether a commit passes a copy of the message. from is what was committed before.
-func (m *message) isPassedBy(c adapters.Commit, from adapters.Progress) bool {
-	for _, at := range m.copies {
-		if at.partition == c.Partition && c.Has(at.offset) && !from.Has(at.offset) {
-			return true
-		}
-	}
-	return false
-}
-
-// commit notes an accepted commit, and returns the fault that happens to it.
-func (x *execution) commit(i *instance, c adapters.Commit) *fault {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	f, what := i.unseen[c.Partition], model.OffsetCommitted
-	if f != nil {
-		delete(i.unseen, c.Partition)
-		what = model.UnseenCommit
-	}
+// passedBy returns the messages of which a commit passes a copy. The caller holds x.mu.
+func (x *execution) passedBy(commit adapters.Commit) (all []*message) {
 	for _, m := range x.messages {
-		if m.isPassedBy(c, x.committed[c.Partition]) {
-			x.add(model.DeliveryEvent{Message: m.number, Worker: i.worker, What: what, Partition: c.Partition, Offset: c.Next - 1, Detail: c.Detail})
+		if slices.ContainsFunc(m.copies, func(at copyAt) bool {
+			return at.partition == commit.Partition && commit.Has(at.offset) && !x.committed[at.partition].Has(at.offset)
+		}) {
+			all = append(all, m)
+		}
+	}
+	return all
+}
+
+// commit notes an accepted commit. It returns the message at which the consumer crashes now; nil: it lives on.
+func (x *execution) commit(c *consumer, commit adapters.Commit) (crashAt *message) {
+	x.lockPublished()
+	defer x.mu.Unlock()
+	what := model.OffsetCommitted
+	if f := c.unseen[commit.Partition]; f != nil {
+		delete(c.unseen, commit.Partition)
+		if what = model.UnseenCommit; f.Fault == plan.Crash {
+			crashAt = x.messages[f.Key-1]
+		}
+	}
+	passed := x.passedBy(commit)
+	x.committed[commit.Partition].Add(commit)
+	for _, m := range passed {
+		x.add(c.eventOf(commit, m, what))
+		if d := c.latest[m]; d != nil {
+			d.ended = true
 		}
 	}
 	x.suite.commits.Store(true)
-	x.committed[c.Partition].Add(c)
-	return f
+	return crashAt
 }
 
-// isPassed reports whether the group has finished every copy of a message.
-func (x *execution) isPassed(m *message) bool {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	return m.isBefore(x.committed)
-}
-
-// isBefore reports whether every copy of the message is committed. A shorter plan may publish no copy.
-func (m *message) isBefore(committed []adapters.Progress) bool {
-	for _, at := range m.copies {
-		if !committed[at.partition].Has(at.offset) {
-			return false
-		}
-	}
-	return true
+func (c *consumer) eventOf(commit adapters.Commit, m *message, what model.DeliveryStep) model.DeliveryEvent {
+	return model.DeliveryEvent{Message: m.number, Worker: c.Env.Worker, What: what, Partition: commit.Partition, Offset: commit.Next - 1, Detail: commit.Detail}
 }

@@ -1,216 +1,207 @@
 package looptest
 
 import (
+	"cmp"
 	"context"
-	"errors"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/chaos/proxy"
-	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
 
-// fault is one fault that waits at a message.
-type fault struct {
-	*plan.Step
-	left  int // how often it still happens
-	fired bool
+// kind is one way to break a loop. The faults of a single call come from package instance, and those of a broker from the broker.
+type kind struct {
+	// inject happens at a place in the handling of the message. It returns what package instance is to do there.
+	inject func(context.Context, place) plan.Fault
+	// spoil changes the message before it is published.
+	spoil func(*message)
+
+	stands   bool                  // the delivery is parked while inject runs
+	lasts    bool                  // it happens at every delivery
+	fails    bool                  // the handler gets an error, which must not be confused with a shutdown
+	regroups bool                  // see [execution.regroups]
+	answer   adapters.CommitAnswer // to the commit that passes the message
 }
 
-// next returns the next fault of a message at this point of its handling; nil: there is none.
-func (d *delivery) next(point plan.Point) *fault {
-	x := d.of
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	for _, f := range d.message.faults {
-		if x.healed || f.left == 0 || f.isAtCommit() || f.Fault == plan.OffsetsReset || f.Fault.AtRequest() {
+// kindsOf returns the faults that a loop can have beyond those of package instance.
+func kindsOf(l *adapters.Loop) map[plan.Fault]kind {
+	all := map[plan.Fault]kind{
+		plan.HandlerFailed:    {inject: failHandler, fails: true},
+		plan.Poisoned:         {inject: failHandler, fails: true, lasts: true},
+		plan.FailsForEver:     {inject: failHandler, lasts: true, spoil: func(m *message) { m.defect = "its handler always fails" }},
+		plan.Undecodable:      {inject: failHandler, lasts: true, spoil: garble},
+		plan.EmptyBody:        {inject: failHandler, lasts: true, spoil: func(m *message) { m.Body, m.defect = nil, "its body is empty" }},
+		plan.ContextCancelled: {inject: shutDown},
+		plan.Stall:            {inject: standUntilQuiet, stands: true},
+		plan.CrashOncePassed:  {inject: crashOncePassed, stands: true},
+		plan.MessageArrives:   {inject: letAnotherArrive, stands: true},
+		plan.ServerKilled:     {inject: crashServer, stands: true},
+		plan.InstanceJoins:    {inject: letAnotherJoin, regroups: true},
+		plan.SessionOver:      {inject: endSession, regroups: true},
+		plan.TakenOver:        {inject: letAnotherTakeOver, stands: true},
+		plan.CommitRefused:    {answer: adapters.RefuseCommit},
+		plan.CommitReplyLost:  {answer: adapters.LoseCommitReply},
+		plan.OffsetsReset:     {}, // see [execution.resetOffsets]
+	}
+	for _, f := range faultsOfBroker(l) {
+		name := plan.BrokerFault(string(f.Name))
+		if _, isOwn := all[name]; !isOwn || f.Inject != nil {
+			all[name] = kind{inject: disturb(f), regroups: f.Redelivers}
+		}
+	}
+	return all
+}
+
+// faultsOfBroker tries everything on a broker that states nothing.
+func faultsOfBroker(l *adapters.Loop) []adapters.BrokerFault {
+	if l.Faults != nil {
+		return l.Faults
+	}
+	var all []adapters.BrokerFault
+	for _, name := range []adapters.Disturbance{
+		adapters.CommitRefused, adapters.CommitReplyLost, adapters.SessionOver, adapters.TakenOver, adapters.OffsetsReset,
+		adapters.LeaderMoves, adapters.CoordinatorMoves, adapters.NodeGoes, adapters.FetchesFail, adapters.WriteFails,
+	} {
+		all = append(all, adapters.BrokerFault{Name: name, Title: "the broker had the fault " + string(name), HitsWrites: name == adapters.WriteFails})
+	}
+	return all
+}
+
+// fault is one fault that waits at a message. The mutex of the execution guards what changes.
+type fault struct {
+	plan.Step
+	kind
+	left  int // how often it still happens
+	fired bool
+	hit   func() bool // whether it changed anything; nil: it did
+}
+
+func (s *suite) faultOf(step plan.Step) (*fault, error) {
+	k, known := s.kinds[step.Fault]
+	if !known && instance.Tell(step.Fault) != "" && step.Fault != plan.CutOff { // a loop's plan has no step that would end a cut-off
+		k, known = kind{inject: injectInCall}, true
+	}
+	if !known {
+		return nil, fmt.Errorf("scenarios: %s: the plan has the fault %q, which this loop and its broker cannot have", s.Name, step.Fault)
+	}
+	if step.Point == plan.AfterCommit {
+		k = kind{answer: adapters.LoseCommitReply}
+	}
+	return &fault{Step: step, kind: k, left: max(1, step.Rounds), fired: k.spoil != nil}, nil
+}
+
+// isArmed reports whether a fault can still happen. Nothing heals a bad message. The caller holds x.mu.
+func (x *execution) isArmed(f *fault) bool { return f.left > 0 && !x.healed || f.spoil != nil }
+
+// fire counts a fault that happens now. The caller holds x.mu.
+func (x *execution) fire(f *fault) {
+	if !f.lasts {
+		f.left--
+	}
+	if !f.lasts || !f.fired {
+		x.fired++
+	}
+	f.fired, x.regroups = true, x.regroups || f.regroups
+}
+
+// repair ends the lasting faults that have begun. The caller holds x.mu.
+func (x *execution) repair() {
+	for _, m := range x.messages {
+		for _, f := range m.faults {
+			if f.lasts && f.fired && f.left > 0 && f.spoil == nil {
+				f.left, x.moved = 0, time.Now()
+				clear(x.times)
+			}
+		}
+	}
+}
+
+// place is where a fault meets a delivery.
+type place struct {
+	*delivery
+	fault *fault
+	stop  *instance.Stop // nil: at the commit that passes the message
+}
+
+// decide injects what the plan has for a stop.
+func (x *execution) decide(ctx context.Context, c *consumer, s *instance.Stop) plan.Fault {
+	x.server.RLock()
+	x.lockPublished()
+	due := x.dueAt(c, s)
+	isCircling := c.owners[s] != nil && c.owners[s].number > countedRepeats
+	x.mu.Unlock()
+	x.server.RUnlock()
+	if isCircling {
+		timeout.Pause(c.Env.Alive, repeatPause)
+	}
+	first := slices.IndexFunc(due, func(p place) bool { return p.fault.stands })
+	if first < 0 {
+		return x.inject(ctx, due)
+	}
+	if f := x.inject(ctx, due[:first]); f != plan.NoFault {
+		return f
+	}
+	x.count(&x.standing, 1)
+	s.While = func() plan.Fault {
+		defer x.count(&x.standing, -1)
+		return x.inject(ctx, due[first:])
+	}
+	return plan.Stall
+}
+
+// inject injects faults until one of them breaks the call. The others wait for the next delivery.
+func (x *execution) inject(ctx context.Context, due []place) plan.Fault {
+	for _, p := range due {
+		x.mu.Lock()
+		happens := x.isArmed(p.fault) && !p.to.IsDead() && !(p.fault.fails && p.to.asked)
+		if happens {
+			x.fire(p.fault)
+		}
+		x.mu.Unlock()
+		if !happens {
 			continue
 		}
-		if (f.Point == plan.AfterEffect) == (point == plan.AfterEffect) {
-			if f.fired = true; f.Fault != plan.Poisoned {
-				f.left--
-			}
+		if f := p.fault.inject(ctx, p); f != plan.NoFault {
 			return f
 		}
 	}
-	return nil
+	return plan.NoFault
 }
 
-func (f *fault) isAtCommit() bool {
-	return f.Fault == plan.CommitRefused || f.Fault == plan.CommitReplyLost || f.Point == plan.AfterCommit
-}
-
-// at is the place before or after the effect: what the plan has for it happens here.
-func (d *delivery) at(ctx, callCtx context.Context, point plan.Point) error {
-	for f := d.next(point); f != nil; f = d.next(point) {
-		if err := d.suffer(ctx, callCtx, f); err != nil {
-			return err
+// dueAt returns the faults that wait at a stop. The kit cannot stop a loop at an effect that it only observes, so there the first
+// write of a delivery stands for the place before the effect. The caller holds x.mu.
+func (x *execution) dueAt(c *consumer, s *instance.Stop) (due []place) {
+	if s.Request == nil {
+		return c.owners[s].dueAtPoint(s, s.Point)
+	}
+	for _, d := range x.attribute(c, s) {
+		if s.Request.Role == proxy.Statement && !s.IsPreamble() && !d.wrote && !x.suite.stopsAtEffects.Load() {
+			d.wrote = true
+			due = append(due, d.dueAtPoint(s, plan.BeforeEffect)...)
 		}
 	}
-	return nil
-}
-
-func (d *delivery) suffer(ctx, callCtx context.Context, f *fault) error {
-	x := d.of
-	switch f.Fault {
-	case plan.HandlerFailed:
-		return errEffectFailed
-	case plan.Poisoned:
-		timeout.Pause(callCtx, repeatPause)
-		return errEffectFailed
-	case plan.Crash:
-		x.crash(ctx, d.to, d.event(model.WorkerCrashed, ""))
-		goexit.End()
-	case plan.CrashOncePassed:
-		return d.standUntilPassed(ctx, callCtx)
-	case plan.ContextCancelled:
-		d.log(model.ContextEnded, "")
-		d.to.ask()
-		if f.Point == plan.BeforeEffect {
-			return context.Canceled
-		}
-	case plan.SessionOver:
-		d.log(model.SessionOver, "")
-		if err := d.to.client.Expire(ctx); err != nil {
-			return x.fail("end the session", err)
-		}
-	case plan.TakenOver:
-		return d.standUntilTakenOver(ctx, callCtx)
-	case plan.MessageArrives:
-		return d.letAnotherArrive(ctx, callCtx)
-	case plan.InstanceJoins:
-		return x.startAnother(ctx)
-	default:
-		x.disturb(ctx, d, f)
-	}
-	return nil
-}
-
-// disturb breaks something of the whole broker.
-func (x *execution) disturb(ctx context.Context, d *delivery, f *fault) {
-	err := x.broker.Disturb(ctx, adapters.Disturbance(f.Fault), d.message.copies[0].partition)
-	if err == nil {
-		d.log(model.BrokerDisturbed, string(f.Fault))
-		return
-	}
-	x.mu.Lock()
-	f.fired = false // for example, because only one node is left
-	x.mu.Unlock()
-	if errors.Is(err, adapters.ErrNotSupported) {
-		x.suite.faults.CannotTry(f.Fault)
-	}
-}
-
-// standsFor is how long a slow handler stands still while nothing else moves.
-const standsFor = 300 * time.Millisecond
-
-func isQuiet(w *timeout.Stopwatch) bool { return w.Quiet > standsFor }
-
-// standUntilPassed stands still until a commit passes the message. Then the instance crashes, and whatever it has in memory is
-// lost. If nothing moves any more, the handler goes on.
-func (d *delivery) standUntilPassed(ctx, callCtx context.Context) error {
-	return d.stand(callCtx, nil, func(w *timeout.Stopwatch) bool {
-		if d.of.isPassed(d.message) {
-			d.of.crash(ctx, d.to, d.event(model.WorkerCrashed, ""))
-			goexit.End()
-		}
-		return isQuiet(w)
-	})
-}
-
-// letAnotherArrive publishes one more message. A loop that commits what it has read, and not what it has handled, then passes it too
-// early.
-func (d *delivery) letAnotherArrive(ctx, callCtx context.Context) error {
-	x := d.of
-	x.mu.Lock()
-	m := x.newMessage(len(x.messages)+1, string(d.message.key))
-	m.faults = []*fault{{Step: &plan.Step{Fault: plan.CrashOncePassed, Point: plan.BeforeEffect}, left: 1}}
-	x.messages = append(x.messages, m)
-	at := d.message.copies[0]
-	x.mu.Unlock()
-	if err := x.publish(ctx, m, at.partition); err != nil {
-		return x.fail("publish another message", err)
-	}
-	return d.stand(callCtx, nil, isQuiet)
-}
-
-// stand lets the handler stand still until it may go on. meanwhile happens first; nil: nothing does.
-func (d *delivery) stand(callCtx context.Context, meanwhile func() error, mayGoOn func(*timeout.Stopwatch) bool) error {
-	x := d.of
-	x.count(&x.standing, 1)
-	defer x.count(&x.standing, -1)
-	d.log(model.StandsBefore, "")
-	if meanwhile != nil {
-		if err := meanwhile(); err != nil {
-			return err
+	for _, m := range x.messages {
+		if d := c.latest[m]; d != nil && s.Number > 0 {
+			due = append(due, d.due(s, func(f *fault) bool { return f.Request == c.requests-d.before })...)
 		}
 	}
-	for w := timeout.NewStopwatch(); ; timeout.Pause(callCtx, timeout.CheckEvery) {
-		x.mu.Lock()
-		w.Tick(x.moved)
-		x.mu.Unlock()
-		switch {
-		case d.to.isDead():
-			goexit.End()
-		case callCtx.Err() != nil:
-			return callCtx.Err()
-		case mayGoOn(w):
-			d.log(model.Continues, "")
-			return nil
-		}
-	}
+	return due
 }
 
-// crash kills an instance, and starts another one in its place.
-func (x *execution) crash(ctx context.Context, i *instance, why model.DeliveryEvent) {
-	x.log(why)
-	i.kill(ctx)
-	x.startAgain(ctx, i, restartPause)
+func (d *delivery) dueAtPoint(s *instance.Stop, point plan.Point) []place {
+	return d.due(s, func(f *fault) bool { return f.Request == 0 && cmp.Or(f.Point, plan.BeforeEffect) == point })
 }
 
-// brokenRequest is a request to the loop's database that the proxy breaks.
-type brokenRequest struct {
-	armed *proxy.ArmedFault
-	by    model.DeliveryEvent
-	fault *fault
-}
-
-// breakRequests prepares the database's proxy for a message with a broken request.
-func (x *execution) breakRequests(d *delivery) {
-	if d.to.database == nil {
-		return
-	}
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	for _, r := range x.requests {
-		if r.by.Worker == d.to.worker {
-			r.armed.Disarm() // the instance has gone on to its next message
-		}
-	}
+func (d *delivery) due(s *instance.Stop, isHere func(*fault) bool) (due []place) {
 	for _, f := range d.message.faults {
-		if x.healed || f.left == 0 || !f.Fault.AtRequest() {
-			continue
+		if f.inject != nil && d.of.isArmed(f) && d.number >= f.Delivery && isHere(f) {
+			due = append(due, place{d, f, s})
 		}
-		armed, err := d.to.database.Arm(proxy.Fault{Kind: proxy.Kind(f.Fault), Request: f.Request})
-		if err != nil {
-			continue // another one is armed
-		}
-		f.left--
-		x.requests = append(x.requests, &brokenRequest{armed, d.event("", ""), f})
 	}
-}
-
-// gaps says what could not be tried.
-func (s *suite) gaps() []string {
-	all := s.faults.Gaps()
-	if s.faults.Happened(string(plan.Poisoned)) && !s.asides.Load() {
-		all = append(all, "a dead letter: the loop put no message aside, although one failed again and again; if it should, does the dead-letter topic exist, and are the retries short in the test?")
-	}
-	if s.share > 1 {
-		all = append(all, "plans side by side, because the loop keeps offsets without the name of their topic; if it reads more than one topic, it loses messages")
-	}
-	return all
+	return due
 }

@@ -1,96 +1,74 @@
 package looptest
 
 import (
-	"context"
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/envelope"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
 )
 
-// conclude notes the effects of the loop's transactions, and where each message without an effect lies in the end.
-func (x *execution) conclude(ctx context.Context, effects map[string][]int) error {
-	committed, err := x.broker.Committed(ctx)
-	if err != nil {
-		return err
-	}
-	elsewhere, err := x.broker.Elsewhere(ctx)
-	if err != nil {
-		return err
-	}
+// conclude completes the log, and judges it.
+func (x *execution) conclude(one scene.Scene) playscenes.Outcome {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if !x.suite.isKnown { // this is the first scene, in which nothing fails
-		x.suite.outputs = envelope.OutputsIn(elsewhere, x.forms)
+	s := x.suite
+	if !s.isKnown { // this is the first plan, in which nothing fails
+		s.outputs, s.requests, s.holdsBack = outputsIn(x.elsewhere, x.messages), x.requests, x.stalled
+		x.misuse = cmp.Or(x.misuse, x.alwaysFails())
 	}
+	happened := true
 	for _, m := range x.messages {
-		x.events = append(x.events, playscenes.CommittedEvents(x.events, m.number, effects[m.id], time.Since(x.started).Truncate(time.Microsecond))...)
-		x.noteOtherTopics(m, m.isWithout(effects) && m.isBefore(committed), elsewhere)
-		if !m.isWithout(effects) {
-			continue
-		}
-		for _, at := range m.copies {
-			e := model.DeliveryEvent{Message: m.number, What: model.EndsPassed, Partition: at.partition, Offset: at.offset}
-			if times := committed[at.partition].GivenUp[at.offset]; times > 0 {
-				e.What, e.Detail = model.EndsDropped, fmt.Sprintf("%d deliveries", times)
-			} else if !committed[at.partition].Has(at.offset) {
-				e.What = model.EndsWaiting
-			}
-			x.add(e)
+		x.noteEnd(m)
+		for _, f := range m.faults {
+			happened = s.gaps.note(f) && happened
 		}
 	}
-	for fact, is := range map[model.DeliveryStep]bool{
-		model.NeverCommits: !x.suite.commits.Load() && !x.hasCome(committed), model.MayRepeat: x.suite.config.MayRepeat,
-		model.KeepsOrder: x.suite.config.KeepsOrder, model.AcksMessages: x.suite.Loop.Acks,
-	} {
-		if is {
+	x.noteFacts()
+	l := &model.DeliveryLog{Handler: s.Name, Scene: one.Title, Seed: s.config.Seed, Lease: s.config.Lease, Events: playscenes.InOrder(x.events)}
+	o := playscenes.Outcome{Scene: one, Log: l, Misuse: x.misuse, Missed: !happened, Report: checker.JudgeDeliveries(l)}
+	o.Report.Plan = one.Plan.Print()
+	// No plan asks a loop to outlast its lease.
+	o.Doubtful = !o.Violated() && !s.config.MayRepeat && checker.ExcusedByDelay(l, time.Since(x.started)+l.Lease)
+	return o
+}
+
+// noteEnd logs the effects of the loop's transactions, and where a message without an effect lies. The caller holds x.mu.
+func (x *execution) noteEnd(m *message) {
+	x.events = append(x.events, playscenes.CommittedEvents(x.events, m.number, m.stored, time.Since(x.started).Truncate(time.Microsecond))...)
+	x.noteOtherTopics(m)
+	if !m.isOpen() {
+		return
+	}
+	for _, at := range m.copies {
+		e := model.DeliveryEvent{Message: m.number, What: model.EndsPassed, Partition: at.partition, Offset: at.offset}
+		if times := x.reported[at.partition].GivenUp[at.offset]; times > 0 {
+			e.What, e.Detail = model.EndsDropped, fmt.Sprintf("%d deliveries", times)
+		} else if m.isRetried || !x.reported[at.partition].Has(at.offset) {
+			e.What = model.EndsWaiting
+		}
+		x.add(e)
+	}
+}
+
+// noteFacts logs what a judge has to know of the test. The caller holds x.mu.
+func (x *execution) noteFacts() {
+	s := x.suite
+	hasCommitted := slices.ContainsFunc(x.reported, func(p adapters.Progress) bool { return p.Next > x.begin || len(p.Single) > 0 })
+	facts := map[model.DeliveryStep]bool{
+		model.NeverCommits: !s.commits.Load() && !hasCommitted, model.AcksMessages: s.Loop.Acks, model.MaySkip: s.skips,
+		model.MayRepeat: s.config.MayRepeat, model.KeepsOrder: s.config.KeepsOrder, model.StopsCleanly: s.config.Loop.StopsCleanly,
+	}
+	for _, fact := range slices.Sorted(maps.Keys(facts)) {
+		if facts[fact] {
 			x.add(model.DeliveryEvent{What: fact})
 		}
 	}
-	x.noteRequests()
-	return nil
-}
-
-// hasCome reports whether the group has committed anything. A commit in a transaction passes no hook.
-func (x *execution) hasCome(committed []adapters.Progress) bool {
-	return slices.ContainsFunc(committed, func(p adapters.Progress) bool { return p.Next > x.begin || len(p.Single) > 0 })
-}
-
-// noteRequests inserts the broken requests at their own time. The caller holds x.mu.
-func (x *execution) noteRequests() {
-	for _, r := range x.requests {
-		r.armed.Disarm()
-		if s := r.armed.State(); s.Fired {
-			r.fault.fired = true
-			x.events = append(x.events, playscenes.BrokenRequest(s, r.by, x.started))
-		}
-	}
-}
-
-// finish returns the log of the plan, and notes which faults never happened.
-func (x *execution) finish(s scene.Scene) *model.DeliveryLog {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	for _, m := range x.messages {
-		for _, f := range m.faults {
-			x.suite.faults.Note(name(f), f.fired)
-		}
-	}
-	return &model.DeliveryLog{
-		Handler: x.suite.Name, Scene: s.Title, Advice: s.Advice(true), Seed: x.suite.config.Seed, Lease: x.suite.config.Lease, Events: playscenes.InOrder(x.events),
-	}
-}
-
-// name tells faults apart for people.
-func name(f *fault) string {
-	if f.Point == plan.AfterCommit {
-		return fmt.Sprintf("%s %s", f.Fault, f.Point)
-	}
-	return string(f.Fault)
+	x.add(s.Loop.Words.Event())
 }

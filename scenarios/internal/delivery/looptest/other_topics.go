@@ -8,9 +8,59 @@ import (
 	"github.com/effectonce/effectonce/model"
 )
 
+// outputs are the topics that a loop writes to when nothing fails. The value says whether a topic gets each message as it was.
+type outputs map[string]bool
+
+// outputsIn finds them after a plan in which nothing failed.
+func outputsIn(written []adapters.Elsewhere, messages []*message) outputs {
+	all := outputs{}
+	for _, w := range written {
+		all[w.Topic] = all[w.Topic] || slices.ContainsFunc(messages, func(m *message) bool { return m.isWholeIn(w) })
+	}
+	return all
+}
+
+func (m *message) isNamedIn(w adapters.Elsewhere) bool {
+	return m.names.isIn(w.Body) || m.names.isIn(w.Labels)
+}
+
+func (m *message) isWholeIn(w adapters.Elsewhere) bool { return m.whole.isIn(w.Body) && m.isNamedIn(w) }
+
+// waitsIn reports whether a group will read the message in another topic.
+func (m *message) waitsIn(w adapters.Elsewhere) bool { return w.IsRead && !w.Passed && m.isNamedIn(w) }
+
+// deadLetters returns the topics in which the loop has put a message aside, with the number of whole copies. A loop may report
+// each failure there with the id alone, so that is not counted.
+func (o outputs) deadLetters(m *message, written []adapters.Elsewhere) map[string]int {
+	copies := map[string]int{}
+	for _, w := range written {
+		getsMessages, isOutput := o[w.Topic]
+		switch {
+		case w.IsRead || getsMessages:
+		case m.isWholeIn(w):
+			copies[w.Topic]++
+		case !isOutput && m.isNamedIn(w): // an output can name the message that it belongs to
+			copies[w.Topic] += 0
+		}
+	}
+	return copies
+}
+
+// unclear returns the topics that may hold dead letters: they get something only after a failure, and no message of the test can be
+// found in them.
+func (o outputs) unclear(messages []*message, written []adapters.Elsewhere) []string {
+	isClear := map[string]bool{}
+	for _, w := range written {
+		_, isOutput := o[w.Topic]
+		isClear[w.Topic] = isClear[w.Topic] || isOutput || w.IsRead || slices.ContainsFunc(messages, func(m *message) bool { return m.isNamedIn(w) })
+	}
+	maps.DeleteFunc(isClear, func(_ string, is bool) bool { return is })
+	return slices.Sorted(maps.Keys(isClear))
+}
+
 // noteOtherTopics notes in which other topics a message lies in the end. The caller holds x.mu.
-func (x *execution) noteOtherTopics(m *message, isLost bool, elsewhere []adapters.Elsewhere) {
-	found := x.suite.outputs.DeadLetters(m.forms, elsewhere)
+func (x *execution) noteOtherTopics(m *message) {
+	found, isGone := x.suite.outputs.deadLetters(m, x.elsewhere), m.isOpen() && m.isBefore(x.reported)
 	if len(found) > 0 || m.aside {
 		x.suite.asides.Store(true)
 	}
@@ -18,14 +68,14 @@ func (x *execution) noteOtherTopics(m *message, isLost bool, elsewhere []adapter
 		if found[topic] >= model.ManyCopies {
 			x.add(model.DeliveryEvent{Message: m.number, What: model.EndsRepeated, Detail: topic})
 		}
-		if isLost {
+		if isGone {
 			x.add(model.DeliveryEvent{Message: m.number, What: model.EndsElsewhere, Detail: topic})
 		}
 	}
-	if !isLost || len(found) > 0 || m.deliveries == 0 {
+	if !isGone || len(found) > 0 || m.deliveries == 0 {
 		return
 	}
-	for _, topic := range x.suite.outputs.Unclear(x.forms, elsewhere) {
+	for _, topic := range x.suite.outputs.unclear(x.messages, x.elsewhere) {
 		x.add(model.DeliveryEvent{Message: m.number, What: model.EndsUnclear, Detail: topic})
 	}
 }

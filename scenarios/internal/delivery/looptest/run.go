@@ -1,21 +1,23 @@
 package looptest
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/envelope"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
@@ -38,19 +40,35 @@ type suite struct {
 	namespace string
 	slots     *semaphore.Weighted // for plans
 	share     int64               // the slots of one plan
-	plans     atomic.Int64        // that have begun
+	offsets   atomic.Int64        // that plans have taken
+	kinds     map[plan.Fault]kind
+	bodyHasID bool
+	gaps      *gaps
+	loops     sync.WaitGroup // that have not returned
 
-	stuckAfter time.Duration // see the constant
-	isKnown    bool          // the loop has passed its first scene, so it reads from the broker of the test
+	// What the first plans have shown.
+	isKnown   bool // the loop reads from the broker of the test
+	outputs   outputs
+	requests  int  // see [setUp]
+	holdsBack bool // it leaves messages waiting until it ends, as a batch without a timer does
+	skips     bool // it drops a message that fails for ever, and the team wants that
 
-	outputs envelope.Outputs // from the first scene
+	// What the loop has done at least once.
+	commits, asides atomic.Bool
+	called          atomic.Bool // see [playscenes.Series.Called]
+	stopsAtEffects  atomic.Bool // it has made an effect through the kit
+}
 
-	commits atomic.Bool    // the loop has committed an offset at least once
-	asides  atomic.Bool    // the loop has put a message aside at least once
-	called  atomic.Bool    // see [playscenes.Series.Called]
-	isIdle  atomic.Bool    // see [execution.isIdle]; no other plan has to wait for it
-	loops   sync.WaitGroup // that have not returned
-	faults  *playscenes.FaultTally
+func newSuite(h *adapters.Harness, c *config.Config) (*suite, error) {
+	if err := c.ForScenes("a consume loop"); err != nil {
+		return nil, err
+	}
+	one, other := outgoing(h.Loop, playscenes.NewID(), ""), outgoing(h.Loop, playscenes.NewID(), "")
+	bodyHasID := !bytes.Equal(one.Body, other.Body)
+	if !bodyHasID && bytes.Equal(one.Key, other.Key) && maps.Equal(one.Headers, other.Headers) {
+		return nil, errors.New("all messages are the same; put the id into the body, the key or a header")
+	}
+	return &suite{Harness: h, config: c, slots: semaphore.NewWeighted(int64(atOnce(h, c))), share: 1, kinds: kindsOf(h.Loop), bodyHasID: bodyHasID, gaps: newGaps()}, nil
 }
 
 // Run tests a consume loop: first the scenes, then random plans for a part of the budget. found receives the report of a
@@ -66,11 +84,11 @@ func Scenes(ctx context.Context, h *adapters.Harness, c *config.Config) (checker
 
 // within prepares a namespace and plays the scene in which nothing goes wrong. If that fails, nothing else would show more.
 func within(ctx context.Context, h *adapters.Harness, c *config.Config, test func(*playscenes.Series) (checker.Report, error)) (report checker.Report, err error) {
-	if err := c.ForScenes("a consume loop"); err != nil {
+	s, err := newSuite(h, c)
+	if err != nil {
 		return checker.Report{}, fmt.Errorf("scenarios: %s: %w", h.Name, err)
 	}
 	c.ChooseSeed()
-	s := &suite{Harness: h, config: c, slots: semaphore.NewWeighted(int64(atOnce(h, c))), share: 1, stuckAfter: stuckAfter, faults: playscenes.NewFaultTally()}
 	namespace, drop, err := playscenes.Prepare(ctx, h)
 	if err != nil {
 		return checker.Report{}, err
@@ -83,25 +101,23 @@ func within(ctx context.Context, h *adapters.Harness, c *config.Config, test fun
 		})
 		err = errors.Join(err, drop())
 	}()
-	t := &playscenes.Series{Player: s, Config: c, Name: h.Name, Tier: plan.Loop, AtOnce: atOnce(h, c), GroupSize: 1, Called: &s.called, Gaps: []string{"a panic in the handler, because it would end the test"}}
-	if h.Loop.Acks {
-		for _, f := range scene.WithoutAcks() {
-			s.faults.CannotTry(f)
-		}
-	}
+	t := &playscenes.Series{Player: s, Config: c, Name: h.Name, Tier: plan.Loop, AtOnce: atOnce(h, c), GroupSize: 1, Called: &s.called}
 	t.Begin()
-	if failed, err := t.First(ctx, scene.LoopUndisturbed()); err != nil || failed != nil {
+	if failed, err := t.First(ctx, undisturbed()); err != nil || failed != nil {
 		return t.Failure(failed), err
 	}
 	s.isKnown = true
 	if failed, err := s.separate(ctx, t); err != nil || failed != nil {
 		return t.Failure(failed), err
 	}
-	r, err := test(t)
-	if c.MayRepeat {
-		r.Facts = append(r.Facts, checker.RepeatsAccepted)
+	if c.Loop.SkipsPoison {
+		if failed, err := t.First(ctx, failsForEver()); err != nil || failed != nil {
+			return t.Failure(failed), err
+		}
+		s.skips = !s.asides.Load()
 	}
-	r.Gaps = append(r.Gaps, s.gaps()...)
+	r, err := test(t)
+	s.complete(&r)
 	return r, err
 }
 
@@ -111,18 +127,19 @@ func (s *suite) separate(ctx context.Context, t *playscenes.Series) (failed *pla
 	if s.Upstream == "" {
 		return nil, nil
 	}
-	again, err := s.play(ctx, scene.LoopUndisturbed(), 0) // the first plan had the same offsets, in another topic
+	again, err := s.play(ctx, undisturbed(), mode{}) // the first plan had the same offsets, in another topic
 	if err != nil || !again.Violated() {
 		return nil, err
 	}
 	s.share = int64(atOnce(s.Harness, s.config))
-	return t.First(ctx, scene.LoopUndisturbed()) // with new offsets; if this fails, too, the topic is not the reason
+	return t.First(ctx, undisturbed()) // with new offsets; if this fails, too, the topic is not the reason
 }
 
 // Play implements [playscenes.Player].
 func (s *suite) Play(ctx context.Context, all []scene.Scene) ([]playscenes.Outcome, error) {
 	outcomes := make([]playscenes.Outcome, len(all))
 	var plans errgroup.Group
+	plans.SetLimit(atOnce(s.Harness, s.config)) // so that they begin in their order
 	for i := range all {
 		plans.Go(func() error {
 			o, err := s.PlayAlone(ctx, all[i])
@@ -133,38 +150,39 @@ func (s *suite) Play(ctx context.Context, all []scene.Scene) ([]playscenes.Outco
 	return outcomes, plans.Wait()
 }
 
-// offsetsOfPlan is more than any plan needs in a partition.
-const offsetsOfPlan = 50
+// offsetsFor is more than a plan needs in a partition: each fault can lead to a few probes, and a loop can publish, too.
+func offsetsFor(p *plan.Plan) int64 {
+	n := 20
+	for _, step := range p.Steps {
+		if n++; step.Verb != plan.PublishStep {
+			n += 8 * max(1, step.Rounds)
+		}
+	}
+	return int64(n)
+}
 
-// PlayAlone implements [playscenes.Player].
+// PlayAlone implements [playscenes.Player]. A plan that crashes the database waits until it has the server to itself.
 func (s *suite) PlayAlone(ctx context.Context, one scene.Scene) (*playscenes.Outcome, error) {
-	if err := s.slots.Acquire(ctx, s.share); err != nil {
+	share := s.share
+	if slices.ContainsFunc(one.Plan.Steps, func(step plan.Step) bool { return step.Fault.OfServer() }) {
+		share = int64(atOnce(s.Harness, s.config))
+	}
+	if err := s.slots.Acquire(ctx, share); err != nil {
 		return &playscenes.Outcome{}, err
 	}
-	defer s.slots.Release(s.share)
-	o, err := s.play(ctx, one, (s.plans.Add(1)-1)*offsetsOfPlan)
+	defer s.slots.Release(share)
+	offsets := offsetsFor(one.Plan)
+	o, err := s.play(ctx, one, mode{begin: s.offsets.Add(offsets) - offsets})
+	if err != nil || !o.IsProof() || !o.Log.Has(model.ServerCrashed) {
+		return &o, err
+	}
+	// The loop cannot tell a crash from the end of its connections. If only the crash hurts, the server has lost data.
+	control, err := s.play(ctx, one, mode{begin: s.offsets.Add(offsets) - offsets, keepsData: true})
+	if err == nil && !control.Violated() {
+		o.BlameServer()
+	}
 	return &o, err
 }
-
-// Scenes implements [playscenes.Player].
-func (s *suite) Scenes() [][]scene.Scene {
-	repeated, all := scene.LoopRepeated(), scene.LoopDisturbed()
-	if s.Loop.Acks {
-		repeated, all = scene.AckLoopRepeated(), scene.AckLoopDisturbed()
-	}
-	if s.Upstream != "" {
-		all = append(all, scene.LoopRequests()...)
-	}
-	return [][]scene.Scene{repeated, all}
-}
-
-// Draw implements [playscenes.Player].
-func (s *suite) Draw(number int) scene.Scene {
-	return scene.DrawLoop(s.config.Seed, number, s.Upstream != "", s.Loop.Acks)
-}
-
-// SceneOf implements [playscenes.Player].
-func (s *suite) SceneOf(p *plan.Plan) scene.Scene { return scene.LoopOf(p, s.Loop.Acks) }
 
 // Doubt implements [playscenes.Player]. A plan has already waited for long before it calls a message stuck.
 func (s *suite) Doubt(_ context.Context, stuck *playscenes.Outcome) (*playscenes.Outcome, error) {

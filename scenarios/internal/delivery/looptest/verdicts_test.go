@@ -9,14 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/envelope"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
@@ -24,7 +19,7 @@ import (
 // handle decides about one message of a loop: commit its offset, or end the loop.
 type handle func(ctx context.Context, m adapters.Message, c *memoryConsumer) error
 
-const stuckInTest = 300 * time.Millisecond
+const stuckInTest = time.Second
 
 // found plays one plan with a loop that commits each message for which handle returns nil. It returns the word for what went
 // wrong.
@@ -49,18 +44,19 @@ func found(t *testing.T, steps string, h handle, c config.Config) string {
 			}
 		},
 	}
-	c.Lease = time.Second
-	s := &suite{
-		Harness: &adapters.Harness{Name: "loop", Loop: loop}, config: &c, slots: semaphore.NewWeighted(1), stuckAfter: stuckInTest,
-		isKnown: true, outputs: envelope.Outputs{"paid": false}, faults: playscenes.NewFaultTally(),
+	c.Lease, c.Loop.Recovery = time.Minute, stuckInTest
+	s, err := newSuite(&adapters.Harness{Name: "loop", Loop: loop}, &c)
+	if err != nil {
+		t.Fatal(err)
 	}
+	s.isKnown, s.outputs = true, outputs{"paid": false}
 	s.commits.Store(true)
 	text := fmt.Sprintf("%s; tier loop; worker w1 zone=0; key k1 \"a\" \"m1\"; key k2 \"a\" \"m2\"; %s", plan.Header, steps)
 	p, err := plan.Parse(text)
 	if err != nil {
 		t.Fatal(err)
 	}
-	o, err := s.PlayAlone(t.Context(), scene.LoopOf(p, false))
+	o, err := s.PlayAlone(t.Context(), s.SceneOf(p))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -202,9 +198,7 @@ func TestVerdicts(t *testing.T) {
 		{"ends at an error", fails, apply, config.Config{}, ""},
 		{"goes on after an error", fails, func(ctx context.Context, m adapters.Message, _ *memoryConsumer) error { _ = m.Apply(ctx); return nil }, config.Config{}, "LOST"},
 		{"tries again after a pause", fails, retries(stuckInTest / 2), config.Config{}, ""},
-		{"never tries again", fails, retries(0), config.Config{},
-			"when a plan from an earlier run was repeated, the loop did not handle it again within 300ms, but only after a restart; if your loop pauses for longer between two tries, " +
-				"let it pause for less in the test; if not, the message waits until somebody restarts your program"},
+		{"never tries again", fails, retries(0), config.Config{}, "STUCK"},
 		{"a claim stays after a crash", crash, claim(true), config.Config{}, "STUCK"},
 		{"a claim ends with a crash", crash, claim(false), config.Config{}, ""},
 		{"puts everything aside", two + "end 2", aside(true), config.Config{}, "PUT ASIDE"},

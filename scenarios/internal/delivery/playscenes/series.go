@@ -63,6 +63,15 @@ func (o *Outcome) Inconclusive(limit string) *Outcome {
 	return o
 }
 
+// BlameServer judges the plan again, now that the server is known to have lost data in its crash.
+func (o *Outcome) BlameServer() {
+	lost := o.Log.Events[len(o.Log.Events)-1]
+	lost.What, lost.Detail = model.ServerLostData, ""
+	o.Log.Events = append(o.Log.Events, lost)
+	o.Report, o.Missed = checker.JudgeDeliveries(o.Log), true
+	o.Report.Plan, o.Report.Effects = o.Scene.Plan.Print(), checker.Effects{}
+}
+
 func (o *Outcome) passed() bool { return o.Report.Verdict == checker.Pass }
 
 // Violated reports whether the outcome is wrong.

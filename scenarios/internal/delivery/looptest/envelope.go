@@ -1,5 +1,4 @@
-// Package envelope finds a message that a program has put into an envelope, such as the JSON of a dead letter.
-package envelope
+package looptest
 
 import (
 	"bytes"
@@ -8,11 +7,17 @@ import (
 	"slices"
 )
 
-// Forms are the ways in which a text can lie in an envelope: as it is, as a JSON string, and in base64.
-type Forms [][]byte
+// forms are the ways in which a text can lie in an envelope, such as the JSON of a dead letter: as it is, as a JSON string, and in base64.
+type forms [][]byte
 
-// FormsOf returns all forms of a text.
-func FormsOf(text []byte) (all Forms) {
+// minForm is the length below which base64 leaves nothing to recognise.
+const minForm = 3
+
+// formsOf returns all forms of a text.
+func formsOf(text []byte) (all forms) {
+	if len(text) < minForm {
+		return forms{text}[:min(1, len(text))]
+	}
 	texts := [][]byte{text}
 	if inside, err := json.Marshal(json.RawMessage(text)); err == nil && !bytes.Equal(inside, text) {
 		texts = append(texts, inside) // JSON inside JSON loses its spaces
@@ -35,7 +40,7 @@ func inBase64(text []byte, before int, e *base64.Encoding) []byte {
 	return []byte(coded[first : (before+len(text))*bitsOfByte/bitsOfCharacter])
 }
 
-// IsIn reports whether an envelope holds the text.
-func (f Forms) IsIn(value []byte) bool {
+// isIn reports whether an envelope holds the text.
+func (f forms) isIn(value []byte) bool {
 	return slices.ContainsFunc(f, func(form []byte) bool { return bytes.Contains(value, form) })
 }

@@ -1,4 +1,4 @@
-package envelope
+package looptest
 
 import (
 	"bytes"
@@ -33,12 +33,12 @@ func TestMessageIsFoundInEnvelope(t *testing.T) {
 			}
 		}
 	}
-	forms := FormsOf(body)
+	forms := formsOf(body)
 	for name, envelope := range envelopes {
-		if !forms.IsIn(envelope(body)) {
+		if !forms.isIn(envelope(body)) {
 			t.Errorf("%s: the message is not found in %s", name, envelope(body))
 		}
-		if forms.IsIn(envelope(other)) {
+		if forms.isIn(envelope(other)) {
 			t.Errorf("%s: another message is taken for it in %s", name, envelope(other))
 		}
 	}

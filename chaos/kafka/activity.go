@@ -1,0 +1,76 @@
+package kafka
+
+import (
+	"maps"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Activity is what the broker has seen of a consumer in one group and one topic.
+type Activity struct {
+	// IsMember says that the consumer has its assignment. It is false during a rebalance, and after the session has ended.
+	IsMember bool
+	// AwaitsKIP848 says that the consumer has looked for the group, and sent no JoinGroup. A client that speaks only the newer
+	// group protocol does that, because the proxy does not offer it.
+	AwaitsKIP848 bool
+	Heartbeat    time.Time           // the last one; zero: none
+	Fetches      map[int32]time.Time // the last one of each partition
+	_            struct{}
+}
+
+// Activity returns what the consumer has done in a group and a topic.
+func (c *Connection) Activity(group, topic string) Activity {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	a := Activity{
+		AwaitsKIP848: c.seen.sought[group] && !c.seen.groups[group] && len(c.seen.fetches[topic]) == 0,
+		Heartbeat:    c.seen.heartbeats[group], Fetches: maps.Clone(c.seen.fetches[topic]),
+	}
+	for m, joining := range c.members {
+		a.IsMember = a.IsMember || m.group == group && joining == nil && c.seen.assigned[m]
+	}
+	return a
+}
+
+func (l *link) findCoordinator(q *request, message *kmsg.FindCoordinatorRequest) ([]byte, error) {
+	if err := q.decode(); err != nil {
+		return nil, err
+	}
+	l.mu.Lock()
+	for _, key := range append(message.CoordinatorKeys, message.CoordinatorKey) {
+		l.seen.sought[key] = true
+	}
+	l.mu.Unlock()
+	return l.askForAddresses(q)
+}
+
+// membership forwards a SyncGroup, a Heartbeat or a LeaveGroup, and notes whether the member has its assignment afterwards.
+func (l *link) membership(q *request) ([]byte, error) {
+	if err := q.decode(); err != nil {
+		return nil, err
+	}
+	reply, err := l.forward(q)
+	if err != nil {
+		return nil, err
+	}
+	response, err := q.decodeReply(reply)
+	if err != nil {
+		return nil, err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch r := q.message.(type) {
+	case *kmsg.SyncGroupRequest:
+		l.seen.assigned[member{r.Group, r.MemberID}] = response.(*kmsg.SyncGroupResponse).ErrorCode == 0
+	case *kmsg.HeartbeatRequest:
+		l.seen.assigned[member{r.Group, r.MemberID}] = response.(*kmsg.HeartbeatResponse).ErrorCode == 0
+		l.seen.heartbeats[r.Group] = time.Now()
+	case *kmsg.LeaveGroupRequest:
+		delete(l.seen.assigned, member{r.Group, r.MemberID}) // up to version 2
+		for _, m := range r.Members {
+			delete(l.seen.assigned, member{r.Group, m.MemberID})
+		}
+	}
+	return reply, nil
+}

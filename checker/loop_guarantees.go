@@ -1,0 +1,231 @@
+package checker
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/effectonce/effectonce/model"
+)
+
+// guarantees are what a consume loop owes each message. A function returns nil if its guarantee holds. A report names the first
+// one that is broken.
+func (j *loopJudge) guarantees() []func(*message) *Reason {
+	return []func(*message) *Reason{
+		j.effectIsNotRepeated, j.orderlyStopRepeatsNothing, j.deadLetterIsWrittenOnce, j.workIsAcknowledged, j.onlyFailuresArePutAside,
+		j.acknowledgedHasEffect, j.brokerGivesNothingUp, j.uncommittedHasEffect, j.loopSurvivesPanic, j.loopGoesOn, j.badMessageEnds,
+		j.restartHandlesTheRest,
+	}
+}
+
+func (j *loopJudge) effectIsNotRepeated(m *message) *Reason {
+	reason := m.atMostOneEffect(j.log)
+	if wrong, _ := m.repeats(j.log.Lease); reason != nil && reason.Advice == "" && len(wrong) > 0 {
+		reason.Advice = j.adviceForRepeat(m, wrong[0].first, wrong[0].second)
+	}
+	return reason
+}
+
+func (j *loopJudge) adviceForRepeat(m *message, first, second effect) string {
+	const orAccept = " If your effects may happen twice, say so with the option scenarios.AtLeastOnce."
+	one, other := m.deliveries[first.of], m.deliveries[second.of]
+	switch {
+	case one == other:
+		return "One delivery made the effect twice. A retry has to repeat the check for a duplicate, too."
+	case one.worker != other.worker && one.overlaps(other):
+		return "Two consumers had the message at once, and both passed the check. Claim it in one atomic step before the effect, such as an INSERT with a unique key."
+	case j.isOnlyShutdown() && !first.transaction:
+		return "The consumer was asked to end, and the effect was not remembered. Write the dedup record with context.WithoutCancel." + orAccept
+	case other.has(model.ServerError, model.NetworkBroken, model.LostRequest, model.LostReply):
+		return "The duplicate met an error, and the loop did the work all the same. If the dedup check fails, treat the message as failed."
+	case j.isBroken(model.OffsetsReset) && first.transaction:
+		return "The effect was committed without its dedup record. Write both in one transaction." + orAccept
+	case j.isBroken(model.OffsetsReset):
+		return ""
+	case first.transaction:
+		return "Remember each message by its id, in the transaction of its effect." + orAccept
+	}
+	return "Remember each message by its id, at a place that all consumers share." + orAccept
+}
+
+func (j *loopJudge) orderlyStopRepeatsNothing(m *message) *Reason {
+	wrong, forgiven := m.repeats(j.log.Lease)
+	if !j.log.Has(model.StopsCleanly) || len(wrong)+forgiven == 0 || m.count(model.Published) > 1 || !j.isOnlyShutdown() {
+		return nil
+	}
+	if slices.ContainsFunc(j.log.Events, func(e model.DeliveryEvent) bool { return e.Worker > 1 }) {
+		return nil // a rebalance may have repeated it
+	}
+	return m.violates(j.log, model.AtMostOneEffect, "DOUBLED",
+		fmt.Sprintf("%s was handled again after an orderly stop, because the loop did not %s it before it returned", j.name(m), j.commit),
+		fmt.Sprintf("Finish the message in hand, and %s with a context that outlives the stop, such as context.WithoutCancel.", j.commitOffset))
+}
+
+func (j *loopJudge) deadLetterIsWrittenOnce(m *message) *Reason {
+	again, is := m.last(model.EndsRepeated)
+	failures := 0
+	for _, e := range m.ofLoop {
+		if e.What == model.OffsetCommitted {
+			break
+		}
+		if e.What == model.EffectFails {
+			failures++
+		}
+	}
+	if !is || failures < model.ManyCopies || j.isBroken() {
+		return nil
+	}
+	return m.violates(j.log, model.EveryMessageEnds, "NEVER ENDS",
+		fmt.Sprintf("the loop wrote %s to the %s %q again and again, because it did not %s it", j.name(m), j.Topic, again.Detail, j.commit),
+		fmt.Sprintf("Once a message is in a dead-letter %s, %s, and go on with the next message.", j.Topic, j.commitOffset))
+}
+
+// workIsAcknowledged holds for single acks only. A loop with offsets may keep them in its database.
+func (j *loopJudge) workIsAcknowledged(m *message) *Reason {
+	if !m.hadEffect() || !j.acks || !j.log.Has(model.NeverCommits) {
+		return nil
+	}
+	return m.violates(j.log, model.EveryMessageEnds, "NEVER ENDS",
+		fmt.Sprintf("the effect of %s happened, but the loop acknowledges no message, so each comes again", j.name(m)), "Call Ack once the work is done.")
+}
+
+func (j *loopJudge) onlyFailuresArePutAside(m *message) *Reason {
+	moved := fmt.Sprintf("the loop moved %s to another place, although ", j.name(m))
+	switch {
+	case !m.aside || m.hadEffect() || m.has(model.NeverWorks):
+	case j.isOnlyShutdown():
+		return m.violates(j.log, model.NoLostEffect, "PUT ASIDE", moved+"it had only been asked to end",
+			fmt.Sprintf("Do not count an error as a failure of the message once the context has ended. Return and do not %s, and the message comes again.", j.commitOffset))
+	case !j.isBroken() && !j.log.Has(model.EffectFails) && !j.log.Has(model.NeverWorks):
+		return m.violates(j.log, model.NoLostEffect, "PUT ASIDE", moved+"nothing had failed", "Can your loop read the messages of this test? Give it your own format with the option Body.")
+	}
+	return nil
+}
+
+func (j *loopJudge) acknowledgedHasEffect(m *message) *Reason {
+	if !m.lacksEffect() || j.maySkip(m) || j.keepsOwnOffsets() || m.has(model.EndsWaiting, model.EndsDropped) {
+		return nil
+	}
+	how := m.howLost
+	if j.acks {
+		how = m.howAcked
+	}
+	sentence, advice := how(j.log)
+	return m.violates(j.log, model.NoLostEffect, "LOST", sentence, advice)
+}
+
+func (j *loopJudge) brokerGivesNothingUp(m *message) *Reason {
+	dropped, is := m.last(model.EndsDropped)
+	if !is || !m.lacksEffect() || j.maySkip(m) || m.has(model.EndsWaiting) {
+		return nil
+	}
+	return m.violates(j.log, model.NoLostEffect, "GIVEN UP", fmt.Sprintf("the server gave up on %s after %s, and its effect never happened", j.name(m), dropped.Detail), j.GivenUp)
+}
+
+const adviceRecovery = "A long back-off looks the same: if your loop needs more time, say so with the option scenarios.RecoversWithin."
+
+func (j *loopJudge) uncommittedHasEffect(m *message) *Reason {
+	if !m.lacksEffect() || !j.keepsOwnOffsets() {
+		return nil
+	}
+	outcome := "never happened"
+	if stalled, is := m.last(model.LoopStalled); is {
+		outcome = "did not happen within " + stalled.Detail
+	}
+	return m.violates(j.log, model.NoLostEffect, "MISSING", fmt.Sprintf("the effect of %s %s, and the loop never commits an offset", j.name(m), outcome),
+		"Without a committed offset the kit cannot tell a lost message from one that still waits. Commit the offset, or keep it in the transaction of the effect. "+adviceRecovery)
+}
+
+func (j *loopJudge) loopSurvivesPanic(m *message) *Reason {
+	if !m.has(model.LoopPanicked) {
+		return nil
+	}
+	return m.violates(j.log, model.EveryCallReturns, "DIES", fmt.Sprintf("the panic at %s ended the loop", j.name(m)),
+		"The option RecoversPanics demands that the loop survives. Recover around the handler, and treat the panic as an error of the message.")
+}
+
+func (j *loopJudge) loopGoesOn(m *message) *Reason {
+	stalled, is := m.last(model.LoopStalled)
+	if !is {
+		return nil
+	}
+	sentence := fmt.Sprintf("%s was not handled for %s, although nothing was broken any more", j.name(m), stalled.Detail)
+	advice := "Does something of an earlier attempt stay, such as a claim without an end?"
+	if bad := slices.IndexFunc(j.messages, (*message).isBadAndWaits); bad >= 0 {
+		sentence = fmt.Sprintf("%s was not handled for %s, because the loop did not get past %s", j.name(m), stalled.Detail, j.name(j.messages[bad]))
+		advice = j.adviceForBad()
+	} else if m.hadEffect() {
+		sentence += "; only a restart helped"
+		advice = "Nobody restarts a program that seems to run. Let the loop resume by itself, or return an error, so that its supervisor starts it again."
+	} else if !m.has(model.Delivered) {
+		advice = ""
+	}
+	return m.violates(j.log, model.EveryMessageEnds, "STUCK", sentence, strings.TrimSpace(advice+" "+adviceRecovery))
+}
+
+func (m *message) isBadAndWaits() bool { return m.has(model.NeverWorks) && m.has(model.EndsWaiting) }
+
+func (j *loopJudge) adviceForBad() string {
+	return fmt.Sprintf("Neither a retry nor a restart mends such a message. Move it to a dead-letter %s or skip it, and %s.", j.Topic, j.commitOffset)
+}
+
+// badMessageEnds leaves a message that blocks others to loopGoesOn.
+func (j *loopJudge) badMessageEnds(m *message) *Reason {
+	if !m.isBadAndWaits() || j.keepsOwnOffsets() || j.log.Has(model.LoopStalled) {
+		return nil
+	}
+	return m.violates(j.log, model.EveryMessageEnds, "NEVER ENDS", fmt.Sprintf("the loop never gave up on %s, so it comes again and again", j.name(m)), j.adviceForBad()+" "+adviceRecovery)
+}
+
+func (j *loopJudge) restartHandlesTheRest(m *message) *Reason {
+	waiting, is := m.last(model.EndsWaiting)
+	if !is || !m.lacksEffect() {
+		return nil
+	}
+	sentence := fmt.Sprintf("%s %d was never handled, although nothing was broken any more and a new consumer had started", j.offset, waiting.Offset)
+	if failed, is := m.last(model.HandlerError); is {
+		sentence += fmt.Sprintf("; its last error was %q", short(failed.Detail))
+	}
+	return m.violates(j.log, model.EveryMessageEnds, "STUCK", sentence, adviceRecovery)
+}
+
+// keyOrderIsKept compares the first effects of messages with the same key. A message with copies in several partitions has no place
+// in any order.
+func (j *loopJudge) keyOrderIsKept() *Reason {
+	if !j.log.Has(model.KeepsOrder) {
+		return nil
+	}
+	type place struct {
+		partition int
+		key       string
+	}
+	last := map[place]*message{} // with an effect, by the order in the topic
+	for _, e := range j.log.Events {
+		if e.What != model.Published {
+			continue
+		}
+		m, at := j.messages[e.Message-1], place{e.Partition, e.Detail}
+		isSpread := slices.ContainsFunc(m.ofLoop, func(c model.DeliveryEvent) bool { return c.What == model.Published && c.Partition != e.Partition })
+		if first, _ := m.first(model.Published); first != e || isSpread || m.firstEffectLine() == 0 {
+			continue
+		}
+		if before := last[at]; before != nil && m.firstEffectLine() < before.firstEffectLine() {
+			earlier, _ := before.first(model.Published)
+			reason := m.violates(j.log, model.KeyOrderKept, "OUT OF ORDER",
+				fmt.Sprintf("the effect of %[1]s %[2]d happened before that of %[1]s %[3]d, and both have the key %[4]q", j.offset, e.Offset, earlier.Offset, e.Detail),
+				"Let one worker handle all messages of a key, one after the other, and finish a failed message before the next one.")
+			reason.WrongOperation = m.wrongDelivery(j.log.Lease)
+			return reason
+		}
+		last[at] = m
+	}
+	return nil
+}
+
+// firstEffectLine returns 0 if the log shows no effect, or does not show when it happened.
+func (m *message) firstEffectLine() int {
+	if len(m.effects) == 0 {
+		return 0
+	}
+	return slices.MinFunc(m.effects, func(a, b effect) int { return a.line - b.line }).line
+}

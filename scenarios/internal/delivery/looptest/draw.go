@@ -1,0 +1,97 @@
+package looptest
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	"pgregory.net/rapid"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+)
+
+// Draw implements [playscenes.Player]. The same seed and number draw the same plan for the same loop.
+func (s *suite) Draw(number int) scene.Scene {
+	p := rapid.Custom(s.drawPlan).Example(int(plan.HashText(s.config.Seed, "loop "+strconv.Itoa(number)) >> 1))
+	return scene.Scene{Title: "a random plan ran", Plan: p, Random: true}
+}
+
+func (s *suite) drawPlan(t *rapid.T) *plan.Plan {
+	p := &plan.Plan{Tier: plan.Loop, Zones: make([]int, rapid.IntRange(1, 3).Draw(t, "consumers"))}
+	partitions := 1
+	if !s.Loop.Acks {
+		partitions = rapid.IntRange(1, 2).Draw(t, "partitions")
+	}
+	for n := range rapid.IntRange(4, 10).Draw(t, "messages") {
+		partition := rapid.IntRange(0, partitions-1).Draw(t, "partition")
+		key := fmt.Sprintf("customer-%d-%d", partition, rapid.IntRange(0, 1).Draw(t, "customer"))
+		p.Keys = append(p.Keys, model.Key{Consumer: key, ID: fmt.Sprintf("m%d", n+1)})
+		p.Steps = append(p.Steps, plan.Step{Verb: plan.PublishStep, Key: n + 1, Partition: partition})
+		if rapid.IntRange(0, 5).Draw(t, "duplicate") == 5 {
+			p.Steps = append(p.Steps, rapid.SampledFrom(p.Steps).Draw(t, "copy")) // the same key leads to the same partition
+		}
+	}
+	families := s.families()
+	for range rapid.IntRange(1, 3).Draw(t, "faults") {
+		step := evenly(t, evenly(t, families))
+		step.Verb, step.Key = plan.DeliveryFaultStep, rapid.IntRange(1, len(p.Keys)).Draw(t, "message")
+		if step.Request > 0 {
+			step.Request = rapid.IntRange(1, step.Request).Draw(t, "request")
+		}
+		if step.Fault == plan.TakenOver {
+			p.Zones = p.Zones[:1] // beside others, a new consumer gets nothing until their next heartbeat
+		}
+		p.Steps = append(p.Steps, step)
+	}
+	return p
+}
+
+// evenly draws without rapid's bias towards the first elements.
+func evenly[T any](t *rapid.T, from []T) T {
+	n := 0
+	for _, bit := range rapid.SliceOfN(rapid.Bool(), 12, 12).Draw(t, "choice") {
+		if n *= 2; bit {
+			n++
+		}
+	}
+	return from[n%len(from)]
+}
+
+// families are the faults of random plans. Each family is drawn equally often. Request is the last one that a fault can hit.
+func (s *suite) families() [][]plan.Step {
+	each := func(like plan.Step, names ...plan.Fault) (all []plan.Step) {
+		for _, like.Fault = range names {
+			all = append(all, like)
+		}
+		return all
+	}
+	atEffect := plan.Step{Point: plan.BeforeEffect}
+	failures := []plan.Step{{Fault: plan.HandlerFailed, Rounds: 1}, {Fault: plan.HandlerFailed, Rounds: 2}, {Fault: plan.HandlerFailed, Rounds: 3}, {Fault: plan.Poisoned}}
+	if s.config.Loop.SkipsPoison {
+		failures = append(failures, plan.Step{Fault: plan.FailsForEver})
+	}
+	if s.config.Loop.SkipsUndecodable {
+		failures = append(failures, plan.Step{Fault: plan.Undecodable})
+	}
+	if s.config.RecoversPanics {
+		failures = append(failures, each(atEffect, plan.Panic)...)
+	}
+	ends := slices.Concat(each(atEffect, plan.Crash, plan.ContextCancelled), each(plan.Step{Point: plan.AfterEffect}, plan.Crash, plan.ContextCancelled),
+		each(plan.Step{Point: plan.AfterCommit}, plan.Crash))
+	ofBroker := each(atEffect, plan.InstanceJoins)
+	for _, f := range faultsOfBroker(s.Loop) {
+		ofBroker = append(ofBroker, plan.Step{Fault: plan.BrokerFault(string(f.Name))})
+	}
+	all := [][]plan.Step{failures, each(atEffect, plan.CrashOncePassed, plan.MessageArrives), ends, ofBroker, ofBroker}
+	if s.requests == 0 {
+		return all
+	}
+	atRequest := plan.Step{Request: s.requests}
+	ofServer := each(atRequest, append(plan.NetworkFaults(), plan.Outage)...)
+	if s.Server.Kill != nil {
+		ofServer = append(ofServer, each(atRequest, plan.ServerKilled)...)
+	}
+	return append(all, ofServer, each(atRequest, append(plan.RequestFaults(), plan.ServerError, plan.Conflict, plan.Crash)...))
+}

@@ -1,0 +1,203 @@
+package looptest
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"time"
+
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+)
+
+// setHit says how to find out whether the fault changed anything.
+func (p place) setHit(hit func() bool) {
+	p.of.mu.Lock()
+	defer p.of.mu.Unlock()
+	p.fault.hit = hit
+}
+
+func (p place) missed() plan.Fault {
+	p.setHit(func() bool { return false })
+	return plan.NoFault
+}
+
+// injectInCall leaves the fault to package instance.
+func injectInCall(_ context.Context, p place) plan.Fault {
+	if f := p.fault.Fault; f == plan.Crash || p.stop != nil && p.stop.Allows(f) {
+		return f
+	}
+	return p.missed()
+}
+
+func failHandler(ctx context.Context, p place) plan.Fault {
+	if p.fault.lasts {
+		timeout.Pause(ctx, repeatPause)
+	}
+	if p.stop == nil || p.stop.Request == nil {
+		return plan.HandlerFailed
+	}
+	p.of.mu.Lock()
+	defer p.of.mu.Unlock()
+	p.wrote = false // a retry of this write fails, too
+	return plan.ServerError
+}
+
+// garble makes the body invalid in JSON, protobuf and Avro. It keeps the id, so that the kit finds the dead letter.
+func garble(m *message) {
+	m.Body, m.defect = append(bytes.Repeat([]byte{0xff}, binary.MaxVarintLen64+1), m.ID...), "its body cannot be decoded"
+}
+
+// shutDown asks the loop to end. An effect fails only if its own context ends with that.
+func shutDown(ctx context.Context, p place) plan.Fault {
+	p.log(model.ContextEnded, "")
+	p.of.mu.Lock()
+	p.to.asked = true
+	canEnd := p.applying != nil && p.applying.Done() != nil
+	p.of.mu.Unlock()
+	if p.to.call.Cancel(); canEnd {
+		return standUntilQuiet(ctx, p) // a client may pass the end on through a goroutine
+	}
+	return plan.NoFault
+}
+
+func endSession(ctx context.Context, p place) plan.Fault {
+	p.log(model.SessionOver, "")
+	p.of.check("end the session", p.to.client.Expire(ctx))
+	return plan.NoFault
+}
+
+func letAnotherJoin(ctx context.Context, p place) plan.Fault {
+	p.of.startAnother(ctx)
+	return plan.NoFault
+}
+
+func (p place) partition() int {
+	return locked(p.of, func() int { return p.message.copies[0].partition })
+}
+
+// disturb injects a fault that the broker states.
+func disturb(f adapters.BrokerFault) func(context.Context, place) plan.Fault {
+	return func(ctx context.Context, p place) plan.Fault {
+		var hit func() bool
+		var err error
+		if f.Inject != nil {
+			hit, err = f.Inject(ctx, p.to.client, p.partition())
+		} else {
+			err = p.of.broker.Disturb(ctx, f.Name, p.partition())
+		}
+		if errors.Is(err, adapters.ErrNotSupported) {
+			p.of.suite.gaps.cannotTry(p.fault, "this broker cannot be broken in such a way")
+		}
+		if err != nil { // for example, because only one node is left
+			return p.missed()
+		}
+		p.setHit(hit)
+		p.log(model.BrokerDisturbed, string(f.Name))
+		return plan.NoFault
+	}
+}
+
+// stand holds a delivery until it may go on, its consumer dies, or its context ends.
+func (p place) stand(ctx context.Context, mayGoOn func(*timeout.Stopwatch) bool) {
+	p.of.poll(ctx, func(w *timeout.Stopwatch) bool {
+		return p.to.IsDead() || locked(p.of, func() bool { return p.applying != nil && p.applying.Err() != nil }) || mayGoOn(w)
+	})
+}
+
+func standUntilQuiet(ctx context.Context, p place) plan.Fault {
+	p.stand(ctx, func(w *timeout.Stopwatch) bool { return w.Quiet > quietFor })
+	return plan.NoFault
+}
+
+// crashOncePassed stands still until a commit passes the message. Then the consumer crashes, and whatever it has in memory is lost.
+// If nothing moves any more, the handler goes on.
+func crashOncePassed(ctx context.Context, p place) plan.Fault {
+	isPassed := false
+	p.stand(ctx, func(w *timeout.Stopwatch) bool {
+		isPassed = locked(p.of, func() bool { return p.message.isBefore(p.of.committed) })
+		return isPassed || w.Quiet > quietFor
+	})
+	if isPassed {
+		p.of.crash(p.to, p.message)
+	}
+	return plan.NoFault
+}
+
+func (x *execution) crash(c *consumer, at *message) {
+	x.log(model.DeliveryEvent{Message: at.number, Worker: c.Env.Worker, What: model.WorkerCrashed})
+	c.Kill()
+}
+
+// letAnotherArrive publishes one more message. A loop that commits what it has read, and not what it has handled, then passes it too
+// early.
+func letAnotherArrive(ctx context.Context, p place) plan.Fault {
+	x := p.of
+	slow := &fault{Step: plan.Step{Fault: plan.CrashOncePassed}, kind: x.suite.kinds[plan.CrashOncePassed], left: 1}
+	x.check("publish another message", x.publish(ctx, x.newMessage(string(p.message.Key), slow), p.partition()))
+	return standUntilQuiet(ctx, p)
+}
+
+// letAnotherTakeOver lets two consumers hold the same message. The first one goes on when the other has finished the message, has
+// given it back, or waits for a lock of the server. Only a wait inside the process needs a timer.
+func letAnotherTakeOver(ctx context.Context, p place) plan.Fault {
+	x, m := p.of, p.message
+	applied := locked(x, func() int { return len(m.applied) })
+	endSession(ctx, p)
+	x.startAnother(ctx)
+	var other *consumer
+	p.stand(ctx, func(w *timeout.Stopwatch) bool {
+		if other == nil {
+			other, w.Quiet = p.successor(), 0
+			return w.Total > joinsWithin
+		}
+		isOver := locked(x, func() bool { return len(m.applied) > applied || m.isBefore(x.committed) || m.deliveries > p.number+1 })
+		return isOver || other.IsDead() || other.call.WaitsForLock(ctx) || w.Quiet > x.group.Patience
+	})
+	if other == nil {
+		return p.missed()
+	}
+	return plan.NoFault
+}
+
+// successor returns another consumer that has got a message; nil: there is none yet.
+func (p place) successor() *consumer {
+	for _, c := range locked(p.of, p.of.running) {
+		if c != p.to && c.client.Received() != "" {
+			return c
+		}
+	}
+	return nil
+}
+
+// restartsWithin is far above what a server needs for its recovery.
+const restartsWithin = 2 * time.Minute
+
+// crashServer kills the loop's database and starts it again. Requests wait at the gate meanwhile.
+func crashServer(ctx context.Context, p place) plan.Fault {
+	x, server := p.of, p.of.suite.Server
+	x.server.Lock()
+	defer x.server.Unlock()
+	if server.Kill == nil || p.to.IsDead() {
+		return p.missed()
+	}
+	crash := p.event(model.ServerCrashed, "")
+	crash.At = time.Since(x.started)
+	if !x.keepsData {
+		ctx = context.WithoutCancel(ctx) // other tests need the server
+		err := timeout.Run(ctx, restartsWithin, server.Kill)
+		if errors.Is(err, errors.ErrUnsupported) {
+			x.suite.gaps.cannotTry(p.fault, "another test uses the server")
+			return p.missed()
+		}
+		x.check("crash the server", errors.Join(err, timeout.Run(ctx, restartsWithin, server.Restart)))
+	}
+	x.log(crash)
+	for _, c := range locked(x, x.running) {
+		c.Proxy.Disconnect()
+	}
+	return plan.NoFault
+}

@@ -1,0 +1,116 @@
+package looptest
+
+import (
+	"slices"
+
+	"github.com/effectonce/effectonce/chaos/proxy"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+)
+
+// This file finds out which message a request to the loop's database belongs to.
+
+type sessionID struct {
+	server  int
+	session uint32
+}
+
+// session is the current transaction of a connection, or its last statement.
+type session struct {
+	deliveries []*delivery // that it has named
+	unnamed    []int       // its events from before it named one, such as BEGIN
+}
+
+// attribute returns the deliveries that a request works on: those that it names, or else those of its transaction, or else the
+// newest one. The caller holds x.mu.
+func (x *execution) attribute(c *consumer, s *instance.Stop) []*delivery {
+	r := s.Request
+	id := sessionID{r.Server, r.Session}
+	if !r.InTransaction || c.sessions[id] == nil {
+		c.sessions[id] = &session{}
+	}
+	open, owners := c.sessions[id], x.named(c, r)
+	open.deliveries = append(open.deliveries, owners...)
+	if len(owners) == 0 {
+		owners = open.deliveries
+	}
+	if len(owners) == 0 && c.newest != nil {
+		owners = []*delivery{c.newest}
+	}
+	if len(open.deliveries) > 0 {
+		for _, at := range open.unnamed {
+			if e, m := &x.events[at], owners[0].message; e.Message != m.number {
+				e.Message, e.Delivery = m.number, 0 // its delivery may have begun later
+			}
+		}
+		open.unnamed = nil
+	}
+	if s.Number > 0 {
+		c.requests++
+	}
+	for _, d := range owners {
+		c.owners[s] = d
+		if d.message.number == faultedMessage && d.number == 1 {
+			x.requests = c.requests - d.before
+		}
+	}
+	return owners
+}
+
+// named returns the deliveries of the messages whose ids a request carries, in the order of the request. The caller holds x.mu.
+func (x *execution) named(c *consumer, r *proxy.Request) (all []*delivery) {
+	position := map[*delivery]int{}
+	for _, m := range x.messages {
+		at := -1
+		for _, id := range m.onWire {
+			at = max(at, r.Index(id))
+		}
+		if at >= 0 && len(m.copies) > 0 {
+			d := x.deliveryAt(c, m, r.Text)
+			all, position[d] = append(all, d), at
+		}
+	}
+	slices.SortFunc(all, func(a, b *delivery) int { return position[a] - position[b] })
+	for _, d := range all {
+		if d.applying == nil && d.statement != "" && r.Index([]byte(d.statement)) >= 0 { // by Message.SQL
+			x.add(d.event(model.EffectWritten, ""))
+		}
+	}
+	return all
+}
+
+// deliveryAt returns the delivery that sends a request. A loop that repeats its first request has begun again. The caller holds x.mu.
+func (x *execution) deliveryAt(c *consumer, m *message, request string) *delivery {
+	d := c.latest[m]
+	if d == nil || d.opener != "" && d.applying == nil && (d.opener == request || d.ended) {
+		d = x.deliver(c, m)
+		d.opener = request
+	}
+	return d
+}
+
+// logStop writes an event of package instance into the log.
+func (x *execution) logStop(c *consumer, from instance.Event) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if (from.What == model.LostRequest || from.What == model.LostReply) && from.Stop.Reply.Broken == "" && c.asked {
+		return // the loop has abandoned the request itself, which excuses nothing
+	}
+	if from.What == model.NetworkBroken {
+		c.outage = from
+	}
+	e := model.DeliveryEvent{Worker: c.Env.Worker, What: from.What, Detail: from.Detail}
+	if d := c.owners[from.Stop]; d != nil {
+		e = d.event(from.What, from.Detail)
+	}
+	e.At = from.At.Sub(x.started)
+	if r := from.Stop.Request; from.What == model.Statement {
+		if open := c.sessions[sessionID{r.Server, r.Session}]; len(open.deliveries) == 0 {
+			open.unnamed = append(open.unnamed, len(x.events))
+		}
+		if from.Stop.Reply.Failed {
+			x.noteFailedStatement(r.Text, from.Detail)
+		}
+	}
+	x.add(e)
+}

@@ -1,0 +1,152 @@
+package looptest
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+)
+
+// This file finds out why a loop handles no message at all. That is a mistake in the test's set-up, and no violation.
+
+const (
+	// troubleAfter is how long a client may take to join the group.
+	troubleAfter = 5 * time.Second
+	// firstWithin is how long a loop in the group may take to handle its first message.
+	firstWithin = 10 * time.Second
+	// triesInVain is how often a loop may return before its first effect.
+	triesInVain = 3
+)
+
+// setUp is what the first plan finds out about a loop.
+type setUp struct {
+	requests int // to the database, for one message
+	misuse   error
+
+	loopError, effectError string // the first of each
+	statementError         string // of the statement that failed most often; one that fails once may only find a cache cold
+	failures               map[string]int
+	mostFailures           int
+}
+
+func (s *setUp) noteFailedStatement(statement, withReply string) {
+	if s.failures == nil {
+		s.failures = map[string]int{}
+	}
+	if s.failures[statement]++; s.failures[statement] > s.mostFailures {
+		s.statementError, s.mostFailures = withReply, s.failures[statement]
+	}
+}
+
+func (s *setUp) firstError() string { return cmp.Or(s.effectError, s.loopError, s.statementError) }
+
+// misused notes that the loop uses the kit in a wrong way. The first mistake counts.
+func (x *execution) misused(format string, args ...any) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.misuse = cmp.Or(x.misuse, fmt.Errorf(format, args...))
+}
+
+// isUseless reports whether the loop cannot be tested. Only the first plan decides that. The caller holds x.mu.
+func (x *execution) isUseless() bool { return x.misuse != nil && !x.suite.isKnown }
+
+// hasBegun reports whether the loop has done anything with a message. The caller holds x.mu.
+func (x *execution) hasBegun() bool {
+	return slices.ContainsFunc(x.messages, func(m *message) bool { return m.deliveries > 0 || m.hasEffect() })
+}
+
+// alwaysFails returns an error if the loop has met one, and has made no effect. The caller holds x.mu.
+func (x *execution) alwaysFails() error {
+	if x.firstError() == "" || slices.ContainsFunc(x.messages, (*message).hasEffect) {
+		return nil
+	}
+	return fmt.Errorf("your loop fails at every message although nothing is broken, so check the set-up of the test; the first error: %s", x.firstError())
+}
+
+func (x *execution) waitForDeclaration(ctx context.Context) error {
+	trouble := ""
+	x.poll(ctx, func(w *timeout.Stopwatch) bool {
+		if trouble = x.trouble(); x.suite.isKnown {
+			return trouble == "" || w.Total > x.patience()
+		}
+		return trouble == "" || w.Total > troubleAfter || locked(x, func() bool { return x.returns >= triesInVain })
+	})
+	if trouble != "" {
+		return fmt.Errorf("scenarios: %s: your loop is not ready for messages: %s%s", x.suite.Name, trouble, x.withError())
+	}
+	return nil
+}
+
+// waitForFirst waits until the loop has received a message. In the first plan it waits for an effect, and says why there is none.
+func (x *execution) waitForFirst(ctx context.Context) error {
+	if x.suite.isKnown {
+		x.wait(ctx, joinsWithin, func() bool { return x.hasBegun() || x.isDone() })
+		return nil
+	}
+	works := func() bool {
+		return x.isUseless() || x.hasBegun() && slices.ContainsFunc(x.messages, func(m *message) bool { return !x.waits(m) })
+	}
+	givesUp := func() bool { return x.times[happening{what: model.LoopReturned}] >= triesInVain }
+	var waited time.Duration
+	for ; waited < firstWithin && (waited < troubleAfter || x.trouble() == "") && ctx.Err() == nil; waited += quietFor {
+		x.wait(ctx, quietFor, func() bool { return works() || givesUp() })
+		if err := x.readEffects(ctx); err != nil {
+			return err
+		}
+		if locked(x, works) || locked(x, givesUp) {
+			break
+		}
+	}
+	switch trouble, failure := x.trouble(), locked(x, x.alwaysFails); {
+	case !locked(x, x.hasBegun):
+		x.explainSilence(trouble, locked(x, givesUp), waited)
+	case trouble != "":
+		x.misused("your loop handles messages, but %s", trouble)
+	case failure != nil && !locked(x, works):
+		x.misused("%w", failure)
+	}
+	return nil
+}
+
+func (x *execution) explainSilence(trouble string, gaveUp bool, waited time.Duration) {
+	received := ""
+	for _, c := range locked(x, func() []*consumer { return x.consumers }) {
+		received = cmp.Or(received, c.client.Received())
+	}
+	switch {
+	case received != "" && trouble == "":
+		x.misused("your loop has received %s, but never called env.Message or env.Apply%s", received, x.withError())
+	case gaveUp:
+		x.misused("your loop returned %d times before it had received a message: %s%s", triesInVain, cmp.Or(trouble, "it has to run until its context ends"), x.withError())
+	default:
+		x.misused("your loop has handled no message within %v: %s%s", waited.Round(time.Second), cmp.Or(trouble, "it has subscribed, but received no message"), x.withError())
+	}
+}
+
+func (x *execution) withError() string {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	switch {
+	case x.loopError != "":
+		return "; it returned: " + x.loopError
+	case x.statementError != "":
+		return "; a statement failed: " + x.statementError
+	}
+	return ""
+}
+
+// trouble says why the loop does not belong to the group of the test; empty: a consumer does.
+func (x *execution) trouble() (text string) {
+	for _, c := range locked(x, func() []*consumer { return x.consumers }) {
+		trouble := c.client.Trouble()
+		if trouble == "" {
+			return ""
+		}
+		text = cmp.Or(text, trouble)
+	}
+	return text
+}

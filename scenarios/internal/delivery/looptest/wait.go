@@ -1,0 +1,185 @@
+package looptest
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+)
+
+// A loop never comes to rest, so the kit waits for what it can see, and goes on when nothing moves. These times only decide when
+// the next thing happens. A verdict depends on no time but the recovery time.
+const (
+	quietFor = 300 * time.Millisecond
+	// commitsWithin is for a loop that commits each message. Without this wait it would be asked to end just before its last
+	// commit, and another consumer would have to start.
+	commitsWithin = 50 * time.Millisecond
+	// joinsWithin is how long a new consumer may take to receive a message.
+	joinsWithin = 3 * time.Second
+)
+
+// poll calls isOver until it is true or the context ends.
+func (x *execution) poll(ctx context.Context, isOver func(*timeout.Stopwatch) bool) {
+	for w := timeout.NewStopwatch(); ctx.Err() == nil; timeout.Pause(ctx, timeout.CheckEvery) {
+		if w.Tick(locked(x, func() time.Time { return x.moved })); isOver(w) {
+			return
+		}
+	}
+}
+
+// wait reports whether done became true before the loop had been quiet for some time. done runs under x.mu.
+func (x *execution) wait(ctx context.Context, quiet time.Duration, done func() bool) (isDone bool) {
+	x.poll(ctx, func(w *timeout.Stopwatch) bool {
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		isDone = done()
+		return isDone || x.standing == 0 && w.Quiet > quiet
+	})
+	return isDone
+}
+
+// await is a long wait, in which the kit gives a quiet loop what the passing time would give it in production: a failing handler is
+// repaired, the broker repeats unacknowledged messages, and new messages arrive.
+func (x *execution) await(ctx context.Context, limit time.Duration, done func() bool) (isDone bool) {
+	var lookAt, redeliverAt time.Duration
+	probed, ackTimeout := false, quietFor
+	x.poll(ctx, func(w *timeout.Stopwatch) bool {
+		if locked(x, func() bool { return x.standing > 0 }) {
+			w.Quiet = 0
+			return false
+		}
+		isLate := w.Quiet > limit
+		if isLate || locked(x, done) || w.Quiet > commitsWithin && w.Total > lookAt {
+			x.check("look at the messages", x.look(ctx))
+			lookAt = w.Total + min(w.Total/2, time.Second)
+		}
+		x.mu.Lock()
+		if isDone = done(); w.Quiet > quietFor {
+			x.repair()
+		}
+		isOver, hasFailed, hasBad := isDone || isLate || x.failure != nil, x.fired > 0, x.hasBad()
+		x.mu.Unlock()
+		if isOver {
+			return true
+		}
+		if (hasFailed || hasBad || w.Quiet > limit/2) && w.Quiet > ackTimeout && w.Total > redeliverAt {
+			if x.redeliver(ctx) && !hasBad { // a slow handler must not use up the deliveries of the messages that wait
+				ackTimeout = min(2*ackTimeout, limit/2)
+			}
+			redeliverAt = w.Total + ackTimeout
+		}
+		if !probed && w.Quiet > min(time.Second, limit/2) {
+			probed = true
+			x.probe(ctx)
+		}
+		return false
+	})
+	return isDone
+}
+
+// redeliver lets the broker's ack timeout run out, and reports whether a message was waiting for that.
+func (x *execution) redeliver(ctx context.Context) (some bool) {
+	for _, c := range locked(x, x.running) {
+		client, is := c.client.(adapters.Redeliverer)
+		if !is {
+			continue
+		}
+		e := model.DeliveryEvent{At: time.Since(x.started), Worker: c.Env.Worker, What: model.SessionOver}
+		if had, _ := client.Redeliver(ctx); had { // after an error, the broker's own timeout does it
+			x.mu.Lock()
+			e.At = e.At.Truncate(time.Microsecond)
+			x.events, some = append(x.events, e), true // no progress of the loop
+			x.mu.Unlock()
+		}
+	}
+	return some
+}
+
+// probe publishes one more message to each partition. It shows whether the loop still works, and its commit passes whatever the
+// loop has left out.
+func (x *execution) probe(ctx context.Context) {
+	for partition := range x.partitions {
+		x.check("publish one more message", x.publish(ctx, x.newMessage("last"), partition))
+	}
+}
+
+// look asks the database and the broker what became of the messages that have no known effect.
+func (x *execution) look(ctx context.Context) error {
+	for _, read := range []phase{x.readEffects, x.lookEverywhere} {
+		if !locked(x, func() bool { return slices.ContainsFunc(x.messages, (*message).isOpen) }) {
+			break
+		}
+		if err := read(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// lookEverywhere reads in the reverse order of a loop's work, so that a message that it finds passed has left its traces.
+func (x *execution) lookEverywhere(ctx context.Context) error {
+	reported, err := x.broker.Committed(ctx)
+	if err != nil {
+		return err
+	}
+	elsewhere, err := x.broker.Elsewhere(ctx)
+	if err != nil {
+		return err
+	}
+	x.mu.Lock()
+	x.reported, x.elsewhere = reported, elsewhere
+	for _, m := range x.messages {
+		m.isRetried = slices.ContainsFunc(elsewhere, m.waitsIn)
+	}
+	x.mu.Unlock()
+	return x.readEffects(ctx)
+}
+
+func (x *execution) readEffects(ctx context.Context) error {
+	x.server.RLock()
+	defer x.server.RUnlock()
+	effects, err := playscenes.CommittedEffects(ctx, x.suite.Harness, x.suite.namespace)
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	for _, m := range x.messages {
+		m.stored = effects[m.ID]
+	}
+	return err
+}
+
+// The conditions below need x.mu.
+
+// waits reports whether the loop still has to handle a message.
+func (x *execution) waits(m *message) bool {
+	return m.isOpen() && (m.isRetried || !m.isBefore(x.committed) && !m.isBefore(x.reported))
+}
+
+func (x *execution) isDone() bool {
+	return x.applying+x.standing == 0 && !slices.ContainsFunc(x.messages, x.waits)
+}
+
+func (x *execution) isAllPassed() bool {
+	return !slices.ContainsFunc(x.messages, func(m *message) bool { return !m.isBefore(x.committed) })
+}
+
+func (x *execution) hasBad() bool {
+	return slices.ContainsFunc(x.messages, func(m *message) bool { return m.defect != "" && x.waits(m) })
+}
+
+// hasLost reports whether a good message without an effect is passed.
+func (x *execution) hasLost() bool {
+	return slices.ContainsFunc(x.messages, func(m *message) bool { return m.isOpen() && m.defect == "" && m.isBefore(x.reported) })
+}
+
+// allConsume reports whether the broker knows every consumer as a member again.
+func (x *execution) allConsume() bool {
+	running := x.running()
+	return len(running) > 0 && !slices.ContainsFunc(running, func(c *consumer) bool {
+		client, is := c.client.(adapters.Watcher)
+		return is && !client.IsConsuming()
+	})
+}

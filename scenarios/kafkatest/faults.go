@@ -1,0 +1,62 @@
+package kafkatest
+
+import (
+	"context"
+	"errors"
+
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/chaos/kafka"
+	"github.com/effectonce/effectonce/model"
+)
+
+func faults() []adapters.BrokerFault {
+	return []adapters.BrokerFault{
+		{Name: adapters.CommitRefused, Title: "a commit was refused"},
+		{Name: adapters.CommitReplyLost, Title: "the reply to a commit was lost"},
+		{Name: adapters.SessionOver, Title: "the session of the consumer ran out while it handled a message"},
+		{Name: adapters.TakenOver, Title: "the session of a consumer ran out, and another one got the message that it still handled"},
+		{Name: adapters.LeaderMoves, Title: "another node became the leader of the partition"},
+		{Name: adapters.CoordinatorMoves, Title: "another node became the coordinator of the group"},
+		{Name: adapters.NodeGoes, Title: "a node of the cluster was removed"},
+		{Name: adapters.FetchesFail, Title: "some fetches failed"},
+		{Name: "partition-fails", Title: "a fetch failed for one partition, while another one had records", Inject: failPartition, TwoPartitions: true},
+		{Name: adapters.WriteFails, Title: "a message that failed could not be written to another topic", HitsWrites: true},
+		{Name: adapters.OffsetsReset, Title: "the offsets of the group were reset to the start"},
+	}
+}
+
+func words() model.BrokerWords {
+	return model.BrokerWords{
+		TooEarly: "Commit only what the handler has finished. These come too early: auto-commit, ReadMessage of kafka-go with a GroupID, and a commit of the newest message that was read.",
+		TooHigh:  "Your loop commits offsets that are too high. CommitMessages of kafka-go and CommitRecords of franz-go take the message that is done, and add one by themselves.",
+	}
+}
+
+func failPartition(_ context.Context, instance adapters.BrokerProxy, partition int) (hit func() bool, err error) {
+	c := instance.(*client)
+	return c.connection.FailPartition(c.broker.topic, int32(partition)), nil
+}
+
+// failedFetches is more than a client repeats at once.
+const failedFetches = 3
+
+// Disturb implements [adapters.Broker].
+func (b *broker) Disturb(ctx context.Context, d adapters.Disturbance, partition int) error {
+	err := kafka.ErrNotSupported
+	switch d {
+	case adapters.LeaderMoves:
+		err = b.kafka.MoveLeader(b.topic, int32(partition))
+	case adapters.CoordinatorMoves:
+		err = b.kafka.MoveCoordinator(b.group)
+	case adapters.NodeGoes:
+		err = b.kafka.RemoveNode(b.topic, int32(partition))
+	case adapters.FetchesFail:
+		_, err = b.kafka.FailFetches(b.topic, int32(partition), failedFetches)
+	case adapters.WriteFails:
+		err = b.kafka.FailWrite(ctx, b.topic)
+	}
+	if errors.Is(err, kafka.ErrNotSupported) {
+		return adapters.ErrNotSupported
+	}
+	return err
+}

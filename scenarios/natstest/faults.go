@@ -1,0 +1,26 @@
+package natstest
+
+import (
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/model"
+)
+
+func faults() []adapters.BrokerFault {
+	return []adapters.BrokerFault{
+		{Name: adapters.CommitRefused, Title: "an ack was lost"},
+		{Name: adapters.CommitReplyLost, Title: "the connection broke right after an ack"},
+		{Name: adapters.SessionOver, Title: "the handler was slower than AckWait"},
+		{Name: adapters.OffsetsReset, Title: "the consumer was reset to the start of the stream"},
+	}
+}
+
+func words() model.BrokerWords {
+	return model.BrokerWords{
+		Topic:        "stream",
+		SessionOver:  "AckWait runs out",
+		AfterFailure: "Ack and Term both end a message for good. After an error, call Nak, or do nothing: the message comes again.",
+		TooEarly:     "Acknowledge after the work. With AckNone, the server takes a message for done when it sends it: use AckExplicit.",
+		WithLater:    "With AckAll, an ack also ends all earlier messages. Use AckExplicit.",
+		GivenUp:      "After MaxDeliver deliveries a message never comes again, and nobody is told. Move it to a dead-letter stream at the last one, or leave MaxDeliver out.",
+	}
+}

@@ -1,0 +1,22 @@
+package scenarios
+
+import (
+	"time"
+
+	"github.com/effectonce/effectonce/scenarios/internal/config"
+)
+
+// RecoversWithin is how long a consume loop may be silent while a message waits and nothing is broken. After that it is STUCK. The
+// default is 40 seconds, or twice the [HandlerLease] if that is longer. Raise it above your longest back-off; lower it to fail sooner.
+func RecoversWithin(d time.Duration) Option { return func(c *config.Config) { c.SetRecovery(d) } }
+
+// SkipsPoison demands that a consume loop gets past a message whose handler fails for ever: it dead-letters or skips the message. A
+// loop that skips may then drop any message that failed more than once, because it cannot tell the two apart.
+func SkipsPoison() Option { return func(c *config.Config) { c.Loop.SkipsPoison = true } }
+
+// SkipsUndecodable demands that a consume loop dead-letters or skips a message whose body is garbage or empty.
+func SkipsUndecodable() Option { return func(c *config.Config) { c.Loop.SkipsUndecodable = true } }
+
+// StopsCleanly demands that a consume loop with [AtLeastOnce] repeats no effect after an orderly stop: it commits what it has finished
+// before it returns. Without AtLeastOnce such a repeat is always a violation.
+func StopsCleanly() Option { return func(c *config.Config) { c.Loop.StopsCleanly = true } }
