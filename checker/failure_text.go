@@ -32,6 +32,7 @@ func (r *Report) Explain() string {
 		r.Reasons[i].writeSentence(&b)
 		if err == nil {
 			r.Reasons[i].writeOperations(&b, h)
+			r.Reasons[i].writeStatements(&b)
 		}
 	}
 	if err != nil { // another program wrote the report

@@ -142,6 +142,8 @@ type Reason struct {
 	// Fields names the fields that the wrong answer reported wrongly. It is empty if the store did something wrong, too.
 	Fields  []string `json:"fields,omitempty"`
 	Symptom Symptom  `json:"symptom,omitempty"`
+	// Statements are the requests of the relevant operations of a store, if it has a server and the plan is a stepped one.
+	Statements []Statement `json:"statements,omitempty"`
 	// Advice says what usually makes a handler fail like this. It is empty for stores.
 	Advice string `json:"advice,omitempty"`
 

@@ -42,7 +42,7 @@ func HTML(r *checker.Report) ([]byte, error) {
 		v.Why = append(v.Why, sentence{Parts: []part{{Text: unreadable.Error()}}})
 	}
 	if v.Violated {
-		v.Text = r.Explain()
+		v.Text, v.Sections = r.Explain(), statementTables(r)
 		if r.RunAgain != "" {
 			v.Text += "\nrun again: " + r.RunAgain + "\n"
 		}

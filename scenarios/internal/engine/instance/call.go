@@ -20,6 +20,9 @@ type Script struct {
 	Decide func(*Stop) plan.Fault
 	// Stepwise parks the call at each stop whose order matters, until [Call.Continue].
 	Stepwise bool
+	// Scans says that the call reads its way through a Redis. How many reads that takes depends on other keys, so each of them
+	// belongs to the step before it, and stays out of the trace.
+	Scans bool
 	// Concurrent says that several goroutines work in the call, as in a loop. Otherwise a request that arrives while the call is
 	// parked passes, because it is a heartbeat.
 	Concurrent bool

@@ -89,7 +89,7 @@ func (g gate) Ended(r *proxy.Request, reply proxy.Reply) {
 		c.ticket = nil
 	}
 	retried := c.retries(s)
-	if s.Number > 0 {
+	if s.Number > 0 && !s.continuesScan() {
 		c.trace = append(c.trace, s)
 	}
 	at := s.sentAt // a COMMIT has to stand before the request that it unblocks, whichever reply comes first

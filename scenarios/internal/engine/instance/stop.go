@@ -126,9 +126,13 @@ func (s *Stop) arrive() {
 // hasOrder reports whether another worker could tell when this happens. A rollback publishes nothing.
 func (s *Stop) hasOrder() bool {
 	if s.Request != nil {
-		return s.Request.Role != proxy.Rollback
+		return s.Request.Role != proxy.Rollback && !s.continuesScan()
 	}
 	return s.External && s.Point == plan.BeforeEffect
+}
+
+func (s *Stop) continuesScan() bool {
+	return s.Call.script.Scans && s.Number > 1 && s.Request.Protocol == proxy.Redis && s.Request.Role == proxy.Read
 }
 
 // IsPreamble reports whether a request only prepares the next one. One step takes both, so that a new connection has the same

@@ -10,14 +10,3 @@ type CallTraffic struct {
 	Cuts        int // places between two commands of one request
 	AliveChecks int // reads of Env.Alive by a store without a server
 }
-
-// Most combines the traffic of all calls of one kind. p is the plan that ran.
-func (t Traffic) Most(p *Plan, verb Verb) (most CallTraffic) {
-	for i, call := range t {
-		if p.Steps[i].Verb == verb {
-			most.Requests = max(most.Requests, call.Requests)
-			most.Cuts = max(most.Cuts, call.Cuts)
-		}
-	}
-	return most
-}

@@ -26,6 +26,12 @@ func Summary(r *checker.Report) string {
 	}
 	fmt.Fprintf(&b, "  facts: %s; capabilities: %s; missing: %s\n", target.OrNone(r.Facts), target.OrNone(r.Capabilities), target.OrNone(r.Missing))
 	fmt.Fprintf(&b, "  hand-written plans: %s\n", target.OrNone(r.HandWritten))
+	if r.Search != nil {
+		fmt.Fprintf(&b, "  pair search: %s\n", r.Search)
+	}
+	for _, line := range r.Observed {
+		fmt.Fprintf(&b, "  %s\n", line)
+	}
 	if r.Counts.LateRedeliveries > 0 {
 		fmt.Fprintf(&b, "  a redelivery after the window repeats the effect: %d of %d\n", r.Counts.LateRepeated, r.Counts.LateRedeliveries)
 	}

@@ -1,13 +1,18 @@
 package campaign
 
 import (
+	"context"
 	"slices"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
+	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
+	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
 )
 
 // requiredSituations lists what the tiers that ran must have reached. A pass that missed one of them would show nothing
@@ -43,6 +48,9 @@ func (g *Campaign) report(t *Totals) checker.Report {
 	}
 	r.Capabilities, r.Missing = g.Target.OptionalInterfaces(&g.found)
 	r.Gaps = slices.Concat(g.gaps, t.gaps)
+	if r.Search, r.Observed = t.search, t.observed; t.search != nil && search.Gap(t.search) != "" {
+		r.Gaps = append(r.Gaps, search.Gap(t.search))
+	}
 	if g.Target.OpenConsumer != nil && g.Target.Upstream == "" && !g.Server.Asked.Alive.Load() {
 		r.Gaps = append(r.Gaps, aliveNeverAsked)
 	}
@@ -57,7 +65,7 @@ func (g *Campaign) report(t *Totals) checker.Report {
 	r.Bounds = t.tally.Bounds(g.requiredSituations())
 	if limit := g.tooLittle(t); limit != "" {
 		r.Verdict, r.Limit, r.OnlyMissed = checker.Inconclusive, limit, len(t.missed.plans)+len(g.missedClasses(t)) == 0
-	} else if t.tally.Counts.Plans == 0 {
+	} else if t.tally.Counts.Plans == 0 && t.tally.Counts.Operations == 0 {
 		r.Verdict, r.Limit = checker.Inconclusive, "no plan ran in the time; raise Budget (EFFECTONCE_BUDGET)"
 	}
 	if g.Config.Shard.Of > 0 {
@@ -84,4 +92,39 @@ func (g *Campaign) reportFailure(t *Totals, f *diagnose.Failure) checker.Report 
 		}
 	}
 	return r
+}
+
+// addStatements runs a failed plan once more to see the requests of all its calls. If that goes another way, only those of the
+// interleaved calls are known.
+func (g *Campaign) addStatements(ctx context.Context, b *sandbox.Sandbox, f *diagnose.Failure, r *checker.Report) {
+	all := f.Result.Statements
+	if reason := f.Judgement.Reason; g.Target.Upstream != "" && f.Plan.Tier == plan.Stepped && reason.Invariant != model.EveryCallReturns && !f.Plan.BreaksServer() {
+		if again, err := runTraced(ctx, b, f.Plan); err == nil && slices.EqualFunc(again.History.Operations, f.Result.History.Operations, answersAlike) {
+			all = again.Statements
+		}
+	}
+	for i := range r.Reasons {
+		for _, s := range all {
+			if slices.Contains(r.Reasons[i].Operations, s.Operation) {
+				s.Text = secrets.Hide(s.Text)
+				r.Reasons[i].Statements = append(r.Reasons[i].Statements, s)
+			}
+		}
+	}
+}
+
+func runTraced(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan) (*run.Result, error) {
+	b.Discard()
+	x, err := run.New(ctx, b, p)
+	if err != nil {
+		return nil, err
+	}
+	x.Traced = true
+	return x.Stepped(ctx)
+}
+
+// answersAlike leaves out tokens and times, which can differ in each run.
+func answersAlike(o, p model.Operation) bool {
+	a, b := &o.Answer, &p.Answer
+	return o.Kind == p.Kind && a.Outcome == b.Outcome && a.Yes == b.Yes && a.State == b.State && a.Count == b.Count && a.DeliveryResult == b.DeliveryResult
 }

@@ -103,6 +103,7 @@ func (g *Campaign) Report(ctx context.Context, t *Totals) (report checker.Report
 		}
 	}
 	report = g.reportFailure(t, f)
+	g.addStatements(ctx, b, f, &report)
 	report.Replay = timesFailed(failed, runs)
 	return report, nil
 }
@@ -194,6 +195,7 @@ func (g *Campaign) Replay(ctx context.Context) (checker.Report, error) {
 	if f.Judgement.Verdict == checker.Violated {
 		again, of := g.shrinker(b).Replay(ctx, f)
 		failed, runs = 1+again, runs+of
+		g.addStatements(ctx, b, f, &report)
 	}
 	report.Replay = timesFailed(failed, runs)
 	return report, b.Close(context.WithoutCancel(ctx))

@@ -12,15 +12,18 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
 )
 
-// runHandwritten runs the hand-written plans. Plans of a tier that is left out are left out, too.
+// runHandwritten runs the hand-written plans and the search. Plans of a tier that is left out are left out, too.
 func (g *Campaign) runHandwritten(ctx context.Context, total *Totals) error {
-	if !g.Config.HasTier(plan.Handwritten) {
-		return nil
+	if g.Config.HasTier(plan.Handwritten) {
+		total.gaps = append(total.gaps, handwritten.Gaps(g.Planner.Profile)...)
+		err := g.runAllCases(ctx, slices.DeleteFunc(handwritten.All(g.Planner.Profile), func(c handwritten.Case) bool {
+			return slices.Contains(g.Config.Without, c.Plan.Tier)
+		}), total)
+		if err != nil || total.failure != nil && total.failure.Plan.Tier != plan.Concurrent { // a schedule shows a race without luck
+			return err
+		}
 	}
-	total.gaps = append(total.gaps, handwritten.Gaps(g.Planner.Profile)...)
-	return g.runAllCases(ctx, slices.DeleteFunc(handwritten.All(g.Planner.Profile), func(c handwritten.Case) bool {
-		return slices.Contains(g.Config.Without, c.Plan.Tier)
-	}), total)
+	return g.searchPairs(ctx, total)
 }
 
 // runAllCases runs the cases as far as the time allows. Those that break the server run last, one at a time.

@@ -13,6 +13,8 @@ type Totals struct {
 	laterPlaces   []checker.FaultPlace // of the fault sweep, at later requests than the first
 	handwritten   []string             // names of the hand-written plans that passed
 	gaps          []string             // what they left out
+	search        *checker.Search      // nil: none ran
+	observed      []string
 	missed        missed
 	failure       *diagnose.Failure
 	notReproduced *diagnose.Failure // it failed once, and not when it ran again

@@ -75,16 +75,6 @@ func singlePlans(p target.Profile) []Case {
 	}
 	_, many := manyMessages(p)
 	add(many, 1, (*planBuilder).manyMessages)
-	if p.HasServer {
-		c := add("another worker acts between the requests of a call", 2, (*planBuilder).countRequests)
-		counted, name := c.Plan, c.Name
-		c.FollowUp = func(calls plan.Traffic) *Case {
-			if next := interleaveRequests(p, func(verb plan.Verb) int { return calls.Most(counted, verb).Requests }); next != nil {
-				return &Case{Name: name, Plan: next}
-			}
-			return nil
-		}
-	}
 	if p.ServerClock && p.OneCall == "" {
 		add("a worker's wrong clock does not change its lease", 3, (*planBuilder).skewedClocks)
 	}

@@ -1,3 +1,3 @@
-// Package run runs one plan in a sandbox and records its history. It has one way to make a call, for all tiers: see
+// Package run runs one plan in a sandbox and records its history. Every call of every tier is recorded in the same way: see
 // [Execution.Call].
 package run

@@ -23,6 +23,8 @@ type Execution struct {
 
 	// Traffic is how the undisturbed calls used their connections. Only a stepped run fills it in.
 	Traffic plan.Traffic
+	// Traced makes a stepped run note the statements of every call, and not only of interleaved ones.
+	Traced bool
 
 	// The chaos tier sets these. Disturbed reports whether a fault of the environment may delay or break any call; while
 	// SettleLater is set, unknown outcomes stay open until the environment is healthy again; OnCall is told of each call.
@@ -37,6 +39,8 @@ type Execution struct {
 	hung        bool         // a worker was given up
 	current     int          // stepped tier: the step that runs
 	next        int          // stepped tier: the step after it
+	gated       interleaving // stepped tier
+	scheduled   bool         // stepped tier: the plan has stepwise calls in real time
 }
 
 // New prepares the sandbox and the run of a plan.
@@ -97,6 +101,9 @@ func (x *Execution) Crash(w *worker.Worker) error {
 
 // Advance moves the plan's time, and the server's clock with it. Where nothing but waiting moves that clock, it waits.
 func (x *Execution) Advance(ctx context.Context, by time.Duration) error {
+	if x.scheduled { // a lease has to end in every run, however slow the calls were
+		x.time.Store(int64(x.Clock.Elapsed()))
+	}
 	x.time.Add(int64(by))
 	t := x.Sandbox.Target
 	switch {

@@ -3,6 +3,7 @@ package run
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/effectonce/effectonce/model"
@@ -26,6 +27,12 @@ func (l *Log) excuse(number int, yes bool) {
 	defer l.mu.Unlock()
 	p := &l.pending[number-1]
 	p.excused, p.since, p.ticks = yes, time.Now(), 0
+}
+
+func (l *Log) anyGivenUp() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.ContainsFunc(l.pending, func(p pending) bool { return p.hung })
 }
 
 // requests is how many requests a worker has sent to the server. It is 0 if the store has none.

@@ -25,7 +25,7 @@ func (x *Execution) isOver(ctx context.Context, s *plan.Step, ops []model.Operat
 	if !what.fired && took <= slowLimit && !x.disturbed() && x.Sandbox.Proxy(s.Worker).Unanswered() == 0 {
 		return true
 	}
-	return !x.SettleLater && x.Settle(ctx) == nil
+	return !x.SettleLater && len(x.gated.open) == 0 && x.Settle(ctx) == nil // a parked transaction never settles
 }
 
 // Settle waits until nothing that was sent before can still take effect. It returns an error if the harness cannot say.

@@ -22,69 +22,95 @@ type Called struct {
 // ErrGivenUp ends a worker that the watchdog gave up.
 var ErrGivenUp = errors.New("run: the call returned after the run was given up")
 
-// Call has a worker make one call and records it: one operation, or one for each message of a batch. It is the only way
-// to call a store, in every tier. at is the first step's place in the plan; -1: the plan has no such step.
+// call is a call between its begin and its record.
+type call struct {
+	worker *worker.Worker
+	steps  []plan.Step
+	at     int
+
+	handle  *worker.Handle
+	ops     []model.Operation // nil: the worker cannot make the call
+	armed   *armed
+	before  traffic
+	started time.Time
+
+	failed      error // of the kit or the worker process
+	fired       fired
+	gated       bool // the plan has put its requests in order
+	keptWaiting bool
+}
+
+// Call has a worker make one call and records it: one operation, or one for each message of a batch. at is the first step's
+// place in the plan; -1: the plan has no such step.
 func (x *Execution) Call(ctx context.Context, w *worker.Worker, steps []plan.Step, at int) (Called, error) {
-	s, h := &steps[0], x.Sandbox.Handle(w.Number)
-	armed, err := x.arm(s)
-	if err != nil {
+	c := call{worker: w, steps: steps, at: at}
+	if err := x.begin(ctx, &c); err != nil || c.ops == nil {
 		return Called{}, err
 	}
-	before := x.traffic(w, h)
-	started := time.Now()
-	p := pending{since: started, excused: armed != nil}
-	if server := x.Sandbox.Proxy(w.Number); server != nil {
-		p.countRequests = server.Requests
-	}
-	ops := x.Log.begin(w, h, steps, at, p, x.Clock.AtCall(x.Now()))
-	if ops == nil {
-		armed.settle(ctx)
-		x.barriers[w.Number-1].leave()
-		return Called{}, nil
-	}
-	if s.Fault == plan.CrashBefore {
-		return Called{Operations: ops}, x.crashBeforeCall(s, ops)
+	if steps[0].Fault == plan.CrashBefore {
+		return Called{Operations: c.ops}, x.crashBeforeCall(&steps[0], c.ops)
 	}
 	if x.OnCall != nil {
 		x.OnCall()
 	}
-	callCtx, cancel := context.WithTimeout(ctx, timeout.OfCall)
+	callCtx, cancel := contextOf(ctx, &steps[0])
 	defer cancel()
+	x.barriers[w.Number-1].wait()
+	x.barriers[w.Number-1] = nil
+	c.failed = w.Call(callCtx, steps, c.handle, c.ops)
+	return x.end(ctx, &c)
+}
+
+func contextOf(ctx context.Context, s *plan.Step) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithTimeout(ctx, timeout.OfCall)
 	if s.Cancelled {
 		cancel()
 	}
-	x.barriers[w.Number-1].wait()
-	x.barriers[w.Number-1] = nil
-	if s.Held > 0 && x.Sandbox.Proxy(w.Number) != nil && len(ops) == 1 {
-		err = x.callHeld(ctx, callCtx, w, s, h, ops)
-	} else {
-		err = w.Call(callCtx, steps, h, ops)
+	return ctx, cancel
+}
+
+// begin arms the fault of a call, and gives it its operations.
+func (x *Execution) begin(ctx context.Context, c *call) (err error) {
+	w := c.worker
+	if c.armed, err = x.arm(&c.steps[0]); err != nil {
+		return err
 	}
-	took := time.Since(started)
+	c.handle = x.Sandbox.Handle(w.Number)
+	c.before, c.started = x.traffic(w, c.handle), time.Now()
+	p := pending{since: c.started, excused: c.armed != nil}
+	if server := x.Sandbox.Proxy(w.Number); server != nil {
+		p.countRequests = server.Requests
+	}
+	if c.ops = x.Log.begin(w, c.handle, c.steps, c.at, p, x.Clock.AtCall(x.Now())); c.ops == nil {
+		c.armed.settle(ctx)
+		x.barriers[w.Number-1].leave()
+	}
+	return nil
+}
+
+// end records the answer of a call.
+func (x *Execution) end(ctx context.Context, c *call) (Called, error) {
+	w, s, ops, took := c.worker, &c.steps[0], c.ops, time.Since(c.started)
 	if !x.Log.returned(ops, x.Clock.AtReturn(x.Now())) {
 		return Called{}, ErrGivenUp
 	}
-	killed := errors.Is(err, worker.ErrKilled)
-	if err != nil && !killed {
-		return Called{}, x.explainCrash(err)
+	if c.failed != nil && !errors.Is(c.failed, worker.ErrKilled) {
+		return Called{}, x.explainCrash(c.failed)
 	}
-	after := x.traffic(w, h)
-	if armed == nil && s.Held == 0 && !x.disturbed() {
+	after := x.traffic(w, c.handle)
+	if c.armed == nil && !c.gated && !x.disturbed() {
 		x.Sandbox.Server.NoteCall(took)
+		x.learnTraffic(c.at, c.before, after)
 	}
-	if armed == nil && s.Held == 0 {
-		x.learnTraffic(at, before, after)
+	if what := c.armed.settle(ctx); what.fired {
+		c.fired, x.reconnected[w.Number-1] = what, true
 	}
-	what := armed.settle(ctx)
-	x.nameFaults(s, ops, what, took, killed)
-	x.Log.write(ops, started.Add(took), anyUnknown(ops) && x.isOver(ctx, s, ops, what, took), x.Sandbox.Target.Upstream != "" && before == after)
-	if what.fired && s.Fault.AtRequest() {
-		x.reconnected[w.Number-1] = true
-	}
+	x.nameFaults(c, took)
+	x.Log.write(ops, c.started.Add(took), anyUnknown(ops) && x.isOver(ctx, s, ops, c.fired, took), x.Sandbox.Target.Upstream != "" && c.before == after)
 	if !x.unseen(s) {
 		w.Learn(s, &ops[0])
 	}
-	return Called{ops, what.fired}, ctx.Err()
+	return Called{ops, c.fired.fired}, ctx.Err()
 }
 
 // crashBeforeCall records a call that its worker did not live to make.
@@ -100,7 +126,8 @@ func (x *Execution) crashBeforeCall(s *plan.Step, ops []model.Operation) error {
 
 // nameFaults gives each operation the fault that explains its answer, if there was one. A consumer may answer without an
 // error although a fault fired.
-func (x *Execution) nameFaults(s *plan.Step, ops []model.Operation, what fired, took time.Duration, killed bool) {
+func (x *Execution) nameFaults(c *call, took time.Duration) {
+	s, ops, what := &c.steps[0], c.ops, c.fired
 	if what.fired {
 		x.Log.Reach(target.RequestBroken)
 		if what.unknownProtocol {
@@ -113,8 +140,10 @@ func (x *Execution) nameFaults(s *plan.Step, ops []model.Operation, what fired, 
 			o.Answer.Outcome = model.NotApplied
 		}
 		name := x.faultOf(s, o, what, took)
-		if killed {
+		if c.failed != nil {
 			name = workerKilled
+		} else if name == "" && c.keptWaiting && o.Answer.Refusal == model.Failed {
+			name = lockHeld
 		}
 		if name != "" {
 			request := 0
@@ -145,6 +174,7 @@ func (x *Execution) faultOf(s *plan.Step, o *model.Operation, what fired, took t
 const (
 	storeTimeout = "store-timeout"
 	slowCall     = "slow"
+	lockHeld     = "lock-held"
 	workerKilled = "worker-killed"
 )
 

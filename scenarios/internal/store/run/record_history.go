@@ -16,6 +16,8 @@ type Log struct {
 	notes   []Note // by operation
 	pending []pending
 	moment  int64
+
+	statements []statement
 }
 
 // Note is what a history does not say about an operation.

@@ -16,6 +16,7 @@ type Result struct {
 	Steps       []int // by operation: its step of the plan, or -1
 	ClockWasSet bool  // somebody set the machine's clock during a run that depends on it
 	Traffic     plan.Traffic
+	Statements  []checker.Statement // see [Execution.Traced]
 	Chaos       ChaosResult
 }
 
@@ -30,7 +31,7 @@ type ChaosResult struct {
 
 // Finish reads the effects and returns the result. After a hung call it leaves the sandbox to that call.
 func (x *Execution) Finish(ctx context.Context) (*Result, error) {
-	r := &Result{Traffic: x.Traffic, ClockWasSet: x.Clock.WasSet(x.Sandbox.Target.Contract.WithDefaults().ClockError)}
+	r := &Result{Traffic: x.Traffic, Statements: x.Log.sortedStatements(), ClockWasSet: x.Clock.WasSet(x.Sandbox.Target.Contract.WithDefaults().ClockError)}
 	if x.hung {
 		x.Sandbox.Abandon()
 	} else if err := x.readEffects(ctx); err != nil {

@@ -3,6 +3,7 @@ package run
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/effectonce/effectonce/model"
@@ -12,16 +13,22 @@ import (
 )
 
 // Stepped runs a plan one operation at a time.
-func (x *Execution) Stepped(ctx context.Context) (*Result, error) {
+func (x *Execution) Stepped(ctx context.Context) (*Result, error) { return x.Lead(ctx, nil) }
+
+// Leader continues a plan while it runs, depending on [Execution.Calls]. take adds steps to the plan and takes them; false: the run
+// is over.
+type Leader func(x *Execution, take func(...plan.Step) bool)
+
+// Lead is Stepped, followed by the steps of a leader.
+func (x *Execution) Lead(ctx context.Context, leader Leader) (*Result, error) {
+	x.Plan = plan.With(x.Plan, slices.Clip(x.Plan.Steps))
+	x.scheduled = x.Clock.RealTime && slices.ContainsFunc(x.Plan.Steps, func(s plan.Step) bool { return s.Stepwise })
 	x.Traffic = make(plan.Traffic, len(x.Plan.Steps))
 	x.Sandbox.WarmOnly(x.callsBrokenFirst)
 	finished := make(chan error, 1)
-	go goexit.Run(ctx, func() (err error) {
+	go goexit.Run(ctx, func() error {
 		defer x.AddPlanToPanic()
-		for err == nil && x.next < len(x.Plan.Steps) {
-			err = x.takeStep(ctx)
-		}
-		return err
+		return x.takeAll(ctx, leader)
 	}, func(err error) { finished <- err })
 	watch := time.NewTicker(WatchEvery)
 	defer watch.Stop()
@@ -45,6 +52,31 @@ func (x *Execution) Stepped(ctx context.Context) (*Result, error) {
 	}
 }
 
+func (x *Execution) takeAll(ctx context.Context, leader Leader) (err error) {
+	takeRest := func() bool {
+		for err == nil && x.next < len(x.Plan.Steps) {
+			err = x.takeStep(ctx)
+		}
+		return err == nil
+	}
+	if takeRest() && leader != nil {
+		leader(x, func(more ...plan.Step) bool {
+			if err == nil {
+				x.Plan.Steps = plan.With(x.Plan, append(x.Plan.Steps, more...)).WithDeliveryNumbers().Steps
+				x.Traffic = append(x.Traffic, make(plan.Traffic, len(more))...)
+			}
+			return takeRest()
+		})
+	}
+	if err == nil {
+		err = x.finishBefore(ctx, nil)
+	}
+	if err != nil && !errors.Is(err, ErrGivenUp) {
+		x.abandonGated()
+	}
+	return err
+}
+
 // callsBrokenFirst lists the calls of a worker that the rest of the plan breaks, or holds, at a request the first time
 // that it makes them. A call that was made undisturbed before needs no warm-up.
 func (x *Execution) callsBrokenFirst(number int) []model.Kind {
@@ -58,7 +90,7 @@ func (x *Execution) callsBrokenFirst(number int) []model.Kind {
 		if s.Verb == plan.CrashStep {
 			break // the next handle has a warm-up of its own
 		}
-		if made[s.Verb] = !s.Cancelled; s.Fault.AtRequest() || s.Held > 0 {
+		if made[s.Verb] = !s.Cancelled; s.IsCall() && s.Fault.AtRequest() || s.Held > 0 || s.Stepwise {
 			broken = append(broken, s.Verb)
 		}
 		if s.Fault.CrashesWorker() {
@@ -74,6 +106,12 @@ func (x *Execution) takeStep(ctx context.Context) error {
 	n := x.Plan.BatchSize(at)
 	x.current, x.next = at, at+n
 	s := &x.Plan.Steps[at]
+	if err := x.finishBefore(ctx, s); err != nil {
+		return err
+	}
+	if s.Verb == plan.NextStep {
+		return x.stepGated(ctx, s)
+	}
 	if !s.IsCall() {
 		return x.betweenCalls(ctx, s)
 	}
@@ -81,19 +119,35 @@ func (x *Execution) takeStep(ctx context.Context) error {
 	if s.Verb == model.External {
 		return x.externalStep(ctx, w, s, at)
 	}
-	if err := x.Open(ctx, w, false); err != nil {
+	if err := x.openFor(ctx, s); err != nil {
 		return err
+	}
+	if x.isGated(s) && s.Fault != plan.CrashBefore {
+		return x.startGated(ctx, w, x.Plan.Steps[at:at+n], at)
 	}
 	called, err := x.Call(ctx, w, x.Plan.Steps[at:at+n], at)
 	if err == nil && called.Operations != nil && s.Fault.CrashesWorker() {
 		err = x.Crash(w)
 	}
-	if errors.Is(err, ErrGivenUp) {
-		return err
-	}
-	x.current = x.next // a warm-up concerns the rest of the plan only
-	x.WarmUpReconnected(ctx)
 	return err
+}
+
+// openFor opens and warms up the handles that a call needs. A warm-up could wait for the locks of a parked call, so all workers
+// have theirs before a call parks.
+func (x *Execution) openFor(ctx context.Context, s *plan.Step) error {
+	parked := len(x.gated.open) > 0
+	if !parked {
+		x.WarmUpReconnected(ctx)
+	}
+	for i := range x.Workers {
+		if i+1 != s.Worker && (parked || !s.Stepwise && s.Held == 0) {
+			continue
+		}
+		if err := x.Open(ctx, &x.Workers[i], parked); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // betweenCalls takes a step that is not a call.

@@ -1,0 +1,31 @@
+package page
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/effectonce/effectonce/checker"
+)
+
+// statementTables shows the requests behind each failure of a store, with a column for each worker.
+func statementTables(r *checker.Report) (all []section) {
+	for _, reason := range r.Reasons {
+		s := section{Title: "Statements", Note: string(reason.Invariant) + ": what the server got, in order. Values are masked.", Head: []string{"call"}}
+		var workers []int
+		for _, statement := range reason.Statements {
+			if !slices.Contains(workers, statement.Worker) {
+				workers, s.Head = append(workers, statement.Worker), append(s.Head, fmt.Sprintf("worker %d", statement.Worker))
+			}
+		}
+		for _, statement := range reason.Statements {
+			row := make([]cell, len(s.Head))
+			row[0].Text = fmt.Sprintf("#%d", statement.Operation)
+			row[1+slices.Index(workers, statement.Worker)] = cell{Text: statement.Text, Class: "any request"}
+			s.Rows = append(s.Rows, row)
+		}
+		if s.Rows != nil {
+			all = append(all, s)
+		}
+	}
+	return all
+}

@@ -1,0 +1,85 @@
+package campaign
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/effectonce/effectonce/chaos/proxy"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
+	"github.com/effectonce/effectonce/scenarios/internal/store/run"
+)
+
+// lockWait is a claim that waits for a row lock for longer than its lease. A store that reads the time first then hands out a lease
+// that is over. The contract allows every instant of the call as the start of a lease, so only an earlier one is a violation.
+type lockWait struct {
+	handwritten.Pair
+	onSQL    bool
+	released model.Instant // zero: the claim did not wait
+}
+
+// measureLease reports how much lease is left after such a wait. One of the store's own calls has to hold the lock.
+func (s *pairSearch) measureLease(ctx context.Context) error {
+	why := ""
+	for _, pair := range handwritten.LockHolders(s.Planner.Profile) {
+		wait := lockWait{Pair: pair}
+		r, err := s.lead(ctx, pair.Before, wait.lead)
+		if err != nil || !wait.onSQL {
+			return err
+		}
+		switch claim := r.History.Operations[len(r.History.Operations)-1]; {
+		case wait.released == model.NoInstant || !claim.Granted():
+			why = "no call of the store keeps a takeover waiting between two of its requests"
+		case claim.Answer.LeaseUntil == model.NoInstant:
+			s.total.gaps = append(s.total.gaps, leaseAfterWait+"the store returns no times")
+			return nil
+		default:
+			s.total.observed = append(s.total.observed, wait.describe(&claim, s.Planner.Profile.ServerClock))
+			return nil
+		}
+	}
+	if why != "" && s.Planner.Profile.ServerClock {
+		s.total.gaps = append(s.total.gaps, leaseAfterWait+why)
+	}
+	return nil
+}
+
+const leaseAfterWait = "lease after a lock wait: "
+
+// lead moves the holder to its COMMIT, lets the claim run into the lock, passes the time, and crashes the holder.
+func (w *lockWait) lead(x *run.Execution, take func(...plan.Step) bool) {
+	holder, claim := x.Calls()[0], x.Calls()[1]
+	if holder == nil || claim.Stop() == nil {
+		return
+	}
+	w.onSQL = claim.Stop().Request.Session != 0
+	for stop := holder.Stop(); stop != nil && (stop.Request.Role != proxy.Commit || !run.MayHoldLocks(holder)); stop = holder.Stop() {
+		if !take(plan.Step{Worker: 1, Verb: plan.NextStep}) {
+			return
+		}
+	}
+	for claim.Stop() != nil && !run.Polls(claim) {
+		if !take(plan.Step{Worker: 2, Verb: plan.NextStep}) {
+			return
+		}
+	}
+	if claim.State() == instance.Blocked && take(w.LeaseEnd...) {
+		w.released = model.InstantOf(x.Workers[1].Now())
+		take(plan.Step{Worker: 1, Verb: plan.NextStep, Fault: plan.Crash})
+	}
+}
+
+func (w *lockWait) describe(claim *model.Operation, serverClock bool) string {
+	left := min(max(claim.Answer.LeaseUntil.Sub(w.released), 0), claim.Lease).Round(time.Millisecond)
+	text := fmt.Sprintf("%s%v of %v left after waiting %v", leaseAfterWait, left, claim.Lease, w.LeaseEnd[0].By.Round(time.Millisecond))
+	switch {
+	case left > 0:
+		return text
+	case serverClock:
+		return text + "; the store reads the time before it has the lock, which the contract allows"
+	}
+	return text + ", because a lease counts from the caller's now"
+}

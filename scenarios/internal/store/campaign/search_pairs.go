@@ -1,0 +1,216 @@
+package campaign
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/effectonce/effectonce/chaos/proxy"
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
+	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
+	"github.com/effectonce/effectonce/scenarios/internal/store/generate"
+	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
+	"github.com/effectonce/effectonce/scenarios/internal/store/run"
+	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
+)
+
+// The search without faults has a fixed size, like the hand-written plans. The other bounds get a share of the budget on top.
+const (
+	firstSearchLimit = time.Minute
+	searchBudgets    = 2 // for one preemption and one fault
+	widerSearchShare = 5
+)
+
+// firstSchedule is above the number of every other plan.
+const firstSchedule = 2_000_000
+
+// pairSearch enumerates the orders of the requests of two calls on one record.
+type pairSearch struct {
+	*Campaign
+	pairs []handwritten.Pair
+	// several says by pair that a call has made more than one request. Otherwise the calls can only follow each other, and the
+	// fault sweep has tried their faults.
+	several []atomic.Bool
+	repeats int // see [search.Choices]
+	idle    chan *sandbox.Sandbox
+	numbers atomic.Int64
+
+	mu    sync.Mutex
+	total *Totals
+}
+
+// failedSchedule is the error that ends a search.
+type failedSchedule struct{ *diagnose.Failure }
+
+func (failedSchedule) Error() string { return search.ErrFound.Error() }
+
+// searchPairs belongs to the hand-written tier, because it is the same in every run. Each shard has a part of it.
+func (g *Campaign) searchPairs(ctx context.Context, total *Totals) (err error) {
+	if g.Target.Upstream == "" || !slices.Contains(g.Config.ChosenTiers(), plan.Handwritten) || slices.Contains(g.Config.Without, plan.Stepped) {
+		return nil
+	}
+	sandboxes, _ := g.size(plan.Stepped)
+	s := &pairSearch{Campaign: g, total: total, idle: make(chan *sandbox.Sandbox, sandboxes)}
+	for range sandboxes {
+		b := g.newSandbox()
+		s.idle <- b
+		defer func() { err = errors.Join(err, b.Close(context.WithoutCancel(ctx))) }()
+	}
+	err = s.run(ctx)
+	if failed, is := errors.AsType[failedSchedule](err); is {
+		total.failure = failed.Failure
+	}
+	if total.failure != nil {
+		return nil
+	}
+	return err
+}
+
+func (s *pairSearch) run(ctx context.Context) error {
+	s.total.search = &checker.Search{Workers: 2, Why: "the time budget ended"}
+	commits, err := s.learnDelivery(ctx)
+	if err != nil {
+		return err
+	}
+	all, until := handwritten.Pairs(s.Planner.Profile, commits), time.Now().Add(min(time.Until(s.until), firstSearchLimit))
+	err = s.searchAll(ctx, all, until)
+	if first := s.total.search; err == nil && first.Completed == nil && ctx.Err() == nil && time.Now().Before(until) && slices.ContainsFunc(all, prunes) {
+		// The requests of a Prune may depend on all other records. That must not end the search of the other calls.
+		s.total.gaps = append(s.total.gaps, "all schedules with a Prune: "+first.Why)
+		err = s.searchAll(ctx, slices.DeleteFunc(all, prunes), until)
+	}
+	if err != nil || !s.Config.Shard.IsFirst() {
+		return err
+	}
+	for i := range s.several {
+		if !s.several[i].Load() && s.total.search.Completed != nil {
+			s.total.observed = append(s.total.observed, "pairs of calls with one request each have no faults in the search, because the fault sweep has them")
+			break
+		}
+	}
+	return s.measureLease(ctx)
+}
+
+func prunes(p handwritten.Pair) bool {
+	return slices.ContainsFunc(p.Before.Steps, func(s plan.Step) bool { return s.Verb == model.Prune })
+}
+
+// searchAll searches this shard's part of the pairs. until ends the bound without faults.
+func (s *pairSearch) searchAll(ctx context.Context, all []handwritten.Pair, until time.Time) (err error) {
+	s.pairs = nil
+	for i, shard := 0, s.Config.Shard; i < len(all); i++ {
+		if shard.Of == 0 || len(s.Config.ChosenTiers()) == 1 || i%shard.Of == shard.Number-1 { // with one tier, only the first shard runs
+			s.pairs = append(s.pairs, all[i])
+		}
+	}
+	s.several = make([]atomic.Bool, len(s.pairs))
+	bounded := search.Search{
+		Starts: len(s.pairs), Play: s.play, AtOnce: cap(s.idle),
+		First: time.Until(until), Least: searchBudgets * s.budget(), Wider: max(s.budget(), s.Config.Duration/2) / widerSearchShare,
+	}
+	if s.Config.Plans > 0 && s.Config.Duration == 0 { // the budget is then only a limit
+		bounded.Wider = 0
+	}
+	s.total.search, err = bounded.Run(ctx)
+	s.total.search.Starts = len(all)
+	return err
+}
+
+// learnDelivery steps through one delivery to an inbox or a consumer. It returns the commits for [handwritten.Pairs].
+func (s *pairSearch) learnDelivery(ctx context.Context) (commits []int, err error) {
+	if s.Planner.Profile.OneCall == "" {
+		return nil, nil
+	}
+	_, err = s.lead(ctx, handwritten.OneDelivery(s.Planner.Profile), func(x *run.Execution, take func(...plan.Step) bool) {
+		call := x.Calls()[0]
+		for steps := 1; take(plan.Step{Worker: 1, Verb: plan.NextStep}) && call.Stop() != nil; steps++ {
+			if trace := call.Trace(); len(trace) > 0 && trace[len(trace)-1].Request.Role != proxy.Read && !call.Instance.InTransaction() {
+				commits = append(commits, steps)
+			}
+		}
+		s.repeats = search.Repeats(call.Trace())
+	})
+	return commits, err
+}
+
+func (s *pairSearch) play(ctx context.Context, schedule *search.Schedule) error {
+	pair := s.pairs[schedule.Start]
+	_, err := s.lead(ctx, pair.Before, func(x *run.Execution, take func(...plan.Step) bool) {
+		for going := !slices.Contains(x.Calls(), nil); going; { // a worker without a claim makes no call
+			if pair.Then != nil && x.Calls()[1].IsOver() {
+				going, pair.Then = take(pair.Then...), nil
+				continue
+			}
+			move, more := schedule.Next(s.choices(schedule.Start, x.Calls()))
+			if more && move.Call == 1 && pair.LeaseEnd != nil {
+				more, pair.LeaseEnd = take(pair.LeaseEnd...), nil
+			}
+			going = more && take(plan.Step{Worker: move.Call + 1, Verb: plan.NextStep, Fault: move.Fault})
+		}
+		take(pair.After...)
+	})
+	return err
+}
+
+func (s *pairSearch) choices(start int, calls []*instance.Call) search.Choices {
+	c := search.Choices{Calls: calls, Alike: s.pairs[start].Alike, Repeats: s.repeats}
+	if slices.ContainsFunc(calls, func(c *instance.Call) bool { return c.Stop() != nil && len(c.Trace()) > 0 }) {
+		s.several[start].Store(true)
+	}
+	if s.several[start].Load() {
+		c.Faults = []plan.Fault{plan.ReplyLost, plan.ServerError}
+		if s.Planner.Profile.OneCall != "" {
+			c.Faults = append(c.Faults, plan.RequestLost, plan.Crash)
+		}
+	}
+	return c
+}
+
+// lead runs a plan and the steps that a leader adds to it, and judges the history. The error of a violation has the whole plan.
+func (s *pairSearch) lead(ctx context.Context, start *plan.Plan, leader run.Leader) (*run.Result, error) {
+	b := <-s.idle
+	defer func() { s.idle <- b }()
+	p, number := plan.With(start, start.Steps), int(s.numbers.Add(1))
+	p.Keys = slices.Clone(p.Keys)
+	generate.InsertPlanNumber(p, firstSchedule+number)
+	b.PlanFile.Note(p.OneLine)
+	x, err := run.New(ctx, b, p)
+	if err != nil {
+		return nil, err
+	}
+	r, err := x.Lead(goexit.While(ctx, p), leader)
+	if err = cmp.Or(err, context.Cause(ctx)); err != nil {
+		return nil, err
+	}
+	r.History.Seed = s.Config.Seed
+	j := r.Judge(&checker.Judge{})
+	s.count(r.History, j)
+	if j.Verdict != checker.Pass {
+		b.Discard()
+		return nil, failedSchedule{&diagnose.Failure{Number: number, Plan: plan.With(p, x.Plan.Steps), Result: r, Judgement: j}}
+	}
+	return r, nil
+}
+
+const lockWaitsGuessed = "Blocked is not set: the search guessed from time which requests wait for a lock, so it may have missed orders"
+
+func (s *pairSearch) count(h *model.History, j checker.Judgement) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	j.Counts.Plans = 0 // the report counts schedules by themselves
+	s.total.tally.Counts.Add(j.Counts)
+	s.total.tally.Effects.Add(j.Effects)
+	guessed := slices.ContainsFunc(h.Situations, func(c model.SituationCount) bool { return c.Name == run.GuessedLockWait })
+	if guessed && !slices.Contains(s.total.gaps, lockWaitsGuessed) {
+		s.total.gaps = append(s.total.gaps, lockWaitsGuessed)
+	}
+}

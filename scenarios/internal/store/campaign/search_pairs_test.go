@@ -1,0 +1,180 @@
+package campaign_test
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/broken"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/broken/onserver"
+	"github.com/effectonce/effectonce/scenarios/internal/store/campaign"
+	"github.com/effectonce/effectonce/scenarios/internal/store/target"
+)
+
+var seeds = flag.Uint64("seeds", 1, "search every race on every server with so many seeds, such as 20")
+
+func newCampaign(t testing.TB, h scenarios.Harness, c config.Config) *campaign.Campaign {
+	t.Helper()
+	c.HasSeed, c.Only = true, append(c.Only, plan.Handwritten)
+	g, err := campaign.New(t.Context(), target.Target{Harness: &h}, &c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return g
+}
+
+func searchAlone(t testing.TB, h scenarios.Harness, c config.Config) checker.Report {
+	t.Helper()
+	g := newCampaign(t, h, c)
+	totals, err := g.SearchAlone(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, err := g.Report(t.Context(), totals)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+const (
+	untilFound = time.Minute // a search ends at its first violation
+	briefly    = 500 * time.Millisecond
+)
+
+func wantSearched(t *testing.T, r *checker.Report) {
+	t.Helper()
+	if r.Verdict != checker.Pass || r.Search.Completed == nil {
+		t.Fatalf("want a pass with a completed bound: %v\n%s%s", r.Search, r.Explain(), r.Plan)
+	}
+	t.Log(r.Search, r.Observed)
+}
+
+func hasGap(r *checker.Report, text string) bool {
+	return strings.Contains(strings.Join(r.Gaps, "\n"), text)
+}
+
+func TestSearchFindsEachRace(t *testing.T) {
+	onEachServer(t, func(t *testing.T, store storesOn) {
+		for flaw, want := range map[broken.Flaw]model.InvariantID{
+			onserver.RacyClaim:    model.ExclusiveClaim,
+			onserver.RacyTakeover: model.ExclusiveClaim,
+			onserver.RacyComplete: model.StaleClaimRefused,
+			onserver.RacyExtend:   model.StaleClaimRefused,
+			onserver.RacyRelease:  model.ExclusiveClaim, // it brings the old claim back
+			onserver.RacyBury:     model.StaleClaimRefused,
+			onserver.RacyReplay:   model.TypedAnswers,
+			onserver.RacyPrune:    model.PruneOnlyOldDone,
+		} {
+			if *seeds == 1 && store(flaw).Blocked != nil && flaw != onserver.RacyTakeover && flaw != onserver.RacyComplete {
+				continue // SQL servers take three times as long
+			}
+			t.Run(string(flaw), func(t *testing.T) {
+				for seed := range *seeds {
+					r := searchAlone(t, store(flaw), config.Config{Seed: seed, Budget: untilFound})
+					if r.Verdict != checker.Violated || r.Reasons[0].Invariant != want || r.Replay != "5 of 5" || len(r.Reasons[0].Statements) == 0 {
+						t.Errorf("want %s with statements, again in every run (%s)\n%s%s", want, r.Replay, r.Explain(), r.Plan)
+					}
+				}
+			})
+		}
+		t.Run("right neighbour", func(t *testing.T) {
+			for seed := range *seeds {
+				r := searchAlone(t, store(broken.None), config.Config{Seed: seed, Budget: briefly})
+				wantSearched(t, &r)
+			}
+		})
+	})
+}
+
+func TestScheduleReplaysAlike(t *testing.T) {
+	onEachServer(t, func(t *testing.T, store storesOn) {
+		p, err := plan.Parse(plan.Header + `; worker w1 zone=0; worker w2 zone=0; key k1 "orders" "m1"; w1 begin k1 lease=30s; clock by=30s; ` +
+			`w1 complete-claim k1 run=stepwise; w2 begin k1 lease=30s run=stepwise; w1 step; w2 step; w2 step; w1 step; end 8`)
+		if err != nil {
+			t.Fatal(err)
+		}
+		b := newCampaign(t, store(onserver.RacyComplete), config.Config{Budget: briefly}).NewSandbox()
+		defer b.Close(t.Context())
+		runs := map[string]int{}
+		for i := range 100 {
+			p.Keys[0].ID = fmt.Sprint("m", i)
+			r, err := campaign.RunPlan(t.Context(), b, p)
+			if err != nil {
+				t.Fatal(err)
+			}
+			run := fmt.Sprintln(r.Judge(&checker.Judge{}).Verdict)
+			for _, s := range r.Statements {
+				run += fmt.Sprintln(s.Worker, strings.Fields(s.Text)[0])
+			}
+			runs[run]++
+		}
+		for run, n := range runs {
+			if n != 100 || !strings.Contains(run, "\n2 ") {
+				t.Errorf("%d of 100 runs: %s", n, run)
+			}
+		}
+	})
+}
+
+func TestSearchGuessesLockWaitsWithoutBlocked(t *testing.T) {
+	store := onPostgres(t)
+	for flaw, want := range map[broken.Flaw]checker.Verdict{broken.None: checker.Pass, onserver.RacyTakeover: checker.Violated} {
+		h := wrapped(store(flaw), onlyRequired)
+		h.Blocked = nil
+		if r := searchAlone(t, h, config.Config{Budget: briefly}); r.Verdict != want || want == checker.Pass && !hasGap(&r, "Blocked is not set") {
+			t.Errorf("%q: want %s and a gap: %v %q\n%s", flaw, want, r.Search, r.Gaps, r.Explain())
+		}
+	}
+}
+
+// lockedInProcess is right as long as all workers share one process.
+type lockedInProcess struct {
+	model.Store
+	*sync.Mutex
+}
+
+func (s lockedInProcess) Begin(ctx context.Context, consumer, id string, now time.Time, lease time.Duration) (model.Record, bool, error) {
+	s.Lock()
+	defer s.Unlock()
+	return s.Store.Begin(ctx, consumer, id, now, lease)
+}
+
+func TestLockInProcessIsGapAndNoViolation(t *testing.T) {
+	var mu sync.Mutex
+	h := wrapped(onRedis(t)(broken.None), func(s model.Store) model.Store { return lockedInProcess{s, &mu} })
+	if r := searchAlone(t, h, config.Config{Budget: briefly}); r.Verdict != checker.Pass || r.Search.Completed != nil || !hasGap(&r, "all schedules with") {
+		t.Errorf("%v, gaps %q\n%s", r.Search, r.Gaps, r.Explain())
+	}
+}
+
+func TestShardsSplitSearch(t *testing.T) {
+	h := wrapped(onRedis(t)(broken.None), onlyRequired)
+	schedules := func(shard config.Shard) int {
+		return searchAlone(t, h, config.Config{Budget: time.Nanosecond, Shard: shard, Only: []plan.Tier{plan.Stepped}}).Search.Completed.Schedules
+	}
+	all, first, second := schedules(config.Shard{}), schedules(config.Shard{Number: 1, Of: 2}), schedules(config.Shard{Number: 2, Of: 2})
+	if first == 0 || second == 0 || first+second != all {
+		t.Errorf("the shards have %d and %d schedules of %d", first, second, all)
+	}
+}
+
+func TestLeaseLeftAfterLockWaitIsMeasured(t *testing.T) {
+	store := onPostgres(t)
+	for flaw, want := range map[broken.Flaw]string{onserver.TimeBeforeLock: ": 0s of 150ms left", onserver.TimeAfterLock: ": 150ms of 150ms left"} {
+		h := wrapped(store(flaw), onlyRequired)
+		h.Contract.Clock = model.ServerClock
+		if r := searchAlone(t, h, config.Config{Budget: briefly}); r.Verdict != checker.Pass || !strings.Contains(fmt.Sprint(r.Observed), want) {
+			t.Errorf("%s: observed %q, want a pass with %q\n%s", flaw, r.Observed, want, r.Explain())
+		}
+	}
+}

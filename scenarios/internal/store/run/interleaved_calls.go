@@ -1,0 +1,213 @@
+package run
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/chaos/proxy"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
+)
+
+// This file runs the calls whose requests a stepped plan puts in order: stepwise and held ones, and all that begin meanwhile.
+// Only the plan's goroutine writes the history, so the same plan gives the same history.
+
+// interleaving is the calls that have begun and are not recorded yet.
+type interleaving struct {
+	group   *instance.Group
+	harness *adapters.Harness
+	open    []*gatedCall
+	latest  []*instance.Call // by worker
+	moved   time.Time
+}
+
+// gatedCall is a call whose requests pass through an instance.
+type gatedCall struct {
+	*instance.Call
+	call
+	answers []model.Operation // the store's goroutine writes them, even after a crash
+	err     error
+}
+
+// Calls returns each worker's latest call that went through an instance; nil: it has made none.
+func (x *Execution) Calls() []*instance.Call { return x.gated.latest }
+
+func (x *Execution) isGated(s *plan.Step) bool {
+	return x.Sandbox.Target.Upstream != "" && (s.Stepwise || s.Held > 0 || x.Traced || len(x.gated.open) > 0)
+}
+
+func (x *Execution) openCall(number int) *gatedCall {
+	for _, c := range x.gated.open {
+		if c.worker.Number == number {
+			return c
+		}
+	}
+	return nil
+}
+
+// startGated begins a call. Unless it is stepwise or held, it also runs to its end.
+func (x *Execution) startGated(ctx context.Context, w *worker.Worker, steps []plan.Step, at int) error {
+	if x.gated.group == nil {
+		x.gated = interleaving{group: instance.NewGroup(), harness: x.withLockWaits(), latest: make([]*instance.Call, len(x.Workers))}
+	}
+	c, s := &gatedCall{call: call{worker: w, steps: steps, at: at}}, steps[0]
+	if err := x.begin(ctx, &c.call); err != nil || c.ops == nil {
+		return err
+	}
+	c.answers = slices.Clone(c.ops)
+	script := instance.Script{Stepwise: s.Stepwise, Scans: s.Verb == model.Prune, Log: x.Log.statementsOf(c.ops[0]), Returned: func(err error) { c.err = err }}
+	script.Decide = func(stop *instance.Stop) plan.Fault {
+		if s.Held > 0 && stop.Number == s.Held {
+			return plan.Stall
+		}
+		return plan.NoFault
+	}
+	attached := instance.Attach(ctx, x.gated.harness, x.Sandbox.Namespace(), w.Number, x.Sandbox.Proxy(w.Number))
+	c.Call = x.gated.group.Go(ctx, attached, script, func(ctx context.Context, _ *instance.Call) error {
+		defer x.AddPlanToPanic()
+		ctx, cancel := contextOf(ctx, &s)
+		defer cancel()
+		return w.Call(ctx, steps, c.handle, c.answers)
+	})
+	x.gated.open, x.gated.latest[w.Number-1] = append(x.gated.open, c), c.Call
+	if s.Stepwise || s.Held > 0 {
+		return x.settleGated(ctx)
+	}
+	return x.finishGated(ctx, c)
+}
+
+// stepGated lets a worker's call make its next request. In a shrunk plan there may be no such call.
+func (x *Execution) stepGated(ctx context.Context, s *plan.Step) error {
+	c := x.openCall(s.Worker)
+	if c == nil {
+		return nil
+	}
+	c.Step(s.Fault)
+	return x.settleGated(ctx)
+}
+
+// finishBefore ends the calls that cannot stay open during a step; nil stands for the end of the plan.
+func (x *Execution) finishBefore(ctx context.Context, s *plan.Step) error {
+	for _, c := range slices.Clone(x.gated.open) {
+		if s != nil && staysOpen(&c.steps[0], s) {
+			continue
+		}
+		if err := x.finishGated(ctx, c); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func staysOpen(open, during *plan.Step) bool {
+	switch during.Verb {
+	case plan.ClockStep, plan.NextStep:
+		return true
+	case plan.ContinueStep:
+		return during.Worker != open.Worker
+	}
+	return during.IsCall() && during.Worker != open.Worker && during.Held == 0
+}
+
+// finishGated lets a call run to its end. While it waits for a lock, another call moves, one request at a time, so that the
+// order is the same in every run. If it waits in another way, all calls run freely.
+func (x *Execution) finishGated(ctx context.Context, c *gatedCall) error {
+	for slices.Contains(x.gated.open, c) {
+		parked := slices.IndexFunc(x.gated.open, func(other *gatedCall) bool { return other.Stop() != nil })
+		switch state := c.State(); {
+		case len(x.gated.open) == 1, state == instance.Silent, Polls(c.Call):
+			for _, each := range x.gated.open {
+				each.Continue(plan.NoFault)
+			}
+		case state == instance.Blocked && parked >= 0:
+			x.gated.open[parked].Step(plan.NoFault)
+		default:
+			c.Step(plan.NoFault)
+		}
+		if err := x.settleGated(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// settleGated waits until every call is at rest, and records those that are over. The watchdog ends a wait for a hung call.
+func (x *Execution) settleGated(ctx context.Context) error {
+	x.gated.moved = time.Now()
+	for _, c := range x.gated.open {
+		x.Log.excuse(c.worker.Number, c.armed != nil)
+	}
+	for atRest := false; !atRest; {
+		atRest = x.gated.group.Settle(ctx, time.Second)
+		if x.Log.anyGivenUp() {
+			return ErrGivenUp
+		}
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		for _, c := range slices.Clone(x.gated.open) {
+			if err := x.recordIfOver(ctx, c); err != nil {
+				return err
+			}
+		}
+	}
+	for _, c := range x.gated.open {
+		x.Log.excuse(c.worker.Number, true)
+	}
+	return nil
+}
+
+func (x *Execution) recordIfOver(ctx context.Context, c *gatedCall) error {
+	if !c.IsOver() {
+		return nil
+	}
+	x.gated.open = slices.DeleteFunc(x.gated.open, func(other *gatedCall) bool { return other == c })
+	c.Instance.Detach()
+	c.steps, c.gated = slices.Clone(c.steps), true
+	s, trace, server := &c.steps[0], c.Trace(), c.Instance.Proxy
+	quiet := server.Unanswered()+server.Ending() == 0
+	for _, stop := range trace {
+		quiet = quiet && stop.Request.Protocol != proxy.UnknownProtocol
+		if stop.Fault != plan.NoFault && stop.Fault != plan.Stall && (stop.Reply.Lost || stop.Reply.Failed || !stop.Fault.AtRequest()) {
+			s.Fault, s.Request, c.fired = stop.Fault, stop.Number, fired{fired: true, detail: fmt.Sprintf("request %d (%s)", stop.Number, stop.Request.Name)}
+		}
+	}
+	if c.State() == instance.Dead {
+		s.Fault, c.fired = plan.CrashWithin, fired{over: quiet && c.ends()}
+		for i := range c.ops {
+			c.ops[i].Answer = model.Answer{Outcome: model.Unknown, Refusal: model.Failed, Error: "the worker crashed"}
+		}
+	} else {
+		c.ops, c.failed = c.answers, c.err
+		c.fired.over = quiet && !timedOut(c.ops)
+		c.keptWaiting = x.keptWaiting(trace)
+	}
+	if _, err := x.end(ctx, &c.call); err != nil || !s.Fault.CrashesWorker() {
+		return err
+	}
+	return x.Crash(c.worker)
+}
+
+// ends reports whether the goroutine of a crashed worker notices that its context has ended.
+func (c *gatedCall) ends() bool {
+	select {
+	case <-c.Done():
+		return true
+	case <-time.After(timeout.Grace):
+		return false
+	}
+}
+
+// abandonGated kills the calls that an error has left open, because their locks would block the end of the namespace.
+func (x *Execution) abandonGated() {
+	for _, c := range x.gated.open {
+		c.Instance.Kill()
+		_ = x.Crash(c.worker) // the first error counts
+	}
+}

@@ -1,0 +1,62 @@
+package run
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/chaos/proxy"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
+)
+
+// guessAfter is when a request counts as waiting for a lock if the harness cannot ask the server. A wrong guess changes the
+// order of a schedule, and never a verdict.
+const guessAfter = 25 * time.Millisecond
+
+// GuessedLockWait is the situation of a plan that needed that guess.
+const GuessedLockWait = "lock wait guessed"
+
+// withLockWaits returns the harness with a Blocked, its own or one that guesses.
+func (x *Execution) withLockWaits() *adapters.Harness {
+	h := *x.Sandbox.Target.Harness
+	if h.Blocked != nil {
+		return &h
+	}
+	h.Blocked = func(context.Context, uint32) ([]uint32, error) {
+		known := slices.ContainsFunc(x.gated.open, func(c *gatedCall) bool { return c.State() == instance.Blocked })
+		if !x.parkedWithLocks() || !known && time.Since(x.gated.moved) < guessAfter {
+			return nil, nil
+		}
+		x.Log.Reach(GuessedLockWait)
+		return []uint32{0}, nil
+	}
+	return &h
+}
+
+func (x *Execution) parkedWithLocks() bool {
+	return slices.ContainsFunc(x.gated.open, func(c *gatedCall) bool { return MayHoldLocks(c.Call) })
+}
+
+// MayHoldLocks reports whether a call is parked in an SQL transaction that has done more than read.
+func MayHoldLocks(c *instance.Call) bool {
+	for _, s := range slices.Backward(c.Trace()) {
+		if !s.Reply.InTransaction || s.Request.Protocol == proxy.Redis {
+			break
+		}
+		if s.Request.Role == proxy.Statement && !s.IsPreamble() {
+			return c.State() == instance.Parked
+		}
+	}
+	return false
+}
+
+// keptWaiting reports whether a call that has just returned may have given up on a lock that the plan held for unnaturally
+// long: by a lock timeout, or after its last try.
+func (x *Execution) keptWaiting(trace []*instance.Stop) bool {
+	return x.parkedWithLocks() || len(x.gated.open) > 0 && search.Repeats(trace) > 1
+}
+
+// Polls reports whether a call gets the same reply again and again.
+func Polls(c *instance.Call) bool { return search.Repeats(c.Trace()) > 2 }
