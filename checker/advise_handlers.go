@@ -92,14 +92,14 @@ func (m *message) adviseOnRepeat(l *model.DeliveryLog, r repeat) string {
 		return "The event came under two message ids. Recognise a duplicate by the event, in one atomic step."
 	case a.overlaps(b):
 		return m.adviseOnOverlap(l, a, b, r)
+	case failed && !a.acknowledged && len(m.expected) > 1 && r.first.name != m.expected[len(m.expected)-1]:
+		return "The delivery failed between two effects, and the next one repeated the first. Keep a dedup record for each effect."
 	case failed && fault.What == model.ContextEnded && !r.first.transaction:
 		return "The context ended after the effect, and the message was not marked as done. Write the mark with context.WithoutCancel."
 	case r.first.transaction && (failed || a.has(model.WorkerCrashed)):
 		return "The effect was committed without its dedup record. Write both in one transaction."
 	case failed && a.acknowledged:
 		return "The handler met an error after the effect and returned nil, so nothing remembers the message. Return the error."
-	case failed && len(m.expected) > 1 && (fault.What == model.EffectFails || fault.What == model.EffectPanics):
-		return "A later effect failed, and the next delivery repeated an earlier one. Keep a dedup record for each effect."
 	}
 	if _, failedOpen := b.failure(); failedOpen {
 		return "The duplicate met an error, and the handler did the work all the same. If the dedup check fails, return its error."

@@ -145,6 +145,7 @@ func importRules() []importRule {
 		{"scenarios/internal/fixture/correct/...", own("model", "adapters")},
 		{"scenarios/internal/fixture/testharness", own("model", "checker", "adapters", "adapters/namespaces", "adapters/memory", "scenarios", "scenarios/internal/fixture/broken")},
 		{"scenarios/internal/fixture/testservers", own("model", "adapters/...")},
+		{"scenarios/internal/fixture/observed", nil},
 		{"ci/...", own("checker/inputfile", "model", "model/textfile", "checker", "ci/...")},
 	}
 }

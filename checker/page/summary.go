@@ -24,7 +24,7 @@ type cell struct{ Text, Note, Class string }
 // summary says what a run tried and what it did not try.
 func summary(r *checker.Report) []section {
 	var all []section
-	for _, s := range append(tried(r), matrix(r), notChecked(r), coverage(r), situations(r)) {
+	for _, s := range append(tried(r), searched(r), matrix(r), notChecked(r), coverage(r), situations(r)) {
 		if s.Title != "" {
 			all = append(all, s)
 		}

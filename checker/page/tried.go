@@ -91,3 +91,17 @@ func (s *section) dropEmptyColumns() {
 		}
 	}
 }
+
+// searched states the bound of the search, and what the kit has watched and measured.
+func searched(r *checker.Report) (s section) {
+	if r.Search != nil {
+		s.Rows = append(s.Rows, []cell{{Text: r.Search.String()}})
+	}
+	for _, fact := range r.Observed {
+		s.Rows = append(s.Rows, []cell{{Text: fact}})
+	}
+	if s.Rows != nil {
+		s.Title = "Searched and measured"
+	}
+	return s
+}
