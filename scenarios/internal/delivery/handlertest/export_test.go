@@ -1,0 +1,34 @@
+package handlertest
+
+import (
+	"context"
+	"time"
+
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+)
+
+// Player lets tests that need package pgtest play single plans.
+type Player struct{ *suite }
+
+// WithPlayer calls do once the handler is learned and calibrated.
+func WithPlayer(ctx context.Context, h adapters.Harness, do func(Player)) error {
+	c := &config.Config{Lease: config.HandlerLease, Budget: time.Second}
+	_, err := within(ctx, &h, c, func(s *suite, _ *playscenes.Series) (checker.Report, error) {
+		do(Player{s})
+		return checker.Report{}, nil
+	})
+	return err
+}
+
+// Steps plays steps as the search does.
+func (p Player) Steps(ctx context.Context, steps string) (*model.DeliveryLog, error) {
+	o, err := p.play(ctx, named("", steps), quickly())
+	if err != nil {
+		return nil, err
+	}
+	return o.Log, nil
+}
