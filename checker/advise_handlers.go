@@ -10,8 +10,8 @@ import (
 
 // Advice follows from the events of the deliveries that show a violation. It is empty if they point to no single cause.
 
-const adviceTakenForDone = "A later delivery took the message for done: its dedup record was written, although the work had failed. Write both in one " +
-	"transaction. If the work is not in your database, write a claim that ends by itself before it, and the record after it."
+const adviceTakenForDone = "A later delivery took the message for done, because of what the failed one had left. Commit the dedup record only together " +
+	"with the effect. If the work is not in your database, write a claim before it and the record after it, and return an error while there is only a claim."
 
 // failure returns the last fault that the delivery met as an error.
 func (d *delivery) failure() (model.DeliveryEvent, bool) {
@@ -27,6 +27,8 @@ func (m *message) adviseOnLoss(l *model.DeliveryLog, by *delivery) string {
 	switch {
 	case failed && strings.HasSuffix(strings.ToUpper(fault.Detail), "COMMIT"):
 		return "The COMMIT failed, and the handler returned nil. Return the error of Commit; a deferred Commit drops it."
+	case failed && fault.What == model.ContextEnded && by.has(model.EffectWritten):
+		return "The context ended before the COMMIT, and the handler returned nil. Return the error of Commit; a deferred Commit drops it."
 	case failed && fault.What == model.EffectPanics:
 		return "The handler recovered from the panic and returned nil. Turn the panic into an error."
 	case failed:
@@ -39,7 +41,9 @@ func (m *message) adviseOnLoss(l *model.DeliveryLog, by *delivery) string {
 		return "While another worker has the message, return an error and not nil: nil acknowledges it, and nobody gets it again if that worker fails."
 	case by.has(model.EffectWritten):
 		return "The effect was written, but its transaction was not committed. Return nil only after the commit."
-	case by != all[0] && slices.Index(all, by) > 2:
+	case by.has(model.TimePasses) && by != all[0] && all[0].returned < by.begun:
+		return ""
+	case slices.Index(all, by) > 2:
 		return "The handler returned nil after several failed attempts. If it moves the message to a dead-letter table or topic, tell the kit with m.PutAside or DeadLetters."
 	case by != all[0] && all[0].has(model.EffectPanics):
 		return "The dedup record stayed although the effect panicked. Deferred functions run with a nil error during a panic: commit or mark the message only after the work."

@@ -157,7 +157,7 @@ func (m *message) everyCallReturns(l *model.DeliveryLog) *Reason {
 		return nil
 	}
 	return m.violates(l, model.EveryCallReturns, "HANGS", "the handler did not return, although its context had ended",
-		"Pass the context to everything that waits. If your handler waits for a mutex, create it in the function that opens the handler: each worker stands for a process of its own, and a crashed one never unlocks.")
+		"Pass the context to everything that waits. If your handler waits for a mutex, create it in the function that opens the handler: each worker stands for a process of its own.")
 }
 
 func (m *message) everyMessageEnds(l *model.DeliveryLog) *Reason {

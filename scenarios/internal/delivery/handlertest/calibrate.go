@@ -163,7 +163,9 @@ func (s *suite) measureLease(ctx context.Context) error {
 	}
 	s.measured = append(s.measured, "lease: "+found.String())
 	if !s.config.LeaseIsKnown && found.most <= longestMeasured {
-		s.lease, s.sureLease = found.most, max(found.least, s.sureLease)
+		if s.lease = found.most; found.least > time.Second { // a lease of one whole second can end at any moment
+			s.sureLease = found.least
+		}
 	}
 	return err
 }

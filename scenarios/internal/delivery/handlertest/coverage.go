@@ -70,7 +70,8 @@ func (s *suite) describe(r *checker.Report) {
 	}{
 		{s.Upstream == "", "the handler runs in the test process without a server, so no request was lost"},
 		{s.Upstream != "" && !s.crashed.Load(), "a crash of the server, because the test has no private server to itself"},
-		{s.faults[plan.Panic] == planned, "a panic in the effect, because the handler's goroutine does not call the kit there"},
+		{s.sharesLock, "races between processes, and a panic, because all workers seem to share a lock in the test process; create it in the function that opens the handler"},
+		{s.faults[plan.Panic] == planned && !s.sharesLock, "a panic in the effect, because the handler's goroutine does not call the kit there"},
 		{s.faults[plan.ReplyLost] == hidden, "an error for a lost reply, because the driver sent each request again"},
 		{s.faults[plan.EffectRequestLost] == planned, "what happens when " + instance.Tell(plan.EffectRequestLost) + ", because no delivery came to it"},
 		{!c.RecoversPanics, "a caller that recovers from panics (option RecoversPanics)"},

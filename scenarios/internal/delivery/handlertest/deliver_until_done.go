@@ -99,7 +99,7 @@ func (x *execution) settle(ctx context.Context) error {
 		return err
 	}
 	for k := 1; k <= len(x.numbers) && !x.hangs; k++ {
-		if x.happened(k, model.Acknowledged) {
+		if x.seemsDone(k) {
 			if err := x.deliverUntilDone(ctx, k, model.AsCheck); err != nil {
 				return err
 			}
@@ -107,6 +107,12 @@ func (x *execution) settle(ctx context.Context) error {
 	}
 	_, err := x.compare(ctx)
 	return err
+}
+
+// seemsDone reports whether a message has probably had its effect. Only the end of the plan tells this for sure.
+func (x *execution) seemsDone(key int) bool {
+	unannounced := (x.suite.effectRequest != "" || x.suite.oracle != nil) && !x.happened(key, model.MessageAside)
+	return x.happened(key, model.Acknowledged) && (unannounced || x.happened(key, model.EffectApplied, model.KeyedEffect, model.EffectWritten))
 }
 
 func isFaultless(p *plan.Plan) bool {

@@ -83,7 +83,7 @@ func (d *delivery) decide(stop *instance.Stop) plan.Fault {
 	f := faultAt(stop, s.Fault)
 	d.remote = d.remote || stop.Remote
 	switch {
-	case d.fired:
+	case d.fired, f == plan.Panic && d.of.suite.sharesLock && !d.of.suite.config.RecoversPanics: // the lock would outlive its process
 		return plan.NoFault
 	case s.Held > 0 && stop.Number == s.Held:
 		f = plan.Stall
@@ -142,13 +142,7 @@ func (d *delivery) at(ctx context.Context, stop *instance.Stop) error {
 	case over && stop.Point == plan.BeforeEffect:
 		return x.misused("your handler makes the effect after it has returned; it has to wait for its effect, because a worker can crash after the message is acknowledged. If it stores a job that does the work later, use the option scenarios.DeferredWork")
 	}
-	err := d.At(ctx, stop)
-	// Nothing that a crashed worker defers may run before the plan ends. Workers without a server are different: they share their
-	// memory, and a mutex that a dead worker kept would stop all of them.
-	if errors.Is(err, instance.ErrCrashed) && d.consumer.Proxy != nil {
-		<-x.ended
-	}
-	return err
+	return d.At(ctx, stop) // a crashed worker runs its deferred functions, which free a shared mutex and reach no server
 }
 
 // returned notes what the handler returned.

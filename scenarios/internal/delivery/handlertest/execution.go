@@ -29,7 +29,6 @@ type execution struct {
 	consumers []*consumer // by worker; nil: it has not started yet
 	used      []*consumer // all that it ever had
 	numbers   []int       // deliveries so far, by message
-	ended     chan struct{}
 
 	hangs    bool          // a delivery does not return
 	skipped  bool          // a step could not be taken
@@ -47,7 +46,7 @@ type execution struct {
 func (s *suite) newExecution(p *plan.Plan, m mode) *execution {
 	x := &execution{
 		suite: s, plan: p, mode: m, group: instance.NewGroup(), messages: s.sender.New(len(p.Keys)), resent: map[int]adapters.Message{},
-		consumers: make([]*consumer, len(p.Zones)), numbers: make([]int, len(p.Keys)), ended: make(chan struct{}), started: time.Now(),
+		consumers: make([]*consumer, len(p.Zones)), numbers: make([]int, len(p.Keys)), started: time.Now(),
 	}
 	x.group.Patience += 2 * s.takes
 	for _, step := range p.Steps {

@@ -2,6 +2,7 @@ package handlertest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -24,6 +25,7 @@ type profile struct {
 	effectStops   int      // how many effects a delivery comes to
 	sendsHTTP     bool
 	takesBatches  bool
+	sharesLock    bool          // all workers take one lock in the test process
 	warmsUp       bool          // a new consumer makes other requests than a used one
 	takes         time.Duration // one delivery
 	jobTakes      time.Duration // deferred work
@@ -71,7 +73,15 @@ func (s *suite) learn(ctx context.Context) error {
 	s.effectNames = slices.DeleteFunc(names[0], func(name string) bool { return !slices.Contains(names[1], name) })
 	s.takes, s.requests = takes, traces[2]
 	s.warmsUp = len(traces[0]) != len(traces[2]) && !s.isSerial()
-	return s.findEffectRequest(ctx)
+	if err := s.findEffectRequest(ctx); err != nil {
+		return err
+	}
+	return s.execute(ctx, planOf(stalls+"; w2 deliver k1"), quickly(), func(ctx context.Context, x *execution) error {
+		second := x.begun()[1]
+		p := second.consumer.Proxy
+		s.sharesLock = second.State() == instance.Silent && (p == nil || p.Unanswered() == 0 && len(second.Trace()) < len(s.requests))
+		return errors.Join(x.letGo(ctx, x.begun()[0], plan.NoFault), x.letGo(ctx, second, plan.NoFault))
+	})
 }
 
 func effectNames(l *model.DeliveryLog, message int) (names []string) {
@@ -87,7 +97,6 @@ func effectNames(l *model.DeliveryLog, message int) (names []string) {
 // warmUp has a new consumer handle a message that no plan judges, so that it fills its caches.
 func (s *suite) warmUp(ctx context.Context, c *consumer) {
 	x := s.newExecution(planOf("w1 deliver k1"), mode{})
-	defer close(x.ended)
 	x.consumers[0] = c
 	c.serves.Store(x)
 	if s.data.Seed(ctx, x.messages) == nil {

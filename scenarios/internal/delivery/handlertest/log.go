@@ -26,8 +26,10 @@ func (x *execution) log(d *delivery, p part, what model.DeliveryStep, detail str
 }
 
 func (x *execution) logAt(at time.Time, d *delivery, p part, what model.DeliveryStep, detail string) {
-	if what.IsFault() && what != model.StandsBefore && what != model.StandsAfter && what != model.LateRequest {
-		d.consumer.worn.Store(true)
+	switch what {
+	case model.StandsBefore, model.StandsAfter, model.LateRequest, model.EffectFails, model.ServerError: // its connections are whole
+	default:
+		d.consumer.worn.CompareAndSwap(false, what.IsFault())
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()

@@ -136,6 +136,10 @@ func (x *execution) judge(ctx context.Context, one scene.Scene) (*playscenes.Out
 		return nil, err
 	}
 	o := &playscenes.Outcome{Scene: one, Log: l, Report: checker.JudgeDeliveries(l), Missed: !x.tally() || x.skipped}
+	if s := x.suite; o.Violated() && !o.IsProof() && l.Has(model.EffectPanics) && s.Upstream == "" && !s.config.RecoversPanics {
+		s.notChecked("that a message ends after a panic, because the workers share memory that would end with their process")
+		o.Report, o.Missed = checker.Report{Verdict: checker.Pass, Counts: o.Report.Counts}, true
+	}
 	o.Report.Plan = one.Plan.Print()
 	o.Suspect = !x.fresh && (x.pooled || l.Has(model.RenewsClaims))
 	o.Aged, o.AgedLive = x.aged > 0, x.agedLive

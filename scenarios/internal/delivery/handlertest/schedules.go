@@ -164,7 +164,7 @@ func (d *delivery) leftBehind() string {
 	for _, stop := range d.Trace() {
 		r, reply := stop.Request, stop.Reply
 		worked := reply.Executed && !reply.Failed && !reply.Lost
-		if worked && r.Role == proxy.Statement {
+		if worked && r.Role == proxy.Statement && !isSessionLock(r.Text) {
 			open[r.Session] = append(open[r.Session], d.of.withoutIDs(r.Text))
 		}
 		if !reply.InTransaction {
@@ -178,4 +178,10 @@ func (d *delivery) leftBehind() string {
 		kept = append(kept, "done")
 	}
 	return strings.Join(kept, "\n")
+}
+
+// isSessionLock reports whether a statement only takes or frees a lock that ends with its connection.
+func isSessionLock(text string) bool {
+	text = strings.ToLower(text)
+	return strings.HasPrefix(text, "select") && (strings.Contains(text, "_advisory_") || strings.Contains(text, " get_lock(") || strings.Contains(text, " release_lock("))
 }

@@ -84,6 +84,8 @@ func (s *suite) modeOf(one scene.Scene) mode {
 	switch {
 	case has(func(step plan.Step) bool { return step.Verb == plan.ServerCrashStep }):
 		return mode{alone: true}
+	case s.isSerial() && s.lease <= config.HandlerLease && has(func(step plan.Step) bool { return step.Fault == plan.CutOff }):
+		return mode{alone: true, pooled: true, waitsUpTo: shortWait}
 	case s.isSerial(), s.ages() && has(func(step plan.Step) bool { return step.By > shortWait }):
 		return quickly()
 	case s.isQuick() && has(func(step plan.Step) bool { return step.Stepwise }),
@@ -115,7 +117,6 @@ func (s *suite) execute(ctx context.Context, p *plan.Plan, m mode, then func(con
 	x := s.newExecution(p, m)
 	defer func() {
 		err = errors.Join(err, x.end(ctx))
-		close(x.ended)
 		if x.aged > shortWait { // rows of the schema may have expired
 			err = errors.Join(err, s.data.Restore(ctx))
 		}
