@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/effectonce/effectonce/model"
 )
@@ -12,6 +13,12 @@ import (
 
 const adviceTakenForDone = "A later delivery took the message for done, because of what the failed one had left. Commit the dedup record only together " +
 	"with the effect. If the work is not in your database, write a claim before it and the record after it, and return an error while there is only a claim."
+
+const adviceFailsOpen = "The handler met an error and did the work all the same. If the dedup check fails, return its error."
+
+func (d *delivery) failedBefore(at time.Duration) bool {
+	return d.cutOff < at || len(d.broken) > 0 && d.broken[0] < at
+}
 
 // failure returns the last fault that the delivery met as an error.
 func (d *delivery) failure() (model.DeliveryEvent, bool) {
@@ -102,11 +109,13 @@ func (m *message) adviseOnRepeat(l *model.DeliveryLog, r repeat) string {
 		return "The context ended after the effect, and the message was not marked as done. Write the mark with context.WithoutCancel."
 	case r.first.transaction && (failed || a.has(model.WorkerCrashed)):
 		return "The effect was committed without its dedup record. Write both in one transaction."
+	case failed && a.acknowledged && a.failedBefore(r.first.at):
+		return adviceFailsOpen
 	case failed && a.acknowledged:
 		return "The handler met an error after the effect and returned nil, so nothing remembers the message. Return the error."
 	}
 	if _, failedOpen := b.failure(); failedOpen {
-		return "The duplicate met an error, and the handler did the work all the same. If the dedup check fails, return its error."
+		return adviceFailsOpen
 	}
 	switch {
 	case !a.acknowledged:
@@ -130,18 +139,26 @@ func (m *message) adviseOnOverlap(l *model.DeliveryLog, a, b *delivery, r repeat
 		return "The claim ended while its worker was alive. Renew it for as long as the work runs."
 	case m.lostClaim(a, late, l.Lease):
 		return "A worker lost its claim, and committed all the same. Check in the transaction of the effect that the claim is still yours."
-	case slices.ContainsFunc(m.inOrder(), func(d *delivery) bool { return d != b && d.overlaps(a) && d.returned <= b.begun }):
+	case slices.ContainsFunc(m.inOrder(), func(d *delivery) bool { return d != b && d.overlaps(a) && d.returned <= b.begun && !d.changedNothing() }):
 		return "A third delivery ended, and then the claim was gone. Release a claim only if it is still yours: compare its token."
-	case failedOpen || a.broken != nil:
+	case failedOpen || a.broken != nil || slices.ContainsFunc(m.inOrder(), func(d *delivery) bool { return d != b && d.overlaps(a) }):
 		return ""
 	case b.begun-a.begun > l.Lease/2 && l.Has(model.TimePasses):
 		return fmt.Sprintf("The claim ended before its lease of %v. Look for a wrong unit. If your claims are shorter on purpose, tell the kit with scenarios.HandlerLease.", l.Lease)
+	case b.events[0].Detail == model.InSameProcess:
+		return "Both deliveries ran through one handler. Share no state and no owner name between deliveries."
 	case r.second.transaction:
 		return "Both workers passed the dedup check. Insert the record first, in the effect's transaction, and stop if that inserts nothing: a unique key makes the second worker wait."
 	case a != m.inOrder()[0]:
 		return "Both workers took the message over. Repeat the condition in the statement that takes the claim, and check that it changed something."
 	}
-	return "Claim the message before the work, in one atomic step. If you ask first and mark afterwards, both workers pass."
+	return "Claim the message before the work, in one atomic step. If you ask first and mark afterwards, both workers pass. If you take a lock, ask and mark inside it."
+}
+
+// changedNothing reports whether the server counted no row or key for the delivery's last statement.
+func (d *delivery) changedNothing() bool {
+	e, _ := d.last(model.Statement)
+	return strings.HasSuffix(e.Detail, " 0") || strings.Contains(e.Detail, "→ 0 rows")
 }
 
 // adviseOnRefusal explains why the handler keeps returning an error.
@@ -153,7 +170,7 @@ func (m *message) adviseOnRefusal(l *model.DeliveryLog) string {
 	case l.Has(model.ServerCrashed):
 		return "Does the handler keep something of the server from before its restart, such as a connection or a loaded script?"
 	case m.disturbed:
-		return fmt.Sprintf("Does a claim of your handler end by itself when its worker has failed? If it does, but later than after %v: use scenarios.Lease for it in the test, or tell the kit with scenarios.HandlerLease.", l.Lease)
+		return fmt.Sprintf("Does a claim of your handler end by itself when its worker has failed? The test assumes a lease of %v (scenarios.HandlerLease).", l.Lease)
 	}
 	return ""
 }

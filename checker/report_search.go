@@ -8,6 +8,8 @@ type Search struct {
 	Starts  int `json:"start_states"`
 	// Completed is the largest bound within which every schedule ran; nil: there is none. A shard has its own part of it.
 	Completed *SearchBound `json:"completed,omitempty"`
+	// Faultless is a completed bound without faults, which may have more preemptions.
+	Faultless *SearchBound `json:"faultless,omitempty"`
 	// Unfinished is the next bound, with the schedules of it that ran; nil: none was begun. Why says what ended it.
 	Unfinished *SearchBound `json:"unfinished,omitempty"`
 	Why        string       `json:"why,omitempty"`
@@ -25,6 +27,9 @@ func (s *Search) String() string {
 	text := "no bound was completed"
 	if b := s.Completed; b != nil {
 		text = fmt.Sprintf("all %d schedules with %d workers, %s, from %d start %s", b.Schedules, s.Workers, b.limits(), s.Starts, plural(s.Starts, "state"))
+		if f := s.Faultless; f != nil && f.Preemptions > b.Preemptions {
+			text += fmt.Sprintf("; all %d with %s", f.Schedules, f.limits())
+		}
 	}
 	if b := s.Unfinished; b != nil && b.Schedules == 0 {
 		text += fmt.Sprintf("; not those with %s, because %s", b.limits(), s.Why)

@@ -65,6 +65,9 @@ const (
 // AsCheck is the detail of [Delivered] if the message was done already, and the kit delivers it again to see what happens.
 const AsCheck = "once more, as a check"
 
+// InSameProcess is the detail of [Delivered] if it runs through the handler of worker 1.
+const InSameProcess = "in the process of worker 1"
+
 // UnderNewID is the detail of [Delivered] if the sender tells of the same event in another message.
 const UnderNewID = "under a new id"
 

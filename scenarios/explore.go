@@ -98,6 +98,9 @@ func runPlans(ctx context.Context, t target.Target, c *config.Config, found func
 	if t.OpenHandler != nil {
 		return handlertest.Run(ctx, t.Harness, c, found)
 	}
+	if err := c.ForStore(); err != nil {
+		return checker.Report{}, fmt.Errorf("scenarios: %s: %w", t.Name, err)
+	}
 	if err := c.PrepareWorkers(t, testing.Testing()); err != nil {
 		return checker.Report{}, err
 	}

@@ -21,3 +21,11 @@ func (c *Config) ForScenes(tested string) error {
 	}
 	return nil
 }
+
+// ForStore refuses the settings that only a handler or a consume loop has.
+func (c *Config) ForStore() error {
+	if c.MessageID != nil || c.MessageBody != nil || c.DeferredWork+c.RedeliveryWindow > 0 || c.ResendsEvents || c.RenewsClaims || c.RecoversPanics || c.SharedHandler {
+		return fmt.Errorf("IDs, Body, DeferredWork, RedeliveryWindow, ResendsEvents, RenewsClaims, RecoversPanics and SharedHandler are for a handler or a consume loop; a store states its facts in its Contract")
+	}
+	return nil
+}

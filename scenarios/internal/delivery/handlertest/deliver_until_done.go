@@ -129,7 +129,9 @@ func isUndisturbed(p *plan.Plan) bool { return len(p.Steps) <= 1 && isFaultless(
 func (x *execution) deliverUntilDone(ctx context.Context, key int, why string) error {
 	worker := 0
 	for waits := x.waits(); ; waits = waits[1:] {
-		if worker == 0 || !isFaultless(x.plan) {
+		if panics := x.find(key, model.EffectPanics); len(panics) > 0 && x.suite.config.RecoversPanics {
+			worker = panics[0].Worker // it has survived, so it has to cope
+		} else if worker == 0 || !isFaultless(x.plan) {
 			worker = x.nextWorker(key, worker == 0)
 		}
 		d, err := x.deliver(ctx, []plan.Step{{Worker: worker, Verb: model.Deliver, Key: key}}, why)

@@ -49,6 +49,9 @@ func (x *execution) deliver(ctx context.Context, steps []plan.Step, why string) 
 	for _, s := range steps {
 		x.numbers[s.Key-1]++
 		p := part{s.Key, x.numbers[s.Key-1], x.messages.All[s.Key-1]}
+		if s.Shared {
+			why = model.InSameProcess
+		}
 		if s.Nonce > 0 {
 			p.sent, why = x.resent[s.Key], model.UnderNewID
 		}

@@ -50,7 +50,7 @@ func (s *suite) learn(ctx context.Context) error {
 			d := x.begun()[0]
 			for _, stop := range d.Trace() {
 				r := stop.Request
-				traces[i] = append(traces[i], request{x.withoutIDs(r.Name), x.withoutIDs(r.Text), r.InTransaction && r.Protocol != proxy.Redis})
+				traces[i] = append(traces[i], request{strings.NewReplacer("query: ", "", "execute: ", "").Replace(r.Name), x.withoutIDs(r.Text), r.InTransaction && r.Protocol != proxy.Redis})
 			}
 			takes, s.repeats = min(takes, x.now()), search.Repeats(d.Trace())
 			d.mu.Lock()

@@ -143,8 +143,7 @@ func (x *execution) judge(ctx context.Context, one scene.Scene) (*playscenes.Out
 	o.Report.Plan = one.Plan.Print()
 	o.Suspect = !x.fresh && (x.pooled || l.Has(model.RenewsClaims))
 	o.Aged, o.AgedLive = x.aged > 0, x.agedLive
-	if held := x.planned + x.group.Guessed; o.Report.Verdict == checker.Inconclusive ||
-		!o.Violated() && o.Report.Counts.Unavoidable > 0 && held <= l.Lease*3/4 && checker.ExcusedByDelay(l, x.now()) {
+	if o.Report.Verdict == checker.Inconclusive || !o.Violated() && o.Report.Counts.Unavoidable > 0 && x.isExcusedBySlowness(l) {
 		o.Doubtful, o.Report.Verdict, o.Report.Limit = true, checker.Pass, ""
 	}
 	if x.group.Guessed > 0 {
@@ -156,6 +155,15 @@ func (x *execution) judge(ctx context.Context, one scene.Scene) (*playscenes.Out
 		o.Misuse = setUpError(l.Events) // each delivery failed after its effect
 	}
 	return o, nil
+}
+
+// isExcusedBySlowness reports whether a repeat was forgiven for the end of a lease that the plan did not ask for. After a pause the
+// rest of the lease is short, so it is enough that the next delivery began in time.
+func (x *execution) isExcusedBySlowness(l *model.DeliveryLog) bool {
+	if began := x.find(0, model.Delivered); x.planned > 0 && len(began) > 1 && began[1].At-began[0].At < l.Lease*9/10 {
+		return false
+	}
+	return x.planned+x.group.Guessed <= l.Lease*3/4 && checker.ExcusedByDelay(l, x.now())
 }
 
 // tally notes which of the plan's faults the handler has met, and reports whether all of them fired.

@@ -30,6 +30,8 @@ type Search struct {
 	Least, Wider time.Duration
 	// First is the time for one preemption without a fault, if that is longer than Least.
 	First time.Duration
+	// Races is the time for two preemptions without a fault, before the first bound with one. A racy takeover often needs them.
+	Races time.Duration
 	// Shard, from 1, is the part of Shards that this run plays. Both are zero without shards.
 	Shard, Shards int
 }
@@ -57,6 +59,11 @@ func (s *Search) Run(ctx context.Context) (*checker.Search, error) {
 	var last *pass
 	starts := make([]explored, s.Starts)
 	for _, b := range bounds() {
+		if b == (bound{1, 1}) && s.Races > 0 && last != nil {
+			if err := s.race(ctx, result); err != nil {
+				return result, err
+			}
+		}
 		p := &pass{Search: s, bound: b, until: started.Add(s.Wider), starts: starts}
 		if b.preemptions == 1 {
 			p.until = started.Add(max(s.Least, s.Wider))
@@ -82,6 +89,16 @@ func (s *Search) Run(ctx context.Context) (*checker.Search, error) {
 		last = nil // a few schedules strayed; those with a fault are still worth their time
 	}
 	return result, nil
+}
+
+// race plays two preemptions without a fault. The result names that bound only if it is complete.
+func (s *Search) race(ctx context.Context, result *checker.Search) error {
+	p := &pass{Search: s, bound: bound{2, 0}, until: time.Now().Add(s.Races), starts: make([]explored, s.Starts)}
+	err := p.run(ctx)
+	if err == nil && p.why == "" {
+		result.Faultless = &checker.SearchBound{Preemptions: p.preemptions, Schedules: p.played}
+	}
+	return err
 }
 
 // Gap says what a report has to list as not checked; empty: the search has completed one preemption and one fault.
