@@ -50,7 +50,11 @@ func (r *Report) explainDeliveries() string {
 func eventsOf(l *model.DeliveryLog, message string) []ToldEvent {
 	all, isLoop := TellDeliveries(l), l.OfLoop()
 	passed := slices.IndexFunc(all, func(e ToldEvent) bool { return e.IsWrong && nameOf(e.Message) == message })
+	beside := racing(messagesOf(l))
 	return slices.DeleteFunc(all, func(e ToldEvent) bool {
+		if e.Delivery > 0 && slices.Contains(beside, e.Message) {
+			return false
+		}
 		if isLoop && e.What == model.Delivered && passed >= 0 && all[passed].Offset == e.Offset && all[passed].Partition == e.Partition {
 			return false // the message whose commit has passed this one
 		}

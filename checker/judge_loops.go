@@ -45,7 +45,38 @@ func (j *loopJudge) keepsOwnOffsets() bool { return !j.acks && j.log.Has(model.N
 
 // lacksEffect reports whether the loop still owes the message an effect.
 func (m *message) lacksEffect() bool {
-	return m.has(model.Published) && !m.hadEffect() && !m.aside && !m.has(model.NeverWorks)
+	lacksOne := !m.hadEffect() || m.missingEffect() != ""
+	return m.has(model.Published) && lacksOne && !m.aside && !m.has(model.NeverWorks)
+}
+
+// missingEffect names an observed or a named effect that did not happen; empty: there is no such one.
+func (m *message) missingEffect() string {
+	if m.result != nil && m.result.What == model.ResultShort {
+		return "the data lacks an effect: " + m.result.Detail
+	}
+	for _, name := range m.expected {
+		if (name != "" || m.hadEffect()) && !slices.ContainsFunc(m.effects, func(e effect) bool { return e.name == name }) {
+			return "its " + effectCalled(name) + " never happened"
+		}
+	}
+	return ""
+}
+
+// racing returns the messages that different consumers handled at once, if the watched data lacks an effect.
+func racing(all []*message) (numbers []int) {
+	if !slices.ContainsFunc(all, func(m *message) bool { return m.has(model.ResultShort) }) {
+		return nil
+	}
+	for _, m := range all {
+		for _, other := range all {
+			for _, d := range m.deliveries {
+				if other != m && slices.ContainsFunc(other.inOrder(), func(o *delivery) bool { return o.worker != d.worker && d.overlaps(o) }) {
+					numbers = append(numbers, m.number)
+				}
+			}
+		}
+	}
+	return numbers
 }
 
 // maySkip reports whether the team accepts that the loop has dropped the message: it failed more than once, or during an outage.

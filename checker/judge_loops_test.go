@@ -96,6 +96,11 @@ func TestJudgeLoops(t *testing.T) {
 		{"again after a reset", fmt.Sprintf(repeated, 1) + second + `m1 delivery=0 w1 offset-committed 0/2`, "DOUBLED"},
 		{"again, and the team accepts it", fmt.Sprintf(repeated, 1) + second + `m0 delivery=0 w0 may-repeat`, ""},
 		{"out of order", twoMessages + secondIsOK + first + `m0 delivery=0 w0 keeps-order`, "OUT OF ORDER"},
+		{"out of order, because a copy is in another partition", twoMessages + `m2 delivery=0 w0 published 1/0 "c"; ` + secondIsOK + first + `m0 delivery=0 w0 keeps-order`, ""},
+		{"again after a shutdown", one + first + `m1 delivery=1 w1 context-ended; m0 delivery=0 w1 loop-returned; ` + second + `m1 delivery=0 w1 offset-committed 0/2`, "DOUBLED"},
+		{"again after a crash and a commit", one + first + crash + `m1 delivery=0 w2 offset-committed 0/2; ` + strings.TrimSuffix(second, "; "), "DOUBLED"},
+		{"put aside at a shutdown, whatever the error says", one + reads + `m1 delivery=1 w1 context-ended; ` + fails + `m1 delivery=1 w1 put-aside`, "PUT ASIDE"},
+		{"put aside after an error that reads like a shutdown", one + reads + `m1 delivery=1 w1 effect-fails "context canceled"; m1 delivery=1 w1 put-aside; m1 delivery=1 w1 context-ended`, ""},
 		{"out of order, and nobody asks", twoMessages + secondIsOK + strings.TrimSuffix(first, "; "), ""},
 	} {
 		got := ""
@@ -150,5 +155,14 @@ func TestAckLoopsAreExplained(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%s\nwant %s\n%s", got, c.want, r.Explain())
 		}
+	}
+}
+
+func TestFailureSpeaksWordsOfBroker(t *testing.T) {
+	words := model.BrokerWords{AfterFailure: "Call Nack with requeue.", SessionOver: "its channel is closed"}.Event()
+	r := judgedLoop(t, twoMessages+secondIsOK+`m1 delivery=1 w1 delivered; m1 delivery=1 w1 effect-fails; m1 delivery=0 w1 offset-committed 0/2; m0 delivery=0 w1 session-over; `+
+		endsPassed+fmt.Sprintf(`; m0 delivery=0 w0 acks-messages; m0 delivery=0 w0 %s %q`, words.What, words.Detail))
+	if text := r.Explain(); !strings.Contains(text, "Call Nack with requeue.") || !strings.Contains(text, "its channel is closed") {
+		t.Error(text)
 	}
 }

@@ -111,6 +111,15 @@ func (j *loopJudge) acknowledgedHasEffect(m *message) *Reason {
 		how = m.howAcked
 	}
 	sentence, advice := how(j.log)
+	if missing := m.missingEffect(); missing != "" && (j.isBroken(model.LateRequest, model.StandsBefore) || j.log.Has(model.EffectFails)) {
+		sentence += "; " + missing
+	} else if missing != "" { // nothing failed, so the log does not show how far the work was
+		sentence, advice = fmt.Sprintf("%s counts as done, but %s", j.name(m), missing), ""
+		if len(racing(j.messages)) > 0 {
+			sentence = "two consumers handled different messages at once, and " + missing
+			advice = "One change has overwritten another. Change the value in one statement, or lock it before you read it."
+		}
+	}
 	return m.violates(j.log, model.NoLostEffect, "LOST", sentence, advice)
 }
 

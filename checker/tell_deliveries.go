@@ -67,7 +67,9 @@ func tellOffsets(l *model.DeliveryLog, told []ToldEvent) {
 				e.Partition, e.Offset = first.Partition, first.Offset
 				e.Text = fmt.Sprintf("receives %s %d", call.offset, first.Offset)
 			case isPassed && found && !m.aside && e.DeliveryEvent == commit:
-				e.IsWrong = true
+				if e.IsWrong = true; m.result != nil && m.progressAt(commit) == atWork {
+					continue // the log does not show when watched work is done
+				}
 				if did := m.progressAt(commit).words(); commit.Offset == passed.Offset {
 					e.Text += " (it " + did + ")"
 				} else {

@@ -16,7 +16,7 @@ func kindsOfScenes() [][2]string {
 		{"Duplicates", `twice|at once$|same content|similar ids|came again|reset`},
 		{"Crashes and shutdowns", `crashed|shut down|asked to end`},
 		{"Pauses", `stood still|lease|session|slower|busy`},
-		{"Failures", `(effect|handler|message that)( \d+)? (failed|panicked)|provider`},
+		{"Failures", `(effect|handler|message that)( \d+)? (failed|panicked)|provider|database|for ever|decoded|empty body`},
 		{"Broker", ``},
 	}
 }
@@ -26,10 +26,10 @@ func faultsOfRequests() [][2]string {
 	return [][2]string{
 		{"request lost", `^(?:the request )?(".+"|request \d+)(?: to the database)? was lost$`},
 		{"reply lost", `^the reply to (".+"|request \d+)(?: of the database)? was lost$`},
-		{"server error", `^the server failed (".+")$`},
+		{"server error", `^the (?:server|database) failed (".+"|request \d+)$`},
 		{"conflict", `^a serialization failure hit (".+")$`},
 		{"outage", `^an outage began at (".+")$`},
-		{"request late", `the first one's request (".+") was late$`},
+		{"request late", `(?:the first one's request |^)(".+"|request \d+)(?: was late$| to the database was late)`},
 		{"late, then a crash", `^the request (".+") was late, and the worker .+ crashed$`},
 	}
 }

@@ -33,6 +33,11 @@ func onlyPlan(steps string) scenarios.Option {
 	}
 }
 
+// twoConsumers follows onlyPlan.
+func twoConsumers(c *config.Config) {
+	c.Plan = strings.Replace(c.Plan, "; key", "; worker w2 zone=0; key", 1)
+}
+
 // expect runs a test. Its outcome must begin with the first part of want, such as "pass", "LOST" or "error", and contain the other
 // parts, which " … " separates.
 func expect(t *testing.T, want string, h scenarios.Harness, options ...scenarios.Option) {

@@ -54,7 +54,14 @@ func (d deaf) Statement() string { return d.SQL() }
 
 // RunLoop is [Run] for a consume loop.
 func RunLoop(ctx context.Context, h *adapters.Harness, c *config.Config) (*Result, error) {
+	announces, err := looptest.Announces(ctx, h, c)
+	if err != nil {
+		return nil, err
+	}
 	var all []spoiledHarness
+	if !announces {
+		all = append(all, spoiledHarness{name: "acknowledges a message without its work", harness: h, play: looptest.Withholding})
+	}
 	for _, s := range loopSaboteurs() {
 		spoiled, loop := *h, *h.Loop
 		loop.Run = func(ctx context.Context, env adapters.LoopEnv) error {
@@ -70,7 +77,10 @@ func RunLoop(ctx context.Context, h *adapters.Harness, c *config.Config) (*Resul
 		if s.repeats && c.MayRepeat {
 			whyNot = "the option AtLeastOnce accepts repeated effects"
 		}
-		all = append(all, spoiledHarness{s.name, whyNot, &spoiled})
+		if !announces {
+			whyNot = "the kit only observes the effects, so it cannot spoil them"
+		}
+		all = append(all, spoiledHarness{name: s.name, whyNot: whyNot, harness: &spoiled})
 	}
 	return runScenes(ctx, "consume loop", looptest.Scenes, looptest.Run, h, all, c)
 }

@@ -20,6 +20,7 @@ type spoiledHarness struct {
 	name    string // what the code does now
 	whyNot  string // why the test cannot show it; empty: it can
 	harness *adapters.Harness
+	play    scenesOnly // if the saboteur is not in the harness; else nil
 }
 
 // harnessesAtOnce bounds the connections of the spoiled code.
@@ -56,7 +57,10 @@ func runScenes(ctx context.Context, what string, play scenesOnly, whole wholeTes
 		}
 		group.Go(func() error {
 			started := time.Now()
-			r, err := play(ctx, s.harness, c)
+			if s.play == nil {
+				s.play = play
+			}
+			r, err := s.play(ctx, s.harness, c)
 			if err != nil {
 				return fmt.Errorf("scenarios: SelfCheck: a %s that %s: %w", what, s.name, err)
 			}

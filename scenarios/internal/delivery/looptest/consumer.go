@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
@@ -69,7 +71,7 @@ func (x *execution) open(ctx context.Context, worker int) (c *consumer, err erro
 	c = &consumer{
 		pause: restartPause, unseen: map[int]*fault{}, latest: map[*message]*delivery{}, sessions: map[sessionID]*session{}, owners: map[*instance.Stop]*delivery{},
 	}
-	if c.Instance, err = instance.Start(ctx, x.suite.Harness, x.suite.namespace, worker, nil); err != nil {
+	if c.Instance, err = instance.Start(ctx, x.suite.Harness, x.lane.namespace, worker, nil); err != nil {
 		return nil, err
 	}
 	if c.client, err = x.broker.Connect(ctx, x.hooksOf(ctx, c)); err != nil {
@@ -98,6 +100,7 @@ func (x *execution) launch(ctx context.Context, c *consumer) bool {
 		Returned: func(err error) { x.returned(ctx, c, err) },
 	}
 	env := adapters.LoopEnv{Env: c.Env, Client: c.client, Message: func(value []byte) adapters.Message { return x.receive(c, value) }}
+	env.Alive = observe.WithSink(env.Alive, func(ctx context.Context, r *observe.Request) (*observe.Answer, error) { return x.toProvider(ctx, c, r) })
 	x.suite.loops.Add(1)
 	c.call = x.group.Go(context.WithoutCancel(ctx), c.Instance, script, func(ctx context.Context, _ *instance.Call) error {
 		defer x.suite.loops.Done()
@@ -159,7 +162,18 @@ func (x *execution) askAll(ctx context.Context) {
 	}
 	if !x.wait(ctx, endsWithin, func() bool { return len(x.running()) == 0 }) {
 		x.misused("your loop did not return within %v after its context had ended; pass the context to everything that waits, and close the client", endsWithin)
-		x.killAll()
+		x.killUnwilling()
+	}
+}
+
+// killUnwilling does what a supervisor does when the grace period is over.
+func (x *execution) killUnwilling() {
+	for _, c := range locked(x, x.running) {
+		if locked(x, func() bool { return c.asked }) {
+			x.suite.gaps.add(fmt.Sprintf("the end of an orderly stop that took more than %v; the kit killed the consumer, as a supervisor does", endsWithin))
+			x.log(model.DeliveryEvent{Worker: c.Env.Worker, What: model.WorkerCrashed})
+			c.Kill()
+		}
 	}
 }
 

@@ -20,10 +20,7 @@ func (s *suite) Draw(number int) scene.Scene {
 
 func (s *suite) drawPlan(t *rapid.T) *plan.Plan {
 	p := &plan.Plan{Tier: plan.Loop, Zones: make([]int, rapid.IntRange(1, 3).Draw(t, "consumers"))}
-	partitions := 1
-	if !s.Loop.Acks {
-		partitions = rapid.IntRange(1, 2).Draw(t, "partitions")
-	}
+	partitions := rapid.IntRange(1, s.partitions()).Draw(t, "partitions")
 	for n := range rapid.IntRange(4, 10).Draw(t, "messages") {
 		partition := rapid.IntRange(0, partitions-1).Draw(t, "partition")
 		key := fmt.Sprintf("customer-%d-%d", partition, rapid.IntRange(0, 1).Draw(t, "customer"))
@@ -77,6 +74,9 @@ func (s *suite) families() [][]plan.Step {
 	}
 	if s.config.RecoversPanics {
 		failures = append(failures, each(atEffect, plan.Panic)...)
+	}
+	if s.sendsHTTP.Load() {
+		failures = append(failures, each(atEffect, plan.EffectReplyLost)...)
 	}
 	ends := slices.Concat(each(atEffect, plan.Crash, plan.ContextCancelled), each(plan.Step{Point: plan.AfterEffect}, plan.Crash, plan.ContextCancelled),
 		each(plan.Step{Point: plan.AfterCommit}, plan.Crash))

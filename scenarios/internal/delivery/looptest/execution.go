@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
@@ -25,6 +27,8 @@ type execution struct {
 	group      *instance.Group
 	partitions int
 	mode
+	batch    *observe.Messages // all messages, if the plan has its lane to itself; else nil
+	keys     observe.Keys
 	started  time.Time
 	restarts sync.WaitGroup
 
@@ -35,6 +39,7 @@ type execution struct {
 	events    []model.DeliveryEvent
 	times     map[happening]int
 	moved     time.Time // when a message came further
+	worked    time.Time // when the loop last sent a request for a message
 	messages  []*message
 	committed []adapters.Progress  // by partition, as far as the proxies know
 	reported  []adapters.Progress  // the same, as of the last look at the broker
@@ -58,6 +63,7 @@ type execution struct {
 
 // mode says how a plan runs.
 type mode struct {
+	lane      *lane
 	begin     int64 // the first offset of each partition
 	keepsData bool  // a crash of the database only ends its connections
 }
@@ -68,21 +74,50 @@ type happening struct {
 	what    model.DeliveryStep
 }
 
-// play runs a plan and judges it.
-func (s *suite) play(ctx context.Context, one scene.Scene, m mode) (playscenes.Outcome, error) {
-	x := &execution{suite: s, plan: one.Plan, group: instance.NewGroup(), mode: m, started: time.Now(), partitions: 1, times: map[happening]int{}}
-	for _, step := range x.plan.Steps {
+func (s *suite) newExecution(p *plan.Plan, m mode) *execution {
+	x := &execution{suite: s, plan: p, group: instance.NewGroup(), mode: m, started: time.Now(), partitions: 1, times: map[happening]int{}}
+	for _, step := range p.Steps {
 		x.partitions = max(x.partitions, step.Partition+1)
 	}
 	x.committed, x.reported = make([]adapters.Progress, x.partitions), make([]adapters.Progress, x.partitions)
-	if err := x.runToEnd(goexit.While(ctx, x.plan)); err != nil {
+	return x
+}
+
+// play runs a plan and judges it.
+func (s *suite) play(ctx context.Context, one scene.Scene, m mode) (playscenes.Outcome, error) {
+	x := s.newExecution(one.Plan, m)
+	phases := []phase{x.skip, x.publishAll, x.startAll} // so that each run reads the same
+	if x.hasStall() || s.Loop.Declares {
+		phases = []phase{x.skip, x.startAll, x.waitForDeclaration, x.waitForAll, x.publishAll}
+	}
+	phases = append(phases, x.waitForFirst, x.letRecover, x.stop, x.resetOffsets, x.readRest)
+	if s.watchesTotal() {
+		if err := x.seedBatch(ctx, x.batchSize()); err != nil {
+			return playscenes.Outcome{}, err
+		}
+		phases = append(phases, x.judgeTotal)
+	}
+	if err := x.run(goexit.While(ctx, x.plan), phases...); err != nil {
 		return playscenes.Outcome{}, err
 	}
 	return x.conclude(one), nil
 }
 
-func (x *execution) runToEnd(ctx context.Context) (err error) {
-	if err := x.makeMessages(); err != nil {
+func (x *execution) hasStall() bool {
+	return slices.ContainsFunc(x.plan.Steps, func(s plan.Step) bool { return s.Fault == plan.Stall })
+}
+
+// waitForAll lets every consumer join before one stalls, because a rebalance would wait for that one.
+func (x *execution) waitForAll(ctx context.Context) error {
+	if x.hasStall() {
+		x.wait(ctx, x.patience(), x.allConsume)
+	}
+	return nil
+}
+
+// run starts a broker, goes through the phases, and ends everything.
+func (x *execution) run(ctx context.Context, phases ...phase) (err error) {
+	if err := x.makeMessages(ctx); err != nil {
 		return err
 	}
 	if x.broker, err = x.suite.Loop.Broker(ctx, x.partitions); err != nil {
@@ -92,11 +127,7 @@ func (x *execution) runToEnd(ctx context.Context) (err error) {
 		x.killAll()
 		err = errors.Join(err, x.closeAll(ctx), x.broker.Close())
 	}()
-	opening := []phase{x.skip, x.publishAll, x.startAll} // so that each run reads the same
-	if x.suite.Loop.Declares {
-		opening = []phase{x.skip, x.startAll, x.waitForDeclaration, x.publishAll}
-	}
-	for _, next := range append(opening, x.waitForFirst, x.letRecover, x.stop, x.resetOffsets, x.readRest) {
+	for _, next := range phases {
 		err := next(ctx)
 		x.mu.Lock()
 		failure, isUseless := x.failure, x.isUseless()
@@ -110,7 +141,7 @@ func (x *execution) runToEnd(ctx context.Context) (err error) {
 
 type phase func(context.Context) error
 
-func (x *execution) makeMessages() error {
+func (x *execution) makeMessages(ctx context.Context) error {
 	faults := map[int][]*fault{}
 	for _, step := range x.plan.Steps {
 		if step.Verb == plan.PublishStep {
@@ -123,7 +154,9 @@ func (x *execution) makeMessages() error {
 		faults[step.Key] = append(faults[step.Key], f)
 	}
 	for i, k := range x.plan.Keys {
-		x.newMessage(k.Consumer, faults[i+1]...)
+		if err := x.seed(ctx, x.newMessage(k.Consumer, faults[i+1]...)); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -152,7 +185,15 @@ func (x *execution) publishAll(ctx context.Context) error {
 		if s.Verb != plan.PublishStep {
 			continue
 		}
-		if err := x.publish(ctx, messages[s.Key-1], s.Partition); err != nil {
+		m := messages[s.Key-1]
+		out := m.Outgoing
+		switch {
+		case s.Nonce > 0 && x.suite.config.ResendsEvents:
+			out = m.resent
+		case s.Key == faultedMessage && x.suite.withholds:
+			out = messages[0].Outgoing
+		}
+		if err := x.publish(ctx, m, out, s.Partition); err != nil {
 			return err
 		}
 	}
@@ -186,7 +227,7 @@ func (x *execution) add(e model.DeliveryEvent) {
 	}
 	switch e.What {
 	case model.Published, model.LoopReturned, model.Statement:
-	case model.EffectApplied, model.EffectWritten, model.OffsetCommitted:
+	case model.EffectApplied, model.KeyedEffect, model.EffectWritten, model.OffsetCommitted:
 		x.moved, x.returns = time.Now(), 0
 	default:
 		x.moved = time.Now()

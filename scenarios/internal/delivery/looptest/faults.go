@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
@@ -37,7 +36,7 @@ func kindsOf(l *adapters.Loop) map[plan.Fault]kind {
 		plan.Undecodable:      {inject: failHandler, lasts: true, spoil: garble},
 		plan.EmptyBody:        {inject: failHandler, lasts: true, spoil: func(m *message) { m.Body, m.defect = nil, "its body is empty" }},
 		plan.ContextCancelled: {inject: shutDown},
-		plan.Stall:            {inject: standUntilQuiet, stands: true},
+		plan.Stall:            {inject: letOthersOvertake, stands: true},
 		plan.CrashOncePassed:  {inject: crashOncePassed, stands: true},
 		plan.MessageArrives:   {inject: letAnotherArrive, stands: true},
 		plan.ServerKilled:     {inject: crashServer, stands: true},
@@ -173,15 +172,15 @@ func (x *execution) inject(ctx context.Context, due []place) plan.Fault {
 	return plan.NoFault
 }
 
-// dueAt returns the faults that wait at a stop. The kit cannot stop a loop at an effect that it only observes, so there the first
-// write of a delivery stands for the place before the effect. The caller holds x.mu.
+// dueAt returns the faults that wait at a stop. The kit cannot stop a loop at an effect that it only observes, so there a
+// write stands for the place before the effect. The caller holds x.mu.
 func (x *execution) dueAt(c *consumer, s *instance.Stop) (due []place) {
 	if s.Request == nil {
 		return c.owners[s].dueAtPoint(s, s.Point)
 	}
 	for _, d := range x.attribute(c, s) {
-		if s.Request.Role == proxy.Statement && !s.IsPreamble() && !d.wrote && !x.suite.stopsAtEffects.Load() {
-			d.wrote = true
+		if x.suite.writesEffect(s) && cmp.Or(d.effect, s.Request.Text) == s.Request.Text {
+			d.effect = s.Request.Text
 			due = append(due, d.dueAtPoint(s, plan.BeforeEffect)...)
 		}
 	}
@@ -194,7 +193,10 @@ func (x *execution) dueAt(c *consumer, s *instance.Stop) (due []place) {
 }
 
 func (d *delivery) dueAtPoint(s *instance.Stop, point plan.Point) []place {
-	return d.due(s, func(f *fault) bool { return f.Request == 0 && cmp.Or(f.Point, plan.BeforeEffect) == point })
+	return d.due(s, func(f *fault) bool {
+		isOfEffect := f.Round == 0 || s != nil && f.Round == 1+slices.Index(d.of.suite.effects, s.Name) // Round picks one of several effects
+		return f.Request == 0 && cmp.Or(f.Point, plan.BeforeEffect) == point && isOfEffect
+	})
 }
 
 func (d *delivery) due(s *instance.Stop, isHere func(*fault) bool) (due []place) {

@@ -22,6 +22,10 @@ func (x *execution) conclude(one scene.Scene) playscenes.Outcome {
 	if !s.isKnown { // this is the first plan, in which nothing fails
 		s.outputs, s.requests, s.holdsBack = outputsIn(x.elsewhere, x.messages), x.requests, x.stalled
 		x.misuse = cmp.Or(x.misuse, x.alwaysFails())
+		s.effects = x.commonEffects()
+		if x.unnamedRequest != "" {
+			s.gaps.add("requests to the provider that name no message, such as " + x.unnamedRequest)
+		}
 	}
 	happened := true
 	for _, m := range x.messages {
@@ -39,12 +43,29 @@ func (x *execution) conclude(one scene.Scene) playscenes.Outcome {
 	return o
 }
 
+// commonEffects returns the names of the effects that all handled messages have had. The caller holds x.mu.
+func (x *execution) commonEffects() []string {
+	common := x.messages[0].effects()
+	for _, m := range x.messages[:len(x.plan.Keys)] {
+		common = slices.DeleteFunc(common, func(name string) bool { return m.hasEffect() && !slices.Contains(m.effects(), name) })
+	}
+	return common
+}
+
 // noteEnd logs the effects of the loop's transactions, and where a message without an effect lies. The caller holds x.mu.
 func (x *execution) noteEnd(m *message) {
-	x.events = append(x.events, playscenes.CommittedEvents(x.events, m.number, m.stored, time.Since(x.started).Truncate(time.Microsecond))...)
+	for _, row := range m.stored {
+		x.add(model.DeliveryEvent{Message: m.number, Delivery: row.Delivery, Worker: m.workers[row.Delivery-1], What: model.CommittedEffect, Detail: row.Name})
+	}
+	if m.result.What != "" && m.defect == "" {
+		x.add(model.DeliveryEvent{Message: m.number, What: m.result.What, Detail: m.result.Detail})
+	}
 	x.noteOtherTopics(m)
 	if !m.isOpen() {
 		return
+	}
+	for _, name := range x.suite.effects {
+		x.add(model.DeliveryEvent{Message: m.number, What: model.EffectExpected, Detail: name})
 	}
 	for _, at := range m.copies {
 		e := model.DeliveryEvent{Message: m.number, What: model.EndsPassed, Partition: at.partition, Offset: at.offset}
@@ -62,7 +83,7 @@ func (x *execution) noteFacts() {
 	s := x.suite
 	hasCommitted := slices.ContainsFunc(x.reported, func(p adapters.Progress) bool { return p.Next > x.begin || len(p.Single) > 0 })
 	facts := map[model.DeliveryStep]bool{
-		model.NeverCommits: !s.commits.Load() && !hasCommitted, model.AcksMessages: s.Loop.Acks, model.MaySkip: s.skips,
+		model.NeverCommits: !s.commits.Load() && !hasCommitted, model.AcksMessages: s.Loop.Acks, model.RenewsClaims: s.config.RenewsClaims, model.MaySkip: s.skips,
 		model.MayRepeat: s.config.MayRepeat, model.KeepsOrder: s.config.KeepsOrder, model.StopsCleanly: s.config.Loop.StopsCleanly,
 	}
 	for _, fact := range slices.Sorted(maps.Keys(facts)) {

@@ -7,7 +7,9 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
 )
 
@@ -68,6 +70,9 @@ func (s *suite) complete(r *checker.Report) {
 	if c.MayRepeat {
 		r.Facts = append(r.Facts, checker.RepeatsAccepted)
 	}
+	if s.watch != nil {
+		r.Observed = append(r.Observed, s.watch.oracle.Claim())
+	}
 	if !s.holdsBack {
 		r.Observed = append(r.Observed, fmt.Sprintf("recovery time %v: a loop that leaves a message waiting for longer is stuck (option RecoversWithin)", c.Recovery()))
 	}
@@ -85,7 +90,11 @@ func (s *suite) complete(r *checker.Report) {
 		{s.holdsBack, fmt.Sprintf("a loop that stops, because this one holds messages back for %v even when nothing fails (option RecoversWithin)", c.Recovery())},
 		{s.Upstream != "" && s.Server.Kill == nil, "a crash of the database, because the kit does not control its server"},
 		{s.Upstream != "" && s.requests == 0, "faults of the database, because the kit saw no request that belongs to a message"},
-		{s.share > 1, "plans side by side, because the loop keeps offsets that do not tell the plans' topics apart; if they lack the topic's name and it reads several topics, it loses messages"},
+		{s.watch != nil && c.KeepsOrder, "the order of watched effects; InOrder sees only those through Apply, ApplyTx and the provider"},
+		{s.watchesTotal() && c.MayRepeat, "a lost effect beside a repeated one, because they cancel out in the watched total; watch each message with $1"},
+		{s.watch != nil && s.watch.isBlind, "faults at exactly the message that a plan names, because the loop sends no id to its database"},
+		{observe.Has(s.Harness, adapters.CleansUp), "the cleanup job, because the test of a loop does not age its data; test it with the handler"},
+		{s.oneAtATime, "plans side by side, because the loop keeps offsets that do not tell the plans' topics apart; if they lack the topic's name and it reads several topics, it loses messages"},
 	} {
 		if gap.is {
 			r.Gaps = append(r.Gaps, gap.text)

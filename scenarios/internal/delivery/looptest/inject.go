@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
@@ -40,9 +41,6 @@ func failHandler(ctx context.Context, p place) plan.Fault {
 	if p.stop == nil || p.stop.Request == nil {
 		return plan.HandlerFailed
 	}
-	p.of.mu.Lock()
-	defer p.of.mu.Unlock()
-	p.wrote = false // a retry of this write fails, too
 	return plan.ServerError
 }
 
@@ -137,8 +135,33 @@ func (x *execution) crash(c *consumer, at *message) {
 func letAnotherArrive(ctx context.Context, p place) plan.Fault {
 	x := p.of
 	slow := &fault{Step: plan.Step{Fault: plan.CrashOncePassed}, kind: x.suite.kinds[plan.CrashOncePassed], left: 1}
-	x.check("publish another message", x.publish(ctx, x.newMessage(string(p.message.Key), slow), p.partition()))
+	key, partition := string(p.message.Key), p.partition()
+	x.meanwhile(func() { x.publishNew(ctx, key, partition, slow) })
 	return standUntilQuiet(ctx, p)
+}
+
+// letOthersOvertake holds a delivery while other consumers handle new messages, until they are done or wait for its locks.
+func letOthersOvertake(ctx context.Context, p place) plan.Fault {
+	x := p.of
+	x.meanwhile(func() {
+		x.publishNew(ctx, "other", p.fault.Partition)
+		if x.partitions == 1 { // the broker deals its messages out in turn
+			x.publishNew(ctx, "other", 0)
+		}
+	})
+	p.stand(ctx, func(w *timeout.Stopwatch) bool {
+		return w.Quiet > quietFor || slices.ContainsFunc(locked(x, x.running), func(c *consumer) bool { return c.call.WaitsForLock(ctx) })
+	})
+	return plan.NoFault
+}
+
+// meanwhile publishes beside a parked delivery, because a seed may wait for that delivery's locks. The plan goes on when both are done.
+func (x *execution) meanwhile(publish func()) {
+	x.count(&x.standing, 1)
+	go func() {
+		defer x.count(&x.standing, -1)
+		publish()
+	}()
 }
 
 // letAnotherTakeOver lets two consumers hold the same message. The first one goes on when the other has finished the message, has
@@ -154,7 +177,7 @@ func letAnotherTakeOver(ctx context.Context, p place) plan.Fault {
 			other, w.Quiet = p.successor(), 0
 			return w.Total > joinsWithin
 		}
-		isOver := locked(x, func() bool { return len(m.applied) > applied || m.isBefore(x.committed) || m.deliveries > p.number+1 })
+		isOver := locked(x, func() bool { return len(m.applied) > applied || m.isBefore(x.committed) || len(m.workers) > p.number+1 })
 		return isOver || other.IsDead() || other.call.WaitsForLock(ctx) || w.Quiet > x.group.Patience
 	})
 	if other == nil {
@@ -193,7 +216,7 @@ func crashServer(ctx context.Context, p place) plan.Fault {
 			x.suite.gaps.cannotTry(p.fault, "another test uses the server")
 			return p.missed()
 		}
-		x.check("crash the server", errors.Join(err, timeout.Run(ctx, restartsWithin, server.Restart)))
+		x.check("crash the server", errors.Join(err, timeout.Run(ctx, restartsWithin, server.Restart), x.lane.data.Reconnect(ctx)))
 	}
 	x.log(crash)
 	for _, c := range locked(x, x.running) {

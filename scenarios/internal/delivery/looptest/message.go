@@ -12,26 +12,32 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 )
 
 // message is one message of a plan. The mutex of the execution guards what changes.
 type message struct {
 	adapters.Outgoing
-	number int
-	names  forms    // by which a text refers to it: its id, and whatever the team derives from the id
-	whole  forms    // of its body
-	onWire [][]byte // its id as a driver may send it
-	defect string   // why no loop can handle it; empty: it is good
-	faults []*fault
+	number  int
+	suite   *suite
+	batch   *observe.Messages // that it was made with
+	inBatch int               // from 1
+	resent  adapters.Outgoing // the same event under a new id, with the option ResendsEvents
+	names   forms             // by which a text refers to it: its id, and whatever the team derives from the id
+	whole   forms             // of its body
+	onWire  [][]byte          // its id as a driver may send it
+	defect  string            // why no loop can handle it; empty: it is good
+	faults  []*fault
 
+	statements map[string]model.DeliveryEvent // from Message.SQL, with the event for their execution
 	copies     []copyAt
-	deliveries int
+	workers    []int    // of its deliveries
 	applied    []string // the names of its effects outside the loop's database
 	aside      bool     // the loop has said so
 	// As of the last [execution.look]:
-	stored    []int // the deliveries whose effect is committed
-	isRetried bool  // it waits in another topic that the loop reads
+	stored    []observe.Row       // its committed effects
+	result    model.DeliveryEvent // of the watching queries; zero: unknown
+	isRetried bool                // it waits in another topic that the loop reads
 }
 
 // copyAt is where a copy of a message lies.
@@ -41,35 +47,77 @@ type copyAt struct {
 }
 
 // outgoing builds a message in the team's format.
-func outgoing(l *adapters.Loop, id, key string) adapters.Outgoing {
-	out := adapters.Outgoing{ID: id, Key: []byte(key), Body: l.BodyOf(id)}
+func outgoing(l *adapters.Loop, m adapters.Message, key string) adapters.Outgoing {
+	out := adapters.Outgoing{ID: m.ID, Key: []byte(key), Body: m.Body}
 	if l.Key != nil {
-		out.Key = l.Key(id)
+		out.Key = l.Key(m.Event)
 	}
 	if l.Headers != nil {
-		out.Headers = l.Headers(id)
+		out.Headers = l.Headers(m.ID)
 	}
 	return out
 }
 
-// newMessage adds a message to the plan. Until it is published, nobody waits for it.
+// newMessage adds a message to the plan. Until it is published, nobody waits for it. It returns nil if the plan's batch is used up.
 func (x *execution) newMessage(key string, faults ...*fault) *message {
-	m := &message{Outgoing: outgoing(x.suite.Loop, playscenes.NewID(), key), faults: faults}
+	s := x.suite
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	m := &message{suite: s, number: len(x.messages) + 1, batch: x.batch, faults: faults, statements: map[string]model.DeliveryEvent{}}
+	if m.inBatch = m.number; m.batch == nil {
+		m.batch, m.inBatch = s.sender.New(1), 1
+	} else if m.inBatch > len(m.batch.All) {
+		s.gaps.add("in some plans, that the loop goes on after the last fault, because all seeded messages were used up")
+		return nil
+	}
+	if s.watch != nil {
+		key = "customer" // the loop may store it, and results have to be comparable
+	}
+	m.Outgoing = outgoing(s.Loop, m.batch.All[m.inBatch-1], key)
 	for _, f := range faults {
 		if f.spoil != nil {
 			f.spoil(m)
 		}
 	}
-	m.names, m.whole, m.onWire = formsOf([]byte(m.ID)), formsOf(m.Body), wireForms(m.ID)
-	m.names = append(m.names, m.onWire[1:]...)
-	if x.suite.bodyHasID {
-		m.names = append(m.names, m.whole...)
+	m.whole, m.onWire = formsOf(m.Body), [][]byte{[]byte(observe.RowID(m.ID))}
+	m.answerTo(m.Outgoing)
+	if s.config.ResendsEvents && m.number <= len(x.plan.Keys) {
+		m.resent = outgoing(s.Loop, m.batch.Resend(m.inBatch), key)
+		m.answerTo(m.resent)
 	}
-	x.mu.Lock()
-	defer x.mu.Unlock()
 	x.messages = append(x.messages, m)
-	m.number = len(x.messages)
 	return m
+}
+
+// answerTo lets the kit recognise the message by a copy's id, and by its body if that hides the id.
+func (m *message) answerTo(sent adapters.Outgoing) {
+	m.onWire = append(m.onWire, wireForms(sent.ID)...)
+	m.names = slices.Concat(m.names, formsOf([]byte(sent.ID)), wireForms(sent.ID))
+	if m.suite.bodyHasID && !m.names.isIn(sent.Body) {
+		m.names = append(m.names, formsOf(sent.Body)...)
+	}
+}
+
+// publishNew publishes a message that the plan does not list.
+func (x *execution) publishNew(ctx context.Context, key string, partition int, faults ...*fault) {
+	if m := x.newMessage(key, faults...); m != nil {
+		x.check("seed one more message", x.seed(ctx, m))
+		x.check("publish one more message", x.publish(ctx, m, m.Outgoing, partition))
+	}
+}
+
+func (x *execution) seed(ctx context.Context, m *message) error {
+	if x.batch != nil {
+		return nil
+	}
+	x.server.RLock()
+	defer x.server.RUnlock()
+	return x.lane.data.Seed(ctx, m.batch)
+}
+
+// published returns the messages that the broker has got. The caller holds x.mu.
+func (x *execution) published() []*message {
+	return slices.DeleteFunc(slices.Clone(x.messages), func(m *message) bool { return len(m.copies) == 0 })
 }
 
 // wireForms returns an id as text, and in the binary forms of a UUID or an integer.
@@ -86,10 +134,10 @@ func wireForms(id string) [][]byte {
 	return all
 }
 
-func (x *execution) publish(ctx context.Context, m *message, partition int) error {
+func (x *execution) publish(ctx context.Context, m *message, out adapters.Outgoing, partition int) error {
 	x.publishing.Lock()
 	defer x.publishing.Unlock()
-	offset, err := x.send(ctx, m.Outgoing, partition)
+	offset, err := x.send(ctx, out, partition)
 	if err != nil {
 		return fmt.Errorf("scenarios: %s: publish a message: %w", x.suite.Name, err)
 	}
@@ -138,7 +186,26 @@ func (m *message) isBefore(committed []adapters.Progress) bool {
 	return !slices.ContainsFunc(m.copies, func(at copyAt) bool { return !committed[at.partition].Has(at.offset) })
 }
 
-func (m *message) hasEffect() bool { return len(m.applied) > 0 || len(m.stored) > 0 }
+// effects returns the names of the effects that the loop has announced or sent, each once.
+func (m *message) effects() []string {
+	names := appendNew(nil, m.applied...)
+	for _, row := range m.stored {
+		names = appendNew(names, row.Name)
+	}
+	return names
+}
+
+// hasEffect reports whether the message has all effects of an undisturbed one.
+func (m *message) hasEffect() bool {
+	had := m.effects()
+	if slices.ContainsFunc(m.suite.effects, func(name string) bool { return !slices.Contains(had, name) }) {
+		return false
+	}
+	if m.suite.watch != nil {
+		return m.result.What == model.ResultMatches || m.result.What == model.ResultBeyond
+	}
+	return len(had) > 0
+}
 
 // isOpen reports whether the loop still owes the message its effect.
 func (m *message) isOpen() bool { return len(m.copies) > 0 && !m.hasEffect() && !m.aside }

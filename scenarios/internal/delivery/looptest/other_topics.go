@@ -72,7 +72,7 @@ func (x *execution) noteOtherTopics(m *message) {
 			x.add(model.DeliveryEvent{Message: m.number, What: model.EndsElsewhere, Detail: topic})
 		}
 	}
-	if !isGone || len(found) > 0 || m.deliveries == 0 {
+	if !isGone || len(found) > 0 || len(m.workers) == 0 {
 		return
 	}
 	for _, topic := range x.suite.outputs.unclear(x.messages, x.elsewhere) {

@@ -2,6 +2,7 @@ package looptest
 
 import (
 	"slices"
+	"time"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
@@ -30,6 +31,14 @@ func (x *execution) attribute(c *consumer, s *instance.Stop) []*delivery {
 		c.sessions[id] = &session{}
 	}
 	open, owners := c.sessions[id], x.named(c, r)
+	if w := x.suite.watch; w != nil {
+		if w.isBlind && len(open.deliveries) == 0 && !s.IsPreamble() {
+			owners = x.presumed(c, r)
+		}
+		if w.isNamedIn(r) {
+			x.suite.namesTables.Store(true)
+		}
+	}
 	open.deliveries = append(open.deliveries, owners...)
 	if len(owners) == 0 {
 		owners = open.deliveries
@@ -43,7 +52,7 @@ func (x *execution) attribute(c *consumer, s *instance.Stop) []*delivery {
 				e.Message, e.Delivery = m.number, 0 // its delivery may have begun later
 			}
 		}
-		open.unnamed = nil
+		open.unnamed, x.worked = nil, time.Now()
 	}
 	if s.Number > 0 {
 		c.requests++
@@ -72,11 +81,23 @@ func (x *execution) named(c *consumer, r *proxy.Request) (all []*delivery) {
 	}
 	slices.SortFunc(all, func(a, b *delivery) int { return position[a] - position[b] })
 	for _, d := range all {
-		if d.applying == nil && d.statement != "" && r.Index([]byte(d.statement)) >= 0 { // by Message.SQL
-			x.add(d.event(model.EffectWritten, ""))
+		for statement, written := range d.message.statements {
+			if r.Index([]byte(statement)) >= 0 {
+				x.add(written)
+			}
 		}
 	}
 	return all
+}
+
+// presumed is for a loop that sends no ids. It probably works on the first message that is not committed. The caller holds x.mu.
+func (x *execution) presumed(c *consumer, r *proxy.Request) []*delivery {
+	for _, e := range x.events {
+		if e.What == model.Published && !x.committed[e.Partition].Has(e.Offset) && c.client.Received() != "" {
+			return []*delivery{x.deliveryAt(c, x.messages[e.Message-1], r.Text)}
+		}
+	}
+	return nil
 }
 
 // deliveryAt returns the delivery that sends a request. A loop that repeats its first request has begun again. The caller holds x.mu.

@@ -18,6 +18,7 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
@@ -30,77 +31,125 @@ func atOnce(h *adapters.Harness, c *config.Config) int {
 	if c.Duration > 0 && h.Upstream == "" {
 		return 16 * runtime.GOMAXPROCS(0)
 	}
+	if h.Upstream == "" {
+		return 16
+	}
 	return 8
 }
 
-// suite tests one loop in one namespace. It implements [playscenes.Player].
+// suite tests one loop. It implements [playscenes.Player].
 type suite struct {
 	*adapters.Harness
 	config    *config.Config
-	namespace string
-	slots     *semaphore.Weighted // for plans
-	share     int64               // the slots of one plan
-	offsets   atomic.Int64        // that plans have taken
-	kinds     map[plan.Fault]kind
+	sender    observe.Sender
 	bodyHasID bool
+	kinds     map[plan.Fault]kind
 	gaps      *gaps
-	loops     sync.WaitGroup // that have not returned
+	withholds bool // see [Withholding]
+
+	slots   *semaphore.Weighted // for plans
+	first   *lane
+	idle    chan *lane     // in which no plan runs that needs it to itself
+	offsets atomic.Int64   // that plans have taken
+	loops   sync.WaitGroup // that have not returned
 
 	// What the first plans have shown.
-	isKnown   bool // the loop reads from the broker of the test
-	outputs   outputs
-	requests  int  // see [setUp]
-	holdsBack bool // it leaves messages waiting until it ends, as a batch without a timer does
-	skips     bool // it drops a message that fails for ever, and the team wants that
+	isKnown    bool     // the loop reads from the broker of the test
+	watch      *watch   // nil: the test has no watching query
+	effects    []string // the names of those of each message
+	outputs    outputs
+	requests   int  // see [setUp]
+	oneAtATime bool // see [suite.separate]
+	holdsBack  bool // it leaves messages waiting until it ends, as a batch without a timer does
+	skips      bool // it drops a message that fails for ever, and the team wants that
 
 	// What the loop has done at least once.
-	commits, asides atomic.Bool
-	called          atomic.Bool // see [playscenes.Series.Called]
-	stopsAtEffects  atomic.Bool // it has made an effect through the kit
+	commits, asides, sendsHTTP atomic.Bool
+	called                     atomic.Bool // see [playscenes.Series.Called]
+	announces                  atomic.Bool // an effect, through its message
+	stopsAtEffects             atomic.Bool // it has made an effect at which the kit can stop it
+	namesTables                atomic.Bool // it has written a watched table by name, and not through a trigger or a procedure
 }
 
 func newSuite(h *adapters.Harness, c *config.Config) (*suite, error) {
-	if err := c.ForScenes("a consume loop"); err != nil {
+	s := &suite{Harness: h, config: c, slots: semaphore.NewWeighted(int64(atOnce(h, c))), idle: make(chan *lane, mostLanes), kinds: kindsOf(h.Loop), gaps: newGaps()}
+	if observe.Has(h, adapters.Watches) {
+		s.watch = &watch{}
+	}
+	if s.sender.ID, s.sender.Body = c.MessageID, c.MessageBody; c.MessageBody == nil {
+		s.sender.Body = func(m adapters.Message) []byte { return h.Loop.BodyOf(m.ID) }
+	}
+	if err := errors.Join(c.ForScenes("a consume loop"), s.sender.Check()); err != nil {
 		return nil, err
 	}
-	one, other := outgoing(h.Loop, playscenes.NewID(), ""), outgoing(h.Loop, playscenes.NewID(), "")
-	bodyHasID := !bytes.Equal(one.Body, other.Body)
-	if !bodyHasID && bytes.Equal(one.Key, other.Key) && maps.Equal(one.Headers, other.Headers) {
+	two := s.sender.New(2).All
+	one, other := outgoing(h.Loop, two[0], ""), outgoing(h.Loop, two[1], "")
+	s.bodyHasID = !bytes.Equal(one.Body, other.Body)
+	switch {
+	case !s.bodyHasID && bytes.Equal(one.Key, other.Key) && maps.Equal(one.Headers, other.Headers):
 		return nil, errors.New("all messages are the same; put the id into the body, the key or a header")
+	case c.MessageBody != nil && h.Loop.Body != nil:
+		return nil, errors.New("both scenarios.Body and the broker's option Body are set; use one")
+	case c.ResendsEvents && c.MessageBody == nil:
+		return nil, errors.New("the option ResendsEvents needs scenarios.Body, which puts the event into the message")
+	case c.SharedHandler || c.RedeliveryWindow > 0:
+		return nil, errors.New("the options SharedHandler and RedeliveryWindow are for a handler")
 	}
-	return &suite{Harness: h, config: c, slots: semaphore.NewWeighted(int64(atOnce(h, c))), share: 1, kinds: kindsOf(h.Loop), bodyHasID: bodyHasID, gaps: newGaps()}, nil
+	return s, nil
 }
 
 // Run tests a consume loop: first the scenes, then random plans for a part of the budget. found receives the report of a
 // violation before its plan shrinks.
 func Run(ctx context.Context, h *adapters.Harness, c *config.Config, found func(checker.Report)) (checker.Report, error) {
-	return within(ctx, h, c, func(t *playscenes.Series) (checker.Report, error) { return t.Run(ctx, found) })
+	return within(ctx, h, c, func(_ *suite, t *playscenes.Series) (checker.Report, error) { return t.Run(ctx, found) })
 }
 
 // Scenes plays the scenes only.
 func Scenes(ctx context.Context, h *adapters.Harness, c *config.Config) (checker.Report, error) {
-	return within(ctx, h, c, func(t *playscenes.Series) (checker.Report, error) { return t.RunScenes(ctx) })
+	return within(ctx, h, c, func(_ *suite, t *playscenes.Series) (checker.Report, error) { return t.RunScenes(ctx) })
+}
+
+// Announces reports whether the loop makes its effects through its messages. Otherwise the kit only observes them.
+func Announces(ctx context.Context, h *adapters.Harness, c *config.Config) (announces bool, err error) {
+	_, err = within(ctx, h, c, func(s *suite, _ *playscenes.Series) (checker.Report, error) {
+		announces = s.announces.Load()
+		return checker.Report{}, nil
+	})
+	return announces, err
+}
+
+// Withholding makes a loop lose a message without a change of its code: it gets a duplicate in that message's place.
+func Withholding(ctx context.Context, h *adapters.Harness, c *config.Config) (checker.Report, error) {
+	return within(ctx, h, c, func(s *suite, t *playscenes.Series) (checker.Report, error) {
+		s.withholds = true
+		failed, err := t.First(ctx, undisturbed())
+		return t.Failure(failed), err
+	})
 }
 
 // within prepares a namespace and plays the scene in which nothing goes wrong. If that fails, nothing else would show more.
-func within(ctx context.Context, h *adapters.Harness, c *config.Config, test func(*playscenes.Series) (checker.Report, error)) (report checker.Report, err error) {
+func within(ctx context.Context, h *adapters.Harness, c *config.Config, test func(*suite, *playscenes.Series) (checker.Report, error)) (report checker.Report, err error) {
 	s, err := newSuite(h, c)
 	if err != nil {
 		return checker.Report{}, fmt.Errorf("scenarios: %s: %w", h.Name, err)
 	}
 	c.ChooseSeed()
-	namespace, drop, err := playscenes.Prepare(ctx, h)
-	if err != nil {
+	if s.first, err = s.openLane(ctx); err != nil {
 		return checker.Report{}, err
 	}
-	s.namespace = namespace
+	s.idle <- s.first
 	defer func() {
 		_ = timeout.Run(context.WithoutCancel(ctx), timeout.Grace, func(context.Context) error {
 			s.loops.Wait() // a killed loop may hang for ever, because it waits for something that died with it
 			return nil
 		})
-		err = errors.Join(err, drop())
+		err = errors.Join(err, s.closeLanes())
 	}()
+	if s.watch != nil {
+		if err := s.learnWatches(ctx); err != nil {
+			return checker.Report{}, err
+		}
+	}
 	t := &playscenes.Series{Player: s, Config: c, Name: h.Name, Tier: plan.Loop, AtOnce: atOnce(h, c), GroupSize: 1, Called: &s.called}
 	t.Begin()
 	if failed, err := t.First(ctx, undisturbed()); err != nil || failed != nil {
@@ -116,7 +165,7 @@ func within(ctx context.Context, h *adapters.Harness, c *config.Config, test fun
 		}
 		s.skips = !s.asides.Load()
 	}
-	r, err := test(t)
+	r, err := test(s, t)
 	s.complete(&r)
 	return r, err
 }
@@ -124,25 +173,30 @@ func within(ctx context.Context, h *adapters.Harness, c *config.Config, test fun
 // separate finds out whether the loop keeps offsets in its database without the name of their topic. That is right if it reads only
 // one topic. But each plan has a topic of its own, so plans side by side would disturb each other. Then only one runs at a time.
 func (s *suite) separate(ctx context.Context, t *playscenes.Series) (failed *playscenes.Outcome, err error) {
-	if s.Upstream == "" {
+	if s.Upstream == "" || s.watchesTotal() {
 		return nil, nil
 	}
-	again, err := s.play(ctx, undisturbed(), mode{}) // the first plan had the same offsets, in another topic
+	again, err := s.play(ctx, undisturbed(), mode{lane: s.first}) // the first plan had the same offsets, in another topic
 	if err != nil || !again.Violated() {
 		return nil, err
 	}
-	s.share = int64(atOnce(s.Harness, s.config))
+	s.oneAtATime = true
 	return t.First(ctx, undisturbed()) // with new offsets; if this fails, too, the topic is not the reason
 }
 
 // Play implements [playscenes.Player].
 func (s *suite) Play(ctx context.Context, all []scene.Scene) ([]playscenes.Outcome, error) {
 	outcomes := make([]playscenes.Outcome, len(all))
+	var isProved atomic.Bool
 	var plans errgroup.Group
 	plans.SetLimit(atOnce(s.Harness, s.config)) // so that they begin in their order
 	for i := range all {
 		plans.Go(func() error {
+			if outcomes[i].Scene = all[i]; isProved.Load() {
+				return nil
+			}
 			o, err := s.PlayAlone(ctx, all[i])
+			isProved.CompareAndSwap(false, o.IsProof())
 			outcomes[i] = *o
 			return err
 		})
@@ -161,23 +215,20 @@ func offsetsFor(p *plan.Plan) int64 {
 	return int64(n)
 }
 
-// PlayAlone implements [playscenes.Player]. A plan that crashes the database waits until it has the server to itself.
+// PlayAlone implements [playscenes.Player].
 func (s *suite) PlayAlone(ctx context.Context, one scene.Scene) (*playscenes.Outcome, error) {
-	share := s.share
-	if slices.ContainsFunc(one.Plan.Steps, func(step plan.Step) bool { return step.Fault.OfServer() }) {
-		share = int64(atOnce(s.Harness, s.config))
-	}
-	if err := s.slots.Acquire(ctx, share); err != nil {
+	l, leave, err := s.enter(ctx, slices.ContainsFunc(one.Plan.Steps, func(step plan.Step) bool { return step.Fault.OfServer() }))
+	if err != nil {
 		return &playscenes.Outcome{}, err
 	}
-	defer s.slots.Release(share)
+	defer leave()
 	offsets := offsetsFor(one.Plan)
-	o, err := s.play(ctx, one, mode{begin: s.offsets.Add(offsets) - offsets})
+	o, err := s.play(ctx, one, mode{lane: l, begin: s.offsets.Add(offsets) - offsets})
 	if err != nil || !o.IsProof() || !o.Log.Has(model.ServerCrashed) {
 		return &o, err
 	}
 	// The loop cannot tell a crash from the end of its connections. If only the crash hurts, the server has lost data.
-	control, err := s.play(ctx, one, mode{begin: s.offsets.Add(offsets) - offsets, keepsData: true})
+	control, err := s.play(ctx, one, mode{lane: l, begin: s.offsets.Add(offsets) - offsets, keepsData: true})
 	if err == nil && !control.Violated() {
 		o.BlameServer()
 	}

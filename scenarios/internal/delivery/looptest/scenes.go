@@ -43,11 +43,19 @@ func (s *suite) Scenes() [][]scene.Scene {
 		sceneOf("a message was slow, and its consumer crashed once "+passed, 1, atSecond+"crash-once-passed"+before),
 		sceneOf("a message arrived while the handler was busy with another one", 1, "publish k1; delivery-fault k1 fault=message-arrives"+before),
 		sceneOf(fmt.Sprintf("the same message was in the %s twice", cmp.Or(s.Loop.Words.Topic, "topic")), 1, "publish k1; publish k2; publish k1"),
-	}, slices.Concat(s.scenesOfConsumer(), s.scenesOfBroker(), s.scenesOfOptions(), s.scenesOfDatabase())}
+	}, slices.Concat(s.scenesOfConsumer(), s.scenesOfBroker(), s.scenesOfOptions(), s.scenesOfEffects(), s.scenesOfDatabase())}
 	if s.Server.Kill != nil {
 		batches = append(batches, []scene.Scene{sceneOf("the database crashed", 1, threeMessages+"; publish k1"+andSecond+"server-killed"+before)})
 	}
 	return batches
+}
+
+// partitions is the most that a plan has. Consumers that acknowledge single messages share one.
+func (s *suite) partitions() int {
+	if s.Loop.Acks {
+		return 1
+	}
+	return 2
 }
 
 func (s *suite) scenesOfConsumer() []scene.Scene {
@@ -92,8 +100,25 @@ func (s *suite) scenesOfOptions() (all []scene.Scene) {
 	if s.config.Loop.SkipsUndecodable {
 		all = append(all, sceneOf("a message could not be decoded", 1, atSecond+"undecodable"), sceneOf("a message had an empty body", 1, atSecond+"empty-body"))
 	}
+	if s.config.ResendsEvents {
+		all = append(all, sceneOf("the event came again under a new id", 1, threeMessages+"; publish k1 nonce=1"))
+	}
 	if s.config.RecoversPanics {
 		all = append(all, sceneOf("the handler panicked", 1, atSecond+"panic"+before))
+	}
+	return all
+}
+
+// scenesOfEffects break each effect of a message. The other scenes break the first one.
+func (s *suite) scenesOfEffects() (all []scene.Scene) {
+	for n := 1; n <= len(s.effects); n++ {
+		at := fmt.Sprintf("%s round=%d", before, n)
+		if n > 1 {
+			all = append(all, sceneOf(fmt.Sprintf("effect %d failed", n), 1, atSecond+"handler-failed"+at), sceneOf(fmt.Sprintf("the consumer crashed before effect %d", n), 1, atSecond+"crash"+at))
+		}
+		if s.sendsHTTP.Load() {
+			all = append(all, sceneOf(fmt.Sprintf("the provider's reply to effect %d was lost", n), 1, atSecond+"effect-reply-lost"+at))
+		}
 	}
 	return all
 }
@@ -115,6 +140,10 @@ func (s *suite) scenesOfDatabase() (all []scene.Scene) {
 			continue // nothing has happened before it
 		}
 		add("the consumer crashed before request %d to the database", atSecond+"crash")
+		if s.watchesTotal() {
+			all = append(all, sceneOf(fmt.Sprintf("a consumer stood still before request %d, while another one handled other messages", request), 2,
+				fmt.Sprintf("publish k1; delivery-fault k1 fault=stall request=%d partition=%d", request, s.partitions()-1)))
+		}
 		if takesOver {
 			add("request %d to the database was late, and another consumer got the message", atSecond+"taken-over")
 		}

@@ -22,10 +22,16 @@ const (
 	triesInVain = 3
 )
 
+// atLeast gives a slow loop more time for its start, if the test has the option RecoversWithin.
+func (x *execution) atLeast(d time.Duration) time.Duration {
+	return max(d, x.suite.config.Loop.Recovery)
+}
+
 // setUp is what the first plan finds out about a loop.
 type setUp struct {
-	requests int // to the database, for one message
-	misuse   error
+	requests       int // to the database, for one message
+	misuse         error
+	unnamedRequest string // to the provider, without the id of a message
 
 	loopError, effectError string // the first of each
 	statementError         string // of the statement that failed most often; one that fails once may only find a cache cold
@@ -56,13 +62,22 @@ func (x *execution) isUseless() bool { return x.misuse != nil && !x.suite.isKnow
 
 // hasBegun reports whether the loop has done anything with a message. The caller holds x.mu.
 func (x *execution) hasBegun() bool {
-	return slices.ContainsFunc(x.messages, func(m *message) bool { return m.deliveries > 0 || m.hasEffect() })
+	return slices.ContainsFunc(x.messages, func(m *message) bool { return len(m.workers) > 0 || m.hasEffect() })
+}
+
+// givesUp reports whether the loop returns again and again. The caller holds x.mu.
+func (x *execution) givesUp() bool {
+	return x.times[happening{what: model.LoopReturned}] >= triesInVain
 }
 
 // alwaysFails returns an error if the loop has met one, and has made no effect. The caller holds x.mu.
 func (x *execution) alwaysFails() error {
-	if x.firstError() == "" || slices.ContainsFunc(x.messages, (*message).hasEffect) {
+	switch {
+	case slices.ContainsFunc(x.messages, (*message).hasEffect), x.firstError() == "" && x.unnamedRequest == "":
 		return nil
+	case x.firstError() == "":
+		return fmt.Errorf("the request %s to the provider names no message, so the kit cannot count it; "+
+			"with the option Body, put the id into a field that your loop passes on, such as the address", x.unnamedRequest)
 	}
 	return fmt.Errorf("your loop fails at every message although nothing is broken, so check the set-up of the test; the first error: %s", x.firstError())
 }
@@ -73,7 +88,7 @@ func (x *execution) waitForDeclaration(ctx context.Context) error {
 		if trouble = x.trouble(); x.suite.isKnown {
 			return trouble == "" || w.Total > x.patience()
 		}
-		return trouble == "" || w.Total > troubleAfter || locked(x, func() bool { return x.returns >= triesInVain })
+		return trouble == "" || w.Total > x.atLeast(troubleAfter) || locked(x, x.givesUp)
 	})
 	if trouble != "" {
 		return fmt.Errorf("scenarios: %s: your loop is not ready for messages: %s%s", x.suite.Name, trouble, x.withError())
@@ -88,22 +103,21 @@ func (x *execution) waitForFirst(ctx context.Context) error {
 		return nil
 	}
 	works := func() bool {
-		return x.isUseless() || x.hasBegun() && slices.ContainsFunc(x.messages, func(m *message) bool { return !x.waits(m) })
+		return x.isUseless() || (x.hasBegun() || x.unnamedRequest != "") && slices.ContainsFunc(x.messages, func(m *message) bool { return !x.waits(m) })
 	}
-	givesUp := func() bool { return x.times[happening{what: model.LoopReturned}] >= triesInVain }
 	var waited time.Duration
-	for ; waited < firstWithin && (waited < troubleAfter || x.trouble() == "") && ctx.Err() == nil; waited += quietFor {
-		x.wait(ctx, quietFor, func() bool { return works() || givesUp() })
+	for ; waited < x.atLeast(firstWithin) && (waited < x.atLeast(troubleAfter) || x.trouble() == "") && ctx.Err() == nil; waited += quietFor {
+		x.wait(ctx, quietFor, func() bool { return works() || x.givesUp() })
 		if err := x.readEffects(ctx); err != nil {
 			return err
 		}
-		if locked(x, works) || locked(x, givesUp) {
+		if locked(x, works) || locked(x, x.givesUp) {
 			break
 		}
 	}
 	switch trouble, failure := x.trouble(), locked(x, x.alwaysFails); {
-	case !locked(x, x.hasBegun):
-		x.explainSilence(trouble, locked(x, givesUp), waited)
+	case !locked(x, func() bool { return x.hasBegun() || x.unnamedRequest != "" }):
+		x.explainSilence(trouble, locked(x, x.givesUp), waited)
 	case trouble != "":
 		x.misused("your loop handles messages, but %s", trouble)
 	case failure != nil && !locked(x, works):

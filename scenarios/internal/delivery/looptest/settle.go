@@ -78,9 +78,22 @@ func (x *execution) noteStall() {
 	}
 }
 
+// awaitDeferred gives the loop's own jobs the time that the test declares. A total does not show when they are done.
+func (x *execution) awaitDeferred(ctx context.Context) {
+	isDone := func() bool {
+		return x.batch == nil && !slices.ContainsFunc(x.messages, func(m *message) bool { return m.isOpen() && m.defect == "" })
+	}
+	for limit := x.suite.config.DeferredWork; limit > 0 && ctx.Err() == nil && !x.wait(ctx, commitsWithin, isDone); limit -= commitsWithin {
+		x.mu.Lock()
+		x.repair()
+		x.mu.Unlock()
+		x.check("look at the messages", x.look(ctx))
+	}
+}
+
 // stop ends all consumers. After it, nobody has a message in memory.
 func (x *execution) stop(ctx context.Context) error {
-	if locked(x, x.hasLost) {
+	if x.awaitDeferred(ctx); locked(x, x.hasLost) {
 		x.killAll() // whoever still has the message in memory loses it
 	} else {
 		x.askAll(ctx)
@@ -142,6 +155,7 @@ func (x *execution) readRest(ctx context.Context) error {
 		x.noteStall()
 	}
 	x.wait(ctx, commitsWithin, x.isAllPassed)
+	x.awaitDeferred(ctx)
 	x.askAll(ctx)
 	return errors.Join(x.closeAll(ctx), x.lookEverywhere(ctx))
 }

@@ -49,6 +49,9 @@ func found(t *testing.T, steps string, h handle, c config.Config) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if s.first, err = s.openLane(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 	s.isKnown, s.outputs = true, outputs{"paid": false}
 	s.commits.Store(true)
 	text := fmt.Sprintf("%s; tier loop; worker w1 zone=0; key k1 \"a\" \"m1\"; key k2 \"a\" \"m2\"; %s", plan.Header, steps)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
 
@@ -72,6 +72,9 @@ func (x *execution) await(ctx context.Context, limit time.Duration, done func() 
 			}
 			redeliverAt = w.Total + ackTimeout
 		}
+		if w.Quiet > endsWithin {
+			x.killUnwilling()
+		}
 		if !probed && w.Quiet > min(time.Second, limit/2) {
 			probed = true
 			x.probe(ctx)
@@ -103,7 +106,10 @@ func (x *execution) redeliver(ctx context.Context) (some bool) {
 // loop has left out.
 func (x *execution) probe(ctx context.Context) {
 	for partition := range x.partitions {
-		x.check("publish one more message", x.publish(ctx, x.newMessage("last"), partition))
+		if partition > 0 && x.batch != nil { // a race between two probes would be in no plan
+			x.wait(ctx, quietFor, x.isDone)
+		}
+		x.publishNew(ctx, "last", partition)
 	}
 }
 
@@ -139,14 +145,24 @@ func (x *execution) lookEverywhere(ctx context.Context) error {
 	return x.readEffects(ctx)
 }
 
-func (x *execution) readEffects(ctx context.Context) error {
+// readEffects asks the database. A message that has its effect is read again only when no consumer runs.
+func (x *execution) readEffects(ctx context.Context) (err error) {
 	x.server.RLock()
 	defer x.server.RUnlock()
-	effects, err := playscenes.CommittedEffects(ctx, x.suite.Harness, x.suite.namespace)
+	var rows map[string][]observe.Row
+	if x.suite.announces.Load() {
+		rows, err = observe.Committed(ctx, x.suite.Harness, x.lane.namespace)
+	}
 	x.mu.Lock()
-	defer x.mu.Unlock()
 	for _, m := range x.messages {
-		m.stored = effects[m.ID]
+		m.stored = rows[observe.RowID(m.ID)]
+	}
+	unknown := slices.DeleteFunc(x.published(), func(m *message) bool { return !m.isOpen() && len(x.consumers) > 0 })
+	x.mu.Unlock()
+	for _, m := range unknown {
+		if err == nil && len(x.suite.Hooks) > 0 {
+			err = x.readResult(ctx, m)
+		}
 	}
 	return err
 }

@@ -129,11 +129,7 @@ func (o *Oracle) Judge(ctx context.Context, found Result, n int, due []int) (eve
 		}
 	}
 	i := differences(found, closest)[0]
-	t, expected := found[i], closest[i]
-	e := model.DeliveryEvent{Message: max(t.message, 1), What: model.ResultShort, Detail: fmt.Sprintf("%s: expected %s, found %s", t.watch, expected.describe(t), t.describe(expected))}
-	if slices.Compare(t.distance(start[i]), expected.distance(start[i])) > 0 {
-		e.What = model.ResultBeyond
-	}
+	e := found[i].deviation(closest[i], start[i])
 	if len(due) > 0 && !slices.Contains(due, e.Message) {
 		e.Message = due[0]
 	}
@@ -141,6 +137,15 @@ func (o *Oracle) Judge(ctx context.Context, found Result, n int, due []int) (eve
 		events = append(events, model.DeliveryEvent{Message: k, What: model.ResultMatches})
 	}
 	return append(events, e), false, nil
+}
+
+// deviation says whether a table has too much or too little.
+func (t table) deviation(expected, start table) model.DeliveryEvent {
+	e := model.DeliveryEvent{Message: max(t.message, 1), What: model.ResultShort, Detail: fmt.Sprintf("%s: expected %s, found %s", t.watch, expected.describe(t), t.describe(expected))}
+	if slices.Compare(t.distance(start), expected.distance(start)) > 0 {
+		e.What = model.ResultBeyond
+	}
+	return e
 }
 
 func differences(a, b Result) (tables []int) {

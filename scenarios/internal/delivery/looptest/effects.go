@@ -1,0 +1,134 @@
+package looptest
+
+import (
+	"context"
+	"errors"
+
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+)
+
+// This file counts the effects that a loop announces, or sends to a provider.
+
+// counter adds to [observe.Counter] that a dead consumer does not return from an effect. An error would let it release a lock in the
+// test's process, which a dead process cannot do.
+type counter struct {
+	observe.Counter
+	of   *delivery
+	name string
+}
+
+func (d *delivery) counter() counter {
+	x := d.of
+	return counter{of: d, Counter: observe.Counter{
+		Harness: x.suite.Harness, Namespace: x.lane.namespace, Event: d.message.ID, Delivery: d.number, Keys: &x.keys, Called: &x.suite.called, Log: d.log, At: d.at,
+	}}
+}
+
+// With implements [adapters.Message.Named] and [adapters.Message.WithKey].
+func (c counter) With(name, key string) adapters.EffectCounter {
+	name = c.of.message.batch.Nameless(name)
+	return counter{c.Counter.With(name, key).(observe.Counter), c.of, c.name + name}
+}
+
+// Apply implements [adapters.EffectCounter].
+func (c counter) Apply(ctx context.Context) error {
+	return c.unlessDead(c.of.around(ctx, func() error { return c.Counter.Apply(ctx) }))
+}
+
+// ApplyTx implements [adapters.EffectCounter].
+func (c counter) ApplyTx(ctx context.Context, insert func(string) error) error {
+	return c.unlessDead(c.of.around(ctx, func() error { return c.Counter.ApplyTx(ctx, insert) }))
+}
+
+// Statement implements [adapters.EffectCounter]. The proxy sees when the loop executes it.
+func (c counter) Statement() string {
+	statement, x := c.Counter.Statement(), c.of.of
+	x.suite.announces.Store(true)
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if statement != "" {
+		c.of.message.statements[statement] = c.of.event(model.EffectWritten, c.name)
+	}
+	return statement
+}
+
+func (c counter) unlessDead(err error) error {
+	if c.of.of.suite.announces.Store(true); c.of.to.IsDead() {
+		goexit.End()
+	}
+	return err
+}
+
+// around notes that an effect is in progress, and why it fails.
+func (d *delivery) around(ctx context.Context, effect func() error) error {
+	x := d.of
+	x.suite.stopsAtEffects.Store(true)
+	x.mu.Lock()
+	x.applying, d.applying = x.applying+1, ctx
+	x.mu.Unlock()
+	defer func() {
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		x.applying, d.applying = x.applying-1, nil
+	}()
+	err := effect()
+	if err != nil && !errors.Is(err, instance.ErrEffectFailed) && !d.to.IsDead() {
+		d.log(model.EffectFails, err.Error())
+	}
+	return err
+}
+
+func (d *delivery) at(ctx context.Context, s *instance.Stop) error {
+	s.Recovered = d.of.suite.config.RecoversPanics && !s.Relayed
+	d.of.mu.Lock()
+	d.to.owners[s] = d
+	d.of.mu.Unlock()
+	return d.to.call.At(ctx, s)
+}
+
+// toProvider takes an HTTP request of a consumer. It is an effect of each message that it names.
+func (x *execution) toProvider(ctx context.Context, c *consumer, r *observe.Request) (answer *observe.Answer, err error) {
+	if c.IsDead() {
+		return nil, instance.ErrCrashed
+	}
+	if r.Effect == "" {
+		return r.Execute(), nil
+	}
+	senders := x.sendersOf(c, r)
+	if len(senders) == 0 {
+		x.mu.Lock()
+		x.unnamedRequest = r.Line // such as a login
+		x.mu.Unlock()
+		return r.Execute(), nil
+	}
+	x.suite.sendsHTTP.Store(true)
+	counter := senders[0].counter()
+	counter.Log = func(what model.DeliveryStep, detail string) {
+		for _, d := range senders {
+			d.log(what, detail)
+		}
+	}
+	_ = senders[0].around(ctx, func() error {
+		if answer, err = counter.Send(ctx, r); answer != nil {
+			return nil // the provider has executed it, even if the reply is lost
+		}
+		return err
+	})
+	return answer, err
+}
+
+func (x *execution) sendersOf(c *consumer, r *observe.Request) (all []*delivery) {
+	x.lockPublished()
+	defer x.mu.Unlock()
+	for _, m := range x.messages {
+		if len(m.copies) > 0 && m.names.isIn(r.Text) {
+			r.Effect = m.batch.Nameless(r.Effect)
+			all = append(all, x.deliveryAt(c, m, r.Effect))
+		}
+	}
+	return all
+}

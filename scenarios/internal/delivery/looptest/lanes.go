@@ -1,0 +1,83 @@
+package looptest
+
+import (
+	"context"
+	"errors"
+
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+)
+
+// lane is a namespace in which plans run. Usually all plans share one, because their messages have different ids. If the test watches a
+// total, each plan needs a lane to itself.
+type lane struct {
+	namespace string
+	data      *observe.Data
+	drop      func() error
+}
+
+// mostLanes bounds the databases of one test.
+const mostLanes = 4
+
+func (s *suite) openLane(ctx context.Context) (_ *lane, err error) {
+	l := &lane{}
+	if l.namespace, l.drop, err = playscenes.Prepare(ctx, s.Harness); err != nil {
+		return nil, err
+	}
+	if l.data, err = observe.Open(ctx, s.Harness, l.namespace); err == nil && s.watch != nil {
+		x := s.newExecution(cleanPlan(0), mode{lane: l}) // a loop may create its tables when it starts
+		if err = x.run(ctx, x.startAll, x.waitForDeclaration, x.stop); err == nil {
+			err = l.data.Save(ctx)
+		}
+	}
+	if err != nil {
+		return nil, errors.Join(err, l.close())
+	}
+	return l, nil
+}
+
+func (l *lane) close() error {
+	l.data.Close()
+	return l.drop()
+}
+
+// enter waits until a plan can run. A plan that crashes the server runs alone, and in the only namespace.
+func (s *suite) enter(ctx context.Context, crashesServer bool) (_ *lane, leave func(), err error) {
+	share := int64(1)
+	switch all := int64(atOnce(s.Harness, s.config)); {
+	case crashesServer || s.oneAtATime:
+		share = all
+	case s.watchesTotal():
+		share = all / mostLanes
+	}
+	if err := s.slots.Acquire(ctx, share); err != nil {
+		return nil, nil, err
+	}
+	if !s.watchesTotal() {
+		return s.first, func() { s.slots.Release(share) }, nil
+	}
+	for crashesServer && len(s.idle) > 1 && err == nil {
+		err = (<-s.idle).close()
+	}
+	var l *lane
+	if err == nil {
+		select {
+		case l = <-s.idle:
+		default:
+			l, err = s.openLane(ctx)
+		}
+	}
+	if err != nil {
+		s.slots.Release(share)
+		return nil, nil, err
+	}
+	return l, func() { s.idle <- l; s.slots.Release(share) }, nil
+}
+
+// closeLanes removes all namespaces. No plan runs.
+func (s *suite) closeLanes() (err error) {
+	for len(s.idle) > 0 {
+		err = errors.Join(err, (<-s.idle).close())
+	}
+	return err
+}

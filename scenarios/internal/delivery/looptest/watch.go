@@ -1,0 +1,261 @@
+package looptest
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/effectonce/effectonce/chaos/proxy"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+)
+
+// This file reads the effects of a loop from the team's own data.
+
+// watch is what the kit has learned of the watching queries.
+type watch struct {
+	mu     sync.Mutex // for the oracle
+	oracle observe.Oracle
+	cleans int // that the oracle has asked for
+	// isTotal says that a result depends on several messages, as a balance does. The kit then takes each acknowledged message for
+	// done, and compares the result at the end of the plan.
+	isTotal bool
+	tables  []string // that a delivery writes and a query reads
+	isBlind bool     // no request of the loop has a message's id
+}
+
+func (s *suite) watchesTotal() bool { return s.watch != nil && s.watch.isTotal }
+
+// askOracle lets the oracle make its clean deliveries in a lane in which no other plan runs, or use those that it knows.
+func (s *suite) askOracle(l *lane, ask func(*observe.Oracle) error) error {
+	s.watch.mu.Lock()
+	defer s.watch.mu.Unlock()
+	s.watch.oracle.Clean = func(ctx context.Context, n int, order []int) (observe.Result, error) {
+		return s.clean(ctx, l, n, order)
+	}
+	return ask(&s.watch.oracle)
+}
+
+func (s *suite) learnWatches(ctx context.Context) error {
+	s.called.Store(true)
+	err := s.askOracle(s.first, func(o *observe.Oracle) error {
+		if err := o.Learn(ctx, s.Name); err != nil {
+			return err
+		}
+		isPerMessage, err := o.IsPerMessage(ctx)
+		if s.watch.isTotal = !isPerMessage; err != nil {
+			return err
+		}
+		return o.Prepare(ctx, 1)
+	})
+	if err != nil {
+		return err
+	}
+	return s.first.data.Restore(ctx)
+}
+
+// cleanPlan has messages and no steps.
+func cleanPlan(messages int) *plan.Plan {
+	return &plan.Plan{Tier: plan.Loop, Zones: []int{0}, Keys: make([]model.Key, messages)}
+}
+
+// clean implements [observe.Oracle.Clean].
+func (s *suite) clean(ctx context.Context, l *lane, n int, order []int) (observe.Result, error) {
+	// Each time the messages lie at another place. So a stored offset is masked, and a stored partition is refused.
+	s.watch.cleans++
+	p, partition := cleanPlan(n), s.watch.cleans%s.partitions()
+	p.Steps = []plan.Step{{Verb: plan.PublishStep, Partition: partition}}
+	x := s.newExecution(p, mode{lane: l, begin: int64(1 + s.watch.cleans)})
+	if err := x.seedBatch(ctx, n); err != nil {
+		return nil, err
+	}
+	phases := []phase{x.skip, x.startAll, x.waitForDeclaration}
+	for _, k := range order {
+		phases = append(phases, func(ctx context.Context) error { return x.deliverCleanly(ctx, x.messages[k-1], partition) })
+	}
+	if len(order) == 1 && !s.isKnown {
+		last := len(phases) - 1
+		phases[last] = x.learningTables(phases[last])
+	}
+	if len(order) > 0 {
+		if err := x.run(ctx, phases...); err != nil {
+			return nil, err
+		}
+	}
+	return l.data.Read(ctx, x.batch)
+}
+
+func (x *execution) learningTables(deliver phase) phase {
+	return func(ctx context.Context) error {
+		before, err := x.lane.data.Checksums(ctx)
+		if err = errors.Join(err, deliver(ctx)); err != nil {
+			return err
+		}
+		after, err := x.lane.data.Checksums(ctx)
+		watched, others := x.lane.data.Written(before, after)
+		if len(others) > 0 {
+			x.suite.gaps.add("tables that were written, and that no watching query names: " + strings.Join(others, ", "))
+		}
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		x.suite.watch.tables, x.suite.watch.isBlind = watched, x.suite.watch.isBlind || !x.hasBegun()
+		return err
+	}
+}
+
+// deliverCleanly publishes a message, and waits until the result has changed and the loop is done with it. A commit alone does not say
+// that: it may come before the work, or seconds later.
+func (x *execution) deliverCleanly(ctx context.Context, m *message, partition int) error {
+	before, err := x.lane.data.Read(ctx, x.batch)
+	if err = errors.Join(err, x.publish(ctx, m, m.Outgoing, partition)); err != nil {
+		return err
+	}
+	changed, isPassed, deferred := false, false, x.suite.config.DeferredWork
+	var readAt time.Duration
+	for w := timeout.NewStopwatch(); ctx.Err() == nil && w.Total < x.suite.config.Recovery()+deferred; timeout.Pause(ctx, timeout.CheckEvery) {
+		x.mu.Lock()
+		w.Tick(x.worked)
+		isPassed = m.isBefore(x.committed)
+		isIdle := x.applying == 0 && !slices.ContainsFunc(x.running(), (*consumer).InTransaction)
+		givesUp := x.givesUp() || !x.suite.isKnown && w.Total > x.atLeast(firstWithin)+deferred
+		x.mu.Unlock()
+		if !changed && w.Total > readAt {
+			now, err := x.lane.data.Read(ctx, x.batch)
+			if err != nil {
+				return err
+			}
+			changed, readAt = !now.Equal(before), w.Total+min(w.Total, quietFor)
+		}
+		rests := func(d time.Duration) bool { return isIdle && w.Quiet > d }
+		if changed && (isPassed && rests(commitsWithin/2) || rests(2*quietFor)) || !changed && (givesUp || isPassed && rests(time.Second+deferred)) {
+			break
+		}
+	}
+	switch failure := locked(x, x.alwaysFails); {
+	case changed || ctx.Err() != nil:
+	case failure != nil:
+		return fmt.Errorf("scenarios: %s: %w", x.suite.Name, failure)
+	case !isPassed:
+		return fmt.Errorf("scenarios: %s: your loop has neither changed the watched data nor acknowledged the message: %s",
+			x.suite.Name, cmp.Or(x.trouble(), "can it read the messages of this test? Give it your own format with the option Body"))
+	}
+	return ctx.Err()
+}
+
+// seedBatch begins a plan that has its lane to itself. All its messages are seeded now, because a seed may change the total.
+func (x *execution) seedBatch(ctx context.Context, n int) error {
+	if err := x.lane.data.Restore(ctx); err != nil {
+		return err
+	}
+	x.batch = x.suite.sender.New(n)
+	return x.lane.data.Seed(ctx, x.batch)
+}
+
+// batchSize has room for the probes of a plan. It is rounded, so that plans can share their clean deliveries.
+func (x *execution) batchSize() int {
+	const unit = 16
+	n := len(x.plan.Keys) + 3*x.partitions
+	for _, step := range x.plan.Steps {
+		if step.Verb != plan.PublishStep {
+			n += 3 * x.partitions
+		}
+	}
+	return (n + unit - 1) / unit * unit
+}
+
+// readResult runs the test's queries for one message.
+func (x *execution) readResult(ctx context.Context, m *message) error {
+	dead, err := x.lane.data.DeadLetters(ctx, &observe.Messages{All: m.batch.All[m.inBatch-1 : m.inBatch]})
+	var judged []model.DeliveryEvent
+	if err == nil && x.suite.watch != nil && x.batch == nil {
+		var found observe.Result
+		if found, err = x.lane.data.Read(ctx, m.batch); err != nil {
+			return err
+		}
+		err = x.suite.askOracle(x.lane, func(o *observe.Oracle) (err error) {
+			judged, _, err = o.Judge(ctx, found, 1, []int{1})
+			return err
+		})
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if len(dead) > 0 && !m.aside {
+		m.aside = true
+		x.add(model.DeliveryEvent{Message: m.number, What: model.MessageAside})
+	}
+	if m.result = (model.DeliveryEvent{}); len(judged) > 0 {
+		m.result = judged[len(judged)-1]
+	} else if x.batch != nil && x.isDue(m) {
+		m.result.What = model.ResultMatches
+	}
+	return err
+}
+
+// isDue reports whether the total has to hold the message's effect. The caller holds x.mu.
+func (x *execution) isDue(m *message) bool {
+	isPassed := m.isBefore(x.committed) || m.isBefore(x.reported)
+	return isPassed && m.defect == "" && !m.aside && !m.isRetried && len(x.suite.outputs.deadLetters(m, x.elsewhere)) == 0
+}
+
+// judgeTotal compares the data at the end of a plan. A difference is laid on the message that met the most trouble.
+func (x *execution) judgeTotal(ctx context.Context) error {
+	found, err := x.lane.data.Read(ctx, x.batch)
+	if err != nil {
+		return err
+	}
+	x.mu.Lock()
+	published := x.published()
+	due := slices.DeleteFunc(slices.Clone(published), func(m *message) bool { return !x.isDue(m) || x.suite.skips && x.failuresOf(m) > 1 })
+	x.mu.Unlock()
+	if len(due) == 0 {
+		if !x.suite.commits.Load() {
+			x.misused("your loop acknowledges no message, so the kit cannot tell which ones the watched total must hold; watch each message with $1")
+		}
+		return nil
+	}
+	var result model.DeliveryEvent
+	err = x.suite.askOracle(x.lane, func(o *observe.Oracle) (err error) {
+		result, err = o.JudgeTotal(ctx, found, len(x.batch.All), len(due), len(published))
+		return err
+	})
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	slices.MaxFunc(due, func(a, b *message) int {
+		return cmp.Or(len(a.faults)-len(b.faults), len(a.copies)-len(b.copies), len(a.workers)-len(b.workers))
+	}).result = result
+	return err
+}
+
+// failuresOf counts how often the kit has made a message fail. An outage can do that to every message. The caller holds x.mu.
+func (x *execution) failuresOf(m *message) (n int) {
+	for _, e := range x.events {
+		switch {
+		case e.What == model.NetworkBroken || e.What == model.ServerCrashed:
+			n += countedRepeats
+		case e.Message == m.number && e.What.IsFault():
+			n++
+		}
+	}
+	return n
+}
+
+// writesEffect reports whether a request stands for an effect at which the kit cannot stop: it writes a watched table, or anything if
+// no such table is known.
+func (s *suite) writesEffect(at *instance.Stop) bool {
+	if at.Request.Role != proxy.Statement || at.IsPreamble() || s.stopsAtEffects.Load() {
+		return false
+	}
+	return s.watch == nil || !s.namesTables.Load() || s.watch.isNamedIn(at.Request)
+}
+
+func (w *watch) isNamedIn(r *proxy.Request) bool {
+	return r.Role == proxy.Statement && slices.ContainsFunc(w.tables, func(table string) bool { return observe.Mentions(r.Text, table) })
+}

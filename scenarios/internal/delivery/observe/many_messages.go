@@ -1,0 +1,76 @@
+package observe
+
+import (
+	"cmp"
+	"context"
+	"regexp"
+	"slices"
+
+	"github.com/effectonce/effectonce/model"
+)
+
+// A loop's plan has too many messages to try each order. But they are all alike, so two orders differ only in the names.
+
+var messageNames = regexp.MustCompile(`<m\d+>`)
+
+// nameless forgets which message each table and each value belongs to.
+func (r Result) nameless() Result {
+	r = r.mapped(func(_ column, value string) string { return messageNames.ReplaceAllString(value, "<id>") })
+	slices.SortStableFunc(r, func(a, b table) int {
+		return cmp.Or(cmp.Compare(a.watch, b.watch), slices.CompareFunc(a.Values, b.Values, slices.Compare))
+	})
+	return r
+}
+
+// IsPerMessage reports whether the result for a message depends on that message alone, as a count of its orders does. A balance
+// does not.
+func (o *Oracle) IsPerMessage(ctx context.Context) (bool, error) {
+	var results []Result
+	for _, order := range [][]int{nil, {1}, {1, 2}} {
+		r, err := o.after(ctx, 2, order)
+		if err != nil || slices.ContainsFunc(r, func(t table) bool { return t.message == 0 }) {
+			return false, err
+		}
+		results = append(results, r)
+	}
+	of := func(k int, r Result) Result {
+		return slices.DeleteFunc(r.nameless(), func(t table) bool { return t.message != k })
+	}
+	none, first, both := results[0], results[1], results[2]
+	return of(2, first).Equal(of(2, none)) && of(1, both).Equal(of(1, first)) && of(2, both).Equal(of(1, first)), nil
+}
+
+// JudgeTotal compares a result for n messages with those after clean deliveries of least to most of them, whichever and in whatever
+// order. The event has What and Detail.
+func (o *Oracle) JudgeTotal(ctx context.Context, found Result, n, least, most int) (model.DeliveryEvent, error) {
+	clean := func(count int) (Result, error) {
+		var order []int
+		for k := range count {
+			order = append(order, k+1)
+		}
+		r, err := o.after(ctx, n, order)
+		return r.nameless(), err
+	}
+	found = o.mask.apply(found).nameless()
+	start, err := clean(0)
+	if err != nil {
+		return model.DeliveryEvent{}, err
+	}
+	var e model.DeliveryEvent
+	for count := least; count <= most; count++ {
+		expected, err := clean(count)
+		if err != nil || found.Equal(expected) {
+			return model.DeliveryEvent{What: model.ResultMatches}, err
+		}
+		if count == least || e.What == model.ResultBeyond {
+			i := differences(found, expected)[0]
+			e = found[i].deviation(expected[i], start[i])
+		}
+	}
+	return e, nil
+}
+
+// Nameless replaces every id in a text by the same name, so that the effects of different messages can be compared.
+func (ms *Messages) Nameless(text string) string {
+	return messageNames.ReplaceAllString(ms.Anonymous(text), "<id>")
+}
