@@ -1,0 +1,2 @@
+CREATE TABLE inbox (id varchar(64) NOT NULL);
+ALTER TABLE inbox ADD PRIMARY KEY (id);
