@@ -34,19 +34,28 @@ func (c *chaosRun) injectFaults(ctx context.Context) (wait func() error, err err
 	var mu sync.Mutex
 	var failed error
 	roundOver, first := make(chan struct{}), c.firstCall.Load()
+	abort := func(err error) (func() error, error) {
+		close(roundOver)
+		all.Wait()
+		return nil, errors.Join(err, failed)
+	}
 	for _, s := range c.byRound[c.round.Load()] {
 		f := &environmentFault{step: s, until: s.Round + max(s.Rounds, 1), from: c.run.Log.Next()}
 		c.environment = append(c.environment, f)
 		if !s.Fault.OfServer() {
 			if err := c.begin(ctx, f); err != nil {
-				close(roundOver)
-				all.Wait()
-				return nil, errors.Join(err, failed)
+				return abort(err)
 			}
 			continue
 		}
 		f.breaksCalls = true
 		c.active.Add(1) // from now on, because a call in progress may meet it
+		if s.Fault == plan.ServerFailedOver { // the replica must miss the round's first write, too
+			if err := c.breakServer(ctx, f); err != nil {
+				return abort(err)
+			}
+			continue
+		}
 		all.Go(func() {
 			select {
 			case <-first.sent:
