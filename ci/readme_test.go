@@ -30,7 +30,7 @@ func pages() []string {
 
 func TestSettingsAreListed(t *testing.T) {
 	page := readText(t, "scenarios/README.md")
-	want := []string{backend.EnvBackend, backend.EnvRequire, backend.EnvPostgresDSN, backend.EnvRedisURL, backend.EnvMariaDBDSN, backend.EnvPostgresImage, backend.EnvRedisImage, backend.EnvMariaDBImage, kafkatest.EnvBrokers}
+	want := []string{backend.EnvBackend, backend.EnvRequire, backend.EnvPostgresDSN, backend.EnvRedisURL, backend.EnvMariaDBDSN, backend.EnvPostgresImage, backend.EnvRedisImage, backend.EnvMariaDBImage, backend.EnvPull, kafkatest.EnvBrokers}
 	for _, s := range scenarios.Settings() {
 		want = append(want, "EFFECTONCE_"+s.Name)
 	}

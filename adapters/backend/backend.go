@@ -2,11 +2,11 @@
 // connections, failover. [Postgres], [Redis], [RealRedis] and [MariaDB] are the entry points; [Share] gives one server to
 // many tests.
 //
-// The server is one of these ([Kind]):
+// The server is the first of these that is available ([Kind]):
 //   - an existing server, whose address is in the environment or in [Options];
 //   - a private process, started from a server binary on this machine;
-//   - a container, if EFFECTONCE_BACKEND=docker;
-//   - miniredis inside the test process, if no Redis is installed.
+//   - a container, if Docker answers;
+//   - miniredis inside the test process, if there is no other Redis.
 //
 // [Server.Description] says which one was taken.
 //
@@ -70,9 +70,10 @@ const (
 	EnvPostgresDSN   = server.EnvPostgresDSN   // address of an existing Postgres, as pgx reads it
 	EnvRedisURL      = server.EnvRedisURL      // address of an existing Redis, redis:// or rediss://
 	EnvMariaDBDSN    = server.EnvMariaDBDSN    // address of an existing MariaDB or MySQL, as go-sql-driver reads it
-	EnvPostgresImage = server.EnvPostgresImage // image for docker; the engine must have it already
+	EnvPostgresImage = server.EnvPostgresImage // image for docker
 	EnvRedisImage    = server.EnvRedisImage    // the same for Redis
 	EnvMariaDBImage  = server.EnvMariaDBImage  // the same for MariaDB
+	EnvPull          = server.EnvPull          // missing or never: whether an image is pulled
 )
 
 // ErrAbsent matches every [Absent] in errors.Is.
@@ -91,7 +92,7 @@ func Share(open func(context.Context, Options) (*Server, error)) *Shared { retur
 // not work.
 func Postgres(ctx context.Context, o Options) (*Server, error) { return pgserver.Open(ctx, o) }
 
-// Redis returns a Redis server. If no redis-server is installed it returns miniredis, unless a real Redis is forced or
+// Redis returns a Redis server. Without redis-server and Docker it returns miniredis, unless a real Redis is forced or
 // required. The error is an [Absent] if none is available, and another one if the server does not work.
 func Redis(ctx context.Context, o Options) (*Server, error) {
 	s, err := redisserver.Open(ctx, o)

@@ -51,14 +51,14 @@ func TestPausedPostgresContinuesAfterResume(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, Postgres, Options{Force: KindProcess})
 	ctx, conn := connect(t, s)
-	done := make(chan error, 1)
-	go func() {
-		_, err := conn.Exec(ctx, "SELECT pg_sleep(0.2)")
-		done <- err
-	}()
 	if err := s.Pause(ctx); err != nil {
 		t.Fatal(err)
 	}
+	done := make(chan error, 1)
+	go func() {
+		_, err := conn.Exec(ctx, "SELECT 1")
+		done <- err
+	}()
 	select {
 	case err := <-done:
 		t.Errorf("a query ended during the pause: %v", err)

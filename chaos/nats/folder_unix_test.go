@@ -13,7 +13,7 @@ import (
 )
 
 func TestKilledProcessLeavesNoFolder(t *testing.T) {
-	if os.Getenv("EFFECTONCE_TEST_KILLED") != "" {
+	if os.Getenv("TEST_EFFECTONCE_KILLED") != "" {
 		s, err := Start()
 		if err != nil {
 			t.Fatal(err)
@@ -23,7 +23,7 @@ func TestKilledProcessLeavesNoFolder(t *testing.T) {
 	}
 	parent := t.TempDir()
 	cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
-	cmd.Env = append(os.Environ(), "EFFECTONCE_TEST_KILLED=1", "TMPDIR="+parent)
+	cmd.Env = append(os.Environ(), "TEST_EFFECTONCE_KILLED=1", "TMPDIR="+parent)
 	if folder, err := cmd.Output(); !strings.HasPrefix(string(folder), parent) {
 		t.Fatalf("%s, %v", folder, err)
 	}

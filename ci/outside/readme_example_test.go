@@ -305,7 +305,7 @@ func userEnv(t *testing.T) []string {
 		}
 	}
 	// Vet would cost each of these modules half a minute. The caller's flags decide whether Go can use again what it has compiled.
-	return append(env, "GOFLAGS=-mod=mod -vet=off "+os.Getenv("GOFLAGS"), "GOSUMDB=off", "GOWORK=off", "TMPDIR="+t.TempDir())
+	return append(env, "GOFLAGS=-mod=mod -vet=off "+os.Getenv("GOFLAGS"), "GOSUMDB=off", "GOWORK=off", "EFFECTONCE_PULL=never", "TMPDIR="+t.TempDir())
 }
 
 // shownFiles returns the Go files that Markdown pages show. Their first line is a comment with the file's name.

@@ -30,8 +30,8 @@ import (
 // server is the pool for all tests of the process. Its servers end with the process, even if that is killed.
 var server = pgserver.Pool()
 
-// Handler returns a harness for [scenarios.Test]. Its server is the one that EFFECTONCE_POSTGRES_DSN names, or a private
-// process. Without either, the test is skipped and says what to install.
+// Handler returns a harness for [scenarios.Test]. Its server is the one that EFFECTONCE_POSTGRES_DSN names, a private process
+// or a container. Without any, the test is skipped and says what to install; see [scenarios.MustRun].
 //
 // schema is the SQL that creates the handler's tables. It is applied once, to a new database, like a file of [FromFiles].
 //

@@ -28,8 +28,8 @@ import (
 // server is the pool for all tests of the process. Its servers end with the process, even if that is killed.
 var server = redisserver.Pool()
 
-// Handler returns a harness for [scenarios.Test]. Its server is the one that EFFECTONCE_REDIS_URL names, or a private
-// process. Without either, the test is skipped and says what to install.
+// Handler returns a harness for [scenarios.Test]. Its server is the one that EFFECTONCE_REDIS_URL names, a private process
+// or a container. Without any, the test is skipped and says what to install; see [scenarios.MustRun].
 //
 // open makes the handler of one worker, with a client of its own. The client has selected an empty logical database, which the
 // kit empties again at the end. If an existing server has none to spare, the client uses the URL's, and its keys stay there.

@@ -1,10 +1,10 @@
 // Command docker runs one server in a container, and kills, restarts, pauses or resumes it on command. Package backend
-// starts it with go run if EFFECTONCE_BACKEND=docker. Package dockerprotocol describes the messages between the two.
+// starts it with go run. Package dockerprotocol describes the messages between the two.
 //
-//	docker [-fsync] -images NAME,NAME postgres|redis|mariadb
+//	docker [-fsync] [-pull] -images NAME,NAME postgres|redis|mariadb
 //
-// It uses the first of these images that the Docker engine has. It pulls no image, because a test should not start a
-// download. The container's port is published on loopback only.
+// It uses the first of these images that the Docker engine has. If it has none, -pull pulls the first.
+// The container's port is published on loopback only.
 //
 // At the end of standard input, which is also the end of the parent process, it removes the container and its volumes. If
 // this program is killed, its cleanup process removes them.
@@ -47,12 +47,15 @@ func command(args []string) int {
 func configure() {
 	// Ryuk, the reaper of testcontainers, needs an image of its own and cleans up late. The cleanup process replaces it.
 	os.Setenv("TESTCONTAINERS_RYUK_DISABLED", "true")
+	// With a prefix, testcontainers would pull another image than the one that this program has chosen.
+	os.Unsetenv("TESTCONTAINERS_HUB_IMAGE_NAME_PREFIX")
 	log.SetDefault(log.NewNoopLogger())
 }
 
 // arguments are the parsed command line.
 type arguments struct {
 	fsync  bool
+	pull   bool
 	images []string
 	server string
 }
@@ -61,6 +64,7 @@ func parseArguments(args []string) (arguments, error) {
 	var a arguments
 	flags := flag.NewFlagSet("docker", flag.ContinueOnError)
 	flags.BoolVar(&a.fsync, "fsync", false, "write through to the disk")
+	flags.BoolVar(&a.pull, "pull", false, "pull the first image if the engine has none")
 	images := flags.String("images", "", "the images to take, the first that is there; separated by commas")
 	if err := flags.Parse(args); err != nil {
 		return arguments{}, fmt.Errorf("docker: %w", err)
@@ -93,28 +97,34 @@ func run(args []string, commands io.Reader, answers io.Writer) error {
 		}
 	}()
 	out := json.NewEncoder(answers)
-	if err := out.Encode(dockerprotocol.Reply{Started: true}); err != nil {
-		return fmt.Errorf("docker: %w", err)
-	}
-	serveErr := serve(ctx, kind, a.images, lines, out)
+	serveErr := serve(ctx, kind, a, lines, out)
 	for range lines { // wait until the parent has read the error and closes the input
 	}
 	return serveErr
 }
 
 // serve starts the server, reports it, and executes commands.
-func serve(ctx context.Context, k serverConfig, images []string, commands <-chan string, out *json.Encoder) (err error) {
+func serve(ctx context.Context, k serverConfig, a arguments, commands <-chan string, out *json.Encoder) (err error) {
 	e, err := findEngine(ctx)
 	if err != nil {
 		return out.Encode(dockerprotocol.Reply{NoEngine: err.Error()})
 	}
 	defer e.provider.Close()
-	image, err := e.firstImage(ctx, images)
+	image, err := e.firstImage(ctx, a.images)
+	if errors.Is(err, errNoImage) && a.pull {
+		image = a.images[0]
+		if err = e.pull(ctx, image); err != nil {
+			return out.Encode(dockerprotocol.Reply{NoImage: fmt.Sprintf("%s (%v)", image, err)})
+		}
+	}
 	if errors.Is(err, errNoImage) {
-		return out.Encode(dockerprotocol.Reply{NoImage: strings.Join(images, ", ")})
+		return out.Encode(dockerprotocol.Reply{NoImage: strings.Join(a.images, ", ")})
 	}
 	if err != nil {
 		return out.Encode(dockerprotocol.Reply{Error: err.Error()})
+	}
+	if err := out.Encode(dockerprotocol.Reply{Started: true}); err != nil {
+		return fmt.Errorf("docker: %w", err)
 	}
 	w, err := startCleanupProcess(e.cli, e.provider.Client().DaemonHost())
 	if err != nil {

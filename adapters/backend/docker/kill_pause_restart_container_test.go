@@ -181,6 +181,7 @@ func startServer(t *testing.T, get func(context.Context, backend.Options) (*back
 // containerOptions returns Options for a container, with the images from the environment.
 func containerOptions(t *testing.T) backend.Options {
 	t.Helper()
+	t.Setenv(backend.EnvPull, "never")
 	o, err := backend.FromEnv()
 	if err != nil {
 		t.Fatal(err)

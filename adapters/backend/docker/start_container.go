@@ -79,6 +79,15 @@ func (e *engine) firstImage(ctx context.Context, images []string) (string, error
 	return "", errNoImage
 }
 
+// pull uses the docker command, which knows the user's logins and fails at once without a network. testcontainers would retry for minutes.
+func (e *engine) pull(ctx context.Context, image string) error {
+	out, err := exec.CommandContext(ctx, e.cli, "-H", e.provider.Client().DaemonHost(), "pull", "--quiet", image).CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("docker pull: %w: %s", err, strings.TrimSpace(string(out)))
+	}
+	return nil
+}
+
 // start starts the server on a free port. If another process takes the port first, it tries another one. Docker could
 // choose the port itself, but might choose a different one after a restart.
 func (e *engine) start(ctx context.Context, k serverConfig, image, label string) (*server, error) {

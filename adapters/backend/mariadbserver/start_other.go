@@ -1,4 +1,4 @@
-//go:build !linux
+//go:build !unix
 
 package mariadbserver
 
@@ -9,5 +9,5 @@ import (
 )
 
 func start(_ context.Context, o server.Options) (*server.Server, error) {
-	return nil, server.NeedLinux(o, server.NameMariaDB)
+	return nil, server.NeedUnix(o, server.NameMariaDB)
 }

@@ -1,4 +1,4 @@
-//go:build !linux
+//go:build !unix
 
 package pgserver
 
@@ -9,5 +9,9 @@ import (
 )
 
 func start(_ context.Context, o server.Options) (*server.Server, error) {
-	return nil, server.NeedLinux(o, server.NamePostgres)
+	return nil, server.NeedUnix(o, server.NamePostgres)
+}
+
+func cloneAsStandby(context.Context, *server.Server, *server.Server) error {
+	return server.NeedUnix(server.Options{}, server.NamePostgres)
 }

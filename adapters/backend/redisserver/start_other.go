@@ -1,4 +1,4 @@
-//go:build !linux
+//go:build !unix
 
 package redisserver
 
@@ -9,5 +9,5 @@ import (
 )
 
 func start(_ context.Context, o server.Options, _ string) (*server.Server, error) {
-	return nil, server.NeedLinux(o, server.NameRedis)
+	return nil, server.NeedUnix(o, server.NameRedis)
 }

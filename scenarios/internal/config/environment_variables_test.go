@@ -9,7 +9,7 @@ import (
 
 func TestKnownVariablesAreAccepted(t *testing.T) {
 	names := []string{backend.EnvBackend, backend.EnvRequire, backend.EnvPostgresDSN, backend.EnvRedisURL, backend.EnvMariaDBDSN,
-		backend.EnvPostgresImage, backend.EnvRedisImage, backend.EnvMariaDBImage}
+		backend.EnvPostgresImage, backend.EnvRedisImage, backend.EnvMariaDBImage, backend.EnvPull}
 	for _, s := range Settings() {
 		names = append(names, envPrefix+s.Name)
 	}

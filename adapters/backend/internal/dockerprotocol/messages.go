@@ -15,8 +15,8 @@ const (
 	Resume  = "resume"
 )
 
-// Reply is one answer. The first one has only Started set: the child is compiled and runs. The second one describes the
-// server, or says why there is none.
+// Reply is one answer. The first one has only Started set: the child runs and has its image. The second one describes the
+// server. Each may say instead why there is none.
 type Reply struct {
 	Started bool `json:",omitempty"`
 	// Command is the number of the command that this answers, counted from 1. A reader that gave up on an earlier command

@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	dockerCommand = "github.com/effectonce/effectonce/adapters/backend/docker"
+	dockerCommand = kitModule + "/adapters/backend/docker"
 
-	// compileTimeout bounds the compiling by go run. testcontainers takes a minute, longer if other packages compile at
+	// compileTimeout bounds the compiling by go run, and the pull. testcontainers takes a minute, longer if other packages compile at
 	// the same time, and has to be downloaded once.
 	compileTimeout = 10 * time.Minute
 	// removeTimeout is longer than the command's own limits for removing its container.
@@ -69,11 +69,21 @@ func startInContainer(ctx context.Context, o Options, name string) (*Server, err
 		return nil, Missing(o, name, "containers need the go command, which compiles the Docker client, and it is not in PATH")
 	}
 	images, variable := o.images(name)
-	args := []string{"run", dockerCommand, "-images", strings.Join(images, ",")}
+	kit, err := kitFolder(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("backend: %s: docker: %w", name, err)
+	}
+	args := []string{"run", "-mod=readonly", "-modfile=", dockerCommand, "-images", strings.Join(images, ",")}
+	if mayPull(o, kit) {
+		args = append(args, "-pull")
+	}
 	if o.Fsync {
 		args = append(args, "-fsync")
 	}
-	c, err := startDockerCommand(name, exec.Command(goTool, append(args, name)...))
+	cmd := exec.Command(goTool, append(args, name)...)
+	cmd.Dir = kit
+	cmd.Env = append(cmd.Environ(), "GOWORK=off")
+	c, err := startDockerCommand(name, cmd)
 	if err != nil {
 		return nil, fmt.Errorf("backend: %s: docker: %w", name, err)
 	}
@@ -127,11 +137,13 @@ func (c *containerServer) listen(output io.Reader) {
 	c.exitErr = c.cmd.Wait()
 }
 
-// waitForServer waits until the server answers. Compiling the command has a timeout of its own.
+// waitForServer waits until the server answers. Compiling and pulling have a timeout of their own.
 func (c *containerServer) waitForServer(ctx context.Context, timeout time.Duration) (dockerprotocol.Reply, error) {
 	compiling, cancel := context.WithTimeout(ctx, compileTimeout)
 	defer cancel()
-	if line, err := c.awaitReply(compiling, 0); err != nil || !line.Started {
+	if line, err := c.awaitReply(compiling, 0); line.NoEngine != "" || line.NoImage != "" {
+		return line, nil
+	} else if err != nil || !line.Started {
 		return dockerprotocol.Reply{}, fmt.Errorf("compile and run %s: %w", dockerCommand, errors.Join(err, replyError(line)))
 	}
 	starting, cancel := context.WithTimeout(ctx, timeout)

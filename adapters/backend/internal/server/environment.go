@@ -12,9 +12,16 @@ const (
 	EnvPostgresDSN   = "EFFECTONCE_POSTGRES_DSN"   // address of an existing Postgres, as pgx reads it
 	EnvRedisURL      = "EFFECTONCE_REDIS_URL"      // address of an existing Redis, redis:// or rediss://
 	EnvMariaDBDSN    = "EFFECTONCE_MARIADB_DSN"    // address of an existing MariaDB or MySQL, as go-sql-driver reads it
-	EnvPostgresImage = "EFFECTONCE_POSTGRES_IMAGE" // image for docker; the engine must have it already
+	EnvPostgresImage = "EFFECTONCE_POSTGRES_IMAGE" // image for docker
 	EnvRedisImage    = "EFFECTONCE_REDIS_IMAGE"    // the same for Redis
 	EnvMariaDBImage  = "EFFECTONCE_MARIADB_IMAGE"  // the same for MariaDB
+)
+
+// EnvPull says whether a missing image is pulled, in the words of docker run --pull.
+const (
+	EnvPull     = "EFFECTONCE_PULL"
+	pullMissing = "missing"
+	pullNever   = "never"
 )
 
 // Env returns environment variables with which another process on this machine reaches the same server through FromEnv.
@@ -46,6 +53,7 @@ func fromEnv(getenv func(string) string) (Options, error) {
 		PostgresImage: getenv(EnvPostgresImage),
 		RedisImage:    getenv(EnvRedisImage),
 		MariaDBImage:  getenv(EnvMariaDBImage),
+		pull:          getenv(EnvPull),
 	}
 	if list := getenv(EnvRequire); list != "" {
 		for name := range strings.SplitSeq(list, ",") {

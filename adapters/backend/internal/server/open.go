@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -19,7 +20,7 @@ type Opener struct {
 	Settings []string
 }
 
-// Open returns the server that the options choose.
+// Open returns the server that the options choose: an existing one, else an installed program, else a container.
 func (by Opener) Open(ctx context.Context, o Options) (*Server, error) {
 	if err := Validate(o); err != nil {
 		return nil, err
@@ -27,7 +28,7 @@ func (by Opener) Open(ctx context.Context, o Options) (*Server, error) {
 	if o.Force == KindDocker {
 		return startInContainer(ctx, o, by.Name)
 	}
-	ctx, cancel := context.WithTimeout(ctx, StartTimeout(o))
+	starting, cancel := context.WithTimeout(ctx, StartTimeout(o))
 	defer cancel()
 	address, variable := o.address(by.Name), addressVariable(by.Name)
 	switch {
@@ -36,7 +37,7 @@ func (by Opener) Open(ctx context.Context, o Options) (*Server, error) {
 			return nil, err
 		}
 		connect := func(ctx context.Context) (*Server, error) { return by.Connect(ctx, connstring.Trim(address)) }
-		s, err := connect(ctx)
+		s, err := connect(starting)
 		if err == nil {
 			s.connectAgain = connect
 		}
@@ -44,6 +45,18 @@ func (by Opener) Open(ctx context.Context, o Options) (*Server, error) {
 	case o.Force == KindDSN:
 		return nil, Missing(o, by.Name, fmt.Sprintf("%s=dsn, but %s is not set", EnvBackend, variable))
 	}
-	o.Settings = slices.Concat(by.Settings, o.Settings)
-	return by.Start(ctx, o)
+	private := o
+	private.Settings = slices.Concat(by.Settings, o.Settings)
+	s, err := by.Start(starting, private)
+	absent, isAbsent := errors.AsType[*Absent](err)
+	if !isAbsent || o.Force != "" || len(o.Settings) > 0 {
+		return s, err
+	}
+	if !hasEngine(ctx, o) {
+		return nil, Missing(o, by.Name, absent.Remedy+", or start Docker")
+	}
+	if s, err = startInContainer(ctx, o, by.Name); err != nil {
+		return nil, Missing(o, by.Name, fmt.Sprintf("%s. Docker answers, but gave no server: %v", absent.Remedy, err))
+	}
+	return s, nil
 }

@@ -11,8 +11,7 @@ import (
 // Kind says how a Server is provided.
 type Kind string
 
-// The kinds of server. KindDocker is used only if it is forced, because it first compiles a separate program with
-// testcontainers. That takes too long for users who test without Docker.
+// The kinds of server. KindDocker is the last choice, because it first compiles a separate program with testcontainers.
 const (
 	KindDSN       Kind = "dsn"       // an existing server from the environment; the package never breaks it
 	KindProcess   Kind = "process"   // a private process, started by this package
@@ -30,7 +29,7 @@ const (
 // Options choose the server. The zero value takes a private process. For Redis it falls back to miniredis.
 type Options struct {
 	// Force allows only this kind: KindDSN, KindProcess or KindDocker. Empty: an existing server if an address is
-	// given, else a process.
+	// given, else a process, else a container.
 	Force Kind
 	// Require lists servers (NamePostgres, NameRedis, NameMariaDB) that must be available: a missing one fails the test instead
 	// of skipping it. Miniredis does not count as Redis here.
@@ -40,8 +39,8 @@ type Options struct {
 	PostgresDSN string
 	RedisURL    string
 	MariaDBDSN  string
-	// PostgresImage, RedisImage and MariaDBImage are the images for KindDocker. No image is pulled. Empty: postgres:17, redis:8
-	// and mariadb:11 if the Docker engine has them, else the image that ci/image/build makes.
+	// PostgresImage, RedisImage and MariaDBImage are the images for KindDocker. Empty: postgres:17, redis:8 and
+	// mariadb:11, or the image that ci/image/build makes if the Docker engine has only that. A missing image is pulled.
 	PostgresImage string
 	RedisImage    string
 	MariaDBImage  string
@@ -53,9 +52,10 @@ type Options struct {
 	// them. Only a private process can take them: they are an error with an existing server or a container, and
 	// miniredis is not used as a fallback.
 	Settings []string
-	// StartTimeout bounds the start of one server. Compiling the program for KindDocker does not count. Zero: 30s.
+	// StartTimeout bounds the start of one server. Compiling the program for KindDocker and pulling do not count. Zero: 30s.
 	StartTimeout time.Duration
 
+	pull    string   // the value of EnvPull
 	folders []string // where server binaries are searched; nil: PATH and the usual folders
 	_       struct{}
 }
@@ -68,7 +68,7 @@ func (o Options) String() string {
 // GoString is String, so that %#v hides passwords, too.
 func (o Options) GoString() string { return o.String() }
 
-// SearchOnly returns the options with the only folders in which server binaries are searched.
+// SearchOnly returns the options with the only folders in which server binaries are searched. Docker is not tried then.
 func SearchOnly(o Options, folders ...string) Options {
 	o.folders = folders
 	return o
@@ -93,6 +93,9 @@ func Validate(o Options) error {
 		if strings.ContainsAny(image, ", \t\n") || strings.HasPrefix(image, "-") {
 			return fmt.Errorf("backend: %s=%q is not an image name", variable, image)
 		}
+	}
+	if o.pull != "" && o.pull != pullMissing && o.pull != pullNever {
+		return fmt.Errorf("backend: %s=%q must be %s or %s", EnvPull, o.pull, pullMissing, pullNever)
 	}
 	if o.StartTimeout < 0 {
 		return fmt.Errorf("backend: StartTimeout %v is negative", o.StartTimeout)

@@ -1,3 +1,5 @@
+//go:build unix
+
 package mariadbserver
 
 import (
@@ -13,7 +15,7 @@ import (
 )
 
 const (
-	mariaDBRemedy = "install the Debian package mariadb-server, or set " + server.EnvMariaDBDSN
+	mariaDBRemedy = "install the Debian package mariadb-server (macOS: brew install mariadb), or set " + server.EnvMariaDBDSN
 	mariaDBUser   = "root"
 )
 

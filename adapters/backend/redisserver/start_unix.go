@@ -1,3 +1,5 @@
+//go:build unix
+
 package redisserver
 
 import (
@@ -14,7 +16,7 @@ import (
 	"github.com/effectonce/effectonce/adapters/backend/internal/server"
 )
 
-const redisRemedy = "install the Debian package redis-server, or set " + server.EnvRedisURL
+const redisRemedy = "install the Debian package redis-server (macOS: brew install redis), or set " + server.EnvRedisURL
 
 // start starts a Redis that keeps no data on disk, unless the settings say otherwise. An empty password means a random one.
 func start(ctx context.Context, o server.Options, password string) (*server.Server, error) {

@@ -1,3 +1,5 @@
+//go:build unix
+
 package server
 
 import (
@@ -7,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"strconv"
 	"syscall"
 	"time"
 )
@@ -37,16 +40,33 @@ import (
 //
 // If the first process is killed early, the folder stays, because Close needs it to find the rest of the server.
 
+// envWithoutProc makes Linux take the way of macOS, so that a test can run it.
+const envWithoutProc = "TEST_EFFECTONCE_WITHOUT_PROC"
+
+// hasProc reports whether /proc describes the processes. Otherwise lsof, ps and ipcs do.
+func hasProc() bool { return runtime.GOOS == "linux" && os.Getenv(envWithoutProc) == "" }
+
 // findProcessesScript finds the server's processes.
 const findProcessesScript = `
-dir=$1 data=$1/data
-find_processes() {
+dir=$1 data=$1/data proc=$2
+find_in() {
 	pids=
-	for p in /proc/[0-9]*; do
-		if [ "$p/cwd" -ef "$dir" ] || [ "$p/cwd" -ef "$data" ]; then pids="$pids ${p#/proc/}"; fi
-	done
+	if $proc; then
+		for p in /proc/[0-9]*; do
+			for folder do
+				if [ "$p/cwd" -ef "$folder" ]; then pids="$pids ${p#/proc/}"; fi
+			done
+		done
+	else
+		for folder do
+			if [ -d "$folder" ]; then
+				for p in $(lsof -t -n -P -a -d cwd -f -- "$folder"); do pids="$pids $p"; done
+			fi
+		done
+	fi
 	[ -n "$pids" ]
 }
+find_processes() { find_in "$dir" "$data"; }
 `
 
 // endServerScript is the first cleanup process.
@@ -72,13 +92,13 @@ if [ -r "$data/postmaster.pid" ]; then
 		if [ $n = 7 ]; then key=${line%% *} id=${line##* }; fi
 	done < "$data/postmaster.pid"
 fi
+if find_in "$dir"; then kill -KILL $pids; fi
 if find_processes; then
 	for pid in $pids; do
-		if [ "/proc/$pid/cwd" -ef "$dir" ]; then kill -KILL "$pid"; fi
 		if [ "$pid" = "$postmaster" ]; then kill -QUIT "$pid"; fi
 	done
 	kill -CONT $pids
-	n=0
+	if $proc; then n=0; else n=90; fi # lsof is slow
 	while [ $n -lt 100 ] && find_processes; do n=$((n + 1)); pause; done
 fi
 n=0 empty=0
@@ -86,7 +106,9 @@ while [ $n -lt 500 ] && [ $empty -lt 2 ]; do
 	n=$((n + 1))
 	if find_processes; then empty=0; kill -KILL $pids; pause; else empty=$((empty + 1)); fi
 done
-if [ -n "$id" ] && [ -r "$data/postmaster.pid" ]; then
+if [ -n "$id" ] && ! $proc; then
+	if ipcs -m | grep -w "$id" | grep -qi "$(printf 0x%08x "$key")"; then ipcrm -m "$id" >&2; fi
+elif [ -n "$id" ] && [ -r "$data/postmaster.pid" ]; then
 	while read -r k i _ _ _ _ attached _; do
 		if [ "$k" = "$key" ] && [ "$i" = "$id" ] && [ "$attached" = 0 ]; then ipcrm -m "$id" >&2; fi
 	done < /proc/sysvipc/shm
@@ -116,9 +138,9 @@ type cleanupProcess struct {
 
 // shellCommand prepares a shell script that gets the folder as $1 and runs as cred; nil: as this program's user.
 func shellCommand(ctx context.Context, cred *syscall.Credential, text, dir string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", text, "effectonce-cleanup", dir)
+	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", text, "effectonce-cleanup", dir, strconv.FormatBool(hasProc()))
 	cmd.Dir = "/"
-	cmd.Env = []string{"PATH=/usr/bin:/bin:/usr/sbin:/sbin", "LC_ALL=C"}
+	cmd.Env = []string{"PATH=/usr/bin:/bin:/usr/sbin:/sbin:/usr/local/sbin", "LC_ALL=C"}
 	// In a session of its own the cleanup process survives Ctrl-C and a closed terminal.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Credential: cred}
 	return cmd
@@ -127,6 +149,9 @@ func shellCommand(ctx context.Context, cred *syscall.Credential, text, dir strin
 // startCleanupProcess starts the cleanup for a folder and for a server that will run as cred. Call it before the folder
 // exists, so that a crash at any moment leaves nothing behind.
 func startCleanupProcess(dir string, cred *syscall.Credential) (*cleanupProcess, error) {
+	if !hasProc() && shellCommand(context.Background(), nil, "command -v lsof", dir).Run() != nil {
+		return nil, errors.New("cleanup process: install lsof, which finds the server's processes")
+	}
 	programEnded, held, err := os.Pipe()
 	if err != nil {
 		return nil, fmt.Errorf("cleanup process: %w", err)

@@ -1,3 +1,5 @@
+//go:build unix
+
 package server
 
 import (
@@ -6,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,7 +17,7 @@ import (
 )
 
 // FindProcesses lists the server's live processes, the parent first if it is alive. It finds them by their working
-// directory, as the server's own user; cleanup_after_crash_linux.go explains why.
+// directory, as the server's own user; cleanup_after_crash_unix.go explains why.
 func (p *Process) FindProcesses(ctx context.Context) ([]int, error) {
 	found, err := shellCommand(ctx, p.Cred, findProcessesScript+`find_processes; echo $pids`, p.Dir).Output()
 	if err != nil {
@@ -38,6 +41,11 @@ func (p *Process) FindProcesses(ctx context.Context) ([]int, error) {
 
 // isStopped reports whether a process has really stopped. SIGSTOP takes effect some time after it is sent.
 func isStopped(pid int) bool {
+	if !hasProc() {
+		state, _ := exec.Command("/bin/ps", "-o", "stat=", "-p", strconv.Itoa(pid)).Output() // empty if the process is gone
+		state = bytes.TrimSpace(state)
+		return len(state) == 0 || state[0] == 'T' || state[0] == 'Z'
+	}
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
 		return true // the process is gone

@@ -1,9 +1,12 @@
+//go:build unix
+
 package pgserver
 
 import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -18,7 +21,7 @@ import (
 	"github.com/effectonce/effectonce/adapters/backend/internal/server"
 )
 
-const postgresRemedy = "install the Debian package postgresql, or set " + server.EnvPostgresDSN
+const postgresRemedy = "install the Debian package postgresql (macOS: brew install postgresql@17), or set " + server.EnvPostgresDSN
 
 // start creates a new database cluster and starts it: TCP on loopback only, a random password, locale C, UTF8, 200
 // connections.
@@ -27,7 +30,7 @@ func start(ctx context.Context, o server.Options) (*server.Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	bin := findPostgres(server.SearchPath(o, debianFolders()...))
+	bin := findPostgres(server.SearchPath(o, usualFolders()...))
 	if bin == "" {
 		return nil, server.Missing(o, server.NamePostgres, postgresRemedy)
 	}
@@ -99,18 +102,10 @@ func startPostgres(ctx context.Context, p *server.Process, bin string, fsync boo
 	return p.StartOnFreePort(ctx)
 }
 
-// debianFolders lists the folders in which Debian and its derivatives install Postgres, outside of PATH.
-func debianFolders() []string {
-	dirs, err := filepath.Glob("/usr/lib/postgresql/*/bin")
-	if err != nil {
-		return nil
-	}
-	version := func(dir string) float64 {
-		v, _ := strconv.ParseFloat(filepath.Base(filepath.Dir(dir)), 64) // 0, the lowest version, if it is not a number
-		return v
-	}
-	slices.SortFunc(dirs, func(a, b string) int { return cmp.Compare(version(b), version(a)) })
-	return dirs
+// usualFolders lists the folders outside of PATH in which Homebrew, Postgres.app, Debian and Red Hat install Postgres.
+func usualFolders() []string {
+	return slices.Concat(server.Homebrew("opt/postgresql*/bin"), server.NewestFirst("/Applications/Postgres.app/Contents/Versions/*/bin"),
+		server.NewestFirst("/usr/lib/postgresql/*/bin"), server.NewestFirst("/usr/pgsql-*/bin"))
 }
 
 // findPostgres returns the folder that holds initdb and postgres. PATH comes first, then the highest version. Wrapper
@@ -144,4 +139,32 @@ func isScript(path string) bool {
 	head := make([]byte, 2)
 	n, _ := f.Read(head) // an unreadable file does not count as a script
 	return bytes.Equal(head[:n], []byte("#!")) || strings.HasSuffix(path, ".sh")
+}
+
+// cloneAsStandby replaces a server's data by a base backup of the primary, and starts it as a standby.
+func cloneAsStandby(ctx context.Context, primary, standby *server.Server) error {
+	from, p := server.ProcessOf(primary), server.ProcessOf(standby)
+	if err := p.Kill(ctx); err != nil {
+		return err
+	}
+	// The folder itself stays: by its inode, Postgres finds and frees the shared memory of the killed server.
+	data := filepath.Join(p.Dir, "data")
+	entries, err := os.ReadDir(data)
+	for _, e := range entries {
+		err = errors.Join(err, os.RemoveAll(filepath.Join(data, e.Name())))
+	}
+	if err != nil {
+		return err
+	}
+	p.Password = from.Password
+	secret, err := p.WriteSecret("pgpass-"+rand.Text(), "*:*:*:postgres:"+p.Password+"\n")
+	if err != nil {
+		return err
+	}
+	source := fmt.Sprintf("host=127.0.0.1 port=%d user=postgres passfile='%s'", from.Port, strings.ReplaceAll(secret, "'", `\'`))
+	backup := filepath.Join(filepath.Dir(p.Argv(p.Port)[0]), "pg_basebackup")
+	if err := p.Run(ctx, backup, "-d", source, "-D", data, "--write-recovery-conf", "--checkpoint=fast", "--no-sync", "--no-password"); err != nil {
+		return err
+	}
+	return p.Restart(ctx)
 }
