@@ -7,6 +7,11 @@ import "context"
 //
 // A fault hits every client of the server. So use a server that was started for this test alone, such as a private one
 // of the package backend.
+//
+// An embedded store (SQLite, bbolt, a file) has no Upstream. It sets Stop to close its database and Restart to open it
+// again; they may do nothing if each worker opens and closes the file itself. It may set Kill to drop the database without
+// a flush. The kit calls them while no call is in progress. It closes the workers' stores before Stop, abandons them before
+// Kill, and opens new ones after Restart.
 type Server struct {
 	// Kill ends the server like a crash (kill -9), and returns when its last process is gone.
 	// Stop shuts the server down in order.

@@ -49,7 +49,10 @@ func (c *MatrixCell) Add(d MatrixCell) {
 	c.Reversed += d.Reversed
 }
 
-// Verdict returns the counts in words.
+// EnoughMessages is how many messages a cell needs to say "exactly once".
+const EnoughMessages = 200
+
+// Verdict returns the counts in words. It says "exactly once" only if that is guaranteed, and held for [EnoughMessages].
 func (c *MatrixCell) Verdict() string {
 	switch {
 	case c.NotTried != "":
@@ -63,10 +66,15 @@ func (c *MatrixCell) Verdict() string {
 	case c.Extra > 0:
 		return fmt.Sprintf("%s of %d", duplicates(c.Extra), c.Messages)
 	}
-	if c.Dead > 0 {
-		return fmt.Sprintf("exactly once, %d, dead letters %d", c.Messages-c.Dead, c.Dead)
+	once := c.Messages - c.Dead
+	text := fmt.Sprintf("%d of %d once", once, c.Messages)
+	if c.Guaranteed && once >= EnoughMessages {
+		text = fmt.Sprintf("exactly once, %d", once)
 	}
-	return fmt.Sprintf("exactly once, %d", c.Messages)
+	if c.Dead > 0 {
+		text += fmt.Sprintf(", dead letters %d", c.Dead)
+	}
+	return text
 }
 
 func duplicates(n int) string {
@@ -117,7 +125,7 @@ func (m Matrix) String() string {
 	}
 	w.Flush()
 	if measured {
-		b.WriteString("* measured without a guarantee. For exactly-once effects, commit them together with DONE, or use a unique key, an idempotency key or a state that only moves forward.\n")
+		b.WriteString("* no guarantee: commit the effect with DONE, or use a unique key, an idempotency key or a forward-only state\n")
 	}
 	return b.String()
 }

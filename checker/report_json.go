@@ -51,6 +51,9 @@ type Report struct {
 	MissedSituations []string       `json:"missed,omitempty"`
 	// Matrix is the guarantee matrix: lost and repeated effects by the way they are written and by class of faults.
 	Matrix Matrix `json:"matrix,omitempty"`
+	// Toxics counts, for each network fault, the requests that it hit on their way or in their reply. For "down" it also
+	// counts the refused connections.
+	Toxics map[string]int `json:"toxics,omitempty"`
 	// Coverage says which operations the faults hit. It is nil for a store that no fault can hit, and if only
 	// the concurrent and the chaos tier ran.
 	Coverage *Coverage `json:"coverage,omitempty"`

@@ -18,7 +18,7 @@ func Seed(seed uint64) Option {
 
 // Budget is the time for random plans in one test; -short halves it. The hand-written plans come on top, more plans if a
 // required situation was not reached, and at most twice the budget to shrink a failing plan. If every call of the store is
-// slow, the run ends within twice the budget.
+// slow, the run ends within twice the budget. Without this option, the run of a store goes on until it has enough evidence.
 func Budget(d time.Duration) Option { return func(c *config.Config) { c.SetBudget("Budget", d) } }
 
 // Duration runs plans of all tiers again and again for this time, for example in a nightly job. It replaces Budget and

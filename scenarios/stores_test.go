@@ -20,8 +20,16 @@ import (
 // Each test starts a server of its own, because the plans kill and pause it. If there is no such server, the test is
 // skipped.
 
-// budget is the time for random plans in one test, and EFFECTONCE_BUDGET overrides it. A run without the option takes 10 s.
+// budget is the time for random plans in the quick tests, and EFFECTONCE_BUDGET overrides it.
 var budget = scenarios.Budget(time.Second)
+
+// inFull sets no budget, so the run goes on until it has enough evidence.
+func inFull() []scenarios.Option {
+	if testing.Short() {
+		return []scenarios.Option{budget}
+	}
+	return nil
+}
 
 // mainFaults are the fault classes for tests that would take too long with all of them.
 var mainFaults = scenarios.Classes(scenarios.ClassBroker, scenarios.ClassWorkerCrash, scenarios.ClassRequest, scenarios.ClassServerCrash)
@@ -33,12 +41,12 @@ func TestMemory(t *testing.T) {
 
 func TestRedis(t *testing.T) {
 	t.Parallel()
-	scenarios.Test(t, redisHarness(testservers.StartRedis(t)), budget)
+	scenarios.Test(t, redisHarness(testservers.StartRedis(t)), inFull()...)
 }
 
 func TestPostgres(t *testing.T) {
 	t.Parallel()
-	scenarios.Test(t, postgresHarness(t, testservers.StartPostgres(t)), budget)
+	scenarios.Test(t, postgresHarness(t, testservers.StartPostgres(t)), inFull()...)
 }
 
 func TestPostgresInbox(t *testing.T) {

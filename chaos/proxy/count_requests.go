@@ -42,6 +42,7 @@ type connection struct {
 	held     batch
 	served   bool // a request has come, so the login is over
 	counted  bool // a request was counted or has reached the gate, and its reply is still to come
+	unhit    bool // the last bytes of the client were a request, and no network fault has hit it or its reply
 	fault    *ArmedFault
 	holding  *HeldRequest
 	finished bool // nothing more of the client is forwarded
@@ -203,9 +204,10 @@ func (c *connection) forward(clientLeft bool) (out []byte, last bool) {
 		h.SQL, h.Prepares = h.prepared, true
 		h.name, h.executesAfter = "prepare: "+c.protocol.FirstWord(h.SQL[0]), len(h.Bytes)
 	default: // a handshake, a ping or the like
+		c.unhit = false
 		return c.release()
 	}
-	c.counted, c.served = true, true
+	c.counted, c.served, c.unhit = true, true, true
 	if gated {
 		c.arrive()
 		return nil, false

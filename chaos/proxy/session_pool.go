@@ -35,6 +35,9 @@ func NewSessionPool() *SessionPool { return &SessionPool{} }
 // clients.
 func (s *SessionPool) Close() { s.backends.Close() }
 
+// Reused reports whether a backend was offered to a second client. Until then the pool has changed nothing.
+func (s *SessionPool) Reused() bool { return s.backends.Reused.Load() }
+
 // serverConn is a socket, or a connection of the pool.
 type serverConn interface {
 	io.ReadWriteCloser

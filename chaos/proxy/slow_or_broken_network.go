@@ -114,6 +114,7 @@ type BrokenNetwork struct {
 	proxy  *Proxy
 	fault  NetworkFault
 	healed bool
+	hits   int
 	state  NetworkState
 }
 
@@ -155,6 +156,9 @@ func (p *Proxy) BreakNetwork(f NetworkFault) (*BrokenNetwork, error) {
 	n := &BrokenNetwork{proxy: p, fault: f, state: NetworkState{Kind: f.Kind}}
 	p.network = n
 	if f.Kind == Down {
+		for c := range p.connections {
+			n.hit(c, false)
+		}
 		n.state.Ends = p.disconnect()
 		return n, nil
 	}
@@ -194,11 +198,29 @@ func (n *BrokenNetwork) State() NetworkState {
 	return n.state
 }
 
-// count counts a change. After Heal it counts nothing, because then Heal made the change.
-func (n *BrokenNetwork) count(change func(*NetworkState)) {
+// Hits returns the traffic in flight that the fault has changed: requests or their replies, each once, and the dials that
+// Down has refused. Unlike [NetworkState.Fired], it leaves out logins, pings and the ends of idle connections.
+func (n *BrokenNetwork) Hits() int {
+	n.proxy.mu.Lock()
+	defer n.proxy.mu.Unlock()
+	return n.hits + n.state.Dials
+}
+
+// count adds one to a counter of the state. After Heal it counts nothing, because then Heal made the change.
+func (n *BrokenNetwork) count(counter *int, c *connection, ofBytes bool) {
 	n.proxy.mu.Lock()
 	defer n.proxy.mu.Unlock()
 	if !n.healed {
-		change(&n.state)
+		*counter++
+		n.hit(c, ofBytes)
+	}
+}
+
+// hit notes a change to the bytes or to the end of a connection. The end matters only to a client without its reply. The
+// caller holds p.mu.
+func (n *BrokenNetwork) hit(c *connection, ofBytes bool) {
+	if c.unhit && (ofBytes || c.counted || c.fault != nil && c.fault.state.Fired) {
+		c.unhit = false
+		n.hits++
 	}
 }

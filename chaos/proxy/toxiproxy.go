@@ -50,9 +50,9 @@ func (o *outlet) sendToToxic(chunk *stream.StreamChunk) {
 	n := o.connection.network
 	switch {
 	case n.fault.Kind == Reset && !o.met:
-		n.count(func(s *NetworkState) { s.Ends++ })
+		n.count(&n.state.Ends, o.connection, true)
 	case n.fault.changes(len(chunk.Data), o.up):
-		n.count(func(s *NetworkState) { s.Pieces++ })
+		n.count(&n.state.Pieces, o.connection, true)
 	}
 	o.met = true
 	most := len(chunk.Data)
@@ -86,14 +86,14 @@ func (o *outlet) finish() {
 	c := o.connection
 	switch n := c.network; {
 	case n.fault.blocks(o.up):
-		n.count(func(s *NetworkState) { s.Ends++ })
+		n.count(&n.state.Ends, c, false)
 		go func() { // ends, because Heal or Close kills the connection
 			<-c.dropped
 			close(o.toxicIn)
 		}()
 		return
 	case n.fault.Kind == SlowClose:
-		n.count(func(s *NetworkState) { s.Ends++ })
+		n.count(&n.state.Ends, c, false)
 	}
 	close(o.toxicIn)
 }

@@ -3,6 +3,7 @@ package page
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,7 +25,7 @@ type cell struct{ Text, Note, Class string }
 // summary says what a run tried and what it did not try.
 func summary(r *checker.Report) []section {
 	var all []section
-	for _, s := range append(tried(r), searched(r), matrix(r), notChecked(r), coverage(r), situations(r)) {
+	for _, s := range append(tried(r), searched(r), matrix(r), notChecked(r), coverage(r), toxics(r), handWritten(r), situations(r)) {
 		if s.Title != "" {
 			all = append(all, s)
 		}
@@ -179,6 +180,25 @@ func coverage(r *checker.Report) section {
 		if row.Covered < row.Of {
 			s.Rows = append(s.Rows, []cell{{Text: string(row.Operation)}, {Text: cmp.Or(string(row.State), "absent")}, {Text: fmt.Sprintf("%d of %d", row.Covered, row.Of)}})
 		}
+	}
+	return s
+}
+
+func toxics(r *checker.Report) (s section) {
+	for _, name := range slices.Sorted(maps.Keys(r.Toxics)) {
+		s.Title = "Requests that each network fault hit in flight"
+		s.Rows = append(s.Rows, []cell{{Text: name}, {Text: number(r.Toxics[name]), Class: "number"}})
+	}
+	return s
+}
+
+// handWritten lists the plans of a store. The scenes of a handler are in tried.
+func handWritten(r *checker.Report) (s section) {
+	if r.OfHandler() {
+		return s
+	}
+	for _, name := range r.HandWritten {
+		s.Title, s.Rows = "Hand-written plans that passed", append(s.Rows, []cell{{Text: name}})
 	}
 	return s
 }

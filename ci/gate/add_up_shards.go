@@ -14,7 +14,7 @@ func merge(shards []input) input {
 	r := &all.report
 	r.Shard, r.Reached, r.Matrix, r.Unchecked, r.Gaps, r.Bounds = "", map[string]int{}, nil, nil, nil, nil
 	r.Counts, r.Effects, r.HandWritten, r.MissedSituations = checker.Counts{}, checker.Effects{}, nil, nil
-	r.Seconds = 0
+	r.Seconds, r.Toxics = 0, nil
 	distinct := map[uint64]bool{}
 	for i := range shards {
 		one := &shards[i].report
@@ -29,6 +29,12 @@ func merge(shards []input) input {
 		r.Seconds += one.Seconds
 		for name, n := range one.Reached {
 			r.Reached[name] += n
+		}
+		for name, n := range one.Toxics {
+			if r.Toxics == nil {
+				r.Toxics = map[string]int{}
+			}
+			r.Toxics[name] += n
 		}
 		r.HandWritten = appendNew(r.HandWritten, one.HandWritten...)
 		r.Gaps = appendNew(r.Gaps, one.Gaps...)

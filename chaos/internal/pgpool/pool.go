@@ -9,6 +9,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/effectonce/effectonce/chaos/internal/wire"
@@ -23,6 +24,9 @@ const (
 
 // Pool holds the idle backends. The zero value is ready for use.
 type Pool struct {
+	// Reused is set when a backend is first offered to a second client.
+	Reused atomic.Bool
+
 	mu     sync.Mutex
 	closed bool
 	idle   []*backend        // the oldest first
@@ -45,7 +49,11 @@ type backend struct {
 func (p *Pool) take(ctx context.Context, server, parameters string) *backend {
 	for ctx.Err() == nil {
 		b := p.remove(func(b *backend) bool { return b.server == server && b.parameters == parameters })
-		if b == nil || b.answers(ctx) {
+		if b == nil {
+			break
+		}
+		if b.answers(ctx) {
+			p.Reused.Store(true)
 			return b
 		}
 		p.discard(b)

@@ -133,7 +133,7 @@ func (c *mysqlConversation) readPrepared(body []byte, s preparedStatement) error
 	if body[0] != mysqlOK || len(body) < 9 {
 		return errMySQLReply
 	}
-	remember(c.statements, statementID(body[1:]), s)
+	c.statements[statementID(body[1:])] = s
 	for _, n := range []int{int(binary.LittleEndian.Uint16(body[5:])), int(binary.LittleEndian.Uint16(body[7:]))} {
 		if n > 0 {
 			c.reply.skip += n + c.separators(1)

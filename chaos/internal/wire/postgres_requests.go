@@ -51,9 +51,6 @@ type preparedStatement struct {
 	isPing bool
 }
 
-// maxPrepared limits how many prepared statements are remembered.
-const maxPrepared = 1 << 14
-
 func newPostgresConversation() *postgresConversation {
 	return &postgresConversation{
 		transaction: 'I', statements: map[string]preparedStatement{}, portals: map[string]preparedStatement{},
@@ -123,7 +120,7 @@ func (c *postgresConversation) readClientMessage(kind byte, body []byte) error {
 		name, sql, _ := bytes.Cut(body, []byte{0})
 		sql, _, _ = bytes.Cut(sql, []byte{0})
 		s := Postgres.readStatement(string(sql), c.transaction)
-		remember(c.statements, string(name), s)
+		c.statements[string(name)] = s
 		if !s.isPing {
 			c.request.Prepares = append(c.request.Prepares, s.sql)
 		}
@@ -131,7 +128,7 @@ func (c *postgresConversation) readClientMessage(kind byte, body []byte) error {
 	case 'B': // Bind
 		portal, rest, _ := bytes.Cut(body, []byte{0})
 		name, _, _ := bytes.Cut(rest, []byte{0})
-		remember(c.portals, string(portal), c.statements[string(name)])
+		c.portals[string(portal)] = c.statements[string(name)]
 		c.adding = append(c.adding, kind)
 	case 'E': // Execute
 		portal, _, _ := bytes.Cut(body, []byte{0})
@@ -145,6 +142,8 @@ func (c *postgresConversation) readClientMessage(kind byte, body []byte) error {
 		if len(body) > 1 && body[0] == 'S' {
 			name, _, _ := bytes.Cut(body[1:], []byte{0})
 			delete(c.statements, string(name))
+		} else if len(body) > 1 {
+			delete(c.portals, string(body[1:len(body)-1]))
 		}
 		c.adding = append(c.adding, kind)
 	case 'D': // Describe
@@ -199,11 +198,4 @@ func (c *postgresConversation) expectAnswers() {
 		c.expected = append(c.expected, kind)
 	}
 	c.adding = c.adding[:0]
-}
-
-func remember(m map[string]preparedStatement, name string, s preparedStatement) {
-	if _, known := m[name]; !known && len(m) >= maxPrepared {
-		clear(m) // a forgotten statement counts as a request without a name
-	}
-	m[name] = s
 }

@@ -10,7 +10,7 @@ import (
 // A Redis server has the same limits. It ends a connection that exceeds them.
 const (
 	maxLine      = 64 << 10
-	maxArguments = 1 << 20
+	maxArguments = 1<<31 - 1
 	maxBulk      = 512 << 20
 )
 

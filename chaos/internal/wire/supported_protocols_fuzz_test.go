@@ -2,6 +2,7 @@ package wire
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgproto3"
@@ -54,6 +55,10 @@ func FuzzConversations(f *testing.F) {
 					endsB = append(endsB, at+end)
 				}
 				at += len(piece)
+			}
+			textA, _ := one.Summary()
+			if textB, _ := many.Summary(); okA && okB && textA != textB || strings.ContainsAny(textA, "\r\n") {
+				t.Fatalf("%s: summary whole %q, in pieces %q", protocol, textA, textB)
 			}
 			if okA != okB || okA && (!slices.Equal(endsA, endsB) || one.Status() != many.Status()) {
 				t.Fatalf("%s: replies whole: %v %+v, in pieces: %v %+v", protocol, endsA, one.Status(), endsB, many.Status())

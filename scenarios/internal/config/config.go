@@ -27,9 +27,11 @@ type Config struct {
 	Duration time.Duration // of a long run; 0: the run ends by its Budget
 	Plans    int           // of each tier; 0: the default
 	Short    bool          // half of Budget and Plans
-	Shard    Shard         // the part of the random plans that this run draws
-	Commit   string        // under test; it is always known in a shard
-	Progress func(string)  // receives a line of progress from a long run; nil: nobody does
+
+	HasBudget bool         // the user has set Budget
+	Shard     Shard        // the part of the random plans that this run draws
+	Commit    string       // under test; it is always known in a shard
+	Progress  func(string) // receives a line of progress from a long run; nil: nobody does
 
 	Only    []plan.Tier // empty: all
 	Without []plan.Tier
@@ -94,7 +96,10 @@ func New(options []Option, short bool) (*Config, error) {
 func (c *Config) fail(err error) { c.errs = errors.Join(c.errs, err) }
 
 // SetBudget and the other setters refuse a value that makes no sense. name is what the user has set.
-func (c *Config) SetBudget(name string, d time.Duration) { c.SetTime(name, d, &c.Budget) }
+func (c *Config) SetBudget(name string, d time.Duration) {
+	c.HasBudget = true
+	c.SetTime(name, d, &c.Budget)
+}
 
 func (c *Config) SetDuration(name string, d time.Duration) { c.SetTime(name, d, &c.Duration) }
 

@@ -35,6 +35,8 @@ type Campaign struct {
 	spoiled bool            // see Again
 	outside outside         // known once a plan has failed
 
+	reusesSessions bool // see confirmOnFreshSessions
+
 	until      time.Time // when the current tier has to end
 	started    time.Time
 	callTime   time.Duration     // what the fastest first call took
@@ -90,10 +92,13 @@ func withoutExpiredWaivers(t target.Target, now time.Time) (target.Target, []mod
 // Run runs the plans of each tier. It goes on while a required situation was not reached, within limits. If the time is
 // over, the result so far counts.
 func (g *Campaign) Run(ctx context.Context) (*Totals, error) {
-	total := newTotals()
 	g.progress.store, g.progress.started = g.Target.Name, time.Now()
 	defer g.progress.report(ctx, g.Config.LongRun(), g.Config.Progress)()
-	err := g.runAll(ctx, total)
+	const reuseSessions = true
+	total, err := g.runFromStart(ctx, reuseSessions)
+	if err == nil {
+		total, err = g.confirmOnFreshSessions(ctx, total)
+	}
 	if total.missed.byTest = isTimeOver(ctx); total.missed.byTest {
 		err = nil
 	}
@@ -119,6 +124,9 @@ func (g *Campaign) runAll(ctx context.Context, total *Totals) error {
 		}
 		if i == 0 && total.failure == nil {
 			if err := g.within(ctx, chaosEnd, func(ctx context.Context) error { return g.runChaos(ctx, total, budget/chaosShare) }); err != nil {
+				return err
+			}
+			if err := g.within(ctx, chaosEnd, func(ctx context.Context) error { return g.addEvidence(ctx, total) }); err != nil {
 				return err
 			}
 		}

@@ -51,6 +51,7 @@ func (g *Campaign) report(t *Totals) checker.Report {
 	if r.Search, r.Observed = t.search, t.observed; t.search != nil && search.Gap(t.search) != "" {
 		r.Gaps = append(r.Gaps, search.Gap(t.search))
 	}
+	r.Gaps = append(r.Gaps, g.missingEvidence(t)...)
 	if g.Target.OpenConsumer != nil && g.Target.Upstream == "" && !g.Server.Asked.Alive.Load() {
 		r.Gaps = append(r.Gaps, aliveNeverAsked)
 	}
@@ -61,6 +62,7 @@ func (g *Campaign) report(t *Totals) checker.Report {
 	}
 	if g.Config.HasTier(plan.Chaos) {
 		r.Matrix = t.tally.Matrix(g.Planner.Profile, g.Config.HasClass)
+		r.Toxics = t.tally.toxics()
 	}
 	r.Bounds = t.tally.Bounds(g.requiredSituations())
 	if limit := g.tooLittle(t); limit != "" {

@@ -36,5 +36,7 @@ func (g *Campaign) inSandboxes(ctx context.Context, n int, total *Totals, work f
 }
 
 func (g *Campaign) newSandbox() *sandbox.Sandbox {
-	return &sandbox.Sandbox{Target: g.Target, Server: g.Server, Program: g.program, PlanFile: g.Config.Folder.PlanFile()}
+	return &sandbox.Sandbox{
+		Target: g.Target, Server: g.Server, Program: g.program, PlanFile: g.Config.Folder.PlanFile(), ReusesSessions: g.reusesSessions,
+	}
 }

@@ -60,10 +60,14 @@ func (g *Campaign) runChaos(ctx context.Context, total *Totals, budget time.Dura
 
 // runClasses runs so many plans of each class, as far as the time allows, and at least one.
 func (g *Campaign) runClasses(ctx context.Context, total *Totals, classes []plan.FaultClass, ofServer bool, sandboxes, each int, until time.Time) error {
-	first := g.chaosPlans[ofServer]
-	queue := &classQueue{classes: classes, first: first, end: first + each*len(classes), until: until}
-	queue.next.Store(int64(first))
-	err := g.inSandboxes(ctx, min(sandboxes, len(classes)), total, func(b *sandbox.Sandbox, own *Totals) error {
+	queue := newClassQueue(classes, g.chaosPlans[ofServer], each, until)
+	err := g.runQueue(ctx, total, queue, min(sandboxes, len(classes)))
+	g.chaosPlans[ofServer] = min(int(queue.next.Load()), queue.end)
+	return err
+}
+
+func (g *Campaign) runQueue(ctx context.Context, total *Totals, queue *classQueue, sandboxes int) error {
+	return g.inSandboxes(ctx, min(sandboxes, queue.end-queue.first), total, func(b *sandbox.Sandbox, own *Totals) error {
 		judge := &checker.Judge{ByKey: true}
 		for ctx.Err() == nil {
 			class, i, more := queue.take()
@@ -77,8 +81,6 @@ func (g *Campaign) runClasses(ctx context.Context, total *Totals, classes []plan
 		}
 		return ctx.Err()
 	})
-	g.chaosPlans[ofServer] = min(int(queue.next.Load()), queue.end)
-	return err
 }
 
 func (g *Campaign) runChaosPlan(ctx context.Context, b *sandbox.Sandbox, own *Totals, judge *checker.Judge, class plan.FaultClass, i int) error {
@@ -125,6 +127,12 @@ type classQueue struct {
 	until      time.Time
 	next       atomic.Int64
 	stop       atomic.Bool
+}
+
+func newClassQueue(classes []plan.FaultClass, first, each int, until time.Time) *classQueue {
+	q := &classQueue{classes: classes, first: first, end: first + each*len(classes), until: until}
+	q.next.Store(int64(first))
+	return q
 }
 
 // take returns the class of the next plan, and the plan's number within the class.

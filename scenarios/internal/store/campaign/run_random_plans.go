@@ -15,11 +15,15 @@ import (
 // one with the lowest number counts.
 func (g *Campaign) runRandom(ctx context.Context, tier plan.Tier, total *Totals) error {
 	sandboxes, plans := g.size(tier)
+	return g.runRandomPlans(ctx, tier, sandboxes, plans, total)
+}
+
+func (g *Campaign) runRandomPlans(ctx context.Context, tier plan.Tier, sandboxes, plans int, total *Totals) error {
 	first := g.plans[tier]
 	var next atomic.Int64
 	next.Store(int64(first))
 	var stop atomic.Bool
-	err := g.inSandboxes(ctx, sandboxes, total, func(b *sandbox.Sandbox, own *Totals) error {
+	err := g.inSandboxes(ctx, min(sandboxes, plans), total, func(b *sandbox.Sandbox, own *Totals) error {
 		judge := &checker.Judge{}
 		for !stop.Load() && time.Now().Before(g.until) {
 			i := int(next.Add(1)) - 1

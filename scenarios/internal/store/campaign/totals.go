@@ -4,12 +4,11 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/output/keptplan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
-	"github.com/effectonce/effectonce/scenarios/internal/store/tally"
 )
 
 // Totals is the result of a run, before it is reported.
 type Totals struct {
-	tally         tally.Tally
+	tally         tally
 	laterPlaces   []checker.FaultPlace // of the fault sweep, at later requests than the first
 	handwritten   []string             // names of the hand-written plans that passed
 	gaps          []string             // what they left out
@@ -21,7 +20,7 @@ type Totals struct {
 	kept          keptplan.File     // of the failure; zero: it is new
 }
 
-func newTotals() *Totals { return &Totals{tally: tally.New()} }
+func newTotals() *Totals { return &Totals{tally: newTally()} }
 
 // Failure returns the first plan that did not pass; nil: every plan passed.
 func (t *Totals) Failure() *diagnose.Failure { return t.failure }

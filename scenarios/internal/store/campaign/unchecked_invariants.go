@@ -50,7 +50,7 @@ func (g *Campaign) uncheckedByContract() []uncheckedIf {
 	c, p := g.Target.Contract.WithDefaults(), g.Planner.Profile
 	longWindow := p.RealTime && c.Window > p.MaxWait()
 	return []uncheckedIf{
-		{p.WhyNotTried(plan.ClassServerCrash) != "", model.SurvivesRestart, p.WhyNotTried(plan.ClassServerCrash)},
+		{!p.Restarts(), model.SurvivesRestart, p.WhyNotTried(plan.ClassServerCrash)},
 		{c.LosesOnCrash, model.SurvivesRestart, "a crash or a restart may lose acknowledged records"},
 		{c.NoAttempts, model.AttemptsCountClaims, "the store does not count attempts"},
 		{c.LeaseIsRecord, model.AttemptsCountClaims, "an expired claim leaves no record, so attempts start again"},

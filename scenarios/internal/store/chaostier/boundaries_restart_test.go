@@ -100,7 +100,7 @@ func TestRedisWithoutPersistenceForgetsAtCrash(t *testing.T) {
 	p := runPlan(t, h, killed)
 	p.want(t, checker.Pass, 2, 1)
 	for _, c := range p.Matrix {
-		want := map[string]string{"unguarded": "1 duplicate of 1", "unique-key": "exactly once, 1"}[c.EffectMode]
+		want := map[string]string{"unguarded": "1 duplicate of 1", "unique-key": "1 of 1 once"}[c.EffectMode]
 		if c.Verdict() != want || c.Guaranteed != (c.EffectMode == "unique-key") {
 			t.Errorf("%+v: %s, want %q\n%s", c, c.Verdict(), want, p.Matrix)
 		}

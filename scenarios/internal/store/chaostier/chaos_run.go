@@ -42,6 +42,7 @@ type chaosRun struct {
 
 	byRound     map[int64][]plan.Step // faults of the environment
 	environment []*environmentFault
+	toxicHits   map[string]int
 	active      atomic.Int64           // environment faults that may break calls
 	repairedAt  atomic.Int64           // when the last of them ended, in ns since 1970
 	firstCall   atomic.Pointer[signal] // of the round
@@ -98,7 +99,7 @@ func (c *chaosRun) result(ctx context.Context) (*run.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.Chaos = run.ChaosResult{Trace: c.trace, Fired: c.fired, Outstanding: c.broker.Outstanding(), Dead: c.dead}
+	r.Chaos = run.ChaosResult{Trace: c.trace, Fired: c.fired, ToxicHits: c.toxicHits, Outstanding: c.broker.Outstanding(), Dead: c.dead}
 	if c.run.Hung() {
 		return r, nil
 	}
@@ -113,7 +114,8 @@ func newChaosRun(x *run.Execution) (*chaosRun, error) {
 	c := &chaosRun{
 		run: x, settings: p.Chaos, faults: map[plan.DeliveryID][]plan.Step{}, keys: map[model.Key]int{},
 		deliveries: make([]int, len(p.Keys)+1), poisoned: make([]bool, len(p.Keys)+1), dead: map[int]bool{}, replayed: map[int]bool{},
-		fired: map[plan.Fault]int{}, byRound: map[int64][]plan.Step{}, skews: make([]time.Duration, len(p.Zones)),
+		toxicHits: map[string]int{},
+		fired:     map[plan.Fault]int{}, byRound: map[int64][]plan.Step{}, skews: make([]time.Duration, len(p.Zones)),
 	}
 	c.firstCall.Store(newSignal())
 	x.SettleLater, x.Disturbed, x.OnCall = true, c.broken, func() { c.firstCall.Load().send() }

@@ -42,7 +42,7 @@ func (c *chaosRun) injectFaults(ctx context.Context) (wait func() error, err err
 	for _, s := range c.byRound[c.round.Load()] {
 		f := &environmentFault{step: s, until: s.Round + max(s.Rounds, 1), from: c.run.Log.Next()}
 		c.environment = append(c.environment, f)
-		if !s.Fault.OfServer() {
+		if !s.Fault.OfServer() || c.run.Sandbox.Target.Upstream == "" {
 			if err := c.begin(ctx, f); err != nil {
 				return abort(err)
 			}
@@ -75,7 +75,7 @@ func (c *chaosRun) injectFaults(ctx context.Context) (wait func() error, err err
 	}, nil
 }
 
-// begin starts a fault of a clock, the broker or the network.
+// begin starts a fault of a clock, the broker, the network or an embedded store.
 func (c *chaosRun) begin(ctx context.Context, f *environmentFault) error {
 	s := &f.step
 	switch {
@@ -84,6 +84,8 @@ func (c *chaosRun) begin(ctx context.Context, f *environmentFault) error {
 	case s.Fault == plan.ClockJumped:
 		c.countFired(s.Fault)
 		return c.advance(ctx, s.By)
+	case s.Fault.OfServer():
+		return c.reopenEmbedded(ctx, s.Fault)
 	case s.Fault.OfNetwork():
 		return c.breakNetwork(f)
 	}

@@ -48,6 +48,7 @@ func (c *chaosRun) breakNetwork(f *environmentFault) error {
 		for _, one := range broken {
 			state := one.Heal()
 			fired += state.Fired()
+			c.toxicHits[string(d.Kind)] += one.Hits()
 			f.detail = state.String()
 		}
 		if fired > 0 {

@@ -52,6 +52,22 @@ func (c *chaosRun) breakServer(ctx context.Context, f *environmentFault) error {
 	return err
 }
 
+// reopenEmbedded restarts a store without a server between two rounds.
+func (c *chaosRun) reopenEmbedded(ctx context.Context, f plan.Fault) error {
+	if f != plan.ServerKilled && f != plan.ServerStopped {
+		return c.control(f, nil)(ctx)
+	}
+	if !c.allFree() {
+		return nil // a worker is inside the store, so the fault does not fire
+	}
+	if err := c.run.ReopenEmbedded(ctx, f == plan.ServerKilled, -1); err != nil {
+		return err
+	}
+	c.countFired(f)
+	c.addToTrace(plan.Step{Verb: plan.ServerCrashStep})
+	return c.reopenHandles(ctx)
+}
+
 // breaks returns a function that pauses or ends the server, and notices if the server does not care.
 func (c *chaosRun) breaks(field string, do func(context.Context) error) func(context.Context) error {
 	if do == nil {

@@ -138,6 +138,10 @@ func (d *planDrawer) environmentFault(s plan.Step) {
 // serverFault breaks the server for several rounds. One round would not show how workers connect again: a worker makes
 // one call a round while calls fail, and its first failure only tells it that its connection is dead.
 func (d *planDrawer) serverFault(f plan.Fault) {
+	if !d.HasServer { // an embedded store reopens between two rounds, and is empty before the second one
+		d.add(plan.Step{Verb: plan.EnvironmentFaultStep, Fault: f, Round: 2 + d.intn(3), Rounds: 1})
+		return
+	}
 	d.add(plan.Step{Verb: plan.EnvironmentFaultStep, Fault: f, Round: 1 + d.intn(2), Rounds: 2 + d.intn(3)})
 }
 

@@ -16,6 +16,7 @@ import (
 // plans that were drawn before it.
 type Planner struct {
 	Profile target.Profile
+	common  *generators
 	draw    map[plan.Tier]*rapid.Generator[*plan.Plan]
 	chaos   map[plan.FaultClass]*rapid.Generator[*plan.Plan]
 	// rare draws stepped plans of operations that are rare in the others; nil: the target does not offer them.
@@ -28,7 +29,7 @@ func NewPlanner(p target.Profile) *Planner {
 	generator := func(g *generators, draw func(*planDrawer) *plan.Plan) *rapid.Generator[*plan.Plan] {
 		return rapid.Custom(func(t *rapid.T) *plan.Plan { return draw(&planDrawer{Profile: p, generators: g, t: t}) })
 	}
-	planner := &Planner{Profile: p, chaos: map[plan.FaultClass]*rapid.Generator[*plan.Plan]{}, draw: map[plan.Tier]*rapid.Generator[*plan.Plan]{
+	planner := &Planner{Profile: p, common: common, chaos: map[plan.FaultClass]*rapid.Generator[*plan.Plan]{}, draw: map[plan.Tier]*rapid.Generator[*plan.Plan]{
 		plan.Stepped:    generator(common, (*planDrawer).steppedPlan),
 		plan.Concurrent: generator(common, (*planDrawer).concurrentPlan),
 	}}
@@ -57,7 +58,13 @@ func (p *Planner) Draw(seed uint64, tier plan.Tier, i int) *plan.Plan {
 
 // ChaosPlan draws the i-th plan of a fault class in the chaos tier.
 func (p *Planner) ChaosPlan(seed uint64, class plan.FaultClass, i int) *plan.Plan {
-	drawn := p.chaos[class].Example(int(DeriveSeed(seed, string(plan.Chaos)+" "+seedName(string(class)), i)))
+	generator := p.chaos[class]
+	if isLoadPlan(class, i) {
+		generator = rapid.Custom(func(t *rapid.T) *plan.Plan {
+			return (&planDrawer{Profile: p.Profile, generators: p.common, t: t}).loadPlan(class, i)
+		})
+	}
+	drawn := generator.Example(int(DeriveSeed(seed, string(plan.Chaos)+" "+seedName(string(class)), i)))
 	all := plan.FaultClasses()
 	InsertPlanNumber(drawn, i*len(all)+slices.Index(all, class)) // plans of all classes run in one namespace
 	return drawn

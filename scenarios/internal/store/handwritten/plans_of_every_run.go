@@ -87,7 +87,7 @@ func singlePlans(p target.Profile) []Case {
 	if !p.RealTime {
 		add("a message waits in the broker for longer than the window", 2, (*planBuilder).brokerOutage)
 	}
-	if p.WhyNotTried(plan.ClassServerCrash) == "" {
+	if p.Restarts() {
 		add("acknowledged records survive a crash of the server", 2, (*planBuilder).serverCrash).BreaksServer = true
 	}
 	return all

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
 )
 
@@ -14,6 +15,7 @@ func (x *Execution) Concurrent(ctx context.Context) (*Result, error) {
 		x.Log.Reach(WorkerProcesses)
 	}
 	x.Sandbox.Reserve(len(x.Workers))
+	x.Sandbox.WarmOnly(x.callsToWarm)
 	for at := 0; at < len(x.Plan.Steps) && !x.hung; {
 		if s := &x.Plan.Steps[at]; !s.IsCall() {
 			if err := x.betweenCalls(ctx, s); err != nil {
@@ -32,6 +34,18 @@ func (x *Execution) Concurrent(ctx context.Context) (*Result, error) {
 		at = end
 	}
 	return x.Finish(ctx)
+}
+
+// callsToWarm lists the calls of a worker that the plan breaks at a request. Begin is always among them, because a worker
+// that still has to connect would come too late to overlap with the others.
+func (x *Execution) callsToWarm(number int) []model.Kind {
+	kinds := []model.Kind{model.Begin}
+	for i := range x.Plan.Steps {
+		if s := &x.Plan.Steps[i]; s.Worker == number && s.Fault.AtRequest() {
+			kinds = append(kinds, s.Verb)
+		}
+	}
+	return kinds
 }
 
 // WorkerProcesses is the situation of a plan whose workers ran in processes of their own.

@@ -45,6 +45,9 @@ type Execution struct {
 
 // New prepares the sandbox and the run of a plan.
 func New(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan) (*Execution, error) {
+	if p.BreaksServer() { // how the server treats new connections is part of such a plan
+		b.UseFreshSessions()
+	}
 	if err := b.Prepare(ctx, p.Tier); err != nil {
 		return nil, err
 	}

@@ -18,12 +18,15 @@ type Result struct {
 	Traffic     plan.Traffic
 	Statements  []checker.Statement // see [Execution.Traced]
 	Chaos       ChaosResult
+	// ReusedSessions says that a connection in this namespace got a Postgres backend that had served another one.
+	ReusedSessions bool
 }
 
 // ChaosResult is what a run of the chaos tier adds.
 type ChaosResult struct {
 	Trace       []plan.Step        // what was done, as steps of a stepped plan
 	Fired       map[plan.Fault]int // how often each fault changed something
+	ToxicHits   map[string]int     // see [checker.Report.Toxics]
 	Outstanding int                // deliveries that were still due at the end
 	Dead        map[int]bool       // by key: messages that ended as dead letters
 	Reversed    int                // duplicate effects that were taken back
@@ -32,6 +35,7 @@ type ChaosResult struct {
 // Finish reads the effects and returns the result. After a hung call it leaves the sandbox to that call.
 func (x *Execution) Finish(ctx context.Context) (*Result, error) {
 	r := &Result{Traffic: x.Traffic, Statements: x.Log.sortedStatements(), ClockWasSet: x.Clock.WasSet(x.Sandbox.Target.Contract.WithDefaults().ClockError)}
+	r.ReusedSessions = x.Sandbox.ReusedSessions()
 	if x.hung {
 		x.Sandbox.Abandon()
 	} else if err := x.readEffects(ctx); err != nil {

@@ -23,6 +23,9 @@ const OfServer = time.Minute
 // crashServer kills the server between two steps and starts it again. The handles stay open, with dead connections.
 func (x *Execution) crashServer(ctx context.Context) error {
 	server := &x.Sandbox.Target.Server
+	if x.Sandbox.Target.Upstream == "" && server.Restart != nil {
+		return x.ReopenEmbedded(ctx, server.Kill != nil, x.current)
+	}
 	if server.Kill == nil || server.Restart == nil {
 		return nil // the plan was made for another harness
 	}

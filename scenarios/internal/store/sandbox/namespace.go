@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
 )
 
@@ -37,11 +38,17 @@ func (b *Sandbox) openNamespace(ctx context.Context) error {
 		}
 	}
 	b.namespace = namespace{name: name, plans: 1}
+	if b.ReusesSessions && b.Target.Upstream != "" {
+		b.pool = proxy.NewSessionPool()
+	}
 	return nil
 }
 
 func (b *Sandbox) closeNamespace(ctx context.Context) error {
 	err := b.CloseHandles(ctx)
+	if b.pool != nil { // idle backends would keep Drop from dropping a database
+		err = errors.Join(err, b.closeProxies())
+	}
 	b.external.close()
 	defer b.closeCrashed(ctx)
 	name := b.namespace.name

@@ -1,6 +1,7 @@
 package sandbox
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
@@ -31,13 +32,34 @@ func (b *Sandbox) addrOf(number int) (string, error) {
 		return "", nil
 	}
 	if b.Proxy(number) == nil {
-		p, err := proxy.Open(proxy.Options{Name: fmt.Sprintf("w%d", number), Upstream: b.upstream()})
+		p, err := proxy.Open(proxy.Options{Name: fmt.Sprintf("w%d", number), Upstream: b.upstream(), Pool: b.pool})
 		if err != nil {
 			return "", fmt.Errorf("scenarios: %s: proxy of w%d: %w", b.Target.Name, number, err)
 		}
 		b.proxies[number-1] = p
 	}
 	return b.Proxy(number).Addr(), nil
+}
+
+// ReusedSessions reports whether a backend has served two connections in this namespace.
+func (b *Sandbox) ReusedSessions() bool { return b.pool != nil && b.pool.Reused() }
+
+// UseFreshSessions turns ReusesSessions off from the next plan on.
+func (b *Sandbox) UseFreshSessions() {
+	if b.ReusesSessions = false; b.pool != nil {
+		b.Discard()
+	}
+}
+
+func (b *Sandbox) closeProxies() (err error) {
+	for _, p := range b.Proxies() {
+		err = errors.Join(err, p.Close())
+	}
+	if b.pool != nil {
+		b.pool.Close()
+	}
+	b.proxies, b.pool = nil, nil
+	return err
 }
 
 // upstream is the server's address: the harness's, or the one after a failover.

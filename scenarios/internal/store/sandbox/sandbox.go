@@ -21,10 +21,13 @@ type Sandbox struct {
 	Program *worker.Program
 	// PlanFile names the plan that runs; nil: it is not written down.
 	PlanFile *runfolder.PlanFile
+	// ReusesSessions lets the connections of one namespace reuse Postgres backends.
+	ReusesSessions bool
 
 	namespace namespace
+	pool      *proxy.SessionPool // of the namespace, which is usually a start-up parameter; nil: none
 	handles   handles
-	proxies   []*proxy.Proxy // by worker, kept between namespaces; nil: the worker has not connected yet
+	proxies   []*proxy.Proxy // by worker, kept between namespaces unless they have a pool; nil: the worker has not connected yet
 	external  external
 }
 
@@ -80,12 +83,7 @@ func (b *Sandbox) Abandon() {
 // Close drops the namespace and closes everything.
 func (b *Sandbox) Close(ctx context.Context) error {
 	defer b.PlanFile.Release()
-	err := errors.Join(b.closeNamespace(ctx), b.endSpareProcesses())
-	for _, p := range b.Proxies() {
-		err = errors.Join(err, p.Close())
-	}
-	b.proxies = nil
-	return err
+	return errors.Join(b.closeNamespace(ctx), b.endSpareProcesses(), b.closeProxies())
 }
 
 // WithUnusedIDs gives the plan's messages ids that no other run has used, if the store's namespaces share their records.

@@ -16,13 +16,18 @@ func (p Profile) FaultClasses() []plan.FaultClass {
 	return available
 }
 
+// Restarts reports whether a plan can kill and restart the server, or reopen an embedded store.
+func (p Profile) Restarts() bool {
+	return p.WhyNotTried(plan.ClassServerCrash) == "" || !p.HasServer && p.WhyNotTried(plan.ClassServerRestart) == ""
+}
+
 // WhyNotTried returns the reason why a class of faults cannot be tried. It is empty if the class can be tried.
 func (p Profile) WhyNotTried(c plan.FaultClass) string {
 	server := &p.serverControl
 	switch {
 	case c == plan.ClassNetwork && !p.HasServer:
 		return "the store runs in the test process, without a network"
-	case c.OfServer() && !p.HasServer:
+	case c.OfServer() && !p.HasServer && (server.Restart == nil || c != plan.ClassServerCrash && c != plan.ClassServerRestart):
 		return "the store runs in the test process, without a server"
 	case c == plan.ClassEffect && p.OneCall != "":
 		return "the effect needs no request of its own that could be lost"

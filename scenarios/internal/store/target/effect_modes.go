@@ -1,6 +1,8 @@
 package target
 
 import (
+	"slices"
+
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
 )
@@ -22,6 +24,12 @@ func (p Profile) EffectModes() []plan.EffectMode {
 		all = append(all, plan.EffectMode(g))
 	}
 	return all
+}
+
+// LoadedMode is the first effect mode that guarantees one effect. Load plans use it.
+func (p Profile) LoadedMode() plan.EffectMode {
+	modes := p.EffectModes()
+	return modes[slices.IndexFunc(modes, func(m plan.EffectMode) bool { return p.GuaranteesOnce(m, plan.ClassNone) })]
 }
 
 // GuaranteesOnce reports whether an effect mode guarantees exactly one effect for each message under a class of faults.

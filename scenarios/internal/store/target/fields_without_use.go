@@ -21,7 +21,8 @@ func (t Target) validateUse() error {
 		lacks bool
 		other string
 	}{
-		{!reflect.ValueOf(t.Server).IsZero(), "Server", t.Upstream == "", "Upstream is not: set it to the host:port of that server"},
+		{!reflect.ValueOf(t.Server).IsZero(), "Server", t.Upstream == "" && !t.reopens(),
+			"Upstream is not: set it to the host:port of that server; an embedded store sets only Restart, and Stop or Kill"},
 		{len(t.MoreUpstreams) > 0, "MoreUpstreams", t.OpenHandler == nil && t.Loop == nil, "OpenHandler is not, and only a handler or a consume loop can have several servers"},
 		{len(t.MoreUpstreams) > 0, "MoreUpstreams", t.Upstream == "", "Upstream is not: set it to the first of the servers"},
 		{t.Control != nil, "Control", t.Upstream == "", "Upstream is not: set it to the host:port of the server"},
@@ -34,6 +35,13 @@ func (t Target) validateUse() error {
 		}
 	}
 	return t.validateOutcome()
+}
+
+// reopens reports whether Server has what an embedded store needs, and nothing else.
+func (t Target) reopens() bool {
+	s, rest := t.Server, t.Server
+	rest.Kill, rest.Stop, rest.Restart = nil, nil, nil
+	return s.Restart != nil && (s.Stop != nil || s.Kill != nil) && reflect.ValueOf(rest).IsZero() && t.OpenHandler == nil && t.Loop == nil
 }
 
 // validateOutcome refuses an Outcome that takes every error for a success, or every broken connection for a proof that

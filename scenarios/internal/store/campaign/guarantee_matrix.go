@@ -1,4 +1,4 @@
-package tally
+package campaign
 
 import (
 	"github.com/effectonce/effectonce/checker"
@@ -13,7 +13,7 @@ type cellID struct {
 	class plan.FaultClass
 }
 
-func (t *Tally) cell(at cellID) *checker.MatrixCell {
+func (t *tally) cell(at cellID) *checker.MatrixCell {
 	c := t.matrix[at]
 	if c == nil {
 		c = &checker.MatrixCell{EffectMode: string(at.mode), FaultClass: string(at.class)}
@@ -23,7 +23,8 @@ func (t *Tally) cell(at cellID) *checker.MatrixCell {
 }
 
 // AddToMatrix counts what became of the messages, by effect mode.
-func (t *Tally) AddToMatrix(p *plan.Plan, r *run.Result, j *checker.Judgement) {
+func (t *tally) AddToMatrix(p *plan.Plan, r *run.Result, j *checker.Judgement) {
+	addAll(t.toxicHits, r.Chaos.ToxicHits)
 	fired := 0
 	for _, n := range r.Chaos.Fired {
 		fired += n
@@ -56,8 +57,20 @@ func (t *Tally) AddToMatrix(p *plan.Plan, r *run.Result, j *checker.Judgement) {
 	}
 }
 
+// toxics also lists those that hit nothing. It is nil if the network was never broken.
+func (t *tally) toxics() map[string]int {
+	if len(t.toxicHits) == 0 {
+		return nil
+	}
+	hits := map[string]int{}
+	for _, f := range plan.NetworkFaults() {
+		hits[string(f)] = t.toxicHits[string(f)]
+	}
+	return hits
+}
+
 // HasTried reports whether a plan of the fault class ran.
-func (t *Tally) HasTried(class plan.FaultClass) bool {
+func (t *tally) HasTried(class plan.FaultClass) bool {
 	for at := range t.matrix {
 		if at.class == class {
 			return true
@@ -67,7 +80,7 @@ func (t *Tally) HasTried(class plan.FaultClass) bool {
 }
 
 // Matrix lists all cells of the wanted classes, including those that could not be tried, with the reason.
-func (t *Tally) Matrix(profile target.Profile, wanted func(plan.FaultClass) bool) checker.Matrix {
+func (t *tally) Matrix(profile target.Profile, wanted func(plan.FaultClass) bool) checker.Matrix {
 	var m checker.Matrix
 	for _, class := range plan.FaultClasses() {
 		if !wanted(class) {

@@ -1,5 +1,4 @@
-// Package tally counts what the plans of a run showed.
-package tally
+package campaign
 
 import (
 	"maps"
@@ -11,8 +10,8 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 )
 
-// Tally adds up what many plans showed.
-type Tally struct {
+// tally adds up what many plans showed.
+type tally struct {
 	Counts    checker.Counts
 	Effects   checker.Effects
 	FaultsMet map[checker.FaultPlace]int
@@ -21,19 +20,20 @@ type Tally struct {
 	// Situations that random plans reached, by plans: those that the model knows, and those of the run itself.
 	reached      map[model.Situations]int
 	reachedByRun map[string]int
+	toxicHits    map[string]int
 	matrix       map[cellID]*checker.MatrixCell
 }
 
-// New returns an empty tally.
-func New() Tally {
-	return Tally{
+// newTally returns an empty tally.
+func newTally() tally {
+	return tally{
 		FaultsMet: map[checker.FaultPlace]int{}, distinct: map[uint64]bool{}, reached: map[model.Situations]int{},
-		reachedByRun: map[string]int{}, matrix: map[cellID]*checker.MatrixCell{},
+		reachedByRun: map[string]int{}, toxicHits: map[string]int{}, matrix: map[cellID]*checker.MatrixCell{},
 	}
 }
 
 // AddRandom counts a random plan.
-func (t *Tally) AddRandom(p *plan.Plan, h *model.History, j *checker.Judgement) {
+func (t *tally) AddRandom(p *plan.Plan, h *model.History, j *checker.Judgement) {
 	t.distinct[p.Hash()] = true
 	t.reached[j.Situations]++
 	for _, m := range h.Situations {
@@ -44,7 +44,7 @@ func (t *Tally) AddRandom(p *plan.Plan, h *model.History, j *checker.Judgement) 
 
 // AddHandwritten counts a hand-written plan. Its situations do not count, because their bounds are about random plans and a
 // hand-written plan always reaches the same ones.
-func (t *Tally) AddHandwritten(h *model.History, j *checker.Judgement) {
+func (t *tally) AddHandwritten(h *model.History, j *checker.Judgement) {
 	t.Counts.Add(j.Counts)
 	t.Effects.Add(j.Effects)
 	for _, p := range j.FaultPlaces {
@@ -58,14 +58,14 @@ func (t *Tally) AddHandwritten(h *model.History, j *checker.Judgement) {
 }
 
 // AddChaos counts a plan of the chaos tier.
-func (t *Tally) AddChaos(p *plan.Plan, r *run.Result, j *checker.Judgement) {
+func (t *tally) AddChaos(p *plan.Plan, r *run.Result, j *checker.Judgement) {
 	t.distinct[p.Hash()] = true
 	t.Counts.Add(j.Counts)
 	t.AddToMatrix(p, r, j)
 }
 
 // Add adds another tally of the same run.
-func (t *Tally) Add(u *Tally) {
+func (t *tally) Add(u *tally) {
 	for h := range u.distinct {
 		t.distinct[h] = true
 	}
@@ -73,6 +73,7 @@ func (t *Tally) Add(u *Tally) {
 	t.Effects.Add(u.Effects)
 	addAll(t.reached, u.reached)
 	addAll(t.reachedByRun, u.reachedByRun)
+	addAll(t.toxicHits, u.toxicHits)
 	addAll(t.FaultsMet, u.FaultsMet)
 	for at, c := range u.matrix {
 		t.cell(at).Add(*c)
@@ -86,10 +87,10 @@ func addAll[K comparable](to, from map[K]int) {
 }
 
 // Distinct is how many different random plans ran.
-func (t *Tally) Distinct() int { return len(t.distinct) }
+func (t *tally) Distinct() int { return len(t.distinct) }
 
 // Bounds says how rare violations are in the plans that reached each of these situations.
-func (t *Tally) Bounds(situations []string) (all []checker.Bound) {
+func (t *tally) Bounds(situations []string) (all []checker.Bound) {
 	reached := t.PlansBySituation()
 	for _, name := range situations {
 		if n := reached[name]; n > 0 { // the same plan may have been drawn twice, which is no more evidence
@@ -100,7 +101,7 @@ func (t *Tally) Bounds(situations []string) (all []checker.Bound) {
 }
 
 // FillShard adds to a report what the gate needs to add up all shards.
-func (t *Tally) FillShard(r *checker.Report) {
+func (t *tally) FillShard(r *checker.Report) {
 	r.PlanHashes = slices.Sorted(maps.Keys(t.distinct))
 	if r.Coverage != nil {
 		r.Coverage.Hit = slices.SortedFunc(maps.Keys(t.FaultsMet), checker.FaultPlace.Compare)
@@ -108,7 +109,7 @@ func (t *Tally) FillShard(r *checker.Report) {
 }
 
 // PlansBySituation counts the random plans that reached each situation.
-func (t *Tally) PlansBySituation() map[string]int {
+func (t *tally) PlansBySituation() map[string]int {
 	plans := map[string]int{}
 	for situations, n := range t.reached {
 		for _, name := range situations.Names() {

@@ -1,0 +1,84 @@
+package campaign
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
+)
+
+// Plans run on reused Postgres backends, which differ from new ones in a few ways (see proxy.SessionPool). So only a
+// violation on new backends is reported as one.
+
+func (g *Campaign) runFromStart(ctx context.Context, reuseSessions bool) (*Totals, error) {
+	clear(g.plans)
+	clear(g.chaosPlans)
+	g.reusesSessions = reuseSessions
+	defer func() { g.reusesSessions = false }()
+	total := newTotals()
+	return total, g.runAll(ctx, total)
+}
+
+// confirmOnFreshSessions returns the totals that count. If the failed plan passes on new backends, the whole run is
+// repeated on them, because the violation may need earlier plans or a rare order.
+func (g *Campaign) confirmOnFreshSessions(ctx context.Context, total *Totals) (*Totals, error) {
+	f := total.failure
+	if f == nil || f.Judgement.Verdict != checker.Violated || !f.Result.ReusedSessions || g.spoiled {
+		return total, nil
+	}
+	confirmed, err := g.failAgain(ctx, f)
+	if confirmed != nil {
+		total.failure = confirmed
+		return total, nil
+	}
+	if err == nil {
+		total, err = g.runFromStart(ctx, false)
+	}
+	if err == nil && (total.failure != nil || g.blamesReuse(ctx, f)) {
+		return total, nil
+	}
+	f.Judgement.Limit = "a plan violated " + string(f.Judgement.Reason.Invariant) + " on reused Postgres backends, and has not failed " +
+		"on new ones; it may be a rare race: read its history, and replay it with a large EFFECTONCE_PLANS"
+	f.Judgement.Verdict, f.Judgement.Reason, total.failure = checker.Undecided, nil, f
+	return total, err
+}
+
+// failAgain returns nil if the plan violates nothing on new backends.
+func (g *Campaign) failAgain(ctx context.Context, f *diagnose.Failure) (_ *diagnose.Failure, err error) {
+	b := g.newSandbox()
+	defer func() { err = errors.Join(err, b.Close(context.WithoutCancel(ctx))) }()
+	runs, until := replaysConcurrent, time.Now().Add(config.DefaultBudget)
+	if f.Plan.Tier == plan.Stepped {
+		runs = replaysStepped
+	}
+	for ; runs > 0 && time.Now().Before(until); runs-- {
+		b.Discard()
+		r, j, err := runAndJudge(ctx, b, f.Plan, f.Plan.OneLine, &checker.Judge{ByKey: f.Plan.Tier == plan.Chaos})
+		if err != nil {
+			return nil, err
+		}
+		if j.Verdict == checker.Violated {
+			r.History.Seed = g.Config.Seed
+			return &diagnose.Failure{Number: f.Number, Plan: f.Plan, Result: r, Judgement: j}, nil
+		}
+	}
+	return nil, nil
+}
+
+// blamesReuse reports whether the store cannot work on reused backends. The run has passed on new ones, so plans without
+// concurrency have to fail in each of several runs on reused ones. A rare bug would not.
+func (g *Campaign) blamesReuse(ctx context.Context, f *diagnose.Failure) bool {
+	for range replaysStepped {
+		again, _ := g.runFromStart(ctx, true)
+		if other := again.failure; other == nil || other.Plan.Tier != plan.Stepped || other.Judgement.Verdict != checker.Violated {
+			return false
+		}
+	}
+	g.gaps = append(g.gaps, "reused Postgres backends: a plan violated "+string(f.Judgement.Reason.Invariant)+
+		" there and passes on new ones, so the run was repeated on new ones")
+	return true
+}
