@@ -161,9 +161,6 @@ func (c *connection) findRequests(at int) error {
 		h.commands += r.Commands
 		h.SQL, h.prepared = append(h.SQL, r.Executes...), append(h.prepared, r.Prepares...)
 		if r.Unencrypted {
-			if pool := c.proxy.pool; pool != nil && c.protocol == Postgres {
-				pool.postgres.Store(c.upstream, true)
-			}
 			c.tlsRefused = false
 			c.proxy.lastUnencrypted, c.proxy.tls = max(c.proxy.lastUnencrypted, c.number), nil
 		}

@@ -62,9 +62,19 @@ func (p *Proxy) Cut() {
 	p.mu.Lock()
 	p.cut = true
 	p.disconnect()
-	ports := p.ports
+	// Without TIME_WAIT another proxy could get the port now, and the crashed worker could connect to that one.
+	keepsPorts := p.gate != nil
 	p.mu.Unlock()
 	p.cancel()
+	if !keepsPorts {
+		p.closePorts()
+	}
+}
+
+func (p *Proxy) closePorts() {
+	p.mu.Lock()
+	ports := p.ports
+	p.mu.Unlock()
 	for _, at := range ports {
 		at.listener.Close()
 	}
@@ -73,6 +83,7 @@ func (p *Proxy) Cut() {
 // Close is Cut, ends the server's side, too, and waits a few seconds at most until all goroutines have ended.
 func (p *Proxy) Close() error {
 	p.Cut()
+	p.closePorts()
 	p.mu.Lock()
 	killed := p.killConnections()
 	p.mu.Unlock()
@@ -101,8 +112,8 @@ func (p *Proxy) disconnect() int {
 		if !c.clientEnded {
 			ended++
 		}
-		if p.cut && (p.gate != nil || p.pool != nil) {
-			// A reset frees the port at once. In TIME_WAIT, a search's thousands of proxies would use up the machine's ports.
+		if p.cut && p.gate != nil {
+			// After a reset, Close frees the port at once. In TIME_WAIT, a search's thousands of proxies would use up the machine's ports.
 			_ = c.client.SetLinger(0)
 		}
 		c.closeClient()

@@ -210,6 +210,21 @@ func TestRefuseIsAnOutage(t *testing.T) {
 	noError(t, openRedis(t, s, p.Addr()).Ping(t.Context()).Err())
 }
 
+func TestHitsCountOnlyRequests(t *testing.T) {
+	s := sharedRedis.Need(t)
+	p := newProxy(t, s.Addr)
+	network, err := p.BreakNetwork(proxy.NetworkFault{Kind: proxy.Latency, Latency: time.Millisecond})
+	noError(t, err)
+	client := openRedis(t, s, p.Addr())
+	for want := range 3 {
+		noError(t, client.Ping(t.Context()).Err())
+		if got := network.Hits(); got != want {
+			t.Errorf("%d hits after %d requests", got, want)
+		}
+		noError(t, client.Exists(t.Context(), "k").Err())
+	}
+}
+
 func TestGateSeesLockWait(t *testing.T) {
 	s := sharedPostgres.Need(t)
 	p := newProxy(t, sharedRedis.Need(t).Addr)

@@ -19,7 +19,11 @@ func (c *connection) fromServer(b []byte, at time.Time) (out []byte, last bool) 
 		c.greet(b)
 		return b, false
 	}
+	anonymous := c.backend() == 0
 	b, ends := c.readReplies(b)
+	if pool := c.proxy.pool; pool != nil && anonymous && c.backend() != 0 {
+		pool.postgres.Store(c.upstream, true)
+	}
 	if len(b) == 0 {
 		return nil, false
 	}

@@ -44,7 +44,7 @@ func (p *Proxy) accept(at *port) {
 	for {
 		client, err := at.listener.Accept()
 		if err != nil {
-			return // Cut closed the listener
+			return // the listener was closed
 		}
 		p.running.Add(1)
 		go func() {
@@ -119,7 +119,7 @@ func (p *Proxy) dialTarget(at *port) (upstream string, generation int) {
 		n.state.Dials++
 		return "", p.generation
 	}
-	if p.refusing {
+	if p.refusing || p.cut {
 		return "", p.generation
 	}
 	return at.upstream, p.generation

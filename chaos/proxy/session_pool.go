@@ -25,7 +25,7 @@ import (
 // setting that an earlier client made is empty instead of unknown. A client with require_auth cannot log in to it.
 type SessionPool struct {
 	backends pgpool.Pool
-	postgres sync.Map // the upstreams that a client has addressed as Postgres; another server may speak first
+	postgres sync.Map // the upstreams that have answered as Postgres; another server may speak first
 }
 
 // NewSessionPool returns a pool for [Options.Pool]. Close it.

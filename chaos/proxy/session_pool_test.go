@@ -195,6 +195,19 @@ func TestOtherParametersGetOtherBackend(t *testing.T) {
 	}
 }
 
+// A crashed worker of another test may dial a port that has become this proxy's.
+func TestStrayPostgresClientLeavesRedisAlone(t *testing.T) {
+	s, other := newPooledServer(t), sharedRedis.Need(t)
+	p := open(t, proxy.Options{Upstream: other.Addr, Pool: s.pool})
+	stray, err := net.Dial("tcp", p.Addr())
+	noError(t, err)
+	defer stray.Close()
+	_, err = stray.Write([]byte("\x00\x00\x00\x09\x00\x03\x00\x00\x00"))
+	noError(t, err)
+	eventually(t, "the proxy has read the start-up packet", func() bool { return p.Protocol() == "postgres" })
+	noError(t, openRedis(t, other, p.Addr()).Ping(t.Context()).Err())
+}
+
 func TestCrashAtAnyTimeLeaksNothingToNextClient(t *testing.T) {
 	s := newPooledServer(t)
 	var all sync.WaitGroup
@@ -231,6 +244,7 @@ func BenchmarkCrash(b *testing.B) {
 				c, err := pgx.ConnectConfig(b.Context(), cfg)
 				noError(b, err)
 				execute(b, c, "BEGIN")
+				setGate(p) // as in a search
 				p.Cut()
 				noError(b, errors.Join(p.Drain(b.Context()), p.Close()))
 				c.Close(b.Context())
