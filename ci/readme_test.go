@@ -25,7 +25,7 @@ import (
 
 // pages are the READMEs that explain the kit to its users.
 func pages() []string {
-	return []string{"README.md", "adapters/README.md", "scenarios/README.md", "ci/README.md", "ci/campaign/README.md", "ci/judge/README.md", "chaos/README.md"}
+	return []string{"README.md", "adapters/README.md", "scenarios/README.md", "ci/README.md", "ci/UPGRADING.md", "ci/campaign/README.md", "ci/judge/README.md", "chaos/README.md"}
 }
 
 func TestSettingsAreListed(t *testing.T) {

@@ -17,8 +17,8 @@ jobs:
       EFFECTONCE_OUT: ${{ github.workspace }}/runs
       EFFECTONCE_REQUIRE: postgres,redis
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-go@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7
         with:
           go-version-file: go.mod
       - name: servers
@@ -31,7 +31,7 @@ jobs:
         run: go run ./ci/gate -require memory,redis,postgres -o "$GITHUB_STEP_SUMMARY" "$EFFECTONCE_OUT"
       - name: keep the run
         if: always()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: runs
           path: ${{ github.workspace }}/runs
@@ -44,8 +44,8 @@ jobs:
       EFFECTONCE_BACKEND: docker
       EFFECTONCE_REQUIRE: postgres,redis
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-go@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7
         with:
           go-version-file: go.mod
       - name: postgres
@@ -57,15 +57,17 @@ jobs:
 
   everything:
     runs-on: ubuntu-latest
-    timeout-minutes: 45
+    timeout-minutes: 90
     env:
       EFFECTONCE_REQUIRE: postgres,redis
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-go@v5
+      - uses: actions/checkout@v7
+        with:
+          fetch-depth: 0 # the checks compare with the releases
+      - uses: actions/setup-go@v7
         with:
           go-version-file: go.mod
       - name: servers
-        run: sudo apt-get update -q && sudo apt-get install -q -y --no-install-recommends postgresql redis-server
+        run: sudo apt-get update -q && sudo apt-get install -q -y --no-install-recommends postgresql pgbouncer redis-server
       - name: all checks
         run: bash .ci/run

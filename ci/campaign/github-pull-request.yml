@@ -15,8 +15,8 @@ jobs:
       EFFECTONCE_OUT: ${{ github.workspace }}/runs
       EFFECTONCE_REQUIRE: postgres # yours: the servers that must not be missing
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-go@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7
         with:
           go-version-file: go.mod
       - name: servers
@@ -30,7 +30,7 @@ jobs:
         run: ./gate -require TestOrders -o "$GITHUB_STEP_SUMMARY" runs # yours: the names of the tests
       - name: keep the reports
         if: always()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: runs
           path: ${{ github.workspace }}/runs

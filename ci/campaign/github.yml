@@ -26,8 +26,8 @@ jobs:
       EFFECTONCE_REQUIRE: postgres # yours: the servers that must not be missing
       EFFECTONCE_OUT: ${{ github.workspace }}/runs
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-go@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7
         with:
           go-version-file: go.mod
       - name: servers
@@ -37,7 +37,7 @@ jobs:
         run: go test -race -v -count=1 -timeout 45m -run '^TestOrders$' .
       - name: keep the reports
         if: always()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: shard-${{ matrix.shard }}
           path: ${{ github.workspace }}/runs
@@ -49,11 +49,11 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 15
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-go@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7
         with:
           go-version-file: go.mod
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           pattern: shard-*
           path: runs

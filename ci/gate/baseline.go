@@ -56,8 +56,9 @@ func (c *comparison) add(of sameTest, old, now *checker.Report) {
 	say := func(format string, args ...any) {
 		c.worse = append(c.worse, of.String()+": "+fmt.Sprintf(format, args...))
 	}
+	renamed := renamedSituations()
 	for name, n := range old.Reached {
-		if n > 0 && now.Reached[name] == 0 {
+		if n > 0 && now.Reached[name]+now.Reached[renamed[name]] == 0 {
 			say("no plan reached %q; %d did before", name, n)
 		}
 	}

@@ -1,0 +1,134 @@
+package releases_test
+
+import (
+	"context"
+	"encoding/json"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/effectonce/effectonce/adapters/memory"
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func stored(t *testing.T, name string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join("testdata", name))
+	must(t, err)
+	return string(text)
+}
+
+// decoded reads a JSON file, and checks that T has kept each of its values.
+func decoded[T any](t *testing.T, name string) (value T) {
+	t.Helper()
+	text := []byte(stored(t, name))
+	must(t, json.Unmarshal(text, &value))
+	again, err := json.Marshal(value)
+	must(t, err)
+	var before, after any
+	must(t, json.Unmarshal(text, &before))
+	must(t, json.Unmarshal(again, &after))
+	wantKept(t, name, before, after)
+	return value
+}
+
+// wantKept compares two JSON trees. The later one may have more fields.
+func wantKept(t *testing.T, path string, before, after any) {
+	t.Helper()
+	fields, isObject := before.(map[string]any)
+	items, isArray := before.([]any)
+	keptFields, _ := after.(map[string]any)
+	keptItems, _ := after.([]any)
+	switch {
+	case isObject:
+		for name := range fields {
+			wantKept(t, path+"."+name, fields[name], keptFields[name])
+		}
+	case isArray && len(items) == len(keptItems):
+		for i := range items {
+			wantKept(t, path, items[i], keptItems[i])
+		}
+	case !reflect.DeepEqual(before, after):
+		t.Errorf("%s: %v became %v", path, before, after)
+	}
+}
+
+// forgetful never writes DONE.
+type forgetful struct{ model.Store }
+
+func (forgetful) Complete(context.Context, string, string, time.Time) error { return nil }
+
+func forgetfulHarness() scenarios.Harness {
+	open := func() model.Store { return forgetful{memory.New(memory.Options{}).Open()} }
+	return scenarios.Harness{Name: "forgetful", Contract: memory.Contract(), Open: scenarios.Shared(open)}
+}
+
+func TestStoredFailuresFailAgain(t *testing.T) {
+	withoutDedup := scenarios.InProcess(func() scenarios.Handler {
+		return func(ctx context.Context, m scenarios.Message) error { return m.Apply(ctx) }
+	})
+	for _, c := range []struct {
+		run, plan string
+		harness   scenarios.Harness
+	}{
+		{"285c3f7/store", "plan.txt", forgetfulHarness()},
+		{"2a45bca/store", "plan.txt", forgetfulHarness()},
+		{"2a45bca/store", "../kept-plan.txt", forgetfulHarness()},
+		{"2a45bca/handler", "plan.txt", withoutDedup},
+	} {
+		then := decoded[checker.Report](t, c.run+"/report.json")
+		judged, err := checker.JudgeText(stored(t, c.run+"/history.txt"))
+		must(t, err)
+		if judged.History != then.History {
+			t.Errorf("%s: the history was read as\n%s", c.run, judged.History)
+		}
+		t.Setenv("EFFECTONCE_PLAN", filepath.Join("testdata", c.run, c.plan))
+		replayed, err := scenarios.Explore(t.Context(), c.harness)
+		must(t, err)
+		for _, now := range []checker.Report{judged, replayed} {
+			if now.Verdict != checker.Violated || now.Reasons[0].Invariant != then.Reasons[0].Invariant {
+				t.Errorf("%s: want %s again, got %s\n%s", c.run, then.Reasons[0].Invariant, now.Verdict, now.Explain())
+			}
+		}
+	}
+}
+
+func TestStoredExperimentOpens(t *testing.T) {
+	e := decoded[scenarios.Experiment](t, "2a45bca/experiment.json")
+	if e.Messages != 200 || len(e.Wrong()) > 0 || !strings.Contains(e.String(), e.Rows[0].Semantics) {
+		t.Errorf("got\n%s", e)
+	}
+}
+
+func TestGateReadsStoredRuns(t *testing.T) {
+	decoded[checker.Report](t, "2a45bca/pass/shard1/report.json")
+	gate := filepath.Join(t.TempDir(), "gate")
+	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", gate, "../gate").CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	for args, want := range map[string]string{
+		"-policy 2a45bca/gate.policy 2a45bca/pass":           "1 report read; 1 pass. Exit code 0.",
+		"-baseline 285c3f7/pass -fail-if-worse 2a45bca/pass": "Nothing got worse",
+		"2a45bca": "3 reports read; 1 pass, 2 violated. Exit code 1.",
+		"-require memory,forgetful -min-plans 200 -promised NoLostEffect -allow-waiver NoEarlySteal 285c3f7": "2 reports read; 1 pass, 1 violated. Exit code 1.",
+	} {
+		cmd := exec.CommandContext(t.Context(), gate, strings.Fields(args)...)
+		cmd.Dir = "testdata"
+		if out, err := cmd.Output(); !strings.Contains(string(out), want) {
+			t.Errorf("gate %s: %v, want %q:\n%s", args, err, want, out)
+		}
+	}
+}
