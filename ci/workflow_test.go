@@ -104,7 +104,7 @@ func TestWorkflowKeepsReports(t *testing.T) {
 func TestGateCommandsUseKnownFlags(t *testing.T) {
 	for name, least := range map[string]int{workflow: 1, ".ci/run": 1, "ci/gate/main.go": 1, "README.md": 1, "ci/README.md": 1,
 		"ci/campaign/github-pull-request.yml": 1, "ci/campaign/github.yml": 1, "ci/campaign/gitlab.yml": 1, "ci/campaign/README.md": 2} {
-		lines := regexp.MustCompile(`(?m)^.*/gate -.*$`).FindAllString(readText(t, name), -1)
+		lines := regexp.MustCompile(`(?m)^.*(/|go tool )gate -.*$`).FindAllString(readText(t, name), -1)
 		if len(lines) < least {
 			t.Errorf("%s runs the gate in %d lines, want at least %d", name, len(lines), least)
 		}
@@ -124,7 +124,7 @@ func checkFlags(t *testing.T, line string) {
 	for _, f := range regexp.MustCompile(`(?m)^  (-\S+)`).FindAllStringSubmatch(string(usage), -1) {
 		known = append(known, f[1])
 	}
-	_, args, _ := strings.Cut(line, "/gate")
+	args := line[strings.Index(line, "gate -"):]
 	used := regexp.MustCompile(` (-[a-z-]+)`).FindAllStringSubmatch(args, -1)
 	if len(known) == 0 || len(used) == 0 {
 		t.Fatalf("the gate has the flags %q, the line uses %q: %s\n%s", known, used, line, usage)

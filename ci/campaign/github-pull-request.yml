@@ -11,6 +11,9 @@ jobs:
   test:
     runs-on: ubuntu-latest
     timeout-minutes: 20
+    defaults:
+      run:
+        working-directory: . # yours: effecttest, for a nested module
     env:
       EFFECTONCE_OUT: ${{ github.workspace }}/runs
       EFFECTONCE_REQUIRE: postgres # yours: the servers that must not be missing
@@ -18,16 +21,14 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-go@v7
         with:
-          go-version-file: go.mod
+          go-version: "1.26"
       - name: servers
         run: sudo apt-get update -q && sudo apt-get install -q -y --no-install-recommends postgresql
-      - name: build the gate
-        run: go build -o gate github.com/effectonce/effectonce/ci/gate
       - name: tests
         run: go test -count=1 ./...
       - name: gate
         if: always() # its summary explains a failed test
-        run: ./gate -require TestOrders -o "$GITHUB_STEP_SUMMARY" runs # yours: the names of the tests
+        run: go tool gate -require TestOrders -o "$GITHUB_STEP_SUMMARY" "$EFFECTONCE_OUT" # yours: the names of the tests
       - name: keep the reports
         if: always()
         uses: actions/upload-artifact@v7

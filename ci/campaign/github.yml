@@ -57,7 +57,5 @@ jobs:
         with:
           pattern: shard-*
           path: runs
-      - name: build the gate
-        run: go build -o gate github.com/effectonce/effectonce/ci/gate
       - name: gate
-        run: ./gate -require TestOrders -o "$GITHUB_STEP_SUMMARY" runs
+        run: go tool gate -require TestOrders -o "$GITHUB_STEP_SUMMARY" runs

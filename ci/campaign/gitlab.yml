@@ -31,8 +31,7 @@ campaign-gate:
     - if: $CI_PIPELINE_SOURCE == "schedule"
       when: always
   script:
-    - go build -o gate github.com/effectonce/effectonce/ci/gate
-    - ./gate -require TestOrders -o summary.md runs
+    - go tool gate -require TestOrders -o summary.md runs
   artifacts:
     when: always
     paths:

@@ -62,8 +62,9 @@ type githubJob struct {
 		FailFast *bool `json:"fail-fast"`
 		Matrix   map[string][]int
 	}
-	Env   map[string]string
-	Steps []githubStep
+	Defaults struct{ Run map[string]string }
+	Env      map[string]string
+	Steps    []githubStep
 }
 
 type githubWorkflow struct {
@@ -82,7 +83,7 @@ func TestGitHubPullRequestWorkflow(t *testing.T) {
 		t.Fatalf("want one job with the tests and the gate: %+v", w.Jobs)
 	}
 	gate, kept := job.Steps[len(job.Steps)-2], job.Steps[len(job.Steps)-1]
-	if gate.If != "always()" || !strings.HasSuffix(gate.Run, ` -o "$GITHUB_STEP_SUMMARY" runs`) {
+	if gate.If != "always()" || !strings.HasSuffix(gate.Run, ` -o "$GITHUB_STEP_SUMMARY" "$EFFECTONCE_OUT"`) {
 		t.Errorf("the gate does not write a summary, also after a failure: %+v", gate)
 	}
 	if kept.If != "always()" || kept.With["path"] != job.Env["EFFECTONCE_OUT"] || kept.With["path"] != "${{ github.workspace }}/runs" {

@@ -2,8 +2,7 @@
 // the rules given as flags, and writes a Markdown summary for the pull request:
 //
 //	EFFECTONCE_OUT=$PWD/runs go test -race -count=1 ./...
-//	go build -o gate github.com/effectonce/effectonce/ci/gate
-//	./gate -require shop,postgres -min-plans 200 -o "$GITHUB_STEP_SUMMARY" runs
+//	go tool gate -require shop,postgres -min-plans 200 -o "$GITHUB_STEP_SUMMARY" runs
 //
 // A file in the repository can hold the rules (-policy). The reports of several machines that share a campaign are added up, if
 // each of them had its own EFFECTONCE_SHARD.
@@ -19,7 +18,7 @@
 //   - 3: undecided: the checker reached a time limit
 //   - 4: inconclusive: a run did too little, or its process died
 //
-// Build the command if you need the exact code, because go run turns every failure into 1.
+// go tool passes the code on. go run turns every failure into 1.
 package main
 
 import (
