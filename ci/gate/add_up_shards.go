@@ -14,7 +14,7 @@ func merge(shards []input) input {
 	r := &all.report
 	r.Shard, r.Reached, r.Matrix, r.Unchecked, r.Gaps, r.Bounds = "", map[string]int{}, nil, nil, nil, nil
 	r.Counts, r.Effects, r.HandWritten, r.MissedSituations = checker.Counts{}, checker.Effects{}, nil, nil
-	r.Seconds, r.Toxics = 0, nil
+	r.Seconds, r.Toxics, r.Observed = 0, nil, nil
 	distinct := map[uint64]bool{}
 	for i := range shards {
 		one := &shards[i].report
@@ -38,11 +38,13 @@ func merge(shards []input) input {
 		}
 		r.HandWritten = appendNew(r.HandWritten, one.HandWritten...)
 		r.Gaps = appendNew(r.Gaps, one.Gaps...)
+		r.Observed = appendNew(r.Observed, one.Observed...)
 		addUnchecked(r, one.Unchecked)
 		addMatrix(r, one.Matrix)
 	}
 	r.Counts.Distinct, r.PlanHashes = len(distinct), nil
 	r.Coverage = addCoverage(shards)
+	addSearches(r, shards)
 	addSituations(r, shards)
 	all.failed = addVerdicts(r, shards)
 	return all

@@ -56,6 +56,7 @@ func (r *result) markdown() string {
 		return lines
 	}))
 	section(&b, "Gaps: what else was not checked", r.each(func(w *row) []string { return codeLines(w.gaps()) }))
+	section(&b, "Enumerated and observed", r.each(func(w *row) []string { return codeLines(w.scope()) }))
 	section(&b, "Lost or repeated effects without a guarantee", r.each(func(w *row) (lines []string) {
 		for _, c := range w.report.Matrix {
 			if !c.Guaranteed && (c.Lost > 0 || c.Extra > 0) {

@@ -46,3 +46,11 @@ func (w *row) notCheckedCell() string {
 	}
 	return inlineCodes(names)
 }
+
+// scope lists how far a report's search went, and what the run measured.
+func (w *row) scope() []string {
+	if w.report.Search == nil {
+		return w.report.Observed
+	}
+	return append([]string{w.report.Search.String()}, w.report.Observed...)
+}
