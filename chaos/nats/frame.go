@@ -18,6 +18,9 @@ type frame struct {
 
 const newline = "\r\n"
 
+// maxPayload is the most that a NATS server can be set to accept.
+const maxPayload = 64 << 20
+
 // readFrame reads the next operation of either side.
 func readFrame(r *bufio.Reader) (f frame, err error) {
 	line, err := r.ReadBytes('\n')
@@ -53,7 +56,7 @@ func readFrame(r *bufio.Reader) (f frame, err error) {
 	if size, err = strconv.Atoi(words[len(words)-1]); err == nil && numbers == 2 {
 		headers, err = strconv.Atoi(words[len(words)-2])
 	}
-	if err != nil || headers < 0 || size < headers {
+	if err != nil || headers < 0 || size < headers || size > maxPayload {
 		return f, fmt.Errorf("nats: %q has no valid size", line)
 	}
 	f.raw = append(f.raw, make([]byte, size+len(newline))...)
