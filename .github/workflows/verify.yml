@@ -69,5 +69,7 @@ jobs:
           go-version-file: go.mod
       - name: servers
         run: sudo apt-get update -q && sudo apt-get install -q -y --no-install-recommends postgresql pgbouncer redis-server
+      - name: server image
+        run: sudo bash ci/image/build
       - name: all checks
         run: bash .ci/run

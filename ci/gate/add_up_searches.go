@@ -21,6 +21,10 @@ func addSearches(r *checker.Report, shards []input) {
 	least := slices.MinFunc(searches, func(a, b *checker.Search) int { return compareBounds(a.Completed, b.Completed) })
 	sum := *least
 	sum.Completed, sum.Unfinished = addSchedules(least.Completed, searches), addSchedules(least.Unfinished, searches)
+	sum.Faultless = addSchedules(least.Faultless, searches)
+	if slices.ContainsFunc(searches, func(s *checker.Search) bool { return s.Faultless == nil }) {
+		sum.Faultless = nil
+	}
 	r.Search = &sum
 	if slices.ContainsFunc(searches, func(s *checker.Search) bool { return compareBounds(s.Completed, least.Completed) != 0 }) {
 		r.Observed = append(r.Observed, unevenSearch)
@@ -34,9 +38,10 @@ func addSchedules(of *checker.SearchBound, searches []*checker.Search) *checker.
 	}
 	sum := &checker.SearchBound{Preemptions: of.Preemptions, Faults: of.Faults}
 	for _, s := range searches {
-		for _, b := range []*checker.SearchBound{s.Completed, s.Unfinished} {
+		for _, b := range []*checker.SearchBound{s.Completed, s.Faultless, s.Unfinished} {
 			if compareBounds(b, of) == 0 {
 				sum.Schedules += b.Schedules
+				break
 			}
 		}
 	}

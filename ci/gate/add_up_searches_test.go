@@ -32,3 +32,15 @@ func TestShardsClaimOnlyTheBoundThatAllCompleted(t *testing.T) {
 		}
 	}
 }
+
+func TestFaultlessBoundNeedsEveryShard(t *testing.T) {
+	with := input{report: passed("shop")}
+	without := with
+	with.report.Search, without.report.Search = &checker.Search{Faultless: &checker.SearchBound{Preemptions: 2, Schedules: 4}}, &checker.Search{}
+	if got := merge([]input{with, with}).report.Search.Faultless; got == nil || got.Schedules != 8 {
+		t.Errorf("got %+v, want 8 schedules", got)
+	}
+	if got := merge([]input{with, without}).report.Search.Faultless; got != nil {
+		t.Errorf("got %+v, although a shard did not complete it", got)
+	}
+}

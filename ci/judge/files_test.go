@@ -68,7 +68,7 @@ end 10
 `
 
 // FuzzJudgeText checks that each text gets an error, or a verdict with its explanation and page. The seeds put extreme
-// numbers in every place.
+// numbers in every place, and every event where it does not belong.
 func FuzzJudgeText(f *testing.F) {
 	_, blocks := page(f)
 	violating := strings.Replace(blocks[0], `not-claimed state="DONE"`, `claimed state="PROCESSING"`, 1)
@@ -78,6 +78,14 @@ func FuzzJudgeText(f *testing.F) {
 				f.Add(text[:at[0]] + n + text[at[1]:])
 			}
 		}
+	}
+	for _, step := range deliverySteps(f) {
+		for _, of := range []string{"m0 delivery=0 w0", "m1 delivery=0 w1", "m2 delivery=1 w1", "m3 delivery=0 w2"} {
+			event := "1s " + of + " " + step + "\n"
+			f.Add(strings.Replace(loopLog, "end 10", event+event+"end 12", 1))
+		}
+		f.Add(strings.Replace(blocks[2], "w2 effect", "w2 "+step, 1))
+		f.Add(strings.Replace(blocks[2], "w1 acknowledged", "w3 "+step+` "-1"`, 1))
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		r, err := checker.JudgeText(text)
@@ -93,4 +101,26 @@ func FuzzJudgeText(f *testing.F) {
 			}
 		}
 	})
+}
+
+// deliverySteps reads the events from the source, so that a new one is tried, too.
+func deliverySteps(t testing.TB) (steps []string) {
+	files, _ := filepath.Glob("../../model/delivery_log*.go")
+	for _, name := range files {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, found := range regexp.MustCompile(`DeliveryStep = "(.+?)"`).FindAllStringSubmatch(string(text), -1) {
+			step := found[1]
+			if model.DeliveryStep(step).HasOffset() {
+				step += " 0/0"
+			}
+			steps = append(steps, step)
+		}
+	}
+	if len(steps) == 0 {
+		t.Fatal("found no events")
+	}
+	return steps
 }

@@ -36,7 +36,7 @@ func TestInstallation(t *testing.T) {
 	t.Run("from a git URL into CI", func(t *testing.T) {
 		s := &userModule{t: t, dir: s.dir, env: s.env}
 		s.mustBuild("mkdir ../image && cp go.mod go.sum ../image && go -C ../image mod download") // as a Dockerfile does
-		s.skippedTestPrintsOK()
+		s.withoutServer()
 		s.write(".gitignore", "runs/\n")
 		s.mustBuild("git init -q && git add -A && git commit -qm 'test orders' && git clone -q . ../fresh")
 		s.dir = filepath.Join(s.dir, "..", "fresh")
@@ -111,7 +111,7 @@ func (s *userModule) addTests() {
 }
 
 // runWorkflow runs the commands of a GitHub workflow with its settings. The servers are there already.
-func (s *userModule) runWorkflow(name string) (output string) {
+func (s *userModule) runWorkflow(name string) {
 	s.t.Helper()
 	text := strings.ReplaceAll(readFile(s.t, name), "${{ github.workspace }}", s.dir)
 	s.env = append(s.env, "GITHUB_STEP_SUMMARY=summary.md")
@@ -122,13 +122,8 @@ func (s *userModule) runWorkflow(name string) (output string) {
 		if strings.HasPrefix(step[1], "sudo ") {
 			continue
 		}
-		out, err := s.run(step[1])
-		if err != nil {
-			s.t.Fatalf("%s: %v\n%s", step[1], err, out)
-		}
-		output += out
+		s.mustBuild(step[1])
 	}
-	return output
 }
 
 // shownCommands returns the shell commands of a page that begin with the given words.
@@ -142,14 +137,14 @@ func shownCommands(t *testing.T, page, begin string) string {
 	return begin + commands
 }
 
-// skippedTestPrintsOK checks what the README says about a missing Postgres.
-func (s *userModule) skippedTestPrintsOK() {
+// withoutServer checks that the README's test skips without Postgres, unless the listing or a setting requires one.
+func (s *userModule) withoutServer() {
 	s.t.Helper()
 	const missing = "EFFECTONCE_BACKEND=dsn EFFECTONCE_POSTGRES_DSN= "
-	if out, err := s.run(missing + "EFFECTONCE_REQUIRE= go test -v ."); err != nil || !strings.Contains(out, "\nok ") || !strings.Contains(out, "--- SKIP: TestOrders") {
-		s.t.Errorf("without Postgres: %v, want a skipped test that prints ok:\n%s", err, out)
+	code, result := 0, "--- SKIP: TestOrders"
+	if strings.Contains(readFile(s.t, filepath.Join(s.dir, "orders_test.go")), "scenarios.MustRun(") {
+		code, result = 1, "--- FAIL: TestOrders"
 	}
-	if out, err := s.run(missing + "EFFECTONCE_REQUIRE=postgres go test -v ."); err == nil || !strings.Contains(out, "--- FAIL: TestOrders") {
-		s.t.Errorf("the test passed without the Postgres that it requires:\n%s", out)
-	}
+	s.expect(missing+"EFFECTONCE_REQUIRE= go test -v .", code, result)
+	s.expect(missing+"EFFECTONCE_REQUIRE=postgres go test .", 1, "--- FAIL: TestOrders")
 }

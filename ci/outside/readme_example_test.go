@@ -177,7 +177,7 @@ func newReadmeModule(t *testing.T, names ...string) *userModule {
 	return newModule(t, files)
 }
 
-// newModule makes a module with these files. It requires effectonce by the README's command, but without a copy of it.
+// newModule makes a module with these files. It uses this checkout of the kit, which Go has compiled already.
 func newModule(t *testing.T, files map[string]string) *userModule {
 	t.Helper()
 	if testing.Short() {
@@ -195,11 +195,8 @@ func newModule(t *testing.T, files map[string]string) *userModule {
 	for name, text := range files {
 		s.write(name, text)
 	}
-	edit := regexp.MustCompile(`(?m)^(go mod edit .*=)\./effectonce$`).FindStringSubmatch(readFile(t, "../../README.md"))
-	if edit == nil {
-		t.Fatal("the README has no command that adds effectonce to a go.mod")
-	}
-	s.mustBuild(edit[1] + repository)
+	const kit = "github.com/effectonce/effectonce"
+	s.mustBuild("go mod edit -require " + kit + "@v0.0.0 -tool " + kit + "/ci/gate -replace '" + kit + "=" + repository + "'")
 	return s
 }
 
