@@ -122,10 +122,11 @@ func importRules() []importRule {
 		{"scenarios/internal/output/report", engine("checker", "checker/page", "runfolder", "keptplan", "plan", "target", "run", "config")},
 		{"scenarios/internal/store/experiment", append(engine("checker", "goexit", "runfolder", "plan", "target", "generate", "sandbox", "run", "config", "campaign"), errgroup)},
 		{"scenarios/internal/selfcheck", append(engine("adapters", "checker", "handlertest", "looptest", "plan", "target", "generate", "config", "campaign"), errgroup)},
+		{"scenarios/internal/delivery/envelope", nil},
 		{"scenarios/internal/delivery/scene", engine("plan")},
 		{"scenarios/internal/delivery/playscenes", engine("search", "shrink", "adapters", "adapters/namespaces", "chaos/proxy", "checker", "timeout", "plan", "keptplan", "scene", "config")},
 		{"scenarios/internal/delivery/handlertest", append(engine("instance", "search", "observe", "adapters", "chaos/proxy", "checker", "goexit", "timeout", "plan", "scene", "playscenes", "config"), "golang.org/x/sync/...", "pgregory.net/rapid")},
-		{"scenarios/internal/delivery/looptest", append(engine("adapters", "chaos/proxy", "checker", "instance", "observe", "goexit", "timeout", "plan", "scene", "playscenes", "config"), "golang.org/x/sync/...", "pgregory.net/rapid")},
+		{"scenarios/internal/delivery/looptest", append(engine("envelope", "adapters", "chaos/proxy", "checker", "instance", "observe", "goexit", "timeout", "plan", "scene", "playscenes", "config"), "golang.org/x/sync/...", "pgregory.net/rapid")},
 		{"scenarios", engine("chaos/proxy", "checker/inputfile", "secrets", "adapters", "checker", "goexit", "plan", "target", "worker", "config", "campaign", "report", "experiment", "handlertest", "looptest", "selfcheck")},
 
 		// Tests of a handler, one package for each server.

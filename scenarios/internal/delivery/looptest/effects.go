@@ -125,7 +125,7 @@ func (x *execution) sendersOf(c *consumer, r *observe.Request) (all []*delivery)
 	x.lockPublished()
 	defer x.mu.Unlock()
 	for _, m := range x.messages {
-		if len(m.copies) > 0 && m.names.isIn(r.Text) {
+		if len(m.copies) > 0 && m.names.IsIn(r.Text) {
 			r.Effect = m.batch.Nameless(r.Effect)
 			all = append(all, x.deliveryAt(c, m, r.Effect))
 		}

@@ -2,16 +2,13 @@ package looptest
 
 import (
 	"context"
-	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/envelope"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 )
 
@@ -23,8 +20,8 @@ type message struct {
 	batch   *observe.Messages // that it was made with
 	inBatch int               // from 1
 	resent  adapters.Outgoing // the same event under a new id, with the option ResendsEvents
-	names   forms             // by which a text refers to it: its id, and whatever the team derives from the id
-	whole   forms             // of its body
+	names   envelope.Forms    // by which a text refers to it: its id, and whatever the team derives from the id
+	whole   envelope.Forms    // of its body
 	onWire  [][]byte          // its id as a driver may send it
 	defect  string            // why no loop can handle it; empty: it is good
 	faults  []*fault
@@ -79,7 +76,7 @@ func (x *execution) newMessage(key string, faults ...*fault) *message {
 			f.spoil(m)
 		}
 	}
-	m.whole, m.onWire = formsOf(m.Body), [][]byte{[]byte(observe.RowID(m.ID))}
+	m.whole, m.onWire = envelope.Of(m.Body), [][]byte{[]byte(observe.RowID(m.ID))}
 	m.answerTo(m.Outgoing)
 	if s.config.ResendsEvents && m.number <= len(x.plan.Keys) {
 		m.resent = outgoing(s.Loop, m.batch.Resend(m.inBatch), key)
@@ -91,10 +88,10 @@ func (x *execution) newMessage(key string, faults ...*fault) *message {
 
 // answerTo lets the kit recognise the message by a copy's id, and by its body if that hides the id.
 func (m *message) answerTo(sent adapters.Outgoing) {
-	m.onWire = append(m.onWire, wireForms(sent.ID)...)
-	m.names = slices.Concat(m.names, formsOf([]byte(sent.ID)), wireForms(sent.ID))
-	if m.suite.bodyHasID && !m.names.isIn(sent.Body) {
-		m.names = append(m.names, formsOf(sent.Body)...)
+	m.onWire = append(m.onWire, envelope.OnWire(sent.ID)...)
+	m.names = slices.Concat(m.names, envelope.Of([]byte(sent.ID)), envelope.OnWire(sent.ID))
+	if m.suite.bodyHasID && !m.names.IsIn(sent.Body) {
+		m.names = append(m.names, envelope.Of(sent.Body)...)
 	}
 }
 
@@ -118,20 +115,6 @@ func (x *execution) seed(ctx context.Context, m *message) error {
 // published returns the messages that the broker has got. The caller holds x.mu.
 func (x *execution) published() []*message {
 	return slices.DeleteFunc(slices.Clone(x.messages), func(m *message) bool { return len(m.copies) == 0 })
-}
-
-// wireForms returns an id as text, and in the binary forms of a UUID or an integer.
-func wireForms(id string) [][]byte {
-	all := [][]byte{[]byte(id)}
-	if n, err := strconv.ParseUint(id, 10, 64); err == nil {
-		big, little := binary.BigEndian.AppendUint64(nil, n), binary.LittleEndian.AppendUint64(nil, n)
-		return append(all, big[4:], little[:4]) // the low half, which also fits an int4
-	}
-	digits := strings.ReplaceAll(id, "-", "")
-	if uuid, err := hex.DecodeString(digits); err == nil {
-		all = append(all, uuid, []byte(digits))
-	}
-	return all
 }
 
 func (x *execution) publish(ctx context.Context, m *message, out adapters.Outgoing, partition int) error {
@@ -171,7 +154,7 @@ func (x *execution) send(ctx context.Context, out adapters.Outgoing, partition i
 
 // find returns the message that a value belongs to; nil: there is none. The caller holds x.mu.
 func (x *execution) find(value []byte) *message {
-	at := slices.IndexFunc(x.messages, func(m *message) bool { return m.names.isIn(value) })
+	at := slices.IndexFunc(x.messages, func(m *message) bool { return m.names.IsIn(value) })
 	if at < 0 { // a loop that ignores the error of its decoder is left with nothing
 		at = slices.IndexFunc(x.messages, func(m *message) bool { return len(value) == 0 && m.defect != "" })
 	}

@@ -21,10 +21,10 @@ func outputsIn(written []adapters.Elsewhere, messages []*message) outputs {
 }
 
 func (m *message) isNamedIn(w adapters.Elsewhere) bool {
-	return m.names.isIn(w.Body) || m.names.isIn(w.Labels)
+	return m.names.IsIn(w.Body) || m.names.IsIn(w.Labels)
 }
 
-func (m *message) isWholeIn(w adapters.Elsewhere) bool { return m.whole.isIn(w.Body) && m.isNamedIn(w) }
+func (m *message) isWholeIn(w adapters.Elsewhere) bool { return m.whole.IsIn(w.Body) && m.isNamedIn(w) }
 
 // waitsIn reports whether a group will read the message in another topic.
 func (m *message) waitsIn(w adapters.Elsewhere) bool { return w.IsRead && !w.Passed && m.isNamedIn(w) }

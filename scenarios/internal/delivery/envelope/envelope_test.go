@@ -1,4 +1,4 @@
-package looptest
+package envelope
 
 import (
 	"bytes"
@@ -33,12 +33,12 @@ func TestMessageIsFoundInEnvelope(t *testing.T) {
 			}
 		}
 	}
-	forms := formsOf(body)
+	forms := Of(body)
 	for name, envelope := range envelopes {
-		if !forms.isIn(envelope(body)) {
+		if !forms.IsIn(envelope(body)) {
 			t.Errorf("%s: the message is not found in %s", name, envelope(body))
 		}
-		if forms.isIn(envelope(other)) {
+		if forms.IsIn(envelope(other)) {
 			t.Errorf("%s: another message is taken for it in %s", name, envelope(other))
 		}
 	}

@@ -1,22 +1,27 @@
-package looptest
+// Package envelope finds an id or a body inside a message or a request, in whatever encoding.
+package envelope
 
 import (
 	"bytes"
 	"encoding/base64"
+	"encoding/binary"
+	"encoding/hex"
 	"encoding/json"
 	"slices"
+	"strconv"
+	"strings"
 )
 
-// forms are the ways in which a text can lie in an envelope, such as the JSON of a dead letter: as it is, as a JSON string, and in base64.
-type forms [][]byte
+// Forms are the ways in which a text can lie in an envelope, such as the JSON of a dead letter: as it is, as a JSON string, and in base64.
+type Forms [][]byte
 
 // minForm is the length below which base64 leaves nothing to recognise.
 const minForm = 3
 
-// formsOf returns all forms of a text.
-func formsOf(text []byte) (all forms) {
+// Of returns all forms of a text.
+func Of(text []byte) (all Forms) {
 	if len(text) < minForm {
-		return forms{text}[:min(1, len(text))]
+		return Forms{text}[:min(1, len(text))]
 	}
 	texts := [][]byte{text}
 	if inside, err := json.Marshal(json.RawMessage(text)); err == nil && !bytes.Equal(inside, text) {
@@ -40,7 +45,21 @@ func inBase64(text []byte, before int, e *base64.Encoding) []byte {
 	return []byte(coded[first : (before+len(text))*bitsOfByte/bitsOfCharacter])
 }
 
-// isIn reports whether an envelope holds the text.
-func (f forms) isIn(value []byte) bool {
+// IsIn reports whether an envelope holds the text.
+func (f Forms) IsIn(value []byte) bool {
 	return slices.ContainsFunc(f, func(form []byte) bool { return bytes.Contains(value, form) })
+}
+
+// OnWire returns an id as text, and in the binary forms of a UUID or an integer.
+func OnWire(id string) [][]byte {
+	all := [][]byte{[]byte(id)}
+	if n, err := strconv.ParseUint(id, 10, 64); err == nil {
+		big, little := binary.BigEndian.AppendUint64(nil, n), binary.LittleEndian.AppendUint64(nil, n)
+		return append(all, big[4:], little[:4]) // the low half, which also fits an int4
+	}
+	digits := strings.ReplaceAll(id, "-", "")
+	if uuid, err := hex.DecodeString(digits); err == nil {
+		all = append(all, uuid, []byte(digits))
+	}
+	return all
 }
