@@ -28,6 +28,8 @@ func (r *Report) explainDeliveries() string {
 		who := "worker"
 		if l.OfLoop() {
 			who = "consumer"
+		} else if l.OfRelay() {
+			who = "process"
 		}
 		drawDeliveries(&b, eventsOf(l, reason.MessageID), who)
 		if reason.Advice != "" {
@@ -48,6 +50,9 @@ func (r *Report) explainDeliveries() string {
 
 // eventsOf returns what a reader has to know about one message.
 func eventsOf(l *model.DeliveryLog, message string) []ToldEvent {
+	if l.OfRelay() {
+		return relayStory(l, message)
+	}
 	all, isLoop := TellDeliveries(l), l.OfLoop()
 	passed := slices.IndexFunc(all, func(e ToldEvent) bool { return e.IsWrong && nameOf(e.Message) == message })
 	beside := racing(messagesOf(l))

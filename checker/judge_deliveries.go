@@ -18,6 +18,10 @@ func JudgeDeliveries(l *model.DeliveryLog) Report {
 		Schema: Schema, Store: l.Handler, Scenario: "handler", Seed: l.Seed, Verdict: Pass, Reached: map[string]int{},
 		Counts: Counts{Plans: 1, Operations: 0},
 	}
+	if l.OfRelay() {
+		r.judgeRelay(l)
+		return r
+	}
 	all := messagesOf(l)
 	loop, violated := newLoopJudge(l, all), func(m *message) *Reason { return m.violated(l) }
 	if l.OfLoop() {

@@ -10,11 +10,16 @@ import (
 // ResultsWatched is in [Report.Facts] if the effects were read from the team's own data.
 const ResultsWatched = "effects are watched by queries"
 
-// OfHandler reports whether the test was that of a message handler or a consume loop, not of a store.
-func (r *Report) OfHandler() bool { return r.Scenario == "handler" || r.Scenario == "loop" }
+// OfHandler reports whether the test was that of a message handler, a consume loop or a relay, not of a store.
+func (r *Report) OfHandler() bool {
+	return r.Scenario == "handler" || r.Scenario == "loop" || r.Scenario == relayScenario
+}
 
 // Outcome says what a passed test of a handler or a consume loop has shown, without a dot at its end.
 func (r *Report) Outcome() string {
+	if r.Scenario == relayScenario {
+		return r.relayOutcome()
+	}
 	text := "each message had its effect exactly once"
 	if slices.Contains(r.Facts, ResultsWatched) {
 		text = "the watched results equalled those of clean single deliveries"
@@ -39,6 +44,11 @@ func (r *Report) Checked() []model.InvariantID {
 		}
 	}
 	switch {
+	case r.Scenario == relayScenario:
+		ids = []model.InvariantID{model.NoLostEffect, model.NoPhantomEvent, model.EventIDKept, model.EveryMessageEnds}
+		if slices.Contains(r.Facts, OrderPerKey) {
+			add(model.KeyOrderKept)
+		}
 	case r.OfHandler() && slices.Contains(r.Facts, RepeatsAccepted):
 		ids = []model.InvariantID{model.NoLostEffect, model.EveryMessageEnds}
 	case r.OfHandler():

@@ -39,7 +39,9 @@ func TellDeliveries(l *model.DeliveryLog) []ToldEvent {
 			IsEffect: e.What == model.EffectApplied || e.What == model.KeyedEffect || e.What == model.EffectWritten && committed[of],
 		}
 	}
-	if l.OfLoop() {
+	if l.OfRelay() {
+		tellRelay(told)
+	} else if l.OfLoop() {
 		tellOffsets(l, told)
 	} else if len(messagesOf(l)) > 1 {
 		for i := range told {

@@ -25,6 +25,7 @@ func allowedVariables() map[string]string {
 	const server = "one server for all tests of a process; it ends with the process"
 	return map[string]string{
 		"scenarios/pgtest.server":                                   server,
+		"scenarios/rabbittest.server":                               server,
 		"scenarios/redistest.server":                                server,
 		"scenarios/mariadbtest.server":                              server,
 		"adapters/backend.ErrAbsent":                                "the public name of an error value of another package",

@@ -42,6 +42,7 @@ func importRules() []importRule {
 		toxiproxy = "github.com/Shopify/toxiproxy/v2/..."
 		franzGo   = "github.com/twmb/franz-go/..."
 		nats      = "github.com/nats-io/..."
+		amqp      = "github.com/rabbitmq/amqp091-go"
 		errgroup  = "golang.org/x/sync/errgroup"
 	)
 	own := func(packages ...string) []string {
@@ -73,6 +74,7 @@ func importRules() []importRule {
 		{"chaos/internal/wire", nil},
 		{"chaos/kafka", []string{franzGo}},
 		{"chaos/nats", []string{nats}},
+		{"chaos/rabbit", []string{amqp}},
 		{"chaos/proxy", append(own("chaos/internal/..."), toxiproxy)},
 		{"adapters", own("model")},
 		{"adapters/namespaces", nil},
@@ -89,6 +91,7 @@ func importRules() []importRule {
 		{"adapters/backend/pgserver", append(own("adapters", "adapters/backend/internal/server", "adapters/internal/connstring", "adapters/namespaces"), pgx)},
 		{"adapters/backend/redisserver", append(own("adapters/backend/internal/server", "adapters/internal/connstring", "adapters/namespaces"), goRedis)},
 		{"adapters/backend/mariadbserver", own("adapters/internal/connstring", "adapters/backend/internal/server", "adapters/namespaces")}, // the user's program imports the driver
+		{"adapters/backend/rabbitserver", append(own("adapters/backend/internal/server"), amqp)},
 		{"adapters/backend/internal/dockerprotocol", nil},
 		// The API of testcontainers needs types from the other two.
 		{"adapters/backend/docker", append(own("adapters/backend/internal/dockerprotocol"), pgx, "github.com/go-sql-driver/mysql", "github.com/testcontainers/testcontainers-go/...",
@@ -127,13 +130,15 @@ func importRules() []importRule {
 		{"scenarios/internal/delivery/playscenes", engine("search", "shrink", "adapters", "adapters/namespaces", "chaos/proxy", "checker", "timeout", "plan", "keptplan", "scene", "config")},
 		{"scenarios/internal/delivery/handlertest", append(engine("instance", "search", "observe", "adapters", "chaos/proxy", "checker", "goexit", "timeout", "plan", "scene", "playscenes", "config"), "golang.org/x/sync/...", "pgregory.net/rapid")},
 		{"scenarios/internal/delivery/looptest", append(engine("envelope", "adapters", "chaos/proxy", "checker", "instance", "observe", "goexit", "timeout", "plan", "scene", "playscenes", "config"), "golang.org/x/sync/...", "pgregory.net/rapid")},
-		{"scenarios", engine("chaos/proxy", "checker/inputfile", "secrets", "adapters", "checker", "goexit", "plan", "target", "worker", "config", "campaign", "report", "experiment", "handlertest", "looptest", "selfcheck")},
+		{"scenarios/internal/delivery/relaytest", append(engine("adapters", "chaos/proxy", "checker", "envelope", "instance", "observe", "goexit", "timeout", "plan", "scene", "playscenes", "config"), errgroup, "pgregory.net/rapid")},
+		{"scenarios", engine("relaytest", "chaos/proxy", "checker/inputfile", "secrets", "adapters", "checker", "goexit", "plan", "target", "worker", "config", "campaign", "report", "experiment", "handlertest", "looptest", "selfcheck")},
 
 		// Tests of a handler, one package for each server.
 		{"scenarios/internal/database/...", own("model/textfile")},
 		{"scenarios/pgtest", append(own("adapters", "scenarios/internal/database/...", "adapters/backend/pgserver", "model", "scenarios"), pgx)},
 		{"scenarios/kafkatest", own("adapters", "chaos/kafka", "model", "scenarios")},
 		{"scenarios/natstest", append(own("adapters", "chaos/nats", "model", "scenarios"), nats)},
+		{"scenarios/rabbittest", append(own("adapters", "adapters/backend/rabbitserver", "chaos/rabbit", "model", "scenarios"), amqp)},
 		{"scenarios/redistest", append(own("adapters", "scenarios/internal/database/...", "adapters/backend/redisserver", "scenarios"), goRedis)},
 		{"scenarios/providertest", engine("scenarios", "observe")},
 		{"scenarios/mariadbtest", append(own("adapters", "adapters/namespaces", "scenarios/internal/database/...", "adapters/backend/mariadbserver", "model", "scenarios"), "github.com/go-sql-driver/mysql")},

@@ -30,7 +30,7 @@ func pages() []string {
 
 func TestSettingsAreListed(t *testing.T) {
 	page := readText(t, "scenarios/README.md")
-	want := []string{backend.EnvBackend, backend.EnvRequire, backend.EnvPostgresDSN, backend.EnvRedisURL, backend.EnvMariaDBDSN, backend.EnvPostgresImage, backend.EnvRedisImage, backend.EnvMariaDBImage, backend.EnvPull, kafkatest.EnvBrokers}
+	want := []string{backend.EnvBackend, backend.EnvRequire, backend.EnvPostgresDSN, backend.EnvRedisURL, backend.EnvMariaDBDSN, backend.EnvPostgresImage, backend.EnvRedisImage, backend.EnvMariaDBImage, backend.EnvPull, backend.EnvRabbitMQURL, backend.EnvRabbitMQImage, kafkatest.EnvBrokers}
 	for _, s := range scenarios.Settings() {
 		want = append(want, "EFFECTONCE_"+s.Name)
 	}
@@ -66,7 +66,7 @@ func TestInvariantsAreListed(t *testing.T) {
 		"claim presented": {model.CompleteClaim, model.CommitEffect, model.CompleteResult, model.Release, model.Extend, model.Bury},
 		"effect":          {model.CommitEffect, model.ApplyOnce, model.Deliver},
 		"any":             {model.Begin, model.ApplyOnce, model.Deliver},
-		"handler":         nil, "handler, consume loop": nil, "consume loop, with the option `InOrder`": nil,
+		"handler":         nil, "handler, consume loop": nil, "relay": nil, "consume loop or relay, with the option `InOrder`": nil,
 	}
 	for _, inv := range model.Invariants() {
 		line := regexp.MustCompile(`(?m)^\| ` + string(inv.ID) + ` \| .* \| (.*) \|$`).FindStringSubmatch(page)

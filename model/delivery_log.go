@@ -2,6 +2,7 @@ package model
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -72,7 +73,7 @@ const InSameProcess = "in the process of worker 1"
 const UnderNewID = "under a new id"
 
 func deliverySteps() []DeliveryStep {
-	return append(append(loopSteps(), laterSteps()...), []DeliveryStep{
+	return append(slices.Concat(loopSteps(), laterSteps(), relaySteps()), []DeliveryStep{
 		Delivered, StandsBefore, StandsAfter, LateRequest, Continues, EffectFails, EffectApplied, EffectWritten, MessageAside, Acknowledged, HandlerError,
 		WorkerCrashed, ContextEnded, LostRequest, LostReply, LostLastReply, DeliveryIsStuck, CommittedEffect, GivenUp,
 	}...)
@@ -81,7 +82,7 @@ func deliverySteps() []DeliveryStep {
 // Validate returns an error that names the first event that cannot be.
 func (l *DeliveryLog) Validate() error {
 	type delivery struct{ message, number int }
-	begun, isLoop := map[delivery]bool{}, l.OfLoop()
+	begun, isLoop := map[delivery]bool{}, l.OfLoop() || l.OfRelay()
 	last := time.Duration(0)
 	for i, e := range l.Events {
 		d := delivery{e.Message, e.Delivery}

@@ -44,7 +44,7 @@ func (s DeliveryStep) IsFault() bool {
 	switch s {
 	case WorkerCrashed, ContextEnded, LostRequest, LostReply, LostLastReply, LateRequest, StandsBefore, StandsAfter, EffectFails,
 		ServerError, NetworkBroken, EffectPanics, ServerCrashed,
-		SessionOver, RefusedCommit, UnseenCommit, OffsetsReset, BrokerDisturbed:
+		SessionOver, RefusedCommit, UnseenCommit, OffsetsReset, BrokerDisturbed, PublishHeld, PublishRefused, PublishUnseen:
 		return true
 	}
 	return false

@@ -54,7 +54,7 @@ func loopSteps() []DeliveryStep {
 
 // HasOffset reports whether such an event has a partition and an offset.
 func (s DeliveryStep) HasOffset() bool {
-	return slices.Contains([]DeliveryStep{Published, OffsetCommitted, RefusedCommit, UnseenCommit, CommittedEarly, OffsetsReset, EndsPassed, EndsWaiting}, s)
+	return slices.Contains([]DeliveryStep{Published, OffsetCommitted, RefusedCommit, UnseenCommit, CommittedEarly, OffsetsReset, EndsPassed, EndsWaiting, EndsPublished}, s)
 }
 
 // OfWorker reports whether such an event of a consume loop concerns everything that its worker does.

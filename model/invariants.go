@@ -27,6 +27,8 @@ const (
 	BalanceKept                      InvariantID = "BalanceKept"
 	EveryMessageEnds                 InvariantID = "EveryMessageEnds"
 	KeyOrderKept                     InvariantID = "KeyOrderKept"
+	NoPhantomEvent                   InvariantID = "NoPhantomEvent"
+	EventIDKept                      InvariantID = "EventIDKept"
 )
 
 // Invariant is one guarantee that a store gives.
@@ -69,7 +71,9 @@ var invariants = []Invariant{
 	{NoLostEffect, "every DONE message has had its effect", effectKinds()},
 	{BalanceKept, "an account's balance is the sum of its messages, each counted once", effectKinds()},
 	{EveryMessageEnds, "a handler acknowledges each message in the end, once nothing is broken any more", nil}, // of handlers and loops only
-	{KeyOrderKept, "the effects of messages with the same key happen in the order of the messages", nil},       // of loops only
+	{KeyOrderKept, "the effects of messages with the same key happen in the order of the messages", nil},       // of loops and relays only
+	{NoPhantomEvent, "an event is published only if its transaction has committed", nil},                       // of relays only
+	{EventIDKept, "each publish of an event carries the same id", nil},                                         // of relays only
 }
 
 // Statement returns the invariant as a sentence, or an empty string for an unknown id.

@@ -14,6 +14,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/handlertest"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/looptest"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/relaytest"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
 	"github.com/effectonce/effectonce/scenarios/internal/output/report"
 	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
@@ -85,6 +86,9 @@ func runPlans(ctx context.Context, t target.Target, c *config.Config, found func
 	}
 	if c.IsLeftOut() {
 		return checker.Report{Schema: checker.Schema, Store: t.Name, Seed: c.Seed, Verdict: checker.Pass}, nil
+	}
+	if t.Loop != nil && t.Loop.OpenWriter != nil {
+		return relaytest.Run(ctx, t.Harness, c, found)
 	}
 	if t.Loop != nil {
 		return looptest.Run(ctx, t.Harness, c, found)

@@ -88,5 +88,8 @@ const (
 	ClassAll           = plan.ClassAll
 )
 
+// Event is what the test of an outbox relay asks your code to write.
+type Event = adapters.Event
+
 // Experiment is the result of [DeliveryExperiment].
 type Experiment = experiment.Experiment

@@ -41,6 +41,8 @@ func SelfCheck(t *testing.T, h Harness, opts ...Option) {
 	switch {
 	case h.OpenHandler != nil:
 		run = func(ctx context.Context) (*selfcheck.Result, error) { return selfcheck.RunHandler(ctx, &h, c) }
+	case h.Loop != nil && h.Loop.OpenWriter != nil:
+		t.Fatal("scenarios: a relay has no SelfCheck: its test reads the broker itself, and fails if no event arrives")
 	case h.Loop != nil:
 		run = func(ctx context.Context) (*selfcheck.Result, error) { return selfcheck.RunLoop(ctx, &h, c) }
 	}

@@ -73,6 +73,8 @@ const (
 	EnvPostgresImage = server.EnvPostgresImage // image for docker
 	EnvRedisImage    = server.EnvRedisImage    // the same for Redis
 	EnvMariaDBImage  = server.EnvMariaDBImage  // the same for MariaDB
+	EnvRabbitMQImage = server.EnvRabbitMQImage // the same for RabbitMQ
+	EnvRabbitMQURL   = server.EnvRabbitMQURL   // address of an existing RabbitMQ, for package rabbitserver
 	EnvPull          = server.EnvPull          // missing or never: whether an image is pulled
 )
 

@@ -91,17 +91,3 @@ func (l *link) metadata(q *request, message *kmsg.MetadataRequest) ([]byte, erro
 	l.mu.Unlock()
 	return l.askForAddresses(q)
 }
-
-func (l *link) produce(q *request, message *kmsg.ProduceRequest) ([]byte, error) {
-	if err := q.decode(); err != nil {
-		return nil, err
-	}
-	for _, t := range message.Topics {
-		l.broker.remember(l.broker.topics, l.topicName(t.Topic, t.TopicID))
-	}
-	if message.Acks == 0 {
-		_, err := l.upstream.Write(q.frame)
-		return nil, err
-	}
-	return l.askForAddresses(q)
-}

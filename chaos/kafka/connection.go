@@ -57,6 +57,7 @@ type Connection struct {
 	running sync.WaitGroup // accept loops, and one goroutine for each connection of the consumer
 
 	partitionFault atomic.Pointer[partitionFault]
+	onPublish      atomic.Pointer[func([]byte) (bool, func())]
 
 	mu        sync.Mutex
 	cut       bool

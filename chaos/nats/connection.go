@@ -56,6 +56,9 @@ type Connection struct {
 	isNATS bool
 	pulled time.Time
 	first  uint64 // the sequence number of the first message that the consumer has got; 0: none
+
+	onPublish func([]byte) (bool, func())
+	subject   string // of its last publish
 }
 
 // Connect opens a proxy for one consumer. Close it.

@@ -47,7 +47,7 @@ func (l *link) fromClient() {
 			if !l.ack(m, f) {
 				return
 			}
-		} else if _, err := l.upstream.Write(f.raw); err != nil {
+		} else if !l.forward(f) {
 			return
 		}
 	}

@@ -17,6 +17,8 @@ func ofDeliveries(l *model.DeliveryLog, reasons []checker.Reason) *timeline {
 	t := &timeline{Lane: "worker "}
 	if l.OfLoop() {
 		t.Lane = "consumer "
+	} else if l.OfRelay() {
+		t.Lane = "process "
 	}
 	type delivery struct{ message, number int }
 	places := map[delivery]int{} // in t.Calls
@@ -48,6 +50,8 @@ func ofDeliveries(l *model.DeliveryLog, reasons []checker.Reason) *timeline {
 			})
 			if l.OfLoop() { // it returns nothing for a single message
 				t.Calls[places[d]].Answer, t.Calls[places[d]].Outcome = "", ""
+			} else if l.OfRelay() {
+				t.Calls[places[d]].Kind = "write"
 			}
 			continue
 		}

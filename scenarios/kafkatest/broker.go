@@ -115,14 +115,18 @@ func (b *broker) committed(ctx context.Context, group, topic string) ([]int64, e
 	return offsets, nil
 }
 
+// isForeign reports whether a topic belongs to another plan, or to the cluster itself.
+func (b *broker) isForeign(topic string) bool {
+	return strings.HasPrefix(topic, ownPrefix) && !strings.HasPrefix(topic, b.topic) || strings.HasPrefix(topic, "__")
+}
+
 func (b *broker) Elsewhere(ctx context.Context) (all []adapters.Elsewhere, err error) {
 	topics, err := b.kafka.Topics(ctx)
 	if err != nil {
 		return nil, err
 	}
 	for _, topic := range topics {
-		ofAnotherPlan := strings.HasPrefix(topic, ownPrefix) && !strings.HasPrefix(topic, b.topic)
-		if topic == b.topic || ofAnotherPlan || strings.HasPrefix(topic, "__") { // the cluster's own
+		if topic == b.topic || b.isForeign(topic) {
 			continue
 		}
 		records, err := b.kafka.Records(ctx, topic)

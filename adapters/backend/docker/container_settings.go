@@ -35,10 +35,12 @@ func configFor(a arguments) (serverConfig, error) {
 		return postgres(a.fsync, rand.Text()), nil
 	case "redis":
 		return redis(rand.Text()), nil
+	case "rabbitmq":
+		return rabbitmq(rand.Text()), nil
 	case "mariadb":
 		return mariadb(a.fsync, rand.Text()), nil
 	}
-	return serverConfig{}, fmt.Errorf("docker: unknown server %q; it knows only postgres, redis and mariadb", a.server)
+	return serverConfig{}, fmt.Errorf("docker: unknown server %q; it knows only postgres, redis, mariadb and rabbitmq", a.server)
 }
 
 // postgres is configured like the private process of package backend. md5 is enough on loopback, and far cheaper for each

@@ -91,7 +91,7 @@ func (c *Config) parseNumber(name, value string, set func(string, int)) {
 
 // settingsOfBackend are read by the packages adapters/backend and scenarios/kafkatest.
 func settingsOfBackend() []string {
-	return []string{"BACKEND", "REQUIRE", "POSTGRES_DSN", "REDIS_URL", "MARIADB_DSN", "POSTGRES_IMAGE", "REDIS_IMAGE", "MARIADB_IMAGE", "PULL", "KAFKA_BROKERS"}
+	return []string{"BACKEND", "REQUIRE", "POSTGRES_DSN", "REDIS_URL", "MARIADB_DSN", "POSTGRES_IMAGE", "REDIS_IMAGE", "MARIADB_IMAGE", "PULL", "KAFKA_BROKERS", "RABBITMQ_URL", "RABBITMQ_IMAGE"}
 }
 
 // refuseUnknown takes a variable with our prefix and an unknown name for a typing error.

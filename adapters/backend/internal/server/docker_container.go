@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -28,7 +29,7 @@ const (
 	engineRemedy = "start one, or set " + EnvBackend + " to dsn or process"
 )
 
-// localImage contains all servers. ci/image/build makes it.
+// localImage contains the databases. ci/image/build makes it.
 const localImage = "effectonce/servers"
 
 // images lists the images that can run a server, the preferred one first, and the variable that overrides them.
@@ -39,6 +40,8 @@ func (o Options) images(name string) (images []string, variable string) {
 		named, fromRegistry, variable = o.RedisImage, "redis:8", EnvRedisImage
 	case NameMariaDB:
 		named, fromRegistry, variable = o.MariaDBImage, "mariadb:11", EnvMariaDBImage
+	case NameRabbitMQ:
+		return []string{cmp.Or(o.RabbitMQImage, "rabbitmq:3.13")}, EnvRabbitMQImage
 	}
 	if named != "" {
 		return []string{named}, variable

@@ -15,6 +15,8 @@ const (
 	EnvPostgresImage = "EFFECTONCE_POSTGRES_IMAGE" // image for docker
 	EnvRedisImage    = "EFFECTONCE_REDIS_IMAGE"    // the same for Redis
 	EnvMariaDBImage  = "EFFECTONCE_MARIADB_IMAGE"  // the same for MariaDB
+	EnvRabbitMQImage = "EFFECTONCE_RABBITMQ_IMAGE" // the same for RabbitMQ
+	EnvRabbitMQURL   = "EFFECTONCE_RABBITMQ_URL"   // address of an existing RabbitMQ, amqp://
 )
 
 // EnvPull says whether a missing image is pulled, in the words of docker run --pull.
@@ -32,11 +34,11 @@ func (s *Server) Env() []string {
 
 // addressVariable names the variable with the address of an existing server.
 func addressVariable(server string) string {
-	return map[string]string{NamePostgres: EnvPostgresDSN, NameRedis: EnvRedisURL, NameMariaDB: EnvMariaDBDSN}[server]
+	return map[string]string{NamePostgres: EnvPostgresDSN, NameRedis: EnvRedisURL, NameMariaDB: EnvMariaDBDSN, NameRabbitMQ: EnvRabbitMQURL}[server]
 }
 
 func (o Options) address(server string) string {
-	return map[string]string{NamePostgres: o.PostgresDSN, NameRedis: o.RedisURL, NameMariaDB: o.MariaDBDSN}[server]
+	return map[string]string{NamePostgres: o.PostgresDSN, NameRedis: o.RedisURL, NameMariaDB: o.MariaDBDSN, NameRabbitMQ: o.RabbitMQURL}[server]
 }
 
 // FromEnv reads Options from the environment. An invalid value is an error that names the variable and the value, so that
@@ -53,6 +55,8 @@ func fromEnv(getenv func(string) string) (Options, error) {
 		PostgresImage: getenv(EnvPostgresImage),
 		RedisImage:    getenv(EnvRedisImage),
 		MariaDBImage:  getenv(EnvMariaDBImage),
+		RabbitMQURL:   getenv(EnvRabbitMQURL),
+		RabbitMQImage: getenv(EnvRabbitMQImage),
 		pull:          getenv(EnvPull),
 	}
 	if list := getenv(EnvRequire); list != "" {

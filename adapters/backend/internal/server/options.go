@@ -24,6 +24,7 @@ const (
 	NamePostgres = "postgres"
 	NameRedis    = "redis"
 	NameMariaDB  = "mariadb"
+	NameRabbitMQ = "rabbitmq"
 )
 
 // Options choose the server. The zero value takes a private process. For Redis it falls back to miniredis.
@@ -44,6 +45,8 @@ type Options struct {
 	PostgresImage string
 	RedisImage    string
 	MariaDBImage  string
+	// RabbitMQURL and RabbitMQImage are the same for package rabbitserver. The default image is rabbitmq:3.13.
+	RabbitMQURL, RabbitMQImage string
 	// Fsync makes a private Postgres or MariaDB, or a Postgres in a container, write through to the disk. Without it a crash of the
 	// server still loses nothing that it acknowledged, because the page cache survives. A crash of the machine may.
 	Fsync bool
@@ -85,11 +88,11 @@ func Validate(o Options) error {
 		return fmt.Errorf("backend: settings %q need a private process, but %s=%s asks for a container", o.Settings, EnvBackend, o.Force)
 	}
 	for _, name := range o.Require {
-		if name != NamePostgres && name != NameRedis && name != NameMariaDB {
-			return fmt.Errorf("backend: %s names %q; it knows only postgres, redis and mariadb", EnvRequire, name)
+		if name != NamePostgres && name != NameRedis && name != NameMariaDB && name != NameRabbitMQ {
+			return fmt.Errorf("backend: %s names %q; it knows only postgres, redis, mariadb and rabbitmq", EnvRequire, name)
 		}
 	}
-	for variable, image := range map[string]string{EnvPostgresImage: o.PostgresImage, EnvRedisImage: o.RedisImage, EnvMariaDBImage: o.MariaDBImage} {
+	for variable, image := range map[string]string{EnvPostgresImage: o.PostgresImage, EnvRedisImage: o.RedisImage, EnvMariaDBImage: o.MariaDBImage, EnvRabbitMQImage: o.RabbitMQImage} {
 		if strings.ContainsAny(image, ", \t\n") || strings.HasPrefix(image, "-") {
 			return fmt.Errorf("backend: %s=%q is not an image name", variable, image)
 		}

@@ -54,6 +54,9 @@ func (o *Outcome) IsProof() bool {
 		return false
 	}
 	r := &o.Report.Reasons[0]
+	if o.Report.Scenario == string(plan.Relay) { // the broker holds the wrong message
+		return r.Invariant != model.NoLostEffect && r.Invariant != model.EveryMessageEnds
+	}
 	return r.Invariant == model.NoLostEffect && r.Wrong != "MISSING" || r.Invariant == model.AtMostOneEffect
 }
 

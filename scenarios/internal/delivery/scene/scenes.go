@@ -32,7 +32,7 @@ func Named(tier plan.Tier, leastWorkers int, title, steps string) Scene {
 func planOf(tier plan.Tier, leastWorkers int, steps string) *plan.Plan {
 	var head strings.Builder
 	consumer := "handler"
-	if tier == plan.Loop {
+	if tier == plan.Loop || tier == plan.Relay {
 		consumer = "customer" // the key of the record, so that all messages are in one order
 	}
 	for n := 1; n <= leastWorkers || strings.Contains(steps, fmt.Sprintf("w%d ", n)); n++ {

@@ -114,7 +114,7 @@ func allFaults() []Fault {
 		Unseen, CrashBefore, CrashAfter, CrashWithin, BatchCut, ServerError, Conflict, Outage, CutOff, Panic,
 		AckLost, Duplicated, Redelivered, Crash, Stall, ContextCancelled, HandlerFailed, Poisoned, EffectRequestLost, EffectReplyLost,
 		ServerKilled, ServerPaused, ServerStopped, ConnectionsExhausted, ServerFailedOver,
-		ClockSkewed, ClockFrozen, ClockJumped, PruneRuns, Reordered,
+		ClockSkewed, ClockFrozen, ClockJumped, PruneRuns, Reordered, PublishRefused,
 	})
 }
 

@@ -49,7 +49,7 @@ func (s *Step) check(tier Tier) error {
 	case (s.Fault == ClockSkewed || s.Fault == ClockFrozen) && s.Worker == 0:
 		return fmt.Errorf("the fault %s needs a worker", s.Fault)
 	}
-	return nil
+	return s.checkRelay(tier)
 }
 
 // check refuses a plan whose steps are possible one by one, but not together.

@@ -84,8 +84,8 @@ func (p *Plan) parseLine(line string) error {
 		return p.parseEnd(rest)
 	case "tier":
 		isFirst := p.Tier == Stepped && len(p.Zones)+len(p.Steps) == 0
-		if !slices.Contains([]Tier{Stepped, Concurrent, Chaos, Handler, Loop}, Tier(rest)) || !isFirst {
-			return fmt.Errorf("want the tier %s, %s, %s or %s, once, before the workers", Concurrent, Chaos, Handler, Loop)
+		if !slices.Contains([]Tier{Stepped, Concurrent, Chaos, Handler, Loop, Relay}, Tier(rest)) || !isFirst {
+			return fmt.Errorf("want the tier %s, %s, %s, %s or %s, once, before the workers", Concurrent, Chaos, Handler, Loop, Relay)
 		}
 		p.Tier = Tier(rest)
 		return nil

@@ -112,19 +112,19 @@ func allClaims() []ClaimChoice { return []ClaimChoice{Previous, First, Handed, N
 // IsCall reports whether the step calls the store.
 func (s *Step) IsCall() bool {
 	switch s.Verb {
-	case ClockStep, SkewStep, CrashStep, ContinueStep, NextStep, PublishStep, ServerCrashStep, DeliveryFaultStep, EnvironmentFaultStep:
+	case ClockStep, SkewStep, CrashStep, ContinueStep, NextStep, PublishStep, ServerCrashStep, DeliveryFaultStep, EnvironmentFaultStep, WriteStep, FinishStep, CatchUpStep:
 		return false
 	}
 	return true
 }
 
 func (s *Step) hasKey() bool {
-	return s.Verb == DeliveryFaultStep || s.Verb == PublishStep || s.IsCall() && s.Verb.Keyed()
+	return s.Verb == DeliveryFaultStep || s.Verb == PublishStep || s.Verb == WriteStep || s.Verb == FinishStep || s.IsCall() && s.Verb.Keyed()
 }
 
 func hasNoWorker(v Verb) bool {
 	switch v {
-	case ClockStep, ServerCrashStep, PublishStep, DeliveryFaultStep, EnvironmentFaultStep:
+	case ClockStep, ServerCrashStep, PublishStep, DeliveryFaultStep, EnvironmentFaultStep, WriteStep, FinishStep, CatchUpStep:
 		return true
 	}
 	return false

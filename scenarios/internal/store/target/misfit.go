@@ -15,7 +15,7 @@ const longWaits = 10
 // Misfit finds a line of a plan that makes no sense with this target, and says why. Such a step would be skipped, and the plan
 // would pass, or it would wait for days. The line is empty if the plan can run.
 func (p Profile) Misfit(of *plan.Plan) (line, why string) {
-	if of.Tier == plan.Handler || of.Tier == plan.Loop {
+	if of.Tier == plan.Handler || of.Tier == plan.Loop || of.Tier == plan.Relay {
 		return "tier " + string(of.Tier), "this test has a store"
 	}
 	if of.Chaos != nil {

@@ -1,0 +1,53 @@
+package adapters
+
+import "context"
+
+// Event is what the test of an outbox relay asks the team's code to write. The published message must hold ID: in its body, its key
+// or a header.
+type Event struct {
+	ID   string // a UUID, unless the test has the option IDs
+	Key  string // a UUID that several events share, such as the id of an aggregate
+	Body []byte // JSON with the ID, for a writer that takes any payload
+	_    struct{}
+}
+
+// Writer writes one event, in one transaction with the business change.
+type Writer func(context.Context, Event) error
+
+// Relay returns a harness for an outbox relay between this database and the broker of l. run is one instance of the relay. The
+// broker must be a [Recorder], and its proxies must be [Interceptor]s.
+func (d Database[DB]) Relay(l *Loop, write func(context.Context, LoopEnv, DB, Event) error, run func(context.Context, LoopEnv, DB) error) Harness {
+	l.OpenWriter = func(env LoopEnv) (Writer, error) {
+		db, err := d.open(env.Env)
+		return func(ctx context.Context, e Event) error { return write(ctx, env, db, e) }, err
+	}
+	return d.Loop(l, run)
+}
+
+// Publication is a message that a consumer could read.
+type Publication struct {
+	Topic     string // or the stream, or the queue
+	Partition int
+	Key, Body []byte
+	Headers   map[string]string
+	_         struct{}
+}
+
+// Recorder is implemented by a [Broker] to which a relay can publish.
+type Recorder interface {
+	// Published returns all messages, in the order of each partition. It consumes none.
+	Published(ctx context.Context) ([]Publication, error)
+}
+
+// PublishHook decides about one message before the broker sees it. content has its body, key and headers, in any framing.
+//
+// The broker does not store a refused message, and the client gets an error if it waits for an answer. If loseAck is not nil, the
+// broker gets the message, loseAck runs, and the connection ends in place of the answer. The hook may wait, and may cut the proxy.
+type PublishHook = func(content []byte) (refuse bool, loseAck func())
+
+// Interceptor is implemented by a [BrokerProxy] that can break what its instance publishes.
+type Interceptor interface {
+	OnPublish(PublishHook)
+	// PublishTrouble says in a sentence why the broker may have no message of the instance; empty: it knows no reason.
+	PublishTrouble() string
+}

@@ -1,0 +1,155 @@
+package rabbit
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"sync"
+	"time"
+)
+
+// Options configure a connection. The functions hold back what the client sends. They may call every method but Flush and Close.
+type Options struct {
+	// OnAck decides about an ack before the server sees it.
+	OnAck func(Ack) Answer
+	// Acked is called once the server has taken an ack. With autoAck only Acked is called, at the delivery.
+	Acked func(Ack)
+	_     struct{}
+}
+
+// Ack says that a client has ended a message for good.
+type Ack struct {
+	Queue  string
+	Number int64
+	How    string // empty: by an ack of this message alone
+}
+
+// Answer says what happens to an ack.
+type Answer int
+
+// The answers. TCP loses an ack only together with its connection.
+const (
+	Pass       Answer = iota
+	BreakAfter        // the server gets the ack, and the connection breaks
+	Lose              // the connection breaks first
+)
+
+// Connection is a proxy for one process. Its methods may be called from several goroutines.
+type Connection struct {
+	space    *Space
+	options  Options
+	listener net.Listener
+	running  sync.WaitGroup
+
+	// The mutex of the Space guards the rest.
+	cut       bool
+	links     map[*link]bool
+	seen      Activity
+	onPublish func(content []byte) (refuse bool, loseAck func())
+}
+
+// Activity is what the server has seen of a process.
+type Activity struct {
+	Dialled, NotAMQP bool
+	Read             []string // the queues that it has ever read
+	First            int64    // the number of its first message; 0: none
+	LastError        string   // with which the server closed a channel or a connection
+	LastRoute        string   // of a publish
+
+	// The present state.
+	Connections, Channels, Unacked int
+	Reads                          []string
+}
+
+// Connect opens a proxy. Close it.
+func (s *Space) Connect(o Options) (*Connection, error) {
+	// The address is the proxy's own, because a client that has outlived its test may still dial an old port.
+	listener, err := net.Listen("tcp", fmt.Sprintf("127.%d.%d.%d:0", 1+rand.IntN(254), rand.IntN(256), 1+rand.IntN(254)))
+	if err != nil { // some systems have only one loopback address
+		listener, err = net.Listen("tcp", "127.0.0.1:0")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("rabbit: proxy: %w", err)
+	}
+	c := &Connection{space: s, options: o, listener: listener, links: map[*link]bool{}}
+	c.running.Go(func() {
+		for {
+			client, err := listener.Accept()
+			if err != nil {
+				return // closed
+			}
+			c.running.Go(func() { c.serve(client) })
+		}
+	})
+	return c, nil
+}
+
+// URL is the address that the process has to use. It holds the password.
+func (c *Connection) URL() string {
+	uri, at := c.space.uri, c.listener.Addr().(*net.TCPAddr)
+	uri.Host, uri.Port = at.IP.String(), at.Port
+	return uri.String()
+}
+
+// Activity returns what the server has seen so far.
+func (c *Connection) Activity() Activity {
+	c.space.mu.Lock()
+	defer c.space.mu.Unlock()
+	a := c.seen
+	for l := range c.links {
+		a.Connections++
+		for _, ch := range l.channels {
+			a.Channels, a.Unacked = a.Channels+1, a.Unacked+len(ch.unacked)
+			for _, consumer := range ch.consumers {
+				a.Reads = append(a.Reads, consumer.queue)
+			}
+		}
+	}
+	return a
+}
+
+func (c *Connection) allLinks() []*link {
+	c.space.mu.Lock()
+	defer c.space.mu.Unlock()
+	return slices.Collect(maps.Keys(c.links))
+}
+
+// Flush waits until the process has closed its connections, and the server has got all that it sent.
+func (c *Connection) Flush(ctx context.Context) {
+	for _, l := range c.allLinks() {
+		select {
+		case <-l.ended:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// Cut ends all connections and refuses new ones, as if the process had died. The server requeues its unacknowledged messages.
+func (c *Connection) Cut() {
+	c.space.mu.Lock()
+	c.cut = true
+	c.space.mu.Unlock()
+	c.listener.Close()
+	for _, l := range c.allLinks() {
+		l.end()
+	}
+}
+
+// Close is Cut, and waits until the server has closed its side.
+func (c *Connection) Close() error {
+	c.Cut()
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		c.running.Wait()
+	}()
+	select {
+	case <-ended:
+		return nil
+	case <-time.After(2 * answersWithin):
+		return fmt.Errorf("rabbit: close: a connection is still in use after %v; a function of its options may hang", 2*answersWithin)
+	}
+}

@@ -1,0 +1,260 @@
+package rabbit
+
+import (
+	"cmp"
+	"io"
+	"net"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+)
+
+// link is one connection of a client, with the one to the server behind it.
+type link struct {
+	*Space
+	process          *Connection
+	client, upstream net.Conn
+	muted            atomic.Bool   // the client gets nothing more
+	ended            chan struct{} // closed when the server's side has ended
+
+	sending sync.Mutex
+	opened  bool // the handshake is over
+	closing bool // the server gets nothing more
+
+	channels map[uint16]*channel // that are open; the mutex of the Space guards them
+}
+
+// channel is the state of an open channel.
+type channel struct {
+	awaited method        // the reply that [link.ask] waits for
+	replies chan *command // closed with the channel
+	reason  string        // replaces the text with which the server closes it
+	closing bool          // by the client, so that one more request would be an error of the connection
+
+	declared  string               // the last queue
+	consumers map[string]*consumer // by tag; the empty tag stands for basic.get
+	unacked   map[uint64]*stored
+
+	transactional bool
+	uncommitted   []settlement
+
+	published   uint64
+	unconfirmed map[uint64]bool // true: it gets a nack; nil: the channel has no confirms
+}
+
+func (c *Connection) serve(client net.Conn) {
+	defer client.Close()
+	s := c.space
+	upstream, err := net.DialTimeout("tcp", net.JoinHostPort(s.uri.Host, strconv.Itoa(s.uri.Port)), answersWithin)
+	if s.check(err); err != nil {
+		return
+	}
+	l := &link{Space: s, process: c, client: client, upstream: upstream, ended: make(chan struct{}), channels: map[uint16]*channel{}}
+	s.mu.Lock()
+	c.links[l], c.seen.Dialled = true, true
+	isCut := c.cut
+	s.mu.Unlock()
+	c.running.Go(l.fromServer)
+	defer l.end()
+	if isCut || !l.greet() {
+		return
+	}
+	for r := newReader(client); ; {
+		next, err := r.next()
+		if err != nil || l.muted.Load() {
+			return
+		}
+		l.fromClient(next)
+	}
+}
+
+func (l *link) greet() bool {
+	first := make([]byte, len(greeting))
+	if _, err := io.ReadFull(l.client, first); err != nil {
+		return false
+	}
+	if string(first) != greeting {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.process.seen.NotAMQP = true
+		return false
+	}
+	_, err := l.upstream.Write(first)
+	return err == nil
+}
+
+// end breaks the client's side. The server's side closes in order, so that it executes exactly what the proxy has sent.
+func (l *link) end() {
+	l.muted.Store(true)
+	l.client.Close()
+	_ = l.upstream.SetDeadline(time.Now().Add(answersWithin))
+	l.send(closeCommand(200, "the client is gone"))
+}
+
+func closeCommand(code uint16, text string) *command {
+	return &command{method: connectionClose, code: code, text: text, rest: make([]byte, 4)}
+}
+
+// send writes commands to the server, all or none.
+func (l *link) send(all ...*command) {
+	var frames []byte
+	for _, c := range all {
+		encoded, err := l.toServer(*c)
+		l.check(err)
+		frames = append(frames, encoded...)
+	}
+	l.sending.Lock()
+	defer l.sending.Unlock()
+	if l.closing {
+		return
+	}
+	l.opened, l.closing = l.opened || all[0].method == connectionOpen, all[0].method == connectionClose
+	if _, err := l.upstream.Write(frames); err != nil || l.closing && !l.opened {
+		l.upstream.Close()
+	}
+}
+
+func (l *link) tell(c *command) {
+	if !l.muted.Load() {
+		_, _ = l.client.Write(c.encode()) // serve notices a client that is gone
+	}
+}
+
+// ask sends commands and takes the reply to the last one. It returns nil if the channel closes first.
+func (l *link) ask(ch *channel, all ...*command) *command {
+	l.mu.Lock()
+	ch.awaited = all[len(all)-1].method + 1
+	l.mu.Unlock()
+	l.send(all...)
+	return <-ch.replies
+}
+
+// execute sends a command that has no reply, and reports whether the server has accepted it.
+func (l *link) execute(ch *channel, c *command) bool {
+	return l.ask(ch, c, &command{channel: c.channel, method: exchangeDeclare, text: amqp.ExchangeDirect, bits: passive}) != nil
+}
+
+func (l *link) fromClient(c *command) {
+	switch ch := l.noteRequest(c); {
+	case ch == nil:
+		l.send(c)
+	case c.method == exchangeDeclare, c.method == queueDeclare, c.method == queueBind, c.method == queueUnbind:
+		l.declare(ch, c)
+	case c.method == basicAck, c.method == basicNack, c.method == basicReject:
+		l.settle(ch, c)
+	case c.method == txCommit:
+		l.commit(ch, c)
+	case c.method == basicPublish:
+		l.publish(ch, c)
+	default:
+		l.send(c)
+	}
+}
+
+// noteRequest returns the channel of a command; nil: it is not open.
+func (l *link) noteRequest(c *command) *channel {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch {
+	case c.method == connectionOpen:
+		c.text = l.uri.Vhost
+	case c.method == channelOpen && l.process.links[l]:
+		l.channels[c.channel] = &channel{replies: make(chan *command, 1), consumers: map[string]*consumer{}, unacked: map[uint64]*stored{}}
+	}
+	ch := l.channels[c.channel]
+	if ch == nil {
+		return nil
+	}
+	switch ch.nameQueue(c); c.method {
+	case basicConsume, basicGet:
+		l.subscribe(ch, c)
+	case basicCancel:
+		if consumer := ch.consumers[c.text]; consumer != nil {
+			consumer.leaves = true
+		}
+	case exchangeDelete:
+		for _, q := range l.queues {
+			q.bindings = slices.DeleteFunc(q.bindings, func(b binding) bool { return b.exchange == c.exchange })
+		}
+	case basicRecover:
+		l.release(ch)
+	case channelClose:
+		ch.closing = true
+	case confirmSelect:
+		if ch.unconfirmed == nil {
+			ch.unconfirmed = map[uint64]bool{}
+		}
+	case txSelect, txRollback:
+		ch.transactional, ch.uncommitted = true, nil
+	}
+	return ch
+}
+
+func (l *link) fromServer() {
+	for r := newReader(l.upstream); ; {
+		c, err := r.next()
+		if err != nil {
+			break
+		}
+		l.toClient(c)
+		if c.method.hasContent() {
+			l.deliver(c)
+		}
+		for _, reply := range l.noteReply(c) {
+			l.tell(reply)
+		}
+		if c.method == connectionCloseOK || c.method == connectionClose {
+			break
+		}
+	}
+	l.upstream.Close()
+	// A client may take the end of its connection for an error if it comes right after the close-ok.
+	_ = l.client.SetReadDeadline(time.Now().Add(time.Second))
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for number := range l.channels {
+		l.forget(number)
+	}
+	delete(l.process.links, l)
+	close(l.ended)
+}
+
+// noteReply returns what the client gets for a command of the server.
+func (l *link) noteReply(c *command) []*command {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch ch := l.channels[c.channel]; {
+	case c.method == connectionClose:
+		l.process.seen.LastError = c.text
+	case ch == nil:
+	case c.method == ch.awaited:
+		ch.awaited = 0
+		ch.replies <- c
+		return nil
+	case c.method == channelClose:
+		c.text = cmp.Or(ch.reason, c.text)
+		l.process.seen.LastError = c.text
+		l.forget(c.channel)
+	case c.method == channelCloseOK:
+		l.forget(c.channel)
+	case c.method == basicCancel, c.method == basicCancelOK:
+		if consumer := ch.consumers[c.text]; consumer != nil && consumer.cancelled {
+			c.method, c.bits = basicCancel, 1 // no-wait
+		}
+		delete(ch.consumers, c.text)
+	case c.method == basicAck, c.method == basicNack:
+		return ch.confirms(c)
+	}
+	return []*command{c}
+}
+
+// forget notes that a channel is closed. The caller holds l.mu.
+func (l *link) forget(number uint16) {
+	l.release(l.channels[number])
+	close(l.channels[number].replies)
+	delete(l.channels, number)
+}

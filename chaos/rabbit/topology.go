@@ -1,0 +1,209 @@
+package rabbit
+
+import (
+	"crypto/rand"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+)
+
+// queue is what the Space knows of a queue that a client has declared.
+type queue struct {
+	name       string
+	flushed    chan struct{} // see [Space.flush]; nil: it has no mirror yet
+	bindings   []binding
+	temporary  bool      // exclusive or auto-delete
+	isRead     bool      // by a client
+	passesOn   bool      // it has a dead-letter exchange
+	hasTTL     bool      // for its messages
+	emptySince time.Time // see [Space.noteDropped]
+}
+
+type binding struct{ exchange, key, arguments string }
+
+const deadLetterExchange = "x-dead-letter-exchange"
+
+// queue returns the entry of a name. The caller holds s.mu.
+func (s *Space) queue(name string) *queue {
+	if s.queues[name] == nil {
+		s.queues[name] = &queue{name: name}
+	}
+	return s.queues[name]
+}
+
+func (s *Space) allQueues() (all []queue) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, name := range slices.Sorted(maps.Keys(s.queues)) {
+		all = append(all, *s.queues[name])
+	}
+	return all
+}
+
+// hasTemporaryQueue reports whether a queue can vanish during a publish, which the server answers with a nack.
+func (s *Space) hasTemporaryQueue() bool {
+	return slices.ContainsFunc(s.allQueues(), func(q queue) bool { return q.temporary })
+}
+
+// Route returns a way into a queue: its first binding without arguments, or else the default exchange. word fills wildcards.
+func (s *Space) Route(queue, word string) (exchange, key string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, b := range s.queue(queue).bindings {
+		if b.exchange != "" && b.arguments == "" {
+			if s.exchanges[b.exchange] == amqp.ExchangeTopic {
+				b.key = strings.NewReplacer("*", word, "#", word).Replace(b.key)
+			}
+			return b.exchange, b.key
+		}
+	}
+	return "", queue
+}
+
+// provide declares an exchange if every virtual host has one of this name.
+func (s *Space) provide(exchange string) error {
+	kind := map[string]string{"": "direct", "amq.direct": "direct", "amq.fanout": "fanout", "amq.topic": "topic", "amq.headers": "headers", "amq.match": "headers"}[exchange]
+	s.mu.Lock()
+	exists := s.provided[exchange]
+	s.mu.Unlock()
+	if kind == "" || exists {
+		return nil
+	}
+	err := s.call(func(ch *amqp.Channel) error {
+		return ch.ExchangeDeclare(s.prefix+exchange, kind, exchange != "", false, false, false, nil)
+	})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.exchanges[exchange], s.provided[exchange] = kind, err == nil
+	return err
+}
+
+// toServer returns a command with the server's names.
+func (s *Space) toServer(c command) (_ []byte, err error) {
+	for _, letter := range c.method.layout() {
+		switch name := c.name(letter); letter {
+		case 'e', 'd':
+			err = errors.Join(err, s.provide(*name))
+			*name = s.prefix + *name
+		case 'q':
+			*name = s.prefix + *name
+		}
+	}
+	c.arguments = slices.Clone(c.arguments)
+	for i, f := range c.arguments {
+		if f.kind == textKind && (f.name == deadLetterExchange || f.name == "alternate-exchange") {
+			err = errors.Join(err, s.provide(string(f.value)))
+			c.arguments[i].value = append([]byte(s.prefix), f.value...)
+		}
+	}
+	return c.encode(), err
+}
+
+// toClient gives a command the client's names.
+func (s *Space) toClient(c *command) {
+	c.queue, c.exchange = strings.TrimPrefix(c.queue, s.prefix), strings.TrimPrefix(c.exchange, s.prefix)
+	c.text = strings.ReplaceAll(c.text, s.prefix, "")
+	if c.properties != nil {
+		c.properties.headers.trim(s.prefix)
+	}
+}
+
+// The bits of the declarations.
+const (
+	passive, exclusive, autoDelete, declareNoWait = 1, 4, 8, 16
+
+	bindNoWait = 1
+)
+
+// declare passes on a change of the topology. The client gets its reply once the mirrors have followed.
+func (l *link) declare(ch *channel, c *command) {
+	noWait := c.bits & declareNoWait
+	if c.method == queueBind {
+		noWait = c.bits & bindNoWait
+	}
+	c.bits &^= noWait
+	createsQueue := c.method == queueDeclare && c.bits&passive == 0
+	l.mu.Lock() // before the request, because the client may die before the reply
+	if c.method == exchangeDeclare && c.bits&passive == 0 {
+		l.exchanges[c.exchange] = c.text
+	} else if createsQueue {
+		q := l.queue(c.queue)
+		q.temporary, q.passesOn, q.hasTTL = c.bits&(exclusive|autoDelete) != 0, c.arguments.index(deadLetterExchange) >= 0, c.arguments.index("x-message-ttl") >= 0
+	}
+	l.mu.Unlock()
+	reply := l.ask(ch, c)
+	switch {
+	case reply == nil:
+		return
+	case createsQueue:
+		l.declare(ch, &command{channel: c.channel, method: queueBind, queue: c.queue, key: c.queue, bits: bindNoWait})
+	case c.method == queueBind || c.method == queueUnbind:
+		l.check(l.call(func(own *amqp.Channel) error { return l.mirror(own, c) }))
+	}
+	if noWait == 0 {
+		l.tell(reply)
+	}
+}
+
+// mirror repeats a bind or an unbind for the mirror of its queue.
+func (s *Space) mirror(ch *amqp.Channel, c *command) (err error) {
+	b := binding{c.exchange, c.key, string(c.arguments.encode(true))}
+	s.mu.Lock()
+	q := s.queue(c.queue)
+	exists, isBound := q.flushed != nil, slices.Contains(q.bindings, b)
+	s.mu.Unlock()
+	if !exists {
+		err = s.openMirror(q)
+	}
+	switch {
+	case err != nil || isBound == (c.method == queueBind):
+		return err
+	case c.method == queueBind:
+		err = ch.QueueBind(s.mirrorOf(q), c.key, s.prefix+c.exchange, false, c.arguments.scalars())
+	default:
+		err = ch.QueueUnbind(s.mirrorOf(q), c.key, s.prefix+c.exchange, c.arguments.scalars())
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if q.bindings = slices.DeleteFunc(q.bindings, func(other binding) bool { return other == b }); c.method == queueBind {
+		q.bindings = append(q.bindings, b)
+	}
+	return err
+}
+
+// scalars returns the values that a headers exchange can match.
+func (t table) scalars() amqp.Table {
+	values := amqp.Table{}
+	for _, f := range t {
+		width := uint64(len(f.value))
+		switch number := (&decoder{rest: f.value}).number(width); f.kind {
+		case textKind:
+			values[f.name] = string(f.value)
+		case 't':
+			values[f.name] = number != 0
+		case 'b', 's', 'I', 'l':
+			values[f.name] = int64(number) << (64 - 8*width) >> (64 - 8*width)
+		default:
+			values[f.name] = nil // matches any value
+		}
+	}
+	return values
+}
+
+// nameQueue fills in an empty name, as the server does: with a new one, or with that of the channel's last declaration.
+func (ch *channel) nameQueue(c *command) {
+	switch {
+	case c.queue != "" || !strings.Contains(c.method.layout(), "q"):
+	case c.method == queueDeclare:
+		c.queue = "amq.gen-" + rand.Text()
+	default:
+		c.queue = ch.declared
+	}
+	if c.method == queueDeclare {
+		ch.declared = c.queue
+	}
+}

@@ -1,0 +1,197 @@
+package checker
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/effectonce/effectonce/model"
+)
+
+// This file judges an outbox relay. It compares what the writers have committed with what the broker holds in the end.
+
+const relayScenario = "relay"
+
+// OrderPerKey is in [Report.Facts] if the test of a relay has checked the order of the events.
+const OrderPerKey = "events keep their order per key"
+
+// outboxEvent has the steps of one event in ofLoop.
+type outboxEvent struct {
+	message
+	key    string
+	writer int
+	lines  map[model.DeliveryStep]int // of the first such step in the log; 0: none
+	copies []publication
+}
+
+type publication struct {
+	model.DeliveryEvent
+	ids map[string]string
+}
+
+type relayJudge struct {
+	log    *model.DeliveryLog
+	events []*outboxEvent
+}
+
+func outboxEventsOf(l *model.DeliveryLog) []*outboxEvent {
+	all := map[int]*outboxEvent{}
+	for line, step := range l.Events {
+		if step.What == model.Delivered {
+			all[step.Message] = &outboxEvent{message: message{number: step.Message}, key: step.Detail, writer: step.Worker, lines: map[model.DeliveryStep]int{}}
+		}
+		e := all[step.Message]
+		if e == nil {
+			continue
+		}
+		e.ofLoop, e.lines[step.What] = append(e.ofLoop, step), cmp.Or(e.lines[step.What], line)
+		if step.What == model.EndsPublished {
+			e.copies = append(e.copies, publication{step, map[string]string{}})
+		} else if name, value, _ := strings.Cut(step.Detail, "="); step.What == model.PublishedAs && len(e.copies) > 0 {
+			e.copies[len(e.copies)-1].ids[name] = value
+		}
+	}
+	return slices.SortedFunc(maps.Values(all), func(a, b *outboxEvent) int { return a.number - b.number })
+}
+
+func (e *outboxEvent) String() string { return "event " + nameOf(e.number) }
+
+// firstIn returns the first copy in a topic; nil: there is none.
+func (e *outboxEvent) firstIn(topic string) *publication {
+	if at := slices.IndexFunc(e.copies, func(c publication) bool { return c.Detail == topic }); at >= 0 {
+		return &e.copies[at]
+	}
+	return nil
+}
+
+// judgeRelay fills in a report. Violations that rest on the recovery time come last.
+func (r *Report) judgeRelay(l *model.DeliveryLog) {
+	j := relayJudge{l, outboxEventsOf(l)}
+	r.Scenario = relayScenario
+	for _, e := range j.events {
+		r.Counts.Keys++
+		r.Counts.Operations += len(e.copies)
+		for i := range e.copies {
+			if c := &e.copies[i]; c != e.firstIn(c.Detail) {
+				r.Counts.Unavoidable++
+			}
+		}
+	}
+	for _, guarantee := range []func(*outboxEvent) *Reason{j.onlyCommittedIsPublished, j.idIsKept, j.keyOrderIsKept, j.committedIsPublished, j.relayGoesOn} {
+		for _, e := range j.events {
+			if reason := guarantee(e); reason != nil {
+				r.Verdict, r.History, r.Reasons = Violated, l.Print(), []Reason{*reason}
+				return
+			}
+		}
+	}
+}
+
+const adviceOutbox = "The writer publishes by itself, and no order of a publish and a commit is safe. Write the event to an outbox table in the transaction, and let a relay publish it."
+
+func (e *outboxEvent) isSentByWriter() bool {
+	return slices.ContainsFunc(e.ofLoop, func(step model.DeliveryEvent) bool { return step.What == model.PublishSent && step.Worker == e.writer })
+}
+
+func (j relayJudge) onlyCommittedIsPublished(e *outboxEvent) *Reason {
+	if len(e.copies) == 0 || e.has(model.EventCommitted) {
+		return nil
+	}
+	advice := "The relay saw the event all the same. Write the outbox row through the transaction, and not through the pool; read only committed rows."
+	if e.isSentByWriter() {
+		advice = adviceOutbox
+	}
+	return e.violates(j.log, model.NoPhantomEvent, "PHANTOM", fmt.Sprintf("%s was published, although its transaction never committed", e), advice)
+}
+
+func (j relayJudge) idIsKept(e *outboxEvent) *Reason {
+	for _, again := range e.copies {
+		first := e.firstIn(again.Detail)
+		for _, name := range slices.Sorted(maps.Keys(first.ids)) {
+			if first.ids[name] != again.ids[name] {
+				return e.violates(j.log, model.EventIDKept, "NEW ID", fmt.Sprintf("%s was published twice, and its %s changed from %q to %q", e, escaped(name), first.ids[name], again.ids[name]),
+					"A consumer knows a duplicate by its id. Make the id when the event is written, store it in the outbox row, and publish that one.")
+			}
+		}
+	}
+	return nil
+}
+
+// keyOrderIsKept compares first copies in one topic. Overlapping transactions have no order.
+func (j relayJudge) keyOrderIsKept(e *outboxEvent) *Reason {
+	if !j.log.Has(model.KeepsOrder) {
+		return nil
+	}
+	for _, later := range j.events {
+		if later.key != e.key || later.lines[model.Delivered] < e.lines[model.EventCommitted] {
+			continue
+		}
+		for _, c := range e.copies {
+			switch first, other := e.firstIn(c.Detail), later.firstIn(c.Detail); {
+			case other == nil:
+			case other.Partition != first.Partition:
+				return e.violates(j.log, model.KeyOrderKept, "OUT OF ORDER", fmt.Sprintf("%s and %s have the same key and lie in different partitions, so they have no order", e, later),
+					"Publish with the event's key, and with a partitioner that hashes it.")
+			case other.Offset < first.Offset:
+				return e.violates(j.log, model.KeyOrderKept, "OUT OF ORDER", fmt.Sprintf("%s was published before %s, which has the same key and was committed before its write began", later, e), e.adviceForOrder(later))
+			}
+		}
+	}
+	return nil
+}
+
+func (e *outboxEvent) adviceForOrder(later *outboxEvent) string {
+	one, _ := e.first(model.PublishSent)
+	other, _ := later.first(model.PublishSent)
+	switch {
+	case e.has(model.PublishRefused):
+		return "After a failed publish, hold back the later events of its key."
+	case one.Worker != other.Worker:
+		return "Two processes published events of one key, as SKIP LOCKED allows. Let one relay work at a time, or take only the oldest unpublished event of each key."
+	}
+	return "Read the rows in the order of a sequence, and publish an event only after the broker has acknowledged the earlier ones of its key."
+}
+
+const adviceRelayRecovery = "If the relay needs more time, for example for a lease or a back-off, say so with the option scenarios.RecoversWithin."
+
+func (j relayJudge) committedIsPublished(e *outboxEvent) *Reason {
+	stalled, waited := e.last(model.LoopStalled)
+	if !waited || len(e.copies) > 0 {
+		return nil
+	}
+	return e.violates(j.log, model.NoLostEffect, "MISSING", fmt.Sprintf("%s was committed, but not published within %s, nor after a restart of the relay", e, escaped(stalled.Detail)),
+		j.adviceForMissing(e)+" "+adviceRelayRecovery)
+}
+
+func (j relayJudge) adviceForMissing(e *outboxEvent) string {
+	crash, crashed := e.first(model.WorkerCrashed)
+	isOvertaken := slices.ContainsFunc(j.events, func(other *outboxEvent) bool {
+		return other.lines[model.Delivered] > e.lines[model.Delivered] && len(other.copies) > 0 && other.lines[model.EventCommitted] < e.lines[model.EventCommitted]
+	})
+	switch {
+	case slices.ContainsFunc(j.events, (*outboxEvent).isSentByWriter):
+		return adviceOutbox
+	case crashed && crash.Worker == e.writer:
+		return "The writer had more to do after its commit. Write the outbox row in the transaction of the business change."
+	case e.has(model.PublishRefused):
+		return "The broker refused the event, and the relay gave it up. Mark or delete a row only after the broker has acknowledged its message, and retry until then."
+	case crashed:
+		return "The row stayed marked or claimed after the crash. Mark it after the broker's ack, and let a claim expire."
+	case e.has(model.PublishSent):
+		return "The event was sent, but the broker did not keep it. Does it have a route, and an id of its own if the broker drops duplicates?"
+	case isOvertaken:
+		return "A later row became visible first, so a cursor on a sequence or a timestamp has passed this one. Mark each row, or read only below the oldest open transaction."
+	}
+	return "The relay never sent the event. Does it mark or pass rows that it has not published, or hang at an earlier one?"
+}
+
+func (j relayJudge) relayGoesOn(e *outboxEvent) *Reason {
+	stalled, waited := e.last(model.LoopStalled)
+	if !waited {
+		return nil
+	}
+	return e.violates(j.log, model.EveryMessageEnds, "STUCK", fmt.Sprintf("%s waited for %s although nothing was broken any more, and was published only after a restart of the relay", e, escaped(stalled.Detail)),
+		"Does the relay keep a closed connection, or a cursor in memory? Let it resume by itself, or return an error, so that its supervisor starts it again. "+adviceRelayRecovery)
+}

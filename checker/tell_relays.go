@@ -1,0 +1,50 @@
+package checker
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/effectonce/effectonce/model"
+)
+
+// tellRelay replaces the words for a consume loop by those for a relay.
+func tellRelay(told []ToldEvent) {
+	words := map[model.DeliveryStep]string{
+		model.Delivered:      "begins to write @",
+		model.LateRequest:    "waits before the commit of @",
+		model.EventCommitted: "COMMITS @",
+		model.Acknowledged:   "the write of @ returns",
+		model.PublishSent:    "sends @",
+		model.PublishHeld:    "@ is slow on its way",
+		model.PublishRefused: "the broker refuses @",
+		model.PublishUnseen:  "the broker gets @, but its ack is lost",
+		model.LoopStalled:    "@ has waited for the recovery time",
+	}
+	for i := range told {
+		switch e := &told[i]; e.What {
+		case model.LoopStarted, model.LoopReturned:
+			e.Text = strings.Replace(e.Text, "loop", "relay", 1)
+		case model.EndsPublished:
+			e.Text = fmt.Sprintf("in the end, %s is in %s at %d/%d", nameOf(e.Message), escaped(e.Detail), e.Partition, e.Offset)
+		default:
+			e.Text = cmp.Or(strings.ReplaceAll(words[e.What], "@", nameOf(e.Message)), e.Text)
+		}
+	}
+}
+
+// relayStory leaves out the statements of other events and of the relay, which polls. The page has them.
+func relayStory(l *model.DeliveryLog, event string) []ToldEvent {
+	return slices.DeleteFunc(TellDeliveries(l), func(e ToldEvent) bool {
+		return e.What == model.Acknowledged || e.What == model.Statement && nameOf(e.Message) != event
+	})
+}
+
+func (r *Report) relayOutcome() string {
+	text := "each committed event was published and no other"
+	if slices.Contains(r.Facts, OrderPerKey) {
+		text += ", in order per key"
+	}
+	return text + fmt.Sprintf(", with %d %s under the same id", r.Counts.Unavoidable, plural(r.Counts.Unavoidable, "duplicate"))
+}

@@ -1,0 +1,121 @@
+package relaytest
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/envelope"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+)
+
+// event is one event of a plan.
+type event struct {
+	adapters.Event
+	number int
+	key    string // as the plan names it
+	names  envelope.Forms
+	call   *instance.Call // that writes it; nil: the write has not begun
+
+	// The mutex of the execution guards the rest.
+	faults              []*fault
+	blocked             bool // its writer has waited for a stalled one
+	committedAt, sentAt time.Time
+	sends               int
+	isPublished         bool // as of the last look
+}
+
+func (x *execution) newEvent(key string) *event {
+	id, sum := x.sender.New(1).All[0].ID, fmt.Sprintf("%x", sha256.Sum256([]byte(key)))
+	e := &event{key: key, names: append(envelope.Of([]byte(id)), envelope.OnWire(id)...)}
+	e.ID, e.Body = id, x.Loop.BodyOf(id)
+	e.Key = fmt.Sprintf("%s-%s-4%s-8%s-%s", sum[:8], sum[8:12], sum[13:16], sum[17:20], sum[20:32]) // the same partition in each run
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.events = append(x.events, e)
+	e.number = len(x.events)
+	return e
+}
+
+func (e *event) waits() bool { return !e.committedAt.IsZero() && !e.isPublished }
+
+// eventsIn returns the events that a message names. The caller holds x.mu.
+func (x *execution) eventsIn(content []byte) []*event {
+	return slices.DeleteFunc(slices.Clone(x.events), func(e *event) bool { return !e.names.IsIn(content) })
+}
+
+func contentOf(p adapters.Publication) []byte {
+	return fmt.Appendf(nil, "%s\n%s\n%s", p.Key, p.Body, p.Headers)
+}
+
+// look asks the broker what it holds.
+func (x *execution) look(ctx context.Context) {
+	recorder, is := x.broker.(adapters.Recorder)
+	if !is {
+		x.check(errors.New("the broker of a relay has to implement adapters.Recorder"))
+		return
+	}
+	var err error
+	x.published, err = recorder.Published(ctx)
+	x.check(err)
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	for _, p := range x.published {
+		for _, e := range x.eventsIn(contentOf(p)) {
+			e.isPublished = true
+		}
+	}
+}
+
+// notePublished logs each copy of an event. The caller holds x.mu.
+func (x *execution) notePublished() {
+	type partition struct {
+		topic  string
+		number int
+	}
+	next := map[partition]int64{}
+	for _, p := range x.published {
+		in, events := partition{p.Topic, p.Partition}, x.eventsIn(contentOf(p))
+		for _, e := range events {
+			x.add(model.DeliveryEvent{Message: e.number, What: model.EndsPublished, Partition: p.Partition, Offset: next[in], Detail: p.Topic})
+		}
+		if next[in]++; len(events) != 1 {
+			continue // the id of a batch belongs to no event
+		}
+		for _, id := range idsOf(p) {
+			x.add(model.DeliveryEvent{Message: events[0].number, What: model.PublishedAs, Detail: id})
+		}
+	}
+}
+
+// idsOf returns the headers and the outer JSON fields whose names say that they identify the message, as name=value. Everything
+// else may change between two publishes, as a trace id or a timestamp does.
+func idsOf(p adapters.Publication) (ids []string) {
+	for name, value := range p.Headers {
+		if isID(name) && value != "" {
+			ids = append(ids, name+"="+value)
+		}
+	}
+	var fields map[string]json.RawMessage
+	_ = json.Unmarshal(p.Body, &fields) // another format has no fields that the kit can read
+	for name, value := range fields {
+		if isID(name) {
+			ids = append(ids, "field "+name+"="+strings.Trim(string(value), `"`))
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+func isID(name string) bool {
+	name = strings.NewReplacer("-", "", "_", "", ".", "", ":", "", "uuid", "id").Replace(strings.ToLower(name))
+	return name == "id" || name == "ceid" || slices.ContainsFunc([]string{"messageid", "msgid", "eventid", "cloudeventsid", "idempotencykey", "deduplicationid"},
+		func(end string) bool { return strings.HasSuffix(name, end) })
+}

@@ -1,0 +1,116 @@
+package relaytest
+
+import (
+	"context"
+	"time"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+)
+
+// fault waits for the publish of an event, whichever process sends it.
+type fault struct {
+	plan.Step
+	left int // how often it still happens
+}
+
+// fire counts a fault, and reports whether it still happens. The caller holds x.mu.
+func (x *execution) fire(f *fault) bool {
+	if f.left == 0 || x.healed {
+		return false
+	}
+	f.left--
+	x.fired++
+	x.move()
+	return true
+}
+
+// atPublish is the [adapters.PublishHook] of a process.
+func (x *execution) atPublish(ctx context.Context, p *process, content []byte) (refuse bool, loseAck func()) {
+	if p.IsDead() {
+		return true, nil
+	}
+	e, f := x.noteSent(p, content)
+	crash := func() {
+		x.log(p.step(e, model.WorkerCrashed))
+		p.Kill()
+	}
+	switch {
+	case f == nil:
+	case f.Fault == plan.Stall:
+		x.hold(ctx, p, e)
+	case f.Fault == plan.AckLost, f.Point == plan.AfterEffect:
+		return false, func() {
+			if x.log(p.step(e, model.PublishUnseen)); f.Fault == plan.Crash {
+				crash()
+			}
+		}
+	case f.Fault == plan.Crash:
+		crash()
+	case f.Fault == plan.ContextCancelled:
+		x.log(p.step(e, model.ContextEnded))
+		locked(x, func() *instance.Call { return p.call }).Cancel()
+		fallthrough // a publish that the relay abandons may fail
+	default:
+		x.log(p.step(e, model.PublishRefused))
+		return true, nil
+	}
+	return p.IsDead(), nil
+}
+
+// loggedSends is how often the log shows one event on its way. Beyond that the relay goes round in circles.
+const loggedSends = 8
+
+// noteSent logs the events in a publish, and returns the fault that hits it; nil: none does.
+func (x *execution) noteSent(p *process, content []byte) (hit *event, due *fault) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	for _, e := range x.eventsIn(content) {
+		if e.sends++; e.sends == 1 {
+			e.sentAt = time.Now()
+			x.move()
+		}
+		if e.sends <= loggedSends {
+			x.add(p.step(e, model.PublishSent))
+		}
+		for _, f := range e.faults {
+			if f.Request > 0 && p.countdown[f] <= 0 {
+				p.countdown[f] = f.Request
+			} else if f.Request == 0 && due == nil && x.fire(f) {
+				hit, due = e, f
+			}
+		}
+	}
+	return hit, due
+}
+
+// hold delays a publish until the writers and the other relays have had their turn.
+func (x *execution) hold(ctx context.Context, p *process, e *event) {
+	x.mu.Lock()
+	x.held++
+	x.add(p.step(e, model.PublishHeld))
+	x.mu.Unlock()
+	x.poll(ctx, func(w *timeout.Stopwatch) bool { return p.IsDead() || w.Quiet > x.turn() })
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.held--
+	x.add(p.step(e, model.Continues))
+	x.move()
+}
+
+// atRequest returns the fault for a relay's request to its database.
+func (x *execution) atRequest(p *process, s *instance.Stop) (due plan.Fault) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	for f := range p.countdown {
+		if s.Number == 0 {
+			break
+		}
+		if p.countdown[f]--; p.countdown[f] <= 0 && due == plan.NoFault && s.Allows(f.Fault) && x.fire(f) {
+			due = f.Fault
+		}
+	}
+	return due
+}

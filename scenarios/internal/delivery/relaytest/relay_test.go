@@ -1,0 +1,99 @@
+package relaytest_test
+
+import (
+	"context"
+	"database/sql"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
+	"github.com/effectonce/effectonce/scenarios/kafkatest"
+)
+
+func expect(t *testing.T, want string, h scenarios.Harness, options ...scenarios.Option) {
+	t.Helper()
+	r, err := scenarios.Explore(t.Context(), h, append(options, scenarios.Plans(6))...)
+	testharness.WantOutcome(t, want, r, err)
+}
+
+type cases map[string]struct {
+	on broker
+	outbox
+	want string
+}
+
+func (all cases) run(t *testing.T) {
+	t.Parallel()
+	for name, c := range all {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var options []scenarios.Option
+			if strings.HasPrefix(c.want, "MISSING") || strings.HasPrefix(c.want, "STUCK") {
+				options = append(options, scenarios.RecoversWithin(2*time.Second))
+			}
+			if strings.HasPrefix(c.want, "OUT OF ORDER") || strings.Contains(c.want, "in order per key") {
+				options = append(options, scenarios.InOrder())
+			}
+			expect(t, c.want, c.on(t, c.outbox), options...)
+		})
+	}
+}
+
+func TestWrongRelays(t *testing.T) {
+	cases{
+		"PublishesInTransaction": {onKafka, outbox{variant: publishesInTransaction}, "PHANTOM … The writer publishes by itself"},
+		"PublishesAfterCommit":   {onNATS, outbox{variant: publishesAfterCommit}, "MISSING … right after its commit … The writer publishes by itself"},
+		"RowBesideTransaction":   {onNATS, outbox{rowBesideTransaction, true}, "PHANTOM … not through the pool"},
+		"RowAfterCommit":         {onKafka, outbox{rowAfterCommit, true}, "MISSING … more to do after its commit"},
+		"Cursor":                 {onKafka, outbox{variant: cursor}, "MISSING … A later row became visible first"},
+		"MarksFirst":             {onNATS, outbox{marksFirst, true}, "MISSING … only after the broker has acknowledged"},
+		"MarksAllUnsent":         {onKafka, outbox{variant: marksAllUnsent}, "MISSING … rows that it has not published"},
+		"SkipsFailed":            {onKafka, outbox{skipsFailed, true}, "OUT OF ORDER … hold back the later events"},
+		"SkipLocked":             {onNATS, outbox{variant: skipLocked}, "OUT OF ORDER … SKIP LOCKED"},
+		"RoundRobin":             {onKafka, outbox{variant: roundRobin}, "OUT OF ORDER … different partitions"},
+		"NewID":                  {onRabbitMQ, outbox{variant: newID}, "NEW ID … its message-id changed"},
+		"NoConfirms":             {onRabbitMQ, outbox{noConfirms, true}, "MISSING … only after the broker has acknowledged"},
+		"NeverReconnects":        {onRabbitMQ, outbox{neverReconnects, true}, "STUCK … the ack of a publish was lost … a closed connection"},
+	}.run(t)
+}
+
+func TestRightRelays(t *testing.T) {
+	const all = "pass … in order per key … two writers committed out of order; a writer crashed right after its commit; the broker refused a publish;"
+	cases{
+		"KafkaPostgres":    {onKafka, outbox{}, all},
+		"RabbitMQMariaDB":  {onRabbitMQ, outbox{mariadb: true}, all},
+		"LockedCursor":     {onNATS, outbox{variant: lockedCursor}, `pass … in order per key … the scene "two writers committed out of order", because`},
+		"SkipLocked":       {onNATS, outbox{skipLocked, true}, "pass … scenarios.InOrder demands it"},
+		"OutboxAsFallback": {onRabbitMQ, outbox{variant: alsoPublishesAfterCommit}, "pass"},
+	}.run(t)
+}
+
+func TestMistakesInSetUp(t *testing.T) {
+	cases{
+		"WritesNothing": {onKafka, outbox{variant: writesNothing}, "error … without committing the event's ID"},
+		"DropsID":       {onKafka, outbox{variant: dropsID}, "error … do not hold the event's ID"},
+		"NoTopic":       {onKafka, outbox{variant: wrongAddress}, `error … looks for the topic "typo"`},
+		"NoStream":      {onNATS, outbox{variant: wrongAddress}, `error … publishes to the subject "typo"`},
+		"NoQueue":       {onRabbitMQ, outbox{variant: wrongAddress}, `error … the routing key "typo", and no queue is bound`},
+		"NeverConnects": {func(t *testing.T, o outbox) scenarios.Harness {
+			return kafkatest.Relay(t, o.database(t), writerOf(o, func(kafkatest.Env) producer { return nil }), func(context.Context, kafkatest.Env, *sql.DB) error { return nil })
+		}, outbox{}, "error … never connected"},
+	}.run(t)
+}
+
+func TestSettings(t *testing.T) {
+	t.Parallel()
+	replay := func(step string) scenarios.Option {
+		return func(c *config.Config) {
+			c.Plan = `effectonce plan 1; tier relay; worker w1 zone=0; key k1 "c" "m1"; ` + step + "; end 1"
+		}
+	}
+	h := onKafka(t, outbox{variant: publishesInTransaction})
+	expect(t, "PHANTOM", h, replay("write k1 fault=crash"))
+	expect(t, "pass", h, replay("finish k1"))
+	expect(t, "error … a plan for a relay cannot have", h, replay("write k1 fault=panic"))
+	expect(t, "error … those for a relay are", h, scenarios.SkipsPoison())
+}

@@ -1,0 +1,117 @@
+package relaytest
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	"pgregory.net/rapid"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+)
+
+const (
+	// backlog is written before the relays start, so they read it as one batch.
+	backlog  = "write k1; write k2; write k3"
+	atSecond = backlog + "; delivery-fault k2 fault="
+	// running begins the scenes in which the relay is known to work.
+	running  = "write k1; catch-up; "
+	overtake = running + "write k2 fault=stall; write k3; catch-up; finish k2"
+	// brokenRequests is how many requests after a publish get faults: mark, commit, and the next read.
+	brokenRequests = 3
+)
+
+// sceneOf gives all events one key, except stalled ones: a writer may lock its key.
+func sceneOf(title string, relays int, steps string) scene.Scene {
+	one := scene.Named(plan.Relay, relays, title, steps)
+	for _, step := range one.Plan.Steps {
+		if step.Verb == plan.WriteStep && step.Fault == plan.Stall {
+			one.Plan.Keys[step.Key-1].Consumer = "another customer"
+		}
+	}
+	return one
+}
+
+func undisturbed() scene.Scene { return sceneOf("nothing had failed", 1, running+"write k2") }
+
+// Scenes implements [playscenes.Player]. Most violations in the first batch need no recovery time.
+func (s *suite) Scenes() [][]scene.Scene {
+	first := []scene.Scene{
+		sceneOf("the commit of a writer failed", 1, running+"write k2 fault=server-error"),
+		sceneOf("a writer was slow, and crashed before its commit", 1, overtake+" fault=crash"),
+		sceneOf("several events waited for the relay", 1, backlog),
+		sceneOf("the relay crashed right after a publish", 1, "write k1; delivery-fault k1 fault=crash point=after-effect"),
+		sceneOf("one of two relays was slow", 2, running+"delivery-fault k2 fault=stall; write k2; catch-up; write k3"),
+	}
+	second := []scene.Scene{
+		sceneOf("two writers committed out of order", 1, overtake),
+		sceneOf("a writer crashed right after its commit", 1, running+"write k2 fault=crash point=after-commit"),
+		sceneOf("the broker refused a publish", 1, atSecond+"publish-refused"),
+		sceneOf("the relay crashed right before a publish", 1, atSecond+"crash point=before-effect"),
+		sceneOf("the ack of a publish was lost", 1, atSecond+"ack-lost"),
+		sceneOf("an event was committed during a slow publish", 1, "delivery-fault k1 fault=stall; "+running+"write k2"),
+		sceneOf("a slow writer committed while a later event was published", 1, overtake+"; delivery-fault k3 fault=stall"),
+		sceneOf("the broker refused the last event three times", 1, "write k1; delivery-fault k1 fault=publish-refused rounds=3"),
+		sceneOf("the relay was asked to end during a publish", 1, atSecond+"context-cancelled"),
+		sceneOf("one of two relays crashed", 2, atSecond+"crash point=after-effect"),
+	}
+	for request := 1; request <= brokenRequests; request++ {
+		const steps = "write k1; write k2; delivery-fault k1 fault=%s request=%d"
+		second = append(second,
+			sceneOf(fmt.Sprintf("the database failed request %d after a publish", request), 1, fmt.Sprintf(steps, plan.ServerError, request)),
+			sceneOf(fmt.Sprintf("the reply to request %d after a publish was lost", request), 1, fmt.Sprintf(steps, plan.ReplyLost, request)))
+	}
+	return [][]scene.Scene{first, second}
+}
+
+// SceneOf implements [playscenes.Player].
+func (s *suite) SceneOf(p *plan.Plan) scene.Scene {
+	for _, known := range append(slices.Concat(s.Scenes()...), undisturbed()) {
+		if known.Plan.Print() == p.Print() {
+			return known
+		}
+	}
+	return scene.Scene{Title: "a plan from an earlier run was repeated", Plan: p}
+}
+
+// Draw implements [playscenes.Player].
+func (s *suite) Draw(number int) scene.Scene {
+	p := rapid.Custom(drawPlan).Example(int(plan.HashText(s.config.Seed, "relay "+strconv.Itoa(number)) >> 1))
+	return scene.Scene{Title: "a random plan ran", Plan: p, Random: true}
+}
+
+func drawPlan(t *rapid.T) *plan.Plan {
+	p := &plan.Plan{Tier: plan.Relay, Zones: make([]int, rapid.IntRange(1, 3).Draw(t, "relays"))}
+	writes := []plan.Step{{}, {Fault: plan.Stall}, {}, {Fault: plan.ServerError}, {Fault: plan.Crash}, {Fault: plan.Crash, Point: plan.AfterCommit}}
+	var stalled []int
+	for n := range rapid.IntRange(3, 8).Draw(t, "events") {
+		p.Keys = append(p.Keys, model.Key{Consumer: fmt.Sprintf("customer-%d", rapid.IntRange(1, 2).Draw(t, "key")), ID: fmt.Sprintf("m%d", n+1)})
+		write := rapid.SampledFrom(writes).Draw(t, "write")
+		write.Verb, write.Key = plan.WriteStep, n+1
+		if p.Steps = append(p.Steps, write); write.Fault == plan.Stall {
+			stalled = append(stalled, write.Key)
+			continue
+		}
+		if rapid.Bool().Draw(t, "catch up") {
+			p.Steps = append(p.Steps, plan.Step{Verb: plan.CatchUpStep})
+		}
+		if len(stalled) > 0 {
+			at, fault := rapid.IntRange(0, len(stalled)-1).Draw(t, "writer"), rapid.SampledFrom([]plan.Fault{plan.NoFault, plan.NoFault, plan.ServerError}).Draw(t, "end")
+			p.Steps = append(p.Steps, plan.Step{Verb: plan.FinishStep, Key: stalled[at], Fault: fault})
+			stalled = slices.Delete(stalled, at, at+1)
+		}
+	}
+	for range rapid.IntRange(1, 3).Draw(t, "faults") {
+		request := rapid.IntRange(1, 2*brokenRequests).Draw(t, "request")
+		step := rapid.SampledFrom([]plan.Step{
+			{Fault: plan.PublishRefused}, {Fault: plan.AckLost}, {Fault: plan.Stall}, {Fault: plan.ContextCancelled},
+			{Fault: plan.Crash, Point: plan.BeforeEffect}, {Fault: plan.Crash, Point: plan.AfterEffect}, {Fault: plan.Crash, Request: request},
+			{Fault: plan.RequestLost, Request: request}, {Fault: plan.ReplyLost, Request: request}, {Fault: plan.ServerError, Request: request},
+		}).Draw(t, "fault")
+		step.Verb, step.Key = plan.DeliveryFaultStep, rapid.IntRange(1, len(p.Keys)).Draw(t, "event")
+		p.Steps = append(p.Steps, step)
+	}
+	return p
+}

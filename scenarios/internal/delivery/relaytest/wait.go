@@ -1,0 +1,116 @@
+package relaytest
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+)
+
+// These times decide only when the next step happens. A verdict depends on no time but the recovery time.
+const (
+	// firstWithin is how long a relay may take for the first event of a test, unless RecoversWithin allows more.
+	firstWithin = 7 * time.Second
+	// triesInVain is how often a relay may return before that event.
+	triesInVain = 3
+	leastTurn   = 300 * time.Millisecond
+)
+
+// turn is the time in which a relay publishes what it can see. A right relay may wait for a stalled writer, and nothing shows that.
+func (x *execution) turn() time.Duration { return max(leastTurn, 2*x.latency) }
+
+// poll calls isOver until it is true or the plan has an error.
+func (x *execution) poll(ctx context.Context, isOver func(*timeout.Stopwatch) bool) {
+	for w := timeout.NewStopwatch(); x.err(ctx) == nil; timeout.Pause(ctx, timeout.CheckEvery) {
+		if w.Tick(locked(x, func() time.Time { return x.moved })); isOver(w) {
+			return
+		}
+	}
+}
+
+// await reports whether the broker got all committed events before giveUp, which runs under x.mu.
+func (x *execution) await(ctx context.Context, giveUp func(quiet time.Duration) bool) (isDone bool) {
+	var lookAt time.Duration
+	x.poll(ctx, func(w *timeout.Stopwatch) bool {
+		x.mu.Lock()
+		isLate, isUnsent := giveUp(w.Quiet), slices.ContainsFunc(x.events, func(e *event) bool { return e.waits() && e.sends == 0 })
+		mayBeDone := !isUnsent && x.held == 0 && slices.ContainsFunc(x.events, (*event).waits)
+		x.mu.Unlock()
+		if isLate || w.Total >= lookAt && (mayBeDone || w.Quiet > time.Second) {
+			x.look(ctx)
+			lookAt = w.Total + min(w.Quiet/2, time.Second)
+		}
+		isDone = locked(x, func() bool { return x.held == 0 && !slices.ContainsFunc(x.events, (*event).waits) })
+		return isDone || isLate
+	})
+	return isDone
+}
+
+func (x *execution) catchUp(ctx context.Context) {
+	isFirst := !x.hasRelays
+	if x.startRelays(ctx); !x.isKnown {
+		x.awaitFirst(ctx)
+		return
+	}
+	limit := x.turn()
+	if isFirst && !x.hasStalledWriter() {
+		limit += time.Second // to connect
+	}
+	x.await(ctx, func(quiet time.Duration) bool { return x.held > 0 || quiet > limit })
+}
+
+// awaitFirst says why a relay publishes nothing at all. That is a mistake in the test's set-up, and no violation.
+func (x *execution) awaitFirst(ctx context.Context) {
+	limit := max(firstWithin, x.config.Loop.Recovery)
+	if x.await(ctx, func(quiet time.Duration) bool { return quiet > limit || x.returns >= triesInVain }) || x.err(ctx) != nil {
+		return
+	}
+	why := "its messages do not hold the event's ID; keep e.ID in the body, the key or a header"
+	if len(x.published) == 0 {
+		relay := x.allProcesses()[len(x.writers)].client.(adapters.Interceptor)
+		why = cmp.Or(relay.PublishTrouble(), fmt.Sprintf("it has sent nothing that the broker has kept; if it polls less often than every %v, shorten that in the test", limit))
+	}
+	if last := locked(x, func() string { return x.lastError }); last != "" {
+		why += "; its last error: " + last
+	}
+	x.check(errors.New("your relay has published no event: " + why))
+}
+
+// letRecover waits until the relays have published all events, and then one that was written after the last fault.
+func (x *execution) letRecover(ctx context.Context) {
+	x.startRelays(ctx)
+	isLate := func(quiet time.Duration) bool { return quiet > x.config.Recovery() && x.held == 0 }
+	for known := -1; x.await(ctx, isLate); x.write(ctx, x.newEvent("last"), plan.Step{}) {
+		fired := locked(x, func() int { return x.fired })
+		if fired == known {
+			return
+		}
+		known = fired
+	}
+	x.restart(ctx)
+}
+
+// restart tells a relay that has stopped from one that has lost an event.
+func (x *execution) restart(ctx context.Context) {
+	x.mu.Lock()
+	x.healed = true
+	for _, e := range x.events {
+		if e.waits() {
+			x.add(model.DeliveryEvent{Message: e.number, What: model.LoopStalled, Detail: x.config.Recovery().String()})
+		}
+	}
+	x.mu.Unlock()
+	for _, p := range x.allProcesses() {
+		if p.Env.Worker <= x.relays() {
+			p.Kill()
+		}
+	}
+	x.await(ctx, func(quiet time.Duration) bool { return quiet > time.Second+x.turn() })
+}

@@ -1,0 +1,67 @@
+package kafkatest
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/scenarios"
+)
+
+// Relay returns a harness for an outbox relay between a database and Kafka. write writes one event in a transaction, as your
+// service does. run is one instance of the relay, and runs until its context ends. env.Topic has three partitions.
+func Relay[DB any](t testing.TB, d scenarios.Database[DB], write func(ctx context.Context, env Env, db DB, e scenarios.Event) error,
+	run func(ctx context.Context, env Env, db DB) error, options ...Option,
+) scenarios.Harness {
+	t.Helper()
+	h := d.Relay(loopOf(options),
+		func(ctx context.Context, env adapters.LoopEnv, db DB, e scenarios.Event) error {
+			return write(ctx, envOf(env), db, e)
+		},
+		func(ctx context.Context, env adapters.LoopEnv, db DB) error { return run(ctx, envOf(env), db) })
+	h.Name = t.Name()
+	return h
+}
+
+// Published implements [adapters.Recorder].
+func (b *broker) Published(ctx context.Context) (all []adapters.Publication, err error) {
+	topics, err := b.kafka.Topics(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, topic := range topics {
+		if b.isForeign(topic) {
+			continue
+		}
+		records, err := b.kafka.Records(ctx, topic)
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range records {
+			p := adapters.Publication{Topic: strings.Replace(topic, b.topic, b.shownTopic, 1), Partition: int(r.Partition), Key: r.Key, Body: r.Value, Headers: map[string]string{}}
+			for _, h := range r.Headers {
+				p.Headers[h.Key] = string(h.Value)
+			}
+			all = append(all, p)
+		}
+	}
+	return all, nil
+}
+
+// OnPublish implements [adapters.Interceptor].
+func (c *client) OnPublish(hook adapters.PublishHook) { c.connection.OnPublish(hook) }
+
+// PublishTrouble implements [adapters.Interceptor].
+func (c *client) PublishTrouble() string {
+	if c.connection.NotKafka() != "" || c.connection.Requests() == 0 {
+		return c.Trouble()
+	}
+	for _, topic := range c.connection.Asked() {
+		if topic != c.broker.topic {
+			return fmt.Sprintf("it looks for the topic %q; use env.Topic, or create the topic with the option kafkatest.Topic", topic)
+		}
+	}
+	return ""
+}

@@ -1,0 +1,202 @@
+package rabbittest
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/chaos/rabbit"
+)
+
+// broker implements [adapters.Broker] with one queue. The numbers of the kit's messages are their offsets.
+type broker struct {
+	*settings
+	space *rabbit.Space
+}
+
+func (s *settings) start(url string, partitions int) (adapters.Broker, error) {
+	if partitions > 1 {
+		return nil, errors.New("rabbittest: a plan for RabbitMQ has no partitions, because a queue has none")
+	}
+	space, err := rabbit.Open(url)
+	if err != nil {
+		return nil, err
+	}
+	b := &broker{s, space}
+	if err := b.prepare(); err != nil {
+		return nil, errors.Join(fmt.Errorf("rabbittest: Declare: %w", err), space.Close())
+	}
+	return b, nil
+}
+
+func (b *broker) prepare() error {
+	if b.declare == nil {
+		return nil
+	}
+	proxy, err := b.space.Connect(rabbit.Options{})
+	if err != nil {
+		return err
+	}
+	defer proxy.Close()
+	conn, err := amqp.Dial(proxy.URL())
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	ch, err := conn.Channel()
+	if err != nil {
+		return err
+	}
+	return b.declare(ch)
+}
+
+func (b *broker) Publish(ctx context.Context, _ int, key, body []byte) (int64, error) {
+	return b.Send(ctx, adapters.Outgoing{Key: key, Body: body})
+}
+
+// Send implements [adapters.Sender].
+func (b *broker) Send(ctx context.Context, out adapters.Outgoing) (int64, error) {
+	m := amqp.Publishing{MessageId: out.ID, Body: out.Body, Headers: amqp.Table{}}
+	if json.Valid(out.Body) {
+		m.ContentType = "application/json"
+	}
+	for name, value := range out.Headers {
+		m.Headers[name] = value
+	}
+	exchange, key := b.exchange, b.key
+	if exchange == "" && key == "" {
+		exchange, key = b.space.Route(b.queue, string(out.Key))
+	}
+	number, err := b.space.Publish(ctx, exchange, key, m)
+	if err != nil || number > 1 {
+		return number, err
+	}
+	all, err := b.space.Messages(ctx)
+	if err == nil && !slices.ContainsFunc(all, b.isOwn) {
+		err = fmt.Errorf("rabbittest: the exchange %q does not route the key %q to the queue %q; set both with the option rabbittest.Route", exchange, key, b.queue)
+	}
+	return number, err
+}
+
+// isOwn reports whether the kit has published a message for the loop.
+func (b *broker) isOwn(m rabbit.Message) bool { return m.Number > 0 && m.Queue == b.queue }
+
+func (b *broker) Committed(ctx context.Context) ([]adapters.Progress, error) {
+	all, err := b.space.Messages(ctx)
+	p := adapters.Progress{Single: map[int64]bool{}, GivenUp: map[int64]int{}}
+	for _, m := range all {
+		switch {
+		case !b.isOwn(m):
+		case m.Settled:
+			p.Single[m.Number] = true
+		case m.Dropped:
+			p.GivenUp[m.Number] = max(1, m.Deliveries)
+		}
+	}
+	return []adapters.Progress{p}, err
+}
+
+// Elsewhere implements [adapters.Broker]. It includes the retries that have come back to the loop's own queue.
+func (b *broker) Elsewhere(ctx context.Context) (found []adapters.Elsewhere, err error) {
+	all, err := b.space.Messages(ctx)
+	for _, m := range all {
+		if !b.isOwn(m) || m.Settled && m.Waits {
+			found = append(found, adapters.Elsewhere{Topic: m.Queue, Body: m.Body, Labels: fmt.Append(nil, m.Key, " ", m.Headers), IsRead: m.MovesOn || m.Dropped, Passed: !m.Waits})
+		}
+	}
+	return found, err
+}
+
+// Rewind implements [adapters.Broker]. An acknowledged message is gone.
+func (b *broker) Rewind(context.Context, int, int64) error { return adapters.ErrNotSupported }
+
+// Disturb implements [adapters.Broker]. All faults concern one instance.
+func (b *broker) Disturb(context.Context, adapters.Disturbance, int) error {
+	return adapters.ErrNotSupported
+}
+
+func (b *broker) Close() error { return b.space.Close() }
+
+// client implements [adapters.BrokerProxy].
+type client struct {
+	*rabbit.Connection
+	queue string
+}
+
+func (b *broker) Connect(_ context.Context, hooks adapters.CommitHooks) (adapters.BrokerProxy, error) {
+	commitOf := func(a rabbit.Ack) (adapters.Commit, bool) {
+		return adapters.Commit{Next: a.Number + 1, Single: true, Detail: a.How}, a.Number > 0 && a.Queue == b.queue
+	}
+	answers := map[adapters.CommitAnswer]rabbit.Answer{adapters.RefuseCommit: rabbit.Lose, adapters.LoseCommitReply: rabbit.BreakAfter}
+	connection, err := b.space.Connect(rabbit.Options{
+		OnAck: func(a rabbit.Ack) rabbit.Answer {
+			if commit, isOwn := commitOf(a); isOwn {
+				return answers[hooks.Before(commit)]
+			}
+			return rabbit.Pass
+		},
+		Acked: func(a rabbit.Ack) {
+			if commit, isOwn := commitOf(a); isOwn {
+				hooks.After(commit)
+			}
+		},
+	})
+	return &client{connection, b.queue}, err
+}
+
+func (c *client) Cut(context.Context) { c.Connection.Cut() }
+
+func (c *client) Expire(context.Context) error {
+	c.CloseChannels()
+	return nil
+}
+
+func (c *client) Trouble() string {
+	a := c.Activity()
+	switch trouble := troubleOf(a); {
+	case slices.Contains(a.Read, c.queue):
+		return ""
+	case len(a.Read) > 0:
+		return fmt.Sprintf("it consumes the queue %q, and the messages of this test are for %q; use env.Queue, or the option rabbittest.Queue", a.Read[0], c.queue)
+	case trouble != "":
+		return trouble
+	}
+	return "it consumes no queue; declare env.Queue and consume it"
+}
+
+// troubleOf says why a process can neither consume nor publish.
+func troubleOf(a rabbit.Activity) string {
+	switch {
+	case !a.Dialled:
+		return "it has never connected to the server of this test; use env.URL"
+	case a.NotAMQP:
+		return "it speaks TLS or another protocol than AMQP 0-9-1; dial env.URL without TLS"
+	case strings.HasPrefix(a.LastError, "NOT_FOUND"):
+		return fmt.Sprintf("the server answered %q; each plan begins without exchanges and queues, so declare them in your code or with the option rabbittest.Declare", a.LastError)
+	case a.LastError != "":
+		return fmt.Sprintf("the server answered %q", a.LastError)
+	}
+	return ""
+}
+
+func (c *client) Received() string {
+	if first := c.Activity().First; first > 0 {
+		return fmt.Sprintf("message %d", first)
+	}
+	return ""
+}
+
+// IsConsuming implements [adapters.Watcher].
+func (c *client) IsConsuming() bool { return slices.Contains(c.Activity().Reads, c.queue) }
+
+// Seen implements [adapters.Watcher].
+func (c *client) Seen() string {
+	a := c.Activity()
+	return fmt.Sprintf("connections: %d, channels: %d, consumers: %d, unacked: %d", a.Connections, a.Channels, len(a.Reads), a.Unacked)
+}

@@ -1,0 +1,115 @@
+// Package rabbittest tests a team's own RabbitMQ consumer or outbox relay. It runs the code unchanged, in several instances, on a
+// real server:
+//
+//	func TestOrdersConsumer(t *testing.T) {
+//		scenarios.Test(t, rabbittest.Loop(t, func(ctx context.Context, env rabbittest.Env) error {
+//			conn, err := amqp.Dial(env.URL)
+//			if err != nil {
+//				return err
+//			}
+//			defer conn.Close()
+//			return orders.Consume(ctx, conn, env.Queue, env.Apply)
+//		}), scenarios.AtLeastOnce())
+//	}
+//
+// The loop declares its own exchanges and queues. The server is the one that EFFECTONCE_RABBITMQ_URL names, a private process, or
+// a container. Without any, the test is skipped and says what to install.
+package rabbittest
+
+import (
+	"context"
+	"testing"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/adapters/backend/rabbitserver"
+	"github.com/effectonce/effectonce/scenarios"
+)
+
+// server serves all tests of the process. It ends with the process, even if that is killed.
+var server = rabbitserver.Share()
+
+// Env is what one instance gets from the kit.
+type Env struct {
+	URL   string // for this instance alone; it holds a password
+	Queue string // the name for the queue that the loop declares and consumes
+
+	message func([]byte) scenarios.Message
+}
+
+// Message returns the message that the loop has read. body is the body of the delivery, or its MessageId. Use the message's ApplyTx
+// in the transaction in which your handler makes its effect.
+func (e Env) Message(body []byte) scenarios.Message { return e.message(body) }
+
+// Apply makes the business effect of a message, outside of any database. It has the form of a handler.
+func (e Env) Apply(ctx context.Context, body []byte) error { return e.message(body).Apply(ctx) }
+
+// PutAside says that the loop gives up on a message and has moved it to a dead-letter table. The kit sees a dead-letter queue by itself.
+func (e Env) PutAside(body []byte) { e.message(body).PutAside() }
+
+// Option changes how the code is tested.
+type Option func(*settings)
+
+type settings struct {
+	loop          adapters.Loop
+	queue         string
+	exchange, key string
+	declare       func(*amqp.Channel) error
+}
+
+// Body gives the messages your own format. Without it, a message is JSON with the fields id, customer and amount. The id is also the
+// MessageId. If the body does not depend on the id, a header must.
+func Body(of func(id string) []byte) Option { return func(s *settings) { s.loop.Body = of } }
+
+// Headers gives the messages your own headers.
+func Headers(of func(id string) map[string]string) Option {
+	return func(s *settings) { s.loop.Headers = of }
+}
+
+// Queue names the queue, for a loop that cannot take env.Queue.
+func Queue(name string) Option { return func(s *settings) { s.queue = name } }
+
+// Route says where the kit publishes. Without it, the kit takes the first binding of the queue, or else the default exchange.
+func Route(exchange, key string) Option {
+	return func(s *settings) { s.exchange, s.key = exchange, key }
+}
+
+// Declare creates the exchanges and queues that the code expects to exist. It runs before each plan.
+func Declare(declare func(*amqp.Channel) error) Option {
+	return func(s *settings) { s.declare = declare }
+}
+
+// Loop returns a harness for [scenarios.Test]. run is one instance of the consumer. It runs until its context ends. If it
+// returns earlier, it is started again, as a supervisor does.
+func Loop(t testing.TB, run func(ctx context.Context, env Env) error, options ...Option) scenarios.Harness {
+	t.Helper()
+	l := loopOf(t, options)
+	l.Run = func(ctx context.Context, env adapters.LoopEnv) error { return run(ctx, envOf(env)) }
+	return scenarios.Harness{Name: t.Name(), Loop: l}
+}
+
+// LoopWith is [Loop] with a database, such as pgtest.Database. Each instance has connections of its own, which break with it.
+// An effect by [scenarios.Message.ApplyTx] counts once its transaction has committed.
+func LoopWith[DB any](t testing.TB, d scenarios.Database[DB], run func(ctx context.Context, env Env, db DB) error, options ...Option) scenarios.Harness {
+	t.Helper()
+	h := d.Loop(loopOf(t, options), func(ctx context.Context, env adapters.LoopEnv, db DB) error { return run(ctx, envOf(env), db) })
+	h.Name = t.Name()
+	return h
+}
+
+func loopOf(t testing.TB, options []Option) *adapters.Loop {
+	t.Helper()
+	url := server.Need(t).DSN()
+	s := &settings{queue: "orders", loop: adapters.Loop{Acks: true, Declares: true, Faults: faults(), Words: words()}}
+	s.loop.Broker = func(_ context.Context, partitions int) (adapters.Broker, error) { return s.start(url, partitions) }
+	for _, o := range options {
+		o(s)
+	}
+	return &s.loop
+}
+
+func envOf(env adapters.LoopEnv) Env {
+	c := env.Client.(*client)
+	return Env{URL: c.URL(), Queue: c.queue, message: env.Message}
+}

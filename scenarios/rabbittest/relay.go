@@ -1,0 +1,43 @@
+package rabbittest
+
+import (
+	"context"
+	"testing"
+
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/scenarios"
+)
+
+// Relay returns a harness for an outbox relay between a database and RabbitMQ. write writes one event in a transaction, as your
+// service does. run is one instance of the relay, and runs until its context ends. An event is published once it reaches a queue.
+// If your consumers declare the queues, declare one with the option [Declare].
+func Relay[DB any](t testing.TB, d scenarios.Database[DB], write func(ctx context.Context, env Env, db DB, e scenarios.Event) error,
+	run func(ctx context.Context, env Env, db DB) error, options ...Option,
+) scenarios.Harness {
+	t.Helper()
+	h := d.Relay(loopOf(t, options),
+		func(ctx context.Context, env adapters.LoopEnv, db DB, e scenarios.Event) error {
+			return write(ctx, envOf(env), db, e)
+		},
+		func(ctx context.Context, env adapters.LoopEnv, db DB) error { return run(ctx, envOf(env), db) })
+	h.Name = t.Name()
+	return h
+}
+
+// Published implements [adapters.Recorder].
+func (b *broker) Published(ctx context.Context) (all []adapters.Publication, err error) {
+	messages, err := b.space.Messages(ctx)
+	for _, m := range messages {
+		all = append(all, adapters.Publication{Topic: m.Queue, Key: []byte(m.Key), Body: m.Body, Headers: m.Headers})
+	}
+	return all, err
+}
+
+// PublishTrouble implements [adapters.Interceptor].
+func (c *client) PublishTrouble() string {
+	a := c.Activity()
+	if trouble := troubleOf(a); trouble != "" || a.LastRoute == "" {
+		return trouble
+	}
+	return "it publishes to " + a.LastRoute + ", and no queue is bound to that; declare one with the option rabbittest.Declare"
+}
