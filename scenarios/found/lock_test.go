@@ -24,6 +24,6 @@ func underLock(rdb *redis.Client, lock func(ctx context.Context, name string) (u
 		if err := m.Apply(ctx); err != nil {
 			return err
 		}
-		return rdb.Set(ctx, "done:"+m.ID, "", 24*time.Hour).Err()
+		return rdb.Set(context.WithoutCancel(ctx), "done:"+m.ID, "", 24*time.Hour).Err()
 	}
 }
