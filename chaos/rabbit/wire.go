@@ -219,10 +219,10 @@ func (r *reader) next() (*command, error) {
 			c = &command{channel: channel}
 			c.rest = c.appendFrame(nil, kind, payload)
 			return c, nil
-		case kind == headerFrame && c != nil:
+		case kind == headerFrame && c != nil && c.properties == nil:
 			c.properties = d.properties()
 			c.missing = int64(c.properties.size)
-		case kind == bodyFrame && c != nil:
+		case kind == bodyFrame && c != nil && c.properties != nil:
 			c.body, c.missing = append(c.body, payload), c.missing-int64(len(payload))
 		default:
 			d.failed = true
