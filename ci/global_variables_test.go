@@ -33,6 +33,7 @@ func allowedVariables() map[string]string {
 		"chaos.ErrDisturbed":                                        "the old name of an error value",
 		"scenarios/internal/delivery/observe.times":                 "a compiled pattern",
 		"scenarios/internal/delivery/observe.uuids":                 "a compiled pattern",
+		"scenarios/internal/delivery/observe.messageNames":          "a compiled pattern",
 		"scenarios/internal/delivery/observe.decimals":              "a compiled pattern",
 		"model.invariants":                                          table,
 		"model.situationNames":                                      table,

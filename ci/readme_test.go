@@ -25,11 +25,13 @@ import (
 
 // pages are the READMEs that explain the kit to its users.
 func pages() []string {
-	return []string{"README.md", "adapters/README.md", "scenarios/README.md", "ci/README.md", "ci/UPGRADING.md", "ci/campaign/README.md", "ci/judge/README.md", "chaos/README.md"}
+	return []string{"README.md", "adapters/README.md", "scenarios/README.md", "ci/README.md", "ci/UPGRADING.md", "ci/campaign/README.md", "ci/judge/README.md", "chaos/README.md",
+		"model/README.md", "checker/README.md", "adapters/backend/README.md", "ci/figures.md", "scenarios/internal/README.md", "scenarios/found/README.md",
+		"scenarios/handler.md", "scenarios/loop.md", "scenarios/relay.md", "scenarios/settings.md", "scenarios/rabbittest/README.md"}
 }
 
 func TestSettingsAreListed(t *testing.T) {
-	page := readText(t, "scenarios/README.md")
+	page := readText(t, "scenarios/settings.md")
 	want := []string{backend.EnvBackend, backend.EnvRequire, backend.EnvPostgresDSN, backend.EnvRedisURL, backend.EnvMariaDBDSN, backend.EnvPostgresImage, backend.EnvRedisImage, backend.EnvMariaDBImage, backend.EnvPull, backend.EnvRabbitMQURL, backend.EnvRabbitMQImage, kafkatest.EnvBrokers}
 	for _, s := range scenarios.Settings() {
 		want = append(want, "EFFECTONCE_"+s.Name)
@@ -44,7 +46,7 @@ func TestSettingsAreListed(t *testing.T) {
 	}
 	listed, found := betweenWords(page, "\nThe options are ", "\n")
 	if !found {
-		t.Fatal("scenarios/README.md does not list the options")
+		t.Fatal("scenarios/settings.md does not list the options")
 	}
 	var options []string
 	for _, word := range regexp.MustCompile("`([A-Za-z]+)`").FindAllStringSubmatch(listed, -1) {
@@ -54,7 +56,7 @@ func TestSettingsAreListed(t *testing.T) {
 }
 
 func TestInvariantsAreListed(t *testing.T) {
-	page := readText(t, "scenarios/README.md")
+	page := readText(t, "model/README.md")
 	var invariants []string
 	for _, inv := range model.Invariants() {
 		invariants = append(invariants, string(inv.ID))
@@ -203,12 +205,12 @@ func (s completesByKey) CommitEffect(ctx context.Context, consumer, id string, _
 	return nil
 }
 
-// The plan in scenarios/README.md must have the printed outcome with such a store.
+// The plan in checker/README.md must have the printed outcome with such a store.
 func TestFailureOfStoreIsReal(t *testing.T) {
-	readme := readText(t, "scenarios/README.md")
+	readme := readText(t, "checker/README.md")
 	plan, found := betweenWords(printed(readme, "run again:"), "EFFECTONCE_PLAN='", "'")
 	if !found {
-		t.Fatal("scenarios/README.md has no plan to run again")
+		t.Fatal("checker/README.md has no plan to run again")
 	}
 	t.Setenv("EFFECTONCE_PLAN", plan)
 	spaces := scenarios.PerNamespace(func() *shop { return &shop{Space: memory.New(memory.Options{})} })
@@ -226,7 +228,7 @@ func TestFailureOfStoreIsReal(t *testing.T) {
 		t.Fatal(err)
 	}
 	if text := r.Explain(); !strings.Contains(readme, text+"\n") {
-		t.Errorf("scenarios/README.md has another text than this one:\n%s", text)
+		t.Errorf("checker/README.md has another text than this one:\n%s", text)
 	}
 }
 

@@ -39,8 +39,8 @@ func TestWorkflowCommandsExist(t *testing.T) {
 			}
 		case strings.HasPrefix(line, "docker pull -q "):
 			kinds["image"]++
-			if !strings.Contains(readText(t, "scenarios/README.md"), "`"+words[3]+"`") {
-				t.Errorf("%s: scenarios/README.md does not name this image", line)
+			if !strings.Contains(readText(t, "scenarios/settings.md"), "`"+words[3]+"`") {
+				t.Errorf("%s: scenarios/settings.md does not name this image", line)
 			}
 		case words[0] != "sudo":
 			t.Errorf("%s: this test does not know the command; add a case", line)

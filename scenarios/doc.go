@@ -1,11 +1,13 @@
-// Package scenarios tests message handlers and message-dedup stores: is a message that arrives twice handled once?
+// Package scenarios tests message handlers, consume loops, outbox relays and dedup stores: is a message that arrives twice handled once?
 //
 // Most teams test their handler. Package pgtest, redistest or mariadbtest brings the server:
 //
 //	func TestOrders(t *testing.T) {
-//		scenarios.Test(t, pgtest.Handler(t, schema, func(db *sql.DB) scenarios.Handler { … }))
+//		db := pgtest.Database[*sql.DB](t, schema).Watch("orders", "SELECT count(*) FROM orders WHERE event_id = $1")
+//		scenarios.Test(t, db.Handler(func(db *sql.DB) scenarios.Handler { … }))
 //	}
 //
+// Packages kafkatest, natstest and rabbittest run a loop or a relay, and providertest stands for an HTTP provider.
 // Authors of a dedup store, an inbox or a consumer fill in a [Harness] themselves.
 //
 // [Test] fails with the steps that show what went wrong, and with a command that repeats them. [SelfCheck] shows that it would

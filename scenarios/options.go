@@ -33,8 +33,8 @@ func Progress(say func(line string)) Option { return func(c *config.Config) { c.
 // unless it fails.
 func Plans(n int) Option { return func(c *config.Config) { c.SetPlans("Plans", n) } }
 
-// HandlerLease tells how long the claims of a handler last, if it cannot use [Lease]. Without this option the kit has to find
-// out whether a message is stuck, or waits for a longer lease: that takes up to 40 seconds.
+// HandlerLease tells how long the claims of a handler last, if it cannot use [Lease]. Without this option the kit measures a lease of
+// up to an hour by ageing the data. If that fails, it waits up to 40 seconds before it calls a message stuck.
 func HandlerLease(d time.Duration) Option { return func(c *config.Config) { c.SetHandlerLease(d) } }
 
 // AtLeastOnce says that the effects of a consume loop may happen twice, for example because they are idempotent. The kit then
@@ -52,7 +52,8 @@ func Messages(n int) Option { return func(c *config.Config) { c.SetMessages("Mes
 // files.
 func Out(dir string) Option { return func(c *config.Config) { c.Out = dir } }
 
-// Only runs these tiers and no other. A handler has two: [Handwritten], its scenes, and [Concurrent], its random plans.
+// Only runs these tiers and no other. A handler has two: [Handwritten], its scenes, and [Concurrent], its search
+// and random plans.
 func Only(tiers ...Tier) Option {
 	return func(c *config.Config) { c.Only = append(c.Only, renamed(tiers, plan.TierNamed)...) }
 }

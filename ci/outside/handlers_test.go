@@ -58,17 +58,6 @@ func testTeam(t *testing.T, dir, plans string, atOnce int) {
 	}
 }
 
-// The page shows a part of a test that TestHandlersOfATeam runs.
-func TestReadmeWebhook(t *testing.T) {
-	_, section, _ := strings.Cut(readFile(t, "../../scenarios/README.md"), "\n### Webhooks\n")
-	_, shown, _ := strings.Cut(section, "```go\n")
-	shown, _, found := strings.Cut(shown, "```\n")
-	withoutTabs := func(text string) string { return regexp.MustCompile(`(?m)^\t+`).ReplaceAllString(text, "") }
-	if !found || !strings.Contains(withoutTabs(readFile(t, "testdata/handlers/right_webhook_test.go")), withoutTabs(shown)) {
-		t.Errorf("right_webhook_test.go does not contain what scenarios/README.md shows:\n%s", shown)
-	}
-}
-
 func TestHandlerTestsAreShort(t *testing.T) {
 	for _, dir := range []string{"testdata/handlers", "testdata/loops"} {
 		for _, name := range namesIn(t, dir) {

@@ -104,6 +104,7 @@ func (s *userModule) publishKit() string {
 func (s *userModule) addTests() {
 	s.t.Helper()
 	shown := shownFiles(s.t, "../../README.md", "../../adapters/README.md")
+	s.write("orders.go", shown["orders.go"])
 	s.write("orders_test.go", shown["orders_test.go"])
 	s.write("dedup/dedup_test.go", shown["dedup_test.go"])
 	s.write("dedup/dedup.go", readFile(s.t, "testdata/userstore/dedup.go"))

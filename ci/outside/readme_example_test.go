@@ -20,10 +20,10 @@ const commandTimeout = 7 * time.Minute
 
 // The tests in the README must pass, also at the gate. After the edits that it proposes, each must fail.
 func TestReadmeHandlers(t *testing.T) {
-	files := []string{"orders_test.go", "consumer_test.go", "emails_test.go"}
-	s := newReadmeModule(t, files...)
+	files := []string{"orders.go", "consumer_test.go", "emails_test.go"}
+	s := newReadmeModule(t, append(files, "orders_test.go")...)
 	s.useServersOfCaller()
-	readme := readFile(t, "../../README.md")
+	readme := readFile(t, "../../README.md") + readFile(t, "../../scenarios/loop.md") + readFile(t, "../../scenarios/handler.md")
 	gate := regexp.MustCompile("(?s)\n```sh\n(EFFECTONCE_OUT=.*?)\n```\n").FindStringSubmatch(readme)
 	if gate == nil {
 		t.Fatal("the README does not show how to run the gate")
@@ -80,7 +80,7 @@ func TestStoresInAdaptersReadme(t *testing.T) {
 		}
 		// Servers are killed, but never one that the caller has named.
 		own := strings.Contains(printed, "a private process")
-		if crashed := regexp.MustCompile(`server-crash +exactly once`).MatchString(printed); own && !crashed || strings.Contains(printed, "(from EFFECTONCE_") && crashed {
+		if crashed := regexp.MustCompile(`server-crash +(exactly|[\d,]+ of [\d,]+) once`).MatchString(printed); own && !crashed || strings.Contains(printed, "(from EFFECTONCE_") && crashed {
 			t.Errorf("%s: the server is the test's own: %v; it was killed: %v\n%s", test, own, crashed, printed)
 		}
 	}
@@ -166,7 +166,7 @@ type userModule struct {
 // newReadmeModule makes a module with files from the two pages and stores from testdata/userstore.
 func newReadmeModule(t *testing.T, names ...string) *userModule {
 	t.Helper()
-	shown, files := shownFiles(t, "../../README.md", "../../adapters/README.md"), map[string]string{}
+	shown, files := shownFiles(t, "../../README.md", "../../adapters/README.md", "../../scenarios/loop.md", "../../scenarios/handler.md"), map[string]string{}
 	for _, name := range names {
 		if text, found := shown[name]; found {
 			files[name] = text

@@ -39,7 +39,11 @@ func (o *Oracle) Learn(ctx context.Context, test string) (err error) {
 		return err
 	}
 	for i, t := range o.mask.apply(runs[0]) {
-		if o.watches = append(o.watches, t.watch); t.equal(start[i]) {
+		if o.watches = append(o.watches, t.watch); t.equal(start[i]) && strings.Contains(o.mask.String(), t.watch+".") {
+			return fmt.Errorf("scenarios: %s: the watch %s sees no change after a clean delivery outside its mask (%s); "+
+				"watch a value that is the same in each run, such as the days between two times", test, t.watch, o.mask)
+		}
+		if t.equal(start[i]) {
 			return fmt.Errorf("scenarios: %s: the watch %s (%s) sees no change after a clean delivery: it returns %s before and after; "+
 				"check the query and the message, or use scenarios.DeferredWork if a job does the work later", test, t.watch, strings.Join(t.Columns, ", "), t.describe(t))
 		}

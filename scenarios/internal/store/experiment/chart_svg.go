@@ -113,7 +113,7 @@ func (p *plot) legend() {
 	p.square(x, y+20)
 	p.text(x+14, y+24, "start", "at least once + idempotent")
 	p.diamond(x, y+40)
-	p.text(x+14, y+44, "start", "published")
+	p.text(x+14, y+44, "start", "reference")
 	p.add(`<path d="M%.1f %.1fh16" stroke="#777" stroke-dasharray="5 4"/>`, x-8, y+60)
 	p.text(x+14, y+64, "start", "rate × messages")
 }

@@ -1,6 +1,6 @@
 package experiment
 
-// publishedMessages is how many messages the published experiment had. It lost 5 % of the acknowledgements, and 2 % of the
+// publishedMessages is how many messages the reference figures are for. It lost 5 % of the acknowledgements, and 2 % of the
 // deliveries crashed before the effect.
 const publishedMessages = 20_000
 
@@ -26,7 +26,7 @@ func publishedRowOf(semantics string) (row publishedRow, known bool) {
 // maxPublishedDuplicates is the highest point of the published curve.
 const maxPublishedDuplicates = 4_000
 
-// publishedDuplicates returns a point of the published curve. The article gives all but the first one as "about".
+// publishedDuplicates returns a point of the published curve. All but the first one are rounded.
 func publishedDuplicates(ackLoss float64) (duplicates int, about, known bool) {
 	switch ackLoss {
 	case 0.05:

@@ -28,7 +28,7 @@ func (e Experiment) String() string {
 func rowsText(rows []Row) string {
 	var b strings.Builder
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(w, "  semantics\tprocessed\tduplicated\tlost\tfinal balance\texactly once?\tpublished, for %s\tacks lost (5 sigma)\tcrashes (5 sigma)\n", thousands(publishedMessages))
+	fmt.Fprintf(w, "  semantics\tprocessed\tduplicated\tlost\tfinal balance\texactly once?\treference, for %s\tacks lost (5 sigma)\tcrashes (5 sigma)\n", thousands(publishedMessages))
 	for i := range rows {
 		r := &rows[i]
 		compare := "-"
@@ -45,7 +45,7 @@ func rowsText(rows []Row) string {
 func (e *Experiment) curveText() string {
 	var b strings.Builder
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(w, "  acks lost\tno idempotency\tp x N\t5 sigma\tidempotent\tno idempotency, for %s\tpublished\n", thousands(publishedMessages))
+	fmt.Fprintf(w, "  acks lost\tno idempotency\tp x N\t5 sigma\tidempotent\tno idempotency, for %s\treference\n", thousands(publishedMessages))
 	for i := 0; i+1 < len(e.Curve); i += 2 {
 		bare, exact := &e.Curve[i], &e.Curve[i+1]
 		compare := "-"
