@@ -22,6 +22,7 @@ type outboxEvent struct {
 	message
 	key    string
 	writer int
+	write  int // its number among all writes, from 1
 	lines  map[model.DeliveryStep]int // of the first such step in the log; 0: none
 	copies []publication
 }
@@ -40,7 +41,7 @@ func outboxEventsOf(l *model.DeliveryLog) []*outboxEvent {
 	all := map[int]*outboxEvent{}
 	for line, step := range l.Events {
 		if step.What == model.Delivered {
-			all[step.Message] = &outboxEvent{message: message{number: step.Message}, key: step.Detail, writer: step.Worker, lines: map[model.DeliveryStep]int{}}
+			all[step.Message] = &outboxEvent{message: message{number: step.Message}, key: step.Detail, writer: step.Worker, write: len(all) + 1, lines: map[model.DeliveryStep]int{}}
 		}
 		e := all[step.Message]
 		if e == nil {
@@ -82,6 +83,7 @@ func (r *Report) judgeRelay(l *model.DeliveryLog) {
 	for _, guarantee := range []func(*outboxEvent) *Reason{j.onlyCommittedIsPublished, j.idIsKept, j.keyOrderIsKept, j.committedIsPublished, j.relayGoesOn} {
 		for _, e := range j.events {
 			if reason := guarantee(e); reason != nil {
+				reason.WrongOperation = e.write
 				r.Verdict, r.History, r.Reasons = Violated, l.Print(), []Reason{*reason}
 				return
 			}

@@ -94,6 +94,8 @@ func tell(e *model.DeliveryEvent, words map[model.DeliveryStep]string) string {
 	case e.What == model.Statement:
 		return printable(e.Detail)
 	case text == "" || e.Detail == "" || e.What == model.Published:
+	case e.What == model.OffsetCommitted && strings.HasSuffix(text, "acknowledged"):
+		text = strings.TrimSuffix(text, "acknowledged") + "ended by " + short(escaped(e.Detail))
 	case e.What == model.Delivered:
 		text += " " + e.Detail
 	default:

@@ -15,8 +15,8 @@ func kindsOfScenes() [][2]string {
 		{"", `^nothing (went wrong|had failed)$`},
 		{"Duplicates", `twice|at once$|same content|similar ids|came again|reset`},
 		{"Crashes and shutdowns", `crashed|shut down|asked to end`},
-		{"Pauses", `stood still|lease|session|slower|busy`},
-		{"Failures", `(effect|handler|message that)( \d+)? (failed|panicked)|provider|database|for ever|decoded|empty body`},
+		{"Pauses", `stood still|lease|session|slow|busy|out of order|waited for the relay`},
+		{"Failures", `(effect|handler|message that)( \d+)? (failed|panicked)|provider|database|for ever|decoded|empty body|writer failed|after a publish was lost`},
 		{"Broker", ``},
 	}
 }
