@@ -69,7 +69,7 @@ func (m *message) adviseOnOtherMessage(l *model.DeliveryLog, by *delivery) strin
 		switch {
 		case other.number == m.number || len(all) == 0:
 		case slices.ContainsFunc(all, func(d *delivery) bool { return d.worker != by.worker && by.overlaps(d) }) && m.result != nil:
-			return "Two messages changed the same data at once, and one change is gone. Change the value in one statement, or lock it before you read it."
+			return "Two messages changed the same data at once, and one change is gone. Change the value in one statement, or lock it before you read it. A conflict is a reason to try again, and no duplicate."
 		case all[0].acknowledged && all[0].returned <= by.begun:
 			return "The handler took the message for an earlier one. Recognise a duplicate by its whole id: two orders with the same content are two orders."
 		}
@@ -147,12 +147,21 @@ func (m *message) adviseOnOverlap(l *model.DeliveryLog, a, b *delivery, r repeat
 		return fmt.Sprintf("The claim ended before its lease of %v. Look for a wrong unit. If your claims are shorter on purpose, tell the kit with scenarios.HandlerLease.", l.Lease)
 	case b.events[0].Detail == model.InSameProcess:
 		return "Both deliveries ran through one handler. Share no state and no owner name between deliveries."
+	case r.second.transaction && !b.speaksSQL():
+		return "Both workers passed the dedup check. Check and write in one atomic step: a script, or a transaction that watches the key before it reads it."
 	case r.second.transaction:
 		return "Both workers passed the dedup check. Insert the record first, in the effect's transaction, and stop if that inserts nothing: a unique key makes the second worker wait."
 	case a != m.inOrder()[0]:
 		return "Both workers took the message over. Repeat the condition in the statement that takes the claim, and check that it changed something."
 	}
 	return "Claim the message before the work, in one atomic step. If you ask first and mark afterwards, both workers pass. If you take a lock, ask and mark inside it."
+}
+
+func (d *delivery) speaksSQL() bool {
+	return !d.has(model.Statement) || slices.ContainsFunc(d.events, func(e model.DeliveryEvent) bool {
+		verb, _, _ := strings.Cut(strings.ToUpper(e.Detail), " ")
+		return e.What == model.Statement && slices.Contains([]string{"SELECT", "INSERT", "UPDATE", "WITH", "COMMIT"}, verb)
+	})
 }
 
 // changedNothing reports whether the server counted no row or key for the delivery's last statement.
@@ -167,6 +176,8 @@ func (m *message) adviseOnRefusal(l *model.DeliveryLog) string {
 	switch {
 	case slices.ContainsFunc(all, func(d *delivery) bool { return d.acknowledged }):
 		return "Return nil for a message that is done. If a worker locks the message, unlock it on the same connection. If your consumer acknowledges this error, return nil for it in the test."
+	case len(all) > 0 && l.Has(model.Statement) && !all[len(all)-1].has(model.Statement):
+		return "The handler refuses the message without asking its server, so the cause is in its process. Release such state with defer."
 	case l.Has(model.ServerCrashed):
 		return "Does the handler keep something of the server from before its restart, such as a connection or a loaded script?"
 	case m.disturbed:

@@ -1,6 +1,6 @@
-// Package checker judges recorded histories of a dedup store.
+// Package checker judges recorded histories of a dedup store, and the delivery logs of handlers, loops and relays.
 //
-// A history is correct if some order of its operations explains every answer. A call whose reply was lost may have
+// A history is correct if it is linearizable: some order of its operations explains every answer. A call whose reply was lost may have
 // taken effect or not; the checker tries both. If no order explains the answers, the checker names the violated
 // invariant and the operations that show it.
 //

@@ -112,6 +112,9 @@ func drawDeliveries(b *strings.Builder, events []ToldEvent, who string) {
 // drawEvent writes one line. A text that is longer than its column continues below.
 func drawEvent(b *strings.Builder, e *ToldEvent) {
 	at := fmt.Sprintf("%d ms   ", e.At.Round(time.Millisecond).Milliseconds())
+	if e.At >= time.Minute {
+		at = e.At.Round(time.Second).String() + "   "
+	}
 	for _, line := range wrap(e.Text, columnWidth-2) {
 		fmt.Fprintf(b, "%*s%s%s\n", timeWidth, at, strings.Repeat(" ", max(0, e.Worker-1)*columnWidth), line)
 		at = ""

@@ -93,6 +93,11 @@ func TestUnavoidableEffectsAreForgiven(t *testing.T) {
 		{"crash after the effect", "500ms", "1 at 0s delivered; 1 at 1ms effect; 1 at 1ms worker-crashed; 2 at 600ms delivered; 2 at 601ms effect; 2 at 602ms acknowledged", true},
 		{"the handler's own error after the effect", "500ms", "1 at 0s delivered; 1 at 1ms effect; 1 at 2ms error; 2 at 3ms delivered; 2 at 4ms effect; 2 at 5ms acknowledged", false},
 		{"the server had done all that it was asked", "500ms", "1 at 0s delivered; 1 at 1ms effect; 1 at 2ms last-reply-lost; 1 at 2ms error; 2 at 3ms delivered; 2 at 4ms effect; 2 at 5ms acknowledged", false},
+		{"shutdown after the effect", "500ms", "1 at 0s delivered; 1 at 1ms effect; 1 at 1ms context-ended; 1 at 2ms error; 2 at 600ms delivered; 2 at 601ms effect; 2 at 602ms acknowledged", false},
+		{"slow work after an acknowledgement", "500ms", "1 at 0s delivered; 1 at 600ms effect; 1 at 600ms acknowledged; 2 at 601ms delivered; 2 at 1.3s effect; 2 at 1.3s acknowledged", false},
+		{"one slow delivery with two effects", "500ms", "1 at 0s delivered; 1 at 1ms effect; 1 at 600ms effect; 1 at 600ms acknowledged", false},
+		{"a retry hid the lost request", "500ms", "1 at 0s delivered; 1 at 1ms effect; 1 at 2ms request-lost; 1 at 3ms retried; 1 at 4ms error; 2 at 5ms delivered; 2 at 6ms effect; 2 at 7ms acknowledged", false},
+		{"the window has passed", "500ms", "1 at 0s delivered; 1 at 1ms effect; 1 at 2ms acknowledged; 1 at 9s window-over; 2 at 9s delivered; 2 at 9s effect; 2 at 9s acknowledged", true},
 		{"the effect is in a transaction", "500ms", "1 at 0s delivered; 1 at 1ms effect-in-transaction; 1 at 1ms reply-lost; 1 at 2ms error; 2 at 3ms delivered; 2 at 4ms effect-in-transaction; " +
 			"2 at 5ms acknowledged; 1 at 9ms effect-committed; 2 at 9ms effect-committed", false},
 	} {

@@ -22,7 +22,7 @@ type outboxEvent struct {
 	message
 	key    string
 	writer int
-	write  int // its number among all writes, from 1
+	write  int                        // its number among all writes, from 1
 	lines  map[model.DeliveryStep]int // of the first such step in the log; 0: none
 	copies []publication
 }

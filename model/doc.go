@@ -3,6 +3,7 @@
 //   - [Store] and the optional interfaces beside it: the methods that a store implements.
 //   - [Contract]: facts about one store, such as its clock and its precision.
 //   - [History]: the recorded operations of one run, which prints as text and parses back.
+//   - [DeliveryLog]: the same for a handler, a loop or a relay.
 //   - [Step] and [Possible]: the answers that a correct store may give.
 //
 // The package imports only the standard library and does no I/O, so any store, checker or recorder can use it.

@@ -37,6 +37,9 @@ func ofDeliveries(l *model.DeliveryLog, reasons []checker.Reason) *timeline {
 			continue
 		}
 		s := step{Moment: int64(i + 1), At: int64(e.At), Worker: e.Worker, Message: e.Message, Text: withoutCapitals(e.Text), Kind: kindOf(e)}
+		if e.What == model.Statement {
+			s.Text = e.Text
+		}
 		if e.Delivery == 0 {
 			t.Marks = append(t.Marks, s)
 			continue

@@ -3,7 +3,6 @@ package handlertest
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -29,6 +28,7 @@ type profile struct {
 	warmsUp       bool          // a new consumer makes other requests than a used one
 	takes         time.Duration // one delivery
 	jobTakes      time.Duration // deferred work
+	changes       int           // how often the watched data changes from the acknowledgement on
 	prepared      []int         // numbers of messages for which the oracle is ready
 }
 
@@ -162,58 +162,4 @@ func (x *execution) stepUntilVisible(ctx context.Context, d *delivery) error {
 		}
 	}
 	return err
-}
-
-// prepareOracle runs before a plan, because clean deliveries need the data for themselves.
-func (s *suite) prepareOracle(ctx context.Context, messages int) error {
-	if s.oracle == nil || slices.Contains(s.prepared, messages) {
-		return nil
-	}
-	s.prepared = append(s.prepared, messages)
-	return s.oracle.Prepare(ctx, messages)
-}
-
-// deliverCleanly implements [observe.Oracle.Clean].
-func (s *suite) deliverCleanly(ctx context.Context, n int, order []int) (result observe.Result, err error) {
-	p := &plan.Plan{Tier: plan.Handler, Zones: make([]int, 1), Keys: make([]model.Key, n)}
-	m := quickly()
-	if m.fresh = len(s.prepared) == 0 && n == 1; m.fresh { // a column with the worker's name has to differ while the mask is learned
-		m.waitsUpTo = shortWait
-	}
-	err = s.execute(ctx, p, m, func(ctx context.Context, x *execution) error {
-		result, err = s.data.Read(ctx, x.messages)
-		for i := 0; i < len(order) && err == nil; i++ {
-			result, err = x.deliverOnce(ctx, order[i], result)
-		}
-		return err
-	})
-	return result, err
-}
-
-// deliverOnce returns the watched data after a clean delivery.
-func (x *execution) deliverOnce(ctx context.Context, key int, before observe.Result) (after observe.Result, err error) {
-	if err := x.deliverUntilDone(ctx, key, ""); err != nil {
-		return nil, err
-	}
-	if !x.happened(key, model.Acknowledged) {
-		return nil, fmt.Errorf("scenarios: %s: %w", x.suite.Name, setUpError(x.find(key, model.HandlerError)))
-	}
-	changed := func() (bool, error) {
-		after, err = x.suite.data.Read(ctx, x.messages)
-		return !after.Equal(before), err
-	}
-	if err = x.awaitDeferred(ctx, changed); err == nil && after.Equal(before) && len(x.numbers) == 1 {
-		time.Sleep(instance.DefaultPatience) // work in a goroutine is a loss that a scene shows, and no mistake in the query
-		_, err = changed()
-	}
-	return after, err
-}
-
-// setUpError is for a handler that fails although the kit has broken nothing.
-func setUpError(events []model.DeliveryEvent) error {
-	first := "it does not return"
-	if at := slices.IndexFunc(events, func(e model.DeliveryEvent) bool { return e.What == model.HandlerError }); at >= 0 {
-		first = events[at].Detail
-	}
-	return fmt.Errorf("set-up error: the handler fails for a new message although nothing was broken, so nothing was checked. Its first error:\n%s", first)
 }

@@ -63,12 +63,21 @@ func (t table) values(c int) (all []string) {
 // shownRows keeps a failure's first sentence readable.
 const shownRows = 4
 
-// describe shows the rows, first those that the other table lacks.
+// describe shows the rows, first those that the other table lacks. It leaves out the columns in which both agree.
 func (t table) describe(other table) string {
 	var own, shared []string
+	var alike []int
+	for c := range t.Columns {
+		if slices.Equal(t.values(c), other.values(c)) {
+			alike = append(alike, c)
+		}
+	}
 	for _, row := range t.Values {
 		var cells []string
 		for c, value := range row {
+			if slices.Contains(alike, c) && len(alike) < len(row) {
+				continue
+			}
 			if strings.ContainsFunc(value, func(r rune) bool { return !strconv.IsPrint(r) }) {
 				value = strconv.Quote(value)
 			}

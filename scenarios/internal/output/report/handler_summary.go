@@ -19,7 +19,7 @@ func handlerSummary(r *checker.Report) string {
 	if len(r.HandWritten) == 0 { // another shard plays the scenes
 		b.WriteString("    random plans ran\n")
 	}
-	for _, scene := range r.HandWritten {
+	for _, scene := range folded(r.HandWritten) {
 		fmt.Fprintf(&b, "    %s\n", scene)
 	}
 	if r.Search != nil {
@@ -32,4 +32,23 @@ func handlerSummary(r *checker.Report) string {
 		fmt.Fprintf(&b, "  not checked: %s\n", gap)
 	}
 	return b.String()
+}
+
+// folded joins the scenes that differ only in the quoted name of a request.
+func folded(titles []string) (lines []string) {
+	places := map[string]int{} // in lines, by the words around the name
+	for _, title := range titles {
+		first, last := strings.Index(title, `"`), strings.LastIndex(title, `"`)
+		if first == last {
+			lines = append(lines, title)
+			continue
+		}
+		around, after := title[:first]+title[last:], title[last+1:]
+		if at, found := places[around]; found {
+			lines[at] = strings.TrimSuffix(lines[at], after) + ", " + title[first:]
+		} else {
+			places[around], lines = len(lines), append(lines, title)
+		}
+	}
+	return lines
 }

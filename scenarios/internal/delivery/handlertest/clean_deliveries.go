@@ -1,0 +1,79 @@
+package handlertest
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+)
+
+// prepareOracle runs before a plan, because clean deliveries need the data for themselves.
+func (s *suite) prepareOracle(ctx context.Context, messages int) error {
+	if s.oracle == nil || slices.Contains(s.prepared, messages) {
+		return nil
+	}
+	s.prepared = append(s.prepared, messages)
+	return s.oracle.Prepare(ctx, messages)
+}
+
+// deliverCleanly implements [observe.Oracle.Clean].
+func (s *suite) deliverCleanly(ctx context.Context, n int, order []int) (result observe.Result, err error) {
+	p := &plan.Plan{Tier: plan.Handler, Zones: make([]int, 1), Keys: make([]model.Key, n)}
+	m := quickly()
+	if m.fresh = len(s.prepared) == 0 && n == 1; m.fresh { // a column with the worker's name has to differ while the mask is learned
+		m.waitsUpTo = shortWait
+	}
+	err = s.execute(ctx, p, m, func(ctx context.Context, x *execution) error {
+		result, err = s.data.Read(ctx, x.messages)
+		for i := 0; i < len(order) && err == nil; i++ {
+			result, err = x.deliverOnce(ctx, order[i], result)
+		}
+		return err
+	})
+	return result, err
+}
+
+// deliverOnce returns the watched data after a clean delivery.
+func (x *execution) deliverOnce(ctx context.Context, key int, before observe.Result) (after observe.Result, err error) {
+	if err := x.deliverUntilDone(ctx, key, ""); err != nil {
+		return nil, err
+	}
+	if !x.happened(key, model.Acknowledged) {
+		return nil, fmt.Errorf("scenarios: %s: %w", x.suite.Name, setUpError(x.find(key, model.HandlerError)))
+	}
+	// The data may change again after the acknowledgement. Without DeferredWork that is a loss, which the plans will show. The first
+	// clean delivery is watched for the whole time, and the others until they have had as many changes.
+	s, began, changes := x.suite, time.Now(), 0
+	isFirst := s.changes == 0
+	for within := cmp.Or(s.config.DeferredWork, instance.DefaultPatience); ; timeout.Pause(ctx, timeout.CheckEvery) {
+		isOver := time.Since(began) > within
+		if after, err = s.data.Read(ctx, x.messages); err != nil {
+			return nil, err
+		}
+		if !after.Equal(before) {
+			before, changes = after, changes+1
+			if isFirst {
+				s.changes, s.jobTakes = changes, time.Since(began)
+			}
+		}
+		if isOver || !isFirst && changes >= s.changes && (s.config.DeferredWork == 0 || time.Since(began) > 2*s.jobTakes) {
+			return after, nil
+		}
+	}
+}
+
+// setUpError is for a handler that fails although the kit has broken nothing.
+func setUpError(events []model.DeliveryEvent) error {
+	first := "it does not return"
+	if at := slices.IndexFunc(events, func(e model.DeliveryEvent) bool { return e.What == model.HandlerError }); at >= 0 {
+		first = events[at].Detail
+	}
+	return fmt.Errorf("set-up error: the handler fails for a new message although nothing was broken, so nothing was checked. Its first error:\n%s", first)
+}

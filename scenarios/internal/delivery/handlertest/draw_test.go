@@ -1,0 +1,36 @@
+package handlertest
+
+import (
+	"testing"
+	"time"
+
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+)
+
+func TestDrawnPlansRepeatAndReachEachFault(t *testing.T) {
+	s := newSuite(adapters.Harness{Upstream: "127.0.0.1:1"}, &config.Config{Seed: 7, Lease: time.Second})
+	s.requests = make([]request, 4)
+	distinct, drawn := map[string]bool{}, map[plan.Fault]bool{}
+	for number := range 500 {
+		p := s.Draw(number).Plan
+		text := p.Print()
+		if parsed, err := plan.Parse(text); err != nil || parsed.Print() != s.Draw(number).Plan.Print() {
+			t.Fatalf("number %d: %v\n%s", number, err, text)
+		}
+		distinct[text] = true
+		for _, step := range p.Steps {
+			drawn[step.Fault] = true
+		}
+	}
+	if len(distinct) < 475 {
+		t.Errorf("500 numbers draw only %d plans", len(distinct))
+	}
+	for _, f := range append(instance.RequestFaults(), plan.NetworkFaults()...) {
+		if !drawn[f] {
+			t.Errorf("no plan has the fault %s", f)
+		}
+	}
+}
