@@ -29,6 +29,7 @@ type event struct {
 	blocked             bool // its writer has waited for a stalled one
 	committedAt, sentAt time.Time
 	sends               int
+	isUnseen            bool // the ack of its last publish was lost
 	isPublished         bool // as of the last look
 }
 

@@ -16,6 +16,8 @@ type fault struct {
 	left int // how often it still happens
 }
 
+func (f *fault) losesAck() bool { return f.Fault == plan.AckLost || f.Point == plan.AfterEffect }
+
 // fire counts a fault, and reports whether it still happens. The caller holds x.mu.
 func (x *execution) fire(f *fault) bool {
 	if f.left == 0 || x.healed {
@@ -41,7 +43,7 @@ func (x *execution) atPublish(ctx context.Context, p *process, content []byte) (
 	case f == nil:
 	case f.Fault == plan.Stall:
 		x.hold(ctx, p, e)
-	case f.Fault == plan.AckLost, f.Point == plan.AfterEffect:
+	case f.losesAck():
 		return false, func() {
 			if x.log(p.step(e, model.PublishUnseen)); f.Fault == plan.Crash {
 				crash()
@@ -68,6 +70,7 @@ func (x *execution) noteSent(p *process, content []byte) (hit *event, due *fault
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	for _, e := range x.eventsIn(content) {
+		e.isUnseen = false
 		if e.sends++; e.sends == 1 {
 			e.sentAt = time.Now()
 			x.move()
@@ -79,7 +82,7 @@ func (x *execution) noteSent(p *process, content []byte) (hit *event, due *fault
 			if f.Request > 0 && p.countdown[f] <= 0 {
 				p.countdown[f] = f.Request
 			} else if f.Request == 0 && due == nil && x.fire(f) {
-				hit, due = e, f
+				hit, due, e.isUnseen = e, f, f.losesAck()
 			}
 		}
 	}

@@ -20,7 +20,9 @@ const (
 	firstWithin = 7 * time.Second
 	// triesInVain is how often a relay may return before that event.
 	triesInVain = 3
-	leastTurn   = 300 * time.Millisecond
+	// repeatsWithin is how long a plan waits for the duplicate after a lost ack, to compare its id. A lease delays it.
+	repeatsWithin = 5 * time.Second
+	leastTurn     = 300 * time.Millisecond
 )
 
 // turn is the time in which a relay publishes what it can see. A right relay may wait for a stalled writer, and nothing shows that.
@@ -93,8 +95,15 @@ func (x *execution) letRecover(ctx context.Context) {
 			return
 		}
 		known = fired
+		x.poll(ctx, func(w *timeout.Stopwatch) bool {
+			return w.Quiet > min(repeatsWithin, x.config.Recovery()) || !locked(x, x.expectsDuplicate)
+		})
 	}
 	x.restart(ctx)
+}
+
+func (x *execution) expectsDuplicate() bool {
+	return slices.ContainsFunc(x.events, func(e *event) bool { return e.isUnseen })
 }
 
 // restart tells a relay that has stopped from one that has lost an event.
