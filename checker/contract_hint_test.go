@@ -3,6 +3,7 @@ package checker_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
@@ -31,6 +32,26 @@ end 1
 		}
 		if r := checker.Check(h); !strings.HasPrefix(r.Limit, want) || (r.Verdict == checker.Violated) != (want == "") {
 			t.Errorf("%s: %s, %q, want %q", text, r.Verdict, r.Limit, want)
+		}
+	}
+}
+
+func TestRepeatIsNamedOnlyIfItExplainsAnswer(t *testing.T) {
+	for _, c := range []struct {
+		fault string
+		state model.State
+		want  bool
+	}{{"reply-lost", model.Processing, true}, {"reply-lost", model.Done, false}, {"request-lost", model.Processing, false}, {"crash-after", model.Processing, false}} {
+		now := model.InstantOf(time.Unix(1e9, 0))
+		r := checker.Check(&model.History{
+			Epoch: now, Contract: model.Contract{NoTimes: true}, Faults: []model.Fault{{ID: 1, Name: c.fault, Worker: 1, From: 1, To: 2}},
+			Operations: []model.Operation{{
+				ID: 1, Worker: 1, Handle: 1, Kind: model.Begin, Key: model.Key{Consumer: "orders", ID: "m1"}, Now: now, Lease: time.Minute,
+				Call: 1, Return: 2, Fault: 1, Answer: model.Answer{Outcome: model.OK, State: c.state, Attempts: 1},
+			}},
+		})
+		if r.Verdict != checker.Violated || strings.Contains(r.Explain(), "second call") != c.want {
+			t.Errorf("%+v:\n%s", c, r.Explain())
 		}
 	}
 }

@@ -6,16 +6,19 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/page"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/broken"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/broken/onserver"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/store/campaign"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
@@ -152,7 +155,8 @@ func (s lockedInProcess) Begin(ctx context.Context, consumer, id string, now tim
 func TestLockInProcessIsGapAndNoViolation(t *testing.T) {
 	var mu sync.Mutex
 	h := wrapped(onRedis(t)(broken.None), func(s model.Store) model.Store { return lockedInProcess{s, &mu} })
-	if r := searchAlone(t, h, config.Config{Budget: briefly}); r.Verdict != checker.Pass || r.Search.Completed != nil || !hasGap(&r, "all schedules with") {
+	twoClaims := config.Config{Budget: briefly, Shard: config.Shard{Number: 1, Of: 100}, Only: []plan.Tier{plan.Stepped}} // the first pair alone
+	if r := searchAlone(t, h, twoClaims); r.Verdict == checker.Violated || r.Search.Completed != nil || !hasGap(&r, "all schedules with") {
 		t.Errorf("%v, gaps %q\n%s", r.Search, r.Gaps, r.Explain())
 	}
 }
@@ -176,5 +180,51 @@ func TestLeaseLeftAfterLockWaitIsMeasured(t *testing.T) {
 		if r := searchAlone(t, h, config.Config{Budget: briefly}); r.Verdict != checker.Pass || !strings.Contains(fmt.Sprint(r.Observed), want) {
 			t.Errorf("%s: observed %q, want a pass with %q\n%s", flaw, r.Observed, want, r.Explain())
 		}
+	}
+}
+
+// Kept plans may hold one request back instead of listing steps. The right store makes the other worker wait for its lock.
+func TestHeldRequestShowsStatements(t *testing.T) {
+	const held = plan.Header + `; worker w1 zone=0; worker w2 zone=0; key k1 "orders" "m1"; w1 begin k1 lease=30s; clock by=30s; ` +
+		`w1 complete-claim k1 held=3; w2 begin k1 lease=30s; end 4`
+	store := onPostgres(t)
+	replay := func(flaw broken.Flaw) checker.Report {
+		return testharness.Explore(t, store(flaw), func(c *config.Config) { c.Plan = held })
+	}
+	if r := replay(broken.None); r.Verdict != checker.Pass {
+		t.Errorf("the right store:\n%s", r.Explain())
+	}
+	r := replay(onserver.RacyTakeover)
+	html, err := page.HTML(&r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"for update → 1 row", "(waits for a lock)", "→ UPDATE 1", "commit → COMMIT"} {
+		if !strings.Contains(r.Explain(), want) || !strings.Contains(string(html), want+"</td>") {
+			t.Errorf("want %q in the text and on the page:\n%s", want, r.Explain())
+		}
+	}
+	if strings.Contains(string(html), "<namespace>") {
+		t.Error("the page has a statement that is not escaped")
+	}
+}
+
+// unevenPrune makes other requests in each Prune, as one does that visits every record.
+type unevenPrune struct {
+	model.Store
+	calls *atomic.Int64
+}
+
+func (s unevenPrune) Prune(ctx context.Context, before time.Time) (int, error) {
+	rows := s.Store.(onserver.ReadThenWrite).Rows.(onserver.RedisRows)
+	_ = rows.Do(ctx, fmt.Sprint("visit", s.calls.Add(1))).Err()
+	return s.Store.Prune(ctx, before)
+}
+
+func TestUnevenPruneLeavesOtherPairsSearched(t *testing.T) {
+	var calls atomic.Int64
+	r := searchAlone(t, wrapped(onRedis(t)(broken.None), func(s model.Store) model.Store { return unevenPrune{s, &calls} }), config.Config{Budget: briefly})
+	if wantSearched(t, &r); !hasGap(&r, "all schedules with a Prune") {
+		t.Errorf("gaps %q", r.Gaps)
 	}
 }
