@@ -60,7 +60,7 @@ func (s *Search) Run(ctx context.Context) (*checker.Search, error) {
 	starts := make([]explored, s.Starts)
 	for _, b := range bounds() {
 		if b == (bound{1, 1}) && s.Races > 0 && last != nil {
-			if err := s.race(ctx, result); err != nil {
+			if err := s.race(ctx, result, slices.Clone(starts)); err != nil {
 				return result, err
 			}
 		}
@@ -92,8 +92,8 @@ func (s *Search) Run(ctx context.Context) (*checker.Search, error) {
 }
 
 // race plays two preemptions without a fault. The result names that bound only if it is complete.
-func (s *Search) race(ctx context.Context, result *checker.Search) error {
-	p := &pass{Search: s, bound: bound{2, 0}, until: time.Now().Add(s.Races), starts: make([]explored, s.Starts)}
+func (s *Search) race(ctx context.Context, result *checker.Search, starts []explored) error {
+	p := &pass{Search: s, bound: bound{2, 0}, until: time.Now().Add(s.Races), starts: starts}
 	err := p.run(ctx)
 	if err == nil && p.why == "" {
 		result.Faultless = &checker.SearchBound{Preemptions: p.preemptions, Schedules: p.played}

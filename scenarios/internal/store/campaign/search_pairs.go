@@ -115,7 +115,10 @@ func (s *pairSearch) searchAll(ctx context.Context, all []handwritten.Pair, unti
 	s.several = make([]atomic.Bool, len(s.pairs))
 	bounded := search.Search{
 		Starts: len(s.pairs), Play: s.play, AtOnce: cap(s.idle),
-		First: time.Until(until), Least: searchBudgets * s.budget(), Wider: max(s.budget(), s.Config.Duration/2) / widerSearchShare,
+		First: time.Until(until), Races: s.budget(), Least: searchBudgets * s.budget(), Wider: max(s.budget(), s.Config.Duration/2) / widerSearchShare,
+	}
+	if s.needsEvidence() {
+		bounded.Least = evidenceBudgets * s.budget()
 	}
 	if s.Config.Plans > 0 && s.Config.Duration == 0 { // the budget is then only a limit
 		bounded.Wider = 0

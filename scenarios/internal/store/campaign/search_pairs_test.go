@@ -27,7 +27,7 @@ var seeds = flag.Uint64("seeds", 1, "search every race on every server with so m
 
 func newCampaign(t testing.TB, h scenarios.Harness, c config.Config) *campaign.Campaign {
 	t.Helper()
-	c.HasSeed, c.Only = true, append(c.Only, plan.Handwritten)
+	c.HasSeed, c.HasBudget, c.Only = true, true, append(c.Only, plan.Handwritten)
 	g, err := campaign.New(t.Context(), target.Target{Harness: &h}, &c)
 	if err != nil {
 		t.Fatal(err)

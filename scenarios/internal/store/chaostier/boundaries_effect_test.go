@@ -85,8 +85,8 @@ func TestSendingRecordShowsDoubt(t *testing.T) {
 	const before, sending, sent, done = 1, 1, 2, 1 // effects, by the last step before the crash
 	h, doubts := twoDatabases(broken.SendsInDoubt)
 	runPlan(t, h, crashAtEachStep(4)).wantViolated(t, model.AtMostOneEffect, before, sending, sent, done, 1)
-	const runs = 6 // a violated plan runs five more times
-	if *doubts != 2*runs {
+	const runs = 6 // a violated plan runs five more times, and once with the violated message alone
+	if *doubts != 2*runs+1 {
 		t.Errorf("%d doubts in %d runs, want two in each run: one message was sent, the other was not", *doubts, runs)
 	}
 	h, doubts = twoDatabases(broken.EffectFirst) // it records nothing before the call

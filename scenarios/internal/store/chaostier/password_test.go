@@ -38,8 +38,8 @@ func TestErrorDoesNotPrintPassword(t *testing.T) {
 // leakyStore fails like a store that cannot read its connection string, and quotes it.
 type leakyStore struct{ model.Store }
 
-func (leakyStore) Begin(context.Context, string, string, time.Time, time.Duration) (model.Record, bool, error) {
-	return model.Record{}, false, errors.New("cannot parse `postgres://nobody:hunt@er2@h/db`: password=hunt er2")
+func (leakyStore) Prune(context.Context, time.Time) (int, error) {
+	return 0, errors.New("cannot parse `postgres://nobody:hunt@er2@h/db`: password=hunt er2")
 }
 
 func TestReportDoesNotPrintPasswordOfStore(t *testing.T) {
@@ -49,7 +49,7 @@ func TestReportDoesNotPrintPasswordOfStore(t *testing.T) {
 		s, err := open(ctx, env)
 		return leakyStore{s}, err
 	}
-	r := testharness.Explore(t, h, scenarios.Only(scenarios.Stepped), scenarios.Plans(5))
+	r := testharness.Explore(t, h, scenarios.Only(scenarios.Stepped), scenarios.Seed(1))
 	text, err := json.Marshal(r)
 	if err != nil || !strings.Contains(r.History, "cannot parse") {
 		t.Fatalf("the history has no error of the store: %s, %v", r.History, err)
