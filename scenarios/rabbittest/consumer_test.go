@@ -47,7 +47,7 @@ func (c consumer) run(ctx context.Context, env rabbittest.Env) error {
 	}
 	var workers sync.WaitGroup
 	defer workers.Wait()
-	for err == nil {
+	for {
 		select {
 		case <-ctx.Done():
 			return nil
@@ -57,15 +57,14 @@ func (c consumer) run(ctx context.Context, env rabbittest.Env) error {
 				c.ended(ctx, conn, ch)
 				fallthrough
 			case !open:
-				err = errors.New("the deliveries have ended")
+				return errors.New("the deliveries have ended")
 			case c.concurrent:
-				workers.Go(func() { _ = c.take(ctx, ch, d) }) // an error closes the channel
+				workers.Go(func() { _ = c.take(ctx, ch, d) })
 			default:
-				err = c.take(ctx, ch, d)
+				_ = c.take(ctx, ch, d) // if the channel is closed, the deliveries end
 			}
 		}
 	}
-	return err
 }
 
 func (c consumer) declare(ch *amqp.Channel, queue string) error {
