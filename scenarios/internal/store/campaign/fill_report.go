@@ -2,6 +2,7 @@ package campaign
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/effectonce/effectonce/checker"
@@ -106,6 +107,7 @@ func (g *Campaign) addStatements(ctx context.Context, b *sandbox.Sandbox, f *dia
 		}
 	}
 	for i := range r.Reasons {
+		r.Reasons[i].Sentence += nameRace(f, &r.Reasons[i])
 		for _, s := range all {
 			if slices.Contains(r.Reasons[i].Operations, s.Operation) {
 				s.Text = secrets.Hide(s.Text)
@@ -113,6 +115,17 @@ func (g *Campaign) addStatements(ctx context.Context, b *sandbox.Sandbox, f *dia
 			}
 		}
 	}
+}
+
+// nameRace names two interleaved calls of a failure. The answers do not tell which of them lacks its guard.
+func nameRace(f *diagnose.Failure, r *checker.Reason) string {
+	calls := f.Result.History.Operations
+	for i := 1; i < len(r.Operations) && f.Plan.Tier == plan.Stepped; i++ {
+		if a, b := &calls[r.Operations[i-1]-1], &calls[r.Operations[i]-1]; a.Worker != b.Worker && b.Call < a.Return {
+			return fmt.Sprintf(" The requests of #%d and #%d were interleaved, so the bug can be in either call.", a.ID, b.ID)
+		}
+	}
+	return ""
 }
 
 func runTraced(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan) (*run.Result, error) {

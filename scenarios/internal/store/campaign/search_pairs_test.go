@@ -204,6 +204,9 @@ func TestHeldRequestShowsStatements(t *testing.T) {
 			t.Errorf("want %q in the text and on the page:\n%s", want, r.Explain())
 		}
 	}
+	if !strings.Contains(r.Explain(), "#2 and #3 were interleaved") {
+		t.Errorf("want both calls named:\n%s", r.Explain())
+	}
 	if strings.Contains(string(html), "<namespace>") {
 		t.Error("the page has a statement that is not escaped")
 	}
