@@ -38,8 +38,12 @@ type Space struct {
 	own    atomic.Int64 // messages of Publish count up from 1
 	others atomic.Int64 // those of clients count down from -1
 
+	// declaring lets one client declare at a time. The server answers a second declaration of a quorum queue before the queue works.
+	declaring sync.Mutex
+
 	calling sync.Mutex // guards channel; take it before mu
 	channel *amqp.Channel
+	closed  chan *amqp.Error
 
 	mu        sync.Mutex        // also guards the connections with their links
 	exchanges map[string]string // that may exist, with their types
@@ -81,7 +85,7 @@ func (s *Space) call(do func(*amqp.Channel) error) error {
 		if err != nil {
 			return err
 		}
-		s.channel = ch
+		s.channel, s.closed = ch, ch.NotifyClose(make(chan *amqp.Error, 1))
 	}
 	return do(s.channel)
 }
@@ -106,10 +110,13 @@ func (s *Space) Publish(ctx context.Context, exchange, key string, m amqp.Publis
 		if err != nil {
 			return err
 		}
-		if taken, err := confirm.WaitContext(ctx); err != nil || taken || s.hasTemporaryQueue() {
+		switch taken, err := confirm.WaitContext(ctx); {
+		case ch.IsClosed():
+			return fmt.Errorf("rabbit: the server closed the channel: %s", strings.ReplaceAll(fmt.Sprint(<-s.closed), s.prefix, ""))
+		case err != nil || taken || s.hasTemporaryQueue():
 			return err
 		}
-		return fmt.Errorf("rabbit: the exchange %q does not exist, or its queue refuses messages", exchange)
+		return errors.New("rabbit: the server nacked the message; is the queue at its x-max-length?")
 	})
 }
 

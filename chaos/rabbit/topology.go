@@ -135,7 +135,9 @@ func (l *link) declare(ch *channel, c *command) {
 		q.temporary, q.passesOn, q.hasTTL = c.bits&(exclusive|autoDelete) != 0, c.arguments.index(deadLetterExchange) >= 0, c.arguments.index("x-message-ttl") >= 0
 	}
 	l.mu.Unlock()
+	l.declaring.Lock()
 	reply := l.ask(ch, c)
+	l.declaring.Unlock()
 	switch {
 	case reply == nil:
 		return

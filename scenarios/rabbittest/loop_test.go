@@ -103,7 +103,7 @@ func TestMistakesInSetUp(t *testing.T) {
 	expect(t, `error … consumes the queue "payments" … rabbittest.Queue`, with(func(env *rabbittest.Env) { env.Queue = "payments" }))
 	expect(t, "error … speaks TLS", with(func(env *rabbittest.Env) { env.URL = strings.Replace(env.URL, "amqp:", "amqps:", 1) }))
 	expect(t, `error … does not route the key "invoice" … rabbittest.Route`, rabbittest.Loop(t, consumer{}.run, rabbittest.Route("shop", "invoice")))
-	expect(t, `error … the exchange "none" does not exist`, rabbittest.Loop(t, consumer{}.run, rabbittest.Route("none", "")))
+	expect(t, `error … no exchange 'none'`, rabbittest.Loop(t, consumer{}.run, rabbittest.Route("none", "")))
 	binds := consumer{more: func(ch *amqp.Channel, queue string) error { return ch.QueueBind(queue, "", "billing", false, nil) }}
 	expect(t, "error … no exchange 'billing' … rabbittest.Declare", rabbittest.Loop(t, binds.run))
 }
