@@ -151,6 +151,7 @@ func importRules() []importRule {
 		{"scenarios/internal/fixture/testharness", own("model", "checker", "adapters", "adapters/namespaces", "adapters/memory", "scenarios", "scenarios/internal/fixture/broken")},
 		{"scenarios/internal/fixture/testservers", own("model", "adapters/...")},
 		{"scenarios/internal/fixture/observed", nil},
+		{"scenarios/internal/fixture/handlers", nil},
 		{"ci/...", own("checker/inputfile", "model", "model/textfile", "checker", "ci/...")},
 	}
 }
