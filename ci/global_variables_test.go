@@ -41,7 +41,7 @@ func allowedVariables() map[string]string {
 		"model.shapes":                                              table,
 		"adapters/namespaces.process":                               "a random name for this process",
 		"model.anytime":                                             "Go has no constants of a struct type",
-		"scenarios/internal/engine/plan.Epoch":                      instant,
+		"scenarios/internal/plan.Epoch":                             instant,
 		"adapters/postgres.firstInstant":                            instant,
 		"adapters/postgres.endOfTime":                               instant,
 		"scenarios/internal/fixture/broken/onserver.beginScript":    script,

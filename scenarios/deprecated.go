@@ -7,8 +7,8 @@ import (
 
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
-	"github.com/effectonce/effectonce/scenarios/internal/store/experiment"
+	"github.com/effectonce/effectonce/scenarios/internal/experiment"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 

@@ -16,10 +16,10 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/looptest"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/relaytest"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
+	"github.com/effectonce/effectonce/scenarios/internal/experiment"
 	"github.com/effectonce/effectonce/scenarios/internal/output/report"
 	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
 	"github.com/effectonce/effectonce/scenarios/internal/store/campaign"
-	"github.com/effectonce/effectonce/scenarios/internal/store/experiment"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
 )

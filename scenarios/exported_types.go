@@ -7,8 +7,8 @@ import (
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/handlertest"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
-	"github.com/effectonce/effectonce/scenarios/internal/store/experiment"
+	"github.com/effectonce/effectonce/scenarios/internal/experiment"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // How a store, an inbox or a consumer is plugged in; package adapters describes each type.

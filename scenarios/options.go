@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/scenarios/internal/config"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // Option changes one setting of a run. An environment variable overrides it, so that a printed command replays a plan

@@ -12,8 +12,8 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker/inputfile"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/output/runfolder"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // Option changes one setting.

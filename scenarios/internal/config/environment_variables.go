@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 const envPrefix = "EFFECTONCE_"

@@ -3,7 +3,7 @@ package config
 import (
 	"fmt"
 
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // ForScenes refuses the settings that have no meaning for tested, which is a handler or a consume loop. Otherwise the user would

@@ -2,7 +2,7 @@ package selfcheck
 
 import (
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // saboteurs lists every way in which a store is spoiled.

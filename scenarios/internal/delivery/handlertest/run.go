@@ -13,7 +13,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // Run tests a handler: scenes, schedules, and random plans. found receives the report of a violation before its plan shrinks.

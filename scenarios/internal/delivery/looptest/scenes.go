@@ -7,7 +7,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // How a plan for a consume loop reads: its publish steps fill the topic, and each fault hangs on a message, whichever consumer reads it.

@@ -11,8 +11,8 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // Counter counts the effects that one delivery announces or sends. It implements [adapters.EffectCounter].

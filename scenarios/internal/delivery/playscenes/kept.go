@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/output/keptplan"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // withKept puts the plans that earlier runs of this test have kept before the scenes of the first batch. Most of them are scenes

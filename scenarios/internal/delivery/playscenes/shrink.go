@@ -8,8 +8,8 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/shrink"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // shrink makes a random plan or a schedule shorter; a scene is as short as it can be. The shorter plan has to fail alone, too.

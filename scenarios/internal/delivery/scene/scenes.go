@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // Scene is a plan by name. Its title completes the sentence "When …, the message was acknowledged, but …".

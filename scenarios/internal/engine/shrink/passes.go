@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // DropSteps leaves out runs of steps, long ones first.

@@ -6,7 +6,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // Shrinker replaces Plan by smaller plans that fail in the same way.

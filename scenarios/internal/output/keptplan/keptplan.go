@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker/inputfile"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/output/runfolder"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // File is a plan that was kept.

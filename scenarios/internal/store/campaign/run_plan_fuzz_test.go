@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/scenarios"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // FuzzPlanRuns checks that every plan that parses also runs and ends. Its seeds are plans that once did not.

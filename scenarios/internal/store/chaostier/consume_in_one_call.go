@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // handleInOneCall has an inbox or a whole consumer handle the message.

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // loop is the consume loop of one worker in one round: what a consumer does about a message, call by call. The plan's

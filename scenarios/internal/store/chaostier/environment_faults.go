@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 )
 
@@ -49,7 +49,7 @@ func (c *chaosRun) injectFaults(ctx context.Context) (wait func() error, err err
 			continue
 		}
 		f.breaksCalls = true
-		c.active.Add(1) // from now on, because a call in progress may meet it
+		c.active.Add(1)                       // from now on, because a call in progress may meet it
 		if s.Fault == plan.ServerFailedOver { // the replica must miss the round's first write, too
 			if err := c.breakServer(ctx, f); err != nil {
 				return abort(err)

@@ -3,7 +3,7 @@ package chaostier
 import (
 	"github.com/effectonce/effectonce/chaos/broker"
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // delivery is one message in a worker's hands, with the faults that the plan has for it.

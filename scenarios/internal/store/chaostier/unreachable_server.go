@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // outage is the time in which certain workers could not reach the server. The moments are as in the history; zero: there was no

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/shrink"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // trySequential tries the calls of a concurrent plan one at a time, in the order in which they were made. If that fails,

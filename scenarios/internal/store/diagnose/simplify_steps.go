@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/shrink"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // simplerSteps lists the changes that make a step simpler.

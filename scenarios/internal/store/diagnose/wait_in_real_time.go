@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // maxSlowRuns is how often a plan may have slow calls before it is given up.

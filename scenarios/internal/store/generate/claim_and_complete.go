@@ -2,7 +2,7 @@ package generate
 
 import (
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // begin claims a message. An inbox or a consumer handles it completely.

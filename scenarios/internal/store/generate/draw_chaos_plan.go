@@ -3,7 +3,7 @@ package generate
 import (
 	"time"
 
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 const (

@@ -3,7 +3,7 @@ package generate
 import (
 	"slices"
 
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // A load plan is a chaos plan with many messages of one guaranteed effect mode, and faults from the first to the last of

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // specialDates are instants that clocks, calendars and database columns often get wrong. The plans' usual start,

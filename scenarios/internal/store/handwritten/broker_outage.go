@@ -2,7 +2,7 @@ package handwritten
 
 import (
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // brokerOutage lets the broker deliver nothing until the dedup window is over. Then it delivers what it still has:

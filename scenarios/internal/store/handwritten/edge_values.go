@@ -2,7 +2,7 @@ package handwritten
 
 import (
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // edgeValues handles a message with each amount, result, reason and nonce that some stores change, or take for

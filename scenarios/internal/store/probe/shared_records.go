@@ -3,7 +3,7 @@ package probe
 import (
 	"context"
 
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
 	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
 )

@@ -2,7 +2,7 @@ package target
 
 import (
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // FaultClasses lists the classes of faults that can be tried.

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // EffectModes lists the ways in which a message can have its effect with this target. In the first one, the store alone

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // The orders that a worker process takes, and its answers.

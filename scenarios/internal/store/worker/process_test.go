@@ -14,8 +14,8 @@ import (
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // isWorker reports whether this process is a worker process, so that a harness can behave differently there.

@@ -4,7 +4,7 @@ import (
 	"math"
 	"testing"
 
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 func TestNameOfDrawnPlanParses(t *testing.T) {

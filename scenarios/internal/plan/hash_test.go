@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 func TestEachFieldChangesHash(t *testing.T) {

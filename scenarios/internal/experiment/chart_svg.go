@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // The colours of the chart.

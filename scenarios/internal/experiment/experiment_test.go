@@ -12,11 +12,11 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/experiment"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/broken"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testservers"
-	"github.com/effectonce/effectonce/scenarios/internal/store/experiment"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 func TestDeliveryExperiment(t *testing.T) {
