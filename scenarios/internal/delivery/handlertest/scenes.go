@@ -23,7 +23,15 @@ func undisturbed() scene.Scene { return named("nothing went wrong", "w1 deliver 
 
 // Scenes implements [playscenes.Player].
 func (s *suite) Scenes() [][]scene.Scene {
-	return [][]scene.Scene{repeated(), slices.Concat(s.atEffects(), s.pauses(), s.atRequests(), s.batches(), s.optional()), s.serverCrashes()}
+	var exact, racy []scene.Scene // a shutdown races with the driver, so another scene shows the same bug better
+	for _, one := range slices.Concat(s.atEffects(), s.pauses(), s.atRequests(), s.batches(), s.optional()) {
+		if one.Plan.Steps[0].Fault == plan.ContextCancelled {
+			racy = append(racy, one)
+		} else {
+			exact = append(exact, one)
+		}
+	}
+	return [][]scene.Scene{repeated(), append(exact, racy...), s.serverCrashes()}
 }
 
 const (
