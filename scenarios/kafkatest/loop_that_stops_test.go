@@ -147,3 +147,28 @@ func TestLoopMustGoOnByItself(t *testing.T) {
 		})
 	}
 }
+
+// The loop fills batches of three, and has no timer. Its silence says nothing, so the report has to admit that.
+func TestBatchWithoutTimerIsNotStuck(t *testing.T) {
+	t.Parallel()
+	expect(t, "pass … holds messages back", kafkatest.Loop(t, func(ctx context.Context, env kafkatest.Env) error {
+		client, err := newClient(env)
+		if err != nil {
+			return err
+		}
+		defer client.Close()
+		for flush := context.WithoutCancel(ctx); err == nil && ctx.Err() == nil; {
+			var batch []*kgo.Record
+			for len(batch) < 3 && ctx.Err() == nil {
+				batch = append(batch, client.PollRecords(ctx, 1).Records()...)
+			}
+			for _, r := range batch {
+				if err := env.Apply(flush, r.Value); err != nil {
+					return err
+				}
+			}
+			err = client.CommitRecords(flush, batch...)
+		}
+		return err
+	}), onlyPlan(twoMessages), scenarios.RecoversWithin(2*time.Second))
+}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/kafkatest"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
 	"github.com/effectonce/effectonce/scenarios/providertest"
@@ -162,4 +163,21 @@ func TestLoopsThatCallProvider(t *testing.T) {
 func TestSelfCheckOfObservedLoop(t *testing.T) {
 	t.Parallel()
 	scenarios.SelfCheck(t, posting(t, stableKey, 1, "/charge"))
+}
+
+// The loop only stores a job. A worker in the same program places the order.
+func TestDeferredWorkOfLoop(t *testing.T) {
+	t.Parallel()
+	d := pgtest.Database[*sql.DB](t, shopSchema+"; CREATE TABLE jobs (id text PRIMARY KEY, done bool DEFAULT false)").Watch("orders", "SELECT count(*) FROM orders WHERE event = $1")
+	expect(t, "pass", kafkatest.LoopWith(t, d, func(ctx context.Context, env kafkatest.Env, db *sql.DB) error {
+		go func() {
+			for ; ctx.Err() == nil; timeout.Pause(ctx, 200*time.Millisecond) {
+				_, _ = db.ExecContext(ctx, "WITH due AS (UPDATE jobs SET done = true WHERE NOT done RETURNING id) INSERT INTO orders (event) SELECT id FROM due")
+			}
+		}()
+		return consumeWith(ctx, env, func(ctx context.Context, value []byte) error {
+			_, err := db.ExecContext(ctx, "INSERT INTO jobs VALUES ($1::json->>'id') ON CONFLICT DO NOTHING", string(value))
+			return err
+		}, stopAtError)
+	}), onlyPlan(atSecond+"crash point=after-commit"), scenarios.DeferredWork(time.Minute))
 }

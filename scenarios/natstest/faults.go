@@ -10,6 +10,7 @@ func faults() []adapters.BrokerFault {
 		{Name: adapters.CommitRefused, Title: "an ack was lost"},
 		{Name: adapters.CommitReplyLost, Title: "the connection broke right after an ack"},
 		{Name: adapters.SessionOver, Title: "the handler was slower than AckWait"},
+		{Name: adapters.TakenOver, Title: "the handler was slower than AckWait, and another consumer got the message meanwhile"},
 		{Name: adapters.OffsetsReset, Title: "the consumer was reset to the start of the stream"},
 	}
 }

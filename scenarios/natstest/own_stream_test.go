@@ -3,12 +3,14 @@ package natstest_test
 import (
 	"context"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/natstest"
 )
@@ -90,5 +92,29 @@ func TestPoisonThatComesForEver(t *testing.T) {
 	const want = "NEVER ENDS: When a message failed for ever, the loop never gave up on message 2, so it comes again and again."
 	if got := verdict(t, h, scenarios.SkipsPoison(), scenarios.RecoversWithin(2*time.Second)); got != want {
 		t.Error(got)
+	}
+}
+
+// Without the lock, both consumers ask before one of them has marked the message.
+func TestSecondConsumerOfSameMessage(t *testing.T) {
+	t.Setenv("EFFECTONCE_PLAN", `effectonce plan 1; tier loop; worker w1 zone=0; key k1 "c" "m1"; publish k1; delivery-fault k1 fault=taken-over; end 2`)
+	for locks, want := range map[bool]checker.Verdict{true: checker.Pass, false: checker.Violated} {
+		var lock sync.Mutex
+		var done sync.Map
+		r, err := scenarios.Explore(t.Context(), reading(t, jetstream.StreamConfig{}, jetstream.DeliverAllPolicy, func(ctx context.Context, env natstest.Env, _ jetstream.JetStream, m jetstream.Msg) (err error) {
+			if locks {
+				lock.Lock()
+				defer lock.Unlock()
+			}
+			if _, isDone := done.Load(string(m.Data())); !isDone {
+				if err = env.Apply(ctx, m.Data()); err == nil {
+					done.Store(string(m.Data()), true)
+				}
+			}
+			return err
+		}), scenarios.HandlerLease(time.Minute))
+		if err != nil || r.Verdict != want || !locks && r.Reasons[0].Wrong != "DOUBLED" {
+			t.Errorf("with lock %v: %v, %s\n%s", locks, err, r.Verdict, r.Explain())
+		}
 	}
 }

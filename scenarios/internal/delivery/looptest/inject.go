@@ -172,9 +172,14 @@ func letAnotherTakeOver(ctx context.Context, p place) plan.Fault {
 	endSession(ctx, p)
 	x.startAnother(ctx)
 	var other *consumer
+	repeatAt := commitsWithin
 	p.stand(ctx, func(w *timeout.Stopwatch) bool {
 		if other == nil {
 			other, w.Quiet = p.successor(), 0
+			if other == nil && w.Total > repeatAt { // after an ack timeout, the message may have gone to the same consumer again
+				repeatAt *= 2
+				x.redeliver(ctx)
+			}
 			return w.Total > joinsWithin
 		}
 		isOver := locked(x, func() bool { return len(m.applied) > applied || m.isBefore(x.committed) || len(m.workers) > p.number+1 })

@@ -18,6 +18,7 @@ const (
 	faultedMessage = 2
 	andSecond      = "; delivery-fault k2 fault="
 	atSecond       = threeMessages + andSecond
+	atLast         = "publish k1; publish k2" + andSecond
 	before, after  = " point=before-effect", " point=after-effect"
 )
 
@@ -82,6 +83,8 @@ func (s *suite) scenesOfBroker() (all []scene.Scene) {
 		switch {
 		case name == plan.OffsetsReset:
 			steps = threeMessages + "; delivery-fault k1 fault=" + string(name)
+		case name == plan.TakenOver: // the other consumer must get this message, and no later one
+			steps = atLast + string(name)
 		case f.TwoPartitions:
 			steps = twoPartitions + andSecond + string(name)
 		}
@@ -145,7 +148,7 @@ func (s *suite) scenesOfDatabase() (all []scene.Scene) {
 				fmt.Sprintf("publish k1; delivery-fault k1 fault=stall request=%d partition=%d", request, s.partitions()-1)))
 		}
 		if takesOver {
-			add("request %d to the database was late, and another consumer got the message", atSecond+"taken-over")
+			add("request %d to the database was late, and another consumer got the message", atLast+"taken-over")
 		}
 	}
 	return append(all,

@@ -46,7 +46,7 @@ func (x *execution) wait(ctx context.Context, quiet time.Duration, done func() b
 // repaired, the broker repeats unacknowledged messages, and new messages arrive.
 func (x *execution) await(ctx context.Context, limit time.Duration, done func() bool) (isDone bool) {
 	var lookAt, redeliverAt time.Duration
-	probed, ackTimeout := false, quietFor
+	probedAfter, ackTimeout := -1, quietFor
 	x.poll(ctx, func(w *timeout.Stopwatch) bool {
 		if locked(x, func() bool { return x.standing > 0 }) {
 			w.Quiet = 0
@@ -61,12 +61,12 @@ func (x *execution) await(ctx context.Context, limit time.Duration, done func() 
 		if isDone = done(); w.Quiet > quietFor {
 			x.repair()
 		}
-		isOver, hasFailed, hasBad := isDone || isLate || x.failure != nil, x.fired > 0, x.hasBad()
+		isOver, faults, hasBad := isDone || isLate || x.failure != nil, x.fired, x.hasBad()
 		x.mu.Unlock()
 		if isOver {
 			return true
 		}
-		if (hasFailed || hasBad || w.Quiet > limit/2) && w.Quiet > ackTimeout && w.Total > redeliverAt {
+		if (faults > 0 || hasBad || w.Quiet > limit/2) && w.Quiet > ackTimeout && w.Total > redeliverAt {
 			if x.redeliver(ctx) && !hasBad { // a slow handler must not use up the deliveries of the messages that wait
 				ackTimeout = min(2*ackTimeout, limit/2)
 			}
@@ -75,8 +75,8 @@ func (x *execution) await(ctx context.Context, limit time.Duration, done func() 
 		if w.Quiet > endsWithin {
 			x.killUnwilling()
 		}
-		if !probed && w.Quiet > min(time.Second, limit/2) {
-			probed = true
+		if faults > probedAfter && w.Quiet > min(time.Second, limit/2) {
+			probedAfter = faults
 			x.probe(ctx)
 		}
 		return false
