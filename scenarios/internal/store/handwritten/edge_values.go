@@ -99,4 +99,6 @@ func (b *planBuilder) staleTokens() {
 		b.begin(2)
 		b.finish(1)
 	}
+	b.finish(1)
+	b.last().Cancelled = true // a store may swallow every error during a shutdown
 }
