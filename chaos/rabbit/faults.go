@@ -2,6 +2,7 @@ package rabbit
 
 import (
 	"math"
+	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 )
@@ -40,7 +41,8 @@ func (c *Connection) CancelConsumers() bool {
 	})
 }
 
-// onChannels sends commands in the client's name, before the client can close their channel.
+// onChannels sends commands in the client's name, before the client can close their channel. It waits for the server's answers,
+// because a message that is published next must not overtake the fault.
 func (c *Connection) onChannels(commandsFor func(uint16, *channel) []*command) (some bool) {
 	for _, l := range c.allLinks() {
 		var frames []byte
@@ -57,6 +59,21 @@ func (c *Connection) onChannels(commandsFor func(uint16, *channel) []*command) (
 		l.mu.Unlock()
 		_, _ = l.upstream.Write(frames) // fromServer notices a server that is gone
 		l.sending.Unlock()
+		for until := time.Now().Add(answersWithin); l.hasPendingFault() && time.Now().Before(until); {
+			time.Sleep(time.Millisecond)
+		}
 	}
 	return some
+}
+
+func (l *link) hasPendingFault() (pending bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, ch := range l.channels {
+		pending = pending || ch.reason != ""
+		for _, consumer := range ch.consumers {
+			pending = pending || consumer.cancelled
+		}
+	}
+	return pending
 }
