@@ -176,9 +176,14 @@ func letAnotherTakeOver(ctx context.Context, p place) plan.Fault {
 	p.stand(ctx, func(w *timeout.Stopwatch) bool {
 		if other == nil {
 			other, w.Quiet = p.successor(), 0
-			if other == nil && w.Total > repeatAt { // after an ack timeout, the message may have gone to the same consumer again
-				repeatAt *= 2
+			switch { // the client of the first consumer may have got the message back
+			case other != nil || w.Total < repeatAt:
+			case x.suite.Loop.Acks:
+				repeatAt *= 2 // each time costs the message a delivery
 				x.redeliver(ctx)
+			default:
+				repeatAt += commitsWithin
+				x.check("end the session again", p.to.client.Expire(ctx))
 			}
 			return w.Total > joinsWithin
 		}
