@@ -71,7 +71,7 @@ func (s *suite) complete(r *checker.Report) {
 		r.Facts = append(r.Facts, checker.RepeatsAccepted)
 	}
 	if s.watch != nil {
-		r.Observed = append(r.Observed, s.watch.oracle.Claim())
+		r.Facts, r.Observed = append(r.Facts, checker.ResultsWatched), append(r.Observed, s.watch.oracle.Claim())
 	}
 	if !s.holdsBack {
 		r.Observed = append(r.Observed, fmt.Sprintf("recovery time %v: a loop that leaves a message waiting for longer is stuck (option RecoversWithin)", c.Recovery()))
