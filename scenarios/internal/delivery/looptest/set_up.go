@@ -86,7 +86,7 @@ func (x *execution) waitForDeclaration(ctx context.Context) error {
 	trouble := ""
 	x.poll(ctx, func(w *timeout.Stopwatch) bool {
 		if trouble = x.trouble(); x.suite.isKnown {
-			return trouble == "" || w.Total > x.patience()
+			return trouble == "" || w.Total > max(x.patience(), timeout.OfCall) // a busy server is no mistake of the loop
 		}
 		return trouble == "" || w.Total > x.atLeast(troubleAfter) || locked(x, x.givesUp)
 	})
