@@ -122,7 +122,7 @@ func (m *message) adviseOnRepeat(l *model.DeliveryLog, r repeat) string {
 		return ""
 	case slices.ContainsFunc(m.inOrder(), func(d *delivery) bool { return d != a && d != b && d.begun < b.begun && d.returned > a.returned }):
 		return "Another delivery ran after the message was done, and then the record was gone. Release or overwrite only a claim that is still yours."
-	case b.begun-a.returned > l.Lease:
+	case b.begun-a.returned > l.Lease && l.Has(model.TimePasses):
 		return "Only a claim ends with its lease. Remember a message that is done for as long as your broker may repeat it."
 	}
 	return "Remember each message by its id, at a place that all workers share, and return nil for a duplicate."
@@ -137,13 +137,13 @@ func (m *message) adviseOnOverlap(l *model.DeliveryLog, a, b *delivery, r repeat
 	switch {
 	case m.renews && late > a.ends(l.Lease):
 		return "The claim ended while its worker was alive. Renew it for as long as the work runs."
-	case m.lostClaim(a, late, l.Lease):
+	case m.lostClaim(a, late, l.Lease) && (l.Has(model.TimePasses) || a.cutOff != never):
 		return "A worker lost its claim, and committed all the same. Check in the transaction of the effect that the claim is still yours."
 	case slices.ContainsFunc(m.inOrder(), func(d *delivery) bool { return d != b && d.overlaps(a) && d.returned <= b.begun && !d.changedNothing() }):
 		return "A third delivery ended, and then the claim was gone. Release a claim only if it is still yours: compare its token."
 	case failedOpen || a.broken != nil || slices.ContainsFunc(m.inOrder(), func(d *delivery) bool { return d != b && d.overlaps(a) }):
 		return ""
-	case b.begun-a.begun > l.Lease/2 && l.Has(model.TimePasses):
+	case b.begun-a.begun > l.Lease/2 && a.has(model.TimePasses):
 		return fmt.Sprintf("The claim ended before its lease of %v. Look for a wrong unit. If your claims are shorter on purpose, tell the kit with scenarios.HandlerLease.", l.Lease)
 	case b.events[0].Detail == model.InSameProcess:
 		return "Both deliveries ran through one handler. Share no state and no owner name between deliveries."
@@ -152,7 +152,7 @@ func (m *message) adviseOnOverlap(l *model.DeliveryLog, a, b *delivery, r repeat
 	case r.second.transaction:
 		return "Both workers passed the dedup check. Insert the record first, in the effect's transaction, and stop if that inserts nothing: a unique key makes the second worker wait."
 	case a != m.inOrder()[0]:
-		return "Both workers took the message over. Repeat the condition in the statement that takes the claim, and check that it changed something."
+		return "Both workers took the message over. Repeat the condition in the statement that takes the claim, set the new deadline there, and check that it changed something."
 	}
 	return "Claim the message before the work, in one atomic step. If you ask first and mark afterwards, both workers pass. If you take a lock, ask and mark inside it."
 }

@@ -30,10 +30,11 @@ type execution struct {
 	used      []*consumer // all that it ever had
 	numbers   []int       // deliveries so far, by message
 
-	hangs    bool          // a delivery does not return
-	skipped  bool          // a step could not be taken
-	planned  time.Duration // by clock steps
-	agedLive bool          // the data was aged under a worker that was at work
+	hangs     bool          // a delivery does not return
+	skipped   bool          // a step could not be taken
+	planned   time.Duration // by clock steps
+	unplanned time.Duration // by which the steps took longer than their pauses and their work
+	agedLive  bool          // the data was aged under a worker that was at work
 
 	mu         sync.Mutex
 	started    time.Time

@@ -128,6 +128,10 @@ func (x *execution) finish(ctx context.Context, title string) (*model.DeliveryLo
 
 // judge delivers each message until it is done, and judges the plan.
 func (x *execution) judge(ctx context.Context, one scene.Scene) (*playscenes.Outcome, error) {
+	x.unplanned = x.now() - x.planned - x.group.Guessed - time.Duration(len(x.begun()))*x.suite.takes
+	if x.happened(0, model.NetworkBroken, model.ServerCrashed, model.LostRequest) {
+		x.unplanned = 0 // the driver has waited
+	}
 	if err := x.settle(ctx); err != nil {
 		return nil, err
 	}
@@ -160,6 +164,9 @@ func (x *execution) judge(ctx context.Context, one scene.Scene) (*playscenes.Out
 // isExcusedBySlowness reports whether a repeat was forgiven for the end of a lease that the plan did not ask for. After a pause the
 // rest of the lease is short, so it is enough that the next delivery began in time.
 func (x *execution) isExcusedBySlowness(l *model.DeliveryLog) bool {
+	if x.planned > l.Lease { // a second lease may have ended while the machine was busy
+		return !x.suite.polls && x.unplanned > l.Lease*3/4 && checker.ExcusedByDelay(l, x.unplanned)
+	}
 	if began := x.find(0, model.Delivered); x.planned > 0 && len(began) > 1 && began[1].At-began[0].At < l.Lease*9/10 {
 		return false
 	}

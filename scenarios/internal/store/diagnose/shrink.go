@@ -47,7 +47,7 @@ type Shrinker struct {
 	used  bool // the open namespace has seen a violation
 	// flaky says that the plan fails by luck, because it needs real concurrency. A candidate has to fail in most runs then.
 	flaky       bool
-	slow        bool // a run takes seconds, so that there is time for only a few
+	slow        bool // the failing plan takes seconds, so that there is time for only a few
 	reasonFixed bool // one more claim has decided the reason, so that no other one is accepted
 }
 
@@ -176,7 +176,7 @@ func (r *Shrinker) failsOnce(ctx context.Context, p *plan.Plan, fresh bool) *Fai
 	started := time.Now()
 	result, err := r.Run(ctx, p, fresh || r.used)
 	r.used = false
-	r.slow = r.slow || time.Since(started) > slowRun
+	took := time.Since(started)
 	if err != nil {
 		return nil
 	}
@@ -187,7 +187,7 @@ func (r *Shrinker) failsOnce(ctx context.Context, p *plan.Plan, fresh bool) *Fai
 	if j.Verdict != checker.Violated {
 		return nil
 	}
-	r.used = true
+	r.used, r.slow = true, took > slowRun // a long plan on a busy machine says nothing about the short one after it
 	return &Failure{Plan: p, Result: result, Judgement: j}
 }
 
