@@ -230,6 +230,8 @@ func (l *link) noteReply(c *command) []*command {
 	switch ch := l.channels[c.channel]; {
 	case c.method == connectionClose:
 		l.process.seen.LastError = c.text
+	case ch == nil && c.channel != 0 && c.method != channelClose && c.method != channelCloseOK:
+		return nil // at a late frame of a closed channel, amqp091-go closes the whole connection
 	case ch == nil:
 	case c.method == ch.awaited:
 		ch.awaited = 0
