@@ -25,8 +25,8 @@ func DeferredWork(within time.Duration) Option {
 	return func(c *config.Config) { c.SetTime("DeferredWork", within, &c.DeferredWork) }
 }
 
-// RedeliveryWindow is how long your broker or sender may repeat a message. A handler that forgets a message earlier is DOUBLED. The
-// kit ages the test's data instead of waiting.
+// RedeliveryWindow is how long your broker or sender may repeat a message. A handler or loop that forgets a message earlier is
+// DOUBLED. The kit ages the test's data instead of waiting.
 func RedeliveryWindow(d time.Duration) Option {
 	return func(c *config.Config) { c.SetTime("RedeliveryWindow", d, &c.RedeliveryWindow) }
 }

@@ -38,7 +38,7 @@ func (s *Step) check(tier Tier) error {
 	switch {
 	case tier != Loop && (s.Verb == PublishStep || s.Fault.ofLoop()):
 		return fmt.Errorf("only a plan of the tier %s can have %q", Loop, cmp.Or(string(s.Fault), string(s.Verb)))
-	case tier == Loop && s.Verb != PublishStep && s.Verb != DeliveryFaultStep:
+	case tier == Loop && s.Verb != PublishStep && s.Verb != DeliveryFaultStep && s.Verb != ClockStep:
 		return fmt.Errorf("a plan for a consume loop cannot have the step %q", s.Verb)
 	case s.Batch > 0 && s.Verb != model.Deliver:
 		return fmt.Errorf("only deliveries can have a batch")

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sort"
-	"strings"
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
@@ -35,63 +33,6 @@ func (t *timing) ages() bool { return t.whyNotAged == "" }
 
 // outage is longer than drivers retry by default. It ends earlier if the handler returns.
 func (t *timing) outage() time.Duration { return max(min(t.lease*3/2, shortWait), time.Second) }
-
-// longestMeasured is the longest lease that the kit accepts without being told. A claim for a day is mostly the TTL of the mark.
-const longestMeasured = time.Hour
-
-// ladder lists the times that teams choose.
-func ladder() (all []time.Duration) {
-	for _, unit := range []time.Duration{time.Second, time.Minute} {
-		for _, n := range []time.Duration{1, 2, 3, 5, 10, 15, 20, 30, 45} {
-			all = append(all, n*unit)
-		}
-	}
-	for _, hours := range []time.Duration{1, 2, 3, 6, 12, 24, 2 * 24, 3 * 24, 7 * 24, 14 * 24, 30 * 24} {
-		all = append(all, hours*time.Hour)
-	}
-	return all
-}
-
-// span is a measured time: above least, and at most most. Both are zero if nothing ended within the ladder.
-type span struct{ least, most time.Duration }
-
-func (s span) String() string {
-	switch s.least {
-	case s.most:
-		return short(s.most)
-	case 0:
-		return "at most " + short(s.most)
-	}
-	return "between " + short(s.least) + " and " + short(s.most)
-}
-
-func short(d time.Duration) string {
-	if day := 24 * time.Hour; d > day && d%day == 0 {
-		return fmt.Sprintf("%d days", d/day)
-	}
-	return strings.NewReplacer("h0m0s", "h", "m0s", "m").Replace(d.String())
-}
-
-// measure finds the first time after which something has ended.
-func measure(hasEnded func(time.Duration) (bool, error)) (s span, failed error) {
-	ended := func(after time.Duration) bool {
-		yes, err := hasEnded(after)
-		failed = errors.Join(failed, err)
-		return yes || err != nil
-	}
-	times := ladder()
-	endsBy := func(i int) bool { return ended(times[i] * 21 / 20) }
-	if !endsBy(len(times) - 1) {
-		return span{}, failed
-	}
-	i := sort.Search(len(times)-1, endsBy)
-	if s.most = times[i]; !ended(s.most * 19 / 20) {
-		s.least = s.most
-	} else if i > 0 {
-		s.least = times[i-1]
-	}
-	return s, failed
-}
 
 // calibrate returns a sentence if the test cannot go on, because it would have to wait for a long lease.
 func (s *suite) calibrate(ctx context.Context) (limit string, err error) {
@@ -122,7 +63,7 @@ func (s *suite) calibrate(ctx context.Context) (limit string, err error) {
 	affordable := s.lease <= longestWait || 4*s.lease <= max(s.config.Budget, s.config.Duration)
 	switch {
 	case couldAge && !s.ages() && !affordable:
-		return fmt.Sprintf("the kit would have to wait for leases of %s, because %s; use scenarios.Lease in the test, or allow the wait with a Budget of %s", short(s.lease), s.whyNotAged, short(4*s.lease)), nil
+		return fmt.Sprintf("the kit would have to wait for leases of %s, because %s; use scenarios.Lease in the test, or allow the wait with a Budget of %s", observe.Short(s.lease), s.whyNotAged, observe.Short(4*s.lease)), nil
 	case s.ages() && (!s.config.RenewsClaims || !affordable):
 		s.longestPause = shortWait
 	default:
@@ -153,18 +94,18 @@ func (s *suite) measureLease(ctx context.Context) error {
 	}
 	inTime, err := s.claimEnds(ctx, s.lease*6/5)
 	if err != nil || inTime && s.lease <= config.HandlerLease {
-		s.measured = append(s.measured, "lease: "+span{most: s.lease * 6 / 5}.String())
+		s.measured = append(s.measured, "lease: "+observe.Span{Most: s.lease * 6 / 5}.String())
 		return err
 	}
-	found, err := measure(func(d time.Duration) (bool, error) { return s.claimEnds(ctx, d) })
-	if found.most == 0 {
+	found, err := observe.Measure(func(d time.Duration) (bool, error) { return s.claimEnds(ctx, d) })
+	if found.Most == 0 {
 		s.whyNotAged = "ageing the data does not end the claim of a crashed worker: it has no end, or the kit cannot find its time"
 		return err
 	}
 	s.measured = append(s.measured, "lease: "+found.String())
-	if !s.config.LeaseIsKnown && found.most <= longestMeasured {
-		if s.lease = found.most; found.least > time.Second { // a lease of one whole second can end at any moment
-			s.sureLease = found.least
+	if !s.config.LeaseIsKnown && found.Most <= observe.LongestLease {
+		if s.lease = found.Most; found.Least > time.Second { // a lease of one whole second can end at any moment
+			s.sureLease = found.Least
 		}
 	}
 	return err
@@ -177,16 +118,16 @@ func (s *suite) forgets(ctx context.Context, after time.Duration, m mode) (bool,
 }
 
 func (s *suite) measureWindow(ctx context.Context) error {
-	found, err := measure(func(d time.Duration) (bool, error) { return s.forgets(ctx, d, quickly()) })
-	if err == nil && found.most == time.Second {
+	found, err := observe.Measure(func(d time.Duration) (bool, error) { return s.forgets(ctx, d, quickly()) })
+	if err == nil && found.Most == time.Second {
 		var really bool
-		if really, err = s.forgets(ctx, found.most*21/20, faithfully()); !really {
+		if really, err = s.forgets(ctx, found.Most*21/20, faithfully()); !really {
 			s.whyNotAged = "the handler forgets a message after an aged second, but not after a real one"
 			return err
 		}
 	}
-	if found.most > 0 {
-		s.window, s.measured = max(found.least*9/10, 1), append(s.measured, "dedup window: "+found.String())
+	if found.Most > 0 {
+		s.window, s.measured = max(found.Least*9/10, 1), append(s.measured, "dedup window: "+found.String())
 		return err
 	}
 	s.measured = append(s.measured, "dedup window: more than 30 days")

@@ -7,6 +7,7 @@ import (
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -175,7 +176,7 @@ func (x *execution) waits() []time.Duration {
 		waits = append(waits, wait)
 	}
 	if x.canAge() && !s.config.LeaseIsKnown && x.patience == 0 && !isFaultless(x.plan) {
-		waits = append(waits, longestMeasured) // a back-off in the data may be longer than the lease
+		waits = append(waits, observe.LongestLease) // a back-off in the data may be longer than the lease
 	}
 	return waits
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 )
 
@@ -17,7 +18,7 @@ func (s *suite) Doubt(ctx context.Context, stuck *playscenes.Outcome) (*playscen
 	leaseMayBeLonger := !s.config.LeaseIsKnown && !first
 	byAgeing := (stuck.Aged || stuck.Missed) && !isFaultless(stuck.Scene.Plan)
 	if byAgeing && s.lease > longestWait {
-		return unproved(stuck, stuck, fmt.Sprintf("But the kit aged the data instead of waiting for leases of %s, which proves no stuck message; use scenarios.Lease in the test", short(s.lease))), nil
+		return unproved(stuck, stuck, fmt.Sprintf("But the kit aged the data instead of waiting for leases of %s, which proves no stuck message; use scenarios.Lease in the test", observe.Short(s.lease))), nil
 	}
 	patient := stuck
 	if byAgeing || leaseMayBeLonger || refusesSlowly(stuck.Log) {

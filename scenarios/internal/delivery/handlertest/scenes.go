@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -146,7 +147,7 @@ func (s *suite) batches() []scene.Scene {
 func (s *suite) optional() (all []scene.Scene) {
 	c := s.config
 	if c.RedeliveryWindow > 0 {
-		all = append(all, comesAgain("the message came again just before the end of the redelivery window", c.RedeliveryWindow-min(c.RedeliveryWindow/2, max(c.RedeliveryWindow/100, 2*time.Second))))
+		all = append(all, comesAgain("the message came again just before the end of the redelivery window", observe.JustWithin(c.RedeliveryWindow)))
 	}
 	if c.ResendsEvents {
 		all = append(all, named("the event came twice, under two message ids", "w1 deliver k1; w2 deliver k1 nonce=1"),

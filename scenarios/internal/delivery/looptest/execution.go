@@ -16,6 +16,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -57,6 +58,7 @@ type execution struct {
 	healed   bool // no fault happens any more
 	stalled  bool // a message has waited for the recovery time
 
+	clock
 	setUp
 	failure error // of the broker or of the harness
 }
@@ -66,6 +68,7 @@ type mode struct {
 	lane      *lane
 	begin     int64 // the first offset of each partition
 	keepsData bool  // a crash of the database only ends its connections
+	isControl bool  // see [execution.unlessAgeingShows]
 }
 
 // happening is a kind of event of one message.
@@ -90,7 +93,7 @@ func (s *suite) play(ctx context.Context, one scene.Scene, m mode) (playscenes.O
 	if x.hasStall() || s.Loop.Declares {
 		phases = []phase{x.skip, x.startAll, x.waitForDeclaration, x.waitForAll, x.publishAll}
 	}
-	phases = append(phases, x.waitForFirst, x.letRecover, x.stop, x.resetOffsets, x.readRest)
+	phases = append(phases, x.waitForFirst, x.letRecover, x.stop, x.resetOffsets, x.outlastClaims, x.readRest, x.takeClockSteps)
 	if s.watchesTotal() {
 		if err := x.seedBatch(ctx, x.batchSize()); err != nil {
 			return playscenes.Outcome{}, err
@@ -100,7 +103,7 @@ func (s *suite) play(ctx context.Context, one scene.Scene, m mode) (playscenes.O
 	if err := x.run(goexit.While(ctx, x.plan), phases...); err != nil {
 		return playscenes.Outcome{}, err
 	}
-	return x.conclude(one), nil
+	return x.unlessAgeingShows(ctx, x.conclude(one))
 }
 
 func (x *execution) hasStall() bool {
@@ -126,6 +129,9 @@ func (x *execution) run(ctx context.Context, phases ...phase) (err error) {
 	defer func() {
 		x.killAll()
 		err = errors.Join(err, x.closeAll(ctx), x.broker.Close())
+		if x.aged > 0 {
+			err = errors.Join(err, timeout.Call(context.WithoutCancel(ctx), x.lane.data.Restore)) // the rows of the schema have aged, too
+		}
 	}()
 	for _, next := range phases {
 		err := next(ctx)
@@ -144,7 +150,7 @@ type phase func(context.Context) error
 func (x *execution) makeMessages(ctx context.Context) error {
 	faults := map[int][]*fault{}
 	for _, step := range x.plan.Steps {
-		if step.Verb == plan.PublishStep {
+		if step.Verb == plan.PublishStep || isClock(step) {
 			continue
 		}
 		f, err := x.suite.faultOf(step)
@@ -180,8 +186,15 @@ func (x *execution) skip(ctx context.Context) error {
 }
 
 func (x *execution) publishAll(ctx context.Context) error {
+	return x.publishUntilClock(ctx, x.plan.Steps)
+}
+
+func (x *execution) publishUntilClock(ctx context.Context, steps []plan.Step) error {
 	messages := locked(x, func() []*message { return x.messages })
-	for _, s := range x.plan.Steps {
+	for _, s := range steps {
+		if isClock(s) {
+			break
+		}
 		if s.Verb != plan.PublishStep {
 			continue
 		}

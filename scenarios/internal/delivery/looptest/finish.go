@@ -22,12 +22,12 @@ func (x *execution) conclude(one scene.Scene) playscenes.Outcome {
 	if !s.isKnown { // this is the first plan, in which nothing fails
 		s.outputs, s.requests, s.holdsBack = outputsIn(x.elsewhere, x.messages), x.requests, x.stalled
 		x.misuse = cmp.Or(x.misuse, x.alwaysFails())
-		s.effects = x.commonEffects()
+		s.effects, s.perTry = x.commonEffects(), max(1, len(x.messages[0].workers))
 		if x.unnamedRequest != "" {
 			s.gaps.add("requests to the provider that name no message, such as " + x.unnamedRequest)
 		}
 	}
-	happened := true
+	happened := x.skipped == nil
 	for _, m := range x.messages {
 		x.noteEnd(m)
 		for _, f := range m.faults {
@@ -35,9 +35,12 @@ func (x *execution) conclude(one scene.Scene) playscenes.Outcome {
 		}
 	}
 	x.noteFacts()
-	l := &model.DeliveryLog{Handler: s.Name, Scene: one.Title, Seed: s.config.Seed, Lease: s.config.Lease, Events: playscenes.InOrder(x.events)}
+	l := &model.DeliveryLog{Handler: s.Name, Scene: one.Title, Seed: s.config.Seed, Lease: s.sureLease(), Events: playscenes.InOrder(x.events)}
+	if slices.ContainsFunc(x.plan.Steps, isClock) {
+		l.Advice = "Remember a message that is done for as long as your broker may repeat it. Look at the TTL of its record, and at your cleanup job."
+	}
 	o := playscenes.Outcome{Scene: one, Log: l, Misuse: x.misuse, Missed: !happened, Report: checker.JudgeDeliveries(l)}
-	o.Report.Plan = one.Plan.Print()
+	o.Report.Plan, o.Aged = one.Plan.Print(), x.aged > 0 && !x.stalledUnclaimed
 	// No plan asks a loop to outlast its lease.
 	o.Doubtful = !o.Violated() && !s.config.MayRepeat && checker.ExcusedByDelay(l, time.Since(x.started)+l.Lease)
 	return o

@@ -73,8 +73,9 @@ func (s *suite) complete(r *checker.Report) {
 	if s.watch != nil {
 		r.Facts, r.Observed = append(r.Facts, checker.ResultsWatched), append(r.Observed, s.watch.oracle.Claim())
 	}
+	r.Observed = append(r.Observed, s.measured...)
 	if !s.holdsBack {
-		r.Observed = append(r.Observed, fmt.Sprintf("recovery time %v: a loop that leaves a message waiting for longer is stuck (option RecoversWithin)", c.Recovery()))
+		r.Observed = append(r.Observed, fmt.Sprintf("recovery time %v: a loop that leaves a message waiting for longer is stuck (option RecoversWithin)", s.recovery()))
 	}
 	for _, gap := range []struct {
 		is   bool
@@ -87,13 +88,15 @@ func (s *suite) complete(r *checker.Report) {
 		{s.skips, "the effect of a message that failed more than once, because the loop skips such a message and keeps no dead letter"},
 		{g.happened[string(plan.Poisoned)] && !s.asides.Load() && !s.skips, "a dead letter: the loop put no message aside, although one failed again and again; " +
 			"if it should, does the place for dead letters exist, and are the retries short in the test?"},
-		{s.holdsBack, fmt.Sprintf("a loop that stops, because this one holds messages back for %v even when nothing fails (option RecoversWithin)", c.Recovery())},
+		{s.holdsBack, fmt.Sprintf("a loop that stops, because this one holds messages back for %v even when nothing fails (option RecoversWithin)", s.recovery())},
 		{s.Upstream != "" && s.Server.Kill == nil, "a crash of the database, because the kit does not control its server"},
 		{s.Upstream != "" && s.requests == 0, "faults of the database, because the kit saw no request that belongs to a message"},
 		{s.watch != nil && c.KeepsOrder, "the order of watched effects; InOrder sees only those through Apply, ApplyTx and the provider"},
 		{s.watchesTotal() && c.MayRepeat, "a lost effect beside a repeated one, because they cancel out in the watched total; watch each message with $1"},
 		{s.watch != nil && s.watch.isBlind, "faults at exactly the message that a plan names, because the loop sends no id to its database"},
-		{observe.Has(s.Harness, adapters.CleansUp), "the cleanup job, because the test of a loop does not age its data; test it with the handler"},
+		{observe.Has(s.Harness, adapters.CleansUp) && !s.ages, "the cleanup job, because the data cannot be aged"},
+		{c.RedeliveryWindow > 0 && !s.ages, "the RedeliveryWindow, because the data cannot be aged"},
+		{c.RedeliveryWindow == 0 && s.ages && !c.MayRepeat, "that a message is remembered for as long as the broker repeats it (option RedeliveryWindow)"},
 		{s.oneAtATime, "plans side by side, because the loop keeps offsets that do not tell the plans' topics apart; if they lack the topic's name and it reads several topics, it loses messages"},
 	} {
 		if gap.is {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"runtime"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -62,6 +61,7 @@ type suite struct {
 	oneAtATime bool // see [suite.separate]
 	holdsBack  bool // it leaves messages waiting until it ends, as a batch without a timer does
 	skips      bool // it drops a message that fails for ever, and the team wants that
+	timing
 
 	// What the loop has done at least once.
 	commits, asides, sendsHTTP atomic.Bool
@@ -92,8 +92,10 @@ func newSuite(h *adapters.Harness, c *config.Config) (*suite, error) {
 		return nil, errors.New("both scenarios.Body and the broker's option Body are set; use one")
 	case c.ResendsEvents && c.MessageBody == nil:
 		return nil, errors.New("the option ResendsEvents needs scenarios.Body, which puts the event into the message")
-	case c.SharedHandler || c.RedeliveryWindow > 0:
-		return nil, errors.New("the options SharedHandler and RedeliveryWindow are for a handler")
+	case c.RedeliveryWindow > plan.FarFuture:
+		return nil, fmt.Errorf("the RedeliveryWindow can be %s at most", observe.Short(plan.FarFuture))
+	case c.SharedHandler:
+		return nil, errors.New("the option SharedHandler is for a handler")
 	}
 	return s, nil
 }
@@ -101,7 +103,13 @@ func newSuite(h *adapters.Harness, c *config.Config) (*suite, error) {
 // Run tests a consume loop: first the scenes, then random plans for a part of the budget. found receives the report of a
 // violation before its plan shrinks.
 func Run(ctx context.Context, h *adapters.Harness, c *config.Config, found func(checker.Report)) (checker.Report, error) {
-	return within(ctx, h, c, func(_ *suite, t *playscenes.Series) (checker.Report, error) { return t.Run(ctx, found) })
+	return within(ctx, h, c, func(s *suite, t *playscenes.Series) (checker.Report, error) {
+		r, err := t.Run(ctx, found)
+		if err == nil && r.Verdict == checker.Pass && c.Plan == "" {
+			s.measureWindow(ctx)
+		}
+		return r, err
+	})
 }
 
 // Scenes plays the scenes only.
@@ -159,6 +167,9 @@ func within(ctx context.Context, h *adapters.Harness, c *config.Config, test fun
 	if failed, err := s.separate(ctx, t); err != nil || failed != nil {
 		return t.Failure(failed), err
 	}
+	if err := s.calibrate(ctx); err != nil {
+		return checker.Report{}, err
+	}
 	if c.Loop.SkipsPoison {
 		if failed, err := t.First(ctx, failsForEver()); err != nil || failed != nil {
 			return t.Failure(failed), err
@@ -204,38 +215,41 @@ func (s *suite) Play(ctx context.Context, all []scene.Scene) ([]playscenes.Outco
 	return outcomes, plans.Wait()
 }
 
-// offsetsFor is more than a plan needs in a partition: each fault can lead to a few probes, and a loop can publish, too.
-func offsetsFor(p *plan.Plan) int64 {
+// takeOffsets returns the first of more offsets than a plan needs in a partition: each fault can lead to a few probes, and a loop can
+// publish, too.
+func (s *suite) takeOffsets(p *plan.Plan) int64 {
 	n := 20
 	for _, step := range p.Steps {
 		if n++; step.Verb != plan.PublishStep {
 			n += 8 * max(1, step.Rounds)
 		}
 	}
-	return int64(n)
+	return s.offsets.Add(int64(n)) - int64(n)
 }
 
 // PlayAlone implements [playscenes.Player].
 func (s *suite) PlayAlone(ctx context.Context, one scene.Scene) (*playscenes.Outcome, error) {
-	l, leave, err := s.enter(ctx, slices.ContainsFunc(one.Plan.Steps, func(step plan.Step) bool { return step.Fault.OfServer() }))
+	l, leave, err := s.enter(ctx, one.Plan)
 	if err != nil {
 		return &playscenes.Outcome{}, err
 	}
 	defer leave()
-	offsets := offsetsFor(one.Plan)
-	o, err := s.play(ctx, one, mode{lane: l, begin: s.offsets.Add(offsets) - offsets})
+	o, err := s.play(ctx, one, mode{lane: l, begin: s.takeOffsets(one.Plan)})
 	if err != nil || !o.IsProof() || !o.Log.Has(model.ServerCrashed) {
 		return &o, err
 	}
 	// The loop cannot tell a crash from the end of its connections. If only the crash hurts, the server has lost data.
-	control, err := s.play(ctx, one, mode{lane: l, begin: s.offsets.Add(offsets) - offsets, keepsData: true})
+	control, err := s.play(ctx, one, mode{lane: l, begin: s.takeOffsets(one.Plan), keepsData: true})
 	if err == nil && !control.Violated() {
 		o.BlameServer()
 	}
 	return &o, err
 }
 
-// Doubt implements [playscenes.Player]. A plan has already waited for long before it calls a message stuck.
+// Doubt implements [playscenes.Player]. A plan has already waited for long before it calls a message stuck, but not for a long lease.
 func (s *suite) Doubt(_ context.Context, stuck *playscenes.Outcome) (*playscenes.Outcome, error) {
+	if r := stuck.Report.Reasons[0]; stuck.Aged && (r.Invariant == model.EveryMessageEnds || r.Invariant == model.NoLostEffect) {
+		return stuck.Inconclusive(r.Sentence + " But the kit aged the data instead of waiting, which proves no stuck message; use scenarios.Lease in the test"), nil
+	}
 	return stuck, nil
 }

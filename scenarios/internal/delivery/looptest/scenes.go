@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -32,6 +34,10 @@ func failsForEver() scene.Scene {
 	return sceneOf("a message failed for ever", 1, atSecond+"fails-for-ever")
 }
 
+func comesAgain(after time.Duration) scene.Scene {
+	return sceneOf("the message came again just before the end of the redelivery window", 1, fmt.Sprintf("publish k1; clock by=%v; publish k1", after))
+}
+
 // Scenes implements [playscenes.Player]. The first batch needs no broken broker, and finds most mistakes.
 func (s *suite) Scenes() [][]scene.Scene {
 	passed := "a later one was committed"
@@ -45,6 +51,9 @@ func (s *suite) Scenes() [][]scene.Scene {
 		sceneOf("a message arrived while the handler was busy with another one", 1, "publish k1; delivery-fault k1 fault=message-arrives"+before),
 		sceneOf(fmt.Sprintf("the same message was in the %s twice", cmp.Or(s.Loop.Words.Topic, "topic")), 1, "publish k1; publish k2; publish k1"),
 	}, slices.Concat(s.scenesOfConsumer(), s.scenesOfBroker(), s.scenesOfOptions(), s.scenesOfEffects(), s.scenesOfDatabase())}
+	if window := s.config.RedeliveryWindow; window > 0 && s.ages {
+		batches[0] = append(batches[0], comesAgain(observe.JustWithin(window)))
+	}
 	if s.Server.Kill != nil {
 		batches = append(batches, []scene.Scene{sceneOf("the database crashed", 1, threeMessages+"; publish k1"+andSecond+"server-killed"+before)})
 	}

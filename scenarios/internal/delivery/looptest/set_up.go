@@ -115,6 +115,7 @@ func (x *execution) waitForFirst(ctx context.Context) error {
 			break
 		}
 	}
+	x.suite.takes = time.Since(x.started)
 	switch trouble, failure := x.trouble(), locked(x, x.alwaysFails); {
 	case !locked(x, func() bool { return x.hasBegun() || x.unnamedRequest != "" }):
 		x.explainSilence(trouble, locked(x, x.givesUp), waited)

@@ -15,6 +15,8 @@ import (
 // letRecover lets the plan run until the loop has handled a message that was published after the last fault. Only a loop that returns
 // or crashes is started again.
 func (x *execution) letRecover(ctx context.Context) error {
+	x.yields = x.suite.hasLongLease()
+	defer func() { x.yields = false }()
 	for ctx.Err() == nil {
 		limit := x.patience()
 		x.wait(ctx, quietFor, x.isDone)
@@ -53,9 +55,9 @@ func (x *execution) faultsSoFar() int {
 // patience is the recovery time, unless waiting for it would prove nothing more.
 func (x *execution) patience() time.Duration {
 	if x.stalled || x.suite.holdsBack {
-		return min(x.suite.config.Recovery(), joinsWithin)
+		return min(x.suite.recovery(), joinsWithin)
 	}
-	return x.suite.config.Recovery()
+	return x.suite.recovery()
 }
 
 // noteStall logs the first good message that has waited in vain, and what the broker sees of the consumers. A dead letter may wait
@@ -63,6 +65,10 @@ func (x *execution) patience() time.Duration {
 func (x *execution) noteStall() {
 	x.mu.Lock()
 	defer x.mu.Unlock()
+	if x.yields && x.isRefused() {
+		x.suite.gaps.add("what the running loop does while a long lease refuses its message; the kit stopped it, aged the data and started it again")
+		return
+	}
 	at := slices.IndexFunc(x.messages, func(m *message) bool {
 		return x.waits(m) && m.defect == "" && len(x.suite.outputs.deadLetters(m, x.elsewhere)) == 0
 	})
@@ -70,7 +76,8 @@ func (x *execution) noteStall() {
 	if x.stalled = true; at < 0 || isKnown || !x.suite.isKnown {
 		return
 	}
-	x.add(model.DeliveryEvent{Message: at + 1, What: model.LoopStalled, Detail: x.suite.config.Recovery().String()})
+	x.stalledUnclaimed = x.aged == 0 && !slices.ContainsFunc(x.messages, x.mayBeClaimed)
+	x.add(model.DeliveryEvent{Message: at + 1, What: model.LoopStalled, Detail: x.suite.recovery().String()})
 	for _, c := range x.running() {
 		if client, is := c.client.(adapters.Watcher); is {
 			x.add(model.DeliveryEvent{Worker: c.Env.Worker, What: model.BrokerSaw, Detail: client.Seen()})
@@ -139,10 +146,15 @@ func (x *execution) isFinishedUpTo(at copyAt) bool {
 	return true
 }
 
+// hasRest reports whether a new consumer would get a message. The caller holds x.mu.
+func (x *execution) hasRest() bool {
+	return slices.ContainsFunc(x.messages, func(m *message) bool { return !m.isBefore(x.reported) || x.waits(m) })
+}
+
 // readRest starts one more consumer, without faults, if something is left to read.
 func (x *execution) readRest(ctx context.Context) error {
 	x.mu.Lock()
-	hasRest := slices.ContainsFunc(x.messages, func(m *message) bool { return !m.isBefore(x.reported) || x.waits(m) })
+	hasRest := x.hasRest()
 	x.healed, x.ending, x.returns = true, !hasRest, 0
 	clear(x.times)
 	x.mu.Unlock()

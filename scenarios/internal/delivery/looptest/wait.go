@@ -52,7 +52,7 @@ func (x *execution) await(ctx context.Context, limit time.Duration, done func() 
 			w.Quiet = 0
 			return false
 		}
-		isLate := w.Quiet > limit
+		isLate := w.Quiet > limit || x.yields && w.Quiet > x.suite.refusesAfter() && locked(x, x.isRefused)
 		if isLate || locked(x, done) || w.Quiet > commitsWithin && w.Total > lookAt {
 			x.check("look at the messages", x.look(ctx))
 			lookAt = w.Total + min(w.Total/2, time.Second)
