@@ -156,6 +156,8 @@ func (e *outboxEvent) adviceForOrder(later *outboxEvent) string {
 	return "Read the rows in the order of a sequence, and publish an event only after the broker has acknowledged the earlier ones of its key."
 }
 
+const adviceCursor = "A later row became visible first, so a cursor on a sequence or a timestamp has passed this one. Mark each row, or read only below the oldest open transaction."
+
 const adviceRelayRecovery = "If the relay needs more time, for example for a lease or a back-off, say so with the option scenarios.RecoversWithin."
 
 func (j relayJudge) committedIsPublished(e *outboxEvent) *Reason {
@@ -163,8 +165,12 @@ func (j relayJudge) committedIsPublished(e *outboxEvent) *Reason {
 	if !waited || len(e.copies) > 0 {
 		return nil
 	}
-	return e.violates(j.log, model.NoLostEffect, "MISSING", fmt.Sprintf("%s was committed, but not published within %s, nor after a restart of the relay", e, escaped(stalled.Detail)),
-		j.adviceForMissing(e)+" "+adviceRelayRecovery)
+	wrong, advice := "MISSING", j.adviceForMissing(e)
+	if advice == adviceCursor { // the relay works, and has gone past the event
+		wrong = "LOST"
+	}
+	return e.violates(j.log, model.NoLostEffect, wrong, fmt.Sprintf("%s was committed, but not published within %s, nor after a restart of the relay", e, escaped(stalled.Detail)),
+		advice+" "+adviceRelayRecovery)
 }
 
 func (j relayJudge) adviceForMissing(e *outboxEvent) string {
@@ -184,7 +190,7 @@ func (j relayJudge) adviceForMissing(e *outboxEvent) string {
 	case e.has(model.PublishSent):
 		return "The event was sent, but the broker did not keep it. Does it have a route, and an id of its own if the broker drops duplicates?"
 	case isOvertaken:
-		return "A later row became visible first, so a cursor on a sequence or a timestamp has passed this one. Mark each row, or read only below the oldest open transaction."
+		return adviceCursor
 	}
 	return "The relay never sent the event. Does it mark or pass rows that it has not published, or hang at an earlier one?"
 }

@@ -32,7 +32,7 @@ var mostLines = map[string]int{
 }
 
 // A few random plans are enough, because the scenes must find each bug.
-func TestHandlersOfATeam(t *testing.T) { testTeam(t, "testdata/handlers", "EFFECTONCE_PLANS=12", 8) }
+func TestHandlersOfATeam(t *testing.T) { testTeam(t, "testdata/handlers", "EFFECTONCE_PLANS=12", 4) }
 func TestLoopsOfATeam(t *testing.T)    { testTeam(t, "testdata/loops", "EFFECTONCE_PLANS=8", 12) }
 
 // testTeam runs the tests of a module, and compares what the kit finds with the comments there.

@@ -27,6 +27,7 @@ type profile struct {
 	sharesLock    bool          // all workers take one lock in the test process
 	warmsUp       bool          // a new consumer makes other requests than a used one
 	takes         time.Duration // one delivery
+	works         time.Duration // the part of it in which the handler waits by itself
 	jobTakes      time.Duration // deferred work
 	changes       int           // how often the watched data changes from the acknowledgement on
 	prepared      []int         // numbers of messages for which the oracle is ready
@@ -44,7 +45,7 @@ const slowDelivery = 50 * time.Millisecond
 func (s *suite) learn(ctx context.Context) error {
 	var traces [3][]request
 	var names [][]string
-	takes := hangsAfter
+	takes, works := hangsAfter, hangsAfter
 	for i := range traces {
 		err := s.execute(ctx, planOf("w1 deliver k1"), quickly(), func(ctx context.Context, x *execution) error {
 			d := x.begun()[0]
@@ -52,6 +53,7 @@ func (s *suite) learn(ctx context.Context) error {
 				r := stop.Request
 				traces[i] = append(traces[i], request{strings.NewReplacer("query: ", "", "execute: ", "").Replace(r.Name), x.withoutIDs(r.Text), r.InTransaction && r.Protocol != proxy.Redis})
 			}
+			works = min(works, x.longestSilence()-x.group.Lost)
 			takes, s.repeats = min(takes, x.now()), search.Repeats(d.Trace())
 			d.mu.Lock()
 			defer d.mu.Unlock()
@@ -71,7 +73,7 @@ func (s *suite) learn(ctx context.Context) error {
 		names = append(names, effectNames(two.Log, k))
 	}
 	s.effectNames = slices.DeleteFunc(names[0], func(name string) bool { return !slices.Contains(names[1], name) })
-	s.takes, s.requests = takes, traces[2]
+	s.takes, s.works, s.requests = takes, works, traces[2]
 	s.warmsUp = len(traces[0]) != len(traces[2]) && !s.isSerial()
 	if err := s.findEffectRequest(ctx); err != nil {
 		return err

@@ -160,3 +160,13 @@ func (d *delivery) did(steps ...model.DeliveryStep) bool {
 	p := d.parts[0]
 	return slices.ContainsFunc(d.of.find(p.message, steps...), func(e model.DeliveryEvent) bool { return e.Delivery == p.number })
 }
+
+// longestSilence is the longest time between two events. A busy machine delays each request a little, and slow work one a lot.
+func (x *execution) longestSilence() (longest time.Duration) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	for i := 1; i < len(x.events); i++ {
+		longest = max(longest, x.events[i].At-x.events[i-1].At)
+	}
+	return longest
+}

@@ -75,7 +75,7 @@ func (s *suite) isSerial() bool {
 
 // isQuick reports whether plans are faster one by one with ageing than side by side in real time.
 func (s *suite) isQuick() bool {
-	return s.isSerial() || s.takes < slowDelivery && s.Upstream != "" && (s.ages() || s.claimless)
+	return s.isSerial() || s.works < slowDelivery && s.Upstream != "" && (s.ages() || s.claimless)
 }
 
 // modeOf chooses how a plan runs. Pauses and outages stay in real time if they can, because they test the handler's own timers.

@@ -44,7 +44,7 @@ func (s *Series) playSchedules(ctx context.Context) (failed *Outcome, err error)
 	}
 	all.Shard, all.Shards = s.Config.Shard.Number, s.Config.Shard.Of
 	all.Least, all.Wider = searchTimes(s.Config, all.AtOnce > 1)
-	all.Races = all.Least * 2 / 3
+	all.First, all.Races = 2*all.Least, all.Least
 	began := time.Now()
 	s.report.Search, err = all.Run(ctx)
 	s.searched += time.Since(began)

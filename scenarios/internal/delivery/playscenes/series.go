@@ -57,7 +57,7 @@ func (o *Outcome) IsProof() bool {
 	if o.Report.Scenario == string(plan.Relay) { // the broker holds the wrong message
 		return r.Invariant != model.NoLostEffect && r.Invariant != model.EveryMessageEnds
 	}
-	return r.Invariant == model.NoLostEffect && r.Wrong != "MISSING" || r.Invariant == model.AtMostOneEffect
+	return r.Invariant == model.NoLostEffect && r.Wrong != "MISSING" && o.Report.Scenario != string(plan.Relay) || r.Invariant == model.AtMostOneEffect
 }
 
 // Inconclusive takes the verdict back, for a reason that names the way out.

@@ -31,7 +31,7 @@ func (all cases) run(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var options []scenarios.Option
-			if strings.HasPrefix(c.want, "MISSING") || strings.HasPrefix(c.want, "STUCK") {
+			if strings.HasPrefix(c.want, "MISSING") || strings.HasPrefix(c.want, "LOST") || strings.HasPrefix(c.want, "STUCK") {
 				options = append(options, scenarios.RecoversWithin(2*time.Second))
 			}
 			if strings.HasPrefix(c.want, "OUT OF ORDER") || strings.Contains(c.want, "in order per key") {
@@ -48,7 +48,7 @@ func TestWrongRelays(t *testing.T) {
 		"PublishesAfterCommit":   {onNATS, outbox{variant: publishesAfterCommit}, "MISSING … right after its commit … The writer publishes by itself"},
 		"RowBesideTransaction":   {onNATS, outbox{rowBesideTransaction, true}, "PHANTOM … not through the pool"},
 		"RowAfterCommit":         {onKafka, outbox{rowAfterCommit, true}, "MISSING … more to do after its commit"},
-		"Cursor":                 {onKafka, outbox{variant: cursor}, "MISSING … A later row became visible first"},
+		"Cursor":                 {onKafka, outbox{variant: cursor}, "LOST … A later row became visible first"},
 		"MarksFirst":             {onNATS, outbox{marksFirst, true}, "MISSING … only after the broker has acknowledged"},
 		"MarksAllUnsent":         {onKafka, outbox{variant: marksAllUnsent}, "MISSING … rows that it has not published"},
 		"SkipsFailed":            {onKafka, outbox{skipsFailed, true}, "OUT OF ORDER … hold back the later events"},
