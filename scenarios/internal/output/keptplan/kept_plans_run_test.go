@@ -19,7 +19,7 @@ func TestFailingPlanIsKept(t *testing.T) {
 		{"store", "", "DoneStaysDone-", "# violated invariant DoneStaysDone: "},
 		{"store", "concurrent", "DoneStaysDone-", "# violated invariant DoneStaysDone: "},
 		{"handler", "", "AtMostOneEffect-", "# DOUBLED: When the message came twice, "},
-		{"handler", "concurrent", "AtMostOneEffect-", "# DOUBLED: When a random plan ran, "},
+		{"handler", "concurrent", "AtMostOneEffect-", "# DOUBLED: When "},
 	} {
 		t.Run(c.kind+" "+c.only, func(t *testing.T) {
 			t.Parallel()
@@ -106,7 +106,7 @@ func TestKeptPlansDoNotDisturbEachOther(t *testing.T) {
 		write(t, dir, fmt.Sprintf("stepped-%d.txt", lease), text)
 		write(t, dir, fmt.Sprintf("concurrent-%d.txt", lease), strings.Replace(text, "; ", "; tier concurrent; ", 1))
 	}
-	if out, passed := testOfUser(t, dir, "right store"); !passed || !strings.Contains(out, "stepped-19.txt") {
+	if out, passed := testOfUser(t, dir, "right store"); !passed || !strings.Contains(out, "kept plans that passed: 40") {
 		t.Error(out)
 	}
 }

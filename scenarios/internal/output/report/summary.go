@@ -44,6 +44,9 @@ type screen struct{ strings.Builder }
 func (b *screen) line(format string, args ...any) { fmt.Fprintf(b, "  "+format+"\n", args...) }
 
 func (b *screen) evidence(r *checker.Report) {
+	if kept := slices.DeleteFunc(slices.Clone(r.HandWritten), func(name string) bool { return !strings.HasPrefix(name, "testdata") }); len(kept) > 0 {
+		b.line("kept plans that passed: %d", len(kept))
+	}
 	if r.Search != nil {
 		b.line("pair search: %s", r.Search)
 	}
