@@ -170,6 +170,9 @@ func (x *execution) waits() []time.Duration {
 	if isUndisturbed(x.plan) { // no worker had a claim
 		wait = min(wait, config.HandlerLease)
 	}
+	if x.patience > 0 && !s.config.LeaseIsKnown && s.lease > longestWait { // ageing has already passed the measured lease
+		wait = config.HandlerLease
+	}
 	waits := slices.Repeat([]time.Duration{wait}, redeliveries)
 	for left := x.patience - redeliveries*wait; left > 0; left -= wait {
 		wait = min(2*wait, left) // fewer attempts of a handler that counts them

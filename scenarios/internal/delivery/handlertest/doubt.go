@@ -17,7 +17,7 @@ func (s *suite) Doubt(ctx context.Context, stuck *playscenes.Outcome) (*playscen
 	first := isUndisturbed(stuck.Scene.Plan)
 	leaseMayBeLonger := !s.config.LeaseIsKnown && !first
 	byAgeing := (stuck.Aged || stuck.Missed) && !isFaultless(stuck.Scene.Plan)
-	if byAgeing && s.lease > longestWait {
+	if byAgeing && s.lease > longestWait && (s.config.LeaseIsKnown || stuck.Missed) {
 		return unproved(stuck, stuck, fmt.Sprintf("But the kit aged the data instead of waiting for leases of %s, which proves no stuck message; use scenarios.Lease in the test", observe.Short(s.lease))), nil
 	}
 	patient := stuck
@@ -26,7 +26,7 @@ func (s *suite) Doubt(ctx context.Context, stuck *playscenes.Outcome) (*playscen
 		if m.waitsUpTo = 2 * longestWait; !first {
 			m.patience = longestWait
 		}
-		if s.lease > longestWait {
+		if s.lease > longestWait && !byAgeing {
 			m.waitsUpTo = 0 // nothing was broken, so no claim is left
 		}
 		var err error
@@ -37,7 +37,7 @@ func (s *suite) Doubt(ctx context.Context, stuck *playscenes.Outcome) (*playscen
 	switch waited := longestRefusal(patient.Log); {
 	case patient.Violated() && first:
 		return nil, fmt.Errorf("scenarios: %s: %w", s.Name, setUpError(stuck.Log.Events))
-	case patient.Violated() && byAgeing:
+	case patient.Violated() && byAgeing && s.lease <= longestWait:
 		return patient, nil
 	case patient.Violated():
 		return stuck, nil

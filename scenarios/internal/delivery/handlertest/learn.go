@@ -112,14 +112,11 @@ func (s *suite) findEffectRequest(ctx context.Context) error {
 	if s.oracle == nil && s.effectStops > 0 || s.Upstream == "" {
 		return nil
 	}
-	before, err := s.tablesAtStart(ctx)
-	if err != nil {
-		return err
-	}
 	var writes, tables []string
-	err = s.execute(ctx, planOf("w1 deliver k1 run=stepwise"), quickly(), func(ctx context.Context, x *execution) error {
+	err := s.execute(ctx, planOf("w1 deliver k1 run=stepwise"), quickly(), func(ctx context.Context, x *execution) error {
 		d := x.begun()[0]
-		if err := x.stepUntilVisible(ctx, d); err != nil {
+		before, err := s.data.Checksums(ctx)
+		if err := errors.Join(err, x.stepUntilVisible(ctx, d)); err != nil {
 			return err
 		}
 		for _, stop := range d.Trace() {
@@ -146,14 +143,6 @@ func (s *suite) findEffectRequest(ctx context.Context) error {
 		s.effectStops++
 	}
 	return err
-}
-
-// tablesAtStart returns the checksums of the restored data.
-func (s *suite) tablesAtStart(ctx context.Context) (map[string]string, error) {
-	if err := s.data.Restore(ctx); err != nil {
-		return nil, err
-	}
-	return s.data.Checksums(ctx)
 }
 
 func (x *execution) stepUntilVisible(ctx context.Context, d *delivery) error {

@@ -62,7 +62,7 @@ func (o *Outcome) IsProof() bool {
 
 // Inconclusive takes the verdict back, for a reason that names the way out.
 func (o *Outcome) Inconclusive(limit string) *Outcome {
-	o.Report.Verdict, o.Report.Limit, o.Report.Reasons = checker.Inconclusive, limit, nil
+	o.Report.Verdict, o.Report.Limit, o.Report.Reasons, o.Report.History = checker.Inconclusive, limit, nil, ""
 	return o
 }
 
