@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"testing"
 	"time"
 
@@ -54,11 +55,14 @@ func TestExistingServerIsLeftAsItWas(t *testing.T) {
 	ctx, s := t.Context(), testservers.StartPrivate(t, backend.RealRedis)
 	rdb := open(t, s.DSN())
 	testharness.Must(t, rdb.Eval(ctx, "redis.call('SET', 'lease', 'mine') return redis.call('COPY', 'lease', 'lease', 'DB', 15)", nil).Err())
-	before := rdb.Info(ctx, "keyspace").Val()
+	keys := func() string { // the average TTL is a sample, which outlives its keys
+		return regexp.MustCompile(`avg_ttl=\d+`).ReplaceAllString(rdb.Info(ctx, "keyspace").Val(), "")
+	}
+	before := keys()
 	testservers.RunAsGuest(t, backend.EnvRedisURL, s.DSN()+"?pool_size=3\n", "TestAgeMovesOnlyOwnRecentTimes", "TestOwnClientReachesTestDatabase")
 	testharness.Must(t, rdb.ConfigSet(ctx, "requirepass", "").Err())
 	testservers.RunAsGuest(t, backend.EnvRedisURL, s.Addr, "TestRestoreBringsBackKeysAfterServerCrash")
-	want(t, "keys", rdb.Info(ctx, "keyspace").Val(), before)
+	want(t, "keys", keys(), before)
 	want(t, "value", rdb.Get(ctx, "lease").Val(), "mine")
 }
 

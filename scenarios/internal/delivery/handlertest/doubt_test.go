@@ -76,7 +76,7 @@ func TestMissedDeadlineIsNotStuck(t *testing.T) {
 func TestShortRefusalIsNoLongLease(t *testing.T) {
 	t.Parallel()
 	busy := 1 // messages that come again while the machine is busy: in all scenes of the first group, and when one runs again
-	busy += 2 // and those from which the kit learns
+	busy += 3 // and those from which the kit learns
 	for _, s := range repeated() {
 		busy += len(s.Plan.Keys)
 	}
