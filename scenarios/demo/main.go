@@ -36,7 +36,7 @@ func test(name string, handle func(*table, context.Context, scenarios.Message) e
 		return false
 	}
 	if fmt.Print(r.Explain()); r.Verdict == checker.Pass {
-		fmt.Printf("%d plans, %d deliveries, %d faults: each message had its effect exactly once.\n", r.Counts.Plans, r.Counts.Operations, r.Counts.Faults)
+		fmt.Printf("%d plans, %d deliveries, %d faults: %s.\n", r.Counts.Plans, r.Counts.Operations, r.Counts.Faults, r.Outcome())
 	}
 	return r.Verdict == want
 }
