@@ -18,6 +18,8 @@ type Data struct {
 	// Save remembers the data. Each call of restore brings it back, while no worker has a transaction open. Timestamps come
 	// back unchanged, and TTLs with the time that they had left. Sequences keep counting.
 	Save func(ctx context.Context, namespace string) (restore func(context.Context) error, err error)
+	// Remember is for a server without Checksums. intact reports whether all data is as it was, apart from what has expired.
+	Remember func(ctx context.Context, namespace string) (intact func(context.Context) (bool, error), err error)
 	// Query runs a query of the test, with id for each $1. NULL is "NULL".
 	Query func(ctx context.Context, namespace, query, id string) (Rows, error)
 	// Checksums returns a checksum of each of the team's tables, by name.

@@ -9,7 +9,7 @@ import (
 	"github.com/effectonce/effectonce/model"
 )
 
-// Database is a server that handlers or consume loops are tested with. The packages pgtest, mariadbtest and redistest below
+// Database is a server that stores, handlers or consume loops are tested with. The packages pgtest, mariadbtest and redistest below
 // scenarios make one.
 type Database[DB any] struct {
 	// Upstreams are the host:port of each server. Most databases have one.
@@ -27,8 +27,11 @@ type Database[DB any] struct {
 	Prepare, Drop   func(ctx context.Context, namespace string) error
 	Effects         func(ctx context.Context, namespace string) ([]model.Applied, error)
 	EffectStatement func(namespace, messageID, effectID string) string
+	// ForStore prepares the server for [Database.Store], and may replace the fields above in that method's copy. It is optional.
+	ForStore func(d *Database[DB], retries int) (StoreServer, error)
 
-	hooks []Hook
+	hooks   []Hook
+	retries int
 }
 
 // Handler returns a harness for a message handler on this database. open makes the handler of one worker. It is called

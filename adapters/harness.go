@@ -22,7 +22,7 @@ import (
 //
 // The kit tests several namespaces at the same time, so every function here must be safe for concurrent use.
 type Harness struct {
-	// Name is the store's name in reports. Required.
+	// Name is the store's name in reports. If empty, it is the test's name.
 	Name string
 	// Contract states facts about the store, such as its clock and its precision. The zero value is the strictest
 	// contract. If your store does less, say so here, or the kit reports violations.

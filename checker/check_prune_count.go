@@ -2,6 +2,7 @@ package checker
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/effectonce/effectonce/model"
@@ -14,7 +15,10 @@ type prunedRecord struct {
 }
 
 func (s *sequentialCheck) addPruned(rules *model.Rules, e *model.Event) {
-	if !s.now.AllAbsent() && s.next.AnyAbsent() { // a record that had expired by itself is not in the prune's count
+	mayCount := func(before model.KeyState) bool { // a Release may have deleted the record, but a Prune can count it only if it may purge it
+		return before.State != model.Absent && (!before.Released || model.Possible{before}.Next(rules, e).AnyAbsent())
+	}
+	if s.next.AnyAbsent() && slices.ContainsFunc(s.now, mayCount) { // a record that had expired by itself is not in the prune's count
 		s.pruned = append(s.pruned, prunedRecord{e, s.next.AllAbsent() && s.now.Remain(rules, e)})
 	}
 }
@@ -81,7 +85,7 @@ func completes(k model.Kind) bool {
 //   - the count is 0: the check of each key covers this
 //
 // If a fault hit the Prune, the store may have retried it and reported only what the last try removed. Then only the
-// upper limit holds.
+// upper limit holds. A store that purges by its own clock may also count the abandoned claims of warm-ups, which no history has.
 func (c *pruneCounts) wrongCount(rules *model.Rules, prunes []*model.Event) *violation {
 	if rules.SharedNamespace || rules.Retention == model.ByItself || rules.Excuses(model.TypedAnswers) {
 		return nil
@@ -91,6 +95,9 @@ func (c *pruneCounts) wrongCount(rules *model.Rules, prunes []*model.Event) *vio
 			continue
 		}
 		least, most := c.rangeOf(e).least, c.rangeOf(e).most
+		if rules.PurgesFailed && rules.Clock == model.ServerClock {
+			most = math.MaxInt
+		}
 		if rules.PruneAtMost > 0 {
 			most = min(most, rules.PruneAtMost)
 			least = min(least, most)

@@ -45,6 +45,7 @@ func (s *sequentialCheck) replay(rules *model.Rules, key model.Key, order []*pla
 	effects := effectCounter{key: key}
 	for _, in := range order {
 		if in.times > 0 {
+			effects.noteDoubt(rules, s.now, in.Event)
 			s.now = s.now.NextOptional(rules, in.Event)
 			continue
 		}
@@ -62,6 +63,7 @@ func (s *sequentialCheck) advance(rules *model.Rules, e *model.Event, effects *e
 	}
 	out.addSituations(reached)
 	out.addFaultPlace(e, stateForCoverage(s.now, e), s.faults)
+	effects.noteDoubt(rules, s.now, e)
 	effects.add(e, s.next[0], out)
 	s.late.add(e, s.next[0].State, rules.Window, out)
 	s.now, s.next = s.next, s.now

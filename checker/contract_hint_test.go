@@ -55,3 +55,26 @@ func TestRepeatIsNamedOnlyIfItExplainsAnswer(t *testing.T) {
 		}
 	}
 }
+
+func TestFactOfTimeIsNamedOnlyIfHistoryPassesWithIt(t *testing.T) {
+	now, machine := model.InstantOf(time.Unix(1e9, 5e8)), time.Unix(17e8, 0)
+	for want, leaseUntil := range map[string]model.Instant{
+		"Contract.Clock":     model.InstantOf(machine.Add(time.Minute)),
+		"Contract.Precision": now.Add(time.Minute - time.Second/2),
+	} {
+		claim := model.Operation{
+			ID: 1, Worker: 1, Handle: 1, Kind: model.Begin, Key: model.Key{Consumer: "orders", ID: "m1"}, Now: now, Lease: time.Minute, Call: 1, Return: 2,
+			Answer: model.Answer{Outcome: model.OK, Yes: true, State: model.Processing, Attempts: 1, LeaseUntil: leaseUntil},
+		}
+		h := &model.History{Epoch: now, Operations: []model.Operation{claim}}
+		if hint := checker.ContractHint(h, machine); !strings.Contains(hint, want) {
+			t.Errorf("got %q, want %s", hint, want)
+		}
+		falseDone := claim
+		falseDone.ID, falseDone.Key.ID, falseDone.Call, falseDone.Return, falseDone.Answer = 2, "m2", 3, 4, model.Answer{Outcome: model.OK, State: model.Done}
+		h.Operations = append(h.Operations, falseDone)
+		if hint := checker.ContractHint(h, machine); hint != "" {
+			t.Errorf("got %q, but the history fails with %s, too", hint, want)
+		}
+	}
+}

@@ -1,6 +1,10 @@
 package checker
 
-import "github.com/effectonce/effectonce/model"
+import (
+	"slices"
+
+	"github.com/effectonce/effectonce/model"
+)
 
 // effectCounter counts the effects of one message. A message that was DONE and then forgotten counts as a new message
 // when it comes again, so it may have a second effect. An expired claim does not make a message new, even if the store
@@ -10,6 +14,14 @@ type effectCounter struct {
 	born, rows       int
 	asked, done      bool
 	amount, expected int64
+}
+
+// noteDoubt comes before an operation that meets a record in one of several states. A call of unknown outcome may have made it
+// DONE, and this one may find it forgotten.
+func (c *effectCounter) noteDoubt(rules *model.Rules, before model.Possible, e *model.Event) {
+	c.done = c.done || len(before) > 1 && slices.ContainsFunc(before, func(s model.KeyState) bool {
+		return s.State == model.Done && slices.ContainsFunc(rules.Step(nil, s, e), func(next model.KeyState) bool { return next.Born != s.Born })
+	})
 }
 
 func (c *effectCounter) add(e *model.Event, after model.KeyState, out *Judgement) {

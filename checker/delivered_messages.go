@@ -96,6 +96,7 @@ func messagesOf(l *model.DeliveryLog) []*message {
 		name              string
 	}
 	written := map[statement]effect{}
+	disconnected := map[int]bool{} // workers: a broken network ends their connections, which only a later delivery may notice
 	isLoop, renews, deliveries := l.OfLoop(), l.Has(model.RenewsClaims), 0
 	for line, e := range l.Events {
 		if e.What == model.ServerCrashed {
@@ -117,6 +118,10 @@ func messagesOf(l *model.DeliveryLog) []*message {
 		if e.What == model.Delivered {
 			deliveries++
 			m.begin(&e, deliveries)
+			m.disturbed = m.disturbed || !isLoop && disconnected[e.Worker]
+		}
+		if e.What == model.NetworkBroken || e.What == model.WorkerCrashed {
+			disconnected[e.Worker] = e.What == model.NetworkBroken
 		}
 		m.note(&e)
 		d := m.deliveries[e.Delivery]

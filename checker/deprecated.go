@@ -1,6 +1,7 @@
 package checker
 
 import (
+	"cmp"
 	"encoding/json"
 
 	"github.com/effectonce/effectonce/model"
@@ -49,6 +50,29 @@ func (j *Judgement) fillDeprecated() {
 		j.Reason.Guilty = j.Reason.WrongOperation
 	}
 }
+
+// withoutDeprecated takes the deprecated fields of a cell that a program has built with them.
+func (c MatrixCell) withoutDeprecated() MatrixCell {
+	if c.EffectMode == "" && c.FaultClass == "" {
+		c.EffectMode, c.FaultClass, c.Guaranteed = c.Style, c.Class, c.Guaranteed || c.Promised
+	}
+	return c
+}
+
+// withoutDeprecated takes the deprecated fields of a judgement that a program has built with them.
+func (j Judgement) withoutDeprecated() Judgement {
+	j.Situations = cmp.Or(j.Situations, j.Marks)
+	c := &j.Counts
+	c.ConcurrentKeys, c.CompletedByOthers = cmp.Or(c.ConcurrentKeys, c.Porcupine), cmp.Or(c.CompletedByOthers, c.ByKey)
+	c.AcceptedFromOthers = cmp.Or(c.AcceptedFromOthers, c.ByKeyAccepted)
+	if j.Reason != nil {
+		reason := *j.Reason
+		reason.WrongOperation, j.Reason = reason.wrongOperation(), &reason
+	}
+	return j
+}
+
+func (r *Reason) wrongOperation() int { return cmp.Or(r.WrongOperation, r.Guilty) }
 
 func (c *Counts) fillDeprecated() {
 	c.Porcupine, c.ByKey, c.ByKeyAccepted = c.ConcurrentKeys, c.CompletedByOthers, c.AcceptedFromOthers

@@ -71,7 +71,7 @@ var mutations = []mutation{
 		return true
 	}},
 	{"one attempt too many", 90, func(o *model.Operation) bool {
-		if o.Answer.Attempts == 0 || !o.Kind.Claims() {
+		if o.Answer.Attempts == 0 || !o.Kind.Claims() || o.Answer.State == model.Done {
 			return false
 		}
 		o.Answer.Attempts++
@@ -85,7 +85,7 @@ var mutations = []mutation{
 		return true
 	}},
 	{"stale claim is accepted", 70, func(o *model.Operation) bool {
-		if !o.Kind.Fenced() || o.Kind == model.Extend || o.Answer.Refusal != model.Fenced {
+		if !o.Kind.Fenced() || o.Kind == model.Extend || o.Kind == model.Release || o.Answer.Refusal != model.Fenced {
 			return false
 		}
 		o.Answer = model.Answer{Outcome: model.OK}

@@ -73,6 +73,10 @@ func (j *Judge) whyWrongBefore(rules *model.Rules, id model.InvariantID, at *vio
 		return "it removed a record that it had to keep"
 	case e.Kind.Fenced() && e.Answer.Outcome != model.OK:
 		return "it changed the record all the same"
+	case e.Kind == model.Replay:
+		return "it reopened a message that was not DEAD"
+	case e.Kind == model.Release && (id == model.StaleClaimRefused || id == model.StaleClaimRefusedAfterForgetting):
+		return "its claim was stale, and it changed the record"
 	}
 	if why := j.whyWrong(rules, id, at, nil, nil); why != "" {
 		return why
@@ -240,6 +244,9 @@ func (j *Judge) whyWrong(rules *model.Rules, id model.InvariantID, found *violat
 	case model.PruneOnlyOldDone:
 		return either(e.Kind == model.Prune, "prune may remove only old DONE records", "a prune wrongly removed the record")
 	case model.ExclusiveClaim:
+		if claimed && len(found.before) > 0 && found.before[0].State == model.Done {
+			return "another worker claimed and completed the message meanwhile"
+		}
 		return either(claimed, "another claim was live", "the store had granted two claims at once")
 	case model.DoneStaysDone:
 		return changedDone(found)

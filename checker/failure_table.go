@@ -31,7 +31,7 @@ func (r *Reason) writeOperations(b *strings.Builder, h *model.History) {
 		}
 		arrow := ""
 		switch o.ID {
-		case r.WrongOperation:
+		case r.wrongOperation():
 			arrow = "\t<- " + r.Wrong
 		case r.ShownBy:
 			arrow = "\t<- shows it"

@@ -19,16 +19,8 @@ func (j *Judge) findCause(rules *model.Rules, id model.InvariantID, found *viola
 	if found.count != "" || at < 0 || id == model.KeysIndependent {
 		return
 	}
-	excused := rules.Excusing(id)
 	g := j.groups[at]
 	g.events = eventsUntil(g.events, found.moment)
-	isCause := func(e *model.Event) bool {
-		alone, tried := *e, g
-		alone.Under = excused
-		tried.events = slices.Clone(g.events)
-		tried.events[slices.Index(g.events, e)] = &alone
-		return j.hasOrder(rules, tried)
-	}
 	var last *model.Event               // the one of the violation, as it was at that moment
 	var earlier, removed []*model.Event // latest first
 	for _, e := range slices.Backward(g.events) {
@@ -43,11 +35,39 @@ func (j *Judge) findCause(rules *model.Rules, id model.InvariantID, found *viola
 		}
 	}
 	for _, e := range slices.Concat(removed, []*model.Event{last}, earlier) {
-		if e != nil && isCause(e) {
+		if e != nil && j.isCause(rules, id, g, e) {
 			found.cause = &j.events[e.ID-1]
 			return
 		}
 	}
+}
+
+// isCause reports whether the operations of a key have an explanation once this one alone may violate the invariant.
+func (j *Judge) isCause(rules *model.Rules, id model.InvariantID, g keyGroup, e *model.Event) bool {
+	alone := *e
+	alone.Under = rules.Excusing(id)
+	at := slices.Index(g.events, e)
+	g.events = slices.Clone(g.events)
+	g.events[at] = &alone
+	return j.hasOrder(rules, g)
+}
+
+// findBlindReplay looks for a Replay that reopened a message which was not DEAD. Its answer is right, and only a later one shows
+// what it did.
+func (j *Judge) findBlindReplay(rules *model.Rules, found *violation) bool {
+	at := slices.IndexFunc(j.groups, func(g keyGroup) bool { return g.key == found.key })
+	if at < 0 {
+		return false
+	}
+	g := j.groups[at]
+	g.events = eventsUntil(g.events, found.moment)
+	for _, e := range slices.Backward(g.events) {
+		if e.Kind == model.Replay && e.Answer.Outcome == model.OK && j.isCause(rules, model.TypedAnswers, g, e) {
+			found.cause = &j.events[e.ID-1]
+			return true
+		}
+	}
+	return false
 }
 
 // mayCause reports whether a call of this kind can violate the invariant so that only a later answer shows it.

@@ -68,7 +68,7 @@ func (c *MatrixCell) Verdict() string {
 	}
 	once := c.Messages - c.Dead
 	text := fmt.Sprintf("%d of %d once", once, c.Messages)
-	if c.Guaranteed && once >= EnoughMessages {
+	if c.withoutDeprecated().Guaranteed && once >= EnoughMessages {
 		text = fmt.Sprintf("exactly once, %d", once)
 	}
 	if c.Dead > 0 {
@@ -92,9 +92,9 @@ func (m Matrix) String() string {
 	var styles, classes []string
 	cells := map[[2]string]*MatrixCell{}
 	for i := range m {
-		c := &m[i]
+		c := m[i].withoutDeprecated()
 		if cells[[2]string{c.EffectMode, c.FaultClass}] == nil {
-			cells[[2]string{c.EffectMode, c.FaultClass}] = c
+			cells[[2]string{c.EffectMode, c.FaultClass}] = &c
 		}
 		styles, classes = appendNew(styles, c.EffectMode), appendNew(classes, c.FaultClass)
 	}

@@ -1,6 +1,7 @@
 package checker
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -105,23 +106,29 @@ func (j *Judge) Judge(h *model.History) Judgement {
 	case found != nil:
 		out.Verdict = Violated
 		out.Reason = j.reason(h, rules, found)
-	case wrongEffect(h, rules, events) != nil:
-		out.Verdict = Violated
-		out.Reason = wrongEffect(h, rules, events)
-	case repeatedExternalEffect(rules, events) != nil:
-		out.Verdict = Violated
-		out.Reason = repeatedExternalEffect(rules, events)
-	case hungCall(rules, events) != nil:
-		out.Verdict = Violated
-		out.Reason = hungCallReason(hungCall(rules, events), events)
-	case limit != "":
-		out.Verdict, out.Limit = Undecided, limit
+	default:
+		if out.Reason = reasonBesideAnswers(h, rules, events); out.Reason != nil {
+			out.Verdict = Violated
+		} else if limit != "" {
+			out.Verdict, out.Limit = Undecided, limit
+		}
 	}
 	if out.Reason != nil {
 		j.addOtherMessages(out.Reason, found == nil)
 	}
 	out.fillDeprecated()
 	return out
+}
+
+// reasonBesideAnswers returns what is wrong with a history whose answers are right, or nil.
+func reasonBesideAnswers(h *model.History, rules *model.Rules, events []model.Event) *Reason {
+	if r := cmp.Or(wrongEffect(h, rules, events), repeatedExternalEffect(rules, events)); r != nil {
+		return r
+	}
+	if hung := hungCall(rules, events); hung != nil {
+		return hungCallReason(hung, events)
+	}
+	return nil
 }
 
 // isOutOfConnections reports whether the server refused a connection because it has too many. Other programs may hold them, so this

@@ -79,6 +79,8 @@ func TestJudgeLoops(t *testing.T) {
 		reads    = `m1 delivery=1 w1 delivered; `
 		fails    = `m1 delivery=1 w1 effect-fails "no"; `
 		effect   = `m1 delivery=%[1]d w1 delivered; m1 delivery=%[1]d w1 effect; `
+		stops    = `m1 delivery=1 w1 context-ended; m0 delivery=0 w1 loop-returned; m0 delivery=0 w1 loop-started; `
+		cleanly  = `m1 delivery=0 w1 offset-committed 0/2; m0 delivery=0 w0 may-repeat; m0 delivery=0 w0 stops-cleanly`
 		repeated = one + effect + `m1 delivery=0 w1 offset-committed 0/2; m1 delivery=0 w0 offsets-reset 0/2; `
 	)
 	first, second := fmt.Sprintf(effect, 1), fmt.Sprintf(effect, 2)
@@ -90,6 +92,10 @@ func TestJudgeLoops(t *testing.T) {
 		{"in another topic after a shutdown", one + `m1 delivery=1 w1 delivered; m1 delivery=1 w1 context-ended; m1 delivery=1 w1 effect-fails "context canceled"; ` +
 			`m1 delivery=0 w0 ends-passed 0/2; m1 delivery=0 w0 ends-elsewhere "dead"`, "PUT ASIDE"},
 		{"in another topic again and again", one + reads + fails + fails + fails + second + `m1 delivery=0 w1 offset-committed 0/2; m1 delivery=0 w0 ends-repeated "dead"`, "NEVER ENDS"},
+		{"in another topic once for each copy", one + `m1 delivery=0 w0 published 0/3 "c"; m1 delivery=0 w0 published 0/4 "c"; m1 delivery=0 w0 published 0/5 "c"; ` +
+			reads + fails + fails + fails + `m1 delivery=0 w1 offset-committed 0/2; ` + second + `m1 delivery=0 w0 ends-repeated "dead"`, ""},
+		{"in another topic once for each try, and then committed", one + reads + fails + fails + fails + `m1 delivery=0 w1 offset-committed 0/2; ` +
+			`m1 delivery=0 w0 ends-repeated "dead"; m1 delivery=0 w0 ends-elsewhere "dead"; m1 delivery=0 w0 ends-passed 0/2`, ""},
 		{"again and again in a retry topic", one + reads + fails + `m1 delivery=0 w1 offset-committed 0/2; ` + fails + fails + second + `m1 delivery=0 w0 ends-repeated "retry"`, ""},
 		{"no offsets", one + `m1 delivery=0 w0 ends-waiting 0/2; m0 delivery=0 w0 never-commits`, "MISSING"},
 		{"again after a crash before the commit", one + first + crash + second + `m1 delivery=0 w1 offset-committed 0/2`, ""},
@@ -98,6 +104,8 @@ func TestJudgeLoops(t *testing.T) {
 		{"out of order", twoMessages + secondIsOK + first + `m0 delivery=0 w0 keeps-order`, "OUT OF ORDER"},
 		{"out of order, because a copy is in another partition", twoMessages + `m2 delivery=0 w0 published 1/0 "c"; ` + secondIsOK + first + `m0 delivery=0 w0 keeps-order`, ""},
 		{"again after a shutdown", one + first + `m1 delivery=1 w1 context-ended; m0 delivery=0 w1 loop-returned; ` + second + `m1 delivery=0 w1 offset-committed 0/2`, "DOUBLED"},
+		{"before and after a clean stop", one + first + stops + second + cleanly, "DOUBLED"},
+		{"twice after a clean stop", one + reads + stops + second + fmt.Sprintf(effect, 3) + cleanly, ""},
 		{"again after a crash and a commit", one + first + crash + `m1 delivery=0 w2 offset-committed 0/2; ` + strings.TrimSuffix(second, "; "), "DOUBLED"},
 		{"put aside at a shutdown, whatever the error says", one + reads + `m1 delivery=1 w1 context-ended; ` + fails + `m1 delivery=1 w1 put-aside`, "PUT ASIDE"},
 		{"put aside after an error that reads like a shutdown", one + reads + `m1 delivery=1 w1 effect-fails "context canceled"; m1 delivery=1 w1 put-aside; m1 delivery=1 w1 context-ended`, ""},

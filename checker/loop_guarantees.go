@@ -49,8 +49,7 @@ func (j *loopJudge) adviceForRepeat(m *message, first, second effect) string {
 }
 
 func (j *loopJudge) orderlyStopRepeatsNothing(m *message) *Reason {
-	wrong, forgiven := m.repeats(j.log.Lease)
-	if !j.log.Has(model.StopsCleanly) || len(wrong)+forgiven == 0 || m.count(model.Published) > 1 || !j.isOnlyShutdown() {
+	if !j.log.Has(model.StopsCleanly) || !j.repeatsAcrossStop(m) || m.count(model.Published) > 1 || !j.isOnlyShutdown() {
 		return nil
 	}
 	if slices.ContainsFunc(j.log.Events, func(e model.DeliveryEvent) bool { return e.Worker > 1 }) {
@@ -61,8 +60,29 @@ func (j *loopJudge) orderlyStopRepeatsNothing(m *message) *Reason {
 		fmt.Sprintf("Finish the message in hand, and %s with a context that outlives the stop, such as context.WithoutCancel.", j.commitOffset))
 }
 
+// repeatsAcrossStop reports whether the loop returned between two deliveries that made the same effect. A repeat within one run
+// of the loop has another cause, such as an ack wait that ended on a busy machine.
+func (j *loopJudge) repeatsAcrossStop(m *message) bool {
+	for k, second := range m.effects {
+		for _, first := range m.effects[:k] {
+			one, other := m.deliveries[first.of].begun, m.deliveries[second.of].begun
+			if first.name == second.name && slices.ContainsFunc(j.log.Events, func(e model.DeliveryEvent) bool {
+				return e.What == model.LoopReturned && min(one, other) <= e.At && e.At <= max(one, other)
+			}) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// deadLetterIsWrittenOnce blames the dead letters on a missing commit only if nothing else explains them: each published copy may
+// become a dead letter, and a message that ends in the other topic was committed.
 func (j *loopJudge) deadLetterIsWrittenOnce(m *message) *Reason {
 	again, is := m.last(model.EndsRepeated)
+	if !is || m.count(model.Published) > 1 || m.has(model.EndsElsewhere) {
+		return nil
+	}
 	failures := 0
 	for _, e := range m.ofLoop {
 		if e.What == model.OffsetCommitted {
@@ -72,7 +92,7 @@ func (j *loopJudge) deadLetterIsWrittenOnce(m *message) *Reason {
 			failures++
 		}
 	}
-	if !is || failures < model.ManyCopies || j.isBroken() {
+	if failures < model.ManyCopies || j.isBroken() {
 		return nil
 	}
 	return m.violates(j.log, model.EveryMessageEnds, "NEVER ENDS",

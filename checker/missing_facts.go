@@ -7,83 +7,70 @@ import (
 	"github.com/effectonce/effectonce/model"
 )
 
-// possibleFact is a fact that a correct store may need in its contract.
-type possibleFact struct {
-	field string
-	is    string // completes "If …, set Contract.field."
-	set   func(*model.Contract)
-	looks func(h *model.History, wrong *model.Operation) bool // whether the answers look like that
-}
-
-func possibleFacts() []possibleFact {
-	return []possibleFact{
-		{"NoAttempts", "the store does not count attempts", func(c *model.Contract) { c.NoAttempts = true },
-			noClaimHas(func(a *model.Answer) bool { return a.Attempts != 0 })},
-		{"NoTimes", "the store does not return times", func(c *model.Contract) { c.NoTimes = true },
-			noClaimHas(func(a *model.Answer) bool { return a.LeaseUntil != model.NoInstant || a.UpdatedAt != model.NoInstant })},
-		{"NoRecord", "Begin only says whether it granted the claim", func(c *model.Contract) { c.NoRecord = true },
-			noClaimHas(func(a *model.Answer) bool { return a.State != model.Absent })},
-		{"AcceptsMissing", "Complete may return nil although there is no record", func(c *model.Contract) { c.AcceptsMissing = true },
-			func(h *model.History, wrong *model.Operation) bool {
-				return wrong.Kind == model.Complete && wrong.Answer.Outcome == model.OK && !h.Contract.LeaseIsRecord
-			}},
-		{"RefusesRepeat", "a claim may complete only once", func(c *model.Contract) { c.RefusesRepeat = true },
-			func(_ *model.History, wrong *model.Operation) bool {
-				return completes(wrong.Kind) && wrong.Kind.Fenced() && wrong.Answer.Outcome != model.OK
-			}},
-	}
-}
-
-// noClaimHas reports whether no answer to a claim has a field.
-func noClaimHas(field func(*model.Answer) bool) func(*model.History, *model.Operation) bool {
-	return func(h *model.History, _ *model.Operation) bool {
-		return !slices.ContainsFunc(h.Operations, func(o model.Operation) bool { return o.Kind.Claims() && field(&o.Answer) })
-	}
-}
-
-// MissingFacts names the fields of the contract with which the answers about the reason's message would be right. It is
-// empty if there are none. A correct store that differs from the strictest contract fails until its author sets them.
+// MissingFacts names the fields of the contract that the answers about the reason's message need. It is empty unless the
+// whole history passes with the facts that it lacks. A correct store that differs from the strictest contract fails until
+// its author sets them. [ContractHint] names the facts about time.
 func (j *Judge) MissingFacts(h *model.History, r *Reason) string {
-	if r.WrongOperation == 0 || j.allows(h, h.Contract, r) { // it is not a wrong answer
+	if r.WrongOperation == 0 {
 		return ""
 	}
-	missing := slices.DeleteFunc(possibleFacts(), func(f possibleFact) bool { return !f.looks(h, &h.Operations[r.WrongOperation-1]) })
-	if !j.allows(h, withFacts(h.Contract, missing), r) {
-		return ""
-	}
+	missing := j.factsToPass(h)
 	var hints []string
-	for len(missing) > 0 {
-		first, others := missing[0], missing[1:]
-		if missing = others; j.allows(h, withFacts(h.Contract, others), r) {
-			continue
+	for i, f := range missing {
+		if !f.ofTime && j.violates(withFacts(h, slices.Delete(slices.Clone(missing), i, i+1)), r) {
+			hints = append(hints, f.hint)
 		}
-		hints = append(hints, "If "+first.is+", set Contract."+first.field+".")
-		h = withContract(h, withFacts(h.Contract, []possibleFact{first}))
 	}
 	return strings.Join(hints, " ")
 }
 
-func withFacts(c model.Contract, facts []possibleFact) model.Contract {
-	for _, f := range facts {
-		f.set(&c)
+// factsToPass returns the fewest facts with which a history passes, or nil if there are none. Every hint that names a fact
+// comes from here. A fact can also forbid answers, so each set is judged by itself.
+func (j *Judge) factsToPass(h *model.History) []possibleFact {
+	likely := likelyFacts(h)
+	sets := [][]possibleFact{nil}
+	for _, f := range likely {
+		for _, set := range sets {
+			sets = append(sets, append(slices.Clip(set), f))
+		}
 	}
-	return c
+	slices.SortStableFunc(sets, func(a, b []possibleFact) int { return len(a) - len(b) })
+	budget := newTimeBudget(j.Timeout) // for all sets together
+	for _, set := range sets {
+		j.budget = budget
+		if j.passes(withFacts(h, set)) {
+			return set
+		}
+		budget = j.budget
+	}
+	return nil
 }
 
-func withContract(h *model.History, c model.Contract) *model.History {
-	other := *h
-	other.Contract = c
-	return &other
+func withFacts(h *model.History, facts []possibleFact) *model.History {
+	with := *h
+	for _, f := range facts {
+		f.set(&with)
+	}
+	return &with
 }
 
-// allows reports whether a contract explains all answers about the message of a reason.
-func (j *Judge) allows(h *model.History, c model.Contract, r *Reason) bool {
-	j.budget, j.sequential.faults = newTimeBudget(j.Timeout), h.Faults
-	j.group(h.Events())
-	if _, limit := j.explain(model.NewRules(c), &Judgement{}); limit != "" {
+// passes is [Judge.Judge] without the search for a reason.
+func (j *Judge) passes(h *model.History) bool {
+	rules, events := model.NewRules(h.Contract), h.Events()
+	j.sequential.faults = h.Faults
+	j.group(events)
+	found, limit := j.explain(rules, &Judgement{})
+	return found == nil && limit == "" && reasonBesideAnswers(h, rules, events) == nil
+}
+
+// violates reports whether the answers about the message of a reason are wrong.
+func (j *Judge) violates(h *model.History, r *Reason) bool {
+	j.budget = newTimeBudget(j.Timeout)
+	if j.passes(h) {
 		return false
 	}
-	return !slices.ContainsFunc(j.groups, func(g keyGroup) bool {
+	// A wrong count of a Prune belongs to no message, so it counts for each.
+	return !slices.ContainsFunc(j.groups, func(g keyGroup) bool { return g.violated }) || slices.ContainsFunc(j.groups, func(g keyGroup) bool {
 		return g.violated && escaped(g.key.Consumer) == r.Consumer && escaped(g.key.ID) == r.MessageID
 	})
 }

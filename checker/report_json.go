@@ -34,6 +34,10 @@ type Report struct {
 	// Limit says why the verdict is undecided or inconclusive, and what to change.
 	Limit   string   `json:"limit,omitempty"`
 	Reasons []Reason `json:"reasons,omitempty"`
+	// Completeness and Shortfalls are what [Report.Assess] makes of Scope and of the counts below.
+	Completeness Completeness `json:"completeness,omitempty"`
+	Shortfalls   []Shortfall  `json:"shortfalls,omitempty"`
+	Scope        *Scope       `json:"scope,omitempty"`
 
 	// Seconds is how long the run took.
 	Seconds float64 `json:"seconds,omitempty"`
@@ -42,10 +46,19 @@ type Report struct {
 	Bounds  []Bound `json:"bounds,omitempty"`
 	// Search says which schedules were enumerated. It is nil if no search ran.
 	Search *Search `json:"search,omitempty"`
+	// Lockstep stands for the search if the store is in the test's process.
+	Lockstep *Lockstep `json:"lockstep,omitempty"`
+	// RandomPlans counts the distinct ones, by tier.
+	RandomPlans map[string]int `json:"random_plans,omitempty"`
 	// Observed says what the kit has watched and measured of a handler or a loop, such as its lease.
 	Observed []string `json:"observed,omitempty"`
 	// HandWritten lists the hand-written plans that passed.
 	HandWritten []string `json:"named,omitempty"`
+	// NotReached lists the scenes that ran without a violation, but whose log does not show their situation.
+	NotReached []string `json:"not_reached,omitempty"`
+	// Doubts make the pass of a handler, a loop or a relay partial: a demand of the test that could not be checked, or a violation
+	// that something else than the code may have caused.
+	Doubts []string `json:"doubts,omitempty"`
 	// Reached counts the plans that reached each situation. MissedSituations lists the required situations that no plan reached.
 	Reached          map[string]int `json:"reached,omitempty"`
 	MissedSituations []string       `json:"missed,omitempty"`
@@ -99,6 +112,7 @@ type Report struct {
 
 // Report turns a judgement into a report.
 func (j *Judge) Report(h *model.History, of Judgement) Report {
+	of = of.withoutDeprecated()
 	r := Report{
 		Schema: Schema, Store: h.Store, Scenario: h.Scenario, Seed: h.Seed,
 		Verdict: of.Verdict, Limit: of.Limit, Counts: of.Counts, Effects: of.Effects,
@@ -193,7 +207,7 @@ type Counts struct {
 	Unseen         int `json:"unseen_replies"`
 	Faults         int `json:"faults"`
 	ConcurrentKeys int `json:"keys_by_porcupine"`
-	// Overlaps counts the pairs of calls on one key that ran at the same time.
+	// Overlaps counts the pairs of calls on one key that were open at the same time. See also [Lockstep].
 	Overlaps int `json:"overlapped_pairs"`
 	// ByKey counts the calls of Complete by a worker that did not own the claim. The store accepted ByKeyAccepted of
 	// them.

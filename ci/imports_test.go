@@ -76,7 +76,7 @@ func importRules() []importRule {
 		{"chaos/nats", []string{nats}},
 		{"chaos/rabbit", []string{amqp}},
 		{"chaos/proxy", append(own("chaos/internal/..."), toxiproxy)},
-		{"adapters", own("model")},
+		{"adapters", own("model", "adapters/namespaces")},
 		{"adapters/namespaces", nil},
 		{"adapters/internal/connstring", nil},
 		{"adapters/memory", own("model")},
@@ -103,6 +103,7 @@ func importRules() []importRule {
 		{"scenarios/internal/engine/goexit", nil},
 		{"scenarios/internal/output/runfolder", nil},
 		{"scenarios/internal/output/secrets", nil},
+		{"scenarios/internal/engine/interference", own("checker")},
 		{"scenarios/internal/engine/timeout", engine("goexit")},
 		{"scenarios/internal/plan", own("model", "model/textfile", "chaos/proxy")},
 		{"scenarios/internal/engine/instance", engine("adapters", "chaos/proxy", "goexit", "timeout", "plan")},
@@ -112,7 +113,7 @@ func importRules() []importRule {
 		{"scenarios/internal/store/target", engine("adapters", "plan")},
 		{"scenarios/internal/store/generate", append(engine("plan", "target"), "pgregory.net/rapid")},
 		{"scenarios/internal/store/handwritten", engine("checker", "plan", "target", "generate")},
-		{"scenarios/internal/store/worker", engine("secrets", "adapters", "goexit", "timeout", "plan", "target")},
+		{"scenarios/internal/store/worker", append(engine("secrets", "adapters", "goexit", "timeout", "plan", "target"), "golang.org/x/sys/unix")},
 		{"scenarios/internal/store/sandbox", engine("adapters/namespaces", "secrets", "chaos/proxy", "goexit", "runfolder", "timeout", "plan", "target", "worker")},
 		{"scenarios/internal/store/run", engine("adapters", "instance", "search", "chaos/proxy", "checker", "goexit", "timeout", "plan", "target", "worker", "sandbox")},
 		{"scenarios/internal/store/chaostier", engine("chaos/...", "goexit", "timeout", "plan", "worker", "sandbox", "run")},
@@ -127,28 +128,32 @@ func importRules() []importRule {
 		{"scenarios/internal/selfcheck", append(engine("adapters", "checker", "handlertest", "looptest", "plan", "target", "generate", "config", "campaign"), errgroup)},
 		{"scenarios/internal/delivery/envelope", nil},
 		{"scenarios/internal/delivery/scene", engine("plan")},
-		{"scenarios/internal/delivery/playscenes", engine("search", "shrink", "adapters", "adapters/namespaces", "chaos/proxy", "checker", "timeout", "plan", "keptplan", "scene", "config")},
+		{"scenarios/internal/delivery/playscenes", engine("secrets", "observe", "search", "shrink", "adapters", "adapters/namespaces", "chaos/proxy", "checker", "timeout", "plan", "keptplan", "scene", "config")},
 		{"scenarios/internal/delivery/handlertest", append(engine("instance", "search", "observe", "adapters", "chaos/proxy", "checker", "goexit", "timeout", "plan", "scene", "playscenes", "config"), "golang.org/x/sync/...", "pgregory.net/rapid")},
 		{"scenarios/internal/delivery/looptest", append(engine("envelope", "adapters", "chaos/proxy", "checker", "instance", "observe", "goexit", "timeout", "plan", "scene", "playscenes", "config"), "golang.org/x/sync/...", "pgregory.net/rapid")},
 		{"scenarios/internal/delivery/relaytest", append(engine("adapters", "chaos/proxy", "checker", "envelope", "instance", "observe", "goexit", "timeout", "plan", "scene", "playscenes", "config"), errgroup, "pgregory.net/rapid")},
-		{"scenarios", engine("relaytest", "chaos/proxy", "checker/inputfile", "secrets", "adapters", "checker", "goexit", "plan", "target", "worker", "config", "campaign", "report", "experiment", "handlertest", "looptest", "selfcheck")},
+		{"scenarios", engine("interference", "relaytest", "chaos/proxy", "checker/inputfile", "secrets", "adapters", "checker", "goexit", "plan", "target", "worker", "config", "campaign", "report", "experiment", "handlertest", "looptest", "selfcheck")},
 
 		// Tests of a handler, one package for each server.
 		{"scenarios/internal/database/...", own("model/textfile")},
-		{"scenarios/pgtest", append(own("adapters", "scenarios/internal/database/...", "adapters/backend/pgserver", "model", "scenarios"), pgx)},
+		{"scenarios/internal/database/redisguard", append(engine("adapters/namespaces", "interference"), goRedis)},
+		{"scenarios/pgtest", append(own("scenarios/internal/output/secrets", "adapters", "adapters/namespaces", "scenarios/internal/database/...", "adapters/backend/pgserver", "model", "scenarios"), pgx)},
 		{"scenarios/kafkatest", own("adapters", "chaos/kafka", "model", "scenarios")},
 		{"scenarios/natstest", append(own("adapters", "chaos/nats", "model", "scenarios"), nats)},
-		{"scenarios/rabbittest", append(own("adapters", "adapters/backend/rabbitserver", "chaos/rabbit", "model", "scenarios"), amqp)},
-		{"scenarios/redistest", append(own("adapters", "scenarios/internal/database/...", "adapters/backend/redisserver", "scenarios"), goRedis)},
-		{"scenarios/providertest", engine("scenarios", "observe")},
-		{"scenarios/mariadbtest", append(own("adapters", "adapters/namespaces", "scenarios/internal/database/...", "adapters/backend/mariadbserver", "model", "scenarios"), "github.com/go-sql-driver/mysql")},
+		{"scenarios/rabbittest", append(own("scenarios/internal/output/secrets", "adapters", "adapters/backend/rabbitserver", "chaos/rabbit", "model", "scenarios"), amqp)},
+		{"scenarios/redistest", append(engine("interference", "secrets", "adapters", "scenarios/internal/database/...", "adapters/backend/redisserver", "adapters/redis", "scenarios"), goRedis)},
+		{"scenarios/providertest", engine("scenarios", "observe", "secrets")},
+		{"scenarios/mariadbtest", append(own("scenarios/internal/output/secrets", "adapters", "adapters/namespaces", "scenarios/internal/database/...", "adapters/backend/mariadbserver", "model", "scenarios"), "github.com/go-sql-driver/mysql")},
 		{"scenarios/demo", own("checker", "scenarios")},
 
 		// Stores for tests only.
-		{"scenarios/internal/fixture/broken", own("model", "adapters")},
-		{"scenarios/internal/fixture/broken/onserver", append(own("model", "adapters", "scenarios/internal/fixture/broken"), pgx, goRedis)},
+		{"adapters/broken", append(own("model", "adapters"), pgx, goRedis)},
+		{"adapters/broken/siblings/...", own("model", "adapters")},
+		{"scenarios/internal/fixture/broken", nil},
+		{"scenarios/internal/fixture/broken/onserver", append(own("model", "adapters/broken"), goRedis)},
+		{"scenarios/internal/fixture/composed", nil},
 		{"scenarios/internal/fixture/correct/...", own("model", "adapters")},
-		{"scenarios/internal/fixture/testharness", own("model", "checker", "adapters", "adapters/namespaces", "adapters/memory", "scenarios", "scenarios/internal/fixture/broken")},
+		{"scenarios/internal/fixture/testharness", own("model", "checker", "adapters", "adapters/namespaces", "adapters/memory", "scenarios", "adapters/broken")},
 		{"scenarios/internal/fixture/testservers", own("model", "adapters/...")},
 		{"scenarios/internal/fixture/observed", nil},
 		{"scenarios/internal/fixture/handlers", nil},
@@ -285,9 +290,9 @@ func TestOnlyDockerCommandNeedsTestcontainers(t *testing.T) {
 }
 
 func TestOnlyTestsImportBrokenStores(t *testing.T) {
-	broken := module + "/scenarios/internal/fixture/broken"
+	broken := module + "/adapters/broken"
 	for path, p := range list(t) {
-		if !inModule(path) || path == testHarness || path == broken || strings.HasPrefix(path, broken+"/") {
+		if !inModule(path) || strings.HasPrefix(path, module+"/scenarios/internal/fixture/") || path == broken || strings.HasPrefix(path, broken+"/") {
 			continue
 		}
 		if slices.ContainsFunc(p.Deps, func(d string) bool { return d == broken || strings.HasPrefix(d, broken+"/") }) {

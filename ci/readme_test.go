@@ -32,7 +32,7 @@ func pages() []string {
 
 func TestSettingsAreListed(t *testing.T) {
 	page := readText(t, "scenarios/settings.md")
-	want := []string{backend.EnvBackend, backend.EnvRequire, backend.EnvPostgresDSN, backend.EnvRedisURL, backend.EnvMariaDBDSN, backend.EnvPostgresImage, backend.EnvRedisImage, backend.EnvMariaDBImage, backend.EnvPull, backend.EnvRabbitMQURL, backend.EnvRabbitMQImage, kafkatest.EnvBrokers}
+	want := []string{backend.EnvBackend, backend.EnvRequire, backend.EnvPostgresDSN, backend.EnvRedisURL, backend.EnvMariaDBDSN, backend.EnvPostgresImage, backend.EnvRedisImage, backend.EnvMariaDBImage, backend.EnvPull, backend.EnvRabbitMQURL, backend.EnvRabbitMQImage, kafkatest.EnvBrokers, "EFFECTONCE_REDIS_DATABASE"}
 	for _, s := range scenarios.Settings() {
 		want = append(want, "EFFECTONCE_"+s.Name)
 	}

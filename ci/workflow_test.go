@@ -16,6 +16,14 @@ import (
 
 const workflow = ".github/workflows/verify.yml"
 
+// Without the history, the checks of the releases skip.
+func TestWorkflowFetchesTheReleases(t *testing.T) {
+	before, _, _ := strings.Cut(readText(t, workflow), "run: bash .ci/run")
+	if job := before[strings.LastIndex(before, "runs-on:"):]; !strings.Contains(job, "fetch-depth: 0") {
+		t.Error("the job that runs .ci/run needs fetch-depth: 0")
+	}
+}
+
 // A wrong command in the workflow fails only on GitHub. This test finds it earlier.
 func TestWorkflowCommandsExist(t *testing.T) {
 	text := readText(t, workflow)

@@ -1,7 +1,6 @@
 package model
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -15,7 +14,8 @@ type Contract struct {
 	// Clock says which clock decides about leases and the dedup window.
 	Clock Clock
 	// ClockError is the largest difference between the deciding clock and the kit's clock over one lease. Zero means
-	// 50ms for ServerClock and none for CallerClock. A negative value means none.
+	// 50ms for ServerClock and none for CallerClock. A negative value means none. With CallerClock it may be at most
+	// Precision, and lets the store decide either way at the very end of a lease or a window.
 	ClockError time.Duration
 	// Precision of the instants that the store keeps, such as time.Microsecond. Zero means 1ns. If two instants are
 	// closer than this, the store may treat either one as the earlier.
@@ -36,13 +36,17 @@ type Contract struct {
 	NoAttempts      bool // the store does not keep Record.Attempts
 	NoTimes         bool // the store does not return Record.LeaseUntil and Record.UpdatedAt
 	NoRecord        bool // Begin only says whether it granted the claim; NoAttempts and NoTimes follow from it
-	AcceptsMissing  bool // Complete returns nil if there is no record, and changes nothing, as an UPDATE that matches no row
+	NoCount         bool // Prune returns zero, however many records it has removed
+	AcceptsMissing  bool // Complete returns nil if there is no record: it writes DONE, or changes nothing unless a claim has vanished
 	RefusesRepeat   bool // a claim completes once: if it repeats its completion after a lost reply, it is refused
 	MaxAttempts     int  // after this many attempts an expired claim becomes DEAD; zero means no limit
 	TokenPerRecord  bool // tokens start again once Prune removed the record, as they do if Attempts is the token
 	OrderedToken    bool // Record.Token is a decimal uint64 that increases with every claim of a key
 	PruneAtMost     int  // a Prune stops after so many records, and else removes every old one; zero means no limit
 	LosesOnCrash    bool // a crash or restart of the server may undo calls that it had acknowledged
+	ReleasesAtOnce  bool // Release ignores visibleAt, so the message can be claimed at once; with NoAttempts it may delete the record
+	PurgesFailed    bool // Prune or the TTL may also remove old failed records: released, DEAD, or abandoned after their lease
+	ExpiresLate     bool // a TTL may take three windows instead of one and a half, as it does with a sweeper or two generations
 	SharedNamespace bool // Prune also counts records of other namespaces, so its count is not checked
 
 	// CompletesByKey says why it is right for this store that a late owner can complete a message that another worker
@@ -137,8 +141,6 @@ func (c Contract) Validate() error {
 		return fmt.Errorf("model: contract: Window %v is not longer than Redelivery %v: a redelivery after the window repeats the effect", c.Window, c.Redelivery)
 	case c.MaxAttempts < 0:
 		return fmt.Errorf("model: contract: MaxAttempts %d is negative", c.MaxAttempts)
-	case c.AcceptsMissing && c.LeaseIsRecord:
-		return errors.New("model: contract: AcceptsMissing does not fit LeaseIsRecord: after the lease there is no record, so a late Complete would return nil, and the message would be handled again")
 	case c.PruneAtMost < 0:
 		return fmt.Errorf("model: contract: PruneAtMost %d is negative", c.PruneAtMost)
 	case c.CompletesByKey != "" && !saysSomething(c.CompletesByKey):

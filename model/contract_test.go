@@ -23,7 +23,6 @@ func TestValidateNamesInvalidField(t *testing.T) {
 		"Window 168h0m0s is not":      {Redelivery: model.DefaultWindow},
 		"Window 24h0m0s is not":       {Window: model.DefaultRedelivery},
 		"MaxAttempts -1":              {MaxAttempts: -1},
-		"AcceptsMissing does not fit": {AcceptsMissing: true, LeaseIsRecord: true},
 		"PruneAtMost -2":              {PruneAtMost: -2},
 		`CompletesByKey is " "`:       {CompletesByKey: " "},
 		`CompletesByKey is "..."`:     {CompletesByKey: "..."},

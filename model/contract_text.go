@@ -101,6 +101,10 @@ func contractFields() []contractField {
 		flag("ordered-token", func(c *Contract) *bool { return &c.OrderedToken }),
 		number("prune-at-most", func(c *Contract) *int { return &c.PruneAtMost }),
 		flag("loses-on-crash", func(c *Contract) *bool { return &c.LosesOnCrash }),
+		flag("releases-at-once", func(c *Contract) *bool { return &c.ReleasesAtOnce }),
+		flag("no-count", func(c *Contract) *bool { return &c.NoCount }),
+		flag("expires-late", func(c *Contract) *bool { return &c.ExpiresLate }),
+		flag("purges-failed", func(c *Contract) *bool { return &c.PurgesFailed }),
 		flag("shared-namespace", func(c *Contract) *bool { return &c.SharedNamespace }),
 		{"completes-by-key", func(c Contract) string {
 			if c.CompletesByKey == "" {

@@ -31,6 +31,10 @@ func TestContractFieldsSurviveTheText(t *testing.T) {
 		"ordered-token":    {OrderedToken: true},
 		"prune-at-most":    {PruneAtMost: 1},
 		"loses-on-crash":   {LosesOnCrash: true},
+		"releases-at-once": {ReleasesAtOnce: true},
+		"no-count":         {NoCount: true},
+		"expires-late":     {ExpiresLate: true},
+		"purges-failed":    {PurgesFailed: true},
 		"shared-namespace": {SharedNamespace: true},
 		"completes-by-key": {CompletesByKey: "one worker = one \"shard\",\nso nobody is late"},
 	} {
@@ -45,7 +49,7 @@ func TestContractFieldsSurviveTheText(t *testing.T) {
 		t.Errorf("the zero contract prints facts: %q", f)
 	}
 	// A new field of Contract needs a line in contract_text.go and in this test.
-	if got, want := reflect.TypeFor[model.Contract]().NumField(), 22+3; got != want {
+	if got, want := reflect.TypeFor[model.Contract]().NumField(), 26+3; got != want {
 		t.Errorf("Contract has %d fields, but its text form and this test cover %d", got, want)
 	}
 }

@@ -23,7 +23,8 @@ type Event struct {
 	// it is unknown which of the two claims the handle holds.
 	Disputed bool
 	// Contended is true if another delivery of the same message was open at the same time, or if the delivery failed
-	// together with its batch because of another message.
+	// together with its batch because of another message. For a claim that was told to come again, any call on the message
+	// counts, and any Prune.
 	Contended bool
 	// Latest is the latest time that any worker's clock had shown by the end of the operation. It is set only if
 	// the history has deliveries.
@@ -35,6 +36,10 @@ type Event struct {
 	OverAt Instant
 	// Under are other rules for this event alone. Nil means the rules of the history.
 	Under *Rules
+
+	// For a refusal without fields: what earlier calls may have left beside the record. lockedUntil is the latest end of a
+	// lease, and completedAt the time of the latest completion.
+	lockedUntil, completedAt Instant
 }
 
 // Events prepares the operations for [Rules.Step], in the order of their calls.
@@ -73,6 +78,8 @@ func (h *History) Events() []Event {
 	setAlone(events)
 	setDisputed(events)
 	setContended(events)
+	setContendedClaims(events)
+	h.setLeftovers(events)
 	setFailedBatches(events)
 	return events
 }
@@ -164,6 +171,55 @@ func setContended(events []Event) {
 		events[i].Latest = latest[max(n-1, i)]
 	}
 }
+
+func setContendedClaims(events []Event) {
+	for i := range events {
+		if e := &events[i]; !e.Alone && e.isBareRefusal() && e.Answer.State != Done && e.Answer.State != Dead {
+			e.Contended = slices.ContainsFunc(events, func(rival Event) bool {
+				overlaps := rival.Call <= e.Return && (rival.Return == 0 || e.Call <= max(rival.Return, rival.Closed))
+				if !e.saysBusy() { // it may mean DONE, so only a claim that the store has undone after an error excuses it
+					return overlaps && rival.Key == e.Key && rival.Kind.Claims() && rival.Answer.Outcome != OK && rival.Fault != 0
+				}
+				return overlaps && rival.ID != e.ID && (rival.Kind == Prune || rival.Key == e.Key && rival.Kind != External)
+			})
+		}
+	}
+}
+
+func (h *History) setLeftovers(events []Event) {
+	type leftovers struct{ lockedUntil, completedAt Instant }
+	var of map[Key]leftovers
+	if slices.ContainsFunc(events, func(e Event) bool { return e.isBareRefusal() }) {
+		of = map[Key]leftovers{}
+	}
+	for i := 0; of != nil && i < len(events); i++ {
+		e := &events[i]
+		left, now := of[e.Key], e.Now
+		if h.Contract.Clock == ServerClock {
+			now = max(e.CalledAt, e.ReturnedAt, e.OverAt)
+		}
+		e.completedAt, e.lockedUntil = left.completedAt, left.lockedUntil
+		switch {
+		case now == NoInstant:
+			continue
+		case (e.Kind.Claims() || e.Kind == Extend) && (!e.saysBusy() || e.Fault != 0):
+			left.lockedUntil = max(left.lockedUntil, now.Add(e.Lease))
+		case e.Kind == Complete || e.Kind == CompleteClaim || e.Kind == CommitEffect:
+			if e.Answer.Outcome == OK {
+				left.completedAt = now
+			}
+		}
+		of[e.Key] = left
+	}
+}
+
+// isBareRefusal reports whether a claim was refused with at most a state.
+func (e *Event) isBareRefusal() bool {
+	a := &e.Answer
+	return e.Kind.Claims() && a.Outcome == OK && !a.Yes && a.Attempts == 0 && a.LeaseUntil == NoInstant && a.UpdatedAt == NoInstant && a.Token == ""
+}
+
+func (e *Event) saysBusy() bool { return e.isBareRefusal() && e.Answer.State == Processing }
 
 // end is End, with the largest number instead of zero.
 func (e *Event) end() int64 {

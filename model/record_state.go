@@ -8,8 +8,9 @@ type KeyState struct {
 	State    State
 	Attempts int
 	// lease is when the claim can be taken over. claimed is when it was made. updated is when the record was
-	// created or became DONE. A zero span means that the store may choose.
+	// created, released, buried or completed. A zero span means that the store may choose.
 	lease, claimed, updated span
+	seen                    Instant // the last duplicate of a DONE record with a TTL
 	// Claim is the operation that claimed the record. In DONE and DEAD it is the claim that ended it. Zero means
 	// that no caller can present the claim.
 	Claim int
@@ -24,9 +25,9 @@ type KeyState struct {
 	Token      string
 	tokenKnown bool
 	// Released is set once the owner released the claim. The store may accept or refuse the owner's further calls.
-	Released     bool
-	wasForgotten bool   // there was a record, and it was removed
-	reason       string // the reason of Release or Bury; empty if the store may choose
+	Released      bool
+	wasForgotten  bool // there was a record, and it was removed
+	claimVanished bool // it was removed while a worker held its claim
 	// Born is the operation that created the record. A claim from before belongs to an earlier record.
 	Born      int
 	bornEnd   int64 // when that operation ended; a claim that was called earlier may belong to an earlier record
@@ -122,5 +123,6 @@ func (s KeyState) born(e *Event) KeyState {
 // forgotten returns the state after the record was removed. It keeps the last token, because tokens must never be
 // used again.
 func (s KeyState) forgotten() KeyState {
-	return KeyState{Token: s.Token, wasForgotten: true, hadEffect: s.hadEffect || s.effects > 0}
+	held := s.State == Processing && !s.Released && !s.byConsumer
+	return KeyState{Token: s.Token, wasForgotten: true, claimVanished: held, hadEffect: s.hadEffect || s.effects > 0}
 }

@@ -4,6 +4,9 @@ import "strconv"
 
 // begin handles Begin and BeginAs.
 func (m *moves) begin(s KeyState) {
+	if m.putOff(s) || m.stillCached() {
+		m.next = append(m.next, s)
+	}
 	switch s.State {
 	case Absent:
 		m.claim(s, 1)
@@ -13,11 +16,41 @@ func (m *moves) begin(s KeyState) {
 	case Processing:
 		m.beginClaimed(s)
 	default:
-		m.refuse(s)
+		m.refuse(m.afterDuplicate(s))
 		if m.excuses(DoneStaysDone) {
 			m.claim(s, s.Attempts+1)
 		}
 	}
+}
+
+// putOff reports whether a Begin may send its caller away, whatever the record says. The message then comes again, and nothing is
+// lost. A store may find the row locked by another call, or a lock that is left to expire after the message was done. It may lose
+// the insert, and find the record expired when it reads it.
+func (m *moves) putOff(s KeyState) bool {
+	busy := m.e.saysBusy()
+	wasDone := s.State == Done || s.State == Absent && m.e.completedAt != NoInstant
+	locked := wasDone && m.e.lockedUntil != NoInstant && m.passed(m.when, at(m.e.lockedUntil).widen(m.ClockError)) != yes
+	if m.e.isBareRefusal() && m.e.Contended || busy && locked {
+		return true
+	}
+	if failed := m.failed() && m.e.Answer.Refusal == Failed; m.Clock != ServerClock || !busy && !failed {
+		return false
+	}
+	call := span{m.e.CalledAt, m.e.ReturnedAt}
+	expires := func(written span) bool {
+		return m.Retention == ByItself && m.passed(call, written.add(m.Window).widen(m.ClockError)) == unclear
+	}
+	if s.State == Processing {
+		return !m.NoLease && m.passed(call, s.lease) == unclear || expires(s.claimed)
+	}
+	return s.State == Done && expires(s.updated)
+}
+
+// stillCached reports whether a worker may call a message DONE although its TTL has ended for another worker. It was handled, so
+// nothing is lost.
+func (m *moves) stillCached() bool {
+	return m.Retention == ByItself && m.e.isBareRefusal() && m.e.Answer.State != Processing && m.e.completedAt != NoInstant &&
+		m.passed(m.when, at(m.e.completedAt).add(m.Window).widen(m.ClockError)) != no && m.passed(m.when, m.latestExpiry(m.e.completedAt)) != yes
 }
 
 // beginClaimed handles a Begin on a claimed record.
@@ -105,9 +138,7 @@ func (m *moves) matchesClaim(s, next KeyState, fresh bool) bool {
 	case m.NoTimes:
 		return true
 	}
-	// A store that shifts instants shifts both. If the lease is excused, UpdatedAt is excused, too.
-	shifted := !m.nearLease(a.LeaseUntil, m.leaseEnd(m.e, m.when))
-	return m.nearLease(a.LeaseUntil, next.lease) && (!fresh || shifted || m.near(a.UpdatedAt, next.claimed)) || m.excuses(TypedAnswers)
+	return m.nearLease(a.LeaseUntil, next.lease) || m.excuses(TypedAnswers)
 }
 
 // newToken reports whether token can identify a new claim after the token last. fresh is true for a new record.

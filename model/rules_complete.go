@@ -7,8 +7,11 @@ func (m *moves) complete(s KeyState) {
 	switch s.State {
 	case Absent:
 		m.move(m.failed(), s)
-		if m.AcceptsMissing || m.excuses(TypedAnswers) {
+		if m.AcceptsMissing && !s.claimVanished || m.excuses(TypedAnswers) { // a late owner would take nil for DONE
 			m.move(answered, s)
+		}
+		if m.AcceptsMissing {
+			m.move(answered, KeyState{Token: s.Token, claimed: m.when}.born(m.e).done(m, 0))
 		}
 	case Processing:
 		owner := s.Handle != 0 && s.Handle == m.e.Handle && !s.Released && !m.e.Disputed
@@ -16,8 +19,7 @@ func (m *moves) complete(s KeyState) {
 		m.finish(s, s.done(m, 0), must)
 	case Done:
 		m.finish(s, s, false)
-		s.updated = m.when
-		m.finish(s, s, false)
+		m.finish(s.renewed(m), s.renewed(m), false)
 	default: // DEAD: a call that names no claim may complete it
 		m.finish(s, s, false)
 		m.finish(s, s.done(m, 0), false)
@@ -32,6 +34,7 @@ func (m *moves) completeClaim(s KeyState) {
 		m.finish(s, s.done(m, s.Claim), m.live(s))
 	case s.State == Done && mine:
 		m.stay(m.e.Answer.Outcome == OK, s)
+		m.stay(m.e.Answer.Outcome == OK, s.renewed(m))
 		if s.rival != 0 {
 			m.commit(m.e.Answer.Outcome == OK, s)
 		}
@@ -40,6 +43,7 @@ func (m *moves) completeClaim(s KeyState) {
 		}
 	case s.State == Done && s.Claim == 0: // completed by key, so it is unknown by which claim
 		m.stay(true, s)
+		m.stay(m.e.Answer.Outcome == OK, s.renewed(m))
 	case m.TokenPerRecord:
 		m.stale(s, s.done(m, s.Claim))
 	default:
@@ -59,9 +63,15 @@ func (m *moves) finish(s, next KeyState, must bool) {
 
 // done returns the record after its completion by the given claim.
 func (s KeyState) done(m *moves, claim int) KeyState {
-	s.State, s.lease, s.updated, s.Claim, s.Released, s.Nonce, s.reason = Done, span{}, m.when, claim, false, "", ""
+	s.State, s.lease, s.updated, s.Claim, s.Released, s.Nonce = Done, span{}, m.when, claim, false, ""
 	if m.e.Kind == CompleteResult {
 		s.Result, s.HasResult = m.e.Result, true
 	}
+	return s
+}
+
+// renewed returns a DONE record whose dedup window a repeated completion has started again.
+func (s KeyState) renewed(m *moves) KeyState {
+	s.updated = m.when
 	return s
 }

@@ -1,16 +1,26 @@
 package model
 
-// replay handles Replay: a DEAD message becomes claimable at once, any other record stays and the call fails.
+// replay handles Replay: a DEAD message becomes claimable at once, and any other record stays, whatever the answer.
 func (m *moves) replay(s KeyState) {
-	if s.State != Dead {
-		m.move(m.failed(), s)
+	answered := m.e.Answer.Outcome == OK
+	if s.State == Dead {
+		m.move(answered, s.replayed(m))
 		return
 	}
-	// Earlier claims are stale now, so the store may have changed the token. Any end of the lease in the past means
-	// "at once".
+	m.move(true, s)
+	if s.State != Absent && answered && m.excuses(TypedAnswers) { // it may write back what it had read before the last claim
+		m.move(true, s.replayed(m))
+		s.Attempts = max(1, s.Attempts-1)
+		m.move(true, s.replayed(m))
+	}
+}
+
+// replayed returns the record after a Replay. Earlier claims are stale now, so the store may have changed the token. Any end of
+// the lease in the past means "at once".
+func (s KeyState) replayed(m *moves) KeyState {
 	s.State, s.lease, s.updated = Processing, span{firstInstant, m.when.to}, span{}
-	s.Claim, s.Handle, s.Nonce, s.Released, s.tokenKnown, s.reason = 0, 0, "", false, false, ""
-	m.move(m.e.Answer.Outcome == OK, s)
+	s.Claim, s.Handle, s.Nonce, s.Released, s.tokenKnown = 0, 0, "", false, false
+	return s
 }
 
 // attemptsSpent reports whether the claim has reached Contract.MaxAttempts.
@@ -20,6 +30,6 @@ func (m *moves) attemptsSpent(s KeyState) bool {
 
 // dead returns the record after its attempts were spent.
 func (s KeyState) dead() KeyState {
-	s.State, s.reason = Dead, ""
+	s.State, s.updated = Dead, s.claimed
 	return s
 }

@@ -28,6 +28,10 @@ func (m *moves) deliver(s KeyState) {
 		if m.inFlight(s) {
 			m.next = append(m.next, s.open(m.when))
 		}
+		// After a lost reply the consumer cannot know whether it has finished, so it asks for the message again.
+		if m.e.Fault != 0 && s.State != Done && s.State != Dead && (s.effects > 0 || m.e.Rows < 0) {
+			m.next = append(m.next, m.finished(s, Done))
+		}
 	}
 }
 

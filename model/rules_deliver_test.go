@@ -51,6 +51,7 @@ func TestUnfinishedDelivery(t *testing.T) {
 		{name: "the reply was lost after the effect", then: deliver(0, 1).lost().over(), want: can(open(1), finished("0s", 1), "DEAD")},
 		{name: "a proof that the effect did not happen leaves the claim open", then: deliver(0, 0).kept(), want: can("absent", open(0), "DEAD")},
 		{name: "in flight because of a fault", then: deliver(0, 0).inFlight().faulty(), want: can(open(0))},
+		{name: "in flight because of a fault after the effect", then: deliver(0, 1).inFlight().faulty(), want: can(open(1), finished("0s", 1))},
 		{name: "then applied", given: cut, then: deliver(sec, 1).appliedNow(), want: can(finished("1s", 1))},
 		{name: "then in flight, until the latest redelivery", given: cut, then: deliver(day-1, 0).inFlight(), want: can(open(0))},
 		{name: "then an error, as in flight", given: cut, then: deliver(sec, 0).failed(), want: can(open(0), "DEAD")},

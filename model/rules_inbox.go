@@ -8,6 +8,6 @@ func (m *moves) applyOnce(s KeyState) {
 		m.commit(answered && m.e.Answer.Yes, KeyState{State: Done, Token: s.Token, claimed: m.when, updated: m.when}.born(m.e))
 		m.stay(answered && !m.e.Answer.Yes && m.excuses(TypedAnswers), s)
 	default:
-		m.stay(answered && (!m.e.Answer.Yes || m.excuses(AtMostOneEffect)), s)
+		m.stay(answered && (!m.e.Answer.Yes || m.excuses(AtMostOneEffect)), m.afterDuplicate(s))
 	}
 }

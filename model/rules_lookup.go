@@ -17,13 +17,14 @@ func (m *moves) matchesLookup(s KeyState, found bool) bool {
 	return found && m.matchesRecord(s)
 }
 
-// hidesRecord reports whether the answer to a claim has no record, as the contract says.
+// hidesRecord reports whether the answer has no record and needs none. The nil of an Extend says all that its caller needs.
 func (m *moves) hidesRecord() bool {
-	return m.NoRecord && m.e.Kind.Claims() && m.e.Answer.State == Absent
+	return (m.NoRecord && m.e.Kind.Claims() || m.e.Kind == Extend) && m.e.Answer.State == Absent
 }
 
-// matchesRecord reports whether the answer describes the record. A refused caller may get no token and no reason.
-// LeaseUntil of a DONE record does not matter.
+// matchesRecord reports whether the answer describes the record. Only the state and the result must be there, because a
+// missing field misleads no caller. No caller acts on the reason, on UpdatedAt of a claim, or on the attempts and the lease of
+// a DONE record, so these may have any value.
 func (m *moves) matchesRecord(s KeyState) bool {
 	a := &m.e.Answer
 	switch {
@@ -31,22 +32,17 @@ func (m *moves) matchesRecord(s KeyState) bool {
 		return true
 	case a.State != s.State:
 		return m.excuses(TypedAnswers)
-	case !m.NoAttempts && s.Attempts != 0 && a.Attempts != s.Attempts && !m.excuses(AttemptsCountClaims):
+	case !m.NoAttempts && s.State != Done && s.Attempts != 0 && a.Attempts != 0 && a.Attempts != s.Attempts && !m.excuses(AttemptsCountClaims):
 		return false
 	case s.State == Processing && a.Token != "" && s.tokenKnown && a.Token != s.Token && !m.excuses(StaleClaimRefused) && !m.excuses(TypedAnswers):
 		return false // once the record is DONE or DEAD, no claim needs its token, and a store may use the row's version
 	case s.HasResult && a.Result != s.Result: // a duplicate treats an empty result and none alike
 		return m.excuses(DoneStaysDone)
-	case s.reason != "" && a.Reason != s.reason && (a.Reason != "" || m.e.Kind == Lookup) && !m.excuses(TypedAnswers):
-		return false // a refused caller may get no reason
 	case m.NoTimes:
 		return true
-	case s.State == Processing:
-		if s.updated != (span{}) && !m.near(a.UpdatedAt, s.updated) && !m.excuses(TypedAnswers) {
-			return false
-		}
+	case s.State == Processing && a.LeaseUntil != NoInstant:
 		return m.nearLease(a.LeaseUntil, s.lease) || m.excusesLease(a.LeaseUntil, s.lease) || m.excuses(TypedAnswers)
-	case s.State == Done:
+	case s.State == Done && a.UpdatedAt != NoInstant: // the dedup window starts there
 		late := a.UpdatedAt > s.updated.to && m.excuses(ForgottenAfterWindow)
 		return m.near(a.UpdatedAt, s.updated) || late || m.excuses(RememberedInWindow) || m.excuses(TypedAnswers)
 	}
@@ -57,7 +53,7 @@ func (m *moves) matchesRecord(s KeyState) bool {
 // with it. So they decide whether the lease has the wrong length, or whether only one answer was wrong.
 func (m *moves) believeLease(s KeyState) KeyState {
 	a := &m.e.Answer
-	if m.excused == 0 || s.State != Processing || a.Outcome != OK || m.NoTimes || m.excuses(TypedAnswers) {
+	if m.excused == 0 || s.State != Processing || a.Outcome != OK || m.NoTimes || a.LeaseUntil == NoInstant || m.excuses(TypedAnswers) {
 		return s
 	}
 	if !m.nearLease(a.LeaseUntil, s.lease) && m.excusesLease(a.LeaseUntil, s.lease) {

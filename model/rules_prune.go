@@ -1,12 +1,9 @@
 package model
 
-// prune removes an old DONE record and leaves any other record alone.
+// prune removes an old DONE record. It leaves any other record alone, unless the store purges failed ones.
 func (m *moves) prune(s KeyState) {
 	answered := m.e.Answer.Outcome == OK
-	old := no
-	if s.State == Done {
-		old = m.old(s, m.e)
-	}
+	old := m.prunable(s, m.e)
 	owed := old == yes && m.Retention == UntilPruned && !m.reachedLimit()
 	if !owed || m.excuses(ForgottenAfterWindow) {
 		m.move(answered, s)
@@ -14,7 +11,7 @@ func (m *moves) prune(s KeyState) {
 	if m.countedNone() {
 		return
 	}
-	counted := m.e.Answer.Count > 0 || m.SharedNamespace || m.noAnswer() // a Prune that removed a record must count it
+	counted := m.e.Answer.Count > 0 || m.NoCount || m.SharedNamespace || m.noAnswer() // a Prune that removed a record must count it
 	early := counted && s.State != Absent && m.excuses(PruneOnlyOldDone) ||
 		s.State == Done && m.excuses(RememberedInWindow) && m.passed(s.claimed, at(m.e.Before)) != yes
 	if old != no || early {
@@ -29,7 +26,9 @@ func (m *moves) reachedLimit() bool {
 
 // countIsExact reports whether the count says how many records were removed. After a fault it proves nothing: if the Prune
 // was repeated, it counts only the last try.
-func (m *moves) countIsExact() bool { return m.e.Alone && m.e.Fault == 0 && m.e.Answer.Outcome == OK }
+func (m *moves) countIsExact() bool {
+	return !m.NoCount && m.e.Alone && m.e.Fault == 0 && m.e.Answer.Outcome == OK
+}
 
 // countedNone reports whether the count is exact and says that nothing was removed.
 func (m *moves) countedNone() bool {
@@ -41,11 +40,40 @@ func (r *Rules) old(s KeyState, e *Event) comparison {
 	return yes - r.passed(s.updated, at(e.Before).widen(r.ClockError))
 }
 
+// prunable says whether a Prune must remove the record (yes), may remove it (unclear), or must keep it (no).
+func (r *Rules) prunable(s KeyState, e *Event) comparison {
+	cutOff := at(e.Before).widen(r.ClockError)
+	now := cutOff // a Prune gets no other time from its caller
+	if r.Clock == ServerClock {
+		now = now.hull(r.now(e))
+	}
+	switch {
+	case s.State == Done:
+		return r.old(s, e)
+	case r.purgeable(s, cutOff, now):
+		return unclear
+	}
+	return no
+}
+
+// purgeable reports whether [Contract.PurgesFailed] lets the store remove a record that failed before the cut-off. A claim
+// whose lease still runs must stay, because a second worker would get the message.
+func (r *Rules) purgeable(s KeyState, cutOff, now span) bool {
+	switch {
+	case !r.PurgesFailed || s.byConsumer:
+		return false
+	case s.State == Dead || s.Released:
+		return r.passed(s.updated, cutOff) != yes
+	}
+	expires := !r.NoLease || s.Claim == 0
+	return s.State == Processing && expires && r.passed(s.claimed, cutOff) != yes && r.passed(now, s.lease) != no
+}
+
 // StepOptional is Step for a Prune that has met the key before, because the record was created anew while the Prune
 // ran. The Prune may remove an old record then, but need not.
 func (r *Rules) StepOptional(dst []KeyState, s KeyState, e *Event) []KeyState {
 	dst = append(dst, s)
-	if s.State == Done && r.old(s, e) != no {
+	if r.prunable(s, e) != no {
 		dst = append(dst, s.forgotten())
 	}
 	return dst

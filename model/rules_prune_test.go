@@ -40,6 +40,29 @@ func TestPruneRemovesOldDoneOnly(t *testing.T) {
 	})
 }
 
+func TestPurgesFailed(t *testing.T) {
+	c := model.Contract{PurgesFailed: true}
+	ttl := model.Contract{PurgesFailed: true, Retention: model.ByItself, Window: 100 * sec, Redelivery: 50 * sec}
+	own := calls(begin(0).claimed(1))
+	buried := calls(begin(0).claimed(1), bury(1, 5*sec).ok())
+	released := calls(begin(0).claimed(1), release(1, 5*sec, 10*sec).ok())
+	run(t, []row{
+		{name: "DEAD before the cut-off", contract: c, given: buried, then: prune(5*sec + 1).count(1), want: can("absent", "DEAD")},
+		{name: "DEAD at the cut-off stays", contract: c, given: buried, then: prune(5 * sec).count(1), want: can("DEAD")},
+		{name: "released before the cut-off", contract: c, given: released, then: prune(6 * sec).count(1), want: can("absent", releasedBy(1, 1, "10s"))},
+		{name: "released after the cut-off stays", contract: c, given: released, then: prune(4 * sec).count(1), want: can(releasedBy(1, 1, "10s"))},
+		{name: "an abandoned claim", contract: c, given: own, then: prune(30 * sec).count(1), want: can("absent", claimedBy(1, 1, 30*sec))},
+		{name: "a live claim stays", contract: c, given: own, then: prune(30*sec - 1).count(1), want: can(claimedBy(1, 1, 30*sec))},
+		{name: "a claim without a lease stays", contract: model.Contract{PurgesFailed: true, NoLease: true}, given: own, then: prune(900 * sec).count(1),
+			want: can(claimedBy(1, 1, 30*sec))},
+		{name: "TTL: DEAD after the window", contract: ttl, given: buried, then: begin(105 * sec).claimed(1), want: can(claimedBy(3, 1, 135*sec))},
+		{name: "TTL: an abandoned claim after the window", contract: ttl, given: own, then: begin(100 * sec).claimed(1), want: can(claimedBy(2, 1, 130*sec))},
+		{name: "wrong: TTL: DEAD inside the window", contract: ttl, given: buried, then: begin(105*sec - 1).claimed(1)},
+		{name: "wrong: TTL: a lease longer than the window", contract: ttl, given: calls(begin(0).lease(200 * sec).claimed(1)), then: begin(150 * sec).claimed(1)},
+		{name: "wrong: without the fact", given: append(buried[:2:2], prune(6*sec).count(1)), then: begin(7 * sec).claimed(1)},
+	})
+}
+
 func TestStepOptionalMayKeepOldRecord(t *testing.T) {
 	h := history(model.Contract{}, calls(begin(0).claimed(1), completeClaim(1, 5*sec).ok(), prune(6*sec).count(1), prune(5*sec).ok()))
 	rules, now, events := model.NewRules(h.Contract), model.Fresh(), h.Events()

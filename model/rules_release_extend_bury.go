@@ -3,14 +3,17 @@ package model
 // ownerCall handles Release, Extend and Bury.
 func (m *moves) ownerCall(s KeyState) {
 	mine := m.mine(s)
-	again := m.e.Kind == Release && s.Released
+	if m.mayIgnore(s, mine) {
+		m.stay(m.e.Answer.Outcome == OK, s)
+	}
 	switch {
 	case s.State == Processing && mine:
 		for _, next := range m.afterOwnerCall(s) {
-			m.finish(s, next, m.live(s)) // an owner that released its claim may be refused
-		}
-		if again { // a second Release may change nothing
-			m.stay(m.e.Answer.Outcome == OK, s)
+			m.finish(s, next, m.live(s))                         // an owner that released its claim may be refused
+			if m.e.Kind == Extend && m.NoTimes && m.noAnswer() { // the lost reply may have held a new token
+				next.Claim, next.Handle = m.e.ID, 0
+				m.next = append(m.next, next)
+			}
 		}
 	case s.State == Done && m.e.Answer.State == Processing && m.excuses(DoneStaysDone):
 		m.next = append(m.next, m.reopened(s))
@@ -18,22 +21,48 @@ func (m *moves) ownerCall(s KeyState) {
 		m.stay(m.e.Kind != Extend || m.failed() || m.matchesRecord(s), s)
 	case s.State == Dead && mine && m.e.Kind == Bury: // a repeated Bury
 		m.stay(true, s)
-		s.reason = m.e.Reason
+		s.updated = m.when
 		m.stay(m.e.Answer.Outcome == OK, s)
 	case s.State == Processing:
 		m.stale(s, m.afterOwnerCall(s)...)
+	case s.State != Absent && m.e.Kind != Extend && m.e.Answer.Outcome == OK:
+		m.stale(s, m.overwritten(s)...)
 	default:
 		m.stale(s)
 	}
 }
 
-// afterOwnerCall returns what the call may make of the record if its claim is accepted. The store may choose
-// UpdatedAt.
+// mayIgnore reports whether the call may return nil and change nothing. A worker does nothing more after a Release, so the
+// answer matters only if the message then waits for a running lease. After a Bury it acknowledges the message, which is safe
+// only if the message has ended. After an Extend it goes on working.
+func (m *moves) mayIgnore(s KeyState, mine bool) bool {
+	switch m.e.Kind {
+	case Release:
+		return s.State != Processing || !mine || !m.live(s)
+	case Bury:
+		return s.State == Done || s.State == Dead
+	}
+	return false
+}
+
+// overwritten returns what a stale Release or Bury makes of a DONE or DEAD record if the store does not check the claim.
+func (m *moves) overwritten(s KeyState) []KeyState {
+	s.State, s.HasResult, s.Result = Processing, false, ""
+	if m.e.Kind == Release {
+		return append(m.afterOwnerCall(s), s.forgotten())
+	}
+	return m.afterOwnerCall(s)
+}
+
+// afterOwnerCall returns what the call may make of the record if its claim is accepted.
 func (m *moves) afterOwnerCall(s KeyState) []KeyState {
-	s.updated, s.reason = span{}, m.e.Reason
+	s.updated = m.when
 	switch m.e.Kind {
 	case Release: // the store may accept or refuse the owner's further calls, so it may also have changed the token
 		s.lease, s.Released, s.tokenKnown = m.visibleFrom(m.e, m.when), true, false
+		if m.ReleasesAtOnce && m.NoAttempts && m.MaxAttempts == 0 { // the record holds nothing that the next claim needs
+			return []KeyState{s, s.forgotten()}
+		}
 		return []KeyState{s}
 	case Bury:
 		s.State = Dead

@@ -20,7 +20,7 @@ func TestRelease(t *testing.T) {
 		{name: "until later", given: own, then: release(1, 5*sec, 10*sec).ok(), want: can(waiting)},
 		{name: "until past: at once", given: own, then: release(1, 5*sec, 2*sec).ok(), want: can(now)},
 		{name: "until after the old end", given: own, then: release(1, 5*sec, 90*sec).ok(), want: can(releasedBy(1, 1, "1m30s"))},
-		{name: "late: ok", given: own, then: release(1, 31*sec, 40*sec).ok(), want: can(releasedBy(1, 1, "40s"))},
+		{name: "late: ok", given: own, then: release(1, 31*sec, 40*sec).ok(), want: can(releasedBy(1, 1, "40s"), claimedBy(1, 1, 30*sec))},
 		{name: "late: ErrFenced", given: own, then: release(1, 31*sec, 40*sec).fenced(), want: can(claimedBy(1, 1, 30*sec))},
 		{name: "again: ok", given: soon, then: release(1, 6*sec, 10*sec).ok(), want: can(waiting)},
 		{name: "again, until another time: either", given: soon, then: release(1, 6*sec, 12*sec).ok(),
@@ -58,22 +58,37 @@ func TestRelease(t *testing.T) {
 		{name: "DONE by key: ok", given: byKey, then: release(1, 2*sec, 3*sec).ok(), want: can(doneBy(0, sec))},
 		{name: "DONE by key: ErrFenced", given: byKey, then: release(1, 2*sec, 3*sec).fenced(), want: can(doneBy(0, sec))},
 		{name: "DONE by another claim: ErrFenced", given: overtakenDone, then: release(1, 32*sec, 33*sec).fenced(), want: can(doneBy(2, 31*sec))},
-		{name: "wrong: DONE by another claim, ok", given: overtakenDone, then: release(1, 32*sec, 33*sec).ok()},
+		{name: "DONE by another claim: ok", given: overtakenDone, then: release(1, 32*sec, 33*sec).ok(), want: can(doneBy(2, 31*sec))},
 		{name: "wrong: refused in time", given: own, then: release(1, 5*sec, 10*sec).fenced()},
 		{name: "wrong: an untyped error in time", given: own, then: release(1, 5*sec, 10*sec).failed()},
-		{name: "wrong: stale, ok", given: overtaken, then: release(1, 31*sec, 32*sec).ok()},
+		{name: "stale: ok", given: overtaken, then: release(1, 31*sec, 32*sec).ok(), want: can(claimedBy(2, 2, 60*sec))},
+		{name: "wrong: stale, ok, and the next claim is gone", given: append(overtaken[:2:2], release(1, 31*sec, 31*sec).ok()), then: begin(32 * sec).claimed(3)},
+		{name: "wrong: stale, ok, and DONE is gone", given: append(overtakenDone[:3:3], release(1, 32*sec, 32*sec).ok()), then: begin(33 * sec).claimed(1)},
 		{name: "wrong: claimed before visibleAt", given: soon, then: begin(10*sec - 1).claimed(2)},
 		{name: "wrong: claimed at the old end", given: late, then: begin(30 * sec).claimed(2)},
 		{name: "wrong: refused at visibleAt", given: soon, then: begin(10 * sec).not(processing(1, 10*sec, 0))},
 		{name: "wrong: refused until the old end", given: soon, then: begin(10 * sec).not(processing(1, 30*sec, 0))},
 		{name: "wrong: refused at once", given: atOnce, then: begin(5 * sec).not(processing(1, 30*sec, 0))},
 		{name: "wrong: attempts start again", given: soon, then: begin(10 * sec).claimed(1)},
-		{name: "wrong: the reason is lost", given: soon, then: lookup().found(processing(1, 10*sec, 0))},
-		{name: "wrong: another reason", given: soon, then: begin(6 * sec).not(processing(1, 10*sec, 0)).because("other")},
+		{name: "the reason is lost", given: soon, then: lookup().found(processing(1, 10*sec, 0)), want: can(waiting)},
+		{name: "another reason", given: soon, then: begin(6 * sec).not(processing(1, 10*sec, 0)).because("other"), want: can(waiting)},
 		{name: "wrong: completed after a takeover", given: append(soon[:2:2], begin(10*sec).claimed(2)),
 			then: completeClaim(1, 11*sec).ok()},
-		{name: "wrong: released again after a takeover", given: append(soon[:2:2], begin(10*sec).claimed(2)),
-			then: release(1, 11*sec, 12*sec).ok()},
+		{name: "released again after a takeover", given: append(soon[:2:2], begin(10*sec).claimed(2)),
+			then: release(1, 11*sec, 12*sec).ok(), want: can(claimedBy(3, 2, 40*sec))},
+	})
+}
+
+func TestReleasesAtOnce(t *testing.T) {
+	keeps, deletes := model.Contract{ReleasesAtOnce: true}, model.Contract{ReleasesAtOnce: true, NoAttempts: true}
+	released := calls(begin(0).claimed(1), release(1, 5*sec, 20*sec).ok())
+	run(t, []row{
+		{name: "claimed before visibleAt", contract: keeps, given: released, then: begin(5 * sec).claimed(2), want: can(claimedBy(3, 2, 35*sec))},
+		{name: "without attempts, the record is gone", contract: deletes, given: released, then: lookup().ok(), want: can("absent")},
+		{name: "wrong: refused until visibleAt", contract: keeps, given: released, then: begin(5 * sec).not(processing(1, 20*sec, 0))},
+		{name: "wrong: attempts start again", contract: keeps, given: released, then: begin(5 * sec).claimed(1)},
+		{name: "wrong: a stale claim deletes the record", contract: deletes,
+			given: calls(begin(0).claimed(1), begin(30*sec).claimed(2), release(1, 31*sec, 31*sec).ok()), then: begin(32 * sec).claimed(1)},
 	})
 }
 
@@ -108,7 +123,7 @@ func TestExtend(t *testing.T) {
 		{name: "wrong: counted as an attempt", given: own, then: extend(1, 10*sec).not(processing(2, 40*sec, 0))},
 		{name: "wrong: counted as an attempt, no times returned", contract: model.Contract{NoTimes: true}, given: own,
 			then: extend(1, 10*sec).not(processing(2, 40*sec, 0))},
-		{name: "wrong: no record returned", given: own, then: extend(1, 10*sec).ok()},
+		{name: "no record returned", given: own, then: extend(1, 10*sec).ok(), want: can(claimedBy(1, 1, 40*sec))},
 		{name: "wrong: refused in time", given: own, then: extend(1, 10*sec).fenced()},
 		{name: "wrong: stale, ok", given: overtaken, then: extend(1, 31*sec).not(processing(2, 61*sec, 0))},
 		{name: "wrong: stale, ok with its own record", given: overtaken, then: extend(1, 31*sec).not(processing(1, 61*sec, 0)).token("100")},

@@ -42,12 +42,12 @@ func TestRefusesLate(t *testing.T) {
 			then: completeClaim(1, 2*sec).ok(), want: can(doneBy(1, 2*sec))},
 		{name: "late Extend: ErrFenced", contract: late, given: own, then: extend(1, 31*sec).fenced(), want: can(live)},
 		{name: "DONE, again after the lease: ok", contract: late, given: calls(begin(0).claimed(1), completeClaim(1, sec).ok()),
-			then: completeClaim(1, 99*sec).ok(), want: can(doneBy(1, sec))},
+			then: completeClaim(1, 99*sec).ok(), want: can(doneBy(1, sec), doneBy(1, 99*sec))},
 		{name: "wrong: late, ok", contract: late, given: own, then: completeClaim(1, 30*sec).ok()},
 		{name: "wrong: late, committed", contract: late, given: own, then: commit(1, 30*sec, 1).ok()},
 		{name: "wrong: late Extend, ok", contract: late, given: own, then: extend(1, 31*sec).not(processing(1, 61*sec, 0))},
 		{name: "wrong: late Bury, ok", contract: late, given: own, then: bury(1, 31*sec).ok()},
-		{name: "wrong: late Release, ok", contract: late, given: own, then: release(1, 31*sec, 32*sec).ok()},
+		{name: "late Release: ok, and nothing changes", contract: late, given: own, then: release(1, 31*sec, 32*sec).ok(), want: can(live)},
 		{name: "wrong: in time, refused", contract: late, given: own, then: completeClaim(1, 29*sec).fenced()},
 	})
 }

@@ -51,7 +51,7 @@ var violations = []struct {
 		return calls(begin(0).claimed(1), begin(30*sec).claimed(2), extend(1, 50*sec).not(processing(2, 80*sec, 0)),
 			begin(60*sec).not(processing(2, 80*sec, 0)))
 	}},
-	{id: model.StaleClaimRefused, calls: func() []*call { // a stale Release releases the new owner's claim
+	{id: model.StaleClaimRefused, also: []model.InvariantID{model.ExclusiveClaim, model.NoEarlySteal}, calls: func() []*call { // a stale Release releases the new owner's claim
 		return calls(begin(0).claimed(1), begin(30*sec).claimed(2), release(1, 31*sec, 31*sec).ok(), begin(32*sec).claimed(3))
 	}},
 	{id: model.StaleClaimRefused, calls: func() []*call {

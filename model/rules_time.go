@@ -87,9 +87,16 @@ func (r *Rules) leaseEnd(e *Event, now span) span {
 	return now.add(e.Lease).widen(r.ClockError)
 }
 
-// visibleFrom returns when a released claim can be claimed again: at visibleAt, or at once if that is in the past.
+// visibleFrom returns when a released claim can be claimed again: at visibleAt, or at once if that is in the past or the
+// store has no delay. A store with a clock of its own may count the delay from any instant of the call.
 func (r *Rules) visibleFrom(e *Event, now span) span {
+	if r.ReleasesAtOnce {
+		return span{firstInstant, now.to}
+	}
 	visible := at(e.VisibleAt).widen(r.ClockError)
+	if r.Clock == ServerClock && e.Now != NoInstant && e.VisibleAt > e.Now {
+		visible.to = max(visible.to, now.add(e.VisibleAt.Sub(e.Now)).widen(r.ClockError).to)
+	}
 	if r.passed(now, visible) == no {
 		return visible
 	}

@@ -15,6 +15,8 @@ func (r *Rules) goneByItself(s KeyState, e *Event, now span) comparison {
 			return unclear // a lease of the wrong length keeps the record for the wrong time
 		}
 		return over
+	case s.State != Done && r.Retention == ByItself && r.purgeable(s, now.add(1-r.Window).widen(r.ClockError), now):
+		return unclear
 	case s.State != Done:
 		return no
 	case r.excuses(DoneStaysDone), r.excuses(RememberedInWindow) && (now.from > s.updated.to || e.Before > s.updated.to):
@@ -22,13 +24,38 @@ func (r *Rules) goneByItself(s KeyState, e *Event, now span) comparison {
 	case s.byConsumer && r.mayHaveForgotten(s, e):
 		return unclear
 	case r.Retention == ByItself:
-		over := r.passed(now, s.updated.add(r.Window).widen(r.ClockError))
-		if over == yes && r.excuses(ForgottenAfterWindow) {
-			return unclear
-		}
-		return over
+		return r.expired(s, e, now)
 	}
 	return no
+}
+
+// expired says whether the TTL of a DONE record has removed it. A record that stays a little longer does no harm, and TTLs
+// are rounded, jittered, swept, or renewed by a duplicate. So the record must be gone only one and a half windows after its
+// last use, and only for a call that decides about a delivery: other calls may find an expired record that the server still holds.
+func (r *Rules) expired(s KeyState, e *Event, now span) comparison {
+	end := s.updated.add(r.Window).widen(r.ClockError)
+	decides := e.Kind.Claims() || e.Kind == ApplyOnce || e.Kind == Deliver
+	latest := r.latestExpiry(max(s.updated.to, s.seen))
+	if decides && r.passed(now, latest) == yes && !r.excuses(ForgottenAfterWindow) {
+		return yes
+	}
+	return min(r.passed(now, end), unclear)
+}
+
+func (r *Rules) latestExpiry(used Instant) span {
+	late := r.Window / 2
+	if r.ExpiresLate {
+		late = 2 * r.Window
+	}
+	return at(used).add(r.Window).add(late).widen(r.ClockError)
+}
+
+// afterDuplicate returns a record that a duplicate has met.
+func (m *moves) afterDuplicate(s KeyState) KeyState {
+	if s.State == Done && m.Retention == ByItself {
+		s.seen = max(s.seen, m.when.to)
+	}
+	return s
 }
 
 // mayHaveForgotten reports whether the dedup window is over by the fastest clock of any worker, so that a consumer

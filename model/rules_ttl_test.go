@@ -10,19 +10,28 @@ func TestServerRemovesRecords(t *testing.T) {
 	ttl := model.Contract{Retention: model.ByItself, Window: 100 * sec, Redelivery: 50 * sec}
 	lease := model.Contract{LeaseIsRecord: true}
 	finished := calls(begin(0).claimed(1), completeClaim(1, 5*sec).ok())
+	duplicate := append(finished[:2:2], begin(100*sec).not(done(1, 5*sec)))
 	own := calls(begin(0).claimed(1))
+	late := ttl
+	late.ExpiresLate = true
 	run(t, []row{
 		{name: "DONE one nanosecond before the window ends", contract: ttl, given: finished, then: begin(105*sec - 1).not(done(1, 5*sec)),
 			want: can(doneBy(1, 5*sec))},
 		{name: "claimed anew when the window has ended", contract: ttl, given: finished, then: begin(105 * sec).claimed(1),
 			want: can(claimedBy(3, 1, 135*sec))},
 		{name: "Complete after the window: error", contract: ttl, given: finished, then: complete(105 * sec).notFound(),
-			want: can("absent", doneBy(1, 5*sec))}, // perhaps not removed yet, because the next caller's clock may run behind
+			want: can("absent", doneBy(1, 5*sec), doneBy(1, 105*sec))}, // perhaps not removed yet
 		{name: "a claim after the window: ErrNotFound", contract: ttl, given: finished, then: completeClaim(1, 105*sec).notFound(),
 			want: can("absent", doneBy(1, 5*sec))},
 		{name: "a second Complete may restart the window", contract: ttl,
 			given: calls(begin(0).claimed(1), complete(5*sec).ok(), complete(50*sec).ok()), then: begin(110 * sec).not(done(1, 50*sec)),
 			want: can(doneBy(0, 50*sec))},
+		{name: "a late TTL", contract: ttl, given: finished, then: begin(155*sec - 1).not(done(1, 5*sec)), want: can(doneBy(1, 5*sec))},
+		{name: "Complete renews an expired record that the server still holds", contract: ttl,
+			given: append(finished[:2:2], complete(900*sec).ok()), then: begin(901 * sec).not(done(1, 900*sec)), want: can(doneBy(1, 900*sec))},
+		{name: "a duplicate renews the TTL", contract: ttl, given: duplicate, then: begin(190 * sec).not(done(1, 5*sec)), want: can(doneBy(1, 5*sec))},
+		{name: "a duplicate does not renew the TTL", contract: ttl, given: duplicate, then: begin(105 * sec).claimed(1), want: can(claimedBy(4, 1, 135*sec))},
+		{name: "wrong: remembered long after the last duplicate", contract: ttl, given: duplicate, then: begin(250 * sec).not(done(1, 5*sec))},
 		{name: "Prune owes nothing", contract: ttl, given: finished, then: prune(6 * sec).count(1), want: can("absent", doneBy(1, 5*sec))},
 		{name: "an expired claim is taken over as usual", contract: ttl, given: own, then: begin(30 * sec).claimed(2), want: can(claimedBy(2, 2, 60*sec))},
 		{name: "the lease is the record: attempts start again", contract: lease, given: own, then: begin(30 * sec).claimed(1),
@@ -40,7 +49,9 @@ func TestServerRemovesRecords(t *testing.T) {
 		{name: "the lease is the record: DONE stays", contract: lease, given: finished, then: begin(900 * sec).not(done(1, 5*sec)), want: can(doneBy(1, 5*sec))},
 		{name: "wrong: forgotten one nanosecond early", contract: ttl, given: finished, then: begin(105*sec - 1).claimed(1)},
 		{name: "wrong: the window counted from the claim", contract: ttl, given: finished, then: begin(100 * sec).claimed(1)},
-		{name: "wrong: remembered when the window has ended", contract: ttl, given: finished, then: begin(105 * sec).not(done(1, 5*sec))},
+		{name: "wrong: remembered after one and a half windows", contract: ttl, given: finished, then: begin(155 * sec).not(done(1, 5*sec))},
+		{name: "expires late: remembered after two windows", contract: late, given: finished, then: begin(205 * sec).not(done(1, 5*sec)), want: can(doneBy(1, 5*sec))},
+		{name: "wrong: expires late, remembered after three windows", contract: late, given: finished, then: begin(305 * sec).not(done(1, 5*sec))},
 		{name: "wrong: forgotten although only Prune may", given: finished, then: begin(90 * 24 * 3600 * sec).claimed(1)},
 		{name: "wrong: the lease is the record, attempts go on", contract: lease, given: own, then: begin(30 * sec).claimed(2)},
 		{name: "wrong: the lease is the record, completed late", contract: lease, given: own, then: completeClaim(1, 30*sec).ok()},

@@ -40,7 +40,7 @@ type Store interface {
 	Complete(ctx context.Context, consumer, messageID string, now time.Time) error
 
 	// Prune removes every DONE record whose UpdatedAt is earlier than before, and returns how many it removed. It keeps
-	// PROCESSING records, even if their lease is over, and DEAD records.
+	// PROCESSING records, even if their lease is over, and DEAD records; see [Contract.PurgesFailed].
 	Prune(ctx context.Context, before time.Time) (int, error)
 }
 
@@ -58,7 +58,7 @@ type Fencer interface {
 	//
 	//   - Another worker took the claim over: [ErrFenced].
 	//   - The record was pruned: [ErrNotFound] or [ErrFenced], also if the message was claimed again since.
-	//   - The same claim completed the message before: nil, and nothing changes. See [Contract.RefusesRepeat].
+	//   - The same claim completed the message before: nil, and the dedup window may start again. See [Contract.RefusesRepeat].
 	//   - The lease is over, but no other worker took the claim over: the store may accept or refuse. Set
 	//     [Contract.RefusesLate] if it always refuses.
 	CompleteClaim(ctx context.Context, consumer, messageID string, claim Record, now time.Time) error
@@ -81,8 +81,8 @@ type ResultKeeper interface {
 // Releaser gives a claim back before its lease is over, so that a failed message is retried soon.
 type Releaser interface {
 	// Release lets the message be claimed again from visibleAt on, or at once if visibleAt is in the past. It keeps
-	// Attempts and stores reason, which may be empty, in [Record.Reason]. A claim that was taken over gets [ErrFenced]. A DONE
-	// message stays DONE, whether Release returns an error or not.
+	// Attempts and may store reason in [Record.Reason]. See [Contract.ReleasesAtOnce] for a store without a delay. A claim that
+	// was taken over changes nothing, and a DONE message stays DONE. Release may then return [ErrFenced] or nil.
 	Release(ctx context.Context, consumer, messageID string, claim Record, now, visibleAt time.Time, reason string) error
 }
 
@@ -95,12 +95,12 @@ type Extender interface {
 
 // DeadLetterer gives up on a message, and lets it be processed again after the fix.
 type DeadLetterer interface {
-	// Bury makes the message DEAD and stores reason, which may be empty, in [Record.Reason]. From then on Begin returns
+	// Bury makes the message DEAD and may store reason in [Record.Reason]. From then on Begin returns
 	// false. A claim that was taken over gets [ErrFenced]. A DONE message stays DONE, whether Bury returns an error or not.
 	Bury(ctx context.Context, consumer, messageID string, claim Record, now time.Time, reason string) error
 
 	// Replay makes a DEAD message claimable at once and keeps its Attempts. Every earlier claim is stale from then on.
-	// If the message is not DEAD, Replay changes nothing and returns an error, such as [ErrNotFound].
+	// If the message is not DEAD, Replay changes nothing. It may then return nil or an error, such as [ErrNotFound].
 	Replay(ctx context.Context, consumer, messageID string, now time.Time) error
 }
 

@@ -99,8 +99,6 @@ func (r *Rules) fields(h *History, s KeyState, e *Event) []recordField {
 			func(a *Answer) { a.Token = token }, func(to, a *Answer) { to.Token = a.Token }},
 		{WrongField{"result", text(a.Result), text(s.Result)},
 			func(a *Answer) { a.Result = s.Result }, func(to, a *Answer) { to.Result = a.Result }},
-		{WrongField{"reason", text(a.Reason), text(s.reason)},
-			func(a *Answer) { a.Reason = s.reason }, func(to, a *Answer) { to.Reason = a.Reason }},
 		{WrongField{"lease-until", p.instant(a.LeaseUntil), lease.describe(h)},
 			func(a *Answer) { a.LeaseUntil = lease.instant(a.LeaseUntil) }, func(to, a *Answer) { to.LeaseUntil = a.LeaseUntil }},
 		{WrongField{"updated-at", p.instant(a.UpdatedAt), updated.describe(h)},

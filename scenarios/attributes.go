@@ -12,6 +12,9 @@ import (
 // setAttributes tells go test -json how the run ended. gotestsum makes a property in JUnit's XML of each attribute.
 func setAttributes(t *testing.T, r *checker.Report) {
 	t.Attr("effectonce.verdict", string(r.Verdict))
+	if r.Completeness != "" {
+		t.Attr("effectonce.coverage", string(r.Completeness))
+	}
 	t.Attr("effectonce.seed", strconv.FormatUint(r.Seed, 10))
 	t.Attr("effectonce.plans", strconv.Itoa(r.Counts.Plans))
 	var violated []string

@@ -17,19 +17,19 @@ import (
 
 func TestConsumerOnMemory(t *testing.T) {
 	t.Parallel()
-	scenarios.Test(t, consumerHarness(memoryHarness()), budget, scenarios.Require("BatchConsumer", "Pruner"))
+	scenarios.Test(t, consumerHarness(memoryHarness()), complete(scenarios.Require("BatchConsumer", "Pruner"))...)
 }
 
 func TestConsumerOnRedis(t *testing.T) {
 	t.Parallel()
 	h := consumerHarness(redisHarness(testservers.StartRedis(t)))
-	scenarios.Test(t, h, budget, scenarios.Require("BatchConsumer", "Pruner"))
+	scenarios.Test(t, h, complete(scenarios.Require("BatchConsumer", "Pruner"))...)
 }
 
 func TestConsumerOnPostgres(t *testing.T) {
 	t.Parallel()
 	h := consumerHarness(postgresHarness(t, testservers.StartPostgres(t)))
-	scenarios.Test(t, h, budget, mainFaults, scenarios.Require("BatchConsumer", "Pruner"))
+	scenarios.Test(t, h, complete(scenarios.Require("BatchConsumer", "Pruner"))...)
 }
 
 func consumerHarness(h scenarios.Harness) scenarios.Harness {

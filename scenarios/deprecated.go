@@ -9,7 +9,6 @@ import (
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/experiment"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
-	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 
 // Deprecated: Use [FaultClass].
@@ -48,13 +47,12 @@ func renamed[T ~string](names []T, current func(string) T) (all []T) {
 	return all
 }
 
-// targetOf also moves the harness's deprecated field to its replacement.
-func targetOf(h *Harness) target.Target {
+// moveDeprecatedField moves the harness's deprecated field to its replacement.
+func moveDeprecatedField(h *Harness) {
 	if h.ExternalSystem == nil {
 		//lint:ignore SA1019 this keeps the field working
 		h.ExternalSystem = h.Outside
 	}
-	return target.Target{Harness: h}
 }
 
 // Deprecated: Keep a plan as text; EFFECTONCE_PLAN runs it.

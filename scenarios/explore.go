@@ -1,9 +1,11 @@
 package scenarios
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"reflect"
 	"sync/atomic"
 	"testing"
@@ -16,9 +18,11 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/looptest"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/relaytest"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 	"github.com/effectonce/effectonce/scenarios/internal/experiment"
 	"github.com/effectonce/effectonce/scenarios/internal/output/report"
 	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/campaign"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
@@ -28,7 +32,7 @@ import (
 // settings are unusable. Violations of the store are in the report. Explore neither writes failing plans to testdata nor runs
 // those that are there.
 func Explore(ctx context.Context, h Harness, opts ...Option) (checker.Report, error) {
-	nameHandler("handler", &h)
+	h.Name = cmp.Or(h.Name, defaultName(&h))
 	if other, err := worker.ServeIfWorker(targetOf(&h)); err != nil {
 		return checker.Report{}, err
 	} else if other != "" {
@@ -45,10 +49,26 @@ func Explore(ctx context.Context, h Harness, opts ...Option) (checker.Report, er
 		return checker.Report{}, err
 	}
 	r, err := verify(ctx, targetOf(&h), c)
-	err = secrets.Mask(err)
 	r.FillDeprecated()
 	const keepFailed = false
 	return r, errors.Join(err, report.End(&r, h.Name, err, c, keepFailed))
+}
+
+// defaultName is for a harness without a name, where no test lends its own.
+func defaultName(h *Harness) string {
+	if tierOf(h) == "" {
+		return "store"
+	}
+	return "handler"
+}
+
+// targetOf is the first step of each run, also in a worker process. So it learns which secrets the run could meet.
+func targetOf(h *Harness) target.Target {
+	moveDeprecatedField(h)
+	if secrets.KnowEnvironment(os.Environ()); h.Process != nil {
+		secrets.KnowEnvironment(h.Process.Env)
+	}
+	return target.Target{Harness: h}
 }
 
 // settings reads the options and the environment.
@@ -60,12 +80,51 @@ func settings(opts []Option, short bool) (*config.Config, error) {
 	return c, c.Locate(testing.Testing())
 }
 
-// verify runs plans until enough happened or one fails, and reports. It returns a violation that was found also if the run
-// then ends with an error.
+// verify runs plans until enough happened or one fails, and reports.
 func verify(ctx context.Context, t target.Target, c *config.Config) (checker.Report, error) {
+	r, spoiled, err := interference.Run(ctx, func(ctx context.Context) (checker.Report, error) { return keepViolation(ctx, t, c) })
+	if spoiled != "" {
+		r, err = checker.Report{
+			Schema: checker.Schema, Store: t.Name, Scenario: string(tierOf(t.Harness)), Seed: c.Seed, Verdict: checker.Inconclusive, Limit: spoiled,
+		}, nil
+	}
+	hideSecrets(&r)
+	demandComplete(ctx, c, &r)
+	return r, secrets.Mask(err)
+}
+
+// tierOf is empty for a store, which has several tiers.
+func tierOf(h *Harness) plan.Tier {
+	switch {
+	case h.Loop != nil && h.Loop.OpenWriter != nil:
+		return plan.Relay
+	case h.Loop != nil:
+		return plan.Loop
+	case h.OpenHandler != nil:
+		return plan.Handler
+	}
+	return ""
+}
+
+// hideSecrets masks the sentences that come from no log, and may quote an error.
+func hideSecrets(r *checker.Report) {
+	r.Limit = secrets.Hide(r.Limit)
+	for _, sentences := range [][]string{r.Gaps, r.Observed, r.Doubts} {
+		for i := range sentences {
+			sentences[i] = secrets.Hide(sentences[i])
+		}
+	}
+	for i := range r.Shortfalls {
+		r.Shortfalls[i].What = secrets.Hide(r.Shortfalls[i].What)
+	}
+}
+
+// keepViolation returns a violation that was found also if the run then ends with an error.
+func keepViolation(ctx context.Context, t target.Target, c *config.Config) (checker.Report, error) {
 	var found atomic.Pointer[checker.Report]
 	r, err := goexit.Guard(ctx, func(ctx context.Context) (checker.Report, error) {
 		return runPlans(ctx, t, c, func(r checker.Report) {
+			hideSecrets(&r)
 			_ = report.Write(&r, c) // the last report shows the error, too
 			found.Store(&r)
 		})
@@ -87,10 +146,10 @@ func runPlans(ctx context.Context, t target.Target, c *config.Config, found func
 	if c.IsLeftOut() {
 		return checker.Report{Schema: checker.Schema, Store: t.Name, Seed: c.Seed, Verdict: checker.Pass}, nil
 	}
-	if t.Loop != nil && t.Loop.OpenWriter != nil {
+	switch tierOf(t.Harness) {
+	case plan.Relay:
 		return relaytest.Run(ctx, t.Harness, c, found)
-	}
-	if t.Loop != nil {
+	case plan.Loop:
 		return looptest.Run(ctx, t.Harness, c, found)
 	}
 	if c.MayRepeat || c.KeepsOrder {
@@ -167,7 +226,9 @@ func DeliveryExperiment(ctx context.Context, h Harness, opts ...Option) (Experim
 	if err != nil {
 		return Experiment{}, err
 	}
-	return goexit.Guard(ctx, func(ctx context.Context) (Experiment, error) {
+	h.Name = cmp.Or(h.Name, defaultName(&h))
+	e, err := goexit.Guard(ctx, func(ctx context.Context) (Experiment, error) {
 		return experiment.Run(ctx, targetOf(&h), c)
 	})
+	return e, secrets.Mask(err)
 }

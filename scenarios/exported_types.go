@@ -22,6 +22,13 @@ type (
 	Server        = adapters.Server
 	Process       = adapters.Process
 
+	Store    = adapters.Store
+	ByKey    = adapters.ByKey
+	Inbox    = adapters.Inbox
+	Call     = adapters.Call
+	Contract = model.Contract
+
+	ByClaim[C any]   = adapters.ByClaim[C]
 	Spaces[S any]    = adapters.Spaces[S]
 	Database[DB any] = adapters.Database[DB]
 	Two[A, B any]    = adapters.Two[A, B]
@@ -36,6 +43,10 @@ const Lease = config.HandlerLease
 func InProcess(open func() Handler) Harness {
 	return Harness{OpenHandler: func(context.Context, Env) (Handler, error) { return open(), nil }}
 }
+
+// InMemory makes a [Harness] for a store in the test's process. open makes a new, empty store, and names its functions in a
+// [ByKey], a [ByClaim] or an [Inbox]. See [adapters.InMemory].
+func InMemory(open func() Store) Harness { return adapters.InMemory(open) }
 
 // Must returns v. It panics on an error, and the test of a handler then reports that error. It keeps the function that opens
 // a handler short.

@@ -18,8 +18,12 @@ func Seed(seed uint64) Option {
 
 // Budget is the time for random plans in one test; -short halves it. The hand-written plans come on top, more plans if a
 // required situation was not reached, and at most twice the budget to shrink a failing plan. If every call of the store is
-// slow, the run ends within twice the budget. Without this option, the run of a store goes on until it has enough evidence.
+// slow, the run ends within twice the budget. Without this option, the run of a store takes some minutes at most to become [Complete].
 func Budget(d time.Duration) Option { return func(c *config.Config) { c.SetBudget("Budget", d) } }
+
+// Complete demands a complete pass. The run then does all of the least work, so a busy machine
+// checks what an idle one does. Only the deadline of go test or of the context ends it early. A partial pass is inconclusive.
+func Complete() Option { return func(c *config.Config) { c.Complete = true } }
 
 // Duration runs plans of all tiers again and again for this time, for example in a nightly job. It replaces Budget and
 // Plans. [Test] shortens it if it does not fit into go test's timeout.

@@ -1,10 +1,14 @@
 package scenarios
 
 import (
+	"cmp"
 	"context"
 	"testing"
 
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
+	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
 	"github.com/effectonce/effectonce/scenarios/internal/selfcheck"
 	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
 )
@@ -20,7 +24,7 @@ import (
 // worker processes and faults of the server do not apply.
 func SelfCheck(t *testing.T, h Harness, opts ...Option) {
 	t.Helper()
-	nameHandler(t.Name(), &h)
+	h.Name = cmp.Or(h.Name, t.Name())
 	of := targetOf(&h)
 	if other, err := worker.ServeIfWorker(of); err != nil {
 		t.Fatal(err)
@@ -46,11 +50,17 @@ func SelfCheck(t *testing.T, h Harness, opts ...Option) {
 	case h.Loop != nil:
 		run = func(ctx context.Context) (*selfcheck.Result, error) { return selfcheck.RunLoop(ctx, &h, c) }
 	}
-	result, err := run(ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(result.Missed()) > 0 {
+	var result *selfcheck.Result
+	_, spoiled, err := interference.Run(ctx, func(ctx context.Context) (_ checker.Report, err error) {
+		result, err = run(ctx)
+		return checker.Report{}, err
+	})
+	switch {
+	case spoiled != "":
+		t.Fatal(secrets.Hide(spoiled))
+	case err != nil:
+		t.Fatal(secrets.Mask(err))
+	case len(result.Missed()) > 0:
 		t.Fatal(result)
 	}
 	t.Log(result)

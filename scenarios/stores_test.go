@@ -20,33 +20,28 @@ import (
 // Each test starts a server of its own, because the plans kill and pause it. If there is no such server, the test is
 // skipped.
 
-// budget is the time for random plans in the quick tests, and EFFECTONCE_BUDGET overrides it.
-var budget = scenarios.Budget(time.Second)
-
-// inFull sets no budget, so the run goes on until it has enough evidence.
-func inFull() []scenarios.Option {
-	if testing.Short() {
-		return []scenarios.Option{budget}
+// complete demands all of the least work, except with -short. The budget is for random plans beyond it, and EFFECTONCE_BUDGET
+// overrides it.
+func complete(more ...scenarios.Option) []scenarios.Option {
+	if more = append(more, scenarios.Budget(time.Second)); testing.Short() {
+		return more
 	}
-	return nil
+	return append(more, scenarios.Complete())
 }
 
-// mainFaults are the fault classes for tests that would take too long with all of them.
-var mainFaults = scenarios.Classes(scenarios.ClassBroker, scenarios.ClassWorkerCrash, scenarios.ClassRequest, scenarios.ClassServerCrash)
-
+// TestMemory runs alone, because its calls race in lockstep on two cores.
 func TestMemory(t *testing.T) {
-	t.Parallel()
-	scenarios.Test(t, memoryHarness(), budget)
+	scenarios.Test(t, memoryHarness(), complete()...)
 }
 
 func TestRedis(t *testing.T) {
 	t.Parallel()
-	scenarios.Test(t, redisHarness(testservers.StartRedis(t)), inFull()...)
+	scenarios.Test(t, redisHarness(testservers.StartRedis(t)), complete()...)
 }
 
 func TestPostgres(t *testing.T) {
 	t.Parallel()
-	scenarios.Test(t, postgresHarness(t, testservers.StartPostgres(t)), inFull()...)
+	scenarios.Test(t, postgresHarness(t, testservers.StartPostgres(t)), complete()...)
 }
 
 func TestPostgresInbox(t *testing.T) {
@@ -58,7 +53,7 @@ func TestPostgresInbox(t *testing.T) {
 	h.OpenInbox = func(ctx context.Context, env scenarios.Env) (model.Inbox, error) {
 		return postgres.OpenInboxWorker(ctx, s.DSN(), env.Namespace, env.Addr)
 	}
-	scenarios.Test(t, h, budget, mainFaults, scenarios.Require("Reader"))
+	scenarios.Test(t, h, complete(scenarios.Require("Reader"))...)
 }
 
 func memoryHarness() scenarios.Harness {

@@ -1,6 +1,7 @@
 package scenarios
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -10,7 +11,6 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/output/report"
-	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
 	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
 )
 
@@ -20,7 +20,7 @@ import (
 // Run it with -race.
 func Test(t *testing.T, h Harness, opts ...Option) {
 	t.Helper()
-	nameHandler(t.Name(), &h)
+	h.Name = cmp.Or(h.Name, t.Name())
 	if other, err := worker.ServeIfWorker(targetOf(&h)); err != nil {
 		t.Fatal(err)
 	} else if other != "" {
@@ -47,7 +47,6 @@ func Test(t *testing.T, h Harness, opts ...Option) {
 	ctx, cancel := beforeDeadline(t)
 	defer cancel()
 	r, err := verify(ctx, targetOf(&h), c)
-	err = secrets.Mask(err)
 	kept := report.Keep(&r, c)
 	const keepFailed = true
 	err = errors.Join(err, report.End(&r, h.Name, err, c, keepFailed))
@@ -65,13 +64,6 @@ func Test(t *testing.T, h Harness, opts ...Option) {
 		t.Fatal(report.Failure(&r, c, kept))
 	}
 	t.Log(report.Summary(&r))
-}
-
-// nameHandler names a handler or a loop that has no name.
-func nameHandler(name string, h *Harness) {
-	if h.Name == "" && (h.OpenHandler != nil || h.Loop != nil) {
-		h.Name = name
-	}
 }
 
 // logDeadRuns logs which earlier runs of this test died. Nobody reads the log of a test that passes without -v, so the next

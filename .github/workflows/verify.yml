@@ -68,7 +68,7 @@ jobs:
         with:
           go-version-file: go.mod
       - name: servers
-        run: sudo apt-get update -q && sudo apt-get install -q -y --no-install-recommends postgresql pgbouncer redis-server
+        run: sudo apt-get update -q && sudo apt-get install -q -y --no-install-recommends postgresql pgbouncer redis-server rabbitmq-server
       - name: server image
         run: sudo bash ci/image/build
       - name: all checks

@@ -23,7 +23,7 @@ func TestStore(t *testing.T) {
 		// Open makes the store for one worker. Shared gives all workers the same store, which is right for a store in
 		// memory. If your store has a server, connect to env.Addr here; adapters/README.md has examples.
 		Open: scenarios.Shared(func() model.Store { return adapters.From(New(), record) }),
-	})
+	}, scenarios.Complete()) // do all the work that a store needs, however busy the machine is
 }
 
 // record translates a row into the kit's record. If your store does not keep a field, leave it out here, and set

@@ -34,6 +34,7 @@ var ErrNotSupported = errors.New("kafka: only the broker in the test's process c
 type Broker struct {
 	cluster *kfake.Cluster // nil: a real cluster
 	network dialer         // to the nodes
+	space   *space         // nil: the Broker is not from Borrow
 	client  *kgo.Client
 	admin   *kadm.Client
 
@@ -85,7 +86,7 @@ func Start() (*Broker, error) {
 // Attach uses a real cluster without TLS and without a login. Each address is a host:port.
 //
 // Close deletes the topics and groups that were made through this Broker or its connections. Topics and groups that were
-// there before stay.
+// there before stay, but clients can read and change them. [Borrow] prevents that.
 func Attach(addresses []string) (*Broker, error) {
 	if len(addresses) == 0 {
 		return nil, errors.New("kafka: attach: no address")
@@ -168,7 +169,9 @@ func (b *Broker) Close() error {
 	for _, c := range open {
 		err = errors.Join(err, c.end())
 	}
-	if b.cluster == nil {
+	if b.space != nil {
+		err = errors.Join(err, b.space.close())
+	} else if b.cluster == nil {
 		err = errors.Join(err, b.deleteOwn())
 	}
 	b.client.Close()

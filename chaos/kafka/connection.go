@@ -141,7 +141,7 @@ func (c *Connection) Expire(ctx context.Context) error {
 		err = c.abortAll(ctx)
 	}
 	for m, waiting := range leaving {
-		err = errors.Join(err, c.broker.leave(ctx, m))
+		err = errors.Join(err, leave(ctx, c.broker.client, m))
 		if waiting != nil {
 			waiting.Close() // the broker may never answer this join
 		}

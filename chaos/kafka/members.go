@@ -40,7 +40,7 @@ func (l *link) join(q *request, message *kmsg.JoinGroupRequest) ([]byte, error) 
 	if expired { // nobody waits for this reply any more
 		ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 		defer cancel()
-		return nil, l.broker.leave(ctx, m)
+		return nil, leave(ctx, l.broker.client, m)
 	}
 	return reply, err
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -52,14 +53,14 @@ func (b *Broker) Commit(ctx context.Context, group, topic string, offsets map[in
 }
 
 // leave removes a member from its group. A member that has left before, maybe with its whole group, is no error.
-func (b *Broker) leave(ctx context.Context, m member) error {
+func leave(ctx context.Context, client *kgo.Client, m member) error {
 	request := kmsg.NewPtrLeaveGroupRequest()
 	request.Group = m.group
 	request.MemberID = m.id // up to version 2
 	leaving := kmsg.NewLeaveGroupRequestMember()
 	leaving.MemberID = m.id
 	request.Members = append(request.Members, leaving)
-	response, err := request.RequestWith(ctx, b.client)
+	response, err := request.RequestWith(ctx, client)
 	if err == nil {
 		err = kerr.ErrorForCode(response.ErrorCode)
 	}

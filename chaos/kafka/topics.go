@@ -83,9 +83,12 @@ func (b *Broker) SkipTo(ctx context.Context, topic string, partition int32, offs
 	return nil
 }
 
-// Topics lists the topics of this test, also those that a consumer has made, such as a retry topic. In a real cluster,
+// Topics lists the topics of this test, also those that a consumer has made, such as a retry topic. After [Attach],
 // older topics are left out unless a consumer wrote to them.
 func (b *Broker) Topics(ctx context.Context) ([]string, error) {
+	if err := b.space.failed(); err != nil {
+		return nil, err
+	}
 	listed, err := b.admin.ListTopics(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("kafka: list the topics: %w", err)

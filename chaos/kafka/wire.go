@@ -87,6 +87,7 @@ func (q *request) decode() error {
 func (q *request) encode() {
 	header := len(q.frame) - len(q.body)
 	q.frame = withSize(q.message.AppendTo(q.frame[:header:header]))
+	q.body = q.frame[header:]
 }
 
 // exchange sends the request and waits for the reply.

@@ -200,8 +200,8 @@ func (c *connection) forward(clientLeft bool) (out []byte, last bool) {
 	case gated && len(h.prepared) > 0:
 		h.SQL, h.Prepares = h.prepared, true
 		h.name, h.executesAfter = "prepare: "+c.protocol.FirstWord(h.SQL[0]), len(h.Bytes)
-	default: // a handshake, a ping or the like
-		c.unhit = false
+	default: // a handshake, a ping or the like. Some drivers prepare each statement anew, so a black hole never sees another request.
+		c.unhit = len(h.prepared) > 0
 		return c.release()
 	}
 	c.counted, c.served, c.unhit = true, true, true

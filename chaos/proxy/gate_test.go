@@ -225,6 +225,18 @@ func TestHitsCountOnlyRequests(t *testing.T) {
 	}
 }
 
+func TestHitsCountPrepare(t *testing.T) {
+	s := sharedPostgres.Need(t)
+	p := newProxy(t, s.Addr)
+	network, err := p.BreakNetwork(proxy.NetworkFault{Kind: proxy.Latency, Latency: time.Millisecond})
+	noError(t, err)
+	_, err = openPostgres(t, s, p.Addr()).Prepare(t.Context(), "time", "SELECT now()")
+	noError(t, err)
+	if got := network.Hits(); got != 1 {
+		t.Errorf("%d hits after a login and a prepare", got)
+	}
+}
+
 func TestGateSeesLockWait(t *testing.T) {
 	s := sharedPostgres.Need(t)
 	p := newProxy(t, sharedRedis.Need(t).Addr)

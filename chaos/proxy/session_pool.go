@@ -22,7 +22,8 @@ import (
 //     ends with its client.
 //
 // A reused backend differs from a new one: it ignores changes to the role's password and default settings, and a custom
-// setting that an earlier client made is empty instead of unknown. A client with require_auth cannot log in to it.
+// setting that an earlier client made is empty instead of unknown. A client with require_auth cannot log in to it. The
+// kit's tests check whether the code under test notices this, and use new backends then.
 type SessionPool struct {
 	backends pgpool.Pool
 	postgres sync.Map // the upstreams that have answered as Postgres; another server may speak first

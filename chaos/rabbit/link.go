@@ -104,7 +104,11 @@ func (l *link) send(all ...*command) {
 	var frames []byte
 	for _, c := range all {
 		encoded, err := l.toServer(*c)
-		l.check(err)
+		if err != nil {
+			l.check(err)
+			l.upstream.Close()
+			return
+		}
 		frames = append(frames, encoded...)
 	}
 	l.sending.Lock()

@@ -61,7 +61,7 @@ func (s *Space) openMirror(q *queue) error {
 		return err
 	}
 	name, flushed := s.mirrorOf(q), make(chan struct{}, 1)
-	if _, err := ch.QueueDeclare(name, false, false, true, false, nil); err != nil {
+	if _, err := ch.QueueDeclare(name, false, false, true, false, amqp.Table{deadLetterExchange: s.nowhere()}); err != nil {
 		return err
 	}
 	arrivals, err := ch.Consume(name, "", true, false, false, false, nil)

@@ -35,6 +35,7 @@ type Space struct {
 	uri    amqp.URI
 	prefix string
 	client *amqp.Connection
+	ledger *ledger      // nil: the Space is not from Borrow
 	own    atomic.Int64 // messages of Publish count up from 1
 	others atomic.Int64 // those of clients count down from -1
 
@@ -55,17 +56,33 @@ type Space struct {
 }
 
 // Open makes a Space on the server of an amqp:// URL. Close it.
-func Open(url string) (*Space, error) {
+func Open(url string) (*Space, error) { return open(url, nil) }
+
+// Borrow is [Open] for a server that outlives the process. If the process is killed, the next Space of Borrow on that virtual host
+// deletes what it left. log gets a line about that.
+func Borrow(url string, log func(line string)) (*Space, error) {
+	if log == nil {
+		log = func(string) {}
+	}
+	return open(url, &ledger{log, map[entry]bool{}})
+}
+
+func open(url string, l *ledger) (*Space, error) {
 	uri, err := amqp.ParseURI(url)
 	if err != nil || uri.Scheme != "amqp" {
 		return nil, errors.New("rabbit: want a URL such as amqp://user:password@host:5672/vhost")
 	}
 	s := &Space{
-		uri: uri, prefix: "effectonce-" + strings.ToLower(rand.Text()[:16]) + ".",
+		uri: uri, ledger: l, prefix: "effectonce-" + strings.ToLower(rand.Text()[:16]) + ".",
 		exchanges: map[string]string{}, provided: map[string]bool{}, queues: map[string]*queue{}, copies: map[copyID]*stored{},
 	}
 	if s.client, err = amqp.Dial(url); err != nil {
 		return nil, fmt.Errorf("rabbit: connect: %w", err)
+	}
+	if l != nil {
+		if err := s.enter(); err != nil {
+			return nil, errors.Join(fmt.Errorf("rabbit: write to the queue %s: %w", ledgerName, err), s.client.Close())
+		}
 	}
 	if err := s.provide(""); err != nil {
 		return nil, errors.Join(fmt.Errorf("rabbit: declare an exchange: %w", err), s.client.Close())
@@ -123,18 +140,16 @@ func (s *Space) Publish(ctx context.Context, exchange, key string, m amqp.Publis
 // Close deletes the exchanges and queues. Close the connections first.
 func (s *Space) Close() (err error) {
 	for _, q := range s.allQueues() {
-		err = errors.Join(err, s.call(func(ch *amqp.Channel) error {
-			if _, err := ch.QueueDelete(s.prefix+q.name, false, false, false); codeOf(err) != amqp.ResourceLocked {
-				return err
-			}
-			return nil // an exclusive queue ends with its connection
-		}))
+		err = errors.Join(err, s.remove(entry{queueEntry, s.prefix + q.name}))
 	}
 	s.mu.Lock()
 	exchanges := maps.Clone(s.exchanges)
 	s.mu.Unlock()
 	for name := range exchanges {
-		err = errors.Join(err, s.call(func(ch *amqp.Channel) error { return ch.ExchangeDelete(s.prefix+name, false, false) }))
+		err = errors.Join(err, s.remove(entry{exchangeEntry, s.prefix + name}))
+	}
+	if s.ledger != nil {
+		err = errors.Join(err, s.leave())
 	}
 	if err = errors.Join(err, s.client.CloseDeadline(time.Now().Add(answersWithin))); err != nil {
 		return fmt.Errorf("rabbit: delete the queues and exchanges %s*: %w", s.prefix, err)

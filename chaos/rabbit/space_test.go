@@ -6,6 +6,7 @@ import (
 	"errors"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -82,6 +83,18 @@ func TestOnlyOwnNamesAreTouched(t *testing.T) {
 			t.Errorf("the exchange %q is left: %v", exchange, err)
 		}
 	}
+}
+
+func TestNameWithoutRoomForPrefixIsRefused(t *testing.T) {
+	inSpace(t, func(c *Connection, ch *amqp.Channel) {
+		must(t, declare(ch, strings.Repeat("q", 217), nil))
+		_, err := c.space.Messages(t.Context())
+		must(t, err)
+		refused := declare(ch, strings.Repeat("q", maxName), nil)
+		if _, err := c.space.Messages(t.Context()); refused == nil || err == nil || !strings.Contains(err.Error(), "at most 217 bytes") {
+			t.Errorf("the client got %v, the test %v", refused, err)
+		}
+	})
 }
 
 func TestClientSeesItsOwnNames(t *testing.T) {

@@ -3,6 +3,7 @@ package rabbit
 import (
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -25,7 +26,13 @@ type queue struct {
 
 type binding struct{ exchange, key, arguments string }
 
-const deadLetterExchange = "x-dead-letter-exchange"
+const (
+	deadLetterExchange = "x-dead-letter-exchange"
+	alternateExchange  = "alternate-exchange"
+	// nowhere ends the name of an exchange that does not exist; see [Space.overrulePolicies].
+	nowhere = "-nowhere"
+	maxName = 255
+)
 
 // queue returns the entry of a name. The caller holds s.mu.
 func (s *Space) queue(name string) *queue {
@@ -73,8 +80,11 @@ func (s *Space) provide(exchange string) error {
 	if kind == "" || exists {
 		return nil
 	}
+	if err := s.record(entry{exchangeEntry, s.prefix + exchange}); err != nil {
+		return err
+	}
 	err := s.call(func(ch *amqp.Channel) error {
-		return ch.ExchangeDeclare(s.prefix+exchange, kind, exchange != "", false, false, false, nil)
+		return ch.ExchangeDeclare(s.prefix+exchange, kind, exchange != "", false, false, false, amqp.Table{alternateExchange: s.nowhere()})
 	})
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -82,25 +92,61 @@ func (s *Space) provide(exchange string) error {
 	return err
 }
 
-// toServer returns a command with the server's names.
+// toServer returns a command with the server's names. After an error the server must not get it.
 func (s *Space) toServer(c command) (_ []byte, err error) {
 	for _, letter := range c.method.layout() {
 		switch name := c.name(letter); letter {
 		case 'e', 'd':
-			err = errors.Join(err, s.provide(*name))
+			err = errors.Join(err, fits(*name, s.prefix), s.provide(*name))
 			*name = s.prefix + *name
 		case 'q':
+			err = errors.Join(err, fits(*name, s.mirrorOf(&queue{})))
 			*name = s.prefix + *name
 		}
 	}
 	c.arguments = slices.Clone(c.arguments)
 	for i, f := range c.arguments {
-		if f.kind == textKind && (f.name == deadLetterExchange || f.name == "alternate-exchange") {
+		if (f.kind == textKind || f.kind == bytesKind) && (f.name == deadLetterExchange || f.name == alternateExchange) {
 			err = errors.Join(err, s.provide(string(f.value)))
 			c.arguments[i].value = append([]byte(s.prefix), f.value...)
 		}
 	}
+	switch {
+	case err != nil || c.bits&passive != 0:
+	case c.method == exchangeDeclare:
+		s.overrulePolicies(&c, alternateExchange)
+		err = s.record(entry{exchangeEntry, c.exchange})
+	case c.method == queueDeclare:
+		if c.arguments.canDeadLetter() {
+			s.overrulePolicies(&c, deadLetterExchange)
+		}
+		err = s.record(entry{queueEntry, c.queue})
+	}
 	return c.encode(), err
+}
+
+func fits(name, prefix string) error {
+	if room := maxName - len(prefix); len(name) > room {
+		return fmt.Errorf("the name %q leaves no room for the prefix of this test; use at most %d bytes", name, room)
+	}
+	return nil
+}
+
+func (s *Space) nowhere() string { return signOfLife(s.prefix) + nowhere }
+
+// overrulePolicies gives a declaration an argument that it lacks. A policy for all names would otherwise send the test's rejected
+// or unroutable messages to a real exchange.
+func (s *Space) overrulePolicies(c *command, argument string) {
+	if c.arguments.index(argument) < 0 {
+		c.arguments = append(c.arguments, field{name: argument, kind: textKind, value: []byte(s.nowhere())})
+	}
+}
+
+// canDeadLetter reports whether a dead-letter exchange leaves a declaration as valid as it is. A stream takes none, and the server
+// refuses a dead-letter routing key without one.
+func (t table) canDeadLetter() bool {
+	at := t.index("x-queue-type")
+	return (at < 0 || string(t[at].value) != "stream") && t.index("x-dead-letter-routing-key") < 0
 }
 
 // toClient gives a command the client's names.

@@ -55,6 +55,8 @@ func headline(r *checker.Report, t *timeline) []part {
 	case r.Verdict == checker.Pass && r.OfHandler():
 		outcome, _, _ := strings.Cut(r.Outcome(), ", ")
 		return []part{{Text: capital(outcome) + "."}}
+	case r.Verdict == checker.Pass && r.Completeness != "":
+		return []part{{Text: fmt.Sprintf("Nothing broke in %s. The pass is %s.", count(r.Counts.Plans, "plan", "plans"), readable(string(r.Completeness)))}}
 	case r.Verdict == checker.Pass:
 		return []part{{Text: fmt.Sprintf("Nothing broke in %s.", count(r.Counts.Plans, "plan", "plans"))}}
 	case r.Verdict == checker.Undecided:

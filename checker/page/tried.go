@@ -97,6 +97,12 @@ func searched(r *checker.Report) (s section) {
 	if r.Search != nil {
 		s.Rows = append(s.Rows, []cell{{Text: r.Search.String()}})
 	}
+	if r.Lockstep != nil {
+		s.Rows = append(s.Rows, []cell{{Text: r.Lockstep.String()}})
+	}
+	for _, lacking := range r.Shortfalls {
+		s.Rows = append(s.Rows, []cell{{Text: "partial: " + lacking.What}})
+	}
 	for _, fact := range r.Observed {
 		s.Rows = append(s.Rows, []cell{{Text: fact}})
 	}

@@ -16,6 +16,7 @@ jobs:
         working-directory: . # yours: effecttest, for a nested module
     env:
       EFFECTONCE_OUT: ${{ github.workspace }}/runs
+      EFFECTONCE_COMPLETE: "1"
       EFFECTONCE_REQUIRE: postgres # yours: the servers that must not be missing
     steps:
       - uses: actions/checkout@v7
@@ -25,10 +26,10 @@ jobs:
       - name: servers
         run: sudo apt-get update -q && sudo apt-get install -q -y --no-install-recommends postgresql
       - name: tests
-        run: go test -count=1 ./...
+        run: go test -count=1 -timeout 15m ./...
       - name: gate
         if: always() # its summary explains a failed test
-        run: go tool gate -require TestOrders -o "$GITHUB_STEP_SUMMARY" "$EFFECTONCE_OUT" # yours: the names of the tests
+        run: go tool gate -complete -require TestOrders -o "$GITHUB_STEP_SUMMARY" "$EFFECTONCE_OUT" # yours: the names of the tests
       - name: keep the reports
         if: always()
         uses: actions/upload-artifact@v7

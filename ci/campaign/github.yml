@@ -23,6 +23,7 @@ jobs:
       EFFECTONCE_SEED: ${{ github.run_id }} # the same in all shards, and another one each night
       EFFECTONCE_COMMIT: ${{ github.sha }}
       EFFECTONCE_DURATION: 20m
+      EFFECTONCE_COMPLETE: "1"
       EFFECTONCE_REQUIRE: postgres # yours: the servers that must not be missing
       EFFECTONCE_OUT: ${{ github.workspace }}/runs
     steps:
@@ -58,4 +59,4 @@ jobs:
           pattern: shard-*
           path: runs
       - name: gate
-        run: go tool gate -require TestOrders -o "$GITHUB_STEP_SUMMARY" runs
+        run: go tool gate -complete -require TestOrders -o "$GITHUB_STEP_SUMMARY" runs

@@ -9,6 +9,7 @@ campaign:
     - if: $CI_PIPELINE_SOURCE == "schedule"
   variables:
     EFFECTONCE_DURATION: 20m
+    EFFECTONCE_COMPLETE: "1"
     EFFECTONCE_REQUIRE: postgres # yours: the servers that must not be missing
   script:
     - apt-get update -q && apt-get install -q -y --no-install-recommends postgresql
@@ -31,7 +32,7 @@ campaign-gate:
     - if: $CI_PIPELINE_SOURCE == "schedule"
       when: always
   script:
-    - go tool gate -require TestOrders -o summary.md runs
+    - go tool gate -complete -require TestOrders -o summary.md runs
   artifacts:
     when: always
     paths:

@@ -29,6 +29,8 @@ spec:
               value: "1" # yours: another number for each campaign
             - name: EFFECTONCE_COMMIT
               value: "0000000" # yours: the commit that is in the image
+            - name: EFFECTONCE_COMPLETE
+              value: "1"
             - name: EFFECTONCE_DURATION
               value: 20m
             - name: EFFECTONCE_REQUIRE

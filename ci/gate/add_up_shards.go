@@ -14,7 +14,8 @@ func merge(shards []input) input {
 	r := &all.report
 	r.Shard, r.Reached, r.Matrix, r.Unchecked, r.Gaps, r.Bounds = "", map[string]int{}, nil, nil, nil, nil
 	r.Counts, r.Effects, r.HandWritten, r.MissedSituations = checker.Counts{}, checker.Effects{}, nil, nil
-	r.Seconds, r.Toxics, r.Observed = 0, nil, nil
+	r.Seconds, r.Toxics, r.Observed, r.RandomPlans = 0, nil, nil, map[string]int{}
+	r.NotReached, r.Doubts = nil, nil
 	distinct := map[uint64]bool{}
 	for i := range shards {
 		one := &shards[i].report
@@ -30,6 +31,9 @@ func merge(shards []input) input {
 		for name, n := range one.Reached {
 			r.Reached[name] += n
 		}
+		for tier, n := range one.RandomPlans {
+			r.RandomPlans[tier] += n
+		}
 		for name, n := range one.Toxics {
 			if r.Toxics == nil {
 				r.Toxics = map[string]int{}
@@ -37,6 +41,8 @@ func merge(shards []input) input {
 			r.Toxics[name] += n
 		}
 		r.HandWritten = appendNew(r.HandWritten, one.HandWritten...)
+		r.NotReached = appendNew(r.NotReached, one.NotReached...)
+		r.Doubts = appendNew(r.Doubts, one.Doubts...)
 		r.Gaps = appendNew(r.Gaps, one.Gaps...)
 		r.Observed = appendNew(r.Observed, one.Observed...)
 		addUnchecked(r, one.Unchecked)
@@ -47,6 +53,7 @@ func merge(shards []input) input {
 	addSearches(r, shards)
 	addSituations(r, shards)
 	all.failed = addVerdicts(r, shards)
+	r.Assess()
 	return all
 }
 

@@ -70,7 +70,8 @@ func (c *comparison) add(of sameTest, old, now *checker.Report) {
 			say("%s is no longer checked: %s", u.Invariant, u.Why)
 		}
 	}
-	if before, after := speed(old), speed(now); after < slower*before {
+	sameWork := (old.Scope == nil) == (now.Scope == nil) // an older release had no lockstep, which takes time but counts no plans
+	if before, after := speed(old), speed(now); sameWork && after < slower*before {
 		say("%.1f plans a second instead of %.1f", after, before)
 	}
 }

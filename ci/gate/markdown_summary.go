@@ -25,6 +25,12 @@ func (r *result) markdown() string {
 	if r.baseline != nil {
 		r.baseline.markdown(&b)
 	}
+	section(&b, "What a complete pass still needs", r.each(func(w *row) (lines []string) {
+		for _, s := range w.report.Shortfalls {
+			lines = append(lines, s.What)
+		}
+		return codeLines(lines)
+	}))
 	section(&b, "Situations that no plan reached", r.each(func(w *row) []string {
 		if w.report.Verdict == checker.Violated {
 			return nil // the run stopped at the violation

@@ -49,6 +49,9 @@ func (w *row) notCheckedCell() string {
 
 // scope lists how far a report's search went, and what the run measured.
 func (w *row) scope() []string {
+	if l := w.report.Lockstep; l != nil {
+		return append([]string{l.String()}, w.report.Observed...)
+	}
 	if w.report.Search == nil {
 		return w.report.Observed
 	}

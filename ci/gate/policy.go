@@ -49,6 +49,7 @@ const defaultMinPlans = 2
 type policy struct {
 	require  []string
 	minPlans int
+	complete bool
 	allowed  []string // invariants that may be waived
 	promised []string // invariants that must be checked
 
@@ -141,6 +142,7 @@ func (r *result) otherStores() string {
 
 func (p *policy) row(in input) row {
 	r := row{path: in.path, report: in.report, running: in.running, waivers: waivers(&in.report), outcome: outcomeOf(in.report.Verdict), shards: in.shards}
+	r.report.Assess() // from its counts, whatever it says of itself
 	for _, shard := range in.failed {
 		r.failed = append(r.failed, row{path: shard.path, report: shard.report, running: shard.running})
 	}
@@ -166,6 +168,11 @@ func (p *policy) row(in input) row {
 		object(inconclusive, "ran %d distinct plans, but %s requires %d", counts.Distinct, p.source("min-plans", ""), p.minPlans)
 	} else if counts.Operations == 0 {
 		object(inconclusive, "ran no operation")
+	}
+	if p.complete && r.report.Completeness == checker.Partial {
+		object(inconclusive, "is a partial pass, but %s demands a complete one", p.source("complete", ""))
+	} else if p.complete && r.report.Scope == nil {
+		object(inconclusive, "does not show that its pass is complete, which %s demands; only a whole run with this release can", p.source("complete", ""))
 	}
 	return r
 }

@@ -20,6 +20,7 @@ import (
 //
 //	# rules for the gate
 //	require postgres
+//	complete
 //	min-plans 200
 //	promised StaleClaimRefused
 //	allow-waiver NoEarlySteal until 2027-03-31: the old consumer ignores leases, ticket 12
@@ -63,7 +64,7 @@ func parsePolicy(path, text string, today time.Time) (*policy, error) {
 
 // readRule adds one rule, and returns the name that it is about.
 func (p *policy) readRule(rule, value, at string, today time.Time) (name string, err error) {
-	if example := examples()[rule]; example != "" && value == "" {
+	if example := examples()[rule]; example != "" && example != rule && value == "" {
 		return "", fmt.Errorf("%s has no value; write it behind the name, such as %q", rule, example)
 	}
 	switch rule {
@@ -79,6 +80,11 @@ func (p *policy) readRule(rule, value, at string, today time.Time) (name string,
 			return "", err
 		}
 		return value, p.validate()
+	case "complete":
+		if p.complete = true; withoutComment(" "+value) != "" {
+			return "", errors.New("complete takes no value; delete the line to accept a partial pass")
+		}
+		return "", nil
 	case "min-plans":
 		value = withoutComment(value)
 		if p.minPlans, err = strconv.Atoi(value); err != nil || p.minPlans < 0 {
@@ -130,7 +136,7 @@ func (p *policy) missing(value string, hasReport func(string) bool) []string {
 func examples() map[string]string {
 	return map[string]string{
 		"require": "require postgres", "min-plans": "min-plans 200", "promised": "promised StaleClaimRefused",
-		"allow-waiver": "allow-waiver NoEarlySteal until 2027-03-31: the reason",
+		"complete": "complete", "allow-waiver": "allow-waiver NoEarlySteal until 2027-03-31: the reason",
 	}
 }
 
@@ -162,6 +168,7 @@ func (p *policy) fillIn(file *policy, isSet func(flag string) bool) {
 	p.lines = file.lines
 	for rule, take := range map[string]func(){
 		"require":      func() { p.require = file.require },
+		"complete":     func() { p.complete = file.complete },
 		"promised":     func() { p.promised = file.promised },
 		"allow-waiver": func() { p.allowed, p.expired = file.allowed, file.expired },
 		"min-plans": func() {

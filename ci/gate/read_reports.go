@@ -32,7 +32,7 @@ type input struct {
 
 // readReports reads all reports in these folders. It reads each report once, even if the folders overlap.
 func readReports(paths []string) []input {
-	var all []input
+	var all [][]input // each report, with what contradicts it
 	seen := map[string]bool{}
 	add := func(in input) {
 		if absolute, err := filepath.Abs(in.path); err == nil && in.err == nil {
@@ -47,7 +47,7 @@ func readReports(paths []string) []input {
 			}
 			in.running = runningPlans(filepath.Dir(in.path))
 		}
-		all = append(append(all, in), contradictions(&in)...)
+		all = append(all, append([]input{in}, contradictions(&in)...))
 	}
 	for _, p := range paths {
 		info, err := os.Stat(p)
@@ -60,7 +60,34 @@ func readReports(paths []string) []input {
 			addFolder(p, add)
 		}
 	}
-	return all
+	return withoutShortcuts(all)
+}
+
+// withoutShortcuts leaves out OUT/TEST if the run that it leads to was read, too. An upload turns that link into a copy, and a
+// download of several uploads may mix the files of their copies.
+func withoutShortcuts(all [][]input) (kept []input) {
+	originals := map[string]checker.Verdict{}
+	for _, read := range all {
+		if run, isThere := read[0].runFolder(); isThere {
+			originals[run] = read[0].report.Verdict
+		}
+	}
+	for _, read := range all {
+		run, isThere := read[0].runFolder()
+		if verdict, found := originals[run]; isThere || !found || verdict != read[0].report.Verdict {
+			kept = append(kept, read...)
+		}
+	}
+	return kept
+}
+
+// runFolder returns the folder that the run wrote, and whether the report was read from a folder of that random name.
+func (in *input) runFolder() (folder string, isThere bool) {
+	if len(in.report.Files) == 0 {
+		return "", true
+	}
+	folder = filepath.Dir(in.report.Files[0])
+	return folder, filepath.Base(folder) == filepath.Base(filepath.Dir(in.path))
 }
 
 // addFolder adds every report in a folder. A folder without a report is an error, because an empty run must not pass.

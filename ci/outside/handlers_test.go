@@ -47,7 +47,7 @@ func testTeam(t *testing.T, dir, plans string, atOnce int) {
 	}
 	files["go.mod"] = strings.Replace(files["go.mod"], "=> ../../../..", "=> "+repository, 1)
 	s := newModule(t, files)
-	for _, name := range []string{"EFFECTONCE_BACKEND", "EFFECTONCE_POSTGRES_DSN", "EFFECTONCE_REDIS_URL", "EFFECTONCE_MARIADB_DSN", "EFFECTONCE_REQUIRE"} {
+	for _, name := range []string{"EFFECTONCE_BACKEND", "EFFECTONCE_POSTGRES_DSN", "EFFECTONCE_REDIS_URL", "EFFECTONCE_MARIADB_DSN", "EFFECTONCE_REQUIRE", "EFFECTONCE_SEED"} {
 		s.env = append(s.env, name+"="+os.Getenv(name))
 	}
 	s.env = append(s.env, plans)

@@ -117,7 +117,7 @@ func (s *userModule) runWorkflow(name string) {
 	text := strings.ReplaceAll(readFile(s.t, name), "${{ github.workspace }}", s.dir)
 	s.env = append(s.env, "GITHUB_STEP_SUMMARY=summary.md")
 	for _, setting := range regexp.MustCompile(`(?m)^ +(EFFECTONCE_[A-Z]+): (\S+)`).FindAllStringSubmatch(text, -1) {
-		s.env = append(s.env, setting[1]+"="+setting[2])
+		s.env = append(s.env, setting[1]+"="+strings.Trim(setting[2], `"`))
 	}
 	for _, step := range regexp.MustCompile(`(?m)^ +run: (.*)$`).FindAllStringSubmatch(text, -1) {
 		if strings.HasPrefix(step[1], "sudo ") {

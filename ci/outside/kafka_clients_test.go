@@ -13,7 +13,7 @@ func TestFaultsReachKafkaClients(t *testing.T) {
 		t.Fatal(err)
 	}
 	files := map[string]string{}
-	for _, name := range []string{"go.mod", "go.sum", "clients/clients_test.go", "clients/faults_test.go"} {
+	for _, name := range []string{"go.mod", "go.sum", "clients/clients_test.go", "clients/faults_test.go", "clients/lent_test.go"} {
 		files[name] = readFile(t, filepath.Join("testdata/loops", name))
 	}
 	files["go.mod"] = strings.Replace(files["go.mod"], "=> ../../../..", "=> "+repository, 1)

@@ -53,19 +53,18 @@ func TestReadmeHandlers(t *testing.T) {
 
 // One module has all stores, because it takes long to link a test.
 func TestStoresInAdaptersReadme(t *testing.T) {
-	s := newReadmeModule(t, "dedup.go", "dedup_test.go", "shop.go", "shop_test.go", "postgres.go", "postgres_test.go", "redis.go", "redis_test.go")
+	s := newReadmeModule(t, "dedup.go", "dedup_test.go", "memory.go", "memory_test.go", "postgres.go", "postgres_test.go", "inbox_test.go", "redis.go", "redis_test.go")
 	s.useServersOfCaller()
-	s.env = append(s.env, "EFFECTONCE_PLANS=100") // this tests the examples, not the stores
 	out, err := s.run("go test -count=1 -v .")
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	for test, want := range map[string][]string{
 		"TestDedup":    {"dedup: pass, "},
-		"TestInbox":    {"inbox: pass, "},
-		"TestShop":     {"shop: pass, ", "not checked: Env.Alive: the consumer never reads it"},
-		"TestPostgres": {"dedup on postgres: pass, ", "capabilities: EffectCommitter"},
-		"TestRedis":    {"dedup on redis: pass, ", "capabilities: Fencer"},
+		"TestMemory":   {"TestMemory: pass, ", "retention=by-itself"},
+		"TestInbox":    {"TestInbox: pass, ", "not checked: Forever: "},
+		"TestPostgres": {"TestPostgres: pass, ", "capabilities: Fencer"},
+		"TestRedis":    {"TestRedis: pass, ", "capabilities: Fencer, Releaser", "clock=server", "those of go-redis were off"},
 	} {
 		_, printed, _ := strings.Cut(out, "=== RUN   "+test+"\n")
 		printed, _, _ = strings.Cut(printed, "=== RUN   ")
@@ -88,7 +87,8 @@ func TestStoresInAdaptersReadme(t *testing.T) {
 
 // useServersOfCaller lets the module's tests use the same servers as this test.
 func (s *userModule) useServersOfCaller() {
-	for _, name := range []string{"EFFECTONCE_BACKEND", "EFFECTONCE_POSTGRES_DSN", "EFFECTONCE_POSTGRES_IMAGE", "EFFECTONCE_REDIS_URL", "EFFECTONCE_REDIS_IMAGE", "EFFECTONCE_REQUIRE"} {
+	for _, name := range []string{"EFFECTONCE_BACKEND", "EFFECTONCE_POSTGRES_DSN", "EFFECTONCE_POSTGRES_IMAGE", "EFFECTONCE_REDIS_URL", "EFFECTONCE_REDIS_IMAGE",
+		"EFFECTONCE_MARIADB_DSN", "EFFECTONCE_RABBITMQ_URL", "EFFECTONCE_REQUIRE"} {
 		s.env = append(s.env, name+"="+os.Getenv(name))
 	}
 }
@@ -305,12 +305,14 @@ func userEnv(t *testing.T) []string {
 	return append(env, "GOFLAGS=-mod=mod -vet=off "+os.Getenv("GOFLAGS"), "GOSUMDB=off", "GOWORK=off", "EFFECTONCE_PULL=never", "TMPDIR="+t.TempDir())
 }
 
+const listing = "(?s)\n```go\n// ([a-z_]+\\.go)\n(.*?\n)```\n"
+
 // shownFiles returns the Go files that Markdown pages show. Their first line is a comment with the file's name.
 func shownFiles(t *testing.T, pages ...string) map[string]string {
 	t.Helper()
 	files := map[string]string{}
 	for _, page := range pages {
-		found := regexp.MustCompile("(?s)\n```go\n// ([a-z_]+\\.go)\n(.*?\n)```\n").FindAllStringSubmatch(readFile(t, page), -1)
+		found := regexp.MustCompile(listing).FindAllStringSubmatch(readFile(t, page), -1)
 		if len(found) == 0 {
 			t.Fatalf("%s shows no file", page)
 		}

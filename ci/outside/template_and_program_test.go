@@ -64,7 +64,7 @@ func TestProgramExitsWithVerdict(t *testing.T) {
 	s.expect("EFFECTONCE_PLANS=1 EFFECTONCE_OUT=few ./verify", 4, "dedup: inconclusive, ", "too little happened")
 	s.expect("EFFECTONCE_SEED=first ./verify", 2, `EFFECTONCE_SEED is "first"`)
 	s.expect("EFFECTONCE_OUT=runs ./verify", 0, "dedup: pass, ")
-	s.expect("./gate -require dedup -min-plans 100 runs", 0, "| `dedup` | `example.com/dedup/cmd/verify` | pass |")
+	s.expect("./gate -require dedup -min-plans 100 runs", 0, "| `dedup` | `example.com/dedup/cmd/verify` | pass, ")
 	s.expect("./gate -require dedup few", 4, "| `dedup` | `example.com/dedup/cmd/verify` | **inconclusive** |")
 
 	s.breakStore()

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"net"
 	"reflect"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -74,11 +75,8 @@ func TestOldProxyBreaksRequests(t *testing.T) {
 	p, err := chaos.NewProxy("old", server.Addr)
 	must(t, err)
 	defer p.Close()
-	config, err := pgx.ParseConfig(server.DSN())
-	must(t, err)
-	config.DialFunc = func(context.Context, string, string) (net.Conn, error) { return net.Dial("tcp", p.Addr()) }
 	query := func() error {
-		conn, err := pgx.ConnectConfig(t.Context(), config)
+		conn, err := connectThrough(t, p)
 		if err != nil {
 			return err
 		}
@@ -160,4 +158,48 @@ func TestDecodedFilesHaveOldFields(t *testing.T) {
 	if rows[0].Style != scenarios.AckFirst || !rows[len(rows)-1].Right {
 		t.Errorf("got %+v", rows)
 	}
+}
+
+func TestOldFieldsOfReportAreRead(t *testing.T) {
+	cell := checker.MatrixCell{Style: "committed", Class: "network", Promised: true, Messages: 300, Once: 300}
+	if table := (checker.Matrix{cell}).String(); !regexp.MustCompile(`committed\nnetwork +exactly once, 300\n$`).MatchString(table) {
+		t.Errorf("got\n%s", table)
+	}
+	h, err := model.Parse(stored(t, "285c3f7/store/history.txt"))
+	must(t, err)
+	var judge checker.Judge
+	judged := judge.Judge(h)
+	reason := checker.Reason{Invariant: judged.Reason.Invariant, Wrong: "mine", Guilty: 1, Operations: []int{1}}
+	built := checker.Report{Verdict: checker.Violated, History: h.Print(), Reasons: []checker.Reason{reason}}
+	if !strings.Contains(built.Explain(), "<- mine") {
+		t.Errorf("no arrow at the operation:\n%s", built.Explain())
+	}
+	r := judge.Report(h, checker.Judgement{Verdict: checker.Violated, Reason: &reason, Marks: model.DoneMet, Counts: checker.Counts{ByKey: 7}})
+	if r.Reasons[0].Guilty != 1 || len(r.Reached) != 1 || r.Counts.ByKey != 7 {
+		t.Errorf("got %+v", r)
+	}
+}
+
+func TestOldProxyCountsNoPing(t *testing.T) {
+	server := postgresServer.Need(t)
+	p, err := chaos.NewProxy("old", server.Addr)
+	must(t, err)
+	defer p.Close()
+	conn, err := connectThrough(t, p)
+	must(t, err)
+	defer conn.Close(t.Context())
+	for sql, want := range map[string]int{"select 1": 0, "select 2": 1} {
+		before := p.Requests()
+		_, err := conn.Exec(t.Context(), sql)
+		if got := p.Requests() - before; err != nil || got != want {
+			t.Errorf("%s is %d requests, want %d: %v", sql, got, want, err)
+		}
+	}
+}
+
+func connectThrough(t *testing.T, p *chaos.Proxy) (*pgx.Conn, error) {
+	config, err := pgx.ParseConfig(postgresServer.Need(t).DSN())
+	must(t, err)
+	config.DialFunc = func(context.Context, string, string) (net.Conn, error) { return net.Dial("tcp", p.Addr()) }
+	return pgx.ConnectConfig(t.Context(), config)
 }

@@ -1,6 +1,7 @@
 // Package releases tests that the names of earlier releases still work, and that what they stored opens whole.
 //
 // The code of each release wrote its folder in testdata; only the white space of the JSON and its absolute paths are removed.
-// The SQL files are dumps of a store at the commits a30c713 (schema 2) and 2a45bca (schema 4). Never write these files anew.
-// Add a folder for the next release instead.
+// The SQL files are dumps of a store at the commits a30c713 (schema 2) and 2a45bca (schema 4). The files logs.txt and plans.txt
+// come from the release's own tests, and were chosen for their words. Package plan reads plans.txt.
+// Never write these files anew. Add a folder for the next release instead.
 package releases

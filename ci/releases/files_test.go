@@ -77,51 +77,94 @@ func forgetfulHarness() scenarios.Harness {
 }
 
 func TestStoredFailuresFailAgain(t *testing.T) {
-	withoutDedup := scenarios.InProcess(func() scenarios.Handler {
-		return func(ctx context.Context, m scenarios.Message) error { return m.Apply(ctx) }
-	})
+	store := func(*testing.T) scenarios.Harness { return forgetfulHarness() }
+	withoutDedup := func(*testing.T) scenarios.Harness {
+		return scenarios.InProcess(func() scenarios.Handler {
+			return func(ctx context.Context, m scenarios.Message) error { return m.Apply(ctx) }
+		})
+	}
+	both := []string{"plan.txt", "kept-plan.txt"}
 	for _, c := range []struct {
-		run, plan string
-		harness   scenarios.Harness
+		run     string
+		plans   []string
+		harness func(*testing.T) scenarios.Harness
+		options []scenarios.Option
 	}{
-		{"285c3f7/store", "plan.txt", forgetfulHarness()},
-		{"2a45bca/store", "plan.txt", forgetfulHarness()},
-		{"2a45bca/store", "../kept-plan.txt", forgetfulHarness()},
-		{"2a45bca/handler", "plan.txt", withoutDedup},
+		{"285c3f7/store", []string{"plan.txt"}, store, nil},
+		{"2a45bca/store", []string{"plan.txt", "../kept-plan.txt"}, store, nil},
+		{"2a45bca/handler", []string{"plan.txt"}, withoutDedup, nil},
+		{"d8dfd00/store", both, store, nil},
+		{"d8dfd00/handler", both, looksFirst, nil},
+		{"d8dfd00/loop", both, acksFirst, []scenarios.Option{scenarios.AtLeastOnce()}},
+		{"d8dfd00/relay", both, publishesEarly, []scenarios.Option{scenarios.RecoversWithin(3 * time.Second)}},
 	} {
-		then := decoded[checker.Report](t, c.run+"/report.json")
-		judged, err := checker.JudgeText(stored(t, c.run+"/history.txt"))
-		must(t, err)
-		if judged.History != then.History {
-			t.Errorf("%s: the history was read as\n%s", c.run, judged.History)
-		}
-		t.Setenv("EFFECTONCE_PLAN", filepath.Join("testdata", c.run, c.plan))
-		replayed, err := scenarios.Explore(t.Context(), c.harness)
-		must(t, err)
-		for _, now := range []checker.Report{judged, replayed} {
-			if now.Verdict != checker.Violated || now.Reasons[0].Invariant != then.Reasons[0].Invariant {
-				t.Errorf("%s: want %s again, got %s\n%s", c.run, then.Reasons[0].Invariant, now.Verdict, now.Explain())
+		t.Run(c.run, func(t *testing.T) {
+			then := decoded[checker.Report](t, c.run+"/report.json")
+			wantAgain := func(now checker.Report, err error) {
+				t.Helper()
+				must(t, err)
+				if now.Verdict != checker.Violated || now.Reasons[0].Invariant != then.Reasons[0].Invariant {
+					t.Errorf("want %s again, got %s\n%s", then.Reasons[0].Invariant, now.Verdict, now.Explain())
+				}
 			}
+			judged, err := checker.JudgeText(stored(t, c.run+"/history.txt"))
+			wantAgain(judged, err)
+			if judged.History != then.History {
+				t.Errorf("the history was read as\n%s", judged.History)
+			}
+			for _, plan := range c.plans {
+				t.Setenv("EFFECTONCE_PLAN", filepath.Join("testdata", c.run, plan))
+				wantAgain(scenarios.Explore(t.Context(), c.harness(t), c.options...))
+			}
+		})
+	}
+}
+
+// The line before each log has the verdict and the invariants that its release found.
+func TestStoredLogsKeepTheirVerdicts(t *testing.T) {
+	for entry := range strings.SplitSeq(strings.TrimSpace(stored(t, "d8dfd00/logs.txt")), "\n\n") {
+		then, text, _ := strings.Cut(entry+"\n", "\n")
+		log, err := model.ParseDeliveryLog(text)
+		must(t, err)
+		r := checker.JudgeDeliveries(log)
+		now := "# " + string(r.Verdict)
+		for _, reason := range r.Reasons {
+			now += " " + string(reason.Invariant)
+		}
+		if now != then || log.Print() != text {
+			t.Errorf("%s\nbecame\n%s\n%s", entry, now, log.Print())
 		}
 	}
 }
 
-func TestStoredExperimentOpens(t *testing.T) {
-	e := decoded[scenarios.Experiment](t, "2a45bca/experiment.json")
-	if e.Messages != 200 || len(e.Wrong()) > 0 || !strings.Contains(e.String(), e.Rows[0].Semantics) {
-		t.Errorf("got\n%s", e)
+func TestStoredExperimentsOpen(t *testing.T) {
+	for _, release := range []string{"2a45bca", "d8dfd00"} {
+		e := decoded[scenarios.Experiment](t, release+"/experiment.json")
+		if e.Messages != 200 || len(e.Wrong()) > 0 || !strings.Contains(e.String(), e.Rows[0].Semantics) {
+			t.Errorf("%s: got\n%s", release, e)
+		}
 	}
 }
 
-func TestGateReadsStoredRuns(t *testing.T) {
-	decoded[checker.Report](t, "2a45bca/pass/shard1/report.json")
+func buildGate(t *testing.T) string {
+	t.Helper()
 	gate := filepath.Join(t.TempDir(), "gate")
 	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", gate, "../gate").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
+	return gate
+}
+
+func TestGateReadsStoredRuns(t *testing.T) {
+	decoded[checker.Report](t, "2a45bca/pass/shard1/report.json")
+	decoded[checker.Report](t, "d8dfd00/pass/shard1/report.json")
+	gate := buildGate(t)
 	for args, want := range map[string]string{
 		"-policy 2a45bca/gate.policy 2a45bca/pass":           "1 report read; 1 pass. Exit code 0.",
 		"-baseline 285c3f7/pass -fail-if-worse 2a45bca/pass": "Nothing got worse",
+		"-policy d8dfd00/gate.policy d8dfd00/pass":           "1 report read; 1 pass. Exit code 0.",
+		"-baseline d8dfd00/pass -fail-if-worse d8dfd00/pass": "Nothing got worse",
+		"d8dfd00": "5 reports read; 1 pass, 4 violated. Exit code 1.",
 		"2a45bca": "3 reports read; 1 pass, 2 violated. Exit code 1.",
 		"-require memory,forgetful -min-plans 200 -promised NoLostEffect -allow-waiver NoEarlySteal 285c3f7": "2 reports read; 1 pass, 1 violated. Exit code 1.",
 	} {

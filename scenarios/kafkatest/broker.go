@@ -10,6 +10,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
+	"testing"
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
@@ -27,28 +29,31 @@ type broker struct {
 const (
 	topicName = "orders"
 	groupName = "orders-consumer"
-	// ownPrefix is that of all topics in a real cluster.
-	ownPrefix = "effectonce-"
 )
 
 // EnvBrokers is the setting that names a real cluster.
 const EnvBrokers = "EFFECTONCE_KAFKA_BROKERS"
 
+// source gives each plan of a test its broker.
+type source struct {
+	t     testing.TB
+	swept sync.Once
+}
+
 // startBroker uses the cluster that [EnvBrokers] names, a list of host:port with commas, or starts a broker in this
 // process. Unless the team names its topic, each plan has another name, because a loop may keep the offsets of its topics in a
 // database that all plans share.
-func startBroker(ctx context.Context, l *adapters.Loop, partitions int) (_ adapters.Broker, err error) {
-	unique := strings.ToLower(rand.Text())
-	b := &broker{topic: cmp.Or(l.Topic, topicName+"-"+unique), shownTopic: cmp.Or(l.Topic, topicName), group: cmp.Or(l.Group, groupName), partitions: partitions}
+func (s *source) startBroker(ctx context.Context, l *adapters.Loop, partitions int) (_ adapters.Broker, err error) {
+	b := &broker{shownTopic: cmp.Or(l.Topic, topicName), partitions: partitions}
+	topic, group := topicName+"-"+strings.ToLower(rand.Text()), groupName
 	if cluster := os.Getenv(EnvBrokers); cluster != "" {
-		if l.Topic != "" || l.Group != "" {
-			return nil, fmt.Errorf("kafkatest: the options Topic and Group could name real ones in the cluster of %s; unset it, or use env.Topic and env.Group", EnvBrokers)
-		}
-		b.topic, b.group = ownPrefix+unique+"-"+topicName, ownPrefix+unique+"-"+groupName
-		b.kafka, err = kafka.Attach(strings.Split(cluster, ","))
+		var prefix string // with it, env.Topic and env.Group are harmless in a client that ignores env.Brokers
+		b.kafka, prefix, err = s.borrow(ctx, strings.Split(cluster, ","))
+		topic, group = prefix+topicName, prefix+groupName
 	} else {
 		b.kafka, err = kafka.Start()
 	}
+	b.topic, b.group = cmp.Or(l.Topic, topic), cmp.Or(l.Group, group)
 	if err != nil {
 		return nil, err
 	}
@@ -56,6 +61,18 @@ func startBroker(ctx context.Context, l *adapters.Loop, partitions int) (_ adapt
 		return nil, errors.Join(err, b.kafka.Close())
 	}
 	return b, nil
+}
+
+// borrow also removes what killed runs left, once in a test. The test goes on if that is impossible.
+func (s *source) borrow(ctx context.Context, addresses []string) (*kafka.Broker, string, error) {
+	s.swept.Do(func() {
+		if removed, err := kafka.RemoveAbandoned(ctx, addresses); err != nil {
+			s.t.Logf("what killed runs left in the cluster of %s may stay: %v", EnvBrokers, err)
+		} else if removed > 0 {
+			s.t.Logf("removed the topics and groups of %d plans of killed runs from the cluster of %s", removed, EnvBrokers)
+		}
+	})
+	return kafka.Borrow(ctx, addresses)
 }
 
 // commitStart commits the start of each partition. Otherwise a client that begins at the newest message would miss those that
@@ -115,10 +132,8 @@ func (b *broker) committed(ctx context.Context, group, topic string) ([]int64, e
 	return offsets, nil
 }
 
-// isForeign reports whether a topic belongs to another plan, or to the cluster itself.
-func (b *broker) isForeign(topic string) bool {
-	return strings.HasPrefix(topic, ownPrefix) && !strings.HasPrefix(topic, b.topic) || strings.HasPrefix(topic, "__")
-}
+// isInternal reports whether a topic belongs to the cluster itself.
+func isInternal(topic string) bool { return strings.HasPrefix(topic, "__") }
 
 func (b *broker) Elsewhere(ctx context.Context) (all []adapters.Elsewhere, err error) {
 	topics, err := b.kafka.Topics(ctx)
@@ -126,7 +141,7 @@ func (b *broker) Elsewhere(ctx context.Context) (all []adapters.Elsewhere, err e
 		return nil, err
 	}
 	for _, topic := range topics {
-		if topic == b.topic || b.isForeign(topic) {
+		if topic == b.topic || isInternal(topic) {
 			continue
 		}
 		records, err := b.kafka.Records(ctx, topic)

@@ -53,17 +53,17 @@ func Headers(of func(id string) map[string]string) Option {
 	return func(l *adapters.Loop) { l.Headers = of }
 }
 
-// Topic names the topic, for a loop that cannot take env.Topic. It needs the broker in the test's process.
+// Topic names the topic, for a loop that cannot take env.Topic.
 func Topic(name string) Option { return func(l *adapters.Loop) { l.Topic = name } }
 
-// Group names the consumer group, for a loop that cannot take env.Group. It needs the broker in the test's process.
+// Group names the consumer group, for a loop that cannot take env.Group.
 func Group(name string) Option { return func(l *adapters.Loop) { l.Group = name } }
 
 // Loop returns a harness for [scenarios.Test]. run is one instance of the consumer. It runs until its context ends. If it
 // returns earlier, it is started again, as a supervisor does.
 func Loop(t testing.TB, run func(ctx context.Context, env Env) error, options ...Option) scenarios.Harness {
 	t.Helper()
-	l := loopOf(options)
+	l := loopOf(t, options)
 	l.Run = func(ctx context.Context, env adapters.LoopEnv) error { return run(ctx, envOf(env)) }
 	return scenarios.Harness{Name: t.Name(), Loop: l}
 }
@@ -72,15 +72,16 @@ func Loop(t testing.TB, run func(ctx context.Context, env Env) error, options ..
 // An effect by [scenarios.Message.ApplyTx] counts once its transaction has committed.
 func LoopWith[DB any](t testing.TB, d scenarios.Database[DB], run func(ctx context.Context, env Env, db DB) error, options ...Option) scenarios.Harness {
 	t.Helper()
-	h := d.Loop(loopOf(options), func(ctx context.Context, env adapters.LoopEnv, db DB) error { return run(ctx, envOf(env), db) })
+	h := d.Loop(loopOf(t, options), func(ctx context.Context, env adapters.LoopEnv, db DB) error { return run(ctx, envOf(env), db) })
 	h.Name = t.Name()
 	return h
 }
 
-func loopOf(options []Option) *adapters.Loop {
+func loopOf(t testing.TB, options []Option) *adapters.Loop {
+	brokers := &source{t: t}
 	l := &adapters.Loop{Faults: faults(), Words: words()}
 	l.Broker = func(ctx context.Context, partitions int) (adapters.Broker, error) {
-		return startBroker(ctx, l, partitions)
+		return brokers.startBroker(ctx, l, partitions)
 	}
 	for _, o := range options {
 		o(l)

@@ -41,8 +41,3 @@ func TestIDAnywhereInMessage(t *testing.T) {
 		})
 	}
 }
-
-func TestOwnTopicIsRefusedInRealCluster(t *testing.T) {
-	t.Setenv(kafkatest.EnvBrokers, "no address")
-	expect(t, "error … could name real ones", handling(t, nil, kafkatest.Topic("payments")))
-}

@@ -16,7 +16,7 @@ func Relay[DB any](t testing.TB, d scenarios.Database[DB], write func(ctx contex
 	run func(ctx context.Context, env Env, db DB) error, options ...Option,
 ) scenarios.Harness {
 	t.Helper()
-	h := d.Relay(loopOf(options),
+	h := d.Relay(loopOf(t, options),
 		func(ctx context.Context, env adapters.LoopEnv, db DB, e scenarios.Event) error {
 			return write(ctx, envOf(env), db, e)
 		},
@@ -32,7 +32,7 @@ func (b *broker) Published(ctx context.Context) (all []adapters.Publication, err
 		return nil, err
 	}
 	for _, topic := range topics {
-		if b.isForeign(topic) {
+		if isInternal(topic) {
 			continue
 		}
 		records, err := b.kafka.Records(ctx, topic)

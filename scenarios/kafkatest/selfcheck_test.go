@@ -22,21 +22,22 @@ func TestSelfCheckOfLoop(t *testing.T) {
 // This loop remembers its messages, so that it must not repeat an effect either.
 func TestSelfCheckOfLoopThatRemembers(t *testing.T) {
 	t.Parallel()
-	var mu sync.Mutex
-	done := map[string]bool{}
+	var working, done sync.Map // by message, because all loops of the self-check share them
 	scenarios.SelfCheck(t, kafkatest.Loop(t, func(ctx context.Context, env kafkatest.Env) error {
 		return consumeWith(ctx, env, func(ctx context.Context, value []byte) error {
 			m := env.Message(value)
-			if !mu.TryLock() {
+			if _, isTaken := working.LoadOrStore(m.ID, true); isTaken {
 				return errors.New("another consumer works")
 			}
-			defer mu.Unlock()
-			if done[m.ID] {
+			defer working.Delete(m.ID)
+			if _, isDone := done.Load(m.ID); isDone {
 				return nil
 			}
-			err := m.Apply(ctx)
-			done[m.ID] = err == nil
-			return err
+			if err := m.Apply(ctx); err != nil {
+				return err
+			}
+			done.Store(m.ID, true)
+			return nil
 		}, stopAtError)
 	}))
 }

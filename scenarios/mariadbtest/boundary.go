@@ -12,15 +12,17 @@ import (
 
 	"github.com/effectonce/effectonce/adapters/namespaces"
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
+	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
 )
 
-// A MySQL session reaches every database that its user has rights on. So the schema, the handler and the kit's own writes run as a
-// user whose rights end at the test's database.
+// A MySQL session reaches every database that its user has rights on. So on an existing server the schema, the handler and the kit's
+// own writes run as a user whose rights end at the test's database.
 
 // login is the way into one test's database.
 type login struct {
 	*mysql.Config
 	account string // the user that the kit created, quoted; empty if this is the user of the DSN
+	retire  func() // nil unless this is the administrator of a private server; keeps that server from later tests
 }
 
 // newLogin falls back to the user of the DSN if the server refuses a new one.
@@ -34,6 +36,7 @@ func (d *databases) newLogin(ctx context.Context, name string) (login, error) {
 	own := login{Config: lent.Clone()}
 	own.User = namespaces.OfThisProcess() + rand.Text()[:8] // MySQL allows 32 characters
 	own.Passwd = rand.Text() + "-a1"                        // satisfies the usual password rules
+	secrets.KnowForNow(own.Passwd)
 	own.account = quote(own.User) + "@" + quote(host)
 	_, err := d.admin.ExecContext(ctx, fmt.Sprintf("CREATE USER %s IDENTIFIED BY '%s'", own.account, own.Passwd))
 	if err == nil {

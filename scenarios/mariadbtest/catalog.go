@@ -10,7 +10,7 @@ import (
 )
 
 type table struct {
-	name    string
+	name    string   // quoted, with its database
 	columns []column // without generated columns
 }
 
@@ -23,40 +23,51 @@ func quote(name string) string { return "`" + strings.ReplaceAll(name, "`", "``"
 
 const listColumns = `
 SELECT table_name, column_name, data_type,
-	(table_name, column_name) IN (SELECT table_name, column_name FROM information_schema.key_column_usage WHERE table_schema = DATABASE())
+	(table_name, column_name) IN (SELECT table_name, column_name FROM information_schema.key_column_usage WHERE table_schema = %[1]s)
 FROM information_schema.columns
-WHERE table_schema = DATABASE() AND coalesce(generation_expression, '') = '' AND table_name IN
-	(SELECT table_name FROM information_schema.tables WHERE table_schema = DATABASE() AND table_type IN ('BASE TABLE', 'SYSTEM VERSIONED'))
+WHERE table_schema = %[1]s AND coalesce(generation_expression, '') = '' AND table_name IN
+	(SELECT table_name FROM information_schema.tables WHERE table_schema = %[1]s AND table_type IN ('BASE TABLE', 'SYSTEM VERSIONED'))
 ORDER BY CAST(table_name AS BINARY), ordinal_position`
 
-// readTables lists the tables of a database, and makes their triggers ignore the kit.
-func readTables(ctx context.Context, db *sql.DB) (tables []table, err error) {
-	rows, err := queryText(ctx, db, listColumns)
+func literal(text string) string { return fmt.Sprintf("_utf8mb4 x'%x'", text) }
+
+// readTables lists the tables of a test, and makes their triggers ignore the kit.
+func (d *databases) readTables(ctx context.Context, db *database) (tables []table, err error) {
+	databases, err := d.databasesOf(ctx, db)
 	if err != nil {
 		return nil, err
 	}
-	for i, row := range rows {
-		if i == 0 || row[0] != rows[i-1][0] {
-			tables = append(tables, table{name: row[0]})
+	for _, database := range databases {
+		rows, err := queryText(ctx, db.DB, fmt.Sprintf(listColumns, literal(database)))
+		if err != nil {
+			return nil, err
 		}
-		t := &tables[len(tables)-1]
-		t.columns = append(t.columns, column{name: row[1], dataType: row[2], inKey: row[3] == "1"})
+		for i, row := range rows {
+			if i == 0 || row[0] != rows[i-1][0] {
+				tables = append(tables, table{name: quote(database) + "." + quote(row[0])})
+			}
+			t := &tables[len(tables)-1]
+			t.columns = append(t.columns, column{name: row[1], dataType: row[2], inKey: row[3] == "1"})
+		}
+		if err := guardTriggers(ctx, db.DB, database); err != nil {
+			return nil, err
+		}
 	}
-	return tables, guardTriggers(ctx, db)
+	return tables, nil
 }
 
 // kitVariable is set in the kit's own sessions.
 const kitVariable = "@effectonce_session"
 
 // guardTriggers wraps the body of each trigger in a condition, because a session cannot switch triggers off.
-func guardTriggers(ctx context.Context, db *sql.DB) error {
+func guardTriggers(ctx context.Context, db *sql.DB, database string) error {
 	names, err := queryText(ctx, db, `SELECT trigger_name FROM information_schema.triggers
-		WHERE trigger_schema = DATABASE() AND action_statement NOT LIKE '%`+kitVariable+`%' ORDER BY action_order`)
+		WHERE trigger_schema = `+literal(database)+` AND action_statement NOT LIKE '%`+kitVariable+`%' ORDER BY action_order`)
 	if err != nil {
 		return err
 	}
 	for _, name := range names {
-		shown, err := queryText(ctx, db, "SHOW CREATE TRIGGER "+quote(name[0]))
+		shown, err := queryText(ctx, db, "SHOW CREATE TRIGGER "+quote(database)+"."+quote(name[0]))
 		if err != nil {
 			return err
 		}
@@ -66,7 +77,8 @@ func guardTriggers(ctx context.Context, db *sql.DB) error {
 			return fmt.Errorf("the trigger %s cannot be switched off: %w", name[0], errors.ErrUnsupported)
 		}
 		replace := func(create string) error {
-			_, err := db.ExecContext(ctx, fmt.Sprintf("SET sql_mode = '%s'; DROP TRIGGER IF EXISTS %s; %s\n; SET sql_mode = %s", mode, quote(name[0]), create, kitMode))
+			_, err := db.ExecContext(ctx, fmt.Sprintf("USE %s; SET sql_mode = '%s'; DROP TRIGGER IF EXISTS %s; %s\n; SET sql_mode = %s",
+				quote(database), mode, quote(name[0]), create, kitMode))
 			return err
 		}
 		if err := replace(fmt.Sprintf("%s IF %s IS NULL THEN %s\n; END IF", parts[1], kitVariable, parts[2])); err != nil {

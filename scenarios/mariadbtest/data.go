@@ -63,7 +63,7 @@ func (d *databases) age(ctx context.Context, name string, by time.Duration) erro
 	var tables []table
 	if saved := db.tables.Load(); saved != nil {
 		tables = *saved
-	} else if tables, err = readTables(ctx, db.DB); err != nil {
+	} else if tables, err = d.readTables(ctx, db); err != nil {
 		return failed("age the data", err)
 	}
 	var updates strings.Builder
@@ -94,7 +94,7 @@ func (t table) ageStatement(by time.Duration) string {
 	if sets == nil {
 		return ""
 	}
-	return fmt.Sprintf("UPDATE %s SET %s;", quote(t.name), strings.Join(sets, ", "))
+	return fmt.Sprintf("UPDATE %s SET %s;", t.name, strings.Join(sets, ", "))
 }
 
 func (d *databases) save(ctx context.Context, name string) (restore func(context.Context) error, err error) {
@@ -102,7 +102,7 @@ func (d *databases) save(ctx context.Context, name string) (restore func(context
 	if err != nil {
 		return nil, err
 	}
-	tables, err := readTables(ctx, db.DB)
+	tables, err := d.readTables(ctx, db)
 	if err != nil {
 		return nil, failed("save the data", err)
 	}
@@ -113,13 +113,13 @@ func (d *databases) save(ctx context.Context, name string) (restore func(context
 		for _, c := range t.columns {
 			names, literals = append(names, quote(c.name)), append(literals, c.literal())
 		}
-		rows, err := queryText(ctx, db.DB, fmt.Sprintf("SELECT concat_ws(',', %s) FROM %s", strings.Join(literals, ", "), quote(t.name)))
+		rows, err := queryText(ctx, db.DB, fmt.Sprintf("SELECT concat_ws(',', %s) FROM %s", strings.Join(literals, ", "), t.name))
 		if err != nil {
 			return nil, failed("save the data", err)
 		}
-		fmt.Fprintf(&script, "DELETE FROM %s;", quote(t.name))
+		fmt.Fprintf(&script, "DELETE FROM %s;", t.name)
 		if rows != nil {
-			fmt.Fprintf(&script, "INSERT INTO %s (%s) VALUES (%s);", quote(t.name), strings.Join(names, ", "), strings.Join(slices.Concat(rows...), "), ("))
+			fmt.Fprintf(&script, "INSERT INTO %s (%s) VALUES (%s);", t.name, strings.Join(names, ", "), strings.Join(slices.Concat(rows...), "), ("))
 		}
 	}
 	return func(ctx context.Context) error { return failed("restore the data", db.transact(ctx, script.String())) }, nil

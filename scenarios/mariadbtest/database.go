@@ -15,9 +15,12 @@ import (
 
 // databases creates a database for each namespace.
 type databases struct {
-	config *mysql.Config
-	admin  *sql.DB // has the rights of the server's DSN
-	schema schema
+	config  *mysql.Config
+	admin   *sql.DB // has the rights of the server's DSN
+	schema  schema
+	private *privateServer // nil on an existing server
+
+	oneTool sync.Mutex // migration tools have global state
 
 	mu     sync.Mutex
 	byName map[string]*database
@@ -26,13 +29,17 @@ type databases struct {
 // database is the kit's own access to one namespace.
 type database struct {
 	*sql.DB
-	reader *sql.DB // for the queries of the test; its sessions cannot write
-	login  login
-	tables atomic.Pointer[[]table] // as of the last save
+	name       string      // holds the table of effects; on a private server the login may have another database
+	hasNames   atomic.Bool // see takeNames
+	settings   string      // of a private server, before the schema
+	closeProxy func()
+	reader     *sql.DB // for the queries of the test; its sessions cannot write
+	login      login
+	tables     atomic.Pointer[[]table] // as of the last save
 }
 
 const (
-	effectTable = `CREATE TABLE effectonce_effects (message_id VARCHAR(64) NOT NULL, effect_id VARCHAR(64) NOT NULL) ENGINE=InnoDB`
+	effectTable = `CREATE TABLE %s.effectonce_effects (message_id VARCHAR(64) NOT NULL, effect_id VARCHAR(64) NOT NULL) ENGINE=InnoDB`
 	// kitMode lets the kit write back every value that it has read.
 	kitMode = "'NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES'"
 )
@@ -41,14 +48,18 @@ func effectStatement(namespace, messageID, effectID string) string {
 	return fmt.Sprintf("INSERT INTO %s.effectonce_effects (message_id, effect_id) VALUES ('%s', '%s')", namespace, messageID, effectID)
 }
 
-func newDatabases(dsn string, schema schema) (*databases, error) {
+func newDatabases(dsn string, schema schema, retire func()) (*databases, error) {
 	config, err := mysql.ParseDSN(dsn)
 	if err != nil {
 		return nil, errors.New("mariadbtest: the server's DSN cannot be read (it is not shown, because it may contain a password)")
 	}
 	config.ParseTime = true // as most programs have it
-	admin, err := openForScripts(config)
-	return &databases{config: config, admin: admin, schema: schema, byName: map[string]*database{}}, err
+	d := &databases{config: config, schema: schema, byName: map[string]*database{}}
+	if retire != nil {
+		d.private, config.DBName = &privateServer{retire: retire}, "" // a test may drop that database
+	}
+	d.admin, err = openForScripts(config)
+	return d, err
 }
 
 func openDB(config *mysql.Config) (*sql.DB, error) {
@@ -69,34 +80,64 @@ func openForScripts(config *mysql.Config) (*sql.DB, error) {
 }
 
 func (d *databases) create(ctx context.Context, name string) error {
+	if d.schema.isTool {
+		d.oneTool.Lock()
+		defer d.oneTool.Unlock()
+	}
 	if _, err := d.admin.ExecContext(ctx, "CREATE DATABASE "+quote(name)); err != nil {
 		return fmt.Errorf("mariadbtest: create a database for this test: %w", err)
 	}
-	login, err := d.newLogin(ctx, name)
+	db := &database{name: name, closeProxy: func() {}}
+	inner, err := d.connect(ctx, db)
 	if err != nil {
-		return fmt.Errorf("mariadbtest: create a user for this test: %w", err)
+		return errors.Join(fmt.Errorf("mariadbtest: create a user for this test: %w", err), d.release(ctx, db))
 	}
-	own := login.Clone()
+	d.mu.Lock()
+	d.byName[name] = db
+	d.mu.Unlock()
+	if err := d.schema.apply(ctx, inner); err != nil {
+		return fmt.Errorf("mariadbtest: apply the schema of the test: %w", err)
+	}
+	if err := d.noteSchema(ctx, db); err != nil {
+		return failed("look at the server", err)
+	}
+	_, err = db.ExecContext(ctx, fmt.Sprintf(effectTable, quote(name)))
+	return failed("create the table of effects", err)
+}
+
+// connect gives a database its login and the kit's connections. It returns the login for the schema.
+func (d *databases) connect(ctx context.Context, db *database) (inner login, err error) {
+	if d.private != nil {
+		db.login, err = d.privateLogin(ctx, db)
+	} else {
+		db.login, err = d.newLogin(ctx, db.name)
+	}
+	if err != nil {
+		return inner, err
+	}
+	if inner, err = d.allowTriggers(ctx, db); err != nil {
+		return inner, err
+	}
+	own := inner.Clone()
 	own.Params = map[string]string{
 		kitVariable: "1", "sql_mode": kitMode, "foreign_key_checks": "0", "sql_safe_updates": "0", "autocommit": "1", "time_zone": "'+00:00'",
 		"innodb_lock_wait_timeout": "3", "lock_wait_timeout": "3",
 	}
-	db, err := openForScripts(own)
-	if err != nil {
-		return err
+	if db.DB, err = openForScripts(own); err == nil {
+		db.reader, err = openForScripts(db.login.Config)
 	}
-	reader, err := openForScripts(login.Config)
-	if err != nil {
-		return errors.Join(err, db.Close())
+	return inner, err
+}
+
+// release undoes connect.
+func (d *databases) release(ctx context.Context, db *database) error {
+	for _, pool := range []*sql.DB{db.DB, db.reader} {
+		if pool != nil {
+			_ = pool.Close() // a broken connection is closed, too
+		}
 	}
-	d.mu.Lock()
-	d.byName[name] = &database{DB: db, reader: reader, login: login}
-	d.mu.Unlock()
-	if err := d.schema(ctx, login); err != nil {
-		return fmt.Errorf("mariadbtest: apply the schema of the test: %w", err)
-	}
-	_, err = db.ExecContext(ctx, effectTable)
-	return failed("create the table of effects", err)
+	db.closeProxy()
+	return errors.Join(d.dropUser(ctx, db.login), d.leavePrivateServer(ctx, db))
 }
 
 func (d *databases) open(name string) (*database, error) {
@@ -129,8 +170,7 @@ func (d *databases) drop(ctx context.Context, name string) (err error) {
 	delete(d.byName, name)
 	d.mu.Unlock()
 	if db != nil {
-		_, _ = db.Close(), db.reader.Close() // a broken connection is closed, too
-		err = d.dropUser(ctx, db.login)
+		err = d.release(ctx, db)
 	}
 	defer d.disconnect()
 	_, dropping := d.admin.ExecContext(ctx, "DROP DATABASE IF EXISTS "+quote(name))
@@ -142,7 +182,7 @@ func (d *databases) effects(ctx context.Context, name string) ([]model.Applied, 
 	if err != nil {
 		return nil, err
 	}
-	rows, err := queryText(ctx, db.DB, "SELECT message_id, effect_id FROM effectonce_effects")
+	rows, err := queryText(ctx, db.DB, "SELECT message_id, effect_id FROM "+quote(name)+".effectonce_effects")
 	all := make([]model.Applied, len(rows))
 	for i, row := range rows {
 		all[i].MessageID, all[i].Effect.ID = row[0], row[1]

@@ -15,7 +15,6 @@ import (
 	"context"
 	"database/sql"
 	"io/fs"
-	"sync"
 	"testing"
 
 	"github.com/go-sql-driver/mysql"
@@ -23,11 +22,13 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/adapters/backend/mariadbserver"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/database/serverpool"
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
+	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
 )
 
 // server is the pool for all tests of the process. Its servers end with the process, even if that is killed.
-var server = mariadbserver.Pool()
+var server = serverpool.New(mariadbserver.Pool)
 
 // Handler returns a harness for [scenarios.Test]. Its server is the one that EFFECTONCE_MARIADB_DSN names, a private process
 // or a container. Without any, the test is skipped and says what to install; see [scenarios.MustRun].
@@ -54,9 +55,9 @@ func Database[DB *sql.DB | string](t testing.TB, schema string) scenarios.Databa
 // It applies the *.sql files in the order of their numbers, without down files and Down sections. If the folder has none, it looks
 // below, so an embed.FS works as it is.
 //
-// Dumps and DELIMITER work. The database that a file creates or uses is the test's. Statements about users and rights are left out,
-// because the schema and the handler run as a user whose rights end at that database. If the server's DSN may not create that user,
-// a file that names a database is refused.
+// Dumps and DELIMITER work. The database that a file uses is the test's. On an existing server, statements about users and rights are
+// left out, because the schema and the handler run as a user whose rights end at that database. If the server's DSN may not create
+// that user, a file that names a database is refused.
 func FromFiles[DB *sql.DB | string](t testing.TB, folder fs.FS) scenarios.Database[DB] {
 	t.Helper()
 	files, err := sqlscript.Read(folder)
@@ -67,23 +68,25 @@ func FromFiles[DB *sql.DB | string](t testing.TB, folder fs.FS) scenarios.Databa
 }
 
 // Migrated is [Database] with the team's own migration tool. The kit calls migrate for each new, empty database.
-// The DSN is one for go-sql-driver, with multiStatements=true. Its rights end at that database if the server's DSN may create users.
+// The DSN is one for go-sql-driver, with multiStatements=true. On an existing server whose DSN may create users, its rights end at
+// that database.
 func Migrated[DB *sql.DB | string](t testing.TB, migrate func(ctx context.Context, dsn string) error) scenarios.Database[DB] {
 	t.Helper()
-	var one sync.Mutex // migration tools have global state
-	return newDatabase[DB](t, func(ctx context.Context, l login) error {
-		one.Lock()
-		defer one.Unlock()
+	return newDatabase[DB](t, schema{isTool: true, apply: func(ctx context.Context, l login) error {
 		config := l.Clone()
 		config.MultiStatements = true
 		return migrate(ctx, config.FormatDSN())
-	})
+	}})
 }
 
 func newDatabase[DB *sql.DB | string](t testing.TB, schema schema) scenarios.Database[DB] {
 	t.Helper()
-	s := server.Take(t)
-	d, err := newDatabases(s.DSN(), schema)
+	s, retire := server.Take(t)
+	secrets.KnowEnvironment(s.Env())
+	if s.Kill == nil {
+		retire = nil
+	}
+	d, err := newDatabases(s.DSN(), schema, retire)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -91,13 +94,16 @@ func newDatabase[DB *sql.DB | string](t testing.TB, schema schema) scenarios.Dat
 	return scenarios.Database[DB]{
 		Upstreams: []string{s.Addr}, Prepare: s.Prepare(d.create), Drop: s.Drop(d.drop), Effects: d.effects, EffectStatement: effectStatement,
 		Data:   []adapters.Data{{Blockers: d.blockers, Age: d.age, Save: d.save, Query: d.query, Checksums: d.checksums}},
-		Server: s.Faults(d.disconnect),
+		Server: d.keepSettings(s.Faults(d.disconnect)),
 		Connect: func(alive context.Context, namespace string, addrs []string) (db DB, err error) {
 			config, err := d.configOf(namespace, addrs[0])
 			if err != nil {
 				return db, err
 			}
 			return connect[DB](alive, config)
+		},
+		ForStore: func(db *scenarios.Database[DB], retries int) (adapters.StoreServer, error) {
+			return forStore(db, d, s.AllFaults, retries)
 		},
 	}
 }

@@ -13,7 +13,7 @@ import (
 
 // query passes the id as a hexadecimal literal, which needs neither escapes nor a second round trip.
 func (d *databases) query(ctx context.Context, name, query, id string) (rows adapters.Rows, err error) {
-	query, err = sqlscript.Bind(sqlscript.MySQL, query, func() string { return fmt.Sprintf(" _utf8mb4 x'%x'", id) })
+	query, err = sqlscript.Bind(sqlscript.MySQL, query, func() string { return " " + literal(id) })
 	if err != nil {
 		return rows, failed("query", err)
 	}
@@ -42,18 +42,24 @@ func (d *databases) checksums(ctx context.Context, name string) (map[string]stri
 	if err != nil {
 		return nil, err
 	}
-	tables, err := queryText(ctx, db.DB, "SHOW FULL TABLES WHERE table_type NOT IN ('VIEW', 'SEQUENCE')")
+	databases, err := d.databasesOf(ctx, db)
 	if err != nil {
-		return nil, failed("list the tables", err)
+		return nil, failed("list the databases", err)
 	}
 	var names []string
-	for _, t := range tables {
-		names = append(names, quote(t[0]))
+	for _, database := range databases {
+		tables, err := queryText(ctx, db.DB, "SHOW FULL TABLES FROM "+quote(database)+" WHERE table_type NOT IN ('VIEW', 'SEQUENCE')")
+		if err != nil {
+			return nil, failed("list the tables", err)
+		}
+		for _, t := range tables {
+			names = append(names, quote(database)+"."+quote(t[0]))
+		}
 	}
 	rows, err := queryText(ctx, db.DB, "CHECKSUM TABLE "+strings.Join(names, ", "))
 	sums := map[string]string{}
-	for i, row := range rows {
-		sums[tables[i][0]] = row[1]
+	for _, row := range rows {
+		sums[strings.TrimPrefix(strings.TrimPrefix(row[0], name+"."), db.login.DBName+".")] = row[1]
 	}
 	delete(sums, "effectonce_effects")
 	return sums, failed("read the tables", err)

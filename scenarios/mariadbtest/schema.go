@@ -15,11 +15,15 @@ import (
 )
 
 // schema creates a team's tables in the database of the login.
-type schema func(context.Context, login) error
+type schema struct {
+	apply      func(context.Context, login) error
+	statements []sqlscript.Statement
+	isTool     bool // the statements are unknown
+}
 
 func schemaOf(files ...sqlscript.File) schema {
-	return func(ctx context.Context, l login) error {
-		statements, err := sqlscript.Split(sqlscript.MySQL, files)
+	statements, err := sqlscript.Split(sqlscript.MySQL, files)
+	return schema{statements: statements, apply: func(ctx context.Context, l login) error {
 		if err != nil {
 			return err
 		}
@@ -28,7 +32,7 @@ func schemaOf(files ...sqlscript.File) schema {
 			return err
 		}
 		defer db.Close()
-		if l.account == "" {
+		if l.account == "" && l.retire == nil {
 			databases, err := queryText(ctx, db, "SHOW DATABASES")
 			if err := errors.Join(err, refuseForeignNames(statements, slices.Concat(databases...))); err != nil {
 				return err
@@ -39,26 +43,30 @@ func schemaOf(files ...sqlscript.File) schema {
 			return err
 		}
 		defer conn.Close()
-		return apply(ctx, conn, l.DBName, statements)
-	}
+		return apply(ctx, conn, l, statements)
+	}}
 }
 
-func apply(ctx context.Context, conn *sql.Conn, database string, statements []sqlscript.Statement) error {
-	used := ""
+func apply(ctx context.Context, conn *sql.Conn, l login, statements []sqlscript.Statement) error {
+	used := usedDatabases(statements)
 	for i := 0; i < len(statements); i++ {
 		s := statements[i]
-		if s.Begins("USE") {
-			if used != "" && used != s.At(1).Name() {
-				return s.Failed(0, errors.New("a test has one database, and this is a second one; keep only the handler's"))
+		if l.retire != nil {
+			if err := l.runOnPrivateServer(ctx, conn, s, used); err != nil {
+				return explain(s, err)
 			}
-			used = s.At(1).Name()
+			if name := databaseOf(s); used != nil && name != "" && name != l.DBName && !isSystem(name) {
+				continue
+			}
+		} else if s.Begins("USE") && !strings.EqualFold(databaseOf(s), used[0]) {
+			return s.Failed(0, errors.New("a test has one database, and this is a second one; keep only the handler's"))
 		}
-		if s.Text = confine(s, database); s.Text == "" {
+		if s.Text = confine(s, l.DBName); s.Text == "" {
 			continue
 		}
 		_, err := conn.ExecContext(ctx, s.Text)
 		// Only the server knows where the body of a routine ends.
-		for strings.Contains(syntaxError(err), " near '' at line ") && i+1 < len(statements) && statements[i+1].File == s.File {
+		for endsTooEarly(err) && i+1 < len(statements) && statements[i+1].File == s.File {
 			i++
 			gap := statements[i].Line - s.Line - strings.Count(s.Text, "\n")
 			s.Text += "; " + strings.Repeat("\n", max(gap, 0)) + statements[i].Text
@@ -86,15 +94,60 @@ func confine(s sqlscript.Statement, database string) string {
 			return ""
 		}
 		return "ALTER DATABASE " + quote(database) + options
-	case s.Begins("USE|GRANT|REVOKE|FLUSH", "DROP DATABASE|SCHEMA", "CREATE|ALTER|DROP|RENAME USER|ROLE", "CREATE OR REPLACE USER|ROLE"),
-		s.Begins("SET PASSWORD|ROLE|DEFAULT"), s.Begins("SET") && s.Has("GTID_PURGED|GTID_SLAVE_POS|SQL_LOG_BIN"):
+	case s.Begins("USE|FLUSH", "DROP DATABASE|SCHEMA"), isAboutAccounts(s), s.Begins("SET") && s.Has("GTID_PURGED|GTID_SLAVE_POS|SQL_LOG_BIN"):
 		return ""
-	case s.Begins("CREATE|ALTER") && s.Has("DEFINER ="):
-		if user := s.After("DEFINER ="); s.At(user + 1).Is("@") {
-			return s.Replace(user, user+2, " CURRENT_USER ")
+	}
+	return withOwnDefiner(s)
+}
+
+func isAboutAccounts(s sqlscript.Statement) bool {
+	return s.Begins("GRANT|REVOKE", "CREATE|ALTER|DROP|RENAME USER|ROLE", "CREATE OR REPLACE USER|ROLE", "SET PASSWORD|ROLE|DEFAULT")
+}
+
+// withOwnDefiner returns the statement with the session's user as its definer.
+func withOwnDefiner(s sqlscript.Statement) string {
+	user := s.After("DEFINER =")
+	if user == 0 || !s.Begins("CREATE|ALTER DEFINER|ALGORITHM", "CREATE OR REPLACE DEFINER|ALGORITHM") {
+		return s.Text
+	}
+	for next := user + 1; next < len(s.Tokens); next++ {
+		if s.At(next).Is("SQL|VIEW|TRIGGER|AGGREGATE|FUNCTION|PROCEDURE|EVENT|PACKAGE") && !s.At(next-1).Is("@|.|-") {
+			return s.Replace(user, next-1, " CURRENT_USER ")
 		}
 	}
 	return s.Text
+}
+
+// databaseOf returns the database that a statement uses, creates, alters or drops. It is empty for other statements.
+func databaseOf(s sqlscript.Statement) string {
+	at := 1
+	if s.Begins("CREATE|ALTER|DROP DATABASE|SCHEMA", "CREATE OR REPLACE DATABASE|SCHEMA") {
+		at = max(s.After("DATABASE|SCHEMA"), s.After("EXISTS"))
+	} else if !s.Begins("USE") {
+		return ""
+	}
+	if name := s.At(at); strings.HasPrefix(name.Text, "`") {
+		return name.Name()
+	}
+	return strings.Trim(s.At(at).Text, `"'`) // the case counts
+}
+
+func usedDatabases(statements []sqlscript.Statement) (names []string) {
+	for _, s := range statements {
+		if s.Begins("USE") && !slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, databaseOf(s)) }) {
+			names = append(names, databaseOf(s))
+		}
+	}
+	return names
+}
+
+func endsTooEarly(err error) bool { return strings.Contains(syntaxError(err), " near '' at line ") }
+
+func errorNumber(err error) uint16 {
+	if e, ok := errors.AsType[*mysql.MySQLError](err); ok {
+		return e.Number
+	}
+	return 0
 }
 
 // syntaxError returns the server's message, which ends with a line number. It is empty for other errors.
@@ -109,6 +162,9 @@ func explain(s sqlscript.Statement, err error) error {
 	wayOut := "If your migration tool accepts this file, call the tool in mariadbtest.Migrated"
 	if isDenied(err) {
 		wayOut = "The schema's rights end at the test's database: write names without a database, and leave out what changes the server"
+	}
+	if errorNumber(err) == needsSuper {
+		wayOut = "Write it as a plain statement, and give the DSN's user SUPER with GRANT OPTION; or unset EFFECTONCE_MARIADB_DSN to run on a private server"
 	}
 	message := syntaxError(err)
 	line, _ := strconv.Atoi(message[strings.LastIndexByte(message, ' ')+1:]) // 0 if there is none

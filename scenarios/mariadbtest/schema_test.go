@@ -30,8 +30,8 @@ func TestSchemaErrorNamesLine(t *testing.T) {
 }
 
 // startShop starts a server with a team's own database.
-func startShop(t *testing.T) (*backend.Server, *sql.DB) {
-	s := testservers.StartPrivate(t, backend.MariaDB)
+func startShop(t *testing.T, settings ...string) (*backend.Server, *sql.DB) {
+	s := testservers.StartPrivate(t, backend.MariaDB, settings...)
 	db, err := sql.Open("mysql", s.DSN()+"?multiStatements=true")
 	testharness.Must(t, err)
 	t.Cleanup(func() { db.Close() })
@@ -95,7 +95,7 @@ func TestExistingServerIsLeftAsItWas(t *testing.T) {
 		return all
 	}
 	before := state()
-	testservers.RunAsGuest(t, backend.EnvMariaDBDSN, "'"+s.DSN()+"' ", "TestServerEnforcesBoundary")
+	testservers.RunAsGuest(t, backend.EnvMariaDBDSN, "'"+s.DSN()+"' ", "TestServerEnforcesBoundary", "TestStoreNeedsBinaryKeys")
 	testservers.RunAsGuest(t, backend.EnvMariaDBDSN, "clerk:a b@tcp("+s.Addr+")/shop", "TestForeignNameIsRefusedWithoutBoundary")
 	if after := state(); after != before {
 		t.Errorf("before: %s\nafter:  %s", before, after)

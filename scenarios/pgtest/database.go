@@ -15,16 +15,18 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
 )
 
 // databases creates a database for each namespace, so that the team's schema can name its own schemas and extensions.
 type databases struct {
-	dsn     string
-	schema  schema
-	private bool // only this process uses the server
+	dsn    string
+	schema schema
+	retire func() // keeps a private server from later tests; nil on an existing server
 
 	mu     sync.Mutex
 	byName map[string]*database
+	guards map[string]context.CancelFunc
 }
 
 // database is the kit's own access to one namespace.
@@ -59,7 +61,10 @@ func (d *databases) create(ctx context.Context, name string) error {
 	if _, err := home.Exec(ctx, "CREATE DATABASE "+name); err != nil {
 		return fmt.Errorf("pgtest: create a database for this test: %w", err)
 	}
-	if err := d.applySchema(ctx, home, name); err != nil {
+	if err := dropUnusedRoles(ctx, home, name); err != nil {
+		return failed("drop the roles of earlier tests", err)
+	}
+	if err := d.applySchema(ctx, name); err != nil {
 		return fmt.Errorf("pgtest: apply the schema of the test: %w", err)
 	}
 	db, err := d.open(ctx, name)
@@ -73,8 +78,24 @@ func (d *databases) create(ctx context.Context, name string) error {
 	return failed("create the table of effects", err)
 }
 
+func (d *databases) applySchema(ctx context.Context, name string) error {
+	config, err := d.configOf(name, "")
+	if err != nil {
+		return err
+	}
+	g := &guard{config: config, retire: d.retire}
+	d.mu.Lock()
+	g.alive, d.guards[name] = context.WithCancel(context.WithoutCancel(ctx))
+	d.mu.Unlock()
+	return g.apply(ctx, d.schema)
+}
+
 func (d *databases) drop(ctx context.Context, name string) error {
 	d.mu.Lock()
+	if end := d.guards[name]; end != nil {
+		end()
+		delete(d.guards, name)
+	}
 	if r := d.byName[name]; r != nil {
 		r.Close()
 		delete(d.byName, name)
@@ -86,7 +107,7 @@ func (d *databases) drop(ctx context.Context, name string) error {
 	}
 	defer home.Close(ctx)
 	if _, err = home.Exec(ctx, "DROP DATABASE IF EXISTS "+name+" WITH (FORCE)"); err == nil {
-		_, err = home.Exec(ctx, dropRoles)
+		err = dropUnusedRoles(ctx, home, name)
 	}
 	return failed("drop the test's database", err)
 }
@@ -165,6 +186,7 @@ func (d *databases) configOf(name, addr string) (*pgx.ConnConfig, error) {
 		return nil, fmt.Errorf("pgtest: %w", err)
 	}
 	config := pool.ConnConfig
+	secrets.Know(config.User, config.Password) // it may come from a password file
 	if name != "" {
 		config.Database = name
 	}

@@ -15,6 +15,7 @@ import (
 	"context"
 	"database/sql"
 	"io/fs"
+	"sync"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -24,11 +25,12 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/adapters/backend/pgserver"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/database/serverpool"
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
 )
 
 // server is the pool for all tests of the process. Its servers end with the process, even if that is killed.
-var server = pgserver.Pool()
+var server = serverpool.New(pgserver.Pool)
 
 // Handler returns a harness for [scenarios.Test]. Its server is the one that EFFECTONCE_POSTGRES_DSN names, a private process
 // or a container. Without any, the test is skipped and says what to install; see [scenarios.MustRun].
@@ -67,16 +69,28 @@ func FromFiles[DB *sql.DB | *pgxpool.Pool | string](t testing.TB, folder fs.FS) 
 }
 
 // Migrated is [Database] with the team's own migration tool. The kit calls migrate for each new, empty database.
-// The DSN is a URL.
+// The DSN is a URL. It leads through a proxy on this machine, which keeps the tool from changing the rest of an existing server.
 func Migrated[DB *sql.DB | *pgxpool.Pool | string](t testing.TB, migrate func(ctx context.Context, dsn string) error) scenarios.Database[DB] {
 	t.Helper()
-	return newDatabase[DB](t, func(ctx context.Context, config *pgx.ConnConfig, _ *roles) error { return migrate(ctx, dsnOf(config)) })
+	var one sync.Mutex // migration tools have global state
+	return newDatabase[DB](t, func(ctx context.Context, g *guard) error {
+		one.Lock()
+		defer one.Unlock()
+		dsn, err := g.listen()
+		if err != nil {
+			return err
+		}
+		return migrate(ctx, dsn)
+	})
 }
 
 func newDatabase[DB *sql.DB | *pgxpool.Pool | string](t testing.TB, schema schema) scenarios.Database[DB] {
 	t.Helper()
-	s := server.Take(t)
-	d := &databases{dsn: s.DSN(), schema: schema, private: s.Kill != nil, byName: map[string]*database{}}
+	s, retire := server.Take(t)
+	d := &databases{dsn: s.DSN(), schema: schema, byName: map[string]*database{}, guards: map[string]context.CancelFunc{}}
+	if s.Kill != nil {
+		d.retire = retire
+	}
 	return scenarios.Database[DB]{
 		Upstreams: []string{s.Addr}, Prepare: s.Prepare(d.create), Drop: s.Drop(d.drop), Effects: d.effects, EffectStatement: effectStatement,
 		Data:   []adapters.Data{{Blockers: d.blockers, Age: d.age, Save: d.save, Query: d.query, Checksums: d.checksums}},
@@ -87,6 +101,9 @@ func newDatabase[DB *sql.DB | *pgxpool.Pool | string](t testing.TB, schema schem
 				return db, err
 			}
 			return connect[DB](alive, config)
+		},
+		ForStore: func(db *scenarios.Database[DB], retries int) (adapters.StoreServer, error) {
+			return forStore(t, db, d, s, retries)
 		},
 	}
 }

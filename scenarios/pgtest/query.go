@@ -60,15 +60,20 @@ SELECT r.oid::regclass::text FROM pg_class r JOIN pg_namespace n ON n.oid = reln
 WHERE relkind IN ('r', 'p') AND NOT relispartition AND nspname !~ '^(pg_|information_schema$|effectonce$)'
 	AND has_schema_privilege(n.oid, 'USAGE') AND has_table_privilege(r.oid, 'SELECT') AND NOT row_security_active(r.oid)`
 
-func (d *databases) checksums(ctx context.Context, name string) (map[string]string, error) {
+func (d *databases) readableTables(ctx context.Context, name string) (*database, []string, error) {
 	db, err := d.open(ctx, name)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	rows, _ := db.Query(ctx, listReadableTables) // CollectRows returns the error
 	tables, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	return db, tables, failed("list the tables", err)
+}
+
+func (d *databases) checksums(ctx context.Context, name string) (map[string]string, error) {
+	db, tables, err := d.readableTables(ctx, name)
 	if err != nil {
-		return nil, failed("list the tables", err)
+		return nil, err
 	}
 	var batch pgx.Batch
 	sums := map[string]string{}

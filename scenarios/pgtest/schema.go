@@ -14,36 +14,31 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
 )
 
-// schema creates a team's tables in the database of the configuration.
-type schema func(ctx context.Context, config *pgx.ConnConfig, r *roles) error
+// schema creates a team's tables in the guard's database.
+type schema func(context.Context, *guard) error
 
-const (
-	inTransactionBlock = "25001"
-	undefinedObject    = "42704"
-	duplicateObject    = "42710"
-)
-
-var errBeyondDatabase = errors.New("the statement reaches beyond the test's database; leave it out")
-
+// schemaOf runs each file in a transaction, as migration tools do.
 func schemaOf(files ...sqlscript.File) schema {
-	return func(ctx context.Context, config *pgx.ConnConfig, r *roles) error {
+	return func(ctx context.Context, g *guard) error {
 		statements, err := sqlscript.Split(sqlscript.Postgres, files)
 		if err != nil {
 			return err
 		}
-		for _, f := range files {
-			r.script += f.Text
-		}
-		conn, err := pgconn.ConnectConfig(ctx, &config.Config)
+		conn, err := pgconn.ConnectConfig(ctx, &g.config.Config)
 		if err != nil {
 			return err
 		}
-		defer conn.Close(ctx)
-		m := migration{conn: conn, database: config.Database, foreignRoles: r.foreign}
+		m := &session{guard: g, conn: conn, database: g.config.Database}
+		defer m.close(ctx)
 		for i, s := range statements {
+			if i == 0 || statements[i-1].File != s.File {
+				m.rollsBack = slices.ContainsFunc(statements, func(other sqlscript.Statement) bool { return other.File == s.File && isRollback(other) })
+			}
 			err := m.apply(ctx, s)
 			if err == nil && (i+1 == len(statements) || statements[i+1].File != s.File) {
-				err = m.exec(ctx, "COMMIT; RESET SESSION AUTHORIZATION; RESET ROLE; RESET ALL") // a dump empties search_path
+				if err = m.commit(ctx); err == nil {
+					err = m.exec(ctx, "RESET SESSION AUTHORIZATION; RESET ROLE; RESET ALL") // a dump empties search_path
+				}
 			}
 			if err != nil {
 				return fmt.Errorf("%w\nIf your migration tool accepts this file, call the tool in pgtest.Migrated", s.Failed(lineOf(err, s.Text), err))
@@ -63,83 +58,87 @@ func lineOf(err error, statement string) int {
 	return strings.Count(string(text[:min(int(e.Position), len(text))]), "\n")
 }
 
-// migration runs each file in a transaction, as migration tools do. There the server itself refuses ALTER SYSTEM and its like.
-type migration struct {
-	conn         *pgconn.PgConn
-	database     string
-	foreignRoles []string
-}
-
-func (m migration) exec(ctx context.Context, text string) error {
-	return m.conn.Exec(ctx, text).Close()
-}
-
-func (m migration) apply(ctx context.Context, s sqlscript.Statement) error {
-	text, err := m.confine(s)
-	if text == "" {
+// apply runs one statement of a file.
+func (s *session) apply(ctx context.Context, st sqlscript.Statement) (err error) {
+	if st.Text, err = confine(st, s.config.Database); st.Text == "" {
 		return err
 	}
-	if s.Has("CONCURRENTLY") || s.Begins("VACUUM|REINDEX|CLUSTER|CALL|BEGIN|START") || s.Begins("ALTER TYPE") && s.Has("ADD VALUE") {
-		if err := m.exec(ctx, "COMMIT"); err != nil {
+	send := func(text string) error {
+		if st.Begins("COPY") && st.Has("FROM STDIN") {
+			_, err := s.conn.CopyFrom(ctx, strings.NewReader(st.Rows), text)
 			return err
 		}
-		return m.exec(ctx, text)
-	}
-	if m.conn.TxStatus() == 'I' {
-		if err := m.exec(ctx, "BEGIN"); err != nil {
-			return err
-		}
+		return s.exec(ctx, text)
 	}
 	switch {
-	case s.Begins("COPY") && s.Has("FROM STDIN"):
-		_, err = m.conn.CopyFrom(ctx, strings.NewReader(s.Rows), text)
-	case s.Begins("GRANT|REVOKE") || s.Has("ROLE|USER|GROUP|OWNER|AUTHORIZATION|POLICY|PRIVILEGES"):
-		err = m.execWithRoles(ctx, s, text)
+	case st.Begins("BEGIN|START"):
+		if err = s.commit(ctx); err == nil {
+			err = s.run(ctx, st, send)
+		}
+		s.tx.implicit = true // CONCURRENTLY works in here, too
+	case st.Begins("ALTER TYPE") && st.Has("ADD VALUE"):
+		if err = s.run(ctx, st, send); err == nil {
+			err = s.commitAndGoOn(ctx) // the value cannot be used before
+		}
+	case st.Begins("DROP ROLE|USER|GROUP") && !st.At(2).Is("MAPPING"): // a dump drops roles that others may need
+		if s.retire != nil {
+			if err = s.run(ctx, st, send); sqlState(err) != "" {
+				err = s.exec(ctx, undo)
+			}
+		}
+	case st.Begins("GRANT|REVOKE") || st.Has("ROLE|USER|GROUP|OWNER|AUTHORIZATION|POLICY|PRIVILEGES"):
+		err = s.runWithRoles(ctx, st, send)
 	default:
-		err = m.exec(ctx, text)
-	}
-	if sqlState(err) == inTransactionBlock {
-		return errBeyondDatabase
+		err = s.run(ctx, st, send)
 	}
 	return err
 }
 
+// commitAndGoOn keeps the effect of SET LOCAL for the rest of the file.
+func (s *session) commitAndGoOn(ctx context.Context) error {
+	restore, err := s.saveSettings(ctx)
+	if err == nil {
+		err = s.commit(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	s.tx.implicit = true
+	return s.exec(ctx, begin+";"+restore)
+}
+
 // confine returns the statement with the test's database in place of the team's. It is empty if there is nothing to run.
-func (m migration) confine(s sqlscript.Statement) (string, error) {
+func confine(s sqlscript.Statement, database string) (string, error) {
 	altersRole := s.Begins("ALTER ROLE|USER|GROUP") && !s.At(2).Is("MAPPING")
+	name := s.After("ALTER|ON|IN DATABASE")
 	switch {
 	case s.Begins(`\restrict|\unrestrict|\connect|\c|\echo|\encoding|\set`, "CREATE|DROP DATABASE"),
-		s.Begins("DROP ROLE|USER|GROUP") && !s.At(2).Is("MAPPING"),
 		s.Begins("SET transaction_timeout"): // each dump of Postgres 17 has it, and older servers refuse it
 		return "", nil
 	case strings.HasPrefix(s.Text, `\`):
 		return "", errors.New("only psql knows this command; write it as SQL, or pass the files that it includes to pgtest.FromFiles")
-	case s.Begins("ALTER DATABASE") && s.Has("RENAME|IS_TEMPLATE"), s.Begins("DROP|REASSIGN OWNED", "ALTER TABLESPACE"):
-		return "", errBeyondDatabase
-	case s.Begins("ALTER|GRANT|REVOKE|COMMENT") && !s.Begins("ALTER TABLE") && s.Has("ALTER|ON|IN DATABASE"):
-		first := s.After("ALTER|ON|IN DATABASE")
-		last := first
+	case name > 0 && (altersRole || s.Begins("ALTER DATABASE", "COMMENT ON DATABASE", "GRANT|REVOKE")) && !s.At(name).Is("TO|FROM|,|."):
+		last := name
 		for s.At(last + 1).Is(",") {
 			last += 2
 		}
-		return s.Replace(first, last, m.database), nil
+		return s.Replace(name, last, database), nil
 	case altersRole && s.At(3).Is("SET|RESET"):
-		return s.Replace(2, 2, s.At(2).Text+" IN DATABASE "+m.database), nil
-	case altersRole && (slices.Contains(m.foreignRoles, s.At(2).Name()) || s.At(2).Is("CURRENT_USER|CURRENT_ROLE|SESSION_USER")):
-		return "", fmt.Errorf("the role %s existed before the test, so %w", s.At(2).Text, errBeyondDatabase)
+		return s.Replace(2, 2, s.At(2).Text+" IN DATABASE "+database), nil
 	}
 	return s.Text, nil
 }
 
-// execWithRoles accepts that a role exists already, and creates one that is missing: a dump names roles, but does not create them.
-func (m migration) execWithRoles(ctx context.Context, s sqlscript.Statement, text string) error {
+func createsRole(s sqlscript.Statement) bool {
+	return s.Begins("CREATE ROLE|USER|GROUP") && !s.At(2).Is("MAPPING")
+}
+
+// runWithRoles accepts that a role exists already, and creates one that is missing: a dump names roles, but does not create them.
+func (s *session) runWithRoles(ctx context.Context, st sqlscript.Statement, send sender) error {
 	for {
-		if err := m.exec(ctx, "SAVEPOINT effectonce"); err != nil {
-			return err
-		}
-		err := m.exec(ctx, text+"; RELEASE effectonce")
-		if sqlState(err) == duplicateObject && s.Begins("CREATE ROLE|USER|GROUP") {
-			return m.exec(ctx, "ROLLBACK TO effectonce")
+		err := s.run(ctx, st, send)
+		if sqlState(err) == duplicateObject && createsRole(st) {
+			return s.exec(ctx, undo)
 		}
 		if sqlState(err) != undefinedObject {
 			return err
@@ -148,7 +147,14 @@ func (m migration) execWithRoles(ctx context.Context, s sqlscript.Statement, tex
 		if missing == nil {
 			return err
 		}
-		if creating := m.exec(ctx, "ROLLBACK TO effectonce; CREATE ROLE "+pgx.Identifier{missing[1]}.Sanitize()); creating != nil {
+		create, creating := sqlscript.SplitQuery(sqlscript.Postgres, "CREATE ROLE "+pgx.Identifier{missing[1]}.Sanitize(), false)
+		if creating == nil {
+			creating = s.exec(ctx, undo)
+		}
+		if creating == nil {
+			creating = s.apply(ctx, create[0])
+		}
+		if creating != nil {
 			return fmt.Errorf("%w; create it, or dump with --no-owner --no-privileges (%w)", err, creating)
 		}
 	}

@@ -26,8 +26,8 @@ func TestDumpOfWholeDatabaseStaysInside(t *testing.T) {
 	d := dataOf(t, `DROP DATABASE shop; CREATE DATABASE shop; ALTER DATABASE shop OWNER TO "Shop Owner";
 ALTER DATABASE shop SET work_mem = '5MB'; ALTER ROLE CURRENT_USER SET lock_timeout = '7s'; DROP ROLE IF EXISTS clerk;
 \connect shop
-CREATE TYPE state AS ENUM ('new'); ALTER TYPE state ADD VALUE 'done';
-CREATE TABLE inbox (id text, state state DEFAULT 'done');
+CREATE TYPE state AS ENUM ('new'); SET LOCAL app.first = 'done'; ALTER TYPE state ADD VALUE 'done';
+CREATE TABLE inbox (id text, state state DEFAULT 'done'); SELECT current_setting('app.first')::state;
 COPY inbox (id) FROM stdin;
 it's;
 \.
@@ -83,7 +83,7 @@ func TestExistingServerIsLeftAsItWas(t *testing.T) {
 	testservers.RunAsGuest(t, backend.EnvPostgresDSN, ` "`+s.DSN()+"&pool_max_conns=3\"\r\n",
 		"TestDumpOfWholeDatabaseStaysInside", "TestEffectIsWrittenUnderSharedRole", "TestSchemaErrorNamesFileAndLine")
 	testservers.RunAsGuest(t, backend.EnvPostgresDSN, "user = clerk password='a b' dbname=postgres host="+strings.Replace(s.Addr, ":", " port=", 1),
-		"TestRestoreKeepsForeignKeys", "TestQueriesOnlyRead")
+		"TestRestoreKeepsForeignKeys", "TestQueriesOnlyRead", "TestStoreThatCommitsEffects")
 	if after := state(); after != before {
 		t.Errorf("before: %s\nafter:  %s", before, after)
 	}

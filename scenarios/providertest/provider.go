@@ -19,6 +19,7 @@ import (
 
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
 )
 
 // Provider says how the service behaves. Every field is optional, and each function can read the request's body.
@@ -43,6 +44,7 @@ func New(p Provider) scenarios.Database[Endpoint] {
 
 // read turns a request into what the kit schedules.
 func (p Provider) read(r *http.Request) (*observe.Request, error) {
+	secrets.KnowRequest(r)
 	var body []byte
 	if r.Body != nil {
 		defer r.Body.Close()

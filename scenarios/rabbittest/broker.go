@@ -20,11 +20,11 @@ type broker struct {
 	space *rabbit.Space
 }
 
-func (s *settings) start(url string, partitions int) (adapters.Broker, error) {
+func (s *settings) start(open func() (*rabbit.Space, error), partitions int) (adapters.Broker, error) {
 	if partitions > 1 {
 		return nil, errors.New("rabbittest: a plan for RabbitMQ has no partitions, because a queue has none")
 	}
-	space, err := rabbit.Open(url)
+	space, err := open()
 	if err != nil {
 		return nil, err
 	}

@@ -24,11 +24,16 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/adapters/backend/rabbitserver"
+	"github.com/effectonce/effectonce/chaos/rabbit"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
 )
 
 // server serves all tests of the process. It ends with the process, even if that is killed.
 var server = rabbitserver.Share()
+
+// lent is the kind of a server that EFFECTONCE_RABBITMQ_URL names.
+const lent = "dsn"
 
 // Env is what one instance gets from the kit.
 type Env struct {
@@ -100,9 +105,16 @@ func LoopWith[DB any](t testing.TB, d scenarios.Database[DB], run func(ctx conte
 
 func loopOf(t testing.TB, options []Option) *adapters.Loop {
 	t.Helper()
-	url := server.Need(t).DSN()
+	on := server.Need(t)
+	secrets.KnowEnvironment(on.Env())
+	open := func() (*rabbit.Space, error) {
+		if on.Kind == lent {
+			return rabbit.Borrow(on.DSN(), func(line string) { t.Log(line) })
+		}
+		return rabbit.Open(on.DSN())
+	}
 	s := &settings{queue: "orders", loop: adapters.Loop{Acks: true, Declares: true, Faults: faults(), Words: words()}}
-	s.loop.Broker = func(_ context.Context, partitions int) (adapters.Broker, error) { return s.start(url, partitions) }
+	s.loop.Broker = func(_ context.Context, partitions int) (adapters.Broker, error) { return s.start(open, partitions) }
 	for _, o := range options {
 		o(s)
 	}

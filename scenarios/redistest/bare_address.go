@@ -3,7 +3,6 @@ package redistest
 import (
 	"bufio"
 	"context"
-	"fmt"
 	"io"
 	"net"
 	"slices"
@@ -11,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/effectonce/effectonce/scenarios/internal/database/redisguard"
 )
 
 // listenBare returns an address for clients that know neither the password nor the logical database. It logs each connection in,
@@ -44,7 +45,7 @@ func relay(alive context.Context, client net.Conn, o *redis.Options) {
 	defer context.AfterFunc(alive, func() { _ = upstream.Close() })()
 	replies := bufio.NewReader(upstream)
 	for _, command := range loginOf(o) {
-		if _, err := upstream.Write(appendCommand(nil, command)); err != nil {
+		if _, err := upstream.Write(command.AppendTo(nil)); err != nil {
 			return
 		}
 		if reply, _ := replies.ReadString('\n'); reply != "+OK\r\n" {
@@ -57,11 +58,11 @@ func relay(alive context.Context, client net.Conn, o *redis.Options) {
 	}()
 	var batch []byte // a pipeline stays one write, because the proxy counts it as one request
 	for commands := bufio.NewReaderSize(client, 64<<10); ; {
-		command, ok := readCommand(commands)
-		if !ok {
+		command := redisguard.ReadCommand(commands)
+		if command == nil {
 			return
 		}
-		if batch = appendCommand(batch, confine(command, o)); commands.Buffered() == 0 {
+		if batch = confine(command, o).AppendTo(batch); commands.Buffered() == 0 {
 			if _, err := upstream.Write(batch); err != nil {
 				return
 			}
@@ -70,7 +71,7 @@ func relay(alive context.Context, client net.Conn, o *redis.Options) {
 	}
 }
 
-func loginOf(o *redis.Options) (commands [][]string) {
+func loginOf(o *redis.Options) (commands []redisguard.Command) {
 	if o.Username != "" {
 		commands = append(commands, []string{"AUTH", o.Username, o.Password})
 	} else if o.Password != "" {
@@ -81,7 +82,7 @@ func loginOf(o *redis.Options) (commands [][]string) {
 
 // confine keeps a client in the test's database, whatever number and password its code has. It makes the server refuse
 // administration, because the address asks for no password.
-func confine(command []string, o *redis.Options) []string {
+func confine(command redisguard.Command, o *redis.Options) redisguard.Command {
 	switch name := strings.ToUpper(command[0]); name {
 	case "SELECT", "AUTH":
 		return []string{"SELECT", strconv.Itoa(o.DB)}
@@ -93,39 +94,4 @@ func confine(command []string, o *redis.Options) []string {
 		return []string{name + " needs redistest.URL"}
 	}
 	return command
-}
-
-// readCommand reads an array of bulk strings.
-func readCommand(r *bufio.Reader) (command []string, ok bool) {
-	length := func(kind byte) int {
-		line, err := r.ReadSlice('\n')
-		if err != nil || line[0] != kind {
-			return -1
-		}
-		n, err := strconv.Atoi(strings.TrimSpace(string(line[1:])))
-		if err != nil {
-			return -1
-		}
-		return n
-	}
-	for range length('*') {
-		var word strings.Builder
-		n := length('$')
-		if _, err := io.CopyN(&word, r, int64(n)); err != nil || n < 0 {
-			return nil, false
-		}
-		if _, err := r.Discard(len("\r\n")); err != nil {
-			return nil, false
-		}
-		command = append(command, word.String())
-	}
-	return command, command != nil
-}
-
-func appendCommand(to []byte, command []string) []byte {
-	to = fmt.Appendf(to, "*%d\r\n", len(command))
-	for _, word := range command {
-		to = fmt.Appendf(to, "$%d\r\n%s\r\n", len(word), word)
-	}
-	return to
 }

@@ -5,20 +5,29 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
+
+	"github.com/redis/go-redis/v9"
 
 	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
 )
 
-// Each script gets the mark of the borrowed database as its key. Lists are flat, with a fixed number of strings for each entry.
+// A script begins with one of two ways to find the test's keys. Lists are flat, with a fixed number of strings for each entry.
 const (
-	prelude = `
+	// On a private server they are all keys but the mark of the borrowed database, which is the script's key.
+	allKeys = `
 if redis.call('EXISTS', KEYS[1]) == 0 then return redis.error_reply('ERR the database was flushed, so it may belong to another test') end
-local keys, out = {}, {}
+local keys = {}
 for _, key in ipairs(redis.call('KEYS', '*')) do
 	if key ~= KEYS[1] then keys[#keys + 1] = key end
-end
+end`
+	// On an existing server the guard knows them.
+	guardedKeys = `local keys = redis.owned()`
+
+	prelude = `
+local out = {}
 local function add(...) for _, s in ipairs({...}) do out[#out + 1] = s end end
 `
 	// saveScript returns key, TTL and value.
@@ -48,6 +57,18 @@ for _, key in ipairs(keys) do
 	end
 end
 return out`
+	// sizeScript returns each collection that does not expire, with its number of entries, and then the number of such keys.
+	sizeScript = prelude + `
+local lasting, lengths = 0, {hash = 'HLEN', set = 'SCARD', zset = 'ZCARD', list = 'LLEN', stream = 'XLEN'}
+for _, key in ipairs(keys) do
+	if redis.call('PTTL', key) == -1 then
+		local length = lengths[redis.call('TYPE', key).ok]
+		if length then add(key, tostring(redis.call(length, key))) end
+		lasting = lasting + 1
+	end
+end
+add('keys without a TTL', tostring(lasting))
+return out`
 	// rewriteScript gets type, key, field, old and new value. It spares what a worker has changed meanwhile.
 	rewriteScript = `
 for i = 1, #ARGV, 5 do
@@ -58,6 +79,14 @@ for i = 1, #ARGV, 5 do
 end
 return 0`
 )
+
+// onKeys runs a script that works on all keys of the test.
+func (db *database) onKeys(ctx context.Context, script string, arguments ...any) *redis.Cmd {
+	if db.mark == "" {
+		return db.Eval(ctx, guardedKeys+script, nil, arguments...)
+	}
+	return db.Eval(ctx, allKeys+script, []string{db.mark}, arguments...)
+}
 
 // failed names what failed. Missing rights become [errors.ErrUnsupported].
 func failed(what string, err error) error {
@@ -73,11 +102,11 @@ func failed(what string, err error) error {
 }
 
 func (d *databases) age(ctx context.Context, name string, by time.Duration) error {
-	db, err := d.open(name)
+	db, err := d.borrowed(name)
 	if err != nil {
 		return err
 	}
-	values, err := db.Eval(ctx, expireScript, []string{db.Mark}, max(by, 0).Milliseconds()).StringSlice()
+	values, err := db.onKeys(ctx, expireScript, max(by, 0).Milliseconds()).StringSlice()
 	var changes []string
 	for entry := range slices.Chunk(values, 4) {
 		kind, field, value := entry[0], entry[2], entry[3]
@@ -94,16 +123,51 @@ func (d *databases) age(ctx context.Context, name string, by time.Duration) erro
 	return failed("age the data", err)
 }
 
-func (d *databases) save(ctx context.Context, name string) (restore func(context.Context) error, err error) {
-	db, err := d.open(name)
+func (d *databases) remember(ctx context.Context, name string) (intact func(context.Context) (bool, error), err error) {
+	db, err := d.borrowed(name)
 	if err != nil {
 		return nil, err
 	}
-	saved, err := db.Eval(ctx, saveScript, []string{db.Mark}).StringSlice()
+	began := time.Now()
+	saved, err := db.onKeys(ctx, saveScript).StringSlice()
+	return func(ctx context.Context) (bool, error) {
+		for entry := range slices.Chunk(saved, 3) {
+			value, err := db.Dump(ctx, entry[0]).Result()
+			if err != nil && err != redis.Nil {
+				return false, failed("read the data", err)
+			}
+			ttl, _ := strconv.ParseInt(entry[1], 10, 64) // the script has written it
+			if mayBeOver := ttl > 0 && time.Since(began).Milliseconds() >= ttl; value != entry[2] && !mayBeOver {
+				return false, nil
+			}
+		}
+		return true, nil
+	}, failed("read the data", err)
+}
+
+func (d *databases) size(ctx context.Context, name string) (map[string]int, error) {
+	db, err := d.borrowed(name)
+	if err != nil {
+		return nil, err
+	}
+	found, err := db.onKeys(ctx, sizeScript).StringSlice()
+	sizes := map[string]int{}
+	for entry := range slices.Chunk(found, 2) {
+		sizes[entry[0]], _ = strconv.Atoi(entry[1]) // the script has written it
+	}
+	return sizes, failed("count the entries", err)
+}
+
+func (d *databases) save(ctx context.Context, name string) (restore func(context.Context) error, err error) {
+	db, err := d.borrowed(name)
+	if err != nil {
+		return nil, err
+	}
+	saved, err := db.onKeys(ctx, saveScript).StringSlice()
 	if err != nil {
 		return nil, failed("save the data", err)
 	}
 	return func(ctx context.Context) error {
-		return failed("restore the data", db.Eval(ctx, restoreScript, []string{db.Mark}, saved).Err())
+		return failed("restore the data", db.onKeys(ctx, restoreScript, saved).Err())
 	}, nil
 }

@@ -4,46 +4,146 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
 	"sync"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/effectonce/effectonce/adapters/backend/redisserver"
 	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
+	"github.com/effectonce/effectonce/scenarios/internal/database/redisguard"
+	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
 )
 
-// databases borrows a logical database for each namespace. Without one, the workers use the database of the URL, and the kit
-// touches no key.
+// envDatabase chooses the logical database on an existing server.
+const envDatabase = "EFFECTONCE_REDIS_DATABASE"
+
+// databases finds a logical database for each namespace. If it can, it borrows an empty one.
 type databases struct {
 	url      string
+	addr     string            // for all clients: that of the guard, or of a private server
+	guard    *redisguard.Guard // nil: the server is private
 	times    ageing.Text
-	home     *redis.Client // reads the database of the URL
-	readOnly sync.Map      // has the names of commands that passed checkReadOnly
+	readOnly sync.Map // has the names of commands that passed checkReadOnly
 
-	mu      sync.Mutex
-	byName  map[string]*redisserver.Borrowed
-	refused error // why a namespace got no database
+	mu     sync.Mutex
+	byName map[string]*database
+	places []string // for the test's log
+}
+
+// database is the kit's own access to one namespace.
+type database struct {
+	*redis.Client
+	shared bool   // with other keys, so the kit neither ages nor restores it
+	mark   string // see [redisserver.Borrowed]; empty behind a guard
+	drop   func(context.Context) error
+}
+
+func newDatabases(ctx context.Context, url string, private bool) (*databases, error) {
+	o, err := redis.ParseURL(url)
+	if err != nil {
+		return nil, errors.New("redistest: the server's URL cannot be read (it is not shown, because it may contain a password)")
+	}
+	secrets.Know(o.Username, o.Password)
+	d := &databases{url: url, addr: o.Addr, times: ageing.NewText(), byName: map[string]*database{}}
+	if private {
+		return d, nil
+	}
+	chosen := strings.TrimSpace(os.Getenv(envDatabase))
+	number, err := strconv.ParseUint(chosen, 10, 16)
+	if chosen != "" && err != nil {
+		return nil, fmt.Errorf("redistest: %s=%q: want the number of a logical database, such as 0", envDatabase, chosen)
+	}
+	if d.guard, err = redisguard.Open(ctx, o); err != nil {
+		return nil, failed("use the existing server", err)
+	}
+	if d.addr = d.guard.Addr(); chosen != "" {
+		d.guard.Choose(int(number))
+	}
+	return d, nil
+}
+
+func (d *databases) close() error {
+	if d.guard == nil {
+		return nil
+	}
+	return failed("remove the test's keys", d.guard.Close(context.Background()))
 }
 
 func (d *databases) create(ctx context.Context, name string) error {
-	db, err := redisserver.Borrow(ctx, d.url, name)
+	open := d.openPrivate
+	if d.guard != nil {
+		open = d.openGuarded
+	}
+	db, err := open(ctx, name)
+	if err != nil {
+		return fmt.Errorf("redistest: find a logical database for this test: %w", err)
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	switch {
-	case errors.Is(err, errors.ErrUnsupported):
-		d.refused = err
-	case err != nil:
-		return fmt.Errorf("redistest: find a logical database for this test: %w", err)
-	default:
-		d.byName[name] = db
-	}
+	d.byName[name] = db
 	return nil
 }
 
-func (d *databases) open(name string) (*redisserver.Borrowed, error) {
+func (d *databases) openPrivate(ctx context.Context, name string) (*database, error) {
+	borrowed, err := redisserver.Borrow(ctx, d.url, name)
+	if errors.Is(err, errors.ErrUnsupported) {
+		client := d.newClient(0)
+		return &database{Client: client, shared: true, drop: func(context.Context) error { return client.Close() }}, nil
+	} else if err != nil {
+		return nil, err
+	}
+	return &database{Client: borrowed.Client, mark: borrowed.Mark, drop: borrowed.Return}, nil
+}
+
+func (d *databases) openGuarded(ctx context.Context, name string) (*database, error) {
+	number, whyShared, err := d.guard.Enter(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	place := fmt.Sprintf("the test has used database %d, which was empty; %s chooses another one", number, envDatabase)
+	if whyShared != "" {
+		place = fmt.Sprintf("the test has shared database %d, without ageing or restoring it, because %s", number, whyShared)
+	}
+	d.mu.Lock()
+	if !slices.Contains(d.places, place) {
+		d.places = append(d.places, place)
+	}
+	d.mu.Unlock()
+	client := d.newClient(number)
+	db := &database{Client: client, shared: whyShared != "", drop: func(ctx context.Context) error {
+		return errors.Join(client.Close(), d.guard.Leave(ctx, name))
+	}}
+	if err := client.Ping(ctx).Err(); err != nil {
+		return nil, errors.Join(fmt.Errorf("database %d: %w", number, err), db.drop(ctx))
+	}
+	return db, nil
+}
+
+func (d *databases) newClient(number int) *redis.Client {
+	o := d.optionsOf("", d.addr)
+	o.DB, o.Protocol, o.MaxRetries, o.ContextTimeoutEnabled = number, 2, -1, true
+	return redis.NewClient(o)
+}
+
+// find also returns how many other namespaces have the same database.
+func (d *databases) find(name string) (db *database, neighbours int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if db := d.byName[name]; db != nil {
+	db = d.byName[name]
+	for _, other := range d.byName {
+		if db != nil && other != db && other.Options().DB == db.Options().DB {
+			neighbours++
+		}
+	}
+	return db, neighbours
+}
+
+func (d *databases) borrowed(name string) (*database, error) {
+	if db, _ := d.find(name); db != nil && !db.shared {
 		return db, nil
 	}
 	return nil, fmt.Errorf("redistest: the test has no logical database of its own: %w", errors.ErrUnsupported)
@@ -57,18 +157,15 @@ func (d *databases) drop(ctx context.Context, name string) error {
 	if db == nil {
 		return nil
 	}
-	return failed("remove the test's keys", db.Return(ctx))
+	return failed("remove the test's keys", db.drop(ctx))
 }
 
 // optionsOf returns a worker's options for one namespace, dialled at addr.
-func (d *databases) optionsOf(name, addr string) (*redis.Options, error) {
-	o, err := redis.ParseURL(d.url)
-	if err != nil {
-		return nil, errors.New("redistest: the server's URL cannot be read (it is not shown, because it may contain a password)")
-	}
-	if db, err := d.open(name); err == nil {
+func (d *databases) optionsOf(name, addr string) *redis.Options {
+	o, _ := redis.ParseURL(d.url) // newDatabases has read it
+	if db, _ := d.find(name); db != nil {
 		o.DB = db.Options().DB
 	}
 	o.Addr, o.TLSConfig = addr, nil // the proxy has to read what it breaks
-	return o, nil
+	return o
 }

@@ -22,7 +22,6 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/adapters/backend/redisserver"
 	"github.com/effectonce/effectonce/scenarios"
-	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
 )
 
 // server is the pool for all tests of the process. Its servers end with the process, even if that is killed.
@@ -31,8 +30,9 @@ var server = redisserver.Pool()
 // Handler returns a harness for [scenarios.Test]. Its server is the one that EFFECTONCE_REDIS_URL names, a private process
 // or a container. Without any, the test is skipped and says what to install; see [scenarios.MustRun].
 //
-// open makes the handler of one worker, with a client of its own. The client has selected an empty logical database, which the
-// kit empties again at the end. If an existing server has none to spare, the client uses the URL's, and its keys stay there.
+// open makes the handler of one worker, with a client of its own. The client has selected an empty logical database. On an
+// existing server, EFFECTONCE_REDIS_DATABASE chooses another one. There the kit refuses writes to keys that the test did not create,
+// and deletes the test's own keys at the end.
 func Handler(t testing.TB, open func(*redis.Client) scenarios.Handler) scenarios.Harness {
 	t.Helper()
 	return Database(t).Handler(open)
@@ -70,29 +70,27 @@ func Addr(t testing.TB) scenarios.Database[string] {
 func newDatabase[DB any](t testing.TB, connect func(alive context.Context, o *redis.Options) (DB, error)) scenarios.Database[DB] {
 	t.Helper()
 	s := server.Take(t)
-	d := &databases{url: s.DSN(), times: ageing.NewText(), byName: map[string]*redisserver.Borrowed{}}
-	home, err := d.optionsOf("", s.Addr)
+	d, err := newDatabases(t.Context(), s.DSN(), s.Kill != nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	home.Protocol = 2
-	d.home = redis.NewClient(home)
 	t.Cleanup(func() {
-		_ = d.home.Close()
-		if d.refused != nil {
-			t.Log("redistest: the handler's keys stay on the server, because the test got no logical database of its own:", d.refused)
+		for _, place := range d.places {
+			t.Log("redistest:", place)
+		}
+		if err := d.close(); err != nil {
+			t.Error(err)
 		}
 	})
 	return scenarios.Database[DB]{
-		Upstreams: []string{s.Addr}, Prepare: s.Prepare(d.create), Drop: s.Drop(d.drop),
-		Data:   []adapters.Data{{Age: d.age, Save: d.save, Query: d.query}},
+		Upstreams: []string{d.addr}, Prepare: s.Prepare(d.create), Drop: s.Drop(d.drop),
+		Data:   []adapters.Data{{Age: d.age, Save: d.save, Remember: d.remember, Query: d.query}},
 		Server: s.Faults(func() {}), // go-redis notices a closed connection
-		Connect: func(alive context.Context, namespace string, addrs []string) (db DB, err error) {
-			o, err := d.optionsOf(namespace, addrs[0])
-			if err != nil {
-				return db, err
-			}
-			return connect(alive, o)
+		Connect: func(alive context.Context, namespace string, addrs []string) (DB, error) {
+			return connect(alive, d.optionsOf(namespace, addrs[0]))
+		},
+		ForStore: func(db *scenarios.Database[DB], retries int) (adapters.StoreServer, error) {
+			return forStore(db, d, s.AllFaults, retries, connect)
 		},
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/scenarios/internal/database/redisguard"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 )
 
 func (d *databases) query(ctx context.Context, name, query, id string) (adapters.Rows, error) {
@@ -17,10 +19,14 @@ func (d *databases) query(ctx context.Context, name, query, id string) (adapters
 	if len(words) == 0 {
 		return adapters.Rows{}, errors.New("redistest: the query is empty")
 	}
-	client, mark := d.home, ""
-	if db, err := d.open(name); err == nil {
-		client, mark = db.Client, db.Mark
+	db, neighbours := d.find(name)
+	if db == nil {
+		return adapters.Rows{}, fmt.Errorf("redistest: query: the namespace %s does not exist", name)
 	}
+	if neighbours > 0 && !strings.Contains(query, "$1") {
+		interference.Of(ctx).Doubt(fmt.Sprintf("several plans had to share database %d of the Redis, and so the result of %q. Watch a key with $1 in its name", db.Options().DB, query))
+	}
+	client := db.Client
 	if err := d.checkReadOnly(ctx, client, words[0]); err != nil {
 		return adapters.Rows{}, failed("query", err)
 	}
@@ -42,7 +48,7 @@ func (d *databases) query(ctx context.Context, name, query, id string) (adapters
 	}
 	cells := cellsOf(reply, len(rows.Columns))
 	if words[0] == "keys" {
-		cells = slices.DeleteFunc(cells, func(key string) bool { return key == mark })
+		cells = slices.DeleteFunc(cells, func(key string) bool { return strings.HasPrefix(key, redisguard.KeyPrefix) })
 	}
 	rows.Values = slices.Collect(slices.Chunk(cells, len(rows.Columns)))
 	if slices.Contains([]string{"hgetall", "hkeys", "hvals", "keys", "smembers", "sinter", "sunion", "sdiff"}, words[0]) {

@@ -143,7 +143,7 @@ func removeKilledMariaDBRuns(ctx context.Context, db *sql.DB) (removed int, err 
 	return removed, nil
 }
 
-// dropUsers removes the users of these owners: each test of a message handler has its own.
+// dropUsers removes the users and roles of these owners: each test of a message handler has its own.
 func dropUsers(ctx context.Context, db *sql.DB, owners map[string]bool) error {
 	for owner := range owners {
 		var accounts sql.NullString
@@ -154,6 +154,13 @@ func dropUsers(ctx context.Context, db *sql.DB, owners map[string]bool) error {
 		}
 		if err != nil {
 			return err
+		}
+		// MySQL lists roles among the users, and may lack this table.
+		const listRoles = "SELECT group_concat(DISTINCT role_name) FROM information_schema.applicable_roles WHERE locate(?, role_name) = 1"
+		if db.QueryRowContext(ctx, listRoles, owner).Scan(&accounts) == nil && accounts.Valid {
+			if _, err := db.ExecContext(ctx, "DROP ROLE IF EXISTS "+accounts.String); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

@@ -27,6 +27,7 @@ type Config struct {
 	Duration time.Duration // of a long run; 0: the run ends by its Budget
 	Plans    int           // of each tier; 0: the default
 	Short    bool          // half of Budget and Plans
+	Complete bool          // the least work is done however long it takes, and a partial pass is inconclusive
 
 	HasBudget bool         // the user has set Budget
 	Shard     Shard        // the part of the random plans that this run draws

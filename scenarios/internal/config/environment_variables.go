@@ -36,6 +36,7 @@ func Settings() []Setting {
 		{"BUDGET", "the time of one test, such as 10s", func(c *Config, v string) { c.parseDuration("BUDGET", v, c.SetBudget) }},
 		{"DURATION", "a long run: plans of all tiers for this time, such as 10m, with a line of progress every ten seconds (a CI log shows it with -v)",
 			func(c *Config, v string) { c.parseDuration("DURATION", v, c.SetDuration) }},
+		{"COMPLETE", "1 demands a complete pass of a store, and 0 lifts the demand", (*Config).setComplete},
 		{"ONLY", "the tiers to run, such as chaos or stepped,concurrent", func(c *Config, v string) {
 			c.Only, c.Without = nil, nil
 			for _, t := range strings.Split(v, ",") {
@@ -91,7 +92,7 @@ func (c *Config) parseNumber(name, value string, set func(string, int)) {
 
 // settingsOfBackend are read by the packages adapters/backend and scenarios/kafkatest.
 func settingsOfBackend() []string {
-	return []string{"BACKEND", "REQUIRE", "POSTGRES_DSN", "REDIS_URL", "MARIADB_DSN", "POSTGRES_IMAGE", "REDIS_IMAGE", "MARIADB_IMAGE", "PULL", "KAFKA_BROKERS", "RABBITMQ_URL", "RABBITMQ_IMAGE"}
+	return []string{"BACKEND", "REQUIRE", "POSTGRES_DSN", "REDIS_URL", "REDIS_DATABASE", "MARIADB_DSN", "POSTGRES_IMAGE", "REDIS_IMAGE", "MARIADB_IMAGE", "PULL", "KAFKA_BROKERS", "RABBITMQ_URL", "RABBITMQ_IMAGE"}
 }
 
 // refuseUnknown takes a variable with our prefix and an unknown name for a typing error.

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/experiment"
-	"github.com/effectonce/effectonce/scenarios/internal/fixture/broken"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testservers"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"

@@ -18,6 +18,9 @@ func (s *Step) mixInto(h uint64) uint64 {
 	if s.Shared {
 		h = HashText(h, "shared")
 	}
+	if s.Lockstep {
+		h = HashText(h, "lockstep")
+	}
 	if s.Stepwise {
 		h = HashText(h, "stepwise")
 	}

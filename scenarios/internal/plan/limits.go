@@ -66,8 +66,8 @@ func (p *Plan) check() error {
 	if len(p.Zones) > maxWorkers {
 		return fmt.Errorf("%d workers, at most %d are possible", len(p.Zones), maxWorkers)
 	}
-	if p.Tier != Chaos {
-		return nil
+	if err := p.checkLockstep(); err != nil || p.Tier != Chaos {
+		return err
 	}
 	c := p.Chaos
 	if c == nil || len(c.EffectModes) != len(p.Keys) {

@@ -83,6 +83,9 @@ type Step struct {
 	// Stepwise says that the call begins, and then moves only at a NextStep of its worker. It runs to its end at a
 	// ContinueStep, and after the last step of the plan.
 	Stepwise bool
+	// Lockstep says that this call and the one beside it enter a store in the test's process at the same moment. The other calls of
+	// such a plan follow each other. See [Plan.Spread].
+	Lockstep bool
 	// Shared says that the delivery runs in the process of worker 1, through the same handler and pool.
 	Shared bool
 	// Cancelled says that the call's context ended before the call.

@@ -79,7 +79,7 @@ func stepFields(s *Step) []stepField {
 		textField("result", &s.Result, func() []ResultValue { return Results()[1:] }),
 		faultField(&s.Fault), numberField("request", &s.Request), numberField("commands", &s.Commands),
 		numberField("held", &s.Held), flagField("context", &s.Cancelled, "cancelled"),
-		flagField("run", &s.Stepwise, "stepwise"), flagField("process", &s.Shared, "shared"),
+		flagField("run", &s.Stepwise, "stepwise"), flagField("pace", &s.Lockstep, "lockstep"), flagField("process", &s.Shared, "shared"),
 		textField("point", &s.Point, allPoints),
 		numberField("round", &s.Round), numberField("rounds", &s.Rounds), numberField("partition", &s.Partition),
 		textField("guard", &s.Guard, model.Guards),

@@ -66,6 +66,13 @@ func shiftsLeases(later bool) func(target.Profile) spoiled {
 	}
 }
 
+func hasFixedLease(p target.Profile) string {
+	if p.FixedLease > 0 {
+		return "the store takes no lease that could be changed"
+	}
+	return ""
+}
+
 // shiftedLease is the end of a lease as the store keeps it.
 type shiftedLease struct {
 	end time.Time // zero: the store returns no times
@@ -73,9 +80,12 @@ type shiftedLease struct {
 }
 
 // ignoresReleases keeps a released message until the end of its lease.
-func ignoresReleases(target.Profile) spoiled {
+func ignoresReleases(p target.Profile) spoiled {
 	ends := newTimes[time.Time]()
 	return spoiled{call: func(ctx context.Context, h handle, c *target.Call) error {
+		if c.Kind == model.Release && p.Contract.ReleasesAtOnce { // the store would ignore a delay
+			return nil
+		}
 		if end := ends.get(c.Key); c.Kind == model.Release && end.After(c.VisibleAt) {
 			c.VisibleAt = end
 		}

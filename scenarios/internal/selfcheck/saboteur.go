@@ -41,7 +41,7 @@ type handle struct {
 // whyNot says why a saboteur cannot show anything with this target. It is empty if it can.
 func (s *saboteur) whyNot(t target.Target, p target.Profile) string {
 	if !slices.ContainsFunc(s.on, func(k model.Kind) bool { return slices.Contains(p.Operations, k) }) {
-		return cmp.Or(t.WhyUnchecked(s.on), "it has claims")
+		return cmp.Or(t.WhyUnchecked(s.on, p.Plugged), "it has claims")
 	}
 	if s.excused != nil {
 		if why := s.excused(p); why != "" {

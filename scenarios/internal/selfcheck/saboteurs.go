@@ -17,8 +17,8 @@ func saboteurs() []saboteur {
 		{name: "processes a DONE message again", on: messages, needs: model.RedeliveryFoundDone, spoil: startsAgain(isDone)},
 		{name: "grants a live claim to a second worker", on: claims, needs: model.LiveClaimRefused, spoil: startsAgain(isClaimed)},
 		{name: "gives two claim attempts at the same moment one answer", tier: plan.Concurrent, on: claims, spoil: sharesAnswers},
-		{name: "ends a lease too early", on: claims, needs: model.TakenOver, spoil: shiftsLeases(false)},
-		{name: "ends a lease too late", on: claims, needs: model.TakenOver, spoil: shiftsLeases(true)},
+		{name: "ends a lease too early", on: claims, needs: model.TakenOver, excused: hasFixedLease, spoil: shiftsLeases(false)},
+		{name: "ends a lease too late", on: claims, needs: model.TakenOver, excused: hasFixedLease, spoil: shiftsLeases(true)},
 		{name: "starts to count attempts again at a takeover", on: claims, needs: model.TakenOver, excused: countsNoAttempts, spoil: firstAttempt},
 		{name: "answers with the record of another message", on: claims, excused: returnsNoRecord, spoil: otherRecord},
 		{name: "repeats a call that was applied, as a retrying driver does", on: []model.Kind{model.Begin, model.ApplyOnce}, spoil: repeatsCalls},
@@ -41,7 +41,7 @@ func saboteurs() []saboteur {
 		{name: "loses the result of a message", on: []model.Kind{model.CompleteResult}, needs: model.ResultReturned, spoil: losesResults},
 		{name: "refuses an owner that repeats its nonce", on: []model.Kind{model.BeginAs}, needs: model.NonceRepeated, spoil: forgetsNonces},
 		{name: "ignores a release", on: []model.Kind{model.Release}, needs: model.ReleasedTaken, spoil: ignoresReleases},
-		{name: "ignores a heartbeat", on: []model.Kind{model.Extend}, needs: model.Extended, spoil: ignoresExtensions},
+		{name: "ignores a heartbeat", on: []model.Kind{model.Extend}, needs: model.Extended, excused: hasFixedLease, spoil: ignoresExtensions},
 		{name: "delivers a dead letter again", on: []model.Kind{model.Bury}, needs: model.RedeliveryFoundDead, spoil: startsAgain(isDead)},
 	}
 }

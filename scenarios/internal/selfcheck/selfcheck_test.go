@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
-	"github.com/effectonce/effectonce/scenarios/internal/fixture/broken"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/selfcheck"

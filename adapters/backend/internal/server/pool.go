@@ -23,6 +23,7 @@ type Pool struct {
 type member struct {
 	shared *Shared
 	tests  []Test // guarded by Pool.mu
+	alone  Test   // shares the server with no later test; guarded by Pool.mu
 
 	mu         sync.Mutex
 	namespaces map[string]bool
@@ -47,7 +48,7 @@ func (p *Pool) Take(t Test) *Taken {
 		defer p.mu.Unlock()
 		m.tests = slices.DeleteFunc(m.tests, func(other Test) bool { return other == t })
 	})
-	return &Taken{m.shared.Need(t), m}
+	return &Taken{m.shared.Need(t), m, p}
 }
 
 func (p *Pool) choose(t Test) *member {
@@ -57,6 +58,9 @@ func (p *Pool) choose(t Test) *member {
 	for _, m := range p.members {
 		if slices.Contains(m.tests, t) {
 			return m
+		}
+		if slices.Contains(m.tests, m.alone) {
+			continue
 		}
 		if idlest == nil || len(m.tests) < len(idlest.tests) {
 			idlest = m
@@ -84,6 +88,7 @@ func (p *Pool) canGrow() bool {
 type Taken struct {
 	*Server
 	member *member
+	pool   *Pool
 }
 
 // NamespaceFunc creates or drops a namespace.

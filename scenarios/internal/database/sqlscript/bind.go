@@ -8,7 +8,7 @@ import (
 // Bind returns a single query without its semicolon, with the result of next in place of each $1 outside quotes and comments.
 func Bind(d Dialect, query string, next func() string) (string, error) {
 	var found []Statement
-	for s := (splitter{dialect: d, rest: query, delimiter: ";"}); s.rest != ""; {
+	for s := (splitter{dialect: d, rest: query, delimiter: ";", escapes: d == MySQL}); s.rest != ""; {
 		statement, closed := s.statement()
 		if !closed {
 			return "", errors.New("a quote or comment of the query never ends")

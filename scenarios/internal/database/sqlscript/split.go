@@ -18,7 +18,7 @@ const (
 func Split(d Dialect, files []File) ([]Statement, error) {
 	var all []Statement
 	for _, f := range files {
-		s := splitter{dialect: d, rest: upOnly(f.Text), line: 1, delimiter: ";"}
+		s := splitter{dialect: d, rest: upOnly(f.Text), line: 1, delimiter: ";", escapes: d == MySQL}
 		for s.rest != "" {
 			next, closed := s.statement()
 			if !closed {
@@ -38,6 +38,8 @@ type splitter struct {
 	line      int // of the start of rest
 	delimiter string
 	versioned bool // inside /*! ... */, which MySQL executes
+	isQuery   bool // the text is for the server, so it has neither commands of a client nor rows
+	escapes   bool // a backslash escapes in a plain string
 }
 
 func (s *splitter) take(n int) string {
@@ -73,12 +75,12 @@ func (s *splitter) statement() (next Statement, closed bool) {
 			return next, true
 		case kind == blank:
 			continue
-		case t.Offset == 0 && s.dialect == MySQL && t.Is("DELIMITER"):
+		case t.Offset == 0 && !s.isQuery && s.dialect == MySQL && t.Is("DELIMITER"):
 			if words := strings.Fields(s.take(s.restOfLine())); len(words) > 0 {
 				s.delimiter = words[0]
 			}
 			return next, true
-		case t.Offset == 0 && t.Is(`\`):
+		case t.Offset == 0 && !s.isQuery && t.Is(`\`):
 			next.Text = t.Text + s.take(s.restOfLine())
 			next.Tokens = []Token{{Text: strings.Fields(next.Text)[0]}}
 			return next, true
@@ -88,7 +90,7 @@ func (s *splitter) statement() (next Statement, closed bool) {
 		}
 		next.Text = from[:t.Offset+n]
 	}
-	if next.Begins("COPY") && next.Has("FROM STDIN") {
+	if !s.isQuery && next.Begins("COPY") && next.Has("FROM STDIN") {
 		s.take(s.restOfLine())
 		rows, _, _ := strings.Cut(s.rest+"\n", "\n\\.\n")
 		next.Rows = strings.TrimPrefix(rows+"\n", "\n")
@@ -142,7 +144,7 @@ func (s *splitter) scan() (int, kind) {
 	case s.at("/*"):
 		return s.comment(), blank
 	case c == '\'', c == '"', mysql && c == '`':
-		return s.quoted(0, mysql && c != '`'), token
+		return s.quoted(0, s.escapes && (c == '\'' || mysql && c == '"')), token
 	case !mysql && (s.at("E'") || s.at("e'")):
 		return s.quoted(1, true), token
 	case !mysql && c == '$':

@@ -2,6 +2,7 @@ package sqlscript
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -10,6 +11,7 @@ import (
 type Statement struct {
 	File   string
 	Line   int
+	Offset int // in the query; 0 in a file
 	Text   string
 	Tokens []Token // never empty
 	Rows   string  // the data after COPY ... FROM stdin
@@ -86,8 +88,8 @@ func (s Statement) Failed(below int, err error) error {
 	lines := strings.Split(s.Text, "\n")
 	below = max(0, min(below, len(lines)-1))
 	shown := strings.TrimSpace(lines[below])
-	if s.Has("PASSWORD|IDENTIFIED") && s.Has("ROLE|USER") {
-		shown = s.At(0).Text + " " + s.At(1).Text + " ..."
+	if regexp.MustCompile(`(?is)\b(ROLE|USER)\b.*\b(PASSWORD|IDENTIFIED)\b`).MatchString(s.Text) { // also in the body of a DO block
+		shown = strings.Join(regexp.MustCompile(`(?i)^\w+( +\w+)?|\bALTER (ROLE|USER) \w+`).FindAllString(s.Text, -1), " ... ") + " ..."
 	}
 	return fmt.Errorf("%s:%d: %w\n\t%.120s", s.File, s.Line+below, err, shown)
 }

@@ -64,7 +64,7 @@ func (s *suite) calibrate(ctx context.Context) (limit string, err error) {
 	switch {
 	case couldAge && !s.ages() && !affordable:
 		return fmt.Sprintf("the kit would have to wait for leases of %s, because %s; use scenarios.Lease in the test, or allow the wait with a Budget of %s", observe.Short(s.lease), s.whyNotAged, observe.Short(4*s.lease)), nil
-	case s.ages() && (!s.config.RenewsClaims || !affordable):
+	case s.ages() && (!s.config.RenewsClaims && !s.config.Complete || !affordable):
 		s.longestPause = shortWait
 	default:
 		s.longestPause = max(s.longestPause, 2*s.lease)

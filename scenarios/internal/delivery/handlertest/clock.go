@@ -47,7 +47,7 @@ func (x *execution) pass(ctx context.Context, d time.Duration) error {
 	case d > x.waitsUpTo && x.canAge():
 		if err := s.data.Age(ctx, d); err != nil {
 			s.whyNotAged = fmt.Sprintf("ageing failed (%v)", err)
-			x.skipped = true
+			x.skipped, x.cutShort = true, "a pause, because "+s.whyNotAged
 			return ctx.Err()
 		}
 		x.agedLive = x.agedLive || x.isAtWork()
@@ -55,8 +55,8 @@ func (x *execution) pass(ctx context.Context, d time.Duration) error {
 		x.aged += d
 		x.mu.Unlock()
 	case d > max(x.waitsUpTo, s.longestPause):
-		s.notChecked(fmt.Sprintf("a pause of more than %v while the data cannot be aged, as in a transaction or under a renewed claim; use scenarios.Lease in the test", s.longestPause))
-		x.skipped = true
+		x.skipped, x.cutShort = true, fmt.Sprintf("a pause of more than %v while the data cannot be aged, as in a transaction or under a renewed claim; use scenarios.Lease in the test", s.longestPause)
+		s.notChecked(x.cutShort)
 		return nil
 	default:
 		timeout.Pause(ctx, d)

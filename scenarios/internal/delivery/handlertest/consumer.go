@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime/debug"
 	"slices"
 	"sync/atomic"
 
@@ -83,8 +84,8 @@ func (s *suite) open(ctx context.Context, number int, pool *proxy.SessionPool) (
 			case nil:
 			case OpenError:
 				err = p.error
-			default:
-				panic(p)
+			default: // as an error, its text is masked
+				err = fmt.Errorf("panic: %v\n%s", p, debug.Stack())
 			}
 		}()
 		c.handle, err = s.OpenHandler(ctx, env)

@@ -60,6 +60,9 @@ func (s *suite) describe(r *checker.Report) {
 	if !s.ages() && s.Upstream != "" {
 		r.Observed = append(r.Observed, "leases ended in real time, because "+s.whyNotAged)
 	}
+	if s.whyNotReused != "" {
+		r.Observed = append(r.Observed, "each worker got new Postgres backends, which is slower, because "+s.whyNotReused)
+	}
 	if n := s.guessed.Load(); n > 0 {
 		r.Observed = append(r.Observed, fmt.Sprintf("plans in which a timer decided that a worker waits, because no server reported a lock: %d", n))
 	}
@@ -78,6 +81,8 @@ func (s *suite) describe(r *checker.Report) {
 		{!c.SharedHandler, "deliveries at once through one handler and one pool (option SharedHandler)"},
 		{c.RedeliveryWindow == 0, "that a message is remembered for as long as the broker repeats it (option RedeliveryWindow)"},
 		{c.RedeliveryWindow > s.longestPause && !s.ages(), "the RedeliveryWindow, because the data cannot be aged"},
+		{!c.RenewsClaims && !s.claimless, "that a heartbeat keeps the claim during slow work (option RenewsClaims)"},
+		{!c.ResendsEvents, "an event that comes again under a new id (option ResendsEvents)"},
 		{c.DeferredWork > 0, "faults in the deferred work itself; test the job's function as a handler"},
 		{s.ages() && !s.agesLive || !s.ages() && !s.claimless && s.Upstream != "", "a lease that ends inside an enumerated schedule; scenes and drawn plans let it end in real time"},
 	} {

@@ -32,9 +32,11 @@ type execution struct {
 
 	hangs     bool          // a delivery does not return
 	skipped   bool          // a step could not be taken
+	cutShort  string        // the time that the kit did not let pass
 	planned   time.Duration // by clock steps
 	unplanned time.Duration // by which the steps took longer than their pauses and their work
-	agedLive  bool          // the data was aged under a worker that was at work
+	crash     observe.AfterCrash
+	agedLive  bool // the data was aged under a worker that was at work
 
 	mu         sync.Mutex
 	started    time.Time
@@ -130,7 +132,7 @@ func (x *execution) consumer(ctx context.Context, s *plan.Step) (*consumer, erro
 	}
 	var pool *proxy.SessionPool
 	if x.pooled {
-		pool = x.suite.pool
+		pool = x.suite.reusing()
 	}
 	c, err := x.suite.take(ctx, pool)
 	if err != nil {
@@ -197,15 +199,44 @@ func (x *execution) crashServer(ctx context.Context) error {
 	if x.keepsData {
 		return nil
 	}
-	err := errors.Join(s.closeIdle(ctx), timeout.Call(ctx, s.Server.Kill))
+	if err := s.closeIdle(ctx); err != nil {
+		return err
+	}
+	defer x.silence(ctx)()
+	var err error
+	x.crash, err = s.data.Across(ctx, func() error {
+		err := timeout.Call(ctx, s.Server.Kill)
+		if errors.Is(err, errors.ErrUnsupported) {
+			return err
+		}
+		return errors.Join(err, s.Server.Restart(context.WithoutCancel(ctx)))
+	})
 	if x.skipped = errors.Is(err, errors.ErrUnsupported); x.skipped {
 		return nil
 	}
-	if err = errors.Join(err, s.Server.Restart(context.WithoutCancel(ctx))); err != nil {
+	if err != nil {
 		return fmt.Errorf("scenarios: %s: crash the server: %w", s.Name, err)
 	}
 	s.crashed.Store(true)
-	return s.data.Reconnect(ctx)
+	return nil
+}
+
+// silence keeps jobs and heartbeats from writing while the kit compares the data across a crash. It spares a worker with a second
+// server, because that one stays reachable.
+func (x *execution) silence(ctx context.Context) (end func()) {
+	var silent []*consumer
+	for _, c := range x.used {
+		if c.Proxy != nil && len(x.suite.MoreUpstreams) == 0 {
+			c.Proxy.Refuse(true)
+			_ = timeout.Call(ctx, c.Proxy.Drain) // a late write only keeps the server under suspicion
+			silent = append(silent, c)
+		}
+	}
+	return func() {
+		for _, c := range silent {
+			c.Proxy.Refuse(c.IsDead())
+		}
+	}
 }
 
 // end stops the consumers that no other plan may use: none of their transactions can commit later.

@@ -43,6 +43,11 @@ const slowDelivery = 50 * time.Millisecond
 
 // learn makes clean deliveries through one consumer, and notes what they have in common.
 func (s *suite) learn(ctx context.Context) error {
+	if s.oracle == nil { // else that has happened before the oracle learned
+		if err := s.tryReuse(ctx); err != nil {
+			return err
+		}
+	}
 	var traces [3][]request
 	var names [][]string
 	takes, works := hangsAfter, hangsAfter
@@ -65,12 +70,17 @@ func (s *suite) learn(ctx context.Context) error {
 		}
 	}
 	// An effect that only the first message of a customer has, such as a welcome mail, is not expected of each.
-	two, err := s.play(ctx, named("", "w1 deliver k1; w1 deliver k2"), quickly())
-	if err != nil {
+	two := named("", "w1 deliver k1; w1 deliver k2")
+	if err := s.prepareOracle(ctx, len(two.Plan.Keys)); err != nil {
 		return err
 	}
-	for k := 1; k <= 2; k++ {
-		names = append(names, effectNames(two.Log, k))
+	err := s.execute(ctx, two.Plan, quickly(), func(ctx context.Context, x *execution) error {
+		_, err := x.judge(ctx, two)
+		names = [][]string{x.effectNames(1), x.effectNames(2)}
+		return err
+	})
+	if err != nil {
+		return err
 	}
 	s.effectNames = slices.DeleteFunc(names[0], func(name string) bool { return !slices.Contains(names[1], name) })
 	s.takes, s.works, s.requests = takes, works, traces[2]
@@ -86,10 +96,10 @@ func (s *suite) learn(ctx context.Context) error {
 	})
 }
 
-func effectNames(l *model.DeliveryLog, message int) (names []string) {
-	for _, e := range l.Events {
-		isEffect := e.What == model.EffectApplied || e.What == model.KeyedEffect || e.What == model.CommittedEffect
-		if isEffect && e.Message == message && !slices.Contains(names, e.Detail) {
+// effectNames reads the plan's own events, because the names in its log are masked.
+func (x *execution) effectNames(message int) (names []string) {
+	for _, e := range x.find(message, model.EffectApplied, model.KeyedEffect, model.CommittedEffect) {
+		if !slices.Contains(names, e.Detail) {
 			names = append(names, e.Detail)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -123,7 +124,7 @@ func (x *execution) finish(ctx context.Context, title string) (*model.DeliveryLo
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	s := x.suite
-	return &model.DeliveryLog{Handler: s.Name, Scene: title, Seed: s.config.Seed, Lease: s.sureLease, Events: playscenes.InOrder(x.events)}, err
+	return &model.DeliveryLog{Handler: s.Name, Scene: title, Seed: s.config.Seed, Lease: s.sureLease, Events: playscenes.ForLog(x.events)}, err
 }
 
 // judge delivers each message until it is done, and judges the plan.
@@ -139,14 +140,20 @@ func (x *execution) judge(ctx context.Context, one scene.Scene) (*playscenes.Out
 	if err != nil {
 		return nil, err
 	}
-	o := &playscenes.Outcome{Scene: one, Log: l, Report: checker.JudgeDeliveries(l), Missed: !x.tally() || x.skipped}
+	happened := x.suite.told(asLogged(x.plan, l)).Title
+	if one.Random {
+		l.Scene = happened
+	}
+	o := playscenes.Judge(one, l, x.started, !x.tally() || x.skipped, happened)
 	if s := x.suite; o.Violated() && !o.IsProof() && l.Has(model.EffectPanics) && s.Upstream == "" && !s.config.RecoversPanics {
 		s.notChecked("that a message ends after a panic, because the workers share memory that would end with their process")
-		o.Report, o.Missed = checker.Report{Verdict: checker.Pass, Counts: o.Report.Counts}, true
+		o.Report, o.Missed = checker.Report{Verdict: checker.Pass, Counts: o.Report.Counts, Plan: o.Report.Plan}, true
 	}
-	o.Report.Plan = one.Plan.Print()
+	if x.cutShort != "" && !one.Random {
+		o.Report.Doubts = append(o.Report.Doubts, "a scene lacked "+x.cutShort)
+	}
 	o.Suspect = !x.fresh && (x.pooled || l.Has(model.RenewsClaims))
-	o.Aged, o.AgedLive = x.aged > 0, x.agedLive
+	o.Aged, o.AgedLive, o.Beside, o.Crash = x.aged > 0, x.agedLive, !x.alone, x.crash
 	if o.Report.Verdict == checker.Inconclusive || !o.Violated() && o.Report.Counts.Unavoidable > 0 && x.isExcusedBySlowness(l) {
 		o.Doubtful, o.Report.Verdict, o.Report.Limit = true, checker.Pass, ""
 	}
@@ -192,4 +199,24 @@ func (x *execution) tally() (all bool) {
 		}
 	}
 	return all
+}
+
+// asLogged returns a plan without the faults and steps that have left no trace in its log.
+func asLogged(p *plan.Plan, l *model.DeliveryLog) *plan.Plan {
+	steps := slices.DeleteFunc(slices.Clone(p.Steps), func(s plan.Step) bool {
+		trace, has := map[model.Kind]model.DeliveryStep{
+			plan.CrashStep: model.WorkerCrashed, plan.ClockStep: model.TimePasses, plan.ServerCrashStep: model.ServerCrashed,
+		}[s.Verb]
+		return has && !l.Has(trace)
+	})
+	for i := range steps {
+		s := &steps[i]
+		if !slices.ContainsFunc(instance.Traces(s.Fault), l.Has) {
+			s.Fault = plan.NoFault
+		}
+		if !l.Has(model.LateRequest) {
+			s.Held = 0
+		}
+	}
+	return plan.With(p, steps)
 }

@@ -40,9 +40,24 @@ func Announces(ctx context.Context, h *adapters.Harness, c *config.Config) (anno
 	return announces, err
 }
 
-// within prepares a namespace and plays the scene in which nothing goes wrong. If that fails, nothing else would show more.
-func within(ctx context.Context, h *adapters.Harness, c *config.Config, test func(*suite, *playscenes.Series) (checker.Report, error)) (report checker.Report, err error) {
+// testFunc goes on with a handler that the kit has got to know.
+type testFunc func(*suite, *playscenes.Series) (checker.Report, error)
+
+// within runs a test on reused Postgres backends, and once more on new ones if the handler can tell them apart.
+func within(ctx context.Context, h *adapters.Harness, c *config.Config, test testFunc) (checker.Report, error) {
 	s := newSuite(*h, c)
+	report, err := s.run(ctx, test)
+	if report.Verdict == checker.Violated || ctx.Err() != nil || !s.mayHaveFailedByReuse(err) {
+		return report, err
+	}
+	s = newSuite(*h, c)
+	s.whyNotReused = "the test failed on reused ones"
+	return s.run(ctx, test)
+}
+
+// run prepares a namespace and plays the scene in which nothing goes wrong. If that fails, nothing else would show more.
+func (s *suite) run(ctx context.Context, test testFunc) (report checker.Report, err error) {
+	h, c := s.Harness, s.config
 	if err := errors.Join(c.ForScenes("a handler"), s.sender.Check()); err != nil {
 		return checker.Report{}, fmt.Errorf("scenarios: %s: %w", h.Name, err)
 	}
@@ -65,7 +80,7 @@ func within(ctx context.Context, h *adapters.Harness, c *config.Config, test fun
 	if err := s.watch(ctx); err != nil {
 		return checker.Report{}, err
 	}
-	t := &playscenes.Series{Player: s, Config: c, Name: h.Name, Tier: plan.Handler, AtOnce: consumersAtOnce / 2, GroupSize: 1, Called: &s.called}
+	t := &playscenes.Series{Player: s, Config: c, Name: h.Name, Tier: plan.Handler, AtOnce: consumersAtOnce / 2, Called: &s.called}
 	t.Begin()
 	if failed, err := t.First(ctx, undisturbed()); err != nil || failed != nil {
 		return t.Failure(failed), err
@@ -82,8 +97,10 @@ func within(ctx context.Context, h *adapters.Harness, c *config.Config, test fun
 	if !s.ages() {
 		t.WaitsFor(s.lease, fmt.Sprintf("leases of %v end", s.lease))
 	}
+	s.isSetUp, t.InProcess = true, s.sendsNoRequests()
 	report, err = test(s, t)
 	s.describe(&report)
+	playscenes.Assess(&report)
 	return report, err
 }
 
@@ -104,12 +121,15 @@ func newSuite(h adapters.Harness, c *config.Config) *suite {
 
 // watch saves the data as the first worker finds it, and learns what the watching queries return.
 func (s *suite) watch(ctx context.Context) error {
-	c, err := s.take(ctx, s.pool)
+	c, err := s.take(ctx, s.reusing())
 	if err != nil {
 		return err
 	}
 	s.put(c)
 	if err := s.data.Save(ctx); err != nil || !observe.Has(s.Harness, adapters.Watches) {
+		return err
+	}
+	if err := s.tryReuse(ctx); err != nil {
 		return err
 	}
 	s.called.Store(true)

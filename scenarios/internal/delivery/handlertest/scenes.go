@@ -25,7 +25,7 @@ func undisturbed() scene.Scene { return named("nothing went wrong", "w1 deliver 
 // Scenes implements [playscenes.Player].
 func (s *suite) Scenes() [][]scene.Scene {
 	var exact, racy []scene.Scene // a shutdown races with the driver, so another scene shows the same bug better
-	for _, one := range slices.Concat(s.atEffects(), s.pauses(), s.atRequests(), s.batches(), s.optional()) {
+	for _, one := range slices.Concat(s.atEffects(), s.pauses(), s.atRequests(), s.batches(), scene.OnDemand(s.optional()...)) {
 		if one.Plan.Steps[0].Fault == plan.ContextCancelled {
 			racy = append(racy, one)
 		} else {
@@ -37,18 +37,27 @@ func (s *suite) Scenes() [][]scene.Scene {
 
 const (
 	stalls      = "w1 deliver k1 fault=stall point=before-effect"
+	isCutOff    = "w1 deliver k1 fault=cut-off point=before-effect"
 	effectFails = "w1 deliver k1 fault=effect-request-lost point=before-effect"
 )
 
 // repeated are the scenes that only repeat a message. They take no time and find most mistakes.
 func repeated() []scene.Scene {
 	return []scene.Scene{
-		named("the message came twice, one after the other", "w1 deliver k1; w2 deliver k1"),
+		named("the message came twice, one after the other", "w1 deliver k1; w2 deliver k1").Showing(scene.In(1, model.Acknowledged), begins(2)),
 		named("two messages had the same content", "w1 deliver k1; w2 deliver k2"),
 		named("three messages had similar ids", "w1 deliver k1; w2 deliver k2; w1 deliver k3"),
-		named("two workers received the message at once", stalls+"; w2 deliver k1; w1 continue"),
+		named("two workers received the message at once", stalls+"; w2 deliver k1; w1 continue").Showing(stands(1), begins(2), goesOn(1)),
 	}
 }
+
+// The moments of the situations.
+func begins(delivery int) scene.Moment { return scene.In(delivery, model.Delivered) }
+func goesOn(delivery int) scene.Moment { return scene.In(delivery, model.Continues) }
+func fails(delivery int) scene.Moment {
+	return scene.In(delivery, instance.Traces(plan.EffectRequestLost)...)
+}
+func stands(delivery int) scene.Moment { return scene.In(delivery, instance.Traces(plan.Stall)...) }
 
 func (s *suite) atEffects() (all []scene.Scene) {
 	for n := 1; n <= max(s.effectStops, 1); n++ {
@@ -57,7 +66,9 @@ func (s *suite) atEffects() (all []scene.Scene) {
 			effect, which = fmt.Sprintf("effect %d", n), fmt.Sprintf(" request=%d", n)
 		}
 		add := func(title string, f plan.Fault, at plan.Point) {
-			all = append(all, named(fmt.Sprintf(title, effect), fmt.Sprintf("w1 deliver k1 fault=%s%s point=%s", f, which, at)))
+			one := named(fmt.Sprintf(title, effect), fmt.Sprintf("w1 deliver k1 fault=%s%s point=%s", f, which, at))
+			one.Demanded = f == plan.Panic && s.config.RecoversPanics
+			all = append(all, one.Showing(scene.In(1, instance.Traces(f)...)))
 		}
 		add("%s failed at first", plan.EffectRequestLost, plan.BeforeEffect)
 		add("a worker crashed right before %s", plan.Crash, plan.BeforeEffect)
@@ -70,13 +81,14 @@ func (s *suite) atEffects() (all []scene.Scene) {
 		}
 	}
 	return append(all,
-		named("the effect failed six times", strings.Repeat(effectFails+"; ", 5)+effectFails),
-		named("a worker crashed while another one received the message", stalls+"; w2 deliver k1; w1 crash"),
-		named("a worker crashed right after it had acknowledged the message", "w1 deliver k1 fault=crash point=after-complete"))
+		named("the effect failed six times", strings.Repeat(effectFails+"; ", 5)+effectFails).Showing(slices.Repeat([]scene.Moment{fails(0)}, 6)...),
+		named("a worker crashed while another one received the message", stalls+"; w2 deliver k1; w1 crash").Showing(begins(2), scene.In(1, model.WorkerCrashed)),
+		named("a worker crashed right after it had acknowledged the message", "w1 deliver k1 fault=crash point=after-complete").
+			Showing(scene.In(1, model.Acknowledged), scene.In(1, model.WorkerCrashed)))
 }
 
 func comesAgain(title string, after time.Duration) scene.Scene {
-	return named(title, fmt.Sprintf("w1 deliver k1; clock by=%v; w2 deliver k1", after))
+	return named(title, fmt.Sprintf("w1 deliver k1; clock by=%v; w2 deliver k1", after)).Showing(scene.In(1, model.Acknowledged), begins(2).Later(after))
 }
 
 func (s *suite) pauses() []scene.Scene {
@@ -87,19 +99,36 @@ func (s *suite) pauses() []scene.Scene {
 	takesOver := func(first string, after time.Duration) string {
 		return fmt.Sprintf("%s; clock by=%v; w2 deliver k1; w1 continue", first, after)
 	}
+	outlasts := []scene.Moment{begins(1), begins(2).Later(s.lease), goesOn(1)}
 	all := []scene.Scene{
-		named("the lease of the first worker was not over yet", takesOver(stalls, inTime)),
-		named("a worker stood still for longer than its lease, right before the effect", takesOver(stalls, pause)),
-		named("a worker stood still for longer than its lease, right after the effect", takesOver("w1 deliver k1 fault=stall point=after-effect", pause)),
+		named("the lease of the first worker was not over yet", takesOver(stalls, inTime)).Showing(begins(1), begins(2).Sooner(s.sureLease), goesOn(1)),
+		named("a worker stood still for longer than its lease, right before the effect", takesOver(stalls, pause)).Showing(outlasts...),
+		named("a worker stood still for longer than its lease, right after the effect", takesOver("w1 deliver k1 fault=stall point=after-effect", pause)).Showing(outlasts...),
 		comesAgain("the message came again later than a lease after it was done", pause),
-		named("a worker failed after its lease was over, while another one had the message",
-			fmt.Sprintf("%s; clock by=%v; w2 deliver k1 fault=stall point=before-effect; w1 continue fault=effect-request-lost; w3 deliver k1; w2 continue", stalls, pause)),
-		named("a worker failed after its lease was over, and another one had finished the message", takesOver(stalls, pause)+" fault=effect-request-lost"),
+		s.afterTakeover(func(first string) scene.Scene {
+			return named("a worker failed after its lease was over, while another one had the message",
+				fmt.Sprintf("%s; clock by=%v; w2 deliver k1 fault=stall point=before-effect; w1 continue fault=effect-request-lost; w3 deliver k1; w2 continue", first, pause)).
+				Showing(stands(2), fails(1), goesOn(2))
+		}),
+		s.afterTakeover(func(first string) scene.Scene {
+			return named("a worker failed after its lease was over, and another one had finished the message", takesOver(first, pause)+" fault=effect-request-lost").
+				Showing(scene.In(2, model.Acknowledged), fails(1))
+		}),
 	}
 	if s.Upstream != "" {
-		all = append(all, named("a worker was cut off for longer than its lease", takesOver("w1 deliver k1 fault=cut-off point=before-effect", pause)))
+		all = append(all, named("a worker was cut off for longer than its lease", takesOver(isCutOff, pause)).Showing(outlasts...))
 	}
 	return all
+}
+
+// afterTakeover makes a scene whose first worker has to lose its claim. If a heartbeat keeps the claim of a stalled worker, that
+// one is cut off instead.
+func (s *suite) afterTakeover(with func(first string) scene.Scene) scene.Scene {
+	one := with(stalls)
+	if !s.claimless && s.Upstream != "" {
+		one.Otherwise = new(with(isCutOff))
+	}
+	return one
 }
 
 // atRequests break each request of a delivery, however many there are.
@@ -110,7 +139,7 @@ func (s *suite) atRequests() (all []scene.Scene) {
 			name += fmt.Sprintf(" (request %d)", i+1)
 		}
 		add := func(title string, f plan.Fault) {
-			all = append(all, named(fmt.Sprintf(title, name), fmt.Sprintf("w1 deliver k1 fault=%s request=%d", f, i+1)))
+			all = append(all, named(fmt.Sprintf(title, name), fmt.Sprintf("w1 deliver k1 fault=%s request=%d", f, i+1)).Showing(scene.In(1, instance.Traces(f)...)))
 		}
 		add("the request %q was lost", plan.RequestLost)
 		add("the reply to %q was lost", plan.ReplyLost)
@@ -121,7 +150,7 @@ func (s *suite) atRequests() (all []scene.Scene) {
 		}
 	}
 	if len(all) > 0 {
-		all = append(all, named("the message came twice, the second time during an outage", "w1 deliver k1; w2 deliver k1 fault=outage request=1"))
+		all = append(all, named("the message came twice, the second time during an outage", "w1 deliver k1; w2 deliver k1 fault=outage request=1").Showing(scene.In(2, model.NetworkBroken)))
 	}
 	return all
 }
@@ -166,12 +195,16 @@ func (s *suite) serverCrashes() []scene.Scene {
 		return nil
 	}
 	return []scene.Scene{named("the server crashed, with one message done and one at work",
-		fmt.Sprintf("w1 deliver k1; w2 deliver k2 fault=stall point=after-effect; %s; w2 continue", plan.ServerCrashStep))}
+		fmt.Sprintf("w1 deliver k1; w2 deliver k2 fault=stall point=after-effect; %s; w2 continue", plan.ServerCrashStep)).
+		Showing(scene.In(1, model.Acknowledged), stands(0), scene.In(0, model.ServerCrashed))}
 }
 
 // SceneOf implements [playscenes.Player].
 func (s *suite) SceneOf(p *plan.Plan) scene.Scene {
 	for _, known := range append(slices.Concat(s.Scenes()...), undisturbed()) {
+		if known.Otherwise != nil && slices.Equal(known.Otherwise.Plan.Steps, p.Steps) {
+			known = *known.Otherwise
+		}
 		if slices.Equal(known.Plan.Steps, p.Steps) {
 			return known.With(p)
 		}

@@ -21,9 +21,11 @@ type race struct {
 	twins bool
 }
 
+func (s *suite) sendsNoRequests() bool { return s.Upstream == "" && !s.sendsHTTP }
+
 // Search implements [playscenes.Searcher].
 func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) error) (*search.Search, error) {
-	if s.Upstream == "" && !s.sendsHTTP {
+	if s.sendsNoRequests() {
 		return nil, nil
 	}
 	m, atOnce := quickly(), 1
@@ -38,7 +40,7 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 	if s.retriesConflicts.Load() { // else a conflict is one more server error
 		faults = append(faults, plan.Conflict)
 	}
-	return &search.Search{Starts: len(races), AtOnce: atOnce, Play: func(ctx context.Context, schedule *search.Schedule) error {
+	return &search.Search{Starts: len(races), AtOnce: atOnce, Slow: s.reusing() == nil, Play: func(ctx context.Context, schedule *search.Schedule) error {
 		o, err := s.playSchedule(ctx, races[schedule.Start], schedule, faults, m)
 		if err != nil {
 			return err

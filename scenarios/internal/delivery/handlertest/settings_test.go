@@ -33,7 +33,7 @@ func TestOnlyChoosesScenesOrRandomPlans(t *testing.T) {
 		if err != nil || r.Verdict != checker.Pass {
 			t.Fatalf("%v: %v\n%s", c.only, err, r.Explain())
 		}
-		if scenes := len(r.HandWritten); (scenes > 1) != c.scenes || (r.Counts.Plans == scenes+random) != c.random {
+		if scenes := len(r.HandWritten); (scenes > 1) != c.scenes || (r.Counts.Plans == scenes+len(r.NotReached)+random) != c.random {
 			t.Errorf("%v: %d scenes and %d plans", c.only, scenes, r.Counts.Plans)
 		}
 	}

@@ -12,8 +12,6 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/chaos/proxy"
-	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
@@ -29,10 +27,10 @@ type suite struct {
 	namespace string
 	sender    *observe.Sender
 	data      *observe.Data
-	oracle    *observe.Oracle // nil: the test watches no data
-	pool      *proxy.SessionPool
+	oracle    *observe.Oracle     // nil: the test watches no data
 	slots     *semaphore.Weighted // for consumers; a plan that runs alone takes all
 
+	reuse
 	profile
 	timing
 	coverage
@@ -97,6 +95,9 @@ func (s *suite) modeOf(one scene.Scene) mode {
 
 // execute takes the steps of a plan, and hands the execution to then.
 func (s *suite) execute(ctx context.Context, p *plan.Plan, m mode, then func(context.Context, *execution) error) (err error) {
+	if s.misled.Load() {
+		return errReuseShows
+	}
 	played := s.played.Add(1)
 	restores := played == restoreAtLatest || m.alone && (played > restoreAfter || s.oracle != nil || m.fresh)
 	slots := int64(min(len(p.Zones), consumersAtOnce))
@@ -140,16 +141,11 @@ func (s *suite) play(ctx context.Context, one scene.Scene, m mode) (o *playscene
 		o, err = x.judge(ctx, one)
 		return err
 	})
-	if err != nil || m.keepsData || !o.Log.Has(model.ServerCrashed) || !o.IsProof() {
+	if err != nil || m.keepsData {
 		return o, err
 	}
-	// The handler cannot tell a crash from the end of its connections. If only the crash hurts, the server has lost data.
 	m.keepsData = true
-	if control, err := s.play(ctx, one, m); err != nil || control.Violated() {
-		return o, err
-	}
-	o.BlameServer()
-	return o, nil
+	return o, o.ExcuseCrash(func() (*playscenes.Outcome, error) { return s.play(ctx, one, m) })
 }
 
 // PlayAlone implements [playscenes.Player].
@@ -172,6 +168,7 @@ func (s *suite) Play(ctx context.Context, all []scene.Scene) ([]playscenes.Outco
 	hangs := false
 	for i := range all {
 		m, began := s.modeOf(all[i]), time.Now()
+		m.pooled = m.pooled && (all[i].Random || !s.scenesOnNew)
 		switch {
 		case !m.alone:
 			later = append(later, i)

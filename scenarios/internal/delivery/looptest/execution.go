@@ -58,6 +58,8 @@ type execution struct {
 	healed   bool // no fault happens any more
 	stalled  bool // a message has waited for the recovery time
 
+	afterCrash observe.AfterCrash
+
 	clock
 	setUp
 	failure error // of the broker or of the harness

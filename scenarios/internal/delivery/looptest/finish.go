@@ -35,12 +35,12 @@ func (x *execution) conclude(one scene.Scene) playscenes.Outcome {
 		}
 	}
 	x.noteFacts()
-	l := &model.DeliveryLog{Handler: s.Name, Scene: one.Title, Seed: s.config.Seed, Lease: s.sureLease(), Events: playscenes.InOrder(x.events)}
+	l := &model.DeliveryLog{Handler: s.Name, Scene: one.Title, Seed: s.config.Seed, Lease: s.sureLease(), Events: playscenes.ForLog(x.events)}
 	if slices.ContainsFunc(x.plan.Steps, isClock) {
 		l.Advice = "Remember a message that is done for as long as your broker may repeat it. Look at the TTL of its record, and at your cleanup job."
 	}
-	o := playscenes.Outcome{Scene: one, Log: l, Misuse: x.misuse, Missed: !happened, Report: checker.JudgeDeliveries(l)}
-	o.Report.Plan, o.Aged = one.Plan.Print(), x.aged > 0 && !x.stalledUnclaimed
+	o := *playscenes.Judge(one, l, x.started, !happened, playscenes.AsLogged)
+	o.Misuse, o.Crash, o.Aged = x.misuse, x.afterCrash, x.aged > 0 && !x.stalledUnclaimed
 	// No plan asks a loop to outlast its lease.
 	o.Doubtful = !o.Violated() && !s.config.MayRepeat && checker.ExcusedByDelay(l, time.Since(x.started)+l.Lease)
 	return o

@@ -62,6 +62,20 @@ func (g *gaps) note(f *fault) bool {
 	return happened
 }
 
+type gap struct {
+	is   bool
+	text string
+}
+
+func thatHold(all []gap) (texts []string) {
+	for _, g := range all {
+		if g.is {
+			texts = append(texts, g.text)
+		}
+	}
+	return texts
+}
+
 // complete adds to a report what the test has assumed, and what it has not checked. All plans have ended.
 func (s *suite) complete(r *checker.Report) {
 	g, c := s.gaps, s.config
@@ -77,10 +91,18 @@ func (s *suite) complete(r *checker.Report) {
 	if !s.holdsBack {
 		r.Observed = append(r.Observed, fmt.Sprintf("recovery time %v: a loop that leaves a message waiting for longer is stuck (option RecoversWithin)", s.recovery()))
 	}
-	for _, gap := range []struct {
-		is   bool
-		text string
-	}{
+	demands := thatHold([]gap{
+		{s.Upstream != "" && s.requests == 0, "faults of the database, because the kit saw no request that belongs to a message"},
+		{s.watch != nil && c.KeepsOrder, "the order of watched effects; InOrder sees only those through Apply, ApplyTx and the provider"},
+		{s.watchesTotal() && c.MayRepeat, "a lost effect beside a repeated one, because they cancel out in the watched total; watch each message with $1"},
+		{observe.Has(s.Harness, adapters.CleansUp) && !s.ages, "the cleanup job, because the data cannot be aged"},
+		{c.RedeliveryWindow > 0 && !s.ages, "the RedeliveryWindow, because the data cannot be aged"},
+	})
+	for _, demand := range demands {
+		r.Gaps, r.Doubts = append(r.Gaps, demand), append(r.Doubts, "the kit could not check "+demand)
+	}
+	r.Gaps = append(r.Gaps, thatHold([]gap{
+		{!c.ResendsEvents && !c.MayRepeat, "an event that comes again under a new id (option ResendsEvents)"},
 		{!c.RecoversPanics, "a panic in the handler (option RecoversPanics)"},
 		{!c.Loop.SkipsPoison, "a message that fails for ever (option SkipsPoison)"},
 		{!c.Loop.SkipsUndecodable, "a message that cannot be decoded (option SkipsUndecodable)"},
@@ -90,19 +112,10 @@ func (s *suite) complete(r *checker.Report) {
 			"if it should, does the place for dead letters exist, and are the retries short in the test?"},
 		{s.holdsBack, fmt.Sprintf("a loop that stops, because this one holds messages back for %v even when nothing fails (option RecoversWithin)", s.recovery())},
 		{s.Upstream != "" && s.Server.Kill == nil, "a crash of the database, because the kit does not control its server"},
-		{s.Upstream != "" && s.requests == 0, "faults of the database, because the kit saw no request that belongs to a message"},
-		{s.watch != nil && c.KeepsOrder, "the order of watched effects; InOrder sees only those through Apply, ApplyTx and the provider"},
-		{s.watchesTotal() && c.MayRepeat, "a lost effect beside a repeated one, because they cancel out in the watched total; watch each message with $1"},
 		{s.watch != nil && s.watch.isBlind, "faults at exactly the message that a plan names, because the loop sends no id to its database"},
-		{observe.Has(s.Harness, adapters.CleansUp) && !s.ages, "the cleanup job, because the data cannot be aged"},
-		{c.RedeliveryWindow > 0 && !s.ages, "the RedeliveryWindow, because the data cannot be aged"},
 		{c.RedeliveryWindow == 0 && s.ages && !c.MayRepeat, "that a message is remembered for as long as the broker repeats it (option RedeliveryWindow)"},
 		{s.oneAtATime, "plans side by side, because the loop keeps offsets that do not tell the plans' topics apart; if they lack the topic's name and it reads several topics, it loses messages"},
-	} {
-		if gap.is {
-			r.Gaps = append(r.Gaps, gap.text)
-		}
-	}
+	})...)
 	for _, name := range slices.Sorted(maps.Keys(g.happened)) {
 		if !g.happened[name] {
 			r.Gaps = append(r.Gaps, name+": "+cmp.Or(g.whyNot[name], "the loop never came to that point"))

@@ -221,12 +221,21 @@ func crashServer(ctx context.Context, p place) plan.Fault {
 	crash.At = time.Since(x.started)
 	if !x.keepsData {
 		ctx = context.WithoutCancel(ctx) // other tests need the server
-		err := timeout.Run(ctx, restartsWithin, server.Kill)
+		data, err := x.lane.data.Across(ctx, func() error {
+			err := timeout.Run(ctx, restartsWithin, server.Kill)
+			if errors.Is(err, errors.ErrUnsupported) {
+				return err
+			}
+			return errors.Join(err, timeout.Run(ctx, restartsWithin, server.Restart))
+		})
 		if errors.Is(err, errors.ErrUnsupported) {
 			x.suite.gaps.cannotTry(p.fault, "another test uses the server")
 			return p.missed()
 		}
-		x.check("crash the server", errors.Join(err, timeout.Run(ctx, restartsWithin, server.Restart), x.lane.data.Reconnect(ctx)))
+		x.check("crash the server", err)
+		x.mu.Lock()
+		x.afterCrash = max(x.afterCrash, data)
+		x.mu.Unlock()
 	}
 	x.log(crash)
 	for _, c := range locked(x, x.running) {

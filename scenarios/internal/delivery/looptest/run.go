@@ -158,7 +158,7 @@ func within(ctx context.Context, h *adapters.Harness, c *config.Config, test fun
 			return checker.Report{}, err
 		}
 	}
-	t := &playscenes.Series{Player: s, Config: c, Name: h.Name, Tier: plan.Loop, AtOnce: atOnce(h, c), GroupSize: 1, Called: &s.called}
+	t := &playscenes.Series{Player: s, Config: c, Name: h.Name, Tier: plan.Loop, AtOnce: atOnce(h, c), Called: &s.called}
 	t.Begin()
 	if failed, err := t.First(ctx, undisturbed()); err != nil || failed != nil {
 		return t.Failure(failed), err
@@ -178,6 +178,7 @@ func within(ctx context.Context, h *adapters.Harness, c *config.Config, test fun
 	}
 	r, err := test(s, t)
 	s.complete(&r)
+	playscenes.Assess(&r)
 	return r, err
 }
 
@@ -208,6 +209,7 @@ func (s *suite) Play(ctx context.Context, all []scene.Scene) ([]playscenes.Outco
 			}
 			o, err := s.PlayAlone(ctx, all[i])
 			isProved.CompareAndSwap(false, o.IsProof())
+			o.Beside = true
 			outcomes[i] = *o
 			return err
 		})
@@ -235,15 +237,13 @@ func (s *suite) PlayAlone(ctx context.Context, one scene.Scene) (*playscenes.Out
 	}
 	defer leave()
 	o, err := s.play(ctx, one, mode{lane: l, begin: s.takeOffsets(one.Plan)})
-	if err != nil || !o.IsProof() || !o.Log.Has(model.ServerCrashed) {
+	if err != nil {
 		return &o, err
 	}
-	// The loop cannot tell a crash from the end of its connections. If only the crash hurts, the server has lost data.
-	control, err := s.play(ctx, one, mode{lane: l, begin: s.takeOffsets(one.Plan), keepsData: true})
-	if err == nil && !control.Violated() {
-		o.BlameServer()
-	}
-	return &o, err
+	return &o, o.ExcuseCrash(func() (*playscenes.Outcome, error) {
+		control, err := s.play(ctx, one, mode{lane: l, begin: s.takeOffsets(one.Plan), keepsData: true})
+		return &control, err
+	})
 }
 
 // Doubt implements [playscenes.Player]. A plan has already waited for long before it calls a message stuck, but not for a long lease.

@@ -50,9 +50,9 @@ func (s *suite) Scenes() [][]scene.Scene {
 		sceneOf("a message was slow, and its consumer crashed once "+passed, 1, atSecond+"crash-once-passed"+before),
 		sceneOf("a message arrived while the handler was busy with another one", 1, "publish k1; delivery-fault k1 fault=message-arrives"+before),
 		sceneOf(fmt.Sprintf("the same message was in the %s twice", cmp.Or(s.Loop.Words.Topic, "topic")), 1, "publish k1; publish k2; publish k1"),
-	}, slices.Concat(s.scenesOfConsumer(), s.scenesOfBroker(), s.scenesOfOptions(), s.scenesOfEffects(), s.scenesOfDatabase())}
+	}, slices.Concat(s.scenesOfConsumer(), s.scenesOfBroker(), scene.OnDemand(s.scenesOfOptions()...), s.scenesOfEffects(), s.scenesOfDatabase())}
 	if window := s.config.RedeliveryWindow; window > 0 && s.ages {
-		batches[0] = append(batches[0], comesAgain(observe.JustWithin(window)))
+		batches[0] = append(batches[0], scene.OnDemand(comesAgain(observe.JustWithin(window)))...)
 	}
 	if s.Server.Kill != nil {
 		batches = append(batches, []scene.Scene{sceneOf("the database crashed", 1, threeMessages+"; publish k1"+andSecond+"server-killed"+before)})

@@ -77,6 +77,13 @@ func (s *Series) playDoubtful(ctx context.Context, outcomes []Outcome) (*Outcome
 				again.alone = 1
 				return again, nil
 			}
+			if again.Violated() {
+				if failed, err := s.firstConfirmed(ctx, []Outcome{*again}); failed != nil || err != nil {
+					return failed, err
+				}
+				break
+			}
+			s.witness(again)
 		}
 		if again.Doubtful {
 			return again.Inconclusive(fmt.Sprintf("When %s, the effect happened twice, but the work took longer than the lease of %v, so the kit cannot tell a takeover from a missing claim. "+
@@ -109,7 +116,7 @@ func (s *Series) firstConfirmed(ctx context.Context, outcomes []Outcome) (*Outco
 			}
 			continue
 		}
-		again, err := s.confirm(ctx, o)
+		again, err := s.confirm(ctx, o, scenesOf(outcomes))
 		switch {
 		case err != nil && o.IsProof() && !o.Suspect:
 			return o, nil // the time of the test may be over, and the violation counts all the same
@@ -129,11 +136,8 @@ func (s *Series) firstConfirmed(ctx context.Context, outcomes []Outcome) (*Outco
 	return cmp.Or(first, unconfirmed), nil
 }
 
-// confirm runs a failed plan alone, and returns the outcome that counts.
-//
-// An effect that was lost or doubled is proved, even if it does not happen again. A message that did not end in time is not:
-// plans side by side can disturb each other. One lock for all messages is enough.
-func (s *Series) confirm(ctx context.Context, o *Outcome) (again *Outcome, err error) {
+// confirm runs a failed plan alone, and returns the outcome that counts. others ran beside it.
+func (s *Series) confirm(ctx context.Context, o *Outcome, others []scene.Scene) (again *Outcome, err error) {
 	for n := 1; n == 1 || n <= replays && o.IsProof(); n++ {
 		if again, err = s.PlayAlone(ctx, o.Scene); err != nil {
 			return nil, err
@@ -145,11 +149,5 @@ func (s *Series) confirm(ctx context.Context, o *Outcome) (again *Outcome, err e
 			return again, err
 		}
 	}
-	if searcher, is := s.Player.(Searcher); is && (o.Suspect || o.Aged) && searcher.Distrust(o) || !o.IsProof() {
-		return again, nil
-	}
-	if o.Suspect {
-		return o.Inconclusive(o.Report.Reasons[0].Sentence + " But that did not happen again with new workers and new data. Does the handler depend on chance, or on something that it keeps from earlier messages? If so, fix that in the test"), nil
-	}
-	return o, nil
+	return s.seenOnce(ctx, o, again, others)
 }

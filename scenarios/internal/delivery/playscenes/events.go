@@ -1,12 +1,37 @@
 package playscenes
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
 )
 
-// InOrder returns a sorted copy: code that does not return may still write to the original.
-func InOrder(events []model.DeliveryEvent) []model.DeliveryEvent {
-	return slices.SortedStableFunc(slices.Values(events), func(a, b model.DeliveryEvent) int { return int(a.At - b.At) })
+// ForLog returns the events as they enter a log: in order, and without secrets. It makes a copy, because code that does not return
+// may still write to the original.
+//
+// Details that differed still differ afterwards, because a judge tells effects, keys and topics apart by them.
+func ForLog(events []model.DeliveryEvent) []model.DeliveryEvent {
+	events = slices.SortedStableFunc(slices.Values(events), func(a, b model.DeliveryEvent) int { return int(a.At - b.At) })
+	shown := map[string]string{}
+	for _, word := range []string{"", model.AsCheck, model.InSameProcess, model.UnderNewID, model.EndOfTest} {
+		shown[word] = word
+	}
+	alike := map[string]int{} // by masked detail
+	for i := range events {
+		e := &events[i]
+		text, seen := shown[e.Detail]
+		if !seen {
+			if text = e.Detail; e.What != model.WordsOfBroker {
+				text = secrets.Hide(e.Detail)
+			}
+			if alike[text]++; alike[text] > 1 {
+				text = fmt.Sprintf("%s (%d)", text, alike[text])
+			}
+			shown[e.Detail] = text
+		}
+		e.Detail = text
+	}
+	return events
 }

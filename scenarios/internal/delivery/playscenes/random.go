@@ -3,6 +3,7 @@ package playscenes
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -11,29 +12,82 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// played is a group of plans that has ended.
+// played is a plan that has ended.
 type played struct {
 	outcomes []Outcome
 	err      error
 }
 
-// playRandom plays random plans until the time is over. The next group starts when one ends, so a slow plan holds up no other. After
-// a violation nothing starts any more, because it is confirmed alone.
+// playRandom plays random plans until their budget is over, and then those that the least work lacks.
 func (s *Series) playRandom(ctx context.Context) (*Outcome, error) {
-	if s.noRandom = s.slowest > randomTime(s.Config) && s.Config.Plans == 0 && s.Config.HasTier(plan.Handwritten); s.noRandom {
+	c := s.Config
+	if s.noRandom = s.slowest > randomTime(c) && c.Plans == 0 && c.HasTier(plan.Handwritten) && !c.Complete; s.noRandom {
 		return nil, nil // one plan would take longer than all of them may
 	}
-	until, ended := time.Now().Add(s.timeLeft()), make(chan played)
-	number, running := 0, 0
+	drawn := &drawing{until: time.Now().Add(s.timeLeft()), latest: time.Now().Add(c.Work().Cap)}
+	if !c.Complete { // one plan may wait for seconds
+		drawn.latest = time.Now().Add(min(c.Work().Cap, c.Budget))
+	}
+	for ctx.Err() == nil && s.drawsMore(drawn, 0) {
+		if failed, err := s.playUntilViolation(ctx, drawn); failed != nil || err != nil {
+			return failed, err
+		}
+	}
+	if drawn.number < s.plansAsked() {
+		s.doubt(fmt.Sprintf("only %d of the %d plans that the test asks for ran, because the time ended", drawn.number, s.plansAsked()))
+	}
+	return nil, nil
+}
+
+// drawing is how far the random plans have come.
+type drawing struct {
+	number int
+	until  time.Time // the end of their budget
+	latest time.Time // for those of the least work
+}
+
+// plansAsked is zero if the time decides. A duration replaces a number.
+func (s *Series) plansAsked() int {
+	if s.Config.Duration > 0 {
+		return 0
+	}
+	return s.Config.Plans
+}
+
+// drawsMore reports whether one more plan begins beside those that run.
+func (s *Series) drawsMore(d *drawing, running int) bool {
+	now, asked := time.Now(), s.plansAsked()
+	if now.Before(d.until) && (asked == 0 || d.number < asked) {
+		return true
+	}
+	return now.Before(d.latest) && (d.number < asked || s.Config.Shard.IsFirst() && s.plansLacking() > running)
+}
+
+// plansLacking asks the table of the least work.
+func (s *Series) plansLacking() int {
+	r := s.report
+	r.Assess()
+	for _, lack := range r.Shortfalls {
+		if lack.Tier == string(plan.Concurrent) {
+			return lack.Missing
+		}
+	}
+	return 0
+}
+
+// playUntilViolation begins the next plan when one ends, so a slow plan holds up no other. After a violation nothing starts any
+// more, because it is confirmed alone.
+func (s *Series) playUntilViolation(ctx context.Context, d *drawing) (*Outcome, error) {
+	ended, running := make(chan played), 0
 	start := func() {
-		group := s.drawGroup(number)
-		if len(group) == 0 || time.Now().After(until) {
+		if !s.drawsMore(d, running) {
 			return
 		}
-		number += len(group)
-		running++
+		one := s.Draw(s.Config.Shard.PlanNumber(d.number))
+		d.number, running = d.number+1, running+1
+		s.lastDrawn = append(s.lastDrawn[max(0, len(s.lastDrawn)-2*s.AtOnce):], one)
 		go func() {
-			outcomes, err := s.Play(ctx, group)
+			outcomes, err := s.play(ctx, []scene.Scene{one})
 			ended <- played{outcomes, err}
 		}()
 	}
@@ -42,8 +96,9 @@ func (s *Series) playRandom(ctx context.Context) (*Outcome, error) {
 	}
 	var open []Outcome // from the first violation on
 	var failed error
-	for ; running > 0; running-- {
+	for running > 0 {
 		group := <-ended
+		running--
 		failed, open = errors.Join(failed, group.err), append(open, group.outcomes...)
 		if failed != nil || slices.ContainsFunc(open, func(o Outcome) bool { return o.Violated() }) {
 			continue
@@ -56,6 +111,9 @@ func (s *Series) playRandom(ctx context.Context) (*Outcome, error) {
 		start()
 	}
 	if ctx.Err() != nil { // the time of the test is over, and what it has shown so far counts
+		if at := slices.IndexFunc(open, func(o Outcome) bool { return o.Violated() && !o.IsProof() }); at >= 0 {
+			s.doubt(open[at].seen() + " The time of the test ended before the kit could look at that again")
+		}
 		open = slices.DeleteFunc(open, func(o Outcome) bool { return !o.IsProof() })
 	} else if failed != nil {
 		return nil, failed
@@ -70,14 +128,6 @@ func (s *Series) timeLeft() time.Duration {
 		return all
 	}
 	return max(all-s.searched, all/2)
-}
-
-// drawGroup draws the next plans; none: all that the settings ask for have run.
-func (s *Series) drawGroup(number int) (group []scene.Scene) {
-	for most := s.Config.Plans; len(group) < s.GroupSize && (most == 0 || number < most); number++ {
-		group = append(group, s.Draw(s.Config.Shard.PlanNumber(number)))
-	}
-	return group
 }
 
 // randomShare is the part of the budget that random plans get. The scenes find most mistakes, so there are fewer random

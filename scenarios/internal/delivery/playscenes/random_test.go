@@ -31,7 +31,7 @@ func (n *numbered) PlayAlone(ctx context.Context, one scene.Scene) (*Outcome, er
 }
 
 func randomPlans(n *numbered, plans int) *Series {
-	s := &Series{Player: n, Config: &config.Config{Plans: plans, Duration: time.Minute}, AtOnce: 2, GroupSize: 1}
+	s := &Series{Player: n, Config: &config.Config{Plans: plans, Budget: 4 * time.Minute}, AtOnce: 2}
 	s.Begin()
 	return s
 }

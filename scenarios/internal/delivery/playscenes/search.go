@@ -14,9 +14,9 @@ import (
 type Searcher interface {
 	// Search returns a search that gives each outcome to judged; nil: the code makes no requests.
 	Search(ctx context.Context, judged func(*Outcome) error) (*search.Search, error)
-	// Distrust is told of a suspect violation that did not happen again. It reports whether one of its own shortcuts explains that,
-	// and then stops taking it.
-	Distrust(*Outcome) bool
+	// Distrust is told of a violation that did not happen again. It reports whether one of its own shortcuts explains that, and
+	// then stops taking it. doubt says why the pass is partial all the same; empty: it is not.
+	Distrust(context.Context, *Outcome) (explains bool, doubt string)
 }
 
 var errSearchAgain = errors.New("playscenes: the schedules have changed")
@@ -44,7 +44,16 @@ func (s *Series) playSchedules(ctx context.Context) (failed *Outcome, err error)
 	}
 	all.Shard, all.Shards = s.Config.Shard.Number, s.Config.Shard.Of
 	all.Least, all.Wider = searchTimes(s.Config, all.AtOnce > 1)
+	if all.Slow && s.Config.Duration == 0 {
+		all.Least *= slowdown
+	}
 	all.First, all.Races = 2*all.Least, all.Least
+	if s.Config.Complete {
+		all.Least = config.Uncapped
+	}
+	if s.oneByOne {
+		all.AtOnce = 1
+	}
 	began := time.Now()
 	s.report.Search, err = all.Run(ctx)
 	s.searched += time.Since(began)
@@ -63,9 +72,9 @@ func (s *Series) playSchedules(ctx context.Context) (failed *Outcome, err error)
 func (s *Series) judgeSchedule(ctx context.Context, o *Outcome) (*Outcome, error) {
 	if s.tell(); !o.Violated() {
 		s.count(o)
-		return nil, nil
+		return s.settleDoubt(ctx, o)
 	}
-	again, err := s.confirm(ctx, o)
+	again, err := s.confirm(ctx, o, nil)
 	switch {
 	case err != nil:
 		return nil, err
@@ -77,22 +86,39 @@ func (s *Series) judgeSchedule(ctx context.Context, o *Outcome) (*Outcome, error
 	return nil, nil
 }
 
+// settleDoubt is for a schedule that may have passed only because the machine was slow. It takes time to play it again.
+func (s *Series) settleDoubt(ctx context.Context, o *Outcome) (*Outcome, error) {
+	if o.Doubtful && s.Config.Complete {
+		return s.playDoubtful(ctx, []Outcome{*o})
+	}
+	if o.Doubtful {
+		s.doubt("in some schedules the kit held a worker for longer than its lease without meaning to, so that a repeat was forgiven")
+	}
+	return nil, nil
+}
+
 // searchTimes gives the first bound several budgets, so that a busy machine finds the same bugs. It rarely needs one. Schedules that
-// wait in real time would use them all.
+// wait in real time would use them all. A larger budget never gets less time.
 func searchTimes(c *config.Config, waits bool) (least, wider time.Duration) {
-	budget := c.Budget
+	budget, usual := c.Work().Budget, config.DefaultBudget
 	if c.Short {
-		budget /= 2
+		usual /= 2
 	}
 	switch {
 	case c.Duration > 0:
 		return c.Duration / 2, c.Duration / 2
 	case waits:
 		return budget, budget / searchShare
-	case c.Budget != config.DefaultBudget:
-		return budget, budget / 2
+	case c.Budget < config.DefaultBudget:
+		return budget, min(budget/2, usual/searchShare)
+	case c.Budget > config.DefaultBudget:
+		return max(budget, 4*usual), budget / 2
 	}
 	return 4 * budget, budget / searchShare
 }
 
-const searchShare = 6
+const (
+	searchShare = 6
+	// slowdown is how many times longer a schedule takes on new Postgres backends than on reused ones.
+	slowdown = 3
+)

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -31,75 +31,30 @@ type Player interface {
 	Doubt(ctx context.Context, stuck *Outcome) (*Outcome, error)
 }
 
-// Outcome is a plan with its judged log.
-type Outcome struct {
-	Scene  scene.Scene
-	Log    *model.DeliveryLog
-	Misuse error // of the kit by the code under test
-	Report checker.Report
-	// Doubtful says that the plan may have passed only because the machine was slow.
-	Doubtful bool
-	// Missed says that a fault or a step of the plan could not happen, so the scene has not shown what its title says.
-	Missed bool
-	// Suspect says that the player took a shortcut, so a violation counts only if it happens again alone. One shortcut is to age
-	// the data, maybe under a live worker.
-	Suspect, Aged, AgedLive bool
-
-	alone int // how many runs alone it took to fail again; 0: it did not
-}
-
-// IsProof reports whether an effect is lost or doubled for good. Other violations rest on a time.
-func (o *Outcome) IsProof() bool {
-	if !o.Violated() {
-		return false
-	}
-	r := &o.Report.Reasons[0]
-	if o.Report.Scenario == string(plan.Relay) { // the broker holds the wrong message
-		return r.Invariant != model.NoLostEffect && r.Invariant != model.EveryMessageEnds
-	}
-	return r.Invariant == model.NoLostEffect && r.Wrong != "MISSING" && o.Report.Scenario != string(plan.Relay) || r.Invariant == model.AtMostOneEffect
-}
-
-// Inconclusive takes the verdict back, for a reason that names the way out.
-func (o *Outcome) Inconclusive(limit string) *Outcome {
-	o.Report.Verdict, o.Report.Limit, o.Report.Reasons, o.Report.History = checker.Inconclusive, limit, nil, ""
-	return o
-}
-
-// BlameServer judges the plan again, now that the server is known to have lost data in its crash.
-func (o *Outcome) BlameServer() {
-	lost := o.Log.Events[len(o.Log.Events)-1]
-	lost.What, lost.Detail = model.ServerLostData, ""
-	o.Log.Events = append(o.Log.Events, lost)
-	o.Report, o.Missed = checker.JudgeDeliveries(o.Log), true
-	o.Report.Plan, o.Report.Effects = o.Scene.Plan.Print(), checker.Effects{}
-}
-
-func (o *Outcome) passed() bool { return o.Report.Verdict == checker.Pass }
-
-// Violated reports whether the outcome is wrong.
-func (o *Outcome) Violated() bool { return o.Report.Verdict == checker.Violated }
-
 // Series is the plans of one test.
 type Series struct {
 	Player
 	Config *config.Config
 	Name   string    // of the harness
 	Tier   plan.Tier // of the plans
-	// AtOnce is how many groups of random plans run side by side, GroupSize how many plans are judged together.
-	AtOnce, GroupSize int
-	Gaps              []string // what no plan can show
+	AtOnce int       // how many random plans run side by side
+	// InProcess says that the code sends no requests, so that there are no schedules.
+	InProcess bool
 	// Called says that the code under test has called the kit at an effect at least once.
 	Called *atomic.Bool
 
-	report   checker.Report
-	slowest  time.Duration // see WaitsFor
-	why      string
-	searched time.Duration
-	noRandom bool            // see playRandom
-	doubtful int             // random plans and schedules, see [Outcome.Doubtful]
-	also     []string        // further violations
-	plans    map[string]bool // as text, to count the distinct ones
+	report    checker.Report
+	slowest   time.Duration // see WaitsFor
+	why       string
+	searched  time.Duration
+	noRandom  bool            // see playRandom
+	oneByOne  bool            // plans may disturb each other
+	doubtful  int             // random plans, see [Outcome.Doubtful]
+	demanded  []string        // the titles of the scenes that options ask for
+	also      []string        // further violations
+	plans     map[string]bool // as text, to count the distinct ones
+	pauses    timeout.Pauses
+	lastDrawn []scene.Scene // may have run beside a failed one
 
 	started, told time.Time // the beginning of the run, and its last line of progress
 }
@@ -110,6 +65,8 @@ func (s *Series) Run(ctx context.Context, found func(checker.Report)) (checker.R
 	if s.Config.Plan != "" {
 		return s.replay(ctx)
 	}
+	defer s.pauses.Watch()()
+	s.report.Scope = s.scope()
 	var scenes [][]scene.Scene
 	if s.Config.HasTier(plan.Handwritten) {
 		scenes = s.Scenes()
@@ -139,6 +96,7 @@ func (s *Series) Run(ctx context.Context, found func(checker.Report)) (checker.R
 
 // RunScenes plays the scenes only.
 func (s *Series) RunScenes(ctx context.Context) (checker.Report, error) {
+	defer s.pauses.Watch()()
 	failed, err := s.playScenes(ctx, s.Scenes())
 	if failed == nil || err != nil {
 		return s.pass(), err
@@ -150,7 +108,7 @@ func (s *Series) RunScenes(ctx context.Context) (checker.Report, error) {
 // no time, and find most mistakes. The others run side by side.
 func (s *Series) playScenes(ctx context.Context, batches [][]scene.Scene) (*Outcome, error) {
 	for _, batch := range batches {
-		outcomes, err := s.Play(ctx, batch)
+		outcomes, err := s.play(ctx, batch)
 		if err != nil {
 			return nil, err
 		}
@@ -158,9 +116,22 @@ func (s *Series) playScenes(ctx context.Context, batches [][]scene.Scene) (*Outc
 		if failed == nil && err == nil {
 			failed, err = s.playDoubtful(ctx, outcomes)
 		}
+		if others := otherWays(outcomes); failed == nil && err == nil && len(others) > 0 {
+			failed, err = s.playScenes(ctx, [][]scene.Scene{others})
+		}
 		if failed != nil || err != nil {
 			return failed, err
 		}
 	}
 	return nil, nil
+}
+
+// otherWays returns the plans that may reach the situations which these have missed.
+func otherWays(outcomes []Outcome) (all []scene.Scene) {
+	for i := range outcomes {
+		if o := &outcomes[i]; o.Missed && o.Scene.Otherwise != nil {
+			all = append(all, *o.Scene.Otherwise)
+		}
+	}
+	return all
 }

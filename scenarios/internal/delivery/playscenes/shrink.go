@@ -75,6 +75,7 @@ func (s *Series) replay(ctx context.Context) (checker.Report, error) {
 	}
 	r := s.pass()
 	r.Replay = fmt.Sprintf("0 of %d", times)
+	r.Completeness, r.Shortfalls = checker.Partial, []checker.Shortfall{{What: "only the plan of EFFECTONCE_PLAN ran"}}
 	return r, nil
 }
 

@@ -17,6 +17,7 @@ func (s *Series) Begin() {
 	s.started, s.told, s.plans = now, now, map[string]bool{}
 	s.report = checker.Report{
 		Schema: checker.Schema, Store: s.Name, Scenario: string(s.Tier), Seed: s.Config.Seed, Verdict: checker.Pass, Reached: map[string]int{},
+		RandomPlans: map[string]int{},
 	}
 }
 
@@ -39,6 +40,9 @@ const longPlan = 5 * time.Second
 
 // Add counts what a plan has shown.
 func (s *Series) Add(o *Outcome) {
+	if o.Scene.Random && !s.plans[o.Report.Plan] {
+		s.report.RandomPlans[string(plan.Concurrent)]++
+	}
 	s.plans[o.Report.Plan] = true
 	s.report.Counts.Plans += o.Report.Counts.Plans
 	s.report.Counts.Distinct = len(s.plans)
@@ -46,9 +50,47 @@ func (s *Series) Add(o *Outcome) {
 	if o.Report.Verdict == checker.Inconclusive && s.report.Verdict == checker.Pass {
 		s.report.Verdict, s.report.Limit = checker.Inconclusive, o.Report.Limit // another plan may still find a violation
 	}
-	if o.passed() && !o.Missed && !o.Scene.Random && !slices.Contains(s.report.HandWritten, o.Scene.Title) {
-		s.report.HandWritten = append(s.report.HandWritten, o.Scene.Title)
+	if o.Doubtful && o.Scene.Random {
+		s.doubtful++
 	}
+	s.witness(o)
+}
+
+// witness lists a scene as passed if one of its runs has shown its situation, and otherwise as not reached.
+func (s *Series) witness(o *Outcome) {
+	r, title := &s.report, o.Scene.Title
+	switch {
+	case !o.passed() || o.Scene.Random || slices.Contains(r.HandWritten, title):
+	case o.Missed || o.Doubtful:
+		r.NotReached = appendNew(r.NotReached, title)
+	default:
+		r.HandWritten = append(r.HandWritten, title)
+		r.NotReached = slices.DeleteFunc(r.NotReached, func(missed string) bool { return missed == title })
+	}
+}
+
+func appendNew(all []string, texts ...string) []string {
+	for _, text := range texts {
+		if !slices.Contains(all, text) {
+			all = append(all, text)
+		}
+	}
+	return all
+}
+
+// doubt makes a pass partial.
+func (s *Series) doubt(why string) { s.report.Doubts = appendNew(s.report.Doubts, why) }
+
+// scope is what a complete pass needs, whatever the settings leave out.
+func (s *Series) scope() *checker.Scope {
+	scope := &checker.Scope{InProcess: s.InProcess}
+	for _, one := range slices.Concat(s.Scenes()...) {
+		scope.HandWritten = appendNew(scope.HandWritten, one.Title)
+		if one.Demanded {
+			s.demanded = appendNew(s.demanded, one.Title)
+		}
+	}
+	return scope
 }
 
 // count adds the messages and faults of a plan or a schedule. A fault that a retry hid does not count.
@@ -64,14 +106,8 @@ func (s *Series) count(o *Outcome) {
 	}
 	s.report.Counts.Add(counts)
 	s.report.Effects.Add(o.Report.Effects)
-	if o.Doubtful && o.Scene.Random {
-		s.doubtful++
-	}
-	for _, gap := range o.Report.Gaps {
-		if !slices.Contains(s.report.Gaps, gap) {
-			s.report.Gaps = append(s.report.Gaps, gap)
-		}
-	}
+	s.report.Gaps = appendNew(s.report.Gaps, o.Report.Gaps...)
+	s.report.Doubts = appendNew(s.report.Doubts, o.Report.Doubts...)
 }
 
 func (s *Series) pass() checker.Report {
@@ -79,13 +115,18 @@ func (s *Series) pass() checker.Report {
 	if r.Search != nil && search.Gap(r.Search) != "" {
 		r.Gaps = append(r.Gaps, search.Gap(r.Search))
 	}
+	for _, title := range r.NotReached {
+		r.Gaps = append(r.Gaps, fmt.Sprintf("the scene %q, because this code never came into that situation", title))
+		if slices.Contains(s.demanded, title) {
+			r.Doubts = append(r.Doubts, fmt.Sprintf("an option asks for the scene %q, which was not reached", title))
+		}
+	}
 	if s.noRandom {
 		r.Gaps = append(r.Gaps, fmt.Sprintf("no random plans ran, because they would wait until %s; set Plans or Duration to run some", s.why))
 	}
 	if s.doubtful > 0 {
-		r.Gaps = append(r.Gaps, fmt.Sprintf("%d drawn plans or schedules, in which the kit held a worker for longer than its lease without meaning to, so that a repeat was forgiven", s.doubtful))
+		r.Gaps = append(r.Gaps, fmt.Sprintf("%d drawn plans, in which the kit held a worker for longer than its lease without meaning to, so that a repeat was forgiven", s.doubtful))
 	}
-	r.Gaps = append(r.Gaps, s.Gaps...)
 	if s.Config.Shard.Of > 0 {
 		for text := range s.plans {
 			r.PlanHashes = append(r.PlanHashes, plan.HashText(0, text))
@@ -114,4 +155,11 @@ func (s *Series) tell() {
 	}
 	s.told = time.Now()
 	s.Config.Progress(fmt.Sprintf("%s: %v, %d plans, %d deliveries, no violation", s.Name, time.Since(s.started).Round(time.Second), s.report.Counts.Plans, s.report.Counts.Operations))
+}
+
+// Assess says whether a pass is complete. The player calls it last, after it has added its own doubts.
+func Assess(r *checker.Report) {
+	if r.Scope != nil {
+		r.Assess()
+	}
 }

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
@@ -107,19 +106,15 @@ func (x *execution) conclude(one scene.Scene) *playscenes.Outcome {
 	if x.config.KeepsOrder {
 		x.add(model.DeliveryEvent{What: model.KeepsOrder})
 	}
-	l := &model.DeliveryLog{Handler: x.Name, Scene: one.Title, Seed: x.config.Seed, Events: slices.Clone(x.steps)}
-	o := &playscenes.Outcome{Scene: one, Log: l, Report: checker.JudgeDeliveries(l)}
-	o.Report.Plan = one.Plan.Print()
+	l := &model.DeliveryLog{Handler: x.Name, Scene: one.Title, Seed: x.config.Seed, Events: playscenes.ForLog(x.steps)}
+	missed := false
 	for _, e := range x.events {
-		o.Missed = o.Missed || e.blocked || slices.ContainsFunc(e.faults, func(f *fault) bool { return f.left > 0 })
+		missed = missed || e.blocked || slices.ContainsFunc(e.faults, func(f *fault) bool { return f.left > 0 })
 		if !x.isKnown {
 			x.latency = max(x.latency, e.sentAt.Sub(e.committedAt))
 		}
 	}
-	if o.Missed && !one.Random {
-		o.Report.Gaps = append(o.Report.Gaps, fmt.Sprintf("the scene %q, because this code never came into that situation", one.Title))
-	}
-	return o
+	return playscenes.Judge(one, l, x.started, missed, playscenes.AsLogged)
 }
 
 // add appends a step to the log. The caller holds x.mu.

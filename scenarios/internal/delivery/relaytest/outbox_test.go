@@ -7,6 +7,7 @@ import (
 	"database/sql"
 	"errors"
 	"regexp"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -40,7 +41,11 @@ const (
 	noConfirms
 	roundRobin
 	wrongAddress
+	dropsOne
 )
+
+// untilDropped counts down the events of all plans of the variant dropsOne.
+var untilDropped atomic.Int64
 
 type outbox struct {
 	variant
@@ -173,6 +178,10 @@ func (o outbox) round(ctx context.Context, db *sql.DB, send publish) error {
 			mark += ` OR NOT sent`
 		case marksFirst:
 			err = o.exec(ctx, db, mark, r.n)
+		case dropsOne:
+			if untilDropped.Add(-1) == 0 {
+				return errors.Join(o.exec(ctx, tx, mark, r.n), tx.Commit())
+			}
 		case newID:
 			r.ID = rand.Text()
 		case dropsID:

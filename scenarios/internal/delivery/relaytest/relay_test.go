@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
@@ -69,6 +70,17 @@ func TestRightRelays(t *testing.T) {
 		"SkipLocked":       {onNATS, outbox{skipLocked, true}, "pass … scenarios.InOrder demands it"},
 		"OutboxAsFallback": {onRabbitMQ, outbox{variant: alsoPublishesAfterCommit}, "pass"},
 	}.run(t)
+}
+
+// The relay marks one event without publishing it, and no plan can show that again.
+func TestRareLossIsNoPass(t *testing.T) {
+	t.Parallel()
+	untilDropped.Store(8) // after those of the first plan
+	r, err := scenarios.Explore(t.Context(), onNATS(t, outbox{variant: dropsOne}), scenarios.RecoversWithin(2*time.Second), scenarios.Only(scenarios.Handwritten))
+	told := strings.Join(append(r.Doubts, r.Limit), "\n") // a pause of this process makes it a doubt
+	if err != nil || !strings.Contains(told, "was committed, but not published") || r.Verdict == checker.Violated {
+		t.Errorf("%v, %s: %q", err, r.Verdict, told)
+	}
 }
 
 func TestMistakesInSetUp(t *testing.T) {

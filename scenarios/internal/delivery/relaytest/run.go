@@ -52,7 +52,7 @@ func Run(ctx context.Context, h *adapters.Harness, c *config.Config, found func(
 	defer func() { // killed code may hang for ever
 		_ = timeout.Run(context.WithoutCancel(ctx), timeout.Grace, func(context.Context) error { s.calls.Wait(); return nil })
 	}()
-	t := &playscenes.Series{Player: s, Config: c, Name: h.Name, Tier: plan.Relay, AtOnce: atOnce, GroupSize: 1, Called: new(atomic.Bool)}
+	t := &playscenes.Series{Player: s, Config: c, Name: h.Name, Tier: plan.Relay, AtOnce: atOnce, Called: new(atomic.Bool)}
 	t.Begin()
 	if failed, err := t.First(ctx, undisturbed()); err != nil || failed != nil {
 		return t.Failure(failed), err
@@ -60,6 +60,7 @@ func Run(ctx context.Context, h *adapters.Harness, c *config.Config, found func(
 	s.isKnown = true
 	r, err := t.Run(ctx, found)
 	s.complete(&r)
+	playscenes.Assess(&r)
 	return r, err
 }
 

@@ -14,6 +14,10 @@ type Scene struct {
 	Plan   *plan.Plan
 	Random bool // the plan is random, so its title says little
 
+	Situation []Moment // see [Scene.Showing]
+	Otherwise *Scene   // another way into the situation, if this plan does not reach it
+	Demanded  bool     // by an option of the test, so a pass without it is partial
+
 	KeptIn string // the file of a plan that failed in an earlier run; empty: it is none
 }
 
@@ -21,6 +25,14 @@ type Scene struct {
 func (s Scene) With(p *plan.Plan) Scene {
 	s.Plan = p
 	return s
+}
+
+// OnDemand marks the scenes that options ask for.
+func OnDemand(all ...Scene) []Scene {
+	for i := range all {
+		all[i].Demanded = true
+	}
+	return all
 }
 
 // Named makes a scene. steps are those of its plan, as they print; "; " separates them.

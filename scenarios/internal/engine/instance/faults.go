@@ -81,6 +81,22 @@ func Tell(name plan.Fault) string {
 	return ""
 }
 
+// Traces returns the events of which a log has one if this fault has happened.
+func Traces(name plan.Fault) []model.DeliveryStep {
+	switch row := rowOf(name); {
+	case row == nil:
+		return nil
+	case name == plan.Stall:
+		return []model.DeliveryStep{model.StandsBefore, model.StandsAfter, model.LateRequest}
+	case name == plan.EffectRequestLost: // an effect may be a request
+		return []model.DeliveryStep{row.event, model.ServerError}
+	case name == plan.EffectReplyLost, row.event == model.LostReply:
+		return []model.DeliveryStep{model.LostReply, model.LostLastReply, model.Retried}
+	default:
+		return []model.DeliveryStep{row.event}
+	}
+}
+
 // Allows reports whether the fault can happen here.
 func (s *Stop) Allows(name plan.Fault) bool {
 	row := rowOf(name)

@@ -34,6 +34,7 @@ type branch struct {
 	moves []Move
 	seen  uint64 // what the calls had done before the last move
 	tries int
+	round int // of its start state, see [pass.beginAgain]
 }
 
 // Schedule leads one run. It follows its branch, and then notes each other move that the bound allows as a new branch.
@@ -47,6 +48,7 @@ type Schedule struct {
 	branches []branch
 	limited  bool   // the bound forbade a preemption
 	spared   bool   // the bound forbade a fault
+	again    bool   // the executor wants another try
 	strayed  string // why the run is not the schedule that was asked for
 }
 
@@ -54,7 +56,7 @@ type Schedule struct {
 const (
 	differs    = "the code made other requests when a schedule ran again"
 	isSilent   = "a worker waited for something that the server did not report, such as a lock in the process"
-	background = "a worker made requests in the background, such as a heartbeat"
+	background = "a worker made requests in the background, such as a heartbeat or a sweeper"
 	endless    = "a worker kept making requests"
 )
 
@@ -80,9 +82,15 @@ func (s *Schedule) Next(c Choices) (Move, bool) {
 		return Move{}, false
 	}
 	for _, other := range moves[1:] {
-		s.branches = append(s.branches, branch{start: s.Start, moves: append(slices.Clone(s.taken), other), seen: seen})
+		s.branches = append(s.branches, branch{start: s.Start, round: s.round, moves: append(slices.Clone(s.taken), other), seen: seen})
 	}
 	return s.take(moves[0], stays), true
+}
+
+// PlayAgain asks for another try of this schedule, and reports whether it gets one. Otherwise this one counts.
+func (s *Schedule) PlayAgain() bool {
+	s.again = s.tries+1 < tries
+	return s.again
 }
 
 func (s *Schedule) take(m Move, stays bool) Move {

@@ -24,6 +24,11 @@ type Search struct {
 	// outcome. If it returns an error, the search ends; [ErrFound] is for a violation.
 	Play   func(context.Context, *Schedule) error
 	AtOnce int // schedules; above 1 only if they wait in real time and share no data
+	// Insists begins a start state again if a schedule keeps straying. Something rare, such as a sweeper or a pause, may have
+	// disturbed the schedule that it branched from.
+	Insists bool
+	// Slow says that each crash costs a new server process. The caller then allows more time.
+	Slow bool
 
 	// Least is the time for the bound that every test should complete: one preemption and one fault. Wider bounds run until the
 	// whole search has taken Wider.
@@ -34,6 +39,8 @@ type Search struct {
 	Races time.Duration
 	// Shard, from 1, is the part of Shards that this run plays. Both are zero without shards.
 	Shard, Shards int
+
+	interleaved bool // in some schedule both calls have moved
 }
 
 // ErrFound ends a search at a violation.
@@ -47,10 +54,13 @@ func bounds() []bound { return []bound{{1, 0}, {1, 1}, {2, 1}, {3, 1}, {3, 2}, {
 const (
 	// tries is how often a schedule may stray. A busy machine can end a real lease or delay a reply.
 	tries = 3
+	// mostRounds is how often a search that insists begins one start state.
+	mostRounds = 8
 	// mostStrayed schedules of one bound show that the code cannot be enumerated, if they are a tenth of it.
 	mostStrayed = 4
 
-	timeIsOver = "the time budget ended"
+	timeIsOver     = "the time budget ended"
+	notInterleaved = "the kit never had a request of each worker to put in order; does the code keep its connections in a variable that all workers share?"
 )
 
 // Run searches until the time is over. The result counts also with an error.
@@ -78,6 +88,10 @@ func (s *Search) Run(ctx context.Context) (*checker.Search, error) {
 			err = p.run(ctx)
 		}
 		reached := &checker.SearchBound{Preemptions: b.preemptions, Faults: b.faults, Schedules: p.played}
+		if err == nil && p.why == "" && !s.interleaved && s.Starts > 0 {
+			result.Why = notInterleaved
+			return result, nil
+		}
 		if err == nil && p.why == "" {
 			result.Completed, last = reached, p
 			continue
@@ -112,6 +126,7 @@ func Gap(s *checker.Search) string {
 // explored is what the latest pass knows of a start state.
 type explored struct {
 	schedules int
+	round     int
 	whole     bool // no bound forbade a move, so that a wider one has the same schedules
 }
 
@@ -167,13 +182,20 @@ func (p *pass) mayGoOn(ctx context.Context) bool {
 
 // note counts a schedule and queues its branches. Every shard plays the first schedule of a start state, to learn its branches.
 func (p *pass) note(s *Schedule) {
+	if s.round != p.starts[s.Start].round {
+		return
+	}
 	if len(s.taken) < len(s.moves) {
 		s.strayed = cmp.Or(s.strayed, differs)
 	}
+	p.interleaved = p.interleaved || slices.ContainsFunc(s.taken, func(m Move) bool { return !m.EndsLease && m.Call != s.taken[0].Call })
 	isRoot := len(s.moves) == 0
 	switch s.tries++; {
-	case s.strayed != "" && s.tries < tries:
+	case s.again, s.strayed != "" && s.tries < tries:
 		p.push(s.branch)
+		return
+	case s.strayed != "" && p.Insists && p.why == "" && s.round+1 < mostRounds:
+		p.beginAgain(s.Start)
 		return
 	case s.strayed != "":
 		p.strayed, p.why = p.strayed+1, s.strayed
@@ -190,6 +212,15 @@ func (p *pass) note(s *Schedule) {
 			p.push(b)
 		}
 	}
+}
+
+// beginAgain forgets the schedules of a start state, also those that still run.
+func (p *pass) beginAgain(start int) {
+	known := p.starts[start]
+	p.played -= known.schedules
+	p.starts[start] = explored{whole: true, round: known.round + 1}
+	p.open = slices.DeleteFunc(p.open, func(stack []branch) bool { return stack[0].start == start })
+	p.push(branch{start: start, round: known.round + 1})
 }
 
 func (p *pass) owns(b branch) bool {

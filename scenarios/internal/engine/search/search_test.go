@@ -101,3 +101,40 @@ func TestCodeThatChangesCompletesNoBound(t *testing.T) {
 		t.Errorf("%v, %v", result, err)
 	}
 }
+
+func TestInsistingSearchOutlastsOneDisturbedSchedule(t *testing.T) {
+	for _, insists := range []bool{false, true} {
+		runs := 0
+		s := twoWorkers(func() int {
+			if runs++; runs == 1 {
+				return 6 // the later runs cannot follow the branches of this one
+			}
+			return 3
+		}, map[string]int{})
+		s.Insists = insists
+		p := &pass{Search: s, bound: bound{1, 0}, until: time.Now().Add(time.Minute), starts: make([]explored, 1)}
+		if err := p.run(t.Context()); err != nil || (p.why == "") != insists || insists && p.played != 6 {
+			t.Errorf("insists: %v; %d schedules, %q, %v", insists, p.played, p.why, err)
+		}
+	}
+}
+
+func TestScheduleCountsAfterItsLastTry(t *testing.T) {
+	orders := map[string]int{}
+	s := twoWorkers(three, orders)
+	play := s.Play
+	s.Play = func(ctx context.Context, schedule *Schedule) error {
+		defer schedule.PlayAgain()
+		return play(ctx, schedule)
+	}
+	if played := within(t, s, bound{0, 0}); played != 2 || orders["000111"] != tries {
+		t.Errorf("%d schedules, want 2 with %d runs each: %v", played, tries, orders)
+	}
+}
+
+func TestSearchWithoutMovesOfBothCallsCompletesNoBound(t *testing.T) {
+	result, err := twoWorkers(func() int { return 0 }, map[string]int{}).Run(t.Context())
+	if err != nil || result.Completed != nil || result.Why != notInterleaved {
+		t.Errorf("%v, %v", result, err)
+	}
+}

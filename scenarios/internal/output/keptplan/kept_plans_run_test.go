@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios"
-	"github.com/effectonce/effectonce/scenarios/internal/fixture/broken"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 )
 

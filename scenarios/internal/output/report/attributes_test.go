@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/scenarios"
-	"github.com/effectonce/effectonce/scenarios/internal/fixture/broken"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 )
 
@@ -20,7 +20,7 @@ func TestRunHasAttributes(t *testing.T) {
 		return
 	}
 	for flaw, want := range map[broken.Flaw][]string{
-		broken.None:          {"verdict pass\n", "seed 7\n", "plans "},
+		broken.None:          {"verdict pass\n", "coverage partial\n", "seed 7\n", "plans "},
 		broken.DoneForgotten: {"verdict violated\n", "seed 7\n", "plans ", "invariant DoneStaysDone\n"},
 	} {
 		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestRunHasAttributes$", "-test.v", "-test.timeout=1m")

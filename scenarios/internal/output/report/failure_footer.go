@@ -24,6 +24,9 @@ func Failure(r *checker.Report, c *config.Config, kept string) string {
 		fmt.Fprintf(&b, "; the plan below failed %s times when run again", r.Replay)
 	}
 	b.WriteByte('\n')
+	if len(r.Reasons) > 0 && !r.OfHandler() {
+		fmt.Fprintf(&b, "it risks:    %s\n", r.Reasons[0].Invariant.Harm())
+	}
 	if neverFailedAgain(r) {
 		b.WriteString("The violation is real, but this plan does not reproduce it: a pass of the plan says nothing about a fix.\n")
 	}

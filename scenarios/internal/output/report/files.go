@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -140,6 +141,11 @@ func End(r *checker.Report, store string, failed error, c *config.Config, keepFa
 		last = &checker.Report{Schema: checker.Schema, Store: store, Seed: c.Seed, Verdict: checker.Inconclusive, Limit: "the run ended with an error: " + failed.Error()}
 	}
 	err := write(last, c, c.Folder)
+	for _, file := range []string{planFile, historyFile, traceFile, commandsFile} {
+		if path := filepath.Join(c.Folder.Path, file); err == nil && !slices.Contains(last.Files, path) {
+			_ = os.Remove(path) // it is of a violation that was taken back, and the gate would judge it
+		}
+	}
 	if c.Out == "" && (!keepFailed || r.Verdict == checker.Pass || r.Verdict == "") {
 		r.Files = nil
 		return errors.Join(err, c.Folder.End(false))

@@ -5,13 +5,15 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // handlerSummary is the text of a passed test of a message handler.
 func handlerSummary(r *checker.Report) string {
-	var b strings.Builder
+	var b screen
 	fmt.Fprintf(&b, "%s: %s, %d plans (%d scenes, %d random), %d messages, %d deliveries, %d faults; seed %d\n",
-		r.Store, r.Verdict, r.Counts.Plans, len(r.HandWritten), r.Counts.Plans-len(r.HandWritten), r.Counts.Keys, r.Counts.Operations, r.Counts.Faults, r.Seed)
+		r.Store, verdictOf(r), r.Counts.Plans, len(r.HandWritten), r.RandomPlans[string(plan.Concurrent)], r.Counts.Keys, r.Counts.Operations, r.Counts.Faults, r.Seed)
+	b.shortfalls(r)
 	if runs, again := strings.CutPrefix(r.Replay, "0 of "); again {
 		fmt.Fprintf(&b, "  the plan passed %s of %s times\n", runs, runs)
 	}

@@ -23,6 +23,13 @@ func TestReplayCommandsUseWorkerProcesses(t *testing.T) {
 	}
 }
 
+func TestFailureOfStoreNamesHarm(t *testing.T) {
+	r := &checker.Report{Verdict: checker.Violated, Reasons: []checker.Reason{{Invariant: "ForgottenAfterWindow"}}}
+	if text := Failure(r, &config.Config{}, ""); !strings.Contains(text, "\nit risks:    endless growth: ") {
+		t.Errorf("the harm is missing:\n%s", text)
+	}
+}
+
 // The page comes first, as a link, and no line but "run again:" is longer than a screen.
 func TestFailureEndsWithPageAndOneCommand(t *testing.T) {
 	folder := "/tmp/a run/"

@@ -19,11 +19,12 @@ func Summary(r *checker.Report) string {
 	}
 	var b screen
 	c := &r.Counts
-	fmt.Fprintf(&b, "%s: %s, %d plans (%d distinct), %d operations; seed %d\n", r.Store, r.Verdict, c.Plans, c.Distinct, c.Operations, r.Seed)
+	fmt.Fprintf(&b, "%s: %s, %d plans (%d distinct), %d operations; seed %d\n", r.Store, verdictOf(r), c.Plans, c.Distinct, c.Operations, r.Seed)
+	b.shortfalls(r)
 	if runs, again := strings.CutPrefix(r.Replay, "0 of "); again {
 		b.line("the plan passed %s of %s times", runs, runs)
 	}
-	b.line("%d claims, %d takeovers, %d stale calls, %d unseen replies, %d faults, %d overlapped pairs", c.Claims, c.Takeovers, c.Stale, c.Unseen, c.Faults, c.Overlaps)
+	b.line("%d claims, %d takeovers, %d stale calls, %d unseen replies, %d faults", c.Claims, c.Takeovers, c.Stale, c.Unseen, c.Faults)
 	b.line("facts: %s; capabilities: %s; missing: %s", target.OrNone(r.Facts), target.OrNone(r.Capabilities), target.OrNone(r.Missing))
 	b.evidence(r)
 	if tried := slices.DeleteFunc(slices.Clone(r.Matrix), func(c checker.MatrixCell) bool { return c.NotTried != "" }); len(tried) > 0 {
@@ -39,9 +40,31 @@ func Summary(r *checker.Report) string {
 	return b.String()
 }
 
+func verdictOf(r *checker.Report) string {
+	if r.Completeness == "" {
+		return string(r.Verdict)
+	}
+	return fmt.Sprintf("%s, %s", r.Verdict, r.Completeness)
+}
+
 type screen struct{ strings.Builder }
 
 func (b *screen) line(format string, args ...any) { fmt.Fprintf(b, "  "+format+"\n", args...) }
+
+// shownShortfalls keeps the summary of a small run on one screen.
+const shownShortfalls = 3
+
+func (b *screen) shortfalls(r *checker.Report) {
+	for _, s := range r.Shortfalls[:min(len(r.Shortfalls), shownShortfalls)] {
+		b.line("partial: %s", s.What)
+	}
+	if more := len(r.Shortfalls) - shownShortfalls; more > 0 {
+		b.line("partial: %d more, which report.json lists", more)
+	}
+	if slices.ContainsFunc(r.Shortfalls, func(s checker.Shortfall) bool { return s.Tier != "" }) && r.Shard == "" {
+		b.line("scenarios.Complete() or EFFECTONCE_COMPLETE=1 takes the time for all tiers and classes that the test has chosen")
+	}
+}
 
 func (b *screen) evidence(r *checker.Report) {
 	if kept := slices.DeleteFunc(slices.Clone(r.HandWritten), func(name string) bool { return !strings.HasPrefix(name, "testdata") }); len(kept) > 0 {
@@ -49,6 +72,9 @@ func (b *screen) evidence(r *checker.Report) {
 	}
 	if r.Search != nil {
 		b.line("pair search: %s", r.Search)
+	}
+	if r.Lockstep != nil {
+		b.line("lockstep: %s", r.Lockstep)
 	}
 	for _, observed := range r.Observed {
 		b.line("%s", observed)
@@ -94,7 +120,8 @@ func (b *screen) notChecked(r *checker.Report) {
 		add(string(u.Invariant), u.Why)
 	}
 	for _, c := range r.Matrix {
-		if c.NotTried != "" {
+		// A class that ran with another kind of effect has its row in the matrix.
+		if !slices.ContainsFunc(r.Matrix, func(d checker.MatrixCell) bool { return d.FaultClass == c.FaultClass && d.NotTried == "" }) {
 			add(c.FaultClass, c.NotTried)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 type Folder struct {
 	Path      string
 	temporary bool
+	shortcut  string   // see link; empty: it has none
 	lock      *os.File // held while the run lasts; nil: it was not asked for
 
 	mu    sync.Mutex
@@ -39,7 +40,9 @@ func Create(out, importPath, test string) (*Folder, error) {
 		if err != nil {
 			return nil, fmt.Errorf("scenarios: make a folder for the run: %w", err)
 		}
-		return &Folder{Path: path}, nil
+		f := &Folder{Path: path, shortcut: shortcutOf(out, test)}
+		f.link()
+		return f, nil
 	}
 }
 
@@ -67,6 +70,7 @@ func (f *Folder) Write(name string, text []byte) error {
 	if err != nil {
 		return fmt.Errorf("scenarios: write the report: %w", err)
 	}
+	f.link()
 	return nil
 }
 

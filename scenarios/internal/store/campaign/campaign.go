@@ -39,11 +39,13 @@ type Campaign struct {
 
 	until      time.Time // when the current tier has to end
 	started    time.Time
-	callTime   time.Duration     // what the fastest first call took
-	openTime   time.Duration     // what the first connection took
-	slowTicks  atomic.Int64      // for how long the store has been slow
-	plans      map[plan.Tier]int // random plans so far
-	chaosPlans map[bool]int      // plans of the chaos tier so far: those that break the server (true), and the others
+	callTime   time.Duration           // what the fastest first call took
+	openTime   time.Duration           // what the first connection took
+	slowTicks  atomic.Int64            // for how long the store has been slow
+	plans      map[plan.Tier]int       // random plans so far
+	chaosPlans map[bool]int            // plans of the chaos tier so far: those that break the server (true), and the others
+	extraPlans map[plan.FaultClass]int // of the chaos tier so far, for the least work
+	named      []string                // see handwrittenNames
 	progress   progress
 }
 
@@ -94,8 +96,7 @@ func withoutExpiredWaivers(t target.Target, now time.Time) (target.Target, []mod
 func (g *Campaign) Run(ctx context.Context) (*Totals, error) {
 	g.progress.store, g.progress.started = g.Target.Name, time.Now()
 	defer g.progress.report(ctx, g.Config.LongRun(), g.Config.Progress)()
-	const reuseSessions = true
-	total, err := g.runFromStart(ctx, reuseSessions)
+	total, err := g.runFromStart(ctx, g.worksOnReusedSessions(ctx))
 	if err == nil {
 		total, err = g.confirmOnFreshSessions(ctx, total)
 	}
@@ -108,7 +109,7 @@ func (g *Campaign) Run(ctx context.Context) (*Totals, error) {
 func (g *Campaign) runAll(ctx context.Context, total *Totals) error {
 	budget := g.budget()
 	for _, run := range []func(context.Context, *Totals) error{g.runKept, g.runHandwritten} {
-		g.until = time.Now().Add(min(handwrittenBudgets*budget, handwrittenLimit))
+		g.until = time.Now().Add(g.onDemandLonger(min(handwrittenBudgets*budget, handwrittenLimit)))
 		if err := g.within(ctx, handwrittenEnd, func(ctx context.Context) error { return run(ctx, total) }); err != nil || total.failure != nil {
 			return err
 		}
@@ -123,10 +124,7 @@ func (g *Campaign) runAll(ctx context.Context, total *Totals) error {
 			return err
 		}
 		if i == 0 && total.failure == nil {
-			if err := g.within(ctx, chaosEnd, func(ctx context.Context) error { return g.runChaos(ctx, total, budget/chaosShare) }); err != nil {
-				return err
-			}
-			if err := g.within(ctx, chaosEnd, func(ctx context.Context) error { return g.addEvidence(ctx, total) }); err != nil {
+			if err := g.runRest(ctx, total, started); err != nil {
 				return err
 			}
 		}
@@ -139,9 +137,53 @@ func (g *Campaign) runAll(ctx context.Context, total *Totals) error {
 	}
 }
 
-// runForDuration alternates between the chaos tier and the others until the time is over.
+// runRest follows the first random plans, which began at started. A run that the user has sized does the least work only as far
+// as its budget has time left.
+func (g *Campaign) runRest(ctx context.Context, total *Totals, started time.Time) error {
+	budget := g.budget()
+	race, spare := max(budget, g.timeCap()), started.Add(budget+budget/chaosShare)
+	if g.Config.Plans > 0 {
+		race, spare = g.timeCap(), started
+	}
+	for _, part := range []func(context.Context) error{
+		func(ctx context.Context) error { return g.runChaos(ctx, total, budget/chaosShare) },
+		func(ctx context.Context) error { return g.raceInLockstep(ctx, total, time.Now().Add(race)) },
+		func(ctx context.Context) error {
+			if g.until = spare; g.timeCap() > 0 {
+				g.until = time.Now().Add(g.timeCap())
+			}
+			return g.topUp(ctx, total)
+		},
+	} {
+		if err := g.within(ctx, chaosEnd, part); err != nil || total.failure != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// onDemandLonger lifts a time limit if the run demands a complete pass.
+func (g *Campaign) onDemandLonger(limit time.Duration) time.Duration {
+	if g.Config.Complete {
+		return config.Uncapped
+	}
+	return limit
+}
+
+// runForDuration does the least work, in half of the time unless the run demands it. Then it alternates between the chaos tier and
+// the others until the time is over.
 func (g *Campaign) runForDuration(ctx context.Context, total *Totals) error {
 	end := g.progress.started.Add(g.Config.Duration)
+	err := g.within(ctx, chaosEnd, func(ctx context.Context) error {
+		if err := g.raceInLockstep(ctx, total, time.Now().Add(g.onDemandLonger(time.Until(end)/4))); err != nil {
+			return err
+		}
+		g.until = time.Now().Add(g.onDemandLonger(time.Until(end) / 3))
+		return g.topUp(ctx, total)
+	})
+	if err != nil {
+		return err
+	}
 	for total.failure == nil && ctx.Err() == nil && time.Now().Before(end) {
 		turn := min(turnOfLongRun, time.Until(end)/2) // the other half is for the chaos tier
 		g.until = time.Now().Add(turn)

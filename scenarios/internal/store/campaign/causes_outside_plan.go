@@ -88,8 +88,25 @@ func (g *Campaign) harnessHint(h *model.History, r *checker.Reason) string {
 		return "Harness.Effects found no effect at all, even for new messages without a fault: either none is written, or it reads another place."
 	case g.ignoresClock() && needsClock(r.Invariant, shown):
 		return "The consumer never read Env.Now, so the plan's time did not pass for it."
+	case r.Invariant == model.TakeoverAfterExpiry && g.found.NeedsClaim && g.Target.RealTime() && passesWithReaper(h):
+		return "If a reaper frees expired claims, set Contract.ClockError above its interval."
+	case (r.Invariant == model.RememberedInWindow || r.Invariant == model.DoneStaysDone) && followsRelease(shown, r):
+		return "Release must leave a DONE record alone: workers also release in a defer, and after a completion that returned an error but took effect."
 	}
 	return checker.ContractHint(h, time.Now())
+}
+
+// passesWithReaper reports whether a history passes if leases may end a little later.
+func passesWithReaper(h *model.History) bool {
+	late := *h
+	late.Contract.ClockError = 4 * model.DefaultClockError
+	return h.Contract.ClockError == 0 && checker.Check(&late).Verdict == checker.Pass
+}
+
+// followsRelease reports whether the wrong answer is the first one after a Release.
+func followsRelease(shown []model.Operation, r *checker.Reason) bool {
+	at := slices.IndexFunc(shown, func(o model.Operation) bool { return o.ID == max(r.WrongOperation, r.ShownBy) })
+	return at > 0 && shown[at].Granted() && shown[at-1].Kind == model.Release
 }
 
 func (g *Campaign) ignoresClock() bool {

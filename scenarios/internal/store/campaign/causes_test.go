@@ -39,8 +39,8 @@ func (l liar) Begin(ctx context.Context, consumer, id string, now time.Time, lea
 	case err != nil:
 	case l.has("small cache") && r.State == model.Done && at >= 0 && at < len(l.done)-2:
 		return model.Record{State: model.Processing, Attempts: 1, LeaseUntil: now.Add(lease), UpdatedAt: now, Token: "9999999"}, true, nil
-	case l.has("refusal without attempts") && !claimed:
-		r.Attempts = 0
+	case l.has("refusal counts an attempt") && !claimed:
+		r.Attempts++
 	case l.has("claim without a lease") && claimed:
 		r.LeaseUntil = time.Time{}
 	}
@@ -97,8 +97,8 @@ func TestFailureNamesItsCause(t *testing.T) {
 		{[]string{"stale commit"}, []model.InvariantID{model.StaleClaimRefused}, []string{"its claim was stale", "The message had 2 effects, from #3 and #4"}},
 		{[]string{"small cache"}, []model.InvariantID{model.DoneStaysDone}, []string{"This needs the calls for 2 other messages"}},
 		{
-			[]string{"refusal without attempts", "stale commit"}, []model.InvariantID{model.StaleClaimRefused, model.AttemptsCountClaims},
-			[]string{"had 2 effects", "reported attempts=0 instead of 1"},
+			[]string{"refusal counts an attempt", "stale commit"}, []model.InvariantID{model.StaleClaimRefused, model.AttemptsCountClaims},
+			[]string{"had 2 effects", "reported attempts=2 instead of 1"},
 		},
 	} {
 		t.Run(strings.Join(c.bugs, " and "), func(t *testing.T) {

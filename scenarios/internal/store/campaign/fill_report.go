@@ -52,7 +52,7 @@ func (g *Campaign) report(t *Totals) checker.Report {
 	if r.Search, r.Observed = t.search, t.observed; t.search != nil && search.Gap(t.search) != "" {
 		r.Gaps = append(r.Gaps, search.Gap(t.search))
 	}
-	r.Gaps = append(r.Gaps, g.missingEvidence(t)...)
+	r.Scope, r.Lockstep, r.RandomPlans = g.scope(), t.lockstep, t.tally.DistinctByTier()
 	if g.Target.OpenConsumer != nil && g.Target.Upstream == "" && !g.Server.Asked.Alive.Load() {
 		r.Gaps = append(r.Gaps, aliveNeverAsked)
 	}
@@ -74,6 +74,7 @@ func (g *Campaign) report(t *Totals) checker.Report {
 	if g.Config.Shard.Of > 0 {
 		t.tally.FillShard(&r)
 	}
+	r.Assess()
 	return r
 }
 
@@ -84,6 +85,7 @@ func (g *Campaign) reportFailure(t *Totals, f *diagnose.Failure) checker.Report 
 	of := judge.Report(f.Result.History, f.Judgement)
 	r.Verdict, r.Limit, r.OnlyMissed, r.Reasons, r.History = of.Verdict, of.Limit, false, of.Reasons, f.Result.History.Print()
 	r.Plan, r.Scenario, r.Kept = f.Plan.Print(), string(f.Plan.Tier), t.kept.Path
+	r.Assess()
 	for i := range r.Reasons {
 		if hint := judge.MissingFacts(f.Result.History, &r.Reasons[i]); hint != "" {
 			r.Reasons[i].Sentence += " " + hint

@@ -9,15 +9,39 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
+	"github.com/effectonce/effectonce/scenarios/internal/store/probe"
 )
 
 // Plans run on reused Postgres backends, which differ from new ones in a few ways (see proxy.SessionPool). So only a
 // violation on new backends is reported as one.
 
+// worksOnReusedSessions is false if a new worker's first call fails only once it gets the backend of a crashed one, as with
+// require_auth. The pool learns from the first worker that the server is a Postgres, so the third one is the first to get one.
+func (g *Campaign) worksOnReusedSessions(ctx context.Context) bool {
+	if g.Target.Upstream == "" {
+		return true
+	}
+	b := g.newSandbox()
+	b.ReusesSessions = true
+	defer b.Close(context.WithoutCancel(ctx)) // the plans meet the same errors
+	_, err := probe.OpenFirst(ctx, b)
+	for workers := 1; err == nil; workers++ {
+		if err = b.Ping(ctx, 1); err != nil || workers == 3 || b.Crash(1) != nil {
+			break
+		}
+		_, err = b.OpenCold(ctx, b.Observer())
+	}
+	if err == nil || !b.ReusedSessions() {
+		return true
+	}
+	g.gaps = append(g.gaps, "reused Postgres backends: a call failed there, so each worker got new ones")
+	return false
+}
+
 func (g *Campaign) runFromStart(ctx context.Context, reuseSessions bool) (*Totals, error) {
 	clear(g.plans)
 	clear(g.chaosPlans)
-	g.reusesSessions = reuseSessions
+	g.extraPlans, g.reusesSessions = map[plan.FaultClass]int{}, reuseSessions
 	defer func() { g.reusesSessions = false }()
 	total := newTotals()
 	return total, g.runAll(ctx, total)

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
-	"github.com/effectonce/effectonce/scenarios/internal/fixture/broken"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 )
 
@@ -27,7 +27,6 @@ func TestInvalidHarnessIsRefused(t *testing.T) {
 		h    scenarios.Harness
 		want string
 	}{
-		"no name":               {scenarios.Harness{Open: neverOpened}, "Name is empty"},
 		"no open function":      {scenarios.Harness{Name: "h"}, "none of Open, OpenInbox, OpenConsumer, OpenHandler, Loop is set"},
 		"two open functions":    {scenarios.Harness{Name: "h", Open: neverOpened, OpenInbox: inbox}, "2 of Open, OpenInbox, OpenConsumer, OpenHandler, Loop are set"},
 		"inbox without effects": {scenarios.Harness{Name: "h", OpenInbox: inbox}, "by counting its effects"},

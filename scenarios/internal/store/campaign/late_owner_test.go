@@ -6,12 +6,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/effectonce/effectonce/adapters/broken"
+	"github.com/effectonce/effectonce/adapters/broken/siblings/holding"
 	"github.com/effectonce/effectonce/adapters/memory"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
-	"github.com/effectonce/effectonce/scenarios/internal/fixture/broken"
-	"github.com/effectonce/effectonce/scenarios/internal/fixture/correct/ownclaims"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 )
 
@@ -26,9 +26,9 @@ func completesByKey() scenarios.Harness {
 func TestLateOwnerNeedsADecision(t *testing.T) {
 	random := []scenarios.Option{scenarios.Seed(1), scenarios.Plans(500), scenarios.Only(scenarios.Stepped)}
 	r := testharness.Explore(t, completesByKey(), random...)
-	for _, part := range []string{"StaleClaimRefused violated ", "implement CompleteClaim", "Contract.CompletesByKey"} {
-		if r.Verdict != checker.Inconclusive || !strings.Contains(r.Limit, part) {
-			t.Errorf("%s: %s; want inconclusive and %q", r.Verdict, r.Limit, part)
+	for _, part := range []string{"StaleClaimRefused violated ", "model.Fencer", "Contract.CompletesByKey"} {
+		if r.Verdict != checker.Pass || !strings.Contains(r.Shortfalls[0].What, part) {
+			t.Errorf("%s: %+v; want a partial pass and %q", r.Verdict, r.Shortfalls, part)
 		}
 	}
 
@@ -42,7 +42,7 @@ func TestLateOwnerNeedsADecision(t *testing.T) {
 
 // These stores cannot let a late owner complete, although they lack CompleteClaim.
 func TestStoreWithoutLateOwnersNeedsNoDecision(t *testing.T) {
-	tables := scenarios.PerNamespace(ownclaims.NewTable)
+	tables := scenarios.PerNamespace(holding.NewTable)
 	ownClaims := scenarios.Harness{Name: "handles remember their claims", Drop: tables.Drop,
 		Open: func(_ context.Context, env scenarios.Env) (model.Store, error) {
 			return claimsOfHandle{tables.Get(env.Namespace).Open()}, nil
@@ -51,16 +51,16 @@ func TestStoreWithoutLateOwnersNeedsNoDecision(t *testing.T) {
 		Open: scenarios.Shared(func() model.Store { return finalClaims{memory.New(memory.Options{}).Open()} })}
 	for _, h := range []scenarios.Harness{ownClaims, final} {
 		r := testharness.Explore(t, h, scenarios.Seed(1), scenarios.Plans(500), scenarios.Only(scenarios.Stepped))
-		if r.Verdict != checker.Pass {
+		if r.Verdict != checker.Pass || strings.Contains(r.Shortfalls[0].What, "late owner") {
 			t.Errorf("%s: %s %s", h.Name, r.Verdict, r.Explain())
 		}
 	}
 }
 
-type claimsOfHandle struct{ *ownclaims.Handle }
+type claimsOfHandle struct{ *holding.Holding }
 
 func (c claimsOfHandle) Begin(ctx context.Context, consumer, id string, now time.Time, lease time.Duration) (model.Record, bool, error) {
-	r, ok, err := c.Handle.Begin(ctx, consumer, id, now, lease)
+	r, ok, err := c.Holding.Begin(ctx, consumer, id, now, lease)
 	return model.Record{State: model.State(r.State), Attempts: r.Attempts, LeaseUntil: r.LeaseUntil, UpdatedAt: r.UpdatedAt}, ok, err
 }
 

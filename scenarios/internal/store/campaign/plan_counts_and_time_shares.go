@@ -1,6 +1,7 @@
 package campaign
 
 import (
+	"cmp"
 	"runtime"
 	"time"
 
@@ -47,11 +48,11 @@ const (
 // porcupineEvery is how many plans share one that porcupine checks, too.
 const porcupineEvery = 64
 
-// size is how many sandboxes and plans a tier gets.
-func (g *Campaign) size(tier plan.Tier) (sandboxes, plans int) {
-	sandboxes, plans = runtime.GOMAXPROCS(0), plansInProcess
+// sandboxesFor is how many plans of a tier can run side by side.
+func (g *Campaign) sandboxesFor(tier plan.Tier) int {
+	sandboxes := runtime.GOMAXPROCS(0)
 	if g.Target.Upstream != "" {
-		sandboxes, plans = SandboxesOnServer, plansOnServer
+		sandboxes = SandboxesOnServer
 	}
 	if g.Target.RealTime() || g.waits() {
 		sandboxes = sandboxesThatWait
@@ -65,9 +66,16 @@ func (g *Campaign) size(tier plan.Tier) (sandboxes, plans int) {
 	if g.spoiled {
 		sandboxes = max(1, sandboxes/spoiledAtOnce)
 	}
-	if g.Config.Plans > 0 {
-		plans = g.Config.Plans
+	return sandboxes
+}
+
+// size is how many sandboxes and plans a tier gets.
+func (g *Campaign) size(tier plan.Tier) (sandboxes, plans int) {
+	sandboxes, plans = g.sandboxesFor(tier), plansInProcess
+	if g.Target.Upstream != "" {
+		plans = plansOnServer
 	}
+	plans = cmp.Or(g.Config.Work().Plans, plans)
 	if g.Config.Duration > 0 {
 		return min(sandboxes, unlimitedPlans), unlimitedPlans
 	}

@@ -79,7 +79,7 @@ func (g *Campaign) Report(ctx context.Context, t *Totals) (report checker.Report
 	case err != nil:
 		return checker.Report{}, err
 	case f == nil:
-		return g.withOpenDecision(g.report(t)), nil
+		return g.report(t), nil
 	case f.Judgement.Verdict != checker.Violated:
 		return g.reportFailure(t, f), nil
 	}
@@ -89,7 +89,7 @@ func (g *Campaign) Report(ctx context.Context, t *Totals) (report checker.Report
 	s := g.shrinker(b)
 	if t.kept.IsSmall() {
 		f = s.WithOtherMessages(ctx, f)
-	} else {
+	} else if f = g.orInLockstep(ctx, f); !f.Plan.HasLockstep() { // such a plan is one pair of calls already
 		f = g.withFurtherCauses(ctx, s.Shrink(ctx, g.orWarmUpPrune(ctx, s, f)))
 	}
 	if ctx.Err() != nil {
@@ -191,6 +191,9 @@ func (g *Campaign) Replay(ctx context.Context) (checker.Report, error) {
 	report := g.reportFailure(t, f)
 	report.MissedSituations, report.Bounds, report.Coverage = nil, nil, nil // one plan does not have to reach everything
 	report.Matrix = slices.DeleteFunc(report.Matrix, func(c checker.MatrixCell) bool { return c.Plans == 0 })
+	if report.Completeness != "" {
+		report.Scope, report.Shortfalls = nil, []checker.Shortfall{{What: "only the plan of EFFECTONCE_PLAN ran"}}
+	}
 	failed := 0
 	if f.Judgement.Verdict == checker.Violated {
 		again, of := g.shrinker(b).Replay(ctx, f)

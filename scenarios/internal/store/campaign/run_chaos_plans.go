@@ -112,6 +112,10 @@ func (g *Campaign) checkGuarantees(r *run.Result, p *plan.Plan, j *checker.Judge
 		if g.Planner.Profile.GuaranteesOnce(mode, p.Chaos.Class) && !r.Chaos.Dead[i+1] && (e.Once+e.More == 0 || e.More > 0) {
 			j.Verdict = checker.Undecided
 			j.Limit = fmt.Sprintf("effect mode %q guarantees one effect, but message %v has %d, although every answer is explained", mode, k, e.Once+e.More+e.Extra)
+			if e.More == 0 && g.Target.Contract.NoLease && g.Target.OneCall() == "" {
+				j.Limit = fmt.Sprintf("message %v never had its effect: with Contract.NoLease, no worker can take over a claim whose worker has crashed or missed the reply. "+
+					"Give claims a lease, or record the message together with its effect", k)
+			}
 			return
 		}
 	}

@@ -21,6 +21,9 @@ func RunPlan(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan) (*run.Result
 // runNoted runs a plan that the sandbox's plan file names.
 func runNoted(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan) (*run.Result, error) {
 	ctx = goexit.While(ctx, p)
+	if p.HasLockstep() {
+		return run.InLockstep(ctx, b, p)
+	}
 	x, err := run.New(ctx, b, p)
 	if err != nil {
 		return nil, err

@@ -4,16 +4,17 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	goredis "github.com/redis/go-redis/v9"
 
+	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
-	"github.com/effectonce/effectonce/scenarios/internal/fixture/broken"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/broken/onserver"
 	"github.com/effectonce/effectonce/scenarios/redistest"
 )
@@ -34,7 +35,7 @@ const (
 )
 
 func (c redisConsumer) Deliver(ctx context.Context, m model.Message) (model.Result, error) {
-	key := c.Namespace + ":" + broken.MessageKey(broken.None, m.Consumer, m.ID)
+	key := fmt.Sprintf("%s:%d:%s%s", c.Namespace, len(m.Consumer), m.Consumer, m.ID)
 	if done, err := c.Exists(ctx, key).Result(); err != nil || done == 1 {
 		return model.ResultDuplicate, err
 	}

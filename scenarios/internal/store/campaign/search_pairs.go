@@ -81,7 +81,7 @@ func (s *pairSearch) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	all, until := handwritten.Pairs(s.Planner.Profile, commits), time.Now().Add(min(time.Until(s.until), firstSearchLimit))
+	all, until := handwritten.Pairs(s.Planner.Profile, commits), time.Now().Add(min(time.Until(s.until), s.onDemandLonger(firstSearchLimit)))
 	err = s.searchAll(ctx, all, until)
 	if first := s.total.search; err == nil && first.Completed == nil && ctx.Err() == nil && time.Now().Before(until) && slices.ContainsFunc(all, prunes) {
 		// The requests of a Prune may depend on all other records. That must not end the search of the other calls.
@@ -114,11 +114,9 @@ func (s *pairSearch) searchAll(ctx context.Context, all []handwritten.Pair, unti
 	}
 	s.several = make([]atomic.Bool, len(s.pairs))
 	bounded := search.Search{
-		Starts: len(s.pairs), Play: s.play, AtOnce: cap(s.idle),
-		First: time.Until(until), Races: s.budget(), Least: searchBudgets * s.budget(), Wider: max(s.budget(), s.Config.Duration/2) / widerSearchShare,
-	}
-	if s.needsEvidence() {
-		bounded.Least = evidenceBudgets * s.budget()
+		Starts: len(s.pairs), Play: s.play, AtOnce: cap(s.idle), Insists: s.Config.Complete,
+		First: time.Until(until), Races: s.onDemandLonger(s.budget()), Least: max(searchBudgets*s.budget(), s.timeCap(), s.Config.Duration/3),
+		Wider: max(s.budget(), s.Config.Duration/2) / widerSearchShare,
 	}
 	if s.Config.Plans > 0 && s.Config.Duration == 0 { // the budget is then only a limit
 		bounded.Wider = 0
@@ -147,7 +145,8 @@ func (s *pairSearch) learnDelivery(ctx context.Context) (commits []int, err erro
 
 func (s *pairSearch) play(ctx context.Context, schedule *search.Schedule) error {
 	pair := s.pairs[schedule.Start]
-	_, err := s.lead(ctx, pair.Before, func(x *run.Execution, take func(...plan.Step) bool) {
+	var planned time.Duration
+	r, err := s.lead(ctx, pair.Before, func(x *run.Execution, take func(...plan.Step) bool) {
 		for going := !slices.Contains(x.Calls(), nil); going; { // a worker without a claim makes no call
 			if pair.Then != nil && x.Calls()[1].IsOver() {
 				going, pair.Then = take(pair.Then...), nil
@@ -160,8 +159,33 @@ func (s *pairSearch) play(ctx context.Context, schedule *search.Schedule) error 
 			going = more && take(plan.Step{Worker: move.Call + 1, Verb: plan.NextStep, Fault: move.Fault})
 		}
 		take(pair.After...)
+		for _, step := range x.Plan.Steps {
+			if step.Verb == plan.ClockStep {
+				planned += step.By
+			}
+		}
 	})
+	if err == nil && s.outlastedLease(r.History, planned) && !schedule.PlayAgain() {
+		s.addGap("some schedules took longer than the store's lease, so a claim may have ended before the plan wanted it; a longer Lease helps")
+	}
 	return err
+}
+
+// outlastedLease reports whether a fixed lease can have ended outside the planned waits. A fault may take any time.
+func (s *pairSearch) outlastedLease(h *model.History, planned time.Duration) bool {
+	p, ops := s.Planner.Profile, h.Operations
+	if !p.RealTime || p.FixedLease == 0 || len(h.Faults) > 0 || len(ops) == 0 {
+		return false
+	}
+	return ops[len(ops)-1].ReturnedAt.Sub(ops[0].CalledAt)-planned > p.FixedLease-p.Contract.ClockError
+}
+
+func (s *pairSearch) addGap(gap string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !slices.Contains(s.total.gaps, gap) {
+		s.total.gaps = append(s.total.gaps, gap)
+	}
 }
 
 func (s *pairSearch) choices(start int, calls []*instance.Call) search.Choices {
@@ -207,13 +231,12 @@ func (s *pairSearch) lead(ctx context.Context, start *plan.Plan, leader run.Lead
 const lockWaitsGuessed = "Blocked is not set: the search guessed from time which requests wait for a lock, so it may have missed orders"
 
 func (s *pairSearch) count(h *model.History, j checker.Judgement) {
+	if slices.ContainsFunc(h.Situations, func(c model.SituationCount) bool { return c.Name == run.GuessedLockWait }) {
+		s.addGap(lockWaitsGuessed)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	j.Counts.Plans = 0 // the report counts schedules by themselves
 	s.total.tally.Counts.Add(j.Counts)
 	s.total.tally.Effects.Add(j.Effects)
-	guessed := slices.ContainsFunc(h.Situations, func(c model.SituationCount) bool { return c.Name == run.GuessedLockWait })
-	if guessed && !slices.Contains(s.total.gaps, lockWaitsGuessed) {
-		s.total.gaps = append(s.total.gaps, lockWaitsGuessed)
-	}
 }

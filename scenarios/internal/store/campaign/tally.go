@@ -16,7 +16,7 @@ type tally struct {
 	Effects   checker.Effects
 	FaultsMet map[checker.FaultPlace]int
 
-	distinct map[uint64]bool // hashes of the random plans
+	distinct map[uint64]plan.Tier // hashes of the random plans
 	// Situations that random plans reached, by plans: those that the model knows, and those of the run itself.
 	reached      map[model.Situations]int
 	reachedByRun map[string]int
@@ -27,14 +27,14 @@ type tally struct {
 // newTally returns an empty tally.
 func newTally() tally {
 	return tally{
-		FaultsMet: map[checker.FaultPlace]int{}, distinct: map[uint64]bool{}, reached: map[model.Situations]int{},
+		FaultsMet: map[checker.FaultPlace]int{}, distinct: map[uint64]plan.Tier{}, reached: map[model.Situations]int{},
 		reachedByRun: map[string]int{}, toxicHits: map[string]int{}, matrix: map[cellID]*checker.MatrixCell{},
 	}
 }
 
 // AddRandom counts a random plan.
 func (t *tally) AddRandom(p *plan.Plan, h *model.History, j *checker.Judgement) {
-	t.distinct[p.Hash()] = true
+	t.distinct[p.Hash()] = p.Tier
 	t.reached[j.Situations]++
 	for _, m := range h.Situations {
 		t.reachedByRun[m.Name]++
@@ -59,16 +59,14 @@ func (t *tally) AddHandwritten(h *model.History, j *checker.Judgement) {
 
 // AddChaos counts a plan of the chaos tier.
 func (t *tally) AddChaos(p *plan.Plan, r *run.Result, j *checker.Judgement) {
-	t.distinct[p.Hash()] = true
+	t.distinct[p.Hash()] = p.Tier
 	t.Counts.Add(j.Counts)
 	t.AddToMatrix(p, r, j)
 }
 
 // Add adds another tally of the same run.
 func (t *tally) Add(u *tally) {
-	for h := range u.distinct {
-		t.distinct[h] = true
-	}
+	maps.Copy(t.distinct, u.distinct)
 	t.Counts.Add(u.Counts)
 	t.Effects.Add(u.Effects)
 	addAll(t.reached, u.reached)
@@ -88,6 +86,15 @@ func addAll[K comparable](to, from map[K]int) {
 
 // Distinct is how many different random plans ran.
 func (t *tally) Distinct() int { return len(t.distinct) }
+
+// DistinctByTier is the same for each tier.
+func (t *tally) DistinctByTier() map[string]int {
+	plans := map[string]int{}
+	for _, tier := range t.distinct {
+		plans[string(tier)]++
+	}
+	return plans
+}
 
 // Bounds says how rare violations are in the plans that reached each of these situations.
 func (t *tally) Bounds(situations []string) (all []checker.Bound) {

@@ -21,12 +21,7 @@ const (
 
 var errSlowStore = errors.New("campaign: the time of a slow store is over")
 
-func (g *Campaign) budget() time.Duration {
-	if g.Config.Short {
-		return g.Config.Budget / shortShare
-	}
-	return g.Config.Budget
-}
+func (g *Campaign) budget() time.Duration { return g.Config.Work().Budget }
 
 // endIfSlow is when a part of the run has to end if the store is slow.
 func (g *Campaign) endIfSlow(share float64) time.Time {
@@ -57,8 +52,9 @@ const (
 	slowTicks = 10
 )
 
-// isSlow reports whether the store was slow for a while, although the machine had time for it.
-func (g *Campaign) isSlow() bool { return g.slowTicks.Load() >= slowTicks }
+// isSlow reports whether the store was slow for a while, although the machine had time for it. A run that demands a
+// complete pass takes the time that the store needs.
+func (g *Campaign) isSlow() bool { return !g.Config.Complete && g.slowTicks.Load() >= slowTicks }
 
 func (g *Campaign) watchSlowness() {
 	if g.Server.IsSlow() && (g.Config.IdleMachine || !timeout.MachineIsBusy()) {
@@ -126,7 +122,9 @@ func (g *Campaign) measureCalls(ctx context.Context) (err error) {
 			return nil
 		}
 	}
-	g.Planner.Profile.CallsInTime = max(1, int(g.budget()/2/g.callTime))
+	if !g.Config.Complete {
+		g.Planner.Profile.CallsInTime = max(1, int(g.budget()/2/g.callTime))
+	}
 	return nil
 }
 

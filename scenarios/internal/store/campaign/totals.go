@@ -13,6 +13,7 @@ type Totals struct {
 	handwritten   []string             // names of the hand-written plans that passed
 	gaps          []string             // what they left out
 	search        *checker.Search      // nil: none ran
+	lockstep      *checker.Lockstep    // nil: no calls raced so
 	observed      []string
 	missed        missed
 	failure       *diagnose.Failure

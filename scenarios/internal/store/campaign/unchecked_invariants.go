@@ -22,8 +22,9 @@ func (g *Campaign) uncheckedInvariants(measured checker.Counts) []checker.Unchec
 			continue
 		}
 		ofHandlers := i.Kinds == nil
-		if !ofHandlers && !slices.ContainsFunc(i.Kinds, func(k model.Kind) bool { return slices.Contains(offered, k) }) {
-			add(i.ID, g.Target.WhyUnchecked(i.Kinds))
+		byTTL := i.ID == model.ForgottenAfterWindow && g.found.Lacks(model.Prune) && g.Target.Contract.Retention == model.ByItself
+		if !ofHandlers && !byTTL && !slices.ContainsFunc(i.Kinds, func(k model.Kind) bool { return slices.Contains(offered, k) }) {
+			add(i.ID, g.Target.WhyUnchecked(i.Kinds, g.found.Plugged))
 		}
 	}
 	for _, u := range g.uncheckedByContract() {
@@ -48,7 +49,7 @@ type uncheckedIf struct {
 
 func (g *Campaign) uncheckedByContract() []uncheckedIf {
 	c, p := g.Target.Contract.WithDefaults(), g.Planner.Profile
-	longWindow := p.RealTime && c.Window > p.MaxWait()
+	longWindow := p.WindowIsTooLong()
 	return []uncheckedIf{
 		{!p.Restarts(), model.SurvivesRestart, p.WhyNotTried(plan.ClassServerCrash)},
 		{c.LosesOnCrash, model.SurvivesRestart, "a crash or a restart may lose acknowledged records"},
@@ -57,9 +58,9 @@ func (g *Campaign) uncheckedByContract() []uncheckedIf {
 		{c.NoLease, model.NoEarlySteal, "a claim is final"},
 		{c.NoLease, model.TakeoverAfterExpiry, "a claim is final"},
 		{c.TokenPerRecord && p.Fences, model.StaleClaimRefusedAfterForgetting, "tokens start again after Prune"},
-		{longWindow, model.RememberedInWindow, "beyond " + p.MaxWait().String() + ": without Advance the kit would have to wait for days"},
+		{longWindow, model.RememberedInWindow, "beyond " + p.LongestWindow().String() + ": without " + p.SkipsBy() + " the kit would have to wait for the whole window"},
 		{longWindow && c.Retention == model.ByItself, model.ForgottenAfterWindow,
-			"the store forgets after more than " + p.MaxWait().String() + ": give the test's store a short Window"},
+			"the store forgets after more than " + p.LongestWindow().String() + ": give the test's store a short Window or TTL"},
 		{g.Target.Upstream != "" && g.Target.Control == nil, model.EveryCallReturns, "without Control no time bound is checked"},
 	}
 }

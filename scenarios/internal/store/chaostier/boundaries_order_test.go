@@ -8,11 +8,10 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
-	"github.com/effectonce/effectonce/scenarios/internal/fixture/broken"
-	"github.com/effectonce/effectonce/scenarios/internal/fixture/broken/onserver"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testservers"
 )
@@ -58,17 +57,17 @@ func postgresConsumer(t testing.TB, flaw broken.Flaw) scenarios.Harness {
 	}
 	t.Cleanup(admin.Close)
 	return scenarios.Harness{
-		Name: "postgres consumer " + string(flaw), Contract: onserver.PostgresContract(), Upstream: s.Addr,
+		Name: "postgres consumer " + string(flaw), Contract: broken.PostgresContract(), Upstream: s.Addr,
 		OpenConsumer: func(ctx context.Context, env scenarios.Env) (scenarios.Consumer, error) {
-			p, err := onserver.OpenPostgres(ctx, s.DSN(), flaw, env.Namespace, env.Addr)
-			return onserver.PostgresConsumer{PostgresInbox: onserver.PostgresInbox{Postgres: p}, Now: env.Now}, err
+			p, err := broken.OpenPostgres(ctx, s.DSN(), flaw, env.Namespace, env.Addr)
+			return broken.PostgresConsumer{PostgresInbox: broken.PostgresInbox{Postgres: p}, Now: env.Now}, err
 		},
 		Prepare: func(ctx context.Context, namespace string) error {
-			return onserver.PreparePostgresInbox(ctx, admin, namespace)
+			return broken.PreparePostgresInbox(ctx, admin, namespace)
 		},
-		Drop: func(ctx context.Context, namespace string) error { return onserver.DropPostgres(ctx, admin, namespace) },
+		Drop: func(ctx context.Context, namespace string) error { return broken.DropPostgres(ctx, admin, namespace) },
 		Effects: func(ctx context.Context, namespace string) ([]model.Applied, error) {
-			return onserver.PostgresEffects(ctx, admin, namespace)
+			return broken.PostgresEffects(ctx, admin, namespace)
 		},
 		Process: testservers.Process(t, s),
 	}
@@ -80,8 +79,8 @@ func TestTwoPostgresTransactionsLoseOrRepeat(t *testing.T) {
 	lost := func(request string) string {
 		return steppedPlan(1, slices.Concat([]string{"w1 deliver k1 amount=1 fault=request-lost request=" + request}, again)...)
 	}
-	runPlan(t, postgresConsumer(t, onserver.MarkFirst), lost("2")).wantViolated(t, model.NoLostEffect, 0)
-	runPlan(t, postgresConsumer(t, onserver.EffectBefore), lost("3")).wantViolated(t, model.AtMostOneEffect, 2)
+	runPlan(t, postgresConsumer(t, broken.MarkFirst), lost("2")).wantViolated(t, model.NoLostEffect, 0)
+	runPlan(t, postgresConsumer(t, broken.EffectBefore), lost("3")).wantViolated(t, model.AtMostOneEffect, 2)
 	runPlan(t, postgresConsumer(t, broken.None), steppedPlan(4,
 		"w1 deliver k1 amount=1 fault=request-lost request=1", "w1 deliver k2 amount=2 fault=request-lost request=2",
 		"w1 deliver k3 amount=3 fault=request-lost request=3", "w1 deliver k4 amount=4 fault=request-lost request=4", "clock by=24h0m0s",

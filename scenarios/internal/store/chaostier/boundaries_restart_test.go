@@ -9,12 +9,12 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/adapters/backend"
+	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/adapters/memory"
 	"github.com/effectonce/effectonce/adapters/redis"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
-	"github.com/effectonce/effectonce/scenarios/internal/fixture/broken"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testservers"
 )

@@ -27,18 +27,18 @@ type chaosRun struct {
 	round     atomic.Int64
 	repaired  atomic.Bool // no fault is active any more
 
-	mu         sync.Mutex
-	faults     map[plan.DeliveryID][]plan.Step
-	keys       map[model.Key]int // from 1
-	deliveries []int             // so far, by message
-	poisoned   []bool
-	claimed    map[int]bool       // see claimsAreOver
-	dead       map[int]bool       // messages that the store has as dead letters
-	replayed   map[int]bool       // messages whose dead letter was replayed, or cannot be
-	fired      map[plan.Fault]int // faults that changed something
-	skews      []time.Duration    // by worker
-	frozen     []time.Duration    // by worker: the time at which its clock stands still, or notFrozen
-	trace      []plan.Step        // what was done, as steps of a stepped plan
+	mu           sync.Mutex
+	faults       map[plan.DeliveryID][]plan.Step
+	keys         map[model.Key]int // from 1
+	deliveries   []int             // so far, by message
+	poisoned     []bool
+	claimedUntil map[int]time.Duration // see claimsAreOver
+	dead         map[int]bool          // messages that the store has as dead letters
+	replayed     map[int]bool          // messages whose dead letter was replayed, or cannot be
+	fired        map[plan.Fault]int    // faults that changed something
+	skews        []time.Duration       // by worker
+	frozen       []time.Duration       // by worker: the time at which its clock stands still, or notFrozen
+	trace        []plan.Step           // what was done, as steps of a stepped plan
 
 	byRound     map[int64][]plan.Step // faults of the environment
 	environment []*environmentFault

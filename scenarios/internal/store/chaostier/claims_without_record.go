@@ -1,5 +1,12 @@
 package chaostier
 
+import (
+	"math"
+	"time"
+
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+)
+
 // If Begin returns no record, a refusal does not tell whether the message is DONE or another worker has it. The loop then
 // tries again later. Once every claim of a crashed worker is over, the loop knows which messages are claimed.
 
@@ -7,21 +14,39 @@ package chaostier
 func (c *chaosRun) claimsAreOver() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.claimed = map[int]bool{}
+	c.claimedUntil = map[int]time.Duration{}
 }
 
-// setClaimed notes whether a worker may hold a message from now on.
+// setClaimed notes whether a worker may hold a message from now on. That ends with the lease, because a call may fail on a dead
+// connection long after the last fault.
 func (c *chaosRun) setClaimed(key int, is bool) {
+	var until time.Duration
+	switch contract := c.run.Sandbox.Target.Contract.WithDefaults(); {
+	case is && contract.NoLease:
+		until = math.MaxInt64
+	case is:
+		until = c.run.Now() + 2*c.settings.Lease + contract.ClockError + contract.Precision
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.claimed != nil {
-		c.claimed[key] = is
+	if c.claimedUntil != nil {
+		c.claimedUntil[key] = until
 	}
 }
 
-// mustBeDone reports whether a refused message is DONE because no worker holds it.
-func (c *chaosRun) mustBeDone(key int) bool {
+// mustBeDone reports whether a refused message is DONE because no worker held it when the call began.
+func (c *chaosRun) mustBeDone(key int, asked time.Duration) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.claimed != nil && !c.claimed[key]
+	return c.claimedUntil != nil && asked >= c.claimedUntil[key]
+}
+
+// farthestAhead bounds how far a worker's clock was ahead when it made a claim.
+func (c *chaosRun) farthestAhead() (ahead time.Duration) {
+	for _, s := range c.run.Plan.Steps {
+		if s.Fault == plan.ClockSkewed || s.Fault == plan.ClockJumped {
+			ahead += s.By.Abs()
+		}
+	}
+	return ahead
 }

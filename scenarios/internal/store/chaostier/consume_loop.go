@@ -118,12 +118,13 @@ func (l *loop) handleClaimed(ctx context.Context, d *delivery) {
 	if !l.reach(d, plan.BeforeBegin) {
 		return
 	}
+	asked := l.chaos.run.Now()
 	begun, known := l.call(ctx, d, plan.BeforeBegin, plan.Step{Verb: model.Begin, Lease: l.chaos.settings.Lease})
 	switch a := &begun.Answer; {
 	case !known:
 		l.chaos.setClaimed(d.key, true)
 		return // the broker delivers it again
-	case !a.Yes && (a.State == model.Done || a.State == model.Absent && l.chaos.mustBeDone(d.key)):
+	case !a.Yes && (a.State == model.Done || a.State == model.Absent && l.chaos.mustBeDone(d.key, asked)):
 		l.acknowledge(d)
 		return
 	case !a.Yes && a.State == model.Dead: // the worker that buried it may have missed the answer

@@ -22,6 +22,7 @@ type environmentFault struct {
 	// breaksCalls says that calls may fail or hang by it. Faults of clocks and of the broker do not do that.
 	breaksCalls bool
 	stuckWorker bool // a worker was left behind while it was active
+	fired       bool // of the network: it has changed some traffic
 	outage      outage
 	detail      string // for people
 	period      int    // its number in the history; 0: no call has met it

@@ -24,6 +24,11 @@ func (c *chaosRun) explainFailures() {
 				}
 			}
 		}
+		for _, f := range c.environment {
+			if f.fired { // a store may have swallowed the error, as it does that of an unlock
+				f.periodIn(h)
+			}
+		}
 		c.noteUnreachable(h)
 	})
 }

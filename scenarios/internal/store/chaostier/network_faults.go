@@ -53,6 +53,7 @@ func (c *chaosRun) breakNetwork(f *environmentFault) error {
 		}
 		if fired > 0 {
 			c.countFired(f.step.Fault)
+			f.fired = true
 		}
 		return nil
 	}

@@ -5,12 +5,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/adapters/redis"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
-	"github.com/effectonce/effectonce/scenarios/internal/fixture/broken"
-	"github.com/effectonce/effectonce/scenarios/internal/fixture/broken/onserver"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testservers"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
@@ -39,9 +38,9 @@ func TestCorrectStoresPassWithWorkerProcesses(t *testing.T) {
 func TestWorkerProcessesFindRace(t *testing.T) {
 	s := servers.NeedRedis(t)
 	h := scenarios.Harness{
-		Name: "home-made redis", Contract: onserver.RedisContract(), Upstream: s.Addr,
+		Name: "home-made redis", Contract: broken.RedisContract(), Upstream: s.Addr,
 		Open: func(_ context.Context, env scenarios.Env) (model.Store, error) {
-			return onserver.OpenRedis(s.DSN(), onserver.GetThenSet, env.Namespace, env.Addr)
+			return broken.OpenRedis(s.DSN(), broken.GetThenSet, env.Namespace, env.Addr)
 		},
 		Drop:    func(ctx context.Context, namespace string) error { return redis.Drop(ctx, s.DSN(), namespace) },
 		Control: redis.Control, Process: testservers.Process(t, s),

@@ -59,7 +59,7 @@ func (c *chaosRun) takeQuietRounds(ctx context.Context, latest int) error {
 			return nil
 		}
 		if n == latest && !c.run.Clock.RealTime {
-			if err := c.advance(ctx, c.run.Sandbox.Target.Contract.WithDefaults().Redelivery+c.settings.Lease); err != nil {
+			if err := c.advance(ctx, max(c.run.Sandbox.Target.Contract.WithDefaults().Redelivery, c.farthestAhead())+c.settings.Lease); err != nil {
 				return err
 			}
 		}

@@ -76,8 +76,8 @@ func TestStoreTimeoutIsNoViolation(t *testing.T) {
 				return &shortTimeout{s, s.(model.Fencer), c.after}, nil
 			}
 			r, err := scenarios.Explore(t.Context(), h, scenarios.Only(c.tier), scenarios.Classes(c.classes...), scenarios.Budget(time.Second), scenarios.Plans(30))
-			if c.after == shorterThanCall && strings.Contains(fmt.Sprint(err), "set-up: begin fails for every new message") {
-				return // on this machine no call at all is fast enough
+			if c.after == shorterThanCall && strings.Contains(fmt.Sprint(err), "fails for every new message, without any fault") {
+				return // on this machine no Begin, or no Complete, is fast enough
 			}
 			if err != nil || r.Verdict == checker.Violated {
 				t.Fatal(err, r.Explain())

@@ -192,7 +192,11 @@ func (r *Shrinker) WithOtherMessages(ctx context.Context, f *Failure) *Failure {
 	key := r.violatedKey()
 	alone := slices.DeleteFunc(slices.Clone(f.Plan.Steps), func(s plan.Step) bool { return s.Key != 0 && s.Key != key })
 	if key == 0 || len(alone) == len(f.Plan.Steps) || f.Plan.Tier != plan.Stepped || f.Judgement.Reason.Invariant == model.KeysIndependent ||
-		r.Fails(ctx, plan.With(f.Plan, alone)) != nil || r.Fails(ctx, f.Plan) == nil {
+		r.Fails(ctx, plan.With(f.Plan, alone)) != nil {
+		return f
+	}
+	// In real time the other messages may only have passed the time.
+	if r.canWaitAsRecorded() && r.Fails(ctx, r.withAmpleWaits(func(s plan.Step) bool { return s.Key == 0 || s.Key == key })) != nil || r.Fails(ctx, f.Plan) == nil {
 		return f
 	}
 	with, seen := *f, map[model.Key]bool{}

@@ -77,7 +77,7 @@ func (r *Shrinker) Shrink(ctx context.Context, f *Failure) *Failure {
 		r.small.Try(ctx, r.upToViolation(false)) // every run takes as long as the watchdog waits
 		return r.best
 	}
-	r.waitInsteadOfSlowCalls(ctx)
+	r.waitAsRecorded(ctx)
 	if !r.small.Try(ctx, r.violatedKeysUpToViolation()) {
 		if !r.small.Try(ctx, r.upToViolation(false)) {
 			r.small.Try(ctx, r.upToViolation(true))

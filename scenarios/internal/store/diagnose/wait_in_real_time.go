@@ -66,30 +66,3 @@ func (r *Shrinker) withFastCalls(ctx context.Context, f *Failure) *Failure {
 	}
 	return f
 }
-
-// waitInsteadOfSlowCalls adds waits to a plan that failed with slow calls, so that it also fails with fast ones. A store can act
-// at the end of a slow call or at its start, so the wait comes before the call or after it.
-func (r *Shrinker) waitInsteadOfSlowCalls(ctx context.Context) {
-	if r.best.Plan.Tier == plan.Stepped && r.callsWereSlow(r.best) {
-		before, after := r.withWaitsAtSlowCalls()
-		_ = r.tryOther(ctx, before) || r.tryOther(ctx, after)
-	}
-}
-
-func (r *Shrinker) withWaitsAtSlowCalls() (before, after *plan.Plan) {
-	var early, late []plan.Step
-	next := 0
-	for i, at := range r.best.Result.Steps {
-		o := &r.best.Result.History.Operations[i]
-		wait := plan.Step{Verb: plan.ClockStep, By: max(0, o.ReturnedAt.Sub(o.CalledAt)).Round(time.Millisecond)}
-		steps := r.best.Plan.Steps[next : at+1]
-		next = at + 1
-		if wait.By < r.ShortWhile/10 {
-			early, late = append(early, steps...), append(late, steps...)
-			continue
-		}
-		early, late = append(append(early, wait), steps...), append(append(late, steps...), wait)
-	}
-	rest := r.best.Plan.Steps[next:]
-	return plan.With(r.best.Plan, append(early, rest...)), plan.With(r.best.Plan, append(late, rest...))
-}

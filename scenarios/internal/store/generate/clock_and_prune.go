@@ -10,7 +10,7 @@ import (
 // clockTo moves the clocks to an instant such as the end of a lease, or to right before or after it.
 func (d *planDrawer) clockTo(instant time.Duration) {
 	offset := [...]time.Duration{0, 0, -d.precision(), d.precision(), time.Second}
-	if d.ServerClock { // closer to the instant, the checker could not tell which side of it a call was on
+	if d.ClockMargin() > 0 { // closer to the instant, the checker could not tell which side of it a call was on
 		offset = [...]time.Duration{d.ClockMargin(), d.ClockMargin(), -d.ClockMargin(), 2 * d.ClockMargin(), d.ClockMargin()}
 	}
 	d.advance(instant - d.now + offset[d.intn(len(offset))])
@@ -108,6 +108,9 @@ func (d *planDrawer) pruneAt(w int, cutOff time.Duration) {
 const marginsPerLease = 10
 
 func (d *planDrawer) drawLease() time.Duration {
+	if d.FixedLease > 0 {
+		return d.FixedLease
+	}
 	if d.RealTime {
 		return d.ShortWhile() * time.Duration([...]int{1, 1, 1, 2}[d.intn(4)])
 	}

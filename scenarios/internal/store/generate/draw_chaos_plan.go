@@ -25,6 +25,7 @@ func (d *planDrawer) chaosPlan(class plan.FaultClass) *plan.Plan {
 	if d.ServerClock {
 		c.Lease = max(2*d.ShortWhile(), d.Contract.MinLease)
 	}
+	c.Lease = d.LeaseOr(c.Lease)
 	c.Tick = c.Lease / [...]time.Duration{2, 3, 1}[d.intn(3)]
 	c.AckTimeout = c.Lease * [...]time.Duration{2, 1, 4}[d.intn(3)] / 2
 	if d.oneIn(3) {

@@ -6,7 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"pgregory.net/rapid"
+
 	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/generate"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
@@ -97,5 +100,20 @@ func TestInvalidChaosPlanIsRefused(t *testing.T) {
 				t.Errorf("%v, want %q in it", err, c.want)
 			}
 		})
+	}
+}
+
+// rapid's Example draws again after a panic, so a broken branch would never reach a plan, and no run would show that.
+func TestNoDrawPanics(t *testing.T) {
+	inbox := breakableStore()
+	inbox.OneCall = model.ApplyOnce
+	for _, p := range []target.Profile{breakableStore(), inbox} {
+		for _, generator := range generate.NewPlanner(p).Generators() {
+			rapid.Check(t, func(t *rapid.T) {
+				if drawn := generator.Draw(t, "plan"); len(drawn.Keys) == 0 {
+					t.Fatal("the plan has no message")
+				}
+			})
+		}
 	}
 }

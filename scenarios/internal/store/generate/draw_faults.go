@@ -147,12 +147,17 @@ func (d *planDrawer) serverFault(f plan.Fault) {
 
 func (d *planDrawer) clockFault() {
 	w := d.anyWorker()
-	switch d.intn(4) {
+	const jumpsAhead = 2
+	kind := d.intn(4)
+	if d.forgetsByTime() && !d.ServerClock {
+		kind = jumpsAhead
+	}
+	switch kind {
 	case 0:
 		d.environmentFault(plan.Step{Fault: plan.ClockSkewed, Worker: w, By: [...]time.Duration{time.Hour, -time.Hour, time.Second}[d.intn(3)], Rounds: 1 + d.intn(5)})
 	case 1:
 		d.environmentFault(plan.Step{Fault: plan.ClockFrozen, Worker: w, Rounds: 1 + d.intn(5)})
-	case 2:
+	case jumpsAhead:
 		d.environmentFault(plan.Step{Fault: plan.ClockJumped, By: d.p.Chaos.Lease * time.Duration(1+d.intn(100))})
 	case 3:
 		if !d.ServerClock {

@@ -14,7 +14,7 @@ const (
 	// LoadPlans in a row begin with each toxic once, and have enough messages for a cell of the matrix.
 	LoadPlans = 9
 
-	loadMessages = 24
+	LoadMessages = 24
 	loadWorkers  = 4
 	// toxicPeriod is a round with a toxic, one in which stuck workers return, and one in which they connect again. Without
 	// the last one, the next toxic would hit only logins.
@@ -23,7 +23,7 @@ const (
 
 // LoadedClasses lists the fault classes that have load plans.
 func LoadedClasses() []plan.FaultClass {
-	return []plan.FaultClass{plan.ClassNetwork, plan.ClassRequest, plan.ClassWorkerCrash}
+	return []plan.FaultClass{plan.ClassNetwork, plan.ClassRequest, plan.ClassWorkerCrash, plan.ClassWindow}
 }
 
 func isLoadPlan(class plan.FaultClass, i int) bool {
@@ -32,7 +32,7 @@ func isLoadPlan(class plan.FaultClass, i int) bool {
 
 func (d *planDrawer) loadPlan(class plan.FaultClass, number int) *plan.Plan {
 	p := d.chaosPlan(plan.ClassNone)
-	if keys := OrdinaryKeys(d.Contract, loadMessages); keys != nil { // the store may refuse their longer ids
+	if keys := OrdinaryKeys(d.Contract, LoadMessages); keys != nil { // the store may refuse their longer ids
 		p.Keys = keys
 	}
 	p.Zones = make([]int, loadWorkers)
@@ -41,6 +41,11 @@ func (d *planDrawer) loadPlan(class plan.FaultClass, number int) *plan.Plan {
 	c.EffectModes = slices.Repeat([]plan.EffectMode{d.LoadedMode()}, len(p.Keys))
 	if class == plan.ClassNetwork {
 		d.toxicsInTurn(number)
+		return p
+	}
+	if class == plan.ClassWindow {
+		c.Rounds = len(p.Keys) / 2
+		d.redeliverAtTheWindow()
 		return p
 	}
 	for k := range p.Keys {
@@ -56,9 +61,13 @@ func (d *planDrawer) loadPlan(class plan.FaultClass, number int) *plan.Plan {
 
 func (d *planDrawer) toxicsInTurn(first int) {
 	toxics := plan.NetworkFaults()
-	for i := range loadMessages / loadWorkers / 2 {
+	for i := range LoadMessages / loadWorkers / 2 {
 		toxic := toxics[(first+i)%len(toxics)]
-		d.add(plan.Step{Verb: plan.EnvironmentFaultStep, Fault: toxic, Round: 1 + i*toxicPeriod, Rounds: 1})
+		s := plan.Step{Verb: plan.EnvironmentFaultStep, Fault: toxic, Round: 1 + i*toxicPeriod, Rounds: 1}
+		if toxic == "down" { // the first call only finds its connection dead, and the second one dials
+			s.Rounds = 2
+		}
+		d.add(s)
 		if i > 0 || toxic != "slow-close" {
 			continue
 		}

@@ -53,14 +53,21 @@ func (d *planDrawer) drawCompletion() plan.Verb {
 	if d.KeepsResults {
 		all = append(all, model.CompleteResult)
 	}
-	all = append(all, model.Complete)
+	if !d.Lacks(model.Complete) {
+		all = append(all, model.Complete)
+	}
 	return all[d.intn(len(all))]
 }
 
 func (d *planDrawer) add(s plan.Step) { d.p.Steps = append(d.p.Steps, s) }
 
 // intn draws a number from 0 to n-1. The smallest and the largest numbers are more likely than the others.
-func (d *planDrawer) intn(n int) int { return d.upTo[n-1].Draw(d.t, "") }
+func (d *planDrawer) intn(n int) int {
+	if n > len(d.upTo) {
+		return rapid.IntRange(0, n-1).Draw(d.t, "")
+	}
+	return d.upTo[n-1].Draw(d.t, "")
+}
 
 // oneIn returns true in about one of n cases.
 func (d *planDrawer) oneIn(n int) bool { return d.intn(n) == n-1 }

@@ -28,6 +28,9 @@ func (d *planDrawer) release(w, k int) {
 	if d.RealTime {
 		by = min(by, d.ShortWhile())
 	}
+	if d.Contract.ReleasesAtOnce {
+		by = 0
+	}
 	d.add(plan.Step{Worker: w, Verb: model.Release, Key: k + 1, By: by, Fault: d.sometimesUnseen()})
 	if s.state == model.Processing {
 		s.end = d.clockOf(w) + by

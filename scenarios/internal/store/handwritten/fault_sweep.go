@@ -49,7 +49,7 @@ func reachable(p target.Profile, operation model.Kind, state model.State) bool {
 	case p.OneCall == model.ApplyOnce:
 		return state == model.Absent || state == model.Done
 	case operation.Fenced() && state == model.Absent: // the claim is older than the Prune that removed its record
-		return p.Contract.Retention == model.UntilPruned
+		return p.Prunes && p.Contract.Retention == model.UntilPruned
 	case p.OneCall == model.Deliver && state == model.Processing:
 		return p.HasServer && operation == model.Deliver // only a fault leaves a delivery unfinished
 	}

@@ -17,7 +17,9 @@ type Pair struct {
 	Then []plan.Step
 	// After asks what has become of the record.
 	After []plan.Step
-	// LeaseEnd moves the server's clock past the lease before the first request of worker 2; nil: it does not end.
+	// LeaseEnd moves the server's clock past the lease before the first request of worker 2; nil: it does not end. In the search it
+	// also begins that call, because the lease of a call that spans the wait may have ended in it. Until then a call on another
+	// message stands in.
 	LeaseEnd []plan.Step
 	Alike    bool // both workers do the same
 }
@@ -117,14 +119,22 @@ func (s *startState) pair(p target.Profile, first, second, then model.Kind) Pair
 			s.reach(b)
 		}
 		b.stepwise(1, first)
-		if s.leaseEnds && p.ServerClock {
-			pair.LeaseEnd = b.aside(b.endAnyLease)
-		} else if s.leaseEnds {
-			b.endAnyLease() // worker 1 has read its clock already
+		secondCall := func() {
+			b.longLease = p.RealTime
+			if b.stepwise(2, second); second.Fenced() {
+				b.last().Claim = s.claim
+			}
 		}
-		b.longLease = p.RealTime
-		if b.stepwise(2, second); second.Fenced() {
-			b.last().Claim = s.claim
+		switch {
+		case s.leaseEnds && p.ServerClock:
+			pair.LeaseEnd = b.aside(func() { b.endAnyLease(); secondCall() })
+			b.useMessages(2)
+			b.onMessage(2, secondCall)
+		case s.leaseEnds:
+			b.endAnyLease() // worker 1 has read its clock already
+			fallthrough
+		default:
+			secondCall()
 		}
 		pair.After = b.aside(b.askForRecord)
 		if then != "" {
@@ -143,9 +153,16 @@ func (b *planBuilder) aside(add func()) []plan.Step {
 	return steps
 }
 
+func (b *planBuilder) onMessage(key int, add func()) {
+	before := b.key
+	b.key = key
+	add()
+	b.key = before
+}
+
 func (b *planBuilder) stepwise(worker int, operation model.Kind) {
 	b.call(worker, operation)
-	if b.last().Stepwise = true; operation == model.Extend && !b.RealTime {
+	if b.last().Stepwise = true; operation == model.Extend && !b.RealTime && b.FixedLease == 0 {
 		b.last().Lease *= time.Duration(1 + worker) // so that it changes the record
 	}
 }

@@ -60,7 +60,7 @@ func (b *planBuilder) lease() time.Duration {
 	case b.RealTime:
 		lease = b.ShortWhile()
 	}
-	return max(lease-lease%b.Contract.Precision, b.Contract.MinLease)
+	return b.LeaseOr(max(lease-lease%b.Contract.Precision, b.Contract.MinLease))
 }
 
 // begin claims the message. An inbox or a consumer handles it completely.
@@ -80,7 +80,7 @@ func (b *planBuilder) finishing() model.Kind {
 	switch {
 	case b.CommitsEffects && !b.byKey:
 		return model.CommitEffect
-	case b.Fences && !b.byKey:
+	case b.Fences && (!b.byKey || b.Lacks(model.Complete)):
 		return model.CompleteClaim
 	}
 	return model.Complete

@@ -41,12 +41,20 @@ func All(p target.Profile) []Case {
 
 // Gaps says where the plans of [All] end for this store.
 func Gaps(p target.Profile) []string {
-	var gaps []string
-	if messages, _ := manyMessages(p); messages < messagesOnServer || !p.HasServer && messages < messagesInProcess {
-		gaps = append(gaps, fmt.Sprintf("Budget: the store is slow, so a cache or a Prune with a limit above %d records would go unnoticed", messages-1))
+	messages, _ := manyMessages(p)
+	gaps := []string{fmt.Sprintf("a cache or a Prune with a limit above %d records would go unnoticed", messages-1)}
+	if messages < messagesOnServer || !p.HasServer && messages < messagesInProcess {
+		gaps[0] = "Budget: the store is slow, so " + gaps[0]
 	}
 	if p.RealTime {
-		gaps = append(gaps, "Advance is not set: plans that would wait long were left out (many takeovers of one message, a broker outage longer than the window, batches with unfinished messages, a Prune of many records)")
+		why := "Advance is not set"
+		if p.NeedsClaim {
+			why = "the store does not go by Call.Now"
+		}
+		gaps = append(gaps, why+": plans that would wait long were left out (many takeovers of one message, a broker outage longer than the window, batches with unfinished messages, a Prune of many records)")
+	}
+	if p.OneCall == "" && !p.Contract.NoLease {
+		gaps = append(gaps, "a lease of zero was not tried, because stores give it different meanings")
 	}
 	return gaps
 }
@@ -62,13 +70,23 @@ func singlePlans(p target.Profile) []Case {
 		// It comes early, because the tokens are still short in a new namespace.
 		add("the first owner stays refused after many takeovers", 2, (*planBuilder).staleTokens)
 	}
-	add("unusual amounts, results and reasons are kept", 2, (*planBuilder).edgeValues)
+	add("unusual amounts and results are kept, and no reason changes a state", 2, (*planBuilder).edgeValues)
 	for _, groups := range confusableGroups(p) {
 		add("confusable message ids stay apart, and Prune removes them all", 2, func(b *planBuilder) { b.confusableMessages(groups) })
 	}
 	if p.OneCall == "" && !p.Contract.NoLease {
 		add("a handler that fails twice is tried a third time", 1, (*planBuilder).twoFailures)
 		add("a crash holds the message until its lease ends", 3, (*planBuilder).workerCrash)
+	}
+	if p.OneCall == "" && p.Contract.LeaseIsRecord {
+		add("a late completion is refused or kept", 2, (*planBuilder).vanishedClaim)
+	}
+	if c := p.Contract; p.OneCall == "" && !c.NoLease && !c.LeaseIsRecord && mayPurgeClaims(p) {
+		add("a completion after the claim was purged is refused or kept", 2, (*planBuilder).purgedClaim)
+	}
+	if p.Releases {
+		add("a released message can be claimed again", 2, (*planBuilder).releasedMessage)
+		add("a stale release changes nothing", 3, (*planBuilder).staleReleases)
 	}
 	if p.OneCall != model.ApplyOnce && !p.Contract.NoLease && !p.RealTime {
 		add("a message is tried again after many failures", 1, (*planBuilder).manyFailures)
@@ -80,6 +98,9 @@ func singlePlans(p target.Profile) []Case {
 	}
 	if p.Prunes && p.Contract.Retention == model.UntilPruned {
 		add("prune defines the window", 2, (*planBuilder).pruneAroundWindow)
+	}
+	if p.OneCall != model.Deliver && p.Contract.Retention == model.ByItself && !p.WindowIsTooLong() {
+		add("the TTL defines the window", 2, (*planBuilder).expiryAroundWindow)
 	}
 	if p.Batches && !p.RealTime {
 		add("one message of a batch is DONE or unfinished, the others are new", 2, (*planBuilder).mixedBatches)

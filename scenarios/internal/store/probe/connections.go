@@ -25,6 +25,7 @@ func checkConnections(ctx context.Context, b *sandbox.Sandbox) (gaps []string, e
 	}
 	clock := b.NewClock()
 	team := worker.NewTeam(&plan.Plan{Zones: []int{0, 0}}, &clock, false)
+	keptBefore := false
 	for i := range team {
 		h, err := b.Open(ctx, &team[i])
 		if err != nil {
@@ -37,6 +38,10 @@ func checkConnections(ctx context.Context, b *sandbox.Sandbox) (gaps []string, e
 			if c.waitForRequest(ctx, c.proxy.Requests()) {
 				continue
 			}
+		}
+		if keptBefore = c.keepsTransaction && (i == 0 || keptBefore); keptBefore && i > 0 {
+			return nil, fmt.Errorf("scenarios: %s: Begin leaves a transaction open, so a claim ends with its connection and not with a lease: "+
+				"put the claim, Call.ApplyTx and the completion into one Inbox.Once", b.Target.Name)
 		}
 		if err := c.refused(); err != nil {
 			return nil, fmt.Errorf("scenarios: %s: %w", b.Target.Name, err)
@@ -56,12 +61,15 @@ type connection struct {
 	proxy  interface {
 		Requests() int
 		ConnectError() error
+		InTransaction() bool
 	}
 	messages int
 	answered []string        // the methods that succeeded
 	used     map[string]bool // those of them that sent a request through the proxy
 	patience time.Duration   // how long a call may still send late what it has answered
 	failed   error           // the last error of the store
+
+	keepsTransaction bool // a store with its own functions has returned from Begin inside one
 }
 
 // A store may send something after it has answered. That is a bug for the plans to find, and no mistake of the harness.
@@ -124,7 +132,7 @@ func (c *connection) useAll(ctx context.Context, h *worker.Handle) {
 		offered bool
 		do      claimed
 	}{
-		{"Complete", true, func(ctx context.Context, k model.Key, _ model.Record) error {
+		{"Complete", !h.Lacks(model.Complete), func(ctx context.Context, k model.Key, _ model.Record) error {
 			return h.Store.Complete(ctx, k.Consumer, k.ID, now)
 		}},
 		{"CompleteClaim", h.Fencer != nil, func(ctx context.Context, k model.Key, r model.Record) error {
@@ -162,8 +170,21 @@ func (c *connection) claimAndCall(ctx context.Context, h *worker.Handle, name st
 		return err
 	}
 	if c.call(ctx, "Begin", begin) {
+		c.keepsTransaction = c.keepsTransaction || h.NeedsClaim && c.staysInTransaction(ctx)
 		c.call(ctx, name, func(ctx context.Context) error { return do(ctx, k, claim) })
 	}
+}
+
+// staysInTransaction looks several times, because a cleaner in the background has transactions, too.
+func (c *connection) staysInTransaction(ctx context.Context) bool {
+	requests := c.proxy.Requests()
+	for range 10 {
+		if !c.proxy.InTransaction() || c.proxy.Requests() != requests {
+			return false
+		}
+		timeout.Pause(ctx, pause)
+	}
+	return true
 }
 
 // message returns a message that nobody has handled.

@@ -34,6 +34,9 @@ func checkNamespaces(ctx context.Context, here *sandbox.Sandbox, first *worker.H
 		return nil
 	}
 	if _, met := handleOnce(ctx, second, t.Contract, there.Namespace(), k); met {
+		if first.NeedsClaim && t.Upstream == "" {
+			return fmt.Errorf("scenarios: %s: two stores of InMemory share their records: make a new, empty store inside its function", t.Name)
+		}
 		return fmt.Errorf("scenarios: %s: a record of namespace %q is visible in %q: use Env.Namespace in Open, or set Contract.SharedNamespace",
 			t.Name, here.Namespace(), there.Namespace())
 	}

@@ -46,7 +46,10 @@ func Store(ctx context.Context, t target.Target, server *sandbox.Server, c *conf
 	if generate.OrdinaryKeys(t.Contract, generate.MaxOrdinaryKeys) == nil {
 		return found, fmt.Errorf("scenarios: %s: Contract.AcceptsKey refuses every key that the kit uses, such as \"orders\" and \"7000017-m1\", or \"70000171\"", t.Name)
 	}
-	found.Gaps = append(t.Gaps(), refusedKeys(t.Contract)...)
+	if t.Upstream != "" || !first.NeedsClaim { // the user of InMemory has said that there is no server
+		found.Gaps = t.Gaps()
+	}
+	found.Gaps = slices.Concat(found.Gaps, first.Plugged.Gaps, t.NearMisses(&first.Capabilities), refusedKeys(t.Contract))
 	found.Gaps = append(found.Gaps, missingUpstream(ctx, here, first)...)
 	if !replay {
 		past, err := checkConnections(ctx, here)

@@ -16,6 +16,7 @@ func (x *Execution) Concurrent(ctx context.Context) (*Result, error) {
 	}
 	x.Sandbox.Reserve(len(x.Workers))
 	x.Sandbox.WarmOnly(x.callsToWarm)
+	inLockstep := x.Plan.HasLockstep()
 	for at := 0; at < len(x.Plan.Steps) && !x.hung; {
 		if s := &x.Plan.Steps[at]; !s.IsCall() {
 			if err := x.betweenCalls(ctx, s); err != nil {
@@ -25,10 +26,14 @@ func (x *Execution) Concurrent(ctx context.Context) (*Result, error) {
 			continue
 		}
 		end := at
-		for end < len(x.Plan.Steps) && x.Plan.Steps[end].IsCall() {
+		for end < len(x.Plan.Steps) && x.Plan.Steps[end].IsCall() && (!inLockstep || goTogether(&x.Plan.Steps[at], &x.Plan.Steps[end])) {
 			end++
 		}
-		if err := x.round(ctx, at, end); err != nil {
+		round := x.round
+		if x.Plan.Steps[at].Lockstep {
+			round = x.roundInLockstep
+		}
+		if err := round(ctx, at, end); err != nil {
 			return nil, err
 		}
 		at = end
@@ -76,7 +81,7 @@ func (x *Execution) round(ctx context.Context, from, to int) error {
 		if step == 0 {
 			continue
 		}
-		if !x.Plan.Steps[step-1].Fault.AtRequest() {
+		if s := &x.Plan.Steps[step-1]; !s.Fault.AtRequest() && !s.Lockstep {
 			x.barriers[i] = barrier
 		}
 		running[i+1] = true
@@ -102,14 +107,19 @@ type stopped struct {
 
 // takeSteps has one worker take its steps of a round.
 func (x *Execution) takeSteps(ctx context.Context, number, from, to int) error {
+	w := &x.Workers[number-1]
+	meeting := w.Meeting
+	defer meeting.Join(number)()
 	for at := from; at < to; at++ {
 		n := x.Plan.BatchSize(at)
 		if x.Plan.Steps[at].Worker != number {
 			continue
 		}
-		if _, err := x.Call(ctx, &x.Workers[number-1], x.Plan.Steps[at:at+n], at); err != nil {
+		meeting.Await(number)
+		if _, err := x.Call(ctx, w, x.Plan.Steps[at:at+n], at); err != nil {
 			return err
 		}
+		meeting.Finish(number)
 		at += n - 1
 	}
 	return nil
@@ -130,6 +140,7 @@ func (x *Execution) waitFor(ctx context.Context, running map[int]bool, finished 
 				hangs, failed := x.Hangs(ctx, number)
 				if err = errors.Join(err, failed); hangs {
 					delete(running, number)
+					x.Workers[number-1].Meeting.Leave(number)
 				}
 			}
 		}

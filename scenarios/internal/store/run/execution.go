@@ -32,15 +32,15 @@ type Execution struct {
 	SettleLater bool
 	OnCall      func()
 
-	time        atomic.Int64 // the plan's, in ns since the epoch
-	handles     int          // opened so far
-	reconnected []bool       // by worker: a fault ended its connection, so that the new one needs a warm-up
-	barriers    []*barrier   // by worker: for its next call
-	hung        bool         // a worker was given up
-	current     int          // stepped tier: the step that runs
-	next        int          // stepped tier: the step after it
-	gated       interleaving // stepped tier
-	scheduled   bool         // stepped tier: the plan has stepwise calls in real time
+	time        atomic.Int64    // the plan's, in ns since the epoch
+	handles     int             // opened so far
+	reconnected []bool          // by worker: a fault ended its connection, so that the new one needs a warm-up
+	barriers    []*barrier      // by worker: for its next call
+	meeting     *worker.Meeting // concurrent tier: of the calls in lockstep
+	hung        bool            // a worker was given up
+	current     int             // stepped tier: the step that runs
+	next        int             // stepped tier: the step after it
+	gated       interleaving    // stepped tier
 }
 
 // New prepares the sandbox and the run of a plan.
@@ -53,7 +53,7 @@ func New(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan) (*Execution, err
 	}
 	p = b.WithUnusedIDs(p).WithDeliveryNumbers()
 	x := &Execution{Sandbox: b, Plan: p, Clock: b.NewClock()}
-	x.Workers = worker.NewTeam(p, &x.Clock, p.Tier == plan.Stepped)
+	x.Workers = worker.NewTeam(p, &x.Clock, p.Tier == plan.Stepped || p.HasLockstep())
 	x.reconnected, x.barriers = make([]bool, len(p.Zones)), make([]*barrier, len(p.Zones))
 	x.Log.pending = make([]pending, len(p.Zones))
 	x.Log.notes = make([]Note, 0, len(p.Steps))
@@ -104,7 +104,7 @@ func (x *Execution) Crash(w *worker.Worker) error {
 
 // Advance moves the plan's time, and the server's clock with it. Where nothing but waiting moves that clock, it waits.
 func (x *Execution) Advance(ctx context.Context, by time.Duration) error {
-	if x.scheduled { // a lease has to end in every run, however slow the calls were
+	if x.Clock.RealTime && x.Plan.Tier != plan.Chaos { // slow calls must not use up the wait in which a lease has to end
 		x.time.Store(int64(x.Clock.Elapsed()))
 	}
 	x.time.Add(int64(by))

@@ -3,12 +3,15 @@ package run
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/chaos/proxy"
+	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // guessAfter is when a request counts as waiting for a lock if the harness cannot ask the server. A wrong guess changes the
@@ -60,3 +63,14 @@ func (x *Execution) keptWaiting(trace []*instance.Stop) bool {
 
 // Polls reports whether a call gets the same reply again and again.
 func Polls(c *instance.Call) bool { return search.Repeats(c.Trace()) > 2 }
+
+// lostConflict reports whether a call has failed in favour of another one. The message then comes again, so a store with its own
+// functions need not retry. Before the work, any error will do. After it, only a deadlock or a serialization failure does, because
+// the work is repeated. A call that ran alone has no such excuse.
+func (x *Execution) lostConflict(c *call, o *model.Operation) bool {
+	if !c.handle.NeedsClaim || o.Answer.Outcome == model.OK || !c.gated && x.Plan.Tier == plan.Stepped {
+		return false
+	}
+	rolledBack := strings.Contains(o.Answer.Error, "40001)") || strings.Contains(o.Answer.Error, "40P01)")
+	return rolledBack && x.Sandbox.Target.Upstream != "" || (o.Kind.Claims() || o.Kind == model.ApplyOnce) && x.Log.hadRival(o)
+}

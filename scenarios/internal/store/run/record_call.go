@@ -142,7 +142,7 @@ func (x *Execution) nameFaults(c *call, took time.Duration) {
 		name := x.faultOf(s, o, what, took)
 		if c.failed != nil {
 			name = workerKilled
-		} else if name == "" && c.keptWaiting && o.Answer.Refusal == model.Failed {
+		} else if name == "" && (c.keptWaiting || x.lostConflict(c, o)) && o.Answer.Refusal == model.Failed {
 			name = lockHeld
 		}
 		if name != "" {

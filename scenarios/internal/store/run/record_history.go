@@ -1,6 +1,7 @@
 package run
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -122,6 +123,16 @@ func (l *Log) addFault(name string, request int, detail string, o *model.Operati
 	defer l.mu.Unlock()
 	o.Fault = len(l.history.Faults) + 1
 	l.history.Faults = append(l.history.Faults, model.Fault{ID: o.Fault, Name: name, Worker: o.Worker, Request: request, From: o.Call, To: o.Return, Detail: detail})
+}
+
+// hadRival reports whether a Prune or another call on the same message was open at the same time as an operation that has returned.
+func (l *Log) hadRival(o *model.Operation) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.ContainsFunc(l.history.Operations, func(rival model.Operation) bool {
+		overlaps := rival.Call < o.Return && (rival.End() == 0 || o.Call < rival.End())
+		return overlaps && rival.ID != o.ID && (rival.Kind == model.Prune || rival.Key == o.Key && rival.Kind != model.External)
+	})
 }
 
 // Reach counts a situation that the run reached.

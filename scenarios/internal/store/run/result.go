@@ -18,6 +18,9 @@ type Result struct {
 	Traffic     plan.Traffic
 	Statements  []checker.Statement // see [Execution.Traced]
 	Chaos       ChaosResult
+	// Overlaps and Raced are those of a plan in lockstep, see [worker.Meeting.Overlaps].
+	Overlaps int
+	Raced    bool
 	// ReusedSessions says that a connection in this namespace got a Postgres backend that had served another one.
 	ReusedSessions bool
 }

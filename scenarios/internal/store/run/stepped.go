@@ -22,7 +22,6 @@ type Leader func(x *Execution, take func(...plan.Step) bool)
 // Lead is Stepped, followed by the steps of a leader.
 func (x *Execution) Lead(ctx context.Context, leader Leader) (*Result, error) {
 	x.Plan = plan.With(x.Plan, slices.Clip(x.Plan.Steps))
-	x.scheduled = x.Clock.RealTime && slices.ContainsFunc(x.Plan.Steps, func(s plan.Step) bool { return s.Stepwise })
 	x.Traffic = make(plan.Traffic, len(x.Plan.Steps))
 	x.Sandbox.WarmOnly(x.callsBrokenFirst)
 	finished := make(chan error, 1)

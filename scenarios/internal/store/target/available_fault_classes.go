@@ -34,7 +34,7 @@ func (p Profile) WhyNotTried(c plan.FaultClass) string {
 	case c == plan.ClassWindow && (!p.Prunes || p.Contract.Retention == model.ByItself):
 		return "the kit cannot prune the records"
 	case c == plan.ClassWindow && p.RealTime, c == plan.ClassClock && p.RealTime:
-		return "without Advance the kit would have to wait in real time"
+		return "without " + p.SkipsBy() + " the kit would have to wait in real time"
 	case c == plan.ClassServerCrash && (server.Kill == nil || server.Restart == nil):
 		return "needs Server.Kill and Server.Restart"
 	case c == plan.ClassServerPause && (server.Pause == nil || server.Resume == nil):

@@ -31,12 +31,12 @@ func (t Target) validateLimits() error {
 	switch {
 	case c.Redelivery < minRedelivery:
 		return fmt.Errorf("Contract.Redelivery is %v, which no broker is as fast as; is its unit missing, as in 30*time.Minute?", c.Redelivery)
-	case c.Clock == model.CallerClock && c.ClockError > 0:
+	case c.Clock == model.CallerClock && c.ClockError > c.Precision:
 		return fmt.Errorf("Contract.ClockError is %v, but the store is judged by the time that its callers pass, which has no error; leave it out, or set Clock to ServerClock", c.ClockError)
 	case c.ClockError > maxClockError:
 		return fmt.Errorf("Contract.ClockError is %v, more than %v: with a lease of %v, two owners of one message at once would count as a pass", c.ClockError, maxClockError, usualLease)
 	case 2*unsharp >= spare:
-		return fmt.Errorf("Contract.Precision and ClockError are %v together, but must be below %v, half of the time between Redelivery (%v) and Window (%v): otherwise a message that is forgotten too early, and has two effects, would count as a pass",
+		return fmt.Errorf("Contract.Precision and ClockError are %v together, but must be below %v, half of the time between Redelivery (%v) and Window (%v): otherwise a message that is forgotten too early, and has two effects, would count as a pass. Give the store under test a longer Window or TTL",
 			unsharp, spare/2, c.Redelivery, c.Window)
 	case c.Window > maxWindow:
 		return fmt.Errorf("Contract.Window is %v, more than the %v that a plan can live through several times; test the store with a shorter one", c.Window, maxWindow)

@@ -36,7 +36,7 @@ func (p Profile) Misfit(of *plan.Plan) (line, why string) {
 			return s.Line(), "the store has no such operation"
 		case s.Verb == plan.ClockStep && s.By < 0 && p.ServerClock:
 			return s.Line(), "the server's clock cannot go back"
-		case p.RealTime && now > longWaits*p.MaxWait():
+		case p.RealTime && now > max(longWaits*p.MaxWait(), 4*p.LongestWindow()):
 			return s.Line(), fmt.Sprintf("the test would wait for %v, because the server's clock decides", now)
 		}
 	}

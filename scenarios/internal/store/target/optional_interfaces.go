@@ -28,9 +28,11 @@ type Capabilities struct {
 	Extender     model.Extender
 	DeadLetterer model.DeadLetterer
 	Keeper       model.ResultKeeper
+
+	Plugged
 }
 
-// pruner removes old records. Every store and every inbox is one; a consumer may be one.
+// pruner removes old records. A consumer may lack it, and so may a store or an inbox that names its functions.
 type pruner interface {
 	Prune(ctx context.Context, before time.Time) (int, error)
 }
@@ -114,7 +116,7 @@ func (t Target) OneCall() model.Kind {
 
 // Operations lists all operations that a handle with these capabilities offers, sorted.
 func (t Target) Operations(c *Capabilities) []model.Kind {
-	all := append(t.OptionalOperations(c), t.operations().always...)
+	all := slices.DeleteFunc(append(t.OptionalOperations(c), t.operations().always...), c.Lacks)
 	slices.Sort(all)
 	return all
 }
@@ -148,14 +150,17 @@ func (t Target) OptionalInterfaces(c *Capabilities) (found, missing []string) {
 }
 
 // WhyUnchecked says why an invariant is not checked if the target offers none of the operations that it is about.
-func (t Target) WhyUnchecked(about []model.Kind) string {
+func (t Target) WhyUnchecked(about []model.Kind, plugged Plugged) string {
 	all := t.operations()
 	for _, k := range about {
 		for _, o := range all.optional {
 			if o.kind == k {
-				return "no " + o.name
+				return plugged.WithoutInterface(o.name)
 			}
 		}
+	}
+	if slices.Contains(about, model.Prune) {
+		return "no Prune"
 	}
 	return all.whyUnchecked
 }

@@ -21,8 +21,9 @@ type Profile struct {
 
 	OneCall    model.Kind // see [Target.OneCall]
 	Batches    bool       // one call can deliver several messages
-	Prunes     bool       // only a consumer may lack Prune
+	Prunes     bool       // there is a Prune
 	Operations []model.Kind
+	Plugged
 
 	// CallsInTime is how many calls of a slow store one plan may make; 0: any number, because the store is fast.
 	CallsInTime int
@@ -40,7 +41,7 @@ func NewProfile(t Target, c Capabilities) Profile {
 		Rebegins: c.Rebeginner != nil, Fences: c.Fencer != nil,
 		CommitsEffects: c.Committer != nil && t.Effects != nil, LooksUp: c.Reader != nil,
 		Releases: c.Releaser != nil, Extends: c.Extender != nil, DeadLetters: c.DeadLetterer != nil, KeepsResults: c.Keeper != nil,
-		OneCall: t.OneCall(), Batches: c.Batcher != nil, Prunes: c.Pruner != nil, Operations: t.Operations(&c),
+		OneCall: t.OneCall(), Batches: c.Batcher != nil, Prunes: c.Pruner != nil, Operations: t.Operations(&c), Plugged: c.Plugged,
 		HasServer: t.Upstream != "", ServerClock: t.Contract.Clock == model.ServerClock, RealTime: t.RealTime(), serverControl: t.Server,
 	}
 }

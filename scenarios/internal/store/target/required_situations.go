@@ -8,7 +8,7 @@ const RequestBroken = "request broken by a fault"
 // RequiredSituations lists the situations that a run must reach. Without one of them, a pass would say nothing about it.
 func (p Profile) RequiredSituations() []string {
 	required := p.situations()
-	if p.ServerClock { // the exact instant that the server's clock showed is unknown
+	if p.ClockMargin() > 0 { // no answer at the exact instant is judged
 		required &^= model.TakenOverAtTheEnd | model.RefusedBeforeTheEnd
 	}
 	if p.Contract.Retention == model.ByItself || !p.Prunes {
@@ -51,6 +51,9 @@ func (p Profile) situations() model.Situations {
 	}
 	if p.Contract.NoLease || p.Contract.MaxAttempts == 1 { // a message is claimed once
 		all &^= model.TakenOver | model.TakenOverAtTheEnd | model.ReleasedTaken | model.StalePresented
+	}
+	if p.Contract.ReleasesAtOnce {
+		all &^= model.ReleasedHeld
 	}
 	if p.Contract.LeaseIsRecord { // an expired claim leaves no record, and a takeover starts a new one
 		all &^= model.StalePresented | model.LateCompletion

@@ -41,6 +41,7 @@ func (t Target) OpenHandle(ctx context.Context, env adapters.Env) (handle any, f
 	if err == nil && handle == nil {
 		err = errors.New("the harness returned neither a store nor an error")
 	}
+	found.keepNamedFunctions(handle)
 	return handle, found, err
 }
 

@@ -24,13 +24,30 @@ func shortWhile(c model.Contract) time.Duration {
 }
 
 // ClockMargin is the distance that a call must keep from the end of a lease, so that it is certainly before or after it.
-// It is zero if callers pass the time.
+// It is zero if callers pass the time, and the store is judged to the instant.
 func (p Profile) ClockMargin() time.Duration {
-	if !p.ServerClock {
-		return 0
+	switch c := p.Contract; {
+	case p.ServerClock:
+		return c.ClockError + c.Precision + callSlack
+	case c.ClockError > 0:
+		return c.ClockError + c.Precision
 	}
-	return p.Contract.ClockError + p.Contract.Precision + callSlack
+	return 0
 }
 
 // MaxWait bounds how long one plan waits in real time.
 func (p Profile) MaxWait() time.Duration { return 8 * p.ShortWhile() }
+
+// longestStatedTTL is awaited by one hand-written plan, because the user has stated it as TTL.
+const longestStatedTTL = 10 * time.Second
+
+// LongestWindow is the longest dedup window whose end a plan awaits in real time.
+func (p Profile) LongestWindow() time.Duration {
+	if p.NeedsClaim && p.Contract.Retention == model.ByItself {
+		return max(p.MaxWait(), longestStatedTTL)
+	}
+	return p.MaxWait()
+}
+
+// WindowIsTooLong reports whether no plan sees the end of the dedup window.
+func (p Profile) WindowIsTooLong() bool { return p.RealTime && p.Contract.Window > p.LongestWindow() }

@@ -60,7 +60,9 @@ func (w *Worker) callStore(ctx context.Context, s *plan.Step, h *Handle, o *mode
 		presented, _ := w.presented(s)
 		c.Claim = presented.record
 	}
+	w.Meeting.enter(w.Number)
 	err := h.call(ctx, c)
+	w.Meeting.exit()
 	if err == nil {
 		o.Answer = model.Answer{Yes: c.Yes, Count: c.Count, DeliveryResult: c.Delivered}
 		o.Answer.SetRecord(c.Record)

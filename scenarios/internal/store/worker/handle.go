@@ -154,7 +154,7 @@ const pruneLimit = 200
 // prunesWarmUps reports whether the plan's own Prune would count records that a warm-up left DONE, because they carry
 // the server's time.
 func (h *Handle) prunesWarmUps() bool {
-	return h.target.Contract.Clock == model.ServerClock && h.target.Contract.Retention == model.UntilPruned
+	return h.target.Contract.Clock == model.ServerClock && h.target.Contract.Retention == model.UntilPruned && !h.Lacks(model.Prune)
 }
 
 // OpenInProcess opens a worker's store in a process of its own. spare is a process that can serve again; nil: start one.

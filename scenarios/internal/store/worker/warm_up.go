@@ -30,14 +30,13 @@ func (h *Handle) WarmUp(ctx context.Context, number int, needed func(model.Kind)
 		return
 	}
 	now := plan.Epoch.Add(-warmUpAge)
-	old := now.Add(time.Hour)
-	if h.target.Contract.Clock == model.ServerClock {
-		old = time.Unix(0, 0).Add(24 * time.Hour) // the records carry the server's time and are as young as the plan's
-	}
 	switch id := fmt.Sprintf("w%d %d", h.worker, number); {
 	case h.Store == nil && h.prunesWarmUps():
 	case h.Inbox != nil:
 		_, _ = h.Inbox.ApplyOnce(ctx, warmUpConsumer, id, now, warmUpEffect(id))
+		if h.NeedsClaim { // database/sql pings before the second use of a connection, and a black hole would swallow only that
+			_, _ = h.Inbox.ApplyOnce(ctx, warmUpConsumer, id, now, warmUpEffect(id))
+		}
 	case h.Consumer != nil:
 		_ = h.deliverWarmUp(ctx, id, now)
 	default:
@@ -50,10 +49,18 @@ func (h *Handle) WarmUp(ctx context.Context, number int, needed func(model.Kind)
 		if h.Pruner == nil {
 			return
 		}
-		if n, err := h.Pruner.Prune(ctx, old); n == 0 && err == nil || ctx.Err() != nil {
+		if n, err := h.Pruner.Prune(ctx, h.cutOff(now)); n == 0 && err == nil || ctx.Err() != nil {
 			return // the plan's own Prune would count what is left
 		}
 	}
+}
+
+// cutOff removes the records of a warm-up, and never one of a plan. A store may purge abandoned claims, too.
+func (h *Handle) cutOff(now time.Time) time.Time {
+	if h.target.Contract.Clock == model.ServerClock {
+		return time.Unix(0, 0).Add(24 * time.Hour) // the records carry the server's time and are as young as the plan's
+	}
+	return now.Add(h.LeaseOr(time.Hour) + time.Hour)
 }
 
 // warmUpPrunes is enough for a store whose Prune removes few records at a time, or sometimes fails.
@@ -66,8 +73,9 @@ func (h *Handle) Ping(ctx context.Context, number int) (err error) {
 	id, now := fmt.Sprintf("after a crash %d", number), plan.Epoch.Add(-warmUpAge)
 	switch {
 	case h.Store != nil:
-		_, _, err = h.Store.Begin(ctx, warmUpConsumer, id, now, time.Second)
-		return err
+		if _, _, err = h.Store.Begin(ctx, warmUpConsumer, id, now, time.Second); !h.target.Contract.PurgesFailed {
+			return err
+		}
 	case h.prunesWarmUps():
 		return nil
 	case h.Inbox != nil:
@@ -76,7 +84,7 @@ func (h *Handle) Ping(ctx context.Context, number int) (err error) {
 		err = h.deliverWarmUp(ctx, id, now)
 	}
 	if err == nil && h.Pruner != nil { // the plan's own Prune must not count the record
-		_, _ = h.Pruner.Prune(ctx, now.Add(time.Hour))
+		_, _ = h.Pruner.Prune(ctx, h.cutOff(now))
 	}
 	return err
 }
@@ -98,13 +106,13 @@ func (h *Handle) warmUpStore(ctx context.Context, id string, now time.Time, need
 		return id + " " + how, r
 	}
 	toComplete := func(claimed string) string {
-		if h.target.Contract.Clock == model.ServerClock { // a DONE record would carry the server's time
+		if h.target.Contract.Clock == model.ServerClock && h.Pruner != nil { // a DONE record would carry the server's time
 			return claimed + " absent"
 		}
 		return claimed
 	}
 	key, r := begin("by key")
-	if needed(model.Complete) {
+	if needed(model.Complete) && !h.Lacks(model.Complete) && (!h.NeedsClaim || toComplete(key) == key) {
 		_ = h.Store.Complete(ctx, warmUpConsumer, toComplete(key), now)
 	}
 	if h.Fencer != nil && needed(model.CompleteClaim) {

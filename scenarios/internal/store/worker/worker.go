@@ -15,6 +15,7 @@ type Worker struct {
 	Skew   time.Duration // how far the worker's clock is off
 	// HandleNumber counts the opened stores of a history, from 1; 0: the worker has not opened one yet.
 	HandleNumber int
+	Meeting      *Meeting // nil: the worker is not in lockstep
 
 	keys   []model.Key
 	zone   *time.Location
@@ -93,31 +94,32 @@ func (w *Worker) Prepare(s *plan.Step, h *Handle, o *model.Operation) bool {
 	o.Now = model.InstantOf(now)
 	switch s.Verb {
 	case model.Begin:
-		o.Lease = s.Lease
+		o.Lease = h.LeaseOr(s.Lease)
 		return h.Store != nil
 	case model.BeginAs:
 		o.Lease, o.Nonce = s.Lease, fmt.Sprintf("n%d", s.Nonce)
 		return h.Rebeginner != nil
 	case model.Complete:
-		return h.Store != nil
+		_, claimed := w.presented(s)
+		return h.Store != nil && !h.Lacks(model.Complete) && (claimed || !h.NeedsClaim)
 	case model.CompleteClaim:
-		return h.Fencer != nil && w.present(s, o)
+		return h.Fencer != nil && w.present(s, h, o)
 	case model.CommitEffect:
 		o.Effect = w.effect(o, s)
-		return h.Committer != nil && w.present(s, o)
+		return h.Committer != nil && w.present(s, h, o)
 	case model.CompleteResult:
 		o.Result = string(s.Result.Bytes())
-		return h.Keeper != nil && w.present(s, o)
+		return h.Keeper != nil && w.present(s, h, o)
 	case model.Release:
 		o.Now, o.Reason = model.InstantOf(cutOff), s.Reason.Text(fmt.Sprintf("reason %d", o.ID))
 		o.VisibleAt = model.InstantOf(cutOff.Add(s.By))
-		return h.Releaser != nil && w.present(s, o)
+		return h.Releaser != nil && w.present(s, h, o)
 	case model.Extend:
-		o.Lease = s.Lease
-		return h.Extender != nil && w.present(s, o)
+		o.Lease = h.LeaseOr(s.Lease)
+		return h.Extender != nil && w.present(s, h, o)
 	case model.Bury:
 		o.Reason = s.Reason.Text(fmt.Sprintf("reason %d", o.ID))
-		return h.DeadLetterer != nil && w.present(s, o)
+		return h.DeadLetterer != nil && w.present(s, h, o)
 	case model.Replay:
 		return h.DeadLetterer != nil
 	case model.ApplyOnce:
@@ -138,10 +140,10 @@ func (w *Worker) Prepare(s *plan.Step, h *Handle, o *model.Operation) bool {
 }
 
 // present fills in the claim. It returns false if the worker lacks the claim that the step asks for.
-func (w *Worker) present(s *plan.Step, o *model.Operation) bool {
+func (w *Worker) present(s *plan.Step, h *Handle, o *model.Operation) bool {
 	c, known := w.presented(s)
 	o.Claim = c.operation
-	return known || s.Claim == plan.NoClaim
+	return known || s.Claim == plan.NoClaim && !h.NeedsClaim
 }
 
 // effect is one row of the ledger. Its id names the call, so that a second effect differs from the first one.

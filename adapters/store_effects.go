@@ -1,0 +1,81 @@
+package adapters
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+
+	"github.com/effectonce/effectonce/model"
+)
+
+// ledger has the effects of one namespace. The table of a [Database] holds only the number of an effect, because the ids of a plan
+// have any length and any bytes.
+type ledger struct {
+	statement func(number string) string // nil: there are no transactions
+
+	mu      sync.Mutex
+	offered []model.Applied // by number
+	applied []model.Applied // outside a transaction
+}
+
+// with returns the effects, given the rows of the table.
+func (l *ledger) with(rows []model.Applied) ([]model.Applied, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	all := slices.Clone(l.applied)
+	for _, row := range rows {
+		number, err := strconv.Atoi(row.Effect.ID)
+		if err != nil || number < 0 || number >= len(l.offered) {
+			return nil, fmt.Errorf("adapters: the table of effects has the row %q, which no call has written", row.Effect.ID)
+		}
+		all = append(all, l.offered[number])
+	}
+	return all, nil
+}
+
+// offeredEffect is the effect of one call.
+type offeredEffect struct {
+	ledger *ledger
+	effect model.Applied
+	taken  atomic.Bool
+}
+
+func (e *offeredEffect) Apply(context.Context) error {
+	e.taken.Store(true)
+	e.ledger.mu.Lock()
+	defer e.ledger.mu.Unlock()
+	e.ledger.applied = append(e.ledger.applied, e.effect)
+	return nil
+}
+
+func (e *offeredEffect) ApplyTx(_ context.Context, insert func(statement string) error) error {
+	if e.ledger.statement == nil {
+		return errors.New("adapters: ApplyTx needs a database of pgtest or mariadbtest; in memory call Apply")
+	}
+	return insert(e.Statement())
+}
+
+func (e *offeredEffect) Statement() string {
+	if e.ledger.statement == nil {
+		return ""
+	}
+	e.taken.Store(true)
+	e.ledger.mu.Lock()
+	defer e.ledger.mu.Unlock()
+	e.ledger.offered = append(e.ledger.offered, e.effect)
+	return e.ledger.statement(strconv.Itoa(len(e.ledger.offered) - 1))
+}
+
+func (*offeredEffect) PutAside() {}
+
+// noEffect is for a completion whose message has had its effect elsewhere.
+type noEffect struct{}
+
+func (noEffect) Apply(context.Context) error                       { return nil }
+func (noEffect) ApplyTx(context.Context, func(string) error) error { return nil }
+func (noEffect) Statement() string                                 { return "SELECT 1" }
+func (noEffect) PutAside()                                         {}

@@ -1,0 +1,266 @@
+package adapters
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/effectonce/effectonce/model"
+)
+
+// observed is what a few calls show about a store before the plans run. It holds only choices that harm no caller. If an answer
+// is wrong, the observation ends, and the plans report it.
+type observed struct {
+	facts   model.Contract
+	commits bool // Complete makes the effect
+	// passesRealTime is for a store that may mix Call.Now with another clock. Both then agree.
+	passesRealTime bool
+	gaps           []string
+	grows          string // the tables or keys that keep forgotten messages
+}
+
+// observer makes those calls, in a namespace of its own.
+type observer struct {
+	*functions
+	observed
+	ledger   *ledger
+	prefix   string
+	size     func() (map[string]int, error) // nil: the kit cannot read the store's data
+	messages int
+}
+
+func (o *observer) observe(ctx context.Context) error {
+	sign, err := o.observeLife(ctx)
+	if err != nil {
+		return err
+	}
+	if sign != "" || o.facts.Clock == model.ServerClock {
+		o.passesRealTime, o.facts.Clock = o.facts.Clock != model.ServerClock, model.ServerClock
+		if err := o.validateRealTime(cmp.Or(sign, "Contract.Clock is the server's")); err != nil {
+			return err
+		}
+	} else if o.facts.ClockError == 0 {
+		o.facts.ClockError = min(o.facts.Precision, usualPrecision)
+	}
+	if o.prune != nil {
+		o.observeCount(ctx)
+		o.observePurge(ctx)
+	}
+	switch {
+	case o.forever:
+		o.gaps = append(o.gaps, "Forever: a store that keeps each DONE message grows without limit")
+	case o.size == nil || o.facts.Clock == model.ServerClock && o.ttl > longestRealTTL || o.observeGrowth(ctx) != nil:
+		o.gaps = append(o.gaps, "the store's size: data that no answer shows, such as an index of all keys, may grow for ever")
+	default:
+		o.gaps = append(o.gaps, "the store's size after failures, and inside a value or a key with a TTL")
+	}
+	if o.lease > 0 {
+		o.gaps = append(o.gaps, fmt.Sprintf("Lease: no other lease than %v was tried", o.lease))
+	}
+	if o.facts.AcceptsKey == nil {
+		o.observeKeys(ctx)
+	}
+	return nil
+}
+
+// newCall returns a call about a new message.
+func (o *observer) newCall() Call {
+	o.messages++
+	return Call{
+		consumer: o.prefix + "orders", id: "first-" + strconv.Itoa(o.messages), now: time.Now(), lease: cmp.Or(o.lease, max(time.Minute, o.facts.MinLease)),
+		effect: Message{effects: &offeredEffect{ledger: o.ledger}}, used: new(usedArguments),
+	}
+}
+
+// lifeTries is how often the machine may stall for so long that a short lease or TTL ends by itself.
+const lifeTries = 10
+
+// otherClock is a sign that a lease or a DONE record does not end by Call.Now. Empty: there is none.
+type otherClock string
+
+const (
+	claimStays  otherClock = "a claim was not taken over when Call.Now was an hour past its lease (a bug, if the store goes by that time)"
+	doneStays   otherClock = "a DONE message was still refused when Call.Now was four TTLs later (a bug, if the store goes by that time)"
+	prunesYoung otherClock = "Prune removed a message that was completed after the cut-off by Call.Now (a bug, if the store goes by that time)"
+	ignoresNow  otherClock = "the store does not use Call.Now"
+	tooSlow     otherClock = "the first calls were too slow to show which clock decides"
+)
+
+// observeLife takes doubt for a sign, because real time suits every store.
+func (o *observer) observeLife(ctx context.Context) (sign otherClock, err error) {
+	stated := o.facts
+	for range lifeTries {
+		o.facts = stated
+		c := o.newCall()
+		if sign, err = o.live(ctx, c); err != nil || 2*time.Since(c.now) < min(c.lease, cmp.Or(o.ttl, c.lease)) {
+			return sign, err
+		}
+	}
+	return tooSlow, nil
+}
+
+// live takes one message from its first claim to its end.
+func (o *observer) live(ctx context.Context, c Call) (sign otherClock, err error) {
+	started, effect := c.now, &offeredEffect{ledger: o.ledger}
+	later := started.Add(c.lease + time.Hour)
+	if o.isInbox {
+		c.now, c.effect.effects = later, effect
+	}
+	claim, granted, _, err := o.ask(ctx, c)
+	if err != nil {
+		return "", fmt.Errorf("%s failed for a new message: %w", o.first(), err)
+	}
+	if !granted {
+		return "", fmt.Errorf("%s refused a new message: it must return true if the caller is the first", o.first())
+	}
+	if err := o.checkArguments(c.used, effect); err != nil {
+		return "", err
+	}
+	if !o.isInbox {
+		if err := o.askForHeld(ctx, c); err != nil {
+			return "", err
+		}
+		if c.now = later; !o.facts.NoLease {
+			if next, granted, _, _ := o.ask(ctx, c); granted {
+				claim = next
+			} else {
+				sign = claimStays
+			}
+		}
+		completed := o.observeCompletion(ctx, c, claim)
+		if !c.used.now.Load() && (sign != "" || !completed) {
+			sign = ignoresNow
+		}
+		if !completed {
+			return sign, nil
+		}
+	}
+	if _, _, _, err := o.ask(ctx, c); err != nil {
+		return "", fmt.Errorf("%s failed for a message that is DONE; if that is its answer, set ErrDone: %w", o.first(), err)
+	}
+	if sign != "" {
+		return sign, nil
+	}
+	return o.observeForgetting(ctx, c, started), nil
+}
+
+// heldTimeout is longer than any lease that plans wait for.
+const heldTimeout = 3 * longestRealLease
+
+func (o *observer) askForHeld(ctx context.Context, c Call) error {
+	ctx, cancel := context.WithTimeout(ctx, heldTimeout)
+	defer cancel()
+	switch _, _, _, err := o.ask(ctx, c); {
+	case ctx.Err() != nil:
+		return fmt.Errorf("%s waits while another worker holds the message. If a claim is a lock or an open transaction, put the claim, "+
+			"Call.ApplyTx and the completion into one Inbox.Once", o.first())
+	case err != nil:
+		return fmt.Errorf("%s failed for a message that another worker holds; if that is its answer, set ErrBusy: %w", o.first(), err)
+	}
+	return nil
+}
+
+// observeCount finds out whether Prune removes a message without counting it, as it does if the store's method returns only an error.
+func (o *observer) observeCount(ctx context.Context) {
+	c := o.newCall()
+	claim, granted, _, _ := o.ask(ctx, c)
+	if !granted || !o.isInbox && !o.observeCompletion(ctx, c, claim) {
+		return
+	}
+	removed, err := o.prune(ctx, c.now.Add(time.Minute))
+	if err == nil && removed == 0 {
+		c.effect.effects = noEffect{}
+		_, gone, _, _ := o.ask(ctx, c)
+		o.facts.NoCount = o.facts.NoCount || gone
+	}
+}
+
+// observePurge finds out whether Prune also removes a claim that was abandoned or released before the cut-off.
+func (o *observer) observePurge(ctx context.Context) {
+	if o.isInbox || o.facts.PurgesFailed || o.facts.NoCount {
+		return
+	}
+	old := func() Call {
+		c := o.newCall()
+		if c.lease = cmp.Or(o.lease, max(shortestRealTime, o.facts.MinLease)); o.facts.Clock != model.ServerClock {
+			c.now = c.now.Add(-c.lease - time.Hour)
+		}
+		return c
+	}
+	abandoned, released := old(), old()
+	_, _, _, _ = o.ask(ctx, abandoned)
+	if claim, granted, _, _ := o.ask(ctx, released); granted && o.release != nil {
+		_ = o.release(ctx, released, claim, 0)
+	}
+	if o.facts.Clock == model.ServerClock && abandoned.lease <= longestRealLease {
+		time.Sleep(abandoned.lease + o.facts.Precision + shortestRealTime/2)
+	}
+	removed, _ := o.prune(ctx, time.Now())
+	o.facts.PurgesFailed = removed > 0
+}
+
+// checkArguments returns an error if the first call has left out something without which a right store would fail.
+func (o *observer) checkArguments(used *usedArguments, effect *offeredEffect) error {
+	switch {
+	case !used.id.Load() || !used.consumer.Load():
+		return fmt.Errorf("%s must pass Call.Key to the store, or both Call.Consumer and Call.ID", o.first())
+	case o.isInbox && !effect.taken.Load():
+		return fmt.Errorf("%s made no effect: call Call.ApplyTx in its transaction, or Call.Apply in memory", o.first())
+	case !used.lease.Load() && o.lease == 0 && !o.facts.NoLease:
+		return fmt.Errorf("%s does not pass Call.Lease to the store: set %s.Lease to the store's own lease. "+
+			"If a claim never ends, a worker that crashes blocks its message for ever; Contract.NoLease states that, and gets no complete pass", o.first(), o.name)
+	}
+	return nil
+}
+
+// observeCompletion reports whether the owner could complete its message.
+func (o *observer) observeCompletion(ctx context.Context, c Call, claim any) bool {
+	if o.completeByKey != nil {
+		missing := o.newCall()
+		missing.now = c.now
+		o.facts.AcceptsMissing = o.facts.AcceptsMissing || o.completeByKey(ctx, missing) == nil
+	}
+	if o.complete == nil {
+		return o.completeByKey(ctx, c) == nil
+	}
+	effect := &offeredEffect{ledger: o.ledger}
+	c.effect.effects = effect
+	err := o.complete(ctx, c, claim)
+	if o.commits = o.commits || effect.taken.Load(); err != nil {
+		return false
+	}
+	c.effect.effects = noEffect{}
+	o.facts.RefusesRepeat = o.facts.RefusesRepeat || o.complete(ctx, c, claim) != nil
+	return true
+}
+
+// observeForgetting gets a message that was completed at c.now, which is an hour ahead of every other clock.
+func (o *observer) observeForgetting(ctx context.Context, c Call, started time.Time) otherClock {
+	if o.prune != nil && o.prunesByOtherClock(ctx, c.now, started.Add(time.Hour/2)) {
+		return prunesYoung
+	}
+	if o.ttl == 0 {
+		return ""
+	}
+	c.now = c.now.Add(4 * o.ttl)
+	if _, forgotten, _, _ := o.ask(ctx, c); !forgotten {
+		return doneStays
+	}
+	return ""
+}
+
+// prunesByOtherClock takes a new message, because a Prune that goes by the time of the first claim would remove the old one, too.
+func (o *observer) prunesByOtherClock(ctx context.Context, now, cutOff time.Time) bool {
+	if removed, _ := o.prune(ctx, cutOff); removed == 0 {
+		return false
+	}
+	c := o.newCall()
+	c.now = now
+	if claim, granted, _, _ := o.ask(ctx, c); !granted || !o.isInbox && !o.observeCompletion(ctx, c, claim) {
+		return true
+	}
+	removed, _ := o.prune(ctx, cutOff)
+	return removed > 0
+}

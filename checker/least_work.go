@@ -1,0 +1,233 @@
+package checker
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// Completeness says whether a pass has done the least work of its kind of test.
+type Completeness string
+
+// A report of an older release has neither.
+const (
+	Complete Completeness = "complete"
+	Partial  Completeness = "partial"
+)
+
+// Scope says what the tested code and its server can have, and so which rows of the least work apply. No option of a run changes it.
+type Scope struct {
+	InProcess bool `json:"in_process,omitempty"` // it sends no requests
+	RealTime  bool `json:"real_time,omitempty"`  // plans wait for leases
+	// HandWritten has the names of the hand-written plans. Shortened says that some were cut down for a slow store.
+	HandWritten []string `json:"named"`
+	Shortened   bool     `json:"shortened,omitempty"`
+	// Situations says which tier has to reach each situation.
+	Situations map[string]string `json:"situations,omitempty"`
+	// FaultClasses can be tried. Those in OfServer break the server, and Toxics are the faults of the network.
+	FaultClasses []string `json:"classes,omitempty"`
+	OfServer     []string `json:"of_server,omitempty"`
+	Toxics       []string `json:"toxics,omitempty"`
+	// LateOwnersOpen says that a completion names no claim, and that the contract gives no reason why that is right.
+	LateOwnersOpen bool `json:"late_owners_open,omitempty"`
+	// TTLAbove is the longest TTL that plans can await, if the store's is longer.
+	TTLAbove string `json:"ttl_above,omitempty"`
+	// LeaseFillsWindow says that the store's fixed lease is as long as its dedup window.
+	LeaseFillsWindow bool `json:"lease_fills_window,omitempty"`
+	// Grows names the tables or keys that kept an entry for each message after the store had forgotten it.
+	Grows string `json:"grows,omitempty"`
+	_     struct{}
+}
+
+// Shortfall is a part of the least work that a run has not done.
+type Shortfall struct {
+	What string `json:"what"`
+	// Tier and FaultClass say which random plans would help, if any. Missing is how many plans, messages or hits are lacking.
+	Tier       string `json:"tier,omitempty"`
+	FaultClass string `json:"class,omitempty"`
+	Missing    int    `json:"missing,omitempty"`
+	_          struct{}
+}
+
+// leastWork is the table for stores, inboxes and consumers, unless the report is of another entry.
+// scenarios/README.md gives the reason for each row.
+func leastWork(r *Report) [][]Shortfall {
+	if r.OfHandler() {
+		return leastWorkOfScenes(r)
+	}
+	s := r.Scope
+	stepped, concurrent := 300, 60
+	if s.RealTime {
+		stepped, concurrent = 100, 20
+	}
+	loaded := []string{"network", "request", "worker-crash", "window"}
+	races := r.searched("the pair search", SearchBound{Preemptions: 1, Faults: 1})
+	if s.InProcess {
+		races = r.overlapped(EnoughOverlaps)
+	}
+	return [][]Shortfall{
+		r.decidedLateOwners(),
+		r.awaitedTTL(),
+		r.tookOverInWindow(),
+		r.sawDataShrink(),
+		r.playedHandWritten(),
+		races,
+		r.drew("stepped", stepped),
+		r.drew("concurrent", concurrent),
+		r.reachedSituations(),
+		r.metFaults(),
+		r.keptGuarantees(loaded, s.InProcess && !s.RealTime),
+		r.hitByToxics(),
+	}
+}
+
+// Assess sets Completeness and Shortfalls from the report's other fields. Call it again after adding up shards.
+func (r *Report) Assess() {
+	r.Completeness, r.Shortfalls = "", nil
+	if r.Scope == nil || r.Verdict == Violated || r.Verdict == Undecided {
+		return
+	}
+	if r.Completeness, r.Shortfalls = Complete, slices.Concat(leastWork(r)...); len(r.Shortfalls) > 0 {
+		r.Completeness = Partial
+	}
+}
+
+func lacks(format string, args ...any) []Shortfall {
+	return []Shortfall{{What: fmt.Sprintf(format, args...)}}
+}
+
+// decidedLateOwners needs no decision if the store refused every such call, as one does whose handles remember their claims.
+func (r *Report) decidedLateOwners() []Shortfall {
+	of, accepted := r.Counts.CompletedByOthers, r.Counts.AcceptedFromOthers
+	if !r.Scope.LateOwnersOpen || of > 0 && accepted == 0 {
+		return nil
+	}
+	return lacks("a late owner can complete a message that another worker has taken over, because Complete names no claim (StaleClaimRefused violated %d times of %d): "+
+		"let the completion check the claim (model.Fencer), or state in Contract.CompletesByKey why this is right for your store", accepted, of)
+}
+
+func (r *Report) awaitedTTL() []Shortfall {
+	if r.Scope.TTLAbove == "" {
+		return nil
+	}
+	return lacks("no plan saw a DONE record last until its TTL and end there, because the plans' time does not move that TTL: "+
+		"give the store under test a TTL of at most %s", r.Scope.TTLAbove)
+}
+
+func (r *Report) tookOverInWindow() []Shortfall {
+	if !r.Scope.LeaseFillsWindow {
+		return nil
+	}
+	return lacks("no worker can take over a message within the dedup window, because the lease is as long: after a crash, every redelivery " +
+		"in that time is refused. Give a claim a shorter time than a DONE record")
+}
+
+func (r *Report) sawDataShrink() []Shortfall {
+	if r.Scope.Grows == "" {
+		return nil
+	}
+	return lacks("the server keeps an entry in %s for each message that the store has forgotten, so that grows for ever. "+
+		"If a job of yours removes them, call it in Prune", r.Scope.Grows)
+}
+
+func (r *Report) playedHandWritten() []Shortfall {
+	open := slices.DeleteFunc(slices.Clone(r.Scope.HandWritten), func(name string) bool { return slices.Contains(r.HandWritten, name) })
+	switch {
+	case len(open) > 0:
+		return lacks("%d of %d hand-written plans did not run, such as %q", len(open), len(r.Scope.HandWritten), open[0])
+	case r.Scope.Shortened:
+		return lacks("the hand-written plans with many messages were shortened, because the store is slow")
+	}
+	return nil
+}
+
+func (r *Report) searched(search string, least SearchBound) []Shortfall {
+	s := r.Search
+	switch {
+	case s == nil:
+		return lacks("%s did not run", search)
+	case s.Completed == nil || s.Completed.Preemptions < least.Preemptions || s.Completed.Faults < least.Faults:
+		return lacks("%s did not complete %s, because %s", search, least.limits(), s.Why)
+	}
+	return nil
+}
+
+func (r *Report) overlapped(least int) []Shortfall {
+	switch l := r.Lockstep; {
+	case l == nil:
+		return lacks("no pair of calls raced in lockstep")
+	case l.Least < least:
+		return lacks("a pair of calls overlapped only %d of %d times inside the store, because %s", l.Least, least, l.Why)
+	}
+	return nil
+}
+
+func (r *Report) drew(tier string, least int) []Shortfall {
+	if n := r.RandomPlans[tier]; n < least {
+		return []Shortfall{{What: fmt.Sprintf("only %d of %d distinct random plans of the %s tier ran", n, least, tier), Tier: tier, Missing: least - n}}
+	}
+	return nil
+}
+
+// reachedSituations has one shortfall for each tier.
+func (r *Report) reachedSituations() (all []Shortfall) {
+	missed := map[string][]string{}
+	for _, name := range slices.Sorted(maps.Keys(r.Scope.Situations)) {
+		if tier := r.Scope.Situations[name]; r.Reached[name] == 0 {
+			missed[tier] = append(missed[tier], name)
+		}
+	}
+	for _, tier := range slices.Sorted(maps.Keys(missed)) {
+		names := missed[tier]
+		what := fmt.Sprintf("no random plan reached %q", names[0])
+		if len(names) > 1 {
+			what += fmt.Sprintf(" and %d more situations", len(names)-1)
+		}
+		all = append(all, Shortfall{What: what, Tier: tier, Missing: len(names)})
+	}
+	return all
+}
+
+// met reports whether a fault of the class has changed something.
+func (r *Report) met(class string) bool {
+	return slices.ContainsFunc(r.Matrix, func(c MatrixCell) bool {
+		return c.FaultClass == class && c.Plans > 0 && (c.Faults > 0 || class == "none")
+	})
+}
+
+func (r *Report) metFaults() (all []Shortfall) {
+	for _, class := range r.Scope.FaultClasses {
+		if !r.met(class) {
+			all = append(all, Shortfall{What: "no fault of the class " + class + " happened", Tier: "chaos", FaultClass: class, Missing: 1})
+		}
+	}
+	return all
+}
+
+// keptGuarantees wants [EnoughMessages] in the first guaranteed cell of the loaded classes. With everyCell it wants them in each
+// guaranteed cell of each class that leaves the server alone.
+func (r *Report) keptGuarantees(loaded []string, everyCell bool) (all []Shortfall) {
+	for _, class := range r.Scope.FaultClasses {
+		cells := slices.DeleteFunc(slices.Clone(r.Matrix), func(c MatrixCell) bool { return c.FaultClass != class || !c.Guaranteed })
+		if len(cells) == 0 || !r.met(class) || slices.Contains(r.Scope.OfServer, class) || !everyCell && !slices.Contains(loaded, class) {
+			continue
+		}
+		c := cells[0]
+		if everyCell {
+			c = slices.MinFunc(cells, func(a, b MatrixCell) int { return a.Once - b.Once })
+		}
+		if c.Once < EnoughMessages {
+			what := fmt.Sprintf("only %d of %d messages had their effect under the class %s", c.Once, EnoughMessages, class)
+			all = append(all, Shortfall{What: what, Tier: "chaos", FaultClass: class, Missing: EnoughMessages - c.Once})
+		}
+	}
+	return all
+}
+
+func (r *Report) hitByToxics() []Shortfall {
+	idle := slices.DeleteFunc(slices.Clone(r.Scope.Toxics), func(toxic string) bool { return r.Toxics[toxic] > 0 })
+	if len(idle) == 0 || !r.met("network") {
+		return nil
+	}
+	return []Shortfall{{What: fmt.Sprintf("these network faults hit no request: %v", idle), Tier: "chaos", FaultClass: "network", Missing: len(idle)}}
+}

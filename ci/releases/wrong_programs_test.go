@@ -1,0 +1,83 @@
+package releases_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/natstest"
+	"github.com/effectonce/effectonce/scenarios/pgtest"
+)
+
+// The stored failures of d8dfd00 are those of these programs.
+
+const ordersTable = `CREATE TABLE orders (id text)`
+
+// looksFirst reads and writes in two steps.
+func looksFirst(t *testing.T) scenarios.Harness {
+	db := pgtest.Database[*pgxpool.Pool](t, ordersTable).Watch("orders", `SELECT count(*) FROM orders WHERE id = $1`)
+	return db.Handler(func(db *pgxpool.Pool) scenarios.Handler {
+		return func(ctx context.Context, m scenarios.Message) error {
+			var known bool
+			if err := db.QueryRow(ctx, `SELECT EXISTS (SELECT FROM orders WHERE id = $1)`, m.ID).Scan(&known); err != nil || known {
+				return err
+			}
+			_, err := db.Exec(ctx, `INSERT INTO orders VALUES ($1)`, m.ID)
+			return err
+		}
+	})
+}
+
+func withJetStream(url string, use func(jetstream.JetStream) error) error {
+	conn, err := nats.Connect(url)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	js, err := jetstream.New(conn)
+	if err != nil {
+		return err
+	}
+	return use(js)
+}
+
+// acksFirst acknowledges a message before its effect.
+func acksFirst(t *testing.T) scenarios.Harness {
+	return natstest.Loop(t, func(ctx context.Context, env natstest.Env) error {
+		return withJetStream(env.URL, func(js jetstream.JetStream) error {
+			consumer, err := js.CreateOrUpdateConsumer(ctx, env.Stream, jetstream.ConsumerConfig{Durable: env.Consumer})
+			for err == nil {
+				var m jetstream.Msg
+				if m, err = consumer.Next(jetstream.FetchContext(ctx)); err == nil {
+					err = errors.Join(m.DoubleAck(ctx), env.Apply(ctx, m.Data()))
+				}
+			}
+			return err
+		})
+	})
+}
+
+// publishesEarly publishes an event inside its transaction, and so has nothing to relay.
+func publishesEarly(t *testing.T) scenarios.Harness {
+	write := func(ctx context.Context, env natstest.Env, db *pgxpool.Pool, e scenarios.Event) error {
+		return pgx.BeginFunc(ctx, db, func(tx pgx.Tx) error {
+			if _, err := tx.Exec(ctx, `INSERT INTO orders VALUES ($1)`, e.ID); err != nil {
+				return err
+			}
+			return withJetStream(env.URL, func(js jetstream.JetStream) error {
+				_, err := js.Publish(ctx, env.Subject, e.Body)
+				return err
+			})
+		})
+	}
+	return natstest.Relay(t, pgtest.Database[*pgxpool.Pool](t, ordersTable), write, func(ctx context.Context, _ natstest.Env, _ *pgxpool.Pool) error {
+		<-ctx.Done()
+		return nil
+	})
+}

@@ -1,0 +1,158 @@
+package redisguard
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// ledger knows which keys of a logical database the test has written. Each method gets a client of that database.
+type ledger interface {
+	join(ctx context.Context, db *redis.Client) error
+	// admit claims the keys that commands write. It refuses a command that would change anything else.
+	admit(ctx context.Context, db *redis.Client, commands []Command) ([]admission, []note, error)
+	// settle ends the claims of commands that the server has answered.
+	settle(ctx context.Context, db *redis.Client, keys []string) ([]note, error)
+	// leave deletes the test's keys.
+	leave(ctx context.Context, db *redis.Client, joined bool) ([]note, error)
+}
+
+type admission struct {
+	admitted bool
+	claimed  []string
+}
+
+var (
+	//go:embed ledger.lua
+	ledgerCode string
+	//go:embed ledger_calls.lua
+	callsCode string
+	//go:embed confine.lua
+	confineCode string
+)
+
+// KeyPrefix begins the names of the ledger's own keys.
+const KeyPrefix = "effectonce:"
+
+const ledgerKey = KeyPrefix + "ledger"
+
+// codeOnOneLine is what a script's prelude has of the ledger.
+func codeOnOneLine() string {
+	var code []string
+	for line := range strings.Lines(ledgerCode + confineCode) {
+		if line = strings.TrimSpace(line); !strings.HasPrefix(line, "--") {
+			code = append(code, line)
+		}
+	}
+	return strings.Join(code, " ")
+}
+
+// prelude stands before each script of a test, on the script's first line. Valkey calls the table server.
+func (g *Guard) prelude(db int) string {
+	return fmt.Sprintf("local redis = (function() local server, test, here, there = redis, '%s', '%d', '%d' %s end)() local server = redis ",
+		g.onServer.test, db, g.onServer.home, g.code)
+}
+
+// onServer is the ledger that lies beside the keys. It notices what others do to them, and it outlives a killed run.
+type onServer struct {
+	test   string
+	home   int // the database of the URL
+	script *redis.Script
+}
+
+func newOnServer(test string, home int) onServer {
+	const variables = "local server, test, here, there = redis, table.remove(ARGV, 1), table.remove(ARGV, 1), table.remove(ARGV, 1)\n"
+	return onServer{test, home, redis.NewScript(variables + ledgerCode + callsCode)}
+}
+
+func (l onServer) arguments(db *redis.Client, name string, joined bool, arguments []string) []string {
+	return slices.Concat([]string{l.test, strconv.Itoa(db.Options().DB), strconv.Itoa(l.home), name, map[bool]string{true: "1"}[joined]}, arguments)
+}
+
+func (l onServer) call(ctx context.Context, db *redis.Client, name string, joined bool, arguments ...string) ([]string, []note, error) {
+	return readReply(l.script.Run(ctx, db, nil, l.arguments(db, name, joined, arguments)))
+}
+
+func readReply(reply *redis.Cmd) (result []string, notes []note, err error) {
+	lists, err := reply.Slice()
+	if err != nil {
+		return nil, nil, err
+	}
+	var words [2][]string
+	for i := range min(len(lists), len(words)) {
+		list, _ := lists[i].([]any)
+		for _, word := range list {
+			words[i] = append(words[i], fmt.Sprint(word))
+		}
+	}
+	for pair := range slices.Chunk(words[1], 2) {
+		notes = append(notes, note{trouble(pair[0]), pair[1]})
+	}
+	return words[0], notes, nil
+}
+
+var errNoSpareDatabase = errors.New("no other logical database is empty and unused")
+
+// borrow joins a database that is empty, and that no client has selected.
+func (l onServer) borrow(ctx context.Context, home *redis.Client) (db int, err error) {
+	clients, err := home.ClientList(ctx).Result()
+	if err != nil {
+		return 0, err
+	}
+	found, _, err := l.call(ctx, home, "borrow", false, clients)
+	if err != nil {
+		return 0, err
+	} else if found == nil {
+		return 0, errNoSpareDatabase
+	}
+	return strconv.Atoi(found[0])
+}
+
+func (l onServer) join(ctx context.Context, db *redis.Client) error {
+	_, _, err := l.call(ctx, db, "join", false)
+	return err
+}
+
+func (l onServer) admit(ctx context.Context, db *redis.Client, commands []Command) (all []admission, notes []note, err error) {
+	batch, replies := db.Pipeline(), make([]*redis.Cmd, len(commands))
+	for i, command := range commands {
+		replies[i] = l.script.EvalSha(ctx, batch, nil, l.arguments(db, "admit", true, command))
+	}
+	_, _ = batch.Exec(ctx) // each reply has its error
+	for i, reply := range replies {
+		if redis.HasErrorPrefix(reply.Err(), "NOSCRIPT") {
+			reply = l.script.Eval(ctx, db, nil, l.arguments(db, "admit", true, commands[i]))
+		}
+		result, noted, failed := readReply(reply)
+		if err = errors.Join(err, failed); failed != nil {
+			all = append(all, admission{})
+			continue
+		}
+		all, notes = append(all, admission{result[0] == "admitted", result[1:]}), noted
+	}
+	return all, notes, err
+}
+
+func (l onServer) settle(ctx context.Context, db *redis.Client, keys []string) ([]note, error) {
+	_, notes, err := l.call(ctx, db, "settle", true, keys...)
+	return notes, err
+}
+
+func (l onServer) leave(ctx context.Context, db *redis.Client, joined bool) ([]note, error) {
+	for cursor := "0"; ; {
+		next, _, err := l.call(ctx, db, "release", joined, cursor)
+		if err != nil {
+			return nil, err
+		}
+		if cursor = next[0]; cursor == "0" {
+			_, notes, err := l.call(ctx, db, "leave", joined)
+			return notes, err
+		}
+	}
+}

@@ -1,0 +1,97 @@
+package playscenes
+
+import (
+	"time"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
+)
+
+// Outcome is a plan with its judged log.
+type Outcome struct {
+	Scene  scene.Scene
+	Log    *model.DeliveryLog
+	Misuse error // of the kit by the code under test
+	Report checker.Report
+	// Doubtful says that the plan may have passed only because the machine was slow.
+	Doubtful bool
+	// Missed says that the log does not show what the scene's title says.
+	Missed bool
+	// Suspect says that the player took a shortcut, so a violation counts only if it happens again alone. One shortcut is to age
+	// the data, maybe under a live worker.
+	Suspect, Aged, AgedLive bool
+	// Beside says that other plans may have run at the same time, in the same program or on the same data.
+	Beside bool
+	Crash  observe.AfterCrash
+
+	alone        int // how many runs alone it took to fail again; 0: it did not
+	began, ended time.Time
+}
+
+// IsProof reports whether the log shows a violation that no further waiting could undo. Other violations rest on a wait.
+func (o *Outcome) IsProof() bool {
+	if !o.Violated() {
+		return false
+	}
+	switch l := o.Log; o.Report.Reasons[0].Invariant {
+	case model.AtMostOneEffect, model.KeyOrderKept, model.NoPhantomEvent, model.EventIDKept:
+		return true
+	case model.NoLostEffect: // without an acknowledgement, a lost message looks like one that still waits
+		return !l.OfRelay() && (!l.Has(model.NeverCommits) || l.Has(model.AcksMessages))
+	case model.EveryCallReturns:
+		return l.Has(model.LoopPanicked)
+	}
+	return false
+}
+
+// Inconclusive takes the verdict back, for a reason that names the way out.
+func (o *Outcome) Inconclusive(limit string) *Outcome {
+	o.Report.Verdict, o.Report.Limit, o.Report.Reasons, o.Report.History = checker.Inconclusive, limit, nil, ""
+	return o
+}
+
+// seen tells the violation in one sentence.
+func (o *Outcome) seen() string { return o.Report.Reasons[0].Sentence }
+
+// ExcuseCrash looks again at a lost or doubled effect after a crash of the server. The code cannot tell a crash from the end of its
+// connections, which is all that happens in the control run. If only the crash hurts and a confirmed write is gone, the server is
+// to blame.
+func (o *Outcome) ExcuseCrash(control func() (*Outcome, error)) error {
+	if !o.IsProof() || !o.Log.Has(model.ServerCrashed) || o.Crash == observe.DataKept {
+		return nil
+	}
+	if c, err := control(); err != nil || c.Violated() {
+		return err
+	}
+	if o.Crash == observe.DataLost {
+		lost := o.Log.Events[len(o.Log.Events)-1]
+		lost.What, lost.Detail = model.ServerLostData, ""
+		o.Log.Events = append(o.Log.Events, lost)
+		o.Report = checker.JudgeDeliveries(o.Log)
+	} else {
+		doubt := o.seen() + " That did not happen when only the connections ended, and the kit cannot read this server's data: is its persistence on?"
+		o.Report = checker.Report{Verdict: checker.Pass, Counts: o.Report.Counts, Doubts: []string{doubt}}
+	}
+	o.Missed, o.Report.Plan, o.Report.Effects = true, o.Scene.Plan.Print(), checker.Effects{}
+	return nil
+}
+
+// Judge judges the log of a plan that has just ended. If the log lacks what the scene's title says, a failure begins with instead.
+func Judge(one scene.Scene, l *model.DeliveryLog, began time.Time, missed bool, instead string) *Outcome {
+	if missed = missed || !one.IsShownBy(l); missed && !one.Random {
+		l.Scene = instead
+	}
+	o := &Outcome{Scene: one, Log: l, Missed: missed, Report: checker.JudgeDeliveries(l), began: began, ended: time.Now()}
+	o.Report.Plan = one.Plan.Print()
+	return o
+}
+
+// AsLogged completes "When …" for a plan that did not go as its title says.
+const AsLogged = "the steps below happened"
+
+func (o *Outcome) passed() bool { return o.Report.Verdict == checker.Pass }
+
+// Violated reports whether the outcome is wrong.
+func (o *Outcome) Violated() bool { return o.Report.Verdict == checker.Violated }

@@ -1,0 +1,100 @@
+package playscenes
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
+)
+
+// This file decides about a violation that did not happen again. It never vanishes: only a cause that the kit has shown excuses it.
+
+// seenOnce returns the outcome that counts. again is the plan's last run alone, and others ran beside its first one.
+func (s *Series) seenOnce(ctx context.Context, o, again *Outcome, others []scene.Scene) (*Outcome, error) {
+	if shortcuts, has := s.Player.(Searcher); has {
+		if explains, doubt := shortcuts.Distrust(ctx, o); explains {
+			if doubt != "" {
+				s.doubt(o.seen() + " " + doubt)
+			}
+			return again, nil
+		}
+	}
+	restsOnTime := !o.IsProof() || o.Log.Has(model.RenewsClaims) // a heartbeat may come late
+	switch {
+	case !restsOnTime && o.Suspect:
+		return o.Inconclusive(o.seen() + " But that did not happen again with new workers and new data. Does the handler depend on chance, or on something that it keeps from earlier messages? If so, fix that in the test"), nil
+	case !restsOnTime:
+		return o, nil
+	}
+	if o.Beside {
+		failed, err := s.trySideBySide(ctx, o, slices.Concat(others, s.lastDrawn))
+		return cmp.Or(failed, again), err
+	}
+	if paused := s.pauses.Between(o.began, o.ended); paused >= s.shortestTimer(o)/4 {
+		s.doubt(fmt.Sprintf("%s That did not happen again, and the test's process got no processor for %v meanwhile; run it on a machine that is less busy", o.seen(), paused.Round(time.Millisecond)))
+		return again, nil
+	}
+	return o.Inconclusive(o.seen() + " But that rests on a wait, and did not happen again. Does the code depend on chance, or need more time now and then? The options RecoversWithin and HandlerLease give it more"), nil
+}
+
+// shortestTimer is the shortest time that the code is known to rely on.
+func (s *Series) shortestTimer(o *Outcome) time.Duration {
+	return min(cmp.Or(o.Log.Lease, s.Config.Recovery()), s.Config.Recovery())
+}
+
+// trySideBySide finds out whether plans make each other wait, as they do if the code has one lock for all messages. They must fail
+// side by side once more, and pass alone. Such code is right and fails so only now and then, so otherwise the pass is partial. From
+// here on, plans run one at a time. It returns a violation of that run which counts.
+func (s *Series) trySideBySide(ctx context.Context, o *Outcome, all []scene.Scene) (failed *Outcome, err error) {
+	if s.oneByOne { // the first such violation has decided
+		return nil, nil
+	}
+	s.oneByOne, s.AtOnce = true, 1
+	s.report.Observed = append(s.report.Observed, "plans ran one at a time, after one had failed beside others and passed alone")
+	outcomes, err := s.Play(ctx, all)
+	if err != nil {
+		return nil, err
+	}
+	shown := false
+	for i := range outcomes {
+		if beside := &outcomes[i]; beside.Violated() {
+			shown = shown || !beside.IsProof()
+			if alone, err := s.confirm(ctx, beside, nil); err != nil || !alone.passed() {
+				return alone, err
+			}
+		}
+	}
+	if !shown {
+		s.doubt(o.seen() + " That happened beside other plans, and not again. Do all messages share a lock, or does the code depend on chance?")
+	}
+	return nil, nil
+}
+
+// play is [Player.Play], unless plans have to run one at a time.
+func (s *Series) play(ctx context.Context, all []scene.Scene) (outcomes []Outcome, err error) {
+	size := max(len(all), 1)
+	if s.oneByOne {
+		size = 1
+	}
+	for group := range slices.Chunk(all, size) {
+		played, err := s.Play(ctx, group)
+		for i := range played {
+			played[i].Beside = played[i].Beside && !s.oneByOne
+		}
+		if outcomes = append(outcomes, played...); err != nil {
+			return outcomes, err
+		}
+	}
+	return outcomes, nil
+}
+
+func scenesOf(outcomes []Outcome) (all []scene.Scene) {
+	for i := range outcomes {
+		all = append(all, outcomes[i].Scene)
+	}
+	return all
+}

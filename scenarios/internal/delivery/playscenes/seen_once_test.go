@@ -1,0 +1,153 @@
+package playscenes
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
+)
+
+// fickle passes alone. Side by side, its first scene fails in the first rounds.
+type fickle struct {
+	Player
+	failure Outcome
+	rounds  int
+}
+
+func passOf(one scene.Scene) Outcome {
+	return Outcome{Scene: one, Log: &model.DeliveryLog{}, Report: checker.Report{Verdict: checker.Pass}}
+}
+
+func (f *fickle) PlayAlone(_ context.Context, one scene.Scene) (*Outcome, error) {
+	return new(passOf(one)), nil
+}
+
+func (f *fickle) Play(_ context.Context, all []scene.Scene) (outcomes []Outcome, _ error) {
+	for _, one := range all {
+		outcomes = append(outcomes, passOf(one))
+	}
+	if f.rounds--; f.rounds >= 0 {
+		outcomes[0] = f.failure
+		outcomes[0].Scene = all[0]
+	}
+	return outcomes, nil
+}
+
+func violating(id model.InvariantID, steps ...model.DeliveryStep) Outcome {
+	l := &model.DeliveryLog{Lease: time.Second}
+	for _, step := range steps {
+		l.Events = append(l.Events, model.DeliveryEvent{What: step})
+	}
+	return Outcome{Log: l, Report: checker.Report{Verdict: checker.Violated, Reasons: []checker.Reason{{Invariant: id, Sentence: "It went wrong."}}}}
+}
+
+func TestViolationThatDoesNotRecurNeverVanishes(t *testing.T) {
+	const partial = checker.Verdict("partial")
+	stuck, late := violating(model.EveryMessageEnds), violating(model.AtMostOneEffect, model.RenewsClaims)
+	for name, c := range map[string]struct {
+		failure Outcome
+		beside  bool
+		rounds  int
+		pause   time.Duration
+		want    checker.Verdict
+	}{
+		"doubled":                            {failure: violating(model.AtMostOneEffect), rounds: 1, want: checker.Violated},
+		"doubled during a pause":             {failure: violating(model.AtMostOneEffect), rounds: 1, pause: time.Second, want: checker.Violated},
+		"out of order":                       {failure: violating(model.KeyOrderKept), rounds: 1, want: checker.Violated},
+		"acknowledged without its effect":    {failure: violating(model.NoLostEffect), rounds: 1, want: checker.Violated},
+		"missing in a loop without offsets":  {failure: violating(model.NoLostEffect, model.NeverCommits), rounds: 1, want: checker.Inconclusive},
+		"missing in a relay":                 {failure: violating(model.NoLostEffect, model.RelayTested), rounds: 1, want: checker.Inconclusive},
+		"stuck":                              {failure: stuck, rounds: 1, want: checker.Inconclusive},
+		"stuck during a short pause":         {failure: stuck, rounds: 1, pause: time.Second / 5, want: checker.Inconclusive},
+		"stuck during a long pause":          {failure: stuck, rounds: 1, pause: time.Second / 4, want: partial},
+		"a late heartbeat":                   {failure: late, rounds: 1, want: checker.Inconclusive},
+		"a late heartbeat during a pause":    {failure: late, rounds: 1, pause: time.Second, want: partial},
+		"stuck beside others, once":          {failure: stuck, beside: true, rounds: 1, want: partial},
+		"stuck beside others, again":         {failure: stuck, beside: true, rounds: 2, want: checker.Pass},
+		"stuck again, with nothing to share": {failure: stuck, rounds: 2, want: checker.Inconclusive},
+	} {
+		now := time.Now()
+		c.failure.Beside, c.failure.began, c.failure.ended = c.beside, now.Add(-time.Minute), now
+		s := &Series{Player: &fickle{failure: c.failure, rounds: c.rounds}, Config: &config.Config{}, AtOnce: 2}
+		s.Begin()
+		s.pauses.Note(now.Add(-2*time.Minute), time.Minute) // before the plan
+		s.pauses.Note(now.Add(-time.Second), c.pause)
+		failed, err := s.playScenes(t.Context(), [][]scene.Scene{{{Title: "one"}, {Title: "other"}}})
+		got := checker.Pass
+		if failed != nil {
+			got = failed.Report.Verdict
+		} else if slices.ContainsFunc(s.pass().Doubts, func(doubt string) bool { return strings.HasPrefix(doubt, "It went wrong.") }) {
+			got = partial
+		}
+		if err != nil || got != c.want || s.oneByOne != c.beside {
+			t.Errorf("%s: %s, %v, one by one: %v; want %s", name, got, err, s.oneByOne, c.want)
+		}
+	}
+}
+
+// worsening is stuck in its first round, and doubles an effect in the next one.
+type worsening struct{ fickle }
+
+func (w *worsening) Play(ctx context.Context, all []scene.Scene) ([]Outcome, error) {
+	defer func() { w.failure = violating(model.AtMostOneEffect) }()
+	return w.fickle.Play(ctx, all)
+}
+
+func TestViolationInControlRunCounts(t *testing.T) {
+	stuck := violating(model.EveryMessageEnds)
+	stuck.Beside = true
+	s := &Series{Player: &worsening{fickle{failure: stuck, rounds: 2}}, Config: &config.Config{}, AtOnce: 2}
+	s.Begin()
+	failed, err := s.playScenes(t.Context(), [][]scene.Scene{{{Title: "one"}, {Title: "other"}}})
+	if err != nil || failed == nil || !failed.IsProof() {
+		t.Errorf("%+v, %v; want the doubled effect", failed, err)
+	}
+}
+
+func TestServerIsBlamedOnlyForLostData(t *testing.T) {
+	const text = `effectonce deliveries 1
+handler "h"
+scene "the server crashed"
+advice ""
+seed 1
+lease 1s
+0s m1 delivery=1 w1 delivered
+0s m1 delivery=1 w1 acknowledged
+0s m1 delivery=1 w1 server-crashed
+end 3
+`
+	for name, c := range map[string]struct {
+		data         observe.AfterCrash
+		controlFails bool
+		want         checker.Verdict
+		gaps, doubts int
+	}{
+		"the data is whole":             {data: observe.DataKept, want: checker.Violated},
+		"a write is gone":               {data: observe.DataLost, want: checker.Pass, gaps: 1},
+		"the data cannot be read":       {data: observe.DataUnseen, want: checker.Pass, doubts: 1},
+		"it also fails without a crash": {data: observe.DataLost, controlFails: true, want: checker.Violated},
+	} {
+		l, err := model.ParseDeliveryLog(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		o := Judge(scene.Named("handler", 1, l.Scene, "w1 deliver k1"), l, time.Now(), false, AsLogged)
+		o.Crash = c.data
+		err = o.ExcuseCrash(func() (*Outcome, error) {
+			if c.controlFails {
+				return new(violating(model.NoLostEffect)), nil
+			}
+			return new(passOf(o.Scene)), nil
+		})
+		if r := o.Report; err != nil || r.Verdict != c.want || len(r.Gaps) != c.gaps || len(r.Doubts) != c.doubts {
+			t.Errorf("%s: %s, %v, gaps %q, doubts %q", name, r.Verdict, err, r.Gaps, r.Doubts)
+		}
+	}
+}

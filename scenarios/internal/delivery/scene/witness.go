@@ -1,0 +1,55 @@
+package scene
+
+import (
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/model"
+)
+
+// Moment is an event that a log has to show.
+type Moment struct {
+	Delivery int // of the first message, from 1; 0: any
+	OneOf    []model.DeliveryStep
+	// The time since the previous moment is at least After, and less than Within. Zero is no limit.
+	After, Within time.Duration
+}
+
+// In is a moment of one delivery.
+func In(delivery int, oneOf ...model.DeliveryStep) Moment {
+	return Moment{Delivery: delivery, OneOf: oneOf}
+}
+
+// Later demands that at least so much time has passed since the previous moment.
+func (m Moment) Later(by time.Duration) Moment {
+	m.After = by
+	return m
+}
+
+// Sooner demands that less time has passed since the previous moment.
+func (m Moment) Sooner(than time.Duration) Moment {
+	m.Within = than
+	return m
+}
+
+// Showing names the situation that a scene is for. The scene counts only if its log has these moments in this order.
+func (s Scene) Showing(moments ...Moment) Scene {
+	s.Situation = moments
+	return s
+}
+
+// IsShownBy reports whether a log has the scene's situation.
+func (s Scene) IsShownBy(l *model.DeliveryLog) bool {
+	rest, last := l.Events, time.Duration(0)
+	for _, m := range s.Situation {
+		at := slices.IndexFunc(rest, func(e model.DeliveryEvent) bool {
+			inTime := e.At-last >= m.After && (m.Within == 0 || e.At-last < m.Within)
+			return inTime && slices.Contains(m.OneOf, e.What) && (m.Delivery == 0 || e.Message == 1 && e.Delivery == m.Delivery)
+		})
+		if at < 0 {
+			return false
+		}
+		rest, last = rest[at+1:], rest[at].At
+	}
+	return true
+}

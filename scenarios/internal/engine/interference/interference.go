@@ -1,0 +1,81 @@
+// Package interference takes a verdict back if somebody else has used the test's data on an existing server. The package of that
+// server notices it, and finds the run through the context of its Prepare.
+package interference
+
+import (
+	"cmp"
+	"context"
+	"sync"
+
+	"github.com/effectonce/effectonce/checker"
+)
+
+// Witness collects what servers have noticed during one run.
+type Witness struct {
+	end context.CancelFunc
+
+	mu           sync.Mutex
+	harm, doubt  string
+	otherwiseTry func()
+}
+
+type witnessKey struct{}
+
+// Of returns the witness of a run. Outside of a run nobody listens to it.
+func Of(ctx context.Context) *Witness {
+	if w, found := ctx.Value(witnessKey{}).(*Witness); found {
+		return w
+	}
+	return &Witness{end: func() {}}
+}
+
+// Spoil ends the run, which then has no verdict. The reason names the way out.
+func (w *Witness) Spoil(reason string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.harm = cmp.Or(w.harm, reason)
+	w.end()
+}
+
+// Doubt names something that could explain a violation. A pass stands.
+func (w *Witness) Doubt(reason string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.doubt = cmp.Or(w.doubt, reason)
+}
+
+// Offer names another set-up. If the run ends with an error, the kit calls change and runs once more.
+func (w *Witness) Offer(change func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.otherwiseTry = change
+}
+
+// Test is a whole run.
+type Test = func(context.Context) (checker.Report, error)
+
+// Run runs a test. If spoiled is not empty, it says why the report and the error do not count.
+func Run(ctx context.Context, test Test) (r checker.Report, spoiled string, err error) {
+	w, r, err := watch(ctx, test)
+	if err != nil && r.Verdict != checker.Violated && w.harm == "" && w.otherwiseTry != nil && ctx.Err() == nil {
+		w.otherwiseTry()
+		if second, again, failed := watch(ctx, test); failed == nil || second.harm != "" || again.Verdict == checker.Violated {
+			w, r, err = second, again, failed
+		}
+	}
+	if w.harm == "" && w.doubt != "" && r.Verdict == checker.Violated {
+		return r, r.Reasons[0].Sentence + " But " + w.doubt, err
+	}
+	return r, w.harm, err
+}
+
+// watch returns what the witness knew at the end of the test. Code that does not return may still tell the real one more.
+func watch(ctx context.Context, test Test) (*Witness, checker.Report, error) {
+	w := &Witness{}
+	ctx, w.end = context.WithCancel(context.WithValue(ctx, witnessKey{}, w))
+	defer w.end()
+	r, err := test(ctx)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return &Witness{harm: w.harm, doubt: w.doubt, otherwiseTry: w.otherwiseTry}, r, err
+}

@@ -1,0 +1,59 @@
+package timeout
+
+import (
+	"slices"
+	"sync"
+	"time"
+)
+
+// Pauses notes when this process wanted to run and got no processor.
+type Pauses struct {
+	mu   sync.Mutex
+	seen []pause
+}
+
+type pause struct {
+	ended  time.Time
+	length time.Duration
+}
+
+// pausesKept is longer than a plan takes, with the runs that confirm it.
+const pausesKept = 30 * time.Minute
+
+// Watch measures until stop is called.
+func (p *Pauses) Watch() (stop func()) {
+	stopped := make(chan struct{})
+	go func() {
+		for w := NewStopwatch(); ; w.Lost = 0 {
+			select {
+			case <-stopped:
+				return
+			case <-time.After(CheckEvery):
+			}
+			if w.Tick(time.Time{}); w.Lost > 0 {
+				p.Note(time.Now(), w.Lost)
+			}
+		}
+	}()
+	return func() { close(stopped) }
+}
+
+// Note adds a pause that has just ended.
+func (p *Pauses) Note(ended time.Time, length time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.seen = append(p.seen, pause{ended, length})
+	p.seen = p.seen[slices.IndexFunc(p.seen, func(old pause) bool { return ended.Sub(old.ended) < pausesKept }):]
+}
+
+// Between sums up the pauses that reach into this time.
+func (p *Pauses) Between(from, to time.Time) (sum time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, one := range p.seen {
+		if one.ended.After(from) && one.ended.Add(-one.length).Before(to) {
+			sum += one.length
+		}
+	}
+	return sum
+}

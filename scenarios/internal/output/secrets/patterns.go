@@ -1,0 +1,111 @@
+package secrets
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Each pattern runs only after a plain search has found a part of it, because every event of every plan comes through here.
+var patterns = struct {
+	scheme, bareHost, mysqlLogin, splitLogin *regexp.Regexp
+	request, queryValue, routePiece          *regexp.Regexp
+	name, nextName, oneValue, placeholder    *regexp.Regexp
+	authorization                            *regexp.Regexp
+}{
+	scheme:     regexp.MustCompile(`[A-Za-z][A-Za-z0-9+.-]*://`),
+	bareHost:   regexp.MustCompile(`^([\w.-]+|\[[0-9A-Fa-f:.]+\])(:\d+)?([/"\s]|$)`),
+	mysqlLogin: regexp.MustCompile(`[^\s:]+:[^\n]*@(tcp|unix)\(`),
+	splitLogin: regexp.MustCompile(`((?:lookup|dial \w+) |\b(?:user|host|database|dbname)=)\S*@`),
+
+	request:    regexp.MustCompile(`(https?://[^\s/?"]*|\b(?:GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS) )(/[^\s?"]*)?(\?[^\s"]+)?`),
+	queryValue: regexp.MustCompile(`=[^&]+`),
+	// A word such as orders, sendMessage, sendSMS, SMS or oauth2, or a number.
+	routePiece: regexp.MustCompile(`^(([A-Z]?[a-z]{1,16}([A-Z][a-z]{1,12}){0,4}[A-Z]{0,3}|[A-Z]{1,4})\d{0,4}|\d{1,10})$`),
+
+	name: regexp.MustCompile(`(?i)(\w*(password|passwd|passphrase|pwd)\w*|(\b|_)pass|secret([_-]?(access[_-]?)?key)?|api[_-]?key|` +
+		`(access|api|auth|bot|refresh)[_-]?token)(\s*=\s*|\\?"\s*:\s*|:)`),
+	nextName:      regexp.MustCompile("[\\s&;]+\\w+\\s*=|[`\\n]"),
+	oneValue:      regexp.MustCompile(`^(\*{3}|"(\\.|[^"\\])*"|\[[^\]]*\]|[^\s}]*)`),
+	placeholder:   regexp.MustCompile(`^(\$\d+|\?)([\s,;)]|$)`),
+	authorization: regexp.MustCompile(`\b(Bearer|Basic) [\w.~+/=-]{8,}`),
+}
+
+// hideLogins masks the user and the password of connection strings.
+func hideLogins(text string) string {
+	if !strings.Contains(text, "@") {
+		return text
+	}
+	var out strings.Builder
+	for at := patterns.scheme.FindStringIndex(text); at != nil; at = patterns.scheme.FindStringIndex(text) {
+		out.WriteString(text[:at[1]])
+		text = text[at[1]:]
+		line, _, _ := strings.Cut(text, "\n")
+		if end := strings.LastIndex(line, "@"); end >= 0 && !patterns.bareHost.MatchString(line) {
+			out.WriteString(mask)
+			text = text[end:]
+		}
+	}
+	text = patterns.mysqlLogin.ReplaceAllString(out.String()+text, mask+"@${1}(")
+	return patterns.splitLogin.ReplaceAllString(text, "${1}"+mask+"@")
+}
+
+// hideRequests masks the query values of HTTP URLs and request lines, and each part of their paths that does not read like a
+// route. Chat and webhook services put their token there.
+func hideRequests(text string) string {
+	if !strings.Contains(text, " /") && !strings.Contains(text, "://") {
+		return text
+	}
+	return patterns.request.ReplaceAllStringFunc(text, func(request string) string {
+		parts := patterns.request.FindStringSubmatch(request)
+		segments := strings.Split(parts[2], "/")
+		for i, segment := range segments {
+			if !isRoute(segment) {
+				segments[i] = mask
+			}
+		}
+		return parts[1] + strings.Join(segments, "/") + patterns.queryValue.ReplaceAllString(parts[3], "="+mask)
+	})
+}
+
+func isRoute(segment string) bool {
+	pieces := strings.FieldsFunc(segment, func(r rune) bool { return r < 0x80 && !isAlphanumeric(byte(r)) })
+	return !slices.ContainsFunc(pieces, func(piece string) bool { return !patterns.routePiece.MatchString(piece) })
+}
+
+// hideNamedValues masks the values of password=..., Password:..., "api_key": "..." and the like. A value after an equals sign
+// reaches to the next name, a backquote or the line's end.
+func hideNamedValues(text string) string {
+	lower := strings.ToLower(text)
+	has := func(part string) bool { return strings.Contains(lower, part) }
+	if has("bearer ") || has("basic ") {
+		text = patterns.authorization.ReplaceAllString(text, "${1} "+mask)
+	}
+	if !slices.ContainsFunc([]string{"pass", "pwd", "secret", "api", "token"}, has) {
+		return text
+	}
+	var out strings.Builder
+	for at := patterns.name.FindStringIndex(text); at != nil; at = patterns.name.FindStringIndex(text) {
+		name := text[at[0]:at[1]]
+		out.WriteString(text[:at[1]])
+		text = text[at[1]:]
+		end := len(text)
+		switch next := patterns.nextName.FindStringIndex(text); {
+		case patterns.placeholder.MatchString(text):
+			continue
+		case !strings.Contains(name, "="):
+			end = len(patterns.oneValue.FindString(text))
+		case next != nil:
+			end = next[0]
+		}
+		if end > 0 {
+			out.WriteString(mask)
+		}
+		text = text[end:]
+	}
+	return out.String() + text
+}
+
+func isAlphanumeric(c byte) bool {
+	return '0' <= c && c <= '9' || 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
+}

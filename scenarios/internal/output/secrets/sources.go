@@ -1,0 +1,79 @@
+package secrets
+
+import (
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// KnowEnvironment learns the password of each connection string among these variables, and the value of each one whose name says
+// that it is secret, such as PGPASSWORD or STRIPE_API_KEY.
+func KnowEnvironment(variables []string) {
+	inURL := regexp.MustCompile(`://([^:/\s]*):(\S+)@`)
+	inMySQL := regexp.MustCompile(`^['"\s]*([^:/\s]*):(.+)@\w*(\(.*\))?/`)
+	inKeywords := regexp.MustCompile(`(?:^|[\s?&'"])(?:ssl)?password\s*=\s*('(?:\\.|[^'\\])*'|[^\s&]+)`)
+	user := regexp.MustCompile(`\buser\s*=\s*'?([^\s&']+)`)
+	for _, variable := range variables {
+		name, value, _ := strings.Cut(variable, "=")
+		if m := inURL.FindStringSubmatch(value); m != nil {
+			Know(m[1], unescaped(m[2]))
+		} else if m := inMySQL.FindStringSubmatch(value); m != nil && !strings.Contains(value, "://") {
+			Know(m[1], m[2])
+		}
+		for _, m := range inKeywords.FindAllStringSubmatch(value, -1) {
+			login := append(user.FindStringSubmatch(value), "", "")[1]
+			Know(login, strings.NewReplacer(`\\`, `\`, `\'`, `'`).Replace(strings.Trim(m[1], `'"`)))
+			Know(login, unescaped(m[1]))
+		}
+		if isSecretName(name) && isSecretValue(value) {
+			Know("", strings.TrimSpace(value))
+		}
+	}
+}
+
+func unescaped(text string) string {
+	if plain, err := url.PathUnescape(text); err == nil {
+		return plain
+	}
+	return text
+}
+
+// KnowRequest learns the credentials that a request to a provider carries in its headers and its query.
+func KnowRequest(r *http.Request) {
+	learn := func(name string, values []string) {
+		for _, value := range values {
+			if credential := value[strings.LastIndex(value, " ")+1:]; isSecretName(name) && isSecretValue(credential) {
+				KnowForNow(credential)
+			}
+		}
+	}
+	for name, values := range r.Header {
+		learn(name, values)
+	}
+	for name, values := range r.URL.Query() {
+		learn(name, values)
+	}
+	if user, password, sent := r.BasicAuth(); sent { // some providers take their key as the user's name
+		learn("authorization", []string{user, password})
+	}
+}
+
+// isSecretName is false if the last word says that the value only points to a secret, as in PASSWORD_FILE and TOKEN_URL.
+func isSecretName(name string) bool {
+	name = strings.ToLower(name)
+	words := strings.FieldsFunc(name, func(r rune) bool { return r == '_' || r == '-' })
+	isSecret := func(word string) bool {
+		ends := func(suffix string) bool { return strings.HasSuffix(word, suffix) }
+		return word == "key" || word == "pass" || slices.ContainsFunc([]string{"password", "passwd", "pwd", "secret", "token", "apikey", "authorization"}, ends)
+	}
+	return slices.ContainsFunc(words, isSecret) && !strings.Contains(name, "idempoten") &&
+		!slices.Contains([]string{"file", "path", "dir", "url", "uri", "name", "prefix", "header", "pwd"}, words[len(words)-1]) || strings.HasSuffix(name, "_pwd")
+}
+
+// isSecretValue leaves out paths, and what is too short or too plain to be told from other text, such as "true" or "postgres".
+func isSecretValue(value string) bool {
+	isWord := !strings.ContainsFunc(value, func(r rune) bool { return r < 'a' || r > 'z' })
+	return len(value) >= wordLength && !strings.HasPrefix(value, "/") && (!isWord || len(value) > wordLength)
+}

@@ -1,0 +1,107 @@
+package handwritten
+
+import (
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/target"
+)
+
+// The answer to a Release proves nothing, and a TTL gives none. These plans ask with a claim what has become of the record.
+
+// releasedMessage expects that another worker gets the message long before the lease would have ended. It asks twice, because
+// in real time a slow call can use up a wait.
+func (b *planBuilder) releasedMessage() {
+	b.longLease = true
+	b.begin(1)
+	b.call(1, model.Release)
+	b.last().By = -b.ShortWhile() // certainly in the past, whatever the server's clock shows
+	for range 2 {
+		b.moveClock(b.ShortWhile())
+		b.begin(2)
+	}
+	b.finish(2)
+}
+
+// staleReleases lets a worker lose its claim in each way. It then releases the message while its successor has it, and again
+// after the successor has completed it.
+func (b *planBuilder) staleReleases() {
+	losses := []func(){func() { b.begin(1); b.call(1, model.Release); b.moveClock(b.ClockMargin()) }}
+	if !b.Contract.NoLease {
+		losses = append(losses, func() { b.expiredClaim(1) })
+	}
+	if b.Prunes && b.Contract.Retention == model.UntilPruned {
+		losses = append(losses, func() { b.prepareState(sweptCall{operation: model.Release, state: model.Absent}) })
+	}
+	b.useMessages(len(losses))
+	b.longLease = true
+	for i, loseClaim := range losses {
+		b.key = i + 1
+		loseClaim()
+		b.begin(2)
+		b.call(1, model.Release)
+		b.begin(3)
+		b.finish(2)
+		b.call(1, model.Release)
+		b.begin(3)
+	}
+}
+
+// vanishedClaim lets an owner complete after its record has expired. The store must refuse that, or keep DONE.
+func (b *planBuilder) vanishedClaim() {
+	b.expiredClaim(1)
+	b.finish(1)
+	b.begin(2)
+}
+
+// mayPurgeClaims reports whether an abandoned claim can vanish within a plan. Without attempts, no answer shows a TTL on claims.
+func mayPurgeClaims(p target.Profile) bool {
+	if p.Contract.Retention == model.ByItself {
+		return (p.Contract.PurgesFailed || p.Contract.NoAttempts) && !p.WindowIsTooLong()
+	}
+	return p.Contract.PurgesFailed && p.Prunes
+}
+
+// purgedClaim is vanishedClaim for a claim that goes with the old DONE records.
+func (b *planBuilder) purgedClaim() {
+	b.expiredClaim(1)
+	switch {
+	case b.Contract.Retention == model.ByItself:
+		b.moveClock(b.Contract.Window + b.ClockMargin())
+	case b.RealTime:
+		b.add(plan.Step{Worker: 2, Verb: model.Prune})
+	default:
+		b.pruneAll()
+	}
+	b.finish(1)
+	b.begin(2)
+}
+
+// expiryAroundWindow delivers one message again right before the end of the window. It delivers another one when even a late TTL
+// must have removed its record, because a duplicate may renew the TTL. Other messages come meanwhile, because all may share one TTL
+// that each completion renews.
+func (b *planBuilder) expiryAroundWindow() {
+	halves := 1 // of a window, by which the TTL may be late
+	if b.Contract.ExpiresLate {
+		halves = 4
+	}
+	b.useMessages(3 + halves)
+	b.longLease = true
+	for b.key = 1; b.key <= 2; b.key++ {
+		b.begin(1)
+		b.finish(1)
+	}
+	margin := 2*b.ClockMargin() + b.Contract.Precision
+	b.moveClock(b.Contract.Window - margin)
+	b.key = 2
+	b.begin(2)
+	for b.key = 3; b.key <= 2+halves; b.key++ {
+		b.begin(1)
+		b.finish(1)
+		b.moveClock(b.Contract.Window / 2)
+	}
+	b.begin(1)
+	b.finish(1)
+	b.moveClock(2*margin + b.ShortWhile())
+	b.key = 1
+	b.begin(2)
+}

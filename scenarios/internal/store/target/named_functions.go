@@ -1,0 +1,75 @@
+package target
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/model"
+)
+
+// Plugged says how a store that names its functions, as in adapters.ByClaim, differs from one that implements the interfaces of
+// the model. It is zero for the latter.
+type Plugged struct {
+	// NeedsClaim says that a worker completes or releases a message only after its own Begin was granted.
+	NeedsClaim bool
+	// FixedLease is the store's only lease; 0: it takes any.
+	FixedLease time.Duration
+	Gaps       []string
+	// Grows names the tables or keys that keep forgotten messages.
+	Grows string
+
+	noComplete, noPrune bool
+}
+
+// Lacks reports whether the store lacks an operation that model.Store has.
+func (p Plugged) Lacks(k model.Kind) bool {
+	return k == model.Complete && p.noComplete || k == model.Prune && p.noPrune
+}
+
+// LeaseOr returns the lease that a claim gets if a plan wants this one.
+func (p Plugged) LeaseOr(wanted time.Duration) time.Duration { return cmp.Or(p.FixedLease, wanted) }
+
+// SkipsBy names what would let plans skip ahead in time.
+func (p Plugged) SkipsBy() string {
+	if p.NeedsClaim {
+		return "Call.Now"
+	}
+	return "Advance"
+}
+
+// WithoutInterface says that a store lacks an optional interface, in the words of its plug-in.
+func (p Plugged) WithoutInterface(name string) string {
+	if own := map[string]string{"Fencer": "Complete gets no claim", "EffectCommitter": "Complete commits no effect"}[name]; p.NeedsClaim && own != "" {
+		return own
+	}
+	return "no " + name
+}
+
+// keepNamedFunctions removes the interfaces behind which a handle of package adapters has no function.
+func (c *Capabilities) keepNamedFunctions(handle any) {
+	named, is := handle.(interface {
+		PluggedFunctions() (has []model.Kind, lease time.Duration, gaps []string, grows string)
+	})
+	if !is {
+		return
+	}
+	has, lease, gaps, grows := named.PluggedFunctions()
+	lacks := func(k model.Kind) bool { return !slices.Contains(has, k) }
+	c.Plugged = Plugged{NeedsClaim: true, FixedLease: lease, Gaps: gaps, Grows: grows, noComplete: c.Store != nil && lacks(model.Complete), noPrune: lacks(model.Prune)}
+	if lacks(model.Prune) {
+		c.Pruner = nil
+	}
+	if lacks(model.CompleteClaim) {
+		c.Fencer = nil
+	}
+	if lacks(model.CommitEffect) {
+		c.Committer = nil
+	}
+	if lacks(model.Release) {
+		c.Releaser = nil
+	}
+	if lacks(model.Extend) {
+		c.Extender = nil
+	}
+}

@@ -1,0 +1,93 @@
+package target
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/model"
+)
+
+// NearMisses returns a note for each optional interface that a handle lacks, although it has a method of that name. Its author
+// may believe that the kit calls the method.
+func (t Target) NearMisses(c *Capabilities) (notes []string) {
+	if c.NeedsClaim {
+		return nil
+	}
+	handle := reflect.ValueOf(c.Store)
+	if c.Inbox != nil {
+		handle = reflect.ValueOf(c.Inbox)
+	} else if c.Consumer != nil {
+		handle = reflect.ValueOf(c.Consumer)
+	}
+	_, missing := t.OptionalInterfaces(c)
+	for _, name := range missing {
+		if why := nearMiss(handle, optionalInterfaces()[name]); why != "" {
+			notes = append(notes, fmt.Sprintf("%s is not implemented: %s", name, why))
+		}
+	}
+	return notes
+}
+
+func optionalInterfaces() map[string]reflect.Type {
+	return map[string]reflect.Type{
+		"Rebeginner": reflect.TypeFor[model.Rebeginner](), "Fencer": reflect.TypeFor[model.Fencer](),
+		"EffectCommitter": reflect.TypeFor[model.EffectCommitter](), "Reader": reflect.TypeFor[model.Reader](),
+		"Releaser": reflect.TypeFor[model.Releaser](), "Extender": reflect.TypeFor[model.Extender](),
+		"DeadLetterer": reflect.TypeFor[model.DeadLetterer](), "ResultKeeper": reflect.TypeFor[model.ResultKeeper](),
+		"BatchConsumer": reflect.TypeFor[adapters.BatchConsumer](), "Pruner": reflect.TypeFor[pruner](),
+	}
+}
+
+// nearMiss is empty if the handle has no method of the interface.
+func nearMiss(handle reflect.Value, wanted reflect.Type) string {
+	var fits, absent string
+	for want := range wanted.Methods() {
+		method := handle.MethodByName(want.Name)
+		_, onPointer := reflect.PointerTo(handle.Type()).MethodByName(want.Name)
+		switch {
+		case method.IsValid() && method.Type() == want.Type:
+			fits = want.Name
+		case method.IsValid():
+			return fmt.Sprintf("the method %s is a %v, but must be a %v", want.Name, method.Type(), want.Type)
+		case onPointer:
+			return fmt.Sprintf("the method %s needs a pointer, but the harness returns a %v", want.Name, handle.Type())
+		case hiddenByFrom(handle, want.Name, wrapperDepth):
+			return fmt.Sprintf("adapters.From and FromBool hide the method %s", want.Name)
+		default:
+			absent = want.Name
+		}
+	}
+	if fits == "" {
+		return ""
+	}
+	return fmt.Sprintf("there is a method %s, but no %s", fits, absent)
+}
+
+// wrapperDepth ends the search in a wrapper that embeds itself.
+const wrapperDepth = 8
+
+// hiddenByFrom looks through embedded fields for a store with this method inside adapters.From or adapters.FromBool.
+func hiddenByFrom(v reflect.Value, method string, depth int) bool {
+	if v.Kind() == reflect.Interface {
+		v = v.Elem()
+	}
+	if v = reflect.Indirect(v); v.Kind() != reflect.Struct || depth == 0 {
+		return false
+	}
+	for field, inner := range v.Fields() {
+		if !field.Anonymous {
+			continue
+		}
+		if slices.Contains([]string{"StoreWithOwnRecord", "StoreWithBool"}, field.Name) && inner.Kind() == reflect.Interface && !inner.IsNil() {
+			if _, has := inner.Elem().Type().MethodByName(method); has {
+				return true
+			}
+		}
+		if hiddenByFrom(inner, method, depth-1) {
+			return true
+		}
+	}
+	return false
+}

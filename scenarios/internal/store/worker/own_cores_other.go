@@ -1,0 +1,5 @@
+//go:build !linux
+
+package worker
+
+func useOwnCores(int) (restore func()) { return func() {} }

@@ -1,0 +1,193 @@
+package mariadbtest
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/binary"
+	"io"
+	"net"
+	"slices"
+
+	"github.com/go-sql-driver/mysql"
+)
+
+// packet is a packet of the protocol: three bytes of length, a sequence number, and the payload.
+type packet []byte
+
+const (
+	headerSize = 4
+	maxPayload = 1<<24 - 1
+
+	commandQuery                          = 3
+	okPacket, fileRequest, eof, errPacket = 0x00, 0xfb, 0xfe, 0xff
+
+	moreResults = 1 << 3 // in the status of an OK or EOF packet
+	// The proxy hides these capabilities of the server: compression, TLS, results without EOF or columns, and attributes of a query.
+	hiddenCapabilities = 1<<5 | 1<<11 | 1<<24 | 1<<25 | 1<<26 | 1<<27
+)
+
+func (p packet) is(kind byte) bool { return len(p) > headerSize && p[headerSize] == kind }
+
+func (p packet) isEOF() bool { return p.is(eof) && len(p) < headerSize+9 }
+
+// status returns the place of the status in an OK or EOF packet.
+func (p packet) status() int {
+	if p.isEOF() {
+		return headerSize + 3
+	}
+	at := headerSize + 1
+	for range 2 { // the number of rows and the last id
+		at += 1 + map[byte]int{0xfc: 2, 0xfd: 3, 0xfe: 8}[p[at]]
+	}
+	return at
+}
+
+func queryPacket(text string) packet {
+	return slices.Concat(binary.LittleEndian.AppendUint32(nil, uint32(len(text)+1)), []byte{commandQuery}, []byte(text))
+}
+
+// readPackets returns a channel that closes when the connection or the context ends.
+func readPackets(ctx context.Context, conn net.Conn) <-chan packet {
+	packets := make(chan packet)
+	go func() {
+		defer close(packets)
+		for r := bufio.NewReader(conn); ; {
+			header, err := r.Peek(headerSize)
+			if err != nil {
+				return
+			}
+			p := make(packet, headerSize+binary.LittleEndian.Uint32(header)&maxPayload)
+			if _, err := io.ReadFull(r, p); err != nil {
+				return
+			}
+			select {
+			case packets <- p:
+			case <-ctx.Done():
+				return
+			}
+		}
+	}()
+	return packets
+}
+
+// connection is a client with its connection to the server.
+type connection struct {
+	client, server         net.Conn
+	fromClient, fromServer <-chan packet
+	sequence               byte // of the last packet of the client's present query
+}
+
+// relay forwards all packets, except queries, for which it calls onQuery. It ends after any error, which the client then reports.
+func relay(ctx context.Context, client net.Conn, addr string, onQuery func(*connection, string) error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	context.AfterFunc(ctx, func() { _ = client.Close() })
+	server, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	if err != nil {
+		return
+	}
+	context.AfterFunc(ctx, func() { _ = server.Close() })
+	c := &connection{client: client, server: server, fromClient: readPackets(ctx, client), fromServer: readPackets(ctx, server)}
+	_, err = client.Write(hideCapabilities(<-c.fromServer))
+	for isOpen := true; isOpen && err == nil; {
+		var p packet
+		select {
+		case p, isOpen = <-c.fromServer:
+			_, err = client.Write(p)
+		case p, isOpen = <-c.fromClient:
+			if p.is(commandQuery) && p[3] == 0 && len(p) < maxPayload {
+				c.sequence = 0
+				err = onQuery(c, string(p[headerSize+1:]))
+			} else {
+				_, err = server.Write(p)
+			}
+		}
+	}
+}
+
+func hideCapabilities(greeting packet) packet {
+	const protocolVersion = 10
+	if !greeting.is(protocolVersion) {
+		return greeting
+	}
+	low := headerSize + bytes.IndexByte(greeting[headerSize:], 0) + 14 // after the server's version, the connection's id and the salt
+	for i, at := range []int{low, low + 1, low + 5, low + 6} {
+		if at < len(greeting) {
+			greeting[at] &^= byte(uint32(hiddenCapabilities) >> (8 * i))
+		}
+	}
+	return greeting
+}
+
+// forward sends a query whose reply relay passes on.
+func (c *connection) forward(query string) error {
+	_, err := c.server.Write(queryPacket(query))
+	return err
+}
+
+// reply is the server's whole answer to one statement.
+type reply struct {
+	packets []packet
+	err     error // the server's
+}
+
+// ask sends a statement and reads its reply.
+func (c *connection) ask(statement string) (r reply, err error) {
+	if err := c.forward(statement); err != nil {
+		return r, err
+	}
+	eofsLeft := 0 // of the result set at hand: one after its columns, one after its rows
+	for p := range c.fromServer {
+		switch {
+		case p.is(errPacket) && len(p) >= headerSize+3:
+			if number := binary.LittleEndian.Uint16(p[headerSize+1:]); number != 0xffff { // otherwise it reports progress
+				return reply{append(r.packets, p), &mysql.MySQLError{Number: number, Message: string(p[headerSize+3:])}}, nil
+			}
+			continue
+		case eofsLeft == 0 && p.is(fileRequest):
+			if err := c.sendFile(r, p); err != nil {
+				return r, err
+			}
+			r = reply{}
+			continue
+		case eofsLeft == 0 && !p.is(okPacket):
+			eofsLeft = 2
+		case eofsLeft > 0 && p.isEOF():
+			eofsLeft--
+		}
+		if r.packets = append(r.packets, p); eofsLeft == 0 && p[p.status()]&moreResults == 0 {
+			return r, nil
+		}
+	}
+	return r, io.ErrUnexpectedEOF
+}
+
+// sendFile serves LOAD DATA LOCAL. An empty packet ends the file.
+func (c *connection) sendFile(before reply, request packet) error {
+	sequence := request[3]
+	if err := c.answer(reply{packets: append(before.packets, request)}, false); err != nil {
+		return err
+	}
+	for p := range c.fromClient {
+		sequence++
+		c.sequence, p[3] = p[3], sequence
+		if _, err := c.server.Write(p); err != nil || len(p) == headerSize {
+			return err
+		}
+	}
+	return io.ErrUnexpectedEOF
+}
+
+// answer passes a reply to the client, as a part of the answer to its query.
+func (c *connection) answer(r reply, moreFollow bool) error {
+	if last := r.packets[len(r.packets)-1]; moreFollow && r.err == nil {
+		last[last.status()] |= moreResults
+	}
+	for _, p := range r.packets {
+		c.sequence++
+		p[3] = c.sequence
+	}
+	_, err := c.client.Write(slices.Concat(r.packets...))
+	return err
+}

@@ -1,0 +1,66 @@
+package pgtest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// Only a superuser sees passwords. For other users, the row lock tells which roles a transaction has updated: the witness updates each
+// role in a transaction that it rolls back, and has to wait if the migration was there first.
+
+// refuseHiddenChanges refuses a transaction that has updated one of these roles.
+func (s *session) refuseHiddenChanges(ctx context.Context, roles []string) error {
+	for _, role := range roles {
+		updated, err := s.hasUpdated(ctx, role)
+		if err != nil {
+			return err
+		}
+		if updated {
+			return s.reachesBeyond("it writes to the role " + role + ", whose password only a superuser can compare")
+		}
+	}
+	return nil
+}
+
+// blocksWitness returns whether the witness waits for this session, directly or not. It is NULL if the witness waits for none.
+const blocksWitness = `WITH RECURSIVE b(pid) AS (SELECT unnest(pg_blocking_pids(%d)) UNION SELECT unnest(pg_blocking_pids(pid)) FROM b)
+	SELECT bool_or(pid = pg_backend_pid()) FROM b`
+
+func (s *session) hasUpdated(ctx context.Context, role string) (bool, error) {
+	witness, err := s.openWitness(ctx)
+	if err != nil {
+		return false, err
+	}
+	update := "ALTER ROLE " + pgx.Identifier{role}.Sanitize()
+	if role == s.config.User {
+		update += " PASSWORD NULL" // the only update that needs no CREATEROLE
+	}
+	done := make(chan error, 1)
+	updating, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		done <- witness.Exec(updating, "BEGIN READ WRITE; SET LOCAL lock_timeout = 0; "+update+"; ROLLBACK").Close()
+	}()
+	for {
+		select {
+		case err := <-done:
+			// The user may not alter the role, or another client has just dropped or altered it.
+			if e, ok := errors.AsType[*pgconn.PgError](err); ok && (e.Code == insufficientPrivilege || e.Code == reservedName || e.Code == undefinedObject || lostRace(e)) {
+				err = witness.Exec(ctx, "ROLLBACK").Close()
+			}
+			return false, err
+		case <-time.After(time.Millisecond):
+		}
+		if rows, err := queryText(ctx, s.conn, fmt.Sprintf(blocksWitness, witness.PID())); err != nil || rows[0][0] != "" {
+			cancel()
+			<-done
+			s.closeWitness(ctx)
+			return err == nil && rows[0][0] == "t", err
+		}
+	}
+}

@@ -1,0 +1,80 @@
+package pgtest
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/database/sqlstore"
+)
+
+// takenServer is a server of the pool.
+type takenServer interface {
+	AllFaults(ended func()) (adapters.Server, []string)
+	Prepare(create func(context.Context, string) error) func(context.Context, string) error
+	Drop(drop func(context.Context, string) error) func(context.Context, string) error
+}
+
+func forStore[DB any](t testing.TB, db *adapters.Database[DB], d *databases, server takenServer, retries int) (adapters.StoreServer, error) {
+	gap, err := sqlstore.Retries(retries)
+	faults, gaps := server.AllFaults(d.disconnect)
+	s, connect := &spares{databases: d, inUse: map[string]*spare{}}, db.Connect
+	t.Cleanup(func() {
+		if err := s.dropAll(context.Background()); err != nil {
+			t.Error(err)
+		}
+	})
+	db.Server, db.Prepare, db.Drop = faults, server.Prepare(s.take), server.Drop(s.giveBack)
+	db.Connect = func(alive context.Context, namespace string, addrs []string) (DB, error) {
+		return connect(alive, s.nameOf(namespace), addrs)
+	}
+	db.Effects = func(ctx context.Context, namespace string) ([]model.Applied, error) {
+		return d.effects(ctx, s.nameOf(namespace))
+	}
+	db.Data = []adapters.Data{{Blockers: func(ctx context.Context, namespace string, session uint32) ([]uint32, error) {
+		return d.blockers(ctx, s.nameOf(namespace), session)
+	}}}
+	settled := func(ctx context.Context, namespace string) error { return d.settled(ctx, s.nameOf(namespace)) }
+	size := func(ctx context.Context, namespace string) (map[string]int, error) {
+		return d.countRows(ctx, s.nameOf(namespace))
+	}
+	return adapters.StoreServer{Control: d.ping, Settled: settled, Size: size, Precision: time.Microsecond, Gaps: append(gaps, gap)}, err
+}
+
+func (d *databases) countRows(ctx context.Context, name string) (map[string]int, error) {
+	db, tables, err := d.readableTables(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	counts, err := sqlstore.CountRows(tables, func(query string, n *int) error { return db.QueryRow(ctx, query).Scan(n) })
+	return counts, failed("count the rows", err)
+}
+
+// ping opens a new connection, because an old one still answers when the server accepts no more.
+func (d *databases) ping(ctx context.Context, _ string) error {
+	config, err := d.configOf("", "")
+	if err != nil {
+		return err
+	}
+	conn, err := pgx.ConnectConfig(ctx, config)
+	if err != nil {
+		return failed("ping", err)
+	}
+	defer conn.Close(ctx)
+	return failed("ping", conn.Ping(ctx))
+}
+
+// settled waits until no session of the database runs a statement or has a transaction open.
+func (d *databases) settled(ctx context.Context, name string) error {
+	const busy = `SELECT count(*) FROM pg_stat_activity
+		WHERE datname = current_database() AND pid <> pg_backend_pid() AND backend_type = 'client backend' AND state IS DISTINCT FROM 'idle'`
+	db, err := d.open(ctx, name)
+	if err != nil {
+		return err
+	}
+	return failed("wait for the store's requests", sqlstore.AwaitIdle(ctx, func(sessions *int) error { return db.QueryRow(ctx, busy).Scan(sessions) }))
+}

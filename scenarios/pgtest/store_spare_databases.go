@@ -1,0 +1,124 @@
+package pgtest
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"github.com/effectonce/effectonce/scenarios/internal/database/sqlstore"
+)
+
+// spares lets a later namespace have the database of an earlier one. The test of a store has dozens of namespaces, and a new
+// database takes many times as long as a reset.
+type spares struct {
+	*databases
+
+	mu    sync.Mutex
+	inUse map[string]*spare // by namespace
+	free  []*spare
+}
+
+type spare struct {
+	name      string
+	restore   func(context.Context) error // nil: the database serves once
+	relations string
+	sequences string // statements that set them back
+}
+
+const (
+	// listRelations changes if the store creates or drops a table, which a restore would miss.
+	listRelations = `SELECT coalesce(string_agg(oid::text, ' ' ORDER BY oid), '') FROM pg_class WHERE relkind IN ('r', 'p', 'S', 'm') AND relpersistence <> 't'`
+	saveSequences = `SELECT coalesce(string_agg(format('SELECT setval(%L, %s, %L)', format('%I.%I', schemaname, sequencename),
+		coalesce(last_value, start_value), last_value IS NOT NULL), ';'), '') FROM pg_sequences`
+	endSessions = `SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity
+		WHERE datname = current_database() AND pid <> pg_backend_pid() AND backend_type = 'client backend'`
+)
+
+// nameOf returns the database of a namespace.
+func (s *spares) nameOf(namespace string) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if db := s.inUse[namespace]; db != nil {
+		return db.name
+	}
+	return namespace
+}
+
+func (s *spares) take(ctx context.Context, namespace string) (err error) {
+	var db *spare
+	s.mu.Lock()
+	if last := len(s.free) - 1; last >= 0 {
+		db, s.free = s.free[last], s.free[:last]
+	}
+	s.mu.Unlock()
+	if db == nil {
+		if err := s.create(ctx, namespace); err != nil {
+			return err
+		}
+		db = s.remember(ctx, namespace)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.inUse[namespace] = db
+	return nil
+}
+
+// remember saves a new database as the schema has left it, if the server's rights allow that.
+func (s *spares) remember(ctx context.Context, name string) *spare {
+	db := &spare{name: name}
+	pool, err := s.open(ctx, name)
+	if err == nil && pool.QueryRow(ctx, "SELECT ("+listRelations+"), ("+saveSequences+")").Scan(&db.relations, &db.sequences) == nil {
+		db.restore, _ = s.save(ctx, name)
+	}
+	return db
+}
+
+// giveBack drops a database that cannot be reset.
+func (s *spares) giveBack(ctx context.Context, namespace string) error {
+	name := s.nameOf(namespace)
+	s.mu.Lock()
+	db := s.inUse[namespace]
+	delete(s.inUse, namespace)
+	s.mu.Unlock()
+	if db == nil || db.restore == nil || s.reset(ctx, db) != nil {
+		return s.drop(ctx, name)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.free = append(s.free, db)
+	return nil
+}
+
+func (s *spares) reset(ctx context.Context, db *spare) error {
+	pool, err := s.open(ctx, db.name)
+	if err != nil {
+		return err
+	}
+	conn, err := pool.Acquire(ctx)
+	if err != nil {
+		return err
+	}
+	var relations string
+	err = errors.Join(
+		sqlstore.AwaitIdle(ctx, func(sessions *int) error { return conn.QueryRow(ctx, endSessions).Scan(sessions) }),
+		conn.QueryRow(ctx, listRelations).Scan(&relations),
+		conn.Conn().PgConn().Exec(ctx, db.sequences).Close())
+	conn.Release()
+	pool.Reset() // its other sessions have ended, too
+	if err == nil && relations != db.relations {
+		return errors.New("the store has changed the schema")
+	} else if err != nil {
+		return err
+	}
+	return db.restore(ctx)
+}
+
+func (s *spares) dropAll(ctx context.Context) (err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, db := range s.free {
+		err = errors.Join(err, s.drop(ctx, db.name))
+	}
+	s.free = nil
+	return err
+}

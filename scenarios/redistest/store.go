@@ -1,0 +1,45 @@
+package redistest
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/effectonce/effectonce/adapters"
+	shipped "github.com/effectonce/effectonce/adapters/redis"
+)
+
+func forStore[DB any](db *adapters.Database[DB], d *databases, allFaults func(ended func()) (adapters.Server, []string), retries int,
+	connect func(context.Context, *redis.Options) (DB, error)) (adapters.StoreServer, error) {
+	faults, gaps := allFaults(func() {}) // go-redis notices a closed connection
+	db.Server = faults
+	s := adapters.StoreServer{Control: shipped.Control, Size: d.size, Precision: time.Millisecond}
+	s.Shared = func(namespace string) bool {
+		_, err := d.borrowed(namespace)
+		return err != nil
+	}
+	if _, opens := any(*new(DB)).(*redis.Client); !opens {
+		s.Gaps = append(gaps, "retries: the store opens its own client, so only its own setting was tried")
+		if retries != 0 {
+			return s, errors.New("Database.Retries is for the client of redistest.Database; set the retries where the store opens its own")
+		}
+		return s, nil
+	}
+	s.Gaps = append(gaps, "retries: those of go-redis were off; by default it has 3, which Database.Retries(3) tests")
+	if retries > 0 {
+		s.Gaps = append(gaps, fmt.Sprintf("retries: go-redis had %d, and no other number was tried", retries))
+	}
+	db.Connect = func(alive context.Context, namespace string, addrs []string) (DB, error) {
+		o := d.optionsOf(namespace, addrs[0])
+		o.MaxRetries, o.ClientName = cmp.Or(retries, -1), namespace
+		return connect(alive, o)
+	}
+	if d.guard == nil { // the server cannot tell of a request that is still in the guard
+		s.Settled = func(ctx context.Context, namespace string) error { return shipped.Settled(ctx, d.url, namespace) }
+	}
+	return s, nil
+}
