@@ -183,6 +183,7 @@ func TestBlockingPopTakesNoRealJob(t *testing.T) {
 	popAfter := func(pusher *redis.Client) string {
 		conn := rdb.Conn()
 		defer conn.Close()
+		testharness.Must(t, conn.Ping(ctx).Err()) // go-redis has a data race if Conn and its client connect at once
 		popped := make(chan string)
 		go func() { popped <- fmt.Sprint(conn.BLPop(ctx, 0, "mails").Val()) }()
 		want(t, "a pop that waits in vain", fmt.Sprint(do(ctx, rdb, "BLMPOP|0.05|1|mails|LEFT").Err()), "redis: nil")
