@@ -32,7 +32,8 @@ type chaosRun struct {
 	keys         map[model.Key]int // from 1
 	deliveries   []int             // so far, by message
 	poisoned     []bool
-	claimedUntil map[int]time.Duration // see claimsAreOver
+	claimedUntil map[int]time.Duration // see setClaimed
+	knowsClaims  bool                  // see claimsAreOver
 	dead         map[int]bool          // messages that the store has as dead letters
 	replayed     map[int]bool          // messages whose dead letter was replayed, or cannot be
 	fired        map[plan.Fault]int    // faults that changed something
@@ -114,8 +115,8 @@ func newChaosRun(x *run.Execution) (*chaosRun, error) {
 	c := &chaosRun{
 		run: x, settings: p.Chaos, faults: map[plan.DeliveryID][]plan.Step{}, keys: map[model.Key]int{},
 		deliveries: make([]int, len(p.Keys)+1), poisoned: make([]bool, len(p.Keys)+1), dead: map[int]bool{}, replayed: map[int]bool{},
-		toxicHits: map[string]int{},
-		fired:     map[plan.Fault]int{}, byRound: map[int64][]plan.Step{}, skews: make([]time.Duration, len(p.Zones)),
+		toxicHits: map[string]int{}, claimedUntil: map[int]time.Duration{},
+		fired: map[plan.Fault]int{}, byRound: map[int64][]plan.Step{}, skews: make([]time.Duration, len(p.Zones)),
 	}
 	c.firstCall.Store(newSignal())
 	x.SettleLater, x.Disturbed, x.OnCall = true, c.broken, func() { c.firstCall.Load().send() }
