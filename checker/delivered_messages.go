@@ -128,7 +128,9 @@ func messagesOf(l *model.DeliveryLog) []*message {
 		if d == nil {
 			continue
 		}
-		d.note(&e)
+		if d.note(&e); e.What == model.Retried {
+			d.madeUpFor(all)
+		}
 		switch of := (statement{e.Message, e.Delivery, e.Detail}); e.What {
 		case model.EffectApplied, model.KeyedEffect:
 			m.effects = append(m.effects, effect{name: e.Detail, at: e.At, line: line, of: e.Delivery, keyed: e.What == model.KeyedEffect})
@@ -186,12 +188,24 @@ func (d *delivery) note(e *model.DeliveryEvent) {
 		d.broken = append(d.broken, e.At)
 	case model.NetworkBroken:
 		d.cutOff = min(d.cutOff, e.At)
-	case model.Retried: // a request that the server got exactly once excuses nothing
-		if fault, found := d.last(model.LostRequest, model.LostReply, model.ServerError); found && fault.What != model.LostReply {
-			d.broken = slices.DeleteFunc(d.broken, func(at time.Duration) bool { return at == fault.At })
-		}
 	}
 	d.events = append(d.events, *e)
+}
+
+// madeUpFor notes that a retry of the delivery has worked. A request that the server got exactly once excuses nothing, also for the
+// other messages of its worker.
+func (d *delivery) madeUpFor(all []*message) {
+	fault, found := d.last(model.LostRequest, model.LostReply, model.ServerError)
+	if !found || fault.What == model.LostReply {
+		return
+	}
+	for _, m := range all {
+		for _, other := range m.deliveries {
+			if other.worker == d.worker {
+				other.broken = slices.DeleteFunc(other.broken, func(at time.Duration) bool { return at == fault.At })
+			}
+		}
+	}
 }
 
 func serverCrashed(all []*message, at time.Duration) {

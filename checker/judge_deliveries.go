@@ -30,6 +30,12 @@ func JudgeDeliveries(l *model.DeliveryLog) Report {
 	for _, m := range all {
 		r.count(l, m)
 		reason := violated(m)
+		if reason != nil && r.excuses(l, reason) {
+			reason = m.everyCallReturns(l) // lost data hangs no call
+			if reason == nil || r.excuses(l, reason) {
+				continue
+			}
+		}
 		unclear, isUnclear := m.last(model.EndsUnclear)
 		switch {
 		case reason == nil && m.isOnlySlow(l):
@@ -37,8 +43,6 @@ func JudgeDeliveries(l *model.DeliveryLog) Report {
 		case reason == nil:
 		case isUnclear:
 			r.Limit = unclearPlace(l, unclear.Detail)
-		case l.Has(model.ServerLostData) && (reason.Invariant == model.NoLostEffect || reason.Invariant == model.AtMostOneEffect):
-			r.Gaps = []string{fmt.Sprintf("exactly once across a server crash: the server lost data that it had confirmed, so an effect was %s; that is its persistence setting, and no bug of the %s", reason.Wrong, r.Scenario)}
 		case len(r.Reasons) == 0 || r.Reasons[0].Invariant != model.NoLostEffect && reason.Invariant == model.NoLostEffect:
 			reason.WrongOperation = m.wrongDelivery(l.Lease)
 			r.Verdict, r.History, r.Reasons = Violated, l.Print(), []Reason{*reason}
@@ -51,6 +55,21 @@ func JudgeDeliveries(l *model.DeliveryLog) Report {
 		r.Verdict = Inconclusive
 	}
 	return r
+}
+
+// excuses reports whether the log shows a cause outside the code under test, and then says what a pass leaves open.
+func (r *Report) excuses(l *model.DeliveryLog, reason *Reason) bool {
+	switch ofEffect := reason.Invariant == model.NoLostEffect || reason.Invariant == model.AtMostOneEffect; {
+	case ofEffect && l.Has(model.ServerLostData):
+		r.Gaps = []string{fmt.Sprintf("exactly once across a server crash: the server lost data that it had confirmed, so an effect was %s; that is its persistence setting, and no bug of the %s", reason.Wrong, r.Scenario)}
+	case ofEffect && l.Has(model.ServerDataUnseen):
+		r.Doubts = []string{reason.Sentence + " That did not happen when only the connections ended, and the kit cannot read this server's data: is its persistence on?"}
+	case !ofEffect && l.Has(model.SharesMemory) && l.Has(model.EffectPanics):
+		r.Gaps = []string{"that a message ends after a panic, because the workers share memory that would end with their process"}
+	default:
+		return false
+	}
+	return true
 }
 
 // count counts a message. Forgiven repeats do not count as more effects: [Counts.Unavoidable] has them.

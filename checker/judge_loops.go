@@ -79,10 +79,15 @@ func racing(all []*message) (numbers []int) {
 	return numbers
 }
 
-// maySkip reports whether the team accepts that the loop has dropped the message: it failed more than once, or during an outage.
+// maySkip reports whether the team accepts that the loop has dropped the message: it failed more than once, or an outage began before
+// the loop had passed it.
 func (j *loopJudge) maySkip(m *message) bool {
 	failures := m.count(model.EffectFails, model.EffectPanics, model.ServerError, model.LostRequest, model.LostReply)
-	return j.log.Has(model.MaySkip) && (failures > 1 || m.has(model.EndsDropped) && failures > 0 || j.log.Has(model.NetworkBroken) || j.log.Has(model.ServerCrashed))
+	passed, isPassed := m.last(model.OffsetCommitted)
+	metOutage := slices.ContainsFunc(j.log.Events, func(e model.DeliveryEvent) bool {
+		return (e.What == model.NetworkBroken || e.What == model.ServerCrashed) && (!isPassed || e.At <= passed.At)
+	})
+	return j.log.Has(model.MaySkip) && (failures > 1 || m.has(model.EndsDropped) && failures > 0 || metOutage)
 }
 
 // isBroken reports whether the plan has broken more than single effects. The steps in but do not count.

@@ -57,7 +57,7 @@ func (d *delivery) ends(lease time.Duration) time.Duration {
 	if lease > time.Second {
 		early += time.Second
 	}
-	return d.begun + d.delay + lease - early
+	return d.begun + d.delay + max(lease-early, (lease-time.Second)/2)
 }
 
 // ExcusedByDelay reports whether a repeated effect was excused only because the machine or the handler was slow: its deliveries

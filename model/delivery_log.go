@@ -31,6 +31,8 @@ type DeliveryEvent struct {
 	Partition int
 	Offset    int64
 	Detail    string // for people: the handler's error, or the request that was lost
+	// Connection tells apart the connections on which the requests of a [Statement] were sent, from 1; 0: it is unknown.
+	Connection int
 }
 
 // DeliveryStep is what happened.

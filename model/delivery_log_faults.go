@@ -7,16 +7,18 @@ const (
 	TimePasses   DeliveryStep = "time-passes"    // the kit waited, or aged the data; later events are that much later
 	WindowOver   DeliveryStep = "window-over"    // the dedup window has passed, so the message may have its effect again
 	RenewsClaims DeliveryStep = "renews-claims"  // the team says that a live worker keeps its claim
+	SharesMemory DeliveryStep = "shares-memory"  // all workers run in one process, so what a panic leaves in memory outlives its worker
 )
 
 // Further faults that the kit injects.
 const (
-	ServerError    DeliveryStep = "server-error"     // the server failed the request that Detail names
-	Retried        DeliveryStep = "retried"          // the broken request was sent again and worked
-	NetworkBroken  DeliveryStep = "network-broken"   // between the worker and its servers; Detail says how
-	EffectPanics   DeliveryStep = "effect-panics"    // nothing was done
-	ServerCrashed  DeliveryStep = "server-crashed"   // it concerns all messages
-	ServerLostData DeliveryStep = "server-lost-data" // in its crash, so lost and repeated effects are not the handler's fault
+	ServerError      DeliveryStep = "server-error"       // the server failed the request that Detail names
+	Retried          DeliveryStep = "retried"            // the broken request was sent again and worked
+	NetworkBroken    DeliveryStep = "network-broken"     // between the worker and its servers; Detail says how
+	EffectPanics     DeliveryStep = "effect-panics"      // nothing was done
+	ServerCrashed    DeliveryStep = "server-crashed"     // it concerns all messages
+	ServerLostData   DeliveryStep = "server-lost-data"   // in its crash, so lost and repeated effects are not the handler's fault
+	ServerDataUnseen DeliveryStep = "server-data-unseen" // only its crash hurt, and its data cannot be read; a pass is partial
 )
 
 // The steps of named and observed effects. Detail of an effect is its name.
@@ -33,8 +35,8 @@ const (
 
 func laterSteps() []DeliveryStep {
 	return []DeliveryStep{
-		Statement, WaitsForLock, TimePasses, WindowOver, RenewsClaims,
-		ServerError, Retried, NetworkBroken, EffectPanics, ServerCrashed, ServerLostData,
+		Statement, WaitsForLock, TimePasses, WindowOver, RenewsClaims, SharesMemory,
+		ServerError, Retried, NetworkBroken, EffectPanics, ServerCrashed, ServerLostData, ServerDataUnseen,
 		EffectExpected, KeyedEffect, EffectReplayed, ResultMatches, ResultShort, ResultBeyond,
 	}
 }

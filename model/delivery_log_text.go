@@ -38,6 +38,9 @@ func (e *DeliveryEvent) line() string {
 	if e.What.HasOffset() {
 		line += fmt.Sprintf(" %d/%d", e.Partition, e.Offset)
 	}
+	if e.Connection > 0 {
+		line += fmt.Sprintf(" connection=%d", e.Connection)
+	}
 	if e.Detail != "" {
 		line += fmt.Sprintf(" %+q", e.Detail)
 	}
@@ -90,6 +93,9 @@ func (p *lineParser) deliveryEvent(at string) (e DeliveryEvent, err error) {
 	err = p.word(numbered("m", &e.Message, maxMessage), numbered("delivery=", &e.Delivery, math.MaxInt32), numbered("w", &e.Worker, maxWorker), e.setStep)
 	if err == nil && e.What.HasOffset() {
 		err = p.word(e.setPlace)
+	}
+	if err == nil && strings.HasPrefix(strings.TrimSpace(p.rest), "connection=") {
+		err = p.word(numbered("connection=", &e.Connection, math.MaxInt32))
 	}
 	if err == nil && p.rest != "" {
 		err = p.word(quoted(&e.Detail))
