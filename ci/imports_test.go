@@ -127,11 +127,11 @@ func importRules() []importRule {
 		{"scenarios/internal/experiment", append(engine("checker", "goexit", "runfolder", "plan", "target", "generate", "sandbox", "run", "config", "campaign"), errgroup)},
 		{"scenarios/internal/selfcheck", append(engine("adapters", "checker", "handlertest", "looptest", "plan", "target", "generate", "config", "campaign"), errgroup)},
 		{"scenarios/internal/delivery/envelope", nil},
-		{"scenarios/internal/delivery/scene", engine("plan")},
-		{"scenarios/internal/delivery/playscenes", engine("secrets", "observe", "search", "shrink", "adapters", "adapters/namespaces", "chaos/proxy", "checker", "timeout", "plan", "keptplan", "scene", "config")},
-		{"scenarios/internal/delivery/handlertest", append(engine("instance", "search", "observe", "adapters", "chaos/proxy", "checker", "goexit", "timeout", "plan", "scene", "playscenes", "config"), "golang.org/x/sync/...", "pgregory.net/rapid")},
-		{"scenarios/internal/delivery/looptest", append(engine("envelope", "adapters", "chaos/proxy", "checker", "instance", "observe", "goexit", "timeout", "plan", "scene", "playscenes", "config"), "golang.org/x/sync/...", "pgregory.net/rapid")},
-		{"scenarios/internal/delivery/relaytest", append(engine("adapters", "chaos/proxy", "checker", "envelope", "instance", "observe", "goexit", "timeout", "plan", "scene", "playscenes", "config"), errgroup, "pgregory.net/rapid")},
+		{"scenarios/internal/delivery/playscenes", append(engine("observe", "search", "shrink", "checker", "timeout", "plan", "keptplan", "config"), errgroup)},
+		{"scenarios/internal/delivery/rig", append(engine("secrets", "adapters", "adapters/namespaces", "checker", "instance", "observe", "timeout", "plan", "playscenes", "config"), "golang.org/x/sync/semaphore")},
+		{"scenarios/internal/delivery/handlertest", append(engine("instance", "search", "observe", "adapters", "chaos/proxy", "checker", "goexit", "timeout", "plan", "playscenes", "rig", "config"), errgroup, "pgregory.net/rapid")},
+		{"scenarios/internal/delivery/looptest", append(engine("envelope", "adapters", "chaos/proxy", "checker", "instance", "observe", "goexit", "timeout", "plan", "playscenes", "rig", "config"), errgroup, "pgregory.net/rapid")},
+		{"scenarios/internal/delivery/relaytest", append(engine("adapters", "chaos/proxy", "checker", "envelope", "instance", "observe", "goexit", "timeout", "plan", "playscenes", "rig", "config"), "pgregory.net/rapid")},
 		{"scenarios", engine("interference", "relaytest", "chaos/proxy", "checker/inputfile", "secrets", "adapters", "checker", "goexit", "plan", "target", "worker", "config", "campaign", "report", "experiment", "handlertest", "looptest", "selfcheck")},
 
 		// Tests of a handler, one package for each server.

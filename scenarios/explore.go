@@ -136,7 +136,7 @@ func keepViolation(ctx context.Context, t target.Target, c *config.Config) (chec
 }
 
 // runPlans tells found of a violation before the plan shrinks.
-func runPlans(ctx context.Context, t target.Target, c *config.Config, found func(checker.Report)) (checker.Report, error) {
+func runPlans(ctx context.Context, t target.Target, c *config.Config, found func(checker.Report)) (r checker.Report, err error) {
 	if err := t.Validate(); err != nil {
 		return checker.Report{}, err
 	}
@@ -146,24 +146,25 @@ func runPlans(ctx context.Context, t target.Target, c *config.Config, found func
 	if c.IsLeftOut() {
 		return checker.Report{Schema: checker.Schema, Store: t.Name, Seed: c.Seed, Verdict: checker.Pass}, nil
 	}
-	switch tierOf(t.Harness) {
-	case plan.Relay:
-		return relaytest.Run(ctx, t.Harness, c, found)
-	case plan.Loop:
-		return looptest.Run(ctx, t.Harness, c, found)
-	}
-	if c.MayRepeat || c.KeepsOrder {
-		return checker.Report{}, fmt.Errorf("scenarios: %s: AtLeastOnce and InOrder are for a consume loop", t.Name)
-	}
-	if c.Loop != (config.LoopDemands{}) {
-		return checker.Report{}, fmt.Errorf("scenarios: %s: RecoversWithin, SkipsPoison, SkipsUndecodable and StopsCleanly are for a consume loop", t.Name)
-	}
-	if t.OpenHandler != nil {
-		return handlertest.Run(ctx, t.Harness, c, found)
-	}
-	if err := c.ForStore(); err != nil {
+	entry := tierOf(t.Harness)
+	if err := c.CheckOptions(entry); err != nil {
 		return checker.Report{}, fmt.Errorf("scenarios: %s: %w", t.Name, err)
 	}
+	switch entry {
+	case plan.Relay:
+		r, err = relaytest.Run(ctx, t.Harness, c, found)
+	case plan.Loop:
+		r, err = looptest.Run(ctx, t.Harness, c, found)
+	case plan.Handler:
+		r, err = handlertest.Run(ctx, t.Harness, c, found)
+	default:
+		r, err = runStore(ctx, t, c, found)
+	}
+	r.Observed = append(r.Observed, c.IdleOptions(entry)...)
+	return r, err
+}
+
+func runStore(ctx context.Context, t target.Target, c *config.Config, found func(checker.Report)) (checker.Report, error) {
 	if err := c.PrepareWorkers(t, testing.Testing()); err != nil {
 		return checker.Report{}, err
 	}

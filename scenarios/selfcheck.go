@@ -39,6 +39,9 @@ func SelfCheck(t *testing.T, h Harness, opts ...Option) {
 		t.Logf("%s: no SelfCheck, because the settings ask for one plan or one history", h.Name)
 		return
 	}
+	for _, note := range c.IdleOptions(tierOf(&h)) {
+		t.Logf("%s: %s", h.Name, note)
+	}
 	ctx, cancel := beforeDeadline(t)
 	defer cancel()
 	run := func(ctx context.Context) (*selfcheck.Result, error) { return selfcheck.Run(ctx, of, c) }

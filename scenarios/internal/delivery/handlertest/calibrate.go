@@ -7,10 +7,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 )
 
 // This file finds out whether ageing the data does what waiting does, and measures the lease and the dedup window with it.
@@ -20,13 +21,11 @@ type timing struct {
 	lease     time.Duration // a claim has ended by then
 	sureLease time.Duration // a claim lasts at least so long
 	window    time.Duration // after it a message may have its effect again; 0: never
-	claimless bool          // a crashed worker leaves no claim
 	polls     bool          // the handler waits for the end of a claim instead of returning an error
 
 	whyNotAged   string        // empty: ageing is trusted
 	agesLive     bool          // also under a worker that is at work
 	longestPause time.Duration // in real time
-	measured     []string
 }
 
 func (t *timing) ages() bool { return t.whyNotAged == "" }
@@ -37,11 +36,11 @@ func (t *timing) outage() time.Duration { return max(min(t.lease*3/2, shortWait)
 // calibrate returns a sentence if the test cannot go on, because it would have to wait for a long lease.
 func (s *suite) calibrate(ctx context.Context) (limit string, err error) {
 	s.whyNotAged = ""
-	if err := s.data.Age(ctx, time.Millisecond); err != nil {
+	if err := s.First.Data.Age(ctx, time.Millisecond); err != nil {
 		s.whyNotAged = err.Error()
 	}
 	if s.Upstream != "" {
-		if s.claimless, err = s.claimEnds(ctx, 0); err != nil {
+		if err := s.findClaim(ctx); err != nil {
 			return "", err
 		}
 	}
@@ -57,14 +56,14 @@ func (s *suite) calibrate(ctx context.Context) (limit string, err error) {
 	if s.window > 0 {
 		s.window = max(s.window, s.lease*8/5) // a message that is forgotten with its claim is not remembered at all
 	}
-	if s.config.RedeliveryWindow > 0 {
-		s.window = s.config.RedeliveryWindow
+	if s.Config.RedeliveryWindow > 0 {
+		s.window = s.Config.RedeliveryWindow
 	}
-	affordable := s.lease <= longestWait || 4*s.lease <= max(s.config.Budget, s.config.Duration)
+	affordable := s.lease <= longestWait || 4*s.lease <= max(s.Config.Budget, s.Config.Duration)
 	switch {
 	case couldAge && !s.ages() && !affordable:
 		return fmt.Sprintf("the kit would have to wait for leases of %s, because %s; use scenarios.Lease in the test, or allow the wait with a Budget of %s", observe.Short(s.lease), s.whyNotAged, observe.Short(4*s.lease)), nil
-	case s.ages() && (!s.config.RenewsClaims && !s.config.Complete || !affordable):
+	case s.ages() && (!s.Config.RenewsClaims && !s.Config.Complete || !affordable):
 		s.longestPause = shortWait
 	default:
 		s.longestPause = max(s.longestPause, 2*s.lease)
@@ -72,38 +71,48 @@ func (s *suite) calibrate(ctx context.Context) (limit string, err error) {
 	return "", nil
 }
 
-// claimEnds reports whether another worker gets the message of a crashed one after this time.
-func (s *suite) claimEnds(ctx context.Context, after time.Duration) (ends bool, err error) {
-	m := quickly()
-	m.probes = true
-	steps := fmt.Sprintf("w1 deliver k1 fault=crash point=before-effect; clock by=%v; w2 deliver k1", after)
-	err = s.execute(ctx, planOf(steps), m, func(_ context.Context, x *execution) error {
-		second := x.begun()[1]
-		ends = second.did(model.Acknowledged)
-		s.polls = s.polls || len(second.Trace()) > len(s.requests)+2 || !second.IsOver()
-		ends = ends && (after > 0 || !s.polls)
+func (s *suite) claimProbe(ctx context.Context) rig.ClaimProbe {
+	return func(after time.Duration) (ends bool, l *model.DeliveryLog, err error) {
+		m := quickly()
+		m.probes = true
+		steps := fmt.Sprintf("w1 deliver k1 fault=crash point=before-effect; clock by=%v; w2 deliver k1", after)
+		err = s.execute(ctx, planOf(steps), m, func(_ context.Context, x *execution) error {
+			second := x.begun()[1]
+			s.polls = s.polls || len(second.Trace()) > len(s.requests)+2 || !second.IsOver()
+			ends, l = second.did(model.Acknowledged) && (after > 0 || !s.polls), x.Recorded("", 0)
+			return nil
+		})
+		return ends, l, err
+	}
+}
+
+// findClaim finds out whether a crashed worker leaves a claim.
+func (s *suite) findClaim(ctx context.Context) (err error) {
+	s.Claimless, err = s.claimProbe(ctx).Ends(0)
+	if why, is := errors.AsType[rig.Unmeasured](err); is {
+		s.NotChecked("the length of the lease, because " + string(why))
 		return nil
-	})
-	return ends, err
+	}
+	if s.Claimless {
+		s.Observe("lease: none, a crashed worker's message can be handled at once")
+	}
+	return err
 }
 
 func (s *suite) measureLease(ctx context.Context) error {
-	if s.claimless {
-		s.measured = append(s.measured, "lease: none, a crashed worker's message can be handled at once")
+	if s.Claimless {
 		return nil
 	}
-	inTime, err := s.claimEnds(ctx, s.lease*6/5)
-	if err != nil || inTime && s.lease <= config.HandlerLease {
-		s.measured = append(s.measured, "lease: "+observe.Span{Most: s.lease * 6 / 5}.String())
-		return err
+	var short time.Duration
+	if s.lease <= config.HandlerLease {
+		short = s.lease * 6 / 5
 	}
-	found, err := observe.Measure(func(d time.Duration) (bool, error) { return s.claimEnds(ctx, d) })
-	if found.Most == 0 {
-		s.whyNotAged = "ageing the data does not end the claim of a crashed worker: it has no end, or the kit cannot find its time"
-		return err
+	found, err := s.MeasureLease(s.claimProbe(ctx), short)
+	if why, is := errors.AsType[rig.Unmeasured](err); is {
+		s.whyNotAged = string(why)
+		return nil
 	}
-	s.measured = append(s.measured, "lease: "+found.String())
-	if !s.config.LeaseIsKnown && found.Most <= observe.LongestLease {
+	if !s.Config.LeaseIsKnown && found.Most > 0 && found.Most <= observe.LongestLease {
 		if s.lease = found.Most; found.Least > time.Second { // a lease of one whole second can end at any moment
 			s.sureLease = found.Least
 		}
@@ -111,35 +120,28 @@ func (s *suite) measureLease(ctx context.Context) error {
 	return err
 }
 
-// forgets reports whether a message has its effect again after this time.
-func (s *suite) forgets(ctx context.Context, after time.Duration, m mode) (bool, error) {
-	o, err := s.play(ctx, comesAgain("", after), m)
-	return err == nil && o.Violated() && o.Report.Reasons[0].Invariant == model.AtMostOneEffect, err
+func (s *suite) windowProbe(ctx context.Context, m mode) rig.WindowProbe {
+	return func(after time.Duration) (*playscenes.Outcome, error) { return s.play(ctx, comesAgain("", after), m) }
 }
 
 func (s *suite) measureWindow(ctx context.Context) error {
-	found, err := observe.Measure(func(d time.Duration) (bool, error) { return s.forgets(ctx, d, quickly()) })
+	found, err := observe.Measure(s.windowProbe(ctx, quickly()).Forgets)
 	if err == nil && found.Most == time.Second {
 		var really bool
-		if really, err = s.forgets(ctx, found.Most*21/20, faithfully()); !really {
+		if really, err = s.windowProbe(ctx, faithfully()).Forgets(found.Most * 21 / 20); err == nil && !really {
 			s.whyNotAged = "the handler forgets a message after an aged second, but not after a real one"
-			return err
+			return nil
 		}
 	}
-	if found.Most > 0 {
-		s.window, s.measured = max(found.Least*9/10, 1), append(s.measured, "dedup window: "+found.String())
-		return err
+	if err == nil && found.Most > 0 {
+		s.window = max(found.Least*9/10, 1)
 	}
-	s.measured = append(s.measured, "dedup window: more than 30 days")
-	if !observe.Has(s.Harness, adapters.CleansUp) {
-		s.notChecked("a cleanup job that deletes dedup records; give it to the database with Cleanup")
-	}
-	return err
+	return s.TellWindow(found, err)
 }
 
 // tryAgeingLive finds out whether a worker notices that its claim was aged, for example because the time is its fencing token.
 func (s *suite) tryAgeingLive(ctx context.Context) error {
-	if s.agesLive = !s.config.RenewsClaims; !s.agesLive || s.claimless {
+	if s.agesLive = !s.Config.RenewsClaims; !s.agesLive || s.Claimless {
 		return nil
 	}
 	var replies [2][]string

@@ -16,14 +16,14 @@ import (
 
 // prepareOracle runs before a plan, because clean deliveries need the data for themselves.
 func (s *suite) prepareOracle(ctx context.Context, messages int) error {
-	if s.oracle == nil || slices.Contains(s.prepared, messages) {
+	if !s.Watches() || slices.Contains(s.prepared, messages) {
 		return nil
 	}
 	s.prepared = append(s.prepared, messages)
-	return s.oracle.Prepare(ctx, messages)
+	return s.AskOracle(s.deliverCleanly, func(o *observe.Oracle) error { return o.Prepare(ctx, messages) })
 }
 
-// deliverCleanly implements [observe.Oracle.Clean].
+// deliverCleanly is a [rig.Clean].
 func (s *suite) deliverCleanly(ctx context.Context, n int, order []int) (result observe.Result, err error) {
 	p := &plan.Plan{Tier: plan.Handler, Zones: make([]int, 1), Keys: make([]model.Key, n)}
 	m := quickly()
@@ -31,7 +31,7 @@ func (s *suite) deliverCleanly(ctx context.Context, n int, order []int) (result 
 		m.waitsUpTo = shortWait
 	}
 	err = s.execute(ctx, p, m, func(ctx context.Context, x *execution) error {
-		result, err = s.data.Read(ctx, x.messages)
+		result, err = s.First.Data.Read(ctx, x.messages)
 		for i := 0; i < len(order) && err == nil; i++ {
 			result, err = x.deliverOnce(ctx, order[i], result)
 		}
@@ -46,15 +46,15 @@ func (x *execution) deliverOnce(ctx context.Context, key int, before observe.Res
 		return nil, err
 	}
 	if !x.happened(key, model.Acknowledged) {
-		return nil, fmt.Errorf("scenarios: %s: %w", x.suite.Name, setUpError(x.find(key, model.HandlerError)))
+		return nil, x.suite.Errorf("%w", setUpError(x.find(key, model.HandlerError)))
 	}
 	// The data may change again after the acknowledgement. Without DeferredWork that is a loss, which the plans will show. The first
 	// clean delivery is watched for the whole time, and the others until they have had as many changes.
 	s, began, changes := x.suite, time.Now(), 0
 	isFirst := s.changes == 0
-	for within := cmp.Or(s.config.DeferredWork, instance.DefaultPatience); ; timeout.Pause(ctx, timeout.CheckEvery) {
+	for within := cmp.Or(s.Config.DeferredWork, instance.DefaultPatience); ; timeout.Pause(ctx, timeout.CheckEvery) {
 		isOver := time.Since(began) > within
-		if after, err = s.data.Read(ctx, x.messages); err != nil {
+		if after, err = s.First.Data.Read(ctx, x.messages); err != nil {
 			return nil, err
 		}
 		if !after.Equal(before) {
@@ -63,7 +63,7 @@ func (x *execution) deliverOnce(ctx context.Context, key int, before observe.Res
 				s.changes, s.jobTakes = changes, time.Since(began)
 			}
 		}
-		if isOver || !isFirst && changes >= s.changes && (s.config.DeferredWork == 0 || time.Since(began) > 2*s.jobTakes) {
+		if isOver || !isFirst && changes >= s.changes && (s.Config.DeferredWork == 0 || time.Since(began) > 2*s.jobTakes) {
 			return after, nil
 		}
 	}

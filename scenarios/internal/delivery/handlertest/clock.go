@@ -25,7 +25,7 @@ func (x *execution) moveClock(ctx context.Context, by time.Duration) error {
 	x.planned += by
 	if running := x.running(); len(running) > 0 && x.planned == by && by < x.suite.lease {
 		p := running[0].parts[0]
-		by -= x.now() - x.find(p.message, model.Delivered)[p.number-1].At
+		by -= x.Now() - x.find(p.message, model.Delivered)[p.number-1].At
 	}
 	return x.pass(ctx, max(by, 0))
 }
@@ -45,36 +45,33 @@ func (x *execution) pass(ctx context.Context, d time.Duration) error {
 	s := x.suite
 	switch {
 	case d > x.waitsUpTo && x.canAge():
-		if err := s.data.Age(ctx, d); err != nil {
+		if err := x.Age(ctx, d); err != nil {
 			s.whyNotAged = fmt.Sprintf("ageing failed (%v)", err)
 			x.skipped, x.cutShort = true, "a pause, because "+s.whyNotAged
 			return ctx.Err()
 		}
 		x.agedLive = x.agedLive || x.isAtWork()
-		x.mu.Lock()
-		x.aged += d
-		x.mu.Unlock()
 	case d > max(x.waitsUpTo, s.longestPause):
 		x.skipped, x.cutShort = true, fmt.Sprintf("a pause of more than %v while the data cannot be aged, as in a transaction or under a renewed claim; use scenarios.Lease in the test", s.longestPause)
-		s.notChecked(x.cutShort)
+		s.NotChecked(x.cutShort)
 		return nil
 	default:
 		timeout.Pause(ctx, d)
 	}
 	x.logForAll(model.TimePasses, d.Round(time.Millisecond).String())
 	for k := range x.numbers {
-		if first := x.find(k+1, model.Delivered); len(first) > 0 && s.window > 0 && x.now()-first[0].At > s.window+s.takes && !x.happened(k+1, model.WindowOver) && !x.isWindowScene() {
+		if first := x.find(k+1, model.Delivered); len(first) > 0 && s.window > 0 && x.Now()-first[0].At > s.window+s.takes && !x.happened(k+1, model.WindowOver) && !x.isWindowScene() {
 			x.logFor(k+1, model.WindowOver, "")
 		}
 	}
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	return s.data.CleanUp(ctx)
+	return s.First.Data.CleanUp(ctx)
 }
 
 // isWindowScene reports whether the plan only asks how long a message is remembered. Its wait lies within the window, however slow
 // the machine is.
 func (x *execution) isWindowScene() bool {
-	return isFaultless(x.plan) && x.planned <= x.suite.window && !x.happened(0, model.HandlerError)
+	return isFaultless(x.Plan) && x.planned <= x.suite.window && !x.happened(0, model.HandlerError)
 }

@@ -72,9 +72,9 @@ func (s *suite) closeIdle(ctx context.Context) error {
 
 // open starts a consumer.
 func (s *suite) open(ctx context.Context, number int, pool *proxy.SessionPool) (*consumer, error) {
-	i, err := instance.Start(ctx, s.Harness, s.namespace, number, pool)
+	i, err := instance.Start(ctx, s.Harness, s.First.Namespace, number, pool)
 	if err != nil {
-		return nil, fmt.Errorf("scenarios: %s: %w", s.Name, err)
+		return nil, s.Errorf("%w", err)
 	}
 	c, env := &consumer{Instance: i, pool: pool}, i.Env
 	env.Alive = observe.WithSink(env.Alive, c.send)
@@ -95,7 +95,7 @@ func (s *suite) open(ctx context.Context, number int, pool *proxy.SessionPool) (
 		return err
 	})
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("scenarios: %s: open the handler: %w", s.Name, err), c.Close(ctx))
+		return nil, errors.Join(s.Errorf("open the handler: %w", err), c.Close(ctx))
 	}
 	return c, nil
 }

@@ -26,19 +26,19 @@ const (
 func (x *execution) rest(ctx context.Context) error {
 	s := x.suite
 	if x.probes {
-		x.group.Settle(ctx, 2*x.group.Patience)
+		x.Group.Settle(ctx, 2*x.Group.Patience)
 		return ctx.Err()
 	}
-	for n := 0; n < redeliveries && s.polls && s.lease > x.waitsUpTo && x.alone && s.ages() && !x.group.Settle(ctx, x.group.Patience/10); n++ {
+	for n := 0; n < redeliveries && s.polls && s.lease > x.waitsUpTo && x.alone && s.ages() && !x.Group.Settle(ctx, x.Group.Patience/10); n++ {
 		if x.canAge() && x.isPolling() {
 			if err := x.pass(ctx, s.lease*6/5); err != nil {
 				return err
 			}
-		} else if x.group.Settle(ctx, x.group.Patience) {
+		} else if x.Group.Settle(ctx, x.Group.Patience) {
 			break
 		}
 	}
-	if !x.group.Settle(ctx, hangsAfter+max(redeliveries*min(s.lease, s.longestPause), x.patience)) {
+	if !x.Group.Settle(ctx, hangsAfter+max(redeliveries*min(s.lease, s.longestPause), x.patience)) {
 		for _, d := range x.running() {
 			x.giveUp(d)
 		}
@@ -48,7 +48,7 @@ func (x *execution) rest(ctx context.Context) error {
 
 // isPolling reports whether all running deliveries only wait for the claim of a worker that has failed.
 func (x *execution) isPolling() bool {
-	return !isFaultless(x.plan) && !slices.ContainsFunc(x.running(), func(d *delivery) bool {
+	return !isFaultless(x.Plan) && !slices.ContainsFunc(x.running(), func(d *delivery) bool {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		return d.effects > 0 || d.Stop() != nil || len(d.Trace()) == 0
@@ -96,7 +96,7 @@ func (x *execution) settle(ctx context.Context) error {
 			}
 		}
 	}
-	if right, err := x.compare(ctx); err != nil || !right || isUndisturbed(x.plan) {
+	if right, err := x.compare(ctx); err != nil || !right || isUndisturbed(x.Plan) {
 		return err
 	}
 	for k := 1; k <= len(x.numbers) && !x.hangs; k++ {
@@ -112,7 +112,7 @@ func (x *execution) settle(ctx context.Context) error {
 
 // seemsDone reports whether a message has probably had its effect. Only the end of the plan tells this for sure.
 func (x *execution) seemsDone(key int) bool {
-	unannounced := (x.suite.effectRequest != "" || x.suite.oracle != nil) && !x.happened(key, model.MessageAside)
+	unannounced := (x.suite.effectRequest != "" || x.suite.Watches()) && !x.happened(key, model.MessageAside)
 	return x.happened(key, model.Acknowledged) && (unannounced || x.happened(key, model.EffectApplied, model.KeyedEffect, model.EffectWritten))
 }
 
@@ -130,9 +130,9 @@ func isUndisturbed(p *plan.Plan) bool { return len(p.Steps) <= 1 && isFaultless(
 func (x *execution) deliverUntilDone(ctx context.Context, key int, why string) error {
 	worker := 0
 	for waits := x.waits(); ; waits = waits[1:] {
-		if panics := x.find(key, model.EffectPanics); len(panics) > 0 && x.suite.config.RecoversPanics {
+		if panics := x.find(key, model.EffectPanics); len(panics) > 0 && x.suite.Config.RecoversPanics {
 			worker = panics[0].Worker // it has survived, so it has to cope
-		} else if worker == 0 || !isFaultless(x.plan) {
+		} else if worker == 0 || !isFaultless(x.Plan) {
 			worker = x.nextWorker(key, worker == 0)
 		}
 		d, err := x.deliver(ctx, []plan.Step{{Worker: worker, Verb: model.Deliver, Key: key}}, why)
@@ -167,10 +167,10 @@ func (x *execution) nextWorker(key int, first bool) int {
 // waits returns the pauses between the deliveries of a message that the handler refuses.
 func (x *execution) waits() []time.Duration {
 	s, wait := x.suite, x.suite.lease*6/5
-	if isUndisturbed(x.plan) { // no worker had a claim
+	if isUndisturbed(x.Plan) { // no worker had a claim
 		wait = min(wait, config.HandlerLease)
 	}
-	if x.patience > 0 && !s.config.LeaseIsKnown && s.lease > longestWait { // ageing has already passed the measured lease
+	if x.patience > 0 && !s.Config.LeaseIsKnown && s.lease > longestWait { // ageing has already passed the measured lease
 		wait = config.HandlerLease
 	}
 	waits := slices.Repeat([]time.Duration{wait}, redeliveries)
@@ -178,7 +178,7 @@ func (x *execution) waits() []time.Duration {
 		wait = min(2*wait, left) // fewer attempts of a handler that counts them
 		waits = append(waits, wait)
 	}
-	if x.canAge() && !s.config.LeaseIsKnown && x.patience == 0 && !isFaultless(x.plan) {
+	if x.canAge() && !s.Config.LeaseIsKnown && x.patience == 0 && !isFaultless(x.Plan) {
 		waits = append(waits, observe.LongestLease) // a back-off in the data may be longer than the lease
 	}
 	return waits

@@ -66,14 +66,14 @@ func (x *execution) deliver(ctx context.Context, steps []plan.Step, why string) 
 	}
 	begun := make(chan struct{})
 	defer close(begun)
-	d.Call = x.group.Go(context.WithValue(ctx, batchKey{}, &d.batch), c.Instance, script, func(ctx context.Context, call *instance.Call) error {
+	d.Call = x.Group.Go(context.WithValue(ctx, batchKey{}, &d.batch), c.Instance, script, func(ctx context.Context, call *instance.Call) error {
 		<-begun
 		err := c.handle(ctx, messages[0])
 		_ = call.At(ctx, &instance.Stop{Point: plan.AfterComplete}) // the stop after a watched effect that was the last request
 		return err
 	})
-	x.mu.Lock()
-	defer x.mu.Unlock()
+	x.Mu.Lock()
+	defer x.Mu.Unlock()
 	x.deliveries = append(x.deliveries, d)
 	return d, nil
 }
@@ -86,7 +86,7 @@ func (d *delivery) decide(stop *instance.Stop) plan.Fault {
 	f := faultAt(stop, s.Fault)
 	d.remote = d.remote || stop.Remote
 	switch {
-	case d.fired, f == plan.Panic && d.of.suite.sharesLock && !d.of.suite.config.RecoversPanics: // the lock would outlive its process
+	case d.fired, f == plan.Panic && d.of.suite.sharesLock && !d.of.suite.Config.RecoversPanics: // the lock would outlive its process
 		return plan.NoFault
 	case s.Held > 0 && stop.Number == s.Held:
 		f = plan.Stall
@@ -131,7 +131,7 @@ func faultAt(stop *instance.Stop, f plan.Fault) plan.Fault {
 func (d *delivery) counter(p part) observe.Counter {
 	x, s := d.of, d.of.suite
 	return observe.Counter{
-		Harness: s.Harness, Namespace: s.namespace, Event: p.sent.Event, Delivery: p.number, Keys: &x.keys, Called: &s.called, At: d.at,
+		Harness: s.Harness, Namespace: s.First.Namespace, Event: p.sent.Event, Delivery: p.number, Keys: &x.Keys, Called: &s.Called, At: d.at,
 		Log: func(what model.DeliveryStep, detail string) { x.log(d, p, what, detail) },
 	}
 }
@@ -140,10 +140,12 @@ func (d *delivery) counter(p part) observe.Counter {
 func (d *delivery) at(ctx context.Context, stop *instance.Stop) error {
 	x := d.of
 	switch over := d.over.Load(); {
-	case x.suite.config.DeferredWork > 0 && (over || stop.Remote && d.consumer.IsDead()):
+	case x.suite.Config.DeferredWork > 0 && (over || stop.Remote && d.consumer.IsDead()):
 		return nil
 	case over && stop.Point == plan.BeforeEffect:
-		return x.misused("your handler makes the effect after it has returned; it has to wait for its effect, because a worker can crash after the message is acknowledged. If it stores a job that does the work later, use the option scenarios.DeferredWork")
+		err := errors.New("your handler makes the effect after it has returned; it has to wait for its effect, because a worker can crash after the message is acknowledged. If it stores a job that does the work later, use the option scenarios.DeferredWork")
+		x.Misused("%w", err)
+		return err
 	}
 	return d.At(ctx, stop) // a crashed worker runs its deferred functions, which free a shared mutex and reach no server
 }
@@ -158,7 +160,7 @@ func (d *delivery) returned(err error) {
 			d.of.log(d, p, model.Acknowledged, "")
 		}
 	}
-	if _, panicked := errors.AsType[instance.PanicError](err); panicked && !d.of.suite.config.RecoversPanics {
+	if _, panicked := errors.AsType[instance.PanicError](err); panicked && !d.of.suite.Config.RecoversPanics {
 		d.of.logCrash(d.consumer) // for the other deliveries of its process
 		d.consumer.Kill()
 	}

@@ -15,9 +15,9 @@ import (
 // because the machine is busy. Then nothing is wrong with the handler, and the result is inconclusive.
 func (s *suite) Doubt(ctx context.Context, stuck *playscenes.Outcome) (*playscenes.Outcome, error) {
 	first := isUndisturbed(stuck.Scene.Plan)
-	leaseMayBeLonger := !s.config.LeaseIsKnown && !first
+	leaseMayBeLonger := !s.Config.LeaseIsKnown && !first
 	byAgeing := (stuck.Aged || stuck.Missed) && !isFaultless(stuck.Scene.Plan)
-	if byAgeing && s.lease > longestWait && (s.config.LeaseIsKnown || stuck.Missed) {
+	if byAgeing && s.lease > longestWait && (s.Config.LeaseIsKnown || stuck.Missed) {
 		return unproved(stuck, stuck, fmt.Sprintf("But the kit aged the data instead of waiting for leases of %s, which proves no stuck message; use scenarios.Lease in the test", observe.Short(s.lease))), nil
 	}
 	patient := stuck
@@ -36,7 +36,7 @@ func (s *suite) Doubt(ctx context.Context, stuck *playscenes.Outcome) (*playscen
 	}
 	switch waited := longestRefusal(patient.Log); {
 	case patient.Violated() && first:
-		return nil, fmt.Errorf("scenarios: %s: %w", s.Name, setUpError(stuck.Log.Events))
+		return nil, s.Errorf("%w", setUpError(stuck.Log.Events))
 	case patient.Violated() && byAgeing && s.lease <= longestWait:
 		return patient, nil
 	case patient.Violated():

@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -17,16 +17,18 @@ const crashesEvery = 100
 
 // Draw implements [playscenes.Player]. Its plans lie beyond the bound of the search: three workers, several faults, bad networks.
 // The same seed and number draw the same plan for the same handler.
-func (s *suite) Draw(number int) scene.Scene {
-	plans := rapid.Custom(func(t *rapid.T) *plan.Plan {
-		p := planOf(rapid.SampledFrom([]string{"w3 deliver k1", "w2 deliver k1", "w3 deliver k1; w3 deliver k2"}).Draw(t, "workers and messages"))
-		p.Steps = slices.Concat(rapid.SliceOfN(rapid.Custom(func(t *rapid.T) []plan.Step { return s.drawSteps(t, p) }), 2, 6).Draw(t, "steps")...)
-		if number%crashesEvery == crashesEvery-1 && s.canCrashServer() {
-			p.Steps = slices.Insert(p.Steps, rapid.IntRange(1, len(p.Steps)).Draw(t, "server crash"), plan.Step{Verb: plan.ServerCrashStep})
-		}
-		return p
-	})
-	return s.told(plans.Example(int(plan.HashText(s.config.Seed+uint64(number)<<32, "handler") >> 33)))
+func (s *suite) Draw(number int) playscenes.Scene {
+	plans := rapid.Custom(func(t *rapid.T) *plan.Plan { return s.drawPlan(t, number%crashesEvery == crashesEvery-1) })
+	return s.Tell(plans.Example(int(plan.HashText(s.Config.Seed+uint64(number)<<32, "handler") >> 33)))
+}
+
+func (s *suite) drawPlan(t *rapid.T, crashesServer bool) *plan.Plan {
+	p := planOf(rapid.SampledFrom([]string{"w3 deliver k1", "w2 deliver k1", "w3 deliver k1; w3 deliver k2"}).Draw(t, "workers and messages"))
+	p.Steps = slices.Concat(rapid.SliceOfN(rapid.Custom(func(t *rapid.T) []plan.Step { return s.drawSteps(t, p) }), 2, 6).Draw(t, "steps")...)
+	if crashesServer && s.CanCrashServer() {
+		p.Steps = slices.Insert(p.Steps, rapid.IntRange(1, len(p.Steps)).Draw(t, "server crash"), plan.Step{Verb: plan.ServerCrashStep})
+	}
+	return p
 }
 
 // evenly draws from a list without rapid's bias for its beginning.

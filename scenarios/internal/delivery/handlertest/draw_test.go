@@ -1,14 +1,28 @@
 package handlertest
 
 import (
+	"context"
 	"testing"
 	"time"
+
+	"pgregory.net/rapid"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
+
+// Draw hides a panic, because rapid then draws again.
+func TestDrawingNeverPanics(t *testing.T) {
+	restart := func(context.Context) error { return nil }
+	s := newSuite(adapters.Harness{Upstream: "127.0.0.1:1", Server: adapters.Server{Kill: restart, Restart: restart}}, &config.Config{Lease: time.Second})
+	rapid.Check(t, func(t *rapid.T) {
+		if _, err := plan.Parse(s.drawPlan(t, rapid.Bool().Draw(t, "crashes the server")).Print()); err != nil {
+			t.Fatal(err)
+		}
+	})
+}
 
 func TestDrawnPlansRepeatAndReachEachFault(t *testing.T) {
 	s := newSuite(adapters.Harness{Upstream: "127.0.0.1:1"}, &config.Config{Seed: 7, Lease: time.Second})

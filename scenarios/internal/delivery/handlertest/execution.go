@@ -3,55 +3,46 @@ package handlertest
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // execution is one run of one plan: some messages, and some consumers of its own.
 type execution struct {
+	*rig.Run
 	suite *suite
-	plan  *plan.Plan
 	mode
-	group     *instance.Group
 	messages  *observe.Messages
 	resent    map[int]adapters.Message // by message: its event under another id
-	keys      observe.Keys
-	consumers []*consumer // by worker; nil: it has not started yet
-	used      []*consumer // all that it ever had
-	numbers   []int       // deliveries so far, by message
+	consumers []*consumer              // by worker; nil: it has not started yet
+	used      []*consumer              // all that it ever had
+	numbers   []int                    // deliveries so far, by message
 
 	hangs     bool          // a delivery does not return
 	skipped   bool          // a step could not be taken
 	cutShort  string        // the time that the kit did not let pass
 	planned   time.Duration // by clock steps
 	unplanned time.Duration // by which the steps took longer than their pauses and their work
-	crash     observe.AfterCrash
-	agedLive  bool // the data was aged under a worker that was at work
+	agedLive  bool          // the data was aged under a worker that was at work
 
-	mu         sync.Mutex
-	started    time.Time
-	aged       time.Duration
-	deliveries []*delivery
-	events     []model.DeliveryEvent
-	misuse     error
+	deliveries []*delivery // Mu guards it
 }
 
 func (s *suite) newExecution(p *plan.Plan, m mode) *execution {
 	x := &execution{
-		suite: s, plan: p, mode: m, group: instance.NewGroup(), messages: s.sender.New(len(p.Keys)), resent: map[int]adapters.Message{},
-		consumers: make([]*consumer, len(p.Zones)), numbers: make([]int, len(p.Keys)), started: time.Now(),
+		Run: s.NewRun(p, s.First), suite: s, mode: m, messages: s.Sender.New(len(p.Keys)), resent: map[int]adapters.Message{},
+		consumers: make([]*consumer, len(p.Zones)), numbers: make([]int, len(p.Keys)),
 	}
-	x.group.Patience += 2 * s.takes
+	x.KeepsData = m.keepsData
+	x.Group.Patience += 2 * s.takes
 	for _, step := range p.Steps {
 		if step.Nonce > 0 && step.Key > 0 {
 			x.resent[step.Key] = x.messages.Resend(step.Key)
@@ -62,16 +53,16 @@ func (s *suite) newExecution(p *plan.Plan, m mode) *execution {
 
 // takeSteps takes the steps of the plan. An error says that the kit or the harness failed, never the handler.
 func (x *execution) takeSteps(ctx context.Context) error {
-	for i := range x.plan.Steps { // before the first delivery, because opening can take longer than a short lease
-		if s := &x.plan.Steps[i]; s.Verb == model.Deliver {
+	for i := range x.Plan.Steps { // before the first delivery, because opening can take longer than a short lease
+		if s := &x.Plan.Steps[i]; s.Verb == model.Deliver {
 			if _, err := x.consumer(ctx, s); err != nil {
 				return err
 			}
 		}
 	}
-	x.started = time.Now()
-	for i := 0; i < len(x.plan.Steps); i += x.plan.BatchSize(i) {
-		if err := x.take(ctx, x.plan.Steps[i:i+x.plan.BatchSize(i)]); err != nil {
+	x.ResetClock()
+	for i := 0; i < len(x.Plan.Steps); i += x.Plan.BatchSize(i) {
+		if err := x.take(ctx, x.Plan.Steps[i:i+x.Plan.BatchSize(i)]); err != nil {
 			return err
 		}
 	}
@@ -80,7 +71,7 @@ func (x *execution) takeSteps(ctx context.Context) error {
 
 // extend adds a step to the plan and takes it.
 func (x *execution) extend(ctx context.Context, s plan.Step) error {
-	x.plan.Steps = append(slices.Clip(x.plan.Steps), s)
+	x.Plan.Steps = append(slices.Clip(x.Plan.Steps), s)
 	return x.take(ctx, []plan.Step{s})
 }
 
@@ -94,7 +85,7 @@ func (x *execution) take(ctx context.Context, steps []plan.Step) (err error) {
 	case s.Verb == plan.ServerCrashStep:
 		err = x.crashServer(ctx)
 	case s.Verb == model.Deliver && len(steps) > 1 && !x.suite.takesBatches:
-		return fmt.Errorf("scenarios: %s: the plan has a batch, which needs a handler of scenarios.Batch", x.suite.Name)
+		return x.suite.Errorf("the plan has a batch, which needs a handler of scenarios.Batch")
 	case s.Verb == model.Deliver:
 		if d != nil {
 			err = x.letGo(ctx, d, plan.NoFault)
@@ -104,7 +95,7 @@ func (x *execution) take(ctx context.Context, steps []plan.Step) (err error) {
 		}
 		_, err = x.deliver(ctx, steps, "")
 	case s.Verb != plan.NextStep && s.Verb != plan.ContinueStep && s.Verb != plan.CrashStep:
-		return fmt.Errorf("scenarios: %s: a plan for a handler cannot have the step %q", x.suite.Name, s.Verb)
+		return x.suite.Errorf("a plan for a handler cannot have the step %q", s.Verb)
 	case d == nil:
 		return nil
 	case s.Verb == plan.NextStep:
@@ -148,8 +139,8 @@ func (x *execution) consumer(ctx context.Context, s *plan.Step) (*consumer, erro
 
 // begun returns all deliveries so far.
 func (x *execution) begun() []*delivery {
-	x.mu.Lock()
-	defer x.mu.Unlock()
+	x.Mu.Lock()
+	defer x.Mu.Unlock()
 	return slices.Clone(x.deliveries)
 }
 
@@ -183,41 +174,29 @@ func (x *execution) sender(c *consumer, message int) (best *delivery, of part) {
 	return best, of
 }
 
-// crashServer kills the first server and starts it again. With keepsData it only ends the connections.
+// crashServer kills the first server and starts it again. A control run only ends the connections.
 func (x *execution) crashServer(ctx context.Context) error {
-	s := x.suite
-	if !s.canCrashServer() {
-		x.skipped = true
-		return nil
+	s, began := x.suite, time.Now()
+	if s.CanCrashServer() && !x.KeepsData {
+		if err := s.closeIdle(ctx); err != nil {
+			return err
+		}
+		defer x.silence(ctx)()
 	}
-	x.logForAll(model.ServerCrashed, "")
+	happened, err := x.CrashServer(ctx)
+	if err != nil {
+		return s.Errorf("crash the server: %w", err)
+	}
+	if happened {
+		x.logForAllAt(began, model.ServerCrashed, "")
+	}
+	x.skipped = x.skipped || !happened
+	s.crashed.CompareAndSwap(false, happened && !x.KeepsData)
 	for _, c := range x.used {
-		if c.worn.Store(true); x.keepsData {
+		if c.worn.Store(true); x.KeepsData {
 			c.Proxy.Disconnect()
 		}
 	}
-	if x.keepsData {
-		return nil
-	}
-	if err := s.closeIdle(ctx); err != nil {
-		return err
-	}
-	defer x.silence(ctx)()
-	var err error
-	x.crash, err = s.data.Across(ctx, func() error {
-		err := timeout.Call(ctx, s.Server.Kill)
-		if errors.Is(err, errors.ErrUnsupported) {
-			return err
-		}
-		return errors.Join(err, s.Server.Restart(context.WithoutCancel(ctx)))
-	})
-	if x.skipped = errors.Is(err, errors.ErrUnsupported); x.skipped {
-		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("scenarios: %s: crash the server: %w", s.Name, err)
-	}
-	s.crashed.Store(true)
 	return nil
 }
 
@@ -246,7 +225,7 @@ func (x *execution) end(ctx context.Context) error {
 	}
 	var errs []error
 	for _, c := range x.used {
-		if c.worn.Load() || c.IsDead() || c.InTransaction() || x.fresh || x.suite.config.DeferredWork > 0 {
+		if c.worn.Load() || c.IsDead() || c.InTransaction() || x.fresh || x.suite.Config.DeferredWork > 0 {
 			errs = append(errs, c.Close(ctx))
 		} else {
 			x.suite.put(c)

@@ -41,9 +41,9 @@ type request struct {
 // slowDelivery is longer than a delivery takes that only talks to its servers.
 const slowDelivery = 50 * time.Millisecond
 
-// learn makes clean deliveries through one consumer, and notes what they have in common.
-func (s *suite) learn(ctx context.Context) error {
-	if s.oracle == nil { // else that has happened before the oracle learned
+// learnProfile makes clean deliveries through one consumer, and notes what they have in common.
+func (s *suite) learnProfile(ctx context.Context) error {
+	if !s.Watches() { // else that has happened before the oracle learned
 		if err := s.tryReuse(ctx); err != nil {
 			return err
 		}
@@ -58,8 +58,8 @@ func (s *suite) learn(ctx context.Context) error {
 				r := stop.Request
 				traces[i] = append(traces[i], request{strings.NewReplacer("query: ", "", "execute: ", "").Replace(r.Name), x.withoutIDs(r.Text), r.InTransaction && r.Protocol != proxy.Redis})
 			}
-			works = min(works, x.longestSilence()-x.group.Lost)
-			takes, s.repeats = min(takes, x.now()), search.Repeats(d.Trace())
+			works = min(works, x.longestSilence()-x.Group.Lost)
+			takes, s.repeats = min(takes, x.Now()), search.Repeats(d.Trace())
 			d.mu.Lock()
 			defer d.mu.Unlock()
 			s.takesBatches, s.effectStops, s.sendsHTTP = d.over.Load() && d.batch.taken, d.effects, d.remote
@@ -111,7 +111,7 @@ func (s *suite) warmUp(ctx context.Context, c *consumer) {
 	x := s.newExecution(planOf("w1 deliver k1"), mode{})
 	x.consumers[0] = c
 	c.serves.Store(x)
-	if s.data.Seed(ctx, x.messages) == nil {
+	if s.First.Data.Seed(ctx, x.messages) == nil {
 		_ = x.takeSteps(ctx) // the plan meets the same error
 	}
 }
@@ -119,32 +119,28 @@ func (s *suite) warmUp(ctx context.Context, c *consumer) {
 // findEffectRequest finds the request of an effect that has no points of its own. It takes a delivery step by step until the effect
 // shows. The last write to a watched table is the effect then, or else the last write of all.
 func (s *suite) findEffectRequest(ctx context.Context) error {
-	if s.oracle == nil && s.effectStops > 0 || s.Upstream == "" {
+	if !s.Watches() && s.effectStops > 0 || s.Upstream == "" {
 		return nil
 	}
 	var writes, tables []string
-	err := s.execute(ctx, planOf("w1 deliver k1 run=stepwise"), quickly(), func(ctx context.Context, x *execution) error {
-		d := x.begun()[0]
-		before, err := s.data.Checksums(ctx)
-		if err := errors.Join(err, x.stepUntilVisible(ctx, d)); err != nil {
-			return err
-		}
-		for _, stop := range d.Trace() {
-			if stop.Request.Role == proxy.Statement {
-				writes = append(writes, x.withoutIDs(stop.Request.Text))
+	err := s.execute(ctx, planOf("w1 deliver k1 run=stepwise"), quickly(), func(ctx context.Context, x *execution) (err error) {
+		tables, err = x.WatchedTables(ctx, func() error {
+			d := x.begun()[0]
+			if err := x.stepUntilVisible(ctx, d); err != nil {
+				return err
 			}
-		}
-		if err := x.settle(ctx); err != nil || s.oracle == nil {
-			tables = []string{"effectonce", "effectonce_effects"}
-			return err
-		}
-		after, err := s.data.Checksums(ctx)
-		var others []string
-		if tables, others = s.data.Written(before, after); len(others) > 0 {
-			s.notChecked("tables that were written, and that no watching query names: " + strings.Join(others, ", "))
-		}
+			for _, stop := range d.Trace() {
+				if stop.Request.Role == proxy.Statement {
+					writes = append(writes, x.withoutIDs(stop.Request.Text))
+				}
+			}
+			return x.settle(ctx)
+		})
 		return err
 	})
+	if !s.Watches() {
+		tables = []string{"effectonce", "effectonce_effects"}
+	}
 	watched := slices.DeleteFunc(slices.Clone(writes), func(text string) bool {
 		return !slices.ContainsFunc(tables, func(table string) bool { return observe.Mentions(text, table) })
 	})
@@ -156,10 +152,10 @@ func (s *suite) findEffectRequest(ctx context.Context) error {
 }
 
 func (x *execution) stepUntilVisible(ctx context.Context, d *delivery) error {
-	start, err := x.suite.data.Read(ctx, x.messages)
+	start, err := x.Lane.Data.Read(ctx, x.messages)
 	for now := start; err == nil && now.Equal(start) && d.State() == instance.Parked; {
 		if err = x.extend(ctx, plan.Step{Worker: 1, Verb: plan.NextStep}); err == nil && !d.consumer.InTransaction() {
-			now, err = x.suite.data.Read(ctx, x.messages)
+			now, err = x.Lane.Data.Read(ctx, x.messages)
 		}
 	}
 	return err

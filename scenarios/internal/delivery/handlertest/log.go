@@ -1,7 +1,6 @@
 package handlertest
 
 import (
-	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,28 +13,20 @@ import (
 
 // This file writes and reads the events of a running plan.
 
-// now is the plan's time. It includes the time by which the data was aged.
-func (x *execution) now() time.Duration {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	return time.Since(x.started) + x.aged
-}
-
 func (x *execution) log(d *delivery, p part, what model.DeliveryStep, detail string) {
-	x.logAt(time.Now(), d, p, what, detail)
+	x.logSeen(d, p, instance.Event{At: time.Now(), What: what, Detail: detail})
 }
 
-func (x *execution) logAt(at time.Time, d *delivery, p part, what model.DeliveryStep, detail string) {
-	switch what {
+func (x *execution) logSeen(d *delivery, p part, e instance.Event) {
+	switch e.What {
 	case model.StandsBefore, model.StandsAfter, model.LateRequest, model.EffectFails, model.ServerError: // its connections are whole
 	default:
-		d.consumer.worn.CompareAndSwap(false, what.IsFault())
+		d.consumer.worn.CompareAndSwap(false, e.What.IsFault())
 	}
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.events = append(x.events, model.DeliveryEvent{
-		At: (at.Sub(x.started) + x.aged).Truncate(time.Microsecond), Message: p.message, Delivery: p.number, Worker: d.step.Worker, What: what, Detail: x.messages.Anonymous(detail),
-	})
+	e.Detail = x.messages.Anonymous(e.Detail)
+	x.Mu.Lock()
+	defer x.Mu.Unlock()
+	x.AddStop(model.DeliveryEvent{Message: p.message, Delivery: p.number, Worker: d.step.Worker}, e)
 }
 
 // log notes an event for each message of the delivery.
@@ -57,9 +48,13 @@ func (x *execution) logFor(message int, what model.DeliveryStep, detail string) 
 
 // logForAll notes an event of the whole plan.
 func (x *execution) logForAll(what model.DeliveryStep, detail string) {
+	x.logForAllAt(time.Now(), what, detail)
+}
+
+func (x *execution) logForAllAt(at time.Time, what model.DeliveryStep, detail string) {
 	if all := x.begun(); len(all) > 0 {
 		last := all[len(all)-1]
-		x.log(last, last.parts[0], what, detail)
+		x.logSeen(last, last.parts[0], instance.Event{At: at, What: what, Detail: detail})
 	}
 }
 
@@ -71,7 +66,7 @@ func (x *execution) logDelivery(d *delivery, p part, why string) {
 	for _, name := range x.suite.effectNames {
 		x.log(d, p, model.EffectExpected, name)
 	}
-	if x.suite.config.RenewsClaims && isOnlySlowWork(x.plan) {
+	if x.suite.Config.RenewsClaims && isOnlySlowWork(x.Plan) {
 		x.log(d, p, model.RenewsClaims, "")
 	}
 }
@@ -100,7 +95,7 @@ func (d *delivery) logStop(e instance.Event) {
 		parts = parts[:1]
 	}
 	for _, p := range parts {
-		d.of.logAt(e.At, d, p, e.What, e.Detail)
+		d.of.logSeen(d, p, e)
 	}
 }
 
@@ -129,21 +124,11 @@ func (x *execution) withoutIDs(text string) string {
 	return text
 }
 
-// misused notes that the handler uses its message in a wrong way.
-func (x *execution) misused(how string) error {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if x.misuse == nil {
-		x.misuse = errors.New(how)
-	}
-	return x.misuse
-}
-
 // find returns the events of these kinds for a message; 0: for all.
 func (x *execution) find(message int, steps ...model.DeliveryStep) (found []model.DeliveryEvent) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	for _, e := range x.events {
+	x.Mu.Lock()
+	defer x.Mu.Unlock()
+	for _, e := range x.Events {
 		if (message == 0 || e.Message == message) && slices.Contains(steps, e.What) {
 			found = append(found, e)
 		}
@@ -163,10 +148,10 @@ func (d *delivery) did(steps ...model.DeliveryStep) bool {
 
 // longestSilence is the longest time between two events. A busy machine delays each request a little, and slow work one a lot.
 func (x *execution) longestSilence() (longest time.Duration) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	for i := 1; i < len(x.events); i++ {
-		longest = max(longest, x.events[i].At-x.events[i-1].At)
+	x.Mu.Lock()
+	defer x.Mu.Unlock()
+	for i := 1; i < len(x.Events); i++ {
+		longest = max(longest, x.Events[i].At-x.Events[i-1].At)
 	}
 	return longest
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -19,7 +18,7 @@ import (
 func (x *execution) compare(ctx context.Context) (right bool, err error) {
 	var events []model.DeliveryEvent
 	err = x.awaitDeferred(ctx, func() (bool, error) {
-		if events, right, err = x.watched(ctx); err != nil || !right || x.suite.config.DeferredWork == 0 {
+		if events, right, err = x.watched(ctx); err != nil || !right || x.suite.Config.DeferredWork == 0 {
 			return right, err
 		}
 		return x.hasCountedEffects(ctx)
@@ -33,7 +32,7 @@ func (x *execution) compare(ctx context.Context) (right bool, err error) {
 // awaitDeferred looks until the work is done or its time is over. Then it waits twice as long as a clean delivery's job took, and
 // looks again, because a second job may follow.
 func (x *execution) awaitDeferred(ctx context.Context, isDone func() (bool, error)) error {
-	if within := x.suite.config.DeferredWork; within > 0 {
+	if within := x.suite.Config.DeferredWork; within > 0 {
 		if _, err := x.consumer(ctx, &plan.Step{Worker: 1}); err != nil {
 			return err
 		}
@@ -43,7 +42,7 @@ func (x *execution) awaitDeferred(ctx context.Context, isDone func() (bool, erro
 				return err
 			}
 		}
-		if isUndisturbed(x.plan) {
+		if isUndisturbed(x.Plan) {
 			x.suite.jobTakes = max(x.suite.jobTakes, time.Since(began))
 		}
 		timeout.Pause(ctx, min(2*x.suite.jobTakes, within))
@@ -55,7 +54,7 @@ func (x *execution) awaitDeferred(ctx context.Context, isDone func() (bool, erro
 // due returns the messages that must have had their effect by now.
 func (x *execution) due() (due []int) {
 	for k := 1; k <= len(x.numbers); k++ {
-		if x.happened(k, model.Acknowledged) && (!x.happened(k, model.MessageAside) || isFaultless(x.plan)) {
+		if x.happened(k, model.Acknowledged) && (!x.happened(k, model.MessageAside) || isFaultless(x.Plan)) {
 			due = append(due, k)
 		}
 	}
@@ -65,20 +64,23 @@ func (x *execution) due() (due []int) {
 // watched compares the team's data with that of clean deliveries.
 func (x *execution) watched(ctx context.Context) (events []model.DeliveryEvent, right bool, err error) {
 	s := x.suite
-	dead, err := s.data.DeadLetters(ctx, x.messages)
+	dead, err := s.First.Data.DeadLetters(ctx, x.messages)
 	for _, k := range dead {
 		if !x.happened(k, model.MessageAside) {
 			x.logFor(k, model.MessageAside, "")
 		}
 	}
-	if err != nil || s.oracle == nil {
+	if err != nil || !s.Watches() {
 		return nil, true, err
 	}
-	found, err := s.data.Read(ctx, x.messages)
+	found, err := s.First.Data.Read(ctx, x.messages)
 	if err != nil {
 		return nil, false, err
 	}
-	events, right, err = s.oracle.Judge(ctx, found, len(x.numbers), x.due())
+	err = s.AskOracle(s.deliverCleanly, func(o *observe.Oracle) (err error) {
+		events, right, err = o.Judge(ctx, found, len(x.numbers), x.due())
+		return err
+	})
 	if !right && x.happened(0, model.WindowOver) { // repeats are allowed now, and the data cannot tell whose they are
 		events = slices.DeleteFunc(events, func(e model.DeliveryEvent) bool { return e.What == model.ResultBeyond })
 	}
@@ -90,7 +92,7 @@ func (x *execution) hasCountedEffects(ctx context.Context) (bool, error) {
 	s := x.suite
 	rows, err := x.committed(ctx)
 	least := len(s.effectNames)
-	if s.oracle == nil {
+	if !s.Watches() {
 		least = max(least, 1)
 	}
 	return !slices.ContainsFunc(x.due(), func(k int) bool {
@@ -103,7 +105,7 @@ func (x *execution) committed(ctx context.Context) (map[string][]observe.Row, er
 	if !x.suite.writesRows.Load() {
 		return nil, nil
 	}
-	return observe.Committed(ctx, x.suite.Harness, x.suite.namespace)
+	return observe.Committed(ctx, x.suite.Harness, x.Lane.Namespace)
 }
 
 // finish ends the plan's consumers, and returns its log with the committed effects.
@@ -121,15 +123,16 @@ func (x *execution) finish(ctx context.Context, title string) (*model.DeliveryLo
 			}
 		}
 	}
-	x.mu.Lock()
-	defer x.mu.Unlock()
 	s := x.suite
-	return &model.DeliveryLog{Handler: s.Name, Scene: title, Seed: s.config.Seed, Lease: s.sureLease, Events: playscenes.ForLog(x.events)}, err
+	if s.Upstream == "" && !s.Config.RecoversPanics && x.happened(0, model.EffectPanics) {
+		x.logForAll(model.SharesMemory, "")
+	}
+	return x.Recorded(title, s.sureLease), err
 }
 
 // judge delivers each message until it is done, and judges the plan.
-func (x *execution) judge(ctx context.Context, one scene.Scene) (*playscenes.Outcome, error) {
-	x.unplanned = x.now() - x.planned - x.group.Guessed - time.Duration(len(x.begun()))*x.suite.takes
+func (x *execution) judge(ctx context.Context, one playscenes.Scene) (*playscenes.Outcome, error) {
+	x.unplanned = x.Now() - x.planned - x.Group.Guessed - time.Duration(len(x.begun()))*x.suite.takes
 	if x.happened(0, model.NetworkBroken, model.ServerCrashed, model.LostRequest) {
 		x.unplanned = 0 // the driver has waited
 	}
@@ -140,29 +143,23 @@ func (x *execution) judge(ctx context.Context, one scene.Scene) (*playscenes.Out
 	if err != nil {
 		return nil, err
 	}
-	happened := x.suite.told(asLogged(x.plan, l)).Title
+	happened := x.suite.Tell(asLogged(x.Plan, l)).Title
 	if one.Random {
 		l.Scene = happened
 	}
-	o := playscenes.Judge(one, l, x.started, !x.tally() || x.skipped, happened)
-	if s := x.suite; o.Violated() && !o.IsProof() && l.Has(model.EffectPanics) && s.Upstream == "" && !s.config.RecoversPanics {
-		s.notChecked("that a message ends after a panic, because the workers share memory that would end with their process")
-		o.Report, o.Missed = checker.Report{Verdict: checker.Pass, Counts: o.Report.Counts, Plan: o.Report.Plan}, true
-	}
+	o := x.Judge(one, l, !x.tally() || x.skipped, happened)
 	if x.cutShort != "" && !one.Random {
 		o.Report.Doubts = append(o.Report.Doubts, "a scene lacked "+x.cutShort)
 	}
 	o.Suspect = !x.fresh && (x.pooled || l.Has(model.RenewsClaims))
-	o.Aged, o.AgedLive, o.Beside, o.Crash = x.aged > 0, x.agedLive, !x.alone, x.crash
+	o.AgedLive, o.Beside = x.agedLive, !x.alone
 	if o.Report.Verdict == checker.Inconclusive || !o.Violated() && o.Report.Counts.Unavoidable > 0 && x.isExcusedBySlowness(l) {
 		o.Doubtful, o.Report.Verdict, o.Report.Limit = true, checker.Pass, ""
 	}
-	if x.group.Guessed > 0 {
+	if x.Group.Guessed > 0 {
 		x.suite.guessed.Add(1)
 	}
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if o.Misuse = x.misuse; o.Misuse == nil && isUndisturbed(x.plan) && o.IsProof() && !l.Has(model.Acknowledged) {
+	if o.Misuse == nil && isUndisturbed(x.Plan) && o.IsProof() && !l.Has(model.Acknowledged) {
 		o.Misuse = setUpError(l.Events) // each delivery failed after its effect
 	}
 	return o, nil
@@ -177,7 +174,7 @@ func (x *execution) isExcusedBySlowness(l *model.DeliveryLog) bool {
 	if began := x.find(0, model.Delivered); x.planned > 0 && len(began) > 1 && began[1].At-began[0].At < l.Lease*9/10 {
 		return false
 	}
-	return x.planned+x.group.Guessed <= l.Lease*3/4 && checker.ExcusedByDelay(l, x.now())
+	return x.planned+x.Group.Guessed <= l.Lease*3/4 && checker.ExcusedByDelay(l, x.Now())
 }
 
 // tally notes which of the plan's faults the handler has met, and reports whether all of them fired.

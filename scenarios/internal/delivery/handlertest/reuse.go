@@ -45,7 +45,7 @@ func (s *suite) tryReuse(ctx context.Context) (err error) {
 	if s.reusing() == nil || s.Upstream == "" {
 		return nil
 	}
-	defer func() { err = errors.Join(err, s.data.Restore(ctx)) }()
+	defer func() { err = errors.Join(err, s.First.Data.Restore(ctx)) }()
 	if first, err := s.deliverInNewWorkers(ctx, true); err != nil || !first.onPostgres || !first.acknowledged {
 		return err // after a failed login, the test starts again without the pool
 	}

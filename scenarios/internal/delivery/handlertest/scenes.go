@@ -8,7 +8,7 @@ import (
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -16,23 +16,27 @@ import (
 // Scenes are what the search of schedules does not reach: real time, more messages or faults than its bound, and code that it cannot
 // enumerate. They list no order of requests.
 
-func named(title, steps string) scene.Scene { return scene.Named(plan.Handler, 2, title, steps) }
-func planOf(steps string) *plan.Plan        { return named("", steps).Plan }
+func named(title, steps string) playscenes.Scene {
+	return playscenes.Named(plan.Handler, 2, title, steps)
+}
+func planOf(steps string) *plan.Plan { return named("", steps).Plan }
 
-// undisturbed is the first scene. A handler that fails in it would fail in every other one.
-func undisturbed() scene.Scene { return named("nothing went wrong", "w1 deliver k1") }
+// FirstScenes implements [playscenes.Player].
+func (s *suite) FirstScenes() []playscenes.Scene {
+	return []playscenes.Scene{named("nothing went wrong", "w1 deliver k1")}
+}
 
 // Scenes implements [playscenes.Player].
-func (s *suite) Scenes() [][]scene.Scene {
-	var exact, racy []scene.Scene // a shutdown races with the driver, so another scene shows the same bug better
-	for _, one := range slices.Concat(s.atEffects(), s.pauses(), s.atRequests(), s.batches(), scene.OnDemand(s.optional()...)) {
+func (s *suite) Scenes() [][]playscenes.Scene {
+	var exact, racy []playscenes.Scene // a shutdown races with the driver, so another scene shows the same bug better
+	for _, one := range slices.Concat(s.atEffects(), s.pauses(), s.atRequests(), s.batches(), playscenes.OnDemand(s.optional()...)) {
 		if one.Plan.Steps[0].Fault == plan.ContextCancelled {
 			racy = append(racy, one)
 		} else {
 			exact = append(exact, one)
 		}
 	}
-	return [][]scene.Scene{repeated(), append(exact, racy...), s.serverCrashes()}
+	return [][]playscenes.Scene{repeated(), append(exact, racy...), s.serverCrashes()}
 }
 
 const (
@@ -42,9 +46,9 @@ const (
 )
 
 // repeated are the scenes that only repeat a message. They take no time and find most mistakes.
-func repeated() []scene.Scene {
-	return []scene.Scene{
-		named("the message came twice, one after the other", "w1 deliver k1; w2 deliver k1").Showing(scene.In(1, model.Acknowledged), begins(2)),
+func repeated() []playscenes.Scene {
+	return []playscenes.Scene{
+		named("the message came twice, one after the other", "w1 deliver k1; w2 deliver k1").Showing(playscenes.In(1, model.Acknowledged), begins(2)),
 		named("two messages had the same content", "w1 deliver k1; w2 deliver k2"),
 		named("three messages had similar ids", "w1 deliver k1; w2 deliver k2; w1 deliver k3"),
 		named("two workers received the message at once", stalls+"; w2 deliver k1; w1 continue").Showing(stands(1), begins(2), goesOn(1)),
@@ -52,14 +56,16 @@ func repeated() []scene.Scene {
 }
 
 // The moments of the situations.
-func begins(delivery int) scene.Moment { return scene.In(delivery, model.Delivered) }
-func goesOn(delivery int) scene.Moment { return scene.In(delivery, model.Continues) }
-func fails(delivery int) scene.Moment {
-	return scene.In(delivery, instance.Traces(plan.EffectRequestLost)...)
+func begins(delivery int) playscenes.Moment { return playscenes.In(delivery, model.Delivered) }
+func goesOn(delivery int) playscenes.Moment { return playscenes.In(delivery, model.Continues) }
+func fails(delivery int) playscenes.Moment {
+	return playscenes.In(delivery, instance.Traces(plan.EffectRequestLost)...)
 }
-func stands(delivery int) scene.Moment { return scene.In(delivery, instance.Traces(plan.Stall)...) }
+func stands(delivery int) playscenes.Moment {
+	return playscenes.In(delivery, instance.Traces(plan.Stall)...)
+}
 
-func (s *suite) atEffects() (all []scene.Scene) {
+func (s *suite) atEffects() (all []playscenes.Scene) {
 	for n := 1; n <= max(s.effectStops, 1); n++ {
 		effect, which := "the effect", ""
 		if n > 1 {
@@ -67,8 +73,8 @@ func (s *suite) atEffects() (all []scene.Scene) {
 		}
 		add := func(title string, f plan.Fault, at plan.Point) {
 			one := named(fmt.Sprintf(title, effect), fmt.Sprintf("w1 deliver k1 fault=%s%s point=%s", f, which, at))
-			one.Demanded = f == plan.Panic && s.config.RecoversPanics
-			all = append(all, one.Showing(scene.In(1, instance.Traces(f)...)))
+			one.Demanded = f == plan.Panic && s.Config.RecoversPanics
+			all = append(all, one.Showing(playscenes.In(1, instance.Traces(f)...)))
 		}
 		add("%s failed at first", plan.EffectRequestLost, plan.BeforeEffect)
 		add("a worker crashed right before %s", plan.Crash, plan.BeforeEffect)
@@ -81,17 +87,17 @@ func (s *suite) atEffects() (all []scene.Scene) {
 		}
 	}
 	return append(all,
-		named("the effect failed six times", strings.Repeat(effectFails+"; ", 5)+effectFails).Showing(slices.Repeat([]scene.Moment{fails(0)}, 6)...),
-		named("a worker crashed while another one received the message", stalls+"; w2 deliver k1; w1 crash").Showing(begins(2), scene.In(1, model.WorkerCrashed)),
+		named("the effect failed six times", strings.Repeat(effectFails+"; ", 5)+effectFails).Showing(fails(0).Times(6)...),
+		named("a worker crashed while another one received the message", stalls+"; w2 deliver k1; w1 crash").Showing(begins(2), playscenes.In(1, model.WorkerCrashed)),
 		named("a worker crashed right after it had acknowledged the message", "w1 deliver k1 fault=crash point=after-complete").
-			Showing(scene.In(1, model.Acknowledged), scene.In(1, model.WorkerCrashed)))
+			Showing(playscenes.In(1, model.Acknowledged), playscenes.In(1, model.WorkerCrashed)))
 }
 
-func comesAgain(title string, after time.Duration) scene.Scene {
-	return named(title, fmt.Sprintf("w1 deliver k1; clock by=%v; w2 deliver k1", after)).Showing(scene.In(1, model.Acknowledged), begins(2).Later(after))
+func comesAgain(title string, after time.Duration) playscenes.Scene {
+	return named(title, fmt.Sprintf("w1 deliver k1; clock by=%v; w2 deliver k1", after)).Showing(playscenes.In(1, model.Acknowledged), begins(2).Later(after))
 }
 
-func (s *suite) pauses() []scene.Scene {
+func (s *suite) pauses() []playscenes.Scene {
 	pause, inTime := 3*s.lease/2, s.sureLease*7/10
 	if s.sureLease > time.Second { // a store that keeps whole seconds may end the lease a second early
 		inTime = min(inTime, (s.sureLease-time.Second)*8/10)
@@ -99,20 +105,20 @@ func (s *suite) pauses() []scene.Scene {
 	takesOver := func(first string, after time.Duration) string {
 		return fmt.Sprintf("%s; clock by=%v; w2 deliver k1; w1 continue", first, after)
 	}
-	outlasts := []scene.Moment{begins(1), begins(2).Later(s.lease), goesOn(1)}
-	all := []scene.Scene{
+	outlasts := []playscenes.Moment{begins(1), begins(2).Later(s.lease), goesOn(1)}
+	all := []playscenes.Scene{
 		named("the lease of the first worker was not over yet", takesOver(stalls, inTime)).Showing(begins(1), begins(2).Sooner(s.sureLease), goesOn(1)),
 		named("a worker stood still for longer than its lease, right before the effect", takesOver(stalls, pause)).Showing(outlasts...),
 		named("a worker stood still for longer than its lease, right after the effect", takesOver("w1 deliver k1 fault=stall point=after-effect", pause)).Showing(outlasts...),
 		comesAgain("the message came again later than a lease after it was done", pause),
-		s.afterTakeover(func(first string) scene.Scene {
+		s.afterTakeover(func(first string) playscenes.Scene {
 			return named("a worker failed after its lease was over, while another one had the message",
 				fmt.Sprintf("%s; clock by=%v; w2 deliver k1 fault=stall point=before-effect; w1 continue fault=effect-request-lost; w3 deliver k1; w2 continue", first, pause)).
 				Showing(stands(2), fails(1), goesOn(2))
 		}),
-		s.afterTakeover(func(first string) scene.Scene {
+		s.afterTakeover(func(first string) playscenes.Scene {
 			return named("a worker failed after its lease was over, and another one had finished the message", takesOver(first, pause)+" fault=effect-request-lost").
-				Showing(scene.In(2, model.Acknowledged), fails(1))
+				Showing(playscenes.In(2, model.Acknowledged), fails(1))
 		}),
 	}
 	if s.Upstream != "" {
@@ -123,23 +129,23 @@ func (s *suite) pauses() []scene.Scene {
 
 // afterTakeover makes a scene whose first worker has to lose its claim. If a heartbeat keeps the claim of a stalled worker, that
 // one is cut off instead.
-func (s *suite) afterTakeover(with func(first string) scene.Scene) scene.Scene {
+func (s *suite) afterTakeover(with func(first string) playscenes.Scene) playscenes.Scene {
 	one := with(stalls)
-	if !s.claimless && s.Upstream != "" {
+	if !s.Claimless && s.Upstream != "" {
 		one.Otherwise = new(with(isCutOff))
 	}
 	return one
 }
 
 // atRequests break each request of a delivery, however many there are.
-func (s *suite) atRequests() (all []scene.Scene) {
+func (s *suite) atRequests() (all []playscenes.Scene) {
 	for i, r := range s.requests {
 		name := r.name
 		if slices.ContainsFunc(s.requests[:i], func(earlier request) bool { return earlier.name == name }) {
 			name += fmt.Sprintf(" (request %d)", i+1)
 		}
 		add := func(title string, f plan.Fault) {
-			all = append(all, named(fmt.Sprintf(title, name), fmt.Sprintf("w1 deliver k1 fault=%s request=%d", f, i+1)).Showing(scene.In(1, instance.Traces(f)...)))
+			all = append(all, named(fmt.Sprintf(title, name), fmt.Sprintf("w1 deliver k1 fault=%s request=%d", f, i+1)).Showing(playscenes.In(1, instance.Traces(f)...)))
 		}
 		add("the request %q was lost", plan.RequestLost)
 		add("the reply to %q was lost", plan.ReplyLost)
@@ -150,17 +156,17 @@ func (s *suite) atRequests() (all []scene.Scene) {
 		}
 	}
 	if len(all) > 0 {
-		all = append(all, named("the message came twice, the second time during an outage", "w1 deliver k1; w2 deliver k1 fault=outage request=1").Showing(scene.In(2, model.NetworkBroken)))
+		all = append(all, named("the message came twice, the second time during an outage", "w1 deliver k1; w2 deliver k1 fault=outage request=1").Showing(playscenes.In(2, model.NetworkBroken)))
 	}
 	return all
 }
 
-func (s *suite) batches() []scene.Scene {
+func (s *suite) batches() []playscenes.Scene {
 	if !s.takesBatches {
 		return nil
 	}
 	const others = "; w1 deliver k2 batch=1; w1 deliver k3 batch=1"
-	all := []scene.Scene{
+	all := []playscenes.Scene{
 		named("a batch had the message twice", "w1 deliver k1 batch=1; w1 deliver k1 batch=1"),
 		named("the message came again in a batch with new ones", "w2 deliver k2; w1 deliver k1 batch=1"+others),
 	}
@@ -173,8 +179,8 @@ func (s *suite) batches() []scene.Scene {
 }
 
 // optional are the scenes that options ask for.
-func (s *suite) optional() (all []scene.Scene) {
-	c := s.config
+func (s *suite) optional() (all []playscenes.Scene) {
+	c := s.Config
 	if c.RedeliveryWindow > 0 {
 		all = append(all, comesAgain("the message came again just before the end of the redelivery window", observe.JustWithin(c.RedeliveryWindow)))
 	}
@@ -190,30 +196,17 @@ func (s *suite) optional() (all []scene.Scene) {
 	return all
 }
 
-func (s *suite) serverCrashes() []scene.Scene {
-	if !s.canCrashServer() {
+func (s *suite) serverCrashes() []playscenes.Scene {
+	if !s.CanCrashServer() {
 		return nil
 	}
-	return []scene.Scene{named("the server crashed, with one message done and one at work",
+	return []playscenes.Scene{named("the server crashed, with one message done and one at work",
 		fmt.Sprintf("w1 deliver k1; w2 deliver k2 fault=stall point=after-effect; %s; w2 continue", plan.ServerCrashStep)).
-		Showing(scene.In(1, model.Acknowledged), stands(0), scene.In(0, model.ServerCrashed))}
+		Showing(playscenes.In(1, model.Acknowledged), playscenes.Of(2, instance.Traces(plan.Stall)...), playscenes.Any(model.ServerCrashed))}
 }
 
-// SceneOf implements [playscenes.Player].
-func (s *suite) SceneOf(p *plan.Plan) scene.Scene {
-	for _, known := range append(slices.Concat(s.Scenes()...), undisturbed()) {
-		if known.Otherwise != nil && slices.Equal(known.Otherwise.Plan.Steps, p.Steps) {
-			known = *known.Otherwise
-		}
-		if slices.Equal(known.Plan.Steps, p.Steps) {
-			return known.With(p)
-		}
-	}
-	return s.told(p)
-}
-
-// told names a plan by what happens in it.
-func (s *suite) told(p *plan.Plan) scene.Scene {
+// Tell implements [playscenes.Searcher].
+func (s *suite) Tell(p *plan.Plan) playscenes.Scene {
 	var parts []string
 	racing := 0 // the message of a stepwise delivery
 	for _, step := range p.Steps {
@@ -242,5 +235,5 @@ func (s *suite) told(p *plan.Plan) scene.Scene {
 	if last := len(parts) - 1; last >= 0 {
 		title = strings.TrimPrefix(strings.Join(parts[:last], ", ")+" and "+parts[last], " and ")
 	}
-	return scene.Scene{Title: title, Plan: p, Random: true}
+	return playscenes.Scene{Title: title, Plan: p, Random: true}
 }

@@ -52,7 +52,7 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 func (s *suite) playSchedule(ctx context.Context, r race, schedule *search.Schedule, faults []plan.Fault, m mode) (o *playscenes.Outcome, err error) {
 	err = s.execute(ctx, plan.With(r.plan, r.plan.Steps), m, func(ctx context.Context, x *execution) (err error) {
 		if err = x.follow(ctx, r, schedule, faults); err == nil {
-			o, err = x.judge(ctx, s.told(x.plan))
+			o, err = x.judge(ctx, s.Tell(x.Plan))
 		}
 		return err
 	})
@@ -69,7 +69,7 @@ func (x *execution) follow(ctx context.Context, r race, schedule *search.Schedul
 	}
 	for acks := 0; ; {
 		if !r.twins {
-			choices.Faults, choices.LeaseCanEnd = faults, !s.claimless && s.agesLive && x.canAge()
+			choices.Faults, choices.LeaseCanEnd = faults, !s.Claimless && s.agesLive && x.canAge()
 		}
 		move, more := schedule.Next(choices)
 		if !more {
@@ -82,7 +82,7 @@ func (x *execution) follow(ctx context.Context, r race, schedule *search.Schedul
 		if err := x.extend(ctx, step); err != nil {
 			return err
 		}
-		if now := len(x.due()); now > acks && !r.twins && s.config.DeferredWork == 0 {
+		if now := len(x.due()); now > acks && !r.twins && s.Config.DeferredWork == 0 {
 			if acks = now; x.isRepairable() {
 				if err := x.crashIfEarly(ctx); err != nil {
 					return err
@@ -120,11 +120,11 @@ func (s *suite) races(ctx context.Context) (all []race, err error) {
 		for _, start := range starts {
 			all = append(all, race{plan: planOf(fmt.Sprintf("%s; w2 deliver k1 run=stepwise; w3 deliver k%d run=stepwise", start, key)), alike: key == 1})
 		}
-		if s.config.SharedHandler {
+		if s.Config.SharedHandler {
 			all = append(all, race{plan: planOf(fmt.Sprintf(first+second+" process=shared", key))})
 		}
 	}
-	if s.config.ResendsEvents {
+	if s.Config.ResendsEvents {
 		all = append(all, race{plan: planOf(first + "; w2 deliver k1 nonce=1 run=stepwise"), alike: true, twins: true})
 	}
 	if s.takesBatches {
@@ -144,7 +144,7 @@ func (s *suite) startStates(ctx context.Context) (starts []string, err error) {
 		err := s.execute(ctx, planOf(steps), quickly(), func(_ context.Context, x *execution) error {
 			d := x.begun()[0]
 			state := d.leftBehind()
-			if d.consumer.IsDead() && state != "" && (!s.claimless || s.ages()) {
+			if d.consumer.IsDead() && state != "" && (!s.Claimless || s.ages()) {
 				state, steps = state+"aged", fmt.Sprintf("%s; clock by=%v", steps, s.lease*3/2)
 			}
 			if !known[state] {

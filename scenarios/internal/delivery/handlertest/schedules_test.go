@@ -15,9 +15,12 @@ import (
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/handlertest"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
 )
 
@@ -118,10 +121,10 @@ func runTester(b *testing.B, schema, spec string) {
 	}
 	db := pgtest.Database[string](b, schema)
 	h := db.Handler(nil)
-	namespace, drop, err := playscenes.Prepare(b.Context(), &h)
+	lane, err := rig.New(&h, &config.Config{}, plan.Handler).OpenLane(b.Context())
 	check(b, err)
-	defer func() { check(b, drop()) }()
-	dsn, err := db.Connect(b.Context(), namespace, db.Upstreams)
+	defer func() { check(b, lane.Close()) }()
+	dsn, err := db.Connect(b.Context(), lane.Namespace, db.Upstreams)
 	check(b, err)
 	tester := exec.CommandContext(b.Context(), found[0], dsn)
 	tester.Stdin = strings.NewReader(spec)

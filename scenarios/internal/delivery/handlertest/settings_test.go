@@ -39,20 +39,14 @@ func TestOnlyChoosesScenesOrRandomPlans(t *testing.T) {
 	}
 }
 
-func TestSettingsOfStoresAreRefused(t *testing.T) {
-	for want, c := range map[string]config.Config{
-		"Only and Without leave nothing to run": {Only: []plan.Tier{plan.Stepped, plan.Chaos}},
-		"Classes is for the chaos tier":         {Classes: []plan.FaultClass{plan.ClassRequest}},
-		"Require names optional interfaces":     {Require: []string{"Fencer"}},
-		"always goroutines":                     {Workers: config.Processes},
-	} {
-		h := rightHandler()
-		h.Prepare = func(context.Context, string) error {
-			t.Errorf("%s: the test began", want)
-			return nil
-		}
-		if _, err := Run(t.Context(), h, &c, func(checker.Report) {}); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("got %v, want %q", err, want)
-		}
+func TestTiersOfStoresLeaveNothingToRun(t *testing.T) {
+	h := rightHandler()
+	h.Prepare = func(context.Context, string) error {
+		t.Error("the test began")
+		return nil
+	}
+	_, err := Run(t.Context(), h, &config.Config{Only: []plan.Tier{plan.Stepped, plan.Chaos}}, func(checker.Report) {})
+	if want := "Only and Without leave nothing to run"; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want %q", err, want)
 	}
 }

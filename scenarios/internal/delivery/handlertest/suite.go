@@ -9,33 +9,22 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
-	"golang.org/x/sync/semaphore"
 
-	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// suite tests one handler in one namespace. It implements [playscenes.Player].
+// suite tests one handler in one namespace. It implements [rig.Entry].
 type suite struct {
-	*adapters.Harness
-	config    *config.Config
-	namespace string
-	sender    *observe.Sender
-	data      *observe.Data
-	oracle    *observe.Oracle     // nil: the test watches no data
-	slots     *semaphore.Weighted // for consumers; a plan that runs alone takes all
-
+	*rig.Rig
 	reuse
 	profile
 	timing
 	coverage
 
-	called     atomic.Bool  // see [playscenes.Series.Called]
 	writesRows atomic.Bool  // the handler has asked for the statement of an effect
 	played     atomic.Int64 // plans since the data was restored
 
@@ -68,16 +57,16 @@ const (
 
 // isSerial reports whether every plan has to run alone.
 func (s *suite) isSerial() bool {
-	return s.oracle != nil || s.config.DeferredWork > 0 || s.ages() && s.lease > config.HandlerLease
+	return s.Watches() || s.Config.DeferredWork > 0 || s.ages() && s.lease > config.HandlerLease
 }
 
 // isQuick reports whether plans are faster one by one with ageing than side by side in real time.
 func (s *suite) isQuick() bool {
-	return s.isSerial() || s.works < slowDelivery && s.Upstream != "" && (s.ages() || s.claimless)
+	return s.isSerial() || s.works < slowDelivery && s.Upstream != "" && (s.ages() || s.Claimless)
 }
 
 // modeOf chooses how a plan runs. Pauses and outages stay in real time if they can, because they test the handler's own timers.
-func (s *suite) modeOf(one scene.Scene) mode {
+func (s *suite) modeOf(one playscenes.Scene) mode {
 	has := func(is func(plan.Step) bool) bool { return slices.ContainsFunc(one.Plan.Steps, is) }
 	switch {
 	case has(func(step plan.Step) bool { return step.Verb == plan.ServerCrashStep }):
@@ -99,30 +88,31 @@ func (s *suite) execute(ctx context.Context, p *plan.Plan, m mode, then func(con
 		return errReuseShows
 	}
 	played := s.played.Add(1)
-	restores := played == restoreAtLatest || m.alone && (played > restoreAfter || s.oracle != nil || m.fresh)
-	slots := int64(min(len(p.Zones), consumersAtOnce))
+	restores := played == restoreAtLatest || m.alone && (played > restoreAfter || s.Watches() || m.fresh)
+	slots := min(len(p.Zones), consumersAtOnce)
 	if m.alone || restores {
 		slots = consumersAtOnce
 	}
-	if err := s.slots.Acquire(ctx, slots); err != nil {
+	_, leave, err := s.Enter(ctx, rig.Need{Slots: slots})
+	if err != nil {
 		return err
 	}
-	defer s.slots.Release(slots)
+	defer leave()
 	if m.fresh {
 		err = s.closeIdle(ctx)
 	}
 	if restores {
 		s.played.Store(0)
-		err = errors.Join(err, s.data.Restore(ctx))
+		err = errors.Join(err, s.First.Data.Restore(ctx))
 	}
 	x := s.newExecution(p, m)
 	defer func() {
 		err = errors.Join(err, x.end(ctx))
-		if x.aged > shortWait { // rows of the schema may have expired
-			err = errors.Join(err, s.data.Restore(ctx))
+		if x.Aged() > shortWait { // rows of the schema may have expired
+			err = errors.Join(err, s.First.Data.Restore(ctx))
 		}
 	}()
-	if err = errors.Join(err, s.data.Seed(ctx, x.messages)); err != nil {
+	if err = errors.Join(err, s.First.Data.Seed(ctx, x.messages)); err != nil {
 		return err
 	}
 	ctx = goexit.While(ctx, p)
@@ -133,7 +123,7 @@ func (s *suite) execute(ctx context.Context, p *plan.Plan, m mode, then func(con
 }
 
 // play runs and judges a plan.
-func (s *suite) play(ctx context.Context, one scene.Scene, m mode) (o *playscenes.Outcome, err error) {
+func (s *suite) play(ctx context.Context, one playscenes.Scene, m mode) (o *playscenes.Outcome, err error) {
 	if err := s.prepareOracle(ctx, len(one.Plan.Keys)); err != nil {
 		return nil, err
 	}
@@ -149,13 +139,13 @@ func (s *suite) play(ctx context.Context, one scene.Scene, m mode) (o *playscene
 }
 
 // PlayAlone implements [playscenes.Player].
-func (s *suite) PlayAlone(ctx context.Context, one scene.Scene) (*playscenes.Outcome, error) {
+func (s *suite) PlayAlone(ctx context.Context, one playscenes.Scene) (*playscenes.Outcome, error) {
 	return s.play(ctx, one, faithfully())
 }
 
 // Play implements [playscenes.Player]. The plans that run alone come first. After a slow violation the rest of them is left
 // out, because a stuck handler would make each of them wait.
-func (s *suite) Play(ctx context.Context, all []scene.Scene) ([]playscenes.Outcome, error) {
+func (s *suite) Play(ctx context.Context, all []playscenes.Scene) ([]playscenes.Outcome, error) {
 	outcomes := make([]playscenes.Outcome, len(all))
 	play := func(i int, m mode) error {
 		o, err := s.play(ctx, all[i], m)
@@ -187,5 +177,3 @@ func (s *suite) Play(ctx context.Context, all []scene.Scene) ([]playscenes.Outco
 	}
 	return outcomes, beside.Wait()
 }
-
-func (s *suite) canCrashServer() bool { return s.Server.Kill != nil && s.Server.Restart != nil }

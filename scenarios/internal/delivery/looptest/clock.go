@@ -10,6 +10,7 @@ import (
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -17,7 +18,6 @@ import (
 
 // clock is the time that a plan has left out. Only the goroutine of its phases uses it.
 type clock struct {
-	aged             time.Duration
 	skipped          error // why time could not pass
 	yields           bool  // a wait ends when the loop only refuses a message
 	stalledUnclaimed bool  // a message has waited for the recovery time, and no claim explains that
@@ -25,12 +25,12 @@ type clock struct {
 
 func isClock(step plan.Step) bool { return step.Verb == plan.ClockStep }
 
-// mayBeClaimed reports whether a consumer has begun a message, and none has finished it. The caller holds x.mu.
+// mayBeClaimed reports whether a consumer has begun a message, and none has finished it. The caller holds x.Mu.
 func (x *execution) mayBeClaimed(m *message) bool {
 	return len(m.workers) > 0 && (x.waits(m) || !m.isBefore(x.committed) && !m.isBefore(x.reported))
 }
 
-// isRefused reports whether the loop has tried a message again after a fault, in vain. The caller holds x.mu.
+// isRefused reports whether the loop has tried a message again after a fault, in vain. The caller holds x.Mu.
 func (x *execution) isRefused() bool {
 	return x.fired > 0 && slices.ContainsFunc(x.messages, func(m *message) bool {
 		polls := x.times[happening{m.number, model.Statement}] > x.suite.requests
@@ -40,7 +40,7 @@ func (x *execution) isRefused() bool {
 
 // outlastClaims ends the long claims that the consumers have left.
 func (x *execution) outlastClaims(ctx context.Context) error {
-	if !x.suite.hasLongLease() || !locked(x, x.hasRest) {
+	if !x.suite.hasLongLease() || !rig.Locked(&x.Mu, x.hasRest) {
 		return nil
 	}
 	return x.pass(ctx, x.suite.lease.Most*11/10)
@@ -48,17 +48,17 @@ func (x *execution) outlastClaims(ctx context.Context) error {
 
 // takeClockSteps lets the time of each clock step pass. A new consumer reads the messages after it.
 func (x *execution) takeClockSteps(ctx context.Context) error {
-	for i, step := range x.plan.Steps {
+	for i, step := range x.Plan.Steps {
 		if !isClock(step) {
 			continue
 		}
 		if step.By <= 0 {
-			return fmt.Errorf("scenarios: %s: the plan moves the clock by %v, but that of a loop can only go forward", x.suite.Name, step.By)
+			return x.suite.Errorf("the plan moves the clock by %v, but that of a loop can only go forward", step.By)
 		}
 		if err := x.pass(ctx, step.By); err != nil {
 			return err
 		}
-		if err := errors.Join(x.publishUntilClock(ctx, x.plan.Steps[i+1:]), x.readRest(ctx)); err != nil {
+		if err := errors.Join(x.publishUntilClock(ctx, x.Plan.Steps[i+1:]), x.readRest(ctx)); err != nil {
 			return err
 		}
 	}
@@ -67,32 +67,29 @@ func (x *execution) takeClockSteps(ctx context.Context) error {
 
 // pass ages the data, and then runs the team's cleanup job.
 func (x *execution) pass(ctx context.Context, d time.Duration) error {
-	x.aged += d
-	if err := x.lane.data.Age(ctx, d); err != nil {
+	if err := x.Age(ctx, d); err != nil {
 		x.skipped = err
-		x.suite.gaps.add(fmt.Sprintf("what happens after a long time, because ageing failed (%v)", err))
+		x.suite.NotChecked(fmt.Sprintf("what happens after a long time, because ageing failed (%v)", err))
 		return nil
 	}
-	x.mu.Lock()
-	x.started = x.started.Add(-d)
+	x.Mu.Lock()
 	for _, m := range x.published() {
-		x.add(model.DeliveryEvent{Message: m.number, What: model.TimePasses, Detail: observe.Short(d)})
+		x.Add(model.DeliveryEvent{Message: m.number, What: model.TimePasses, Detail: observe.Short(d)})
 	}
-	x.mu.Unlock()
-	return errors.Join(x.lane.data.CleanUp(ctx), x.readEffects(ctx))
+	x.Mu.Unlock()
+	return errors.Join(x.Lane.Data.CleanUp(ctx), x.readEffects(ctx))
 }
 
 // unlessAgeingShows turns a violation into a set-up error if ageing alone changes the watched results, as with a key that expires.
-func (x *execution) unlessAgeingShows(ctx context.Context, o playscenes.Outcome) (playscenes.Outcome, error) {
-	s := x.suite
-	if x.aged == 0 || s.watch == nil || !o.IsProof() || x.isControl {
+func (x *execution) unlessAgeingShows(ctx context.Context, o *playscenes.Outcome) (*playscenes.Outcome, error) {
+	s, aged := x.suite, x.Aged()
+	if aged == 0 || s.watch == nil || !o.IsProof() || x.isControl {
 		return o, nil
 	}
-	rests := sceneOf("only time passed", 1, fmt.Sprintf("publish k1; clock by=%v", x.aged))
-	control, err := s.play(ctx, rests, mode{lane: x.lane, begin: s.takeOffsets(rests.Plan), isControl: true})
+	rests := sceneOf("only time passed", 1, fmt.Sprintf("publish k1; clock by=%v", aged))
+	control, err := s.play(ctx, rests, mode{lane: x.Lane, begin: s.takeOffsets(rests.Plan), isControl: true})
 	if err != nil || !control.Violated() {
 		return o, err
 	}
-	return o, fmt.Errorf("scenarios: %s: the watched results change by themselves when the data is %s older; watch something that stays, such as a count of rows",
-		s.Name, observe.Short(x.aged))
+	return o, s.Errorf("the watched results change by themselves when the data is %s older; watch something that stays, such as a count of rows", observe.Short(aged))
 }

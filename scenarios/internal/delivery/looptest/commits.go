@@ -30,7 +30,7 @@ func (x *execution) hooksOf(ctx context.Context, c *consumer) adapters.CommitHoo
 // dueBefore returns the faults that wait after an effect at which the kit cannot stop. The commit stands for that place.
 func (x *execution) dueBefore(c *consumer, commit adapters.Commit) (due []place) {
 	x.lockPublished()
-	defer x.mu.Unlock()
+	defer x.Mu.Unlock()
 	for _, m := range x.passedBy(commit) {
 		if d := c.latest[m]; d != nil && !x.suite.stopsAtEffects.Load() {
 			due = append(due, d.dueAtPoint(nil, plan.AfterEffect)...)
@@ -40,15 +40,15 @@ func (x *execution) dueBefore(c *consumer, commit adapters.Commit) (due []place)
 }
 
 func (x *execution) answer(c *consumer, commit adapters.Commit) adapters.CommitAnswer {
-	x.mu.Lock()
-	defer x.mu.Unlock()
+	x.Mu.Lock()
+	defer x.Mu.Unlock()
 	for _, m := range x.passedBy(commit) {
 		for _, f := range m.faults {
 			if f.answer == adapters.PassCommit || !x.isArmed(f) {
 				continue
 			}
 			if x.fire(f); f.answer == adapters.RefuseCommit {
-				x.add(c.eventOf(commit, m, model.RefusedCommit))
+				x.Add(c.eventOf(commit, m, model.RefusedCommit))
 			} else {
 				c.unseen[commit.Partition] = f
 			}
@@ -58,7 +58,7 @@ func (x *execution) answer(c *consumer, commit adapters.Commit) adapters.CommitA
 	return adapters.PassCommit
 }
 
-// passedBy returns the messages of which a commit passes a copy. The caller holds x.mu.
+// passedBy returns the messages of which a commit passes a copy. The caller holds x.Mu.
 func (x *execution) passedBy(commit adapters.Commit) (all []*message) {
 	for _, m := range x.messages {
 		if slices.ContainsFunc(m.copies, func(at copyAt) bool {
@@ -73,7 +73,7 @@ func (x *execution) passedBy(commit adapters.Commit) (all []*message) {
 // commit notes an accepted commit. It returns the message at which the consumer crashes now; nil: it lives on.
 func (x *execution) commit(c *consumer, commit adapters.Commit) (crashAt *message) {
 	x.lockPublished()
-	defer x.mu.Unlock()
+	defer x.Mu.Unlock()
 	what := model.OffsetCommitted
 	if f := c.unseen[commit.Partition]; f != nil {
 		delete(c.unseen, commit.Partition)
@@ -84,7 +84,7 @@ func (x *execution) commit(c *consumer, commit adapters.Commit) (crashAt *messag
 	passed := x.passedBy(commit)
 	x.committed[commit.Partition].Add(commit)
 	for _, m := range passed {
-		x.add(c.eventOf(commit, m, what))
+		x.Add(c.eventOf(commit, m, what))
 		if d := c.latest[m]; d != nil {
 			d.ended = true
 		}

@@ -32,7 +32,7 @@ type delivery struct {
 // repeatPause slows down a loop that repeats a message again and again without a pause of its own. Otherwise it would fill the log.
 const repeatPause = 10 * time.Millisecond
 
-// deliver begins a delivery. The caller holds x.mu.
+// deliver begins a delivery. The caller holds x.Mu.
 func (x *execution) deliver(c *consumer, m *message) *delivery {
 	m.workers = append(m.workers, c.Env.Worker)
 	d := &delivery{of: x, to: c, message: m, number: len(m.workers), before: c.requests}
@@ -40,9 +40,9 @@ func (x *execution) deliver(c *consumer, m *message) *delivery {
 		d.opener = earlier.opener
 	}
 	c.latest[m], c.newest = d, d
-	x.add(d.event(model.Delivered, ""))
+	x.Add(d.event(model.Delivered, ""))
 	if time.Since(c.outage.At) < outageLasts {
-		x.add(d.event(model.NetworkBroken, c.outage.Detail))
+		x.Add(d.event(model.NetworkBroken, c.outage.Detail))
 	}
 	return d
 }
@@ -54,7 +54,7 @@ func (x *execution) receive(c *consumer, value []byte) adapters.Message {
 	}
 	d := x.claim(c, value)
 	if d == nil {
-		x.misused("env.Message or env.Apply got %d bytes that belong to no message of this test; pass the value, key or header that holds the id", len(value))
+		x.Misused("env.Message or env.Apply got %d bytes that belong to no message of this test; pass the value, key or header that holds the id", len(value))
 		return adapters.Message{Body: value}
 	}
 	if d.number > countedRepeats {
@@ -71,7 +71,7 @@ func (x *execution) receive(c *consumer, value []byte) adapters.Message {
 
 func (x *execution) claim(c *consumer, value []byte) *delivery {
 	x.lockPublished()
-	defer x.mu.Unlock()
+	defer x.Mu.Unlock()
 	m := x.find(value)
 	if m == nil {
 		return nil
@@ -90,9 +90,9 @@ func (d *delivery) event(what model.DeliveryStep, detail string) model.DeliveryE
 
 func (d *delivery) log(what model.DeliveryStep, detail string) {
 	x, m := d.of, d.message
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.add(d.event(what, detail))
+	x.Mu.Lock()
+	defer x.Mu.Unlock()
+	x.Add(d.event(what, detail))
 	switch what {
 	case model.EffectApplied, model.KeyedEffect:
 		m.applied = append(m.applied, detail)

@@ -8,14 +8,14 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // Draw implements [playscenes.Player]. The same seed and number draw the same plan for the same loop.
-func (s *suite) Draw(number int) scene.Scene {
-	p := rapid.Custom(s.drawPlan).Example(int(plan.HashText(s.config.Seed, "loop "+strconv.Itoa(number)) >> 1))
-	return scene.Scene{Title: "a random plan ran", Plan: p, Random: true}
+func (s *suite) Draw(number int) playscenes.Scene {
+	p := rapid.Custom(s.drawPlan).Example(int(plan.HashText(s.Config.Seed, "loop "+strconv.Itoa(number)) >> 1))
+	return playscenes.Scene{Title: "a random plan ran", Plan: p, Random: true}
 }
 
 func (s *suite) drawPlan(t *rapid.T) *plan.Plan {
@@ -66,13 +66,13 @@ func (s *suite) families() [][]plan.Step {
 	}
 	atEffect := plan.Step{Point: plan.BeforeEffect}
 	failures := []plan.Step{{Fault: plan.HandlerFailed, Rounds: 1}, {Fault: plan.HandlerFailed, Rounds: 2}, {Fault: plan.HandlerFailed, Rounds: 3}, {Fault: plan.Poisoned}}
-	if s.config.Loop.SkipsPoison {
+	if s.Config.Loop.SkipsPoison {
 		failures = append(failures, plan.Step{Fault: plan.FailsForEver})
 	}
-	if s.config.Loop.SkipsUndecodable {
+	if s.Config.Loop.SkipsUndecodable {
 		failures = append(failures, plan.Step{Fault: plan.Undecodable})
 	}
-	if s.config.RecoversPanics {
+	if s.Config.RecoversPanics {
 		failures = append(failures, each(atEffect, plan.Panic)...)
 	}
 	if s.sendsHTTP.Load() {
@@ -90,7 +90,7 @@ func (s *suite) families() [][]plan.Step {
 	}
 	atRequest := plan.Step{Request: s.requests}
 	ofServer := each(atRequest, append(plan.NetworkFaults(), plan.Outage)...)
-	if s.Server.Kill != nil {
+	if s.CanCrashServer() {
 		ofServer = append(ofServer, each(atRequest, plan.ServerKilled)...)
 	}
 	return append(all, ofServer, each(atRequest, append(plan.RequestFaults(), plan.ServerError, plan.Conflict, plan.Crash)...))

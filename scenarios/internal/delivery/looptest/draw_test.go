@@ -6,16 +6,21 @@ import (
 	"strings"
 	"testing"
 
+	"pgregory.net/rapid"
+
 	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 func suiteWithDatabase(t *testing.T, l *adapters.Loop, requests int) *suite {
 	t.Helper()
-	h := &adapters.Harness{Loop: l, Upstream: "database", Server: adapters.Server{Kill: func(context.Context) error { return nil }}}
-	s, err := newSuite(h, &config.Config{Seed: 7})
-	if err != nil {
+	restart := func(context.Context) error { return nil }
+	h := &adapters.Harness{Loop: l, Upstream: "database", Server: adapters.Server{Kill: restart, Restart: restart}}
+	s := newSuite(h, &config.Config{Seed: 7})
+	if err := s.SetUp(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	s.requests = requests
@@ -55,10 +60,30 @@ func TestDrawnPlans(t *testing.T) {
 	}
 }
 
+// Draw hides a panic, because rapid then draws again.
+func TestDrawingNeverPanics(t *testing.T) {
+	s := suiteWithDatabase(t, &adapters.Loop{}, 4)
+	rapid.Check(t, func(t *rapid.T) {
+		if _, err := plan.Parse(s.drawPlan(t).Print()); err != nil {
+			t.Fatal(err)
+		}
+	})
+}
+
+func TestEachSceneNamesItsSituation(t *testing.T) {
+	s := suiteWithDatabase(t, &adapters.Loop{}, 2)
+	s.Config.RecoversPanics, s.Config.ResendsEvents, s.Config.Loop.SkipsUndecodable = true, true, true
+	for _, one := range slices.Concat(s.Scenes()...) {
+		if one.IsShownBy(&model.DeliveryLog{}) {
+			t.Errorf("an empty log shows the scene %q", one.Title)
+		}
+	}
+}
+
 func TestScenesBreakEveryRequest(t *testing.T) {
 	s, last := suiteWithDatabase(t, &adapters.Loop{}, 15), 0
 	for _, one := range slices.Concat(s.Scenes()...) {
-		if found := s.SceneOf(one.Plan); found.Title != one.Title {
+		if found := playscenes.SceneOf(s, one.Plan); found.Title != one.Title {
 			t.Errorf("the plan of %q was taken for %q", one.Title, found.Title)
 		}
 		last = max(last, one.Plan.Steps[len(one.Plan.Steps)-1].Request)

@@ -24,7 +24,7 @@ type counter struct {
 func (d *delivery) counter() counter {
 	x := d.of
 	return counter{of: d, Counter: observe.Counter{
-		Harness: x.suite.Harness, Namespace: x.lane.namespace, Event: d.message.ID, Delivery: d.number, Keys: &x.keys, Called: &x.suite.called, Log: d.log, At: d.at,
+		Harness: x.suite.Harness, Namespace: x.Lane.Namespace, Event: d.message.ID, Delivery: d.number, Keys: &x.Keys, Called: &x.suite.Called, Log: d.log, At: d.at,
 	}}
 }
 
@@ -48,8 +48,8 @@ func (c counter) ApplyTx(ctx context.Context, insert func(string) error) error {
 func (c counter) Statement() string {
 	statement, x := c.Counter.Statement(), c.of.of
 	x.suite.announces.Store(true)
-	x.mu.Lock()
-	defer x.mu.Unlock()
+	x.Mu.Lock()
+	defer x.Mu.Unlock()
 	if statement != "" {
 		c.of.message.statements[statement] = c.of.event(model.EffectWritten, c.name)
 	}
@@ -67,12 +67,12 @@ func (c counter) unlessDead(err error) error {
 func (d *delivery) around(ctx context.Context, effect func() error) error {
 	x := d.of
 	x.suite.stopsAtEffects.Store(true)
-	x.mu.Lock()
+	x.Mu.Lock()
 	x.applying, d.applying = x.applying+1, ctx
-	x.mu.Unlock()
+	x.Mu.Unlock()
 	defer func() {
-		x.mu.Lock()
-		defer x.mu.Unlock()
+		x.Mu.Lock()
+		defer x.Mu.Unlock()
 		x.applying, d.applying = x.applying-1, nil
 	}()
 	err := effect()
@@ -83,11 +83,11 @@ func (d *delivery) around(ctx context.Context, effect func() error) error {
 }
 
 func (d *delivery) at(ctx context.Context, s *instance.Stop) error {
-	s.Recovered = d.of.suite.config.RecoversPanics && !s.Relayed
-	d.of.mu.Lock()
+	s.Recovered = d.of.suite.Config.RecoversPanics && !s.Relayed
+	d.of.Mu.Lock()
 	d.to.owners[s] = d
-	d.of.mu.Unlock()
-	return d.to.call.At(ctx, s)
+	d.of.Mu.Unlock()
+	return d.to.Call.At(ctx, s)
 }
 
 // toProvider takes an HTTP request of a consumer. It is an effect of each message that it names.
@@ -100,9 +100,9 @@ func (x *execution) toProvider(ctx context.Context, c *consumer, r *observe.Requ
 	}
 	senders := x.sendersOf(c, r)
 	if len(senders) == 0 {
-		x.mu.Lock()
+		x.Mu.Lock()
 		x.unnamedRequest = r.Line // such as a login
-		x.mu.Unlock()
+		x.Mu.Unlock()
 		return r.Execute(), nil
 	}
 	x.suite.sendsHTTP.Store(true)
@@ -123,7 +123,7 @@ func (x *execution) toProvider(ctx context.Context, c *consumer, r *observe.Requ
 
 func (x *execution) sendersOf(c *consumer, r *observe.Request) (all []*delivery) {
 	x.lockPublished()
-	defer x.mu.Unlock()
+	defer x.Mu.Unlock()
 	for _, m := range x.messages {
 		if len(m.copies) > 0 && m.names.IsIn(r.Text) {
 			r.Effect = m.batch.Nameless(r.Effect)

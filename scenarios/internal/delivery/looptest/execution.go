@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -13,61 +12,48 @@ import (
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // execution is one run of one plan, with a broker of its own.
 type execution struct {
+	*rig.Run
+	*rig.Supervisor[*consumer]
 	suite      *suite
-	plan       *plan.Plan
-	broker     adapters.Broker
-	group      *instance.Group
 	partitions int
 	mode
-	batch    *observe.Messages // all messages, if the plan has its lane to itself; else nil
-	keys     observe.Keys
-	started  time.Time
-	restarts sync.WaitGroup
+	batch *observe.Messages // all messages, if the plan has its lane to itself; else nil
 
 	publishing sync.Mutex   // so that nothing happens to a message whose offset is unknown
 	server     sync.RWMutex // locked while the database's server is down
 
-	mu        sync.Mutex
-	events    []model.DeliveryEvent
+	// Mu guards the rest.
 	times     map[happening]int
-	moved     time.Time // when a message came further
 	worked    time.Time // when the loop last sent a request for a message
 	messages  []*message
 	committed []adapters.Progress  // by partition, as far as the proxies know
 	reported  []adapters.Progress  // the same, as of the last look at the broker
 	elsewhere []adapters.Elsewhere // as of that look
 
-	consumers []*consumer // all that are not closed, the newest last
-	workers   int
-	returns   int  // of loops, since the last effect or commit
-	ending    bool // no consumer starts again
-	applying  int  // effects in progress
-	standing  int  // deliveries that the kit holds
+	workers  int
+	applying int // effects in progress
+	standing int // deliveries that the kit holds
 
 	fired    int  // faults
 	regroups bool // a fault may have cost a consumer its membership
 	healed   bool // no fault happens any more
 	stalled  bool // a message has waited for the recovery time
 
-	afterCrash observe.AfterCrash
-
 	clock
 	setUp
-	failure error // of the broker or of the harness
 }
 
 // mode says how a plan runs.
 type mode struct {
-	lane      *lane
+	lane      *rig.Lane
 	begin     int64 // the first offset of each partition
 	keepsData bool  // a crash of the database only ends its connections
 	isControl bool  // see [execution.unlessAgeingShows]
@@ -80,7 +66,9 @@ type happening struct {
 }
 
 func (s *suite) newExecution(p *plan.Plan, m mode) *execution {
-	x := &execution{suite: s, plan: p, group: instance.NewGroup(), mode: m, started: time.Now(), partitions: 1, times: map[happening]int{}}
+	run := s.NewRun(p, m.lane)
+	x := &execution{Run: run, Supervisor: rig.NewSupervisor[*consumer](run), suite: s, mode: m, partitions: 1, times: map[happening]int{}}
+	x.KeepsData, x.OnEvent = m.keepsData, x.noteProgress
 	for _, step := range p.Steps {
 		x.partitions = max(x.partitions, step.Partition+1)
 	}
@@ -89,7 +77,7 @@ func (s *suite) newExecution(p *plan.Plan, m mode) *execution {
 }
 
 // play runs a plan and judges it.
-func (s *suite) play(ctx context.Context, one scene.Scene, m mode) (playscenes.Outcome, error) {
+func (s *suite) play(ctx context.Context, one playscenes.Scene, m mode) (*playscenes.Outcome, error) {
 	x := s.newExecution(one.Plan, m)
 	phases := []phase{x.skip, x.publishAll, x.startAll} // so that each run reads the same
 	if x.hasStall() || s.Loop.Declares {
@@ -98,18 +86,18 @@ func (s *suite) play(ctx context.Context, one scene.Scene, m mode) (playscenes.O
 	phases = append(phases, x.waitForFirst, x.letRecover, x.stop, x.resetOffsets, x.outlastClaims, x.readRest, x.takeClockSteps)
 	if s.watchesTotal() {
 		if err := x.seedBatch(ctx, x.batchSize()); err != nil {
-			return playscenes.Outcome{}, err
+			return nil, err
 		}
 		phases = append(phases, x.judgeTotal)
 	}
-	if err := x.run(goexit.While(ctx, x.plan), phases...); err != nil {
-		return playscenes.Outcome{}, err
+	if err := x.run(goexit.While(ctx, x.Plan), phases...); err != nil {
+		return nil, err
 	}
 	return x.unlessAgeingShows(ctx, x.conclude(one))
 }
 
 func (x *execution) hasStall() bool {
-	return slices.ContainsFunc(x.plan.Steps, func(s plan.Step) bool { return s.Fault == plan.Stall })
+	return slices.ContainsFunc(x.Plan.Steps, func(s plan.Step) bool { return s.Fault == plan.Stall })
 }
 
 // waitForAll lets every consumer join before one stalls, because a rebalance would wait for that one.
@@ -125,22 +113,18 @@ func (x *execution) run(ctx context.Context, phases ...phase) (err error) {
 	if err := x.makeMessages(ctx); err != nil {
 		return err
 	}
-	if x.broker, err = x.suite.Loop.Broker(ctx, x.partitions); err != nil {
-		return fmt.Errorf("scenarios: %s: start a broker: %w", x.suite.Name, err)
+	if err := x.StartBroker(ctx, x.partitions); err != nil {
+		return err
 	}
 	defer func() {
 		x.killAll()
-		err = errors.Join(err, x.closeAll(ctx), x.broker.Close())
-		if x.aged > 0 {
-			err = errors.Join(err, timeout.Call(context.WithoutCancel(ctx), x.lane.data.Restore)) // the rows of the schema have aged, too
+		err = errors.Join(err, x.closeAll(ctx), x.Broker.Close())
+		if x.Aged() > 0 || x.skipped != nil {
+			err = errors.Join(err, timeout.Call(context.WithoutCancel(ctx), x.Lane.Data.Restore)) // the rows of the schema have aged, too
 		}
 	}()
 	for _, next := range phases {
-		err := next(ctx)
-		x.mu.Lock()
-		failure, isUseless := x.failure, x.isUseless()
-		x.mu.Unlock()
-		if err = cmp.Or(err, ctx.Err(), failure); err != nil || isUseless {
+		if err := cmp.Or(next(ctx), x.Err(ctx)); err != nil || rig.Locked(&x.Mu, x.isUseless) {
 			return err
 		}
 	}
@@ -151,7 +135,7 @@ type phase func(context.Context) error
 
 func (x *execution) makeMessages(ctx context.Context) error {
 	faults := map[int][]*fault{}
-	for _, step := range x.plan.Steps {
+	for _, step := range x.Plan.Steps {
 		if step.Verb == plan.PublishStep || isClock(step) {
 			continue
 		}
@@ -161,7 +145,7 @@ func (x *execution) makeMessages(ctx context.Context) error {
 		}
 		faults[step.Key] = append(faults[step.Key], f)
 	}
-	for i, k := range x.plan.Keys {
+	for i, k := range x.Plan.Keys {
 		if err := x.seed(ctx, x.newMessage(k.Consumer, faults[i+1]...)); err != nil {
 			return err
 		}
@@ -171,7 +155,7 @@ func (x *execution) makeMessages(ctx context.Context) error {
 
 // skip lets the partitions begin at an offset that no other plan has.
 func (x *execution) skip(ctx context.Context) error {
-	b, can := x.broker.(adapters.Skipper)
+	b, can := x.Broker.(adapters.Skipper)
 	if !can || x.suite.Upstream == "" {
 		x.begin = 0
 	}
@@ -179,7 +163,7 @@ func (x *execution) skip(ctx context.Context) error {
 		return nil
 	}
 	if err := b.SkipTo(ctx, x.begin); err != nil {
-		return fmt.Errorf("scenarios: %s: %w", x.suite.Name, err)
+		return x.suite.Errorf("%w", err)
 	}
 	for p := range x.committed {
 		x.committed[p] = adapters.Progress{Next: x.begin}
@@ -188,11 +172,11 @@ func (x *execution) skip(ctx context.Context) error {
 }
 
 func (x *execution) publishAll(ctx context.Context) error {
-	return x.publishUntilClock(ctx, x.plan.Steps)
+	return x.publishUntilClock(ctx, x.Plan.Steps)
 }
 
 func (x *execution) publishUntilClock(ctx context.Context, steps []plan.Step) error {
-	messages := locked(x, func() []*message { return x.messages })
+	messages := rig.Locked(&x.Mu, func() []*message { return x.messages })
 	for _, s := range steps {
 		if isClock(s) {
 			break
@@ -203,7 +187,7 @@ func (x *execution) publishUntilClock(ctx context.Context, steps []plan.Step) er
 		m := messages[s.Key-1]
 		out := m.Outgoing
 		switch {
-		case s.Nonce > 0 && x.suite.config.ResendsEvents:
+		case s.Nonce > 0 && x.suite.Config.ResendsEvents:
 			out = m.resent
 		case s.Key == faultedMessage && x.suite.withholds:
 			out = messages[0].Outgoing
@@ -215,27 +199,18 @@ func (x *execution) publishUntilClock(ctx context.Context, steps []plan.Step) er
 	return nil
 }
 
-// locked reads something under x.mu.
-func locked[T any](x *execution, read func() T) T {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	return read()
-}
-
-// lockPublished takes x.mu once no message is on its way to the broker.
+// lockPublished takes x.Mu once no message is on its way to the broker.
 func (x *execution) lockPublished() {
 	x.publishing.Lock()
 	defer x.publishing.Unlock()
-	x.mu.Lock()
+	x.Mu.Lock()
 }
 
 // countedRepeats is how often the same thing may happen to a message and count as progress. Beyond it the loop goes round in circles.
 const countedRepeats = 8
 
-// add appends an event. The caller holds x.mu.
-func (x *execution) add(e model.DeliveryEvent) {
-	e.At = cmp.Or(e.At, time.Since(x.started)).Truncate(time.Microsecond)
-	x.events = append(x.events, e)
+// noteProgress is [rig.Run.OnEvent].
+func (x *execution) noteProgress(e *model.DeliveryEvent) {
 	kind := happening{e.Message, e.What}
 	if x.times[kind]++; x.times[kind] > countedRepeats {
 		return
@@ -243,29 +218,15 @@ func (x *execution) add(e model.DeliveryEvent) {
 	switch e.What {
 	case model.Published, model.LoopReturned, model.Statement:
 	case model.EffectApplied, model.KeyedEffect, model.EffectWritten, model.OffsetCommitted:
-		x.moved, x.returns = time.Now(), 0
+		x.Returns = 0
+		x.Move()
 	default:
-		x.moved = time.Now()
+		x.Move()
 	}
-}
-
-func (x *execution) log(e model.DeliveryEvent) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.add(e)
 }
 
 func (x *execution) count(n *int, by int) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
+	x.Mu.Lock()
+	defer x.Mu.Unlock()
 	*n += by
-}
-
-// check notes an error with which the kit itself could not do what the plan says.
-func (x *execution) check(what string, err error) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if err != nil && x.failure == nil {
-		x.failure = fmt.Errorf("scenarios: %s: %s: %w", x.suite.Name, what, err)
-	}
 }

@@ -3,9 +3,7 @@ package looptest
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
-	"time"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
@@ -86,7 +84,7 @@ func (s *suite) faultOf(step plan.Step) (*fault, error) {
 		k, known = kind{inject: injectInCall}, true
 	}
 	if !known {
-		return nil, fmt.Errorf("scenarios: %s: the plan has the fault %q, which this loop and its broker cannot have", s.Name, step.Fault)
+		return nil, s.Errorf("the plan has the fault %q, which this loop and its broker cannot have", step.Fault)
 	}
 	if step.Point == plan.AfterCommit {
 		k = kind{answer: adapters.LoseCommitReply}
@@ -94,10 +92,10 @@ func (s *suite) faultOf(step plan.Step) (*fault, error) {
 	return &fault{Step: step, kind: k, left: max(1, step.Rounds), fired: k.spoil != nil}, nil
 }
 
-// isArmed reports whether a fault can still happen. Nothing heals a bad message. The caller holds x.mu.
+// isArmed reports whether a fault can still happen. Nothing heals a bad message. The caller holds x.Mu.
 func (x *execution) isArmed(f *fault) bool { return f.left > 0 && !x.healed || f.spoil != nil }
 
-// fire counts a fault that happens now. The caller holds x.mu.
+// fire counts a fault that happens now. The caller holds x.Mu.
 func (x *execution) fire(f *fault) {
 	if !f.lasts {
 		f.left--
@@ -108,12 +106,13 @@ func (x *execution) fire(f *fault) {
 	f.fired, x.regroups = true, x.regroups || f.regroups
 }
 
-// repair ends the lasting faults that have begun. The caller holds x.mu.
+// repair ends the lasting faults that have begun. The caller holds x.Mu.
 func (x *execution) repair() {
 	for _, m := range x.messages {
 		for _, f := range m.faults {
 			if f.lasts && f.fired && f.left > 0 && f.spoil == nil {
-				f.left, x.moved = 0, time.Now()
+				f.left = 0
+				x.Move()
 				clear(x.times)
 			}
 		}
@@ -133,7 +132,7 @@ func (x *execution) decide(ctx context.Context, c *consumer, s *instance.Stop) p
 	x.lockPublished()
 	due := x.dueAt(c, s)
 	isCircling := c.owners[s] != nil && c.owners[s].number > countedRepeats
-	x.mu.Unlock()
+	x.Mu.Unlock()
 	x.server.RUnlock()
 	if isCircling {
 		timeout.Pause(c.Env.Alive, repeatPause)
@@ -156,12 +155,12 @@ func (x *execution) decide(ctx context.Context, c *consumer, s *instance.Stop) p
 // inject injects faults until one of them breaks the call. The others wait for the next delivery.
 func (x *execution) inject(ctx context.Context, due []place) plan.Fault {
 	for _, p := range due {
-		x.mu.Lock()
-		happens := x.isArmed(p.fault) && !p.to.IsDead() && !(p.fault.fails && p.to.asked)
+		x.Mu.Lock()
+		happens := x.isArmed(p.fault) && !p.to.IsDead() && !(p.fault.fails && p.to.Asked)
 		if happens {
 			x.fire(p.fault)
 		}
-		x.mu.Unlock()
+		x.Mu.Unlock()
 		if !happens {
 			continue
 		}
@@ -173,7 +172,7 @@ func (x *execution) inject(ctx context.Context, due []place) plan.Fault {
 }
 
 // dueAt returns the faults that wait at a stop. The kit cannot stop a loop at an effect that it only observes, so there a
-// write stands for the place before the effect. The caller holds x.mu.
+// write stands for the place before the effect. The caller holds x.Mu.
 func (x *execution) dueAt(c *consumer, s *instance.Stop) (due []place) {
 	if s.Request == nil {
 		return c.owners[s].dueAtPoint(s, s.Point)

@@ -5,70 +5,74 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
 )
 
 // conclude completes the log, and judges it.
-func (x *execution) conclude(one scene.Scene) playscenes.Outcome {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	s := x.suite
-	if !s.isKnown { // this is the first plan, in which nothing fails
-		s.outputs, s.requests, s.holdsBack = outputsIn(x.elsewhere, x.messages), x.requests, x.stalled
-		x.misuse = cmp.Or(x.misuse, x.alwaysFails())
-		s.effects, s.perTry = x.commonEffects(), max(1, len(x.messages[0].workers))
-		if x.unnamedRequest != "" {
-			s.gaps.add("requests to the provider that name no message, such as " + x.unnamedRequest)
-		}
-	}
-	happened := x.skipped == nil
-	for _, m := range x.messages {
-		x.noteEnd(m)
-		for _, f := range m.faults {
-			happened = s.gaps.note(f) && happened
-		}
-	}
-	x.noteFacts()
-	l := &model.DeliveryLog{Handler: s.Name, Scene: one.Title, Seed: s.config.Seed, Lease: s.sureLease(), Events: playscenes.ForLog(x.events)}
-	if slices.ContainsFunc(x.plan.Steps, isClock) {
+func (x *execution) conclude(one playscenes.Scene) *playscenes.Outcome {
+	s, happened := x.suite, x.completeLog()
+	l := x.Recorded(one.Title, s.sureLease())
+	if slices.ContainsFunc(x.Plan.Steps, isClock) {
 		l.Advice = "Remember a message that is done for as long as your broker may repeat it. Look at the TTL of its record, and at your cleanup job."
 	}
-	o := *playscenes.Judge(one, l, x.started, !happened, playscenes.AsLogged)
-	o.Misuse, o.Crash, o.Aged = x.misuse, x.afterCrash, x.aged > 0 && !x.stalledUnclaimed
+	o := x.Judge(one, l, !happened, playscenes.AsLogged)
+	o.Aged = o.Aged && !x.stalledUnclaimed
 	// No plan asks a loop to outlast its lease.
-	o.Doubtful = !o.Violated() && !s.config.MayRepeat && checker.ExcusedByDelay(l, time.Since(x.started)+l.Lease)
+	o.Doubtful = !o.Violated() && !s.Config.MayRepeat && checker.ExcusedByDelay(l, x.Now()+l.Lease)
 	return o
 }
 
-// commonEffects returns the names of the effects that all handled messages have had. The caller holds x.mu.
+// completeLog reports whether all steps of the plan have happened.
+func (x *execution) completeLog() (happened bool) {
+	x.Mu.Lock()
+	defer x.Mu.Unlock()
+	s := x.suite
+	if !s.isKnown { // this is the first plan, in which nothing fails
+		s.outputs, s.requests, s.holdsBack = outputsIn(x.elsewhere, x.messages), x.requests, x.stalled
+		x.Misuse = cmp.Or(x.Misuse, x.alwaysFails())
+		s.effects, s.perTry = x.commonEffects(), max(1, len(x.messages[0].workers))
+		if x.unnamedRequest != "" {
+			s.NotChecked("requests to the provider that name no message, such as " + x.unnamedRequest)
+		}
+	}
+	happened = x.skipped == nil
+	for _, m := range x.messages {
+		x.noteEnd(m)
+		for _, f := range m.faults {
+			happened = s.noteFault(f) && happened
+		}
+	}
+	x.noteFacts()
+	return happened
+}
+
+// commonEffects returns the names of the effects that all handled messages have had. The caller holds x.Mu.
 func (x *execution) commonEffects() []string {
 	common := x.messages[0].effects()
-	for _, m := range x.messages[:len(x.plan.Keys)] {
+	for _, m := range x.messages[:len(x.Plan.Keys)] {
 		common = slices.DeleteFunc(common, func(name string) bool { return m.hasEffect() && !slices.Contains(m.effects(), name) })
 	}
 	return common
 }
 
-// noteEnd logs the effects of the loop's transactions, and where a message without an effect lies. The caller holds x.mu.
+// noteEnd logs the effects of the loop's transactions, and where a message without an effect lies. The caller holds x.Mu.
 func (x *execution) noteEnd(m *message) {
 	for _, row := range m.stored {
-		x.add(model.DeliveryEvent{Message: m.number, Delivery: row.Delivery, Worker: m.workers[row.Delivery-1], What: model.CommittedEffect, Detail: row.Name})
+		x.Add(model.DeliveryEvent{Message: m.number, Delivery: row.Delivery, Worker: m.workers[row.Delivery-1], What: model.CommittedEffect, Detail: row.Name})
 	}
 	if m.result.What != "" && m.defect == "" {
-		x.add(model.DeliveryEvent{Message: m.number, What: m.result.What, Detail: m.result.Detail})
+		x.Add(model.DeliveryEvent{Message: m.number, What: m.result.What, Detail: m.result.Detail})
 	}
 	x.noteOtherTopics(m)
 	if !m.isOpen() {
 		return
 	}
 	for _, name := range x.suite.effects {
-		x.add(model.DeliveryEvent{Message: m.number, What: model.EffectExpected, Detail: name})
+		x.Add(model.DeliveryEvent{Message: m.number, What: model.EffectExpected, Detail: name})
 	}
 	for _, at := range m.copies {
 		e := model.DeliveryEvent{Message: m.number, What: model.EndsPassed, Partition: at.partition, Offset: at.offset}
@@ -77,22 +81,22 @@ func (x *execution) noteEnd(m *message) {
 		} else if m.isRetried || !x.reported[at.partition].Has(at.offset) {
 			e.What = model.EndsWaiting
 		}
-		x.add(e)
+		x.Add(e)
 	}
 }
 
-// noteFacts logs what a judge has to know of the test. The caller holds x.mu.
+// noteFacts logs what a judge has to know of the test. The caller holds x.Mu.
 func (x *execution) noteFacts() {
 	s := x.suite
 	hasCommitted := slices.ContainsFunc(x.reported, func(p adapters.Progress) bool { return p.Next > x.begin || len(p.Single) > 0 })
 	facts := map[model.DeliveryStep]bool{
-		model.NeverCommits: !s.commits.Load() && !hasCommitted, model.AcksMessages: s.Loop.Acks, model.RenewsClaims: s.config.RenewsClaims, model.MaySkip: s.skips,
-		model.MayRepeat: s.config.MayRepeat, model.KeepsOrder: s.config.KeepsOrder, model.StopsCleanly: s.config.Loop.StopsCleanly,
+		model.NeverCommits: !s.commits.Load() && !hasCommitted, model.AcksMessages: s.Loop.Acks, model.RenewsClaims: s.Config.RenewsClaims, model.MaySkip: s.skips,
+		model.MayRepeat: s.Config.MayRepeat, model.KeepsOrder: s.Config.KeepsOrder, model.StopsCleanly: s.Config.Loop.StopsCleanly,
 	}
 	for _, fact := range slices.Sorted(maps.Keys(facts)) {
 		if facts[fact] {
-			x.add(model.DeliveryEvent{What: fact})
+			x.Add(model.DeliveryEvent{What: fact})
 		}
 	}
-	x.add(s.Loop.Words.Event())
+	x.Add(s.Loop.Words.Event())
 }

@@ -6,18 +6,18 @@ import (
 	"encoding/binary"
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // setHit says how to find out whether the fault changed anything.
 func (p place) setHit(hit func() bool) {
-	p.of.mu.Lock()
-	defer p.of.mu.Unlock()
+	p.of.Mu.Lock()
+	defer p.of.Mu.Unlock()
 	p.fault.hit = hit
 }
 
@@ -52,11 +52,11 @@ func garble(m *message) {
 // shutDown asks the loop to end. An effect fails only if its own context ends with that.
 func shutDown(ctx context.Context, p place) plan.Fault {
 	p.log(model.ContextEnded, "")
-	p.of.mu.Lock()
-	p.to.asked = true
+	p.of.Mu.Lock()
+	p.to.Asked = true
 	canEnd := p.applying != nil && p.applying.Done() != nil
-	p.of.mu.Unlock()
-	if p.to.call.Cancel(); canEnd {
+	p.of.Mu.Unlock()
+	if p.to.Call.Cancel(); canEnd {
 		return standUntilQuiet(ctx, p) // a client may pass the end on through a goroutine
 	}
 	return plan.NoFault
@@ -64,7 +64,7 @@ func shutDown(ctx context.Context, p place) plan.Fault {
 
 func endSession(ctx context.Context, p place) plan.Fault {
 	p.log(model.SessionOver, "")
-	p.of.check("end the session", p.to.client.Expire(ctx))
+	p.of.Check("end the session", p.to.Client.Expire(ctx))
 	return plan.NoFault
 }
 
@@ -74,7 +74,7 @@ func letAnotherJoin(ctx context.Context, p place) plan.Fault {
 }
 
 func (p place) partition() int {
-	return locked(p.of, func() int { return p.message.copies[0].partition })
+	return rig.Locked(&p.of.Mu, func() int { return p.message.copies[0].partition })
 }
 
 // disturb injects a fault that the broker states.
@@ -83,12 +83,12 @@ func disturb(f adapters.BrokerFault) func(context.Context, place) plan.Fault {
 		var hit func() bool
 		var err error
 		if f.Inject != nil {
-			hit, err = f.Inject(ctx, p.to.client, p.partition())
+			hit, err = f.Inject(ctx, p.to.Client, p.partition())
 		} else {
-			err = p.of.broker.Disturb(ctx, f.Name, p.partition())
+			err = p.of.Broker.Disturb(ctx, f.Name, p.partition())
 		}
 		if errors.Is(err, adapters.ErrNotSupported) {
-			p.of.suite.gaps.cannotTry(p.fault, "this broker cannot be broken in such a way")
+			p.of.suite.CannotTry(p.fault.name(), "this broker cannot be broken in such a way")
 		}
 		if err != nil { // for example, because only one node is left
 			return p.missed()
@@ -101,8 +101,8 @@ func disturb(f adapters.BrokerFault) func(context.Context, place) plan.Fault {
 
 // stand holds a delivery until it may go on, its consumer dies, or its context ends.
 func (p place) stand(ctx context.Context, mayGoOn func(*timeout.Stopwatch) bool) {
-	p.of.poll(ctx, func(w *timeout.Stopwatch) bool {
-		return p.to.IsDead() || locked(p.of, func() bool { return p.applying != nil && p.applying.Err() != nil }) || mayGoOn(w)
+	p.of.Poll(ctx, func(w *timeout.Stopwatch) bool {
+		return p.to.IsDead() || rig.Locked(&p.of.Mu, func() bool { return p.applying != nil && p.applying.Err() != nil }) || mayGoOn(w)
 	})
 }
 
@@ -116,7 +116,7 @@ func standUntilQuiet(ctx context.Context, p place) plan.Fault {
 func crashOncePassed(ctx context.Context, p place) plan.Fault {
 	isPassed := false
 	p.stand(ctx, func(w *timeout.Stopwatch) bool {
-		isPassed = locked(p.of, func() bool { return p.message.isBefore(p.of.committed) })
+		isPassed = rig.Locked(&p.of.Mu, func() bool { return p.message.isBefore(p.of.committed) })
 		return isPassed || w.Quiet > quietFor
 	})
 	if isPassed {
@@ -126,7 +126,7 @@ func crashOncePassed(ctx context.Context, p place) plan.Fault {
 }
 
 func (x *execution) crash(c *consumer, at *message) {
-	x.log(model.DeliveryEvent{Message: at.number, Worker: c.Env.Worker, What: model.WorkerCrashed})
+	x.Log(model.DeliveryEvent{Message: at.number, Worker: c.Env.Worker, What: model.WorkerCrashed})
 	c.Kill()
 }
 
@@ -150,7 +150,7 @@ func letOthersOvertake(ctx context.Context, p place) plan.Fault {
 		}
 	})
 	p.stand(ctx, func(w *timeout.Stopwatch) bool {
-		return w.Quiet > quietFor || slices.ContainsFunc(locked(x, x.running), func(c *consumer) bool { return c.call.WaitsForLock(ctx) })
+		return w.Quiet > quietFor || slices.ContainsFunc(rig.Locked(&x.Mu, x.Running), func(c *consumer) bool { return c.Call.WaitsForLock(ctx) })
 	})
 	return plan.NoFault
 }
@@ -168,7 +168,7 @@ func (x *execution) meanwhile(publish func()) {
 // given it back, or waits for a lock of the server. Only a wait inside the process needs a timer.
 func letAnotherTakeOver(ctx context.Context, p place) plan.Fault {
 	x, m := p.of, p.message
-	applied := locked(x, func() int { return len(m.applied) })
+	applied := rig.Locked(&x.Mu, func() int { return len(m.applied) })
 	endSession(ctx, p)
 	x.startAnother(ctx)
 	var other *consumer
@@ -183,12 +183,12 @@ func letAnotherTakeOver(ctx context.Context, p place) plan.Fault {
 				x.redeliver(ctx)
 			default:
 				repeatAt += commitsWithin
-				x.check("end the session again", p.to.client.Expire(ctx))
+				x.Check("end the session again", p.to.Client.Expire(ctx))
 			}
 			return w.Total > joinsWithin
 		}
-		isOver := locked(x, func() bool { return len(m.applied) > applied || m.isBefore(x.committed) || len(m.workers) > p.number+1 })
-		return isOver || other.IsDead() || other.call.WaitsForLock(ctx) || w.Quiet > x.group.Patience
+		isOver := rig.Locked(&x.Mu, func() bool { return len(m.applied) > applied || m.isBefore(x.committed) || len(m.workers) > p.number+1 })
+		return isOver || other.IsDead() || other.Call.WaitsForLock(ctx) || w.Quiet > x.Group.Patience
 	})
 	if other == nil {
 		return p.missed()
@@ -198,47 +198,31 @@ func letAnotherTakeOver(ctx context.Context, p place) plan.Fault {
 
 // successor returns another consumer that has got a message; nil: there is none yet.
 func (p place) successor() *consumer {
-	for _, c := range locked(p.of, p.of.running) {
-		if c != p.to && c.client.Received() != "" {
+	for _, c := range rig.Locked(&p.of.Mu, p.of.Running) {
+		if c != p.to && c.Client.Received() != "" {
 			return c
 		}
 	}
 	return nil
 }
 
-// restartsWithin is far above what a server needs for its recovery.
-const restartsWithin = 2 * time.Minute
-
 // crashServer kills the loop's database and starts it again. Requests wait at the gate meanwhile.
 func crashServer(ctx context.Context, p place) plan.Fault {
-	x, server := p.of, p.of.suite.Server
+	x := p.of
 	x.server.Lock()
 	defer x.server.Unlock()
-	if server.Kill == nil || p.to.IsDead() {
+	if !x.suite.CanCrashServer() || p.to.IsDead() {
 		return p.missed()
 	}
 	crash := p.event(model.ServerCrashed, "")
-	crash.At = time.Since(x.started)
-	if !x.keepsData {
-		ctx = context.WithoutCancel(ctx) // other tests need the server
-		data, err := x.lane.data.Across(ctx, func() error {
-			err := timeout.Run(ctx, restartsWithin, server.Kill)
-			if errors.Is(err, errors.ErrUnsupported) {
-				return err
-			}
-			return errors.Join(err, timeout.Run(ctx, restartsWithin, server.Restart))
-		})
-		if errors.Is(err, errors.ErrUnsupported) {
-			x.suite.gaps.cannotTry(p.fault, "another test uses the server")
-			return p.missed()
-		}
-		x.check("crash the server", err)
-		x.mu.Lock()
-		x.afterCrash = max(x.afterCrash, data)
-		x.mu.Unlock()
+	crash.At = x.Now()
+	happened, err := x.CrashServer(ctx)
+	if x.Check("crash the server", err); !happened {
+		x.suite.CannotTry(p.fault.name(), "another test uses the server")
+		return p.missed()
 	}
-	x.log(crash)
-	for _, c := range locked(x, x.running) {
+	x.Log(crash)
+	for _, c := range rig.Locked(&x.Mu, x.Running) {
 		c.Proxy.Disconnect()
 	}
 	return plan.NoFault

@@ -3,13 +3,13 @@ package looptest
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/envelope"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 )
 
 // message is one message of a plan. The mutex of the execution guards what changes.
@@ -58,13 +58,13 @@ func outgoing(l *adapters.Loop, m adapters.Message, key string) adapters.Outgoin
 // newMessage adds a message to the plan. Until it is published, nobody waits for it. It returns nil if the plan's batch is used up.
 func (x *execution) newMessage(key string, faults ...*fault) *message {
 	s := x.suite
-	x.mu.Lock()
-	defer x.mu.Unlock()
+	x.Mu.Lock()
+	defer x.Mu.Unlock()
 	m := &message{suite: s, number: len(x.messages) + 1, batch: x.batch, faults: faults, statements: map[string]model.DeliveryEvent{}}
 	if m.inBatch = m.number; m.batch == nil {
-		m.batch, m.inBatch = s.sender.New(1), 1
+		m.batch, m.inBatch = s.Sender.New(1), 1
 	} else if m.inBatch > len(m.batch.All) {
-		s.gaps.add("in some plans, that the loop goes on after the last fault, because all seeded messages were used up")
+		s.NotChecked("in some plans, that the loop goes on after the last fault, because all seeded messages were used up")
 		return nil
 	}
 	if s.watch != nil {
@@ -78,7 +78,7 @@ func (x *execution) newMessage(key string, faults ...*fault) *message {
 	}
 	m.whole, m.onWire = envelope.Of(m.Body), [][]byte{[]byte(observe.RowID(m.ID))}
 	m.answerTo(m.Outgoing)
-	if s.config.ResendsEvents && m.number <= len(x.plan.Keys) {
+	if s.Config.ResendsEvents && m.number <= len(x.Plan.Keys) {
 		m.resent = outgoing(s.Loop, m.batch.Resend(m.inBatch), key)
 		m.answerTo(m.resent)
 	}
@@ -98,8 +98,8 @@ func (m *message) answerTo(sent adapters.Outgoing) {
 // publishNew publishes a message that the plan does not list.
 func (x *execution) publishNew(ctx context.Context, key string, partition int, faults ...*fault) {
 	if m := x.newMessage(key, faults...); m != nil {
-		x.check("seed one more message", x.seed(ctx, m))
-		x.check("publish one more message", x.publish(ctx, m, m.Outgoing, partition))
+		x.Check("seed one more message", x.seed(ctx, m))
+		x.Check("publish one more message", x.publish(ctx, m, m.Outgoing, partition))
 	}
 }
 
@@ -109,10 +109,10 @@ func (x *execution) seed(ctx context.Context, m *message) error {
 	}
 	x.server.RLock()
 	defer x.server.RUnlock()
-	return x.lane.data.Seed(ctx, m.batch)
+	return x.Lane.Data.Seed(ctx, m.batch)
 }
 
-// published returns the messages that the broker has got. The caller holds x.mu.
+// published returns the messages that the broker has got. The caller holds x.Mu.
 func (x *execution) published() []*message {
 	return slices.DeleteFunc(slices.Clone(x.messages), func(m *message) bool { return len(m.copies) == 0 })
 }
@@ -122,37 +122,37 @@ func (x *execution) publish(ctx context.Context, m *message, out adapters.Outgoi
 	defer x.publishing.Unlock()
 	offset, err := x.send(ctx, out, partition)
 	if err != nil {
-		return fmt.Errorf("scenarios: %s: publish a message: %w", x.suite.Name, err)
+		return x.suite.Errorf("publish a message: %w", err)
 	}
-	x.mu.Lock()
-	defer x.mu.Unlock()
+	x.Mu.Lock()
+	defer x.Mu.Unlock()
 	if slices.Contains(m.copies, copyAt{partition, offset}) {
-		x.suite.gaps.add("a message that is published twice, because the broker drops the second copy")
+		x.suite.NotChecked("a message that is published twice, because the broker drops the second copy")
 		return nil
 	}
 	m.copies = append(m.copies, copyAt{partition, offset})
-	x.add(model.DeliveryEvent{Message: m.number, What: model.Published, Partition: partition, Offset: offset, Detail: string(m.Key)})
+	x.Add(model.DeliveryEvent{Message: m.number, What: model.Published, Partition: partition, Offset: offset, Detail: string(m.Key)})
 	if m.defect != "" {
-		x.add(model.DeliveryEvent{Message: m.number, What: model.NeverWorks, Detail: m.defect})
+		x.Add(model.DeliveryEvent{Message: m.number, What: model.NeverWorks, Detail: m.defect})
 	}
 	if x.committed[partition].Has(offset) {
-		x.add(model.DeliveryEvent{Message: m.number, What: model.CommittedEarly, Partition: partition, Offset: offset})
+		x.Add(model.DeliveryEvent{Message: m.number, What: model.CommittedEarly, Partition: partition, Offset: offset})
 	}
 	return nil
 }
 
 func (x *execution) send(ctx context.Context, out adapters.Outgoing, partition int) (int64, error) {
-	if sender, is := x.broker.(adapters.Sender); is {
+	if sender, is := x.Broker.(adapters.Sender); is {
 		out.Partition = partition
 		return sender.Send(ctx, out)
 	}
 	if len(out.Headers) > 0 {
 		return 0, errors.New("this broker takes no headers")
 	}
-	return x.broker.Publish(ctx, partition, out.Key, out.Body)
+	return x.Broker.Publish(ctx, partition, out.Key, out.Body)
 }
 
-// find returns the message that a value belongs to; nil: there is none. The caller holds x.mu.
+// find returns the message that a value belongs to; nil: there is none. The caller holds x.Mu.
 func (x *execution) find(value []byte) *message {
 	at := slices.IndexFunc(x.messages, func(m *message) bool { return m.names.IsIn(value) })
 	if at < 0 { // a loop that ignores the error of its decoder is left with nothing
@@ -171,9 +171,9 @@ func (m *message) isBefore(committed []adapters.Progress) bool {
 
 // effects returns the names of the effects that the loop has announced or sent, each once.
 func (m *message) effects() []string {
-	names := appendNew(nil, m.applied...)
+	names := playscenes.AppendNew(nil, m.applied...)
 	for _, row := range m.stored {
-		names = appendNew(names, row.Name)
+		names = playscenes.AppendNew(names, row.Name)
 	}
 	return names
 }

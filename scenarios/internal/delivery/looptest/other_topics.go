@@ -58,7 +58,7 @@ func (o outputs) unclear(messages []*message, written []adapters.Elsewhere) []st
 	return slices.Sorted(maps.Keys(isClear))
 }
 
-// noteOtherTopics notes in which other topics a message lies in the end. The caller holds x.mu.
+// noteOtherTopics notes in which other topics a message lies in the end. The caller holds x.Mu.
 func (x *execution) noteOtherTopics(m *message) {
 	found, isGone := x.suite.outputs.deadLetters(m, x.elsewhere), m.isOpen() && m.isBefore(x.reported)
 	if len(found) > 0 || m.aside {
@@ -66,16 +66,16 @@ func (x *execution) noteOtherTopics(m *message) {
 	}
 	for _, topic := range slices.Sorted(maps.Keys(found)) {
 		if found[topic] >= model.ManyCopies {
-			x.add(model.DeliveryEvent{Message: m.number, What: model.EndsRepeated, Detail: topic})
+			x.Add(model.DeliveryEvent{Message: m.number, What: model.EndsRepeated, Detail: topic})
 		}
 		if isGone {
-			x.add(model.DeliveryEvent{Message: m.number, What: model.EndsElsewhere, Detail: topic})
+			x.Add(model.DeliveryEvent{Message: m.number, What: model.EndsElsewhere, Detail: topic})
 		}
 	}
 	if !isGone || len(found) > 0 || len(m.workers) == 0 {
 		return
 	}
 	for _, topic := range x.suite.outputs.unclear(x.messages, x.elsewhere) {
-		x.add(model.DeliveryEvent{Message: m.number, What: model.EndsUnclear, Detail: topic})
+		x.Add(model.DeliveryEvent{Message: m.number, What: model.EndsUnclear, Detail: topic})
 	}
 }

@@ -15,7 +15,7 @@ import (
 // The page sorts the scenes by their titles. Each has to be in the right list.
 func TestPageOfPassShowsEachScene(t *testing.T) {
 	s := suiteWithDatabase(t, &adapters.Loop{Faults: []adapters.BrokerFault{{Name: adapters.CommitRefused, Title: "a commit was refused"}}}, 4)
-	s.config.RecoversPanics, s.config.Loop.SkipsUndecodable = true, true
+	s.Config.RecoversPanics, s.Config.Loop.SkipsUndecodable = true, true
 	r := &checker.Report{Scenario: string(plan.Loop), Verdict: checker.Pass}
 	for _, one := range slices.Concat(s.Scenes()...) {
 		r.HandWritten = append(r.HandWritten, one.Title)

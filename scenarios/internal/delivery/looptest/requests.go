@@ -23,7 +23,7 @@ type session struct {
 }
 
 // attribute returns the deliveries that a request works on: those that it names, or else those of its transaction, or else the
-// newest one. The caller holds x.mu.
+// newest one. The caller holds x.Mu.
 func (x *execution) attribute(c *consumer, s *instance.Stop) []*delivery {
 	r := s.Request
 	id := sessionID{r.Server, r.Session}
@@ -48,7 +48,7 @@ func (x *execution) attribute(c *consumer, s *instance.Stop) []*delivery {
 	}
 	if len(open.deliveries) > 0 {
 		for _, at := range open.unnamed {
-			if e, m := &x.events[at], owners[0].message; e.Message != m.number {
+			if e, m := &x.Events[at], owners[0].message; e.Message != m.number {
 				e.Message, e.Delivery = m.number, 0 // its delivery may have begun later
 			}
 		}
@@ -66,7 +66,7 @@ func (x *execution) attribute(c *consumer, s *instance.Stop) []*delivery {
 	return owners
 }
 
-// named returns the deliveries of the messages whose ids a request carries, in the order of the request. The caller holds x.mu.
+// named returns the deliveries of the messages whose ids a request carries, in the order of the request. The caller holds x.Mu.
 func (x *execution) named(c *consumer, r *proxy.Request) (all []*delivery) {
 	position := map[*delivery]int{}
 	for _, m := range x.messages {
@@ -83,24 +83,24 @@ func (x *execution) named(c *consumer, r *proxy.Request) (all []*delivery) {
 	for _, d := range all {
 		for statement, written := range d.message.statements {
 			if r.Index([]byte(statement)) >= 0 {
-				x.add(written)
+				x.Add(written)
 			}
 		}
 	}
 	return all
 }
 
-// presumed is for a loop that sends no ids. It probably works on the first message that is not committed. The caller holds x.mu.
+// presumed is for a loop that sends no ids. It probably works on the first message that is not committed. The caller holds x.Mu.
 func (x *execution) presumed(c *consumer, r *proxy.Request) []*delivery {
-	for _, e := range x.events {
-		if e.What == model.Published && !x.committed[e.Partition].Has(e.Offset) && c.client.Received() != "" {
+	for _, e := range x.Events {
+		if e.What == model.Published && !x.committed[e.Partition].Has(e.Offset) && c.Client.Received() != "" {
 			return []*delivery{x.deliveryAt(c, x.messages[e.Message-1], r.Text)}
 		}
 	}
 	return nil
 }
 
-// deliveryAt returns the delivery that sends a request. A loop that repeats its first request has begun again. The caller holds x.mu.
+// deliveryAt returns the delivery that sends a request. A loop that repeats its first request has begun again. The caller holds x.Mu.
 func (x *execution) deliveryAt(c *consumer, m *message, request string) *delivery {
 	d := c.latest[m]
 	if d == nil || d.opener != "" && d.applying == nil && (d.opener == request || d.ended) {
@@ -112,26 +112,25 @@ func (x *execution) deliveryAt(c *consumer, m *message, request string) *deliver
 
 // logStop writes an event of package instance into the log.
 func (x *execution) logStop(c *consumer, from instance.Event) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if (from.What == model.LostRequest || from.What == model.LostReply) && from.Stop.Reply.Broken == "" && c.asked {
+	x.Mu.Lock()
+	defer x.Mu.Unlock()
+	if (from.What == model.LostRequest || from.What == model.LostReply) && from.Stop.Reply.Broken == "" && c.Asked {
 		return // the loop has abandoned the request itself, which excuses nothing
 	}
 	if from.What == model.NetworkBroken {
 		c.outage = from
 	}
-	e := model.DeliveryEvent{Worker: c.Env.Worker, What: from.What, Detail: from.Detail}
+	e := model.DeliveryEvent{Worker: c.Env.Worker}
 	if d := c.owners[from.Stop]; d != nil {
-		e = d.event(from.What, from.Detail)
+		e = d.event("", "")
 	}
-	e.At = from.At.Sub(x.started)
 	if r := from.Stop.Request; from.What == model.Statement {
 		if open := c.sessions[sessionID{r.Server, r.Session}]; len(open.deliveries) == 0 {
-			open.unnamed = append(open.unnamed, len(x.events))
+			open.unnamed = append(open.unnamed, len(x.Events))
 		}
 		if from.Stop.Reply.Failed {
 			x.noteFailedStatement(r.Text, from.Detail)
 		}
 	}
-	x.add(e)
+	x.AddStop(e, from)
 }

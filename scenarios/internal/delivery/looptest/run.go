@@ -3,15 +3,10 @@ package looptest
 import (
 	"bytes"
 	"context"
-	"errors"
-	"fmt"
 	"maps"
 	"runtime"
-	"sync"
+	"slices"
 	"sync/atomic"
-
-	"golang.org/x/sync/errgroup"
-	"golang.org/x/sync/semaphore"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
@@ -19,8 +14,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -36,21 +30,13 @@ func atOnce(h *adapters.Harness, c *config.Config) int {
 	return 8
 }
 
-// suite tests one loop. It implements [playscenes.Player].
+// suite tests one loop. It implements [rig.Entry].
 type suite struct {
-	*adapters.Harness
-	config    *config.Config
-	sender    observe.Sender
+	*rig.Rig
 	bodyHasID bool
 	kinds     map[plan.Fault]kind
-	gaps      *gaps
-	withholds bool // see [Withholding]
-
-	slots   *semaphore.Weighted // for plans
-	first   *lane
-	idle    chan *lane     // in which no plan runs that needs it to itself
-	offsets atomic.Int64   // that plans have taken
-	loops   sync.WaitGroup // that have not returned
+	withholds bool         // see [Withholding]
+	offsets   atomic.Int64 // that plans have taken
 
 	// What the first plans have shown.
 	isKnown    bool     // the loop reads from the broker of the test
@@ -65,39 +51,20 @@ type suite struct {
 
 	// What the loop has done at least once.
 	commits, asides, sendsHTTP atomic.Bool
-	called                     atomic.Bool // see [playscenes.Series.Called]
 	announces                  atomic.Bool // an effect, through its message
 	stopsAtEffects             atomic.Bool // it has made an effect at which the kit can stop it
 	namesTables                atomic.Bool // it has written a watched table by name, and not through a trigger or a procedure
 }
 
-func newSuite(h *adapters.Harness, c *config.Config) (*suite, error) {
-	s := &suite{Harness: h, config: c, slots: semaphore.NewWeighted(int64(atOnce(h, c))), idle: make(chan *lane, mostLanes), kinds: kindsOf(h.Loop), gaps: newGaps()}
-	if observe.Has(h, adapters.Watches) {
+func newSuite(h *adapters.Harness, c *config.Config) *suite {
+	s := &suite{Rig: rig.New(h, c, plan.Loop), kinds: kindsOf(h.Loop)}
+	if s.Watches() {
 		s.watch = &watch{}
 	}
-	if s.sender.ID, s.sender.Body = c.MessageID, c.MessageBody; c.MessageBody == nil {
-		s.sender.Body = func(m adapters.Message) []byte { return h.Loop.BodyOf(m.ID) }
+	if c.MessageBody == nil {
+		s.Sender.Body = func(m adapters.Message) []byte { return h.Loop.BodyOf(m.ID) }
 	}
-	if err := errors.Join(c.ForScenes("a consume loop"), s.sender.Check()); err != nil {
-		return nil, err
-	}
-	two := s.sender.New(2).All
-	one, other := outgoing(h.Loop, two[0], ""), outgoing(h.Loop, two[1], "")
-	s.bodyHasID = !bytes.Equal(one.Body, other.Body)
-	switch {
-	case !s.bodyHasID && bytes.Equal(one.Key, other.Key) && maps.Equal(one.Headers, other.Headers):
-		return nil, errors.New("all messages are the same; put the id into the body, the key or a header")
-	case c.MessageBody != nil && h.Loop.Body != nil:
-		return nil, errors.New("both scenarios.Body and the broker's option Body are set; use one")
-	case c.ResendsEvents && c.MessageBody == nil:
-		return nil, errors.New("the option ResendsEvents needs scenarios.Body, which puts the event into the message")
-	case c.RedeliveryWindow > plan.FarFuture:
-		return nil, fmt.Errorf("the RedeliveryWindow can be %s at most", observe.Short(plan.FarFuture))
-	case c.SharedHandler:
-		return nil, errors.New("the option SharedHandler is for a handler")
-	}
-	return s, nil
+	return s
 }
 
 // Run tests a consume loop: first the scenes, then random plans for a part of the budget. found receives the report of a
@@ -106,7 +73,7 @@ func Run(ctx context.Context, h *adapters.Harness, c *config.Config, found func(
 	return within(ctx, h, c, func(s *suite, t *playscenes.Series) (checker.Report, error) {
 		r, err := t.Run(ctx, found)
 		if err == nil && r.Verdict == checker.Pass && c.Plan == "" {
-			s.measureWindow(ctx)
+			err = s.measureWindow(ctx)
 		}
 		return r, err
 	})
@@ -135,51 +102,59 @@ func Withholding(ctx context.Context, h *adapters.Harness, c *config.Config) (ch
 	})
 }
 
-// within prepares a namespace and plays the scene in which nothing goes wrong. If that fails, nothing else would show more.
-func within(ctx context.Context, h *adapters.Harness, c *config.Config, test func(*suite, *playscenes.Series) (checker.Report, error)) (report checker.Report, err error) {
-	s, err := newSuite(h, c)
-	if err != nil {
-		return checker.Report{}, fmt.Errorf("scenarios: %s: %w", h.Name, err)
+func within(ctx context.Context, h *adapters.Harness, c *config.Config, test func(*suite, *playscenes.Series) (checker.Report, error)) (checker.Report, error) {
+	s := newSuite(h, c)
+	return s.Test(ctx, s, atOnce(h, c), func(t *playscenes.Series) (checker.Report, error) { return test(s, t) })
+}
+
+// SetUp implements [rig.Entry].
+func (s *suite) SetUp(ctx context.Context) error {
+	c, two := s.Config, s.Sender.New(2).All
+	one, other := outgoing(s.Loop, two[0], ""), outgoing(s.Loop, two[1], "")
+	s.bodyHasID = !bytes.Equal(one.Body, other.Body)
+	switch {
+	case !s.bodyHasID && bytes.Equal(one.Key, other.Key) && maps.Equal(one.Headers, other.Headers):
+		return s.Errorf("all messages are the same; put the id into the body, the key or a header")
+	case c.MessageBody != nil && s.Loop.Body != nil:
+		return s.Errorf("both scenarios.Body and the broker's option Body are set; use one")
+	case c.ResendsEvents && c.MessageBody == nil:
+		return s.Errorf("the option ResendsEvents needs scenarios.Body, which puts the event into the message")
+	case c.RedeliveryWindow > plan.FarFuture:
+		return s.Errorf("the RedeliveryWindow can be %s at most", observe.Short(plan.FarFuture))
 	}
-	c.ChooseSeed()
-	if s.first, err = s.openLane(ctx); err != nil {
-		return checker.Report{}, err
+	if err := s.KeepLanes(ctx, atOnce(s.Harness, c), s.furnish); err != nil || s.watch == nil {
+		return err
 	}
-	s.idle <- s.first
-	defer func() {
-		_ = timeout.Run(context.WithoutCancel(ctx), timeout.Grace, func(context.Context) error {
-			s.loops.Wait() // a killed loop may hang for ever, because it waits for something that died with it
-			return nil
-		})
-		err = errors.Join(err, s.closeLanes())
-	}()
-	if s.watch != nil {
-		if err := s.learnWatches(ctx); err != nil {
-			return checker.Report{}, err
-		}
+	return s.learnWatches(ctx)
+}
+
+// furnish saves the data of a lane that plans will restore. A loop may create its tables when it starts.
+func (s *suite) furnish(ctx context.Context, l *rig.Lane) error {
+	if s.watch == nil && !s.hasLongLease() {
+		return nil
 	}
-	t := &playscenes.Series{Player: s, Config: c, Name: h.Name, Tier: plan.Loop, AtOnce: atOnce(h, c), Called: &s.called}
-	t.Begin()
-	if failed, err := t.First(ctx, undisturbed()); err != nil || failed != nil {
-		return t.Failure(failed), err
+	x := s.newExecution(cleanPlan(0), mode{lane: l})
+	if err := x.run(ctx, x.startAll, x.waitForDeclaration, x.stop); err != nil {
+		return err
 	}
+	return l.Data.Save(ctx)
+}
+
+// Learn implements [rig.Entry].
+func (s *suite) Learn(ctx context.Context, t *playscenes.Series) (*checker.Report, error) {
 	s.isKnown = true
-	if failed, err := s.separate(ctx, t); err != nil || failed != nil {
-		return t.Failure(failed), err
+	failed, err := s.separate(ctx, t)
+	if failed == nil && err == nil {
+		err = s.calibrate(ctx)
 	}
-	if err := s.calibrate(ctx); err != nil {
-		return checker.Report{}, err
-	}
-	if c.Loop.SkipsPoison {
-		if failed, err := t.First(ctx, failsForEver()); err != nil || failed != nil {
-			return t.Failure(failed), err
-		}
+	if failed == nil && err == nil && s.Config.Loop.SkipsPoison {
+		failed, err = t.First(ctx, failsForEver())
 		s.skips = !s.asides.Load()
 	}
-	r, err := test(s, t)
-	s.complete(&r)
-	playscenes.Assess(&r)
-	return r, err
+	if failed == nil {
+		return nil, err
+	}
+	return new(t.Failure(failed)), err
 }
 
 // separate finds out whether the loop keeps offsets in its database without the name of their topic. That is right if it reads only
@@ -188,7 +163,7 @@ func (s *suite) separate(ctx context.Context, t *playscenes.Series) (failed *pla
 	if s.Upstream == "" || s.watchesTotal() {
 		return nil, nil
 	}
-	again, err := s.play(ctx, undisturbed(), mode{lane: s.first}) // the first plan had the same offsets, in another topic
+	again, err := s.play(ctx, undisturbed(), mode{lane: s.First}) // the first plan had the same offsets, in another topic
 	if err != nil || !again.Violated() {
 		return nil, err
 	}
@@ -197,24 +172,28 @@ func (s *suite) separate(ctx context.Context, t *playscenes.Series) (failed *pla
 }
 
 // Play implements [playscenes.Player].
-func (s *suite) Play(ctx context.Context, all []scene.Scene) ([]playscenes.Outcome, error) {
-	outcomes := make([]playscenes.Outcome, len(all))
-	var isProved atomic.Bool
-	var plans errgroup.Group
-	plans.SetLimit(atOnce(s.Harness, s.config)) // so that they begin in their order
-	for i := range all {
-		plans.Go(func() error {
-			if outcomes[i].Scene = all[i]; isProved.Load() {
-				return nil
-			}
-			o, err := s.PlayAlone(ctx, all[i])
-			isProved.CompareAndSwap(false, o.IsProof())
-			o.Beside = true
-			outcomes[i] = *o
-			return err
-		})
+func (s *suite) Play(ctx context.Context, all []playscenes.Scene) ([]playscenes.Outcome, error) {
+	outcomes, err := playscenes.SideBySide(all, atOnce(s.Harness, s.Config), func(one playscenes.Scene) (*playscenes.Outcome, error) {
+		return s.PlayAlone(ctx, one)
+	}, (*playscenes.Outcome).IsProof)
+	for i := range outcomes {
+		outcomes[i].Beside = true
 	}
-	return outcomes, plans.Wait()
+	return outcomes, err
+}
+
+// needOf says what a plan takes. A plan that crashes the server runs alone, and in the only namespace. A plan that ages the data, or
+// whose total is watched, has its lane to itself.
+func (s *suite) needOf(p *plan.Plan) rig.Need {
+	n := rig.Need{Slots: 1, Own: s.watchesTotal() || s.hasLongLease()}
+	n.Only = slices.ContainsFunc(p.Steps, func(step plan.Step) bool { return step.Fault.OfServer() })
+	switch all := atOnce(s.Harness, s.Config); {
+	case n.Only || s.oneAtATime || !n.Own && slices.ContainsFunc(p.Steps, isClock):
+		n.Slots = all
+	case n.Own:
+		n.Slots = all / rig.MostLanes
+	}
+	return n
 }
 
 // takeOffsets returns the first of more offsets than a plan needs in a partition: each fault can lead to a few probes, and a loop can
@@ -230,19 +209,18 @@ func (s *suite) takeOffsets(p *plan.Plan) int64 {
 }
 
 // PlayAlone implements [playscenes.Player].
-func (s *suite) PlayAlone(ctx context.Context, one scene.Scene) (*playscenes.Outcome, error) {
-	l, leave, err := s.enter(ctx, one.Plan)
+func (s *suite) PlayAlone(ctx context.Context, one playscenes.Scene) (*playscenes.Outcome, error) {
+	l, leave, err := s.Enter(ctx, s.needOf(one.Plan))
 	if err != nil {
-		return &playscenes.Outcome{}, err
+		return nil, err
 	}
 	defer leave()
 	o, err := s.play(ctx, one, mode{lane: l, begin: s.takeOffsets(one.Plan)})
 	if err != nil {
-		return &o, err
+		return nil, err
 	}
-	return &o, o.ExcuseCrash(func() (*playscenes.Outcome, error) {
-		control, err := s.play(ctx, one, mode{lane: l, begin: s.takeOffsets(one.Plan), keepsData: true})
-		return &control, err
+	return o, o.ExcuseCrash(func() (*playscenes.Outcome, error) {
+		return s.play(ctx, one, mode{lane: l, begin: s.takeOffsets(one.Plan), keepsData: true})
 	})
 }
 

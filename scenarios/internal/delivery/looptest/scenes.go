@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -24,38 +26,85 @@ const (
 	before, after  = " point=before-effect", " point=after-effect"
 )
 
-func sceneOf(title string, consumers int, steps string) scene.Scene {
-	return scene.Named(plan.Loop, consumers, title, steps)
+// sceneOf makes a scene whose log has to show each of its faults.
+func sceneOf(title string, consumers int, steps string) playscenes.Scene {
+	one := playscenes.Named(plan.Loop, consumers, title, steps)
+	for _, step := range one.Plan.Steps {
+		if step.Verb == plan.DeliveryFaultStep && one.Situation == nil { // a further fault only leads to the first one
+			one.Situation = playscenes.Any(tracesOf(step)...).Times(max(1, step.Rounds))
+		}
+	}
+	return one
 }
 
-func undisturbed() scene.Scene { return sceneOf("nothing had failed", 1, threeMessages) }
+// tracesOf returns the events of which a log has one if a fault has happened.
+func tracesOf(step plan.Step) []model.DeliveryStep {
+	switch step.Fault {
+	case plan.HandlerFailed, plan.Poisoned:
+		return instance.Traces(plan.EffectRequestLost)
+	case plan.FailsForEver, plan.Undecodable, plan.EmptyBody:
+		return []model.DeliveryStep{model.NeverWorks}
+	case plan.CrashOncePassed, plan.MessageArrives:
+		return instance.Traces(plan.Stall)
+	case plan.ServerKilled:
+		return []model.DeliveryStep{model.ServerCrashed}
+	}
+	if traces := instance.Traces(step.Fault); traces != nil {
+		return traces
+	}
+	// A broker may inject each of its faults by itself.
+	own := map[plan.Fault]model.DeliveryStep{
+		plan.CommitRefused: model.RefusedCommit, plan.CommitReplyLost: model.UnseenCommit, plan.OffsetsReset: model.OffsetsReset,
+		plan.SessionOver: model.SessionOver, plan.TakenOver: model.SessionOver,
+	}
+	return []model.DeliveryStep{own[step.Fault], model.BrokerDisturbed}
+}
 
-func failsForEver() scene.Scene {
+// The moments of the situations that need more than their fault.
+var (
+	stands    = playscenes.Any(instance.Traces(plan.Stall)...)
+	crashes   = playscenes.Any(model.WorkerCrashed)
+	starts    = playscenes.Any(model.LoopStarted)
+	published = playscenes.Of(1, model.Published)
+	received  = playscenes.Of(faultedMessage, model.Delivered)
+)
+
+// FirstScenes implements [playscenes.Player].
+func (s *suite) FirstScenes() []playscenes.Scene {
+	return []playscenes.Scene{undisturbed(), failsForEver()}
+}
+
+func undisturbed() playscenes.Scene { return sceneOf("nothing had failed", 1, threeMessages) }
+
+func failsForEver() playscenes.Scene {
 	return sceneOf("a message failed for ever", 1, atSecond+"fails-for-ever")
 }
 
-func comesAgain(after time.Duration) scene.Scene {
-	return sceneOf("the message came again just before the end of the redelivery window", 1, fmt.Sprintf("publish k1; clock by=%v; publish k1", after))
+func comesAgain(after time.Duration) playscenes.Scene {
+	return sceneOf("the message came again just before the end of the redelivery window", 1, fmt.Sprintf("publish k1; clock by=%v; publish k1", after)).
+		Showing(published, published.Later(after))
 }
 
 // Scenes implements [playscenes.Player]. The first batch needs no broken broker, and finds most mistakes.
-func (s *suite) Scenes() [][]scene.Scene {
+func (s *suite) Scenes() [][]playscenes.Scene {
 	passed := "a later one was committed"
 	if s.Loop.Acks {
 		passed = "it was acknowledged"
 	}
-	batches := [][]scene.Scene{{
+	slow := sceneOf("a message was slow", 1, atSecond+"crash-once-passed"+before)
+	slow.Sharper = new(playscenes.Scene{Title: "a message was slow, and its consumer crashed once " + passed}.Showing(stands, crashes))
+	batches := [][]playscenes.Scene{{
 		sceneOf("the handler failed at a message", 1, atSecond+"handler-failed rounds=1"),
 		sceneOf("the handler failed at a message three times", 1, atSecond+"handler-failed rounds=3"),
-		sceneOf("a message was slow, and its consumer crashed once "+passed, 1, atSecond+"crash-once-passed"+before),
-		sceneOf("a message arrived while the handler was busy with another one", 1, "publish k1; delivery-fault k1 fault=message-arrives"+before),
-		sceneOf(fmt.Sprintf("the same message was in the %s twice", cmp.Or(s.Loop.Words.Topic, "topic")), 1, "publish k1; publish k2; publish k1"),
-	}, slices.Concat(s.scenesOfConsumer(), s.scenesOfBroker(), scene.OnDemand(s.scenesOfOptions()...), s.scenesOfEffects(), s.scenesOfDatabase())}
-	if window := s.config.RedeliveryWindow; window > 0 && s.ages {
-		batches[0] = append(batches[0], scene.OnDemand(comesAgain(observe.JustWithin(window)))...)
+		slow,
+		sceneOf("a message arrived while the handler was busy with another one", 1, "publish k1; delivery-fault k1 fault=message-arrives"+before).Showing(stands, playscenes.Of(2, model.Published)),
+		sceneOf(fmt.Sprintf("the same message was in the %s twice", cmp.Or(s.Loop.Words.Topic, "topic")), 1, "publish k1; publish k2; publish k1").Showing(published.Times(2)...),
+	}, slices.Concat(s.scenesOfConsumer(), s.scenesOfBroker(), playscenes.OnDemand(s.scenesOfOptions()...), s.scenesOfEffects(), s.scenesOfDatabase())}
+	if window := s.Config.RedeliveryWindow; window > 0 && s.ages {
+		batches[0] = append(batches[0], playscenes.OnDemand(comesAgain(observe.JustWithin(window)))...)
 	}
-	if s.Server.Kill != nil {
-		batches = append(batches, []scene.Scene{sceneOf("the database crashed", 1, threeMessages+"; publish k1"+andSecond+"server-killed"+before)})
+	if s.CanCrashServer() {
+		batches = append(batches, []playscenes.Scene{sceneOf("the database crashed", 1, threeMessages+"; publish k1"+andSecond+"server-killed"+before)})
 	}
 	return batches
 }
@@ -68,24 +117,25 @@ func (s *suite) partitions() int {
 	return 2
 }
 
-func (s *suite) scenesOfConsumer() []scene.Scene {
+func (s *suite) scenesOfConsumer() []playscenes.Scene {
 	forTwo, commit := twoPartitions, "a commit"
 	if s.Loop.Acks {
 		forTwo, commit = threeMessages+"; publish k4", "an ack"
 	}
-	return []scene.Scene{
+	return []playscenes.Scene{
 		sceneOf("the consumer crashed right before the effect", 1, atSecond+"crash"+before),
 		sceneOf("the consumer crashed right after the effect", 1, atSecond+"crash"+after),
-		sceneOf("the consumer crashed right after "+commit, 1, atSecond+"crash point=after-commit"),
-		sceneOf("one of two consumers crashed", 2, forTwo+"; delivery-fault k1 fault=crash"+before),
+		sceneOf("the consumer crashed right after "+commit, 1, atSecond+"crash point=after-commit").Showing(playscenes.Any(model.UnseenCommit), crashes),
+		sceneOf("one of two consumers crashed", 2, forTwo+"; delivery-fault k1 fault=crash"+before).Showing(starts, starts, crashes),
 		sceneOf("the consumer was asked to end while it handled a message", 1, atSecond+"context-cancelled"+before),
 		sceneOf("the consumer was asked to end right after the effect", 1, atSecond+"context-cancelled"+after),
-		sceneOf("one more consumer joined", 1, forTwo+andSecond+"instance-joins"+before),
-		sceneOf("the handler failed at a message again and again", 1, atSecond+"poisoned"),
+		sceneOf("one more consumer joined", 1, forTwo+andSecond+"instance-joins"+before).Showing(received, starts),
+		sceneOf("the handler failed at a message again and again", 1, atSecond+"poisoned").
+			Showing(playscenes.Any(instance.Traces(plan.EffectRequestLost)...).Times(2)...),
 	}
 }
 
-func (s *suite) scenesOfBroker() (all []scene.Scene) {
+func (s *suite) scenesOfBroker() (all []playscenes.Scene) {
 	for _, f := range faultsOfBroker(s.Loop) {
 		name := plan.BrokerFault(string(f.Name))
 		steps := atSecond + string(name)
@@ -103,26 +153,30 @@ func (s *suite) scenesOfBroker() (all []scene.Scene) {
 		if f.HitsWrites {
 			steps += andSecond + "poisoned"
 		}
-		all = append(all, sceneOf(f.Title, 1, steps))
+		one := sceneOf(f.Title, 1, steps)
+		if name == plan.TakenOver || name == plan.OffsetsReset {
+			one.Situation = append(one.Situation, playscenes.Any(model.Delivered))
+		}
+		all = append(all, one)
 	}
 	return all
 }
 
-func (s *suite) scenesOfOptions() (all []scene.Scene) {
-	if s.config.Loop.SkipsUndecodable {
+func (s *suite) scenesOfOptions() (all []playscenes.Scene) {
+	if s.Config.Loop.SkipsUndecodable {
 		all = append(all, sceneOf("a message could not be decoded", 1, atSecond+"undecodable"), sceneOf("a message had an empty body", 1, atSecond+"empty-body"))
 	}
-	if s.config.ResendsEvents {
-		all = append(all, sceneOf("the event came again under a new id", 1, threeMessages+"; publish k1 nonce=1"))
+	if s.Config.ResendsEvents {
+		all = append(all, sceneOf("the event came again under a new id", 1, threeMessages+"; publish k1 nonce=1").Showing(published.Times(2)...))
 	}
-	if s.config.RecoversPanics {
+	if s.Config.RecoversPanics {
 		all = append(all, sceneOf("the handler panicked", 1, atSecond+"panic"+before))
 	}
 	return all
 }
 
 // scenesOfEffects break each effect of a message. The other scenes break the first one.
-func (s *suite) scenesOfEffects() (all []scene.Scene) {
+func (s *suite) scenesOfEffects() (all []playscenes.Scene) {
 	for n := 1; n <= len(s.effects); n++ {
 		at := fmt.Sprintf("%s round=%d", before, n)
 		if n > 1 {
@@ -136,7 +190,7 @@ func (s *suite) scenesOfEffects() (all []scene.Scene) {
 }
 
 // scenesOfDatabase break each request that the loop made for one message in the first plan.
-func (s *suite) scenesOfDatabase() (all []scene.Scene) {
+func (s *suite) scenesOfDatabase() (all []playscenes.Scene) {
 	if s.requests == 0 {
 		return nil
 	}
@@ -158,20 +212,12 @@ func (s *suite) scenesOfDatabase() (all []scene.Scene) {
 		}
 		if takesOver {
 			add("request %d to the database was late, and another consumer got the message", atLast+"taken-over")
+			last := &all[len(all)-1]
+			last.Situation = append(last.Situation, received)
 		}
 	}
 	return append(all,
 		sceneOf("the database was unreachable", 1, atSecond+"outage request=1"),
 		sceneOf("the database was unreachable when a duplicate came", 1, threeMessages+"; publish k2; delivery-fault k2 delivery=2 fault=outage request=1"),
 		sceneOf("the database failed the first request for a duplicate", 1, threeMessages+"; publish k2; delivery-fault k2 delivery=2 fault=server-error request=1"))
-}
-
-// SceneOf implements [playscenes.Player].
-func (s *suite) SceneOf(p *plan.Plan) scene.Scene {
-	for _, known := range append(slices.Concat(s.Scenes()...), undisturbed(), failsForEver()) {
-		if known.Plan.Print() == p.Print() {
-			return known
-		}
-	}
-	return scene.Scene{Title: "a plan from an earlier run was repeated", Plan: p}
 }

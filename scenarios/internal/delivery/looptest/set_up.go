@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
 
@@ -24,13 +25,12 @@ const (
 
 // atLeast gives a slow loop more time for its start, if the test has the option RecoversWithin.
 func (x *execution) atLeast(d time.Duration) time.Duration {
-	return max(d, x.suite.config.Loop.Recovery)
+	return max(d, x.suite.Config.Loop.Recovery)
 }
 
 // setUp is what the first plan finds out about a loop.
 type setUp struct {
-	requests       int // to the database, for one message
-	misuse         error
+	requests       int    // to the database, for one message
 	unnamedRequest string // to the provider, without the id of a message
 
 	loopError, effectError string // the first of each
@@ -50,27 +50,20 @@ func (s *setUp) noteFailedStatement(statement, withReply string) {
 
 func (s *setUp) firstError() string { return cmp.Or(s.effectError, s.loopError, s.statementError) }
 
-// misused notes that the loop uses the kit in a wrong way. The first mistake counts.
-func (x *execution) misused(format string, args ...any) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.misuse = cmp.Or(x.misuse, fmt.Errorf(format, args...))
-}
+// isUseless reports whether the loop cannot be tested. Only the first plan decides that. The caller holds x.Mu.
+func (x *execution) isUseless() bool { return x.Misuse != nil && !x.suite.isKnown }
 
-// isUseless reports whether the loop cannot be tested. Only the first plan decides that. The caller holds x.mu.
-func (x *execution) isUseless() bool { return x.misuse != nil && !x.suite.isKnown }
-
-// hasBegun reports whether the loop has done anything with a message. The caller holds x.mu.
+// hasBegun reports whether the loop has done anything with a message. The caller holds x.Mu.
 func (x *execution) hasBegun() bool {
 	return slices.ContainsFunc(x.messages, func(m *message) bool { return len(m.workers) > 0 || m.hasEffect() })
 }
 
-// givesUp reports whether the loop returns again and again. The caller holds x.mu.
+// givesUp reports whether the loop returns again and again. The caller holds x.Mu.
 func (x *execution) givesUp() bool {
 	return x.times[happening{what: model.LoopReturned}] >= triesInVain
 }
 
-// alwaysFails returns an error if the loop has met one, and has made no effect. The caller holds x.mu.
+// alwaysFails returns an error if the loop has met one, and has made no effect. The caller holds x.Mu.
 func (x *execution) alwaysFails() error {
 	switch {
 	case slices.ContainsFunc(x.messages, (*message).hasEffect), x.firstError() == "" && x.unnamedRequest == "":
@@ -84,14 +77,14 @@ func (x *execution) alwaysFails() error {
 
 func (x *execution) waitForDeclaration(ctx context.Context) error {
 	trouble := ""
-	x.poll(ctx, func(w *timeout.Stopwatch) bool {
+	x.Poll(ctx, func(w *timeout.Stopwatch) bool {
 		if trouble = x.trouble(); x.suite.isKnown {
 			return trouble == "" || w.Total > max(x.patience(), timeout.OfCall) // a busy server is no mistake of the loop
 		}
-		return trouble == "" || w.Total > x.atLeast(troubleAfter) || locked(x, x.givesUp)
+		return trouble == "" || w.Total > x.atLeast(troubleAfter) || rig.Locked(&x.Mu, x.givesUp)
 	})
 	if trouble != "" {
-		return fmt.Errorf("scenarios: %s: your loop is not ready for messages: %s%s", x.suite.Name, trouble, x.withError())
+		return x.suite.Errorf("your loop is not ready for messages: %s%s", trouble, x.withError())
 	}
 	return nil
 }
@@ -111,40 +104,40 @@ func (x *execution) waitForFirst(ctx context.Context) error {
 		if err := x.readEffects(ctx); err != nil {
 			return err
 		}
-		if locked(x, works) || locked(x, x.givesUp) {
+		if rig.Locked(&x.Mu, works) || rig.Locked(&x.Mu, x.givesUp) {
 			break
 		}
 	}
-	x.suite.takes = time.Since(x.started)
-	switch trouble, failure := x.trouble(), locked(x, x.alwaysFails); {
-	case !locked(x, func() bool { return x.hasBegun() || x.unnamedRequest != "" }):
-		x.explainSilence(trouble, locked(x, x.givesUp), waited)
+	x.suite.takes = x.Now()
+	switch trouble, failure := x.trouble(), rig.Locked(&x.Mu, x.alwaysFails); {
+	case !rig.Locked(&x.Mu, func() bool { return x.hasBegun() || x.unnamedRequest != "" }):
+		x.explainSilence(trouble, rig.Locked(&x.Mu, x.givesUp), waited)
 	case trouble != "":
-		x.misused("your loop handles messages, but %s", trouble)
-	case failure != nil && !locked(x, works):
-		x.misused("%w", failure)
+		x.Misused("your loop handles messages, but %s", trouble)
+	case failure != nil && !rig.Locked(&x.Mu, works):
+		x.Misused("%w", failure)
 	}
 	return nil
 }
 
 func (x *execution) explainSilence(trouble string, gaveUp bool, waited time.Duration) {
 	received := ""
-	for _, c := range locked(x, func() []*consumer { return x.consumers }) {
-		received = cmp.Or(received, c.client.Received())
+	for _, c := range rig.Locked(&x.Mu, func() []*consumer { return x.All }) {
+		received = cmp.Or(received, c.Client.Received())
 	}
 	switch {
 	case received != "" && trouble == "":
-		x.misused("your loop has received %s, but never called env.Message or env.Apply%s", received, x.withError())
+		x.Misused("your loop has received %s, but never called env.Message or env.Apply%s", received, x.withError())
 	case gaveUp:
-		x.misused("your loop returned %d times before it had received a message: %s%s", triesInVain, cmp.Or(trouble, "it has to run until its context ends"), x.withError())
+		x.Misused("your loop returned %d times before it had received a message: %s%s", triesInVain, cmp.Or(trouble, "it has to run until its context ends"), x.withError())
 	default:
-		x.misused("your loop has handled no message within %v: %s%s", waited.Round(time.Second), cmp.Or(trouble, "it has subscribed, but received no message"), x.withError())
+		x.Misused("your loop has handled no message within %v: %s%s", waited.Round(time.Second), cmp.Or(trouble, "it has subscribed, but received no message"), x.withError())
 	}
 }
 
 func (x *execution) withError() string {
-	x.mu.Lock()
-	defer x.mu.Unlock()
+	x.Mu.Lock()
+	defer x.Mu.Unlock()
 	switch {
 	case x.loopError != "":
 		return "; it returned: " + x.loopError
@@ -156,8 +149,8 @@ func (x *execution) withError() string {
 
 // trouble says why the loop does not belong to the group of the test; empty: a consumer does.
 func (x *execution) trouble() (text string) {
-	for _, c := range locked(x, func() []*consumer { return x.consumers }) {
-		trouble := c.client.Trouble()
+	for _, c := range rig.Locked(&x.Mu, func() []*consumer { return x.All }) {
+		trouble := c.Client.Trouble()
 		if trouble == "" {
 			return ""
 		}

@@ -3,12 +3,12 @@ package looptest
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -20,10 +20,10 @@ func (x *execution) letRecover(ctx context.Context) error {
 	for ctx.Err() == nil {
 		limit := x.patience()
 		x.wait(ctx, quietFor, x.isDone)
-		x.mu.Lock()
+		x.Mu.Lock()
 		faults, regroups := x.faultsSoFar(), x.regroups
 		x.regroups = false
-		x.mu.Unlock()
+		x.Mu.Unlock()
 		// A client fetches on until its next heartbeat, so a probe before that would say nothing.
 		if regroups && !x.await(ctx, limit, x.allConsume) {
 			limit = min(limit, joinsWithin)
@@ -32,14 +32,14 @@ func (x *execution) letRecover(ctx context.Context) error {
 			x.noteStall()
 			break
 		}
-		if x.wait(ctx, commitsWithin, x.isAllPassed); locked(x, x.faultsSoFar) == faults {
+		if x.wait(ctx, commitsWithin, x.isAllPassed); rig.Locked(&x.Mu, x.faultsSoFar) == faults {
 			break
 		}
 	}
 	return nil
 }
 
-// faultsSoFar grows when a fault is injected, and when it meets traffic. The caller holds x.mu.
+// faultsSoFar grows when a fault is injected, and when it meets traffic. The caller holds x.Mu.
 func (x *execution) faultsSoFar() int {
 	n := x.fired
 	for _, m := range x.messages {
@@ -63,10 +63,11 @@ func (x *execution) patience() time.Duration {
 // noteStall logs the first good message that has waited in vain, and what the broker sees of the consumers. A dead letter may wait
 // for a commit that comes only when the loop ends.
 func (x *execution) noteStall() {
-	x.mu.Lock()
-	defer x.mu.Unlock()
+	aged := x.Aged()
+	x.Mu.Lock()
+	defer x.Mu.Unlock()
 	if x.yields && x.isRefused() {
-		x.suite.gaps.add("what the running loop does while a long lease refuses its message; the kit stopped it, aged the data and started it again")
+		x.suite.NotChecked("what the running loop does while a long lease refuses its message; the kit stopped it, aged the data and started it again")
 		return
 	}
 	at := slices.IndexFunc(x.messages, func(m *message) bool {
@@ -76,11 +77,11 @@ func (x *execution) noteStall() {
 	if x.stalled = true; at < 0 || isKnown || !x.suite.isKnown {
 		return
 	}
-	x.stalledUnclaimed = x.aged == 0 && !slices.ContainsFunc(x.messages, x.mayBeClaimed)
-	x.add(model.DeliveryEvent{Message: at + 1, What: model.LoopStalled, Detail: x.suite.recovery().String()})
-	for _, c := range x.running() {
-		if client, is := c.client.(adapters.Watcher); is {
-			x.add(model.DeliveryEvent{Worker: c.Env.Worker, What: model.BrokerSaw, Detail: client.Seen()})
+	x.stalledUnclaimed = aged == 0 && !slices.ContainsFunc(x.messages, x.mayBeClaimed)
+	x.Add(model.DeliveryEvent{Message: at + 1, What: model.LoopStalled, Detail: x.suite.recovery().String()})
+	for _, c := range x.Running() {
+		if client, is := c.Client.(adapters.Watcher); is {
+			x.Add(model.DeliveryEvent{Worker: c.Env.Worker, What: model.BrokerSaw, Detail: client.Seen()})
 		}
 	}
 }
@@ -90,17 +91,17 @@ func (x *execution) awaitDeferred(ctx context.Context) {
 	isDone := func() bool {
 		return x.batch == nil && !slices.ContainsFunc(x.messages, func(m *message) bool { return m.isOpen() && m.defect == "" })
 	}
-	for limit := x.suite.config.DeferredWork; limit > 0 && ctx.Err() == nil && !x.wait(ctx, commitsWithin, isDone); limit -= commitsWithin {
-		x.mu.Lock()
+	for limit := x.suite.Config.DeferredWork; limit > 0 && ctx.Err() == nil && !x.wait(ctx, commitsWithin, isDone); limit -= commitsWithin {
+		x.Mu.Lock()
 		x.repair()
-		x.mu.Unlock()
-		x.check("look at the messages", x.look(ctx))
+		x.Mu.Unlock()
+		x.Check("look at the messages", x.look(ctx))
 	}
 }
 
 // stop ends all consumers. After it, nobody has a message in memory.
 func (x *execution) stop(ctx context.Context) error {
-	if x.awaitDeferred(ctx); locked(x, x.hasLost) {
+	if x.awaitDeferred(ctx); rig.Locked(&x.Mu, x.hasLost) {
 		x.killAll() // whoever still has the message in memory loses it
 	} else {
 		x.askAll(ctx)
@@ -111,30 +112,30 @@ func (x *execution) stop(ctx context.Context) error {
 // resetOffsets moves the group back to a message, if the plan says so. A lost message would come again by that, so the fault is
 // left out if there is one.
 func (x *execution) resetOffsets(ctx context.Context) error {
-	x.mu.Lock()
-	defer x.mu.Unlock()
+	x.Mu.Lock()
+	defer x.Mu.Unlock()
 	for _, m := range x.messages {
 		for _, f := range m.faults {
 			if f.Fault != plan.OffsetsReset || len(m.copies) == 0 || x.hasLost() || !x.isFinishedUpTo(m.copies[0]) {
 				continue
 			}
 			at := m.copies[0]
-			switch err := x.broker.Rewind(ctx, at.partition, at.offset); {
+			switch err := x.Broker.Rewind(ctx, at.partition, at.offset); {
 			case errors.Is(err, adapters.ErrNotSupported):
-				x.suite.gaps.cannotTry(f, "with these settings the broker cannot repeat an acknowledged message")
+				x.suite.CannotTry(f.name(), "with these settings the broker cannot repeat an acknowledged message")
 			case err != nil:
-				return fmt.Errorf("scenarios: %s: reset the offsets: %w", x.suite.Name, err)
+				return x.suite.Errorf("reset the offsets: %w", err)
 			default:
 				f.fired = true
 				x.committed[at.partition], x.reported[at.partition] = adapters.Progress{Next: at.offset}, adapters.Progress{Next: at.offset}
-				x.add(model.DeliveryEvent{Message: m.number, What: model.OffsetsReset, Partition: at.partition, Offset: at.offset})
+				x.Add(model.DeliveryEvent{Message: m.number, What: model.OffsetsReset, Partition: at.partition, Offset: at.offset})
 			}
 		}
 	}
 	return nil
 }
 
-// isFinishedUpTo reports whether the group would skip nothing if it began again at this place. The caller holds x.mu.
+// isFinishedUpTo reports whether the group would skip nothing if it began again at this place. The caller holds x.Mu.
 func (x *execution) isFinishedUpTo(at copyAt) bool {
 	for _, m := range x.messages {
 		for _, c := range m.copies {
@@ -146,18 +147,18 @@ func (x *execution) isFinishedUpTo(at copyAt) bool {
 	return true
 }
 
-// hasRest reports whether a new consumer would get a message. The caller holds x.mu.
+// hasRest reports whether a new consumer would get a message. The caller holds x.Mu.
 func (x *execution) hasRest() bool {
 	return slices.ContainsFunc(x.messages, func(m *message) bool { return !m.isBefore(x.reported) || x.waits(m) })
 }
 
 // readRest starts one more consumer, without faults, if something is left to read.
 func (x *execution) readRest(ctx context.Context) error {
-	x.mu.Lock()
+	x.Mu.Lock()
 	hasRest := x.hasRest()
-	x.healed, x.ending, x.returns = true, !hasRest, 0
+	x.healed, x.Ending, x.Returns = true, !hasRest, 0
 	clear(x.times)
-	x.mu.Unlock()
+	x.Mu.Unlock()
 	if !hasRest {
 		return nil
 	}

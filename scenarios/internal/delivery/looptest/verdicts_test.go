@@ -12,6 +12,7 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -45,11 +46,8 @@ func found(t *testing.T, steps string, h handle, c config.Config) string {
 		},
 	}
 	c.Lease, c.Loop.Recovery = time.Minute, stuckInTest
-	s, err := newSuite(&adapters.Harness{Name: "loop", Loop: loop}, &c)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if s.first, err = s.openLane(t.Context()); err != nil {
+	s := newSuite(&adapters.Harness{Name: "loop", Loop: loop}, &c)
+	if err := s.SetUp(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	s.isKnown, s.outputs = true, outputs{"paid": false}
@@ -59,7 +57,7 @@ func found(t *testing.T, steps string, h handle, c config.Config) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o, err := s.PlayAlone(t.Context(), s.SceneOf(p))
+	o, err := s.PlayAlone(t.Context(), playscenes.SceneOf(s, p))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
 
@@ -22,20 +23,11 @@ const (
 	joinsWithin = 3 * time.Second
 )
 
-// poll calls isOver until it is true or the context ends.
-func (x *execution) poll(ctx context.Context, isOver func(*timeout.Stopwatch) bool) {
-	for w := timeout.NewStopwatch(); ctx.Err() == nil; timeout.Pause(ctx, timeout.CheckEvery) {
-		if w.Tick(locked(x, func() time.Time { return x.moved })); isOver(w) {
-			return
-		}
-	}
-}
-
-// wait reports whether done became true before the loop had been quiet for some time. done runs under x.mu.
+// wait reports whether done became true before the loop had been quiet for some time. done runs under x.Mu.
 func (x *execution) wait(ctx context.Context, quiet time.Duration, done func() bool) (isDone bool) {
-	x.poll(ctx, func(w *timeout.Stopwatch) bool {
-		x.mu.Lock()
-		defer x.mu.Unlock()
+	x.Poll(ctx, func(w *timeout.Stopwatch) bool {
+		x.Mu.Lock()
+		defer x.Mu.Unlock()
 		isDone = done()
 		return isDone || x.standing == 0 && w.Quiet > quiet
 	})
@@ -47,22 +39,22 @@ func (x *execution) wait(ctx context.Context, quiet time.Duration, done func() b
 func (x *execution) await(ctx context.Context, limit time.Duration, done func() bool) (isDone bool) {
 	var lookAt, redeliverAt time.Duration
 	probedAfter, ackTimeout := -1, quietFor
-	x.poll(ctx, func(w *timeout.Stopwatch) bool {
-		if locked(x, func() bool { return x.standing > 0 }) {
+	x.Poll(ctx, func(w *timeout.Stopwatch) bool {
+		if rig.Locked(&x.Mu, func() bool { return x.standing > 0 }) {
 			w.Quiet = 0
 			return false
 		}
-		isLate := w.Quiet > limit || x.yields && w.Quiet > x.suite.refusesAfter() && locked(x, x.isRefused)
-		if isLate || locked(x, done) || w.Quiet > commitsWithin && w.Total > lookAt {
-			x.check("look at the messages", x.look(ctx))
+		isLate := w.Quiet > limit || x.yields && w.Quiet > x.suite.refusesAfter() && rig.Locked(&x.Mu, x.isRefused)
+		if isLate || rig.Locked(&x.Mu, done) || w.Quiet > commitsWithin && w.Total > lookAt {
+			x.Check("look at the messages", x.look(ctx))
 			lookAt = w.Total + min(w.Total/2, time.Second)
 		}
-		x.mu.Lock()
+		x.Mu.Lock()
 		if isDone = done(); w.Quiet > quietFor {
 			x.repair()
 		}
-		isOver, faults, hasBad := isDone || isLate || x.failure != nil, x.fired, x.hasBad()
-		x.mu.Unlock()
+		isOver, faults, hasBad := isDone || isLate || x.Failure != nil, x.fired, x.hasBad()
+		x.Mu.Unlock()
 		if isOver {
 			return true
 		}
@@ -86,17 +78,16 @@ func (x *execution) await(ctx context.Context, limit time.Duration, done func() 
 
 // redeliver lets the broker's ack timeout run out, and reports whether a message was waiting for that.
 func (x *execution) redeliver(ctx context.Context) (some bool) {
-	for _, c := range locked(x, x.running) {
-		client, is := c.client.(adapters.Redeliverer)
+	for _, c := range rig.Locked(&x.Mu, x.Running) {
+		client, is := c.Client.(adapters.Redeliverer)
 		if !is {
 			continue
 		}
-		e := model.DeliveryEvent{At: time.Since(x.started), Worker: c.Env.Worker, What: model.SessionOver}
+		e := model.DeliveryEvent{At: x.Now(), Worker: c.Env.Worker, What: model.SessionOver}
 		if had, _ := client.Redeliver(ctx); had { // after an error, the broker's own timeout does it
-			x.mu.Lock()
-			e.At = e.At.Truncate(time.Microsecond)
-			x.events, some = append(x.events, e), true // no progress of the loop
-			x.mu.Unlock()
+			x.Mu.Lock()
+			x.Events, some = append(x.Events, e), true // no progress of the loop
+			x.Mu.Unlock()
 		}
 	}
 	return some
@@ -116,7 +107,7 @@ func (x *execution) probe(ctx context.Context) {
 // look asks the database and the broker what became of the messages that have no known effect.
 func (x *execution) look(ctx context.Context) error {
 	for _, read := range []phase{x.readEffects, x.lookEverywhere} {
-		if !locked(x, func() bool { return slices.ContainsFunc(x.messages, (*message).isOpen) }) {
+		if !rig.Locked(&x.Mu, func() bool { return slices.ContainsFunc(x.messages, (*message).isOpen) }) {
 			break
 		}
 		if err := read(ctx); err != nil {
@@ -128,20 +119,20 @@ func (x *execution) look(ctx context.Context) error {
 
 // lookEverywhere reads in the reverse order of a loop's work, so that a message that it finds passed has left its traces.
 func (x *execution) lookEverywhere(ctx context.Context) error {
-	reported, err := x.broker.Committed(ctx)
+	reported, err := x.Broker.Committed(ctx)
 	if err != nil {
 		return err
 	}
-	elsewhere, err := x.broker.Elsewhere(ctx)
+	elsewhere, err := x.Broker.Elsewhere(ctx)
 	if err != nil {
 		return err
 	}
-	x.mu.Lock()
+	x.Mu.Lock()
 	x.reported, x.elsewhere = reported, elsewhere
 	for _, m := range x.messages {
 		m.isRetried = slices.ContainsFunc(elsewhere, m.waitsIn)
 	}
-	x.mu.Unlock()
+	x.Mu.Unlock()
 	return x.readEffects(ctx)
 }
 
@@ -151,14 +142,14 @@ func (x *execution) readEffects(ctx context.Context) (err error) {
 	defer x.server.RUnlock()
 	var rows map[string][]observe.Row
 	if x.suite.announces.Load() {
-		rows, err = observe.Committed(ctx, x.suite.Harness, x.lane.namespace)
+		rows, err = observe.Committed(ctx, x.suite.Harness, x.Lane.Namespace)
 	}
-	x.mu.Lock()
+	x.Mu.Lock()
 	for _, m := range x.messages {
 		m.stored = rows[observe.RowID(m.ID)]
 	}
-	unknown := slices.DeleteFunc(x.published(), func(m *message) bool { return !m.isOpen() && len(x.consumers) > 0 })
-	x.mu.Unlock()
+	unknown := slices.DeleteFunc(x.published(), func(m *message) bool { return !m.isOpen() && len(x.All) > 0 })
+	x.Mu.Unlock()
 	for _, m := range unknown {
 		if err == nil && len(x.suite.Hooks) > 0 {
 			err = x.readResult(ctx, m)
@@ -167,7 +158,7 @@ func (x *execution) readEffects(ctx context.Context) (err error) {
 	return err
 }
 
-// The conditions below need x.mu.
+// The conditions below need x.Mu.
 
 // waits reports whether the loop still has to handle a message.
 func (x *execution) waits(m *message) bool {
@@ -193,9 +184,9 @@ func (x *execution) hasLost() bool {
 
 // allConsume reports whether the broker knows every consumer as a member again.
 func (x *execution) allConsume() bool {
-	running := x.running()
+	running := x.Running()
 	return len(running) > 0 && !slices.ContainsFunc(running, func(c *consumer) bool {
-		client, is := c.client.(adapters.Watcher)
+		client, is := c.Client.(adapters.Watcher)
 		return is && !client.IsConsuming()
 	})
 }

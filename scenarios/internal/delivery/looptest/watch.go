@@ -4,15 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
-	"strings"
-	"sync"
 	"time"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -22,8 +20,6 @@ import (
 
 // watch is what the kit has learned of the watching queries.
 type watch struct {
-	mu     sync.Mutex // for the oracle
-	oracle observe.Oracle
 	cleans int // that the oracle has asked for
 	// isTotal says that a result depends on several messages, as a balance does. The kit then takes each acknowledged message for
 	// done, and compares the result at the end of the plan.
@@ -34,22 +30,18 @@ type watch struct {
 
 func (s *suite) watchesTotal() bool { return s.watch != nil && s.watch.isTotal }
 
-// askOracle lets the oracle make its clean deliveries in a lane in which no other plan runs, or use those that it knows.
-func (s *suite) askOracle(l *lane, ask func(*observe.Oracle) error) error {
-	s.watch.mu.Lock()
-	defer s.watch.mu.Unlock()
-	s.watch.oracle.Clean = func(ctx context.Context, n int, order []int) (observe.Result, error) {
+// cleanIn lets the oracle make its clean deliveries in a lane.
+func (s *suite) cleanIn(l *rig.Lane) rig.Clean {
+	return func(ctx context.Context, n int, order []int) (observe.Result, error) {
 		return s.clean(ctx, l, n, order)
 	}
-	return ask(&s.watch.oracle)
 }
 
 func (s *suite) learnWatches(ctx context.Context) error {
-	s.called.Store(true)
-	err := s.askOracle(s.first, func(o *observe.Oracle) error {
-		if err := o.Learn(ctx, s.Name); err != nil {
-			return err
-		}
+	if err := s.LearnWatches(ctx, s.cleanIn(s.First)); err != nil {
+		return err
+	}
+	err := s.AskOracle(s.cleanIn(s.First), func(o *observe.Oracle) error {
 		isPerMessage, err := o.IsPerMessage(ctx)
 		if s.watch.isTotal = !isPerMessage; err != nil {
 			return err
@@ -59,7 +51,7 @@ func (s *suite) learnWatches(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return s.first.data.Restore(ctx)
+	return s.First.Data.Restore(ctx)
 }
 
 // cleanPlan has messages and no steps.
@@ -68,7 +60,7 @@ func cleanPlan(messages int) *plan.Plan {
 }
 
 // clean implements [observe.Oracle.Clean].
-func (s *suite) clean(ctx context.Context, l *lane, n int, order []int) (observe.Result, error) {
+func (s *suite) clean(ctx context.Context, l *rig.Lane, n int, order []int) (observe.Result, error) {
 	// Each time the messages lie at another place. So a stored offset is masked, and a stored partition is refused.
 	s.watch.cleans++
 	p, partition := cleanPlan(n), s.watch.cleans%s.partitions()
@@ -90,22 +82,14 @@ func (s *suite) clean(ctx context.Context, l *lane, n int, order []int) (observe
 			return nil, err
 		}
 	}
-	return l.data.Read(ctx, x.batch)
+	return l.Data.Read(ctx, x.batch)
 }
 
 func (x *execution) learningTables(deliver phase) phase {
 	return func(ctx context.Context) error {
-		before, err := x.lane.data.Checksums(ctx)
-		if err = errors.Join(err, deliver(ctx)); err != nil {
-			return err
-		}
-		after, err := x.lane.data.Checksums(ctx)
-		watched, others := x.lane.data.Written(before, after)
-		if len(others) > 0 {
-			x.suite.gaps.add("tables that were written, and that no watching query names: " + strings.Join(others, ", "))
-		}
-		x.mu.Lock()
-		defer x.mu.Unlock()
+		watched, err := x.WatchedTables(ctx, func() error { return deliver(ctx) })
+		x.Mu.Lock()
+		defer x.Mu.Unlock()
 		x.suite.watch.tables, x.suite.watch.isBlind = watched, x.suite.watch.isBlind || !x.hasBegun()
 		return err
 	}
@@ -114,21 +98,21 @@ func (x *execution) learningTables(deliver phase) phase {
 // deliverCleanly publishes a message, and waits until the result has changed and the loop is done with it. A commit alone does not say
 // that: it may come before the work, or seconds later.
 func (x *execution) deliverCleanly(ctx context.Context, m *message, partition int) error {
-	before, err := x.lane.data.Read(ctx, x.batch)
+	before, err := x.Lane.Data.Read(ctx, x.batch)
 	if err = errors.Join(err, x.publish(ctx, m, m.Outgoing, partition)); err != nil {
 		return err
 	}
-	changed, isPassed, deferred := false, false, x.suite.config.DeferredWork
+	changed, isPassed, deferred := false, false, x.suite.Config.DeferredWork
 	var readAt time.Duration
-	for w := timeout.NewStopwatch(); ctx.Err() == nil && w.Total < x.suite.config.Recovery()+deferred; timeout.Pause(ctx, timeout.CheckEvery) {
-		x.mu.Lock()
+	for w := timeout.NewStopwatch(); ctx.Err() == nil && w.Total < x.suite.Config.Recovery()+deferred; timeout.Pause(ctx, timeout.CheckEvery) {
+		x.Mu.Lock()
 		w.Tick(x.worked)
 		isPassed = m.isBefore(x.committed)
-		isIdle := x.applying == 0 && !slices.ContainsFunc(x.running(), (*consumer).InTransaction)
+		isIdle := x.applying == 0 && !slices.ContainsFunc(x.Running(), (*consumer).InTransaction)
 		givesUp := x.givesUp() || !x.suite.isKnown && w.Total > x.atLeast(firstWithin)+deferred
-		x.mu.Unlock()
+		x.Mu.Unlock()
 		if !changed && w.Total > readAt {
-			now, err := x.lane.data.Read(ctx, x.batch)
+			now, err := x.Lane.Data.Read(ctx, x.batch)
 			if err != nil {
 				return err
 			}
@@ -139,31 +123,30 @@ func (x *execution) deliverCleanly(ctx context.Context, m *message, partition in
 			break
 		}
 	}
-	switch failure := locked(x, x.alwaysFails); {
+	switch failure := rig.Locked(&x.Mu, x.alwaysFails); {
 	case changed || ctx.Err() != nil:
 	case failure != nil:
-		return fmt.Errorf("scenarios: %s: %w", x.suite.Name, failure)
+		return x.suite.Errorf("%w", failure)
 	case !isPassed:
-		return fmt.Errorf("scenarios: %s: your loop has neither changed the watched data nor acknowledged the message: %s",
-			x.suite.Name, cmp.Or(x.trouble(), "can it read the messages of this test? Give it your own format with the option Body"))
+		return x.suite.Errorf("your loop has neither changed the watched data nor acknowledged the message: %s", cmp.Or(x.trouble(), "can it read the messages of this test? Give it your own format with the option Body"))
 	}
 	return ctx.Err()
 }
 
 // seedBatch begins a plan that has its lane to itself. All its messages are seeded now, because a seed may change the total.
 func (x *execution) seedBatch(ctx context.Context, n int) error {
-	if err := x.lane.data.Restore(ctx); err != nil {
+	if err := x.Lane.Data.Restore(ctx); err != nil {
 		return err
 	}
-	x.batch = x.suite.sender.New(n)
-	return x.lane.data.Seed(ctx, x.batch)
+	x.batch = x.suite.Sender.New(n)
+	return x.Lane.Data.Seed(ctx, x.batch)
 }
 
 // batchSize has room for the probes of a plan. It is rounded, so that plans can share their clean deliveries.
 func (x *execution) batchSize() int {
 	const unit = 16
-	n := len(x.plan.Keys) + 3*x.partitions
-	for _, step := range x.plan.Steps {
+	n := len(x.Plan.Keys) + 3*x.partitions
+	for _, step := range x.Plan.Steps {
 		if step.Verb != plan.PublishStep {
 			n += 3 * x.partitions
 		}
@@ -173,23 +156,23 @@ func (x *execution) batchSize() int {
 
 // readResult runs the test's queries for one message.
 func (x *execution) readResult(ctx context.Context, m *message) error {
-	dead, err := x.lane.data.DeadLetters(ctx, &observe.Messages{All: m.batch.All[m.inBatch-1 : m.inBatch]})
+	dead, err := x.Lane.Data.DeadLetters(ctx, &observe.Messages{All: m.batch.All[m.inBatch-1 : m.inBatch]})
 	var judged []model.DeliveryEvent
 	if err == nil && x.suite.watch != nil && x.batch == nil {
 		var found observe.Result
-		if found, err = x.lane.data.Read(ctx, m.batch); err != nil {
+		if found, err = x.Lane.Data.Read(ctx, m.batch); err != nil {
 			return err
 		}
-		err = x.suite.askOracle(x.lane, func(o *observe.Oracle) (err error) {
+		err = x.suite.AskOracle(x.suite.cleanIn(x.Lane), func(o *observe.Oracle) (err error) {
 			judged, _, err = o.Judge(ctx, found, 1, []int{1})
 			return err
 		})
 	}
-	x.mu.Lock()
-	defer x.mu.Unlock()
+	x.Mu.Lock()
+	defer x.Mu.Unlock()
 	if len(dead) > 0 && !m.aside {
 		m.aside = true
-		x.add(model.DeliveryEvent{Message: m.number, What: model.MessageAside})
+		x.Add(model.DeliveryEvent{Message: m.number, What: model.MessageAside})
 	}
 	if m.result = (model.DeliveryEvent{}); len(judged) > 0 {
 		m.result = judged[len(judged)-1]
@@ -199,7 +182,7 @@ func (x *execution) readResult(ctx context.Context, m *message) error {
 	return err
 }
 
-// isDue reports whether the total has to hold the message's effect. The caller holds x.mu.
+// isDue reports whether the total has to hold the message's effect. The caller holds x.Mu.
 func (x *execution) isDue(m *message) bool {
 	isPassed := m.isBefore(x.committed) || m.isBefore(x.reported)
 	return isPassed && m.defect == "" && !m.aside && !m.isRetried && len(x.suite.outputs.deadLetters(m, x.elsewhere)) == 0
@@ -207,36 +190,36 @@ func (x *execution) isDue(m *message) bool {
 
 // judgeTotal compares the data at the end of a plan. A difference is laid on the message that met the most trouble.
 func (x *execution) judgeTotal(ctx context.Context) error {
-	found, err := x.lane.data.Read(ctx, x.batch)
+	found, err := x.Lane.Data.Read(ctx, x.batch)
 	if err != nil {
 		return err
 	}
-	x.mu.Lock()
+	x.Mu.Lock()
 	published := x.published()
 	due := slices.DeleteFunc(slices.Clone(published), func(m *message) bool { return !x.isDue(m) || x.suite.skips && x.failuresOf(m) > 1 })
-	x.mu.Unlock()
+	x.Mu.Unlock()
 	if len(due) == 0 {
 		if !x.suite.commits.Load() {
-			x.misused("your loop acknowledges no message, so the kit cannot tell which ones the watched total must hold; watch each message with $1")
+			x.Misused("your loop acknowledges no message, so the kit cannot tell which ones the watched total must hold; watch each message with $1")
 		}
 		return nil
 	}
 	var result model.DeliveryEvent
-	err = x.suite.askOracle(x.lane, func(o *observe.Oracle) (err error) {
+	err = x.suite.AskOracle(x.suite.cleanIn(x.Lane), func(o *observe.Oracle) (err error) {
 		result, err = o.JudgeTotal(ctx, found, len(x.batch.All), len(due), len(published))
 		return err
 	})
-	x.mu.Lock()
-	defer x.mu.Unlock()
+	x.Mu.Lock()
+	defer x.Mu.Unlock()
 	slices.MaxFunc(due, func(a, b *message) int {
 		return cmp.Or(len(a.faults)-len(b.faults), len(a.copies)-len(b.copies), len(a.workers)-len(b.workers))
 	}).result = result
 	return err
 }
 
-// failuresOf counts how often the kit has made a message fail. An outage can do that to every message. The caller holds x.mu.
+// failuresOf counts how often the kit has made a message fail. An outage can do that to every message. The caller holds x.Mu.
 func (x *execution) failuresOf(m *message) (n int) {
-	for _, e := range x.events {
+	for _, e := range x.Events {
 		switch {
 		case e.What == model.NetworkBroken || e.What == model.ServerCrashed:
 			n += countedRepeats

@@ -7,13 +7,11 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
 )
 
 // First plays the scene in which nothing goes wrong, and returns its outcome if it fails. It also finds code that uses the kit in a
 // wrong way.
-func (s *Series) First(ctx context.Context, undisturbed scene.Scene) (failed *Outcome, err error) {
+func (s *Series) First(ctx context.Context, undisturbed Scene) (failed *Outcome, err error) {
 	o, err := s.PlayAlone(ctx, undisturbed)
 	if err != nil {
 		return nil, err
@@ -137,7 +135,7 @@ func (s *Series) firstConfirmed(ctx context.Context, outcomes []Outcome) (*Outco
 }
 
 // confirm runs a failed plan alone, and returns the outcome that counts. others ran beside it.
-func (s *Series) confirm(ctx context.Context, o *Outcome, others []scene.Scene) (again *Outcome, err error) {
+func (s *Series) confirm(ctx context.Context, o *Outcome, others []Scene) (again *Outcome, err error) {
 	for n := 1; n == 1 || n <= replays && o.IsProof(); n++ {
 		if again, err = s.PlayAlone(ctx, o.Scene); err != nil {
 			return nil, err

@@ -4,14 +4,13 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
 	"github.com/effectonce/effectonce/scenarios/internal/output/keptplan"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // withKept puts the plans that earlier runs of this test have kept before the scenes of the first batch. Most of them are scenes
 // themselves, and need to run only once. They are the same for all shards.
-func (s *Series) withKept(batches [][]scene.Scene) ([][]scene.Scene, error) {
+func (s *Series) withKept(batches [][]Scene) ([][]Scene, error) {
 	if !s.Config.Shard.IsFirst() {
 		return batches, nil
 	}
@@ -19,23 +18,23 @@ func (s *Series) withKept(batches [][]scene.Scene) ([][]scene.Scene, error) {
 	if err != nil || len(kept) == 0 {
 		return batches, err
 	}
-	var first []scene.Scene
+	var first []Scene
 	isKept := map[string]bool{}
 	for i := range kept {
 		f := &kept[i]
 		if f.Plan.Tier != s.Tier {
 			return nil, f.Misplaced(plan.Header, fmt.Sprintf("its tier is %s, and this test needs the tier %s", f.Plan.Tier, s.Tier))
 		}
-		one := s.SceneOf(f.Plan)
+		one := SceneOf(s.Player, f.Plan)
 		one.KeptIn, one.Random = f.Path, !f.IsSmall()
 		first = append(first, one)
 		isKept[f.Plan.Print()] = true
 	}
 	if len(batches) == 0 {
-		return [][]scene.Scene{first}, nil
+		return [][]Scene{first}, nil
 	}
 	for i := range batches {
-		batches[i] = slices.DeleteFunc(batches[i], func(one scene.Scene) bool { return isKept[one.Plan.Print()] })
+		batches[i] = slices.DeleteFunc(batches[i], func(one Scene) bool { return isKept[one.Plan.Print()] })
 	}
 	batches[0] = append(first, batches[0]...)
 	return batches, nil

@@ -6,12 +6,11 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
 )
 
 // Outcome is a plan with its judged log.
 type Outcome struct {
-	Scene  scene.Scene
+	Scene  Scene
 	Log    *model.DeliveryLog
 	Misuse error // of the kit by the code under test
 	Report checker.Report
@@ -65,27 +64,35 @@ func (o *Outcome) ExcuseCrash(control func() (*Outcome, error)) error {
 	if c, err := control(); err != nil || c.Violated() {
 		return err
 	}
-	if o.Crash == observe.DataLost {
-		lost := o.Log.Events[len(o.Log.Events)-1]
-		lost.What, lost.Detail = model.ServerLostData, ""
-		o.Log.Events = append(o.Log.Events, lost)
-		o.Report = checker.JudgeDeliveries(o.Log)
-	} else {
-		doubt := o.seen() + " That did not happen when only the connections ended, and the kit cannot read this server's data: is its persistence on?"
-		o.Report = checker.Report{Verdict: checker.Pass, Counts: o.Report.Counts, Doubts: []string{doubt}}
+	fact := o.Log.Events[len(o.Log.Events)-1]
+	if fact.What, fact.Detail, fact.Connection = model.ServerDataUnseen, "", 0; o.Crash == observe.DataLost {
+		fact.What = model.ServerLostData
 	}
-	o.Missed, o.Report.Plan, o.Report.Effects = true, o.Scene.Plan.Print(), checker.Effects{}
+	o.Log.Events = append(o.Log.Events, fact)
+	o.judge()
 	return nil
 }
 
 // Judge judges the log of a plan that has just ended. If the log lacks what the scene's title says, a failure begins with instead.
-func Judge(one scene.Scene, l *model.DeliveryLog, began time.Time, missed bool, instead string) *Outcome {
-	if missed = missed || !one.IsShownBy(l); missed && !one.Random {
+func Judge(one Scene, l *model.DeliveryLog, began time.Time, missed bool, instead string) *Outcome {
+	switch missed = missed || !one.IsShownBy(l); {
+	case one.Sharper != nil && one.Sharper.IsShownBy(l):
+		l.Scene, missed = one.Sharper.Title, false
+	case missed && !one.Random:
 		l.Scene = instead
 	}
-	o := &Outcome{Scene: one, Log: l, Missed: missed, Report: checker.JudgeDeliveries(l), began: began, ended: time.Now()}
-	o.Report.Plan = one.Plan.Print()
+	o := &Outcome{Scene: one, Log: l, Missed: missed, began: began, ended: time.Now()}
+	o.judge()
 	return o
+}
+
+// judge takes the verdict from the log alone. A scene whose violation the log excuses has proved nothing.
+func (o *Outcome) judge() {
+	o.Report = checker.JudgeDeliveries(o.Log)
+	o.Report.Plan = o.Scene.Plan.Print()
+	if o.passed() && len(o.Report.Gaps)+len(o.Report.Doubts) > 0 {
+		o.Missed, o.Report.Effects = true, checker.Effects{}
+	}
 }
 
 // AsLogged completes "When …" for a plan that did not go as its title says.

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/scenarios/internal/config"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -87,7 +86,7 @@ func (s *Series) playUntilViolation(ctx context.Context, d *drawing) (*Outcome, 
 		d.number, running = d.number+1, running+1
 		s.lastDrawn = append(s.lastDrawn[max(0, len(s.lastDrawn)-2*s.AtOnce):], one)
 		go func() {
-			outcomes, err := s.play(ctx, []scene.Scene{one})
+			outcomes, err := s.play(ctx, []Scene{one})
 			ended <- played{outcomes, err}
 		}()
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
 )
 
 // numbered is a player whose plans do what play says.
@@ -19,14 +18,14 @@ type numbered struct {
 	play  func(number int64) checker.Report
 }
 
-func (n *numbered) Draw(int) scene.Scene { return scene.Scene{} }
+func (n *numbered) Draw(int) Scene { return Scene{} }
 
-func (n *numbered) Play(_ context.Context, all []scene.Scene) ([]Outcome, error) {
+func (n *numbered) Play(_ context.Context, all []Scene) ([]Outcome, error) {
 	return []Outcome{{Scene: all[0], Log: &model.DeliveryLog{}, Report: n.play(n.drawn.Add(1))}}, nil
 }
 
-func (n *numbered) PlayAlone(ctx context.Context, one scene.Scene) (*Outcome, error) {
-	all, err := n.Play(ctx, []scene.Scene{one})
+func (n *numbered) PlayAlone(ctx context.Context, one Scene) (*Outcome, error) {
+	all, err := n.Play(ctx, []Scene{one})
 	return &all[0], err
 }
 

@@ -1,8 +1,8 @@
-// Package scene gives names to the plans with which a message handler or a consume loop is tested.
-package scene
+package playscenes
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -16,6 +16,7 @@ type Scene struct {
 
 	Situation []Moment // see [Scene.Showing]
 	Otherwise *Scene   // another way into the situation, if this plan does not reach it
+	Sharper   *Scene   // a situation that only wrong code comes into; a failure that shows it gets its title
 	Demanded  bool     // by an option of the test, so a pass without it is partial
 
 	KeptIn string // the file of a plan that failed in an earlier run; empty: it is none
@@ -40,6 +41,25 @@ func Named(tier plan.Tier, leastWorkers int, title, steps string) Scene {
 	return Scene{Title: title, Plan: planOf(tier, leastWorkers, steps)}
 }
 
+// SceneOf finds the scene of a plan, so that a replay says the same as the first run.
+func SceneOf(player Player, p *plan.Plan) Scene {
+	is := func(known *Scene) bool { // a handler's plan may have workers that take no step
+		return known != nil && (known.Plan.Print() == p.Print() || p.Tier == plan.Handler && slices.Equal(known.Plan.Steps, p.Steps))
+	}
+	for _, known := range slices.Concat(append(player.Scenes(), player.FirstScenes())...) {
+		if is(&known) {
+			return known.With(p)
+		}
+		if is(known.Otherwise) {
+			return known.Otherwise.With(p)
+		}
+	}
+	if searcher, tells := player.(Searcher); tells {
+		return searcher.Tell(p)
+	}
+	return Scene{Title: "a plan from an earlier run was repeated", Plan: p}
+}
+
 // planOf makes the plan of a scene. It has as many workers and messages as the steps name, and at least some workers.
 func planOf(tier plan.Tier, leastWorkers int, steps string) *plan.Plan {
 	var head strings.Builder
@@ -56,7 +76,7 @@ func planOf(tier plan.Tier, leastWorkers int, steps string) *plan.Plan {
 	text := fmt.Sprintf("%s; tier %s; %s%s; end %d", plan.Header, tier, head.String(), steps, strings.Count(steps, "; ")+1)
 	p, err := plan.Parse(text)
 	if err != nil {
-		panic(fmt.Sprintf("scene: %q: %v", steps, err)) // a test makes all of them
+		panic(fmt.Sprintf("playscenes: %q: %v", steps, err)) // a test makes all of them
 	}
 	return p
 }

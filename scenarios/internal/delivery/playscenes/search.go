@@ -8,12 +8,15 @@ import (
 
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // Searcher is a [Player] that can enumerate schedules.
 type Searcher interface {
 	// Search returns a search that gives each outcome to judged; nil: the code makes no requests.
 	Search(ctx context.Context, judged func(*Outcome) error) (*search.Search, error)
+	// Tell names a plan by what happens in it.
+	Tell(*plan.Plan) Scene
 	// Distrust is told of a violation that did not happen again. It reports whether one of its own shortcuts explains that, and
 	// then stops taking it. doubt says why the pass is partial all the same; empty: it is not.
 	Distrust(context.Context, *Outcome) (explains bool, doubt string)

@@ -8,13 +8,12 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
 )
 
 // This file decides about a violation that did not happen again. It never vanishes: only a cause that the kit has shown excuses it.
 
 // seenOnce returns the outcome that counts. again is the plan's last run alone, and others ran beside its first one.
-func (s *Series) seenOnce(ctx context.Context, o, again *Outcome, others []scene.Scene) (*Outcome, error) {
+func (s *Series) seenOnce(ctx context.Context, o, again *Outcome, others []Scene) (*Outcome, error) {
 	if shortcuts, has := s.Player.(Searcher); has {
 		if explains, doubt := shortcuts.Distrust(ctx, o); explains {
 			if doubt != "" {
@@ -49,7 +48,7 @@ func (s *Series) shortestTimer(o *Outcome) time.Duration {
 // trySideBySide finds out whether plans make each other wait, as they do if the code has one lock for all messages. They must fail
 // side by side once more, and pass alone. Such code is right and fails so only now and then, so otherwise the pass is partial. From
 // here on, plans run one at a time. It returns a violation of that run which counts.
-func (s *Series) trySideBySide(ctx context.Context, o *Outcome, all []scene.Scene) (failed *Outcome, err error) {
+func (s *Series) trySideBySide(ctx context.Context, o *Outcome, all []Scene) (failed *Outcome, err error) {
 	if s.oneByOne { // the first such violation has decided
 		return nil, nil
 	}
@@ -75,7 +74,7 @@ func (s *Series) trySideBySide(ctx context.Context, o *Outcome, all []scene.Scen
 }
 
 // play is [Player.Play], unless plans have to run one at a time.
-func (s *Series) play(ctx context.Context, all []scene.Scene) (outcomes []Outcome, err error) {
+func (s *Series) play(ctx context.Context, all []Scene) (outcomes []Outcome, err error) {
 	size := max(len(all), 1)
 	if s.oneByOne {
 		size = 1
@@ -92,7 +91,7 @@ func (s *Series) play(ctx context.Context, all []scene.Scene) (outcomes []Outcom
 	return outcomes, nil
 }
 
-func scenesOf(outcomes []Outcome) (all []scene.Scene) {
+func scenesOf(outcomes []Outcome) (all []Scene) {
 	for i := range outcomes {
 		all = append(all, outcomes[i].Scene)
 	}

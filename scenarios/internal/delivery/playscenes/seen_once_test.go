@@ -11,7 +11,6 @@ import (
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
 )
 
 // fickle passes alone. Side by side, its first scene fails in the first rounds.
@@ -21,15 +20,15 @@ type fickle struct {
 	rounds  int
 }
 
-func passOf(one scene.Scene) Outcome {
+func passOf(one Scene) Outcome {
 	return Outcome{Scene: one, Log: &model.DeliveryLog{}, Report: checker.Report{Verdict: checker.Pass}}
 }
 
-func (f *fickle) PlayAlone(_ context.Context, one scene.Scene) (*Outcome, error) {
+func (f *fickle) PlayAlone(_ context.Context, one Scene) (*Outcome, error) {
 	return new(passOf(one)), nil
 }
 
-func (f *fickle) Play(_ context.Context, all []scene.Scene) (outcomes []Outcome, _ error) {
+func (f *fickle) Play(_ context.Context, all []Scene) (outcomes []Outcome, _ error) {
 	for _, one := range all {
 		outcomes = append(outcomes, passOf(one))
 	}
@@ -79,7 +78,7 @@ func TestViolationThatDoesNotRecurNeverVanishes(t *testing.T) {
 		s.Begin()
 		s.pauses.Note(now.Add(-2*time.Minute), time.Minute) // before the plan
 		s.pauses.Note(now.Add(-time.Second), c.pause)
-		failed, err := s.playScenes(t.Context(), [][]scene.Scene{{{Title: "one"}, {Title: "other"}}})
+		failed, err := s.playScenes(t.Context(), [][]Scene{{{Title: "one"}, {Title: "other"}}})
 		got := checker.Pass
 		if failed != nil {
 			got = failed.Report.Verdict
@@ -95,7 +94,7 @@ func TestViolationThatDoesNotRecurNeverVanishes(t *testing.T) {
 // worsening is stuck in its first round, and doubles an effect in the next one.
 type worsening struct{ fickle }
 
-func (w *worsening) Play(ctx context.Context, all []scene.Scene) ([]Outcome, error) {
+func (w *worsening) Play(ctx context.Context, all []Scene) ([]Outcome, error) {
 	defer func() { w.failure = violating(model.AtMostOneEffect) }()
 	return w.fickle.Play(ctx, all)
 }
@@ -105,7 +104,7 @@ func TestViolationInControlRunCounts(t *testing.T) {
 	stuck.Beside = true
 	s := &Series{Player: &worsening{fickle{failure: stuck, rounds: 2}}, Config: &config.Config{}, AtOnce: 2}
 	s.Begin()
-	failed, err := s.playScenes(t.Context(), [][]scene.Scene{{{Title: "one"}, {Title: "other"}}})
+	failed, err := s.playScenes(t.Context(), [][]Scene{{{Title: "one"}, {Title: "other"}}})
 	if err != nil || failed == nil || !failed.IsProof() {
 		t.Errorf("%+v, %v; want the doubled effect", failed, err)
 	}
@@ -138,7 +137,7 @@ end 3
 		if err != nil {
 			t.Fatal(err)
 		}
-		o := Judge(scene.Named("handler", 1, l.Scene, "w1 deliver k1"), l, time.Now(), false, AsLogged)
+		o := Judge(Named("handler", 1, l.Scene, "w1 deliver k1"), l, time.Now(), false, AsLogged)
 		o.Crash = c.data
 		err = o.ExcuseCrash(func() (*Outcome, error) {
 			if c.controlFails {

@@ -1,6 +1,6 @@
 // Package playscenes tests a team's own code with scenes, which are plans by name, and then with random plans. It confirms a
-// violation, shrinks its plan and replays it. A [Player] knows how one plan runs: package handlertest has one for message
-// handlers, package looptest one for consume loops.
+// violation, shrinks its plan and replays it. A [Player] knows how one plan runs: handlertest, looptest and relaytest each
+// have one.
 package playscenes
 
 import (
@@ -8,9 +8,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -18,17 +19,39 @@ import (
 // Player runs plans and judges them.
 type Player interface {
 	// Play runs plans side by side, and judges them. After a violation it may leave some out; those have no log.
-	Play(ctx context.Context, all []scene.Scene) ([]Outcome, error)
+	Play(ctx context.Context, all []Scene) ([]Outcome, error)
 	// PlayAlone runs one plan while nothing else runs.
-	PlayAlone(ctx context.Context, one scene.Scene) (*Outcome, error)
-	// Scenes are the scenes after the first one, in batches.
-	Scenes() [][]scene.Scene
+	PlayAlone(ctx context.Context, one Scene) (*Outcome, error)
+	// FirstScenes run alone, while the player gets to know the code. In the first of them nothing goes wrong.
+	FirstScenes() []Scene
+	// Scenes are the other scenes, in batches.
+	Scenes() [][]Scene
 	// Draw makes a random plan.
-	Draw(number int) scene.Scene
-	// SceneOf finds the scene of a plan, so that a replay says the same as the first run.
-	SceneOf(p *plan.Plan) scene.Scene
+	Draw(number int) Scene
 	// Doubt looks again at a message that did not end in time. Maybe it would have ended later.
 	Doubt(ctx context.Context, stuck *Outcome) (*Outcome, error)
+}
+
+// SideBySide runs so many plans at once, in their order. It leaves out those that have not begun after an error or a last outcome.
+func SideBySide(all []Scene, atOnce int, play func(Scene) (*Outcome, error), isLast func(*Outcome) bool) ([]Outcome, error) {
+	outcomes := make([]Outcome, len(all))
+	var plans errgroup.Group
+	var ended atomic.Bool
+	plans.SetLimit(atOnce)
+	for i := range all {
+		plans.Go(func() error {
+			if outcomes[i].Scene = all[i]; ended.Load() {
+				return nil
+			}
+			o, err := play(all[i])
+			if err == nil {
+				outcomes[i] = *o
+			}
+			ended.CompareAndSwap(false, err != nil || isLast(o))
+			return err
+		})
+	}
+	return outcomes, plans.Wait()
 }
 
 // Series is the plans of one test.
@@ -54,7 +77,7 @@ type Series struct {
 	also      []string        // further violations
 	plans     map[string]bool // as text, to count the distinct ones
 	pauses    timeout.Pauses
-	lastDrawn []scene.Scene // may have run beside a failed one
+	lastDrawn []Scene // may have run beside a failed one
 
 	started, told time.Time // the beginning of the run, and its last line of progress
 }
@@ -67,7 +90,7 @@ func (s *Series) Run(ctx context.Context, found func(checker.Report)) (checker.R
 	}
 	defer s.pauses.Watch()()
 	s.report.Scope = s.scope()
-	var scenes [][]scene.Scene
+	var scenes [][]Scene
 	if s.Config.HasTier(plan.Handwritten) {
 		scenes = s.Scenes()
 	}
@@ -106,7 +129,7 @@ func (s *Series) RunScenes(ctx context.Context) (checker.Report, error) {
 
 // playScenes plays scenes in batches, and returns the one that shows the mistake best. Those without a fault come first: they take
 // no time, and find most mistakes. The others run side by side.
-func (s *Series) playScenes(ctx context.Context, batches [][]scene.Scene) (*Outcome, error) {
+func (s *Series) playScenes(ctx context.Context, batches [][]Scene) (*Outcome, error) {
 	for _, batch := range batches {
 		outcomes, err := s.play(ctx, batch)
 		if err != nil {
@@ -117,7 +140,7 @@ func (s *Series) playScenes(ctx context.Context, batches [][]scene.Scene) (*Outc
 			failed, err = s.playDoubtful(ctx, outcomes)
 		}
 		if others := otherWays(outcomes); failed == nil && err == nil && len(others) > 0 {
-			failed, err = s.playScenes(ctx, [][]scene.Scene{others})
+			failed, err = s.playScenes(ctx, [][]Scene{others})
 		}
 		if failed != nil || err != nil {
 			return failed, err
@@ -127,7 +150,7 @@ func (s *Series) playScenes(ctx context.Context, batches [][]scene.Scene) (*Outc
 }
 
 // otherWays returns the plans that may reach the situations which these have missed.
-func otherWays(outcomes []Outcome) (all []scene.Scene) {
+func otherWays(outcomes []Outcome) (all []Scene) {
 	for i := range outcomes {
 		if o := &outcomes[i]; o.Missed && o.Scene.Otherwise != nil {
 			all = append(all, *o.Scene.Otherwise)

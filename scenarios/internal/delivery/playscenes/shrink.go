@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/shrink"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -20,16 +19,16 @@ func (s *Series) shrink(ctx context.Context, failed *Outcome) *Outcome {
 	failsAlike := func(o Outcome) bool {
 		return o.Violated() && o.Report.Reasons[0].Wrong == failed.Report.Reasons[0].Wrong
 	}
-	sceneOf := func(p *plan.Plan) scene.Scene {
+	sceneOf := func(p *plan.Plan) Scene {
 		one := failed.Scene.With(p)
 		if _, tellsPlans := s.Player.(Searcher); tellsPlans {
-			one.Title = s.SceneOf(p).Title
+			one.Title = SceneOf(s.Player, p).Title
 		}
 		return one
 	}
 	shrinker := shrink.Shrinker{Plan: failed.Scene.Plan, AtOnce: s.AtOnce, Until: time.Now().Add(s.Config.Budget)}
 	shrinker.FirstFailing = func(ctx context.Context, candidates []*plan.Plan) int {
-		var all []scene.Scene
+		var all []Scene
 		for _, p := range candidates {
 			all = append(all, sceneOf(p))
 		}
@@ -60,7 +59,7 @@ func (s *Series) replay(ctx context.Context) (checker.Report, error) {
 	}
 	times := max(s.Config.Plans, replays)
 	for n := 1; n <= times; n++ {
-		o, err := s.PlayAlone(ctx, s.SceneOf(p))
+		o, err := s.PlayAlone(ctx, SceneOf(s.Player, p))
 		if err == nil && o.Violated() && o.Aged {
 			o, err = s.maybeDoubt(ctx, o)
 		}

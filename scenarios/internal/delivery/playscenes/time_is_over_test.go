@@ -7,13 +7,12 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
 )
 
 // outOfTime is a player whose test has no time left.
 type outOfTime struct{ Player }
 
-func (outOfTime) PlayAlone(ctx context.Context, _ scene.Scene) (*Outcome, error) {
+func (outOfTime) PlayAlone(ctx context.Context, _ Scene) (*Outcome, error) {
 	return nil, ctx.Err()
 }
 

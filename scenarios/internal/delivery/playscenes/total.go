@@ -62,14 +62,15 @@ func (s *Series) witness(o *Outcome) {
 	switch {
 	case !o.passed() || o.Scene.Random || slices.Contains(r.HandWritten, title):
 	case o.Missed || o.Doubtful:
-		r.NotReached = appendNew(r.NotReached, title)
+		r.NotReached = AppendNew(r.NotReached, title)
 	default:
 		r.HandWritten = append(r.HandWritten, title)
 		r.NotReached = slices.DeleteFunc(r.NotReached, func(missed string) bool { return missed == title })
 	}
 }
 
-func appendNew(all []string, texts ...string) []string {
+// AppendNew appends the texts that a list lacks.
+func AppendNew(all []string, texts ...string) []string {
 	for _, text := range texts {
 		if !slices.Contains(all, text) {
 			all = append(all, text)
@@ -79,15 +80,15 @@ func appendNew(all []string, texts ...string) []string {
 }
 
 // doubt makes a pass partial.
-func (s *Series) doubt(why string) { s.report.Doubts = appendNew(s.report.Doubts, why) }
+func (s *Series) doubt(why string) { s.report.Doubts = AppendNew(s.report.Doubts, why) }
 
 // scope is what a complete pass needs, whatever the settings leave out.
 func (s *Series) scope() *checker.Scope {
 	scope := &checker.Scope{InProcess: s.InProcess}
 	for _, one := range slices.Concat(s.Scenes()...) {
-		scope.HandWritten = appendNew(scope.HandWritten, one.Title)
+		scope.HandWritten = AppendNew(scope.HandWritten, one.Title)
 		if one.Demanded {
-			s.demanded = appendNew(s.demanded, one.Title)
+			s.demanded = AppendNew(s.demanded, one.Title)
 		}
 	}
 	return scope
@@ -106,8 +107,8 @@ func (s *Series) count(o *Outcome) {
 	}
 	s.report.Counts.Add(counts)
 	s.report.Effects.Add(o.Report.Effects)
-	s.report.Gaps = appendNew(s.report.Gaps, o.Report.Gaps...)
-	s.report.Doubts = appendNew(s.report.Doubts, o.Report.Doubts...)
+	s.report.Gaps = AppendNew(s.report.Gaps, o.Report.Gaps...)
+	s.report.Doubts = AppendNew(s.report.Doubts, o.Report.Doubts...)
 }
 
 func (s *Series) pass() checker.Report {
@@ -155,11 +156,4 @@ func (s *Series) tell() {
 	}
 	s.told = time.Now()
 	s.Config.Progress(fmt.Sprintf("%s: %v, %d plans, %d deliveries, no violation", s.Name, time.Since(s.started).Round(time.Second), s.report.Counts.Plans, s.report.Counts.Operations))
-}
-
-// Assess says whether a pass is complete. The player calls it last, after it has added its own doubts.
-func Assess(r *checker.Report) {
-	if r.Scope != nil {
-		r.Assess()
-	}
 }

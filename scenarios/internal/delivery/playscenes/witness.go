@@ -1,4 +1,4 @@
-package scene
+package playscenes
 
 import (
 	"slices"
@@ -9,16 +9,27 @@ import (
 
 // Moment is an event that a log has to show.
 type Moment struct {
-	Delivery int // of the first message, from 1; 0: any
-	OneOf    []model.DeliveryStep
+	Message, Delivery int // from 1; 0: any
+	OneOf             []model.DeliveryStep
 	// The time since the previous moment is at least After, and less than Within. Zero is no limit.
 	After, Within time.Duration
 }
 
-// In is a moment of one delivery.
-func In(delivery int, oneOf ...model.DeliveryStep) Moment {
-	return Moment{Delivery: delivery, OneOf: oneOf}
+// Any is a moment of the plan.
+func Any(oneOf ...model.DeliveryStep) Moment { return Moment{OneOf: oneOf} }
+
+// Of is a moment of one message.
+func Of(message int, oneOf ...model.DeliveryStep) Moment {
+	return Moment{Message: message, OneOf: oneOf}
 }
+
+// In is a moment of one delivery of the first message.
+func In(delivery int, oneOf ...model.DeliveryStep) Moment {
+	return Moment{Message: 1, Delivery: delivery, OneOf: oneOf}
+}
+
+// Times repeats a moment.
+func (m Moment) Times(n int) []Moment { return slices.Repeat([]Moment{m}, n) }
 
 // Later demands that at least so much time has passed since the previous moment.
 func (m Moment) Later(by time.Duration) Moment {
@@ -44,7 +55,8 @@ func (s Scene) IsShownBy(l *model.DeliveryLog) bool {
 	for _, m := range s.Situation {
 		at := slices.IndexFunc(rest, func(e model.DeliveryEvent) bool {
 			inTime := e.At-last >= m.After && (m.Within == 0 || e.At-last < m.Within)
-			return inTime && slices.Contains(m.OneOf, e.What) && (m.Delivery == 0 || e.Message == 1 && e.Delivery == m.Delivery)
+			isOwn := (m.Message == 0 || e.Message == m.Message) && (m.Delivery == 0 || e.Delivery == m.Delivery)
+			return inTime && isOwn && slices.Contains(m.OneOf, e.What) && e.Detail != model.EndOfTest
 		})
 		if at < 0 {
 			return false

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -34,12 +33,12 @@ type event struct {
 }
 
 func (x *execution) newEvent(key string) *event {
-	id, sum := x.sender.New(1).All[0].ID, fmt.Sprintf("%x", sha256.Sum256([]byte(key)))
+	id, sum := x.Sender.New(1).All[0].ID, fmt.Sprintf("%x", sha256.Sum256([]byte(key)))
 	e := &event{key: key, names: append(envelope.Of([]byte(id)), envelope.OnWire(id)...)}
 	e.ID, e.Body = id, x.Loop.BodyOf(id)
 	e.Key = fmt.Sprintf("%s-%s-4%s-8%s-%s", sum[:8], sum[8:12], sum[13:16], sum[17:20], sum[20:32]) // the same partition in each run
-	x.mu.Lock()
-	defer x.mu.Unlock()
+	x.Mu.Lock()
+	defer x.Mu.Unlock()
 	x.events = append(x.events, e)
 	e.number = len(x.events)
 	return e
@@ -47,7 +46,7 @@ func (x *execution) newEvent(key string) *event {
 
 func (e *event) waits() bool { return !e.committedAt.IsZero() && !e.isPublished }
 
-// eventsIn returns the events that a message names. The caller holds x.mu.
+// eventsIn returns the events that a message names. The caller holds x.Mu.
 func (x *execution) eventsIn(content []byte) []*event {
 	return slices.DeleteFunc(slices.Clone(x.events), func(e *event) bool { return !e.names.IsIn(content) })
 }
@@ -58,16 +57,16 @@ func contentOf(p adapters.Publication) []byte {
 
 // look asks the broker what it holds.
 func (x *execution) look(ctx context.Context) {
-	recorder, is := x.broker.(adapters.Recorder)
+	recorder, is := x.Broker.(adapters.Recorder)
 	if !is {
-		x.check(errors.New("the broker of a relay has to implement adapters.Recorder"))
+		x.Fail("the broker of a relay has to implement adapters.Recorder")
 		return
 	}
 	var err error
 	x.published, err = recorder.Published(ctx)
-	x.check(err)
-	x.mu.Lock()
-	defer x.mu.Unlock()
+	x.Check("ask the broker what it holds", err)
+	x.Mu.Lock()
+	defer x.Mu.Unlock()
 	for _, p := range x.published {
 		for _, e := range x.eventsIn(contentOf(p)) {
 			e.isPublished = true
@@ -75,7 +74,7 @@ func (x *execution) look(ctx context.Context) {
 	}
 }
 
-// notePublished logs each copy of an event. The caller holds x.mu.
+// notePublished logs each copy of an event. The caller holds x.Mu.
 func (x *execution) notePublished() {
 	type partition struct {
 		topic  string
@@ -85,13 +84,13 @@ func (x *execution) notePublished() {
 	for _, p := range x.published {
 		in, events := partition{p.Topic, p.Partition}, x.eventsIn(contentOf(p))
 		for _, e := range events {
-			x.add(model.DeliveryEvent{Message: e.number, What: model.EndsPublished, Partition: p.Partition, Offset: next[in], Detail: p.Topic})
+			x.Add(model.DeliveryEvent{Message: e.number, What: model.EndsPublished, Partition: p.Partition, Offset: next[in], Detail: p.Topic})
 		}
 		if next[in]++; len(events) != 1 {
 			continue // the id of a batch belongs to no event
 		}
 		for _, id := range idsOf(p) {
-			x.add(model.DeliveryEvent{Message: events[0].number, What: model.PublishedAs, Detail: id})
+			x.Add(model.DeliveryEvent{Message: events[0].number, What: model.PublishedAs, Detail: id})
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -18,7 +19,7 @@ type fault struct {
 
 func (f *fault) losesAck() bool { return f.Fault == plan.AckLost || f.Point == plan.AfterEffect }
 
-// fire counts a fault, and reports whether it still happens. The caller holds x.mu.
+// fire counts a fault, and reports whether it still happens. The caller holds x.Mu.
 func (x *execution) fire(f *fault) bool {
 	if f.left == 0 || x.healed {
 		return false
@@ -36,7 +37,7 @@ func (x *execution) atPublish(ctx context.Context, p *process, content []byte) (
 	}
 	e, f := x.noteSent(p, content)
 	crash := func() {
-		x.log(p.step(e, model.WorkerCrashed))
+		x.Log(p.step(e, model.WorkerCrashed))
 		p.Kill()
 	}
 	switch {
@@ -45,18 +46,18 @@ func (x *execution) atPublish(ctx context.Context, p *process, content []byte) (
 		x.hold(ctx, p, e)
 	case f.losesAck():
 		return false, func() {
-			if x.log(p.step(e, model.PublishUnseen)); f.Fault == plan.Crash {
+			if x.Log(p.step(e, model.PublishUnseen)); f.Fault == plan.Crash {
 				crash()
 			}
 		}
 	case f.Fault == plan.Crash:
 		crash()
 	case f.Fault == plan.ContextCancelled:
-		x.log(p.step(e, model.ContextEnded))
-		locked(x, func() *instance.Call { return p.call }).Cancel()
+		x.Log(p.step(e, model.ContextEnded))
+		rig.Locked(&x.Mu, func() *instance.Call { return p.Call }).Cancel()
 		fallthrough // a publish that the relay abandons may fail
 	default:
-		x.log(p.step(e, model.PublishRefused))
+		x.Log(p.step(e, model.PublishRefused))
 		return true, nil
 	}
 	return p.IsDead(), nil
@@ -67,8 +68,8 @@ const loggedSends = 8
 
 // noteSent logs the events in a publish, and returns the fault that hits it; nil: none does.
 func (x *execution) noteSent(p *process, content []byte) (hit *event, due *fault) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
+	x.Mu.Lock()
+	defer x.Mu.Unlock()
 	for _, e := range x.eventsIn(content) {
 		e.isUnseen = false
 		if e.sends++; e.sends == 1 {
@@ -76,7 +77,7 @@ func (x *execution) noteSent(p *process, content []byte) (hit *event, due *fault
 			x.move()
 		}
 		if e.sends <= loggedSends {
-			x.add(p.step(e, model.PublishSent))
+			x.Add(p.step(e, model.PublishSent))
 		}
 		for _, f := range e.faults {
 			if f.Request > 0 && p.countdown[f] <= 0 {
@@ -91,22 +92,22 @@ func (x *execution) noteSent(p *process, content []byte) (hit *event, due *fault
 
 // hold delays a publish until the writers and the other relays have had their turn.
 func (x *execution) hold(ctx context.Context, p *process, e *event) {
-	x.mu.Lock()
+	x.Mu.Lock()
 	x.held++
-	x.add(p.step(e, model.PublishHeld))
-	x.mu.Unlock()
-	x.poll(ctx, func(w *timeout.Stopwatch) bool { return p.IsDead() || w.Quiet > x.turn() })
-	x.mu.Lock()
-	defer x.mu.Unlock()
+	x.Add(p.step(e, model.PublishHeld))
+	x.Mu.Unlock()
+	x.Poll(ctx, func(w *timeout.Stopwatch) bool { return p.IsDead() || w.Quiet > x.turn() })
+	x.Mu.Lock()
+	defer x.Mu.Unlock()
 	x.held--
-	x.add(p.step(e, model.Continues))
+	x.Add(p.step(e, model.Continues))
 	x.move()
 }
 
 // atRequest returns the fault for a relay's request to its database.
 func (x *execution) atRequest(p *process, s *instance.Stop) (due plan.Fault) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
+	x.Mu.Lock()
+	defer x.Mu.Unlock()
 	for f := range p.countdown {
 		if s.Number == 0 {
 			break

@@ -8,7 +8,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/scene"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -24,8 +25,8 @@ const (
 )
 
 // sceneOf gives all events one key, except stalled ones: a writer may lock its key.
-func sceneOf(title string, relays int, steps string) scene.Scene {
-	one := scene.Named(plan.Relay, relays, title, steps)
+func sceneOf(title string, relays int, steps string) playscenes.Scene {
+	one := playscenes.Named(plan.Relay, relays, title, steps)
 	for _, step := range one.Plan.Steps {
 		if step.Verb == plan.WriteStep && step.Fault == plan.Stall {
 			one.Plan.Keys[step.Key-1].Consumer = "another customer"
@@ -34,52 +35,52 @@ func sceneOf(title string, relays int, steps string) scene.Scene {
 	return one
 }
 
-func undisturbed() scene.Scene { return sceneOf("nothing had failed", 1, running+"write k2") }
-
-// Scenes implements [playscenes.Player]. Most violations in the first batch need no recovery time.
-func (s *suite) Scenes() [][]scene.Scene {
-	first := []scene.Scene{
-		sceneOf("the commit of a writer failed", 1, running+"write k2 fault=server-error"),
-		sceneOf("a writer was slow, and crashed before its commit", 1, overtake+" fault=crash"),
-		sceneOf("several events waited for the relay", 1, backlog),
-		sceneOf("the relay crashed right after a publish", 1, "write k1; delivery-fault k1 fault=crash point=after-effect"),
-		sceneOf("one of two relays was slow", 2, running+"delivery-fault k2 fault=stall; write k2; catch-up; write k3"),
-	}
-	second := []scene.Scene{
-		sceneOf("two writers committed out of order", 1, overtake),
-		sceneOf("a writer crashed right after its commit", 1, running+"write k2 fault=crash point=after-commit"),
-		sceneOf("the broker refused a publish", 1, atSecond+"publish-refused"),
-		sceneOf("the relay crashed right before a publish", 1, atSecond+"crash point=before-effect"),
-		sceneOf("the ack of a publish was lost", 1, atSecond+"ack-lost"),
-		sceneOf("an event was committed during a slow publish", 1, "delivery-fault k1 fault=stall; "+running+"write k2"),
-		sceneOf("a slow writer committed while a later event was published", 1, overtake+"; delivery-fault k3 fault=stall"),
-		sceneOf("the broker refused the last event three times", 1, "write k1; delivery-fault k1 fault=publish-refused rounds=3"),
-		sceneOf("the relay was asked to end during a publish", 1, atSecond+"context-cancelled"),
-		sceneOf("one of two relays crashed", 2, atSecond+"crash point=after-effect"),
-	}
-	for request := 1; request <= brokenRequests; request++ {
-		const steps = "write k1; write k2; delivery-fault k1 fault=%s request=%d"
-		second = append(second,
-			sceneOf(fmt.Sprintf("the database failed request %d after a publish", request), 1, fmt.Sprintf(steps, plan.ServerError, request)),
-			sceneOf(fmt.Sprintf("the reply to request %d after a publish was lost", request), 1, fmt.Sprintf(steps, plan.ReplyLost, request)))
-	}
-	return [][]scene.Scene{first, second}
+// FirstScenes implements [playscenes.Player].
+func (s *suite) FirstScenes() []playscenes.Scene {
+	return []playscenes.Scene{sceneOf("nothing had failed", 1, running+"write k2")}
 }
 
-// SceneOf implements [playscenes.Player].
-func (s *suite) SceneOf(p *plan.Plan) scene.Scene {
-	for _, known := range append(slices.Concat(s.Scenes()...), undisturbed()) {
-		if known.Plan.Print() == p.Print() {
-			return known
-		}
+// Scenes implements [playscenes.Player]. Most violations in the first batch need no recovery time.
+func (s *suite) Scenes() [][]playscenes.Scene {
+	of, crash := playscenes.Of, playscenes.Any(model.WorkerCrashed)
+	commits := func(event int) playscenes.Moment { return of(event, model.EventCommitted) }
+	isHeld := func(event int) playscenes.Moment { return of(event, model.PublishHeld) }
+	goesOn := func(event int) playscenes.Moment { return of(event, model.Continues) }
+	isSlow := of(2, model.LateRequest)
+	first := []playscenes.Scene{
+		sceneOf("the commit of a writer failed", 1, running+"write k2 fault=server-error").Showing(of(2, model.ServerError)),
+		sceneOf("a writer was slow, and crashed before its commit", 1, overtake+" fault=crash").Showing(isSlow, of(2, model.WorkerCrashed)),
+		sceneOf("several events waited for the relay", 1, backlog).Showing(commits(3), playscenes.Any(model.LoopStarted)),
+		sceneOf("the relay crashed right after a publish", 1, "write k1; delivery-fault k1 fault=crash point=after-effect").Showing(of(1, model.PublishUnseen), crash),
+		sceneOf("one of two relays was slow", 2, running+"delivery-fault k2 fault=stall; write k2; catch-up; write k3").Showing(isHeld(2), goesOn(2)),
 	}
-	return scene.Scene{Title: "a plan from an earlier run was repeated", Plan: p}
+	second := []playscenes.Scene{
+		sceneOf("two writers committed out of order", 1, overtake).Showing(isSlow, commits(3), commits(2)),
+		sceneOf("a writer crashed right after its commit", 1, running+"write k2 fault=crash point=after-commit").Showing(commits(2), of(2, model.WorkerCrashed)),
+		sceneOf("the broker refused a publish", 1, atSecond+"publish-refused").Showing(of(2, model.PublishRefused)),
+		sceneOf("the relay crashed right before a publish", 1, atSecond+"crash point=before-effect").Showing(of(2, model.PublishSent), crash),
+		sceneOf("the ack of a publish was lost", 1, atSecond+"ack-lost").Showing(of(2, model.PublishUnseen)),
+		sceneOf("an event was committed during a slow publish", 1, "delivery-fault k1 fault=stall; "+running+"write k2").Showing(isHeld(1), commits(2), goesOn(1)),
+		sceneOf("a slow writer committed while a later event was published", 1, overtake+"; delivery-fault k3 fault=stall").Showing(isHeld(3), commits(2), goesOn(3)),
+		sceneOf("the broker refused the last event three times", 1, "write k1; delivery-fault k1 fault=publish-refused rounds=3").Showing(of(1, model.PublishRefused).Times(3)...),
+		sceneOf("the relay was asked to end during a publish", 1, atSecond+"context-cancelled").Showing(of(2, model.ContextEnded)),
+		sceneOf("one of two relays crashed", 2, atSecond+"crash point=after-effect").Showing(crash),
+	}
+	for request := 1; request <= brokenRequests; request++ {
+		add := func(title string, f plan.Fault) {
+			steps := fmt.Sprintf("write k1; write k2; delivery-fault k1 fault=%s request=%d", f, request)
+			second = append(second, sceneOf(fmt.Sprintf(title, request), 1, steps).Showing(of(1, model.PublishSent), playscenes.Any(instance.Traces(f)...)))
+		}
+		add("the database failed request %d after a publish", plan.ServerError)
+		add("the reply to request %d after a publish was lost", plan.ReplyLost)
+	}
+	return [][]playscenes.Scene{first, second}
 }
 
 // Draw implements [playscenes.Player].
-func (s *suite) Draw(number int) scene.Scene {
-	p := rapid.Custom(drawPlan).Example(int(plan.HashText(s.config.Seed, "relay "+strconv.Itoa(number)) >> 1))
-	return scene.Scene{Title: "a random plan ran", Plan: p, Random: true}
+func (s *suite) Draw(number int) playscenes.Scene {
+	p := rapid.Custom(drawPlan).Example(int(plan.HashText(s.Config.Seed, "relay "+strconv.Itoa(number)) >> 1))
+	return playscenes.Scene{Title: "a random plan ran", Plan: p, Random: true}
 }
 
 func drawPlan(t *rapid.T) *plan.Plan {

@@ -3,13 +3,13 @@ package relaytest
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -28,28 +28,19 @@ const (
 // turn is the time in which a relay publishes what it can see. A right relay may wait for a stalled writer, and nothing shows that.
 func (x *execution) turn() time.Duration { return max(leastTurn, 2*x.latency) }
 
-// poll calls isOver until it is true or the plan has an error.
-func (x *execution) poll(ctx context.Context, isOver func(*timeout.Stopwatch) bool) {
-	for w := timeout.NewStopwatch(); x.err(ctx) == nil; timeout.Pause(ctx, timeout.CheckEvery) {
-		if w.Tick(locked(x, func() time.Time { return x.moved })); isOver(w) {
-			return
-		}
-	}
-}
-
-// await reports whether the broker got all committed events before giveUp, which runs under x.mu.
+// await reports whether the broker got all committed events before giveUp, which runs under x.Mu.
 func (x *execution) await(ctx context.Context, giveUp func(quiet time.Duration) bool) (isDone bool) {
 	var lookAt time.Duration
-	x.poll(ctx, func(w *timeout.Stopwatch) bool {
-		x.mu.Lock()
+	x.Poll(ctx, func(w *timeout.Stopwatch) bool {
+		x.Mu.Lock()
 		isLate, isUnsent := giveUp(w.Quiet), slices.ContainsFunc(x.events, func(e *event) bool { return e.waits() && e.sends == 0 })
 		mayBeDone := !isUnsent && x.held == 0 && slices.ContainsFunc(x.events, (*event).waits)
-		x.mu.Unlock()
+		x.Mu.Unlock()
 		if isLate || w.Total >= lookAt && (mayBeDone || w.Quiet > time.Second) {
 			x.look(ctx)
 			lookAt = w.Total + min(w.Quiet/2, time.Second)
 		}
-		isDone = locked(x, func() bool { return x.held == 0 && !slices.ContainsFunc(x.events, (*event).waits) })
+		isDone = rig.Locked(&x.Mu, func() bool { return x.held == 0 && !slices.ContainsFunc(x.events, (*event).waits) })
 		return isDone || isLate
 	})
 	return isDone
@@ -70,33 +61,33 @@ func (x *execution) catchUp(ctx context.Context) {
 
 // awaitFirst says why a relay publishes nothing at all. That is a mistake in the test's set-up, and no violation.
 func (x *execution) awaitFirst(ctx context.Context) {
-	limit := max(firstWithin, x.config.Loop.Recovery)
-	if x.await(ctx, func(quiet time.Duration) bool { return quiet > limit || x.returns >= triesInVain }) || x.err(ctx) != nil {
+	limit := max(firstWithin, x.Config.Loop.Recovery)
+	if x.await(ctx, func(quiet time.Duration) bool { return quiet > limit || x.Returns >= triesInVain }) || x.Err(ctx) != nil {
 		return
 	}
 	why := "its messages do not hold the event's ID; keep e.ID in the body, the key or a header"
 	if len(x.published) == 0 {
-		relay := x.allProcesses()[len(x.writers)].client.(adapters.Interceptor)
+		relay := x.relays()[0].Client.(adapters.Interceptor)
 		why = cmp.Or(relay.PublishTrouble(), fmt.Sprintf("it has sent nothing that the broker has kept; if it polls less often than every %v, shorten that in the test", limit))
 	}
-	if last := locked(x, func() string { return x.lastError }); last != "" {
+	if last := rig.Locked(&x.Mu, func() string { return x.lastError }); last != "" {
 		why += "; its last error: " + last
 	}
-	x.check(errors.New("your relay has published no event: " + why))
+	x.Fail("your relay has published no event: %s", why)
 }
 
 // letRecover waits until the relays have published all events, and then one that was written after the last fault.
 func (x *execution) letRecover(ctx context.Context) {
 	x.startRelays(ctx)
-	isLate := func(quiet time.Duration) bool { return quiet > x.config.Recovery() && x.held == 0 }
+	isLate := func(quiet time.Duration) bool { return quiet > x.Config.Recovery() && x.held == 0 }
 	for known := -1; x.await(ctx, isLate); x.write(ctx, x.newEvent("last"), plan.Step{}) {
-		fired := locked(x, func() int { return x.fired })
+		fired := rig.Locked(&x.Mu, func() int { return x.fired })
 		if fired == known {
 			return
 		}
 		known = fired
-		x.poll(ctx, func(w *timeout.Stopwatch) bool {
-			return w.Quiet > min(repeatsWithin, x.config.Recovery()) || !locked(x, x.expectsDuplicate)
+		x.Poll(ctx, func(w *timeout.Stopwatch) bool {
+			return w.Quiet > min(repeatsWithin, x.Config.Recovery()) || !rig.Locked(&x.Mu, x.expectsDuplicate)
 		})
 	}
 	x.restart(ctx)
@@ -108,18 +99,16 @@ func (x *execution) expectsDuplicate() bool {
 
 // restart tells a relay that has stopped from one that has lost an event.
 func (x *execution) restart(ctx context.Context) {
-	x.mu.Lock()
+	x.Mu.Lock()
 	x.healed = true
 	for _, e := range x.events {
 		if e.waits() {
-			x.add(model.DeliveryEvent{Message: e.number, What: model.LoopStalled, Detail: x.config.Recovery().String()})
+			x.Add(model.DeliveryEvent{Message: e.number, What: model.LoopStalled, Detail: x.Config.Recovery().String()})
 		}
 	}
-	x.mu.Unlock()
-	for _, p := range x.allProcesses() {
-		if p.Env.Worker <= x.relays() {
-			p.Kill()
-		}
+	x.Mu.Unlock()
+	for _, p := range x.relays() {
+		p.Kill()
 	}
 	x.await(ctx, func(quiet time.Duration) bool { return quiet > time.Second+x.turn() })
 }

@@ -2,14 +2,13 @@ package relaytest
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -23,19 +22,22 @@ type writer struct {
 
 // idleWriter returns nil after an error.
 func (x *execution) idleWriter(ctx context.Context) *writer {
-	at := slices.IndexFunc(x.writers, func(w *writer) bool { return w.call.IsOver() })
+	at := slices.IndexFunc(x.writers, func(w *writer) bool { return w.Call.IsOver() })
 	if at >= 0 && !x.writers[at].IsDead() {
 		return x.writers[at]
 	}
 	if at < 0 {
 		at = len(x.writers)
 	}
-	p := x.open(ctx, x.relays()+at+1, func() {})
+	p := x.open(ctx, x.relayCount()+at+1)
 	if p == nil {
 		return nil
 	}
+	x.Mu.Lock()
+	x.All = append(x.All, p)
+	x.Mu.Unlock()
 	write, err := x.Loop.OpenWriter(p.env())
-	if x.check(err); err != nil {
+	if x.Check("open the writer", err); err != nil {
 		return nil
 	}
 	x.writers = slices.Replace(x.writers, at, min(at+1, len(x.writers)), &writer{p, write})
@@ -56,7 +58,7 @@ type writing struct {
 }
 
 func (x *execution) write(ctx context.Context, e *event, step plan.Step) {
-	if e.call != nil || x.err(ctx) != nil {
+	if e.call != nil || x.Err(ctx) != nil {
 		return
 	}
 	by := x.idleWriter(ctx)
@@ -65,7 +67,10 @@ func (x *execution) write(ctx context.Context, e *event, step plan.Step) {
 	}
 	w := &writing{of: x, by: by, event: e, step: step, open: map[uint32]bool{}}
 	script := instance.Script{Decide: w.decide, Log: w.log, Returned: w.returned}
-	e.call = x.launch(ctx, by.process, w.logged(model.Delivered, e.key), script, func(ctx context.Context) error { return by.write(ctx, e.Event) })
+	x.Mu.Lock()
+	x.Go(ctx, by.Program, w.logged(model.Delivered, e.key), script, func(ctx context.Context) error { return by.write(ctx, e.Event) })
+	e.call = by.Call
+	x.Mu.Unlock()
 	x.settle(ctx, e)
 }
 
@@ -76,8 +81,8 @@ func (w *writing) logged(what model.DeliveryStep, detail string) model.DeliveryE
 }
 
 func (w *writing) decide(s *instance.Stop) plan.Fault {
-	w.of.mu.Lock()
-	defer w.of.mu.Unlock()
+	w.of.Mu.Lock()
+	defer w.of.Mu.Unlock()
 	r := s.Request
 	names := r.Role == proxy.Statement && slices.ContainsFunc(w.event.names, func(name []byte) bool { return r.Index(name) >= 0 })
 	w.named = w.named || names
@@ -93,7 +98,7 @@ func (w *writing) decide(s *instance.Stop) plan.Fault {
 
 func (w *writing) log(e instance.Event) {
 	if w.note(e) && w.step.Point == plan.AfterCommit {
-		w.of.log(w.logged(model.WorkerCrashed, ""))
+		w.of.Log(w.logged(model.WorkerCrashed, ""))
 		w.by.Kill()
 	}
 }
@@ -101,9 +106,9 @@ func (w *writing) log(e instance.Event) {
 // note logs a request, and reports whether it has committed the event.
 func (w *writing) note(e instance.Event) bool {
 	x := w.of
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if x.add(w.logged(e.What, e.Detail)); e.What != model.Statement {
+	x.Mu.Lock()
+	defer x.Mu.Unlock()
+	if x.AddStop(w.logged("", ""), e); e.What != model.Statement {
 		return false
 	}
 	reply := e.Stop.Reply
@@ -114,11 +119,11 @@ func (w *writing) note(e instance.Event) bool {
 	case e.Stop != w.commit || !reply.Executed || reply.Failed || reply.InTransaction || reply.Summary == "ROLLBACK":
 		return false
 	case reply.Lost:
-		x.failure = errors.New("your writer did not wait for the reply to its commit, so the kit cannot tell whether the event exists; give it a longer timeout in the test")
+		x.Failure = x.Errorf("your writer did not wait for the reply to its commit, so the kit cannot tell whether the event exists; give it a longer timeout in the test")
 		return false
 	}
 	w.event.committedAt = time.Now()
-	x.add(w.logged(model.EventCommitted, ""))
+	x.Add(w.logged(model.EventCommitted, ""))
 	x.move()
 	return true
 }
@@ -126,16 +131,16 @@ func (w *writing) note(e instance.Event) bool {
 func (w *writing) returned(err error) {
 	x := w.of
 	if err != nil {
-		x.log(w.logged(model.HandlerError, err.Error()))
+		x.Log(w.logged(model.HandlerError, err.Error()))
 	} else {
-		x.log(w.logged(model.Acknowledged, ""))
+		x.Log(w.logged(model.Acknowledged, ""))
 	}
 	switch {
 	case x.isKnown:
 	case err != nil:
-		x.check(fmt.Errorf("your writer fails although nothing is broken, so check the set-up of the test: %w", err))
-	case locked(x, func() bool { return w.event.committedAt.IsZero() }):
-		x.check(errors.New("your writer returned without committing the event's ID; write e.ID or e.Body through the database that it gets, and commit before it returns"))
+		x.Fail("your writer fails although nothing is broken, so check the set-up of the test: %w", err)
+	case rig.Locked(&x.Mu, func() bool { return w.event.committedAt.IsZero() }):
+		x.Fail("your writer returned without committing the event's ID; write e.ID or e.Body through the database that it gets, and commit before it returns")
 	}
 }
 
@@ -144,22 +149,22 @@ const lockedAfter = 2 * time.Second
 
 // settle waits until a write has ended, is stalled, or waits for a stalled one.
 func (x *execution) settle(ctx context.Context, e *event) {
-	x.poll(ctx, func(w *timeout.Stopwatch) bool {
+	x.Poll(ctx, func(w *timeout.Stopwatch) bool {
 		if e.call.State() == instance.Parked || e.call.IsOver() {
 			return true
 		}
 		if x.hasStalledWriter() && (w.Total > lockedAfter || e.call.WaitsForLock(ctx)) {
-			return locked(x, func() bool { e.blocked = true; return true })
+			return rig.Locked(&x.Mu, func() bool { e.blocked = true; return true })
 		}
 		if w.Total > timeout.OfCall {
-			x.check(fmt.Errorf("your writer did not return within %v", timeout.OfCall))
+			x.Fail("your writer did not return within %v", timeout.OfCall)
 		}
 		return false
 	})
 }
 
 func (x *execution) hasStalledWriter() bool {
-	return slices.ContainsFunc(x.writers, func(w *writer) bool { return w.call.State() == instance.Parked })
+	return slices.ContainsFunc(x.writers, func(w *writer) bool { return w.Call.State() == instance.Parked })
 }
 
 func (x *execution) finish(ctx context.Context, e *event, f plan.Fault) {
@@ -171,7 +176,7 @@ func (x *execution) finish(ctx context.Context, e *event, f plan.Fault) {
 
 // finishAll needs several rounds if a writer stalls only after another one has released its lock.
 func (x *execution) finishAll(ctx context.Context) {
-	for x.err(ctx) == nil && slices.ContainsFunc(x.writers, func(w *writer) bool { return !w.call.IsOver() }) {
+	for x.Err(ctx) == nil && slices.ContainsFunc(x.writers, func(w *writer) bool { return !w.Call.IsOver() }) {
 		for _, e := range x.events {
 			x.finish(ctx, e, plan.NoFault)
 		}

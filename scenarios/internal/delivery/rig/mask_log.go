@@ -1,4 +1,4 @@
-package playscenes
+package rig
 
 import (
 	"fmt"
@@ -8,11 +8,11 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
 )
 
-// ForLog returns the events as they enter a log: in order, and without secrets. It makes a copy, because code that does not return
+// forLog returns the events as they enter a log: in order, and without secrets. It makes a copy, because code that does not return
 // may still write to the original.
 //
 // Details that differed still differ afterwards, because a judge tells effects, keys and topics apart by them.
-func ForLog(events []model.DeliveryEvent) []model.DeliveryEvent {
+func forLog(events []model.DeliveryEvent) []model.DeliveryEvent {
 	events = slices.SortedStableFunc(slices.Values(events), func(a, b model.DeliveryEvent) int { return int(a.At - b.At) })
 	shown := map[string]string{}
 	for _, word := range []string{"", model.AsCheck, model.InSameProcess, model.UnderNewID, model.EndOfTest} {

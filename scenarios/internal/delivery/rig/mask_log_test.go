@@ -1,4 +1,4 @@
-package playscenes
+package rig
 
 import (
 	"slices"
@@ -15,7 +15,7 @@ func TestMaskingKeepsWhatJudgesRead(t *testing.T) {
 		events = append(events, model.DeliveryEvent{Detail: detail})
 	}
 	var got []string
-	for _, e := range ForLog(events) {
+	for _, e := range forLog(events) {
 		got = append(got, e.Detail)
 	}
 	if want := []string{"POST /hook/***", "POST /hook/*** (2)", "POST /hook/***", model.AsCheck, "*** failed"}; !slices.Equal(got, want) {

@@ -1,0 +1,94 @@
+package relaytest
+
+import (
+	"context"
+
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+)
+
+// process is a writer or a relay.
+type process struct {
+	*rig.Program
+
+	// The mutex of the execution guards the rest.
+	countdown  map[*fault]int  // of its requests, until the fault happens
+	statements map[string]bool // that the log shows; a relay repeats them for ever
+}
+
+func (p *process) env() adapters.LoopEnv {
+	return adapters.LoopEnv{Env: p.Env, Client: p.Client, Message: func(value []byte) adapters.Message { return adapters.Message{Body: value} }}
+}
+
+func (p *process) step(e *event, what model.DeliveryStep) model.DeliveryEvent {
+	return model.DeliveryEvent{Message: e.number, Worker: p.Env.Worker, What: what}
+}
+
+// open returns nil after an error.
+func (x *execution) open(ctx context.Context, worker int) *process {
+	passAll := adapters.CommitHooks{Before: func(adapters.Commit) adapters.CommitAnswer { return adapters.PassCommit }, After: func(adapters.Commit) {}}
+	p := &process{Program: x.Connect(ctx, worker, passAll), countdown: map[*fault]int{}, statements: map[string]bool{}}
+	if p.Program == nil {
+		return nil
+	}
+	client, is := p.Client.(adapters.Interceptor)
+	if !is {
+		x.Fail("the broker's proxy has to implement adapters.Interceptor for a relay")
+		x.Check("close a program", p.Close(ctx))
+		return nil
+	}
+	client.OnPublish(func(content []byte) (bool, func()) { return x.atPublish(ctx, p, content) })
+	return p
+}
+
+func (x *execution) relayCount() int { return max(1, len(x.Plan.Zones)) }
+
+// relays returns all that have started, also the dead ones.
+func (x *execution) relays() (all []*process) {
+	for _, p := range rig.Locked(&x.Mu, func() []*process { return x.All }) {
+		if p.Env.Worker <= x.relayCount() {
+			all = append(all, p)
+		}
+	}
+	return all
+}
+
+func (x *execution) startRelays(ctx context.Context) {
+	for n := 1; !x.hasRelays && n <= x.relayCount(); n++ {
+		x.startRelay(ctx, n)
+	}
+	x.hasRelays = true
+}
+
+func (x *execution) startRelay(ctx context.Context, worker int) {
+	p := x.open(ctx, worker)
+	if p == nil {
+		return
+	}
+	x.Supervise(ctx, p, rig.Service{Env: p.env(), Restart: func() { x.startRelay(ctx, worker) }, Script: instance.Script{
+		Decide: func(s *instance.Stop) plan.Fault { return x.atRequest(p, s) },
+		Log:    func(e instance.Event) { x.logRequest(p, e) },
+		Returned: func(err error) {
+			if err != nil {
+				x.lastError = err.Error()
+			}
+		},
+	}})
+}
+
+func (x *execution) logRequest(p *process, e instance.Event) {
+	x.Mu.Lock()
+	defer x.Mu.Unlock()
+	if e.What == model.Statement {
+		if p.statements[e.Detail] {
+			return
+		}
+		if p.statements[e.Detail] = true; e.Stop.Reply.Failed {
+			x.lastError = e.Detail
+		}
+	}
+	x.AddStop(model.DeliveryEvent{Worker: p.Env.Worker}, e)
+}

@@ -1,0 +1,28 @@
+package relaytest
+
+import (
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+)
+
+// Draw hides a panic, because rapid then draws again.
+func TestDrawingNeverPanics(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		if _, err := plan.Parse(drawPlan(t).Print()); err != nil {
+			t.Fatal(err)
+		}
+	})
+}
+
+func TestEachSceneNamesItsSituation(t *testing.T) {
+	for _, one := range slices.Concat(new(suite).Scenes()...) {
+		if one.IsShownBy(&model.DeliveryLog{}) {
+			t.Errorf("an empty log shows the scene %q", one.Title)
+		}
+	}
+}

@@ -1,0 +1,99 @@
+package rig
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+)
+
+// Gaps collects what a test has measured, and what its pass does not prove.
+type Gaps struct {
+	mu                     sync.Mutex
+	observed, gaps, doubts []string
+	faults                 map[string]fault // by name
+}
+
+// Reach is how far a fault has come at best.
+type Reach int
+
+// The zero value is for a fault that no plan had.
+const (
+	Planned Reach = iota + 1
+	Hidden        // by a retry
+	Met
+)
+
+type fault struct {
+	reach  Reach
+	whyNot string
+}
+
+// Observe adds a line to the summary.
+func (g *Gaps) Observe(fact string) { g.add(&g.observed, fact) }
+
+// NotChecked lists something that the code or its server cannot have, or that nobody asked for.
+func (g *Gaps) NotChecked(gaps ...string) { g.add(&g.gaps, gaps...) }
+
+// NotCheckedIf is [Gaps.NotChecked] with a condition.
+func (g *Gaps) NotCheckedIf(holds bool, gap string) {
+	if holds {
+		g.NotChecked(gap)
+	}
+}
+
+// UnmetIf lists a demand of the test that could not be checked. That makes a pass partial.
+func (g *Gaps) UnmetIf(holds bool, demand string) {
+	if g.NotCheckedIf(holds, demand); holds {
+		g.add(&g.doubts, "the kit could not check "+demand)
+	}
+}
+
+func (g *Gaps) add(to *[]string, texts ...string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	*to = playscenes.AppendNew(*to, texts...)
+}
+
+// NoteFault notes how far a fault has come in one plan.
+func (g *Gaps) NoteFault(name string, r Reach) { g.merge(name, fault{reach: r}) }
+
+// CannotTry says why a fault does not happen.
+func (g *Gaps) CannotTry(name, why string) { g.merge(name, fault{whyNot: why}) }
+
+func (g *Gaps) merge(name string, f fault) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.faults == nil {
+		g.faults = map[string]fault{}
+	}
+	g.faults[name] = fault{max(f.reach, g.faults[name].reach), cmp.Or(f.whyNot, g.faults[name].whyNot)}
+}
+
+// ReachOf returns how far a fault has come in all plans.
+func (g *Gaps) ReachOf(name string) Reach {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.faults[name].reach
+}
+
+// ListMissedFaults lists each fault that was planned and never happened. usually is the reason if [Gaps.CannotTry] gave none.
+func (g *Gaps) ListMissedFaults(usually string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, name := range slices.Sorted(maps.Keys(g.faults)) {
+		if f := g.faults[name]; f.reach == Planned {
+			g.gaps = append(g.gaps, name+": "+cmp.Or(f.whyNot, usually))
+		}
+	}
+}
+
+func (g *Gaps) addTo(r *checker.Report) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	r.Observed = append(r.Observed, g.observed...)
+	r.Gaps, r.Doubts = playscenes.AppendNew(r.Gaps, g.gaps...), playscenes.AppendNew(r.Doubts, g.doubts...)
+}

@@ -1,0 +1,123 @@
+package rig
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/effectonce/effectonce/adapters/namespaces"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+)
+
+// Lane is a namespace with its data. Plans can share one, because their messages have different ids.
+type Lane struct {
+	Namespace string
+	Data      *observe.Data
+
+	closers []func() error
+}
+
+// MostLanes bounds the databases that a test keeps.
+const MostLanes = 4
+
+type lanes struct {
+	First *Lane
+
+	slots   *semaphore.Weighted
+	idle    chan *Lane // in which no plan runs that needs it to itself
+	furnish func(context.Context, *Lane) error
+}
+
+// OpenLane creates a namespace. Close the result.
+func (r *Rig) OpenLane(ctx context.Context) (_ *Lane, err error) {
+	l := &Lane{Namespace: namespaces.New(uint64(rand.Uint32()), 1)}
+	if r.Drop != nil {
+		l.OnClose(func() error {
+			return timeout.Call(context.WithoutCancel(ctx), func(ctx context.Context) error { return r.Drop(ctx, l.Namespace) })
+		})
+	}
+	if r.Prepare != nil {
+		if err := timeout.Call(ctx, func(ctx context.Context) error { return r.Prepare(ctx, l.Namespace) }); err != nil {
+			_ = l.Close() // a part may exist
+			return nil, r.Errorf("prepare: %w", err)
+		}
+	}
+	l.Data, err = observe.Open(ctx, r.Harness, l.Namespace)
+	l.OnClose(func() error { l.Data.Close(); return nil })
+	if err == nil && r.furnish != nil {
+		err = r.furnish(ctx, l)
+	}
+	if err != nil {
+		return nil, errors.Join(err, l.Close())
+	}
+	return l, nil
+}
+
+// OnClose adds a function that runs before those that were added earlier.
+func (l *Lane) OnClose(do func() error) { l.closers = append(l.closers, do) }
+
+// Close removes the namespace.
+func (l *Lane) Close() (err error) {
+	for i := len(l.closers) - 1; i >= 0; i-- {
+		err = errors.Join(err, l.closers[i]())
+	}
+	return err
+}
+
+// KeepLanes opens the first of the lanes that last until the test ends. Plans share so many slots. furnish runs in each new lane, unless
+// it is nil.
+func (r *Rig) KeepLanes(ctx context.Context, slots int, furnish func(context.Context, *Lane) error) (err error) {
+	r.lanes = lanes{slots: semaphore.NewWeighted(int64(slots)), idle: make(chan *Lane, MostLanes), furnish: furnish}
+	if r.First, err = r.OpenLane(ctx); err == nil {
+		r.idle <- r.First
+	}
+	return err
+}
+
+// Need is what a plan takes while it runs.
+type Need struct {
+	Slots int
+	// Own asks for a lane in which no other plan runs. Only also removes all other lanes, and needs all slots.
+	Own, Only bool
+}
+
+// Enter waits until a plan can run.
+func (r *Rig) Enter(ctx context.Context, n Need) (l *Lane, leave func(), err error) {
+	if err := r.slots.Acquire(ctx, int64(n.Slots)); err != nil {
+		return nil, nil, err
+	}
+	release := func() { r.slots.Release(int64(n.Slots)) }
+	if !n.Own {
+		return r.First, release, nil
+	}
+	if l, err = r.takeLane(ctx, n.Only); err != nil {
+		release()
+		return nil, nil, err
+	}
+	return l, func() { r.idle <- l; release() }, nil
+}
+
+func (r *Rig) takeLane(ctx context.Context, only bool) (*Lane, error) {
+	for only && len(r.idle) > 1 {
+		if err := (<-r.idle).Close(); err != nil {
+			return nil, err
+		}
+	}
+	select {
+	case l := <-r.idle:
+		return l, nil
+	default:
+		return r.OpenLane(ctx)
+	}
+}
+
+// closeLanes runs when no plan does.
+func (r *Rig) closeLanes() (err error) {
+	for len(r.idle) > 0 {
+		err = errors.Join(err, (<-r.idle).Close())
+	}
+	return err
+}

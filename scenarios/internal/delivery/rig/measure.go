@@ -1,0 +1,98 @@
+package rig
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+)
+
+// This file measures the lease and the dedup window by ageing the data. A probe counts only if its log shows its situation.
+
+// The probes of an entry.
+type (
+	// ClaimProbe crashes a worker before its effect, lets time pass, and reports whether another worker handles the message.
+	ClaimProbe func(after time.Duration) (ends bool, l *model.DeliveryLog, err error)
+	// WindowProbe delivers a message, lets time pass, and delivers it again.
+	WindowProbe func(after time.Duration) (*playscenes.Outcome, error)
+)
+
+// Unmeasured says why a time is unknown. Other errors of a measurement are those of its probe.
+type Unmeasured string
+
+func (u Unmeasured) Error() string { return string(u) }
+
+// tries is how often a probe may miss its situation, as it does if a busy machine makes a delivery fail.
+const tries = 3
+
+// Ends reports whether a crashed worker's claim ends within this time. With [Unmeasured] it returns what the last probe saw.
+func (probe ClaimProbe) Ends(after time.Duration) (ends bool, err error) {
+	situation := playscenes.Scene{}.Showing(playscenes.Any(model.WorkerCrashed), playscenes.Any(model.TimePasses).Later(after))
+	for range tries {
+		var l *model.DeliveryLog
+		if ends, l, err = probe(after); err != nil || situation.IsShownBy(l) {
+			return ends, err
+		}
+	}
+	return ends, Unmeasured("the kit could not crash a worker before its effect, and let time pass after that")
+}
+
+// MeasureLease returns the lease, or zero if claims end within short. That saves most probes; zero skips the try.
+func (r *Rig) MeasureLease(probe ClaimProbe, short time.Duration) (observe.Span, error) {
+	if short > 0 {
+		switch isShort, err := probe.Ends(short); {
+		case err != nil:
+			return observe.Span{}, err
+		case isShort:
+			r.Observe("lease: " + observe.Span{Most: short}.String())
+			return observe.Span{}, nil
+		}
+	}
+	switch found, err := observe.Measure(probe.Ends); {
+	case err != nil:
+		return observe.Span{}, err
+	case found.Most == 0:
+		return found, Unmeasured("ageing the data does not end the claim of a crashed worker: it has no end, or the kit cannot find its time")
+	default:
+		r.Observe("lease: " + found.String())
+		return found, nil
+	}
+}
+
+// Forgets reports whether a message has its effect again after this time.
+func (probe WindowProbe) Forgets(after time.Duration) (bool, error) {
+	for range tries {
+		switch o, err := probe(after); {
+		case err != nil:
+			return false, err
+		case o.Missed:
+		case !o.Violated():
+			return o.Report.Counts.Unavoidable > 0, nil
+		case o.Report.Reasons[0].Invariant == model.AtMostOneEffect:
+			return true, nil
+		default: // it has waited for long
+			return false, Unmeasured(fmt.Sprintf("a message was %s on data that was %s older", o.Report.Reasons[0].Wrong, observe.Short(after)))
+		}
+	}
+	return false, Unmeasured("the kit could not repeat a message on aged data")
+}
+
+// TellWindow adds the result of measuring [WindowProbe.Forgets] to the summary. It returns an error that is not [Unmeasured].
+func (r *Rig) TellWindow(found observe.Span, err error) error {
+	switch _, isUnknown := errors.AsType[Unmeasured](err); {
+	case isUnknown:
+		r.NotChecked(fmt.Sprintf("the length of the dedup window (%v)", err))
+	case err != nil:
+		return err
+	case found.Most > 0:
+		r.Observe("dedup window: " + found.String())
+	default:
+		r.Observe("dedup window: more than 30 days")
+		r.NotCheckedIf(!observe.Has(r.Harness, adapters.CleansUp), "a cleanup job that deletes dedup records; give it to the database with Cleanup")
+	}
+	return nil
+}

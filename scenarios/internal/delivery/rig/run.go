@@ -1,0 +1,200 @@
+package rig
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+)
+
+// Run is one run of one plan. It records what happens, and leaves the verdict to the judges.
+type Run struct {
+	Plan  *plan.Plan
+	Lane  *Lane
+	Group *instance.Group
+	Keys  observe.Keys
+	// KeepsData makes this a control run, in which a crash of the server only ends the connections.
+	KeepsData bool
+	// OnEvent sees each event of [Run.Add], under Mu; nil: nothing does.
+	OnEvent func(*model.DeliveryEvent)
+
+	rig *Rig
+
+	// Mu guards the rest, and the entry's own state of the plan.
+	Mu      sync.Mutex
+	Events  []model.DeliveryEvent
+	Failure error // of the kit or the harness; it ends the plan
+	Misuse  error // of the kit by the code under test
+
+	began       time.Time
+	aged        time.Duration
+	moved       time.Time
+	crash       observe.AfterCrash
+	connections map[connection]int
+}
+
+type connection struct {
+	of     *instance.Instance
+	number int
+}
+
+// NewRun begins a plan.
+func (r *Rig) NewRun(p *plan.Plan, l *Lane) *Run {
+	return &Run{Plan: p, Lane: l, Group: instance.NewGroup(), rig: r, began: time.Now(), connections: map[connection]int{}}
+}
+
+// Locked runs a function under a lock.
+func Locked[T any](mu *sync.Mutex, do func() T) T {
+	mu.Lock()
+	defer mu.Unlock()
+	return do()
+}
+
+// ResetClock lets the plan's time begin now. The log is still empty.
+func (r *Run) ResetClock() {
+	r.Mu.Lock()
+	defer r.Mu.Unlock()
+	r.began = time.Now()
+}
+
+// At returns the plan's time of an instant. It includes the time by which the data was aged. The caller holds Mu.
+func (r *Run) At(t time.Time) time.Duration {
+	return (t.Sub(r.began) + r.aged).Truncate(time.Microsecond)
+}
+
+// Now is the plan's time.
+func (r *Run) Now() time.Duration {
+	return Locked(&r.Mu, func() time.Duration { return r.At(time.Now()) })
+}
+
+// Add appends an event. Without a time it happens now. The caller holds Mu.
+func (r *Run) Add(e model.DeliveryEvent) {
+	e.At = cmp.Or(e.At, r.At(time.Now()))
+	if r.Events = append(r.Events, e); r.OnEvent != nil {
+		r.OnEvent(&e)
+	}
+}
+
+// Log is [Run.Add] for a caller that does not hold Mu.
+func (r *Run) Log(e model.DeliveryEvent) {
+	r.Mu.Lock()
+	defer r.Mu.Unlock()
+	r.Add(e)
+}
+
+// AddStop appends what package instance has seen. e says to whom it happened. The caller holds Mu.
+func (r *Run) AddStop(e model.DeliveryEvent, seen instance.Event) {
+	e.At, e.What, e.Detail = r.At(seen.At), seen.What, seen.Detail
+	if seen.What == model.Statement {
+		on := connection{seen.Stop.Call.Instance, seen.Stop.Request.Connection}
+		e.Connection = cmp.Or(r.connections[on], len(r.connections)+1)
+		r.connections[on] = e.Connection
+	}
+	r.Add(e)
+}
+
+// Move notes that the plan has come further. The caller holds Mu.
+func (r *Run) Move() { r.moved = time.Now() }
+
+// Poll calls isOver until it is true or the plan has an error. The stopwatch is quiet since the last [Run.Move].
+func (r *Run) Poll(ctx context.Context, isOver func(*timeout.Stopwatch) bool) {
+	for w := timeout.NewStopwatch(); r.Err(ctx) == nil; timeout.Pause(ctx, timeout.CheckEvery) {
+		if w.Tick(Locked(&r.Mu, func() time.Time { return r.moved })); isOver(w) {
+			return
+		}
+	}
+}
+
+// Fail ends the plan with an error. The first one counts.
+func (r *Run) Fail(format string, args ...any) {
+	r.Mu.Lock()
+	defer r.Mu.Unlock()
+	r.Failure = cmp.Or(r.Failure, r.rig.Errorf(format, args...))
+}
+
+// Check ends the plan if the kit itself could not do something.
+func (r *Run) Check(what string, err error) {
+	if err != nil {
+		r.Fail("%s: %w", what, err)
+	}
+}
+
+// Err returns why the plan cannot go on.
+func (r *Run) Err(ctx context.Context) error {
+	return cmp.Or(ctx.Err(), Locked(&r.Mu, func() error { return r.Failure }))
+}
+
+// Misused notes that the code uses the kit in a wrong way. The first mistake counts.
+func (r *Run) Misused(format string, args ...any) {
+	r.Mu.Lock()
+	defer r.Mu.Unlock()
+	r.Misuse = cmp.Or(r.Misuse, fmt.Errorf(format, args...))
+}
+
+// Age lets time pass without waiting: the data gets older, and later events are that much later.
+func (r *Run) Age(ctx context.Context, by time.Duration) error {
+	if err := r.Lane.Data.Age(ctx, by); err != nil {
+		return err
+	}
+	r.Mu.Lock()
+	defer r.Mu.Unlock()
+	r.aged += by
+	return nil
+}
+
+// Aged is the sum of [Run.Age].
+func (r *Run) Aged() time.Duration { return Locked(&r.Mu, func() time.Duration { return r.aged }) }
+
+// restartsWithin is far above what a server needs for its recovery.
+const restartsWithin = 2 * time.Minute
+
+// CanCrashServer reports whether the harness controls its first server.
+func (r *Rig) CanCrashServer() bool { return r.Server.Kill != nil && r.Server.Restart != nil }
+
+// CrashServer kills the first server, starts it again, and compares its data. No worker may write meanwhile. A control run does
+// nothing here. The result is false if the test does not have the server to itself.
+func (r *Run) CrashServer(ctx context.Context) (happened bool, err error) {
+	if !r.rig.CanCrashServer() || r.KeepsData {
+		return r.rig.CanCrashServer(), nil
+	}
+	ctx = context.WithoutCancel(ctx) // other tests need the server
+	data, err := r.Lane.Data.Across(ctx, func() error {
+		err := timeout.Run(ctx, restartsWithin, r.rig.Server.Kill)
+		if errors.Is(err, errors.ErrUnsupported) {
+			return err
+		}
+		return errors.Join(err, timeout.Run(ctx, restartsWithin, r.rig.Server.Restart))
+	})
+	if errors.Is(err, errors.ErrUnsupported) {
+		return false, nil
+	}
+	r.Mu.Lock()
+	defer r.Mu.Unlock()
+	r.crash = max(r.crash, data)
+	return true, err
+}
+
+// Recorded returns the log so far. A claim lasts at least for the lease.
+func (r *Run) Recorded(title string, lease time.Duration) *model.DeliveryLog {
+	r.Mu.Lock()
+	defer r.Mu.Unlock()
+	return &model.DeliveryLog{Handler: r.rig.Name, Scene: title, Seed: r.rig.Config.Seed, Lease: lease, Events: forLog(r.Events)}
+}
+
+// Judge is [playscenes.Judge] for the log of this run.
+func (r *Run) Judge(one playscenes.Scene, l *model.DeliveryLog, missed bool, instead string) *playscenes.Outcome {
+	r.Mu.Lock()
+	defer r.Mu.Unlock()
+	o := playscenes.Judge(one, l, r.began, missed, instead)
+	o.Misuse, o.Crash, o.Aged = r.Misuse, r.crash, r.aged > 0
+	return o
+}
