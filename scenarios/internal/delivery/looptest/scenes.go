@@ -61,13 +61,11 @@ func tracesOf(step plan.Step) []model.DeliveryStep {
 }
 
 // The moments of the situations that need more than their fault.
-var (
-	stands    = playscenes.Any(instance.Traces(plan.Stall)...)
-	crashes   = playscenes.Any(model.WorkerCrashed)
-	starts    = playscenes.Any(model.LoopStarted)
-	published = playscenes.Of(1, model.Published)
-	received  = playscenes.Of(faultedMessage, model.Delivered)
-)
+func stands() playscenes.Moment    { return playscenes.Any(instance.Traces(plan.Stall)...) }
+func crashes() playscenes.Moment   { return playscenes.Any(model.WorkerCrashed) }
+func starts() playscenes.Moment    { return playscenes.Any(model.LoopStarted) }
+func published() playscenes.Moment { return playscenes.Of(1, model.Published) }
+func received() playscenes.Moment  { return playscenes.Of(faultedMessage, model.Delivered) }
 
 // FirstScenes implements [playscenes.Player].
 func (s *suite) FirstScenes() []playscenes.Scene {
@@ -82,7 +80,7 @@ func failsForEver() playscenes.Scene {
 
 func comesAgain(after time.Duration) playscenes.Scene {
 	return sceneOf("the message came again just before the end of the redelivery window", 1, fmt.Sprintf("publish k1; clock by=%v; publish k1", after)).
-		Showing(published, published.Later(after))
+		Showing(published(), published().Later(after))
 }
 
 // Scenes implements [playscenes.Player]. The first batch needs no broken broker, and finds most mistakes.
@@ -92,13 +90,13 @@ func (s *suite) Scenes() [][]playscenes.Scene {
 		passed = "it was acknowledged"
 	}
 	slow := sceneOf("a message was slow", 1, atSecond+"crash-once-passed"+before)
-	slow.Sharper = new(playscenes.Scene{Title: "a message was slow, and its consumer crashed once " + passed}.Showing(stands, crashes))
+	slow.Sharper = new(playscenes.Scene{Title: "a message was slow, and its consumer crashed once " + passed}.Showing(stands(), crashes()))
 	batches := [][]playscenes.Scene{{
 		sceneOf("the handler failed at a message", 1, atSecond+"handler-failed rounds=1"),
 		sceneOf("the handler failed at a message three times", 1, atSecond+"handler-failed rounds=3"),
 		slow,
-		sceneOf("a message arrived while the handler was busy with another one", 1, "publish k1; delivery-fault k1 fault=message-arrives"+before).Showing(stands, playscenes.Of(2, model.Published)),
-		sceneOf(fmt.Sprintf("the same message was in the %s twice", cmp.Or(s.Loop.Words.Topic, "topic")), 1, "publish k1; publish k2; publish k1").Showing(published.Times(2)...),
+		sceneOf("a message arrived while the handler was busy with another one", 1, "publish k1; delivery-fault k1 fault=message-arrives"+before).Showing(stands(), playscenes.Of(2, model.Published)),
+		sceneOf(fmt.Sprintf("the same message was in the %s twice", cmp.Or(s.Loop.Words.Topic, "topic")), 1, "publish k1; publish k2; publish k1").Showing(published().Times(2)...),
 	}, slices.Concat(s.scenesOfConsumer(), s.scenesOfBroker(), playscenes.OnDemand(s.scenesOfOptions()...), s.scenesOfEffects(), s.scenesOfDatabase())}
 	if window := s.Config.RedeliveryWindow; window > 0 && s.ages {
 		batches[0] = append(batches[0], playscenes.OnDemand(comesAgain(observe.JustWithin(window)))...)
@@ -125,11 +123,11 @@ func (s *suite) scenesOfConsumer() []playscenes.Scene {
 	return []playscenes.Scene{
 		sceneOf("the consumer crashed right before the effect", 1, atSecond+"crash"+before),
 		sceneOf("the consumer crashed right after the effect", 1, atSecond+"crash"+after),
-		sceneOf("the consumer crashed right after "+commit, 1, atSecond+"crash point=after-commit").Showing(playscenes.Any(model.UnseenCommit), crashes),
-		sceneOf("one of two consumers crashed", 2, forTwo+"; delivery-fault k1 fault=crash"+before).Showing(starts, starts, crashes),
+		sceneOf("the consumer crashed right after "+commit, 1, atSecond+"crash point=after-commit").Showing(playscenes.Any(model.UnseenCommit), crashes()),
+		sceneOf("one of two consumers crashed", 2, forTwo+"; delivery-fault k1 fault=crash"+before).Showing(starts(), starts(), crashes()),
 		sceneOf("the consumer was asked to end while it handled a message", 1, atSecond+"context-cancelled"+before),
 		sceneOf("the consumer was asked to end right after the effect", 1, atSecond+"context-cancelled"+after),
-		sceneOf("one more consumer joined", 1, forTwo+andSecond+"instance-joins"+before).Showing(received, starts),
+		sceneOf("one more consumer joined", 1, forTwo+andSecond+"instance-joins"+before).Showing(received(), starts()),
 		sceneOf("the handler failed at a message again and again", 1, atSecond+"poisoned").
 			Showing(playscenes.Any(instance.Traces(plan.EffectRequestLost)...).Times(2)...),
 	}
@@ -167,7 +165,7 @@ func (s *suite) scenesOfOptions() (all []playscenes.Scene) {
 		all = append(all, sceneOf("a message could not be decoded", 1, atSecond+"undecodable"), sceneOf("a message had an empty body", 1, atSecond+"empty-body"))
 	}
 	if s.Config.ResendsEvents {
-		all = append(all, sceneOf("the event came again under a new id", 1, threeMessages+"; publish k1 nonce=1").Showing(published.Times(2)...))
+		all = append(all, sceneOf("the event came again under a new id", 1, threeMessages+"; publish k1 nonce=1").Showing(published().Times(2)...))
 	}
 	if s.Config.RecoversPanics {
 		all = append(all, sceneOf("the handler panicked", 1, atSecond+"panic"+before))
@@ -213,7 +211,7 @@ func (s *suite) scenesOfDatabase() (all []playscenes.Scene) {
 		if takesOver {
 			add("request %d to the database was late, and another consumer got the message", atLast+"taken-over")
 			last := &all[len(all)-1]
-			last.Situation = append(last.Situation, received)
+			last.Situation = append(last.Situation, received())
 		}
 	}
 	return append(all,
