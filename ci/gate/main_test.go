@@ -12,13 +12,17 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/quick"
 	"github.com/effectonce/effectonce/model"
 )
 
 // command is the path of the built gate. The tests run it as a process to see its exit code.
 var command string
 
-func TestMain(m *testing.M) { os.Exit(build(m)) }
+func TestMain(m *testing.M) {
+	quick.Only("TestExitCodeFollowsReports", "TestRuleDemandsCompletePass", "TestGoldenSummaries", "TestPolicyFileSetsRules")
+	os.Exit(build(m))
+}
 
 func build(m *testing.M) int {
 	dir, err := os.MkdirTemp("", "gate-")

@@ -4,9 +4,13 @@ import (
 	"os"
 	"testing"
 
+	"github.com/effectonce/effectonce/ci/quick"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testservers"
 )
 
 var servers = testservers.NewServers()
 
-func TestMain(m *testing.M) { os.Exit(servers.RunTests(m)) }
+func TestMain(m *testing.M) {
+	quick.Only("TestPlanPredictsEffects", "TestSameSeedGivesSameFigures", "TestFiveSigmaRanges")
+	os.Exit(servers.RunTests(m))
+}

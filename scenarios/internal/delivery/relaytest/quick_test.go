@@ -1,0 +1,12 @@
+package relaytest_test
+
+import (
+	"testing"
+
+	"github.com/effectonce/effectonce/ci/quick"
+)
+
+func TestMain(m *testing.M) {
+	quick.Only("TestDrawingNeverPanics", "TestEachSceneNamesItsSituation", "TestSettings")
+	m.Run()
+}

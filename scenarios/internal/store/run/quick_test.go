@@ -1,0 +1,12 @@
+package run_test
+
+import (
+	"testing"
+
+	"github.com/effectonce/effectonce/ci/quick"
+)
+
+func TestMain(m *testing.M) {
+	quick.Only("TestStorePanicPrintsPlan")
+	m.Run()
+}

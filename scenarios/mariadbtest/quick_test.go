@@ -1,0 +1,12 @@
+package mariadbtest_test
+
+import (
+	"testing"
+
+	"github.com/effectonce/effectonce/ci/quick"
+)
+
+func TestMain(m *testing.M) {
+	quick.Only("TestQueriesOnlyRead")
+	m.Run()
+}
