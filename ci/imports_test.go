@@ -157,6 +157,7 @@ func importRules() []importRule {
 		{"scenarios/internal/fixture/testservers", own("model", "adapters/...")},
 		{"scenarios/internal/fixture/observed", nil},
 		{"scenarios/internal/fixture/handlers", nil},
+		{"scenarios/internal/fixture/programs", nil},
 		{"ci/...", own("checker/inputfile", "model", "model/textfile", "checker", "ci/...")},
 	}
 }
