@@ -61,7 +61,8 @@ func start(ctx context.Context, o Options) (*server.Server, error) {
 		}
 		log, _ := os.ReadFile(p.Log()) // without a log, the first error counts
 		err = errors.Join(fmt.Errorf("backend: rabbitmq: start: %w", err), p.Close())
-		if portTaken := regexp.MustCompile(`eaddrinuse|in use|epmd`).Match(log); !portTaken || attempt == attempts {
+		// If net_kernel cannot listen or register, the log has no reason at this level.
+		if portTaken := regexp.MustCompile(`eaddrinuse|in use|epmd|net_kernel`).Match(log); !portTaken || attempt == attempts {
 			return nil, err
 		}
 	}
