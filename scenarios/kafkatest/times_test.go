@@ -71,6 +71,17 @@ func TestAgeingProvesNoStuckMessage(t *testing.T) {
 		onlyPlan(atSecond+"handler-failed rounds=1"), scenarios.RecoversWithin(2*time.Second))
 }
 
+// A crash leaves a short claim, so the kit measures no long lease.
+func TestBackOffInDataIsNotStuck(t *testing.T) {
+	t.Parallel()
+	for backOff, want := range map[time.Duration]string{10 * time.Minute: "inconclusive … once the data was 1h older", day: "STUCK"} {
+		t.Run(backOff.String(), func(t *testing.T) {
+			t.Parallel()
+			expect(t, want, claiming(t, scenarios.Lease, day, backOff), scenarios.RecoversWithin(2*time.Second))
+		})
+	}
+}
+
 func TestCleanupRunsAfterAgeing(t *testing.T) {
 	t.Parallel()
 	const orders = "SELECT count(*) FROM orders WHERE event = $1"

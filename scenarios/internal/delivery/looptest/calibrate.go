@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/effectonce/effectonce/model"
@@ -82,7 +83,11 @@ func (s *suite) measureLease(ctx context.Context) error {
 	if s.holdsBack {
 		return errors.New("the loop holds messages back")
 	}
-	found, err := s.MeasureLease(func(after time.Duration) (bool, *model.DeliveryLog, error) { return s.claimEnds(ctx, after) }, shortLease)
+	probe, err := s.findClaim(ctx)
+	if err != nil {
+		return err
+	}
+	found, err := s.MeasureLease(probe, shortLease)
 	isAllowed := found.Most <= observe.LongestLease
 	if s.Config.LeaseIsKnown {
 		isAllowed = found.Least <= s.Config.Lease
@@ -93,9 +98,24 @@ func (s *suite) measureLease(ctx context.Context) error {
 	return err
 }
 
-// claimEnds is a [rig.ClaimProbe].
-func (s *suite) claimEnds(ctx context.Context, after time.Duration) (ends bool, l *model.DeliveryLog, err error) {
-	p := sceneOf("", 1, "publish k1; delivery-fault k1 fault=crash"+before).Plan
+// findClaim returns a probe whose crash leaves a long claim, if the loop has one. A claim lies before the effect. If the kit cannot
+// tell which request is the effect, it tries a crash before each one.
+func (s *suite) findClaim(ctx context.Context) (rig.ClaimProbe, error) {
+	at := func(place string) rig.ClaimProbe {
+		return func(after time.Duration) (bool, *model.DeliveryLog, error) { return s.claimEnds(ctx, place, after) }
+	}
+	for request := 2; request <= s.requests && !s.stopsAtEffects.Load() && !s.namesTables.Load(); request++ {
+		probe := at(fmt.Sprintf(" request=%d", request))
+		ends, err := probe.Ends(shortLease)
+		if _, isUnknown := errors.AsType[rig.Unmeasured](err); !ends && !isUnknown {
+			return probe, err
+		}
+	}
+	return at(before), nil
+}
+
+func (s *suite) claimEnds(ctx context.Context, place string, after time.Duration) (ends bool, l *model.DeliveryLog, err error) {
+	p := sceneOf("", 1, "publish k1; delivery-fault k1 fault=crash"+place).Plan
 	x := s.newExecution(p, mode{lane: s.First, begin: s.takeOffsets(p)})
 	if s.watchesTotal() {
 		if err := x.seedBatch(ctx, x.batchSize()); err != nil {
@@ -137,9 +157,12 @@ func (x *execution) meetClaim(ctx context.Context) error {
 	x.Ending, x.healed = false, true
 	x.yields = x.batch == nil // in a total, only the commit shows an effect, and that may come late
 	clear(x.times)
+	clear(x.namelessSinceCommit)
 	x.Mu.Unlock()
 	x.start(ctx, 1)
-	x.await(ctx, x.atLeast(firstWithin), func() bool { return !x.waits(m) || len(m.workers) >= tries*x.suite.perTry })
+	x.await(ctx, x.atLeast(firstWithin), func() bool {
+		return !x.waits(m) || len(m.workers) >= tries*x.suite.perTry || x.namelessTries() >= tries
+	})
 	return x.look(ctx)
 }
 

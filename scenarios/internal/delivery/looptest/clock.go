@@ -34,16 +34,26 @@ func (x *execution) mayBeClaimed(m *message) bool {
 func (x *execution) isRefused() bool {
 	return x.fired > 0 && slices.ContainsFunc(x.messages, func(m *message) bool {
 		polls := x.times[happening{m.number, model.Statement}] > x.suite.requests
-		return x.mayBeClaimed(m) && (len(m.workers) > x.suite.perTry || polls)
+		return x.mayBeClaimed(m) && (len(m.workers) > x.suite.perTry || polls) || x.waits(m) && x.namelessTries() > 1
 	})
+}
+
+// namelessTries is how often the loop has begun a message since its last commit, as far as requests without an id show that. A claim
+// under a hashed key is such a request. The caller holds x.Mu.
+func (x *execution) namelessTries() (tries int) {
+	for request, each := range x.suite.nameless {
+		tries = max(tries, x.namelessSinceCommit[request]/each)
+	}
+	return tries
 }
 
 // outlastClaims ends the long claims that the consumers have left.
 func (x *execution) outlastClaims(ctx context.Context) error {
-	if !x.suite.hasLongLease() || !rig.Locked(&x.Mu, x.hasRest) {
+	lease := max(x.suite.lease.Most, x.assumesLease)
+	if lease == 0 || !rig.Locked(&x.Mu, x.hasRest) {
 		return nil
 	}
-	return x.pass(ctx, x.suite.lease.Most*11/10)
+	return x.pass(ctx, lease*11/10)
 }
 
 // takeClockSteps lets the time of each clock step pass. A new consumer reads the messages after it.

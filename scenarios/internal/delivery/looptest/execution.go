@@ -31,8 +31,11 @@ type execution struct {
 	server     sync.RWMutex // locked while the database's server is down
 
 	// Mu guards the rest.
-	times     map[happening]int
-	worked    time.Time // when the loop last sent a request for a message
+	times  map[happening]int
+	worked time.Time // when the loop last sent a request for a message
+	// Writes that name no message, by [kindOf].
+	nameless, namelessSinceCommit map[string]int
+
 	messages  []*message
 	committed []adapters.Progress  // by partition, as far as the proxies know
 	reported  []adapters.Progress  // the same, as of the last look at the broker
@@ -56,7 +59,9 @@ type mode struct {
 	lane      *rig.Lane
 	begin     int64 // the first offset of each partition
 	keepsData bool  // a crash of the database only ends its connections
-	isControl bool  // see [execution.unlessAgeingShows]
+	// assumesLease is a lease that the kit has not measured. Such a plan has already waited for the recovery time once.
+	assumesLease time.Duration
+	isControl    bool // see [execution.unlessAgeingShows]
 }
 
 // happening is a kind of event of one message.
@@ -68,7 +73,8 @@ type happening struct {
 func (s *suite) newExecution(p *plan.Plan, m mode) *execution {
 	run := s.NewRun(p, m.lane)
 	x := &execution{Run: run, Supervisor: rig.NewSupervisor[*consumer](run), suite: s, mode: m, partitions: 1, times: map[happening]int{}}
-	x.KeepsData, x.OnEvent = m.keepsData, x.noteProgress
+	x.KeepsData, x.OnEvent, x.stalled = m.keepsData, x.noteProgress, m.assumesLease > 0
+	x.nameless, x.namelessSinceCommit = map[string]int{}, map[string]int{}
 	for _, step := range p.Steps {
 		x.partitions = max(x.partitions, step.Partition+1)
 	}
@@ -219,6 +225,7 @@ func (x *execution) noteProgress(e *model.DeliveryEvent) {
 	case model.Published, model.LoopReturned, model.Statement:
 	case model.EffectApplied, model.KeyedEffect, model.EffectWritten, model.OffsetCommitted:
 		x.Returns = 0
+		clear(x.namelessSinceCommit)
 		x.Move()
 	default:
 		x.Move()

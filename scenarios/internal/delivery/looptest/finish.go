@@ -35,6 +35,12 @@ func (x *execution) completeLog() (happened bool) {
 		s.outputs, s.requests, s.holdsBack = outputsIn(x.elsewhere, x.messages), x.requests, x.stalled
 		x.Misuse = cmp.Or(x.Misuse, x.alwaysFails())
 		s.effects, s.perTry = x.commonEffects(), max(1, len(x.messages[0].workers))
+		s.nameless = map[string]int{}
+		for request, n := range x.nameless {
+			if n%len(x.messages) == 0 { // a job has a pace of its own
+				s.nameless[request] = n / len(x.messages)
+			}
+		}
 		if x.unnamedRequest != "" {
 			s.NotChecked("requests to the provider that name no message, such as " + x.unnamedRequest)
 		}

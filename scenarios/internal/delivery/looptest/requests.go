@@ -43,6 +43,10 @@ func (x *execution) attribute(c *consumer, s *instance.Stop) []*delivery {
 	if len(owners) == 0 {
 		owners = open.deliveries
 	}
+	if len(owners) == 0 && r.Role == proxy.Statement {
+		x.nameless[kindOf(r)]++
+		x.namelessSinceCommit[kindOf(r)]++
+	}
 	if len(owners) == 0 && c.newest != nil {
 		owners = []*delivery{c.newest}
 	}
@@ -64,6 +68,14 @@ func (x *execution) attribute(c *consumer, s *instance.Stop) []*delivery {
 		}
 	}
 	return owners
+}
+
+// kindOf is the same for all messages. The text of a Redis command has its key.
+func kindOf(r *proxy.Request) string {
+	if r.Protocol == proxy.Redis {
+		return r.Name
+	}
+	return r.Text
 }
 
 // named returns the deliveries of the messages whose ids a request carries, in the order of the request. The caller holds x.Mu.

@@ -3,6 +3,7 @@ package looptest
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"maps"
 	"runtime"
 	"slices"
@@ -43,10 +44,11 @@ type suite struct {
 	watch      *watch   // nil: the test has no watching query
 	effects    []string // the names of those of each message
 	outputs    outputs
-	requests   int  // see [setUp]
-	oneAtATime bool // see [suite.separate]
-	holdsBack  bool // it leaves messages waiting until it ends, as a batch without a timer does
-	skips      bool // it drops a message that fails for ever, and the team wants that
+	requests   int            // see [setUp]
+	nameless   map[string]int // how often each message has a write without its id, by [kindOf]
+	oneAtATime bool           // see [suite.separate]
+	holdsBack  bool           // it leaves messages waiting until it ends, as a batch without a timer does
+	skips      bool           // it drops a message that fails for ever, and the team wants that
 	timing
 
 	// What the loop has done at least once.
@@ -225,9 +227,29 @@ func (s *suite) PlayAlone(ctx context.Context, one playscenes.Scene) (*playscene
 }
 
 // Doubt implements [playscenes.Player]. A plan has already waited for long before it calls a message stuck, but not for a long lease.
-func (s *suite) Doubt(_ context.Context, stuck *playscenes.Outcome) (*playscenes.Outcome, error) {
+func (s *suite) Doubt(ctx context.Context, stuck *playscenes.Outcome) (*playscenes.Outcome, error) {
 	if r := stuck.Report.Reasons[0]; stuck.Aged && (r.Invariant == model.EveryMessageEnds || r.Invariant == model.NoLostEffect) {
 		return stuck.Inconclusive(r.Sentence + " But the kit aged the data instead of waiting, which proves no stuck message; use scenarios.Lease in the test"), nil
 	}
-	return stuck, nil
+	if restartHelps := !stuck.Log.Has(model.EndsWaiting); restartHelps || !s.ages || s.hasLongLease() || s.Config.LeaseIsKnown {
+		return stuck, nil
+	}
+	return s.doubtLease(ctx, stuck)
+}
+
+// doubtLease finds out whether a stuck message only waits for a lease that the kit has failed to measure.
+func (s *suite) doubtLease(ctx context.Context, stuck *playscenes.Outcome) (*playscenes.Outcome, error) {
+	need := s.needOf(stuck.Scene.Plan)
+	need.Slots = atOnce(s.Harness, s.Config)
+	l, leave, err := s.Enter(ctx, need)
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
+	aged, err := s.play(ctx, stuck.Scene, mode{lane: l, begin: s.takeOffsets(stuck.Scene.Plan), assumesLease: observe.LongestLease})
+	if err != nil || aged.Violated() || !aged.Aged {
+		return stuck, err
+	}
+	return stuck.Inconclusive(fmt.Sprintf("%s But the message ended once the data was %s older, so a claim outlasts the recovery time; use scenarios.Lease in the test, or raise RecoversWithin",
+		stuck.Report.Reasons[0].Sentence, observe.Short(observe.LongestLease))), nil
 }

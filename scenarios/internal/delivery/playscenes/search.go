@@ -52,7 +52,7 @@ func (s *Series) playSchedules(ctx context.Context) (failed *Outcome, err error)
 	}
 	all.First, all.Races = 2*all.Least, all.Least
 	if s.Config.Complete {
-		all.Least = config.Uncapped
+		all.Least, all.Races = config.Uncapped, config.Uncapped
 	}
 	if s.oneByOne {
 		all.AtOnce = 1

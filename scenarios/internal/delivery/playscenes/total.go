@@ -115,6 +115,8 @@ func (s *Series) pass() checker.Report {
 	r := s.report
 	if r.Search != nil && search.Gap(r.Search) != "" {
 		r.Gaps = append(r.Gaps, search.Gap(r.Search))
+	} else if r.Search != nil && r.Search.Faultless == nil && r.Search.Completed.Preemptions < 2 {
+		r.Gaps = append(r.Gaps, "all schedules with 2 preemptions and no fault, which a racy takeover often needs; Complete gives them the time")
 	}
 	for _, title := range r.NotReached {
 		r.Gaps = append(r.Gaps, fmt.Sprintf("the scene %q, because this code never came into that situation", title))
