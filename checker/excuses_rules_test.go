@@ -17,6 +17,7 @@ func TestExcuseCoversOnlyItsOwnViolation(t *testing.T) {
 		gaps, doubts  int
 	}{
 		"lost data":                     {events: doubled + "2 at 5ms server-lost-data", gaps: 1},
+		"lost rows":                     {events: doubled + `2 at 5ms server-lost-data "rows of a table"`, doubts: 1},
 		"lost data beside a hang":       {events: doubled + "2 at 5ms does-not-return; 2 at 5ms server-lost-data", wrong: "HANGS", gaps: 1},
 		"data that cannot be read":      {events: doubled + "2 at 5ms server-data-unseen", doubts: 1},
 		"stuck after a panic":           {events: stuck + "1 at 4ms error", wrong: "STUCK"},

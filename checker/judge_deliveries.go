@@ -60,6 +60,8 @@ func JudgeDeliveries(l *model.DeliveryLog) Report {
 // excuses reports whether the log shows a cause outside the code under test, and then says what a pass leaves open.
 func (r *Report) excuses(l *model.DeliveryLog, reason *Reason) bool {
 	switch ofEffect := reason.Invariant == model.NoLostEffect || reason.Invariant == model.AtMostOneEffect; {
+	case ofEffect && slices.ContainsFunc(l.Events, func(e model.DeliveryEvent) bool { return e.What == model.ServerLostData && e.Detail != "" }):
+		r.Doubts = []string{reason.Sentence + " The server lost committed rows in its crash: is a table UNLOGGED or in memory, or synchronous_commit off?"}
 	case ofEffect && l.Has(model.ServerLostData):
 		r.Gaps = []string{fmt.Sprintf("exactly once across a server crash: the server lost data that it had confirmed, so an effect was %s; that is its persistence setting, and no bug of the %s", reason.Wrong, r.Scenario)}
 	case ofEffect && l.Has(model.ServerDataUnseen):

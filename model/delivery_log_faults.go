@@ -17,7 +17,7 @@ const (
 	NetworkBroken    DeliveryStep = "network-broken"     // between the worker and its servers; Detail says how
 	EffectPanics     DeliveryStep = "effect-panics"      // nothing was done
 	ServerCrashed    DeliveryStep = "server-crashed"     // it concerns all messages
-	ServerLostData   DeliveryStep = "server-lost-data"   // in its crash, so lost and repeated effects are not the handler's fault
+	ServerLostData   DeliveryStep = "server-lost-data"   // in its crash, so lost and repeated effects are no violation; with a Detail, of rows, a pass is partial
 	ServerDataUnseen DeliveryStep = "server-data-unseen" // only its crash hurt, and its data cannot be read; a pass is partial
 )
 

@@ -86,16 +86,22 @@ func (b *Broker) FailFetches(topic string, partition int32, fetches int) (failed
 
 // FailWrite refuses the next message for any topic but this one. No client repeats the request after such an error.
 func (b *Broker) FailWrite(ctx context.Context, but string) error {
+	_, err := b.FailNextWrite(ctx, but)
+	return err
+}
+
+// FailNextWrite is [Broker.FailWrite]. The returned function says whether such a message has come, with 0 or 1.
+func (b *Broker) FailNextWrite(ctx context.Context, but string) (failed func() int, err error) {
 	if b.cluster == nil {
-		return ErrNotSupported
+		return nil, ErrNotSupported
 	}
 	listed, err := b.admin.ListTopics(ctx, but)
 	if err = errors.Join(err, listed.Error()); err != nil {
-		return fmt.Errorf("kafka: fail a write: %w", err)
+		return nil, fmt.Errorf("kafka: fail a write: %w", err)
 	}
 	id := [16]byte(listed[but].ID)
-	b.cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.MessageTooLarge, When: func(r kmsg.Request) bool {
+	fault := b.cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.MessageTooLarge, When: func(r kmsg.Request) bool {
 		return !slices.ContainsFunc(r.(*kmsg.ProduceRequest).Topics, func(t kmsg.ProduceRequestTopic) bool { return t.Topic == but || t.TopicID == id })
 	}})
-	return nil
+	return fault.Hits, nil
 }

@@ -18,9 +18,9 @@ func faults() []adapters.BrokerFault {
 		{Name: adapters.LeaderMoves, Title: "another node became the leader of the partition"},
 		{Name: adapters.CoordinatorMoves, Title: "another node became the coordinator of the group"},
 		{Name: adapters.NodeGoes, Title: "a node of the cluster was removed"},
-		{Name: adapters.FetchesFail, Title: "some fetches failed"},
+		{Name: adapters.FetchesFail, Title: "some fetches failed", Inject: failFetches},
 		{Name: "partition-fails", Title: "a fetch failed for one partition, while another one had records", Inject: failPartition, TwoPartitions: true},
-		{Name: adapters.WriteFails, Title: "a message that failed could not be written to another topic", HitsWrites: true},
+		{Name: adapters.WriteFails, Title: "a message that failed could not be written to another topic", Inject: failWrite, HitsWrites: true},
 		{Name: adapters.OffsetsReset, Title: "the offsets of the group were reset to the start"},
 	}
 }
@@ -39,6 +39,23 @@ func failPartition(_ context.Context, instance adapters.BrokerProxy, partition i
 
 // failedFetches is more than a client repeats at once.
 const failedFetches = 3
+
+func failFetches(_ context.Context, instance adapters.BrokerProxy, partition int) (hit func() bool, err error) {
+	b := instance.(*client).broker
+	return hitOf(b.kafka.FailFetches(b.topic, int32(partition), failedFetches))
+}
+
+func failWrite(ctx context.Context, instance adapters.BrokerProxy, _ int) (hit func() bool, err error) {
+	b := instance.(*client).broker
+	return hitOf(b.kafka.FailNextWrite(ctx, b.topic))
+}
+
+func hitOf(failed func() int, err error) (func() bool, error) {
+	if errors.Is(err, kafka.ErrNotSupported) {
+		err = adapters.ErrNotSupported
+	}
+	return func() bool { return failed() > 0 }, err
+}
 
 // Disturb implements [adapters.Broker].
 func (b *broker) Disturb(ctx context.Context, d adapters.Disturbance, partition int) error {

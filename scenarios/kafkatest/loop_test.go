@@ -61,7 +61,7 @@ func verdict(t *testing.T, h scenarios.Harness, options ...scenarios.Option) str
 	return string(r.Verdict)
 }
 
-// The loop commits each message, so every fault of the scenes has to happen.
+// The loop commits each message, so every fault of the scenes has to happen, except a failed write: it makes none.
 func TestLoopThatEndsAtAnErrorPasses(t *testing.T) {
 	t.Parallel()
 	r, err := scenarios.Explore(t.Context(), kafkatest.Loop(t, func(ctx context.Context, env kafkatest.Env) error {
@@ -70,7 +70,10 @@ func TestLoopThatEndsAtAnErrorPasses(t *testing.T) {
 	if err != nil || r.Verdict != "pass" {
 		t.Errorf("%v\n%s", err, r.Explain())
 	}
-	want := []string{"RecoversPanics", "SkipsPoison", "SkipsUndecodable", "StopsCleanly", "a dead letter"}
+	want := []string{
+		"could not be written to another topic", "a dead letter", "the orders of two consumers", "write-fails",
+		"RecoversPanics", "InOrder", "SkipsPoison", "SkipsUndecodable", "StopsCleanly",
+	}
 	if !slices.EqualFunc(r.Gaps, want, strings.Contains) {
 		t.Errorf("not checked: %q, want only %q", r.Gaps, want)
 	}
@@ -84,6 +87,28 @@ func TestLoopThatGoesOnAfterAnErrorLosesMessage(t *testing.T) {
 	const want = "LOST: When the handler failed at a message, the loop committed past offset 1, which had failed."
 	if got := verdict(t, h); got != want {
 		t.Error(got)
+	}
+}
+
+func TestLoopThatSkipsAfterFiveTriesIsPartial(t *testing.T) {
+	t.Parallel()
+	h := kafkatest.Loop(t, func(ctx context.Context, env kafkatest.Env) error {
+		return consumeWith(ctx, env, func(ctx context.Context, value []byte) error {
+			for try := 1; try <= 5 && env.Apply(ctx, value) != nil; try++ {
+				if time.Sleep(350 * time.Millisecond); ctx.Err() != nil { // longer than a lasting fault waits for the next try
+					return ctx.Err()
+				}
+			}
+			return nil
+		}, stopAtError)
+	})
+	r, err := scenarios.Explore(t.Context(), h, scenarios.AtLeastOnce(), scenarios.Only(scenarios.Handwritten))
+	isLost := func(doubt string) bool {
+		return strings.HasPrefix(doubt, "When the handler failed at a message up to six times")
+	}
+	// On a busy machine the lasting fault can outlast all tries.
+	if err != nil || !slices.ContainsFunc(r.Doubts, isLost) && !strings.HasPrefix(r.Explain(), "LOST") {
+		t.Errorf("%v, doubts %q\n%s", err, r.Doubts, r.Explain())
 	}
 }
 

@@ -25,6 +25,7 @@ type timing struct {
 
 	whyNotAged   string        // empty: ageing is trusted
 	agesLive     bool          // also under a worker that is at work
+	worksLater   bool          // a new message has its usual effect on very old data
 	longestPause time.Duration // in real time
 }
 
@@ -45,7 +46,7 @@ func (s *suite) calibrate(ctx context.Context) (limit string, err error) {
 		}
 	}
 	couldAge := s.ages()
-	for _, step := range []func(context.Context) error{s.measureWindow, s.measureLease, s.tryAgeingLive} {
+	for _, step := range []func(context.Context) error{s.tryLater, s.measureWindow, s.measureLease, s.tryAgeingLive} {
 		if !s.ages() {
 			break
 		}
@@ -120,8 +121,23 @@ func (s *suite) measureLease(ctx context.Context) error {
 	return err
 }
 
+// tryLater finds out whether a second message may come after a long time. Its seed may have expired by then, for example.
+func (s *suite) tryLater(ctx context.Context) error {
+	p := planOf(fmt.Sprintf("w1 deliver k1; clock by=%v; w2 deliver k2", max(s.Config.RedeliveryWindow, observe.LongestWindow*21/20)))
+	return s.execute(ctx, p, quickly(), func(ctx context.Context, x *execution) error {
+		right, err := x.compare(ctx)
+		if right && err == nil {
+			right, err = x.hasCountedEffects(ctx)
+		}
+		s.worksLater = right && x.happened(2, model.Acknowledged)
+		return err
+	})
+}
+
 func (s *suite) windowProbe(ctx context.Context, m mode) rig.WindowProbe {
-	return func(after time.Duration) (*playscenes.Outcome, error) { return s.play(ctx, comesAgain("", after), m) }
+	return func(after time.Duration) (*playscenes.Outcome, error) {
+		return s.play(ctx, s.comesAfterAnother("", after), m)
+	}
 }
 
 func (s *suite) measureWindow(ctx context.Context) error {

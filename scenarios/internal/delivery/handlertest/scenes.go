@@ -97,6 +97,15 @@ func comesAgain(title string, after time.Duration) playscenes.Scene {
 	return named(title, fmt.Sprintf("w1 deliver k1; clock by=%v; w2 deliver k1", after)).Showing(playscenes.In(1, model.Acknowledged), begins(2).Later(after))
 }
 
+// comesAfterAnother has a new message before the duplicate, because a handler may prune its records as it goes.
+func (s *suite) comesAfterAnother(title string, after time.Duration) playscenes.Scene {
+	if !s.worksLater {
+		return comesAgain(title, after)
+	}
+	return named(title, fmt.Sprintf("w1 deliver k1; clock by=%v; w2 deliver k2; w2 deliver k1", after)).
+		Showing(playscenes.In(1, model.Acknowledged), playscenes.Of(2, model.Delivered).Later(after), begins(2))
+}
+
 func (s *suite) pauses() []playscenes.Scene {
 	pause, inTime := 3*s.lease/2, s.sureLease*7/10
 	if s.sureLease > time.Second { // a store that keeps whole seconds may end the lease a second early
@@ -114,11 +123,11 @@ func (s *suite) pauses() []playscenes.Scene {
 		s.afterTakeover(func(first string) playscenes.Scene {
 			return named("a worker failed after its lease was over, while another one had the message",
 				fmt.Sprintf("%s; clock by=%v; w2 deliver k1 fault=stall point=before-effect; w1 continue fault=effect-request-lost; w3 deliver k1; w2 continue", first, pause)).
-				Showing(stands(2), fails(1), goesOn(2))
+				Showing(stands(2), goesOn(1), fails(1), goesOn(2))
 		}),
 		s.afterTakeover(func(first string) playscenes.Scene {
 			return named("a worker failed after its lease was over, and another one had finished the message", takesOver(first, pause)+" fault=effect-request-lost").
-				Showing(playscenes.In(2, model.Acknowledged), fails(1))
+				Showing(playscenes.In(2, model.Acknowledged), goesOn(1), fails(1))
 		}),
 	}
 	if s.Upstream != "" {
@@ -182,7 +191,7 @@ func (s *suite) batches() []playscenes.Scene {
 func (s *suite) optional() (all []playscenes.Scene) {
 	c := s.Config
 	if c.RedeliveryWindow > 0 {
-		all = append(all, comesAgain("the message came again just before the end of the redelivery window", observe.JustWithin(c.RedeliveryWindow)))
+		all = append(all, s.comesAfterAnother("the message came again just before the end of the redelivery window", observe.JustWithin(c.RedeliveryWindow)))
 	}
 	if c.ResendsEvents {
 		all = append(all, named("the event came twice, under two message ids", "w1 deliver k1; w2 deliver k1 nonce=1"),
@@ -220,6 +229,8 @@ func (s *suite) Tell(p *plan.Plan) playscenes.Scene {
 			part = "two workers received two messages at once"
 		case step.Held > 0:
 			part = "a request was late"
+		case step.Verb == plan.ClockStep && step.By > s.lease && s.Claimless:
+			part = "time passed"
 		case step.Verb == plan.ClockStep && step.By > s.lease:
 			part = "the lease ended"
 		case step.Verb == plan.CrashStep:

@@ -68,6 +68,7 @@ func (x *execution) takeClockSteps(ctx context.Context) error {
 		if err := x.pass(ctx, step.By); err != nil {
 			return err
 		}
+		x.probe(ctx) // before a duplicate, because a loop may prune its records as it goes
 		if err := errors.Join(x.publishUntilClock(ctx, x.Plan.Steps[i+1:]), x.readRest(ctx)); err != nil {
 			return err
 		}

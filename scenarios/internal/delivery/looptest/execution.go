@@ -47,6 +47,7 @@ type execution struct {
 
 	fired    int  // faults
 	regroups bool // a fault may have cost a consumer its membership
+	relents  bool // counted failures end once the loop's back-off is long
 	healed   bool // no fault happens any more
 	stalled  bool // a message has waited for the recovery time
 
@@ -85,6 +86,7 @@ func (s *suite) newExecution(p *plan.Plan, m mode) *execution {
 // play runs a plan and judges it.
 func (s *suite) play(ctx context.Context, one playscenes.Scene, m mode) (*playscenes.Outcome, error) {
 	x := s.newExecution(one.Plan, m)
+	x.relents = one.Beyond != ""
 	phases := []phase{x.skip, x.publishAll, x.startAll} // so that each run reads the same
 	if x.hasStall() || s.Loop.Declares {
 		phases = []phase{x.skip, x.startAll, x.waitForDeclaration, x.waitForAll, x.publishAll}

@@ -31,6 +31,7 @@ func injectInCall(_ context.Context, p place) plan.Fault {
 	if f := p.fault.Fault; f == plan.Crash || p.stop != nil && p.stop.Allows(f) {
 		return f
 	}
+	p.of.suite.CannotTry(p.fault.name(), "it cannot happen at that point, or with this server")
 	return p.missed()
 }
 

@@ -62,6 +62,7 @@ func tracesOf(step plan.Step) []model.DeliveryStep {
 
 // The moments of the situations that need more than their fault.
 func stands() playscenes.Moment    { return playscenes.Any(instance.Traces(plan.Stall)...) }
+func fails() playscenes.Moment     { return playscenes.Any(instance.Traces(plan.EffectRequestLost)...) }
 func crashes() playscenes.Moment   { return playscenes.Any(model.WorkerCrashed) }
 func starts() playscenes.Moment    { return playscenes.Any(model.LoopStarted) }
 func published() playscenes.Moment { return playscenes.Of(1, model.Published) }
@@ -120,7 +121,10 @@ func (s *suite) scenesOfConsumer() []playscenes.Scene {
 	if s.Loop.Acks {
 		forTwo, commit = threeMessages+"; publish k4", "an ack"
 	}
+	outlasts := sceneOf("the handler failed at a message up to six times", 1, atSecond+"handler-failed rounds=6").Showing(fails())
+	outlasts.Beyond = "If the loop may give such a message up, write a dead letter, or say so with the option SkipsPoison"
 	return []playscenes.Scene{
+		outlasts,
 		sceneOf("the consumer crashed right before the effect", 1, atSecond+"crash"+before),
 		sceneOf("the consumer crashed right after the effect", 1, atSecond+"crash"+after),
 		sceneOf("the consumer crashed right after "+commit, 1, atSecond+"crash point=after-commit").Showing(playscenes.Any(model.UnseenCommit), crashes()),
@@ -128,8 +132,7 @@ func (s *suite) scenesOfConsumer() []playscenes.Scene {
 		sceneOf("the consumer was asked to end while it handled a message", 1, atSecond+"context-cancelled"+before),
 		sceneOf("the consumer was asked to end right after the effect", 1, atSecond+"context-cancelled"+after),
 		sceneOf("one more consumer joined", 1, forTwo+andSecond+"instance-joins"+before).Showing(received(), starts()),
-		sceneOf("the handler failed at a message again and again", 1, atSecond+"poisoned").
-			Showing(playscenes.Any(instance.Traces(plan.EffectRequestLost)...).Times(2)...),
+		sceneOf("the handler failed at a message again and again", 1, atSecond+"poisoned").Showing(fails().Times(2)...),
 	}
 }
 

@@ -19,6 +19,7 @@ const (
 	// commitsWithin is for a loop that commits each message. Without this wait it would be asked to end just before its last
 	// commit, and another consumer would have to start.
 	commitsWithin = 50 * time.Millisecond
+	longBackOff   = 2 * time.Second
 	// joinsWithin is how long a new consumer may take to receive a message.
 	joinsWithin = 3 * time.Second
 )
@@ -53,6 +54,7 @@ func (x *execution) await(ctx context.Context, limit time.Duration, done func() 
 		if isDone = done(); w.Quiet > quietFor {
 			x.repair()
 		}
+		x.healed = x.healed || x.relents && x.fired > 0 && w.Quiet > min(longBackOff, limit/4)
 		isOver, faults, hasBad := isDone || isLate || x.Failure != nil, x.fired, x.hasBad()
 		x.Mu.Unlock()
 		if isOver {

@@ -15,6 +15,8 @@ const (
 	DataUnseen AfterCrash = iota
 	DataKept
 	DataLost
+	// RowsLost is for a server with tables. Such a server keeps each commit, unless a table or a session tells it not to.
+	RowsLost
 )
 
 // Across runs crash, which kills the first server and starts it again, and compares the data. No worker may write meanwhile.
@@ -31,6 +33,8 @@ func (d *Data) Across(ctx context.Context, crash func() error) (AfterCrash, erro
 		return DataUnseen, nil
 	case is:
 		return DataKept, nil
+	case d.harness.Data[0].Remember == nil:
+		return RowsLost, nil
 	}
 	return DataLost, nil
 }

@@ -16,7 +16,7 @@ func TestAcrossComparesData(t *testing.T) {
 		want                AfterCrash
 	}{
 		{"kept", "a", "a", nil, DataKept},
-		{"lost", "a", "b", nil, DataLost},
+		{"lost", "a", "b", nil, RowsLost},
 		{"unreadable before", "", "a", nil, DataUnseen},
 		{"unreadable after", "a", "", nil, DataUnseen},
 		{"failed restart", "a", "a", errors.New("no restart"), DataUnseen},

@@ -12,6 +12,9 @@ import (
 // LongestLease is the longest lease that the kit accepts without being told. A claim for a day is mostly the TTL of the mark.
 const LongestLease = time.Hour
 
+// LongestWindow is the last time that [Measure] tries.
+const LongestWindow = 30 * 24 * time.Hour
+
 // ladder lists the times that teams choose.
 func ladder() (all []time.Duration) {
 	for _, unit := range []time.Duration{time.Second, time.Minute} {
@@ -19,7 +22,7 @@ func ladder() (all []time.Duration) {
 			all = append(all, n*unit)
 		}
 	}
-	for _, hours := range []time.Duration{1, 2, 3, 6, 12, 24, 2 * 24, 3 * 24, 7 * 24, 14 * 24, 30 * 24} {
+	for _, hours := range []time.Duration{1, 2, 3, 6, 12, 24, 2 * 24, 3 * 24, 7 * 24, 14 * 24, LongestWindow / time.Hour} {
 		all = append(all, hours*time.Hour)
 	}
 	return all

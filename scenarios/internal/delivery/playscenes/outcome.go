@@ -25,7 +25,8 @@ type Outcome struct {
 	Beside bool
 	Crash  observe.AfterCrash
 
-	alone        int // how many runs alone it took to fail again; 0: it did not
+	excused      bool // its report says why a violation does not count
+	alone        int  // how many runs alone it took to fail again; 0: it did not
 	began, ended time.Time
 }
 
@@ -65,8 +66,12 @@ func (o *Outcome) ExcuseCrash(control func() (*Outcome, error)) error {
 		return err
 	}
 	fact := o.Log.Events[len(o.Log.Events)-1]
-	if fact.What, fact.Detail, fact.Connection = model.ServerDataUnseen, "", 0; o.Crash == observe.DataLost {
-		fact.What = model.ServerLostData
+	fact.What, fact.Detail, fact.Connection = model.ServerLostData, "", 0
+	switch o.Crash {
+	case observe.DataUnseen:
+		fact.What = model.ServerDataUnseen
+	case observe.RowsLost:
+		fact.Detail = "rows of a table"
 	}
 	o.Log.Events = append(o.Log.Events, fact)
 	o.judge()
@@ -89,8 +94,11 @@ func Judge(one Scene, l *model.DeliveryLog, began time.Time, missed bool, instea
 // judge takes the verdict from the log alone. A scene whose violation the log excuses has proved nothing.
 func (o *Outcome) judge() {
 	o.Report = checker.JudgeDeliveries(o.Log)
+	if o.Violated() && o.Scene.Beyond != "" && o.Report.Reasons[0].Invariant != model.AtMostOneEffect {
+		o.Report = checker.Report{Verdict: checker.Pass, Counts: o.Report.Counts, Doubts: []string{o.seen() + " " + o.Scene.Beyond}}
+	}
 	o.Report.Plan = o.Scene.Plan.Print()
-	if o.passed() && len(o.Report.Gaps)+len(o.Report.Doubts) > 0 {
+	if o.excused = o.passed() && len(o.Report.Gaps)+len(o.Report.Doubts) > 0; o.excused {
 		o.Missed, o.Report.Effects = true, checker.Effects{}
 	}
 }

@@ -17,7 +17,9 @@ type Scene struct {
 	Situation []Moment // see [Scene.Showing]
 	Otherwise *Scene   // another way into the situation, if this plan does not reach it
 	Sharper   *Scene   // a situation that only wrong code comes into; a failure that shows it gets its title
-	Demanded  bool     // by an option of the test, so a pass without it is partial
+	// Beyond is for a scene that asks more than code has to promise. A lost or waiting message makes the pass partial, with this advice.
+	Beyond   string
+	Demanded bool // by an option of the test, so a pass without it is partial
 
 	KeptIn string // the file of a plan that failed in an earlier run; empty: it is none
 }

@@ -130,6 +130,7 @@ end 3
 	}{
 		"the data is whole":             {data: observe.DataKept, want: checker.Violated},
 		"a write is gone":               {data: observe.DataLost, want: checker.Pass, gaps: 1},
+		"a row is gone":                 {data: observe.RowsLost, want: checker.Pass, doubts: 1},
 		"the data cannot be read":       {data: observe.DataUnseen, want: checker.Pass, doubts: 1},
 		"it also fails without a crash": {data: observe.DataLost, controlFails: true, want: checker.Violated},
 	} {

@@ -74,6 +74,7 @@ type Series struct {
 	oneByOne  bool            // plans may disturb each other
 	doubtful  int             // random plans, see [Outcome.Doubtful]
 	demanded  []string        // the titles of the scenes that options ask for
+	excused   []string        // the titles of the scenes with an excused violation
 	also      []string        // further violations
 	plans     map[string]bool // as text, to count the distinct ones
 	pauses    timeout.Pauses

@@ -62,7 +62,9 @@ func (s *Series) witness(o *Outcome) {
 	switch {
 	case !o.passed() || o.Scene.Random || slices.Contains(r.HandWritten, title):
 	case o.Missed || o.Doubtful:
-		r.NotReached = AppendNew(r.NotReached, title)
+		if r.NotReached = AppendNew(r.NotReached, title); o.excused {
+			s.excused = append(s.excused, title)
+		}
 	default:
 		r.HandWritten = append(r.HandWritten, title)
 		r.NotReached = slices.DeleteFunc(r.NotReached, func(missed string) bool { return missed == title })
@@ -119,7 +121,9 @@ func (s *Series) pass() checker.Report {
 		r.Gaps = append(r.Gaps, "all schedules with 2 preemptions and no fault, which a racy takeover often needs; Complete gives them the time")
 	}
 	for _, title := range r.NotReached {
-		r.Gaps = append(r.Gaps, fmt.Sprintf("the scene %q, because this code never came into that situation", title))
+		if !slices.Contains(s.excused, title) { // else its own line says why
+			r.Gaps = append(r.Gaps, fmt.Sprintf("the scene %q, because no run of it came into that situation", title))
+		}
 		if slices.Contains(s.demanded, title) {
 			r.Doubts = append(r.Doubts, fmt.Sprintf("an option asks for the scene %q, which was not reached", title))
 		}

@@ -94,7 +94,7 @@ func (r *Run) Log(e model.DeliveryEvent) {
 // AddStop appends what package instance has seen. e says to whom it happened. The caller holds Mu.
 func (r *Run) AddStop(e model.DeliveryEvent, seen instance.Event) {
 	e.At, e.What, e.Detail = r.At(seen.At), seen.What, seen.Detail
-	if seen.What == model.Statement {
+	if seen.What == model.Statement && seen.Stop != nil { // a request to a provider has no stop
 		on := connection{seen.Stop.Call.Instance, seen.Stop.Request.Connection}
 		e.Connection = cmp.Or(r.connections[on], len(r.connections)+1)
 		r.connections[on] = e.Connection
