@@ -67,7 +67,7 @@ func TestRightRelays(t *testing.T) {
 		"KafkaPostgres":    {onKafka, outbox{}, all},
 		"RabbitMQMariaDB":  {onRabbitMQ, outbox{mariadb: true}, all},
 		"LockedCursor":     {onNATS, outbox{variant: lockedCursor}, `pass … in order per key … the scene "two writers committed out of order", because`},
-		"SkipLocked":       {onNATS, outbox{skipLocked, true}, "pass … scenarios.InOrder demands it"},
+		"SkipLocked":       {onNATS, outbox{skipLocked, true}, "pass … (option InOrder)"},
 		"OutboxAsFallback": {onRabbitMQ, outbox{variant: alsoPublishesAfterCommit}, "pass"},
 	}.run(t)
 }
@@ -107,5 +107,5 @@ func TestSettings(t *testing.T) {
 	expect(t, "PHANTOM", h, replay("write k1 fault=crash"))
 	expect(t, "pass", h, replay("finish k1"))
 	expect(t, "error … a plan for a relay cannot have", h, replay("write k1 fault=panic"))
-	expect(t, "error … those for a relay are", h, scenarios.SkipsPoison())
+	expect(t, "error … SkipsPoison is for a consume loop, and this test is of a relay", h, scenarios.SkipsPoison())
 }
