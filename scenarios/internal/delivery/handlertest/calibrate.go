@@ -21,6 +21,7 @@ type timing struct {
 	lease     time.Duration // a claim has ended by then
 	sureLease time.Duration // a claim lasts at least so long
 	window    time.Duration // after it a message may have its effect again; 0: never
+	beats     bool          // a worker that stands still sends requests
 	polls     bool          // the handler waits for the end of a claim instead of returning an error
 
 	whyNotAged   string        // empty: ageing is trusted
@@ -53,6 +54,9 @@ func (s *suite) calibrate(ctx context.Context) (limit string, err error) {
 		if err := step(ctx); err != nil {
 			return "", err
 		}
+	}
+	if err := s.findHeartbeat(ctx); err != nil {
+		return "", err
 	}
 	if s.window > 0 {
 		s.window = max(s.window, s.lease*8/5) // a message that is forgotten with its claim is not remembered at all
@@ -98,6 +102,19 @@ func (s *suite) findClaim(ctx context.Context) (err error) {
 		s.Observe("lease: none, a crashed worker's message can be handled at once")
 	}
 	return err
+}
+
+// findHeartbeat holds a worker for one lease, if that is short.
+func (s *suite) findHeartbeat(ctx context.Context) error {
+	if s.Upstream == "" || s.Claimless || s.lease > config.HandlerLease {
+		return nil
+	}
+	m := quickly()
+	m.waitsUpTo = shortWait
+	return s.execute(ctx, planOf(fmt.Sprintf("%s; clock by=%v", stalls, s.lease)), m, func(_ context.Context, x *execution) error {
+		s.beats = x.begun()[0].HasBackground()
+		return nil
+	})
 }
 
 func (s *suite) measureLease(ctx context.Context) error {

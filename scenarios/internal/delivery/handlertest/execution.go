@@ -100,6 +100,10 @@ func (x *execution) take(ctx context.Context, steps []plan.Step) (err error) {
 		return nil
 	case s.Verb == plan.NextStep:
 		d.Step(s.Fault)
+	case s.Verb == plan.ContinueStep && s.Fault == plan.Stall:
+		if stop := d.Stop(); stop != nil {
+			stop.Reconnect()
+		}
 	case s.Verb == plan.ContinueStep:
 		return x.letGo(ctx, d, faultAt(d.Stop(), s.Fault))
 	default:

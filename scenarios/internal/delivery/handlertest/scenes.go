@@ -133,6 +133,11 @@ func (s *suite) pauses() []playscenes.Scene {
 	if s.Upstream != "" {
 		all = append(all, named("a worker was cut off for longer than its lease", takesOver(isCutOff, pause)).Showing(outlasts...))
 	}
+	if s.beats || s.Upstream != "" && s.Config.RenewsClaims && s.lease <= shortWait {
+		all = append(all, named("the heartbeat of a worker went on after another one had finished the message",
+			fmt.Sprintf("%s fault=stall; clock by=%v; w1 crash; clock by=%v; w2 deliver k1", takesOver(isCutOff, pause), s.lease, pause)).
+			Showing(playscenes.In(2, model.Acknowledged), playscenes.In(1, model.Statement), playscenes.In(1, model.WorkerCrashed)))
+	}
 	return all
 }
 

@@ -172,6 +172,15 @@ func (s *Stop) Resume(f plan.Fault) {
 	s.leave(f)
 }
 
+// Reconnect ends a cut-off. The call stays parked, and its heartbeat reaches the server again.
+func (s *Stop) Reconnect() {
+	s.Call.Instance.mu.Lock()
+	defer s.Call.Instance.mu.Unlock()
+	if s.Fault == plan.CutOff {
+		s.Fault = plan.Stall
+	}
+}
+
 func (s *Stop) unpark() (wasParked bool) {
 	c := s.Call
 	c.Instance.mu.Lock()
