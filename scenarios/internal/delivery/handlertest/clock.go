@@ -40,9 +40,23 @@ func (x *execution) isAtWork() bool {
 	return slices.ContainsFunc(x.running(), func(d *delivery) bool { return len(d.Trace()) > 0 })
 }
 
+// awaitRollbacks waits for transactions whose deliveries have returned. After a shutdown, pgx ends one in the background.
+func (x *execution) awaitRollbacks(ctx context.Context) {
+	if x.leaks || len(x.running()) > 0 {
+		return
+	}
+	x.Poll(ctx, func(w *timeout.Stopwatch) bool {
+		x.leaks = slices.ContainsFunc(x.used, (*consumer).InTransaction)
+		return !x.leaks || w.Total > timeout.Grace
+	})
+}
+
 // pass lets time pass, and then runs the team's cleanup job.
 func (x *execution) pass(ctx context.Context, d time.Duration) error {
 	s := x.suite
+	if d > max(x.waitsUpTo, shortWait) && x.alone && s.ages() {
+		x.awaitRollbacks(ctx)
+	}
 	switch {
 	case d > x.waitsUpTo && x.canAge():
 		if err := x.Age(ctx, d); err != nil {

@@ -43,6 +43,8 @@ func (s *suite) Doubt(ctx context.Context, stuck *playscenes.Outcome) (*playscen
 		return stuck, nil
 	case leaseMayBeLonger && waited > redeliveries*s.lease:
 		return unproved(patient, stuck, fmt.Sprintf("But it handled the message after %v, so its lease is longer than the %v that the test assumes; use scenarios.Lease for it in the test, or tell the kit with the option scenarios.HandlerLease", waited.Round(100*time.Millisecond), s.lease)), nil
+	case stuck.CutShort && !patient.CutShort: // no lease could end in the first run
+		return patient, nil
 	}
 	return unproved(patient, stuck, "But the same plan passed after that, so this machine may be too busy for a deadline in the handler"), nil
 }

@@ -31,6 +31,7 @@ type execution struct {
 	cutShort  string        // the time that the kit did not let pass
 	planned   time.Duration // by clock steps
 	unplanned time.Duration // by which the steps took longer than their pauses and their work
+	leaks     bool          // a transaction has outlived its delivery
 	agedLive  bool          // the data was aged under a worker that was at work
 
 	deliveries []*delivery // Mu guards it

@@ -152,7 +152,7 @@ func (x *execution) judge(ctx context.Context, one playscenes.Scene) (*playscene
 		o.Report.Doubts = append(o.Report.Doubts, "a scene lacked "+x.cutShort)
 	}
 	o.Suspect = !x.fresh && (x.pooled || l.Has(model.RenewsClaims))
-	o.AgedLive, o.Beside = x.agedLive, !x.alone
+	o.AgedLive, o.Beside, o.CutShort = x.agedLive, !x.alone, x.cutShort != ""
 	if o.Report.Verdict == checker.Inconclusive || !o.Violated() && o.Report.Counts.Unavoidable > 0 && x.isExcusedBySlowness(l) {
 		o.Doubtful, o.Report.Verdict, o.Report.Limit = true, checker.Pass, ""
 	}

@@ -21,6 +21,8 @@ type Outcome struct {
 	// Suspect says that the player took a shortcut, so a violation counts only if it happens again alone. One shortcut is to age
 	// the data, maybe under a live worker.
 	Suspect, Aged, AgedLive bool
+	// CutShort says that the player has left out a pause which it could neither wait for nor age.
+	CutShort bool
 	// Beside says that other plans may have run at the same time, in the same program or on the same data.
 	Beside bool
 	Crash  observe.AfterCrash

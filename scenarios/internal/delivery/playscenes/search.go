@@ -83,7 +83,7 @@ func (s *Series) judgeSchedule(ctx context.Context, o *Outcome) (*Outcome, error
 		return nil, err
 	case !again.passed():
 		return again, nil
-	case o.Aged:
+	case o.Aged && again.alone == 0:
 		return nil, errSearchAgain
 	}
 	return nil, nil
