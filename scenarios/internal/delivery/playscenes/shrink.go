@@ -60,7 +60,7 @@ func (s *Series) replay(ctx context.Context) (checker.Report, error) {
 	times := max(s.Config.Plans, replays)
 	for n := 1; n <= times; n++ {
 		o, err := s.PlayAlone(ctx, SceneOf(s.Player, p))
-		if err == nil && o.Violated() && o.Aged {
+		if err == nil && o.Violated() && (o.Aged || o.CutShort) {
 			o, err = s.maybeDoubt(ctx, o)
 		}
 		if err != nil {
