@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -42,7 +43,7 @@ func (b *Broker) Commit(ctx context.Context, group, topic string, offsets map[in
 	for partition, offset := range offsets {
 		wanted.AddOffset(topic, partition, offset, -1)
 	}
-	err := b.admin.CommitAllOffsets(ctx, group, wanted)
+	err := whileUnknown(ctx, func() error { return b.admin.CommitAllOffsets(ctx, group, wanted) })
 	if errors.Is(err, kerr.UnknownMemberID) {
 		return fmt.Errorf("kafka: commit offsets of group %q: the group still has members: %w", group, err)
 	}
@@ -50,6 +51,24 @@ func (b *Broker) Commit(ctx context.Context, group, topic string, offsets map[in
 		return fmt.Errorf("kafka: commit offsets of group %q: %w", group, err)
 	}
 	return nil
+}
+
+// A real cluster creates a topic in the background, so a node may not know it for a moment.
+const topicSpreadsWithin, askAgainAfter = 10 * time.Second, 100 * time.Millisecond
+
+// whileUnknown repeats a request while a node does not know its topic.
+func whileUnknown(ctx context.Context, request func() error) error {
+	for until := time.Now().Add(topicSpreadsWithin); ; {
+		err := request()
+		if !errors.Is(err, kerr.UnknownTopicOrPartition) && !errors.Is(err, kerr.UnknownTopicID) || time.Now().After(until) {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return errors.Join(err, ctx.Err())
+		case <-time.After(askAgainAfter):
+		}
+	}
 }
 
 // leave removes a member from its group. A member that has left before, maybe with its whole group, is no error.

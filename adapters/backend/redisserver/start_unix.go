@@ -3,6 +3,7 @@
 package redisserver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,7 +25,7 @@ func start(ctx context.Context, o server.Options, password string) (*server.Serv
 	if err != nil {
 		return nil, err
 	}
-	bin := server.FindProgram(o, "redis-server")
+	bin := cmp.Or(server.FindProgram(o, "redis-server"), server.FindProgram(o, "valkey-server"))
 	if bin == "" {
 		return nil, server.Missing(o, server.NameRedis, redisRemedy)
 	}
