@@ -66,6 +66,7 @@ func leastWork(r *Report) [][]Shortfall {
 		races = r.overlapped(EnoughOverlaps)
 	}
 	return [][]Shortfall{
+		r.leftNoDoubt(),
 		r.decidedLateOwners(),
 		r.awaitedTTL(),
 		r.tookOverInWindow(),

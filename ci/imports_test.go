@@ -136,6 +136,7 @@ func importRules() []importRule {
 
 		// Tests of a handler, one package for each server.
 		{"scenarios/internal/database/...", own("model/textfile")},
+		{"scenarios/internal/database/sqlscript", engine("model/textfile", "interference")},
 		{"scenarios/internal/database/redisguard", append(engine("adapters/namespaces", "interference"), goRedis)},
 		{"scenarios/pgtest", append(own("scenarios/internal/output/secrets", "adapters", "adapters/namespaces", "scenarios/internal/database/...", "adapters/backend/pgserver", "model", "scenarios"), pgx)},
 		{"scenarios/kafkatest", own("adapters", "chaos/kafka", "model", "scenarios")},

@@ -80,6 +80,7 @@ func openForScripts(config *mysql.Config) (*sql.DB, error) {
 }
 
 func (d *databases) create(ctx context.Context, name string) error {
+	d.schema.folder.Warn(ctx, forTools)
 	if d.schema.isTool {
 		d.oneTool.Lock()
 		defer d.oneTool.Unlock()
@@ -96,7 +97,7 @@ func (d *databases) create(ctx context.Context, name string) error {
 	d.byName[name] = db
 	d.mu.Unlock()
 	if err := d.schema.apply(ctx, inner); err != nil {
-		return fmt.Errorf("mariadbtest: apply the schema of the test: %w", err)
+		return fmt.Errorf("mariadbtest: apply the schema of the test: %w", d.schema.folder.Explain(err, forTools))
 	}
 	if err := d.noteSchema(ctx, db); err != nil {
 		return failed("look at the server", err)

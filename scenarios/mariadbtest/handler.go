@@ -53,18 +53,21 @@ func Database[DB *sql.DB | string](t testing.TB, schema string) scenarios.Databa
 //	mariadbtest.FromFiles[*sql.DB](t, os.DirFS("../migrations")).Handler(open)
 //
 // It applies the *.sql files in the order of their numbers, without down files and Down sections. If the folder has none, it looks
-// below, so an embed.FS works as it is.
+// below, so an embed.FS works as it is. They may have 256 MiB together. If it skips a numbered file, such as a migration in Go, a
+// pass is partial and a violation inconclusive.
 //
 // Dumps and DELIMITER work. The database that a file uses is the test's. On an existing server, statements about users and rights are
 // left out, because the schema and the handler run as a user whose rights end at that database. If the server's DSN may not create
 // that user, a file that names a database is refused.
 func FromFiles[DB *sql.DB | string](t testing.TB, folder fs.FS) scenarios.Database[DB] {
 	t.Helper()
-	files, err := sqlscript.Read(folder)
+	read, err := sqlscript.Read(folder)
 	if err != nil {
 		t.Fatal("mariadbtest: read the migrations:", err)
 	}
-	return newDatabase[DB](t, schemaOf(files...))
+	schema := schemaOf(read.Files...)
+	schema.folder = read
+	return newDatabase[DB](t, schema)
 }
 
 // Migrated is [Database] with the team's own migration tool. The kit calls migrate for each new, empty database.

@@ -18,8 +18,12 @@ import (
 type schema struct {
 	apply      func(context.Context, login) error
 	statements []sqlscript.Statement
-	isTool     bool // the statements are unknown
+	folder     *sqlscript.Folder // nil: the schema has no files
+	isTool     bool              // the statements are unknown
 }
+
+// forTools is the way out if the kit does not do what a migration tool does.
+const forTools = "mariadbtest.Migrated"
 
 func schemaOf(files ...sqlscript.File) schema {
 	statements, err := sqlscript.Split(sqlscript.MySQL, files)
@@ -159,7 +163,7 @@ func syntaxError(err error) string {
 }
 
 func explain(s sqlscript.Statement, err error) error {
-	wayOut := "If your migration tool accepts this file, call the tool in mariadbtest.Migrated"
+	wayOut := "If your migration tool accepts this file, call the tool in " + forTools + ". If it is written for MySQL, MariaDB may lack its syntax, function or collation"
 	if isDenied(err) {
 		wayOut = "The schema's rights end at the test's database: write names without a database, and leave out what changes the server"
 	}

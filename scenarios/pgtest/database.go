@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
 	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
 )
 
@@ -22,7 +23,8 @@ import (
 type databases struct {
 	dsn    string
 	schema schema
-	retire func() // keeps a private server from later tests; nil on an existing server
+	folder *sqlscript.Folder // nil: the schema has no files
+	retire func()            // keeps a private server from later tests; nil on an existing server
 
 	mu     sync.Mutex
 	byName map[string]*database
@@ -53,6 +55,7 @@ func effectStatement(_, messageID, effectID string) string {
 }
 
 func (d *databases) create(ctx context.Context, name string) error {
+	d.folder.Warn(ctx, forTools)
 	home, err := d.connectHome(ctx)
 	if err != nil {
 		return err
@@ -87,7 +90,7 @@ func (d *databases) applySchema(ctx context.Context, name string) error {
 	d.mu.Lock()
 	g.alive, d.guards[name] = context.WithCancel(context.WithoutCancel(ctx))
 	d.mu.Unlock()
-	return g.apply(ctx, d.schema)
+	return d.folder.Explain(g.apply(ctx, d.schema), forTools)
 }
 
 func (d *databases) drop(ctx context.Context, name string) error {

@@ -47,7 +47,7 @@ func Handler[DB *sql.DB | *pgxpool.Pool | string](t testing.TB, schema string, o
 // Database returns the database that [Handler] uses.
 func Database[DB *sql.DB | *pgxpool.Pool | string](t testing.TB, schema string) scenarios.Database[DB] {
 	t.Helper()
-	return newDatabase[DB](t, schemaOf(sqlscript.File{Name: "schema", Text: schema}))
+	return newDatabase[DB](t, schemaOf(sqlscript.File{Name: "schema", Text: schema}), nil)
 }
 
 // FromFiles is [Database] with a folder of migrations:
@@ -55,17 +55,18 @@ func Database[DB *sql.DB | *pgxpool.Pool | string](t testing.TB, schema string) 
 //	pgtest.FromFiles[*sql.DB](t, os.DirFS("../migrations")).Handler(open)
 //
 // It applies the *.sql files in the order of their numbers, without down files and Down sections. If the folder has none, it looks
-// below, so an embed.FS works as it is.
+// below, so an embed.FS works as it is. They may have 256 MiB together. If it skips a numbered file, such as a migration in Go, a
+// pass is partial and a violation inconclusive.
 //
 // Dumps of pg_dump work. The database that a file creates, connects to or alters is the test's. A role that a file needs is created, and
 // dropped after the last test that uses it.
 func FromFiles[DB *sql.DB | *pgxpool.Pool | string](t testing.TB, folder fs.FS) scenarios.Database[DB] {
 	t.Helper()
-	files, err := sqlscript.Read(folder)
+	read, err := sqlscript.Read(folder)
 	if err != nil {
 		t.Fatal("pgtest: read the migrations:", err)
 	}
-	return newDatabase[DB](t, schemaOf(files...))
+	return newDatabase[DB](t, schemaOf(read.Files...), read)
 }
 
 // Migrated is [Database] with the team's own migration tool. The kit calls migrate for each new, empty database.
@@ -81,13 +82,13 @@ func Migrated[DB *sql.DB | *pgxpool.Pool | string](t testing.TB, migrate func(ct
 			return err
 		}
 		return migrate(ctx, dsn)
-	})
+	}, nil)
 }
 
-func newDatabase[DB *sql.DB | *pgxpool.Pool | string](t testing.TB, schema schema) scenarios.Database[DB] {
+func newDatabase[DB *sql.DB | *pgxpool.Pool | string](t testing.TB, schema schema, folder *sqlscript.Folder) scenarios.Database[DB] {
 	t.Helper()
 	s, retire := server.Take(t)
-	d := &databases{dsn: s.DSN(), schema: schema, byName: map[string]*database{}, guards: map[string]context.CancelFunc{}}
+	d := &databases{dsn: s.DSN(), schema: schema, folder: folder, byName: map[string]*database{}, guards: map[string]context.CancelFunc{}}
 	if s.Kill != nil {
 		d.retire = retire
 	}

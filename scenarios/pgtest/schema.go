@@ -17,35 +17,49 @@ import (
 // schema creates a team's tables in the guard's database.
 type schema func(context.Context, *guard) error
 
-// schemaOf runs each file in a transaction, as migration tools do.
+// schemaOf runs each file in a transaction, as migration tools do, unless the file says otherwise.
 func schemaOf(files ...sqlscript.File) schema {
 	return func(ctx context.Context, g *guard) error {
-		statements, err := sqlscript.Split(sqlscript.Postgres, files)
-		if err != nil {
-			return err
-		}
 		conn, err := pgconn.ConnectConfig(ctx, &g.config.Config)
 		if err != nil {
 			return err
 		}
 		m := &session{guard: g, conn: conn, database: g.config.Database}
 		defer m.close(ctx)
-		for i, s := range statements {
-			if i == 0 || statements[i-1].File != s.File {
-				m.rollsBack = slices.ContainsFunc(statements, func(other sqlscript.Statement) bool { return other.File == s.File && isRollback(other) })
-			}
-			err := m.apply(ctx, s)
-			if err == nil && (i+1 == len(statements) || statements[i+1].File != s.File) {
-				if err = m.commit(ctx); err == nil {
-					err = m.exec(ctx, "RESET SESSION AUTHORIZATION; RESET ROLE; RESET ALL") // a dump empties search_path
-				}
-			}
-			if err != nil {
-				return fmt.Errorf("%w\nIf your migration tool accepts this file, call the tool in pgtest.Migrated", s.Failed(lineOf(err, s.Text), err))
+		for _, f := range files {
+			if err := m.applyFile(ctx, f); err != nil {
+				return err
 			}
 		}
 		return nil
 	}
+}
+
+// forTools is the way out if the kit does not do what a migration tool does.
+const forTools = "pgtest.Migrated"
+
+func (s *session) applyFile(ctx context.Context, f sqlscript.File) error {
+	statements, err := sqlscript.Split(sqlscript.Postgres, []sqlscript.File{f})
+	if err != nil {
+		return err
+	}
+	s.rollsBack = slices.ContainsFunc(statements, isRollback)
+	commitsEach, inOwnTransaction := f.HasNoTransaction(), false
+	for i, st := range statements {
+		inOwnTransaction = st.Begins("BEGIN|START") || inOwnTransaction && (!st.Begins("COMMIT|END|ROLLBACK|ABORT") || st.Has("TO"))
+		isLast := i == len(statements)-1
+		err := s.apply(ctx, st)
+		if err == nil && (isLast || commitsEach && !inOwnTransaction) {
+			err = s.commit(ctx)
+		}
+		if err == nil && isLast {
+			err = s.exec(ctx, "RESET SESSION AUTHORIZATION; RESET ROLE; RESET ALL") // a dump empties search_path
+		}
+		if err != nil {
+			return fmt.Errorf("%w\nIf your migration tool accepts this file, call the tool in %s", st.Failed(lineOf(err, st.Text), err), forTools)
+		}
+	}
+	return nil
 }
 
 // lineOf returns the line of the statement, from 0, at which the server found the error.

@@ -45,6 +45,7 @@ func (s *spares) nameOf(namespace string) string {
 }
 
 func (s *spares) take(ctx context.Context, namespace string) (err error) {
+	s.folder.Warn(ctx, forTools) // a spare database may come from an earlier run
 	var db *spare
 	s.mu.Lock()
 	if last := len(s.free) - 1; last >= 0 {

@@ -58,6 +58,7 @@ func (s *splitter) at(prefix string) bool { return strings.HasPrefix(s.rest, pre
 // statement reads up to the next delimiter. The result has no tokens if there was nothing for the server.
 func (s *splitter) statement() (next Statement, closed bool) {
 	from, depth := s.rest, 0
+	inRows, previous := false, ""
 	next.Line = s.line
 	for s.rest != "" {
 		if depth <= 0 && !s.versioned && s.at(s.delimiter) {
@@ -84,19 +85,40 @@ func (s *splitter) statement() (next Statement, closed bool) {
 			next.Text = t.Text + s.take(s.restOfLine())
 			next.Tokens = []Token{{Text: strings.Fields(next.Text)[0]}}
 			return next, true
+		case kind == token && inRows && s.isData(previous, t.Text):
 		case kind == token:
+			inRows = inRows || !s.isQuery && t.Is("VALUES") && len(next.Tokens) > 0 && next.Tokens[0].Is("INSERT|REPLACE")
 			depth += s.nesting(next.Tokens, t, depth)
 			next.Tokens = append(next.Tokens, t)
 		}
-		next.Text = from[:t.Offset+n]
+		next.Text, previous = from[:t.Offset+n], t.Text
 	}
 	if !s.isQuery && next.Begins("COPY") && next.Has("FROM STDIN") {
 		s.take(s.restOfLine())
-		rows, _, _ := strings.Cut(s.rest+"\n", "\n\\.\n")
-		next.Rows = strings.TrimPrefix(rows+"\n", "\n")
-		s.take(min(len(rows)+len("\n\\."), len(s.rest)))
+		next.Rows = s.takeRows()
 	}
 	return next, true
+}
+
+// isData reports whether a token among the rows of an INSERT can name nothing. A dump has millions, so the statement does not keep them.
+// MySQL can execute a string later.
+func (s *splitter) isData(previous, text string) bool {
+	isNumber := func(text string) bool { return strings.Trim(text, "0123456789") == "" }
+	return isNumber(text) || strings.Contains("(),-", text) || text == "." && isNumber(previous) || Token{Text: text}.Is("NULL|TRUE|FALSE") ||
+		s.dialect == Postgres && text[0] == '\''
+}
+
+// takeRows reads the data of a COPY. It begins at the end of the statement's line.
+func (s *splitter) takeRows() string {
+	const end = "\n\\."
+	n := strings.Index(s.rest, end+"\n")
+	switch {
+	case n < 0 && strings.HasSuffix(s.rest, end):
+		n = len(s.rest) - len(end)
+	case n < 0:
+		return strings.TrimPrefix(s.take(len(s.rest)), "\n")
+	}
+	return s.take(n + len(end))[1 : n+1]
 }
 
 // nesting counts the constructs of Postgres inside which a semicolon does not end the statement.

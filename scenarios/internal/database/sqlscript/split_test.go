@@ -19,6 +19,13 @@ var scripts = []struct {
 	{Postgres, "COPY t FROM stdin;\nit's;\n\\.\nCOPY u FROM stdin;\n\\.\n\\c x\na", "1:COPY t FROM stdinit's;\n|4:COPY u FROM stdin|6:\\c x|7:a"},
 	{Postgres, "-- +goose Down\nx;\n-- +migrate Up\na;\n-- migrate:down\ny;", "4:a"},
 	{Postgres, "a;\n---- create above / drop below ----\nx;", "1:a"},
+	{Postgres, "-- Up Migration\na;\n-- Down Migration\nx;", "2:a"},
+	{Postgres, "-- Down migration\na;", "2:a"},
+	{Postgres, "-- atlas:txtar\n-- checks.sql --\nx;\n-- migration.sql --\na;\n-- down.sql --\ny;", "5:a"},
+	{Postgres, "-- down.sql --\na;", "2:a"},
+	{MySQL, "# --- !Ups\na;\n# --- !Downs\nx;", "2:a"},
+	{Postgres, "a;\n-- //@UNDO\nx;", "1:a"},
+	{Postgres, "INSERT INTO t VALUES (1.5, 'a;'), (NULL, -2); COPY t FROM stdin;\nb\n\\.", "1:INSERT INTO t VALUES (1.5, 'a;'), (NULL, -2)|1:COPY t FROM stdinb\n"},
 	{Postgres, "a;\nb 'c", "f:2: the quote or comment that begins here never ends"},
 	{MySQL, "a '\\';' `;\\`; # it's\nb 1--1; c", "1:a '\\';' `;\\`|2:b 1--1|2:c"},
 	{MySQL, "delimiter $$\na; END$$\nDELIMITER ;\nb;", "2:a; END|4:b"},
@@ -65,13 +72,20 @@ func TestFilesComeInOrderWithoutDownFiles(t *testing.T) {
 		"db/1_up.sql db/2_cool_down.sql":            "db/1_down.sql",
 		"m/9_a/up.sql m/10_b/migration.sql":         "m/9_a/down.sql",
 		"V1__a.sql V1.1__b.sql V10__c.sql R__v.sql": "U1__a.sql",
-		"": "1.down.sql",
+		"b/V1__a.sql V2__b.sql a/c/V3__c.sql":       "a/notes.sql",
+		"V1__a.sql":                                 "mysql/V2__b.sql postgres/V2__b.sql",
+		"B2__all.sql V2.1__c.sql R__v.sql":          "B1__all.sql V1__a.sql V2__b.sql",
+		"":                                          "1.down.sql",
 	} {
 		folder := fstest.MapFS{}
 		for name := range strings.FieldsSeq(wanted + " " + others) {
 			folder[name] = &fstest.MapFile{}
 		}
-		files, err := Read(folder)
+		var files []File
+		read, err := Read(folder)
+		if err == nil {
+			files = read.Files
+		}
 		if !slices.EqualFunc(files, strings.Fields(wanted), func(f File, name string) bool { return f.Name == name }) || (err != nil) != (wanted == "") {
 			t.Errorf("got %v, %v; want %s", files, err, wanted)
 		}

@@ -13,7 +13,7 @@ type Statement struct {
 	Line   int
 	Offset int // in the query; 0 in a file
 	Text   string
-	Tokens []Token // never empty
+	Tokens []Token // never empty; without the plain values of an INSERT in a file
 	Rows   string  // the data after COPY ... FROM stdin
 }
 

@@ -1,10 +1,11 @@
-// Package interference takes a verdict back if somebody else has used the test's data on an existing server. The package of that
-// server notices it, and finds the run through the context of its Prepare.
+// Package interference takes a verdict back if the test's data is not what the team has: somebody else has used it on an existing
+// server, or a migration did not run. The package of that server notices it, and finds the run through the context of its Prepare.
 package interference
 
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sync"
 
 	"github.com/effectonce/effectonce/checker"
@@ -16,6 +17,7 @@ type Witness struct {
 
 	mu           sync.Mutex
 	harm, doubt  string
+	lacks        []string
 	otherwiseTry func()
 }
 
@@ -44,6 +46,16 @@ func (w *Witness) Doubt(reason string) {
 	w.doubt = cmp.Or(w.doubt, reason)
 }
 
+// Lacks names something that the test's set-up is without. A pass is partial, and a violation inconclusive.
+func (w *Witness) Lacks(reason string) {
+	w.Doubt(reason)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !slices.Contains(w.lacks, reason) {
+		w.lacks = append(w.lacks, reason)
+	}
+}
+
 // Offer names another set-up. If the run ends with an error, the kit calls change and runs once more.
 func (w *Witness) Offer(change func()) {
 	w.mu.Lock()
@@ -66,6 +78,9 @@ func Run(ctx context.Context, test Test) (r checker.Report, spoiled string, err 
 	if w.harm == "" && w.doubt != "" && r.Verdict == checker.Violated {
 		return r, r.Reasons[0].Sentence + " But " + w.doubt, err
 	}
+	if r.Doubts = append(r.Doubts, w.lacks...); w.lacks != nil && r.Scope != nil {
+		r.Assess()
+	}
 	return r, w.harm, err
 }
 
@@ -77,5 +92,5 @@ func watch(ctx context.Context, test Test) (*Witness, checker.Report, error) {
 	r, err := test(ctx)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return &Witness{harm: w.harm, doubt: w.doubt, otherwiseTry: w.otherwiseTry}, r, err
+	return &Witness{harm: w.harm, doubt: w.doubt, lacks: w.lacks, otherwiseTry: w.otherwiseTry}, r, err
 }
