@@ -93,5 +93,5 @@ func TestDatabaseCrashes(t *testing.T) {
 		}
 		return err
 	}
-	expect(t, "pass … the server lost data", loopOn(t, d, inbox, stopAtError), crash)
+	expect(t, "pass … The server lost committed rows", loopOn(t, d, inbox, stopAtError), crash)
 }

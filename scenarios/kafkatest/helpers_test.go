@@ -43,7 +43,7 @@ func twoConsumers(c *config.Config) {
 func expect(t *testing.T, want string, h scenarios.Harness, options ...scenarios.Option) {
 	t.Helper()
 	r, err := scenarios.Explore(t.Context(), h, options...)
-	got := fmt.Sprintf("%s: %s %q %q", r.Verdict, r.Limit, r.Gaps, r.Observed)
+	got := fmt.Sprintf("%s: %s %q %q %q", r.Verdict, r.Limit, r.Gaps, r.Observed, r.Doubts)
 	if err != nil {
 		got = "error: " + err.Error()
 	} else if len(r.Reasons) > 0 {
