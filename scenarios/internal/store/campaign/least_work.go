@@ -67,11 +67,15 @@ type drawn struct {
 	class plan.FaultClass
 }
 
-// A shortfall may never end, for example if a store refuses most keys. So a run gives it up after some turns without progress.
-const (
-	randomTurns, plansOfTurn = 40, 50
-	chaosTurns               = 5
-)
+// mostTurns is after how many turns without progress a run gives up. A shortfall may never end, for example if a store refuses most keys.
+func (d drawn) mostTurns() int {
+	if d.class.OfServer() || slices.Contains(generate.LoadedClasses(), d.class) { // these turns are slow, and each has many faults
+		return 5
+	}
+	return 40
+}
+
+const plansOfTurn = 50
 
 // topUp draws plans until the least work is done, or until g.until. Of several shards, the first one does it.
 func (g *Campaign) topUp(ctx context.Context, total *Totals) error {
@@ -82,7 +86,7 @@ func (g *Campaign) topUp(ctx context.Context, total *Totals) error {
 			if inVain[d]++; missing != before[d] {
 				inVain[d] = 0
 			}
-			if before[d] = missing; inVain[d] >= randomTurns || d.tier == plan.Chaos && inVain[d] >= chaosTurns {
+			if before[d] = missing; inVain[d] >= d.mostTurns() {
 				delete(lacking, d)
 			}
 		}

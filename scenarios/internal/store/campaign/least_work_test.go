@@ -3,10 +3,12 @@ package campaign_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
@@ -63,3 +65,14 @@ func (c deadlineByCause) Err() error { return context.Cause(c.Context) }
 
 // Value hides the inner context, whose children would otherwise take its error.
 func (deadlineByCause) Value(any) any { return nil }
+
+// Most drawn faults of the class handler cannot reach a consumer, because it has only one call.
+func TestRareFaultIsDrawnUntilItHappens(t *testing.T) {
+	for seed := range uint64(40) {
+		r := testharness.Explore(t, testharness.BrokenConsumer(broken.None), scenarios.Seed(seed), scenarios.Complete(), scenarios.Plans(1),
+			scenarios.Only(scenarios.Chaos), scenarios.Classes(scenarios.ClassHandler))
+		if slices.ContainsFunc(r.Shortfalls, func(s checker.Shortfall) bool { return s.FaultClass == string(scenarios.ClassHandler) }) {
+			t.Errorf("seed %d: %s", seed, r.Limit)
+		}
+	}
+}
