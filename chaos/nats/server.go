@@ -65,7 +65,7 @@ func Start() (_ *Server, err error) {
 	if !s.server.ReadyForConnections(readyTimeout) {
 		return nil, fmt.Errorf("not ready after %v", readyTimeout)
 	}
-	if s.client, err = natsgo.Connect("", natsgo.InProcessServer(s.server)); err != nil {
+	if s.client, err = natsgo.Connect("", natsgo.InProcessServer(s.server), natsgo.Timeout(readyTimeout)); err != nil {
 		return nil, err
 	}
 	if s.JetStream, err = jetstream.New(s.client); err != nil {
