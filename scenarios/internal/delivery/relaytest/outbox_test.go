@@ -7,6 +7,7 @@ import (
 	"database/sql"
 	"errors"
 	"regexp"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -44,8 +45,19 @@ const (
 	dropsOne
 )
 
-// untilDropped counts down the events of all plans of the variant dropsOne.
-var untilDropped atomic.Int64
+// dropping chooses the one event that the variant dropsOne loses in all its plans.
+type dropping struct {
+	left atomic.Int64 // events before it
+	seen sync.Map     // by id
+}
+
+// drops spares an event that comes again, because the broker may have it already.
+func (d *dropping) drops(id string) bool {
+	_, isRepeat := d.seen.LoadOrStore(id, true)
+	return !isRepeat && d.left.Add(-1) == 0
+}
+
+var dropper dropping
 
 type outbox struct {
 	variant
@@ -179,7 +191,7 @@ func (o outbox) round(ctx context.Context, db *sql.DB, send publish) error {
 		case marksFirst:
 			err = o.exec(ctx, db, mark, r.n)
 		case dropsOne:
-			if untilDropped.Add(-1) == 0 {
+			if dropper.drops(r.ID) {
 				return errors.Join(o.exec(ctx, tx, mark, r.n), tx.Commit())
 			}
 		case newID:

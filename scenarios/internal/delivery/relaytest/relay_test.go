@@ -75,7 +75,7 @@ func TestRightRelays(t *testing.T) {
 // The relay marks one event without publishing it, and no plan can show that again.
 func TestRareLossIsNoPass(t *testing.T) {
 	t.Parallel()
-	untilDropped.Store(8) // after those of the first plan
+	dropper.left.Store(8) // after those of the first plan
 	r, err := scenarios.Explore(t.Context(), onNATS(t, outbox{variant: dropsOne}), scenarios.RecoversWithin(2*time.Second), scenarios.Only(scenarios.Handwritten))
 	told := strings.Join(append(r.Doubts, r.Limit), "\n") // a pause of this process makes it a doubt
 	if err != nil || !strings.Contains(told, "was committed, but not published") || r.Verdict == checker.Violated {
