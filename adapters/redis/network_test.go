@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"os"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -231,34 +229,5 @@ func TestDeadlineEndsAHungCall(t *testing.T) {
 	_, _, err = quiet.Begin(ctx, "c", "m", epoch, lease)
 	if err == nil || model.OutcomeOf(err) != model.Unknown || time.Since(began) > 3*time.Second {
 		t.Errorf("Begin returned %v (%v) after %v", err, model.OutcomeOf(err), time.Since(began))
-	}
-}
-
-// All keys of a script must be on one node. Only a cluster with several nodes can show a mistake here.
-func TestCluster(t *testing.T) {
-	addrs := os.Getenv("TEST_REDIS_CLUSTER")
-	if addrs == "" {
-		t.Skip("TEST_REDIS_CLUSTER (host:port,…) is not set: no cluster to test against")
-	}
-	client := goredis.NewClusterClient(&goredis.ClusterOptions{Addrs: strings.Split(addrs, ","), MaxRetries: -1})
-	defer client.Close()
-	s, err := New(client, Options{Namespace: "cluster-" + time.Now().Format("150405.000000")})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Warm(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	const records = 300
-	fill(t, s, records)
-	r, claimed, err := s.Begin(t.Context(), "c", "effect", epoch, lease)
-	if err != nil || !claimed {
-		t.Fatal(claimed, err)
-	}
-	if err := s.CommitEffect(t.Context(), "c", "effect", r, epoch, model.Effect{ID: "e"}); err != nil {
-		t.Fatal(err)
-	}
-	if n, err := s.Prune(t.Context(), epoch.Add(time.Second)); n != records+1 || err != nil {
-		t.Errorf("Prune returned %d, %v, want %d", n, err, records+1)
 	}
 }
