@@ -60,6 +60,8 @@ type Harness struct {
 	Hooks []Hook
 	// Server can kill, pause and restart the server. Without it the kit tests no server crashes.
 	Server Server
+	// ServerVersion is the server's product and version, for the report. It is optional.
+	ServerVersion string
 
 	// Control sends one small request to the server at addr, such as a ping. The kit uses it to tell a call that hangs
 	// from a server that is slow. If nil, the kit cannot check that every call returns.

@@ -94,7 +94,7 @@ func importRules() []importRule {
 		{"adapters/backend/rabbitserver", append(own("adapters/backend/internal/server"), amqp)},
 		{"adapters/backend/internal/dockerprotocol", nil},
 		// The API of testcontainers needs types from the other two.
-		{"adapters/backend/docker", append(own("adapters/backend/internal/dockerprotocol"), pgx, "github.com/go-sql-driver/mysql", "github.com/testcontainers/testcontainers-go/...",
+		{"adapters/backend/docker", append(own("adapters/backend/internal/dockerprotocol", "adapters/backend/internal/server"), pgx, "github.com/go-sql-driver/mysql", "github.com/testcontainers/testcontainers-go/...",
 			"github.com/moby/moby/...", "github.com/containerd/errdefs")},
 		{"adapters/growth", append(own("model", "adapters/postgres", "adapters/examples/tablegrowth"), pgx)},
 		{"adapters/examples/tablegrowth", append(own("model", "adapters/postgres"), pgx, "github.com/bits-and-blooms/bloom/v3")},
@@ -138,13 +138,13 @@ func importRules() []importRule {
 		{"scenarios/internal/database/...", own("model/textfile")},
 		{"scenarios/internal/database/sqlscript", engine("model/textfile", "interference")},
 		{"scenarios/internal/database/redisguard", append(engine("adapters/namespaces", "interference"), goRedis)},
-		{"scenarios/pgtest", append(own("scenarios/internal/output/secrets", "adapters", "adapters/namespaces", "scenarios/internal/database/...", "adapters/backend/pgserver", "model", "scenarios"), pgx)},
-		{"scenarios/kafkatest", own("adapters", "chaos/kafka", "model", "scenarios")},
-		{"scenarios/natstest", append(own("adapters", "chaos/nats", "model", "scenarios"), nats)},
-		{"scenarios/rabbittest", append(own("scenarios/internal/output/secrets", "adapters", "adapters/backend/rabbitserver", "chaos/rabbit", "model", "scenarios"), amqp)},
+		{"scenarios/pgtest", append(engine("interference", "secrets", "adapters", "adapters/namespaces", "scenarios/internal/database/...", "adapters/backend/pgserver", "model", "scenarios"), pgx)},
+		{"scenarios/kafkatest", engine("interference", "adapters", "chaos/kafka", "model", "scenarios")},
+		{"scenarios/natstest", append(engine("interference", "adapters", "chaos/nats", "model", "scenarios"), nats)},
+		{"scenarios/rabbittest", append(engine("interference", "secrets", "adapters", "adapters/backend/rabbitserver", "chaos/rabbit", "model", "scenarios"), amqp)},
 		{"scenarios/redistest", append(engine("interference", "secrets", "adapters", "scenarios/internal/database/...", "adapters/backend/redisserver", "adapters/redis", "scenarios"), goRedis)},
 		{"scenarios/providertest", engine("scenarios", "observe", "secrets")},
-		{"scenarios/mariadbtest", append(own("scenarios/internal/output/secrets", "adapters", "adapters/namespaces", "scenarios/internal/database/...", "adapters/backend/mariadbserver", "model", "scenarios"), "github.com/go-sql-driver/mysql")},
+		{"scenarios/mariadbtest", append(engine("interference", "secrets", "adapters", "adapters/namespaces", "scenarios/internal/database/...", "adapters/backend/mariadbserver", "model", "scenarios"), "github.com/go-sql-driver/mysql")},
 		{"scenarios/demo", own("checker", "scenarios")},
 
 		// Stores for tests only.
@@ -159,6 +159,7 @@ func importRules() []importRule {
 		{"scenarios/internal/fixture/observed", nil},
 		{"scenarios/internal/fixture/handlers", nil},
 		{"scenarios/internal/fixture/programs", nil},
+		{"scenarios/internal/fixture/containers", nil},
 		{"ci/...", own("checker/inputfile", "model", "model/textfile", "checker", "ci/...")},
 	}
 }

@@ -18,9 +18,9 @@ const workflow = ".github/workflows/verify.yml"
 
 // Without the history, the checks of the releases skip.
 func TestWorkflowFetchesTheReleases(t *testing.T) {
-	before, _, _ := strings.Cut(readText(t, workflow), "run: bash .ci/run")
-	if job := before[strings.LastIndex(before, "runs-on:"):]; !strings.Contains(job, "fetch-depth: 0") {
-		t.Error("the job that runs .ci/run needs fetch-depth: 0")
+	before, _, found := strings.Cut(readText(t, workflow), " bash .ci/run -strict\n")
+	if job := before[strings.LastIndex(before, "runs-on:"):]; !found || !strings.Contains(job, "fetch-depth: 0") {
+		t.Error("a job has to run .ci/run -strict, and needs fetch-depth: 0")
 	}
 }
 
@@ -30,7 +30,7 @@ func TestWorkflowCommandsExist(t *testing.T) {
 	commands := regexp.MustCompile(`(?m)^ +run: (.*)$`).FindAllStringSubmatch(text, -1)
 	kinds := map[string]int{}
 	for _, c := range commands {
-		line := c[1]
+		line := strings.TrimPrefix(c[1], `sudo -E env "PATH=$PATH" `)
 		switch words := strings.Fields(line); {
 		case strings.HasPrefix(line, "go run ./ci/gate "):
 			kinds["gate"]++

@@ -146,6 +146,7 @@ func runPlans(ctx context.Context, t target.Target, c *config.Config, found func
 	if c.IsLeftOut() {
 		return checker.Report{Schema: checker.Schema, Store: t.Name, Seed: c.Seed, Verdict: checker.Pass}, nil
 	}
+	interference.Of(ctx).RanOn(t.ServerVersion)
 	entry := tierOf(t.Harness)
 	if err := c.CheckOptions(entry); err != nil {
 		return checker.Report{}, fmt.Errorf("scenarios: %s: %w", t.Name, err)

@@ -51,15 +51,13 @@ jobs:
       - name: postgres
         run: docker pull -q postgres:17
       - name: redis
-        run: docker pull -q redis:8
+        run: docker pull -q redis:8.0
       - name: suite in containers
         run: go test ./scenarios -short -race -count=1 -run '^Test(Redis|Postgres)$'
 
   everything:
     runs-on: ubuntu-latest
     timeout-minutes: 90
-    env:
-      EFFECTONCE_REQUIRE: postgres,redis
     steps:
       - uses: actions/checkout@v7
         with:
@@ -67,9 +65,6 @@ jobs:
       - uses: actions/setup-go@v7
         with:
           go-version-file: go.mod
-      - name: servers
-        run: sudo apt-get update -q && sudo apt-get install -q -y --no-install-recommends postgresql pgbouncer redis-server rabbitmq-server
-      - name: server image
-        run: sudo bash ci/image/build
+      # As root, the script installs what is missing, builds the server image, and tests the servers' change of user.
       - name: all checks
-        run: bash .ci/run
+        run: sudo -E env "PATH=$PATH" bash .ci/run -strict

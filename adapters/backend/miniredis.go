@@ -26,6 +26,7 @@ func startMiniredis(reason string) (*Server, error) {
 	m.SetTime(now)
 	s := server.New("redis://:"+password+"@"+m.Addr()+"/0", func() error { m.Close(); return nil })
 	s.Name, s.Kind, s.Addr = NameRedis, KindMiniredis, m.Addr()
+	s.Version = "miniredis, which imitates Redis"
 	s.Description = fmt.Sprintf("miniredis in process at %s, not a real Redis (%s)", m.Addr(), reason)
 	s.Advance = func(_ context.Context, d time.Duration) error {
 		if d < 0 {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/chaos/kafka"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 )
 
 // broker implements [adapters.Broker] with one topic and one group.
@@ -38,6 +39,9 @@ const EnvBrokers = "EFFECTONCE_KAFKA_BROKERS"
 type source struct {
 	t     testing.TB
 	swept sync.Once
+
+	asked   sync.Once
+	version string
 }
 
 // startBroker uses the cluster that [EnvBrokers] names, a list of host:port with commas, or starts a broker in this
@@ -57,6 +61,8 @@ func (s *source) startBroker(ctx context.Context, l *adapters.Loop, partitions i
 	if err != nil {
 		return nil, err
 	}
+	s.asked.Do(func() { s.version = b.kafka.Version(ctx) })
+	interference.Of(ctx).RanOn(s.version)
 	if err := errors.Join(b.kafka.CreateTopic(ctx, b.topic, partitions), b.commitStart(ctx, 0)); err != nil {
 		return nil, errors.Join(err, b.kafka.Close())
 	}

@@ -102,6 +102,9 @@ func (d *databases) create(ctx context.Context, name string) error {
 	if err := d.noteSchema(ctx, db); err != nil {
 		return failed("look at the server", err)
 	}
+	if err := db.nameIsolation(ctx); err != nil {
+		return failed("read the server's settings", err)
+	}
 	_, err = db.ExecContext(ctx, fmt.Sprintf(effectTable, quote(name)))
 	return failed("create the table of effects", err)
 }

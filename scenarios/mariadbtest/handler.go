@@ -24,6 +24,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/database/serverpool"
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
 )
 
@@ -95,7 +96,7 @@ func newDatabase[DB *sql.DB | string](t testing.TB, schema schema) scenarios.Dat
 	}
 	t.Cleanup(func() { _ = d.admin.Close() })
 	return scenarios.Database[DB]{
-		Upstreams: []string{s.Addr}, Prepare: s.Prepare(d.create), Drop: s.Drop(d.drop), Effects: d.effects, EffectStatement: effectStatement,
+		Upstreams: []string{s.Addr}, Prepare: interference.On(s.Version, s.Prepare(d.create)), Drop: s.Drop(d.drop), Effects: d.effects, EffectStatement: effectStatement,
 		Data:   []adapters.Data{{Blockers: d.blockers, Age: d.age, Save: d.save, Query: d.query, Checksums: d.checksums}},
 		Server: d.keepSettings(s.Faults(d.disconnect)),
 		Connect: func(alive context.Context, namespace string, addrs []string) (db DB, err error) {

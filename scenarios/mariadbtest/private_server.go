@@ -145,7 +145,7 @@ func (d *databases) leavePrivateServer(ctx context.Context, db *database) error 
 // settings.
 func (d *databases) lookForChanges(ctx context.Context) (string, error) {
 	// Those left out count the transactions, or differ after the first start.
-	settings, err := queryText(ctx, d.admin, "SHOW GLOBAL VARIABLES WHERE variable_name NOT REGEXP '^(gtid_.*|init_file|innodb_buffer_pool_load_at_startup)$'")
+	settings, err := queryText(ctx, d.admin, "SHOW GLOBAL VARIABLES WHERE variable_name NOT REGEXP '^(gtid_.*|innodb_buffer_pool_load_at_startup)$'")
 	if err != nil {
 		return "", err
 	}

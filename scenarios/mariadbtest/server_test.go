@@ -33,6 +33,14 @@ func routes(t *testing.T, script string) map[string]scenarios.Database[*sql.DB] 
 	}
 }
 
+func TestSchemaMayScheduleAJob(t *testing.T) {
+	for route, database := range routes(t, schema+`; CREATE EVENT prune ON SCHEDULE EVERY 1 DAY DO DELETE FROM inbox`) {
+		if _, err := testharness.Prepare(t, database); err != nil {
+			t.Errorf("%s: %v", route, err)
+		}
+	}
+}
+
 func TestTriggersFire(t *testing.T) {
 	mysql.RegisterReaderHandler("ids", func() io.Reader { return strings.NewReader("x\n") })
 	for route, database := range routes(t, schema+`; SELECT 1, NULL UNION SELECT '', 2; LOAD DATA LOCAL INFILE 'Reader::ids' INTO TABLE inbox;

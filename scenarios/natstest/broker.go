@@ -16,6 +16,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/chaos/nats"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 )
 
 const (
@@ -47,6 +48,7 @@ func starter(l *adapters.Loop, settings jetstream.StreamConfig) func(context.Con
 		if err != nil {
 			return nil, err
 		}
+		interference.Of(ctx).RanOn("nats " + server.JetStream.Conn().ConnectedServerVersion())
 		config := settings
 		config.Name, config.Replicas = cmp.Or(config.Name, streamName+"_"+rand.Text()), min(config.Replicas, 1)
 		stream, err := server.JetStream.CreateStream(ctx, config)

@@ -27,6 +27,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/database/serverpool"
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 )
 
 // server is the pool for all tests of the process. Its servers end with the process, even if that is killed.
@@ -93,7 +94,7 @@ func newDatabase[DB *sql.DB | *pgxpool.Pool | string](t testing.TB, schema schem
 		d.retire = retire
 	}
 	return scenarios.Database[DB]{
-		Upstreams: []string{s.Addr}, Prepare: s.Prepare(d.create), Drop: s.Drop(d.drop), Effects: d.effects, EffectStatement: effectStatement,
+		Upstreams: []string{s.Addr}, Prepare: interference.On(s.Version, s.Prepare(d.create)), Drop: s.Drop(d.drop), Effects: d.effects, EffectStatement: effectStatement,
 		Data:   []adapters.Data{{Blockers: d.blockers, Age: d.age, Save: d.save, Query: d.query, Checksums: d.checksums}},
 		Server: s.Faults(d.disconnect),
 		Connect: func(alive context.Context, namespace string, addrs []string) (db DB, err error) {
@@ -104,7 +105,7 @@ func newDatabase[DB *sql.DB | *pgxpool.Pool | string](t testing.TB, schema schem
 			return connect[DB](alive, config)
 		},
 		ForStore: func(db *scenarios.Database[DB], retries int) (adapters.StoreServer, error) {
-			return forStore(t, db, d, s, retries)
+			return forStore(t, db, d, s, s.Version, retries)
 		},
 	}
 }

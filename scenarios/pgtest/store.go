@@ -10,6 +10,7 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlstore"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 )
 
 // takenServer is a server of the pool.
@@ -19,7 +20,7 @@ type takenServer interface {
 	Drop(drop func(context.Context, string) error) func(context.Context, string) error
 }
 
-func forStore[DB any](t testing.TB, db *adapters.Database[DB], d *databases, server takenServer, retries int) (adapters.StoreServer, error) {
+func forStore[DB any](t testing.TB, db *adapters.Database[DB], d *databases, server takenServer, version string, retries int) (adapters.StoreServer, error) {
 	gap, err := sqlstore.Retries(retries)
 	faults, gaps := server.AllFaults(d.disconnect)
 	s, connect := &spares{databases: d, inUse: map[string]*spare{}}, db.Connect
@@ -28,7 +29,7 @@ func forStore[DB any](t testing.TB, db *adapters.Database[DB], d *databases, ser
 			t.Error(err)
 		}
 	})
-	db.Server, db.Prepare, db.Drop = faults, server.Prepare(s.take), server.Drop(s.giveBack)
+	db.Server, db.Prepare, db.Drop = faults, interference.On(version, server.Prepare(s.take)), server.Drop(s.giveBack)
 	db.Connect = func(alive context.Context, namespace string, addrs []string) (DB, error) {
 		return connect(alive, s.nameOf(namespace), addrs)
 	}

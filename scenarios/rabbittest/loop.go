@@ -26,6 +26,7 @@ import (
 	"github.com/effectonce/effectonce/adapters/backend/rabbitserver"
 	"github.com/effectonce/effectonce/chaos/rabbit"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
 )
 
@@ -114,7 +115,10 @@ func loopOf(t testing.TB, options []Option) *adapters.Loop {
 		return rabbit.Open(on.DSN())
 	}
 	s := &settings{queue: "orders", loop: adapters.Loop{Acks: true, Declares: true, Faults: faults(), Words: words()}}
-	s.loop.Broker = func(_ context.Context, partitions int) (adapters.Broker, error) { return s.start(open, partitions) }
+	s.loop.Broker = func(ctx context.Context, partitions int) (adapters.Broker, error) {
+		interference.Of(ctx).RanOn(on.Version)
+		return s.start(open, partitions)
+	}
 	for _, o := range options {
 		o(s)
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/adapters/backend/redisserver"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 )
 
 // server is the pool for all tests of the process. Its servers end with the process, even if that is killed.
@@ -83,7 +84,7 @@ func newDatabase[DB any](t testing.TB, connect func(alive context.Context, o *re
 		}
 	})
 	return scenarios.Database[DB]{
-		Upstreams: []string{d.addr}, Prepare: s.Prepare(d.create), Drop: s.Drop(d.drop),
+		Upstreams: []string{d.addr}, Prepare: interference.On(s.Version, s.Prepare(d.create)), Drop: s.Drop(d.drop),
 		Data:   []adapters.Data{{Age: d.age, Save: d.save, Remember: d.remember, Query: d.query}},
 		Server: s.Faults(func() {}), // go-redis notices a closed connection
 		Connect: func(alive context.Context, namespace string, addrs []string) (DB, error) {

@@ -12,6 +12,8 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5"
+
+	servers "github.com/effectonce/effectonce/adapters/backend/internal/server"
 )
 
 // serverConfig holds what differs between the servers. The images take the same variables and arguments as the official
@@ -24,7 +26,7 @@ type serverConfig struct {
 	argv       []string
 	durability string // which crashes the data survives, for the description
 	dsn        func(addr string) string
-	// probe makes one attempt to talk to the server, and returns its version.
+	// probe makes one attempt to talk to the server, and returns its product and version.
 	probe func(ctx context.Context, addr string) (string, error)
 }
 
@@ -114,7 +116,7 @@ func probePostgres(ctx context.Context, dsn string) (string, error) {
 	defer conn.Close(ctx)
 	var version string
 	err = conn.QueryRow(ctx, "SELECT current_setting('server_version')").Scan(&version)
-	return version, err
+	return servers.Version(servers.NamePostgres, version), err
 }
 
 func probeMariaDB(ctx context.Context, dsn string) (version string, err error) {
@@ -130,7 +132,7 @@ func probeMariaDB(ctx context.Context, dsn string) (version string, err error) {
 	db := sql.OpenDB(connector)
 	defer db.Close()
 	err = db.QueryRowContext(ctx, "SELECT VERSION()").Scan(&version)
-	return version, err
+	return servers.MariaDBVersion(version), err
 }
 
 // probeRedis speaks the protocol itself, because go-redis would log each attempt that comes too early. login is sent first.
@@ -150,13 +152,14 @@ func probeRedis(ctx context.Context, addr, login string) (string, error) {
 	if _, err := conn.Write([]byte(login + "PING\r\nINFO server\r\n")); err != nil {
 		return "", err
 	}
+	var info string
 	for lines := bufio.NewScanner(conn); lines.Scan(); {
 		line := strings.TrimSpace(lines.Text())
 		if strings.HasPrefix(line, "-") {
 			return "", fmt.Errorf("redis answers %s", line)
 		}
-		if version, ok := strings.CutPrefix(line, "redis_version:"); ok {
-			return version, nil
+		if info += line + "\n"; line == "" && strings.Contains(info, "redis_version:") {
+			return servers.RedisVersion(info), nil
 		}
 	}
 	return "", fmt.Errorf("%s reports no version", addr)

@@ -1,10 +1,10 @@
 // Command docker runs one server in a container, and kills, restarts, pauses or resumes it on command. Package backend
 // starts it with go run. Package dockerprotocol describes the messages between the two.
 //
-//	docker [-fsync] [-pull] -images NAME,NAME postgres|redis|mariadb
+//	docker [-fsync] [-pull] -images NAME,NAME [-former NAME] postgres|redis|mariadb|rabbitmq
 //
-// It uses the first of these images that the Docker engine has. If it has none, -pull pulls the first.
-// The container's port is published on loopback only.
+// It uses the first of these images that the Docker engine has. If it has none, -pull pulls the first. The last resort is the image of
+// -former. If the engine is on this machine, the container's port is published on loopback only.
 //
 // At the end of standard input, which is also the end of the parent process, it removes the container and its volumes. If
 // this program is killed, its cleanup process removes them.
@@ -57,6 +57,7 @@ type arguments struct {
 	fsync  bool
 	pull   bool
 	images []string
+	former []string
 	server string
 }
 
@@ -66,6 +67,10 @@ func parseArguments(args []string) (arguments, error) {
 	flags.BoolVar(&a.fsync, "fsync", false, "write through to the disk")
 	flags.BoolVar(&a.pull, "pull", false, "pull the first image if the engine has none")
 	images := flags.String("images", "", "the images to take, the first that is there; separated by commas")
+	flags.Func("former", "an image to take if none of those can be had", func(image string) error {
+		a.former = append(a.former, image)
+		return nil
+	})
 	if err := flags.Parse(args); err != nil {
 		return arguments{}, fmt.Errorf("docker: %w", err)
 	}
@@ -110,15 +115,9 @@ func serve(ctx context.Context, k serverConfig, a arguments, commands <-chan str
 		return out.Encode(dockerprotocol.Reply{NoEngine: err.Error()})
 	}
 	defer e.provider.Close()
-	image, err := e.firstImage(ctx, a.images)
-	if errors.Is(err, errNoImage) && a.pull {
-		image = a.images[0]
-		if err = e.pull(ctx, image); err != nil {
-			return out.Encode(dockerprotocol.Reply{NoImage: fmt.Sprintf("%s (%v)", image, err)})
-		}
-	}
-	if errors.Is(err, errNoImage) {
-		return out.Encode(dockerprotocol.Reply{NoImage: strings.Join(a.images, ", ")})
+	image, lacking, err := e.chooseImage(ctx, a)
+	if lacking != "" {
+		return out.Encode(dockerprotocol.Reply{NoImage: lacking})
 	}
 	if err != nil {
 		return out.Encode(dockerprotocol.Reply{Error: err.Error()})

@@ -21,16 +21,17 @@ type server struct {
 	engine    *engine
 	config    serverConfig
 	image     string
-	port      int // on the host's loopback
+	place     place
+	port      int // on the engine's machine
 	container *testcontainers.DockerContainer
-	version   string // as the server reports it
+	version   string // product and version, as the server reports them
 }
 
-func (s *server) addr() string { return fmt.Sprintf("127.0.0.1:%d", s.port) }
+func (s *server) addr() string { return s.place.addr(s.port) }
 
 func (s *server) startedReply() dockerprotocol.Reply {
-	return dockerprotocol.Reply{Addr: s.addr(), DSN: s.config.dsn(s.addr()), Description: fmt.Sprintf("%s %s on %s in container %.12s of %s (%s)",
-		s.config.name, s.version, s.addr(), s.container.GetContainerID(), s.image, s.config.durability)}
+	return dockerprotocol.Reply{Addr: s.addr(), DSN: s.config.dsn(s.addr()), Version: s.version, Description: fmt.Sprintf("%s on %s in container %.12s of %s (%s)",
+		s.version, s.addr(), s.container.GetContainerID(), s.image, s.config.durability)}
 }
 
 // kill ends the container and waits until its last process is gone.
@@ -123,7 +124,7 @@ func (a answersOnPort) WaitUntilReady(ctx context.Context, target wait.StrategyT
 	for {
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("%s does not answer: %w (last attempt: %w)", a.config.name, ctx.Err(), last)
+			return fmt.Errorf("%s does not answer at %s: %w (last attempt: %w)", a.config.name, a.addr(), ctx.Err(), last)
 		case <-poll.C:
 		}
 		state, err := target.State(ctx)

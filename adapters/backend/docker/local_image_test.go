@@ -61,7 +61,7 @@ func TestLocalImageBehavesLikeOfficialImages(t *testing.T) {
 	run := func(port string, env map[string]string, argv []string, lines int, line string) string {
 		t.Helper()
 		c, err := testcontainers.Run(ctx, localImage, testcontainers.WithLabels(map[string]string{runLabel: label}),
-			testcontainers.WithEnv(env), testcontainers.WithCmd(argv...), publishOnLoopback(port, 0),
+			testcontainers.WithEnv(env), testcontainers.WithCmd(argv...), localhost().publish(port, 0),
 			testcontainers.WithWaitStrategy(wait.ForLog(line).WithOccurrence(lines).WithStartupTimeout(time.Minute)))
 		if err != nil {
 			t.Fatal(err)

@@ -7,6 +7,8 @@ import (
 	"io"
 	"net"
 	"regexp"
+
+	servers "github.com/effectonce/effectonce/adapters/backend/internal/server"
 )
 
 func rabbitmq(password string) serverConfig {
@@ -37,7 +39,7 @@ func probeRabbitMQ(ctx context.Context, addr string) (string, error) {
 	}
 	start, err := io.ReadAll(io.LimitReader(conn, int64(binary.BigEndian.Uint32(head[3:]))))
 	if version := regexp.MustCompile(`(?s)\x07versionS....([0-9.]+)`).FindSubmatch(start); version != nil {
-		return string(version[1]), err
+		return servers.Version(servers.NameRabbitMQ, string(version[1])), err
 	}
 	return "", fmt.Errorf("%s reports no version", addr)
 }

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"net/netip"
 	"os"
 	"os/exec"
 	"strconv"
@@ -13,10 +11,10 @@ import (
 	"time"
 
 	"github.com/containerd/errdefs"
-	"github.com/moby/moby/api/types/container"
-	"github.com/moby/moby/api/types/network"
 	"github.com/testcontainers/testcontainers-go"
 	"github.com/testcontainers/testcontainers-go/log"
+
+	servers "github.com/effectonce/effectonce/adapters/backend/internal/server"
 )
 
 const (
@@ -79,6 +77,24 @@ func (e *engine) firstImage(ctx context.Context, images []string) (string, error
 	return "", errNoImage
 }
 
+// chooseImage takes the first image that the engine has, else pulls the first, else takes a former default.
+func (e *engine) chooseImage(ctx context.Context, a arguments) (image, lacking string, err error) {
+	if image, err = e.firstImage(ctx, a.images); !errors.Is(err, errNoImage) {
+		return image, "", err
+	}
+	lacking = strings.Join(a.images, ", ")
+	if a.pull {
+		if err = e.pull(ctx, a.images[0]); err == nil {
+			return a.images[0], "", nil
+		}
+		lacking = fmt.Sprintf("%s (%v)", a.images[0], err)
+	}
+	if image, err = e.firstImage(ctx, a.former); !errors.Is(err, errNoImage) {
+		return image, "", err
+	}
+	return "", lacking, nil
+}
+
 // pull uses the docker command, which knows the user's logins and fails at once without a network. testcontainers would retry for minutes.
 func (e *engine) pull(ctx context.Context, image string) error {
 	out, err := exec.CommandContext(ctx, e.cli, "-H", e.provider.Client().DaemonHost(), "pull", "--quiet", image).CombinedOutput()
@@ -91,13 +107,16 @@ func (e *engine) pull(ctx context.Context, image string) error {
 // start starts the server on a free port. If another process takes the port first, it tries another one. Docker could
 // choose the port itself, but might choose a different one after a restart.
 func (e *engine) start(ctx context.Context, k serverConfig, image, label string) (*server, error) {
-	var err error
+	at, err := e.findPlace(ctx)
+	if err != nil {
+		return nil, err
+	}
 	for range portAttempts {
-		port, portErr := freePort()
+		port, portErr := servers.FreePort() // for another machine, a guess
 		if portErr != nil {
 			return nil, portErr
 		}
-		s := &server{engine: e, config: k, image: image, port: port}
+		s := &server{engine: e, config: k, image: image, place: at, port: port}
 		if s.container, err = e.create(ctx, s, label); err == nil {
 			return s, nil
 		}
@@ -122,31 +141,7 @@ func (e *engine) create(ctx context.Context, s *server, label string) (*testcont
 		testcontainers.WithEnv(s.config.env),
 		testcontainers.WithFiles(files...),
 		testcontainers.WithCmd(s.config.argv...),
-		publishOnLoopback(s.config.port, s.port),
+		s.place.publish(s.config.port, s.port),
 		testcontainers.WithWaitStrategy(answersOnPort{s}),
 	)
-}
-
-// publishOnLoopback publishes a container's port on this machine's loopback only.
-func publishOnLoopback(inside string, port int) testcontainers.CustomizeRequestOption {
-	return func(r *testcontainers.GenericContainerRequest) error {
-		p, err := network.ParsePort(inside)
-		if err != nil {
-			return err
-		}
-		published := []network.PortBinding{{HostIP: netip.AddrFrom4([4]byte{127, 0, 0, 1}), HostPort: strconv.Itoa(port)}}
-		return errors.Join(testcontainers.WithExposedPorts(inside)(r), testcontainers.WithHostConfigModifier(func(h *container.HostConfig) {
-			h.PortBindings = network.PortMap{p: published}
-		})(r))
-	}
-}
-
-// freePort asks the kernel for a free loopback port.
-func freePort() (int, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return 0, err
-	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port, nil
 }

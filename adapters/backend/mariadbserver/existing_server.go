@@ -103,6 +103,7 @@ func connectWith(ctx context.Context, driver, dsn string) (*server.Server, error
 	leave, left := visitMariaDB(ctx, db, c)
 	s := server.New(dsn, leave)
 	s.Name, s.Kind, s.Addr = server.NameMariaDB, server.KindDSN, c.addr
+	s.Version = server.MariaDBVersion(version)
 	s.Description = fmt.Sprintf("%s %s at %s, database %s, user %s (from %s)%s", product, version, c.addr, c.database, c.user, server.EnvMariaDBDSN, left)
 	return s, nil
 }

@@ -20,11 +20,7 @@ type mariaDBError struct {
 
 func (e *mariaDBError) Error() string { return fmt.Sprintf("error %d: %s", e.code, e.text) }
 
-// The server's errors that this package tells apart.
-const (
-	mariaDBTooManyConnections = 1040
-	mariaDBAccessDenied       = 1045
-)
+const mariaDBTooManyConnections = 1040
 
 // hasMariaDBCode reports whether the server answered with this error.
 func hasMariaDBCode(err error, code uint16) bool {
@@ -33,42 +29,42 @@ func hasMariaDBCode(err error, code uint16) bool {
 }
 
 // loginToMariaDB opens a connection without a driver. The password must be one for mysql_native_password.
-func loginToMariaDB(ctx context.Context, addr, user, password string) (net.Conn, error) {
+func loginToMariaDB(ctx context.Context, addr, user, password string) (_ net.Conn, version string, _ error) {
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	stop := context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })
-	if err := greetMariaDB(conn, user, password); err != nil {
+	if version, err = greetMariaDB(conn, user, password); err != nil {
 		stop()
-		return nil, errors.Join(err, conn.Close())
+		return nil, "", errors.Join(err, conn.Close())
 	}
 	if !stop() {
-		return nil, errors.Join(ctx.Err(), conn.Close())
+		return nil, "", errors.Join(ctx.Err(), conn.Close())
 	}
-	return conn, nil
+	return conn, version, nil
 }
 
-func greetMariaDB(conn net.Conn, user, password string) error {
+func greetMariaDB(conn net.Conn, user, password string) (version string, _ error) {
 	greeting, err := readMariaDBPacket(conn)
 	if err != nil {
-		return err
+		return "", err
 	}
 	scramble, err := scrambleIn(greeting)
 	if err != nil {
-		return err
+		return "", err
 	}
 	if _, err := conn.Write(loginPacket(user, nativePassword(password, scramble))); err != nil {
-		return err
+		return "", err
 	}
 	answer, err := readMariaDBPacket(conn)
 	if err != nil {
-		return err
+		return "", err
 	}
 	if answer[0] != 0 {
-		return fmt.Errorf("the server wants another login method (answer %#x)", answer[0])
+		return "", fmt.Errorf("the server wants another login method (answer %#x)", answer[0])
 	}
-	return nil
+	return string(greeting[1:bytes.IndexByte(greeting, 0)]), nil
 }
 
 // readMariaDBPacket returns the next packet, which is never empty. An error packet becomes a mariaDBError.

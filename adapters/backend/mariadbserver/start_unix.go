@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -44,11 +45,12 @@ func start(ctx context.Context, o server.Options) (*server.Server, error) {
 	}
 	addr := server.Loopback(p.Port)
 	dsn := fmt.Sprintf("%s:%s@tcp(%s)/test", mariaDBUser, p.Password, addr)
-	description := fmt.Sprintf("mariadb, a private process on %s (%s, %s%s)", addr, bin, fsync, server.FormatSettings(settings))
+	description := fmt.Sprintf("%s, a private process on %s (%s, %s%s)", p.Version, addr, bin, fsync, server.FormatSettings(settings))
 	return p.Server(dsn, description, starveMariaDB(addr, p.Password)), nil
 }
 
-// startMariaDB lets the first start create the system tables, which saves the time of mariadb-install-db.
+// startMariaDB creates only the system tables, which saves most of the time of mariadb-install-db. The server that creates them cannot
+// serve the test, because it has no event scheduler.
 func startMariaDB(ctx context.Context, p *server.Process, bin string, fsync bool, settings []server.Setting) error {
 	tables, err := readSystemTables(bin)
 	if err != nil {
@@ -58,26 +60,25 @@ func startMariaDB(ctx context.Context, p *server.Process, bin string, fsync bool
 	if err != nil {
 		return err
 	}
-	first := true
 	p.Argv = func(port int) []string {
 		argv := mariaDBArguments(bin, p.Dir, port, fsync)
-		if first {
-			// The server accepts connections only after the script. The script ends the effect of skip-grant-tables.
-			argv = append(argv, "--skip-grant-tables", "--init-file="+script)
-		}
 		for _, s := range settings { // they come last, because MariaDB uses the last value of a setting
 			argv = append(argv, "--"+s.String())
 		}
 		return argv
 	}
 	p.Ready = func(ctx context.Context, port, _ int) error {
-		return checkMariaDB(ctx, server.Loopback(port), p.Password)
+		conn, version, err := loginToMariaDB(ctx, server.Loopback(port), mariaDBUser, p.Password) // no other server knows the password
+		if err != nil {
+			return err
+		}
+		p.Version = server.MariaDBVersion(version)
+		return conn.Close()
 	}
-	if err := p.StartOnFreePort(ctx); err != nil {
+	if err := p.Run(ctx, slices.Concat([]string{"/bin/sh", "-c", `exec "$@" --bootstrap <"$0"`, script}, p.Argv(0))...); err != nil {
 		return err
 	}
-	first = false
-	return nil
+	return p.StartOnFreePort(ctx)
 }
 
 // mariaDBArguments returns the command line. The server has a folder of its own for temporary tables, because each server deletes those
@@ -113,37 +114,20 @@ func readSystemTables(bin string) (string, error) {
 	return "", fmt.Errorf("no file mysql_system_tables.sql beside %s", resolved)
 }
 
-// initScript ends with a checkpoint, because InnoDB cannot recover a new data file of which it has written nothing yet. The
-// server may be killed at any moment after its start.
+// initScript needs FLUSH PRIVILEGES, because the server starts without accounts.
 func initScript(tables, password string) string {
 	return strings.Join([]string{
 		"CREATE DATABASE mysql;", "USE mysql;", tables, "FLUSH PRIVILEGES;",
 		fmt.Sprintf("CREATE USER %s@'127.0.0.1' IDENTIFIED BY '%s';", mariaDBUser, password),
 		fmt.Sprintf("GRANT ALL PRIVILEGES ON *.* TO %s@'127.0.0.1' WITH GRANT OPTION;", mariaDBUser),
-		"CREATE DATABASE test;", "SET GLOBAL innodb_log_checkpoint_now=ON;", "",
+		"CREATE DATABASE test;", "",
 	}, "\n")
-}
-
-// checkMariaDB logs in. Only this very server knows the password. If its first start went wrong, it might accept every
-// password, so a wrong one has to be refused.
-func checkMariaDB(ctx context.Context, addr, password string) error {
-	conn, err := loginToMariaDB(ctx, addr, mariaDBUser, "not "+password)
-	if err == nil {
-		return errors.Join(errors.New("the server accepts a wrong password"), conn.Close())
-	}
-	if !hasMariaDBCode(err, mariaDBAccessDenied) {
-		return err
-	}
-	if conn, err = loginToMariaDB(ctx, addr, mariaDBUser, password); err != nil {
-		return err
-	}
-	return conn.Close()
 }
 
 // starveMariaDB connects as an administrator, because MariaDB reserves one connection for those.
 func starveMariaDB(addr, password string) server.ExhaustFunc {
 	connect := func(ctx context.Context) (server.CloseFunc, error) {
-		conn, err := loginToMariaDB(ctx, addr, mariaDBUser, password)
+		conn, _, err := loginToMariaDB(ctx, addr, mariaDBUser, password)
 		if err != nil {
 			return nil, err
 		}

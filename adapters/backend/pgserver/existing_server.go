@@ -55,6 +55,7 @@ func connect(ctx context.Context, dsn string) (*server.Server, error) {
 	leave, left := visitPostgres(ctx, cfg, conn)
 	s := server.New(dsn, leave)
 	s.Name, s.Kind, s.Addr = server.NamePostgres, server.KindDSN, addr
+	s.Version = server.Version(server.NamePostgres, version)
 	s.Description = fmt.Sprintf("postgres %s at %s, database %s, user %s (from %s)%s", version, addr, cfg.Database, cfg.User, server.EnvPostgresDSN, left)
 	return s, nil
 }

@@ -75,7 +75,7 @@ func (p *Pair) DSN() string { return p.dsn }
 func (p *Pair) Harness() adapters.Harness {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return adapters.Harness{Upstream: p.primary.Addr, Server: adapters.Server{Lag: p.Lag, Failover: p.Failover, Restore: p.Restore}}
+	return adapters.Harness{Upstream: p.primary.Addr, ServerVersion: p.primary.Version, Server: adapters.Server{Lag: p.Lag, Failover: p.Failover, Restore: p.Restore}}
 }
 
 // String describes the pair.

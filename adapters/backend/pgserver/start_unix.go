@@ -47,7 +47,7 @@ func start(ctx context.Context, o server.Options) (*server.Server, error) {
 		fsync = "fsync on"
 	}
 	url := postgresURL(p.Port, p.Password)
-	return p.Server(url, fmt.Sprintf("postgres, a private process on 127.0.0.1:%d (%s, %s%s)", p.Port, bin, fsync, server.FormatSettings(settings)), starvePostgres(url)), nil
+	return p.Server(url, fmt.Sprintf("%s, a private process on 127.0.0.1:%d (%s, %s%s)", p.Version, p.Port, bin, fsync, server.FormatSettings(settings)), starvePostgres(url)), nil
 }
 
 func postgresURL(port int, password string) string {
@@ -97,6 +97,7 @@ func startPostgres(ctx context.Context, p *server.Process, bin string, fsync boo
 		if answering != data {
 			return fmt.Errorf("another server answers on port %d", port)
 		}
+		p.Version = server.Version(server.NamePostgres, conn.PgConn().ParameterStatus("server_version"))
 		return nil
 	}
 	return p.StartOnFreePort(ctx)

@@ -63,8 +63,13 @@ func connect(_ context.Context, url string) (*server.Server, error) {
 	}
 	s := server.New(url, nil)
 	s.Name, s.Kind, s.Addr = server.NameRabbitMQ, server.KindDSN, addr
+	s.Version = versionOf(conn)
 	s.Description = fmt.Sprintf("rabbitmq %v at %s, virtual host %q (from %s)", conn.Properties["version"], addr, uri.Vhost, variable)
 	return s, nil
+}
+
+func versionOf(conn *amqp.Connection) string {
+	return server.Version(server.NameRabbitMQ, fmt.Sprint(conn.Properties["version"]))
 }
 
 // checkRights leaves nothing behind. An unbind needs the write and the read permission, but no exchange.

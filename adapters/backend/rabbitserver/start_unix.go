@@ -55,7 +55,7 @@ func start(ctx context.Context, o Options) (*server.Server, error) {
 			return nil, fmt.Errorf("backend: rabbitmq: %w", err)
 		}
 		if err = launch(ctx, p, bin, strings.Join(path, ":")); err == nil {
-			s := p.Server(urlOf(p, p.Port), fmt.Sprintf("rabbitmq, a private process on 127.0.0.1:%d (%s)", p.Port, bin), nil)
+			s := p.Server(urlOf(p, p.Port), fmt.Sprintf("%s, a private process on 127.0.0.1:%d (%s)", p.Version, p.Port, bin), nil)
 			s.Stop, s.Starve = nil, nil
 			return s, nil
 		}
@@ -91,6 +91,7 @@ func launch(ctx context.Context, p *server.Process, bin, path string) error {
 		if err != nil {
 			return err
 		}
+		p.Version = versionOf(conn)
 		return conn.Close()
 	}
 	return p.StartOnFreePort(ctx)

@@ -42,6 +42,7 @@ func connect(ctx context.Context, rawURL string) (*server.Server, error) {
 	leave, left := visitRedis(ctx, opts)
 	s := server.New(rawURL, leave)
 	s.Name, s.Kind, s.Addr = server.NameRedis, server.KindDSN, opts.Addr
+	s.Version = server.RedisVersion(info)
 	s.Description = fmt.Sprintf("redis %s at %s, database %d (from %s)%s", infoField(info, "redis_version"), opts.Addr, opts.DB, server.EnvRedisURL, left)
 	return s, nil
 }

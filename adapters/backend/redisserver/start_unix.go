@@ -59,6 +59,7 @@ func start(ctx context.Context, o server.Options, password string) (*server.Serv
 		if infoField(info, "process_id") != strconv.Itoa(pid) {
 			return fmt.Errorf("another server answers on port %d", port)
 		}
+		p.Version = server.RedisVersion(info)
 		return nil
 	}
 	if err := p.StartOnFreePort(ctx); err != nil {
@@ -69,7 +70,7 @@ func start(ctx context.Context, o server.Options, password string) (*server.Serv
 		kept = "persistence by its settings"
 	}
 	url := redisURL(server.Loopback(p.Port), p.Password)
-	return p.Server(url, fmt.Sprintf("redis, a private process on 127.0.0.1:%d (%s, %s%s)", p.Port, bin, kept, server.FormatSettings(settings)), starveRedis(url)), nil
+	return p.Server(url, fmt.Sprintf("%s, a private process on 127.0.0.1:%d (%s, %s%s)", p.Version, p.Port, bin, kept, server.FormatSettings(settings)), starveRedis(url)), nil
 }
 
 // keepsData reports whether a Redis with these settings writes any data to disk.

@@ -23,7 +23,7 @@ type Reply struct {
 	// recognizes the late answer by it.
 	Command int `json:",omitempty"`
 
-	Addr, DSN, Description string `json:",omitempty"`
+	Addr, DSN, Description, Version string `json:",omitempty"`
 
 	NoEngine string `json:",omitempty"` // why no Docker engine is available
 	NoImage  string `json:",omitempty"` // the images that the engine does not have

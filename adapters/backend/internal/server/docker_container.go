@@ -2,7 +2,6 @@ package server
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -29,26 +28,6 @@ const (
 	engineRemedy = "start one, or set " + EnvBackend + " to dsn or process"
 )
 
-// localImage contains the databases. ci/image/build makes it.
-const localImage = "effectonce/servers"
-
-// images lists the images that can run a server, the preferred one first, and the variable that overrides them.
-func (o Options) images(name string) (images []string, variable string) {
-	named, fromRegistry, variable := o.PostgresImage, "postgres:17", EnvPostgresImage
-	switch name {
-	case NameRedis:
-		named, fromRegistry, variable = o.RedisImage, "redis:8", EnvRedisImage
-	case NameMariaDB:
-		named, fromRegistry, variable = o.MariaDBImage, "mariadb:11", EnvMariaDBImage
-	case NameRabbitMQ:
-		return []string{cmp.Or(o.RabbitMQImage, "rabbitmq:3.13")}, EnvRabbitMQImage
-	}
-	if named != "" {
-		return []string{named}, variable
-	}
-	return []string{fromRegistry, localImage}, variable
-}
-
 // containerServer controls a server in a container through a child process, the command docker. The child is compiled on
 // first use. It removes the container when its input ends, and the kernel closes that input if this program dies.
 type containerServer struct {
@@ -71,12 +50,15 @@ func startInContainer(ctx context.Context, o Options, name string) (*Server, err
 	if err != nil {
 		return nil, Missing(o, name, "containers need the go command, which compiles the Docker client, and it is not in PATH")
 	}
-	images, variable := o.images(name)
+	images, former, variable := o.images(name)
 	kit, err := kitFolder(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("backend: %s: docker: %w", name, err)
 	}
 	args := []string{"run", "-mod=readonly", "-modfile=", dockerCommand, "-images", strings.Join(images, ",")}
+	if former != "" {
+		args = append(args, "-former", former)
+	}
 	if mayPull(o, kit) {
 		args = append(args, "-pull")
 	}
@@ -233,7 +215,7 @@ func (c *containerServer) close() error {
 
 func (c *containerServer) server(line dockerprotocol.Reply) *Server {
 	return &Server{
-		Name: c.name, Kind: KindDocker, Addr: line.Addr, Description: line.Description, dsn: line.DSN,
+		Name: c.name, Kind: KindDocker, Addr: line.Addr, Description: line.Description, Version: line.Version, dsn: line.DSN,
 		Kill: c.commandFunc(dockerprotocol.Kill), Restart: c.commandFunc(dockerprotocol.Restart), Pause: c.commandFunc(dockerprotocol.Pause), Resume: c.commandFunc(dockerprotocol.Resume),
 		close: c.close,
 	}

@@ -40,12 +40,12 @@ type Options struct {
 	PostgresDSN string
 	RedisURL    string
 	MariaDBDSN  string
-	// PostgresImage, RedisImage and MariaDBImage are the images for KindDocker. Empty: postgres:17, redis:8 and
-	// mariadb:11, or the image that ci/image/build makes if the Docker engine has only that. A missing image is pulled.
+	// PostgresImage, RedisImage and MariaDBImage are the images for KindDocker. Empty: postgres:17, redis:8.0 and
+	// mariadb:11.8, or the image that ci/image/build makes if the Docker engine has only that. A missing image is pulled.
 	PostgresImage string
 	RedisImage    string
 	MariaDBImage  string
-	// RabbitMQURL and RabbitMQImage are the same for package rabbitserver. The default image is rabbitmq:3.13.
+	// RabbitMQURL and RabbitMQImage are the same for package rabbitserver. The default image is rabbitmq:4.0.
 	RabbitMQURL, RabbitMQImage string
 	// Fsync makes a private Postgres or MariaDB, or a Postgres in a container, write through to the disk. Without it a crash of the
 	// server still loses nothing that it acknowledged, because the page cache survives. A crash of the machine may.

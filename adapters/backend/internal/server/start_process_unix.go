@@ -43,6 +43,8 @@ type Process struct {
 	// taken the port.
 	Ready func(ctx context.Context, port, pid int) error
 	Port  int // set by the start
+	// Version is set by Ready.
+	Version string
 
 	name    string
 	cleanup *cleanupProcess
@@ -263,7 +265,7 @@ func Loopback(port int) string { return "127.0.0.1:" + strconv.Itoa(port) }
 // Server returns the Server for a started process. exhaust uses up its connections.
 func (p *Process) Server(url, description string, exhaust ExhaustFunc) *Server {
 	return &Server{
-		Name: p.name, Kind: KindProcess, Addr: Loopback(p.Port), Description: description,
+		Name: p.name, Kind: KindProcess, Addr: Loopback(p.Port), Description: description, Version: p.Version,
 		Kill: p.Kill, Restart: p.Restart, Pause: p.Pause, Resume: p.Resume, Stop: p.Stop,
 		Starve: new(starvation).starve(p.name, exhaust),
 		dsn:    url, private: p, close: p.Close,

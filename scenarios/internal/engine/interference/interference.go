@@ -1,11 +1,13 @@
 // Package interference takes a verdict back if the test's data is not what the team has: somebody else has used it on an existing
-// server, or a migration did not run. The package of that server notices it, and finds the run through the context of its Prepare.
+// server, or a migration did not run. The package of that server notices it, and finds the run through the context of its Prepare. It
+// also says there which server it is.
 package interference
 
 import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/effectonce/effectonce/checker"
@@ -18,6 +20,8 @@ type Witness struct {
 	mu           sync.Mutex
 	harm, doubt  string
 	lacks        []string
+	servers      []string
+	hidden       []string
 	otherwiseTry func()
 }
 
@@ -49,10 +53,28 @@ func (w *Witness) Doubt(reason string) {
 // Lacks names something that the test's set-up is without. A pass is partial, and a violation inconclusive.
 func (w *Witness) Lacks(reason string) {
 	w.Doubt(reason)
+	w.add(&w.lacks, reason)
+}
+
+// RanOn names a server's product and version.
+func (w *Witness) RanOn(version string) { w.add(&w.servers, version) }
+
+// Hides names a bug that this server prevents, and others do not. A pass stands, and lists it as not checked.
+func (w *Witness) Hides(bug string) { w.add(&w.hidden, bug) }
+
+func (w *Witness) add(to *[]string, sentence string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !slices.Contains(w.lacks, reason) {
-		w.lacks = append(w.lacks, reason)
+	if sentence != "" && !slices.Contains(*to, sentence) {
+		*to = append(*to, sentence)
+	}
+}
+
+// On wraps a server's Prepare, so that each run learns the server's version.
+func On(version string, prepare func(ctx context.Context, namespace string) error) func(context.Context, string) error {
+	return func(ctx context.Context, namespace string) error {
+		Of(ctx).RanOn(version)
+		return prepare(ctx, namespace)
 	}
 }
 
@@ -78,6 +100,9 @@ func Run(ctx context.Context, test Test) (r checker.Report, spoiled string, err 
 	if w.harm == "" && w.doubt != "" && r.Verdict == checker.Violated {
 		return r, r.Reasons[0].Sentence + " But " + w.doubt, err
 	}
+	if r.Gaps = append(r.Gaps, w.hidden...); w.servers != nil {
+		r.Observed = append(r.Observed, "ran on: "+strings.Join(w.servers, "; "))
+	}
 	if r.Doubts = append(r.Doubts, w.lacks...); w.lacks != nil && r.Scope != nil {
 		r.Assess()
 	}
@@ -92,5 +117,5 @@ func watch(ctx context.Context, test Test) (*Witness, checker.Report, error) {
 	r, err := test(ctx)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return &Witness{harm: w.harm, doubt: w.doubt, lacks: w.lacks, otherwiseTry: w.otherwiseTry}, r, err
+	return &Witness{harm: w.harm, doubt: w.doubt, lacks: w.lacks, servers: w.servers, hidden: w.hidden, otherwiseTry: w.otherwiseTry}, r, err
 }

@@ -1,0 +1,49 @@
+package main
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	servers "github.com/effectonce/effectonce/adapters/backend/internal/server"
+)
+
+// The kit's own tests run on the local image, so users have to get the same series from a registry.
+func TestDefaultImagesNameTheSeriesOfTheLocalOne(t *testing.T) {
+	e, label := localEngine(t)
+	for _, name := range []string{servers.NamePostgres, servers.NameRedis, servers.NameMariaDB, servers.NameRabbitMQ} {
+		t.Run(name, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), 3*commandTimeout)
+			defer cancel()
+			k, err := configFor(arguments{server: name})
+			if err != nil {
+				t.Fatal(err)
+			}
+			s, err := e.start(ctx, k, localImage, label)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if image := servers.DefaultImage(name); !strings.HasPrefix(s.version, strings.Replace(image, ":", " ", 1)+".") {
+				t.Errorf("the local image has %s, and users get %s", s.version, image)
+			}
+			if err := s.kill(ctx); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+func TestFormerDefaultIsTheLastResort(t *testing.T) {
+	e, _ := localEngine(t)
+	const absent = "effectonce/absent"
+	for _, c := range []struct{ images, former, image, lacking string }{
+		{absent, localImage, localImage, ""},
+		{localImage, absent, localImage, ""},
+		{absent, absent + ":old", "", absent},
+	} {
+		image, lacking, err := e.chooseImage(t.Context(), arguments{images: []string{c.images}, former: []string{c.former}})
+		if image != c.image || lacking != c.lacking || err != nil {
+			t.Errorf("%+v: got %q, lacking %q, %v", c, image, lacking, err)
+		}
+	}
+}
