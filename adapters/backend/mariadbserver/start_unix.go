@@ -76,7 +76,7 @@ func startMariaDB(ctx context.Context, p *server.Process, bin string, fsync bool
 		return conn.Close()
 	}
 	if err := p.Run(ctx, slices.Concat([]string{"/bin/sh", "-c", `exec "$@" --bootstrap <"$0"`, script}, p.Argv(0))...); err != nil {
-		return err
+		return fmt.Errorf("the server that creates the system tables ended at once: %w", err)
 	}
 	return p.StartOnFreePort(ctx)
 }
