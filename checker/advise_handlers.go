@@ -93,8 +93,12 @@ func (m *message) adviseOnRepeat(l *model.DeliveryLog, r repeat) string {
 	switch {
 	case r.second.keyed:
 		return "The provider got the effect under two idempotency keys. Derive the key from the message alone."
+	case r.first.lacksKey:
+		return "The provider honours idempotency keys, and got none. Send one that is derived from the message alone. If this request cannot have one, say so with Provider.Keyless."
 	case m.ofLoop != nil:
 		return ""
+	case a == b && (failed || a.has(model.Retried)) && !r.first.transaction:
+		return "A retry inside the handler repeated an effect that had succeeded. Keep the effect out of what is retried, or give it an idempotency key."
 	case a == b && (failed || a.has(model.Retried)):
 		return "A retry inside the handler repeated work that had already happened. Check the dedup record in each attempt."
 	case a == b:

@@ -56,7 +56,8 @@ type effect struct {
 	line        int // of the log, because two effects can happen in the same microsecond
 	of          int // the delivery
 	transaction bool
-	keyed       bool // the provider honours idempotency keys
+	keyed       bool // it had an idempotency key
+	lacksKey    bool // its provider would have honoured one
 }
 
 const never = time.Duration(1<<63 - 1)
@@ -133,7 +134,8 @@ func messagesOf(l *model.DeliveryLog) []*message {
 		}
 		switch of := (statement{e.Message, e.Delivery, e.Detail}); e.What {
 		case model.EffectApplied, model.KeyedEffect:
-			m.effects = append(m.effects, effect{name: e.Detail, at: e.At, line: line, of: e.Delivery, keyed: e.What == model.KeyedEffect})
+			lacksKey := slices.ContainsFunc(d.events, func(said model.DeliveryEvent) bool { return said.What == model.KeyMissing && said.Detail == e.Detail })
+			m.effects = append(m.effects, effect{name: e.Detail, at: e.At, line: line, of: e.Delivery, keyed: e.What == model.KeyedEffect, lacksKey: lacksKey})
 		case model.EffectWritten:
 			written[of] = effect{at: e.At, line: line}
 		case model.CommittedEffect:
@@ -185,7 +187,9 @@ func (d *delivery) note(e *model.DeliveryEvent) {
 	case model.Acknowledged, model.HandlerError:
 		d.returned, d.acknowledged = e.At, e.What == model.Acknowledged
 	case model.WorkerCrashed, model.LostRequest, model.LostReply, model.ServerError:
-		d.broken = append(d.broken, e.At)
+		if e.Detail != model.ProviderUnavailable { // that keeps no worker from recording its effect
+			d.broken = append(d.broken, e.At)
+		}
 	case model.NetworkBroken:
 		d.cutOff = min(d.cutOff, e.At)
 	}

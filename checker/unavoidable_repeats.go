@@ -1,6 +1,7 @@
 package checker
 
 import (
+	"regexp"
 	"slices"
 	"time"
 
@@ -34,13 +35,24 @@ func (m *message) isUnavoidable(first, second effect, lease time.Duration) bool 
 		return true
 	case first.transaction || second.transaction: // the dedup record belongs in that transaction
 		return false
-	case first.keyed || second.keyed: // the same key would have prevented it
+	case first.keyed || second.keyed || first.lacksKey: // the same key would have prevented it
 		return false
 	case b.afterAck:
 		return false
+	case a == b && m.ofLoop == nil: // a loop's own retry stands for the broker's
+		return a.missedResponse(first.at, second.at)
 	}
 	brokenBetween := slices.ContainsFunc(a.broken, func(at time.Duration) bool { return first.at <= at && at <= second.at })
 	return brokenBetween || a != b && (m.lostClaim(a, second.at, lease) || m.lostClaim(b, first.at, lease))
+}
+
+var httpRequest = regexp.MustCompile(`^[A-Z]+ (/|$)`)
+
+// missedResponse reports whether the delivery lost a provider's response in this time. Otherwise it knew of its effect.
+func (d *delivery) missedResponse(from, to time.Duration) bool {
+	return slices.ContainsFunc(d.events, func(e model.DeliveryEvent) bool {
+		return e.What == model.LostReply && httpRequest.MatchString(e.Detail) && from <= e.At && e.At <= to
+	})
 }
 
 // lostClaim reports whether a delivery had lost its claim by some time while it was at work, so that another worker was allowed

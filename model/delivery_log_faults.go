@@ -25,6 +25,7 @@ const (
 const (
 	EffectExpected DeliveryStep = "effect-expected" // a clean delivery has this effect
 	KeyedEffect    DeliveryStep = "effect-with-key" // the provider executed it under a new idempotency key
+	KeyMissing     DeliveryStep = "key-missing"     // the provider honours keys, and gets none; the effect follows
 	EffectReplayed DeliveryStep = "effect-replayed" // the provider knew the key and did nothing
 
 	// The team's own data, compared with that of clean deliveries. Detail has both.
@@ -33,11 +34,14 @@ const (
 	ResultBeyond  DeliveryStep = "result-beyond"
 )
 
+// ProviderUnavailable is the detail of [ServerError] for a request to a provider that is no effect.
+const ProviderUnavailable = "status 503 from the provider"
+
 func laterSteps() []DeliveryStep {
 	return []DeliveryStep{
 		Statement, WaitsForLock, TimePasses, WindowOver, RenewsClaims, SharesMemory,
 		ServerError, Retried, NetworkBroken, EffectPanics, ServerCrashed, ServerLostData, ServerDataUnseen,
-		EffectExpected, KeyedEffect, EffectReplayed, ResultMatches, ResultShort, ResultBeyond,
+		EffectExpected, KeyedEffect, KeyMissing, EffectReplayed, ResultMatches, ResultShort, ResultBeyond,
 	}
 }
 

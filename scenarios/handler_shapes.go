@@ -13,10 +13,15 @@ import (
 // Webhook delivers messages to your http.Handler. request builds and signs what the sender would send. A status of 2xx acknowledges
 // the message, and after any other the sender tries again.
 func Webhook(h http.Handler, request func(Message) *http.Request) Handler {
+	return WebhookUntil(h, request, func(status int, _ string) bool { return status/100 == 2 })
+}
+
+// WebhookUntil is [Webhook] for a sender that tries again until it gets another answer, such as the body "success".
+func WebhookUntil(h http.Handler, request func(Message) *http.Request, acknowledges func(status int, body string) bool) Handler {
 	return func(ctx context.Context, m Message) error {
 		w := httptest.NewRecorder()
 		h.ServeHTTP(w, request(m).WithContext(ctx))
-		if w.Code/100 != 2 {
+		if !acknowledges(w.Code, w.Body.String()) {
 			return fmt.Errorf("status %d: %s", w.Code, strings.TrimSpace(w.Body.String()))
 		}
 		return nil

@@ -41,8 +41,8 @@ func Plans(n int) Option { return func(c *config.Config) { c.SetPlans("Plans", n
 // up to an hour by ageing the data. If that fails, it waits up to 40 seconds before it calls a message stuck.
 func HandlerLease(d time.Duration) Option { return func(c *config.Config) { c.SetHandlerLease(d) } }
 
-// AtLeastOnce says that the effects of a consume loop may happen twice, for example because they are idempotent. The kit then
-// only counts the repeated ones.
+// AtLeastOnce says that the effects of a handler or a consume loop may happen twice, for example because they are idempotent. The kit
+// then only counts the repeated ones.
 func AtLeastOnce() Option { return func(c *config.Config) { c.MayRepeat = true } }
 
 // InOrder checks for a consume loop that the effects of messages with the same key happen in the order of the messages.

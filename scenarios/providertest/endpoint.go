@@ -22,11 +22,11 @@ type Endpoint struct {
 
 // link connects one worker with the provider.
 type link struct {
-	provider Provider
+	provider *service
 	sink     observe.Sink
 }
 
-func open(alive context.Context, p Provider) (Endpoint, error) {
+func open(alive context.Context, p *service) (Endpoint, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return Endpoint{}, fmt.Errorf("providertest: %w", err)

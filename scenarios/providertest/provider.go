@@ -27,23 +27,32 @@ type Provider struct {
 	// Answer writes the response. A request counts as executed if the status is below 300. By default the response is "{}".
 	Answer http.HandlerFunc
 	// Effect names the effect of a request, or returns "" if it has none. A message must have each of its effects once. By default
-	// the name is the method and the path, and GET, HEAD and OPTIONS have no effect.
+	// the name is the method and the path without ids, and GET, HEAD and OPTIONS have no effect.
 	Effect func(*http.Request) string
 	// Key returns the idempotency key of a request, if the service honours one. A request with a known key gets the first response
-	// again and has no effect. An effect under two keys is DOUBLED, even after a crash.
+	// again and has no effect. An effect under two keys is DOUBLED, even after a crash. So is each repeat, if your code sends no key at all.
 	Key func(*http.Request) string
-	_   struct{}
+	// Keyless reports that the service honours no key for this request, although it does for others.
+	Keyless func(*http.Request) bool
+	_       struct{}
+}
+
+// service is a provider with an identity.
+type service struct {
+	Provider
+	observed observe.Provider
 }
 
 // New returns the provider in the form of a database, so that [scenarios.Both] can join it with yours.
 func New(p Provider) scenarios.Database[Endpoint] {
+	s := &service{p, observe.Provider{HonoursKeys: p.Key != nil, NamesEffects: p.Effect != nil}}
 	return scenarios.Database[Endpoint]{Connect: func(alive context.Context, _ string, _ []string) (Endpoint, error) {
-		return open(alive, p)
+		return open(alive, s)
 	}}
 }
 
 // read turns a request into what the kit schedules.
-func (p Provider) read(r *http.Request) (*observe.Request, error) {
+func (p *service) read(r *http.Request) (*observe.Request, error) {
 	secrets.KnowRequest(r)
 	var body []byte
 	if r.Body != nil {
@@ -59,6 +68,7 @@ func (p Provider) read(r *http.Request) (*observe.Request, error) {
 		return c
 	}
 	request := &observe.Request{
+		To: &p.observed, NeedsNoKey: p.Keyless != nil && p.Keyless(fresh()),
 		Line: r.Method + " " + r.URL.Path, Text: fmt.Appendf(nil, "%s %v %s", r.URL, r.Header, body),
 		Execute: func() *observe.Answer { return p.answer(fresh()) },
 	}
@@ -67,7 +77,7 @@ func (p Provider) read(r *http.Request) (*observe.Request, error) {
 	} else if r.Method != http.MethodGet && r.Method != http.MethodHead && r.Method != http.MethodOptions {
 		request.Effect = request.Line
 	}
-	if p.Key != nil {
+	if p.Key != nil && !request.NeedsNoKey {
 		request.Key = p.Key(fresh())
 	}
 	return request, nil

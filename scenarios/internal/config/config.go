@@ -61,7 +61,7 @@ type Config struct {
 	DeferredWork, RedeliveryWindow                             time.Duration
 	ResendsEvents, RenewsClaims, RecoversPanics, SharedHandler bool
 
-	MayRepeat  bool // the effects of a consume loop
+	MayRepeat  bool // the effects of a handler or a consume loop
 	KeepsOrder bool // the effects of a consume loop must happen in the order of their messages, for each key
 	Loop       LoopDemands
 

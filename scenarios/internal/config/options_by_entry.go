@@ -39,7 +39,7 @@ func (c *Config) options() []option {
 		{name: "RedeliveryWindow", isSet: c.RedeliveryWindow > 0, of: consumers, moot: c.MayRepeat, gap: "that a message is remembered for as long as the broker repeats it"},
 		{name: "RenewsClaims", isSet: c.RenewsClaims, of: consumers, moot: c.MayRepeat, gap: "that a heartbeat keeps the claim during slow work"},
 		{name: "ResendsEvents", isSet: c.ResendsEvents, of: consumers, moot: c.MayRepeat, gap: "an event that comes again under a new id"},
-		{name: "AtLeastOnce", isSet: c.MayRepeat, of: of(loop), idle: of(relay)},
+		{name: "AtLeastOnce", isSet: c.MayRepeat, of: consumers, idle: of(relay)},
 		{name: "InOrder", isSet: c.KeepsOrder, of: of(loop, relay), gap: "the order of events with the same key"},
 		{name: "RecoversWithin", isSet: c.Loop.Recovery > 0, of: of(loop, relay)},
 		{name: "SkipsPoison", isSet: c.Loop.SkipsPoison, of: of(loop), gap: "a message that fails for ever"},

@@ -16,6 +16,7 @@ type handlerSaboteur struct {
 	name string
 	// announced says that it works only on effects that the handler announces with Apply or ApplyTx.
 	announced bool
+	repeats   bool // all that it does is to repeat an effect
 	spoil     func(adapters.Handler, *past) adapters.Handler
 }
 
@@ -37,7 +38,7 @@ var errFailedBefore = errors.New("this message has failed before")
 
 func handlerSaboteurs() []handlerSaboteur {
 	return []handlerSaboteur{
-		{"gives a message another id when it comes again", true, func(h adapters.Handler, p *past) adapters.Handler {
+		{"gives a message another id when it comes again", true, true, func(h adapters.Handler, p *past) adapters.Handler {
 			return func(ctx context.Context, m adapters.Message) error {
 				p.do(func() {
 					if p.deliveries[m.ID]++; p.deliveries[m.ID] > 1 {
@@ -47,7 +48,7 @@ func handlerSaboteurs() []handlerSaboteur {
 				return h(ctx, m)
 			}
 		}},
-		{"takes a message for done once it has seen it", false, func(h adapters.Handler, p *past) adapters.Handler {
+		{"takes a message for done once it has seen it", false, false, func(h adapters.Handler, p *past) adapters.Handler {
 			return func(ctx context.Context, m adapters.Message) error {
 				seen := 0
 				if p.do(func() { seen = p.deliveries[m.ID]; p.deliveries[m.ID]++ }); seen > 0 {
@@ -56,13 +57,13 @@ func handlerSaboteurs() []handlerSaboteur {
 				return h(ctx, m)
 			}
 		}},
-		{"swallows its errors", false, func(h adapters.Handler, _ *past) adapters.Handler {
+		{"swallows its errors", false, false, func(h adapters.Handler, _ *past) adapters.Handler {
 			return func(ctx context.Context, m adapters.Message) error {
 				_ = h(ctx, m)
 				return nil
 			}
 		}},
-		{"acknowledges a message that another worker still has", false, func(h adapters.Handler, p *past) adapters.Handler {
+		{"acknowledges a message that another worker still has", false, false, func(h adapters.Handler, p *past) adapters.Handler {
 			return func(ctx context.Context, m adapters.Message) error {
 				others := 0
 				p.do(func() { others = p.running[m.ID]; p.running[m.ID]++ })
@@ -73,17 +74,17 @@ func handlerSaboteurs() []handlerSaboteur {
 				return h(ctx, m)
 			}
 		}},
-		{"does not make the effect", true, func(h adapters.Handler, _ *past) adapters.Handler {
+		{"does not make the effect", true, false, func(h adapters.Handler, _ *past) adapters.Handler {
 			return func(ctx context.Context, m adapters.Message) error {
 				return h(ctx, adapters.NewMessage(m.ID, m.Body, repeated{m, 0}))
 			}
 		}},
-		{"makes the effect twice", true, func(h adapters.Handler, _ *past) adapters.Handler {
+		{"makes the effect twice", true, true, func(h adapters.Handler, _ *past) adapters.Handler {
 			return func(ctx context.Context, m adapters.Message) error {
 				return h(ctx, adapters.NewMessage(m.ID, m.Body, repeated{m, 2}))
 			}
 		}},
-		{"refuses a message for ever once it has failed", false, func(h adapters.Handler, p *past) adapters.Handler {
+		{"refuses a message for ever once it has failed", false, false, func(h adapters.Handler, p *past) adapters.Handler {
 			return func(ctx context.Context, m adapters.Message) error {
 				failed := false
 				p.do(func() { failed = p.failed[m.ID] })
@@ -117,6 +118,8 @@ func RunHandler(ctx context.Context, h *adapters.Harness, c *config.Config) (*Re
 		whyNot := ""
 		if s.announced && !announces {
 			whyNot = "the kit only observes the effects, so it cannot spoil them"
+		} else if s.repeats && c.MayRepeat {
+			whyNot = "the option AtLeastOnce accepts repeated effects"
 		}
 		all = append(all, spoiledHarness{name: s.name, whyNot: whyNot, harness: &spoiled})
 	}

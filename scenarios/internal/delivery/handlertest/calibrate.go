@@ -158,6 +158,9 @@ func (s *suite) windowProbe(ctx context.Context, m mode) rig.WindowProbe {
 }
 
 func (s *suite) measureWindow(ctx context.Context) error {
+	if s.Config.MayRepeat {
+		return nil
+	}
 	found, err := observe.Measure(s.windowProbe(ctx, quickly()).Forgets)
 	if err == nil && found.Most == time.Second {
 		var really bool

@@ -106,8 +106,10 @@ func (c *consumer) send(ctx context.Context, r *observe.Request) (*observe.Answe
 		return nil, instance.ErrCrashed
 	}
 	if x := c.serves.Load(); x != nil {
+		r.Effect = x.withoutIDs(r.Effect)
+		x.suite.Names.Classify(r)
 		if d, p := x.sender(c, x.messages.Find(r.Text)); d != nil && (r.Effect != "" || !d.over.Load()) {
-			r.Effect = x.withoutIDs(r.Effect)
+			x.suite.namesRequests.CompareAndSwap(false, r.Effect != "")
 			return d.counter(p).Send(ctx, r)
 		}
 	}

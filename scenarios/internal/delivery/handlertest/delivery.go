@@ -131,7 +131,7 @@ func faultAt(stop *instance.Stop, f plan.Fault) plan.Fault {
 func (d *delivery) counter(p part) observe.Counter {
 	x, s := d.of, d.of.suite
 	return observe.Counter{
-		Harness: s.Harness, Namespace: s.First.Namespace, Event: p.sent.Event, Delivery: p.number, Keys: &x.Keys, Called: &s.Called, At: d.at,
+		Harness: s.Harness, Namespace: s.First.Namespace, Event: p.sent.Event, Delivery: p.number, Keys: &x.Keys, Names: &s.Names, Called: &s.Called, At: d.at,
 		Log: func(what model.DeliveryStep, detail string) { x.log(d, p, what, detail) },
 	}
 }

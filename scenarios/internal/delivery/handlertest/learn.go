@@ -23,6 +23,7 @@ type profile struct {
 	effectRequest string   // the request that writes a watched effect; empty: there is none
 	effectStops   int      // how many effects a delivery comes to
 	sendsHTTP     bool
+	namesEffects  bool // an announced effect has a name
 	takesBatches  bool
 	sharesLock    bool          // all workers take one lock in the test process
 	warmsUp       bool          // a new consumer makes other requests than a used one
@@ -49,7 +50,6 @@ func (s *suite) learnProfile(ctx context.Context) error {
 		}
 	}
 	var traces [3][]request
-	var names [][]string
 	takes, works := hangsAfter, hangsAfter
 	for i := range traces {
 		err := s.execute(ctx, planOf("w1 deliver k1"), quickly(), func(ctx context.Context, x *execution) error {
@@ -60,6 +60,7 @@ func (s *suite) learnProfile(ctx context.Context) error {
 			}
 			works = min(works, x.longestSilence()-x.Group.Lost)
 			takes, s.repeats = min(takes, x.Now()), search.Repeats(d.Trace())
+			s.namesEffects = s.namesEffects || slices.ContainsFunc(x.find(1, model.EffectApplied, model.KeyedEffect, model.EffectWritten), func(e model.DeliveryEvent) bool { return e.Detail != "" })
 			d.mu.Lock()
 			defer d.mu.Unlock()
 			s.takesBatches, s.effectStops, s.sendsHTTP = d.over.Load() && d.batch.taken, d.effects, d.remote
@@ -69,20 +70,9 @@ func (s *suite) learnProfile(ctx context.Context) error {
 			return err
 		}
 	}
-	// An effect that only the first message of a customer has, such as a welcome mail, is not expected of each.
-	two := named("", "w1 deliver k1; w1 deliver k2")
-	if err := s.prepareOracle(ctx, len(two.Plan.Keys)); err != nil {
+	if err := s.learnEffects(ctx); err != nil {
 		return err
 	}
-	err := s.execute(ctx, two.Plan, quickly(), func(ctx context.Context, x *execution) error {
-		_, err := x.judge(ctx, two)
-		names = [][]string{x.effectNames(1), x.effectNames(2)}
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	s.effectNames = slices.DeleteFunc(names[0], func(name string) bool { return !slices.Contains(names[1], name) })
 	s.takes, s.works, s.requests = takes, works, traces[2]
 	s.warmsUp = len(traces[0]) != len(traces[2]) && !s.isSerial()
 	if err := s.findEffectRequest(ctx); err != nil {
@@ -94,16 +84,6 @@ func (s *suite) learnProfile(ctx context.Context) error {
 		s.sharesLock = second.State() == instance.Silent && (p == nil || p.Unanswered() == 0 && len(second.Trace()) < len(s.requests))
 		return errors.Join(x.letGo(ctx, x.begun()[0], plan.NoFault), x.letGo(ctx, second, plan.NoFault))
 	})
-}
-
-// effectNames reads the plan's own events, because the names in its log are masked.
-func (x *execution) effectNames(message int) (names []string) {
-	for _, e := range x.find(message, model.EffectApplied, model.KeyedEffect, model.CommittedEffect) {
-		if !slices.Contains(names, e.Detail) {
-			names = append(names, e.Detail)
-		}
-	}
-	return names
 }
 
 // warmUp has a new consumer handle a message that no plan judges, so that it fills its caches.

@@ -66,6 +66,9 @@ func (x *execution) logDelivery(d *delivery, p part, why string) {
 	for _, name := range x.suite.effectNames {
 		x.log(d, p, model.EffectExpected, name)
 	}
+	if x.suite.Config.MayRepeat {
+		x.log(d, p, model.MayRepeat, "")
+	}
 	if x.suite.Config.RenewsClaims && isOnlySlowWork(x.Plan) {
 		x.log(d, p, model.RenewsClaims, "")
 	}
@@ -88,7 +91,7 @@ func (d *delivery) logStop(e instance.Event) {
 	case e.What == model.LostReply && d.isLastRequest(e.Stop):
 		e.What = model.LostLastReply
 	case e.What == model.EffectFails && e.Stop.Remote && e.Stop.Name == "":
-		e.What, e.Detail = model.ServerError, "status 503 from the provider"
+		e.What, e.Detail = model.ServerError, model.ProviderUnavailable
 	case e.What == model.StandsBefore && e.Stop.Point == plan.AfterComplete:
 		e.What = model.StandsAfter
 	case e.What == model.Statement || e.What == model.WaitsForLock:

@@ -153,7 +153,7 @@ func (x *execution) judge(ctx context.Context, one playscenes.Scene) (*playscene
 	}
 	o.Suspect = !x.fresh && (x.pooled || l.Has(model.RenewsClaims))
 	o.AgedLive, o.Beside, o.CutShort = x.agedLive, !x.alone, x.cutShort != ""
-	if o.Report.Verdict == checker.Inconclusive || !o.Violated() && o.Report.Counts.Unavoidable > 0 && x.isExcusedBySlowness(l) {
+	if o.Report.Verdict == checker.Inconclusive || !o.Violated() && o.Report.Counts.Unavoidable > 0 && !x.suite.Config.MayRepeat && x.isExcusedBySlowness(l) {
 		o.Doubtful, o.Report.Verdict, o.Report.Limit = true, checker.Pass, ""
 	}
 	if x.Group.Guessed > 0 {

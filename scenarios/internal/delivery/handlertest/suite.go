@@ -25,8 +25,9 @@ type suite struct {
 	timing
 	coverage
 
-	writesRows atomic.Bool  // the handler has asked for the statement of an effect
-	played     atomic.Int64 // plans since the data was restored
+	writesRows    atomic.Bool  // the handler has asked for the statement of an effect
+	namesRequests atomic.Bool  // a provider has got an effect
+	played        atomic.Int64 // plans since the data was restored
 
 	mu     sync.Mutex
 	idle   []*consumer

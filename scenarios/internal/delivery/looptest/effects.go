@@ -3,6 +3,7 @@ package looptest
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
@@ -24,7 +25,7 @@ type counter struct {
 func (d *delivery) counter() counter {
 	x := d.of
 	return counter{of: d, Counter: observe.Counter{
-		Harness: x.suite.Harness, Namespace: x.Lane.Namespace, Event: d.message.ID, Delivery: d.number, Keys: &x.Keys, Called: &x.suite.Called, Log: d.log, At: d.at,
+		Harness: x.suite.Harness, Namespace: x.Lane.Namespace, Event: d.message.ID, Delivery: d.number, Keys: &x.Keys, Names: &x.suite.Names, Called: &x.suite.Called, Log: d.log, At: d.at,
 	}}
 }
 
@@ -51,7 +52,7 @@ func (c counter) Statement() string {
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
 	if statement != "" {
-		c.of.message.statements[statement] = c.of.event(model.EffectWritten, c.name)
+		c.of.message.statements[statement] = c.of.event(model.EffectWritten, x.suite.Names.Of(c.name))
 	}
 	return statement
 }
@@ -124,11 +125,15 @@ func (x *execution) toProvider(ctx context.Context, c *consumer, r *observe.Requ
 func (x *execution) sendersOf(c *consumer, r *observe.Request) (all []*delivery) {
 	x.lockPublished()
 	defer x.Mu.Unlock()
-	for _, m := range x.messages {
-		if len(m.copies) > 0 && m.names.IsIn(r.Text) {
-			r.Effect = m.batch.Nameless(r.Effect)
-			all = append(all, x.deliveryAt(c, m, r.Effect))
-		}
+	named := slices.DeleteFunc(slices.Clone(x.messages), func(m *message) bool { return len(m.copies) == 0 || !m.names.IsIn(r.Text) })
+	for _, m := range named {
+		r.Effect = m.batch.Nameless(r.Effect)
+	}
+	if len(named) > 0 {
+		x.suite.Names.Classify(r)
+	}
+	for _, m := range named {
+		all = append(all, x.deliveryAt(c, m, r.Effect))
 	}
 	return all
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 )
 
@@ -42,7 +43,7 @@ func (x *execution) completeLog() (happened bool) {
 			}
 		}
 		if x.unnamedRequest != "" {
-			s.NotChecked("requests to the provider that name no message, such as " + x.unnamedRequest)
+			s.UnmetIf(true, "requests to the provider that name no message, such as "+x.unnamedRequest+`; put the id into an effect, and let Provider.Effect return "" for a login`)
 		}
 	}
 	happened = x.skipped == nil
@@ -58,10 +59,18 @@ func (x *execution) completeLog() (happened bool) {
 
 // commonEffects returns the names of the effects that all handled messages have had. The caller holds x.Mu.
 func (x *execution) commonEffects() []string {
-	common := x.messages[0].effects()
-	for _, m := range x.messages[:len(x.Plan.Keys)] {
+	s, all := x.suite, x.messages[:len(x.Plan.Keys)]
+	s.Names.Compare(all[len(all)-2].effects(), all[len(all)-1].effects()) // the first one may have a welcome mail
+	s.Names.Settle(nil)
+	first := all[0].effects()
+	common := slices.Clone(first)
+	for _, m := range all {
 		common = slices.DeleteFunc(common, func(name string) bool { return m.hasEffect() && !slices.Contains(m.effects(), name) })
 	}
+	for _, name := range observe.Without(first, common) {
+		s.NotChecked(fmt.Sprintf("a loss of the effect %q, because not each clean message had it", name))
+	}
+	s.SecondHasEffect = len(common) > 0
 	return common
 }
 

@@ -28,17 +28,14 @@ func (s *suite) noteFault(f *fault) (happened bool) {
 }
 
 // Describe implements [rig.Entry].
-func (s *suite) Describe(r *checker.Report) {
+func (s *suite) Describe(*checker.Report) {
 	c := s.Config
-	if c.MayRepeat {
-		r.Facts = append(r.Facts, checker.RepeatsAccepted)
-	}
 	if !s.holdsBack {
 		s.Observe(fmt.Sprintf("recovery time %v: a loop that leaves a message waiting for longer is stuck (option RecoversWithin)", s.recovery()))
 	}
 	s.UnmetIf(s.Upstream != "" && s.requests == 0, "faults of the database, because the kit saw no request that belongs to a message")
 	s.UnmetIf(s.watch != nil && c.KeepsOrder, "the order of watched effects; InOrder sees only those through Apply, ApplyTx and the provider")
-	s.UnmetIf(s.watchesTotal() && c.MayRepeat, "a lost effect beside a repeated one, because they cancel out in the watched total; watch each message with $1")
+	s.UnmetIf(s.watchesTotal() && c.MayRepeat, rig.CancelOut)
 	s.UnmetIf(observe.Has(s.Harness, adapters.CleansUp) && !s.ages, "the cleanup job, because the data cannot be aged")
 	s.UnmetIf(c.RedeliveryWindow > 0 && !s.ages, "the RedeliveryWindow, because the data cannot be aged")
 

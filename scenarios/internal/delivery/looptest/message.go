@@ -171,11 +171,11 @@ func (m *message) isBefore(committed []adapters.Progress) bool {
 
 // effects returns the names of the effects that the loop has announced or sent, each once.
 func (m *message) effects() []string {
-	names := playscenes.AppendNew(nil, m.applied...)
+	names := slices.Clone(m.applied)
 	for _, row := range m.stored {
-		names = playscenes.AppendNew(names, row.Name)
+		names = append(names, row.Name)
 	}
-	return names
+	return playscenes.AppendNew(nil, m.suite.Names.All(names)...)
 }
 
 // hasEffect reports whether the message has all effects of an undisturbed one.

@@ -21,6 +21,7 @@ type Counter struct {
 	Namespace, Event string
 	Delivery         int
 	Keys             *Keys        // of the plan
+	Names            *Names       // of the test
 	Called           *atomic.Bool // set by each call
 
 	Log func(what model.DeliveryStep, detail string)
@@ -38,8 +39,9 @@ func (c Counter) With(name, key string) adapters.EffectCounter {
 
 // Apply implements [adapters.EffectCounter].
 func (c Counter) Apply(ctx context.Context) error {
-	return c.around(ctx, instance.Stop{Name: c.name, External: true}, func(plan.Fault) error {
-		c.execute(c.name, c.key, func() *Answer { return &Answer{} })
+	name := c.Names.Of(c.name)
+	return c.around(ctx, instance.Stop{Name: name, External: true}, func(plan.Fault) error {
+		c.execute(&Request{Effect: name, Key: c.key, Execute: func() *Answer { return &Answer{} }})
 		return nil
 	})
 }
@@ -50,10 +52,11 @@ func (c Counter) ApplyTx(ctx context.Context, insert func(string) error) error {
 	if statement == "" {
 		return errors.New("scenarios: ApplyTx: this harness has no database, so no transaction can hold the effect; use Apply")
 	}
-	return c.around(ctx, instance.Stop{Name: c.name}, func(plan.Fault) error {
+	name := c.Names.Of(c.name)
+	return c.around(ctx, instance.Stop{Name: name}, func(plan.Fault) error {
 		err := insert(statement)
 		if err == nil {
-			c.Log(model.EffectWritten, c.name)
+			c.Log(model.EffectWritten, name)
 		}
 		return err
 	})
@@ -81,7 +84,7 @@ func (c Counter) Statement() string {
 	if c.Called.Store(true); c.Harness.EffectStatement == nil {
 		return ""
 	}
-	return c.Harness.EffectStatement(c.Namespace, RowID(c.Event), strings.TrimSpace(fmt.Sprintf("delivery %d %x", c.Delivery, c.name)))
+	return c.Harness.EffectStatement(c.Namespace, RowID(c.Event), strings.TrimSpace(fmt.Sprintf("delivery %d %x", c.Delivery, c.Names.Of(c.name))))
 }
 
 // RowID is how the kit's table of effects names an event. An id of the team may hold any character.

@@ -19,7 +19,7 @@ type steps = []model.DeliveryStep
 func newCounter(f plan.Fault) (Counter, *steps) {
 	log := new(steps)
 	return Counter{
-		Harness: &adapters.Harness{}, Keys: &Keys{}, Called: new(atomic.Bool),
+		Harness: &adapters.Harness{}, Keys: &Keys{}, Names: &Names{}, Called: new(atomic.Bool),
 		Log: func(what model.DeliveryStep, _ string) {
 			if what != model.Statement {
 				*log = append(*log, what)

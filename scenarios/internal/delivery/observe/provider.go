@@ -11,14 +11,25 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
+// Provider is one service. It has its own idempotency keys.
+type Provider struct {
+	HonoursKeys  bool
+	NamesEffects bool // the test does that, and not the path
+}
+
 // Request is an HTTP request of the code under test to its provider.
 type Request struct {
+	To      *Provider
 	Line    string // the method and the path
 	Text    []byte // all of it, to find the message that it belongs to
 	Effect  string // its name; empty: it is no effect
 	Key     string // an idempotency key that the provider honours
 	Relayed bool   // see [instance.Stop]
 	Execute func() *Answer
+	// NeedsNoKey is the test's word that the provider honours none for this request.
+	NeedsNoKey bool
+
+	lacksKey bool // the provider honours keys, and gets none from this code
 }
 
 // Answer is the provider's response.
@@ -46,10 +57,15 @@ func SinkOf(alive context.Context) Sink {
 	return func(_ context.Context, r *Request) (*Answer, error) { return r.Execute(), nil }
 }
 
-// Keys is what the provider remembers in one plan.
+// Keys is what the providers remember in one plan.
 type Keys struct {
 	mu      sync.Mutex
-	answers map[string]*Answer
+	answers map[key]*Answer
+}
+
+type key struct {
+	at   *Provider // nil: the effect is announced
+	text string
 }
 
 var errReplyLost = errors.New("the connection ended before the response (injected by effectonce)")
@@ -60,7 +76,7 @@ func (c Counter) Send(ctx context.Context, r *Request) (answer *Answer, err erro
 		if c.Log(model.Statement, r.Line); r.Effect == "" {
 			answer = r.Execute()
 		} else {
-			answer = c.execute(r.Effect, r.Key, r.Execute)
+			answer = c.execute(r)
 		}
 		if f == plan.EffectReplyLost {
 			return errReplyLost
@@ -77,24 +93,28 @@ func (c Counter) Send(ctx context.Context, r *Request) (answer *Answer, err erro
 }
 
 // execute makes an external effect, unless the provider knows its key or refuses it.
-func (c Counter) execute(name, key string, do func() *Answer) *Answer {
+func (c Counter) execute(r *Request) *Answer {
+	name, k := r.Effect, key{r.To, r.Key}
 	c.Keys.mu.Lock()
 	defer c.Keys.mu.Unlock()
-	if known := c.Keys.answers[key]; known != nil {
+	if known := c.Keys.answers[k]; known != nil {
 		c.Log(model.EffectReplayed, name)
 		return known
 	}
-	answer := do()
+	answer := r.Execute()
 	switch {
 	case answer.Status >= http.StatusMultipleChoices:
 		c.Log(model.EffectFails, name)
-	case key == "":
+	case r.Key == "":
+		if r.lacksKey {
+			c.Log(model.KeyMissing, name)
+		}
 		c.Log(model.EffectApplied, name)
 	default:
 		if c.Keys.answers == nil {
-			c.Keys.answers = map[string]*Answer{}
+			c.Keys.answers = map[key]*Answer{}
 		}
-		c.Keys.answers[key] = answer
+		c.Keys.answers[k] = answer
 		c.Log(model.KeyedEffect, name)
 	}
 	return answer

@@ -52,6 +52,9 @@ func (g *Gaps) UnmetIf(holds bool, demand string) {
 	}
 }
 
+// Undecided lists something that may be a bug or intended. That makes a pass partial, so each text names the way out.
+func (g *Gaps) Undecided(doubts ...string) { g.add(&g.doubts, doubts...) }
+
 func (g *Gaps) add(to *[]string, texts ...string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

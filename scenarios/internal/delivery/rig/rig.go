@@ -37,9 +37,12 @@ type Rig struct {
 	*adapters.Harness
 	Config *config.Config
 	Sender observe.Sender
+	Names  observe.Names
 	Called atomic.Bool // see [playscenes.Series.Called]
 	// Claimless says that a crashed worker leaves no claim.
 	Claimless bool
+	// SecondHasEffect says that a customer's second clean message has an announced effect, or one at a provider.
+	SecondHasEffect bool
 
 	Gaps
 	lanes
@@ -101,6 +104,10 @@ func (r *Rig) describe(report *checker.Report) {
 	if r.Watches() {
 		report.Facts, report.Observed = append(report.Facts, checker.ResultsWatched), append(report.Observed, r.oracle.Claim())
 	}
+	if r.Config.MayRepeat && r.tier != plan.Relay {
+		report.Facts = append(report.Facts, checker.RepeatsAccepted)
+	}
+	r.Undecided(r.Names.Doubts()...)
 	r.NotChecked(r.Config.Unasked(r.tier, r.Claimless)...)
 	if r.Gaps.addTo(report); report.Scope != nil {
 		report.Assess()

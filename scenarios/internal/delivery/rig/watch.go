@@ -13,6 +13,9 @@ import (
 // Clean is [observe.Oracle.Clean], in a lane in which no other plan runs.
 type Clean func(ctx context.Context, n int, order []int) (observe.Result, error)
 
+// CancelOut is what a test of a total cannot check if it accepts repeats.
+const CancelOut = "a lost effect beside a repeated one, because they cancel out in the watched total; watch each message with $1"
+
 type watch struct {
 	asking sync.Mutex
 	oracle observe.Oracle
