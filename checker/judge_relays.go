@@ -74,6 +74,9 @@ func (r *Report) judgeRelay(l *model.DeliveryLog) {
 	for _, e := range j.events {
 		r.Counts.Keys++
 		r.Counts.Operations += len(e.copies)
+		if len(e.copies) == 0 && e.has(model.MessageAside) {
+			r.Effects.None++
+		}
 		for i := range e.copies {
 			if c := &e.copies[i]; c != e.firstIn(c.Detail) {
 				r.Counts.Unavoidable++

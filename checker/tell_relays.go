@@ -20,6 +20,7 @@ func tellRelay(told []ToldEvent) {
 		model.PublishHeld:    "@ is slow on its way",
 		model.PublishRefused: "the broker refuses @",
 		model.PublishUnseen:  "the broker gets @, but its ack is lost",
+		model.MessageAside:   "@ is a dead letter",
 		model.LoopStalled:    "@ has waited for the recovery time",
 	}
 	for i := range told {
@@ -43,6 +44,9 @@ func relayStory(l *model.DeliveryLog, event string) []ToldEvent {
 
 func (r *Report) relayOutcome() string {
 	text := "each committed event was published and no other"
+	if r.Effects.None > 0 {
+		text += fmt.Sprintf(", apart from %d that the relay has put aside", r.Effects.None)
+	}
 	if slices.Contains(r.Facts, OrderPerKey) {
 		text += ", in order per key"
 	}

@@ -8,6 +8,7 @@ import (
 // LoopDemands are what a team demands of its consume loop beyond the default.
 type LoopDemands struct {
 	Recovery                                    time.Duration // 0: the default
+	Outlasts                                    time.Duration // of a relay; 0: the test declares none
 	SkipsPoison, SkipsUndecodable, StopsCleanly bool
 }
 

@@ -29,10 +29,12 @@ func (s *Step) checkRelay(tier Tier) error {
 		return fmt.Errorf("only a plan of the tier %s can have %q", Relay, s.Line())
 	case tier != Relay:
 		return nil
+	case s.Verb == ClockStep && s.By > 0:
+		faults = []Fault{NoFault}
 	case s.Verb == DeliveryFaultStep && s.Request > 0:
 		faults = []Fault{RequestLost, ReplyLost, ServerError, Crash}
 	case s.Verb == DeliveryFaultStep:
-		faults = []Fault{PublishRefused, AckLost, Crash, Stall, ContextCancelled}
+		faults = []Fault{PublishRefused, AckLost, Crash, Stall, ContextCancelled, Outage} // an outage lasts until a clock step has ended
 	}
 	if !slices.Contains(faults, s.Fault) {
 		return fmt.Errorf("a plan for a relay cannot have the step %q", s.Line())

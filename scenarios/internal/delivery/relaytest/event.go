@@ -12,6 +12,8 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/envelope"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 )
 
@@ -24,12 +26,12 @@ type event struct {
 	call   *instance.Call // that writes it; nil: the write has not begun
 
 	// The mutex of the execution guards the rest.
-	faults              []*fault
-	blocked             bool // its writer has waited for a stalled one
-	committedAt, sentAt time.Time
-	sends               int
-	isUnseen            bool // the ack of its last publish was lost
-	isPublished         bool // as of the last look
+	faults               []*fault
+	blocked              bool // its writer has waited for a stalled one
+	committedAt, sentAt  time.Time
+	sends                int
+	isUnseen             bool // the ack of its last publish was lost
+	isPublished, isAside bool // as of the last look
 }
 
 func (x *execution) newEvent(key string) *event {
@@ -44,7 +46,7 @@ func (x *execution) newEvent(key string) *event {
 	return e
 }
 
-func (e *event) waits() bool { return !e.committedAt.IsZero() && !e.isPublished }
+func (e *event) waits() bool { return !e.committedAt.IsZero() && !e.isPublished && !e.isAside }
 
 // eventsIn returns the events that a message names. The caller holds x.Mu.
 func (x *execution) eventsIn(content []byte) []*event {
@@ -65,11 +67,28 @@ func (x *execution) look(ctx context.Context) {
 	var err error
 	x.published, err = recorder.Published(ctx)
 	x.Check("ask the broker what it holds", err)
+	x.findDeadLetters(ctx)
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
 	for _, p := range x.published {
 		for _, e := range x.eventsIn(contentOf(p)) {
 			e.isPublished = true
+		}
+	}
+}
+
+// findDeadLetters accepts one only after a fault. Otherwise a relay that gives up on every event would pass.
+func (x *execution) findDeadLetters(ctx context.Context) {
+	for _, e := range rig.Locked(&x.Mu, func() []*event { return x.events }) {
+		if !rig.Locked(&x.Mu, func() bool { return e.waits() && (x.fired > 0 || x.takesLong()) }) {
+			continue
+		}
+		dead, err := x.Lane.Data.DeadLetters(ctx, &observe.Messages{All: []adapters.Message{{ID: e.ID, Event: e.ID}}})
+		if x.Check("look for dead letters", err); len(dead) > 0 {
+			x.Mu.Lock()
+			e.isAside = true
+			x.Add(model.DeliveryEvent{Message: e.number, What: model.MessageAside})
+			x.Mu.Unlock()
 		}
 	}
 }

@@ -29,6 +29,8 @@ type execution struct {
 	held      int    // publishes that the kit holds
 	fired     int    // faults
 	healed    bool   // no fault happens any more
+	isDown    bool   // the broker refuses each publish
+	isUnclear bool   // a stalled writer has given up its commit, which may have happened
 	lastError string // of a relay
 }
 
@@ -76,8 +78,13 @@ func (x *execution) takeSteps(ctx context.Context) error {
 			x.finish(ctx, x.events[step.Key-1], step.Fault)
 		case plan.CatchUpStep:
 			x.catchUp(ctx)
+		case plan.ClockStep:
+			x.wait(ctx, step.By)
 		}
 	}
+	x.Mu.Lock()
+	x.isDown = false // a shrunk plan may lack the clock step
+	x.Mu.Unlock()
 	x.finishAll(ctx)
 	x.letRecover(ctx)
 	x.Mu.Lock()
@@ -92,6 +99,10 @@ func (x *execution) takeSteps(ctx context.Context) error {
 func (x *execution) conclude() (missed bool) {
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
+	if x.isUnclear {
+		x.Events = x.Events[:1]
+		return true
+	}
 	x.notePublished()
 	if x.Config.KeepsOrder {
 		x.Add(model.DeliveryEvent{What: model.KeepsOrder})

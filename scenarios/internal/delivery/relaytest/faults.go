@@ -41,6 +41,8 @@ func (x *execution) atPublish(ctx context.Context, p *process, content []byte) (
 		p.Kill()
 	}
 	switch {
+	case x.refusesInOutage(ctx, p, content):
+		return true, nil
 	case f == nil:
 	case f.Fault == plan.Stall:
 		x.hold(ctx, p, e)
@@ -82,8 +84,8 @@ func (x *execution) noteSent(p *process, content []byte) (hit *event, due *fault
 		for _, f := range e.faults {
 			if f.Request > 0 && p.countdown[f] <= 0 {
 				p.countdown[f] = f.Request
-			} else if f.Request == 0 && due == nil && x.fire(f) {
-				hit, due, e.isUnseen = e, f, f.losesAck()
+			} else if f.Request == 0 && due == nil && !x.isDown && x.fire(f) {
+				hit, due, e.isUnseen, x.isDown = e, f, f.losesAck(), f.Fault == plan.Outage
 			}
 		}
 	}

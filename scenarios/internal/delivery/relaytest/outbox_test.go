@@ -43,6 +43,8 @@ const (
 	roundRobin
 	wrongAddress
 	dropsOne
+	countsAttempts
+	keepsDeadLetters // as countsAttempts, and the test knows where they are
 )
 
 // dropping chooses the one event that the variant dropsOne loses in all its plans.
@@ -65,12 +67,15 @@ type outbox struct {
 }
 
 const schema = `CREATE TABLE orders (id varchar(40));
-	CREATE TABLE outbox (n serial, id varchar(40), customer varchar(40), body varchar(200), sent bool DEFAULT false);
+	CREATE TABLE outbox (n serial, id varchar(40), customer varchar(40), body varchar(200), sent bool DEFAULT false, attempts int DEFAULT 0);
 	CREATE TABLE relay (name int, seen bigint); INSERT INTO relay VALUES (1, 0), (2, 0)`
 
 func (o outbox) database(t *testing.T) scenarios.Database[*sql.DB] {
 	if o.mariadb {
 		return mariadbtest.Database[*sql.DB](t, schema)
+	}
+	if o.variant == keepsDeadLetters {
+		return pgtest.Database[*sql.DB](t, schema).DeadLetters(`SELECT count(*) FROM outbox WHERE id = $1 AND attempts >= 5`)
 	}
 	return pgtest.Database[*sql.DB](t, schema)
 }
@@ -149,6 +154,8 @@ func (o outbox) due(ctx context.Context, tx *sql.Tx) (all []row, err error) {
 	switch o.variant {
 	case skipLocked:
 		where += ` FOR UPDATE SKIP LOCKED`
+	case countsAttempts, keepsDeadLetters:
+		where = `NOT sent AND attempts < 5 ORDER BY n`
 	case cursor, lockedCursor:
 		where = `n > (SELECT seen FROM relay WHERE name = 1) ORDER BY n`
 		fallthrough
@@ -201,6 +208,8 @@ func (o outbox) round(ctx context.Context, db *sql.DB, send publish) error {
 		}
 		if err = cmp.Or(err, send(ctx, r.Event)); err == nil {
 			err = o.exec(ctx, tx, mark, r.n)
+		} else if o.variant == countsAttempts || o.variant == keepsDeadLetters {
+			return errors.Join(err, o.exec(ctx, tx, `UPDATE outbox SET attempts = attempts + 1 WHERE n = $1`, r.n), tx.Commit())
 		} else if o.variant == skipsFailed {
 			skipped, err = err, nil
 		}

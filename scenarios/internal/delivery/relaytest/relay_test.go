@@ -83,6 +83,27 @@ func TestRareLossIsNoPass(t *testing.T) {
 	}
 }
 
+// The relay gives an event up after five refusals, which only an outage has.
+func TestOutageOutlastsAttempts(t *testing.T) {
+	t.Parallel()
+	declared := []scenarios.Option{scenarios.Outlasts(3 * time.Second)}
+	for name, c := range map[string]struct {
+		variant
+		options []scenarios.Option
+		want    string
+	}{
+		"Undeclared":  {countsAttempts, nil, "pass … doubts: When the broker refused all publishes for 10s, event m2 was committed, but not published … Outlasts"},
+		"Declared":    {countsAttempts, declared, "MISSING: When the broker refused all publishes for 3s"},
+		"DeadLetters": {keepsDeadLetters, declared, "pass … that the relay has put aside … a writer took 3s to commit; the broker refused all publishes for 3s"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			options := append([]scenarios.Option{scenarios.RecoversWithin(2 * time.Second), scenarios.Only(scenarios.Handwritten), scenarios.Budget(time.Second)}, c.options...)
+			expect(t, c.want, onNATS(t, outbox{variant: c.variant}), options...)
+		})
+	}
+}
+
 func TestMistakesInSetUp(t *testing.T) {
 	cases{
 		"WritesNothing": {onKafka, outbox{variant: writesNothing}, "error … without committing the event's ID"},

@@ -8,6 +8,7 @@ package relaytest
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
@@ -42,8 +43,8 @@ func (s *suite) SetUp(context.Context) error {
 	switch {
 	case s.Upstream == "" || s.Prepare == nil:
 		return s.Errorf("a relay needs a database such as pgtest.Database")
-	case len(s.Hooks) > 0:
-		return s.Errorf("the test of a relay runs no queries or seeds of its database; put the rows that a writer needs into the schema")
+	case slices.ContainsFunc(s.Hooks, func(h adapters.Hook) bool { return h.Role != adapters.FindsDeadLetter }):
+		return s.Errorf("the test of a relay runs no queries or seeds of its database, apart from DeadLetters; put the rows that a writer needs into the schema")
 	case s.Loop.Key != nil || s.Loop.Headers != nil:
 		return s.Errorf("the options for keys and headers are for consumers; a relay publishes what your writer has written")
 	}

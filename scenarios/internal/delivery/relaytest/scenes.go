@@ -74,7 +74,7 @@ func (s *suite) Scenes() [][]playscenes.Scene {
 		add("the database failed request %d after a publish", plan.ServerError)
 		add("the reply to request %d after a publish was lost", plan.ReplyLost)
 	}
-	return [][]playscenes.Scene{first, second}
+	return [][]playscenes.Scene{first, second, s.longScenes()}
 }
 
 // Draw implements [playscenes.Player].
