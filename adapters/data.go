@@ -24,5 +24,7 @@ type Data struct {
 	Query func(ctx context.Context, namespace, query, id string) (Rows, error)
 	// Checksums returns a checksum of each of the team's tables, by name.
 	Checksums func(ctx context.Context, namespace string) (map[string]string, error)
-	_         struct{}
+	// Table returns the rows of a table that Checksums names, and none for another name.
+	Table func(ctx context.Context, namespace, name string) (Rows, error)
+	_     struct{}
 }

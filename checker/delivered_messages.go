@@ -71,6 +71,7 @@ type message struct {
 	result     *model.DeliveryEvent // the first wrong result of the team's queries, or else a right one; nil: there are no queries
 	forgotten  time.Duration        // the end of the dedup window; never: it did not end
 	renews     bool                 // see [model.RenewsClaims]
+	half       bool                 // see [model.ResultHalf]
 	aside      bool                 // the handler has moved it to a dead-letter table or topic
 	disturbed  bool                 // the kit broke something, or two deliveries overlapped
 	lastError  string
@@ -171,6 +172,8 @@ func (m *message) note(e *model.DeliveryEvent) {
 		if m.result == nil || m.result.What == model.ResultMatches {
 			m.result = e
 		}
+	case model.ResultHalf:
+		m.half = true
 	case model.WindowOver:
 		m.forgotten = min(m.forgotten, e.At)
 	case model.MessageAside, model.EndsElsewhere:

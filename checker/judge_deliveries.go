@@ -136,11 +136,16 @@ func effectCalled(name string) string {
 
 func (m *message) noLostEffect(l *model.DeliveryLog) *Reason {
 	by, name := m.acknowledgedTooEarly()
-	if by == nil || m.aside && m.disturbed {
+	if by == nil || m.aside && m.disturbed && !m.half {
 		return nil
 	}
 	sentence := fmt.Sprintf("the message was acknowledged, but its %s never happened", effectCalled(name))
 	switch {
+	case m.aside && m.half:
+		return m.violates(l, model.NoLostEffect, "LOST", "the message was put aside with half of its effect: "+m.result.Detail,
+			"Write all parts in one transaction, or undo the first part before the message becomes a dead letter.")
+	case m.half:
+		sentence = "the message was acknowledged with half of its effect: " + m.result.Detail
 	case m.aside:
 		return m.violates(l, model.NoLostEffect, "LOST", "the handler put the message aside, although nothing had failed", l.Advice)
 	case m.result != nil && m.result.What == model.ResultShort:
@@ -189,6 +194,10 @@ func (m *message) everyMessageEnds(l *model.DeliveryLog) *Reason {
 	switch {
 	case !m.givenUp:
 		return nil
+	case m.half:
+		return m.violates(l, model.EveryMessageEnds, "STUCK",
+			fmt.Sprintf("the message has half of its effect (%s), and the handler still returns %q", m.result.Detail, short(m.lastError)),
+			"Write all parts in one transaction, or let each part go on if it is already done.")
 	case m.hadEffect():
 		return m.violates(l, model.EveryMessageEnds, "NEVER ENDS",
 			fmt.Sprintf("the effect has happened, but the handler still returns %q, so the message comes again and again", short(m.lastError)), m.adviseOnRefusal(l))

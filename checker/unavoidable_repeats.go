@@ -51,7 +51,7 @@ var httpRequest = regexp.MustCompile(`^[A-Z]+ (/|$)`)
 // missedResponse reports whether the delivery lost a provider's response in this time. Otherwise it knew of its effect.
 func (d *delivery) missedResponse(from, to time.Duration) bool {
 	return slices.ContainsFunc(d.events, func(e model.DeliveryEvent) bool {
-		return e.What == model.LostReply && httpRequest.MatchString(e.Detail) && from <= e.At && e.At <= to
+		return e.What == model.LostReply && (e.Detail == "" || httpRequest.MatchString(e.Detail)) && from <= e.At && e.At <= to
 	})
 }
 

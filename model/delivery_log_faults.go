@@ -31,6 +31,7 @@ const (
 	// The team's own data, compared with that of clean deliveries. Detail has both.
 	ResultMatches DeliveryStep = "result-matches"
 	ResultShort   DeliveryStep = "result-short"
+	ResultHalf    DeliveryStep = "result-half" // the data is as in the middle of a clean delivery; [ResultShort] follows
 	ResultBeyond  DeliveryStep = "result-beyond"
 )
 
@@ -41,7 +42,7 @@ func laterSteps() []DeliveryStep {
 	return []DeliveryStep{
 		Statement, WaitsForLock, TimePasses, WindowOver, RenewsClaims, SharesMemory,
 		ServerError, Retried, NetworkBroken, EffectPanics, ServerCrashed, ServerLostData, ServerDataUnseen,
-		EffectExpected, KeyedEffect, KeyMissing, EffectReplayed, ResultMatches, ResultShort, ResultBeyond,
+		EffectExpected, KeyedEffect, KeyMissing, EffectReplayed, ResultMatches, ResultShort, ResultHalf, ResultBeyond,
 	}
 }
 

@@ -19,6 +19,12 @@ func Body(body func(Message) []byte) Option { return func(c *config.Config) { c.
 // [Message].Event, and together they must have one effect.
 func ResendsEvents() Option { return func(c *config.Config) { c.ResendsEvents = true } }
 
+// OnlyFirstChanges names watches that a customer's second message leaves unchanged on purpose, such as a status that is set once.
+// Without it the pass is partial, because code that takes a new message for a duplicate looks the same.
+func OnlyFirstChanges(watches ...string) Option {
+	return func(c *config.Config) { c.OnlyFirstChanges = append(c.OnlyFirstChanges, watches...) }
+}
+
 // DeferredWork says that the handler only stores a job, and that a worker which it has started does the work within this time. The
 // kit then looks for the effect at the end of a plan, and not at the acknowledgement.
 func DeferredWork(within time.Duration) Option {

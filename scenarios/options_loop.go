@@ -8,7 +8,15 @@ import (
 
 // RecoversWithin is how long a consume loop may be silent while a message waits and nothing is broken. After that it is STUCK. The
 // default is 40 seconds, or twice the [HandlerLease] if that is longer. Raise it above your longest back-off; lower it to fail sooner.
+//
+// For a handler it is how long the kit holds a worker, to see whether that gives up before its lease ends.
 func RecoversWithin(d time.Duration) Option { return func(c *config.Config) { c.SetRecovery(d) } }
+
+// Outlasts is how long a writer may take to commit, and a broker may be down, without a relay losing an event. The kit waits so long in
+// real time. Without this option it waits 10 seconds, and a loss only makes the pass partial.
+func Outlasts(d time.Duration) Option {
+	return func(c *config.Config) { c.SetTime("Outlasts", d, &c.Loop.Outlasts) }
+}
 
 // SkipsPoison demands that a consume loop gets past a message whose handler fails for ever: it dead-letters or skips the message. A
 // loop that skips may then drop any message that failed more than once, because it cannot tell the two apart.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
+	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
 )
 
@@ -68,23 +69,42 @@ func (d *databases) age(ctx context.Context, name string, by time.Duration) erro
 	}
 	var updates strings.Builder
 	for _, t := range tables {
-		updates.WriteString(t.ageStatement(by))
+		updates.WriteString(t.ageStatement(by, ageing.RulesOf(ctx)))
 	}
 	return failed("age the data", db.transact(ctx, updates.String()))
 }
 
+// table also makes ageing reach a table that the code has created since the data was saved.
+func (d *databases) table(ctx context.Context, namespace, name string) (adapters.Rows, error) {
+	db, err := d.open(namespace)
+	if err != nil {
+		return adapters.Rows{}, err
+	}
+	tables, err := d.readTables(ctx, db)
+	at := slices.IndexFunc(tables, func(t table) bool { return ageing.ColumnOf(t.name, "") == ageing.ColumnOf(name, "") })
+	if err != nil || at < 0 {
+		return adapters.Rows{}, failed("read a table", err)
+	}
+	db.tables.Store(&tables)
+	rows, err := queryRows(ctx, db.DB, "SELECT * FROM "+tables[at].name)
+	return rows, failed("read a table", err)
+}
+
 // ageStatement assigns to each timestamp, which keeps ON UPDATE CURRENT_TIMESTAMP from doing so. The result is empty if no column
 // can hold a time.
-func (t table) ageStatement(by time.Duration) string {
+func (t table) ageStatement(by time.Duration, rules ageing.Rules) string {
 	var sets []string
 	for _, c := range t.columns {
 		name, step := quote(c.name), by
-		if c.inKey || ageing.IsIdentifier(c.name) {
+		if !rules.Moves(c.inKey, c.name, t.name) {
 			step = 0
 		}
 		switch c.dataType {
+		case "date":
+			step = step.Truncate(24 * time.Hour)
+			fallthrough
 		case "timestamp", "datetime":
-			sets = append(sets, fmt.Sprintf("%s = IF(abs(datediff(%[1]s, now())) < %d, %[1]s - INTERVAL %[3]d MICROSECOND, %[1]s)", name, ageing.RecentDays, step.Microseconds()))
+			sets = append(sets, fmt.Sprintf("%s = IF(datediff(%[1]s, now()) BETWEEN -%d AND %d, %[1]s - INTERVAL %[4]d MICROSECOND, %[1]s)", name, ageing.RecentDays, ageing.FutureDays, step.Microseconds()))
 		case "int", "bigint", "decimal", "double":
 			if step != 0 {
 				sets = append(sets, fmt.Sprintf("%s = %[1]s - coalesce(%d DIV %s, 0)", name, step, ageing.EpochUnit(name)))

@@ -13,6 +13,7 @@ import (
 type table struct {
 	Name     string
 	Columns  []column // without generated columns
+	Root     string   // of a partition; empty: it is none
 	Triggers bool     // a trigger or row security applies even to the kit's session
 }
 
@@ -34,6 +35,7 @@ SELECT format('%I.%I', nspname, relname),
 				WHERE k.attname = a.attname)) ORDER BY attnum)
 	FROM pg_attribute a JOIN pg_type t ON t.oid = atttypid
 	WHERE attrelid = r.oid AND attnum > 0 AND NOT attisdropped AND attgenerated = ''),
+	CASE WHEN relispartition THEN pg_partition_root(r.oid)::regclass::text ELSE '' END,
 	row_security_active(r.oid) OR EXISTS (SELECT FROM pg_trigger WHERE tgrelid = r.oid AND NOT tgisinternal
 		AND tgenabled::text IN ('A', CASE current_setting('session_replication_role') WHEN 'replica' THEN 'R' ELSE 'O' END))
 FROM pg_class r JOIN pg_namespace n ON n.oid = relnamespace

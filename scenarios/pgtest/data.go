@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
 )
 
@@ -57,28 +59,68 @@ func (d *databases) age(ctx context.Context, name string, by time.Duration) erro
 		return failed("age the data", err)
 	}
 	var batch pgx.Batch
-	for _, t := range tables {
-		if update := t.ageStatement(); update != "" {
-			batch.Queue(update, by.Nanoseconds())
-		}
+	for _, update := range ageStatements(tables, ageing.RulesOf(ctx)) {
+		batch.Queue(update, by.Nanoseconds())
 	}
 	return failed("age the data", db.SendBatch(ctx, &batch).Close())
 }
 
+// ageStatements ages a partitioned table as a whole if a key moves, because its rows may have to change their partition.
+func ageStatements(tables []table, rules ageing.Rules) (all []string) {
+	families := map[string][]string{} // by root
+	for _, t := range tables {
+		families[t.Root] = append(families[t.Root], t.Name)
+	}
+	for _, t := range tables {
+		names, target := []string{t.Name}, "ONLY "+t.Name
+		if t.Root != "" {
+			names = append([]string{t.Root}, families[t.Root]...)
+		}
+		t.Columns = slices.DeleteFunc(slices.Clone(t.Columns), func(c column) bool { return !rules.Moves(c.InKey, c.Name, names...) })
+		if t.Root != "" && slices.ContainsFunc(t.Columns, func(c column) bool { return c.InKey }) {
+			if target = t.Root; t.Name != names[1] {
+				continue
+			}
+		}
+		if update := t.ageStatement(target); update != "" {
+			all = append(all, update)
+		}
+	}
+	return all
+}
+
+// table also makes ageing reach a table that the code has created since the data was saved.
+func (d *databases) table(ctx context.Context, namespace, name string) (adapters.Rows, error) {
+	db, readable, err := d.readableTables(ctx, namespace)
+	at := slices.IndexFunc(readable, func(quoted string) bool { return strings.ReplaceAll(quoted, `"`, "") == name })
+	if err != nil || at < 0 {
+		return adapters.Rows{}, err
+	}
+	if saved := db.tables.Load(); saved != nil && !slices.ContainsFunc(*saved, func(t table) bool { return ageing.ColumnOf(t.Name, "") == ageing.ColumnOf(name, "") }) {
+		if tables, err := readTables(ctx, db.Pool); err == nil { // otherwise its times count as unmoved
+			db.tables.Store(&tables)
+		}
+	}
+	return d.query(ctx, namespace, "SELECT * FROM "+readable[at], "")
+}
+
 // ageStatement moves all times of a row at once, because a constraint may compare them. $1 is in nanoseconds. The result is empty if
 // no column can hold a time.
-func (t table) ageStatement() string {
+func (t table) ageStatement(target string) string {
 	var sets, conditions []string
 	for _, c := range t.Columns {
 		var recent, step string
 		switch c.Type {
 		case "timestamp with time zone", "timestamp without time zone":
-			recent = fmt.Sprintf("%s BETWEEN now() - interval '%d days' AND now() + interval '%[2]d days'", c.Name, ageing.RecentDays)
+			recent = fmt.Sprintf("%s BETWEEN now() - interval '%d days' AND now() + interval '%d days'", c.Name, ageing.RecentDays, ageing.FutureDays)
 			step = "$1::bigint / 1000 * interval '1 microsecond'"
+		case "date":
+			recent = fmt.Sprintf("%s BETWEEN current_date - %d AND current_date + %d", c.Name, ageing.RecentDays, ageing.FutureDays)
+			step = fmt.Sprintf("($1::bigint / %d)::int", 24*time.Hour)
 		case "integer", "bigint", "numeric", "double precision":
 			recent, step = ageing.EpochUnit(c.Name)+" > 0", "$1::bigint / "+ageing.EpochUnit(c.Name)
 		}
-		if recent != "" && !c.InKey && !ageing.IsIdentifier(c.Name) {
+		if recent != "" {
 			sets = append(sets, fmt.Sprintf("%s = CASE WHEN %s THEN %[1]s - %[3]s ELSE %[1]s END", c.Name, recent, step))
 			conditions = append(conditions, recent)
 		}
@@ -86,7 +128,7 @@ func (t table) ageStatement() string {
 	if sets == nil {
 		return ""
 	}
-	return fmt.Sprintf("UPDATE ONLY %s SET %s WHERE %s", t.Name, strings.Join(sets, ", "), strings.Join(conditions, " OR "))
+	return fmt.Sprintf("UPDATE %s SET %s WHERE %s", target, strings.Join(sets, ", "), strings.Join(conditions, " OR "))
 }
 
 func (d *databases) save(ctx context.Context, name string) (restore func(context.Context) error, err error) {

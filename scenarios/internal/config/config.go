@@ -60,6 +60,7 @@ type Config struct {
 	MessageBody                                                func(adapters.Message) []byte
 	DeferredWork, RedeliveryWindow                             time.Duration
 	ResendsEvents, RenewsClaims, RecoversPanics, SharedHandler bool
+	OnlyFirstChanges                                           []string
 
 	MayRepeat  bool // the effects of a handler or a consume loop
 	KeepsOrder bool // the effects of a consume loop must happen in the order of their messages, for each key

@@ -13,6 +13,9 @@ import (
 // RecentDays is how far a time may lie from the present, in both directions. Steps that double up to 30 days add up to less.
 const RecentDays = 100
 
+// FutureDays is how far ahead a timestamp or a date may lie, as the end of a yearly plan does. A later one stands for "never".
+const FutureDays = 3660
+
 const recent = RecentDays * 24 * time.Hour
 
 func units() []time.Duration {

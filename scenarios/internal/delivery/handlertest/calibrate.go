@@ -24,6 +24,7 @@ type timing struct {
 	beats     bool          // a worker that stands still sends requests
 	polls     bool          // the handler waits for the end of a claim instead of returning an error
 
+	unmoved      []observe.Unmoved
 	whyNotAged   string        // empty: ageing is trusted
 	agesLive     bool          // also under a worker that is at work
 	worksLater   bool          // a new message has its usual effect on very old data
@@ -37,6 +38,9 @@ func (t *timing) outage() time.Duration { return max(min(t.lease*3/2, shortWait)
 
 // calibrate returns a sentence if the test cannot go on, because it would have to wait for a long lease.
 func (s *suite) calibrate(ctx context.Context) (limit string, err error) {
+	if err := s.surveyTimes(ctx); err != nil {
+		return "", err
+	}
 	s.whyNotAged = ""
 	if err := s.First.Data.Age(ctx, time.Millisecond); err != nil {
 		s.whyNotAged = err.Error()
@@ -47,7 +51,7 @@ func (s *suite) calibrate(ctx context.Context) (limit string, err error) {
 		}
 	}
 	couldAge := s.ages()
-	for _, step := range []func(context.Context) error{s.tryLater, s.measureWindow, s.measureLease, s.tryAgeingLive} {
+	for _, step := range []func(context.Context) error{s.learnDrift, s.tryLater, s.measureWindow, s.measureLease, s.tryAgeingLive} {
 		if !s.ages() {
 			break
 		}
@@ -157,6 +161,18 @@ func (s *suite) windowProbe(ctx context.Context, m mode) rig.WindowProbe {
 	}
 }
 
+// whyNoWindow says why a message that is remembered on aged data may be forgotten after a real wait.
+func (s *suite) whyNoWindow() (why string) {
+	if len(s.unmoved) > 0 {
+		return told(s.unmoved)
+	}
+	_ = s.AskOracle(s.deliverCleanly, func(o *observe.Oracle) error {
+		why = o.Drift()
+		return nil
+	})
+	return why
+}
+
 func (s *suite) measureWindow(ctx context.Context) error {
 	if s.Config.MayRepeat {
 		return nil
@@ -171,6 +187,8 @@ func (s *suite) measureWindow(ctx context.Context) error {
 	}
 	if err == nil && found.Most > 0 {
 		s.window = max(found.Least*9/10, 1)
+	} else if why := s.whyNoWindow(); err == nil && why != "" {
+		err = rig.Unmeasured(why)
 	}
 	return s.TellWindow(found, err)
 }

@@ -23,17 +23,47 @@ func (s *suite) prepareOracle(ctx context.Context, messages int) error {
 	return s.AskOracle(s.deliverCleanly, func(o *observe.Oracle) error { return o.Prepare(ctx, messages) })
 }
 
+// learnDrift finds out whether the clean results depend on time. Plans need more of them then.
+func (s *suite) learnDrift(ctx context.Context) error {
+	if !s.Watches() {
+		return nil
+	}
+	return s.AskOracle(s.deliverCleanly, func(o *observe.Oracle) error {
+		err := o.LearnDrift(ctx)
+		for i := 0; i < len(s.prepared) && err == nil; i++ {
+			err = o.Prepare(ctx, s.prepared[i])
+		}
+		return err
+	})
+}
+
+// timeline says when the messages can have had their effects.
+func (x *execution) timeline() observe.Timeline {
+	t := observe.Timeline{Now: x.Now(), Aged: x.Aged()}
+	first := func(k int, what model.DeliveryStep) time.Duration {
+		return append(x.find(k, what), model.DeliveryEvent{At: t.Now})[0].At
+	}
+	for k := 1; k <= len(x.numbers); k++ {
+		t.Begun, t.Done = append(t.Begun, first(k, model.Delivered)), append(t.Done, min(first(k, model.Acknowledged)+x.suite.Config.DeferredWork, t.Now))
+	}
+	return t
+}
+
 // deliverCleanly is a [rig.Clean].
-func (s *suite) deliverCleanly(ctx context.Context, n int, order []int) (result observe.Result, err error) {
+func (s *suite) deliverCleanly(ctx context.Context, n int, order []int, pause time.Duration) (result observe.Result, err error) {
 	p := &plan.Plan{Tier: plan.Handler, Zones: make([]int, 1), Keys: make([]model.Key, n)}
 	m := quickly()
-	if m.fresh = len(s.prepared) == 0 && n == 1; m.fresh { // a column with the worker's name has to differ while the mask is learned
+	if m.fresh = len(s.prepared) == 0 && n == 1 && pause == 0; m.fresh { // a column with the worker's name has to differ while the mask is learned
 		m.waitsUpTo = shortWait
 	}
 	err = s.execute(ctx, p, m, func(ctx context.Context, x *execution) error {
 		result, err = s.First.Data.Read(ctx, x.messages)
 		for i := 0; i < len(order) && err == nil; i++ {
-			result, err = x.deliverOnce(ctx, order[i], result)
+			if order[i] != observe.Pause {
+				result, err = x.deliverOnce(ctx, order[i], result)
+			} else if err = x.pass(ctx, pause); err == nil {
+				result, err = s.First.Data.Read(ctx, x.messages)
+			}
 		}
 		return err
 	})
@@ -75,5 +105,5 @@ func setUpError(events []model.DeliveryEvent) error {
 	if at := slices.IndexFunc(events, func(e model.DeliveryEvent) bool { return e.What == model.HandlerError }); at >= 0 {
 		first = events[at].Detail
 	}
-	return fmt.Errorf("set-up error: the handler fails for a new message although nothing was broken, so nothing was checked. Its first error:\n%s", first)
+	return fmt.Errorf("%w: the handler fails for a new message although nothing was broken, so nothing was checked. Its first error:\n%s", observe.ErrRefused, first)
 }

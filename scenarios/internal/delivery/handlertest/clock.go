@@ -8,6 +8,7 @@ import (
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // This file lets time pass in a plan: by ageing the test's data where that can be trusted, and in real time otherwise.
@@ -24,8 +25,7 @@ const (
 func (x *execution) moveClock(ctx context.Context, by time.Duration) error {
 	x.planned += by
 	if running := x.running(); len(running) > 0 && x.planned == by && by < x.suite.lease {
-		p := running[0].parts[0]
-		by -= x.Now() - x.find(p.message, model.Delivered)[p.number-1].At
+		by -= x.Now() - running[0].began()
 	}
 	return x.pass(ctx, max(by, 0))
 }
@@ -34,6 +34,18 @@ func (x *execution) moveClock(ctx context.Context, by time.Duration) error {
 func (x *execution) canAge() bool {
 	s := x.suite
 	return x.alone && s.ages() && (s.agesLive || !x.isAtWork()) && !slices.ContainsFunc(x.used, (*consumer).InTransaction)
+}
+
+// mayStillRenew reports whether a live worker has a heartbeat that a failed effect may have left running. Ageing would end its claim,
+// and waiting does not. A schedule takes the short way, because scenes show that bug.
+func (x *execution) mayStillRenew() bool {
+	s := x.suite
+	if !s.beats && !s.Config.RenewsClaims || slices.ContainsFunc(x.Plan.Steps, func(step plan.Step) bool { return step.Stepwise }) {
+		return false
+	}
+	return slices.ContainsFunc(x.begun(), func(d *delivery) bool {
+		return d.IsOver() && !d.consumer.IsDead() && d.step.Point == plan.BeforeEffect && d.did(model.EffectPanics, model.EffectFails, model.ServerError)
+	})
 }
 
 func (x *execution) isAtWork() bool {
@@ -53,13 +65,15 @@ func (x *execution) awaitRollbacks(ctx context.Context) {
 
 // pass lets time pass, and then runs the team's cleanup job.
 func (x *execution) pass(ctx context.Context, d time.Duration) error {
-	s := x.suite
+	s, left := x.suite, x.runTimers(ctx, d)
 	if d > max(x.waitsUpTo, shortWait) && x.alone && s.ages() {
 		x.awaitRollbacks(ctx)
 	}
 	switch {
-	case d > x.waitsUpTo && x.canAge():
-		if err := x.Age(ctx, d); err != nil {
+	case d > x.waitsUpTo && x.canAge() && (d > s.longestPause || !x.mayStillRenew()):
+		s.NotCheckedIf(x.mayStillRenew(), "a heartbeat that outlives its failed delivery, because the kit aged the claim; use scenarios.Lease in the test")
+		x.outlasted = x.outlasted || len(x.stalled(d)) > 0
+		if err := x.Age(ctx, left); err != nil {
 			s.whyNotAged = fmt.Sprintf("ageing failed (%v)", err)
 			x.skipped, x.cutShort = true, "a pause, because "+s.whyNotAged
 			return ctx.Err()
@@ -70,7 +84,7 @@ func (x *execution) pass(ctx context.Context, d time.Duration) error {
 		s.NotChecked(x.cutShort)
 		return nil
 	default:
-		timeout.Pause(ctx, d)
+		timeout.Pause(ctx, left)
 	}
 	x.logForAll(model.TimePasses, d.Round(time.Millisecond).String())
 	for k := range x.numbers {

@@ -108,7 +108,9 @@ func (c *consumer) send(ctx context.Context, r *observe.Request) (*observe.Answe
 	if x := c.serves.Load(); x != nil {
 		r.Effect = x.withoutIDs(r.Effect)
 		x.suite.Names.Classify(r)
-		if d, p := x.sender(c, x.messages.Find(r.Text)); d != nil && (r.Effect != "" || !d.over.Load()) {
+		d, p := x.sender(c, x.messages.Find(r.Text))
+		// A schedule has to be the same for new and used workers, so it has no login.
+		if d != nil && (r.Effect != "" || !d.over.Load() && (!d.step.Stepwise || !slices.Contains(x.suite.logins, r.Line))) {
 			x.suite.namesRequests.CompareAndSwap(false, r.Effect != "")
 			return d.counter(p).Send(ctx, r)
 		}

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -47,6 +48,11 @@ func (s *suite) Describe(*checker.Report) {
 	s.NotCheckedIf(cameTo(plan.ReplyLost) == rig.Hidden, "an error for a lost reply, because the driver sent each request again")
 	s.NotCheckedIf(cameTo(plan.EffectRequestLost) == rig.Planned, "what happens when "+instance.Tell(plan.EffectRequestLost)+", because no delivery came to it")
 	s.NotCheckedIf(c.RedeliveryWindow > s.longestPause && !s.ages(), "the RedeliveryWindow, because the data cannot be aged")
+	s.UnmetIf(c.RedeliveryWindow > shortWait && s.ages() && len(s.unmoved) > 0, "the RedeliveryWindow, because "+told(s.unmoved))
+	_ = s.AskOracle(s.deliverCleanly, func(o *observe.Oracle) error {
+		s.UnmetIf(c.MayRepeat && o.HasTotal(), rig.CancelOut)
+		return nil
+	})
 	s.NotCheckedIf(c.DeferredWork > 0, "faults in the deferred work itself; test the job's function as a handler")
 	s.NotCheckedIf(s.ages() && !s.agesLive || !s.ages() && !s.Claimless && s.Upstream != "", "a lease that ends inside an enumerated schedule; scenes and drawn plans let it end in real time")
 }

@@ -32,6 +32,7 @@ type execution struct {
 	planned   time.Duration // by clock steps
 	unplanned time.Duration // by which the steps took longer than their pauses and their work
 	leaks     bool          // a transaction has outlived its delivery
+	outlasted bool          // a stalled worker has outlived an aged lease
 	agedLive  bool          // the data was aged under a worker that was at work
 
 	deliveries []*delivery // Mu guards it

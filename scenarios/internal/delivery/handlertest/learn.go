@@ -1,6 +1,7 @@
 package handlertest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -20,12 +21,14 @@ type profile struct {
 	requests      []request
 	repeats       int      // see [search.Choices]
 	effectNames   []string // that each message has, beside the watched ones
+	logins        []string // requests to a provider that only a new worker makes
 	effectRequest string   // the request that writes a watched effect; empty: there is none
 	effectStops   int      // how many effects a delivery comes to
 	sendsHTTP     bool
 	namesEffects  bool // an announced effect has a name
 	takesBatches  bool
 	sharesLock    bool          // all workers take one lock in the test process
+	remembersData bool          // a worker keeps something of the data, such as the id of a row, so a restore would break it
 	warmsUp       bool          // a new consumer makes other requests than a used one
 	takes         time.Duration // one delivery
 	works         time.Duration // the part of it in which the handler waits by itself
@@ -42,10 +45,17 @@ type request struct {
 // slowDelivery is longer than a delivery takes that only talks to its servers.
 const slowDelivery = 50 * time.Millisecond
 
+func (s *suite) tryShortcuts(ctx context.Context) error {
+	if err := s.tryReuse(ctx); err != nil {
+		return err
+	}
+	return s.tryRestore(ctx)
+}
+
 // learnProfile makes clean deliveries through one consumer, and notes what they have in common.
 func (s *suite) learnProfile(ctx context.Context) error {
 	if !s.Watches() { // else that has happened before the oracle learned
-		if err := s.tryReuse(ctx); err != nil {
+		if err := s.tryShortcuts(ctx); err != nil {
 			return err
 		}
 	}
@@ -78,6 +88,9 @@ func (s *suite) learnProfile(ctx context.Context) error {
 	if err := s.findEffectRequest(ctx); err != nil {
 		return err
 	}
+	if err := s.watchDuplicate(ctx); err != nil {
+		return err
+	}
 	return s.execute(ctx, planOf(stalls+"; w2 deliver k1"), quickly(), func(ctx context.Context, x *execution) error {
 		second := x.begun()[1]
 		p := second.consumer.Proxy
@@ -106,10 +119,11 @@ func (s *suite) findEffectRequest(ctx context.Context) error {
 	err := s.execute(ctx, planOf("w1 deliver k1 run=stepwise"), quickly(), func(ctx context.Context, x *execution) (err error) {
 		tables, err = x.WatchedTables(ctx, func() error {
 			d := x.begun()[0]
-			if err := x.stepUntilVisible(ctx, d); err != nil {
+			sent, err := x.stepThrough(ctx, d)
+			if err != nil {
 				return err
 			}
-			for _, stop := range d.Trace() {
+			for _, stop := range d.Trace()[:sent] {
 				if stop.Request.Role == proxy.Statement {
 					writes = append(writes, x.withoutIDs(stop.Request.Text))
 				}
@@ -131,12 +145,40 @@ func (s *suite) findEffectRequest(ctx context.Context) error {
 	return err
 }
 
-func (x *execution) stepUntilVisible(ctx context.Context, d *delivery) error {
-	start, err := x.Lane.Data.Read(ctx, x.messages)
-	for now := start; err == nil && now.Equal(start) && d.State() == instance.Parked; {
+// stepThrough tells the oracle what the watches show between the requests of a delivery. It returns how many requests it took until
+// they showed anything.
+func (x *execution) stepThrough(ctx context.Context, d *delivery) (sent int, err error) {
+	now, err := x.Lane.Data.Read(ctx, x.messages)
+	steps := []observe.Result{now}
+	for err == nil && d.State() == instance.Parked {
 		if err = x.extend(ctx, plan.Step{Worker: 1, Verb: plan.NextStep}); err == nil && !d.consumer.InTransaction() {
-			now, err = x.Lane.Data.Read(ctx, x.messages)
+			if now, err = x.Lane.Data.Read(ctx, x.messages); sent == 0 && !now.Equal(steps[0]) {
+				sent = len(d.Trace())
+			}
+			steps = append(steps, now)
 		}
 	}
-	return err
+	if err != nil || !x.suite.Watches() {
+		return len(d.Trace()), err
+	}
+	return cmp.Or(sent, len(d.Trace())), x.suite.AskOracle(x.suite.deliverCleanly, func(o *observe.Oracle) error {
+		o.LearnSteps(steps)
+		return nil
+	})
+}
+
+func (s *suite) watchDuplicate(ctx context.Context) error {
+	if !s.Watches() {
+		return nil
+	}
+	return s.execute(ctx, planOf("w1 deliver k1"), quickly(), func(ctx context.Context, x *execution) error {
+		if _, err := x.compare(ctx); err != nil { // which waits for deferred work
+			return err
+		}
+		return x.WatchDuplicate(ctx, x.messages, func() error {
+			err := x.extend(ctx, plan.Step{Worker: 2, Verb: model.Deliver, Key: 1})
+			_, comparing := x.compare(ctx)
+			return errors.Join(err, comparing)
+		})
+	})
 }

@@ -49,6 +49,7 @@ func (s *suite) learnNames(ctx context.Context) (perProcess []string, err error)
 			}
 			_, err := x.finish(ctx, "")
 			runs[i] = [3][]string{x.effectNames(1), x.effectNames(2), x.effectNames(3)}
+			s.logins = oncePerProcess(x.providerRequests(1), x.providerRequests(2), x.providerRequests(3))
 			return err
 		})
 		if err != nil {
@@ -63,8 +64,21 @@ func (s *suite) learnNames(ctx context.Context) (perProcess []string, err error)
 	if len(second) == 0 && !s.Watches() { // the scenes will call that a loss
 		return nil, nil
 	}
+	return oncePerProcess(first, second, elsewhere), nil
+}
+
+func oncePerProcess(first, second, elsewhere []string) []string {
 	notInSecond := observe.Without(first, second)
-	return observe.Without(notInSecond, observe.Without(notInSecond, elsewhere)), nil
+	return observe.Without(notInSecond, observe.Without(notInSecond, elsewhere))
+}
+
+func (x *execution) providerRequests(message int) (lines []string) {
+	for _, e := range x.find(message, model.Statement) {
+		if e.Connection == 0 {
+			lines = append(lines, e.Detail)
+		}
+	}
+	return lines
 }
 
 // effectNames reads the plan's own events, because the names in its log are masked.

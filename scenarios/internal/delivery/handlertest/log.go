@@ -149,6 +149,11 @@ func (d *delivery) did(steps ...model.DeliveryStep) bool {
 	return slices.ContainsFunc(d.of.find(p.message, steps...), func(e model.DeliveryEvent) bool { return e.Delivery == p.number })
 }
 
+func (d *delivery) began() time.Duration {
+	p := d.parts[0]
+	return d.of.find(p.message, model.Delivered)[p.number-1].At
+}
+
 // longestSilence is the longest time between two events. A busy machine delays each request a little, and slow work one a lot.
 func (x *execution) longestSilence() (longest time.Duration) {
 	x.Mu.Lock()

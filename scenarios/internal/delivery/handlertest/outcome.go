@@ -78,7 +78,7 @@ func (x *execution) watched(ctx context.Context) (events []model.DeliveryEvent, 
 		return nil, false, err
 	}
 	err = s.AskOracle(s.deliverCleanly, func(o *observe.Oracle) (err error) {
-		events, right, err = o.Judge(ctx, found, len(x.numbers), x.due())
+		events, right, err = o.Judge(ctx, found, len(x.numbers), x.due(), x.timeline())
 		return err
 	})
 	if !right && x.happened(0, model.WindowOver) { // repeats are allowed now, and the data cannot tell whose they are
@@ -148,6 +148,11 @@ func (x *execution) judge(ctx context.Context, one playscenes.Scene) (*playscene
 		l.Scene = happened
 	}
 	o := x.Judge(one, l, !x.tally() || x.skipped, happened)
+	if x.doubtAgedData(o); o.Violated() && x.outlasted {
+		x.suite.failed.Store(o.Report.Plan, one)
+	} else if o.Violated() {
+		x.suite.failed.Delete(o.Report.Plan)
+	}
 	if x.cutShort != "" && !one.Random {
 		o.Report.Doubts = append(o.Report.Doubts, "a scene lacked "+x.cutShort)
 	}

@@ -13,16 +13,11 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// Run tests a handler: scenes, schedules, and random plans. found receives the report of a violation before its plan shrinks.
-func Run(ctx context.Context, h *adapters.Harness, c *config.Config, found func(checker.Report)) (checker.Report, error) {
-	return within(ctx, h, c, func(_ *suite, t *playscenes.Series) (checker.Report, error) { return t.Run(ctx, found) })
-}
-
 // Scenes plays the scenes only. It trusts the measured lease, because it is for spoiled handlers, which pass as they are.
 func Scenes(ctx context.Context, h *adapters.Harness, c *config.Config) (checker.Report, error) {
 	c.ChooseSeed()
 	own := *c
-	return within(ctx, h, &own, func(_ *suite, t *playscenes.Series) (checker.Report, error) {
+	return within(ctx, h, &own, false, func(_ *suite, t *playscenes.Series) (checker.Report, error) {
 		own.LeaseIsKnown = true
 		return t.RunScenes(ctx)
 	})
@@ -30,7 +25,7 @@ func Scenes(ctx context.Context, h *adapters.Harness, c *config.Config) (checker
 
 // Announces reports whether the kit learns of the handler's effects only through its messages.
 func Announces(ctx context.Context, h *adapters.Harness, c *config.Config) (announces bool, err error) {
-	_, err = within(ctx, h, c, func(s *suite, _ *playscenes.Series) (checker.Report, error) {
+	_, err = within(ctx, h, c, false, func(s *suite, _ *playscenes.Series) (checker.Report, error) {
 		announces = !s.Watches() && !s.sendsHTTP
 		return checker.Report{}, nil
 	})
@@ -41,14 +36,15 @@ func Announces(ctx context.Context, h *adapters.Harness, c *config.Config) (anno
 type testFunc func(*suite, *playscenes.Series) (checker.Report, error)
 
 // within runs a test on reused Postgres backends, and once more on new ones if the handler can tell them apart.
-func within(ctx context.Context, h *adapters.Harness, c *config.Config, test testFunc) (checker.Report, error) {
+func within(ctx context.Context, h *adapters.Harness, c *config.Config, givesUp bool, test testFunc) (checker.Report, error) {
 	s := newSuite(*h, c)
+	s.givesUp = givesUp
 	report, err := s.run(ctx, test)
 	if report.Verdict == checker.Violated || ctx.Err() != nil || !s.mayHaveFailedByReuse(err) {
 		return report, err
 	}
 	s = newSuite(*h, c)
-	s.whyNotReused = "the test failed on reused ones"
+	s.givesUp, s.whyNotReused = givesUp, "the test failed on reused ones"
 	return s.run(ctx, test)
 }
 
@@ -88,7 +84,7 @@ func (s *suite) SetUp(ctx context.Context) error {
 	if err := s.First.Data.Save(ctx); err != nil || !s.Watches() {
 		return err
 	}
-	if err := s.tryReuse(ctx); err != nil {
+	if err := s.tryShortcuts(ctx); err != nil {
 		return err
 	}
 	return s.LearnWatches(ctx, s.deliverCleanly)

@@ -24,6 +24,7 @@ type suite struct {
 	profile
 	timing
 	coverage
+	stalling
 
 	writesRows    atomic.Bool  // the handler has asked for the statement of an effect
 	namesRequests atomic.Bool  // a provider has got an effect
@@ -42,6 +43,7 @@ type mode struct {
 	waitsUpTo time.Duration // a shorter time passes in real time, even if the data could be aged
 	patience  time.Duration // for a refused message, if more than a few leases
 	probes    bool          // a delivery that does not return soon is left as it is
+	holds     bool          // a stalled worker gets real time before its lease is aged
 	keepsData bool          // a server crash only ends the connections
 }
 
@@ -104,13 +106,13 @@ func (s *suite) execute(ctx context.Context, p *plan.Plan, m mode, then func(con
 	}
 	if restores {
 		s.played.Store(0)
-		err = errors.Join(err, s.First.Data.Restore(ctx))
+		err = errors.Join(err, s.restore(ctx))
 	}
 	x := s.newExecution(p, m)
 	defer func() {
 		err = errors.Join(err, x.end(ctx))
 		if x.Aged() > shortWait { // rows of the schema may have expired
-			err = errors.Join(err, s.First.Data.Restore(ctx))
+			err = errors.Join(err, s.restore(ctx))
 		}
 	}()
 	if err = errors.Join(err, s.First.Data.Seed(ctx, x.messages)); err != nil {

@@ -32,7 +32,7 @@ func (s *suite) watchesTotal() bool { return s.watch != nil && s.watch.isTotal }
 
 // cleanIn lets the oracle make its clean deliveries in a lane.
 func (s *suite) cleanIn(l *rig.Lane) rig.Clean {
-	return func(ctx context.Context, n int, order []int) (observe.Result, error) {
+	return func(ctx context.Context, n int, order []int, _ time.Duration) (observe.Result, error) {
 		return s.clean(ctx, l, n, order)
 	}
 }
@@ -164,7 +164,7 @@ func (x *execution) readResult(ctx context.Context, m *message) error {
 			return err
 		}
 		err = x.suite.AskOracle(x.suite.cleanIn(x.Lane), func(o *observe.Oracle) (err error) {
-			judged, _, err = o.Judge(ctx, found, 1, []int{1})
+			judged, _, err = o.Judge(ctx, found, 1, []int{1}, observe.Timeline{Aged: x.Aged()})
 			return err
 		})
 	}
@@ -206,7 +206,7 @@ func (x *execution) judgeTotal(ctx context.Context) error {
 	}
 	var result model.DeliveryEvent
 	err = x.suite.AskOracle(x.suite.cleanIn(x.Lane), func(o *observe.Oracle) (err error) {
-		result, err = o.JudgeTotal(ctx, found, len(x.batch.All), len(due), len(published))
+		result, err = o.JudgeTotal(ctx, found, len(x.batch.All), len(due), len(published), x.Aged())
 		return err
 	})
 	x.Mu.Lock()

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
 
@@ -23,6 +24,7 @@ type Data struct {
 	namespace string
 	hooks     []hook
 	close     context.CancelFunc
+	rules     ageing.Rules
 	restores  []func(context.Context) error
 }
 
@@ -87,13 +89,34 @@ func (d *Data) Restore(ctx context.Context) error {
 	return nil
 }
 
+// Restores reports whether [Data.Restore] reaches all servers.
+func (d *Data) Restores() bool { return len(d.restores) > len(d.harness.MoreUpstreams) }
+
+// RememberKeys is for the servers without tables. Their data counts as intact if it cannot be read.
+func (d *Data) RememberKeys(ctx context.Context) (areIntact func(context.Context) bool) {
+	var checks []func(context.Context) (bool, error)
+	for _, server := range d.harness.Data {
+		if server.Remember != nil {
+			if intact, err := server.Remember(ctx, d.namespace); err == nil {
+				checks = append(checks, intact)
+			}
+		}
+	}
+	return func(ctx context.Context) bool {
+		return !slices.ContainsFunc(checks, func(intact func(context.Context) (bool, error)) bool {
+			is, err := intact(ctx)
+			return err == nil && !is
+		})
+	}
+}
+
 // Age makes the data of all servers older. It fails if one of them cannot be aged and restored.
 func (d *Data) Age(ctx context.Context, by time.Duration) error {
-	if len(d.restores) <= len(d.harness.MoreUpstreams) || slices.ContainsFunc(d.harness.Data, func(s adapters.Data) bool { return s.Age == nil }) {
+	if !d.Restores() || slices.ContainsFunc(d.harness.Data, func(s adapters.Data) bool { return s.Age == nil }) {
 		return errors.New("the kit cannot change this server's data")
 	}
 	for _, server := range d.harness.Data {
-		if err := server.Age(ctx, d.namespace, by); err != nil {
+		if err := server.Age(ageing.With(ctx, d.rules), d.namespace, by); err != nil {
 			return err
 		}
 	}

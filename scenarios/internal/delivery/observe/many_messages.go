@@ -3,8 +3,10 @@ package observe
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"regexp"
 	"slices"
+	"time"
 
 	"github.com/effectonce/effectonce/model"
 )
@@ -17,7 +19,7 @@ var messageNames = regexp.MustCompile(`<m\d+>`)
 func (r Result) nameless() Result {
 	r = r.mapped(func(_ column, value string) string { return messageNames.ReplaceAllString(value, "<id>") })
 	slices.SortStableFunc(r, func(a, b table) int {
-		return cmp.Or(cmp.Compare(a.watch, b.watch), slices.CompareFunc(a.Values, b.Values, slices.Compare))
+		return cmp.Or(cmp.Compare(a.watch, b.watch), slices.CompareFunc(a.Values, b.Values, slices.Compare), slices.CompareFunc(a.latest, b.latest, time.Time.Compare))
 	})
 	return r
 }
@@ -40,9 +42,14 @@ func (o *Oracle) IsPerMessage(ctx context.Context) (bool, error) {
 	return of(2, first).Equal(of(2, none)) && of(1, both).Equal(of(1, first)) && of(2, both).Equal(of(1, first)), nil
 }
 
+// HasTotal reports whether a query is about all messages.
+func (o *Oracle) HasTotal() bool {
+	return slices.ContainsFunc(o.known[fmt.Sprint(1, []int(nil))], func(t table) bool { return t.message == 0 })
+}
+
 // JudgeTotal compares a result for n messages with those after clean deliveries of least to most of them, whichever and in whatever
 // order. The event has What and Detail.
-func (o *Oracle) JudgeTotal(ctx context.Context, found Result, n, least, most int) (model.DeliveryEvent, error) {
+func (o *Oracle) JudgeTotal(ctx context.Context, found Result, n, least, most int, aged time.Duration) (model.DeliveryEvent, error) {
 	clean := func(count int) (Result, error) {
 		var order []int
 		for k := range count {
@@ -59,12 +66,12 @@ func (o *Oracle) JudgeTotal(ctx context.Context, found Result, n, least, most in
 	var e model.DeliveryEvent
 	for count := least; count <= most; count++ {
 		expected, err := clean(count)
-		if err != nil || found.Equal(expected) {
+		if err != nil || differences(found, expected, aged) == nil {
 			return model.DeliveryEvent{What: model.ResultMatches}, err
 		}
 		if count == least || e.What == model.ResultBeyond {
-			i := differences(found, expected)[0]
-			e = found[i].deviation(expected[i], start[i])
+			i := differences(found, expected, aged)[0]
+			e = found[i].deviation(expected[i], start[i], aged)
 		}
 	}
 	return e, nil

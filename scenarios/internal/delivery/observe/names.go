@@ -28,7 +28,7 @@ type call struct {
 // pattern is a name in words, some of which are generatedWord.
 type pattern []string
 
-const generatedWord = "<generated>"
+const generatedWord = string(randomWord)
 
 var words = regexp.MustCompile(`[^/ ?&=:,]+|.`)
 

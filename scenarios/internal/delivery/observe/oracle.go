@@ -2,31 +2,40 @@ package observe
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"slices"
 	"strings"
-
-	"github.com/effectonce/effectonce/model"
+	"time"
 )
 
 // Oracle knows what the watching queries return after clean deliveries. One goroutine uses it at a time.
 type Oracle struct {
 	// Clean restores the data, makes and seeds n new messages, delivers those of order (from 1) once each and one after the other,
-	// and reads the result.
-	Clean func(ctx context.Context, n int, order []int) (Result, error)
+	// and reads the result. At each [Pause] it ages the data.
+	Clean func(ctx context.Context, n int, order []int, pause time.Duration) (Result, error)
+	// Restores says that each run of Clean begins with the same data.
+	Restores bool
+	// MayRepeat says that the test accepts a surplus, which must then not hide a loss.
+	MayRepeat bool
 
 	mask     mask
 	commutes bool // the order of two messages does not show in the result
 	known    map[string]Result
 	watches  []string
+	idle     []string // the watches that a second message leaves as they are
+	totals   []column // masked as serials, although they may only grow because nothing restores them
+	groups   []group
+	halves   []Result // nameless
+	drift    drift
 }
 
 // Learn finds the mask. It returns an error if a query is of no use.
 func (o *Oracle) Learn(ctx context.Context, test string) (err error) {
 	var runs [3]Result
 	for i := range runs {
-		if runs[i], err = o.Clean(ctx, 1, []int{1}); err != nil {
+		if runs[i], err = o.Clean(ctx, 1, []int{1}, 0); err != nil {
 			return err
 		}
 	}
@@ -39,23 +48,56 @@ func (o *Oracle) Learn(ctx context.Context, test string) (err error) {
 		return err
 	}
 	for i, t := range o.mask.apply(runs[0]) {
-		if o.watches = append(o.watches, t.watch); t.equal(start[i]) && strings.Contains(o.mask.String(), t.watch+".") {
-			return fmt.Errorf("scenarios: %s: the watch %s sees no change after a clean delivery outside its mask (%s); "+
-				"watch a value that is the same in each run, such as the days between two times", test, t.watch, o.mask)
+		if err := o.checkChange(t, start[i]); err != nil {
+			return fmt.Errorf("scenarios: %s: %w", test, err)
 		}
-		if t.equal(start[i]) {
-			return fmt.Errorf("scenarios: %s: the watch %s (%s) sees no change after a clean delivery: it returns %s before and after; "+
-				"check the query and the message, or use scenarios.DeferredWork if a job does the work later", test, t.watch, strings.Join(t.Columns, ", "), t.describe(t))
+		o.watches = append(o.watches, t.watch)
+		for c := range t.Columns {
+			if !o.Restores && slices.Contains(start[i].values(c), string(serial)) {
+				o.totals = append(o.totals, t.column(c))
+			}
 		}
 	}
-	forward, err := o.after(ctx, 2, []int{1, 2})
-	if err != nil {
-		return err
-	}
-	backward, err := o.after(ctx, 2, []int{2, 1})
-	o.commutes = forward.Equal(backward)
-	return err
+	return o.learnSecond(ctx)
 }
+
+func (o *Oracle) checkChange(t, start table) error {
+	switch {
+	case !t.fits(start, 0):
+		return nil
+	case !o.Restores && strings.Contains(t.describe(t), string(serial)):
+		return fmt.Errorf("the watch %s grows from one clean delivery to the next, because the kit cannot restore the data; watch each message with $1, or %s", t.watch, toRestore)
+	case strings.Contains(o.mask.String(), t.watch+"."):
+		return fmt.Errorf("the watch %s sees no change after a clean delivery outside its mask (%s); "+
+			"watch a value that is the same in each run, such as the days between two times", t.watch, o.mask)
+	}
+	return fmt.Errorf("the watch %s (%s) sees no change after a clean delivery: it returns %s before and after; "+
+		"check the query and the message, or use scenarios.DeferredWork if a job does the work later", t.watch, strings.Join(t.Columns, ", "), t.describe(t))
+}
+
+const toRestore = "give the kit the rights to restore each table, and leave out triggers that it cannot switch off"
+
+// learnSecond looks at what a second message does.
+func (o *Oracle) learnSecond(ctx context.Context) (err error) {
+	var results [3]Result
+	for i, order := range [][]int{{1}, {1, 2}, {2, 1}} {
+		if results[i], err = o.after(ctx, 2, order); err != nil {
+			return err
+		}
+	}
+	one, forward, backward := results[0], results[1], results[2]
+	o.commutes, o.idle = forward.Equal(backward), slices.Clone(o.watches)
+	for _, i := range differences(forward, one, 0) {
+		o.idle = Without(o.idle, []string{forward[i].watch})
+	}
+	return nil
+}
+
+// Idle returns the watches that only the first of two messages changes.
+func (o *Oracle) Idle() []string { return o.idle }
+
+// Watches returns their names.
+func (o *Oracle) Watches() []string { return o.watches }
 
 // Claim says what a pass proves.
 func (o *Oracle) Claim() string {
@@ -63,27 +105,60 @@ func (o *Oracle) Claim() string {
 	if len(o.mask) > 0 {
 		text += "; masked: " + o.mask.String()
 	}
+	if apart := o.orderedApart(); apart != "" {
+		text += "; written in separate transactions, so each may have its own order of messages: " + apart
+	}
 	return text
 }
 
+// Doubts lists what the mask may hide.
+func (o *Oracle) Doubts() (all []string) {
+	for _, c := range o.totals {
+		all = append(all, fmt.Sprintf("the kit cannot restore the data, so %s may be a total, which its mask hides; watch each message with $1, or %s", c, toRestore))
+	}
+	return all
+}
+
+// Duplicate compares the results before and after a duplicate, which came so long after its message. It returns what the duplicate
+// has changed under the mask. If that may be a total, no pass is possible.
+func (o *Oracle) Duplicate(before, after Result, took time.Duration) (doubts []string, limit string) {
+	for _, c := range o.mask.changes(before, after, took) {
+		if slices.Contains(o.totals, c) {
+			limit = fmt.Sprintf("a duplicate changes %s, as each message does. But the kit cannot restore the data, so it cannot tell a total from a sequence; watch each message with $1, or %s", c, toRestore)
+		}
+		doubts = append(doubts, fmt.Sprintf("a duplicate changes %s, which the mask hides. If that is harmless, leave the column out of the query", c))
+	}
+	return doubts, limit
+}
+
+// after returns nil for an order with a pause after which the code refuses a message.
 func (o *Oracle) after(ctx context.Context, n int, order []int) (Result, error) {
 	key := fmt.Sprint(n, order)
 	if r, found := o.known[key]; found {
 		return r, nil
 	}
-	r, err := o.Clean(ctx, n, order)
-	if err != nil {
-		return nil, err
+	r, err := o.Clean(ctx, n, order, o.drift.pause())
+	if r = o.mask.apply(r); slices.Contains(order, Pause) {
+		for i := range r {
+			r[i].latest = nil
+		}
+		if errors.Is(err, ErrRefused) {
+			r, err = nil, nil
+		}
 	}
-	o.known[key] = o.mask.apply(r)
-	return o.known[key], nil
+	if err == nil {
+		o.known[key] = r
+	}
+	return r, err
 }
 
 // Prepare makes all clean deliveries for plans with n messages, so that [Oracle.Judge] can run in the middle of one.
 func (o *Oracle) Prepare(ctx context.Context, n int) error {
 	for order := range o.orders(n, nil) {
-		if _, err := o.after(ctx, n, order); err != nil {
-			return err
+		for _, timed := range o.moments(order) {
+			if _, err := o.after(ctx, n, timed); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -108,71 +183,4 @@ func (o *Oracle) orders(n int, due []int) iter.Seq[[]int] {
 		for size := len(due); size <= n && extend(nil, size); size++ {
 		}
 	}
-}
-
-// Judge compares a result with the clean ones. The due messages must have had their effect, and the others may. It returns events
-// with Message, What and Detail, and reports whether the result is right.
-func (o *Oracle) Judge(ctx context.Context, found Result, n int, due []int) (events []model.DeliveryEvent, right bool, err error) {
-	found = o.mask.apply(found)
-	start, err := o.after(ctx, n, nil)
-	if err != nil {
-		return nil, false, err
-	}
-	var closest Result
-	for order := range o.orders(n, due) {
-		expected, err := o.after(ctx, n, order)
-		if err != nil {
-			return nil, false, err
-		}
-		if closest == nil || len(differences(found, expected)) < len(differences(found, closest)) {
-			closest = expected
-		}
-		if found.Equal(expected) {
-			events, right = matching(found, start, order, due)
-			return events, right, nil
-		}
-	}
-	i := differences(found, closest)[0]
-	e := found[i].deviation(closest[i], start[i])
-	if len(due) > 0 && !slices.Contains(due, e.Message) {
-		e.Message = due[0]
-	}
-	for _, k := range due { // one message carries the finding
-		events = append(events, model.DeliveryEvent{Message: k, What: model.ResultMatches})
-	}
-	return append(events, e), false, nil
-}
-
-// deviation says whether a table has too much or too little.
-func (t table) deviation(expected, start table) model.DeliveryEvent {
-	e := model.DeliveryEvent{Message: max(t.message, 1), What: model.ResultShort, Detail: fmt.Sprintf("%s: expected %s, found %s", t.watch, expected.describe(t), t.describe(expected))}
-	if slices.Compare(t.distance(start), expected.distance(start)) > 0 {
-		e.What = model.ResultBeyond
-	}
-	return e
-}
-
-func differences(a, b Result) (tables []int) {
-	for i := range a {
-		if !a[i].equal(b[i]) {
-			tables = append(tables, i)
-		}
-	}
-	return tables
-}
-
-// matching is for a result that equals a clean one. A message that left no trace is lost all the same: code that takes it for
-// another message does so in the clean deliveries, too.
-func matching(found, start Result, order, due []int) (events []model.DeliveryEvent, right bool) {
-	right = true
-	for _, k := range order {
-		e := model.DeliveryEvent{Message: k, What: model.ResultMatches}
-		own := slices.IndexFunc(found, func(t table) bool { return t.message == k })
-		changed := slices.ContainsFunc(differences(found, start), func(i int) bool { return found[i].message == k })
-		if own >= 0 && !changed && slices.Contains(due, k) && len(differences(found, start)) > 0 {
-			e.What, e.Detail, right = model.ResultShort, fmt.Sprintf("%s: expected a change, found %s", found[own].watch, found[own].describe(start[own])), false
-		}
-		events = append(events, e)
-	}
-	return events, right
 }

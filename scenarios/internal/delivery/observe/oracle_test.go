@@ -13,7 +13,7 @@ import (
 )
 
 func cell(message int, value string) table {
-	return table{"orders", message, adapters.Rows{Columns: []string{"n"}, Values: [][]string{{value}}}}
+	return table{watch: "orders", message: message, Rows: adapters.Rows{Columns: []string{"n"}, Values: [][]string{{value}}}}
 }
 
 // counts is the result of a query that counts the orders of each of n messages, after these effects.
@@ -29,7 +29,9 @@ func counts(n int, effects []int) (r Result) {
 func balance(_ int, effects []int) Result { return Result{cell(0, strconv.Itoa(100-10*len(effects)))} }
 
 func learn(t *testing.T, query func(int, []int) Result) (*Oracle, error) {
-	o := &Oracle{Clean: func(_ context.Context, n int, order []int) (Result, error) { return query(n, order), nil }}
+	o := &Oracle{Restores: true, Clean: func(_ context.Context, n int, order []int, _ time.Duration) (Result, error) {
+		return query(n, order), nil
+	}}
 	return o, o.Learn(t.Context(), "test")
 }
 
@@ -51,11 +53,11 @@ func TestOracleJudgesResults(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				events, right, err := o.Judge(t.Context(), query(2, c.effects), 2, c.due)
+				events, right, err := o.Judge(t.Context(), query(2, c.effects), 2, c.due, Timeline{})
 				if err != nil || len(events) == 0 || events[len(events)-1].What != c.want || right != (c.want == model.ResultMatches) {
 					t.Errorf("Judge = %v, %t, %v, want %s last", events, right, err, c.want)
 				}
-				if e, err := o.JudgeTotal(t.Context(), query(2, c.effects), 2, len(c.due), 2); err != nil || e.What != c.want {
+				if e, err := o.JudgeTotal(t.Context(), query(2, c.effects), 2, len(c.due), 2, 0); err != nil || e.What != c.want {
 					t.Errorf("JudgeTotal = %v, %v, want %s", e, err, c.want)
 				}
 				if is, err := o.IsPerMessage(t.Context()); err != nil || is != (name == "counts") {
@@ -71,7 +73,7 @@ func TestFindingNamesMessageAndValues(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	events, _, err := o.Judge(t.Context(), counts(2, []int{1, 2, 2}), 2, []int{1, 2})
+	events, _, err := o.Judge(t.Context(), counts(2, []int{1, 2, 2}), 2, []int{1, 2}, Timeline{})
 	const want = "orders: expected (n=1), found (n=2)"
 	if err != nil || !slices.ContainsFunc(events, func(e model.DeliveryEvent) bool { return e.Message == 2 && e.Detail == want }) {
 		t.Errorf("Judge = %v, %v, want %q for message 2", events, err, want)
@@ -86,6 +88,7 @@ func TestBlindWatchIsRefused(t *testing.T) {
 }
 
 func TestMaskHidesGeneratedValues(t *testing.T) {
+	inStream := strconv.FormatInt(time.Now().UnixMilli(), 10) + "-1"
 	ago := func(d time.Duration) string { return time.Now().Add(-d).Format(time.RFC3339) }
 	for _, c := range []struct {
 		name string
@@ -97,6 +100,10 @@ func TestMaskHidesGeneratedValues(t *testing.T) {
 		{"random number", [3]string{"7", "9", "8"}, ""},
 		{"uuid", [3]string{"pay " + newUUID(), "pay " + newUUID(), "pay " + newUUID()}, "pay <uuid>"},
 		{"time", [3]string{ago(time.Minute), ago(time.Second), ago(0)}, "<time>"},
+		{"other id", [3]string{"subscription pay_aB3dE5gH7j", "subscription pay_kL9mN1pQ3r", "subscription pay_sT5uV7wX9y"}, "subscription <generated>"},
+		{"random fraction", [3]string{"0.123456789012345", "0.923456789012341", "0.523456789012342"}, ""},
+		{"fixed date", [3]string{"2020-02-01", "2020-02-01", "2020-02-01"}, "2020-02-01"},
+		{"id in a stream", [3]string{inStream, inStream, inStream}, "<time>"},
 		{"random text", [3]string{"a", "b", "c"}, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/effectonce/effectonce/adapters"
 )
@@ -19,6 +20,10 @@ type table struct {
 	watch   string
 	message int // 0: the query is about all of them
 	adapters.Rows
+
+	// The mask sets these. A column has a latest time only if that keeps its distance from now.
+	readAt time.Time
+	latest []time.Time
 }
 
 // column identifies a column of a watch. Two columns can have the same name.
@@ -26,6 +31,8 @@ type column struct {
 	watch, name string
 	index       int
 }
+
+func (t table) column(c int) column { return column{t.watch, t.Columns[c], c} }
 
 func (c column) String() string { return c.watch + "." + c.name }
 
@@ -38,7 +45,7 @@ func (r Result) mapped(change func(column, string) string) Result {
 		for n, row := range t.Values {
 			t.Values[n] = make([]string, len(row))
 			for c, value := range row {
-				t.Values[n][c] = change(column{t.watch, t.Columns[c], c}, value)
+				t.Values[n][c] = change(t.column(c), value)
 			}
 		}
 		slices.SortFunc(t.Values, slices.Compare)
@@ -46,10 +53,46 @@ func (r Result) mapped(change func(column, string) string) Result {
 	return r
 }
 
+// without returns the result with some tables emptied.
+func (r Result) without(is func(table) bool) Result {
+	r = slices.Clone(r)
+	for i, t := range r {
+		if is(t) {
+			r[i] = table{watch: t.watch, message: t.message}
+		}
+	}
+	return r
+}
+
+// Changes counts the tables that differ from those of another result.
+func (r Result) Changes(from Result) int { return len(differences(r, from, 0)) }
+
 // Equal reports whether two results have the same rows.
 func (r Result) Equal(other Result) bool { return slices.EqualFunc(r, other, table.equal) }
 
 func (t table) equal(other table) bool { return slices.EqualFunc(t.Values, other.Values, slices.Equal) }
+
+// fits also looks under the mask of times.
+func (t table) fits(clean table, aged time.Duration) bool {
+	_, by := t.shift(clean, aged)
+	return t.equal(clean) && by == 0
+}
+
+// leastShift is more than a date can differ by, and than a test takes.
+const leastShift = 26 * time.Hour
+
+// shift returns a column whose latest time lies at another distance from now than in a clean result, and by how much. Ageing
+// explains an earlier time. A new day explains any, because a program may count working days.
+func (t table) shift(clean table, aged time.Duration) (column int, by time.Duration) {
+	isSameDay := t.readAt.Day() == clean.readAt.Day() && t.readAt.UTC().Day() == clean.readAt.UTC().Day()
+	for c := 0; c < min(len(t.latest), len(clean.latest)) && isSameDay; c++ {
+		by := t.latest[c].Sub(clean.latest[c]) - t.readAt.Sub(clean.readAt)
+		if !t.latest[c].IsZero() && !clean.latest[c].IsZero() && (by > leastShift || by < -aged-leastShift) {
+			return c, by
+		}
+	}
+	return 0, 0
+}
 
 // values returns a column, sorted.
 func (t table) values(c int) (all []string) {
@@ -114,7 +157,14 @@ func (t table) distance(start table) []float64 {
 	return []float64{math.Abs(float64(len(t.Values) - len(start.Values))), amount, length}
 }
 
+// sum adds the numbers of a text. A written time counts as its seconds.
 func sum(text string) (total float64) {
+	text = instants.ReplaceAllStringFunc(text, func(match string) string {
+		if at, _ := instantOf(match); !at.IsZero() && strings.Count(match, "-") > 1 {
+			return strconv.FormatInt(at.Unix(), 10)
+		}
+		return match
+	})
 	for _, number := range decimals.FindAllString(text, -1) {
 		n, _ := strconv.ParseFloat(number, 64)
 		total += n

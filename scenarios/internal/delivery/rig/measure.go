@@ -90,6 +90,9 @@ func (r *Rig) TellWindow(found observe.Span, err error) error {
 		return err
 	case found.Most > 0:
 		r.Observe("dedup window: " + found.String())
+		if found.Most < time.Minute && r.Config.RedeliveryWindow == 0 {
+			r.Undecided(fmt.Sprintf("a message is remembered for only %s, and a broker can repeat it later. Is the unit right? If that is enough, declare it with RedeliveryWindow", found))
+		}
 	default:
 		r.Observe("dedup window: more than 30 days")
 		r.NotCheckedIf(!observe.Has(r.Harness, adapters.CleansUp), "a cleanup job that deletes dedup records; give it to the database with Cleanup")

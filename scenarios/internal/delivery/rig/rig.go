@@ -102,7 +102,7 @@ func (r *Rig) Test(ctx context.Context, e Entry, atOnce int, play Plays) (report
 // describe says what the test has measured and left out, and whether its pass is complete.
 func (r *Rig) describe(report *checker.Report) {
 	if r.Watches() {
-		report.Facts, report.Observed = append(report.Facts, checker.ResultsWatched), append(report.Observed, r.oracle.Claim())
+		r.describeWatches(report)
 	}
 	if r.Config.MayRepeat && r.tier != plan.Relay {
 		report.Facts = append(report.Facts, checker.RepeatsAccepted)

@@ -3,15 +3,19 @@ package rig
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 )
 
 // Clean is [observe.Oracle.Clean], in a lane in which no other plan runs.
-type Clean func(ctx context.Context, n int, order []int) (observe.Result, error)
+type Clean func(ctx context.Context, n int, order []int, pause time.Duration) (observe.Result, error)
 
 // CancelOut is what a test of a total cannot check if it accepts repeats.
 const CancelOut = "a lost effect beside a repeated one, because they cancel out in the watched total; watch each message with $1"
@@ -19,6 +23,7 @@ const CancelOut = "a lost effect beside a repeated one, because they cancel out 
 type watch struct {
 	asking sync.Mutex
 	oracle observe.Oracle
+	limit  string // why no pass is possible
 }
 
 // Watches reports whether the test has a watching query.
@@ -32,10 +37,19 @@ func (r *Rig) AskOracle(clean Clean, ask func(*observe.Oracle) error) error {
 	return ask(&r.oracle)
 }
 
-// LearnWatches finds out what the watching queries return after clean deliveries.
+// LearnWatches finds out what the watching queries return after clean deliveries. The first lane is saved.
 func (r *Rig) LearnWatches(ctx context.Context, clean Clean) error {
 	r.Called.Store(true)
-	return r.AskOracle(clean, func(o *observe.Oracle) error { return o.Learn(ctx, r.Name) })
+	return r.AskOracle(clean, func(o *observe.Oracle) error {
+		o.Restores, o.MayRepeat = r.First.Data.Restores(), r.Config.MayRepeat
+		if err := o.Learn(ctx, r.Name); err != nil {
+			return err
+		}
+		if unknown := observe.Without(r.Config.OnlyFirstChanges, o.Watches()); len(unknown) > 0 {
+			return r.Errorf("the option OnlyFirstChanges names %q, but the watches are %q", unknown, o.Watches())
+		}
+		return nil
+	})
 }
 
 // WatchedTables returns the tables that a delivery writes and a watching query names. It lists the other ones as not checked.
@@ -43,12 +57,60 @@ func (r *Run) WatchedTables(ctx context.Context, deliver func() error) (watched 
 	if !r.rig.Watches() {
 		return nil, deliver()
 	}
-	before, err := r.Lane.Data.Checksums(ctx)
-	if err = errors.Join(err, deliver()); err != nil {
-		return nil, err
-	}
-	after, err := r.Lane.Data.Checksums(ctx)
-	watched, others := r.Lane.Data.Written(before, after)
+	watched, others, err := r.written(ctx, deliver)
 	r.rig.NotCheckedIf(len(others) > 0, "tables that were written, and that no watching query names: "+strings.Join(others, ", "))
 	return watched, err
+}
+
+func (r *Run) written(ctx context.Context, deliver func() error) (watched, others []string, err error) {
+	before, err := r.Lane.Data.Checksums(ctx)
+	if err = errors.Join(err, deliver()); err != nil {
+		return nil, nil, err
+	}
+	after, err := r.Lane.Data.Checksums(ctx)
+	watched, others = r.Lane.Data.Written(before, after)
+	return watched, others, err
+}
+
+// WatchDuplicate names what a duplicate changes where no watch shows it. The messages are done, and the lane has no other plan.
+func (r *Run) WatchDuplicate(ctx context.Context, ms *observe.Messages, deliverAgain func() error) error {
+	before, err := r.Lane.Data.Read(ctx, ms)
+	if err != nil {
+		return err
+	}
+	keysAreIntact := r.Lane.Data.RememberKeys(ctx)
+	watched, others, err := r.written(ctx, deliverAgain)
+	if err != nil {
+		return err
+	}
+	if others = slices.Concat(watched, others); !keysAreIntact(ctx) {
+		others = append(others, "keys of Redis")
+	}
+	r.rig.NotCheckedIf(len(others) > 0, "data that a duplicate changes, apart from what the watches show of it: "+strings.Join(others, ", "))
+	after, err := r.Lane.Data.Read(ctx, ms)
+	if err != nil || r.rig.Config.MayRepeat {
+		return err
+	}
+	r.rig.asking.Lock()
+	defer r.rig.asking.Unlock()
+	doubts, limit := r.rig.oracle.Duplicate(before, after, r.Now())
+	r.rig.Undecided(doubts...)
+	r.rig.limit = limit
+	return nil
+}
+
+// describeWatches says what the comparison with clean deliveries proves. Those may be wrong themselves.
+func (r *Rig) describeWatches(report *checker.Report) {
+	report.Facts, report.Observed = append(report.Facts, checker.ResultsWatched), append(report.Observed, r.oracle.Claim())
+	r.Undecided(r.oracle.Doubts()...)
+	if drift := r.oracle.Drift(); drift != "" {
+		r.UnmetIf(true, "old data, because "+drift)
+	}
+	if idle := observe.Without(r.oracle.Idle(), r.Config.OnlyFirstChanges); len(idle) > 0 && !r.SecondHasEffect {
+		r.Undecided(fmt.Sprintf("a second message with a new id leaves %q unchanged. Either your code takes it for a duplicate, as with a key from its content, "+
+			"or the test's messages are alike: put m.Event into what tells them apart. If that is intended, use the option OnlyFirstChanges", idle))
+	}
+	if r.limit != "" && report.Verdict == checker.Pass {
+		report.Verdict, report.Limit = checker.Inconclusive, r.limit
+	}
 }

@@ -1,0 +1,46 @@
+package handlertest
+
+import (
+	"context"
+	"errors"
+
+	"github.com/effectonce/effectonce/model"
+)
+
+// This file restores the data between plans. A worker outlives that, unless it keeps something of the data in its memory.
+
+func (s *suite) restore(ctx context.Context) (err error) {
+	if s.remembersData {
+		err = s.closeIdle(ctx)
+	}
+	return errors.Join(err, s.First.Data.Restore(ctx))
+}
+
+// tryRestore lets one worker handle a message before a restore, and another one after it.
+func (s *suite) tryRestore(ctx context.Context) error {
+	if !s.First.Data.Restores() || s.Config.DeferredWork > 0 {
+		return nil
+	}
+	var changes [2]int
+	for i := range changes {
+		err := s.execute(ctx, planOf("w1 deliver k1"), quickly(), func(ctx context.Context, x *execution) error {
+			found, err := s.First.Data.Read(ctx, x.messages)
+			if err != nil || !x.happened(1, model.Acknowledged) {
+				return err
+			}
+			if err := errors.Join(s.restore(ctx), s.First.Data.Seed(ctx, x.messages)); err != nil {
+				return err
+			}
+			start, err := s.First.Data.Read(ctx, x.messages)
+			changes[i] = 1 + found.Changes(start)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if s.remembersData = changes[1] < changes[0]; s.remembersData {
+		s.Observe("each plan got new workers, because one that had handled a message failed on restored data")
+	}
+	return s.restore(ctx)
+}

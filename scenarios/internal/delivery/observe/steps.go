@@ -1,0 +1,103 @@
+package observe
+
+import (
+	"slices"
+	"strings"
+)
+
+// This file uses the results between the requests of one clean delivery.
+
+// group is the columns that one transaction writes. Two messages may pass two groups in different orders.
+type group []column
+
+// LearnSteps gets the results of one message: before its delivery, whenever no transaction was open, and at its end.
+func (o *Oracle) LearnSteps(steps []Result) {
+	o.groups, o.halves = nil, nil
+	for n := 1; n < len(steps); n++ {
+		var written group
+		for i, t := range steps[n] {
+			for c := range t.Columns {
+				if !slices.Equal(t.values(c), steps[n-1][i].values(c)) {
+					written = append(written, t.column(c))
+				}
+			}
+		}
+		o.join(written)
+		half := o.mask.apply(steps[n])
+		if !half.Equal(o.mask.apply(steps[0])) && !half.Equal(o.mask.apply(steps[len(steps)-1])) {
+			o.halves = append(o.halves, half.nameless())
+		}
+	}
+	var later group // by a job
+	for _, t := range steps[0] {
+		for c := range t.Columns {
+			if !slices.ContainsFunc(o.groups, func(g group) bool { return g.reads(t.watch) }) {
+				later = append(later, t.column(c))
+			}
+		}
+	}
+	o.join(later)
+}
+
+// join adds a group, with all that share a column with it.
+func (o *Oracle) join(added group) {
+	if len(added) == 0 {
+		return
+	}
+	o.groups = slices.DeleteFunc(o.groups, func(g group) bool {
+		shares := slices.ContainsFunc(g, func(c column) bool { return slices.Contains(added, c) })
+		if shares {
+			added = slices.Concat(g, added)
+		}
+		return shares
+	})
+	o.groups = append(o.groups, added)
+}
+
+func (g group) reads(watch string) bool {
+	return slices.ContainsFunc(g, func(c column) bool { return c.watch == watch })
+}
+
+// parts splits a result by group. Each part has all tables, without the values that other groups write.
+func (o *Oracle) parts(r Result) []Result {
+	if len(o.groups) < 2 {
+		return []Result{r}
+	}
+	var all []Result
+	for _, g := range o.groups {
+		isForeign := func(c column) bool {
+			return !slices.Contains(g, c) && slices.ContainsFunc(o.groups, func(other group) bool { return slices.Contains(other, c) })
+		}
+		part := r.without(func(t table) bool { return !g.reads(t.watch) }).mapped(func(c column, value string) string {
+			if isForeign(c) {
+				return ""
+			}
+			return value
+		})
+		all = append(all, part)
+	}
+	return all
+}
+
+// orderedApart names the groups; empty: there is only one.
+func (o *Oracle) orderedApart() string {
+	var names []string
+	for _, g := range o.groups {
+		var own []string
+		for _, c := range g {
+			own = append(own, c.String())
+		}
+		slices.Sort(own)
+		names = append(names, strings.Join(slices.Compact(own), " and "))
+	}
+	if len(names) < 2 {
+		return ""
+	}
+	return strings.Join(names, ", ")
+}
+
+// isHalf reports whether the tables of a message are as a clean delivery has them between two of its requests.
+func (o *Oracle) isHalf(found Result, n, message int) bool {
+	own := slices.DeleteFunc(slices.Clone(found), func(t table) bool { return t.message != message && (t.message != 0 || n > 1) })
+	return slices.ContainsFunc(o.halves, own.nameless().Equal)
+}

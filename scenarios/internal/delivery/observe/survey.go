@@ -1,0 +1,127 @@
+package observe
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+	"unicode"
+
+	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
+)
+
+// This file checks that ageing moves the times which a delivery writes.
+
+// Unmoved is a column with a time that ageing leaves as it is.
+type Unmoved struct {
+	ageing.Column
+	IsFromMessage bool
+}
+
+func (u Unmoved) String() string {
+	if u.IsFromMessage {
+		return fmt.Sprintf("%s, whose time comes from the message", u.Column)
+	}
+	return fmt.Sprintf("%s, which is a text or in a key", u.Column)
+}
+
+// columns holds the values of some tables.
+type columns map[ageing.Column][]string
+
+// Survey lets one clean message be delivered, learns the rules for ageing, and ages the data. Restore it afterwards.
+func (d *Data) Survey(ctx context.Context, ms *Messages, deliver func() error) (unmoved []Unmoved, err error) {
+	sent := timesIn(string(ms.All[0].Body))
+	if slices.ContainsFunc(sent, func(at time.Time) bool { return time.Since(at).Abs() < 2*time.Second }) {
+		time.Sleep(2 * time.Second) // a column with whole seconds has to tell the clock from the message
+	}
+	before, err := d.Checksums(ctx)
+	began := time.Now()
+	if err = errors.Join(err, deliver()); err != nil {
+		return nil, err
+	}
+	ended := time.Now()
+	after, err := d.Checksums(ctx)
+	maps.DeleteFunc(after, func(table, sum string) bool { return before[table] == sum })
+	tables := slices.Sorted(maps.Keys(after))
+	written, reading := d.readColumns(ctx, tables)
+	if err = errors.Join(err, reading); err != nil {
+		return nil, err
+	}
+	d.rules = ageing.Rules{}
+	for c, values := range written {
+		switch times := timesIn(values...); {
+		case len(times) == 0 || ageing.IsIdentifier(c.Name):
+			delete(written, c)
+		case slices.ContainsFunc(times, func(at time.Time) bool { return slices.ContainsFunc(sent, isAlike(at)) }):
+			d.rules.FromMessage = append(d.rules.FromMessage, c)
+		case slices.ContainsFunc(times, func(at time.Time) bool { return at.After(began) && at.Before(ended) && at.Nanosecond() > 0 }):
+			d.rules.FromClock = append(d.rules.FromClock, c)
+		}
+	}
+	return d.findUnmoved(ctx, tables, written)
+}
+
+// isAlike allows for a column that keeps less of a time than the message has.
+func isAlike(stored time.Time) func(sent time.Time) bool {
+	return func(sent time.Time) bool {
+		return sent.Sub(stored).Abs() < time.Millisecond || stored.Nanosecond() == 0 && sent.Sub(stored).Abs() < time.Second
+	}
+}
+
+func (d *Data) findUnmoved(ctx context.Context, tables []string, written columns) (unmoved []Unmoved, err error) {
+	if len(written) == 0 {
+		return nil, nil
+	}
+	const longest = LongestWindow * 11 / 10
+	if err = d.Age(ctx, longest); err != nil && d.rules.FromClock != nil { // no partition may be as old as that
+		d.rules.FromClock = nil
+		err = d.Age(ctx, longest)
+	}
+	if err != nil {
+		return nil, NotAged{err}
+	}
+	aged, err := d.readColumns(ctx, tables)
+	for c, values := range written {
+		if slices.EqualFunc(timesIn(values...), timesIn(aged[c]...), time.Time.Equal) {
+			unmoved = append(unmoved, Unmoved{c, slices.Contains(d.rules.FromMessage, c)})
+		}
+	}
+	slices.SortFunc(unmoved, func(a, b Unmoved) int { return slices.Compare([]string{a.Table, a.Name}, []string{b.Table, b.Name}) })
+	return unmoved, err
+}
+
+// NotAged is an error of the server when it ages the data.
+type NotAged struct{ error }
+
+func (d *Data) readColumns(ctx context.Context, tables []string) (columns, error) {
+	all := columns{}
+	for _, server := range d.harness.Data {
+		for i := 0; i < len(tables) && server.Table != nil; i++ {
+			rows, err := server.Table(ctx, d.namespace, tables[i])
+			if err != nil {
+				return nil, fmt.Errorf("scenarios: %s: read the table %s: %w", d.harness.Name, tables[i], err)
+			}
+			for c, name := range rows.Columns {
+				all[ageing.ColumnOf(tables[i], name)] = table{Rows: rows}.values(c)
+			}
+		}
+	}
+	return all, nil
+}
+
+// timesIn returns the times that ageing should reach, in order. Digits inside a word, such as a hash, are none.
+func timesIn(texts ...string) (all []time.Time) {
+	for _, text := range texts {
+		isLetter := func(at int) bool { return at >= 0 && at < len(text) && unicode.IsLetter(rune(text[at])) }
+		for _, place := range instants.FindAllStringIndex(text, -1) {
+			at, is := instantOf(text[place[0]:place[1]])
+			if days := time.Until(at).Hours() / 24; is && days > -ageing.RecentDays && days < ageing.FutureDays && !isLetter(place[0]-1) && !isLetter(place[1]) {
+				all = append(all, at)
+			}
+		}
+	}
+	slices.SortFunc(all, time.Time.Compare)
+	return all
+}
