@@ -24,7 +24,8 @@ type Data struct {
 	Query func(ctx context.Context, namespace, query, id string) (Rows, error)
 	// Checksums returns a checksum of each of the team's tables, by name.
 	Checksums func(ctx context.Context, namespace string) (map[string]string, error)
-	// Table returns the rows of a table that Checksums names, and none for another name.
+	// Table returns the rows of a table that Checksums names, and none for another name. A server without tables answers the
+	// empty name with the texts in which Age moves no time.
 	Table func(ctx context.Context, namespace, name string) (Rows, error)
 	_     struct{}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
 )
 
@@ -41,7 +42,7 @@ return out`
 for _, key in ipairs(keys) do redis.call('DEL', key) end
 for i = 1, #ARGV, 3 do redis.call('RESTORE', ARGV[i], ARGV[i + 1], ARGV[i + 2]) end
 return 0`
-	// expireScript shortens the TTLs. It returns type, key, field and value of everything that may hold a time.
+	// expireScript shortens the TTLs, also those of fields. It returns type, key, field and value of everything that may hold a time.
 	expireScript = prelude + `
 for _, key in ipairs(keys) do
 	local ttl = redis.call('PTTL', key)
@@ -51,10 +52,23 @@ for _, key in ipairs(keys) do
 	elseif kind == 'hash' then fields = redis.call('HGETALL', key)
 	elseif kind == 'zset' then fields = redis.call('ZRANGE', key, 0, -1, 'WITHSCORES') end
 	for i = 1, #fields, 2 do
+		if kind == 'hash' and (redis.REDIS_VERSION_NUM or 0) >= 0x070400 then
+			local left = redis.call('HPTTL', key, 'FIELDS', 1, fields[i])[1]
+			if left >= 0 then redis.call('HPEXPIRE', key, string.format('%d', math.max(left - ARGV[1], 0)), 'FIELDS', 1, fields[i]) end
+		end
 		local value = fields[i + 1]
 		if kind == 'zset' and string.find(value, 'e+', 1, true) then value = string.format('%.0f', value) end
 		if string.find(value, '%d%d%d%d') then add(kind, key, fields[i], value) end
 	end
+end
+return out`
+	// namesScript returns the name of each key, with the entries whose times ageing does not move.
+	namesScript = prelude + `
+for _, key in ipairs(keys) do
+	local kind, entries = redis.call('TYPE', key).ok, {}
+	if kind == 'set' then entries = redis.call('SMEMBERS', key)
+	elseif kind == 'list' then entries = redis.call('LRANGE', key, 0, -1) end
+	add(key, table.concat(entries, ' '))
 end
 return out`
 	// sizeScript returns each collection that does not expire, with its number of entries, and then the number of such keys.
@@ -121,6 +135,16 @@ func (d *databases) age(ctx context.Context, name string, by time.Duration) erro
 		err = db.Eval(ctx, rewriteScript, nil, changes).Err()
 	}
 	return failed("age the data", err)
+}
+
+// table has no rows for a name of another server's table.
+func (d *databases) table(ctx context.Context, namespace, name string) (adapters.Rows, error) {
+	db, err := d.borrowed(namespace)
+	if err != nil || name != "" {
+		return adapters.Rows{}, nil
+	}
+	found, err := db.onKeys(ctx, namesScript).StringSlice()
+	return adapters.Rows{Columns: []string{"the names of keys in Redis", "the entries of sets and lists in Redis"}, Values: slices.Collect(slices.Chunk(found, 2))}, failed("read the keys", err)
 }
 
 func (d *databases) remember(ctx context.Context, name string) (intact func(context.Context) (bool, error), err error) {

@@ -85,7 +85,7 @@ func newDatabase[DB any](t testing.TB, connect func(alive context.Context, o *re
 	})
 	return scenarios.Database[DB]{
 		Upstreams: []string{d.addr}, Prepare: interference.On(s.Version, s.Prepare(d.create)), Drop: s.Drop(d.drop),
-		Data:   []adapters.Data{{Age: d.age, Save: d.save, Remember: d.remember, Query: d.query}},
+		Data:   []adapters.Data{{Age: d.age, Save: d.save, Remember: d.remember, Query: d.query, Table: d.table}},
 		Server: s.Faults(func() {}), // go-redis notices a closed connection
 		Connect: func(alive context.Context, namespace string, addrs []string) (DB, error) {
 			return connect(alive, d.optionsOf(namespace, addrs[0]))

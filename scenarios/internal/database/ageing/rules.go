@@ -15,7 +15,7 @@ func ColumnOf(table, name string) Column {
 	return Column{bare.Replace(table[strings.LastIndexByte(table, '.')+1:]), bare.Replace(name)}
 }
 
-func (c Column) String() string { return c.Table + "." + c.Name }
+func (c Column) String() string { return strings.TrimPrefix(c.Table+"."+c.Name, ".") }
 
 // Rules are what a test has learned about its columns. They override the usual rule, which spares keys and identifiers.
 type Rules struct {

@@ -33,7 +33,7 @@ func (x *execution) moveClock(ctx context.Context, by time.Duration) error {
 // canAge is false while a transaction is open, because its row locks would block the kit.
 func (x *execution) canAge() bool {
 	s := x.suite
-	return x.alone && s.ages() && (s.agesLive || !x.isAtWork()) && !slices.ContainsFunc(x.used, (*consumer).InTransaction)
+	return x.alone && s.ages() && (s.agesLive || !x.isAtWork()) && !x.holdsLocks()
 }
 
 // mayStillRenew reports whether a live worker has a heartbeat that a failed effect may have left running. Ageing would end its claim,
@@ -58,7 +58,7 @@ func (x *execution) awaitRollbacks(ctx context.Context) {
 		return
 	}
 	x.Poll(ctx, func(w *timeout.Stopwatch) bool {
-		x.leaks = slices.ContainsFunc(x.used, (*consumer).InTransaction)
+		x.leaks = x.holdsLocks()
 		return !x.leaks || w.Total > timeout.Grace
 	})
 }

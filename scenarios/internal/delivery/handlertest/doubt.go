@@ -37,6 +37,8 @@ func (s *suite) Doubt(ctx context.Context, stuck *playscenes.Outcome) (*playscen
 	switch waited := longestRefusal(patient.Log); {
 	case patient.Violated() && first:
 		return nil, s.Errorf("%w", setUpError(stuck.Log.Events))
+	case patient.Violated() && leaseMayBeLonger && patient.Unmoved != "" && !isFaultless(stuck.Scene.Plan):
+		return unproved(patient, stuck, fmt.Sprintf("But the lease may be longer than the %v that the kit has waited, and %s, or declare it with HandlerLease", longestWait, patient.Unmoved)), nil
 	case patient.Violated() && byAgeing && s.lease <= longestWait:
 		return patient, nil
 	case patient.Violated():

@@ -3,6 +3,7 @@ package handlertest
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/effectonce/effectonce/model"
 )
@@ -16,16 +17,19 @@ func (s *suite) restore(ctx context.Context) (err error) {
 	return errors.Join(err, s.First.Data.Restore(ctx))
 }
 
+// holdsLocks reports whether a transaction is open. It could block the kit's own writes.
+func (x *execution) holdsLocks() bool { return slices.ContainsFunc(x.used, (*consumer).InTransaction) }
+
 // tryRestore lets one worker handle a message before a restore, and another one after it.
 func (s *suite) tryRestore(ctx context.Context) error {
 	if !s.First.Data.Restores() || s.Config.DeferredWork > 0 {
 		return nil
 	}
-	var changes [2]int
+	var changes [2]int // 0: the delivery failed
 	for i := range changes {
 		err := s.execute(ctx, planOf("w1 deliver k1"), quickly(), func(ctx context.Context, x *execution) error {
 			found, err := s.First.Data.Read(ctx, x.messages)
-			if err != nil || !x.happened(1, model.Acknowledged) {
+			if err != nil || !x.happened(1, model.Acknowledged) || x.holdsLocks() {
 				return err
 			}
 			if err := errors.Join(s.restore(ctx), s.First.Data.Seed(ctx, x.messages)); err != nil {

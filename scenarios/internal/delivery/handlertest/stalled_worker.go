@@ -41,8 +41,10 @@ func Run(ctx context.Context, h *adapters.Harness, c *config.Config, found func(
 			}
 		})
 	})
-	if err != nil || !needsStall {
+	if !needsStall {
 		return first, err
+	} else if err != nil {
+		return checker.Report{}, err
 	}
 	return within(ctx, h, c, true, func(s *suite, t *playscenes.Series) (checker.Report, error) {
 		without, err := t.Run(ctx, found)

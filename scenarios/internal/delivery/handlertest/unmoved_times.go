@@ -11,12 +11,13 @@ import (
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // This file is for times that a delivery writes and ageing does not move. Aged data is then in a state that waiting never makes.
 
-const toMove = "keep the times that decide in timestamp columns outside of keys, and take them from the clock"
+const toMove = "keep the times that decide in TTLs, or in timestamp columns outside of keys, and take them from the clock"
 
 func (s *suite) surveyTimes(ctx context.Context) error {
 	if !s.First.Data.Restores() {
@@ -30,6 +31,10 @@ func (s *suite) surveyTimes(ctx context.Context) error {
 				return err
 			}
 			_, err := x.compare(ctx) // which waits for deferred work
+			if x.awaitRollbacks(ctx); err == nil && x.holdsLocks() && s.Config.DeferredWork == 0 {
+				x.used[0].Kill()
+				x.Group.Settle(ctx, timeout.Grace)
+			}
 			return err
 		})
 		return err
@@ -66,7 +71,7 @@ func mayRead(statement string, u observe.Unmoved) bool {
 
 // doubtAgedData takes a lost or doubled effect back if the handler has read an unmoved time among moved ones.
 func (x *execution) doubtAgedData(o *playscenes.Outcome) {
-	if !o.IsProof() || x.Aged() == 0 {
+	if !o.Violated() {
 		return
 	}
 	read := slices.DeleteFunc(slices.Clone(x.suite.unmoved), func(u observe.Unmoved) bool {
@@ -80,6 +85,9 @@ func (x *execution) doubtAgedData(o *playscenes.Outcome) {
 		})
 	})
 	if len(read) > 0 {
+		o.Unmoved = told(read)
+	}
+	if len(read) > 0 && o.IsProof() && x.Aged() > 0 {
 		wrong := map[model.InvariantID]string{model.AtMostOneEffect: "doubled", model.NoLostEffect: "lost"}[o.Report.Reasons[0].Invariant]
 		doubt := fmt.Sprintf("an effect was %s on aged data. That proves nothing, because the handler reads a time that stayed: %s", wrong, told(read))
 		o.Report, o.Missed = checker.Report{Verdict: checker.Pass, Counts: o.Report.Counts, Plan: o.Report.Plan, Doubts: []string{doubt}}, true

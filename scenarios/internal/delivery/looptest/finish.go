@@ -60,7 +60,7 @@ func (x *execution) completeLog() (happened bool) {
 // commonEffects returns the names of the effects that all handled messages have had. The caller holds x.Mu.
 func (x *execution) commonEffects() []string {
 	s, all := x.suite, x.messages[:len(x.Plan.Keys)]
-	s.Names.Compare(all[len(all)-2].effects(), all[len(all)-1].effects()) // the first one may have a welcome mail
+	s.Names.Compare(all[max(len(all)-2, 0)].effects(), all[len(all)-1].effects()) // the first one may have a welcome mail
 	s.Names.Settle(nil)
 	first := all[0].effects()
 	common := slices.Clone(first)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 	"unicode"
 
@@ -21,8 +22,11 @@ type Unmoved struct {
 }
 
 func (u Unmoved) String() string {
-	if u.IsFromMessage {
+	switch {
+	case u.IsFromMessage:
 		return fmt.Sprintf("%s, whose time comes from the message", u.Column)
+	case u.Table == "":
+		return "the times in " + u.Name
 	}
 	return fmt.Sprintf("%s, which is a text or in a key", u.Column)
 }
@@ -60,7 +64,18 @@ func (d *Data) Survey(ctx context.Context, ms *Messages, deliver func() error) (
 			d.rules.FromClock = append(d.rules.FromClock, c)
 		}
 	}
-	return d.findUnmoved(ctx, tables, written)
+	texts, err := d.readColumns(ctx, []string{""})
+	if err != nil {
+		return nil, err
+	}
+	unmoved, err = d.findUnmoved(ctx, tables, written)
+	for c, values := range texts {
+		if len(timesIn(values...)) > 0 {
+			unmoved = append(unmoved, Unmoved{Column: c})
+		}
+	}
+	slices.SortFunc(unmoved, func(a, b Unmoved) int { return strings.Compare(a.String(), b.String()) })
+	return unmoved, err
 }
 
 // isAlike allows for a column that keeps less of a time than the message has.
@@ -88,7 +103,6 @@ func (d *Data) findUnmoved(ctx context.Context, tables []string, written columns
 			unmoved = append(unmoved, Unmoved{c, slices.Contains(d.rules.FromMessage, c)})
 		}
 	}
-	slices.SortFunc(unmoved, func(a, b Unmoved) int { return slices.Compare([]string{a.Table, a.Name}, []string{b.Table, b.Name}) })
 	return unmoved, err
 }
 
