@@ -187,8 +187,12 @@ func (s *suite) measureWindow(ctx context.Context) error {
 	}
 	if err == nil && found.Most > 0 {
 		s.window = max(found.Least*9/10, 1)
-	} else if why := s.whyNoWindow(); err == nil && why != "" {
+	}
+	if why := s.whyNoWindow(); err == nil && why != "" && found.Most == 0 {
 		err = rig.Unmeasured(why)
+	} else if why != "" {
+		found.Least = 0
+		s.NotChecked("that the dedup window is not shorter than measured, because " + why)
 	}
 	return s.TellWindow(found, err)
 }

@@ -106,7 +106,7 @@ func (c *consumer) send(ctx context.Context, r *observe.Request) (*observe.Answe
 		return nil, instance.ErrCrashed
 	}
 	if x := c.serves.Load(); x != nil {
-		r.Effect = x.withoutIDs(r.Effect)
+		r.Effect, r.NamesSomebody = x.withoutIDs(r.Effect), x.messages.Anonymous(string(r.Text)) != string(r.Text)
 		x.suite.Names.Classify(r)
 		d, p := x.sender(c, x.messages.Find(r.Text))
 		// A schedule has to be the same for new and used workers, so it has no login.

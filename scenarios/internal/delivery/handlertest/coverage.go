@@ -2,6 +2,7 @@ package handlertest
 
 import (
 	"fmt"
+	"sync"
 	"sync/atomic"
 
 	"github.com/effectonce/effectonce/checker"
@@ -16,6 +17,7 @@ type coverage struct {
 	guessed          atomic.Int64 // plans in which a timer decided that a worker waits
 	crashed          atomic.Bool  // the server
 	retriesConflicts atomic.Bool
+	doubted          sync.Map // see doubtWelcomes
 }
 
 func (s *suite) noteFault(f plan.Fault, fired, retried bool) {

@@ -21,6 +21,7 @@ type profile struct {
 	requests      []request
 	repeats       int      // see [search.Choices]
 	effectNames   []string // that each message has, beside the watched ones
+	welcomes      []string // effects that only a customer's first message has
 	logins        []string // requests to a provider that only a new worker makes
 	effectRequest string   // the request that writes a watched effect; empty: there is none
 	effectStops   int      // how many effects a delivery comes to

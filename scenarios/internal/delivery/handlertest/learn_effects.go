@@ -12,33 +12,73 @@ import (
 
 // learnEffects finds the effects that each message must have.
 func (s *suite) learnEffects(ctx context.Context) error {
-	var perProcess []string
-	if s.namesEffects || s.namesRequests.Load() {
-		var err error
-		if perProcess, err = s.learnNames(ctx); err != nil {
-			return err
-		}
+	if !s.namesEffects && !s.namesRequests.Load() {
+		s.Names.Settle(nil, nil)
+	} else if err := s.learnNames(ctx); err != nil {
+		return err
 	}
-	s.Names.Settle(perProcess)
 	two := named("", "w1 deliver k1; w1 deliver k2")
 	if err := s.prepareOracle(ctx, len(two.Plan.Keys)); err != nil {
 		return err
 	}
-	return s.execute(ctx, two.Plan, quickly(), func(ctx context.Context, x *execution) error {
+	var first, second []string
+	look := func(ctx context.Context, x *execution) error {
 		_, err := x.judge(ctx, two)
-		first, second := x.effectNames(1), x.effectNames(2)
-		occasional := slices.Concat(observe.Without(first, second), observe.Without(second, first))
-		for _, name := range occasional { // such as a welcome mail
-			s.NotChecked(fmt.Sprintf("a loss of the effect %q, because only one of two clean messages of a customer had it", name))
-		}
-		s.effectNames, s.SecondHasEffect = observe.Without(first, occasional), len(second) > 0
+		first, second = x.effectNames(1), x.effectNames(2)
 		return err
+	}
+	if err := s.execute(ctx, two.Plan, quickly(), look); err != nil {
+		return err
+	}
+	occasional := slices.Concat(observe.Without(first, second), observe.Without(second, first))
+	if s.effectNames, s.SecondHasEffect = observe.Without(first, occasional), len(second) > 0; len(occasional) == 0 {
+		return nil
+	}
+	err := s.execute(ctx, two.Plan, quickly(), look) // for another customer
+	for _, name := range occasional {
+		if slices.Contains(first, name) && !slices.Contains(second, name) {
+			s.welcomes = append(s.welcomes, name)
+		} else {
+			s.NotChecked(fmt.Sprintf("a loss of the effect %q, because not each clean message had it", name))
+		}
+	}
+	return err
+}
+
+// doubtWelcomes looks at the effects that only a customer's first message has. They accuse nobody, because the kit does not know
+// their rule. But a plan in which no message has one, or two do without a fault, makes the pass partial.
+func (x *execution) doubtWelcomes(title string) {
+	isBroken := x.happened(0, model.WorkerCrashed, model.LostRequest, model.LostReply, model.ServerError, model.NetworkBroken, model.ServerCrashed, model.TimePasses)
+	for _, name := range x.suite.welcomes {
+		had := 0
+		for k := range x.numbers {
+			if x.hadUnchecked(k+1, name) {
+				had++
+			}
+		}
+		what := "never happened"
+		if had > 1 && !isBroken && !x.suite.Config.MayRepeat {
+			what = "happened for two messages"
+		} else if had > 0 || len(x.due()) < len(x.numbers) {
+			continue
+		}
+		if _, isTold := x.suite.doubted.LoadOrStore(name+what, true); !isTold {
+			x.suite.Undecided(fmt.Sprintf(`When %s, the effect %q %s, although a customer's clean messages have it once. If that is harmless, let Provider.Effect return "" for it`, title, name, what))
+		}
+	}
+}
+
+// hadUnchecked reports whether a message had an effect before the kit delivered it once more as a check. No broker owes it that.
+func (x *execution) hadUnchecked(message int, name string) bool {
+	delivered := x.find(message, model.Delivered)
+	return slices.ContainsFunc(x.find(message, model.EffectApplied, model.KeyedEffect, model.CommittedEffect), func(e model.DeliveryEvent) bool {
+		return e.Detail == name && delivered[e.Delivery-1].Detail != model.AsCheck
 	})
 }
 
 // learnNames compares three messages: the first of a customer, a second one in the same process, and the first in another process. It
 // does so twice, because generated words differ between the runs.
-func (s *suite) learnNames(ctx context.Context) (perProcess []string, err error) {
+func (s *suite) learnNames(ctx context.Context) error {
 	var runs [2][3][]string
 	m, p := quickly(), planOf("w1 deliver k1; w1 deliver k2; w2 deliver k3")
 	m.fresh, p.Keys = true, append(p.Keys, model.Key{}) // three messages would get similar ids
@@ -53,7 +93,7 @@ func (s *suite) learnNames(ctx context.Context) (perProcess []string, err error)
 			return err
 		})
 		if err != nil {
-			return nil, err
+			return err
 		}
 	}
 	for k := range runs[0] {
@@ -62,9 +102,10 @@ func (s *suite) learnNames(ctx context.Context) (perProcess []string, err error)
 	s.Names.Compare(runs[0][1], runs[0][2])
 	first, second, elsewhere := s.Names.All(runs[0][0]), s.Names.All(runs[0][1]), s.Names.All(runs[0][2])
 	if len(second) == 0 && !s.Watches() { // the scenes will call that a loss
-		return nil, nil
+		first = nil
 	}
-	return oncePerProcess(first, second, elsewhere), nil
+	s.Names.Settle(observe.Without(first, second), oncePerProcess(first, second, elsewhere))
+	return nil
 }
 
 func oncePerProcess(first, second, elsewhere []string) []string {

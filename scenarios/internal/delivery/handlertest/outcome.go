@@ -153,6 +153,9 @@ func (x *execution) judge(ctx context.Context, one playscenes.Scene) (*playscene
 	} else if o.Violated() {
 		x.suite.failed.Delete(o.Report.Plan)
 	}
+	if !o.Violated() {
+		x.doubtWelcomes(happened)
+	}
 	if x.cutShort != "" && !one.Random {
 		o.Report.Doubts = append(o.Report.Doubts, "a scene lacked "+x.cutShort)
 	}

@@ -61,7 +61,7 @@ func (x *execution) completeLog() (happened bool) {
 func (x *execution) commonEffects() []string {
 	s, all := x.suite, x.messages[:len(x.Plan.Keys)]
 	s.Names.Compare(all[max(len(all)-2, 0)].effects(), all[len(all)-1].effects()) // the first one may have a welcome mail
-	s.Names.Settle(nil)
+	s.Names.Settle(nil, nil)
 	first := all[0].effects()
 	common := slices.Clone(first)
 	for _, m := range all {

@@ -96,7 +96,7 @@ func (t table) deviation(expected, start table, aged time.Duration) model.Delive
 	isBeyond := slices.Compare(t.distance(start), expected.distance(start)) > 0
 	if c, by := t.shift(expected, aged); t.equal(expected) {
 		direction := map[bool]string{true: "later", false: "earlier"}[by > 0]
-		e.Detail, isBeyond = fmt.Sprintf("%s lies %s %s than after clean deliveries", t.column(c), Short(by.Abs().Round(24*time.Hour)), direction), by > 0
+		e.Detail, isBeyond = fmt.Sprintf("%s lies %s %s than after clean deliveries", t.column(c), Short(by.Abs().Round(10*time.Minute)), direction), by > 0
 	}
 	if isBeyond {
 		e.What = model.ResultBeyond

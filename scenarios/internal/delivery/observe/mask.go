@@ -2,6 +2,7 @@ package observe
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -80,13 +81,15 @@ func (m mask) String() string {
 	return strings.Join(all, ", ")
 }
 
-// learnMask compares the results of three clean deliveries. It never learns from a duplicate, because a counter of duplicates and a
+// learnMask compares the results of three clean runs. It never learns from a duplicate, because a counter of duplicates and a
 // doubled total look alike. Recent times are masked even if they agree, because they may have whole seconds.
-func learnMask(runs [3]Result) (mask, error) {
+// It adds to a mask that is known, which may be nil.
+func learnMask(runs [3]Result, known mask) (mask, error) {
 	m := mask{}
+	maps.Copy(m, known)
 	for i, t := range runs[0] {
 		for c := range t.Columns {
-			var h hidden
+			h, isKnown := m[t.column(c)]
 			values := func() (all [3]string) {
 				for n, r := range runs {
 					masked := r.mapped(func(_ column, value string) string { return h.hide(value) })
@@ -96,7 +99,7 @@ func learnMask(runs [3]Result) (mask, error) {
 			}
 			for _, g := range []generated{randomID, instant, serial, randomWord} {
 				if v := values(); g.explains(v) {
-					h.kinds, h.stable = append(h.kinds, g), commonWords(v)
+					h.kinds, h.stable = append(slices.Clip(h.kinds), g), commonWords(v)
 				}
 			}
 			if v := values(); v[0] != v[1] || v[1] != v[2] {
@@ -105,7 +108,7 @@ func learnMask(runs [3]Result) (mask, error) {
 			}
 			if h.kinds != nil {
 				near := func(n int) bool { return latestIn(runs[n][i].values(c)).Sub(latestIn(t.values(c))).Abs() < time.Minute }
-				h.isSteady = slices.Contains(h.kinds, instant) && near(1) && near(2)
+				h.isSteady = (h.isSteady || !isKnown) && slices.Contains(h.kinds, instant) && near(1) && near(2)
 				m[t.column(c)] = h
 			}
 		}

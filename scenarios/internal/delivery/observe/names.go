@@ -6,16 +6,19 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
+
+	"github.com/effectonce/effectonce/adapters"
 )
 
 // Names gives an effect the same name in each message. It learns from clean deliveries, and says what they have left open.
 type Names struct {
-	mu         sync.Mutex
-	isSettled  bool // deliveries may be disturbed from now on
-	calls      []call
-	patterns   []pattern
-	alike      []string // patterns that fit two effects of one message
-	perProcess []string
+	mu        sync.Mutex
+	isSettled bool // deliveries may be disturbed from now on
+	calls     []call
+	patterns  []pattern
+	alike     []string // patterns that fit two effects of one message
+	logins    []string
 }
 
 // call is a kind of request that a provider has got as an effect.
@@ -23,6 +26,8 @@ type call struct {
 	to             *Provider
 	name           string
 	keyed, keyless bool // a request came with a key; one came without, and the test does not expect that
+	namesSomebody  bool // a request had an id of its plan
+	keyHasToday    bool
 }
 
 // pattern is a name in words, some of which are generatedWord.
@@ -64,22 +69,30 @@ func (n *Names) Compare(a, b []string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, one := range Without(a, b) {
-		for _, other := range Without(b, a) {
-			p := pattern(words.FindAllString(one, -1))
-			for i, word := range words.FindAllString(other, len(p)) {
-				if word != p[i] && looksGenerated(p[i]) {
-					p[i] = generatedWord
-				}
-			}
-			switch {
-			case !p.fits(other) || n.general(one) != one:
-			case len(slices.DeleteFunc(slices.Clone(a), p.fits)) < len(a)-1:
-				n.alike = append(n.alike, p.String())
-			default:
-				n.patterns = append(n.patterns, p)
-			}
+		switch p := closestPattern(one, Without(b, a)); {
+		case p == nil || n.general(one) != one:
+		case len(slices.DeleteFunc(slices.Clone(a), p.fits)) < len(a)-1:
+			n.alike = append(n.alike, p.String())
+		default:
+			n.patterns = append(n.patterns, p)
 		}
 	}
+}
+
+// closestPattern returns the pattern with the fewest generated words that fits a name and one of the others; nil: there is none.
+func closestPattern(name string, others []string) (best pattern) {
+	for _, other := range others {
+		p := pattern(words.FindAllString(name, -1))
+		for i, word := range words.FindAllString(other, len(p)) {
+			if word != p[i] && looksGenerated(p[i]) {
+				p[i] = generatedWord
+			}
+		}
+		if p.fits(other) && (best == nil || strings.Count(p.String(), generatedWord) < strings.Count(best.String(), generatedWord)) {
+			best = p
+		}
+	}
+	return best
 }
 
 // All is [Names.Of] for a list.
@@ -95,13 +108,16 @@ func Without(names, others []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(others, name) })
 }
 
-// Settle ends the learning. perProcess are the names that each process has once, whatever its message is.
-func (n *Names) Settle(perProcess []string) {
+// Settle ends the learning. It gets the effects that only a first message had, and those of them that each process had. A request
+// of the second kind is a login, and so is one of the first kind that names no message and no customer.
+func (n *Names) Settle(firstOnly, perProcess []string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.isSettled = true
-	n.perProcess = slices.DeleteFunc(perProcess, func(name string) bool {
-		return !slices.ContainsFunc(n.calls, func(c call) bool { return n.general(c.name) == name })
+	n.logins = slices.DeleteFunc(firstOnly, func(name string) bool {
+		return !slices.ContainsFunc(n.calls, func(c call) bool {
+			return n.general(c.name) == name && (!c.namesSomebody || slices.Contains(perProcess, name))
+		})
 	})
 }
 
@@ -111,7 +127,7 @@ func (n *Names) Settle(perProcess []string) {
 func (n *Names) Classify(r *Request) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if r.Effect = n.general(r.Effect); r.Effect == "" || slices.Contains(n.perProcess, r.Effect) {
+	if r.Effect = n.general(r.Effect); r.Effect == "" || slices.Contains(n.logins, r.Effect) {
 		r.Effect = ""
 		return
 	}
@@ -132,28 +148,40 @@ func (n *Names) Classify(r *Request) {
 	if own >= 0 {
 		c := &n.calls[own]
 		c.keyed, c.keyless = c.keyed || r.Key != "", c.keyless || lacksKey
+		c.namesSomebody, c.keyHasToday = c.namesSomebody || r.NamesSomebody, c.keyHasToday || hasToday(r.Key)
 	}
 	if r.lacksKey = lacksKey && !n.getsKeys(r.To); own >= 0 && others > 0 && !r.To.NamesEffects {
 		r.Effect += fmt.Sprintf(" at provider %d", others+1)
 	}
 }
 
+func hasToday(text string) bool {
+	var dates []string
+	for _, now := range []time.Time{time.Now(), time.Now().UTC()} {
+		dates = append(dates, now.Format(time.DateOnly), now.Format("20060102"))
+	}
+	return len(timesIn(text)) > 0 || slices.ContainsFunc(dates, func(date string) bool { return strings.Contains(text, date) })
+}
+
 func (n *Names) getsKeys(p *Provider) bool {
 	return slices.ContainsFunc(n.calls, func(c call) bool { return c.to == p && c.keyed })
 }
 
-// Doubts lists what the test has to classify before its pass is complete.
-func (n *Names) Doubts() (all []string) {
+// Doubts lists what the test has to classify before its pass is complete. sample is a message of the test.
+func (n *Names) Doubts(sample adapters.Message) (all []string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for _, name := range n.perProcess {
-		all = append(all, fmt.Sprintf(`each process makes the request %q once, so the kit took it for a login, and not for an effect. If that is right, let Provider.Effect return "" for it`, name))
+	for _, name := range n.logins {
+		all = append(all, fmt.Sprintf(`only a first message makes the request %q, so the kit took it for a login, and not for an effect. If that is right, let Provider.Effect return "" for it`, name))
 	}
 	for _, name := range n.alike {
 		all = append(all, fmt.Sprintf("a message has several effects like %q, so the kit cannot tell whether one is lost or doubled; name each with Provider.Effect or m.Named", name))
 	}
 	for _, c := range n.calls {
-		if name := n.general(c.name); c.keyless && n.getsKeys(c.to) && !slices.Contains(n.perProcess, name) {
+		if c.keyHasToday && !hasToday(sample.ID+" "+string(sample.Body)) {
+			all = append(all, fmt.Sprintf("the idempotency key of %q has a time that is not in the message, so a later repeat may get another key; derive it from the message alone", n.general(c.name)))
+		}
+		if name := n.general(c.name); c.keyless && n.getsKeys(c.to) && !slices.Contains(n.logins, name) {
 			all = append(all, fmt.Sprintf("the effect %q has no idempotency key, although its provider gets others, and the kit forgave its repeats. Send a key, or say with Provider.Keyless that there is none", name))
 		}
 	}

@@ -39,10 +39,12 @@ func (o *Oracle) Learn(ctx context.Context, test string) (err error) {
 			return err
 		}
 	}
-	if o.mask, err = learnMask(runs); err != nil {
+	if o.mask, err = learnMask(runs, nil); err != nil {
 		return fmt.Errorf("scenarios: %s: %w", test, err)
 	}
-	o.known = map[string]Result{}
+	if err := o.maskSecond(ctx); err != nil {
+		return err
+	}
 	start, err := o.after(ctx, 1, nil)
 	if err != nil {
 		return err
@@ -59,6 +61,27 @@ func (o *Oracle) Learn(ctx context.Context, test string) (err error) {
 		}
 	}
 	return o.learnSecond(ctx)
+}
+
+// maskSecond finds what is generated only from the second message on, such as the hash of the previous row.
+func (o *Oracle) maskSecond(ctx context.Context) (err error) {
+	var runs [3]Result
+	both := []int{1, 2}
+	for i := range runs {
+		if i == 2 && o.mask.apply(runs[0]).Equal(o.mask.apply(runs[1])) {
+			break
+		}
+		if runs[i], err = o.Clean(ctx, len(both), both, 0); err != nil {
+			return err
+		}
+	}
+	if runs[2] != nil {
+		if wider, err := learnMask(runs, o.mask); err == nil { // otherwise the scenes show the difference
+			o.mask = wider
+		}
+	}
+	o.known = map[string]Result{fmt.Sprint(len(both), both): o.mask.apply(runs[1])}
+	return nil
 }
 
 func (o *Oracle) checkChange(t, start table) error {

@@ -108,7 +108,7 @@ func TestMaskHidesGeneratedValues(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			runs := [3]Result{{cell(1, c.runs[0])}, {cell(1, c.runs[1])}, {cell(1, c.runs[2])}}
-			m, err := learnMask(runs)
+			m, err := learnMask(runs, nil)
 			if (err != nil) != (c.want == "") {
 				t.Fatalf("learned %q with the error %v, want the value %q", m, err, c.want)
 			}

@@ -28,6 +28,8 @@ type Request struct {
 	Execute func() *Answer
 	// NeedsNoKey is the test's word that the provider honours none for this request.
 	NeedsNoKey bool
+	// NamesSomebody says that Text has the id of a message or of its customer.
+	NamesSomebody bool
 
 	lacksKey bool // the provider honours keys, and gets none from this code
 }

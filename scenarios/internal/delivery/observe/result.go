@@ -78,16 +78,23 @@ func (t table) fits(clean table, aged time.Duration) bool {
 	return t.equal(clean) && by == 0
 }
 
-// leastShift is more than a date can differ by, and than a test takes.
-const leastShift = 26 * time.Hour
+// tolerance is more than a time can differ by without a cause in the code. A time on a whole minute may have been cut to its day.
+func tolerance(a, b time.Time) time.Duration {
+	if a.Truncate(time.Minute).Equal(a) || b.Truncate(time.Minute).Equal(b) {
+		return 26 * time.Hour
+	}
+	return 30 * time.Minute
+}
 
 // shift returns a column whose latest time lies at another distance from now than in a clean result, and by how much. Ageing
 // explains an earlier time. A new day explains any, because a program may count working days.
 func (t table) shift(clean table, aged time.Duration) (column int, by time.Duration) {
-	isSameDay := t.readAt.Day() == clean.readAt.Day() && t.readAt.UTC().Day() == clean.readAt.UTC().Day()
+	const dayAndZone = "2 -0700"
+	isSameDay := t.readAt.Format(dayAndZone) == clean.readAt.Format(dayAndZone) && t.readAt.UTC().Day() == clean.readAt.UTC().Day()
+	between := t.readAt.Sub(clean.readAt)
 	for c := 0; c < min(len(t.latest), len(clean.latest)) && isSameDay; c++ {
-		by := t.latest[c].Sub(clean.latest[c]) - t.readAt.Sub(clean.readAt)
-		if !t.latest[c].IsZero() && !clean.latest[c].IsZero() && (by > leastShift || by < -aged-leastShift) {
+		by, most := t.latest[c].Sub(clean.latest[c])-between, tolerance(t.latest[c], clean.latest[c])+between.Abs()
+		if !t.latest[c].IsZero() && !clean.latest[c].IsZero() && (by > most || by < -aged-most) {
 			return c, by
 		}
 	}

@@ -107,7 +107,7 @@ func (r *Rig) describe(report *checker.Report) {
 	if r.Config.MayRepeat && r.tier != plan.Relay {
 		report.Facts = append(report.Facts, checker.RepeatsAccepted)
 	}
-	r.Undecided(r.Names.Doubts()...)
+	r.Undecided(r.Names.Doubts(r.Sender.New(1).All[0])...)
 	r.NotChecked(r.Config.Unasked(r.tier, r.Claimless)...)
 	if r.Gaps.addTo(report); report.Scope != nil {
 		report.Assess()
