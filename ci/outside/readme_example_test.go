@@ -77,9 +77,9 @@ func TestStoresInAdaptersReadme(t *testing.T) {
 				t.Errorf("%s did not print %q:\n%s", test, text, printed)
 			}
 		}
-		// Servers are killed, but never one that the caller has named.
+		// Servers are killed, but never one that the caller has named. The first cell of that row may have a duplicate.
 		own := strings.Contains(printed, "a private process")
-		if crashed := regexp.MustCompile(`server-crash +(exactly|[\d,]+ of [\d,]+) once`).MatchString(printed); own && !crashed || strings.Contains(printed, "(from EFFECTONCE_") && crashed {
+		if crashed := regexp.MustCompile(`server-crash .* (exactly|[\d,]+ of [\d,]+) once`).MatchString(printed); own && !crashed || strings.Contains(printed, "(from EFFECTONCE_") && crashed {
 			t.Errorf("%s: the server is the test's own: %v; it was killed: %v\n%s", test, own, crashed, printed)
 		}
 	}
