@@ -71,6 +71,7 @@ type message struct {
 	result     *model.DeliveryEvent // the first wrong result of the team's queries, or else a right one; nil: there are no queries
 	forgotten  time.Duration        // the end of the dedup window; never: it did not end
 	renews     bool                 // see [model.RenewsClaims]
+	inLoop     bool                 // see [model.InLoop]
 	half       bool                 // see [model.ResultHalf]
 	aside      bool                 // the handler has moved it to a dead-letter table or topic
 	disturbed  bool                 // the kit broke something, or two deliveries overlapped
@@ -172,6 +173,8 @@ func (m *message) note(e *model.DeliveryEvent) {
 		if m.result == nil || m.result.What == model.ResultMatches {
 			m.result = e
 		}
+	case model.InLoop:
+		m.inLoop = true
 	case model.ResultHalf:
 		m.half = true
 	case model.WindowOver:

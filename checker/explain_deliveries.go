@@ -26,7 +26,7 @@ func (r *Report) explainDeliveries() string {
 		reason := &r.Reasons[i]
 		fmt.Fprintf(&b, "%s: %s\n\n", reason.Wrong, reason.Sentence)
 		who := "worker"
-		if l.OfLoop() {
+		if l.OfLoop() || l.Has(model.InLoop) {
 			who = "consumer"
 		} else if l.OfRelay() {
 			who = "process"

@@ -26,6 +26,8 @@ func JudgeDeliveries(l *model.DeliveryLog) Report {
 	loop, violated := newLoopJudge(l, all), func(m *message) *Reason { return m.violated(l) }
 	if l.OfLoop() {
 		r.Scenario, violated = "loop", loop.violated
+	} else if l.Has(model.InLoop) {
+		r.Scenario = "loop"
 	}
 	for _, m := range all {
 		r.count(l, m)
@@ -40,7 +42,7 @@ func JudgeDeliveries(l *model.DeliveryLog) Report {
 		switch {
 		case reason == nil && m.isOnlySlow(l):
 			r.Limit = fmt.Sprintf("an effect happened twice while the work took longer than the lease of %v; use a longer lease, and tell the kit with scenarios.HandlerLease", l.Lease)
-		case reason == nil && l.OfLoop() && m.aside && m.half && m.result != nil:
+		case reason == nil && (l.OfLoop() || m.inLoop) && m.aside && m.half && m.result != nil:
 			r.Doubts = []string{fmt.Sprintf("When %s, a message was put aside with half of its effect: %s. Write all parts in one transaction, or undo the first part before the message becomes a dead letter", l.Scene, m.result.Detail)}
 		case reason == nil:
 		case isUnclear:
@@ -138,7 +140,7 @@ func effectCalled(name string) string {
 
 func (m *message) noLostEffect(l *model.DeliveryLog) *Reason {
 	by, name := m.acknowledgedTooEarly()
-	if by == nil || m.aside && m.disturbed && !m.half {
+	if by == nil || m.aside && (m.disturbed && !m.half || m.inLoop) {
 		return nil
 	}
 	sentence := fmt.Sprintf("the message was acknowledged, but its %s never happened", effectCalled(name))

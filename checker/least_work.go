@@ -19,6 +19,8 @@ const (
 type Scope struct {
 	InProcess bool `json:"in_process,omitempty"` // it sends no requests
 	RealTime  bool `json:"real_time,omitempty"`  // plans wait for leases
+	// HasSchedules says that two instances of a consume loop can make requests for one message at once.
+	HasSchedules bool `json:"has_schedules,omitempty"`
 	// HandWritten has the names of the hand-written plans. Shortened says that some were cut down for a slow store.
 	HandWritten []string `json:"named"`
 	Shortened   bool     `json:"shortened,omitempty"`
@@ -147,6 +149,8 @@ func (r *Report) searched(search string, least SearchBound) []Shortfall {
 	switch {
 	case s == nil:
 		return lacks("%s did not run", search)
+	case s.Starts == 0 && s.Completed == nil && s.Unfinished == nil && s.Why != "":
+		return lacks("schedules not searched, because %s", s.Why)
 	case !s.Completed.covers(least) && !s.Main.covers(least) && !s.Faultless.covers(least):
 		why := s.Why
 		if least.Faults == 0 && s.WhyNotFaultless != "" {

@@ -8,7 +8,7 @@ const leastDrawnPlans = 20
 // leastWorkOfScenes is the table for handlers, loops and relays. scenarios/README.md gives the reason for each row.
 func leastWorkOfScenes(r *Report) [][]Shortfall {
 	var races []Shortfall
-	if r.Scenario == "handler" && !r.Scope.InProcess {
+	if r.Scenario == "handler" && !r.Scope.InProcess || r.Scope.HasSchedules {
 		races = r.searched("the search", SearchBound{Preemptions: 1, Faults: 1})
 		if faultless := r.searched("the search", SearchBound{Preemptions: 2}); races == nil {
 			races = faultless

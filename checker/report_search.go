@@ -33,6 +33,9 @@ type SearchBound struct {
 // String states the bound that was completed, and the one that was not.
 func (s *Search) String() string {
 	text := "no bound was completed"
+	if s.Starts == 0 && s.Completed == nil && s.Unfinished == nil && s.Why != "" {
+		return "no schedules, because " + s.Why
+	}
 	if b := s.Completed; b != nil {
 		text = fmt.Sprintf("all %d schedules%s with %d workers, %s, from %d start %s", b.Schedules, b.distinct(), s.Workers, b.limits(), s.Starts, plural(s.Starts, "state"))
 		if f := s.Faultless; f != nil && f.Preemptions > b.Preemptions {

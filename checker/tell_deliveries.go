@@ -148,6 +148,8 @@ func wordsOf(l *model.DeliveryLog) map[model.DeliveryStep]string {
 		model.KeyedEffect:    "THE EFFECT HAPPENS under a new key",
 		model.EffectReplayed: "the provider knows the key",
 	}
-	maps.Copy(words, loopWords(l))
+	if maps.Copy(words, loopWords(l)); l.Has(model.InLoop) {
+		words[model.Acknowledged], words[model.HandlerError] = "acknowledges the message", "leaves the message"
+	}
 	return words
 }

@@ -40,11 +40,11 @@ func (m *message) isUnavoidable(first, second effect, lease time.Duration) bool 
 		return false
 	case b.afterAck:
 		return false
-	case a == b && (m.ofLoop == nil || a.goesStraightOn(first.at, second.at)):
+	case a == b && (m.ofLoop == nil && !m.inLoop || a.goesStraightOn(first.at, second.at)):
 		return a.missedResponse(first.at, second.at)
 	}
 	brokenBetween := slices.ContainsFunc(a.broken, func(at time.Duration) bool { return first.at <= at && at <= second.at })
-	return brokenBetween || a != b && (m.lostClaim(a, second.at, lease) || m.lostClaim(b, first.at, lease))
+	return brokenBetween || (a != b || m.inLoop) && (m.lostClaim(a, second.at, lease) || m.lostClaim(b, first.at, lease))
 }
 
 var httpRequest = regexp.MustCompile(`^[A-Z]+ (/|$)`)

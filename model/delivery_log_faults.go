@@ -8,6 +8,7 @@ const (
 	WindowOver   DeliveryStep = "window-over"    // the dedup window has passed, so the message may have its effect again
 	RenewsClaims DeliveryStep = "renews-claims"  // the team says that a live worker keeps its claim
 	SharesMemory DeliveryStep = "shares-memory"  // all workers run in one process, so what a panic leaves in memory outlives its worker
+	InLoop       DeliveryStep = "in-loop"        // each worker is a consume loop with a broker to itself; a delivery may hold several tries
 )
 
 // Further faults that the kit injects.
@@ -40,7 +41,7 @@ const ProviderUnavailable = "status 503 from the provider"
 
 func laterSteps() []DeliveryStep {
 	return []DeliveryStep{
-		Statement, WaitsForLock, TimePasses, WindowOver, RenewsClaims, SharesMemory,
+		Statement, WaitsForLock, TimePasses, WindowOver, RenewsClaims, SharesMemory, InLoop,
 		ServerError, Retried, NetworkBroken, EffectPanics, ServerCrashed, ServerLostData, ServerDataUnseen,
 		EffectExpected, KeyedEffect, KeyMissing, EffectReplayed, ResultMatches, ResultShort, ResultHalf, ResultBeyond,
 	}

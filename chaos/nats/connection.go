@@ -57,6 +57,7 @@ type Connection struct {
 	pulled time.Time
 	first  uint64 // the sequence number of the first message that the consumer has got; 0: none
 
+	onNak     map[consumer]func(sequence uint64)
 	onPublish func([]byte) (bool, func())
 	subject   string // of its last publish
 }
@@ -147,6 +148,13 @@ func (c *Connection) Expire() error {
 		return fmt.Errorf("nats: let AckWait run out: %w", err)
 	}
 	return nil
+}
+
+// EndAtNak lets a nak end a message of a consumer, so that the caller decides who gets it again. tell learns of each such message.
+func (c *Connection) EndAtNak(stream, name string, tell func(sequence uint64)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.onNak = map[consumer]func(uint64){{stream, name}: tell}
 }
 
 func (c *Connection) isCut() bool {

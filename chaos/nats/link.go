@@ -47,7 +47,7 @@ func (l *link) fromClient() {
 			if !l.ack(m, f) {
 				return
 			}
-		} else if !l.forward(f) {
+		} else if !(isReply && l.endAtNak(m, f)) && !l.forward(f) {
 			return
 		}
 	}
@@ -82,6 +82,21 @@ func (l *link) ack(m message, f frame) bool {
 	}
 	if f.reply != "" {
 		return l.server.client.Publish(f.reply, nil) == nil
+	}
+	return true
+}
+
+// endAtNak reports whether it has taken a reply, see [Connection.EndAtNak].
+func (l *link) endAtNak(m message, f frame) bool {
+	l.mu.Lock()
+	tell := l.onNak[m.consumer]
+	l.mu.Unlock()
+	if tell == nil || !bytes.HasPrefix(f.payload, []byte(nak)) || l.server.answer(f.subject, []byte("+ACK")) != nil {
+		return false
+	}
+	l.server.finish(Ack{Stream: m.stream, Consumer: m.name, Sequence: m.sequence})
+	if tell(m.sequence); f.reply != "" {
+		_ = l.server.client.Publish(f.reply, nil) // the client's own timeout reports an error
 	}
 	return true
 }

@@ -48,6 +48,7 @@ type Connection struct {
 	cut       bool
 	links     map[*link]bool
 	seen      Activity
+	onRequeue func(Ack)
 	onPublish func(content []byte) (refuse bool, loseAck func())
 }
 
@@ -109,6 +110,21 @@ func (c *Connection) Activity() Activity {
 		}
 	}
 	return a
+}
+
+// EndAtRequeue lets a nack or a reject with requeue end its messages, so that the caller decides who gets them again. tell learns of
+// each one. A channel with transactions requeues as usual.
+func (c *Connection) EndAtRequeue(tell func(Ack)) {
+	c.space.mu.Lock()
+	defer c.space.mu.Unlock()
+	c.onRequeue = tell
+}
+
+// IsSerial reports whether only one consumer at a time gets messages of a queue.
+func (s *Space) IsSerial(queue string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.queues[queue] != nil && s.queues[queue].isSerial
 }
 
 func (c *Connection) allLinks() []*link {

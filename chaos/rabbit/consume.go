@@ -17,6 +17,7 @@ type consumer struct {
 
 const (
 	getNoAck, consumeNoAck     = 1, 2
+	consumeExclusive           = 4
 	multiple                   = 1
 	rejectRequeue, nackRequeue = 1, 2
 )
@@ -32,6 +33,7 @@ func (l *link) subscribe(ch *channel, c *command) {
 		return // the server will answer NOT_FOUND
 	}
 	ch.consumers[c.text], q.isRead = &consumer{queue: c.queue, autoAck: noAck != 0}, true
+	q.isSerial = q.isSerial || c.method == basicConsume && c.bits&consumeExclusive != 0
 	if seen := &l.process.seen; !slices.Contains(seen.Read, c.queue) {
 		seen.Read = append(seen.Read, c.queue)
 	}
@@ -105,7 +107,29 @@ func (l *link) settle(ch *channel, c *command) {
 		l.send(c)
 		return
 	}
-	l.decide(ch, all, func() bool { return l.execute(ch, c) })
+	if !l.endAtRequeue(ch, c, all) {
+		l.decide(ch, all, func() bool { return l.execute(ch, c) })
+	}
+}
+
+// endAtRequeue reports whether it has taken a command, see [Connection.EndAtRequeue].
+func (l *link) endAtRequeue(ch *channel, c *command, all []settlement) bool {
+	l.mu.Lock()
+	tell := l.process.onRequeue
+	l.mu.Unlock()
+	if tell == nil || len(all) == 0 || !all[0].requeue {
+		return false
+	}
+	for _, s := range all {
+		if l.execute(ch, &command{channel: c.channel, method: basicAck, tag: s.tag}) {
+			l.mu.Lock()
+			l.letGo(ch, s.tag)
+			s.message.departures++
+			l.mu.Unlock()
+			tell(s.ack())
+		}
+	}
+	return true
 }
 
 func (l *link) commit(ch *channel, c *command) {

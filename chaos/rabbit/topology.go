@@ -21,6 +21,7 @@ type queue struct {
 	isRead     bool      // by a client
 	passesOn   bool      // it has a dead-letter exchange
 	hasTTL     bool      // for its messages
+	isSerial   bool      // it has a single active consumer, or an exclusive one
 	emptySince time.Time // see [Space.noteDropped]
 }
 
@@ -179,6 +180,8 @@ func (l *link) declare(ch *channel, c *command) {
 	} else if createsQueue {
 		q := l.queue(c.queue)
 		q.temporary, q.passesOn, q.hasTTL = c.bits&(exclusive|autoDelete) != 0, c.arguments.index(deadLetterExchange) >= 0, c.arguments.index("x-message-ttl") >= 0
+		at := c.arguments.index("x-single-active-consumer")
+		q.isSerial = q.isSerial || at >= 0 && slices.Equal(c.arguments[at].value, []byte{1})
 	}
 	l.mu.Unlock()
 	l.declaring.Lock()

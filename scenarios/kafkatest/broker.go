@@ -3,7 +3,6 @@ package kafkatest
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"maps"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/chaos/kafka"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/solo"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 )
 
@@ -49,11 +49,14 @@ type source struct {
 // database that all plans share.
 func (s *source) startBroker(ctx context.Context, l *adapters.Loop, partitions int) (_ adapters.Broker, err error) {
 	b := &broker{shownTopic: cmp.Or(l.Topic, topicName), partitions: partitions}
-	topic, group := topicName+"-"+strings.ToLower(rand.Text()), groupName
+	name, isShared := solo.Name(ctx)
+	topic, group := topicName+"-"+strings.ToLower(name), groupName
 	if cluster := os.Getenv(EnvBrokers); cluster != "" {
 		var prefix string // with it, env.Topic and env.Group are harmless in a client that ignores env.Brokers
 		b.kafka, prefix, err = s.borrow(ctx, strings.Split(cluster, ","))
-		topic, group = prefix+topicName, prefix+groupName
+		if group = prefix + groupName; !isShared {
+			topic = prefix + topicName
+		}
 	} else {
 		b.kafka, err = kafka.Start()
 	}
@@ -244,6 +247,9 @@ func (c *client) activity() kafka.Activity {
 
 // IsConsuming implements [adapters.Watcher].
 func (c *client) IsConsuming() bool { return c.activity().IsMember }
+
+// HasFetched implements [solo.Fetcher].
+func (c *client) HasFetched() bool { return len(c.activity().Fetches) > 0 }
 
 // Seen implements [adapters.Watcher].
 func (c *client) Seen() string {

@@ -3,10 +3,10 @@ package natstest
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -16,6 +16,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/chaos/nats"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/solo"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 )
 
@@ -50,7 +51,8 @@ func starter(l *adapters.Loop, settings jetstream.StreamConfig) func(context.Con
 		}
 		interference.Of(ctx).RanOn("nats " + server.JetStream.Conn().ConnectedServerVersion())
 		config := settings
-		config.Name, config.Replicas = cmp.Or(config.Name, streamName+"_"+rand.Text()), min(config.Replicas, 1)
+		name, _ := solo.Name(ctx)
+		config.Name, config.Replicas = cmp.Or(config.Name, streamName+"_"+name), min(config.Replicas, 1)
 		stream, err := server.JetStream.CreateStream(ctx, config)
 		if err == nil && len(stream.CachedInfo().Config.Subjects) == 0 {
 			err = errors.New("it has no subject to which the kit could publish")
@@ -199,6 +201,23 @@ func (c *client) Redeliver(context.Context) (bool, error) {
 
 // IsConsuming implements [adapters.Watcher].
 func (c *client) IsConsuming() bool { return c.Activity().IsConnected }
+
+// OnGiveBack implements [solo.Refuser].
+func (c *client) OnGiveBack(tell func(offset int64)) {
+	c.EndAtNak(c.broker.stream, c.broker.consumer, func(sequence uint64) { tell(int64(sequence)) })
+}
+
+// SharesPartition implements [solo.Sharer]. A push consumer without a group has one subscriber, and so has a pinned one.
+func (c *client) SharesPartition() bool {
+	ctx, cancel := context.WithTimeout(context.Background(), troubleTimeout)
+	defer cancel()
+	stream, err := c.broker.nats.JetStream.Stream(ctx, c.broker.stream)
+	return err == nil && slices.ContainsFunc(consumersOf(ctx, stream), func(found *jetstream.ConsumerInfo) bool {
+		settings := found.Config
+		hasOneReader := settings.DeliverSubject != "" && settings.DeliverGroup == "" || settings.PriorityPolicy == jetstream.PriorityPolicyPinned
+		return found.Name == c.broker.consumer && settings.MaxAckPending != 1 && !hasOneReader
+	})
+}
 
 // Seen implements [adapters.Watcher].
 func (c *client) Seen() string {

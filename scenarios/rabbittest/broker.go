@@ -127,6 +127,7 @@ func (b *broker) Close() error { return b.space.Close() }
 type client struct {
 	*rabbit.Connection
 	queue string
+	space *rabbit.Space
 }
 
 func (b *broker) Connect(_ context.Context, hooks adapters.CommitHooks) (adapters.BrokerProxy, error) {
@@ -147,7 +148,7 @@ func (b *broker) Connect(_ context.Context, hooks adapters.CommitHooks) (adapter
 			}
 		},
 	})
-	return &client{connection, b.queue}, err
+	return &client{connection, b.queue, b.space}, err
 }
 
 func (c *client) Cut(context.Context) { c.Connection.Cut() }
@@ -194,6 +195,18 @@ func (c *client) Received() string {
 
 // IsConsuming implements [adapters.Watcher].
 func (c *client) IsConsuming() bool { return slices.Contains(c.Activity().Reads, c.queue) }
+
+// OnGiveBack ends a message of the queue at its nack.
+func (c *client) OnGiveBack(tell func(offset int64)) {
+	c.EndAtRequeue(func(a rabbit.Ack) {
+		if a.Queue == c.queue {
+			tell(a.Number)
+		}
+	})
+}
+
+// SharesPartition reports whether two consumers can have messages of the queue at once.
+func (c *client) SharesPartition() bool { return !c.space.IsSerial(c.queue) }
 
 // Seen implements [adapters.Watcher].
 func (c *client) Seen() string {

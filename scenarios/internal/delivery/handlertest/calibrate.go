@@ -102,7 +102,7 @@ func (s *suite) surveyTimes(ctx context.Context) error {
 			return err
 		})
 	})
-	return errors.Join(err, s.restore(ctx))
+	return errors.Join(err, s.restore(ctx, s.First))
 }
 
 func (s *suite) learnDrift(ctx context.Context) error {

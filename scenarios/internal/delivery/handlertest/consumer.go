@@ -11,6 +11,8 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/solo"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
@@ -19,9 +21,13 @@ import (
 type consumer struct {
 	*instance.Instance
 	handle adapters.Handler
+	loop   *solo.Worker // in place of handle
+	lane   *rig.Lane
 	pool   *proxy.SessionPool        // nil: its server sessions are new
 	serves atomic.Pointer[execution] // nil: it has no plan yet
 	worn   atomic.Bool               // something of it was broken, so no other plan gets it
+	// isSpent says that its process ends with its delivery.
+	isSpent atomic.Bool
 }
 
 // OpenError is what scenarios.Must panics with, in a function that opens a handler and returns no error.
@@ -35,10 +41,10 @@ func Must[T any](v T, err error) T {
 	return v
 }
 
-// take returns an idle consumer, or starts one.
-func (s *suite) take(ctx context.Context, pool *proxy.SessionPool) (*consumer, error) {
+// take returns an idle consumer, or starts one. A loop's messages begin at an offset, unless that is zero.
+func (s *suite) take(ctx context.Context, l *rig.Lane, pool *proxy.SessionPool, offset int64) (*consumer, error) {
 	s.mu.Lock()
-	if at := slices.IndexFunc(s.idle, func(c *consumer) bool { return c.pool == pool }); at >= 0 {
+	if at := slices.IndexFunc(s.idle, func(c *consumer) bool { return c.lane == l && c.pool == pool }); at >= 0 && offset == 0 {
 		defer s.mu.Unlock()
 		c := s.idle[at]
 		s.idle = slices.Delete(s.idle, at, at+1)
@@ -48,11 +54,11 @@ func (s *suite) take(ctx context.Context, pool *proxy.SessionPool) (*consumer, e
 	number := s.opened
 	s.mu.Unlock()
 	if s.isOneProcess { // an older one would use the connections of the new one
-		if err := s.closeIdle(ctx); err != nil {
+		if err := s.closeIdle(ctx, l); err != nil {
 			return nil, err
 		}
 	}
-	return s.open(ctx, number, pool)
+	return s.open(ctx, l, number, pool, offset)
 }
 
 // put keeps a consumer for the next plan, because a new connection costs more than most plans.
@@ -62,11 +68,11 @@ func (s *suite) put(c *consumer) {
 	s.idle = append(s.idle, c)
 }
 
-// closeIdle ends the idle consumers.
-func (s *suite) closeIdle(ctx context.Context) error {
+// closeIdle ends the idle consumers of a lane.
+func (s *suite) closeIdle(ctx context.Context, l *rig.Lane) error {
 	s.mu.Lock()
-	idle := s.idle
-	s.idle = nil
+	idle := slices.DeleteFunc(slices.Clone(s.idle), func(c *consumer) bool { return c.lane != l })
+	s.idle = slices.DeleteFunc(s.idle, func(c *consumer) bool { return c.lane == l })
 	s.mu.Unlock()
 	var errs []error
 	for _, c := range idle {
@@ -76,13 +82,19 @@ func (s *suite) closeIdle(ctx context.Context) error {
 }
 
 // open starts a consumer.
-func (s *suite) open(ctx context.Context, number int, pool *proxy.SessionPool) (*consumer, error) {
-	i, err := instance.Start(ctx, s.Harness, s.First.Namespace, number, pool)
+func (s *suite) open(ctx context.Context, l *rig.Lane, number int, pool *proxy.SessionPool, offset int64) (*consumer, error) {
+	i, err := instance.Start(ctx, s.Harness, l.Namespace, number, pool)
 	if err != nil {
 		return nil, s.Errorf("%w", err)
 	}
-	c, env := &consumer{Instance: i, pool: pool}, i.Env
+	c, env := &consumer{Instance: i, lane: l, pool: pool}, i.Env
 	env.Alive = observe.WithSink(env.Alive, c.send)
+	if s.loop != nil {
+		if err := s.startLoop(ctx, c, env, offset); err != nil {
+			return nil, errors.Join(err, c.Close(ctx))
+		}
+		return c, nil
+	}
 	err = timeout.Call(ctx, func(ctx context.Context) (err error) {
 		defer func() {
 			switch p := recover().(type) {

@@ -32,6 +32,10 @@ func (s *suite) noteFault(f plan.Fault, fired, retried bool) {
 
 // Describe implements [rig.Entry].
 func (s *suite) Describe(*checker.Report) {
+	if s.loop != nil {
+		s.describeLoop()
+		return
+	}
 	if !s.ages() && s.Upstream != "" {
 		s.Observe("leases ended in real time, because " + s.whyNotAged)
 	}
@@ -46,9 +50,7 @@ func (s *suite) Describe(*checker.Report) {
 	s.NotCheckedIf(s.Upstream != "" && !s.crashed.Load(), "a crash of the server, because the test has no private server to itself")
 	s.NotCheckedIf(s.Upstream != "", fmt.Sprintf("an outage of more than %v, which may outlast the handler's own retries", s.outage()))
 	s.NotCheckedIf(s.sendsHTTP, rig.OtherAnswers)
-	s.NotCheckedIf(s.hasPeriodic.Load(), "the orders of a heartbeat's or a poll's requests, which the search lets pass as they come")
 	s.NotCheckedIf(s.isOneProcess, "two instances of the service at once, as during a deployment")
-	s.NotCheckedIf(s.sendsTogether.Load(), "other orders of the requests that one delivery sends side by side; the search sorts them by their text")
 	s.NotCheckedIf(s.sharesLock && !c.OneInstance, "races between processes, and a panic, because all workers seem to share a lock in the test process; create it in the function that opens the handler")
 	s.NotCheckedIf(cameTo(plan.Panic) == rig.Planned && !s.sharesLock, "a panic in the effect, because the handler's goroutine does not call the kit there")
 	s.NotCheckedIf(s.sharesLock && c.OneInstance && !c.RecoversPanics, "a panic, because a lock in a variable of the package would outlive it")
@@ -62,5 +64,18 @@ func (s *suite) Describe(*checker.Report) {
 		return nil
 	})
 	s.NotCheckedIf(c.DeferredWork > 0, "faults in the deferred work itself; test the job's function as a handler")
-	s.NotCheckedIf(s.ages() && !s.agesLive || !s.ages() && !s.Claimless && s.Upstream != "", "a lease that ends inside an enumerated schedule; scenes and drawn plans let it end in real time")
+	s.NotChecked(s.gapsOfSearch()...)
+}
+
+func (s *suite) gapsOfSearch() (gaps []string) {
+	if s.hasPeriodic.Load() {
+		gaps = append(gaps, "the orders of a heartbeat's or a poll's requests, which the search lets pass as they come")
+	}
+	if s.sendsTogether.Load() {
+		gaps = append(gaps, "other orders of the requests that one delivery sends side by side; the search sorts them by their text")
+	}
+	if s.ages() && !s.agesLive || !s.ages() && !s.Claimless && s.Upstream != "" {
+		gaps = append(gaps, "a lease that ends inside an enumerated schedule; scenes and drawn plans let it end in real time")
+	}
+	return gaps
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
@@ -22,9 +23,11 @@ type delivery struct {
 	parts    []part    // more than one in a batch
 	consumer *consumer
 	batch    batch
-	over     atomic.Bool // the handler has returned
-	gaveUp   bool        // the kit has ended its context, because it took too long
-	arrivals sync.Map    // see [delivery.keepsSending]
+	over     atomic.Bool   // the handler has returned
+	gaveUp   bool          // the kit has ended its context, because it took too long
+	arrivals sync.Map      // see [delivery.keepsSending]
+	points   atomic.Int64  // before and after effects, so far
+	lag      time.Duration // of a loop's commit behind its work
 
 	mu          sync.Mutex
 	effects     int  // that it has come to
@@ -41,7 +44,7 @@ type part struct {
 
 // deliver begins a delivery of one step, or of the steps of a batch. why is empty or [model.AsCheck].
 func (x *execution) deliver(ctx context.Context, steps []plan.Step, why string) (*delivery, error) {
-	c, err := x.consumer(ctx, &steps[0])
+	c, err := x.seat(ctx, &steps[0])
 	if err != nil {
 		return nil, err
 	}
@@ -49,16 +52,14 @@ func (x *execution) deliver(ctx context.Context, steps []plan.Step, why string) 
 	var messages []adapters.Message
 	for _, s := range steps {
 		x.numbers[s.Key-1]++
-		p := part{s.Key, x.numbers[s.Key-1], x.messages.All[s.Key-1]}
+		p := part{s.Key, x.numbers[s.Key-1], x.sentBy(&s)}
 		if s.Shared {
 			why = model.InSameProcess
 		}
 		if s.Nonce > 0 {
-			p.sent, why = x.resent[s.Key], model.UnderNewID
+			why = model.UnderNewID
 		}
-		m := adapters.NewMessage(p.sent.ID, slices.Clone(p.sent.Body), d.counter(p))
-		m.Event = p.sent.Event
-		d.parts, messages = append(d.parts, p), append(messages, m)
+		d.parts, messages = append(d.parts, p), append(messages, d.message(p))
 		x.logDelivery(d, p, why)
 	}
 	d.batch.others = messages[1:]
@@ -68,7 +69,9 @@ func (x *execution) deliver(ctx context.Context, steps []plan.Step, why string) 
 	begun := make(chan struct{})
 	defer close(begun)
 	d.Call = x.Group.Go(context.WithValue(ctx, batchKey{}, &d.batch), c.Instance, script, func(ctx context.Context, call *instance.Call) error {
-		<-begun
+		if <-begun; c.loop != nil {
+			return d.consume(ctx)
+		}
 		err := c.handle(ctx, messages[0])
 		_ = call.At(ctx, &instance.Stop{Point: plan.AfterComplete}) // the stop after a watched effect that was the last request
 		return err
@@ -77,6 +80,19 @@ func (x *execution) deliver(ctx context.Context, steps []plan.Step, why string) 
 	defer x.Mu.Unlock()
 	x.deliveries = append(x.deliveries, d)
 	return d, nil
+}
+
+func (x *execution) sentBy(s *plan.Step) adapters.Message {
+	if s.Nonce > 0 {
+		return x.resent[s.Key]
+	}
+	return x.messages.All[s.Key-1]
+}
+
+func (d *delivery) message(p part) adapters.Message {
+	m := adapters.NewMessage(p.sent.ID, slices.Clone(p.sent.Body), d.counter(p))
+	m.Event = p.sent.Event
+	return m
 }
 
 // decide returns the step's fault if this is its place. With a point, Step.Request says which of several effects it means.
@@ -132,7 +148,7 @@ func faultAt(stop *instance.Stop, f plan.Fault) plan.Fault {
 func (d *delivery) counter(p part) observe.Counter {
 	x, s := d.of, d.of.suite
 	return observe.Counter{
-		Harness: s.Harness, Namespace: s.First.Namespace, Event: p.sent.Event, Delivery: p.number, Keys: &x.Keys, Names: &s.Names, Called: &s.Called, At: d.at,
+		Harness: s.Harness, Namespace: x.Lane.Namespace, Event: p.sent.Event, Delivery: p.number, Keys: &x.Keys, Names: &s.Names, Called: &s.Called, At: d.at,
 		Log: func(what model.DeliveryStep, detail string) { x.log(d, p, what, detail) },
 	}
 }
@@ -140,6 +156,7 @@ func (d *delivery) counter(p part) observe.Counter {
 // at is the place before or after an effect.
 func (d *delivery) at(ctx context.Context, stop *instance.Stop) error {
 	x := d.of
+	defer d.points.Add(1)
 	switch over := d.over.Load(); {
 	case x.suite.Config.DeferredWork > 0 && (over || stop.Remote && d.consumer.IsDead()):
 		return nil
@@ -163,6 +180,9 @@ func (d *delivery) returned(err error) {
 	}
 	if _, panicked := errors.AsType[instance.PanicError](err); panicked && !d.of.suite.Config.RecoversPanics {
 		d.of.logCrash(d.consumer) // for the other deliveries of its process
+		d.consumer.Kill()
+	}
+	if d.consumer.isSpent.Load() {
 		d.consumer.Kill()
 	}
 	if d.step.Fault == plan.Crash && d.step.Point == plan.AfterComplete {

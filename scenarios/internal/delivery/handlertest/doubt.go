@@ -14,6 +14,9 @@ import (
 // Doubt finds out whether a message that seems stuck only needs more time: for a lease that is longer than the kit believes, or
 // because the machine is busy. Then nothing is wrong with the handler, and the result is inconclusive.
 func (s *suite) Doubt(ctx context.Context, stuck *playscenes.Outcome) (*playscenes.Outcome, error) {
+	if s.loop != nil {
+		return unproved(stuck, stuck, "But each consumer had a broker to itself, which proves no stuck message"), nil
+	}
 	first := isUndisturbed(stuck.Scene.Plan)
 	leaseMayBeLonger := !s.Config.LeaseIsKnown && !first
 	byAgeing := (stuck.Aged || stuck.Missed) && !isFaultless(stuck.Scene.Plan)

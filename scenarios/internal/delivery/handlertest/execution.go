@@ -21,6 +21,7 @@ type execution struct {
 	*rig.Run
 	suite *suite
 	mode
+	placed
 	messages  *observe.Messages
 	resent    map[int]adapters.Message // by message: its event under another id
 	consumers []*consumer              // by worker; nil: it has not started yet
@@ -41,9 +42,9 @@ type execution struct {
 	deliveries []*delivery // Mu guards it
 }
 
-func (s *suite) newExecution(p *plan.Plan, m mode) *execution {
+func (s *suite) newExecution(p *plan.Plan, l *rig.Lane, m mode) *execution {
 	x := &execution{
-		Run: s.NewRun(p, s.First), suite: s, mode: m, messages: s.Sender.New(len(p.Keys)), resent: map[int]adapters.Message{},
+		Run: s.NewRun(p, l), suite: s, mode: m, placed: s.place(p, m, s.stateOf(l)), messages: s.Sender.New(len(p.Keys)), resent: map[int]adapters.Message{},
 		consumers: make([]*consumer, len(p.Zones)), numbers: make([]int, len(p.Keys)),
 	}
 	x.KeepsData = m.keepsData
@@ -94,6 +95,8 @@ func (x *execution) take(ctx context.Context, steps []plan.Step) (err error) {
 		err = x.crashServer(ctx)
 	case s.Verb == model.Deliver && len(steps) > 1 && !x.suite.takesBatches:
 		return x.suite.Errorf("the plan has a batch, which needs a handler of scenarios.Batch")
+	case s.Verb == model.Deliver && x.waitsForItsTurn(s):
+		x.skipped = true
 	case s.Verb == model.Deliver:
 		if d != nil {
 			err = x.letGo(ctx, d, plan.NoFault)
@@ -137,15 +140,16 @@ func (x *execution) consumer(ctx context.Context, s *plan.Step) (*consumer, erro
 		x.makeRoom(ctx)
 	}
 	var pool *proxy.SessionPool
-	if x.pooled {
-		pool = x.suite.reusing()
+	if x.pooled && x.suite.reusing() != nil {
+		pool = x.suite.stateOf(x.Lane).pool
 	}
-	c, err := x.suite.take(ctx, pool)
+	_, offset := x.offsetOf(s)
+	c, err := x.suite.take(ctx, x.Lane, pool, offset)
 	if err != nil {
 		return nil, err
 	}
 	x.consumers[at], x.used = c, append(x.used, c)
-	if c.serves.Load() == nil && x.suite.warmsUp {
+	if c.serves.Load() == nil && x.suite.warmsUp && offset == 0 {
 		x.suite.warmUp(ctx, c)
 	}
 	c.serves.Store(x)
@@ -193,7 +197,7 @@ func (x *execution) sender(c *consumer, message int) (best *delivery, of part) {
 func (x *execution) crashServer(ctx context.Context) error {
 	s, began := x.suite, time.Now()
 	if s.CanCrashServer() && !x.KeepsData {
-		if err := s.closeIdle(ctx); err != nil {
+		if err := s.closeIdle(ctx, x.Lane); err != nil {
 			return err
 		}
 		defer x.silence(ctx)()
@@ -240,7 +244,7 @@ func (x *execution) end(ctx context.Context) error {
 	}
 	var errs []error
 	for _, c := range x.used {
-		if c.worn.Load() || c.IsDead() || c.InTransaction() || x.fresh || x.suite.Config.DeferredWork > 0 {
+		if c.worn.Load() || c.IsDead() || c.InTransaction() || x.fresh || x.offsets != nil || x.suite.Config.DeferredWork > 0 {
 			errs = append(errs, c.Close(ctx))
 		} else {
 			x.suite.put(c)

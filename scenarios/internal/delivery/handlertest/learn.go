@@ -39,8 +39,8 @@ type profile struct {
 }
 
 type request struct {
-	name, text    string
-	inTransaction bool // of an SQL server
+	name, text, reply string
+	inTransaction     bool // of an SQL server
 }
 
 // slowDelivery is longer than a delivery takes that only talks to its servers.
@@ -67,7 +67,7 @@ func (s *suite) learnProfile(ctx context.Context) error {
 			d := x.begun()[0]
 			for _, stop := range d.Trace() {
 				r := stop.Request
-				traces[i] = append(traces[i], request{strings.NewReplacer("query: ", "", "execute: ", "").Replace(r.Name), x.withoutIDs(r.Text), r.InTransaction && r.Protocol != proxy.Redis})
+				traces[i] = append(traces[i], request{strings.NewReplacer("query: ", "", "execute: ", "").Replace(r.Name), x.withoutIDs(r.Text), stop.Reply.Summary, r.InTransaction && r.Protocol != proxy.Redis})
 			}
 			works = min(works, x.longestSilence()-x.Group.Lost)
 			takes, s.repeats = min(takes, x.Now()), search.Repeats(d.Trace())
@@ -102,10 +102,10 @@ func (s *suite) learnProfile(ctx context.Context) error {
 
 // warmUp has a new consumer handle a message that no plan judges, so that it fills its caches.
 func (s *suite) warmUp(ctx context.Context, c *consumer) {
-	x := s.newExecution(planOf("w1 deliver k1"), mode{})
+	x := s.newExecution(planOf("w1 deliver k1"), c.lane, mode{})
 	x.consumers[0] = c
 	c.serves.Store(x)
-	if s.First.Data.Seed(ctx, x.messages) == nil {
+	if c.lane.Data.Seed(ctx, x.messages) == nil {
 		_ = x.takeSteps(ctx) // the plan meets the same error
 	}
 }

@@ -66,6 +66,9 @@ func (x *execution) logDelivery(d *delivery, p part, why string) {
 	for _, name := range x.suite.effectNames {
 		x.log(d, p, model.EffectExpected, name)
 	}
+	if x.suite.loop != nil {
+		x.log(d, p, model.InLoop, "")
+	}
 	if x.suite.Config.MayRepeat {
 		x.log(d, p, model.MayRepeat, "")
 	}

@@ -45,6 +45,9 @@ func (s *suite) findSharedConnections(ctx context.Context) error {
 		}
 		return nil
 	})
+	if err == nil && s.loop != nil && (borrows[0] || borrows[1]) {
+		return unsearchable("the consumers use each other's connections; keep them in the function of the loop, and not in a variable of the package")
+	}
 	if err == nil && borrows[1] && !borrows[0] {
 		return s.Errorf("%w", errKeepsFirstPool)
 	}
@@ -52,7 +55,7 @@ func (s *suite) findSharedConnections(ctx context.Context) error {
 		s.Undecided("the workers share their connections, so the kit tested your code as one process, in which a lock in memory can hide a race. " +
 			"Keep the connections in the function that opens the handler, or say with the option OneInstance that your service has one instance")
 	}
-	return errors.Join(err, s.restore(ctx))
+	return errors.Join(err, s.restore(ctx, s.First))
 }
 
 // makeRoom ends all of the last instance, because its goroutines would reach the server through the connections of the next one.

@@ -64,7 +64,7 @@ func (x *execution) due() (due []int) {
 // watched compares the team's data with that of clean deliveries.
 func (x *execution) watched(ctx context.Context) (events []model.DeliveryEvent, right bool, err error) {
 	s := x.suite
-	dead, err := s.First.Data.DeadLetters(ctx, x.messages)
+	dead, err := x.Lane.Data.DeadLetters(ctx, x.messages)
 	for _, k := range dead {
 		if !x.happened(k, model.MessageAside) {
 			x.logFor(k, model.MessageAside, "")
@@ -73,7 +73,7 @@ func (x *execution) watched(ctx context.Context) (events []model.DeliveryEvent, 
 	if err != nil || !s.Watches() {
 		return nil, true, err
 	}
-	found, err := s.First.Data.Read(ctx, x.messages)
+	found, err := x.Lane.Data.Read(ctx, x.messages)
 	if err != nil {
 		return nil, false, err
 	}

@@ -6,15 +6,19 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 )
 
 // This file restores the data between plans. A worker outlives that, unless it keeps something of the data in its memory.
 
-func (s *suite) restore(ctx context.Context) (err error) {
+func (s *suite) restore(ctx context.Context, l *rig.Lane) (err error) {
 	if s.remembersData {
-		err = s.closeIdle(ctx)
+		err = s.closeIdle(ctx, l)
 	}
-	return errors.Join(err, s.First.Data.Restore(ctx))
+	if l.Data.Restores() { // clean deliveries have to differ in their offsets, so that a stored one is masked
+		s.stateOf(l).offsets.Store(s.restores.Add(1) % 61)
+	}
+	return errors.Join(err, l.Data.Restore(ctx))
 }
 
 // holdsLocks reports whether a transaction is open. It could block the kit's own writes.
@@ -32,7 +36,7 @@ func (s *suite) tryRestore(ctx context.Context) error {
 			if err != nil || !x.happened(1, model.Acknowledged) || x.holdsLocks() {
 				return err
 			}
-			if err := errors.Join(s.restore(ctx), s.First.Data.Seed(ctx, x.messages)); err != nil {
+			if err := errors.Join(s.restore(ctx, s.First), s.First.Data.Seed(ctx, x.messages)); err != nil {
 				return err
 			}
 			start, err := s.First.Data.Read(ctx, x.messages)
@@ -46,5 +50,5 @@ func (s *suite) tryRestore(ctx context.Context) error {
 	if s.remembersData = changes[1] < changes[0]; s.remembersData {
 		s.Observe("each plan got new workers, because one that had handled a message failed on restored data")
 	}
-	return s.restore(ctx)
+	return s.restore(ctx, s.First)
 }

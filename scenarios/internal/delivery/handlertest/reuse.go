@@ -36,7 +36,7 @@ func (r *reuse) reusing() *proxy.SessionPool {
 
 // mayHaveFailedByReuse also counts an error in the set-up, such as that of a worker which cannot log in.
 func (r *reuse) mayHaveFailedByReuse(err error) bool {
-	return r.misled.Load() || err != nil && !r.isSetUp && r.reusing() != nil && r.pool.Reused()
+	return r.misled.Load() || err != nil && !errors.As(err, new(unsearchable)) && !r.isSetUp && r.reusing() != nil && r.pool.Reused()
 }
 
 // tryReuse switches the pool off unless a new worker handles a message and its duplicate in the same way on reused backends

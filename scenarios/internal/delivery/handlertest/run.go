@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
@@ -17,7 +16,7 @@ import (
 func Scenes(ctx context.Context, h *adapters.Harness, c *config.Config) (checker.Report, error) {
 	c.ChooseSeed()
 	own := *c
-	return within(ctx, h, &own, false, func(_ *suite, t *playscenes.Series) (checker.Report, error) {
+	return subject{h: h, c: &own}.within(ctx, false, func(_ *suite, t *playscenes.Series) (checker.Report, error) {
 		own.LeaseIsKnown = true
 		return t.RunScenes(ctx)
 	})
@@ -25,7 +24,7 @@ func Scenes(ctx context.Context, h *adapters.Harness, c *config.Config) (checker
 
 // Announces reports whether the kit learns of the handler's effects only through its messages.
 func Announces(ctx context.Context, h *adapters.Harness, c *config.Config) (announces bool, err error) {
-	_, err = within(ctx, h, c, false, func(s *suite, _ *playscenes.Series) (checker.Report, error) {
+	_, err = subject{h: h, c: c}.within(ctx, false, func(s *suite, _ *playscenes.Series) (checker.Report, error) {
 		announces = !s.Watches() && !s.sendsHTTP
 		return checker.Report{}, nil
 	})
@@ -35,26 +34,37 @@ func Announces(ctx context.Context, h *adapters.Harness, c *config.Config) (anno
 // testFunc goes on with a handler that the kit has got to know.
 type testFunc func(*suite, *playscenes.Series) (checker.Report, error)
 
+// subject is the code under test, with its settings.
+type subject struct {
+	h    *adapters.Harness
+	c    *config.Config
+	loop *Loop
+}
+
 // within runs a test on reused Postgres backends, and once more on new ones if the handler can tell them apart.
-func within(ctx context.Context, h *adapters.Harness, c *config.Config, givesUp bool, test testFunc) (checker.Report, error) {
-	s := newSuite(*h, c)
-	s.givesUp = givesUp
+func (of subject) within(ctx context.Context, givesUp bool, test testFunc) (checker.Report, error) {
+	s := newSuite(*of.h, of.c)
+	s.givesUp, s.loop = givesUp, of.loop
 	report, err := s.run(ctx, test)
 	if report.Verdict == checker.Violated || ctx.Err() != nil || !s.mayHaveFailedByReuse(err) {
 		return report, err
 	}
-	s = newSuite(*h, c)
-	s.givesUp, s.whyNotReused = givesUp, "the test failed on reused ones"
+	s = newSuite(*of.h, of.c)
+	s.givesUp, s.loop, s.whyNotReused = givesUp, of.loop, "the test failed on reused ones"
 	return s.run(ctx, test)
 }
 
 func (s *suite) run(ctx context.Context, test testFunc) (checker.Report, error) {
+	if s.loop != nil {
+		s.Sender.Body, s.loop.isSearched = s.loop.Body, false
+	}
 	return s.Test(ctx, s, consumersAtOnce/2, func(t *playscenes.Series) (checker.Report, error) { return test(s, t) })
 }
 
 func newSuite(h adapters.Harness, c *config.Config) *suite {
 	s := &suite{
 		Rig:    rig.New(&h, c, plan.Handler),
+		inLane: map[*rig.Lane]*lane{},
 		timing: timing{lease: c.Lease, sureLease: c.Lease, whyNotAged: "it is not calibrated", longestPause: longestWait},
 	}
 	if statement := h.EffectStatement; statement != nil {
@@ -66,27 +76,15 @@ func newSuite(h adapters.Harness, c *config.Config) *suite {
 	return s
 }
 
-// SetUp implements [rig.Entry]. It saves the data as the first worker finds it.
+// SetUp implements [rig.Entry].
 func (s *suite) SetUp(ctx context.Context) error {
-	if err := s.KeepLanes(ctx, consumersAtOnce, nil); err != nil {
+	if err := s.KeepLanes(ctx, consumersAtOnce, s.furnish); err != nil {
 		return err
 	}
-	s.pool = proxy.NewSessionPool()
-	s.First.OnClose(func() error {
-		defer s.pool.Close()
-		return s.closeIdle(ctx)
-	})
-	first := s.reusing()
-	if s.Upstream != "" {
-		first = nil // the pool has to be empty when it is tried
-	}
-	c, err := s.take(ctx, first)
-	if err != nil {
-		return err
-	}
-	s.put(c)
-	if err := s.First.Data.Save(ctx); err != nil {
-		return err
+	if s.loop != nil {
+		if err := s.meetLoop(ctx); err != nil {
+			return err
+		}
 	}
 	if err := s.findSharedConnections(ctx); err != nil || !s.Watches() {
 		return err
@@ -112,5 +110,8 @@ func (s *suite) Learn(ctx context.Context, t *playscenes.Series) (*checker.Repor
 		t.WaitsFor(s.lease, fmt.Sprintf("leases of %v end", s.lease))
 	}
 	s.isSetUp, t.InProcess = true, s.sendsNoRequests()
+	if s.loop != nil {
+		s.loop.isSearched, t.OnlySchedules, t.OtherTier = true, true, plan.Loop
+	}
 	return nil, nil
 }

@@ -28,6 +28,9 @@ func (s *suite) FirstScenes() []playscenes.Scene {
 
 // Scenes implements [playscenes.Player].
 func (s *suite) Scenes() [][]playscenes.Scene {
+	if s.loop != nil {
+		return nil
+	}
 	var exact, racy []playscenes.Scene // a shutdown races with the driver, so another scene shows the same bug better
 	for _, one := range slices.Concat(s.atEffects(), s.pauses(), s.atRequests(), s.batches(), playscenes.OnDemand(s.optional()...)) {
 		if one.Plan.Steps[0].Fault == plan.ContextCancelled {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
@@ -31,7 +32,7 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 	if s.sendsNoRequests() {
 		return nil, nil
 	}
-	m, atOnce := quickly(), 1
+	m, atOnce := quickly(), s.lanesForSchedules()
 	if !s.isQuick() {
 		m.alone, atOnce = false, consumersAtOnce/2
 	}
@@ -50,17 +51,33 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 	for _, r := range races {
 		later = append(later, r.isLater)
 	}
-	return &search.Search{Starts: len(races), Later: later, AtOnce: atOnce, Slow: s.reusing() == nil, Play: func(ctx context.Context, schedule *search.Schedule) error {
+	var playing sync.RWMutex // a second look at a schedule may change what the suite believes
+	play := func(ctx context.Context, schedule *search.Schedule) error {
+		m := m
+		m.inAnyLane = m.alone && atOnce > 1 && !schedule.IsRepeated() // it may have strayed because of another lane
+		playing.RLock()
 		o, err := s.playSchedule(ctx, races[schedule.Start], schedule, faults, m)
-		if err != nil {
+		if playing.RUnlock(); err != nil {
 			return err
 		}
+		if err := s.loop.endsSearch(o); err != nil {
+			if schedule.PlayAgain() {
+				return nil
+			}
+			return err
+		}
+		if o.Violated() || o.Doubtful {
+			playing.Lock()
+			defer playing.Unlock()
+		}
 		return judged(o)
-	}}, nil
+	}
+	return &search.Search{Starts: len(races), Later: later, AtOnce: atOnce, InRealTime: !m.alone, Slow: s.reusing() == nil, Play: play}, nil
 }
 
 func (s *suite) playSchedule(ctx context.Context, r race, schedule *search.Schedule, faults []plan.Fault, m mode) (o *playscenes.Outcome, err error) {
 	byRows, learned := m.alone && !s.isExact, s.learned.Load()
+	anyOffset := false
 	if byRows {
 		ctx = ageing.WithShortcut(ctx, &s.Shortcut)
 	}
@@ -68,11 +85,15 @@ func (s *suite) playSchedule(ctx context.Context, r race, schedule *search.Sched
 		if err != nil {
 			return
 		}
-		if o.ByRows = byRows && s.Shortcut.WasTaken(); s.Shortcut.Missed() || s.learned.Load() != learned {
+		if s.Shortcut.Missed() {
+			s.learned.Add(1) // the schedules beside this one have missed it, too
+		}
+		if o.ByRows = byRows && s.Shortcut.WasTaken() || anyOffset; s.learned.Load() != learned {
 			schedule.PlayAgain()
 		}
 	}()
 	err = s.execute(ctx, plan.With(r.plan, r.plan.Steps), m, func(ctx context.Context, x *execution) (err error) {
+		anyOffset = s.loop != nil && x.offsets == nil
 		if err = x.follow(ctx, r, schedule, faults); err == nil {
 			o, err = x.judge(ctx, s.Tell(x.Plan))
 		}
@@ -142,7 +163,7 @@ func (x *execution) crashIfEarly(ctx context.Context) error {
 func (s *suite) races(ctx context.Context) (all []race, err error) {
 	starts, err := s.startStates(ctx)
 	const first, second = "w1 deliver k1 run=stepwise", "; w2 deliver k%d run=stepwise"
-	for key := 1; key <= 2; key++ {
+	for key := 1; key == 1 || key == 2 && s.loop.overlaps(false); key++ {
 		all = append(all, race{plan: planOf(fmt.Sprintf(first+second, key)), alike: true})
 		for _, start := range starts {
 			all = append(all, race{plan: planOf(fmt.Sprintf("%s; w2 deliver k1 run=stepwise; w3 deliver k%d run=stepwise", start, key)), alike: key == 1})
@@ -153,7 +174,7 @@ func (s *suite) races(ctx context.Context) (all []race, err error) {
 			all = append(all, race{plan: planOf(fmt.Sprintf(first+second+" process=shared", key))})
 		}
 	}
-	if s.Config.ResendsEvents {
+	if s.Config.ResendsEvents && s.loop.overlaps(true) {
 		all = append(all, race{plan: planOf(first + "; w2 deliver k1 nonce=1 run=stepwise"), alike: true, twins: true})
 	}
 	if s.takesBatches {

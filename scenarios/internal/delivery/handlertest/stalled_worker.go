@@ -34,9 +34,13 @@ func (s *stalling) neededBy(r *checker.Report) (one playscenes.Scene, does bool)
 
 // Run tests a handler: scenes, schedules, and random plans. found receives the report of a violation before its plan shrinks.
 func Run(ctx context.Context, h *adapters.Harness, c *config.Config, found func(checker.Report)) (checker.Report, error) {
+	return subject{h: h, c: c}.run(ctx, found)
+}
+
+func (of subject) run(ctx context.Context, found func(checker.Report)) (checker.Report, error) {
 	var stalled playscenes.Scene
 	needsStall := false
-	first, err := within(ctx, h, c, false, func(s *suite, t *playscenes.Series) (checker.Report, error) {
+	first, err := of.within(ctx, false, func(s *suite, t *playscenes.Series) (checker.Report, error) {
 		return t.Run(ctx, func(r checker.Report) {
 			if stalled, needsStall = s.neededBy(&r); !needsStall {
 				found(r)
@@ -48,7 +52,7 @@ func Run(ctx context.Context, h *adapters.Harness, c *config.Config, found func(
 	} else if err != nil {
 		return checker.Report{}, err
 	}
-	return within(ctx, h, c, true, func(s *suite, t *playscenes.Series) (checker.Report, error) {
+	return of.within(ctx, true, func(s *suite, t *playscenes.Series) (checker.Report, error) {
 		without, err := t.Run(ctx, found)
 		if err != nil || without.Verdict == checker.Violated {
 			return without, err

@@ -27,15 +27,17 @@ type suite struct {
 	stalling
 	concurrency
 	lookups lookups
+	loop    *Loop // nil: the code is a handler
 
 	isOneProcess bool // the workers share their connections, or the test says that there is one
 
-	isExact       bool         // schedules take no shortcut in restoring and ageing
-	writesRows    atomic.Bool  // the handler has asked for the statement of an effect
-	namesRequests atomic.Bool  // a provider has got an effect
-	played        atomic.Int64 // plans since the data was restored
+	isExact       bool        // schedules take no shortcut in restoring, ageing and offsets
+	writesRows    atomic.Bool // the handler has asked for the statement of an effect
+	namesRequests atomic.Bool // a provider has got an effect
+	restores      atomic.Int64
 
 	mu     sync.Mutex
+	inLane map[*rig.Lane]*lane
 	idle   []*consumer
 	opened int // consumers so far
 }
@@ -43,6 +45,7 @@ type suite struct {
 // mode says how a plan runs.
 type mode struct {
 	alone        bool          // no other plan runs, so the data can be aged and watched
+	inAnyLane    bool          // and alone only there
 	pooled       bool          // new consumers get the server sessions of crashed ones
 	fresh        bool          // all consumers are new
 	waitsUpTo    time.Duration // a shorter time passes in real time, even if the data could be aged
@@ -72,14 +75,14 @@ func (s *suite) isSerial() bool {
 
 // isQuick reports whether plans are faster one by one with ageing than side by side in real time.
 func (s *suite) isQuick() bool {
-	return s.isSerial() || s.works < slowDelivery && s.Upstream != "" && (s.ages() || s.Claimless)
+	return s.isSerial() || (s.works < slowDelivery || s.loop != nil) && s.Upstream != "" && (s.ages() || s.Claimless)
 }
 
 // modeOf chooses how a plan runs. Pauses and outages stay in real time if they can, because they test the handler's own timers.
 func (s *suite) modeOf(one playscenes.Scene) mode {
 	has := func(is func(plan.Step) bool) bool { return slices.ContainsFunc(one.Plan.Steps, is) }
 	switch {
-	case has(func(step plan.Step) bool { return step.Verb == plan.ServerCrashStep }):
+	case has(crashesServer):
 		return mode{alone: true}
 	case s.isSerial() && s.lease <= config.HandlerLease && has(func(step plan.Step) bool { return step.Fault == plan.CutOff }):
 		return mode{alone: true, pooled: true, waitsUpTo: shortWait}
@@ -97,32 +100,26 @@ func (s *suite) execute(ctx context.Context, p *plan.Plan, m mode, then func(con
 	if s.misled.Load() {
 		return errReuseShows
 	}
-	played := s.played.Add(1)
-	restores := played == restoreAtLatest || m.alone && (played > restoreAfter || s.Watches() || m.fresh)
-	slots := min(len(p.Zones), consumersAtOnce)
-	if m.alone || restores {
-		slots = consumersAtOnce
-	}
-	_, leave, err := s.Enter(ctx, rig.Need{Slots: slots})
+	l, restores, leave, err := s.enter(ctx, p, m)
 	if err != nil {
 		return err
 	}
 	defer leave()
 	if m.fresh {
-		err = s.closeIdle(ctx)
+		err = s.closeIdle(ctx, l)
 	}
 	if restores {
-		s.played.Store(0)
-		err = errors.Join(err, s.restore(ctx))
+		s.stateOf(l).played.Store(0)
+		err = errors.Join(err, s.restore(ctx, l))
 	}
-	x := s.newExecution(p, m)
+	x := s.newExecution(p, l, m)
 	defer func() {
 		err = errors.Join(err, x.end(ctx))
 		if x.Aged() > shortWait { // rows of the schema may have expired
-			err = errors.Join(err, s.restore(ctx))
+			err = errors.Join(err, s.restore(ctx, l))
 		}
 	}()
-	if err = errors.Join(err, s.First.Data.Seed(ctx, x.messages)); err != nil {
+	if err = errors.Join(err, l.Data.Seed(ctx, x.messages)); err != nil {
 		return err
 	}
 	ctx = goexit.While(ctx, p)

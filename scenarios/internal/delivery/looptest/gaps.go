@@ -50,6 +50,7 @@ func (s *suite) Describe(*checker.Report) {
 	s.NotCheckedIf(s.watch != nil && s.watch.isBlind, "faults at exactly the message that a plan names, because the loop sends no id to its database")
 	s.NotCheckedIf(s.sendsHTTP.Load(), rig.OtherAnswers)
 	s.NotCheckedIf(s.oneAtATime, "plans side by side, because the loop keeps offsets that do not tell the plans' topics apart; if they lack the topic's name and it reads several topics, it loses messages")
-	s.NotChecked("the orders of two consumers' requests; test the loop's handler, too, because only that test searches them")
+	s.NotCheckedIf(!s.takesOver(), "schedules, because this broker gives no message to a second consumer while the first one has it")
+	s.NotCheckedIf(s.takesOver() && !s.hasSchedules(), "schedules, because the loop makes no request to a server of the test")
 	s.ListMissedFaults("the loop never came to that point")
 }

@@ -2,7 +2,6 @@ package looptest
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/envelope"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/solo"
 )
 
 // message is one message of a plan. The mutex of the execution guards what changes.
@@ -125,7 +125,8 @@ func (x *execution) published() []*message {
 func (x *execution) publish(ctx context.Context, m *message, out adapters.Outgoing, partition int) error {
 	x.publishing.Lock()
 	defer x.publishing.Unlock()
-	offset, err := x.send(ctx, out, partition)
+	out.Partition = partition
+	offset, err := solo.Send(ctx, x.Broker, out)
 	if err != nil {
 		return x.suite.Errorf("publish a message: %w", err)
 	}
@@ -144,17 +145,6 @@ func (x *execution) publish(ctx context.Context, m *message, out adapters.Outgoi
 		x.Add(model.DeliveryEvent{Message: m.number, What: model.CommittedEarly, Partition: partition, Offset: offset})
 	}
 	return nil
-}
-
-func (x *execution) send(ctx context.Context, out adapters.Outgoing, partition int) (int64, error) {
-	if sender, is := x.Broker.(adapters.Sender); is {
-		out.Partition = partition
-		return sender.Send(ctx, out)
-	}
-	if len(out.Headers) > 0 {
-		return 0, errors.New("this broker takes no headers")
-	}
-	return x.Broker.Publish(ctx, partition, out.Key, out.Body)
 }
 
 // find returns the message that a value belongs to; nil: there is none. The caller holds x.Mu.

@@ -13,6 +13,7 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/handlertest"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
@@ -70,16 +71,32 @@ func newSuite(h *adapters.Harness, c *config.Config) *suite {
 	return s
 }
 
-// Run tests a consume loop: first the scenes, then random plans for a part of the budget. found receives the report of a
+// Run tests a consume loop: its scenes, random plans for a part of the budget, and its schedules. found receives the report of a
 // violation before its plan shrinks.
 func Run(ctx context.Context, h *adapters.Harness, c *config.Config, found func(checker.Report)) (checker.Report, error) {
-	return within(ctx, h, c, func(s *suite, t *playscenes.Series) (checker.Report, error) {
+	var known *suite
+	r, err := within(ctx, h, c, func(s *suite, t *playscenes.Series) (checker.Report, error) {
+		if known = s; s.hasSchedules() {
+			t.OtherTier = plan.Handler
+		}
+		if s.hasSchedules() && isSchedule(c) {
+			return checker.Report{Verdict: checker.Pass}, nil
+		}
 		r, err := t.Run(ctx, found)
 		if err == nil && r.Verdict == checker.Pass && c.Plan == "" {
+			r.Scope.HasSchedules = s.hasSchedules()
 			err = s.measureWindow(ctx)
 		}
 		return r, err
 	})
+	switch {
+	case err != nil || r.Verdict != checker.Pass || !known.hasSchedules():
+	case isSchedule(c):
+		return handlertest.RunLoop(ctx, h, c, known.asHandler(), found)
+	case c.Plan == "" && (c.HasTier(plan.Concurrent) || playscenes.Keeps(c, plan.Handler)):
+		return known.search(ctx, r, found)
+	}
+	return r, err
 }
 
 // Scenes plays the scenes only.

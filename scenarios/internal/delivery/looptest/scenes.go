@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
@@ -204,7 +203,6 @@ func (s *suite) scenesOfDatabase() (all []playscenes.Scene) {
 	if s.requests == 0 {
 		return nil
 	}
-	takesOver := slices.ContainsFunc(faultsOfBroker(s.Loop), func(f adapters.BrokerFault) bool { return f.Name == adapters.TakenOver })
 	for request := 1; request <= s.requests; request++ {
 		add := func(title, steps string) {
 			all = append(all, sceneOf(fmt.Sprintf(title, request), 1, fmt.Sprintf("%s request=%d", steps, request)))
@@ -220,7 +218,7 @@ func (s *suite) scenesOfDatabase() (all []playscenes.Scene) {
 			all = append(all, sceneOf(fmt.Sprintf("a consumer stood still before request %d, while another one handled other messages", request), 2,
 				fmt.Sprintf("publish k1; delivery-fault k1 fault=stall request=%d partition=%d", request, s.partitions()-1)))
 		}
-		if takesOver {
+		if s.takesOver() {
 			add("request %d to the database was late, and another consumer got the message", atLast+"taken-over")
 			last := &all[len(all)-1]
 			last.Situation = append(last.Situation, received())

@@ -4,9 +4,16 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/output/keptplan"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
+
+// Keeps reports whether this run has a kept plan of a tier to play.
+func Keeps(c *config.Config, tier plan.Tier) bool {
+	kept, _ := keptplan.Read(c.Test) // withKept reports an error
+	return c.Shard.IsFirst() && slices.ContainsFunc(kept, func(f keptplan.File) bool { return f.Plan.Tier == tier })
+}
 
 // withKept puts the plans that earlier runs of this test have kept before the scenes of the first batch. Most of them are scenes
 // themselves, and need to run only once. They are the same for all shards.
@@ -22,6 +29,9 @@ func (s *Series) withKept(batches [][]Scene) ([][]Scene, error) {
 	isKept := map[string]bool{}
 	for i := range kept {
 		f := &kept[i]
+		if s.OtherTier != "" && f.Plan.Tier == s.OtherTier {
+			continue
+		}
 		if f.Plan.Tier != s.Tier {
 			return nil, f.Misplaced(plan.Header, fmt.Sprintf("its tier is %s, and this test needs the tier %s", f.Plan.Tier, s.Tier))
 		}

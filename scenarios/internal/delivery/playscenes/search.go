@@ -48,7 +48,7 @@ func (s *Series) playSchedules(ctx context.Context) (failed *Outcome, err error)
 		return nil, err
 	}
 	all.Shard, all.Shards = s.Config.Shard.Number, s.Config.Shard.Of
-	all.Least, all.Wider = searchTimes(s.Config, all.AtOnce > 1)
+	all.Least, all.Wider = searchTimes(s.Config, all.InRealTime)
 	if all.Slow && s.Config.Duration == 0 {
 		all.Least *= slowdown
 	}

@@ -66,7 +66,7 @@ func (s *suite) Describe(r *checker.Report) {
 	}
 	s.NotCheckedIf(r.Verdict == checker.Pass && r.Counts.Unavoidable == 0, "the id of a duplicate, because the broker held no event twice when the plans ended")
 	s.NotChecked("a slow writer or an outage of more than " + observe.Short(cmp.Or(s.Config.Loop.Outlasts, usualTrouble)) + " (option Outlasts)")
-	s.NotChecked("a crash of the database or of the broker")
+	s.NotChecked("a crash of the database or of the broker", "the orders of two processes' requests: no schedules were searched")
 }
 
 // Play implements [playscenes.Player]. No plan begins after a violation, because each may wait for the recovery time.

@@ -119,6 +119,18 @@ func (r *Rig) takeLane(ctx context.Context, only bool) (*Lane, error) {
 	}
 }
 
+// CloseOtherLanes leaves the first lane. The caller has all slots.
+func (r *Rig) CloseOtherLanes() (err error) {
+	for range len(r.idle) {
+		if l := <-r.idle; l != r.First {
+			err = errors.Join(err, l.Close())
+		} else {
+			r.idle <- l
+		}
+	}
+	return err
+}
+
 // closeLanes runs when no plan does.
 func (r *Rig) closeLanes() (err error) {
 	for len(r.idle) > 0 {

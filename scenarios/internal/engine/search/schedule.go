@@ -113,6 +113,9 @@ func (s *Schedule) PlayAgain() bool {
 	return s.again
 }
 
+// IsRepeated reports whether an earlier try did not count.
+func (s *Schedule) IsRepeated() bool { return s.tries > 0 }
+
 func (s *Schedule) take(m Move, stays bool) Move {
 	s.taken = append(s.taken, m)
 	if m.EndsLease || m.Fault != plan.NoFault {

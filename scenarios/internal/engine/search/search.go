@@ -23,7 +23,9 @@ type Search struct {
 	// Play reaches the schedule's start state, begins the calls, makes the moves that [Schedule.Next] returns, and judges the
 	// outcome. If it returns an error, the search ends; [ErrFound] is for a violation.
 	Play   func(context.Context, *Schedule) error
-	AtOnce int // schedules; above 1 only if they wait in real time and share no data
+	AtOnce int // schedules; above 1 only if they share no data
+	// InRealTime says that schedules wait for their leases. The caller then allows less time.
+	InRealTime bool
 	// Insists begins a start state again if a schedule keeps straying. Something rare, such as a sweeper or a pause, may have
 	// disturbed the schedule that it branched from.
 	Insists bool

@@ -1,0 +1,86 @@
+package handlertest
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/effectonce/effectonce/chaos/proxy"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+)
+
+// Plans run in the first lane. Schedules that need the data to themselves, and spend their time waiting, take one of several.
+
+// lane is what the suite keeps for a namespace.
+type lane struct {
+	pool    *proxy.SessionPool
+	played  atomic.Int64 // plans since the data was restored
+	offsets atomic.Int64 // that those have taken, see [placed]
+}
+
+func (s *suite) stateOf(l *rig.Lane) *lane {
+	return rig.Locked(&s.mu, func() *lane { return s.inLane[l] })
+}
+
+// furnish saves the data of a new lane as its first worker finds it.
+func (s *suite) furnish(ctx context.Context, l *rig.Lane) error {
+	state := &lane{pool: proxy.NewSessionPool()}
+	s.mu.Lock()
+	if len(s.inLane) == 0 {
+		s.pool = state.pool
+	}
+	s.inLane[l] = state
+	s.mu.Unlock()
+	l.OnClose(func() error {
+		defer state.pool.Close()
+		return s.closeIdle(ctx, l)
+	})
+	first := s.reusing()
+	if s.Upstream != "" {
+		first = nil // the pool has to be empty when it is tried
+	}
+	c, err := s.take(ctx, l, first, 0)
+	if err != nil {
+		return err
+	}
+	s.put(c)
+	return l.Data.Save(ctx)
+}
+
+// lanesForSchedules is above one if a schedule leaves the processors idle, and nothing is known to connect two lanes.
+func (s *suite) lanesForSchedules() int {
+	const waits = 10 * time.Millisecond
+	isShared := s.sharesLock || s.isOneProcess || s.Config.DeferredWork > 0 || s.Config.Compared != nil || !s.First.Data.Restores()
+	if isShared || s.works < waits && s.loop == nil {
+		return 1
+	}
+	return rig.MostLanes
+}
+
+// enter waits until a plan can run. restores says that its lane is due for that, and has no other plan.
+func (s *suite) enter(ctx context.Context, p *plan.Plan, m mode) (l *rig.Lane, restores bool, leave func(), err error) {
+	isDue := func(l *rig.Lane) bool {
+		played := s.stateOf(l).played.Add(1)
+		return played == restoreAtLatest || m.alone && (played > restoreAfter || s.Watches() || m.fresh)
+	}
+	if m.inAnyLane {
+		if l, leave, err = s.Enter(ctx, rig.Need{Slots: consumersAtOnce / rig.MostLanes, Own: true}); err != nil {
+			return nil, false, nil, err
+		}
+		return l, isDue(l), leave, nil
+	}
+	slots := min(len(p.Zones), consumersAtOnce)
+	if restores = isDue(s.First); m.alone || restores {
+		slots = consumersAtOnce
+	}
+	if l, leave, err = s.Enter(ctx, rig.Need{Slots: slots}); err == nil && m.alone && slices.ContainsFunc(p.Steps, crashesServer) {
+		if err = s.CloseOtherLanes(); err != nil {
+			leave()
+		}
+	}
+	return l, restores, leave, err
+}
+
+func crashesServer(s plan.Step) bool { return s.Verb == plan.ServerCrashStep }

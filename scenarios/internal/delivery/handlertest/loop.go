@@ -1,0 +1,167 @@
+package handlertest
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/envelope"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/solo"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+)
+
+// This file searches the schedules of a consume loop. Its scenes have passed on a shared broker, so only a lost or a doubled effect
+// counts here. Whatever else goes wrong may come from the brokers of package solo, and only ends the search.
+
+// Loop is a consume loop with what its own test has learned.
+type Loop struct {
+	solo.Loop
+	Body     func(adapters.Message) []byte
+	Outgoing func(m adapters.Message, partition int) adapters.Outgoing
+	// IsIn reports whether a value belongs to a message.
+	IsIn func(m adapters.Outgoing, value []byte) bool
+	// IsMoved reports whether an instance has passed its message on to a retry or a dead letter.
+	IsMoved func(m adapters.Outgoing, published [][]byte, written []adapters.Elsewhere) bool
+	Skips   bool // a message that fails more than once
+
+	isKnown         atomic.Bool  // the next three are measured
+	sharesPartition bool         // see [solo.Sharer]
+	lag             atomic.Int64 // of a commit behind the work, at most
+	trails          atomic.Bool  // it makes requests after its commit
+	dropsCopies     atomic.Bool  // its broker does
+	usesOffsets     atomic.Bool  // so no delivery may have another one than its message
+	hasMoved, sleep atomic.Bool  // in some plan, a message was moved; the loop fell asleep
+
+	isSearched bool
+	gaps       []string
+}
+
+// commitsWithin is the longest time between the work and its commit with which a search ends in minutes.
+const commitsWithin = 150 * time.Millisecond
+
+// RunLoop plays the kept plans of the tier handler and the schedules. A pass has only what they add to that of the loop's own plans.
+func RunLoop(ctx context.Context, h *adapters.Harness, c *config.Config, l *Loop, found func(checker.Report)) (checker.Report, error) {
+	r, err := subject{h, c, l}.run(ctx, found)
+	closing := l.Wait(ctx)
+	switch {
+	case l.isSearched && (r.Verdict == checker.Violated || c.Plan != "" || r.Verdict == checker.Inconclusive && err == nil):
+		r.Scenario = "loop"
+		return r, errors.Join(err, closing)
+	case l.isSearched && r.Search == nil && err != nil && ctx.Err() == nil && !errors.As(err, new(unsearchable)):
+		return checker.Report{}, err // such as a kept plan that cannot be read
+	case !l.isSearched:
+		r = checker.Report{Limit: r.Limit, Reasons: r.Reasons}
+	}
+	added := checker.Report{Verdict: checker.Pass, Search: r.Search, Counts: r.Counts, Effects: r.Effects, Doubts: r.Doubts, Gaps: l.gaps}
+	added.Counts.Plans, added.Counts.Distinct = 0, 0
+	if why := whyNotSearched(ctx, &r, err); why != "" && c.Plan != "" {
+		return checker.Report{}, fmt.Errorf("scenarios: %s: the plan cannot run, because %s", h.Name, why)
+	} else if why != "" {
+		added.Search = cmp.Or(r.Search, &checker.Search{Workers: 2})
+		added.Search.Why = why
+	}
+	return added, closing
+}
+
+// unsearchable completes "…, because".
+type unsearchable string
+
+func (u unsearchable) Error() string { return string(u) }
+
+func whyNotSearched(ctx context.Context, r *checker.Report, err error) string {
+	const alone = "each consumer had a broker to itself, and then "
+	switch why, isKnown := errors.AsType[unsearchable](err); {
+	case ctx.Err() != nil:
+		return "the time of the test ended"
+	case isKnown:
+		return string(why)
+	case err != nil:
+		return fmt.Sprintf("%sthe test failed (%v)", alone, err)
+	case len(r.Reasons) > 0:
+		return fmt.Sprintf("%sa message was %s although nothing was broken", alone, r.Reasons[0].Wrong)
+	}
+	return r.Limit
+}
+
+// meetLoop finds out whether the loop commits at once, and whether its requests depend on the offset.
+func (s *suite) meetLoop(ctx context.Context) error {
+	const rounds = 3
+	l, m, withOffset, least := s.loop, faithfully(), 0, time.Hour
+	l.isKnown.Store(false)
+	for range rounds {
+		err := s.execute(ctx, planOf("w1 deliver k1"), m, func(_ context.Context, x *execution) error {
+			d := x.begun()[0]
+			if !d.IsOver() || !d.acknowledged(d.parts[0]) {
+				least = time.Hour
+				return nil
+			}
+			least, l.sharesPartition = min(least, d.lag), d.consumer.loop.SharesPartition()
+			l.lag.Store(max(l.lag.Load(), int64(min(d.lag, commitsWithin))))
+			if d.sendsOffset() {
+				withOffset++
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		if least > 4*commitsWithin {
+			break
+		}
+	}
+	if least > commitsWithin {
+		return unsearchable(fmt.Sprintf("the loop does not commit a message within %v of its work; commit at once in the test, or test its handler, too", commitsWithin))
+	}
+	l.usesOffsets.CompareAndSwap(false, withOffset == rounds)
+	l.isKnown.Store(true)
+	return s.restore(ctx, s.First)
+}
+
+// sendsOffset reports whether a request has the offset of the delivery's message, or the next one.
+func (d *delivery) sendsOffset() bool {
+	offset, has := d.of.offsets[d.parts[0].sent.ID]
+	for _, stop := range d.Trace() {
+		for _, form := range append(envelope.OnWire(strconv.FormatInt(offset, 10)), envelope.OnWire(strconv.FormatInt(offset+1, 10))...) {
+			if has && stop.Request.Index(form) >= 0 {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// overlaps reports whether the real broker can give two consumers two messages at once. Those about one event have one key.
+func (l *Loop) overlaps(ofOneEvent bool) bool {
+	return l == nil || l.sharesPartition || l.Partitions > 1 && !ofOneEvent
+}
+
+// endsSearch returns an error for a message that did not end. A real broker may end it, for example by taking a partition away.
+func (l *Loop) endsSearch(o *playscenes.Outcome) error {
+	if l == nil || !o.Violated() || o.IsProof() {
+		return nil
+	}
+	return unsearchable(fmt.Sprintf("a message did not end when %s, while each consumer had a broker to itself", o.Log.Scene))
+}
+
+// describeLoop lists what the search leaves out.
+func (s *suite) describeLoop() {
+	l := s.loop
+	l.gaps = s.gapsOfSearch()
+	add := func(holds bool, gap string) {
+		if holds {
+			l.gaps = append(l.gaps, gap)
+		}
+	}
+	add(!l.overlaps(false) && l.Acks, "schedules with two messages, because the consumer's settings let only one instance have messages at a time")
+	add(!l.overlaps(false) && !l.Acks, "schedules with two messages, because those of this test have one key, and so one partition (option Key)")
+	add(l.hasMoved.Load(), "in schedules, the loss of a message that the loop has moved to a retry or a dead letter")
+	add(l.sleep.Load(), fmt.Sprintf("in schedules, what the loop does after a pause of more than %v; the kit crashed it there", s.sleepsAfter(true).Round(timeout.CheckEvery)))
+}

@@ -1,0 +1,105 @@
+package looptest
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/envelope"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/handlertest"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/solo"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+)
+
+// This file hands a loop that has passed its own plans to the search of handlers.
+
+// isSchedule reports whether the settings name one plan, and that is of the search.
+func isSchedule(c *config.Config) bool {
+	if c.Plan == "" {
+		return false
+	}
+	text, _ := c.PlanText() // the replay reports an error
+	p, err := plan.Parse(text)
+	return err == nil && p.Tier == plan.Handler
+}
+
+func (s *suite) takesOver() bool {
+	return slices.ContainsFunc(faultsOfBroker(s.Loop), func(f adapters.BrokerFault) bool { return f.Name == adapters.TakenOver })
+}
+
+// hasSchedules reports whether two consumers can have one message, and make requests for it.
+func (s *suite) hasSchedules() bool { return s.takesOver() && (s.Upstream != "" || s.sendsHTTP.Load()) }
+
+// search adds the schedules to a pass.
+func (s *suite) search(ctx context.Context, r checker.Report, found func(checker.Report)) (checker.Report, error) {
+	added, err := checker.Report{Verdict: checker.Pass, Search: &checker.Search{Workers: 2}}, error(nil)
+	switch {
+	case s.holdsBack:
+		added.Search.Why = "the loop holds messages back; give its batch a timer, or test its handler, too"
+	case !s.commits.Load():
+		added.Search.Why = "the loop commits nothing to its broker, so the kit cannot tell when a message is done; test its handler, too"
+	default:
+		added, err = handlertest.RunLoop(ctx, s.Harness, s.Config, s.asHandler(), found)
+	}
+	if added.Verdict != checker.Pass {
+		return added, err
+	}
+	r.Search, r.Gaps, r.Doubts = added.Search, playscenes.AppendNew(r.Gaps, added.Gaps...), playscenes.AppendNew(r.Doubts, added.Doubts...)
+	r.Counts.Add(added.Counts)
+	r.Effects.Add(added.Effects)
+	r.Assess()
+	return r, err
+}
+
+func (s *suite) asHandler() *handlertest.Loop {
+	l := &handlertest.Loop{
+		Loop: solo.Loop{Loop: s.Loop, Partitions: 1, StartsWithin: max(joinsWithin, 3*s.takes, s.Config.Loop.Recovery/4)},
+		Body: s.Sender.Body, Skips: s.skips, IsMoved: s.isMoved,
+		IsIn: func(sent adapters.Outgoing, value []byte) bool { return s.known(sent).names.IsIn(value) },
+		Outgoing: func(m adapters.Message, partition int) adapters.Outgoing {
+			key := "customer"
+			if partition > 0 {
+				key = fmt.Sprint(key, "-", partition)
+			}
+			out := outgoing(s.Loop, m, key)
+			out.Partition = partition
+			return out
+		},
+	}
+	if s.keysDiffer() {
+		l.Partitions = s.partitions()
+	}
+	return l
+}
+
+// keysDiffer reports whether two messages have two keys. With a watch, the kit gives them the same one.
+func (s *suite) keysDiffer() bool {
+	if s.Loop.Key == nil {
+		return s.watch == nil
+	}
+	two := s.Sender.New(2).All
+	return !bytes.Equal(s.Loop.Key(two[0].Event), s.Loop.Key(two[1].Event))
+}
+
+// known returns a message of no plan, which the kit can recognise.
+func (s *suite) known(sent adapters.Outgoing) *message {
+	m := &message{suite: s, whole: envelope.Of(sent.Body)}
+	m.answerTo(sent)
+	return m
+}
+
+// isMoved takes all that an undisturbed message does not write for a retry or a dead letter.
+func (s *suite) isMoved(sent adapters.Outgoing, published [][]byte, written []adapters.Elsewhere) bool {
+	m, forwards := s.known(sent), slices.Contains(slices.Collect(maps.Values(s.outputs)), true)
+	return slices.ContainsFunc(published, func(content []byte) bool { return len(s.outputs) == 0 || !forwards && m.whole.IsIn(content) }) ||
+		slices.ContainsFunc(written, func(w adapters.Elsewhere) bool {
+			_, isOutput := s.outputs[w.Topic]
+			return !isOutput
+		})
+}

@@ -1,0 +1,92 @@
+// Package solo runs each instance of a consume loop on a broker of its own. Such an instance is a handler: it gets one message, and
+// acknowledges it or does not. Two brokers with the same message stand for a rebalance, without the wait for one.
+package solo
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+)
+
+// The optional interfaces of an [adapters.BrokerProxy].
+type (
+	// Fetcher is for a client that has more to do after it has joined its group.
+	Fetcher interface{ HasFetched() bool }
+	// Refuser is for a client that can give a message back. After OnGiveBack, such a message does not come again.
+	Refuser interface{ OnGiveBack(tell func(offset int64)) }
+	// Sharer is for a broker that can give two messages of one partition to two consumers at once, unless their settings forbid it.
+	Sharer interface{ SharesPartition() bool }
+)
+
+// Loop starts the instances of one test.
+type Loop struct {
+	*adapters.Loop
+	Partitions   int
+	StartsWithin time.Duration
+
+	named   sync.Once
+	name    string
+	closing sync.WaitGroup // brokers
+	code    sync.WaitGroup
+	mu      sync.Mutex
+	failure error
+}
+
+type nameKey struct{}
+
+// Name returns the random part of the name for a broker's topic. isShared says that other brokers have the same one.
+func Name(ctx context.Context) (name string, isShared bool) {
+	if name, isShared = ctx.Value(nameKey{}).(string); !isShared {
+		name = rand.Text()
+	}
+	return name, isShared
+}
+
+// Start returns once the loop waits for messages. Its partitions begin at an offset, if the broker allows that. The instance and its
+// broker end with env.Alive, also after an error.
+func (l *Loop) Start(ctx context.Context, env adapters.LoopEnv, offset int64) (w *Worker, err error) {
+	l.named.Do(func() { l.name = rand.Text() })
+	w = newWorker(l.Partitions)
+	if w.broker, err = l.Broker(context.WithValue(context.WithoutCancel(ctx), nameKey{}, l.name), l.Partitions); err != nil {
+		return nil, fmt.Errorf("start a broker: %w", err)
+	}
+	if err = w.connect(ctx, offset); err != nil {
+		return nil, errors.Join(err, w.broker.Close())
+	}
+	l.closing.Add(1)
+	context.AfterFunc(env.Alive, func() {
+		defer l.closing.Done()
+		w.client.Cut(context.WithoutCancel(ctx))
+		err := errors.Join(w.client.Close(), w.broker.Close())
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.failure = cmp.Or(l.failure, err)
+	})
+	env.Client = w.client
+	l.code.Add(1)
+	go goexit.Run(ctx, func() error {
+		defer l.code.Done()
+		return l.Run(env.Alive, env)
+	}, func(err error) { w.returned(env.Alive, err) })
+	return w, w.awaitStart(ctx, l.StartsWithin)
+}
+
+// Wait returns when the brokers of the ended instances are closed.
+func (l *Loop) Wait(ctx context.Context) error {
+	l.closing.Wait()
+	_ = timeout.Run(context.WithoutCancel(ctx), timeout.Grace, func(context.Context) error {
+		l.code.Wait() // killed code may hang for ever
+		return nil
+	})
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.failure
+}

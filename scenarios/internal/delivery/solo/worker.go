@@ -1,0 +1,204 @@
+package solo
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+)
+
+// Worker is one instance of the loop. It has one message at a time.
+type Worker struct {
+	// Changed gets a value when [Worker.End] may have another result.
+	Changed chan struct{}
+
+	broker adapters.Broker
+	client adapters.BrokerProxy
+
+	mu        sync.Mutex
+	next      []int64 // by partition; nil: the broker chooses the offsets
+	had       map[string]int64
+	partition int // of the message
+	offset    int64
+	commits   []adapters.Commit // since it was published, as are the next two
+	givenBack []int64
+	published [][]byte
+	gone      error
+}
+
+// End is what a loop has done with its message.
+type End struct {
+	Err error // nil: it has acknowledged the message
+	// Published is what the loop has sent to its broker meanwhile. IsRejected says that the broker may have moved the message.
+	Published  [][]byte
+	IsRejected bool
+}
+
+var (
+	errGivenBack = errors.New("given back to the broker")
+	errDropped   = errors.New("the broker drops a second copy of a message")
+)
+
+func newWorker(partitions int) *Worker {
+	return &Worker{Changed: make(chan struct{}, 1), next: make([]int64, partitions), had: map[string]int64{}}
+}
+
+func (w *Worker) connect(ctx context.Context, offset int64) (err error) {
+	if b, skips := w.broker.(adapters.Skipper); !skips {
+		w.next = nil
+	} else if offset > 0 {
+		if err := b.SkipTo(ctx, offset); err != nil {
+			return err
+		}
+		w.next = slices.Repeat([]int64{offset}, len(w.next))
+	}
+	w.client, err = w.broker.Connect(ctx, adapters.CommitHooks{
+		Before: func(adapters.Commit) adapters.CommitAnswer { return adapters.PassCommit },
+		After:  func(c adapters.Commit) { w.note(func() { w.commits = append(w.commits, c) }) },
+	})
+	if err != nil {
+		return err
+	}
+	if c, is := w.client.(Refuser); is {
+		c.OnGiveBack(func(offset int64) { w.note(func() { w.givenBack = append(w.givenBack, offset) }) })
+	}
+	if c, is := w.client.(adapters.Interceptor); is {
+		c.OnPublish(func(content []byte) (refuse bool, loseAck func()) {
+			w.note(func() { w.published = append(w.published, slices.Clone(content)) })
+			return false, nil
+		})
+	}
+	return nil
+}
+
+func (w *Worker) note(change func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	change()
+	select {
+	case w.Changed <- struct{}{}:
+	default:
+	}
+}
+
+func (w *Worker) returned(alive context.Context, err error) {
+	if c, is := w.client.(adapters.Flusher); is {
+		ctx, cancel := context.WithTimeout(alive, timeout.Grace) // the code may leave its connection open
+		defer cancel()
+		c.Flush(ctx)
+	}
+	w.note(func() { w.gone = cmp.Or(err, errors.New("the loop has returned")) })
+}
+
+func (w *Worker) awaitStart(ctx context.Context, within time.Duration) error {
+	const lookEvery = 500 * time.Microsecond
+	for waited := timeout.NewStopwatch(); ; waited.Tick(time.Time{}) {
+		watcher, isWatcher := w.client.(adapters.Watcher)
+		fetcher, isFetcher := w.client.(Fetcher)
+		switch {
+		case w.Gone() != nil:
+			return fmt.Errorf("the loop ended at its start: %w", w.Gone())
+		case (!isWatcher || watcher.IsConsuming()) && (!isFetcher || fetcher.HasFetched()) && w.client.Trouble() == "":
+			return nil
+		case waited.Total > within || ctx.Err() != nil:
+			return fmt.Errorf("an instance of the loop was not ready for messages within %v", within)
+		}
+		timeout.Pause(ctx, lookEvery)
+	}
+}
+
+// Gone returns why the loop has returned; nil: it runs.
+func (w *Worker) Gone() error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.gone
+}
+
+// SharesPartition is false for a broker that is no [Sharer].
+func (w *Worker) SharesPartition() bool {
+	c, is := w.client.(Sharer)
+	return is && c.SharesPartition()
+}
+
+// Next returns the offset that the next message of a partition gets, unless the broker chooses it.
+func (w *Worker) Next(partition int) (offset int64, isKnown bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.next == nil {
+		return 0, false
+	}
+	return w.next[partition], true
+}
+
+// Had reports whether the broker has got a message with this id.
+func (w *Worker) Had(id string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	_, had := w.had[id]
+	return had
+}
+
+// Messages counts the ids that the broker has got.
+func (w *Worker) Messages() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return len(w.had)
+}
+
+// IsDropped reports whether an error of [Worker.Give] says that the broker takes each message only once.
+func IsDropped(err error) bool { return errors.Is(err, errDropped) }
+
+// Give publishes the next message.
+func (w *Worker) Give(ctx context.Context, m adapters.Outgoing) error {
+	w.note(func() { w.commits, w.givenBack, w.published = nil, nil, nil })
+	offset, err := Send(ctx, w.broker, m)
+	if err != nil {
+		return err
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if earlier, had := w.had[m.ID]; had && earlier == offset {
+		return errDropped
+	}
+	if w.partition, w.offset, w.had[m.ID] = m.Partition, offset, offset; w.next != nil {
+		w.next[m.Partition] = offset + 1
+	}
+	return nil
+}
+
+// Send publishes a message in the way that the broker offers.
+func Send(ctx context.Context, b adapters.Broker, m adapters.Outgoing) (offset int64, err error) {
+	if sender, is := b.(adapters.Sender); is {
+		return sender.Send(ctx, m)
+	}
+	if len(m.Headers) > 0 {
+		return 0, errors.New("this broker takes no headers")
+	}
+	return b.Publish(ctx, m.Partition, m.Key, m.Body)
+}
+
+// End returns false while the loop has its message.
+func (w *Worker) End() (End, bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if slices.Contains(w.givenBack, w.offset) {
+		return End{Err: errGivenBack}, true
+	}
+	for _, c := range w.commits {
+		if c.Partition == w.partition && c.Has(w.offset) {
+			return End{Published: w.published, IsRejected: c.Detail != ""}, true
+		}
+	}
+	return End{Err: w.gone}, w.gone != nil
+}
+
+// Elsewhere is [adapters.Broker.Elsewhere].
+func (w *Worker) Elsewhere(ctx context.Context) ([]adapters.Elsewhere, error) {
+	return w.broker.Elsewhere(ctx)
+}
