@@ -68,7 +68,7 @@ func (d *databases) age(ctx context.Context, name string, by time.Duration) erro
 		return failed("age the data", err)
 	}
 	var updates strings.Builder
-	for _, t := range tables {
+	for _, t := range db.written.Load().toAge(ctx, tables) {
 		updates.WriteString(t.ageStatement(by, ageing.RulesOf(ctx)))
 	}
 	return failed("age the data", db.transact(ctx, updates.String()))
@@ -127,7 +127,7 @@ func (d *databases) save(ctx context.Context, name string) (restore func(context
 		return nil, failed("save the data", err)
 	}
 	db.tables.Store(&tables)
-	var script strings.Builder
+	scripts := map[string]string{}
 	for _, t := range tables {
 		var names, literals []string
 		for _, c := range t.columns {
@@ -137,12 +137,18 @@ func (d *databases) save(ctx context.Context, name string) (restore func(context
 		if err != nil {
 			return nil, failed("save the data", err)
 		}
-		fmt.Fprintf(&script, "DELETE FROM %s;", t.name)
-		if rows != nil {
-			fmt.Fprintf(&script, "INSERT INTO %s (%s) VALUES (%s);", t.name, strings.Join(names, ", "), strings.Join(slices.Concat(rows...), "), ("))
+		if scripts[t.name] = fmt.Sprintf("DELETE FROM %s;", t.name); rows != nil {
+			scripts[t.name] += fmt.Sprintf("INSERT INTO %s (%s) VALUES (%s);", t.name, strings.Join(names, ", "), strings.Join(slices.Concat(rows...), "), ("))
 		}
 	}
-	return func(ctx context.Context) error { return failed("restore the data", db.transact(ctx, script.String())) }, nil
+	w, err := d.follow(ctx, db, tables)
+	if err != nil {
+		return nil, failed("save the data", err)
+	}
+	db.written.Store(w)
+	return func(ctx context.Context) error {
+		return failed("restore the data", w.restore(ctx, db, tables, scripts))
+	}, nil
 }
 
 // literal returns an expression that gives the column's value as an SQL literal.

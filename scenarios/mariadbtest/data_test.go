@@ -2,8 +2,12 @@ package mariadbtest_test
 
 import (
 	"database/sql"
+	"errors"
+	"fmt"
 	"testing"
+	"time"
 
+	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/mariadbtest"
 )
@@ -53,3 +57,57 @@ func TestQueriesOnlyRead(t *testing.T) { dataOf(t, schema).CheckReads() }
 func TestDataSurvivesServerCrash(t *testing.T) { dataOf(t, schema).CheckCrash() }
 
 func BenchmarkData(b *testing.B) { dataOf(b, claims).Benchmark(b) }
+
+func untouched(tables int) (schema string) {
+	for n := range tables {
+		schema += fmt.Sprintf("CREATE TABLE other_%d AS SELECT seq AS id, now() AS created_at FROM seq_1_to_100;", n)
+	}
+	return schema
+}
+
+const coupons = `
+CREATE TABLE inbox (id varchar(9), at datetime DEFAULT now());
+CREATE TABLE coupons (code int PRIMARY KEY, ends datetime); INSERT INTO coupons SELECT seq, now() + INTERVAL 1 HOUR FROM seq_1_to_5;
+CREATE TABLE uses (code int, FOREIGN KEY (code) REFERENCES coupons (code) ON DELETE CASCADE); INSERT INTO uses VALUES (1);
+CREATE TABLE audit (n int); CREATE TRIGGER audited AFTER INSERT ON inbox FOR EACH ROW INSERT INTO audit VALUES (1);`
+
+func TestShortcutRestoresAndAgesWhatIsWrittenOrRead(t *testing.T) {
+	const state = `SELECT concat_ws(' ', (SELECT count(*) FROM inbox WHERE at < now() - INTERVAL 1 HOUR), (SELECT count(*) FROM audit), (SELECT count(*) FROM uses),
+		(SELECT count(*) FROM other_0 WHERE created_at < now() - INTERVAL 1 HOUR), (SELECT count(*) FROM other_1 WHERE created_at < now() - INTERVAL 1 HOUR),
+		(SELECT count(*) FROM viewed WHERE at < now() - INTERVAL 1 HOUR))`
+	d := dataOf(t, coupons+untouched(10)+"CREATE VIEW viewed AS SELECT created_at AS at FROM other_2")
+	restore, err := d.Data[0].Save(t.Context(), d.Namespace)
+	testharness.Must(t, err)
+	reads := new(ageing.Shortcut)
+	reads.Add("SELECT created_at FROM other_0")
+	quick := ageing.WithShortcut(t.Context(), reads)
+	want := "1 1 0 100 0 100"
+	if d.Server.Kill == nil { // the kit leaves the settings of such a server alone
+		want = "1 1 0 100 100 100"
+	}
+	testharness.Must(t, restore(quick))
+	for range 2 {
+		d.Exec("INSERT INTO inbox (id) VALUES ('a')")
+		d.Exec("DELETE FROM coupons WHERE code = 1")
+		testharness.Must(t, d.Data[0].Age(quick, d.Namespace, 2*time.Hour))
+		d.Want(state, want)
+		testharness.Must(t, restore(quick))
+		d.Want(state, "0 0 1 0 0 0")
+	}
+}
+
+// BenchmarkSchedule measures what a schedule pays for its data: two writes, an ageing and a restore.
+func BenchmarkSchedule(b *testing.B) {
+	for _, tables := range []int{30, 300} {
+		b.Run(fmt.Sprint(tables, " untouched tables"), func(b *testing.B) {
+			d, ctx := dataOf(b, coupons+untouched(tables)), ageing.WithShortcut(b.Context(), new(ageing.Shortcut))
+			restore, err := d.Data[0].Save(ctx, d.Namespace)
+			testharness.Must(b, errors.Join(err, restore(ctx)))
+			for b.Loop() {
+				d.Exec("INSERT INTO inbox (id) VALUES ('a')")
+				d.Exec("UPDATE coupons SET ends = NULL WHERE code = 2")
+				testharness.Must(b, errors.Join(d.Data[0].Age(ctx, d.Namespace, time.Second), restore(ctx)))
+			}
+		})
+	}
+}

@@ -36,6 +36,7 @@ type database struct {
 	reader     *sql.DB // for the queries of the test; its sessions cannot write
 	login      login
 	tables     atomic.Pointer[[]table] // as of the last save
+	written    atomic.Pointer[written] // since then
 }
 
 const (

@@ -15,14 +15,20 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
 )
 
-// A script begins with one of two ways to find the test's keys. Lists are flat, with a fixed number of strings for each entry.
+// A script begins with one of three ways to find the test's keys. Lists are flat, with a fixed number of strings for each entry.
 const (
-	// On a private server they are all keys but the mark of the borrowed database, which is the script's key.
-	allKeys = `
+	isOwn = `
 if KEYS[1] ~= '' and redis.call('EXISTS', KEYS[1]) == 0 then return redis.error_reply('ERR the database was flushed, so it may belong to another test') end
-local keys = {}
+local keys = {}`
+	// On a private server they are all keys but the mark of the borrowed database, which is the script's key.
+	allKeys = isOwn + `
 for _, key in ipairs(redis.call('KEYS', '*')) do
 	if key ~= KEYS[1] then keys[#keys + 1] = key end
+end`
+	// someKeys is allKeys for the script's further keys.
+	someKeys = isOwn + `
+for i = 2, #KEYS do
+	if KEYS[i] ~= KEYS[1] then keys[#keys + 1] = KEYS[i] end
 end`
 	// On an existing server the guard knows them.
 	guardedKeys = `local keys = redis.owned()`
@@ -99,12 +105,18 @@ type keys struct {
 	*redis.Client
 	isGuarded bool
 	mark      string // see [redisserver.Borrowed]; empty: the database is not borrowed, or behind a guard
+
+	isNarrowed bool // to the next ones
+	only       []string
 }
 
 // onKeys runs a script that works on all of them.
 func (k keys) onKeys(ctx context.Context, script string, arguments ...any) *redis.Cmd {
 	if k.isGuarded {
 		return k.Eval(ctx, guardedKeys+script, nil, arguments...)
+	}
+	if k.isNarrowed {
+		return k.Eval(ctx, someKeys+script, append([]string{k.mark}, k.only...), arguments...)
 	}
 	return k.Eval(ctx, allKeys+script, []string{k.mark}, arguments...)
 }
@@ -140,7 +152,9 @@ func (d *databases) age(ctx context.Context, name string, by time.Duration) erro
 	if shared != nil {
 		return fmt.Errorf("redistest: %s: %w", sharing(shared), errors.ErrUnsupported)
 	}
-	return errors.Join(err, db.age(ctx, d.times, by))
+	own := db.keys
+	own.only, own.isNarrowed = db.written.Load().list(ctx)
+	return errors.Join(err, own.age(ctx, d.times, by))
 }
 
 func (k keys) age(ctx context.Context, times ageing.Text, by time.Duration) error {
@@ -241,5 +255,16 @@ func (d *databases) save(ctx context.Context, name string) (restore func(context
 	if err = errors.Join(err, ofOthers); err != nil {
 		return nil, err
 	}
-	return func(ctx context.Context) error { return errors.Join(db.restore(ctx, saved), db.restoreOthers(ctx)) }, nil
+	w, byName := db.follow(ctx, saved), map[string][]string{}
+	db.written.Swap(w).close()
+	for entry := range slices.Chunk(saved, 3) {
+		byName[entry[0]] = entry
+	}
+	return func(ctx context.Context) error {
+		isDone, err := db.restoreWritten(ctx, w, byName)
+		if !isDone {
+			err = db.restore(ctx, saved)
+		}
+		return errors.Join(err, db.restoreOthers(ctx))
+	}, nil
 }

@@ -81,3 +81,48 @@ func TestQueriesOnlyRead(t *testing.T) {
 		want(t, query, fmt.Sprint(d.Data[0].Query(ctx, namespace, query, "a b")), result)
 	}
 }
+
+// withPrices saves a database with so many keys that nothing writes, a lease, and a time.
+func withPrices(t testing.TB, n int) (rdb *redis.Client, age func(time.Duration), restore func()) {
+	ctx, d := t.Context(), redistest.Database(t)
+	namespace, rdb := testharness.Connect(t, d)
+	_, err := rdb.Pipelined(ctx, func(p redis.Pipeliner) error {
+		for i := range n {
+			p.Set(ctx, fmt.Sprint("price:", i), 5, 0)
+		}
+		p.Set(ctx, "lease", "", time.Hour)
+		p.Set(ctx, "since", time.Now().Unix(), 0)
+		return nil
+	})
+	saved, saving := d.Data[0].Save(ctx, namespace)
+	testharness.Must(t, errors.Join(err, saving))
+	return rdb, func(by time.Duration) { testharness.Must(t, d.Data[0].Age(ctx, namespace, by)) }, func() { testharness.Must(t, saved(ctx)) }
+}
+
+func TestManyKeysAreRestoredAndAged(t *testing.T) {
+	ctx := t.Context()
+	rdb, age, restore := withPrices(t, 200)
+	since, _ := rdb.Get(ctx, "since").Int64()
+	for range 3 {
+		rdb.Eval(ctx, "redis.call('INCR', 'price:1') redis.call('DEL', 'price:2') redis.call('SET', 'claim', '', 'EX', 60) redis.call('SET', 'done', '')", nil)
+		age(2 * time.Hour)
+		want(t, "claims and leases", rdb.Exists(ctx, "claim", "lease").Val(), 0)
+		want(t, "aged time", rdb.Get(ctx, "since").Val(), fmt.Sprint(since-7200))
+		restore()
+		want(t, "restored", fmt.Sprint(rdb.MGet(ctx, "price:1", "price:2", "done", "lease", "since").Val()), fmt.Sprint("[5 5 <nil>  ", since, "]"))
+	}
+}
+
+// BenchmarkSchedule measures what a schedule pays for its data: two writes, an ageing and a restore.
+func BenchmarkSchedule(b *testing.B) {
+	for _, keys := range []int{1000, 10000} {
+		b.Run(fmt.Sprint(keys, " untouched keys"), func(b *testing.B) {
+			rdb, age, restore := withPrices(b, keys)
+			for b.Loop() {
+				rdb.MSet(b.Context(), "done", "", "price:1", 6)
+				age(time.Second)
+				restore()
+			}
+		})
+	}
+}

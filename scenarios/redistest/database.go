@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/redis/go-redis/v9"
 
@@ -39,9 +40,10 @@ type databases struct {
 type database struct {
 	keys
 	tenant
-	merged merged
-	shared bool // with other keys, so the kit neither ages nor restores it
-	drop   func(context.Context) error
+	merged  merged
+	written atomic.Pointer[written] // since the last save
+	shared  bool                    // with other keys, so the kit neither ages nor restores it
+	drop    func(context.Context) error
 }
 
 func newDatabases(ctx context.Context, url string, private bool) (*databases, error) {
@@ -161,6 +163,7 @@ func (d *databases) drop(ctx context.Context, name string) error {
 	if db == nil {
 		return nil
 	}
+	db.written.Load().close()
 	return failed("remove the test's keys", errors.Join(db.moveOut(), db.drop(ctx)))
 }
 
