@@ -143,7 +143,7 @@ func importRules() []importRule {
 		{"scenarios/kafkatest", engine("solo", "interference", "adapters", "chaos/kafka", "model", "scenarios")},
 		{"scenarios/natstest", append(engine("solo", "interference", "adapters", "chaos/nats", "model", "scenarios"), nats)},
 		{"scenarios/rabbittest", append(engine("interference", "secrets", "adapters", "adapters/backend/rabbitserver", "chaos/rabbit", "model", "scenarios"), amqp)},
-		{"scenarios/redistest", append(engine("interference", "instance", "secrets", "adapters", "scenarios/internal/database/...", "adapters/backend/redisserver", "adapters/redis", "scenarios"), goRedis)},
+		{"scenarios/redistest", append(engine("timeout", "interference", "instance", "secrets", "adapters", "scenarios/internal/database/...", "adapters/backend/redisserver", "adapters/redis", "scenarios"), goRedis)},
 		{"scenarios/providertest", engine("scenarios", "observe", "secrets")},
 		{"scenarios/mariadbtest", append(engine("interference", "secrets", "adapters", "adapters/namespaces", "scenarios/internal/database/...", "adapters/backend/mariadbserver", "model", "scenarios"), "github.com/go-sql-driver/mysql")},
 		{"scenarios/demo", own("checker", "scenarios")},

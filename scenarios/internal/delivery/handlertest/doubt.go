@@ -63,7 +63,7 @@ func (s *suite) Distrust(ctx context.Context, o *playscenes.Outcome) (explains b
 	switch {
 	case o.ByRows:
 		s.isExact = true
-		s.Observe("the search began again with whole tables restored and aged, after a schedule had failed only without that")
+		s.Observe("the search began again without its shortcuts, after a schedule had failed only with them")
 		return true, ""
 	case (o.Suspect || o.Aged) && s.blamesReuse(ctx, o):
 		return true, ""

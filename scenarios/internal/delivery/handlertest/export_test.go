@@ -17,7 +17,7 @@ type Player struct{ *suite }
 // WithPlayer calls do once the handler is learned and calibrated.
 func WithPlayer(ctx context.Context, h adapters.Harness, do func(Player)) error {
 	c := &config.Config{Lease: config.HandlerLease, Budget: time.Second}
-	_, err := within(ctx, &h, c, false, func(s *suite, _ *playscenes.Series) (checker.Report, error) {
+	_, err := subject{h: &h, c: c}.within(ctx, false, func(s *suite, _ *playscenes.Series) (checker.Report, error) {
 		do(Player{s})
 		return checker.Report{}, nil
 	})

@@ -6,7 +6,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/chaos/proxy"
+	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -49,14 +51,33 @@ func (s *suite) furnish(ctx context.Context, l *rig.Lane) error {
 	return l.Data.Save(ctx)
 }
 
-// lanesForSchedules is above one if a schedule leaves the processors idle, and nothing is known to connect two lanes.
-func (s *suite) lanesForSchedules() int {
+// openLanes returns more than one if a schedule leaves the processors idle, and nothing is known to connect two lanes.
+func (s *suite) openLanes(ctx context.Context) (int, error) {
 	const waits = 10 * time.Millisecond
-	isShared := s.sharesLock || s.isOneProcess || s.Config.DeferredWork > 0 || s.Config.Compared != nil || !s.First.Data.Restores()
-	if isShared || s.works < waits && s.loop == nil {
-		return 1
+	watchesProcess := slices.ContainsFunc(s.Hooks, func(h adapters.Hook) bool { return h.Role == adapters.Watches && h.Query == "" })
+	isShared := watchesProcess || s.sharesLock || s.isOneProcess || s.Config.DeferredWork > 0 || !s.First.Data.Restores()
+	if isShared || s.isExact || s.Config.Compared != nil || s.works < waits && s.loop == nil {
+		return 1, nil
 	}
-	return rig.MostLanes
+	if s.tryLanes(ctx, rig.MostLanes) {
+		return rig.MostLanes, nil
+	}
+	return 1, s.CloseOtherLanes()
+}
+
+// tryLanes handles a message in each of so many lanes at once. The server may have no room for them, or the code may choose its
+// database itself, which ageing notices.
+func (s *suite) tryLanes(ctx context.Context, n int) (works bool) {
+	m := quickly()
+	m.inAnyLane = true
+	err := s.execute(ctx, planOf("w1 deliver k1"), m, func(ctx context.Context, x *execution) (err error) {
+		if works = n == 1 || s.tryLanes(ctx, n-1); works {
+			works, err = x.compare(ctx)
+		}
+		works = works && x.happened(1, model.Acknowledged) && (!x.canAge() || x.Age(ctx, time.Millisecond) == nil)
+		return err
+	})
+	return works && err == nil
 }
 
 // enter waits until a plan can run. restores says that its lane is due for that, and has no other plan.

@@ -32,16 +32,18 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 	if s.sendsNoRequests() {
 		return nil, nil
 	}
-	m, atOnce := quickly(), s.lanesForSchedules()
-	if !s.isQuick() {
-		m.alone, atOnce = false, consumersAtOnce/2
-	}
 	if err := s.findUnchangedTables(ctx); err != nil {
 		return nil, err
 	}
 	races, err := s.races(ctx)
 	if err != nil {
 		return nil, err
+	}
+	m, atOnce := quickly(), consumersAtOnce/2
+	if m.alone = s.isQuick(); m.alone {
+		if atOnce, err = s.openLanes(ctx); err != nil {
+			return nil, err
+		}
 	}
 	faults := []plan.Fault{plan.Crash, plan.ServerError, plan.ReplyLost, plan.EffectRequestLost, plan.EffectReplyLost}
 	if s.retriesConflicts.Load() { // else a conflict is one more server error
@@ -88,7 +90,7 @@ func (s *suite) playSchedule(ctx context.Context, r race, schedule *search.Sched
 		if s.Shortcut.Missed() {
 			s.learned.Add(1) // the schedules beside this one have missed it, too
 		}
-		if o.ByRows = byRows && s.Shortcut.WasTaken() || anyOffset; s.learned.Load() != learned {
+		if o.ByRows = byRows && s.Shortcut.WasTaken() || anyOffset || m.inAnyLane; s.learned.Load() != learned {
 			schedule.PlayAgain()
 		}
 	}()

@@ -31,7 +31,7 @@ type suite struct {
 
 	isOneProcess bool // the workers share their connections, or the test says that there is one
 
-	isExact       bool        // schedules take no shortcut in restoring, ageing and offsets
+	isExact       bool        // schedules take no shortcut in restoring, ageing, offsets and lanes
 	writesRows    atomic.Bool // the handler has asked for the statement of an effect
 	namesRequests atomic.Bool // a provider has got an effect
 	restores      atomic.Int64

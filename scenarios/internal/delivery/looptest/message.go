@@ -125,6 +125,9 @@ func (x *execution) published() []*message {
 func (x *execution) publish(ctx context.Context, m *message, out adapters.Outgoing, partition int) error {
 	x.publishing.Lock()
 	defer x.publishing.Unlock()
+	if x.suite.hasOneKey && x.suite.watchesTotal() { // two partitions would race for the total
+		partition = 0
+	}
 	out.Partition = partition
 	offset, err := solo.Send(ctx, x.Broker, out)
 	if err != nil {

@@ -36,6 +36,7 @@ func atOnce(h *adapters.Harness, c *config.Config) int {
 type suite struct {
 	*rig.Rig
 	bodyHasID bool
+	hasOneKey bool // the test gives all messages the same one, so a partition orders them
 	kinds     map[plan.Fault]kind
 	withholds bool         // see [Withholding]
 	offsets   atomic.Int64 // that plans have taken
@@ -131,7 +132,7 @@ func within(ctx context.Context, h *adapters.Harness, c *config.Config, test fun
 func (s *suite) SetUp(ctx context.Context) error {
 	c, two := s.Config, s.Sender.New(2).All
 	one, other := outgoing(s.Loop, two[0], ""), outgoing(s.Loop, two[1], "")
-	s.bodyHasID = !bytes.Equal(one.Body, other.Body)
+	s.bodyHasID, s.hasOneKey = !bytes.Equal(one.Body, other.Body), len(one.Key) > 0 && bytes.Equal(one.Key, other.Key)
 	switch {
 	case !s.bodyHasID && bytes.Equal(one.Key, other.Key) && maps.Equal(one.Headers, other.Headers):
 		return s.Errorf("all messages are the same; put the id into the body, the key or a header")

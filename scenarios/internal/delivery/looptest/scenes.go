@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
@@ -101,6 +102,7 @@ func (s *suite) Scenes() [][]playscenes.Scene {
 	if window := s.Config.RedeliveryWindow; window > 0 && s.ages {
 		batches[0] = append(batches[0], playscenes.OnDemand(comesAgain(observe.JustWithin(window)))...)
 	}
+	batches = append(batches, s.pairs())
 	if s.CanCrashServer() {
 		batches = append(batches, []playscenes.Scene{sceneOf("the database crashed", 1, threeMessages+"; publish k1"+andSecond+"server-killed"+before)})
 	}
@@ -135,21 +137,41 @@ func (s *suite) scenesOfConsumer() []playscenes.Scene {
 	}
 }
 
+func (s *suite) stepsTo(f adapters.BrokerFault) string {
+	name := plan.BrokerFault(string(f.Name))
+	steps := atSecond + string(name)
+	switch {
+	case name == plan.OffsetsReset:
+		steps = threeMessages + "; delivery-fault k1 fault=" + string(name)
+	case name == plan.TakenOver: // the other consumer must get this message, and no later one
+		steps = atLast + string(name)
+	case f.TwoPartitions:
+		steps = twoPartitions + andSecond + string(name)
+	}
+	if s.kinds[name].inject != nil {
+		steps += before
+	}
+	return steps
+}
+
+// pairs break the broker while the loop deals with a failed message: one that works at its next try, and one that does not. A fault
+// of a write has its pair in its own scene.
+func (s *suite) pairs() (all []playscenes.Scene) {
+	joins := adapters.BrokerFault{Name: adapters.Disturbance(plan.InstanceJoins)}
+	for _, f := range append(slices.Clip(faultsOfBroker(s.Loop)), joins) {
+		for _, failure := range [][2]string{{"once", "handler-failed rounds=1"}, {"again and again", "poisoned"}} {
+			if !f.HitsWrites {
+				title := fmt.Sprintf("a message failed %s beside the fault %q", failure[0], f.Name)
+				all = append(all, sceneOf(title, 1, s.stepsTo(f)+andSecond+failure[1]).Showing(fails()))
+			}
+		}
+	}
+	return all
+}
+
 func (s *suite) scenesOfBroker() (all []playscenes.Scene) {
 	for _, f := range faultsOfBroker(s.Loop) {
-		name := plan.BrokerFault(string(f.Name))
-		steps := atSecond + string(name)
-		switch {
-		case name == plan.OffsetsReset:
-			steps = threeMessages + "; delivery-fault k1 fault=" + string(name)
-		case name == plan.TakenOver: // the other consumer must get this message, and no later one
-			steps = atLast + string(name)
-		case f.TwoPartitions:
-			steps = twoPartitions + andSecond + string(name)
-		}
-		if s.kinds[name].inject != nil {
-			steps += before
-		}
+		name, steps := plan.BrokerFault(string(f.Name)), s.stepsTo(f)
 		if f.HitsWrites {
 			steps += andSecond + "poisoned"
 		}

@@ -1,7 +1,6 @@
 package looptest
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"maps"
@@ -64,7 +63,7 @@ func (s *suite) asHandler() *handlertest.Loop {
 		IsIn: func(sent adapters.Outgoing, value []byte) bool { return s.known(sent).names.IsIn(value) },
 		Outgoing: func(m adapters.Message, partition int) adapters.Outgoing {
 			key := "customer"
-			if partition > 0 {
+			if partition > 0 && s.watch == nil { // as in the scenes
 				key = fmt.Sprint(key, "-", partition)
 			}
 			out := outgoing(s.Loop, m, key)
@@ -72,19 +71,10 @@ func (s *suite) asHandler() *handlertest.Loop {
 			return out
 		},
 	}
-	if s.keysDiffer() {
+	if !s.hasOneKey {
 		l.Partitions = s.partitions()
 	}
 	return l
-}
-
-// keysDiffer reports whether two messages have two keys. With a watch, the kit gives them the same one.
-func (s *suite) keysDiffer() bool {
-	if s.Loop.Key == nil {
-		return s.watch == nil
-	}
-	two := s.Sender.New(2).All
-	return !bytes.Equal(s.Loop.Key(two[0].Event), s.Loop.Key(two[1].Event))
 }
 
 // known returns a message of no plan, which the kit can recognise.

@@ -21,7 +21,7 @@ type Outcome struct {
 	// Suspect says that the player took a shortcut, so a violation counts only if it happens again alone. One shortcut is to age
 	// the data, maybe under a live worker.
 	Suspect, Aged, AgedLive bool
-	// ByRows says that the data was restored and aged with the shortcut for schedules.
+	// ByRows says that a schedule took a shortcut of the search, such as restoring and ageing single rows.
 	ByRows bool
 	// CutShort says that the player has left out a pause which it could neither wait for nor age.
 	CutShort bool
