@@ -159,6 +159,7 @@ func importRules() []importRule {
 		{"scenarios/internal/fixture/testservers", own("model", "adapters/...")},
 		{"scenarios/internal/fixture/observed", nil},
 		{"scenarios/internal/fixture/handlers", nil},
+		{"scenarios/internal/fixture/loops", nil},
 		{"scenarios/internal/fixture/programs", nil},
 		{"scenarios/internal/fixture/containers", nil},
 		{"ci/...", own("checker/inputfile", "model", "model/textfile", "checker", "ci/...")},

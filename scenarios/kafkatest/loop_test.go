@@ -71,7 +71,7 @@ func TestLoopThatEndsAtAnErrorPasses(t *testing.T) {
 		t.Errorf("%v\n%s", err, r.Explain())
 	}
 	want := []string{
-		"could not be written to another topic", "a dead letter", "the orders of two consumers", "write-fails",
+		"could not be written to another topic", "a dead letter", "schedules, because the loop makes no request", "write-fails",
 		"RecoversPanics", "InOrder", "SkipsPoison", "SkipsUndecodable", "StopsCleanly",
 	}
 	if !slices.EqualFunc(r.Gaps, want, strings.Contains) {

@@ -15,7 +15,7 @@ import (
 // because the machine is busy. Then nothing is wrong with the handler, and the result is inconclusive.
 func (s *suite) Doubt(ctx context.Context, stuck *playscenes.Outcome) (*playscenes.Outcome, error) {
 	if s.loop != nil {
-		return unproved(stuck, stuck, "But each consumer had a broker to itself, which proves no stuck message"), nil
+		return nil, s.loop.endsSearch(stuck)
 	}
 	first := isUndisturbed(stuck.Scene.Plan)
 	leaseMayBeLonger := !s.Config.LeaseIsKnown && !first

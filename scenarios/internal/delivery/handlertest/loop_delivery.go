@@ -137,11 +137,11 @@ func (s *suite) sleepsAfter(trouble bool) time.Duration {
 func (d *delivery) hasMetTrouble() bool {
 	usual := d.of.suite.requests
 	for i, stop := range d.Trace() {
-		if usual != nil && (i >= len(usual) || stop.Reply.Summary != usual[i].reply) {
+		if stop.Reply.Lost || usual != nil && (i >= len(usual) || stop.Reply.Summary != usual[i].reply) {
 			return true
 		}
 	}
-	return d.did(model.EffectFails, model.ServerError, model.LostReply, model.LostRequest)
+	return d.did(model.EffectFails, model.ServerError, model.LostReply)
 }
 
 // awaitTrail waits for what a loop does after its commit or its nack, such as the release of a lock.

@@ -29,7 +29,7 @@ func (s *suite) FirstScenes() []playscenes.Scene {
 // Scenes implements [playscenes.Player].
 func (s *suite) Scenes() [][]playscenes.Scene {
 	if s.loop != nil {
-		return nil
+		return s.scenesOfLoop()
 	}
 	var exact, racy []playscenes.Scene // a shutdown races with the driver, so another scene shows the same bug better
 	for _, one := range slices.Concat(s.atEffects(), s.pauses(), s.atRequests(), s.batches(), playscenes.OnDemand(s.optional()...)) {
@@ -109,13 +109,14 @@ func (s *suite) comesAfterAnother(title string, after time.Duration) playscenes.
 		Showing(playscenes.In(1, model.Acknowledged), playscenes.Of(2, model.Delivered).Later(after), begins(2))
 }
 
+func takesOver(first string, after time.Duration) string {
+	return fmt.Sprintf("%s; clock by=%v; w2 deliver k1; w1 continue", first, after)
+}
+
 func (s *suite) pauses() []playscenes.Scene {
 	pause, inTime := 3*s.lease/2, s.sureLease*7/10
 	if s.sureLease > time.Second { // a store that keeps whole seconds may end the lease a second early
 		inTime = min(inTime, (s.sureLease-time.Second)*8/10)
-	}
-	takesOver := func(first string, after time.Duration) string {
-		return fmt.Sprintf("%s; clock by=%v; w2 deliver k1; w1 continue", first, after)
 	}
 	outlasts := []playscenes.Moment{begins(1), begins(2).Later(s.lease), goesOn(1)}
 	all := []playscenes.Scene{
@@ -123,6 +124,22 @@ func (s *suite) pauses() []playscenes.Scene {
 		named("a worker stood still for longer than its lease, right before the effect", takesOver(stalls, pause)).Showing(outlasts...),
 		named("a worker stood still for longer than its lease, right after the effect", takesOver("w1 deliver k1 fault=stall point=after-effect", pause)).Showing(outlasts...),
 		comesAgain("the message came again later than a lease after it was done", pause),
+	}
+	all = append(all, s.lateFailures()...)
+	if s.Upstream != "" {
+		all = append(all, named("a worker was cut off for longer than its lease", takesOver(isCutOff, pause)).Showing(outlasts...))
+	}
+	if s.beats || s.Upstream != "" && s.Config.RenewsClaims && s.lease <= shortWait {
+		all = append(all, named("the heartbeat of a worker went on after another one had finished the message",
+			fmt.Sprintf("%s fault=stall; clock by=%v; w1 crash; clock by=%v; w2 deliver k1", takesOver(isCutOff, pause), s.lease, pause)).
+			Showing(playscenes.In(2, model.Acknowledged), playscenes.In(1, model.Statement), playscenes.In(1, model.WorkerCrashed)))
+	}
+	return all
+}
+
+func (s *suite) lateFailures() []playscenes.Scene {
+	pause := 3 * s.lease / 2
+	return []playscenes.Scene{
 		s.afterTakeover(func(first string) playscenes.Scene {
 			return named("a worker failed after its lease was over, while another one had the message",
 				fmt.Sprintf("%s; clock by=%v; w2 deliver k1 fault=stall point=before-effect; w1 continue fault=effect-request-lost; w3 deliver k1; w2 continue", first, pause)).
@@ -133,15 +150,18 @@ func (s *suite) pauses() []playscenes.Scene {
 				Showing(playscenes.In(2, model.Acknowledged), goesOn(1), fails(1))
 		}),
 	}
-	if s.Upstream != "" {
-		all = append(all, named("a worker was cut off for longer than its lease", takesOver(isCutOff, pause)).Showing(outlasts...))
+}
+
+// scenesOfLoop have a lease that ends and a failure. That is beyond the least bound, and a shared broker's plans age no live claim.
+func (s *suite) scenesOfLoop() [][]playscenes.Scene {
+	if s.Claimless || s.Upstream == "" {
+		return nil
 	}
-	if s.beats || s.Upstream != "" && s.Config.RenewsClaims && s.lease <= shortWait {
-		all = append(all, named("the heartbeat of a worker went on after another one had finished the message",
-			fmt.Sprintf("%s fault=stall; clock by=%v; w1 crash; clock by=%v; w2 deliver k1", takesOver(isCutOff, pause), s.lease, pause)).
-			Showing(playscenes.In(2, model.Acknowledged), playscenes.In(1, model.Statement), playscenes.In(1, model.WorkerCrashed)))
+	all := s.lateFailures()
+	for i := range all {
+		all[i].Random, all[i].Otherwise = true, nil // the pass does not list them
 	}
-	return all
+	return [][]playscenes.Scene{all}
 }
 
 // afterTakeover makes a scene whose first worker has to lose its claim. If a heartbeat keeps the claim of a stalled worker, that

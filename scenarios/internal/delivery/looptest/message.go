@@ -11,6 +11,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/solo"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // message is one message of a plan. The mutex of the execution guards what changes.
@@ -125,7 +126,7 @@ func (x *execution) published() []*message {
 func (x *execution) publish(ctx context.Context, m *message, out adapters.Outgoing, partition int) error {
 	x.publishing.Lock()
 	defer x.publishing.Unlock()
-	if x.suite.hasOneKey && x.suite.watchesTotal() { // two partitions would race for the total
+	if x.suite.hasOneKey && x.mayRace() {
 		partition = 0
 	}
 	out.Partition = partition
@@ -148,6 +149,11 @@ func (x *execution) publish(ctx context.Context, m *message, out adapters.Outgoi
 		x.Add(model.DeliveryEvent{Message: m.number, What: model.CommittedEarly, Partition: partition, Offset: offset})
 	}
 	return nil
+}
+
+// mayRace reports whether a second partition would let two messages overlap. Otherwise it tries how the loop keeps them apart.
+func (x *execution) mayRace() bool {
+	return x.suite.watchesTotal() || len(x.Plan.Zones) > 1 || slices.ContainsFunc(x.Plan.Steps, func(s plan.Step) bool { return x.suite.kinds[s.Fault].regroups })
 }
 
 // find returns the message that a value belongs to; nil: there is none. The caller holds x.Mu.

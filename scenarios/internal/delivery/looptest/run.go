@@ -13,7 +13,6 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/handlertest"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
@@ -50,6 +49,7 @@ type suite struct {
 	repeats    int            // how often a delivery repeats its first request
 	nameless   map[string]int // how often each message has a write without its id, by [kindOf]
 	oneAtATime bool           // see [suite.separate]
+	isSerial   bool           // its broker hands out one message after the other, so plans on the same data would overlap more than it allows
 	holdsBack  bool           // it leaves messages waiting until it ends, as a batch without a timer does
 	skips      bool           // it drops a message that fails for ever, and the team wants that
 	timing
@@ -75,13 +75,13 @@ func newSuite(h *adapters.Harness, c *config.Config) *suite {
 // Run tests a consume loop: its scenes, random plans for a part of the budget, and its schedules. found receives the report of a
 // violation before its plan shrinks.
 func Run(ctx context.Context, h *adapters.Harness, c *config.Config, found func(checker.Report)) (checker.Report, error) {
+	if r, isOver, err := replaySchedules(ctx, h, c, found); isOver {
+		return r, err
+	}
 	var known *suite
 	r, err := within(ctx, h, c, func(s *suite, t *playscenes.Series) (checker.Report, error) {
 		if known = s; s.hasSchedules() {
 			t.OtherTier = plan.Handler
-		}
-		if s.hasSchedules() && isSchedule(c) {
-			return checker.Report{Verdict: checker.Pass}, nil
 		}
 		r, err := t.Run(ctx, found)
 		if err == nil && r.Verdict == checker.Pass && c.Plan == "" {
@@ -90,14 +90,10 @@ func Run(ctx context.Context, h *adapters.Harness, c *config.Config, found func(
 		}
 		return r, err
 	})
-	switch {
-	case err != nil || r.Verdict != checker.Pass || !known.hasSchedules():
-	case isSchedule(c):
-		return handlertest.RunLoop(ctx, h, c, known.asHandler(), found)
-	case c.Plan == "" && (c.HasTier(plan.Concurrent) || playscenes.Keeps(c, plan.Handler)):
-		return known.search(ctx, r, found)
+	if err != nil || r.Verdict != checker.Pass || c.Plan != "" || !known.hasSchedules() || !c.HasTier(plan.Concurrent) {
+		return r, err
 	}
-	return r, err
+	return known.search(ctx, r, found)
 }
 
 // Scenes plays the scenes only.
@@ -151,7 +147,7 @@ func (s *suite) SetUp(ctx context.Context) error {
 
 // furnish saves the data of a lane that plans will restore. A loop may create its tables when it starts.
 func (s *suite) furnish(ctx context.Context, l *rig.Lane) error {
-	if s.watch == nil && !s.hasLongLease() {
+	if s.watch == nil && !s.hasLongLease() && !s.isSerial {
 		return nil
 	}
 	x := s.newExecution(cleanPlan(0), mode{lane: l})
@@ -205,10 +201,10 @@ func (s *suite) Play(ctx context.Context, all []playscenes.Scene) ([]playscenes.
 	return outcomes, err
 }
 
-// needOf says what a plan takes. A plan that crashes the server runs alone, and in the only namespace. A plan that ages the data, or
-// whose total is watched, has its lane to itself.
+// needOf says what a plan takes. A plan that crashes the server runs alone, and in the only namespace. A plan that ages the data,
+// whose total is watched, or whose loop is serial has its lane to itself.
 func (s *suite) needOf(p *plan.Plan) rig.Need {
-	n := rig.Need{Slots: 1, Own: s.watchesTotal() || s.hasLongLease()}
+	n := rig.Need{Slots: 1, Own: s.watchesTotal() || s.hasLongLease() || s.isSerial, Waits: s.isSerial}
 	n.Only = slices.ContainsFunc(p.Steps, func(step plan.Step) bool { return step.Fault.OfServer() })
 	switch all := atOnce(s.Harness, s.Config); {
 	case n.Only || s.oneAtATime || !n.Own && slices.ContainsFunc(p.Steps, isClock):

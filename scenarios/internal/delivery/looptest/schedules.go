@@ -28,6 +28,28 @@ func isSchedule(c *config.Config) bool {
 	return err == nil && p.Tier == plan.Handler
 }
 
+// replaySchedules plays such a plan, or the kept ones. isOver says that nothing else has to run.
+func replaySchedules(ctx context.Context, h *adapters.Harness, c *config.Config, found func(checker.Report)) (r checker.Report, isOver bool, err error) {
+	if !isSchedule(c) && (c.Plan != "" || !playscenes.Keeps(c, plan.Handler)) {
+		return r, false, nil
+	}
+	var known *suite
+	r, err = within(ctx, h, c, func(s *suite, _ *playscenes.Series) (checker.Report, error) {
+		known = s
+		return checker.Report{}, nil
+	})
+	if known == nil || err != nil {
+		return r, true, err
+	}
+	if !known.hasSchedules() {
+		return r, false, nil // the test of the loop refuses the tier
+	}
+	onlyKept := *c
+	onlyKept.Only, onlyKept.Without = []plan.Tier{plan.Handwritten}, nil
+	r, err = handlertest.RunLoop(ctx, h, &onlyKept, known.asHandler(), found)
+	return r, err != nil || r.Verdict != checker.Pass || c.Plan != "", err
+}
+
 func (s *suite) takesOver() bool {
 	return slices.ContainsFunc(faultsOfBroker(s.Loop), func(f adapters.BrokerFault) bool { return f.Name == adapters.TakenOver })
 }

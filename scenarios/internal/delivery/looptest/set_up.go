@@ -9,6 +9,7 @@ import (
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/solo"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
 
@@ -108,7 +109,7 @@ func (x *execution) waitForFirst(ctx context.Context) error {
 			break
 		}
 	}
-	x.suite.takes = x.Now()
+	x.suite.takes, x.suite.isSerial = x.Now(), x.suite.Upstream != "" && (x.suite.hasOneKey || x.hasSerialConsumer())
 	switch trouble, failure := x.trouble(), rig.Locked(&x.Mu, x.alwaysFails); {
 	case !rig.Locked(&x.Mu, func() bool { return x.hasBegun() || x.unnamedRequest != "" }):
 		x.explainSilence(trouble, rig.Locked(&x.Mu, x.givesUp), waited)
@@ -118,6 +119,13 @@ func (x *execution) waitForFirst(ctx context.Context) error {
 		x.Misused("%w", failure)
 	}
 	return nil
+}
+
+func (x *execution) hasSerialConsumer() bool {
+	return slices.ContainsFunc(rig.Locked(&x.Mu, x.Running), func(c *consumer) bool {
+		client, is := c.Client.(solo.Sharer)
+		return is && c.Client.Trouble() == "" && !client.SharesPartition()
+	})
 }
 
 func (x *execution) explainSilence(trouble string, gaveUp bool, waited time.Duration) {

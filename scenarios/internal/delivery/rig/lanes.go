@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"sync/atomic"
 
 	"golang.org/x/sync/semaphore"
 
@@ -31,6 +32,7 @@ type lanes struct {
 	all     int        // slots
 	idle    chan *Lane // in which no plan runs that needs it to itself
 	furnish func(context.Context, *Lane) error
+	isFull  atomic.Bool // see [Need.Waits]
 }
 
 // OpenLane creates a namespace. Close the result.
@@ -84,6 +86,8 @@ type Need struct {
 	Slots int
 	// Own asks for a lane in which no other plan runs. Only also removes all other lanes, and needs all slots.
 	Own, Only bool
+	// Waits takes the next lane that is free, if no further one can be opened.
+	Waits bool
 }
 
 // Enter waits until a plan can run.
@@ -98,15 +102,15 @@ func (r *Rig) Enter(ctx context.Context, n Need) (l *Lane, leave func(), err err
 	if !n.Own {
 		return r.First, release, nil
 	}
-	if l, err = r.takeLane(ctx, n.Only); err != nil {
+	if l, err = r.takeLane(ctx, n); err != nil {
 		release()
 		return nil, nil, err
 	}
 	return l, func() { r.idle <- l; release() }, nil
 }
 
-func (r *Rig) takeLane(ctx context.Context, only bool) (*Lane, error) {
-	for only && len(r.idle) > 1 {
+func (r *Rig) takeLane(ctx context.Context, n Need) (*Lane, error) {
+	for n.Only && len(r.idle) > 1 {
 		if err := (<-r.idle).Close(); err != nil {
 			return nil, err
 		}
@@ -115,7 +119,19 @@ func (r *Rig) takeLane(ctx context.Context, only bool) (*Lane, error) {
 	case l := <-r.idle:
 		return l, nil
 	default:
-		return r.OpenLane(ctx)
+	}
+	if !n.Waits || !r.isFull.Load() {
+		l, err := r.OpenLane(ctx)
+		if err == nil || !n.Waits {
+			return l, err
+		}
+		r.isFull.Store(true)
+	}
+	select {
+	case l := <-r.idle:
+		return l, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
 	}
 }
 
