@@ -57,6 +57,7 @@ type Connection struct {
 	pulled time.Time
 	first  uint64 // the sequence number of the first message that the consumer has got; 0: none
 
+	repeats   bool
 	onNak     map[consumer]func(sequence uint64)
 	onPublish func([]byte) (bool, func())
 	subject   string // of its last publish
@@ -155,6 +156,13 @@ func (c *Connection) EndAtNak(stream, name string, tell func(sequence uint64)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.onNak = map[consumer]func(uint64){{stream, name}: tell}
+}
+
+// Redelivers lets a first delivery look like a second one, as if another consumer had had its message.
+func (c *Connection) Redelivers(does bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.repeats = does
 }
 
 func (c *Connection) isCut() bool {

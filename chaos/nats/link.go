@@ -113,9 +113,21 @@ func (l *link) fromServer() {
 		}
 		if m, number, isDelivery := deliveryOf(f.reply); isDelivery {
 			l.deliver(m, delivery{l.Connection, f.reply, number})
+			f.raw = l.asRepeated(f, m)
 		}
 		_, _ = l.client.Write(f.raw) // it may be dead; the server's last messages count all the same
 	}
+}
+
+// asRepeated returns a delivery as the consumer gets it, see [Connection.Redelivers].
+func (l *link) asRepeated(f frame, m message) []byte {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.repeats {
+		return f.raw
+	}
+	again := strings.Replace(f.reply, "."+m.stream+"."+m.name+".1.", "."+m.stream+"."+m.name+".2.", 1)
+	return bytes.Replace(f.raw, []byte(f.reply), []byte(again), 1)
 }
 
 // deliver notes that the consumer gets a message.

@@ -48,6 +48,7 @@ type Connection struct {
 	cut       bool
 	links     map[*link]bool
 	seen      Activity
+	repeats   bool
 	onRequeue func(Ack)
 	onPublish func(content []byte) (refuse bool, loseAck func())
 }
@@ -118,6 +119,13 @@ func (c *Connection) EndAtRequeue(tell func(Ack)) {
 	c.space.mu.Lock()
 	defer c.space.mu.Unlock()
 	c.onRequeue = tell
+}
+
+// Redelivers sets the flag redelivered in each delivery, as if another consumer had had its message.
+func (c *Connection) Redelivers(does bool) {
+	c.space.mu.Lock()
+	defer c.space.mu.Unlock()
+	c.repeats = does
 }
 
 // IsSerial reports whether only one consumer at a time gets messages of a queue.

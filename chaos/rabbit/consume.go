@@ -18,6 +18,7 @@ type consumer struct {
 const (
 	getNoAck, consumeNoAck     = 1, 2
 	consumeExclusive           = 4
+	redelivered                = 1
 	multiple                   = 1
 	rejectRequeue, nackRequeue = 1, 2
 )
@@ -53,6 +54,9 @@ func (l *link) deliver(c *command) {
 	if ch == nil || c.method == basicReturn || ch.consumers[c.text] == nil {
 		l.mu.Unlock()
 		return
+	}
+	if l.process.repeats {
+		c.bits |= redelivered
 	}
 	to := ch.consumers[c.text]
 	m := l.copyOf(number, to.queue)

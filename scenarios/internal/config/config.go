@@ -29,7 +29,8 @@ type Config struct {
 	Short    bool          // half of Budget and Plans
 	Complete bool          // the least work is done however long it takes, and a partial pass is inconclusive
 
-	Compared *Compared // nil: this is a test of a user
+	Compared      *Compared // nil: this is a test of a user
+	NoRandomPlans bool      // of a handler or a loop
 
 	HasBudget bool         // the user has set Budget
 	Shard     Shard        // the part of the random plans that this run draws

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -32,24 +33,28 @@ type Loop struct {
 	IsMoved func(m adapters.Outgoing, published [][]byte, written []adapters.Elsewhere) bool
 	Skips   bool // a message that fails more than once
 
-	isKnown         atomic.Bool  // the next three are measured
+	isKnown         atomic.Bool  // the next two are measured
 	sharesPartition bool         // see [solo.Sharer]
 	lag             atomic.Int64 // of a commit behind the work, at most
-	trails          atomic.Bool  // it makes requests after its commit
 	dropsCopies     atomic.Bool  // its broker does
 	usesOffsets     atomic.Bool  // so no delivery may have another one than its message
 	hasMoved, sleep atomic.Bool  // in some plan, a message was moved; the loop fell asleep
+
+	mu     sync.Mutex
+	trails map[string]trail // by the requests and replies before them
 
 	isSearched bool
 	gaps       []string
 }
 
 // commitsWithin is the longest time between the work and its commit with which a search ends in minutes.
-const commitsWithin = 150 * time.Millisecond
+const commitsWithin = 300 * time.Millisecond
 
 // RunLoop plays the kept plans of the tier handler and the schedules. A pass has only what they add to that of the loop's own plans.
 func RunLoop(ctx context.Context, h *adapters.Harness, c *config.Config, l *Loop, found func(checker.Report)) (checker.Report, error) {
-	r, err := subject{h, c, l}.run(ctx, found)
+	own := *c
+	own.NoRandomPlans, l.trails = true, map[string]trail{}
+	r, err := subject{h, &own, l}.run(ctx, found)
 	closing := l.Wait(ctx)
 	switch {
 	case l.isSearched && (r.Verdict == checker.Violated || c.Plan != "" || r.Verdict == checker.Inconclusive && err == nil):
@@ -97,9 +102,9 @@ func (s *suite) meetLoop(ctx context.Context) error {
 	l, m, withOffset, least := s.loop, faithfully(), 0, time.Hour
 	l.isKnown.Store(false)
 	for range rounds {
-		err := s.execute(ctx, planOf("w1 deliver k1"), m, func(_ context.Context, x *execution) error {
-			d := x.begun()[0]
-			if !d.IsOver() || !d.acknowledged(d.parts[0]) {
+		err := s.execute(ctx, planOf("w1 deliver k1; w1 deliver k2"), m, func(_ context.Context, x *execution) error {
+			d := x.begun()[len(x.begun())-1] // it has waited for a whole period of a timer
+			if d.parts[0].message == 1 || !d.acknowledged(d.parts[0]) {
 				least = time.Hour
 				return nil
 			}
@@ -113,7 +118,7 @@ func (s *suite) meetLoop(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if least > 4*commitsWithin {
+		if least > 2*commitsWithin {
 			break
 		}
 	}
@@ -160,6 +165,7 @@ func (s *suite) describeLoop() {
 			l.gaps = append(l.gaps, gap)
 		}
 	}
+	add(true, "schedules of two messages inside one consumer, as in a pool of workers")
 	add(!l.overlaps(false) && l.Acks, "schedules with two messages, because the consumer's settings let only one instance have messages at a time")
 	add(!l.overlaps(false) && !l.Acks, "schedules with two messages, because those of this test have one key, and so one partition (option Key)")
 	add(l.hasMoved.Load(), "in schedules, the loss of a message that the loop has moved to a retry or a dead letter")

@@ -3,11 +3,13 @@ package handlertest
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/solo"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
@@ -17,12 +19,8 @@ import (
 
 // This file is one delivery to a consume loop: the message is published, and the loop acknowledges it, gives it back, or returns.
 
-const (
-	// trailsWithin is more than a loop needs between its commit and a deferred request. While the kit learns, it waits for longer.
-	trailsWithin = 2 * time.Millisecond
-	// mostMessages bounds what the broker of a consumer holds.
-	mostMessages = 200
-)
+// mostMessages bounds what the broker of a consumer holds.
+const mostMessages = 200
 
 // startLoop is the way to open a consumer that is a loop.
 func (s *suite) startLoop(ctx context.Context, c *consumer, env adapters.Env, offset int64) (err error) {
@@ -54,7 +52,8 @@ func (x *execution) outgoing(p part) adapters.Outgoing {
 // consume stands for the call of a handler.
 func (d *delivery) consume(ctx context.Context) error {
 	c, l, out := d.consumer, d.of.suite.loop, d.of.outgoing(d.parts[0])
-	if err := c.loop.Give(ctx, out); err != nil {
+	isAgain := d.parts[0].number > 1 && d.step.Nonce == 0 && !d.of.happened(d.parts[0].message, model.Acknowledged)
+	if err := c.loop.Give(ctx, out, isAgain); err != nil {
 		l.dropsCopies.CompareAndSwap(false, solo.IsDropped(err))
 		c.isSpent.Store(true)
 		return err
@@ -70,7 +69,7 @@ func (d *delivery) consume(ctx context.Context) error {
 	if end.Err != nil {
 		return end.Err
 	}
-	isMoved := false
+	isMoved, failures := false, d.of.failures(d.parts[0].message)
 	if end.IsRejected || end.Published != nil {
 		written, err := c.loop.Elsewhere(ctx)
 		isMoved = err == nil && l.IsMoved(out, end.Published, written)
@@ -78,7 +77,7 @@ func (d *delivery) consume(ctx context.Context) error {
 			return err
 		}
 	}
-	if l.hasMoved.CompareAndSwap(false, isMoved); isMoved || l.Skips && d.of.failures(d.parts[0].message) > 1 {
+	if l.hasMoved.CompareAndSwap(false, isMoved); isMoved || l.Skips && (failures > 1 || failures > 0 && isAgain && l.Acks) {
 		d.log(model.MessageAside, "")
 	}
 	return nil
@@ -126,7 +125,7 @@ func (d *delivery) awaitEnd(ctx context.Context) (solo.End, error) {
 func (s *suite) sleepsAfter(trouble bool) time.Duration {
 	switch {
 	case !s.loop.isKnown.Load():
-		return 6*commitsWithin + s.loop.StartsWithin/4
+		return 3*commitsWithin + s.loop.StartsWithin/4
 	case trouble:
 		return instance.DefaultPatience*3/5 + 2*s.works + time.Duration(s.loop.lag.Load())
 	}
@@ -144,24 +143,37 @@ func (d *delivery) hasMetTrouble() bool {
 	return d.did(model.EffectFails, model.ServerError, model.LostReply)
 }
 
-// awaitTrail waits for what a loop does after its commit or its nack, such as the release of a lock.
+// trail is what a loop does after its commit or its nack, such as the release of a lock.
+type trail struct{ seen, steps int }
+
+// awaitTrail learns the trail of each way through the loop from a quiet time, and then waits for just that.
 func (d *delivery) awaitTrail(ctx context.Context, failed bool) {
-	s, c, within := d.of.suite, d.consumer, trailsWithin
-	learns := !s.knowsUsual.Load() && !s.loop.trails.Load() && isFaultless(d.of.Plan) && d.of.fresh
-	switch {
-	case learns:
-		within *= 10
-	case c.loop.Gone() != nil, !failed && !s.loop.trails.Load() && !c.InTransaction():
-		return
+	const learnsFrom, quietFor, lookEvery = 2, 30 * time.Millisecond, 200 * time.Microsecond
+	l, way := d.of.suite.loop, fmt.Sprint(failed, d.points.Load())
+	trace := d.Trace()
+	for _, stop := range trace {
+		way += kindOf(stop.Request) + d.of.withoutIDs(stop.Reply.Summary)
 	}
-	for before, _ := d.progress(); ctx.Err() == nil; {
-		timeout.Pause(ctx, within)
-		steps, isIdle := d.progress()
-		if steps == before && isIdle {
-			return
+	known := rig.Locked(&l.mu, func() trail { return l.trails[way] })
+	first, steps, isUsual := len(trace)+int(d.points.Load()), 0, true
+	for quiet := timeout.NewStopwatch(); ctx.Err() == nil && d.consumer.loop.Gone() == nil; timeout.Pause(ctx, lookEvery) {
+		now, isIdle := d.progress()
+		if quiet.Tick(time.Time{}); now-first > steps || !isIdle {
+			steps, quiet.Quiet = now-first, 0
 		}
-		s.loop.trails.CompareAndSwap(false, !failed)
-		before, within = steps, trailsWithin
+		isUsual = !slices.ContainsFunc(d.Trace()[len(trace):], func(s *instance.Stop) bool { return s.Fault != plan.NoFault })
+		isExpected := isUsual && known.seen >= learnsFrom
+		if isIdle && isExpected && steps >= known.steps || quiet.Quiet > quietFor && (!isExpected || quiet.Quiet > instance.DefaultPatience/2) {
+			break
+		}
+		if !isIdle {
+			timeout.Pause(ctx, time.Millisecond)
+		}
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if isUsual && known.seen < learnsFrom && ctx.Err() == nil && d.consumer.loop.Gone() == nil {
+		l.trails[way] = trail{known.seen + 1, max(known.steps, steps)}
 	}
 }
 

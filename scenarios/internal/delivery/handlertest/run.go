@@ -111,7 +111,7 @@ func (s *suite) Learn(ctx context.Context, t *playscenes.Series) (*checker.Repor
 	}
 	s.isSetUp, t.InProcess = true, s.sendsNoRequests()
 	if s.loop != nil {
-		s.loop.isSearched, t.OnlySchedules, t.OtherTier = true, true, plan.Loop
+		s.loop.isSearched, t.OtherTier = true, plan.Loop
 	}
 	return nil, nil
 }

@@ -137,9 +137,10 @@ func (s *suite) pauses() []playscenes.Scene {
 	return all
 }
 
+// lateFailures have the end of a lease, and then a failure of the old or the new owner.
 func (s *suite) lateFailures() []playscenes.Scene {
 	pause := 3 * s.lease / 2
-	return []playscenes.Scene{
+	all := []playscenes.Scene{
 		s.afterTakeover(func(first string) playscenes.Scene {
 			return named("a worker failed after its lease was over, while another one had the message",
 				fmt.Sprintf("%s; clock by=%v; w2 deliver k1 fault=stall point=before-effect; w1 continue fault=effect-request-lost; w3 deliver k1; w2 continue", first, pause)).
@@ -150,9 +151,17 @@ func (s *suite) lateFailures() []playscenes.Scene {
 				Showing(playscenes.In(2, model.Acknowledged), goesOn(1), fails(1))
 		}),
 	}
+	for i, r := range s.requests {
+		if i > 0 && !r.inTransaction && !s.Claimless && s.ages() && s.agesLive {
+			all = append(all, named(fmt.Sprintf("a worker sent %q after its lease was over, and the new owner crashed", s.nameOfRequest(i)),
+				fmt.Sprintf("w1 deliver k1 held=%d; clock by=%v; w2 deliver k1 fault=stall point=before-effect; w1 continue; w2 crash", i+1, pause)).
+				Showing(stands(1), begins(2).Later(s.lease), goesOn(1)))
+		}
+	}
+	return all
 }
 
-// scenesOfLoop have a lease that ends and a failure. That is beyond the least bound, and a shared broker's plans age no live claim.
+// scenesOfLoop lie beyond the least bound, and a shared broker's plans age no live claim.
 func (s *suite) scenesOfLoop() [][]playscenes.Scene {
 	if s.Claimless || s.Upstream == "" {
 		return nil
@@ -174,13 +183,18 @@ func (s *suite) afterTakeover(with func(first string) playscenes.Scene) playscen
 	return one
 }
 
+func (s *suite) nameOfRequest(i int) string {
+	name := s.requests[i].name
+	if slices.ContainsFunc(s.requests[:i], func(earlier request) bool { return earlier.name == name }) {
+		name += fmt.Sprintf(" (request %d)", i+1)
+	}
+	return name
+}
+
 // atRequests break each request of a delivery, however many there are.
 func (s *suite) atRequests() (all []playscenes.Scene) {
 	for i, r := range s.requests {
-		name := r.name
-		if slices.ContainsFunc(s.requests[:i], func(earlier request) bool { return earlier.name == name }) {
-			name += fmt.Sprintf(" (request %d)", i+1)
-		}
+		name := s.nameOfRequest(i)
 		add := func(title string, f plan.Fault) {
 			all = append(all, named(fmt.Sprintf(title, name), fmt.Sprintf("w1 deliver k1 fault=%s request=%d", f, i+1)).Showing(playscenes.In(1, instance.Traces(f)...)))
 		}

@@ -166,7 +166,7 @@ func (s *suite) races(ctx context.Context) (all []race, err error) {
 	starts, err := s.startStates(ctx)
 	const first, second = "w1 deliver k1 run=stepwise", "; w2 deliver k%d run=stepwise"
 	for key := 1; key == 1 || key == 2 && s.loop.overlaps(false); key++ {
-		all = append(all, race{plan: planOf(fmt.Sprintf(first+second, key)), alike: true})
+		all = append(all, race{plan: planOf(fmt.Sprintf(first+second, key)), alike: key == 2 || s.loop == nil || !s.loop.Acks}) // else one is marked as a redelivery
 		for _, start := range starts {
 			all = append(all, race{plan: planOf(fmt.Sprintf("%s; w2 deliver k1 run=stepwise; w3 deliver k%d run=stepwise", start, key)), alike: key == 1})
 			r := &all[len(all)-1]

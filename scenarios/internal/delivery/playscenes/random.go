@@ -20,7 +20,7 @@ type played struct {
 // playRandom plays random plans until their budget is over, and then those that the least work lacks.
 func (s *Series) playRandom(ctx context.Context) (*Outcome, error) {
 	c := s.Config
-	if s.OnlySchedules {
+	if c.NoRandomPlans {
 		return nil, nil
 	}
 	if s.noRandom = s.slowest > randomTime(c) && c.Plans == 0 && c.HasTier(plan.Handwritten) && !c.Complete; s.noRandom {

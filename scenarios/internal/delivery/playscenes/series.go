@@ -63,9 +63,8 @@ type Series struct {
 	AtOnce int       // how many random plans run side by side
 	// InProcess says that the code sends no requests, so that there are no schedules.
 	InProcess bool
-	// OnlySchedules leaves out the random plans. OtherTier is that of the kept plans which another series of the test plays.
-	OnlySchedules bool
-	OtherTier     plan.Tier
+	// OtherTier is that of the kept plans which another series of the test plays.
+	OtherTier plan.Tier
 	// Called says that the code under test has called the kit at an effect at least once.
 	Called *atomic.Bool
 

@@ -20,8 +20,12 @@ import (
 type (
 	// Fetcher is for a client that has more to do after it has joined its group.
 	Fetcher interface{ HasFetched() bool }
-	// Refuser is for a client that can give a message back. After OnGiveBack, such a message does not come again.
-	Refuser interface{ OnGiveBack(tell func(offset int64)) }
+	// Refuser is for a client that can give a message back. After OnGiveBack, such a message does not come again. Redelivers says
+	// whether the next messages are marked as those that do.
+	Refuser interface {
+		OnGiveBack(tell func(offset int64))
+		Redelivers(bool)
+	}
 	// Sharer is for a broker that can give two messages of one partition to two consumers at once, unless their settings forbid it.
 	Sharer interface{ SharesPartition() bool }
 )

@@ -154,8 +154,11 @@ func (w *Worker) Messages() int {
 // IsDropped reports whether an error of [Worker.Give] says that the broker takes each message only once.
 func IsDropped(err error) bool { return errors.Is(err, errDropped) }
 
-// Give publishes the next message.
-func (w *Worker) Give(ctx context.Context, m adapters.Outgoing) error {
+// Give publishes the next message. isAgain says that a consumer has had it, and none has acknowledged it.
+func (w *Worker) Give(ctx context.Context, m adapters.Outgoing, isAgain bool) error {
+	if c, is := w.client.(Refuser); is {
+		c.Redelivers(isAgain)
+	}
 	w.note(func() { w.commits, w.givenBack, w.published = nil, nil, nil })
 	offset, err := Send(ctx, w.broker, m)
 	if err != nil {
