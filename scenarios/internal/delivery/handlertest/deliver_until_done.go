@@ -8,7 +8,9 @@ import (
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -49,13 +51,15 @@ func (x *execution) rest(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// isPolling reports whether all running deliveries only wait for the claim of a worker that has failed.
+// isPolling reports whether all running deliveries only wait for the claim of a worker that has failed. That may be their own
+// first try.
 func (x *execution) isPolling() bool {
-	return !isFaultless(x.Plan) && !slices.ContainsFunc(x.running(), func(d *delivery) bool {
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		return d.effects > 0 || d.Stop() != nil || len(d.Trace()) == 0
-	})
+	running := x.running()
+	asksOnce := func(d *delivery) bool { return !search.Polls(d.Call, x.suite.repeats) }
+	return !isFaultless(x.Plan) && (!slices.ContainsFunc(running, asksOnce) || !slices.ContainsFunc(running, func(d *delivery) bool {
+		isAtEffect := rig.Locked(&d.mu, func() bool { return d.effects > 0 })
+		return isAtEffect && asksOnce(d) || d.Stop() != nil || len(d.Trace()) == 0
+	}))
 }
 
 // giveUp ends the context of a delivery that does not return. If that does not help either, the handler hangs.

@@ -52,7 +52,8 @@ func (x *execution) outgoing(p part) adapters.Outgoing {
 // consume stands for the call of a handler.
 func (d *delivery) consume(ctx context.Context) error {
 	c, l, out := d.consumer, d.of.suite.loop, d.of.outgoing(d.parts[0])
-	isAgain := d.parts[0].number > 1 && d.step.Nonce == 0 && !d.of.happened(d.parts[0].message, model.Acknowledged)
+	previous := part{message: d.parts[0].message, number: d.parts[0].number - 1}
+	isAgain := previous.number > 0 && d.step.Nonce == 0 && !d.acknowledged(previous)
 	if err := c.loop.Give(ctx, out, isAgain); err != nil {
 		l.dropsCopies.CompareAndSwap(false, solo.IsDropped(err))
 		c.isSpent.Store(true)

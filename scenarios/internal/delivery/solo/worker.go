@@ -154,7 +154,7 @@ func (w *Worker) Messages() int {
 // IsDropped reports whether an error of [Worker.Give] says that the broker takes each message only once.
 func IsDropped(err error) bool { return errors.Is(err, errDropped) }
 
-// Give publishes the next message. isAgain says that a consumer has had it, and none has acknowledged it.
+// Give publishes the next message. isAgain says that the last consumer which had it has not acknowledged it.
 func (w *Worker) Give(ctx context.Context, m adapters.Outgoing, isAgain bool) error {
 	if c, is := w.client.(Refuser); is {
 		c.Redelivers(isAgain)

@@ -134,7 +134,7 @@ func (s *Schedule) take(m Move, stays bool) Move {
 func (s *Schedule) possible(c Choices) (moves []Move, stays bool) {
 	stops := make([]*instance.Stop, len(c.Calls))
 	for i, call := range c.Calls {
-		if !polls(call, c.Repeats) { // it learns nothing new until another call has moved
+		if !Polls(call, c.Repeats) { // it learns nothing new until another call has moved
 			stops[i] = call.Stop()
 		}
 	}
@@ -177,8 +177,8 @@ func whyIrregular(c Choices, depth int) string {
 	return ""
 }
 
-// polls reports whether a call has had the same reply to its last request again and again. One repeat is a double check or a retry.
-func polls(c *instance.Call, usual int) bool {
+// Polls reports whether a call has had the same reply to its last request again and again. One repeat is a double check or a retry.
+func Polls(c *instance.Call, usual int) bool {
 	trace := c.Trace()
 	return len(trace) > 0 && !c.Instance.InTransaction() && times(trace, trace[len(trace)-1]) > max(usual, 1)+1
 }
