@@ -84,7 +84,7 @@ func (s *suite) tryLanes(ctx context.Context, n int) (works bool) {
 func (s *suite) enter(ctx context.Context, p *plan.Plan, m mode) (l *rig.Lane, restores bool, leave func(), err error) {
 	isDue := func(l *rig.Lane) bool {
 		played := s.stateOf(l).played.Add(1)
-		return played == restoreAtLatest || m.alone && (played > restoreAfter || s.Watches() || m.fresh)
+		return played == restoreAtLatest || m.alone && (played > restoreAfter || s.Watches() || m.fresh || s.loop != nil) // whose messages have one customer
 	}
 	if m.inAnyLane {
 		if l, leave, err = s.Enter(ctx, rig.Need{Slots: consumersAtOnce / rig.MostLanes, Own: true}); err != nil {
