@@ -66,12 +66,12 @@ func (s *suite) openLanes(ctx context.Context) (int, error) {
 }
 
 // tryLanes handles a message in each of so many lanes at once. The server may have no room for them, or the code may choose its
-// database itself, which ageing notices.
+// database itself.
 func (s *suite) tryLanes(ctx context.Context, n int) (works bool) {
 	m := quickly()
 	m.inAnyLane = true
 	err := s.execute(ctx, planOf("w1 deliver k1"), m, func(ctx context.Context, x *execution) (err error) {
-		if works = n == 1 || s.tryLanes(ctx, n-1); works {
+		if works = rig.KeepsToLanes(ctx) && x.Lane.Data.Restores() && (n == 1 || s.tryLanes(ctx, n-1)); works {
 			works, err = x.compare(ctx)
 		}
 		works = works && x.happened(1, model.Acknowledged) && (!x.canAge() || x.Age(ctx, time.Millisecond) == nil)

@@ -90,9 +90,12 @@ type Need struct {
 	Waits bool
 }
 
+// KeepsToLanes is false once the code has chosen a database by itself, which all lanes then share.
+func KeepsToLanes(ctx context.Context) bool { return !interference.Of(ctx).HasLeftNamespace() }
+
 // Enter waits until a plan can run.
 func (r *Rig) Enter(ctx context.Context, n Need) (l *Lane, leave func(), err error) {
-	if n.Own && interference.Of(ctx).HasLeftNamespace() {
+	if n.Own && !KeepsToLanes(ctx) {
 		n.Slots = r.all
 	}
 	if err := r.slots.Acquire(ctx, int64(n.Slots)); err != nil {
