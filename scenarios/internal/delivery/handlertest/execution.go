@@ -47,7 +47,7 @@ func (s *suite) newExecution(p *plan.Plan, l *rig.Lane, m mode) *execution {
 		Run: s.NewRun(p, l), suite: s, mode: m, placed: s.place(p, m, s.stateOf(l)), messages: s.Sender.New(len(p.Keys)), resent: map[int]adapters.Message{},
 		consumers: make([]*consumer, len(p.Zones)), numbers: make([]int, len(p.Keys)),
 	}
-	x.KeepsData = m.keepsData
+	x.KeepsData, x.Group.Blocked = m.keepsData, &s.blocked
 	if s.Config.OneInstance && slices.ContainsFunc(p.Steps, func(step plan.Step) bool { return step.Stepwise }) {
 		x.Group.Patience = lockPatience
 	}

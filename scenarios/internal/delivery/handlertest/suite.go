@@ -27,7 +27,8 @@ type suite struct {
 	stalling
 	concurrency
 	lookups lookups
-	loop    *Loop // nil: the code is a handler
+	blocked sync.Map // see instance.Group.Blocked
+	loop    *Loop    // nil: the code is a handler
 
 	isOneProcess bool // the workers share their connections, or the test says that there is one
 

@@ -18,6 +18,9 @@ type Group struct {
 	// Guessed is how long Settle has waited for silent calls. Lost is the time in which the process got no processor meanwhile.
 	Guessed, Lost time.Duration
 
+	// Blocked has the texts of requests that have waited for a lock, also in earlier plans; nil: none is kept.
+	Blocked *sync.Map
+
 	wake  chan struct{}
 	mu    sync.Mutex
 	calls []*Call
@@ -28,6 +31,8 @@ const (
 	DefaultPatience = 250 * time.Millisecond
 	// askAfter is when a server that sends no notice is asked whether a request waits.
 	askAfter = 3 * time.Millisecond
+	// earlyAsks come at once, for a request that has waited before. A notice or a timer would take a millisecond.
+	earlyAsks = 2
 	// lookEvery is the pace of looking whether a server has ended a connection.
 	lookEvery = 100 * time.Microsecond
 )
@@ -59,7 +64,7 @@ func (g *Group) changed() {
 func (g *Group) Settle(ctx context.Context, limit time.Duration) bool {
 	waited, timer := timeout.NewStopwatch(), time.NewTimer(askAfter)
 	defer func() { timer.Stop(); g.Lost += waited.Lost }()
-	for ask := false; ; waited.Tick(time.Time{}) {
+	for ask, early := false, 0; ; waited.Tick(time.Time{}) {
 		var busy []*Call
 		parked, ending := false, false
 		for _, c := range g.all() {
@@ -85,6 +90,10 @@ func (g *Group) Settle(ctx context.Context, limit time.Duration) bool {
 		case waited.Total > limit || ctx.Err() != nil:
 			return len(busy) == 0
 		}
+		if parked && !ending && early < earlyAsks && g.mayBeBlocked(busy) {
+			ask, early = true, early+1
+			continue
+		}
 		if timer.Reset(askAfter); ending && waited.Total < askAfter {
 			timer.Reset(lookEvery)
 		}
@@ -95,6 +104,18 @@ func (g *Group) Settle(ctx context.Context, limit time.Duration) bool {
 			ask = true
 		}
 	}
+}
+
+func (g *Group) mayBeBlocked(busy []*Call) bool {
+	return len(busy) == 1 && g.hasWaited(busy[0].pending(true)) &&
+		slices.ContainsFunc(g.all(), func(c *Call) bool { return c != busy[0] && c.Instance.InTransaction() })
+}
+
+func (g *Group) hasWaited(s *Stop) (has bool) {
+	if g.Blocked != nil && s != nil {
+		_, has = g.Blocked.Load(s.Request.Text)
+	}
+	return has
 }
 
 // areBlocked asks the server whether all these calls wait for the other calls of the group. Calls that wait only for each other are
@@ -163,6 +184,9 @@ func (s *Stop) markBlocked() bool {
 	c.Instance.mu.Unlock()
 	if waits && !known {
 		s.log(model.WaitsForLock, s.Request.Text)
+	}
+	if waits && c.group.Blocked != nil {
+		c.group.Blocked.Store(s.Request.Text, true)
 	}
 	return waits
 }

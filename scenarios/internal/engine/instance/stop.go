@@ -221,7 +221,9 @@ func (s *Stop) leave(f plan.Fault) {
 	case c.Instance.IsDead():
 		s.Request.Release(proxy.RequestLost)
 	default:
-		s.Request.Release(kind)
+		if s.Request.Release(kind); c.group.hasWaited(s) {
+			c.group.changed()
+		}
 	}
 }
 
