@@ -16,6 +16,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/envelope"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/solo"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
 
@@ -72,6 +73,12 @@ func RunLoop(ctx context.Context, h *adapters.Harness, c *config.Config, l *Loop
 	} else if why != "" {
 		added.Search = cmp.Or(r.Search, &checker.Search{Workers: 2})
 		added.Search.Why = why
+	}
+	if r.Search != nil && search.Gap(r.Search) != "" {
+		added.Gaps = append(added.Gaps, search.Gap(r.Search))
+	}
+	if s := r.Search; s != nil && err != nil && ctx.Err() == nil && (s.Main != nil || search.Gap(s) == "") {
+		added.Doubts = append(added.Doubts, "the search ended beyond its least bound, because "+s.Why)
 	}
 	return added, closing
 }

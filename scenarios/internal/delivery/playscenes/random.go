@@ -129,6 +129,9 @@ func (s *Series) timeLeft() time.Duration {
 	if s.Config.Plans > 0 && s.Config.Duration == 0 {
 		return all
 	}
+	if s.Config.Duration > 0 && s.OtherTier != "" { // its search follows
+		return all / 2
+	}
 	return max(all-s.searched, all/2)
 }
 
