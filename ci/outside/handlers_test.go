@@ -51,7 +51,7 @@ func testTeam(t *testing.T, dir, plans string, atOnce int) {
 		s.env = append(s.env, name+"="+os.Getenv(name))
 	}
 	s.env = append(s.env, plans)
-	out, _ := s.run(fmt.Sprintf("go test -count=1 -json -parallel=%d .", atOnce)) // the wrong ones fail
+	out, _ := s.run(fmt.Sprintf("go test -count=1 -timeout=0 -json -parallel=%d .", atOnce)) // the wrong ones fail
 	results := resultsOf(out)
 	for name, want := range expectedWords(t, dir, files) {
 		t.Run(name, func(t *testing.T) { results[name].check(t, want, out) })

@@ -15,8 +15,9 @@ import (
 // These tests put the files that README.md and adapters/README.md show into a new module. The stores that they test are in
 // testdata/userstore and do not import effectonce.
 
-// commandTimeout is long, because the first command in a module compiles everything on a new machine.
-const commandTimeout = 7 * time.Minute
+// commandTimeout is long, because the first command in a module compiles everything on a new machine, and the loops of a
+// team share the cores with three other modules.
+const commandTimeout = 20 * time.Minute
 
 // The tests in the README must pass, also at the gate. After the edits that it proposes, each must fail.
 func TestReadmeHandlers(t *testing.T) {

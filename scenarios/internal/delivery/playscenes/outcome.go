@@ -33,9 +33,10 @@ type Outcome struct {
 	Beside bool
 	Crash  observe.AfterCrash
 
-	excused      bool // its report says why a violation does not count
-	alone        int  // how many runs alone it took to fail again; 0: it did not
-	began, ended time.Time
+	excused       bool // its report says why a violation does not count
+	isUnconfirmed bool // a lost or doubled effect did not recur, maybe because it needs an order that only the search can force
+	alone         int  // how many runs alone it took to fail again; 0: it did not
+	began, ended  time.Time
 }
 
 // IsProof reports whether the log shows a violation that no further waiting could undo. Other violations rest on a wait.

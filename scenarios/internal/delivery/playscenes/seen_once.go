@@ -25,6 +25,7 @@ func (s *Series) seenOnce(ctx context.Context, o, again *Outcome, others []Scene
 	restsOnTime := !o.IsProof() || o.Log.Has(model.RenewsClaims) // a heartbeat may come late
 	switch {
 	case !restsOnTime && o.Suspect:
+		o.isUnconfirmed = true
 		return o.Inconclusive(o.seen() + " But that did not happen again with new workers and new data. Does the handler depend on chance, or on something that it keeps from earlier messages? If so, fix that in the test"), nil
 	case !restsOnTime:
 		return o, nil

@@ -103,6 +103,11 @@ func (s *Series) Run(ctx context.Context, found func(checker.Report)) (checker.R
 		return checker.Report{}, err
 	}
 	failed, err := s.playScenes(ctx, scenes)
+	if err == nil && failed != nil && failed.isUnconfirmed && s.Config.HasTier(plan.Concurrent) {
+		if exact, _ := s.playSchedules(ctx); exact != nil && exact.Violated() { // otherwise the scene's result stands
+			failed = exact
+		}
+	}
 	for _, play := range []func(context.Context) (*Outcome, error){s.playSchedules, s.playRandom} {
 		if s.Config.HasTier(plan.Concurrent) && failed == nil && err == nil {
 			failed, err = play(ctx)
