@@ -38,7 +38,7 @@ func (x *execution) wait(ctx context.Context, quiet time.Duration, done func() b
 // await is a long wait, in which the kit gives a quiet loop what the passing time would give it in production: a failing handler is
 // repaired, the broker repeats unacknowledged messages, and new messages arrive.
 func (x *execution) await(ctx context.Context, limit time.Duration, done func() bool) (isDone bool) {
-	var lookAt, redeliverAt time.Duration
+	var lookAt, redeliverAt, joinedAt time.Duration
 	probedAfter, ackTimeout := -1, quietFor
 	x.Poll(ctx, func(w *timeout.Stopwatch) bool {
 		if rig.Locked(&x.Mu, func() bool { return x.standing > 0 }) {
@@ -51,7 +51,10 @@ func (x *execution) await(ctx context.Context, limit time.Duration, done func() 
 			lookAt = w.Total + min(w.Total/2, time.Second)
 		}
 		x.Mu.Lock()
-		if isDone = done(); w.Quiet > quietFor {
+		if isDone = done(); !x.allConsume() { // a consumer that starts has to meet the failure, too
+			joinedAt = w.Total
+		}
+		if w.Quiet > quietFor && (w.Total-joinedAt > quietFor || w.Quiet > min(joinsWithin, limit/4)) {
 			x.repair()
 		}
 		x.healed = x.healed || x.relents && x.fired > 0 && w.Quiet > min(longBackOff, limit/4)
