@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
@@ -38,6 +39,7 @@ type execution struct {
 	agedLive  bool          // the data was aged under a worker that was at work
 
 	gathered []*instance.Stop // see [execution.gather]
+	sleeps   atomic.Int64     // see [delivery.awaitEnd]
 
 	deliveries []*delivery // Mu guards it
 }

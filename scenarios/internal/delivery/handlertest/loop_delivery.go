@@ -96,7 +96,10 @@ var errAsleep = errors.New("the loop did nothing with its message")
 func (d *delivery) awaitEnd(ctx context.Context) (solo.End, error) {
 	s, w, tick := d.of.suite, d.consumer.loop, time.NewTicker(timeout.CheckEvery)
 	defer tick.Stop()
-	quiet, seen := timeout.NewStopwatch(), 0
+	quiet, seen, times := timeout.NewStopwatch(), 0, time.Duration(1)
+	if !d.step.Stepwise { // the first commit of a new consumer may only be slow, and the next one would be as new
+		times <<= min(d.of.sleeps.Load(), redeliveries+1)
+	}
 	for {
 		steps, isIdle := d.progress()
 		if quiet.Tick(time.Time{}); steps > seen || !isIdle {
@@ -106,8 +109,9 @@ func (d *delivery) awaitEnd(ctx context.Context) (solo.End, error) {
 			d.lag = quiet.Quiet
 			return end, nil
 		}
-		if quiet.Quiet > s.sleepsAfter(true) && quiet.Quiet > s.sleepsAfter(d.hasMetTrouble()) {
+		if quiet.Quiet > times*s.sleepsAfter(true) && quiet.Quiet > s.sleepsAfter(d.hasMetTrouble()) {
 			s.loop.sleep.Store(true)
+			d.of.sleeps.Add(1)
 			d.of.logCrash(d.consumer)
 			d.consumer.Kill()
 			return solo.End{}, errAsleep
