@@ -11,7 +11,7 @@ import (
 //
 // Deliver must write m.Effect unchanged as its business effect, where [Harness].Effects can read it. Every delivery
 // carries an effect with a new ID, so the kit can tell a duplicate effect from the first one. Use [Env].Now as the
-// clock.
+// clock. Let the handler return the error of m.Effect.Err(ctx), so that plans can fail it.
 //
 // The kit checks these rules:
 //   - A message has at most one effect within the dedup window.

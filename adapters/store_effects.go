@@ -1,6 +1,7 @@
 package adapters
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,9 +43,21 @@ type offeredEffect struct {
 	ledger *ledger
 	effect model.Applied
 	taken  atomic.Bool
+	// failure returns the handler's error for one try; nil: the effect never fails.
+	failure func() error
+}
+
+func (e *offeredEffect) fail() error {
+	if e.failure == nil {
+		return nil
+	}
+	return e.failure()
 }
 
 func (e *offeredEffect) Apply(context.Context) error {
+	if err := e.fail(); err != nil {
+		return err
+	}
 	e.taken.Store(true)
 	e.ledger.mu.Lock()
 	defer e.ledger.mu.Unlock()
@@ -56,7 +69,17 @@ func (e *offeredEffect) ApplyTx(_ context.Context, insert func(statement string)
 	if e.ledger.statement == nil {
 		return errors.New("adapters: ApplyTx needs a database of pgtest or mariadbtest; in memory call Apply")
 	}
-	return insert(e.Statement())
+	failure := e.fail()
+	if failure != nil && !isAfterWrite(failure) {
+		return failure
+	}
+	return cmp.Or(insert(e.Statement()), failure)
+}
+
+// isAfterWrite reports whether the plan lets the handler write before it fails. The store then has to roll that write back.
+func isAfterWrite(failure error) bool {
+	planned, is := failure.(interface{ AfterWrite() bool })
+	return is && planned.AfterWrite()
 }
 
 func (e *offeredEffect) Statement() string {

@@ -65,6 +65,9 @@ func (h *handle) PluggedFunctions() (has []model.Kind, lease time.Duration, gaps
 	return has, h.lease, h.gaps, h.grows
 }
 
+// Infallible says why plans cannot let the effect fail. It is empty if they can.
+func (h *handle) Infallible() string { return h.infallible }
+
 func (h *handle) call(consumer, id string, now time.Time) Call {
 	if h.passesRealTime {
 		now = time.Now()
@@ -74,8 +77,12 @@ func (h *handle) call(consumer, id string, now time.Time) Call {
 	return Call{consumer: h.prefix + consumer, id: id, now: now, lease: h.lease, effect: Message{effects: noEffect{}}}
 }
 
-func (h *handle) withEffect(c Call, consumer string, e model.Effect) Call {
-	c.effect.effects = &offeredEffect{ledger: &h.space.ledger, effect: model.Applied{Consumer: consumer, MessageID: c.id, Effect: e}}
+func (h *handle) withEffect(ctx context.Context, c Call, consumer string, e model.Effect) Call {
+	effect := &offeredEffect{ledger: &h.space.ledger, effect: model.Applied{Consumer: consumer, MessageID: c.id, Effect: e}}
+	if h.infallible == "" {
+		effect.failure = func() error { return e.Err(ctx) }
+	}
+	c.effect.effects = effect
 	return c
 }
 
@@ -105,7 +112,7 @@ func (h *handle) Begin(ctx context.Context, consumer, id string, now time.Time, 
 }
 
 func (h *handle) ApplyOnce(ctx context.Context, consumer, id string, now time.Time, e model.Effect) (bool, error) {
-	_, applied, _, err := h.ask(ctx, h.withEffect(h.call(consumer, id, now), consumer, e))
+	_, applied, _, err := h.ask(ctx, h.withEffect(ctx, h.call(consumer, id, now), consumer, e))
 	return applied, err
 }
 
@@ -119,7 +126,7 @@ func (h *handle) CompleteClaim(ctx context.Context, consumer, id string, r model
 
 func (h *handle) CommitEffect(ctx context.Context, consumer, id string, r model.Record, now time.Time, e model.Effect) error {
 	return h.presenting(consumer, id, r, func(claim any) error {
-		return h.complete(ctx, h.withEffect(h.call(consumer, id, now), consumer, e), claim)
+		return h.complete(ctx, h.withEffect(ctx, h.call(consumer, id, now), consumer, e), claim)
 	})
 }
 

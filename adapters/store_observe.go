@@ -19,6 +19,7 @@ type observed struct {
 	passesRealTime bool
 	gaps           []string
 	grows          string // the tables or keys that keep forgotten messages
+	infallible     string // why plans cannot let the effect fail
 }
 
 // observer makes those calls, in a namespace of its own.
@@ -61,6 +62,9 @@ func (o *observer) observe(ctx context.Context) error {
 	}
 	if o.facts.AcceptsKey == nil {
 		o.observeKeys(ctx)
+	}
+	if o.isInbox || o.commits {
+		o.observeFailure(ctx)
 	}
 	return nil
 }

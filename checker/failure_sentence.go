@@ -63,6 +63,8 @@ func (j *Judge) describeCause(h *model.History, rules *model.Rules, id model.Inv
 func (j *Judge) whyWrongBefore(rules *model.Rules, id model.InvariantID, at *violation) string {
 	e := at.event
 	switch {
+	case e.EffectFailed && id == model.NoLostEffect:
+		return "the message counted as handled although its effect failed"
 	case e.Kind == model.ServerCrash:
 		return "acknowledged changes were lost"
 	case e.Kind == model.Prune && id == model.ForgottenAfterWindow:
@@ -196,6 +198,8 @@ func (j *Judge) whyWrong(rules *model.Rules, id model.InvariantID, found *violat
 		return shows
 	}
 	switch {
+	case hidesFailure(e):
+		return "its effect had failed, and the error is missing"
 	case found.lostEffect() && slices.ContainsFunc(shown, prunedLater):
 		return "its effect was missing at the end"
 	case found.count != "":

@@ -68,6 +68,13 @@ func (j *Judge) invariantAndCause(rules *model.Rules, found *violation) (model.I
 	if j.findInventedAnswer(rules, found) || j.findBlindReplay(rules, found) {
 		return model.TypedAnswers, nil
 	}
+	if j.findKeptMark(rules, found) {
+		return model.NoLostEffect, nil
+	}
+	if hidesFailure(found.event) {
+		found.cause = found.event
+		return model.NoLostEffect, nil
+	}
 	id, other := j.violatedInvariant(rules, found)
 	if j.findCause(rules, id, found); j.findIdleCompletion(rules, id, found) {
 		id = model.TypedAnswers

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"time"
 )
 
 // Event is one operation together with what the rest of the history says about it.
@@ -40,6 +41,7 @@ type Event struct {
 	// For a refusal without fields: what earlier calls may have left beside the record. lockedUntil is the latest end of a
 	// lease, and completedAt the time of the latest completion.
 	lockedUntil, completedAt Instant
+	presentedLease           time.Duration
 }
 
 // Events prepares the operations for [Rules.Step], in the order of their calls.
@@ -65,6 +67,7 @@ func (h *History) Events() []Event {
 		}
 		if e.Presented > 0 {
 			e.PresentedCall = h.Operations[e.Presented-1].Call
+			e.presentedLease = h.Operations[e.Presented-1].Lease
 		}
 		if o.Effect.ID != "" && h.LedgerRead > 0 {
 			e.Rows = rows[o.Effect.ID]

@@ -182,6 +182,8 @@ type Operation struct {
 	// Applied is true if the outcome is unknown to the worker, but the proxy saw the server's whole reply. So the
 	// call took effect.
 	Applied bool
+	// EffectFailed is true if the effect returned an error to the store, see [Effect.Err].
+	EffectFailed bool
 	// Hung is true if the call hung: it had not returned in time, although control operations went on.
 	Hung bool
 	// Fault is the ID of the fault that hit the call, or zero. An error without a fault is the store's own.

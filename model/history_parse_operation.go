@@ -166,7 +166,8 @@ func (p *parser) answers(sh shape, o *Operation) map[string]func(string) error {
 		"hung":       flagTo(&o.Hung),
 		"fault":      integer(&o.Fault),
 
-		"unreachable": integer(&o.Unreachable),
+		"effect-failed": flagTo(&o.EffectFailed),
+		"unreachable":   integer(&o.Unreachable),
 	}
 	if a.Outcome == OK && sh.count {
 		known["count"] = integer(&a.Count)

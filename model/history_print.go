@@ -166,6 +166,7 @@ func (p *printer) answer(sh shape, o *Operation) {
 	p.flag(o.Unseen, UnseenAnswer)
 	p.flag(o.Applied, "applied")
 	p.flag(o.Hung, "hung")
+	p.flag(o.EffectFailed, "effect-failed")
 	p.field(o.Fault != 0, "fault", strconv.Itoa(o.Fault))
 	p.field(o.Unreachable != 0, "unreachable", strconv.Itoa(o.Unreachable))
 }

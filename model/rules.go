@@ -89,6 +89,7 @@ func (m *moves) outsideTheStore(s KeyState) bool {
 }
 
 func (m *moves) step(s KeyState) {
+	m.giveBackAfterFailure(s)
 	if m.refusedInput(s) || m.neverArrived(s) {
 		return
 	}

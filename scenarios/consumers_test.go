@@ -55,7 +55,7 @@ func (c *consumer) Deliver(ctx context.Context, m model.Message) (model.Result, 
 	if err != nil {
 		return model.ResultInFlight, err
 	}
-	result, err := loop.DeliverEffect(ctx, m.ID, func(context.Context, consume.Claim) (model.Effect, error) { return m.Effect, nil })
+	result, err := loop.DeliverEffect(ctx, m.ID, func(context.Context, consume.Claim) (model.Effect, error) { return m.Effect, m.Effect.Err(ctx) })
 	if errors.Is(err, consume.ErrInFlight) {
 		return model.ResultInFlight, nil
 	}

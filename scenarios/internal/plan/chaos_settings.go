@@ -65,6 +65,22 @@ func (c FaultClass) OfServer() bool {
 	return false
 }
 
+// IsShownBy reports whether a fault of a plan is evidence for the plan's class. Other faults only go with those, such as the lost
+// acknowledgements that bring a message back after a server's crash.
+func (c FaultClass) IsShownBy(f Fault) bool {
+	switch {
+	case c.OfServer():
+		return f.OfServer()
+	case c == ClassNetwork:
+		return f.OfNetwork()
+	case c == ClassHandler:
+		return f.OfHandler()
+	case c == ClassWindow:
+		return f == PruneRuns
+	}
+	return true
+}
+
 // EffectMode is how a message has its effect: one column of the guarantee matrix. For an external effect behind a
 // claim it is the name of the effect's [model.Guard].
 type EffectMode string

@@ -124,6 +124,14 @@ func (f Fault) AtRequest() bool { return f == BatchCut || slices.Contains(Reques
 // OfCall reports whether the fault happens to a call, and not around it.
 func (f Fault) OfCall() bool { return f.AtRequest() || f == Unseen || f.CrashesWorker() }
 
+// OfHandler reports whether the handler returns an error. On a call that makes an effect, HandlerFailed fails the first try of the
+// effect, and Poisoned also the retries within that call.
+func (f Fault) OfHandler() bool { return f == HandlerFailed || f == Poisoned }
+
+// MostEffectFailures is in how many calls the effect of one message may fail. A right store may give up at the third failure, and
+// an inbox has no answer with which to say so.
+const MostEffectFailures = 2
+
 // CrashesWorker reports whether the worker crashes at the call.
 func (f Fault) CrashesWorker() bool { return f == CrashBefore || f == CrashAfter || f == CrashWithin }
 

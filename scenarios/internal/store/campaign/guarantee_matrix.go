@@ -25,10 +25,6 @@ func (t *tally) cell(at cellID) *checker.MatrixCell {
 // AddToMatrix counts what became of the messages, by effect mode.
 func (t *tally) AddToMatrix(p *plan.Plan, r *run.Result, j *checker.Judgement) {
 	addAll(t.toxicHits, r.Chaos.ToxicHits)
-	fired := 0
-	for _, n := range r.Chaos.Fired {
-		fired += n
-	}
 	counted := map[plan.EffectMode]bool{}
 	for i, k := range p.Keys {
 		mode := p.Chaos.EffectModes[i]
@@ -36,8 +32,9 @@ func (t *tally) AddToMatrix(p *plan.Plan, r *run.Result, j *checker.Judgement) {
 		if !counted[mode] {
 			counted[mode] = true
 			c.Plans++
-			c.Faults += fired
+			c.Faults += r.Chaos.OfClass[0]
 		}
+		c.Faults += r.Chaos.OfClass[i+1]
 		e := j.ByKey[k]
 		if mode.Guard() != "" && r.Chaos.Reversed > 0 {
 			c.Reversed += e.Extra
@@ -96,7 +93,7 @@ func (t *tally) Matrix(profile target.Profile, wanted func(plan.FaultClass) bool
 				c.NotTried = "no time"
 			}
 			if c.NotTried == "" && c.Faults == 0 && class != plan.ClassNone {
-				c.NotTried = "the faults changed nothing"
+				c.NotTried = "no such fault has fired"
 			}
 			c.Guaranteed = profile.GuaranteesOnce(mode, class)
 			m = append(m, c)

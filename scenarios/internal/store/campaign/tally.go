@@ -22,6 +22,7 @@ type tally struct {
 	reachedByRun map[string]int
 	toxicHits    map[string]int
 	matrix       map[cellID]*checker.MatrixCell
+	effectFailed bool // inside a call
 }
 
 // newTally returns an empty tally.
@@ -47,6 +48,7 @@ func (t *tally) AddRandom(p *plan.Plan, h *model.History, j *checker.Judgement) 
 func (t *tally) AddHandwritten(h *model.History, j *checker.Judgement) {
 	t.Counts.Add(j.Counts)
 	t.Effects.Add(j.Effects)
+	t.noteFailedEffect(h)
 	for _, p := range j.FaultPlaces {
 		t.FaultsMet[p]++
 	}
@@ -61,6 +63,7 @@ func (t *tally) AddHandwritten(h *model.History, j *checker.Judgement) {
 func (t *tally) AddChaos(p *plan.Plan, r *run.Result, j *checker.Judgement) {
 	t.distinct[p.Hash()] = p.Tier
 	t.Counts.Add(j.Counts)
+	t.noteFailedEffect(r.History)
 	t.AddToMatrix(p, r, j)
 }
 
@@ -69,6 +72,7 @@ func (t *tally) Add(u *tally) {
 	maps.Copy(t.distinct, u.distinct)
 	t.Counts.Add(u.Counts)
 	t.Effects.Add(u.Effects)
+	t.effectFailed = t.effectFailed || u.effectFailed
 	addAll(t.reached, u.reached)
 	addAll(t.reachedByRun, u.reachedByRun)
 	addAll(t.toxicHits, u.toxicHits)

@@ -27,19 +27,21 @@ type chaosRun struct {
 	round     atomic.Int64
 	repaired  atomic.Bool // no fault is active any more
 
-	mu           sync.Mutex
-	faults       map[plan.DeliveryID][]plan.Step
-	keys         map[model.Key]int // from 1
-	deliveries   []int             // so far, by message
-	poisoned     []bool
-	claimedUntil map[int]time.Duration // see setClaimed
-	knowsClaims  bool                  // see claimsAreOver
-	dead         map[int]bool          // messages that the store has as dead letters
-	replayed     map[int]bool          // messages whose dead letter was replayed, or cannot be
-	fired        map[plan.Fault]int    // faults that changed something
-	skews        []time.Duration       // by worker
-	frozen       []time.Duration       // by worker: the time at which its clock stands still, or notFrozen
-	trace        []plan.Step           // what was done, as steps of a stepped plan
+	mu            sync.Mutex
+	faults        map[plan.DeliveryID][]plan.Step
+	keys          map[model.Key]int // from 1
+	deliveries    []int             // so far, by message
+	poisoned      []bool
+	claimedUntil  map[int]time.Duration // see setClaimed
+	knowsClaims   bool                  // see claimsAreOver
+	dead          map[int]bool          // messages that the store has as dead letters
+	replayed      map[int]bool          // messages whose dead letter was replayed, or cannot be
+	fired         map[plan.Fault]int    // faults that changed something
+	ofClass       map[int]int           // see [run.ChaosResult]
+	failedEffects map[int]int           // by message: the calls whose effect was to fail
+	skews         []time.Duration       // by worker
+	frozen        []time.Duration       // by worker: the time at which its clock stands still, or notFrozen
+	trace         []plan.Step           // what was done, as steps of a stepped plan
 
 	byRound     map[int64][]plan.Step // faults of the environment
 	environment []*environmentFault
@@ -100,7 +102,7 @@ func (c *chaosRun) result(ctx context.Context) (*run.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.Chaos = run.ChaosResult{Trace: c.trace, Fired: c.fired, ToxicHits: c.toxicHits, Outstanding: c.broker.Outstanding(), Dead: c.dead}
+	r.Chaos = run.ChaosResult{Trace: c.trace, Fired: c.fired, OfClass: c.ofClass, ToxicHits: c.toxicHits, Outstanding: c.broker.Outstanding(), Dead: c.dead}
 	if c.run.Hung() {
 		return r, nil
 	}
@@ -115,7 +117,7 @@ func newChaosRun(x *run.Execution) (*chaosRun, error) {
 	c := &chaosRun{
 		run: x, settings: p.Chaos, faults: map[plan.DeliveryID][]plan.Step{}, keys: map[model.Key]int{},
 		deliveries: make([]int, len(p.Keys)+1), poisoned: make([]bool, len(p.Keys)+1), dead: map[int]bool{}, replayed: map[int]bool{},
-		toxicHits: map[string]int{}, claimedUntil: map[int]time.Duration{},
+		toxicHits: map[string]int{}, claimedUntil: map[int]time.Duration{}, ofClass: map[int]int{}, failedEffects: map[int]int{},
 		fired: map[plan.Fault]int{}, byRound: map[int64][]plan.Step{}, skews: make([]time.Duration, len(p.Zones)),
 	}
 	c.firstCall.Store(newSignal())
@@ -193,20 +195,31 @@ func (c *chaosRun) addToTrace(steps ...plan.Step) {
 	c.trace = append(c.trace, steps...)
 }
 
-// countFired counts a fault that changed something.
-func (c *chaosRun) countFired(f plan.Fault) {
+// countFired counts a fault of the environment that changed something.
+func (c *chaosRun) countFired(f plan.Fault) { c.countHit(0, f) }
+
+// countHit counts a fault that has hit one message.
+func (c *chaosRun) countHit(key int, f plan.Fault) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.fired[f]++
+	if c.settings.Class.IsShownBy(f) {
+		c.ofClass[key]++
+	}
 }
 
-// setClock sets a worker's clock, which may be skewed or frozen.
-func (c *chaosRun) setClock(h *consumer) {
+// setClock sets a worker's clock, which may be skewed or frozen. It returns that fault.
+func (c *chaosRun) setClock(h *consumer) plan.Fault {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	i := h.worker.Number - 1
 	h.worker.Time, h.worker.Skew = c.run.Now(), c.skews[i]
 	if c.frozen[i] != notFrozen {
 		h.worker.Time = c.frozen[i]
+		return plan.ClockFrozen
 	}
+	if c.skews[i] != 0 {
+		return plan.ClockSkewed
+	}
+	return plan.NoFault
 }

@@ -50,6 +50,9 @@ func TestMatrixShowsGuaranteesAndDuplicates(t *testing.T) {
 			t.Errorf("unguarded, %s: %s, want no duplicates without a worker fault", class, c.Verdict())
 		}
 	}
+	if c := cells["committed "+string(scenarios.ClassEffect)]; c.NotTried == "" {
+		t.Errorf("a committed effect has no request that could be lost, but its cell says %q", c.Verdict())
+	}
 	if unguarded, fenced := cells["unguarded stalled-worker"].Extra, cells["fencing-token stalled-worker"].Extra; fenced >= unguarded {
 		t.Errorf("stalled workers: %d duplicates without a fencing token, %d with one", unguarded, fenced)
 	}

@@ -23,7 +23,18 @@ func (l *loop) stepOf(d *delivery, kind model.Kind) plan.Step {
 	if kind == model.Deliver {
 		s.Delivery = d.number
 	}
+	if l.handlerFault(d) != plan.NoFault && l.chaos.mayFailEffect(d.key) {
+		s.Fault = plan.HandlerFailed
+	}
 	return s
+}
+
+// mayFailEffect takes one of the failures that the effect of a message may have.
+func (c *chaosRun) mayFailEffect(key int) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.failedEffects[key]++
+	return c.failedEffects[key] <= plan.MostEffectFailures
 }
 
 // settle acknowledges the message or returns it to the broker, as the consumer's answer demands.
@@ -78,7 +89,6 @@ func (l *loop) prune(ctx context.Context) {
 	if l.chaos.run.Sandbox.Handle(l.consumer.worker.Number).Pruner == nil {
 		return
 	}
-	l.chaos.countFired(plan.PruneRuns)
 	window := l.chaos.run.Sandbox.Target.Contract.WithDefaults().Window
 	l.chaos.call(ctx, l.consumer, plan.Step{Worker: l.consumer.worker.Number, Verb: model.Prune, By: -window})
 }
@@ -89,7 +99,7 @@ func (l *loop) external(ctx context.Context, d *delivery) error {
 	for _, f := range []plan.Fault{plan.EffectRequestLost, plan.EffectReplyLost} {
 		if s.Fault == plan.NoFault && d.fault(f) != nil {
 			s.Fault = f
-			l.chaos.countFired(f)
+			l.chaos.countHit(d.key, f)
 		}
 	}
 	l.chaos.setClock(l.consumer)

@@ -39,7 +39,7 @@ func (l *loop) reach(d *delivery, at plan.Point) bool {
 		l.stall(s)
 	}
 	if s := d.fault(plan.Crash); s != nil && pointOf(s) == at {
-		l.chaos.countFired(plan.Crash)
+		l.chaos.countHit(d.key, plan.Crash)
 		l.consumer.crashed = true
 		return false
 	}
@@ -48,7 +48,7 @@ func (l *loop) reach(d *delivery, at plan.Point) bool {
 
 // stall leaves the worker standing until its round comes. A worker process is stopped, too.
 func (l *loop) stall(s *plan.Step) {
-	l.chaos.countFired(plan.Stall)
+	l.chaos.countHit(s.Key, plan.Stall)
 	l.consumer.stalledUntil = int(l.chaos.round.Load()) + max(s.Rounds, 1)
 	process := l.chaos.run.Sandbox.Handle(l.consumer.worker.Number).Process()
 	if process != nil {
@@ -89,15 +89,11 @@ func (l *loop) addFault(s, f *plan.Step) {
 	switch {
 	case f.Fault == plan.ContextCancelled:
 		s.Cancelled = true
-		l.chaos.countFired(f.Fault)
 	case f.Fault.OfCall():
 		s.Fault, s.Request = f.Fault, f.Request
 		if f.Fault.CrashesWorker() {
 			l.consumer.crashed = true
 			s.Fault = l.crashInCall(f.Fault)
-		}
-		if !s.Fault.AtRequest() || l.chaos.run.Sandbox.Target.Upstream == "" {
-			l.chaos.countFired(f.Fault)
 		}
 	}
 }
@@ -173,19 +169,26 @@ func (l *loop) completion(d *delivery) model.Kind {
 	return model.Complete
 }
 
-func (l *loop) handlerFails(d *delivery) bool {
+// handlerFault returns the fault with which the handler fails in this delivery, if it runs.
+func (l *loop) handlerFault(d *delivery) plan.Fault {
 	l.chaos.mu.Lock()
-	poisoned := l.chaos.poisoned[d.key]
-	l.chaos.mu.Unlock()
+	defer l.chaos.mu.Unlock()
 	switch {
-	case poisoned:
-		l.chaos.countFired(plan.Poisoned)
+	case l.chaos.poisoned[d.key]:
+		return plan.Poisoned
 	case d.fault(plan.HandlerFailed) != nil:
-		l.chaos.countFired(plan.HandlerFailed)
-	default:
-		return false
+		return plan.HandlerFailed
 	}
-	return true
+	return plan.NoFault
+}
+
+// handlerFails runs a handler that is outside the store's calls.
+func (l *loop) handlerFails(d *delivery) bool {
+	f := l.handlerFault(d)
+	if f != plan.NoFault {
+		l.chaos.countHit(d.key, f)
+	}
+	return f != plan.NoFault
 }
 
 // afterFailure makes the message a dead letter after enough attempts. Before that, every other failure releases the
@@ -216,7 +219,7 @@ func (l *loop) deadLetter(d *delivery) {
 func (l *loop) acknowledge(d *delivery) {
 	broker := l.chaos.broker
 	if d.fault(plan.AckLost) != nil && broker.LoseAck(d.Receipt) {
-		l.chaos.countFired(plan.AckLost)
+		l.chaos.countHit(d.key, plan.AckLost)
 		return
 	}
 	now := l.chaos.run.Now()
@@ -224,6 +227,6 @@ func (l *loop) acknowledge(d *delivery) {
 		return
 	}
 	if s := d.fault(plan.Redelivered); s != nil && broker.Redeliver(l.chaos.run.Plan.Keys[d.key-1], now+s.By) == nil {
-		l.chaos.countFired(plan.Redelivered)
+		l.chaos.countHit(d.key, plan.Redelivered)
 	}
 }

@@ -89,6 +89,9 @@ func (c *chaosRun) begin(ctx context.Context, f *environmentFault) error {
 		return c.reopenEmbedded(ctx, s.Fault)
 	case s.Fault.OfNetwork():
 		return c.breakNetwork(f)
+	case s.Fault == plan.Reordered:
+		c.reorder(f)
+		return nil
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -101,9 +104,6 @@ func (c *chaosRun) begin(ctx context.Context, f *environmentFault) error {
 	case plan.ClockFrozen:
 		c.frozen[w] = c.run.Now()
 		repair = func() { c.frozen[w] = notFrozen }
-	case plan.Reordered:
-		c.broker.Reorder(func(n int) int { return n - 1 })
-		repair = func() { c.broker.Reorder(nil) }
 	default:
 		return fmt.Errorf("chaostier: %q is not a fault of the environment", s.Fault)
 	}
@@ -113,8 +113,21 @@ func (c *chaosRun) begin(ctx context.Context, f *environmentFault) error {
 		repair()
 		return nil
 	}
-	c.fired[s.Fault]++
 	return nil
+}
+
+// reorder lets the broker deliver its newest message first. That changes something only if several are ready.
+func (c *chaosRun) reorder(f *environmentFault) {
+	c.broker.Reorder(func(ready int) int {
+		if ready > 1 {
+			c.countFired(plan.Reordered)
+		}
+		return ready - 1
+	})
+	f.repair = func(context.Context) error {
+		c.broker.Reorder(nil)
+		return nil
+	}
 }
 
 // prunes reports whether a worker has to prune in this round.

@@ -33,10 +33,12 @@ func (c *chaosRun) explainFailures() {
 	})
 }
 
-// countServerFaults counts the faults of the server that a call has met. Every later call meets a failover.
+// countServerFaults counts the faults of the server that a call has met. Every later call meets a crash or a failover.
 func (c *chaosRun) countServerFaults() {
 	for _, f := range c.environment {
-		if fault := f.step.Fault; fault.OfServer() && (f.period != 0 || f.stuckWorker || fault == plan.ServerFailedOver) {
+		fault := f.step.Fault
+		crashed := f.breaksCalls && (fault == plan.ServerKilled || fault == plan.ServerFailedOver) && c.serverCrashed()
+		if fault.OfServer() && (f.period != 0 || f.stuckWorker || crashed) {
 			c.countFired(fault)
 		}
 	}

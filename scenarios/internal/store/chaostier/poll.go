@@ -29,8 +29,10 @@ func (c *chaosRun) poll(h *consumer) []delivery {
 	for _, m := range c.broker.Poll(now, most) {
 		d := c.newDelivery(m)
 		if s := d.fault(plan.Duplicated); s != nil {
-			_ = c.broker.Burst(c.run.Plan.Keys[d.key-1], max(s.Rounds, 1), now)
-			c.countFired(plan.Duplicated)
+			err := c.broker.Burst(c.run.Plan.Keys[d.key-1], max(s.Rounds, 1), now)
+			if err == nil {
+				c.countHit(d.key, plan.Duplicated)
+			}
 		}
 		batch = append(batch, d)
 	}

@@ -163,10 +163,7 @@ const connectionsEnded plan.Fault = "connections-ended"
 // they are dead there.
 func (c *chaosRun) replayDeadLetters(ctx context.Context) error {
 	for _, m := range c.broker.Dead() {
-		if err := c.broker.Replay(model.Key{Consumer: m.Consumer, ID: m.ID}, c.run.Now()); err != nil {
-			continue // another copy of the message was replayed before
-		}
-		c.countFired(plan.Poisoned)
+		_ = c.broker.Replay(model.Key{Consumer: m.Consumer, ID: m.ID}, c.run.Now()) // fails if another copy was replayed before
 	}
 	if c.run.Sandbox.Target.Open == nil {
 		return nil // a consumer looks after its own dead letters

@@ -62,7 +62,7 @@ func (c *chaosRun) dispatch(ctx context.Context, h *consumer) {
 
 // call has a worker make one call. It returns nil if the worker could not make it, or learned nothing of it.
 func (c *chaosRun) call(ctx context.Context, h *consumer, steps ...plan.Step) []model.Operation {
-	c.setClock(h)
+	wrongClock := c.setClock(h)
 	c.run.Sandbox.Handle(h.worker.Number).SetClock(h.worker)
 	called, err := c.run.Call(ctx, h.worker, steps, -1)
 	if called.Operations == nil {
@@ -71,11 +71,28 @@ func (c *chaosRun) call(ctx context.Context, h *consumer, steps ...plan.Step) []
 		}
 		return nil
 	}
-	if called.FaultFired {
-		c.countFired(steps[0].Fault)
-	}
+	c.countFaultsOfCall(steps, called, wrongClock)
 	c.addToTrace(steps...)
 	return called.Operations
+}
+
+// countFaultsOfCall counts the faults that a recorded call has met.
+func (c *chaosRun) countFaultsOfCall(steps []plan.Step, called run.Called, wrongClock plan.Fault) {
+	for i, s := range steps {
+		o := &called.Operations[i]
+		if called.FaultFired || o.Unseen || o.EffectFailed || s.Fault.CrashesWorker() {
+			c.countHit(s.Key, s.Fault)
+		}
+		if s.Cancelled {
+			c.countHit(s.Key, plan.ContextCancelled)
+		}
+		if wrongClock != plan.NoFault {
+			c.countHit(s.Key, wrongClock)
+		}
+		if s.Verb == model.Prune {
+			c.countFired(plan.PruneRuns)
+		}
+	}
 }
 
 // reopenHandles opens the handles that are missing. No worker may run meanwhile, because its Prune would count the

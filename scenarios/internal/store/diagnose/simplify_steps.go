@@ -24,6 +24,11 @@ func simplerSteps() []func(*plan.Step) {
 				s.Fault, s.Request, s.Commands = plan.Unseen, 0, 0
 			}
 		},
+		func(s *plan.Step) {
+			if s.IsCall() {
+				s.Point = ""
+			}
+		},
 		func(s *plan.Step) { s.Held, s.Stepwise = 0, false },
 		func(s *plan.Step) { s.Cancelled = false },
 		func(s *plan.Step) { s.Claim = plan.Latest },

@@ -31,8 +31,11 @@ type Case struct {
 // All returns the plans that every run begins with, in this order.
 func All(p target.Profile) []Case {
 	all := append(singlePlans(p), faultSweep(p)...)
-	// The concurrent plan is the last one, because a violation is easier to read if a stepped plan shows it, too.
+	// The concurrent plans come last, because a violation is easier to read if a stepped plan shows it, too.
 	all = append(all, Case{Name: "six consumers at once handle a message once", Plan: build(p, plan.Concurrent, 6, (*planBuilder).sixConcurrentWorkers)})
+	if p.OneCall != "" && p.Infallible == "" {
+		all = append(all, Case{Name: FailedEffects, Plan: build(p, plan.Concurrent, 2, (*planBuilder).failuresAtOnce)})
+	}
 	for i := range all {
 		generate.InsertPlanNumber(all[i].Plan, i)
 	}
@@ -107,6 +110,15 @@ func singlePlans(p target.Profile) []Case {
 	}
 	if !p.RealTime {
 		add("a message waits in the broker for longer than the window", 2, (*planBuilder).brokerOutage)
+	}
+	if p.MakesEffects() && p.Infallible == "" {
+		add(FailedEffects, 2, (*planBuilder).failedEffects)
+		if p.CommitsEffects && !p.Contract.NoLease {
+			add(FailedEffects, 3, (*planBuilder).lateFailure)
+		}
+		if p.Batches {
+			add(FailedEffects, 2, (*planBuilder).failureInBatch)
+		}
 	}
 	if p.Restarts() {
 		add("acknowledged records survive a crash of the server", 2, (*planBuilder).serverCrash).BreaksServer = true

@@ -128,6 +128,8 @@ func (x *Execution) crashBeforeCall(s *plan.Step, ops []model.Operation) error {
 // error although a fault fired.
 func (x *Execution) nameFaults(c *call, took time.Duration) {
 	s, ops, what := &c.steps[0], c.ops, c.fired
+	// One failed effect may fail its whole batch.
+	effectFailed := slices.ContainsFunc(ops, func(o model.Operation) bool { return o.EffectFailed })
 	if what.fired {
 		x.Log.Reach(target.RequestBroken)
 		if what.unknownProtocol {
@@ -142,6 +144,8 @@ func (x *Execution) nameFaults(c *call, took time.Duration) {
 		name := x.faultOf(s, o, what, took)
 		if c.failed != nil {
 			name = workerKilled
+		} else if name == "" && effectFailed {
+			name = string(plan.HandlerFailed)
 		} else if name == "" && (c.keptWaiting || x.lostConflict(c, o)) && o.Answer.Refusal == model.Failed {
 			name = lockHeld
 		}

@@ -29,6 +29,7 @@ type Result struct {
 type ChaosResult struct {
 	Trace       []plan.Step        // what was done, as steps of a stepped plan
 	Fired       map[plan.Fault]int // how often each fault changed something
+	OfClass     map[int]int        // the faults that show the plan's class, by the key that they hit; 0: all keys
 	ToxicHits   map[string]int     // see [checker.Report.Toxics]
 	Outstanding int                // deliveries that were still due at the end
 	Dead        map[int]bool       // by key: messages that ended as dead letters

@@ -42,3 +42,6 @@ func (p Profile) GuaranteesOnce(mode plan.EffectMode, class plan.FaultClass) boo
 	}
 	return true
 }
+
+// MakesEffects reports whether the effect happens inside a call of the target.
+func (p Profile) MakesEffects() bool { return p.OneCall != "" || p.CommitsEffects }

@@ -18,6 +18,8 @@ type Plugged struct {
 	Gaps       []string
 	// Grows names the tables or keys that keep forgotten messages.
 	Grows string
+	// Infallible says why plans cannot let the effect fail.
+	Infallible string
 
 	noComplete, noPrune bool
 }
@@ -50,6 +52,7 @@ func (p Plugged) WithoutInterface(name string) string {
 func (c *Capabilities) keepNamedFunctions(handle any) {
 	named, is := handle.(interface {
 		PluggedFunctions() (has []model.Kind, lease time.Duration, gaps []string, grows string)
+		Infallible() string
 	})
 	if !is {
 		return
@@ -57,6 +60,7 @@ func (c *Capabilities) keepNamedFunctions(handle any) {
 	has, lease, gaps, grows := named.PluggedFunctions()
 	lacks := func(k model.Kind) bool { return !slices.Contains(has, k) }
 	c.Plugged = Plugged{NeedsClaim: true, FixedLease: lease, Gaps: gaps, Grows: grows, noComplete: c.Store != nil && lacks(model.Complete), noPrune: lacks(model.Prune)}
+	c.Infallible = named.Infallible()
 	if lacks(model.Prune) {
 		c.Pruner = nil
 	}

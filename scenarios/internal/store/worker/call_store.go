@@ -21,6 +21,7 @@ func (w *Worker) Call(ctx context.Context, steps []plan.Step, h *Handle, ops []m
 	}
 	h.alive.endWithin(&steps[0])
 	defer h.alive.keep()
+	ctx, failing := failEffects(ctx, steps, ops)
 	var err error
 	if len(steps) > 1 && h.Batcher != nil {
 		err = deliverBatch(ctx, h, ops)
@@ -34,6 +35,9 @@ func (w *Worker) Call(ctx context.Context, steps []plan.Step, h *Handle, ops []m
 		if a.Outcome != model.OK {
 			*a = model.Answer{Outcome: a.Outcome, Error: secrets.Hide(err.Error()), Refusal: RefusalOf(err)}
 		}
+	}
+	for i, effect := range failing {
+		ops[i].EffectFailed = effect.hasFailed()
 	}
 	return nil
 }

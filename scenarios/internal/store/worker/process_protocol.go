@@ -135,6 +135,7 @@ func (c *Process) call(_ context.Context, steps []plan.Step, ops []model.Operati
 			return err
 		}
 		ops[i].Answer = o.Answer
+		ops[i].EffectFailed = o.EffectFailed
 	}
 	return nil
 }

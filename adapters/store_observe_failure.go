@@ -1,0 +1,99 @@
+package adapters
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"github.com/effectonce/effectonce/model"
+)
+
+// The reasons why plans cannot let the effect of a store fail.
+const (
+	onlyStatement = "Call.SQL cannot return an error, as Call.ApplyTx can"
+	dropsError    = "the store reported success after the effect had returned an error. If your handler can fail, that loses the message"
+	panicsAtError = "the store panicked when the effect returned an error"
+	holdsBack     = "the store holds a failed message back for a time that the kit does not know"
+)
+
+// observeFailure lets one effect fail. It is the last observation, because a wrong store may keep a lock afterwards.
+func (o *observer) observeFailure(ctx context.Context) {
+	c := o.newCall()
+	c.lease = cmp.Or(o.lease, max(shortestRealTime, o.facts.MinLease))
+	ctx, cancel := context.WithTimeout(ctx, heldTimeout)
+	defer cancel()
+	var why string
+	err := guarded(ctx, func(ctx context.Context) error {
+		why = o.whyEffectCannotFail(ctx, c)
+		return nil
+	})
+	if err == nil {
+		o.infallible = why
+		return
+	}
+	o.close = nil // it may wait for that lock
+	if ctx.Err() == nil {
+		o.infallible = panicsAtError
+	}
+}
+
+// whyEffectCannotFail returns nothing if plans can judge what the store does after a failure, be it right or wrong.
+func (o *observer) whyEffectCannotFail(ctx context.Context, c Call) string {
+	var tries atomic.Int64
+	effect := &offeredEffect{ledger: o.ledger, failure: func() error {
+		if tries.Add(1) > 1 {
+			return nil
+		}
+		return errors.New("the handler failed, as planned")
+	}}
+	succeeded := o.handleWith(ctx, c, effect)
+	switch {
+	case tries.Load() == 0 && effect.taken.Load():
+		return onlyStatement
+	case tries.Load() == 1 && succeeded:
+		return dropsError
+	case tries.Load() == 1 && o.isHeldBack(ctx, c):
+		return holdsBack
+	}
+	return ""
+}
+
+// handleWith takes a new message through the store, and reports whether the store calls that a success.
+func (o *observer) handleWith(ctx context.Context, c Call, effect *offeredEffect) bool {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel() // as in a plan; database/sql ends a transaction with its context
+	c.effect.effects = effect
+	claim, granted, _, _ := o.ask(ctx, c)
+	return granted && (o.isInbox || o.complete(ctx, c, claim) == nil)
+}
+
+// isHeldBack reports whether a failed message is refused after its lease, and taken again before the broker gives up.
+func (o *observer) isHeldBack(ctx context.Context, c Call) bool {
+	facts, failedAt := o.facts.WithDefaults(), c.now
+	inRealTime := facts.Clock == model.ServerClock || !c.used.now.Load()
+	askAfter := func(wait time.Duration) (granted, done bool) {
+		c.now = failedAt.Add(wait)
+		if inRealTime {
+			time.Sleep(time.Until(c.now))
+			c.now = time.Now()
+		}
+		_, granted, _, err := o.ask(ctx, c)
+		forgotten := c.now.Sub(failedAt) >= facts.Window
+		return granted && !forgotten, o.isInbox && !granted && err == nil
+	}
+	granted, done := askAfter(0)
+	if !granted && !o.isInbox && !facts.NoLease {
+		granted, done = askAfter(time.Since(failedAt) + c.lease + facts.Precision + facts.ClockError)
+	}
+	if granted || done {
+		return false
+	}
+	latest := facts.Redelivery
+	if inRealTime {
+		latest = min(latest, longestRealLease)
+	}
+	granted, _ = askAfter(latest)
+	return granted
+}

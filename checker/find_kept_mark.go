@@ -1,0 +1,35 @@
+package checker
+
+import (
+	"slices"
+
+	"github.com/effectonce/effectonce/model"
+)
+
+// findKeptMark looks for a call that marked its message as DONE although its effect had failed. The call's error is a right
+// answer, and only the refusal of the next delivery shows the mark.
+func (j *Judge) findKeptMark(rules *model.Rules, found *violation) bool {
+	at := slices.IndexFunc(j.groups, func(g keyGroup) bool { return g.key == found.key })
+	if at < 0 || found.count != "" || found.event.Kind == model.Deliver {
+		return false
+	}
+	g := j.groups[at]
+	g.events = eventsUntil(g.events, found.moment)
+	for _, e := range slices.Backward(g.events) {
+		call := &j.events[e.ID-1]
+		if !call.EffectFailed || call.Rows != 0 || call.Answer.Outcome == model.OK || call.ID == found.event.ID {
+			continue
+		}
+		if j.isCause(rules, model.NoLostEffect, g, e) {
+			found.cause = call
+			return true
+		}
+	}
+	return false
+}
+
+// hidesFailure reports whether a call lets its caller acknowledge a message whose effect has just failed.
+func hidesFailure(e *model.Event) bool {
+	result := e.Answer.DeliveryResult
+	return e.EffectFailed && e.Rows == 0 && e.Answer.Outcome == model.OK && result != model.ResultInFlight && result != model.ResultBuried
+}

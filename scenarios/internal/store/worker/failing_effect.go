@@ -1,0 +1,75 @@
+package worker
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+)
+
+// A poisoned effect outlasts the few retries that a store makes within one call. It ends, because a store may also retry until the
+// effect succeeds.
+const (
+	poisonedTries = 10
+	poisonedFor   = time.Second
+	// poisonedWork is how long the handler works before it fails, so that a duplicate can arrive meanwhile.
+	poisonedWork = 3 * time.Millisecond
+)
+
+// failingEffect is the effect of a step with the fault [plan.HandlerFailed] or [plan.Poisoned].
+type failingEffect struct {
+	poisoned bool
+	err      handlerError
+
+	mu       sync.Mutex
+	failures int
+	since    time.Time
+}
+
+// handlerError is what [model.Effect.Err] returns.
+type handlerError struct{ afterWrite bool }
+
+func (handlerError) Error() string { return "the handler failed, as planned" }
+
+// AfterWrite tells package adapters that the handler has written to its transaction before it failed.
+func (e handlerError) AfterWrite() bool { return e.afterWrite }
+
+// failEffects returns a context in which the effects fail as the steps say, and those effects by their index.
+func failEffects(ctx context.Context, steps []plan.Step, ops []model.Operation) (context.Context, map[int]*failingEffect) {
+	var failing map[int]*failingEffect
+	for i := range steps {
+		s := &steps[i]
+		if !s.Fault.OfHandler() {
+			continue
+		}
+		if failing == nil {
+			failing = map[int]*failingEffect{}
+		}
+		failing[i] = &failingEffect{poisoned: s.Fault == plan.Poisoned, err: handlerError{s.Point == plan.AfterEffect}}
+		ctx = context.WithValue(ctx, model.Effect{ID: ops[i].Effect.ID}, failing[i].try)
+	}
+	return ctx, failing
+}
+
+func (e *failingEffect) try() error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.failures == 0 {
+		e.since = time.Now()
+	} else if !e.poisoned || e.failures == poisonedTries || time.Since(e.since) > poisonedFor {
+		return nil
+	}
+	e.failures++
+	if e.poisoned {
+		time.Sleep(poisonedWork)
+	}
+	return e.err
+}
+
+func (e *failingEffect) hasFailed() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.failures > 0
+}
