@@ -216,7 +216,8 @@ func TestInboxInMemoryIsJudged(t *testing.T) {
 				if duplicate && !repeats {
 					return false, nil
 				}
-				return !duplicate, c.Apply(ctx)
+				_ = c.Apply(ctx) // the mark comes first, so this inbox is right only for a handler that cannot fail
+				return !duplicate, nil
 			}}
 		}))
 		if r.Verdict != want || open.Load() != 0 {
@@ -256,7 +257,11 @@ func TestInboxMayTurnRivalAway(t *testing.T) {
 				if duplicate {
 					return false, nil
 				}
-				return true, c.Apply(ctx)
+				err := c.Apply(ctx)
+				if err != nil {
+					seen.Delete(c.Key())
+				}
+				return err == nil, err
 			}}
 		}))
 		if r.Verdict != want {
