@@ -43,7 +43,7 @@ func (d *databases) allowTriggers(ctx context.Context, db *database) (login, err
 			if err != nil {
 				return
 			}
-			go relay(alive, client, db.login.Addr, func(c *connection, query string) error { return d.runScript(alive, c, db.login.account, query) })
+			go relay(alive, client, d.addr, func(c *connection, query string) error { return d.runScript(alive, c, db.login.account, query) })
 		}
 	}()
 	l.Config = l.Clone()

@@ -2,6 +2,7 @@ package mariadbtest
 
 import (
 	"context"
+	"crypto/tls"
 	"database/sql"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 // databases creates a database for each namespace.
 type databases struct {
 	config  *mysql.Config
+	addr    string  // for clients without TLS: that of the server, or of its tunnel
 	admin   *sql.DB // has the rights of the server's DSN
 	schema  schema
 	private *privateServer // nil on an existing server
@@ -49,13 +51,21 @@ func effectStatement(namespace, messageID, effectID string) string {
 	return fmt.Sprintf("INSERT INTO %s.effectonce_effects (message_id, effect_id) VALUES ('%s', '%s')", namespace, messageID, effectID)
 }
 
-func newDatabases(dsn string, schema schema, retire func()) (*databases, error) {
+func tlsOf(dsn string) *tls.Config {
+	config, err := mysql.ParseDSN(dsn)
+	if err != nil {
+		return nil // the backend says what is wrong
+	}
+	return config.TLS
+}
+
+func newDatabases(dsn, addr string, schema schema, retire func()) (*databases, error) {
 	config, err := mysql.ParseDSN(dsn)
 	if err != nil {
 		return nil, errors.New("mariadbtest: the server's DSN cannot be read (it is not shown, because it may contain a password)")
 	}
 	config.ParseTime = true // as most programs have it
-	d := &databases{config: config, schema: schema, byName: map[string]*database{}}
+	d := &databases{config: config, addr: addr, schema: schema, byName: map[string]*database{}}
 	if retire != nil {
 		d.private, config.DBName = &privateServer{retire: retire}, "" // a test may drop that database
 	}
@@ -202,6 +212,6 @@ func (d *databases) configOf(name, addr string) (*mysql.Config, error) {
 		return nil, err
 	}
 	config := db.login.Clone()
-	config.Net, config.Addr, config.TLSConfig, config.TLS = "tcp", addr, "", nil // the proxy has to read what it breaks
+	config.Net, config.Addr, config.TLSConfig, config.TLS = "tcp", addr, "", nil // TLS begins behind the proxy
 	return config, nil
 }

@@ -42,7 +42,7 @@ import (
 )
 
 // server is the pool for all tests of the process. Its servers end with the process, even if that is killed.
-var server = serverpool.New(mariadbserver.Pool)
+var server = serverpool.New(mariadbserver.PoolWithTLS(tlsOf))
 
 // Handler returns a harness for [scenarios.Test]. Its server is the one that EFFECTONCE_MARIADB_DSN names, a private process
 // or a container. Without any, the test is skipped and says what to install; see [scenarios.MustRun].
@@ -104,7 +104,7 @@ func newDatabase[DB *sql.DB | string](t testing.TB, schema schema) scenarios.Dat
 	if s.Kill == nil {
 		retire = nil
 	}
-	d, err := newDatabases(s.DSN(), schema, retire)
+	d, err := newDatabases(s.DSN(), s.Addr, schema, retire)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -204,7 +204,7 @@ func (d *databases) configOf(name, addr string) (*pgx.ConnConfig, error) {
 	}
 	number, err := strconv.ParseUint(port, 10, 16)
 	config.Host, config.Port, config.Fallbacks = host, uint16(number), nil
-	config.TLSConfig = nil // the proxy has to read what it breaks
+	config.TLSConfig = nil // TLS begins behind the proxy
 	return config, err
 }
 

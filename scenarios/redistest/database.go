@@ -173,6 +173,6 @@ func (d *databases) optionsOf(name, addr string) *redis.Options {
 	if db, _ := d.find(name); db != nil {
 		o.DB = db.Options().DB
 	}
-	o.Addr, o.TLSConfig = addr, nil // the proxy has to read what it breaks
+	o.Addr = addr
 	return o
 }

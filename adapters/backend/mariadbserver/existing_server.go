@@ -2,6 +2,7 @@ package mariadbserver
 
 import (
 	"context"
+	"crypto/tls"
 	"database/sql"
 	"errors"
 	"fmt"
@@ -74,10 +75,10 @@ func withPort(addr string) string {
 }
 
 func connect(ctx context.Context, dsn string) (*server.Server, error) {
-	return connectWith(ctx, mysqlDriver, dsn)
+	return connectWith(ctx, mysqlDriver, dsn, builtInTLS(dsn))
 }
 
-func connectWith(ctx context.Context, driver, dsn string) (*server.Server, error) {
+func connectWith(ctx context.Context, driver, dsn string, settings *tls.Config) (*server.Server, error) {
 	c, err := parseDSN(driver, dsn)
 	if err != nil {
 		return nil, fmt.Errorf("backend: %w", err)
@@ -100,10 +101,14 @@ func connectWith(ctx context.Context, driver, dsn string) (*server.Server, error
 	if strings.Contains(version, "MariaDB") {
 		product = "mariadb"
 	}
+	hasTLS := settings != nil && !fellBack(connecting, db, dsn)
 	leave, left := visitMariaDB(ctx, db, c)
 	s := server.New(dsn, leave)
 	s.Name, s.Kind, s.Addr = server.NameMariaDB, server.KindDSN, c.addr
 	s.Version = server.MariaDBVersion(version)
 	s.Description = fmt.Sprintf("%s %s at %s, database %s, user %s (from %s)%s", product, version, c.addr, c.database, c.user, server.EnvMariaDBDSN, left)
+	if hasTLS {
+		server.UseTunnel(s, newTunnel(c.addr, settings))
+	}
 	return s, nil
 }

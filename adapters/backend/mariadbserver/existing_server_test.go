@@ -22,7 +22,7 @@ func TestMariaDBAddressIsFoundInDSN(t *testing.T) {
 }
 
 func TestExistingMariaDBNeedsDriver(t *testing.T) {
-	_, err := connectWith(t.Context(), "no such driver", "u:hunter2@tcp(127.0.0.1:1)/d")
+	_, err := connectWith(t.Context(), "no such driver", "u:hunter2@tcp(127.0.0.1:1)/d", nil)
 	if err == nil || !strings.Contains(err.Error(), "go-sql-driver/mysql") || strings.Contains(err.Error(), "hunter2") {
 		t.Errorf("got %v; want the import that is missing", err)
 	}

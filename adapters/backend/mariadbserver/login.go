@@ -69,14 +69,11 @@ func greetMariaDB(conn net.Conn, user, password string) (version string, _ error
 
 // readMariaDBPacket returns the next packet, which is never empty. An error packet becomes a mariaDBError.
 func readMariaDBPacket(conn io.Reader) ([]byte, error) {
-	var header [4]byte
-	if _, err := io.ReadFull(conn, header[:]); err != nil {
+	packet, err := readPacket(conn)
+	if err != nil {
 		return nil, err
 	}
-	packet := make([]byte, int(header[0])|int(header[1])<<8|int(header[2])<<16)
-	if _, err := io.ReadFull(conn, packet); err != nil {
-		return nil, err
-	}
+	packet = packet[headerSize:]
 	switch {
 	case len(packet) == 0:
 		return nil, errors.New("an empty packet")

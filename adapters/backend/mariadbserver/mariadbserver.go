@@ -4,6 +4,7 @@ package mariadbserver
 
 import (
 	"context"
+	"crypto/tls"
 
 	"github.com/effectonce/effectonce/adapters/backend/internal/server"
 )
@@ -23,5 +24,15 @@ func Open(ctx context.Context, o Options) (*server.Server, error) {
 // Share returns one server for many tests. The first test that needs it starts it, with the options of the environment.
 func Share() *server.Shared { return server.Share(Open) }
 
-// Pool returns the servers of package mariadbtest.
+// Pool returns servers for tests that run at the same time.
 func Pool() *server.Pool { return server.NewPool(Open) }
+
+// PoolWithTLS returns a function like [Pool]. tlsOf returns the TLS settings of a DSN, or nil. Only the
+// driver knows those of mysql.RegisterTLSConfig, and this package does not import it.
+func PoolWithTLS(tlsOf func(dsn string) *tls.Config) func() *server.Pool {
+	connect := func(ctx context.Context, dsn string) (*server.Server, error) {
+		return connectWith(ctx, mysqlDriver, dsn, tlsOf(dsn))
+	}
+	opener := server.Opener{Name: server.NameMariaDB, Connect: connect, Start: start}
+	return func() *server.Pool { return server.NewPool(opener.Open) }
+}

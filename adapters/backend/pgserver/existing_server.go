@@ -2,6 +2,7 @@ package pgserver
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"strings"
@@ -42,6 +43,7 @@ func connect(ctx context.Context, dsn string) (*server.Server, error) {
 	fail := func(step string, err error) error {
 		return fmt.Errorf("backend: %s: %s: %w", server.EnvPostgresDSN, step, server.WithoutSecrets(connstring.Connecting(err), cfg.Password))
 	}
+	lastTLS := watchTLS(&cfg.Config)
 	conn, err := pgx.ConnectConfig(connecting, cfg)
 	if err != nil {
 		return nil, fail("connect", err)
@@ -52,10 +54,15 @@ func connect(ctx context.Context, dsn string) (*server.Server, error) {
 	}
 	// The connection string may name several hosts, or a host with several addresses. Take the one that answered.
 	addr := conn.PgConn().Conn().RemoteAddr().String()
+	_, hasTLS := conn.PgConn().Conn().(*tls.Conn)
+	settings := lastTLS.Load()
 	leave, left := visitPostgres(ctx, cfg, conn)
 	s := server.New(dsn, leave)
 	s.Name, s.Kind, s.Addr = server.NamePostgres, server.KindDSN, addr
 	s.Version = server.Version(server.NamePostgres, version)
 	s.Description = fmt.Sprintf("postgres %s at %s, database %s, user %s (from %s)%s", version, addr, cfg.Database, cfg.User, server.EnvPostgresDSN, left)
+	if hasTLS {
+		server.UseTunnel(s, newTunnel(dsn, &cfg.Config, settings))
+	}
 	return s, nil
 }

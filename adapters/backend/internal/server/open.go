@@ -38,10 +38,14 @@ func (by Opener) Open(ctx context.Context, o Options) (*Server, error) {
 		}
 		connect := func(ctx context.Context) (*Server, error) { return by.Connect(ctx, connstring.Trim(address)) }
 		s, err := connect(starting)
-		if err == nil {
-			s.connectAgain = connect
+		if err != nil {
+			return nil, err
 		}
-		return s, err
+		s.connectAgain = connect
+		if err := s.openTunnel(); err != nil {
+			return nil, errors.Join(err, s.Close())
+		}
+		return s, nil
 	case o.Force == KindDSN:
 		return nil, Missing(o, by.Name, fmt.Sprintf("%s=dsn, but %s is not set", EnvBackend, variable))
 	}

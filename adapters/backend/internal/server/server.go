@@ -13,7 +13,7 @@ import (
 type Server struct {
 	Name        string // NamePostgres, NameRedis or NameMariaDB
 	Kind        Kind
-	Addr        string // host:port, for a fault proxy to dial
+	Addr        string // host:port, for a fault proxy to dial; that of a tunnel if an existing server has TLS
 	Description string // one line that says which server this is, without passwords
 	Version     string // product and version, such as "postgres 17.2"
 
@@ -43,6 +43,8 @@ type Server struct {
 	closed  error
 
 	connectAgain func(context.Context) (*Server, error) // nil unless KindDSN
+	tunnel       *Tunnel                                // nil unless an existing server is reached over TLS
+	closeTunnel  func()
 }
 
 // New returns a Server without a process of its own. The caller sets the exported fields. Server.Close calls end, which may be
@@ -53,6 +55,7 @@ func New(dsn string, end func() error) *Server { return &Server{dsn: dsn, close:
 func ProcessOf(s *Server) *Process { return s.private }
 
 // DSN returns the connection string (Postgres, MariaDB) or URL (Redis). Never print it: it may hold a password.
+// For an existing Postgres or Redis with TLS it leads through the tunnel at Addr, which ends with Close.
 func (s *Server) DSN() string { return s.dsn }
 
 // String returns the Description.
@@ -64,6 +67,14 @@ func (s *Server) GoString() string { return s.Description }
 // Close stops a server that this package started, waits until it is gone and removes its folder. An existing server
 // keeps running. Every call returns the same error.
 func (s *Server) Close() error {
+	if s.closeTunnel != nil {
+		s.closeTunnel()
+	}
+	return s.leave()
+}
+
+// leave is Close without the tunnel, whose address has to last from one visit of a shared server to the next.
+func (s *Server) leave() error {
 	s.once.Do(func() {
 		if s.close != nil {
 			s.closed = s.close()

@@ -77,7 +77,7 @@ func (s *Shared) release() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.users--; s.users == 0 && s.visit != nil && s.server.connectAgain != nil {
-		_ = s.visit.Close() // after an error the next run removes the marker
+		_ = s.visit.leave() // after an error the next run removes the marker
 		s.visit = nil
 	}
 }
@@ -123,6 +123,9 @@ func (s *Shared) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closed = true
+	if s.server != nil && s.server.closeTunnel != nil {
+		s.server.closeTunnel()
+	}
 	if s.visit == nil {
 		return nil
 	}

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"crypto/tls"
 	"net"
 	"strconv"
 	"sync"
@@ -31,11 +30,7 @@ type connection struct {
 // when a request can take effect no more.
 func (g *Guard) serve(ctx context.Context, client net.Conn) {
 	defer client.Close()
-	dial := (&net.Dialer{}).DialContext
-	if g.options.TLSConfig != nil {
-		dial = (&tls.Dialer{Config: g.options.TLSConfig}).DialContext
-	}
-	server, err := dial(ctx, "tcp", g.options.Addr)
+	server, err := new(net.Dialer).DialContext(ctx, "tcp", g.options.Addr)
 	if err != nil {
 		return
 	}

@@ -1,0 +1,82 @@
+package pgserver
+
+import (
+	"context"
+	"crypto/subtle"
+	"crypto/tls"
+	"errors"
+	"net"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
+)
+
+// logIn serves a DSN whose login is tied to TLS, by channel binding or a client certificate. Only the tunnel can make
+// that login. It asks for a password of its own, because every user of this machine can reach its port.
+func (t *tunnel) logIn(ctx context.Context, client, socket net.Conn, parameters map[string]string) (*tls.Conn, error) {
+	password, err := askForPassword(client)
+	if err != nil {
+		return nil, err
+	}
+	config := t.configFor(socket, parameters)
+	if subtle.ConstantTimeCompare([]byte(password), []byte(t.ownPassword)) == 0 {
+		config.Password = password
+		config.RequireAuth = "password,md5,scram-sha-256" // the certificate alone must not let this client in
+	}
+	conn, err := pgconn.ConnectConfig(ctx, config)
+	if err != nil {
+		return nil, err
+	}
+	if err := conn.SyncConn(ctx); err != nil {
+		return nil, err
+	}
+	session, err := conn.Hijack()
+	if err != nil {
+		return nil, err
+	}
+	encrypted, is := session.Conn.(*tls.Conn)
+	if !is {
+		return nil, errors.New("the session has no TLS")
+	}
+	return encrypted, send(client, welcome(session)...)
+}
+
+func askForPassword(client net.Conn) (string, error) {
+	if err := send(client, &pgproto3.AuthenticationCleartextPassword{}); err != nil {
+		return "", err
+	}
+	message, err := readMessage(client, 1)
+	if err != nil {
+		return "", err
+	}
+	var answer pgproto3.PasswordMessage
+	err = answer.Decode(message[1+lengthSize:])
+	return answer.Password, err
+}
+
+// configFor describes the session that a client has asked for, on a socket that is open already.
+func (t *tunnel) configFor(socket net.Conn, parameters map[string]string) *pgconn.Config {
+	config := t.config.Copy()
+	config.LookupFunc = func(context.Context, string) ([]string, error) {
+		return []string{socket.RemoteAddr().String()}, nil
+	}
+	config.DialFunc = func(context.Context, string, string) (net.Conn, error) { return socket, nil }
+	config.ValidateConnect = nil
+	config.MinProtocolVersion = "3.0" // every client can read the cancel key of this version
+	config.MaxProtocolVersion = "3.0"
+	config.User = parameters["user"]
+	config.Database = parameters["database"]
+	config.RuntimeParams = parameters
+	return config
+}
+
+// welcome is the end of a login.
+func welcome(session *pgconn.HijackedConn) []pgproto3.Message {
+	messages := []pgproto3.Message{&pgproto3.AuthenticationOk{}}
+	for name, value := range session.ParameterStatuses {
+		messages = append(messages, &pgproto3.ParameterStatus{Name: name, Value: value})
+	}
+	return append(messages,
+		&pgproto3.BackendKeyData{ProcessID: session.PID, SecretKey: session.SecretKey},
+		&pgproto3.ReadyForQuery{TxStatus: session.TxStatus})
+}
