@@ -64,6 +64,7 @@ func newDatabases(ctx context.Context, url string, private bool) (*databases, er
 	if d.guard, err = redisguard.Open(ctx, o); err != nil {
 		return nil, failed("use the existing server", err)
 	}
+	d.places = d.guard.Kept
 	if d.addr = d.guard.Addr(); chosen != "" {
 		d.guard.Choose(int(number))
 	}

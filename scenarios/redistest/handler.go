@@ -22,8 +22,11 @@
 //   - PUBLISH reaches real subscribers, and a library of FUNCTION LOAD stays. Of a function, the guard sees only the keys that
 //     FCALL declares.
 //   - EVALSHA works only for a script whose text your client has sent. Drivers send it after NOSCRIPT.
-//   - Of a stream, and of a collection with more than 256 entries, the guard compares only the size. It misses a change that
-//     comes while your code writes the same key.
+//   - During the test, the guard compares only the size of a collection with more than 256 entries; of a stream, also the last
+//     entry and the groups. It misses a change that comes while your code writes the same key.
+//   - A key of a killed run stays if a write or a blocking read of it was under way, if its fields expire, if it has more than
+//     5,000 entries, or if another client has changed it. A read, or a write of the same value, keeps it too, unless that came
+//     within three seconds of the kill, the value is a number below 10,000, or the server evicts by LFU.
 //   - If the URL's user may not run scripts or write effectonce:*, the ledger is in memory and needs COMMAND. It protects the
 //     keys that commands name, but notices no other program, and a killed run's keys stay.
 package redistest

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"slices"
 	"strconv"
 	"time"
 
@@ -18,6 +19,34 @@ const (
 	pollEvery     = 5 * time.Millisecond
 	shortestBlock = "0.002" // seconds
 )
+
+// wait is a command that blocks until it can take something.
+type wait struct {
+	seconds float64 // 0: for ever
+	atOnce  Command // the same command without the waiting
+	isReady func(context.Context, *redis.Client) (bool, error)
+}
+
+// waitOf returns nil for other commands, and for a timeout that the server refuses.
+func waitOf(c Command) *wait {
+	if c.Word(0) == "XREADGROUP" {
+		return waitOfGroup(c)
+	}
+	c = slices.Clone(c)
+	keys, timeout := blockingPop(c)
+	if keys == nil {
+		return nil
+	}
+	seconds, err := strconv.ParseFloat(*timeout, 64)
+	if err != nil || seconds < 0 {
+		return nil
+	}
+	*timeout = shortestBlock
+	return &wait{seconds: seconds, atOnce: c, isReady: func(ctx context.Context, db *redis.Client) (bool, error) {
+		existing, err := db.Exists(ctx, keys...).Result()
+		return existing > 0, err
+	}}
+}
 
 // blockingPop returns the keys on which a command waits, and the word with its timeout. keys is nil for other commands.
 func blockingPop(c Command) (keys []string, timeout *string) {
@@ -45,17 +74,12 @@ func (c *connection) mayMeetOthers() bool {
 	return !borrowed && !c.inMulti && !c.uncounted
 }
 
-// pop forwards the command once one of its keys exists, or its time is over. It returns an error if the client has left.
-func (c *connection) pop(ctx context.Context, in *bufio.Reader, command Command, keys []string, timeout *string) error {
-	seconds, err := strconv.ParseFloat(*timeout, 64)
-	if err != nil || seconds < 0 {
-		return c.forward(ctx, []Command{command}) // the server refuses it
-	}
-	*timeout = shortestBlock
+// pop forwards the command once it is ready, or its time is over. It returns an error if the client has left.
+func (c *connection) pop(ctx context.Context, in *bufio.Reader, w *wait) error {
 	c.pops.Store(true)
 	for began := time.Now(); ; {
-		isOver := seconds > 0 && time.Since(began).Seconds() >= seconds
-		if sent, err := c.tryPop(ctx, command, keys, isOver); sent || err != nil {
+		isOver := w.seconds > 0 && time.Since(began).Seconds() >= w.seconds
+		if sent, err := c.tryPop(ctx, w, isOver); sent || err != nil {
 			return err
 		}
 		if err := c.pause(in); err != nil {
@@ -65,18 +89,18 @@ func (c *connection) pop(ctx context.Context, in *bufio.Reader, command Command,
 }
 
 // tryPop lets one connection at a time take an element, so that no other one gets an empty reply before its time.
-func (c *connection) tryPop(ctx context.Context, command Command, keys []string, isOver bool) (sent bool, err error) {
-	g, existing := c.guard, int64(0)
+func (c *connection) tryPop(ctx context.Context, w *wait, isOver bool) (sent bool, err error) {
+	g, isReady := c.guard, false
 	g.popping.Lock()
 	defer g.popping.Unlock()
 	err = g.useJoined(ctx, c.db, func(db *redis.Client) (_ []note, err error) {
-		existing, err = db.Exists(ctx, keys...).Result()
+		isReady, err = w.isReady(ctx, db)
 		return nil, err
 	})
-	if err != nil || existing == 0 && !isOver {
+	if err != nil || !isReady && !isOver {
 		return false, err
 	}
-	if err = c.forward(ctx, []Command{command}); err == nil {
+	if err = c.forward(ctx, []Command{w.atOnce}); err == nil {
 		c.succeeded()
 	}
 	return true, err

@@ -54,8 +54,8 @@ func (c *connection) forwardCommands(ctx context.Context) {
 	var batch []Command
 	for in := bufio.NewReaderSize(c.client, 64<<10); ; {
 		command := ReadCommand(in)
-		if keys, timeout := blockingPop(command); keys != nil && c.mayMeetOthers() {
-			if c.forward(ctx, batch) != nil || c.pop(ctx, in, command, keys, timeout) != nil {
+		if w := waitOf(command); w != nil && c.mayMeetOthers() {
+			if c.forward(ctx, batch) != nil || c.pop(ctx, in, w) != nil {
 				return
 			}
 			batch = batch[:0]

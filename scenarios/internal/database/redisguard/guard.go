@@ -3,7 +3,7 @@
 //
 //   - It refuses a write to any other key, also from a script, and each command that changes the whole server.
 //   - It notices if another program deletes or changes one of the test's keys, and takes the verdict back.
-//   - It deletes the test's keys at the end, and those of killed runs at the start.
+//   - It deletes the test's keys at the end, and those of killed runs at the start, unless another program may use them.
 package redisguard
 
 import (
@@ -24,6 +24,9 @@ import (
 
 // Guard serves one test.
 type Guard struct {
+	// Kept names the keys of killed runs that Open has left, for the test's log.
+	Kept []string
+
 	options  *redis.Options // of the server's URL
 	home     *redis.Client
 	onServer onServer

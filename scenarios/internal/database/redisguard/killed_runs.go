@@ -42,9 +42,18 @@ func (g *Guard) removeKilledRuns(ctx context.Context) (err error) {
 			continue
 		}
 		for _, c := range all {
-			_, leaving := newOnServer(test, g.options.DB).leave(ctx, c, false)
+			kept, _, leaving := newOnServer(test, g.options.DB).leaveBy(ctx, c, "releaseKilled", false)
+			g.noteKept(c.Options().DB, kept)
 			err = errors.Join(err, leaving)
 		}
 	}
 	return err
+}
+
+func (g *Guard) noteKept(db int, keys []string) {
+	const mostShown = 10
+	if len(keys) > 0 {
+		const text = "database %d keeps %d of a killed run's keys, because another program may use them now: %.80q"
+		g.Kept = append(g.Kept, fmt.Sprintf(text, db, len(keys), keys[:min(len(keys), mostShown)]))
+	}
 }

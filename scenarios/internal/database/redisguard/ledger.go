@@ -145,14 +145,21 @@ func (l onServer) settle(ctx context.Context, db *redis.Client, keys []string) (
 }
 
 func (l onServer) leave(ctx context.Context, db *redis.Client, joined bool) ([]note, error) {
+	_, notes, err := l.leaveBy(ctx, db, "release", joined)
+	return notes, err
+}
+
+// leaveBy returns the keys that the named call has given up without deleting them.
+func (l onServer) leaveBy(ctx context.Context, db *redis.Client, release string, joined bool) (kept []string, _ []note, _ error) {
 	for cursor := "0"; ; {
-		next, _, err := l.call(ctx, db, "release", joined, cursor)
+		result, _, err := l.call(ctx, db, release, joined, cursor)
 		if err != nil {
-			return nil, err
+			return kept, nil, err
 		}
-		if cursor = next[0]; cursor == "0" {
+		kept = append(kept, result[1:]...)
+		if cursor = result[0]; cursor == "0" {
 			_, notes, err := l.call(ctx, db, "leave", joined)
-			return notes, err
+			return kept, notes, err
 		}
 	}
 }

@@ -9,15 +9,22 @@ local ledger, notebook = 'effectonce:ledger', 'effectonce:notes:' .. test
 local time = server.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 local slack = 200
+-- Other tests believe in a write under way for so many milliseconds, because its run may have been killed.
+local claimLasts = 10000
 
 local function note(kind, key, of)
 	server.pcall('HSETNX', 'effectonce:notes:' .. (of or test), kind, key)
 end
 
 local sizes = {list = 'LLEN', set = 'SCARD', zset = 'ZCARD', stream = 'XLEN', hash = 'HLEN'}
-local mostCompared = 256
+local mostCompared, mostSealed = 256, 5000
 
--- contentOf sorts what has no order. Of a large collection, and of a stream, it has only the size.
+-- progressOf changes with each new entry of a stream, and with the work of its groups.
+local function progressOf(key)
+	return cmsgpack.pack(server.pcall('XREVRANGE', key, '+', '-', 'COUNT', 1), server.pcall('XINFO', 'GROUPS', key))
+end
+
+-- contentOf sorts what has no order. Of a large collection it has only the size.
 local function contentOf(key, kind)
 	if kind == 'string' then
 		local value = server.call('GET', key)
@@ -25,7 +32,8 @@ local function contentOf(key, kind)
 		return string.sub(value, 1, 4) == 'HYLL' and string.sub(value, 17) or value
 	end
 	local size, all = sizes[kind] and server.call(sizes[kind], key) or 0, {}
-	if size > mostCompared then return tostring(size)
+	if kind == 'stream' then return size .. ':' .. progressOf(key)
+	elseif size > mostCompared then return tostring(size)
 	elseif kind == 'list' then all = server.call('LRANGE', key, 0, -1)
 	elseif kind == 'zset' then all = server.call('ZRANGE', key, 0, -1, 'WITHSCORES')
 	elseif kind == 'set' then all = server.call('SMEMBERS', key)
@@ -50,6 +58,19 @@ local function look(key)
 	return state, math.max(ends, 0)
 end
 
+-- sealOf covers what look leaves out. It is nil if that is nothing, and false if the key is too large. It may differ for
+-- the same content, so only the keys of a killed run are judged by it.
+local function sealOf(key)
+	local kind = server.call('TYPE', key).ok
+	local size = sizes[kind] and server.call(sizes[kind], key)
+	if kind == 'none' or kind == 'string' or kind ~= 'stream' and size and size <= mostCompared then return nil end
+	local dump = size and size <= mostSealed and server.pcall('DUMP', key)
+	return type(dump) == 'string' and server.sha1hex(dump)
+end
+
+-- noteUse keeps the last moment at which the test may have touched a key.
+local function noteUse() server.pcall('HSET', notebook, 'used', now) end
+
 local function entryOf(key)
 	local packed = server.call('HGET', ledger, 'key:' .. key)
 	return packed and cmsgpack.unpack(packed) or nil
@@ -60,10 +81,12 @@ local function keep(key, entry) server.call('HSET', ledger, 'key:' .. key, cmsgp
 -- intact returns the entry of a key if the key is still as tests have left it. A hash whose fields expire changes by itself.
 local function intact(key)
 	local entry = entryOf(key)
-	if not entry or entry.writes > 0 or entry.fades then return entry end
+	if not entry then return nil end
+	local isBelieved = entry.tests[test] or now < (entry.claimed or 0) + claimLasts
+	if isBelieved and (entry.writes > 0 or entry.fades) then return entry end
 	local state, ends = look(key)
 	if state == entry.state and math.abs(ends - entry.ends) <= slack then return entry end
-	if entry.ends == 0 or now + slack < entry.ends then
+	if (entry.ends or 0) == 0 or now + slack < entry.ends then
 		for name in pairs(entry.tests) do note(state == 'none' and 'deleted' or 'changed', key, name) end
 	end
 	server.pcall('HDEL', ledger, 'key:' .. key)
@@ -98,7 +121,8 @@ local function claim(key, fades)
 		note('foreign', key)
 		return false
 	end
-	entry = entry or {writes = 0, tests = {}}
+	entry = entry or {writes = 0, tests = {}, state = 'none', ends = 0}
+	entry.claimed = now
 	entry.writes, entry.tests[test], entry.fades = entry.writes + 1, true, entry.fades or fades
 	share(key, entry)
 	keep(key, entry)
@@ -110,16 +134,19 @@ local function settle(key)
 	if not entry then return end
 	entry.writes = math.max(entry.writes - 1, 0)
 	entry.state, entry.ends = look(key)
+	entry.seal = sealOf(key)
+	noteUse()
 	if entry.state == 'none' and entry.writes == 0 then server.call('HDEL', ledger, 'key:' .. key) else keep(key, entry) end
 end
 
 -- owned returns the keys that only this test has written.
 local function owned()
 	local keys = {}
+	noteUse()
 	for _, field in ipairs(server.call('HKEYS', ledger)) do
 		local key = string.sub(field, 5)
-		local entry = string.sub(field, 1, 4) == 'key:' and intact(key)
-		if entry and entry.tests[test] and next(entry.tests, next(entry.tests)) == nil and server.call('EXISTS', key) == 1 then
+		local entry = string.sub(field, 1, 4) == 'key:' and entryOf(key).tests[test] and intact(key)
+		if entry and next(entry.tests, next(entry.tests)) == nil and server.call('EXISTS', key) == 1 then
 			keys[#keys + 1] = key
 		end
 	end
@@ -173,6 +200,7 @@ local function admit(command)
 	if info and info.nested then info = describe(name .. '|' .. string.lower(command[2] or '')) end
 	if not info then return {} end
 	local keys = keysOf(command, info)
+	if #keys > 0 then noteUse() end
 	if reachesFurther(name, command, info, keys) then return note('refused', string.upper(name)) end
 	if name == 'keys' or name == 'scan' or name == 'dbsize' or name == 'randomkey' then note('listed', '') end
 	if not info.write and name ~= 'fcall' then

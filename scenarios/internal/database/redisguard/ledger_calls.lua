@@ -39,19 +39,49 @@ function calls.settle()
 	return {}
 end
 
--- release gets a cursor and returns the next one. It deletes the test's keys if they are intact and no other test has written them.
-function calls.release()
+-- release deletes those of the test's keys that ownEntry returns an entry for, unless another test has written them. It
+-- gets a cursor, and returns the next one and the keys that are no longer the test's.
+local function release(ownEntry)
 	local page = server.call('HSCAN', ledger, ARGV[1], 'MATCH', 'key:*', 'COUNT', 500)
+	local result = {page[1]}
 	for i = 1, #page[2], 2 do
 		local field, key = page[2][i], string.sub(page[2][i], 5)
-		local entry = cmsgpack.unpack(page[2][i + 1]).tests[test] and intact(key)
+		local isListed = cmsgpack.unpack(page[2][i + 1]).tests[test]
+		local entry = isListed and ownEntry(key)
 		if entry then
 			entry.tests[test] = nil
 			if next(entry.tests) then keep(key, entry) else server.call('DEL', key) server.call('HDEL', ledger, field) end
+		elseif isListed then
+			server.call('HDEL', ledger, field)
+			if server.call('EXISTS', key) == 1 then result[#result + 1] = key end
 		end
 	end
-	return {page[1]}
+	return result
 end
+
+function calls.release() return release(intact) end
+
+-- wasUsedLater reports whether a client has touched a key after the test's last command. The server counts idle time in
+-- whole seconds, and not at all under an LFU policy. Keys with the same small number may share one object, and its time.
+local function wasUsedLater(key)
+	if server.pcall('OBJECT', 'REFCOUNT', key) ~= 1 then return false end
+	local idle = server.pcall('OBJECT', 'IDLETIME', key)
+	local used = server.call('HGET', notebook, 'used')
+	return type(idle) == 'number' and used and now - (idle + 2) * 1000 > tonumber(used)
+end
+
+-- abandoned is intact for a killed run. Others have had any time to adopt its keys, so each doubt ends its claim.
+local function abandoned(key)
+	local entry = entryOf(key)
+	if entry.writes > 0 or entry.fades then return nil end
+	local isShared = next(entry.tests, next(entry.tests)) ~= nil
+	if isShared then return intact(key) end
+	if wasUsedLater(key) then return nil end
+	local seal = sealOf(key)
+	return seal ~= false and seal == entry.seal and intact(key)
+end
+
+function calls.releaseKilled() return release(abandoned) end
 
 -- leave follows release, so only the ledger and the notebook are left of the test.
 function calls.leave()
