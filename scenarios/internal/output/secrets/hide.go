@@ -20,5 +20,5 @@ const mask = "***"
 // Hide masks what may be a secret in a text of unknown origin, such as the error of somebody else's store. It rather masks
 // too much: a raw @ or space in a password hides where the password ends.
 func Hide(text string) string {
-	return hideNamedValues(hideRequests(hideLogins(known.hide(text))))
+	return hideNamedValues(hideHeadersAndFlags(hideRequests(hideLogins(known.hide(text)))))
 }

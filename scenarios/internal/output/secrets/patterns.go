@@ -6,12 +6,17 @@ import (
 	"strings"
 )
 
+// enclosed matches a value whose end is certain: in quotes, in brackets, or masked.
+const enclosed = `\*{3}|"(?:\\.|[^"\\])*"|b?'(?:\\.|[^'\\])*'|\[[^\]]*\]`
+
 // Each pattern runs only after a plain search has found a part of it, because every event of every plan comes through here.
 var patterns = struct {
 	scheme, bareHost, mysqlLogin, splitLogin *regexp.Regexp
 	request, queryValue, routePiece          *regexp.Regexp
 	name, nextName, oneValue, placeholder    *regexp.Regexp
-	authorization                            *regexp.Regexp
+	authorization, header, flag              *regexp.Regexp
+	beforeWord, hexByte                      *regexp.Regexp
+	inBase64, inHex, inDecimal               *regexp.Regexp
 }{
 	scheme:     regexp.MustCompile(`[A-Za-z][A-Za-z0-9+.-]*://`),
 	bareHost:   regexp.MustCompile(`^([\w.-]+|\[[0-9A-Fa-f:.]+\])(:\d+)?([/"\s]|$)`),
@@ -24,11 +29,20 @@ var patterns = struct {
 	routePiece: regexp.MustCompile(`^(([A-Z]?[a-z]{1,16}([A-Z][a-z]{1,12}){0,4}[A-Z]{0,3}|[A-Z]{1,4})\d{0,4}|\d{1,10})$`),
 
 	name: regexp.MustCompile(`(?i)(\w*(password|passwd|passphrase|pwd)\w*|(\b|_)pass|secret([_-]?(access[_-]?)?key)?|api[_-]?key|` +
-		`(access|api|auth|bot|refresh)[_-]?token)(\s*=\s*|\\?"\s*:\s*|:)`),
+		`(access|api|auth|bot|refresh)[_-]?token)(\s*=\s*|\\?["']\s*:\s*|:)`),
 	nextName:      regexp.MustCompile("[\\s&;]+\\w+\\s*=|[`\\n]"),
-	oneValue:      regexp.MustCompile(`^(\*{3}|"(\\.|[^"\\])*"|\[[^\]]*\]|[^\s}]*)`),
+	oneValue:      regexp.MustCompile(`^(` + enclosed + `|[^\s}]*)`),
 	placeholder:   regexp.MustCompile(`^(\$\d+|\?)([\s,;)]|$)`),
 	authorization: regexp.MustCompile(`\b(Bearer|Basic) [\w.~+/=-]{8,}`),
+	header: regexp.MustCompile(`(?i)((?:\b|_)(?:cookie|authorization|x[_-](?:\w+[_-])*(?:auth|token|secret|(?:api|auth)[_-]?key))` +
+		`(?:\\?["'\]] *(?::|=>) *|', |: +))(` + enclosed + `|[^\n]+)|(\b(?:cookie|authorization|x-auth[\w-]*)[:=])(\[[^\]]*\])`),
+	flag: regexp.MustCompile(`(?i)(\s--?(?:\w+-)*(?:password|passwd|secret|token|api-?key)[ =])[^\s"-][^\s"]*`),
+
+	beforeWord: regexp.MustCompile(`(^|[^[:alnum:]]|%(25)*[[:xdigit:]]{2}|\\[a-z][[:xdigit:]]*|\[[\d;]*m)$`),
+	hexByte:    regexp.MustCompile(`[[:xdigit:]]{2}`),
+	inBase64:   regexp.MustCompile(`(?m)(^([\w+/]{60}|[\w+/]{64}|[\w+/]{76})\r?\n)*[\w+/-]{6,}=*`),
+	inHex:      regexp.MustCompile(`(\b0x|\\+x|%|\b)[[:xdigit:]]{2}((, |[ ,:-])?(0x|\\+x|%)?[[:xdigit:]]{2}){3,}`),
+	inDecimal:  regexp.MustCompile(`-?\d{1,3}([,\s]+-?\d{1,3}){3,}`),
 }
 
 // hideLogins masks the user and the password of connection strings.
@@ -73,14 +87,32 @@ func isRoute(segment string) bool {
 	return !slices.ContainsFunc(pieces, func(piece string) bool { return !patterns.routePiece.MatchString(piece) })
 }
 
-// hideNamedValues masks the values of password=..., Password:..., "api_key": "..." and the like. A value after an equals sign
-// reaches to the next name, a backquote or the line's end.
-func hideNamedValues(text string) string {
+// hideHeadersAndFlags masks the credentials in printed HTTP headers and command lines.
+func hideHeadersAndFlags(text string) string {
+	if strings.Contains(text, " -") {
+		text = patterns.flag.ReplaceAllString(text, "${1}"+mask)
+	}
 	lower := strings.ToLower(text)
 	has := func(part string) bool { return strings.Contains(lower, part) }
 	if has("bearer ") || has("basic ") {
 		text = patterns.authorization.ReplaceAllString(text, "${1} "+mask)
 	}
+	if !slices.ContainsFunc([]string{"cookie", "auth", "x-", "_x_"}, has) {
+		return text
+	}
+	return patterns.header.ReplaceAllStringFunc(text, func(header string) string {
+		if strings.HasSuffix(header, "[Bearer "+mask+"]") {
+			return header
+		}
+		return patterns.header.ReplaceAllString(header, "${1}${3}"+mask)
+	})
+}
+
+// hideNamedValues masks the values of password=..., Password:..., "api_key": "..." and the like. A value after an equals sign
+// reaches to the next name, a backquote or the line's end.
+func hideNamedValues(text string) string {
+	lower := strings.ToLower(text)
+	has := func(part string) bool { return strings.Contains(lower, part) }
 	if !slices.ContainsFunc([]string{"pass", "pwd", "secret", "api", "token"}, has) {
 		return text
 	}

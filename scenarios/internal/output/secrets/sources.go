@@ -3,6 +3,7 @@ package secrets
 import (
 	"net/http"
 	"net/url"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 // that it is secret, such as PGPASSWORD or STRIPE_API_KEY.
 func KnowEnvironment(variables []string) {
 	inURL := regexp.MustCompile(`://([^:/\s]*):(\S+)@`)
+	asUser := regexp.MustCompile(`https?://([^:/@\s]{16,}):?@`) // as in the DSN of Sentry
 	inMySQL := regexp.MustCompile(`^['"\s]*([^:/\s]*):(.+)@\w*(\(.*\))?/`)
 	inKeywords := regexp.MustCompile(`(?:^|[\s?&'"])(?:ssl)?password\s*=\s*('(?:\\.|[^'\\])*'|[^\s&]+)`)
 	user := regexp.MustCompile(`\buser\s*=\s*'?([^\s&']+)`)
@@ -22,6 +24,9 @@ func KnowEnvironment(variables []string) {
 		} else if m := inMySQL.FindStringSubmatch(value); m != nil && !strings.Contains(value, "://") {
 			Know(m[1], m[2])
 		}
+		if m := asUser.FindStringSubmatch(value); m != nil {
+			Know("", unescaped(m[1]))
+		}
 		for _, m := range inKeywords.FindAllStringSubmatch(value, -1) {
 			login := append(user.FindStringSubmatch(value), "", "")[1]
 			Know(login, strings.NewReplacer(`\\`, `\`, `\'`, `'`).Replace(strings.Trim(m[1], `'"`)))
@@ -31,6 +36,35 @@ func KnowEnvironment(variables []string) {
 			Know("", strings.TrimSpace(value))
 		}
 	}
+}
+
+// KnowArguments is [KnowEnvironment] for a command line: --token VALUE counts as TOKEN=VALUE. An argument may be a
+// whole command for a shell.
+func KnowArguments(args []string) {
+	words := strings.Fields(strings.Join(args, " "))
+	for i, word := range words {
+		words[i] = strings.Trim(word, `'"`)
+	}
+	KnowEnvironment(append(asVariables(args), asVariables(words)...))
+}
+
+func asVariables(args []string) (variables []string) {
+	flag := ""
+	for _, arg := range args {
+		name, _, hasValue := strings.Cut(arg, "=")
+		if hasValue && !strings.ContainsAny(name, " /") {
+			variables = append(variables, arg)
+		}
+		isFlag := strings.HasPrefix(arg, "-")
+		if !isFlag {
+			variables = append(variables, flag+"="+arg)
+		}
+		flag = ""
+		if isFlag && !hasValue {
+			flag = arg
+		}
+	}
+	return variables
 }
 
 func unescaped(text string) string {
@@ -55,6 +89,9 @@ func KnowRequest(r *http.Request) {
 	for name, values := range r.URL.Query() {
 		learn(name, values)
 	}
+	for _, cookie := range r.Cookies() {
+		learn("cookie", []string{cookie.Value})
+	}
 	if user, password, sent := r.BasicAuth(); sent { // some providers take their key as the user's name
 		learn("authorization", []string{user, password})
 	}
@@ -63,7 +100,13 @@ func KnowRequest(r *http.Request) {
 // isSecretName is false if the last word says that the value only points to a secret, as in PASSWORD_FILE and TOKEN_URL.
 func isSecretName(name string) bool {
 	name = strings.ToLower(name)
-	words := strings.FieldsFunc(name, func(r rune) bool { return r == '_' || r == '-' })
+	words := strings.FieldsFunc(name, func(r rune) bool { return r == '_' || r == '-' || r == '.' })
+	if len(words) == 0 || name == "--routing-key" || name == "--partition-key" {
+		return false
+	}
+	if slices.Contains([]string{"auth", "cookie", "credential", "credentials", "passphrase"}, words[len(words)-1]) {
+		return true
+	}
 	isSecret := func(word string) bool {
 		ends := func(suffix string) bool { return strings.HasSuffix(word, suffix) }
 		return word == "key" || word == "pass" || slices.ContainsFunc([]string{"password", "passwd", "pwd", "secret", "token", "apikey", "authorization"}, ends)
@@ -72,8 +115,17 @@ func isSecretName(name string) bool {
 		!slices.Contains([]string{"file", "path", "dir", "url", "uri", "name", "prefix", "header", "pwd"}, words[len(words)-1]) || strings.HasSuffix(name, "_pwd")
 }
 
-// isSecretValue leaves out paths, and what is too short or too plain to be told from other text, such as "true" or "postgres".
+// isSecretValue leaves out files, and what is too short or too plain to be told from other text, such as "true" or "postgres".
 func isSecretValue(value string) bool {
 	isWord := !strings.ContainsFunc(value, func(r rune) bool { return r < 'a' || r > 'z' })
-	return len(value) >= wordLength && !strings.HasPrefix(value, "/") && (!isWord || len(value) > wordLength)
+	return len(value) >= wordLength && !isFile(value) && (!isWord || len(value) > wordLength)
+}
+
+// isFile has to look, because a key in base64 may begin with a slash, too.
+func isFile(value string) bool {
+	if !strings.HasPrefix(value, "/") {
+		return false
+	}
+	_, err := os.Stat(value)
+	return err == nil
 }
