@@ -55,7 +55,12 @@ func (d *databases) age(ctx context.Context, name string, by time.Duration) erro
 	} else if tables, err = readTables(ctx, db.Pool); err != nil {
 		return failed("age the data", err)
 	}
-	updates, log := ageUpdates(tables, ageing.RulesOf(ctx)), db.log.Load()
+	updates := ageUpdates(tables, ageing.RulesOf(ctx))
+	return failed("age the data", db.rewrite(func() error { return db.age(ctx, updates, by) }))
+}
+
+func (db *database) age(ctx context.Context, updates []update, by time.Duration) error {
+	log := db.log.Load()
 	if log.age(ctx, updates, by) {
 		return nil
 	}
@@ -66,7 +71,7 @@ func (d *databases) age(ctx context.Context, name string, by time.Duration) erro
 	for _, u := range updates {
 		batch.Queue(u.text(), by.Nanoseconds())
 	}
-	return failed("age the data", db.SendBatch(ctx, &batch).Close())
+	return db.SendBatch(ctx, db.unpublished(&batch)).Close()
 }
 
 // ageUpdates ages a partitioned table as a whole if a key moves, because its rows may have to change their partition.

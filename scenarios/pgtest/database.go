@@ -37,10 +37,13 @@ type database struct {
 	tables   atomic.Pointer[[]table] // as of the last save
 	restores atomic.Int64
 	log      atomic.Pointer[undoLog] // of the last save; nil: there is none
+
+	suspendsPublications atomic.Bool // see rewrite
 }
 
 // The table of effects lies in a schema of its own, beside the handler's tables. Every role may write to it.
 const effectTable = `CREATE SCHEMA effectonce; CREATE TABLE effectonce.effects (message_id text NOT NULL, effect_id text NOT NULL);
+	ALTER TABLE effectonce.effects REPLICA IDENTITY FULL;
 	GRANT USAGE ON SCHEMA effectonce TO PUBLIC; GRANT INSERT ON effectonce.effects TO PUBLIC`
 
 // announceLockWaits makes the server send a notice to a session that begins to wait for a lock. It needs a superuser.
@@ -208,7 +211,7 @@ func (d *databases) configOf(name, addr string) (*pgx.ConnConfig, error) {
 	return config, err
 }
 
-// dsnOf is a configuration as a URL that every driver reads.
+// dsnOf is a configuration as a URL. lib/pq needs its sslmode; package processtest moves that for Python.
 func dsnOf(c *pgx.ConnConfig) string {
 	query := url.Values{"sslmode": {"disable"}}
 	for name, value := range c.RuntimeParams {

@@ -39,14 +39,17 @@ func (d *databases) save(ctx context.Context, name string) (restore func(context
 	}
 	log := newUndoLog(ctx, db, all)
 	db.log.Store(log)
-	return func(ctx context.Context) error {
+	bringBack := func(ctx context.Context) error {
 		if log != nil && log == db.log.Load() {
-			return failed("restore the data", log.restore(ctx))
+			return log.restore(ctx)
 		}
 		db.log.Load().forget()
 		var batch pgx.Batch // one transaction
 		refill(&batch, all, db.restores.Add(1)%truncateEvery == 0)
-		return failed("restore the data", db.SendBatch(ctx, &batch).Close())
+		return db.SendBatch(ctx, db.unpublished(&batch)).Close()
+	}
+	return func(ctx context.Context) error {
+		return failed("restore the data", db.rewrite(func() error { return bringBack(ctx) }))
 	}, nil
 }
 

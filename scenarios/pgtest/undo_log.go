@@ -130,8 +130,9 @@ func (l *undoLog) withWritten(ctx context.Context, queue func(*pgx.Batch, []writ
 		return errors.Join(errLogIsIncomplete, err)
 	}
 	queue(&write, all)
-	write.Queue("COMMIT")
-	return conn.SendBatch(ctx, &write).Close()
+	batch := l.db.unpublished(&write)
+	batch.Queue("COMMIT")
+	return conn.SendBatch(ctx, batch).Close()
 }
 
 // restore keeps the order of the saved rows, which a query without ORDER BY sees, unless the context allows a shortcut.
@@ -155,12 +156,12 @@ func (l *undoLog) restore(ctx context.Context) error {
 	refill(&batch, l.tables, truncates)
 	batch.Queue("DELETE FROM effectonce.undo")
 	batch.Queue(readShape).QueryRow(func(row pgx.Row) error { return row.Scan(&l.shape.Triggers, &l.shape.Files) })
-	if err := l.db.once(ctx, &batch); err == nil {
+	if err := l.db.once(ctx, l.db.unpublished(&batch)); err == nil {
 		return nil
 	}
 	l.shape, batch = shape{}, pgx.Batch{} // a job may have written meanwhile
 	refill(&batch, l.tables, truncates)
-	return l.db.SendBatch(ctx, &batch).Close()
+	return l.db.SendBatch(ctx, l.db.unpublished(&batch)).Close()
 }
 
 func (l *undoLog) undo(ctx context.Context, mayShuffle bool) error {
