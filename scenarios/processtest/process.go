@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/scenarios/internal/engine/child"
+	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
 )
 
 // Command starts one process. No shell reads it.
@@ -27,6 +28,7 @@ type Command struct {
 	// Args are the program and its arguments. Build the program before the test: the kit starts it many times.
 	Args []string
 	// Env has entries of the form NAME=value. Of the test's own variables, the process gets only PATH, HOME, TMPDIR, LANG, LC_ALL and TZ.
+	// For Python, sslmode=disable moves from the URL of pgtest to PGSSLMODE, because SQLAlchemy with asyncpg refuses it there.
 	Env []string
 	// Dir is the working directory; empty: that of the test.
 	Dir string
@@ -41,7 +43,10 @@ type Command struct {
 
 const readyWithin = 20 * time.Second
 
-func (c Command) child() child.Command { return child.Command{Args: c.Args, Env: c.Env, Dir: c.Dir} }
+func (c Command) child() child.Command {
+	secrets.KnowArguments(c.Args)
+	return child.Command{Args: c.Args, Env: c.environment(), Dir: c.Dir}
+}
 
 // Serve starts an HTTP server that listens on a port of loopback, and returns a handler that passes requests on to it. alive is the
 // context that [scenarios.Database.Service] gives to a worker. If the server does not get ready, the test ends with its output.

@@ -1,0 +1,62 @@
+package processtest
+
+import (
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// No Postgres URL suits all drivers. Several in Go demand TLS unless it has sslmode=disable. SQLAlchemy passes each
+// parameter on to asyncpg or pg8000, which refuse that one. So Python gets the setting as PGSSLMODE.
+
+// environment repeats the port where sslmode was, because a service may append "&name=value" to its URL.
+func (c Command) environment() []string {
+	const disabled = "PGSSLMODE=disable"
+	hasOwnMode := func(variable string) bool { return strings.HasPrefix(variable, "PGSSLMODE=") && variable != disabled }
+	if slices.ContainsFunc(c.Env, hasOwnMode) {
+		return c.Env
+	}
+	ofKit := regexp.MustCompile(`(=postgres(?:ql)?(?P<driver>\+\w+)?://[^/]*@127\.0\.0\.1:(?P<port>\d+)/\S*[?&])sslmode=disable\b`)
+	env := slices.Clone(c.Env)
+	for i, variable := range env {
+		parts := ofKit.FindStringSubmatch(variable)
+		if parts != nil && (parts[ofKit.SubexpIndex("driver")] != "" || c.runsPython()) {
+			env[i] = ofKit.ReplaceAllString(variable, "${1}port=${port}")
+		}
+	}
+	if slices.Equal(env, c.Env) {
+		return env
+	}
+	return append(env, disabled)
+}
+
+// runsPython looks at the command line, and into the program if that is a script.
+func (c Command) runsPython() bool {
+	python := regexp.MustCompile(`(^|[\s/])(python[\d.]*|uv|poetry|uvicorn|gunicorn|hypercorn|celery|\S+\.py)(\s|$)`)
+	return len(c.Args) > 0 && (python.MatchString(strings.Join(c.Args, " ")) || python.MatchString(c.script()))
+}
+
+// script returns the start of the program; nothing if it is binary or missing.
+func (c Command) script() string {
+	const enough = 8 << 10
+	path := c.Args[0]
+	if !strings.Contains(path, "/") {
+		path, _ = exec.LookPath(path)
+	} else if !filepath.IsAbs(path) {
+		path = filepath.Join(c.Dir, path)
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return ""
+	}
+	defer file.Close()
+	start, _ := io.ReadAll(io.LimitReader(file, enough))
+	if !strings.HasPrefix(string(start), "#!") {
+		return ""
+	}
+	return string(start)
+}
