@@ -86,7 +86,7 @@ func ParseDeliveryLog(text string) (*DeliveryLog, error) {
 	}
 	if err := l.Validate(); err != nil {
 		wrong := sort.Search(len(lines)-1, func(i int) bool { return (&DeliveryLog{Events: l.Events[:i+1]}).Validate() != nil })
-		return nil, &LineError{lines[wrong], err}
+		return nil, &LineError{lines[wrong], textfile.Shorten(err)}
 	}
 	return l, nil
 }

@@ -50,7 +50,7 @@ func (p *lineParser) parse(text, header string, read func() error) error {
 			}
 		}
 		if err != nil {
-			return &LineError{number, err}
+			return &LineError{number, textfile.Shorten(err)}
 		}
 		ended = strings.HasPrefix(line, "end ")
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/inputfile"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/textfile"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/handlertest"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/looptest"
@@ -75,7 +76,7 @@ func targetOf(h *Harness) target.Target {
 func settings(opts []Option, short bool) (*config.Config, error) {
 	c, err := config.New(opts, short)
 	if err != nil {
-		return nil, err
+		return nil, textfile.Shorten(err)
 	}
 	return c, c.Locate(testing.Testing())
 }
@@ -90,7 +91,7 @@ func verify(ctx context.Context, t target.Target, c *config.Config) (checker.Rep
 	}
 	hideSecrets(&r)
 	demandComplete(ctx, c, &r)
-	return r, secrets.Mask(err)
+	return r, textfile.Shorten(secrets.Mask(err))
 }
 
 // tierOf is empty for a store, which has several tiers.

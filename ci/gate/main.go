@@ -30,6 +30,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/effectonce/effectonce/model/textfile"
 )
 
 func main() { os.Exit(int(run(os.Args[1:], os.Stdout, os.Stderr))) }
@@ -38,14 +40,14 @@ func run(args []string, stdout, stderr io.Writer) outcome {
 	o, err := parse(args)
 	if err != nil {
 		// Also for -h, because exit code 0 would mean that all reports passed.
-		fmt.Fprintf(stderr, "gate: %s\n", visible(err.Error()))
+		complain(stderr, err)
 		o.usage(stderr)
 		return unusable
 	}
 	if o.policyFile != "" {
 		file, err := readPolicyFile(o.policyFile, time.Now())
 		if err != nil {
-			fmt.Fprintf(stderr, "gate: %s\n", visible(err.Error()))
+			complain(stderr, err)
 			return unusable
 		}
 		o.policy.fillIn(file, o.isSet)
@@ -59,7 +61,7 @@ func run(args []string, stdout, stderr io.Writer) outcome {
 		result.outcome = worse(result.outcome, result.baseline.outcome())
 	}
 	for _, problem := range slices.Concat(result.unusable, result.expired) {
-		fmt.Fprintf(stderr, "gate: %s\n", visible(problem))
+		complain(stderr, errors.New(problem))
 	}
 	if os.Getenv("GITHUB_ACTIONS") != "" {
 		result.annotate(stderr) // stdout may go to a file
@@ -74,6 +76,10 @@ func run(args []string, stdout, stderr io.Writer) outcome {
 		result.outcome = worse(result.outcome, unusable)
 	}
 	return result.outcome
+}
+
+func complain(stderr io.Writer, err error) {
+	fmt.Fprintf(stderr, "gate: %s\n", visible(textfile.Shorten(err).Error()))
 }
 
 type options struct {

@@ -33,7 +33,7 @@ func Parse(text string) (*Plan, error) {
 			err = p.parseLine(withNewNames(line, newNames))
 		}
 		if err != nil {
-			return nil, fmt.Errorf("plan: line %d: %w", numbers[i], err)
+			return nil, fmt.Errorf("plan: line %d: %w", numbers[i], textfile.Shorten(err))
 		}
 	}
 	return p, nil

@@ -60,11 +60,31 @@ func list(fsys fs.FS) (all []string, err error) {
 		}
 		all = append(all, names...)
 	}
-	ignored, listed := regexp.MustCompile(`(^|/)\.|(^|[/.])(down|undo|rollback)\.sql$|(^|/)U[\d._]+__`), slices.Clone(all)
+	listed := map[string]bool{}
+	for _, name := range all {
+		listed[strings.ToLower(name)] = true
+	}
+	ignored := regexp.MustCompile(`(^|/)\.|(^|/)U[\d._]+__|(?i)(^|[/.])(down|undo|rollback)\.sql$|(^|/)(down|undo|rollback|revert)/`)
+	// These names undo a migration only if it is there, because 1_countdown.sql and u1__users.sql may migrate up.
+	undo := regexp.MustCompile(`(^|/)u([\d._]+__)`)
 	return slices.DeleteFunc(all, func(name string) bool {
-		stem, isDown := strings.CutSuffix(name, "down.sql")
-		return ignored.MatchString(name) || isDown && slices.Contains(listed, stem+"up.sql")
+		lower := strings.ToLower(name)
+		up := undo.ReplaceAllString(lower, "${1}v${2}")
+		if stem, isDown := strings.CutSuffix(lower, "down.sql"); isDown {
+			up = stem + "up.sql"
+		}
+		return ignored.MatchString(name) || up != lower && listed[up]
 	}), nil
+}
+
+// baseOf returns the name of a file without its folder, and with Flyway's V or R as a capital.
+func baseOf(name string) string {
+	base := path.Base(name)
+	isVersion := len(base) > 1 && base[0] == 'v' && '0' <= base[1] && base[1] <= '9'
+	if isVersion || strings.HasPrefix(base, "r__") {
+		return strings.ToUpper(base[:1]) + base[1:]
+	}
+	return base
 }
 
 func isSQL(name string) bool  { return strings.EqualFold(path.Ext(name), ".sql") }
@@ -79,10 +99,10 @@ func choose(all []string) []string {
 	}
 	first := slices.DeleteFunc(slices.Clone(scripts), func(name string) bool { return levelOf(name) > levelOf(scripts[0]) })
 	flyway, versions := regexp.MustCompile(`^(?:([VB][\d._]+)__|R__)`), map[string]bool{}
-	ofFlyway := slices.DeleteFunc(scripts, func(name string) bool { return !flyway.MatchString(path.Base(name)) })
+	ofFlyway := slices.DeleteFunc(scripts, func(name string) bool { return !flyway.MatchString(baseOf(name)) })
 	isFlyway := !slices.ContainsFunc(first, func(name string) bool { return !slices.Contains(ofFlyway, name) })
 	for _, name := range ofFlyway {
-		version := cmp.Or(flyway.FindStringSubmatch(path.Base(name))[1], path.Base(name))
+		version := cmp.Or(flyway.FindStringSubmatch(baseOf(name))[1], baseOf(name))
 		isFlyway, versions[version] = isFlyway && !versions[version], true
 	}
 	if isFlyway {
@@ -102,7 +122,8 @@ func sortedBy(names []string, keyOf func(string) string) []string {
 
 // orderOf puts 2 before 10, and V1__a before V1_1__b. Flyway's repeatable migrations come last.
 func orderOf(name string) string {
-	folder, name := path.Split(name)
+	folder, _ := path.Split(name)
+	name = baseOf(name)
 	if strings.HasPrefix(name, "R__") {
 		name = "~" + name
 	}
@@ -112,9 +133,9 @@ func orderOf(name string) string {
 // skipped returns the numbered files that are code or SQL, and do not run.
 func skipped(all, chosen []string) []string {
 	migration := regexp.MustCompile(`(?i)(^|/)(V[\d._]+__|\d+[_.-]?)[^/]*\.(sql|go|java|kt|py|rb|php|exs|sh|[cm]?js|ts|xml|ya?ml)$`)
-	undoes := regexp.MustCompile(`(?i)(^|/)(down|undo|rollback|revert|testdata)/|_test\.go$`)
+	ofTests := regexp.MustCompile(`(?i)(^|/)testdata/|_test\.go$`)
 	return slices.DeleteFunc(slices.Clone(all), func(name string) bool {
-		return !migration.MatchString(name) || undoes.MatchString(name) || slices.Contains(chosen, name)
+		return !migration.MatchString(name) || ofTests.MatchString(name) || slices.Contains(chosen, name)
 	})
 }
 

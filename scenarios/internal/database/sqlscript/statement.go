@@ -5,6 +5,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/effectonce/effectonce/model/textfile"
+	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
 )
 
 // Statement is one statement without its delimiter, or one backslash command of psql.
@@ -91,5 +94,5 @@ func (s Statement) Failed(below int, err error) error {
 	if regexp.MustCompile(`(?is)\b(ROLE|USER)\b.*\b(PASSWORD|IDENTIFIED)\b`).MatchString(s.Text) { // also in the body of a DO block
 		shown = strings.Join(regexp.MustCompile(`(?i)^\w+( +\w+)?|\bALTER (ROLE|USER) \w+`).FindAllString(s.Text, -1), " ... ") + " ..."
 	}
-	return fmt.Errorf("%s:%d: %w\n\t%.120s", s.File, s.Line+below, err, shown)
+	return fmt.Errorf("%s:%d: %w\n\t%.120s", s.File, s.Line+below, textfile.Shorten(secrets.Mask(err)), shown)
 }

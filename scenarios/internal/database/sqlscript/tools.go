@@ -79,7 +79,7 @@ func fromSnapshot(files []File) []File {
 		if isBaseline.MatchString(name) {
 			version, _, _ := strings.Cut(name[1:], "__")
 			return slices.DeleteFunc(files[i:], func(other File) bool {
-				own, _, _ := strings.Cut(path.Base(other.Name), "__")
+				own, _, _ := strings.Cut(baseOf(other.Name), "__")
 				return strings.HasPrefix(own, "V") && orderOf(own) <= orderOf("V"+version)
 			})
 		}

@@ -1,0 +1,49 @@
+package textfile
+
+import (
+	"fmt"
+	"strings"
+)
+
+// An error says where at its start, and what to do at its end.
+const (
+	longestLine   = 1500
+	keptOfLine    = 350 // at each end
+	longestError  = 64 << 10
+	keptOfAnError = 2 << 10
+)
+
+// Shorten returns an error with the same chain, whose text lacks the middle of each very long line. It is for errors
+// that quote their input.
+func Shorten(err error) error {
+	if err == nil {
+		return nil
+	}
+	whole := err.Error()
+	var lines strings.Builder
+	for line := range strings.Lines(whole) {
+		lines.WriteString(withoutMiddle(line, longestLine, keptOfLine))
+	}
+	text := withoutMiddle(lines.String(), longestError, keptOfAnError)
+	if text == whole {
+		return err
+	}
+	return &shortened{text, err}
+}
+
+func withoutMiddle(text string, longest, kept int) string {
+	if len(text) <= longest {
+		return text
+	}
+	start := strings.ToValidUTF8(text[:kept], "")
+	end := strings.ToValidUTF8(text[len(text)-kept:], "")
+	return fmt.Sprintf("%s...(%d more)...%s", start, len(text)-len(start)-len(end), end)
+}
+
+type shortened struct {
+	text  string
+	whole error
+}
+
+func (s *shortened) Error() string { return s.text }
+func (s *shortened) Unwrap() error { return s.whole }
