@@ -19,7 +19,8 @@ type Call struct {
 // usedArguments notes what a function has read of its Call.
 type usedArguments struct{ consumer, id, now, lease atomic.Bool }
 
-// Key identifies the message, for a store with one key. It joins Consumer and ID so that different messages have different keys.
+// Key identifies the message, for a store with one key. It joins Consumer and ID so that different messages have different keys:
+// with a colon, and with a backslash in front of each colon or backslash of the consumer.
 func (c Call) Key() string {
 	consumer := c.Consumer()
 	if strings.ContainsAny(consumer, `:\`) {

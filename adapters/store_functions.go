@@ -17,7 +17,8 @@ import (
 //     repeat or a missing record, whether Prune counts and removes abandoned claims, and which keys Begin refuses. The report
 //     has these facts.
 //   - Workers retry, and release in a defer. So the kit also presents a claim after it was completed, released or taken over.
-//     That must not undo DONE, or end the claim of another worker.
+//     That must not undo DONE, or end the claim of another worker. A release that names no owner is a worker's last call
+//     by key, and the test can accept its risks.
 //   - Extend runs beside the owner's other calls. It is a violation if that makes the owner's Complete fail.
 //   - On a server, the kit completes 16 messages and lets the store forget them. If a table or a key without a TTL has kept
 //     them all, the pass is partial.
@@ -35,6 +36,7 @@ import (
 //   - Release may return nil to a stale or late owner, Bury for a message that has ended, and Replay for one that is not DEAD.
 //     A later Begin checks that nothing changed.
 //   - If the reply to an Extend is lost, a store without times may refuse the owner, because its token may have changed.
+//   - A completion by key that fails by a fault may give its own claim back.
 //   - A repeated completion may start the dedup window again.
 //   - A TTL may run late, and a duplicate may renew it. Begin must treat the message as new one and a half windows after its
 //     last use, or three with ExpiresLate. Until then a worker's cache may call it DONE. Other calls may find the record for
@@ -63,6 +65,8 @@ type ByClaim[C any] struct {
 	CompleteByKey func(ctx context.Context, c Call) error
 	// Release gives the claim back, so that the message can be claimed at once.
 	Release func(ctx context.Context, c Call, claim C) error
+	// ReleaseByKey is Release for a store that does not look at the claim. A worker calls it only once for a claim.
+	ReleaseByKey func(ctx context.Context, c Call) error
 	// ReleaseAfter is Release for a store that holds the message back for a delay.
 	ReleaseAfter func(ctx context.Context, c Call, claim C, delay time.Duration) error
 	// Extend lets the claim last for [Call.Lease] from now on.
@@ -93,8 +97,8 @@ type ByClaim[C any] struct {
 
 // ByKey is a store whose Begin returns only whether it granted the claim. The fields are those of [ByClaim].
 //
-// Such a store cannot refuse a late owner: a worker that comes back after another one has taken its message over. Say in
-// Contract.CompletesByKey why that is right for your store.
+// Such a store cannot refuse a late owner: a worker that comes back after another one has taken its message over. Say with
+// scenarios.Accept, or in Contract.CompletesByKey, why that is right for your store.
 //
 // Set Begin, Complete, and one of Prune, TTL and Forever.
 type ByKey struct {
@@ -166,6 +170,10 @@ func (s ByClaim[C]) functions() (*functions, error) {
 		f.done = func(refused any) bool { return s.Done(claimOf[C](refused)) }
 	}
 	switch {
+	case s.ReleaseByKey != nil && (s.Release != nil || s.ReleaseAfter != nil):
+		return f, errors.New("ByClaim.ReleaseByKey is set beside Release or ReleaseAfter; keep the one that your workers call")
+	case s.ReleaseByKey != nil:
+		f.releaseByKey(s.ReleaseByKey)
 	case s.Release != nil && s.ReleaseAfter != nil:
 		return f, errors.New("ByClaim.Release and ReleaseAfter are both set; keep ReleaseAfter, which also gets a delay of zero")
 	case s.Release != nil:
@@ -199,9 +207,14 @@ func (s ByKey) functions() (*functions, error) {
 		errBusy: s.ErrBusy, errDone: s.ErrDone, ttl: s.TTL, lease: s.Lease, contract: s.Contract, forever: s.Forever,
 	}
 	if s.Release != nil {
-		f.release = func(ctx context.Context, c Call, _ any, _ time.Duration) error { return s.Release(ctx, c) }
+		f.releaseByKey(s.Release)
 	}
 	return f, f.validate()
+}
+
+func (f *functions) releaseByKey(release func(context.Context, Call) error) {
+	f.release = func(ctx context.Context, c Call, _ any, _ time.Duration) error { return release(ctx, c) }
+	f.contract.ReleasesByKey = true
 }
 
 func (s Inbox) functions() (*functions, error) {

@@ -237,8 +237,8 @@ func TestClaimWithoutEndGetsNoPass(t *testing.T) {
 			Complete: func(_ context.Context, c adapters.Call) error { seen.Store(c.Key(), true); return nil },
 		}
 	}))
-	if r.Verdict != checker.Undecided || !strings.Contains(r.Limit, "no worker can take over") {
-		t.Errorf("%s, want undecided for a stuck message:\n%s", r.Verdict, r.Explain())
+	if r.Verdict != checker.Inconclusive || !strings.Contains(r.Limit, "no worker can take over") {
+		t.Errorf("%s, want inconclusive for a stuck message:\n%s", r.Verdict, r.Explain())
 	}
 }
 

@@ -74,11 +74,11 @@ func (h *handle) call(consumer, id string, now time.Time) Call {
 	} else if h.keepsClaims && h.facts.Clock == model.CallerClock && h.facts.ClockError >= usualPrecision {
 		now = h.space.distinct(model.Key{Consumer: consumer, ID: id}, now)
 	}
-	return Call{consumer: h.prefix + consumer, id: id, now: now, lease: h.lease, effect: Message{effects: noEffect{}}}
+	return Call{consumer: h.prefix + consumer, id: h.padding + id, now: now, lease: h.lease, effect: Message{effects: noEffect{}}}
 }
 
 func (h *handle) withEffect(ctx context.Context, c Call, consumer string, e model.Effect) Call {
-	effect := &offeredEffect{ledger: &h.space.ledger, effect: model.Applied{Consumer: consumer, MessageID: c.id, Effect: e}}
+	effect := &offeredEffect{ledger: &h.space.ledger, effect: model.Applied{Consumer: consumer, MessageID: c.id[len(h.padding):], Effect: e}}
 	if h.infallible == "" {
 		effect.failure = func() error { return e.Err(ctx) }
 	}

@@ -19,6 +19,7 @@ type observed struct {
 	passesRealTime bool
 	gaps           []string
 	grows          string // the tables or keys that keep forgotten messages
+	padding        string // in front of each id
 	infallible     string // why plans cannot let the effect fail
 }
 
@@ -33,6 +34,9 @@ type observer struct {
 }
 
 func (o *observer) observe(ctx context.Context) error {
+	if o.facts.AcceptsKey == nil {
+		o.observeShortestID(ctx)
+	}
 	sign, err := o.observeLife(ctx)
 	if err != nil {
 		return err
@@ -57,6 +61,9 @@ func (o *observer) observe(ctx context.Context) error {
 	default:
 		o.gaps = append(o.gaps, "the store's size after failures, and inside a value or a key with a TTL")
 	}
+	if o.padding != "" {
+		o.gaps = append(o.gaps, fmt.Sprintf("short ids: %s refuses them, so each id begins with %q", o.first(), o.padding))
+	}
 	if o.lease > 0 {
 		o.gaps = append(o.gaps, fmt.Sprintf("Lease: no other lease than %v was tried", o.lease))
 	}
@@ -73,7 +80,7 @@ func (o *observer) observe(ctx context.Context) error {
 func (o *observer) newCall() Call {
 	o.messages++
 	return Call{
-		consumer: o.prefix + "orders", id: "first-" + strconv.Itoa(o.messages), now: time.Now(), lease: cmp.Or(o.lease, max(time.Minute, o.facts.MinLease)),
+		consumer: o.prefix + "orders", id: o.padding + "first-" + strconv.Itoa(o.messages), now: time.Now(), lease: cmp.Or(o.lease, max(time.Minute, o.facts.MinLease)),
 		effect: Message{effects: &offeredEffect{ledger: o.ledger}}, used: new(usedArguments),
 	}
 }
@@ -214,7 +221,7 @@ func (o *observer) checkArguments(used *usedArguments, effect *offeredEffect) er
 		return fmt.Errorf("%s made no effect: call Call.ApplyTx in its transaction, or Call.Apply in memory", o.first())
 	case !used.lease.Load() && o.lease == 0 && !o.facts.NoLease:
 		return fmt.Errorf("%s does not pass Call.Lease to the store: set %s.Lease to the store's own lease. "+
-			"If a claim never ends, a worker that crashes blocks its message for ever; Contract.NoLease states that, and gets no complete pass", o.first(), o.name)
+			"If a claim never ends, a worker that crashes blocks its message for ever; Contract.NoLease states that, and needs the risk CrashBlocksMessage", o.first(), o.name)
 	}
 	return nil
 }

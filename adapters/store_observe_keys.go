@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sort"
+	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -23,12 +24,33 @@ func oddTexts() []oddText {
 	has := func(is func(rune) bool) func(string) bool {
 		return func(text string) bool { return strings.ContainsFunc(text, is) }
 	}
-	return []oddText{
+	all := []oddText{
 		{"a zero byte", "\x00", has(func(r rune) bool { return r == 0 })},
 		{"invalid UTF-8", "\xff", func(text string) bool { return !utf8.ValidString(text) }},
 		{"a control character", "\r\n\t", has(unicode.IsControl)},
 		{"a space", " ", has(unicode.IsSpace)},
 		{"more than ASCII", "\u00e9\ufb01\u200b", has(func(r rune) bool { return r > unicode.MaxASCII })},
+	}
+	for _, sign := range append(strings.Split("!\"#$%&'()*+,./:;<=>?@[\\]^_`{|}~", ""), "->", "::", "..", "--", "__", "||") {
+		all = append(all, oddText{strconv.Quote(sign), sign, func(text string) bool { return strings.Contains(text, sign) }})
+	}
+	return all
+}
+
+// observeShortestID finds the padding that a store needs which refuses short ids. If no length helps, the error has another cause.
+func (o *observer) observeShortestID(ctx context.Context) {
+	for _, length := range []int{0, 8, 16, 32, 64} {
+		c := o.newCall()
+		c.id = strings.Repeat("x", length) + "m1"
+		claim, granted, _, err := o.ask(ctx, c)
+		if err != nil {
+			continue
+		}
+		o.padding = strings.Repeat("x", length)
+		if granted && !o.isInbox {
+			o.observeCompletion(ctx, c, claim)
+		}
+		return
 	}
 }
 
@@ -56,9 +78,9 @@ func (o *observer) observeKeys(ctx context.Context) {
 		return
 	}
 	o.gaps = append(o.gaps, "keys for which "+o.first()+" returns an error: those with "+strings.Join(names, ", "))
-	prefix, joined := o.prefix, max(byConsumer, byID)
+	prefix, padding, joined := o.prefix, o.padding, max(byConsumer, byID)
 	o.facts.AcceptsKey = func(consumerName, messageID string) error {
-		c := Call{consumer: prefix + consumerName, id: messageID}
+		c := Call{consumer: prefix + consumerName, id: padding + messageID}
 		if len(c.consumer) > consumer || len(c.id) > id || len(c.Key()) > joined {
 			return errors.New("the key is too long")
 		}

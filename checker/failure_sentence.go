@@ -49,6 +49,9 @@ func (j *Judge) describeCause(h *model.History, rules *model.Rules, id model.Inv
 	if arrow = "it wrote no effect and changed nothing"; !found.idle {
 		arrow = j.whyWrongBefore(rules, id, &at)
 	}
+	if found.risky {
+		arrow = whatRiskyCallDid(found.cause)
+	}
 	sentence = answerInWords(h, found.cause) + ", but " + arrow + "."
 	if found.cause.Kind == model.ServerCrash {
 		sentence = fmt.Sprintf("The server crashed (#%d), and %s.", found.cause.ID, arrow)
@@ -302,6 +305,9 @@ func (j *Judge) wrongAnswer(rules *model.Rules, found *violation) string {
 	case e.Fault != 0 && j.sequential.faults[e.Fault-1].Name == model.ContextCancelled:
 		return "its context had ended, and the error is missing"
 	case e.Fault != 0 && e.Kind != model.Deliver && losesReply(j.sequential.faults[e.Fault-1].Name) && fitsSecondRun(rules, found):
+		if !e.Answer.Yes && e.Answer.Attempts == 0 && e.Answer.UpdatedAt == model.NoInstant {
+			return "its reply was lost: a retry met its own write, or an error was answered as a duplicate"
+		}
 		return "its reply was lost, and only a second call could answer so"
 	}
 	return ""

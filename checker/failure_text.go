@@ -11,7 +11,9 @@ import (
 // Explain describes the result for the person who has to fix the store. For a violation it prints the invariant, the
 // message, a sentence, and the relevant operations with an arrow at the wrong one. Text from messages and stores is
 // escaped.
-func (r *Report) Explain() string {
+func (r *Report) Explain() string { return r.explainVerdict() + r.explainFindings() }
+
+func (r *Report) explainVerdict() string {
 	switch r.Verdict {
 	case Pass:
 		return "pass\n"

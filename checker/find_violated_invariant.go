@@ -79,6 +79,9 @@ func (j *Judge) invariantAndCause(rules *model.Rules, found *violation) (model.I
 	if j.findCause(rules, id, found); j.findIdleCompletion(rules, id, found) {
 		id = model.TypedAnswers
 	}
+	if other == nil && (found.cause == found.event || found.cause.Kind == model.Release) && j.findRiskyCall(rules, found) && found.cause.Kind == model.Release {
+		id = model.StaleClaimRefused
+	}
 	return id, other
 }
 

@@ -44,8 +44,13 @@ func (j *Judge) findCause(rules *model.Rules, id model.InvariantID, found *viola
 
 // isCause reports whether the operations of a key have an explanation once this one alone may violate the invariant.
 func (j *Judge) isCause(rules *model.Rules, id model.InvariantID, g keyGroup, e *model.Event) bool {
+	return j.fitsUnder(rules, rules.Excusing(id), g, e)
+}
+
+// fitsUnder is isCause for any wider rules.
+func (j *Judge) fitsUnder(rules, wider *model.Rules, g keyGroup, e *model.Event) bool {
 	alone := *e
-	alone.Under = rules.Excusing(id)
+	alone.Under = wider
 	at := slices.Index(g.events, e)
 	g.events = slices.Clone(g.events)
 	g.events[at] = &alone

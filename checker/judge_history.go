@@ -48,6 +48,8 @@ type Judgement struct {
 	ByKey      map[model.Key]Effects // nil unless Judge.ByKey is set
 	// FaultPlaces lists the places that faults hit. Keys without a known order of operations are left out.
 	FaultPlaces []FaultPlace
+	// Excused has the messages that pass only because risks are accepted, each with the risks that it needs.
+	Excused map[model.Key][]model.Risk
 
 	// Deprecated: Use Situations.
 	Marks model.Situations
@@ -75,6 +77,7 @@ type violation struct {
 	// wrong lists the fields in which the answer differs from the record. It is nil if the decision itself is wrong.
 	wrong []model.WrongField
 	cause *model.Event // the call that violated the invariant; event may only show it
+	risky bool         // the cause is a move that a risk would allow
 	idle  bool         // the cause is a completion that was accepted and changed nothing
 
 	otherEffect bool // the answers are right, but the ledger has another effect
@@ -115,6 +118,9 @@ func (j *Judge) Judge(h *model.History) Judgement {
 	}
 	if out.Reason != nil {
 		j.addOtherMessages(out.Reason, found == nil)
+	}
+	if out.Verdict == Pass {
+		out.Excused = j.excused(rules)
 	}
 	out.fillDeprecated()
 	return out

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"github.com/effectonce/effectonce/model"
 )
 
 // Completeness says whether a pass has done the least work of its kind of test.
@@ -106,7 +108,8 @@ func (r *Report) decidedLateOwners() []Shortfall {
 		return nil
 	}
 	return lacks("a late owner can complete a message that another worker has taken over, because Complete names no claim (StaleClaimRefused violated %d times of %d): "+
-		"let the completion check the claim (model.Fencer), or state in Contract.CompletesByKey why this is right for your store", accepted, of)
+		"let the completion check the claim (model.Fencer), or state in Contract.CompletesByKey why this is right for your store, or add %s",
+		accepted, of, lineToAccept(model.LateWorker))
 }
 
 func (r *Report) awaitedTTL() []Shortfall {
@@ -121,8 +124,8 @@ func (r *Report) tookOverInWindow() []Shortfall {
 	if !r.Scope.LeaseFillsWindow {
 		return nil
 	}
-	return lacks("no worker can take over a message within the dedup window, because the lease is as long: after a crash, every redelivery " +
-		"in that time is refused. Give a claim a shorter time than a DONE record")
+	return lacks("no worker can take over a message within the dedup window, because the lease is as long: after a crash, every redelivery "+
+		"in that time is refused. Give a claim a shorter time than a DONE record, or add %s", lineToAccept(model.CrashBlocksMessage))
 }
 
 func (r *Report) sawDataShrink() []Shortfall {

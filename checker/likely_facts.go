@@ -3,6 +3,8 @@ package checker
 import (
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/effectonce/effectonce/model"
@@ -13,6 +15,8 @@ type possibleFact struct {
 	hint   string
 	set    func(*model.History) // changes a shallow copy
 	ofTime bool
+	// line states the fact in a test. If it is empty, a run cannot assume the fact. See [Finding] for the others.
+	line, needs, fix string
 }
 
 // fewestInBatch is the smallest count of a Prune that looks like a limit.
@@ -29,7 +33,10 @@ func likelyFacts(h *model.History) []possibleFact {
 	var all []possibleFact
 	add := func(fits bool, is, field string, set func(*model.Contract)) {
 		if fits {
-			all = append(all, possibleFact{hint: "If " + is + ", set Contract." + field + ".", set: func(h *model.History) { set(&h.Contract) }})
+			all = append(all, possibleFact{
+				hint: "If " + is + ", set Contract." + field + ".", set: func(h *model.History) { set(&h.Contract) },
+				line: lineToState(field, set), needs: "This is right if " + is + ".", fix: "If that is your design, state it:",
+			})
 		}
 	}
 	add(!c.NoAttempts && claims && attempts <= 1,
@@ -52,6 +59,8 @@ func likelyFacts(h *model.History) []possibleFact {
 		"the record of a claim expires with its lease", "LeaseIsRecord", func(c *model.Contract) { c.LeaseIsRecord = true })
 	add(!c.PurgesFailed && claims && (prunes || expires),
 		"the store also removes old records that are released, DEAD or abandoned", "PurgesFailed", func(c *model.Contract) { c.PurgesFailed = true })
+	add(!c.WindowFromClaim && c.NoTimes && claims && (prunes || expires),
+		"the dedup window counts from the claim", "WindowFromClaim", func(c *model.Contract) { c.WindowFromClaim = true })
 	add(!c.NoCount && prunes && pruned == 0,
 		"Prune does not count what it removes", "NoCount", func(c *model.Contract) { c.NoCount = true })
 	add(!expires && pruned == 0,
@@ -60,9 +69,28 @@ func likelyFacts(h *model.History) []possibleFact {
 		fmt.Sprintf("one Prune removes at most %d records", pruned), "PruneAtMost", func(c *model.Contract) { c.PruneAtMost = pruned })
 	add(c.MaxAttempts == 0 && deadAt > 0,
 		fmt.Sprintf("a message is DEAD after %d %s", deadAt, plural(deadAt, "attempt")), "MaxAttempts", func(c *model.Contract) { c.MaxAttempts = deadAt })
-	add(c.Clock == model.CallerClock && c.ClockError > 0 && c.Precision < time.Second, // its answers have no times that could show the unit
+	add(c.Clock == model.CallerClock && c.ClockError > 0 && c.Precision < time.Second && !has(hasShortLease), // its answers have no times that could show the unit
 		"the store keeps whole seconds, or a second more or less does no harm", "Precision to time.Second", func(c *model.Contract) { c.Precision, c.MinLease = time.Second, max(c.MinLease, time.Second) })
 	return append(all, factsOfTime(h)...)
+}
+
+// hasShortLease reports whether a second more or less would be much of a claim's lease.
+func hasShortLease(o model.Operation) bool { return o.Granted() && o.Lease <= time.Second }
+
+// lineToState returns the Go code for a fact. A TTL has none, because only the user knows its length.
+func lineToState(field string, set func(*model.Contract)) string {
+	var c model.Contract
+	set(&c)
+	name, value, hasValue := strings.Cut(field, " to ")
+	switch number := c.PruneAtMost + c.MaxAttempts; {
+	case c.Retention == model.ByItself:
+		return ""
+	case number > 0:
+		value = strconv.Itoa(number)
+	case !hasValue:
+		value = "true"
+	}
+	return fmt.Sprintf("Contract: scenarios.Contract{%s: %s}", name, value)
 }
 
 // highestNumbers returns the highest count of a Prune, the highest attempt, and the highest attempt of a DEAD record.

@@ -27,7 +27,10 @@ func (j *Judge) MissingFacts(h *model.History, r *Reason) string {
 // factsToPass returns the fewest facts with which a history passes, or nil if there are none. Every hint that names a fact
 // comes from here. A fact can also forbid answers, so each set is judged by itself.
 func (j *Judge) factsToPass(h *model.History) []possibleFact {
-	likely := likelyFacts(h)
+	return j.fewestToPass(h, likelyFacts(h))
+}
+
+func (j *Judge) fewestToPass(h *model.History, likely []possibleFact) []possibleFact {
 	sets := [][]possibleFact{nil}
 	for _, f := range likely {
 		for _, set := range sets {

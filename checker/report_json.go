@@ -34,6 +34,12 @@ type Report struct {
 	// Limit says why the verdict is undecided or inconclusive, and what to change.
 	Limit   string   `json:"limit,omitempty"`
 	Reasons []Reason `json:"reasons,omitempty"`
+	// Findings lists the failures of a run that went on past its first one. Those that nothing explains come first. AfterFindings
+	// says what the rest of that run showed, and what it left out.
+	Findings      []Finding `json:"findings,omitempty"`
+	AfterFindings string    `json:"after_findings,omitempty"`
+	// Accepted lists the risks that the test accepts.
+	Accepted []AcceptedRisk `json:"accepted,omitempty"`
 	// Completeness and Shortfalls are what [Report.Assess] makes of Scope and of the counts below.
 	Completeness Completeness `json:"completeness,omitempty"`
 	Shortfalls   []Shortfall  `json:"shortfalls,omitempty"`
@@ -128,6 +134,9 @@ func (j *Judge) Report(h *model.History, of Judgement) Report {
 	}
 	for _, w := range h.Contract.Waivers {
 		r.Unchecked = append(r.Unchecked, UncheckedInvariant{Invariant: w.Invariant, Why: "waived: " + w.Reason})
+	}
+	for _, a := range h.Contract.Accepted {
+		r.Accepted = append(r.Accepted, AcceptedRisk{Acceptance: a, Seen: "the history states it"})
 	}
 	if of.Reason != nil {
 		r.Reasons = j.furtherReasons(h, of.Reason)

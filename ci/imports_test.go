@@ -157,7 +157,7 @@ func importRules() []importRule {
 		{"scenarios/internal/fixture/broken/onserver", append(own("model", "adapters/broken"), goRedis)},
 		{"scenarios/internal/fixture/composed", nil},
 		{"scenarios/internal/fixture/correct/...", own("model", "adapters")},
-		{"scenarios/internal/fixture/testharness", own("model", "checker", "adapters", "adapters/namespaces", "adapters/memory", "scenarios", "adapters/broken")},
+		{"scenarios/internal/fixture/testharness", own("model", "checker", "adapters", "adapters/namespaces", "adapters/memory", "scenarios", "scenarios/internal/config", "adapters/broken")},
 		{"scenarios/internal/fixture/testservers", own("model", "adapters/...")},
 		{"scenarios/internal/fixture/observed", nil},
 		{"scenarios/internal/fixture/handlers", nil},

@@ -45,6 +45,8 @@ type Contract struct {
 	PruneAtMost     int  // a Prune stops after so many records, and else removes every old one; zero means no limit
 	LosesOnCrash    bool // a crash or restart of the server may undo calls that it had acknowledged
 	ReleasesAtOnce  bool // Release ignores visibleAt, so the message can be claimed at once; with NoAttempts it may delete the record
+	ReleasesByKey   bool // Release names no owner, so a worker calls it only once for a claim
+	WindowFromClaim bool // the dedup window counts from the latest claim, so the work uses up a part of it
 	PurgesFailed    bool // Prune or the TTL may also remove old failed records: released, DEAD, or abandoned after their lease
 	ExpiresLate     bool // a TTL may take three windows instead of one and a half, as it does with a sweeper or two generations
 	SharedNamespace bool // Prune also counts records of other namespaces, so its count is not checked
@@ -58,7 +60,9 @@ type Contract struct {
 	AcceptsKey func(consumer, messageID string) error
 	// Waivers list the invariants that the store is known to break.
 	Waivers []Waiver
-	_       struct{}
+	// Accepted lists the risks that the test accepts. The option scenarios.Accept adds one.
+	Accepted []Acceptance
+	_        struct{}
 }
 
 // Clock says which clock decides about leases and the dedup window.
@@ -154,7 +158,7 @@ func (c Contract) Validate() error {
 			return fmt.Errorf("model: contract: Waivers[%d] (%s) has no reason", i, w.Invariant)
 		}
 	}
-	return nil
+	return c.validateAccepted()
 }
 
 // saysSomething reports whether a text can be a reason: it has at least one letter.

@@ -102,6 +102,8 @@ func contractFields() []contractField {
 		number("prune-at-most", func(c *Contract) *int { return &c.PruneAtMost }),
 		flag("loses-on-crash", func(c *Contract) *bool { return &c.LosesOnCrash }),
 		flag("releases-at-once", func(c *Contract) *bool { return &c.ReleasesAtOnce }),
+		flag("releases-by-key", func(c *Contract) *bool { return &c.ReleasesByKey }),
+		flag("window-from-claim", func(c *Contract) *bool { return &c.WindowFromClaim }),
 		flag("no-count", func(c *Contract) *bool { return &c.NoCount }),
 		flag("expires-late", func(c *Contract) *bool { return &c.ExpiresLate }),
 		flag("purges-failed", func(c *Contract) *bool { return &c.PurgesFailed }),

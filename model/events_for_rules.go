@@ -42,6 +42,10 @@ type Event struct {
 	// lease, and completedAt the time of the latest completion.
 	lockedUntil, completedAt Instant
 	presentedLease           time.Duration
+
+	held                *Event // the claim on which the caller relies; nil: unknown
+	triedToComplete     bool   // another call has tried to complete that claim
+	besideBrokenRelease bool
 }
 
 // Events prepares the operations for [Rules.Step], in the order of their calls.
@@ -84,6 +88,8 @@ func (h *History) Events() []Event {
 	setContendedClaims(events)
 	h.setLeftovers(events)
 	setFailedBatches(events)
+	h.setHeld(events)
+	h.setBesideBrokenRelease(events)
 	return events
 }
 

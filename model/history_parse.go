@@ -44,6 +44,7 @@ func (p *parser) allSections() []section {
 		{verb: "epoch", required: true, read: p.epoch},
 		{verb: "contract", required: true, read: p.contract},
 		{verb: "waiver", repeats: true, read: p.waiver},
+		{verb: "accept", repeats: true, read: p.acceptance},
 		{verb: "capabilities", required: true, read: p.capabilities},
 		{verb: "zone", repeats: true, read: p.zone},
 		{verb: "fault", repeats: true, read: p.fault},
@@ -124,6 +125,17 @@ func (p *parser) waiver() error {
 		"reason": quoted(&w.Reason),
 	}, "until", "reason")
 	p.h.Contract.Waivers = append(p.h.Contract.Waivers, w)
+	return err
+}
+
+func (p *parser) acceptance() error {
+	name, err := p.next()
+	if err != nil {
+		return err
+	}
+	a := Acceptance{Risk: Risk(name)}
+	err = p.fields(map[string]func(string) error{"reason": quoted(&a.Reason)}, "reason")
+	p.h.Contract.Accepted = append(p.h.Contract.Accepted, a)
 	return err
 }
 

@@ -80,6 +80,9 @@ func (p *printer) head() {
 		}
 		p.line("waiver %s until=%s reason=%s", w.Invariant, until, quote(w.Reason))
 	}
+	for _, a := range h.Contract.Accepted {
+		p.line("accept %s reason=%s", a.Risk, quote(a.Reason))
+	}
 	p.WriteString("capabilities")
 	for _, c := range h.Capabilities {
 		p.WriteString(" " + string(c))

@@ -33,6 +33,7 @@ type KeyState struct {
 	bornEnd   int64 // when that operation ended; a claim that was called earlier may belong to an earlier record
 	Result    string
 	HasResult bool
+	committed bool // DONE came with the effect; only set if a risk is accepted or a release names no owner
 
 	// lostAt is the moment of a server crash that may have changed the record, or zero. Until the next claim is
 	// granted, State is lost.

@@ -60,6 +60,7 @@ func (r *Rules) Step(dst []KeyState, s KeyState, e *Event) []KeyState {
 	}
 	s = r.boundUnknownEnds(s, m.when)
 	m.stepOrForget(s, r.goneByItself(s, e, m.when))
+	m.repeatRelease(len(dst))
 	return m.next
 }
 
@@ -91,6 +92,7 @@ func (m *moves) outsideTheStore(s KeyState) bool {
 func (m *moves) step(s KeyState) {
 	m.giveBackAfterFailure(s)
 	if m.refusedInput(s) || m.neverArrived(s) {
+		m.riskyMoves(s) // a clean-up may have reached the server
 		return
 	}
 	switch m.e.Kind {
@@ -115,6 +117,7 @@ func (m *moves) step(s KeyState) {
 	default:
 		panic("model: step: unknown kind " + string(m.e.Kind))
 	}
+	m.riskyMoves(s)
 	if m.noAnswer() && !m.e.Applied && m.wroteEffects(0) {
 		m.next = append(m.next, s)
 	}

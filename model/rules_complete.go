@@ -64,6 +64,10 @@ func (m *moves) finish(s, next KeyState, must bool) {
 // done returns the record after its completion by the given claim.
 func (s KeyState) done(m *moves, claim int) KeyState {
 	s.State, s.lease, s.updated, s.Claim, s.Released, s.Nonce = Done, span{}, m.when, claim, false, ""
+	s.committed = m.e.Kind == CommitEffect && (m.ReleasesByKey || len(m.Accepted) > 0)
+	if m.WindowFromClaim {
+		s.updated = s.updated.hull(s.claimed)
+	}
 	if m.e.Kind == CompleteResult {
 		s.Result, s.HasResult = m.e.Result, true
 	}

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"html/template"
 	"io/fs"
+	"slices"
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
@@ -53,12 +54,12 @@ func HTML(r *checker.Report) ([]byte, error) {
 		v.Why = append(v.Why, sentence{Parts: []part{{Text: unreadable.Error()}}})
 	}
 	if v.Violated {
-		v.Text, v.Sections = r.Explain(), statementTables(r)
+		v.Text, v.Sections = r.Explain(), slices.Concat(statementTables(r), furtherFindings(r), acceptedRisks(r))
 		if r.RunAgain != "" {
 			v.Text += "\nrun again: " + r.RunAgain + "\n"
 		}
 	} else {
-		v.Sections = summary(r)
+		v.Sections = slices.Concat(furtherFindings(r), acceptedRisks(r), summary(r))
 	}
 	if t != nil {
 		data, err := json.Marshal(t) // escapes <, > and &, so that no text can end the element

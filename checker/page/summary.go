@@ -14,6 +14,7 @@ import (
 // section is one table about what a run tried.
 type section struct {
 	Title, Note string
+	Text        string // keeps its lines
 	Head        []string
 	Rows        [][]cell
 	Scenes      []string // the titles behind the cells, folded

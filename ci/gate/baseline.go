@@ -70,6 +70,11 @@ func (c *comparison) add(of sameTest, old, now *checker.Report) {
 			say("%s is no longer checked: %s", u.Invariant, u.Why)
 		}
 	}
+	for _, a := range now.Accepted {
+		if !slices.ContainsFunc(old.Accepted, func(known checker.AcceptedRisk) bool { return known.Risk == a.Risk }) {
+			say("accepts the new risk %s", a)
+		}
+	}
 	sameWork := (old.Scope == nil) == (now.Scope == nil) // an older release had no lockstep, which takes time but counts no plans
 	if before, after := speed(old), speed(now); sameWork && after < slower*before {
 		say("%.1f plans a second instead of %.1f", after, before)

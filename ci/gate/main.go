@@ -13,7 +13,7 @@
 //
 // Exit codes:
 //   - 0: every report passed
-//   - 1: violated: a report has a violation, or a waiver or a missing capability that the rules forbid
+//   - 1: violated: a report has a violation, or a waiver, a risk or a missing capability that the rules forbid
 //   - 2: unusable: a report or a shard is missing or unreadable, files contradict each other, or a flag or the policy file is wrong
 //   - 3: undecided: the checker reached a time limit
 //   - 4: inconclusive: a run did too little, as a partial pass does under -complete, or its process died
@@ -106,6 +106,7 @@ func parse(args []string) (*options, error) {
 	flags.Func("require", "`STORE,...` that must have a report, by Harness.Name", list(&o.policy.require))
 	flags.IntVar(&o.policy.minPlans, "min-plans", defaultMinPlans, "minimum number of distinct plans in each report; use 0 to accept the replay of one plan or history")
 	flags.BoolVar(&o.policy.complete, "complete", false, "every pass must be complete; a partial one, or one that does not say, is inconclusive")
+	flags.Func("forbid-risk", "`RISK,...` that no test may accept", list(&o.policy.forbidden))
 	flags.Func("allow-waiver", "`INVARIANT,...` that a store may waive; all other waivers fail", list(&o.policy.allowed))
 	flags.Func("promised", "`INVARIANT,...` that must be checked for every store; a store without the capability fails", list(&o.policy.promised))
 	flags.StringVar(&o.policyFile, "policy", "", "`FILE` with these rules, one a line, such as \"require postgres\"; a flag replaces all lines of its name")

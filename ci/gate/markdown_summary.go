@@ -37,6 +37,12 @@ func (r *result) markdown() string {
 		}
 		return codeLines(w.report.MissedSituations)
 	}))
+	section(&b, "Accepted risks", r.each(func(w *row) (lines []string) {
+		for _, a := range w.report.Accepted {
+			lines = append(lines, a.String())
+		}
+		return codeLines(lines)
+	}))
 	section(&b, "Waivers", r.each(func(w *row) (lines []string) {
 		for _, v := range w.waivers {
 			until := "without an end date"

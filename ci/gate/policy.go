@@ -47,11 +47,12 @@ const defaultMinPlans = 2
 
 // policy holds the rules for reports. The zero value requires no store and no number of plans, and allows no waiver.
 type policy struct {
-	require  []string
-	minPlans int
-	complete bool
-	allowed  []string // invariants that may be waived
-	promised []string // invariants that must be checked
+	require   []string
+	minPlans  int
+	complete  bool
+	allowed   []string // invariants that may be waived
+	promised  []string // invariants that must be checked
+	forbidden []string // risks that no test may accept
 
 	lines   map[string]string // where the policy file has each rule
 	expired []string          // the waivers of the file whose end date has passed
@@ -61,6 +62,11 @@ func (p *policy) validate() error {
 	for _, name := range slices.Concat(p.allowed, p.promised) {
 		if err := knownInvariant(name); err != nil {
 			return err
+		}
+	}
+	for _, name := range p.forbidden {
+		if !slices.Contains(model.Risks(), model.Risk(name)) {
+			return fmt.Errorf("unknown risk %.80q; the risks are %v", name, model.Risks())
 		}
 	}
 	if p.minPlans < 0 {
@@ -154,6 +160,11 @@ func (p *policy) row(in input) row {
 	for _, w := range r.waivers {
 		if !slices.Contains(p.allowed, string(w.Invariant)) {
 			object(violated, "has a waiver for %s, but %s does not list it", w.Invariant, p.source("allow-waiver", ""))
+		}
+	}
+	for _, a := range r.report.Accepted {
+		if slices.Contains(p.forbidden, string(a.Risk)) {
+			object(violated, "accepts the risk %s, but %s forbids it", a.Risk, p.source("forbid-risk", string(a.Risk)))
 		}
 	}
 	for _, c := range r.report.Unchecked {

@@ -74,9 +74,13 @@ func (p *policy) readRule(rule, value, at string, today time.Time) (name string,
 		}
 		p.require = append(p.require, value)
 		return value, nil
-	case "promised":
+	case "promised", "forbid-risk":
 		value = withoutComment(value)
-		if err := list(&p.promised)(value); err != nil {
+		names := &p.promised
+		if rule == "forbid-risk" {
+			names = &p.forbidden
+		}
+		if err := list(names)(value); err != nil {
 			return "", err
 		}
 		return value, p.validate()
@@ -136,7 +140,7 @@ func (p *policy) missing(value string, hasReport func(string) bool) []string {
 func examples() map[string]string {
 	return map[string]string{
 		"require": "require postgres", "min-plans": "min-plans 200", "promised": "promised StaleClaimRefused",
-		"complete": "complete", "allow-waiver": "allow-waiver NoEarlySteal until 2027-03-31: the reason",
+		"complete": "complete", "allow-waiver": "allow-waiver NoEarlySteal until 2027-03-31: the reason", "forbid-risk": "forbid-risk LateWorker",
 	}
 }
 
@@ -170,6 +174,7 @@ func (p *policy) fillIn(file *policy, isSet func(flag string) bool) {
 		"require":      func() { p.require = file.require },
 		"complete":     func() { p.complete = file.complete },
 		"promised":     func() { p.promised = file.promised },
+		"forbid-risk":  func() { p.forbidden = file.forbidden },
 		"allow-waiver": func() { p.allowed, p.expired = file.allowed, file.expired },
 		"min-plans": func() {
 			if file.lines["min-plans"] != "" {

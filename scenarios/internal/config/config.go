@@ -12,6 +12,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker/inputfile"
+	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/output/runfolder"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -41,6 +42,9 @@ type Config struct {
 	Without []plan.Tier
 	Classes []plan.FaultClass // of the chaos tier; empty: all
 	Require []string          // capabilities that the store must have
+
+	Accepted     []model.Acceptance
+	StopsAtFirst bool // the run ends at its first finding; for the kit's own tests
 
 	Out     string // the folder for reports; absolute after [Config.Locate]
 	Plan    string // one plan to run instead of random ones: its text, or its file

@@ -29,6 +29,7 @@ func (c *Config) options() []option {
 	consumers := of(handler, loop)
 	return []option{
 		{name: "Classes", isSet: len(c.Classes) > 0, of: of(store), hint: "choose tiers with Only"},
+		{name: "Accept", isSet: len(c.Accepted) > 0, of: of(store)},
 		{name: "Require", isSet: len(c.Require) > 0, of: of(store), hint: "it names optional interfaces"},
 		{name: "Workers(Processes)", isSet: c.Workers == Processes, of: of(store), hint: "the workers are always goroutines, so check EFFECTONCE_WORKERS, too"},
 		{name: "HandlerLease", isSet: c.LeaseIsKnown, of: of(handler, loop, relay), idle: of(store)},

@@ -16,6 +16,8 @@ func Keep(r *checker.Report, c *config.Config) string {
 		return keptLine(r.Kept + " (an earlier run has kept this plan; if the mistake was in the test, delete the file)")
 	case r.Verdict != checker.Violated || r.Plan == "":
 		return ""
+	case len(r.Findings) > 0 && r.Findings[0].Lines != nil:
+		return keptLine("no, because the test can state this limit")
 	case neverFailedAgain(r):
 		return keptLine("no, because the plan did not fail again")
 	case c.NotKept != "":

@@ -31,8 +31,11 @@ func Summary(r *checker.Report) string {
 	if kept := slices.DeleteFunc(slices.Clone(r.HandWritten), func(name string) bool { return !strings.HasPrefix(name, "testdata") }); len(kept) > 0 {
 		covered = append(covered, fmt.Sprint("kept plans that passed: ", len(kept)))
 	}
+	if n := len(r.Accepted); n > 0 {
+		head = fmt.Sprintf("accepted risks: %d, %s", n, head)
+	}
 	head = fmt.Sprintf("%s: %s, %s; seed %d", r.Store, verdictOf(r), head, r.Seed)
-	top, gaps := slices.Concat([]string{head}, shortfalls(r), covered), notChecked(r)
+	top, gaps := slices.Concat([]string{head}, shortfalls(r), accepted(r), covered), notChecked(r)
 
 	// The first gap and the first measurement come before the second ones.
 	var shownGaps, shownFacts []string
@@ -49,6 +52,13 @@ func Summary(r *checker.Report) string {
 	}
 	last := rest(r, len(gaps)-len(shownGaps))
 	return strings.Join(slices.Concat(top, joined(shownFacts), shownGaps, next, []string{last}), "\n  ") + "\n"
+}
+
+func accepted(r *checker.Report) (lines []string) {
+	for _, a := range r.Accepted {
+		lines = append(lines, "accepted "+a.String())
+	}
+	return lines
 }
 
 func rowsOf(lines []string) (rows int) {

@@ -51,6 +51,7 @@ type Campaign struct {
 
 // New opens the store once, finds out what it can do, and returns an error if it cannot be verified.
 func New(ctx context.Context, t target.Target, c *config.Config) (*Campaign, error) {
+	t = t.Accepting(c.Accepted...)
 	if err := t.Validate(); err != nil {
 		return nil, err
 	}

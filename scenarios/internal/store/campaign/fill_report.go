@@ -66,6 +66,7 @@ func (g *Campaign) report(t *Totals) checker.Report {
 		r.Toxics = t.tally.toxics()
 	}
 	g.withdrawFailedEffects(&r, &t.tally)
+	r.Accepted = g.acceptedRisks(t)
 	r.Bounds = t.tally.Bounds(g.requiredSituations())
 	if limit := g.tooLittle(t); limit != "" {
 		r.Verdict, r.Limit, r.OnlyMissed = checker.Inconclusive, limit, len(t.missed.plans)+len(g.missedClasses(t)) == 0

@@ -35,6 +35,9 @@ func (t *tally) AddToMatrix(p *plan.Plan, r *run.Result, j *checker.Judgement) {
 			c.Faults += r.Chaos.OfClass[0]
 		}
 		c.Faults += r.Chaos.OfClass[i+1]
+		if _, excused := j.Excused[k]; excused {
+			continue
+		}
 		e := j.ByKey[k]
 		if mode.Guard() != "" && r.Chaos.Reversed > 0 {
 			c.Reversed += e.Extra

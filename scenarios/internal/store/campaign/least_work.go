@@ -25,6 +25,8 @@ func (g *Campaign) scope() *checker.Scope {
 		Situations: map[string]string{run.Overlapped: string(plan.Concurrent)},
 	}
 	s.LeaseFillsWindow, s.Grows = p.FixedLease >= p.Contract.Window, p.Grows
+	s.LeaseFillsWindow = s.LeaseFillsWindow && !p.Contract.Accepts(model.CrashBlocksMessage)
+	s.LateOwnersOpen = s.LateOwnersOpen && !p.Contract.Accepts(model.LateWorker)
 	s.HandWritten = g.handwrittenNames()
 	if p.WindowIsTooLong() && p.Contract.Retention == model.ByItself {
 		s.TTLAbove = p.LongestWindow().String()
@@ -79,6 +81,9 @@ const plansOfTurn = 50
 
 // topUp draws plans until the least work is done, or until g.until. Of several shards, the first one does it.
 func (g *Campaign) topUp(ctx context.Context, total *Totals) error {
+	if g.Target.LeftOut != nil {
+		return nil // the least work needs the parts that are left out
+	}
 	before, inVain := map[drawn]int{}, map[drawn]int{}
 	for g.Config.Shard.IsFirst() && !g.isSlow() && total.failure == nil && ctx.Err() == nil && time.Now().Before(g.until) {
 		lacking := g.lacking(total)

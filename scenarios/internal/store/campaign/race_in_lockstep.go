@@ -131,6 +131,7 @@ func (g *Campaign) racePair(ctx context.Context, b *sandbox.Sandbox, pair *raced
 	j.Counts.Plans = 0 // the report counts the races by themselves
 	total.tally.Counts.Add(j.Counts)
 	total.tally.Effects.Add(j.Effects)
+	total.tally.noteExcused(r.History, &j)
 	if j.Verdict != checker.Pass {
 		total.failure = &diagnose.Failure{Plan: pair.plan, Result: r, Judgement: j}
 	}

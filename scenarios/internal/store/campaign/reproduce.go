@@ -65,8 +65,8 @@ func (g *Campaign) reproduce(ctx context.Context, b *sandbox.Sandbox, f *diagnos
 	return f, false
 }
 
-// Report shrinks a failing plan and reports.
-func (g *Campaign) Report(ctx context.Context, t *Totals) (report checker.Report, err error) {
+// diagnose shrinks a failing plan and reports.
+func (g *Campaign) diagnose(ctx context.Context, t *Totals) (found finding, err error) {
 	b, f := g.newSandbox(), t.failure
 	defer func() { err = errors.Join(err, b.Close(context.WithoutCancel(ctx))) }()
 	switch {
@@ -77,11 +77,13 @@ func (g *Campaign) Report(ctx context.Context, t *Totals) (report checker.Report
 	}
 	switch {
 	case err != nil:
-		return checker.Report{}, err
+		return finding{}, err
 	case f == nil:
-		return g.report(t), nil
+		return finding{report: g.report(t)}, nil
 	case f.Judgement.Verdict != checker.Violated:
-		return g.reportFailure(t, f), nil
+		found = g.classify(f)
+		found.report = g.reportFailure(t, f)
+		return found, nil
 	}
 	if g.Found != nil {
 		g.Found(g.reportFailure(t, f))
@@ -90,22 +92,28 @@ func (g *Campaign) Report(ctx context.Context, t *Totals) (report checker.Report
 	if t.kept.IsSmall() {
 		f = s.WithOtherMessages(ctx, f)
 	} else if f = g.orInLockstep(ctx, f); !f.Plan.HasLockstep() { // such a plan is one pair of calls already
-		f = g.withFurtherCauses(ctx, s.Shrink(ctx, g.orWarmUpPrune(ctx, s, f)))
+		f = s.Shrink(ctx, g.orWarmUpPrune(ctx, s, f))
+	}
+	found = g.classify(f)
+	if found.beyond == nil && !t.kept.IsSmall() {
+		f = g.withFurtherCauses(ctx, f)
 	}
 	if ctx.Err() != nil {
-		return g.reportFailure(t, f), nil
+		found.report = g.reportFailure(t, f)
+		return found, nil
 	}
 	failed, runs := g.timesFailing(ctx, b, s, f)
 	// A long plan that fails is worth more than a short one that confirms any fix.
 	if failed == 0 && f.Plan != t.failure.Plan && f.Judgement.Reason.Invariant == t.failure.Judgement.Reason.Invariant {
 		if again, of := g.timesFailing(ctx, b, s, t.failure); again > 0 {
 			f, failed, runs = t.failure, again, of
+			found = g.classify(f)
 		}
 	}
-	report = g.reportFailure(t, f)
-	g.addStatements(ctx, b, f, &report)
-	report.Replay = timesFailed(failed, runs)
-	return report, nil
+	found.report = g.reportFailure(t, f)
+	g.addStatements(ctx, b, f, &found.report)
+	found.report.Replay = timesFailed(failed, runs)
+	return found, nil
 }
 
 // timesFailing runs a failed plan again. If a few runs of a race pass, it goes on for as long as the printed command would.

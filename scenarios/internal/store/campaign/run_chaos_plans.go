@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
@@ -104,7 +105,7 @@ func (g *Campaign) runChaosPlan(ctx context.Context, b *sandbox.Sandbox, own *To
 // checkGuarantees makes a pass undecided if a message did not have exactly the one effect that its mode guarantees. No
 // answer was wrong then, so a person has to look at it.
 func (g *Campaign) checkGuarantees(r *run.Result, p *plan.Plan, j *checker.Judgement) {
-	if j.Verdict != checker.Pass {
+	if j.Verdict != checker.Pass || r.IsKnown {
 		return
 	}
 	for i, k := range p.Keys {
@@ -112,9 +113,10 @@ func (g *Campaign) checkGuarantees(r *run.Result, p *plan.Plan, j *checker.Judge
 		if g.Planner.Profile.GuaranteesOnce(mode, p.Chaos.Class) && !r.Chaos.Dead[i+1] && (e.Once+e.More == 0 || e.More > 0) {
 			j.Verdict = checker.Undecided
 			j.Limit = fmt.Sprintf("effect mode %q guarantees one effect, but message %v has %d, although every answer is explained", mode, k, e.Once+e.More+e.Extra)
-			if e.More == 0 && g.Target.Contract.NoLease && g.Target.OneCall() == "" {
-				j.Limit = fmt.Sprintf("message %v never had its effect: with Contract.NoLease, no worker can take over a claim whose worker has crashed or missed the reply. "+
-					"Give claims a lease, or record the message together with its effect", k)
+			if e.More == 0 && g.Planner.Profile.BlocksForEver() && !g.Target.Contract.Accepts(model.CrashBlocksMessage) {
+				r.Chaos.Blocked = true
+				j.Verdict = checker.Inconclusive
+				j.Limit = fmt.Sprintf("message %v never had its effect: with Contract.NoLease, no worker can take over a claim whose worker has crashed or missed the reply", k)
 			}
 			return
 		}

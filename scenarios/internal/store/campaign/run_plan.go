@@ -58,6 +58,9 @@ func judgeUntilClockIsSteady(judge *checker.Judge, runPlan func() (*run.Result, 
 			return nil, checker.Judgement{}, err
 		}
 		j := r.Judge(judge)
+		if r.IsKnown {
+			startAfresh()
+		}
 		if !r.ClockWasSet || j.Verdict == checker.Pass || tries == maxClockRetries {
 			return r, j, nil
 		}

@@ -221,6 +221,9 @@ func (s *pairSearch) lead(ctx context.Context, start *plan.Plan, leader run.Lead
 	r.History.Seed = s.Config.Seed
 	j := r.Judge(&checker.Judge{})
 	s.count(r.History, j)
+	if r.IsKnown {
+		b.Discard()
+	}
 	if j.Verdict != checker.Pass {
 		b.Discard()
 		return nil, failedSchedule{&diagnose.Failure{Number: number, Plan: plan.With(p, x.Plan.Steps), Result: r, Judgement: j}}
@@ -239,4 +242,5 @@ func (s *pairSearch) count(h *model.History, j checker.Judgement) {
 	j.Counts.Plans = 0 // the report counts schedules by themselves
 	s.total.tally.Counts.Add(j.Counts)
 	s.total.tally.Effects.Add(j.Effects)
+	s.total.tally.noteExcused(h, &j)
 }

@@ -22,6 +22,7 @@ type tally struct {
 	reachedByRun map[string]int
 	toxicHits    map[string]int
 	matrix       map[cellID]*checker.MatrixCell
+	witnesses    map[model.Risk]*model.History
 	effectFailed bool // inside a call
 }
 
@@ -30,6 +31,7 @@ func newTally() tally {
 	return tally{
 		FaultsMet: map[checker.FaultPlace]int{}, distinct: map[uint64]plan.Tier{}, reached: map[model.Situations]int{},
 		reachedByRun: map[string]int{}, toxicHits: map[string]int{}, matrix: map[cellID]*checker.MatrixCell{},
+		witnesses: map[model.Risk]*model.History{},
 	}
 }
 
@@ -49,6 +51,7 @@ func (t *tally) AddHandwritten(h *model.History, j *checker.Judgement) {
 	t.Counts.Add(j.Counts)
 	t.Effects.Add(j.Effects)
 	t.noteFailedEffect(h)
+	t.noteExcused(h, j)
 	for _, p := range j.FaultPlaces {
 		t.FaultsMet[p]++
 	}
@@ -64,6 +67,7 @@ func (t *tally) AddChaos(p *plan.Plan, r *run.Result, j *checker.Judgement) {
 	t.distinct[p.Hash()] = p.Tier
 	t.Counts.Add(j.Counts)
 	t.noteFailedEffect(r.History)
+	t.noteExcused(r.History, j)
 	t.AddToMatrix(p, r, j)
 }
 
@@ -77,6 +81,9 @@ func (t *tally) Add(u *tally) {
 	addAll(t.reachedByRun, u.reachedByRun)
 	addAll(t.toxicHits, u.toxicHits)
 	addAll(t.FaultsMet, u.FaultsMet)
+	for risk, h := range u.witnesses {
+		t.keepWitness(risk, h)
+	}
 	for at, c := range u.matrix {
 		t.cell(at).Add(*c)
 	}

@@ -126,6 +126,9 @@ func (l *loop) handleClaimed(ctx context.Context, d *delivery) {
 	case !a.Yes && a.State == model.Dead: // the worker that buried it may have missed the answer
 		l.deadLetter(d)
 		return
+	case !a.Yes && l.chaos.run.Sandbox.Target.Contract.NoLease && l.chaos.mustBeDone(d.key, asked):
+		l.acknowledge(d) // the broker gives up, because the claim never ends
+		return
 	case !a.Yes:
 		l.chaos.broker.Nack(d.Receipt, l.chaos.run.Now()+l.chaos.settings.Lease)
 		return

@@ -27,9 +27,10 @@ func (d *planDrawer) advance(by time.Duration) {
 }
 
 // forgetsByTime reports whether records can vanish without Prune. Any worker's call may then remove any record, so the
-// time must be the same for all workers and must not move back.
+// time must be the same for all workers and must not move back. A store with its own functions may sweep expired claims
+// in any call, and no fact says so.
 func (d *planDrawer) forgetsByTime() bool {
-	return d.Contract.Clock == model.ServerClock || d.Contract.Retention == model.ByItself || d.Contract.LeaseIsRecord
+	return d.NeedsClaim && d.OneCall == "" || d.Contract.Clock == model.ServerClock || d.Contract.Retention == model.ByItself || d.Contract.LeaseIsRecord
 }
 
 // moveClock moves the clocks a little, or to an instant that matters for the message.

@@ -49,6 +49,12 @@ func Gaps(p target.Profile) []string {
 	if messages < messagesOnServer || !p.HasServer && messages < messagesInProcess {
 		gaps[0] = "Budget: the store is slow, so " + gaps[0]
 	}
+	if p.Releases && p.Contract.ReleasesByKey {
+		gaps = append(gaps, "a worker that repeats its release: Release names no owner, so it would end the next worker's claim")
+	}
+	if p.Contract.WindowFromClaim {
+		gaps = append(gaps, fmt.Sprintf("WindowFromClaim: a message is remembered for %v less the time of its work", p.Contract.Window))
+	}
 	if p.RealTime {
 		why := "Advance is not set"
 		if p.NeedsClaim {
@@ -69,6 +75,10 @@ func singlePlans(p target.Profile) []Case {
 		return &all[len(all)-1]
 	}
 	add("a duplicate delivery is handled once", 3, (*planBuilder).duplicateDelivery)
+	if p.Releases && p.Contract.ReleasesByKey { // early, because a run can go on past these risks, but not past each bug
+		add("a worker releases after its lease", 3, (*planBuilder).lateRelease)
+		add("a worker releases after its completion", 2, (*planBuilder).deferredRelease)
+	}
 	if (p.Fences || p.CommitsEffects) && !p.Contract.NoLease && !p.RealTime && p.Contract.MaxAttempts == 0 {
 		// It comes early, because the tokens are still short in a new namespace.
 		add("the first owner stays refused after many takeovers", 2, (*planBuilder).staleTokens)
@@ -90,6 +100,9 @@ func singlePlans(p target.Profile) []Case {
 	if p.Releases {
 		add("a released message can be claimed again", 2, (*planBuilder).releasedMessage)
 		add("a stale release changes nothing", 3, (*planBuilder).staleReleases)
+	}
+	if p.OneCall == "" && !p.Contract.NoLease && p.Contract.Accepts(model.LateWorker) {
+		add("later calls show what a late completion did", 3, (*planBuilder).lateCompletion)
 	}
 	if p.OneCall != model.ApplyOnce && !p.Contract.NoLease && !p.RealTime {
 		add("a message is tried again after many failures", 1, (*planBuilder).manyFailures)

@@ -46,6 +46,39 @@ func (b *planBuilder) staleReleases() {
 	}
 }
 
+// lateRelease has two messages, because a claim is released by key only once. The successor holds one, and has completed the other.
+func (b *planBuilder) lateRelease() {
+	b.useMessages(2)
+	b.longLease = true
+	for b.key = 1; b.key <= 2; b.key++ {
+		b.expiredClaim(1)
+		b.begin(2)
+		if b.key == 2 {
+			b.finish(2)
+		}
+		b.call(1, model.Release)
+		b.begin(3)
+	}
+}
+
+func (b *planBuilder) deferredRelease() {
+	b.longLease = true
+	b.begin(1)
+	b.finish(1)
+	b.call(1, model.Release)
+	b.begin(2)
+}
+
+// lateCompletion asks for the message after the successor's lease, because a refusal before that may not say why.
+func (b *planBuilder) lateCompletion() {
+	b.expiredClaim(1)
+	b.begin(2)
+	b.finish(1)
+	b.begin(3)
+	b.endLease()
+	b.begin(3)
+}
+
 // vanishedClaim lets an owner complete after its record has expired. The store must refuse that, or keep DONE.
 func (b *planBuilder) vanishedClaim() {
 	b.expiredClaim(1)

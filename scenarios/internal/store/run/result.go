@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 
 // Result is what came of one run.
@@ -23,6 +25,9 @@ type Result struct {
 	Raced    bool
 	// ReusedSessions says that a connection in this namespace got a Postgres backend that had served another one.
 	ReusedSessions bool
+	// IsKnown says that [Result.Judge] has let a violation pass, because it follows a part that the run leaves out.
+	IsKnown bool
+	leftOut []target.Optional
 }
 
 // ChaosResult is what a run of the chaos tier adds.
@@ -33,6 +38,7 @@ type ChaosResult struct {
 	ToxicHits   map[string]int     // see [checker.Report.Toxics]
 	Outstanding int                // deliveries that were still due at the end
 	Dead        map[int]bool       // by key: messages that ended as dead letters
+	Blocked     bool               // a claim without a lease has kept a message from its effect
 	Reversed    int                // duplicate effects that were taken back
 }
 
@@ -40,6 +46,7 @@ type ChaosResult struct {
 func (x *Execution) Finish(ctx context.Context) (*Result, error) {
 	r := &Result{Traffic: x.Traffic, Statements: x.Log.sortedStatements(), ClockWasSet: x.Clock.WasSet(x.Sandbox.Target.Contract.WithDefaults().ClockError)}
 	r.ReusedSessions = x.Sandbox.ReusedSessions()
+	r.leftOut = x.Sandbox.Target.LeftOut
 	if x.hung {
 		x.Sandbox.Abandon()
 	} else if err := x.readEffects(ctx); err != nil {
@@ -97,6 +104,11 @@ func (x *Execution) readEffects(ctx context.Context) error {
 // left, what looks right may be wrong.
 func (r *Result) Judge(by *checker.Judge) checker.Judgement {
 	j := by.Judge(r.History)
+	if j.Verdict == checker.Violated && target.FirstBefore(r.leftOut, r.History, cmp.Or(j.Reason.ShownBy, j.Reason.WrongOperation)) != nil {
+		r.IsKnown = true
+		j.Verdict, j.Reason = checker.Pass, nil
+		return j
+	}
 	if j.Verdict == checker.Violated && r.ClockWasSet {
 		j.Verdict, j.Reason = checker.Undecided, nil
 		j.Limit = "the machine's clock was set while a plan ran on the server's clock; run it again"

@@ -34,6 +34,10 @@ func (p Profile) LoadedMode() plan.EffectMode {
 
 // GuaranteesOnce reports whether an effect mode guarantees exactly one effect for each message under a class of faults.
 func (p Profile) GuaranteesOnce(mode plan.EffectMode, class plan.FaultClass) bool {
+	sparesCalls := []plan.FaultClass{plan.ClassNone, plan.ClassBroker, plan.ClassStalledWorker, plan.ClassClock, plan.ClassWindow}
+	if p.BlocksForEver() && p.Contract.Accepts(model.CrashBlocksMessage) && !slices.Contains(sparesCalls, class) {
+		return false
+	}
 	switch mode {
 	case plan.Committed, plan.InInbox, plan.ByConsumer:
 		return !p.Contract.LosesOnCrash || class != plan.ClassServerCrash && class != plan.ClassServerRestart && class != plan.ClassFailover
@@ -45,3 +49,6 @@ func (p Profile) GuaranteesOnce(mode plan.EffectMode, class plan.FaultClass) boo
 
 // MakesEffects reports whether the effect happens inside a call of the target.
 func (p Profile) MakesEffects() bool { return p.OneCall != "" || p.CommitsEffects }
+
+// BlocksForEver reports whether the claim of a crashed worker never ends.
+func (p Profile) BlocksForEver() bool { return p.Contract.NoLease && p.OneCall == "" }

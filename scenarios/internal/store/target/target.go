@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
@@ -14,6 +15,22 @@ type Target struct {
 	*adapters.Harness
 	// Intercept stands between the plans and a handle's methods. It is nil unless the store is spoiled on purpose.
 	Intercept func(adapters.Env, Caller) Caller
+	// LeftOut are the parts that earlier findings need. A violation that follows one of them does not count again.
+	LeftOut []Optional
+}
+
+// Under returns the target with another contract.
+func (t Target) Under(c model.Contract) Target {
+	t.Harness = new(*t.Harness)
+	t.Contract = c
+	return t
+}
+
+// Accepting returns the target with further accepted risks.
+func (t Target) Accepting(risks ...model.Acceptance) Target {
+	c := t.Contract
+	c.Accepted = slices.Concat(c.Accepted, risks)
+	return t.Under(c)
 }
 
 // RealTime reports whether plans have to wait in real time, because the server's clock decides and cannot be advanced.

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/effectonce/effectonce/model"
@@ -28,6 +29,7 @@ type Worker struct {
 type claim struct {
 	operation int
 	record    model.Record
+	released  *atomic.Bool // by key; workers share it with the claim
 }
 
 // NewTeam returns the workers of a plan. If shared is set, each of them can present the claims of the others.
@@ -72,7 +74,7 @@ func (w *Worker) presented(s *plan.Step) (claim, bool) {
 // Learn remembers the claim that an answer brought.
 func (w *Worker) Learn(s *plan.Step, o *model.Operation) {
 	if a := &o.Answer; s.Verb.Claims() && a.Outcome == model.OK && a.Yes {
-		c := claim{o.ID, a.Record()}
+		c := claim{o.ID, a.Record(), new(atomic.Bool)}
 		w.claims[s.Key-1] = append(w.claims[s.Key-1], c)
 		if w.all != nil {
 			w.all[s.Key-1] = append(w.all[s.Key-1], c)
@@ -100,7 +102,10 @@ func (w *Worker) Prepare(s *plan.Step, h *Handle, o *model.Operation) bool {
 		o.Lease, o.Nonce = s.Lease, fmt.Sprintf("n%d", s.Nonce)
 		return h.Rebeginner != nil
 	case model.Complete:
-		_, claimed := w.presented(s)
+		c, claimed := w.presented(s)
+		if claimed && c.released.Load() {
+			return false
+		}
 		return h.Store != nil && !h.Lacks(model.Complete) && (claimed || !h.NeedsClaim)
 	case model.CompleteClaim:
 		return h.Fencer != nil && w.present(s, h, o)
@@ -113,7 +118,7 @@ func (w *Worker) Prepare(s *plan.Step, h *Handle, o *model.Operation) bool {
 	case model.Release:
 		o.Now, o.Reason = model.InstantOf(cutOff), s.Reason.Text(fmt.Sprintf("reason %d", o.ID))
 		o.VisibleAt = model.InstantOf(cutOff.Add(s.By))
-		return h.Releaser != nil && w.present(s, h, o)
+		return h.Releaser != nil && w.present(s, h, o) && w.mayRelease(s, h)
 	case model.Extend:
 		o.Lease = h.LeaseOr(s.Lease)
 		return h.Extender != nil && w.present(s, h, o)
@@ -144,6 +149,15 @@ func (w *Worker) present(s *plan.Step, h *Handle, o *model.Operation) bool {
 	c, known := w.presented(s)
 	o.Claim = c.operation
 	return known || s.Claim == plan.NoClaim && !h.NeedsClaim
+}
+
+// mayRelease lets a release by key happen once for each claim. No store could tell a second one from that of the next owner.
+func (w *Worker) mayRelease(s *plan.Step, h *Handle) bool {
+	if !h.target.Contract.ReleasesByKey {
+		return true
+	}
+	c, known := w.presented(s)
+	return known && !c.released.Swap(true)
 }
 
 // effect is one row of the ledger. Its id names the call, so that a second effect differs from the first one.

@@ -1,0 +1,109 @@
+package checker
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/effectonce/effectonce/model"
+)
+
+// KnownLimit looks for the fewest designs and risks with which a violated history passes. It returns the finding that offers them,
+// and the contract that states them. The finding has no lines if nothing explains the history.
+func KnownLimit(h *model.History) (Finding, model.Contract) {
+	offered := slices.DeleteFunc(likelyFacts(h), func(f possibleFact) bool { return f.line == "" })
+	needed := new(Judge).fewestToPass(h, append(offered, likelyRisks(h)...))
+	var found Finding
+	var needs, fixes []string
+	for _, f := range needed {
+		found.Lines = append(found.Lines, f.line)
+		needs = appendNew(needs, f.needs)
+		fixes = appendNew(fixes, f.fix)
+	}
+	found.Needs, found.Fix = strings.Join(needs, " "), strings.Join(fixes, " ")
+	return found, withFacts(h, needed).Contract
+}
+
+// likelyRisks lists the risks that are moves of the model. One that needs no lapse of time comes first, because a slow machine makes
+// any worker late.
+func likelyRisks(h *model.History) (all []possibleFact) {
+	add := func(risk model.Risk, needs, fix string) {
+		if h.Contract.Accepts(risk) {
+			return
+		}
+		all = append(all, possibleFact{
+			needs: "This needs " + needs + ".", fix: fix + ", accept the risk:", line: lineToAccept(risk),
+			set: func(h *model.History) { h.Contract = assuming(h.Contract, risk) },
+		})
+	}
+	fixOfLate := "Let Complete return an error if it has not written DONE."
+	if h.Contract.ReleasesByKey && slices.ContainsFunc(h.Operations, func(o model.Operation) bool { return o.Kind == model.Release }) {
+		fixOfLate = "Let Release name its claim."
+	}
+	add(model.ReleaseAfterComplete, "a worker that releases what it has tried to complete, as a defer does",
+		"Let a release spare a DONE record. If your workers never release after Complete")
+	add(model.LateWorker, "a worker that goes on after its lease has ended", fixOfLate+" If your workers always stop in time")
+	return all
+}
+
+func lineToAccept(risk model.Risk) string {
+	return fmt.Sprintf(`scenarios.Accept(scenarios.%s, "why that is so")`, risk)
+}
+
+func assuming(c model.Contract, risks ...model.Risk) model.Contract {
+	for _, risk := range risks {
+		c.Accepted = append(slices.Clip(c.Accepted), model.Acceptance{Risk: risk, Reason: "assumed after an earlier finding"})
+	}
+	return c
+}
+
+// findRiskyCall looks for a release by key that removed another record, or a late completion that changed nothing. Both return nil,
+// so only a later answer shows what they did.
+func (j *Judge) findRiskyCall(rules *model.Rules, found *violation) bool {
+	at := slices.IndexFunc(j.groups, func(g keyGroup) bool { return g.key == found.key })
+	if at < 0 || !rules.NoTimes || found.count != "" {
+		return false
+	}
+	lenient := *rules
+	lenient.Contract = assuming(rules.Contract, model.Risks()...)
+	g := j.groups[at]
+	g.events = eventsUntil(g.events, found.moment)
+	for _, e := range slices.Backward(g.events) {
+		isRisky := e.Kind == model.Release && rules.ReleasesByKey || completes(e.Kind) && e.Answer.Outcome == model.OK
+		if isRisky && e.ID != found.event.ID && j.fitsUnder(rules, &lenient, g, e) {
+			found.cause, found.risky = &j.events[e.ID-1], true
+			return true
+		}
+	}
+	return false
+}
+
+func whatRiskyCallDid(e *model.Event) string {
+	if e.Kind == model.Release {
+		return "it names no owner, and removed a record that was not its claim"
+	}
+	return "it returned nil and left no DONE record"
+}
+
+// excused returns the messages of a passed history whose answers need an accepted risk, each with those risks.
+func (j *Judge) excused(rules *model.Rules) map[model.Key][]model.Risk {
+	if len(rules.Accepted) == 0 {
+		return nil
+	}
+	all := map[model.Key][]model.Risk{}
+	strict := *rules
+	for _, g := range j.groups {
+		strict.Accepted = nil
+		if j.hasOrder(&strict, g) {
+			continue
+		}
+		all[g.key] = nil // if each of two risks will do, neither is needed
+		for i, a := range rules.Accepted {
+			strict.Accepted = slices.Delete(slices.Clone(rules.Accepted), i, i+1)
+			if !j.hasOrder(&strict, g) {
+				all[g.key] = append(all[g.key], a.Risk)
+			}
+		}
+	}
+	return all
+}

@@ -1,0 +1,56 @@
+package checker
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/effectonce/effectonce/model"
+)
+
+// Finding is one failure of a run that goes on past its failures.
+type Finding struct {
+	// Needs says in which situation the failure happens. Fix is the mend, if one is known.
+	Needs string `json:"needs,omitempty"`
+	Fix   string `json:"fix,omitempty"`
+	// Lines are Go code that states the known limit behind the failure. Without lines, nothing explains the failure.
+	Lines []string `json:"lines,omitempty"`
+	// Steps and Plan are the failure's text and its plan. The first finding has neither, because it is the report's own failure.
+	Steps string `json:"steps,omitempty"`
+	Plan  string `json:"plan,omitempty"`
+	// Invariant is empty if every answer was right, and a message was blocked all the same.
+	Invariant model.InvariantID `json:"invariant,omitempty"`
+	_         struct{}
+}
+
+// AcceptedRisk is a risk that the test accepts, with what the run saw of it.
+type AcceptedRisk struct {
+	model.Acceptance
+	// Seen says what happened, or that nothing did. Steps show one such case.
+	Seen  string `json:"seen"`
+	Steps string `json:"steps,omitempty"`
+	_     struct{}
+}
+
+func (a AcceptedRisk) String() string { return fmt.Sprintf("%s: %s (%q)", a.Risk, a.Seen, a.Reason) }
+
+func (r *Report) explainFindings() string {
+	var b strings.Builder
+	for _, f := range r.Findings {
+		if f.Steps != "" {
+			b.WriteString("\n" + f.Steps)
+		}
+		if f.Needs != "" {
+			fmt.Fprintf(&b, "\n  %s\n", f.Needs)
+		}
+		if f.Fix != "" {
+			fmt.Fprintf(&b, "  Fix: %s\n", f.Fix)
+		}
+		for _, line := range f.Lines {
+			fmt.Fprintf(&b, "      %s\n", line)
+		}
+	}
+	if r.AfterFindings != "" {
+		fmt.Fprintf(&b, "\n%s\n", r.AfterFindings)
+	}
+	return b.String()
+}

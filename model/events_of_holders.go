@@ -1,0 +1,54 @@
+package model
+
+// setHeld finds the claim on which the caller of each completion and release relies. A completion by key presents none, so its
+// claim is the latest one of its handle.
+func (h *History) setHeld(events []Event) {
+	if len(h.Contract.Accepted) == 0 && !h.Contract.ReleasesByKey && !h.Contract.NoTimes {
+		return // a Store that returns whole records promises atomic calls
+	}
+	type holder struct {
+		key    Key
+		handle int
+	}
+	byHandle, byKey := map[holder]*Event{}, map[Key]*Event{}
+	firstCompletion := map[*Event]*Event{} // by claim
+	for i := range events {
+		e := &events[i]
+		switch {
+		case e.Granted():
+			byHandle[holder{e.Key, e.Handle}], byKey[e.Key] = e, e
+		case e.Presented > 0:
+			e.held = &events[e.Presented-1]
+		case e.Kind == Complete:
+			e.held = byHandle[holder{e.Key, e.Handle}]
+			if e.held == nil { // another worker has handed its claim over
+				e.held = byKey[e.Key]
+			}
+		}
+		completes := e.Kind == Complete || e.Kind == CompleteClaim || e.Kind == CommitEffect || e.Kind == CompleteResult
+		if completes && e.held != nil && firstCompletion[e.held] == nil {
+			firstCompletion[e.held] = e
+		}
+	}
+	for i := range events {
+		e := &events[i]
+		first := firstCompletion[e.held]
+		e.triedToComplete = first != nil && first != e && first.Call < e.end()
+	}
+}
+
+// setBesideBrokenRelease finds the calls that overlap a release by key which has met a fault.
+func (h *History) setBesideBrokenRelease(events []Event) {
+	for i := 0; h.Contract.ReleasesByKey && i < len(events); i++ {
+		release := &events[i]
+		if release.Kind != Release || release.Alone || release.Fault == 0 {
+			continue
+		}
+		for k := range events {
+			e := &events[k]
+			if k != i && e.Key == release.Key && e.Call < release.end() && release.Call < e.end() {
+				e.besideBrokenRelease = true
+			}
+		}
+	}
+}

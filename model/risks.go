@@ -1,0 +1,52 @@
+package model
+
+import (
+	"fmt"
+	"slices"
+)
+
+// Risk is a real harm in a situation that a team may rule out, or live with. The list is closed, because a wide excuse would hide
+// bugs.
+type Risk string
+
+// The risks.
+const (
+	// LateWorker is a worker that goes on after its lease. Its release by key may remove another worker's claim or DONE, also if
+	// the driver repeats it, and its completion may return nil and change nothing. A late call that names its claim must still
+	// have no effect.
+	LateWorker Risk = "LateWorker"
+	// ReleaseAfterComplete is a worker that releases what it has tried to complete, as a defer does. A release by key may then
+	// remove DONE.
+	ReleaseAfterComplete Risk = "ReleaseAfterComplete"
+	// CrashBlocksMessage is for a claim that lasts for the whole dedup window, or for ever. A message is then blocked after its
+	// worker has crashed, or its call has met a fault. It excuses nothing in a store with a shorter lease.
+	CrashBlocksMessage Risk = "CrashBlocksMessage"
+)
+
+// Risks lists all risks.
+func Risks() []Risk { return []Risk{LateWorker, ReleaseAfterComplete, CrashBlocksMessage} }
+
+// Acceptance says why a team accepts a risk.
+type Acceptance struct {
+	Risk   Risk   `json:"risk"`
+	Reason string `json:"reason"`
+}
+
+// Accepts reports whether the contract accepts a risk.
+func (c Contract) Accepts(risk Risk) bool {
+	return slices.ContainsFunc(c.Accepted, func(a Acceptance) bool { return a.Risk == risk })
+}
+
+func (c Contract) validateAccepted() error {
+	for i, a := range c.Accepted {
+		switch {
+		case !slices.Contains(Risks(), a.Risk):
+			return fmt.Errorf("model: contract: %q is no risk that can be accepted; the risks are %v", a.Risk, Risks())
+		case !saysSomething(a.Reason):
+			return fmt.Errorf("model: contract: the risk %s is accepted without a reason", a.Risk)
+		case Contract{Accepted: c.Accepted[:i]}.Accepts(a.Risk):
+			return fmt.Errorf("model: contract: the risk %s is accepted twice", a.Risk)
+		}
+	}
+	return nil
+}

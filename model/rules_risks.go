@@ -1,0 +1,86 @@
+package model
+
+// This file has the moves of calls that name no owner, and those that an accepted risk adds. Each other call on the message is
+// judged as always.
+
+func (m *moves) riskyMoves(s KeyState) {
+	answered := m.e.Answer.Outcome == OK
+	switch kind := m.e.Kind; {
+	case kind == Release && m.ReleasesByKey:
+		m.removeByKey(s, answered)
+	case kind == Complete && !answered && m.e.Fault != 0 && m.e.held != nil: // its clean-up may be a release by key
+		if s.State == Processing && s.Claim == m.e.held.Grants {
+			m.giveBack(s, true)
+		}
+		m.removeByKey(s, true)
+	case answered && (kind == Complete || kind == CompleteClaim || kind == CompleteResult):
+		if m.Accepts(LateWorker) && m.mayBeLate(s) {
+			m.next = append(m.next, s)
+		}
+	}
+}
+
+// mayBeLate reports whether the caller's lease may be over, or its claim has ended in another way. Only time and excused calls can
+// end a claim behind its owner's back.
+func (m *moves) mayBeLate(s KeyState) bool {
+	held := m.e.held
+	switch {
+	case held == nil:
+		return false
+	case s.State == Processing && s.Claim == held.Grants:
+		return !m.live(s)
+	case !m.e.triedToComplete || s.State != Done:
+		return true
+	}
+	return m.leaseIsOver() != no
+}
+
+func (m *moves) leaseIsOver() comparison {
+	if m.NoLease {
+		return no
+	}
+	return m.passed(m.when, m.leaseEnd(m.e.held, m.now(m.e.held)))
+}
+
+// removeByKey lets a call remove a record that is not its caller's claim. No risk covers a DONE that was committed with its effect,
+// because the effect would then be in the user's database twice.
+func (m *moves) removeByKey(s KeyState, fits bool) {
+	if len(m.Accepted) == 0 || m.e.held == nil || s.committed || s.State != Processing && s.State != Done {
+		return
+	}
+	afterComplete := m.e.triedToComplete && (s.State == Done || m.leaseIsOver() != yes)
+	switch {
+	case m.Accepts(LateWorker) && m.mayBeLate(s):
+	case m.Accepts(ReleaseAfterComplete) && (afterComplete || m.NoLease): // without a lease, only this risk ends another's claim
+	default:
+		return
+	}
+	m.giveBack(s, fits)
+}
+
+// giveBack lets the message be claimed at once.
+func (m *moves) giveBack(s KeyState, fits bool) {
+	s.State = Processing
+	s.lease = span{firstInstant, m.when.to}
+	s.updated = m.when
+	s.Released = true
+	s.tokenKnown = false
+	s.Result, s.HasResult = "", false
+	m.move(fits, s)
+	if m.NoAttempts {
+		m.move(fits, s.forgotten())
+	}
+}
+
+// repeatRelease lets a driver's second try of a release by key remove what this call has just written. The states from first on
+// are the call's own.
+func (m *moves) repeatRelease(first int) {
+	if !m.e.besideBrokenRelease || !m.Accepts(LateWorker) {
+		return
+	}
+	for _, s := range m.next[first:] {
+		if !s.committed && (s.State == Processing || s.State == Done) {
+			m.giveBack(s, true)
+		}
+	}
+}

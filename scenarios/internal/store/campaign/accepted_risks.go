@@ -1,0 +1,67 @@
+package campaign
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+)
+
+// noteExcused keeps the shortest history that needs each accepted risk.
+func (t *tally) noteExcused(h *model.History, j *checker.Judgement) {
+	for _, risks := range j.Excused {
+		for _, risk := range risks {
+			t.keepWitness(risk, h)
+		}
+	}
+}
+
+func (t *tally) keepWitness(risk model.Risk, h *model.History) {
+	if known := t.witnesses[risk]; known == nil || len(h.Operations) < len(known.Operations) {
+		t.witnesses[risk] = h
+	}
+}
+
+// acceptedRisks says what the run saw of each risk that the test accepts.
+func (g *Campaign) acceptedRisks(t *Totals) (all []checker.AcceptedRisk) {
+	for _, a := range g.Target.Contract.Accepted {
+		risk := checker.AcceptedRisk{Acceptance: a, Seen: g.seenWithoutWitness(a.Risk, t)}
+		if h := t.tally.witnesses[a.Risk]; h != nil {
+			strict := *h
+			strict.Contract.Accepted = slices.DeleteFunc(slices.Clone(h.Contract.Accepted), func(other model.Acceptance) bool { return other == a })
+			if r := checker.Check(&strict); r.Verdict == checker.Violated {
+				r.Reasons = r.Reasons[:1]
+				risk.Seen, risk.Steps = harmOf(a.Risk, &h.Operations[r.Reasons[0].WrongOperation-1]), r.Explain()
+			}
+		}
+		all = append(all, risk)
+	}
+	return all
+}
+
+func harmOf(risk model.Risk, excused *model.Operation) string {
+	switch {
+	case risk == model.ReleaseAfterComplete:
+		return "a release after the completion lets the message be handled again"
+	case excused.Kind == model.Release:
+		return "a late worker can release the message of its successor"
+	}
+	return "a message can be handled again after the call of a late worker"
+}
+
+func (g *Campaign) seenWithoutWitness(risk model.Risk, t *Totals) string {
+	p := g.Planner.Profile
+	switch {
+	case risk == model.CrashBlocksMessage && p.BlocksForEver():
+		return "after a crash or a fault, a message is blocked for ever"
+	case risk == model.CrashBlocksMessage && p.FixedLease >= p.Contract.Window:
+		return fmt.Sprintf("after a crash or a fault, a message is blocked for %v", p.FixedLease)
+	case risk == model.LateWorker && g.completesByKey() && t.tally.Counts.AcceptedFromOthers > 0:
+		return "a late worker can complete the message of its successor"
+	case t.failure != nil || len(t.handwritten) == 0 || len(t.missed.plans) > 0 || !g.Config.HasTier(plan.Stepped):
+		return "no plan that ran has needed it"
+	}
+	return "no plan has needed it, so the line can go"
+}

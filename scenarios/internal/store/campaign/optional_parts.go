@@ -1,0 +1,90 @@
+package campaign
+
+import (
+	"regexp"
+	"slices"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/store/target"
+)
+
+// optionalParts lists what a run can do without, the least loss first.
+func optionalParts(c model.Contract) []target.Optional {
+	var all []target.Optional
+	if c.AcceptsKey == nil || c.AcceptsKey("orders", "m1") == nil {
+		all = append(all, target.Optional{Name: "an unusual key", In: hasUnusualKey()})
+	}
+	for _, call := range []struct {
+		name string
+		kind model.Kind
+	}{
+		{"Replay", model.Replay}, {"Bury", model.Bury}, {"BeginAs", model.BeginAs}, {"CompleteResult", model.CompleteResult},
+		{"Extend", model.Extend}, {"Release", model.Release}, {"Prune", model.Prune},
+	} {
+		all = append(all, target.Optional{Name: "a call of " + call.name, In: hasKind(call.kind)})
+	}
+	return append(all,
+		target.Optional{Name: "a crash of the server", In: hasKind(model.ServerCrash)},
+		target.Optional{Name: "a failing effect", In: has(func(o *model.Operation) bool { return o.EffectFailed })},
+		target.Optional{Name: "a fault in a call", InAllChaos: true, In: has(func(o *model.Operation) bool { return o.Fault != 0 || o.Unreachable != 0 })},
+		target.Optional{Name: "a completion with a stale claim", In: completesStaleClaim},
+		target.Optional{Name: "a late completion", In: afterLease(completes)},
+		target.Optional{Name: "a lease that ends", InAllChaos: true, In: afterLease(model.Kind.Keyed)},
+	)
+}
+
+func has(is func(*model.Operation) bool) func([]*model.Operation) bool {
+	return func(calls []*model.Operation) bool { return slices.ContainsFunc(calls, is) }
+}
+
+func hasKind(kind model.Kind) func([]*model.Operation) bool {
+	return has(func(o *model.Operation) bool { return o.Kind == kind })
+}
+
+func hasUnusualKey() func([]*model.Operation) bool {
+	ordinary := regexp.MustCompile(`^(\d+-)?m\d+(-\d+)?$`)
+	return has(func(o *model.Operation) bool {
+		return o.Kind.Keyed() && (o.Key.Consumer != "orders" || !ordinary.MatchString(o.Key.ID))
+	})
+}
+
+func completes(k model.Kind) bool {
+	return k == model.Complete || k == model.CompleteClaim || k == model.CommitEffect || k == model.CompleteResult
+}
+
+func completesStaleClaim(calls []*model.Operation) bool {
+	latest := 0
+	for _, o := range calls {
+		if o.Granted() {
+			latest = o.ID
+		} else if completes(o.Kind) && o.Claim > 0 && o.Claim < latest {
+			return true
+		}
+	}
+	return false
+}
+
+// afterLease looks for a call that came after the end of an open claim's lease. For a completion, only its worker's claim counts.
+func afterLease(counts func(model.Kind) bool) func([]*model.Operation) bool {
+	return func(calls []*model.Operation) bool {
+		ends := map[int]model.Instant{} // by worker
+		for _, o := range calls {
+			called, returned := o.Now, o.Now
+			if o.CalledAt != model.NoInstant {
+				called, returned = o.CalledAt, o.ReturnedAt
+			}
+			for worker, end := range ends {
+				if counts(o.Kind) && returned >= end && (worker == o.Worker || !completes(o.Kind)) {
+					return true
+				}
+			}
+			switch {
+			case o.Granted(), o.Kind.Claims() && !o.Known():
+				ends[o.Worker] = called.Add(o.Lease)
+			case completes(o.Kind) && o.Answer.Outcome == model.OK:
+				delete(ends, o.Worker)
+			}
+		}
+		return false
+	}
+}

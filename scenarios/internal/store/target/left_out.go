@@ -1,0 +1,34 @@
+package target
+
+import (
+	"slices"
+
+	"github.com/effectonce/effectonce/model"
+)
+
+// Optional is something that a store can be tested without, such as a call or a class of faults.
+type Optional struct {
+	Name string
+	// InAllChaos says that nearly each plan of the chaos tier has it.
+	InAllChaos bool
+	// In reports whether the calls on one message have it.
+	In func(calls []*model.Operation) bool
+}
+
+// FirstBefore returns the first of the parts that a message has met by the end of the operation with this number, or nil.
+func FirstBefore(parts []Optional, h *model.History, number int) *Optional {
+	last := &h.Operations[number-1]
+	var calls []*model.Operation
+	for i := range h.Operations {
+		o := &h.Operations[i]
+		concerns := o.Key == last.Key || !o.Kind.Keyed()
+		if concerns && (last.Return == 0 || o.Call < last.Return) {
+			calls = append(calls, o)
+		}
+	}
+	at := slices.IndexFunc(parts, func(part Optional) bool { return part.In(calls) })
+	if at < 0 {
+		return nil
+	}
+	return &parts[at]
+}
