@@ -49,7 +49,50 @@ func programs() []program {
 		{release: "d8dfd00", name: "loops", module: data + "loops", plans: 4, sample: []string{"TestFranz", "TestNATSInbox"}},
 		{release: "d8dfd00", name: "outbox", module: data + "outbox", plans: 4},
 		{release: "d8dfd00", name: "migrations", module: data + "migrations", plans: 8},
+
+		// Its four modules, TestEmails and TestConsumer are those of d8dfd00. Its template only adds Complete, as TestDedup does.
+		{release: "b2cd4b3", name: "readme", listings: "orders", plans: 8, sample: []string{"TestOrders"}, gate: true},
+		{release: "b2cd4b3", name: "stores", listings: "dedup", files: stores, plans: 100, sample: []string{"TestMemory", "TestPostgres", "TestRedis", "TestInbox"},
+			settings: []string{"EFFECTONCE_COMPLETE=0"}, // a complete pass on a server is slow
+			commands: []string{
+				"unset EFFECTONCE_COMPLETE && EFFECTONCE_OUT=complete go test -count=1 -run '^TestDedup$' .",
+				"go tool gate -complete -require dedup complete",
+			}},
+		{release: "b2cd4b3", name: "mariadb", folders: []string{"scenarios/mariadbtest/store_test.go", "scenarios/internal/fixture/testharness/*.go"}, plans: 2, commands: []string{
+			"sed -i.old 's|github.com/effectonce/effectonce/scenarios/internal|example.com/dedup/scenarios/internal|' scenarios/mariadbtest/store_test.go",
+			"go test -count=1 ./scenarios/mariadbtest",
+		}},
+		watchedHandlers("b2cd4b3"),
+		serviceInPython("b2cd4b3"),
 	}
+}
+
+// watchedHandlers has watches on each database, a provider, a job and events. No listing has them all, so they come from the
+// release's own tests. Only their verdicts count, because sentences may change.
+func watchedHandlers(release string) program {
+	const (
+		dir   = "scenarios/internal/fixture/observed/"
+		tests = "TestCounterOnRedis|TestSeededRowsAndIntegerIDsOnMariaDB|TestChangingIdempotencyKey|TestJobCreditsOutsideItsMark|TestFreeOrderWithExpectedResult"
+	)
+	return program{release: release, name: "watches", folders: []string{dir + "*_test.go"}, plans: 4, commands: []string{
+		"sed -i.old 's/range phrases/range phrases[:1]/' " + dir + "verdict_test.go",
+		"cd " + dir + " && go test -count=1 -parallel=8 -run '^(" + tests + ")$/^right$' " +
+			"verdict_test.go data_test.go goroutines_test.go provider_test.go jobs_test.go events_test.go",
+	}}
+}
+
+// serviceInPython lays out the folder of scenarios/process.md, whose listing lies below the service. If Python lacks a module,
+// the listing is only compiled.
+func serviceInPython(release string) program {
+	page := `git -C "$(go list -m -f '{{.Dir}}' github.com/effectonce/effectonce)" show ` + release + ":scenarios/process.md"
+	return program{release: release, name: "process", listings: "effecttest", module: "scenarios/processtest/testdata", plans: 4,
+		settings: []string{"EFFECTONCE_ONLY=handwritten"},
+		commands: []string{
+			"mkdir migrations effecttest && mv schema.sql migrations/1_schema.sql",
+			page + " | sed -n '/^package effecttest/,/^}/p' >effecttest/service_test.go",
+			`skip=; /usr/bin/python3 -c 'import flask, psycopg2' || skip=TestService
+			PATH=$(dirname "$(command -v go)"):/usr/bin:$PATH go test -count=1 -skip "$skip" ./effecttest`,
+		}}
 }
 
 // exception is a right test of a release that no longer passes. It always runs.

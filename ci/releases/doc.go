@@ -3,5 +3,9 @@
 // The code of each release wrote its folder in testdata; only the white space of the JSON and its absolute paths are removed.
 // The SQL files are dumps of a store at the commits a30c713 (schema 2) and 2a45bca (schema 4). The files logs.txt and plans.txt
 // come from the release's own tests, and were chosen for their words. Package plan reads plans.txt.
+//
+// The folder b2cd4b3 has only what that release added. Three of its inputs are made up, and then judged and printed by its code:
+// the history of the store "sweeper", the log of the handler "lookup", and the scope, search and lockstep in rare-fields.
+//
 // Never write these files anew. Add a folder for the next release instead.
 package releases

@@ -97,6 +97,8 @@ func TestStoredFailuresFailAgain(t *testing.T) {
 		{"d8dfd00/handler", both, looksFirst, nil},
 		{"d8dfd00/loop", both, acksFirst, []scenarios.Option{scenarios.AtLeastOnce()}},
 		{"d8dfd00/relay", both, publishesEarly, []scenarios.Option{scenarios.RecoversWithin(3 * time.Second)}},
+		{"b2cd4b3/job", []string{"kept-plan.txt"}, takesJobFirst, []scenarios.Option{scenarios.DeferredWork(time.Second), scenarios.RecoversWithin(2 * time.Second)}},
+		{"b2cd4b3/events", both, lastEventWins, []scenarios.Option{scenarios.Events("created", "paid"), scenarios.Expect("status", "paid")}},
 	} {
 		t.Run(c.run, func(t *testing.T) {
 			then := decoded[checker.Report](t, c.run+"/report.json")
@@ -120,19 +122,47 @@ func TestStoredFailuresFailAgain(t *testing.T) {
 	}
 }
 
+func verdictLine(r checker.Report) string {
+	line := "# " + string(r.Verdict)
+	for _, reason := range r.Reasons {
+		line += " " + string(reason.Invariant)
+	}
+	return line
+}
+
 // The line before each log has the verdict and the invariants that its release found.
 func TestStoredLogsKeepTheirVerdicts(t *testing.T) {
-	for entry := range strings.SplitSeq(strings.TrimSpace(stored(t, "d8dfd00/logs.txt")), "\n\n") {
+	logs := stored(t, "d8dfd00/logs.txt") + "\n" + stored(t, "b2cd4b3/logs.txt")
+	for entry := range strings.SplitSeq(strings.TrimSpace(logs), "\n\n") {
 		then, text, _ := strings.Cut(entry+"\n", "\n")
 		log, err := model.ParseDeliveryLog(text)
 		must(t, err)
-		r := checker.JudgeDeliveries(log)
-		now := "# " + string(r.Verdict)
-		for _, reason := range r.Reasons {
-			now += " " + string(reason.Invariant)
-		}
-		if now != then || log.Print() != text {
+		if now := verdictLine(checker.JudgeDeliveries(log)); now != then || log.Print() != text {
 			t.Errorf("%s\nbecame\n%s\n%s", entry, now, log.Print())
+		}
+	}
+}
+
+// Each verdict depends on a word of the history's contract.
+func TestStoredHistoriesKeepTheirVerdicts(t *testing.T) {
+	for entry := range strings.SplitSeq(strings.TrimSpace(stored(t, "b2cd4b3/histories.txt")), "\n\n") {
+		then, text, _ := strings.Cut(entry+"\n", "\n")
+		history, err := model.Parse(text)
+		must(t, err)
+		if now := verdictLine(checker.Check(history)); now != then || history.Print() != text {
+			t.Errorf("%s\nbecame\n%s\n%s", entry, now, history.Print())
+		}
+	}
+}
+
+// The gate assesses each report anew, so a new demand would make a stored pass partial.
+func TestStoredReportsKeepTheirCompleteness(t *testing.T) {
+	for _, run := range []string{"complete", "partial", "process", "rare-fields"} {
+		then := decoded[checker.Report](t, "b2cd4b3/"+run+"/report.json")
+		now := then
+		now.Assess()
+		if now.Completeness != then.Completeness || len(now.Shortfalls) != len(then.Shortfalls) {
+			t.Errorf("%s: %s %v\nbecame %s %v", run, then.Completeness, then.Shortfalls, now.Completeness, now.Shortfalls)
 		}
 	}
 }
@@ -167,6 +197,11 @@ func TestGateReadsStoredRuns(t *testing.T) {
 		"d8dfd00": "5 reports read; 1 pass, 4 violated. Exit code 1.",
 		"2a45bca": "3 reports read; 1 pass, 2 violated. Exit code 1.",
 		"-require memory,forgetful -min-plans 200 -promised NoLostEffect -allow-waiver NoEarlySteal 285c3f7": "2 reports read; 1 pass, 1 violated. Exit code 1.",
+
+		"-policy b2cd4b3/gate.policy b2cd4b3/complete":               "1 report read; 1 pass. Exit code 0.",
+		"-policy b2cd4b3/gate.policy b2cd4b3/partial":                "is a partial pass, but",
+		"-baseline b2cd4b3/complete -fail-if-worse b2cd4b3/complete": "Nothing got worse",
+		"b2cd4b3": "6 reports read; 3 pass, 3 violated. Exit code 1.",
 	} {
 		cmd := exec.CommandContext(t.Context(), gate, strings.Fields(args)...)
 		cmd.Dir = "testdata"

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -15,7 +16,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/pgtest"
 )
 
-// The stored failures of d8dfd00 are those of these programs.
+// The stored failures of d8dfd00 and b2cd4b3 are those of these programs.
 
 const ordersTable = `CREATE TABLE orders (id text)`
 
@@ -79,5 +80,38 @@ func publishesEarly(t *testing.T) scenarios.Harness {
 	return natstest.Relay(t, pgtest.Database[*pgxpool.Pool](t, ordersTable), write, func(ctx context.Context, _ natstest.Env, _ *pgxpool.Pool) error {
 		<-ctx.Done()
 		return nil
+	})
+}
+
+// takesJobFirst marks a job as done before its effect.
+func takesJobFirst(t *testing.T) scenarios.Harness {
+	db := pgtest.Database[*pgxpool.Pool](t, ordersTable+`; CREATE TABLE jobs (id text PRIMARY KEY, done bool DEFAULT false)`).
+		Watch("orders", `SELECT count(*) FROM orders WHERE id = $1`)
+	const take = `UPDATE jobs SET done = true WHERE id = (SELECT id FROM jobs WHERE NOT done LIMIT 1 FOR UPDATE) RETURNING id`
+	return db.Service(func(alive context.Context, db *pgxpool.Pool) scenarios.Handler {
+		go func() {
+			for ; alive.Err() == nil; time.Sleep(15 * time.Millisecond) {
+				var id string
+				if db.QueryRow(alive, take).Scan(&id) == nil {
+					_, _ = db.Exec(alive, `INSERT INTO orders VALUES ($1)`, id)
+				}
+			}
+		}()
+		return func(ctx context.Context, m scenarios.Message) error {
+			_, err := db.Exec(ctx, `INSERT INTO jobs VALUES ($1) ON CONFLICT DO NOTHING`, m.ID)
+			return err
+		}
+	})
+}
+
+// lastEventWins lets a late event overwrite a newer one.
+func lastEventWins(t *testing.T) scenarios.Harness {
+	db := pgtest.Database[*pgxpool.Pool](t, `CREATE TABLE orders (id text PRIMARY KEY, status text)`).
+		Watch("status", `SELECT status FROM orders WHERE id = $1`)
+	return db.Handler(func(db *pgxpool.Pool) scenarios.Handler {
+		return func(ctx context.Context, m scenarios.Message) error {
+			_, err := db.Exec(ctx, `INSERT INTO orders VALUES ($1, $2) ON CONFLICT (id) DO UPDATE SET status = $2`, m.Event, m.Kind)
+			return err
+		}
 	})
 }

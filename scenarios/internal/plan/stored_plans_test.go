@@ -7,15 +7,17 @@ import (
 )
 
 func TestPlansOfReleaseOpenWhole(t *testing.T) {
-	all, err := os.ReadFile("../../../ci/releases/testdata/d8dfd00/plans.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for text := range strings.SplitSeq(strings.TrimSpace(string(all)), "\n\n") {
-		if p, err := Parse(text); err != nil {
-			t.Errorf("%v\n%s", err, text)
-		} else if p.Print() != text+"\n" {
-			t.Errorf("%s\nbecame\n%s", text, p.Print())
+	for _, release := range []string{"d8dfd00", "b2cd4b3"} {
+		all, err := os.ReadFile("../../../ci/releases/testdata/" + release + "/plans.txt")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for text := range strings.SplitSeq(strings.TrimSpace(string(all)), "\n\n") {
+			if p, err := Parse(text); err != nil {
+				t.Errorf("%v\n%s", err, text)
+			} else if p.Print() != text+"\n" {
+				t.Errorf("%s\nbecame\n%s", text, p.Print())
+			}
 		}
 	}
 }
