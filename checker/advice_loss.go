@@ -19,8 +19,9 @@ func (m *message) adviseOnLoss(l *model.DeliveryLog, acknowledged *delivery, mis
 	all := trailsOf(l, m)
 	by := trailOf(all, acknowledged)
 	fault, failed := by.failure()
-	replayed, isReplayed := by.last(model.EffectReplayed)
 	switch {
+	case m.wasOnlyReplayed(missing):
+		return adviseOnSharedKey()
 	case m.hasJob():
 		return adviseOnLostJob(all)
 	case failed:
@@ -29,8 +30,6 @@ func (m *message) adviseOnLoss(l *model.DeliveryLog, acknowledged *delivery, mis
 		return advice{}
 	case by.has(model.Retried):
 		return adviseOnRetry(by)
-	case isReplayed && replayed.Detail == missing && len(all) == 1:
-		return shows("The provider knew the idempotency key from another request.").so("Give each effect of each message its own key.")
 	case by.has(model.EffectWritten) && !by.has(model.CommittedEffect) && !m.half:
 		return shows("The effect was written, but its transaction was not committed.").so("Return nil only after the commit.")
 	case by.has(model.WorkerCrashed) && len(all) == 1 && m.overdue == "":
@@ -42,6 +41,20 @@ func (m *message) adviseOnLoss(l *model.DeliveryLog, acknowledged *delivery, mis
 		return m.adviseOnOtherMessage(l, by)
 	}
 	return m.adviseOnSkip(all, by)
+}
+
+// wasOnlyReplayed reports whether the provider knew the key of an effect that the message never had.
+func (m *message) wasOnlyReplayed(name string) bool {
+	if slices.ContainsFunc(m.effects, func(e effect) bool { return e.name == name }) {
+		return false
+	}
+	isReplay := func(e model.DeliveryEvent) bool { return e.What == model.EffectReplayed && e.Detail == name }
+	return slices.ContainsFunc(m.inOrder(), func(d *delivery) bool { return slices.ContainsFunc(d.events, isReplay) })
+}
+
+func adviseOnSharedKey() advice {
+	return shows("The provider knew the idempotency key from another request.").
+		so("Give each effect of each message its own key.")
 }
 
 func adviseOnIgnoredError(by trail, fault model.DeliveryEvent) advice {

@@ -121,6 +121,9 @@ func (j *loopJudge) acknowledgedHasEffect(m *message) *Reason {
 			sentence, found = "two consumers handled different messages at once, and "+missing, j.adviseOnRace(both)
 		}
 	}
+	if slices.ContainsFunc(m.expected, m.wasOnlyReplayed) {
+		found = adviseOnSharedKey()
+	}
 	return m.violates(j.log, model.NoLostEffect, "LOST", sentence, found)
 }
 

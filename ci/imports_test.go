@@ -109,7 +109,7 @@ func importRules() []importRule {
 		{"scenarios/internal/engine/instance", engine("adapters", "chaos/proxy", "goexit", "timeout", "plan")},
 		{"scenarios/internal/engine/child", engine("instance", "interference", "secrets", "timeout")},
 		{"scenarios/internal/engine/search", engine("checker", "chaos/proxy", "plan", "instance")},
-		{"scenarios/internal/delivery/observe", engine("adapters", "scenarios/internal/database/ageing", "timeout", "plan", "instance")},
+		{"scenarios/internal/delivery/observe", engine("adapters", "envelope", "scenarios/internal/database/ageing", "timeout", "plan", "instance")},
 		{"scenarios/internal/output/keptplan", engine("checker/inputfile", "runfolder", "secrets", "plan")},
 		{"scenarios/internal/store/target", engine("adapters", "plan")},
 		{"scenarios/internal/store/generate", append(engine("plan", "target"), "pgregory.net/rapid")},

@@ -31,6 +31,7 @@ type Provider struct {
 	Effect func(*http.Request) string
 	// Key returns the idempotency key of a request, if the service honours one. A request with a known key gets the first response
 	// again and has no effect. An effect under two keys is DOUBLED, even after a crash. So is each repeat, if your code sends no key at all.
+	// If two requests share a key, and their URLs or bodies name different messages, the second effect is LOST.
 	Key func(*http.Request) string
 	// Keyless reports that the service honours no key for this request, although it does for others.
 	Keyless func(*http.Request) bool
@@ -70,6 +71,7 @@ func (p *service) read(r *http.Request) (*observe.Request, error) {
 	request := &observe.Request{
 		To: &p.observed, NeedsNoKey: p.Keyless != nil && p.Keyless(fresh()),
 		Line: r.Method + " " + r.URL.Path, Text: fmt.Appendf(nil, "%s %v %s", r.URL, r.Header, body),
+		Content: fmt.Appendf(nil, "%s %s", r.URL.RequestURI(), body),
 		Execute: func() *observe.Answer { return p.answer(fresh()) },
 	}
 	if p.Effect != nil {

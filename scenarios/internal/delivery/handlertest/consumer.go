@@ -143,6 +143,8 @@ func (c *consumer) send(ctx context.Context, r *observe.Request) (*observe.Answe
 	}
 	if x := c.serves.Load(); x != nil {
 		r.Effect, r.NamesSomebody = x.withoutIDs(r.Effect), x.messages.Anonymous(string(r.Text)) != string(r.Text)
+		r.Messages = x.messages.NamedIn(r.Content)
+		r.NamesSomebody = r.NamesSomebody || len(r.Messages) > 0
 		x.suite.Names.Classify(r)
 		message := x.messages.Find(r.Text)
 		d, p := x.sender(c, message)

@@ -152,6 +152,7 @@ func (d *delivery) counter(p part) observe.Counter {
 	x, s := d.of, d.of.suite
 	return observe.Counter{
 		Harness: s.Harness, Namespace: x.Lane.Namespace, Event: p.sent.Event, Delivery: p.number, Keys: &x.Keys, Names: &s.Names, Called: &s.Called, At: d.at,
+		Message: p.message,
 		Log: func(what model.DeliveryStep, detail string) {
 			if b := d.job(); b != nil && what != model.EffectWritten { // the row names the delivery
 				b.counter(p.message).Log(what, detail)

@@ -204,6 +204,7 @@ func (b *background) counter(message int) observe.Counter {
 	b.latest = message
 	return observe.Counter{
 		Harness: s.Harness, Namespace: x.Lane.Namespace, Keys: &x.Keys, Names: &s.Names, Called: &s.Called, At: b.At,
+		Message: message,
 		Log: func(what model.DeliveryStep, detail string) {
 			s.jobs.mu.Lock()
 			defer s.jobs.mu.Unlock()

@@ -97,6 +97,8 @@ func (d *delivery) log(what model.DeliveryStep, detail string) {
 	switch what {
 	case model.EffectApplied, model.KeyedEffect:
 		m.applied = append(m.applied, detail)
+	case model.EffectExpected:
+		m.owed = append(m.owed, detail)
 	case model.MessageAside:
 		m.aside = true
 	case model.EffectFails:

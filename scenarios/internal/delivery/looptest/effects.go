@@ -114,7 +114,13 @@ func (x *execution) toProvider(ctx context.Context, c *consumer, r *observe.Requ
 		}
 	}
 	_ = senders[0].around(ctx, func() error {
-		if answer, err = counter.Send(ctx, r); answer != nil {
+		answer, err = counter.Send(ctx, r)
+		for _, d := range senders {
+			if r.WasDroppedFor(d.message.number) {
+				d.log(model.EffectExpected, r.Effect)
+			}
+		}
+		if answer != nil {
 			return nil // the provider has executed it, even if the reply is lost
 		}
 		return err
@@ -128,6 +134,9 @@ func (x *execution) sendersOf(c *consumer, r *observe.Request) (all []*delivery)
 	named := slices.DeleteFunc(slices.Clone(x.messages), func(m *message) bool { return len(m.copies) == 0 || !m.names.IsIn(r.Text) })
 	for _, m := range named {
 		r.Effect = m.batch.Nameless(r.Effect)
+		if m.names.IsIn(r.Content) || m.batch.IsNamedIn(m.inBatch, r.Content) {
+			r.Messages = append(r.Messages, m.number)
+		}
 	}
 	if len(named) > 0 {
 		x.suite.Names.Classify(r)

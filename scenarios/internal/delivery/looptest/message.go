@@ -35,6 +35,7 @@ type message struct {
 	workers    []int    // of its deliveries
 	repeats    int      // the most of one of them, see [delivery.repeats]
 	applied    []string // the names of its effects outside the loop's database
+	owed       []string // see [observe.Request.WasDroppedFor]
 	aside      bool     // the loop has said so
 	// As of the last [execution.look]:
 	stored    []observe.Row       // its committed effects
@@ -185,7 +186,7 @@ func (m *message) effects() []string {
 // hasEffect reports whether the message has all effects of an undisturbed one.
 func (m *message) hasEffect() bool {
 	had := m.effects()
-	if slices.ContainsFunc(m.suite.effects, func(name string) bool { return !slices.Contains(had, name) }) {
+	if len(observe.Without(slices.Concat(m.suite.effects, m.suite.Names.All(m.owed)), had)) > 0 {
 		return false
 	}
 	if m.suite.watch != nil {

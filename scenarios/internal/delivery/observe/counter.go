@@ -20,6 +20,7 @@ type Counter struct {
 	Harness          *adapters.Harness
 	Namespace, Event string
 	Delivery         int
+	Message          int          // its number; 0: the caller asks [Request.WasDroppedFor] itself
 	Keys             *Keys        // of the plan
 	Names            *Names       // of the test
 	Called           *atomic.Bool // set by each call

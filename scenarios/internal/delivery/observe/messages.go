@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	mathrand "math/rand/v2"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/envelope"
 )
 
 // Sender makes up the messages of one test, in the team's own format if the test gives one.
@@ -35,15 +37,16 @@ type Messages struct {
 	Thing string
 
 	sender   *Sender
-	customer string   // in the default body
-	names    []string // pairs of a text that only this plan has, and its name in every plan
+	customer string           // in the default body
+	names    []string         // pairs of a text that only this plan has, and its name in every plan
+	ids      map[int][]string // by message
 
 	stored []time.Time // see [Data.Rehearse]
 }
 
 // New makes the messages of a plan. Three UUIDs differ only in their first or last digit.
 func (s *Sender) New(n int) *Messages {
-	ms := &Messages{sender: s, customer: newUUID()}
+	ms := &Messages{sender: s, customer: newUUID(), ids: map[int][]string{}}
 	ms.names = []string{ms.customer, "<customer>"}
 	if s.Kinds != nil {
 		n, ms.Thing = len(s.Kinds), ms.newID(0)
@@ -105,6 +108,7 @@ func (ms *Messages) newID(k int) string {
 
 // name takes 0 for the thing.
 func (ms *Messages) name(id string, k int) {
+	ms.ids[k] = append(ms.ids[k], id)
 	ms.names = append(ms.names, id, strings.Replace(fmt.Sprintf("<m%d>", k), "m0", "event", 1))
 }
 
@@ -127,6 +131,26 @@ func (ms *Messages) Anonymous(text string) string {
 // Find returns the number of the first message whose event is named in a text; 0: none is.
 func (ms *Messages) Find(text []byte) int {
 	return 1 + slices.IndexFunc(ms.All, func(m adapters.Message) bool { return bytes.Contains(text, []byte(m.Event)) })
+}
+
+// NamedIn returns the numbers of the messages whose ids a request holds, in any usual encoding. The copies of an event
+// have one number.
+func (ms *Messages) NamedIn(content []byte) (named []int) {
+	for k := 1; k <= len(ms.All); k++ {
+		if ms.IsNamedIn(k, content) {
+			named = append(named, k)
+		}
+	}
+	return named
+}
+
+// IsNamedIn is [Messages.NamedIn] for one message.
+func (ms *Messages) IsNamedIn(k int, content []byte) bool {
+	return slices.ContainsFunc(ms.ids[k], func(id string) bool {
+		forms := append(envelope.Of([]byte(id)), envelope.OnWire(id)...)
+		forms = append(forms, []byte(url.QueryEscape(id)), []byte(url.PathEscape(id)), []byte(strings.ToUpper(id)))
+		return forms.IsIn(content)
+	})
 }
 
 func newUUID() string {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"sync"
 
 	"github.com/effectonce/effectonce/model"
@@ -30,8 +31,19 @@ type Request struct {
 	NeedsNoKey bool
 	// NamesSomebody says that Text has the id of a message or of its customer.
 	NamesSomebody bool
+	// Content is the URL and the body. It lacks the headers, because equal requests may carry different trace ids.
+	Content []byte
+	// Messages has the numbers of the messages that Content names.
+	Messages []int
 
-	lacksKey bool // the provider honours keys, and gets none from this code
+	answeredAs []int // the Messages of the earlier request whose response this one got
+	lacksKey   bool  // the provider honours keys, and gets none from this code
+}
+
+// WasDroppedFor reports whether the provider ignored what the request asked for a message, because a request for other
+// messages had used its key. The message is still owed that effect.
+func (r *Request) WasDroppedFor(message int) bool {
+	return len(r.answeredAs) > 0 && slices.Contains(r.Messages, message) && !slices.Contains(r.answeredAs, message)
 }
 
 // Answer is the provider's response.
@@ -62,7 +74,12 @@ func SinkOf(alive context.Context) Sink {
 // Keys is what the providers remember in one plan.
 type Keys struct {
 	mu      sync.Mutex
-	answers map[key]*Answer
+	answers map[key]firstUse
+}
+
+type firstUse struct {
+	answer   *Answer
+	messages []int
 }
 
 type key struct {
@@ -79,6 +96,9 @@ func (c Counter) Send(ctx context.Context, r *Request) (answer *Answer, err erro
 			answer = r.Execute()
 		} else {
 			answer = c.execute(r)
+		}
+		if r.WasDroppedFor(c.Message) {
+			c.Log(model.EffectExpected, r.Effect)
 		}
 		if f == plan.EffectReplyLost {
 			return errReplyLost
@@ -99,9 +119,10 @@ func (c Counter) execute(r *Request) *Answer {
 	name, k := r.Effect, key{r.To, r.Key}
 	c.Keys.mu.Lock()
 	defer c.Keys.mu.Unlock()
-	if known := c.Keys.answers[k]; known != nil {
+	if first, isKnown := c.Keys.answers[k]; isKnown {
 		c.Log(model.EffectReplayed, name)
-		return known
+		r.answeredAs = first.messages
+		return first.answer
 	}
 	answer := r.Execute()
 	switch {
@@ -114,9 +135,9 @@ func (c Counter) execute(r *Request) *Answer {
 		c.Log(model.EffectApplied, name)
 	default:
 		if c.Keys.answers == nil {
-			c.Keys.answers = map[key]*Answer{}
+			c.Keys.answers = map[key]firstUse{}
 		}
-		c.Keys.answers[k] = answer
+		c.Keys.answers[k] = firstUse{answer, r.Messages}
 		c.Log(model.KeyedEffect, name)
 	}
 	return answer
