@@ -25,14 +25,7 @@ func (r *Report) explainDeliveries() string {
 	for i := range r.Reasons {
 		reason := &r.Reasons[i]
 		fmt.Fprintf(&b, "%s: %s\n\n", reason.Wrong, reason.Sentence)
-		who := "worker"
-		if l.OfLoop() || l.Has(model.InLoop) {
-			who = "consumer"
-		} else if l.OfRelay() {
-			who = "process"
-		}
-		drawDeliveries(&b, TellStory(l, reason), who)
-		countCommitted(&b, eventsOf(l, reason.MessageID))
+		b.WriteString(drawStory(l, reason))
 		if reason.Shows+reason.Advice != "" {
 			b.WriteByte('\n')
 		}
@@ -52,6 +45,19 @@ func (r *Report) explainDeliveries() string {
 		fmt.Fprintf(&b, "\nIt also fails in %d other %s, maybe for the same reason%s:\n  %s\n",
 			len(r.Also), plural(len(r.Also), "situation"), such, strings.Join(shown, "\n  "))
 	}
+	return b.String()
+}
+
+func drawStory(l *model.DeliveryLog, reason *Reason) string {
+	who := "worker"
+	if l.OfLoop() || l.Has(model.InLoop) {
+		who = "consumer"
+	} else if l.OfRelay() {
+		who = "process"
+	}
+	var b strings.Builder
+	drawDeliveries(&b, TellStory(l, reason), who)
+	countCommitted(&b, eventsOf(l, reason.MessageID))
 	return b.String()
 }
 

@@ -75,6 +75,9 @@ func (r *Report) excuses(l *model.DeliveryLog, reason *Reason) bool {
 	default:
 		return false
 	}
+	if r.Withdrawn == nil {
+		r.Withdrawn = []Withdrawn{{Reason: *reason, History: l.Print()}}
+	}
 	return true
 }
 
@@ -152,7 +155,7 @@ func (m *message) noLostEffect(l *model.DeliveryLog) *Reason {
 		sentence = "the message was acknowledged with half of its effect: " + m.result.Detail
 	case m.aside:
 		return m.violates(l, model.NoLostEffect, "LOST", "the handler put the message aside, although nothing had failed", remedy(l.Advice))
-	case m.kind != "":
+	case m.kind != "" && m.result != nil && m.result.What == model.ResultShort:
 		sentence = "all events were acknowledged, but the result is wrong: " + m.result.Detail
 	case m.result != nil && m.result.What == model.ResultShort:
 		sentence = "the message was acknowledged, but the data lacks an effect: " + m.result.Detail

@@ -15,15 +15,24 @@ func (r *Report) OfHandler() bool {
 	return r.Scenario == "handler" || r.Scenario == "loop" || r.Scenario == relayScenario
 }
 
-// Outcome says what a passed test of a handler or a consume loop has shown, without a dot at its end.
+// Outcome says what a test of a handler, a consume loop or a relay has shown, without a dot at its end. Only a pass
+// without doubts speaks of all messages.
 func (r *Report) Outcome() string {
-	if r.Scenario == relayScenario {
+	switch {
+	case r.Verdict == Violated:
+		return "a plan violated an invariant"
+	case r.isInDoubt() && len(r.Withdrawn) > 0:
+		return "a plan went wrong and the " + r.Scenario + " may be the cause"
+	case r.isInDoubt():
+		return "no bug was proved but doubts remain"
+	case r.Scenario == relayScenario:
 		return r.relayOutcome()
 	}
 	text := "each message had its effect exactly once"
 	if slices.Contains(r.Facts, ResultsWatched) {
 		text = "the watched results equalled those of clean single deliveries"
 	}
+	text += r.exceptWithdrawn()
 	if r.Effects.None > 0 {
 		text += fmt.Sprintf(", apart from %d that the %s has put aside", r.Effects.None, r.Scenario)
 	}
@@ -33,6 +42,18 @@ func (r *Report) Outcome() string {
 		text += fmt.Sprintf(", apart from %d repeated effects that no handler could have prevented, because a worker was broken or stood still between the effect and its record, or the dedup window was over", r.Counts.Unavoidable)
 	}
 	return text
+}
+
+func (r *Report) isInDoubt() bool {
+	return len(r.Doubts) > 0 || r.Verdict == Inconclusive || r.Verdict == Undecided
+}
+
+// exceptWithdrawn has no comma, because the headline of the page ends at the first one.
+func (r *Report) exceptWithdrawn() string {
+	if len(r.Withdrawn) == 0 {
+		return ""
+	}
+	return " except where the server or the test set-up was at fault"
 }
 
 // Checked lists the invariants that the run was to check, and those that it found violated.

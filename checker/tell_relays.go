@@ -43,7 +43,7 @@ func relayStory(l *model.DeliveryLog, event string) []ToldEvent {
 }
 
 func (r *Report) relayOutcome() string {
-	text := "each committed event was published and no other"
+	text := "each committed event was published and no other" + r.exceptWithdrawn()
 	if r.Effects.None > 0 {
 		text += fmt.Sprintf(", apart from %d that the relay has put aside", r.Effects.None)
 	}

@@ -42,6 +42,11 @@ func reportInvariants(t *testing.T, r *checker.Report) {
 			if r.Verdict != checker.Pass {
 				t.Skip("the run ended before this invariant was decided")
 			}
+			for i := range r.Withdrawn {
+				if seen := &r.Withdrawn[i].Reason; seen.Invariant == id && len(r.Doubts) > 0 {
+					t.Skip("in doubt: " + seen.Sentence)
+				}
+			}
 		})
 	}
 }

@@ -85,9 +85,11 @@ func settings(opts []Option, short bool) (*config.Config, error) {
 func verify(ctx context.Context, t target.Target, c *config.Config) (checker.Report, error) {
 	r, spoiled, err := interference.Run(ctx, func(ctx context.Context) (checker.Report, error) { return keepViolation(ctx, t, c) })
 	if spoiled != "" {
+		seen := r
 		r, err = checker.Report{
 			Schema: checker.Schema, Store: t.Name, Scenario: string(tierOf(t.Harness)), Seed: c.Seed, Verdict: checker.Inconclusive, Limit: spoiled,
 		}, nil
+		r.KeepEvidence(&seen)
 	}
 	hideSecrets(&r)
 	demandComplete(ctx, c, &r)

@@ -18,6 +18,7 @@ type section struct {
 	Head        []string
 	Rows        [][]cell
 	Scenes      []string // the titles behind the cells, folded
+	Steps       []string // pictures as text
 	Aside       bool     // beside the other sections, if there is room
 }
 
@@ -26,7 +27,7 @@ type cell struct{ Text, Note, Class string }
 
 // summary says what a run tried and what it did not try.
 func summary(r *checker.Report) []section {
-	all := []section{shortfalls(r), searched(r), matrix(r), notChecked(r), coverage(r), toxics(r), handWritten(r), situations(r)}
+	all := []section{shortfalls(r), withdrawn(r), searched(r), matrix(r), notChecked(r), coverage(r), toxics(r), handWritten(r), situations(r)}
 	return slices.DeleteFunc(append(all, tried(r)...), func(s section) bool { return s.Title == "" })
 }
 
@@ -73,6 +74,15 @@ func shortfalls(r *checker.Report) (s section) {
 	}
 	for _, text := range all {
 		s.Title, s.Rows = "What a complete pass still needs", append(s.Rows, []cell{{Text: text}})
+	}
+	return s
+}
+
+// withdrawn shows the steps of the violations that do not count.
+func withdrawn(r *checker.Report) (s section) {
+	for i := range r.Withdrawn {
+		s.Title = "Plans that went wrong"
+		s.Steps = append(s.Steps, r.Withdrawn[i].Explain())
 	}
 	return s
 }

@@ -61,15 +61,14 @@ func (s *suite) Doubt(ctx context.Context, stuck *playscenes.Outcome) (*playscen
 }
 
 func unproved(o, stuck *playscenes.Outcome, why string) *playscenes.Outcome {
+	o.Report.KeepEvidence(&stuck.Report)
 	return o.Inconclusive(stuck.Report.Reasons[0].Sentence + " " + why)
 }
 
 // Distrust implements [playscenes.Searcher].
 func (s *suite) Distrust(ctx context.Context, o *playscenes.Outcome) (explains bool, doubt string) {
 	switch {
-	case o.ByRows:
-		s.isExact = true
-		s.Observe("the search began again without its shortcuts, after a schedule had failed only with them")
+	case o.ByRows && s.dropShortcuts(ctx, o):
 		return true, ""
 	case (o.Suspect || o.Aged) && s.blamesReuse(ctx, o):
 		return true, ""
@@ -77,10 +76,13 @@ func (s *suite) Distrust(ctx context.Context, o *playscenes.Outcome) (explains b
 		return true, "But the workers use each other's connections, so the crash of one hits all; keep them in the function that opens the handler, and not in a variable of the package"
 	case o.Log.Has(model.JobOverdue): // each wait for a job ages the data, so ageing explains nothing
 		return true, "That did not happen again. Does the job depend on chance, or need more time than DeferredWork now and then?"
+	case o.ByRows && !o.Aged:
+		return true, "The kit had taken shortcuts, but control runs did not show them to be the cause. " +
+			"Does the code depend on chance, or on something that it keeps from earlier messages?"
 	case !o.Aged:
 		return false, ""
 	}
-	if again, err := s.play(ctx, o.Scene, quickly()); err != nil || !again.Violated() {
+	if !s.blamesAgeing(ctx, o) {
 		doubt = "That happened once with aged data, and not again, so the kit went on in real time"
 	}
 	if o.AgedLive {

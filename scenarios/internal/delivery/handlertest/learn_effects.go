@@ -17,13 +17,16 @@ func (s *suite) learnEffects(ctx context.Context) error {
 	} else if err := s.learnNames(ctx); err != nil {
 		return err
 	}
-	two := named("", "w1 deliver k1; w1 deliver k2")
+	two := named("two messages came one after the other", "w1 deliver k1; w1 deliver k2")
 	if err := s.prepareOracle(ctx, len(two.Plan.Keys)); err != nil {
 		return err
 	}
 	var first, second []string
 	look := func(ctx context.Context, x *execution) error {
-		_, err := x.judge(ctx, two)
+		o, err := x.judge(ctx, two)
+		if err == nil && o.IsProof() && o.Report.Reasons[0].Invariant == model.AtMostOneEffect {
+			s.Undecided(o.Report.Reasons[0].Sentence + " The scenes did not show that again. Does the code depend on chance?")
+		}
 		first, second = x.effectNames(1), x.effectNames(2)
 		return err
 	}

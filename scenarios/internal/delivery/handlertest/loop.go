@@ -67,6 +67,7 @@ func RunLoop(ctx context.Context, h *adapters.Harness, c *config.Config, l *Loop
 		r = checker.Report{Limit: r.Limit, Reasons: r.Reasons}
 	}
 	added := checker.Report{Verdict: checker.Pass, Search: r.Search, Counts: r.Counts, Effects: r.Effects, Doubts: r.Doubts, Gaps: l.gaps}
+	added.Withdrawn = r.Withdrawn
 	added.Counts.Plans, added.Counts.Distinct = 0, 0
 	if why := whyNotSearched(ctx, &r, err); why != "" && c.Plan != "" {
 		return checker.Report{}, fmt.Errorf("scenarios: %s: the plan cannot run, because %s", h.Name, why)

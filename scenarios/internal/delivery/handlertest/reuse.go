@@ -97,10 +97,8 @@ func (s *suite) blamesReuse(ctx context.Context, o *playscenes.Outcome) bool {
 	}
 	m := faithfully()
 	m.pooled = true
-	for range 2 {
-		if again, err := s.play(ctx, o.Scene, m); err != nil || !again.Violated() {
-			return false
-		}
+	if !s.recursTwice(ctx, o, m) {
+		return false
 	}
 	s.misled.Store(true)
 	return true

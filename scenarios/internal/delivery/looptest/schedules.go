@@ -72,6 +72,7 @@ func (s *suite) search(ctx context.Context, r checker.Report, found func(checker
 		return added, err
 	}
 	r.Search, r.Gaps, r.Doubts = added.Search, playscenes.AppendNew(r.Gaps, added.Gaps...), playscenes.AppendNew(r.Doubts, added.Doubts...)
+	r.KeepEvidence(&added)
 	r.Counts.Add(added.Counts)
 	r.Effects.Add(added.Effects)
 	r.Assess()

@@ -81,6 +81,7 @@ func (s *Series) playDoubtful(ctx context.Context, outcomes []Outcome) (*Outcome
 				}
 				break
 			}
+			s.keepWithdrawn(again)
 			s.witness(again)
 		}
 		if again.Doubtful {
@@ -148,15 +149,26 @@ func leftOutLast(outcomes []Outcome) (all []*Outcome) {
 
 // confirm runs a failed plan alone, and returns the outcome that counts. others ran beside it.
 func (s *Series) confirm(ctx context.Context, o *Outcome, others []Scene) (again *Outcome, err error) {
+	defer func() {
+		if err != nil && o.IsProof() { // a search that ends with an error can still pass
+			s.withdraw(o, "The test ended before the kit could look at that again")
+		}
+	}()
 	for n := 1; n == 1 || n <= replays && o.IsProof(); n++ {
 		if again, err = s.PlayAlone(ctx, o.Scene); err != nil {
 			return nil, err
 		}
-		if again.Violated() {
-			if again, err = s.maybeDoubt(ctx, again); err == nil {
-				again.alone = n
-			}
+		s.keepWithdrawn(again)
+		if !again.Violated() {
+			continue
+		}
+		if again, err = s.maybeDoubt(ctx, again); err != nil {
 			return again, err
+		}
+		s.keepWithdrawn(again)
+		if !again.passed() || !o.IsProof() { // more patience explains no proved violation
+			again.alone = n
+			return again, nil
 		}
 	}
 	return s.seenOnce(ctx, o, again, others)

@@ -65,13 +65,16 @@ func (o *Outcome) isLeftOut() bool { return o.Log == nil && !o.Violated() }
 
 // Inconclusive takes the verdict back, for a reason that names the way out.
 func (o *Outcome) Inconclusive(limit string) *Outcome {
+	o.Report.KeepEvidence(&o.Report)
 	o.Report.Verdict, o.Report.Limit, o.Report.Reasons, o.Report.History = checker.Inconclusive, limit, nil, ""
 	return o
 }
 
 // Partial takes a violation back, and leaves a doubt in its place.
 func (o *Outcome) Partial(doubt string) *Outcome {
+	seen := o.Report
 	o.Report, o.Missed = checker.Report{Verdict: checker.Pass, Counts: o.Report.Counts, Plan: o.Report.Plan, Doubts: []string{doubt}}, true
+	o.Report.KeepEvidence(&seen)
 	return o
 }
 
@@ -117,10 +120,13 @@ func Judge(one Scene, l *model.DeliveryLog, began time.Time, missed bool, instea
 // judge takes the verdict from the log alone. A scene whose violation the log excuses has proved nothing.
 func (o *Outcome) judge() {
 	o.Report = checker.JudgeDeliveries(o.Log)
-	if o.Violated() && o.Scene.Beyond != "" && o.Report.Reasons[0].Invariant != model.AtMostOneEffect {
-		o.Report = checker.Report{Verdict: checker.Pass, Counts: o.Report.Counts, Doubts: []string{o.seen() + " " + o.Scene.Beyond}}
-	}
 	o.Report.Plan = o.Scene.Plan.Print()
+	for i := range o.Report.Withdrawn {
+		o.Report.Withdrawn[i].Plan = o.Report.Plan
+	}
+	if o.Violated() && o.Scene.Beyond != "" && o.Report.Reasons[0].Invariant != model.AtMostOneEffect {
+		o.Partial(o.seen() + " " + o.Scene.Beyond)
+	}
 	if o.excused = o.passed() && len(o.Report.Gaps)+len(o.Report.Doubts) > 0; o.excused {
 		o.Missed, o.Report.Effects = true, checker.Effects{}
 	}

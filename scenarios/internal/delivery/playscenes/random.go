@@ -114,7 +114,7 @@ func (s *Series) playUntilViolation(ctx context.Context, d *drawing) (*Outcome, 
 	}
 	if ctx.Err() != nil { // the time of the test is over, and what it has shown so far counts
 		if at := slices.IndexFunc(open, func(o Outcome) bool { return o.Violated() && !o.IsProof() }); at >= 0 {
-			s.doubt(open[at].seen() + " The time of the test ended before the kit could look at that again")
+			s.withdraw(&open[at], "The time of the test ended before the kit could look at that again")
 		}
 		open = slices.DeleteFunc(open, func(o Outcome) bool { return !o.IsProof() })
 	} else if failed != nil {

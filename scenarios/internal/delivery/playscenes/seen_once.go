@@ -16,8 +16,9 @@ import (
 func (s *Series) seenOnce(ctx context.Context, o, again *Outcome, others []Scene) (*Outcome, error) {
 	if shortcuts, has := s.Player.(Searcher); has {
 		if explains, doubt := shortcuts.Distrust(ctx, o); explains {
+			s.report.KeepEvidence(&o.Report)
 			if doubt != "" {
-				s.doubt(o.seen() + " " + doubt)
+				s.withdraw(o, doubt)
 			}
 			return again, nil
 		}
@@ -35,7 +36,7 @@ func (s *Series) seenOnce(ctx context.Context, o, again *Outcome, others []Scene
 		return cmp.Or(failed, again), err
 	}
 	if paused := s.pauses.Between(o.began, o.ended); paused >= s.shortestTimer(o)/4 {
-		s.doubt(fmt.Sprintf("%s That did not happen again, and the test's process got no processor for %v meanwhile; run it on a machine that is less busy", o.seen(), paused.Round(time.Millisecond)))
+		s.withdraw(o, fmt.Sprintf("That did not happen again, and the test's process got no processor for %v meanwhile; run it on a machine that is less busy", paused.Round(time.Millisecond)))
 		return again, nil
 	}
 	return o.Inconclusive(o.seen() + " But that rests on a wait, and did not happen again. Does the code depend on chance, or need more time now and then? The options RecoversWithin and HandlerLease give it more"), nil
@@ -46,10 +47,16 @@ func (s *Series) shortestTimer(o *Outcome) time.Duration {
 	return min(cmp.Or(o.Log.Lease, s.Config.Recovery()), s.Config.Recovery())
 }
 
+const onlyBesideOthers = "That happened beside other plans, and not again. " +
+	"Do all messages share a lock, or does the code depend on chance?"
+
 // trySideBySide finds out whether plans make each other wait, as they do if the code has one lock for all messages. They must fail
 // side by side once more, and pass alone. Such code is right and fails so only now and then, so otherwise the pass is partial. From
 // here on, plans run one at a time. It returns a violation of that run which counts.
 func (s *Series) trySideBySide(ctx context.Context, o *Outcome, all []Scene) (failed *Outcome, err error) {
+	if o.IsProof() { // plans that wait for each other explain no lost or doubled effect
+		s.withdraw(o, onlyBesideOthers)
+	}
 	if s.oneByOne { // the first such violation has decided
 		return nil, nil
 	}
@@ -61,6 +68,7 @@ func (s *Series) trySideBySide(ctx context.Context, o *Outcome, all []Scene) (fa
 	}
 	shown := false
 	for i := range outcomes {
+		s.keepWithdrawn(&outcomes[i])
 		if beside := &outcomes[i]; beside.Violated() {
 			shown = shown || !beside.IsProof()
 			if alone, err := s.confirm(ctx, beside, nil); err != nil || !alone.passed() {
@@ -69,7 +77,7 @@ func (s *Series) trySideBySide(ctx context.Context, o *Outcome, all []Scene) (fa
 		}
 	}
 	if !shown {
-		s.doubt(o.seen() + " That happened beside other plans, and not again. Do all messages share a lock, or does the code depend on chance?")
+		s.withdraw(o, onlyBesideOthers)
 	}
 	return nil, nil
 }

@@ -127,6 +127,7 @@ func (s *Series) Run(ctx context.Context, found func(checker.Report)) (checker.R
 		return s.pass(), err
 	}
 	if !failed.Violated() {
+		failed.Report.KeepEvidence(&s.report)
 		return failed.Report, nil
 	}
 	found(s.Failure(failed))

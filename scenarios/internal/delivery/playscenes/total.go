@@ -84,6 +84,12 @@ func AppendNew(all []string, texts ...string) []string {
 // doubt makes a pass partial.
 func (s *Series) doubt(why string) { s.report.Doubts = AppendNew(s.report.Doubts, why) }
 
+// withdraw makes a pass partial because of a violation that the kit could not confirm.
+func (s *Series) withdraw(o *Outcome, why string) {
+	s.doubt(o.seen() + " " + why)
+	s.report.KeepEvidence(&o.Report)
+}
+
 // scope is what a complete pass needs, whatever the settings leave out.
 func (s *Series) scope() *checker.Scope {
 	scope := &checker.Scope{InProcess: s.InProcess}
@@ -109,8 +115,23 @@ func (s *Series) count(o *Outcome) {
 	}
 	s.report.Counts.Add(counts)
 	s.report.Effects.Add(o.Report.Effects)
+	s.keepDoubts(o)
+}
+
+// keepDoubts adds what a run has left open.
+func (s *Series) keepDoubts(o *Outcome) {
+	if !o.Violated() {
+		s.report.KeepEvidence(&o.Report)
+	}
 	s.report.Gaps = AppendNew(s.report.Gaps, o.Report.Gaps...)
 	s.report.Doubts = AppendNew(s.report.Doubts, o.Report.Doubts...)
+}
+
+// keepWithdrawn is for a rerun that does not count as a plan. A violation in it must not vanish.
+func (s *Series) keepWithdrawn(o *Outcome) {
+	if len(o.Report.Withdrawn) > 0 {
+		s.keepDoubts(o)
+	}
 }
 
 func (s *Series) pass() checker.Report {
@@ -163,5 +184,10 @@ func (s *Series) tell() {
 	if s.schedules > 0 {
 		schedules = fmt.Sprintf("%d schedules, ", s.schedules)
 	}
-	s.Config.Progress(fmt.Sprintf("%s: %v, %d plans, %s%d deliveries, no violation", s.Name, time.Since(s.started).Round(time.Second), s.report.Counts.Plans, schedules, s.report.Counts.Operations))
+	found := "no violation"
+	if len(s.report.Withdrawn) > 0 {
+		found = "no confirmed violation"
+	}
+	s.Config.Progress(fmt.Sprintf("%s: %v, %d plans, %s%d deliveries, %s",
+		s.Name, time.Since(s.started).Round(time.Second), s.report.Counts.Plans, schedules, s.report.Counts.Operations, found))
 }

@@ -15,6 +15,7 @@ import (
 func Failure(r *checker.Report, c *config.Config, kept string) string {
 	var b strings.Builder
 	b.WriteString(r.Explain())
+	b.WriteString(StepsInDoubt(r))
 	if r.OfHandler() {
 		fmt.Fprintf(&b, "\n%s %s, seed %d", r.Scenario, r.Store, r.Seed)
 	} else {

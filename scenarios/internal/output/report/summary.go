@@ -61,6 +61,17 @@ func accepted(r *checker.Report) (lines []string) {
 	return lines
 }
 
+// StepsInDoubt draws the first withdrawn violation that a doubt or the limit tells of. The page has all of them.
+func StepsInDoubt(r *checker.Report) string {
+	doubts := strings.Join(r.Doubts, "\n") + r.Limit
+	for i := range r.Withdrawn {
+		if w := &r.Withdrawn[i]; r.Verdict != checker.Violated && strings.Contains(doubts, w.Reason.Sentence) {
+			return "\n" + w.Explain()
+		}
+	}
+	return ""
+}
+
 func rowsOf(lines []string) (rows int) {
 	for _, line := range lines {
 		rows += 1 + (len(line)+1)/summaryColumns

@@ -1,0 +1,54 @@
+package checker
+
+import (
+	"slices"
+
+	"github.com/effectonce/effectonce/model"
+)
+
+// Withdrawn is a violation that a delivery log shows, but that may have a cause outside the code under test.
+type Withdrawn struct {
+	Reason  Reason `json:"reason"`
+	Plan    string `json:"plan,omitempty"`
+	History string `json:"history"`
+}
+
+// Explain draws the steps. It gives no remedy, because the code may be right.
+func (w *Withdrawn) Explain() string {
+	text := "Seen, but not held against the code: " + printable(w.Reason.Sentence) + "\n\n"
+	l, err := model.ParseDeliveryLog(w.History)
+	if err != nil {
+		return text + "Its steps cannot be read: " + err.Error() + "\n"
+	}
+	return text + drawStory(l, &w.Reason)
+}
+
+// maxWithdrawn bounds the logs for one invariant, because one cause can show in thousands of schedules.
+const maxWithdrawn = 4
+
+// KeepEvidence adds the violation of a delivery log in another report to [Report.Withdrawn], and all that this other
+// report has withdrawn.
+func (r *Report) KeepEvidence(of *Report) {
+	for i := range of.Withdrawn {
+		r.keep(&of.Withdrawn[i])
+	}
+	if len(of.Reasons) > 0 && model.IsDeliveryLog(of.History) {
+		r.keep(&Withdrawn{Reason: of.Reasons[0], Plan: of.Plan, History: of.History})
+	}
+}
+
+func (r *Report) keep(w *Withdrawn) {
+	alike := 0
+	for i := range r.Withdrawn {
+		known := &r.Withdrawn[i].Reason
+		if known.Sentence == w.Reason.Sentence {
+			return
+		}
+		if known.Invariant == w.Reason.Invariant {
+			alike++
+		}
+	}
+	if alike < maxWithdrawn {
+		r.Withdrawn = append(slices.Clip(r.Withdrawn), *w)
+	}
+}

@@ -1,0 +1,81 @@
+package playscenes
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/page"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/config"
+)
+
+// loss is a message that was acknowledged without its effect.
+func loss(beyond string, facts ...model.DeliveryStep) *Outcome {
+	l := &model.DeliveryLog{Scene: "it came", Lease: time.Second}
+	for _, step := range append([]model.DeliveryStep{model.Delivered, model.Acknowledged}, facts...) {
+		l.Events = append(l.Events, model.DeliveryEvent{Message: 1, Delivery: 1, Worker: 1, What: step})
+	}
+	one := Named("handler", 1, l.Scene, "w1 deliver k1")
+	one.Beyond = beyond
+	return Judge(one, l, time.Now(), false, AsLogged)
+}
+
+func TestWithdrawnLossKeepsItsSteps(t *testing.T) {
+	for name, o := range map[string]*Outcome{
+		"beyond the promise": loss("Declare it"),
+		"partial":            loss("").Partial("Maybe"),
+		"inconclusive":       loss("").Inconclusive("Maybe"),
+		"unreadable server":  loss("", model.ServerDataUnseen),
+		"lossy server":       loss("", model.ServerLostData),
+	} {
+		s := &Series{Config: &config.Config{}}
+		s.Begin()
+		s.Add(o)
+		r := s.pass()
+		if len(r.Withdrawn) != 1 || r.Withdrawn[0].Plan == "" {
+			t.Errorf("%s: withdrawn: %+v", name, r.Withdrawn)
+		}
+		for _, r.Scenario = range []string{"handler", "loop", "relay"} {
+			if said := r.Outcome(); strings.Contains(said, "each") && (name != "lossy server" || !strings.Contains(said, "except")) {
+				t.Errorf("%s: the summary says %q", name, said)
+			}
+			if html, err := page.HTML(&r); err != nil || !strings.Contains(string(html), "returns nil: acknowledged") {
+				t.Errorf("%s: the page lacks the steps: %v", name, err)
+			}
+		}
+	}
+}
+
+// rerun gives each plan one result. With more patience the plan passes.
+type rerun struct {
+	Player
+	result *Outcome
+	err    error
+}
+
+func (r rerun) PlayAlone(context.Context, Scene) (*Outcome, error) { return r.result, r.err }
+
+func (rerun) Doubt(_ context.Context, o *Outcome) (*Outcome, error) { return new(passOf(o.Scene)), nil }
+
+func TestProvedViolationOfScheduleNeverVanishes(t *testing.T) {
+	for name, c := range map[string]struct {
+		again  rerun
+		beside bool
+	}{
+		"the time ends":                {again: rerun{err: context.DeadlineExceeded}},
+		"the rerun is only slow":       {again: rerun{result: new(violating(model.EveryMessageEnds))}},
+		"plans already run one by one": {again: rerun{result: new(passOf(Scene{}))}, beside: true},
+	} {
+		s := &Series{Player: c.again, Config: &config.Config{}, oneByOne: true}
+		s.Begin()
+		o := loss("", model.RenewsClaims)
+		o.Beside = c.beside
+		failed, _ := s.judgeSchedule(t.Context(), o)
+		if (failed == nil || failed.Report.Verdict == checker.Pass) && len(s.pass().Doubts) == 0 {
+			t.Errorf("%s: no doubt remains", name)
+		}
+	}
+}
