@@ -9,8 +9,8 @@
 //		return scenarios.Webhook(app, func(m scenarios.Message) *http.Request { return httptest.NewRequest("POST", "/paid?id="+m.ID, nil) })
 //	}))
 //
-// [Run] is for a process that consumes a broker or relays an outbox, and [Start] for one that works on jobs. Nothing in the process
-// group of a command outlives the test. The package needs a Unix.
+// [Run] is for a process that consumes a broker or relays an outbox, and [Start] for one that works on jobs. The kit kills
+// the process group of a command, and on Linux all of its descendants. The package needs a Unix.
 package processtest
 
 import (

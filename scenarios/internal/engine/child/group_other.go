@@ -8,7 +8,7 @@ import (
 	"os/exec"
 )
 
-type group struct{}
+type group struct{ hasSurvivor bool }
 
 func startInGroup(*exec.Cmd) (*group, error) {
 	return nil, errors.New("the test of a process needs Linux, macOS or another Unix")

@@ -17,13 +17,30 @@ type group struct {
 	input  io.Closer
 	main   *os.Process
 	end    sync.Once
+	mark   mark
+
+	hasSurvivor bool // set by kill
 }
 
-// guard ignores the signals that a program may send to its own group.
-const guard = `trap '' TERM INT HUP; read _; kill -s KILL 0`
+// guard ignores the signals that a program may send to its own group. Its loop is [mark.killAll] for $1.
+const guard = `trap '' TERM INT HUP
+read _
+signalled=' ' found=$1
+while [ -n "$found" ]; do
+	found=
+	for file in $(grep -lsF "$1" /proc/[0-9]*/limits); do
+		pid=${file#/proc/}
+		pid=${pid%/limits}
+		case $signalled in *" $pid "*) continue ;; esac
+		signalled="$signalled$pid " found=yes
+		kill -s KILL "$pid"
+	done
+done
+kill -s KILL 0`
 
 func startInGroup(cmd *exec.Cmd) (_ *group, err error) {
-	g := &group{leader: exec.Command("/bin/sh", "-c", guard)}
+	g := &group{mark: markCommand(cmd)}
+	g.leader = exec.Command("/bin/sh", "-c", guard, "guard", string(g.mark))
 	g.leader.Env, g.leader.SysProcAttr = []string{}, &syscall.SysProcAttr{Setpgid: true}
 	if g.input, err = g.leader.StdinPipe(); err != nil {
 		return nil, err
@@ -45,6 +62,8 @@ func (g *group) terminate() { _ = g.main.Signal(syscall.SIGTERM) } // fails if i
 
 func (g *group) kill() {
 	g.end.Do(func() {
+		g.hasSurvivor = g.mark.killAll() != nil // first, because the leader takes over if the test dies
+
 		_ = syscall.Kill(-g.leader.Process.Pid, syscall.SIGKILL) // fails only if all have ended
 		if g.main != nil {
 			_ = g.main.Kill() // it may have made a group of its own

@@ -1,4 +1,5 @@
-// Package child runs a command of the team as a part of an instance. Nothing in its process group outlives it, or the test.
+// Package child runs a command of the team as a part of an instance. It kills all that the command has started,
+// or says that it could not.
 package child
 
 import (
@@ -45,8 +46,8 @@ type Process struct {
 	settled chan struct{} // closed when its instance knows that
 	exit    error
 
-	isKilled, isTerminated atomic.Bool
-	terminate              sync.Once
+	isKilled, isTerminated, hasExited atomic.Bool
+	terminate                         sync.Once
 }
 
 // Start returns a process that has ended with an error if the command cannot start. With endsInstance false, an exit with a status is
@@ -102,8 +103,8 @@ func (p *Process) start(c Command) (*exec.Cmd, error) {
 func (p *Process) wait(cmd *exec.Cmd, endsInstance bool) {
 	defer close(p.settled)
 	err := cmd.Wait()
-	p.group.kill()
-	p.output.close()
+	p.hasExited.Store(true)
+	p.killRest()
 	p.exit = fmt.Errorf("the command %q has ended: %v", p.name, cmd.ProcessState)
 	close(p.gone)
 	if p.isKilled.Load() {
@@ -122,6 +123,16 @@ func (p *Process) wait(cmd *exec.Cmd, endsInstance bool) {
 		p.worker.Exited()
 	default:
 		p.worker.Crashed()
+	}
+}
+
+// killRest ends what the command has left behind.
+func (p *Process) killRest() {
+	p.group.kill()
+	isHeld := p.output.close()
+	if isHeld || p.group.hasSurvivor {
+		p.witness.Lacks("the kit could not kill a process that the command has started, so a crash may have missed it, " +
+			"and it may still run. Start the service itself, in the foreground and as the user of the test")
 	}
 }
 
@@ -162,7 +173,16 @@ func (p *Process) Terminate() {
 	})
 }
 
+// awaitDeath does not count the time that it takes to kill the descendants of a dead process.
 func (p *Process) awaitDeath() {
+	p.awaitSettled()
+	if p.hasExited.Load() {
+		<-p.gone
+		p.awaitSettled()
+	}
+}
+
+func (p *Process) awaitSettled() {
 	select {
 	case <-p.settled:
 	case <-time.After(diesWithin):

@@ -20,6 +20,7 @@ const (
 type tail struct {
 	pipe   *os.File
 	copied chan struct{}
+	err    error // of the copy
 
 	mu    sync.Mutex
 	text  []byte
@@ -35,15 +36,16 @@ func (t *tail) open() (w *os.File, err error) {
 	go func() {
 		defer close(t.copied)
 		defer t.pipe.Close()
-		_, _ = io.Copy(t, t.pipe) // an error only ends the output
+		_, t.err = io.Copy(t, t.pipe)
 	}()
 	return w, nil
 }
 
-// close does not wait long for a process that has left the group, and keeps the pipe open.
-func (t *tail) close() {
-	_ = t.pipe.SetReadDeadline(time.Now().Add(time.Second)) // fails if the copy has ended
+// close reports whether a process still holds the pipe open.
+func (t *tail) close() (isHeld bool) {
+	_ = t.pipe.SetReadDeadline(time.Now().Add(shutsDownWithin)) // fails if the copy has ended
 	<-t.copied
+	return t.err != nil
 }
 
 func (t *tail) Write(p []byte) (int, error) {
