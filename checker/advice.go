@@ -32,13 +32,10 @@ type trail struct {
 	steps []ToldEvent
 }
 
-// trailsOf lists the deliveries of a message as they began.
-func trailsOf(l *model.DeliveryLog, m *message) (all []trail) {
-	told := TellDeliveries(l)
+// trails lists the deliveries of a message as they began.
+func (m *message) trails() (all []trail) {
 	for _, d := range m.inOrder() {
-		all = append(all, trail{d, slices.DeleteFunc(slices.Clone(told), func(e ToldEvent) bool {
-			return e.Message != m.number || e.Delivery != d.events[0].Delivery
-		})})
+		all = append(all, trail{d, m.facts.told()[deliveryID{m.number, d.events[0].Delivery}]})
 	}
 	return all
 }

@@ -1,8 +1,11 @@
 package checker
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
+	"sort"
 	"time"
 
 	"github.com/effectonce/effectonce/model"
@@ -13,16 +16,36 @@ import (
 // mayNeedLonger is the limit of each verdict that rests on the recovery time.
 const mayNeedLonger = "A longer back-off or lease looks the same; scenarios.RecoversWithin makes the kit wait for it."
 
-// handledBy returns the greatest offset of a partition that a consumer had begun to handle by some time; -1: none.
-func (j *loopJudge) handledBy(worker, partition int, at time.Duration) int64 {
-	newest := int64(-1)
+// handledBy returns a function for the greatest offset of a partition that a consumer had begun to handle by some time;
+// -1: none.
+func (j *loopJudge) handledBy() func(worker, partition int, at time.Duration) int64 {
+	type reader struct{ worker, partition int }
+	type read struct {
+		at     time.Duration
+		offset int64
+	}
+	all := map[reader][]read{}
 	for _, m := range j.messages {
-		place, _ := m.first(model.Published)
-		if m.count(model.Published) == 1 && place.Partition == partition && slices.ContainsFunc(m.inOrder(), func(d *delivery) bool { return d.worker == worker && d.begun <= at }) {
-			newest = max(newest, place.Offset)
+		if place, _ := m.first(model.Published); m.count(model.Published) == 1 {
+			for _, d := range m.deliveries {
+				by := reader{d.worker, place.Partition}
+				all[by] = append(all[by], read{d.begun, place.Offset})
+			}
 		}
 	}
-	return newest
+	for _, reads := range all {
+		slices.SortFunc(reads, func(a, b read) int { return cmp.Compare(a.at, b.at) })
+		for i := 1; i < len(reads); i++ {
+			reads[i].offset = max(reads[i].offset, reads[i-1].offset)
+		}
+	}
+	return func(worker, partition int, at time.Duration) int64 {
+		reads := all[reader{worker, partition}]
+		if n := sort.Search(len(reads), func(i int) bool { return reads[i].at > at }); n > 0 {
+			return reads[n-1].offset
+		}
+		return -1
+	}
 }
 
 // adviseOnStop is for a message that came again after an orderly stop.
@@ -36,19 +59,19 @@ func (j *loopJudge) adviseOnStop(m *message) advice {
 	if stop < 0 {
 		return advice{}
 	}
-	returned := j.log.Events[stop]
+	returned, handledBy := j.log.Events[stop], j.handledBy()
 	committed, lags := int64(-1), map[int64]int{} // how many commits were so far behind
 	for i, e := range j.log.Events {
 		if e.What != model.OffsetCommitted || i > 0 && j.log.Events[i-1].What == e.What && j.log.Events[i-1].Offset == e.Offset {
 			continue
 		}
-		if lags[j.handledBy(e.Worker, e.Partition, e.At)-e.Offset]++; e.Partition == place.Partition && i < stop {
+		if lags[handledBy(e.Worker, e.Partition, e.At)-e.Offset]++; e.Partition == place.Partition && i < stop {
 			committed = e.Offset
 		}
 	}
-	facts := shows("The loop had handled offset %d when it returned, and no commit had passed a message.", j.handledBy(returned.Worker, place.Partition, returned.At))
+	facts := shows("The loop had handled offset %d when it returned, and no commit had passed a message.", handledBy(returned.Worker, place.Partition, returned.At))
 	if committed >= 0 {
-		facts = shows("The loop had handled offset %d when it returned, and its last commit made the group resume at offset %d.", j.handledBy(returned.Worker, place.Partition, returned.At), committed+1)
+		facts = shows("The loop had handled offset %d when it returned, and its last commit made the group resume at offset %d.", handledBy(returned.Worker, place.Partition, returned.At), committed+1)
 	}
 	switch {
 	case len(lags) == 1 && lags[1] > 1:
@@ -93,7 +116,7 @@ func (j *loopJudge) adviseOnCommit(m *message, commit model.DeliveryEvent, isOwn
 	case now == written:
 		return shows("The effect was written, but its transaction had not committed.").so("Commit the transaction first. If it fails, all of its messages have to be handled again.")
 	case now == atWork && m.cameAgain(commit.At) && !m.wasCutShort(j.log, commit):
-		all := slices.DeleteFunc(trailsOf(j.log, m), func(t trail) bool { return t.begun > commit.At })
+		all := slices.DeleteFunc(m.trails(), func(t trail) bool { return t.begun > commit.At })
 		return m.adviseOnSkip(all, all[len(all)-1])
 	case now == unread && j.log.Has(model.CommittedEarly):
 		return remedy(j.TooHigh)
@@ -101,18 +124,18 @@ func (j *loopJudge) adviseOnCommit(m *message, commit model.DeliveryEvent, isOwn
 		return remedy(j.TooEarly)
 	case m.wasCutShort(j.log, commit):
 		return remedy(j.WithLater)
-	case now == unread:
+	case now == unread || len(m.deliveries) == 0:
 		return shows("The log has no request and no call of the kit for this message.")
 	}
-	all := trailsOf(j.log, m)
+	all := m.trails()
 	return adviseOnRetry(all[len(all)-1])
 }
 
 // adviseOnRace is for different messages that two consumers handled at once.
-func (j *loopJudge) adviseOnRace(numbers []int) advice {
+func (j *loopJudge) adviseOnRace(numbers map[int]bool) advice {
 	var all []trail
-	for _, number := range slices.Compact(slices.Sorted(slices.Values(numbers))) {
-		all = append(all, trailsOf(j.log, j.messages[number-1])...)
+	for _, number := range slices.Sorted(maps.Keys(numbers)) {
+		all = append(all, j.messages[number-1].trails()...)
 	}
 	return adviseOnTwoMessages(all...)
 }

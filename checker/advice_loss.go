@@ -16,13 +16,13 @@ const (
 
 // adviseOnLoss is for handlers. missing is the name of the effect.
 func (m *message) adviseOnLoss(l *model.DeliveryLog, acknowledged *delivery, missing string) advice {
-	all := trailsOf(l, m)
+	all := m.trails()
 	by := trailOf(all, acknowledged)
 	fault, failed := by.failure()
 	switch {
 	case m.wasOnlyReplayed(missing):
 		return adviseOnSharedKey()
-	case m.hasJob():
+	case m.hasJob:
 		return adviseOnLostJob(all)
 	case failed:
 		return adviseOnIgnoredError(by, fault)
@@ -159,7 +159,7 @@ func (m *message) adviseOnOtherMessage(l *model.DeliveryLog, by trail) advice {
 		if other.number == m.number {
 			continue
 		}
-		for _, t := range trailsOf(l, other) {
+		for _, t := range other.trails() {
 			if t.worker != by.worker && by.overlaps(t.delivery) && m.result != nil {
 				return adviseOnTwoMessages(by, t)
 			}

@@ -9,7 +9,7 @@ import (
 
 // adviseOnRefusal says why a handler keeps returning an error.
 func (m *message) adviseOnRefusal(l *model.DeliveryLog) advice {
-	all := trailsOf(l, m)
+	all := m.trails()
 	if len(all) == 0 {
 		return advice{}
 	}

@@ -19,17 +19,23 @@ func (e *outboxEvent) isSentBy(writer bool) bool {
 
 // trailOf returns the write of an event. With nil it returns what the relays did.
 func (j relayJudge) trailOf(e *outboxEvent) trail {
-	return trail{steps: slices.DeleteFunc(TellDeliveries(j.log), func(step ToldEvent) bool {
-		return e == nil && step.Message != 0 || e != nil && (step.Message != e.number || step.Worker != e.writer)
-	})}
+	if e == nil {
+		return trail{steps: j.told()[0]}
+	}
+	all := trail{steps: j.told()[e.number]}
+	return trail{steps: all.where(func(step *ToldEvent) bool { return step.Worker == e.writer })}
 }
 
 // outboxWrites returns the kept writes of a writer to a table that the relay reads.
 func (j relayJudge) outboxWrites(e *outboxEvent) []ToldEvent {
-	polls := j.trailOf(nil).requests()
-	return j.trailOf(e).where(func(write *ToldEvent) bool {
-		return write.isChange() && slices.ContainsFunc(polls, func(poll ToldEvent) bool { return poll.names(write.table()) })
-	})
+	return j.trailOf(e).where(func(write *ToldEvent) bool { return write.isChange() && j.polls(write.table()) })
+}
+
+func (j relayJudge) polls(table string) bool {
+	if _, isKnown := j.isPolled[table]; !isKnown {
+		j.isPolled[table] = slices.ContainsFunc(j.trailOf(nil).requests(), func(poll ToldEvent) bool { return poll.names(table) })
+	}
+	return j.isPolled[table]
 }
 
 func (j relayJudge) adviseOnPhantom(e *outboxEvent) advice {

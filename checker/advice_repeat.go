@@ -32,7 +32,7 @@ func (m *message) adviseOnRepeat(l *model.DeliveryLog, r repeat) advice {
 		return shows("The provider honours idempotency keys, and got none.").
 			so("Send one that is derived from the message alone. If this request cannot have one, say so with Provider.Keyless.")
 	}
-	all := trailsOf(l, m)
+	all := m.trails()
 	a, b := trailOf(all, m.deliveries[r.first.of]), trailOf(all, m.deliveries[r.second.of])
 	return repetition{l, m, all, a, b, r.first, r.second, changedTwice(a, b)}.advise()
 }
@@ -40,8 +40,8 @@ func (m *message) adviseOnRepeat(l *model.DeliveryLog, r repeat) advice {
 // adviseOnResult is for watched data with too many effects. The kit does not know which deliveries wrote them, so one pair has to have
 // more changes in common than any other.
 func (m *message) adviseOnResult(l *model.DeliveryLog) advice {
-	all := trailsOf(l, m)
-	writers := slices.DeleteFunc(slices.Clone(all), func(t trail) bool { return t.isJob != m.hasJob() || t.changes(0, m.result.At+1) == nil })
+	all := m.trails()
+	writers := slices.DeleteFunc(slices.Clone(all), func(t trail) bool { return t.isJob != m.hasJob || t.changes(0, m.result.At+1) == nil })
 	if len(writers) > 2 {
 		writers = closestPair(writers)
 	}

@@ -3,6 +3,7 @@ package checker
 import (
 	"cmp"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -17,11 +18,14 @@ type delivery struct {
 	delay        time.Duration // see ExcusedByDelay
 	returned     time.Duration // when it was acknowledged or failed; never: it crashed or did not return
 	acknowledged bool
-	isJob        bool            // see [model.JobBegins]
-	afterAck     bool            // it began after the message was acknowledged
-	broken       []time.Duration // when the kit broke it: a crash, a lost request, a lost reply
-	cutOff       time.Duration   // when it lost its server, and so maybe its claim; never: it did not
+	isJob        bool // see [model.JobBegins]
+	afterAck     bool // it began after the message was acknowledged
+	broken       []breakage
+	cutOff       time.Duration // when it lost its server, and so maybe its claim; never: it did not
 	events       []model.DeliveryEvent
+
+	shared               *workerFaults
+	sharedFrom, sharedTo int // the part of shared.broken during which it was open
 }
 
 // last returns the delivery's last event of one of these kinds.
@@ -41,13 +45,14 @@ func (d *delivery) has(steps ...model.DeliveryStep) bool {
 
 // overlaps reports whether both deliveries were at work at some time.
 func (d *delivery) overlaps(other *delivery) bool {
-	end := func(d *delivery) time.Duration {
-		if crash, found := d.last(model.WorkerCrashed); found {
-			return crash.At
-		}
-		return d.returned
+	return d != other && d.begun < other.stopped() && other.begun < d.stopped()
+}
+
+func (d *delivery) stopped() time.Duration {
+	if crash, found := d.last(model.WorkerCrashed); found {
+		return crash.At
 	}
-	return d != other && d.begun < end(other) && other.begun < end(d)
+	return d.returned
 }
 
 // effect is one effect that really happened.
@@ -82,6 +87,14 @@ type message struct {
 	givenUp    bool
 	hangs      bool
 	ofLoop     []model.DeliveryEvent // all events of the message, if a consume loop has read it
+	hasJob     bool
+	facts      *logFacts
+
+	// While the log is read:
+	latest      *delivery // that is no job
+	uncommitted []*delivery
+	acks        int // acknowledged deliveries
+	isCommitted bool
 }
 
 // inOrder lists the deliveries as they began.
@@ -97,28 +110,30 @@ func (m *message) hadEffect() bool {
 // messagesOf groups the events of a log by message.
 func messagesOf(l *model.DeliveryLog) []*message {
 	var all []*message
+	facts := factsOf(l)
+	shared := sharedFaults{workers: map[int]*workerFaults{}, movedJobs: map[*delivery]bool{}}
 	type statement struct {
 		message, delivery int
 		name              string
 	}
-	written := map[statement]effect{}
+	written, lacksKey := map[statement]effect{}, map[statement]bool{}
 	disconnected := map[int]bool{} // workers: a broken network ends their connections, which only a later delivery may notice
 	isLoop, renews, deliveries := l.OfLoop(), l.Has(model.RenewsClaims), 0
 	for line, e := range l.Events {
 		if e.What == model.ServerCrashed {
-			serverCrashed(all, e.At)
+			shared.serverCrashed(all, e.At)
 		}
 		if e.What == model.TimePasses {
-			outlastJobs(all, e.At)
+			shared.outlastJobs(e.At)
 		}
 		if isLoop {
-			happenedToWorker(all, &e)
+			shared.of(e.Worker).noteInLoop(&e, line)
 		}
 		if isLoop && (e.What.OfWorker() || e.Message == 0) {
 			continue
 		}
 		for len(all) < e.Message {
-			all = append(all, &message{number: len(all) + 1, deliveries: map[int]*delivery{}, forgotten: never, renews: renews})
+			all = append(all, &message{number: len(all) + 1, deliveries: map[int]*delivery{}, forgotten: never, renews: renews, facts: facts})
 		}
 		m := all[e.Message-1]
 		if isLoop {
@@ -126,7 +141,7 @@ func messagesOf(l *model.DeliveryLog) []*message {
 		}
 		if e.What == model.Delivered || e.What == model.JobBegins {
 			deliveries++
-			m.begin(&e, deliveries)
+			shared.begin(m.begin(&e, deliveries), m.number)
 			m.disturbed = m.disturbed || !isLoop && disconnected[e.Worker]
 		}
 		if e.What == model.NetworkBroken || e.What == model.WorkerCrashed {
@@ -137,13 +152,17 @@ func messagesOf(l *model.DeliveryLog) []*message {
 		if d == nil {
 			continue
 		}
-		if d.note(&e); e.What == model.Retried {
-			d.madeUpFor(all)
+		d.note(&e, line)
+		if d.isJob {
+			shared.movedJobs[d] = true
 		}
 		switch of := (statement{e.Message, e.Delivery, e.Detail}); e.What {
+		case model.Acknowledged, model.HandlerError:
+			m.finish(d, e.At, e.What == model.Acknowledged)
+		case model.KeyMissing:
+			lacksKey[of] = true
 		case model.EffectApplied, model.KeyedEffect:
-			lacksKey := slices.ContainsFunc(d.events, func(said model.DeliveryEvent) bool { return said.What == model.KeyMissing && said.Detail == e.Detail })
-			m.effects = append(m.effects, effect{name: e.Detail, at: e.At, line: line, of: e.Delivery, keyed: e.What == model.KeyedEffect, lacksKey: lacksKey})
+			m.effects = append(m.effects, effect{name: e.Detail, at: e.At, line: line, of: e.Delivery, keyed: e.What == model.KeyedEffect, lacksKey: lacksKey[of]})
 		case model.EffectWritten:
 			written[of] = effect{at: e.At, line: line}
 		case model.CommittedEffect:
@@ -157,14 +176,31 @@ func messagesOf(l *model.DeliveryLog) []*message {
 	return all
 }
 
-func (m *message) begin(e *model.DeliveryEvent, number int) {
-	d := &delivery{number: number, worker: e.Worker, begun: e.At, returned: never, cutOff: never, afterAck: m.has(model.OffsetCommitted, model.UnseenCommit)}
+func (m *message) begin(e *model.DeliveryEvent, number int) *delivery {
+	d := &delivery{number: number, worker: e.Worker, begun: e.At, returned: never, cutOff: never, sharedTo: math.MaxInt}
 	d.isJob = e.What == model.JobBegins
-	for _, earlier := range m.deliveries {
-		d.afterAck = d.afterAck || earlier.acknowledged && !d.isJob
-		m.disturbed = m.disturbed || earlier.returned == never && !earlier.isJob && !d.isJob
+	d.afterAck = m.isCommitted || m.acks > 0 && !d.isJob
+	if d.isJob {
+		m.hasJob = true
+	} else {
+		m.disturbed = m.disturbed || m.latest != nil && m.latest.returned == never
+		m.latest = d
 	}
 	m.deliveries[e.Delivery] = d
+	m.uncommitted = append(m.uncommitted, d)
+	return d
+}
+
+// finish ends one of the message's deliveries.
+func (m *message) finish(d *delivery, at time.Duration, acknowledged bool) {
+	if d.acknowledged {
+		m.acks--
+	}
+	if acknowledged {
+		m.acks++
+	}
+	d.acknowledged = acknowledged
+	d.finish(at)
 }
 
 func (m *message) note(e *model.DeliveryEvent) {
@@ -175,7 +211,9 @@ func (m *message) note(e *model.DeliveryEvent) {
 	case model.HandlerError:
 		m.lastError = e.Detail
 	case model.EffectExpected:
-		m.expected = append(m.expected, e.Detail)
+		if !slices.Contains(m.expected, e.Detail) {
+			m.expected = append(m.expected, e.Detail)
+		}
 	case model.ResultMatches, model.ResultShort, model.ResultBeyond:
 		if m.result == nil || m.result.What == model.ResultMatches {
 			m.result = e
@@ -199,59 +237,16 @@ func (m *message) note(e *model.DeliveryEvent) {
 	}
 }
 
-func (d *delivery) note(e *model.DeliveryEvent) {
+func (d *delivery) note(e *model.DeliveryEvent, line int) {
 	switch e.What {
-	case model.Acknowledged, model.HandlerError:
-		d.returned, d.acknowledged = e.At, e.What == model.Acknowledged
+	case model.Retried:
+		d.noteRetry(line)
 	case model.WorkerCrashed, model.LostRequest, model.LostReply, model.ServerError:
 		if e.Detail != model.ProviderUnavailable { // that keeps no worker from recording its effect
-			d.broken = append(d.broken, e.At)
+			d.broken = append(d.broken, breakage{at: e.At, line: line})
 		}
 	case model.NetworkBroken:
 		d.cutOff = min(d.cutOff, e.At)
 	}
 	d.events = append(d.events, *e)
-}
-
-// madeUpFor notes that a retry of the delivery has worked. A request that the server got exactly once excuses nothing, also for the
-// other messages of its worker.
-func (d *delivery) madeUpFor(all []*message) {
-	fault, found := d.last(model.LostRequest, model.LostReply, model.ServerError)
-	if !found || fault.What == model.LostReply {
-		return
-	}
-	for _, m := range all {
-		for _, other := range m.deliveries {
-			if other.worker == d.worker {
-				other.broken = slices.DeleteFunc(other.broken, func(at time.Duration) bool { return at == fault.At })
-			}
-		}
-	}
-}
-
-// outlastJobs notes that time has passed under the jobs that stand still, or have not come to their effect. Their claims may have ended.
-func outlastJobs(all []*message, at time.Duration) {
-	for _, m := range all {
-		for _, d := range m.deliveries {
-			last, _ := d.last(model.LateRequest, model.StandsBefore, model.StandsAfter, model.Continues, model.EffectApplied)
-			if d.isJob && last.What != model.EffectApplied && (last.What != model.Continues || !d.has(model.EffectApplied)) {
-				d.cutOff = min(d.cutOff, at)
-			}
-		}
-	}
-}
-
-func (m *message) hasJob() bool {
-	return slices.ContainsFunc(m.inOrder(), func(d *delivery) bool { return d.isJob })
-}
-
-func serverCrashed(all []*message, at time.Duration) {
-	for _, m := range all {
-		m.disturbed = true
-		for _, d := range m.deliveries {
-			if d.returned == never {
-				d.cutOff = min(d.cutOff, at)
-			}
-		}
-	}
 }

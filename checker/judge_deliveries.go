@@ -23,37 +23,37 @@ func JudgeDeliveries(l *model.DeliveryLog) Report {
 		return r
 	}
 	all := messagesOf(l)
-	loop, violated := newLoopJudge(l, all), func(m *message) *Reason { return m.violated(l) }
+	loop, violated := newLoopJudge(l, all), func(m *message) *finding { return m.violated(l) }
 	if l.OfLoop() {
 		r.Scenario, violated = "loop", loop.violated
 	} else if l.Has(model.InLoop) {
 		r.Scenario = "loop"
 	}
+	var worst *finding
 	for _, m := range all {
 		r.count(l, m)
-		reason := violated(m)
-		if reason != nil && r.excuses(l, reason) {
-			reason = m.everyCallReturns(l) // lost data hangs no call
-			if reason == nil || r.excuses(l, reason) {
+		found := violated(m)
+		if found != nil && r.excuses(l, found) {
+			found = m.everyCallReturns(l) // lost data hangs no call
+			if found == nil || r.excuses(l, found) {
 				continue
 			}
 		}
 		unclear, isUnclear := m.last(model.EndsUnclear)
 		switch {
-		case reason == nil && m.isOnlySlow(l):
+		case found == nil && m.isOnlySlow(l):
 			r.Limit = fmt.Sprintf("an effect happened twice while the work took longer than the lease of %v; use a longer lease, and tell the kit with scenarios.HandlerLease", l.Lease)
-		case reason == nil && (l.OfLoop() || m.inLoop) && m.aside && m.half && m.result != nil:
+		case found == nil && (l.OfLoop() || m.inLoop) && m.aside && m.half && m.result != nil:
 			r.Doubts = []string{fmt.Sprintf("When %s, a message was put aside with half of its effect: %s. Write all parts in one transaction, or undo the first part before the message becomes a dead letter", l.Scene, m.result.Detail)}
-		case reason == nil:
+		case found == nil:
 		case isUnclear:
-			r.Limit = unclearPlace(l, unclear.Detail)
-		case len(r.Reasons) == 0 || r.Reasons[0].Invariant != model.NoLostEffect && reason.Invariant == model.NoLostEffect:
-			reason.WrongOperation = m.wrongDelivery(l.Lease)
-			r.Verdict, r.History, r.Reasons = Violated, l.Print(), []Reason{*reason}
+			r.Limit = loop.unclearPlace(unclear.Detail)
+		case worst == nil || worst.invariant != model.NoLostEffect && found.invariant == model.NoLostEffect:
+			worst = found
 		}
 	}
-	if reason := loop.keyOrderIsKept(); reason != nil && len(r.Reasons) == 0 {
-		r.Verdict, r.History, r.Reasons = Violated, l.Print(), []Reason{*reason}
+	if worst = cmp.Or(worst, loop.keyOrderIsKept()); worst != nil {
+		r.fail(worst, worst.of.wrongDelivery(l.Lease))
 	}
 	if r.Verdict == Pass && r.Limit != "" {
 		r.Verdict = Inconclusive
@@ -62,21 +62,27 @@ func JudgeDeliveries(l *model.DeliveryLog) Report {
 }
 
 // excuses reports whether the log shows a cause outside the code under test, and then says what a pass leaves open.
-func (r *Report) excuses(l *model.DeliveryLog, reason *Reason) bool {
-	switch ofEffect := reason.Invariant == model.NoLostEffect || reason.Invariant == model.AtMostOneEffect; {
-	case ofEffect && slices.ContainsFunc(l.Events, func(e model.DeliveryEvent) bool { return e.What == model.ServerLostData && e.Detail != "" }):
-		r.Doubts = []string{reason.Sentence + " The server lost committed rows in its crash: is a table UNLOGGED or in memory, or synchronous_commit off?"}
-	case ofEffect && l.Has(model.ServerLostData):
-		r.Gaps = []string{fmt.Sprintf("exactly once across a server crash: the server lost data that it had confirmed, so an effect was %s; that is its persistence setting, and no bug of the %s", reason.Wrong, r.Scenario)}
-	case ofEffect && l.Has(model.ServerDataUnseen):
-		r.Doubts = []string{reason.Sentence + " That did not happen when only the connections ended, and the kit cannot read this server's data: is its persistence on?"}
-	case !ofEffect && l.Has(model.SharesMemory) && l.Has(model.EffectPanics):
+func (r *Report) excuses(l *model.DeliveryLog, found *finding) bool {
+	facts := found.of.facts
+	doubt := func(why string) {
+		if r.Doubts == nil {
+			r.Doubts = []string{found.reason().Sentence + " " + why}
+		}
+	}
+	switch ofEffect := found.invariant == model.NoLostEffect || found.invariant == model.AtMostOneEffect; {
+	case ofEffect && facts.lostRows:
+		doubt("The server lost committed rows in its crash: is a table UNLOGGED or in memory, or synchronous_commit off?")
+	case ofEffect && facts.has(model.ServerLostData):
+		r.Gaps = []string{fmt.Sprintf("exactly once across a server crash: the server lost data that it had confirmed, so an effect was %s; that is its persistence setting, and no bug of the %s", found.wrong, r.Scenario)}
+	case ofEffect && facts.has(model.ServerDataUnseen):
+		doubt("That did not happen when only the connections ended, and the kit cannot read this server's data: is its persistence on?")
+	case !ofEffect && facts.has(model.SharesMemory) && facts.has(model.EffectPanics):
 		r.Gaps = []string{"that a message ends after a panic, because the workers share memory that would end with their process"}
 	default:
 		return false
 	}
 	if r.Withdrawn == nil {
-		r.Withdrawn = []Withdrawn{{Reason: *reason, History: l.Print()}}
+		r.Withdrawn = []Withdrawn{{Reason: found.reason(), History: l.Print()}}
 	}
 	return true
 }
@@ -84,7 +90,7 @@ func (r *Report) excuses(l *model.DeliveryLog, reason *Reason) bool {
 // count counts a message. Forgiven repeats do not count as more effects: [Counts.Unavoidable] has them.
 func (r *Report) count(l *model.DeliveryLog, m *message) {
 	wrong, forgiven := m.repeats(l.Lease)
-	if l.Has(model.MayRepeat) || l.Has(model.ServerLostData) {
+	if m.facts.has(model.MayRepeat) || m.facts.has(model.ServerLostData) {
 		wrong, forgiven = nil, len(wrong)+forgiven
 	}
 	r.Counts.Keys++
@@ -102,20 +108,52 @@ func (r *Report) count(l *model.DeliveryLog, m *message) {
 }
 
 // violated returns the reason why the outcome of a message is wrong; nil: it is right.
-func (m *message) violated(l *model.DeliveryLog) *Reason {
+func (m *message) violated(l *model.DeliveryLog) *finding {
 	return cmp.Or(m.atMostOneEffect(l), m.noLostEffect(l), m.everyCallReturns(l), m.everyMessageEnds(l))
 }
 
-func (m *message) violates(l *model.DeliveryLog, id model.InvariantID, wrong, sentence string, a advice) *Reason {
-	return &Reason{Invariant: id, Statement: id.Statement(), MessageID: nameOf(m.number), Wrong: wrong, Sentence: "When " + l.Scene + ", " + sentence + ".", Shows: a.shows, Advice: a.remedy}
+// finding is a violation whose text is not written yet. Writing it reads the whole log, so that happens only for the
+// finding that is reported.
+type finding struct {
+	log       *model.DeliveryLog
+	of        *message
+	invariant model.InvariantID
+	wrong     string
+	explain   func() (sentence string, a advice)
 }
 
-func (m *message) atMostOneEffect(l *model.DeliveryLog) *Reason {
-	if l.Has(model.MayRepeat) {
+func (f *finding) reason() Reason {
+	sentence, a := f.explain()
+	return Reason{
+		Invariant: f.invariant, Statement: f.invariant.Statement(), MessageID: nameOf(f.of.number), Wrong: f.wrong,
+		Sentence: "When " + f.log.Scene + ", " + sentence + ".", Shows: a.shows, Advice: a.remedy,
+	}
+}
+
+func (m *message) suffers(l *model.DeliveryLog, id model.InvariantID, wrong string, explain func() (string, advice)) *finding {
+	return &finding{l, m, id, wrong, explain}
+}
+
+// violates is [message.suffers] for a text that is at hand.
+func (m *message) violates(l *model.DeliveryLog, id model.InvariantID, wrong, sentence string, a advice) *finding {
+	return m.suffers(l, id, wrong, func() (string, advice) { return sentence, a })
+}
+
+// fail reports a finding. operation is [Reason.WrongOperation].
+func (r *Report) fail(f *finding, operation int) {
+	reason := f.reason()
+	reason.WrongOperation = operation
+	r.Verdict, r.History, r.Reasons = Violated, f.log.Print(), []Reason{reason}
+}
+
+func (m *message) atMostOneEffect(l *model.DeliveryLog) *finding {
+	if m.facts.has(model.MayRepeat) {
 		return nil
 	}
 	if m.result != nil && m.result.What == model.ResultBeyond && m.forgotten == never {
-		return m.violates(l, model.AtMostOneEffect, "DOUBLED", "the data shows more than one effect: "+m.result.Detail, m.adviseOnResult(l))
+		return m.suffers(l, model.AtMostOneEffect, "DOUBLED", func() (string, advice) {
+			return "the data shows more than one effect: " + m.result.Detail, m.adviseOnResult(l)
+		})
 	}
 	wrong, _ := m.repeats(l.Lease)
 	if len(wrong) == 0 {
@@ -131,7 +169,9 @@ func (m *message) atMostOneEffect(l *model.DeliveryLog) *Reason {
 	if again.transaction {
 		sentence = fmt.Sprintf("%d transactions with the %s were committed", times, effectCalled(again.name))
 	}
-	return m.violates(l, model.AtMostOneEffect, "DOUBLED", sentence, cmp.Or(m.adviseOnRepeat(l, wrong[0]), remedy(l.Advice)))
+	return m.suffers(l, model.AtMostOneEffect, "DOUBLED", func() (string, advice) {
+		return sentence, cmp.Or(m.adviseOnRepeat(l, wrong[0]), remedy(l.Advice))
+	})
 }
 
 func effectCalled(name string) string {
@@ -141,7 +181,7 @@ func effectCalled(name string) string {
 	return fmt.Sprintf("effect %q", name)
 }
 
-func (m *message) noLostEffect(l *model.DeliveryLog) *Reason {
+func (m *message) noLostEffect(l *model.DeliveryLog) *finding {
 	by, name := m.acknowledgedTooEarly()
 	if by == nil || m.aside && (m.disturbed && !m.half || m.inLoop) {
 		return nil
@@ -163,10 +203,14 @@ func (m *message) noLostEffect(l *model.DeliveryLog) *Reason {
 		sentence = fmt.Sprintf("the message was acknowledged without its %s, which happened only because the message came once more", effectCalled(name))
 	}
 	if m.overdue != "" {
-		return m.violates(l, model.NoLostEffect, "LOST", sentence+". That did not change within "+m.overdue,
-			m.adviseOnLoss(l, by, name).and("A slower sweeper looks the same; give it to the database with Cleanup, or raise RecoversWithin."))
+		return m.suffers(l, model.NoLostEffect, "LOST", func() (string, advice) {
+			return sentence + ". That did not change within " + m.overdue,
+				m.adviseOnLoss(l, by, name).and("A slower sweeper looks the same; give it to the database with Cleanup, or raise RecoversWithin.")
+		})
 	}
-	return m.violates(l, model.NoLostEffect, "LOST", sentence, cmp.Or(m.adviseOnLoss(l, by, name), remedy(l.Advice)))
+	return m.suffers(l, model.NoLostEffect, "LOST", func() (string, advice) {
+		return sentence, cmp.Or(m.adviseOnLoss(l, by, name), remedy(l.Advice))
+	})
 }
 
 // acknowledgedTooEarly returns a delivery that was acknowledged before any delivery with the named effect had begun. A broker
@@ -195,7 +239,7 @@ func (m *message) acknowledgedTooEarly() (by *delivery, name string) {
 	return nil, ""
 }
 
-func (m *message) everyCallReturns(l *model.DeliveryLog) *Reason {
+func (m *message) everyCallReturns(l *model.DeliveryLog) *finding {
 	if !m.hangs {
 		return nil
 	}
@@ -203,7 +247,7 @@ func (m *message) everyCallReturns(l *model.DeliveryLog) *Reason {
 		shows("Each worker stands for a process of its own, so a mutex belongs in the function that opens the handler.").so("Pass the context to everything that waits."))
 }
 
-func (m *message) everyMessageEnds(l *model.DeliveryLog) *Reason {
+func (m *message) everyMessageEnds(l *model.DeliveryLog) *finding {
 	switch {
 	case !m.givenUp:
 		return nil
@@ -212,11 +256,13 @@ func (m *message) everyMessageEnds(l *model.DeliveryLog) *Reason {
 			fmt.Sprintf("the message has half of its effect (%s), and the handler still returns %q", m.result.Detail, short(m.lastError)),
 			remedy(remedyHalf))
 	case m.hadEffect():
-		return m.violates(l, model.EveryMessageEnds, "NEVER ENDS",
-			fmt.Sprintf("the effect has happened, but the handler still returns %q, so the message comes again and again", short(m.lastError)), m.adviseOnRefusal(l))
+		return m.suffers(l, model.EveryMessageEnds, "NEVER ENDS", func() (string, advice) {
+			return fmt.Sprintf("the effect has happened, but the handler still returns %q, so the message comes again and again", short(m.lastError)), m.adviseOnRefusal(l)
+		})
 	}
-	return m.violates(l, model.EveryMessageEnds, "STUCK",
-		fmt.Sprintf("no worker has the message any more, but the handler still returns %q, and the effect never happened", short(m.lastError)), m.adviseOnRefusal(l))
+	return m.suffers(l, model.EveryMessageEnds, "STUCK", func() (string, advice) {
+		return fmt.Sprintf("no worker has the message any more, but the handler still returns %q, and the effect never happened", short(m.lastError)), m.adviseOnRefusal(l)
+	})
 }
 
 // wrongDelivery returns the number of the delivery that shows the violation: it repeated the effect, or it was acknowledged

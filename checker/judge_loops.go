@@ -2,6 +2,7 @@ package checker
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/effectonce/effectonce/model"
@@ -19,14 +20,19 @@ type loopJudge struct {
 	log      *model.DeliveryLog
 	messages []*message
 	acks     bool // the loop acknowledges single messages
+	facts    *logFacts
+
+	onlyShutdown bool // see [loopJudge.isOnlyShutdown]
 }
 
 func newLoopJudge(l *model.DeliveryLog, all []*message) *loopJudge {
-	return &loopJudge{termsOf(l), l, all, l.Has(model.AcksMessages)}
+	j := &loopJudge{terms: termsOf(l), log: l, messages: all, acks: l.Has(model.AcksMessages), facts: factsOf(l)}
+	j.onlyShutdown = j.isOnlyShutdown()
+	return j
 }
 
 // violated returns the reason why the outcome of a message is wrong; nil: it is right.
-func (j *loopJudge) violated(m *message) *Reason {
+func (j *loopJudge) violated(m *message) *finding {
 	for _, guarantee := range j.guarantees() {
 		if reason := guarantee(m); reason != nil {
 			return reason
@@ -41,7 +47,7 @@ func (j *loopJudge) name(m *message) string {
 	return fmt.Sprintf("%s %d", j.offset, last.Offset)
 }
 
-func (j *loopJudge) keepsOwnOffsets() bool { return !j.acks && j.log.Has(model.NeverCommits) }
+func (j *loopJudge) keepsOwnOffsets() bool { return !j.acks && j.facts.has(model.NeverCommits) }
 
 // lacksEffect reports whether the loop still owes the message an effect.
 func (m *message) lacksEffect() bool {
@@ -66,18 +72,31 @@ func (m *message) missingEffect() string {
 }
 
 // racing returns the messages that different consumers handled at once, if the watched data lacks an effect.
-func racing(all []*message) (numbers []int) {
+func racing(all []*message) (numbers map[int]bool) {
 	if !slices.ContainsFunc(all, func(m *message) bool { return m.has(model.ResultShort) }) {
 		return nil
 	}
+	var deliveries []*delivery
 	for _, m := range all {
-		for _, other := range all {
-			for _, d := range m.deliveries {
-				if other != m && slices.ContainsFunc(other.inOrder(), func(o *delivery) bool { return o.worker != d.worker && d.overlaps(o) }) {
-					numbers = append(numbers, m.number)
+		deliveries = slices.AppendSeq(deliveries, maps.Values(m.deliveries))
+	}
+	slices.SortFunc(deliveries, func(a, b *delivery) int { return a.number - b.number })
+	numbers = map[int]bool{}
+	atWork := map[int][]*delivery{} // by worker
+	for _, d := range deliveries {
+		for worker, others := range atWork {
+			if worker == d.worker {
+				continue
+			}
+			atWork[worker] = slices.DeleteFunc(others, func(o *delivery) bool { return o.stopped() <= d.begun })
+			for _, o := range atWork[worker] {
+				if one, other := d.events[0].Message, o.events[0].Message; one != other && d.overlaps(o) {
+					numbers[one], numbers[other] = true, true
 				}
 			}
 		}
+		maps.DeleteFunc(atWork, func(_ int, others []*delivery) bool { return len(others) == 0 })
+		atWork[d.worker] = append(atWork[d.worker], d)
 	}
 	return numbers
 }
@@ -87,17 +106,18 @@ func racing(all []*message) (numbers []int) {
 func (j *loopJudge) maySkip(m *message) bool {
 	failures := m.count(model.EffectFails, model.EffectPanics, model.ServerError, model.LostRequest, model.LostReply)
 	passed, isPassed := m.last(model.OffsetCommitted)
-	metOutage := slices.ContainsFunc(j.log.Events, func(e model.DeliveryEvent) bool {
-		return (e.What == model.NetworkBroken || e.What == model.ServerCrashed) && (!isPassed || e.At <= passed.At)
-	})
-	return j.log.Has(model.MaySkip) && (failures > 1 || m.has(model.EndsDropped) && failures > 0 || metOutage)
+	metOutage := j.facts.firstOutage != never && (!isPassed || j.facts.firstOutage <= passed.At)
+	return j.facts.has(model.MaySkip) && (failures > 1 || m.has(model.EndsDropped) && failures > 0 || metOutage)
 }
 
 // isBroken reports whether the plan has broken more than single effects. The steps in but do not count.
 func (j *loopJudge) isBroken(but ...model.DeliveryStep) bool {
-	return slices.ContainsFunc(j.log.Events, func(e model.DeliveryEvent) bool {
-		return e.Message > 0 && e.What.IsFault() && e.What != model.EffectFails && !slices.Contains(but, e.What)
-	})
+	for fault := range j.facts.messageFaults {
+		if fault != model.EffectFails && !slices.Contains(but, fault) {
+			return true
+		}
+	}
+	return false
 }
 
 // isOnlyShutdown reports whether nothing went wrong but that a consumer was asked to end. The kit fails no effect of such a consumer,
@@ -117,37 +137,15 @@ func (j *loopJudge) isOnlyShutdown() bool {
 	return some && !j.isBroken(model.ContextEnded)
 }
 
-// happenedToWorker notes what concerns all deliveries that a worker has not finished. A broken request counts for the other messages,
-// too, because one request can finish a whole batch.
-func happenedToWorker(all []*message, e *model.DeliveryEvent) {
-	ends := e.What == model.LoopReturned || e.What == model.WorkerCrashed
-	if !ends && !slices.Contains([]model.DeliveryStep{model.LostRequest, model.LostReply, model.ServerError, model.NetworkBroken}, e.What) {
-		return
-	}
-	for _, m := range all {
-		for _, d := range m.deliveries {
-			if d.worker != e.Worker || d.returned != never || !ends && m.number == e.Message {
-				continue
-			}
-			if e.What == model.NetworkBroken {
-				d.cutOff = min(d.cutOff, e.At)
-			} else if e.What != model.LoopReturned {
-				d.broken = append(d.broken, e.At)
-			}
-			if ends {
-				d.returned = e.At
-			}
-		}
-	}
-}
-
 // committed notes that a worker has finished its deliveries of the message: it has committed an offset behind it.
 func (m *message) committed(e *model.DeliveryEvent) {
-	for _, d := range m.deliveries {
+	m.isCommitted = m.ofLoop != nil
+	for _, d := range m.uncommitted {
 		if d.worker == e.Worker && d.returned == never {
-			d.returned, d.acknowledged = e.At, true
+			m.finish(d, e.At, true)
 		}
 	}
+	m.uncommitted = slices.DeleteFunc(m.uncommitted, func(d *delivery) bool { return d.returned != never })
 }
 
 // endAtLastWork ends each delivery with the last thing that it did. A commit may come seconds later, and that is no slow work that
@@ -166,8 +164,8 @@ func endAtLastWork(all []*message) {
 }
 
 // unclearPlace says why a message is not proved to be lost.
-func unclearPlace(l *model.DeliveryLog, topic string) string {
-	return fmt.Sprintf("your loop wrote to the %s %s, but no message of this test can be found in it; if it is for dead letters, call env.PutAside", termsOf(l).Topic, topic)
+func (j *loopJudge) unclearPlace(topic string) string {
+	return fmt.Sprintf("your loop wrote to the %s %s, but no message of this test can be found in it; if it is for dead letters, call env.PutAside", j.Topic, topic)
 }
 
 func (m *message) has(steps ...model.DeliveryStep) bool { return m.count(steps...) > 0 }

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sort"
 	"strings"
+	"sync"
 
 	"github.com/effectonce/effectonce/model"
 )
@@ -33,8 +35,22 @@ type publication struct {
 }
 
 type relayJudge struct {
-	log    *model.DeliveryLog
-	events []*outboxEvent
+	log      *model.DeliveryLog
+	events   []*outboxEvent
+	tails    map[stream][]streamTail    // nil: the order is free
+	told     func() map[int][]ToldEvent // by event
+	isPolled map[string]bool            // by table, as far as advice has asked
+}
+
+func newRelayJudge(l *model.DeliveryLog) relayJudge {
+	j := relayJudge{log: l, events: outboxEventsOf(l), isPolled: map[string]bool{}}
+	j.told = sync.OnceValue(func() map[int][]ToldEvent {
+		return groupBy(TellDeliveries(l), func(e ToldEvent) int { return e.Message })
+	})
+	if l.Has(model.KeepsOrder) {
+		j.tails = tailsOf(j.events)
+	}
+	return j
 }
 
 func outboxEventsOf(l *model.DeliveryLog) []*outboxEvent {
@@ -69,7 +85,7 @@ func (e *outboxEvent) firstIn(topic string) *publication {
 
 // judgeRelay fills in a report. Violations that rest on the recovery time come last.
 func (r *Report) judgeRelay(l *model.DeliveryLog) {
-	j := relayJudge{l, outboxEventsOf(l)}
+	j := newRelayJudge(l)
 	r.Scenario = relayScenario
 	for _, e := range j.events {
 		r.Counts.Keys++
@@ -83,25 +99,24 @@ func (r *Report) judgeRelay(l *model.DeliveryLog) {
 			}
 		}
 	}
-	for _, guarantee := range []func(*outboxEvent) *Reason{j.onlyCommittedIsPublished, j.idIsKept, j.keyOrderIsKept, j.committedIsPublished, j.relayGoesOn} {
+	for _, guarantee := range []func(*outboxEvent) *finding{j.onlyCommittedIsPublished, j.idIsKept, j.keyOrderIsKept, j.committedIsPublished, j.relayGoesOn} {
 		for _, e := range j.events {
-			if reason := guarantee(e); reason != nil {
-				reason.WrongOperation = e.write
-				r.Verdict, r.History, r.Reasons = Violated, l.Print(), []Reason{*reason}
+			if found := guarantee(e); found != nil {
+				r.fail(found, e.write)
 				return
 			}
 		}
 	}
 }
 
-func (j relayJudge) onlyCommittedIsPublished(e *outboxEvent) *Reason {
+func (j relayJudge) onlyCommittedIsPublished(e *outboxEvent) *finding {
 	if len(e.copies) == 0 || e.has(model.EventCommitted) {
 		return nil
 	}
 	return e.violates(j.log, model.NoPhantomEvent, "PHANTOM", fmt.Sprintf("%s was published, although its transaction never committed", e), j.adviseOnPhantom(e))
 }
 
-func (j relayJudge) idIsKept(e *outboxEvent) *Reason {
+func (j relayJudge) idIsKept(e *outboxEvent) *finding {
 	for _, again := range e.copies {
 		first := e.firstIn(again.Detail)
 		for _, name := range slices.Sorted(maps.Keys(first.ids)) {
@@ -114,9 +129,51 @@ func (j relayJudge) idIsKept(e *outboxEvent) *Reason {
 	return nil
 }
 
+// stream is the events that must keep their order.
+type stream struct{ key, topic string }
+
+// streamTail sums up the first copies of the events whose writes began at a line or later.
+type streamTail struct {
+	line, partition int
+	isSpread        bool // over several partitions
+	leastOffset     int64
+}
+
+func tailsOf(events []*outboxEvent) map[stream][]streamTail {
+	all := map[stream][]streamTail{}
+	for _, e := range events {
+		for _, c := range e.copies {
+			in, first := stream{e.key, c.Detail}, e.firstIn(c.Detail)
+			tail := streamTail{line: e.lines[model.Delivered], partition: first.Partition, leastOffset: first.Offset}
+			all[in] = append(all[in], tail)
+		}
+	}
+	for _, tails := range all {
+		slices.SortFunc(tails, func(a, b streamTail) int { return a.line - b.line })
+		for i := len(tails) - 2; i >= 0; i-- {
+			tail, next := &tails[i], tails[i+1]
+			tail.isSpread = next.isSpread || next.partition != tail.partition
+			tail.leastOffset = min(tail.leastOffset, next.leastOffset)
+		}
+	}
+	return all
+}
+
+// isOvertaken reports whether an event that began after this one's commit lies before it, or in another partition.
+func (j relayJudge) isOvertaken(e *outboxEvent) bool {
+	return slices.ContainsFunc(e.copies, func(c publication) bool {
+		tails, first := j.tails[stream{e.key, c.Detail}], e.firstIn(c.Detail)
+		at := sort.Search(len(tails), func(i int) bool { return tails[i].line >= e.lines[model.EventCommitted] })
+		if at == len(tails) {
+			return false
+		}
+		return tails[at].isSpread || tails[at].partition != first.Partition || tails[at].leastOffset < first.Offset
+	})
+}
+
 // keyOrderIsKept compares first copies in one topic. Overlapping transactions have no order.
-func (j relayJudge) keyOrderIsKept(e *outboxEvent) *Reason {
-	if !j.log.Has(model.KeepsOrder) {
+func (j relayJudge) keyOrderIsKept(e *outboxEvent) *finding {
+	if !j.isOvertaken(e) {
 		return nil
 	}
 	for _, later := range j.events {
@@ -137,7 +194,7 @@ func (j relayJudge) keyOrderIsKept(e *outboxEvent) *Reason {
 	return nil
 }
 
-func (j relayJudge) committedIsPublished(e *outboxEvent) *Reason {
+func (j relayJudge) committedIsPublished(e *outboxEvent) *finding {
 	stalled, waited := e.last(model.LoopStalled)
 	if !waited || len(e.copies) > 0 {
 		return nil
@@ -150,7 +207,7 @@ func (j relayJudge) committedIsPublished(e *outboxEvent) *Reason {
 		j.adviseOnMissing(e).and(mayNeedLonger))
 }
 
-func (j relayJudge) relayGoesOn(e *outboxEvent) *Reason {
+func (j relayJudge) relayGoesOn(e *outboxEvent) *finding {
 	stalled, waited := e.last(model.LoopStalled)
 	if !waited {
 		return nil

@@ -3,43 +3,48 @@ package checker
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/effectonce/effectonce/model"
 )
 
 // guarantees are what a consume loop owes each message. A function returns nil if its guarantee holds. A report names the first
 // one that is broken.
-func (j *loopJudge) guarantees() []func(*message) *Reason {
-	return []func(*message) *Reason{
+func (j *loopJudge) guarantees() []func(*message) *finding {
+	return []func(*message) *finding{
 		j.effectIsNotRepeated, j.orderlyStopRepeatsNothing, j.deadLetterIsWrittenOnce, j.workIsAcknowledged, j.onlyFailuresArePutAside,
 		j.acknowledgedHasEffect, j.brokerGivesNothingUp, j.uncommittedHasEffect, j.loopSurvivesPanic, j.loopGoesOn, j.badMessageEnds,
 		j.restartHandlesTheRest,
 	}
 }
 
-func (j *loopJudge) effectIsNotRepeated(m *message) *Reason {
-	reason := m.atMostOneEffect(j.log)
-	if reason != nil && m.result == nil {
-		reason.Shows = strings.TrimSpace(reason.Shows + " If your effects may happen twice, say so with scenarios.AtLeastOnce.")
+func (j *loopJudge) effectIsNotRepeated(m *message) *finding {
+	found := m.atMostOneEffect(j.log)
+	if found == nil || m.result != nil {
+		return found
 	}
-	return reason
+	return m.suffers(j.log, found.invariant, found.wrong, func() (string, advice) {
+		sentence, a := found.explain()
+		return sentence, a.and("If your effects may happen twice, say so with scenarios.AtLeastOnce.")
+	})
 }
 
-func (j *loopJudge) orderlyStopRepeatsNothing(m *message) *Reason {
-	if !j.log.Has(model.StopsCleanly) || !j.repeatsAcrossStop(m) || m.count(model.Published) > 1 || !j.isOnlyShutdown() {
+func (j *loopJudge) orderlyStopRepeatsNothing(m *message) *finding {
+	if !j.facts.has(model.StopsCleanly) || !j.repeatsAcrossStop(m) || m.count(model.Published) > 1 || !j.onlyShutdown {
 		return nil
 	}
-	if slices.ContainsFunc(j.log.Events, func(e model.DeliveryEvent) bool { return e.Worker > 1 }) {
+	if j.facts.severalWorkers {
 		return nil // a rebalance may have repeated it
 	}
+	return m.suffers(j.log, model.AtMostOneEffect, "DOUBLED", func() (string, advice) { return j.explainStop(m) })
+}
+
+func (j *loopJudge) explainStop(m *message) (string, advice) {
 	if back := slices.IndexFunc(j.log.Events, func(e model.DeliveryEvent) bool { return e.What == model.CommittedBack }); back >= 0 {
-		return m.violates(j.log, model.AtMostOneEffect, "DOUBLED", j.name(m)+" was handled again after an orderly stop",
-			shows("A commit moved the group back to offset %d.", j.log.Events[back].Offset).so("Commit no offset below one that is already committed."))
+		return j.name(m) + " was handled again after an orderly stop",
+			shows("A commit moved the group back to offset %d.", j.log.Events[back].Offset).so("Commit no offset below one that is already committed.")
 	}
-	return m.violates(j.log, model.AtMostOneEffect, "DOUBLED",
-		fmt.Sprintf("%s was handled again after an orderly stop, because the loop did not %s it before it returned", j.name(m), j.commit),
-		j.adviseOnStop(m))
+	return fmt.Sprintf("%s was handled again after an orderly stop, because the loop did not %s it before it returned", j.name(m), j.commit),
+		j.adviseOnStop(m)
 }
 
 // repeatsAcrossStop reports whether the loop returned between two deliveries that made the same effect. A repeat within one run
@@ -48,9 +53,8 @@ func (j *loopJudge) repeatsAcrossStop(m *message) bool {
 	for k, second := range m.effects {
 		for _, first := range m.effects[:k] {
 			one, other := m.deliveries[first.of].begun, m.deliveries[second.of].begun
-			if first.name == second.name && slices.ContainsFunc(j.log.Events, func(e model.DeliveryEvent) bool {
-				return e.What == model.LoopReturned && min(one, other) <= e.At && e.At <= max(one, other)
-			}) {
+			next, _ := slices.BinarySearch(j.facts.returns, min(one, other))
+			if first.name == second.name && next < len(j.facts.returns) && j.facts.returns[next] <= max(one, other) {
 				return true
 			}
 		}
@@ -60,7 +64,7 @@ func (j *loopJudge) repeatsAcrossStop(m *message) bool {
 
 // deadLetterIsWrittenOnce blames the dead letters on a missing commit only if nothing else explains them: each published copy may
 // become a dead letter, and a message that ends in the other topic was committed.
-func (j *loopJudge) deadLetterIsWrittenOnce(m *message) *Reason {
+func (j *loopJudge) deadLetterIsWrittenOnce(m *message) *finding {
 	again, is := m.last(model.EndsRepeated)
 	if !is || m.count(model.Published) > 1 || m.has(model.EndsElsewhere) {
 		return nil
@@ -83,37 +87,41 @@ func (j *loopJudge) deadLetterIsWrittenOnce(m *message) *Reason {
 }
 
 // workIsAcknowledged holds for single acks only. A loop with offsets may keep them in its database.
-func (j *loopJudge) workIsAcknowledged(m *message) *Reason {
-	if !m.hadEffect() || !j.acks || !j.log.Has(model.NeverCommits) {
+func (j *loopJudge) workIsAcknowledged(m *message) *finding {
+	if !m.hadEffect() || !j.acks || !j.facts.has(model.NeverCommits) {
 		return nil
 	}
 	return m.violates(j.log, model.EveryMessageEnds, "NEVER ENDS",
 		fmt.Sprintf("the effect of %s happened, but the loop acknowledges no message, so each comes again", j.name(m)), remedy("Call Ack once the work is done."))
 }
 
-func (j *loopJudge) onlyFailuresArePutAside(m *message) *Reason {
+func (j *loopJudge) onlyFailuresArePutAside(m *message) *finding {
 	moved := fmt.Sprintf("the loop moved %s to another place, although ", j.name(m))
 	switch {
 	case !m.aside || m.hadEffect() || m.has(model.NeverWorks):
-	case j.isOnlyShutdown():
+	case j.onlyShutdown:
 		return m.violates(j.log, model.NoLostEffect, "PUT ASIDE", moved+"it had only been asked to end",
 			remedy(fmt.Sprintf("Do not count an error as a failure of the message once the context has ended. Return and do not %s, and the message comes again.", j.commitOffset)))
-	case !j.isBroken() && !j.log.Has(model.EffectFails) && !j.log.Has(model.NeverWorks):
+	case !j.isBroken() && !j.facts.has(model.EffectFails) && !j.facts.has(model.NeverWorks):
 		return m.violates(j.log, model.NoLostEffect, "PUT ASIDE", moved+"nothing had failed", shows("The messages have the kit's format, unless the test gives its own with the option Body."))
 	}
 	return nil
 }
 
-func (j *loopJudge) acknowledgedHasEffect(m *message) *Reason {
+func (j *loopJudge) acknowledgedHasEffect(m *message) *finding {
 	if !m.lacksEffect() || j.maySkip(m) || j.keepsOwnOffsets() || m.has(model.EndsWaiting, model.EndsDropped) {
 		return nil
 	}
+	return m.suffers(j.log, model.NoLostEffect, "LOST", func() (string, advice) { return j.explainLoss(m) })
+}
+
+func (j *loopJudge) explainLoss(m *message) (string, advice) {
 	how := j.howLost
 	if j.acks {
 		how = j.howAcked
 	}
 	sentence, found := how(m)
-	if missing := m.missingEffect(); missing != "" && (j.isBroken(model.LateRequest, model.StandsBefore) || j.log.Has(model.EffectFails)) {
+	if missing := m.missingEffect(); missing != "" && (j.isBroken(model.LateRequest, model.StandsBefore) || j.facts.has(model.EffectFails)) {
 		sentence += "; " + missing
 	} else if missing != "" { // nothing failed, so the log does not show how far the work was
 		sentence, found = fmt.Sprintf("%s counts as done, but %s", j.name(m), missing), advice{}
@@ -124,10 +132,10 @@ func (j *loopJudge) acknowledgedHasEffect(m *message) *Reason {
 	if slices.ContainsFunc(m.expected, m.wasOnlyReplayed) {
 		found = adviseOnSharedKey()
 	}
-	return m.violates(j.log, model.NoLostEffect, "LOST", sentence, found)
+	return sentence, found
 }
 
-func (j *loopJudge) brokerGivesNothingUp(m *message) *Reason {
+func (j *loopJudge) brokerGivesNothingUp(m *message) *finding {
 	dropped, is := m.last(model.EndsDropped)
 	if !is || !m.lacksEffect() || j.maySkip(m) || m.has(model.EndsWaiting) {
 		return nil
@@ -135,7 +143,7 @@ func (j *loopJudge) brokerGivesNothingUp(m *message) *Reason {
 	return m.violates(j.log, model.NoLostEffect, "GIVEN UP", fmt.Sprintf("the server gave up on %s after %s, and its effect never happened", j.name(m), dropped.Detail), remedy(j.GivenUp))
 }
 
-func (j *loopJudge) uncommittedHasEffect(m *message) *Reason {
+func (j *loopJudge) uncommittedHasEffect(m *message) *finding {
 	if !m.lacksEffect() || !j.keepsOwnOffsets() {
 		return nil
 	}
@@ -147,7 +155,7 @@ func (j *loopJudge) uncommittedHasEffect(m *message) *Reason {
 		shows("Without a committed offset the kit cannot tell a lost message from one that still waits.").and(mayNeedLonger))
 }
 
-func (j *loopJudge) loopSurvivesPanic(m *message) *Reason {
+func (j *loopJudge) loopSurvivesPanic(m *message) *finding {
 	if !m.has(model.LoopPanicked) {
 		return nil
 	}
@@ -155,11 +163,15 @@ func (j *loopJudge) loopSurvivesPanic(m *message) *Reason {
 		shows("The option RecoversPanics demands that the loop survives.").so("Recover around the handler, and treat the panic as an error of the message."))
 }
 
-func (j *loopJudge) loopGoesOn(m *message) *Reason {
+func (j *loopJudge) loopGoesOn(m *message) *finding {
 	stalled, is := m.last(model.LoopStalled)
 	if !is {
 		return nil
 	}
+	return m.suffers(j.log, model.EveryMessageEnds, "STUCK", func() (string, advice) { return j.explainStall(m, stalled) })
+}
+
+func (j *loopJudge) explainStall(m *message, stalled model.DeliveryEvent) (string, advice) {
 	sentence := fmt.Sprintf("%s was not handled for %s, although nothing was broken any more", j.name(m), stalled.Detail)
 	var found advice
 	if bad := slices.IndexFunc(j.messages, (*message).isBadAndWaits); bad >= 0 {
@@ -169,7 +181,7 @@ func (j *loopJudge) loopGoesOn(m *message) *Reason {
 		sentence += "; only a restart helped"
 		found = remedy("Let the loop resume by itself, or return an error, so that its supervisor starts it again.")
 	}
-	return m.violates(j.log, model.EveryMessageEnds, "STUCK", sentence, found.and(mayNeedLonger))
+	return sentence, found.and(mayNeedLonger)
 }
 
 func (m *message) isBadAndWaits() bool { return m.has(model.NeverWorks) && m.has(model.EndsWaiting) }
@@ -179,14 +191,14 @@ func (j *loopJudge) adviceForBad() advice {
 }
 
 // badMessageEnds leaves a message that blocks others to loopGoesOn.
-func (j *loopJudge) badMessageEnds(m *message) *Reason {
-	if !m.isBadAndWaits() || j.keepsOwnOffsets() || j.log.Has(model.LoopStalled) {
+func (j *loopJudge) badMessageEnds(m *message) *finding {
+	if !m.isBadAndWaits() || j.keepsOwnOffsets() || j.facts.has(model.LoopStalled) {
 		return nil
 	}
 	return m.violates(j.log, model.EveryMessageEnds, "NEVER ENDS", fmt.Sprintf("the loop never gave up on %s, so it comes again and again", j.name(m)), j.adviceForBad().and(mayNeedLonger))
 }
 
-func (j *loopJudge) restartHandlesTheRest(m *message) *Reason {
+func (j *loopJudge) restartHandlesTheRest(m *message) *finding {
 	waiting, is := m.last(model.EndsWaiting)
 	if !is || !m.lacksEffect() {
 		return nil
@@ -200,8 +212,8 @@ func (j *loopJudge) restartHandlesTheRest(m *message) *Reason {
 
 // keyOrderIsKept compares the first effects of messages with the same key. A message with copies in several partitions has no place
 // in any order.
-func (j *loopJudge) keyOrderIsKept() *Reason {
-	if !j.log.Has(model.KeepsOrder) {
+func (j *loopJudge) keyOrderIsKept() *finding {
+	if !j.facts.has(model.KeepsOrder) {
 		return nil
 	}
 	type place struct {
@@ -214,17 +226,18 @@ func (j *loopJudge) keyOrderIsKept() *Reason {
 			continue
 		}
 		m, at := j.messages[e.Message-1], place{e.Partition, e.Detail}
+		if first, _ := m.first(model.Published); first != e {
+			continue
+		}
 		isSpread := slices.ContainsFunc(m.ofLoop, func(c model.DeliveryEvent) bool { return c.What == model.Published && c.Partition != e.Partition })
-		if first, _ := m.first(model.Published); first != e || isSpread || m.firstEffectLine() == 0 {
+		if isSpread || m.firstEffectLine() == 0 {
 			continue
 		}
 		if before := last[at]; before != nil && m.firstEffectLine() < before.firstEffectLine() {
 			earlier, _ := before.first(model.Published)
-			reason := m.violates(j.log, model.KeyOrderKept, "OUT OF ORDER",
+			return m.violates(j.log, model.KeyOrderKept, "OUT OF ORDER",
 				fmt.Sprintf("the effect of %[1]s %[2]d happened before that of %[1]s %[3]d, and both have the key %[4]q", j.offset, e.Offset, earlier.Offset, e.Detail),
 				remedy("Let one worker handle all messages of a key, one after the other, and finish a failed message before the next one."))
-			reason.WrongOperation = m.wrongDelivery(j.log.Lease)
-			return reason
 		}
 		last[at] = m
 	}

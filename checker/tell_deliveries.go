@@ -49,7 +49,8 @@ func TellDeliveries(l *model.DeliveryLog) []ToldEvent {
 			IsEffect: e.What == model.EffectApplied || e.What == model.KeyedEffect || e.What == model.EffectWritten && committed[of],
 		}
 	}
-	for i := 1; i < len(told) && l.Has(model.JobBegins); i++ { // a fault of a worker is logged for its delivery and for each of its jobs
+	hasJobs, hasKinds := l.Has(model.JobBegins), l.Has(model.OfKind)
+	for i := 1; i < len(told) && hasJobs; i++ { // a fault of a worker is logged for its delivery and for each of its jobs
 		if e, before := &told[i], &told[i-1]; e.What.IsFault() && e.What == before.What && e.Worker == before.Worker && e.Detail == before.Detail {
 			e.Text = ""
 		}
@@ -59,14 +60,14 @@ func TellDeliveries(l *model.DeliveryLog) []ToldEvent {
 		tellRelay(told)
 	} else if l.OfLoop() {
 		tellOffsets(l, told)
-	} else if all := messagesOf(l); len(all) > 1 || l.Has(model.OfKind) {
+	} else if all := messagesOf(l); len(all) > 1 || hasKinds {
 		for i := range told {
 			if e := &told[i]; e.What == model.Delivered || e.What == model.JobBegins {
 				name := "message " + nameOf(e.Message)
 				if kind := all[e.Message-1].kind; kind != "" {
 					name = strconv.Quote(kind)
 				}
-				if e.What == model.JobBegins && l.Has(model.OfKind) { // its requests may only name the thing that all events share
+				if e.What == model.JobBegins && hasKinds { // its requests may only name the thing that all events share
 					name = "one of the events"
 				}
 				e.Text = strings.Replace(e.Text, "the message", name, 1)
@@ -78,16 +79,18 @@ func TellDeliveries(l *model.DeliveryLog) []ToldEvent {
 
 // tellOffsets names the messages of a loop by their offsets, and marks each commit that lost one.
 func tellOffsets(l *model.DeliveryLog, told []ToldEvent) {
-	call := termsOf(l)
+	call, lines := termsOf(l), map[int][]int{} // by message
+	for i := range told {
+		lines[told[i].Message] = append(lines[told[i].Message], i)
+	}
 	for _, m := range messagesOf(l) {
 		first, _ := m.first(model.Published)
 		last, _ := m.last(model.Published)
 		passed, isPassed := m.last(model.EndsPassed)
 		commit, found := m.passing(passed.Partition, passed.Offset)
-		for i := range told {
+		for _, i := range lines[m.number] {
 			e := &told[i]
 			switch {
-			case e.Message != m.number:
 			case e.What == model.Delivered && first == last: // else nobody knows which copy it is
 				e.Partition, e.Offset = first.Partition, first.Offset
 				e.Text = fmt.Sprintf("receives %s %d", call.offset, first.Offset)

@@ -32,7 +32,7 @@ func eventsOf(l *model.DeliveryLog, message string) []ToldEvent {
 	}
 	beside, isStalled, stops := racing(messagesOf(l)), l.Has(model.LoopStalled), l.Has(model.StopsCleanly) && l.Has(model.ContextEnded)
 	return slices.DeleteFunc(all, func(e ToldEvent) bool {
-		if e.Delivery > 0 && slices.Contains(beside, e.Message) {
+		if e.Delivery > 0 && beside[e.Message] {
 			return false
 		}
 		if isLoop && e.What == model.Delivered && passed >= 0 && commit.Offset == e.Offset && commit.Partition == e.Partition {
@@ -87,10 +87,11 @@ func foldRetries(story []ToldEvent) (folded []ToldEvent) {
 func roundsAfterFirst(story []ToldEvent, length int) int {
 	first, rounds := story[:length], 0
 	for round := range slices.Chunk(story[length:], length) {
-		byAnyWorker := isRefusal(first) && isRefusal(round)
-		if !slices.EqualFunc(first, round, func(e, again ToldEvent) bool {
-			return e.isRetriedBy(&again) && (byAnyWorker || e.Worker == again.Worker)
-		}) {
+		if !slices.EqualFunc(first, round, func(e, again ToldEvent) bool { return e.isRetriedBy(&again) }) {
+			break
+		}
+		bySameWorkers := slices.EqualFunc(first, round, func(e, again ToldEvent) bool { return e.Worker == again.Worker })
+		if !bySameWorkers && (!isRefusal(first) || !isRefusal(round)) {
 			break
 		}
 		rounds++

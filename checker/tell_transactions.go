@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/effectonce/effectonce/model"
 )
@@ -33,9 +34,10 @@ func isWrite(e *model.DeliveryEvent) bool {
 
 // transaction is one that has not ended yet.
 type transaction struct {
-	number, worker, message, delivery int
-	writes                            []*ToldEvent
-	savepoints                        []int // how many writes came before each; the log masks their names
+	number, worker int
+	delivery       deliveryID
+	writes         []*ToldEvent
+	savepoints     []int // how many writes came before each; the log masks their names
 }
 
 func (t *transaction) end(from int, as model.Writes) {
@@ -70,35 +72,51 @@ func (t *transaction) follow(e *ToldEvent) {
 
 // tellTransactions finds out what became of each write.
 func tellTransactions(told []ToldEvent) {
-	var open []*transaction
+	lastLine := map[int]int{} // by transaction
+	for i := range told {
+		lastLine[told[i].Transaction] = i
+	}
+	open := map[int]*transaction{}
+	abandoned := map[int][]*transaction{} // by worker: open, and without a later statement
+	ofDelivery := map[deliveryID][]*transaction{}
+	rollBack := func(worker int) {
+		for _, t := range abandoned[worker] {
+			t.end(0, model.RolledBack)
+			delete(open, t.number)
+		}
+		delete(abandoned, worker)
+	}
 	for i := range told {
 		e := &told[i]
-		if e.What == model.WorkerCrashed || e.What == model.ServerCrashed {
-			open = slices.DeleteFunc(open, func(t *transaction) bool {
-				ends := e.What == model.ServerCrashed || t.worker == e.Worker
-				if ends && !slices.ContainsFunc(told[i:], func(later ToldEvent) bool { return later.Transaction == t.number }) {
-					t.end(0, model.RolledBack)
-					return true
-				}
-				return false
-			})
-		}
-		if e.What != model.Statement {
-			continue
-		}
-		if e.Transaction == 0 {
-			tellSingleStatement(e, open)
-			continue
-		}
-		at := slices.IndexFunc(open, func(t *transaction) bool { return t.number == e.Transaction })
-		if at < 0 {
-			at, open = len(open), append(open, &transaction{number: e.Transaction, worker: e.Worker})
-		}
-		t := open[at]
-		t.message, t.delivery = e.Message, e.Delivery
-		if t.follow(e); e.Writes != "" {
-			t.end(0, e.Writes)
-			open = slices.Delete(open, at, at+1)
+		id := deliveryID{e.Message, e.Delivery}
+		switch {
+		case e.What == model.WorkerCrashed:
+			rollBack(e.Worker)
+		case e.What == model.ServerCrashed:
+			for worker := range abandoned {
+				rollBack(worker)
+			}
+		case e.What != model.Statement:
+		case e.Transaction == 0:
+			ofDelivery[id] = slices.DeleteFunc(ofDelivery[id], func(t *transaction) bool { return open[t.number] != t })
+			tellSingleStatement(e, ofDelivery[id])
+		default:
+			t, isOpen := open[e.Transaction]
+			if !isOpen {
+				t = &transaction{number: e.Transaction, worker: e.Worker}
+				open[t.number] = t
+			}
+			if !isOpen || t.delivery != id {
+				t.delivery = id
+				ofDelivery[id] = append(ofDelivery[id], t)
+			}
+			t.follow(e)
+			if e.Writes != "" {
+				t.end(0, e.Writes)
+				delete(open, t.number)
+			} else if lastLine[t.number] == i {
+				abandoned[t.worker] = append(abandoned[t.worker], t)
+			}
 		}
 	}
 	doubtRollbacks(told)
@@ -106,16 +124,26 @@ func tellTransactions(told []ToldEvent) {
 
 // doubtRollbacks takes the mark from an insert that a later one has met. A table of MySQL may have no transactions.
 func doubtRollbacks(told []ToldEvent) {
+	type insert struct {
+		message int
+		request string
+	}
+	isKept, lastMet := map[string]bool{}, map[insert]time.Duration{}
+	for i := range told {
+		e := &told[i]
+		if e.fate == model.Kept {
+			isKept[e.request()] = true
+		}
+		if e.What == model.Statement && (strings.HasPrefix(e.reply(), "OK, 0 rows") || strings.HasPrefix(e.reply(), "error 1062")) {
+			lastMet[insert{e.Message, e.request()}] = e.At
+		}
+	}
 	for i := range told {
 		e := &told[i]
 		if e.fate != model.RolledBack || e.verb() != "INSERT" || !strings.HasPrefix(e.reply(), "OK") {
 			continue
 		}
-		same := slices.DeleteFunc(slices.Clone(told), func(other ToldEvent) bool { return other.What != model.Statement || other.request() != e.request() })
-		isMet := func(later ToldEvent) bool {
-			return later.At > e.At && later.Message == e.Message && (strings.HasPrefix(later.reply(), "OK, 0 rows") || strings.HasPrefix(later.reply(), "error 1062"))
-		}
-		if slices.ContainsFunc(same, isMet) && !slices.ContainsFunc(same, func(other ToldEvent) bool { return other.fate == model.Kept }) {
+		if lastMet[insert{e.Message, e.request()}] > e.At && !isKept[e.request()] {
 			e.fate = ""
 		}
 	}
@@ -127,39 +155,44 @@ func tellSingleStatement(e *ToldEvent, open []*transaction) {
 	}
 	e.fate = e.Writes
 	for _, t := range open {
-		if t.worker == e.Worker && t.message == e.Message && t.delivery == e.Delivery {
+		if t.worker == e.Worker && t.delivery == (deliveryID{e.Message, e.Delivery}) {
 			e.outside = t.number
 		}
 	}
 }
 
+// numbering counts ids from 1, in the order of their first use.
+type numbering map[int]int
+
+func (n numbering) of(id int) int {
+	if n[id] == 0 {
+		n[id] = len(n) + 1
+	}
+	return n[id]
+}
+
 // nameConnections fills in Via and Remark. It numbers anew, so that a part of a log has no gaps. A worker with one connection needs no name for it.
 func nameConnections(told []ToldEvent) {
-	connections, transactions := map[int][]int{}, []int(nil) // the first by worker
-	number := func(all []int, one int) ([]int, int) {
-		if !slices.Contains(all, one) {
-			all = append(all, one)
-		}
-		return all, slices.Index(all, one) + 1
-	}
+	connections, transactions := map[int]numbering{}, numbering{} // the first by worker
 	for _, e := range told {
+		if connections[e.Worker] == nil {
+			connections[e.Worker] = numbering{}
+		}
 		if e.Connection > 0 {
-			connections[e.Worker], _ = number(connections[e.Worker], e.Connection)
+			connections[e.Worker].of(e.Connection)
 		}
 	}
 	for i := range told {
-		e, n := &told[i], 0
+		e := &told[i]
 		var via []string
 		if own := connections[e.Worker]; e.Connection > 0 && len(own) > 1 {
-			via = append(via, fmt.Sprint("c", slices.Index(own, e.Connection)+1))
+			via = append(via, fmt.Sprint("c", own.of(e.Connection)))
 		}
 		if e.Transaction > 0 {
-			transactions, n = number(transactions, e.Transaction)
-			via = append(via, fmt.Sprint("tx", n))
+			via = append(via, fmt.Sprint("tx", transactions.of(e.Transaction)))
 		}
 		if e.Via, e.Remark = strings.Join(via, " "), strings.ReplaceAll(string(e.fate), "-", " "); e.outside > 0 {
-			transactions, n = number(transactions, e.outside)
-			e.Remark += fmt.Sprintf(": another connection sent it, outside tx%d", n)
+			e.Remark += fmt.Sprintf(": another connection sent it, outside tx%d", transactions.of(e.outside))
 		}
 	}
 }

@@ -16,8 +16,10 @@ type repeat struct{ first, second effect }
 
 // repeats returns the repeated effects that the handler could have prevented, and counts the others.
 func (m *message) repeats(lease time.Duration) (wrong []repeat, unavoidable int) {
-	for k, second := range m.effects {
-		earlier := slices.DeleteFunc(slices.Clone(m.effects[:k]), func(e effect) bool { return e.name != second.name })
+	byName := map[string][]effect{}
+	for _, second := range m.effects {
+		earlier := byName[second.name]
+		byName[second.name] = append(earlier, second)
 		known := slices.IndexFunc(earlier, func(first effect) bool { return !m.isUnavoidable(first, second, lease) })
 		if known >= 0 {
 			wrong = append(wrong, repeat{earlier[known], second})
@@ -46,10 +48,6 @@ func (m *message) isUnavoidable(first, second effect, lease time.Duration) bool 
 		return a.missedResponse(first.at, second.at)
 	}
 	return a.brokenBetween(first.at, second.at) || (a != b || m.inLoop) && (m.lostClaim(a, second.at, lease) || m.lostClaim(b, first.at, lease))
-}
-
-func (d *delivery) brokenBetween(from, to time.Duration) bool {
-	return slices.ContainsFunc(d.broken, func(at time.Duration) bool { return from <= at && at <= to })
 }
 
 var httpRequest = regexp.MustCompile(`^[A-Z]+ (/|$)`)
@@ -113,9 +111,7 @@ func ExcusedByDelay(l *model.DeliveryLog, delay time.Duration) bool {
 // isOnlySlow reports whether the one excuse for a repeat is that the work outlasted the lease. The kit held nothing, and both
 // deliveries began within the lease, so the log cannot tell a takeover from a missing claim.
 func (m *message) isOnlySlow(l *model.DeliveryLog) bool {
-	if slices.ContainsFunc(l.Events, func(e model.DeliveryEvent) bool {
-		return e.What.IsFault() || e.What == model.TimePasses || e.What == model.MayRepeat
-	}) {
+	if m.facts.hasFault || m.facts.has(model.TimePasses) || m.facts.has(model.MayRepeat) {
 		return false
 	}
 	for k, second := range m.effects {

@@ -1,0 +1,62 @@
+package checker
+
+import (
+	"sync"
+	"time"
+
+	"github.com/effectonce/effectonce/model"
+)
+
+// logFacts answers questions about a whole log. A rule runs for each message, so it must not scan the log itself.
+type logFacts struct {
+	steps          map[model.DeliveryStep]bool
+	messageFaults  map[model.DeliveryStep]bool // the faults that hit a message
+	hasFault       bool
+	lostRows       bool // see [model.ServerLostData]
+	severalWorkers bool
+	firstOutage    time.Duration   // never: there was none
+	returns        []time.Duration // of a loop, in order
+
+	told func() map[deliveryID][]ToldEvent // only advice needs it
+}
+
+type deliveryID struct{ message, number int }
+
+func factsOf(l *model.DeliveryLog) *logFacts {
+	f := &logFacts{steps: map[model.DeliveryStep]bool{}, messageFaults: map[model.DeliveryStep]bool{}, firstOutage: never}
+	for i := range l.Events {
+		f.note(&l.Events[i])
+	}
+	f.told = sync.OnceValue(func() map[deliveryID][]ToldEvent {
+		return groupBy(TellDeliveries(l), func(e ToldEvent) deliveryID { return deliveryID{e.Message, e.Delivery} })
+	})
+	return f
+}
+
+func (f *logFacts) note(e *model.DeliveryEvent) {
+	f.steps[e.What] = true
+	f.hasFault = f.hasFault || e.What.IsFault()
+	f.severalWorkers = f.severalWorkers || e.Worker > 1
+	if e.What.IsFault() && e.Message > 0 {
+		f.messageFaults[e.What] = true
+	}
+	switch e.What {
+	case model.ServerLostData:
+		f.lostRows = f.lostRows || e.Detail != ""
+	case model.NetworkBroken, model.ServerCrashed:
+		f.firstOutage = min(f.firstOutage, e.At)
+	case model.LoopReturned:
+		f.returns = append(f.returns, e.At)
+	}
+}
+
+func (f *logFacts) has(step model.DeliveryStep) bool { return f.steps[step] }
+
+func groupBy[T any, K comparable](all []T, keyOf func(T) K) map[K][]T {
+	groups := map[K][]T{}
+	for _, one := range all {
+		key := keyOf(one)
+		groups[key] = append(groups[key], one)
+	}
+	return groups
+}
