@@ -230,6 +230,9 @@ func TestInfallibleEffectIsNotChecked(t *testing.T) {
 				return false, errors.New("try again later")
 			}
 			m.retryAt = now.Add(time.Minute)
+			if handle() == nil {
+				return m.after(nil)
+			}
 			return m.after(handle())
 		}),
 		"model.Effect.Err": consumerDesign{infallible: true}.harness,

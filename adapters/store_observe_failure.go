@@ -18,6 +18,9 @@ const (
 	holdsBack     = "the store holds a failed message back for a time that the kit does not know"
 )
 
+// The effect fails for longer than in any plan, so that a store gets to the end of its own retries.
+const mostFailedTries, longestFailure = 10, 2 * time.Second
+
 // observeFailure lets one effect fail. It is the last observation, because a wrong store may keep a lock afterwards.
 func (o *observer) observeFailure(ctx context.Context) {
 	c := o.newCall()
@@ -43,7 +46,7 @@ func (o *observer) observeFailure(ctx context.Context) {
 func (o *observer) whyEffectCannotFail(ctx context.Context, c Call) string {
 	var tries atomic.Int64
 	effect := &offeredEffect{ledger: o.ledger, failure: func() error {
-		if tries.Add(1) > 1 {
+		if try := tries.Add(1); try > mostFailedTries || try > 1 && time.Since(c.now) > longestFailure {
 			return nil
 		}
 		return errors.New("the handler failed, as planned")
@@ -54,7 +57,7 @@ func (o *observer) whyEffectCannotFail(ctx context.Context, c Call) string {
 		return onlyStatement
 	case tries.Load() == 1 && succeeded:
 		return dropsError
-	case tries.Load() == 1 && o.isHeldBack(ctx, c):
+	case tries.Load() > 0 && !succeeded && o.isHeldBack(ctx, c):
 		return holdsBack
 	}
 	return ""
@@ -71,7 +74,7 @@ func (o *observer) handleWith(ctx context.Context, c Call, effect *offeredEffect
 
 // isHeldBack reports whether a failed message is refused after its lease, and taken again before the broker gives up.
 func (o *observer) isHeldBack(ctx context.Context, c Call) bool {
-	facts, failedAt := o.facts.WithDefaults(), c.now
+	facts, failedAt := o.facts.WithDefaults(), time.Now()
 	inRealTime := facts.Clock == model.ServerClock || !c.used.now.Load()
 	askAfter := func(wait time.Duration) (granted, done bool) {
 		c.now = failedAt.Add(wait)

@@ -66,6 +66,8 @@ func (j *Judge) describeCause(h *model.History, rules *model.Rules, id model.Inv
 func (j *Judge) whyWrongBefore(rules *model.Rules, id model.InvariantID, at *violation) string {
 	e := at.event
 	switch {
+	case e.EffectFailed && id == model.AtMostOneEffect:
+		return "it kept the write of the failed handler"
 	case e.EffectFailed && id == model.NoLostEffect:
 		return "the message counted as handled although its effect failed"
 	case e.Kind == model.ServerCrash:
@@ -233,6 +235,9 @@ func (j *Judge) whyWrong(rules *model.Rules, id model.InvariantID, found *violat
 	case model.TakeoverAfterExpiry:
 		if e.Kind == model.Deliver {
 			return "no other delivery was running"
+		}
+		if rules.NoLease && !claimed {
+			return "the earlier claim was released"
 		}
 		return either(e.Kind.Claims() && !claimed, "the earlier lease was over", "the lease is longer than requested")
 	case model.NoEarlySteal:

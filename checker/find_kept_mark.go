@@ -28,6 +28,15 @@ func (j *Judge) findKeptMark(rules *model.Rules, found *violation) bool {
 	return false
 }
 
+// findKeptWrite blames a repeated effect on an earlier call that has committed the write of a failed handler.
+func (j *Judge) findKeptWrite(found *violation) {
+	for i := range j.events[:found.event.ID-1] {
+		if e := &j.events[i]; e.Key == found.key && e.EffectFailed && e.Rows > 0 && e.Answer.Outcome != model.OK {
+			found.cause = e
+		}
+	}
+}
+
 // hidesFailure reports whether a call lets its caller acknowledge a message whose effect has just failed.
 func hidesFailure(e *model.Event) bool {
 	result := e.Answer.DeliveryResult

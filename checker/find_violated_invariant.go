@@ -80,7 +80,10 @@ func (j *Judge) invariantAndCause(rules *model.Rules, found *violation) (model.I
 		id = model.TypedAnswers
 	}
 	if other == nil && (found.cause == found.event || found.cause.Kind == model.Release) && j.findRiskyCall(rules, found) && found.cause.Kind == model.Release {
-		id = model.StaleClaimRefused
+		id = j.brokenByRelease(found.cause)
+	}
+	if id == model.AtMostOneEffect {
+		j.findKeptWrite(found)
 	}
 	return id, other
 }

@@ -78,6 +78,19 @@ func (j *Judge) findRiskyCall(rules *model.Rules, found *violation) bool {
 	return false
 }
 
+// brokenByRelease tells a worker that removes its own DONE from one whose claim was taken over.
+func (j *Judge) brokenByRelease(release *model.Event) model.InvariantID {
+	since := j.events[release.Presented:release.ID]
+	isOwnCompletion := func(e model.Event) bool {
+		return e.Key == release.Key && completes(e.Kind) && e.Handle == release.Handle
+	}
+	isTakeover := func(e model.Event) bool { return e.Key == release.Key && e.Granted() }
+	if slices.ContainsFunc(since, isOwnCompletion) && !slices.ContainsFunc(since, isTakeover) {
+		return model.DoneStaysDone
+	}
+	return model.StaleClaimRefused
+}
+
 func whatRiskyCallDid(e *model.Event) string {
 	if e.Kind == model.Release {
 		return "it names no owner, and removed a record that was not its claim"

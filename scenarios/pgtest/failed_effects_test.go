@@ -33,6 +33,9 @@ func TestFailedEffectLeavesTransactionOpen(t *testing.T) {
 			var got model.InvariantID
 			if r.Verdict != checker.Pass {
 				got = r.Reasons[0].Invariant
+				if r.Reasons[0].ShownBy == 0 {
+					t.Errorf("the arrow is not at the failed call:\n%s", r.Explain())
+				}
 			}
 			if got != c.want {
 				t.Errorf("want %q:\n%s", c.want, r.Explain())

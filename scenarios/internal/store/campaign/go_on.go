@@ -91,15 +91,14 @@ func (g *Campaign) violatesOwnContract(f *diagnose.Failure) bool {
 
 // withFinding lists one cause once. If a call is wrong in the same way with a limit stated, that limit was not the cause.
 func withFinding(all []finding, f finding) []finding {
-	at := slices.IndexFunc(all, func(known finding) bool { return known.Invariant == f.Invariant && known.call == f.call })
-	switch {
-	case at < 0 || f.Lines != nil:
-		return append(all, f)
-	case all[at].Lines != nil && f.call.Claims(): // each wrong record shows in a claim
-		return append(all, f)
+	isAlike := func(known finding) bool { return known.Invariant == f.Invariant && known.call == f.call }
+	if slices.ContainsFunc(all, func(known finding) bool { return isAlike(known) && known.Lines == nil }) {
+		return all
 	}
-	all[at] = f
-	return all
+	if f.Lines == nil {
+		all = slices.DeleteFunc(all, isAlike)
+	}
+	return append(all, f)
 }
 
 func (g *Campaign) announce(f finding) {

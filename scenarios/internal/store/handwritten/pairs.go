@@ -99,6 +99,9 @@ func Pairs(p target.Profile, commits []int) []Pair {
 		}
 		for i, first := range s.changedBy {
 			for _, second := range p.Operations {
+				if s.claim == plan.Handed && p.Contract.ReleasesByKey && endOneClaimTwice(first, second) {
+					continue
+				}
 				if can(first) && can(second) && !slices.Contains(s.changedBy[:i], second) && (s.partners == nil || slices.Contains(s.partners, second)) {
 					all = append(all, s.pair(p, first, second, ""))
 				}
@@ -109,6 +112,12 @@ func Pairs(p target.Profile, commits []int) []Pair {
 		}
 	}
 	return all
+}
+
+// endOneClaimTwice reports whether one call is a release, and the other one a call that no worker makes after a release by key.
+func endOneClaimTwice(first, second model.Kind) bool {
+	ends := func(k model.Kind) bool { return k == model.Release || k == model.Complete }
+	return ends(first) && ends(second) && (first == model.Release || second == model.Release)
 }
 
 func (s *startState) pair(p target.Profile, first, second, then model.Kind) Pair {

@@ -75,7 +75,7 @@ func (b *planBuilder) lateCompletion() {
 	b.begin(2)
 	b.finish(1)
 	b.begin(3)
-	b.endLease()
+	b.moveClock(2*b.lease() + b.ClockMargin())
 	b.begin(3)
 }
 

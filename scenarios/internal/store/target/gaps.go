@@ -37,6 +37,6 @@ func (t Target) CompletesByClaim(found *Capabilities) string {
 // HasLateOwners reports whether a worker can come back after another one has taken its message over. An inbox has no
 // claims, the kit cannot see those of a consumer, and some stores let a message be claimed only once.
 func (t Target) HasLateOwners(found *Capabilities) bool {
-	once := (t.Contract.NoLease || t.Contract.MaxAttempts == 1) && found.Releaser == nil && found.DeadLetterer == nil
+	once := (t.Contract.NoLease || t.Contract.MaxAttempts == 1) && (found.Releaser == nil || t.Contract.ReleasesByKey) && found.DeadLetterer == nil
 	return t.OneCall() == "" && !once
 }
