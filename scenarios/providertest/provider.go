@@ -11,6 +11,7 @@ package providertest
 
 import (
 	"bytes"
+	"compress/gzip"
 	"context"
 	"fmt"
 	"io"
@@ -32,6 +33,7 @@ type Provider struct {
 	// Key returns the idempotency key of a request, if the service honours one. A request with a known key gets the first response
 	// again and has no effect. An effect under two keys is DOUBLED, even after a crash. So is each repeat, if your code sends no key at all.
 	// If two requests share a key, and their URLs or bodies name different messages, the second effect is LOST.
+	// A handler may share the key of an effect that its later messages do not ask for when nothing fails.
 	Key func(*http.Request) string
 	// Keyless reports that the service honours no key for this request, although it does for others.
 	Keyless func(*http.Request) bool
@@ -71,7 +73,7 @@ func (p *service) read(r *http.Request) (*observe.Request, error) {
 	request := &observe.Request{
 		To: &p.observed, NeedsNoKey: p.Keyless != nil && p.Keyless(fresh()),
 		Line: r.Method + " " + r.URL.Path, Text: fmt.Appendf(nil, "%s %v %s", r.URL, r.Header, body),
-		Content: fmt.Appendf(nil, "%s %s", r.URL.RequestURI(), body),
+		Content: fmt.Appendf(nil, "%s %s", r.URL.RequestURI(), unzipped(body)),
 		Execute: func() *observe.Answer { return p.answer(fresh()) },
 	}
 	if p.Effect != nil {
@@ -83,6 +85,22 @@ func (p *service) read(r *http.Request) (*observe.Request, error) {
 		request.Key = p.Key(fresh())
 	}
 	return request, nil
+}
+
+// maxUnzipped bounds how much of a compressed body the kit searches for ids.
+const maxUnzipped = 1 << 20
+
+// unzipped returns a body as it is, unless that is gzip.
+func unzipped(body []byte) []byte {
+	r, err := gzip.NewReader(bytes.NewReader(body))
+	if err != nil {
+		return body
+	}
+	plain, err := io.ReadAll(io.LimitReader(r, maxUnzipped))
+	if err != nil {
+		return body
+	}
+	return plain
 }
 
 func (p Provider) answer(r *http.Request) *observe.Answer {

@@ -136,7 +136,7 @@ func (s *suite) open(ctx context.Context, l *rig.Lane, number int, pool *proxy.S
 	return c, nil
 }
 
-// send takes a request to the provider. It belongs to the message that it names, or else to the consumer's latest delivery.
+// send takes a request to the provider. See [execution.messageOf] for whose it is.
 func (c *consumer) send(ctx context.Context, r *observe.Request) (*observe.Answer, error) {
 	if c.IsDead() {
 		return nil, instance.ErrCrashed
@@ -146,7 +146,10 @@ func (c *consumer) send(ctx context.Context, r *observe.Request) (*observe.Answe
 		r.Messages = x.messages.NamedIn(r.Content)
 		r.NamesSomebody = r.NamesSomebody || len(r.Messages) > 0
 		x.suite.Names.Classify(r)
-		message := x.messages.Find(r.Text)
+		message := x.messageOf(c, r)
+		if slices.Contains(x.suite.sharedEffects, r.Effect) {
+			r.Messages = nil
+		}
 		d, p := x.sender(c, message)
 		if isAtWork := d != nil && d.consumer == c && !d.over.Load() && d.Stop() == nil; d != nil && c.background != nil && r.Effect != "" &&
 			(!isAtWork || x.suite.jobs.sends(r.Effect)) {

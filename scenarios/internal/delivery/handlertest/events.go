@@ -174,11 +174,14 @@ func (s *suite) learnEvents(ctx context.Context) error {
 // countCleanEffects finds out how many events have each effect, in each order.
 func (s *suite) countCleanEffects(ctx context.Context) error {
 	var all []map[string]int
+	var replays []string
 	for _, order := range s.orders() {
 		err := s.execute(ctx, plan.With(planOf(s.story("")), nil), quickly(), func(ctx context.Context, x *execution) error {
 			_, err := x.deliverEvents(ctx, len(order), order, 0)
 			names, reading := x.effectsOfEvents(ctx)
 			all = append(all, tallyOfNames(names))
+			replays = append(replays, x.replays(0)...)
+			x.noteIgnoredEffects()
 			return cmp.Or(err, reading)
 		})
 		if err != nil {
@@ -198,6 +201,11 @@ func (s *suite) countCleanEffects(ctx context.Context) error {
 		}
 	}
 	s.fewest, s.most = fewest, most
+	for name, n := range most {
+		if n == 1 && !slices.Contains(replays, name) {
+			s.sharedEffects = append(s.sharedEffects, name)
+		}
+	}
 	return nil
 }
 

@@ -22,6 +22,7 @@ type profile struct {
 	repeats       int      // see [search.Choices]
 	effectNames   []string // that each message has, beside the watched ones
 	welcomes      []string // effects that only a customer's first message has
+	sharedEffects []string // that one message may have for the others, so that they may share a key
 	logins        []string // requests to a provider that only a new worker makes
 	effectRequest string   // the request that writes a watched effect; empty: there is none
 	effectStops   int      // how many effects a delivery comes to

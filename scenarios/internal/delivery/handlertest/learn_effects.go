@@ -28,6 +28,7 @@ func (s *suite) learnEffects(ctx context.Context) error {
 			s.Undecided(o.Report.Reasons[0].Sentence + " The scenes did not show that again. Does the code depend on chance?")
 		}
 		first, second = x.effectNames(1), x.effectNames(2)
+		x.noteIgnoredEffects()
 		return err
 	}
 	if err := s.execute(ctx, two.Plan, quickly(), look); err != nil {
@@ -37,7 +38,12 @@ func (s *suite) learnEffects(ctx context.Context) error {
 	if s.effectNames, s.SecondHasEffect = observe.Without(first, occasional), len(second) > 0; len(occasional) == 0 {
 		return nil
 	}
-	err := s.execute(ctx, two.Plan, quickly(), look) // for another customer
+	laterOnly := observe.Without(second, first)
+	err := s.execute(ctx, two.Plan, quickly(), func(ctx context.Context, x *execution) error { // for another customer
+		err := look(ctx, x)
+		x.learnSharedEffects(laterOnly)
+		return err
+	})
 	for _, name := range occasional {
 		if slices.Contains(first, name) && !slices.Contains(second, name) {
 			s.welcomes = append(s.welcomes, name)

@@ -134,11 +134,20 @@ func (ms *Messages) Find(text []byte) int {
 }
 
 // NamedIn returns the numbers of the messages whose ids a request holds, in any usual encoding. The copies of an event
-// have one number.
+// have one number. If it holds no whole id, the start of a UUID counts, because references have a limited length.
 func (ms *Messages) NamedIn(content []byte) (named []int) {
 	for k := 1; k <= len(ms.All); k++ {
 		if ms.IsNamedIn(k, content) {
 			named = append(named, k)
+		}
+	}
+	if named != nil {
+		return named
+	}
+	for k, m := range ms.All {
+		start, _, _ := strings.Cut(m.ID, "-")
+		if ms.sender.ID == nil && bytes.Contains(bytes.ToLower(content), []byte(start)) {
+			named = append(named, k+1)
 		}
 	}
 	return named
