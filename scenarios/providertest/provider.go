@@ -33,7 +33,7 @@ type Provider struct {
 	// Key returns the idempotency key of a request, if the service honours one. A request with a known key gets the first response
 	// again and has no effect. An effect under two keys is DOUBLED, even after a crash. So is each repeat, if your code sends no key at all.
 	// If two requests share a key, and their URLs or bodies name different messages, the second effect is LOST.
-	// A handler may share the key of an effect that its later messages do not ask for when nothing fails.
+	// Your code may share the key of an effect that later messages do not ask for when nothing fails.
 	Key func(*http.Request) string
 	// Keyless reports that the service honours no key for this request, although it does for others.
 	Keyless func(*http.Request) bool

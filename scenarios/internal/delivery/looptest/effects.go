@@ -141,6 +141,9 @@ func (x *execution) sendersOf(c *consumer, r *observe.Request) (all []*delivery)
 	if len(named) > 0 {
 		x.suite.Names.Classify(r)
 	}
+	if slices.Contains(x.suite.Occasional, r.Effect) { // clean messages do without it, so its key may only settle races
+		r.Messages = nil
+	}
 	for _, m := range named {
 		all = append(all, x.deliveryAt(c, m, r.Effect))
 	}
