@@ -31,7 +31,10 @@ func (s *suite) noteFault(f plan.Fault, fired, retried bool) {
 }
 
 // Describe implements [rig.Entry].
-func (s *suite) Describe(*checker.Report) {
+func (s *suite) Describe(r *checker.Report) {
+	if r.Verdict != checker.Violated {
+		r.KeepEvidence(&s.seenEarly)
+	}
 	if s.loop != nil {
 		s.describeLoop()
 		return

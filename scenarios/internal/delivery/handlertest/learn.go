@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
@@ -37,6 +38,8 @@ type profile struct {
 	jobTakes      time.Duration // deferred work
 	changes       int           // how often the watched data changes from the acknowledgement on
 	prepared      []int         // numbers of messages for which the oracle is ready
+
+	seenEarly checker.Report // has the steps of clean deliveries that went wrong
 }
 
 type request struct {

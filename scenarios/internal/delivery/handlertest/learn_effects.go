@@ -24,7 +24,8 @@ func (s *suite) learnEffects(ctx context.Context) error {
 	var first, second []string
 	look := func(ctx context.Context, x *execution) error {
 		o, err := x.judge(ctx, two)
-		if err == nil && o.IsProof() && o.Report.Reasons[0].Invariant == model.AtMostOneEffect {
+		if err == nil && o.IsProof() && (o.Report.Reasons[0].Invariant == model.AtMostOneEffect || o.Log.Has(model.ResultShort)) {
+			s.seenEarly.KeepEvidence(&o.Report)
 			s.Undecided(o.Report.Reasons[0].Sentence + " The scenes did not show that again. Does the code depend on chance?")
 		}
 		first, second = x.effectNames(1), x.effectNames(2)
