@@ -59,3 +59,22 @@ fault 1 "reply-lost" worker=1 from=1 to=9
 		}
 	}
 }
+
+func TestAcceptedRiskDoesNotRenameBug(t *testing.T) {
+	r, err := checker.JudgeText(`effectonce history 1
+store "by hand"
+scenario ""
+seed 0
+epoch 2024-03-01T12:00:00Z
+contract retention=by-itself lease-is-record=yes no-record=yes accepts-missing=yes
+accept LateWorker reason="workers stop in time"
+capabilities
+op 1 w1/1 begin "orders" "m" now=0s lease=1m0s call=1 return=2 -> ok claimed
+op 2 w1/1 complete "orders" "m" now=1s call=3 return=4 -> ok
+op 3 w2/2 begin "orders" "m" now=2m0s lease=1m0s call=5 return=6 -> ok claimed
+end 3
+`)
+	if err != nil || !strings.HasPrefix(r.Explain(), "violated invariant RememberedInWindow") {
+		t.Errorf("%v\n%s", err, r.Explain())
+	}
+}

@@ -29,6 +29,7 @@ func (m *moves) mayBeLate(s KeyState) bool {
 		return false
 	case s.State == Processing && s.Claim == held.Grants:
 		return !m.live(s)
+	case m.excuses(NoEarlySteal): // a lease that the store has cut short makes no worker late
 	case !m.e.triedToComplete || s.State != Done:
 		return true
 	}
