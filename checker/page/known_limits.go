@@ -18,7 +18,9 @@ func furtherFindings(r *checker.Report) (all []section) {
 		if i == 0 {
 			s.Title += ", shown above"
 		}
-		all = append(all, s)
+		if s.Note != "" || s.Text != "" {
+			all = append(all, s)
+		}
 	}
 	if r.AfterFindings != "" {
 		all = append(all, section{Title: "The rest of the run", Note: r.AfterFindings})

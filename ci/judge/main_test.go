@@ -90,7 +90,7 @@ func TestPageShowsEachFact(t *testing.T) {
 	_, table, _ := strings.Cut(readme, "\n| fact |")
 	table, _, _ = strings.Cut(table, "\n\n")
 	facts := regexp.MustCompile("`([^`]+)`").FindAllStringSubmatch(table, -1)
-	const withoutText = 3 // AcceptsKey, Waivers, and the unnamed field
+	const withoutText = 4 // AcceptsKey, Waivers, Accepted, and the unnamed field
 	if want := reflect.TypeFor[model.Contract]().NumField() - withoutText; len(facts) != want {
 		t.Errorf("the page shows %d facts, want %d", len(facts), want)
 	}
