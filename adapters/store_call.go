@@ -45,7 +45,7 @@ func (c Call) ID() string {
 	return c.id
 }
 
-// Now is the worker's time. If the store goes by it, plans skip ahead. Otherwise they wait in real time.
+// Now is the worker's time. If the store goes by it, plans skip ahead. Otherwise they age the server's data, or wait.
 func (c Call) Now() time.Time {
 	if c.used != nil {
 		c.used.now.Store(true)

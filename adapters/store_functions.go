@@ -243,6 +243,20 @@ func (f *functions) first() string {
 	return f.name + ".Begin"
 }
 
+// isOneCall reports whether a message is DONE after its first call.
+func (f *functions) isOneCall() bool { return f.isInbox }
+
+// finish completes a claimed message in the way that the store has.
+func (f *functions) finish(ctx context.Context, c Call, claim any) error {
+	switch {
+	case f.isOneCall():
+		return nil
+	case f.complete != nil:
+		return f.complete(ctx, c, claim)
+	}
+	return f.completeByKey(ctx, c)
+}
+
 // tellsWhy reports whether a refusal says if the message is DONE or held.
 func (f *functions) tellsWhy() bool { return f.done != nil || !errors.Is(f.errBusy, f.errDone) }
 

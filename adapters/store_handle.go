@@ -65,6 +65,9 @@ func (h *handle) PluggedFunctions() (has []model.Kind, lease time.Duration, gaps
 	return has, h.lease, h.gaps, h.grows
 }
 
+// Ages reports whether plans make the data older instead of waiting.
+func (h *handle) Ages() bool { return h.ages }
+
 // Infallible says why plans cannot let the effect fail. It is empty if they can.
 func (h *handle) Infallible() string { return h.infallible }
 

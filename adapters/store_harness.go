@@ -208,6 +208,9 @@ func (p *plug) observe() (_ *observer, err error) {
 	if p.size != nil {
 		o.size = func() (map[string]int, error) { return p.size(ctx, namespace) }
 	}
+	if len(p.Data) == 1 && p.Data[0].Age != nil {
+		o.age = func(by time.Duration) error { return p.Data[0].Age(ctx, namespace, by) }
+	}
 	o.facts, o.gaps = f.statedContract(p.precision), p.gaps[:len(p.gaps):len(p.gaps)]
 	o.facts.SharedNamespace = o.facts.SharedNamespace || o.prefix != "" && f.prune != nil
 	if p.Upstream != "" {

@@ -17,6 +17,7 @@ type observed struct {
 	commits bool // Complete makes the effect
 	// passesRealTime is for a store that may mix Call.Now with another clock. Both then agree.
 	passesRealTime bool
+	ages           bool // plans make the data older instead of waiting
 	gaps           []string
 	grows          string // the tables or keys that keep forgotten messages
 	padding        string // in front of each id
@@ -30,6 +31,7 @@ type observer struct {
 	ledger   *ledger
 	prefix   string
 	size     func() (map[string]int, error) // nil: the kit cannot read the store's data
+	age      func(by time.Duration) error   // nil: it cannot make them older
 	messages int
 }
 
@@ -43,7 +45,7 @@ func (o *observer) observe(ctx context.Context) error {
 	}
 	if sign != "" || o.facts.Clock == model.ServerClock {
 		o.passesRealTime, o.facts.Clock = o.facts.Clock != model.ServerClock, model.ServerClock
-		if err := o.validateRealTime(cmp.Or(sign, "Contract.Clock is the server's")); err != nil {
+		if err := o.chooseTime(ctx, cmp.Or(sign, "Contract.Clock is the server's")); err != nil {
 			return err
 		}
 	} else if o.facts.ClockError == 0 {
@@ -56,7 +58,7 @@ func (o *observer) observe(ctx context.Context) error {
 	switch {
 	case o.forever:
 		o.gaps = append(o.gaps, "Forever: a store that keeps each DONE message grows without limit")
-	case o.size == nil || o.facts.Clock == model.ServerClock && o.ttl > longestRealTTL || o.observeGrowth(ctx) != nil:
+	case o.size == nil || o.facts.Clock == model.ServerClock && o.ttl > longestRealTTL && !o.ages || o.observeGrowth(ctx) != nil:
 		o.gaps = append(o.gaps, "the store's size: data that no answer shows, such as an index of all keys, may grow for ever")
 	default:
 		o.gaps = append(o.gaps, "the store's size after failures, and inside a value or a key with a TTL")
@@ -83,6 +85,12 @@ func (o *observer) newCall() Call {
 		consumer: o.prefix + "orders", id: o.padding + "first-" + strconv.Itoa(o.messages), now: time.Now(), lease: cmp.Or(o.lease, max(time.Minute, o.facts.MinLease)),
 		effect: Message{effects: &offeredEffect{ledger: o.ledger}}, used: new(usedArguments),
 	}
+}
+
+// handle claims and completes a message, and reports whether both succeeded.
+func (o *observer) handle(ctx context.Context, c Call) bool {
+	claim, granted, _, _ := o.ask(ctx, c)
+	return granted && o.finish(ctx, c, claim) == nil
 }
 
 // lifeTries is how often the machine may stall for so long that a short lease or TTL ends by itself.
@@ -205,8 +213,8 @@ func (o *observer) observePurge(ctx context.Context) {
 	if claim, granted, _, _ := o.ask(ctx, released); granted && o.release != nil {
 		_ = o.release(ctx, released, claim, 0)
 	}
-	if o.facts.Clock == model.ServerClock && abandoned.lease <= longestRealLease {
-		time.Sleep(abandoned.lease + o.facts.Precision + shortestRealTime/2)
+	if o.facts.Clock == model.ServerClock && (abandoned.lease <= longestRealLease || o.ages) {
+		o.pass(abandoned.lease + o.facts.Precision + shortestRealTime/2)
 	}
 	removed, _ := o.prune(ctx, time.Now())
 	o.facts.PurgesFailed = removed > 0

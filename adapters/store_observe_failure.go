@@ -78,8 +78,11 @@ func (o *observer) isHeldBack(ctx context.Context, c Call) bool {
 	inRealTime := facts.Clock == model.ServerClock || !c.used.now.Load()
 	askAfter := func(wait time.Duration) (granted, done bool) {
 		c.now = failedAt.Add(wait)
-		if inRealTime {
-			time.Sleep(time.Until(c.now))
+		if left := time.Until(c.now); inRealTime {
+			o.pass(left)
+			if o.ages {
+				failedAt = failedAt.Add(-max(left, 0))
+			}
 			c.now = time.Now()
 		}
 		_, granted, _, err := o.ask(ctx, c)
@@ -94,7 +97,7 @@ func (o *observer) isHeldBack(ctx context.Context, c Call) bool {
 		return false
 	}
 	latest := facts.Redelivery
-	if inRealTime {
+	if inRealTime && !o.ages {
 		latest = min(latest, longestRealLease)
 	}
 	granted, _ = askAfter(latest)

@@ -34,7 +34,7 @@ func (o *observer) observeGrowth(ctx context.Context) error {
 	maps.DeleteFunc(kept, func(name string, n int) bool { return n < before[name]+growthMessages })
 	for turn := 0; turn < growthTurns && len(kept) > 0 && err == nil; turn++ {
 		if o.facts.Clock == model.ServerClock {
-			time.Sleep(o.ttl / 2)
+			o.pass(o.ttl / 2)
 		}
 		now = o.nowAfter(now, o.ttl/2)
 		if o.prune != nil {
@@ -62,11 +62,5 @@ func (o *observer) nowAfter(now time.Time, d time.Duration) time.Time {
 func (o *observer) handleNew(ctx context.Context, now time.Time) {
 	c := o.newCall()
 	c.now = now
-	switch claim, granted, _, _ := o.ask(ctx, c); {
-	case !granted || o.isInbox:
-	case o.complete != nil:
-		_ = o.complete(ctx, c, claim)
-	default:
-		_ = o.completeByKey(ctx, c)
-	}
+	o.handle(ctx, c)
 }

@@ -39,6 +39,9 @@ func forStore[DB any](t testing.TB, db *adapters.Database[DB], d *databases, ser
 	db.Data = []adapters.Data{{Blockers: func(ctx context.Context, namespace string, session uint32) ([]uint32, error) {
 		return d.blockers(ctx, s.nameOf(namespace), session)
 	}}}
+	db.Data[0].Age = func(ctx context.Context, namespace string, by time.Duration) error {
+		return d.age(ctx, s.nameOf(namespace), by)
+	}
 	settled := func(ctx context.Context, namespace string) error { return d.settled(ctx, s.nameOf(namespace)) }
 	size := func(ctx context.Context, namespace string) (map[string]int, error) {
 		return d.countRows(ctx, s.nameOf(namespace))

@@ -3,6 +3,7 @@ package campaign
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"sync/atomic"
@@ -63,6 +64,10 @@ func New(ctx context.Context, t target.Target, c *config.Config) (*Campaign, err
 		return nil, err
 	}
 	g.found, g.gaps = probed.Capabilities, probed.Gaps
+	g.Target.Ages = g.found.Ages
+	if err := g.Target.ValidateWaits(); err != nil {
+		return nil, fmt.Errorf("scenarios: %s: %w", t.Name, err)
+	}
 	g.Planner = generate.NewPlanner(target.NewProfile(g.Target, g.found))
 	if err := g.checkClasses(); err != nil {
 		return nil, err

@@ -28,11 +28,16 @@ type finding struct {
 	report checker.Report
 	call   model.Kind     // that violated the invariant
 	beyond *target.Target // with which the run can go on; nil: it cannot
+
+	doubtsAgeing bool
 }
 
 // Report shrinks a failing plan, goes on past it, and reports.
 func (g *Campaign) Report(ctx context.Context, t *Totals) (checker.Report, error) {
 	first, err := g.diagnose(ctx, t)
+	if err == nil && first.doubtsAgeing && g.Target.RealTime() {
+		return g.reportWithoutAgeing(ctx, first.report.Limit)
+	}
 	if err != nil || first.beyond == nil {
 		return first.report, err
 	}

@@ -80,12 +80,14 @@ func (g *Campaign) diagnose(ctx context.Context, t *Totals) (found finding, err 
 		return finding{}, err
 	case f == nil:
 		return finding{report: g.report(t)}, nil
+	case f.Judgement.Verdict != checker.Violated && f.Result.Ageing.Err != nil:
+		return g.inDoubt(t, *f, f.Judgement.Limit), nil
 	case f.Judgement.Verdict != checker.Violated:
 		found = g.classify(f)
 		found.report = g.reportFailure(t, f)
 		return found, nil
 	}
-	if g.Found != nil {
+	if g.Found != nil && !followsAgeing(f) {
 		g.Found(g.reportFailure(t, f))
 	}
 	s := g.shrinker(b)
@@ -93,6 +95,9 @@ func (g *Campaign) diagnose(ctx context.Context, t *Totals) (found finding, err 
 		f = s.WithOtherMessages(ctx, f)
 	} else if f = g.orInLockstep(ctx, f); !f.Plan.HasLockstep() { // such a plan is one pair of calls already
 		f = s.Shrink(ctx, g.orWarmUpPrune(ctx, s, f))
+	}
+	if doubt := g.doubtAboutAgeing(ctx, f); doubt != "" {
+		return g.inDoubt(t, *f, doubt), nil
 	}
 	found = g.classify(f)
 	if found.beyond == nil && !t.kept.IsSmall() {
@@ -190,6 +195,9 @@ func (g *Campaign) Replay(ctx context.Context) (checker.Report, error) {
 	}
 	if f.Judgement.Verdict == checker.Violated {
 		f = g.shrinker(b).WithOtherMessages(ctx, f)
+		if doubt := g.doubtAboutAgeing(ctx, f); doubt != "" {
+			f.Judgement.Verdict, f.Judgement.Reason, f.Judgement.Limit = checker.Inconclusive, nil, doubt
+		}
 	}
 	t := newTotals()
 	t.tally.AddRandom(p, f.Result.History, &f.Judgement)

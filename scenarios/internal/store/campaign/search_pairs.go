@@ -237,6 +237,9 @@ func (s *pairSearch) count(h *model.History, j checker.Judgement) {
 	if slices.ContainsFunc(h.Situations, func(c model.SituationCount) bool { return c.Name == run.GuessedLockWait }) {
 		s.addGap(lockWaitsGuessed)
 	}
+	if slices.ContainsFunc(h.Situations, func(c model.SituationCount) bool { return c.Name == run.AgedAfterTransaction }) {
+		s.addGap("a lease or a TTL that ends while a transaction holds locks, because locked data cannot age")
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	j.Counts.Plans = 0 // the report counts schedules by themselves

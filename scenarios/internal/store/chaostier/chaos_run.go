@@ -122,6 +122,7 @@ func newChaosRun(x *run.Execution) (*chaosRun, error) {
 	}
 	c.firstCall.Store(newSignal())
 	x.SettleLater, x.Disturbed, x.OnCall = true, c.broken, func() { c.firstCall.Load().send() }
+	x.Busy = c.anyBusy
 	for i := range x.Workers {
 		c.consumers = append(c.consumers, &consumer{worker: &x.Workers[i], wake: make(chan chan struct{}, 1)})
 		c.frozen = append(c.frozen, notFrozen)

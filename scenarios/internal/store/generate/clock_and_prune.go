@@ -22,9 +22,15 @@ func (d *planDrawer) advance(by time.Duration) {
 	if by == 0 || by < 0 && d.forgetsByTime() || d.RealTime && d.now+by > d.MaxWait() || d.now+by >= plan.FarFuture/2 {
 		return
 	}
+	if d.Ages && d.Prunes && d.now+by > farthestAgeing {
+		return
+	}
 	d.now += by
 	d.add(plan.Step{Verb: plan.ClockStep, By: by})
 }
+
+// farthestAgeing keeps the order of all records for a Prune. A time that is much older moves no further.
+const farthestAgeing = 90 * 24 * time.Hour
 
 // forgetsByTime reports whether records can vanish without Prune. Any worker's call may then remove any record, so the
 // time must be the same for all workers and must not move back. A store with its own functions may sweep expired claims

@@ -33,6 +33,7 @@ type startState struct {
 	claim     plan.ClaimChoice // that worker 2 presents
 	claimed   bool             // there is a claim to present
 	leaseEnds bool             // during the call of worker 1
+	ttlEnds   bool             // with the lease
 }
 
 func storeStates(p target.Profile) []startState {
@@ -49,6 +50,13 @@ func storeStates(p target.Profile) []startState {
 			startState{reach: func(b *planBuilder) { b.begin(1) }, changedBy: ofOwner, partners: claims[:1], claimed: true, leaseEnds: true},
 			startState{reach: func(b *planBuilder) { b.expiredClaim(2); b.begin(1) }, changedBy: []model.Kind{finishing}, partners: ofOwner, claimed: true},
 			startState{changedBy: claims[:1], partners: claims[:1], leaseEnds: true})
+	}
+	// In real time, the chaos tier lets records expire inside a Begin. Data ages only between its rounds.
+	if p.Ages && !p.Contract.NoLease {
+		all = append(all, startState{reach: func(b *planBuilder) { b.begin(2) }, changedBy: claims[:1], partners: claims[:1], leaseEnds: true})
+	}
+	if p.Ages && p.Contract.Retention == model.ByItself {
+		all = append(all, startState{reach: claimAnd(finishing), changedBy: claims[:1], partners: claims[:1], leaseEnds: true, ttlEnds: true})
 	}
 	// A heartbeat and its worker present the same claim.
 	all = append(all, startState{reach: func(b *planBuilder) { b.begin(1) }, changedBy: ofOwner, claim: plan.Handed, claimed: true},
@@ -136,7 +144,13 @@ func (s *startState) pair(p target.Profile, first, second, then model.Kind) Pair
 		}
 		switch {
 		case s.leaseEnds && p.ServerClock:
-			pair.LeaseEnd = b.aside(func() { b.endAnyLease(); secondCall() })
+			pair.LeaseEnd = b.aside(func() {
+				if s.ttlEnds {
+					b.moveClock(b.Contract.Window)
+				}
+				b.endAnyLease()
+				secondCall()
+			})
 			b.useMessages(2)
 			b.onMessage(2, secondCall)
 		case s.leaseEnds:

@@ -1,6 +1,8 @@
 package handwritten
 
 import (
+	"time"
+
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
@@ -124,6 +126,9 @@ func (b *planBuilder) expiryAroundWindow() {
 		b.finish(1)
 	}
 	margin := 2*b.ClockMargin() + b.Contract.Precision
+	if b.Ages { // a long TTL may be rounded to seconds
+		margin = max(margin, 2*time.Second)
+	}
 	b.moveClock(b.Contract.Window - margin)
 	b.key = 2
 	b.begin(2)

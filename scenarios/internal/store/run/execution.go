@@ -31,8 +31,10 @@ type Execution struct {
 	Disturbed   func() bool
 	SettleLater bool
 	OnCall      func()
+	Busy        func() bool // a worker is in a call between two rounds
 
-	time        atomic.Int64    // the plan's, in ns since the epoch
+	time        atomic.Int64 // the plan's, in ns since the epoch
+	ageing      Ageing
 	handles     int             // opened so far
 	reconnected []bool          // by worker: a fault ended its connection, so that the new one needs a warm-up
 	barriers    []*barrier      // by worker: for its next call
@@ -48,7 +50,7 @@ func New(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan) (*Execution, err
 	if p.BreaksServer() { // how the server treats new connections is part of such a plan
 		b.UseFreshSessions()
 	}
-	if err := b.Prepare(ctx, p.Tier); err != nil {
+	if err := b.PrepareFor(ctx, p); err != nil {
 		return nil, err
 	}
 	p = b.WithUnusedIDs(p).WithDeliveryNumbers()
@@ -100,34 +102,6 @@ func (x *Execution) Crash(w *worker.Worker) error {
 	err := x.Sandbox.Crash(w.Number)
 	w.Crash()
 	return err
-}
-
-// Advance moves the plan's time, and the server's clock with it. Where nothing but waiting moves that clock, it waits.
-func (x *Execution) Advance(ctx context.Context, by time.Duration) error {
-	if x.Clock.RealTime && x.Plan.Tier != plan.Chaos { // slow calls must not use up the wait in which a lease has to end
-		x.time.Store(int64(x.Clock.Elapsed()))
-	}
-	x.time.Add(int64(by))
-	t := x.Sandbox.Target
-	switch {
-	case !x.Clock.Server && t.Advance == nil, by == 0:
-		return nil
-	case by < 0 && x.Clock.Server:
-		return fmt.Errorf("scenarios: %s: the plan sets the server's clock back by %v, which is impossible", t.Name, -by)
-	case by < 0:
-		return nil
-	case t.Advance != nil:
-		return x.Sandbox.Advance(ctx, by)
-	}
-	// The plan's own time has to pass. This is not a guess at when something else is ready.
-	wait := time.NewTimer(x.Now() - x.Clock.Elapsed())
-	defer wait.Stop()
-	select {
-	case <-wait.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 // WarmUpReconnected warms up the connections that faults have ended. No other worker may prune meanwhile, because its

@@ -8,6 +8,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
@@ -20,6 +21,7 @@ type Result struct {
 	Traffic     plan.Traffic
 	Statements  []checker.Statement // see [Execution.Traced]
 	Chaos       ChaosResult
+	Ageing      Ageing
 	// Overlaps and Raced are those of a plan in lockstep, see [worker.Meeting.Overlaps].
 	Overlaps int
 	Raced    bool
@@ -46,6 +48,7 @@ type ChaosResult struct {
 func (x *Execution) Finish(ctx context.Context) (*Result, error) {
 	r := &Result{Traffic: x.Traffic, Statements: x.Log.sortedStatements(), ClockWasSet: x.Clock.WasSet(x.Sandbox.Target.Contract.WithDefaults().ClockError)}
 	r.ReusedSessions = x.Sandbox.ReusedSessions()
+	r.Ageing = x.ageing
 	r.leftOut = x.Sandbox.Target.LeftOut
 	if x.hung {
 		x.Sandbox.Abandon()
@@ -112,6 +115,10 @@ func (r *Result) Judge(by *checker.Judge) checker.Judgement {
 	if j.Verdict == checker.Violated && r.ClockWasSet {
 		j.Verdict, j.Reason = checker.Undecided, nil
 		j.Limit = "the machine's clock was set while a plan ran on the server's clock; run it again"
+	}
+	if j.Verdict == checker.Pass && r.Ageing.Err != nil {
+		j.Verdict = checker.Inconclusive
+		j.Limit = fmt.Sprintf("the kit could not age the data, as if the store had left a transaction open: %s. %s", secrets.Hide(r.Ageing.Err.Error()), target.InRealTimeInstead)
 	}
 	if j.Verdict == checker.Pass && r.Chaos.Outstanding > 0 {
 		j.Verdict = checker.Undecided

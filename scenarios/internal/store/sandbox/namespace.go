@@ -12,6 +12,7 @@ import (
 type namespace struct {
 	name      string // empty: none is open
 	plans     int    // that ran in it
+	messages  int    // of these plans
 	passed    []*plan.Plan
 	discarded bool
 }
@@ -20,6 +21,19 @@ type namespace struct {
 const maxPlans = 100
 
 func (n *namespace) usable() bool { return n.name != "" && !n.discarded && n.plans < maxPlans }
+
+// mostAgedMessages keeps an ageing short, because it rewrites each record.
+const mostAgedMessages = 150
+
+// PrepareFor is Prepare, in a namespace that has room for the plan's messages.
+func (b *Sandbox) PrepareFor(ctx context.Context, p *plan.Plan) error {
+	if b.Target.Ages && b.namespace.messages > mostAgedMessages {
+		b.Discard()
+	}
+	err := b.Prepare(ctx, p.Tier)
+	b.namespace.messages += len(p.Keys)
+	return err
+}
 
 // Namespace is the name of the open namespace.
 func (b *Sandbox) Namespace() string { return b.namespace.name }

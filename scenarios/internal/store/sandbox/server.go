@@ -18,6 +18,8 @@ type Server struct {
 	Run uint64
 	// Asked says what a store has used of its Env. Without a server, a crash in the middle of a call needs Env.Alive.
 	Asked worker.Asked
+	// ReadsLock says that a transaction which seemed only to have read has blocked an ageing.
+	ReadsLock atomic.Bool
 
 	calls, opens slowness
 
@@ -39,6 +41,12 @@ func (s *Server) MarkEnded() { s.ended.Store(true) }
 func (b *Sandbox) Advance(ctx context.Context, by time.Duration) error {
 	b.Server.advanced.Add(int64(by))
 	return timeout.Call(ctx, func(ctx context.Context) error { return b.Target.Advance(ctx, by) })
+}
+
+// Age makes the data of the namespace older.
+func (b *Sandbox) Age(ctx context.Context, by time.Duration) error {
+	name := b.Namespace()
+	return timeout.Call(ctx, func(ctx context.Context) error { return b.Target.Data[0].Age(ctx, name, by) })
 }
 
 // CallHarness calls a function of the harness, which uses connections of its own. After the server ended, a pool may

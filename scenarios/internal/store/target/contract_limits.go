@@ -40,14 +40,23 @@ func (t Target) validateLimits() error {
 			unsharp, spare/2, c.Redelivery, c.Window)
 	case c.Window > maxWindow:
 		return fmt.Errorf("Contract.Window is %v, more than the %v that a plan can live through several times; test the store with a shorter one", c.Window, maxWindow)
-	case t.RealTime() && shortWhile(c) > maxShortWhile:
-		return fmt.Errorf("Contract.MinLease is %v and Precision %v, but plans wait in real time until leases end, and can wait for %v at most: set Advance, or test the store with shorter leases",
-			c.MinLease, c.Precision, maxShortWhile)
 	}
 	for i, w := range c.Waivers {
 		if !strings.ContainsFunc(w.Reason, func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }) {
 			return fmt.Errorf("Contract.Waivers[%d] (%s) has no reason", i, w.Invariant)
 		}
+	}
+	if len(t.Data) > 0 && t.Data[0].Age != nil {
+		return nil // only an opened store tells whether plans age its data
+	}
+	return t.ValidateWaits()
+}
+
+// ValidateWaits returns an error if plans would wait for too long.
+func (t Target) ValidateWaits() error {
+	if c := t.Contract.WithDefaults(); t.RealTime() && shortWhile(c) > maxShortWhile {
+		return fmt.Errorf("Contract.MinLease is %v and Precision %v, but plans wait in real time until leases end, and can wait for %v at most: set Advance, or test the store with shorter leases",
+			c.MinLease, c.Precision, maxShortWhile)
 	}
 	return nil
 }

@@ -20,6 +20,8 @@ type Plugged struct {
 	Grows string
 	// Infallible says why plans cannot let the effect fail.
 	Infallible string
+	// Ages is the value for [Target.Ages].
+	Ages bool
 
 	noComplete, noPrune bool
 }
@@ -53,6 +55,7 @@ func (c *Capabilities) keepNamedFunctions(handle any) {
 	named, is := handle.(interface {
 		PluggedFunctions() (has []model.Kind, lease time.Duration, gaps []string, grows string)
 		Infallible() string
+		Ages() bool
 	})
 	if !is {
 		return
@@ -61,6 +64,7 @@ func (c *Capabilities) keepNamedFunctions(handle any) {
 	lacks := func(k model.Kind) bool { return !slices.Contains(has, k) }
 	c.Plugged = Plugged{NeedsClaim: true, FixedLease: lease, Gaps: gaps, Grows: grows, noComplete: c.Store != nil && lacks(model.Complete), noPrune: lacks(model.Prune)}
 	c.Infallible = named.Infallible()
+	c.Ages = named.Ages()
 	if lacks(model.Prune) {
 		c.Pruner = nil
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
@@ -17,6 +18,9 @@ type Target struct {
 	Intercept func(adapters.Env, Caller) Caller
 	// LeftOut are the parts that earlier findings need. A violation that follows one of them does not count again.
 	LeftOut []Optional
+	// Ages says that plans make the server's data older instead of waiting. So much of each clock step is Awaited all the same.
+	Ages    bool
+	Awaited time.Duration
 }
 
 // Under returns the target with another contract.
@@ -33,8 +37,12 @@ func (t Target) Accepting(risks ...model.Acceptance) Target {
 	return t.Under(c)
 }
 
-// RealTime reports whether plans have to wait in real time, because the server's clock decides and cannot be advanced.
-func (t Target) RealTime() bool { return t.Contract.Clock == model.ServerClock && t.Advance == nil }
+// RealTime reports whether plans have to wait in real time, because the server's clock decides and cannot be advanced. Ageing cannot
+// replace the waits for a short lease, because it moves by whole seconds.
+func (t Target) RealTime() bool {
+	agesLeases := t.Ages && t.Contract.MinLease > maxShortWhile
+	return t.Contract.Clock == model.ServerClock && t.Advance == nil && !agesLeases
+}
 
 // OpenHandle opens one worker's store, inbox or consumer, and finds out what it can do.
 func (t Target) OpenHandle(ctx context.Context, env adapters.Env) (handle any, found Capabilities, err error) {

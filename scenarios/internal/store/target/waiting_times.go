@@ -27,6 +27,8 @@ func shortWhile(c model.Contract) time.Duration {
 // It is zero if callers pass the time, and the store is judged to the instant.
 func (p Profile) ClockMargin() time.Duration {
 	switch c := p.Contract; {
+	case p.Ages && !p.RealTime:
+		return WholeSeconds(c.ClockError + c.Precision + callSlack)
 	case p.ServerClock:
 		return c.ClockError + c.Precision + callSlack
 	case c.ClockError > 0:
@@ -38,16 +40,25 @@ func (p Profile) ClockMargin() time.Duration {
 // MaxWait bounds how long one plan waits in real time.
 func (p Profile) MaxWait() time.Duration { return 8 * p.ShortWhile() }
 
-// longestStatedTTL is awaited by one hand-written plan, because the user has stated it as TTL.
-const longestStatedTTL = 10 * time.Second
+// LongestStatedTTL is awaited by one hand-written plan, because the user has stated it as TTL.
+const LongestStatedTTL = 10 * time.Second
 
 // LongestWindow is the longest dedup window whose end a plan awaits in real time.
 func (p Profile) LongestWindow() time.Duration {
+	if p.Ages {
+		return p.Contract.Window
+	}
 	if p.NeedsClaim && p.Contract.Retention == model.ByItself {
-		return max(p.MaxWait(), longestStatedTTL)
+		return max(p.MaxWait(), LongestStatedTTL)
 	}
 	return p.MaxWait()
 }
 
 // WindowIsTooLong reports whether no plan sees the end of the dedup window.
 func (p Profile) WindowIsTooLong() bool { return p.RealTime && p.Contract.Window > p.LongestWindow() }
+
+// WholeSeconds rounds up.
+func WholeSeconds(d time.Duration) time.Duration { return (d + time.Second - 1).Truncate(time.Second) }
+
+// InRealTimeInstead is the advice if ageing leaves a doubt.
+const InRealTimeInstead = "With a lease of at most 5s and a TTL of at most 10s, the store is tested in real time"

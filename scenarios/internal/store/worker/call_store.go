@@ -44,7 +44,7 @@ func (w *Worker) Call(ctx context.Context, steps []plan.Step, h *Handle, ops []m
 
 // callStore calls the store's method. The answer is data; a panic of the store is not recovered.
 func (w *Worker) callStore(ctx context.Context, s *plan.Step, h *Handle, o *model.Operation) error {
-	now := o.Now.Time().In(w.zone)
+	now := w.clock.forStore(o.Now).In(w.zone)
 	c := h.spare.Swap(nil)
 	if c == nil { // this is the first call, or another one has not returned yet
 		c = new(target.Call)
@@ -56,9 +56,9 @@ func (w *Worker) callStore(ctx context.Context, s *plan.Step, h *Handle, o *mode
 	case model.CompleteResult:
 		c.Result = s.Result.Bytes()
 	case model.Release:
-		c.VisibleAt = o.VisibleAt.Time().In(now.Location())
+		c.VisibleAt = w.clock.forStore(o.VisibleAt).In(now.Location())
 	case model.Prune:
-		c.Before = o.Before.Time().In(w.zone)
+		c.Before = w.clock.forStore(o.Before).In(w.zone)
 	}
 	if o.Claim > 0 {
 		presented, _ := w.presented(s)

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/effectonce/effectonce/model"
@@ -17,7 +18,8 @@ type Clock struct {
 	Epoch time.Time
 	// Server says that the server's clock decides, RealTime that nothing but waiting moves it.
 	Server, RealTime bool
-	started          time.Time // with a monotonic reading
+	started          time.Time     // with a monotonic reading
+	aged             *atomic.Int64 // by how many ns the data was made older; nil: it does not age
 }
 
 // NewClock starts a run's clock. advanced is how far the server's clock was moved before.
@@ -27,15 +29,31 @@ func NewClock(t target.Target, advanced time.Duration) Clock {
 		c.RealTime = t.RealTime()
 		c.Epoch = c.started.Round(0).UTC().Add(advanced)
 	}
+	if t.Ages {
+		c.aged = new(atomic.Int64)
+	}
 	return c
 }
 
-// Elapsed is the real time since the run began.
-func (c *Clock) Elapsed() time.Duration { return time.Since(c.started) }
+// Elapsed is the real time since the run began, and the time by which the data has aged.
+func (c *Clock) Elapsed() time.Duration { return time.Since(c.started) + c.age() }
+
+// AddAge notes that the data was made older.
+func (c *Clock) AddAge(by time.Duration) { c.aged.Add(int64(by)) }
+
+func (c *Clock) age() time.Duration {
+	if c.aged == nil {
+		return 0
+	}
+	return time.Duration(c.aged.Load())
+}
+
+// forStore moves an instant of the history back as far as the data has moved.
+func (c *Clock) forStore(i model.Instant) time.Time { return i.Time().Add(-c.age()) }
 
 // now is how far the time has come when the plan's time is planned.
 func (c *Clock) now(planned time.Duration) time.Duration {
-	if c.RealTime {
+	if c.RealTime || c.aged != nil {
 		return c.Elapsed()
 	}
 	return planned

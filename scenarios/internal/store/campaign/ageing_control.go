@@ -1,0 +1,104 @@
+package campaign
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
+	"github.com/effectonce/effectonce/scenarios/internal/store/target"
+)
+
+// Ageing differs from time in three ways: it rewrites the records, it takes no real time, and it misses what a call has read
+// already. A violation that follows an ageing counts only if none of them explains it.
+
+const (
+	// controlRuns allows for a plan that fails only now and then.
+	controlRuns = 3
+	// mostAwaitedSteps bounds a control's time. Each step of a longer plan still takes real time.
+	mostAwaitedSteps = 30
+)
+
+// doubtAboutAgeing says why a failure may come from ageing. It is empty if the failure stands.
+func (g *Campaign) doubtAboutAgeing(ctx context.Context, f *diagnose.Failure) string {
+	if !followsAgeing(f) {
+		return ""
+	}
+	id := f.Judgement.Reason.Invariant
+	awaited := target.WholeSeconds(g.Planner.Profile.Contract.ClockError + 1)
+	touched := withClockStepsOf(time.Second, f.Plan)
+	var why string
+	switch {
+	case (id == model.TakeoverAfterExpiry || id == model.ForgottenAfterWindow) && agedInsideCall(f):
+		why = "a call may have written back a time that it had read before the ageing"
+	case len(f.Result.Ageing.Moments) <= mostAwaitedSteps && !g.failsAwaiting(ctx, f.Plan, awaited, controlRuns):
+		why = fmt.Sprintf("it has not failed again with %v of each step in real time", awaited)
+	case f.Plan.Tier == plan.Stepped && g.failsAwaiting(ctx, touched, 0, 1) && !g.failsAwaiting(ctx, touched, awaited, controlRuns):
+		why = "the store answers otherwise after a second of ageing than after a real one"
+	default:
+		return ""
+	}
+	return fmt.Sprintf("a plan violated %s after the kit had aged the data, but %s. %s", id, why, target.InRealTimeInstead)
+}
+
+// followsAgeing reports whether the data aged between the calls that show a violation.
+func followsAgeing(f *diagnose.Failure) bool {
+	r, calls := f.Judgement.Reason, f.Result.History.Operations
+	first := &calls[slices.Min(append([]int{r.WrongOperation}, r.Operations...))-1]
+	last := &calls[max(r.WrongOperation, r.ShownBy)-1]
+	return agedBetween(f, first.Call, last.Return)
+}
+
+func agedInsideCall(f *diagnose.Failure) bool {
+	return slices.ContainsFunc(f.Result.History.Operations, func(o model.Operation) bool { return agedBetween(f, o.Call, o.Return) })
+}
+
+func agedBetween(f *diagnose.Failure, from, to int64) bool {
+	return slices.ContainsFunc(f.Result.Ageing.Moments, func(moment int64) bool { return from < moment && moment < to })
+}
+
+func withClockStepsOf(by time.Duration, p *plan.Plan) *plan.Plan {
+	steps := slices.Clone(p.Steps)
+	for i := range steps {
+		if steps[i].Verb == plan.ClockStep {
+			steps[i].By = min(steps[i].By, by)
+		}
+	}
+	return plan.With(p, steps)
+}
+
+// failsAwaiting reports whether one of so many runs has a violation, if a part of each clock step passes in real time.
+func (g *Campaign) failsAwaiting(ctx context.Context, p *plan.Plan, awaited time.Duration, runs int) bool {
+	b := g.newSandbox()
+	defer b.Close(context.WithoutCancel(ctx)) // the caller's sandbox meets the same errors
+	b.Target.Awaited = awaited
+	for range runs {
+		if f := g.shrinker(b).Fails(ctx, p); f != nil && ctx.Err() == nil {
+			return true
+		}
+	}
+	return false
+}
+
+// inDoubt reports a failure as inconclusive.
+func (g *Campaign) inDoubt(t *Totals, f diagnose.Failure, doubt string) finding {
+	f.Judgement.Verdict, f.Judgement.Reason, f.Judgement.Limit = checker.Inconclusive, nil, doubt
+	return finding{report: g.reportFailure(t, &f), doubtsAgeing: true}
+}
+
+// reportWithoutAgeing begins again for a store whose lease plans can await. Its pass is partial, because the TTL goes unchecked.
+func (g *Campaign) reportWithoutAgeing(ctx context.Context, doubt string) (checker.Report, error) {
+	t := g.Target
+	t.Ages = false
+	again := g.with(t)
+	again.gaps = append(again.gaps, "ageing, because "+doubt)
+	total, err := again.Run(ctx)
+	if err != nil {
+		return checker.Report{}, err
+	}
+	return again.Report(ctx, total)
+}

@@ -1,0 +1,114 @@
+package run
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/target"
+)
+
+// Ageing says how a run has made the server's data older. Data ages by whole seconds, because a column may keep no fraction.
+type Ageing struct {
+	Moments []int64 // of the history
+	Err     error   // after it, the data has stayed as it was
+
+	owed time.Duration // the plan's time that has not passed for the data yet
+}
+
+// AgedAfterTransaction is the situation of a call that had to finish before the data could age.
+const AgedAfterTransaction = "a transaction ended before time passed"
+
+// Advance moves the plan's time. The server's time follows: by the harness, by ageing the data, or by waiting.
+func (x *Execution) Advance(ctx context.Context, by time.Duration) error {
+	if x.Clock.RealTime && x.Plan.Tier != plan.Chaos { // slow calls must not use up the wait in which a lease has to end
+		x.time.Store(int64(x.Clock.Elapsed()))
+	}
+	x.time.Add(int64(by))
+	t := x.Sandbox.Target
+	switch {
+	case !x.Clock.Server && t.Advance == nil, by == 0:
+		return nil
+	case by < 0 && x.Clock.Server:
+		return fmt.Errorf("scenarios: %s: the plan sets the server's clock back by %v, which is impossible", t.Name, -by)
+	case by < 0:
+		return nil
+	case t.Advance != nil:
+		return x.Sandbox.Advance(ctx, by)
+	case t.RealTime():
+		return x.awaitPlanTime(ctx)
+	}
+	x.ageing.owed += target.WholeSeconds(by)
+	if x.inFlight() {
+		return nil
+	}
+	owed := x.ageing.owed
+	x.ageing.owed = 0
+	err := x.age(ctx, owed-t.Awaited)
+	timeout.Pause(ctx, min(owed, t.Awaited))
+	return err
+}
+
+// awaitPlanTime is no guess at when something else is ready: the plan's own time has to pass. It ages what it can of a long wait.
+func (x *Execution) awaitPlanTime(ctx context.Context) error {
+	t := x.Sandbox.Target
+	left := x.Now() - x.Clock.Elapsed()
+	isQuiet := !x.inFlight() && len(x.gated.open) == 0
+	if t.Ages && (isQuiet || left > target.LongestStatedTTL) {
+		if err := x.age(ctx, (left - t.Awaited).Truncate(time.Second)); err != nil || x.ageing.Err != nil {
+			return err
+		}
+	}
+	timeout.Pause(ctx, x.Now()-x.Clock.Elapsed())
+	return ctx.Err()
+}
+
+// inFlight reports whether a request of the chaos tier may be under way, or the server down.
+func (x *Execution) inFlight() bool { return x.disturbed() || x.Busy != nil && x.Busy() }
+
+// age lets the plan go on after an error of the server, because the cause may be a lock that the store has leaked.
+func (x *Execution) age(ctx context.Context, by time.Duration) error {
+	if by <= 0 || x.ageing.Err != nil {
+		return nil
+	}
+	if err := x.finishBeforeAgeing(ctx); err != nil {
+		return err
+	}
+	err := x.Sandbox.Age(ctx, by)
+	if err != nil && slices.ContainsFunc(x.gated.open, inTransaction) {
+		x.Sandbox.Server.ReadsLock.Store(true)
+		return x.age(ctx, by)
+	}
+	x.ageing.Err = err
+	x.ageing.Moments = append(x.ageing.Moments, x.Log.Next())
+	if err == nil {
+		x.Clock.AddAge(by)
+	}
+	return ctx.Err()
+}
+
+// finishBeforeAgeing ends the calls whose locks would block the ageing, and each Prune, whose cut-off would not age.
+func (x *Execution) finishBeforeAgeing(ctx context.Context) error {
+	for {
+		at := slices.IndexFunc(x.gated.open, func(c *gatedCall) bool {
+			locks := MayHoldLocks(c.Call) || x.Sandbox.Server.ReadsLock.Load() && inTransaction(c)
+			return locks || c.State() != instance.Parked || c.steps[0].Verb == model.Prune
+		})
+		if at < 0 {
+			return nil
+		}
+		if inTransaction(x.gated.open[at]) {
+			x.Log.Reach(AgedAfterTransaction)
+		}
+		if err := x.finishGated(ctx, x.gated.open[at]); err != nil {
+			return err
+		}
+	}
+}
+
+func inTransaction(c *gatedCall) bool { return c.Instance.InTransaction() }
