@@ -2,6 +2,7 @@ package adapters
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -13,11 +14,25 @@ type Call struct {
 	now          time.Time
 	lease        time.Duration
 	effect       Message
-	used         *usedArguments // nil: not needed
+	carried
+	replayed *replayed      // nil: the call is no Begin
+	used     *usedArguments // nil: not needed
 }
 
 // usedArguments notes what a function has read of its Call.
-type usedArguments struct{ consumer, id, now, lease atomic.Bool }
+type usedArguments struct{ consumer, id, now, lease, fingerprint, result, replay atomic.Bool }
+
+// carried is what the interfaces of the model have no argument for.
+type carried struct {
+	otherPayload bool
+	result       []byte // nil: any will do
+}
+
+// replayed is what a Begin has handed to [Call.Replay].
+type replayed struct {
+	result []byte
+	isSet  bool
+}
 
 // Key identifies the message, for a store with one key. It joins Consumer and ID so that different messages have different keys:
 // with a colon, and with a backslash in front of each colon or backslash of the consumer.
@@ -59,6 +74,40 @@ func (c Call) Lease() time.Duration {
 		c.used.lease.Store(true)
 	}
 	return c.lease
+}
+
+// Fingerprint is a hash of the payload in 64 hex digits, for a store that refuses a key which comes again with another payload. A
+// store that hashes by itself can take it as the payload. Set ErrMismatch, too.
+func (c Call) Fingerprint() string {
+	if c.used != nil {
+		c.used.fingerprint.Store(true)
+	}
+	if c.otherPayload {
+		return "d9298a10d1b0735837dc4bd85dac641b0f3cef27a47e5d53a54f2f3f5b2fcffa"
+	}
+	return "a7937b64b8caa58f03721bb6bacf5c78cb235febe0e70b1b84cd99541461a08e"
+}
+
+// Result is the handler's response, for a Complete that stores it. It is a small JSON object. One plan also tries an empty, a
+// binary and a large one, unless the store returns an error for it.
+func (c Call) Result() []byte {
+	if c.used != nil {
+		c.used.result.Store(true)
+	}
+	if c.result == nil {
+		return []byte(`{"claim":0}`)
+	}
+	return slices.Clone(c.result)
+}
+
+// Replay takes the stored response that Begin has found for a DONE message. The spaces of JSON may differ.
+func (c Call) Replay(result []byte) {
+	if c.used != nil {
+		c.used.replay.Store(true)
+	}
+	if c.replayed != nil {
+		*c.replayed = replayed{slices.Clone(result), true}
+	}
 }
 
 // ApplyTx makes the message's effect in the store's transaction, in Inbox.Once or ByClaim.Complete. See [Message.ApplyTx].

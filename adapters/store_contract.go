@@ -15,10 +15,14 @@ func (f *functions) validate() error {
 	switch c := f.contract; {
 	case f.begin == nil:
 		return errors.New(f.first() + " is not set")
-	case !f.isInbox && f.complete == nil && f.completeByKey == nil:
-		return fields("Complete is not set. If one call records the message together with its effect, use Inbox; otherwise test the store in its handler")
+	case !f.isOneCall() && f.complete == nil && f.completeByKey == nil:
+		return fields("Complete is not set. If one call records the message together with its effect, use Inbox; if one call checks and marks it, use Marker; otherwise test the store in its handler")
 	case f.ttl < 0:
 		return fields("TTL is negative: %v", f.ttl)
+	case f.errMismatch != nil && (errors.Is(f.errBusy, f.errMismatch) || errors.Is(f.errDone, f.errMismatch)):
+		return fields("ErrMismatch also matches ErrBusy or ErrDone; let Begin return an error of its own for another payload")
+	case c.ClaimIsMark && !f.isMarker:
+		return fields("Contract.ClaimIsMark is set; use Marker instead")
 	case f.lease < 0:
 		return fields("Lease is negative: %v", f.lease)
 	case f.prune == nil && f.ttl == 0 && !f.forever:
@@ -76,6 +80,10 @@ func (f *functions) statedContract(precision time.Duration) model.Contract {
 		c.NoLease = true
 	} else {
 		c.NoTimes, c.NoRecord = true, !f.tellsWhy()
+	}
+	c.Cap = cmp.Or(f.cap, c.Cap)
+	if f.isMarker { // its Prune also counts the marks of warm-ups
+		c.ClaimIsMark, c.NoLease, c.PurgesFailed = true, true, f.prune != nil
 	}
 	if f.ttl > 0 {
 		c.Retention, c.Window, c.ExpiresLate = model.ByItself, f.ttl, true

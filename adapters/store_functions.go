@@ -8,7 +8,7 @@ import (
 	"github.com/effectonce/effectonce/model"
 )
 
-// Store names the functions of a dedup store. It is a [ByKey], a [ByClaim] or an [Inbox]. [Database.Store] and [InMemory] make a
+// Store names the functions of a dedup store. It is a [ByKey], a [ByClaim], a [Marker] or an [Inbox]. [Database.Store] and [InMemory] make a
 // [Harness] of it.
 //
 // # What the kit tries
@@ -56,7 +56,8 @@ type Store interface {
 //
 // Set Begin, Complete or CompleteByKey, and one of Prune, TTL and Forever.
 type ByClaim[C any] struct {
-	// Begin claims the message for [Call.Lease], and reports whether the caller got the claim.
+	// Begin claims the message for [Call.Lease], and reports whether the caller got the claim. If Complete stores
+	// [Call.Result], Begin hands that of a DONE message to [Call.Replay].
 	Begin func(ctx context.Context, c Call) (claim C, granted bool, err error)
 	// Complete makes the message DONE. It returns an error if another worker has taken the claim over. If it commits the effect,
 	// too, call [Call.ApplyTx] in its transaction.
@@ -78,6 +79,8 @@ type ByClaim[C any] struct {
 	// ErrBusy and ErrDone are the errors with which Begin refuses a message that another worker holds, and one that is DONE. If
 	// the store has one error for both, set both to it. If only one is set, a refusal without an error means the other.
 	ErrBusy, ErrDone error
+	// ErrMismatch is the error with which Begin refuses a key that comes again with another [Call.Fingerprint].
+	ErrMismatch error
 
 	// Prune removes the messages that were completed before the cut-off, and returns their number, or always zero.
 	Prune func(ctx context.Context, before time.Time) (int, error)
@@ -85,6 +88,8 @@ type ByClaim[C any] struct {
 	TTL time.Duration
 	// Forever says that the store never forgets a DONE message.
 	Forever bool
+	// Cap is for a store of bounded size: it forgets no message before so many others have come. It is at least 100.
+	Cap int
 	// Lease is the store's lease, if Begin takes none. All plans then use this one.
 	Lease time.Duration
 
@@ -106,11 +111,12 @@ type ByKey struct {
 	Complete func(ctx context.Context, c Call) error
 	Release  func(ctx context.Context, c Call) error
 
-	ErrBusy, ErrDone error
+	ErrBusy, ErrDone, ErrMismatch error
 
 	Prune   func(ctx context.Context, before time.Time) (int, error)
 	TTL     time.Duration
 	Forever bool
+	Cap     int
 	Lease   time.Duration
 
 	Close    func()
@@ -131,6 +137,7 @@ type Inbox struct {
 	Prune   func(ctx context.Context, before time.Time) (int, error)
 	TTL     time.Duration
 	Forever bool
+	Cap     int
 
 	Close    func()
 	Contract model.Contract
@@ -150,17 +157,18 @@ type functions struct {
 	done          func(refused any) bool
 	close         func()
 
-	errBusy, errDone error
-	ttl, lease       time.Duration
-	contract         model.Contract
+	errBusy, errDone, errMismatch error
+	cap                           int
+	ttl, lease                    time.Duration
+	contract                      model.Contract
 
-	forever, delays, keepsClaims, isInbox bool
+	forever, delays, keepsClaims, isInbox, isMarker bool
 }
 
 func (s ByClaim[C]) functions() (*functions, error) {
 	f := &functions{
 		name: "ByClaim", complete: withClaim(s.Complete), completeByKey: s.CompleteByKey, extend: withClaim(s.Extend), prune: s.Prune, close: s.Close,
-		errBusy: s.ErrBusy, errDone: s.ErrDone, ttl: s.TTL, lease: s.Lease, contract: s.Contract,
+		errBusy: s.ErrBusy, errDone: s.ErrDone, errMismatch: s.ErrMismatch, ttl: s.TTL, cap: s.Cap, lease: s.Lease, contract: s.Contract,
 		forever: s.Forever, delays: s.ReleaseAfter != nil, keepsClaims: true,
 	}
 	if s.Begin != nil {
@@ -204,7 +212,7 @@ func claimOf[C any](claim any) C {
 func (s ByKey) functions() (*functions, error) {
 	f := &functions{
 		name: "ByKey", begin: withoutClaim(s.Begin), completeByKey: s.Complete, prune: s.Prune, close: s.Close,
-		errBusy: s.ErrBusy, errDone: s.ErrDone, ttl: s.TTL, lease: s.Lease, contract: s.Contract, forever: s.Forever,
+		errBusy: s.ErrBusy, errDone: s.ErrDone, errMismatch: s.ErrMismatch, ttl: s.TTL, cap: s.Cap, lease: s.Lease, contract: s.Contract, forever: s.Forever,
 	}
 	if s.Release != nil {
 		f.releaseByKey(s.Release)
@@ -220,7 +228,7 @@ func (f *functions) releaseByKey(release func(context.Context, Call) error) {
 func (s Inbox) functions() (*functions, error) {
 	f := &functions{
 		name: "Inbox", begin: withoutClaim(s.Once), prune: s.Prune, close: s.Close,
-		errDone: s.ErrDone, ttl: s.TTL, contract: s.Contract, forever: s.Forever, isInbox: true,
+		errDone: s.ErrDone, ttl: s.TTL, cap: s.Cap, contract: s.Contract, forever: s.Forever, isInbox: true,
 	}
 	return f, f.validate()
 }
@@ -240,11 +248,14 @@ func (f *functions) first() string {
 	if f.isInbox {
 		return "Inbox.Once"
 	}
+	if f.isMarker {
+		return "Marker.Mark"
+	}
 	return f.name + ".Begin"
 }
 
 // isOneCall reports whether a message is DONE after its first call.
-func (f *functions) isOneCall() bool { return f.isInbox }
+func (f *functions) isOneCall() bool { return f.isInbox || f.isMarker }
 
 // finish completes a claimed message in the way that the store has.
 func (f *functions) finish(ctx context.Context, c Call, claim any) error {
@@ -258,17 +269,23 @@ func (f *functions) finish(ctx context.Context, c Call, claim any) error {
 }
 
 // tellsWhy reports whether a refusal says if the message is DONE or held.
-func (f *functions) tellsWhy() bool { return f.done != nil || !errors.Is(f.errBusy, f.errDone) }
+func (f *functions) tellsWhy() bool {
+	return f.isMarker || f.done != nil || !errors.Is(f.errBusy, f.errDone)
+}
 
 // ask calls Begin or Once. The state is Absent after a refusal that does not say why.
 func (f *functions) ask(ctx context.Context, c Call) (claim any, granted bool, state model.State, err error) {
 	claim, granted, err = f.begin(ctx, c)
 	busy, done := err != nil && errors.Is(err, f.errBusy), err != nil && errors.Is(err, f.errDone)
 	switch {
+	case err != nil && errors.Is(err, f.errMismatch):
+		return nil, false, model.Mismatch, nil
 	case err != nil && !busy && !done:
 		return nil, false, model.Absent, err
 	case err == nil && granted:
 		return claim, true, model.Processing, nil
+	case f.isMarker:
+		done = true
 	case !f.tellsWhy():
 		return nil, false, model.Absent, nil
 	case f.done != nil && busy == done:

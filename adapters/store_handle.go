@@ -1,7 +1,9 @@
 package adapters
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"strconv"
 	"sync"
@@ -71,13 +73,38 @@ func (h *handle) Ages() bool { return h.ages }
 // Infallible says why plans cannot let the effect fail. It is empty if they can.
 func (h *handle) Infallible() string { return h.infallible }
 
-func (h *handle) call(consumer, id string, now time.Time) Call {
+// Designs reports whether the store keeps results, and fingerprints.
+func (h *handle) Designs() (results, fingerprints bool) { return h.keepsResults, h.errMismatch != nil }
+
+type carriedKey struct{}
+
+// Carrying returns the context for a call with these arguments.
+func (h *handle) Carrying(ctx context.Context, otherPayload bool, result []byte) context.Context {
+	return context.WithValue(ctx, carriedKey{}, carried{otherPayload, result})
+}
+
+// Handle claims a message, and completes or releases it. It remembers nothing, because it is called a million times.
+func (h *handle) Handle(ctx context.Context, key model.Key, now time.Time, lease time.Duration, release bool) (granted bool, err error) {
+	c := Call{consumer: h.prefix + key.Consumer, id: h.padding + key.ID, now: now, lease: lease, effect: Message{effects: noEffect{}}}
+	claim, granted, _, err := h.ask(ctx, c)
+	switch {
+	case !granted:
+		return false, err
+	case release:
+		return true, h.release(ctx, c, claim, 0)
+	}
+	return true, h.finish(ctx, c, claim)
+}
+
+func (h *handle) call(ctx context.Context, consumer, id string, now time.Time) Call {
 	if h.passesRealTime {
 		now = time.Now()
 	} else if h.keepsClaims && h.facts.Clock == model.CallerClock && h.facts.ClockError >= usualPrecision {
 		now = h.space.distinct(model.Key{Consumer: consumer, ID: id}, now)
 	}
-	return Call{consumer: h.prefix + consumer, id: h.padding + id, now: now, lease: h.lease, effect: Message{effects: noEffect{}}}
+	c := Call{consumer: h.prefix + consumer, id: h.padding + id, now: now, lease: h.lease, effect: Message{effects: noEffect{}}}
+	c.carried, _ = ctx.Value(carriedKey{}).(carried)
+	return c
 }
 
 func (h *handle) withEffect(ctx context.Context, c Call, consumer string, e model.Effect) Call {
@@ -102,45 +129,66 @@ func (h *handle) presenting(consumer, id string, r model.Record, do func(claim a
 }
 
 func (h *handle) Begin(ctx context.Context, consumer, id string, now time.Time, lease time.Duration) (model.Record, bool, error) {
-	c := h.call(consumer, id, now)
+	c := h.call(ctx, consumer, id, now)
 	if c.lease == 0 {
 		c.lease = lease
 	}
+	if h.keepsResults {
+		c.replayed = new(replayed)
+	}
 	claim, granted, state, err := h.ask(ctx, c)
 	r := model.Record{State: state}
+	if h.keepsResults && !granted && err == nil {
+		r = h.refusal(state, c.replayed)
+	}
 	if granted && h.keepsClaims {
 		r.Token = h.space.keep(heldClaim{model.Key{Consumer: consumer, ID: id}, claim})
 	}
 	return r, granted, err
 }
 
+// refusal takes a replay for the sign of DONE, if the store has no other.
+func (h *handle) refusal(state model.State, found *replayed) model.Record {
+	switch {
+	case state == model.Absent && found.isSet:
+		state = model.Done
+	case state == model.Absent, state == model.Processing:
+		return model.Record{State: model.Processing}
+	}
+	var compact bytes.Buffer
+	if json.Compact(&compact, found.result) != nil {
+		return model.Record{State: state, Result: found.result}
+	}
+	return model.Record{State: state, Result: compact.Bytes()}
+}
+
 func (h *handle) ApplyOnce(ctx context.Context, consumer, id string, now time.Time, e model.Effect) (bool, error) {
-	_, applied, _, err := h.ask(ctx, h.withEffect(ctx, h.call(consumer, id, now), consumer, e))
+	_, applied, _, err := h.ask(ctx, h.withEffect(ctx, h.call(ctx, consumer, id, now), consumer, e))
 	return applied, err
 }
 
 func (h *handle) Complete(ctx context.Context, consumer, id string, now time.Time) error {
-	return h.completeByKey(ctx, h.call(consumer, id, now))
+	return h.completeByKey(ctx, h.call(ctx, consumer, id, now))
 }
 
 func (h *handle) CompleteClaim(ctx context.Context, consumer, id string, r model.Record, now time.Time) error {
-	return h.presenting(consumer, id, r, func(claim any) error { return h.complete(ctx, h.call(consumer, id, now), claim) })
+	return h.presenting(consumer, id, r, func(claim any) error { return h.complete(ctx, h.call(ctx, consumer, id, now), claim) })
 }
 
 func (h *handle) CommitEffect(ctx context.Context, consumer, id string, r model.Record, now time.Time, e model.Effect) error {
 	return h.presenting(consumer, id, r, func(claim any) error {
-		return h.complete(ctx, h.withEffect(ctx, h.call(consumer, id, now), consumer, e), claim)
+		return h.complete(ctx, h.withEffect(ctx, h.call(ctx, consumer, id, now), consumer, e), claim)
 	})
 }
 
 func (h *handle) Release(ctx context.Context, consumer, id string, r model.Record, now, visibleAt time.Time, _ string) error {
 	return h.presenting(consumer, id, r, func(claim any) error {
-		return h.release(ctx, h.call(consumer, id, now), claim, max(visibleAt.Sub(now), 0))
+		return h.release(ctx, h.call(ctx, consumer, id, now), claim, max(visibleAt.Sub(now), 0))
 	})
 }
 
 func (h *handle) Extend(ctx context.Context, consumer, id string, r model.Record, now time.Time, lease time.Duration) (model.Record, error) {
-	c := h.call(consumer, id, now)
+	c := h.call(ctx, consumer, id, now)
 	if c.lease == 0 {
 		c.lease = lease
 	}

@@ -13,8 +13,9 @@ import (
 // observed is what a few calls show about a store before the plans run. It holds only choices that harm no caller. If an answer
 // is wrong, the observation ends, and the plans report it.
 type observed struct {
-	facts   model.Contract
-	commits bool // Complete makes the effect
+	facts        model.Contract
+	commits      bool // Complete makes the effect
+	keepsResults bool
 	// passesRealTime is for a store that may mix Call.Now with another clock. Both then agree.
 	passesRealTime bool
 	ages           bool // plans make the data older instead of waiting
@@ -124,7 +125,7 @@ func (o *observer) observeLife(ctx context.Context) (sign otherClock, err error)
 func (o *observer) live(ctx context.Context, c Call) (sign otherClock, err error) {
 	started, effect := c.now, &offeredEffect{ledger: o.ledger}
 	later := started.Add(c.lease + time.Hour)
-	if o.isInbox {
+	if o.isOneCall() {
 		c.now, c.effect.effects = later, effect
 	}
 	claim, granted, _, err := o.ask(ctx, c)
@@ -137,7 +138,7 @@ func (o *observer) live(ctx context.Context, c Call) (sign otherClock, err error
 	if err := o.checkArguments(c.used, effect); err != nil {
 		return "", err
 	}
-	if !o.isInbox {
+	if !o.isOneCall() {
 		if err := o.askForHeld(ctx, c); err != nil {
 			return "", err
 		}
@@ -149,6 +150,8 @@ func (o *observer) live(ctx context.Context, c Call) (sign otherClock, err error
 			}
 		}
 		completed := o.observeCompletion(ctx, c, claim)
+		o.keepsResults = c.used.result.Load()
+		o.facts.NoRecord = o.facts.NoRecord && !o.keepsResults
 		if !c.used.now.Load() && (sign != "" || !completed) {
 			sign = ignoresNow
 		}
@@ -156,8 +159,12 @@ func (o *observer) live(ctx context.Context, c Call) (sign otherClock, err error
 			return sign, nil
 		}
 	}
-	if _, _, _, err := o.ask(ctx, c); err != nil {
+	_, _, state, err := o.ask(ctx, c)
+	if err != nil {
 		return "", fmt.Errorf("%s failed for a message that is DONE; if that is its answer, set ErrDone: %w", o.first(), err)
+	}
+	if err := o.observeResult(c.used, state == model.Done); err != nil {
+		return "", err
 	}
 	if sign != "" {
 		return sign, nil
@@ -177,6 +184,8 @@ func (o *observer) askForHeld(ctx context.Context, c Call) error {
 			"Call.ApplyTx and the completion into one Inbox.Once", o.first())
 	case err != nil:
 		return fmt.Errorf("%s failed for a message that another worker holds; if that is its answer, set ErrBusy: %w", o.first(), err)
+	case c.used.replay.Load() && !o.tellsWhy():
+		return fmt.Errorf("%s calls Call.Replay for a message that is not DONE; leave that call out, or set ErrBusy", o.first())
 	}
 	return nil
 }
@@ -185,7 +194,7 @@ func (o *observer) askForHeld(ctx context.Context, c Call) error {
 func (o *observer) observeCount(ctx context.Context) {
 	c := o.newCall()
 	claim, granted, _, _ := o.ask(ctx, c)
-	if !granted || !o.isInbox && !o.observeCompletion(ctx, c, claim) {
+	if !granted || !o.isOneCall() && !o.observeCompletion(ctx, c, claim) {
 		return
 	}
 	removed, err := o.prune(ctx, c.now.Add(time.Minute))
@@ -231,7 +240,7 @@ func (o *observer) checkArguments(used *usedArguments, effect *offeredEffect) er
 		return fmt.Errorf("%s does not pass Call.Lease to the store: set %s.Lease to the store's own lease. "+
 			"If a claim never ends, a worker that crashes blocks its message for ever; Contract.NoLease states that, and needs the risk CrashBlocksMessage", o.first(), o.name)
 	}
-	return nil
+	return o.observeFingerprint(used)
 }
 
 // observeCompletion reports whether the owner could complete its message.
@@ -277,7 +286,7 @@ func (o *observer) prunesByOtherClock(ctx context.Context, now, cutOff time.Time
 	}
 	c := o.newCall()
 	c.now = now
-	if claim, granted, _, _ := o.ask(ctx, c); !granted || !o.isInbox && !o.observeCompletion(ctx, c, claim) {
+	if claim, granted, _, _ := o.ask(ctx, c); !granted || !o.isOneCall() && !o.observeCompletion(ctx, c, claim) {
 		return true
 	}
 	removed, _ := o.prune(ctx, cutOff)

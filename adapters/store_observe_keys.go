@@ -47,7 +47,7 @@ func (o *observer) observeShortestID(ctx context.Context) {
 			continue
 		}
 		o.padding = strings.Repeat("x", length)
-		if granted && !o.isInbox {
+		if granted && !o.isOneCall() {
 			o.observeCompletion(ctx, c, claim)
 		}
 		return

@@ -63,7 +63,7 @@ func (c *pruneCounts) addUncertain(g *keyGroup) {
 func overlappingCompletions(events []*model.Event, p *model.Event) int {
 	n := 0
 	for _, e := range events {
-		if completes(e.Kind) && overlap(e, p) {
+		if (completes(e.Kind) || e.Marks) && overlap(e, p) {
 			n++
 		}
 	}

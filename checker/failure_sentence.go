@@ -191,6 +191,9 @@ func rightClaim(rules *model.Rules, found *violation) *model.KeyState {
 // Some answers are right in themselves and only show that an earlier call violated the invariant. They have a text of
 // their own.
 func (j *Judge) whyWrong(rules *model.Rules, id model.InvariantID, found *violation, shown []int, other *model.Key) string {
+	if broken, why := brokenDesign(rules, found); broken == id {
+		return why
+	}
 	e := found.event
 	claimed := e.Granted()
 	wasHeld := slices.ContainsFunc(found.before, func(s model.KeyState) bool { return s.State == model.Processing })

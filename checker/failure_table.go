@@ -17,7 +17,7 @@ func (r *Reason) writeOperations(b *strings.Builder, h *model.History) {
 			shown = append(shown, &h.Operations[id-1])
 		}
 	}
-	t := operationTable{h: h, keys: severalKeys(shown), moments: anyOverlap(shown)}
+	t := operationTable{h: h, keys: severalKeys(shown), moments: anyOverlap(shown), results: slices.Contains(r.Fields, "result")}
 	b.WriteByte('\n')
 	var table strings.Builder
 	lines := tabwriter.NewWriter(&table, 0, 0, 2, ' ', 0)
@@ -82,6 +82,7 @@ type operationTable struct {
 	h       *model.History
 	keys    bool // show keys, because there are several
 	moments bool // show the moments of call and return, because operations overlap
+	results bool // show what each completion stored, because an answer has the wrong result
 }
 
 func severalKeys(shown []*model.Operation) bool {
@@ -132,7 +133,7 @@ func (t *operationTable) call(o *model.Operation) string {
 	if o.Claim > 0 {
 		fmt.Fprintf(&b, " claim=#%d", o.Claim)
 	}
-	if o.Lease != 0 {
+	if o.Lease != 0 && !t.h.Contract.ClaimIsMark {
 		fmt.Fprintf(&b, " lease=%v", o.Lease)
 	}
 	if o.Kind == model.Prune {
@@ -153,7 +154,10 @@ func (t *operationTable) call(o *model.Operation) string {
 	if o.Kind == model.Release || o.Kind == model.Bury {
 		b.WriteString(" reason=" + plain(quote(o.Reason)))
 	}
-	if o.Kind == model.CompleteResult {
+	if o.Payload > 1 {
+		b.WriteString(" payload=other")
+	}
+	if o.Kind == model.CompleteResult || o.HasResult && t.results {
 		b.WriteString(" result=" + plain(quote(o.Result)))
 	}
 	return b.String()

@@ -68,6 +68,10 @@ func (j *Judge) invariantAndCause(rules *model.Rules, found *violation) (model.I
 	if j.findInventedAnswer(rules, found) || j.findBlindReplay(rules, found) {
 		return model.TypedAnswers, nil
 	}
+	if id, _ := brokenDesign(rules, found); id != "" {
+		found.cause, found.wrong = found.event, nil
+		return id, nil
+	}
 	if j.findKeptMark(rules, found) {
 		return model.NoLostEffect, nil
 	}

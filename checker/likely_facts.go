@@ -69,13 +69,17 @@ func likelyFacts(h *model.History) []possibleFact {
 		fmt.Sprintf("one Prune removes at most %d records", pruned), "PruneAtMost", func(c *model.Contract) { c.PruneAtMost = pruned })
 	add(c.MaxAttempts == 0 && deadAt > 0,
 		fmt.Sprintf("a message is DEAD after %d %s", deadAt, plural(deadAt, "attempt")), "MaxAttempts", func(c *model.Contract) { c.MaxAttempts = deadAt })
-	add(c.Clock == model.CallerClock && c.ClockError > 0 && c.Precision < time.Second && !has(hasShortLease), // its answers have no times that could show the unit
+	add(c.Clock == model.CallerClock && c.ClockError > 0 && c.Precision < time.Second && !has(hasShortLease) && !hasShortFixedLease(c), // its answers have no times that could show the unit
 		"the store keeps whole seconds, or a second more or less does no harm", "Precision to time.Second", func(c *model.Contract) { c.Precision, c.MinLease = time.Second, max(c.MinLease, time.Second) })
 	return append(all, factsOfTime(h)...)
 }
 
 // hasShortLease reports whether a second more or less would be much of a claim's lease.
 func hasShortLease(o model.Operation) bool { return o.Granted() && o.Lease <= time.Second }
+
+func hasShortFixedLease(c model.Contract) bool {
+	return c.MinLease > c.Precision && c.MinLease < 5*time.Second
+}
 
 // lineToState returns the Go code for a fact. A TTL has none, because only the user knows its length.
 func lineToState(field string, set func(*model.Contract)) string {

@@ -46,7 +46,9 @@ type Contract struct {
 	LosesOnCrash    bool // a crash or restart of the server may undo calls that it had acknowledged
 	ReleasesAtOnce  bool // Release ignores visibleAt, so the message can be claimed at once; with NoAttempts it may delete the record
 	ReleasesByKey   bool // Release names no owner, so a worker calls it only once for a claim
-	WindowFromClaim bool // the dedup window counts from the latest claim, so the work uses up a part of it
+	WindowFromClaim bool // the dedup window counts from the record's first claim, so a Prune or the TTL may also remove a later claim
+	ClaimIsMark     bool // Begin makes the message DONE at once, and Release removes it; adapters.Marker sets it
+	Cap             int  // a message may be forgotten after so many others; zero means no limit
 	PurgesFailed    bool // Prune or the TTL may also remove old failed records: released, DEAD, or abandoned after their lease
 	ExpiresLate     bool // a TTL may take three windows instead of one and a half, as it does with a sweeper or two generations
 	SharedNamespace bool // Prune also counts records of other namespaces, so its count is not checked
@@ -145,6 +147,8 @@ func (c Contract) Validate() error {
 		return fmt.Errorf("model: contract: Window %v is not longer than Redelivery %v: a redelivery after the window repeats the effect", c.Window, c.Redelivery)
 	case c.MaxAttempts < 0:
 		return fmt.Errorf("model: contract: MaxAttempts %d is negative", c.MaxAttempts)
+	case c.Cap < 0:
+		return fmt.Errorf("model: contract: Cap %d is negative", c.Cap)
 	case c.PruneAtMost < 0:
 		return fmt.Errorf("model: contract: PruneAtMost %d is negative", c.PruneAtMost)
 	case c.CompletesByKey != "" && !saysSomething(c.CompletesByKey):

@@ -104,6 +104,8 @@ func contractFields() []contractField {
 		flag("releases-at-once", func(c *Contract) *bool { return &c.ReleasesAtOnce }),
 		flag("releases-by-key", func(c *Contract) *bool { return &c.ReleasesByKey }),
 		flag("window-from-claim", func(c *Contract) *bool { return &c.WindowFromClaim }),
+		flag("claim-is-mark", func(c *Contract) *bool { return &c.ClaimIsMark }),
+		number("cap", func(c *Contract) *int { return &c.Cap }),
 		flag("no-count", func(c *Contract) *bool { return &c.NoCount }),
 		flag("expires-late", func(c *Contract) *bool { return &c.ExpiresLate }),
 		flag("purges-failed", func(c *Contract) *bool { return &c.PurgesFailed }),

@@ -35,6 +35,8 @@ type Event struct {
 	Crashed bool
 	// OverAt is the server's time by which a call of unknown outcome had certainly ended. NoInstant means unknown.
 	OverAt Instant
+	// Marks is true for a Begin that can make its message DONE, see [Contract.ClaimIsMark].
+	Marks bool
 	// Under are other rules for this event alone. Nil means the rules of the history.
 	Under *Rules
 
@@ -46,6 +48,7 @@ type Event struct {
 	held                *Event // the claim on which the caller relies; nil: unknown
 	triedToComplete     bool   // another call has tried to complete that claim
 	besideBrokenRelease bool
+	afterBrokenRival    bool // a call with another payload has failed by a fault
 }
 
 // Events prepares the operations for [Rules.Step], in the order of their calls.
@@ -63,6 +66,7 @@ func (h *History) Events() []Event {
 	for i := range h.Operations {
 		o := h.Operations[i].withoutDeprecated()
 		e := Event{Operation: o, Presented: o.Claim, Grants: o.ID, Rows: -1, Crashed: o.Call < crashed}
+		e.Marks = h.Contract.ClaimIsMark && o.Kind == Begin
 		if id, again := first[o.ID]; again {
 			e.Grants = id
 		}
@@ -89,6 +93,7 @@ func (h *History) Events() []Event {
 	h.setLeftovers(events)
 	setFailedBatches(events)
 	h.setHeld(events)
+	setAfterBrokenRival(events)
 	h.setBesideBrokenRelease(events)
 	return events
 }
@@ -183,7 +188,7 @@ func setContended(events []Event) {
 
 func setContendedClaims(events []Event) {
 	for i := range events {
-		if e := &events[i]; !e.Alone && e.isBareRefusal() && e.Answer.State != Done && e.Answer.State != Dead {
+		if e := &events[i]; !e.Alone && e.isBareRefusal() && (e.Answer.State != Done || e.Marks) && e.Answer.State != Dead {
 			e.Contended = slices.ContainsFunc(events, func(rival Event) bool {
 				overlaps := rival.Call <= e.Return && (rival.Return == 0 || e.Call <= max(rival.Return, rival.Closed))
 				if !e.saysBusy() { // it may mean DONE, so only a claim that the store has undone after an error excuses it
@@ -211,6 +216,8 @@ func (h *History) setLeftovers(events []Event) {
 		switch {
 		case now == NoInstant:
 			continue
+		case e.Marks && e.Granted():
+			left.completedAt = now
 		case (e.Kind.Claims() || e.Kind == Extend) && (!e.saysBusy() || e.Fault != 0):
 			left.lockedUntil = max(left.lockedUntil, now.Add(e.Lease))
 		case e.Kind == Complete || e.Kind == CompleteClaim || e.Kind == CommitEffect:

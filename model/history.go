@@ -115,6 +115,8 @@ func (h *History) validate(i int, o *Operation, last int64) error {
 		return fmt.Errorf("has an answer, but never returned")
 	case o.Return != 0 && (o.Answer.Outcome == OK) != (o.Answer.Refusal == NoError):
 		return fmt.Errorf("outcome %v does not fit refusal %q", o.Answer.Outcome, o.Answer.Refusal)
+	case o.Payload < 0 || o.Others < 0:
+		return fmt.Errorf("payload %d, others %d: neither can be negative", o.Payload, o.Others)
 	case o.Hung && o.Return != 0:
 		return fmt.Errorf("marked as hung, but returned")
 	case o.Applied && o.Known():

@@ -163,6 +163,12 @@ type Operation struct {
 	VisibleAt Instant
 	Reason    string
 	Result    string
+	// HasResult says that a completion of another kind than CompleteResult stores Result, too.
+	HasResult bool
+	// Payload numbers the payloads of a message from 1, for a store that keeps a fingerprint.
+	Payload int
+	// Others counts the messages that came since the last call for this one, if the history leaves them out.
+	Others int
 	// Guard is what keeps an external effect from happening twice.
 	Guard  Guard
 	Effect Effect

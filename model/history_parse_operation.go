@@ -64,6 +64,12 @@ func (p *parser) invocation(sh shape, o *Operation) error {
 		"call": moment(&o.Call), "return": moment(&o.Return), "closed": moment(&o.Closed),
 		"called-at": p.instantTo(&o.CalledAt), "returned-at": p.instantTo(&o.ReturnedAt),
 	}
+	if sh.key {
+		known["payload"], known["others"] = integer(&o.Payload), integer(&o.Others)
+	}
+	if o.Kind == Complete || o.Kind == CompleteClaim || o.Kind == CommitEffect {
+		known["result"] = func(s string) error { o.HasResult = true; return quoted(&o.Result)(s) }
+	}
 	required := []string{"call"}
 	add := func(wanted bool, name string, set func(string) error) {
 		if wanted {

@@ -123,7 +123,9 @@ func (p *printer) operation(o *Operation) {
 	p.field(sh.before, "before", p.instant(o.Before))
 	p.field(sh.visibleAt, "visible-at", p.instant(o.VisibleAt))
 	p.field(sh.reason, "reason", quote(o.Reason))
-	p.field(sh.result, "result", quote(o.Result))
+	p.field(sh.result || o.HasResult, "result", quote(o.Result))
+	p.field(o.Payload != 0, "payload", strconv.Itoa(o.Payload))
+	p.field(o.Others != 0, "others", strconv.Itoa(o.Others))
 	p.field(sh.guard, "guard", quote(string(o.Guard)))
 	if sh.effect {
 		p.field(true, "effect", quote(o.Effect.ID))

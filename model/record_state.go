@@ -10,6 +10,7 @@ type KeyState struct {
 	// lease is when the claim can be taken over. claimed is when it was made. updated is when the record was
 	// created, released, buried or completed. A zero span means that the store may choose.
 	lease, claimed, updated span
+	created                 span    // the first claim; only set with WindowFromClaim
 	seen                    Instant // the last duplicate of a DONE record with a TTL
 	// Claim is the operation that claimed the record. In DONE and DEAD it is the claim that ended it. Zero means
 	// that no caller can present the claim.
@@ -33,6 +34,7 @@ type KeyState struct {
 	bornEnd   int64 // when that operation ended; a claim that was called earlier may belong to an earlier record
 	Result    string
 	HasResult bool
+	Payload   int  // whose fingerprint the record has
 	committed bool // DONE came with the effect; only set if a risk is accepted or a release names no owner
 
 	// lostAt is the moment of a server crash that may have changed the record, or zero. Until the next claim is

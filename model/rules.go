@@ -99,7 +99,9 @@ func (m *moves) step(s KeyState) {
 	case Begin, BeginAs:
 		m.begin(s)
 	case Complete:
+		first := len(m.next)
 		m.complete(s)
+		m.choosePayload(s, first)
 	case CompleteClaim, CommitEffect, CompleteResult:
 		m.completeClaim(s)
 	case Release, Extend, Bury:

@@ -10,6 +10,9 @@ func (m *moves) begin(s KeyState) {
 	if m.outlastedOwnClaim() {
 		m.next = append(m.next, s)
 	}
+	if m.refuseOtherPayload(s) {
+		return
+	}
 	switch s.State {
 	case Absent:
 		m.claim(s, 1)
@@ -44,7 +47,7 @@ func (m *moves) putOff(s KeyState) bool {
 		return m.Retention == ByItself && m.passed(call, written.add(m.Window).widen(m.ClockError)) == unclear
 	}
 	if s.State == Processing {
-		return !m.NoLease && m.passed(call, s.lease) == unclear || expires(s.claimed)
+		return !m.NoLease && m.passed(call, s.lease) == unclear || expires(s.claimed) || m.windowEnded(s, call) == unclear
 	}
 	return s.State == Done && expires(s.updated)
 }
@@ -102,12 +105,17 @@ func (m *moves) takeover(s KeyState) {
 
 // claim grants the record to the caller with the given attempt.
 func (m *moves) claim(s KeyState, attempts int) {
+	if m.ClaimIsMark {
+		m.mark()
+		return
+	}
 	a := &m.e.Answer
 	granted := a.Outcome == OK && a.Yes
 	fresh := s.State == Absent
 	next := KeyState{
 		State: Processing, Attempts: attempts, lease: m.leaseEnd(m.e, m.when), claimed: m.when,
 		Claim: m.e.Grants, Nonce: m.e.Nonce, Token: s.Token, Born: s.Born, bornEnd: s.bornEnd,
+		Payload: m.e.Payload, created: m.windowStart(s),
 	}
 	if fresh {
 		next = next.born(m.e)

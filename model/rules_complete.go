@@ -11,7 +11,7 @@ func (m *moves) complete(s KeyState) {
 			m.move(answered, s)
 		}
 		if m.AcceptsMissing {
-			m.move(answered, KeyState{Token: s.Token, claimed: m.when}.born(m.e).done(m, 0))
+			m.move(answered, KeyState{Token: s.Token, claimed: m.when, Payload: m.e.Payload}.born(m.e).done(m, 0))
 		}
 	case Processing:
 		owner := s.Handle != 0 && s.Handle == m.e.Handle && !s.Released && !m.e.Disputed
@@ -20,6 +20,7 @@ func (m *moves) complete(s KeyState) {
 	case Done:
 		m.finish(s, s, false)
 		m.finish(s.renewed(m), s.renewed(m), false)
+		m.overwriteResult(s)
 	default: // DEAD: a call that names no claim may complete it
 		m.finish(s, s, false)
 		m.finish(s, s.done(m, 0), false)
@@ -35,6 +36,7 @@ func (m *moves) completeClaim(s KeyState) {
 	case s.State == Done && mine:
 		m.stay(m.e.Answer.Outcome == OK, s)
 		m.stay(m.e.Answer.Outcome == OK, s.renewed(m))
+		m.overwriteResult(s)
 		if s.rival != 0 {
 			m.commit(m.e.Answer.Outcome == OK, s)
 		}
@@ -43,6 +45,7 @@ func (m *moves) completeClaim(s KeyState) {
 		}
 	case s.State == Done && s.Claim == 0: // completed by key, so it is unknown by which claim
 		m.stay(true, s)
+		m.overwriteResult(s)
 		m.stay(m.e.Answer.Outcome == OK, s.renewed(m))
 	case m.TokenPerRecord:
 		m.stale(s, s.done(m, s.Claim))
@@ -65,10 +68,10 @@ func (m *moves) finish(s, next KeyState, must bool) {
 func (s KeyState) done(m *moves, claim int) KeyState {
 	s.State, s.lease, s.updated, s.Claim, s.Released, s.Nonce = Done, span{}, m.when, claim, false, ""
 	s.committed = m.e.Kind == CommitEffect && (m.ReleasesByKey || len(m.Accepted) > 0)
-	if m.WindowFromClaim {
-		s.updated = s.updated.hull(s.claimed)
+	if s.created != (span{}) {
+		s.updated = s.updated.hull(s.created)
 	}
-	if m.e.Kind == CompleteResult {
+	if m.e.Kind == CompleteResult || m.e.HasResult {
 		s.Result, s.HasResult = m.e.Result, true
 	}
 	return s
@@ -78,4 +81,14 @@ func (s KeyState) done(m *moves, claim int) KeyState {
 func (s KeyState) renewed(m *moves) KeyState {
 	s.updated = m.when
 	return s
+}
+
+// overwriteResult lets a further completion that the store may accept replace the result.
+func (m *moves) overwriteResult(s KeyState) {
+	if !m.e.HasResult || s.Result == m.e.Result {
+		return
+	}
+	s.Result = m.e.Result
+	m.stay(m.e.Answer.Outcome == OK, s)
+	m.stay(m.e.Answer.Outcome == OK, s.renewed(m))
 }

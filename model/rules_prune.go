@@ -50,7 +50,7 @@ func (r *Rules) prunable(s KeyState, e *Event) comparison {
 	switch {
 	case s.State == Done:
 		return r.old(s, e)
-	case r.purgeable(s, cutOff, now):
+	case r.purgeable(s, cutOff, now), s.created != span{} && r.passed(s.created, cutOff) != yes:
 		return unclear
 	}
 	return no

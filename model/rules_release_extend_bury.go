@@ -2,6 +2,10 @@ package model
 
 // ownerCall handles Release, Extend and Bury.
 func (m *moves) ownerCall(s KeyState) {
+	if m.ClaimIsMark {
+		m.unmark(s)
+		return
+	}
 	mine := m.mine(s)
 	if m.mayIgnore(s, mine) {
 		m.stay(m.e.Answer.Outcome == OK, s)

@@ -6,6 +6,7 @@ package model
 func (m *moves) riskyMoves(s KeyState) {
 	answered := m.e.Answer.Outcome == OK
 	switch kind := m.e.Kind; {
+	case m.ClaimIsMark:
 	case kind == Release && m.ReleasesByKey:
 		m.removeByKey(s, answered)
 	case kind == Complete && !answered && m.e.Fault != 0 && m.e.held != nil: // its clean-up may be a release by key

@@ -6,6 +6,8 @@ import "slices"
 // or because an excused invariant allows it.
 func (r *Rules) goneByItself(s KeyState, e *Event, now span) comparison {
 	switch {
+	case s.State != Absent && r.Cap > 0 && e.Others >= r.Cap:
+		return unclear
 	case s.State == Processing && r.LeaseIsRecord && !s.byConsumer: // the lease inside a whole consumer is unknown
 		over := r.passed(now, s.lease)
 		switch {
@@ -18,7 +20,7 @@ func (r *Rules) goneByItself(s KeyState, e *Event, now span) comparison {
 	case s.State != Done && r.Retention == ByItself && r.purgeable(s, now.add(1-r.Window).widen(r.ClockError), now):
 		return unclear
 	case s.State != Done:
-		return no
+		return min(r.windowEnded(s, now), unclear)
 	case r.excuses(DoneStaysDone), r.excuses(RememberedInWindow) && (now.from > s.updated.to || e.Before > s.updated.to):
 		return unclear
 	case s.byConsumer && r.mayHaveForgotten(s, e):

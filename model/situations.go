@@ -107,6 +107,8 @@ func (r *Rules) Reached(s KeyState, e *Event) Situations {
 func (r *Rules) beginSituations(s KeyState, e *Event) Situations {
 	now := r.now(e)
 	switch {
+	case e.Answer.State == Mismatch:
+		return 0
 	case s.State == Done && e.Answer.Outcome == OK && s.HasResult:
 		return RedeliveryFoundDone | ResultReturned
 	case s.State == Done && e.Answer.Outcome == OK:

@@ -130,6 +130,9 @@ const (
 	Processing State = "PROCESSING" // a worker claimed the message and holds a lease
 	Done       State = "DONE"       // the message was processed; Prune may remove the record
 	Dead       State = "DEAD"       // the message is a dead letter; only Replay makes it claimable again
+
+	// Mismatch is only an answer: Begin has refused a payload whose fingerprint differs from that of the record.
+	Mismatch State = "MISMATCH"
 )
 
 // Record is what a store returns about one key. A field that the store does not keep stays zero, and the

@@ -64,7 +64,7 @@ type Consumer = adapters.Consumer
 // [adapters.BatchConsumer].
 type BatchConsumer = adapters.BatchConsumer
 
-// Store names the functions of a dedup store. It is a [ByClaim], a [ByKey] or an [Inbox]. [adapters.Store] says what the kit
+// Store names the functions of a dedup store. It is a [ByClaim], a [ByKey], a [Marker] or an [Inbox]. [adapters.Store] says what the kit
 // tries with it.
 type Store = adapters.Store
 
@@ -75,6 +75,9 @@ type ByClaim[C any] = adapters.ByClaim[C]
 // ByKey is a [Store] whose Begin returns only whether it granted the claim. Set Begin, Complete, and one of Prune, TTL and
 // Forever. Its fields are documented at [adapters.ByKey].
 type ByKey = adapters.ByKey
+
+// Marker is a [Store] whose single call checks and marks a message. Its fields are documented at [adapters.Marker].
+type Marker = adapters.Marker
 
 // Inbox is a [Store] that records a message and its effect in one transaction. Set Once, and one of Prune, TTL and Forever. Its
 // fields are documented at [adapters.Inbox].

@@ -18,6 +18,12 @@ func (s *Step) mixInto(h uint64) uint64 {
 	if s.Shared {
 		h = HashText(h, "shared")
 	}
+	if s.OtherPayload {
+		h = HashText(h, "other payload")
+	}
+	if s.Messages > 0 {
+		h = mixed(h, uint64(s.Messages))
+	}
 	if s.Lockstep {
 		h = HashText(h, "lockstep")
 	}

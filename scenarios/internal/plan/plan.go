@@ -45,6 +45,8 @@ const (
 	ContinueStep Verb = "continue" // a worker that stands still goes on
 	NextStep     Verb = "step"     // a stepwise call makes its next request or external effect, with Step.Fault or without
 
+	FloodStep Verb = "flood" // a worker handles very many messages whose ids begin with that of the key, to find a cap
+
 	PublishStep Verb = "publish" // loop tier: the message is appended to a partition of the topic
 
 	ServerCrashStep Verb = model.ServerCrash // the server is killed and started again
@@ -70,8 +72,11 @@ type Step struct {
 	Claim    ClaimChoice
 	Effect   int64       // the amount that an effect writes
 	Reason   ReasonValue // why a claim is released or buried
-	Result   ResultValue // what CompleteResult stores
-	Fault    Fault
+	Result   ResultValue // what a completion stores
+	// OtherPayload says that a Begin reuses the key for another request.
+	OtherPayload bool
+	Messages     int // of FloodStep
+	Fault        Fault
 	// Request is the request of the call at which the fault fires, from 1. For CrashWithin without a server it counts
 	// how often the store asks whether its worker is alive.
 	Request int
@@ -115,14 +120,14 @@ func allClaims() []ClaimChoice { return []ClaimChoice{Previous, First, Handed, N
 // IsCall reports whether the step calls the store.
 func (s *Step) IsCall() bool {
 	switch s.Verb {
-	case ClockStep, SkewStep, CrashStep, ContinueStep, NextStep, PublishStep, ServerCrashStep, DeliveryFaultStep, EnvironmentFaultStep, WriteStep, FinishStep, CatchUpStep:
+	case ClockStep, SkewStep, CrashStep, ContinueStep, NextStep, FloodStep, PublishStep, ServerCrashStep, DeliveryFaultStep, EnvironmentFaultStep, WriteStep, FinishStep, CatchUpStep:
 		return false
 	}
 	return true
 }
 
 func (s *Step) hasKey() bool {
-	return s.Verb == DeliveryFaultStep || s.Verb == PublishStep || s.Verb == WriteStep || s.Verb == FinishStep || s.IsCall() && s.Verb.Keyed()
+	return s.Verb == DeliveryFaultStep || s.Verb == FloodStep || s.Verb == PublishStep || s.Verb == WriteStep || s.Verb == FinishStep || s.IsCall() && s.Verb.Keyed()
 }
 
 func hasNoWorker(v Verb) bool {

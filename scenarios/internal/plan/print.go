@@ -77,6 +77,7 @@ func stepFields(s *Step) []stepField {
 		textField("claim", &s.Claim, allClaims),
 		numberField("amount", &s.Effect), textField("reason", &s.Reason, func() []ReasonValue { return Reasons()[1:] }),
 		textField("result", &s.Result, func() []ResultValue { return Results()[1:] }),
+		flagField("payload", &s.OtherPayload, "other"), numberField("messages", &s.Messages),
 		faultField(&s.Fault), numberField("request", &s.Request), numberField("commands", &s.Commands),
 		numberField("held", &s.Held), flagField("context", &s.Cancelled, "cancelled"),
 		flagField("run", &s.Stepwise, "stepwise"), flagField("pace", &s.Lockstep, "lockstep"), flagField("process", &s.Shared, "shared"),

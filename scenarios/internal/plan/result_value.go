@@ -1,6 +1,12 @@
 package plan
 
-import "strings"
+import (
+	"fmt"
+	"hash/crc32"
+	"strings"
+
+	"github.com/effectonce/effectonce/model"
+)
 
 // ResultValue names a value to store as a message's result. Each of them is one that some stores confuse with another.
 type ResultValue string
@@ -39,4 +45,16 @@ func (v ResultValue) Bytes() []byte {
 		return []byte(strings.Repeat("many\n", manyBytes/len("many\n")))
 	}
 	panic("plan: unknown result value " + string(v))
+}
+
+// OfClaim is Bytes for a store with its own functions. The usual result is JSON that names its claim and its message. Its fields are
+// in the order of jsonb, and of the alphabet.
+func (v ResultValue) OfClaim(key model.Key, claim int) []byte {
+	switch v {
+	case NilBytes:
+		return fmt.Appendf(nil, `{"claim":%d,"message":"m%04x"}`, claim, uint16(crc32.ChecksumIEEE([]byte(key.String()))))
+	case ManyBytes:
+		return fmt.Appendf(nil, `{"claim":%d,"message":%q}`, claim, v.Bytes())
+	}
+	return v.Bytes()
 }

@@ -54,6 +54,8 @@ func harmOf(risk model.Risk, excused *model.Operation) string {
 func (g *Campaign) seenWithoutWitness(risk model.Risk, t *Totals) string {
 	p := g.Planner.Profile
 	switch {
+	case risk == model.CrashBlocksMessage && p.Contract.ClaimIsMark:
+		return "after a crash or a fault, a message is dropped for as long as its mark lasts"
 	case risk == model.CrashBlocksMessage && p.BlocksForEver():
 		return "after a crash or a fault, a message is blocked for ever"
 	case risk == model.CrashBlocksMessage && p.FixedLease >= p.Contract.Window:

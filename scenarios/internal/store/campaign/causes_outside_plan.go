@@ -84,6 +84,8 @@ func (g *Campaign) harnessHint(h *model.History, r *checker.Reason) string {
 	switch {
 	case g.outside.separate && slices.ContainsFunc(shown, func(o model.Operation) bool { return o.Handle != shown[0].Handle }):
 		return "Two workers do not see each other's records. If this is so only in the test, let Open return one store for each Env.Namespace, as scenarios.Shared does."
+	case g.found.NeedsClaim && !h.Contract.ClaimIsMark && grantsTwiceInARow(shown):
+		return "The store has no claim: it asks first and marks after the work, so each duplicate that comes during the work has its effect, too."
 	case g.outside.noEffects && r.Invariant == model.NoLostEffect:
 		return "Harness.Effects found no effect at all, even for new messages without a fault: either none is written, or it reads another place."
 	case g.ignoresClock() && needsClock(r.Invariant, shown):
@@ -94,6 +96,16 @@ func (g *Campaign) harnessHint(h *model.History, r *checker.Reason) string {
 		return "Release must leave a DONE record alone: workers also release in a defer, and after a completion that returned an error but took effect."
 	}
 	return checker.ContractHint(h, time.Now())
+}
+
+// grantsTwiceInARow reports whether a new message was granted to two calls that neither raced nor waited.
+func grantsTwiceInARow(shown []model.Operation) bool {
+	if len(shown) < 2 {
+		return false
+	}
+	a, b := &shown[0], &shown[1]
+	isPlain := a.Key == b.Key && a.Payload == b.Payload && a.Fault == 0 && b.Fault == 0 && b.ID == 2 && a.Return < b.Call
+	return isPlain && a.Granted() && b.Granted() && b.Now.Sub(a.Now) < min(a.Lease/4, model.DefaultClockError)
 }
 
 // passesWithReaper reports whether a history passes if leases may end a little later.

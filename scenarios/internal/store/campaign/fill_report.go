@@ -101,18 +101,30 @@ func (g *Campaign) reportFailure(t *Totals, f *diagnose.Failure) checker.Report 
 	return r
 }
 
-// addStatements runs a failed plan once more to see the requests of all its calls. If that goes another way, only those of the
-// interleaved calls are known.
-func (g *Campaign) addStatements(ctx context.Context, b *sandbox.Sandbox, f *diagnose.Failure, r *checker.Report) {
-	all := f.Result.Statements
-	if reason := f.Judgement.Reason; g.Target.Upstream != "" && f.Plan.Tier == plan.Stepped && reason.Invariant != model.EveryCallReturns && !f.Plan.BreaksServer() {
-		if again, err := runTraced(ctx, b, f.Plan); err == nil && slices.EqualFunc(again.History.Operations, f.Result.History.Operations, answersAlike) {
-			all = again.Statements
+// traced runs a failed plan again with the requests of all its calls recorded, and returns that run if it fails for the same
+// reason. Otherwise only the requests of the interleaved calls are known.
+func (g *Campaign) traced(ctx context.Context, b *sandbox.Sandbox, f *diagnose.Failure) *diagnose.Failure {
+	id := f.Judgement.Reason.Invariant
+	if g.Target.Upstream == "" || f.Plan.Tier != plan.Stepped || id == model.EveryCallReturns || f.Plan.BreaksServer() {
+		return f
+	}
+	for range controlRuns {
+		r, err := runTraced(ctx, b, f.Plan)
+		if err != nil {
+			break
+		}
+		r.History.Seed = f.Result.History.Seed
+		if j := r.Judge(&checker.Judge{Together: f.Together}); j.Verdict == checker.Violated && j.Reason.Invariant == id {
+			return &diagnose.Failure{Number: f.Number, Plan: f.Plan, Result: r, Judgement: j, Together: f.Together}
 		}
 	}
+	return f
+}
+
+func addStatements(f *diagnose.Failure, r *checker.Report) {
 	for i := range r.Reasons {
 		r.Reasons[i].Sentence += nameRace(f, &r.Reasons[i])
-		for _, s := range all {
+		for _, s := range f.Result.Statements {
 			if slices.Contains(r.Reasons[i].Operations, s.Operation) {
 				s.Text = secrets.Hide(s.Text)
 				r.Reasons[i].Statements = append(r.Reasons[i].Statements, s)
@@ -121,15 +133,29 @@ func (g *Campaign) addStatements(ctx context.Context, b *sandbox.Sandbox, f *dia
 	}
 }
 
-// nameRace names two interleaved calls of a failure. The answers do not tell which of them lacks its guard.
+// nameRace names the last two interleaved calls up to the wrong answer. The answers do not tell which of them lacks its guard.
 func nameRace(f *diagnose.Failure, r *checker.Reason) string {
-	calls := f.Result.History.Operations
-	for i := 1; i < len(r.Operations) && f.Plan.Tier == plan.Stepped; i++ {
-		if a, b := &calls[r.Operations[i-1]-1], &calls[r.Operations[i]-1]; a.Worker != b.Worker && b.Call < a.Return {
-			return fmt.Sprintf(" The requests of #%d and #%d were interleaved, so the bug can be in either call.", a.ID, b.ID)
+	if f.Plan.Tier != plan.Stepped || r.ShownBy != 0 && !slices.ContainsFunc(r.Operations, racesWith(f, r.WrongOperation)) {
+		return ""
+	}
+	for _, id := range slices.Backward(r.Operations) {
+		if id > r.WrongOperation {
+			continue
+		}
+		if at := slices.IndexFunc(r.Operations, racesWith(f, id)); at >= 0 {
+			rival := r.Operations[at]
+			return fmt.Sprintf(" The requests of #%d and #%d were interleaved, so the bug can be in either call.", min(id, rival), max(id, rival))
 		}
 	}
 	return ""
+}
+
+func racesWith(f *diagnose.Failure, id int) func(other int) bool {
+	calls := f.Result.History.Operations
+	return func(other int) bool {
+		a, b := &calls[id-1], &calls[other-1]
+		return a.Worker != b.Worker && b.Call < a.Return && a.Call < b.Return
+	}
 }
 
 func runTraced(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan) (*run.Result, error) {
@@ -140,10 +166,4 @@ func runTraced(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan) (*run.Resu
 	}
 	x.Traced = true
 	return x.Stepped(ctx)
-}
-
-// answersAlike leaves out tokens and times, which can differ in each run.
-func answersAlike(o, p model.Operation) bool {
-	a, b := &o.Answer, &p.Answer
-	return o.Kind == p.Kind && a.Outcome == b.Outcome && a.Yes == b.Yes && a.State == b.State && a.Count == b.Count && a.DeliveryResult == b.DeliveryResult
 }

@@ -29,7 +29,7 @@ type finding struct {
 	call   model.Kind     // that violated the invariant
 	beyond *target.Target // with which the run can go on; nil: it cannot
 
-	doubtsAgeing bool
+	doubtsAgeing, isOfCap bool
 }
 
 // Report shrinks a failing plan, goes on past it, and reports.
@@ -96,7 +96,9 @@ func (g *Campaign) violatesOwnContract(f *diagnose.Failure) bool {
 
 // withFinding lists one cause once. If a call is wrong in the same way with a limit stated, that limit was not the cause.
 func withFinding(all []finding, f finding) []finding {
-	isAlike := func(known finding) bool { return known.Invariant == f.Invariant && known.call == f.call }
+	isAlike := func(known finding) bool {
+		return known.Invariant == f.Invariant && known.call == f.call || known.isOfCap && f.isOfCap
+	}
 	if slices.ContainsFunc(all, func(known finding) bool { return isAlike(known) && known.Lines == nil }) {
 		return all
 	}
@@ -172,6 +174,11 @@ func (g *Campaign) classify(f *diagnose.Failure) (found finding) {
 		return g.blockedForEver()
 	case reason == nil:
 		return found
+	case f.Result.Flood.IsWrong:
+		found.Invariant, found.isOfCap = reason.Invariant, true
+		return found
+	case g.mayBeCap(f):
+		return g.offerCap(reason.Invariant)
 	}
 	var stated model.Contract
 	found.Finding, stated = checker.KnownLimit(h)

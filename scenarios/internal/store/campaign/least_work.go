@@ -24,7 +24,7 @@ func (g *Campaign) scope() *checker.Scope {
 		InProcess: !p.HasServer, RealTime: p.RealTime, Shortened: p.CallsInTime > 0, LateOwnersOpen: g.completesByKey() && p.Contract.CompletesByKey == "",
 		Situations: map[string]string{run.Overlapped: string(plan.Concurrent)},
 	}
-	s.LeaseFillsWindow, s.Grows = p.FixedLease >= p.Contract.Window, p.Grows
+	s.LeaseFillsWindow, s.Grows = p.FixedLease >= p.Contract.Window || p.Contract.ClaimIsMark, p.Grows
 	s.LeaseFillsWindow = s.LeaseFillsWindow && !p.Contract.Accepts(model.CrashBlocksMessage)
 	s.LateOwnersOpen = s.LateOwnersOpen && !p.Contract.Accepts(model.LateWorker)
 	s.HandWritten = g.handwrittenNames()

@@ -3,6 +3,7 @@ package campaign
 import (
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
@@ -14,6 +15,9 @@ func optionalParts(c model.Contract) []target.Optional {
 	if c.AcceptsKey == nil || c.AcceptsKey("orders", "m1") == nil {
 		all = append(all, target.Optional{Name: "an unusual key", In: hasUnusualKey()})
 	}
+	all = append(all,
+		target.Optional{Name: "an unusual result", In: has(hasUnusualResult)},
+		target.Optional{Name: "another payload", In: has(func(o *model.Operation) bool { return o.Payload > 1 })})
 	for _, call := range []struct {
 		name string
 		kind model.Kind
@@ -46,6 +50,10 @@ func hasUnusualKey() func([]*model.Operation) bool {
 	return has(func(o *model.Operation) bool {
 		return o.Kind.Keyed() && (o.Key.Consumer != "orders" || !ordinary.MatchString(o.Key.ID))
 	})
+}
+
+func hasUnusualResult(o *model.Operation) bool {
+	return o.HasResult && (!strings.HasPrefix(o.Result, "{") || len(o.Result) > 1<<10)
 }
 
 func completes(k model.Kind) bool {

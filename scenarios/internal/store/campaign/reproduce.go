@@ -91,6 +91,12 @@ func (g *Campaign) diagnose(ctx context.Context, t *Totals) (found finding, err 
 		g.Found(g.reportFailure(t, f))
 	}
 	s := g.shrinker(b)
+	if f.Result.Flood.IsWrong { // its plan is one step
+		found = g.classify(f)
+		found.report = g.reportFailure(t, f)
+		found.report.Replay = timesFailed(s.Replay(ctx, f))
+		return found, nil
+	}
 	if t.kept.IsSmall() {
 		f = s.WithOtherMessages(ctx, f)
 	} else if f = g.orInLockstep(ctx, f); !f.Plan.HasLockstep() { // such a plan is one pair of calls already
@@ -115,8 +121,9 @@ func (g *Campaign) diagnose(ctx context.Context, t *Totals) (found finding, err 
 			found = g.classify(f)
 		}
 	}
+	f = g.traced(ctx, b, f)
 	found.report = g.reportFailure(t, f)
-	g.addStatements(ctx, b, f, &found.report)
+	addStatements(f, &found.report)
 	found.report.Replay = timesFailed(failed, runs)
 	return found, nil
 }
@@ -194,7 +201,7 @@ func (g *Campaign) Replay(ctx context.Context) (checker.Report, error) {
 		return checker.Report{}, errors.Join(err, b.Close(context.WithoutCancel(ctx)))
 	}
 	if f.Judgement.Verdict == checker.Violated {
-		f = g.shrinker(b).WithOtherMessages(ctx, f)
+		f = g.traced(ctx, b, g.shrinker(b).WithOtherMessages(ctx, f))
 		if doubt := g.doubtAboutAgeing(ctx, f); doubt != "" {
 			f.Judgement.Verdict, f.Judgement.Reason, f.Judgement.Limit = checker.Inconclusive, nil, doubt
 		}
@@ -214,7 +221,7 @@ func (g *Campaign) Replay(ctx context.Context) (checker.Report, error) {
 	if f.Judgement.Verdict == checker.Violated {
 		again, of := g.shrinker(b).Replay(ctx, f)
 		failed, runs = 1+again, runs+of
-		g.addStatements(ctx, b, f, &report)
+		addStatements(f, &report)
 	}
 	report.Replay = timesFailed(failed, runs)
 	return report, b.Close(context.WithoutCancel(ctx))

@@ -117,6 +117,9 @@ func (g *Campaign) checkGuarantees(r *run.Result, p *plan.Plan, j *checker.Judge
 				r.Chaos.Blocked = true
 				j.Verdict = checker.Inconclusive
 				j.Limit = fmt.Sprintf("message %v never had its effect: with Contract.NoLease, no worker can take over a claim whose worker has crashed or missed the reply", k)
+				if g.Target.Contract.ClaimIsMark {
+					j.Limit = fmt.Sprintf("message %v never had its effect: it was marked, and then its worker crashed, failed or missed the reply", k)
+				}
 			}
 			return
 		}

@@ -22,6 +22,12 @@ func (g *Campaign) runHandwritten(ctx context.Context, total *Totals) error {
 		if err != nil || total.failure != nil && total.failure.Plan.Tier != plan.Concurrent { // a schedule shows a race without luck
 			return err
 		}
+		if err := g.lookForCap(ctx, total); err != nil {
+			return err
+		}
+		if total.failure != nil && total.failure.Result.Flood.IsWrong {
+			return nil
+		}
 	}
 	return g.searchPairs(ctx, total)
 }

@@ -153,7 +153,10 @@ func (l *loop) handleClaimed(ctx context.Context, d *delivery) {
 	if !l.reach(d, plan.AfterEffect) {
 		return
 	}
-	_, done := l.call(ctx, d, plan.AfterEffect, plan.Step{Verb: l.completion(d), Effect: amount})
+	done := l.chaos.run.Sandbox.Target.Contract.ClaimIsMark
+	if !done {
+		_, done = l.call(ctx, d, plan.AfterEffect, plan.Step{Verb: l.completion(d), Effect: amount})
+	}
 	l.chaos.setClaimed(d.key, !done)
 	if !done || !l.reach(d, plan.AfterComplete) {
 		return

@@ -32,6 +32,12 @@ func simplerSteps() []func(*plan.Step) {
 		func(s *plan.Step) { s.Held, s.Stepwise = 0, false },
 		func(s *plan.Step) { s.Cancelled = false },
 		func(s *plan.Step) { s.Claim = plan.Latest },
+		func(s *plan.Step) { s.OtherPayload = false },
+		func(s *plan.Step) {
+			if s.Verb != model.CompleteResult {
+				s.Result = plan.NilBytes
+			}
+		},
 		(*plan.Step).WithoutEdgeValues,
 		func(s *plan.Step) {
 			if s.Verb == model.BeginAs {

@@ -13,6 +13,7 @@ func (d *planDrawer) begin(w, k int, f plan.Fault) {
 	}
 	s := &d.keys[k]
 	step := plan.Step{Worker: w, Verb: model.Begin, Key: k + 1, Lease: d.drawLease(), Fault: f, Request: d.whichRequest(f)}
+	step.OtherPayload = d.Fingerprints && d.oneIn(8)
 	if d.Rebegins && d.bool.Draw(d.t, "") {
 		if again := d.latestNonce(w, k); again > 0 && d.bool.Draw(d.t, "") {
 			step.Nonce = again
@@ -61,6 +62,9 @@ func (d *planDrawer) finish(w, k int, f plan.Fault) {
 func (d *planDrawer) complete(w, k int, claim plan.ClaimChoice, f plan.Fault) {
 	if d.OneCall != "" {
 		d.deliver(w, k, f)
+		return
+	}
+	if d.Contract.ClaimIsMark {
 		return
 	}
 	step := plan.Step{Worker: w, Verb: d.keys[k].completion, Key: k + 1, Fault: f, Request: d.whichRequest(f)}

@@ -53,7 +53,7 @@ func (d *planDrawer) drawCompletion() plan.Verb {
 	if d.KeepsResults {
 		all = append(all, model.CompleteResult)
 	}
-	if !d.Lacks(model.Complete) {
+	if !d.Lacks(model.Complete) || d.Contract.ClaimIsMark {
 		all = append(all, model.Complete)
 	}
 	return all[d.intn(len(all))]

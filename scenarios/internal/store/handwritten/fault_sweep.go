@@ -46,6 +46,8 @@ func reachable(p target.Profile, operation model.Kind, state model.State) bool {
 	switch {
 	case operation == model.Prune && (state == model.Absent || p.Contract.Retention == model.ByItself):
 		return false // with nothing to remove, the store may answer without its server
+	case p.Contract.ClaimIsMark && state == model.Processing:
+		return false
 	case p.OneCall == model.ApplyOnce:
 		return state == model.Absent || state == model.Done
 	case operation.Fenced() && state == model.Absent: // the claim is older than the Prune that removed its record

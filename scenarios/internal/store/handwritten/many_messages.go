@@ -1,6 +1,7 @@
 package handwritten
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -29,6 +30,7 @@ func manyMessages(p target.Profile) (messages int, name string) {
 	if p.HasServer {
 		messages = messagesOnServer
 	}
+	messages = target.WithinCap(p.Contract, messages)
 	if most := max(fewestMessages, p.CallsInTime/2); p.CallsInTime > 0 && most < messages {
 		return most, fmt.Sprintf("a message stays DONE while %d others are handled", most-1)
 	}
@@ -74,7 +76,7 @@ func (b *planBuilder) concurrentClaims() int {
 	if b.HasServer || b.CallsInTime > 0 {
 		return concurrentClaimsOnServer
 	}
-	return concurrentClaimsInProcess
+	return target.WithinCap(b.Contract, concurrentClaimsInProcess)
 }
 
 // claimAtOnce lets all workers claim each message from the given one on, in a round of its own.
@@ -93,14 +95,12 @@ func (b *planBuilder) claimAtOnce(first int) {
 	}
 }
 
-// confusableGroups splits the confusable keys into one group of groups for each plan: a single one, unless the store is slow.
+// confusableGroups splits the confusable keys into one group of groups for each plan: a single one, unless the store is slow or small.
 func confusableGroups(p target.Profile) [][][]model.Key {
 	groups := generate.ConfusableKeys()
-	if p.CallsInTime == 0 {
-		return [][][]model.Key{groups}
-	}
-	const callsOfGroup = 6
-	return slices.Collect(slices.Chunk(groups, max(1, p.CallsInTime/callsOfGroup)))
+	const callsOfGroup = 6 // more than it has keys
+	calls := target.WithinCap(p.Contract, cmp.Or(p.CallsInTime, callsOfGroup*len(groups)))
+	return slices.Collect(slices.Chunk(groups, max(1, calls/callsOfGroup)))
 }
 
 // confusableMessages claims a message for every confusable key. Then it completes the first message of each group and

@@ -26,14 +26,15 @@ type Pair struct {
 
 // startState is a state of a record, with the calls that change it. Two calls that change nothing cannot race.
 type startState struct {
-	reach     func(*planBuilder)
-	changedBy []model.Kind
-	partners  []model.Kind     // nil: every operation
-	then      model.Kind       // changes the record again after the first of changedBy
-	claim     plan.ClaimChoice // that worker 2 presents
-	claimed   bool             // there is a claim to present
-	leaseEnds bool             // during the call of worker 1
-	ttlEnds   bool             // with the lease
+	reach        func(*planBuilder)
+	changedBy    []model.Kind
+	partners     []model.Kind     // nil: every operation
+	then         model.Kind       // changes the record again after the first of changedBy
+	claim        plan.ClaimChoice // that worker 2 presents
+	claimed      bool             // there is a claim to present
+	leaseEnds    bool             // during the call of worker 1
+	ttlEnds      bool             // with the lease
+	otherPayload bool             // of worker 1
 }
 
 func storeStates(p target.Profile) []startState {
@@ -51,12 +52,16 @@ func storeStates(p target.Profile) []startState {
 			startState{reach: func(b *planBuilder) { b.expiredClaim(2); b.begin(1) }, changedBy: []model.Kind{finishing}, partners: ofOwner, claimed: true},
 			startState{changedBy: claims[:1], partners: claims[:1], leaseEnds: true})
 	}
+	if p.Fingerprints {
+		all = append(all, startState{changedBy: claims[:1], partners: claims[:1], then: finishing, otherPayload: true},
+			startState{reach: func(b *planBuilder) { b.expiredClaim(2) }, changedBy: claims[:1], claimed: true, otherPayload: true})
+	}
 	// In real time, the chaos tier lets records expire inside a Begin. Data ages only between its rounds.
 	if p.Ages && !p.Contract.NoLease {
 		all = append(all, startState{reach: func(b *planBuilder) { b.begin(2) }, changedBy: claims[:1], partners: claims[:1], leaseEnds: true})
 	}
 	if p.Ages && p.Contract.Retention == model.ByItself {
-		all = append(all, startState{reach: claimAnd(finishing), changedBy: claims[:1], partners: claims[:1], leaseEnds: true, ttlEnds: true})
+		all = append(all, startState{reach: func(b *planBuilder) { b.begin(1); b.finish(1) }, changedBy: claims[:1], partners: claims[:1], leaseEnds: true, ttlEnds: true})
 	}
 	// A heartbeat and its worker present the same claim.
 	all = append(all, startState{reach: func(b *planBuilder) { b.begin(1) }, changedBy: ofOwner, claim: plan.Handed, claimed: true},
@@ -114,7 +119,7 @@ func Pairs(p target.Profile, commits []int) []Pair {
 					all = append(all, s.pair(p, first, second, ""))
 				}
 			}
-			if i == 0 && s.then != "" && can(first) {
+			if i == 0 && s.then != "" && can(first) && !p.Lacks(s.then) {
 				all = append(all, s.pair(p, first, first, s.then))
 			}
 		}
@@ -129,13 +134,14 @@ func endOneClaimTwice(first, second model.Kind) bool {
 }
 
 func (s *startState) pair(p target.Profile, first, second, then model.Kind) Pair {
-	pair := Pair{Alike: first == second && then == "" && !s.leaseEnds && (!s.claimed || first == model.Prune)}
+	pair := Pair{Alike: first == second && then == "" && !s.leaseEnds && !s.otherPayload && (!s.claimed || first == model.Prune)}
 	pair.Before = build(p, plan.Stepped, 2, func(b *planBuilder) {
 		b.longLease = p.RealTime && !s.leaseEnds // a busy machine must not end it
 		if s.reach != nil {
 			s.reach(b)
 		}
 		b.stepwise(1, first)
+		b.last().OtherPayload = s.otherPayload
 		secondCall := func() {
 			b.longLease = p.RealTime
 			if b.stepwise(2, second); second.Fenced() {

@@ -70,7 +70,7 @@ func (b *planBuilder) beginning() model.Kind { return cmp.Or(b.OneCall, model.Be
 
 // finish completes the message. For an inbox or a consumer it does nothing.
 func (b *planBuilder) finish(worker int) {
-	if b.OneCall == "" {
+	if b.OneCall == "" && !b.Contract.ClaimIsMark {
 		b.call(worker, b.finishing())
 	}
 }

@@ -46,14 +46,25 @@ func All(p target.Profile) []Case {
 func Gaps(p target.Profile) []string {
 	messages, _ := manyMessages(p)
 	gaps := []string{fmt.Sprintf("a cache or a Prune with a limit above %d records would go unnoticed", messages-1)}
-	if messages < messagesOnServer || !p.HasServer && messages < messagesInProcess {
+	switch {
+	case p.CallsInTime > 0 && (messages < messagesOnServer || !p.HasServer && messages < messagesInProcess):
 		gaps[0] = "Budget: the store is slow, so " + gaps[0]
+	case Flood(p) != nil && p.Prunes:
+		gaps[0] = fmt.Sprintf("a Prune with a limit above %d records would go unnoticed", messages-1)
+	case Flood(p) != nil:
+		gaps = nil
+	}
+	if p.Contract.Cap > 0 {
+		gaps = append(gaps, "Cap: races and faults in a full store, and a claim that it evicts")
+	}
+	if p.Releases && p.Contract.ClaimIsMark {
+		gaps = append(gaps, "a worker that releases after the dedup window: it would remove the next mark")
 	}
 	if p.Releases && p.Contract.ReleasesByKey {
 		gaps = append(gaps, "a worker that repeats its release: Release names no owner, so it would end the next worker's claim")
 	}
 	if p.Contract.WindowFromClaim {
-		gaps = append(gaps, fmt.Sprintf("WindowFromClaim: a message is remembered for %v less the time of its work", p.Contract.Window))
+		gaps = append(gaps, fmt.Sprintf("WindowFromClaim: a message is remembered for %v less the time since its first claim, and that end or a Prune may take a live claim", p.Contract.Window))
 	}
 	if p.RealTime {
 		why := "Advance is not set"
@@ -75,7 +86,7 @@ func singlePlans(p target.Profile) []Case {
 		return &all[len(all)-1]
 	}
 	add("a duplicate delivery is handled once", 3, (*planBuilder).duplicateDelivery)
-	if p.Releases && p.Contract.ReleasesByKey { // early, because a run can go on past these risks, but not past each bug
+	if p.Releases && p.Contract.ReleasesByKey && !p.Contract.ClaimIsMark { // early, because a run can go on past these risks, but not past each bug
 		add("a worker releases after its lease", 3, (*planBuilder).lateRelease)
 		add("a worker releases after its completion", 2, (*planBuilder).deferredRelease)
 	}
@@ -84,6 +95,15 @@ func singlePlans(p target.Profile) []Case {
 		add("the first owner stays refused after many takeovers", 2, (*planBuilder).staleTokens)
 	}
 	add("unusual amounts and results are kept, and no reason changes a state", 2, (*planBuilder).edgeValues)
+	if p.Replays {
+		add("a duplicate gets the result of its own message", 2, func(b *planBuilder) { b.keptResults(plan.NilBytes, plan.NilBytes) })
+	}
+	if p.UnusualResults != nil {
+		add("a duplicate gets an unusual result whole", 2, func(b *planBuilder) { b.keptResults(p.UnusualResults...) })
+	}
+	if p.Fingerprints {
+		add("a key with another payload is refused, and changes nothing", 2, (*planBuilder).otherPayloads)
+	}
 	for _, groups := range confusableGroups(p) {
 		add("confusable message ids stay apart, and Prune removes them all", 2, func(b *planBuilder) { b.confusableMessages(groups) })
 	}

@@ -82,7 +82,7 @@ func handleOnce(ctx context.Context, h *worker.Handle, c model.Contract, namespa
 			claimed, met = err == nil && result == model.ResultApplied, err == nil && result == model.ResultDuplicate
 		default:
 			r, granted, err := h.Store.Begin(ctx, k.Consumer, k.ID, plan.Epoch, leaseOf(c))
-			claimed, met = err == nil && granted, err == nil && !granted && (r.State == model.Processing || c.NoRecord)
+			claimed, met = err == nil && granted, err == nil && !granted && (r.State == model.Processing || c.NoRecord || c.ClaimIsMark)
 		}
 		return nil
 	})

@@ -51,6 +51,11 @@ func Store(ctx context.Context, t target.Target, server *sandbox.Server, c *conf
 	}
 	found.Gaps = slices.Concat(found.Gaps, first.Plugged.Gaps, t.NearMisses(&first.Capabilities), refusedKeys(t.Contract))
 	found.Gaps = append(found.Gaps, missingUpstream(ctx, here, first)...)
+	if first.Replays {
+		results, gaps := acceptedResults(ctx, here, first)
+		found.Capabilities.UnusualResults = results
+		found.Gaps = append(found.Gaps, gaps...)
+	}
 	if !replay {
 		past, err := checkConnections(ctx, here)
 		if err != nil {
@@ -105,6 +110,9 @@ func OpenFirst(ctx context.Context, b *sandbox.Sandbox) (*worker.Handle, error) 
 func checkCapabilities(t target.Target, c *target.Capabilities, required []string) error {
 	if c.Committer != nil && t.Effects == nil {
 		return fmt.Errorf("scenarios: %s: the store commits effects, but Effects is not set, so nothing can count them", t.Name)
+	}
+	if c.Plug == nil && (t.Contract.Cap > 0 || t.Contract.ClaimIsMark) {
+		return fmt.Errorf("scenarios: %s: Contract.Cap and ClaimIsMark are checked only in a store of InMemory or Database.Store", t.Name)
 	}
 	if by := t.CompletesByClaim(c); t.Contract.CompletesByKey != "" && by != "" {
 		return fmt.Errorf("scenarios: %s: Contract.CompletesByKey says that the store cannot refuse a late owner, but the store implements %s, which does; remove one of them", t.Name, by)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/flood"
 	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
 	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
 )
@@ -25,6 +26,8 @@ type Execution struct {
 	Traffic plan.Traffic
 	// Traced makes a stepped run note the statements of every call, and not only of interleaved ones.
 	Traced bool
+	// FloodTime ends a flood; 0: only its count does.
+	FloodTime time.Duration
 
 	// The chaos tier sets these. Disturbed reports whether a fault of the environment may delay or break any call; while
 	// SettleLater is set, unknown outcomes stay open until the environment is healthy again; OnCall is told of each call.
@@ -35,6 +38,7 @@ type Execution struct {
 
 	time        atomic.Int64 // the plan's, in ns since the epoch
 	ageing      Ageing
+	flood       flood.Result
 	handles     int             // opened so far
 	reconnected []bool          // by worker: a fault ended its connection, so that the new one needs a warm-up
 	barriers    []*barrier      // by worker: for its next call

@@ -11,6 +11,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
+	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
 )
 
@@ -26,7 +27,7 @@ func InLockstep(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan) (*Result,
 	if slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Lockstep && s.Verb == model.Prune }) {
 		messages = messagesWithPrune
 	}
-	spread, origins := p.Spread(messages)
+	spread, origins := p.Spread(target.WithinCap(b.Target.Contract, messages))
 	if accepts, k := b.Target.Contract.AcceptsKey, spread.Keys[0]; accepts != nil && accepts(k.Consumer, k.ID) != nil {
 		spread, origins = p.Spread(1)
 	}

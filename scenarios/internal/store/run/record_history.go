@@ -104,6 +104,17 @@ func (l *Log) write(ops []model.Operation, answered time.Time, over, offline boo
 	}
 }
 
+// addWhole records a call that has run alone, and returns its number.
+func (l *Log) addWhole(o model.Operation, step int) int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	o.ID, o.Call, o.Return = len(l.history.Operations)+1, l.moment+1, l.moment+2
+	l.moment = o.Return
+	l.history.Operations = append(l.history.Operations, o)
+	l.notes = append(l.notes, Note{Step: step})
+	return o.ID
+}
+
 // Next returns the next moment in the order of events.
 func (l *Log) Next() int64 {
 	l.mu.Lock()

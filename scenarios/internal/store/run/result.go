@@ -10,6 +10,7 @@ import (
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/flood"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 
@@ -21,6 +22,7 @@ type Result struct {
 	Traffic     plan.Traffic
 	Statements  []checker.Statement // see [Execution.Traced]
 	Chaos       ChaosResult
+	Flood       flood.Result
 	Ageing      Ageing
 	// Overlaps and Raced are those of a plan in lockstep, see [worker.Meeting.Overlaps].
 	Overlaps int
@@ -48,7 +50,7 @@ type ChaosResult struct {
 func (x *Execution) Finish(ctx context.Context) (*Result, error) {
 	r := &Result{Traffic: x.Traffic, Statements: x.Log.sortedStatements(), ClockWasSet: x.Clock.WasSet(x.Sandbox.Target.Contract.WithDefaults().ClockError)}
 	r.ReusedSessions = x.Sandbox.ReusedSessions()
-	r.Ageing = x.ageing
+	r.Ageing, r.Flood = x.ageing, x.flood
 	r.leftOut = x.Sandbox.Target.LeftOut
 	if x.hung {
 		x.Sandbox.Abandon()
@@ -107,7 +109,7 @@ func (x *Execution) readEffects(ctx context.Context) error {
 // left, what looks right may be wrong.
 func (r *Result) Judge(by *checker.Judge) checker.Judgement {
 	j := by.Judge(r.History)
-	if j.Verdict == checker.Violated && target.FirstBefore(r.leftOut, r.History, cmp.Or(j.Reason.ShownBy, j.Reason.WrongOperation)) != nil {
+	if j.Verdict == checker.Violated && !r.Flood.IsWrong && target.FirstBefore(r.leftOut, r.History, cmp.Or(j.Reason.ShownBy, j.Reason.WrongOperation)) != nil {
 		r.IsKnown = true
 		j.Verdict, j.Reason = checker.Pass, nil
 		return j

@@ -158,6 +158,8 @@ func (x *Execution) betweenCalls(ctx context.Context, s *plan.Step) error {
 			x.Workers[i].Time = x.Now()
 		}
 		return err
+	case plan.FloodStep:
+		return x.floodStep(ctx, s)
 	case plan.SkewStep:
 		x.Workers[s.Worker-1].Skew = s.By
 	case plan.CrashStep:

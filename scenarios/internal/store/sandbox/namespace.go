@@ -7,6 +7,7 @@ import (
 
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 
 type namespace struct {
@@ -27,7 +28,8 @@ const mostAgedMessages = 150
 
 // PrepareFor is Prepare, in a namespace that has room for the plan's messages.
 func (b *Sandbox) PrepareFor(ctx context.Context, p *plan.Plan) error {
-	if b.Target.Ages && b.namespace.messages > mostAgedMessages {
+	all := b.namespace.messages + len(p.Keys)
+	if b.Target.Ages && b.namespace.messages > mostAgedMessages || target.WithinCap(b.Target.Contract, all) < all {
 		b.Discard()
 	}
 	err := b.Prepare(ctx, p.Tier)

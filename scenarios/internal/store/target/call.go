@@ -17,6 +17,7 @@ type Call struct {
 	Nonce, Reason string
 	Claim         model.Record // that the worker presents
 	Result        []byte
+	OtherPayload  bool
 	Effect        model.Effect
 	Delivery      int
 	Before        time.Time // the cut-off of a Prune
@@ -35,6 +36,9 @@ type Caller func(ctx context.Context, c *Call) error
 // Make calls the method of the handle. A panic of the store is not recovered.
 func (found *Capabilities) Make(ctx context.Context, c *Call) (err error) {
 	consumer, id := c.Key.Consumer, c.Key.ID
+	if found.Replays || found.Fingerprints {
+		ctx = found.Plug.Carrying(ctx, c.OtherPayload, c.Result)
+	}
 	switch c.Kind {
 	case model.Begin:
 		c.Record, c.Yes, err = found.Store.Begin(ctx, consumer, id, c.Now, c.Lease)

@@ -38,6 +38,8 @@ func (t Target) validateLimits() error {
 	case 2*unsharp >= spare:
 		return fmt.Errorf("Contract.Precision and ClockError are %v together, but must be below %v, half of the time between Redelivery (%v) and Window (%v): otherwise a message that is forgotten too early, and has two effects, would count as a pass. Give the store under test a longer Window or TTL",
 			unsharp, spare/2, c.Redelivery, c.Window)
+	case 0 < c.Cap && c.Cap < LeastCap:
+		return fmt.Errorf("Cap is %d, but the messages of one plan need room: give the store under test a cap of at least %d", c.Cap, LeastCap)
 	case c.Window > maxWindow:
 		return fmt.Errorf("Contract.Window is %v, more than the %v that a plan can live through several times; test the store with a shorter one", c.Window, maxWindow)
 	}
@@ -74,4 +76,15 @@ func (t Target) WaivedInvariants(found *Capabilities) (waived, all int) {
 		}
 	}
 	return waived, all
+}
+
+// LeastCap has room for each random plan.
+const LeastCap = 100
+
+// WithinCap returns how many of so many messages a namespace may hold. It leaves room for warm-ups. Only a flood goes beyond it.
+func WithinCap(c model.Contract, messages int) int {
+	if c.Cap == 0 {
+		return messages
+	}
+	return min(messages, c.Cap-c.Cap/4)
 }

@@ -34,6 +34,10 @@ func (p Profile) Misfit(of *plan.Plan) (line, why string) {
 		switch {
 		case s.IsCall() && s.Verb != model.External && !slices.Contains(p.Operations, s.Verb):
 			return s.Line(), "the store has no such operation"
+		case s.OtherPayload && !p.Fingerprints:
+			return s.Line(), "the store keeps no fingerprint"
+		case s.Verb == plan.FloodStep && p.Plug == nil:
+			return s.Line(), "a flood needs a store that names its functions"
 		case s.Verb == plan.ClockStep && s.By < 0 && p.ServerClock:
 			return s.Line(), "the server's clock cannot go back"
 		case p.RealTime && now > max(longWaits*p.MaxWait(), 4*p.LongestWindow()):

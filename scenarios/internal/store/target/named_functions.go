@@ -2,10 +2,12 @@ package target
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // Plugged says how a store that names its functions, as in adapters.ByClaim, differs from one that implements the interfaces of
@@ -22,8 +24,23 @@ type Plugged struct {
 	Infallible string
 	// Ages is the value for [Target.Ages].
 	Ages bool
+	// Replays says that each completion stores a result, and Fingerprints that Begin compares payloads.
+	Replays, Fingerprints bool
+	// UnusualResults are those that the store takes.
+	UnusualResults []plan.ResultValue
+	Plug           Plug
 
 	noComplete, noPrune bool
+}
+
+// Plug is a handle of package adapters, which documents the methods.
+type Plug interface {
+	PluggedFunctions() (has []model.Kind, lease time.Duration, gaps []string, grows string)
+	Infallible() string
+	Ages() bool
+	Designs() (results, fingerprints bool)
+	Carrying(ctx context.Context, otherPayload bool, result []byte) context.Context
+	Handle(ctx context.Context, key model.Key, now time.Time, lease time.Duration, release bool) (granted bool, err error)
 }
 
 // Lacks reports whether the store lacks an operation that model.Store has.
@@ -52,11 +69,7 @@ func (p Plugged) WithoutInterface(name string) string {
 
 // keepNamedFunctions removes the interfaces behind which a handle of package adapters has no function.
 func (c *Capabilities) keepNamedFunctions(handle any) {
-	named, is := handle.(interface {
-		PluggedFunctions() (has []model.Kind, lease time.Duration, gaps []string, grows string)
-		Infallible() string
-		Ages() bool
-	})
+	named, is := handle.(Plug)
 	if !is {
 		return
 	}
@@ -64,7 +77,8 @@ func (c *Capabilities) keepNamedFunctions(handle any) {
 	lacks := func(k model.Kind) bool { return !slices.Contains(has, k) }
 	c.Plugged = Plugged{NeedsClaim: true, FixedLease: lease, Gaps: gaps, Grows: grows, noComplete: c.Store != nil && lacks(model.Complete), noPrune: lacks(model.Prune)}
 	c.Infallible = named.Infallible()
-	c.Ages = named.Ages()
+	c.Plug, c.Ages = named, named.Ages()
+	c.Replays, c.Fingerprints = named.Designs()
 	if lacks(model.Prune) {
 		c.Pruner = nil
 	}

@@ -31,6 +31,9 @@ func (p Profile) situations() model.Situations {
 	case model.Deliver:
 		return model.RedeliveryFoundDone | model.ReplyLost | model.EffectCommitted
 	}
+	if p.Contract.ClaimIsMark {
+		return model.RedeliveryFoundDone | model.ReplyLost | pruning
+	}
 	all := model.LiveClaimRefused | model.TakenOver | model.TakenOverAtTheEnd | model.RefusedBeforeTheEnd |
 		model.RedeliveryFoundDone | model.PruneKeptClaim | model.LateCompletion | model.ReplyLost | pruning
 	for _, optional := range []struct {
@@ -43,7 +46,7 @@ func (p Profile) situations() model.Situations {
 		{p.Releases, model.ReleasedTaken | model.ReleasedHeld},
 		{p.Extends, model.Extended},
 		{p.DeadLetters, model.RedeliveryFoundDead | model.Replayed},
-		{p.KeepsResults, model.ResultReturned},
+		{p.KeepsResults || p.Replays, model.ResultReturned},
 	} {
 		if optional.offered {
 			all |= optional.adds

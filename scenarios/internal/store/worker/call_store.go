@@ -52,6 +52,10 @@ func (w *Worker) callStore(ctx context.Context, s *plan.Step, h *Handle, o *mode
 	*c = target.Call{
 		Kind: o.Kind, Key: o.Key, Now: now, Lease: o.Lease, Nonce: o.Nonce, Reason: o.Reason, Effect: o.Effect, Delivery: o.Delivery,
 	}
+	c.OtherPayload = o.Payload > 1
+	if o.HasResult {
+		c.Result = []byte(o.Result)
+	}
 	switch o.Kind {
 	case model.CompleteResult:
 		c.Result = s.Result.Bytes()

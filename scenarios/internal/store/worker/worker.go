@@ -28,6 +28,7 @@ type Worker struct {
 // claim is a claim that a worker received, and the operation that answered with it.
 type claim struct {
 	operation int
+	payload   int
 	record    model.Record
 	released  *atomic.Bool // by key; workers share it with the claim
 }
@@ -74,7 +75,7 @@ func (w *Worker) presented(s *plan.Step) (claim, bool) {
 // Learn remembers the claim that an answer brought.
 func (w *Worker) Learn(s *plan.Step, o *model.Operation) {
 	if a := &o.Answer; s.Verb.Claims() && a.Outcome == model.OK && a.Yes {
-		c := claim{o.ID, a.Record(), new(atomic.Bool)}
+		c := claim{o.ID, o.Payload, a.Record(), new(atomic.Bool)}
 		w.claims[s.Key-1] = append(w.claims[s.Key-1], c)
 		if w.all != nil {
 			w.all[s.Key-1] = append(w.all[s.Key-1], c)
@@ -94,6 +95,9 @@ func (w *Worker) Prepare(s *plan.Step, h *Handle, o *model.Operation) bool {
 		cutOff = w.unskewed() // an instant on the server's clock is not subject to the caller's skew
 	}
 	o.Now = model.InstantOf(now)
+	if s.Verb.Keyed() && (h.Replays || h.Fingerprints) {
+		w.prepareContent(s, h, o)
+	}
 	switch s.Verb {
 	case model.Begin:
 		o.Lease = h.LeaseOr(s.Lease)
@@ -141,6 +145,23 @@ func (w *Worker) Prepare(s *plan.Step, h *Handle, o *model.Operation) bool {
 		return h.Reader != nil
 	default:
 		panic("worker: no way to call " + string(s.Verb))
+	}
+}
+
+// prepareContent fills in the payload and the result. Each call of a claim has the payload of its Begin.
+func (w *Worker) prepareContent(s *plan.Step, h *Handle, o *model.Operation) {
+	c, _ := w.presented(s)
+	switch {
+	case !h.Fingerprints:
+	case !s.Verb.Claims():
+		o.Payload = c.payload
+	case s.OtherPayload:
+		o.Payload = 2
+	default:
+		o.Payload = 1
+	}
+	if h.Replays && (s.Verb == model.Complete || s.Verb == model.CompleteClaim || s.Verb == model.CommitEffect) {
+		o.Result, o.HasResult = string(s.Result.OfClaim(o.Key, c.operation)), true
 	}
 }
 

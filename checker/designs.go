@@ -1,0 +1,32 @@
+package checker
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/effectonce/effectonce/model"
+)
+
+// brokenDesign explains an answer that breaks the rule of a cap, a fingerprint or a mark. For other answers it returns no invariant.
+func brokenDesign(rules *model.Rules, found *violation) (id model.InvariantID, why string) {
+	e := found.event
+	was := func(is func(model.KeyState) bool) bool { return slices.ContainsFunc(found.before, is) }
+	wasDone := was(func(s model.KeyState) bool { return s.State == model.Done })
+	samePayload := was(func(s model.KeyState) bool { return s.State != model.Absent && s.Payload == e.Payload })
+	switch {
+	case e.Others > 0 && rules.Cap > 0:
+		return model.RememberedInWindow, fmt.Sprintf("only %d other messages had come since, and Cap is %d", e.Others, rules.Cap)
+	case e.Others > 0:
+		return model.RememberedInWindow, fmt.Sprintf("only %d other messages had come since: the full store forgot all at once", e.Others)
+	case len(found.before) == 0:
+	case e.Answer.State == model.Mismatch && samePayload:
+		return model.TypedAnswers, "the payload is that of the record's claim"
+	case e.Answer.State == model.Mismatch && found.before.AllAbsent():
+		return model.TypedAnswers, "the record was gone, so each payload is new"
+	case e.Answer.State == model.Mismatch:
+		return model.TypedAnswers, "it handed out the result of another payload"
+	case e.Answer.State == model.Done && wasDone && !samePayload && e.Kind.Claims():
+		return model.TypedAnswers, "the message was completed with another payload"
+	}
+	return "", ""
+}

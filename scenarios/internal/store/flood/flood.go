@@ -1,0 +1,207 @@
+// Package flood looks for the cap of a store: the least number of other messages after which it forgets one. It handles new messages,
+// and asks for some of them again. No history has these calls, because they are millions.
+package flood
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"runtime/metrics"
+	"time"
+)
+
+// Flood is one search. Each call takes a turn, and counts as another message for all others, because a duplicate renews an entry
+// of an LRU cache.
+type Flood struct {
+	// Handle claims the message with this number, and then completes or releases it.
+	Handle func(number int, release bool) (granted bool, err error)
+	// Now is the store's time. A message does not count if it took a Lease to handle, or is as old as the Window.
+	Now           func() time.Duration
+	Lease, Window time.Duration
+
+	Messages int
+	Cap      int // that the test states; 0: none
+	Releases bool
+	// SlowCall ends the search for a store that scans all records in each call. Zero means no limit.
+	SlowCall time.Duration
+
+	Result
+	turn      int
+	due       map[int]Watched // by turn
+	released  map[int]int     // the messages to handle again, by turn
+	distances []int
+	watched   int
+	endTurn   int // 0: no message was forgotten yet
+}
+
+// Watched is a message that comes again.
+type Watched struct {
+	Number           int
+	Others           int // that came in between
+	Began, Completed time.Duration
+	Asked            time.Duration
+}
+
+// Result is what a flood has seen.
+type Result struct {
+	Handled    int
+	Remembered int      // the most other messages that one has outlasted
+	Forgotten  *Watched // after the fewest; nil: none was
+	// IsWrong says that Forgotten came before the stated cap, or went together with all older messages.
+	IsWrong bool
+	Stopped string // why the flood ended early
+}
+
+const (
+	// newest is after how many turns a message of an unbroken chain comes again, so that one of them meets each flush.
+	newest = 16
+	// watchEvery so many messages, one comes again after a longer distance. It is prime, to meet each phase of a cap.
+	watchEvery = 29
+	// flushWitnesses are so many that no random or sharded eviction takes them all.
+	flushWitnesses = 32
+	// After the first forgotten message, the flood goes on to so many times its length.
+	rounds = 4
+
+	mostBytes = 1 << 30
+	// A store is slow if so many stretches of messages in a row are. A busy machine spares some of them.
+	stretch, slowStretches = 16, 64
+)
+
+// Run ends early with the context.
+func (f *Flood) Run(ctx context.Context) {
+	f.due, f.released, f.distances = map[int]Watched{}, map[int]int{}, f.ladder()
+	heap, slow, lap := liveHeap(), 0, time.Now()
+	chained := 0
+	for f.Handled < f.Messages && !f.IsWrong && f.Stopped == "" && (f.endTurn == 0 || f.turn < f.endTurn) {
+		f.turn++
+		w, isDue := f.due[f.turn]
+		number, isReleased := f.released[f.turn]
+		switch {
+		case isDue:
+			delete(f.due, f.turn)
+			f.ask(w)
+		case isReleased:
+			delete(f.released, f.turn)
+			f.watch(number, f.Cap)
+		case f.turn >= chained:
+			chained = f.turn + newest/2
+			f.watch(f.next(), newest)
+		case f.Handled%watchEvery == 0:
+			f.watched++
+			f.watch(f.next(), f.distances[f.watched%len(f.distances)])
+		case f.Handled%watchEvery == 1 && f.Releases:
+			f.handleNew(f.next(), true)
+			f.comeBack(f.Handled)
+		default:
+			f.handleNew(f.next(), false)
+		}
+		if f.turn%stretch != 0 {
+			continue
+		}
+		if slow++; f.SlowCall == 0 || time.Since(lap) < stretch*f.SlowCall {
+			slow = 0
+		}
+		lap = time.Now()
+		switch {
+		case slow == slowStretches:
+			f.Stopped = fmt.Sprintf("the store then took more than %v for a message", f.SlowCall)
+		case ctx.Err() != nil:
+			f.Stopped = "the time budget ended"
+		case f.turn%(stretch*slowStretches) == 0 && liveHeap() > heap+mostBytes:
+			f.Stopped = "the test's memory had grown by 1 GiB"
+		}
+	}
+}
+
+// ladder lists the distances, in turns, after which messages come again.
+func (f *Flood) ladder() (all []int) {
+	if f.Cap > 0 && f.Cap < f.Messages {
+		return []int{f.Cap}
+	}
+	for d := f.Messages; d > newest; d -= d / 6 {
+		all = append(all, d)
+	}
+	return append(all, newest)
+}
+
+func (f *Flood) next() int {
+	f.Handled++
+	return f.Handled
+}
+
+// comeBack lets a released message come again. A store may keep its old place in the order of eviction.
+func (f *Flood) comeBack(number int) {
+	if f.Cap > 0 {
+		f.released[f.turn+f.Cap/2] = number
+	}
+}
+
+func (f *Flood) handleNew(number int, release bool) {
+	switch granted, err := f.Handle(number, release); {
+	case err != nil:
+		f.Stopped = "the store then returned the error: " + err.Error()
+	case !granted:
+		f.Stopped = "the store then refused a new message, as a full store or a filter with false positives does"
+	}
+}
+
+// watch handles a message that comes again after so many turns, or a little earlier if that turn is taken.
+func (f *Flood) watch(number, distance int) {
+	w := Watched{Number: number, Began: f.Now()}
+	f.handleNew(number, false)
+	w.Completed = f.Now()
+	for ; distance > 1 && w.Completed-w.Began < f.Lease; distance-- {
+		if _, isTaken := f.due[f.turn+distance]; !isTaken {
+			w.Others = distance - 1
+			f.due[f.turn+distance] = w
+			return
+		}
+	}
+}
+
+func (f *Flood) ask(w Watched) {
+	granted, err := f.Handle(w.Number, false)
+	w.Asked = f.Now()
+	switch {
+	case err != nil:
+		f.Stopped = "the store then returned the error: " + err.Error()
+	case w.Asked-w.Began >= f.Window:
+	case !granted:
+		f.Remembered = max(f.Remembered, w.Others)
+	default:
+		f.endTurn = cmp.Or(f.endTurn, rounds*f.turn)
+		f.IsWrong = f.Cap > 0 || w.Others < newest && f.forgotOlder(w.Number)
+		if f.IsWrong || f.Forgotten == nil || w.Others < f.Forgotten.Others {
+			f.Forgotten = &w
+		}
+	}
+}
+
+// forgotOlder asks for messages from all of the past. A cache that admits no new entry while it is full still has old ones.
+func (f *Flood) forgotOlder(than int) bool {
+	for i := 1; i <= flushWitnesses; i++ {
+		for _, number := range []int{than - 2*newest - i, than * i / (flushWitnesses + 2)} {
+			if granted, _ := f.Handle(number, false); !granted {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+func liveHeap() uint64 {
+	sample := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	metrics.Read(sample)
+	return sample[0].Value.Uint64()
+}
+
+// Gap says what a flood without a violation has left open.
+func (r Result) Gap() string {
+	switch {
+	case r.Forgotten != nil:
+		return fmt.Sprintf("Cap: the store forgot a message inside its window, after %d others. State in Cap how many it must outlast", r.Forgotten.Others)
+	case r.Stopped != "":
+		return fmt.Sprintf("a cap above %d messages: the search ended after %d, because %s", r.Remembered+1, r.Handled, r.Stopped)
+	}
+	return fmt.Sprintf("a cap above %d messages", r.Remembered+1)
+}
