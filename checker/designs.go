@@ -30,3 +30,10 @@ func brokenDesign(rules *model.Rules, found *violation) (id model.InvariantID, w
 	}
 	return "", ""
 }
+
+// explainsPayload reports whether the violation of an invariant can leave a record with another fingerprint.
+func explainsPayload(id model.InvariantID) bool {
+	return slices.Contains([]model.InvariantID{
+		model.StaleClaimRefused, model.StaleClaimRefusedAfterForgetting, model.KeysIndependent, model.ForgottenAfterWindow, model.SurvivesRestart,
+	}, id)
+}

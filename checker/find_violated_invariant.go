@@ -68,10 +68,6 @@ func (j *Judge) invariantAndCause(rules *model.Rules, found *violation) (model.I
 	if j.findInventedAnswer(rules, found) || j.findBlindReplay(rules, found) {
 		return model.TypedAnswers, nil
 	}
-	if id, _ := brokenDesign(rules, found); id != "" {
-		found.cause, found.wrong = found.event, nil
-		return id, nil
-	}
 	if j.findKeptMark(rules, found) {
 		return model.NoLostEffect, nil
 	}
@@ -80,6 +76,10 @@ func (j *Judge) invariantAndCause(rules *model.Rules, found *violation) (model.I
 		return model.NoLostEffect, nil
 	}
 	id, other := j.violatedInvariant(rules, found)
+	if broken, _ := brokenDesign(rules, found); broken != "" && !explainsPayload(id) {
+		found.cause, found.wrong = found.event, nil
+		return broken, nil
+	}
 	if j.findCause(rules, id, found); j.findIdleCompletion(rules, id, found) {
 		id = model.TypedAnswers
 	}

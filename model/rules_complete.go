@@ -50,7 +50,12 @@ func (m *moves) completeClaim(s KeyState) {
 	case m.TokenPerRecord:
 		m.stale(s, s.done(m, s.Claim))
 	default:
-		m.stale(s, s.done(m, m.e.Presented))
+		next := s.done(m, m.e.Presented)
+		m.stale(s, next)
+		if next.Payload != m.e.Payload {
+			next.Payload = m.e.Payload
+			m.stale(s, next)
+		}
 	}
 }
 

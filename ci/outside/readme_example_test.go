@@ -62,18 +62,18 @@ func TestReadmeHandlers(t *testing.T) {
 
 // One module has all stores, because it takes long to link a test.
 func TestStoresInAdaptersReadme(t *testing.T) {
-	s := newReadmeModule(t, "dedup.go", "dedup_test.go", "memory.go", "memory_test.go", "postgres.go", "postgres_test.go", "inbox_test.go", "redis.go", "redis_test.go")
+	s := newReadmeModule(t, "dedup.go", "dedup_test.go", "memory.go", "memory_test.go", "postgres.go", "postgres_test.go", "inbox_test.go", "responses.go", "responses_test.go")
 	s.useServersOfCaller()
 	out, err := s.run("EFFECTONCE_OUT=runs go test -count=1 -v .")
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	for test, want := range map[string][]string{
-		"TestDedup":    {"dedup: pass, "},
-		"TestMemory":   {"TestMemory: pass, ", "retention=by-itself"},
-		"TestInbox":    {"TestInbox: pass, ", "not checked: Forever: "},
-		"TestPostgres": {"TestPostgres: pass, ", "capabilities: Fencer"},
-		"TestRedis":    {"TestRedis: pass, ", "capabilities: Fencer, Releaser", "clock=server", "those of go-redis were off"},
+		"TestDedup":     {"dedup: pass, "},
+		"TestMemory":    {"TestMemory: pass, ", "retention=by-itself"},
+		"TestInbox":     {"TestInbox: pass, ", "not checked: Forever: "},
+		"TestPostgres":  {"TestPostgres: pass, ", "capabilities: Fencer"},
+		"TestResponses": {"TestResponses: pass, complete, accepted risks: 2", "each replay was compared", "aged the server", "clock=server", "those of go-redis were off"},
 	} {
 		_, printed, _ := strings.Cut(out, "=== RUN   "+test+"\n")
 		printed, _, _ = strings.Cut(printed, "=== RUN   ")

@@ -52,6 +52,7 @@ func (g *Campaign) report(t *Totals) checker.Report {
 	if r.Search, r.Observed = t.search, t.observed; t.search != nil && search.Gap(t.search) != "" {
 		r.Gaps = append(r.Gaps, search.Gap(t.search))
 	}
+	g.addDesigns(&r)
 	r.Scope, r.Lockstep, r.RandomPlans = g.scope(), t.lockstep, t.tally.DistinctByTier()
 	if g.Target.OpenConsumer != nil && g.Target.Upstream == "" && !g.Server.Asked.Alive.Load() {
 		r.Gaps = append(r.Gaps, aliveNeverAsked)

@@ -54,7 +54,7 @@ func Store(ctx context.Context, t target.Target, server *sandbox.Server, c *conf
 	if first.Replays {
 		results, gaps := acceptedResults(ctx, here, first)
 		found.Capabilities.UnusualResults = results
-		found.Gaps = append(found.Gaps, gaps...)
+		found.Gaps = append(gaps, found.Gaps...)
 	}
 	if !replay {
 		past, err := checkConnections(ctx, here)

@@ -1,0 +1,26 @@
+package campaign
+
+import (
+	"slices"
+
+	"github.com/effectonce/effectonce/checker"
+)
+
+// addDesigns says what the run has taken from the functions of a store, where no fact or interface shows it.
+func (g *Campaign) addDesigns(r *checker.Report) {
+	p := g.Planner.Profile
+	r.Missing = slices.DeleteFunc(r.Missing, func(name string) bool {
+		return p.Replays && name == "ResultKeeper" || p.Contract.ClaimIsMark && name != "Releaser"
+	})
+	var lines []string
+	if p.Replays {
+		lines = append(lines, "results: each replay was compared with what Complete had stored")
+	}
+	if p.Fingerprints {
+		lines = append(lines, "fingerprints: each answer was judged by its payload")
+	}
+	if p.Ages {
+		lines = append(lines, "time: the kit aged the server's data instead of waiting")
+	}
+	r.Observed = append(lines, r.Observed...)
+}
