@@ -33,6 +33,8 @@ func TestContractFieldsSurviveTheText(t *testing.T) {
 		"loses-on-crash":    {LosesOnCrash: true},
 		"releases-at-once":  {ReleasesAtOnce: true},
 		"releases-by-key":   {ReleasesByKey: true},
+		"claim-is-mark":     {ClaimIsMark: true},
+		"cap":               {Cap: 100},
 		"window-from-claim": {WindowFromClaim: true},
 		"no-count":          {NoCount: true},
 		"expires-late":      {ExpiresLate: true},
@@ -52,7 +54,7 @@ func TestContractFieldsSurviveTheText(t *testing.T) {
 	}
 	roundTrip(t, &model.History{Contract: model.Contract{Accepted: []model.Acceptance{{Risk: model.LateWorker, Reason: "a \"b\"\nc"}}}})
 	// A new field of Contract needs a line in contract_text.go and in this test.
-	if got, want := reflect.TypeFor[model.Contract]().NumField(), 28+4; got != want {
+	if got, want := reflect.TypeFor[model.Contract]().NumField(), 30+4; got != want {
 		t.Errorf("Contract has %d fields, but its text form and this test cover %d", got, want)
 	}
 }

@@ -83,13 +83,13 @@ func (f *Flood) Run(ctx context.Context) {
 		case isReleased:
 			delete(f.released, f.turn)
 			f.watch(number, f.Cap)
-		case f.turn >= chained:
+		case f.turn >= chained && !f.reachesCap():
 			chained = f.turn + newest/2
 			f.watch(f.next(), newest)
 		case f.Handled%watchEvery == 0:
 			f.watched++
 			f.watch(f.next(), f.distances[f.watched%len(f.distances)])
-		case f.Handled%watchEvery == 1 && f.Releases:
+		case f.Handled%watchEvery == 1 && f.Releases && f.turn > f.Cap: // the first message meets only new ones, so its count is exact
 			f.handleNew(f.next(), true)
 			f.comeBack(f.Handled)
 		default:
@@ -113,9 +113,11 @@ func (f *Flood) Run(ctx context.Context) {
 	}
 }
 
+func (f *Flood) reachesCap() bool { return 0 < f.Cap && f.Cap < f.Messages }
+
 // ladder lists the distances, in turns, after which messages come again.
 func (f *Flood) ladder() (all []int) {
-	if f.Cap > 0 && f.Cap < f.Messages {
+	if f.reachesCap() {
 		return []int{f.Cap}
 	}
 	for d := f.Messages; d > newest; d -= d / 6 {

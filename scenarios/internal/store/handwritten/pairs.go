@@ -33,7 +33,7 @@ type startState struct {
 	claim        plan.ClaimChoice // that worker 2 presents
 	claimed      bool             // there is a claim to present
 	leaseEnds    bool             // during the call of worker 1
-	ttlEnds      bool             // with the lease
+	expires      bool             // the record is about to end, and worker 2 only lets that time pass
 	otherPayload bool             // of worker 1
 }
 
@@ -56,13 +56,7 @@ func storeStates(p target.Profile) []startState {
 		all = append(all, startState{changedBy: claims[:1], partners: claims[:1], then: finishing, otherPayload: true},
 			startState{reach: func(b *planBuilder) { b.expiredClaim(2) }, changedBy: claims[:1], claimed: true, otherPayload: true})
 	}
-	// In real time, the chaos tier lets records expire inside a Begin. Data ages only between its rounds.
-	if p.Ages && !p.Contract.NoLease {
-		all = append(all, startState{reach: func(b *planBuilder) { b.begin(2) }, changedBy: claims[:1], partners: claims[:1], leaseEnds: true})
-	}
-	if p.Ages && p.Contract.Retention == model.ByItself {
-		all = append(all, startState{reach: func(b *planBuilder) { b.begin(1); b.finish(1) }, changedBy: claims[:1], partners: claims[:1], leaseEnds: true, ttlEnds: true})
-	}
+	all = append(all, expiringStates(p, ofOwner)...)
 	// A heartbeat and its worker present the same claim.
 	all = append(all, startState{reach: func(b *planBuilder) { b.begin(1) }, changedBy: ofOwner, claim: plan.Handed, claimed: true},
 		startState{reach: (*planBuilder).oldRecord, changedBy: []model.Kind{model.Prune, model.Begin}, then: model.Begin, claim: plan.Handed, claimed: true})
@@ -71,6 +65,31 @@ func storeStates(p target.Profile) []startState {
 	}
 	if p.DeadLetters {
 		all = append(all, startState{reach: claimAnd(model.Bury), changedBy: []model.Kind{model.Replay}, then: model.Begin, claim: plan.Handed, claimed: true})
+	}
+	return all
+}
+
+// expiringStates let a record end between two requests of a call. In real time the chaos tier does that, but data ages only between
+// its rounds. Most of the time passes before the call, because a lease may begin at any instant of it.
+func expiringStates(p target.Profile, ofOwner []model.Kind) (all []startState) {
+	if !p.Ages || p.RealTime {
+		return nil
+	}
+	add := func(calls []model.Kind, reach func(*planBuilder)) {
+		for _, call := range calls {
+			all = append(all, startState{reach: reach, changedBy: []model.Kind{call}, partners: []model.Kind{model.Begin}, claimed: true, expires: true})
+		}
+	}
+	add(append([]model.Kind{model.Begin}, ofOwner...), func(b *planBuilder) {
+		b.begin(1)
+		b.moveClock(b.lease() - b.ClockMargin())
+	})
+	if p.Contract.Retention == model.ByItself {
+		add([]model.Kind{model.Begin}, func(b *planBuilder) {
+			b.begin(1)
+			b.finish(1)
+			b.moveClock(b.Contract.Window - b.ClockMargin())
+		})
 	}
 	return all
 }
@@ -134,7 +153,7 @@ func endOneClaimTwice(first, second model.Kind) bool {
 }
 
 func (s *startState) pair(p target.Profile, first, second, then model.Kind) Pair {
-	pair := Pair{Alike: first == second && then == "" && !s.leaseEnds && !s.otherPayload && (!s.claimed || first == model.Prune)}
+	pair := Pair{Alike: first == second && then == "" && !s.leaseEnds && !s.expires && !s.otherPayload && (!s.claimed || first == model.Prune)}
 	pair.Before = build(p, plan.Stepped, 2, func(b *planBuilder) {
 		b.longLease = p.RealTime && !s.leaseEnds // a busy machine must not end it
 		if s.reach != nil {
@@ -149,14 +168,12 @@ func (s *startState) pair(p target.Profile, first, second, then model.Kind) Pair
 			}
 		}
 		switch {
+		case s.expires:
+			b.useMessages(2)
+			b.onMessage(2, secondCall)
+			pair.LeaseEnd = b.aside(func() { b.moveClock(2 * b.ClockMargin()) })
 		case s.leaseEnds && p.ServerClock:
-			pair.LeaseEnd = b.aside(func() {
-				if s.ttlEnds {
-					b.moveClock(b.Contract.Window)
-				}
-				b.endAnyLease()
-				secondCall()
-			})
+			pair.LeaseEnd = b.aside(func() { b.endAnyLease(); secondCall() })
 			b.useMessages(2)
 			b.onMessage(2, secondCall)
 		case s.leaseEnds:

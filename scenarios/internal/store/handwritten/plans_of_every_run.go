@@ -66,6 +66,9 @@ func Gaps(p target.Profile) []string {
 	if p.Contract.WindowFromClaim {
 		gaps = append(gaps, fmt.Sprintf("WindowFromClaim: a message is remembered for %v less the time since its first claim, and that end or a Prune may take a live claim", p.Contract.Window))
 	}
+	if p.RealTime && p.Ages {
+		gaps = append(gaps, "a TTL that ends during a call or beside another one: with a TTL of a second, random plans reach that")
+	}
 	if p.RealTime {
 		why := "Advance is not set"
 		if p.NeedsClaim {
