@@ -15,7 +15,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios"
 )
 
-// seenSet marks messages, and drops the oldest ones when it has more than its limit.
+// seenSet marks messages, and drops the oldest ones when it has more than its limit. If it drops none, it calls new ones seen.
 type seenSet struct {
 	limit, drops, stated int
 	keepsPlace           bool // of a released message in the order of eviction
@@ -30,7 +30,7 @@ func (d seenSet) harness() adapters.Harness {
 			Mark: func(_ context.Context, c adapters.Call) (bool, error) {
 				mu.Lock()
 				defer mu.Unlock()
-				if places[c.Key()] > 0 {
+				if places[c.Key()] > 0 || d.drops == 0 && len(order) == d.limit {
 					return false, nil
 				}
 				order = append(order, c.Key())
@@ -68,13 +68,14 @@ func TestCaps(t *testing.T) {
 		"half of the limit":       {seenSet{limit: 500, drops: 250, stated: 250}, pass, ""},
 		"the limit as the cap":    {seenSet{limit: 500, drops: 250, stated: 500}, violated, "Cap is 500"},
 		"a release keeps a place": {seenSet{limit: 500, drops: 1, stated: 500, keepsPlace: true}, violated, "Cap is 500"},
+		"a full store says seen":  {seenSet{limit: 50_000}, violated, "the message was new, after 50000 others"},
 		"a small unstated cap":    {seenSet{limit: 120, drops: 1}, violated, "Cap: n,"},
-		"a large unstated cap":    {seenSet{limit: 100_000, drops: 50_000}, pass, "Cap: the store forgot a message"},
+		"a large unstated cap":    {seenSet{limit: 100_000, drops: 50_000}, pass, "cap: the store forgot a message"},
 		"a flush at 2^20":         {seenSet{limit: 1 << 20, drops: 1<<20 + 1}, violated, "forgot all at once"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := exploreAccepting(t, c.store.harness(), model.Risks()...)
-			if text := r.Explain() + strings.Join(r.Gaps, "\n"); r.Verdict != c.want || !strings.Contains(text, c.says) {
+			if text := r.Explain() + strings.Join(append(r.Gaps, r.Observed...), "\n"); r.Verdict != c.want || !strings.Contains(text, c.says) {
 				t.Errorf("want %s with %q:\n%s", c.want, c.says, text)
 			}
 		})

@@ -83,17 +83,19 @@ func (h *handle) Carrying(ctx context.Context, otherPayload bool, result []byte)
 	return context.WithValue(ctx, carriedKey{}, carried{otherPayload, result})
 }
 
-// Handle claims a message, and completes or releases it. It remembers nothing, because it is called a million times.
-func (h *handle) Handle(ctx context.Context, key model.Key, now time.Time, lease time.Duration, release bool) (granted bool, err error) {
+// Handle claims a message, and completes it with the result, or releases it. It returns the answer of the claim. It remembers
+// nothing, because it is called a million times.
+func (h *handle) Handle(ctx context.Context, key model.Key, now time.Time, lease time.Duration, result []byte, release bool) (model.Record, bool, error) {
 	c := Call{consumer: h.prefix + key.Consumer, id: h.padding + key.ID, now: now, lease: lease, effect: Message{effects: noEffect{}}}
-	claim, granted, _, err := h.ask(ctx, c)
+	c.result = result
+	claim, r, granted, err := h.claim(ctx, c)
 	switch {
 	case !granted:
-		return false, err
+		return r, false, err
 	case release:
-		return true, h.release(ctx, c, claim, 0)
+		return r, true, h.release(ctx, c, claim, 0)
 	}
-	return true, h.finish(ctx, c, claim)
+	return r, true, h.finish(ctx, c, claim)
 }
 
 func (h *handle) call(ctx context.Context, consumer, id string, now time.Time) Call {
@@ -133,6 +135,14 @@ func (h *handle) Begin(ctx context.Context, consumer, id string, now time.Time, 
 	if c.lease == 0 {
 		c.lease = lease
 	}
+	claim, r, granted, err := h.claim(ctx, c)
+	if granted && h.keepsClaims {
+		r.Token = h.space.keep(heldClaim{model.Key{Consumer: consumer, ID: id}, claim})
+	}
+	return r, granted, err
+}
+
+func (h *handle) claim(ctx context.Context, c Call) (any, model.Record, bool, error) {
 	if h.keepsResults {
 		c.replayed = new(replayed)
 	}
@@ -141,10 +151,7 @@ func (h *handle) Begin(ctx context.Context, consumer, id string, now time.Time, 
 	if h.keepsResults && !granted && err == nil {
 		r = h.refusal(state, c.replayed)
 	}
-	if granted && h.keepsClaims {
-		r.Token = h.space.keep(heldClaim{model.Key{Consumer: consumer, ID: id}, claim})
-	}
-	return r, granted, err
+	return claim, r, granted, err
 }
 
 // refusal takes a replay for the sign of DONE, if the store has no other.

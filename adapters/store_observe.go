@@ -57,9 +57,9 @@ func (o *observer) observe(ctx context.Context) error {
 		o.observePurge(ctx)
 	}
 	switch {
-	case o.forever:
+	case o.forever && o.facts.Cap == 0:
 		o.gaps = append(o.gaps, "Forever: a store that keeps each DONE message grows without limit")
-	case o.size == nil || o.facts.Clock == model.ServerClock && o.ttl > longestRealTTL && !o.ages || o.observeGrowth(ctx) != nil:
+	case o.size == nil || o.forever || o.facts.Clock == model.ServerClock && o.ttl > longestRealTTL && !o.ages || o.observeGrowth(ctx) != nil:
 		o.gaps = append(o.gaps, "the store's size: data that no answer shows, such as an index of all keys, may grow for ever")
 	default:
 		o.gaps = append(o.gaps, "the store's size after failures, and inside a value or a key with a TTL")

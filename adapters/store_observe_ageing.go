@@ -29,11 +29,11 @@ func (o *observer) chooseTime(ctx context.Context, sign otherClock) error {
 	if o.ages {
 		o.gaps = append(o.gaps, "times outside the server's values, as in a worker's memory or a key's name: the kit aged the data instead of waiting")
 	}
-	if !o.ages || o.lease <= longestRealLease {
+	if !o.ages || o.lease <= longestRealLease && !o.facts.NoLease {
 		return o.validateRealTime(sign)
 	}
 	o.facts.Precision = max(o.facts.Precision, time.Second)
-	o.gaps = append(o.gaps, "an error of up to two seconds in a lease or a TTL, because data ages by whole seconds")
+	o.gaps = append(o.gaps, "an error of up to two seconds in a lease, a release or a TTL, because data ages by whole seconds")
 	return nil
 }
 
@@ -57,20 +57,53 @@ func (o *observer) checkAgeing(ctx context.Context) error {
 	return nil
 }
 
-// checkAgedOwner returns an error if ageing takes a live claim from its owner.
+// checkAgedOwner returns an error if ageing takes a live claim from its owner. A call that also fails without it is left to the plans.
 func (o *observer) checkAgedOwner(ctx context.Context) error {
 	if o.isOneCall() || o.newCall().lease < 2*time.Second { // such a claim never outlives an ageing
 		return o.age(0)
 	}
+	for _, kind := range []model.Kind{model.Complete, model.Release, model.Extend} {
+		works, err := o.worksAfter(ctx, kind, time.Second)
+		if err != nil {
+			return err
+		}
+		if works {
+			continue
+		}
+		if worksAtOnce, _ := o.worksAfter(ctx, kind, 0); worksAtOnce {
+			return fmt.Errorf("an owner could not %s after its record was made a second older, as if the token held a time or the row's version", kind)
+		}
+	}
+	return nil
+}
+
+// worksAfter asks a later Begin, because a call that misses its record may return nil.
+func (o *observer) worksAfter(ctx context.Context, kind model.Kind, by time.Duration) (works bool, err error) {
 	c := o.newCall()
 	claim, granted, _, _ := o.ask(ctx, c)
-	if err := o.age(time.Second); err != nil || !granted {
-		return err
+	if by > 0 {
+		err = o.age(by)
 	}
-	if o.finish(ctx, c, claim) == nil || !o.handle(ctx, o.newCall()) { // the plans report a Complete that always fails
-		return nil
+	switch {
+	case err != nil || !granted:
+		return true, err
+	case kind == model.Extend:
+		return o.extend == nil || o.extend(ctx, c, claim) == nil, nil
+	case kind == model.Release && o.release == nil:
+		return true, nil
+	case kind == model.Release:
+		works = o.release(ctx, c, claim, 0) == nil
+		err = o.age(time.Second)
+	default:
+		works = o.finish(ctx, c, claim) == nil
+		err = o.age(c.lease.Truncate(time.Second) + 2*time.Second)
 	}
-	return errors.New("an owner could not complete after its record was made a second older, as if the token were a time or the row's version")
+	c.now = time.Now()
+	_, granted, state, _ := o.ask(ctx, c)
+	if kind == model.Release {
+		return works && granted, err
+	}
+	return works && (!granted && state != model.Processing || 0 < o.ttl && o.ttl <= 2*c.lease), err
 }
 
 // checkAgedLease accepts a lease of the wrong length, because the plans show that better.
@@ -104,7 +137,7 @@ func (o *observer) ageUntilGranted(ctx context.Context, c Call, what string, ste
 			return nil
 		}
 	}
-	return fmt.Errorf("%s did not end when it was made months older (a bug, unless a background job or a time that ageing misses ends it)", what)
+	return fmt.Errorf("%s did not end when it was made months older (a bug, unless it ends by a background job, by a time in memory, or after more than 100 days)", what)
 }
 
 func (o *observer) checkAgedPrune(ctx context.Context) error {

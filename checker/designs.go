@@ -7,13 +7,17 @@ import (
 	"github.com/effectonce/effectonce/model"
 )
 
-// brokenDesign explains an answer that breaks the rule of a cap, a fingerprint or a mark. For other answers it returns no invariant.
+// brokenDesign explains an answer that breaks the rule of a cap or a fingerprint. For other answers it returns no invariant.
 func brokenDesign(rules *model.Rules, found *violation) (id model.InvariantID, why string) {
 	e := found.event
 	was := func(is func(model.KeyState) bool) bool { return slices.ContainsFunc(found.before, is) }
 	wasDone := was(func(s model.KeyState) bool { return s.State == model.Done })
 	samePayload := was(func(s model.KeyState) bool { return s.State != model.Absent && s.Payload == e.Payload })
 	switch {
+	case e.Others > 0 && found.before.AllAbsent():
+		return model.KeysIndependent, fmt.Sprintf("the message was new, after %d others", e.Others)
+	case e.Others > 0 && !e.Answer.Yes:
+		return model.DoneStaysDone, fmt.Sprintf("its result or fingerprint has changed while %d other messages came", e.Others)
 	case e.Others > 0 && rules.Cap > 0:
 		return model.RememberedInWindow, fmt.Sprintf("only %d other messages had come since, and Cap is %d", e.Others, rules.Cap)
 	case e.Others > 0:

@@ -239,7 +239,7 @@ func (j *Judge) whyWrong(rules *model.Rules, id model.InvariantID, found *violat
 		if e.Kind == model.Deliver {
 			return "no other delivery was running"
 		}
-		if rules.NoLease && !claimed {
+		if !claimed && (rules.NoLease || rules.ReleasesAtOnce && slices.ContainsFunc(found.before, func(s model.KeyState) bool { return s.Released })) {
 			return "the earlier claim was released"
 		}
 		return either(e.Kind.Claims() && !claimed, "the earlier lease was over", "the lease is longer than requested")

@@ -32,6 +32,9 @@ func (j *Judge) reason(h *model.History, rules *model.Rules, found *violation) *
 			r.Statement = "a TTL removes a DONE record within three dedup windows"
 		}
 	}
+	if id == model.RememberedInWindow && rules.WindowFromClaim {
+		r.Statement = "a DONE record is kept for the whole dedup window, counted from its claim"
+	}
 	if found.cause == found.event && id != model.KeysIndependent {
 		for _, f := range found.wrong {
 			r.Fields = append(r.Fields, f.Name)

@@ -15,6 +15,9 @@ func demandComplete(ctx context.Context, c *config.Config, r *checker.Report) {
 	if !c.Complete || c.Shard.Of > 0 || c.Plan != "" || r.Completeness != checker.Partial {
 		return
 	}
+	if !r.OfHandler() && r.Plan != "" {
+		return // a doubtful plan has ended the run, and Limit says why
+	}
 	var parts []string
 	for _, s := range r.Shortfalls {
 		parts = append(parts, s.What)

@@ -52,7 +52,7 @@ func TestAgeingShowsWrongLease(t *testing.T) {
 
 func TestTokenThatAgesIsRefused(t *testing.T) {
 	for _, token := range []string{"xmin::text", "until::text"} {
-		testharness.WantRefused(t, agedStore{randomToken, token, "30 s"}.harness(t), "as if the token were a time or the row's version")
+		testharness.WantRefused(t, agedStore{randomToken, token, "30 s"}.harness(t), "as if the token held a time or the row's version")
 	}
 }
 

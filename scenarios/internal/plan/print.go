@@ -76,7 +76,7 @@ func stepFields(s *Step) []stepField {
 		numberField("delivery", &s.Delivery), numberField("nonce", &s.Nonce),
 		textField("claim", &s.Claim, allClaims),
 		numberField("amount", &s.Effect), textField("reason", &s.Reason, func() []ReasonValue { return Reasons()[1:] }),
-		textField("result", &s.Result, func() []ResultValue { return Results()[1:] }),
+		textField("result", &s.Result, func() []ResultValue { return append(Results()[1:], LongNumber) }),
 		flagField("payload", &s.OtherPayload, "other"), numberField("messages", &s.Messages),
 		faultField(&s.Fault), numberField("request", &s.Request), numberField("commands", &s.Commands),
 		numberField("held", &s.Held), flagField("context", &s.Cancelled, "cancelled"),

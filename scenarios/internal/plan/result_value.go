@@ -19,9 +19,11 @@ const (
 	NullBytes    ResultValue = "null"
 	InvalidBytes ResultValue = "invalid" // no valid UTF-8, and a NUL byte
 	ManyBytes    ResultValue = "many"    // just above 64 KiB, where some column types end
+
+	LongNumber ResultValue = "long-number" // JSON that a float64 changes; only for [ResultValue.OfClaim]
 )
 
-// Results lists all of them.
+// Results lists those for a ResultKeeper.
 func Results() []ResultValue {
 	return []ResultValue{NilBytes, EmptyBytes, ZeroBytes, NullBytes, InvalidBytes, ManyBytes}
 }
@@ -37,6 +39,8 @@ func (v ResultValue) Bytes() []byte {
 		return []byte{}
 	case ZeroBytes:
 		return []byte("0")
+	case LongNumber:
+		return []byte(`{"id":9007199254740993}`)
 	case NullBytes:
 		return []byte("null")
 	case InvalidBytes:

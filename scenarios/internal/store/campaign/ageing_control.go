@@ -33,7 +33,7 @@ func (g *Campaign) doubtAboutAgeing(ctx context.Context, f *diagnose.Failure) st
 	touched := withClockStepsOf(time.Second, f.Plan)
 	var why string
 	switch {
-	case (id == model.TakeoverAfterExpiry || id == model.ForgottenAfterWindow) && agedInsideCall(f):
+	case (id == model.TakeoverAfterExpiry || id == model.ForgottenAfterWindow) && agedInsideCall(f) && !g.failsAwaiting(ctx, withAgeingRepeated(f), awaited, 1):
 		why = "a call may have written back a time that it had read before the ageing"
 	case len(f.Result.Ageing.Moments) <= mostAwaitedSteps && !g.failsAwaiting(ctx, f.Plan, awaited, controlRuns):
 		why = fmt.Sprintf("it has not failed again with %v of each step in real time", awaited)
@@ -54,11 +54,22 @@ func followsAgeing(f *diagnose.Failure) bool {
 }
 
 func agedInsideCall(f *diagnose.Failure) bool {
-	return slices.ContainsFunc(f.Result.History.Operations, func(o model.Operation) bool { return agedBetween(f, o.Call, o.Return) })
+	return slices.ContainsFunc(f.Judgement.Reason.Operations, func(id int) bool {
+		o := &f.Result.History.Operations[id-1]
+		return agedBetween(f, o.Call, o.Return)
+	})
 }
 
 func agedBetween(f *diagnose.Failure, from, to int64) bool {
 	return slices.ContainsFunc(f.Result.Ageing.Moments, func(moment int64) bool { return from < moment && moment < to })
+}
+
+// withAgeingRepeated lets all of the plan's time pass again before the wrong answer. A time that has missed an ageing is over then, too.
+func withAgeingRepeated(f *diagnose.Failure) *plan.Plan {
+	r := f.Judgement.Reason
+	at := max(f.Result.Steps[max(r.WrongOperation, r.ShownBy)-1], 0)
+	clockSteps := slices.DeleteFunc(slices.Clone(f.Plan.Steps[:at]), func(s plan.Step) bool { return s.Verb != plan.ClockStep })
+	return plan.With(f.Plan, slices.Concat(f.Plan.Steps[:at], clockSteps, f.Plan.Steps[at:at+1]))
 }
 
 func withClockStepsOf(by time.Duration, p *plan.Plan) *plan.Plan {
@@ -90,7 +101,7 @@ func (g *Campaign) inDoubt(t *Totals, f diagnose.Failure, doubt string) finding 
 	return finding{report: g.reportFailure(t, &f), doubtsAgeing: true}
 }
 
-// reportWithoutAgeing begins again for a store whose lease plans can await. Its pass is partial, because the TTL goes unchecked.
+// reportWithoutAgeing begins again for a store without a long lease. Its pass is partial, because the TTL goes unchecked.
 func (g *Campaign) reportWithoutAgeing(ctx context.Context, doubt string) (checker.Report, error) {
 	t := g.Target
 	t.Ages = false

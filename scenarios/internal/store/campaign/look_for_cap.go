@@ -39,6 +39,8 @@ func (g *Campaign) lookForCap(ctx context.Context, total *Totals) (err error) {
 	r.History.Seed = g.Config.Seed
 	if j := r.Judge(new(checker.Judge)); j.Verdict != checker.Pass {
 		total.failure = &diagnose.Failure{Plan: p, Result: r, Judgement: j}
+	} else if r.Flood.Witness != nil { // a summary shows only the first gaps
+		total.observed = append(total.observed, r.Flood.Gap())
 	} else {
 		total.gaps = append(total.gaps, secrets.Hide(r.Flood.Gap()))
 	}

@@ -27,11 +27,16 @@ func optionalParts(c model.Contract) []target.Optional {
 	} {
 		all = append(all, target.Optional{Name: "a call of " + call.name, In: hasKind(call.kind)})
 	}
-	return append(all,
+	all = append(all,
 		target.Optional{Name: "a crash of the server", In: hasKind(model.ServerCrash)},
 		target.Optional{Name: "a failing effect", In: has(func(o *model.Operation) bool { return o.EffectFailed })},
 		target.Optional{Name: "a fault in a call", InAllChaos: true, In: has(func(o *model.Operation) bool { return o.Fault != 0 || o.Unreachable != 0 })},
 		target.Optional{Name: "a completion with a stale claim", In: completesStaleClaim},
+	)
+	if c.NoLease {
+		return all
+	}
+	return append(all,
 		target.Optional{Name: "a late completion", In: afterLease(completes)},
 		target.Optional{Name: "a lease that ends", InAllChaos: true, In: afterLease(model.Kind.Keyed)},
 	)
@@ -53,7 +58,7 @@ func hasUnusualKey() func([]*model.Operation) bool {
 }
 
 func hasUnusualResult(o *model.Operation) bool {
-	return o.HasResult && (!strings.HasPrefix(o.Result, "{") || len(o.Result) > 1<<10)
+	return o.HasResult && (!strings.HasPrefix(o.Result, `{"claim"`) || len(o.Result) > 1<<10)
 }
 
 func completes(k model.Kind) bool {

@@ -14,7 +14,7 @@ import (
 // of an LRU cache.
 type Flood struct {
 	// Handle claims the message with this number, and then completes or releases it.
-	Handle func(number int, release bool) (granted bool, err error)
+	Handle func(number int, release bool) (Answer, error)
 	// Now is the store's time. A message does not count if it took a Lease to handle, or is as old as the Window.
 	Now           func() time.Duration
 	Lease, Window time.Duration
@@ -34,8 +34,20 @@ type Flood struct {
 	endTurn   int // 0: no message was forgotten yet
 }
 
+// Answer is that of a claim.
+type Answer int
+
+// The answers.
+const (
+	Granted Answer = iota
+	Busy           // or refused without a reason
+	Done
+	Changed // DONE, but with another result or fingerprint
+)
+
 // Watched is a message that comes again.
 type Watched struct {
+	IsNew            bool // it came only once
 	Number           int
 	Others           int // that came in between
 	Began, Completed time.Duration
@@ -46,8 +58,8 @@ type Watched struct {
 type Result struct {
 	Handled    int
 	Remembered int      // the most other messages that one has outlasted
-	Forgotten  *Watched // after the fewest; nil: none was
-	// IsWrong says that Forgotten came before the stated cap, or went together with all older messages.
+	Witness    *Watched // the message that was forgotten after the fewest, or got a wrong answer; nil: none did
+	// IsWrong is false if the witness shows only an unstated cap.
 	IsWrong bool
 	Stopped string // why the flood ended early
 }
@@ -139,11 +151,14 @@ func (f *Flood) comeBack(number int) {
 }
 
 func (f *Flood) handleNew(number int, release bool) {
-	switch granted, err := f.Handle(number, release); {
+	switch answer, err := f.Handle(number, release); {
 	case err != nil:
 		f.Stopped = "the store then returned the error: " + err.Error()
-	case !granted:
-		f.Stopped = "the store then refused a new message, as a full store or a filter with false positives does"
+	case answer == Busy:
+		f.Stopped = "the store then refused a new message"
+	case answer != Granted:
+		now := f.Now()
+		f.Witness, f.IsWrong = &Watched{IsNew: true, Number: number, Others: f.Handled - 1, Completed: now, Asked: now}, true
 	}
 }
 
@@ -162,19 +177,21 @@ func (f *Flood) watch(number, distance int) {
 }
 
 func (f *Flood) ask(w Watched) {
-	granted, err := f.Handle(w.Number, false)
+	answer, err := f.Handle(w.Number, false)
 	w.Asked = f.Now()
 	switch {
 	case err != nil:
 		f.Stopped = "the store then returned the error: " + err.Error()
 	case w.Asked-w.Began >= f.Window:
-	case !granted:
-		f.Remembered = max(f.Remembered, w.Others)
+	case answer == Changed:
+		f.Witness, f.IsWrong = &w, true
+	case answer != Granted:
+		f.Remembered = max(f.Remembered, min(w.Others, f.Handled-w.Number))
 	default:
 		f.endTurn = cmp.Or(f.endTurn, rounds*f.turn)
 		f.IsWrong = f.Cap > 0 || w.Others < newest && f.forgotOlder(w.Number)
-		if f.IsWrong || f.Forgotten == nil || w.Others < f.Forgotten.Others {
-			f.Forgotten = &w
+		if f.IsWrong || f.Witness == nil || w.Others < f.Witness.Others {
+			f.Witness = &w
 		}
 	}
 }
@@ -183,7 +200,7 @@ func (f *Flood) ask(w Watched) {
 func (f *Flood) forgotOlder(than int) bool {
 	for i := 1; i <= flushWitnesses; i++ {
 		for _, number := range []int{than - 2*newest - i, than * i / (flushWitnesses + 2)} {
-			if granted, _ := f.Handle(number, false); !granted {
+			if answer, err := f.Handle(number, false); answer != Granted || err != nil {
 				return false
 			}
 		}
@@ -200,10 +217,10 @@ func liveHeap() uint64 {
 // Gap says what a flood without a violation has left open.
 func (r Result) Gap() string {
 	switch {
-	case r.Forgotten != nil:
-		return fmt.Sprintf("Cap: the store forgot a message inside its window, after %d others. State in Cap how many it must outlast", r.Forgotten.Others)
+	case r.Witness != nil:
+		return fmt.Sprintf("cap: the store forgot a message inside its window, after %d others; the field Cap lets the test demand a number", r.Witness.Others)
 	case r.Stopped != "":
-		return fmt.Sprintf("a cap above %d messages: the search ended after %d, because %s", r.Remembered+1, r.Handled, r.Stopped)
+		return fmt.Sprintf("a cap above %d messages, because %s", r.Remembered+1, r.Stopped)
 	}
 	return fmt.Sprintf("a cap above %d messages", r.Remembered+1)
 }

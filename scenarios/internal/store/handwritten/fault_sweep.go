@@ -86,6 +86,7 @@ func sweepCase(p target.Profile, call sweptCall, faults []requestFault, sweep fu
 	c := Case{Name: faultSweepName, Plan: build(p, plan.Stepped, 2, func(b *planBuilder) {
 		sweep(b, call, faults)
 		b.pruneAll()
+		b.expireAll()
 		undisturbed = b.undisturbed
 	})}
 	if p.HasServer || call.operation == model.Deliver {

@@ -69,27 +69,36 @@ func storeStates(p target.Profile) []startState {
 	return all
 }
 
-// expiringStates let a record end between two requests of a call. In real time the chaos tier does that, but data ages only between
+// expiringStates let a record end inside a call, or before a race. In real time the chaos tier does that, but data ages only between
 // its rounds. Most of the time passes before the call, because a lease may begin at any instant of it.
 func expiringStates(p target.Profile, ofOwner []model.Kind) (all []startState) {
 	if !p.Ages || p.RealTime {
 		return nil
 	}
-	add := func(calls []model.Kind, reach func(*planBuilder)) {
+	begin := []model.Kind{(&planBuilder{Profile: p}).beginning()}
+	add := func(calls []model.Kind, isDone bool, end time.Duration) {
+		reach := func(b *planBuilder) {
+			b.begin(1)
+			if isDone {
+				b.finish(1)
+			}
+			b.moveClock(end - b.ClockMargin())
+		}
 		for _, call := range calls {
-			all = append(all, startState{reach: reach, changedBy: []model.Kind{call}, partners: []model.Kind{model.Begin}, claimed: true, expires: true})
+			all = append(all, startState{reach: reach, changedBy: []model.Kind{call}, partners: begin, claimed: true, expires: true})
 		}
 	}
-	add(append([]model.Kind{model.Begin}, ofOwner...), func(b *planBuilder) {
-		b.begin(1)
-		b.moveClock(b.lease() - b.ClockMargin())
-	})
+	if !p.Contract.NoLease {
+		add(slices.Concat(begin, ofOwner), false, p.FixedLease)
+	}
 	if p.Contract.Retention == model.ByItself {
-		add([]model.Kind{model.Begin}, func(b *planBuilder) {
+		add(begin, true, p.Contract.Window)
+		add(begin, false, p.Contract.Window)
+		all = append(all, startState{changedBy: begin, partners: begin, reach: func(b *planBuilder) {
 			b.begin(1)
 			b.finish(1)
-			b.moveClock(b.Contract.Window - b.ClockMargin())
-		})
+			b.moveClock(p.Contract.Window + b.ClockMargin())
+		}})
 	}
 	return all
 }
@@ -122,7 +131,7 @@ func deliveryStates(p target.Profile, commits []int) []startState {
 func Pairs(p target.Profile, commits []int) []Pair {
 	states := storeStates(p)
 	if p.OneCall != "" {
-		states = deliveryStates(p, commits)
+		states = append(deliveryStates(p, commits), expiringStates(p, nil)...)
 	}
 	var all []Pair
 	for _, s := range states {

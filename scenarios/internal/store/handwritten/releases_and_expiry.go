@@ -142,4 +142,20 @@ func (b *planBuilder) expiryAroundWindow() {
 	b.moveClock(2*margin + b.ShortWhile())
 	b.key = 1
 	b.begin(2)
+	if b.NeedsClaim { // a store that reuses the old record has to renew its time
+		b.begin(1)
+		b.finish(2)
+		b.begin(1)
+	}
+}
+
+// expireAll asks for each message when even a late TTL is over, because a fault may have left a record without one.
+func (b *planBuilder) expireAll() {
+	if b.Contract.Retention != model.ByItself || b.WindowIsTooLong() || !b.Ages && !b.Contract.ClaimIsMark {
+		return
+	}
+	b.moveClock(3*b.Contract.Window + b.ClockMargin())
+	for b.key = 1; b.key <= len(b.p.Keys); b.key++ {
+		b.begin(2)
+	}
 }

@@ -28,6 +28,7 @@ func acceptedResults(ctx context.Context, b *sandbox.Sandbox, h *worker.Handle) 
 		{plan.NullBytes, "the result null", true},
 		{plan.InvalidBytes, "a result that is no UTF-8", true},
 		{plan.ZeroBytes, "the result 0", false},
+		{plan.LongNumber, "a result with a 64-bit number", false},
 		{plan.ManyBytes, "a result above 64 KiB", false},
 	} {
 		key := newMessage(b.Target.Contract, firstResultMessage+i, b.Namespace())

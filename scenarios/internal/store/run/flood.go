@@ -1,6 +1,7 @@
 package run
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -16,94 +17,145 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
 )
 
-// slowInMemory is many times what a map and a lock take, also with the race detector.
-const slowInMemory = 100 * time.Microsecond
+const (
+	// slowInMemory is many times what a map and a lock take, also with the race detector.
+	slowInMemory = 100 * time.Microsecond
+	// mostOfSlowStore is how many messages even a slow store gets, to check a stated cap.
+	mostOfSlowStore = 20_000
+)
 
-// floodStep looks for a cap. The history gets only the calls for a message that was forgotten too early.
+// flooding makes the calls of a flood.
+type flooding struct {
+	*Execution
+	worker *worker.Worker
+	handle *worker.Handle
+	stem   model.Key
+	lease  time.Duration
+	tick   time.Duration // for each call, because a store may evict by the caller's time
+
+	calls   atomic.Int64
+	granted bool // the latest answer
+	record  model.Record
+}
+
+// floodStep looks for a cap. The history gets only the calls for a message with a wrong answer.
 func (x *Execution) floodStep(ctx context.Context, s *plan.Step) error {
 	w := &x.Workers[s.Worker-1]
 	if err := x.Open(ctx, w, false); err != nil {
 		return err
 	}
+	x.Sandbox.Discard()
 	h, c := x.Sandbox.Handle(w.Number), x.Sandbox.Target.Contract.WithDefaults()
-	stem := x.Plan.Keys[s.Key-1]
-	keyOf := func(number int) model.Key {
-		return model.Key{Consumer: stem.Consumer, ID: stem.ID + strconv.Itoa(number)}
+	f := &flooding{
+		Execution: x, worker: w, handle: h, stem: x.Plan.Keys[s.Key-1], lease: h.LeaseOr(max(time.Minute, c.MinLease)),
+		tick: min(time.Millisecond, c.Window/4/time.Duration(s.Messages)),
 	}
-	if last := keyOf(s.Messages); h.Plug == nil || c.AcceptsKey != nil && c.AcceptsKey(last.Consumer, last.ID) != nil {
-		x.flood.Stopped = "the store does not take its keys"
+	if last := f.key(s.Messages); h.Plug == nil || c.AcceptsKey != nil && c.AcceptsKey(last.Consumer, last.ID) != nil {
+		x.flood.Stopped = "the store does not take the keys of that search"
 		return nil
 	}
-	var calls atomic.Int64
-	lease := h.LeaseOr(max(time.Minute, c.MinLease))
-	f := &flood.Flood{Now: x.Clock.Elapsed, Lease: lease / 2, Window: c.Window / 2, Messages: s.Messages, Cap: c.Cap, Releases: h.Releaser != nil}
-	if !x.Clock.Server { // the time moves, because a store may evict by it
-		tick := min(time.Millisecond, c.Window/4/time.Duration(max(s.Messages, 1)))
-		f.Now = func() time.Duration { return x.Now() + time.Duration(calls.Load())*tick }
+	search := &flood.Flood{
+		Handle: func(number int, release bool) (flood.Answer, error) { return f.call(ctx, number, release) },
+		Now:    f.now, Lease: f.lease / 2, Window: c.Window / 2, Messages: s.Messages, Cap: c.Cap, Releases: h.Releaser != nil,
 	}
-	if x.Sandbox.Target.Upstream == "" && (c.Cap == 0 || s.Messages > mostOfSlowStore) {
-		f.SlowCall = slowInMemory
+	if x.Sandbox.Target.Upstream == "" && s.Messages > mostOfSlowStore {
+		search.SlowCall = slowInMemory
 	}
-	f.Handle = func(number int, release bool) (bool, error) {
-		calls.Add(1)
-		return h.Plug.Handle(ctx, keyOf(number), x.Clock.Epoch.Add(f.Now()), lease, release)
-	}
-	x.Sandbox.Discard()
-	if err := x.runFlood(ctx, f, &calls); err != nil {
+	if err := f.run(ctx, search); err != nil {
 		return err
 	}
-	if x.flood = f.Result; f.IsWrong {
-		x.recordForgotten(w, keyOf(f.Forgotten.Number), lease, f.Forgotten)
+	x.flood = search.Result
+	if search.IsWrong {
+		f.recordWitness(search.Witness)
 	}
 	return nil
 }
 
-// mostOfSlowStore is how many messages a slow store gets to check a stated cap. Without that cap, a plan would have as many.
-const mostOfSlowStore = 20_000
+func (f *flooding) key(number int) model.Key {
+	return model.Key{Consumer: f.stem.Consumer, ID: f.stem.ID + strconv.Itoa(number)}
+}
 
-// runFlood has a watchdog of its own, because the log does not know these calls.
-func (x *Execution) runFlood(ctx context.Context, f *flood.Flood, calls *atomic.Int64) error {
-	limited, cancel := context.WithTimeout(ctx, cmp.Or(x.FloodTime, plan.FarFuture))
+// result differs in length, because a store may reuse a buffer.
+func (f *flooding) result(number int) []byte {
+	if !f.handle.Replays {
+		return nil
+	}
+	return fmt.Appendf(nil, `{"claim":%d}`, number<<(number%8))
+}
+
+func (f *flooding) now() time.Duration {
+	if f.Clock.Server {
+		return f.Clock.Elapsed()
+	}
+	return f.Now() + time.Duration(f.calls.Load())*f.tick
+}
+
+func (f *flooding) call(ctx context.Context, number int, release bool) (_ flood.Answer, err error) {
+	f.calls.Add(1)
+	result := f.result(number)
+	f.record, f.granted, err = f.handle.Plug.Handle(ctx, f.key(number), f.Clock.Epoch.Add(f.now()), f.lease, result, release)
+	switch state := f.record.State; {
+	case f.granted:
+		return flood.Granted, err
+	case state == model.Mismatch, state == model.Done && !bytes.Equal(f.record.Result, result):
+		return flood.Changed, err
+	case state == model.Done, f.handle.Inbox != nil:
+		return flood.Done, err
+	}
+	return flood.Busy, err
+}
+
+// run has a watchdog of its own, because the log does not know these calls.
+func (f *flooding) run(ctx context.Context, search *flood.Flood) error {
+	limited, cancel := context.WithTimeout(ctx, cmp.Or(f.FloodTime, plan.FarFuture))
 	defer cancel()
 	done := make(chan error, 1)
 	go goexit.Run(ctx, func() error {
-		defer x.AddPlanToPanic()
-		f.Run(limited)
+		defer f.AddPlanToPanic()
+		search.Run(limited)
 		return nil
 	}, func(err error) { done <- err })
-	for before := int64(-1); before != calls.Load(); {
-		before = calls.Load()
+	for before := int64(-1); before != f.calls.Load(); {
+		before = f.calls.Load()
 		select {
 		case err := <-done:
 			return err
 		case <-time.After(timeout.OfCall):
 		}
 	}
-	x.Sandbox.Abandon()
-	return fmt.Errorf("scenarios: %s: after %d messages, a call has not returned in %v: EFFECTONCE_PLAN='%s'", x.Sandbox.Target.Name, calls.Load(), timeout.OfCall, x.Plan.OneLine())
+	f.Sandbox.Abandon()
+	return fmt.Errorf("scenarios: %s: after %d messages, a call has not returned in %v: EFFECTONCE_PLAN='%s'",
+		f.Sandbox.Target.Name, f.calls.Load(), timeout.OfCall, f.Plan.OneLine())
 }
 
-func (x *Execution) recordForgotten(w *worker.Worker, key model.Key, lease time.Duration, m *flood.Watched) {
-	instant := func(d time.Duration) model.Instant { return model.InstantOf(x.Clock.Epoch.Add(d)) }
+func (f *flooding) recordWitness(m *flood.Watched) {
+	instant := func(d time.Duration) model.Instant { return model.InstantOf(f.Clock.Epoch.Add(d)) }
 	record := func(o model.Operation, from, to time.Duration) int {
-		o.Worker, o.Handle, o.Key, o.Now = w.Number, w.HandleNumber, key, instant(to)
+		o.Worker, o.Handle, o.Key, o.Now = f.worker.Number, f.worker.HandleNumber, f.key(m.Number), instant(to)
 		o.Answer.Outcome = model.OK
-		if x.Clock.Server {
+		if f.Clock.Server {
 			o.CalledAt, o.ReturnedAt = instant(from), instant(to)
 		}
-		return x.Log.addWhole(o, x.current)
+		return f.Log.addWhole(o, f.current)
 	}
-	h := x.Sandbox.Handle(w.Number)
-	begin := model.Operation{Kind: model.Begin, Lease: lease, Answer: model.Answer{Yes: true, State: model.Processing}}
+	h := f.handle
+	begin := model.Operation{Kind: model.Begin, Lease: f.lease, Answer: model.Answer{Yes: true, State: model.Processing}}
 	if h.Inbox != nil {
 		begin = model.Operation{Kind: model.ApplyOnce, Answer: model.Answer{Yes: true}}
 	}
-	claim := record(begin, m.Began, m.Completed)
-	if h.Fencer != nil {
-		record(model.Operation{Kind: model.CompleteClaim, Claim: claim}, m.Began, m.Completed)
-	} else if h.Store != nil && !h.Lacks(model.Complete) {
-		record(model.Operation{Kind: model.Complete}, m.Began, m.Completed)
+	if !m.IsNew {
+		claim := record(begin, m.Began, m.Completed)
+		finish := model.Operation{Kind: model.Complete, Result: string(f.result(m.Number)), HasResult: h.Replays}
+		if h.Fencer != nil {
+			finish.Kind, finish.Claim = model.CompleteClaim, claim
+		}
+		if h.Store != nil && !h.Lacks(finish.Kind) {
+			record(finish, m.Began, m.Completed)
+		}
 	}
-	begin.Others = m.Others
+	begin.Others, begin.Answer.Yes = m.Others, f.granted
+	if h.Inbox == nil {
+		begin.Answer.SetRecord(f.record)
+	}
 	record(begin, m.Completed, m.Asked)
 }

@@ -40,7 +40,7 @@ type Plug interface {
 	Ages() bool
 	Designs() (results, fingerprints bool)
 	Carrying(ctx context.Context, otherPayload bool, result []byte) context.Context
-	Handle(ctx context.Context, key model.Key, now time.Time, lease time.Duration, release bool) (granted bool, err error)
+	Handle(ctx context.Context, key model.Key, now time.Time, lease time.Duration, result []byte, release bool) (model.Record, bool, error)
 }
 
 // Lacks reports whether the store lacks an operation that model.Store has.

@@ -40,7 +40,7 @@ func (t Target) Accepting(risks ...model.Acceptance) Target {
 // RealTime reports whether plans have to wait in real time, because the server's clock decides and cannot be advanced. Ageing cannot
 // replace the waits for a short lease, because it moves by whole seconds.
 func (t Target) RealTime() bool {
-	agesLeases := t.Ages && t.Contract.MinLease > maxShortWhile
+	agesLeases := t.Ages && (t.Contract.MinLease > maxShortWhile || t.Contract.NoLease)
 	return t.Contract.Clock == model.ServerClock && t.Advance == nil && !agesLeases
 }
 
