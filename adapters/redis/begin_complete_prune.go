@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"time"
 
+	goredis "github.com/redis/go-redis/v9"
+
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -150,15 +152,19 @@ func (s *Store) Lookup(ctx context.Context, consumer, messageID string) (model.R
 // error. A record that becomes DONE during the call may stay.
 //
 // It works in batches of at most 500 records. Between batches other clients are served, and ctx is checked. It needs
-// one round trip per partition, and two per batch.
+// one round trip, and two per batch.
 func (s *Store) Prune(ctx context.Context, before time.Time) (int, error) {
 	const op = "prune"
 	if err := checkContext(ctx, op); err != nil {
 		return 0, err
 	}
+	partitions, err := s.withOldRecords(ctx, cutOff(before))
+	if err != nil {
+		return 0, failed(op, err)
+	}
 	removed := 0
-	for i := range s.slots {
-		n, err := s.prunePartition(ctx, &s.slots[i], cutOff(before))
+	for _, p := range partitions {
+		n, err := s.prunePartition(ctx, p, cutOff(before))
 		removed += n
 		if err != nil && removed > 0 {
 			return removed, wrap(op, err)
@@ -168,6 +174,22 @@ func (s *Store) Prune(ctx context.Context, before time.Time) (int, error) {
 		}
 	}
 	return removed, nil
+}
+
+// withOldRecords asks all partitions at once. It only reads, so a cluster client may repeat it.
+func (s *Store) withOldRecords(ctx context.Context, before string) (found []*slot, err error) {
+	pipe := s.client.Pipeline()
+	oldest := make([]*goredis.StringSliceCmd, len(s.slots))
+	for i := range s.slots {
+		oldest[i] = pipe.ZRangeArgs(ctx, goredis.ZRangeArgs{Key: s.slots[i].done, Start: "-inf", Stop: "(" + before, ByScore: true, Count: 1})
+	}
+	_, err = pipe.Exec(ctx)
+	for i := range s.slots {
+		if len(oldest[i].Val()) > 0 {
+			found = append(found, &s.slots[i])
+		}
+	}
+	return found, err
 }
 
 // prunePartition reads the keys of old records from the index, and passes them to the script. A script may only use

@@ -171,7 +171,7 @@ func settingsFor(url string, o Options) (*goredis.Options, error) {
 		settings.ReadTimeout = ioTimeout
 	}
 	settings.Dialer = deferred(goredis.NewDialer(settings))
-	// The store uses neither pipelines nor push messages, so it needs no second pool and only a short handshake.
+	// The store has one small pipeline and no push messages, so it needs no second pool and only a short handshake.
 	settings.PipelinePoolSize = -1
 	settings.Protocol = 2
 	settings.DisableIdentity = true

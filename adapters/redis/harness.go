@@ -72,8 +72,16 @@ func Effects(ctx context.Context, url, namespace string) ([]model.Applied, error
 		if err != nil {
 			return err
 		}
-		for _, p := range newSlots(namespace, partitions) {
-			all, err = appendLedger(ctx, client, p.ledger, all)
+		slots, pipe := newSlots(namespace, partitions), client.Pipeline()
+		var firstPages []*goredis.StringSliceCmd
+		for _, p := range slots {
+			firstPages = append(firstPages, pipe.LRange(ctx, p.ledger, 0, ledgerPage-1))
+		}
+		if _, err := pipe.Exec(ctx); err != nil {
+			return err
+		}
+		for i, p := range slots {
+			all, err = appendLedger(ctx, client, p.ledger, firstPages[i], all)
 			if err != nil {
 				return err
 			}
@@ -83,9 +91,9 @@ func Effects(ctx context.Context, url, namespace string) ([]model.Applied, error
 	return all, err
 }
 
-func appendLedger(ctx context.Context, client *goredis.Client, ledger string, all []model.Applied) ([]model.Applied, error) {
-	for from := int64(0); ; from += ledgerPage {
-		rows, err := client.LRange(ctx, ledger, from, from+ledgerPage-1).Result()
+func appendLedger(ctx context.Context, client *goredis.Client, ledger string, page *goredis.StringSliceCmd, all []model.Applied) ([]model.Applied, error) {
+	for from := int64(ledgerPage); ; from += ledgerPage {
+		rows, err := page.Result()
 		if err != nil {
 			return nil, err
 		}
@@ -99,6 +107,7 @@ func appendLedger(ctx context.Context, client *goredis.Client, ledger string, al
 		if len(rows) < ledgerPage {
 			return all, nil
 		}
+		page = client.LRange(ctx, ledger, from, from+ledgerPage-1)
 	}
 }
 
@@ -207,6 +216,7 @@ func control(url, op, namespace string, do func(*goredis.Client) error) error {
 		return fmt.Errorf("redis: %s: %w", op, err)
 	}
 	settings.ClientName = "effectonce-control{}"
+	settings.ReadBufferSize, settings.WriteBufferSize = 4<<10, 4<<10 // each plan opens a few such clients
 	client := goredis.NewClient(settings)
 	err = do(client)
 	if closing := client.Close(); err == nil {

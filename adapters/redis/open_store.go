@@ -116,6 +116,9 @@ func (s *Store) Warm(ctx context.Context) error {
 	if reply != s.partitions {
 		return fmt.Errorf("redis: warm: namespace %s has %v partitions, not %s", s.namespace, reply, s.partitions)
 	}
+	if s.hasScripts(ctx) {
+		return nil
+	}
 	for _, sc := range s.scripts.all() {
 		if err := sc.Load(ctx, s.client); err != nil {
 			return failed("warm", err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	_ "embed"
 	"fmt"
+	"slices"
 )
 
 var (
@@ -42,6 +43,16 @@ func newScripts() scripts {
 
 func (s scripts) all() []Script {
 	return []Script{s.begin, s.complete, s.completeClaim, s.release, s.extend, s.bury, s.replay, s.prune}
+}
+
+// hasScripts reports whether each node knows them all. After an error the caller loads them, which reports it.
+func (s *Store) hasScripts(ctx context.Context) bool {
+	var hashes []string
+	for _, sc := range s.scripts.all() {
+		hashes = append(hashes, sc.sha)
+	}
+	known, err := s.client.ScriptExists(ctx, hashes...).Result()
+	return err == nil && !slices.Contains(known, false)
 }
 
 func (s *Store) run(ctx context.Context, sc Script, keys []string, args ...string) (any, error) {
