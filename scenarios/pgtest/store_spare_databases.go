@@ -3,6 +3,7 @@ package pgtest
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync"
 
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlstore"
@@ -26,8 +27,9 @@ type spare struct {
 }
 
 const (
-	// listRelations changes if the store creates or drops a table, which a restore would miss.
-	listRelations = `SELECT coalesce(string_agg(oid::text, ' ' ORDER BY oid), '') FROM pg_class WHERE relkind IN ('r', 'p', 'S', 'm') AND relpersistence <> 't'`
+	// listRelations changes if the store creates or drops a table, which a restore would miss. It ends with whether there is a slot.
+	listRelations = `SELECT coalesce(string_agg(oid::text, ' ' ORDER BY oid), '') || EXISTS (SELECT FROM pg_replication_slots WHERE database = current_database())::text
+		FROM pg_class WHERE relkind IN ('r', 'p', 'S', 'm') AND relpersistence <> 't'`
 	saveSequences = `SELECT coalesce(string_agg(format('SELECT setval(%L, %s, %L)', format('%I.%I', schemaname, sequencename),
 		coalesce(last_value, start_value), last_value IS NOT NULL), ';'), '') FROM pg_sequences`
 	endSessions = `SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity
@@ -65,13 +67,22 @@ func (s *spares) take(ctx context.Context, namespace string) (err error) {
 }
 
 // remember saves a new database as the schema has left it, if the server's rights allow that.
-func (s *spares) remember(ctx context.Context, name string) *spare {
+func (d *databases) remember(ctx context.Context, name string) *spare {
 	db := &spare{name: name}
-	pool, err := s.open(ctx, name)
+	pool, err := d.open(ctx, name)
 	if err == nil && pool.QueryRow(ctx, "SELECT ("+listRelations+"), ("+saveSequences+")").Scan(&db.relations, &db.sequences) == nil {
-		db.restore, _ = s.save(ctx, name)
+		db.restore, _ = d.save(ctx, name)
 	}
 	return db
+}
+
+// reusable returns nil for a database with a replication slot, which would tell of the earlier plan.
+func (d *databases) reusable(ctx context.Context, name string) func(context.Context) error {
+	db := d.remember(ctx, name)
+	if db.restore == nil || strings.HasSuffix(db.relations, "true") {
+		return nil
+	}
+	return func(ctx context.Context) error { return d.reset(ctx, db) }
 }
 
 // giveBack drops a database that cannot be reset.
@@ -90,8 +101,8 @@ func (s *spares) giveBack(ctx context.Context, namespace string) error {
 	return nil
 }
 
-func (s *spares) reset(ctx context.Context, db *spare) error {
-	pool, err := s.open(ctx, db.name)
+func (d *databases) reset(ctx context.Context, db *spare) error {
+	pool, err := d.open(ctx, db.name)
 	if err != nil {
 		return err
 	}

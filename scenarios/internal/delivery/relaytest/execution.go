@@ -37,12 +37,16 @@ type execution struct {
 // partitions is more than one, so that a relay can break the order with a wrong key.
 const partitions = 3
 
-// PlayAlone implements [playscenes.Player].
+// PlayAlone implements [playscenes.Player]. It confirms violations, so it takes a new database.
 func (s *suite) PlayAlone(ctx context.Context, one playscenes.Scene) (*playscenes.Outcome, error) {
 	lane, err := s.OpenLane(ctx)
 	if err != nil {
 		return nil, err
 	}
+	return s.playIn(ctx, one, lane, lane.Close)
+}
+
+func (s *suite) playIn(ctx context.Context, one playscenes.Scene, lane *rig.Lane, leave func() error) (*playscenes.Outcome, error) {
 	run := s.NewRun(one.Plan, lane)
 	x := &execution{suite: s, Run: run, Supervisor: rig.NewSupervisor[*process](run)}
 	x.Log(model.DeliveryEvent{What: model.RelayTested})
@@ -55,7 +59,7 @@ func (s *suite) PlayAlone(ctx context.Context, one playscenes.Scene) (*playscene
 			e.faults = append(e.faults, &fault{step, max(1, step.Rounds)})
 		}
 	}
-	if err := errors.Join(x.takeSteps(goexit.While(ctx, x.Plan)), lane.Close()); err != nil {
+	if err := errors.Join(x.takeSteps(goexit.While(ctx, x.Plan)), leave()); err != nil {
 		return nil, err
 	}
 	missed := x.conclude()

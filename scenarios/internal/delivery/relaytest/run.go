@@ -3,12 +3,13 @@
 // Writers and relays are instances behind proxies. The database's proxy holds or breaks a writer's commit, and so knows which events
 // are committed. The broker's proxy breaks publishes. In the end the broker itself says what it holds.
 //
-// Each plan has a database and a broker of its own, because a relay reads its whole table.
+// Each plan has a database and a broker to itself, because a relay reads its whole table.
 package relaytest
 
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -27,6 +28,7 @@ const atOnce = 6
 // suite tests one relay. It implements [rig.Entry].
 type suite struct {
 	*rig.Rig
+	spare chan spareLane
 
 	// What the first plan has shown.
 	isKnown bool
@@ -36,8 +38,12 @@ type suite struct {
 // Run tests a relay: first the scenes, then random plans for a part of the budget. found receives the report of a violation before
 // its plan shrinks.
 func Run(ctx context.Context, h *adapters.Harness, c *config.Config, found func(checker.Report)) (checker.Report, error) {
-	s := &suite{Rig: rig.New(h, c, plan.Relay)}
-	return s.Test(ctx, s, atOnce, func(t *playscenes.Series) (checker.Report, error) { return t.Run(ctx, found) })
+	s := &suite{Rig: rig.New(h, c, plan.Relay), spare: make(chan spareLane, atOnce)}
+	report, err := s.Test(ctx, s, atOnce, func(t *playscenes.Series) (checker.Report, error) { return t.Run(ctx, found) })
+	for len(s.spare) > 0 {
+		err = errors.Join(err, (<-s.spare).Close())
+	}
+	return report, err
 }
 
 // SetUp implements [rig.Entry].
@@ -72,7 +78,13 @@ func (s *suite) Describe(r *checker.Report) {
 // Play implements [playscenes.Player]. No plan begins after a violation, because each may wait for the recovery time.
 func (s *suite) Play(ctx context.Context, all []playscenes.Scene) ([]playscenes.Outcome, error) {
 	ctx = s.AmongOthers(ctx)
-	play := func(one playscenes.Scene) (*playscenes.Outcome, error) { return s.PlayAlone(ctx, one) }
+	play := func(one playscenes.Scene) (*playscenes.Outcome, error) {
+		lane, err := s.takeLane(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return s.playIn(ctx, one, lane.Lane, func() error { return s.giveBack(ctx, lane) })
+	}
 	return playscenes.SideBySide(all, atOnce, play, (*playscenes.Outcome).Violated)
 }
 
