@@ -197,6 +197,20 @@ func (s *orderSearch) keepRefused(by *partialOrder) {
 	}
 }
 
+// fitsOrderOfCalls tries the order with which porcupine would begin. Most keys fit it, and starting a search costs more than they do.
+func (j *Judge) fitsOrderOfCalls(rules *model.Rules, g *keyGroup, out *Judgement) bool {
+	now, spare := model.Fresh(), model.Possible(nil)
+	placed, order := make([]placedOperation, len(g.events)), make([]*placedOperation, len(g.events))
+	for i, e := range g.events {
+		if now, spare = now.NextInto(spare, rules, e), now; len(now) == 0 || optional(e) {
+			return false
+		}
+		placed[i].Event, order[i] = e, &placed[i]
+	}
+	j.sequential.replay(rules, g.key, order, out)
+	return true
+}
+
 // checkConcurrent checks a key whose operations overlapped.
 func (j *Judge) checkConcurrent(rules *model.Rules, g *keyGroup, out *Judgement) (*violation, string) {
 	s := orderSearch{rules: rules}

@@ -239,6 +239,9 @@ func (j *Judge) explainKey(rules *model.Rules, g *keyGroup, counts *pruneCounts,
 	if g.overlaps {
 		out.Counts.ConcurrentKeys++
 		counts.addUncertain(g)
+		if !j.CheckTwice && !j.Porcupine && j.fitsOrderOfCalls(rules, g, out) {
+			return nil, ""
+		}
 		return j.checkConcurrent(rules, g, out)
 	}
 	f := j.sequential.check(rules, g, counts, out)

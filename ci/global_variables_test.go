@@ -30,6 +30,7 @@ func allowedVariables() map[string]string {
 		"scenarios/redistest.tenants":                          "the namespaces on those servers",
 		"scenarios/mariadbtest.server":                         server,
 		"adapters/backend.ErrAbsent":                           "the public name of an error value of another package",
+		"chaos/proxy.readBuffers":                              "spare memory, because a test of crashes opens thousands of connections",
 		"chaos.ErrArmed":                                       "the old name of an error value",
 		"chaos.ErrDisturbed":                                   "the old name of an error value",
 		"scenarios/internal/delivery/observe.instants":         "a compiled pattern",

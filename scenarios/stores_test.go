@@ -86,7 +86,7 @@ func redisHarness(s *backend.Server) scenarios.Harness {
 	return h
 }
 
-func postgresHarness(t *testing.T, s *backend.Server) scenarios.Harness {
+func postgresHarness(t testing.TB, s *backend.Server) scenarios.Harness {
 	h := postgres.Harness(t, s, "")
 	h.Name, h.Contract = "postgres", postgres.Contract()
 	h.Open = func(ctx context.Context, env scenarios.Env) (model.Store, error) {

@@ -33,7 +33,7 @@ func Test(t *testing.T, h Harness, opts ...Option) {
 	}
 	c.Test = t.Name()
 	if c.Progress == nil {
-		c.Progress = liveLine(t)
+		c.Progress, c.Verbose = liveLine(t), testing.Verbose()
 	}
 	if deadline, set := t.Deadline(); set {
 		if line := c.FitTimeout(time.Until(deadline)); line != "" {

@@ -3,6 +3,7 @@ package proxy
 import (
 	"bytes"
 	"io"
+	"sync"
 	"time"
 
 	"github.com/effectonce/effectonce/chaos/internal/wire"
@@ -22,11 +23,14 @@ func (c *connection) start(first []byte) {
 	c.proxy.running.Go(c.copyReplies)
 }
 
+var readBuffers = sync.Pool{New: func() any { return new([maxChunk]byte) }}
+
 // readPieces hands over a copy of each piece, until an error or the end.
 func readPieces(r io.Reader, take func([]byte)) {
-	buffer := make([]byte, 32<<10)
+	buffer := readBuffers.Get().(*[maxChunk]byte)
+	defer readBuffers.Put(buffer)
 	for {
-		n, err := r.Read(buffer)
+		n, err := r.Read(buffer[:])
 		if n > 0 {
 			take(bytes.Clone(buffer[:n]))
 		}

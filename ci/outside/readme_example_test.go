@@ -321,7 +321,7 @@ func userEnv(t *testing.T) []string {
 const listing = "(?s)\n```go\n// ([a-z_]+\\.go)\n(.*?\n)```\n"
 
 // shownFiles returns the Go files that Markdown pages show. Their first line is a comment with the file's name.
-func shownFiles(t *testing.T, pages ...string) map[string]string {
+func shownFiles(t testing.TB, pages ...string) map[string]string {
 	t.Helper()
 	files := map[string]string{}
 	for _, page := range pages {
@@ -336,7 +336,7 @@ func shownFiles(t *testing.T, pages ...string) map[string]string {
 	return files
 }
 
-func readFile(t *testing.T, name string) string {
+func readFile(t testing.TB, name string) string {
 	t.Helper()
 	text, err := os.ReadFile(name)
 	if err != nil {

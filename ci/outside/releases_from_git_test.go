@@ -14,7 +14,7 @@ import (
 )
 
 // treeOf unpacks a release.
-func treeOf(t *testing.T, release string) (dir string) {
+func treeOf(t testing.TB, release string) (dir string) {
 	t.Helper()
 	if out, err := exec.CommandContext(t.Context(), "git", "cat-file", "-e", release).CombinedOutput(); err != nil {
 		t.Skipf("this test needs the repository's history (git fetch --unshallow): %v %s", err, out)
@@ -26,10 +26,9 @@ func treeOf(t *testing.T, release string) (dir string) {
 	return dir
 }
 
-// checkOut makes a module of the program, and lists its right tests.
-func (p program) checkOut(t *testing.T) (s *userModule, tests []string) {
-	tree := treeOf(t, p.release)
-	files := listingsIn(t, tree)
+// filesIn reads the program from its release, and lists its right tests.
+func (p program) filesIn(t testing.TB, tree string) (files map[string]string, tests []string) {
+	files = listingsIn(t, tree)
 	maps.DeleteFunc(files, func(_, text string) bool { return packageOf(text) != p.listings })
 	for _, name := range matching(t, tree, p.files) {
 		files[filepath.Base(name)] = readFile(t, filepath.Join(tree, name))
@@ -47,6 +46,12 @@ func (p program) checkOut(t *testing.T) (s *userModule, tests []string) {
 			}
 		}
 	}
+	return files, tests
+}
+
+// checkOut makes a module of the program.
+func (p program) checkOut(t *testing.T) (s *userModule, tests []string) {
+	files, tests := p.filesIn(t, treeOf(t, p.release))
 	if len(tests)+len(p.commands) == 0 {
 		t.Fatal("the program has nothing to run")
 	}
@@ -71,7 +76,7 @@ func (p program) commandsOf(t *testing.T) []string {
 }
 
 // listingsIn returns the Go files that the pages of a release show.
-func listingsIn(t *testing.T, tree string) map[string]string {
+func listingsIn(t testing.TB, tree string) map[string]string {
 	t.Helper()
 	var pages []string
 	for name, text := range filesBelow(t, tree, ".md") {
@@ -88,7 +93,7 @@ func packageOf(source string) string {
 	return name
 }
 
-func filesBelow(t *testing.T, dir, suffix string) map[string]string {
+func filesBelow(t testing.TB, dir, suffix string) map[string]string {
 	t.Helper()
 	files := map[string]string{}
 	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
@@ -103,7 +108,7 @@ func filesBelow(t *testing.T, dir, suffix string) map[string]string {
 	return files
 }
 
-func matching(t *testing.T, dir string, patterns []string) (names []string) {
+func matching(t testing.TB, dir string, patterns []string) (names []string) {
 	t.Helper()
 	for _, pattern := range patterns {
 		found, err := fs.Glob(os.DirFS(dir), pattern)

@@ -101,7 +101,7 @@ func withoutExpiredWaivers(t target.Target, now time.Time) (target.Target, []mod
 // over, the result so far counts.
 func (g *Campaign) Run(ctx context.Context) (*Totals, error) {
 	g.progress.store, g.progress.started = g.Target.Name, time.Now()
-	defer g.progress.report(ctx, g.Config.LongRun(), g.Config.Progress)()
+	defer g.progress.report(ctx, g.Config, g.Config.LongRun())()
 	total, err := g.runFromStart(ctx, g.worksOnReusedSessions(ctx))
 	if err == nil {
 		total, err = g.confirmOnFreshSessions(ctx, total)

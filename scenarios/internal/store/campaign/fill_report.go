@@ -125,7 +125,7 @@ func (g *Campaign) traced(ctx context.Context, b *sandbox.Sandbox, f *diagnose.F
 func addStatements(f *diagnose.Failure, r *checker.Report) {
 	for i := range r.Reasons {
 		r.Reasons[i].Sentence += nameRace(f, &r.Reasons[i])
-		for _, s := range f.Result.Statements {
+		for _, s := range f.Result.Statements() {
 			if slices.Contains(r.Reasons[i].Operations, s.Operation) {
 				s.Text = secrets.Hide(s.Text)
 				r.Reasons[i].Statements = append(r.Reasons[i].Statements, s)

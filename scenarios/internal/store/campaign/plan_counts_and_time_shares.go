@@ -48,6 +48,9 @@ const (
 // porcupineEvery is how many plans share one that porcupine checks, too.
 const porcupineEvery = 64
 
+// mostKeysCheckedTwice spares the judge a test of itself on thousands of messages that are all alike.
+const mostKeysCheckedTwice = 500
+
 // sandboxesFor is how many plans of a tier can run side by side.
 func (g *Campaign) sandboxesFor(tier plan.Tier) int {
 	sandboxes := runtime.GOMAXPROCS(0)

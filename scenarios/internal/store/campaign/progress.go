@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
 )
 
@@ -15,6 +16,7 @@ type progress struct {
 	store                                string
 	started                              time.Time
 	plans, faults, takeovers, violations atomic.Int64
+	races                                atomic.Int64 // schedules of the search, or overlaps in lockstep
 }
 
 const progressEvery = 10 * time.Second
@@ -29,13 +31,22 @@ func (p *progress) count(j *checker.Judgement) {
 }
 
 func (p *progress) line(total time.Duration) string {
-	return fmt.Sprintf("%s: %v of %v: %d plans, %d faults, %d takeovers, %d violations", p.store,
-		time.Since(p.started).Round(time.Second), total, p.plans.Load(), p.faults.Load(), p.takeovers.Load(), p.violations.Load())
+	elapsed := time.Since(p.started).Round(time.Second).String()
+	if total > 0 {
+		elapsed += " of " + total.String()
+	}
+	line := fmt.Sprintf("%s: %s: %d plans, %d faults, %d takeovers, %d violations", p.store,
+		elapsed, p.plans.Load(), p.faults.Load(), p.takeovers.Load(), p.violations.Load())
+	if total == 0 {
+		line += fmt.Sprintf(", %d races", p.races.Load())
+	}
+	return line
 }
 
-// report tells say from time to time how far a long run has come, until stop is called.
-func (p *progress) report(ctx context.Context, total time.Duration, say func(string)) (stop func()) {
-	if total == 0 || say == nil {
+// report tells from time to time how far a long or verbose run has come, until stop is called.
+func (p *progress) report(ctx context.Context, c *config.Config, total time.Duration) (stop func()) {
+	say := c.Progress
+	if total == 0 && !c.Verbose || say == nil {
 		return func() {}
 	}
 	over, stopped := make(chan struct{}), make(chan struct{})
@@ -47,7 +58,9 @@ func (p *progress) report(ctx context.Context, total time.Duration, say func(str
 			case <-tick.C:
 				say(p.line(total))
 			case <-over:
-				say(p.line(total))
+				if total > 0 {
+					say(p.line(total))
+				}
 				return nil
 			}
 		}

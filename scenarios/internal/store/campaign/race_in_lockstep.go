@@ -128,6 +128,7 @@ func (g *Campaign) racePair(ctx context.Context, b *sandbox.Sandbox, pair *raced
 	}
 	r.History.Seed = g.Config.Seed
 	pair.overlaps, pair.idle = pair.overlaps+r.Overlaps, !r.Raced && pair.overlaps == 0
+	g.progress.races.Add(int64(r.Overlaps))
 	j.Counts.Plans = 0 // the report counts the races by themselves
 	total.tally.Counts.Add(j.Counts)
 	total.tally.Effects.Add(j.Effects)

@@ -67,6 +67,7 @@ func (g *Campaign) reproduce(ctx context.Context, b *sandbox.Sandbox, f *diagnos
 
 // diagnose shrinks a failing plan and reports.
 func (g *Campaign) diagnose(ctx context.Context, t *Totals) (found finding, err error) {
+	defer g.progress.report(ctx, g.Config, 0)()
 	b, f := g.newSandbox(), t.failure
 	defer func() { err = errors.Join(err, b.Close(context.WithoutCancel(ctx))) }()
 	switch {

@@ -52,7 +52,7 @@ func (g *Campaign) runAllCases(ctx context.Context, cases []handwritten.Case, to
 func (g *Campaign) runCases(ctx context.Context, cases []handwritten.Case, sandboxes int, total *Totals) error {
 	queue, sandboxes := handwritten.NewQueue(cases), min(sandboxes, len(cases))
 	err := g.inSandboxes(ctx, sandboxes, total, func(b *sandbox.Sandbox, own *Totals) error {
-		judge := &checker.Judge{CheckTwice: true}
+		judge := &checker.Judge{}
 		for own.failure == nil && ctx.Err() == nil && time.Now().Before(g.until) {
 			i, c, more := queue.Take()
 			if !more {
@@ -78,6 +78,7 @@ func (g *Campaign) runCases(ctx context.Context, cases []handwritten.Case, sandb
 func (g *Campaign) runCase(ctx context.Context, b *sandbox.Sandbox, own *Totals, judge *checker.Judge, queue *handwritten.Queue, i int, c handwritten.Case) error {
 	started := time.Now()
 	judge.ByKey = c.Plan.Tier == plan.Chaos
+	judge.CheckTwice = len(c.Plan.Keys) <= mostKeysCheckedTwice
 	if c.Afresh {
 		b.Discard()
 	}

@@ -221,6 +221,7 @@ func (s *pairSearch) lead(ctx context.Context, start *plan.Plan, leader run.Lead
 	r.History.Seed = s.Config.Seed
 	j := r.Judge(&checker.Judge{})
 	s.count(r.History, j)
+	s.progress.races.Add(1)
 	if r.IsKnown {
 		b.Discard()
 	}

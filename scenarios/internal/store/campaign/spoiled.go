@@ -18,6 +18,7 @@ import (
 func (g *Campaign) Again(ctx context.Context, t target.Target, tier plan.Tier) (*Totals, error) {
 	settings := *g.Config
 	settings.Only = []plan.Tier{tier}
+	settings.Verbose = false
 	shared := *t.Harness
 	shared.Server, t.Harness = adapters.Server{}, &shared // other saboteurs use the server meanwhile
 	profile := target.NewProfile(t, g.found)

@@ -20,7 +20,7 @@ type Result struct {
 	Steps       []int // by operation: its step of the plan, or -1
 	ClockWasSet bool  // somebody set the machine's clock during a run that depends on it
 	Traffic     plan.Traffic
-	Statements  []checker.Statement // see [Execution.Traced]
+	Statements  func() []checker.Statement // see [Execution.Traced]; only a failure needs their words
 	Chaos       ChaosResult
 	Flood       flood.Result
 	Ageing      Ageing
@@ -48,7 +48,7 @@ type ChaosResult struct {
 
 // Finish reads the effects and returns the result. After a hung call it leaves the sandbox to that call.
 func (x *Execution) Finish(ctx context.Context) (*Result, error) {
-	r := &Result{Traffic: x.Traffic, Statements: x.Log.sortedStatements(), ClockWasSet: x.Clock.WasSet(x.Sandbox.Target.Contract.WithDefaults().ClockError)}
+	r := &Result{Traffic: x.Traffic, Statements: x.Log.sortedStatements, ClockWasSet: x.Clock.WasSet(x.Sandbox.Target.Contract.WithDefaults().ClockError)}
 	r.ReusedSessions = x.Sandbox.ReusedSessions()
 	r.Ageing, r.Flood = x.ageing, x.flood
 	r.leftOut = x.Sandbox.Target.LeftOut

@@ -1,0 +1,86 @@
+package outside_test
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// BenchmarkListings runs each test of the last release's manual against that release, and then against today's kit.
+func BenchmarkListings(b *testing.B) {
+	all := programs()
+	release := all[len(all)-1].release
+	tree := treeOf(b, release)
+	today, err := filepath.Abs("../..")
+	if err != nil {
+		b.Fatal(err)
+	}
+	for _, p := range []program{
+		{name: "stores", listings: "dedup", files: []string{"ci/outside/testdata/userstore/*.go"}},
+		{name: "handlers", listings: "orders"},
+		{name: "relay", module: "ci/outside/testdata/outbox"},
+	} {
+		b.Run(p.name, func(b *testing.B) {
+			files, tests := p.filesIn(b, tree)
+			before, after := buildAgainst(b, tree, files), buildAgainst(b, today, files)
+			for _, test := range tests {
+				b.Run(test+"/"+release, func(b *testing.B) { measureTest(b, before, test) })
+				b.Run(test+"/today", func(b *testing.B) { measureTest(b, after, test) })
+			}
+		})
+	}
+}
+
+// buildAgainst returns the folder of a module, which has the test binary listings.test.
+func buildAgainst(b *testing.B, kit string, files map[string]string) (dir string) {
+	const module = "github.com/effectonce/effectonce"
+	dir = b.TempDir()
+	defaults := map[string]string{"go.mod": "module example.com/dedup\n\ngo 1.26\n", "go.sum": readFile(b, filepath.Join(kit, "go.sum"))}
+	for _, some := range []map[string]string{defaults, files} {
+		for name, text := range some {
+			if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
+				b.Fatal(err)
+			}
+		}
+	}
+	runIn(b, dir, "go", "mod", "edit", "-require", module+"@v0.0.0", "-replace", module+"="+kit)
+	runIn(b, dir, "go", "test", "-mod=mod", "-vet=off", "-c", "-o", "listings.test")
+	return dir
+}
+
+func measureTest(b *testing.B, dir, test string) {
+	var own time.Duration
+	before := machineTime()
+	for b.Loop() {
+		ended := runIn(b, dir, "./listings.test", "-test.v", "-test.run", "^"+test+"$")
+		own += ended.UserTime() + ended.SystemTime()
+	}
+	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(b.Elapsed().Seconds()/float64(b.N), "wall-s")
+	b.ReportMetric(own.Seconds()/float64(b.N), "cpu-s")
+	if before > 0 {
+		b.ReportMetric((machineTime()-before).Seconds()/float64(b.N), "machine-cpu-s")
+	}
+}
+
+func runIn(b *testing.B, dir, program string, args ...string) *os.ProcessState {
+	cmd := exec.CommandContext(b.Context(), program, args...)
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), "EFFECTONCE_SEED=1", "EFFECTONCE_KEEP=0")
+	out, err := cmd.CombinedOutput()
+	if err != nil || strings.Contains(string(out), "--- SKIP") {
+		b.Fatalf("%s %q: %v\n%s", program, args, err, out)
+	}
+	return cmd.ProcessState
+}
+
+// machineTime is the CPU time of all processes, because a test does not wait for its servers. Outside Linux it is zero.
+func machineTime() time.Duration {
+	stat, _ := os.ReadFile("/proc/stat")
+	var user, nice, system int64
+	_, _ = fmt.Sscanf(string(stat), "cpu %d %d %d", &user, &nice, &system)
+	return time.Duration(user+nice+system) * time.Second / 100
+}
