@@ -175,10 +175,14 @@ func (o *observer) live(ctx context.Context, c Call) (sign otherClock, err error
 // heldTimeout is longer than any lease that plans wait for.
 const heldTimeout = 3 * longestRealLease
 
-func (o *observer) askForHeld(ctx context.Context, c Call) error {
-	ctx, cancel := context.WithTimeout(ctx, heldTimeout)
+func (o *observer) askForHeld(outer context.Context, c Call) error {
+	ctx, cancel := context.WithTimeout(outer, heldTimeout)
 	defer cancel()
+	asked := time.Now()
 	switch _, _, _, err := o.ask(ctx, c); {
+	case ctx.Err() == nil && time.Since(asked) > longestPoll && o.lease > longestRealLease && !c.used.now.Load() && o.pollsAgain(outer):
+		return fmt.Errorf("%s waits for seconds while another worker holds the message, and plans have thousands of such calls: "+
+			"give the store under test a wait of some milliseconds, or none", o.first())
 	case ctx.Err() != nil:
 		return fmt.Errorf("%s waits while another worker holds the message. If a claim is a lock or an open transaction, put the claim, "+
 			"Call.ApplyTx and the completion into one Inbox.Once", o.first())
@@ -188,6 +192,17 @@ func (o *observer) askForHeld(ctx context.Context, c Call) error {
 		return fmt.Errorf("%s calls Call.Replay for a message that is not DONE; leave that call out, or set ErrBusy", o.first())
 	}
 	return nil
+}
+
+const longestPoll = time.Second
+
+// pollsAgain tells a Begin that waits from a machine that has stalled.
+func (o *observer) pollsAgain(ctx context.Context) bool {
+	c := o.newCall()
+	_, _, _, _ = o.ask(ctx, c)
+	asked := time.Now()
+	_, _, _, _ = o.ask(ctx, c)
+	return time.Since(asked) > longestPoll+2*asked.Sub(c.now)
 }
 
 // observeCount finds out whether Prune removes a message without counting it, as it does if the store's method returns only an error.

@@ -95,7 +95,7 @@ func (c *pruneCounts) wrongCount(rules *model.Rules, prunes []*model.Event) *vio
 			continue
 		}
 		least, most := c.rangeOf(e).least, c.rangeOf(e).most
-		if rules.PurgesFailed && rules.Clock == model.ServerClock {
+		if rules.PurgesFailed && rules.Clock == model.ServerClock || rules.WindowFromClaim && rules.NoLease { // an inbox, too, may keep records of failed calls
 			most = math.MaxInt
 		}
 		if rules.PruneAtMost > 0 {

@@ -29,6 +29,7 @@ fault 1 "reply-lost" worker=1 from=1 to=2
 	complete := func(worker int, rest string) string {
 		return fmt.Sprintf(`w%d/%[1]d complete "o" "m" now=%s -> ok`, worker, rest)
 	}
+	apply := func(rest string) string { return `w1/1 apply-once "o" "m" effect="" account="" amount=0 now=` + rest }
 	first, withPayload := begin(1, "0s"+claimed), begin(1, "0s payload=1"+claimed)
 	// Each case ends with one call that is right, and one that is wrong.
 	for name, c := range map[string]struct {
@@ -52,6 +53,8 @@ fault 1 "reply-lost" worker=1 from=1 to=2
 			begin(3, "61m"+claimed), begin(3, "59m"+claimed)},
 		"a claim after the window begins a new one": {fromClaim, []string{first, begin(2, "2h"+claimed)},
 			begin(3, "2h1m"+claimed), begin(3, "2h1s"+claimed)},
+		"an inbox counts from a failed try": {fromClaim, []string{apply(`0s -> not-applied refusal=failed error="EOF" fault=1`), apply("30m -> ok applied")},
+			apply("61m -> ok applied"), apply("59m -> ok applied")},
 		"a cap": {"cap=100", []string{first, complete(1, "0s")}, begin(2, "0s others=100"+claimed), begin(2, "0s others=99"+claimed)},
 		"a release removes the mark": {"claim-is-mark=yes no-lease=yes", []string{first, begin(2, "0s"+done), `w1/1 release "o" "m" claim=1 now=0s visible-at=0s reason="" -> ok`},
 			begin(2, "0s"+claimed), begin(2, "0s"+done)},

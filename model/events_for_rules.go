@@ -43,6 +43,7 @@ type Event struct {
 	// For a refusal without fields: what earlier calls may have left beside the record. lockedUntil is the latest end of a
 	// lease, and completedAt the time of the latest completion.
 	lockedUntil, completedAt Instant
+	firstTry                 Instant // see setFirstTries
 	presentedLease           time.Duration
 
 	held                *Event // the claim on which the caller relies; nil: unknown
@@ -94,6 +95,7 @@ func (h *History) Events() []Event {
 	setFailedBatches(events)
 	h.setHeld(events)
 	setAfterBrokenRival(events)
+	h.setFirstTries(events)
 	h.setBesideBrokenRelease(events)
 	return events
 }

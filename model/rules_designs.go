@@ -1,5 +1,7 @@
 package model
 
+import "cmp"
+
 // This file has the rules of three designs: a fingerprint of the payload, a claim that is the mark, and a window from the claim.
 
 // anyPayload is the fingerprint of a record that a late completion has written without one.
@@ -73,6 +75,8 @@ func (m *moves) windowStart(s KeyState) span {
 		return span{}
 	case s.State != Processing || s.created == span{} || m.windowEnded(s, m.when) == yes:
 		return m.when
+	case m.Retention == ByItself && m.e.Lease >= m.Window && !s.Released: // the takeover shows that the window is over
+		return m.when
 	}
 	return s.created
 }
@@ -83,4 +87,25 @@ func (r *Rules) windowEnded(s KeyState, now span) comparison {
 		return no
 	}
 	return r.passed(now, s.created.add(r.Window).widen(r.ClockError))
+}
+
+// setFirstTries is for an inbox that creates its record before the transaction of the effect. A call that fails may leave that record.
+func (h *History) setFirstTries(events []Event) {
+	if !h.Contract.WindowFromClaim {
+		return
+	}
+	failedAt := map[Key]Instant{}
+	for i := range events {
+		e := &events[i]
+		if e.Kind != ApplyOnce {
+			continue
+		}
+		e.firstTry = failedAt[e.Key]
+		switch at := cmp.Or(e.CalledAt, e.Now); {
+		case e.Answer.Outcome != OK || !e.Alone:
+			failedAt[e.Key] = min(cmp.Or(e.firstTry, at), at)
+		case e.Answer.Yes:
+			delete(failedAt, e.Key)
+		}
+	}
 }

@@ -133,6 +133,7 @@ func (b *Broker) newClient(options ...kgo.Opt) (*kgo.Client, error) {
 	return kgo.NewClient(append(options,
 		kgo.SeedBrokers(b.addresses()...),
 		kgo.Dialer(b.dial),
+		kgo.DisableClientMetrics(), // each client would allocate a compressor for them
 		kgo.MetadataMinAge(retryDelay),
 		kgo.RetryBackoffFn(func(int) time.Duration { return retryDelay }),
 	)...)

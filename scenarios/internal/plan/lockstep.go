@@ -49,7 +49,7 @@ func timeOf(steps []Step) (all time.Duration) {
 // Spread returns a plan in lockstep for n messages, because one race proves little, and two goroutines that have found each other
 // can run many. origins has the original step for each new one.
 func (p *Plan) Spread(n int) (_ *Plan, origins []int) {
-	q := With(p, nil)
+	q := With(p, make([]Step, 0, n*len(p.Steps)))
 	if q.Keys = p.Keys; n > 1 {
 		q.Keys = nil
 		for k := range n {

@@ -35,7 +35,7 @@ func (s *Series) seenOnce(ctx context.Context, o, again *Outcome, others []Scene
 		failed, err := s.trySideBySide(ctx, o, slices.Concat(others, s.lastDrawn))
 		return cmp.Or(failed, again), err
 	}
-	if paused := s.pauses.Between(o.began, o.ended); paused >= s.shortestTimer(o)/4 {
+	if paused := s.Pauses.Between(o.began, o.ended); paused >= s.shortestTimer(o)/4 {
 		s.withdraw(o, fmt.Sprintf("That did not happen again, and the test's process got no processor for %v meanwhile; run it on a machine that is less busy", paused.Round(time.Millisecond)))
 		return again, nil
 	}

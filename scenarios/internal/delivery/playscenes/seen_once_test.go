@@ -76,8 +76,8 @@ func TestViolationThatDoesNotRecurNeverVanishes(t *testing.T) {
 		c.failure.Beside, c.failure.began, c.failure.ended = c.beside, now.Add(-time.Minute), now
 		s := &Series{Player: &fickle{failure: c.failure, rounds: c.rounds}, Config: &config.Config{}, AtOnce: 2}
 		s.Begin()
-		s.pauses.Note(now.Add(-2*time.Minute), time.Minute) // before the plan
-		s.pauses.Note(now.Add(-time.Second), c.pause)
+		s.Pauses.Note(now.Add(-2*time.Minute), time.Minute) // before the plan
+		s.Pauses.Note(now.Add(-time.Second), c.pause)
 		failed, err := s.playScenes(t.Context(), [][]Scene{{{Title: "one"}, {Title: "other"}}})
 		got := checker.Pass
 		if failed != nil {

@@ -77,6 +77,8 @@ type Series struct {
 	OtherTier plan.Tier
 	// Called says that the code under test has called the kit at an effect at least once.
 	Called *atomic.Bool
+	// Pauses are those of the test's process. The caller watches them.
+	Pauses timeout.Pauses
 
 	report    checker.Report
 	slowest   time.Duration // see WaitsFor
@@ -90,8 +92,7 @@ type Series struct {
 	excused   []string        // the titles of the scenes with an excused violation
 	also      []string        // further violations
 	plans     map[string]bool // as text, to count the distinct ones
-	pauses    timeout.Pauses
-	lastDrawn []Scene // may have run beside a failed one
+	lastDrawn []Scene         // may have run beside a failed one
 
 	started, told time.Time // the beginning of the run, and its last line of progress
 }
@@ -102,7 +103,6 @@ func (s *Series) Run(ctx context.Context, found func(checker.Report)) (checker.R
 	if s.Config.Plan != "" {
 		return s.replay(ctx)
 	}
-	defer s.pauses.Watch()()
 	s.report.Scope = s.scope()
 	var scenes [][]Scene
 	if s.Config.HasTier(plan.Handwritten) {
@@ -139,7 +139,6 @@ func (s *Series) Run(ctx context.Context, found func(checker.Report)) (checker.R
 
 // RunScenes plays the scenes only.
 func (s *Series) RunScenes(ctx context.Context) (checker.Report, error) {
-	defer s.pauses.Watch()()
 	failed, err := s.playScenes(ctx, s.Scenes())
 	if failed == nil || err != nil {
 		return s.pass(), err

@@ -58,6 +58,7 @@ type Rig struct {
 	rules   ageing.Rules // for the data of all lanes
 	unmoved []observe.Unmoved
 
+	pauses       atomic.Pointer[timeout.Pauses] // nil during the set-up
 	hasProcesses atomic.Bool
 	recovery     recovery
 
@@ -100,6 +101,8 @@ func (r *Rig) Test(ctx context.Context, e Entry, atOnce int, play Plays) (report
 		return checker.Report{}, err
 	}
 	series := &playscenes.Series{Player: e, Config: r.Config, Name: r.Name, Tier: r.tier, AtOnce: atOnce, Called: &r.Called}
+	r.pauses.Store(&series.Pauses)
+	defer series.Pauses.Watch()()
 	series.Begin()
 	if failed, err := series.First(ctx, e.FirstScenes()[0]); err != nil || failed != nil {
 		return series.Failure(failed), err

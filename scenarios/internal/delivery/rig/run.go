@@ -40,6 +40,7 @@ type Run struct {
 	began    time.Time
 	aged     time.Duration
 	moved    time.Time
+	nextMove chan struct{} // closed then; nil: no wait sleeps
 	crash    observe.AfterCrash
 	numbers  instance.Numbers
 	unmoved  []observe.Unmoved // that the code has read
@@ -112,18 +113,6 @@ func (r *Run) SkipStatement(s *instance.Stop) {
 	for i := len(r.Events) - 1; i >= 0 && ended > 0; i-- {
 		if e := &r.Events[i]; e.Transaction == ended {
 			e.Writes = writes
-			return
-		}
-	}
-}
-
-// Move notes that the plan has come further. The caller holds Mu.
-func (r *Run) Move() { r.moved = time.Now() }
-
-// Poll calls isOver until it is true or the plan has an error. The stopwatch is quiet since the last [Run.Move].
-func (r *Run) Poll(ctx context.Context, isOver func(*timeout.Stopwatch) bool) {
-	for w := timeout.NewStopwatch(); r.Err(ctx) == nil; timeout.Pause(ctx, timeout.CheckEvery) {
-		if w.Tick(Locked(&r.Mu, func() time.Time { return r.moved })); isOver(w) {
 			return
 		}
 	}

@@ -296,3 +296,8 @@ func (p *pass) pop() branch {
 	}
 	return stack[len(stack)-1]
 }
+
+// Strayed reports whether a search has missed its least bound because schedules did not repeat.
+func Strayed(s *checker.Search) bool {
+	return s.Why == differs && (s.Completed == nil || s.Completed.Faults == 0)
+}

@@ -10,6 +10,7 @@ import (
 type Pauses struct {
 	mu   sync.Mutex
 	seen []pause
+	lost time.Duration
 }
 
 type pause struct {
@@ -42,8 +43,16 @@ func (p *Pauses) Watch() (stop func()) {
 func (p *Pauses) Note(ended time.Time, length time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.lost += length
 	p.seen = append(p.seen, pause{ended, length})
 	p.seen = p.seen[slices.IndexFunc(p.seen, func(old pause) bool { return ended.Sub(old.ended) < pausesKept }):]
+}
+
+// Lost is the sum of all pauses so far.
+func (p *Pauses) Lost() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.lost
 }
 
 // Between sums up the pauses that reach into this time.

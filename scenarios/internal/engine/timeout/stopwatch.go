@@ -18,12 +18,16 @@ type Stopwatch struct {
 func NewStopwatch() *Stopwatch { return &Stopwatch{at: time.Now()} }
 
 // Tick is called every [CheckEvery]. moved is when a message came further for the last time.
-func (w *Stopwatch) Tick(moved time.Time) {
+func (w *Stopwatch) Tick(moved time.Time) { w.TickAfter(CheckEvery, 0, moved) }
+
+// TickAfter is Tick for a caller that has slept for longer. It has missed the short pauses of the process, so [Pauses] has to say how
+// much was lost meanwhile.
+func (w *Stopwatch) TickAfter(slept, lost time.Duration, moved time.Time) {
 	now := time.Now()
 	passed := now.Sub(w.at)
-	worked := min(passed, 2*CheckEvery)
+	worked := max(min(passed-lost, slept+CheckEvery), 0)
 	if moved.After(w.at) {
-		w.Quiet = 0
+		w.Quiet = min(worked, 2*CheckEvery) - worked // a move ends a long sleep
 	}
 	w.at, w.Total, w.Quiet, w.Lost = now, w.Total+worked, w.Quiet+worked, w.Lost+passed-worked
 }

@@ -86,6 +86,8 @@ func (g *Campaign) harnessHint(h *model.History, r *checker.Reason) string {
 		return "Two workers do not see each other's records. If this is so only in the test, let Open return one store for each Env.Namespace, as scenarios.Shared does."
 	case g.found.NeedsClaim && !h.Contract.ClaimIsMark && grantsTwiceInARow(shown):
 		return "The store has no claim: it asks first and marks after the work, so each duplicate that comes during the work has its effect, too."
+	case g.found.NeedsClaim && r.Invariant == model.SurvivesRestart:
+		return "An UNLOGGED table or a commit without a flush does that. If you accept it, set Contract.LosesOnCrash."
 	case g.outside.noEffects && r.Invariant == model.NoLostEffect:
 		return "Harness.Effects found no effect at all, even for new messages without a fault: either none is written, or it reads another place."
 	case g.ignoresClock() && needsClock(r.Invariant, shown):

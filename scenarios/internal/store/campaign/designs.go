@@ -10,7 +10,8 @@ import (
 func (g *Campaign) addDesigns(r *checker.Report) {
 	p := g.Planner.Profile
 	r.Missing = slices.DeleteFunc(r.Missing, func(name string) bool {
-		return p.Replays && name == "ResultKeeper" || p.Contract.ClaimIsMark && name != "Releaser"
+		needsHarness := p.NeedsClaim && slices.Contains([]string{"DeadLetterer", "Reader", "Rebeginner"}, name)
+		return needsHarness || p.Replays && name == "ResultKeeper" || p.Contract.ClaimIsMark && name != "Releaser"
 	})
 	var lines []string
 	if p.Replays {

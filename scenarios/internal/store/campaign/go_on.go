@@ -29,7 +29,7 @@ type finding struct {
 	call   model.Kind     // that violated the invariant
 	beyond *target.Target // with which the run can go on; nil: it cannot
 
-	doubtsAgeing, isOfCap bool
+	doubtsAgeing, isOfCap, needsCall bool
 }
 
 // Report shrinks a failing plan, goes on past it, and reports.
@@ -97,6 +97,9 @@ func (g *Campaign) violatesOwnContract(f *diagnose.Failure) bool {
 // withFinding lists one cause once. If a call is wrong in the same way with a limit stated, that limit was not the cause.
 func withFinding(all []finding, f finding) []finding {
 	isAlike := func(known finding) bool {
+		if known.needsCall && f.needsCall { // each call has code of its own
+			return known.Needs == f.Needs
+		}
 		return known.Invariant == f.Invariant && known.call == f.call || known.isOfCap && f.isOfCap
 	}
 	if slices.ContainsFunc(all, func(known finding) bool { return isAlike(known) && known.Lines == nil }) {
@@ -142,7 +145,7 @@ func (g *Campaign) apartFromThat(work string) string {
 		names = append(names, part.Name)
 	}
 	if names != nil {
-		text += " It left out each failure that follows " + strings.Join(names, ", or ") + "."
+		text += " The run left out each failure that follows " + strings.Join(names, ", or ") + "."
 	}
 	return text
 }
@@ -151,7 +154,7 @@ func (g *Campaign) workDone(t *Totals) string {
 	r := g.report(t)
 	switch {
 	case g.Target.LeftOut != nil:
-		return fmt.Sprintf("in %d plans.", r.Counts.Plans)
+		return fmt.Sprintf("in %d plans.", r.Counts.Plans) + undecidedRisks(r.Scope)
 	case len(r.Shortfalls) == 0:
 		return "in all of the least work."
 	}
@@ -160,6 +163,18 @@ func (g *Campaign) workDone(t *Totals) string {
 		if i == 0 || s.Tier == "" { // more time mends the others
 			text += "\n  " + s.What
 		}
+	}
+	return text
+}
+
+// undecidedRisks names the risks that no finding shows, because they only keep a pass partial.
+func undecidedRisks(s *checker.Scope) (text string) {
+	const needs = ` A complete pass also needs scenarios.Accept(scenarios.%s, "why that is so"), because %s.`
+	if s.LateOwnersOpen {
+		text += fmt.Sprintf(needs, model.LateWorker, "Complete names no claim")
+	}
+	if s.LeaseFillsWindow {
+		text += fmt.Sprintf(needs, model.CrashBlocksMessage, "a claim lasts for the whole window")
 	}
 	return text
 }
@@ -192,7 +207,7 @@ func (g *Campaign) classify(f *diagnose.Failure) (found finding) {
 		return found
 	}
 	found.Needs = "The smallest plan that the run found for this has " + part.Name + "."
-	found.beyond = new(g.Target)
+	found.beyond, found.needsCall = new(g.Target), part.IsCall
 	found.beyond.LeftOut = append(slices.Clip(g.Target.LeftOut), *part)
 	return found
 }

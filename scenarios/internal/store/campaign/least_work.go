@@ -77,7 +77,14 @@ func (d drawn) mostTurns() int {
 	return 40
 }
 
-const plansOfTurn = 50
+// plansFor allows for plans that are drawn twice. A small shortfall may be a rare situation, which takes many.
+func plansFor(missing int) int {
+	const plansOfTurn, small = 50, 10
+	if missing < small {
+		return plansOfTurn
+	}
+	return missing + missing/20 + 3
+}
 
 // topUp draws plans until the least work is done, or until g.until. Of several shards, the first one does it.
 func (g *Campaign) topUp(ctx context.Context, total *Totals) error {
@@ -120,7 +127,7 @@ func (g *Campaign) lacking(total *Totals) map[drawn]int {
 func (g *Campaign) drawMore(ctx context.Context, total *Totals, lacking map[drawn]int) error {
 	for _, tier := range []plan.Tier{plan.Stepped, plan.Concurrent} {
 		if missing := lacking[drawn{tier: tier}]; missing > 0 && total.failure == nil {
-			if err := g.runRandomPlans(ctx, tier, g.sandboxesFor(tier), max(missing, plansOfTurn), total); err != nil {
+			if err := g.runRandomPlans(ctx, tier, g.sandboxesFor(tier), plansFor(missing), total); err != nil {
 				return err
 			}
 		}

@@ -25,7 +25,7 @@ func optionalParts(c model.Contract) []target.Optional {
 		{"Replay", model.Replay}, {"Bury", model.Bury}, {"BeginAs", model.BeginAs}, {"CompleteResult", model.CompleteResult},
 		{"Extend", model.Extend}, {"Release", model.Release}, {"Prune", model.Prune},
 	} {
-		all = append(all, target.Optional{Name: "a call of " + call.name, In: hasKind(call.kind)})
+		all = append(all, target.Optional{Name: "a call of " + call.name, IsCall: true, In: hasKind(call.kind)})
 	}
 	all = append(all,
 		target.Optional{Name: "a crash of the server", In: hasKind(model.ServerCrash)},

@@ -42,6 +42,7 @@ type pairSearch struct {
 	several []atomic.Bool
 	repeats int // see [search.Choices]
 	idle    chan *sandbox.Sandbox
+	atOnce  int
 	numbers atomic.Int64
 
 	mu    sync.Mutex
@@ -59,7 +60,7 @@ func (g *Campaign) searchPairs(ctx context.Context, total *Totals) (err error) {
 		return nil
 	}
 	sandboxes, _ := g.size(plan.Stepped)
-	s := &pairSearch{Campaign: g, total: total, idle: make(chan *sandbox.Sandbox, sandboxes)}
+	s := &pairSearch{Campaign: g, total: total, atOnce: sandboxes, idle: make(chan *sandbox.Sandbox, sandboxes)}
 	for range sandboxes {
 		b := g.newSandbox()
 		s.idle <- b
@@ -83,6 +84,10 @@ func (s *pairSearch) run(ctx context.Context) error {
 	}
 	all, until := handwritten.Pairs(s.Planner.Profile, commits), time.Now().Add(min(time.Until(s.until), s.onDemandLonger(firstSearchLimit)))
 	err = s.searchAll(ctx, all, until)
+	if err == nil && s.Config.Complete && !s.Target.RealTime() && s.atOnce > 1 && search.Strayed(s.total.search) {
+		s.atOnce = 1 // namespaces may share a lock, as they do with MySQL's GET_LOCK
+		err = s.searchAll(ctx, all, until)
+	}
 	if first := s.total.search; err == nil && first.Completed == nil && ctx.Err() == nil && time.Now().Before(until) && slices.ContainsFunc(all, prunes) {
 		// The requests of a Prune may depend on all other records. That must not end the search of the other calls.
 		s.total.gaps = append(s.total.gaps, "all schedules with a Prune: "+first.Why)
@@ -114,7 +119,7 @@ func (s *pairSearch) searchAll(ctx context.Context, all []handwritten.Pair, unti
 	}
 	s.several = make([]atomic.Bool, len(s.pairs))
 	bounded := search.Search{
-		Starts: len(s.pairs), Play: s.play, AtOnce: cap(s.idle), Insists: s.Config.Complete,
+		Starts: len(s.pairs), Play: s.play, AtOnce: s.atOnce, Insists: s.Config.Complete,
 		First: time.Until(until), Races: s.onDemandLonger(s.budget()), Least: max(searchBudgets*s.budget(), s.timeCap(), s.Config.Duration/3),
 		Wider: max(s.budget(), s.Config.Duration/2) / widerSearchShare,
 	}

@@ -108,6 +108,8 @@ type stopped struct {
 // takeSteps has one worker take its steps of a round.
 func (x *Execution) takeSteps(ctx context.Context, number, from, to int) error {
 	w := &x.Workers[number-1]
+	ctx, cancel := context.WithCancel(ctx) // so that the contexts of two workers' calls share no lock
+	defer cancel()
 	meeting := w.Meeting
 	defer meeting.Join(number)()
 	for at := from; at < to; at++ {

@@ -16,7 +16,10 @@ import (
 )
 
 // So many messages race in one run of a plan. A Prune belongs to the history of every message, so its cost grows with their square.
-const messagesInLockstep, messagesWithPrune = 128, 32
+const messagesInLockstep, messagesWithPrune = 108, 32
+
+// triesInLockstep take longer than the log is locked, also with the race detector.
+const triesInLockstep = 20_000
 
 // InLockstep runs a plan with two calls in lockstep, for many messages.
 func InLockstep(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan) (*Result, error) {
@@ -35,6 +38,7 @@ func InLockstep(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan) (*Result,
 	if err != nil {
 		return nil, err
 	}
+	x.Log.tries = triesInLockstep
 	r, err := x.Concurrent(ctx)
 	if err != nil {
 		return nil, err

@@ -18,6 +18,7 @@ type Log struct {
 	notes   []Note // by operation
 	pending []pending
 	moment  int64
+	tries   int // of lockInCall
 
 	statements []statement
 	numbers    instance.Numbers
@@ -45,10 +46,21 @@ type pending struct {
 	countRequests func() int // nil: the store has no server
 }
 
+// lockInCall tries for a while before it sleeps. Workers in lockstep always come at once, and a sleeper would let its partner spin
+// until the kernel has woken it.
+func (l *Log) lockInCall() {
+	for range l.tries {
+		if l.mu.TryLock() {
+			return
+		}
+	}
+	l.mu.Lock()
+}
+
 // begin gives a call its operations, one for each step. It returns nil if the worker cannot make the call.
 func (l *Log) begin(w *worker.Worker, h *worker.Handle, steps []plan.Step, at int, p pending, called model.Instant) []model.Operation {
 	ops := make([]model.Operation, len(steps))
-	l.mu.Lock()
+	l.lockInCall()
 	defer l.mu.Unlock()
 	first := len(l.history.Operations) + 1
 	for i := range ops {
@@ -75,7 +87,7 @@ func (l *Log) begin(w *worker.Worker, h *worker.Handle, steps []plan.Step, at in
 // returned notes when a call returned. It is false if the watchdog gave the worker up meanwhile: then the run goes on
 // without it, and nothing may be written any more.
 func (l *Log) returned(ops []model.Operation, at model.Instant) bool {
-	l.mu.Lock()
+	l.lockInCall()
 	defer l.mu.Unlock()
 	p := &l.pending[ops[0].Worker-1]
 	if p.hung {
@@ -91,7 +103,7 @@ func (l *Log) returned(ops []model.Operation, at model.Instant) bool {
 
 // write puts operations that were answered into the history. over says that an unknown outcome can no longer change.
 func (l *Log) write(ops []model.Operation, answered time.Time, over, offline bool) {
-	l.mu.Lock()
+	l.lockInCall()
 	defer l.mu.Unlock()
 	for i := range ops {
 		o := &ops[i]

@@ -8,7 +8,8 @@ import (
 
 // Optional is something that a store can be tested without, such as a call or a class of faults.
 type Optional struct {
-	Name string
+	Name   string
+	IsCall bool
 	// InAllChaos says that nearly each plan of the chaos tier has it.
 	InAllChaos bool
 	// In reports whether the calls on one message have it.
