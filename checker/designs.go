@@ -29,7 +29,7 @@ func brokenDesign(rules *model.Rules, found *violation) (id model.InvariantID, w
 		return model.TypedAnswers, "the record was gone, so each payload is new"
 	case e.Answer.State == model.Mismatch:
 		return model.TypedAnswers, "it handed out the result of another payload"
-	case e.Answer.State == model.Done && wasDone && !samePayload && e.Kind.Claims():
+	case wasDone && !samePayload && e.Kind.Claims() && e.Answer.Outcome == model.OK && !e.Answer.Yes:
 		return model.TypedAnswers, "the message was completed with another payload"
 	}
 	return "", ""

@@ -41,6 +41,8 @@ fault 1 "reply-lost" worker=1 from=1 to=2
 			begin(3, "9m"+done+` result="a"`), begin(3, "9m"+done+` result="ab"`)},
 		"a mismatch has no result": {"", []string{withPayload, complete(1, `0s payload=1 result="a"`)},
 			begin(2, "9m payload=2"+mismatch), begin(2, "9m payload=2"+mismatch+` result="a"`)},
+		"a bare refusal is no mismatch": {"no-record=yes", []string{withPayload, complete(1, "0s payload=1")},
+			begin(2, "1s payload=2 -> ok not-claimed"), begin(2, "9m payload=2 -> ok not-claimed")},
 		"a mismatch changes nothing": {"", []string{withPayload, begin(2, "0s payload=2"+mismatch)},
 			begin(3, "2m payload=1"+claimed), begin(3, "2m payload=1"+mismatch)},
 		"a broken claim may leave its fingerprint": {"", []string{begin(1, `0s payload=1 -> not-applied refusal=failed error="EOF" fault=1`)},

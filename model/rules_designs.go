@@ -16,11 +16,18 @@ func (m *moves) refuseOtherPayload(s KeyState) bool {
 		leftOver := s.State != Done && m.e.afterBrokenRival // that call may have written its fingerprint alone
 		m.move(differs && a.Result == "" || leftOver || m.excuses(TypedAnswers), m.afterDuplicate(s))
 		return true
-	case a.State == Done && !a.Yes && differs && s.Payload != anyPayload:
+	case differs && s.Payload != anyPayload && m.saysDone(s):
 		m.move(m.excuses(TypedAnswers), s)
 		return true
 	}
 	return false
+}
+
+// saysDone takes a refusal without a reason for DONE, once no lock of the record's claim can be left.
+func (m *moves) saysDone(s KeyState) bool {
+	a := &m.e.Answer
+	isUnlocked := s.State == Done && m.e.Alone && m.passed(m.when, m.leaseEnd(m.e, s.claimed)) == yes
+	return a.Outcome == OK && !a.Yes && (a.State == Done || a.State == Absent && isUnlocked)
 }
 
 // choosePayload lets a completion by key write its own fingerprint over that of its successor. The states from first on are its own.
