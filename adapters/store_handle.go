@@ -67,8 +67,8 @@ func (h *handle) PluggedFunctions() (has []model.Kind, lease time.Duration, gaps
 	return has, h.lease, h.gaps, h.grows
 }
 
-// Ages reports whether plans make the data older instead of waiting.
-func (h *handle) Ages() bool { return h.ages }
+// Ages reports whether plans make the data older instead of waiting, and whether that also ends the leases.
+func (h *handle) Ages() (data, leases bool) { return h.ages, h.agesLeases }
 
 // Infallible says why plans cannot let the effect fail. It is empty if they can.
 func (h *handle) Infallible() string { return h.infallible }

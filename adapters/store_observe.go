@@ -19,6 +19,7 @@ type observed struct {
 	// passesRealTime is for a store that may mix Call.Now with another clock. Both then agree.
 	passesRealTime bool
 	ages           bool // plans make the data older instead of waiting
+	agesLeases     bool // and await no fraction of a second either
 	gaps           []string
 	grows          string // the tables or keys that keep forgotten messages
 	padding        string // in front of each id

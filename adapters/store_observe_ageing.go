@@ -18,18 +18,21 @@ const farthestAgeing = 90 * 24 * time.Hour
 
 // chooseTime decides how time passes for a store that does not go by Call.Now.
 func (o *observer) chooseTime(ctx context.Context, sign otherClock) error {
-	if o.age != nil && (o.lease > longestRealLease || o.ttl > longestRealTTL) {
+	// With whole seconds, even the shortest times take many minutes, and ageing loses no precision.
+	slowLease := o.lease > longestRealLease || o.lease > 0 && o.facts.Precision >= time.Second
+	if o.age != nil && (slowLease || o.ttl > longestRealTTL) {
 		err := o.checkAgeing(ctx)
 		o.ages = err == nil
 		if err != nil {
 			sign += otherClock(", and the kit cannot age its data: " + err.Error())
-			o.gaps = append(o.gaps, "the TTL, because the kit cannot age the data: "+err.Error())
+			o.gaps = append(o.gaps, "aged data, because "+err.Error())
 		}
 	}
 	if o.ages {
 		o.gaps = append(o.gaps, "times outside the server's values, as in a worker's memory or a key's name: the kit aged the data instead of waiting")
 	}
-	if !o.ages || o.lease <= longestRealLease && !o.facts.NoLease {
+	o.agesLeases = o.ages && (slowLease || o.facts.NoLease)
+	if !o.agesLeases {
 		return o.validateRealTime(sign)
 	}
 	o.facts.Precision = max(o.facts.Precision, time.Second)
@@ -59,7 +62,7 @@ func (o *observer) checkAgeing(ctx context.Context) error {
 
 // checkAgedOwner returns an error if ageing takes a live claim from its owner. A call that also fails without it is left to the plans.
 func (o *observer) checkAgedOwner(ctx context.Context) error {
-	if o.isOneCall() || o.newCall().lease < 2*time.Second { // such a claim never outlives an ageing
+	if o.isOneCall() || o.newCall().lease <= time.Second+o.facts.Precision { // such a claim never outlives an ageing
 		return o.age(0)
 	}
 	for _, kind := range []model.Kind{model.Complete, model.Release, model.Extend} {

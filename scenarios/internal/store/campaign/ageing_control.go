@@ -101,11 +101,9 @@ func (g *Campaign) inDoubt(t *Totals, f diagnose.Failure, doubt string) finding 
 	return finding{report: g.reportFailure(t, &f), doubtsAgeing: true}
 }
 
-// reportWithoutAgeing begins again for a store without a long lease. Its pass is partial, because the TTL goes unchecked.
+// reportWithoutAgeing begins again for a store without a long lease. With a long TTL, its pass is partial.
 func (g *Campaign) reportWithoutAgeing(ctx context.Context, doubt string) (checker.Report, error) {
-	t := g.Target
-	t.Ages = false
-	again := g.with(t)
+	again := g.with(g.Target.WithoutAgeing())
 	again.gaps = append(again.gaps, "ageing, because "+doubt)
 	total, err := again.Run(ctx)
 	if err != nil {

@@ -64,7 +64,7 @@ func New(ctx context.Context, t target.Target, c *config.Config) (*Campaign, err
 		return nil, err
 	}
 	g.found, g.gaps = probed.Capabilities, probed.Gaps
-	g.Target.Ages = g.found.Ages
+	g.Target.Ages, g.Target.AgesLeases = g.found.Ages, g.found.AgesLeases
 	if err := g.Target.ValidateWaits(); err != nil {
 		return nil, fmt.Errorf("scenarios: %s: %w", t.Name, err)
 	}

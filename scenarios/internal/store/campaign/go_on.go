@@ -35,7 +35,7 @@ type finding struct {
 // Report shrinks a failing plan, goes on past it, and reports.
 func (g *Campaign) Report(ctx context.Context, t *Totals) (checker.Report, error) {
 	first, err := g.diagnose(ctx, t)
-	if err == nil && first.doubtsAgeing && (g.Target.RealTime() || g.Target.Contract.NoLease) {
+	if err == nil && first.doubtsAgeing && g.Target.WithoutAgeing().ValidateWaits() == nil {
 		return g.reportWithoutAgeing(ctx, first.report.Limit)
 	}
 	if err != nil || first.beyond == nil {

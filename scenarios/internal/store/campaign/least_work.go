@@ -127,7 +127,7 @@ func (g *Campaign) lacking(total *Totals) map[drawn]int {
 func (g *Campaign) drawMore(ctx context.Context, total *Totals, lacking map[drawn]int) error {
 	for _, tier := range []plan.Tier{plan.Stepped, plan.Concurrent} {
 		if missing := lacking[drawn{tier: tier}]; missing > 0 && total.failure == nil {
-			if err := g.runRandomPlans(ctx, tier, g.sandboxesFor(tier), plansFor(missing), total); err != nil {
+			if err := g.runRandomPlans(ctx, tier, g.sandboxesFor(tier), 0, plansFor(missing), total); err != nil {
 				return err
 			}
 		}

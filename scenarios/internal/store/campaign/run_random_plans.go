@@ -15,17 +15,25 @@ import (
 // one with the lowest number counts.
 func (g *Campaign) runRandom(ctx context.Context, tier plan.Tier, total *Totals) error {
 	sandboxes, plans := g.size(tier)
-	return g.runRandomPlans(ctx, tier, sandboxes, plans, total)
+	least := 0
+	if g.Config.Complete && g.Config.Shard.Of == 0 && g.Target.LeftOut == nil && !g.spoiled { // new namespaces for the rest would cost more than its plans
+		least = g.lacking(total)[drawn{tier: tier}]
+	}
+	if least > 0 {
+		least = plansFor(least)
+	}
+	return g.runRandomPlans(ctx, tier, sandboxes, least, plans, total)
 }
 
-func (g *Campaign) runRandomPlans(ctx context.Context, tier plan.Tier, sandboxes, plans int, total *Totals) error {
+// runRandomPlans goes on after the time is over, until it has run the least.
+func (g *Campaign) runRandomPlans(ctx context.Context, tier plan.Tier, sandboxes, least, plans int, total *Totals) error {
 	first := g.plans[tier]
 	var next atomic.Int64
 	next.Store(int64(first))
 	var stop atomic.Bool
 	err := g.inSandboxes(ctx, min(sandboxes, plans), total, func(b *sandbox.Sandbox, own *Totals) error {
 		judge := &checker.Judge{}
-		for !stop.Load() && time.Now().Before(g.until) {
+		for !stop.Load() && (time.Now().Before(g.until) || int(next.Load()) < first+least) {
 			i := int(next.Add(1)) - 1
 			if i >= first+plans {
 				break

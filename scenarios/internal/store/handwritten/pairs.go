@@ -72,7 +72,7 @@ func storeStates(p target.Profile) []startState {
 // expiringStates let a record end inside a call, or before a race. In real time the chaos tier does that, but data ages only between
 // its rounds. Most of the time passes before the call, because a lease may begin at any instant of it.
 func expiringStates(p target.Profile, ofOwner []model.Kind) (all []startState) {
-	if !p.Ages || p.RealTime {
+	if !p.AgesLeases {
 		return nil
 	}
 	begin := []model.Kind{(&planBuilder{Profile: p}).beginning()}

@@ -22,8 +22,8 @@ type Plugged struct {
 	Grows string
 	// Infallible says why plans cannot let the effect fail.
 	Infallible string
-	// Ages is the value for [Target.Ages].
-	Ages bool
+	// These are the values for [Target].
+	Ages, AgesLeases bool
 	// Replays says that each completion stores a result, and Fingerprints that Begin compares payloads.
 	Replays, Fingerprints bool
 	// UnusualResults are those that the store takes.
@@ -37,7 +37,7 @@ type Plugged struct {
 type Plug interface {
 	PluggedFunctions() (has []model.Kind, lease time.Duration, gaps []string, grows string)
 	Infallible() string
-	Ages() bool
+	Ages() (data, leases bool)
 	Designs() (results, fingerprints bool)
 	Carrying(ctx context.Context, otherPayload bool, result []byte) context.Context
 	Handle(ctx context.Context, key model.Key, now time.Time, lease time.Duration, result []byte, release bool) (model.Record, bool, error)
@@ -77,7 +77,8 @@ func (c *Capabilities) keepNamedFunctions(handle any) {
 	lacks := func(k model.Kind) bool { return !slices.Contains(has, k) }
 	c.Plugged = Plugged{NeedsClaim: true, FixedLease: lease, Gaps: gaps, Grows: grows, noComplete: c.Store != nil && lacks(model.Complete), noPrune: lacks(model.Prune)}
 	c.Infallible = named.Infallible()
-	c.Plug, c.Ages = named, named.Ages()
+	c.Plug = named
+	c.Ages, c.AgesLeases = named.Ages()
 	c.Replays, c.Fingerprints = named.Designs()
 	if lacks(model.Prune) {
 		c.Pruner = nil

@@ -36,7 +36,7 @@ type Profile struct {
 
 // NewProfile returns the profile of a target whose handles have the given capabilities.
 func NewProfile(t Target, c Capabilities) Profile {
-	c.Ages = t.Ages
+	c.Ages, c.AgesLeases = t.Ages, t.AgesLeases
 	return Profile{
 		Contract: t.Contract.WithDefaults(),
 		Rebegins: c.Rebeginner != nil, Fences: c.Fencer != nil,

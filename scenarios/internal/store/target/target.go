@@ -21,6 +21,8 @@ type Target struct {
 	// Ages says that plans make the server's data older instead of waiting. So much of each clock step is Awaited all the same.
 	Ages    bool
 	Awaited time.Duration
+	// AgesLeases says that the plans need no real time at all.
+	AgesLeases bool
 }
 
 // Under returns the target with another contract.
@@ -37,11 +39,16 @@ func (t Target) Accepting(risks ...model.Acceptance) Target {
 	return t.Under(c)
 }
 
+// WithoutAgeing returns the target for plans that wait.
+func (t Target) WithoutAgeing() Target {
+	t.Ages, t.AgesLeases = false, false
+	return t
+}
+
 // RealTime reports whether plans have to wait in real time, because the server's clock decides and cannot be advanced. Ageing cannot
 // replace the waits for a short lease, because it moves by whole seconds.
 func (t Target) RealTime() bool {
-	agesLeases := t.Ages && (t.Contract.MinLease > maxShortWhile || t.Contract.NoLease)
-	return t.Contract.Clock == model.ServerClock && t.Advance == nil && !agesLeases
+	return t.Contract.Clock == model.ServerClock && t.Advance == nil && !t.AgesLeases
 }
 
 // OpenHandle opens one worker's store, inbox or consumer, and finds out what it can do.

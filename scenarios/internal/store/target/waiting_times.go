@@ -27,7 +27,7 @@ func shortWhile(c model.Contract) time.Duration {
 // It is zero if callers pass the time, and the store is judged to the instant.
 func (p Profile) ClockMargin() time.Duration {
 	switch c := p.Contract; {
-	case p.Ages && !p.RealTime:
+	case p.AgesLeases:
 		return WholeSeconds(c.ClockError + c.Precision + callSlack)
 	case p.ServerClock:
 		return c.ClockError + c.Precision + callSlack
