@@ -175,3 +175,13 @@ func TestStoreWithoutClaimIsToldSo(t *testing.T) {
 		t.Error(text)
 	}
 }
+
+func TestLeaseOfWrongLengthIsNoOtherClock(t *testing.T) {
+	r := exploreAccepting(t, seatsWith(func(s *seats, f *seatFunctions) {
+		f.Lease = time.Minute
+		f.Begin = s.takeAfter(func(now, end time.Time) bool { return now.Sub(end) > 24*time.Hour })
+	}))
+	if !slices.Contains(listed(r), "TakeoverAfterExpiry") {
+		t.Error(r.Explain())
+	}
+}

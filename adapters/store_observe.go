@@ -144,7 +144,12 @@ func (o *observer) live(ctx context.Context, c Call) (sign otherClock, err error
 			return "", err
 		}
 		if c.now = later; !o.facts.NoLease {
-			if next, granted, _, _ := o.ask(ctx, c); granted {
+			next, granted, _, _ := o.ask(ctx, c)
+			if !granted && o.lease > longestRealLease && c.used.now.Load() { // the plans show a lease of the wrong length
+				c.now = later.Add(4*o.ttl + farthestAgeing)
+				next, granted, _, _ = o.ask(ctx, c)
+			}
+			if granted {
 				claim = next
 			} else {
 				sign = claimStays
@@ -164,7 +169,7 @@ func (o *observer) live(ctx context.Context, c Call) (sign otherClock, err error
 	if err != nil {
 		return "", fmt.Errorf("%s failed for a message that is DONE; if that is its answer, set ErrDone: %w", o.first(), err)
 	}
-	if err := o.observeResult(c.used, state == model.Done); err != nil {
+	if err := cmp.Or(o.observeFingerprint(c.used), o.observeResult(c.used, state == model.Done)); err != nil {
 		return "", err
 	}
 	if sign != "" {
@@ -255,8 +260,10 @@ func (o *observer) checkArguments(used *usedArguments, effect *offeredEffect) er
 	case !used.lease.Load() && o.lease == 0 && !o.facts.NoLease:
 		return fmt.Errorf("%s does not pass Call.Lease to the store: set %s.Lease to the store's own lease. "+
 			"If a claim never ends, a worker that crashes blocks its message for ever; Contract.NoLease states that, and needs the risk CrashBlocksMessage", o.first(), o.name)
+	case used.result.Load() && !o.isOneCall():
+		return fmt.Errorf("%s uses Call.Result, which exists only in Complete", o.first())
 	}
-	return o.observeFingerprint(used)
+	return nil
 }
 
 // observeCompletion reports whether the owner could complete its message.

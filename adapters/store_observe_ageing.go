@@ -130,13 +130,13 @@ func (o *observer) checkAgedTTL(ctx context.Context) error {
 
 // ageUntilGranted also asks before the first step, which fills a cache of the worker.
 func (o *observer) ageUntilGranted(ctx context.Context, c Call, what string, steps ...time.Duration) error {
-	_, _, _, _ = o.ask(ctx, c)
+	_, _, young, _ := o.ask(ctx, c)
 	for _, by := range steps {
 		if err := o.age(max(by, 0).Truncate(time.Second)); err != nil {
 			return err
 		}
 		c.now = time.Now()
-		if _, granted, _, err := o.ask(ctx, c); granted || err != nil { // the plans report the error
+		if _, granted, old, err := o.ask(ctx, c); granted || err != nil || young == model.Done && old != young { // the plans judge that answer
 			return nil
 		}
 	}

@@ -7,7 +7,7 @@ import (
 
 // The functions of a store state a design by what they read of their Call. Half a design is an error, because it would go unchecked.
 
-// observeFingerprint follows the first Begin.
+// observeFingerprint follows the first duplicate of a DONE message, because a store may need the fingerprint only then.
 func (o *observer) observeFingerprint(used *usedArguments) error {
 	switch reads := used.fingerprint.Load(); {
 	case o.isOneCall() && (reads || used.result.Load()):
@@ -16,13 +16,11 @@ func (o *observer) observeFingerprint(used *usedArguments) error {
 		return fmt.Errorf("%s passes Call.Fingerprint to the store: set %s.ErrMismatch to its error for another payload", o.first(), o.name)
 	case !reads && o.errMismatch != nil:
 		return fmt.Errorf("%s.ErrMismatch is set, but Begin does not pass Call.Fingerprint to the store", o.name)
-	case used.result.Load():
-		return fmt.Errorf("%s uses Call.Result, which exists only in Complete", o.first())
 	}
 	return nil
 }
 
-// observeResult follows the first duplicate of a DONE message. isDone says that the store called it so.
+// observeResult follows the same call. isDone says that the store called it so.
 func (o *observer) observeResult(used *usedArguments, isDone bool) error {
 	switch replays := used.replay.Load(); {
 	case replays && !o.keepsResults:

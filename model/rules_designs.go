@@ -82,7 +82,7 @@ func (m *moves) windowStart(s KeyState) span {
 		return span{}
 	case s.State != Processing || s.created == span{} || m.windowEnded(s, m.when) == yes:
 		return m.when
-	case m.Retention == ByItself && m.e.Lease >= m.Window && !s.Released: // the takeover shows that the window is over
+	case m.Retention == ByItself && m.e.Lease >= m.Window: // the lease is the TTL, so each claim has to renew it
 		return m.when
 	}
 	return s.created

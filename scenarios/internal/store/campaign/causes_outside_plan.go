@@ -88,13 +88,15 @@ func (g *Campaign) harnessHint(h *model.History, r *checker.Reason) string {
 		return "The store has no claim: it asks first and marks after the work, so each duplicate that comes during the work has its effect, too."
 	case g.found.NeedsClaim && r.Invariant == model.SurvivesRestart:
 		return "An UNLOGGED table or a commit without a flush does that. If you accept it, set Contract.LosesOnCrash."
+	case g.found.NeedsClaim && r.Invariant == model.NoEarlySteal && follows(model.Extend, shown, r):
+		return "That lease is what Extend has promised: it must return an error if it has not prolonged the claim."
 	case g.outside.noEffects && r.Invariant == model.NoLostEffect:
 		return "Harness.Effects found no effect at all, even for new messages without a fault: either none is written, or it reads another place."
 	case g.ignoresClock() && needsClock(r.Invariant, shown):
 		return "The consumer never read Env.Now, so the plan's time did not pass for it."
 	case r.Invariant == model.TakeoverAfterExpiry && g.found.NeedsClaim && g.Target.RealTime() && passesWithReaper(h):
 		return "If a reaper frees expired claims, set Contract.ClockError above its interval."
-	case (r.Invariant == model.RememberedInWindow || r.Invariant == model.DoneStaysDone) && followsRelease(shown, r):
+	case (r.Invariant == model.RememberedInWindow || r.Invariant == model.DoneStaysDone) && follows(model.Release, shown, r):
 		return "Release must leave a DONE record alone: workers also release in a defer, and after a completion that returned an error but took effect."
 	}
 	return checker.ContractHint(h, time.Now())
@@ -117,10 +119,10 @@ func passesWithReaper(h *model.History) bool {
 	return h.Contract.ClockError == 0 && checker.Check(&late).Verdict == checker.Pass
 }
 
-// followsRelease reports whether the wrong answer is the first one after a Release.
-func followsRelease(shown []model.Operation, r *checker.Reason) bool {
+// follows reports whether the wrong answer is the first one after such a call.
+func follows(kind model.Kind, shown []model.Operation, r *checker.Reason) bool {
 	at := slices.IndexFunc(shown, func(o model.Operation) bool { return o.ID == max(r.WrongOperation, r.ShownBy) })
-	return at > 0 && shown[at].Granted() && shown[at-1].Kind == model.Release
+	return at > 0 && shown[at].Granted() && shown[at-1].Kind == kind
 }
 
 func (g *Campaign) ignoresClock() bool {

@@ -1,6 +1,7 @@
 package campaign
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/effectonce/effectonce/checker"
@@ -19,6 +20,9 @@ func (g *Campaign) addDesigns(r *checker.Report) {
 	}
 	if p.Fingerprints {
 		lines = append(lines, "fingerprints: each answer was judged by its payload")
+	}
+	if p.Contract.WindowFromClaim {
+		lines = append(lines, fmt.Sprintf("window: a message is remembered for %v less the time since its first claim, and that end may take a live claim", p.Contract.Window))
 	}
 	if p.Ages {
 		lines = append(lines, "time: the kit aged the server's data instead of waiting")

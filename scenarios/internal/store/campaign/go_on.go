@@ -60,6 +60,7 @@ func (g *Campaign) goOn(ctx context.Context, last finding) (all []finding, rest 
 		}
 		g.announce(last)
 		next, started := g.with(*last.beyond), time.Now()
+		next.progress.violations.Store(int64(len(all)))
 		limited, cancel := context.WithTimeout(ctx, left)
 		t, err := next.Run(limited)
 		cancel()

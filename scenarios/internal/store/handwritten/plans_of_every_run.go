@@ -63,8 +63,8 @@ func Gaps(p target.Profile) []string {
 	if p.Releases && p.Contract.ReleasesByKey {
 		gaps = append(gaps, "a worker that repeats its release: Release names no owner, so it would end the next worker's claim")
 	}
-	if p.Contract.WindowFromClaim {
-		gaps = append(gaps, fmt.Sprintf("WindowFromClaim: a message is remembered for %v less the time since its first claim, and that end or a Prune may take a live claim", p.Contract.Window))
+	if p.AgesLeases && 0 < p.FixedLease && p.FixedLease < 3*p.ClockMargin() {
+		gaps = append(gaps, "what a Begin leaves if the old record ends inside it: that needs a lease of at least "+(3*p.ClockMargin()).String())
 	}
 	if p.RealTime && p.Ages {
 		gaps = append(gaps, "a TTL that ends during a call or beside another one: with a TTL of a second, random plans reach that")
