@@ -74,7 +74,7 @@ func TestCaps(t *testing.T) {
 		"a flush at 2^20":         {seenSet{limit: 1 << 20, drops: 1<<20 + 1}, violated, "forgot all at once"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := exploreAccepting(t, c.store.harness(), model.Risks()...)
+			r := scenarios.Must(scenarios.Explore(t.Context(), c.store.harness(), scenarios.Only(scenarios.Handwritten), scenarios.Budget(10*time.Minute)))
 			if text := r.Explain() + strings.Join(append(r.Gaps, r.Observed...), "\n"); r.Verdict != c.want || !strings.Contains(text, c.says) {
 				t.Errorf("want %s with %q:\n%s", c.want, c.says, text)
 			}

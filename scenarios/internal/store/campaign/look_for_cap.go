@@ -17,10 +17,16 @@ import (
 // floodShare is the fraction of the budget that the search for an unstated cap gets on top.
 const floodShare = 4
 
+// floodPerPlan bounds its messages in a run that the user has sized by plans.
+const floodPerPlan = 200
+
 func (g *Campaign) lookForCap(ctx context.Context, total *Totals) (err error) {
 	p := handwritten.Flood(g.Planner.Profile)
 	if p == nil || g.spoiled || total.failure != nil {
 		return nil
+	}
+	if flood := &p.Steps[0]; g.Config.Plans > 0 && !g.Config.Complete && g.Target.Contract.Cap == 0 {
+		flood.Messages = min(flood.Messages, floodPerPlan*max(g.Config.Plans, 100))
 	}
 	b := g.newSandbox()
 	defer func() { err = errors.Join(err, b.Close(context.WithoutCancel(ctx))) }()

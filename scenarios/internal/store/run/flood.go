@@ -58,7 +58,7 @@ func (x *Execution) floodStep(ctx context.Context, s *plan.Step) error {
 		Handle: func(number int, release bool) (flood.Answer, error) { return f.call(ctx, number, release) },
 		Now:    f.now, Lease: f.lease / 2, Window: c.Window / 2, Messages: s.Messages, Cap: c.Cap, Releases: h.Releaser != nil,
 	}
-	if x.Sandbox.Target.Upstream == "" && s.Messages > mostOfSlowStore {
+	if x.Sandbox.Target.Upstream == "" && (c.Cap == 0 || s.Messages > mostOfSlowStore) {
 		search.SlowCall = slowInMemory
 	}
 	if err := f.run(ctx, search); err != nil {
