@@ -83,7 +83,7 @@ func plansFor(missing int) int {
 	if missing < small {
 		return plansOfTurn
 	}
-	return missing + missing/20 + 3
+	return missing + missing/10 + 1
 }
 
 // topUp draws plans until the least work is done, or until g.until. Of several shards, the first one does it.
