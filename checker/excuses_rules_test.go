@@ -62,3 +62,17 @@ func TestLeaseJustAboveOneSecondForgivesNoMissingClaim(t *testing.T) {
 		t.Errorf("%s, want a violation", r.Verdict)
 	}
 }
+
+func TestLaterKillExcusesNoDeadLetterAtShutdown(t *testing.T) {
+	const (
+		asked  = loopPublished + loopReads + "m1 delivery=1 w1 context-ended; m1 delivery=1 w1 effect-fails; "
+		killed = "m0 delivery=0 w1 worker-crashed; "
+		aside  = `m1 delivery=0 w0 ends-elsewhere "dead"; ` + endsPassed
+	)
+	if r := judgedLoop(t, asked+loopCommits+killed+aside); r.Verdict != checker.Violated || r.Reasons[0].Wrong != "PUT ASIDE" {
+		t.Errorf("killed after the commit: %s", r.Explain())
+	}
+	if r := judgedLoop(t, asked+killed+"m0 delivery=0 w1 loop-started; "+loopCommits+aside); r.Verdict != checker.Pass {
+		t.Errorf("killed before the commit: %s", r.Explain())
+	}
+}

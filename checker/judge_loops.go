@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/effectonce/effectonce/model"
 )
@@ -23,11 +24,12 @@ type loopJudge struct {
 	facts    *logFacts
 
 	onlyShutdown bool // see [loopJudge.isOnlyShutdown]
+	killed       time.Duration
 }
 
 func newLoopJudge(l *model.DeliveryLog, all []*message) *loopJudge {
 	j := &loopJudge{terms: termsOf(l), log: l, messages: all, acks: l.Has(model.AcksMessages), facts: factsOf(l)}
-	j.onlyShutdown = j.isOnlyShutdown()
+	j.onlyShutdown, j.killed = j.isOnlyShutdown()
 	return j
 }
 
@@ -121,20 +123,29 @@ func (j *loopJudge) isBroken(but ...model.DeliveryStep) bool {
 }
 
 // isOnlyShutdown reports whether nothing went wrong but that a consumer was asked to end. The kit fails no effect of such a consumer,
-// so a failure there comes from the shutdown.
-func (j *loopJudge) isOnlyShutdown() bool {
+// so a failure there comes from the shutdown. killed is when such a consumer first died before its end, or never.
+func (j *loopJudge) isOnlyShutdown() (is bool, killed time.Duration) {
 	some, asked := false, map[int]bool{}
+	killed = never
 	for _, e := range j.log.Events {
 		switch {
 		case e.What == model.ContextEnded:
 			some, asked[e.Worker] = some || e.Message > 0, true
 		case e.What == model.LoopStarted:
 			asked[e.Worker] = false
-		case e.What == model.NeverWorks, e.What == model.WorkerCrashed && asked[e.Worker], e.What == model.EffectFails && !asked[e.Worker]:
-			return false
+		case e.What == model.WorkerCrashed && asked[e.Worker]:
+			killed = min(killed, e.At)
+		case e.What == model.NeverWorks, e.What == model.EffectFails && !asked[e.Worker]:
+			return false, killed
 		}
 	}
-	return some && !j.isBroken(model.ContextEnded)
+	return some && !j.isBroken(model.ContextEnded), killed
+}
+
+// metOnlyShutdown ignores a kill after the loop had finished the message.
+func (j *loopJudge) metOnlyShutdown(m *message) bool {
+	commit, isCommitted := m.last(model.OffsetCommitted)
+	return j.onlyShutdown && (j.killed == never || isCommitted && commit.At < j.killed)
 }
 
 // committed notes that a worker has finished its deliveries of the message: it has committed an offset behind it.

@@ -29,7 +29,7 @@ func (j *loopJudge) effectIsNotRepeated(m *message) *finding {
 }
 
 func (j *loopJudge) orderlyStopRepeatsNothing(m *message) *finding {
-	if !j.facts.has(model.StopsCleanly) || !j.repeatsAcrossStop(m) || m.count(model.Published) > 1 || !j.onlyShutdown {
+	if !j.facts.has(model.StopsCleanly) || !j.repeatsAcrossStop(m) || m.count(model.Published) > 1 || !j.onlyShutdown || j.killed != never {
 		return nil
 	}
 	if j.facts.severalWorkers {
@@ -99,7 +99,7 @@ func (j *loopJudge) onlyFailuresArePutAside(m *message) *finding {
 	moved := fmt.Sprintf("the loop moved %s to another place, although ", j.name(m))
 	switch {
 	case !m.aside || m.hadEffect() || m.has(model.NeverWorks):
-	case j.onlyShutdown:
+	case j.metOnlyShutdown(m):
 		return m.violates(j.log, model.NoLostEffect, "PUT ASIDE", moved+"it had only been asked to end",
 			remedy(fmt.Sprintf("Do not count an error as a failure of the message once the context has ended. Return and do not %s, and the message comes again.", j.commitOffset)))
 	case !j.isBroken() && !j.facts.has(model.EffectFails) && !j.facts.has(model.NeverWorks):
