@@ -24,6 +24,7 @@ type execution struct {
 	*rig.Run
 	*rig.Supervisor[*consumer]
 	suite      *suite
+	scene      playscenes.Scene // zero: the plan is not judged
 	partitions int
 	mode
 	batch *observe.Messages // all messages, if the plan has its lane to itself; else nil
@@ -89,7 +90,7 @@ func (s *suite) newExecution(p *plan.Plan, m mode) *execution {
 // play runs a plan and judges it.
 func (s *suite) play(ctx context.Context, one playscenes.Scene, m mode) (*playscenes.Outcome, error) {
 	x := s.newExecution(one.Plan, m)
-	x.relents = one.Beyond != ""
+	x.scene, x.relents = one, one.Beyond != ""
 	phases := []phase{x.skip, x.publishAll, x.startAll} // so that each run reads the same
 	if x.hasStall() || s.Loop.Declares {
 		phases = []phase{x.skip, x.startAll, x.waitForDeclaration, x.waitForAll, x.publishAll}

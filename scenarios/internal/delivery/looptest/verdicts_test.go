@@ -22,9 +22,8 @@ type handle func(ctx context.Context, m adapters.Message, c *memoryConsumer) err
 
 const stuckInTest = time.Second
 
-// found plays one plan with a loop that commits each message for which handle returns nil. It returns the word for what went
-// wrong.
-func found(t *testing.T, steps string, h handle, c config.Config) string {
+// played plays one plan with a loop that commits each message for which handle returns nil.
+func played(t *testing.T, steps string, h handle, c config.Config) *playscenes.Outcome {
 	t.Helper()
 	loop := &adapters.Loop{
 		Broker: func(context.Context, int) (adapters.Broker, error) { return &memoryBroker{}, nil },
@@ -45,7 +44,7 @@ func found(t *testing.T, steps string, h handle, c config.Config) string {
 			}
 		},
 	}
-	c.Lease, c.Loop.Recovery = time.Minute, stuckInTest
+	c.Lease, c.Loop.Recovery = time.Minute, max(c.Loop.Recovery, stuckInTest)
 	s := newSuite(&adapters.Harness{Name: "loop", Loop: loop}, &c)
 	if err := s.SetUp(t.Context()); err != nil {
 		t.Fatal(err)
@@ -53,7 +52,7 @@ func found(t *testing.T, steps string, h handle, c config.Config) string {
 	s.isKnown, s.repeats, s.outputs = true, 0, outputs{"paid": false}
 	s.commits.Store(true)
 	s.stopsAtEffects.Store(true)
-	text := fmt.Sprintf("%s; tier loop; worker w1 zone=0; key k1 \"a\" \"m1\"; key k2 \"a\" \"m2\"; %s", plan.Header, steps)
+	text := fmt.Sprintf("%s; tier loop; worker w1 zone=0; key k1 \"customer\" \"m1\"; key k2 \"customer\" \"m2\"; %s", plan.Header, steps)
 	p, err := plan.Parse(text)
 	if err != nil {
 		t.Fatal(err)
@@ -62,6 +61,13 @@ func found(t *testing.T, steps string, h handle, c config.Config) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return o
+}
+
+// found returns the word for what went wrong in a plan.
+func found(t *testing.T, steps string, h handle, c config.Config) string {
+	t.Helper()
+	o := played(t, steps, h, c)
 	if o.Report.Verdict == checker.Inconclusive {
 		return o.Report.Limit
 	}
@@ -223,5 +229,22 @@ func TestVerdicts(t *testing.T) {
 				t.Errorf("found %q, want %q", got, c.want)
 			}
 		})
+	}
+}
+
+func TestLastingFaultOutlastsSlowRestart(t *testing.T) {
+	t.Parallel()
+	closesSlowly := func(ctx context.Context, m adapters.Message, _ *memoryConsumer) error {
+		err := m.Apply(ctx)
+		if err != nil {
+			timeout.Pause(ctx, 3*quietFor)
+		}
+		return err
+	}
+	var c config.Config
+	c.Loop.Recovery = time.Minute
+	o := played(t, `key k3 "customer" "m3"; `+atSecond+"poisoned; end 4", closesSlowly, c)
+	if o.Missed || o.Violated() || o.Log.Scene != "the handler failed at a message again and again" {
+		t.Error(o.Log.Print())
 	}
 }

@@ -1,6 +1,7 @@
 package looptest
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -55,7 +56,7 @@ func (x *execution) await(ctx context.Context, limit time.Duration, done func() 
 		if isDone = done(); !x.allConsume() { // a consumer that starts has to meet the failure, too
 			joinedAt = w.Total
 		}
-		if w.Quiet > quietFor && (w.Total-joinedAt > quietFor || w.Quiet > min(joinsWithin, limit/4)) {
+		if w.Quiet > quietFor && (w.Quiet > min(joinsWithin, limit/4) || w.Total-joinedAt > quietFor && x.showsScene()) {
 			x.repair()
 		}
 		x.healed = x.healed || x.relents && x.fired > 0 && w.Quiet > min(longBackOff, limit/4)
@@ -170,6 +171,12 @@ func (x *execution) readEffects(ctx context.Context) (err error) {
 // waits reports whether the loop still has to handle a message.
 func (x *execution) waits(m *message) bool {
 	return m.isOpen() && (m.isRetried || !m.isBefore(x.committed) && !m.isBefore(x.reported))
+}
+
+// showsScene reports whether the plan has come into its situation. A slow restart must not end a fault before that.
+func (x *execution) showsScene() bool {
+	inOrder := slices.SortedStableFunc(slices.Values(x.Events), func(a, b model.DeliveryEvent) int { return cmp.Compare(a.At, b.At) })
+	return x.scene.IsShownBy(&model.DeliveryLog{Events: inOrder})
 }
 
 func (x *execution) isDone() bool {
