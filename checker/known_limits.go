@@ -37,13 +37,22 @@ func likelyRisks(h *model.History) (all []possibleFact) {
 		})
 	}
 	fixOfLate := "Let Complete return an error if it has not written DONE."
-	if h.Contract.ReleasesByKey && slices.ContainsFunc(h.Operations, func(o model.Operation) bool { return o.Kind == model.Release }) {
+	if hasReleaseByKey(h) {
 		fixOfLate = "Let Release name its claim."
 	}
 	add(model.ReleaseAfterComplete, "a worker that releases what it has tried to complete, as a defer does",
 		"Let a release spare a DONE record. If your workers never release after Complete")
 	add(model.LateWorker, "a worker that goes on after its lease has ended", fixOfLate+" If your workers always stop in time")
 	return all
+}
+
+// isOfRiskyRelease reports whether a release by key explains the history. The record that it removed looks like one that expired.
+func isOfRiskyRelease(h *model.History) bool {
+	return hasReleaseByKey(h) && new(Judge).fewestToPass(h, likelyRisks(h)) != nil
+}
+
+func hasReleaseByKey(h *model.History) bool {
+	return h.Contract.ReleasesByKey && slices.ContainsFunc(h.Operations, func(o model.Operation) bool { return o.Kind == model.Release })
 }
 
 func lineToAccept(risk model.Risk) string {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
 )
 
 func TestExcusesOfBrokenCallsAreNarrow(t *testing.T) {
@@ -76,5 +77,27 @@ end 3
 `)
 	if err != nil || !strings.HasPrefix(r.Explain(), "violated invariant RememberedInWindow") {
 		t.Errorf("%v\n%s", err, r.Explain())
+	}
+}
+
+func TestLateReleaseIsNoWindowFromTheClaim(t *testing.T) {
+	h, err := model.Parse(`effectonce history 1
+store "by hand"
+scenario ""
+seed 0
+epoch 2024-03-01T12:00:00Z
+contract window=1s redelivery=500ms retention=by-itself no-record=yes releases-at-once=yes releases-by-key=yes
+capabilities release
+op 1 w1/1 begin "orders" "m" now=0s lease=250ms call=1 return=2 -> ok claimed
+op 2 w2/2 begin "orders" "m" now=950ms lease=250ms call=3 return=4 -> ok claimed
+op 3 w1/1 release "orders" "m" claim=1 now=1.1s visible-at=1.1s reason="" call=5 return=6 -> ok
+op 4 w3/3 begin "orders" "m" now=1.1s lease=250ms call=7 return=8 -> ok claimed
+end 4
+`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if found, _ := checker.KnownLimit(h); len(found.Lines) != 1 || !strings.Contains(found.Lines[0], "LateWorker") {
+		t.Errorf("the run offers %q", found.Lines)
 	}
 }

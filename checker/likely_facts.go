@@ -60,7 +60,7 @@ func likelyFacts(h *model.History) []possibleFact {
 	add(!c.PurgesFailed && claims && (prunes || expires),
 		"the store also removes old records that are released, DEAD or abandoned", "PurgesFailed", func(c *model.Contract) { c.PurgesFailed = true })
 	leftRecord := c.NoAttempts && has(func(o model.Operation) bool { return o.Kind == model.ApplyOnce && o.Answer.Outcome != model.OK })
-	add(!c.WindowFromClaim && (c.NoTimes && claims || leftRecord) && (prunes && c.ClockError > 0 || expires),
+	add(!c.WindowFromClaim && (c.NoTimes && claims || leftRecord) && (prunes && c.ClockError > 0 || expires) && !isOfRiskyRelease(h),
 		"the dedup window counts from the claim", "WindowFromClaim", func(c *model.Contract) { c.WindowFromClaim = true })
 	add(!c.NoCount && prunes && pruned == 0,
 		"Prune does not count what it removes", "NoCount", func(c *model.Contract) { c.NoCount = true })
