@@ -35,6 +35,15 @@ func (g *Campaign) shrinker(b *sandbox.Sandbox) *diagnose.Shrinker {
 	return s
 }
 
+// metPause reports whether the machine has held up a call of a violation, for long enough to end a real lease. No step can
+// repeat that, so the plan would not shrink.
+func (g *Campaign) metPause(f *diagnose.Failure) bool {
+	if !g.Target.RealTime() || g.spoiled || f.Plan.Tier != plan.Stepped {
+		return false
+	}
+	return f.HasCallSlowerThan(g.Planner.Profile.ShortWhile() + 2*g.callTime)
+}
+
 // reproduce runs a failed stepped plan again in a fresh namespace. If it passes there, earlier plans may have left state
 // behind, so they are replayed together with it as one plan. It returns false if nothing fails again; the failure then
 // counts only if no better one is found.

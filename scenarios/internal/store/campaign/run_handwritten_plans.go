@@ -64,6 +64,9 @@ func (g *Campaign) runCases(ctx context.Context, cases []handwritten.Case, sandb
 		}
 		return ctx.Err()
 	})
+	if total.failure == nil && total.notReproduced != nil {
+		total.failure, err = total.notReproduced, nil
+	}
 	passed, open := queue.Names()
 	total.handwritten = append(total.handwritten, passed...)
 	total.gaps = append(total.gaps, queue.Gaps()...)
@@ -91,10 +94,16 @@ func (g *Campaign) runCase(ctx context.Context, b *sandbox.Sandbox, own *Totals,
 	g.progress.count(&j)
 	own.tally.AddHandwritten(r.History, &j)
 	if j.Verdict != checker.Pass {
+		f := &diagnose.Failure{Number: i, Plan: c.Plan, Result: r, Judgement: j}
+		if g.metPause(f) { // a later plan may force what chance has shown
+			own.notReproduced = f
+			b.Discard()
+			return nil
+		}
 		queue.Stop()
-		own.failure = &diagnose.Failure{Number: i, Plan: c.Plan, Result: r, Judgement: j}
+		own.failure = f
 		if len(b.Passed()) > 0 && !g.spoiled {
-			own.failure, _ = g.reproduce(ctx, b, own.failure)
+			own.failure, _ = g.reproduce(ctx, b, f)
 		}
 		b.Discard()
 		return nil

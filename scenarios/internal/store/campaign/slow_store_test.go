@@ -133,3 +133,23 @@ func TestDeadlineEndsRunWithoutError(t *testing.T) {
 		}
 	})
 }
+
+func TestVerboseRunTellsProgress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		told := []time.Time{time.Now()}
+		verbose := func(c *config.Config) {
+			c.Verbose, c.Progress = true, func(string) { told = append(told, time.Now()) }
+		}
+		h := slowMemory(func() {}, func() { time.Sleep(300 * time.Millisecond) })
+		testharness.Explore(t, h, scenarios.Budget(20*time.Second), idleMachine, verbose)
+		told = append(told, time.Now())
+		if len(told) < 4 {
+			t.Errorf("%d lines in %v", len(told)-2, time.Since(told[0]))
+		}
+		for i := 2; i < len(told); i++ { // the first line also waits for the set-up
+			if silent := told[i].Sub(told[i-1]); silent > 10*time.Second {
+				t.Errorf("silent for %v", silent)
+			}
+		}
+	})
+}
