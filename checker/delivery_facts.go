@@ -1,6 +1,7 @@
 package checker
 
 import (
+	"cmp"
 	"sync"
 	"time"
 
@@ -9,10 +10,9 @@ import (
 
 // logFacts answers questions about a whole log. A rule runs for each message, so it must not scan the log itself.
 type logFacts struct {
-	steps          map[model.DeliveryStep]bool
-	messageFaults  map[model.DeliveryStep]bool // the faults that hit a message
+	details        map[model.DeliveryStep]string // of each step that the log has: the first one that is not empty
+	messageFaults  map[model.DeliveryStep]bool   // the faults that hit a message
 	hasFault       bool
-	lostRows       bool // see [model.ServerLostData]
 	severalWorkers bool
 	firstOutage    time.Duration   // never: there was none
 	returns        []time.Duration // of a loop, in order
@@ -23,7 +23,7 @@ type logFacts struct {
 type deliveryID struct{ message, number int }
 
 func factsOf(l *model.DeliveryLog) *logFacts {
-	f := &logFacts{steps: map[model.DeliveryStep]bool{}, messageFaults: map[model.DeliveryStep]bool{}, firstOutage: never}
+	f := &logFacts{details: map[model.DeliveryStep]string{}, messageFaults: map[model.DeliveryStep]bool{}, firstOutage: never}
 	for i := range l.Events {
 		f.note(&l.Events[i])
 	}
@@ -34,15 +34,13 @@ func factsOf(l *model.DeliveryLog) *logFacts {
 }
 
 func (f *logFacts) note(e *model.DeliveryEvent) {
-	f.steps[e.What] = true
+	f.details[e.What] = cmp.Or(f.details[e.What], e.Detail)
 	f.hasFault = f.hasFault || e.What.IsFault()
 	f.severalWorkers = f.severalWorkers || e.Worker > 1
 	if e.What.IsFault() && e.Message > 0 {
 		f.messageFaults[e.What] = true
 	}
 	switch e.What {
-	case model.ServerLostData:
-		f.lostRows = f.lostRows || e.Detail != ""
 	case model.NetworkBroken, model.ServerCrashed:
 		f.firstOutage = min(f.firstOutage, e.At)
 	case model.LoopReturned:
@@ -50,7 +48,10 @@ func (f *logFacts) note(e *model.DeliveryEvent) {
 	}
 }
 
-func (f *logFacts) has(step model.DeliveryStep) bool { return f.steps[step] }
+func (f *logFacts) has(step model.DeliveryStep) bool {
+	_, has := f.details[step]
+	return has
+}
 
 func groupBy[T any, K comparable](all []T, keyOf func(T) K) map[K][]T {
 	groups := map[K][]T{}

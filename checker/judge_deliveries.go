@@ -30,12 +30,13 @@ func JudgeDeliveries(l *model.DeliveryLog) Report {
 		r.Scenario = "loop"
 	}
 	var worst *finding
+	excuses := excusesOfMessage()
 	for _, m := range all {
 		r.count(l, m)
 		found := violated(m)
-		if found != nil && r.excuses(l, found) {
+		if found != nil && r.excuses(excuses, m.facts, found) {
 			found = m.everyCallReturns(l) // lost data hangs no call
-			if found == nil || r.excuses(l, found) {
+			if found == nil || r.excuses(excuses, m.facts, found) {
 				continue
 			}
 		}
@@ -59,32 +60,6 @@ func JudgeDeliveries(l *model.DeliveryLog) Report {
 		r.Verdict = Inconclusive
 	}
 	return r
-}
-
-// excuses reports whether the log shows a cause outside the code under test, and then says what a pass leaves open.
-func (r *Report) excuses(l *model.DeliveryLog, found *finding) bool {
-	facts := found.of.facts
-	doubt := func(why string) {
-		if r.Doubts == nil {
-			r.Doubts = []string{found.reason().Sentence + " " + why}
-		}
-	}
-	switch ofEffect := found.invariant == model.NoLostEffect || found.invariant == model.AtMostOneEffect; {
-	case ofEffect && facts.lostRows:
-		doubt("The server lost committed rows in its crash: is a table UNLOGGED or in memory, or synchronous_commit off?")
-	case ofEffect && facts.has(model.ServerLostData):
-		r.Gaps = []string{fmt.Sprintf("exactly once across a server crash: the server lost data that it had confirmed, so an effect was %s; that is its persistence setting, and no bug of the %s", found.wrong, r.Scenario)}
-	case ofEffect && facts.has(model.ServerDataUnseen):
-		doubt("That did not happen when only the connections ended, and the kit cannot read this server's data: is its persistence on?")
-	case !ofEffect && facts.has(model.SharesMemory) && facts.has(model.EffectPanics):
-		r.Gaps = []string{"that a message ends after a panic, because the workers share memory that would end with their process"}
-	default:
-		return false
-	}
-	if r.Withdrawn == nil {
-		r.Withdrawn = []Withdrawn{{Reason: found.reason(), History: l.Print()}}
-	}
-	return true
 }
 
 // count counts a message. Forgiven repeats do not count as more effects: [Counts.Unavoidable] has them.
@@ -139,8 +114,11 @@ func (m *message) violates(l *model.DeliveryLog, id model.InvariantID, wrong, se
 	return m.suffers(l, id, wrong, func() (string, advice) { return sentence, a })
 }
 
-// fail reports a finding. operation is [Reason.WrongOperation].
+// fail reports a finding, unless the log excuses it. operation is [Reason.WrongOperation].
 func (r *Report) fail(f *finding, operation int) {
+	if r.excuses(excusesOfRun(), factsOf(f.log), f) {
+		return
+	}
 	reason := f.reason()
 	reason.WrongOperation = operation
 	r.Verdict, r.History, r.Reasons = Violated, f.log.Print(), []Reason{reason}

@@ -88,7 +88,7 @@ const InSameProcess = "in the process of worker 1"
 const UnderNewID = "under a new id"
 
 func deliverySteps() []DeliveryStep {
-	return append(slices.Concat(loopSteps(), laterSteps(), relaySteps()), []DeliveryStep{
+	return append(slices.Concat(loopSteps(), laterSteps(), relaySteps(), limitSteps()), []DeliveryStep{
 		Delivered, StandsBefore, StandsAfter, LateRequest, Continues, EffectFails, EffectApplied, EffectWritten, MessageAside, Acknowledged, HandlerError,
 		WorkerCrashed, ContextEnded, LostRequest, LostReply, LostLastReply, DeliveryIsStuck, CommittedEffect, GivenUp,
 	}...)
