@@ -18,7 +18,7 @@ type Data struct {
 	// Save remembers the data. Each call of restore brings it back, while no worker has a transaction open. Timestamps come
 	// back unchanged, and TTLs with the time that they had left. Sequences keep counting.
 	Save func(ctx context.Context, namespace string) (restore func(context.Context) error, err error)
-	// Reusable is Save for a new namespace that is to serve again. reset also ends its sessions and sets its sequences back. It is
+	// Reusable is Save for a new namespace that is to serve again. reset also ends its transactions and sets its sequences back. It is
 	// nil, or returns an error, if the namespace cannot become as new.
 	Reusable func(ctx context.Context, namespace string) (reset func(context.Context) error)
 	// Remember is for a server without Checksums. intact reports whether all data is as it was, apart from what has expired.

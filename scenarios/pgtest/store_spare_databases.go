@@ -34,6 +34,8 @@ const (
 		coalesce(last_value, start_value), last_value IS NOT NULL), ';'), '') FROM pg_sequences`
 	endSessions = `SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity
 		WHERE datname = current_database() AND pid <> pg_backend_pid() AND backend_type = 'client backend'`
+	// endBusySessions spares those that wait for the next plan.
+	endBusySessions = endSessions + ` AND state <> 'idle'`
 )
 
 // nameOf returns the database of a namespace.
@@ -82,7 +84,7 @@ func (d *databases) reusable(ctx context.Context, name string) func(context.Cont
 	if db.restore == nil || strings.HasSuffix(db.relations, "true") {
 		return nil
 	}
-	return func(ctx context.Context) error { return d.reset(ctx, db) }
+	return func(ctx context.Context) error { return d.reset(ctx, db, endBusySessions) }
 }
 
 // giveBack drops a database that cannot be reset.
@@ -92,7 +94,7 @@ func (s *spares) giveBack(ctx context.Context, namespace string) error {
 	db := s.inUse[namespace]
 	delete(s.inUse, namespace)
 	s.mu.Unlock()
-	if db == nil || db.restore == nil || s.reset(ctx, db) != nil {
+	if db == nil || db.restore == nil || s.reset(ctx, db, endSessions) != nil {
 		return s.drop(ctx, name)
 	}
 	s.mu.Lock()
@@ -101,7 +103,7 @@ func (s *spares) giveBack(ctx context.Context, namespace string) error {
 	return nil
 }
 
-func (d *databases) reset(ctx context.Context, db *spare) error {
+func (d *databases) reset(ctx context.Context, db *spare, ending string) error {
 	pool, err := d.open(ctx, db.name)
 	if err != nil {
 		return err
@@ -112,11 +114,13 @@ func (d *databases) reset(ctx context.Context, db *spare) error {
 	}
 	var relations string
 	err = errors.Join(
-		sqlstore.AwaitIdle(ctx, func(sessions *int) error { return conn.QueryRow(ctx, endSessions).Scan(sessions) }),
+		sqlstore.AwaitIdle(ctx, func(sessions *int) error { return conn.QueryRow(ctx, ending).Scan(sessions) }),
 		conn.QueryRow(ctx, listRelations).Scan(&relations),
 		conn.Conn().PgConn().Exec(ctx, db.sequences).Close())
 	conn.Release()
-	pool.Reset() // its other sessions have ended, too
+	if ending == endSessions {
+		pool.Reset() // its other sessions have ended, too
+	}
 	if err == nil && relations != db.relations {
 		return errors.New("the store has changed the schema")
 	} else if err != nil {

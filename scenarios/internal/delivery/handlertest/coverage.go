@@ -42,9 +42,6 @@ func (s *suite) Describe(r *checker.Report) {
 	if !s.ages() && s.Upstream != "" {
 		s.Observe("leases ended in real time, because " + s.whyNotAged)
 	}
-	if s.whyNotReused != "" {
-		s.Observe("each worker got new Postgres backends, which is slower, because " + s.whyNotReused)
-	}
 	if n := s.guessed.Load(); n > 0 {
 		s.Observe(fmt.Sprintf("plans in which a timer decided that a worker waits, because no server reported a lock: %d", n))
 	}

@@ -28,6 +28,7 @@ func TestOnlyShownCauseExplainsViolation(t *testing.T) {
 		"stuck":                            {invariant: model.EveryMessageEnds},
 		"stuck with a shared client":       {invariant: model.EveryMessageEnds, shares: true, doubt: "each other's connections"},
 		"doubled with a shared client":     {invariant: model.AtMostOneEffect, shares: true},
+		"stuck once, with restored rows":   {invariant: model.EveryMessageEnds, byRows: true, doubt: "control runs"},
 		"doubled once, with restored rows": {invariant: model.AtMostOneEffect, byRows: true, doubt: "control runs"},
 		"doubled once, and with aged data": {invariant: model.AtMostOneEffect, aged: true, doubt: "once with aged data"},
 	} {
@@ -50,9 +51,10 @@ func TestOnlyShownCauseExplainsViolation(t *testing.T) {
 			})
 			err := handlertest.WithPlayer(t.Context(), h, func(p handlertest.Player) {
 				isLearned.Store(true)
-				explains, doubt := p.Distrust(t.Context(), &playscenes.Outcome{
-					Scene: playscenes.Named(plan.Handler, 2, "", "w1 deliver k1"), Log: &model.DeliveryLog{}, Aged: c.aged, ByRows: c.byRows,
-					Report: checker.Report{Verdict: checker.Violated, Reasons: []checker.Reason{{Invariant: c.invariant}}},
+				explains, doubt := p.Confirm(t.Context(), &playscenes.Outcome{
+					Scene: playscenes.Named(plan.Handler, 2, "", "w1 deliver k1"), Log: &model.DeliveryLog{},
+					Shortcuts: playscenes.Aged.If(c.aged) | playscenes.RestoredRows.If(c.byRows),
+					Report:    checker.Report{Verdict: checker.Violated, Reasons: []checker.Reason{{Invariant: c.invariant}}},
 				})
 				if explains != (c.doubt != "") || !strings.Contains(doubt, c.doubt) {
 					t.Errorf("explained: %v, with the doubt %q; want %q", explains, doubt, c.doubt)
@@ -93,8 +95,8 @@ func TestControlRunsDecideAboutShortcut(t *testing.T) {
 			})
 			err := handlertest.WithPlayer(t.Context(), h, func(p handlertest.Player) {
 				isLearned.Store(true)
-				explains, doubt := p.Distrust(t.Context(), &playscenes.Outcome{
-					Scene: playscenes.Named(plan.Handler, 2, "", "w1 deliver k1"), Log: &model.DeliveryLog{}, ByRows: true,
+				explains, doubt := p.Confirm(t.Context(), &playscenes.Outcome{
+					Scene: playscenes.Named(plan.Handler, 2, "", "w1 deliver k1"), Log: &model.DeliveryLog{}, Shortcuts: playscenes.RestoredRows,
 					Report: checker.Report{Verdict: checker.Violated, Reasons: []checker.Reason{{Invariant: model.AtMostOneEffect}}},
 				})
 				if (explains && doubt == "") != c.isBlamed {

@@ -11,20 +11,20 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 )
 
-// Doubt finds out whether a message that seems stuck only needs more time: for a lease that is longer than the kit believes, or
-// because the machine is busy. Then nothing is wrong with the handler, and the result is inconclusive.
-func (s *suite) Doubt(ctx context.Context, stuck *playscenes.Outcome) (*playscenes.Outcome, error) {
+// PlayPatiently implements [playscenes.Player]. A message that seems stuck may only need more time: for a lease that is longer than
+// the kit believes, or because the machine is busy.
+func (s *suite) PlayPatiently(ctx context.Context, stuck *playscenes.Outcome) (*playscenes.Outcome, error) {
 	if s.loop != nil {
 		return nil, s.loop.endsSearch(stuck)
 	}
 	if stuck.Log.Has(model.JobOverdue) {
-		return s.doubtOverdue(ctx, stuck)
+		return s.awaitSlowSweeper(ctx, stuck)
 	}
 	first := isUndisturbed(stuck.Scene.Plan)
 	leaseMayBeLonger := !s.Config.LeaseIsKnown && !first
-	byAgeing := (stuck.Aged || stuck.Missed) && !isFaultless(stuck.Scene.Plan)
+	byAgeing := (stuck.Shortcuts.Has(playscenes.Aged) || stuck.Missed) && !isFaultless(stuck.Scene.Plan)
 	if byAgeing && s.lease > longestWait && (s.Config.LeaseIsKnown || stuck.Missed) {
-		return unproved(stuck, stuck, fmt.Sprintf("But the kit aged the data instead of waiting for leases of %s, which proves no stuck message; use scenarios.Lease in the test", observe.Short(s.lease))), nil
+		return stuck.AddFact(model.LeaseAged, "leases of "+observe.Short(s.lease)), nil
 	}
 	patient := stuck
 	if byAgeing || leaseMayBeLonger || refusesSlowly(stuck.Log) {
@@ -47,57 +47,23 @@ func (s *suite) Doubt(ctx context.Context, stuck *playscenes.Outcome) (*playscen
 	case patient.Violated() && first:
 		return nil, s.Errorf("%w", setUpError(stuck.Log.Events))
 	case patient.Violated() && leaseMayBeLonger && patient.Unmoved != "" && !isFaultless(stuck.Scene.Plan):
-		return unproved(patient, stuck, fmt.Sprintf("But the lease may be longer than the %v that the kit has waited, and %s, or declare it with HandlerLease", longestWait, patient.Unmoved)), nil
+		return patient.AddFact(model.LeaseUnknown, patient.Unmoved), nil
 	case patient.Violated() && byAgeing && s.lease <= longestWait:
 		return patient, nil
 	case patient.Violated():
 		return stuck, nil
 	case leaseMayBeLonger && waited > redeliveries*s.lease:
-		return unproved(patient, stuck, fmt.Sprintf("But it handled the message after %v, so its lease is longer than the %v that the test assumes; use scenarios.Lease for it in the test, or tell the kit with the option scenarios.HandlerLease", waited.Round(100*time.Millisecond), s.lease)), nil
+		return stuck.AddFact(model.LeaseLonger, waited.Round(100*time.Millisecond).String()), nil
 	case stuck.CutShort && !patient.CutShort: // no lease could end in the first run
 		return patient, nil
 	}
-	return unproved(patient, stuck, "But the same plan passed after that, so this machine may be too busy for a deadline in the handler"), nil
+	return stuck.AddFact(model.EndedInRerun, ""), nil
 }
 
-func unproved(o, stuck *playscenes.Outcome, why string) *playscenes.Outcome {
-	o.Report.KeepEvidence(&stuck.Report)
-	return o.Inconclusive(stuck.Report.Reasons[0].Sentence + " " + why)
-}
-
-// Distrust implements [playscenes.Searcher].
-func (s *suite) Distrust(ctx context.Context, o *playscenes.Outcome) (explains bool, doubt string) {
-	switch {
-	case o.ByRows && s.dropShortcuts(ctx, o):
-		return true, ""
-	case (o.Suspect || o.Aged) && s.blamesReuse(ctx, o):
-		return true, ""
-	case !o.IsProof() && !s.isOneProcess && s.sharesConnections(ctx):
-		return true, "But the workers use each other's connections, so the crash of one hits all; keep them in the function that opens the handler, and not in a variable of the package"
-	case o.Log.Has(model.JobOverdue): // each wait for a job ages the data, so ageing explains nothing
-		return true, "That did not happen again. Does the job depend on chance, or need more time than DeferredWork now and then?"
-	case o.ByRows && !o.Aged:
-		return true, "The kit had taken shortcuts, but control runs did not show them to be the cause. " +
-			"Does the code depend on chance, or on something that it keeps from earlier messages?"
-	case !o.Aged:
-		return false, ""
-	}
-	if !s.blamesAgeing(ctx, o) {
-		doubt = "That happened once with aged data, and not again, so the kit went on in real time"
-	}
-	if o.AgedLive {
-		s.agesLive = false
-	} else {
-		s.whyNotAged = "a plan failed with aged data and passed in real time"
-		s.longestPause = max(s.longestPause, longestWait)
-	}
-	return true, doubt
-}
-
-// sharesConnections reports whether one of two new workers handles a message without a request of its own. Code may
+// SharesConnections reports whether one of two new workers handles a message without a request of its own. Code may
 // begin to share its connections after [suite.findSharedConnections] has looked.
-func (s *suite) sharesConnections(ctx context.Context) (shares bool) {
-	if len(s.requests) == 0 {
+func (s *suite) SharesConnections(ctx context.Context) (shares bool) {
+	if len(s.requests) == 0 || s.isOneProcess {
 		return false
 	}
 	err := s.execute(ctx, planOf("w1 deliver k1; w2 deliver k2"), faithfully(), func(_ context.Context, x *execution) error {

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
@@ -53,6 +52,9 @@ func (s *suite) newExecution(p *plan.Plan, l *rig.Lane, m mode) *execution {
 		consumers: make([]*consumer, len(p.Zones)), numbers: make([]int, len(messages.All)), jobState: jobState{isSwept: true},
 	}
 	x.breaksClaim = slices.ContainsFunc(p.Steps, func(step plan.Step) bool { return step.Point == plan.InJob && step.Request == 1 })
+	if m.pooled && s.reusesBackends() {
+		x.Pool = l.Pool
+	}
 	x.KeepsData, x.Group.Blocked = m.keepsData, &s.blocked
 	if s.Config.OneInstance && slices.ContainsFunc(p.Steps, func(step plan.Step) bool { return step.Stepwise }) {
 		x.Group.Patience = lockPatience
@@ -186,11 +188,7 @@ func (x *execution) consumer(ctx context.Context, s *plan.Step) (*consumer, erro
 
 // start gives the plan one more consumer.
 func (x *execution) start(ctx context.Context, worker int, offset int64) (*consumer, error) {
-	var pool *proxy.SessionPool
-	if x.pooled && x.suite.reusing() != nil {
-		pool = x.suite.stateOf(x.Lane).pool
-	}
-	c, err := x.suite.take(ctx, x.Lane, pool, offset, func(c *consumer) {
+	c, err := x.suite.take(ctx, x.Lane, x.Pool, offset, func(c *consumer) {
 		if x.suite.hasJobs() {
 			x.followJobs(ctx, c, worker)
 			c.serves.Store(x)

@@ -2,6 +2,7 @@ package handlertest
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
@@ -12,13 +13,16 @@ import (
 )
 
 // Player lets tests that need package pgtest play single plans.
-type Player struct{ *suite }
+type Player struct {
+	*suite
+	series *playscenes.Series
+}
 
 // WithPlayer calls do once the handler is learned and calibrated.
 func WithPlayer(ctx context.Context, h adapters.Harness, do func(Player)) error {
 	c := &config.Config{Lease: config.HandlerLease, Budget: time.Second}
-	_, err := subject{h: &h, c: c}.within(ctx, false, func(s *suite, _ *playscenes.Series) (checker.Report, error) {
-		do(Player{s})
+	_, err := subject{h: &h, c: c}.within(ctx, false, func(s *suite, t *playscenes.Series) (checker.Report, error) {
+		do(Player{s, t})
 		return checker.Report{}, nil
 	})
 	return err
@@ -31,4 +35,10 @@ func (p Player) Steps(ctx context.Context, steps string) (*model.DeliveryLog, er
 		return nil, err
 	}
 	return o.Log, nil
+}
+
+// Confirm returns whether the test goes on after a violation, and with which doubts.
+func (p Player) Confirm(ctx context.Context, o *playscenes.Outcome) (goesOn bool, doubts string) {
+	failed, err := p.series.Confirm(ctx, o)
+	return failed == nil && err == nil, strings.Join(p.series.Inconclusive("").Doubts, "\n")
 }

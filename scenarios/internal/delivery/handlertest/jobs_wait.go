@@ -308,8 +308,8 @@ func (x *execution) sweep(ctx context.Context) error {
 	return x.restJobs(ctx)
 }
 
-// doubtOverdue gives a job that was not done in time as long as a slow sweeper takes.
-func (s *suite) doubtOverdue(ctx context.Context, late *playscenes.Outcome) (*playscenes.Outcome, error) {
+// awaitSlowSweeper gives a job that was not done in time as long as a slow sweeper takes.
+func (s *suite) awaitSlowSweeper(ctx context.Context, late *playscenes.Outcome) (*playscenes.Outcome, error) {
 	patient := late
 	if !s.jobs.areSlow.Load() && !s.jobs.areUnaged.Load() {
 		m := faithfully()
@@ -330,7 +330,7 @@ func (s *suite) doubtOverdue(ctx context.Context, late *playscenes.Outcome) (*pl
 		s.Observe(fmt.Sprintf("after a fault a job took more than %s, so the kit waited longer", observe.Short(s.Config.DeferredWork)))
 	case !patient.IsProof() && why != "":
 		s.jobs.areUnaged.Store(true)
-		return patient.Partial("a job was not done after a fault. That proves nothing, because its lease may be longer, and " + why), nil
+		return patient.AddFact(model.LeaseUnknown, why), nil
 	}
 	return patient, nil
 }

@@ -19,7 +19,6 @@ import (
 
 // lane is what the suite keeps for a namespace.
 type lane struct {
-	pool    *proxy.SessionPool
 	played  atomic.Int64 // plans since the data was restored
 	offsets atomic.Int64 // that those have taken, see [placed]
 }
@@ -30,22 +29,15 @@ func (s *suite) stateOf(l *rig.Lane) *lane {
 
 // furnish saves the data of a new lane as its first worker finds it.
 func (s *suite) furnish(ctx context.Context, l *rig.Lane) error {
-	state := &lane{pool: proxy.NewSessionPool()}
 	s.mu.Lock()
-	if len(s.inLane) == 0 {
-		s.pool = state.pool
-	}
-	s.inLane[l] = state
+	s.inLane[l] = &lane{}
 	s.mu.Unlock()
-	l.OnClose(func() error {
-		defer state.pool.Close()
-		return s.closeIdle(ctx, l)
-	})
-	first := s.reusing()
-	if s.Upstream != "" {
-		first = nil // the pool has to be empty when it is tried
+	l.OnClose(func() error { return s.closeIdle(ctx, l) })
+	var pool *proxy.SessionPool // that of a server has to be empty when it is tried
+	if s.Upstream == "" && s.reusesBackends() {
+		pool = l.Pool
 	}
-	c, err := s.take(ctx, l, first, 0, func(*consumer) {})
+	c, err := s.take(ctx, l, pool, 0, func(*consumer) {})
 	if err != nil {
 		return err
 	}
@@ -68,7 +60,7 @@ func (s *suite) openLanes(ctx context.Context) (int, error) {
 	const waits = 10 * time.Millisecond
 	watchesProcess := slices.ContainsFunc(s.Hooks, func(h adapters.Hook) bool { return h.Role == adapters.Watches && h.Query == "" })
 	isShared := watchesProcess || s.sharesLock || s.isOneProcess || s.hasJobs() && !s.waitsForJobs() || !s.First.Data.Restores()
-	if isShared || s.isExact || s.Config.Compared != nil || s.works < waits && s.loop == nil && !s.hasJobs() {
+	if isShared || !s.Allowed().Has(playscenes.ParallelNamespaces) || s.Config.Compared != nil || s.works < waits && s.loop == nil && !s.hasJobs() {
 		return 1, nil
 	}
 	if s.tryLanes(ctx, rig.MostLanes) {
@@ -103,7 +95,7 @@ func (s *suite) playInLanes(ctx context.Context, all []playscenes.Scene) ([]play
 	}
 	return playscenes.SideBySide(all, lanes, func(one playscenes.Scene) (*playscenes.Outcome, error) {
 		m := s.modeOf(one)
-		m.inAnyLane, m.pooled = true, !s.scenesOnNew
+		m.inAnyLane, m.pooled = true, !s.MakesCustomSettings()
 		return s.play(ctx, one, m)
 	}, (*playscenes.Outcome).Violated)
 }

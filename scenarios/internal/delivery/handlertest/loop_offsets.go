@@ -1,8 +1,10 @@
 package handlertest
 
 import (
+	"cmp"
 	"context"
 
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -19,7 +21,7 @@ type placed struct {
 const firstOffset = 300
 
 func (s *suite) place(p *plan.Plan, m mode, in *lane) placed {
-	if s.loop == nil || !m.fresh && !s.isExact && !s.loop.usesOffsets.Load() {
+	if s.loop == nil || !m.fresh && cmp.Or(m.only, s.Allowed()).Has(playscenes.AnyOffset) && !s.loop.usesOffsets.Load() {
 		return placed{}
 	}
 	room := int64(4 * (len(p.Keys) + len(p.Zones) + redeliveries))

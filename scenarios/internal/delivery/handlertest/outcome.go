@@ -145,11 +145,10 @@ func (x *execution) judge(ctx context.Context, one playscenes.Scene) (*playscene
 	if x.cutShort != "" && !one.Random {
 		o.Report.Doubts = append(o.Report.Doubts, "a scene lacked "+x.cutShort)
 	}
-	o.Suspect = !x.fresh && (x.pooled || x.spares || l.Has(model.RenewsClaims))
-	o.ByRows = x.spares || x.inAnyLane
-	o.AgedLive, o.Beside, o.CutShort = x.agedLive, !x.alone, x.cutShort != ""
+	o.Shortcuts |= x.shortcutsTaken(l)
+	o.CutShort = x.cutShort != ""
 	if o.Report.Verdict == checker.Inconclusive || !o.Violated() && o.Report.Counts.Unavoidable > 0 && !x.suite.Config.MayRepeat && x.isExcusedBySlowness(l) {
-		o.Doubtful, o.Report.Verdict, o.Report.Limit = true, checker.Pass, ""
+		o.MarkDoubtful()
 	}
 	if x.Group.Guessed > 0 {
 		x.suite.guessed.Add(1)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -23,7 +24,7 @@ const (
 
 // sparesProcesses reports whether a plan beyond the scenes takes the shortcut.
 func (s *suite) sparesProcesses() bool {
-	return time.Duration(s.starts.Load()) > quickStart && !s.isExact && !s.hasJobs() && !s.isOneProcess && !s.remembersData && s.loop == nil
+	return time.Duration(s.starts.Load()) > quickStart && s.Allowed().Has(playscenes.SparedProcess) && !s.hasJobs() && !s.isOneProcess && !s.remembersData && s.loop == nil
 }
 
 // noteStart keeps the shortest time that processes have taken to get ready.

@@ -50,7 +50,8 @@ func (of subject) within(ctx context.Context, givesUp bool, test testFunc) (chec
 		return report, err
 	}
 	s = newSuite(*of.h, of.c)
-	s.givesUp, s.loop, s.whyNotReused = givesUp, of.loop, "the test failed on reused ones"
+	s.givesUp, s.loop = givesUp, of.loop
+	s.useNewBackends("the test failed on reused ones")
 	return s.run(ctx, test)
 }
 
@@ -119,6 +120,7 @@ func (s *suite) Learn(ctx context.Context, t *playscenes.Series) (*checker.Repor
 	if !s.ages() {
 		t.WaitsFor(s.lease, fmt.Sprintf("leases of %v end", s.lease))
 	}
+	t.Optional = ^playscenes.NoShortcuts
 	s.isSetUp, t.InProcess = true, s.sendsNoRequests()
 	if s.loop != nil {
 		s.loop.isSearched, t.OtherTier = true, plan.Loop

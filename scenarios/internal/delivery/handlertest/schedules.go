@@ -75,13 +75,13 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 		}
 		return judged(o)
 	}
-	isSlow := s.reusing() == nil || s.hasJobs() || s.starts.Load() > int64(quickStart) && !s.sparesProcesses()
+	isSlow := !s.reusesBackends() || s.hasJobs() || s.starts.Load() > int64(quickStart) && !s.sparesProcesses()
 	return &search.Search{Starts: len(races), Later: later, AtOnce: atOnce, InRealTime: !m.alone, Insists: s.hasJobs(), Slow: isSlow, Play: play}, nil
 }
 
 func (s *suite) playSchedule(ctx context.Context, r race, schedule *search.Schedule, faults []plan.Fault, m mode) (o *playscenes.Outcome, err error) {
-	byRows, learned := m.alone && !s.isExact, s.learned.Load()
-	anyOffset, metStale := false, false
+	byRows, learned := m.alone && s.Allowed().Has(playscenes.RestoredRows), s.learned.Load()
+	metStale := false
 	if byRows {
 		ctx = ageing.WithShortcut(ctx, &s.Shortcut)
 	}
@@ -92,12 +92,12 @@ func (s *suite) playSchedule(ctx context.Context, r race, schedule *search.Sched
 		if s.Shortcut.Missed() {
 			s.learned.Add(1) // the schedules beside this one have missed it, too
 		}
-		if o.ByRows = byRows && s.Shortcut.WasTaken() || anyOffset || m.inAnyLane || m.spares; s.learned.Load() != learned || metStale {
+		o.Shortcuts |= playscenes.RestoredRows.If(byRows && s.Shortcut.WasTaken())
+		if s.learned.Load() != learned || metStale {
 			schedule.PlayAgain()
 		}
 	}()
 	err = s.execute(ctx, plan.With(r.plan, r.plan.Steps), m, func(ctx context.Context, x *execution) (err error) {
-		anyOffset = s.loop != nil && x.offsets == nil
 		if err = x.follow(ctx, r, schedule, faults); err == nil {
 			o, err = x.judge(ctx, s.Tell(x.Plan))
 		}

@@ -34,7 +34,6 @@ type suite struct {
 
 	isOneProcess bool // the workers share their connections, or the test says that there is one
 
-	isExact       bool        // schedules take no shortcut in restoring, ageing, offsets and lanes
 	writesRows    atomic.Bool // the handler has asked for the statement of an effect
 	namesRequests atomic.Bool // a provider has got an effect
 	restores      atomic.Int64
@@ -48,19 +47,20 @@ type suite struct {
 
 // mode says how a plan runs.
 type mode struct {
-	alone        bool          // no other plan runs, so the data can be aged and watched
-	inAnyLane    bool          // and alone only there
-	pooled       bool          // new consumers get the server sessions of crashed ones
-	fresh        bool          // all consumers are new
-	waitsUpTo    time.Duration // a shorter time passes in real time, even if the data could be aged
-	patience     time.Duration // for a refused message, if more than a few leases
-	probes       bool          // a delivery that does not return soon is left as it is
-	holds        bool          // a stalled worker gets real time before its lease is aged
-	agesOnlyKeys bool          // and no table
-	checksNoMore bool          // no message comes once more at the end
-	keepsData    bool          // a server crash only ends the connections
-	spares       bool          // real processes outlive a crash
-	keepsWorkers bool          // for the next plan, although they were new
+	alone        bool                 // no other plan runs, so the data can be aged and watched
+	inAnyLane    bool                 // and alone only there
+	pooled       bool                 // new consumers get the server sessions of crashed ones
+	fresh        bool                 // all consumers are new
+	waitsUpTo    time.Duration        // a shorter time passes in real time, even if the data could be aged
+	patience     time.Duration        // for a refused message, if more than a few leases
+	probes       bool                 // a delivery that does not return soon is left as it is
+	holds        bool                 // a stalled worker gets real time before its lease is aged
+	agesOnlyKeys bool                 // and no table
+	checksNoMore bool                 // no message comes once more at the end
+	keepsData    bool                 // a server crash only ends the connections
+	spares       bool                 // real processes outlive a crash
+	only         playscenes.Shortcuts // of a control run; zero: those that the test allows
+	keepsWorkers bool                 // for the next plan, although they were new
 	learnsPolls  bool
 	learnsJobs   bool
 	measuresJobs bool // their lease
@@ -157,11 +157,6 @@ func (s *suite) play(ctx context.Context, one playscenes.Scene, m mode) (o *play
 	return o, o.ExcuseCrash(func() (*playscenes.Outcome, error) { return s.play(ctx, one, m) })
 }
 
-// PlayAlone implements [playscenes.Player].
-func (s *suite) PlayAlone(ctx context.Context, one playscenes.Scene) (*playscenes.Outcome, error) {
-	return s.play(ctx, one, faithfully())
-}
-
 // Play implements [playscenes.Player]. The plans that run alone come first. After a slow violation the rest of them is left
 // out, because a stuck handler would make each of them wait.
 func (s *suite) Play(ctx context.Context, all []playscenes.Scene) ([]playscenes.Outcome, error) {
@@ -180,7 +175,7 @@ func (s *suite) Play(ctx context.Context, all []playscenes.Scene) ([]playscenes.
 	hangs := false
 	for i := range all {
 		m, began := s.modeOf(all[i]), time.Now()
-		m.pooled, m.spares = m.pooled && (all[i].Random || !s.scenesOnNew), all[i].Random && s.sparesProcesses()
+		m.pooled, m.spares = m.pooled && (all[i].Random || !s.MakesCustomSettings()), all[i].Random && s.sparesProcesses()
 		switch {
 		case !m.alone:
 			later = append(later, i)

@@ -189,7 +189,7 @@ func (s *suite) measureWindow(ctx context.Context) error {
 	}
 	probeOf := func(scene func(after time.Duration) playscenes.Scene) rig.WindowProbe {
 		return func(after time.Duration) (*playscenes.Outcome, error) {
-			o, err := s.PlayAlone(ctx, scene(after))
+			o, err := s.PlayAlone(ctx, scene(after), playscenes.NoShortcuts)
 			if err != nil { // the plans have passed all the same
 				err = rig.Unmeasured(err.Error())
 			}

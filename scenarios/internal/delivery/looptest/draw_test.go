@@ -95,7 +95,7 @@ func TestScenesBreakEveryRequest(t *testing.T) {
 
 func TestFaultOfAnotherBrokerIsRefused(t *testing.T) {
 	s := suiteWithDatabase(t, &adapters.Loop{}, 0)
-	if _, err := s.PlayAlone(t.Context(), sceneOf("", 1, atSecond+"broker:channel-closed")); err == nil || !strings.Contains(err.Error(), "cannot have") {
+	if _, err := s.PlayAlone(t.Context(), sceneOf("", 1, atSecond+"broker:channel-closed"), playscenes.NoShortcuts); err == nil || !strings.Contains(err.Error(), "cannot have") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -64,7 +64,8 @@ type execution struct {
 type mode struct {
 	lane      *rig.Lane
 	begin     int64 // the first offset of each partition
-	keepsData bool  // a crash of the database only ends its connections
+	allowed   playscenes.Shortcuts
+	keepsData bool // a crash of the database only ends its connections
 	// assumesLease is a lease that the kit has not measured. Such a plan has already waited for the recovery time once.
 	assumesLease time.Duration
 }
@@ -77,6 +78,7 @@ type happening struct {
 
 func (s *suite) newExecution(p *plan.Plan, m mode) *execution {
 	run := s.NewRun(p, m.lane)
+	run.ReuseBackends(m.allowed)
 	x := &execution{Run: run, Supervisor: rig.NewSupervisor[*consumer](run), suite: s, mode: m, partitions: 1, times: map[happening]int{}}
 	x.KeepsData, x.OnEvent, x.stalled = m.keepsData, x.noteProgress, m.assumesLease > 0
 	x.nameless, x.namelessSinceCommit = map[string]int{}, map[string]int{}

@@ -3,7 +3,6 @@ package looptest
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"maps"
 	"runtime"
 	"slices"
@@ -166,6 +165,11 @@ func (s *suite) Learn(ctx context.Context, t *playscenes.Series) (*checker.Repor
 			err = step(ctx)
 		}
 	}
+	if s.holdsBack { // each try would wait
+		s.Forbid(playscenes.ReusedBackends)
+	} else if failed == nil && err == nil {
+		failed, err = s.TryReuse(ctx, t)
+	}
 	if failed == nil && err == nil && s.Config.Loop.SkipsPoison {
 		failed, err = t.First(ctx, failsForEver())
 		s.skips = !s.asides.Load()
@@ -194,10 +198,10 @@ func (s *suite) separate(ctx context.Context, t *playscenes.Series) (failed *pla
 func (s *suite) Play(ctx context.Context, all []playscenes.Scene) ([]playscenes.Outcome, error) {
 	ctx = s.AmongOthers(ctx)
 	outcomes, err := playscenes.SideBySide(all, atOnce(s.Harness, s.Config), func(one playscenes.Scene) (*playscenes.Outcome, error) {
-		return s.PlayAlone(ctx, one)
+		return s.PlayAlone(ctx, one, s.Allowed())
 	}, func(o *playscenes.Outcome) bool { return o.IsProof() || o.HasWaited() })
 	for i := range outcomes {
-		outcomes[i].Beside = true
+		outcomes[i].Shortcuts |= playscenes.Parallel
 	}
 	return outcomes, err
 }
@@ -229,13 +233,15 @@ func (s *suite) takeOffsets(p *plan.Plan) int64 {
 }
 
 // PlayAlone implements [playscenes.Player].
-func (s *suite) PlayAlone(ctx context.Context, one playscenes.Scene) (*playscenes.Outcome, error) {
-	l, leave, err := s.Enter(ctx, s.needOf(one.Plan))
+func (s *suite) PlayAlone(ctx context.Context, one playscenes.Scene, allowed playscenes.Shortcuts) (*playscenes.Outcome, error) {
+	need := s.needOf(one.Plan)
+	allowed &^= playscenes.ReusedBackends.If(need.Only) // the server crashes
+	l, leave, err := s.Enter(ctx, need)
 	if err != nil {
 		return nil, err
 	}
 	defer leave()
-	o, err := s.play(ctx, one, mode{lane: l, begin: s.takeOffsets(one.Plan)})
+	o, err := s.play(ctx, one, mode{lane: l, begin: s.takeOffsets(one.Plan), allowed: allowed})
 	if err != nil {
 		return nil, err
 	}
@@ -244,22 +250,22 @@ func (s *suite) PlayAlone(ctx context.Context, one playscenes.Scene) (*playscene
 	})
 }
 
-// Doubt implements [playscenes.Player]. A plan has already waited for long before it calls a message stuck, but not for a long lease.
-func (s *suite) Doubt(ctx context.Context, stuck *playscenes.Outcome) (*playscenes.Outcome, error) {
-	if r := stuck.Report.Reasons[0]; stuck.Aged && (r.Invariant == model.EveryMessageEnds || r.Invariant == model.NoLostEffect) {
-		return stuck.Inconclusive(r.Sentence + " But the kit aged the data instead of waiting, which proves no stuck message; use scenarios.Lease in the test"), nil
+// PlayPatiently implements [playscenes.Player]. A plan has already waited for long before it calls a message stuck, but not for a long lease.
+func (s *suite) PlayPatiently(ctx context.Context, stuck *playscenes.Outcome) (*playscenes.Outcome, error) {
+	if r := stuck.Report.Reasons[0]; stuck.Shortcuts.Has(playscenes.Aged) && (r.Invariant == model.EveryMessageEnds || r.Invariant == model.NoLostEffect) {
+		return stuck.AddFact(model.LeaseAged, "a long time"), nil
 	}
 	if restartHelps := !stuck.Log.Has(model.EndsWaiting); restartHelps || !s.ages || s.hasLongLease() || s.Config.LeaseIsKnown {
 		return stuck, nil
 	}
 	if stuck.Unmoved != "" {
-		return stuck.Inconclusive(fmt.Sprintf("%s But a claim may outlast the recovery time, and %s, or declare the lease with HandlerLease", stuck.Report.Reasons[0].Sentence, stuck.Unmoved)), nil
+		return stuck.AddFact(model.LeaseUnknown, stuck.Unmoved), nil
 	}
-	return s.doubtLease(ctx, stuck)
+	return s.tryLongestLease(ctx, stuck)
 }
 
-// doubtLease finds out whether a stuck message only waits for a lease that the kit has failed to measure.
-func (s *suite) doubtLease(ctx context.Context, stuck *playscenes.Outcome) (*playscenes.Outcome, error) {
+// tryLongestLease finds out whether a stuck message only waits for a lease that the kit has failed to measure.
+func (s *suite) tryLongestLease(ctx context.Context, stuck *playscenes.Outcome) (*playscenes.Outcome, error) {
 	need := s.needOf(stuck.Scene.Plan)
 	need.Slots = atOnce(s.Harness, s.Config)
 	l, leave, err := s.Enter(ctx, need)
@@ -268,9 +274,8 @@ func (s *suite) doubtLease(ctx context.Context, stuck *playscenes.Outcome) (*pla
 	}
 	defer leave()
 	aged, err := s.play(ctx, stuck.Scene, mode{lane: l, begin: s.takeOffsets(stuck.Scene.Plan), assumesLease: observe.LongestLease})
-	if err != nil || aged.Violated() || !aged.Aged {
+	if err != nil || aged.Violated() || !aged.Shortcuts.Has(playscenes.Aged) {
 		return stuck, err
 	}
-	return stuck.Inconclusive(fmt.Sprintf("%s But the message ended once the data was %s older, so a claim outlasts the recovery time; use scenarios.Lease in the test, or raise RecoversWithin",
-		stuck.Report.Reasons[0].Sentence, observe.Short(observe.LongestLease))), nil
+	return stuck.AddFact(model.LeaseLonger, observe.Short(observe.LongestLease)), nil
 }

@@ -57,7 +57,7 @@ func played(t *testing.T, steps string, h handle, c config.Config) *playscenes.O
 	if err != nil {
 		t.Fatal(err)
 	}
-	o, err := s.PlayAlone(t.Context(), playscenes.SceneOf(s, p))
+	o, err := s.PlayAlone(t.Context(), playscenes.SceneOf(s, p), playscenes.NoShortcuts)
 	if err != nil {
 		t.Fatal(err)
 	}

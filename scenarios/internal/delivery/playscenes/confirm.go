@@ -12,7 +12,7 @@ import (
 // First plays the scene in which nothing goes wrong, and returns its outcome if it fails. It also finds code that uses the kit in a
 // wrong way.
 func (s *Series) First(ctx context.Context, undisturbed Scene) (failed *Outcome, err error) {
-	o, err := s.PlayAlone(ctx, undisturbed)
+	o, err := s.PlayAlone(ctx, undisturbed, NoShortcuts)
 	if err != nil {
 		return nil, err
 	}
@@ -23,7 +23,7 @@ func (s *Series) First(ctx context.Context, undisturbed Scene) (failed *Outcome,
 		if err := s.checkCalled(ctx, o); err != nil {
 			return nil, err
 		}
-		if failed, err = s.maybeDoubt(ctx, o); err != nil {
+		if failed, err = s.withPatience(ctx, o); err != nil {
 			return nil, err
 		}
 		o = failed
@@ -41,7 +41,7 @@ func (s *Series) checkCalled(ctx context.Context, lost *Outcome) error {
 		return nil
 	}
 	for _, one := range s.Scenes()[0] { // alone, because the player still learns from the first scene
-		if _, err := s.PlayAlone(ctx, one); err != nil || s.Called.Load() {
+		if _, err := s.PlayAlone(ctx, one, NoShortcuts); err != nil || s.Called.Load() {
 			return err
 		}
 	}
@@ -49,12 +49,12 @@ func (s *Series) checkCalled(ctx context.Context, lost *Outcome) error {
 		"If the call is there, your code never reached it: it took each message for a duplicate, swallowed an error, or returned before the work was done", s.Name)
 }
 
-// maybeDoubt looks again at a message that did not end in time. A lost or doubled effect is no question of time.
-func (s *Series) maybeDoubt(ctx context.Context, o *Outcome) (*Outcome, error) {
+// withPatience looks again at a message that did not end in time. A lost or doubled effect is no question of time.
+func (s *Series) withPatience(ctx context.Context, o *Outcome) (*Outcome, error) {
 	if o.IsProof() {
 		return o, nil
 	}
-	return s.Doubt(ctx, o)
+	return s.PlayPatiently(ctx, o)
 }
 
 // A doubtful scene runs again at least twice, and more often while the budget lasts.
@@ -68,7 +68,7 @@ func (s *Series) playDoubtful(ctx context.Context, outcomes []Outcome) (*Outcome
 		again := &outcomes[i]
 		for try := 0; again.Doubtful && (try < leastTries || try < mostTries && time.Now().Before(until)); try++ {
 			var err error
-			if again, err = s.PlayAlone(ctx, again.Scene); err != nil {
+			if again, err = s.PlayAlone(ctx, again.Scene, NoShortcuts); err != nil {
 				return nil, err
 			}
 			if again.IsProof() {
@@ -76,7 +76,7 @@ func (s *Series) playDoubtful(ctx context.Context, outcomes []Outcome) (*Outcome
 				return again, nil
 			}
 			if again.Violated() {
-				if failed, err := s.firstConfirmed(ctx, []Outcome{*again}); failed != nil || err != nil {
+				if failed, err := s.Confirm(ctx, again); failed != nil || err != nil {
 					return failed, err
 				}
 				break
@@ -85,11 +85,16 @@ func (s *Series) playDoubtful(ctx context.Context, outcomes []Outcome) (*Outcome
 			s.witness(again)
 		}
 		if again.Doubtful {
-			return again.Inconclusive(fmt.Sprintf("When %s, the effect happened twice, but the work took longer than the lease of %v, so the kit cannot tell a takeover from a missing claim. "+
+			return again.inconclusive(fmt.Sprintf("When %s, the effect happened twice, but the work took longer than the lease of %v, so the kit cannot tell a takeover from a missing claim. "+
 				"Give the claims a lease of three times the work and tell the kit with scenarios.HandlerLease, or run the test while the machine is less busy", again.Scene.Title, again.Log.Lease)), nil
 		}
 	}
 	return nil, nil
+}
+
+// Confirm returns what remains of a violation once its plan has run again; nil: the test goes on.
+func (s *Series) Confirm(ctx context.Context, o *Outcome) (*Outcome, error) {
+	return s.firstConfirmed(ctx, []Outcome{*o})
 }
 
 // firstConfirmed returns the first violation that also happens when its plan runs alone, and lists the others by their titles.
@@ -100,7 +105,7 @@ func (s *Series) firstConfirmed(ctx context.Context, outcomes []Outcome) (*Outco
 			if first != nil {
 				continue
 			}
-			played, err := s.PlayAlone(ctx, o.Scene)
+			played, err := s.PlayAlone(ctx, o.Scene, NoShortcuts)
 			if err != nil {
 				return nil, err
 			}
@@ -118,7 +123,7 @@ func (s *Series) firstConfirmed(ctx context.Context, outcomes []Outcome) (*Outco
 		}
 		again, err := s.confirm(ctx, o, scenesOf(outcomes))
 		switch {
-		case err != nil && o.IsProof() && !o.Suspect:
+		case err != nil && o.IsProof() && !o.Shortcuts.Has(ReusedWorkers):
 			return o, nil // the time of the test may be over, and the violation counts all the same
 		case err != nil:
 			return nil, err
@@ -155,14 +160,14 @@ func (s *Series) confirm(ctx context.Context, o *Outcome, others []Scene) (again
 		}
 	}()
 	for n := 1; n == 1 || n <= replays && o.IsProof(); n++ {
-		if again, err = s.PlayAlone(ctx, o.Scene); err != nil {
+		if again, err = s.PlayAlone(ctx, o.Scene, NoShortcuts); err != nil {
 			return nil, err
 		}
 		s.keepWithdrawn(again)
 		if !again.Violated() {
 			continue
 		}
-		if again, err = s.maybeDoubt(ctx, again); err != nil {
+		if again, err = s.withPatience(ctx, again); err != nil {
 			return again, err
 		}
 		s.keepWithdrawn(again)

@@ -24,7 +24,7 @@ func (n *numbered) Play(_ context.Context, all []Scene) ([]Outcome, error) {
 	return []Outcome{{Scene: all[0], Log: &model.DeliveryLog{}, Report: n.play(n.drawn.Add(1))}}, nil
 }
 
-func (n *numbered) PlayAlone(ctx context.Context, one Scene) (*Outcome, error) {
+func (n *numbered) PlayAlone(ctx context.Context, one Scene, _ Shortcuts) (*Outcome, error) {
 	all, err := n.Play(ctx, []Scene{one})
 	return &all[0], err
 }

@@ -19,9 +19,8 @@ type Searcher interface {
 	Search(ctx context.Context, judged func(*Outcome) error) (*search.Search, error)
 	// Tell names a plan by what happens in it.
 	Tell(*plan.Plan) Scene
-	// Distrust is told of a violation that did not happen again. It reports whether one of its own shortcuts explains that, and
-	// then stops taking it. doubt says why the pass is partial all the same; empty: it is not.
-	Distrust(context.Context, *Outcome) (explains bool, doubt string)
+	// SharesConnections reports whether the workers have begun to use each other's connections.
+	SharesConnections(context.Context) bool
 }
 
 var errSearchAgain = errors.New("playscenes: the schedules have changed")
@@ -86,13 +85,14 @@ func (s *Series) judgeSchedule(ctx context.Context, o *Outcome) (*Outcome, error
 		s.count(o)
 		return s.settleDoubt(ctx, o)
 	}
+	forbidden := s.forbidden
 	again, err := s.confirm(ctx, o, nil)
 	switch {
 	case err != nil:
 		return nil, err
 	case !again.passed():
 		return again, nil
-	case (o.Aged || o.ByRows) && again.alone == 0:
+	case s.forbidden != forbidden:
 		return nil, errSearchAgain
 	}
 	return nil, nil

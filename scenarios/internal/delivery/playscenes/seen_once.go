@@ -14,32 +14,51 @@ import (
 
 // seenOnce returns the outcome that counts. again is the plan's last run alone, and others ran beside its first one.
 func (s *Series) seenOnce(ctx context.Context, o, again *Outcome, others []Scene) (*Outcome, error) {
-	if shortcuts, has := s.Player.(Searcher); has {
-		if explains, doubt := shortcuts.Distrust(ctx, o); explains {
-			s.report.KeepEvidence(&o.Report)
-			if doubt != "" {
-				s.withdraw(o, doubt)
-			}
-			return again, nil
-		}
-	}
-	restsOnTime := !o.IsProof() || o.Log.Has(model.RenewsClaims) // a heartbeat may come late
-	switch {
-	case !restsOnTime && o.Suspect:
-		o.isUnconfirmed = true
-		return o.Inconclusive(o.seen() + " But that did not happen again with new workers and new data. Does the handler depend on chance, or on something that it keeps from earlier messages? If so, fix that in the test"), nil
-	case !restsOnTime:
-		return o, nil
-	}
-	if o.Beside {
-		failed, err := s.trySideBySide(ctx, o, slices.Concat(others, s.lastDrawn))
-		return cmp.Or(failed, again), err
-	}
-	if paused := s.Pauses.Between(o.began, o.ended); paused >= s.shortestTimer(o)/4 {
-		s.withdraw(o, fmt.Sprintf("That did not happen again, and the test's process got no processor for %v meanwhile; run it on a machine that is less busy", paused.Round(time.Millisecond)))
+	if cause := s.findCause(ctx, o); cause != NoShortcuts {
+		s.forbid(o, cause)
 		return again, nil
 	}
-	return o.Inconclusive(o.seen() + " But that rests on a wait, and did not happen again. Does the code depend on chance, or need more time now and then? The options RecoversWithin and HandlerLease give it more"), nil
+	taken := o.Shortcuts & s.Optional
+	restsOnTime := !o.IsProof() || o.Log.Has(model.RenewsClaims) // a heartbeat may come late
+	paused := s.Pauses.Between(o.began, o.ended)
+	switch {
+	case !o.IsProof() && taken.Has(SparedProcess|ParallelNamespaces): // both delay a worker, in a way that no control run can repeat
+		s.forbid(o, OfSearch)
+	case !o.IsProof() && s.sharesConnections(ctx):
+		s.withdraw(o, "But the workers use each other's connections, so the crash of one hits all; "+
+			"keep them in the function that opens the handler, and not in a variable of the package")
+	case o.Log.Has(model.JobOverdue):
+		s.forbid(o, OfSearch)
+		s.withdraw(o, "That did not happen again. Does the job depend on chance, or need more time than DeferredWork now and then?")
+	case taken.Has(Aged):
+		s.forbid(o, OfSearch|Aged)
+		s.withdraw(o, "That happened once with aged data, and not again, so the kit went on in real time")
+	case taken.Has(OfSearch):
+		s.forbid(o, OfSearch)
+		s.withdraw(o, "The kit had taken shortcuts, but control runs did not show them to be the cause. "+
+			"Does the code depend on chance, or on something that it keeps from earlier messages?")
+	case !restsOnTime && taken.Has(ReusedWorkers):
+		o.isUnconfirmed = true
+		return o.inconclusive(o.seen() + " But that did not happen again with new workers and new data. " +
+			"Does the handler depend on chance, or on something that it keeps from earlier messages? If so, fix that in the test"), nil
+	case !restsOnTime:
+		return o, nil
+	case o.Shortcuts.Has(Parallel):
+		failed, err := s.trySideBySide(ctx, o, slices.Concat(others, s.lastDrawn))
+		return cmp.Or(failed, again), err
+	case paused >= s.shortestTimer(o)/4:
+		s.withdraw(o, fmt.Sprintf("That did not happen again, and the test's process got no processor for %v meanwhile; "+
+			"run it on a machine that is less busy", paused.Round(time.Millisecond)))
+	default:
+		return o.inconclusive(o.seen() + " But that rests on a wait, and did not happen again. " +
+			"Does the code depend on chance, or need more time now and then? The options RecoversWithin and HandlerLease give it more"), nil
+	}
+	return again, nil
+}
+
+func (s *Series) sharesConnections(ctx context.Context) bool {
+	player, canTell := s.Player.(Searcher)
+	return canTell && player.SharesConnections(ctx)
 }
 
 // shortestTimer is the shortest time that the code is known to rely on.
@@ -91,7 +110,7 @@ func (s *Series) play(ctx context.Context, all []Scene) (outcomes []Outcome, err
 	for group := range slices.Chunk(all, size) {
 		played, err := s.Play(ctx, group)
 		for i := range played {
-			played[i].Beside = played[i].Beside && !s.oneByOne
+			played[i].Shortcuts &^= Parallel.If(s.oneByOne)
 		}
 		if outcomes = append(outcomes, played...); err != nil {
 			return outcomes, err

@@ -24,7 +24,7 @@ func passOf(one Scene) Outcome {
 	return Outcome{Scene: one, Log: &model.DeliveryLog{}, Report: checker.Report{Verdict: checker.Pass}}
 }
 
-func (f *fickle) PlayAlone(_ context.Context, one Scene) (*Outcome, error) {
+func (f *fickle) PlayAlone(_ context.Context, one Scene, _ Shortcuts) (*Outcome, error) {
 	return new(passOf(one)), nil
 }
 
@@ -73,7 +73,7 @@ func TestViolationThatDoesNotRecurNeverVanishes(t *testing.T) {
 		"stuck again, with nothing to share": {failure: stuck, rounds: 2, want: checker.Inconclusive},
 	} {
 		now := time.Now()
-		c.failure.Beside, c.failure.began, c.failure.ended = c.beside, now.Add(-time.Minute), now
+		c.failure.Shortcuts, c.failure.began, c.failure.ended = Parallel.If(c.beside), now.Add(-time.Minute), now
 		s := &Series{Player: &fickle{failure: c.failure, rounds: c.rounds}, Config: &config.Config{}, AtOnce: 2}
 		s.Begin()
 		s.Pauses.Note(now.Add(-2*time.Minute), time.Minute) // before the plan
@@ -101,7 +101,7 @@ func (w *worsening) Play(ctx context.Context, all []Scene) ([]Outcome, error) {
 
 func TestViolationInControlRunCounts(t *testing.T) {
 	stuck := violating(model.EveryMessageEnds)
-	stuck.Beside = true
+	stuck.Shortcuts = Parallel
 	s := &Series{Player: &worsening{fickle{failure: stuck, rounds: 2}}, Config: &config.Config{}, AtOnce: 2}
 	s.Begin()
 	failed, err := s.playScenes(t.Context(), [][]Scene{{{Title: "one"}, {Title: "other"}}})

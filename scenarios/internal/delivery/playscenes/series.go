@@ -22,16 +22,19 @@ import (
 type Player interface {
 	// Play runs plans side by side, and judges them. After a violation it may leave some out; those have no log.
 	Play(ctx context.Context, all []Scene) ([]Outcome, error)
-	// PlayAlone runs one plan while nothing else runs.
-	PlayAlone(ctx context.Context, one Scene) (*Outcome, error)
+	// PlayAlone runs one plan while nothing else runs. It takes only the allowed shortcuts, and ages what is too long to wait for.
+	PlayAlone(ctx context.Context, one Scene, allowed Shortcuts) (*Outcome, error)
 	// FirstScenes run alone, while the player gets to know the code. In the first of them nothing goes wrong.
 	FirstScenes() []Scene
 	// Scenes are the other scenes, in batches.
 	Scenes() [][]Scene
 	// Draw makes a random plan.
 	Draw(number int) Scene
-	// Doubt looks again at a message that did not end in time. Maybe it would have ended later.
-	Doubt(ctx context.Context, stuck *Outcome) (*Outcome, error)
+	// PlayPatiently gives a message that did not end all the time that the test allows. The log of the result has a fact for each
+	// time that the player could not wait for.
+	PlayPatiently(ctx context.Context, stuck *Outcome) (*Outcome, error)
+	// Forbid keeps Play and the search from these shortcuts.
+	Forbid(Shortcuts)
 }
 
 // ErrLeftOut ends a plan whose outcome nobody needs, because another one has failed.
@@ -69,6 +72,8 @@ type Series struct {
 	Name   string    // of the harness
 	Tier   plan.Tier // of the plans
 	AtOnce int       // how many random plans run side by side
+	// Optional are the shortcuts that the player can do without.
+	Optional Shortcuts
 	// DrawsFor is the time for the least number of them, if that is more than the budget.
 	DrawsFor time.Duration
 	// InProcess says that the code sends no requests, so that there are no schedules.
@@ -86,6 +91,7 @@ type Series struct {
 	searched  time.Duration
 	schedules int             // so far
 	noRandom  bool            // see playRandom
+	forbidden Shortcuts       // after a plan had failed with them
 	oneByOne  bool            // plans may disturb each other
 	doubtful  int             // random plans, see [Outcome.Doubtful]
 	demanded  []string        // the titles of the scenes that options ask for

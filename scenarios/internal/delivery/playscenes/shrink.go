@@ -37,7 +37,7 @@ func (s *Series) shrink(ctx context.Context, failed *Outcome) *Outcome {
 		return slices.IndexFunc(outcomes, failsAlike)
 	}
 	if small := shrinker.Shrink(ctx); small != failed.Scene.Plan {
-		if o, err := s.PlayAlone(ctx, sceneOf(small)); err == nil && failsAlike(*o) && (o.IsProof() || !o.Aged) {
+		if o, err := s.PlayAlone(ctx, sceneOf(small), NoShortcuts); err == nil && failsAlike(*o) && (o.IsProof() || !o.Shortcuts.Has(Aged)) {
 			o.alone = 1
 			return o
 		}
@@ -60,9 +60,9 @@ func (s *Series) replay(ctx context.Context) (checker.Report, error) {
 	}
 	times := max(s.Config.Plans, replays)
 	for n := 1; n <= times; n++ {
-		o, err := s.PlayAlone(ctx, SceneOf(s.Player, p))
-		if err == nil && o.Violated() && (o.Aged || o.CutShort) {
-			o, err = s.maybeDoubt(ctx, o)
+		o, err := s.PlayAlone(ctx, SceneOf(s.Player, p), NoShortcuts)
+		if err == nil && o.Violated() && (o.Shortcuts.Has(Aged) || o.CutShort) {
+			o, err = s.withPatience(ctx, o)
 		}
 		if err != nil {
 			return checker.Report{}, err
@@ -90,7 +90,7 @@ func (s *Series) timesFailed(ctx context.Context, o *Outcome) (string, error) {
 	}
 	failed, runs := 1, o.alone
 	for ; runs < replays && o.IsProof() && !o.HasWaited(); runs++ {
-		again, err := s.PlayAlone(ctx, o.Scene)
+		again, err := s.PlayAlone(ctx, o.Scene, NoShortcuts)
 		if err != nil {
 			return "", err
 		}

@@ -12,7 +12,7 @@ import (
 // outOfTime is a player whose test has no time left.
 type outOfTime struct{ Player }
 
-func (outOfTime) PlayAlone(ctx context.Context, _ Scene) (*Outcome, error) {
+func (outOfTime) PlayAlone(ctx context.Context, _ Scene, _ Shortcuts) (*Outcome, error) {
 	return nil, ctx.Err()
 }
 

@@ -31,7 +31,7 @@ func (s *Series) WaitsFor(d time.Duration, why string) {
 // Inconclusive is the report of a test that cannot go on.
 func (s *Series) Inconclusive(limit string) checker.Report {
 	r := s.report
-	r.Verdict, r.Limit = checker.Inconclusive, limit
+	ForbidPass(&r, limit)
 	return r
 }
 
@@ -47,8 +47,8 @@ func (s *Series) Add(o *Outcome) {
 	s.report.Counts.Plans += o.Report.Counts.Plans
 	s.report.Counts.Distinct = len(s.plans)
 	s.count(o)
-	if o.Report.Verdict == checker.Inconclusive && s.report.Verdict == checker.Pass {
-		s.report.Verdict, s.report.Limit = checker.Inconclusive, o.Report.Limit // another plan may still find a violation
+	if o.Report.Verdict == checker.Inconclusive {
+		ForbidPass(&s.report, o.Report.Limit) // another plan may still find a violation
 	}
 	if o.Doubtful && o.Scene.Random {
 		s.doubtful++

@@ -26,8 +26,8 @@ func loss(beyond string, facts ...model.DeliveryStep) *Outcome {
 func TestWithdrawnLossKeepsItsSteps(t *testing.T) {
 	for name, o := range map[string]*Outcome{
 		"beyond the promise": loss("Declare it"),
-		"partial":            loss("").Partial("Maybe"),
-		"inconclusive":       loss("").Inconclusive("Maybe"),
+		"partial":            loss("", model.DataAged).AddFact(model.TimeUnmoved, "a day"),
+		"inconclusive":       loss("").inconclusive("Maybe"),
 		"unreadable server":  loss("", model.ServerDataUnseen),
 		"lossy server":       loss("", model.ServerLostData),
 	} {
@@ -56,9 +56,11 @@ type rerun struct {
 	err    error
 }
 
-func (r rerun) PlayAlone(context.Context, Scene) (*Outcome, error) { return r.result, r.err }
+func (r rerun) PlayAlone(context.Context, Scene, Shortcuts) (*Outcome, error) { return r.result, r.err }
 
-func (rerun) Doubt(_ context.Context, o *Outcome) (*Outcome, error) { return new(passOf(o.Scene)), nil }
+func (rerun) PlayPatiently(_ context.Context, o *Outcome) (*Outcome, error) {
+	return new(passOf(o.Scene)), nil
+}
 
 func TestProvedViolationOfScheduleNeverVanishes(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -72,7 +74,7 @@ func TestProvedViolationOfScheduleNeverVanishes(t *testing.T) {
 		s := &Series{Player: c.again, Config: &config.Config{}, oneByOne: true}
 		s.Begin()
 		o := loss("", model.RenewsClaims)
-		o.Beside = c.beside
+		o.Shortcuts = Parallel.If(c.beside)
 		failed, _ := s.judgeSchedule(t.Context(), o)
 		if (failed == nil || failed.Report.Verdict == checker.Pass) && len(s.pass().Doubts) == 0 {
 			t.Errorf("%s: no doubt remains", name)

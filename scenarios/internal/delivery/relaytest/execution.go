@@ -30,24 +30,20 @@ type execution struct {
 	fired     int    // faults
 	healed    bool   // no fault happens any more
 	isDown    bool   // the broker refuses each publish
-	isUnclear bool   // a stalled writer has given up its commit, which may have happened
 	lastError string // of a relay
 }
 
 // partitions is more than one, so that a relay can break the order with a wrong key.
 const partitions = 3
 
-// PlayAlone implements [playscenes.Player]. It confirms violations, so it takes a new database.
-func (s *suite) PlayAlone(ctx context.Context, one playscenes.Scene) (*playscenes.Outcome, error) {
-	lane, err := s.OpenLane(ctx)
+// PlayAlone implements [playscenes.Player]. Without shortcuts it takes a new database.
+func (s *suite) PlayAlone(ctx context.Context, one playscenes.Scene, allowed playscenes.Shortcuts) (*playscenes.Outcome, error) {
+	lane, err := s.takeLane(ctx, allowed)
 	if err != nil {
 		return nil, err
 	}
-	return s.playIn(ctx, one, lane, lane.Close)
-}
-
-func (s *suite) playIn(ctx context.Context, one playscenes.Scene, lane *rig.Lane, leave func() error) (*playscenes.Outcome, error) {
-	run := s.NewRun(one.Plan, lane)
+	run := s.NewRun(one.Plan, lane.Lane)
+	run.ReuseBackends(allowed)
 	x := &execution{suite: s, Run: run, Supervisor: rig.NewSupervisor[*process](run)}
 	x.Log(model.DeliveryEvent{What: model.RelayTested})
 	for _, k := range x.Plan.Keys {
@@ -59,7 +55,7 @@ func (s *suite) playIn(ctx context.Context, one playscenes.Scene, lane *rig.Lane
 			e.faults = append(e.faults, &fault{step, max(1, step.Rounds)})
 		}
 	}
-	if err := errors.Join(x.takeSteps(goexit.While(ctx, x.Plan)), leave()); err != nil {
+	if err := errors.Join(x.takeSteps(goexit.While(ctx, x.Plan)), s.giveBack(ctx, lane)); err != nil {
 		return nil, err
 	}
 	missed := x.conclude()
@@ -103,10 +99,7 @@ func (x *execution) takeSteps(ctx context.Context) error {
 func (x *execution) conclude() (missed bool) {
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
-	if x.isUnclear {
-		x.Events = x.Events[:1]
-		return true
-	}
+	missed = slices.ContainsFunc(x.Events, func(e model.DeliveryEvent) bool { return e.What == model.CommitUnknown })
 	x.notePublished()
 	if x.Config.KeepsOrder {
 		x.Add(model.DeliveryEvent{What: model.KeepsOrder})

@@ -3,6 +3,7 @@ package relaytest
 import (
 	"context"
 
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
@@ -13,7 +14,11 @@ type spareLane struct {
 	reset func(context.Context) error // nil: it serves once
 }
 
-func (s *suite) takeLane(ctx context.Context) (l spareLane, err error) {
+func (s *suite) takeLane(ctx context.Context, allowed playscenes.Shortcuts) (l spareLane, err error) {
+	if allowed == playscenes.NoShortcuts {
+		l.Lane, err = s.OpenLane(ctx)
+		return l, err
+	}
 	select {
 	case l = <-s.spare:
 		return l, nil
@@ -27,7 +32,7 @@ func (s *suite) takeLane(ctx context.Context) (l spareLane, err error) {
 
 // giveBack removes a lane that cannot be reset.
 func (s *suite) giveBack(ctx context.Context, l spareLane) error {
-	if l.reset == nil || timeout.Call(ctx, l.reset) != nil || l.Data.Reconnect(ctx) != nil {
+	if l.reset == nil || timeout.Call(ctx, l.reset) != nil {
 		return l.Close()
 	}
 	select {

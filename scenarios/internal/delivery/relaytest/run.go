@@ -60,9 +60,13 @@ func (s *suite) SetUp(context.Context) error {
 }
 
 // Learn implements [rig.Entry].
-func (s *suite) Learn(context.Context, *playscenes.Series) (*checker.Report, error) {
+func (s *suite) Learn(ctx context.Context, t *playscenes.Series) (*checker.Report, error) {
 	s.isKnown = true
-	return nil, nil
+	failed, err := s.TryReuse(ctx, t)
+	if failed == nil {
+		return nil, err
+	}
+	return new(t.Failure(failed)), err
 }
 
 // Describe implements [rig.Entry].
@@ -79,16 +83,12 @@ func (s *suite) Describe(r *checker.Report) {
 func (s *suite) Play(ctx context.Context, all []playscenes.Scene) ([]playscenes.Outcome, error) {
 	ctx = s.AmongOthers(ctx)
 	play := func(one playscenes.Scene) (*playscenes.Outcome, error) {
-		lane, err := s.takeLane(ctx)
-		if err != nil {
-			return nil, err
-		}
-		return s.playIn(ctx, one, lane.Lane, func() error { return s.giveBack(ctx, lane) })
+		return s.PlayAlone(ctx, one, s.Allowed())
 	}
 	return playscenes.SideBySide(all, atOnce, play, (*playscenes.Outcome).Violated)
 }
 
-// Doubt implements [playscenes.Player]. A plan has already waited for the recovery time.
-func (s *suite) Doubt(_ context.Context, stuck *playscenes.Outcome) (*playscenes.Outcome, error) {
+// PlayPatiently implements [playscenes.Player]. A plan has already waited for the recovery time.
+func (s *suite) PlayPatiently(_ context.Context, stuck *playscenes.Outcome) (*playscenes.Outcome, error) {
 	return stuck, nil
 }

@@ -119,7 +119,7 @@ func (w *writing) note(e instance.Event) bool {
 	case e.Stop != w.commit || !reply.Executed || reply.Failed || reply.InTransaction || reply.Summary == "ROLLBACK":
 		return false
 	case reply.Lost && x.takesLong():
-		x.isUnclear = true
+		x.Add(w.logged(model.CommitUnknown, ""))
 		return false
 	case reply.Lost:
 		x.Failure = x.Errorf("your writer did not wait for the reply to its commit, so the kit cannot tell whether the event exists; give it a longer timeout in the test")

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/effectonce/effectonce/adapters/namespaces"
+	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
@@ -18,6 +19,7 @@ import (
 type Lane struct {
 	Namespace string
 	Data      *observe.Data
+	Pool      *proxy.SessionPool
 
 	closers []func() error
 }
@@ -50,7 +52,12 @@ func (r *Rig) OpenLane(ctx context.Context) (_ *Lane, err error) {
 		}
 	}
 	l.Data, err = observe.Open(ctx, r.Harness, l.Namespace, &r.rules)
-	l.OnClose(func() error { l.Data.Close(); return nil })
+	l.Pool = proxy.NewSessionPool()
+	l.OnClose(func() error {
+		l.Pool.Close()
+		l.Data.Close()
+		return nil
+	})
 	if err == nil && r.furnish != nil {
 		err = r.furnish(ctx, l)
 	}

@@ -65,7 +65,7 @@ func (s *Supervisor[P]) StartBroker(ctx context.Context, partitions int) (err er
 
 // Connect opens the proxies of a program. After an error it ends the plan, and returns nil.
 func (s *Supervisor[P]) Connect(ctx context.Context, worker int, hooks adapters.CommitHooks) *Program {
-	i, err := instance.Start(ctx, s.run.rig.Harness, s.run.Lane.Namespace, worker, nil)
+	i, err := instance.Start(ctx, s.run.rig.Harness, s.run.Lane.Namespace, worker, s.run.Pool)
 	if err == nil {
 		p := &Program{Instance: i, pause: restartPause}
 		if p.Client, err = s.Broker.Connect(ctx, hooks); err == nil {

@@ -53,6 +53,7 @@ type Rig struct {
 
 	Gaps
 	lanes
+	shortcuts
 	watch
 
 	rules   ageing.Rules // for the data of all lanes

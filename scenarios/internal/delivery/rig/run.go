@@ -24,6 +24,8 @@ type Run struct {
 	Lane  *Lane
 	Group *instance.Group
 	Keys  observe.Keys
+	// Pool has the Postgres backends of earlier workers; nil: each worker gets new ones.
+	Pool *proxy.SessionPool
 	// KeepsData makes this a control run, in which a crash of the server only ends the connections.
 	KeepsData bool
 	// OnEvent sees each event of [Run.Add], under Mu; nil: nothing does.
@@ -96,6 +98,7 @@ func (r *Run) AddStop(e model.DeliveryEvent, seen instance.Event) {
 	e.At, e.What, e.Detail = r.At(seen.At), seen.What, seen.Detail
 	if seen.What == model.Statement && seen.Stop != nil { // a request to a provider has no stop
 		r.numbers.Describe(&e, seen.Stop)
+		r.rig.noteRequest(seen.Stop.Request)
 		if r.noteReads(seen.Stop.Request.Text); seen.Stop.Request.Protocol != proxy.Redis {
 			r.rig.Shortcut.Add(seen.Stop.Request.Text)
 		}
@@ -207,14 +210,16 @@ func (r *Run) Judge(one playscenes.Scene, l *model.DeliveryLog, missed bool, ins
 	r.Mu.Lock()
 	defer r.Mu.Unlock()
 	o := playscenes.Judge(one, l, r.began, missed, instead)
-	o.Misuse, o.Crash, o.Aged = r.Misuse, r.crash, r.aged > 0
+	o.Misuse, o.Crash = r.Misuse, r.crash
+	o.Shortcuts = playscenes.Aged.If(r.aged > 0) | playscenes.ReusedBackends.If(r.Pool != nil && r.Pool.Reused())
 	if r.Group.IgnoresServers() {
 		o.Misuse = ErrIgnoresServers
 	}
 	if r.rig.hasProcesses.CompareAndSwap(false, r.Group.HasProcesses()); o.Violated() {
 		o.Report.Output = r.Group.Output()
 	}
-	if r.doubtAgedData(o); !o.Violated() && len(o.Report.Doubts) == 0 && !l.Has(model.ServerCrashed) {
+	r.addUnmovedTimes(o)
+	if !o.Violated() && len(o.Report.Doubts) == 0 && !l.Has(model.ServerCrashed) {
 		r.doubtDroppedEffects()
 		r.noticeForgetting(o)
 	}

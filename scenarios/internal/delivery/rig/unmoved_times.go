@@ -1,7 +1,6 @@
 package rig
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -70,13 +69,14 @@ func (r *Run) noteReads(statement string) {
 	}
 }
 
-// doubtAgedData takes a lost or doubled effect back if the code has read an unmoved time among moved ones. It needs Mu.
-func (r *Run) doubtAgedData(o *playscenes.Outcome) {
+// addUnmovedTimes tells the judge that the code has read an unmoved time among moved ones. It needs Mu.
+func (r *Run) addUnmovedTimes(o *playscenes.Outcome) {
 	if !o.Violated() || len(r.unmoved) == 0 {
 		return
 	}
-	if o.Unmoved = tellUnmoved(r.unmoved); o.IsProof() && o.Aged {
-		wrong := cmp.Or(map[model.InvariantID]string{model.AtMostOneEffect: "doubled", model.NoLostEffect: "lost"}[o.Report.Reasons[0].Invariant], "wrong")
-		o.Partial(fmt.Sprintf("an effect was %s on aged data. That proves nothing, because your code reads a time that stayed: %s", wrong, o.Unmoved))
+	o.Unmoved = tellUnmoved(r.unmoved)
+	if r.aged > 0 {
+		o.AddFact(model.DataAged, observe.Short(r.aged))
+		o.AddFact(model.TimeUnmoved, o.Unmoved)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 )
 
 // Clean is [observe.Oracle.Clean], in a lane in which no other plan runs.
@@ -140,7 +141,7 @@ func (r *Rig) describeWatches(report *checker.Report) {
 		r.Undecided(fmt.Sprintf("a second message with a new id leaves %q unchanged. Either your code takes it for a duplicate, as with a key from its content, "+
 			"or the test's messages are alike: put m.Event into what tells them apart. If that is intended, use the option OnlyFirstChanges", idle))
 	}
-	if r.limit != "" && report.Verdict == checker.Pass {
-		report.Verdict, report.Limit = checker.Inconclusive, r.limit
+	if r.limit != "" {
+		playscenes.ForbidPass(report, r.limit)
 	}
 }

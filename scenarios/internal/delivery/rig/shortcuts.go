@@ -1,0 +1,76 @@
+package rig
+
+import (
+	"context"
+	"regexp"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/effectonce/effectonce/chaos/proxy"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+)
+
+// shortcuts is the set that a test may take. It only shrinks.
+type shortcuts struct {
+	forbidden     atomic.Uint32
+	usesPostgres  atomic.Bool
+	makesSettings atomic.Bool
+	statements    sync.Map // that were searched for a setting
+}
+
+// Allowed returns the shortcuts that no plan has spoken against.
+func (s *shortcuts) Allowed() playscenes.Shortcuts { return ^playscenes.Shortcuts(s.forbidden.Load()) }
+
+// Forbid implements [playscenes.Player].
+func (s *shortcuts) Forbid(some playscenes.Shortcuts) { s.forbidden.Or(uint32(some)) }
+
+// MakesCustomSettings reports whether the code has named a setting of its own. A reused backend keeps that as an empty one.
+func (s *shortcuts) MakesCustomSettings() bool { return s.makesSettings.Load() }
+
+var customSetting = regexp.MustCompile(`(?i)\b(set_config|current_setting)\b|(^|; )SET (LOCAL |SESSION )?"?\w+\.`)
+
+func (s *shortcuts) noteRequest(r *proxy.Request) {
+	if r.Protocol != proxy.Postgres {
+		return
+	}
+	s.usesPostgres.Store(true)
+	if _, isKnown := s.statements.LoadOrStore(r.Text, true); !isKnown && customSetting.MatchString(r.Text) {
+		s.makesSettings.Store(true)
+	}
+}
+
+// ReuseBackends lets the programs of a plan take the Postgres backends of earlier ones, if that is allowed.
+func (r *Run) ReuseBackends(allowed playscenes.Shortcuts) {
+	if allowed.Has(playscenes.ReusedBackends) && !r.rig.MakesCustomSettings() {
+		r.Pool = r.Lane.Pool
+	}
+}
+
+// TryReuse plays an undisturbed plan until it has run on reused backends. It forbids them if anything goes wrong, as for a client
+// that cannot log in to one. It returns a violation that has another cause.
+func (r *Rig) TryReuse(ctx context.Context, t *playscenes.Series) (failed *playscenes.Outcome, err error) {
+	const rounds = 3 // the pool has to recognise the server, and to get a backend
+	t.Optional |= playscenes.ReusedBackends
+	for n := 0; n < rounds && r.usesPostgres.Load() && !r.MakesCustomSettings(); n++ {
+		o, err := t.PlayAlone(ctx, t.FirstScenes()[0], playscenes.ReusedBackends)
+		if err != nil || o.Violated() || slices.ContainsFunc(o.Log.Events, isErrorOfProgram) {
+			r.Forbid(playscenes.ReusedBackends)
+			r.Observe("each worker got new Postgres backends, which is slower, because a plan went differently on reused ones")
+			if err == nil && o.IsProof() {
+				return t.Confirm(ctx, o)
+			}
+			break
+		}
+		if o.Shortcuts.Has(playscenes.ReusedBackends) {
+			return nil, nil
+		}
+	}
+	r.Forbid(playscenes.ReusedBackends)
+	return nil, ctx.Err()
+}
+
+func isErrorOfProgram(e model.DeliveryEvent) bool {
+	return e.What == model.LoopReturned && e.Detail != ""
+}
