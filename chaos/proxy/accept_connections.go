@@ -19,6 +19,8 @@
 // MySQL and MariaDB: a request is one command that executes something, also a query with several statements. These do not
 // count: the login; ping, prepare and close; and, outside a transaction, SET without GLOBAL, SHOW and SELECT 1.
 //
+// An SQL BEGIN with an answer of its own is a request of its own, also if the client sends more without waiting.
+//
 // A connection becomes an [UnknownProtocol] after a replication command; on Redis after SUBSCRIBE, MONITOR or CLIENT REPLY; and
 // on MySQL after LOAD DATA LOCAL, or if the client compresses. [Proxy.Protocol] then says why.
 //

@@ -31,15 +31,16 @@ const (
 	BatchCut Kind = "batch-cut"
 )
 
-// The faults that make the real server raise an error in place of a request. The connection lives on. They do not fire
-// where a real server cannot fail: at a rollback, at the release of an advisory lock, and in a transaction that has failed.
-// They also spare a Postgres pipeline of several round trips.
+// The faults that make the real server raise an error at one of [Request.Failable]. The connection lives on. They do not
+// fire at a request without such a statement, or if a real error keeps the server from reaching it.
+//
+// A lone BEGIN succeeds and passes the fault on to the next request of its connection, prepares aside.
 const (
 	// ServerError is a transient error: 53100 on Postgres, 1021 on MySQL. A COMMIT that meets it rolls back. On Redis
-	// each command of the request fails, and so does the EXEC of its transaction.
+	// it is OOM for a script or a command that needs memory, and BUSY for the others. The transaction's EXEC aborts.
 	ServerError Kind = "server-error"
 	// Conflict is a serialization failure on Postgres (40001), and on MySQL a deadlock (1213), which rolls the
-	// transaction back. It does not fire on Redis, at a BEGIN or at a prepare.
+	// transaction back. It does not fire on Redis or at a prepare.
 	Conflict Kind = "conflict"
 )
 
@@ -74,6 +75,7 @@ type ArmedFault struct {
 	proxy    *Proxy
 	target   int // the number of the request
 	commands int // see [Fault.Commands]
+	failAt   int // see [Request.FailAt]
 	disarmed bool
 	over     chan struct{}
 	state    State

@@ -43,6 +43,7 @@ func readPieces(r io.Reader, take func([]byte)) {
 func (c *connection) copyRequests(input <-chan []byte) {
 	var next []byte
 	for last := false; !last; {
+		next = c.waitForBegin(next, input)
 		if next == nil {
 			next = <-input
 		}

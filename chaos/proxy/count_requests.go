@@ -52,6 +52,10 @@ type connection struct {
 	holding  *HeldRequest
 	finished bool // nothing more of the client is forwarded
 
+	begun      chan struct{} // closed at the answer to a lone BEGIN; nil: none is under way
+	afterBegin []byte        // what came in the same piece as that BEGIN
+	postponed  *ArmedFault   // an error that was aimed at it, and waits for the next request
+
 	gated     *Request   // has arrived at the gate and has not ended
 	arrived   *Request   // for waitAtGate; only the goroutine that copies requests uses it
 	gateCalls []func()   // see callGate
@@ -74,7 +78,8 @@ type batch struct {
 	name          string // of the first command
 	partialName   string // of the current request, if it is incomplete
 	commands      int
-	prepared      []string // the SQL that it prepares
+	prepared      []wire.SQL
+	onlyBegins    bool
 }
 
 func (b *batch) title() string {
@@ -178,6 +183,7 @@ func (c *connection) findRequests(at int) error {
 			at = h.requestStart
 		}
 		h.Last, h.requestStart = h.requestStart, at
+		c.endAtBegin(at)
 	}
 	return nil
 }
@@ -205,7 +211,7 @@ func (c *connection) forward(clientLeft bool) (out []byte, last bool) {
 		c.countRequest()
 	case gated && len(h.prepared) > 0:
 		h.SQL, h.Prepares = h.prepared, true
-		h.name, h.executesAfter = "prepare: "+c.protocol.FirstWord(h.SQL[0]), len(h.Bytes)
+		h.name, h.executesAfter = "prepare: "+c.protocol.FirstWord(h.SQL[0].Text), len(h.Bytes)
 	default: // a handshake, a ping or the like. Some drivers prepare each statement anew, so a black hole never sees another request.
 		c.unhit = len(h.prepared) > 0
 		return c.release()
@@ -246,6 +252,7 @@ func (c *connection) countRequest() {
 	if h := p.holding; h != nil && h.target == p.requests {
 		c.holding, p.holding = h, nil
 	}
+	c.attachPostponed()
 	if a := p.armed; a != nil && a.target == p.requests {
 		c.attach(a)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -298,8 +299,8 @@ func TestFlushAndSyncInTwoWritesAreOneRequest(t *testing.T) {
 			t.Fatal("the proxy has ended the connection")
 		}
 	}
-	if m, err := conn.ReceiveMessage(t.Context()); err != nil || !strings.Contains(fmt.Sprint(m), "injected") {
-		t.Errorf("%v, %v", m, err)
+	if got := readAnswers(t, f, 1); !slices.Contains(got, "error 53100") {
+		t.Errorf("the client got %q", got)
 	}
 	if got := armed.State(); p.Requests() != 1 || got.Request != "execute: SELECT" {
 		t.Errorf("%d requests, %v", p.Requests(), got)

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -195,7 +196,7 @@ func (c *connection) serverDone() {
 	c.serverEnded = true
 	c.endGated(false)
 	c.partDone()
-	a := c.fault
+	a := cmp.Or(c.fault, c.postponed)
 	if a == nil || !a.state.Ended.IsZero() {
 		return
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // Gate decides when each request reaches the server, and whether it breaks. Handshakes and pings bypass it. What a
-// client sends while it waits for a reply belongs to the request of that reply.
+// client sends while it waits for a reply belongs to the request of that reply, unless that is a lone BEGIN.
 //
 // The proxy calls the methods without its lock, one at a time for each connection. They may call every method of the
 // proxy except Drain and Close, which wait for them.
@@ -62,11 +62,15 @@ type Request struct {
 	Text          string
 	Role          Role
 	InTransaction bool // before the request
+	// Failable has the first word of each statement or command at which a real server can fail, in order. It leaves out
+	// BEGIN, ROLLBACK, MULTI, WATCH, an advisory unlock, the statements of an aborted transaction and the like.
+	Failable []string
 
 	raw        []byte
 	connection *connection
 	gate       Gate
 	decided    bool            // it was released or dropped; the proxy's mu guards it
+	failAt     int             // the proxy's mu guards it
 	decision   chan forwarding // has room for the one decision
 }
 
@@ -86,14 +90,25 @@ type Reply struct {
 	Summary       string
 	Failed        bool // the server answered with an error
 	Lost          bool // the client does not get the reply
-	Executed      bool // the server got the real request, or the first commands of a cut batch
+	Executed      bool // the server got the real request, or statements of a broken batch that it may have kept
 	Broken        Kind // the fault that fired, if any
 	InTransaction bool // after the request; false if the connection ends
 	Settled       bool // the server has answered and has no open transaction, also if the client does not get that answer
 }
 
+// FailAt aims the [ServerError] or [Conflict] of a later Release at the n-th of Failable, from 1. The statements before
+// it run, and those after it fare as after a real error. If there is no n-th, the request passes unharmed.
+//
+// By default, and for 0, the first SQL statement fails, or each Redis command.
+func (r *Request) FailAt(n int) {
+	p := r.connection.proxy
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	r.failAt = n
+}
+
 // Release lets the request go, broken by this fault. It passes unharmed if the kind is empty or cannot apply to it. A
-// fault that [Proxy.Arm] aimed at the same request takes precedence.
+// fault that [Proxy.Arm] aimed at the same request, or that a BEGIN passed on to it, takes precedence.
 //
 // Any goroutine may call Release. It does nothing if the request was released or dropped before.
 func (r *Request) Release(kind Kind) {
@@ -105,6 +120,7 @@ func (r *Request) Release(kind Kind) {
 	}
 	if kind.breaksRequest() && (c.fault == nil || c.fault.disarmed) {
 		c.attach(c.proxy.newFault(Fault{Kind: kind}))
+		c.fault.failAt = r.failAt
 	}
 	r.decided = true
 	out, last := c.release()
@@ -122,6 +138,9 @@ func (c *connection) arrive() {
 		Server: slices.Index(c.proxy.ports, c.port), Session: status.Session, Connection: c.number, Database: status.Database, Protocol: c.protocol,
 		Name: c.held.title(), Text: cmp.Or(text, c.held.title()), Role: role, InTransaction: c.held.InTransaction,
 		raw: bytes.Clone(c.held.Bytes), connection: c, gate: c.proxy.gate, decision: make(chan forwarding, 1),
+	}
+	if !status.InRequest {
+		r.Failable = c.conversation.Failable(c.held.Batch)
 	}
 	c.gated, c.arrived = r, r
 	c.gateCalls = append(c.gateCalls, func() { r.gate.Arrived(r) })

@@ -134,7 +134,7 @@ func TestGateBreaksRequests(t *testing.T) {
 		proxy.HalfReply:     {"1, 2 [lost] [half-reply]", "2"},
 		proxy.ConnectionCut: {"no reply [lost] [connection-cut]", "2"},
 		proxy.BatchCut:      {"no reply [lost] [batch-cut]", "1"},
-		proxy.ServerError:   {"error ERR: injected by effectonce [failed] [not executed] [server-error]", ""},
+		proxy.ServerError:   {"error OOM: injected by effectonce [failed] [not executed] [server-error]", ""},
 	} {
 		p := newProxy(t, s.Addr)
 		g, batch := setGate(p), openRedis(t, s, p.Addr()).Pipeline()

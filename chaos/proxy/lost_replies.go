@@ -37,8 +37,13 @@ func (c *connection) fromServer(b []byte, at time.Time) (out []byte, last bool) 
 	if complete {
 		c.endGated(true)
 		if a := c.fault; a != nil && !c.finished && (!a.state.Fired || a.state.Kind.raisesError()) {
-			a.unarm() // the connection outlives the fault
+			if a != c.postponed {
+				a.unarm() // the connection outlives the fault
+			}
 			c.fault = nil
+		}
+		if !last {
+			c.answerBegin()
 		}
 	}
 	return out, last
@@ -49,7 +54,11 @@ func (c *connection) breakReply(b []byte, ends []int, status wire.Status, at tim
 	a, complete := c.fault, c.counted && status.Answered
 	if complete {
 		c.counted = false
-		if a != nil && a.state.Forwarded == ForwardedAll {
+		raises := a != nil && a.state.Fired && a.state.Kind.raisesError()
+		if raises && !status.Raised && c.protocol != UnknownProtocol {
+			a.missError()
+		}
+		if a != nil && (a.state.Forwarded == ForwardedAll || raises && a.state.Forwarded == ForwardedPart) {
 			a.state.ReplySeen, a.state.Answer = at, status.Answer
 		}
 	}
@@ -91,6 +100,9 @@ func (c *connection) readReplies(b []byte) (out []byte, ends []int) {
 		case mayHide && !end && len(message) < maxReply:
 			c.partial = message
 		case mayHide && end && status.Message != wire.ForClient:
+		case mayHide && end && status.Replacement != "":
+			out = append(out, status.Replacement...)
+			ends = append(ends, len(out))
 		default:
 			out, c.passing = append(out, message...), !end
 			if end {

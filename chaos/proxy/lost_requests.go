@@ -6,7 +6,13 @@ import "time"
 // end with it. incomplete says that more bytes of the request are to come.
 func (c *connection) breakRequest(b []byte, incomplete bool) (out []byte, last bool) {
 	a := c.fault
-	if a == nil || len(b) == 0 || !c.counted || a.state.Fired && a.state.Kind.raisesError() {
+	if a == nil || len(b) == 0 || !c.counted {
+		return b, false
+	}
+	if a.state.Fired && a.state.Kind.raisesError() {
+		if c.held.commands > 0 {
+			a.forwardPart()
+		}
 		return b, false
 	}
 	s, now := &a.state, time.Now()
@@ -25,8 +31,7 @@ func (c *connection) breakRequest(b []byte, incomplete bool) (out []byte, last b
 			if incomplete {
 				break
 			}
-			if failing := c.conversation.Fail(c.held.Batch, s.Kind == Conflict); failing != nil {
-				a.fire(now)
+			if failing := c.failRequest(now); failing != nil {
 				return failing, false
 			}
 		case BatchCut:

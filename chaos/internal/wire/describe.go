@@ -25,10 +25,29 @@ func (r Role) String() string {
 // Batch is the requests that a Conversation has read last, and that the server has not got yet.
 type Batch struct {
 	Bytes         []byte
-	Last          int      // where the last request begins in Bytes
-	SQL           []string // what the requests execute, or else what they prepare
-	Prepares      bool     // they execute nothing
-	InTransaction bool     // before them
+	Last          int   // where the last request begins in Bytes
+	SQL           []SQL // what the requests execute, or else what they prepare
+	Prepares      bool  // they execute nothing
+	InTransaction bool  // before them
+}
+
+// SQL is the text that one message of a client executes or prepares.
+type SQL struct {
+	Text string
+	size int      // of the message
+	sent progress // up to the end of the message
+}
+
+// OnlyBegins reports whether the batch does nothing but begin an SQL transaction.
+func (p Protocol) OnlyBegins(b Batch) bool {
+	if len(b.SQL) != 1 {
+		return false
+	}
+	if word := p.FirstWord(b.SQL[0].Text); word != "BEGIN" && word != "START" {
+		return false
+	}
+	all := p.operations(b)
+	return len(all) == 1 && all[0].begins
 }
 
 // operation is one SQL statement or Redis command.
@@ -36,6 +55,10 @@ type operation struct {
 	text    string // without values
 	role    Role
 	unlocks bool // it releases an advisory lock
+	begins  bool // it begins a transaction, with or without a snapshot
+	chains  bool // it ends a transaction and begins the next one
+	nests   bool // it may hold or call other statements, so its end or the number of its results is unknown
+	start   int  // where it begins in its SQL
 }
 
 // Describe returns the batch on one line, without its values. A batch of mixed roles is a Statement.
@@ -65,7 +88,7 @@ func (p Protocol) operations(b Batch) (all []operation) {
 		}
 	case Postgres, MySQL:
 		for _, sql := range b.SQL {
-			all = append(all, p.sqlOperations(sql)...)
+			all = append(all, p.sqlOperations(sql.Text)...)
 		}
 	}
 	return all

@@ -13,6 +13,7 @@ import (
 type redisCommand struct {
 	bytes     []byte
 	executes  bool
+	empty     bool   // the server does not answer it
 	name      string // in upper case; empty unless it executes
 	arguments []string
 }
@@ -21,11 +22,13 @@ type redisCommand struct {
 func redisCommands(b []byte) (all []redisCommand) {
 	var reader redisConversation
 	for len(b) > 0 {
+		owed := reader.unanswered
 		n, r, err := reader.ReadRequest(b)
 		if err != nil || !r.Complete {
 			break
 		}
 		c := redisCommand{bytes: b[:n], executes: r.Commands > 0, name: strings.ToUpper(r.Name)}
+		c.empty = reader.unanswered == owed
 		if c.executes {
 			c.arguments = redisWords(c.bytes)[1:]
 		}

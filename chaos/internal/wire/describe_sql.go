@@ -9,15 +9,21 @@ import (
 func (p Protocol) sqlOperations(sql string) (all []operation) {
 	var text strings.Builder
 	var tokens []string // in upper case
+	var start, read int
 	endStatement := func() {
 		if len(tokens) > 0 {
-			all = append(all, operation{text.String(), sqlRole(tokens), slices.ContainsFunc(tokens, unlocks)})
+			all = append(all, operation{
+				text: text.String(), role: sqlRole(tokens), unlocks: slices.ContainsFunc(tokens, unlocks),
+				begins: begins(tokens), chains: slices.Contains(tokens, "CHAIN"), nests: p.nests(tokens), start: start,
+			})
+			start = read
 		}
 		text.Reset()
 		tokens = tokens[:0]
 	}
 	spaced := false
 	for kind, token := range p.sqlTokens(sql) {
+		read += len(token)
 		switch {
 		case kind == spaceToken:
 			spaced = true
@@ -42,7 +48,7 @@ func sqlRole(tokens []string) Role {
 	has := func(word string) bool { return slices.Contains(tokens, word) }
 	switch first := tokens[0]; {
 	case has("PREPARED"), has("ATOMIC"), first == "START" && has("SNAPSHOT"): // these do more than their first word says
-	case first == "BEGIN", first == "START" && has("TRANSACTION"):
+	case begins(tokens):
 		return Begin
 	case first == "COMMIT", first == "END":
 		return Commit
@@ -52,6 +58,27 @@ func sqlRole(tokens []string) Role {
 		return Read
 	}
 	return Statement
+}
+
+func begins(tokens []string) bool {
+	if tokens[0] == "START" {
+		return slices.Contains(tokens, "TRANSACTION")
+	}
+	return tokens[0] == "BEGIN" && !slices.Contains(tokens, "ATOMIC")
+}
+
+func (p Protocol) nests(tokens []string) bool {
+	has := func(word string) bool { return slices.Contains(tokens, word) }
+	if p == Postgres {
+		return tokens[0] == "CREATE" && (has("ATOMIC") || has("RULE"))
+	}
+	switch tokens[0] {
+	case "CALL", "EXECUTE", "IF", "CASE", "LOOP", "WHILE", "REPEAT", "FOR", "DECLARE", "/": // the last begins /*!
+		return true
+	case "CREATE", "ALTER":
+		return has("PROCEDURE") || has("FUNCTION") || has("TRIGGER") || has("EVENT")
+	}
+	return has("ATOMIC")
 }
 
 // onlyReads reports whether a query takes no lock, changes no row and calls only built-in functions without side effects.

@@ -35,7 +35,7 @@ var described = []struct {
 
 func TestDescriptionsHaveRolesAndNoValues(t *testing.T) {
 	for _, c := range described {
-		text, role := c.protocol.Describe(Batch{Bytes: []byte(c.sent), SQL: []string{c.sent}})
+		text, role := c.protocol.Describe(Batch{Bytes: []byte(c.sent), SQL: []SQL{{Text: c.sent}}})
 		if got := fmt.Sprint(role, ": ", text); got != c.want {
 			t.Errorf("%s %q: got %q, want %q", c.protocol, c.sent, got, c.want)
 		}
@@ -63,19 +63,42 @@ func FuzzStatements(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string, conflict bool) {
 		for protocol, sent := range map[Protocol]string{Postgres: string(PostgresMessage('Q', text)), MySQL: command(mysqlQuery, text), Redis: text} {
-			b := Batch{Bytes: []byte(sent), SQL: []string{text}, InTransaction: true}
+			b := Batch{Bytes: []byte(sent), SQL: []SQL{{Text: text}}, InTransaction: true}
 			if line, _ := protocol.Describe(b); strings.ContainsAny(line, "\r\n\x1b") {
 				t.Fatalf("%s: %q", protocol, line)
 			}
-			c := loggedIn(protocol)
-			requestsIn(c, sent)
-			for _, r := range requestsIn(loggedIn(protocol), string(c.Fail(b, conflict))) {
-				if r == "unreadable" || r == "incomplete" {
-					t.Fatalf("%s: the replacement is %s", protocol, r)
+			for n := range 4 {
+				for _, r := range requestsIn(loggedIn(protocol), failing(protocol, sent, n, conflict)) {
+					if r == "unreadable" || r == "incomplete" {
+						t.Fatalf("%s: the replacement is %s", protocol, r)
+					}
 				}
 			}
 		}
 	})
+}
+
+// readBatch returns an empty batch unless the bytes are complete requests.
+func readBatch(c Conversation, sent string) Batch {
+	b := Batch{Bytes: []byte(sent)}
+	for rest := b.Bytes; len(rest) > 0; {
+		n, r, err := c.ReadRequest(rest)
+		rest = rest[n:]
+		if err != nil || len(rest) == 0 && !r.Complete {
+			return Batch{}
+		}
+		if r.Complete {
+			b.SQL = append(b.SQL, r.Executes...)
+		}
+	}
+	return b
+}
+
+func failing(p Protocol, sent string, n int, conflict bool) string {
+	c := loggedIn(p)
+	b := readBatch(c, sent)
+	b.InTransaction = true
+	return string(c.Fail(b, n, conflict).Bytes)
 }
 
 func loggedIn(p Protocol) Conversation {

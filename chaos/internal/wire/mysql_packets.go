@@ -1,5 +1,9 @@
 package wire
 
+import "encoding/binary"
+
+const mysqlHeader = 4 // bytes
+
 // mysqlMessage reads the messages of one direction. A message is one packet, or several if it is longer than maxPacket. A
 // packet is a length of three bytes, a sequence number, and a body.
 type mysqlMessage struct {
@@ -8,7 +12,7 @@ type mysqlMessage struct {
 	size     int    // of the body
 	body     []byte // its first bytes, at most maxBody; a command is kept whole
 
-	header [4]byte
+	header [mysqlHeader]byte
 	have   int // bytes of header
 	left   int // bytes of the packet still to come
 	inside bool
@@ -80,4 +84,14 @@ func readInteger(b []byte) (value uint64, size int) {
 		value = value<<8 | uint64(b[i])
 	}
 	return value, size
+}
+
+func mysqlPacket(number byte, body string) []byte {
+	header := binary.LittleEndian.AppendUint32(nil, uint32(len(body)))
+	header[3] = number
+	return append(header, body...)
+}
+
+func mysqlCommand(command byte, rest string) []byte {
+	return mysqlPacket(0, string([]byte{command})+rest)
 }

@@ -50,7 +50,7 @@ func (c *mysqlConversation) ReadReply(b []byte) (int, bool, error) {
 }
 
 func (c *mysqlConversation) readServerMessage(body []byte) error {
-	c.summary.last = ForClient
+	c.summary.nextMessage()
 	if !c.greeted {
 		c.greeted = true
 		return c.readGreeting(body)
@@ -67,6 +67,7 @@ func (c *mysqlConversation) readServerMessage(body []byte) error {
 			if code == deadlock {
 				c.transaction = 'I'
 			}
+			c.endResult()
 			c.answered()
 		}
 		return nil
@@ -83,7 +84,6 @@ func (c *mysqlConversation) readServerMessage(body []byte) error {
 // answered notes that the answer to the first expected command is complete.
 func (c *mysqlConversation) answered() {
 	c.reply = mysqlReply{}
-	c.summary.endAnswer()
 	if len(c.expected) > 0 {
 		c.expected = slices.Delete(c.expected, 0, 1)
 	}
@@ -194,6 +194,7 @@ func (c *mysqlConversation) readStatus(flags uint16) {
 	if flags&mysqlInTransaction != 0 {
 		c.transaction = 'T'
 	}
+	c.endResult()
 	if c.reply = (mysqlReply{}); flags&mysqlMoreResults == 0 {
 		c.answered()
 	}

@@ -49,6 +49,7 @@ type mysqlConversation struct {
 	summary         summary
 	id              uint32 // of the connection
 	size            int    // bytes of this request so far
+	sent            progress
 
 	expected   []mysqlPending // the answers that the server owes
 	reply      mysqlReply     // the first of them
@@ -59,6 +60,8 @@ type mysqlConversation struct {
 type mysqlPending struct {
 	kind     mysqlAnswer
 	prepares preparedStatement
+	hidden   int // which of its results is for the proxy, from 1; 0: none
+	results  int // so far, if one is hidden
 }
 
 func newMySQLConversation() *mysqlConversation {
@@ -69,12 +72,14 @@ func (c *mysqlConversation) Status() Status {
 	return Status{
 		InRequest: c.size > 0, Answered: c.size == 0 && len(c.expected) == 0, Answer: c.answer,
 		Session: c.id, InTransaction: c.transaction != 'I', Message: c.summary.last,
+		Replacement: c.summary.replacement, Raised: c.summary.raised,
 	}
 }
 
 func (c *mysqlConversation) ReadRequest(b []byte) (int, Request, error) {
 	n, end := c.client.read(b)
 	c.size += n
+	c.sent.bytes += n
 	if !end {
 		return n, Request{}, nil
 	}
@@ -106,7 +111,7 @@ func (c *mysqlConversation) readClientMessage(body []byte) (Request, error) {
 		if s.isPing {
 			return Request{}, nil
 		}
-		return Request{Prepares: []string{s.sql}}, nil
+		return Request{Prepares: c.sqlOfMessage(s.sql)}, nil
 	case mysqlExecute, mariaDBBulkExecute:
 		s := c.statements[statementID(rest)]
 		if s.name == "" {
@@ -149,7 +154,12 @@ func (c *mysqlConversation) executes(name, sql string, isPing bool) Request {
 	if isPing {
 		return Request{}
 	}
-	return Request{ExecutesAfter: c.size, Name: name, Commands: 1, Executes: []string{cmp.Or(sql, name)}}
+	return Request{ExecutesAfter: c.size, Name: name, Commands: 1, Executes: c.sqlOfMessage(cmp.Or(sql, name))}
+}
+
+// sqlOfMessage describes the message just read, after its answer was added.
+func (c *mysqlConversation) sqlOfMessage(text string) []SQL {
+	return []SQL{{Text: text, size: c.size, sent: c.sent}}
 }
 
 func (c *mysqlConversation) expect(p mysqlPending) {
@@ -158,6 +168,7 @@ func (c *mysqlConversation) expect(p mysqlPending) {
 		c.summary.reset()
 	}
 	c.expected = append(c.expected, p)
+	c.sent.answers++
 }
 
 // statementID returns the number of a prepared statement, as the key for it.

@@ -56,3 +56,8 @@ func (m *postgresMessage) read(b []byte, typed bool) (n int, end bool, err error
 	m.have, m.inBody = 0, false
 	return n, true, nil
 }
+
+// PostgresMessage encodes a message.
+func PostgresMessage(kind byte, body string) []byte {
+	return append(binary.BigEndian.AppendUint32([]byte{kind}, uint32(len(body)+4)), body...)
+}

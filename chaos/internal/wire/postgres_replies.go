@@ -23,6 +23,7 @@ func (c *postgresConversation) readServerMessage(kind byte, body []byte) error {
 		if len(body) > 0 {
 			c.transaction = body[0]
 		}
+		c.stale = false
 		c.dropUpToReady(1)
 	case 'E': // ErrorResponse
 		c.answer = "error " + errorCode(body)
@@ -36,6 +37,7 @@ func (c *postgresConversation) readServerMessage(kind byte, body []byte) error {
 	case 'T', 'n': // RowDescription, NoData
 		c.answered('D')
 	case 'C', 'I', 's': // CommandComplete, EmptyQueryResponse, PortalSuspended
+		c.stale = true
 		c.answered('E')
 		if kind == 'C' {
 			c.answer = commandTag(body)
@@ -59,9 +61,13 @@ func (c *postgresConversation) readServerMessage(kind byte, body []byte) error {
 
 // answered drops the next expected answer if it is of this kind.
 func (c *postgresConversation) answered(kind byte) {
-	if len(c.expected) > 0 && c.expected[0] == kind {
-		c.expected = slices.Delete(c.expected, 0, 1)
+	if len(c.expected) == 0 || c.expected[0]&^forProxy != kind {
+		return
 	}
+	if c.expected[0]&forProxy != 0 {
+		c.summary.last = ForProxy
+	}
+	c.expected = slices.Delete(c.expected, 0, 1)
 }
 
 // dropUpToReady drops the answers that are expected before the next ReadyForQuery, and that many more. It reports

@@ -50,12 +50,14 @@ type postgresConversation struct {
 
 	size    int // bytes of this request so far
 	request Request
+	sent    progress
 	// adding and expected hold one letter for each answer that the server owes: the type of the client's message, or
 	// 'Z' for a ReadyForQuery. adding is for the current request, expected for the earlier ones.
 	adding, expected []byte
 	skipping         bool // the server found an error and ignores everything up to a Sync
 	unsynced         bool // something was executed, and no Sync has ended its transaction yet
-	alone            bool // the server owed nothing when the last request came
+	stale            bool // a statement has run since the server last reported its transaction
+	syncCommits      bool // the last Sync that counts as a request ends an implicit transaction
 	wantsCopyData    bool // the server's last message asks for the data of a COPY
 
 	statements, portals map[string]preparedStatement
@@ -77,12 +79,14 @@ func (c *postgresConversation) Status() Status {
 	return Status{
 		InRequest: c.size > 0, Answered: c.size == 0 && len(c.expected) == 0, WantsRest: c.wantsCopyData,
 		Answer: c.answer, Backend: c.backend, Session: c.backend, InTransaction: c.transaction != 'I', Message: c.summary.last,
+		Raised: c.summary.raised,
 	}
 }
 
 func (c *postgresConversation) ReadRequest(b []byte) (int, Request, error) {
 	n, end, err := c.client.read(b, c.started)
 	c.size, c.isBetweenMessages = c.size+n, end
+	c.sent.bytes += n
 	if err != nil {
 		return n, Request{}, err
 	}
@@ -138,7 +142,7 @@ func (c *postgresConversation) readClientMessage(kind byte, body []byte) error {
 		s := Postgres.readStatement(string(sql), c.transaction)
 		c.statements[string(name)] = s
 		if !s.isPing {
-			c.request.Prepares = append(c.request.Prepares, s.sql)
+			c.request.Prepares = append(c.request.Prepares, c.sqlOfMessage(s.sql))
 		}
 		c.adding = append(c.adding, kind)
 	case 'B': // Bind
@@ -167,6 +171,7 @@ func (c *postgresConversation) readClientMessage(kind byte, body []byte) error {
 	case 'S': // Sync
 		if c.unsynced && c.request.ExecutesAfter == 0 {
 			c.executes("sync", "", false)
+			c.syncCommits = c.transaction == 'I' && !c.skipping
 		}
 		c.endRequest()
 	case 'H': // Flush
@@ -189,7 +194,14 @@ func (c *postgresConversation) executes(name, sql string, isPing bool) {
 		c.request.ExecutesAfter, c.request.Name = c.size, name
 	}
 	c.request.Commands++
-	c.request.Executes = append(c.request.Executes, cmp.Or(sql, name))
+	c.request.Executes = append(c.request.Executes, c.sqlOfMessage(cmp.Or(sql, name)))
+}
+
+// sqlOfMessage describes the message just read, before its answer is added.
+func (c *postgresConversation) sqlOfMessage(text string) SQL {
+	sent := c.sent
+	sent.answers += len(c.adding) + 1
+	return SQL{Text: text, size: len(c.client.header) + c.client.size, sent: sent}
 }
 
 // endRequest notes that the server answers the message just read with a ReadyForQuery. An implicit transaction ends
@@ -201,7 +213,7 @@ func (c *postgresConversation) endRequest() {
 
 // expectAnswers adds the answers to the request that is now complete.
 func (c *postgresConversation) expectAnswers() {
-	c.alone = len(c.expected) == 0 && !c.skipping
+	c.sent.answers += len(c.adding)
 	if len(c.adding) > 0 && len(c.expected) == 0 {
 		c.summary.reset()
 		c.answer = ""

@@ -32,13 +32,16 @@ type redisConversation struct {
 	have      int    // how many of words are complete
 	word      []byte // the word being read
 
-	replies redisReplies
+	replies    redisReplies
+	edits      []redisEdit // one for each answer to the commands of Fail
+	editsAfter int         // answers that come before these
 }
 
 func (c *redisConversation) Status() Status {
 	return Status{
 		InRequest: c.size > 0, Answered: c.unanswered == 0 && c.size == 0, Answer: c.replies.answer,
 		InTransaction: c.inMulti, Database: c.database, Message: c.replies.summary.last,
+		Replacement: c.replies.summary.replacement, Raised: c.replies.summary.raised,
 	}
 }
 

@@ -28,9 +28,9 @@ var errReply = errors.New("the answer is not valid RESP")
 
 func (c *redisConversation) ReadReply(b []byte) (n int, end bool, err error) {
 	n, end, isAnswer, err := c.replies.read(b)
-	c.replies.summary.last = ForClient
+	c.replies.summary.nextMessage()
 	if isAnswer && c.unanswered > 0 {
-		c.replies.summary.endAnswer()
+		c.editAnswer()
 		c.unanswered--
 	}
 	return n, end, err

@@ -17,8 +17,10 @@ type summary struct {
 	rows    int    // of the current result
 	value   string // of the last row, if that has one column with a small value
 
-	hide int // answers still to come for commands that Fail added
-	last Message
+	raised bool // one of the errors is that of Fail
+
+	last        Message
+	replacement string // of the last message
 }
 
 const maxResults = 16
@@ -44,13 +46,13 @@ func (s *summary) addRows() {
 
 func (s *summary) fail(code, message string) {
 	s.failure = strings.TrimSuffix("error "+code+": "+message, ": ")
+	s.raised = s.raised || strings.HasPrefix(message, injected)
 }
 
-// endAnswer notes the end of the answer to one command.
-func (s *summary) endAnswer() {
-	if s.hide > 0 {
-		*s = summary{hide: s.hide - 1, last: ForProxy}
-	}
+// nextMessage forgets what was decided about the last message.
+func (s *summary) nextMessage() {
+	s.last = ForClient
+	s.replacement = ""
 }
 
 func (s *summary) text() (text string, failed bool) {
@@ -86,7 +88,7 @@ func maskQuoted(message, quotes string) string {
 }
 
 func (s *summary) readPostgres(kind byte, body []byte) {
-	s.last = ForClient
+	s.nextMessage()
 	switch kind {
 	case 'N':
 		if text := postgresField(body, 'M'); postgresField(body, 'V') == "LOG" && strings.HasPrefix(text, "process ") {
@@ -104,7 +106,6 @@ func (s *summary) readPostgres(kind byte, body []byte) {
 		} else {
 			s.add(commandTag(body))
 		}
-		s.endAnswer()
 	case 'E':
 		code, message := strings.ToUpper(errorCode(body)), postgresField(body, 'M')
 		switch {
@@ -165,8 +166,6 @@ func (s *summary) readMySQLError(code string, body []byte) {
 // readRedis reads the first line of a value. An array appears as its elements.
 func (s *summary) readRedis(line []byte) {
 	switch kind, rest := line[0], string(line[1:]); {
-	case kind == '-' && strings.Contains(rest, unknownCommand):
-		s.fail("ERR", "injected by effectonce")
 	case kind == '-', kind == '!':
 		code, message, _ := strings.Cut(rest, " ")
 		s.fail(strings.ToUpper(safeName(code)), maskQuoted(message, "\"'`"))

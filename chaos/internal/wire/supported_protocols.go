@@ -63,9 +63,12 @@ type Conversation interface {
 	Status() Status
 	// Summary describes the answers since the server last owed nothing, and reports whether one of them is an error.
 	Summary() (text string, failed bool)
-	// Fail returns what to send in place of a complete batch, so that the server raises a transient error or a conflict.
-	// The conversation then expects the answers to that. The result is nil if the batch cannot fail so.
-	Fail(b Batch, conflict bool) []byte
+	// Failable names the statements of a complete batch at which a real server can fail.
+	Failable(b Batch) []string
+	// Fail returns what to send in place of a complete batch, so that the server raises a transient error or a conflict
+	// at the n-th of Failable. For 0 that is the first SQL statement, or each Redis command. The conversation then
+	// expects the answers to the replacement.
+	Fail(b Batch, n int, conflict bool) Failure
 }
 
 // Request is what a Conversation knows about the current request.
@@ -77,7 +80,7 @@ type Request struct {
 	Name          string // of that first command, without arguments
 	Commands      int    // how many commands in it are executed
 	// Executes and Prepares hold its SQL.
-	Executes, Prepares []string
+	Executes, Prepares []SQL
 	// Refusal is sent to the client instead of passing the request to the server. 0: pass it on.
 	Refusal     byte
 	Unencrypted bool // the client begins to speak without encryption
@@ -96,6 +99,8 @@ type Status struct {
 	Session       uint32 // Backend, or the connection id of MySQL
 	InTransaction bool
 	Message       Message // the server's last complete one
+	Replacement   string  // what the client gets in place of that message; empty: the message itself
+	Raised        bool    // an error of Fail is among the answers since the server owed nothing
 }
 
 // Message says for whom a message of the server is.

@@ -1,0 +1,130 @@
+package wire
+
+import "strings"
+
+// No command makes Redis raise a transient error for one client. So the server gets a command that it rejects at the
+// same stage, and the client gets the text of the transient error.
+const (
+	// rejectedCommand lacks its argument. It fails at once inside MULTI, too, and makes EXEC abort. On miniredis an
+	// unknown command would let EXEC succeed.
+	rejectedCommand = "*1\r\n$4\r\nECHO\r\n"
+
+	redisFull = "OOM command not allowed when used memory > 'maxmemory'."
+	redisBusy = "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE."
+)
+
+// redisEdit says what the client gets of one answer. The zero value passes it on.
+type redisEdit struct {
+	hidden  bool
+	refusal string // the error in its place
+}
+
+func (c *redisConversation) Failable(b Batch) (names []string) {
+	inMulti := b.InTransaction
+	for _, command := range redisCommands(b.Bytes) {
+		if command.canFail(inMulti) {
+			names = append(names, command.name)
+		}
+		inMulti = command.leavesInMulti(inMulti)
+	}
+	return names
+}
+
+// Fail makes the server look full or busy from the n-th command to the end of the batch. For 0 it is both.
+func (c *redisConversation) Fail(b Batch, n int, conflict bool) (f Failure) {
+	if failable := len(c.Failable(b)); conflict || failable == 0 || n < 0 || n > failable {
+		return Failure{}
+	}
+	var edits []redisEdit
+	send := func(command []byte, edit redisEdit) {
+		f.Bytes = append(f.Bytes, command...)
+		edits = append(edits, edit)
+	}
+	full, busy := n == 0, n == 0
+	inMulti := b.InTransaction
+	seen := 0
+	for _, command := range redisCommands(b.Bytes) {
+		canFail := command.canFail(inMulti)
+		if canFail {
+			seen++
+		}
+		if canFail && seen == n {
+			full = command.needsMemory()
+			busy = !full
+		}
+		switch {
+		case command.empty:
+		case !canFail:
+			send(command.bytes, redisEdit{})
+		case command.role() == Commit && (full || busy):
+			send([]byte(rejectedCommand), redisEdit{hidden: true})
+			send(command.bytes, redisEdit{})
+			c.unanswered++
+		case full && command.needsMemory():
+			send([]byte(rejectedCommand), redisEdit{refusal: redisFull})
+		case busy:
+			send([]byte(rejectedCommand), redisEdit{refusal: redisBusy})
+		default:
+			send(command.bytes, redisEdit{})
+			f.Executes = f.Executes || !inMulti || command.role() == Commit
+		}
+		inMulti = command.leavesInMulti(inMulti)
+	}
+	c.edits = edits
+	c.editsAfter = c.unanswered - len(edits)
+	return f
+}
+
+// editAnswer applies to the answer that has just ended what Fail has planned for it.
+func (c *redisConversation) editAnswer() {
+	if c.editsAfter > 0 {
+		c.editsAfter--
+		return
+	}
+	if len(c.edits) == 0 {
+		return
+	}
+	edit := c.edits[0]
+	c.edits = c.edits[1:]
+	s := &c.replies.summary
+	switch {
+	case edit.hidden:
+		s.raised = true
+		s.last = ForProxy
+	case edit.refusal != "":
+		code, _, _ := strings.Cut(edit.refusal, " ")
+		s.fail(code, injected)
+		s.replacement = "-" + edit.refusal + " (" + injected + ")\r\n"
+		c.replies.answer = "error " + safeName(code)
+	}
+}
+
+// canFail is false for the commands that a full or busy server still accepts.
+func (c redisCommand) canFail(inMulti bool) bool {
+	switch c.name {
+	case "MULTI", "DISCARD", "WATCH", "UNWATCH":
+		return false
+	case "EXEC":
+		return inMulti
+	}
+	return c.executes
+}
+
+func (c redisCommand) leavesInMulti(before bool) bool {
+	return c.name == "MULTI" || before && c.name != "EXEC" && c.name != "DISCARD"
+}
+
+// needsMemory holds for the commands with the flag denyoom, and for those that can run one.
+func (c redisCommand) needsMemory() bool {
+	switch c.name {
+	case "EXEC", "EVAL", "EVALSHA", "FCALL",
+		"SET", "SETNX", "SETEX", "PSETEX", "MSET", "MSETNX", "GETSET", "APPEND", "SETRANGE", "COPY", "RESTORE", "SORT",
+		"INCR", "INCRBY", "INCRBYFLOAT", "DECR", "DECRBY", "SETBIT", "BITFIELD", "BITOP", "PFADD", "PFMERGE",
+		"HSET", "HSETNX", "HSETEX", "HMSET", "HINCRBY", "HINCRBYFLOAT", "XADD", "XSETID", "GEOADD", "GEOSEARCHSTORE",
+		"LPUSH", "LPUSHX", "RPUSH", "RPUSHX", "LINSERT", "LSET", "LMOVE", "BLMOVE", "RPOPLPUSH", "BRPOPLPUSH",
+		"SADD", "SINTERSTORE", "SUNIONSTORE", "SDIFFSTORE",
+		"ZADD", "ZINCRBY", "ZINTERSTORE", "ZUNIONSTORE", "ZDIFFSTORE", "ZRANGESTORE":
+		return true
+	}
+	return false
+}
