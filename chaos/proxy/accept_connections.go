@@ -22,7 +22,7 @@
 // An SQL BEGIN with an answer of its own is a request of its own, also if the client sends more without waiting.
 //
 // A connection becomes an [UnknownProtocol] after a replication command; on Redis after SUBSCRIBE, MONITOR or CLIENT REPLY; and
-// on MySQL after LOAD DATA LOCAL, or if the client compresses. [Proxy.Protocol] then says why.
+// on MySQL after LOAD DATA LOCAL. [Proxy.Protocol] then says why.
 //
 // # Limits
 //
@@ -30,6 +30,7 @@
 //     [ServerError] and [Conflict] do not fire at it.
 //   - A pipeline that arrives in pieces counts as several requests if the server has answered everything before the next piece.
 //   - The proxy cannot read TLS. It answers N to the SSLRequest and GSSENCRequest of a Postgres client.
+//   - A MySQL client is offered no TLS, compression, query attributes or optional metadata.
 package proxy
 
 import (

@@ -31,8 +31,8 @@ const (
 	BatchCut Kind = "batch-cut"
 )
 
-// The faults that make the real server raise an error at one of [Request.Failable]. The connection lives on. They do not
-// fire at a request without such a statement, or if a real error keeps the server from reaching it.
+// The faults that make the real server raise an error at one of [Request.Failable]. The connection lives on. They do
+// not fire at a request without such a statement, or if a real error keeps the server from reaching it.
 //
 // A lone BEGIN succeeds and passes the fault on to the next request of its connection, prepares aside.
 const (

@@ -131,6 +131,11 @@ func (c *connection) fromClient(b []byte) (out []byte, last bool) {
 func (c *connection) clientLeft() []byte {
 	c.proxy.mu.Lock()
 	defer c.proxy.mu.Unlock()
+	hidesTLS := c.conversation != nil && c.conversation.Status().HidesTLS
+	if hidesTLS && !c.clientEnded && c.proxy.lastUnencrypted < c.number {
+		c.proxy.tls = fmt.Errorf("proxy %s: the client left before its login and may insist on TLS, "+
+			"which the proxy does not offer: connect without it (tls=false)", c.proxy.name)
+	}
 	c.clientEnded = true
 	c.endGated(false)
 	if c.tlsRefused && c.proxy.lastUnencrypted < c.number {

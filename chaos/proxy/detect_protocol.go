@@ -27,14 +27,16 @@ func (c *connection) refuseTLS(err error) (last bool) {
 	return true
 }
 
-// greet reads the first bytes of a server that speaks first.
-func (c *connection) greet(b []byte) {
+// greet reads the first bytes of a server that speaks first. It returns what the client gets of them.
+func (c *connection) greet(b []byte) []byte {
 	c.greeting = append(c.greeting, b...)
 	if protocol := wire.DetectGreeting(c.greeting, c.proxy.protocol); protocol != AutoDetect {
 		c.follow(protocol, nil)
 		c.readReplies(c.greeting)
+		b = c.greeting[len(c.greeting)-len(b):]
 		c.greeting = nil
 	}
+	return b
 }
 
 // follow begins to read the connection as this protocol. why says why the previous one could not be followed further.

@@ -10,7 +10,7 @@ type Extent int
 
 const (
 	ForwardedNothing Extent = iota
-	ForwardedPart           // too little to execute anything, some commands of a batch, or a request that is still coming
+	ForwardedPart           // too little to execute anything, a part of a batch, or a request that is still coming
 	ForwardedAll
 )
 

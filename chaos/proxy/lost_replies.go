@@ -16,8 +16,7 @@ func (c *connection) fromServer(b []byte, at time.Time) (out []byte, last bool) 
 		if c.finished {
 			return nil, false // requestsDone ends the client's side
 		}
-		c.greet(b)
-		return b, false
+		return c.greet(b), false
 	}
 	anonymous := c.backend() == 0
 	b, ends := c.readReplies(b)

@@ -1,6 +1,7 @@
 package proxy_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -16,6 +17,22 @@ var (
 	sharedRedis    = backend.Share(backend.RealRedis)
 	sharedMariaDB  = backend.Share(backend.MariaDB)
 )
+
+type openServer = func(context.Context, backend.Options) (*backend.Server, error)
+
+// privateServer is for a test that changes the whole server.
+func privateServer(t *testing.T, open openServer, settings ...string) *backend.Server {
+	t.Helper()
+	server := backend.Share(func(ctx context.Context, o backend.Options) (*backend.Server, error) {
+		o.Force = backend.KindProcess
+		o.RedisURL = ""
+		o.MariaDBDSN = ""
+		o.Settings = settings
+		return open(ctx, o)
+	})
+	t.Cleanup(func() { noError(t, server.Close()) })
+	return server.Need(t)
+}
 
 func TestMain(m *testing.M) {
 	code := m.Run()

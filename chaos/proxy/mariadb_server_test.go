@@ -2,9 +2,16 @@ package proxy_test
 
 import (
 	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
 	"database/sql"
+	"encoding/pem"
 	"errors"
-	"net"
+	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -130,39 +137,48 @@ func TestNetworkFaultsOnMariaDB(t *testing.T) {
 	})
 }
 
-// The server offers TLS, and the driver accepts.
-func TestMariaDBClientWithTLSIsRefused(t *testing.T) {
-	const greeting = "\x48\x00\x00\x00\n11.4\x00\x01\x00\x00\x00abcdefgh\x00" +
-		"\xfe\xff\x2d\x02\x00\xff\x81\x15\x00\x00\x00\x00\x00\x00\x1d\x00\x00\x00abcdefghijkl\x00mysql_native_password\x00"
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
+// selfSigned returns a file with a certificate and its key. A server that runs as another user can read it.
+func selfSigned(t *testing.T) string {
+	t.Helper()
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	noError(t, err)
+	template := &x509.Certificate{Subject: pkix.Name{CommonName: "test"}, NotAfter: time.Now().Add(time.Hour)}
+	certificate, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	noError(t, err)
+	private, err := x509.MarshalPKCS8PrivateKey(key)
+	noError(t, err)
+	file, err := os.CreateTemp("", "certificate-*.pem")
+	noError(t, err)
+	defer file.Close()
+	t.Cleanup(func() { os.Remove(file.Name()) })
+	noError(t, file.Chmod(0o644))
+	noError(t, pem.Encode(file, &pem.Block{Type: "PRIVATE KEY", Bytes: private}))
+	noError(t, pem.Encode(file, &pem.Block{Type: "CERTIFICATE", Bytes: certificate}))
+	return file.Name()
+}
+
+func TestMariaDBOffersOnlyWhatProxyReads(t *testing.T) {
+	file := selfSigned(t)
+	s := privateServer(t, backend.MariaDB, "ssl-cert="+file, "ssl-key="+file)
+	insists := func(c *mysql.Config) { c.TLSConfig = "skip-verify" }
+	noError(t, openMariaDB(t, s, s.Addr, insists).Ping())
+
+	p := newProxy(t, s.Addr)
+	if openMariaDB(t, s, p.Addr(), insists).Ping() == nil {
+		t.Error("the driver connected with TLS")
 	}
-	defer l.Close()
-	got := make(chan int, 1)
-	go func() {
-		c, err := l.Accept()
-		if err != nil {
-			return
+	eventually(t, "the proxy names the setting", func() bool {
+		return strings.Contains(fmt.Sprint(p.ConnectError()), "tls=false")
+	})
+	for name, change := range map[string]func(*mysql.Config){
+		"prefers TLS": func(c *mysql.Config) { c.TLSConfig = "preferred" },
+		"compresses":  func(c *mysql.Config) { noError(t, c.Apply(mysql.EnableCompression(true))) },
+	} {
+		armed := arm(t, p, proxy.ServerError, 1)
+		_, err := openMariaDB(t, s, p.Addr(), change).Exec("DO 1")
+		armed.Disarm()
+		if !strings.Contains(fmt.Sprint(err), "1021") || p.Protocol() != "mysql" || p.ConnectError() != nil {
+			t.Errorf("%s: %v; protocol %q; connect error %v", name, err, p.Protocol(), p.ConnectError())
 		}
-		defer c.Close()
-		_, _ = c.Write([]byte(greeting))
-		n, _ := c.Read(make([]byte, 100))
-		got <- n
-	}()
-	p := newProxy(t, l.Addr().String())
-	db, err := sql.Open("mysql", "u:p@tcp("+p.Addr()+")/?tls=skip-verify")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer db.Close()
-	if err := db.PingContext(t.Context()); err == nil {
-		t.Error("the driver connected")
-	}
-	if n := <-got; n != 0 {
-		t.Errorf("the server got %d bytes", n)
-	}
-	if err := p.ConnectError(); err == nil || !strings.Contains(err.Error(), "tls=false") {
-		t.Errorf("connect error %v; want the setting that turns TLS off", err)
 	}
 }

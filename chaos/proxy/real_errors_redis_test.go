@@ -1,7 +1,6 @@
 package proxy_test
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,19 +11,6 @@ import (
 	"github.com/effectonce/effectonce/adapters/backend"
 	"github.com/effectonce/effectonce/chaos/proxy"
 )
-
-// privateRedis may be made full or busy.
-func privateRedis(t *testing.T) *backend.Server {
-	t.Helper()
-	shared := backend.Share(func(ctx context.Context, o backend.Options) (*backend.Server, error) {
-		o.Force = backend.KindProcess
-		o.RedisURL = ""
-		o.Settings = []string{"lua-time-limit=1"}
-		return backend.RealRedis(ctx, o)
-	})
-	t.Cleanup(func() { noError(t, shared.Close()) })
-	return shared.Need(t)
-}
 
 // openPatientRedis has no timeout that a loaded machine could reach.
 func openPatientRedis(t *testing.T, s *backend.Server, addr string) *redis.Client {
@@ -87,7 +73,7 @@ func makeRedisRefuse(t *testing.T, s *backend.Server, code string) (heal func())
 }
 
 func TestRedisErrorsMatchRealOnes(t *testing.T) {
-	s := privateRedis(t)
+	s := privateServer(t, backend.RealRedis, "lua-time-limit=1")
 	mini, err := backend.Miniredis(t.Context())
 	noError(t, err)
 	defer mini.Close()

@@ -18,10 +18,44 @@ const (
 	mariaDBCachedMetadata = 1 << 36 // the server omits columns that the client knows already
 )
 
+const (
+	// mysqlUnreadable is hidden from the client.
+	mysqlUnreadable = mysqlCompress | mysqlZstd | mysqlTLS | mysqlUnused
+	// mysqlUnused is hidden from the server, too. A client may announce these in any case, and use them only if offered.
+	mysqlUnused = mysqlOptionalMetadata | mysqlAttributes
+)
+
+const (
+	mysqlVersion          = 10        // the first byte of a greeting
+	connectionAndScramble = 4 + 8 + 1 // bytes between the server's version and its capabilities
+)
+
 // mariaDBExtension is set by every server and client except MariaDB's. The reserved bytes are then meaningless.
 const mariaDBExtension = 1
 
 var errLogin = errors.New("a login of an unknown kind")
+
+// hideOffers edits the piece of the greeting that was read last.
+func (c *mysqlConversation) hideOffers(piece []byte) {
+	version := bytes.IndexByte(c.server.body, 0)
+	if version < 0 || c.server.body[0] != mysqlVersion {
+		return
+	}
+	at := version + 1 + connectionAndScramble
+	c.server.clearFlags(piece, mysqlUnreadable, [4]int{at, at + 1, at + 5, at + 6})
+}
+
+// clearFlags edits the piece of the message that was read last. places says where each byte of the flags is in the
+// body, the lowest first.
+func (m *mysqlMessage) clearFlags(piece []byte, flags uint32, places [4]int) {
+	read := m.size - m.left
+	start := read - len(piece)
+	for i, at := range places {
+		if start <= at && at < read {
+			piece[at-start] &^= byte(flags >> (8 * i))
+		}
+	}
+}
 
 // readGreeting reads the first message of a server. The server may also refuse the connection with an error.
 func (c *mysqlConversation) readGreeting(body []byte) error {
@@ -29,10 +63,7 @@ func (c *mysqlConversation) readGreeting(body []byte) error {
 		c.answer = "error " + mysqlErrorCode(body)
 		return nil
 	}
-	const (
-		connectionAndScramble = 4 + 8 + 1
-		reserved              = 10 // the last four may hold more capabilities
-	)
+	const reserved = 10 // the last four may hold more capabilities
 	version := bytes.IndexByte(body, 0)
 	at := version + 1 + connectionAndScramble
 	if version < 0 || len(body) < at+8+reserved {
@@ -65,8 +96,6 @@ func (c *mysqlConversation) readLogin(body []byte) (Request, error) {
 		return Request{}, ErrTLS
 	case c.agreed&(mysqlCompress|mysqlZstd) != 0:
 		return Request{}, errors.New("the client compresses its requests: connect without compress=true")
-	case c.agreed&(mysqlOptionalMetadata|mysqlAttributes) != 0:
-		return Request{}, errors.New("the client uses query attributes or optional metadata")
 	}
 	return Request{Unencrypted: true}, nil
 }

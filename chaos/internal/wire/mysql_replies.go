@@ -43,6 +43,9 @@ var errMySQLReply = errors.New("the answer is not one of MySQL")
 
 func (c *mysqlConversation) ReadReply(b []byte) (int, bool, error) {
 	n, end := c.server.read(b)
+	if !c.greeted {
+		c.hideOffers(b[:n])
+	}
 	if !end {
 		return n, false, nil
 	}

@@ -73,11 +73,15 @@ func (c *mysqlConversation) Status() Status {
 		InRequest: c.size > 0, Answered: c.size == 0 && len(c.expected) == 0, Answer: c.answer,
 		Session: c.id, InTransaction: c.transaction != 'I', Message: c.summary.last,
 		Replacement: c.summary.replacement, Raised: c.summary.raised,
+		HidesTLS: !c.started && c.offered&mysqlTLS != 0,
 	}
 }
 
 func (c *mysqlConversation) ReadRequest(b []byte) (int, Request, error) {
 	n, end := c.client.read(b)
+	if !c.started {
+		c.client.clearFlags(b[:n], mysqlUnused, [4]int{0, 1, 2, 3})
+	}
 	c.size += n
 	c.sent.bytes += n
 	if !end {

@@ -177,8 +177,30 @@ func TestMySQLStatementKeepsItsName(t *testing.T) {
 	}
 }
 
+func TestMySQLHandshakeLosesUnreadableCapabilities(t *testing.T) {
+	const both = mysqlNoEOF | mysqlAttributes | mysqlOptionalMetadata
+	for size := 1; size <= len(recordedGreeting); size++ {
+		c := newMySQLConversation()
+		greeting := []byte(greetingWith(both | mysqlTLS | mysqlCompress | mysqlZstd))
+		for piece := range slices.Chunk(greeting, size) {
+			if _, _, err := c.ReadReply(piece); err != nil {
+				t.Fatal(err)
+			}
+		}
+		login := []byte(loginWith(both))
+		for piece := range slices.Chunk(login, size) {
+			if _, _, err := c.ReadRequest(piece); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if string(greeting) != greetingWith(mysqlNoEOF) || string(login) != loginWith(mysqlNoEOF) {
+			t.Fatalf("in pieces of %d: %q, %q", size, greeting, login)
+		}
+	}
+}
+
 func TestHiddenMySQLRequestsAreRefused(t *testing.T) {
-	for capability, wantTLS := range map[uint64]bool{mysqlTLS: true, mysqlCompress: false, mysqlZstd: false, mysqlAttributes: false} {
+	for capability, wantTLS := range map[uint64]bool{mysqlTLS: true, mysqlCompress: false, mysqlZstd: false} {
 		c := newMySQLConversation()
 		messageEnds(c, greetingWith(capability))
 		if _, _, err := c.ReadRequest([]byte(loginWith(capability))); err == nil || errors.Is(err, ErrTLS) != wantTLS {

@@ -48,7 +48,8 @@ func (p Protocol) NewConversation() Conversation {
 }
 
 // Conversation reads both directions of one connection. It stores positions instead of bytes, and it finds the same
-// requests however the bytes are cut into pieces.
+// requests however the bytes are cut into pieces. In a MySQL handshake it edits the given bytes, to clear the
+// capabilities that it cannot read.
 //
 // An error means that the conversation cannot be followed any further: the bytes are invalid, or the protocol is about
 // to change its rules. Stop using the Conversation after an error.
@@ -100,6 +101,7 @@ type Status struct {
 	InTransaction bool
 	Message       Message // the server's last complete one
 	Replacement   string  // what the client gets in place of that message; empty: the message itself
+	HidesTLS      bool    // a MySQL server has offered TLS, and the client has not logged in without it
 	Raised        bool    // an error of Fail is among the answers since the server owed nothing
 }
 
@@ -147,7 +149,6 @@ func Detect(b []byte, told Protocol) (Protocol, error) {
 // DetectGreeting returns the protocol of a connection on which the server spoke first, unless the caller already knows the
 // protocol and tells it. The result is AutoDetect if DetectGreeting needs more bytes.
 func DetectGreeting(b []byte, told Protocol) Protocol {
-	const version = 10
 	switch {
 	case told == MySQL:
 		return MySQL
@@ -155,7 +156,7 @@ func DetectGreeting(b []byte, told Protocol) Protocol {
 		return UnknownProtocol
 	case len(b) <= len(mysqlMessage{}.header):
 		return AutoDetect
-	case b[3] == 0 && packetLength(b) < maxBody && (b[4] == version || b[4] == mysqlError):
+	case b[3] == 0 && packetLength(b) < maxBody && (b[4] == mysqlVersion || b[4] == mysqlError):
 		return MySQL
 	}
 	return UnknownProtocol
