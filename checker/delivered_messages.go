@@ -120,6 +120,9 @@ func messagesOf(l *model.DeliveryLog) []*message {
 	disconnected := map[int]bool{} // workers: a broken network ends their connections, which only a later delivery may notice
 	isLoop, renews, deliveries := l.OfLoop(), l.Has(model.RenewsClaims), 0
 	for line, e := range l.Events {
+		if e.What == model.CallRefused { // nothing was done
+			continue
+		}
 		if e.What == model.ServerCrashed {
 			shared.serverCrashed(all, e.At)
 		}

@@ -165,6 +165,9 @@ func (m *message) noLostEffect(l *model.DeliveryLog) *finding {
 		return nil
 	}
 	sentence := fmt.Sprintf("the message was acknowledged, but its %s never happened", effectCalled(name))
+	if m.overdue != "" {
+		sentence = fmt.Sprintf("the message was acknowledged, but its %s is missing", effectCalled(name))
+	}
 	switch {
 	case m.aside && m.half:
 		return m.violates(l, model.NoLostEffect, "LOST", "the message was put aside with half of its effect: "+m.result.Detail,
@@ -183,7 +186,8 @@ func (m *message) noLostEffect(l *model.DeliveryLog) *finding {
 	if m.overdue != "" {
 		return m.suffers(l, model.NoLostEffect, "LOST", func() (string, advice) {
 			return sentence + ". That did not change within " + m.overdue,
-				m.adviseOnLoss(l, by, name).and("A slower sweeper looks the same; give it to the database with Cleanup, or raise RecoversWithin.")
+				m.adviseOnLoss(l, by, name).and("The kit cannot tell a lost job from one that waits for a slower sweeper. " +
+					"If you have one, give it to the database with Cleanup, or state its period with RecoversWithin.")
 		})
 	}
 	return m.suffers(l, model.NoLostEffect, "LOST", func() (string, advice) {

@@ -35,6 +35,7 @@ const (
 	KeyedEffect    DeliveryStep = "effect-with-key" // the provider executed it under a new idempotency key
 	KeyMissing     DeliveryStep = "key-missing"     // the provider honours keys, and gets none; the effect follows
 	EffectReplayed DeliveryStep = "effect-replayed" // the provider knew the key and did nothing
+	CallRefused    DeliveryStep = "call-refused"    // at the provider, because the kit took the caller for a crashed worker
 
 	// The team's own data, compared with that of clean deliveries. Detail has both.
 	ResultMatches DeliveryStep = "result-matches"
@@ -50,7 +51,7 @@ func laterSteps() []DeliveryStep {
 	return []DeliveryStep{
 		Statement, WaitsForLock, TimePasses, WindowOver, RenewsClaims, SharesMemory, InLoop, JobBegins, JobOverdue, OfKind,
 		ServerError, Retried, NetworkBroken, EffectPanics, ServerCrashed, ServerLostData, ServerDataUnseen,
-		EffectExpected, KeyedEffect, KeyMissing, EffectReplayed, ResultMatches, ResultShort, ResultHalf, ResultBeyond,
+		EffectExpected, KeyedEffect, KeyMissing, EffectReplayed, CallRefused, ResultMatches, ResultShort, ResultHalf, ResultBeyond,
 	}
 }
 

@@ -60,7 +60,7 @@ func (s DeliveryStep) HasOffset() bool {
 
 // OfWorker reports whether such an event of a consume loop concerns everything that its worker does.
 func (s DeliveryStep) OfWorker() bool {
-	return slices.Contains([]DeliveryStep{WorkerCrashed, ContextEnded, SessionOver, LoopStarted, LoopReturned, BrokerDisturbed, BrokerSaw, CommittedBack}, s)
+	return slices.Contains([]DeliveryStep{WorkerCrashed, ContextEnded, SessionOver, LoopStarted, LoopReturned, BrokerDisturbed, BrokerSaw, CommittedBack, CallRefused}, s)
 }
 
 // OfLoop reports whether the log belongs to a consume loop, and not to a handler.

@@ -13,7 +13,7 @@ import (
 
 // Endpoint is how one worker reaches the provider. Give your code either field.
 type Endpoint struct {
-	// URL is a server on loopback, such as "http://127.0.0.1:4711".
+	// URL is a server on loopback, such as "http://127.0.0.1:4711". Your code may store it, and call it from another worker.
 	URL string
 	// Transport answers requests to every host, without a network. Prefer it: with it the kit can also let an effect panic, and
 	// shut the program down right after one.
@@ -31,11 +31,12 @@ func open(alive context.Context, p *service) (Endpoint, error) {
 	if err != nil {
 		return Endpoint{}, fmt.Errorf("providertest: %w", err)
 	}
-	l := &link{p, observe.SinkOf(alive)}
+	sink, until := observe.SinkOf(alive, listener.Addr().String())
+	l := &link{p, sink}
 	server := &http.Server{Handler: l}
 	server.SetKeepAlivesEnabled(false) // net/http repeats a request on a used connection only, so schedules would depend on earlier ones
 	go server.Serve(listener)
-	context.AfterFunc(alive, func() { _ = server.Close() })
+	context.AfterFunc(until, func() { _ = server.Close() })
 	return Endpoint{URL: "http://" + listener.Addr().String(), Transport: l}, nil
 }
 

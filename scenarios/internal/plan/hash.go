@@ -24,6 +24,9 @@ func (s *Step) mixInto(h uint64) uint64 {
 	if s.Messages > 0 {
 		h = mixed(h, uint64(s.Messages))
 	}
+	if s.Statement > 0 {
+		h = mixed(HashText(h, "statement"), uint64(s.Statement))
+	}
 	if s.Lockstep {
 		h = HashText(h, "lockstep")
 	}

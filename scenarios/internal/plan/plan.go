@@ -82,6 +82,8 @@ type Step struct {
 	Request int
 	// Commands is how many pipelined commands the server receives before BatchCut ends the connection. Zero means one.
 	Commands int
+	// Statement is the one of that request, from 1, which a server error or a conflict hits. Zero means the first.
+	Statement int
 	// Held is the request of the call, from 1, that the proxy holds back until the other workers' next steps are done.
 	// These steps therefore happen in the middle of the call.
 	Held int

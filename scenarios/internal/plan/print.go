@@ -79,6 +79,7 @@ func stepFields(s *Step) []stepField {
 		textField("result", &s.Result, func() []ResultValue { return append(Results()[1:], LongNumber) }),
 		flagField("payload", &s.OtherPayload, "other"), numberField("messages", &s.Messages),
 		faultField(&s.Fault), numberField("request", &s.Request), numberField("commands", &s.Commands),
+		numberField("statement", &s.Statement),
 		numberField("held", &s.Held), flagField("context", &s.Cancelled, "cancelled"),
 		flagField("run", &s.Stepwise, "stepwise"), flagField("pace", &s.Lockstep, "lockstep"), flagField("process", &s.Shared, "shared"),
 		textField("point", &s.Point, allPoints),

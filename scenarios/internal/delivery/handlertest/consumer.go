@@ -35,6 +35,9 @@ type consumer struct {
 	background *background               // nil: the test has no jobs
 	heir       *atomic.Pointer[consumer] // that has its real processes now
 	isRevived  bool
+
+	closeAddresses func()      // of its providers
+	wasRefused     atomic.Bool // by one of them
 }
 
 // mostRefusals may open a circuit breaker, so no other plan gets such a consumer.
@@ -101,8 +104,10 @@ func (s *suite) open(ctx context.Context, l *rig.Lane, number int, pool *proxy.S
 	}
 	c, env := &consumer{Instance: i, lane: l, pool: pool, heir: &atomic.Pointer[consumer]{}}, i.Env
 	c.heir.Store(c)
-	env.Alive = observe.WithSink(env.Alive, func(ctx context.Context, r *observe.Request) (*observe.Answer, error) {
-		return c.heir.Load().send(ctx, r)
+	until, closeAddresses := context.WithCancel(context.WithoutCancel(ctx))
+	c.closeAddresses = closeAddresses
+	env.Alive = observe.WithSink(env.Alive, until, func(ctx context.Context, r *observe.Request) (*observe.Answer, error) {
+		return c.heir.Load().callerOf(r).send(ctx, r)
 	})
 	follow(c)
 	if s.loop != nil {
@@ -136,9 +141,16 @@ func (s *suite) open(ctx context.Context, l *rig.Lane, number int, pool *proxy.S
 	return c, nil
 }
 
+// Close also ends the addresses of the consumer's providers.
+func (c *consumer) Close(ctx context.Context) error {
+	defer c.closeAddresses()
+	return c.Instance.Close(ctx)
+}
+
 // send takes a request to the provider. See [execution.messageOf] for whose it is.
 func (c *consumer) send(ctx context.Context, r *observe.Request) (*observe.Answer, error) {
 	if c.IsDead() {
+		c.logRefusal(r)
 		return nil, instance.ErrCrashed
 	}
 	if x := c.serves.Load(); x != nil {

@@ -41,7 +41,7 @@ func (x *execution) rest(ctx context.Context) error {
 		}
 	}
 	for x.Group.Settle(ctx, hangsAfter+max(redeliveries*min(s.lease, s.longestPause), x.patience)) {
-		if !x.gather(ctx) {
+		if !x.gather(ctx) && !x.outwait(ctx, x.mayBeAsleep()) {
 			return ctx.Err()
 		}
 	}

@@ -118,6 +118,7 @@ func (d *delivery) decide(stop *instance.Stop) plan.Fault {
 	if d.fired = stop.Allows(f); !d.fired {
 		return plan.NoFault
 	}
+	stop.Aim(s)
 	return f
 }
 

@@ -85,9 +85,14 @@ func (s *suite) faultsOfEvent(key int) (all []playscenes.Scene) {
 	}
 	for i, r := range e.requests {
 		at, where := fmt.Sprint("request=", i+1), fmt.Sprintf("request %d (%s)", i+1, r.name)
-		for _, f := range []plan.Fault{plan.Crash, plan.ReplyLost, plan.ServerError, plan.RequestLost, plan.ContextCancelled, plan.Stall} {
+		for _, f := range []plan.Fault{plan.Crash, plan.ReplyLost, plan.RequestLost, plan.ContextCancelled, plan.Stall} {
 			if f != plan.Stall || s.Claimless || !r.inTransaction || s.lease <= shortWait {
 				add(f, at, where)
+			}
+		}
+		for _, e := range r.errors {
+			if e.Fault == plan.ServerError {
+				add(e.Fault, at+e.Words(), where+e.Where())
 			}
 		}
 	}

@@ -30,6 +30,7 @@ func (s *suite) hasJobs() bool { return s.Config.DeferredWork > 0 }
 type background struct {
 	*instance.Call
 	of       *execution
+	consumer *consumer
 	worker   int
 	isAtWork atomic.Bool // since the workers were last at rest
 	isAged   atomic.Bool // time has passed since its last request for a job
@@ -78,7 +79,7 @@ func (e exchange) foundNothing() bool {
 // followJobs gives a new consumer its background, before its code runs.
 func (x *execution) followJobs(ctx context.Context, c *consumer, worker int) {
 	b := &background{
-		of: x, worker: worker, jobs: map[int]int{}, latest: 1, arrived: map[*instance.Stop]time.Time{}, polled: map[string]time.Time{},
+		of: x, consumer: c, worker: worker, jobs: map[int]int{}, latest: 1, arrived: map[*instance.Stop]time.Time{}, polled: map[string]time.Time{},
 		sent: map[string]time.Time{}, repeats: map[exchange]int{}, inJob: map[int]bool{},
 	}
 	known := &x.suite.jobs
@@ -154,6 +155,7 @@ func (b *background) decide(stop *instance.Stop) plan.Fault {
 	for _, d := range armed {
 		if kind != "" && f == plan.NoFault && b.isAt(stop, d.step.Request) && stop.Allows(d.step.Fault) && d.fire() {
 			f = d.step.Fault
+			stop.Aim(&d.step)
 		}
 	}
 	if f == plan.Stall {

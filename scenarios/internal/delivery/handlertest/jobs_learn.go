@@ -45,6 +45,7 @@ type jobProfile struct {
 type jobStop struct {
 	kind, name              string
 	isEffect, inTransaction bool
+	errors                  []instance.ServerError
 	isPrompt                bool          // no such poll has missed the job
 	after                   time.Duration // the stop before it
 }

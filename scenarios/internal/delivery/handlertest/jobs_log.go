@@ -76,7 +76,10 @@ func (b *background) isProgress(stop *instance.Stop, hasBegun, isBeside bool) bo
 		return false
 	}
 	if kindOfJobStop(stop) != "" {
-		b.pass(jobStop{kind: kind, name: nameInJob(r), inTransaction: r.InTransaction && r.Protocol != proxy.Redis, isPrompt: b.polled[kind].Before(x.stirredAt)})
+		b.pass(jobStop{
+			kind: kind, name: nameInJob(r), errors: stop.ServerErrors(),
+			inTransaction: r.InTransaction && r.Protocol != proxy.Redis, isPrompt: b.polled[kind].Before(x.stirredAt),
+		})
 	}
 	b.stir()
 	return true

@@ -31,12 +31,12 @@ func (s *suite) jobScenes() []playscenes.Scene {
 			add("a job failed at %s", plan.EffectRequestLost)
 			add("a job lost the provider's response to %s", plan.EffectReplyLost)
 		} else {
-			add("the server failed a job's %s", plan.ServerError)
+			for _, e := range stop.errors {
+				title := fmt.Sprintf("%s a job's %s%s", hits(e.Fault), name, e.Where())
+				broken = append(broken, named(title, s.story(atJob(e.Fault, i+1)+e.Words())).Showing(playscenes.Any(model.ServerError)))
+			}
 			add("a job lost its request %s", plan.RequestLost)
 			add("a job lost the reply to %s", plan.ReplyLost)
-			if stop.inTransaction {
-				add("a serialization failure hit a job's %s", plan.Conflict)
-			}
 			if i > 0 {
 				add("an outage began in a job, at %s", plan.Outage)
 			}

@@ -45,6 +45,7 @@ type profile struct {
 type request struct {
 	name, text, reply string
 	inTransaction     bool // of an SQL server
+	errors            []instance.ServerError
 }
 
 // slowDelivery is longer than a delivery takes that only talks to its servers.
@@ -109,7 +110,7 @@ func nameOf(r *proxy.Request) string {
 func (x *execution) requestsOf(d *delivery) (all []request) {
 	for _, stop := range d.Trace() {
 		r := stop.Request
-		all = append(all, request{nameOf(r), x.withoutIDs(r.Text), stop.Reply.Summary, r.InTransaction && r.Protocol != proxy.Redis})
+		all = append(all, request{nameOf(r), x.withoutIDs(r.Text), stop.Reply.Summary, r.InTransaction && r.Protocol != proxy.Redis, stop.ServerErrors()})
 	}
 	return all
 }
@@ -120,6 +121,9 @@ func (s *suite) findSharedLock(ctx context.Context, steps string) error {
 		first, second := x.begun()[len(x.begun())-2], x.last()
 		p := second.consumer.Proxy
 		s.sharesLock = second.State() == instance.Silent && (p == nil || p.Unanswered() == 0 && len(second.Trace()) < len(s.requests))
+		if s.sharesLock && len(second.Trace()) > 0 && !s.Config.OneInstance && s.loop == nil { // a refusal may have sent it to sleep
+			s.sharesLock = !x.outwait(ctx, []*delivery{second})
+		}
 		return errors.Join(x.letGo(ctx, first, plan.NoFault), x.letGo(ctx, second, plan.NoFault))
 	})
 }

@@ -41,6 +41,7 @@ func (s *suite) revive(ctx context.Context, old *consumer) *consumer {
 		return nil
 	}
 	c := &consumer{Instance: i, handle: old.handle, lane: old.lane, pool: old.pool, heir: old.heir, isRevived: true}
+	c.closeAddresses = old.closeAddresses
 	c.heir.Store(c)
 	for range warmUps {
 		if d := s.warmUp(ctx, c); d == nil || c.IsDead() {

@@ -204,21 +204,28 @@ func (s *suite) nameOfRequest(i int) string {
 func (s *suite) atRequests() (all []playscenes.Scene) {
 	for i, r := range s.requests {
 		name := s.nameOfRequest(i)
-		add := func(title string, f plan.Fault) {
-			all = append(all, named(fmt.Sprintf(title, name), fmt.Sprintf("w1 deliver k1 fault=%s request=%d", f, i+1)).Showing(playscenes.In(1, instance.Traces(f)...)))
+		add := func(title string, f plan.Fault, words string) {
+			all = append(all, named(title, fmt.Sprintf("w1 deliver k1 fault=%s request=%d%s", f, i+1, words)).Showing(playscenes.In(1, instance.Traces(f)...)))
 		}
-		add("the request %q was lost", plan.RequestLost)
-		add("the reply to %q was lost", plan.ReplyLost)
-		add("the server failed %q", plan.ServerError)
-		add("an outage began at %q", plan.Outage)
-		if r.inTransaction {
-			add("a serialization failure hit %q", plan.Conflict)
+		add(fmt.Sprintf("the request %q was lost", name), plan.RequestLost, "")
+		add(fmt.Sprintf("the reply to %q was lost", name), plan.ReplyLost, "")
+		for _, e := range r.errors {
+			add(fmt.Sprintf("%s %q%s", hits(e.Fault), name, e.Where()), e.Fault, e.Words())
 		}
+		add(fmt.Sprintf("an outage began at %q", name), plan.Outage, "")
 	}
 	if len(all) > 0 {
 		all = append(all, named("the message came twice, the second time during an outage", "w1 deliver k1; w2 deliver k1 fault=outage request=1").Showing(playscenes.In(2, model.NetworkBroken)))
 	}
 	return all
+}
+
+// hits begins the title of a server's error.
+func hits(f plan.Fault) string {
+	if f == plan.Conflict {
+		return "a serialization failure hit"
+	}
+	return "the server failed"
 }
 
 func (s *suite) batches() []playscenes.Scene {

@@ -25,7 +25,8 @@ const gatherFor = 10 * time.Millisecond
 type concurrency struct {
 	following                              sync.Map // a score: the work's own requests mostly come right after a reply
 	usual, together, periodic              sync.Map
-	learned                                atomic.Int64 // grows with the last two
+	sleepsAt, locksAt                      sync.Map     // by [delivery.place]
+	learned                                atomic.Int64 // grows with together, periodic and sleepsAt
 	knowsUsual, hasPeriodic, sendsTogether atomic.Bool
 }
 

@@ -34,10 +34,11 @@ type suite struct {
 
 	isOneProcess bool // the workers share their connections, or the test says that there is one
 
-	writesRows    atomic.Bool // the handler has asked for the statement of an effect
-	namesRequests atomic.Bool // a provider has got an effect
-	restores      atomic.Int64
-	starts        atomic.Int64 // see [suite.noteStart]; 0: the workers are no processes
+	writesRows      atomic.Bool // the handler has asked for the statement of an effect
+	namesRequests   atomic.Bool // a provider has got an effect
+	sharesAddresses atomic.Bool // a worker has called the provider at the address of another one
+	restores        atomic.Int64
+	starts          atomic.Int64 // see [suite.noteStart]; 0: the workers are no processes
 
 	mu     sync.Mutex
 	inLane map[*rig.Lane]*lane

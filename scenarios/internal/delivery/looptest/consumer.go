@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
@@ -18,6 +19,7 @@ import (
 // consumer is one instance of the team's loop.
 type consumer struct {
 	*rig.Program
+	wasRefused atomic.Bool // by a provider
 
 	// The mutex of the execution guards the rest.
 	unseen   map[int]*fault // by partition: the commit in progress loses its reply
@@ -54,7 +56,9 @@ func (x *execution) start(ctx context.Context, worker int) {
 		return
 	}
 	env := adapters.LoopEnv{Env: c.Env, Client: c.Client, Message: func(value []byte) adapters.Message { return x.receive(c, value) }}
-	env.Alive = observe.WithSink(env.Alive, func(ctx context.Context, r *observe.Request) (*observe.Answer, error) { return x.toProvider(ctx, c, r) })
+	env.Alive = observe.WithSink(env.Alive, x.lasts, func(ctx context.Context, r *observe.Request) (*observe.Answer, error) {
+		return x.toProvider(ctx, x.callerOf(c, r), r)
+	})
 	x.Supervise(ctx, c, rig.Service{Env: env, Restart: func() { x.start(ctx, worker) }, Script: instance.Script{
 		Lasts:    outageLasts,
 		Decide:   func(s *instance.Stop) plan.Fault { return x.decide(ctx, c, s) },

@@ -8,6 +8,7 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 )
@@ -89,6 +90,20 @@ func (d *delivery) at(ctx context.Context, s *instance.Stop) error {
 	d.to.owners[s] = d
 	d.of.Mu.Unlock()
 	return d.to.Call.At(ctx, s)
+}
+
+// callerOf returns who has sent a request to a consumer's address of the provider. Its successor may have read that in the database.
+func (x *execution) callerOf(owner *consumer, r *observe.Request) *consumer {
+	if !owner.IsDead() || !r.Relayed {
+		return owner
+	}
+	if running := rig.Locked(&x.Mu, x.Running); owner.HasStoredAddress() && len(running) > 0 {
+		return running[len(running)-1]
+	}
+	if !owner.wasRefused.Swap(true) {
+		x.Log(model.DeliveryEvent{Worker: owner.Env.Worker, What: model.CallRefused, Detail: r.Line})
+	}
+	return owner
 }
 
 // toProvider takes an HTTP request of a consumer. It is an effect of each message that it names.

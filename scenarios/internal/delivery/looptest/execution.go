@@ -25,6 +25,7 @@ type execution struct {
 	*rig.Supervisor[*consumer]
 	suite      *suite
 	scene      playscenes.Scene // zero: the plan is not judged
+	lasts      context.Context  // until the plan ends
 	partitions int
 	mode
 	batch *observe.Messages // all messages, if the plan has its lane to itself; else nil
@@ -81,6 +82,7 @@ func (s *suite) newExecution(p *plan.Plan, m mode) *execution {
 	run.ReuseBackends(m.allowed)
 	x := &execution{Run: run, Supervisor: rig.NewSupervisor[*consumer](run), suite: s, mode: m, partitions: 1, times: map[happening]int{}}
 	x.KeepsData, x.OnEvent, x.stalled = m.keepsData, x.noteProgress, m.assumesLease > 0
+	x.errors = map[int][]instance.ServerError{}
 	x.nameless, x.namelessSinceCommit = map[string]int{}, map[string]int{}
 	for _, step := range p.Steps {
 		x.partitions = max(x.partitions, step.Partition+1)
@@ -124,6 +126,9 @@ func (x *execution) waitForAll(ctx context.Context) error {
 
 // run starts a broker, goes through the phases, and ends everything.
 func (x *execution) run(ctx context.Context, phases ...phase) (err error) {
+	lasts, end := context.WithCancel(context.WithoutCancel(ctx))
+	defer end()
+	x.lasts = lasts
 	if err := x.makeMessages(ctx); err != nil {
 		return err
 	}

@@ -31,6 +31,7 @@ func (x *execution) completeLog() (happened bool) {
 	s := x.suite
 	if !s.isKnown { // this is the first plan, in which nothing fails
 		s.outputs, s.requests, s.holdsBack = outputsIn(x.elsewhere, x.messages), x.requests, x.stalled
+		s.errors = x.errors
 		x.Misuse = cmp.Or(x.Misuse, x.alwaysFails())
 		s.effects, s.perTry = x.commonEffects(), max(1, len(x.messages[0].workers))
 		s.repeats = x.messages[len(x.Plan.Keys)-1].repeats

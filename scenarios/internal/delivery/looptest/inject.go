@@ -29,6 +29,7 @@ func (p place) missed() plan.Fault {
 // injectInCall leaves the fault to package instance.
 func injectInCall(_ context.Context, p place) plan.Fault {
 	if f := p.fault.Fault; f == plan.Crash || p.stop != nil && p.stop.Allows(f) {
+		p.stop.Aim(&p.fault.Step)
 		return f
 	}
 	p.of.suite.CannotTry(p.fault.name(), "it cannot happen at that point, or with this server")

@@ -70,6 +70,9 @@ func (x *execution) attribute(c *consumer, s *instance.Stop) []*delivery {
 		c.owners[s] = d
 		if d.message.number == faultedMessage && d.number == 1 {
 			x.requests = c.requests - d.before
+			if s.Number > 0 {
+				x.errors[x.requests] = s.ServerErrors()
+			}
 		}
 	}
 	return owners

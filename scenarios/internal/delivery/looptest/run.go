@@ -15,6 +15,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -44,13 +45,14 @@ type suite struct {
 	watch      *watch   // nil: the test has no watching query
 	effects    []string // the names of those of each message
 	outputs    outputs
-	requests   int            // see [setUp]
-	repeats    int            // how often a delivery repeats its first request
-	nameless   map[string]int // how often each message has a write without its id, by [kindOf]
-	oneAtATime bool           // see [suite.separate]
-	isSerial   bool           // its broker hands out one message after the other, so plans on the same data would overlap more than it allows
-	holdsBack  bool           // it leaves messages waiting until it ends, as a batch without a timer does
-	skips      bool           // it drops a message that fails for ever, and the team wants that
+	requests   int                            // see [setUp]
+	errors     map[int][]instance.ServerError // see [setUp]
+	repeats    int                            // how often a delivery repeats its first request
+	nameless   map[string]int                 // how often each message has a write without its id, by [kindOf]
+	oneAtATime bool                           // see [suite.separate]
+	isSerial   bool                           // its broker hands out one message after the other, so plans on the same data would overlap more than it allows
+	holdsBack  bool                           // it leaves messages waiting until it ends, as a batch without a timer does
+	skips      bool                           // it drops a message that fails for ever, and the team wants that
 	timing
 
 	// What the loop has done at least once.

@@ -231,7 +231,12 @@ func (s *suite) scenesOfDatabase() (all []playscenes.Scene) {
 		}
 		add("request %d to the database was lost", atSecond+"request-lost")
 		add("the reply to request %d of the database was lost", atSecond+"reply-lost")
-		add("the database failed request %d", atSecond+"server-error")
+		for _, e := range s.errors[request] {
+			if e.Fault == plan.ServerError {
+				title := fmt.Sprintf("the database failed request %d%s", request, e.Where())
+				all = append(all, sceneOf(title, 1, fmt.Sprintf("%sserver-error request=%d%s", atSecond, request, e.Words())))
+			}
+		}
 		if request == 1 {
 			continue // nothing has happened before it
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/solo"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
 
@@ -31,8 +32,9 @@ func (x *execution) atLeast(d time.Duration) time.Duration {
 
 // setUp is what the first plan finds out about a loop.
 type setUp struct {
-	requests       int    // to the database, for one message
-	unnamedRequest string // to the provider, without the id of a message
+	requests       int                            // to the database, for one message
+	errors         map[int][]instance.ServerError // of those requests, by their numbers
+	unnamedRequest string                         // to the provider, without the id of a message
 
 	loopError, effectError string // the first of each
 	statementError         string // of the statement that failed most often; one that fails once may only find a cache cold

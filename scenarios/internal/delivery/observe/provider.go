@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/envelope"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -58,17 +59,26 @@ type Sink func(context.Context, *Request) (*Answer, error)
 
 type sinkKey struct{}
 
-// WithSink returns the context for Env.Alive, by which a provider finds the executor of its worker.
-func WithSink(alive context.Context, s Sink) context.Context {
-	return context.WithValue(alive, sinkKey{}, s)
+type sinkValue struct {
+	sink  Sink
+	until context.Context
 }
 
-// SinkOf returns the sink of a worker. Outside of workers, requests are only answered.
-func SinkOf(alive context.Context) Sink {
-	if s, found := alive.Value(sinkKey{}).(Sink); found {
-		return s
+// WithSink returns the context for Env.Alive, by which a provider finds the executor of its worker. The worker may store its
+// provider's address, so that stays open until the other context ends.
+func WithSink(alive, until context.Context, s Sink) context.Context {
+	return context.WithValue(alive, sinkKey{}, sinkValue{s, until})
+}
+
+// SinkOf returns the sink for a worker's address, and a context that ends when the address may close. Outside of workers, requests
+// are only answered.
+func SinkOf(alive context.Context, address string) (_ Sink, until context.Context) {
+	found, isWorker := alive.Value(sinkKey{}).(sinkValue)
+	if !isWorker {
+		return func(_ context.Context, r *Request) (*Answer, error) { return r.Execute(), nil }, alive
 	}
-	return func(_ context.Context, r *Request) (*Answer, error) { return r.Execute(), nil }
+	instance.HostOf(alive).AddAddress(envelope.Of([]byte(address)))
+	return found.sink, found.until
 }
 
 // Keys is what the providers remember in one plan.

@@ -211,6 +211,13 @@ func (c *Call) Steps() []*Stop {
 	return slices.Clone(c.parked)
 }
 
+// IsStepwise reports whether the call still parks at each request.
+func (c *Call) IsStepwise() bool {
+	c.Instance.mu.Lock()
+	defer c.Instance.mu.Unlock()
+	return c.script.Stepwise
+}
+
 // Step lets a stepwise call go on to its next stop, with a fault or without. It does nothing if the call is not parked.
 func (c *Call) Step(f plan.Fault) {
 	if s := c.Stop(); s != nil {

@@ -18,6 +18,7 @@ func (g gate) Arrived(r *proxy.Request) {
 		return
 	}
 	g.noticeDatabase(r)
+	g.host.noticeAddress(r)
 	g.host.hasAsked.Store(true)
 	g.mu.Lock()
 	if !r.InTransaction {

@@ -30,12 +30,14 @@ type Process interface {
 
 // Host has the processes of an instance. It can outlive that instance, see [Instance.Spare].
 type Host struct {
-	end      context.CancelFunc // of Env.Alive
-	hasAsked atomic.Bool        // a server
+	end       context.CancelFunc // of Env.Alive
+	hasAsked  atomic.Bool        // a server
+	hasStored atomic.Bool        // one of its addresses
 
 	mu           sync.Mutex
 	tenant       *Instance
 	processes    []Process
+	addresses    [][]byte
 	spares       bool
 	isTerminated bool
 	isEnded      bool

@@ -1,0 +1,58 @@
+package handlertest
+
+import (
+	"slices"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+)
+
+// Each worker has its own address of the provider, so that the kit knows who calls. That ends once a worker has stored its address.
+
+// callerOf returns who has sent a request to this consumer's address.
+func (c *consumer) callerOf(r *observe.Request) *consumer {
+	x := c.serves.Load()
+	if x == nil || !r.Relayed || !c.HasStoredAddress() {
+		return c
+	}
+	callers := x.atWork()
+	if len(callers) == 0 || slices.Contains(callers, c) && !x.suite.sharesAddresses.Load() {
+		return c
+	}
+	if !c.IsDead() { // code in a dead one may still retry
+		x.suite.sharesAddresses.Store(true)
+	}
+	return callers[0]
+}
+
+// atWork returns the consumers that can call the provider now. First comes the one whose job has moved last.
+func (x *execution) atWork() (all []*consumer) {
+	jobs := slices.DeleteFunc(x.liveBackgrounds(), func(b *background) bool { return !b.isAtWork.Load() || b.Stop() != nil })
+	x.suite.jobs.mu.Lock()
+	slices.SortFunc(jobs, func(a, b *background) int { return b.movedAt.Compare(a.movedAt) })
+	x.suite.jobs.mu.Unlock()
+	for _, b := range jobs {
+		all = append(all, b.consumer)
+	}
+	for _, d := range slices.Backward(x.running()) {
+		if _, isFree := d.progress(); isFree {
+			all = append(all, d.consumer)
+		}
+	}
+	return all
+}
+
+// logRefusal notes the first call to the address of a dead consumer. A live one may have made it, with an address that the kit has
+// not seen stored.
+func (c *consumer) logRefusal(r *observe.Request) {
+	x := c.serves.Load()
+	if x == nil || !r.Relayed || c.wasRefused.Swap(true) {
+		return
+	}
+	for _, d := range x.begun() {
+		if d.consumer == c {
+			x.log(d, d.parts[0], model.CallRefused, r.Line)
+			return
+		}
+	}
+}

@@ -1,0 +1,64 @@
+package handlertest
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+)
+
+// A silent worker sleeps, or waits for a lock in the process. Only one that sleeps goes on while its rival stands still.
+
+// outwait gives silent deliveries the time to wake up, and reports whether they all have. It waits in vain only once for each place.
+func (x *execution) outwait(ctx context.Context, silent []*delivery) (woke bool) {
+	s, g := x.suite, x.Group
+	var places []string
+	for _, d := range silent {
+		places = append(places, d.place())
+	}
+	if len(silent) == 0 || slices.ContainsFunc(places, func(place string) bool { return has(&s.locksAt, place) }) {
+		return false
+	}
+	patience, guessed, began := g.Patience, g.Guessed, time.Now()
+	g.Patience = min(shortWait, cmp.Or(s.window/2, shortWait))
+	g.Settle(ctx, hangsAfter)
+	g.Patience, g.Guessed = patience, guessed+time.Since(began)
+	woke = true
+	for i, d := range silent {
+		if d.State() == instance.Silent {
+			s.locksAt.Store(places[i], true)
+			woke = false
+		} else {
+			s.learn(&s.sleepsAt, places[i]) // a busy machine looks the same, so this schedule runs again
+		}
+	}
+	return woke
+}
+
+// mayBeAsleep returns the silent deliveries of a schedule that wait for no server.
+func (x *execution) mayBeAsleep() (all []*delivery) {
+	s := x.suite
+	if s.Config.OneInstance || s.sharesLock {
+		return nil
+	}
+	for _, d := range x.running() {
+		_, isIdle := d.progress()
+		// A loop is crashed after a long silence, which would look like the end of a sleep.
+		if d.IsStepwise() && d.State() == instance.Silent && isIdle && (s.loop == nil || d.hasMetTrouble()) {
+			all = append(all, d)
+		}
+	}
+	return all
+}
+
+// place is the last request of a delivery with its reply, in words that are the same for all messages.
+func (d *delivery) place() string {
+	trace := d.Trace()
+	if len(trace) == 0 {
+		return ""
+	}
+	last := trace[len(trace)-1]
+	return kindOf(last.Request) + " " + d.of.withoutIDs(last.Reply.Summary)
+}

@@ -1,0 +1,56 @@
+package instance
+
+import (
+	"fmt"
+
+	"github.com/effectonce/effectonce/chaos/proxy"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+)
+
+// ServerError is one way in which a real server can fail a request.
+type ServerError struct {
+	Fault     plan.Fault
+	Statement int    // see [plan.Step.Statement]
+	Name      string // of a later statement
+}
+
+// ServerErrors lists them for a request. Only its reply tells whether it begins a transaction.
+func (s *Stop) ServerErrors() (all []ServerError) {
+	r := s.Request
+	isTransaction := r.InTransaction || s.Reply.InTransaction || len(r.Failable) > 1
+	for i, name := range r.Failable {
+		e := ServerError{Fault: plan.ServerError}
+		if i > 0 {
+			e.Statement, e.Name = i+1, name
+		}
+		all = append(all, e)
+		if isTransaction && r.Protocol != proxy.Redis {
+			e.Fault = plan.Conflict
+			all = append(all, e)
+		}
+	}
+	return all
+}
+
+// Where follows the name of the request in a title.
+func (e ServerError) Where() string {
+	if e.Statement == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" at its statement %d (%s)", e.Statement, e.Name)
+}
+
+// Words follow those of the request in a step.
+func (e ServerError) Words() string {
+	if e.Statement == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" statement=%d", e.Statement)
+}
+
+// Aim directs the fault of a step at the statement that it names.
+func (s *Stop) Aim(step *plan.Step) {
+	if s != nil && s.Request != nil && step.Statement > 0 {
+		s.Request.FailAt(step.Statement)
+	}
+}
