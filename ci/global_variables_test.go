@@ -41,6 +41,8 @@ func allowedVariables() map[string]string {
 		"scenarios/internal/engine/child.reserved":             "the ports of the processes of all tests",
 		"scenarios/internal/engine/child.prlimit":              "a probe of the machine, which runs once",
 		"scenarios/internal/delivery/rig.customSetting":        "a compiled pattern",
+		"scenarios/internal/engine/instance.asksSession":       "a compiled pattern",
+		"scenarios/internal/engine/instance.readsSchema":       "a compiled pattern",
 		"checker.writesRows":                                   "a compiled pattern",
 		"checker.readsRedis":                                   "a compiled pattern",
 		"checker.changesNothing":                               "a compiled pattern",

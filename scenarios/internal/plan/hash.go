@@ -27,6 +27,9 @@ func (s *Step) mixInto(h uint64) uint64 {
 	if s.Statement > 0 {
 		h = mixed(HashText(h, "statement"), uint64(s.Statement))
 	}
+	if s.Sent.Kind != "" {
+		h = HashText(h, s.Sent.String())
+	}
 	if s.Lockstep {
 		h = HashText(h, "lockstep")
 	}

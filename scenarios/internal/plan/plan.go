@@ -87,6 +87,8 @@ type Step struct {
 	// Held is the request of the call, from 1, that the proxy holds back until the other workers' next steps are done.
 	// These steps therefore happen in the middle of the call.
 	Held int
+	// Sent names the request of Request or Held. Their number counts only if the code sends no request of that kind.
+	Sent RequestName
 	// Stepwise says that the call begins, and then moves only at a NextStep of its worker. It runs to its end at a
 	// ContinueStep, and after the last step of the plan.
 	Stepwise bool

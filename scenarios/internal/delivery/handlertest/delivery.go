@@ -36,6 +36,8 @@ type delivery struct {
 	afterEffect bool // its last stop was the request of a watched effect
 	remote      bool // it has called the provider
 	fired       bool // the step's fault
+	names       requestNames
+	latest      plan.RequestName // until the fault has fired
 }
 
 // part is one message of a delivery.
@@ -51,7 +53,7 @@ func (x *execution) deliver(ctx context.Context, steps []plan.Step, why string) 
 		return nil, err
 	}
 	x.closeJobs()
-	d := &delivery{of: x, step: steps[0], consumer: c}
+	d := &delivery{of: x, step: steps[0], consumer: c, names: requestNames{}}
 	var messages []adapters.Message
 	for _, s := range steps {
 		x.numbers[s.Key-1]++
@@ -103,14 +105,14 @@ func (d *delivery) decide(stop *instance.Stop) plan.Fault {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	s, point := &d.step, d.pointOf(stop)
-	f := faultAt(stop, s.Fault)
+	f, isNamed := faultAt(stop, s.Fault), d.isNamedRequest(stop)
 	d.remote = d.remote || stop.Remote
 	switch {
 	case d.fired, f == plan.Panic && d.of.suite.sharesLock && !d.of.suite.Config.RecoversPanics: // the lock would outlive its process
 		return plan.NoFault
-	case s.Held > 0 && stop.Number == s.Held:
+	case isNamed && s.Held > 0:
 		f = plan.Stall
-	case s.Point == "" && s.Request > 0 && stop.Number == s.Request:
+	case isNamed, s.Held > 0 && s.Point == "" && s.Request > 0 && stop.Number == s.Request:
 	case s.Point != "" && point == s.Point && d.effects == max(s.Request, 1):
 	default:
 		return plan.NoFault

@@ -84,7 +84,7 @@ func (s *suite) faultsOfEvent(key int) (all []playscenes.Scene) {
 		}
 	}
 	for i, r := range e.requests {
-		at, where := fmt.Sprint("request=", i+1), fmt.Sprintf("request %d (%s)", i+1, r.name)
+		at, where := fmt.Sprint("request=", i+1, s.wordsOf(r)), fmt.Sprintf("request %d (%s)", i+1, r.name)
 		for _, f := range []plan.Fault{plan.Crash, plan.ReplyLost, plan.RequestLost, plan.ContextCancelled, plan.Stall} {
 			if f != plan.Stall || s.Claimless || !r.inTransaction || s.lease <= shortWait {
 				add(f, at, where)

@@ -78,7 +78,7 @@ func (s *suite) jobScenes() []playscenes.Scene {
 			Showing(playscenes.Any(model.TimePasses), stands, goesOn))
 	}
 	for i := 1; i < len(s.requests) && s.hasJobs() && !s.hasEvents(); i++ { // the job may run before the handler has written what it needs
-		broken = append(broken, named(fmt.Sprintf("the workers looked for jobs while the request %q was late", s.nameOfRequest(i)), fmt.Sprintf("w1 deliver k1 held=%d; clock by=1ms; w1 continue", i+1)).
+		broken = append(broken, named(fmt.Sprintf("the workers looked for jobs while the request %q was late", s.nameOfRequest(i)), fmt.Sprintf("w1 deliver k1 held=%d%s; clock by=1ms; w1 continue", i+1, s.wordsOf(s.requests[i]))).
 			Showing(stands, goesOn))
 	}
 	return slices.Concat(s.backlog(), broken, s.earlyRetries(), stalled)

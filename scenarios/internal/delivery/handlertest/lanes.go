@@ -60,7 +60,7 @@ func (s *suite) openLanes(ctx context.Context) (int, error) {
 	const waits = 10 * time.Millisecond
 	watchesProcess := slices.ContainsFunc(s.Hooks, func(h adapters.Hook) bool { return h.Role == adapters.Watches && h.Query == "" })
 	isShared := watchesProcess || s.sharesLock || s.isOneProcess || s.hasJobs() && !s.waitsForJobs() || !s.First.Data.Restores()
-	if isShared || !s.Allowed().Has(playscenes.ParallelNamespaces) || s.Config.Compared != nil || s.works < waits && s.loop == nil && !s.hasJobs() {
+	if isShared || !s.Allowed().Has(playscenes.ParallelNamespaces) || s.Config.Compared != nil || s.works < waits && !s.sleeps && s.loop == nil && !s.hasJobs() {
 		return 1, nil
 	}
 	if s.tryLanes(ctx, rig.MostLanes) {

@@ -31,6 +31,7 @@ type profile struct {
 	namesEffects  bool // an announced effect has a name
 	takesBatches  bool
 	sharesLock    bool          // all workers take one lock in the test process
+	sleeps        bool          // a duplicate does, while another worker has the message
 	remembersData bool          // a worker keeps something of the data, such as the id of a row, so a restore would break it
 	warmsUp       bool          // a new consumer makes other requests than a used one
 	takes         time.Duration // one delivery
@@ -46,6 +47,7 @@ type request struct {
 	name, text, reply string
 	inTransaction     bool // of an SQL server
 	errors            []instance.ServerError
+	sent              plan.RequestName
 }
 
 // slowDelivery is longer than a delivery takes that only talks to its servers.
@@ -108,9 +110,13 @@ func nameOf(r *proxy.Request) string {
 }
 
 func (x *execution) requestsOf(d *delivery) (all []request) {
+	names := requestNames{}
 	for _, stop := range d.Trace() {
 		r := stop.Request
-		all = append(all, request{nameOf(r), x.withoutIDs(r.Text), stop.Reply.Summary, r.InTransaction && r.Protocol != proxy.Redis, stop.ServerErrors()})
+		all = append(all, request{
+			name: nameOf(r), text: x.withoutIDs(r.Text), reply: stop.Reply.Summary, sent: names.next(x, r),
+			inTransaction: r.InTransaction && r.Protocol != proxy.Redis, errors: stop.ServerErrors(),
+		})
 	}
 	return all
 }
@@ -121,8 +127,10 @@ func (s *suite) findSharedLock(ctx context.Context, steps string) error {
 		first, second := x.begun()[len(x.begun())-2], x.last()
 		p := second.consumer.Proxy
 		s.sharesLock = second.State() == instance.Silent && (p == nil || p.Unanswered() == 0 && len(second.Trace()) < len(s.requests))
-		if s.sharesLock && len(second.Trace()) > 0 && !s.Config.OneInstance && s.loop == nil { // a refusal may have sent it to sleep
-			s.sharesLock = !x.outwait(ctx, []*delivery{second})
+		_, isIdle := second.progress()
+		wasRefused := second.State() == instance.Silent && isIdle && len(second.Trace()) > 0 && search.Repeats(second.Trace()) <= max(s.repeats, 1)
+		if wasRefused && !s.Config.OneInstance && s.loop == nil && x.outwait(ctx, []*delivery{second}) {
+			s.sharesLock, s.sleeps = false, true
 		}
 		return errors.Join(x.letGo(ctx, first, plan.NoFault), x.letGo(ctx, second, plan.NoFault))
 	})
@@ -157,7 +165,7 @@ func (s *suite) findEffectRequest(ctx context.Context) error {
 				return err
 			}
 			for _, stop := range d.Trace()[:sent] {
-				if stop.Request.Role == proxy.Statement {
+				if stop.Request.Role == proxy.Statement && !stop.IsIncidental {
 					writes = append(writes, x.withoutIDs(stop.Request.Text))
 				}
 			}

@@ -163,7 +163,7 @@ func (s *suite) lateFailures() []playscenes.Scene {
 	for i, r := range s.requests {
 		if i > 0 && !r.inTransaction && !s.Claimless && s.ages() && s.agesLive {
 			all = append(all, named(fmt.Sprintf("a worker sent %q after its lease was over, and the new owner crashed", s.nameOfRequest(i)),
-				fmt.Sprintf("w1 deliver k1 held=%d; clock by=%v; w2 deliver k1 fault=stall point=before-effect; w1 continue; w2 crash", i+1, pause)).
+				fmt.Sprintf("w1 deliver k1 held=%d%s; clock by=%v; w2 deliver k1 fault=stall point=before-effect; w1 continue; w2 crash", i+1, s.wordsOf(r), pause)).
 				Showing(stands(1), begins(2).Later(s.lease), goesOn(1)))
 		}
 	}
@@ -205,7 +205,8 @@ func (s *suite) atRequests() (all []playscenes.Scene) {
 	for i, r := range s.requests {
 		name := s.nameOfRequest(i)
 		add := func(title string, f plan.Fault, words string) {
-			all = append(all, named(title, fmt.Sprintf("w1 deliver k1 fault=%s request=%d%s", f, i+1, words)).Showing(playscenes.In(1, instance.Traces(f)...)))
+			all = append(all, named(title, fmt.Sprintf("w1 deliver k1 fault=%s request=%d%s", f, i+1, words+s.wordsOf(r))).
+				Showing(playscenes.In(1, instance.Traces(f)...)))
 		}
 		add(fmt.Sprintf("the request %q was lost", name), plan.RequestLost, "")
 		add(fmt.Sprintf("the reply to %q was lost", name), plan.ReplyLost, "")

@@ -194,8 +194,8 @@ func (s *suite) races(ctx context.Context) (all []race, err error) {
 // startStates returns the steps to each distinct state that one delivery can leave, apart from that of a new message.
 func (s *suite) startStates(ctx context.Context) (starts []string, err error) {
 	ways := []string{"w1 deliver k1", effectFails, "w1 deliver k1 fault=crash point=before-effect"}
-	for k := range s.requests {
-		ways = append(ways, fmt.Sprintf("w1 deliver k1 fault=crash request=%d", k+1))
+	for k, r := range s.requests {
+		ways = append(ways, fmt.Sprintf("w1 deliver k1 fault=crash request=%d%s", k+1, s.wordsOf(r)))
 	}
 	known := map[string]bool{"": true}
 	for _, steps := range ways {
@@ -224,7 +224,7 @@ func (d *delivery) leftBehind() string {
 	for _, stop := range d.Trace() {
 		r, reply := stop.Request, stop.Reply
 		worked := reply.Executed && !reply.Failed && !reply.Lost
-		if worked && r.Role == proxy.Statement && !isSessionLock(r.Text) {
+		if worked && r.Role == proxy.Statement && !isSessionLock(r.Text) && !stop.IsIncidental {
 			open[r.Session] = append(open[r.Session], d.of.withoutIDs(r.Text))
 		}
 		if !reply.InTransaction {

@@ -1,6 +1,7 @@
 package playscenes
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -49,7 +50,7 @@ func Named(tier plan.Tier, leastWorkers int, title, steps string) Scene {
 // SceneOf finds the scene of a plan, so that a replay says the same as the first run.
 func SceneOf(player Player, p *plan.Plan) Scene {
 	is := func(known *Scene) bool { // a handler's plan may have workers that take no step
-		return known != nil && (known.Plan.Print() == p.Print() || p.Tier == plan.Handler && slices.Equal(known.Plan.Steps, p.Steps))
+		return known != nil && (known.Plan.Print() == p.Print() || p.Tier == plan.Handler && slices.EqualFunc(known.Plan.Steps, p.Steps, isSameStep))
 	}
 	for _, known := range slices.Concat(append(player.Scenes(), player.FirstScenes())...) {
 		if is(&known) {
@@ -63,6 +64,12 @@ func SceneOf(player Player, p *plan.Plan) Scene {
 		return searcher.Tell(p)
 	}
 	return Scene{Title: "a plan from an earlier run was repeated", Plan: p}
+}
+
+// isSameStep allows for a plan that knows its request only by the number.
+func isSameStep(known, step plan.Step) bool {
+	step.Sent = cmp.Or(step.Sent, known.Sent)
+	return known == step
 }
 
 // planOf makes the plan of a scene. It has as many workers and messages as the steps name, and at least some workers.

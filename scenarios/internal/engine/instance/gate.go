@@ -30,7 +30,7 @@ func (g gate) Arrived(r *proxy.Request) {
 		r.Release("")
 		return
 	}
-	s := &Stop{Call: c, Request: r, transaction: g.begun[r.Connection]}
+	s := &Stop{Call: c, Request: r, IsIncidental: isIncidental(r), transaction: g.begun[r.Connection]}
 	g.requests[r] = s
 	class := c.classOf(r)
 	heartbeat := class == Periodic || len(c.parked) > 0 && !c.script.Concurrent && (class != Sibling || !c.script.Stepwise)

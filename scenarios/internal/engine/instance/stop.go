@@ -20,6 +20,8 @@ type Stop struct {
 	Request *proxy.Request
 	Number  int
 	Reply   proxy.Reply
+	// IsIncidental says that no worker can change the reply, so the request is no step of a schedule.
+	IsIncidental bool
 
 	// A point. The executor fills these in for [Call.At].
 	Point   plan.Point
@@ -137,7 +139,7 @@ func (s *Stop) text() string {
 // hasOrder reports whether another worker could tell when this happens. A rollback publishes nothing.
 func (s *Stop) hasOrder() bool {
 	if s.Request != nil {
-		return s.Request.Role != proxy.Rollback && !s.continuesScan()
+		return s.Request.Role != proxy.Rollback && !s.continuesScan() && !s.IsIncidental
 	}
 	return s.External && s.Point == plan.BeforeEffect
 }
@@ -154,7 +156,7 @@ func (s *Stop) IsPreamble() bool {
 		return s.missedScript()
 	}
 	verb, _, _ := strings.Cut(r.Text, " ")
-	return r.Role == proxy.Begin || r.Role == proxy.Prepare || strings.EqualFold(verb, "SET")
+	return r.Role == proxy.Begin || r.Role == proxy.Prepare || strings.EqualFold(verb, "SET") || s.IsIncidental
 }
 
 // missedScript reports whether Redis did not know a script yet. The driver then sends its text.
@@ -207,7 +209,7 @@ func (s *Stop) unpark() (wasParked bool) {
 func (s *Stop) leave(f plan.Fault) {
 	c := s.Call
 	c.Instance.mu.Lock()
-	if s.IsPreamble() && c.script.Stepwise && f != plan.Crash {
+	if s.IsPreamble() && !s.IsIncidental && c.script.Stepwise && f != plan.Crash {
 		ticket := f
 		c.ticket, f = &ticket, plan.NoFault
 	}

@@ -1,0 +1,45 @@
+package plan
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+)
+
+// RequestName names a request of a call by what it is, so that other requests before it do not matter. It prints as "COMMIT-3f2a/2".
+type RequestName struct {
+	Kind string // see [KindOf]
+	Nth  int    // among the call's requests of that kind, from 1
+}
+
+// KindOf returns the first word of a request with a hash of its text. Digits do not count, because drivers number their savepoints.
+func KindOf(verb, text string) string {
+	letters := func(r rune) rune {
+		if 'A' <= r && r <= 'Z' {
+			return r
+		}
+		return -1
+	}
+	hash := HashText(0, strings.Map(letters, strings.ToUpper(text)))
+	return fmt.Sprintf("%s-%04x", strings.Map(letters, strings.ToUpper(verb)), uint16(hash))
+}
+
+func (n RequestName) String() string {
+	if n.Nth > 1 {
+		return fmt.Sprintf("%s/%d", n.Kind, n.Nth)
+	}
+	return n.Kind
+}
+
+func (n *RequestName) parse(text string) (err error) {
+	const allowed = "ABCDEFGHIJKLMNOPQRSTUVWXYZ-0123456789abcdef"
+	kind, nth, hasNth := strings.Cut(text, "/")
+	n.Kind, n.Nth = kind, 1
+	if hasNth {
+		n.Nth, err = strconv.Atoi(nth)
+	}
+	if err != nil || n.Nth < 1 || kind == "" || strings.Trim(kind, allowed) != "" {
+		return fmt.Errorf("bad value %q, want a name such as COMMIT-3f2a or COMMIT-3f2a/2", text)
+	}
+	return nil
+}
