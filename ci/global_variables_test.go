@@ -43,6 +43,7 @@ func allowedVariables() map[string]string {
 		"scenarios/internal/delivery/rig.customSetting":        "a compiled pattern",
 		"scenarios/internal/engine/instance.asksSession":       "a compiled pattern",
 		"scenarios/internal/engine/instance.readsSchema":       "a compiled pattern",
+		"scenarios/internal/engine/instance.faultTable":        table,
 		"checker.writesRows":                                   "a compiled pattern",
 		"checker.readsRedis":                                   "a compiled pattern",
 		"checker.changesNothing":                               "a compiled pattern",

@@ -49,14 +49,12 @@ func faults() []fault {
 	return all
 }
 
+var faultTable = faults()
+
 func rowOf(name plan.Fault) *fault {
-	if name == plan.NoFault {
-		return nil
-	}
-	all := faults()
-	for i := range all {
-		if all[i].name == name {
-			return &all[i]
+	for i := range faultTable {
+		if faultTable[i].name == name {
+			return new(faultTable[i])
 		}
 	}
 	return nil
@@ -65,7 +63,7 @@ func rowOf(name plan.Fault) *fault {
 // RequestFaults lists the faults that can happen at a statement and do not park the call.
 func RequestFaults() (names []plan.Fault) {
 	statement := &Stop{Call: &Call{Instance: &Instance{Proxy: new(proxy.Proxy)}}, Request: &proxy.Request{Protocol: proxy.Postgres}}
-	for _, f := range faults() {
+	for _, f := range faultTable {
 		if !f.parks && f.available(statement) {
 			names = append(names, f.name)
 		}

@@ -14,8 +14,12 @@ var (
 
 // isIncidental reports whether a request only asks for the schema or the server's settings, as a driver does on a new connection.
 func isIncidental(r *proxy.Request) bool {
+	verb, _, _ := strings.Cut(r.Text, " ")
+	if r.Protocol == proxy.Redis || !strings.EqualFold(verb, "SELECT") && !strings.EqualFold(verb, "SHOW") {
+		return false
+	}
 	text := strings.TrimRight(strings.ToLower(r.Text), "; ")
-	if r.Protocol == proxy.Redis || strings.Contains(text, ";") || strings.Contains(text, "lock") || strings.Contains(text, " for ") {
+	if strings.Contains(text, ";") || strings.Contains(text, "lock") || strings.Contains(text, " for ") {
 		return false
 	}
 	return asksSession.MatchString(text) || readsSchema.MatchString(text)
