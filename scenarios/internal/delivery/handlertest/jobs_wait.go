@@ -220,7 +220,23 @@ func (x *execution) areJobsAtRest() bool {
 			return false
 		}
 	}
-	return quiet >= least && !slices.ContainsFunc(free, (*background).awaitsReply) && !slices.ContainsFunc(free, (*background).mayRetry)
+	return quiet >= least && !slices.ContainsFunc(free, func(b *background) bool { return b.awaitsReply() || b.mayBeClaiming() || b.mayRetry() })
+}
+
+// slowRequest ends the wait for a request that may be blocked by a stalled worker.
+const slowRequest = time.Second
+
+// mayBeClaiming reports whether the worker's first claim since the last event is on its way. Meanwhile another worker skips the
+// locked job, and finds nothing.
+func (b *background) mayBeClaiming() bool {
+	x := b.of
+	for stop, at := range b.arrived {
+		kind := kindOf(stop.Request)
+		if x.suite.jobs.isClaim(kind) && !mayBlock(stop.Request) && b.polled[kind].Before(x.stirredAt) && time.Since(at) < slowRequest {
+			return true
+		}
+	}
+	return false
 }
 
 // mayRetry reports whether a driver can still be in its back-off after a fault. Nothing shows that on the wire.
