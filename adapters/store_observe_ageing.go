@@ -29,7 +29,7 @@ func (o *observer) chooseTime(ctx context.Context, sign otherClock) error {
 		}
 	}
 	if o.ages {
-		o.gaps = append(o.gaps, "times outside the server's values, as in a worker's memory or a key's name: the kit aged the data instead of waiting")
+		o.gaps = append(o.gaps, "times outside the server's values, as in a worker's memory or a key's name, which ageing does not move")
 	}
 	o.agesLeases = o.ages && (slowLease || o.facts.NoLease)
 	if !o.agesLeases {

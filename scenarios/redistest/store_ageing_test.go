@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -71,5 +72,16 @@ func TestCacheKeepsStoreInRealTime(t *testing.T) {
 	r := testharness.WantNoViolation(t, setThenGet{lease: 250 * time.Millisecond, cachesDone: true}.harness(t), scenarios.Only(scenarios.Stepped), scenarios.Plans(10))
 	if r.Scope.TTLAbove == "" {
 		t.Error("the report says that the TTL was checked")
+	}
+}
+
+func TestFailedAgeingFallsBackToRealTime(t *testing.T) {
+	h := setThenGet{lease: 250 * time.Millisecond}.harness(t)
+	h.Data = slices.Clone(h.Data)
+	h.Data[0].Age = func(context.Context, string, time.Duration) error { return errors.New("a lock is held") }
+	r := testharness.WantNoViolation(t, h, scenarios.Only(scenarios.Handwritten))
+	gaps := strings.Join(r.Gaps, "\n")
+	if r.Scope.TTLAbove == "" || !strings.Contains(gaps, "a lock is held") || strings.Contains(gaps, "the kit aged the data") {
+		t.Errorf("scope %+v, gaps:\n%s", r.Scope, gaps)
 	}
 }
