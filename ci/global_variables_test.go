@@ -40,7 +40,7 @@ func allowedVariables() map[string]string {
 		"scenarios/internal/delivery/handlertest.writtenTable": "a compiled pattern",
 		"scenarios/internal/engine/child.reserved":             "the ports of the processes of all tests",
 		"scenarios/internal/engine/child.prlimit":              "a probe of the machine, which runs once",
-		"scenarios/internal/delivery/rig.customSetting":        "a compiled pattern",
+		"scenarios/internal/delivery/rig.keptByBackend":        "a compiled pattern",
 		"scenarios/internal/engine/instance.asksSession":       "a compiled pattern",
 		"scenarios/internal/engine/instance.readsSchema":       "a compiled pattern",
 		"scenarios/internal/engine/instance.faultTable":        table,

@@ -96,6 +96,7 @@ func (c *connection) withSync(b []byte, input <-chan []byte) []byte {
 func (c *connection) copyReplies() {
 	readPieces(c.server, func(b []byte) {
 		out, last := c.fromServer(b, time.Now())
+		c.proxy.showReply(out)
 		c.callGate()
 		c.replies.send(out)
 		if last {

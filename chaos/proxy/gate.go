@@ -25,6 +25,18 @@ type Gate interface {
 	Ended(*Request, Reply)
 }
 
+// replyReader is a gate that also wants the server's bytes, before the client gets them. It must not keep them.
+type replyReader interface{ ReadReply([]byte) }
+
+func (p *Proxy) showReply(b []byte) {
+	p.mu.Lock()
+	reader, reads := p.gate.(replyReader)
+	p.mu.Unlock()
+	if reads {
+		reader.ReadReply(b)
+	}
+}
+
 // SetGate sends all further requests through g; nil removes it. A request that has arrived stays with its gate.
 func (p *Proxy) SetGate(g Gate) {
 	p.mu.Lock()

@@ -30,6 +30,9 @@ func (s *Step) mixInto(h uint64) uint64 {
 	if s.Sent.Kind != "" {
 		h = HashText(h, s.Sent.String())
 	}
+	if s.SkipsIncidental {
+		h = HashText(h, "skips incidental")
+	}
 	if s.Lockstep {
 		h = HashText(h, "lockstep")
 	}

@@ -92,6 +92,8 @@ type Step struct {
 	// Stepwise says that the call begins, and then moves only at a NextStep of its worker. It runs to its end at a
 	// ContinueStep, and after the last step of the plan.
 	Stepwise bool
+	// SkipsIncidental says that a stepwise call does not stop where its driver asks for the schema or the server's settings.
+	SkipsIncidental bool
 	// Lockstep says that this call and the one beside it enter a store in the test's process at the same moment. The other calls of
 	// such a plan follow each other. See [Plan.Spread].
 	Lockstep bool

@@ -83,6 +83,7 @@ func stepFields(s *Step) []stepField {
 		numberField("held", &s.Held), {"sent", func() string { return s.Sent.String() }, s.Sent.parse},
 		flagField("context", &s.Cancelled, "cancelled"),
 		flagField("run", &s.Stepwise, "stepwise"), flagField("pace", &s.Lockstep, "lockstep"), flagField("process", &s.Shared, "shared"),
+		flagField("skips", &s.SkipsIncidental, "incidental"),
 		textField("point", &s.Point, allPoints),
 		numberField("round", &s.Round), numberField("rounds", &s.Rounds), numberField("partition", &s.Partition),
 		textField("guard", &s.Guard, model.Guards),

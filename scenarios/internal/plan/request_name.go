@@ -12,16 +12,17 @@ type RequestName struct {
 	Nth  int    // among the call's requests of that kind, from 1
 }
 
-// KindOf returns the first word of a request with a hash of its text. Digits do not count, because drivers number their savepoints.
+// KindOf returns the first word of a request with a hash of its words. Digits do not count, because drivers number their savepoints.
+// Nor does the order, because code takes its columns from a map.
 func KindOf(verb, text string) string {
-	letters := func(r rune) rune {
-		if 'A' <= r && r <= 'Z' {
-			return r
-		}
-		return -1
+	wordsOf := func(text string) []string {
+		return strings.FieldsFunc(strings.ToUpper(text), func(r rune) bool { return r < 'A' || r > 'Z' })
 	}
-	hash := HashText(0, strings.Map(letters, strings.ToUpper(text)))
-	return fmt.Sprintf("%s-%04x", strings.Map(letters, strings.ToUpper(verb)), uint16(hash))
+	var hash uint64
+	for _, word := range wordsOf(text) {
+		hash += HashText(0, word)
+	}
+	return fmt.Sprintf("%s-%04x", strings.Join(wordsOf(verb), ""), uint16(hash))
 }
 
 func (n RequestName) String() string {

@@ -31,14 +31,8 @@ func (x *execution) rest(ctx context.Context) error {
 		x.Group.Settle(ctx, 2*x.Group.Patience)
 		return ctx.Err()
 	}
-	for n := 0; n < redeliveries && s.polls && s.lease > x.waitsUpTo && x.alone && s.ages() && !x.Group.Settle(ctx, x.Group.Patience/10); n++ {
-		if x.canAge() && x.isPolling() {
-			if err := x.pass(ctx, s.lease*6/5); err != nil {
-				return err
-			}
-		} else if x.Group.Settle(ctx, x.Group.Patience) {
-			break
-		}
+	if err := x.endClaimsForPollers(ctx); err != nil {
+		return err
 	}
 	for x.Group.Settle(ctx, hangsAfter+max(redeliveries*min(s.lease, s.longestPause), x.patience)) {
 		if !x.gather(ctx) && !x.outwait(ctx, x.mayBeAsleep()) {
@@ -49,6 +43,25 @@ func (x *execution) rest(ctx context.Context) error {
 		x.giveUp(d)
 	}
 	return ctx.Err()
+}
+
+// endClaimsForPollers ages the data while deliveries only wait for a claim. A slow one may begin to poll late.
+func (x *execution) endClaimsForPollers(ctx context.Context) error {
+	s, began := x.suite, time.Now()
+	for aged := 0; aged < redeliveries && s.polls && s.lease > x.waitsUpTo && x.alone && s.ages(); {
+		switch {
+		case x.Group.Settle(ctx, x.Group.Patience/10):
+			return nil
+		case x.canAge() && x.isPolling():
+			aged++
+			if err := x.pass(ctx, s.lease*6/5); err != nil {
+				return err
+			}
+		case x.Group.Settle(ctx, x.Group.Patience) || time.Since(began) > hangsAfter || ctx.Err() != nil:
+			return nil
+		}
+	}
+	return nil
 }
 
 // isPolling reports whether all running deliveries only wait for the claim of a worker that has failed. That may be their own

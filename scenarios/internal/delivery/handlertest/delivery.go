@@ -70,6 +70,7 @@ func (x *execution) deliver(ctx context.Context, steps []plan.Step, why string) 
 	d.batch.others = messages[1:]
 	script := instance.Script{
 		Decide: d.decide, Classify: d.classify, Stepwise: d.step.Stepwise, Lasts: x.suite.outage(), Recovers: true, Log: d.logStop, Returned: d.returned,
+		SkipsIncidental: d.step.SkipsIncidental,
 	}
 	begun := make(chan struct{})
 	defer close(begun)
@@ -106,6 +107,7 @@ func (d *delivery) decide(stop *instance.Stop) plan.Fault {
 	defer d.mu.Unlock()
 	s, point := &d.step, d.pointOf(stop)
 	f, isNamed := faultAt(stop, s.Fault), d.isNamedRequest(stop)
+	d.of.suite.hasIncidental.CompareAndSwap(false, stop.IsIncidental)
 	d.remote = d.remote || stop.Remote
 	switch {
 	case d.fired, f == plan.Panic && d.of.suite.sharesLock && !d.of.suite.Config.RecoversPanics: // the lock would outlive its process

@@ -95,7 +95,7 @@ func (s *suite) playInLanes(ctx context.Context, all []playscenes.Scene) ([]play
 	}
 	return playscenes.SideBySide(all, lanes, func(one playscenes.Scene) (*playscenes.Outcome, error) {
 		m := s.modeOf(one)
-		m.inAnyLane, m.pooled = true, !s.MakesCustomSettings()
+		m.inAnyLane, m.pooled = true, !s.MayNoticeReuse()
 		return s.play(ctx, one, m)
 	}, (*playscenes.Outcome).Violated)
 }

@@ -7,21 +7,19 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 )
 
-// Each worker has its own address of the provider, so that the kit knows who calls. That ends once a worker has stored its address.
+// Each worker has its own address of the provider, so that the kit knows who calls. That ends once another worker has read that address.
 
 // callerOf returns who has sent a request to this consumer's address.
 func (c *consumer) callerOf(r *observe.Request) *consumer {
 	x := c.serves.Load()
-	if x == nil || !r.Relayed || !c.HasStoredAddress() {
+	if x == nil || !r.Relayed || c.IsDead() && c.MayStillCall() {
 		return c
 	}
-	callers := x.atWork()
+	callers := slices.DeleteFunc(x.atWork(), func(other *consumer) bool { return other != c && !other.HasReadAddressOf(c.Instance) })
 	if len(callers) == 0 || slices.Contains(callers, c) && !x.suite.sharesAddresses.Load() {
 		return c
 	}
-	if !c.IsDead() { // code in a dead one may still retry
-		x.suite.sharesAddresses.Store(true)
-	}
+	x.suite.sharesAddresses.Store(true)
 	return callers[0]
 }
 
@@ -43,7 +41,7 @@ func (x *execution) atWork() (all []*consumer) {
 }
 
 // logRefusal notes the first call to the address of a dead consumer. A live one may have made it, with an address that the kit has
-// not seen stored.
+// not seen it read.
 func (c *consumer) logRefusal(r *observe.Request) {
 	x := c.serves.Load()
 	if x == nil || !r.Relayed || c.wasRefused.Swap(true) {

@@ -3,8 +3,10 @@ package handlertest
 import (
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -25,11 +27,20 @@ func (seen requestNames) next(x *execution, r *proxy.Request) plan.RequestName {
 	return plan.RequestName{Kind: kind, Nth: seen[kind]}
 }
 
-// keepsName reports whether several deliveries have sent such a request while the kit learned. Otherwise its text may change each
-// time, or the plan is older than the code.
-func (s *suite) keepsName(n plan.RequestName) bool {
-	return has(&s.senders, n.Kind) && tallyOf(&s.senders, n.Kind).count.Load() > 1
+// requestKinds is what the kit has learned of each [plan.KindOf].
+type requestKinds struct {
+	firstSender sync.Map // the number of a worker
+	common      sync.Map // that another worker has sent, too
 }
+
+func (k *requestKinds) note(kind string, worker int) {
+	if first, _ := k.firstSender.LoadOrStore(kind, worker); first != worker {
+		k.common.Store(kind, true)
+	}
+}
+
+// keepsName is false if a request's text may differ between workers, or if the plan is older than the code.
+func (s *suite) keepsName(n plan.RequestName) bool { return has(&s.kinds.common, n.Kind) }
 
 // isNamedRequest counts a stop, and reports whether it is the request at which the step holds or breaks the delivery. It needs d.mu.
 func (d *delivery) isNamedRequest(stop *instance.Stop) bool {
@@ -42,8 +53,8 @@ func (d *delivery) isNamedRequest(stop *instance.Stop) bool {
 		return false
 	}
 	d.latest = d.names.next(d.of, stop.Request)
-	if learns && d.latest.Nth == 1 {
-		tallyOf(&s.senders, d.latest.Kind).count.Add(1)
+	if learns {
+		s.kinds.note(d.latest.Kind, d.consumer.Env.Worker)
 	}
 	if number > 0 && s.keepsName(step.Sent) {
 		return d.latest == step.Sent
@@ -75,4 +86,19 @@ func (x *execution) withNamedRequests(p *plan.Plan) *plan.Plan {
 		d.mu.Unlock()
 	}
 	return plan.With(p, steps)
+}
+
+// withoutMissedNames returns the plan without the names that a delivery did not send, although it came to their numbers; nil: it
+// has none.
+func (x *execution) withoutMissedNames(p *plan.Plan) (byNumber *plan.Plan) {
+	steps := slices.Clone(p.Steps)
+	for _, d := range x.begun() {
+		step := d.step
+		isMissed := rig.Locked(&d.mu, func() bool { return !d.fired && d.names[step.Sent.Kind] == 0 })
+		if at := slices.Index(steps, step); at >= 0 && isMissed && x.suite.keepsName(step.Sent) && len(d.Trace()) >= max(step.Request, step.Held) {
+			steps[at].Sent = plan.RequestName{}
+			byNumber = plan.With(p, steps)
+		}
+	}
+	return byNumber
 }

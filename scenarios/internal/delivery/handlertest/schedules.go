@@ -52,6 +52,9 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 	var later []bool
 	for _, r := range races {
 		later = append(later, r.isLater)
+		for i, step := range r.plan.Steps {
+			r.plan.Steps[i].SkipsIncidental = step.Stepwise && s.hasIncidental.Load()
+		}
 	}
 	var playing sync.RWMutex // a second look at a schedule may change what the suite believes
 	play := func(ctx context.Context, schedule *search.Schedule) error {

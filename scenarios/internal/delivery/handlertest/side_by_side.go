@@ -26,7 +26,6 @@ type concurrency struct {
 	following                              sync.Map // a score: the work's own requests mostly come right after a reply
 	usual, together, periodic              sync.Map
 	sleepsAt, locksAt                      sync.Map     // by [delivery.place]
-	senders                                sync.Map     // how many deliveries have sent a [plan.KindOf]
 	learned                                atomic.Int64 // grows with together, periodic and sleepsAt
 	knowsUsual, hasPeriodic, sendsTogether atomic.Bool
 }

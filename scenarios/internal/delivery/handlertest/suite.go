@@ -29,6 +29,7 @@ type suite struct {
 	eventProfile
 	jobs    jobProfile
 	lookups lookups
+	kinds   requestKinds
 	blocked sync.Map // see instance.Group.Blocked
 	loop    *Loop    // nil: the code is a handler
 
@@ -37,6 +38,7 @@ type suite struct {
 	writesRows      atomic.Bool // the handler has asked for the statement of an effect
 	namesRequests   atomic.Bool // a provider has got an effect
 	sharesAddresses atomic.Bool // a worker has called the provider at the address of another one
+	hasIncidental   atomic.Bool // see [instance.Stop.IsIncidental]
 	restores        atomic.Int64
 	starts          atomic.Int64 // see [suite.noteStart]; 0: the workers are no processes
 
@@ -147,10 +149,15 @@ func (s *suite) play(ctx context.Context, one playscenes.Scene, m mode) (o *play
 	if err := s.prepareOracle(ctx, len(one.Plan.Keys)); err != nil {
 		return nil, err
 	}
+	var byNumber *plan.Plan
 	err = s.execute(ctx, one.Plan, m, func(ctx context.Context, x *execution) (err error) {
 		o, err = x.judge(ctx, one)
+		byNumber = x.withoutMissedNames(one.Plan)
 		return err
 	})
+	if err == nil && byNumber != nil && !o.Violated() && len(o.Report.Withdrawn) == 0 {
+		return s.play(ctx, one.With(byNumber), m)
+	}
 	if err != nil || m.keepsData {
 		return o, err
 	}
@@ -176,7 +183,7 @@ func (s *suite) Play(ctx context.Context, all []playscenes.Scene) ([]playscenes.
 	hangs := false
 	for i := range all {
 		m, began := s.modeOf(all[i]), time.Now()
-		m.pooled, m.spares = m.pooled && (all[i].Random || !s.MakesCustomSettings()), all[i].Random && s.sparesProcesses()
+		m.pooled, m.spares = m.pooled && (all[i].Random || !s.MayNoticeReuse()), all[i].Random && s.sparesProcesses()
 		switch {
 		case !m.alone:
 			later = append(later, i)

@@ -97,8 +97,10 @@ func (x *execution) callerOf(owner *consumer, r *observe.Request) *consumer {
 	if !owner.IsDead() || !r.Relayed {
 		return owner
 	}
-	if running := rig.Locked(&x.Mu, x.Running); owner.HasStoredAddress() && len(running) > 0 {
-		return running[len(running)-1]
+	for _, c := range rig.Locked(&x.Mu, x.Running) {
+		if c.HasReadAddressOf(owner.Instance) && !owner.MayStillCall() {
+			return c
+		}
 	}
 	if !owner.wasRefused.Swap(true) {
 		x.Log(model.DeliveryEvent{Worker: owner.Env.Worker, What: model.CallRefused, Detail: r.Line})

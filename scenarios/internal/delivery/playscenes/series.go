@@ -92,6 +92,7 @@ type Series struct {
 	schedules int             // so far
 	noRandom  bool            // see playRandom
 	forbidden Shortcuts       // after a plan had failed with them
+	causes    Shortcuts       // that control runs have shown
 	oneByOne  bool            // plans may disturb each other
 	doubtful  int             // random plans, see [Outcome.Doubtful]
 	demanded  []string        // the titles of the scenes that options ask for

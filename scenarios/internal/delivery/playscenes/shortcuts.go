@@ -68,6 +68,9 @@ func (s *Series) findCause(ctx context.Context, o *Outcome) Shortcuts {
 	if needed&^ReusedWorkers == NoShortcuts {
 		return NoShortcuts
 	}
+	if known := needed & s.causes; known != NoShortcuts && !o.IsProof() { // each control run would wait again
+		return known
+	}
 	for range controlRuns {
 		again, err := s.PlayAlone(ctx, o.Scene, needed)
 		if err != nil || !o.recursIn(again) {
@@ -86,7 +89,9 @@ func (s *Series) findCause(ctx context.Context, o *Outcome) Shortcuts {
 			needed &^= one
 		}
 	}
-	return needed &^ ReusedWorkers
+	needed &^= ReusedWorkers
+	s.causes |= needed &^ Aged // plans may still age, if no worker is at work
+	return needed
 }
 
 // recursIn reports whether another run has failed, too. Only the same violation explains a proved one.

@@ -14,10 +14,10 @@ import (
 
 // shortcuts is the set that a test may take. It only shrinks.
 type shortcuts struct {
-	forbidden     atomic.Uint32
-	usesPostgres  atomic.Bool
-	makesSettings atomic.Bool
-	statements    sync.Map // that were searched for a setting
+	forbidden    atomic.Uint32
+	usesPostgres atomic.Bool
+	noticesReuse atomic.Bool
+	statements   sync.Map // that were searched for that
 }
 
 // Allowed returns the shortcuts that no plan has spoken against.
@@ -26,24 +26,24 @@ func (s *shortcuts) Allowed() playscenes.Shortcuts { return ^playscenes.Shortcut
 // Forbid implements [playscenes.Player].
 func (s *shortcuts) Forbid(some playscenes.Shortcuts) { s.forbidden.Or(uint32(some)) }
 
-// MakesCustomSettings reports whether the code has named a setting of its own. A reused backend keeps that as an empty one.
-func (s *shortcuts) MakesCustomSettings() bool { return s.makesSettings.Load() }
+// MayNoticeReuse reports whether the code has named what a reused backend keeps: its pid, or a custom setting.
+func (s *shortcuts) MayNoticeReuse() bool { return s.noticesReuse.Load() }
 
-var customSetting = regexp.MustCompile(`(?i)\b(set_config|current_setting)\b|(^|; )SET (LOCAL |SESSION )?"?\w+\.`)
+var keptByBackend = regexp.MustCompile(`(?i)\b(set_config|current_setting|pg_backend_pid|pg_stat_activity)\b|(^|; )SET (LOCAL |SESSION )?"?\w+\.`)
 
 func (s *shortcuts) noteRequest(r *proxy.Request) {
 	if r.Protocol != proxy.Postgres {
 		return
 	}
 	s.usesPostgres.Store(true)
-	if _, isKnown := s.statements.LoadOrStore(r.Text, true); !isKnown && customSetting.MatchString(r.Text) {
-		s.makesSettings.Store(true)
+	if _, isKnown := s.statements.LoadOrStore(r.Text, true); !isKnown && keptByBackend.MatchString(r.Text) {
+		s.noticesReuse.Store(true)
 	}
 }
 
 // ReuseBackends lets the programs of a plan take the Postgres backends of earlier ones, if that is allowed.
 func (r *Run) ReuseBackends(allowed playscenes.Shortcuts) {
-	if allowed.Has(playscenes.ReusedBackends) && !r.rig.MakesCustomSettings() {
+	if allowed.Has(playscenes.ReusedBackends) && !r.rig.MayNoticeReuse() {
 		r.Pool = r.Lane.Pool
 	}
 }
@@ -53,12 +53,12 @@ func (r *Run) ReuseBackends(allowed playscenes.Shortcuts) {
 func (r *Rig) TryReuse(ctx context.Context, t *playscenes.Series) (failed *playscenes.Outcome, err error) {
 	const rounds = 3 // the pool has to recognise the server, and to get a backend
 	t.Optional |= playscenes.ReusedBackends
-	for n := 0; n < rounds && r.usesPostgres.Load() && !r.MakesCustomSettings(); n++ {
+	for n := 0; n < rounds && r.usesPostgres.Load() && !r.MayNoticeReuse(); n++ {
 		o, err := t.PlayAlone(ctx, t.FirstScenes()[0], playscenes.ReusedBackends)
 		if err != nil || o.Violated() || slices.ContainsFunc(o.Log.Events, isErrorOfProgram) {
 			r.Forbid(playscenes.ReusedBackends)
-			r.Observe("each worker got new Postgres backends, which is slower, because a plan went differently on reused ones")
-			if err == nil && o.IsProof() {
+			r.Observe("each worker got new Postgres backends, which is slower, because a plan went wrong when the kit tried reused ones")
+			if err == nil && o.Violated() {
 				return t.Confirm(ctx, o)
 			}
 			break

@@ -1,9 +1,8 @@
 package instance
 
 import (
+	"bytes"
 	"slices"
-
-	"github.com/effectonce/effectonce/chaos/proxy"
 )
 
 // AddAddress tells the host of an address that only its worker was given, in each form that a request may carry.
@@ -13,13 +12,33 @@ func (h *Host) AddAddress(forms [][]byte) {
 	h.addresses = append(h.addresses, forms...)
 }
 
-// HasStoredAddress reports whether such an address has gone to a server, where other workers can read it.
-func (i *Instance) HasStoredAddress() bool { return i.host.hasStored.Load() }
+// HasReadAddressOf reports whether a server has told this instance such an address of another one.
+func (i *Instance) HasReadAddressOf(other *Instance) bool {
+	_, has := i.readAddresses.Load(other.host)
+	return has
+}
 
-func (h *Host) noticeAddress(r *proxy.Request) {
+// ReadReply looks for the addresses of the other instances of the plan.
+func (g gate) ReadReply(reply []byte) {
+	group := g.group.Load()
+	if group == nil || g.host.allAddresses() == nil {
+		return
+	}
+	for _, c := range group.all() {
+		owner := c.Instance.host
+		if slices.ContainsFunc(owner.allAddresses(), func(address []byte) bool { return bytes.Contains(reply, address) }) {
+			g.readAddresses.Store(owner, true)
+		}
+	}
+}
+
+func (h *Host) allAddresses() [][]byte {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if slices.ContainsFunc(h.addresses, func(address []byte) bool { return r.Index(address) >= 0 }) {
-		h.hasStored.Store(true)
-	}
+	return h.addresses
+}
+
+// MayStillCall reports whether the code of a call runs on in the test's process, as it can after a crash.
+func (i *Instance) MayStillCall() bool {
+	return !i.HasProcesses() && slices.ContainsFunc(i.running(), func(c *Call) bool { return c.script.Background == nil })
 }

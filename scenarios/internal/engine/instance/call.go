@@ -20,6 +20,8 @@ type Script struct {
 	Decide func(*Stop) plan.Fault
 	// Stepwise parks the call at each stop whose order matters, until [Call.Continue].
 	Stepwise bool
+	// SkipsIncidental takes those requests for no step; see [Stop.IsIncidental].
+	SkipsIncidental bool
 	// Scans says that the call reads its way through a Redis. How many reads that takes depends on other keys, so each of them
 	// belongs to the step before it, and stays out of the trace.
 	Scans bool
@@ -118,6 +120,9 @@ func (g *Group) Go(ctx context.Context, i *Instance, script Script, do func(cont
 	i.calls = append(i.calls, c)
 	i.mu.Unlock()
 	g.add(c)
+	if i.group.Swap(g) != g {
+		i.readAddresses.Clear()
+	}
 	i.hasBackground.CompareAndSwap(false, script.Background != nil)
 	unlink := context.AfterFunc(i.life, cancel)
 	go goexit.Run(ctx, func() error { return c.run(callCtx, do) }, func(err error) {

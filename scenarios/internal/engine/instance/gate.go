@@ -18,7 +18,6 @@ func (g gate) Arrived(r *proxy.Request) {
 		return
 	}
 	g.noticeDatabase(r)
-	g.host.noticeAddress(r)
 	g.host.hasAsked.Store(true)
 	g.mu.Lock()
 	if !r.InTransaction {
@@ -150,12 +149,16 @@ func (s *Stop) logReply(at time.Time) {
 	default:
 		s.logAt(at, model.Statement, r.Text+" → "+reply.Summary)
 	}
+	brokenAt := time.Now()
+	if reply.Broken != "" { // the server frees the locks before the reply ends, so a rival may be ahead of it
+		brokenAt = at.Add(time.Microsecond)
+	}
 	switch row := rowOf(plan.Fault(reply.Broken)); {
 	case reply.Lost && reply.Executed:
-		s.log(model.LostReply, r.Name)
+		s.logAt(brokenAt, model.LostReply, r.Name)
 	case reply.Lost:
-		s.log(model.LostRequest, r.Name)
+		s.logAt(brokenAt, model.LostRequest, r.Name)
 	case row != nil:
-		s.log(row.event, r.Name)
+		s.logAt(brokenAt, row.event, r.Name)
 	}
 }

@@ -38,6 +38,8 @@ type Instance struct {
 
 	databases     *databases
 	hasBackground atomic.Bool
+	group         atomic.Pointer[Group] // of its latest call
+	readAddresses sync.Map              // the hosts that they belong to, in that group
 
 	mu       sync.Mutex // also guards the calls
 	calls    []*Call    // that have not returned

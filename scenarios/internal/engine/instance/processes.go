@@ -30,9 +30,8 @@ type Process interface {
 
 // Host has the processes of an instance. It can outlive that instance, see [Instance.Spare].
 type Host struct {
-	end       context.CancelFunc // of Env.Alive
-	hasAsked  atomic.Bool        // a server
-	hasStored atomic.Bool        // one of its addresses
+	end      context.CancelFunc // of Env.Alive
+	hasAsked atomic.Bool        // a server
 
 	mu           sync.Mutex
 	tenant       *Instance

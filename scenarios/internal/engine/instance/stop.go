@@ -20,7 +20,7 @@ type Stop struct {
 	Request *proxy.Request
 	Number  int
 	Reply   proxy.Reply
-	// IsIncidental says that no worker can change the reply, so the request is no step of a schedule.
+	// IsIncidental says that no worker can change the reply. A new connection may send it, and a used one not.
 	IsIncidental bool
 
 	// A point. The executor fills these in for [Call.At].
@@ -139,10 +139,12 @@ func (s *Stop) text() string {
 // hasOrder reports whether another worker could tell when this happens. A rollback publishes nothing.
 func (s *Stop) hasOrder() bool {
 	if s.Request != nil {
-		return s.Request.Role != proxy.Rollback && !s.continuesScan() && !s.IsIncidental
+		return s.Request.Role != proxy.Rollback && !s.continuesScan() && !s.isSkipped()
 	}
 	return s.External && s.Point == plan.BeforeEffect
 }
+
+func (s *Stop) isSkipped() bool { return s.IsIncidental && s.Call.script.SkipsIncidental }
 
 func (s *Stop) continuesScan() bool {
 	return s.Call.script.Scans && s.Number > 1 && s.Request.Protocol == proxy.Redis && s.Request.Role == proxy.Read
@@ -156,7 +158,7 @@ func (s *Stop) IsPreamble() bool {
 		return s.missedScript()
 	}
 	verb, _, _ := strings.Cut(r.Text, " ")
-	return r.Role == proxy.Begin || r.Role == proxy.Prepare || strings.EqualFold(verb, "SET") || s.IsIncidental
+	return r.Role == proxy.Begin || r.Role == proxy.Prepare || strings.EqualFold(verb, "SET") || s.isSkipped()
 }
 
 // missedScript reports whether Redis did not know a script yet. The driver then sends its text.
@@ -209,7 +211,7 @@ func (s *Stop) unpark() (wasParked bool) {
 func (s *Stop) leave(f plan.Fault) {
 	c := s.Call
 	c.Instance.mu.Lock()
-	if s.IsPreamble() && !s.IsIncidental && c.script.Stepwise && f != plan.Crash {
+	if s.IsPreamble() && !s.isSkipped() && c.script.Stepwise && f != plan.Crash {
 		ticket := f
 		c.ticket, f = &ticket, plan.NoFault
 	}
