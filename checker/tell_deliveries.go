@@ -173,7 +173,7 @@ func wordsOf(l *model.DeliveryLog) map[model.DeliveryStep]string {
 		model.ServerCrashed:  "THE SERVER CRASHES",
 		model.ServerLostData: "the server has lost data",
 		model.KeyedEffect:    "THE EFFECT HAPPENS under a new key",
-		model.CallRefused:    "a call to its address of the provider is refused",
+		model.CallRefused:    "the provider refuses a call that seems to be its own",
 		model.EffectReplayed: "the provider knows the key",
 	}
 	if maps.Copy(words, loopWords(l)); l.Has(model.InLoop) {

@@ -220,10 +220,12 @@ func (x *execution) areJobsAtRest() bool {
 			return false
 		}
 	}
-	return quiet >= least && !slices.ContainsFunc(free, func(b *background) bool { return b.awaitsReply() || b.mayBeClaiming() || b.mayRetry() })
+	return quiet >= least && !slices.ContainsFunc(free, func(b *background) bool {
+		return b.awaitsReply() || b.mayBeClaiming() || b.mayBeInJob() || b.mayRetry()
+	})
 }
 
-// slowRequest ends the wait for a request that may be blocked by a stalled worker.
+// slowRequest ends the wait for a worker that may be blocked by a stalled one, or in a back-off.
 const slowRequest = time.Second
 
 // mayBeClaiming reports whether the worker's first claim since the last event is on its way. Meanwhile another worker skips the
@@ -237,6 +239,13 @@ func (b *background) mayBeClaiming() bool {
 		}
 	}
 	return false
+}
+
+// mayBeInJob reports whether the worker has not asked for the next job since its last one moved. The poll of another worker says
+// nothing about that.
+func (b *background) mayBeInJob() bool {
+	claim := b.of.suite.jobs.claim
+	return claim != "" && b.polled[claim].Before(b.movedAt) && !b.waitsIn(claim) && time.Since(b.movedAt) < slowRequest
 }
 
 // mayRetry reports whether a driver can still be in its back-off after a fault. Nothing shows that on the wire.

@@ -2,6 +2,7 @@ package handlertest
 
 import (
 	"slices"
+	"time"
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
@@ -15,12 +16,29 @@ func (c *consumer) callerOf(r *observe.Request) *consumer {
 	if x == nil || !r.Relayed || c.IsDead() && c.MayStillCall() {
 		return c
 	}
-	callers := slices.DeleteFunc(x.atWork(), func(other *consumer) bool { return other != c && !other.HasReadAddressOf(c.Instance) })
+	lacksAddress := func(other *consumer) bool { return other != c && !other.HasReadAddressOf(c.Instance) }
+	if crashed := slices.DeleteFunc(x.crashedBetweenStops(), lacksAddress); len(crashed) > 0 {
+		return crashed[0] // a live caller can try again, but an effect of a dead one would count against it
+	}
+	callers := slices.DeleteFunc(x.atWork(), lacksAddress)
 	if len(callers) == 0 || slices.Contains(callers, c) && !x.suite.sharesAddresses.Load() {
 		return c
 	}
 	x.suite.sharesAddresses.Store(true)
 	return callers[0]
+}
+
+// crashedBetweenStops returns the dead consumers whose job may have a call on its way.
+func (x *execution) crashedBetweenStops() (all []*consumer) {
+	x.suite.jobs.mu.Lock()
+	defer x.suite.jobs.mu.Unlock()
+	for _, b := range x.backgrounds {
+		c := b.consumer
+		if c.IsDead() && b.isAtWork.Load() && !b.hasFailed() && !c.wasRefused.Load() && time.Since(b.movedAt) < slowRequest {
+			all = append(all, c)
+		}
+	}
+	return all
 }
 
 // atWork returns the consumers that can call the provider now. First comes the one whose job has moved last.
@@ -40,7 +58,7 @@ func (x *execution) atWork() (all []*consumer) {
 	return all
 }
 
-// logRefusal notes the first call to the address of a dead consumer. A live one may have made it, with an address that the kit has
+// logRefusal notes the first call of a dead consumer. A live one may have made it, with an address that the kit has
 // not seen it read.
 func (c *consumer) logRefusal(r *observe.Request) {
 	x := c.serves.Load()

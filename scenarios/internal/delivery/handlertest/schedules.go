@@ -79,7 +79,7 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 		return judged(o)
 	}
 	isSlow := !s.reusesBackends() || s.hasJobs() || s.starts.Load() > int64(quickStart) && !s.sparesProcesses()
-	return &search.Search{Starts: len(races), Later: later, AtOnce: atOnce, InRealTime: !m.alone, Insists: s.hasJobs(), Slow: isSlow, Play: play}, nil
+	return &search.Search{Starts: len(races), Later: later, AtOnce: atOnce, InRealTime: !m.alone, Insists: s.hasJobs() || s.loop != nil, Slow: isSlow, Play: play}, nil
 }
 
 func (s *suite) playSchedule(ctx context.Context, r race, schedule *search.Schedule, faults []plan.Fault, m mode) (o *playscenes.Outcome, err error) {

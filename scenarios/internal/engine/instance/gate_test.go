@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/alicebob/miniredis/v2"
 	"github.com/alicebob/miniredis/v2/server"
@@ -121,4 +122,21 @@ func TestServerReportsBlockedCall(t *testing.T) {
 	unlock()
 	waiter.wait(c)
 	waiter.wantLog(plan.NoFault, steps{model.WaitsForLock, model.Statement})
+}
+
+func TestFaultIsLoggedWhenItsRequestLeaves(t *testing.T) {
+	w, _ := startOnRedis(t)
+	var events []Event
+	script := once(plan.ServerError)
+	script.Log = func(e Event) {
+		w.recording.Lock()
+		defer w.recording.Unlock()
+		events = append(events, e)
+	}
+	w.settle(w.group.Go(t.Context(), w.Instance, script, w.increment), Returned)
+	w.recording.Lock()
+	defer w.recording.Unlock()
+	if len(events) != 2 || events[1].What != model.ServerError || events[1].At.Sub(events[0].At) != time.Microsecond {
+		t.Errorf("the events are %+v, want the fault right after its statement", events)
+	}
 }
