@@ -15,6 +15,8 @@ func TestEachFieldChangesHash(t *testing.T) {
 		switch field.Kind() {
 		case reflect.String:
 			field.SetString("x")
+		case reflect.Struct:
+			field.Field(0).SetString("x")
 		case reflect.Bool:
 			field.SetBool(true)
 		default:
