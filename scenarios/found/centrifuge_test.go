@@ -9,6 +9,7 @@ import (
 
 	"github.com/centrifugal/centrifuge"
 
+	"github.com/effectonce/effectonce/adapters/namespaces"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/redistest"
@@ -61,9 +62,18 @@ func TestCentrifugeMemoryBrokerMixesChannels(t *testing.T) {
 func TestCentrifugeRedisBrokerMixesChannels(t *testing.T) {
 	t.Parallel()
 	server := redistest.Database(t)
-	o := scenarios.Must(server.Connect(t.Context(), "", server.Upstreams)).Options()
+	name := namespaces.New(1, 1) // without one, a parallel test may crash the server
+	if err := server.Prepare(t.Context(), name); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := server.Drop(context.Background(), name); err != nil {
+			t.Error(err)
+		}
+	})
+	o := scenarios.Must(server.Connect(t.Context(), name, server.Upstreams)).Options()
 	mustFind(t, "KeysIndependent", publish(func(node *centrifuge.Node) error {
-		shard, err := centrifuge.NewRedisShard(node, centrifuge.RedisShardConfig{Address: o.Addr, Password: o.Password})
+		shard, err := centrifuge.NewRedisShard(node, centrifuge.RedisShardConfig{Address: o.Addr, Password: o.Password, DB: o.DB})
 		if err != nil {
 			return err
 		}
