@@ -137,3 +137,13 @@ func TestAdviceNamesTheRightStatement(t *testing.T) {
 		}
 	}
 }
+
+func TestCommitBeforeWatchedWorkGetsItsRemedy(t *testing.T) {
+	const lacks = `m1 delivery=0 w0 result-short "orders"; ` + endsPassed
+	for events, hasRemedy := range map[string]bool{loopCommits + loopReads: true, loopReads + loopCommits: false} {
+		r := judgedLoop(t, loopPublished+events+lacks)
+		if got := r.Reasons[0].Advice != ""; got != hasRemedy {
+			t.Errorf("want a remedy: %t\n%s", hasRemedy, r.Explain())
+		}
+	}
+}

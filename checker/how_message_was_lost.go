@@ -150,3 +150,10 @@ func (m *message) fateAfter(l *model.DeliveryLog, commit model.DeliveryEvent) st
 	}
 	return ""
 }
+
+// wasPassedBeforeWork reports whether the loop began a message only after a commit had passed it.
+func (m *message) wasPassedBeforeWork() bool {
+	own, _ := m.last(model.EndsPassed)
+	commit, isPassed := m.passing(own.Partition, own.Offset)
+	return isPassed && m.progressAt(commit) == unread && m.has(model.Delivered)
+}

@@ -124,7 +124,10 @@ func (j *loopJudge) explainLoss(m *message) (string, advice) {
 	if missing := m.missingEffect(); missing != "" && (j.isBroken(model.LateRequest, model.StandsBefore) || j.facts.has(model.EffectFails)) {
 		sentence += "; " + missing
 	} else if missing != "" { // nothing failed, so the log does not show how far the work was
-		sentence, found = fmt.Sprintf("%s counts as done, but %s", j.name(m), missing), advice{}
+		sentence = fmt.Sprintf("%s counts as done, but %s", j.name(m), missing)
+		if !m.wasPassedBeforeWork() {
+			found = advice{}
+		}
 		if both := racing(j.messages); len(both) > 0 {
 			sentence, found = "two consumers handled different messages at once, and "+missing, j.adviseOnRace(both)
 		}

@@ -99,9 +99,20 @@ func (x *execution) awaitDeferred(ctx context.Context) {
 	}
 }
 
+// awaitWorkAfterCommit is for a loop that commits first. In a plan without faults, chance would decide whether the end
+// of the test cuts its work short. The scenes with a fault show that loss each time.
+func (x *execution) awaitWorkAfterCommit(ctx context.Context) {
+	if rig.Locked(&x.Mu, func() bool { return x.fired == 0 && x.hasLost() }) {
+		x.wait(ctx, quietFor, func() bool { return !x.hasLost() })
+		x.Check("look at the messages", x.look(ctx))
+	}
+}
+
 // stop ends all consumers. After it, nobody has a message in memory.
 func (x *execution) stop(ctx context.Context) error {
-	if x.awaitDeferred(ctx); rig.Locked(&x.Mu, x.hasLost) {
+	x.awaitDeferred(ctx)
+	x.awaitWorkAfterCommit(ctx)
+	if rig.Locked(&x.Mu, x.hasLost) {
 		x.killAll() // whoever still has the message in memory loses it
 	} else {
 		x.askAll(ctx)
