@@ -3,7 +3,6 @@ package handlertest
 import (
 	"context"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/envelope"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -72,10 +72,6 @@ type jobState struct {
 // exchange is a kind of request with its reply.
 type exchange struct{ kind, reply string }
 
-func (e exchange) foundNothing() bool {
-	return slices.Contains([]string{"nil", "0", "0 rows", "UPDATE 0", "DELETE 0"}, e.reply)
-}
-
 // followJobs gives a new consumer its background, before its code runs.
 func (x *execution) followJobs(ctx context.Context, c *consumer, worker int) {
 	b := &background{
@@ -95,7 +91,7 @@ func (x *execution) followJobs(ctx context.Context, c *consumer, worker int) {
 
 // takes is [instance.Script.Background]. Nobody knows yet whose transaction a BEGIN opens, and it changes nothing.
 func (b *background) takes(r *proxy.Request, deliveryIsFree bool) bool {
-	s, kind := b.of.suite, kindOf(r)
+	s, kind := b.of.suite, statement.Kind(r)
 	_, isPoll := s.jobs.polls.Load(kind)
 	switch {
 	case r.Role == proxy.Begin || r.Role == proxy.Rollback && r.InTransaction:
@@ -132,7 +128,7 @@ func kindOfJobStop(stop *instance.Stop) string {
 	case r == nil || stop.Number == 0 || r.Role == proxy.Begin || r.Role == proxy.Rollback:
 		return ""
 	}
-	return kindOf(stop.Request)
+	return statement.Kind(stop.Request)
 }
 
 // decide returns the fault of a delivery whose step names this stop of a job.
@@ -149,7 +145,7 @@ func (b *background) decide(stop *instance.Stop) plan.Fault {
 		b.arrived[stop] = time.Now()
 	}
 	if stop.Request != nil && x.learnsPolls { // one that blocks may never end
-		known.polls.LoadOrStore(kindOf(stop.Request), &poll{blocks: mayBlock(stop.Request)})
+		known.polls.LoadOrStore(statement.Kind(stop.Request), &poll{blocks: statement.MayBlock(stop.Request)})
 	}
 	f := plan.NoFault
 	for _, d := range armed {
@@ -221,26 +217,19 @@ func (d *delivery) fire() (isFirst bool) {
 	return isFirst
 }
 
-// mayBlock reports whether a request can wait at the server until there is a job.
-func mayBlock(r *proxy.Request) bool {
-	command := kindOf(r)
-	return r.Protocol == proxy.Redis && (strings.HasPrefix(command, "XREAD") && strings.Contains(strings.ToUpper(r.Text), "BLOCK") || slices.Contains(
-		[]string{"BLPOP", "BRPOP", "BLMPOP", "BLMOVE", "BRPOPLPUSH", "BZPOPMIN", "BZPOPMAX", "BZMPOP"}, command))
-}
-
 // holdBack delays a request while the data is aged. It also delays a poll while a job is stored, if the plan needs the next poll to be
 // the claim.
 func (b *background) holdBack(r *proxy.Request) {
 	x, known := b.of, &b.of.suite.jobs
-	_, isPoll := known.polls.Load(kindOf(r))
+	_, isPoll := known.polls.Load(statement.Kind(r))
 	isStoring := func() bool {
 		return slices.ContainsFunc(x.running(), func(d *delivery) bool { return (x.learnsJobs || d.step.Point == plan.InJob) && d.Stop() == nil })
 	}
-	comesFirst := func() bool { return x.breaksClaim && mayBlock(r) && len(x.begun()) == 0 } // it would be at the server already
+	comesFirst := func() bool { return x.breaksClaim && statement.MayBlock(r) && len(x.begun()) == 0 } // it would be at the server already
 	isFrozen := func() bool {
 		known.mu.Lock()
 		defer known.mu.Unlock()
-		if r.InTransaction || !x.isFrozen || b.hasFailed() && x.ownersSend(kindOf(r)) {
+		if r.InTransaction || !x.isFrozen || b.hasFailed() && x.ownersSend(statement.Kind(r)) {
 			return false
 		}
 		b.heldAt = time.Now()

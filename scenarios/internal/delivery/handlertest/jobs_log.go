@@ -1,7 +1,6 @@
 package handlertest
 
 import (
-	"regexp"
 	"time"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
@@ -9,6 +8,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -28,7 +28,7 @@ func (b *background) logStop(e instance.Event) {
 	if r != nil && x.namedBy(r) > 0 {
 		b.latest = x.namedBy(r)
 	}
-	if r != nil && mayBlock(r) { // it was sent before there was a job
+	if r != nil && statement.MayBlock(r) { // it was sent before there was a job
 		e.At = time.Now()
 	}
 	switch {
@@ -48,15 +48,15 @@ func (b *background) logStop(e instance.Event) {
 // isProgress notes a request that has ended, and reports whether it belongs to a job.
 func (b *background) isProgress(stop *instance.Stop, hasBegun, isBeside bool) bool {
 	x, known, r := b.of, &b.of.suite.jobs, stop.Request
-	kind, arrived := kindOf(r), b.arrived[stop]
+	kind, arrived := statement.Kind(r), b.arrived[stop]
 	seen := exchange{kind, stop.Reply.Summary}
 	delete(b.arrived, stop)
 	b.sent[kind] = arrived
 	if x.learnsPolls {
-		known.notePoll(seen, b.polled[kind], search.MayHaveWritten(stop) && !seen.foundNothing())
+		known.notePoll(seen, b.polled[kind], search.MayHaveWritten(stop) && !statement.FoundNothing(seen.reply))
 	}
-	isOutsideJob := len(b.jobs) == 0 || mayBlock(r) || len(known.stops) > 0 && countOf(known.stops, kind) == 0
-	if isOutsideJob && seen.foundNothing() && x.namedBy(r) == 0 {
+	isOutsideJob := len(b.jobs) == 0 || statement.MayBlock(r) || len(known.stops) > 0 && countOf(known.stops, kind) == 0
+	if isOutsideJob && statement.FoundNothing(seen.reply) && x.namedBy(r) == 0 {
 		known.idle[seen] = true // it is too rare for the kit to have seen it
 	}
 	wasInJob := b.inJob[r.Connection]
@@ -77,7 +77,7 @@ func (b *background) isProgress(stop *instance.Stop, hasBegun, isBeside bool) bo
 	}
 	if kindOfJobStop(stop) != "" {
 		b.pass(jobStop{
-			kind: kind, name: nameInJob(r), errors: stop.ServerErrors(),
+			kind: kind, name: statement.NameWithTable(r), errors: stop.ServerErrors(),
 			inTransaction: r.InTransaction && r.Protocol != proxy.Redis, isPrompt: b.polled[kind].Before(x.stirredAt),
 		})
 	}
@@ -95,17 +95,6 @@ func (b *background) beginsAnew(kind string) bool {
 	}
 	b.failedLate, b.hasGivenUp = false, false
 	return isOver
-}
-
-// writtenTable finds the main part of a statement that may begin with WITH.
-var writtenTable = regexp.MustCompile(`(?i)(?:^|[()]\s*)((?:INSERT INTO|UPDATE|DELETE FROM) [\w."]+)`)
-
-// nameInJob has the table, because the statements of a queue are long and alike.
-func nameInJob(r *proxy.Request) string {
-	if found := writtenTable.FindStringSubmatch(r.Text); found != nil && r.Protocol != proxy.Redis {
-		return found[1]
-	}
-	return nameOf(r)
 }
 
 func (b *background) pass(s jobStop) {

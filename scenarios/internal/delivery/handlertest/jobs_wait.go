@@ -13,6 +13,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -233,8 +234,8 @@ const slowRequest = time.Second
 func (b *background) mayBeClaiming() bool {
 	x := b.of
 	for stop, at := range b.arrived {
-		kind := kindOf(stop.Request)
-		if x.suite.jobs.isClaim(kind) && !mayBlock(stop.Request) && b.polled[kind].Before(x.stirredAt) && time.Since(at) < slowRequest {
+		kind := statement.Kind(stop.Request)
+		if x.suite.jobs.isClaim(kind) && !statement.MayBlock(stop.Request) && b.polled[kind].Before(x.stirredAt) && time.Since(at) < slowRequest {
 			return true
 		}
 	}
@@ -254,7 +255,7 @@ func (b *background) mayRetry() bool { return time.Since(b.failedAt) < instance.
 // waitsIn reports whether a blocking poll has found no job.
 func (b *background) waitsIn(kind string) bool {
 	for stop, at := range b.arrived {
-		if r := stop.Request; mayBlock(r) && kindOf(r) == kind && min(time.Since(at), time.Since(b.of.stirredAt)) > timeout.CheckEvery {
+		if r := stop.Request; statement.MayBlock(r) && statement.Kind(r) == kind && min(time.Since(at), time.Since(b.of.stirredAt)) > timeout.CheckEvery {
 			return true
 		}
 	}
@@ -270,7 +271,7 @@ func (x *execution) isMidway() bool {
 // awaitsReply reports whether a request that is no poll is on its way.
 func (b *background) awaitsReply() bool {
 	for stop := range b.arrived {
-		if _, isPoll := b.of.suite.jobs.polls.Load(kindOf(stop.Request)); !isPoll && stop.Number > 0 && time.Since(b.arrived[stop]) < instance.DefaultPatience {
+		if _, isPoll := b.of.suite.jobs.polls.Load(statement.Kind(stop.Request)); !isPoll && stop.Number > 0 && time.Since(b.arrived[stop]) < instance.DefaultPatience {
 			return true
 		}
 	}

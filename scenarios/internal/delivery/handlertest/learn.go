@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
@@ -14,6 +13,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -105,16 +105,12 @@ func (s *suite) learnProfile(ctx context.Context) error {
 	return s.findSharedLock(ctx, stalls+"; w2 deliver k1")
 }
 
-func nameOf(r *proxy.Request) string {
-	return strings.NewReplacer("query: ", "", "execute: ", "").Replace(r.Name)
-}
-
 func (x *execution) requestsOf(d *delivery) (all []request) {
 	names := requestNames{}
 	for _, stop := range d.Trace() {
 		r := stop.Request
 		all = append(all, request{
-			name: nameOf(r), text: x.withoutIDs(r.Text), reply: stop.Reply.Summary, sent: names.next(x, r),
+			name: statement.Name(r), text: x.withoutIDs(r.Text), reply: stop.Reply.Summary, sent: names.next(x, r),
 			inTransaction: r.InTransaction && r.Protocol != proxy.Redis, errors: stop.ServerErrors(),
 		})
 	}
@@ -177,7 +173,7 @@ func (s *suite) findEffectRequest(ctx context.Context) error {
 		tables = []string{"effectonce", "effectonce_effects"}
 	}
 	watched := slices.DeleteFunc(slices.Clone(writes), func(text string) bool {
-		return !slices.ContainsFunc(tables, func(table string) bool { return observe.Mentions(text, table) })
+		return !slices.ContainsFunc(tables, func(table string) bool { return statement.Mentions(text, table) })
 	})
 	if writes = append(writes, watched...); len(writes) > 0 {
 		s.effectRequest = writes[len(writes)-1]

@@ -2,13 +2,12 @@ package handlertest
 
 import (
 	"context"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -54,12 +53,6 @@ func (l *lookups) note(r *proxy.Request) {
 	}
 }
 
-var (
-	sources = regexp.MustCompile(`\b(?:from|join)\s+([^\s;)]+)`)
-	// listsTables matches a FROM with a comma, whose further tables sources would miss.
-	listsTables = regexp.MustCompile(`\bfrom\b.*,|\btable\b`)
-)
-
 // has reports whether a request only reads tables that nothing writes. A view is no such table. In a transaction it is none, because
 // a read may take the snapshot there.
 func (l *lookups) has(r *proxy.Request) bool {
@@ -71,10 +64,10 @@ func (l *lookups) has(r *proxy.Request) bool {
 	if is, isKnown := l.known[r.Text]; isKnown {
 		return is
 	}
-	text := strings.NewReplacer(`"`, "", "`", "").Replace(strings.ToLower(r.Text))
-	tables := sources.FindAllStringSubmatch(text, -1)
-	is := tables != nil && !listsTables.MatchString(text) && !slices.ContainsFunc(tables, func(found []string) bool {
-		return !slices.Contains(l.unchanged, found[1]) || slices.ContainsFunc(l.writes, func(write string) bool { return observe.Mentions(write, found[1]) })
+	tables := statement.Sources(r.Text)
+	is := tables != nil && !slices.ContainsFunc(tables, func(table string) bool {
+		isWritten := slices.ContainsFunc(l.writes, func(write string) bool { return statement.Mentions(write, table) })
+		return isWritten || !slices.Contains(l.unchanged, table)
 	})
 	if l.known == nil {
 		l.known = map[string]bool{}

@@ -13,6 +13,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/solo"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -157,7 +158,7 @@ func (d *delivery) awaitTrail(ctx context.Context, failed bool) {
 	l, way := d.of.suite.loop, fmt.Sprint(failed, d.points.Load())
 	trace := d.Trace()
 	for _, stop := range trace {
-		way += kindOf(stop.Request) + d.of.withoutIDs(stop.Reply.Summary)
+		way += statement.Kind(stop.Request) + d.of.withoutIDs(stop.Reply.Summary)
 	}
 	known := rig.Locked(&l.mu, func() trail { return l.trails[way] })
 	first, steps, isUsual := len(trace)+int(d.points.Load()), 0, true

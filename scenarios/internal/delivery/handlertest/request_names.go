@@ -8,6 +8,7 @@ import (
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -19,7 +20,7 @@ type requestNames map[string]int
 func (seen requestNames) next(x *execution, r *proxy.Request) plan.RequestName {
 	text := r.Text
 	if r.Protocol == proxy.Redis {
-		text = kindOf(r)
+		text = statement.Kind(r)
 	}
 	verb, _, _ := strings.Cut(strings.Replace(r.Text, "EVALSHA", "EVAL", 1), " ")
 	kind := plan.KindOf(verb, strings.ReplaceAll(text, x.Lane.Namespace, ""))

@@ -12,6 +12,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -227,7 +228,7 @@ func (d *delivery) leftBehind() string {
 	for _, stop := range d.Trace() {
 		r, reply := stop.Request, stop.Reply
 		worked := reply.Executed && !reply.Failed && !reply.Lost
-		if worked && r.Role == proxy.Statement && !isSessionLock(r.Text) && !stop.IsIncidental {
+		if worked && r.Role == proxy.Statement && !statement.IsSessionLock(r.Text) && !stop.IsIncidental {
 			open[r.Session] = append(open[r.Session], d.of.withoutIDs(r.Text))
 		}
 		if !reply.InTransaction {
@@ -241,10 +242,4 @@ func (d *delivery) leftBehind() string {
 		kept = append(kept, "done")
 	}
 	return strings.Join(kept, "\n")
-}
-
-// isSessionLock reports whether a statement only takes or frees a lock that ends with its connection.
-func isSessionLock(text string) bool {
-	text = strings.ToLower(text)
-	return strings.HasPrefix(text, "select") && (strings.Contains(text, "_advisory_") || strings.Contains(text, " get_lock(") || strings.Contains(text, " release_lock("))
 }

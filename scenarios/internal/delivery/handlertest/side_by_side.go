@@ -3,13 +3,13 @@ package handlertest
 import (
 	"context"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -30,23 +30,11 @@ type concurrency struct {
 	knowsUsual, hasPeriodic, sendsTogether atomic.Bool
 }
 
-// kindOf is the same for all messages. The text of a Redis command has its key, and a script has two names.
-func kindOf(r *proxy.Request) string {
-	if r.Protocol != proxy.Redis {
-		return r.Text
-	}
-	command, rest, _ := strings.Cut(r.Text, " ")
-	if script, _, _ := strings.Cut(rest, " "); strings.HasPrefix(command, "EVAL") {
-		return script
-	}
-	return command
-}
-
 func kindOfStop(s *instance.Stop) string {
 	if s.Request == nil {
 		return s.Name
 	}
-	return kindOf(s.Request)
+	return statement.Kind(s.Request)
 }
 
 func has(m *sync.Map, kind string) bool {
@@ -62,7 +50,7 @@ func (c *concurrency) learn(into *sync.Map, kind string) {
 
 // classify is [instance.Script.Classify].
 func (d *delivery) classify(a instance.Arrival) instance.Class {
-	c, kind := &d.of.suite.concurrency, kindOf(a.Request)
+	c, kind := &d.of.suite.concurrency, statement.Kind(a.Request)
 	d.of.suite.lookups.note(a.Request)
 	switch learns := !c.knowsUsual.Load(); {
 	case learns && a.WaitsAt == nil && d.step.Fault != plan.Stall:

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 )
 
 // A silent worker sleeps, or waits for a lock in the process. Only one that sleeps goes on while its rival stands still.
@@ -60,5 +61,5 @@ func (d *delivery) place() string {
 		return ""
 	}
 	last := trace[len(trace)-1]
-	return kindOf(last.Request) + " " + d.of.withoutIDs(last.Reply.Summary)
+	return statement.Kind(last.Request) + " " + d.of.withoutIDs(last.Reply.Summary)
 }

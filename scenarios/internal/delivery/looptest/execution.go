@@ -39,7 +39,7 @@ type execution struct {
 	// Mu guards the rest.
 	times  map[happening]int
 	worked time.Time // when the loop last sent a request for a message
-	// Writes that name no message, by [kindOf].
+	// Writes that name no message, by [statement.Kind].
 	nameless, namelessSinceCommit map[string]int
 
 	messages  []*message

@@ -7,6 +7,7 @@ import (
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -40,17 +41,17 @@ func (x *execution) attribute(c *consumer, s *instance.Stop) []*delivery {
 			x.suite.namesTables.Store(true)
 		}
 	}
-	if len(owners) == 0 && c.newest == nil && x.suite.nameless[kindOf(r)] > 0 && x.partitions == 1 && len(x.Running()) == 1 {
+	if len(owners) == 0 && c.newest == nil && x.suite.nameless[statement.Kind(r)] > 0 && x.partitions == 1 && len(x.Running()) == 1 {
 		owners = x.presumed(c, r) // its first request, such as a claim under a hashed key
-		x.namelessSinceCommit[kindOf(r)]++
+		x.namelessSinceCommit[statement.Kind(r)]++
 	}
 	open.deliveries = append(open.deliveries, owners...)
 	if len(owners) == 0 {
 		owners = open.deliveries
 	}
 	if len(owners) == 0 && r.Role == proxy.Statement {
-		x.nameless[kindOf(r)]++
-		x.namelessSinceCommit[kindOf(r)]++
+		x.nameless[statement.Kind(r)]++
+		x.namelessSinceCommit[statement.Kind(r)]++
 	}
 	if len(owners) == 0 && c.newest != nil {
 		owners = []*delivery{c.newest}
@@ -76,14 +77,6 @@ func (x *execution) attribute(c *consumer, s *instance.Stop) []*delivery {
 		}
 	}
 	return owners
-}
-
-// kindOf is the same for all messages. The text of a Redis command has its key.
-func kindOf(r *proxy.Request) string {
-	if r.Protocol == proxy.Redis {
-		return r.Name
-	}
-	return r.Text
 }
 
 // named returns the deliveries of the messages whose ids a request carries, in the order of the request. The caller holds x.Mu.

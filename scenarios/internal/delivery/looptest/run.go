@@ -48,7 +48,7 @@ type suite struct {
 	requests   int                            // see [setUp]
 	errors     map[int][]instance.ServerError // see [setUp]
 	repeats    int                            // how often a delivery repeats its first request
-	nameless   map[string]int                 // how often each message has a write without its id, by [kindOf]
+	nameless   map[string]int                 // how often each message has a write without its id, by [statement.Kind]
 	oneAtATime bool                           // see [suite.separate]
 	isSerial   bool                           // its broker hands out one message after the other, so plans on the same data would overlap more than it allows
 	holdsBack  bool                           // it leaves messages waiting until it ends, as a batch without a timer does

@@ -12,6 +12,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -266,5 +267,5 @@ func (s *suite) writesEffect(at *instance.Stop) bool {
 }
 
 func (w *watch) isNamedIn(r *proxy.Request) bool {
-	return r.Role == proxy.Statement && slices.ContainsFunc(w.tables, func(table string) bool { return observe.Mentions(r.Text, table) })
+	return r.Role == proxy.Statement && slices.ContainsFunc(w.tables, func(table string) bool { return statement.Mentions(r.Text, table) })
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
 
@@ -219,20 +220,11 @@ func (d *Data) Written(before, after map[string]string) (watched, others []strin
 	for _, name := range slices.Sorted(maps.Keys(after)) {
 		switch {
 		case before[name] == after[name]:
-		case slices.ContainsFunc(d.hooks, func(h hook) bool { return h.Role == adapters.Watches && Mentions(h.Query, name) }):
+		case slices.ContainsFunc(d.hooks, func(h hook) bool { return h.Role == adapters.Watches && statement.Mentions(h.Query, name) }):
 			watched = append(watched, name)
 		default:
 			others = append(others, name)
 		}
 	}
 	return watched, others
-}
-
-// Mentions reports whether a statement names a table, with its schema or without.
-func Mentions(statement, table string) bool {
-	words := func(text string) []string {
-		return strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return strings.ContainsRune(" \t\r\n.,;()\"`", r) })
-	}
-	name := words(table)
-	return len(name) > 0 && slices.Contains(words(statement), name[len(name)-1])
 }

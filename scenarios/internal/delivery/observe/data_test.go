@@ -37,20 +37,6 @@ func TestAcrossComparesData(t *testing.T) {
 	}
 }
 
-func TestMentionsMatchesWholeNames(t *testing.T) {
-	for statement, want := range map[string]bool{
-		"SELECT count(*) FROM orders;":  true,
-		`SELECT * FROM "shop"."Orders"`: true,
-		"INSERT INTO `orders`(id)":      true,
-		"SELECT * FROM old_orders":      false,
-		"SELECT * FROM shop.users":      false,
-	} {
-		if got := Mentions(statement, "shop.orders"); got != want {
-			t.Errorf("Mentions(%q) = %t, want %t", statement, got, want)
-		}
-	}
-}
-
 func TestWrittenSeparatesWatchedTables(t *testing.T) {
 	d := &Data{hooks: []hook{
 		{Hook: adapters.Hook{Role: adapters.Watches, Query: "SELECT * FROM orders, users"}},

@@ -3,10 +3,10 @@ package rig
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 )
 
 // This file looks at a passed plan for signs of a loss or a repeat that neither the counts nor the watches can show.
@@ -41,8 +41,7 @@ func (r *Run) doubtDroppedEffects() {
 func wayOfDuplicates(events []model.DeliveryEvent) (cameAgain, asNew bool) {
 	asked := map[int][]string{} // by delivery
 	for _, e := range events {
-		verb, _, _ := strings.Cut(strings.ToUpper(e.Detail), " ")
-		if e.Message == 1 && e.What == model.Statement && !slices.Contains([]string{"BEGIN", "START", "COMMIT", "ROLLBACK"}, verb) && e.Delivery != 0 {
+		if e.Message == 1 && e.What == model.Statement && !statement.ControlsTransaction(e.Detail) && e.Delivery != 0 {
 			asked[e.Delivery] = playscenes.AppendNew(asked[e.Delivery], e.Detail)
 		}
 	}

@@ -2,7 +2,6 @@ package rig
 
 import (
 	"context"
-	"regexp"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -10,6 +9,7 @@ import (
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 )
 
 // shortcuts is the set that a test may take. It only shrinks.
@@ -29,14 +29,12 @@ func (s *shortcuts) Forbid(some playscenes.Shortcuts) { s.forbidden.Or(uint32(so
 // MayNoticeReuse reports whether the code has named what a reused backend keeps: its pid, or a custom setting.
 func (s *shortcuts) MayNoticeReuse() bool { return s.noticesReuse.Load() }
 
-var keptByBackend = regexp.MustCompile(`(?i)\b(set_config|current_setting|pg_backend_pid|pg_stat_activity)\b|(^|; )SET (LOCAL |SESSION )?"?\w+\.`)
-
 func (s *shortcuts) noteRequest(r *proxy.Request) {
 	if r.Protocol != proxy.Postgres {
 		return
 	}
 	s.usesPostgres.Store(true)
-	if _, isKnown := s.statements.LoadOrStore(r.Text, true); !isKnown && keptByBackend.MatchString(r.Text) {
+	if _, isKnown := s.statements.LoadOrStore(r.Text, true); !isKnown && statement.NamesBackend(r.Text) {
 		s.noticesReuse.Store(true)
 	}
 }

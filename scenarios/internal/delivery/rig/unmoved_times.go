@@ -10,6 +10,7 @@ import (
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 )
 
 // This file is for times that a delivery writes and ageing does not move. Aged data is then in a state that waiting never makes.
@@ -45,25 +46,10 @@ func tellUnmoved(unmoved []observe.Unmoved) string {
 	return fmt.Sprintf("ageing does not move %s; %s", strings.Join(all, "; nor "), toMove)
 }
 
-// mayRead reports whether a statement can read a column. A plain INSERT only writes it.
-func mayRead(statement string, u observe.Unmoved) bool {
-	text := strings.ToUpper(strings.TrimSpace(statement))
-	if strings.HasPrefix(text, "INSERT") {
-		reads := slices.IndexFunc(strings.Fields(text), func(word string) bool {
-			return slices.Contains([]string{"SELECT", "(SELECT", "UPDATE", "RETURNING"}, word)
-		})
-		if reads < 0 {
-			return false
-		}
-		text = strings.Join(strings.Fields(text)[reads:], " ")
-	}
-	return observe.Mentions(statement, u.Table) && (observe.Mentions(text, u.Name) || strings.Contains(strings.ReplaceAll(text, "(*)", ""), "*"))
-}
-
 // noteReads needs Mu.
-func (r *Run) noteReads(statement string) {
+func (r *Run) noteReads(text string) {
 	for _, u := range r.rig.unmoved {
-		if !slices.Contains(r.unmoved, u) && mayRead(statement, u) {
+		if !slices.Contains(r.unmoved, u) && statement.MayRead(text, u.Table, u.Name) {
 			r.unmoved = append(r.unmoved, u)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -29,7 +30,7 @@ func (g gate) Arrived(r *proxy.Request) {
 		r.Release("")
 		return
 	}
-	s := &Stop{Call: c, Request: r, IsIncidental: isIncidental(r), transaction: g.begun[r.Connection]}
+	s := &Stop{Call: c, Request: r, IsIncidental: statement.IsIncidental(r), transaction: g.begun[r.Connection]}
 	g.requests[r] = s
 	class := c.classOf(r)
 	heartbeat := class == Periodic || len(c.parked) > 0 && !c.script.Concurrent && (class != Sibling || !c.script.Stepwise)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -157,8 +158,7 @@ func (s *Stop) IsPreamble() bool {
 	if r == nil || r.Protocol == proxy.Redis {
 		return s.missedScript()
 	}
-	verb, _, _ := strings.Cut(r.Text, " ")
-	return r.Role == proxy.Begin || r.Role == proxy.Prepare || strings.EqualFold(verb, "SET") || s.isSkipped()
+	return r.Role == proxy.Begin || r.Role == proxy.Prepare || statement.Verb(r.Text) == "SET" || s.isSkipped()
 }
 
 // missedScript reports whether Redis did not know a script yet. The driver then sends its text.

@@ -2,10 +2,10 @@ package instance
 
 import (
 	"cmp"
-	"regexp"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 )
 
 // Numbers gives the connections and the SQL transactions of one log their numbers, in the order in which they appear. The zero value
@@ -50,20 +50,15 @@ func (s *Stop) isSQL() bool {
 	return s.Request.Protocol == proxy.Postgres || s.Request.Protocol == proxy.MySQL
 }
 
-var (
-	mayCommit   = regexp.MustCompile(`(?i)(^|;)\s*(COMMIT|END|CALL|DO)\b`)
-	mayRollBack = regexp.MustCompile(`(?i)(^|[;,])\s*(ROLLBACK|ABORT)\b`)
-)
-
 // writes is empty while the transaction goes on, and if the reply leaves its end open.
 func (s *Stop) writes() model.Writes {
 	r, reply := s.Request, s.Reply
 	switch {
 	case !s.isSQL() || reply.InTransaction || !r.InTransaction && r.Role == proxy.Read:
-	case reply.Settled && !reply.Failed && !mayRollBack.MatchString(r.Text) && !mayRollBack.MatchString(reply.Summary):
+	case reply.Settled && !reply.Failed && !statement.MayRollBack(r.Text) && !statement.MayRollBack(reply.Summary):
 		return model.Kept
 	case !r.InTransaction:
-	case !mayCommit.MatchString(r.Text), !reply.Executed, r.Role == proxy.Commit && reply.Settled && (reply.Broken == "" || !reply.Failed):
+	case !statement.MayCommit(r.Text), !reply.Executed, r.Role == proxy.Commit && reply.Settled && (reply.Broken == "" || !reply.Failed):
 		return model.RolledBack
 	}
 	return ""

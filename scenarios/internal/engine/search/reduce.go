@@ -6,6 +6,7 @@ import (
 
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -43,28 +44,20 @@ type likeness struct {
 func hash(parts ...any) uint64 { return plan.HashText(0, fmt.Sprintln(parts...)) }
 
 func publishes(r *proxy.Request, reply proxy.Reply) bool {
-	text := strings.ToLower(r.Text)
-	// Such a lock may outlast its transaction, or decide which row the other worker gets.
-	isLock := strings.Contains(text, "_advisory_") || strings.Contains(text, "_lock(") || strings.Contains(text, "skip locked")
 	switch {
 	case !reply.Executed, r.Role == proxy.Read, r.Role == proxy.Rollback:
 		return false
-	case isLock, r.Role == proxy.Commit, strings.Contains(text, ";"):
+	case statement.HasVisibleLock(r.Text), r.Role == proxy.Commit, strings.Contains(r.Text, ";"):
 		return true
 	case r.InTransaction:
 		return !reply.InTransaction && !reply.Lost
 	}
-	return !changedNoRow(text, reply.Summary)
+	return !statement.ChangedNoRow(r.Text, reply.Summary)
 }
 
 // MayHaveWritten is false for a request that has surely changed nothing.
 func MayHaveWritten(s *instance.Stop) bool {
-	return s.Request.Role == proxy.Statement && s.Reply.Executed && !s.Reply.Failed && !changedNoRow(strings.ToLower(s.Request.Text), s.Reply.Summary)
-}
-
-// changedNoRow trusts the server's count only for a plain statement, because it leaves out the rows of a WITH.
-func changedNoRow(text, summary string) bool {
-	return !strings.HasPrefix(text, "with") && (summary == "INSERT 0 0" || summary == "UPDATE 0" || summary == "DELETE 0")
+	return s.Request.Role == proxy.Statement && s.Reply.Executed && !s.Reply.Failed && !statement.ChangedNoRow(s.Request.Text, s.Reply.Summary)
 }
 
 // observe adds the requests that have ended. The call that moved comes first, because it may have unblocked the other.
