@@ -131,7 +131,7 @@ func importRules() []importRule {
 		{"scenarios/internal/selfcheck", append(engine("adapters", "checker", "handlertest", "looptest", "plan", "target", "generate", "config", "campaign"), errgroup)},
 		{"scenarios/internal/delivery/envelope", nil},
 		{"scenarios/internal/delivery/solo", engine("adapters", "goexit", "timeout")},
-		{"scenarios/internal/delivery/playscenes", append(engine("secrets", "observe", "search", "shrink", "checker", "timeout", "plan", "keptplan", "config"), errgroup)},
+		{"scenarios/internal/delivery/playscenes", append(engine("instance", "secrets", "observe", "search", "shrink", "checker", "timeout", "plan", "keptplan", "config"), errgroup)},
 		{"scenarios/internal/delivery/rig", append(engine("statement", "scenarios/internal/database/ageing", "chaos/proxy", "interference", "secrets", "adapters", "adapters/namespaces", "checker", "instance", "observe", "timeout", "plan", "playscenes", "config"), "golang.org/x/sync/semaphore")},
 		{"scenarios/internal/delivery/handlertest", append(engine("statement", "solo", "envelope", "scenarios/internal/database/ageing", "instance", "search", "observe", "adapters", "chaos/proxy", "checker", "goexit", "timeout", "plan", "playscenes", "rig", "config"), errgroup, "pgregory.net/rapid")},
 		{"scenarios/internal/delivery/looptest", append(engine("statement", "handlertest", "solo", "envelope", "adapters", "chaos/proxy", "checker", "instance", "observe", "goexit", "timeout", "plan", "playscenes", "rig", "config"), errgroup, "pgregory.net/rapid")},

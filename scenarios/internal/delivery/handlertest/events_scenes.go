@@ -61,51 +61,43 @@ func (s *suite) eventsComeAgain(title string, late time.Duration) playscenes.Sce
 }
 
 // faultsOfEvent breaks each stop of one event. If the order is free, the later events overtake it then.
-func (s *suite) faultsOfEvent(key int) (all []playscenes.Scene) {
-	e, done, kind := s.ofEvent[key-1], s.listed(key-1), s.kind(key)
+func (s *suite) faultsOfEvent(key int) []playscenes.Scene {
 	later := ""
 	for k := key + 1; k <= len(s.ofEvent); k++ {
 		later += fmt.Sprintf("; w2 deliver k%d", k)
 	}
-	add := func(f plan.Fault, at, where string) {
-		title, steps := fmt.Sprintf("%s at %s of %s", instance.Tell(f), where, kind), fmt.Sprintf("w1 deliver k# fault=%s %s", f, at)
-		shown := playscenes.Of(key, instance.Traces(f)...)
-		if f == plan.Stall {
-			steps += "; w2 deliver k#"
-			if !s.Claimless {
-				title, steps = title+" for longer than its lease", strings.Replace(steps, "; ", fmt.Sprintf("; clock by=%v; ", 3*s.lease/2), 1)
-			}
-			all = append(all, named(title+", and its duplicate and the later events overtook it", after(done, steps+later+"; w1 continue", key)).Showing(shown))
-			return
-		}
-		all = append(all, named(title, after(done, steps, key)).Showing(shown))
-		if later != "" && !s.Config.KeepsOrder && (f == plan.Crash || f == plan.ReplyLost || f == plan.EffectRequestLost) {
-			all = append(all, named(title+", and the later events overtook it", after(done, steps+later, key)).Showing(shown))
-		}
+	alone := func(f plan.Fault) playscenes.Row {
+		return playscenes.Row{Fault: f, Title: instance.Tell(f) + " at {stop} of " + s.kind(key)}
 	}
-	for i, r := range e.requests {
-		at, where := fmt.Sprint("request=", i+1, s.wordsOf(r)), fmt.Sprintf("request %d (%s)", i+1, r.name)
-		for _, f := range []plan.Fault{plan.Crash, plan.ReplyLost, plan.RequestLost, plan.ContextCancelled, plan.Stall} {
-			if f != plan.Stall || s.Claimless || !r.inTransaction || s.lease <= shortWait {
-				add(f, at, where)
-			}
-		}
-		for _, e := range r.errors {
-			if e.Fault == plan.ServerError {
-				add(e.Fault, at+e.Words(), where+e.Where())
-			}
-		}
+	overtaken := func(f plan.Fault) playscenes.Row {
+		title := alone(f).Title + ", and the later events overtook it"
+		return playscenes.Row{Fault: f, Title: title, Then: later, Skip: later == "" || s.Config.KeepsOrder}
 	}
-	for n := 1; n <= e.effectStops; n++ {
-		at, where := fmt.Sprintf("request=%d point=before-effect", n), fmt.Sprint("effect ", n)
-		for _, f := range []plan.Fault{plan.Crash, plan.EffectRequestLost, plan.Stall} {
-			add(f, at, where)
-		}
-		if s.sendsHTTP {
-			add(plan.EffectReplyLost, at, where)
-		}
+	stall := alone(plan.Stall)
+	if !s.Claimless {
+		stall.Title += " for longer than its lease"
+		stall.Then = fmt.Sprintf("; clock by=%v", 3*s.lease/2)
+		stall.At = func(stop playscenes.Stop) bool { return !stop.InTransaction || s.lease <= shortWait }
 	}
-	return all
+	stall.Title += ", and its duplicate and the later events overtook it"
+	stall.Then += fmt.Sprintf("; w2 deliver k%d%s; w1 continue", key, later)
+
+	steps := after(s.listed(key-1), "w1 deliver k# {fault}", key)
+	atRequests := playscenes.Sweep{Steps: steps, New: tracedIn(key, 0), Table: []playscenes.Row{
+		alone(plan.Crash), overtaken(plan.Crash), alone(plan.ReplyLost), overtaken(plan.ReplyLost),
+		alone(plan.RequestLost), alone(plan.ContextCancelled), stall, alone(plan.ServerError),
+	}}
+	atEffects := playscenes.Sweep{Steps: steps + " point=before-effect", New: tracedIn(key, 0), Table: []playscenes.Row{
+		alone(plan.Crash), overtaken(plan.Crash), alone(plan.EffectRequestLost), overtaken(plan.EffectRequestLost), stall,
+	}}
+	if s.sendsHTTP {
+		atEffects.Table = append(atEffects.Table, alone(plan.EffectReplyLost))
+	}
+	var requests []playscenes.Stop
+	for i, r := range s.ofEvent[key-1].requests {
+		requests = append(requests, s.stopOf(r, i, fmt.Sprintf("request %d (%s)", i+1, r.name)))
+	}
+	return append(atRequests.Over(requests), atEffects.Over(effectStops(s.ofEvent[key-1].effectStops))...)
 }
 
 // eventRaces lists each pair of events that can be under way at once, after the events that may be done by then.

@@ -17,85 +17,101 @@ func atJob(f plan.Fault, stop int) string {
 
 // jobScenes break each stop of a job beside a second worker. Those with a stall come last, because their violations take long to confirm.
 func (s *suite) jobScenes() []playscenes.Scene {
-	var broken, stalled []playscenes.Scene
-	stands, goesOn := playscenes.Any(instance.Traces(plan.Stall)...), playscenes.Any(model.Continues)
-	for i, stop := range s.jobs.stops[:s.jobs.first] {
-		name := nameOfStop(s.jobs.stops, i)
-		add := func(title string, f plan.Fault) {
-			broken = append(broken, named(fmt.Sprintf(title, name), s.story(atJob(f, i+1))).Showing(playscenes.Any(instance.Traces(f)...)))
-		}
-		if add("a worker crashed in a job, at %s", plan.Crash); s.starts.Load() > 0 && i > 0 {
-			add("the program shut down in a job, at %s", plan.ContextCancelled)
-		}
-		if stop.isEffect {
-			add("a job failed at %s", plan.EffectRequestLost)
-			add("a job lost the provider's response to %s", plan.EffectReplyLost)
-		} else {
-			for _, e := range stop.errors {
-				title := fmt.Sprintf("%s a job's %s%s", hits(e.Fault), name, e.Where())
-				broken = append(broken, named(title, s.story(atJob(e.Fault, i+1)+e.Words())).Showing(playscenes.Any(model.ServerError)))
-			}
-			add("a job lost its request %s", plan.RequestLost)
-			add("a job lost the reply to %s", plan.ReplyLost)
-			if i > 0 {
-				add("an outage began in a job, at %s", plan.Outage)
-			}
-		}
-		if i == 0 {
-			continue
-		}
-		again := s.story(atJob(plan.Stall, i+1)) + "; w2 deliver k1"
-		stalled = append(stalled, named(fmt.Sprintf("the message came again while a job stood still at %s", name), again+"; w1 continue").Showing(stands, goesOn))
-		if !s.hasEvents() {
-			stalled = append(stalled, named(fmt.Sprintf("another message came while a job stood still at %s", name), s.story(atJob(plan.Stall, i+1))+"; w2 deliver k2; w1 continue").Showing(stands, goesOn))
-		}
-		if lease := s.jobs.lease; lease > 0 {
-			late, passes := fmt.Sprintf("%s; clock by=%v; w1 continue", again, lease), playscenes.Any(model.TimePasses)
-			stalled = append(stalled, named("a job stood still for longer than its lease, at "+name, late).Showing(stands, passes, goesOn))
-			if stop.isEffect {
-				stalled = append(stalled, named("a job failed after its lease was over, at "+name, late+" fault=effect-request-lost").
-					Showing(stands, passes, playscenes.Any(instance.Traces(plan.EffectRequestLost)...)))
-			}
-		}
+	var stops []playscenes.Stop
+	for i, stop := range s.jobs.stops {
+		stops = append(stops, playscenes.Stop{
+			Name: nameOfStop(s.jobs.stops, i), Words: fmt.Sprintf("request=%d point=%s", i+1, plan.InJob), Number: i + 1,
+			IsEffect: stop.isEffect, InTransaction: stop.inTransaction, Errors: stop.errors,
+		})
 	}
-	for i := s.jobs.first; i < len(s.jobs.stops); i++ {
-		if has(&s.jobs.polls, s.jobs.stops[i].kind) {
-			continue
-		}
-		for _, f := range []plan.Fault{plan.ServerError, plan.Outage} {
-			broken = append(broken, named(fmt.Sprintf("%s in the job of a duplicate, at %s", instance.Tell(f), nameOfStop(s.jobs.stops, i)), s.story(atJob(f, i+1))+"; w2 deliver k1").
-				Showing(playscenes.Any(instance.Traces(f)...)))
-		}
+	sweep := func(stops []playscenes.Stop, table []playscenes.Row) []playscenes.Scene {
+		return playscenes.Sweep{Steps: s.story(" {fault}"), New: tracedIn(0, 0), Table: table}.Over(stops)
 	}
+	ofJob, ofDuplicate := stops[:s.jobs.first], slices.DeleteFunc(stops[s.jobs.first:], s.mayBePoll)
+	return slices.Concat(s.backlog(), sweep(ofJob, s.faultsOfJob()), sweep(ofDuplicate, faultsOfDuplicateJob()), s.earlyJobs(),
+		sweep(ofJob, s.earlyRetries()), sweep(ofJob[min(1, len(ofJob)):], s.stallsOfJob()), s.stalledTakeovers())
+}
+
+func (s *suite) mayBePoll(stop playscenes.Stop) bool {
+	return has(&s.jobs.polls, s.jobs.stops[stop.Number-1].kind)
+}
+
+func (s *suite) faultsOfJob() []playscenes.Row {
+	atLaterRequest := func(stop playscenes.Stop) bool { return !stop.IsEffect && stop.Number > 1 }
+	return []playscenes.Row{
+		{Fault: plan.Crash, Title: "a worker crashed in a job, at {stop}"},
+		{Fault: plan.ContextCancelled, Title: "the program shut down in a job, at {stop}", At: playscenes.AfterFirst, Skip: s.starts.Load() == 0},
+		{Fault: plan.EffectRequestLost, Title: "a job failed at {stop}", At: playscenes.AtEffect},
+		{Fault: plan.EffectReplyLost, Title: "a job lost the provider's response to {stop}", At: playscenes.AtEffect},
+		{Fault: plan.ServerError, Title: "the server failed a job's {stop}"},
+		{Fault: plan.Conflict, Title: "a serialization failure hit a job's {stop}"},
+		{Fault: plan.RequestLost, Title: "a job lost its request {stop}", At: playscenes.AtRequest},
+		{Fault: plan.ReplyLost, Title: "a job lost the reply to {stop}", At: playscenes.AtRequest},
+		{Fault: plan.Outage, Title: "an outage began in a job, at {stop}", At: atLaterRequest},
+	}
+}
+
+const thenDuplicate = "; w2 deliver k1"
+
+func faultsOfDuplicateJob() []playscenes.Row {
+	return []playscenes.Row{
+		{Fault: plan.ServerError, Title: "the server returned an error in the job of a duplicate, at {stop}", Then: thenDuplicate},
+		{Fault: plan.Outage, Title: "the server was unreachable in the job of a duplicate, at {stop}", Then: thenDuplicate},
+	}
+}
+
+func (s *suite) stallsOfJob() []playscenes.Row {
+	goesOn, passes := playscenes.Any(model.Continues), playscenes.Any(model.TimePasses)
+	late := fmt.Sprintf("%s; clock by=%v; w1 continue", thenDuplicate, s.jobs.lease)
+	return []playscenes.Row{{
+		Fault: plan.Stall, Title: "the message came again while a job stood still at {stop}",
+		Then: thenDuplicate + "; w1 continue", Shows: []playscenes.Moment{goesOn},
+	}, {
+		Fault: plan.Stall, Title: "another message came while a job stood still at {stop}", Skip: s.hasEvents(),
+		Then: "; w2 deliver k2; w1 continue", Shows: []playscenes.Moment{goesOn},
+	}, {
+		Fault: plan.Stall, Title: "a job stood still for longer than its lease, at {stop}", Skip: s.jobs.lease == 0,
+		Then: late, Shows: []playscenes.Moment{passes, goesOn},
+	}, {
+		Fault: plan.Stall, Title: "a job failed after its lease was over, at {stop}", Skip: s.jobs.lease == 0, At: playscenes.AtEffect,
+		Then: late + " fault=effect-request-lost", Shows: []playscenes.Moment{passes, playscenes.Any(instance.Traces(plan.EffectRequestLost)...)},
+	}}
+}
+
+func (s *suite) stalledTakeovers() (all []playscenes.Scene) {
 	inTakeover := func(i int) string { return atJob(plan.Stall, len(s.jobs.stops)+i+1) }
 	effect := slices.IndexFunc(s.jobs.takeover, func(stop jobStop) bool { return stop.isEffect })
 	for i := 1; i < len(s.jobs.takeover); i++ {
 		again := inTakeover(i)
 		if i < effect { // a rival stops at its effect, because its mark would stop the first one
-			again += "; w2 deliver k1" + inTakeover(effect)
+			again += thenDuplicate + inTakeover(effect)
 		}
-		stalled = append(stalled, named("the takeover of a crashed job stood still at "+nameOfStop(s.jobs.takeover, i), s.takenOver(again)).
-			Showing(playscenes.Any(model.TimePasses), stands, goesOn))
+		all = append(all, named("the takeover of a crashed job stood still at "+nameOfStop(s.jobs.takeover, i), s.takenOver(again)).
+			Showing(playscenes.Any(model.TimePasses), playscenes.Any(instance.Traces(plan.Stall)...), playscenes.Any(model.Continues)))
 	}
-	for i := 1; i < len(s.requests) && s.hasJobs() && !s.hasEvents(); i++ { // the job may run before the handler has written what it needs
-		broken = append(broken, named(fmt.Sprintf("the workers looked for jobs while the request %q was late", s.nameOfRequest(i)), fmt.Sprintf("w1 deliver k1 held=%d%s; clock by=1ms; w1 continue", i+1, s.wordsOf(s.requests[i]))).
-			Showing(stands, goesOn))
+	return all
+}
+
+// earlyJobs may run before the handler has written what they need.
+func (s *suite) earlyJobs() (all []playscenes.Scene) {
+	for i := 1; i < len(s.requests) && s.hasJobs() && !s.hasEvents(); i++ {
+		title := fmt.Sprintf("the workers looked for jobs while the request %q was late", s.nameOfRequest(i))
+		steps := fmt.Sprintf("w1 deliver k1 held=%d%s; clock by=1ms; w1 continue", i+1, s.wordsOf(s.requests[i]))
+		all = append(all, named(title, steps).Showing(stands(1), goesOn(1)))
 	}
-	return slices.Concat(s.backlog(), broken, s.earlyRetries(), stalled)
+	return all
 }
 
 // earlyRetries let time pass in small steps, so that a retry can meet a lock of its first try. One long step would end both the back-off
 // and that lock.
-func (s *suite) earlyRetries() (all []playscenes.Scene) {
-	const slowly = "; clock by=200ms; clock by=2s; clock by=10s; clock by=40s"
-	for i := 0; i < s.jobs.first-1 && s.ages(); i++ {
-		if stop := s.jobs.stops[i]; !stop.isEffect && !stop.inTransaction && (i > 0 || !has(&s.jobs.polls, stop.kind)) {
-			title := fmt.Sprintf("a job lost the reply to %s, and time passed in small steps", nameOfStop(s.jobs.stops, i))
-			all = append(all, named(title, s.story(atJob(plan.ReplyLost, i+1))+slowly).
-				Showing(playscenes.Any(instance.Traces(plan.ReplyLost)...), playscenes.Any(model.TimePasses)))
-		}
+func (s *suite) earlyRetries() []playscenes.Row {
+	mayLock := func(stop playscenes.Stop) bool {
+		return !stop.IsEffect && !stop.InTransaction && stop.Number < s.jobs.first && (stop.Number > 1 || !s.mayBePoll(stop))
 	}
-	return all
+	return []playscenes.Row{{
+		Fault: plan.ReplyLost, Title: "a job lost the reply to {stop}, and time passed in small steps", At: mayLock, Skip: !s.ages(),
+		Then: "; clock by=200ms; clock by=2s; clock by=10s; clock by=40s", Shows: []playscenes.Moment{playscenes.Any(model.TimePasses)},
+	}}
 }
 
 // backlog holds the claim of the only worker while more jobs are stored, so that it can take them as one batch.

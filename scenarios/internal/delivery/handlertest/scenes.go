@@ -3,6 +3,7 @@ package handlertest
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -19,6 +20,28 @@ import (
 func named(title, steps string) playscenes.Scene {
 	return playscenes.Named(plan.Handler, 2, title, steps)
 }
+
+// tracedIn returns [playscenes.Sweep.New] for a fault in a delivery of a message. Zero stands for any.
+func tracedIn(message, delivery int) func(title, steps string, f plan.Fault) playscenes.Scene {
+	return func(title, steps string, f plan.Fault) playscenes.Scene {
+		return named(title, steps).Showing(playscenes.Moment{Message: message, Delivery: delivery, OneOf: instance.Traces(f)})
+	}
+}
+
+// stopOf takes the index of a request in its delivery.
+func (s *suite) stopOf(r request, i int, name string) playscenes.Stop {
+	return playscenes.Stop{
+		Name: name, Words: fmt.Sprint("request=", i+1, s.wordsOf(r)), Number: i + 1, InTransaction: r.inTransaction, Errors: r.errors,
+	}
+}
+
+func effectStops(n int) (all []playscenes.Stop) {
+	for i := 1; i <= n; i++ {
+		all = append(all, playscenes.Stop{Name: fmt.Sprint("effect ", i), Words: fmt.Sprint("request=", i), Number: i, IsEffect: true})
+	}
+	return all
+}
+
 func planOf(steps string) *plan.Plan { return named("", steps).Plan }
 
 // FirstScenes implements [playscenes.Player].
@@ -74,27 +97,19 @@ func stands(delivery int) playscenes.Moment {
 	return playscenes.In(delivery, instance.Traces(plan.Stall)...)
 }
 
-func (s *suite) atEffects() (all []playscenes.Scene) {
-	for n := 1; n <= max(s.effectStops, 1); n++ {
-		effect, which := "the effect", ""
-		if n > 1 {
-			effect, which = fmt.Sprintf("effect %d", n), fmt.Sprintf(" request=%d", n)
-		}
-		add := func(title string, f plan.Fault, at plan.Point) {
-			one := named(fmt.Sprintf(title, effect), fmt.Sprintf("w1 deliver k1 fault=%s%s point=%s", f, which, at))
-			one.Demanded = f == plan.Panic && s.Config.RecoversPanics
-			all = append(all, one.Showing(playscenes.In(1, instance.Traces(f)...)))
-		}
-		add("%s failed at first", plan.EffectRequestLost, plan.BeforeEffect)
-		add("a worker crashed right before %s", plan.Crash, plan.BeforeEffect)
-		add("a worker crashed right after %s", plan.Crash, plan.AfterEffect)
-		add("the program shut down right before %s", plan.ContextCancelled, plan.BeforeEffect)
-		add("the program shut down right after %s", plan.ContextCancelled, plan.AfterEffect)
-		add("%s panicked", plan.Panic, plan.BeforeEffect)
-		if s.sendsHTTP {
-			add("the provider's response to %s was lost", plan.EffectReplyLost, plan.BeforeEffect)
-		}
-	}
+func (s *suite) atEffects() []playscenes.Scene {
+	const before, after = plan.BeforeEffect, plan.AfterEffect
+	stops := effectStops(max(s.effectStops, 1))
+	stops[0].Name, stops[0].Words = "the effect", ""
+	all := playscenes.Sweep{Steps: "w1 deliver k1 {fault}", New: tracedIn(1, 1), Table: []playscenes.Row{
+		{Fault: plan.EffectRequestLost, Point: before, Title: "{stop} failed at first"},
+		{Fault: plan.Crash, Point: before, Title: "a worker crashed right before {stop}"},
+		{Fault: plan.Crash, Point: after, Title: "a worker crashed right after {stop}"},
+		{Fault: plan.ContextCancelled, Point: before, Title: "the program shut down right before {stop}"},
+		{Fault: plan.ContextCancelled, Point: after, Title: "the program shut down right after {stop}"},
+		{Fault: plan.Panic, Point: before, Title: "{stop} panicked", Demanded: s.Config.RecoversPanics},
+		{Fault: plan.EffectReplyLost, Point: before, Title: "the provider's response to {stop} was lost", Skip: !s.sendsHTTP},
+	}}.Over(stops)
 	return append(all,
 		named("the effect failed six times", strings.Repeat(effectFails+"; ", 5)+effectFails).Showing(fails(0).Times(6)...),
 		named("a worker crashed while another one received the message", stalls+"; w2 deliver k1; w1 crash").Showing(begins(2), playscenes.In(1, model.WorkerCrashed)),
@@ -201,32 +216,22 @@ func (s *suite) nameOfRequest(i int) string {
 }
 
 // atRequests break each request of a delivery, however many there are.
-func (s *suite) atRequests() (all []playscenes.Scene) {
+func (s *suite) atRequests() []playscenes.Scene {
+	var stops []playscenes.Stop
 	for i, r := range s.requests {
-		name := s.nameOfRequest(i)
-		add := func(title string, f plan.Fault, words string) {
-			all = append(all, named(title, fmt.Sprintf("w1 deliver k1 fault=%s request=%d%s", f, i+1, words+s.wordsOf(r))).
-				Showing(playscenes.In(1, instance.Traces(f)...)))
-		}
-		add(fmt.Sprintf("the request %q was lost", name), plan.RequestLost, "")
-		add(fmt.Sprintf("the reply to %q was lost", name), plan.ReplyLost, "")
-		for _, e := range r.errors {
-			add(fmt.Sprintf("%s %q%s", hits(e.Fault), name, e.Where()), e.Fault, e.Words())
-		}
-		add(fmt.Sprintf("an outage began at %q", name), plan.Outage, "")
+		stops = append(stops, s.stopOf(r, i, strconv.Quote(s.nameOfRequest(i))))
 	}
+	all := playscenes.Sweep{Steps: "w1 deliver k1 {fault}", New: tracedIn(1, 1), Table: []playscenes.Row{
+		{Fault: plan.RequestLost, Title: "the request {stop} was lost"},
+		{Fault: plan.ReplyLost, Title: "the reply to {stop} was lost"},
+		{Fault: plan.ServerError, Title: "the server failed {stop}"},
+		{Fault: plan.Conflict, Title: "a serialization failure hit {stop}"},
+		{Fault: plan.Outage, Title: "an outage began at {stop}"},
+	}}.Over(stops)
 	if len(all) > 0 {
 		all = append(all, named("the message came twice, the second time during an outage", "w1 deliver k1; w2 deliver k1 fault=outage request=1").Showing(playscenes.In(2, model.NetworkBroken)))
 	}
 	return all
-}
-
-// hits begins the title of a server's error.
-func hits(f plan.Fault) string {
-	if f == plan.Conflict {
-		return "a serialization failure hit"
-	}
-	return "the server failed"
 }
 
 func (s *suite) batches() []playscenes.Scene {
@@ -238,12 +243,12 @@ func (s *suite) batches() []playscenes.Scene {
 		named("a batch had the message twice", "w1 deliver k1 batch=1; w1 deliver k1 batch=1"),
 		named("the message came again in a batch with new ones", "w2 deliver k2; w1 deliver k1 batch=1"+others),
 	}
-	for n := 1; n <= 3*max(s.effectStops, 1); n++ {
-		for _, f := range []plan.Fault{plan.EffectRequestLost, plan.Crash, plan.ContextCancelled} {
-			all = append(all, named(fmt.Sprintf("%s, at effect %d of a batch", instance.Tell(f), n), fmt.Sprintf("w1 deliver k1 batch=1 fault=%s request=%d point=before-effect%s", f, n, others)))
-		}
-	}
-	return all
+	sweep := playscenes.Sweep{Steps: "w1 deliver k1 batch=1 {fault} point=before-effect" + others, New: tracedIn(0, 0), Table: []playscenes.Row{
+		{Fault: plan.EffectRequestLost, Title: "the effect failed, at {stop} of a batch"},
+		{Fault: plan.Crash, Title: "a worker crashed, at {stop} of a batch"},
+		{Fault: plan.ContextCancelled, Title: "the program shut down, at {stop} of a batch"},
+	}}
+	return append(all, sweep.Over(effectStops(3*max(s.effectStops, 1)))...)
 }
 
 // optional are the scenes that options ask for.

@@ -37,6 +37,17 @@ func sceneOf(title string, consumers int, steps string) playscenes.Scene {
 	return one
 }
 
+// sweep breaks the second of three messages.
+func sweep(stops []playscenes.Stop, table []playscenes.Row) []playscenes.Scene {
+	newScene := func(title, steps string, f plan.Fault) playscenes.Scene {
+		if f == plan.Stall { // for the other consumer to overtake
+			return sceneOf(title, 2, steps)
+		}
+		return sceneOf(title, 1, steps)
+	}
+	return playscenes.Sweep{Steps: threeMessages + "; delivery-fault k2 {fault}", New: newScene, Table: table}.Over(stops)
+}
+
 // tracesOf returns the events of which a log has one if a fault has happened.
 func tracesOf(step plan.Step) []model.DeliveryStep {
 	switch step.Fault {
@@ -198,16 +209,16 @@ func (s *suite) scenesOfOptions() (all []playscenes.Scene) {
 }
 
 // scenesOfEffects break each effect of a message. The other scenes break the first one.
-func (s *suite) scenesOfEffects() (all []playscenes.Scene) {
+func (s *suite) scenesOfEffects() []playscenes.Scene {
+	var stops []playscenes.Stop
 	for n := 1; n <= len(s.effects); n++ {
-		at := fmt.Sprintf("%s round=%d", before, n)
-		if n > 1 {
-			all = append(all, sceneOf(fmt.Sprintf("effect %d failed", n), 1, atSecond+"handler-failed"+at), sceneOf(fmt.Sprintf("the consumer crashed before effect %d", n), 1, atSecond+"crash"+at))
-		}
-		if s.sendsHTTP.Load() {
-			all = append(all, sceneOf(fmt.Sprintf("the provider's reply to effect %d was lost", n), 1, atSecond+"effect-reply-lost"+at))
-		}
+		stops = append(stops, playscenes.Stop{Name: fmt.Sprint("effect ", n), Words: fmt.Sprint("round=", n, before), Number: n})
 	}
+	all := sweep(stops, []playscenes.Row{
+		{Fault: plan.HandlerFailed, Title: "{stop} failed", At: playscenes.AfterFirst},
+		{Fault: plan.Crash, Title: "the consumer crashed before {stop}", At: playscenes.AfterFirst},
+		{Fault: plan.EffectReplyLost, Title: "the provider's reply to {stop} was lost", Skip: !s.sendsHTTP.Load()},
+	})
 	for i, name := range s.Occasional {
 		steps := threeMessages
 		for k := 1; k <= 3; k++ {
@@ -221,36 +232,29 @@ func (s *suite) scenesOfEffects() (all []playscenes.Scene) {
 }
 
 // scenesOfDatabase break each request that the loop made for one message in the first plan.
-func (s *suite) scenesOfDatabase() (all []playscenes.Scene) {
+func (s *suite) scenesOfDatabase() []playscenes.Scene {
 	if s.requests == 0 {
 		return nil
 	}
-	for request := 1; request <= s.requests; request++ {
-		add := func(title, steps string) {
-			all = append(all, sceneOf(fmt.Sprintf(title, request), 1, fmt.Sprintf("%s request=%d", steps, request)))
-		}
-		add("request %d to the database was lost", atSecond+"request-lost")
-		add("the reply to request %d of the database was lost", atSecond+"reply-lost")
-		for _, e := range s.errors[request] {
-			if e.Fault == plan.ServerError {
-				title := fmt.Sprintf("the database failed request %d%s", request, e.Where())
-				all = append(all, sceneOf(title, 1, fmt.Sprintf("%sserver-error request=%d%s", atSecond, request, e.Words())))
-			}
-		}
-		if request == 1 {
-			continue // nothing has happened before it
-		}
-		add("the consumer crashed before request %d to the database", atSecond+"crash")
-		if s.watchesTotal() {
-			all = append(all, sceneOf(fmt.Sprintf("a consumer stood still before request %d, while another one handled other messages", request), 2,
-				fmt.Sprintf("publish k1; delivery-fault k1 fault=stall request=%d partition=%d", request, s.partitions()-1)))
-		}
-		if s.takesOver() {
-			add("request %d to the database was late, and another consumer got the message", atLast+"taken-over")
-			last := &all[len(all)-1]
-			last.Situation = append(last.Situation, received())
-		}
+	var stops []playscenes.Stop
+	for n := 1; n <= s.requests; n++ {
+		stops = append(stops, playscenes.Stop{Name: fmt.Sprint("request ", n), Words: fmt.Sprint("request=", n), Number: n, Errors: s.errors[n]})
 	}
+	all := sweep(stops, []playscenes.Row{
+		{Fault: plan.RequestLost, Title: "{stop} to the database was lost"},
+		{Fault: plan.ReplyLost, Title: "the reply to {stop} of the database was lost"},
+		{Fault: plan.ServerError, Title: "the database failed {stop}"},
+		{Fault: plan.Crash, Title: "the consumer crashed before {stop} to the database", At: playscenes.AfterFirst},
+		{
+			Fault: plan.Stall, Title: "a consumer stood still before {stop}, while another one handled other messages",
+			Steps: fmt.Sprint("publish k1; delivery-fault k1 {fault} partition=", s.partitions()-1),
+			At:    playscenes.AfterFirst, Skip: !s.watchesTotal(),
+		}, {
+			Fault: plan.TakenOver, Title: "{stop} to the database was late, and another consumer got the message",
+			Steps: "publish k1; publish k2; delivery-fault k2 {fault}", Shows: []playscenes.Moment{received()},
+			At: playscenes.AfterFirst, Skip: !s.takesOver(),
+		},
+	})
 	const restarts = "; delivery-fault k3 fault=crash point=after-commit" // a cache in the process would answer the duplicate
 	return append(all,
 		sceneOf("the database was unreachable when a duplicate came to a new consumer", 1, threeMessages+"; publish k2; delivery-fault k2 delivery=2 fault=outage request=1"+restarts),

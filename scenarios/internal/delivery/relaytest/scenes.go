@@ -66,15 +66,22 @@ func (s *suite) Scenes() [][]playscenes.Scene {
 		sceneOf("the relay was asked to end during a publish", 1, atSecond+"context-cancelled").Showing(of(2, model.ContextEnded)),
 		sceneOf("one of two relays crashed", 2, atSecond+"crash point=after-effect").Showing(crash),
 	}
-	for request := 1; request <= brokenRequests; request++ {
-		add := func(title string, f plan.Fault) {
-			steps := fmt.Sprintf("write k1; write k2; delivery-fault k1 fault=%s request=%d", f, request)
-			second = append(second, sceneOf(fmt.Sprintf(title, request), 1, steps).Showing(of(1, model.PublishSent), playscenes.Any(instance.Traces(f)...)))
-		}
-		add("the database failed request %d after a publish", plan.ServerError)
-		add("the reply to request %d after a publish was lost", plan.ReplyLost)
+	return [][]playscenes.Scene{first, append(second, afterPublish()...), s.longScenes()}
+}
+
+func afterPublish() []playscenes.Scene {
+	var stops []playscenes.Stop
+	for n := 1; n <= brokenRequests; n++ {
+		fails := []instance.ServerError{{Fault: plan.ServerError}}
+		stops = append(stops, playscenes.Stop{Name: fmt.Sprint("request ", n), Words: fmt.Sprint("request=", n), Errors: fails})
 	}
-	return [][]playscenes.Scene{first, second, s.longScenes()}
+	newScene := func(title, steps string, f plan.Fault) playscenes.Scene {
+		return sceneOf(title, 1, steps).Showing(playscenes.Of(1, model.PublishSent), playscenes.Any(instance.Traces(f)...))
+	}
+	return playscenes.Sweep{Steps: "write k1; write k2; delivery-fault k1 {fault}", New: newScene, Table: []playscenes.Row{
+		{Fault: plan.ServerError, Title: "the database failed {stop} after a publish"},
+		{Fault: plan.ReplyLost, Title: "the reply to {stop} after a publish was lost"},
+	}}.Over(stops)
 }
 
 // Draw implements [playscenes.Player].

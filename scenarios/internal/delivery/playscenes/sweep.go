@@ -1,0 +1,89 @@
+package playscenes
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+)
+
+// Stop is a request or an effect of clean work, and so a place for faults.
+type Stop struct {
+	Name   string // in a title
+	Words  string // in a step, such as "request=2"
+	Number int    // from 1
+
+	IsEffect, InTransaction bool
+	Errors                  []instance.ServerError
+}
+
+// Row is one fault in the table of a [Sweep].
+type Row struct {
+	Fault    plan.Fault
+	Point    plan.Point
+	Title    string          // with {stop} for the name of the stop
+	Steps    string          // in place of those of the sweep
+	Then     string          // further steps
+	Shows    []Moment        // after the fault
+	At       func(Stop) bool // nil: at each stop
+	Skip     bool
+	Demanded bool
+}
+
+// Sweep makes a scene of each fault at each stop.
+type Sweep struct {
+	Steps string // with {fault} for the fault and its place
+	Table []Row
+	// New returns a scene whose log has to show the fault.
+	New func(title, steps string, f plan.Fault) Scene
+}
+
+// Over returns the scenes, stop by stop.
+func (s Sweep) Over(stops []Stop) (all []Scene) {
+	for _, stop := range stops {
+		for _, row := range s.Table {
+			for _, place := range row.placesIn(stop) {
+				all = append(all, s.cell(row, place))
+			}
+		}
+	}
+	return all
+}
+
+// placesIn has each statement of a request at which a real server can fail it in this way.
+func (r Row) placesIn(stop Stop) (all []Stop) {
+	if r.Skip || r.At != nil && !r.At(stop) {
+		return nil
+	}
+	if r.Fault != plan.ServerError && r.Fault != plan.Conflict {
+		return []Stop{stop}
+	}
+	for _, e := range stop.Errors {
+		if e.Fault == r.Fault {
+			all = append(all, Stop{Name: stop.Name + e.Where(), Words: stop.Words + e.Words()})
+		}
+	}
+	return all
+}
+
+func (s Sweep) cell(row Row, place Stop) Scene {
+	fault := strings.TrimSpace("fault=" + string(row.Fault) + " " + place.Words)
+	if row.Point != "" {
+		fault += " point=" + string(row.Point)
+	}
+	steps := strings.Replace(cmp.Or(row.Steps, s.Steps), "{fault}", fault, 1) + row.Then
+	one := s.New(strings.Replace(row.Title, "{stop}", place.Name, 1), steps, row.Fault)
+	one.Situation = append(one.Situation, row.Shows...)
+	one.Demanded = row.Demanded
+	return one
+}
+
+// AtEffect is for [Row.At].
+func AtEffect(s Stop) bool { return s.IsEffect }
+
+// AtRequest is for [Row.At].
+func AtRequest(s Stop) bool { return !s.IsEffect }
+
+// AfterFirst is for [Row.At].
+func AfterFirst(s Stop) bool { return s.Number > 1 }
