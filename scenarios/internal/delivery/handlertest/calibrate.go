@@ -47,7 +47,7 @@ func (s *suite) withClaim(f plan.Fault, then string) *plan.Plan {
 
 // observeNoLease says nothing beside jobs, because their lease is the one that matters.
 func (s *suite) observeNoLease() {
-	if !s.hasJobs() {
+	if !s.defersWork {
 		s.Observe("lease: none, a crashed worker's message can be handled at once")
 	}
 }
@@ -66,17 +66,13 @@ func (s *suite) calibrate(ctx context.Context) (limit string, err error) {
 	if err := s.First.Data.Age(ctx, time.Millisecond); err != nil {
 		s.whyNotAged = err.Error()
 	}
-	findClaim := s.findClaim
-	if s.hasEvents() {
-		findClaim = s.findClaimOfEvents
-	}
 	if s.Upstream != "" {
-		if err := findClaim(ctx); err != nil {
+		if err := s.workload.findClaim(ctx); err != nil {
 			return "", err
 		}
 	}
 	couldAge := s.ages()
-	for _, step := range []func(context.Context) error{s.learnDrift, s.tryLater, s.measureWindow, s.measureLease, s.findLeaseInKeys, s.tryAgeingLive, s.measureJobLease} {
+	for _, step := range []func(context.Context) error{s.learnDrift, s.workload.tryLater, s.learnWindow, s.measureLease, s.findLeaseInKeys, s.tryAgeingLive, s.workload.measureOwnTimes} {
 		if !s.ages() {
 			break
 		}
@@ -119,13 +115,13 @@ func (s *suite) surveyTimes(ctx context.Context) error {
 				}
 			}
 			_, err := x.compare(ctx) // which waits for deferred work
-			if x.awaitRollbacks(ctx); err == nil && x.holdsLocks() && !s.hasJobs() {
+			if x.awaitRollbacks(ctx); err == nil && x.holdsLocks() && !s.defersWork {
 				x.used[0].Kill()
 				x.Group.Settle(ctx, timeout.Grace)
 			}
 			return err
 		}
-		if s.hasEvents() { // a handler often orders them by their own times
+		if s.isStory { // a handler often orders them by their own times
 			if err := x.Lane.Data.Rehearse(ctx, x.messages, deliver, func() error { return x.reset(ctx) }); err != nil {
 				return err
 			}
@@ -153,7 +149,7 @@ func (s *suite) claimProbe(ctx context.Context, m mode) rig.ClaimProbe {
 }
 
 // findClaim finds out whether a crashed worker leaves a claim.
-func (s *suite) findClaim(ctx context.Context) (err error) {
+func (s messageWorkload) findClaim(ctx context.Context) (err error) {
 	s.Claimless, err = s.claimProbe(ctx, quickly()).Ends(0)
 	if why, is := errors.AsType[rig.Unmeasured](err); is {
 		s.NotChecked("the length of the lease, because " + string(why))
@@ -214,15 +210,12 @@ func (s *suite) findLeaseInKeys(ctx context.Context) error {
 }
 
 // tryLater finds out whether a second message may come after a long time. Its seed may have expired by then, for example.
-func (s *suite) tryLater(ctx context.Context) error {
-	if s.hasEvents() {
-		return nil
-	}
+func (s messageWorkload) tryLater(ctx context.Context) error {
 	p := planOf(fmt.Sprintf("w1 deliver k1; clock by=%v; w2 deliver k2", max(s.Config.RedeliveryWindow, observe.LongestWindow*21/20)))
 	return s.execute(ctx, p, quickly(), func(ctx context.Context, x *execution) error {
 		right, err := x.compare(ctx)
 		if right && err == nil {
-			right, err = x.hasCountedEffects(ctx)
+			right, err = x.suite.workload.hasEffects(ctx, x)
 		}
 		s.worksLater = right && x.happened(2, model.Acknowledged)
 		return err
@@ -231,24 +224,25 @@ func (s *suite) tryLater(ctx context.Context) error {
 
 func (s *suite) windowProbe(ctx context.Context, m mode) rig.WindowProbe {
 	return func(after time.Duration) (*playscenes.Outcome, error) {
-		return s.play(ctx, s.comesAfterAnother("", after), m)
+		return s.play(ctx, s.workload.lateDuplicate("", after), m)
 	}
 }
 
-func (s *suite) measureWindow(ctx context.Context) error {
-	if s.Config.MayRepeat {
-		return nil
-	}
-	found, err := s.MeasureWindow(s.windowProbe(ctx, quickly()), func(gap time.Duration) rig.WindowProbe {
-		if s.hasEvents() { // they are about one thing
-			return s.windowProbe(ctx, quickly())
-		}
+func (s messageWorkload) measureWindow(ctx context.Context) (observe.Span, error) {
+	return s.MeasureWindow(s.windowProbe(ctx, quickly()), func(gap time.Duration) rig.WindowProbe {
 		return func(after time.Duration) (*playscenes.Outcome, error) {
 			m, one := quickly(), named("", fmt.Sprintf("w1 deliver k1; clock by=%v; w1 deliver k2; clock by=%v; w1 deliver k2", gap, after))
 			m.checksNoMore = true
 			return s.play(ctx, one.Showing(playscenes.Of(2, model.Acknowledged), playscenes.Of(2, model.Delivered).Later(after)), m)
 		}
 	})
+}
+
+func (s *suite) learnWindow(ctx context.Context) error {
+	if s.Config.MayRepeat {
+		return nil
+	}
+	found, err := s.workload.measureWindow(ctx)
 	if err == nil && found.Most == time.Second {
 		var really bool
 		if really, err = s.windowProbe(ctx, faithfully()).Forgets(found.Most * 21 / 20); err == nil && !really {

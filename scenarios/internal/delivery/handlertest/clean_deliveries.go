@@ -16,7 +16,7 @@ import (
 
 // prepareOracle runs before a plan, because clean deliveries need the data for themselves.
 func (s *suite) prepareOracle(ctx context.Context, messages int) error {
-	if !s.Watches() || s.hasEvents() || slices.Contains(s.prepared, messages) {
+	if !s.Watches() || s.isStory || slices.Contains(s.prepared, messages) {
 		return nil
 	}
 	s.prepared = append(s.prepared, messages)
@@ -31,7 +31,7 @@ func (x *execution) timeline() observe.Timeline {
 	}
 	for k := 1; k <= len(x.numbers); k++ {
 		t.Begun, t.Done = append(t.Begun, first(k, model.Delivered)), append(t.Done, min(first(k, model.Acknowledged)+x.suite.Config.DeferredWork, t.Now))
-		if x.suite.hasJobs() && !isFaultless(x.Plan) { // its job may have waited for a lease
+		if x.suite.defersWork && !isFaultless(x.Plan) { // its job may have waited for a lease
 			t.Done[k-1] = t.Now
 		}
 	}
@@ -46,18 +46,7 @@ func (s *suite) deliverCleanly(ctx context.Context, n int, order []int, pause ti
 		m.waitsUpTo = shortWait
 	}
 	err = s.execute(ctx, p, m, func(ctx context.Context, x *execution) error {
-		if s.hasEvents() {
-			result, err = x.deliverEvents(ctx, n, order, pause)
-			return err
-		}
-		result, err = s.First.Data.Read(ctx, x.messages)
-		for i := 0; i < len(order) && err == nil; i++ {
-			if order[i] != observe.Pause {
-				result, err = x.deliverOnce(ctx, order[i], result)
-			} else if err = x.pass(ctx, pause); err == nil {
-				result, err = s.First.Data.Read(ctx, x.messages)
-			}
-		}
+		result, err = s.workload.cleanResult(ctx, x, n, order, pause)
 		return err
 	})
 	return result, err

@@ -66,7 +66,7 @@ func (x *execution) awaitRollbacks(ctx context.Context) {
 
 // pass lets time pass, and then runs the team's cleanup job.
 func (x *execution) pass(ctx context.Context, d time.Duration) error {
-	if x.suite.hasJobs() && x.happened(0, model.Acknowledged) { // no job that is at work may get old
+	if x.suite.defersWork && x.happened(0, model.Acknowledged) { // no job that is at work may get old
 		if err := x.restJobs(ctx); err != nil {
 			return err
 		}

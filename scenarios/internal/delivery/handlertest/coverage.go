@@ -35,10 +35,10 @@ func (s *suite) Describe(r *checker.Report) {
 	if r.Verdict != checker.Violated {
 		r.KeepEvidence(&s.seenEarly)
 	}
-	if s.loop != nil {
-		s.describeLoop()
-		return
-	}
+	s.workload.describe()
+}
+
+func (s messageWorkload) describe() {
 	if !s.ages() && s.Upstream != "" {
 		s.Observe("leases ended in real time, because " + s.whyNotAged)
 	}
@@ -63,9 +63,7 @@ func (s *suite) Describe(r *checker.Report) {
 		s.UnmetIf(c.MayRepeat && o.HasTotal(), rig.CancelOut)
 		return nil
 	})
-	s.describeJobs()
 	s.NotCheckedIf(s.starts.Load() > 0, "more requests at once than the pool of a process has connections")
-	s.NotCheckedIf(s.hasEvents(), "events about two things at once, and outages and panics at each request; a test without Events has them")
 	s.NotChecked(s.gapsOfSearch()...)
 }
 

@@ -123,7 +123,7 @@ func (x *execution) settle(ctx context.Context) error {
 		return err
 	}
 	again := x.suite.listed(len(x.numbers))
-	if x.suite.hasEvents() { // a newer one would repair what an older one undoes
+	if x.suite.isStory { // a newer one would repair what an older one undoes
 		slices.Reverse(again)
 	}
 	for _, k := range again {
@@ -139,7 +139,7 @@ func (x *execution) settle(ctx context.Context) error {
 
 // seemsDone reports whether a message has probably had its effect. Only the end of the plan tells this for sure.
 func (x *execution) seemsDone(key int) bool {
-	unannounced := (x.suite.effectRequest != "" || x.suite.Watches() || x.suite.hasEvents()) && !x.happened(key, model.MessageAside)
+	unannounced := (x.suite.effectRequest != "" || x.suite.Watches() || x.suite.isStory) && !x.happened(key, model.MessageAside)
 	return x.happened(key, model.Acknowledged) && (unannounced || x.happened(key, model.EffectApplied, model.KeyedEffect, model.EffectWritten))
 }
 

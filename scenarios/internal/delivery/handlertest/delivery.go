@@ -13,7 +13,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -186,7 +185,7 @@ func (d *delivery) at(ctx context.Context, stop *instance.Stop) error {
 	switch over := d.over.Load(); {
 	case d.job() != nil && stop.External:
 		return d.job().At(ctx, stop)
-	case x.suite.hasJobs() && (over || stop.Remote && d.consumer.IsDead()):
+	case x.suite.defersWork && (over || stop.Remote && d.consumer.IsDead()):
 		return nil
 	case over && stop.Point == plan.BeforeEffect:
 		err := errors.New("your handler makes the effect after it has returned; it has to wait for its effect, because a worker can crash after the message is acknowledged. If it stores a job that does the work later, use the option scenarios.DeferredWork")
@@ -202,9 +201,7 @@ func (d *delivery) returned(err error) {
 	if d.consumer.refusals.Add(1); err == nil {
 		d.consumer.refusals.Store(0)
 	}
-	if d.of.suite.hasJobs() && (!d.of.suite.jobs.pollsRarely() || slices.ContainsFunc(d.Trace(), search.MayHaveWritten)) {
-		d.of.stir()
-	}
+	d.of.suite.workload.returned(d)
 	for _, p := range d.parts {
 		if err := errorOf(p.sent.ID, err); err != nil {
 			d.of.log(d, p, model.HandlerError, err.Error())

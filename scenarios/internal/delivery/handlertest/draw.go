@@ -23,10 +23,7 @@ func (s *suite) Draw(number int) playscenes.Scene {
 }
 
 func (s *suite) drawPlan(t *rapid.T, crashesServer bool) *plan.Plan {
-	p := planOf(rapid.SampledFrom([]string{"w3 deliver k1", "w2 deliver k1", "w3 deliver k1; w3 deliver k2"}).Draw(t, "workers and messages"))
-	if p.Steps = nil; s.hasEvents() {
-		p = s.drawEvents(t)
-	}
+	p := s.workload.drawStart(t)
 	p.Steps = append(p.Steps, slices.Concat(rapid.SliceOfN(rapid.Custom(func(t *rapid.T) []plan.Step { return s.drawSteps(t, p) }), 2, 6).Draw(t, "steps")...)...)
 	if crashesServer && s.CanCrashServer() {
 		p.Steps = slices.Insert(p.Steps, rapid.IntRange(1, len(p.Steps)).Draw(t, "server crash"), plan.Step{Verb: plan.ServerCrashStep})

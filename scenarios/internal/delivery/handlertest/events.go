@@ -12,6 +12,7 @@ import (
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -20,8 +21,9 @@ import (
 // This file is for several events about one thing. Message k of each plan is the event k of the test's list, and each plan ends with
 // all of them. So only the result of the whole story is judged.
 
-// eventProfile is what clean deliveries show of the events.
-type eventProfile struct {
+// eventWorkload has what clean deliveries show of the events.
+type eventWorkload struct {
+	messageWorkload
 	ofEvent []profileOfEvent
 	// The number of events that have an effect, by its name, in the clean orders with the fewest and the most.
 	fewest, most map[string]int
@@ -32,7 +34,36 @@ type profileOfEvent struct {
 	effectStops int
 }
 
-func (s *suite) hasEvents() bool { return len(s.Config.Events) > 0 }
+func (*eventWorkload) needs() traits { return traits{isStory: true} }
+
+func (s *eventWorkload) learnWatches(ctx context.Context) error {
+	return s.LearnWatches(ctx, s.deliverCleanly, s.orders()...)
+}
+
+// tryLater does nothing, because no plan has a second story.
+func (*eventWorkload) tryLater(context.Context) error { return nil }
+
+func (s *eventWorkload) measureWindow(ctx context.Context) (observe.Span, error) {
+	probe := s.windowProbe(ctx, quickly())
+	return s.MeasureWindow(probe, func(time.Duration) rig.WindowProbe { return probe })
+}
+
+func (s *eventWorkload) usualRequests(message int) []request {
+	if message > len(s.ofEvent) { // not learned yet
+		return nil
+	}
+	return s.ofEvent[message-1].requests
+}
+
+func (s *eventWorkload) isOwnEffect(name string) bool { return s.most[name] > 1 }
+
+// hasEffects leaves the counting to [eventWorkload.result].
+func (*eventWorkload) hasEffects(context.Context, *execution) (bool, error) { return true, nil }
+
+func (s *eventWorkload) describe() {
+	s.messageWorkload.describe()
+	s.NotChecked("events about two things at once, and outages and panics at each request; a test without Events has them")
+}
 
 // story returns the steps that deliver one message, or all events. The first step gets some more words.
 func (s *suite) story(first string) string {
@@ -61,7 +92,7 @@ func after(done []int, format string, key int) string {
 }
 
 // orders returns those in which the events may come, the listed one first.
-func (s *suite) orders() [][]int {
+func (s *eventWorkload) orders() [][]int {
 	n := len(s.Config.Events)
 	if s.Config.KeepsOrder {
 		return [][]int{s.listed(n)}
@@ -81,14 +112,14 @@ func (s *suite) orders() [][]int {
 
 // comesTooEarly reports whether the sender would still wait for an earlier event.
 func (x *execution) comesTooEarly(s *plan.Step) bool {
-	return x.suite.hasEvents() && x.suite.Config.KeepsOrder &&
+	return x.suite.isStory && x.suite.Config.KeepsOrder &&
 		slices.ContainsFunc(x.suite.listed(s.Key-1), func(k int) bool { return !x.happened(k, model.Acknowledged) })
 }
 
-// deliverEvents is a [rig.Clean] for events. With n = 1, message 1 stands for all of them. An event that the handler refuses comes again
+// cleanResult takes message 1 for all events if n is 1. An event that the handler refuses comes again
 // after the others.
-func (x *execution) deliverEvents(ctx context.Context, n int, order []int, pause time.Duration) (result observe.Result, err error) {
-	s, all := x.suite, x.suite.listed(len(x.numbers))
+func (s *eventWorkload) cleanResult(ctx context.Context, x *execution, n int, order []int, pause time.Duration) (result observe.Result, err error) {
+	all := s.listed(len(x.numbers))
 	if at := slices.Index(order, 1); n == 1 && at >= 0 {
 		order = slices.Concat(order[:at], all, order[at+1:])
 	}
@@ -118,7 +149,7 @@ func (x *execution) deliverEvents(ctx context.Context, n int, order []int, pause
 // awaitCleanJob gives the job of an event all of its time, until the kit knows how long jobs take.
 func (x *execution) awaitCleanJob(ctx context.Context) error {
 	s, began := x.suite, time.Now()
-	if !s.hasJobs() {
+	if !s.defersWork {
 		return nil
 	}
 	if s.changes < len(x.numbers) {
@@ -129,8 +160,7 @@ func (x *execution) awaitCleanJob(ctx context.Context) error {
 	return x.restJobs(ctx)
 }
 
-// learnEvents is [suite.learnProfile] for events.
-func (s *suite) learnEvents(ctx context.Context) error {
+func (s *eventWorkload) learn(ctx context.Context) error {
 	var names [2][][]string
 	m := quickly()
 	s.takes, s.works = hangsAfter, hangsAfter
@@ -172,12 +202,12 @@ func (s *suite) learnEvents(ctx context.Context) error {
 }
 
 // countCleanEffects finds out how many events have each effect, in each order.
-func (s *suite) countCleanEffects(ctx context.Context) error {
+func (s *eventWorkload) countCleanEffects(ctx context.Context) error {
 	var all []map[string]int
 	var replays []string
 	for _, order := range s.orders() {
 		err := s.execute(ctx, plan.With(planOf(s.story("")), nil), quickly(), func(ctx context.Context, x *execution) error {
-			_, err := x.deliverEvents(ctx, len(order), order, 0)
+			_, err := s.cleanResult(ctx, x, len(order), order, 0)
 			names, reading := x.effectsOfEvents(ctx)
 			all = append(all, tallyOfNames(names))
 			replays = append(replays, x.replays(0)...)
@@ -230,13 +260,12 @@ func tallyOfNames(byEvent [][]string) map[string]int {
 	return tally
 }
 
-// judgeEvents is [execution.watched] for events. The last event carries the finding.
-func (x *execution) judgeEvents(ctx context.Context) (events []model.DeliveryEvent, right bool, err error) {
-	s := x.suite
+// result lays its finding on the last event.
+func (s *eventWorkload) result(ctx context.Context, x *execution) (events []model.DeliveryEvent, right bool, err error) {
 	if len(x.due()) < len(x.numbers) {
 		return nil, true, nil
 	}
-	finding, err := x.judgeEffectsOfEvents(ctx)
+	finding, err := s.countEffects(ctx, x)
 	if err == nil && s.Watches() && finding.What != model.ResultShort {
 		var found observe.Result
 		if found, err = x.Lane.Data.Read(ctx, x.messages); err == nil {
@@ -264,9 +293,9 @@ func (x *execution) repeatedForgottenEvent() bool {
 	})
 }
 
-// judgeEffectsOfEvents counts the events that had each effect. The judge of the log sees only the repeats of one event.
-func (x *execution) judgeEffectsOfEvents(ctx context.Context) (model.DeliveryEvent, error) {
-	s, finding := x.suite, model.DeliveryEvent{What: model.ResultMatches}
+// countEffects counts the events that had each effect. The judge of the log sees only the repeats of one event.
+func (s *eventWorkload) countEffects(ctx context.Context, x *execution) (model.DeliveryEvent, error) {
+	finding := model.DeliveryEvent{What: model.ResultMatches}
 	names, err := x.effectsOfEvents(ctx)
 	found := tallyOfNames(names)
 	// After these, one event may make an effect that another one has made and not recorded.
@@ -286,13 +315,13 @@ func (x *execution) judgeEffectsOfEvents(ctx context.Context) (model.DeliveryEve
 	return finding, err
 }
 
-// findClaimOfEvents crashes each event at each of its stops, until one leaves a claim.
-func (s *suite) findClaimOfEvents(ctx context.Context) error {
+// findClaim crashes each event at each of its stops, until one leaves a claim.
+func (s *eventWorkload) findClaim(ctx context.Context) error {
 	for k, e := range s.ofEvent {
 		for _, at := range e.places() {
 			s.claim = claimPlace{k + 1, at}
 			if ends, err := s.claimProbe(ctx, quickly()).Ends(0); err != nil || !ends {
-				return s.findClaim(ctx)
+				return s.messageWorkload.findClaim(ctx)
 			}
 		}
 	}

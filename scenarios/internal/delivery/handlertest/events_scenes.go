@@ -1,6 +1,7 @@
 package handlertest
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -19,24 +20,28 @@ import (
 
 func (s *suite) kind(key int) string { return fmt.Sprintf("%q", s.Config.Events[key-1]) }
 
-func (s *suite) eventScenes() [][]playscenes.Scene {
+func (*eventWorkload) firstScene() playscenes.Scene {
+	return named("the events came as listed", "w1 deliver k1")
+}
+
+func (s *eventWorkload) scenes() [][]playscenes.Scene {
 	var broken []playscenes.Scene
 	for k := range s.ofEvent {
 		broken = append(broken, s.faultsOfEvent(k+1)...)
 	}
 	if window := s.Config.RedeliveryWindow; window > 0 {
-		broken = append(broken, playscenes.OnDemand(s.eventsComeAgain("the events came again just before the end of the redelivery window", observe.JustWithin(window)))...)
+		broken = append(broken, playscenes.OnDemand(s.lateDuplicate("the events came again just before the end of the redelivery window", observe.JustWithin(window)))...)
 	}
-	broken = append(broken, s.eventsComeAgain("the events came again later than a lease after they were done", 3*s.lease/2))
+	broken = append(broken, s.lateDuplicate("the events came again later than a lease after they were done", 3*s.lease/2))
 	var crashes []playscenes.Scene
 	if s.CanCrashServer() {
 		crashes = append(crashes, named("the server crashed after the first event", "w1 deliver k1; "+string(plan.ServerCrashStep)).Showing(playscenes.Any(model.ServerCrashed)))
 	}
-	return [][]playscenes.Scene{s.reordered(), broken, s.jobScenes(), crashes}
+	return [][]playscenes.Scene{s.reordered(), broken, crashes}
 }
 
 // reordered has each order, and each duplicate after each later event.
-func (s *suite) reordered() (all []playscenes.Scene) {
+func (s *eventWorkload) reordered() (all []playscenes.Scene) {
 	for _, order := range s.orders()[1:] {
 		var kinds []string
 		for _, k := range order {
@@ -53,15 +58,15 @@ func (s *suite) reordered() (all []playscenes.Scene) {
 	return all
 }
 
-// eventsComeAgain leaves the last event to the check at the end of the plan, because it may renew the record that stops the others.
-func (s *suite) eventsComeAgain(title string, late time.Duration) playscenes.Scene {
+// lateDuplicate leaves the last event to the check at the end of the plan, because it may renew the record that stops the others.
+func (s *eventWorkload) lateDuplicate(title string, late time.Duration) playscenes.Scene {
 	again := s.listed(len(s.Config.Events) - 1)
 	slices.Reverse(again) // a newer one would repair what an older one undoes
 	return named(title, fmt.Sprintf("%s; clock by=%v; %s", s.story(""), late, inOrder(again...))).Showing(playscenes.Any(model.TimePasses), playscenes.Any(model.Delivered))
 }
 
 // faultsOfEvent breaks each stop of one event. If the order is free, the later events overtake it then.
-func (s *suite) faultsOfEvent(key int) []playscenes.Scene {
+func (s *eventWorkload) faultsOfEvent(key int) []playscenes.Scene {
 	later := ""
 	for k := key + 1; k <= len(s.ofEvent); k++ {
 		later += fmt.Sprintf("; w2 deliver k%d", k)
@@ -100,8 +105,8 @@ func (s *suite) faultsOfEvent(key int) []playscenes.Scene {
 	return append(atRequests.Over(requests), atEffects.Over(effectStops(s.ofEvent[key-1].effectStops))...)
 }
 
-// eventRaces lists each pair of events that can be under way at once, after the events that may be done by then.
-func (s *suite) eventRaces() (all []race) {
+// races lists each pair of events that can be under way at once, after the events that may be done by then.
+func (s *eventWorkload) races(context.Context) (all []race, _ error) {
 	add := func(done []int, start string, a, b int, isLater bool) {
 		steps := after(done, start+fmt.Sprintf("w2 deliver k%d run=stepwise; w3 deliver k# run=stepwise", a), b)
 		if p := planOf(steps); !slices.ContainsFunc(all, func(r race) bool { return slices.Equal(r.plan.Steps, p.Steps) }) {
@@ -125,11 +130,11 @@ func (s *suite) eventRaces() (all []race) {
 			}
 		}
 	}
-	return all
+	return all, nil
 }
 
-// drawEvents begins with some events that are done, so that a fixed order allows the later ones.
-func (s *suite) drawEvents(t *rapid.T) *plan.Plan {
+// drawStart begins with some events that are done, so that a fixed order allows the later ones.
+func (s *eventWorkload) drawStart(t *rapid.T) *plan.Plan {
 	p := planOf(s.story("") + "; w3 deliver k1")
 	p.Steps = p.Steps[:rapid.IntRange(0, len(p.Keys)-1).Draw(t, "done")]
 	return p

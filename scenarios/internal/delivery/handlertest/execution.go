@@ -188,12 +188,7 @@ func (x *execution) consumer(ctx context.Context, s *plan.Step) (*consumer, erro
 
 // start gives the plan one more consumer.
 func (x *execution) start(ctx context.Context, worker int, offset int64) (*consumer, error) {
-	c, err := x.suite.take(ctx, x.Lane, x.Pool, offset, func(c *consumer) {
-		if x.suite.hasJobs() {
-			x.followJobs(ctx, c, worker)
-			c.serves.Store(x)
-		}
-	})
+	c, err := x.suite.take(ctx, x.Lane, x.Pool, offset, func(c *consumer) { x.suite.workload.started(ctx, x, c, worker) })
 	if err != nil {
 		return nil, err
 	}
@@ -301,7 +296,7 @@ func (x *execution) end(ctx context.Context) error {
 	var broken []*consumer
 	for _, c := range x.used {
 		c.isSpent.CompareAndSwap(false, c.refusals.Load() >= mostRefusals)
-		if c.worn.Load() || c.IsDead() || c.IsShuttingDown() || c.isSpent.Load() || c.InTransaction() || x.fresh && !x.keepsWorkers || x.offsets != nil || x.suite.hasJobs() {
+		if c.worn.Load() || c.IsDead() || c.IsShuttingDown() || c.isSpent.Load() || c.InTransaction() || x.fresh && !x.keepsWorkers || x.offsets != nil || x.suite.defersWork {
 			c.Kill() // all first, because one may wait for the lock of another
 			broken = append(broken, c)
 		} else {

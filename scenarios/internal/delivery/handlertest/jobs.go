@@ -10,6 +10,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/envelope"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -24,7 +25,28 @@ const firstJob = 1001
 // loggedRepeats bounds how often the log shows one request with one reply. After that it is a heartbeat, and no progress.
 const loggedRepeats = 3
 
-func (s *suite) hasJobs() bool { return s.Config.DeferredWork > 0 }
+// jobWorkload is another workload whose deliveries store jobs.
+type jobWorkload struct {
+	workload
+	*suite
+}
+
+func (s jobWorkload) needs() traits {
+	t := s.workload.needs()
+	t.defersWork, t.fetches = true, true
+	return t
+}
+
+func (s jobWorkload) started(ctx context.Context, x *execution, c *consumer, worker int) {
+	x.followJobs(ctx, c, worker)
+	c.serves.Store(x)
+}
+
+func (s jobWorkload) returned(d *delivery) {
+	if !s.jobs.pollsRarely() || slices.ContainsFunc(d.Trace(), search.MayHaveWritten) {
+		d.of.stir()
+	}
+}
 
 // background is one consumer's own work in one plan.
 type background struct {
@@ -66,7 +88,7 @@ type jobState struct {
 	ownersSend  kindFilter // although they are frozen
 	isSwept     bool       // no time has passed since the workers were last at rest
 	breaksClaim bool       // the plan has a fault at the first stop of a job
-	ranAgain    bool       // see [execution.awaitDeferred]
+	ranAgain    bool       // see [jobWorkload.settle]
 }
 
 // exchange is a kind of request with its reply.

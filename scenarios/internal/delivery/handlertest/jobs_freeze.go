@@ -23,7 +23,7 @@ func (x *execution) freeze(ctx context.Context) (thaw func()) {
 		defer x.suite.jobs.mu.Unlock()
 		x.isFrozen, x.ownersSend, x.agedAt = to, x.suite.jobs.isClaim, cmp.Or(x.agedAt, len(x.passed))
 	}
-	if set(true); x.suite.hasJobs() {
+	if set(true); x.suite.defersWork {
 		x.parkOwners(ctx)
 		x.Poll(ctx, func(w *timeout.Stopwatch) bool { return !x.holdsLocks() || w.Total > x.Group.Patience })
 	}

@@ -114,9 +114,9 @@ func (j *jobProfile) isSignOfLife(kind string) bool {
 // watchesIdleFor shows a poll with a pause of one second three times.
 const watchesIdleFor = 3200 * time.Millisecond
 
-// learnPolls watches two workers that have nothing to do.
-func (s *suite) learnPolls(ctx context.Context) error {
-	if !s.hasJobs() || s.Upstream == "" {
+// prepare watches two workers that have nothing to do.
+func (s jobWorkload) prepare(ctx context.Context) error {
+	if s.Upstream == "" {
 		return nil
 	}
 	m, lasts := quickly(), min(s.Config.DeferredWork, watchesIdleFor)
@@ -139,11 +139,15 @@ func (s *suite) learnPolls(ctx context.Context) error {
 	})
 }
 
-// learnJobs finds the stops that two clean jobs have in common. Others may come from a rare timer.
-func (s *suite) learnJobs(ctx context.Context) error {
-	if !s.hasJobs() {
-		return nil
+func (s jobWorkload) learn(ctx context.Context) error {
+	if err := s.learnJobs(ctx); err != nil {
+		return err
 	}
+	return s.workload.learn(ctx)
+}
+
+// learnJobs finds the stops that two clean jobs have in common. Others may come from a rare timer.
+func (s jobWorkload) learnJobs(ctx context.Context) error {
 	s.jobs.ofHandler.Clear() // no poll was held back so far, so a job may have run beside a delivery
 	var runs [2][]jobStop
 	first := 0
@@ -196,11 +200,8 @@ func rungs() []time.Duration {
 	return []time.Duration{2 * time.Second, 70 * time.Second, 6 * time.Minute, 66 * time.Minute, 70 * time.Second}
 }
 
-// measureJobLease crashes a job, and finds out what makes another worker finish it. If nothing does, the scenes will show that.
-func (s *suite) measureJobLease(ctx context.Context) error {
-	if !s.hasJobs() || !s.ages() {
-		return nil
-	}
+// measureOwnTimes crashes a job, and finds out what makes another worker finish it. If nothing does, the scenes will show that.
+func (s jobWorkload) measureOwnTimes(ctx context.Context) error {
 	j := &s.jobs
 	for stop := 2; stop <= j.first; stop++ {
 		aged, isDone, err := s.probeJob(ctx, stop, 0)
@@ -220,12 +221,12 @@ func (s *suite) measureJobLease(ctx context.Context) error {
 }
 
 // takenOver returns the steps in which a job crashes with its claim, the message comes again with some more words, and the lease ends.
-func (s *suite) takenOver(again string) string {
+func (s jobWorkload) takenOver(again string) string {
 	return fmt.Sprintf("%s; w2 deliver k1%s; clock by=%v; w1 continue", s.story(atJob(plan.Crash, s.jobs.crashesAt)), again, s.jobs.lease)
 }
 
 // learnTakeover crashes a job at its effect, where it has all its claims, or else at the first stop with one.
-func (s *suite) learnTakeover(ctx context.Context, claimed int) error {
+func (s jobWorkload) learnTakeover(ctx context.Context, claimed int) error {
 	j := &s.jobs
 	j.crashesAt = max(claimed, 1+slices.IndexFunc(j.stops[:j.first], func(stop jobStop) bool { return stop.isEffect }))
 	return s.execute(ctx, planOf(s.takenOver("")), quickly(), func(_ context.Context, x *execution) error {
@@ -242,7 +243,7 @@ func (s *suite) learnTakeover(ctx context.Context, claimed int) error {
 }
 
 // tryStarts is for a sweeper that runs when its worker starts, and then by a slow timer. It waits for that timer once.
-func (s *suite) tryStarts(ctx context.Context, stop int) (aged time.Duration, isDone bool, err error) {
+func (s jobWorkload) tryStarts(ctx context.Context, stop int) (aged time.Duration, isDone bool, err error) {
 	j := &s.jobs
 	j.needsStart = !s.isOneProcess
 	aged, isDone, err = s.probeJob(ctx, stop, 0)
@@ -263,7 +264,7 @@ func (s *suite) tryStarts(ctx context.Context, stop int) (aged time.Duration, is
 }
 
 // probeJob returns by how much it has aged the data until the job was done.
-func (s *suite) probeJob(ctx context.Context, stop int, patience time.Duration) (aged time.Duration, isDone bool, err error) {
+func (s jobWorkload) probeJob(ctx context.Context, stop int, patience time.Duration) (aged time.Duration, isDone bool, err error) {
 	m := quickly()
 	m.measuresJobs, m.patience = true, patience
 	err = s.execute(ctx, planOf(s.story(atJob(plan.Crash, stop))), m, func(ctx context.Context, x *execution) (err error) {

@@ -173,13 +173,13 @@ func (b *background) noteFault(e instance.Event) {
 // closeJobs lets a duplicate begin new jobs in the log, if the first one has ended without a fault. A later fault then excuses no repeat.
 func (x *execution) closeJobs() {
 	known := &x.suite.jobs
-	if !x.suite.hasJobs() || len(x.begun()) != 1 || x.mayHaveBrokenJob() {
+	if !x.suite.defersWork || len(x.begun()) != 1 || x.mayHaveBrokenJob() {
 		return
 	}
 	known.mu.Lock()
 	defer known.mu.Unlock()
 	for _, b := range x.backgrounds {
-		if known.first > 0 && len(x.passed) >= known.first && !x.suite.hasEvents() {
+		if known.first > 0 && len(x.passed) >= known.first && !x.suite.isStory {
 			clear(b.jobs)
 		}
 	}

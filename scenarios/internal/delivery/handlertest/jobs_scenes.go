@@ -15,8 +15,12 @@ func atJob(f plan.Fault, stop int) string {
 	return fmt.Sprintf(" fault=%s request=%d point=%s", f, stop, plan.InJob)
 }
 
+func (s jobWorkload) scenes() [][]playscenes.Scene {
+	return slices.Insert(s.workload.scenes(), 1, s.jobScenes())
+}
+
 // jobScenes break each stop of a job beside a second worker. Those with a stall come last, because their violations take long to confirm.
-func (s *suite) jobScenes() []playscenes.Scene {
+func (s jobWorkload) jobScenes() []playscenes.Scene {
 	var stops []playscenes.Stop
 	for i, stop := range s.jobs.stops {
 		stops = append(stops, playscenes.Stop{
@@ -32,11 +36,11 @@ func (s *suite) jobScenes() []playscenes.Scene {
 		sweep(ofJob, s.earlyRetries()), sweep(ofJob[min(1, len(ofJob)):], s.stallsOfJob()), s.stalledTakeovers())
 }
 
-func (s *suite) mayBePoll(stop playscenes.Stop) bool {
+func (s jobWorkload) mayBePoll(stop playscenes.Stop) bool {
 	return has(&s.jobs.polls, s.jobs.stops[stop.Number-1].kind)
 }
 
-func (s *suite) faultsOfJob() []playscenes.Row {
+func (s jobWorkload) faultsOfJob() []playscenes.Row {
 	atLaterRequest := func(stop playscenes.Stop) bool { return !stop.IsEffect && stop.Number > 1 }
 	return []playscenes.Row{
 		{Fault: plan.Crash, Title: "a worker crashed in a job, at {stop}"},
@@ -60,14 +64,14 @@ func faultsOfDuplicateJob() []playscenes.Row {
 	}
 }
 
-func (s *suite) stallsOfJob() []playscenes.Row {
+func (s jobWorkload) stallsOfJob() []playscenes.Row {
 	goesOn, passes := playscenes.Any(model.Continues), playscenes.Any(model.TimePasses)
 	late := fmt.Sprintf("%s; clock by=%v; w1 continue", thenDuplicate, s.jobs.lease)
 	return []playscenes.Row{{
 		Fault: plan.Stall, Title: "the message came again while a job stood still at {stop}",
 		Then: thenDuplicate + "; w1 continue", Shows: []playscenes.Moment{goesOn},
 	}, {
-		Fault: plan.Stall, Title: "another message came while a job stood still at {stop}", Skip: s.hasEvents(),
+		Fault: plan.Stall, Title: "another message came while a job stood still at {stop}", Skip: s.isStory,
 		Then: "; w2 deliver k2; w1 continue", Shows: []playscenes.Moment{goesOn},
 	}, {
 		Fault: plan.Stall, Title: "a job stood still for longer than its lease, at {stop}", Skip: s.jobs.lease == 0,
@@ -78,7 +82,7 @@ func (s *suite) stallsOfJob() []playscenes.Row {
 	}}
 }
 
-func (s *suite) stalledTakeovers() (all []playscenes.Scene) {
+func (s jobWorkload) stalledTakeovers() (all []playscenes.Scene) {
 	inTakeover := func(i int) string { return atJob(plan.Stall, len(s.jobs.stops)+i+1) }
 	effect := slices.IndexFunc(s.jobs.takeover, func(stop jobStop) bool { return stop.isEffect })
 	for i := 1; i < len(s.jobs.takeover); i++ {
@@ -93,8 +97,8 @@ func (s *suite) stalledTakeovers() (all []playscenes.Scene) {
 }
 
 // earlyJobs may run before the handler has written what they need.
-func (s *suite) earlyJobs() (all []playscenes.Scene) {
-	for i := 1; i < len(s.requests) && s.hasJobs() && !s.hasEvents(); i++ {
+func (s jobWorkload) earlyJobs() (all []playscenes.Scene) {
+	for i := 1; i < len(s.requests) && !s.isStory; i++ {
 		title := fmt.Sprintf("the workers looked for jobs while the request %q was late", s.nameOfRequest(i))
 		steps := fmt.Sprintf("w1 deliver k1 held=%d%s; clock by=1ms; w1 continue", i+1, s.wordsOf(s.requests[i]))
 		all = append(all, named(title, steps).Showing(stands(1), goesOn(1)))
@@ -104,7 +108,7 @@ func (s *suite) earlyJobs() (all []playscenes.Scene) {
 
 // earlyRetries let time pass in small steps, so that a retry can meet a lock of its first try. One long step would end both the back-off
 // and that lock.
-func (s *suite) earlyRetries() []playscenes.Row {
+func (s jobWorkload) earlyRetries() []playscenes.Row {
 	mayLock := func(stop playscenes.Stop) bool {
 		return !stop.IsEffect && !stop.InTransaction && stop.Number < s.jobs.first && (stop.Number > 1 || !s.mayBePoll(stop))
 	}
@@ -115,7 +119,7 @@ func (s *suite) earlyRetries() []playscenes.Row {
 }
 
 // backlog holds the claim of the only worker while more jobs are stored, so that it can take them as one batch.
-func (s *suite) backlog() []playscenes.Scene {
+func (s jobWorkload) backlog() []playscenes.Scene {
 	if s.jobs.first == 0 {
 		return nil
 	}
@@ -136,11 +140,9 @@ func nameOfStop(stops []jobStop, i int) string {
 	return name
 }
 
-// describeJobs lists what the scenes of jobs leave out.
-func (s *suite) describeJobs() {
-	if !s.hasJobs() {
-		return
-	}
+// describe lists what the scenes of jobs leave out.
+func (s jobWorkload) describe() {
+	s.workload.describe()
 	if s.jobs.first == 0 {
 		s.UnmetIf(s.Upstream != "", "faults in the deferred work, because it saw no request or effect that each job has")
 		s.NotCheckedIf(s.Upstream == "", "faults in the deferred work, because it makes no request")

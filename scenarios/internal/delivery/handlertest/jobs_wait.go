@@ -36,14 +36,10 @@ func progressOf(isDone bool) progress {
 	return lacking
 }
 
-// awaitDeferred looks until the work is done or its time is over. After a fault it ages the data, so that claims and back-offs end. It
+// settle looks until the work is done or its time is over. After a fault it ages the data, so that claims and back-offs end. It
 // does that once more for work that is done, because a job whose mark was lost runs again.
-func (x *execution) awaitDeferred(ctx context.Context, look func() (progress, error)) error {
-	s, began := x.suite, time.Now()
-	if !s.hasJobs() {
-		_, err := look()
-		return err
-	}
+func (s jobWorkload) settle(ctx context.Context, x *execution, look func() (progress, error)) error {
+	began := time.Now()
 	w := &jobWait{execution: x, look: look, isBroken: !isFaultless(x.Plan)}
 	w.after(x.restJobs(ctx))
 	runsAgain := !x.ranAgain && !x.measuresJobs && x.mayHaveBrokenJob()
@@ -265,7 +261,7 @@ func (b *background) waitsIn(kind string) bool {
 // isMidway reports whether an undisturbed job has not come to its last stop yet. It needs the mutex of [jobProfile].
 func (x *execution) isMidway() bool {
 	stops := x.suite.jobs.first
-	return stops > 0 && len(x.passed) < stops*len(x.numbers) && len(x.passed)%stops > 0 && !x.suite.hasEvents()
+	return stops > 0 && len(x.passed) < stops*len(x.numbers) && len(x.passed)%stops > 0 && !x.suite.isStory
 }
 
 // awaitsReply reports whether a request that is no poll is on its way.
@@ -322,7 +318,7 @@ func (x *execution) agesUnderJob(ctx context.Context, by time.Duration) bool {
 
 // sweep gives the workers their turn after time has passed.
 func (x *execution) sweep(ctx context.Context) error {
-	if !x.suite.hasJobs() || len(x.begun()) == 0 {
+	if !x.suite.defersWork || len(x.begun()) == 0 {
 		return nil
 	}
 	x.isSwept = false

@@ -41,7 +41,7 @@ func (s *suite) furnish(ctx context.Context, l *rig.Lane) error {
 	if err != nil {
 		return err
 	}
-	if !s.hasJobs() {
+	if !s.defersWork {
 		s.put(c)
 		return l.Data.Save(ctx)
 	}
@@ -59,8 +59,8 @@ func (s *suite) furnish(ctx context.Context, l *rig.Lane) error {
 func (s *suite) openLanes(ctx context.Context) (int, error) {
 	const waits = 10 * time.Millisecond
 	watchesProcess := slices.ContainsFunc(s.Hooks, func(h adapters.Hook) bool { return h.Role == adapters.Watches && h.Query == "" })
-	isShared := watchesProcess || s.sharesLock || s.isOneProcess || s.hasJobs() && !s.waitsForJobs() || !s.First.Data.Restores()
-	if isShared || !s.Allowed().Has(playscenes.ParallelNamespaces) || s.Config.Compared != nil || s.works < waits && !s.sleeps && s.loop == nil && !s.hasJobs() {
+	isShared := watchesProcess || s.sharesLock || s.isOneProcess || s.defersWork && !s.waitsForJobs() || !s.First.Data.Restores()
+	if isShared || !s.Allowed().Has(playscenes.ParallelNamespaces) || s.Config.Compared != nil || s.works < waits && !s.sleeps && !s.fetches {
 		return 1, nil
 	}
 	if s.tryLanes(ctx, rig.MostLanes) {
@@ -74,7 +74,7 @@ func (s *suite) waitsForJobs() bool {
 	const long = 150 * time.Millisecond
 	s.jobs.mu.Lock()
 	defer s.jobs.mu.Unlock()
-	return s.hasJobs() && max(s.jobs.recurring()[s.jobs.claim], s.jobTakes) > long
+	return s.defersWork && max(s.jobs.recurring()[s.jobs.claim], s.jobTakes) > long
 }
 
 // playInLanes is [suite.Play] for scenes that wait for jobs. It returns nil if they have to take turns.
@@ -119,7 +119,7 @@ func (s *suite) tryLanes(ctx context.Context, n int) (works bool) {
 func (s *suite) enter(ctx context.Context, p *plan.Plan, m mode) (l *rig.Lane, restores bool, leave func(), err error) {
 	isDue := func(l *rig.Lane) bool {
 		played := s.stateOf(l).played.Add(1)
-		return played == restoreAtLatest || m.alone && (played > restoreAfter || s.Watches() || m.fresh || s.hasJobs() || s.loop != nil) // whose messages have one customer
+		return played == restoreAtLatest || m.alone && (played > restoreAfter || s.Watches() || m.fresh || s.fetches)
 	}
 	if m.inAnyLane {
 		if l, leave, err = s.Enter(ctx, rig.Need{Slots: consumersAtOnce / rig.MostLanes, Own: true}); err != nil {

@@ -60,19 +60,8 @@ func (s *suite) tryShortcuts(ctx context.Context) error {
 	return s.tryRestore(ctx)
 }
 
-// learnProfile makes clean deliveries through one consumer, and notes what they have in common.
-func (s *suite) learnProfile(ctx context.Context) error {
-	if !s.Watches() { // else that has happened before the oracle learned
-		if err := s.tryShortcuts(ctx); err != nil {
-			return err
-		}
-	}
-	if err := s.learnJobs(ctx); err != nil {
-		return err
-	}
-	if s.hasEvents() {
-		return s.learnEvents(ctx)
-	}
+// learn makes clean deliveries through one consumer, and notes what they have in common.
+func (s messageWorkload) learn(ctx context.Context) error {
 	var traces [3][]request
 	takes, works := hangsAfter, hangsAfter
 	for i := range traces {

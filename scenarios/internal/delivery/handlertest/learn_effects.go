@@ -95,8 +95,8 @@ func (s *suite) learnNames(ctx context.Context) error {
 	m.fresh, p.Keys = true, append(p.Keys, model.Key{}) // three messages would get similar ids
 	for i := range runs {
 		err := s.execute(ctx, p, m, func(ctx context.Context, x *execution) error {
-			if err := x.awaitDeferred(ctx, func() (progress, error) {
-				isDone, err := x.hasCountedEffects(ctx)
+			if err := x.suite.workload.settle(ctx, x, func() (progress, error) {
+				isDone, err := x.suite.workload.hasEffects(ctx, x)
 				return progressOf(isDone), err
 			}); err != nil {
 				return err

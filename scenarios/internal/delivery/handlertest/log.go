@@ -113,10 +113,7 @@ func (d *delivery) logStop(e instance.Event) {
 
 // isLastRequest reports whether the server has done all that the delivery would ask of it.
 func (d *delivery) isLastRequest(s *instance.Stop) bool {
-	usual := d.of.suite.requests
-	if events := d.of.suite.ofEvent; events != nil {
-		usual = events[d.parts[0].message-1].requests
-	}
+	usual := d.of.suite.workload.usualRequests(d.parts[0].message)
 	return s.Reply.Broken != "" && plan.Fault(s.Reply.Broken) != plan.ConnectionCut && plan.Fault(s.Reply.Broken) != plan.BatchCut && !s.Reply.Failed &&
 		len(d.parts) == 1 && len(usual) > 0 && s.Number >= len(usual) && d.of.withoutIDs(s.Request.Text) == usual[len(usual)-1].text
 }

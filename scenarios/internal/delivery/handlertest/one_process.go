@@ -44,7 +44,7 @@ func (s *suite) findSharedConnections(ctx context.Context) error {
 			}
 			borrows[i] = own.Requests() == ownBefore && other.Requests() > otherBefore && x.happened(i+1, model.Acknowledged)
 		}
-		if x.Group.IgnoresServers() && len(x.due()) > 0 && !s.hasEvents() { // a refusal may have another cause, and an event no effect
+		if x.Group.IgnoresServers() && len(x.due()) > 0 && !s.isStory { // a refusal may have another cause, and an event no effect
 			return s.Errorf("%w", rig.ErrIgnoresServers)
 		}
 		return nil

@@ -16,10 +16,10 @@ import (
 // compare logs whether the watched data shows the effect of each acknowledged message once. Deferred work gets its time first.
 func (x *execution) compare(ctx context.Context) (right bool, err error) {
 	var events []model.DeliveryEvent
-	err = x.awaitDeferred(ctx, func() (progress, error) {
+	err = x.suite.workload.settle(ctx, x, func() (progress, error) {
 		var err error
-		if events, right, err = x.watched(ctx); err == nil && right && x.suite.hasJobs() {
-			right, err = x.hasCountedEffects(ctx)
+		if events, right, err = x.watched(ctx); err == nil && right && x.suite.defersWork {
+			right, err = x.suite.workload.hasEffects(ctx, x)
 		} else if !right && !slices.ContainsFunc(events, func(e model.DeliveryEvent) bool { return e.What == model.ResultShort }) {
 			return surplus, err
 		}
@@ -43,47 +43,16 @@ func (x *execution) due() (due []int) {
 
 // watched compares the team's data with that of clean deliveries.
 func (x *execution) watched(ctx context.Context) (events []model.DeliveryEvent, right bool, err error) {
-	s := x.suite
 	dead, err := x.Lane.Data.DeadLetters(ctx, x.messages)
 	for _, k := range dead {
 		if !x.happened(k, model.MessageAside) {
 			x.logFor(k, model.MessageAside, "")
 		}
 	}
-	if err == nil && s.hasEvents() {
-		return x.judgeEvents(ctx)
-	}
-	if err != nil || !s.Watches() {
-		return nil, true, err
-	}
-	found, err := x.Lane.Data.Read(ctx, x.messages)
 	if err != nil {
 		return nil, false, err
 	}
-	err = s.AskOracle(s.deliverCleanly, func(o *observe.Oracle) (err error) {
-		events, right, err = o.Judge(ctx, found, len(x.numbers), x.due(), x.timeline())
-		return err
-	})
-	if !right && x.happened(0, model.WindowOver) { // repeats are allowed now, and the data cannot tell whose they are
-		events = slices.DeleteFunc(events, func(e model.DeliveryEvent) bool { return e.What == model.ResultBeyond })
-	}
-	return events, right, err
-}
-
-// hasCountedEffects reports whether each due message has had the effects that a clean delivery announces.
-func (x *execution) hasCountedEffects(ctx context.Context) (bool, error) {
-	s := x.suite
-	if s.hasEvents() {
-		return true, nil // see [execution.judgeEffectsOfEvents]
-	}
-	rows, err := x.committed(ctx)
-	least := len(s.effectNames)
-	if !s.Watches() {
-		least = max(least, 1)
-	}
-	return !slices.ContainsFunc(x.due(), func(k int) bool {
-		return len(x.find(k, model.EffectApplied, model.KeyedEffect))+len(rows[observe.RowID(x.messages.All[k-1].Event)]) < least
-	}), err
+	return x.suite.workload.result(ctx, x)
 }
 
 // committed reads the kit's table of effects, unless the handler has never asked for a statement.

@@ -34,7 +34,7 @@ func (x *execution) holdsLocks() bool { return slices.ContainsFunc(x.used, (*con
 
 // tryRestore lets one worker handle a message before a restore, and another one after it.
 func (s *suite) tryRestore(ctx context.Context) error {
-	if !s.First.Data.Restores() || s.hasJobs() {
+	if !s.First.Data.Restores() || s.defersWork {
 		return nil
 	}
 	var changes [2]int // 0: the delivery failed

@@ -24,7 +24,7 @@ const (
 
 // sparesProcesses reports whether a plan beyond the scenes takes the shortcut.
 func (s *suite) sparesProcesses() bool {
-	return time.Duration(s.starts.Load()) > quickStart && s.Allowed().Has(playscenes.SparedProcess) && !s.hasJobs() && !s.isOneProcess && !s.remembersData && s.loop == nil
+	return time.Duration(s.starts.Load()) > quickStart && s.Allowed().Has(playscenes.SparedProcess) && !s.fetches && !s.isOneProcess && !s.remembersData
 }
 
 // noteStart keeps the shortest time that processes have taken to get ready.

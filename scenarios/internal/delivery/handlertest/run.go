@@ -43,14 +43,12 @@ type subject struct {
 
 // within runs a test on reused Postgres backends, and once more on new ones if the handler can tell them apart.
 func (of subject) within(ctx context.Context, givesUp bool, test testFunc) (checker.Report, error) {
-	s := newSuite(*of.h, of.c)
-	s.givesUp, s.loop = givesUp, of.loop
+	s := of.newSuite(givesUp)
 	report, err := s.run(ctx, test)
 	if report.Verdict == checker.Violated || ctx.Err() != nil || !s.mayHaveFailedByReuse(err) {
 		return report, err
 	}
-	s = newSuite(*of.h, of.c)
-	s.givesUp, s.loop = givesUp, of.loop
+	s = of.newSuite(givesUp)
 	s.useNewBackends("the test failed on reused ones")
 	return s.run(ctx, test)
 }
@@ -62,13 +60,16 @@ func (s *suite) run(ctx context.Context, test testFunc) (checker.Report, error) 
 	return s.Test(ctx, s, consumersAtOnce/2, func(t *playscenes.Series) (checker.Report, error) { return test(s, t) })
 }
 
-func newSuite(h adapters.Harness, c *config.Config) *suite {
+func (of subject) newSuite(givesUp bool) *suite {
+	h, c := *of.h, of.c
 	s := &suite{
 		Rig:    rig.New(&h, c, plan.Handler),
 		inLane: map[*rig.Lane]*lane{},
 		jobs:   jobProfile{idle: map[exchange]bool{}},
 		timing: timing{claim: claimPlace{1, "point=before-effect"}, lease: c.Lease, sureLease: c.Lease, whyNotAged: "it is not calibrated", longestPause: longestWait},
 	}
+	s.givesUp = givesUp
+	s.setWorkload(of.loop)
 	if statement := h.EffectStatement; statement != nil {
 		h.EffectStatement = func(namespace, messageID, effectID string) string {
 			s.writesRows.Store(true)
@@ -83,15 +84,10 @@ func (s *suite) SetUp(ctx context.Context) error {
 	if err := s.KeepLanes(ctx, consumersAtOnce, s.furnish); err != nil {
 		return err
 	}
-	if s.loop != nil {
-		if err := s.meetLoop(ctx); err != nil {
-			return err
-		}
-	}
 	if s.Config.Expected != nil && !s.Watches() {
 		return s.Errorf("the option Expect needs a watch; see Database.Watch")
 	}
-	if err := s.learnPolls(ctx); err != nil {
+	if err := s.workload.prepare(ctx); err != nil {
 		return err
 	}
 	if err := s.findSharedConnections(ctx); err != nil || !s.Watches() {
@@ -100,15 +96,17 @@ func (s *suite) SetUp(ctx context.Context) error {
 	if err := s.tryShortcuts(ctx); err != nil {
 		return err
 	}
-	if s.hasEvents() {
-		return s.LearnWatches(ctx, s.deliverCleanly, s.orders()...)
-	}
-	return s.LearnWatches(ctx, s.deliverCleanly)
+	return s.workload.learnWatches(ctx)
 }
 
 // Learn implements [rig.Entry].
 func (s *suite) Learn(ctx context.Context, t *playscenes.Series) (*checker.Report, error) {
-	if err := s.learnProfile(ctx); err != nil {
+	if !s.Watches() { // else that has happened before the oracle learned
+		if err := s.tryShortcuts(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.workload.learn(ctx); err != nil {
 		return nil, err
 	}
 	if limit, err := s.calibrate(ctx); err != nil || limit != "" {

@@ -36,7 +36,7 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 	if err := s.findUnchangedTables(ctx); err != nil {
 		return nil, err
 	}
-	races, err := s.races(ctx)
+	races, err := s.workload.races(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -79,8 +79,8 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 		}
 		return judged(o)
 	}
-	isSlow := !s.reusesBackends() || s.hasJobs() || s.starts.Load() > int64(quickStart) && !s.sparesProcesses()
-	return &search.Search{Starts: len(races), Later: later, AtOnce: atOnce, InRealTime: !m.alone, Insists: s.hasJobs() || s.loop != nil, Slow: isSlow, Play: play}, nil
+	isSlow := !s.reusesBackends() || s.defersWork || s.starts.Load() > int64(quickStart) && !s.sparesProcesses()
+	return &search.Search{Starts: len(races), Later: later, AtOnce: atOnce, InRealTime: !m.alone, Insists: s.fetches, Slow: isSlow, Play: play}, nil
 }
 
 func (s *suite) playSchedule(ctx context.Context, r race, schedule *search.Schedule, faults []plan.Fault, m mode) (o *playscenes.Outcome, err error) {
@@ -119,7 +119,7 @@ func (x *execution) follow(ctx context.Context, r race, schedule *search.Schedul
 	for _, d := range racers {
 		choices.Calls = append(choices.Calls, d.Call)
 	}
-	if c := s.Config.Compared; racers[0].consumer != racers[1].consumer && !s.hasJobs() && !s.hasPeriodic.Load() && (c == nil || c.Reduces) {
+	if c := s.Config.Compared; racers[0].consumer != racers[1].consumer && !s.defersWork && !s.hasPeriodic.Load() && (c == nil || c.Reduces) {
 		choices.Reducer = &search.Reducer{Anonymous: x.messages.Anonymous, IsLookup: s.lookups.has, Acknowledged: func(i int) bool {
 			return slices.ContainsFunc(racers[i].parts, func(p part) bool { return racers[i].acknowledged(p) })
 		}}
@@ -139,7 +139,7 @@ func (x *execution) follow(ctx context.Context, r race, schedule *search.Schedul
 		if err := x.extend(ctx, step); err != nil {
 			return err
 		}
-		if now := len(x.due()); now > acks && !r.twins && !s.hasJobs() && !s.hasEvents() {
+		if now := len(x.due()); now > acks && !r.twins && !s.defersWork && !s.isStory {
 			if acks = now; x.isRepairable() {
 				if err := x.crashIfEarly(ctx); err != nil {
 					return err
@@ -158,7 +158,7 @@ func (x *execution) isRepairable() bool {
 func (x *execution) crashIfEarly(ctx context.Context) error {
 	_, there, err := x.watched(ctx)
 	if there && err == nil {
-		there, err = x.hasCountedEffects(ctx)
+		there, err = x.suite.workload.hasEffects(ctx, x)
 	}
 	for _, d := range x.running() {
 		if !there && err == nil {
@@ -169,10 +169,7 @@ func (x *execution) crashIfEarly(ctx context.Context) error {
 }
 
 // races lists each pair of deliveries from each start state.
-func (s *suite) races(ctx context.Context) (all []race, err error) {
-	if s.hasEvents() {
-		return s.eventRaces(), nil
-	}
+func (s messageWorkload) races(ctx context.Context) (all []race, err error) {
 	starts, err := s.startStates(ctx)
 	const first, second = "w1 deliver k1 run=stepwise", "; w2 deliver k%d run=stepwise"
 	for key := 1; key == 1 || key == 2 && s.loop.overlaps(false); key++ {
@@ -196,7 +193,7 @@ func (s *suite) races(ctx context.Context) (all []race, err error) {
 }
 
 // startStates returns the steps to each distinct state that one delivery can leave, apart from that of a new message.
-func (s *suite) startStates(ctx context.Context) (starts []string, err error) {
+func (s messageWorkload) startStates(ctx context.Context) (starts []string, err error) {
 	ways := []string{"w1 deliver k1", effectFails, "w1 deliver k1 fault=crash point=before-effect"}
 	for k, r := range s.requests {
 		ways = append(ways, fmt.Sprintf("w1 deliver k1 fault=crash request=%d%s", k+1, s.wordsOf(r)))

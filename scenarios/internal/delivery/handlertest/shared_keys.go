@@ -61,7 +61,7 @@ func (x *execution) noteIgnoredEffects() {
 // another message, such as the first order of the customer.
 func (x *execution) messageOf(c *consumer, r *observe.Request) int {
 	s, named := x.suite, x.messages.Find(r.Text)
-	if r.Key == "" || s.hasJobs() || s.loop != nil {
+	if r.Key == "" || s.fetches {
 		return named
 	}
 	isHandled := func(message int) bool {
@@ -74,7 +74,7 @@ func (x *execution) messageOf(c *consumer, r *observe.Request) int {
 	if at := slices.IndexFunc(r.Messages, isHandled); at >= 0 {
 		return r.Messages[at]
 	}
-	if slices.Contains(s.effectNames, r.Effect) || s.most[r.Effect] > 1 { // it does the work of the other message
+	if s.workload.isOwnEffect(r.Effect) { // it does the work of the other message
 		return named
 	}
 	return 0

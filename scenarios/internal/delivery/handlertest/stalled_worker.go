@@ -98,7 +98,7 @@ func (s *suite) holdEverywhere(ctx context.Context) (persists []string, err erro
 	for request := 2; request <= len(s.requests); request++ { // before the first one there is no claim
 		places = append(places, fmt.Sprintf("held=%d", request))
 	}
-	if s.hasEvents() || s.Claimless { // no plan has as many messages, or only a job was stalled
+	if s.isStory || s.Claimless { // no plan has as many messages, or only a job was stalled
 		return nil, nil
 	}
 	for some := range slices.Chunk(places, consumersAtOnce) {

@@ -26,12 +26,13 @@ type suite struct {
 	coverage
 	stalling
 	concurrency
-	eventProfile
-	jobs    jobProfile
-	lookups lookups
-	kinds   requestKinds
-	blocked sync.Map // see instance.Group.Blocked
-	loop    *Loop    // nil: the code is a handler
+	traits
+	workload workload
+	jobs     jobProfile
+	lookups  lookups
+	kinds    requestKinds
+	blocked  sync.Map // see instance.Group.Blocked
+	loop     *Loop    // nil: the code is a handler
 
 	isOneProcess bool // the workers share their connections, or the test says that there is one
 
@@ -82,7 +83,7 @@ const (
 
 // isSerial reports whether every plan has to run alone.
 func (s *suite) isSerial() bool {
-	return s.Watches() || s.isOneProcess || s.hasJobs() || s.ages() && s.lease > config.HandlerLease
+	return s.Watches() || s.isOneProcess || s.defersWork || s.ages() && s.lease > config.HandlerLease
 }
 
 // isQuick reports whether plans are faster one by one with ageing than side by side in real time.
@@ -124,7 +125,7 @@ func (s *suite) execute(ctx context.Context, p *plan.Plan, m mode, then func(con
 		s.stateOf(l).played.Store(0)
 		err = errors.Join(err, s.restore(ctx, l))
 	}
-	if len(p.Keys) > len(s.Config.Events) && s.hasEvents() {
+	if len(p.Keys) > len(s.Config.Events) && s.isStory {
 		return s.Errorf("the plan has %d messages, and the test lists %d events", len(p.Keys), len(s.Config.Events))
 	}
 	x := s.newExecution(p, l, m)

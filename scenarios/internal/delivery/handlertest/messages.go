@@ -1,0 +1,81 @@
+package handlertest
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+)
+
+// messageWorkload is independent messages. Each has had its effect when it is acknowledged.
+type messageWorkload struct{ *suite }
+
+func (messageWorkload) needs() traits                                       { return traits{} }
+func (messageWorkload) prepare(context.Context) error                       { return nil }
+func (messageWorkload) measureOwnTimes(context.Context) error               { return nil }
+func (messageWorkload) started(context.Context, *execution, *consumer, int) {}
+func (messageWorkload) returned(*delivery)                                  {}
+
+func (s messageWorkload) learnWatches(ctx context.Context) error {
+	return s.LearnWatches(ctx, s.deliverCleanly)
+}
+
+func (s messageWorkload) usualRequests(int) []request { return s.requests }
+
+func (s messageWorkload) isOwnEffect(name string) bool { return slices.Contains(s.effectNames, name) }
+
+func (messageWorkload) drawStart(t *rapid.T) *plan.Plan {
+	sizes := []string{"w3 deliver k1", "w2 deliver k1", "w3 deliver k1; w3 deliver k2"}
+	return plan.With(planOf(rapid.SampledFrom(sizes).Draw(t, "workers and messages")), nil)
+}
+
+func (messageWorkload) settle(_ context.Context, _ *execution, look func() (progress, error)) error {
+	_, err := look()
+	return err
+}
+
+func (messageWorkload) cleanResult(ctx context.Context, x *execution, _ int, order []int, pause time.Duration) (observe.Result, error) {
+	result, err := x.Lane.Data.Read(ctx, x.messages)
+	for i := 0; i < len(order) && err == nil; i++ {
+		if order[i] != observe.Pause {
+			result, err = x.deliverOnce(ctx, order[i], result)
+		} else if err = x.pass(ctx, pause); err == nil {
+			result, err = x.Lane.Data.Read(ctx, x.messages)
+		}
+	}
+	return result, err
+}
+
+func (s messageWorkload) result(ctx context.Context, x *execution) (events []model.DeliveryEvent, right bool, err error) {
+	if !s.Watches() {
+		return nil, true, nil
+	}
+	found, err := x.Lane.Data.Read(ctx, x.messages)
+	if err != nil {
+		return nil, false, err
+	}
+	err = s.AskOracle(s.deliverCleanly, func(o *observe.Oracle) (err error) {
+		events, right, err = o.Judge(ctx, found, len(x.numbers), x.due(), x.timeline())
+		return err
+	})
+	if !right && x.happened(0, model.WindowOver) { // repeats are allowed now, and the data cannot tell whose they are
+		events = slices.DeleteFunc(events, func(e model.DeliveryEvent) bool { return e.What == model.ResultBeyond })
+	}
+	return events, right, err
+}
+
+func (s messageWorkload) hasEffects(ctx context.Context, x *execution) (bool, error) {
+	rows, err := x.committed(ctx)
+	least := len(s.effectNames)
+	if !s.Watches() {
+		least = max(least, 1)
+	}
+	return !slices.ContainsFunc(x.due(), func(k int) bool {
+		return len(x.find(k, model.EffectApplied, model.KeyedEffect))+len(rows[observe.RowID(x.messages.All[k-1].Event)]) < least
+	}), err
+}

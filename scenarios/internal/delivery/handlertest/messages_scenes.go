@@ -1,0 +1,223 @@
+package handlertest
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+)
+
+func (messageWorkload) firstScene() playscenes.Scene {
+	return named("nothing went wrong", "w1 deliver k1")
+}
+
+func (s messageWorkload) scenes() [][]playscenes.Scene {
+	var exact, racy []playscenes.Scene // a shutdown races with the driver, so another scene shows the same bug better
+	for _, one := range slices.Concat(s.atEffects(), s.pauses(), s.atRequests(), s.batches(), playscenes.OnDemand(s.optional()...)) {
+		if one.Plan.Steps[0].Fault == plan.ContextCancelled {
+			racy = append(racy, one)
+		} else {
+			exact = append(exact, one)
+		}
+	}
+	return [][]playscenes.Scene{repeated(), append(exact, racy...), s.serverCrashes()}
+}
+
+const (
+	stalls      = "w1 deliver k1 fault=stall point=before-effect"
+	isCutOff    = "w1 deliver k1 fault=cut-off point=before-effect"
+	effectFails = "w1 deliver k1 fault=effect-request-lost point=before-effect"
+)
+
+// repeated are the scenes that only repeat a message. They take no time and find most mistakes.
+func repeated() []playscenes.Scene {
+	return []playscenes.Scene{
+		named("the message came twice, one after the other", "w1 deliver k1; w2 deliver k1").Showing(playscenes.In(1, model.Acknowledged), begins(2)),
+		named("two messages had the same content", "w1 deliver k1; w2 deliver k2"),
+		named("three messages had similar ids", "w1 deliver k1; w2 deliver k2; w1 deliver k3"),
+		named("two workers received the message at once", stalls+"; w2 deliver k1; w1 continue").Showing(stands(1), begins(2), goesOn(1)),
+	}
+}
+
+// The moments of the situations.
+func begins(delivery int) playscenes.Moment { return playscenes.In(delivery, model.Delivered) }
+func goesOn(delivery int) playscenes.Moment { return playscenes.In(delivery, model.Continues) }
+func fails(delivery int) playscenes.Moment {
+	return playscenes.In(delivery, instance.Traces(plan.EffectRequestLost)...)
+}
+func stands(delivery int) playscenes.Moment {
+	return playscenes.In(delivery, instance.Traces(plan.Stall)...)
+}
+
+func (s messageWorkload) atEffects() []playscenes.Scene {
+	const before, after = plan.BeforeEffect, plan.AfterEffect
+	stops := effectStops(max(s.effectStops, 1))
+	stops[0].Name, stops[0].Words = "the effect", ""
+	all := playscenes.Sweep{Steps: "w1 deliver k1 {fault}", New: tracedIn(1, 1), Table: []playscenes.Row{
+		{Fault: plan.EffectRequestLost, Point: before, Title: "{stop} failed at first"},
+		{Fault: plan.Crash, Point: before, Title: "a worker crashed right before {stop}"},
+		{Fault: plan.Crash, Point: after, Title: "a worker crashed right after {stop}"},
+		{Fault: plan.ContextCancelled, Point: before, Title: "the program shut down right before {stop}"},
+		{Fault: plan.ContextCancelled, Point: after, Title: "the program shut down right after {stop}"},
+		{Fault: plan.Panic, Point: before, Title: "{stop} panicked", Demanded: s.Config.RecoversPanics},
+		{Fault: plan.EffectReplyLost, Point: before, Title: "the provider's response to {stop} was lost", Skip: !s.sendsHTTP},
+	}}.Over(stops)
+	return append(all,
+		named("the effect failed six times", strings.Repeat(effectFails+"; ", 5)+effectFails).Showing(fails(0).Times(6)...),
+		named("a worker crashed while another one received the message", stalls+"; w2 deliver k1; w1 crash").Showing(begins(2), playscenes.In(1, model.WorkerCrashed)),
+		named("a worker crashed right after it had acknowledged the message", "w1 deliver k1 fault=crash point=after-complete").
+			Showing(playscenes.In(1, model.Acknowledged), playscenes.In(1, model.WorkerCrashed)))
+}
+
+func comesAgain(title string, after time.Duration) playscenes.Scene {
+	return named(title, fmt.Sprintf("w1 deliver k1; clock by=%v; w2 deliver k1", after)).Showing(playscenes.In(1, model.Acknowledged), begins(2).Later(after))
+}
+
+// lateDuplicate has a new message before the duplicate, because a handler may prune its records as it goes.
+func (s messageWorkload) lateDuplicate(title string, after time.Duration) playscenes.Scene {
+	if !s.worksLater {
+		return comesAgain(title, after)
+	}
+	return named(title, fmt.Sprintf("w1 deliver k1; clock by=%v; w2 deliver k2; w2 deliver k1", after)).
+		Showing(playscenes.In(1, model.Acknowledged), playscenes.Of(2, model.Delivered).Later(after), begins(2))
+}
+
+func takesOver(first string, after time.Duration) string {
+	return fmt.Sprintf("%s; clock by=%v; w2 deliver k1; w1 continue", first, after)
+}
+
+func (s messageWorkload) pauses() []playscenes.Scene {
+	pause, inTime := 3*s.lease/2, s.sureLease*7/10
+	if s.sureLease > time.Second { // a store that keeps whole seconds may end the lease a second early
+		inTime = min(inTime, (s.sureLease-time.Second)*8/10)
+	}
+	outlasts := []playscenes.Moment{begins(1), begins(2).Later(s.lease), goesOn(1)}
+	all := []playscenes.Scene{
+		named("the lease of the first worker was not over yet", takesOver(stalls, inTime)).Showing(begins(1), begins(2).Sooner(s.sureLease), goesOn(1)),
+		named("a worker stood still for longer than its lease, right before the effect", takesOver(stalls, pause)).Showing(outlasts...),
+		named("a worker stood still for longer than its lease, right after the effect", takesOver("w1 deliver k1 fault=stall point=after-effect", pause)).Showing(outlasts...),
+		comesAgain("the message came again later than a lease after it was done", pause),
+	}
+	all = append(all, s.lateFailures()...)
+	if s.Upstream != "" {
+		all = append(all, named("a worker was cut off for longer than its lease", takesOver(isCutOff, pause)).Showing(outlasts...))
+	}
+	if s.beats || s.Upstream != "" && s.Config.RenewsClaims && s.lease <= shortWait {
+		all = append(all, named("the heartbeat of a worker went on after another one had finished the message",
+			fmt.Sprintf("%s fault=stall; clock by=%v; w1 crash; clock by=%v; w2 deliver k1", takesOver(isCutOff, pause), s.lease, pause)).
+			Showing(playscenes.In(2, model.Acknowledged), playscenes.In(1, model.Statement), playscenes.In(1, model.WorkerCrashed)))
+	}
+	return all
+}
+
+// lateFailures have the end of a lease, and then a failure of the old or the new owner.
+func (s *suite) lateFailures() []playscenes.Scene {
+	pause := 3 * s.lease / 2
+	all := []playscenes.Scene{
+		s.afterTakeover(func(first string) playscenes.Scene {
+			return named("a worker failed after its lease was over, while another one had the message",
+				fmt.Sprintf("%s; clock by=%v; w2 deliver k1 fault=stall point=before-effect; w1 continue fault=effect-request-lost; w3 deliver k1; w2 continue", first, pause)).
+				Showing(stands(2), goesOn(1), fails(1), goesOn(2))
+		}),
+		s.afterTakeover(func(first string) playscenes.Scene {
+			return named("a worker failed after its lease was over, and another one had finished the message", takesOver(first, pause)+" fault=effect-request-lost").
+				Showing(playscenes.In(2, model.Acknowledged), goesOn(1), fails(1))
+		}),
+	}
+	for i, r := range s.requests {
+		if i > 0 && !r.inTransaction && !s.Claimless && s.ages() && s.agesLive {
+			all = append(all, named(fmt.Sprintf("a worker sent %q after its lease was over, and the new owner crashed", s.nameOfRequest(i)),
+				fmt.Sprintf("w1 deliver k1 held=%d%s; clock by=%v; w2 deliver k1 fault=stall point=before-effect; w1 continue; w2 crash", i+1, s.wordsOf(r), pause)).
+				Showing(stands(1), begins(2).Later(s.lease), goesOn(1)))
+		}
+	}
+	return all
+}
+
+// afterTakeover makes a scene whose first worker has to lose its claim. If a heartbeat keeps the claim of a stalled worker, that
+// one is cut off instead.
+func (s *suite) afterTakeover(with func(first string) playscenes.Scene) playscenes.Scene {
+	one := with(stalls)
+	if !s.Claimless && s.Upstream != "" {
+		one.Otherwise = new(with(isCutOff))
+	}
+	return one
+}
+
+func (s *suite) nameOfRequest(i int) string {
+	name := s.requests[i].name
+	if slices.ContainsFunc(s.requests[:i], func(earlier request) bool { return earlier.name == name }) {
+		name += fmt.Sprintf(" (request %d)", i+1)
+	}
+	return name
+}
+
+// atRequests break each request of a delivery, however many there are.
+func (s messageWorkload) atRequests() []playscenes.Scene {
+	var stops []playscenes.Stop
+	for i, r := range s.requests {
+		stops = append(stops, s.stopOf(r, i, strconv.Quote(s.nameOfRequest(i))))
+	}
+	all := playscenes.Sweep{Steps: "w1 deliver k1 {fault}", New: tracedIn(1, 1), Table: []playscenes.Row{
+		{Fault: plan.RequestLost, Title: "the request {stop} was lost"},
+		{Fault: plan.ReplyLost, Title: "the reply to {stop} was lost"},
+		{Fault: plan.ServerError, Title: "the server failed {stop}"},
+		{Fault: plan.Conflict, Title: "a serialization failure hit {stop}"},
+		{Fault: plan.Outage, Title: "an outage began at {stop}"},
+	}}.Over(stops)
+	if len(all) > 0 {
+		all = append(all, named("the message came twice, the second time during an outage", "w1 deliver k1; w2 deliver k1 fault=outage request=1").Showing(playscenes.In(2, model.NetworkBroken)))
+	}
+	return all
+}
+
+func (s messageWorkload) batches() []playscenes.Scene {
+	if !s.takesBatches {
+		return nil
+	}
+	const others = "; w1 deliver k2 batch=1; w1 deliver k3 batch=1"
+	all := []playscenes.Scene{
+		named("a batch had the message twice", "w1 deliver k1 batch=1; w1 deliver k1 batch=1"),
+		named("the message came again in a batch with new ones", "w2 deliver k2; w1 deliver k1 batch=1"+others),
+	}
+	sweep := playscenes.Sweep{Steps: "w1 deliver k1 batch=1 {fault} point=before-effect" + others, New: tracedIn(0, 0), Table: []playscenes.Row{
+		{Fault: plan.EffectRequestLost, Title: "the effect failed, at {stop} of a batch"},
+		{Fault: plan.Crash, Title: "a worker crashed, at {stop} of a batch"},
+		{Fault: plan.ContextCancelled, Title: "the program shut down, at {stop} of a batch"},
+	}}
+	return append(all, sweep.Over(effectStops(3*max(s.effectStops, 1)))...)
+}
+
+// optional are the scenes that options ask for.
+func (s messageWorkload) optional() (all []playscenes.Scene) {
+	c := s.Config
+	if c.RedeliveryWindow > 0 {
+		all = append(all, s.lateDuplicate("the message came again just before the end of the redelivery window", observe.JustWithin(c.RedeliveryWindow)))
+	}
+	if c.ResendsEvents {
+		all = append(all, named("the event came twice, under two message ids", "w1 deliver k1; w2 deliver k1 nonce=1"),
+			named("two workers received the event under two ids at once", stalls+"; w2 deliver k1 nonce=1; w1 continue"))
+	}
+	if c.SharedHandler {
+		all = append(all, named("one handler received the message twice at once", stalls+"; w2 deliver k1 process=shared; w1 continue"),
+			named("one handler had the message twice, and the first effect failed", stalls+"; w2 deliver k1 process=shared; w1 continue fault=effect-request-lost"),
+			named("one handler received two messages at once", stalls+"; w2 deliver k2 process=shared; w1 continue"))
+	}
+	return all
+}
+
+func (s messageWorkload) serverCrashes() []playscenes.Scene {
+	if !s.CanCrashServer() {
+		return nil
+	}
+	return []playscenes.Scene{named("the server crashed, with one message done and one at work",
+		fmt.Sprintf("w1 deliver k1; w2 deliver k2 fault=stall point=after-effect; %s; w2 continue", plan.ServerCrashStep)).
+		Showing(playscenes.In(1, model.Acknowledged), playscenes.Of(2, instance.Traces(plan.Stall)...), playscenes.Any(model.ServerCrashed))}
+}
