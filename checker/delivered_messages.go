@@ -119,6 +119,7 @@ func messagesOf(l *model.DeliveryLog) []*message {
 	written, lacksKey := map[statement]effect{}, map[statement]bool{}
 	disconnected := map[int]bool{} // workers: a broken network ends their connections, which only a later delivery may notice
 	isLoop, renews, deliveries := l.OfLoop(), l.Has(model.RenewsClaims), 0
+	window := afterWindow{isShared: facts.has(model.ResultsShared)}
 	for line, e := range l.Events {
 		if e.What == model.CallRefused { // nothing was done
 			continue
@@ -139,6 +140,9 @@ func messagesOf(l *model.DeliveryLog) []*message {
 			all = append(all, &message{number: len(all) + 1, deliveries: map[int]*delivery{}, forgotten: never, renews: renews, facts: facts})
 		}
 		m := all[e.Message-1]
+		if window.allows(m, &e) {
+			continue
+		}
 		if isLoop {
 			m.ofLoop = append(m.ofLoop, e)
 		}

@@ -10,10 +10,15 @@ const (
 	LeaseUnknown   DeliveryStep = "lease-unknown"   // a claim may outlast the wait; Detail says why ageing cannot tell
 	LeaseLonger    DeliveryStep = "lease-longer"    // in another run the message ended, after the time in Detail
 	EndedInRerun   DeliveryStep = "ended-in-rerun"  // in another run the message ended in time
+	PauseLeftOut   DeliveryStep = "pause-left-out"  // the kit could neither wait nor age the data; Detail says why
+	ResultsShared  DeliveryStep = "results-shared"  // a wrong result may be that of another message
 )
 
 func limitSteps() []DeliveryStep {
-	return []DeliveryStep{DataAged, TimeUnmoved, BeyondDeclared, CommitUnknown, LeaseAged, LeaseUnknown, LeaseLonger, EndedInRerun}
+	return []DeliveryStep{
+		DataAged, TimeUnmoved, BeyondDeclared, CommitUnknown, LeaseAged, LeaseUnknown, LeaseLonger, EndedInRerun, PauseLeftOut,
+		ResultsShared,
+	}
 }
 
 // CanProve reports whether no further waiting could undo a violation of this invariant. Other violations rest on a wait.

@@ -54,7 +54,7 @@ func (s *suite) PlayPatiently(ctx context.Context, stuck *playscenes.Outcome) (*
 		return stuck, nil
 	case leaseMayBeLonger && waited > redeliveries*s.lease:
 		return stuck.AddFact(model.LeaseLonger, waited.Round(100*time.Millisecond).String()), nil
-	case stuck.CutShort && !patient.CutShort: // no lease could end in the first run
+	case stuck.Log.Has(model.PauseLeftOut) && !patient.Log.Has(model.PauseLeftOut): // no lease could end in the first run
 		return patient, nil
 	}
 	return stuck.AddFact(model.EndedInRerun, ""), nil

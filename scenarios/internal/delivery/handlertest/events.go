@@ -277,20 +277,9 @@ func (s *eventWorkload) result(ctx context.Context, x *execution) (events []mode
 			})
 		}
 	}
-	if finding.What == model.ResultBeyond && x.happened(0, model.WindowOver) || finding.What == model.ResultShort && x.repeatedForgottenEvent() {
-		return nil, false, err
-	}
 	acks := x.find(0, model.Acknowledged)
 	finding.Message = acks[len(acks)-1].Message
 	return []model.DeliveryEvent{finding}, finding.What == model.ResultMatches, err
-}
-
-// repeatedForgottenEvent reports whether an acknowledged event came again after its dedup window, and so may have undone a newer one.
-func (x *execution) repeatedForgottenEvent() bool {
-	return slices.ContainsFunc(x.find(0, model.WindowOver), func(over model.DeliveryEvent) bool {
-		acks := x.find(over.Message, model.Acknowledged)
-		return len(acks) > 1 && acks[len(acks)-1].At > over.At
-	})
 }
 
 // countEffects counts the events that had each effect. The judge of the log sees only the repeats of one event.

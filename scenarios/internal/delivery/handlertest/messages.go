@@ -63,9 +63,6 @@ func (s messageWorkload) result(ctx context.Context, x *execution) (events []mod
 		events, right, err = o.Judge(ctx, found, len(x.numbers), x.due(), x.timeline())
 		return err
 	})
-	if !right && x.happened(0, model.WindowOver) { // repeats are allowed now, and the data cannot tell whose they are
-		events = slices.DeleteFunc(events, func(e model.DeliveryEvent) bool { return e.What == model.ResultBeyond })
-	}
 	return events, right, err
 }
 

@@ -82,6 +82,12 @@ func (x *execution) finish(ctx context.Context, title string) (*model.DeliveryLo
 	if s.Upstream == "" && !s.Config.RecoversPanics && x.happened(0, model.EffectPanics) {
 		x.logForAll(model.SharesMemory, "")
 	}
+	if x.happened(0, model.WindowOver) {
+		x.logForAll(model.ResultsShared, "")
+	}
+	if x.cutShort != "" {
+		x.logForAll(model.PauseLeftOut, x.cutShort)
+	}
 	return x.Recorded(title, s.sureLease), err
 }
 
@@ -119,7 +125,6 @@ func (x *execution) judge(ctx context.Context, one playscenes.Scene) (*playscene
 		o.Report.Doubts = append(o.Report.Doubts, "a scene lacked "+x.cutShort)
 	}
 	o.Shortcuts |= x.shortcutsTaken(l)
-	o.CutShort = x.cutShort != ""
 	if o.Report.Verdict == checker.Inconclusive || !o.Violated() && o.Report.Counts.Unavoidable > 0 && !x.suite.Config.MayRepeat && x.isExcusedBySlowness(l) {
 		o.MarkDoubtful()
 	}

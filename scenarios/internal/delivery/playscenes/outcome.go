@@ -21,8 +21,6 @@ type Outcome struct {
 	Missed bool
 	// Shortcuts are those that the run has taken.
 	Shortcuts Shortcuts
-	// CutShort says that the player has left out a pause which it could neither wait for nor age.
-	CutShort bool
 	// Forgot says that a late duplicate went the way of a new message, although the watches show no second effect.
 	Forgot bool
 	// Unmoved tells of times that the code has read, and that ageing does not move; empty: there are none.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/shrink"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -61,7 +62,7 @@ func (s *Series) replay(ctx context.Context) (checker.Report, error) {
 	times := max(s.Config.Plans, replays)
 	for n := 1; n <= times; n++ {
 		o, err := s.PlayAlone(ctx, SceneOf(s.Player, p), NoShortcuts)
-		if err == nil && o.Violated() && (o.Shortcuts.Has(Aged) || o.CutShort) {
+		if err == nil && o.Violated() && (o.Shortcuts.Has(Aged) || o.Log.Has(model.PauseLeftOut)) {
 			o, err = s.withPatience(ctx, o)
 		}
 		if err != nil {
