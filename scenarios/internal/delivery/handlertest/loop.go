@@ -15,6 +15,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/envelope"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/solo"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
@@ -26,6 +27,7 @@ import (
 // Loop is a consume loop with what its own test has learned.
 type Loop struct {
 	solo.Loop
+	Profile  rig.Profile
 	Body     func(adapters.Message) []byte
 	Outgoing func(m adapters.Message, partition int) adapters.Outgoing
 	// IsIn reports whether a value belongs to a message.

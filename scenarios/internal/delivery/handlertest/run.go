@@ -54,9 +54,6 @@ func (of subject) within(ctx context.Context, givesUp bool, test testFunc) (chec
 }
 
 func (s *suite) run(ctx context.Context, test testFunc) (checker.Report, error) {
-	if s.loop != nil {
-		s.Sender.Body, s.loop.isSearched = s.loop.Body, false
-	}
 	return s.Test(ctx, s, consumersAtOnce/2, func(t *playscenes.Series) (checker.Report, error) { return test(s, t) })
 }
 

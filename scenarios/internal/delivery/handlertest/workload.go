@@ -86,6 +86,7 @@ func (s *suite) setWorkload(loop *Loop) {
 	}
 	if loop != nil {
 		s.workload = loopWorkload{s.workload, s}
+		s.Profile, s.Sender.Body, loop.isSearched = loop.Profile, loop.Body, false
 	}
 	s.traits = s.workload.needs()
 }

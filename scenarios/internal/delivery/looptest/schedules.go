@@ -81,8 +81,8 @@ func (s *suite) search(ctx context.Context, r checker.Report, found func(checker
 
 func (s *suite) asHandler() *handlertest.Loop {
 	l := &handlertest.Loop{
-		Loop: solo.Loop{Loop: s.Loop, Partitions: 1, StartsWithin: max(joinsWithin, 3*s.takes, s.Config.Loop.Recovery/4)},
-		Body: s.Sender.Body, Skips: s.skips, IsMoved: s.isMoved,
+		Loop:    solo.Loop{Loop: s.Loop, Partitions: 1, StartsWithin: max(joinsWithin, 3*s.takes, s.Config.Loop.Recovery/4)},
+		Profile: s.Profile, Body: s.Sender.Body, Skips: s.skips, IsMoved: s.isMoved,
 		IsIn: func(sent adapters.Outgoing, value []byte) bool { return s.known(sent).names.IsIn(value) },
 		Outgoing: func(m adapters.Message, partition int) adapters.Outgoing {
 			key := "customer"

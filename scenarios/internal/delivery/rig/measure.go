@@ -22,6 +22,11 @@ type (
 	WindowProbe func(after time.Duration) (*playscenes.Outcome, error)
 )
 
+// Profile has the times that are measured. A second rig for the same code begins with a copy.
+type Profile struct {
+	lease, window *observe.Span // nil: not measured
+}
+
 // Unmeasured says why a time is unknown. Other errors of a measurement are those of its probe.
 type Unmeasured string
 
@@ -53,12 +58,18 @@ func (r *Rig) MeasureLease(probe ClaimProbe, short time.Duration) (observe.Span,
 			return observe.Span{}, nil
 		}
 	}
+	if known := r.Profile.lease; known != nil { // this probe may crash its worker at another place
+		if ends, err := probe.Ends(known.Most * 11 / 10); ends || err != nil {
+			return *known, err
+		}
+	}
 	switch found, err := observe.Measure(probe.Ends); {
 	case err != nil:
 		return observe.Span{}, err
 	case found.Most == 0:
 		return found, Unmeasured("ageing the data does not end the claim of a crashed worker: it has no end, or the kit cannot find its time")
 	default:
+		r.Profile.lease = &found
 		r.Observe("lease: " + found.String())
 		return found, nil
 	}
@@ -85,6 +96,17 @@ func (probe WindowProbe) Forgets(after time.Duration) (bool, error) {
 // MeasureWindow measures with a probe, and then checks the result with a message that comes shortly before an earlier one is
 // forgotten. later returns the probe for a message that comes so long after another.
 func (r *Rig) MeasureWindow(probe WindowProbe, later func(time.Duration) WindowProbe) (observe.Span, error) {
+	if known := r.Profile.window; known != nil {
+		return *known, nil
+	}
+	found, err := r.measureWindow(probe, later)
+	if err == nil {
+		r.Profile.window = &found
+	}
+	return found, err
+}
+
+func (r *Rig) measureWindow(probe WindowProbe, later func(time.Duration) WindowProbe) (observe.Span, error) {
 	found, err := observe.Measure(probe.Forgets)
 	if err != nil || found.Least < time.Minute || cmp.Or(r.Unmoved(), r.Drift()) != "" {
 		return found, err

@@ -37,10 +37,11 @@ type Entry interface {
 // Rig is one test.
 type Rig struct {
 	*adapters.Harness
-	Config *config.Config
-	Sender observe.Sender
-	Names  observe.Names
-	Called atomic.Bool // see [playscenes.Series.Called]
+	Config  *config.Config
+	Sender  observe.Sender
+	Names   observe.Names
+	Profile Profile
+	Called  atomic.Bool // see [playscenes.Series.Called]
 	// Claimless says that a crashed worker leaves no claim.
 	Claimless bool
 	// SecondHasEffect says that a customer's second clean message has an announced effect, or one at a provider.
