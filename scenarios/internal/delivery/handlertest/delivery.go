@@ -35,7 +35,7 @@ type delivery struct {
 	afterEffect bool // its last stop was the request of a watched effect
 	remote      bool // it has called the provider
 	fired       bool // the step's fault
-	names       requestNames
+	names       rig.RequestNames
 	latest      plan.RequestName // until the fault has fired
 }
 
@@ -52,7 +52,7 @@ func (x *execution) deliver(ctx context.Context, steps []plan.Step, why string) 
 		return nil, err
 	}
 	x.closeJobs()
-	d := &delivery{of: x, step: steps[0], consumer: c, names: requestNames{}}
+	d := &delivery{of: x, step: steps[0], consumer: c, names: rig.RequestNames{}}
 	var messages []adapters.Message
 	for _, s := range steps {
 		x.numbers[s.Key-1]++

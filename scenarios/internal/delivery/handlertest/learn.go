@@ -11,6 +11,7 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
@@ -95,11 +96,11 @@ func (s messageWorkload) learn(ctx context.Context) error {
 }
 
 func (x *execution) requestsOf(d *delivery) (all []request) {
-	names := requestNames{}
+	names := rig.RequestNames{}
 	for _, stop := range d.Trace() {
 		r := stop.Request
 		all = append(all, request{
-			name: statement.Name(r), text: x.withoutIDs(r.Text), reply: stop.Reply.Summary, sent: names.next(x, r),
+			name: statement.Name(r), text: x.withoutIDs(r.Text), reply: stop.Reply.Summary, sent: names.Next(x.Run, r),
 			inTransaction: r.InTransaction && r.Protocol != proxy.Redis, errors: stop.ServerErrors(),
 		})
 	}

@@ -2,31 +2,14 @@ package handlertest
 
 import (
 	"slices"
-	"strings"
 	"sync"
 
-	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // A new worker or connection sends more requests than a used one, so the number of a request differs between two runs of a plan.
-
-// requestNames counts the requests of one delivery, by kind.
-type requestNames map[string]int
-
-func (seen requestNames) next(x *execution, r *proxy.Request) plan.RequestName {
-	text := r.Text
-	if r.Protocol == proxy.Redis {
-		text = statement.Kind(r)
-	}
-	verb, _, _ := strings.Cut(strings.Replace(r.Text, "EVALSHA", "EVAL", 1), " ")
-	kind := plan.KindOf(verb, strings.ReplaceAll(text, x.Lane.Namespace, ""))
-	seen[kind]++
-	return plan.RequestName{Kind: kind, Nth: seen[kind]}
-}
 
 // requestKinds is what the kit has learned of each [plan.KindOf].
 type requestKinds struct {
@@ -53,7 +36,7 @@ func (d *delivery) isNamedRequest(stop *instance.Stop) bool {
 	if stop.Number == 0 || d.fired || number == 0 && !learns {
 		return false
 	}
-	d.latest = d.names.next(d.of, stop.Request)
+	d.latest = d.names.Next(d.of.Run, stop.Request)
 	if learns {
 		s.kinds.note(d.latest.Kind, d.consumer.Env.Worker)
 	}

@@ -22,13 +22,15 @@ type consumer struct {
 	wasRefused atomic.Bool // by a provider
 
 	// The mutex of the execution guards the rest.
-	unseen   map[int]*fault // by partition: the commit in progress loses its reply
-	requests int            // to its database
-	outage   instance.Event // the last fault of its network
-	newest   *delivery
-	latest   map[*message]*delivery
-	sessions map[sessionID]*session
-	owners   map[*instance.Stop]*delivery
+	unseen     map[int]*fault   // by partition: the commit in progress loses its reply
+	requests   int              // to its database
+	names      rig.RequestNames // of those
+	latestName plan.RequestName
+	outage     instance.Event // the last fault of its network
+	newest     *delivery
+	latest     map[*message]*delivery
+	sessions   map[sessionID]*session
+	owners     map[*instance.Stop]*delivery
 }
 
 const (
@@ -52,6 +54,7 @@ func (x *execution) startAnother(ctx context.Context) {
 // start starts a consumer. When it dies or its loop returns, another one follows.
 func (x *execution) start(ctx context.Context, worker int) {
 	c := &consumer{unseen: map[int]*fault{}, latest: map[*message]*delivery{}, sessions: map[sessionID]*session{}, owners: map[*instance.Stop]*delivery{}}
+	c.names = rig.RequestNames{}
 	if c.Program = x.Connect(ctx, worker, x.hooksOf(ctx, c)); c.Program == nil {
 		return
 	}

@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"maps"
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
@@ -15,11 +17,12 @@ import (
 // delivery is a message in the hands of one consumer. It begins when the loop calls env.Message, or sends the message's id to a
 // server, whichever comes first.
 type delivery struct {
-	of      *execution
-	to      *consumer
-	message *message
-	number  int
-	before  int // the requests of its consumer before it began
+	of          *execution
+	to          *consumer
+	message     *message
+	number      int
+	before      int // the requests of its consumer before it began
+	namesBefore rig.RequestNames
 
 	// The mutex of the execution guards the rest.
 	opener   string          // the request with which this loop begins a delivery; empty: it begins with env.Message
@@ -36,7 +39,7 @@ const repeatPause = 10 * time.Millisecond
 // deliver begins a delivery. The caller holds x.Mu.
 func (x *execution) deliver(c *consumer, m *message) *delivery {
 	m.workers = append(m.workers, c.Env.Worker)
-	d := &delivery{of: x, to: c, message: m, number: len(m.workers), before: c.requests}
+	d := &delivery{of: x, to: c, message: m, number: len(m.workers), before: c.requests, namesBefore: maps.Clone(c.names)}
 	if earlier := c.latest[m]; earlier != nil {
 		d.opener = earlier.opener
 	}

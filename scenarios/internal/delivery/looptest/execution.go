@@ -82,7 +82,7 @@ func (s *suite) newExecution(p *plan.Plan, m mode) *execution {
 	run.ReuseBackends(m.allowed)
 	x := &execution{Run: run, Supervisor: rig.NewSupervisor[*consumer](run), suite: s, mode: m, partitions: 1, times: map[happening]int{}}
 	x.KeepsData, x.OnEvent, x.stalled = m.keepsData, x.noteProgress, m.assumesLease > 0
-	x.errors = map[int][]instance.ServerError{}
+	x.errors, x.sent, x.allNames = map[int][]instance.ServerError{}, map[int]plan.RequestName{}, rig.RequestNames{}
 	x.nameless, x.namelessSinceCommit = map[string]int{}, map[string]int{}
 	for _, step := range p.Steps {
 		x.partitions = max(x.partitions, step.Partition+1)

@@ -188,7 +188,7 @@ func (x *execution) dueAt(c *consumer, s *instance.Stop) (due []place) {
 	}
 	for _, m := range x.messages {
 		if d := c.latest[m]; d != nil && s.Number > 0 {
-			due = append(due, d.due(s, func(f *fault) bool { return f.Request == c.requests-d.before })...)
+			due = append(due, d.due(s, d.isAtRequest)...)
 		}
 	}
 	return due

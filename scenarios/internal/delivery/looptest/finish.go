@@ -32,6 +32,7 @@ func (x *execution) completeLog() (happened bool) {
 	if !s.isKnown { // this is the first plan, in which nothing fails
 		s.outputs, s.requests, s.holdsBack = outputsIn(x.elsewhere, x.messages), x.requests, x.stalled
 		s.errors = x.errors
+		x.learnRequestNames()
 		x.Misuse = cmp.Or(x.Misuse, x.alwaysFails())
 		s.effects, s.perTry = x.commonEffects(), max(1, len(x.messages[0].workers))
 		s.repeats = x.messages[len(x.Plan.Keys)-1].repeats

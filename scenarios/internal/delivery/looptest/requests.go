@@ -66,13 +66,15 @@ func (x *execution) attribute(c *consumer, s *instance.Stop) []*delivery {
 	}
 	if s.Number > 0 {
 		c.requests++
+		c.latestName = c.names.Next(x.Run, r)
+		x.allNames[c.latestName.Kind]++
 	}
 	for _, d := range owners {
 		c.owners[s] = d
 		if d.message.number == faultedMessage && d.number == 1 {
 			x.requests = c.requests - d.before
 			if s.Number > 0 {
-				x.errors[x.requests] = s.ServerErrors()
+				x.errors[x.requests], x.sent[x.requests] = s.ServerErrors(), d.latestName()
 			}
 		}
 	}

@@ -47,6 +47,8 @@ type suite struct {
 	outputs    outputs
 	requests   int                            // see [setUp]
 	errors     map[int][]instance.ServerError // see [setUp]
+	sent       map[int]plan.RequestName       // see [setUp]
+	usualKinds map[string]bool                // see [execution.learnRequestNames]
 	repeats    int                            // how often a delivery repeats its first request
 	nameless   map[string]int                 // how often each message has a write without its id, by [statement.Kind]
 	oneAtATime bool                           // see [suite.separate]

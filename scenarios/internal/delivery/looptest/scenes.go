@@ -255,6 +255,9 @@ func (s *suite) scenesOfDatabase() []playscenes.Scene {
 			At: playscenes.AfterFirst, Skip: !s.takesOver(),
 		},
 	})
+	for i := range all {
+		all[i] = s.withRequestName(all[i])
+	}
 	const restarts = "; delivery-fault k3 fault=crash point=after-commit" // a cache in the process would answer the duplicate
 	return append(all,
 		sceneOf("the database was unreachable when a duplicate came to a new consumer", 1, threeMessages+"; publish k2; delivery-fault k2 delivery=2 fault=outage request=1"+restarts),

@@ -12,6 +12,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/solo"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // This file finds out why a loop handles no message at all. That is a mistake in the test's set-up, and no violation.
@@ -34,6 +35,8 @@ func (x *execution) atLeast(d time.Duration) time.Duration {
 type setUp struct {
 	requests       int                            // to the database, for one message
 	errors         map[int][]instance.ServerError // of those requests, by their numbers
+	sent           map[int]plan.RequestName       // the same
+	allNames       rig.RequestNames               // of all consumers
 	unnamedRequest string                         // to the provider, without the id of a message
 
 	loopError, effectError string // the first of each
