@@ -27,11 +27,12 @@ type timing struct {
 	claim     claimPlace    // where a worker has its claim
 	polls     bool          // the handler waits for the end of a claim instead of returning an error
 
-	whyNotAged    string        // empty: ageing is trusted
-	agesLive      bool          // also under a worker that is at work
-	leaseIsInKeys bool          // so it can end while a transaction is open
-	worksLater    bool          // a new message has its usual effect on very old data
-	longestPause  time.Duration // in real time
+	whyNotAged     string        // empty: ageing is trusted
+	agesLive       bool          // also under a worker that is at work
+	leaseIsInKeys  bool          // so it can end while a transaction is open
+	leaksHeartbeat bool          // so ageing would end a claim that waiting does not
+	worksLater     bool          // a new message has its usual effect on very old data
+	longestPause   time.Duration // in real time
 }
 
 // claimPlace is a stop of a message, as the words of a step.
@@ -84,6 +85,9 @@ func (s *suite) calibrate(ctx context.Context) (limit string, err error) {
 	if err := s.findHeartbeat(ctx); err != nil {
 		return "", err
 	}
+	if err := s.findLeakedHeartbeat(ctx); err != nil {
+		return "", err
+	}
 	if s.window > 0 {
 		s.window = max(s.window, s.lease*8/5) // a message that is forgotten with its claim is not remembered at all
 	}
@@ -94,7 +98,7 @@ func (s *suite) calibrate(ctx context.Context) (limit string, err error) {
 	switch {
 	case couldAge && !s.ages() && !affordable:
 		return fmt.Sprintf("the kit would have to wait for leases of %s, because %s; use scenarios.Lease in the test, or allow the wait with a Budget of %s", observe.Short(s.lease), s.whyNotAged, observe.Short(4*s.lease)), nil
-	case s.ages() && (!s.Config.RenewsClaims && !s.Config.Complete || !affordable):
+	case s.ages() && !s.leaksHeartbeat && (!s.Config.RenewsClaims && !s.Config.Complete || !affordable):
 		s.longestPause = shortWait
 	default:
 		s.longestPause = max(s.longestPause, 2*s.lease)
@@ -159,19 +163,6 @@ func (s messageWorkload) findClaim(ctx context.Context) (err error) {
 		s.observeNoLease()
 	}
 	return err
-}
-
-// findHeartbeat holds a worker for one lease, if that is short.
-func (s *suite) findHeartbeat(ctx context.Context) error {
-	if s.Upstream == "" || s.Claimless || s.lease > config.HandlerLease {
-		return nil
-	}
-	m := quickly()
-	m.waitsUpTo = shortWait
-	return s.execute(ctx, s.withClaim(plan.Stall, fmt.Sprintf("; clock by=%v", s.lease)), m, func(_ context.Context, x *execution) error {
-		s.beats = x.last().HasBackground()
-		return nil
-	})
 }
 
 func (s *suite) measureLease(ctx context.Context) error {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
-	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // This file lets time pass in a plan: by ageing the test's data where that can be trusted, and in real time otherwise.
@@ -35,18 +34,6 @@ func (x *execution) moveClock(ctx context.Context, by time.Duration) error {
 func (x *execution) canAge() bool {
 	s := x.suite
 	return x.alone && s.ages() && (s.agesLive || !x.isAtWork()) && (!x.holdsLocks() || s.leaseIsInKeys && s.IgnoresTimesInTables())
-}
-
-// mayStillRenew reports whether a live worker has a heartbeat that a failed effect may have left running. Ageing would end its claim,
-// and waiting does not. A schedule takes the short way, because scenes show that bug.
-func (x *execution) mayStillRenew() bool {
-	s := x.suite
-	if !s.beats && !s.Config.RenewsClaims || slices.ContainsFunc(x.Plan.Steps, func(step plan.Step) bool { return step.Stepwise }) {
-		return false
-	}
-	return slices.ContainsFunc(x.begun(), func(d *delivery) bool {
-		return d.IsOver() && !d.consumer.IsDead() && d.step.Point == plan.BeforeEffect && d.did(model.EffectPanics, model.EffectFails, model.ServerError)
-	})
 }
 
 func (x *execution) isAtWork() bool {
@@ -86,7 +73,7 @@ func (x *execution) pass(ctx context.Context, d time.Duration) error {
 			return ctx.Err()
 		}
 	case d > x.waitsUpTo && x.canAge() && (d > s.longestPause || !x.mayStillRenew()):
-		s.NotCheckedIf(x.mayStillRenew(), "a heartbeat that outlives its failed delivery, because the kit aged the claim; use scenarios.Lease in the test")
+		s.NotCheckedIf(x.mayStillRenew(), leakedHeartbeat+"the kit aged the claim; use scenarios.Lease in the test")
 		x.outlasted = x.outlasted || len(x.stalled(d)) > 0
 		age := x.Lane.Data.Age
 		if x.agesOnlyKeys || x.holdsLocks() && s.leaseIsInKeys {

@@ -205,7 +205,8 @@ func (x *execution) waits() []time.Duration {
 		wait = min(2*wait, left) // fewer attempts of a handler that counts them
 		waits = append(waits, wait)
 	}
-	if x.canAge() && !s.Config.LeaseIsKnown && x.patience == 0 && !isFaultless(x.Plan) {
+	isRenewed := s.leaksHeartbeat && x.mayStillRenew()
+	if x.canAge() && !isRenewed && !s.Config.LeaseIsKnown && x.patience == 0 && !isFaultless(x.Plan) {
 		waits = append(waits, observe.LongestLease) // a back-off in the data may be longer than the lease
 	}
 	return waits

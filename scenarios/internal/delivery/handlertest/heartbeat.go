@@ -1,0 +1,90 @@
+package handlertest
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+)
+
+// findHeartbeat holds a worker for one lease, if that is short.
+func (s *suite) findHeartbeat(ctx context.Context) error {
+	if s.Upstream == "" || s.Claimless || s.lease > config.HandlerLease {
+		return nil
+	}
+	m := quickly()
+	m.waitsUpTo = shortWait
+	return s.execute(ctx, s.withClaim(plan.Stall, fmt.Sprintf("; clock by=%v", s.lease)), m, func(_ context.Context, x *execution) error {
+		s.beats = x.last().HasBackground()
+		return nil
+	})
+}
+
+// findLeakedHeartbeat looks for a worker that keeps sending after a failed delivery, and not after a clean one.
+func (s *suite) findLeakedHeartbeat(ctx context.Context) error {
+	if s.Upstream == "" || s.Claimless || s.fetches || !s.ages() {
+		return nil
+	}
+	var failures []plan.Fault
+	if s.Config.RecoversPanics {
+		failures = append(failures, plan.Panic)
+	}
+	if s.beats {
+		failures = append(failures, plan.EffectRequestLost)
+	}
+	for _, f := range failures {
+		afterFailure, err := s.sendsAfter(ctx, s.withClaim(f, "; w2 deliver k#"))
+		if err != nil {
+			return err
+		}
+		if afterFailure {
+			always, err := s.sendsAfter(ctx, planOf(s.story("")))
+			s.leaksHeartbeat = !always
+			s.NotCheckedIf(always, leakedHeartbeat+"an idle worker sends requests, too")
+			return err
+		}
+	}
+	return nil
+}
+
+const leakedHeartbeat = "a heartbeat that outlives its failed delivery, because "
+
+// sendsAfter watches the first worker for one lease after a plan, unless a failure has left no claim.
+func (s *suite) sendsAfter(ctx context.Context, p *plan.Plan) (sends bool, err error) {
+	m := quickly()
+	m.fresh, m.probes = true, true
+	err = s.execute(ctx, p, m, func(ctx context.Context, x *execution) error {
+		if !isFaultless(p) && x.last().did(model.Acknowledged) {
+			return nil
+		}
+		if s.lease > longestWait {
+			s.NotChecked(leakedHeartbeat + "the kit aged the claim; use scenarios.Lease in the test")
+			return nil
+		}
+		timeout.Pause(ctx, s.lease/10) // for a last request that is on its way
+		worker := x.consumers[0].Proxy
+		before := worker.Requests()
+		x.Poll(ctx, func(w *timeout.Stopwatch) bool {
+			sends = worker.Requests() > before
+			return sends || w.Total > s.lease*9/10
+		})
+		return nil
+	})
+	return sends, err
+}
+
+// mayStillRenew reports whether a live worker has a heartbeat that a failed effect may have left running. Ageing would end its claim,
+// and waiting does not. A schedule takes the short way, because scenes show that bug.
+func (x *execution) mayStillRenew() bool {
+	s := x.suite
+	if !s.beats && !s.leaksHeartbeat && !s.Config.RenewsClaims || slices.ContainsFunc(x.Plan.Steps, func(step plan.Step) bool { return step.Stepwise }) {
+		return false
+	}
+	return slices.ContainsFunc(x.begun(), func(d *delivery) bool {
+		return d.IsOver() && !d.consumer.IsDead() && d.step.Point == plan.BeforeEffect && d.did(model.EffectPanics, model.EffectFails, model.ServerError)
+	})
+}
