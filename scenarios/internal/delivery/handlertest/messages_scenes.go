@@ -27,7 +27,7 @@ func (s messageWorkload) scenes() [][]playscenes.Scene {
 			exact = append(exact, one)
 		}
 	}
-	return [][]playscenes.Scene{repeated(), append(exact, racy...), s.serverCrashes()}
+	return [][]playscenes.Scene{s.repeated(), append(exact, racy...), s.serverCrashes()}
 }
 
 const (
@@ -37,13 +37,22 @@ const (
 )
 
 // repeated are the scenes that only repeat a message. They take no time and find most mistakes.
-func repeated() []playscenes.Scene {
+func (s messageWorkload) repeated() []playscenes.Scene {
 	return []playscenes.Scene{
 		named("the message came twice, one after the other", "w1 deliver k1; w2 deliver k1").Showing(playscenes.In(1, model.Acknowledged), begins(2)),
 		named("two messages had the same content", "w1 deliver k1; w2 deliver k2"),
 		named("three messages had similar ids", "w1 deliver k1; w2 deliver k2; w1 deliver k3"),
-		named("two workers received the message at once", stalls+"; w2 deliver k1; w1 continue").Showing(stands(1), begins(2), goesOn(1)),
+		named("two workers received the message at once", stalls+"; w2 deliver k1; w1 continue").Showing(stands(1), s.rivals(), goesOn(1)),
 	}
+}
+
+// rivals is the moment in which a second delivery sends a request, waits, or gets its answer. No log shows a wait for a
+// lock in the process.
+func (s messageWorkload) rivals() playscenes.Moment {
+	if s.sharesLock || s.isOneProcess || s.Upstream == "" {
+		return begins(2)
+	}
+	return playscenes.In(2, model.Statement, model.WaitsForLock, model.HandlerError, model.Acknowledged)
 }
 
 // The moments of the situations.
@@ -71,7 +80,7 @@ func (s messageWorkload) atEffects() []playscenes.Scene {
 	}}.Over(stops)
 	return append(all,
 		named("the effect failed six times", strings.Repeat(effectFails+"; ", 5)+effectFails).Showing(fails(0).Times(6)...),
-		named("a worker crashed while another one received the message", stalls+"; w2 deliver k1; w1 crash").Showing(begins(2), playscenes.In(1, model.WorkerCrashed)),
+		named("a worker crashed while another one received the message", stalls+"; w2 deliver k1; w1 crash").Showing(s.rivals(), playscenes.In(1, model.WorkerCrashed)),
 		named("a worker crashed right after it had acknowledged the message", "w1 deliver k1 fault=crash point=after-complete").
 			Showing(playscenes.In(1, model.Acknowledged), playscenes.In(1, model.WorkerCrashed)))
 }

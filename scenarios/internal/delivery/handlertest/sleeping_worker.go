@@ -24,6 +24,9 @@ func (x *execution) outwait(ctx context.Context, silent []*delivery) (woke bool)
 	}
 	patience, guessed, began := g.Patience, g.Guessed, time.Now()
 	g.Patience = min(shortWait, cmp.Or(s.window/2, shortWait))
+	if slices.ContainsFunc(silent, (*delivery).mayBeStarting) {
+		g.Patience = hangsAfter
+	}
 	g.Settle(ctx, hangsAfter)
 	g.Patience, g.Guessed = patience, guessed+time.Since(began)
 	woke = true
@@ -38,7 +41,7 @@ func (x *execution) outwait(ctx context.Context, silent []*delivery) (woke bool)
 	return woke
 }
 
-// mayBeAsleep returns the silent deliveries of a schedule that wait for no server.
+// mayBeAsleep returns the silent deliveries that wait for no server, in a schedule or before their first request.
 func (x *execution) mayBeAsleep() (all []*delivery) {
 	s := x.suite
 	if s.Config.OneInstance || s.sharesLock {
@@ -47,11 +50,19 @@ func (x *execution) mayBeAsleep() (all []*delivery) {
 	for _, d := range x.running() {
 		_, isIdle := d.progress()
 		// A loop is crashed after a long silence, which would look like the end of a sleep.
-		if d.IsStepwise() && d.State() == instance.Silent && isIdle && (s.loop == nil || d.hasMetTrouble()) {
+		if (d.IsStepwise() || d.mayBeStarting()) && d.State() == instance.Silent && isIdle && (s.loop == nil || d.hasMetTrouble()) {
 			all = append(all, d)
 		}
 	}
 	return all
+}
+
+// mayBeStarting reports whether a delivery has done nothing yet, and no lock in the test's process can explain that.
+// A server may listen before it has loaded the application.
+func (d *delivery) mayBeStarting() bool {
+	s := d.of.suite
+	steps, _ := d.progress()
+	return steps == 0 && s.Upstream != "" && d.isAlone() && (s.isSetUp || d.consumer.HasProcesses())
 }
 
 // place is the last request of a delivery with its reply, in words that are the same for all messages.
