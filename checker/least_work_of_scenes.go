@@ -24,7 +24,7 @@ func (r *Report) leftNoDoubt() (all []Shortfall) {
 	return all
 }
 
-// playedScenes accepts a scene whose situation this code does not come into.
+// playedScenes accepts a scene that was not reached. If its fault had to fire, the report has a doubt.
 func (r *Report) playedScenes() []Shortfall {
 	open := slices.DeleteFunc(slices.Clone(r.Scope.HandWritten), func(title string) bool {
 		return slices.Contains(r.HandWritten, title) || slices.Contains(r.NotReached, title)

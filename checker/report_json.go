@@ -62,6 +62,8 @@ type Report struct {
 	HandWritten []string `json:"named,omitempty"`
 	// NotReached lists the scenes that ran without a violation, but whose log does not show their situation.
 	NotReached []string `json:"not_reached,omitempty"`
+	// RuledOut names those of them that this code cannot have, each with its reason.
+	RuledOut []string `json:"ruled_out,omitempty"`
 	// Doubts make the pass of a handler, a loop or a relay partial: a demand of the test that could not be checked, or a violation
 	// that something else than the code may have caused.
 	Doubts []string `json:"doubts,omitempty"`

@@ -112,7 +112,7 @@ func tierOf(h *Harness) plan.Tier {
 // hideSecrets masks the sentences that come from no log, and may quote an error.
 func hideSecrets(r *checker.Report) {
 	r.Limit = secrets.Hide(r.Limit)
-	for _, sentences := range [][]string{r.Gaps, r.Observed, r.Doubts} {
+	for _, sentences := range [][]string{r.Gaps, r.Observed, r.Doubts, r.RuledOut} {
 		for i := range sentences {
 			sentences[i] = secrets.Hide(sentences[i])
 		}

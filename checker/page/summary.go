@@ -178,8 +178,11 @@ func notChecked(r *checker.Report) section {
 	for _, why := range reasons {
 		s.Rows = append(s.Rows, []cell{{Text: strings.Join(names[why], ", ")}, {Text: why}})
 	}
+	for _, text := range r.RuledOut {
+		s.Rows = append(s.Rows, []cell{{Text: text}})
+	}
 	for _, scene := range r.NotReached {
-		if !slices.ContainsFunc(r.Gaps, func(gap string) bool { return strings.Contains(gap, strconv.Quote(scene)) }) {
+		if !slices.ContainsFunc(slices.Concat(r.Gaps, r.RuledOut), func(gap string) bool { return strings.Contains(gap, strconv.Quote(scene)) }) {
 			s.Rows = append(s.Rows, []cell{{Text: fmt.Sprintf("the scene %q, which was not reached", scene)}})
 		}
 	}

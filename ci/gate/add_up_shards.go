@@ -15,7 +15,7 @@ func merge(shards []input) input {
 	r.Shard, r.Reached, r.Matrix, r.Unchecked, r.Gaps, r.Bounds = "", map[string]int{}, nil, nil, nil, nil
 	r.Counts, r.Effects, r.HandWritten, r.MissedSituations = checker.Counts{}, checker.Effects{}, nil, nil
 	r.Seconds, r.Toxics, r.Observed, r.RandomPlans = 0, nil, nil, map[string]int{}
-	r.NotReached, r.Doubts, r.Withdrawn = nil, nil, nil
+	r.NotReached, r.RuledOut, r.Doubts, r.Withdrawn = nil, nil, nil, nil
 	distinct := map[uint64]bool{}
 	for i := range shards {
 		one := &shards[i].report
@@ -42,6 +42,7 @@ func merge(shards []input) input {
 		}
 		r.HandWritten = appendNew(r.HandWritten, one.HandWritten...)
 		r.NotReached = appendNew(r.NotReached, one.NotReached...)
+		r.RuledOut = appendNew(r.RuledOut, one.RuledOut...)
 		r.Doubts = appendNew(r.Doubts, one.Doubts...)
 		r.KeepEvidence(&checker.Report{Withdrawn: one.Withdrawn})
 		r.Gaps = appendNew(r.Gaps, one.Gaps...)

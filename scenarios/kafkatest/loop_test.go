@@ -71,8 +71,11 @@ func TestLoopThatEndsAtAnErrorPasses(t *testing.T) {
 		t.Errorf("%v\n%s", err, r.Explain())
 	}
 	want := []string{
-		"could not be written to another topic", "a dead letter", "schedules, because the loop makes no request", "write-fails",
+		"a dead letter", "schedules, because the loop makes no request", "write-fails",
 		"RecoversPanics", "InOrder", "SkipsPoison", "SkipsUndecodable", "StopsCleanly",
+	}
+	if len(r.RuledOut) != 1 || !strings.Contains(r.RuledOut[0], "could not be written to another topic") {
+		t.Errorf("ruled out: %q, want only the failed write", r.RuledOut)
 	}
 	// That fault waits for the consumer's next fetch, and this one may end before.
 	r.Gaps = slices.DeleteFunc(r.Gaps, func(gap string) bool { return strings.Contains(gap, `beside the fault \"partition-fails`) })

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -70,6 +71,20 @@ func serve(role string) {
 				_, err := tx.Exec(ctx, book, id)
 				return err
 			})
+		}
+	case "loads late": // as behind gunicorn, which listens first
+		load := sync.OnceFunc(func() { time.Sleep(time.Second) })
+		inbox := handle
+		handle = func(id string) error {
+			load()
+			if os.Getenv("BUG") == "" {
+				return inbox(id)
+			}
+			found, err := db.Exec(ctx, `SELECT FROM orders WHERE event_id = $1`, id)
+			if err != nil || found.RowsAffected() > 0 {
+				return err
+			}
+			return run(`INSERT INTO orders (event_id) VALUES ($1)`, id)
 		}
 	case "enqueues":
 		handle = func(id string) error { return run(`INSERT INTO inbox VALUES ($1) ON CONFLICT DO NOTHING`, id) }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -32,6 +33,8 @@ type Config struct {
 
 	Compared      *Compared // nil: this is a test of a user
 	NoRandomPlans bool      // of a handler or a loop
+	// OnlyScenes selects scenes by their titles, in the kit's own tests; nil: all.
+	OnlyScenes *regexp.Regexp
 
 	HasBudget bool         // the user has set Budget
 	Shard     Shard        // the part of the random plans that this run draws

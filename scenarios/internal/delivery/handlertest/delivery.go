@@ -109,7 +109,10 @@ func (d *delivery) decide(stop *instance.Stop) plan.Fault {
 	d.of.suite.hasIncidental.CompareAndSwap(false, stop.IsIncidental)
 	d.remote = d.remote || stop.Remote
 	switch {
-	case d.fired, f == plan.Panic && d.of.suite.sharesLock && !d.of.suite.Config.RecoversPanics: // the lock would outlive its process
+	case d.fired:
+		return plan.NoFault
+	case f == plan.Panic && d.of.suite.sharesLock && !d.of.suite.Config.RecoversPanics:
+		d.of.RuleOut("a lock in the test's process would outlive the panic")
 		return plan.NoFault
 	case isNamed && s.Held > 0:
 		f = plan.Stall
@@ -118,7 +121,7 @@ func (d *delivery) decide(stop *instance.Stop) plan.Fault {
 	default:
 		return plan.NoFault
 	}
-	if d.fired = stop.Allows(f); !d.fired {
+	if d.fired = d.of.CanInject(f, stop); !d.fired {
 		return plan.NoFault
 	}
 	stop.Aim(s)

@@ -30,8 +30,8 @@ type eventWorkload struct {
 }
 
 type profileOfEvent struct {
-	requests    []request
-	effectStops int
+	requests                  []request
+	effectStops, usualEffects int
 }
 
 func (*eventWorkload) needs() traits { return traits{isStory: true} }
@@ -167,9 +167,15 @@ func (s *eventWorkload) learn(ctx context.Context) error {
 	for i := range names {
 		m.fresh, m.keepsWorkers = i == 0, true // so that the second story lacks a login
 		err := s.execute(ctx, planOf(s.story("")), m, func(ctx context.Context, x *execution) error {
+			earlier := s.ofEvent
 			s.ofEvent = nil
-			for _, d := range x.begun() {
-				s.ofEvent = append(s.ofEvent, profileOfEvent{x.requestsOf(d), d.effectsSoFar()})
+			for k, d := range x.begun() {
+				e := profileOfEvent{requests: x.requestsOf(d), effectStops: d.effectsSoFar()}
+				if k < len(earlier) {
+					markOccasional(e.requests, earlier[k].requests)
+					e.usualEffects = earlier[k].effectStops
+				}
+				s.ofEvent = append(s.ofEvent, e)
 				s.repeats, s.sendsHTTP = max(s.repeats, search.Repeats(d.Trace())), s.sendsHTTP || d.isRemote()
 			}
 			s.takes, s.works = min(s.takes, x.Now()/time.Duration(len(x.numbers))), min(s.works, x.longestSilence()-x.Group.Lost)
@@ -210,6 +216,11 @@ func (s *eventWorkload) countCleanEffects(ctx context.Context) error {
 			_, err := s.cleanResult(ctx, x, len(order), order, 0)
 			names, reading := x.effectsOfEvents(ctx)
 			all = append(all, tallyOfNames(names))
+			for k, d := range x.begun() {
+				if slices.IsSorted(order) && k < len(s.ofEvent) { // a login is no effect any more
+					s.ofEvent[k].usualEffects = min(s.ofEvent[k].usualEffects, d.effectsSoFar())
+				}
+			}
 			replays = append(replays, x.replays(0)...)
 			x.noteIgnoredEffects()
 			return cmp.Or(err, reading)

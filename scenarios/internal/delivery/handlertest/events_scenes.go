@@ -99,10 +99,11 @@ func (s *eventWorkload) faultsOfEvent(key int) []playscenes.Scene {
 		atEffects.Table = append(atEffects.Table, alone(plan.EffectReplyLost))
 	}
 	var requests []playscenes.Stop
-	for i, r := range s.ofEvent[key-1].requests {
+	e := s.ofEvent[key-1]
+	for i, r := range e.requests {
 		requests = append(requests, s.stopOf(r, i, fmt.Sprintf("request %d (%s)", i+1, r.name)))
 	}
-	return append(atRequests.Over(requests), atEffects.Over(effectStops(s.ofEvent[key-1].effectStops))...)
+	return append(atRequests.Over(requests), atEffects.Over(effectStops(e.effectStops, e.effectStops, e.usualEffects))...)
 }
 
 // races lists each pair of events that can be under way at once, after the events that may be done by then.

@@ -171,7 +171,7 @@ func (b *background) decide(stop *instance.Stop) plan.Fault {
 	}
 	f := plan.NoFault
 	for _, d := range armed {
-		if kind != "" && f == plan.NoFault && b.isAt(stop, d.step.Request) && stop.Allows(d.step.Fault) && d.fire() {
+		if kind != "" && f == plan.NoFault && b.isAt(stop, d.step.Request) && x.CanInject(d.step.Fault, stop) && d.fire() {
 			f = d.step.Fault
 			stop.Aim(&d.step)
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
@@ -26,6 +27,7 @@ func (s jobWorkload) jobScenes() []playscenes.Scene {
 		stops = append(stops, playscenes.Stop{
 			Name: nameOfStop(s.jobs.stops, i), Words: fmt.Sprintf("request=%d point=%s", i+1, plan.InJob), Number: i + 1,
 			IsEffect: stop.isEffect, InTransaction: stop.inTransaction, Errors: stop.errors,
+			Need: playscenes.RequiredIf(s.isInEachJob(stop)),
 		})
 	}
 	sweep := func(stops []playscenes.Stop, table []playscenes.Row) []playscenes.Scene {
@@ -34,6 +36,14 @@ func (s jobWorkload) jobScenes() []playscenes.Scene {
 	ofJob, ofDuplicate := stops[:s.jobs.first], slices.DeleteFunc(stops[s.jobs.first:], s.mayBePoll)
 	return slices.Concat(s.backlog(), sweep(ofJob, s.faultsOfJob()), sweep(ofDuplicate, faultsOfDuplicateJob()), s.earlyJobs(),
 		sweep(ofJob, s.earlyRetries()), sweep(ofJob[min(1, len(ofJob)):], s.stallsOfJob()), s.stalledTakeovers())
+}
+
+// isInEachJob is false for what may have been a poll or a login.
+func (s jobWorkload) isInEachJob(stop jobStop) bool {
+	if stop.isEffect {
+		return s.isOwnEffect(strings.TrimPrefix(stop.kind, "effect "))
+	}
+	return !has(&s.jobs.polls, stop.kind)
 }
 
 func (s jobWorkload) mayBePoll(stop playscenes.Stop) bool {

@@ -28,6 +28,7 @@ type profile struct {
 	logins        []string // requests to a provider that only a new worker makes
 	effectRequest string   // the request that writes a watched effect; empty: there is none
 	effectStops   int      // how many effects a delivery comes to
+	usualEffects  int      // and each one does
 	sendsHTTP     bool
 	namesEffects  bool // an announced effect has a name
 	takesBatches  bool
@@ -49,6 +50,7 @@ type request struct {
 	inTransaction     bool // of an SQL server
 	errors            []instance.ServerError
 	sent              plan.RequestName
+	isOccasional      bool // another clean delivery lacked it
 }
 
 // slowDelivery is longer than a delivery takes that only talks to its servers.
@@ -64,11 +66,12 @@ func (s *suite) tryShortcuts(ctx context.Context) error {
 // learn makes clean deliveries through one consumer, and notes what they have in common.
 func (s messageWorkload) learn(ctx context.Context) error {
 	var traces [3][]request
+	var effects [3]int
 	takes, works := hangsAfter, hangsAfter
 	for i := range traces {
 		err := s.execute(ctx, planOf("w1 deliver k1"), quickly(), func(ctx context.Context, x *execution) error {
 			d := x.begun()[0]
-			traces[i] = x.requestsOf(d)
+			traces[i], effects[i] = x.requestsOf(d), d.effectsSoFar()
 			works = min(works, x.longestSilence()-x.Group.Lost)
 			takes, s.repeats = min(takes, x.Now()), search.Repeats(d.Trace())
 			s.namesEffects = s.namesEffects || slices.ContainsFunc(x.find(1, model.EffectApplied, model.KeyedEffect, model.EffectWritten), func(e model.DeliveryEvent) bool { return e.Detail != "" })
@@ -81,10 +84,12 @@ func (s messageWorkload) learn(ctx context.Context) error {
 			return err
 		}
 	}
+	s.usualEffects = slices.Min(effects[:])
 	if err := s.learnEffects(ctx); err != nil {
 		return err
 	}
 	s.takes, s.works, s.requests = takes, works, traces[2]
+	markOccasional(s.requests, traces[0], traces[1])
 	s.warmsUp = len(traces[0]) != len(traces[2]) && !s.isSerial()
 	if err := s.findEffectRequest(ctx); err != nil {
 		return err
@@ -105,6 +110,16 @@ func (x *execution) requestsOf(d *delivery) (all []request) {
 		})
 	}
 	return all
+}
+
+func markOccasional(requests []request, others ...[]request) {
+	for i, r := range requests {
+		for _, trace := range others {
+			if !slices.ContainsFunc(trace, func(other request) bool { return other.sent == r.sent }) {
+				requests[i].isOccasional = true
+			}
+		}
+	}
 }
 
 // findSharedLock takes steps that end with a stalled delivery, and a second one beside it.
@@ -168,6 +183,9 @@ func (s *suite) findEffectRequest(ctx context.Context) error {
 	if writes = append(writes, watched...); len(writes) > 0 {
 		s.effectRequest = writes[len(writes)-1]
 		s.effectStops++
+		if slices.ContainsFunc(s.requests, func(r request) bool { return r.text == s.effectRequest && !r.isOccasional }) {
+			s.usualEffects++
+		}
 	}
 	return err
 }

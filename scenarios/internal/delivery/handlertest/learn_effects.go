@@ -29,6 +29,7 @@ func (s *suite) learnEffects(ctx context.Context) error {
 			s.Undecided(o.Report.Reasons[0].Sentence + " The scenes did not show that again. Does the code depend on chance?")
 		}
 		first, second = x.effectNames(1), x.effectNames(2)
+		s.usualEffects = min(s.usualEffects, x.begun()[0].effectsSoFar()) // a login is no effect any more
 		x.noteIgnoredEffects()
 		return err
 	}

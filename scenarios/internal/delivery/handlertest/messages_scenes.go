@@ -42,7 +42,8 @@ func (s messageWorkload) repeated() []playscenes.Scene {
 		named("the message came twice, one after the other", "w1 deliver k1; w2 deliver k1").Showing(playscenes.In(1, model.Acknowledged), begins(2)),
 		named("two messages had the same content", "w1 deliver k1; w2 deliver k2"),
 		named("three messages had similar ids", "w1 deliver k1; w2 deliver k2; w1 deliver k3"),
-		named("two workers received the message at once", stalls+"; w2 deliver k1; w1 continue").Showing(stands(1), s.rivals(), goesOn(1)),
+		named("two workers received the message at once", stalls+"; w2 deliver k1; w1 continue").
+			Showing(stands(1), s.rivals(), goesOn(1)).Needing(s.effects()[0].Need),
 	}
 }
 
@@ -65,9 +66,13 @@ func stands(delivery int) playscenes.Moment {
 	return playscenes.In(delivery, instance.Traces(plan.Stall)...)
 }
 
+func (s messageWorkload) effects() []playscenes.Stop {
+	return effectStops(max(s.effectStops, 1), s.effectStops, s.usualEffects)
+}
+
 func (s messageWorkload) atEffects() []playscenes.Scene {
 	const before, after = plan.BeforeEffect, plan.AfterEffect
-	stops := effectStops(max(s.effectStops, 1))
+	stops := s.effects()
 	stops[0].Name, stops[0].Words = "the effect", ""
 	all := playscenes.Sweep{Steps: "w1 deliver k1 {fault}", New: tracedIn(1, 1), Table: []playscenes.Row{
 		{Fault: plan.EffectRequestLost, Point: before, Title: "{stop} failed at first"},
@@ -108,8 +113,13 @@ func (s messageWorkload) pauses() []playscenes.Scene {
 		inTime = min(inTime, (s.sureLease-time.Second)*8/10)
 	}
 	outlasts := []playscenes.Moment{begins(1), begins(2).Later(s.lease), goesOn(1)}
+	early := named("the lease of the first worker was not over yet", takesOver(stalls, inTime)).
+		Showing(begins(1), begins(2).Sooner(s.sureLease), goesOn(1))
+	if s.Claimless {
+		early = early.Unless(noLease, stands(1))
+	}
 	all := []playscenes.Scene{
-		named("the lease of the first worker was not over yet", takesOver(stalls, inTime)).Showing(begins(1), begins(2).Sooner(s.sureLease), goesOn(1)),
+		early.Needing(min(playscenes.Wanted, s.effects()[0].Need)),
 		named("a worker stood still for longer than its lease, right before the effect", takesOver(stalls, pause)).Showing(outlasts...),
 		named("a worker stood still for longer than its lease, right after the effect", takesOver("w1 deliver k1 fault=stall point=after-effect", pause)).Showing(outlasts...),
 		comesAgain("the message came again later than a lease after it was done", pause),
@@ -153,12 +163,19 @@ func (s *suite) lateFailures() []playscenes.Scene {
 // afterTakeover makes a scene whose first worker has to lose its claim. If a heartbeat keeps the claim of a stalled worker, that
 // one is cut off instead.
 func (s *suite) afterTakeover(with func(first string) playscenes.Scene) playscenes.Scene {
+	const keepsLock = "the second worker waits for a lock of the first one"
+	waits := playscenes.In(2, model.WaitsForLock)
 	one := with(stalls)
-	if !s.Claimless && s.Upstream != "" {
-		one.Otherwise = new(with(isCutOff))
+	switch {
+	case s.Claimless:
+		return one.Unless(noLease, stands(1), begins(2))
+	case s.Upstream != "":
+		one.Otherwise = new(with(isCutOff).Unless(keepsLock, waits))
 	}
 	return one
 }
+
+const noLease = "the handler has no lease"
 
 func (s *suite) nameOfRequest(i int) string {
 	name := s.requests[i].name
@@ -201,7 +218,7 @@ func (s messageWorkload) batches() []playscenes.Scene {
 		{Fault: plan.Crash, Title: "a worker crashed, at {stop} of a batch"},
 		{Fault: plan.ContextCancelled, Title: "the program shut down, at {stop} of a batch"},
 	}}
-	return append(all, sweep.Over(effectStops(3*max(s.effectStops, 1)))...)
+	return append(all, sweep.Over(effectStops(3*max(s.effectStops, 1), 0, 0))...)
 }
 
 // optional are the scenes that options ask for.

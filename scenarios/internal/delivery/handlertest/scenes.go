@@ -29,12 +29,18 @@ func tracedIn(message, delivery int) func(title, steps string, f plan.Fault) pla
 func (s *suite) stopOf(r request, i int, name string) playscenes.Stop {
 	return playscenes.Stop{
 		Name: name, Words: fmt.Sprint("request=", i+1, s.wordsOf(r)), Number: i + 1, InTransaction: r.inTransaction, Errors: r.errors,
+		Need: playscenes.RequiredIf(!r.isOccasional),
 	}
 }
 
-func effectStops(n int) (all []playscenes.Stop) {
+// effectStops returns n of them. Clean deliveries have come to the first ones: some to seen, and all to usual.
+func effectStops(n, seen, usual int) (all []playscenes.Stop) {
 	for i := 1; i <= n; i++ {
-		all = append(all, playscenes.Stop{Name: fmt.Sprint("effect ", i), Words: fmt.Sprint("request=", i), Number: i, IsEffect: true})
+		stop := playscenes.Stop{Name: fmt.Sprint("effect ", i), Words: fmt.Sprint("request=", i), Number: i, IsEffect: true}
+		if i <= seen {
+			stop.Need = playscenes.RequiredIf(i <= usual)
+		}
+		all = append(all, stop)
 	}
 	return all
 }

@@ -195,6 +195,9 @@ func (x *execution) dueAt(c *consumer, s *instance.Stop) (due []place) {
 }
 
 func (d *delivery) dueAtPoint(s *instance.Stop, point plan.Point) []place {
+	if !d.of.suite.isKnown && d.message.number == faultedMessage && point == plan.BeforeEffect {
+		d.of.suite.findsEffect.Store(true)
+	}
 	return d.due(s, func(f *fault) bool {
 		isOfEffect := f.Round == 0 || s != nil && f.Round == 1+slices.Index(slices.Concat(d.of.suite.effects, d.of.suite.Occasional), s.Name) // Round picks one of several effects
 		return f.Request == 0 && cmp.Or(f.Point, plan.BeforeEffect) == point && isOfEffect

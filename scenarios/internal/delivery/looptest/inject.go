@@ -28,7 +28,7 @@ func (p place) missed() plan.Fault {
 
 // injectInCall leaves the fault to package instance.
 func injectInCall(_ context.Context, p place) plan.Fault {
-	if f := p.fault.Fault; f == plan.Crash || p.stop != nil && p.stop.Allows(f) {
+	if f := p.fault.Fault; f == plan.Crash || p.stop != nil && p.of.CanInject(f, p.stop) {
 		p.stop.Aim(&p.fault.Step)
 		return f
 	}

@@ -61,6 +61,7 @@ type suite struct {
 	commits, asides, sendsHTTP atomic.Bool
 	announces                  atomic.Bool // an effect, through its message
 	stopsAtEffects             atomic.Bool // it has made an effect at which the kit can stop it
+	findsEffect                atomic.Bool // see [suite.atEffect]
 	namesTables                atomic.Bool // it has written a watched table by name, and not through a trigger or a procedure
 }
 

@@ -79,6 +79,15 @@ func starts() playscenes.Moment    { return playscenes.Any(model.LoopStarted) }
 func published() playscenes.Moment { return playscenes.Of(1, model.Published) }
 func received() playscenes.Moment  { return playscenes.Of(faultedMessage, model.Delivered) }
 
+func isPutAside() playscenes.Moment {
+	return playscenes.Of(faultedMessage, model.MessageAside, model.EndsElsewhere)
+}
+
+const endsEarlier = "the loop puts a message aside after fewer failures"
+
+// atEffect is [playscenes.Required] if the first plan came to the effect of its second message.
+func (s *suite) atEffect() playscenes.Need { return playscenes.RequiredIf(s.findsEffect.Load()) }
+
 // FirstScenes implements [playscenes.Player].
 func (s *suite) FirstScenes() []playscenes.Scene {
 	return []playscenes.Scene{undisturbed(), failsForEver()}
@@ -104,8 +113,8 @@ func (s *suite) Scenes() [][]playscenes.Scene {
 	slow := sceneOf("a message was slow", 1, atSecond+"crash-once-passed"+before)
 	slow.Sharper = new(playscenes.Scene{Title: "a message was slow, and its consumer crashed once " + passed}.Showing(stands(), crashes()))
 	batches := [][]playscenes.Scene{{
-		sceneOf("the handler failed at a message", 1, atSecond+"handler-failed rounds=1"),
-		sceneOf("the handler failed at a message three times", 1, atSecond+"handler-failed rounds=3"),
+		sceneOf("the handler failed at a message", 1, atSecond+"handler-failed rounds=1").Needing(s.atEffect()),
+		sceneOf("the handler failed at a message three times", 1, atSecond+"handler-failed rounds=3").Unless(endsEarlier, fails(), isPutAside()),
 		slow,
 		sceneOf("a message arrived while the handler was busy with another one", 1, "publish k1; delivery-fault k1 fault=message-arrives"+before).Showing(stands(), playscenes.Of(2, model.Published)),
 		sceneOf(fmt.Sprintf("the same message was in the %s twice", cmp.Or(s.Loop.Words.Topic, "topic")), 1, "publish k1; publish k2; publish k1").Showing(published().Times(2)...),
@@ -137,14 +146,15 @@ func (s *suite) scenesOfConsumer() []playscenes.Scene {
 	outlasts.Beyond = "If the loop may give such a message up, write a dead letter, or say so with the option SkipsPoison"
 	return []playscenes.Scene{
 		outlasts,
-		sceneOf("the consumer crashed right before the effect", 1, atSecond+"crash"+before),
+		sceneOf("the consumer crashed right before the effect", 1, atSecond+"crash"+before).Needing(s.atEffect()),
 		sceneOf("the consumer crashed right after the effect", 1, atSecond+"crash"+after),
 		sceneOf("the consumer crashed right after "+commit, 1, atSecond+"crash point=after-commit").Showing(playscenes.Any(model.UnseenCommit), crashes()),
 		sceneOf("one of two consumers crashed", 2, forTwo+"; delivery-fault k1 fault=crash"+before).Showing(starts(), starts(), crashes()),
 		sceneOf("the consumer was asked to end while it handled a message", 1, atSecond+"context-cancelled"+before),
 		sceneOf("the consumer was asked to end right after the effect", 1, atSecond+"context-cancelled"+after),
 		sceneOf("one more consumer joined", 1, forTwo+andSecond+"instance-joins"+before).Showing(received(), starts()),
-		sceneOf("the handler failed at a message again and again", 1, atSecond+"poisoned").Showing(fails().Times(2)...),
+		sceneOf("the handler failed at a message again and again", 1, atSecond+"poisoned").Showing(fails().Times(2)...).
+			Unless(endsEarlier, fails(), isPutAside()),
 	}
 }
 
@@ -187,6 +197,9 @@ func (s *suite) scenesOfBroker() (all []playscenes.Scene) {
 			steps += andSecond + "poisoned"
 		}
 		one := sceneOf(f.Title, 1, steps)
+		if f.HitsWrites {
+			one = one.Unless("the loop makes no such write for a failed message", playscenes.Any(model.BrokerDisturbed), fails())
+		}
 		if name == plan.TakenOver || name == plan.OffsetsReset {
 			one.Situation = append(one.Situation, playscenes.Any(model.Delivered))
 		}
@@ -213,6 +226,9 @@ func (s *suite) scenesOfEffects() []playscenes.Scene {
 	var stops []playscenes.Stop
 	for n := 1; n <= len(s.effects); n++ {
 		stops = append(stops, playscenes.Stop{Name: fmt.Sprint("effect ", n), Words: fmt.Sprint("round=", n, before), Number: n})
+		if s.stopsAtEffects.Load() {
+			stops[n-1].Need = playscenes.Wanted
+		}
 	}
 	all := sweep(stops, []playscenes.Row{
 		{Fault: plan.HandlerFailed, Title: "{stop} failed", At: playscenes.AfterFirst},
@@ -238,7 +254,10 @@ func (s *suite) scenesOfDatabase() []playscenes.Scene {
 	}
 	var stops []playscenes.Stop
 	for n := 1; n <= s.requests; n++ {
-		stops = append(stops, playscenes.Stop{Name: fmt.Sprint("request ", n), Words: fmt.Sprint("request=", n), Number: n, Errors: s.errors[n]})
+		stops = append(stops, playscenes.Stop{
+			Name: fmt.Sprint("request ", n), Words: fmt.Sprint("request=", n), Number: n, Errors: s.errors[n],
+			Need: playscenes.RequiredIf(s.usualKinds[s.sent[n].Kind]),
+		})
 	}
 	all := sweep(stops, []playscenes.Row{
 		{Fault: plan.RequestLost, Title: "{stop} to the database was lost"},
@@ -248,11 +267,11 @@ func (s *suite) scenesOfDatabase() []playscenes.Scene {
 		{
 			Fault: plan.Stall, Title: "a consumer stood still before {stop}, while another one handled other messages",
 			Steps: fmt.Sprint("publish k1; delivery-fault k1 {fault} partition=", s.partitions()-1),
-			At:    playscenes.AfterFirst, Skip: !s.watchesTotal(),
+			At:    playscenes.AfterFirst, Skip: !s.watchesTotal(), Optional: true,
 		}, {
 			Fault: plan.TakenOver, Title: "{stop} to the database was late, and another consumer got the message",
 			Steps: "publish k1; publish k2; delivery-fault k2 {fault}", Shows: []playscenes.Moment{received()},
-			At: playscenes.AfterFirst, Skip: !s.takesOver(),
+			At: playscenes.AfterFirst, Skip: !s.takesOver(), Optional: true,
 		},
 	})
 	for i := range all {

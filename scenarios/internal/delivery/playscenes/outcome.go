@@ -19,6 +19,8 @@ type Outcome struct {
 	Doubtful bool
 	// Missed says that the log does not show what the scene's title says.
 	Missed bool
+	// RuledOut says why this code cannot have the scene; empty: the run shows no reason.
+	RuledOut string
 	// Shortcuts are those that the run has taken.
 	Shortcuts Shortcuts
 	// Forgot says that a late duplicate went the way of a new message, although the watches show no second effect.
@@ -96,6 +98,7 @@ func Judge(one Scene, l *model.DeliveryLog, began time.Time, missed bool, instea
 		l.Scene = instead
 	}
 	o := &Outcome{Scene: one, Log: l, Missed: missed, began: began, ended: time.Now()}
+	o.RuledOut = one.reasonIn(l)
 	o.judge()
 	if one.Beyond != "" {
 		o.AddFact(model.BeyondDeclared, one.Beyond)

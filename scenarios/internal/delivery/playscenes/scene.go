@@ -17,8 +17,11 @@ type Scene struct {
 	Random bool // the plan is random, so its title says little
 
 	Situation []Moment // see [Scene.Showing]
-	Otherwise *Scene   // another way into the situation, if this plan does not reach it
-	Sharper   *Scene   // a situation that only wrong code comes into; a failure that shows it gets its title
+	fault     []Moment // see [Scene.Needing]
+	need      Need
+	reasons   []Scene // see [Scene.Unless]
+	Otherwise *Scene  // another way into the situation, if this plan does not reach it
+	Sharper   *Scene  // a situation that only wrong code comes into; a failure that shows it gets its title
 	// Beyond is for a scene that asks more than code has to promise. A lost or waiting message makes the pass partial, with this advice.
 	Beyond   string
 	Demanded bool // by an option of the test, so a pass without it is partial

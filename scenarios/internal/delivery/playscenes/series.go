@@ -7,6 +7,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -89,17 +91,19 @@ type Series struct {
 	slowest   time.Duration // see WaitsFor
 	why       string
 	searched  time.Duration
-	schedules int             // so far
-	noRandom  bool            // see playRandom
-	forbidden Shortcuts       // after a plan had failed with them
-	causes    Shortcuts       // that control runs have shown
-	oneByOne  bool            // plans may disturb each other
-	doubtful  int             // random plans, see [Outcome.Doubtful]
-	demanded  []string        // the titles of the scenes that options ask for
-	excused   []string        // the titles of the scenes with an excused violation
-	also      []string        // further violations
-	plans     map[string]bool // as text, to count the distinct ones
-	lastDrawn []Scene         // may have run beside a failed one
+	schedules int               // so far
+	noRandom  bool              // see playRandom
+	forbidden Shortcuts         // after a plan had failed with them
+	causes    Shortcuts         // that control runs have shown
+	oneByOne  bool              // plans may disturb each other
+	doubtful  int               // random plans, see [Outcome.Doubtful]
+	demanded  []string          // the titles of the scenes that options ask for
+	excused   []string          // the titles of the scenes with an excused violation
+	ruledOut  map[string]string // by title, see [Outcome.RuledOut]
+	unfired   []Scene           // that have to run again
+	also      []string          // further violations
+	plans     map[string]bool   // as text, to count the distinct ones
+	lastDrawn []Scene           // may have run beside a failed one
 
 	started, told time.Time // the beginning of the run, and its last line of progress
 }
@@ -111,11 +115,7 @@ func (s *Series) Run(ctx context.Context, found func(checker.Report)) (checker.R
 		return s.replay(ctx)
 	}
 	s.report.Scope = s.scope()
-	var scenes [][]Scene
-	if s.Config.HasTier(plan.Handwritten) {
-		scenes = s.Scenes()
-	}
-	scenes, err := s.withKept(scenes)
+	scenes, err := s.chosenScenes()
 	if err != nil {
 		return checker.Report{}, err
 	}
@@ -144,6 +144,23 @@ func (s *Series) Run(ctx context.Context, found func(checker.Report)) (checker.R
 	return r, err
 }
 
+// chosenScenes has those that the settings ask for, and the kept plans.
+func (s *Series) chosenScenes() ([][]Scene, error) {
+	if !s.Config.HasTier(plan.Handwritten) {
+		return s.withKept(nil)
+	}
+	batches := s.Scenes()
+	if only := s.Config.OnlyScenes; only != nil {
+		for i := range batches {
+			batches[i] = slices.DeleteFunc(batches[i], func(one Scene) bool { return !only.MatchString(one.Title) })
+		}
+		if len(slices.Concat(batches...)) == 0 {
+			return nil, fmt.Errorf("scenarios: %s: no scene matches %q", s.Name, only)
+		}
+	}
+	return s.withKept(batches)
+}
+
 // RunScenes plays the scenes only.
 func (s *Series) RunScenes(ctx context.Context) (checker.Report, error) {
 	failed, err := s.playScenes(ctx, s.Scenes())
@@ -167,6 +184,9 @@ func (s *Series) playScenes(ctx context.Context, batches [][]Scene) (unconfirmed
 		}
 		if others := otherWays(outcomes); failed == nil && err == nil && len(others) > 0 {
 			failed, err = s.playScenes(ctx, [][]Scene{others})
+		}
+		if failed == nil && err == nil {
+			failed, err = s.playUnfired(ctx)
 		}
 		if failed != nil && failed.isUnconfirmed && err == nil { // a later scene may force what chance has shown
 			unconfirmed = cmp.Or(unconfirmed, failed)

@@ -13,6 +13,7 @@ type Stop struct {
 	Name   string // in a title
 	Words  string // in a step, such as "request=2"
 	Number int    // from 1
+	Need   Need
 
 	IsEffect, InTransaction bool
 	Errors                  []instance.ServerError
@@ -29,6 +30,7 @@ type Row struct {
 	At       func(Stop) bool // nil: at each stop
 	Skip     bool
 	Demanded bool
+	Optional bool // its steps may lead the code another way than that of clean work
 }
 
 // Sweep makes a scene of each fault at each stop.
@@ -61,7 +63,7 @@ func (r Row) placesIn(stop Stop) (all []Stop) {
 	}
 	for _, e := range stop.Errors {
 		if e.Fault == r.Fault {
-			all = append(all, Stop{Name: stop.Name + e.Where(), Words: stop.Words + e.Words()})
+			all = append(all, Stop{Name: stop.Name + e.Where(), Words: stop.Words + e.Words(), Need: stop.Need})
 		}
 	}
 	return all
@@ -74,6 +76,9 @@ func (s Sweep) cell(row Row, place Stop) Scene {
 	}
 	steps := strings.Replace(cmp.Or(row.Steps, s.Steps), "{fault}", fault, 1) + row.Then
 	one := s.New(strings.Replace(row.Title, "{stop}", place.Name, 1), steps, row.Fault)
+	if !row.Optional {
+		one = one.Needing(place.Need)
+	}
 	one.Situation = append(one.Situation, row.Shows...)
 	one.Demanded = row.Demanded
 	return one

@@ -15,6 +15,7 @@ import (
 func (s *Series) Begin() {
 	now := time.Now()
 	s.started, s.told, s.plans = now, now, map[string]bool{}
+	s.ruledOut, s.unfired = map[string]string{}, nil
 	s.report = checker.Report{
 		Schema: checker.Schema, Store: s.Name, Scenario: string(s.Tier), Seed: s.Config.Seed, Verdict: checker.Pass, Reached: map[string]int{},
 		RandomPlans: map[string]int{},
@@ -54,21 +55,6 @@ func (s *Series) Add(o *Outcome) {
 		s.doubtful++
 	}
 	s.witness(o)
-}
-
-// witness lists a scene as passed if one of its runs has shown its situation, and otherwise as not reached.
-func (s *Series) witness(o *Outcome) {
-	r, title := &s.report, o.Scene.Title
-	switch {
-	case !o.passed() || o.Scene.Random || slices.Contains(r.HandWritten, title):
-	case o.Missed || o.Doubtful:
-		if r.NotReached = AppendNew(r.NotReached, title); o.excused {
-			s.excused = append(s.excused, title)
-		}
-	default:
-		r.HandWritten = append(r.HandWritten, title)
-		r.NotReached = slices.DeleteFunc(r.NotReached, func(missed string) bool { return missed == title })
-	}
 }
 
 // AppendNew appends the texts that a list lacks.
@@ -139,14 +125,7 @@ func (s *Series) pass() checker.Report {
 	if r.Search != nil && search.Gap(r.Search) != "" {
 		r.Gaps = append(r.Gaps, search.Gap(r.Search))
 	}
-	for _, title := range r.NotReached {
-		if !slices.Contains(s.excused, title) { // else its own line says why
-			r.Gaps = append(r.Gaps, fmt.Sprintf("the scene %q, because no run of it came into that situation", title))
-		}
-		if slices.Contains(s.demanded, title) {
-			r.Doubts = append(r.Doubts, fmt.Sprintf("an option asks for the scene %q, which was not reached", title))
-		}
-	}
+	s.listMissed(&r)
 	if s.noRandom {
 		r.Gaps = append(r.Gaps, fmt.Sprintf("no random plans ran, because they would wait until %s; set Plans or Duration to run some", s.why))
 	}

@@ -67,3 +67,25 @@ func TestWindowIsToldOnlyWithItsWitness(t *testing.T) {
 		}
 	}
 }
+
+func TestSecondRigChecksTheLeaseWithOneProbe(t *testing.T) {
+	measure := func(r *Rig, lease time.Duration) (found observe.Span, probes int) {
+		found, err := r.MeasureLease(func(after time.Duration) (bool, *model.DeliveryLog, error) {
+			probes++
+			return after > lease, &model.DeliveryLog{Events: []model.DeliveryEvent{{What: model.WorkerCrashed}, {What: model.TimePasses, At: after}}}, nil
+		}, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return found, probes
+	}
+	first, second := newRig(), newRig()
+	want, _ := measure(first, time.Minute)
+	second.Profile = first.Profile
+	if got, probes := measure(second, time.Minute); got != want || probes != 1 {
+		t.Errorf("%v after %d probes, want %v after one", got, probes, want)
+	}
+	if got, _ := measure(second, 10*time.Minute); got.Most < 10*time.Minute {
+		t.Errorf("a longer claim is taken for one of %v", got)
+	}
+}

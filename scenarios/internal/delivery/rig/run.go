@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
@@ -31,7 +32,8 @@ type Run struct {
 	// OnEvent sees each event of [Run.Add], under Mu; nil: nothing does.
 	OnEvent func(*model.DeliveryEvent)
 
-	rig *Rig
+	rig      *Rig
+	ruledOut atomic.Pointer[string]
 
 	// Mu guards the rest, and the entry's own state of the plan.
 	Mu      sync.Mutex
@@ -211,6 +213,9 @@ func (r *Run) Judge(one playscenes.Scene, l *model.DeliveryLog, missed bool, ins
 	defer r.Mu.Unlock()
 	o := playscenes.Judge(one, l, r.began, missed, instead)
 	o.Misuse, o.Crash = r.Misuse, r.crash
+	if reason := r.ruledOut.Load(); reason != nil {
+		o.RuledOut = *reason
+	}
 	o.Shortcuts = playscenes.Aged.If(r.aged > 0) | playscenes.ReusedBackends.If(r.Pool != nil && r.Pool.Reused())
 	if r.Group.IgnoresServers() {
 		o.Misuse = ErrIgnoresServers

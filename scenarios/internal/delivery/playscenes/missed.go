@@ -1,0 +1,127 @@
+package playscenes
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+)
+
+// This file decides about a scene whose log does not show its situation.
+
+// Need says what follows if the fault of a scene does not fire, and its log has no reason for that.
+type Need int
+
+const (
+	// Optional is for a place that the code may not have. The pass lists the scene as not checked.
+	Optional Need = iota
+	// Wanted is for a place that the code has now and then. The scene runs again before it is listed.
+	Wanted
+	// Required is for a place that all clean work had. If further runs miss it, too, the pass is partial.
+	Required
+)
+
+// RequiredIf returns [Wanted] otherwise.
+func RequiredIf(isUsual bool) Need {
+	if isUsual {
+		return Required
+	}
+	return Wanted
+}
+
+// Needing takes the scene's situation so far for its fault.
+func (s Scene) Needing(n Need) Scene {
+	s.need, s.fault = n, slices.Clone(s.Situation)
+	return s
+}
+
+// Unless adds a reason why code cannot have the scene. It holds if a run misses the situation, and has these moments.
+func (s Scene) Unless(reason string, moments ...Moment) Scene {
+	s.reasons = append(slices.Clip(s.reasons), Scene{Title: reason, Situation: moments})
+	return s
+}
+
+func (s Scene) reasonIn(l *model.DeliveryLog) string {
+	for _, reason := range s.reasons {
+		if reason.IsShownBy(l) {
+			return reason.Title
+		}
+	}
+	return ""
+}
+
+func (o *Outcome) isUnfired() bool {
+	one := o.Scene
+	return one.need != Optional && o.RuledOut == "" && !o.excused && !one.Showing(one.fault...).IsShownBy(o.Log)
+}
+
+// witness lists a scene as passed if one of its runs has shown its situation, and otherwise as not reached.
+func (s *Series) witness(o *Outcome) {
+	r, title := &s.report, o.Scene.Title
+	if !o.passed() || o.Scene.Random || slices.Contains(r.HandWritten, title) {
+		return
+	}
+	s.unfired = slices.DeleteFunc(s.unfired, func(one Scene) bool { return one.Title == title })
+	if !o.Missed && !o.Doubtful {
+		r.HandWritten = append(r.HandWritten, title)
+		r.NotReached = slices.DeleteFunc(r.NotReached, func(missed string) bool { return missed == title })
+		return
+	}
+	r.NotReached = AppendNew(r.NotReached, title)
+	s.ruledOut[title] = o.RuledOut
+	if o.excused {
+		s.excused = append(s.excused, title)
+	}
+	if o.isUnfired() {
+		s.unfired = append(s.unfired, o.Scene)
+	}
+}
+
+// playUnfired gives each fault that has not fired some runs alone. New and used workers may send different requests.
+func (s *Series) playUnfired(ctx context.Context) (*Outcome, error) {
+	for _, allowed := range []Shortcuts{NoShortcuts, ReusedWorkers, ReusedWorkers} {
+		for _, one := range slices.Clone(s.unfired) {
+			if failed, err := s.playAgain(ctx, one, allowed); failed != nil || err != nil {
+				return failed, err
+			}
+		}
+	}
+	for _, one := range s.unfired {
+		if one.need == Required {
+			s.doubt(fmt.Sprintf("no run came into the scene %q, although clean messages come to that place. "+
+				"Does the code depend on chance, or on something that it keeps from earlier messages?", one.Title))
+		}
+	}
+	s.unfired = nil
+	return nil, nil
+}
+
+func (s *Series) playAgain(ctx context.Context, one Scene, allowed Shortcuts) (failed *Outcome, err error) {
+	o, err := s.PlayAlone(ctx, one, allowed)
+	if err != nil {
+		return nil, err
+	}
+	if !o.passed() {
+		return s.Confirm(ctx, o)
+	}
+	s.count(o)
+	s.witness(o)
+	return s.playDoubtful(ctx, []Outcome{*o})
+}
+
+func (s *Series) listMissed(r *checker.Report) {
+	for _, title := range r.NotReached {
+		switch reason := s.ruledOut[title]; {
+		case slices.Contains(s.excused, title): // its own line says why
+		case reason != "":
+			r.RuledOut = append(r.RuledOut, fmt.Sprintf("the scene %q, because %s", title, reason))
+		default:
+			r.Gaps = append(r.Gaps, fmt.Sprintf("the scene %q, because no run of it came into that situation", title))
+		}
+		if slices.Contains(s.demanded, title) {
+			r.Doubts = append(r.Doubts, fmt.Sprintf("an option asks for the scene %q, which was not reached", title))
+		}
+	}
+}
