@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
 )
 
@@ -36,7 +37,7 @@ func TestDuplicateUnderTheMaskIsInDoubt(t *testing.T) {
 		expect(t, want, observed(t, d, stopAtError, func(ctx context.Context, db *sql.DB, p payment) error {
 			_, err := db.ExecContext(ctx, `INSERT INTO plans VALUES ($1, now()) ON CONFLICT (id) DO UPDATE SET until = plans.until + $2::interval`, p.ID, later)
 			return err
-		}), scenarios.Only(scenarios.Handwritten))
+		}), testharness.OnlyScenes("twice"))
 	}
 }
 
@@ -63,6 +64,6 @@ func TestLossOfOccasionalEffectIsInDoubt(t *testing.T) {
 				return err
 			}
 			return send()
-		}, stopAtError), scenarios.Only(scenarios.Handwritten))
+		}, stopAtError), testharness.OnlyScenes("effect"))
 	}
 }

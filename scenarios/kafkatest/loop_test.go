@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/kafkatest"
 )
 
@@ -100,19 +101,18 @@ func TestLoopThatSkipsAfterFiveTriesIsPartial(t *testing.T) {
 	h := kafkatest.Loop(t, func(ctx context.Context, env kafkatest.Env) error {
 		return consumeWith(ctx, env, func(ctx context.Context, value []byte) error {
 			for try := 1; try <= 5 && env.Apply(ctx, value) != nil; try++ {
-				if time.Sleep(350 * time.Millisecond); ctx.Err() != nil { // longer than a lasting fault waits for the next try
+				if time.Sleep(350 * time.Millisecond); ctx.Err() != nil {
 					return ctx.Err()
 				}
 			}
 			return nil
 		}, stopAtError)
 	})
-	r, err := scenarios.Explore(t.Context(), h, scenarios.AtLeastOnce(), scenarios.Only(scenarios.Handwritten))
+	r, err := scenarios.Explore(t.Context(), h, scenarios.AtLeastOnce(), testharness.OnlyScenes("six times"))
 	isLost := func(doubt string) bool {
 		return strings.HasPrefix(doubt, "When the handler failed at a message up to six times")
 	}
-	// On a busy machine the lasting fault can outlast all tries.
-	if err != nil || !slices.ContainsFunc(r.Doubts, isLost) && !strings.HasPrefix(r.Explain(), "LOST") {
+	if err != nil || !slices.ContainsFunc(r.Doubts, isLost) {
 		t.Errorf("%v, doubts %q\n%s", err, r.Doubts, r.Explain())
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/kafkatest"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
 	"github.com/effectonce/effectonce/scenarios/providertest"
@@ -155,7 +156,7 @@ func TestLoopsThatCallProvider(t *testing.T) {
 	} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
-			expect(t, want, h, scenarios.Only(scenarios.Handwritten))
+			expect(t, want, h, testharness.OnlyScenes("effect|twice"))
 		})
 	}
 }

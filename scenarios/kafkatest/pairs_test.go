@@ -10,6 +10,7 @@ import (
 
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/kafkatest"
 )
 
@@ -49,7 +50,7 @@ func waitsBetweenTries(commitsAtRebalance bool) func(context.Context, kafkatest.
 
 func TestFailureBesideRebalance(t *testing.T) {
 	t.Parallel()
-	scenes := []scenarios.Option{scenarios.AtLeastOnce(), scenarios.Only(scenarios.Handwritten)}
+	scenes := []scenarios.Option{scenarios.AtLeastOnce(), testharness.OnlyScenes("beside the fault")}
 	expect(t, "LOST: When a message failed … beside the fault", kafkatest.Loop(t, waitsBetweenTries(true)), scenes...)
 	expect(t, "pass", kafkatest.Loop(t, waitsBetweenTries(false)), scenes...)
 }

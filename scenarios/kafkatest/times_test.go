@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/kafkatest"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
 	"github.com/effectonce/effectonce/scenarios/redistest"
@@ -45,15 +46,15 @@ func TestTimesOfProduction(t *testing.T) {
 	t.Parallel()
 	const lease = 5 * time.Minute
 	type options = []scenarios.Option
-	whole := options{scenarios.RedeliveryWindow(3 * day), scenarios.Plans(4)}
+	ofTimes := options{scenarios.RedeliveryWindow(3 * day), testharness.OnlyScenes("window|crashed")}
 	impatient := scenarios.RecoversWithin(2 * time.Second)
 	for name, c := range map[string]struct {
 		lease, window time.Duration
 		options       options
 		want          string
 	}{
-		"remembers for a week":  {lease, 7 * day, whole, "pass … lease: 5m … dedup window: 7 days"},
-		"remembers for an hour": {lease, time.Hour, whole, "DOUBLED … redelivery window"},
+		"remembers for a week":  {lease, 7 * day, ofTimes, "pass … lease: 5m … dedup window: 7 days"},
+		"remembers for an hour": {lease, time.Hour, ofTimes, "DOUBLED … redelivery window"},
 		"declares its lease":    {lease, day, options{onlyPlan(crashesAtWork), scenarios.HandlerLease(lease)}, "pass … lease: 5m … recovery time 40s"},
 		"outlasts its lease":    {lease, day, options{onlyPlan(crashesAtWork), scenarios.HandlerLease(time.Second), impatient}, "STUCK"},
 		"claims for ever":       {0, day, options{onlyPlan(crashesAtWork), impatient}, "STUCK"},
