@@ -25,7 +25,9 @@ func (l *link) answer(q *request) ([]byte, error) {
 		return l.fetch(q, message)
 	case *kmsg.JoinGroupRequest:
 		return l.join(q, message)
-	case *kmsg.SyncGroupRequest, *kmsg.HeartbeatRequest, *kmsg.LeaveGroupRequest:
+	case *kmsg.SyncGroupRequest:
+		return l.syncGroup(q)
+	case *kmsg.HeartbeatRequest, *kmsg.LeaveGroupRequest:
 		return l.membership(q)
 	case *kmsg.ConsumerGroupHeartbeatRequest:
 		return nil, errors.ErrUnsupported // see versions; a broker ends the connection, too

@@ -56,6 +56,9 @@ type Connection struct {
 	host    string         // a loopback address of its own: a client that has outlived its test may still call an old port
 	running sync.WaitGroup // accept loops, and one goroutine for each connection of the consumer
 
+	expiring sync.Mutex   // no JoinGroup or SyncGroup begins meanwhile
+	syncs    atomic.Int32 // without a reply
+
 	partitionFault atomic.Pointer[partitionFault]
 	onPublish      atomic.Pointer[func([]byte) (bool, func())]
 
@@ -125,6 +128,8 @@ func (c *Connection) Cut() {
 // After Cut its open transactions are aborted. All members leave, and no commit of them can take effect any more. A broker names a new member only in the
 // reply to its join, so such a member leaves as soon as its join is answered.
 func (c *Connection) Expire(ctx context.Context) error {
+	c.lockBetweenSyncs()
+	defer c.expiring.Unlock()
 	c.mu.Lock()
 	c.expired = c.cut
 	leaving := map[member]net.Conn{}

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"context"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -15,6 +16,7 @@ func (l *link) join(q *request, message *kmsg.JoinGroupRequest) ([]byte, error) 
 	}
 	m := member{message.Group, message.MemberID} // the id is empty at the first join
 	l.broker.remember(l.broker.groups, m.group)
+	l.expiring.Lock()
 	l.mu.Lock()
 	l.seen.groups[m.group] = true
 	delete(l.seen.assigned, m)
@@ -22,6 +24,7 @@ func (l *link) join(q *request, message *kmsg.JoinGroupRequest) ([]byte, error) 
 		l.members[m] = l.upstream
 	}
 	l.mu.Unlock()
+	l.expiring.Unlock()
 	reply, err := l.forward(q)
 	if err == nil {
 		m, err = l.joinedAs(m, q, reply)
@@ -57,4 +60,27 @@ func (l *link) joinedAs(m member, q *request, reply []byte) (member, error) {
 		m.id = response.MemberID
 	}
 	return m, nil
+}
+
+func (l *link) syncGroup(q *request) ([]byte, error) {
+	l.expiring.Lock()
+	l.syncs.Add(1)
+	l.expiring.Unlock()
+	defer l.syncs.Add(-1)
+	return l.membership(q)
+}
+
+// leaderSyncsWithin ends the wait for a leader that hangs.
+const leaderSyncsWithin = 2 * time.Second
+
+// lockBetweenSyncs locks expiring once no member waits for its assignment. If such a member leaves, kfake never answers
+// it, and the group's next rebalance lasts until its timeout.
+func (c *Connection) lockBetweenSyncs() {
+	until := time.Now().Add(leaderSyncsWithin)
+	c.expiring.Lock()
+	for c.syncs.Load() > 0 && time.Now().Before(until) {
+		c.expiring.Unlock()
+		time.Sleep(time.Millisecond)
+		c.expiring.Lock()
+	}
 }
