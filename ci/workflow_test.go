@@ -18,9 +18,19 @@ const workflow = ".github/workflows/verify.yml"
 
 // Without the history, the checks of the releases skip.
 func TestWorkflowFetchesTheReleases(t *testing.T) {
-	before, _, found := strings.Cut(readText(t, workflow), " bash .ci/run -strict\n")
+	before, _, found := strings.Cut(readText(t, workflow), " bash .ci/run -strict ")
 	if job := before[strings.LastIndex(before, "runs-on:"):]; !found || !strings.Contains(job, "fetch-depth: 0") {
 		t.Error("a job has to run .ci/run -strict, and needs fetch-depth: 0")
+	}
+}
+
+func TestWorkflowRunsEachPart(t *testing.T) {
+	parts := regexp.MustCompile(`(?m)^ +(.+)\) parts\+=`).FindStringSubmatch(readText(t, ".ci/run"))
+	if parts == nil {
+		t.Fatal(".ci/run takes no parts")
+	}
+	if want := "part: [" + strings.ReplaceAll(parts[1], " |", ",") + "]"; !strings.Contains(readText(t, workflow), want) {
+		t.Errorf("the workflow lacks %q", want)
 	}
 }
 

@@ -57,7 +57,11 @@ jobs:
 
   everything:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [stores, consumers, users]
     steps:
       - uses: actions/checkout@v7
         with:
@@ -67,4 +71,4 @@ jobs:
           go-version-file: go.mod
       # As root, the script installs what is missing, builds the server image, and tests the servers' change of user.
       - name: all checks
-        run: sudo -E env "PATH=$PATH" bash .ci/run -strict
+        run: sudo -E env "PATH=$PATH" bash .ci/run -strict ${{ matrix.part }}
