@@ -29,15 +29,8 @@ func (s *suite) findLeakedHeartbeat(ctx context.Context) error {
 	if s.Upstream == "" || s.Claimless || s.fetches || !s.ages() {
 		return nil
 	}
-	var failures []plan.Fault
-	if s.Config.RecoversPanics {
-		failures = append(failures, plan.Panic)
-	}
-	if s.beats {
-		failures = append(failures, plan.EffectRequestLost)
-	}
-	for _, f := range failures {
-		afterFailure, err := s.sendsAfter(ctx, s.withClaim(f, "; w2 deliver k#"))
+	for _, p := range s.failuresWithClaim() {
+		afterFailure, err := s.sendsAfter(ctx, p)
 		if err != nil {
 			return err
 		}
@@ -49,6 +42,24 @@ func (s *suite) findLeakedHeartbeat(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// failuresWithClaim returns plans in which a worker survives a failure, and another one gets the message.
+func (s *suite) failuresWithClaim() (all []*plan.Plan) {
+	var failures []plan.Fault
+	if s.Config.RecoversPanics {
+		failures = append(failures, plan.Panic)
+	}
+	if s.beats || s.lease > config.HandlerLease && s.lease <= shortWait { // a longer one would cost each test that time
+		failures = append(failures, plan.EffectRequestLost)
+	}
+	for _, f := range failures {
+		all = append(all, s.withClaim(f, "; w2 deliver k#"))
+		for effect := 2; effect <= s.effectStops; effect++ {
+			all = append(all, planOf(fmt.Sprintf("w1 deliver k1 fault=%s request=%d point=before-effect; w2 deliver k1", f, effect)))
+		}
+	}
+	return all
 }
 
 const leakedHeartbeat = "a heartbeat that outlives its failed delivery, because "

@@ -175,7 +175,7 @@ func (s *suite) afterTakeover(with func(first string) playscenes.Scene) playscen
 	return one
 }
 
-const noLease = "the handler has no lease"
+const noLease = "the handler holds no lease at that place"
 
 func (s *suite) nameOfRequest(i int) string {
 	name := s.requests[i].name

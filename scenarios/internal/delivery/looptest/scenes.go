@@ -147,7 +147,7 @@ func (s *suite) scenesOfConsumer() []playscenes.Scene {
 	return []playscenes.Scene{
 		outlasts,
 		sceneOf("the consumer crashed right before the effect", 1, atSecond+"crash"+before).Needing(s.atEffect()),
-		sceneOf("the consumer crashed right after the effect", 1, atSecond+"crash"+after),
+		sceneOf("the consumer crashed right after the effect", 1, atSecond+"crash"+after).Needing(playscenes.Wanted),
 		sceneOf("the consumer crashed right after "+commit, 1, atSecond+"crash point=after-commit").Showing(playscenes.Any(model.UnseenCommit), crashes()),
 		sceneOf("one of two consumers crashed", 2, forTwo+"; delivery-fault k1 fault=crash"+before).Showing(starts(), starts(), crashes()),
 		sceneOf("the consumer was asked to end while it handled a message", 1, atSecond+"context-cancelled"+before),

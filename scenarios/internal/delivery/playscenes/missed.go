@@ -63,7 +63,7 @@ func (s *Series) witness(o *Outcome) {
 	if !o.passed() || o.Scene.Random || slices.Contains(r.HandWritten, title) {
 		return
 	}
-	s.unfired = slices.DeleteFunc(s.unfired, func(one Scene) bool { return one.Title == title })
+	s.unfired = slices.DeleteFunc(s.unfired, o.Scene.hasTitleOf)
 	if !o.Missed && !o.Doubtful {
 		r.HandWritten = append(r.HandWritten, title)
 		r.NotReached = slices.DeleteFunc(r.NotReached, func(missed string) bool { return missed == title })
@@ -79,24 +79,32 @@ func (s *Series) witness(o *Outcome) {
 	}
 }
 
-// playUnfired gives each fault that has not fired some runs alone. New and used workers may send different requests.
+// A place that three clean messages had by chance is missed in a few runs, but hardly in a dozen.
+const rerunsIfWanted, rerunsIfRequired = 3, 11
+
+// playUnfired gives each fault that has not fired some runs alone.
 func (s *Series) playUnfired(ctx context.Context) (*Outcome, error) {
-	for _, allowed := range []Shortcuts{NoShortcuts, ReusedWorkers, ReusedWorkers} {
-		for _, one := range slices.Clone(s.unfired) {
+	defer func() { s.unfired = nil }()
+	for _, one := range slices.Clone(s.unfired) {
+		reruns := rerunsIfWanted
+		if one.need == Required && len(s.report.Doubts) == 0 {
+			reruns = rerunsIfRequired
+		}
+		for n := 0; n < reruns && slices.ContainsFunc(s.unfired, one.hasTitleOf); n++ {
+			allowed := ReusedWorkers.If(n > 0) // new and used workers may send different requests
 			if failed, err := s.playAgain(ctx, one, allowed); failed != nil || err != nil {
 				return failed, err
 			}
 		}
-	}
-	for _, one := range s.unfired {
-		if one.need == Required {
+		if one.need == Required && slices.ContainsFunc(s.unfired, one.hasTitleOf) {
 			s.doubt(fmt.Sprintf("no run came into the scene %q, although clean messages come to that place. "+
 				"Does the code depend on chance, or on something that it keeps from earlier messages?", one.Title))
 		}
 	}
-	s.unfired = nil
 	return nil, nil
 }
+
+func (s Scene) hasTitleOf(other Scene) bool { return s.Title == other.Title }
 
 func (s *Series) playAgain(ctx context.Context, one Scene, allowed Shortcuts) (failed *Outcome, err error) {
 	o, err := s.PlayAlone(ctx, one, allowed)

@@ -47,12 +47,12 @@ func TestMissedSceneNeedsAReasonOrAnotherRun(t *testing.T) {
 		firesIn int
 		want    result
 	}{
-		"fires later":                {required, 3, result{runs: 3, passed: 1}},
-		"never fires":                {required, never, result{runs: 4, gaps: 1, doubts: 1}},
+		"fires later":                {required, 8, result{runs: 8, passed: 1}},
+		"never fires":                {required, never, result{runs: 12, gaps: 1, doubts: 1}},
 		"at an occasional place":     {crash.Needing(Wanted), never, result{runs: 4, gaps: 1}},
 		"optional":                   {crash, never, result{runs: 1, gaps: 1}},
 		"a reason in the log":        {required.Unless("why", Any(model.Acknowledged)), never, result{runs: 1, ruledOut: 1}},
-		"a reason that it lacks":     {required.Unless("why", Any(model.WaitsForLock)), never, result{runs: 4, gaps: 1, doubts: 1}},
+		"a reason that it lacks":     {required.Unless("why", Any(model.WaitsForLock)), never, result{runs: 12, gaps: 1, doubts: 1}},
 		"fires in spite of a reason": {required.Unless("why", Any(model.Acknowledged)), 1, result{runs: 1, passed: 1}},
 	} {
 		player := &lateToFire{scene: c.scene, firesIn: c.firesIn}
