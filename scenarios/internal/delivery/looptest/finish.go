@@ -18,6 +18,7 @@ func (x *execution) conclude(one playscenes.Scene) *playscenes.Outcome {
 	s, happened := x.suite, x.completeLog()
 	l := x.Recorded(one.Title, s.sureLease())
 	o := x.Judge(one, l, !happened && !one.NeedsOneFault, playscenes.AsLogged)
+	o.Unfired = o.Unfired || !happened
 	o.Shortcuts &^= playscenes.Aged.If(x.stalledUnclaimed) // the loop had stopped before
 	// No plan asks a loop to outlast its lease.
 	o.Doubtful = !o.Violated() && !s.Config.MayRepeat && checker.ExcusedByDelay(l, x.Now()+l.Lease)

@@ -17,6 +17,12 @@ func (f *fault) name() string {
 	return string(f.Fault)
 }
 
+// cannotHave is for a fault that the broker refuses. The summary names the fault once, and not each of its scenes.
+func (x *execution) cannotHave(f *fault, why string) {
+	x.suite.CannotTry(f.name(), why)
+	x.RuleOut(why)
+}
+
 // noteFault reports whether a fault of a finished plan has happened.
 func (s *suite) noteFault(f *fault) (happened bool) {
 	reach := rig.Planned

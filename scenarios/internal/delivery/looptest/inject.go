@@ -90,7 +90,7 @@ func disturb(f adapters.BrokerFault) func(context.Context, place) plan.Fault {
 			err = p.of.Broker.Disturb(ctx, f.Name, p.partition())
 		}
 		if errors.Is(err, adapters.ErrNotSupported) {
-			p.of.suite.CannotTry(p.fault.name(), "this broker cannot be broken in such a way")
+			p.of.cannotHave(p.fault, "this broker cannot be broken in such a way")
 		}
 		if err != nil { // for example, because only one node is left
 			return p.missed()

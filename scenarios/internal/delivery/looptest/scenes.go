@@ -116,7 +116,8 @@ func (s *suite) Scenes() [][]playscenes.Scene {
 		sceneOf("the handler failed at a message", 1, atSecond+"handler-failed rounds=1").Needing(s.atEffect()),
 		sceneOf("the handler failed at a message three times", 1, atSecond+"handler-failed rounds=3").Unless(endsEarlier, fails(), isPutAside()),
 		slow,
-		sceneOf("a message arrived while the handler was busy with another one", 1, "publish k1; delivery-fault k1 fault=message-arrives"+before).Showing(stands(), playscenes.Of(2, model.Published)),
+		sceneOf("a message arrived while the handler was busy with another one", 1, "publish k1; delivery-fault k1 fault=message-arrives"+before).
+			Showing(stands(), playscenes.Of(2, model.Published)).Needing(playscenes.Wanted),
 		sceneOf(fmt.Sprintf("the same message was in the %s twice", cmp.Or(s.Loop.Words.Topic, "topic")), 1, "publish k1; publish k2; publish k1").Showing(published().Times(2)...),
 	}, slices.Concat(s.scenesOfConsumer(), s.scenesOfBroker(), playscenes.OnDemand(s.scenesOfOptions()...), s.scenesOfEffects(), s.scenesOfDatabase())}
 	if window := s.Config.RedeliveryWindow; window > 0 && s.ages {
@@ -154,7 +155,7 @@ func (s *suite) scenesOfConsumer() []playscenes.Scene {
 		sceneOf("the consumer was asked to end right after the effect", 1, atSecond+"context-cancelled"+after),
 		sceneOf("one more consumer joined", 1, forTwo+andSecond+"instance-joins"+before).Showing(received(), starts()),
 		sceneOf("the handler failed at a message again and again", 1, atSecond+"poisoned").Showing(fails().Times(2)...).
-			Unless(endsEarlier, fails(), isPutAside()),
+			Needing(playscenes.Wanted).Unless(endsEarlier, fails(), isPutAside()),
 	}
 }
 
@@ -203,7 +204,7 @@ func (s *suite) scenesOfBroker() (all []playscenes.Scene) {
 		if name == plan.TakenOver || name == plan.OffsetsReset {
 			one.Situation = append(one.Situation, playscenes.Any(model.Delivered))
 		}
-		all = append(all, one)
+		all = append(all, one.Needing(playscenes.Wanted))
 	}
 	return all
 }

@@ -133,7 +133,7 @@ func (x *execution) resetOffsets(ctx context.Context) error {
 			at := m.copies[0]
 			switch err := x.Broker.Rewind(ctx, at.partition, at.offset); {
 			case errors.Is(err, adapters.ErrNotSupported):
-				x.suite.CannotTry(f.name(), "with these settings the broker cannot repeat an acknowledged message")
+				x.cannotHave(f, "with these settings the broker cannot repeat an acknowledged message")
 			case err != nil:
 				return x.suite.Errorf("reset the offsets: %w", err)
 			default:

@@ -52,11 +52,6 @@ func (s Scene) reasonIn(l *model.DeliveryLog) string {
 	return ""
 }
 
-func (o *Outcome) isUnfired() bool {
-	one := o.Scene
-	return one.need != Optional && o.RuledOut == "" && !o.excused && !one.Showing(one.fault...).IsShownBy(o.Log)
-}
-
 // witness lists a scene as passed if one of its runs has shown its situation, and otherwise as not reached.
 func (s *Series) witness(o *Outcome) {
 	r, title := &s.report, o.Scene.Title
@@ -74,7 +69,7 @@ func (s *Series) witness(o *Outcome) {
 	if o.excused {
 		s.excused = append(s.excused, title)
 	}
-	if o.isUnfired() {
+	if o.Unfired && o.Scene.need != Optional && o.RuledOut == "" && !o.excused {
 		s.unfired = append(s.unfired, o.Scene)
 	}
 }

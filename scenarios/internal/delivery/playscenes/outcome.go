@@ -19,6 +19,8 @@ type Outcome struct {
 	Doubtful bool
 	// Missed says that the log does not show what the scene's title says.
 	Missed bool
+	// Unfired says that not even its fault has happened.
+	Unfired bool
 	// RuledOut says why this code cannot have the scene; empty: the run shows no reason.
 	RuledOut string
 	// Shortcuts are those that the run has taken.
@@ -98,7 +100,7 @@ func Judge(one Scene, l *model.DeliveryLog, began time.Time, missed bool, instea
 		l.Scene = instead
 	}
 	o := &Outcome{Scene: one, Log: l, Missed: missed, began: began, ended: time.Now()}
-	o.RuledOut = one.reasonIn(l)
+	o.Unfired, o.RuledOut = !one.Showing(one.fault...).IsShownBy(l), one.reasonIn(l)
 	o.judge()
 	if one.Beyond != "" {
 		o.AddFact(model.BeyondDeclared, one.Beyond)
