@@ -66,7 +66,7 @@ func TestRightRelays(t *testing.T) {
 	cases{
 		"KafkaPostgres":    {onKafka, outbox{}, all},
 		"RabbitMQMariaDB":  {onRabbitMQ, outbox{mariadb: true}, all},
-		"LockedCursor":     {onNATS, outbox{variant: lockedCursor}, `pass … in order per key … the scene "two writers committed out of order", because`},
+		"LockedCursor":     {onNATS, outbox{variant: lockedCursor}, `pass … in order per key … the scene "two writers committed out of order", because the writers wait`},
 		"SkipLocked":       {onNATS, outbox{skipLocked, true}, "pass … (option InOrder)"},
 		"OutboxAsFallback": {onRabbitMQ, outbox{variant: alsoPublishesAfterCommit}, "pass"},
 	}.run(t)
