@@ -36,9 +36,10 @@ type jobProfile struct {
 	// The goroutine of the test owns the rest.
 	lease time.Duration // after which the job of a crashed worker is done; 0: at once, or never
 	// needsStart says that workers look for such jobs when they start, and later too rarely to wait for it in each plan.
-	needsStart bool
-	areSlow    atomic.Bool // one has needed more time than DeferredWork
-	areUnaged  atomic.Bool // one has stayed undone, and ageing cannot show that it always will
+	needsStart      bool
+	effectsDiffered bool        // between two clean jobs
+	areSlow         atomic.Bool // one has needed more time than DeferredWork
+	areUnaged       atomic.Bool // one has stayed undone, and ageing cannot show that it always will
 }
 
 // jobStop is a request or an effect of a job.
@@ -143,7 +144,10 @@ func (s jobWorkload) learn(ctx context.Context) error {
 	if err := s.learnJobs(ctx); err != nil {
 		return err
 	}
-	return s.workload.learn(ctx)
+	if err := s.workload.learn(ctx); err != nil || !s.jobs.effectsDiffered {
+		return err
+	}
+	return s.learnJobs(ctx) // now the kit knows which parts of their names are generated
 }
 
 // learnJobs finds the stops that two clean jobs have in common. Others may come from a rare timer.
@@ -178,6 +182,7 @@ func (s jobWorkload) learnJobs(ctx context.Context) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.stops, j.first, j.claim = nil, 0, ""
+	j.effectsDiffered = slices.ContainsFunc(runs[1], func(stop jobStop) bool { return stop.isEffect && countOf(runs[0], stop.kind) == 0 })
 	for i, stop := range runs[1] {
 		if n := countOf(runs[1][:i+1], stop.kind); n <= countOf(runs[0], stop.kind) && (n <= loggedRepeats || j.recurring()[stop.kind] == 0) {
 			if j.stops, j.repeats = append(j.stops, stop), max(j.repeats, n); i < first {
