@@ -86,6 +86,7 @@ func TestQueueLosesJobExcusesOnlyItsLoss(t *testing.T) {
 		{"crash of another worker", enqueues + pops + enqueuer + "worker-crashed; " + accepts("jobs"), ruleLost},
 		{"fault at another key", enqueues + pops + failsAtOther + accepts("jobs"), ruleLost},
 		{"fault at a named key", enqueues + pops + failsAtOther + accepts("jobs", "job:*"), rulePass},
+		{"outage at a named key", enqueues + pops + worker + `network-broken "outage"; ` + failsAtOther + accepts("jobs", "job:*"), rulePass},
 		{"failed effect", enqueues + pops + worker + "effect-fails; " + accepts("jobs"), ruleLost},
 		{"lost response of the provider", enqueues + pops + worker + `reply-lost "POST /mail"; ` + accepts("jobs"), ruleLost},
 		{"no fault", enqueues + pops + accepts("jobs"), ruleLost},

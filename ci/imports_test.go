@@ -164,6 +164,7 @@ func importRules() []importRule {
 		{"scenarios/internal/fixture/testharness", own("model", "checker", "adapters", "adapters/namespaces", "adapters/memory", "scenarios", "scenarios/internal/config", "adapters/broken")},
 		{"scenarios/internal/fixture/testservers", own("model", "adapters/...")},
 		{"scenarios/internal/fixture/observed", nil},
+		{"scenarios/internal/fixture/frameworks", nil},
 		{"scenarios/internal/fixture/handlers", nil},
 		{"scenarios/internal/fixture/loops", nil},
 		{"scenarios/internal/fixture/programs", nil},

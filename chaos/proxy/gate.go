@@ -3,6 +3,7 @@ package proxy
 import (
 	"bytes"
 	"cmp"
+	"net"
 	"slices"
 
 	"github.com/effectonce/effectonce/chaos/internal/wire"
@@ -89,6 +90,12 @@ type Request struct {
 
 // Index returns the position of a value in the request as the client sent it, or -1. The values themselves stay hidden.
 func (r *Request) Index(value []byte) int { return bytes.Index(r.raw, value) }
+
+// Ports returns the TCP ports of the request's connection: that of the client, and the one that it has dialled.
+func (r *Request) Ports() (client, proxy int) {
+	conn := r.connection.client
+	return conn.RemoteAddr().(*net.TCPAddr).Port, conn.LocalAddr().(*net.TCPAddr).Port
+}
 
 // forwarding is what the server gets of a request, and whether the client's requests end with it.
 type forwarding struct {

@@ -40,21 +40,32 @@ func (x *execution) timeline() observe.Timeline {
 
 // deliverCleanly is a [rig.Clean].
 func (s *suite) deliverCleanly(ctx context.Context, n int, order []int, pause time.Duration) (result observe.Result, err error) {
-	p := &plan.Plan{Tier: plan.Handler, Zones: make([]int, 1), Keys: make([]model.Key, n)}
 	m := quickly()
-	if m.fresh = len(s.prepared) == 0 && n == 1 && pause == 0; m.fresh { // a column with the worker's name has to differ while the mask is learned
+	if m.fresh = len(s.prepared) == 0 && n == 1 && pause == 0 && len(order) > 0; m.fresh { // a column with the worker's name has to differ while the mask is learned
 		m.waitsUpTo = shortWait
 	}
-	err = s.execute(ctx, p, m, func(ctx context.Context, x *execution) error {
-		if s.defersWork && s.starts.Load() > 0 { // the time of a job leaves out the start
-			if err := x.staff(ctx, 1); err != nil {
-				return err
-			}
-			x.awaitFirstPolls(ctx)
-		}
-		result, err = s.workload.cleanResult(ctx, x, n, order, pause)
+	err = s.execute(ctx, planOfClean(n), m, func(ctx context.Context, x *execution) error {
+		result, err = x.deliverCleanly(ctx, order, pause)
 		return err
 	})
+	return result, err
+}
+
+// planOfClean has one worker, and no steps yet.
+func planOfClean(messages int) *plan.Plan {
+	return &plan.Plan{Tier: plan.Handler, Zones: make([]int, 1), Keys: make([]model.Key, messages)}
+}
+
+func (x *execution) deliverCleanly(ctx context.Context, order []int, pause time.Duration) (observe.Result, error) {
+	s := x.suite
+	if s.defersWork && s.starts.Load() > 0 { // the time of a job leaves out the start
+		if err := x.staff(ctx, 1); err != nil {
+			return nil, err
+		}
+		x.awaitFirstPolls(ctx)
+	}
+	result, err := s.workload.cleanResult(ctx, x, len(x.Plan.Keys), order, pause)
+	x.areJobsTaken = true
 	return result, err
 }
 

@@ -305,7 +305,7 @@ func (x *execution) end(ctx context.Context) error {
 	var broken []*consumer
 	for _, c := range x.used {
 		c.isSpent.CompareAndSwap(false, c.refusals.Load() >= mostRefusals)
-		if c.worn.Load() || c.IsDead() || c.IsShuttingDown() || c.isSpent.Load() || x.fresh && !x.keepsWorkers || x.offsets != nil || !x.leavesIdle(ctx, c) {
+		if c.worn.Load() || c.IsDead() || c.IsShuttingDown() || c.isSpent.Load() || x.fresh && !x.keepsWorkers && !x.suite.startsSlowly() || x.offsets != nil || !x.leavesIdle(ctx, c) {
 			c.Kill() // all first, because one may wait for the lock of another
 			broken = append(broken, c)
 		} else {

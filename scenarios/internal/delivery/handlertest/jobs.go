@@ -90,8 +90,10 @@ type jobState struct {
 	isSwept       bool       // no time has passed since the workers were last at rest
 	breaksClaim   bool       // the plan has a fault at the first stop of a job
 	ranAgain      bool       // see [jobWorkload.settle]
+	skipsStart    bool       // see [jobWait.age]
 	areJobsDone   bool       // at the last look, and no delivery has begun since
 	hasLooked     bool       // at the jobs at all
+	areJobsTaken  bool       // their results are there, so no poll is worth a wait
 	hasKeptWorker bool       // from an earlier plan
 }
 
@@ -117,7 +119,9 @@ func (x *execution) followJobs(ctx context.Context, c *consumer, worker int) {
 	}
 	c.background.Store(b)
 	script := instance.Script{
-		Background: func(r *proxy.Request, isFree bool) bool { return c.background.Load().takes(r, isFree) },
+		Background: func(r *proxy.Request, origin instance.Origin, isFree bool) bool {
+			return c.background.Load().takes(r, origin, isFree)
+		},
 		Log:        func(e instance.Event) { c.background.Load().logStop(e) },
 		Concurrent: true, Decide: c.decideInJob, Lasts: x.suite.outage(),
 	}
@@ -128,12 +132,14 @@ func (x *execution) followJobs(ctx context.Context, c *consumer, worker int) {
 }
 
 // takes is [instance.Script.Background]. Nobody knows yet whose transaction a BEGIN opens, and it changes nothing.
-func (b *background) takes(r *proxy.Request, deliveryIsFree bool) bool {
+func (b *background) takes(r *proxy.Request, origin instance.Origin, deliveryIsFree bool) bool {
 	s, kind := b.of.suite, statement.Kind(r)
 	isPoll := s.jobs.isPoll(r) || !b.consumer.hasPolled.Load() && has(&s.jobs.polls, kind)
 	switch {
 	case r.Role == proxy.Begin || r.Role == proxy.Rollback && r.InTransaction:
 		return true
+	case origin != instance.UnknownOrigin && s.jobs.runApart.Load():
+		return origin == instance.Portless
 	case isPoll && r.Role != proxy.Commit && b.of.namedBy(r) == 0:
 		return true
 	case has(&s.jobs.ofHandler, kind) && (deliveryIsFree || !has(&s.jobs.kinds, kind)):
@@ -177,6 +183,7 @@ func (b *background) decide(stop *instance.Stop) plan.Fault {
 		before = len(armed)
 		b.holdBack(stop.Request)
 	}
+	b.awaitAnswer(stop, armed)
 	known.mu.Lock()
 	defer known.mu.Unlock()
 	if stop.Request != nil {
@@ -185,6 +192,7 @@ func (b *background) decide(stop *instance.Stop) plan.Fault {
 	if stop.Request != nil && x.learnsPolls { // one that blocks may never end
 		found, _ := known.polls.LoadOrStore(statement.Kind(stop.Request), &poll{blocks: statement.MayBlock(stop.Request)})
 		found.(*poll).texts.Store(stop.Request.Text, true)
+		found.(*poll).mayBeOfServer.CompareAndSwap(false, stop.Origin != instance.Portless)
 		known.notePop(stop.Request, b.worker)
 	}
 	f := plan.NoFault
@@ -204,6 +212,21 @@ func (b *background) decide(stop *instance.Stop) plan.Fault {
 		b.pass(jobStop{kind: kind, name: effectCalled(stop.Name), isEffect: true})
 	}
 	return f
+}
+
+// awaitAnswer delays the crash of a job until the handler in the same worker has answered. Otherwise chance would decide whether the
+// message comes again, and stores a second job.
+func (b *background) awaitAnswer(stop *instance.Stop, armed []*delivery) {
+	x := b.of
+	for _, d := range armed {
+		if d.step.Fault != plan.Crash || d.consumer != b.consumer || !rig.Locked(&x.suite.jobs.mu, func() bool { return b.isAt(stop, d.step.Request) }) {
+			continue
+		}
+		select {
+		case <-d.Done():
+		case <-time.After(x.Group.Patience): // it may wait for its job
+		}
+	}
 }
 
 func effectCalled(name string) string {

@@ -3,7 +3,6 @@ package handlertest
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -11,9 +10,7 @@ import (
 
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
@@ -24,6 +21,8 @@ import (
 type jobProfile struct {
 	polls            sync.Map // the kinds of requests of an idle worker, with a *poll
 	kinds, ofHandler sync.Map // those of jobs, and those of deliveries
+	// runApart says that only processes without a port poll. Then the origin of a request tells whose it is, and not its kind.
+	runApart atomic.Bool
 
 	mu        sync.Mutex
 	idle      map[exchange]bool
@@ -83,8 +82,9 @@ type poll struct {
 	writes bool // although there is no job
 	isSole bool // only one of two workers sends it, such as their leader
 
-	isOfStart atomic.Bool // or too rare to have come again
-	texts     sync.Map
+	isOfStart     atomic.Bool // or too rare to have come again
+	texts         sync.Map
+	mayBeOfServer atomic.Bool
 }
 
 // isPoll reports whether an idle worker sends this request. Of a Redis command that it sends only when it starts, the keys count, too:
@@ -139,6 +139,7 @@ func (s jobWorkload) prepare(ctx context.Context) error {
 	}
 	m, lasts := quickly(), min(s.Config.DeferredWork, watchesIdleFor)
 	m.learnsPolls, m.pooled = true, false
+	s.jobs.mayKeepWorkers = s.starts.Load() > 0 && s.loop == nil && s.First.Data.Restores()
 	return s.execute(ctx, plan.With(planOf("w1 deliver k1"), nil), m, func(ctx context.Context, x *execution) error {
 		if err := x.staff(ctx, len(x.consumers)); err != nil {
 			return err
@@ -157,8 +158,21 @@ func (s jobWorkload) prepare(ctx context.Context) error {
 			p.isOfStart.Store(p.every == 0 && !p.blocks)
 			p.isSole = !p.blocks && slices.ContainsFunc(x.backgrounds, func(b *background) bool { return b.polled[kind.(string)].IsZero() })
 		}
+		s.jobs.runApart.Store(s.jobs.areAllPollsPortless())
+		x.areJobsDone, x.hasLooked = true, true
 		return nil
 	})
+}
+
+// areAllPollsPortless is false if there is no poll. It needs mu.
+func (j *jobProfile) areAllPollsPortless() bool {
+	recurring := j.recurring()
+	for kind := range recurring {
+		if found, _ := j.polls.Load(kind); found.(*poll).mayBeOfServer.Load() {
+			return false
+		}
+	}
+	return len(recurring) > 0
 }
 
 func (s jobWorkload) learn(ctx context.Context) error {
@@ -220,94 +234,3 @@ func (s jobWorkload) learnJobs(ctx context.Context) error {
 
 // marksWithin is for a queue that collects its finished jobs, and marks them together.
 const marksWithin = time.Second
-
-// rungs are the times by which the kit ages the data while it waits for a job. Each outlasts some usual leases and back-offs. The last
-// one is for the back-off of a job that a sweeper has just found.
-func rungs() []time.Duration {
-	return []time.Duration{2 * time.Second, 70 * time.Second, 6 * time.Minute, 66 * time.Minute, 70 * time.Second}
-}
-
-// measureOwnTimes crashes a job, and finds out what makes another worker finish it. If nothing does, the scenes will show that.
-func (s jobWorkload) measureOwnTimes(ctx context.Context) error {
-	activity.Of(ctx).Enter("measuring the lease of a job")
-	j := &s.jobs
-	for stop := 2; stop <= j.first; stop++ {
-		aged, isDone, err := s.probeJob(ctx, stop, 0)
-		if err == nil && !isDone {
-			aged, isDone, err = s.tryStarts(ctx, stop)
-		}
-		if j.lease = aged; err != nil || !isDone || aged > 0 {
-			if isDone {
-				s.Observe("lease of a job: at most " + observe.Short(aged))
-				return cmp.Or(err, s.learnTakeover(ctx, stop))
-			}
-			j.lease = 0
-			return err
-		}
-	}
-	return nil
-}
-
-// takenOver returns the steps in which a job crashes with its claim, the message comes again with some more words, and the lease ends.
-func (s jobWorkload) takenOver(again string) string {
-	return fmt.Sprintf("%s; w2 deliver k1%s; clock by=%v; w1 continue", s.story(atJob(plan.Crash, s.jobs.crashesAt)), again, s.jobs.lease)
-}
-
-// learnTakeover crashes a job at its effect, where it has all its claims, or else at the first stop with one.
-func (s jobWorkload) learnTakeover(ctx context.Context, claimed int) error {
-	j := &s.jobs
-	j.crashesAt = max(claimed, 1+slices.IndexFunc(j.stops[:j.first], func(stop jobStop) bool { return stop.isEffect }))
-	return s.execute(ctx, planOf(s.takenOver("")), quickly(), func(_ context.Context, x *execution) error {
-		j.mu.Lock()
-		defer j.mu.Unlock()
-		j.takeover = nil
-		for _, stop := range x.passed[x.agedAt:] {
-			if countOf(j.takeover, stop.kind) == 0 {
-				j.takeover = append(j.takeover, stop)
-			}
-		}
-		return nil
-	})
-}
-
-// tryStarts is for a sweeper that runs when its worker starts, and then by a slow timer. It waits for that timer once.
-func (s jobWorkload) tryStarts(ctx context.Context, stop int) (aged time.Duration, isDone bool, err error) {
-	j := &s.jobs
-	j.needsStart = !s.isOneProcess
-	aged, isDone, err = s.probeJob(ctx, stop, 0)
-	if j.needsStart = false; err != nil || !isDone {
-		return 0, false, err
-	}
-	j.lease = aged
-	s.SayWaiting(s.jobPatience(), "a sweeper takes up the job of a crashed worker")
-	switch _, j.needsStart, err = s.probeJob(ctx, stop, s.jobPatience()); {
-	case j.needsStart:
-		s.Observe("a slow sweeper took up the job of a crashed worker; the kit waited for it once, and then started another worker in its place")
-	case err == nil && s.Config.Loop.Recovery == 0: // there is a sweeper, and the test does not say how often it runs
-		j.needsStart = true
-		s.Undecided(fmt.Sprintf("the job of a crashed worker stayed undone for %s, until another worker started. It is lost if you only sweep at the start; "+
-			"say with RecoversWithin how often you sweep, or give the sweeper to the database with Cleanup", observe.Short(s.jobPatience())))
-	}
-	return aged, j.needsStart, err
-}
-
-// probeJob returns by how much it has aged the data until the job was done.
-func (s jobWorkload) probeJob(ctx context.Context, stop int, patience time.Duration) (aged time.Duration, isDone bool, err error) {
-	m := quickly()
-	m.measuresJobs, m.patience = true, patience
-	err = s.execute(ctx, planOf(s.story(atJob(plan.Crash, stop))), m, func(ctx context.Context, x *execution) (err error) {
-		isDone, err = x.compare(ctx)
-		aged = x.Aged()
-		return err
-	})
-	return aged, isDone, err
-}
-
-// jobPatience outlasts a sweeper that runs once a minute, unless the test sets another time.
-func (s *suite) jobPatience() time.Duration {
-	const everyMinute = 65 * time.Second
-	if d := s.Config.Loop.Recovery; d > 0 {
-		return max(d, s.Config.DeferredWork)
-	}
-	return max(everyMinute, s.Config.DeferredWork)
-}

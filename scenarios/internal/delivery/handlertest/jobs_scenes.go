@@ -17,7 +17,7 @@ func atJob(f plan.Fault, stop int) string {
 }
 
 func (s jobWorkload) scenes() [][]playscenes.Scene {
-	return slices.Insert(s.workload.scenes(), 1, s.jobScenes())
+	return slices.Insert(s.workload.scenes(), 1, s.earlyJobs(), s.jobScenes())
 }
 
 // jobScenes break each stop of a job beside a second worker. Those with a stall come last, because their violations take long to confirm.
@@ -34,7 +34,7 @@ func (s jobWorkload) jobScenes() []playscenes.Scene {
 		return playscenes.Sweep{Steps: s.story(" {fault}"), New: tracedIn(0, 0), Table: table}.Over(stops)
 	}
 	ofJob, ofDuplicate := stops[:s.jobs.first], slices.DeleteFunc(stops[s.jobs.first:], s.mayBePoll)
-	return slices.Concat(s.earlyJobs(), s.backlog(), sweep(ofJob, s.faultsOfJob()), sweep(ofDuplicate, faultsOfDuplicateJob()),
+	return slices.Concat(s.backlog(), sweep(ofJob, s.faultsOfJob()), sweep(ofDuplicate, faultsOfDuplicateJob()),
 		sweep(ofJob, s.earlyRetries()), sweep(ofJob[min(1, len(ofJob)):], s.stallsOfJob()), s.stalledTakeovers())
 }
 

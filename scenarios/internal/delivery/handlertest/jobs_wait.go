@@ -48,18 +48,19 @@ func (s jobWorkload) settle(ctx context.Context, x *execution, look func() (prog
 	runsAgain := !x.ranAgain && !x.measuresJobs && x.mayHaveBrokenJob()
 	x.ranAgain = x.ranAgain || runsAgain
 	moves := x.moves()
-	for i, by := range x.ladder() {
+	ladder := x.ladder()
+	for i, by := range ladder {
 		if x.patience > 0 && !x.measuresJobs && i == 0 {
 			w.wait(ctx, s.Config.DeferredWork, 0) // a job may wait in real time, and give up on old data
 		}
 		if w.isLate() || runsAgain && w.err == nil && (i == 0 || i == 1 && s.jobs.needsStart && w.now == done) {
 			moves = x.moves()
-			w.after(x.pass(ctx, by))
+			w.age(ctx, by, i == 0 || by == slices.Max(ladder[1:]) || x.measuresJobs)
 		}
 	}
 	for i := 0; i < mostBackOffs && w.isLate() && s.ages() && x.moves() > moves; i++ { // a sweeper may have set a back-off after the last rung
 		moves = x.moves()
-		w.after(x.pass(ctx, rungs()[1]))
+		w.age(ctx, rungs()[1], false)
 	}
 	limit, by := s.Config.DeferredWork, time.Duration(0)
 	if w.isLate() && (x.patience > 0 || s.jobs.areSlow.Load()) {
@@ -100,6 +101,14 @@ func (w *jobWait) after(err error) {
 	if w.err = cmp.Or(w.err, err); w.err == nil {
 		w.now, w.err = w.look()
 	}
+}
+
+// age lets time pass and looks again. A sweeper that needs a start gets one only if it is due, or in the patient run that comes
+// before a job is called lost.
+func (w *jobWait) age(ctx context.Context, by time.Duration, isStartDue bool) {
+	w.skipsStart = !isStartDue && w.patience == 0
+	w.after(w.pass(ctx, by))
+	w.skipsStart = false
 }
 
 func (w *jobWait) isLate() bool { return w.isBroken && w.now == lacking && w.err == nil }
@@ -210,7 +219,7 @@ func (x *execution) areJobsAtRest() bool {
 	if !x.isSwept && known.needsStart {
 		least = max(least, instance.DefaultPatience)
 	}
-	if x.isSwept && known.claim != "" {
+	if x.isSwept && (known.claim != "" || x.areJobsTaken) {
 		maps.DeleteFunc(polls, func(kind string, _ time.Duration) bool { return kind != known.claim })
 	}
 	for kind, every := range polls {
@@ -333,7 +342,7 @@ func (x *execution) sweep(ctx context.Context) error {
 		return nil
 	}
 	x.isSwept = false
-	if x.stir(); x.suite.jobs.needsStart && !isFaultless(x.Plan) && !x.holdsTheirStart() {
+	if x.stir(); x.suite.jobs.needsStart && !x.skipsStart && !isFaultless(x.Plan) && !x.holdsTheirStart() {
 		if _, err := x.start(ctx, len(x.consumers)+1, 0); err != nil {
 			return err
 		}

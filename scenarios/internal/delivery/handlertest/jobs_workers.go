@@ -8,6 +8,7 @@ import (
 
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
@@ -100,26 +101,60 @@ func (c *consumer) decideInJob(stop *instance.Stop) plan.Fault {
 
 // tryKeepingWorkers allows that shortcut if a worker does a job on restored data, as a new one does.
 func (s *suite) tryKeepingWorkers(ctx context.Context) error {
-	if !s.defersWork || s.starts.Load() == 0 || s.isOneProcess || s.loop != nil || !s.First.Data.Restores() {
+	if !s.keepsJobWorkers() {
 		return nil
 	}
-	s.jobs.mayKeepWorkers = true
 	for range 2 {
 		o, err := s.play(ctx, s.workload.firstScene(), quickly())
 		if err != nil {
 			return err
 		}
 		if o.Violated() || o.Log.Has(model.HandlerError) || o.Log.Has(model.WorkerCrashed) {
-			s.jobs.mayKeepWorkers = false
-			s.Observe("each plan got new workers, because one that had done a job failed on restored data")
-			return s.closeIdle(ctx, s.First)
+			return s.keepNoWorkers(ctx)
 		}
 	}
 	return nil
 }
 
+// tryKeepingForOracle comes before the oracle learns with kept workers. No plan can be judged yet, so it counts changes.
+func (s *suite) tryKeepingForOracle(ctx context.Context) error {
+	if !s.keepsJobWorkers() {
+		return nil
+	}
+	var changes [2]int // by a new worker, and by the same one on restored data
+	for i := range changes {
+		err := s.execute(ctx, planOfClean(1), quickly(), func(ctx context.Context, x *execution) error {
+			before, err := x.Lane.Data.Read(ctx, x.messages)
+			if err != nil {
+				return err
+			}
+			after, err := x.deliverCleanly(ctx, []int{1}, 0)
+			if err == nil {
+				changes[i] = after.Changes(before)
+			}
+			return err
+		})
+		if err != nil && (i == 0 || !errors.Is(err, observe.ErrRefused)) {
+			return err
+		}
+		if changes[0] == 0 { // the oracle will say that the watch is of no use
+			return nil
+		}
+	}
+	if changes[1] < changes[0] {
+		return s.keepNoWorkers(ctx)
+	}
+	return nil
+}
+
+func (s *suite) keepNoWorkers(ctx context.Context) error {
+	s.jobs.mayKeepWorkers = false
+	s.Observe("each plan got new workers, because one that had done a job failed on restored data")
+	return s.closeIdle(ctx, s.First)
+}
+
 func (s *suite) keepsJobWorkers() bool {
-	return s.jobs.mayKeepWorkers && s.Allowed().Has(playscenes.KeptJobWorkers)
+	return s.jobs.mayKeepWorkers && !s.isOneProcess && s.Allowed().Has(playscenes.KeptJobWorkers)
 }
 
 // leaveJobWorkers plays a clean plan, so that a control run finds workers that have been kept.
@@ -161,6 +196,9 @@ func (x *execution) closeSurplus(ctx context.Context) error {
 
 // workersAtFirst counts those that [execution.takeSteps] starts. A plan without steps gets them later, and has at least one.
 func (x *execution) workersAtFirst() int {
+	if x.staffsAll {
+		return len(x.consumers)
+	}
 	seats := map[int]bool{}
 	for i := range x.Plan.Steps {
 		switch s := &x.Plan.Steps[i]; {
@@ -175,7 +213,7 @@ func (x *execution) workersAtFirst() int {
 
 // finishCleanJobs is for a plan that only learns from deliveries. Waiting for their jobs is faster than new processes.
 func (x *execution) finishCleanJobs(ctx context.Context) error {
-	if !x.suite.keepsJobWorkers() || x.hasLooked || !isFaultless(x.Plan) || len(x.running()) > 0 {
+	if !x.suite.keepsJobWorkers() || x.hasLooked || x.mayHaveBrokenJob() || len(x.running()) > 0 {
 		return nil
 	}
 	err := x.restJobs(ctx)

@@ -26,7 +26,7 @@ func (s *suite) findSharedConnections(ctx context.Context) error {
 		s.isOneProcess = s.Config.OneInstance
 		return nil
 	}
-	m, p := mode{alone: true, probes: true}, planOf("w1 deliver k1; w2 deliver k2")
+	m, p := mode{alone: true, probes: true, staffsAll: true}, planOf("w1 deliver k1; w2 deliver k2")
 	var borrows [2]bool
 	err := s.execute(ctx, plan.With(p, nil), m, func(ctx context.Context, x *execution) error {
 		for i := range p.Steps {
@@ -34,7 +34,7 @@ func (s *suite) findSharedConnections(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
-			c.worn.Store(true)
+			c.worn.Store(!s.startsSlowly() || s.defersWork) // nobody knows yet when a job is done
 		}
 		for i := range borrows {
 			own, other := x.consumers[i].Proxy, x.consumers[1-i].Proxy
@@ -49,6 +49,9 @@ func (s *suite) findSharedConnections(ctx context.Context) error {
 		}
 		return nil
 	})
+	if borrows[0] || borrows[1] {
+		err = errors.Join(err, s.closeIdle(ctx, s.First))
+	}
 	if err == nil && s.loop != nil && (borrows[0] || borrows[1]) {
 		return unsearchable("the consumers use each other's connections; keep them in the function of the loop, and not in a variable of the package")
 	}

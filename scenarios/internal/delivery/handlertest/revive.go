@@ -10,8 +10,8 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// This file saves starts of real processes. In schedules and drawn plans a crash only cuts a process off, and a later plan gets it
-// once it has handled a message again. Scenes and confirmations kill it.
+// This file saves starts of real processes. In schedules and drawn plans a crash only cuts a process off. A later plan gets it, or one
+// whose connections a scene has broken, once it has handled a message again. Confirmations kill it.
 
 const (
 	// quickStart is about what it takes to revive a process.
@@ -22,7 +22,20 @@ const (
 	warmUps = 3
 )
 
-// sparesProcesses reports whether a plan beyond the scenes takes the shortcut.
+// startsSlowly reports whether it pays to save starts. Nothing shows how long a job worker takes before its first plan.
+func (s *suite) startsSlowly() bool {
+	took := time.Duration(s.starts.Load())
+	return s.loop == nil && (took > quickStart || took > 0 && s.defersWork)
+}
+
+// sparesIn reports whether a plan takes the shortcut. A scene that ends a worker does so for real.
+func (s *suite) sparesIn(one playscenes.Scene) bool {
+	endsWorker := func(step plan.Step) bool {
+		return step.Verb == plan.CrashStep || crashesServer(step) || slices.Contains([]plan.Fault{plan.Crash, plan.ContextCancelled, plan.Panic}, step.Fault)
+	}
+	return s.sparesProcesses() && (one.Random || !slices.ContainsFunc(one.Plan.Steps, endsWorker))
+}
+
 func (s *suite) sparesProcesses() bool {
 	return time.Duration(s.starts.Load()) > quickStart && s.Allowed().Has(playscenes.SparedProcess) && !s.fetches && !s.isOneProcess && !s.remembersData
 }

@@ -96,6 +96,9 @@ func (s *suite) SetUp(ctx context.Context) error {
 	if s.Config.Expected != nil && !s.Watches() {
 		return s.Errorf("the option Expect needs a watch; see Database.Watch")
 	}
+	if s.startsSlowly() { // a new backend costs little beside that, and trying the shortcut takes six starts
+		s.Rig.Forbid(playscenes.ReusedBackends)
+	}
 	if err := s.workload.prepare(ctx); err != nil {
 		return err
 	}
@@ -103,6 +106,9 @@ func (s *suite) SetUp(ctx context.Context) error {
 		return err
 	}
 	if err := s.tryShortcuts(ctx); err != nil {
+		return err
+	}
+	if err := s.tryKeepingForOracle(ctx); err != nil {
 		return err
 	}
 	return s.workload.learnWatches(ctx)

@@ -79,7 +79,7 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 		}
 		return judged(o)
 	}
-	isSlow := !s.reusesBackends() || s.defersWork || s.starts.Load() > int64(quickStart) && !s.sparesProcesses()
+	isSlow := !s.reusesBackends() && !s.startsSlowly() || s.defersWork || s.starts.Load() > int64(quickStart) && !s.sparesProcesses()
 	return &search.Search{Starts: len(races), Later: later, AtOnce: atOnce, InRealTime: !m.alone, Insists: s.fetches, Slow: isSlow, Play: play}, nil
 }
 

@@ -67,6 +67,7 @@ type mode struct {
 	only         playscenes.Shortcuts // of a control run; zero: those that the test allows
 	keepsWorkers bool                 // for the next plan, although they were new
 	keepsRows    bool                 // of the plan before
+	staffsAll    bool                 // its workers, although it has no steps yet
 	learnsPolls  bool
 	learnsJobs   bool
 	measuresJobs bool // their lease
@@ -158,10 +159,16 @@ func (s *suite) play(ctx context.Context, one playscenes.Scene, m mode) (o *play
 	if err := s.prepareOracle(ctx, len(one.Plan.Keys)); err != nil {
 		return nil, err
 	}
+	isRevived := false
 	err = s.execute(ctx, one.Plan, m, func(ctx context.Context, x *execution) (err error) {
 		o, err = x.judge(ctx, one)
+		isRevived = slices.ContainsFunc(x.begun(), func(d *delivery) bool { return d.consumer.isRevived })
 		return err
 	})
+	if err == nil && isRevived && !one.Random && o.Unfired && !o.Violated() && m.alone { // its pool may have had a broken connection left
+		m.fresh = true
+		return s.play(ctx, one, m)
+	}
 	return o, err
 }
 
@@ -183,7 +190,7 @@ func (s *suite) Play(ctx context.Context, all []playscenes.Scene) ([]playscenes.
 	hangs := false
 	for i := range all {
 		m, began := s.modeOf(all[i]), time.Now()
-		m.pooled, m.spares = m.pooled && (all[i].Random || !s.MayNoticeReuse()), all[i].Random && s.sparesProcesses()
+		m.pooled, m.spares = m.pooled && (all[i].Random || !s.MayNoticeReuse()), s.sparesIn(all[i])
 		switch {
 		case !m.alone:
 			later = append(later, i)
@@ -198,7 +205,7 @@ func (s *suite) Play(ctx context.Context, all []playscenes.Scene) ([]playscenes.
 	}
 	var beside errgroup.Group
 	for _, i := range later {
-		beside.Go(func() error { return play(i, mode{spares: all[i].Random && s.sparesProcesses()}) })
+		beside.Go(func() error { return play(i, mode{spares: s.sparesIn(all[i])}) })
 	}
 	return outcomes, beside.Wait()
 }

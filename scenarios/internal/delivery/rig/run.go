@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
@@ -188,6 +189,19 @@ func (r *Run) Recorded(title string, lease time.Duration) *model.DeliveryLog {
 	return &model.DeliveryLog{Handler: r.rig.Name, Scene: title, Seed: r.rig.Config.Seed, Lease: lease, Events: forLog(r.Events)}
 }
 
+func (r *Run) addRisks(l *model.DeliveryLog) {
+	for _, a := range r.rig.Config.Accepted {
+		playscenes.AppendFact(l, model.RiskAccepted, string(a.Risk))
+	}
+}
+
+// NeedsRisk reports whether the log so far has a violation that the test accepts.
+func (r *Run) NeedsRisk() bool {
+	l := r.Recorded("", 0)
+	r.addRisks(l)
+	return len(checker.JudgeDeliveries(l).Accepted) > 0
+}
+
 // ErrIgnoresServers is for real processes that work without the test's database.
 var ErrIgnoresServers = errors.New("the process has sent no request to the test's database. Pass its address in Command.Env, under the name that your program reads")
 
@@ -195,9 +209,7 @@ var ErrIgnoresServers = errors.New("the process has sent no request to the test'
 func (r *Run) Judge(one playscenes.Scene, l *model.DeliveryLog, missed bool, instead string) *playscenes.Outcome {
 	r.Mu.Lock()
 	defer r.Mu.Unlock()
-	for _, a := range r.rig.Config.Accepted {
-		playscenes.AppendFact(l, model.RiskAccepted, string(a.Risk))
-	}
+	r.addRisks(l)
 	o := playscenes.Judge(one, l, r.began, missed, instead)
 	o.Misuse, o.Crash = r.Misuse, r.crash
 	if reason := r.ruledOut.Load(); reason != nil {

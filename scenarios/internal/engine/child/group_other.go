@@ -6,6 +6,8 @@ import (
 	"errors"
 	"os"
 	"os/exec"
+
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 )
 
 type group struct{ hasSurvivor bool }
@@ -16,5 +18,7 @@ func startInGroup(*exec.Cmd) (*group, error) {
 
 func (*group) terminate() {}
 func (*group) kill()      {}
+
+func (*group) origin(int, int) instance.Origin { return instance.UnknownOrigin }
 
 func endedBySIGTERM(*os.ProcessState) bool { return false }

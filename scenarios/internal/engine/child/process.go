@@ -209,6 +209,14 @@ func (p *Process) Kill() {
 // IsIdle implements [instance.Process]. Nobody knows what a process without a port is doing.
 func (p *Process) IsIdle() bool { return false }
 
+// Origin implements [instance.Process].
+func (p *Process) Origin(from, to int) instance.Origin {
+	if p.group == nil {
+		return instance.UnknownOrigin
+	}
+	return p.group.origin(from, to)
+}
+
 // Output implements [instance.Process].
 func (p *Process) Output() string { return p.titled(p.output.last(keptLines)) }
 

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
 
@@ -204,6 +205,9 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(a.StatusCode)
 	_, _ = w.Write(a.body) // fails for a status without a body
 }
+
+// Origin implements [instance.Process]. Only a process without a port looks for its connections.
+func (*Server) Origin(int, int) instance.Origin { return instance.UnknownOrigin }
 
 // IsIdle implements [instance.Process].
 func (s *Server) IsIdle() bool {

@@ -31,7 +31,7 @@ type Script struct {
 	// Background makes the call stand for what the program does by itself, such as its jobs. The call is always at rest. It gets the
 	// requests that no other call can have sent, and those for which this function is true. isFree says that the other call waits
 	// for neither the kit nor a server. The function must not block, nor call the instance.
-	Background func(r *proxy.Request, isFree bool) bool
+	Background func(r *proxy.Request, origin Origin, isFree bool) bool
 	// Classify refines Concurrent. It must not block, nor call the instance.
 	Classify func(Arrival) Class
 	// Lasts bounds an outage or a network fault. They also end when the call returns.

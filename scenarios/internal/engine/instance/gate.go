@@ -21,17 +21,21 @@ func (g gate) Arrived(r *proxy.Request) {
 	}
 	g.noticeDatabase(r)
 	g.host.hasAsked.Store(true)
+	origin := UnknownOrigin
+	if g.hasBackground.Load() {
+		origin = g.host.originOf(r)
+	}
 	g.mu.Lock()
 	if !r.InTransaction {
 		g.begun[r.Connection]++
 	}
-	c := g.sender(r)
+	c := g.sender(r, origin)
 	if c == nil {
 		g.mu.Unlock()
 		r.Release("")
 		return
 	}
-	s := &Stop{Call: c, Request: r, IsIncidental: statement.IsIncidental(r), transaction: g.begun[r.Connection]}
+	s := &Stop{Call: c, Request: r, Origin: origin, IsIncidental: statement.IsIncidental(r), transaction: g.begun[r.Connection]}
 	g.requests[r] = s
 	class := c.classOf(r)
 	heartbeat := class == Periodic || len(c.parked) > 0 && !c.script.Concurrent && (class != Sibling || !c.script.Stepwise)
@@ -70,7 +74,7 @@ func (c *Call) classOf(r *proxy.Request) Class {
 
 // sender returns the call that made a request; nil: none runs. If calls share the instance, it is the owner of the transaction, or
 // else the call that the kit moved last and that is free to send. The caller holds mu.
-func (g gate) sender(r *proxy.Request) (sender *Call) {
+func (g gate) sender(r *proxy.Request, origin Origin) (sender *Call) {
 	isFree := func(c *Call) bool { return len(c.parked)+len(c.sent) == 0 }
 	var background *Call
 	for _, c := range g.calls {
@@ -83,7 +87,7 @@ func (g gate) sender(r *proxy.Request) (sender *Call) {
 			sender = c
 		}
 	}
-	if background != nil && (sender == nil || background.script.Background(r, isFree(sender))) {
+	if background != nil && (sender == nil || background.script.Background(r, origin, isFree(sender))) {
 		return background
 	}
 	return sender

@@ -24,6 +24,8 @@ type Process interface {
 	Kill()
 	// IsIdle reports whether it runs, and has answered all requests.
 	IsIdle() bool
+	// Origin says whether it has the connection between two ports.
+	Origin(from, to int) Origin
 	// Output names the command, and has the end of what it has printed.
 	Output() string
 }
@@ -32,6 +34,7 @@ type Process interface {
 type Host struct {
 	end      context.CancelFunc // of Env.Alive
 	hasAsked atomic.Bool        // a server
+	origins  sync.Map           // by connection
 
 	mu           sync.Mutex
 	tenant       *Instance

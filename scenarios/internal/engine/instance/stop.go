@@ -23,6 +23,7 @@ type Stop struct {
 	Reply   proxy.Reply
 	// IsIncidental says that no worker can change the reply. A new connection may send it, and a used one not.
 	IsIncidental bool
+	Origin       Origin
 
 	// A point. The executor fills these in for [Call.At].
 	Point   plan.Point
