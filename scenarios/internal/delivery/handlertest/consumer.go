@@ -22,12 +22,13 @@ import (
 // consumer is one instance of the team's program: its handler, with connections of its own.
 type consumer struct {
 	*instance.Instance
-	handle adapters.Handler
-	loop   *solo.Worker // in place of handle
-	lane   *rig.Lane
-	pool   *proxy.SessionPool        // nil: its server sessions are new
-	serves atomic.Pointer[execution] // nil: it has no plan yet
-	worn   atomic.Bool               // something of it was broken, so no other plan gets it
+	handle         adapters.Handler
+	loop           *solo.Worker // in place of handle
+	lane           *rig.Lane
+	pool           *proxy.SessionPool        // nil: its server sessions are new
+	serves         atomic.Pointer[execution] // nil: it has no plan yet
+	worn           atomic.Bool               // something of it was broken, so no other plan gets it
+	lostConnection atomic.Bool               // in a delivery; see [execution.outlivesItsFault]
 	// isSpent says that its process ends with its delivery.
 	isSpent  atomic.Bool
 	refusals atomic.Int64 // errors in a row, also in earlier plans

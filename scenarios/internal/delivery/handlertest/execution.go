@@ -301,10 +301,13 @@ func (x *execution) end(ctx context.Context) error {
 	for _, d := range x.running() {
 		d.consumer.Kill()
 	}
-	x.metStale = x.metStale || x.spares && x.metStaleConnection()
+	x.metStale = x.metStale || (x.spares || x.hasKeptWorker) && x.metStaleConnection()
 	var broken []*consumer
 	for _, c := range x.used {
 		c.isSpent.CompareAndSwap(false, c.refusals.Load() >= mostRefusals)
+		if c.lostConnection.Swap(false) && !x.outlivesItsFault(c) {
+			c.worn.Store(true)
+		}
 		if c.worn.Load() || c.IsDead() || c.IsShuttingDown() || c.isSpent.Load() || x.fresh && !x.keepsWorkers && !x.suite.startsSlowly() || x.offsets != nil || !x.leavesIdle(ctx, c) {
 			c.Kill() // all first, because one may wait for the lock of another
 			broken = append(broken, c)

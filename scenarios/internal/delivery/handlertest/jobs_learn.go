@@ -144,8 +144,12 @@ func (s jobWorkload) prepare(ctx context.Context) error {
 		if err := x.staff(ctx, len(x.consumers)); err != nil {
 			return err
 		}
-		x.Poll(ctx, func(w *timeout.Stopwatch) bool { // a process may still be loading
-			return s.starts.Load() == 0 || s.jobs.hasSeenIdleWorkers() || w.Total > min(s.Config.DeferredWork, pollsWithin)
+		loadsWithin := min(s.Config.DeferredWork, pollsWithin)
+		if x.used[0].HasPortless() {
+			loadsWithin = pollsWithin
+		}
+		x.Poll(ctx, func(w *timeout.Stopwatch) bool {
+			return s.starts.Load() == 0 || s.jobs.hasSeenIdleWorkers() || w.Total > loadsWithin
 		})
 		timeout.Pause(ctx, lasts)
 		s.jobs.mu.Lock()

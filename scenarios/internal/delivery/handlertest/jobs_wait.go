@@ -55,7 +55,7 @@ func (s jobWorkload) settle(ctx context.Context, x *execution, look func() (prog
 		}
 		if w.isLate() || runsAgain && w.err == nil && (i == 0 || i == 1 && s.jobs.needsStart && w.now == done) {
 			moves = x.moves()
-			w.age(ctx, by, i == 0 || by == slices.Max(ladder[1:]) || x.measuresJobs)
+			w.age(ctx, by, i == 0 || by == slices.Max(ladder[1:]) || x.measuresJobs || x.patience > 0)
 		}
 	}
 	for i := 0; i < mostBackOffs && w.isLate() && s.ages() && x.moves() > moves; i++ { // a sweeper may have set a back-off after the last rung
@@ -103,10 +103,10 @@ func (w *jobWait) after(err error) {
 	}
 }
 
-// age lets time pass and looks again. A sweeper that needs a start gets one only if it is due, or in the patient run that comes
-// before a job is called lost.
-func (w *jobWait) age(ctx context.Context, by time.Duration, isStartDue bool) {
-	w.skipsStart = !isStartDue && w.patience == 0
+// age lets time pass and looks again. A sweeper that needs a start gets one after the lease and after the longest rung. It gets
+// one after each rung before a job is called lost.
+func (w *jobWait) age(ctx context.Context, by time.Duration, startsWorker bool) {
+	w.skipsStart = !startsWorker
 	w.after(w.pass(ctx, by))
 	w.skipsStart = false
 }
@@ -121,7 +121,7 @@ func (w *jobWait) wait(ctx context.Context, limit, by time.Duration) {
 	for until := aged.Add(limit); w.now != done && w.err == nil && ctx.Err() == nil && time.Now().Before(until); {
 		timeout.Pause(ctx, max(timeout.CheckEvery, limit/200))
 		if w.after(w.staff(ctx, 1)); by > 0 && w.isLate() && w.suite.ages() && w.lastStir().After(aged) {
-			w.after(w.pass(ctx, by))
+			w.age(ctx, by, false)
 			aged = time.Now()
 		}
 	}
@@ -191,6 +191,18 @@ func (x *execution) restJobs(ctx context.Context) (err error) {
 		b.isAtWork.Store(b.Stop() != nil)
 	}
 	return err
+}
+
+// letJobsGoFirst comes before each move of a schedule. A process that waits at its queue takes a job at once, and chance would decide
+// how far that job is at the next move. The scenes hold a job at each of its stops.
+func (x *execution) letJobsGoFirst(ctx context.Context) error {
+	known := &x.suite.jobs
+	waitsAtQueue := known.runApart.Load() && rig.Locked(&known.mu, func() bool { return len(known.queues) > 0 })
+	if !waitsAtQueue || slices.ContainsFunc(x.used, (*consumer).IsDead) {
+		return nil
+	}
+	timeout.Pause(ctx, timeout.CheckEvery) // for the reply to its pop
+	return x.restJobs(ctx)
 }
 
 // areJobsAtRest reports whether a poll has found nothing since the last thing happened, and no job can be in the middle of its work.
@@ -346,6 +358,7 @@ func (x *execution) sweep(ctx context.Context) error {
 		if _, err := x.start(ctx, len(x.consumers)+1, 0); err != nil {
 			return err
 		}
+		x.awaitFirstPolls(ctx)
 	}
 	return x.restJobs(ctx)
 }

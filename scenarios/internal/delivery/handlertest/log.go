@@ -20,6 +20,8 @@ func (x *execution) log(d *delivery, p part, what model.DeliveryStep, detail str
 func (x *execution) logSeen(d *delivery, p part, e instance.Event) {
 	switch e.What {
 	case model.StandsBefore, model.StandsAfter, model.LateRequest, model.EffectFails, model.ServerError: // its connections are whole
+	case model.LostRequest, model.LostReply, model.LostLastReply:
+		d.consumer.lostConnection.Store(true)
 	default:
 		d.consumer.worn.CompareAndSwap(false, e.What.IsFault())
 	}

@@ -68,6 +68,13 @@ func (s *suite) revive(ctx context.Context, old *consumer) *consumer {
 	return nil
 }
 
+// outlivesItsFault reports whether a later plan gets a consumer whose handler has lost a connection. Its job worker is another
+// process, which has noticed nothing. The handler may still have that connection in its pool, as a revived one may.
+func (x *execution) outlivesItsFault(c *consumer) bool {
+	c.isRevived = c.isRevived || x.suite.jobs.runApart.Load() && x.suite.keepsJobWorkers()
+	return c.isRevived && x.suite.defersWork
+}
+
 // metStaleConnection reports whether a revived process has failed without a cause in the plan. Such a process is not spared again.
 func (x *execution) metStaleConnection() (met bool) {
 	for _, d := range x.begun() {

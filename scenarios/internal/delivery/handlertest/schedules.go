@@ -125,6 +125,9 @@ func (x *execution) follow(ctx context.Context, r race, schedule *search.Schedul
 		}}
 	}
 	for acks := 0; ; {
+		if err := x.letJobsGoFirst(ctx); err != nil {
+			return err
+		}
 		if !r.twins {
 			choices.Faults, choices.LeaseCanEnd = faults, !s.Claimless && s.agesLive && (!s.givesUp() || s.persists != nil) && x.canAge()
 		}

@@ -3,6 +3,7 @@ package playscenes
 import (
 	"context"
 	"slices"
+	"sync"
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
@@ -94,15 +95,21 @@ type Holder interface {
 }
 
 // controlStall decides about a violation that needs [SkippedTimers]. Its control run is slow, so the test first looks for
-// a violation without that shortcut.
+// a violation without that shortcut. If a risk explains it, [GoOn] does that.
 func (s *Series) controlStall(ctx context.Context, stalled *Outcome, first checker.Report, found func(checker.Report)) (checker.Report, error) {
+	failsIfHeld := sync.OnceValues(func() (bool, error) { return s.failsUnder(ctx, HoldsStalled, stalled, NoShortcuts) })
+	if _, risk := checker.KnownRisk(stalled.Log); risk != "" && !s.Config.StopsAtFirst {
+		if fails, err := failsIfHeld(); fails || err != nil {
+			return first, err
+		}
+	}
 	s.Forbid(SkippedTimers)
 	s.beginAgain()
 	without, err := s.playAll(ctx, func(o *Outcome) { found(s.Failure(o)) })
 	if err != nil || without.Verdict == checker.Violated {
 		return without, err
 	}
-	if fails, err := s.failsUnder(ctx, HoldsStalled, stalled, NoShortcuts); fails || err != nil {
+	if fails, err := failsIfHeld(); fails || err != nil {
 		return first, err
 	}
 	if persists, err := s.Player.(Holder).HoldEverywhere(ctx); !persists || err != nil {

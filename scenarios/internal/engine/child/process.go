@@ -209,6 +209,9 @@ func (p *Process) Kill() {
 // IsIdle implements [instance.Process]. Nobody knows what a process without a port is doing.
 func (p *Process) IsIdle() bool { return false }
 
+// HasPort implements [instance.Process].
+func (*Process) HasPort() bool { return false }
+
 // Origin implements [instance.Process].
 func (p *Process) Origin(from, to int) instance.Origin {
 	if p.group == nil {

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
 
@@ -206,8 +205,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(a.body) // fails for a status without a body
 }
 
-// Origin implements [instance.Process]. Only a process without a port looks for its connections.
-func (*Server) Origin(int, int) instance.Origin { return instance.UnknownOrigin }
+// HasPort implements [instance.Process].
+func (*Server) HasPort() bool { return true }
 
 // IsIdle implements [instance.Process].
 func (s *Server) IsIdle() bool {

@@ -3,6 +3,7 @@
 package child
 
 import (
+	"bufio"
 	"fmt"
 	"os"
 	"slices"
@@ -34,18 +35,25 @@ func (g *group) origin(from, to int) instance.Origin {
 // socketBetween returns the name that a socket has among the files of a process; empty: it is closed. A JVM connects to an IPv4
 // address with a socket for IPv6.
 func socketBetween(from, to int) string {
+	if socket := findSocket("/proc/net/tcp", from, to); socket != "" {
+		return socket
+	}
+	return findSocket("/proc/net/tcp6", from, to)
+}
+
+// findSocket reads no further than it must, because the kernel writes the table on demand.
+func findSocket(table string, from, to int) string {
 	const local, remote, inode = 1, 2, 9
+	file, err := os.Open(table)
+	if err != nil {
+		return ""
+	}
+	defer file.Close()
 	localPort, remotePort := fmt.Sprintf(":%04X", from), fmt.Sprintf(":%04X", to)
-	for _, table := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
-		text, _ := os.ReadFile(table) // the machine may have no IPv6
-		for line := range strings.Lines(string(text)) {
-			if !strings.Contains(line, localPort) {
-				continue
-			}
-			row := strings.Fields(line)
-			if len(row) > inode && strings.HasSuffix(row[local], localPort) && strings.HasSuffix(row[remote], remotePort) && row[inode] != "0" {
-				return "socket:[" + row[inode] + "]"
-			}
+	for lines := bufio.NewScanner(file); lines.Scan(); {
+		row := strings.Fields(lines.Text())
+		if len(row) > inode && strings.HasSuffix(row[local], localPort) && strings.HasSuffix(row[remote], remotePort) && row[inode] != "0" {
+			return "socket:[" + row[inode] + "]"
 		}
 	}
 	return ""

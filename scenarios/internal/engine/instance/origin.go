@@ -19,7 +19,7 @@ func (h *Host) originOf(r *proxy.Request) Origin {
 		return known.(Origin)
 	}
 	origin := UnknownOrigin
-	for _, p := range h.all() {
+	for _, p := range h.portless() {
 		if seen := p.Origin(r.Ports()); seen != UnknownOrigin && origin != Portless {
 			origin = seen
 		}

@@ -24,7 +24,8 @@ type Process interface {
 	Kill()
 	// IsIdle reports whether it runs, and has answered all requests.
 	IsIdle() bool
-	// Origin says whether it has the connection between two ports.
+	HasPort() bool
+	// Origin is for a process without a port. It says whether that has the connection between two ports.
 	Origin(from, to int) Origin
 	// Output names the command, and has the end of what it has printed.
 	Output() string
@@ -75,6 +76,8 @@ func (h *Host) all() []Process {
 	defer h.mu.Unlock()
 	return slices.Clone(h.processes)
 }
+
+func (h *Host) portless() []Process { return slices.DeleteFunc(h.all(), Process.HasPort) }
 
 // Crashed ends the instance of a process that has died without the kit's SIGKILL.
 func (h *Host) Crashed() {
@@ -130,6 +133,9 @@ func (c *Call) shutDown() {
 
 // HasProcesses reports whether the code has started any.
 func (i *Instance) HasProcesses() bool { return len(i.host.all()) > 0 }
+
+// HasPortless reports whether a process has no port, so that only its requests can show that it is ready.
+func (i *Instance) HasPortless() bool { return len(i.host.portless()) > 0 }
 
 // IsShuttingDown reports whether a process has got SIGTERM, and has not ended yet.
 func (i *Instance) IsShuttingDown() bool {
