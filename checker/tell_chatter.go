@@ -24,6 +24,7 @@ func foldChatter(story []ToldEvent, reason *Reason) (folded []ToldEvent) {
 			n++
 		}
 		if n < leastChatter {
+			first.Text = foldRepeats(first.Text)
 			folded = append(folded, first)
 			i++
 			continue
@@ -34,6 +35,18 @@ func foldChatter(story []ToldEvent, reason *Reason) (folded []ToldEvent) {
 		i += n
 	}
 	return folded
+}
+
+// foldRepeats counts the masked arguments and replies of a long Redis command.
+func foldRepeats(text string) string {
+	repeats := regexp.MustCompile(`\?( \?){4,}|a value(, a value){3,}|QUEUED(, QUEUED){3,}|nil(, nil){3,}`)
+	return repeats.ReplaceAllStringFunc(text, func(run string) string {
+		word, _, _ := strings.Cut(run, ",")
+		if run[0] == '?' {
+			word = "?"
+		}
+		return fmt.Sprintf("%s ×%d", word, strings.Count(run, word))
+	})
 }
 
 func deliveryOfEvent(e *ToldEvent) deliveryID { return deliveryID{e.Message, e.Delivery} }

@@ -91,3 +91,13 @@ func TestChatterIsFolded(t *testing.T) {
 		}
 	}
 }
+
+func TestRepeatedValuesAreCounted(t *testing.T) {
+	r := checker.JudgeDeliveries(lostAfter(t,
+		"HSET job:<m1> ? ? ? ? ? ? → 3", "HGETALL job:<m1> → a value, a value, a value, a value, 1", "HSET job:<m1> ? ? → 0"))
+	for _, want := range []string{"HSET job:<m1> ? ×6 → 3", "→ a value ×4, 1", "HSET job:<m1> ? ? → 0"} {
+		if !strings.Contains(r.Explain(), want) {
+			t.Errorf("want %q:\n%s", want, r.Explain())
+		}
+	}
+}

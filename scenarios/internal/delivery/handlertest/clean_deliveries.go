@@ -82,7 +82,7 @@ func (x *execution) deliverOnce(ctx context.Context, key int, before observe.Res
 	s, began, changes := x.suite, time.Now(), 0
 	isFirst := s.changes == 0
 	for within := cmp.Or(s.Config.DeferredWork, instance.DefaultPatience); ; timeout.Pause(ctx, timeout.CheckEvery) {
-		isOver := time.Since(began) > within
+		isOver, wasAtRest := time.Since(began) > within, s.jobs.knowsClaim() && x.areJobsAtRest()
 		if after, err = s.First.Data.Read(ctx, x.messages); err != nil {
 			return nil, err
 		}
@@ -92,7 +92,7 @@ func (x *execution) deliverOnce(ctx context.Context, key int, before observe.Res
 				s.changes, s.jobTakes = changes, time.Since(began)
 			}
 		}
-		if isOver || !isFirst && changes >= s.changes && (s.Config.DeferredWork == 0 || time.Since(began) > 2*s.jobTakes) {
+		if isOver || !isFirst && changes >= s.changes && (s.Config.DeferredWork == 0 || wasAtRest || time.Since(began) > 2*s.jobTakes) {
 			return after, nil
 		}
 	}

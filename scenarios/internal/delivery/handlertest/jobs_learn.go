@@ -60,6 +60,11 @@ type jobStop struct {
 // isClaim reports whether jobs begin with this kind of request. It needs mu.
 func (j *jobProfile) isClaim(kind string) bool { return len(j.stops) > 0 && kind == j.stops[0].kind }
 
+// knowsClaim reports whether a poll can show that no job is left.
+func (j *jobProfile) knowsClaim() bool {
+	return rig.Locked(&j.mu, func() bool { return j.claim != "" })
+}
+
 // pollsRarely reports whether jobs come from a poll that is worth no wait after a delivery without a write.
 func (j *jobProfile) pollsRarely() bool {
 	j.mu.Lock()
