@@ -248,6 +248,9 @@ func (b *background) isAt(stop *instance.Stop, number int) bool {
 	}
 	way = way[:number]
 	last := way[number-1]
+	if stop.Request != nil && known.isPrivatePop(stop.Request) {
+		return false
+	}
 	if kindOfJobStop(stop) != last.kind || countOf(passed, last.kind) != countOf(way, last.kind)-1 {
 		return false
 	}
@@ -300,7 +303,8 @@ func (b *background) holdBack(r *proxy.Request) {
 	isStoring := func() bool {
 		return slices.ContainsFunc(x.running(), func(d *delivery) bool { return (x.learnsJobs || d.step.Point == plan.InJob) && d.Stop() == nil })
 	}
-	comesFirst := func() bool { return x.breaksClaim && statement.MayBlock(r) && len(x.begun()) == 0 } // it would be at the server already
+	waitsForJob := statement.MayBlock(r) && !rig.Locked(&known.mu, func() bool { return known.isPrivatePop(r) })
+	comesFirst := func() bool { return x.breaksClaim && waitsForJob && len(x.begun()) == 0 } // it would be at the server already
 	isFrozen := func() bool {
 		known.mu.Lock()
 		defer known.mu.Unlock()

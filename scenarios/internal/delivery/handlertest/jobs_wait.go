@@ -278,7 +278,7 @@ func (b *background) mayRetry() bool { return time.Since(b.failedAt) < instance.
 // waitsIn reports whether a blocking poll has found no job.
 func (b *background) waitsIn(kind string) bool {
 	for stop, at := range b.arrived {
-		if r := stop.Request; statement.MayBlock(r) && statement.Kind(r) == kind && min(time.Since(at), time.Since(b.of.stirredAt)) > timeout.CheckEvery {
+		if r := stop.Request; statement.MayBlock(r) && statement.Kind(r) == kind && !b.of.suite.jobs.isPrivatePop(r) && min(time.Since(at), time.Since(b.of.stirredAt)) > timeout.CheckEvery {
 			return true
 		}
 	}
