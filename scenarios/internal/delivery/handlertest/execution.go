@@ -82,6 +82,9 @@ func (x *execution) takeSteps(ctx context.Context) error {
 			}
 		}
 	}
+	if err := x.adoptKept(ctx); err != nil {
+		return err
+	}
 	x.awaitFirstPolls(ctx)
 	if slices.ContainsFunc(x.Plan.Steps, func(s plan.Step) bool { return s.Point == plan.InJob }) { // a worker that starts may look for jobs once
 		timeout.Pause(ctx, x.Group.Patience/2)

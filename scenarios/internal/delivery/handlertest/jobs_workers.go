@@ -170,6 +170,9 @@ func (s *suite) leaveJobWorkers(ctx context.Context, m mode) error {
 // a blocking poll waits at the server. For the same reason, a fault at the claim needs new workers.
 func (x *execution) closeSurplus(ctx context.Context) error {
 	s, room := x.suite, x.workersAtFirst()
+	if x.takesKept {
+		room = max(room, mostRacers)
+	}
 	if x.breaksClaim || !s.keepsJobWorkers() || x.only != playscenes.NoShortcuts && !x.only.Has(playscenes.KeptJobWorkers) {
 		room = 0
 	}
@@ -192,6 +195,23 @@ func (x *execution) closeSurplus(ctx context.Context) error {
 		errs = append(errs, c.Close(ctx))
 	}
 	return errors.Join(errs...)
+}
+
+// mostRacers is the number of workers in a schedule with a start state.
+const mostRacers = 3
+
+// adoptKept lets the idle workers that [execution.closeSurplus] has left work on the plan's jobs.
+func (x *execution) adoptKept(ctx context.Context) error {
+	s := x.suite
+	hasIdle := func() bool {
+		return slices.ContainsFunc(s.idle, func(c *consumer) bool { return c.lane == x.Lane && c.pool == x.Pool && !c.IsDead() })
+	}
+	for s.defersWork && x.takesKept && rig.Locked(&s.mu, hasIdle) {
+		if _, err := x.start(ctx, len(x.used)+1, 0); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // workersAtFirst counts those that [execution.takeSteps] starts. A plan without steps gets them later, and has at least one.

@@ -60,7 +60,7 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 	var playing sync.RWMutex // a second look at a schedule may change what the suite believes
 	play := func(ctx context.Context, schedule *search.Schedule) error {
 		m := m
-		m.spares = s.sparesProcesses()
+		m.spares, m.takesKept = s.sparesProcesses(), true
 		m.inAnyLane = m.alone && atOnce > 1 && !schedule.IsRepeated() // it may have strayed because of another lane
 		playing.RLock()
 		o, err := s.playSchedule(ctx, races[schedule.Start], schedule, faults, m)

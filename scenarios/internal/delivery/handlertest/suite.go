@@ -68,6 +68,7 @@ type mode struct {
 	keepsWorkers bool                 // for the next plan, although they were new
 	keepsRows    bool                 // of the plan before
 	staffsAll    bool                 // its workers, although it has no steps yet
+	takesKept    bool                 // job workers that it has no step for, because schedules with two and three workers alternate
 	learnsPolls  bool
 	learnsJobs   bool
 	measuresJobs bool // their lease
