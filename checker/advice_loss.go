@@ -20,11 +20,14 @@ func (m *message) adviseOnLoss(l *model.DeliveryLog, acknowledged *delivery, mis
 	all := m.trails()
 	by := trailOf(all, acknowledged)
 	fault, failed := by.failure()
+	ofOwnRecord, metOwnRecord := adviseOnOwnRecord(by)
 	switch {
 	case m.wasOnlyReplayed(missing):
 		return adviseOnSharedKey()
 	case m.hasJob:
 		return cmp.Or(adviseOnQueueKeys(l, all), adviseOnLostJob(all))
+	case metOwnRecord && m.kind == "":
+		return ofOwnRecord
 	case failed:
 		return adviseOnIgnoredError(by, fault)
 	case m.kind != "": // the delivery need not be the one that lacks its effect

@@ -1,6 +1,7 @@
 package checker
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -86,6 +87,12 @@ func changedTwice(a, b trail) []ToldEvent {
 }
 
 func (r repetition) advise() advice {
+	if found, explains := r.adviseOnWriteAfterError(); explains {
+		return found
+	}
+	if found, explains := r.adviseOnRetryAfterRollback(); explains {
+		return found
+	}
 	stray, isStray := r.a.strayWrite()
 	switch {
 	case isStray && r.first.transaction && len(r.twice) == 1 && r.twice[0].request() == stray.request():
@@ -288,7 +295,8 @@ func (r repetition) adviseOnOverlap() advice {
 	case r.second.transaction && (r.deletion(a) != nil || r.deletion(b) != nil):
 		return both
 	case r.second.transaction && isSQL:
-		return both.so("Insert the record first, in the effect's transaction, and stop if that inserts nothing: a unique key makes the second worker wait.")
+		insertsFirst := both.so("Insert the record first, in the effect's transaction, and stop if that inserts nothing: a unique key makes the second worker wait.")
+		return cmp.Or(adviseOnUnlockedRow(a, b), insertsFirst)
 	case r.second.transaction:
 		return both.so("Check and write in one atomic step: a script, or a transaction that watches the key before it reads it.")
 	}

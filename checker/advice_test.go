@@ -37,6 +37,10 @@ func recordedAdvice() map[string][2]string {
 		"implicit_commit":            {`"CREATE TABLE`, "out of the transaction"},
 		"commits_all_at_return":      {"and then returned", "also when the loop returns"},
 		"commits_last_offset":        {"had just handled", "plus one"},
+		"unlocked_row":               {`same row with "SELECT "pay_booking"`, "Lock that row"},
+		"retry_without_rollback":     {"which kept both", "Roll back after an error"},
+		"retry_after_deadlock":       {`rolled "INSERT IGNORE INTO inbox`, "Roll back after an error"},
+		"retry_meets_mark":           {"met its own write", "Roll back after an error"},
 		"parks_after_attempts":       {"refused the event", "without a limit"},
 
 		// These logs leave several causes open.
