@@ -51,6 +51,7 @@ func allowedVariables() map[string]string {
 		"scenarios/internal/engine/statement.commits":       "a compiled pattern",
 		"scenarios/internal/engine/statement.rollsBack":     "a compiled pattern",
 		"scenarios/internal/output/report.byOption":         "a compiled pattern",
+		"scenarios/internal/output/report.searchBound":      "a compiled pattern",
 		"checker/page.capitals":                             "a compiled pattern",
 		"checker/page.cutOut":                               "a compiled pattern",
 		"checker.httpRequest":                               "a compiled pattern",

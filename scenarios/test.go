@@ -66,7 +66,7 @@ func Test(t *testing.T, h Harness, opts ...Option) {
 	if r.Verdict != checker.Pass {
 		t.Fatal(report.Failure(&r, c, kept))
 	}
-	t.Log(report.Summary(&r) + report.StepsInDoubt(&r))
+	t.Log(report.Summary(&r))
 }
 
 // logDeadRuns logs which earlier runs of this test died. Nobody reads the log of a test that passes without -v, so the next

@@ -79,7 +79,7 @@ func TestStoresAndPatterns(t *testing.T) {
 	for test, want := range map[string][]string{
 		"TestDedup":     {"dedup: pass, "},
 		"TestMemory":    {"TestMemory: pass, ", "retention=by-itself"},
-		"TestInbox":     {"TestInbox: pass, ", "not checked: Forever: "},
+		"TestInbox":     {"TestInbox: pass, ", `<th scope="row">Forever</th><td class="">a store that keeps each DONE message`},
 		"TestPostgres":  {"TestPostgres: pass, ", "capabilities: Fencer"},
 		"TestResponses": {"TestResponses: pass, complete, accepted risks: 2", "each replay was compared", "aged the server", "clock=server", "those of go-redis were off"},
 	} {
@@ -100,7 +100,7 @@ func TestStoresAndPatterns(t *testing.T) {
 		}
 		// Servers are killed, but never one that the caller has named.
 		own := strings.Contains(printed, "a private process")
-		if crashed := regexp.MustCompile(`effects counted under: .*server-crash`).MatchString(printed); own && !crashed || strings.Contains(printed, "(from EFFECTONCE_") && crashed {
+		if crashed := regexp.MustCompile(`(survived|tried): .*server crashes`).MatchString(printed); own && !crashed || strings.Contains(printed, "(from EFFECTONCE_") && crashed {
 			t.Errorf("%s: the server is the test's own: %v; it was killed: %v\n%s", test, own, crashed, printed)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
+	"github.com/effectonce/effectonce/scenarios/internal/output/report"
 	"github.com/effectonce/effectonce/scenarios/kafkatest"
 )
 
@@ -130,8 +131,8 @@ func TestPassNamesWhatKafkaNeverDid(t *testing.T) {
 		if !strings.Contains(strings.Join(r.Gaps, "; "), "gaps in offsets, aborted records") {
 			t.Fatalf("%s, with the gaps %q", r.Verdict, r.Gaps)
 		}
-		if warns := strings.HasPrefix(r.Gaps[0], "a restart before the first commit"); warns != (options != nil) {
-			t.Errorf("with %d options the first gap is %q", len(options), r.Gaps[0])
+		if warns := strings.Contains(report.Summary(&r), "a restart before the first commit"); warns != (options != nil) {
+			t.Errorf("with %d options the pass says:\n%s", len(options), report.Summary(&r))
 		}
 	}
 }

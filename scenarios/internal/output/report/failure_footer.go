@@ -15,7 +15,7 @@ import (
 func Failure(r *checker.Report, c *config.Config, kept string) string {
 	var b strings.Builder
 	b.WriteString(r.Explain())
-	b.WriteString(StepsInDoubt(r))
+	b.WriteString(stepsInDoubt(r))
 	if r.OfHandler() {
 		fmt.Fprintf(&b, "\n%s %s, seed %d", r.Scenario, r.Store, r.Seed)
 	} else {
@@ -45,6 +45,17 @@ func Failure(r *checker.Report, c *config.Config, kept string) string {
 		fmt.Fprintf(&b, "files:       %s\n", filepath.Dir(r.Files[0]))
 	}
 	return b.String()
+}
+
+// stepsInDoubt draws the first withdrawn violation that a doubt or the limit tells of. The page has all of them.
+func stepsInDoubt(r *checker.Report) string {
+	doubts := strings.Join(r.Doubts, "\n") + r.Limit
+	for i := range r.Withdrawn {
+		if w := &r.Withdrawn[i]; r.Verdict != checker.Violated && strings.Contains(doubts, w.Reason.Sentence) {
+			return "\n" + w.Explain()
+		}
+	}
+	return ""
 }
 
 func neverFailedAgain(r *checker.Report) bool {

@@ -132,7 +132,7 @@ func writeForPeople(r *checker.Report, f *runfolder.Folder) error {
 
 // End writes the last report of a run. A run that ended with an error leaves one, too, so that no gate takes it for a run
 // that never was; a violation that was found before counts more. A temporary folder stays only if keepFailed is set and
-// the run failed.
+// the run failed, or passed with a violation in doubt.
 func End(r *checker.Report, store string, failed error, c *config.Config, keepFailed bool) error {
 	if c.Folder == nil {
 		return nil
@@ -149,7 +149,8 @@ func End(r *checker.Report, store string, failed error, c *config.Config, keepFa
 			_ = os.Remove(path) // it is of a violation that was taken back, and the gate would judge it
 		}
 	}
-	if c.Out == "" && (!keepFailed || r.Verdict == checker.Pass || r.Verdict == "") {
+	isPlainPass := r.Verdict == checker.Pass && stepsInDoubt(r) == ""
+	if c.Out == "" && (!keepFailed || isPlainPass || r.Verdict == "") {
 		r.Files = nil
 		return errors.Join(err, c.Folder.End(false))
 	}

@@ -2,41 +2,131 @@ package report_test
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/output/report"
 )
 
-func TestSummaryFitsHalfScreen(t *testing.T) {
+func passOfInbox() checker.Report {
+	return checker.Report{
+		Store: "shop", Scenario: "handler", Verdict: checker.Pass, Completeness: checker.Complete, Seed: 7,
+		Counts:      checker.Counts{Plans: 79, Faults: 267},
+		HandWritten: []string{"the message came twice, one after the other", "a worker crashed right after the effect", `the reply to "COMMIT" was lost`},
+		NotReached:  []string{"two workers received the message at once"},
+		Search:      &checker.Search{Workers: 2, Starts: 4, Completed: &checker.SearchBound{Preemptions: 1, Faults: 1}},
+		Observed:    []string{"watched: orders"},
+		Gaps:        []string{"a long outage", "a panic (option RecoversPanics)", "a late duplicate (option RedeliveryWindow)"},
+	}
+}
+
+func TestSummaryOfCompletePass(t *testing.T) {
+	const want = `shop: pass, complete, 79 plans, 267 faults; seed 7
+  each message had its effect exactly once
+  survived: duplicates, crashes, lost replies
+  worth adding, if it applies: the option RedeliveryWindow, to check a late duplicate
+  the page lists what ran and what was not checked: file:///runs/report.html
+`
+	r := passOfInbox()
+	r.Files = []string{"/runs/report.html"}
+	if got := report.Summary(&r); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+func TestSummaryHasSixLinesAtMost(t *testing.T) {
 	for _, scenario := range []string{"handler", "stepped"} {
-		r := checker.Report{Store: "shop", Scenario: scenario, Verdict: checker.Pass, Completeness: checker.Partial, Missing: []string{"Fencer"}}
-		const each = 30
-		for i := range each {
-			r.HandWritten = append(r.HandWritten, fmt.Sprint("scene ", i))
-			r.Observed = append(r.Observed, fmt.Sprint("a measurement with the number ", i))
+		r := passOfInbox()
+		r.Scenario, r.Completeness, r.Counts.Takeovers = scenario, checker.Partial, 1
+		for i := range 30 {
 			r.Gaps = append(r.Gaps, fmt.Sprint("gap ", i))
 			r.Shortfalls = append(r.Shortfalls, checker.Shortfall{What: "too few plans", Tier: "concurrent"})
 		}
-		r.Shortfalls = append(r.Shortfalls, checker.Shortfall{What: "a doubt"})
-		next := "so add those that your store has: Fencer"
-		if r.OfHandler() {
-			r.Gaps, next = append(r.Gaps, "a late duplicate (option RedeliveryWindow)"), "so add those that apply: RedeliveryWindow"
+		r.Shortfalls = append(r.Shortfalls, checker.Shortfall{What: "a doubt\nof two lines"})
+		for _, risk := range model.Risks() {
+			r.Accepted = append(r.Accepted, checker.AcceptedRisk{Acceptance: model.Acceptance{Risk: risk}, Seen: "it came true"})
 		}
 		text := report.Summary(&r)
-		hidden := fmt.Sprintf("not checked: %d more", each-strings.Count(text, "not checked: gap"))
-		for _, want := range []string{"shop: pass, partial, ", "partial: a doubt", "the page has 29 more", "not checked: gap 0", "number 0", next, hidden, "EFFECTONCE_OUT"} {
+		wanted := []string{"shop: pass, partial, ", "partial: a doubt", "the page has 30 more", "tried: ", "scenarios.Complete()", "EFFECTONCE_OUT"}
+		for _, a := range r.Accepted {
+			wanted = append(wanted, a.String())
+		}
+		for _, want := range wanted {
 			if !strings.Contains(text, want) {
 				t.Errorf("want %q in\n%s", want, text)
 			}
 		}
-		if strings.Count(text, "\n") > 14 || strings.Contains(text, "scene 1") {
+		if strings.Count(text, "\n") > 6 || strings.Contains(text, "gap 0") {
 			t.Errorf("too long:\n%s", text)
 		}
-		r.Files = []string{"/runs/report.html"}
-		if text := report.Summary(&r); !strings.Contains(text, "/runs/report.html") || strings.Contains(text, "EFFECTONCE_OUT") {
-			t.Errorf("want the address of the page:\n%s", text)
+	}
+}
+
+func TestPartialSearchIsToldInPlainWords(t *testing.T) {
+	r := passOfInbox()
+	r.Scope = &checker.Scope{}
+	r.Search.Completed, r.Search.Why = nil, "the time budget ended"
+	r.Assess()
+	text := report.Summary(&r)
+	if !strings.Contains(text, "partial: the search did not complete, because the time budget ended") || strings.Contains(text, "preemption") {
+		t.Error(text)
+	}
+}
+
+func TestPassWithHarmHasOnlyTried(t *testing.T) {
+	for name, harm := range map[string]func(*checker.Report){
+		"doubt":     func(r *checker.Report) { r.Doubts = []string{"a doubt"} },
+		"withdrawn": func(r *checker.Report) { r.Withdrawn = make([]checker.Withdrawn, 1) },
+		"accepted":  func(r *checker.Report) { r.Accepted = make([]checker.AcceptedRisk, 1) },
+		"waived":    func(r *checker.Report) { r.Waivers = make([]checker.Waiver, 1) },
+	} {
+		r := passOfInbox()
+		harm(&r)
+		if text := report.Summary(&r); strings.Contains(text, "survived") || !strings.Contains(text, "tried: duplicates") {
+			t.Errorf("%s:\n%s", name, text)
+		}
+	}
+}
+
+func TestSummaryOfStoreNamesHarm(t *testing.T) {
+	const want = `shop: pass, 0 plans, 0 faults; seed 0
+  the checked invariants held; not promised, and violated: StaleClaimRefused (3 times of 4); effects without a guarantee were repeated or lost: unguarded
+  tried: crashes
+  worth adding, if your store can do it: the interface Fencer
+  the page lists what ran and what was not checked; EFFECTONCE_OUT=folder writes it
+`
+	r := checker.Report{
+		Store: "shop", Verdict: checker.Pass, Missing: []string{"Extender", "Fencer"},
+		Unchecked: []checker.UncheckedInvariant{{Invariant: model.StaleClaimRefused, Broken: 3, Of: 4}},
+		Matrix: checker.Matrix{
+			{FaultClass: "worker-crash", EffectMode: "unguarded", Messages: 9, Faults: 2, Extra: 1},
+			{FaultClass: "network", Messages: 9},
+			{FaultClass: "server-crash", NotTried: "the server is not the test's own"},
+		},
+	}
+	if got := report.Summary(&r); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+// The summary has no room for the steps, so they must outlive a test without EFFECTONCE_OUT.
+func TestPassInDoubtKeepsItsPage(t *testing.T) {
+	const seen = "When a worker crashed, the effect happened 2 times."
+	for doubt, isKept := range map[string]bool{seen + " It did not happen again": true, "the lease may be longer": false} {
+		c, parent := &config.Config{Test: t.Name()}, t.TempDir()
+		testharness.Must(t, report.Begin(c, "shop", t.Name(), parent))
+		r := passOfInbox()
+		r.Doubts, r.Withdrawn = []string{doubt}, []checker.Withdrawn{{Reason: checker.Reason{Sentence: seen}}}
+		testharness.Must(t, report.End(&r, "shop", nil, c, true))
+		page, _ := os.ReadFile(filepath.Join(c.Folder.Path, "report.html"))
+		if strings.Contains(string(page), "Seen, but not held") != isKept || strings.Contains(report.Summary(&r), "file://") != isKept {
+			t.Errorf("want a page: %t\n%s", isKept, report.Summary(&r))
 		}
 	}
 }

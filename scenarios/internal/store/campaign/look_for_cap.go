@@ -45,7 +45,7 @@ func (g *Campaign) lookForCap(ctx context.Context, total *Totals) (err error) {
 	r.History.Seed = g.Config.Seed
 	if j := r.Judge(new(checker.Judge)); j.Verdict != checker.Pass {
 		total.failure = &diagnose.Failure{Plan: p, Result: r, Judgement: j}
-	} else if r.Flood.Witness != nil { // a summary shows only the first gaps
+	} else if r.Flood.Witness != nil { // a cap that was seen is a measurement
 		total.observed = append(total.observed, r.Flood.Gap())
 	} else {
 		total.gaps = append(total.gaps, secrets.Hide(r.Flood.Gap()))

@@ -1,0 +1,83 @@
+package report
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/effectonce/effectonce/checker"
+)
+
+// survived names the kinds of trouble that the run has shown. If a plan went wrong and the test passed all the same, any of them
+// may have been the cause, so they count only as tried.
+func survived(r *checker.Report) []string {
+	troubles := troublesOfStore(r)
+	if r.OfHandler() {
+		troubles = troublesInScenes(r.HandWritten)
+	}
+	switch {
+	case troubles == nil:
+		return nil
+	case sawHarm(r):
+		return []string{"tried: " + strings.Join(troubles, ", ")}
+	}
+	return []string{"survived: " + strings.Join(troubles, ", ")}
+}
+
+func sawHarm(r *checker.Report) bool {
+	isBroken := slices.ContainsFunc(r.Unchecked, func(u checker.UncheckedInvariant) bool { return u.Broken > 0 })
+	return isBroken || len(r.Doubts)+len(r.Withdrawn)+len(r.Accepted)+len(r.Waivers) > 0
+}
+
+// troublesInScenes goes by the titles. A report lists a scene only if its log has shown the situation.
+func troublesInScenes(titles []string) (names []string) {
+	for _, trouble := range []struct{ name, pattern string }{
+		{"duplicates", `^the message came twice|^the same message was in the`},
+		{"races", `^two workers received|another (one|consumer) got the message`},
+		{"crashes", `^(a worker|the consumer|the relay) crashed`},
+		{"shutdowns", `^the program shut down|was asked to end`},
+		{"stalls", `^a (worker|consumer|job) stood still|^(a message|one of two relays) was slow`},
+		{"failed effects", `^the (effect|handler) failed`},
+		{"lost requests", `^the request .+ was lost$| to the database was lost$`},
+		{"lost replies", `^the (reply to .+|ack of a publish) was lost$`},
+		{"server errors", `^the (server|database) failed`},
+		{"outages", `^an outage began|^the database was unreachable`},
+		{"broker faults", `^a commit was refused|^an ack was lost|^the broker (refused|failed)`},
+		{"late commits", `^two writers committed out of order`},
+		{"a server crash", `^the (server|database) crashed`},
+	} {
+		if slices.ContainsFunc(titles, regexp.MustCompile(trouble.pattern).MatchString) {
+			names = append(names, trouble.name)
+		}
+	}
+	return names
+}
+
+// troublesOfStore leaves out the class of handler errors, which may have run without a failed effect.
+func troublesOfStore(r *checker.Report) (names []string) {
+	isSearched := r.Search != nil && r.Search.Completed != nil
+	if isSearched || r.Lockstep != nil && r.Lockstep.Overlaps > 0 {
+		names = append(names, "races")
+	}
+	if r.Counts.Takeovers > 0 {
+		names = append(names, "takeovers")
+	}
+	for _, trouble := range []struct{ name, class string }{
+		{"redeliveries", "broker"},
+		{"crashes", "worker-crash"},
+		{"stalls", "stalled-worker"},
+		{"lost requests or replies", "request"},
+		{"wrong clocks", "clock"},
+		{"bad networks", "network"},
+		{"server crashes", "server-crash"},
+		{"failovers", "failover"},
+	} {
+		isHit := func(c checker.MatrixCell) bool {
+			return c.FaultClass == trouble.class && c.NotTried == "" && c.Messages > 0 && c.Faults > 0
+		}
+		if slices.ContainsFunc(r.Matrix, isHit) {
+			names = append(names, trouble.name)
+		}
+	}
+	return names
+}
