@@ -217,7 +217,7 @@ func (s completesByKey) CommitEffect(ctx context.Context, consumer, id string, _
 // The plan in scenarios/manual/failures.md must have the printed outcome with such a store.
 func TestFailureOfStoreIsReal(t *testing.T) {
 	readme := readText(t, "scenarios/manual/failures.md")
-	plan, found := betweenWords(printed(readme, "run again:"), "EFFECTONCE_PLAN='", "'")
+	plan, found := betweenWords(readme, "EFFECTONCE_PLAN='", "'")
 	if !found {
 		t.Fatal("scenarios/manual/failures.md has no plan to run again")
 	}
@@ -297,14 +297,4 @@ func optionNames(t *testing.T) []string {
 		}
 	}
 	return names
-}
-
-// printed returns the rest of the line after a label.
-func printed(out, label string) string {
-	_, after, found := strings.Cut(out, label)
-	if !found {
-		return ""
-	}
-	line, _, _ := strings.Cut(after, "\n")
-	return strings.TrimSpace(line)
 }

@@ -124,12 +124,14 @@ func TestPrintedCommandsReproduceFailure(t *testing.T) {
 	}
 	s.reproduces(first, first, "run again:")
 	more := readFile(t, filepath.Join(printed(first, "files:"), "commands.txt"))
+	s.reproduces(first, more, "run again:")
 	s.reproduces(first, more, "same seed:")
 	s.reproduces(first, more, "judge again:")
 	kept, err := filepath.Glob(filepath.Join(s.dir, "testdata", "effectonce", "TestDedup", "DoneStaysDone-*.txt"))
 	if err != nil || len(kept) != 1 || !strings.Contains(first, "kept:        testdata") {
 		t.Errorf("kept %q, %v:\n%s", kept, err, first)
 	}
+	s.expect(printed(first, "run again:")+" -skip TestDedup", 1, "no tests to run")
 }
 
 // Go's test cache must notice a changed setting. It does so only for variables that the test has read with os.Getenv.

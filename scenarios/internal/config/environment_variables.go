@@ -64,9 +64,12 @@ func (c *Config) setKeep(value string) {
 	}
 }
 
+// InCI reports whether the test runs on a machine of a CI system.
+func InCI() bool { return !slices.Contains([]string{"", "false", "0"}, os.Getenv("CI")) }
+
 // notKeptInCI is the reason why failing plans are not written in CI, where nobody would commit them; empty: this is no CI.
 func notKeptInCI() string {
-	if v := os.Getenv("CI"); v == "" || v == "false" || v == "0" {
+	if !InCI() {
 		return ""
 	}
 	return "this is CI; run it again on your machine, and it is kept there"

@@ -93,7 +93,8 @@ func TestKeptPlansAreReadInCI(t *testing.T) {
 func TestLongKeptPlanShrinks(t *testing.T) {
 	dir := t.TempDir()
 	write(t, dir, "long.txt", twice+strings.Repeat("clock by=1s; ", 30)+"end 33")
-	if out, _ := testOfUser(t, dir, "broken store"); !strings.Contains(out, "long.txt") || strings.Contains(out, "clock by=1s") {
+	out, _ := testOfUser(t, dir, "broken store", "CI=true") // there the command has the plan
+	if !strings.Contains(out, "long.txt") || !strings.Contains(out, "effectonce plan 1") || strings.Contains(out, "clock by=1s") {
 		t.Errorf("the plan has not shrunk:\n%s", out)
 	}
 }

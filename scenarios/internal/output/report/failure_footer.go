@@ -22,7 +22,7 @@ func Failure(r *checker.Report, c *config.Config, kept string) string {
 		fmt.Fprintf(&b, "\nstore %s, tier %s, seed %d, %d plans before it", r.Store, r.Scenario, r.Seed, max(0, r.Counts.Plans-1))
 	}
 	if r.Replay != "" {
-		fmt.Fprintf(&b, "; the plan below failed %s times when run again", r.Replay)
+		fmt.Fprintf(&b, "; the plan failed %s times when run again", r.Replay)
 	}
 	b.WriteByte('\n')
 	if len(r.Reasons) > 0 && !r.OfHandler() {
@@ -37,7 +37,7 @@ func Failure(r *checker.Report, c *config.Config, kept string) string {
 	if path := fileOf(r, outputFile); path != "" {
 		fmt.Fprintf(&b, "its output:  %s\n", path)
 	}
-	if command := replayCommand(r, c); command != "" {
+	if command := shortCommand(r, c); command != "" {
 		fmt.Fprintf(&b, "run again:   %s\n", command)
 	}
 	b.WriteString(noteOwnFlags() + kept)

@@ -27,6 +27,7 @@ const (
 	traceFile   = "trace.json"
 
 	commandsFile = "commands.txt" // only if a test has found a violation
+	scriptFile   = "again.sh"     // only if a test has a plan to run again
 )
 
 // Begin makes the folder of a run. name is the test, or the store of a run without a test. The report in the folder says
@@ -94,6 +95,12 @@ func write(r *checker.Report, c *config.Config, f *runfolder.Folder) error {
 		r.Files = append(r.Files, filepath.Join(f.Path, file))
 	}
 	r.RunAgain = replayCommand(r, c)
+	if variables, hasPlan := variablesOfPlan(r, c); hasPlan && c.Test != "" {
+		if err := f.Write(scriptFile, []byte(shellScript(c, variables))); err != nil {
+			return err
+		}
+		r.Files = append(r.Files, filepath.Join(f.Path, scriptFile))
+	}
 	if c.Test != "" && r.Verdict == checker.Violated {
 		if err := f.Write(commandsFile, []byte(moreCommands(r, c))); err != nil {
 			return err
@@ -144,7 +151,7 @@ func End(r *checker.Report, store string, failed error, c *config.Config, keepFa
 		last.Withdrawn = r.Withdrawn
 	}
 	err := write(last, c, c.Folder)
-	for _, file := range []string{planFile, historyFile, outputFile, traceFile, commandsFile} {
+	for _, file := range []string{planFile, historyFile, outputFile, traceFile, commandsFile, scriptFile} {
 		if path := filepath.Join(c.Folder.Path, file); err == nil && !slices.Contains(last.Files, path) {
 			_ = os.Remove(path) // it is of a violation that was taken back, and the gate would judge it
 		}

@@ -13,17 +13,34 @@ import (
 // maxPastedPlan is the longest plan that a command contains. A shell takes words of up to 128 KiB, but nobody reads that.
 const maxPastedPlan = 32 << 10
 
-// replayCommand is the shell command that runs the plan of a report again. It is empty if the report has no plan.
+// replayCommand is the shell command that runs the plan of a report again, also on another machine. It is empty if the report has
+// no plan.
 func replayCommand(r *checker.Report, c *config.Config) string {
+	variables, hasPlan := variablesOfPlan(r, c)
+	if !hasPlan {
+		return ""
+	}
+	return shellCommand(c, variables)
+}
+
+// shortCommand names the script in the run's folder. The reader of a CI log lacks that file, and gets the whole command.
+func shortCommand(r *checker.Report, c *config.Config) string {
+	if path := fileOf(r, scriptFile); path != "" && !config.InCI() {
+		return "sh " + shellWord(path)
+	}
+	return replayCommand(r, c)
+}
+
+func variablesOfPlan(r *checker.Report, c *config.Config) (variables string, hasPlan bool) {
 	p, err := plan.Parse(r.Plan)
 	if err != nil {
-		return ""
+		return "", false
 	}
 	text := "'" + p.OneLine() + "'"
 	if path := fileOf(r, planFile); len(text) > maxPastedPlan && path != "" {
 		text = shellWord(path)
 	}
-	return shellCommand(c, c.WorkersVariable(p.Tier)+"EFFECTONCE_PLAN="+text+" ")
+	return c.WorkersVariable(p.Tier) + "EFFECTONCE_PLAN=" + text + " ", true
 }
 
 // fileOf returns the path of one of the report's files. It is empty if the run has not written it.
@@ -59,5 +76,5 @@ func noteOwnFlags() string {
 	if len(flags) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("             (this run had the test's own flags %s; add them before the |)\n", strings.Join(flags, " "))
+	return fmt.Sprintf("             (this run had the test's own flags %s; add them after %s, or before the first |)\n", strings.Join(flags, " "), scriptFile)
 }

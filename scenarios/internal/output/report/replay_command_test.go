@@ -30,7 +30,18 @@ func TestFailureOfStoreNamesHarm(t *testing.T) {
 	}
 }
 
-// The page comes first, as a link, and no line but "run again:" is longer than a screen.
+// The files of a run stay on its machine.
+func TestCommandNamesFileOutsideCI(t *testing.T) {
+	r := &checker.Report{Plan: "effectonce plan 1; worker w1 zone=0; end 0", Files: []string{"/tmp/a run/" + scriptFile}}
+	for ci, want := range map[string]string{"": "sh '/tmp/a run/again.sh'\n", "true": "env EFFECTONCE_PLAN='" + r.Plan + "' go test "} {
+		t.Setenv("CI", ci)
+		if text := Failure(r, &config.Config{Test: "TestX"}, ""); !strings.Contains(text, "run again:   "+want) {
+			t.Errorf("with CI=%s, want %q:\n%s", ci, want, text)
+		}
+	}
+}
+
+// The page comes first, as a link.
 func TestFailureEndsWithPageAndOneCommand(t *testing.T) {
 	folder := "/tmp/a run/"
 	r := &checker.Report{Plan: "effectonce plan 1; worker w1 zone=0; end 0", Files: []string{folder + commandsFile, folder + historyFile, folder + pageFile}}

@@ -11,20 +11,36 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 )
 
-// onlyIfPassed makes the exit status of a command 0 only if the kit has printed a pass and go test "ok". go test alone also
-// exits with 0 if no test ran, because the test was renamed or skipped.
-const onlyIfPassed = `awk '1; /: pass, /{p=1} /^ok/{k=p} END{exit 1-k}'`
+// onlyIfPassed reads the output of go test. Its exit status is 0 only if the kit has printed a pass, and go test "ok". go test alone
+// also exits with 0 if no test ran, because the test was renamed or skipped. With -z, the pattern spans lines.
+const onlyIfPassed = `grep -qz ': pass, .*PASS.*ok  '`
 
 const defaultTimeout = "10m0s" // of go test
 
 // shellCommand runs this test alone, with some variables. It works in every folder of the module, in sh, bash, zsh and fish.
 func shellCommand(c *config.Config, variables string) string {
+	return goTest(c, variables) + " | tee -a /dev/stderr | " + onlyIfPassed
+}
+
+// shellScript is [shellCommand] as a file. It avoids /dev/stderr, which cannot be opened if it is a socket.
+func shellScript(c *config.Config, variables string) string {
+	return `#!/bin/sh
+# Run this in any folder of the module. Arguments go to go test.
+# The exit status is 0 only if the test ran and passed.
+log=$(mktemp) || exit
+trap 'rm -f "$log"' EXIT
+` + goTest(c, variables) + ` "$@" | tee "$log"
+` + onlyIfPassed + ` "$log"
+`
+}
+
+func goTest(c *config.Config, variables string) string {
 	words := []string{"env " + variables + "go test"}
 	words = append(words, buildFlags()...)
 	if f := flag.Lookup("test.timeout"); f != nil && f.Value.String() != defaultTimeout {
 		words = append(words, "-timeout="+f.Value.String())
 	}
-	words = append(words, "-count=1 -v -run", shellWord(config.RunPattern(c.Test)), shellWord(cmp.Or(c.Package, ".")), "|", onlyIfPassed)
+	words = append(words, "-count=1 -v -run", shellWord(config.RunPattern(c.Test)), shellWord(cmp.Or(c.Package, ".")))
 	return strings.Join(words, " ")
 }
 

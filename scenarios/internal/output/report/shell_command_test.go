@@ -1,7 +1,9 @@
 package report
 
 import (
+	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -56,22 +58,32 @@ func TestShellsKeepPlan(t *testing.T) {
 	}
 }
 
-// go test alone exits with 0 if no test ran. The command must not.
+// go test alone exits with 0 if no test ran. The command and the script must not.
 func TestOnlyPassExitsWithZero(t *testing.T) {
 	const pass, ok = "    shop_test.go:9: shop: pass, 1 plans\n", "ok  \texample.com/shop\t0.1s\n"
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "go"), []byte("#!/bin/sh\nprintf %s \"$OUTPUT\"\n"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", dir+string(os.PathListSeparator)+os.Getenv("PATH"))
+	c := &config.Config{Test: "TestShop"}
 	for output, want := range map[string]bool{
-		"=== RUN   TestShop\n" + pass + "--- PASS: TestShop (0.00s)\nPASS\n" + ok:       true,
-		"testing: warning: no tests to run\nPASS\nok  \tshop\t0.1s [no tests to run]\n": false,
-		"--- SKIP: TestShop (0.00s)\n    shop_test.go:7: no server\nPASS\n" + ok:        false,
-		pass + "    shop_test.go:10: another check\nFAIL\nFAIL\tshop\t0.1s\n":           false,
-		"?   \tshop\t[no test files]\n":                                                 false,
-		"":                                                                              false,
+		"=== RUN   TestShop\n" + pass + "--- PASS: TestShop (0.00s)\nPASS\n" + ok:           true,
+		pass + "--- PASS: TestShop (0.00s)\nPASS\nthe end of TestMain\n" + ok:               true,
+		"testing: warning: no tests to run\nPASS\nok  \tshop\t0.1s [no tests to run]\n":     false,
+		"--- SKIP: TestShop (0.00s)\n    shop_test.go:7: no server\nPASS\n" + ok:            false,
+		"--- PASS: TestShop (0.00s)\nPASS\n" + ok:                                           false,
+		pass + "    shop_test.go:10: another check\nFAIL\nFAIL\tshop\t0.1s\n":               false,
+		pass + "--- PASS: TestShop (0.00s)\nPASS\nleaked goroutines\nFAIL\tbooking\t0.1s\n": false,
+		"?   \tshop\t[no test files]\n":                                                     false,
+		"":                                                                                  false,
 	} {
-		cmd := exec.Command("sh", "-c", onlyIfPassed)
-		cmd.Stdin = strings.NewReader(output)
-		printed, err := cmd.Output()
-		if string(printed) != output || (err == nil) != want {
-			t.Errorf("%v, printed %q; want exit status 0: %v, after\n%s", err, printed, want, output)
+		t.Setenv("OUTPUT", output)
+		for _, command := range []string{shellCommand(c, ""), shellScript(c, "")} {
+			printed, err := exec.Command("sh", "-c", command).CombinedOutput()
+			if string(printed) != output || (err == nil) != want {
+				t.Errorf("%s\n%v, printed %q; want exit status 0: %v, after\n%s", command, err, printed, want, output)
+			}
 		}
 	}
 }
