@@ -13,14 +13,15 @@ import (
 func (r *result) markdown() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# effectonce: %s\n\n%s\n", r.outcome, r.countOutcomes())
-	if len(r.rows) > 0 {
+	shown := foldFailures(r.rows)
+	if len(shown) > 0 {
 		b.WriteString("\n")
-		r.table(&b)
+		table(&b, shown)
 	}
 	section(&b, "Missing or unreadable reports", codeLines(r.unusable))
 	section(&b, "Rules that are not met", append(codeLines(r.expired), r.each(func(w *row) []string { return codeLines(w.objections) })...))
-	for i := range r.rows {
-		r.rows[i].failure(&b)
+	for i := range shown {
+		shown[i].failure(&b)
 	}
 	if r.baseline != nil {
 		r.baseline.markdown(&b)
@@ -123,8 +124,8 @@ func (w *row) failure(b *strings.Builder) {
 		return
 	}
 	if len(w.failed) > 0 {
-		for i := range w.failed {
-			w.failed[i].failure(b)
+		for _, shard := range foldFailures(w.failed) {
+			shard.failure(b)
 		}
 		return
 	}
@@ -140,6 +141,7 @@ func (w *row) failure(b *strings.Builder) {
 	if len(w.running) > 0 {
 		fmt.Fprintf(b, "\nThe plans that ran last, one on each line. To run one again, set `EFFECTONCE_PLAN` to it:\n\n%s", codeBlock(strings.Join(w.running, "\n")))
 	}
+	w.listRepeats(b)
 }
 
 // runAgain shows the report's command. It shows the plan instead if the command is too long for the summary, or if it names a file on
@@ -193,12 +195,17 @@ func (w *row) test() string {
 	return inlineCode(w.report.Test) + " of " + inlineCode(w.report.Package) + shard
 }
 
-// each collects lines from all reports and puts the report's name before each line.
+// each collects lines from all reports and puts the report's name before each line. The runs of one test share equal lines.
 func (r *result) each(lines func(*row) []string) []string {
 	var all []string
+	listed := map[string]bool{}
 	for i := range r.rows {
 		for _, line := range lines(&r.rows[i]) {
-			all = append(all, r.rows[i].name()+": "+line)
+			line = r.rows[i].name() + ": " + line
+			if !listed[line] {
+				all = append(all, line)
+			}
+			listed[line] = true
 		}
 	}
 	return all

@@ -32,7 +32,7 @@ func columns() []column {
 		}},
 		{"operations", "--:", true, func(w *row) string { return strconv.Itoa(w.report.Counts.Operations) }},
 		{"takeovers", "--:", true, func(w *row) string { return strconv.Itoa(w.report.Counts.Takeovers) }},
-		{"faults", "--:", false, func(w *row) string { return strconv.Itoa(w.report.Counts.Faults) }},
+		{"faults", "--:", false, func(w *row) string { return strconv.Itoa(w.faults()) }},
 		{"effects 0 / 1 / 2+", "--:", true, func(w *row) string {
 			e := w.report.Effects
 			return fmt.Sprintf("%d / %d / %d", e.None, e.Once, e.More)
@@ -45,14 +45,14 @@ func columns() []column {
 			}
 			return inlineCodes(names)
 		}},
-		{"seed", "--:", false, func(w *row) string { return strconv.FormatUint(w.report.Seed, 10) }},
+		{"seed", "--:", false, (*row).seedsCell},
 	}
 }
 
-// table writes one line for each report. Without a store, the columns of stores are left out.
-func (r *result) table(b *strings.Builder) {
+// table writes one line for each row. Without a store, the columns of stores are left out.
+func table(b *strings.Builder, rows []row) {
 	shown := columns()
-	if !slices.ContainsFunc(r.rows, func(w row) bool { return !w.report.OfHandler() }) {
+	if !slices.ContainsFunc(rows, func(w row) bool { return !w.report.OfHandler() }) {
 		shown = slices.DeleteFunc(shown, func(c column) bool { return c.ofStores })
 	}
 	line := func(cell func(column) string) {
@@ -66,8 +66,8 @@ func (r *result) table(b *strings.Builder) {
 		b.WriteString("|" + c.rule)
 	}
 	b.WriteString("|\n")
-	for i := range r.rows {
-		w := &r.rows[i]
+	for i := range rows {
+		w := &rows[i]
 		line(func(c column) string {
 			if c.ofStores && w.report.OfHandler() {
 				return "-"

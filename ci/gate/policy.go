@@ -98,6 +98,7 @@ type row struct {
 	objections []string // the rules that it breaks
 	shards     int      // see [input.shards]
 	failed     []row    // see [input.failed]
+	repeats    []row    // see [foldFailures]
 }
 
 // result is the content of the summary.
