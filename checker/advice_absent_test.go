@@ -41,6 +41,13 @@ func committingAtError(l *model.DeliveryLog) {
 	}
 }
 
+// inBatch gives the worker a second message. The log has the statements of a batch under its first message.
+func inBatch(l *model.DeliveryLog) {
+	second := l.Events[0]
+	second.Message++
+	l.Events = slices.Insert(l.Events, 1, second)
+}
+
 // Each log still shows its violation, but the remedy of the recorded one would not be sure to mend it.
 func TestRemedyNeedsItsEvidence(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -60,6 +67,8 @@ func TestRemedyNeedsItsEvidence(t *testing.T) {
 		"the mark is committed first":       {"retry_meets_mark", committingAtError},
 		"an equal insert without an error":  {"retry_meets_mark", dropping(model.ServerError)},
 		"the second insert failed, too":     {"retry_meets_mark", replacing("(?) → OK, 0 rows affected", "(?) → error 1021: disk full")},
+		"the writes are those of a batch":   {"retry_without_rollback", inBatch},
+		"the marks are those of a batch":    {"retry_meets_mark", inBatch},
 		"the rollback took no write":        {"retry_after_deadlock", replacing("INSERT IGNORE INTO inbox VALUES (?) → OK, 1 row affected", "SELECT 1 → 1 row: 1")},
 	} {
 		l := recordedLog(t, c.log)

@@ -20,7 +20,7 @@ func (m *message) adviseOnLoss(l *model.DeliveryLog, acknowledged *delivery, mis
 	all := m.trails()
 	by := trailOf(all, acknowledged)
 	fault, failed := by.failure()
-	ofOwnRecord, metOwnRecord := adviseOnOwnRecord(by)
+	ofOwnRecord, metOwnRecord := adviseOnOwnRecord(l, by)
 	switch {
 	case m.wasOnlyReplayed(missing):
 		return adviseOnSharedKey()

@@ -24,7 +24,7 @@ func (r repetition) adviseOnWriteAfterError() (found advice, explains bool) {
 			copies = append(copies, e)
 		}
 	}
-	if copies == nil || !r.second.transaction {
+	if copies == nil || !r.second.transaction || r.a.isInBatch(r.log) {
 		return advice{}, false
 	}
 	first, last := copies[0], copies[len(copies)-1]
@@ -56,7 +56,10 @@ func (r repetition) adviseOnRetryAfterRollback() (found advice, explains bool) {
 }
 
 // adviseOnOwnRecord is for a retry that has skipped the work, because it met the insert of the attempt before.
-func adviseOnOwnRecord(by trail) (found advice, explains bool) {
+func adviseOnOwnRecord(l *model.DeliveryLog, by trail) (found advice, explains bool) {
+	if by.isInBatch(l) {
+		return advice{}, false
+	}
 	requests := by.requests()
 	for i, first := range requests {
 		if first.Transaction == 0 || first.verb() != "INSERT" || !first.isChange() {
@@ -73,6 +76,14 @@ func adviseOnOwnRecord(by trail) (found advice, explains bool) {
 		}
 	}
 	return advice{}, false
+}
+
+// isInBatch reports whether the worker had another message at the same time. Equal statements may then be for different messages.
+func (t trail) isInBatch(l *model.DeliveryLog) bool {
+	return slices.ContainsFunc(messagesOf(l), func(m *message) bool {
+		isBeside := func(d *delivery) bool { return d.worker == t.worker && d.overlaps(t.delivery) }
+		return m.number != t.events[0].Message && slices.ContainsFunc(m.inOrder(), isBeside)
+	})
 }
 
 // metItsKey reports whether an insert has changed nothing because its row exists.
