@@ -70,8 +70,8 @@ func (m *message) repeatsFollowLateWorker(l *model.DeliveryLog) bool {
 			if one.delivery == other.delivery { // one worker has run the job twice
 				return one.isJob && late.unseats(one, r.second.at, l.Lease)
 			}
-			return late.delivery != other.delivery && late.unseats(one, other.firstAsks(), l.Lease) ||
-				late.delivery != one.delivery && late.unseats(other, one.firstAsks(), l.Lease)
+			return late.delivery != other.delivery && late.unseats(one, other.asksBefore(r.second.at), l.Lease) ||
+				late.delivery != one.delivery && late.unseats(other, one.asksBefore(r.first.at), l.Lease)
 		}) {
 			return false
 		}
@@ -79,12 +79,15 @@ func (m *message) repeatsFollowLateWorker(l *model.DeliveryLog) bool {
 	return true
 }
 
-// firstAsks returns the time of the first request; zero: there is none.
-func (t trail) firstAsks() time.Duration {
-	if all := t.requests(); all != nil {
-		return all[0].At
+// asksBefore returns when a delivery has asked for the message whose effect it then had; zero: it has no request. The log of a job may
+// begin with a sweep, so its last pop counts.
+func (t trail) asksBefore(effect time.Duration) (at time.Duration) {
+	for i, e := range t.requests() {
+		if i == 0 || t.isJob && e.At <= effect && strings.HasSuffix(e.verb(), "POP") && e.isChange() {
+			at = e.At
+		}
 	}
-	return 0
+	return at
 }
 
 // unseats reports whether a delivery has changed the data after its lease, between the claim of its successor and the time at which
@@ -107,10 +110,14 @@ func mayDropJob(l *model.DeliveryLog, keys []string) bool {
 	isJob := map[deliveryID]bool{}
 	atQueue := map[deliveryID]*ToldEvent{} // the last step of a job, if that is a request to the keys
 	hasTaken := map[int]bool{}             // by worker
+	isEnding := map[deliveryID]bool{}      // its worker shuts down, and its pop may be answered after that
 	isQueued := false
 	for i := range l.Events {
 		e := &ToldEvent{DeliveryEvent: l.Events[i]}
 		id := deliveryID{e.Message, e.Delivery}
+		if e.What == model.NetworkBroken { // the log may have it between a request and its loss
+			continue
+		}
 		last := atQueue[id]
 		delete(atQueue, id)
 		switch e.What {
@@ -123,7 +130,11 @@ func mayDropJob(l *model.DeliveryLog, keys []string) bool {
 			isQueued = isQueued || e.isChange()
 			if isJob[id] {
 				atQueue[id] = e
-				hasTaken[e.Worker] = hasTaken[e.Worker] || e.mayRemove() && e.isChange()
+				takes := e.mayRemove() && e.isChange()
+				if takes && isEnding[id] {
+					return true
+				}
+				hasTaken[e.Worker] = hasTaken[e.Worker] || takes
 			}
 		case model.LostRequest, model.LostReply, model.ServerError:
 			if last == nil || httpRequest.MatchString(e.Detail) || e.Detail == model.ProviderUnavailable {
@@ -136,6 +147,7 @@ func mayDropJob(l *model.DeliveryLog, keys []string) bool {
 			if hasTaken[e.Worker] {
 				return true
 			}
+			isEnding[id] = e.What == model.ContextEnded
 		}
 	}
 	return false

@@ -50,12 +50,18 @@ func TestLateJobExcusesSecondRunOfItsSuccessor(t *testing.T) {
 		begins     = enqueuer + "delivered; " + enqueuer + "acknowledged; " + late + "job-begins; " + late + claims + late + "stands-before-effect; "
 		passes     = enqueuer + `time-passes "1m"; `
 		runs       = next + "job-begins; " + next + claims + next + "effect; "
+		third      = "m1 delivery=1003 w3 "
+		sweeps     = third + "job-begins; " + third + `statement "RPUSH jobs ? → 1"; `
+		pops       = third + `statement "BLPOP jobs ? → a value, a value"; `
+		repeats    = third + "effect; " + enqueuer + `risk-accepted "LateWorker"`
 		again      = next + claims + next + "effect; " + enqueuer + `risk-accepted "LateWorker"`
 	)
 	checkRules(t, judgedLoop, []ruleCase{
 		{"late write", begins + passes + runs + late + claims + again, rulePass},
 		{"write within the lease", begins + runs + late + claims + again, ruleDoubled},
 		{"no late write", begins + passes + runs + again, ruleDoubled},
+		{"the sweeper pops it after the late write", begins + passes + sweeps + runs + late + claims + pops + repeats, rulePass},
+		{"the sweeper pops it before the late write", begins + passes + sweeps + runs + pops + late + claims + repeats, ruleDoubled},
 	})
 }
 
@@ -81,12 +87,15 @@ func TestQueueLosesJobExcusesOnlyItsLoss(t *testing.T) {
 		{"not accepted", enqueues + pops + crashes + isOverdue, ruleLost},
 		{"crash after the pop", enqueues + pops + crashes + accepts("jobs"), rulePass},
 		{"shutdown after the pop", enqueues + pops + worker + "context-ended; " + accepts("jobs"), rulePass},
+		{"pop during a shutdown", enqueues + begins + "context-ended; " + worker + `statement "BRPOP jobs ? → a value, a value"; ` + accepts("jobs"), rulePass},
+		{"pop by the next process", enqueues + "m1 delivery=1 w2 context-ended; " + pops + accepts("jobs"), ruleLost},
 		{"lost reply to the pop", enqueues + pops + worker + `reply-lost "brpop"; ` + accepts("j*s"), rulePass},
 		{"another queue", enqueues + pops + crashes + accepts("job", "mail*"), ruleLost},
 		{"crash of another worker", enqueues + pops + enqueuer + "worker-crashed; " + accepts("jobs"), ruleLost},
 		{"fault at another key", enqueues + pops + failsAtOther + accepts("jobs"), ruleLost},
 		{"fault at a named key", enqueues + pops + failsAtOther + accepts("jobs", "job:*"), rulePass},
-		{"outage at a named key", enqueues + pops + worker + `network-broken "outage"; ` + failsAtOther + accepts("jobs", "job:*"), rulePass},
+		{"outage at a named key", enqueues + pops + worker + `statement "HGET job:<m1> ? → no reply"; ` + worker + `network-broken "outage"; ` +
+			worker + `request-lost "hget"; ` + accepts("jobs", "job:*"), rulePass},
 		{"failed effect", enqueues + pops + worker + "effect-fails; " + accepts("jobs"), ruleLost},
 		{"lost response of the provider", enqueues + pops + worker + `reply-lost "POST /mail"; ` + accepts("jobs"), ruleLost},
 		{"no fault", enqueues + pops + accepts("jobs"), ruleLost},

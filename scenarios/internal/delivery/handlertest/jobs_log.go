@@ -128,6 +128,9 @@ func (b *background) job(message int, at time.Time) int {
 		if b.outage != "" {
 			b.log(message, instance.Event{At: at, What: model.NetworkBroken, Detail: b.outage})
 		}
+		if b.consumer.IsShuttingDown() {
+			b.log(message, instance.Event{At: at, What: model.ContextEnded})
+		}
 	}
 	return b.jobs[message]
 }

@@ -37,7 +37,7 @@ func (s *suite) tellNewestOffset(ctx context.Context, r *checker.Report) {
 	case err != nil:
 		s.NotChecked(fmt.Sprintf("where the loop begins in a group without a commit (%v)", err))
 	case skips:
-		r.Gaps = slices.Insert(r.Gaps, 0, startsAtNewest) // the summary always has the first one
+		r.Gaps = slices.Insert(r.Gaps, 0, startsAtNewest)
 	}
 }
 
