@@ -19,6 +19,8 @@ func (r *Report) OfHandler() bool {
 // without doubts speaks of all messages.
 func (r *Report) Outcome() string {
 	switch {
+	case r.Verdict == "":
+		return "the run ended without a verdict"
 	case r.Verdict == Violated:
 		return "a plan violated an invariant"
 	case r.isInDoubt() && len(r.Withdrawn) > 0:

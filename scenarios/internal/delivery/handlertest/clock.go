@@ -29,6 +29,8 @@ func (x *execution) moveClock(ctx context.Context, by time.Duration) error {
 	if running := x.running(); len(running) > 0 && x.planned == by && by < x.suite.lease {
 		by -= x.Now() - running[0].began()
 	}
+	x.skipsStart = x.suite.jobs.needsStart && !x.mayHaveBrokenJob() // a sweeper has nothing to find yet
+	defer func() { x.skipsStart = false }()
 	return x.pass(ctx, max(by, 0))
 }
 

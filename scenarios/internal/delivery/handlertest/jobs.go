@@ -135,6 +135,9 @@ func (x *execution) followJobs(ctx context.Context, c *consumer, worker int) {
 func (b *background) takes(r *proxy.Request, origin instance.Origin, deliveryIsFree bool) bool {
 	s, kind := b.of.suite, statement.Kind(r)
 	isPoll := s.jobs.isPoll(r) || !b.consumer.hasPolled.Load() && has(&s.jobs.polls, kind)
+	if origin == instance.NotPortless && s.jobs.pollApart.Load() {
+		s.jobs.runApart.Store(true)
+	}
 	switch {
 	case r.Role == proxy.Begin || r.Role == proxy.Rollback && r.InTransaction:
 		return true

@@ -21,16 +21,18 @@ import (
 type jobProfile struct {
 	polls            sync.Map // the kinds of requests of an idle worker, with a *poll
 	kinds, ofHandler sync.Map // those of jobs, and those of deliveries
-	// runApart says that only processes without a port poll. Then the origin of a request tells whose it is, and not its kind.
-	runApart atomic.Bool
+	// pollApart says that only processes without a port poll, and runApart that the handler's requests come from another one. Then
+	// the origin of a request tells whose it is, and not its kind. Behind a front proxy or a pooler, it does not.
+	pollApart, runApart atomic.Bool
 
 	mu        sync.Mutex
 	idle      map[exchange]bool
-	poppedBy  map[string]int  // the first worker that has waited at a key
-	queues    map[string]bool // the keys at which both have waited
-	stops     []jobStop       // that each clean job has, and then those that a duplicate's has
-	first     int             // how many of them belong to the first one
-	takeover  []jobStop       // after a crash at the stop crashesAt, each kind once
+	beats     map[exchange]bool // see [withoutCounts]
+	poppedBy  map[string]int    // the first worker that has waited at a key
+	queues    map[string]bool   // the keys at which both have waited
+	stops     []jobStop         // that each clean job has, and then those that a duplicate's has
+	first     int               // how many of them belong to the first one
+	takeover  []jobStop         // after a crash at the stop crashesAt, each kind once
 	crashesAt int
 	repeats   int // of one kind among them, at most
 	works     time.Duration
@@ -128,6 +130,12 @@ func (j *jobProfile) isSole(kind string) bool {
 	return is && found.(*poll).isSole
 }
 
+// blocks reports whether a poll waits at the server.
+func (j *jobProfile) blocks(kind string) bool {
+	found, is := j.polls.Load(kind)
+	return is && found.(*poll).blocks
+}
+
 // isSignOfLife reports whether an idle worker keeps writing with this poll. It needs mu.
 func (j *jobProfile) isSignOfLife(kind string) bool {
 	found, is := j.polls.Load(kind)
@@ -167,7 +175,7 @@ func (s jobWorkload) prepare(ctx context.Context) error {
 			p.isOfStart.Store(p.every == 0 && !p.blocks)
 			p.isSole = !p.blocks && slices.ContainsFunc(x.backgrounds, func(b *background) bool { return b.polled[kind.(string)].IsZero() })
 		}
-		s.jobs.runApart.Store(s.jobs.areAllPollsPortless())
+		s.jobs.pollApart.Store(s.jobs.areAllPollsPortless())
 		x.areJobsDone, x.hasLooked = true, true
 		return nil
 	})

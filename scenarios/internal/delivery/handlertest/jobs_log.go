@@ -1,6 +1,8 @@
 package handlertest
 
 import (
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
@@ -50,13 +52,15 @@ func (b *background) isProgress(stop *instance.Stop, hasBegun, isBeside bool) bo
 	x, known, r := b.of, &b.of.suite.jobs, stop.Request
 	kind, arrived := statement.Kind(r), b.arrived[stop]
 	seen := exchange{kind, stop.Reply.Summary}
-	if kind == "PUBLISH" && !stop.Reply.Failed && !stop.Reply.Lost { // its reply only counts the workers that listen
-		seen.reply = ""
-	}
+	isBeat := known.beats[withoutCounts(stop)] && x.namedBy(r) == 0
 	delete(b.arrived, stop)
 	b.sent[kind] = arrived
 	if x.learnsPolls {
-		known.notePoll(seen, b.polled[kind], search.MayHaveWritten(stop) && !statement.FoundNothing(seen.reply))
+		writes := search.MayHaveWritten(stop) && !statement.FoundNothing(seen.reply)
+		known.notePoll(seen, b.polled[kind], writes)
+		if kind == "PUBLISH" || writes && kind == "MULTI" {
+			known.beats[withoutCounts(stop)] = true
+		}
 	}
 	isOutsideJob := len(b.jobs) == 0 || statement.MayBlock(r) || len(known.stops) > 0 && countOf(known.stops, kind) == 0
 	if isOutsideJob && statement.FoundNothing(seen.reply) && x.namedBy(r) == 0 {
@@ -64,7 +68,7 @@ func (b *background) isProgress(stop *instance.Stop, hasBegun, isBeside bool) bo
 	}
 	wasInJob := b.inJob[r.Connection]
 	isEnd := r.Role == proxy.Begin || r.Role == proxy.Rollback || r.Role == proxy.Commit
-	isPoll := known.idle[seen]
+	isPoll := known.idle[seen] || isBeat
 	if statement.PoppedKeys(r) != nil && !statement.FoundNothing(seen.reply) && !stop.Reply.Lost && len(known.queues) > 0 {
 		isPoll = known.isPrivatePop(r)
 	}
@@ -90,6 +94,17 @@ func (b *background) isProgress(stop *instance.Stop, hasBegun, isBeside bool) bo
 	}
 	b.stir()
 	return true
+}
+
+// withoutCounts is the same for each heartbeat on Redis, whose reply counts the jobs so far or the workers that listen.
+func withoutCounts(stop *instance.Stop) exchange {
+	parts := strings.Split(stop.Reply.Summary, ", ")
+	for i, part := range parts {
+		if _, err := strconv.Atoi(part); err == nil {
+			parts[i] = "a number"
+		}
+	}
+	return exchange{statement.Kind(stop.Request), strings.Join(parts, ", ")}
 }
 
 // beginsAnew notes a job's request, and reports whether it is a claim that the time so far has not ended.

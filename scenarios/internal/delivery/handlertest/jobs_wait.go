@@ -234,6 +234,9 @@ func (x *execution) areJobsAtRest() bool {
 	if x.isSwept && (known.claim != "" || x.areJobsTaken) {
 		maps.DeleteFunc(polls, func(kind string, _ time.Duration) bool { return kind != known.claim })
 	}
+	if x.isSwept && known.stops == nil && known.runApart.Load() && len(known.queues) > 0 { // the claim is not known yet, but the queue is
+		maps.DeleteFunc(polls, func(kind string, _ time.Duration) bool { return !known.blocks(kind) })
+	}
 	for kind, every := range polls {
 		hasPolled := func(b *background) bool { return b.polled[kind].After(x.stirredAt) || b.waitsIn(kind) }
 		isStarting := func(b *background) bool {

@@ -116,35 +116,21 @@ func (s *suite) tryKeepingWorkers(ctx context.Context) error {
 	return nil
 }
 
-// tryKeepingForOracle comes before the oracle learns with kept workers. No plan can be judged yet, so it counts changes.
-func (s *suite) tryKeepingForOracle(ctx context.Context) error {
+// tryKeepingForOracle is [observe.Oracle.TryUsedWorker]. The oracle would learn wrong results from a worker that keeps the id of a row.
+func (s *suite) tryKeepingForOracle(ctx context.Context, isUsual func(observe.Result) bool) error {
 	if !s.keepsJobWorkers() {
 		return nil
 	}
-	var changes [2]int // by a new worker, and by the same one on restored data
-	for i := range changes {
-		err := s.execute(ctx, planOfClean(1), quickly(), func(ctx context.Context, x *execution) error {
-			before, err := x.Lane.Data.Read(ctx, x.messages)
-			if err != nil {
-				return err
-			}
-			after, err := x.deliverCleanly(ctx, []int{1}, 0)
-			if err == nil {
-				changes[i] = after.Changes(before)
-			}
-			return err
-		})
-		if err != nil && (i == 0 || !errors.Is(err, observe.ErrRefused)) {
-			return err
-		}
-		if changes[0] == 0 { // the oracle will say that the watch is of no use
-			return nil
-		}
+	works := false
+	err := s.execute(ctx, planOfClean(1), quickly(), func(ctx context.Context, x *execution) error {
+		result, err := x.deliverCleanly(ctx, []int{1}, 0)
+		works = err == nil && isUsual(result)
+		return err
+	})
+	if works || err != nil && !errors.Is(err, observe.ErrRefused) {
+		return err
 	}
-	if changes[1] < changes[0] {
-		return s.keepNoWorkers(ctx)
-	}
-	return nil
+	return s.keepNoWorkers(ctx)
 }
 
 func (s *suite) keepNoWorkers(ctx context.Context) error {

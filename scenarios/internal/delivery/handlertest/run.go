@@ -7,6 +7,7 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
@@ -75,7 +76,7 @@ func (of subject) newSuite() *suite {
 		Rig:    rig.New(&h, c, plan.Handler),
 		found:  of.found,
 		inLane: map[*rig.Lane]*lane{},
-		jobs:   jobProfile{idle: map[exchange]bool{}, poppedBy: map[string]int{}, queues: map[string]bool{}},
+		jobs:   jobProfile{idle: map[exchange]bool{}, beats: map[exchange]bool{}, poppedBy: map[string]int{}, queues: map[string]bool{}},
 		timing: timing{claim: claimPlace{1, "point=before-effect"}, lease: c.Lease, sureLease: c.Lease, whyNotAged: "it is not calibrated", longestPause: longestWait},
 	}
 	s.setWorkload(of.loop)
@@ -108,7 +109,10 @@ func (s *suite) SetUp(ctx context.Context) error {
 	if err := s.tryShortcuts(ctx); err != nil {
 		return err
 	}
-	if err := s.tryKeepingForOracle(ctx); err != nil {
+	if err := s.AskOracle(s.deliverCleanly, func(o *observe.Oracle) error {
+		o.TryUsedWorker = s.tryKeepingForOracle
+		return nil
+	}); err != nil {
 		return err
 	}
 	return s.workload.learnWatches(ctx)

@@ -15,6 +15,8 @@ type Oracle struct {
 	// Clean restores the data, makes and seeds n new messages, delivers those of order (from 1) once each and one after the other,
 	// and reads the result. At each [Pause] it ages the data.
 	Clean func(ctx context.Context, n int, order []int, pause time.Duration) (Result, error)
+	// TryUsedWorker runs once the mask is known, unless it is nil. isUsual compares the result of one message with those of new workers.
+	TryUsedWorker func(ctx context.Context, isUsual func(Result) bool) error
 	// Restores says that each run of Clean begins with the same data.
 	Restores bool
 	// MayRepeat says that the test accepts a surplus, which must then not hide a loss.
@@ -45,6 +47,11 @@ func (o *Oracle) Learn(ctx context.Context, test string) (err error) {
 	}
 	if o.mask, err = learnMask(runs, nil); err != nil {
 		return fmt.Errorf("scenarios: %s: %w", test, err)
+	}
+	if o.TryUsedWorker != nil {
+		if err := o.TryUsedWorker(ctx, func(r Result) bool { return o.mask.apply(r).Equal(o.mask.apply(runs[2])) }); err != nil {
+			return err
+		}
 	}
 	if o.known = map[string]Result{}; o.Events == nil {
 		err = o.maskSecond(ctx)
