@@ -163,7 +163,7 @@ func importRules() []importRule {
 		{"scenarios/internal/fixture/composed", nil},
 		{"scenarios/internal/fixture/correct/...", own("model", "adapters")},
 		{"scenarios/internal/fixture/testharness", own("model", "checker", "adapters", "adapters/namespaces", "adapters/memory", "scenarios", "scenarios/internal/config", "adapters/broken")},
-		{"scenarios/internal/fixture/testservers", own("model", "adapters/...")},
+		{"scenarios/internal/fixture/testservers", append(own("model", "adapters/..."), pgx)},
 		{"scenarios/internal/fixture/observed", nil},
 		{"scenarios/internal/fixture/frameworks", nil},
 		{"scenarios/internal/fixture/handlers", nil},
