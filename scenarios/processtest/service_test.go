@@ -88,6 +88,10 @@ func serve(role string) {
 		}
 	case "accepts late":
 		serveLate()
+	case "proxy":
+		serveProxy()
+	case "behind a proxy":
+		serveBehindProxy(ctx, db)
 	case "mails":
 		serveMails(db)
 	case "works by cursor":
