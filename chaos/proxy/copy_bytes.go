@@ -47,7 +47,7 @@ func (c *connection) copyRequests(input <-chan []byte) {
 		if next == nil {
 			next = <-input
 		}
-		next = c.withSync(next, input)
+		next = c.withPipeline(c.withSync(next, input), input)
 		var out forwarding
 		if next == nil {
 			out = forwarding{bytes: c.clientLeft(), last: true}

@@ -43,6 +43,7 @@ type connection struct {
 	// Only the goroutine that copies requests uses these, see withSync.
 	lastBytes                     []byte
 	syncsAfterFlush, flushesAlone bool
+	queuesAlone                   bool // see withPipeline
 
 	held     batch
 	served   bool // a request has come, so the login is over

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/effectonce/effectonce/model"
@@ -11,6 +12,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -144,7 +146,8 @@ func (s *suite) claimProbe(ctx context.Context, m mode) rig.ClaimProbe {
 		m.probes = true
 		err = s.execute(ctx, s.withClaim(plan.Crash, fmt.Sprintf("; clock by=%v; w2 deliver k#", after)), m, func(_ context.Context, x *execution) error {
 			second := x.last()
-			s.polls = s.polls || len(second.Trace()) > len(s.requests)+2 || !second.IsOver()
+			work := slices.DeleteFunc(second.Trace(), func(stop *instance.Stop) bool { return stop.IsIncidental })
+			s.polls = s.polls || len(work) > len(s.requests)+2 || !second.IsOver()
 			ends, l = second.did(model.Acknowledged) && (after > 0 || !s.polls), x.Recorded("", 0)
 			return nil
 		})

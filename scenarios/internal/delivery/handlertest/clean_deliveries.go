@@ -64,6 +64,7 @@ func (x *execution) deliverCleanly(ctx context.Context, order []int, pause time.
 		}
 		x.awaitFirstPolls(ctx)
 	}
+	x.teachesOracle.Store(true)
 	result, err := s.workload.cleanResult(ctx, x, len(x.Plan.Keys), order, pause)
 	x.areJobsTaken = true
 	return result, err

@@ -39,8 +39,9 @@ type execution struct {
 	metStale  bool          // see [execution.metStaleConnection]
 	agedLive  bool          // the data was aged under a worker that was at work
 
-	gathered []*instance.Stop // see [execution.gather]
-	sleeps   atomic.Int64     // see [delivery.awaitEnd]
+	teachesOracle atomic.Bool
+	gathered      []*instance.Stop // see [execution.gather]
+	sleeps        atomic.Int64     // see [delivery.awaitEnd]
 
 	deliveries []*delivery // Mu guards it
 }

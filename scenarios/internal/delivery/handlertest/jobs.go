@@ -174,6 +174,8 @@ func kindOfJobStop(stop *instance.Stop) string {
 		return "effect " + stop.Name
 	case r == nil || stop.Number == 0 || r.Role == proxy.Begin || r.Role == proxy.Rollback:
 		return ""
+	case stop.IsIncidental && stop.Origin == instance.Portless: // each thread of the worker asks once
+		return ""
 	}
 	return statement.Kind(stop.Request)
 }
@@ -187,6 +189,7 @@ func (b *background) decide(stop *instance.Stop) plan.Fault {
 		b.holdBack(stop.Request)
 	}
 	b.awaitAnswer(stop, armed)
+	b.awaitCleanDelivery(stop)
 	known.mu.Lock()
 	defer known.mu.Unlock()
 	if stop.Request != nil {
@@ -228,6 +231,21 @@ func (b *background) awaitAnswer(stop *instance.Stop, armed []*delivery) {
 		select {
 		case <-d.Done():
 		case <-time.After(x.Group.Patience): // it may wait for its job
+		}
+	}
+}
+
+// awaitCleanDelivery lets no job overtake its handler while the oracle learns. If that race is the bug, the oracle would take its
+// result for the right one.
+func (b *background) awaitCleanDelivery(stop *instance.Stop) {
+	x := b.of
+	if !x.teachesOracle.Load() || stop.Origin != instance.Portless || !x.suite.jobs.runApart.Load() {
+		return
+	}
+	for _, d := range x.running() {
+		select {
+		case <-d.Done():
+		case <-time.After(d.began() + x.Group.Patience - x.Now()): // it may wait for its job
 		}
 	}
 }

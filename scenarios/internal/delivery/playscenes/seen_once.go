@@ -18,6 +18,7 @@ func (s *Series) seenOnce(ctx context.Context, o, again *Outcome, others []Scene
 	case err != nil:
 		return nil, err
 	case needsWarm:
+		o.isUnconfirmed = true
 		return o.inconclusive(o.seen() + " That happened again with workers that had handled a message before, but not again with new workers. " +
 			"Does it need a fast job, or something that a worker keeps from earlier messages?"), nil
 	}

@@ -93,6 +93,9 @@ func (g gate) sender(r *proxy.Request, origin Origin) (sender *Call) {
 	return sender
 }
 
+// JoinsPipelines spares the clients in the test's own process that delay, because they write a pipeline at once.
+func (g gate) JoinsPipelines() bool { return g.HasProcesses() }
+
 func (g gate) Waits(r *proxy.Request) {
 	g.mu.Lock()
 	s := g.requests[r]
