@@ -11,6 +11,7 @@ import (
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -249,6 +250,19 @@ func (c *Call) Trace() []*Stop {
 	c.Instance.mu.Lock()
 	defer c.Instance.mu.Unlock()
 	return slices.Clone(c.trace)
+}
+
+// AwaitBrokenRequests waits until each request with a fault is in the trace. A client may return at the server's error, before the
+// rest of the reply has come.
+func (c *Call) AwaitBrokenRequests(ctx context.Context) {
+	isOpen := func() bool {
+		c.Instance.mu.Lock()
+		defer c.Instance.mu.Unlock()
+		return slices.ContainsFunc(c.sent, func(s *Stop) bool { return s.Fault == plan.ServerError || s.Fault == plan.Conflict })
+	}
+	for began := time.Now(); isOpen() && time.Since(began) < timeout.Grace && ctx.Err() == nil; {
+		timeout.Pause(ctx, lookEvery)
+	}
 }
 
 // HasUnclear is [Call.HasBackground] without the requests that are known to be [Periodic].

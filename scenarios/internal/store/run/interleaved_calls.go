@@ -168,6 +168,7 @@ func (x *Execution) recordIfOver(ctx context.Context, c *gatedCall) error {
 		return nil
 	}
 	x.gated.open = slices.DeleteFunc(x.gated.open, func(other *gatedCall) bool { return other == c })
+	c.AwaitBrokenRequests(ctx)
 	c.Instance.Detach()
 	c.steps, c.gated = slices.Clone(c.steps), true
 	s, trace, server := &c.steps[0], c.Trace(), c.Instance.Proxy
