@@ -84,9 +84,11 @@ func (i *Inbox) apply(ctx context.Context, op, consumer, messageID string, now t
 	}
 	defer conn.Release()
 
-	batch := newTxBatch(i.sql.begin)
+	batch := &pgx.Batch{}
+	batch.BeginTx(pgx.TxOptions{BeginQuery: i.sql.begin})
 	batch.Queue(i.sql.mark, consumer, messageID, micros(now), i.opts.idleTimeout())
-	results, tx := sendTxBatch(ctx, conn.Conn(), batch)
+	results := conn.SendBatch(ctx, batch)
+	tx := results.Tx()
 	defer rollBack(ctx, tx)
 	fresh, err := readMark(results)
 	if err != nil {

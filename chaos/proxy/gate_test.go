@@ -277,17 +277,12 @@ func TestPrepareReachesGateUncounted(t *testing.T) {
 			t.Errorf("call %d: %v", i, err)
 		}
 	}
-	const prepared = "prepare SELECT $1 = ? -> OK"
-	want := []string{
+	g.expect(t,
 		"prepare SELECT $1 = ? -> error 53100: injected by effectonce: disk full [failed] [not executed] [server-error]",
-		prepared,
+		"prepare SELECT $1 = ? -> OK",
 		"read SELECT $1 = ? -> error 40001: injected by effectonce: conflict with another transaction [failed] [not executed] [conflict]",
-		"read SELECT $1 = ? -> 1 row: false",
-	}
-	withSecond := slices.Insert(slices.Clone(want), 3, prepared) // since v5.8, pgx prepares again after an error
-	if got := g.take(); !slices.Equal(got, want) && !slices.Equal(got, withSecond) {
-		t.Errorf("the gate saw\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
-	}
+		"prepare SELECT $1 = ? -> OK",
+		"read SELECT $1 = ? -> 1 row: false")
 	p.SetGate(nil)
 	execute(t, c, "SELECT 2")
 	g.expect(t)

@@ -52,7 +52,7 @@ func newTunnel(dsn string, config *pgconn.Config, settings *tls.Config) server.T
 	t := &tunnel{config: config.Copy()}
 	t.config.TLSConfig = settings
 	t.config.Fallbacks = nil
-	if len(settings.Certificates) > 0 || channelBinding.of(config) == "require" {
+	if len(settings.Certificates) > 0 || config.ChannelBinding == "require" {
 		t.ownPassword = rand.Text()
 	}
 	return server.Tunnel{

@@ -51,10 +51,10 @@ func (t *tunnel) withoutTLS(dsn string) []string {
 	if t.config.SSLNegotiation == "direct" {
 		settings = append(settings, "sslnegotiation=postgres")
 	}
-	if channelBinding.of(t.config) == "require" {
+	if t.config.ChannelBinding == "require" {
 		settings = append(settings, "channel_binding=disable")
 	}
-	if requireAuth.of(t.config) != "" && t.ownPassword != "" {
+	if t.config.RequireAuth != "" && t.ownPassword != "" {
 		settings = append(settings, "require_auth=password")
 	}
 	return settings

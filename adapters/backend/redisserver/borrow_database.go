@@ -10,7 +10,6 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/effectonce/effectonce/adapters/backend/internal/server"
-	"github.com/effectonce/effectonce/adapters/internal/redisoptions"
 )
 
 // A handler chooses its own keys, so only a logical database can tell them from other keys. A namespace borrows one that is empty
@@ -70,12 +69,10 @@ func Borrow(ctx context.Context, url, namespace string) (*Borrowed, error) {
 // clientFor returns a client for another logical database of the same server.
 func clientFor(c *redis.Client, database int) *redis.Client {
 	o := c.Options()
-	other := &redis.Options{
+	return redis.NewClient(&redis.Options{
 		Addr: o.Addr, Username: o.Username, Password: o.Password, TLSConfig: o.TLSConfig, DB: database,
-		Protocol: 2, MaxRetries: -1, ContextTimeoutEnabled: true,
-	}
-	redisoptions.DialOnce(other)
-	return redis.NewClient(other)
+		Protocol: 2, MaxRetries: -1, DialerRetries: 1, ContextTimeoutEnabled: true,
+	})
 }
 
 func (b *Borrowed) renew(ctx context.Context) {
