@@ -23,6 +23,9 @@ type ChaosSettings struct {
 	Partitions int           // the broker keeps the order within a partition; 0: no order
 }
 
+// MostPolled is how many messages a batch consumer takes in an even round. Each other poll takes one.
+const MostPolled = 3
+
 // FaultClass is a kind of faults: one row of the guarantee matrix.
 type FaultClass string
 

@@ -71,10 +71,7 @@ type drawn struct {
 
 // mostTurns is after how many turns without progress a run gives up. A shortfall may never end, for example if a store refuses most keys.
 func (d drawn) mostTurns() int {
-	if d.class.OfServer() { // such a turn is one plan, whose fault may hit nothing
-		return 20
-	}
-	if slices.Contains(generate.LoadedClasses(), d.class) { // these turns are slow, and each has many faults
+	if d.class.OfServer() || slices.Contains(generate.LoadedClasses(), d.class) { // these turns are slow, and each has many faults
 		return 5
 	}
 	return 40

@@ -15,14 +15,11 @@ type delivery struct {
 	faults []plan.Step
 }
 
-// maxPolled is how many messages one poll of a batch consumer returns.
-const maxPolled = 3
-
 // poll takes what the broker has for a worker. A consumer that handles batches gets one in every other round.
 func (c *chaosRun) poll(h *consumer) []delivery {
 	most := 1
 	if c.run.Sandbox.Handle(h.worker.Number).Batcher != nil && c.round.Load()%2 == 0 && c.settings.Class != plan.ClassAtRates {
-		most = maxPolled
+		most = plan.MostPolled
 	}
 	now := c.run.Now()
 	var batch []delivery

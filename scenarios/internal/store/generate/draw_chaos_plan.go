@@ -17,10 +17,11 @@ const (
 func (d *planDrawer) chaosPlan(class plan.FaultClass) *plan.Plan {
 	modes := d.EffectModes()
 	messages := max(len(modes), 4) + d.intn(3)
+	workers := 3 + d.intn(2)
 	if class.OfServer() {
-		messages += 4 // enough that some are in flight while the server is broken
+		messages = max(messages+4, d.takenInTwoRounds(workers)+1) // a fault that begins in round 2 may only bite in round 3
 	}
-	d.p = &plan.Plan{Tier: plan.Chaos, Zones: make([]int, 3+d.intn(2)), Keys: OrdinaryKeys(d.Contract, messages)}
+	d.p = &plan.Plan{Tier: plan.Chaos, Zones: make([]int, workers), Keys: OrdinaryKeys(d.Contract, messages)}
 	c := &plan.ChaosSettings{Class: class, Lease: 30 * time.Second, Rounds: minChaosRounds + d.intn(4)}
 	if d.ServerClock {
 		c.Lease = max(2*d.ShortWhile(), d.Contract.MinLease)
@@ -38,4 +39,12 @@ func (d *planDrawer) chaosPlan(class plan.FaultClass) *plan.Plan {
 	}
 	d.drawFaults(class)
 	return d.p
+}
+
+// takenInTwoRounds is how many messages the workers can settle in the first two rounds.
+func (d *planDrawer) takenInTwoRounds(workers int) int {
+	if d.Batches {
+		return workers * (1 + plan.MostPolled)
+	}
+	return workers * 2
 }
