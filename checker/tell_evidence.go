@@ -167,12 +167,25 @@ func (w *witness) causesOfLoss(broken []*ToldEvent) []*ToldEvent {
 		of = jobs[len(jobs)-1]
 	} else if acknowledged := w.deliveriesWith(model.Acknowledged); len(acknowledged) > 0 {
 		of = acknowledged[0]
+	} else {
+		return w.takers()
 	}
 	if ignored := ofDelivery(broken, of); len(ignored) > 0 {
 		return ignored
 	}
 	undone := w.where(func(e *ToldEvent) bool { return deliveryOfEvent(e) == of && e.fate == model.RolledBack })
 	return append(undone, w.meetings(of)...)
+}
+
+// takers returns the requests with which a relay works on the data that the event's writer has changed: its changes, the latest
+// first, and then its reads. Such requests name no event, and the log has each of them only once.
+func (w *witness) takers() []*ToldEvent {
+	written := w.changes()
+	takes := func(e *ToldEvent) bool { return e.Message == 0 && slices.ContainsFunc(written, e.touches) }
+	changes := w.where(func(e *ToldEvent) bool { return takes(e) && e.isChange() })
+	reads := w.where(func(e *ToldEvent) bool { return takes(e) && !e.isChange() && e.table() == "" })
+	slices.Reverse(changes)
+	return append(changes, reads...)
 }
 
 // causesOfRefusal looks at the last delivery that has failed. If it has met no data of another one, its last request has decided.

@@ -64,6 +64,7 @@ func (s messageWorkload) describe() {
 		return nil
 	})
 	s.NotCheckedIf(s.starts.Load() > 0, "more requests at once than the pool of a process has connections")
+	s.NotCheckedIf(s.Upstream != "", "a fault at a request that only a new worker makes, such as a lazy load")
 	s.NotChecked(s.gapsOfSearch()...)
 }
 

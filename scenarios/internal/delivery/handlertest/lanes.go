@@ -93,7 +93,7 @@ func (s *suite) playInLanes(ctx context.Context, all []playscenes.Scene) ([]play
 	if lanes == 1 || err != nil {
 		return nil, err
 	}
-	return playscenes.SideBySide(all, lanes, func(one playscenes.Scene) (*playscenes.Outcome, error) {
+	return playscenes.SideBySide(ctx, all, lanes, func(one playscenes.Scene) (*playscenes.Outcome, error) {
 		m := s.modeOf(one)
 		m.inAnyLane, m.pooled = true, !s.MayNoticeReuse()
 		return s.play(ctx, one, m)

@@ -14,6 +14,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -186,6 +187,7 @@ func (s *suite) Play(ctx context.Context, all []playscenes.Scene) ([]playscenes.
 	outcomes := make([]playscenes.Outcome, len(all))
 	play := func(i int, m mode) error {
 		o, err := s.play(ctx, all[i], m)
+		activity.Of(ctx).CountScene()
 		if err == nil {
 			outcomes[i] = *o
 		}

@@ -210,7 +210,7 @@ func (s *suite) separate(ctx context.Context, t *playscenes.Series) (failed *pla
 // Play implements [playscenes.Player].
 func (s *suite) Play(ctx context.Context, all []playscenes.Scene) ([]playscenes.Outcome, error) {
 	ctx = s.AmongOthers(ctx)
-	outcomes, err := playscenes.SideBySide(all, atOnce(s.Harness, s.Config), func(one playscenes.Scene) (*playscenes.Outcome, error) {
+	outcomes, err := playscenes.SideBySide(ctx, all, atOnce(s.Harness, s.Config), func(one playscenes.Scene) (*playscenes.Outcome, error) {
 		return s.PlayAlone(ctx, one, s.Allowed())
 	}, func(o *playscenes.Outcome) bool { return o.IsProof() || o.HasWaited() })
 	for i := range outcomes {

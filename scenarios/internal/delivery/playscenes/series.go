@@ -44,7 +44,7 @@ type Player interface {
 var ErrLeftOut = errors.New("the plan was left out")
 
 // SideBySide runs so many plans at once, in their order. It leaves out those that have not begun after an error or a last outcome.
-func SideBySide(all []Scene, atOnce int, play func(Scene) (*Outcome, error), isLast func(*Outcome) bool) ([]Outcome, error) {
+func SideBySide(ctx context.Context, all []Scene, atOnce int, play func(Scene) (*Outcome, error), isLast func(*Outcome) bool) ([]Outcome, error) {
 	outcomes := make([]Outcome, len(all))
 	var plans errgroup.Group
 	var ended atomic.Bool
@@ -55,6 +55,7 @@ func SideBySide(all []Scene, atOnce int, play func(Scene) (*Outcome, error), isL
 				return nil
 			}
 			o, err := play(all[i])
+			activity.Of(ctx).CountScene()
 			if errors.Is(err, ErrLeftOut) {
 				return nil
 			}
@@ -230,7 +231,7 @@ func (s *Series) RunScenes(ctx context.Context) (checker.Report, error) {
 // no time, and find most mistakes. The others run side by side.
 func (s *Series) playScenes(ctx context.Context, batches [][]Scene) (unconfirmed *Outcome, err error) {
 	for _, batch := range batches {
-		activity.Of(ctx).Enter(fmt.Sprintf("playing scenes, %d passed, %d in this batch", len(s.report.HandWritten), len(batch)))
+		activity.Of(ctx).EnterScenes(fmt.Sprintf("playing scenes, %d passed", len(s.report.HandWritten)), len(batch))
 		outcomes, err := s.play(ctx, batch)
 		if err != nil {
 			return nil, err

@@ -86,7 +86,7 @@ func (s *suite) Play(ctx context.Context, all []playscenes.Scene) ([]playscenes.
 	play := func(one playscenes.Scene) (*playscenes.Outcome, error) {
 		return s.PlayAlone(ctx, one, s.Allowed())
 	}
-	return playscenes.SideBySide(all, atOnce, play, (*playscenes.Outcome).Violated)
+	return playscenes.SideBySide(ctx, all, atOnce, play, (*playscenes.Outcome).Violated)
 }
 
 // PlayPatiently implements [playscenes.Player]. A plan has already waited for the recovery time.

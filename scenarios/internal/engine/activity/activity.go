@@ -16,6 +16,8 @@ type Meter struct {
 
 	mu       sync.Mutex
 	phase    string
+	played   int // of the phase's scenes
+	scenes   int
 	waits    []*wait // the oldest first
 	runs     int
 	starts   int
@@ -46,10 +48,20 @@ func Of(ctx context.Context) *Meter {
 }
 
 // Enter begins a phase, such as "measuring the lease".
-func (m *Meter) Enter(phase string) {
+func (m *Meter) Enter(phase string) { m.EnterScenes(phase, 0) }
+
+// EnterScenes begins a phase that plays so many scenes.
+func (m *Meter) EnterScenes(phase string, scenes int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.phase = phase
+	m.phase, m.played, m.scenes = phase, 0, scenes
+}
+
+// CountScene counts a scene of the phase. Those that run again after the last one do not count.
+func (m *Meter) CountScene() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.played = min(m.played+1, m.scenes)
 }
 
 // Wait notes a wait until done is called. until completes "waiting until …".
@@ -121,6 +133,9 @@ func (m *Meter) String() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	parts := []string{time.Since(m.began).Round(time.Second).String(), m.phase}
+	if m.scenes > 0 {
+		parts = append(parts, fmt.Sprintf("%d of %d more played", m.played, m.scenes))
+	}
 	if m.runs > 0 {
 		parts = append(parts, fmt.Sprint("runs: ", m.runs))
 	}

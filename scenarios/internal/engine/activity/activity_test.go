@@ -39,6 +39,26 @@ func TestSilenceIsBroken(t *testing.T) {
 	})
 }
 
+func TestScenesCountInTheirPhase(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, meter := activity.New(t.Context())
+		meter.EnterScenes("playing scenes", 2)
+		var lines []string
+		for range 3 {
+			meter.CountScene()
+			lines = append(lines, meter.String())
+		}
+		meter.Enter("playing random plans")
+		meter.CountScene()
+		lines = append(lines, meter.String())
+		const last = "0s, playing scenes, 2 of 2 more played"
+		want := []string{"0s, playing scenes, 1 of 2 more played", last, last, "0s, playing random plans"}
+		if !slices.Equal(lines, want) {
+			t.Errorf("got %q, want %q", lines, want)
+		}
+	})
+}
+
 func TestOverlappingStartsCountOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, meter := activity.New(t.Context())
