@@ -178,14 +178,16 @@ func (w *witness) causesOfLoss(broken []*ToldEvent) []*ToldEvent {
 }
 
 // takers returns the requests with which a relay works on the data that the event's writer has changed: its changes, the latest
-// first, and then its reads. Such requests name no event, and the log has each of them only once.
+// first, or else its reads. Such requests name no event, and the log has each of them only once.
 func (w *witness) takers() []*ToldEvent {
 	written := w.changes()
 	takes := func(e *ToldEvent) bool { return e.Message == 0 && slices.ContainsFunc(written, e.touches) }
 	changes := w.where(func(e *ToldEvent) bool { return takes(e) && e.isChange() })
-	reads := w.where(func(e *ToldEvent) bool { return takes(e) && !e.isChange() && e.table() == "" })
+	if len(changes) == 0 {
+		return w.where(takes)
+	}
 	slices.Reverse(changes)
-	return append(changes, reads...)
+	return changes
 }
 
 // causesOfRefusal looks at the last delivery that has failed. If it has met no data of another one, its last request has decided.
