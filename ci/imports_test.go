@@ -111,7 +111,7 @@ func importRules() []importRule {
 		{"scenarios/internal/plan", own("model", "model/textfile", "chaos/proxy")},
 		{"scenarios/internal/engine/statement", own("chaos/proxy")},
 		{"scenarios/internal/engine/instance", engine("callsite", "statement", "adapters", "chaos/proxy", "goexit", "timeout", "plan")},
-		{"scenarios/internal/engine/child", engine("instance", "interference", "activity", "secrets", "timeout")},
+		{"scenarios/internal/engine/child", append(engine("instance", "interference", "activity", "secrets", "timeout"), "golang.org/x/sys/unix")},
 		{"scenarios/internal/engine/search", engine("statement", "checker", "chaos/proxy", "plan", "instance")},
 		{"scenarios/internal/delivery/observe", engine("statement", "adapters", "envelope", "scenarios/internal/database/ageing", "timeout", "plan", "instance")},
 		{"scenarios/internal/output/keptplan", engine("checker/inputfile", "runfolder", "secrets", "plan")},

@@ -53,11 +53,6 @@ func markCommand(cmd *exec.Cmd) mark {
 	return m
 }
 
-func (m mark) isOn(pid int) bool {
-	limits, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/limits")
-	return err == nil && bytes.Contains(limits, []byte(m))
-}
-
 // killAll looks again after each kill, because the process may have forked meanwhile.
 func (m mark) killAll() (err error) {
 	signalled := map[int]bool{}
