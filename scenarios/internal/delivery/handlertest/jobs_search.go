@@ -40,7 +40,8 @@ func (x *execution) warmUpRacers(ctx context.Context) error {
 	if s.isStory && len(s.Config.Events) < mostRacers {
 		steps = "w1 deliver k1; w2 deliver k2; w3 deliver k2"
 	}
-	for try := 0; try < warmUps && !x.hasWarmRacers(); try++ {
+	const tries = 3
+	for try := 0; try < tries && !x.hasWarmRacers(); try++ {
 		warmUp := s.newExecution(planOf(steps), x.Lane, x.mode)
 		err := x.Lane.Data.Seed(ctx, warmUp.messages)
 		if err == nil {

@@ -18,8 +18,8 @@ const (
 	quickStart = 40 * time.Millisecond
 	// answersWithin is for a process that has lost its servers. One that keeps trying is killed.
 	answersWithin = 200 * time.Millisecond
-	// warmUps allows for a pool that finds its broken connections one by one.
-	warmUps = 3
+	// warmUps allows for a pool that finds its broken connections one by one. That of HikariCP has ten.
+	warmUps = 16
 )
 
 // startsSlowly reports whether it pays to save starts. Nothing shows how long a job worker takes before its first plan.

@@ -57,7 +57,11 @@ func (s *Series) controlCrash(ctx context.Context, o *Outcome) error {
 // steadyWitness replaces a loss that has raced with a commit after a process's response. A crash after the response shows it each time.
 func (s *Series) steadyWitness(ctx context.Context, o *Outcome) (*Outcome, error) {
 	isOfProcess := s.Tier == plan.Handler && o.Report.Output != "" && !o.Log.Has(model.InLoop)
-	if !o.IsProof() || o.Report.Reasons[0].Invariant != model.NoLostEffect || !isOfProcess || !answersInTransaction(o.Log) {
+	if !o.IsProof() || o.Report.Reasons[0].Invariant != model.NoLostEffect || !isOfProcess {
+		return o, nil
+	}
+	// The log has a commit from the time at which it was sent, so the kit may have read the data before its end.
+	if !answersAfter(o.Log, func(e model.DeliveryEvent) bool { return e.Transaction > 0 }) {
 		return o, nil
 	}
 	p := planOf(plan.Handler, 2, "w1 deliver k1 fault=crash point=after-complete")
@@ -68,21 +72,24 @@ func (s *Series) steadyWitness(ctx context.Context, o *Outcome) (*Outcome, error
 	if err != nil || !o.recursIn(crashed) {
 		return o, err
 	}
+	if !answersAfter(crashed.Log, func(e model.DeliveryEvent) bool { return e.Transaction > 0 && e.Writes == "" }) {
+		return o, nil // no transaction was open, so the loss needs no crash
+	}
 	crashed.alone = 1
 	return crashed, nil
 }
 
-// answersInTransaction reports whether a delivery without a fault was acknowledged while its transaction was open.
-func answersInTransaction(l *model.DeliveryLog) bool {
-	isOpen := map[[2]int]bool{}
+// answersAfter reports whether a delivery was acknowledged right after such a statement, with no fault between them.
+func answersAfter(l *model.DeliveryLog, isSuch func(model.DeliveryEvent) bool) bool {
+	wasLast := map[[2]int]bool{}
 	for _, e := range l.Events {
 		switch of := [2]int{e.Message, e.Delivery}; {
 		case e.What == model.Statement:
-			isOpen[of] = e.Transaction > 0 && e.Writes == ""
-		case e.What == model.Acknowledged && isOpen[of]:
+			wasLast[of] = isSuch(e)
+		case e.What == model.Acknowledged && wasLast[of]:
 			return true
 		case e.What.IsFault():
-			delete(isOpen, of)
+			delete(wasLast, of)
 		}
 	}
 	return false

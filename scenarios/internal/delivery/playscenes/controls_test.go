@@ -7,6 +7,7 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // stalling has a scene that doubles an effect with skipped timers, after one that may be stuck once.
@@ -70,6 +71,35 @@ func TestKeptWorkersAreBlamedOnlyIfWarmOnesPass(t *testing.T) {
 		isOpen := failed != nil && failed.Report.Verdict == checker.Inconclusive
 		if err != nil || isOpen != failsWarm || s.forbidden.Has(KeptJobWorkers) == failsWarm {
 			t.Errorf("warm workers fail: %v; got %+v, %v, without %s", failsWarm, failed, err, s.forbidden)
+		}
+	}
+}
+
+// lateCommitter loses its message in each plan. Its last statement before the answer has these writes.
+type lateCommitter struct {
+	Player
+	last model.Writes
+}
+
+func (lateCommitter) Scenes() [][]Scene { return nil }
+
+func (lateCommitter) FirstScenes() []Scene { return nil }
+
+func (p lateCommitter) PlayAlone(_ context.Context, one Scene, _ Shortcuts) (*Outcome, error) {
+	o := violating(model.NoLostEffect, model.Statement, model.Acknowledged)
+	o.Log.Events[0].Transaction, o.Log.Events[0].Writes = 1, p.last
+	o.Scene, o.Report.Output = one, "listening"
+	return &o, nil
+}
+
+func TestCrashShowsCommitThatRacedWithTheRead(t *testing.T) {
+	clean := Named(plan.Handler, 2, "nothing went wrong", "w1 deliver k1")
+	for atCrash, wantsCrash := range map[model.Writes]bool{"": true, model.Kept: false} {
+		seen, _ := lateCommitter{last: model.Kept}.PlayAlone(t.Context(), clean, NoShortcuts)
+		s := &Series{Player: lateCommitter{last: atCrash}, Config: &config.Config{}, Tier: plan.Handler}
+		shown, err := s.steadyWitness(t.Context(), seen)
+		if err != nil || (shown != seen) != wantsCrash {
+			t.Errorf("writes at the crash %q: the failure shows %q, %v", atCrash, shown.Scene.Title, err)
 		}
 	}
 }
