@@ -37,10 +37,11 @@ func foldChatter(story []ToldEvent, reason *Reason) (folded []ToldEvent) {
 	return folded
 }
 
+var maskedRun = regexp.MustCompile(`\?( \?){4,}|a value(, a value){3,}|QUEUED(, QUEUED){3,}|nil(, nil){3,}`)
+
 // foldRepeats counts the masked arguments and replies of a long Redis command.
 func foldRepeats(text string) string {
-	repeats := regexp.MustCompile(`\?( \?){4,}|a value(, a value){3,}|QUEUED(, QUEUED){3,}|nil(, nil){3,}`)
-	return repeats.ReplaceAllStringFunc(text, func(run string) string {
+	return maskedRun.ReplaceAllStringFunc(text, func(run string) string {
 		word, _, _ := strings.Cut(run, ",")
 		if run[0] == '?' {
 			word = "?"

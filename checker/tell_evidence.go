@@ -217,14 +217,14 @@ func (w *witness) deliveriesWith(what model.DeliveryStep) (all []deliveryID) {
 // meetings returns the earlier changes of others that a delivery has asked about, the latest first, and then its questions.
 func (w *witness) meetings(of deliveryID) []*ToldEvent {
 	meets := func(question, change *ToldEvent) bool {
-		isPair := deliveryOfEvent(question) == of && deliveryOfEvent(change) != of && change.At <= question.At
-		return isPair && !question.isChange() && change.isChange() && question.touches(change)
+		return deliveryOfEvent(change) != of && change.At <= question.At && change.isChange() && question.touches(change)
 	}
+	questions := slices.DeleteFunc(ofDelivery(w.work, of), (*ToldEvent).isChange)
 	changes := w.where(func(change *ToldEvent) bool {
-		return slices.ContainsFunc(w.work, func(question *ToldEvent) bool { return meets(question, change) })
+		return slices.ContainsFunc(questions, func(question *ToldEvent) bool { return meets(question, change) })
 	})
-	questions := w.where(func(question *ToldEvent) bool {
-		return slices.ContainsFunc(changes, func(change *ToldEvent) bool { return meets(question, change) })
+	questions = slices.DeleteFunc(questions, func(question *ToldEvent) bool {
+		return !slices.ContainsFunc(changes, func(change *ToldEvent) bool { return meets(question, change) })
 	})
 	slices.Reverse(changes)
 	return append(changes, questions...)
