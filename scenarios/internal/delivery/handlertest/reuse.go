@@ -17,12 +17,17 @@ import (
 // [proxy.SessionPool], so the suite checks the shortcut before it learns anything with it, and again when a plan fails.
 type reuse struct {
 	isSetUp bool
-	misled  atomic.Bool // the pool has changed what a plan did, so nothing that the suite has learned counts
+	// postponesReuse is for processes that start slowly. Trying the shortcut takes six starts, and only the search repays those.
+	postponesReuse bool
+	reuseWorks     bool        // a delivery went the same way on reused backends
+	misled         atomic.Bool // the pool has changed what a plan did, so nothing that the suite has learned counts
 }
 
 var errReuseShows = errors.New("handlertest: the handler behaves differently on reused Postgres backends")
 
-func (s *suite) reusesBackends() bool { return s.Allowed().Has(playscenes.ReusedBackends) }
+func (s *suite) reusesBackends() bool {
+	return !s.postponesReuse && s.Allowed().Has(playscenes.ReusedBackends)
+}
 
 // useNewBackends is for a suite that has learned nothing on reused ones.
 func (s *suite) useNewBackends(why string) {
@@ -50,10 +55,23 @@ func (s *suite) tryReuse(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if reused, failed := s.deliverInNewWorkers(ctx, true); failed != nil || reused != fresh {
+	reused, failed := s.deliverInNewWorkers(ctx, true)
+	if s.reuseWorks = failed == nil && reused == fresh; !s.reuseWorks {
 		s.useNewBackends("a delivery went differently on reused ones")
 	}
 	return nil
+}
+
+// tryPostponedReuse leaves job workers alone, because they are kept with their connections.
+func (s *suite) tryPostponedReuse(ctx context.Context) error {
+	if !s.postponesReuse || s.defersWork || !s.UsesPostgres() || s.MayNoticeReuse() {
+		return nil
+	}
+	s.postponesReuse = false
+	if err := s.tryReuse(ctx); err != nil || !s.reuseWorks { // a worker may not be able to log in to a reused backend
+		s.Rig.Forbid(playscenes.ReusedBackends)
+	}
+	return ctx.Err()
 }
 
 // course is how a clean delivery and its duplicate went.

@@ -97,9 +97,7 @@ func (s *suite) SetUp(ctx context.Context) error {
 	if s.Config.Expected != nil && !s.Watches() {
 		return s.Errorf("the option Expect needs a watch; see Database.Watch")
 	}
-	if s.startsSlowly() { // a new backend costs little beside that, and trying the shortcut takes six starts
-		s.Rig.Forbid(playscenes.ReusedBackends)
-	}
+	s.postponesReuse = s.startsSlowly()
 	if err := s.workload.prepare(ctx); err != nil {
 		return err
 	}

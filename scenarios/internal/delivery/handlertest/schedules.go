@@ -33,6 +33,9 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 	if s.sendsNoRequests() {
 		return nil, nil
 	}
+	if err := s.tryPostponedReuse(ctx); err != nil {
+		return nil, err
+	}
 	if err := s.findUnchangedTables(ctx); err != nil {
 		return nil, err
 	}

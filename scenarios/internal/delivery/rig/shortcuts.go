@@ -29,6 +29,9 @@ func (s *shortcuts) Forbid(some playscenes.Shortcuts) { s.forbidden.Or(uint32(so
 // MayNoticeReuse reports whether the code has named what a reused backend keeps: its pid, or a custom setting.
 func (s *shortcuts) MayNoticeReuse() bool { return s.noticesReuse.Load() }
 
+// UsesPostgres reports whether the code has sent a request to Postgres.
+func (s *shortcuts) UsesPostgres() bool { return s.usesPostgres.Load() }
+
 func (s *shortcuts) noteRequest(r *proxy.Request) {
 	if r.Protocol != proxy.Postgres {
 		return
