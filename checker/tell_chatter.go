@@ -18,13 +18,14 @@ const leastChatter = 2
 // foldChatter replaces each run of chatter with one event. It keeps the statements that the reason quotes.
 func foldChatter(story []ToldEvent, reason *Reason) (folded []ToldEvent) {
 	isChatter := findChatter(story, reason)
+	maskedRun := regexp.MustCompile(`\?( \?){4,}|a value(, a value){3,}|QUEUED(, QUEUED){3,}|nil(, nil){3,}`)
 	for i := 0; i < len(story); {
 		first, n := story[i], 0
 		for i+n < len(story) && isChatter[i+n] && deliveryOfEvent(&story[i+n]) == deliveryOfEvent(&first) {
 			n++
 		}
 		if n < leastChatter {
-			first.Text = foldRepeats(first.Text)
+			first.Text = foldRepeats(maskedRun, first.Text)
 			folded = append(folded, first)
 			i++
 			continue
@@ -37,10 +38,8 @@ func foldChatter(story []ToldEvent, reason *Reason) (folded []ToldEvent) {
 	return folded
 }
 
-var maskedRun = regexp.MustCompile(`\?( \?){4,}|a value(, a value){3,}|QUEUED(, QUEUED){3,}|nil(, nil){3,}`)
-
 // foldRepeats counts the masked arguments and replies of a long Redis command.
-func foldRepeats(text string) string {
+func foldRepeats(maskedRun *regexp.Regexp, text string) string {
 	return maskedRun.ReplaceAllStringFunc(text, func(run string) string {
 		word, _, _ := strings.Cut(run, ",")
 		if run[0] == '?' {
