@@ -234,14 +234,22 @@ func isPop(e ToldEvent) bool { return e.removes() }
 
 // adviseOnQueueKeys is for a test that accepts [model.QueueLosesJob], and whose job was lost at a request to other keys.
 func adviseOnQueueKeys(l *model.DeliveryLog, all []trail) advice {
-	if !slices.ContainsFunc(acceptedIn(l), func(risk model.Risk) bool { return risk != model.LateWorker }) {
+	var named []string
+	for _, risk := range acceptedIn(l) {
+		_, keys := risk.Split()
+		named = append(named, keys...)
+	}
+	if named == nil {
 		return advice{}
 	}
 	for _, t := range all {
 		fault, failed := t.failure()
 		hit := t.where(func(e *ToldEvent) bool { return e.isRequest() && e.At <= fault.At })
-		if t.isJob && failed && fault.What != model.EffectFails && hit != nil && !hit[len(hit)-1].isSQL() {
-			return shows("The fault hit %s. If the queue's library sends that request, add its keys to QueueLosesJob.", hit[len(hit)-1].quotedRequest())
+		if !t.isJob || !failed || fault.What == model.EffectFails || hit == nil {
+			continue
+		}
+		if last := hit[len(hit)-1]; !last.isSQL() && !last.namesKey(named) {
+			return shows("The fault hit %s. If the queue's library sends that request, add its keys to QueueLosesJob.", last.quotedRequest())
 		}
 	}
 	return advice{}

@@ -2,7 +2,6 @@ package checker
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -104,95 +103,6 @@ func (t trail) unseats(successor trail, takenAgain, lease time.Duration) bool {
 	return own[0].At < takeover && end <= takeover && t.changes(takeover, takenAgain) != nil
 }
 
-// mayDropJob reports whether a worker has removed jobs from these keys, and has then died or met a fault at them. The log does not
-// show which jobs one request has taken.
-func mayDropJob(l *model.DeliveryLog, keys []string) bool {
-	isJob := map[deliveryID]bool{}
-	atQueue := map[deliveryID]*ToldEvent{} // the last step of a job, if that is a request to the keys
-	hasTaken := map[int]bool{}             // by worker
-	isEnding := map[deliveryID]bool{}      // its worker shuts down, and its pop may be answered after that
-	isQueued := false
-	for i := range l.Events {
-		e := &ToldEvent{DeliveryEvent: l.Events[i]}
-		id := deliveryID{e.Message, e.Delivery}
-		if e.What == model.NetworkBroken { // the log may have it between a request and its loss
-			continue
-		}
-		last := atQueue[id]
-		delete(atQueue, id)
-		switch e.What {
-		case model.JobBegins:
-			isJob[id] = true
-		case model.Statement:
-			if !e.isRequest() || !e.namesKey(keys) {
-				break
-			}
-			isQueued = isQueued || e.isChange()
-			if isJob[id] {
-				atQueue[id] = e
-				takes := e.mayRemove() && e.isChange()
-				if takes && isEnding[id] {
-					return true
-				}
-				hasTaken[e.Worker] = hasTaken[e.Worker] || takes
-			}
-		case model.LostRequest, model.LostReply, model.ServerError:
-			if last == nil || httpRequest.MatchString(e.Detail) || e.Detail == model.ProviderUnavailable {
-				break
-			}
-			if hasTaken[e.Worker] || e.What == model.LostReply && isQueued && last.mayRemove() {
-				return true
-			}
-		case model.WorkerCrashed, model.ContextEnded:
-			if hasTaken[e.Worker] {
-				return true
-			}
-			isEnding[id] = e.What == model.ContextEnded
-		}
-	}
-	return false
-}
-
-// removesElements matches a command of Redis that takes elements from a list or a set, and puts them nowhere.
-var removesElements = regexp.MustCompile(`(^|; )(B?[LR]POP|SPOP|B?ZPOP(MIN|MAX)|[LSZ]REM) `)
-
-func (e *ToldEvent) removes() bool { return removesElements.MatchString(e.request()) }
-
-// mayRemove also holds for a script, whose commands the log does not show.
-func (e *ToldEvent) mayRemove() bool {
-	return e.removes() || strings.HasPrefix(e.verb(), "EVAL") || e.verb() == "FCALL"
-}
-
-// keys returns the words of Redis commands that are neither a command nor a value.
-func (e *ToldEvent) keys() (all []string) {
-	for command := range strings.SplitSeq(e.request(), "; ") {
-		_, arguments, _ := strings.Cut(command, " ")
-		all = append(all, slices.DeleteFunc(strings.Fields(arguments), func(word string) bool { return word == "?" })...)
-	}
-	return all
-}
-
-func (e *ToldEvent) namesKey(patterns []string) bool {
-	return !e.isSQL() && slices.ContainsFunc(e.keys(), func(key string) bool {
-		return slices.ContainsFunc(patterns, func(pattern string) bool { return matchesKey(pattern, key) })
-	})
-}
-
-// matchesKey takes a star for any text.
-func matchesKey(pattern, key string) bool {
-	head, tail, hasStar := strings.Cut(pattern, "*")
-	rest, hasHead := strings.CutPrefix(key, head)
-	if !hasStar || !hasHead {
-		return pattern == key
-	}
-	for i := 0; i <= len(rest); i++ {
-		if matchesKey(tail, rest[i:]) {
-			return true
-		}
-	}
-	return false
-}
-
 // noteAccepted keeps the steps of the first finding that a risk has excused.
 func (r *Report) noteAccepted(risk model.Risk, f *finding) {
 	if slices.ContainsFunc(r.Accepted, func(a AcceptedRisk) bool { return a.Risk == risk }) {
@@ -232,21 +142,4 @@ func KnownRisk(l *model.DeliveryLog) (Finding, model.Risk) {
 		}
 	}
 	return Finding{}, ""
-}
-
-// poppedKeys lists the keys from which single commands have taken elements. A key with the id of a message is no queue. A script or a
-// transaction may put the job into a safe place, so it is offered no risk.
-func poppedKeys(l *model.DeliveryLog) (all []string) {
-	for i := range l.Events {
-		e := &ToldEvent{DeliveryEvent: l.Events[i]}
-		if !e.isRequest() || !e.removes() || strings.Contains(e.request(), "; ") {
-			continue
-		}
-		for _, key := range e.keys() {
-			if !strings.Contains(key, "<m") {
-				all = appendNew(all, key)
-			}
-		}
-	}
-	return all
 }

@@ -82,7 +82,11 @@ func TestQueueLosesJobExcusesOnlyItsLoss(t *testing.T) {
 		swallows     = enqueuer + "delivered; " + enqueuer + `statement "LPUSH jobs ? → error OOM"; ` + enqueuer + "server-error; " + enqueuer + "acknowledged; "
 		begins       = worker + "job-begins; " + worker
 		second       = `m2 delivery=1 w1 delivered; m2 delivery=1 w1 acknowledged; `
+		duplicate    = "m1 delivery=2 w2 "
+		fails        = duplicate + "error; "
+		third        = "m1 delivery=3 w1 "
 	)
+	breaks := func(who, how string) string { return fmt.Sprintf("%snetwork-broken %q; ", who, how) }
 	checkRules(t, judgedLoop, []ruleCase{
 		{"not accepted", enqueues + pops + crashes + isOverdue, ruleLost},
 		{"crash after the pop", enqueues + pops + crashes + accepts("jobs"), rulePass},
@@ -96,6 +100,15 @@ func TestQueueLosesJobExcusesOnlyItsLoss(t *testing.T) {
 		{"fault at a named key", enqueues + pops + failsAtOther + accepts("jobs", "job:*"), rulePass},
 		{"outage at a named key", enqueues + pops + worker + `statement "HGET job:<m1> ? → no reply"; ` + worker + `network-broken "outage"; ` +
 			worker + `request-lost "hget"; ` + accepts("jobs", "job:*"), rulePass},
+		{"outage at another key", enqueues + pops + breaks(worker, "outage") + failsAtOther + accepts("jobs"), rulePass},
+		{"outage of a later delivery", enqueues + pops + duplicate + "delivered; " + breaks(duplicate, "outage") + fails + accepts("jobs"), rulePass},
+		{"outage of another worker", enqueues + pops + breaks(enqueuer, "outage") + accepts("jobs"), ruleLost},
+		{"cut off delivery", enqueues + pops + duplicate + "delivered; " + breaks(duplicate, "cut-off") + fails + accepts("jobs"), ruleLost},
+		{"pop in a bad network", enqueues + duplicate + "delivered; " + breaks(duplicate, "slicer") + third + "delivered; " + pops + accepts("jobs"), rulePass},
+		{"pop as the network heals", enqueues + duplicate + "delivered; " + breaks(duplicate, "slicer") + fails + pops + accepts("jobs"), rulePass},
+		{"pop after the network has healed", enqueues + duplicate + "delivered; " + breaks(duplicate, "slicer") + fails + third + "delivered; " +
+			worker + "job-begins; " + breaks(worker, "slicer") + worker + `statement "BRPOP jobs ? → a value, a value"; ` + accepts("jobs"), ruleLost},
+		{"bad network without a pop", enqueues + begins + `statement "GET jobs → a value"; ` + breaks(worker, "outage") + accepts("jobs"), ruleLost},
 		{"failed effect", enqueues + pops + worker + "effect-fails; " + accepts("jobs"), ruleLost},
 		{"lost response of the provider", enqueues + pops + worker + `reply-lost "POST /mail"; ` + accepts("jobs"), ruleLost},
 		{"no fault", enqueues + pops + accepts("jobs"), ruleLost},

@@ -11,8 +11,8 @@ const RiskAccepted DeliveryStep = "risk-accepted"
 // QueueLosesJob is the risk of a queue in Redis that removes a job before it is done. keys are those of the queue; a star stands for
 // any text.
 //
-// It excuses the loss of a job if its worker died after it had removed the job from these keys, or if a fault hit a worker's request
-// to them. It excuses no repeat, no fault at another request, and no fault in the delivery that enqueues the job.
+// It excuses the loss of a job if its worker died or lost its network after it had removed the job from these keys, or if a fault hit a
+// worker's request to them. It excuses no repeat, no fault at one other request, and no job that was never enqueued.
 func QueueLosesJob(keys ...string) Risk {
 	var quoted []string
 	for _, key := range keys {

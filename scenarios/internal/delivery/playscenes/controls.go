@@ -37,6 +37,10 @@ func (s *Series) failsUnder(ctx context.Context, c Control, o *Outcome, allowed 
 // controlCrash blames the server if only its crash hurts, and a confirmed write is gone. The code cannot tell a crash
 // from the end of its connections.
 func (s *Series) controlCrash(ctx context.Context, o *Outcome) error {
+	const ofRows = "rows of a table"
+	if !o.Violated() && len(o.Report.Accepted) > 0 && o.Crash == observe.RowsLost { // no risk covers what a database forgets
+		o.judgeWith(model.ServerLostData, ofRows)
+	}
 	if !o.IsProof() || !o.Log.Has(model.ServerCrashed) || o.Crash == observe.DataKept {
 		return nil
 	}
@@ -47,7 +51,7 @@ func (s *Series) controlCrash(ctx context.Context, o *Outcome) error {
 	case observe.DataUnseen:
 		o.AddFact(model.ServerDataUnseen, "")
 	case observe.RowsLost:
-		o.AddFact(model.ServerLostData, "rows of a table")
+		o.AddFact(model.ServerLostData, ofRows)
 	default:
 		o.AddFact(model.ServerLostData, "")
 	}

@@ -55,14 +55,17 @@ func (o *Outcome) isLeftOut() bool { return o.Log == nil && !o.Violated() }
 
 // AddFact appends a fact about the whole run to the log of a violation, and judges it again.
 func (o *Outcome) AddFact(what model.DeliveryStep, detail string) *Outcome {
-	if !o.Violated() {
-		return o
+	if o.Violated() {
+		o.judgeWith(what, detail)
 	}
+	return o
+}
+
+func (o *Outcome) judgeWith(what model.DeliveryStep, detail string) {
 	AppendFact(o.Log, what, detail)
 	output := o.Report.Output
 	o.judge()
 	o.Report.Output = output
-	return o
 }
 
 // AppendFact appends a fact about the whole run to a log, unless that is empty.

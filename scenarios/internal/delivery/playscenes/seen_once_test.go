@@ -171,3 +171,33 @@ end 3
 		}
 	}
 }
+
+func TestRiskOfQueueHidesNoLostRows(t *testing.T) {
+	const text = `effectonce deliveries 1
+handler "h"
+scene "the server crashed"
+advice ""
+seed 1
+lease 1s
+0s m1 delivery=1 w1 delivered
+0s m1 delivery=1 w1 acknowledged
+0s m1 delivery=1001 w1 job-begins
+0s m1 delivery=1001 w1 statement "RPOP jobs → a value"
+0s m1 delivery=1 w1 server-crashed
+0s m1 delivery=1001 w1 network-broken "the server has restarted"
+0s m1 delivery=1 w1 risk-accepted "QueueLosesJob(\"jobs\")"
+end 7
+`
+	for data, doubts := range map[observe.AfterCrash]int{observe.DataKept: 0, observe.RowsLost: 1} {
+		l, err := model.ParseDeliveryLog(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		o := Judge(Named("handler", 1, l.Scene, "w1 deliver k1"), l, time.Now(), false, AsLogged)
+		o.Crash = data
+		err = (&Series{Player: controlled{}}).controlCrash(t.Context(), o)
+		if r := o.Report; err != nil || r.Verdict != checker.Pass || len(r.Doubts) != doubts {
+			t.Errorf("%v: %s, %v, doubts %q", data, r.Verdict, err, r.Doubts)
+		}
+	}
+}
