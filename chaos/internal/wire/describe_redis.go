@@ -77,6 +77,13 @@ func (c redisCommand) isKey(i int) bool {
 		return true
 	case "BLPOP", "BRPOP", "BZPOPMIN", "BZPOPMAX":
 		return i < len(c.arguments)-1
+	case "LMPOP", "ZMPOP":
+		return c.isCountedAt(0, i)
+	case "BLMPOP", "BZMPOP":
+		return c.isCountedAt(1, i)
+	case "XREAD", "XREADGROUP": // the streams are followed by as many ids
+		first := 1 + slices.IndexFunc(c.arguments, func(word string) bool { return strings.EqualFold(word, "STREAMS") })
+		return i == 0 || first > 0 && first <= i && i < first+(len(c.arguments)-first)/2
 	case "MSET", "MSETNX":
 		return i%2 == 0
 	case "RENAME", "RENAMENX", "COPY", "SMOVE", "LMOVE", "BLMOVE", "RPOPLPUSH", "BRPOPLPUSH":
@@ -90,6 +97,15 @@ func (c redisCommand) isKey(i int) bool {
 		return false
 	}
 	return i == 0
+}
+
+// isCountedAt reports whether an argument is one of the keys that follow their number.
+func (c redisCommand) isCountedAt(number, i int) bool {
+	if i <= number {
+		return false
+	}
+	keys, err := strconv.Atoi(c.arguments[number])
+	return err == nil && i-number <= keys
 }
 
 func (c redisCommand) isOption(i int) bool {

@@ -29,6 +29,9 @@ var described = []struct {
 	{Redis, cmd("auth", "secret") + cmd("set", "k\n", "nx", "ex", "30", "nx"), "statement: SET k\ufffd ? EX ? NX"},
 	{Redis, cmd("eval", "return 1", "2", "a", "b", "secret"), "statement: EVAL e0e1f9fa 2 a b ?"},
 	{Redis, cmd("evalsha", "e0e1f9fabfc9d4800c877a703b823ac0578ff8db", "0", "secret"), "statement: EVALSHA e0e1f9fa 0 ?"},
+	{Redis, cmd("blmpop", "1", "2", "a", "b", "left", "count", "5"), "statement: BLMPOP ? ? a b ? ? ?"},
+	{Redis, cmd("zmpop", "1", "a", "min"), "statement: ZMPOP ? a ?"},
+	{Redis, cmd("xreadgroup", "group", "g", "me", "noack", "streams", "a", "b", ">", "0"), "statement: XREADGROUP group ? ? NOACK STREAMS a b ? ?"},
 	{Redis, cmd("config", "set", "requirepass", "secret"), "statement: CONFIG set ? ?"},
 	{Redis, "WATCH a b\r\n" + cmd("get", "a"), "read: WATCH a b; GET a"},
 }

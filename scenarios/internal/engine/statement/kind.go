@@ -40,15 +40,15 @@ func MayBlock(r *proxy.Request) bool {
 	}
 	command := Kind(r)
 	if strings.HasPrefix(command, "XREAD") {
-		return strings.Contains(strings.ToUpper(r.Text), "BLOCK")
+		return strings.Contains(strings.ToUpper(r.Text), " BLOCK ")
 	}
 	return slices.Contains([]string{"BLPOP", "BRPOP", "BLMPOP", "BLMOVE", "BRPOPLPUSH", "BZPOPMIN", "BZPOPMAX", "BZMPOP"}, command)
 }
 
-// PoppedKeys returns the keys at which a blocking request waits; nil: it does not block, or its text does not show them.
+// PoppedKeys returns the keys at which a blocking request waits; nil: it does not block, or it reads a stream.
 func PoppedKeys(r *proxy.Request) []string {
 	command := Kind(r)
-	if !MayBlock(r) || strings.HasPrefix(command, "XREAD") || strings.HasSuffix(command, "MPOP") {
+	if !MayBlock(r) || strings.HasPrefix(command, "XREAD") {
 		return nil
 	}
 	keys := slices.DeleteFunc(strings.Fields(r.Text)[1:], func(word string) bool { return word == "?" })
