@@ -168,7 +168,7 @@ func (c *Call) finish(err error) {
 	if alive && c.script.Returned != nil {
 		c.script.Returned(err)
 	}
-	i.Heal()
+	i.healAfter(c, err)
 	c.Continue(plan.NoFault)
 	i.mu.Lock()
 	c.returned = alive

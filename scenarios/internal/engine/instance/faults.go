@@ -152,7 +152,7 @@ func refuse(s *Stop) {
 	i := s.Call.Instance
 	i.Heal()
 	i.Proxy.Refuse(true)
-	i.healLater(s.Call.script.Lasts, func() { i.Proxy.Refuse(i.IsDead()) })
+	i.healLater(s.Call, func() { i.Proxy.Refuse(i.IsDead()) })
 }
 
 // A bad network is slow enough to reorder workers, and fast enough for a short lease.
@@ -171,6 +171,6 @@ func breakNetwork(s *Stop) {
 	}
 	i.Heal()
 	if broken, err := i.Proxy.BreakNetwork(f); err == nil { // else the instance is closed
-		i.healLater(s.Call.script.Lasts, func() { broken.Heal() })
+		i.healLater(s.Call, func() { broken.Heal() })
 	}
 }

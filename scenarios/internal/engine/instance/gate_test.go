@@ -10,6 +10,7 @@ import (
 	"github.com/alicebob/miniredis/v2/server"
 
 	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -49,6 +50,25 @@ func TestFaultsAtRequests(t *testing.T) {
 				t.Errorf("after the call, a request got the error %v; only a dead instance stays cut off", err)
 			}
 		})
+	}
+}
+
+func TestOutageOfJobOutlastsAcknowledgement(t *testing.T) {
+	for _, returned := range []error{nil, errors.New("it comes again")} {
+		w, _ := startOnRedis(t)
+		job := once(plan.Outage)
+		job.Background = func(*proxy.Request, Origin, bool) bool { return true }
+		w.group.Go(t.Context(), w.Instance, job, func(ctx context.Context, _ *Call) error {
+			<-ctx.Done()
+			return nil
+		})
+		if w.send("INCR", "n") == nil {
+			t.Fatal("the job met no outage")
+		}
+		w.wait(w.call(Script{}, func(context.Context, *Call) error { return returned }))
+		if err := w.send("INCR", "n"); (err == nil) == (returned == nil) {
+			t.Errorf("a delivery returned %v, and the next request %v", returned, err)
+		}
 	}
 }
 

@@ -49,6 +49,7 @@ type Instance struct {
 	requests map[*proxy.Request]*Stop
 	begun    map[int]int // by connection: its requests outside a transaction, each of which may begin one
 	heal     func()      // ends a lasting fault; nil: there is none
+	brokenIn *Call       // where the last one began
 }
 
 // Start opens the proxy of a new instance. One proxy serves all servers, because a plan counts their requests together. With a
@@ -158,15 +159,25 @@ func (i *Instance) Heal() {
 	}
 }
 
-// healLater ends a lasting fault at the next Heal, or after limit if that is not zero.
-func (i *Instance) healLater(limit time.Duration, heal func()) {
+// healAfter ends a lasting fault when a call returns. A fault that began in a job goes on, unless the call has failed and comes again.
+func (i *Instance) healAfter(c *Call, err error) {
+	i.mu.Lock()
+	isOfJob := i.brokenIn != nil && i.brokenIn != c && i.brokenIn.script.Background != nil
+	i.mu.Unlock()
+	if !isOfJob || err != nil {
+		i.Heal()
+	}
+}
+
+// healLater ends the lasting fault of a call at the next Heal, or after [Script.Lasts] if that is not zero.
+func (i *Instance) healLater(c *Call, heal func()) {
 	heal = sync.OnceFunc(heal)
-	if limit > 0 {
-		time.AfterFunc(limit, heal)
+	if c.script.Lasts > 0 {
+		time.AfterFunc(c.script.Lasts, heal)
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	i.heal = heal
+	i.heal, i.brokenIn = heal, c
 }
 
 // InTransaction reports whether the instance may hold row locks.
