@@ -34,7 +34,7 @@ func (s jobWorkload) jobScenes() []playscenes.Scene {
 		return playscenes.Sweep{Steps: s.story(" {fault}"), New: tracedIn(0, 0), Table: table}.Over(stops)
 	}
 	ofJob, ofDuplicate := stops[:s.jobs.first], slices.DeleteFunc(stops[s.jobs.first:], s.mayBePoll)
-	return slices.Concat(s.backlog(), sweep(ofJob, s.faultsOfJob()), sweep(ofDuplicate, faultsOfDuplicateJob()),
+	return slices.Concat(s.backlog(), sweep(ofJob, s.faultsOfJob()), s.failuresInBacklog(ofJob), sweep(ofDuplicate, faultsOfDuplicateJob()),
 		sweep(ofJob, s.earlyRetries()), sweep(ofJob[min(1, len(ofJob)):], s.stallsOfJob()), s.stalledTakeovers())
 }
 
@@ -133,10 +133,27 @@ func (s jobWorkload) backlog() []playscenes.Scene {
 	if s.jobs.first == 0 {
 		return nil
 	}
+	return []playscenes.Scene{s.withBacklog("several jobs waited for one worker", "; w1 deliver k2; w1 deliver k1")}
+}
+
+// failuresInBacklog fail the first job of a batch, because the worker may forget the others then.
+func (s jobWorkload) failuresInBacklog(stops []playscenes.Stop) []playscenes.Scene {
+	return playscenes.Sweep{
+		Steps: "; w1 deliver k2 {fault}",
+		Table: []playscenes.Row{
+			{Fault: plan.ServerError, Title: "several jobs waited, and the server failed {stop}", At: playscenes.AfterFirst, Skip: s.isStory, Optional: true},
+			{Fault: plan.EffectRequestLost, Title: "several jobs waited, and one failed at {stop}", At: playscenes.AtEffect, Skip: s.isStory, Optional: true},
+		},
+		New: func(title, steps string, f plan.Fault) playscenes.Scene {
+			return s.withBacklog(title, steps).Showing(playscenes.Any(instance.Traces(f)...))
+		},
+	}.Over(stops)
+}
+
+func (s jobWorkload) withBacklog(title, meanwhile string) playscenes.Scene {
 	const workers = 1
-	steps := s.story(atJob(plan.Stall, 1)) + "; w1 deliver k2; w1 deliver k1; w1 continue"
-	return []playscenes.Scene{playscenes.Named(plan.Handler, workers, "several jobs waited for one worker", steps).
-		Showing(playscenes.Of(2, model.Acknowledged), playscenes.Any(model.Continues))}
+	steps := s.story(atJob(plan.Stall, 1)) + meanwhile + "; w1 continue"
+	return playscenes.Named(plan.Handler, workers, title, steps).Showing(playscenes.Of(2, model.Acknowledged), playscenes.Any(model.Continues))
 }
 
 func nameOfStop(stops []jobStop, i int) string {
