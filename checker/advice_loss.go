@@ -2,6 +2,7 @@ package checker
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -17,15 +18,15 @@ const (
 
 // adviseOnLoss is for handlers. missing is the name of the effect.
 func (m *message) adviseOnLoss(l *model.DeliveryLog, acknowledged *delivery, missing string) advice {
-	all := m.trails()
+	all := slices.DeleteFunc(m.trails(), trail.isBrokenPoll)
 	by := trailOf(all, acknowledged)
 	fault, failed := by.failure()
 	ofOwnRecord, metOwnRecord := adviseOnOwnRecord(l, by)
 	switch {
 	case m.wasOnlyReplayed(missing):
 		return adviseOnSharedKey()
-	case m.hasJob:
-		return cmp.Or(adviseOnQueueKeys(l, all), adviseOnLostJob(all))
+	case slices.ContainsFunc(all, func(t trail) bool { return t.isJob }):
+		return cmp.Or(adviseOnOwnMark(all), adviseOnQueueKeys(l, all), adviseOnLostJob(all))
 	case metOwnRecord && m.kind == "":
 		return ofOwnRecord
 	case failed:
@@ -48,6 +49,19 @@ func (m *message) adviseOnLoss(l *model.DeliveryLog, acknowledged *delivery, mis
 	}
 	return m.adviseOnSkip(all, by)
 }
+
+// isBrokenPoll reports whether a job has only waited at its queue when the connection ended.
+func (t trail) isBrokenPoll() bool {
+	all := t.requests()
+	return t.isJob && len(all) > 0 && !slices.ContainsFunc(all, func(e ToldEvent) bool { return !e.isBrokenWait() })
+}
+
+// isBrokenWait reports whether a blocking command of Redis has ended without an answer.
+func (e *ToldEvent) isBrokenWait() bool {
+	return e.reply() == "no reply" && blocksRedis.MatchString(e.request())
+}
+
+var blocksRedis = regexp.MustCompile(`^(B[LRZ]M?(POP|MOVE)|XREAD.* BLOCK )`)
 
 // leavesWriteOpen reports whether the last request of a delivery is a write, and its transaction has not ended.
 func (t trail) leavesWriteOpen() bool {
@@ -231,6 +245,24 @@ func (m *message) hintOfDeadLetters() string {
 }
 
 func isPop(e ToldEvent) bool { return e.removes() }
+
+// adviseOnOwnMark is for a job that has met what an earlier try had written for its message.
+func adviseOnOwnMark(all []trail) advice {
+	var marks []ToldEvent
+	for _, t := range all {
+		for _, e := range t.requests() {
+			isMark := strings.HasPrefix(e.verb(), "SET") && strings.Contains(e.request(), "<m")
+			switch {
+			case !t.isJob || !isMark:
+			case e.isChange():
+				marks = append(marks, e)
+			case slices.ContainsFunc(marks, e.isLike):
+				return shows("The job ran again, and %s met what an earlier try had left.", e.quotedRequest()).so(remedyMarked)
+			}
+		}
+	}
+	return advice{}
+}
 
 // adviseOnQueueKeys is for a test that accepts [model.QueueLosesJob], and whose job was lost at a request to other keys.
 func adviseOnQueueKeys(l *model.DeliveryLog, all []trail) advice {

@@ -1,6 +1,7 @@
 package checker
 
 import (
+	"cmp"
 	"maps"
 	"regexp"
 	"slices"
@@ -17,10 +18,12 @@ func mayDropJob(l *model.DeliveryLog, keys []string) bool {
 	if l.Has(model.ServerLostData) {
 		return false
 	}
-	return dropsAtFault(l, keys) || dropsWithNetwork(l, keys)
+	at := max(lastDropAtFault(l, keys), lastDropWithNetwork(l, keys))
+	return at > 0 && !isSkippedAfter(l, at, keys)
 }
 
-func dropsAtFault(l *model.DeliveryLog, keys []string) bool {
+// lastDropAtFault returns the index of an event; zero: there is none.
+func lastDropAtFault(l *model.DeliveryLog, keys []string) (at int) {
 	isJob := map[deliveryID]bool{}
 	atQueue := map[deliveryID]*ToldEvent{} // the last step of a job, if that is a request to the keys
 	hasTaken := map[int]bool{}             // by worker
@@ -46,7 +49,7 @@ func dropsAtFault(l *model.DeliveryLog, keys []string) bool {
 				atQueue[id] = e
 				takes := e.takesFrom(keys)
 				if takes && isEnding[id] {
-					return true
+					at = i
 				}
 				hasTaken[e.Worker] = hasTaken[e.Worker] || takes
 			}
@@ -55,24 +58,24 @@ func dropsAtFault(l *model.DeliveryLog, keys []string) bool {
 				break
 			}
 			if hasTaken[e.Worker] || e.What == model.LostReply && isQueued && last.mayRemove() {
-				return true
+				at = i
 			}
 		case model.WorkerCrashed, model.ContextEnded:
 			if hasTaken[e.Worker] {
-				return true
+				at = i
 			}
 			isEnding[id] = e.What == model.ContextEnded
 		}
 	}
-	return false
+	return at
 }
 
 // cutOffDelivery is the detail of a [model.NetworkBroken] that spares the jobs of its worker.
 const cutOffDelivery = "cut-off"
 
-// dropsWithNetwork reports whether a worker has taken a job before its network broke, or while it was bad. Such a worker cannot put
+// lastDropWithNetwork looks for a worker that has taken a job before its network broke, or while it was bad. Such a worker cannot put
 // the job back. The log need not show that: it has no request on a refused connection, and it has replies that the network swallowed.
-func dropsWithNetwork(l *model.DeliveryLog, keys []string) bool {
+func lastDropWithNetwork(l *model.DeliveryLog, keys []string) (at int) {
 	isJob, isOver := map[deliveryID]bool{}, map[deliveryID]bool{}
 	hasTaken := map[int]bool{}       // by worker
 	brokenBy := map[int]deliveryID{} // by worker; the network heals when that delivery is over
@@ -90,7 +93,7 @@ func dropsWithNetwork(l *model.DeliveryLog, keys []string) bool {
 				break
 			}
 			if hasTaken[e.Worker] {
-				return true
+				at = i
 			}
 			if !isJob[id] {
 				brokenBy[e.Worker] = id
@@ -100,26 +103,75 @@ func dropsWithNetwork(l *model.DeliveryLog, keys []string) bool {
 				break
 			}
 			if _, isBroken := brokenBy[e.Worker]; isBroken {
-				return true
+				at = i
 			}
 			hasTaken[e.Worker] = true
 		}
 	}
-	return false
+	return at
 }
+
+// isSkippedAfter reports whether the only job of a log has come back after an event, has repeated a request of its own code, and has
+// changed nothing. Its queue has then done its part. Of several jobs, the log does not show which one runs.
+func isSkippedAfter(l *model.DeliveryLog, event int, keys []string) bool {
+	isJob, wasSent := map[deliveryID]bool{}, map[string]bool{}
+	isBack, repeats := false, false
+	for i := range l.Events {
+		e := &ToldEvent{DeliveryEvent: l.Events[i], fate: l.Events[i].Writes}
+		id := deliveryID{e.Message, e.Delivery}
+		isOwnRequest := e.isRequest() && !e.namesKey(keys)
+		switch {
+		case e.What == model.JobBegins:
+			isJob[id] = true
+		case !isJob[id]:
+		case i <= event && isOwnRequest:
+			wasSent[e.request()] = true
+		case i > event && e.takesFrom(keys):
+			isBack = true
+		case !isBack:
+		case e.What == model.EffectApplied, e.What == model.KeyedEffect, isOwnRequest && e.isChange():
+			return false
+		case isOwnRequest:
+			repeats = repeats || wasSent[e.request()]
+		}
+	}
+	return repeats && countStoredJobs(l, isJob, keys) == 1
+}
+
+// countStoredJobs counts the commands of deliveries that add to these keys, or to any if the jobs come to the keys only later.
+func countStoredJobs(l *model.DeliveryLog, isJob map[deliveryID]bool, keys []string) int {
+	atKeys, anywhere := 0, 0
+	for i := range l.Events {
+		e := &ToldEvent{DeliveryEvent: l.Events[i]}
+		if !e.isRequest() || isJob[deliveryID{e.Message, e.Delivery}] {
+			continue
+		}
+		n := len(storesJob.FindAllString(e.request(), -1))
+		anywhere += n
+		if e.namesKey(keys) {
+			atKeys += n
+		}
+	}
+	return cmp.Or(atKeys, anywhere)
+}
+
+var storesJob = regexp.MustCompile(`(^|; )([LR]PUSH|[XZ]ADD|EVAL|FCALL)`)
 
 func (e *ToldEvent) takesFrom(keys []string) bool {
 	return e.isRequest() && e.namesKey(keys) && e.mayRemove() && e.isChange()
 }
 
 // removesElements matches a command of Redis that takes elements from a list or a set, and puts them nowhere.
-var removesElements = regexp.MustCompile(`(^|; )(B?[LR]POP|SPOP|B?ZPOP(MIN|MAX)|[LSZ]REM) `)
+var removesElements = regexp.MustCompile(`(^|; )(B?[LR]POP|B?[LZ]MPOP|SPOP|B?ZPOP(MIN|MAX)|[LSZ]REM) `)
 
 func (e *ToldEvent) removes() bool { return removesElements.MatchString(e.request()) }
 
-// mayRemove also holds for a script, whose commands the log does not show.
+// mayRemoveElements matches the commands that take jobs at the keys of a queue, and have other uses elsewhere. The log does not show
+// the commands of a script.
+var mayRemoveElements = regexp.MustCompile(`(^|; )(EVAL\w*|FCALL|LTRIM|ZREMRANGEBY\w+|DEL|UNLINK|XDEL|XREADGROUP [^;]*NOACK) `)
+
 func (e *ToldEvent) mayRemove() bool {
-	return e.removes() || strings.HasPrefix(e.verb(), "EVAL") || e.verb() == "FCALL"
+	return e.removes() || mayRemoveElements.MatchString(e.request())
 }
 
 // keys returns the words of Redis commands that are neither a command nor a value.

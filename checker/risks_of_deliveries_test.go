@@ -85,6 +85,9 @@ func TestQueueLosesJobExcusesOnlyItsLoss(t *testing.T) {
 		duplicate    = "m1 delivery=2 w2 "
 		fails        = duplicate + "error; "
 		third        = "m1 delivery=3 w1 "
+		next         = "m1 delivery=1002 w1 "
+		locks        = worker + `statement "SET lock:<m1> ? NX → OK"; `
+		skips        = next + "job-begins; " + next + `statement "BRPOP jobs ? → a value, a value"; ` + next + `statement "SET lock:<m1> ? NX → nil"; `
 	)
 	breaks := func(who, how string) string { return fmt.Sprintf("%snetwork-broken %q; ", who, how) }
 	checkRules(t, judgedLoop, []ruleCase{
@@ -117,6 +120,16 @@ func TestQueueLosesJobExcusesOnlyItsLoss(t *testing.T) {
 		{"removal by a script", enqueues + begins + `statement "EVALSHA 1a2b3c4d 1 jobs → a value"; ` + crashes + accepts("jobs"), rulePass},
 		{"script that finds nothing", enqueues + begins + `statement "EVALSHA 1a2b3c4d 1 jobs → nil"; ` + crashes + accepts("jobs"), ruleLost},
 		{"removal by ZREM", enqueues + begins + `statement "ZREM jobs ? → 1"; ` + crashes + accepts("jobs"), rulePass},
+		{"removal by LTRIM", enqueues + begins + `statement "LTRIM jobs ? ? → OK"; ` + crashes + accepts("jobs"), rulePass},
+		{"removal by BLMPOP", enqueues + begins + `statement "BLMPOP ? ? high jobs ? → a value"; ` + crashes + accepts("jobs"), rulePass},
+		{"stream without acknowledgements", enqueues + begins + `statement "XREADGROUP group ? ? NOACK STREAMS jobs ? → a value"; ` + crashes + accepts("jobs"), rulePass},
+		{"stream with acknowledgements", enqueues + begins + `statement "XREADGROUP group ? ? STREAMS jobs ? → a value"; ` + crashes + accepts("jobs"), ruleLost},
+		{"skipped after it came back", enqueues + pops + locks + crashes + skips + accepts("jobs"), ruleLost},
+		{"skipped, with another key of the queue", enqueues + pops + locks + crashes + strings.Replace(skips, "jobs", "high", 1) + accepts("high"), ruleLost},
+		{"skipped as the job of a duplicate", enqueues + pops + locks + crashes + duplicate + "delivered; " + duplicate + `statement "LPUSH jobs ? → 1"; ` +
+			duplicate + "acknowledged; " + skips + accepts("jobs"), rulePass},
+		{"another job of the message works", enqueues + pops + locks + crashes + skips + next + `statement "INCR coupons → 1"; ` + accepts("jobs"), rulePass},
+		{"crash after it came back", enqueues + pops + locks + crashes + skips + next + "worker-crashed; " + accepts("jobs"), rulePass},
 		{"move to a safe list", enqueues + begins + `statement "LMOVE jobs busy RIGHT LEFT → a value"; ` + crashes + accepts("jobs"), ruleLost},
 		{"refused pop", enqueues + begins + `statement "RPOP jobs → error BUSY"; ` + worker + "server-error; " + accepts("jobs"), ruleLost},
 		{"repeat", enqueues + pops + worker + "effect; " + worker + "effect; " + crashes + accepts("jobs"), ruleDoubled},

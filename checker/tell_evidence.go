@@ -163,7 +163,11 @@ func (w *witness) passedChecks(effects []*ToldEvent) (checks []*ToldEvent) {
 // met the data of another one, or has left its writes uncommitted.
 func (w *witness) causesOfLoss(broken []*ToldEvent) []*ToldEvent {
 	var of deliveryID
-	if jobs := w.deliveriesWith(model.JobBegins); len(jobs) > 0 {
+	isBrokenPoll := func(job deliveryID) bool {
+		all := ofDelivery(w.work, job)
+		return len(all) > 0 && len(slices.DeleteFunc(all, (*ToldEvent).isBrokenWait)) == 0
+	}
+	if jobs := slices.DeleteFunc(w.deliveriesWith(model.JobBegins), isBrokenPoll); len(jobs) > 0 {
 		of = jobs[len(jobs)-1]
 	} else if acknowledged := w.deliveriesWith(model.Acknowledged); len(acknowledged) > 0 {
 		of = acknowledged[0]

@@ -12,7 +12,8 @@ const RiskAccepted DeliveryStep = "risk-accepted"
 // any text.
 //
 // It excuses the loss of a job if its worker died or lost its network after it had removed the job from these keys, or if a fault hit a
-// worker's request to them. It excuses no repeat, no fault at one other request, and no job that was never enqueued.
+// worker's request to them. It excuses no repeat, no fault at one other request, no job that was never enqueued, and none that
+// has come back and skipped its work.
 func QueueLosesJob(keys ...string) Risk {
 	var quoted []string
 	for _, key := range keys {
