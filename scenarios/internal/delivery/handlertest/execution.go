@@ -40,8 +40,9 @@ type execution struct {
 	agedLive  bool          // the data was aged under a worker that was at work
 
 	teachesOracle atomic.Bool
-	gathered      []*instance.Stop // see [execution.gather]
-	sleeps        atomic.Int64     // see [delivery.awaitEnd]
+	snapshots     atomic.Pointer[snapshots] // nil: jobs take none
+	gathered      []*instance.Stop          // see [execution.gather]
+	sleeps        atomic.Int64              // see [delivery.awaitEnd]
 
 	deliveries []*delivery // Mu guards it
 }

@@ -190,6 +190,9 @@ func (b *background) decide(stop *instance.Stop) plan.Fault {
 	}
 	b.awaitAnswer(stop, armed)
 	b.awaitCleanDelivery(stop)
+	if stop.Request != nil && !stop.Request.InTransaction {
+		x.snapshots.Load().take()
+	}
 	known.mu.Lock()
 	defer known.mu.Unlock()
 	if stop.Request != nil {

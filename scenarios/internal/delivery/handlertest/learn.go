@@ -161,6 +161,8 @@ func (s *suite) findEffectRequest(ctx context.Context) error {
 	err := s.execute(ctx, planOf("w1 deliver k1 run=stepwise"), quickly(), func(ctx context.Context, x *execution) (err error) {
 		tables, err = x.WatchedTables(ctx, func() error {
 			d := x.begun()[0]
+			x.beginSnapshots(ctx)
+			defer x.endSnapshots()
 			sent, err := x.stepThrough(ctx, d)
 			if err != nil {
 				return err
@@ -170,7 +172,10 @@ func (s *suite) findEffectRequest(ctx context.Context) error {
 					writes = append(writes, x.withoutIDs(stop.Request.Text))
 				}
 			}
-			return x.settle(ctx)
+			if err := x.settle(ctx); err != nil {
+				return err
+			}
+			return x.learnFromSnapshots()
 		})
 		return err
 	})
@@ -201,6 +206,7 @@ func (x *execution) stepThrough(ctx context.Context, d *delivery) (sent int, err
 				sent = len(d.Trace())
 			}
 			steps = append(steps, now)
+			x.snapshots.Load().take()
 		}
 	}
 	if err != nil || !x.suite.Watches() {

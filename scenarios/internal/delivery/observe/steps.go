@@ -12,7 +12,19 @@ type group []column
 
 // LearnSteps gets the results of one message: before its delivery, whenever no transaction was open, and at its end.
 func (o *Oracle) LearnSteps(steps []Result) {
-	o.groups, o.halves = nil, nil
+	o.LearnGroups(steps)
+	o.halves = nil
+	for _, step := range steps {
+		half := o.mask.apply(step)
+		if !half.Equal(o.mask.apply(steps[0])) && !half.Equal(o.mask.apply(steps[len(steps)-1])) {
+			o.halves = append(o.halves, half.nameless())
+		}
+	}
+}
+
+// LearnGroups is the part of [Oracle.LearnSteps] that also takes the steps of jobs. It replaces the groups so far.
+func (o *Oracle) LearnGroups(steps []Result) {
+	o.groups = nil
 	for n := 1; n < len(steps); n++ {
 		var written group
 		for i, t := range steps[n] {
@@ -23,10 +35,6 @@ func (o *Oracle) LearnSteps(steps []Result) {
 			}
 		}
 		o.join(written)
-		half := o.mask.apply(steps[n])
-		if !half.Equal(o.mask.apply(steps[0])) && !half.Equal(o.mask.apply(steps[len(steps)-1])) {
-			o.halves = append(o.halves, half.nameless())
-		}
 	}
 	var later group // by a job
 	for _, t := range steps[0] {
