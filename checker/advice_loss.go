@@ -246,9 +246,9 @@ func (m *message) hintOfDeadLetters() string {
 
 func isPop(e ToldEvent) bool { return e.removes() }
 
-// adviseOnOwnMark is for a job that has met what an earlier try had written for its message.
+// adviseOnOwnMark is for a job that has met what an earlier try had written for its message, and has not tried again.
 func adviseOnOwnMark(all []trail) advice {
-	var marks []ToldEvent
+	var marks, refusals []ToldEvent
 	for _, t := range all {
 		for _, e := range t.requests() {
 			isMark := strings.HasPrefix(e.verb(), "SET") && strings.Contains(e.request(), "<m")
@@ -257,11 +257,14 @@ func adviseOnOwnMark(all []trail) advice {
 			case e.isChange():
 				marks = append(marks, e)
 			case slices.ContainsFunc(marks, e.isLike):
-				return shows("The job ran again, and %s met what an earlier try had left.", e.quotedRequest()).so(remedyMarked)
+				refusals = append(refusals, e)
 			}
 		}
 	}
-	return advice{}
+	if len(refusals) != 1 {
+		return advice{}
+	}
+	return shows("The job ran again, and %s met what an earlier try had left.", refusals[0].quotedRequest()).so(remedyMarked)
 }
 
 // adviseOnQueueKeys is for a test that accepts [model.QueueLosesJob], and whose job was lost at a request to other keys.
