@@ -36,6 +36,8 @@ type suite struct {
 	loop     *Loop                // nil: the code is a handler
 	found    func(checker.Report) // see [subject]
 
+	unexplained sync.Map // see instance.Group.Unexplained
+
 	isOneProcess bool // the workers share their connections, or the test says that there is one
 
 	writesRows      atomic.Bool // the handler has asked for the statement of an effect

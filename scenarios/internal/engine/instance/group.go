@@ -6,7 +6,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
 
@@ -20,6 +22,9 @@ type Group struct {
 
 	// Blocked has the texts of requests that have waited for a lock, also in earlier plans; nil: none is kept.
 	Blocked *sync.Map
+	// Unexplained has the kinds of requests for which a server has neither answered nor named a lock. The time that a server takes
+	// for any other request does not count against Patience; nil: it does.
+	Unexplained *sync.Map
 
 	wake  chan struct{}
 	mu    sync.Mutex
@@ -29,6 +34,8 @@ type Group struct {
 const (
 	// DefaultPatience is well above the 100 ms that an undisturbed call can take on a busy machine.
 	DefaultPatience = 250 * time.Millisecond
+	// answersWithin is what a server may take on a busy machine. A request that takes longer waits for something, such as a pooler.
+	answersWithin = 2 * time.Second
 	// askAfter is when a server that sends no notice is asked whether a request waits.
 	askAfter = 3 * time.Millisecond
 	// earlyAsks come at once, for a request that has waited before. A notice or a timer would take a millisecond.
@@ -72,6 +79,7 @@ func (g *Group) changed() {
 func (g *Group) Settle(ctx context.Context, limit time.Duration) bool {
 	waited, timer := timeout.NewStopwatch(), time.NewTimer(askAfter)
 	defer func() { timer.Stop(); g.Lost += waited.Lost }()
+	var looked, atServer time.Duration // of waited.Total
 	for ask, early := false, 0; ; waited.Tick(time.Time{}) {
 		var busy []*Call
 		parked, ending := false, false
@@ -82,13 +90,23 @@ func (g *Group) Settle(ctx context.Context, limit time.Duration) bool {
 			}
 			parked, ending = parked || state < Returned && c.Stop() != nil, ending || c.Instance.isEnding()
 		}
+		unanswered := g.unanswered(busy)
+		if len(unanswered) > 0 {
+			atServer = min(atServer+waited.Total-looked, answersWithin)
+		}
+		looked = waited.Total
 		switch {
 		case len(busy) == 0 && !ending:
 			return true
 		case parked && !ending && g.areBlocked(ctx, busy, ask):
 			return true
-		case parked && waited.Total > g.Patience:
-			g.Guessed += waited.Total
+		case parked && waited.Total-atServer > g.Patience:
+			g.Guessed += waited.Total - atServer
+			for _, kind := range unanswered {
+				if atServer == answersWithin {
+					g.Unexplained.Store(kind, true)
+				}
+			}
 			for _, c := range busy {
 				c.Instance.mu.Lock()
 				c.waits = Silent
@@ -112,6 +130,24 @@ func (g *Group) Settle(ctx context.Context, limit time.Duration) bool {
 			ask = true
 		}
 	}
+}
+
+// unanswered returns the kinds of the requests that wait for nothing but their server, as far as anybody knows.
+func (g *Group) unanswered(busy []*Call) (kinds []string) {
+	if g.Unexplained == nil {
+		return nil
+	}
+	for _, c := range busy {
+		s := c.pending(true)
+		if s == nil || c.State() == Blocked || s.Request.Protocol == proxy.UnknownProtocol || statement.MayBlock(s.Request) {
+			continue
+		}
+		kind := statement.Kind(s.Request)
+		if _, isUnexplained := g.Unexplained.Load(kind); !isUnexplained {
+			kinds = append(kinds, kind)
+		}
+	}
+	return kinds
 }
 
 func (g *Group) mayBeBlocked(busy []*Call) bool {
