@@ -88,6 +88,8 @@ func serve(role string) {
 		}
 	case "ships":
 		shipJobs(ctx)
+	case "ships after retries":
+		shipAfterRetries(ctx)
 	case "pushes":
 		serveEnqueue(ctx)
 	case "accepts late":

@@ -67,7 +67,8 @@ func (s jobWorkload) settle(ctx context.Context, x *execution, look func() (prog
 		limit, by = s.jobPatience(), rungs()[1]
 	}
 	if w.now != done && (!x.measuresJobs || x.patience > 0) && (w.now == lacking || !s.Config.MayRepeat) {
-		if w.wait(ctx, limit, by); isUndisturbed(x.Plan) && w.now == done && !x.inAnyLane {
+		w.waitWhileItMoves(ctx, limit, by)
+		if isUndisturbed(x.Plan) && w.now == done && !x.inAnyLane {
 			s.jobTakes = max(s.jobTakes, time.Since(began))
 		}
 		w.after(x.restJobs(ctx))
@@ -124,6 +125,20 @@ func (w *jobWait) wait(ctx context.Context, limit, by time.Duration) {
 			w.age(ctx, by, false)
 			aged = time.Now()
 		}
+	}
+}
+
+// waitWhileItMoves waits again for the job of a kept worker that has tried something meanwhile. Such a worker may be slower after a fault
+// than a new one, for example because of broken connections in its pool, and a patient run has only new ones.
+func (w *jobWait) waitWhileItMoves(ctx context.Context, limit, by time.Duration) {
+	moves := w.moves()
+	w.wait(ctx, limit, by)
+	for i := 0; i < mostBackOffs && w.hasKeptWorker && w.isLate() && w.moves() > moves; i++ {
+		moves = w.moves()
+		if w.suite.ages() {
+			w.age(ctx, rungs()[1], false)
+		}
+		w.wait(ctx, limit, by)
 	}
 }
 
