@@ -72,6 +72,11 @@ func serve(role string) {
 				return err
 			})
 		}
+	case "starts quietly":
+		time.Sleep(loadsFor)
+	case "checks its tables later":
+		time.Sleep(loadsFor)
+		handle = afterCheck(ctx, db, handle)
 	case "loads late": // as behind gunicorn, which listens first
 		load := sync.OnceFunc(func() { time.Sleep(time.Second) })
 		inbox := handle

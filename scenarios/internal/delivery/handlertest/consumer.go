@@ -62,25 +62,46 @@ func Must[T any](v T, err error) T {
 // take returns an idle consumer, or starts one. A loop's messages begin at an offset, unless that is zero. follow gets a new
 // consumer before its code runs, and a kept job worker.
 func (s *suite) take(ctx context.Context, l *rig.Lane, pool *proxy.SessionPool, offset int64, follow func(*consumer)) (*consumer, error) {
-	s.mu.Lock()
-	if at := slices.IndexFunc(s.idle, func(c *consumer) bool { return c.lane == l && c.pool == pool && !c.IsDead() }); at >= 0 && offset == 0 {
-		c := s.idle[at]
-		s.idle = slices.Delete(s.idle, at, at+1)
-		s.mu.Unlock()
-		if s.defersWork {
-			follow(c)
+	if offset == 0 {
+		if c := s.takeIdle(l, pool); c != nil {
+			if s.defersWork {
+				follow(c)
+			}
+			return c, nil
 		}
-		return c, nil
 	}
-	s.opened++
-	number := s.opened
-	s.mu.Unlock()
 	if s.isOneProcess { // an older one would use the connections of the new one
 		if err := s.closeIdle(ctx, l); err != nil {
 			return nil, err
 		}
 	}
-	return s.open(ctx, l, number, pool, offset, follow)
+	began := time.Now()
+	c, err := s.launch(ctx, l, pool, offset, follow)
+	if err != nil || s.loop != nil {
+		return c, err
+	}
+	launched := time.Since(began)
+	if err := s.awaitReady(ctx, c); err != nil {
+		return nil, err
+	}
+	if c.HasProcesses() {
+		s.noteStart(time.Since(began))
+		s.standby.noteStart(c, launched, time.Since(began))
+	}
+	return c, nil
+}
+
+// takeIdle returns nil if no consumer fits.
+func (s *suite) takeIdle(l *rig.Lane, pool *proxy.SessionPool) *consumer {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	at := slices.IndexFunc(s.idle, func(c *consumer) bool { return c.lane == l && c.pool == pool && !c.IsDead() })
+	if at < 0 {
+		return nil
+	}
+	c := s.idle[at]
+	s.idle = slices.Delete(s.idle, at, at+1)
+	return c
 }
 
 // put keeps a consumer for the next plan, because a new connection costs more than most plans.
@@ -103,10 +124,9 @@ func (s *suite) closeIdle(ctx context.Context, l *rig.Lane) error {
 	return errors.Join(errs...)
 }
 
-// open starts a consumer.
-func (s *suite) open(ctx context.Context, l *rig.Lane, number int, pool *proxy.SessionPool, offset int64, follow func(*consumer)) (*consumer, error) {
-	began := time.Now()
-	i, err := instance.Start(ctx, s.Harness, l.Namespace, number, pool)
+// launch starts a consumer. Its processes may not be ready yet.
+func (s *suite) launch(ctx context.Context, l *rig.Lane, pool *proxy.SessionPool, offset int64, follow func(*consumer)) (*consumer, error) {
+	i, err := instance.Start(ctx, s.Harness, l.Namespace, int(s.opened.Add(1)), pool)
 	if err != nil {
 		return nil, s.Errorf("%w", err)
 	}
@@ -140,13 +160,22 @@ func (s *suite) open(ctx context.Context, l *rig.Lane, number int, pool *proxy.S
 		}
 		return err
 	})
-	if err = cmp.Or(c.AwaitProcesses(ctx), err); err != nil {
-		return nil, errors.Join(s.Errorf("open the handler: %w", err), c.Close(ctx))
-	}
-	if c.HasProcesses() {
-		s.noteStart(time.Since(began))
+	if err != nil {
+		return nil, s.failToOpen(ctx, c, cmp.Or(c.AwaitProcesses(ctx), err))
 	}
 	return c, nil
+}
+
+// awaitReady closes a consumer whose processes do not get ready.
+func (s *suite) awaitReady(ctx context.Context, c *consumer) error {
+	if err := c.AwaitProcesses(ctx); err != nil {
+		return s.failToOpen(ctx, c, err)
+	}
+	return nil
+}
+
+func (s *suite) failToOpen(ctx context.Context, c *consumer, why error) error {
+	return errors.Join(s.Errorf("open the handler: %w", why), c.Close(ctx))
 }
 
 // Close also ends the addresses of the consumer's providers.

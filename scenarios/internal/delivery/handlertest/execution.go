@@ -39,6 +39,7 @@ type execution struct {
 	metStale  bool          // see [execution.metStaleConnection]
 	agedLive  bool          // the data was aged under a worker that was at work
 
+	tookStandby   bool
 	teachesOracle atomic.Bool
 	snapshots     atomic.Pointer[snapshots] // nil: jobs take none
 	gathered      []*instance.Stop          // see [execution.gather]
@@ -200,7 +201,7 @@ func (x *execution) consumer(ctx context.Context, s *plan.Step) (*consumer, erro
 
 // start gives the plan one more consumer.
 func (x *execution) start(ctx context.Context, worker int, offset int64) (*consumer, error) {
-	c, err := x.suite.take(ctx, x.Lane, x.Pool, offset, func(c *consumer) { x.suite.workload.started(ctx, x, c, worker) })
+	c, err := x.acquire(ctx, offset, func(c *consumer) { x.suite.workload.started(ctx, x, c, worker) })
 	if err != nil {
 		return nil, err
 	}
@@ -210,6 +211,13 @@ func (x *execution) start(ctx context.Context, worker int, offset int64) (*consu
 	}
 	c.serves.Store(x)
 	return c, nil
+}
+
+func (x *execution) acquire(ctx context.Context, offset int64, follow func(*consumer)) (*consumer, error) {
+	if x.startsAhead() {
+		return x.takeAhead(ctx, follow)
+	}
+	return x.suite.take(ctx, x.Lane, x.Pool, offset, follow)
 }
 
 // begun returns all deliveries so far.
@@ -258,7 +266,7 @@ func (x *execution) sender(c *consumer, message int) (best *delivery, of part) {
 func (x *execution) crashServer(ctx context.Context) error {
 	s, began := x.suite, time.Now()
 	if s.CanCrashServer() && !x.KeepsData {
-		if err := s.closeIdle(ctx, x.Lane); err != nil {
+		if err := errors.Join(s.closeIdle(ctx, x.Lane), s.standby.close(ctx)); err != nil {
 			return err
 		}
 		defer x.silence(ctx)()

@@ -15,7 +15,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// Plans run in the first lane. Schedules that need the data to themselves, and spend their time waiting, take one of several.
+// Plans run in the first lane. Those that need the data to themselves, and spend their time waiting, take one of several.
 
 // lane is what the suite keeps for a namespace.
 type lane struct {
@@ -33,6 +33,9 @@ func (s *suite) furnish(ctx context.Context, l *rig.Lane) error {
 	s.inLane[l] = &lane{}
 	s.mu.Unlock()
 	l.OnClose(func() error { return s.closeIdle(ctx, l) })
+	if s.First == nil {
+		l.OnClose(func() error { return s.standby.close(ctx) })
+	}
 	var pool *proxy.SessionPool // that of a server has to be empty when it is tried
 	if s.Upstream == "" && s.reusesBackends() {
 		pool = l.Pool
@@ -55,12 +58,20 @@ func (s *suite) furnish(ctx context.Context, l *rig.Lane) error {
 	return l.Data.Save(ctx)
 }
 
-// openLanes returns more than one if a schedule leaves the processors idle, and nothing is known to connect two lanes.
-func (s *suite) openLanes(ctx context.Context) (int, error) {
+// lanesOfSchedules returns more than one if a schedule leaves the processors idle.
+func (s *suite) lanesOfSchedules(ctx context.Context) (int, error) {
 	const waits = 10 * time.Millisecond
+	if s.defersWork && !s.waitsForJobs() || s.works < waits && !s.sleeps && !s.fetches {
+		return 1, nil
+	}
+	return s.openLanes(ctx)
+}
+
+// openLanes returns more than one if nothing is known to connect two lanes.
+func (s *suite) openLanes(ctx context.Context) (int, error) {
 	watchesProcess := slices.ContainsFunc(s.Hooks, func(h adapters.Hook) bool { return h.Role == adapters.Watches && h.Query == "" })
-	isShared := watchesProcess || s.sharesLock || s.isOneProcess || s.defersWork && !s.waitsForJobs() || !s.First.Data.Restores()
-	if isShared || !s.Allowed().Has(playscenes.ParallelNamespaces) || s.Config.Compared != nil || s.works < waits && !s.sleeps && !s.fetches {
+	isShared := watchesProcess || s.sharesLock || s.isOneProcess || !s.First.Data.Restores()
+	if isShared || !s.Allowed().Has(playscenes.ParallelNamespaces) || s.Config.Compared != nil {
 		return 1, nil
 	}
 	if s.tryLanes(ctx, rig.MostLanes) {
@@ -77,11 +88,16 @@ func (s *suite) waitsForJobs() bool {
 	return s.defersWork && max(s.jobs.recurring()[s.jobs.claim], s.jobTakes) > long
 }
 
-// playInLanes is [suite.Play] for scenes that wait for jobs. It returns nil if they have to take turns.
+// playInLanes is [suite.Play] for plans that wait for jobs. It returns nil if they have to take turns.
 func (s *suite) playInLanes(ctx context.Context, all []playscenes.Scene) ([]playscenes.Outcome, error) {
-	if !s.waitsForJobs() || len(all) < 2*rig.MostLanes || all[0].Random || slices.ContainsFunc(all, func(one playscenes.Scene) bool {
-		return slices.ContainsFunc(one.Plan.Steps, crashesServer) || isUndisturbed(one.Plan)
-	}) {
+	if slices.ContainsFunc(all, needsFirstLane) {
+		return nil, nil
+	}
+	if len(all) == 1 && all[0].Random && s.spreadsRandom && s.Allowed().Has(playscenes.ParallelNamespaces) {
+		return s.playSideBySide(ctx, all, 1)
+	}
+	waits := s.waitsForJobs() || s.jobs.knowsClaim() && slices.ContainsFunc(all, breaksJob)
+	if !waits || len(all) < 2*rig.MostLanes || all[0].Random {
 		return nil, nil
 	}
 	for _, one := range all {
@@ -93,9 +109,37 @@ func (s *suite) playInLanes(ctx context.Context, all []playscenes.Scene) ([]play
 	if lanes == 1 || err != nil {
 		return nil, err
 	}
+	return s.playSideBySide(ctx, all, lanes)
+}
+
+func needsFirstLane(one playscenes.Scene) bool {
+	return slices.ContainsFunc(one.Plan.Steps, crashesServer) || isUndisturbed(one.Plan)
+}
+
+// breaksJob reports whether a scene waits for a worker's back-off, however often that worker polls.
+func breaksJob(one playscenes.Scene) bool {
+	return slices.ContainsFunc(one.Plan.Steps, func(step plan.Step) bool { return step.Point == plan.InJob })
+}
+
+// SpreadRandom implements [playscenes.Spreader]. The oracle learns first, because it needs all lanes for that.
+func (s *suite) SpreadRandom(ctx context.Context) (int, error) {
+	if !s.waitsForJobs() {
+		return 1, nil
+	}
+	for messages := 1; messages <= mostDrawnMessages; messages++ {
+		if err := s.prepareOracle(ctx, messages); err != nil {
+			return 1, err
+		}
+	}
+	lanes, err := s.openLanes(ctx)
+	s.spreadsRandom = lanes > 1
+	return lanes, err
+}
+
+func (s *suite) playSideBySide(ctx context.Context, all []playscenes.Scene, lanes int) ([]playscenes.Outcome, error) {
 	return playscenes.SideBySide(ctx, all, lanes, func(one playscenes.Scene) (*playscenes.Outcome, error) {
 		m := s.modeOf(one)
-		m.inAnyLane, m.pooled = true, !s.MayNoticeReuse()
+		m.inAnyLane, m.pooled = true, one.Random || !s.MayNoticeReuse()
 		return s.play(ctx, one, m)
 	}, (*playscenes.Outcome).Violated)
 }

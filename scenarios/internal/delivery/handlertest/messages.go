@@ -29,6 +29,9 @@ func (s messageWorkload) usualRequests(int) []request { return s.requests }
 
 func (s messageWorkload) isOwnEffect(name string) bool { return slices.Contains(s.effectNames, name) }
 
+// mostDrawnMessages is the size of the largest start.
+const mostDrawnMessages = 2
+
 func (messageWorkload) drawStart(t *rapid.T) *plan.Plan {
 	sizes := []string{"w3 deliver k1", "w2 deliver k1", "w3 deliver k1; w3 deliver k2"}
 	return plan.With(planOf(rapid.SampledFrom(sizes).Draw(t, "workers and messages")), nil)

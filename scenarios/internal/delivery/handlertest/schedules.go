@@ -45,7 +45,7 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 	}
 	m, atOnce := quickly(), consumersAtOnce/2
 	if m.alone = s.isQuick(); m.alone {
-		if atOnce, err = s.openLanes(ctx); err != nil {
+		if atOnce, err = s.lanesOfSchedules(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -203,7 +203,7 @@ func (s messageWorkload) startStates(ctx context.Context) (starts []string, err 
 		ways = append(ways, fmt.Sprintf("w1 deliver k1 fault=crash request=%d%s", k+1, s.wordsOf(r)))
 	}
 	known, m := map[string]bool{"": true}, quickly()
-	m.takesKept, m.sparesJobs = s.jobs.goFirst(), true // as in the schedules
+	m.spares, m.takesKept, m.sparesJobs = s.sparesProcesses(), s.jobs.goFirst(), true // as in the schedules
 	for _, steps := range ways {
 		err := s.execute(ctx, planOf(steps), m, func(_ context.Context, x *execution) error {
 			d := x.begun()[0]

@@ -14,6 +14,7 @@ func (s *suite) PlayAlone(ctx context.Context, one playscenes.Scene, allowed pla
 	m.fresh = !allowed.Has(playscenes.ReusedWorkers)
 	m.pooled = allowed.Has(playscenes.ReusedBackends)
 	m.spares = allowed.Has(playscenes.SparedProcess)
+	m.takesStandby = m.spares
 	m.sparesJobs = allowed.Has(playscenes.KeptJobWorkers) && one.Random
 	m.only = allowed
 	m.keepsData = one.Control == playscenes.KeepsData
@@ -58,7 +59,7 @@ func (s *suite) Forbid(some playscenes.Shortcuts) {
 // shortcutsTaken returns those that only a handler's run has.
 func (x *execution) shortcutsTaken(l *model.DeliveryLog) playscenes.Shortcuts {
 	return playscenes.ReusedWorkers.If(!x.fresh && (x.pooled || x.spares || x.hasKeptWorker || l.Has(model.RenewsClaims))) |
-		playscenes.SparedProcess.If(x.spares) |
+		playscenes.SparedProcess.If(x.spares || x.tookStandby) |
 		playscenes.KeptJobWorkers.If(x.hasKeptWorker) |
 		playscenes.AnyOffset.If(x.suite.loop != nil && x.offsets == nil) |
 		playscenes.SkippedTimers.If(x.outlasted) |

@@ -31,6 +31,7 @@ type suite struct {
 	workload workload
 	jobs     jobProfile
 	lookups  lookups
+	standby  standby
 	kinds    requestKinds
 	blocked  sync.Map             // see instance.Group.Blocked
 	loop     *Loop                // nil: the code is a handler
@@ -38,19 +39,20 @@ type suite struct {
 
 	unexplained sync.Map // see instance.Group.Unexplained
 
-	isOneProcess bool // the workers share their connections, or the test says that there is one
+	spreadsRandom bool // see [suite.SpreadRandom]
+	isOneProcess  bool // the workers share their connections, or the test says that there is one
 
 	writesRows      atomic.Bool // the handler has asked for the statement of an effect
 	namesRequests   atomic.Bool // a provider has got an effect
 	sharesAddresses atomic.Bool // a worker has called the provider at the address of another one
 	hasIncidental   atomic.Bool // see [instance.Stop.IsIncidental]
 	restores        atomic.Int64
+	opened          atomic.Int64 // consumers so far
 	starts          atomic.Int64 // see [suite.noteStart]; 0: the workers are no processes
 
 	mu     sync.Mutex
 	inLane map[*rig.Lane]*lane
 	idle   []*consumer
-	opened int // consumers so far
 }
 
 // mode says how a plan runs.
@@ -67,6 +69,7 @@ type mode struct {
 	checksNoMore bool                 // no message comes once more at the end
 	keepsData    bool                 // a server crash only ends the connections
 	spares       bool                 // real processes outlive a crash
+	takesStandby bool                 // a new consumer may have started before the plan
 	sparesJobs   bool                 // and a job worker goes on
 	only         playscenes.Shortcuts // of a control run; zero: those that the test allows
 	keepsWorkers bool                 // for the next plan, although they were new
@@ -79,7 +82,7 @@ type mode struct {
 }
 
 // quickly is for many plans. Its violations are confirmed faithfully.
-func quickly() mode    { return mode{alone: true, pooled: true} }
+func quickly() mode    { return mode{alone: true, pooled: true, takesStandby: true} }
 func faithfully() mode { return mode{alone: true, fresh: true, waitsUpTo: shortWait} }
 
 const (

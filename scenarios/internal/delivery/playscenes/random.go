@@ -28,7 +28,11 @@ func (s *Series) playRandom(ctx context.Context) (*Outcome, error) {
 		return nil, nil // one plan would take longer than all of them may
 	}
 	activity.Of(ctx).Enter("playing random plans")
-	drawn := &drawing{until: time.Now().Add(s.timeLeft()), latest: time.Now().Add(c.Work().Cap)}
+	lanes, err := s.openLanes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	drawn := &drawing{lanes: lanes, until: time.Now().Add(s.timeLeft()), latest: time.Now().Add(c.Work().Cap)}
 	if !c.Complete { // one plan may wait for seconds
 		drawn.latest = time.Now().Add(min(c.Work().Cap, max(c.Budget, s.DrawsFor)))
 	}
@@ -43,8 +47,27 @@ func (s *Series) playRandom(ctx context.Context) (*Outcome, error) {
 	return nil, nil
 }
 
+// Spreader is a [Player] whose random plans each need the data to themselves.
+type Spreader interface {
+	// SpreadRandom returns in how many lanes they run from now on.
+	SpreadRandom(context.Context) (int, error)
+}
+
+func (s *Series) openLanes(ctx context.Context) (int, error) {
+	player, spreads := s.Player.(Spreader)
+	if !spreads || s.oneByOne {
+		return 1, nil
+	}
+	lanes, err := player.SpreadRandom(ctx)
+	if ctx.Err() != nil { // the time of the test is over, and what it has shown so far counts
+		return 1, nil
+	}
+	return lanes, err
+}
+
 // drawing is how far the random plans have come.
 type drawing struct {
+	lanes  int
 	number int
 	until  time.Time // the end of their budget
 	latest time.Time // for those of the least work
@@ -83,19 +106,23 @@ func (s *Series) plansLacking() int {
 // more, because it is confirmed alone.
 func (s *Series) playUntilViolation(ctx context.Context, d *drawing) (*Outcome, error) {
 	ended, running := make(chan played), 0
+	atOnce := max(s.AtOnce, d.lanes)
+	if s.oneByOne || s.forbidden.Has(ParallelNamespaces) {
+		atOnce = s.AtOnce
+	}
 	start := func() {
 		if !s.drawsMore(d, running) {
 			return
 		}
 		one := s.Draw(s.Config.Shard.PlanNumber(d.number))
 		d.number, running = d.number+1, running+1
-		s.lastDrawn = append(s.lastDrawn[max(0, len(s.lastDrawn)-2*s.AtOnce):], one)
+		s.lastDrawn = append(s.lastDrawn[max(0, len(s.lastDrawn)-2*atOnce):], one)
 		go func() {
 			outcomes, err := s.play(ctx, []Scene{one})
 			ended <- played{outcomes, err}
 		}()
 	}
-	for range s.AtOnce {
+	for range atOnce {
 		start()
 	}
 	var open []Outcome // from the first violation on

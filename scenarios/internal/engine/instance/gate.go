@@ -22,6 +22,10 @@ func (g gate) Arrived(r *proxy.Request) {
 	}
 	g.noticeDatabase(r)
 	g.host.hasAsked.Store(true)
+	if g.host.standsBy.Load() {
+		r.Release(proxy.RequestLost)
+		return
+	}
 	origin := UnknownOrigin
 	if g.hasBackground.Load() {
 		origin = g.host.originOf(r)

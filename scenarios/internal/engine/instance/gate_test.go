@@ -53,6 +53,18 @@ func TestFaultsAtRequests(t *testing.T) {
 	}
 }
 
+func TestStandbyChangesNoData(t *testing.T) {
+	w, redis := startOnRedis(t)
+	w.StandBy(true)
+	if err := w.send("INCR", "n"); err == nil || redis.Exists("n") || !w.HasAsked() {
+		t.Errorf("error %v, executed: %t, noticed: %t", err, redis.Exists("n"), w.HasAsked())
+	}
+	w.StandBy(false)
+	if err := w.send("INCR", "n"); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestOutageOfJobOutlastsAcknowledgement(t *testing.T) {
 	for _, returned := range []error{nil, errors.New("it comes again")} {
 		w, _ := startOnRedis(t)

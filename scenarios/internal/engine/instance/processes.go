@@ -35,6 +35,7 @@ type Process interface {
 type Host struct {
 	end      context.CancelFunc // of Env.Alive
 	hasAsked atomic.Bool        // a server
+	standsBy atomic.Bool        // see [Instance.StandBy]
 	origins  sync.Map           // by connection
 
 	mu           sync.Mutex
@@ -153,6 +154,12 @@ func (i *Instance) AwaitProcesses(ctx context.Context) error {
 	}
 	return nil
 }
+
+// HasAsked reports whether the code has sent a request to a server.
+func (i *Instance) HasAsked() bool { return i.host.hasAsked.Load() }
+
+// StandBy says whether the instance belongs to no plan yet. Its requests are lost then, so that they change no other plan's data.
+func (i *Instance) StandBy(standsBy bool) { i.host.standsBy.Store(standsBy) }
 
 // Spare says whether the processes outlive a crash, which then only cuts them off from their servers. That is all a server can see
 // of a crash, and it saves a start. Such a process remembers its messages, so only another plan may get it.
