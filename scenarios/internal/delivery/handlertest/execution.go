@@ -59,7 +59,7 @@ func (s *suite) newExecution(p *plan.Plan, l *rig.Lane, m mode) *execution {
 		x.Pool = l.Pool
 	}
 	x.KeepsData, x.Group.Blocked = m.keepsData, &s.blocked
-	x.Group.Unexplained = &s.unexplained
+	x.Group.ForServer = m.forServer
 	if s.Config.OneInstance && slices.ContainsFunc(p.Steps, func(step plan.Step) bool { return step.Stepwise }) {
 		x.Group.Patience = lockPatience
 	}

@@ -37,8 +37,6 @@ type suite struct {
 	loop     *Loop                // nil: the code is a handler
 	found    func(checker.Report) // see [subject]
 
-	unexplained sync.Map // see instance.Group.Unexplained
-
 	spreadsRandom bool // see [suite.SpreadRandom]
 	isOneProcess  bool // the workers share their connections, or the test says that there is one
 
@@ -63,6 +61,7 @@ type mode struct {
 	fresh        bool                 // all consumers are new
 	waitsUpTo    time.Duration        // a shorter time passes in real time, even if the data could be aged
 	patience     time.Duration        // for a refused message, if more than a few leases
+	forServer    time.Duration        // see instance.Group.ForServer
 	probes       bool                 // a delivery that does not return soon is left as it is
 	holds        bool                 // a stalled worker gets real time before its lease is aged
 	agesOnlyKeys bool                 // and no table
@@ -165,22 +164,39 @@ func (s *suite) execute(ctx context.Context, p *plan.Plan, m mode, then func(con
 	return x.finishCleanJobs(ctx)
 }
 
-// play runs and judges a plan.
-func (s *suite) play(ctx context.Context, one playscenes.Scene, m mode) (o *playscenes.Outcome, err error) {
+// slowServer is what an answer may take on a busy machine.
+const slowServer = 2 * time.Second
+
+// play runs and judges a plan. A scene waits for a slow server, because it would miss its situation otherwise. But a request may also
+// wait there for the stalled worker, as in a stored function that polls. So such a scene runs once more without that wait.
+func (s *suite) play(ctx context.Context, one playscenes.Scene, m mode) (*playscenes.Outcome, error) {
 	if err := s.prepareOracle(ctx, len(one.Plan.Keys)); err != nil {
 		return nil, err
 	}
+	patient := m
+	if !one.Random {
+		patient.forServer = slowServer
+	}
+	o, hasWaited, err := s.playOnce(ctx, one, patient)
+	if err == nil && hasWaited && !o.Violated() {
+		o, _, err = s.playOnce(ctx, one, m)
+	}
+	return o, err
+}
+
+func (s *suite) playOnce(ctx context.Context, one playscenes.Scene, m mode) (o *playscenes.Outcome, waitedForServer bool, err error) {
 	isRevived := false
 	err = s.execute(ctx, one.Plan, m, func(ctx context.Context, x *execution) (err error) {
 		o, err = x.judge(ctx, one)
+		waitedForServer = x.Group.WaitedForServer
 		isRevived = slices.ContainsFunc(x.begun(), func(d *delivery) bool { return d.consumer.isRevived })
 		return err
 	})
 	if err == nil && isRevived && !one.Random && o.Unfired && !o.Violated() && m.alone { // its pool may have had a broken connection left
 		m.fresh = true
-		return s.play(ctx, one, m)
+		return s.playOnce(ctx, one, m)
 	}
-	return o, err
+	return o, waitedForServer, err
 }
 
 // Play implements [playscenes.Player]. The plans that run alone come first. After a slow violation the rest of them is left

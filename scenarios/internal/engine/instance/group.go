@@ -19,12 +19,13 @@ type Group struct {
 	Patience time.Duration
 	// Guessed is how long Settle has waited for silent calls. Lost is the time in which the process got no processor meanwhile.
 	Guessed, Lost time.Duration
+	// ForServer comes on top of Patience, for the time in which a server neither answers a request nor names a lock.
+	// WaitedForServer says that Settle has needed it.
+	ForServer       time.Duration
+	WaitedForServer bool
 
 	// Blocked has the texts of requests that have waited for a lock, also in earlier plans; nil: none is kept.
 	Blocked *sync.Map
-	// Unexplained has the kinds of requests for which a server has neither answered nor named a lock. The time that a server takes
-	// for any other request does not count against Patience; nil: it does.
-	Unexplained *sync.Map
 
 	wake  chan struct{}
 	mu    sync.Mutex
@@ -34,8 +35,6 @@ type Group struct {
 const (
 	// DefaultPatience is well above the 100 ms that an undisturbed call can take on a busy machine.
 	DefaultPatience = 250 * time.Millisecond
-	// answersWithin is what a server may take on a busy machine. A request that takes longer waits for something, such as a pooler.
-	answersWithin = 2 * time.Second
 	// askAfter is when a server that sends no notice is asked whether a request waits.
 	askAfter = 3 * time.Millisecond
 	// earlyAsks come at once, for a request that has waited before. A notice or a timer would take a millisecond.
@@ -90,23 +89,22 @@ func (g *Group) Settle(ctx context.Context, limit time.Duration) bool {
 			}
 			parked, ending = parked || state < Returned && c.Stop() != nil, ending || c.Instance.isEnding()
 		}
-		unanswered := g.unanswered(busy)
-		if len(unanswered) > 0 {
-			atServer = min(atServer+waited.Total-looked, answersWithin)
+		if slices.ContainsFunc(busy, (*Call).awaitsServer) {
+			atServer = min(atServer+waited.Total-looked, g.ForServer)
 		}
 		looked = waited.Total
+		patience := g.Patience
+		if parked && waited.Total > patience && atServer > patience/2 { // and not for a call that polls
+			patience += atServer
+			g.WaitedForServer = true
+		}
 		switch {
 		case len(busy) == 0 && !ending:
 			return true
 		case parked && !ending && g.areBlocked(ctx, busy, ask):
 			return true
-		case parked && waited.Total-atServer > g.Patience:
-			g.Guessed += waited.Total - atServer
-			for _, kind := range unanswered {
-				if atServer == answersWithin {
-					g.Unexplained.Store(kind, true)
-				}
-			}
+		case parked && waited.Total > patience:
+			g.Guessed += waited.Total
 			for _, c := range busy {
 				c.Instance.mu.Lock()
 				c.waits = Silent
@@ -132,22 +130,10 @@ func (g *Group) Settle(ctx context.Context, limit time.Duration) bool {
 	}
 }
 
-// unanswered returns the kinds of the requests that wait for nothing but their server, as far as anybody knows.
-func (g *Group) unanswered(busy []*Call) (kinds []string) {
-	if g.Unexplained == nil {
-		return nil
-	}
-	for _, c := range busy {
-		s := c.pending(true)
-		if s == nil || c.State() == Blocked || s.Request.Protocol == proxy.UnknownProtocol || statement.MayBlock(s.Request) {
-			continue
-		}
-		kind := statement.Kind(s.Request)
-		if _, isUnexplained := g.Unexplained.Load(kind); !isUnexplained {
-			kinds = append(kinds, kind)
-		}
-	}
-	return kinds
+// awaitsServer reports whether the call waits for nothing but an answer, as far as anybody knows.
+func (c *Call) awaitsServer() bool {
+	s := c.pending(true)
+	return s != nil && c.State() != Blocked && s.Request.Protocol != proxy.UnknownProtocol && !statement.MayBlock(s.Request)
 }
 
 func (g *Group) mayBeBlocked(busy []*Call) bool {
