@@ -24,6 +24,11 @@ type MatrixCell struct {
 	Repeated   int  `json:"repeated"` // messages with more than one effect within their dedup window
 	Extra      int  `json:"extra"`    // effects beyond the first of each message
 	Reversed   int  `json:"reversed"` // extra external effects that were corrected afterwards
+	// Deliveries counts the calls in which a worker asked for one of the messages.
+	Deliveries int `json:"deliveries,omitempty"`
+	// Unavoidable counts the extra external effects that no store could have prevented, because the message was not DONE yet
+	// when their worker got its claim.
+	Unavoidable int `json:"unavoidable_repeats,omitempty"`
 
 	// Deprecated: Use EffectMode.
 	Style string `json:"-"`
@@ -47,6 +52,8 @@ func (c *MatrixCell) Add(d MatrixCell) {
 	c.Repeated += d.Repeated
 	c.Extra += d.Extra
 	c.Reversed += d.Reversed
+	c.Deliveries += d.Deliveries
+	c.Unavoidable += d.Unavoidable
 }
 
 // EnoughMessages is how many messages a cell needs to say "exactly once".

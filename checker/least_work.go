@@ -21,6 +21,8 @@ const (
 type Scope struct {
 	InProcess bool `json:"in_process,omitempty"` // it sends no requests
 	RealTime  bool `json:"real_time,omitempty"`  // plans wait for leases
+	// NamesFunctions says that the test plugs its store in with a struct such as adapters.ByKey, and implements no interface.
+	NamesFunctions bool `json:"names_functions,omitempty"`
 	// HasSchedules says that two instances of a consume loop can make requests for one message at once.
 	HasSchedules bool `json:"has_schedules,omitempty"`
 	// HandWritten has the names of the hand-written plans. Shortened says that some were cut down for a slow store.
@@ -107,9 +109,13 @@ func (r *Report) decidedLateOwners() []Shortfall {
 	if !r.Scope.LateOwnersOpen || of > 0 && accepted == 0 {
 		return nil
 	}
-	return lacks("a late owner can complete a message that another worker has taken over, because Complete names no claim (StaleClaimRefused violated %d times of %d): "+
-		"let the completion check the claim (model.Fencer), or state in Contract.CompletesByKey why this is right for your store, or add %s",
-		accepted, of, lineToAccept(model.LateWorker))
+	fenced := "model.Fencer"
+	if r.Scope.NamesFunctions {
+		fenced = "ByClaim.Complete"
+	}
+	return lacks("a late owner can complete a message that another worker has taken over, because Complete names no claim (it did in %d of %d tries): "+
+		"let the completion check the claim (%s), or state in Contract.CompletesByKey why this is right for your store, or add %s",
+		accepted, of, fenced, lineToAccept(model.LateWorker))
 }
 
 func (r *Report) awaitedTTL() []Shortfall {

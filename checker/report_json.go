@@ -239,6 +239,9 @@ type Counts struct {
 	LateRepeated     int `json:"redeliveries_after_window_repeated"`
 	// Unavoidable counts the repeated effects of handlers that no handler could have prevented.
 	Unavoidable int `json:"unavoidable_repeats,omitempty"`
+	// ChaosFaults counts the faults that fired in a store's chaos tier. Unlike Faults, it includes those between two calls, such
+	// as a lost acknowledgement.
+	ChaosFaults int `json:"chaos_faults,omitempty"`
 
 	// Deprecated: Use ConcurrentKeys.
 	Porcupine int `json:"-"`
@@ -267,6 +270,7 @@ func (c *Counts) Add(d Counts) {
 	c.LateRedeliveries += d.LateRedeliveries
 	c.LateRepeated += d.LateRepeated
 	c.Unavoidable += d.Unavoidable
+	c.ChaosFaults += d.ChaosFaults
 	c.addDeprecated(d)
 }
 

@@ -44,6 +44,7 @@ func allowedVariables() map[string]string {
 		"scenarios/internal/engine/statement.asksSession":   "a compiled pattern",
 		"scenarios/internal/engine/statement.readsSchema":   "a compiled pattern",
 		"scenarios/internal/engine/instance.faultTable":     table,
+		"scenarios/internal/output/report.crashGap":         "a compiled pattern",
 		"checker.writesRows":                                "a compiled pattern",
 		"checker.readsRedis":                                "a compiled pattern",
 		"checker.removesElements":                           "a compiled pattern",

@@ -148,7 +148,7 @@ func TestPageOfPass(t *testing.T) {
 	})
 	for _, want := range []string{
 		"Nothing broke in 1,234 plans.", "9 of 9 once", "2 duplicates of 9", "unguarded *", "there is no network", "SurvivesRestart", "2 of 3", "lease extended", "it is not set",
-		"violated 1 times of 4", "repeats the effect: 5 of 6", "facts: leases", "missing capabilities: Burier",
+		"the store allowed it in 1 of 4 tries", "repeats the effect: 5 of 6", "facts: leases", "missing capabilities: Burier",
 	} {
 		if !strings.Contains(html, want) {
 			t.Errorf("the page lacks %q", want)

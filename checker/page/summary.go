@@ -168,7 +168,7 @@ func notChecked(r *checker.Report) section {
 	}
 	for _, u := range r.Unchecked {
 		if u.Of > 0 {
-			u.Why += fmt.Sprintf("; violated %d times of %d", u.Broken, u.Of)
+			u.Why += fmt.Sprintf("; the store allowed it in %d of %d tries", u.Broken, u.Of)
 		}
 		add(u.Why, string(u.Invariant))
 	}

@@ -9,17 +9,10 @@ import (
 	"github.com/effectonce/effectonce/checker"
 )
 
-const summaryLines = 6
-
 // Summary is the text of a passed test, for a reviewer. The page has the bounds of the search, the measurements and all gaps.
 func Summary(r *checker.Report) string {
-	before := slices.Concat([]string{headline(r)}, whyPartial(r))
-	shown := slices.Concat([]string{outcome(r)}, survived(r))
-	after := slices.Concat(accepted(r), worthAdding(r), []string{pointToPage(r)})
-	if len(before)+len(shown)+len(after) > summaryLines {
-		shown = []string{strings.Join(shown, "; ")}
-	}
-	lines := slices.Concat(before, shown, after)
+	lines := slices.Concat([]string{headline(r)}, whyPartial(r), effectCount(r), survived(r), outOfReach(r), allowed(r), worthAdding(r))
+	lines = append(lines, pointToPage(r))
 	for i, line := range lines {
 		lines[i] = strings.ReplaceAll(line, "\n", " ") // a doubt can quote an error
 	}
@@ -34,7 +27,10 @@ func headline(r *checker.Report) string {
 	if n := len(r.Accepted); n > 0 {
 		words = append(words, fmt.Sprint("accepted risks: ", n))
 	}
-	words = append(words, fmt.Sprintf("%d plans, %d faults", r.Counts.Plans, r.Counts.Faults))
+	words = append(words, fmt.Sprintf("%d plans", r.Counts.Plans))
+	if addUp(r.Matrix).Messages == 0 { // otherwise the effect count has the faults
+		words = append(words, fmt.Sprintf("%d faults", r.Counts.Faults))
+	}
 	parts := []string{r.Store + ": " + strings.Join(words, ", ")}
 	if runs, again := strings.CutPrefix(r.Replay, "0 of "); again {
 		parts = append(parts, fmt.Sprintf("the plan passed %s of %s times", runs, runs))
@@ -64,50 +60,25 @@ func whyPartial(r *checker.Report) []string {
 
 func needsTime(s checker.Shortfall) bool { return s.Tier != "" }
 
-// outcome also names the harm that a store's run has seen without failing.
-func outcome(r *checker.Report) string {
-	if r.OfHandler() {
-		return r.Outcome()
-	}
-	parts := []string{"the checked invariants held"}
-	switch {
-	case len(r.Doubts) > 0:
-		parts[0] = "no bug was proved but doubts remain"
-	case len(r.Accepted) > 0:
-		parts[0] += " unless an accepted risk came true"
-	}
-	var broken, unsafe []string
-	for _, u := range r.Unchecked {
-		if u.Broken > 0 {
-			broken = append(broken, fmt.Sprintf("%s (%d times of %d)", u.Invariant, u.Broken, u.Of))
-		}
-	}
-	for _, c := range r.Matrix {
-		if c.Extra+c.Lost > 0 && !slices.Contains(unsafe, c.EffectMode) {
-			unsafe = append(unsafe, c.EffectMode)
-		}
-	}
-	if broken != nil {
-		parts = append(parts, "not promised, and violated: "+strings.Join(broken, ", "))
-	}
-	if unsafe != nil {
-		parts = append(parts, "effects without a guarantee were repeated or lost: "+strings.Join(unsafe, ", "))
-	}
-	return strings.Join(parts, "; ")
-}
-
-func accepted(r *checker.Report) []string {
-	var risks []string
-	for _, a := range r.Accepted {
-		risks = append(risks, a.String())
+// allowed has a line for each accepted risk and each waiver, and one for late workers that the contract allows.
+func allowed(r *checker.Report) (lines []string) {
+	for _, risk := range r.Accepted {
+		lines = append(lines, "accepted "+risk.String())
 	}
 	for _, w := range r.Waivers {
-		risks = append(risks, fmt.Sprintf("%s: waived (%q)", w.Invariant, w.Reason))
+		lines = append(lines, fmt.Sprintf("waived %s (%q), which allows %s", w.Invariant, w.Reason, w.Invariant.Harm()))
 	}
-	if risks == nil {
-		return nil
+	late := r.Counts
+	if late.AcceptedFromOthers > 0 && hasFact(r, "completes-by-key") {
+		lines = append(lines, fmt.Sprintf("CompletesByKey allowed a late worker to complete its successor's message, in %d of %d tries",
+			late.AcceptedFromOthers, late.CompletedByOthers))
 	}
-	return []string{"accepted " + strings.Join(risks, "; ")}
+	return lines
+}
+
+// hasFact reports whether the store's contract sets the fact, to any value.
+func hasFact(r *checker.Report, name string) bool {
+	return slices.ContainsFunc(r.Facts, func(fact string) bool { return strings.HasPrefix(fact, name+"=") })
 }
 
 func pointToPage(r *checker.Report) string {

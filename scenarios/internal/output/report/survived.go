@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // survived names the kinds of trouble that the run has shown. If a plan went wrong and the test passed all the same, any of them
@@ -62,22 +63,70 @@ func troublesOfStore(r *checker.Report) (names []string) {
 	if r.Counts.Takeovers > 0 {
 		names = append(names, "takeovers")
 	}
-	for _, trouble := range []struct{ name, class string }{
-		{"redeliveries", "broker"},
-		{"crashes", "worker-crash"},
-		{"stalls", "stalled-worker"},
-		{"lost requests or replies", "request"},
-		{"wrong clocks", "clock"},
-		{"bad networks", "network"},
-		{"server crashes", "server-crash"},
-		{"failovers", "failover"},
-	} {
+	for _, trouble := range troublesByClass() {
 		isHit := func(c checker.MatrixCell) bool {
-			return c.FaultClass == trouble.class && c.NotTried == "" && c.Messages > 0 && c.Faults > 0
+			return c.FaultClass == string(trouble.class) && c.NotTried == "" && c.Messages > 0 && c.Faults > 0
 		}
 		if slices.ContainsFunc(r.Matrix, isHit) {
 			names = append(names, trouble.name)
 		}
 	}
 	return names
+}
+
+// classTrouble is the plain name of a fault class.
+type classTrouble struct {
+	name  string
+	class plan.FaultClass
+}
+
+func troublesByClass() []classTrouble {
+	return []classTrouble{
+		{"redeliveries", plan.ClassBroker},
+		{"crashes", plan.ClassWorkerCrash},
+		{"stalls", plan.ClassStalledWorker},
+		{"lost requests or replies", plan.ClassRequest},
+		{"wrong clocks", plan.ClassClock},
+		{"bad networks", plan.ClassNetwork},
+		{"server crashes", plan.ClassServerCrash},
+		{"server pauses", plan.ClassServerPause},
+		{"server restarts", plan.ClassServerRestart},
+		{"connection limits", plan.ClassConnections},
+		{"failovers", plan.ClassFailover},
+	}
+}
+
+// outOfReach names the faults that the test could not cause on its server. The pass is complete without them.
+func outOfReach(r *checker.Report) []string {
+	if r.OfHandler() {
+		return crashOutOfReach(r.Gaps)
+	}
+	if r.Scope == nil {
+		return nil
+	}
+	var names []string
+	for _, trouble := range troublesByClass() {
+		needsServer := trouble.class.OfServer() || trouble.class == plan.ClassNetwork
+		if needsServer && !slices.Contains(r.Scope.FaultClasses, string(trouble.class)) {
+			names = append(names, trouble.name)
+		}
+	}
+	switch {
+	case names == nil:
+		return nil
+	case r.Scope.InProcess:
+		return []string{"without a server, the store could not have: " + strings.Join(names, ", ")}
+	}
+	return []string{"this server could not have: " + strings.Join(names, ", ")}
+}
+
+// crashGap is how a handler's or a loop's report says that its server never crashed.
+var crashGap = regexp.MustCompile(`^a crash of the (server|database), because `)
+
+func crashOutOfReach(gaps []string) []string {
+	at := slices.IndexFunc(gaps, crashGap.MatchString)
+	if at < 0 {
+		return nil
+	}
+	return []string{"not checked: " + gaps[at]}
 }

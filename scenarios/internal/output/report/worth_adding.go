@@ -12,7 +12,7 @@ import (
 
 // worthAdding names one thing to do next. Harm that the kit has measured comes first, then missing work, then a further check.
 func worthAdding(r *checker.Report) []string {
-	line := cmp.Or(warning(r), missingTime(r), missingOption(r), missingInterface(r))
+	line := cmp.Or(warning(r), missingTime(r), missingOption(r), missingCapability(r))
 	if line == "" {
 		return nil
 	}
@@ -58,12 +58,34 @@ func missingOption(r *checker.Report) string {
 	return fmt.Sprintf("worth adding, if it applies: the option %s, to check %s", option, checks[option])
 }
 
-func missingInterface(r *checker.Report) string {
+// missingCapability speaks of fields if the test names its store's functions, because such a test implements no interface.
+func missingCapability(r *checker.Report) string {
 	name := firstOf(r.Missing, "Fencer", "EffectCommitter", "Releaser", "Pruner")
 	if name == "" {
 		return ""
 	}
-	return "worth adding, if your store can do it: the interface " + name
+	const advice = "worth adding, if your store can do it: "
+	if r.Scope != nil && r.Scope.NamesFunctions {
+		return advice + fieldFor(name)
+	}
+	return advice + "the interface " + name
+}
+
+// fieldFor says how a store that names its functions gets the checks of an optional interface.
+func fieldFor(capability string) string {
+	switch capability {
+	case "Fencer":
+		return "ByClaim with the field Complete, which gets the claim and can refuse a late worker"
+	case "EffectCommitter":
+		return "Call.ApplyTx in the field Complete of ByClaim, which commits the effect together with DONE"
+	case "Releaser":
+		return "the field Release, which gives a claim back"
+	case "Extender":
+		return "the field Extend of ByClaim, which prolongs a lease"
+	case "ResultKeeper":
+		return "Call.Result in Complete and Call.Replay in Begin, which give a duplicate the first response"
+	}
+	return "a Harness whose store has the interface " + capability
 }
 
 // firstOf picks one of the names. The preferred ones apply to most services.

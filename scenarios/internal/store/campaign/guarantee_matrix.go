@@ -25,6 +25,8 @@ func (t *tally) cell(at cellID) *checker.MatrixCell {
 // AddToMatrix counts what became of the messages, by effect mode.
 func (t *tally) AddToMatrix(p *plan.Plan, r *run.Result, j *checker.Judgement) {
 	addAll(t.toxicHits, r.Chaos.ToxicHits)
+	t.Counts.ChaosFaults += firedFaults(r.Chaos.Fired)
+	delivered := countDeliveries(r.History)
 	counted := map[plan.EffectMode]bool{}
 	for i, k := range p.Keys {
 		mode := p.Chaos.EffectModes[i]
@@ -43,7 +45,11 @@ func (t *tally) AddToMatrix(p *plan.Plan, r *run.Result, j *checker.Judgement) {
 			c.Reversed += e.Extra
 		}
 		c.Messages++
+		c.Deliveries += delivered[k].deliveries
 		c.Extra += e.Extra
+		if j.Verdict == checker.Pass { // otherwise a wrong grant may have caused the repeat
+			c.Unavoidable += min(delivered[k].unavoidable, e.Extra)
+		}
 		switch {
 		case e.Once+e.More == 0 && r.Chaos.Dead[i+1]:
 			c.Dead++

@@ -22,7 +22,8 @@ func (g *Campaign) scope() *checker.Scope {
 	p := g.Planner.Profile
 	s := &checker.Scope{
 		InProcess: !p.HasServer, RealTime: p.RealTime, Shortened: p.CallsInTime > 0, LateOwnersOpen: g.completesByKey() && p.Contract.CompletesByKey == "",
-		Situations: map[string]string{run.Overlapped: string(plan.Concurrent)},
+		NamesFunctions: p.NeedsClaim,
+		Situations:     map[string]string{run.Overlapped: string(plan.Concurrent)},
 	}
 	s.LeaseFillsWindow, s.Grows = p.FixedLease >= p.Contract.Window || p.Contract.ClaimIsMark, p.Grows
 	s.LeaseFillsWindow = s.LeaseFillsWindow && !p.Contract.Accepts(model.CrashBlocksMessage)

@@ -1,0 +1,63 @@
+package campaign
+
+import (
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+)
+
+// messageCount is what a history of the chaos tier shows of one message.
+type messageCount struct {
+	deliveries  int
+	unavoidable int // repeats of its external effect that no store could have prevented
+
+	hadEffect bool
+	doneAt    int64 // the moment at which the store first confirmed DONE; 0: it has not
+}
+
+// countDeliveries takes each grant of the history for right.
+func countDeliveries(h *model.History) map[model.Key]messageCount {
+	counts := map[model.Key]messageCount{}
+	for _, e := range h.Events() {
+		count := counts[e.Key]
+		if e.Kind.Claims() || e.Kind == model.ApplyOnce || e.Kind == model.Deliver {
+			count.deliveries++
+		}
+		if e.Kind == model.External && e.Rows > 0 {
+			if count.hadEffect && count.isUnavoidable(h, e.Claim) {
+				count.unavoidable++
+			}
+			count.hadEffect = true
+		}
+		if confirmsDone(h, e.Operation) && (count.doneAt == 0 || e.Return < count.doneAt) {
+			count.doneAt = e.Return
+		}
+		counts[e.Key] = count
+	}
+	return counts
+}
+
+// isUnavoidable reports whether any store would have granted the claim behind a repeated effect. That is so if the message was not
+// DONE yet, because its first worker may have died before the effect.
+func (c messageCount) isUnavoidable(h *model.History, claim int) bool {
+	if claim == 0 || len(h.Contract.Waivers) > 0 { // under a waiver, the judge accepts grants that a right store refuses
+		return false
+	}
+	return c.doneAt == 0 || h.Operations[claim-1].Call < c.doneAt
+}
+
+func confirmsDone(h *model.History, o *model.Operation) bool {
+	if h.Contract.ClaimIsMark {
+		return o.Granted()
+	}
+	return completes(o.Kind) && o.Known() && o.Answer.Outcome == model.OK
+}
+
+// firedFaults leaves out the runs of Prune, which a plan lists among its faults.
+func firedFaults(fired map[plan.Fault]int) (n int) {
+	for fault, times := range fired {
+		if fault != plan.PruneRuns && fault != plan.NoFault {
+			n += times
+		}
+	}
+	return n
+}
