@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/adapters/backend"
-	"github.com/effectonce/effectonce/ci/quick"
 )
 
 // realRedis is a real Redis server, shared by all tests of the package and started by the first one that needs it. It
@@ -14,10 +13,6 @@ import (
 var realRedis = backend.Share(backend.RealRedis)
 
 func TestMain(m *testing.M) {
-	quick.Only(
-		"TestBothGivesEachDatabaseItsAddresses", "TestFromForwardsEveryCall", "TestFromBoolForwardsEveryCall", "TestFromHidesOptionalInterfaces",
-		"TestBadFunctionsNameTheField", "TestOneOfSixConsumersClaims", "TestBadInputIsRefused", "TestStoreTransitions",
-	)
 	code := m.Run()
 	if err := realRedis.Close(); err != nil {
 		fmt.Fprintln(os.Stderr, err)

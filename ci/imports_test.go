@@ -171,6 +171,7 @@ func importRules() []importRule {
 		{"scenarios/internal/fixture/loops", nil},
 		{"scenarios/internal/fixture/programs", nil},
 		{"scenarios/internal/fixture/containers", nil},
+		{"scenarios/internal/fixture/shipped", nil},
 		{"scenarios/internal/fixture/encrypted", nil},
 		{"ci/...", own("checker/inputfile", "model", "model/textfile", "checker", "ci/...")},
 	}

@@ -6,13 +6,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/effectonce/effectonce/ci/quick"
 	"github.com/effectonce/effectonce/scenarios"
 )
 
 // TestMain adds a flag for each setting to this test binary: -effectonce.seed for EFFECTONCE_SEED, and so on.
 func TestMain(m *testing.M) {
-	quick.Only("TestJudgesAgreeOnRefusedKeys", "TestMemory")
 	values := map[string]*string{}
 	for _, s := range scenarios.Settings() {
 		values[s.Name] = flag.String("effectonce."+strings.ToLower(s.Name), "", s.Help)

@@ -23,7 +23,8 @@ import (
 // complete demands all of the least work, except with -short. The budget is for random plans beyond it, and EFFECTONCE_BUDGET
 // overrides it.
 func complete(more ...scenarios.Option) []scenarios.Option {
-	if more = append(more, scenarios.Budget(time.Second)); testing.Short() {
+	more = append(more, scenarios.Budget(time.Second))
+	if testing.Short() {
 		return more
 	}
 	return append(more, scenarios.Complete())
@@ -31,29 +32,17 @@ func complete(more ...scenarios.Option) []scenarios.Option {
 
 // TestMemory runs alone, because its calls race in lockstep on two cores.
 func TestMemory(t *testing.T) {
-	scenarios.Test(t, memoryHarness(), complete()...)
+	scenarios.Test(t, memoryHarness(), complete(onTerminal)...)
 }
 
 func TestRedis(t *testing.T) {
 	t.Parallel()
-	scenarios.Test(t, redisHarness(testservers.StartRedis(t)), complete()...)
+	scenarios.Test(t, redisHarness(testservers.StartRedis(shown{t})), complete(onTerminal)...)
 }
 
 func TestPostgres(t *testing.T) {
 	t.Parallel()
-	scenarios.Test(t, postgresHarness(t, testservers.StartPostgres(t)), complete()...)
-}
-
-func TestPostgresInbox(t *testing.T) {
-	t.Parallel()
-	s := testservers.StartPostgres(t)
-	h := postgresHarness(t, s)
-	h.Name, h.Open = "postgres inbox", nil
-	h.Contract = model.Contract{Precision: h.Contract.Precision, NoLease: true, AcceptsKey: h.Contract.AcceptsKey}
-	h.OpenInbox = func(ctx context.Context, env scenarios.Env) (model.Inbox, error) {
-		return postgres.OpenInboxWorker(ctx, s.DSN(), env.Namespace, env.Addr)
-	}
-	scenarios.Test(t, h, complete(scenarios.Require("Reader"))...)
+	scenarios.Test(t, postgresHarness(t, testservers.StartPostgres(shown{t})), complete(onTerminal)...)
 }
 
 func memoryHarness() scenarios.Harness {

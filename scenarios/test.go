@@ -33,7 +33,7 @@ func Test(t *testing.T, h Harness, opts ...Option) {
 	}
 	c.Test = t.Name()
 	if c.Progress == nil {
-		c.Progress, c.Verbose = liveLine(t), testing.Verbose()
+		c.Progress, c.Verbose = liveLine(t), testing.Verbose() || c.OnTerminal
 	}
 	if deadline, set := t.Deadline(); set {
 		if line := c.FitTimeout(time.Until(deadline)); line != "" {
@@ -66,7 +66,12 @@ func Test(t *testing.T, h Harness, opts ...Option) {
 	if r.Verdict != checker.Pass {
 		t.Fatal(report.Failure(&r, c, kept))
 	}
-	t.Log(report.Summary(&r))
+	summary := report.Summary(&r)
+	if c.OnTerminal && !testing.Verbose() {
+		liveLine(t)(summary)
+		return
+	}
+	t.Log(summary)
 }
 
 // logDeadRuns logs which earlier runs of this test died. Nobody reads the log of a test that passes without -v, so the next

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters/backend/internal/server"
-	"github.com/effectonce/effectonce/ci/quick"
 )
 
 const (
@@ -70,9 +69,6 @@ func findRunning(pids ...int) []runningProcess {
 func (m runningProcess) alive() bool { return m.Start != "" && findProcess(m.Pid) == m }
 
 func TestMain(m *testing.M) {
-	quick.Only(
-		"TestAbsentServerErrorSaysWhatToInstall", "TestConnectionStringIsNeverPrinted", "TestKilledRedisLosesItsData", "TestInvalidSettingIsRefused",
-	)
 	switch how := os.Getenv(childEnv); how {
 	case "":
 	case "guest":

@@ -13,11 +13,9 @@ import (
 	"github.com/effectonce/effectonce/adapters/backend"
 	"github.com/effectonce/effectonce/adapters/namespaces"
 	"github.com/effectonce/effectonce/adapters/postgres"
-	"github.com/effectonce/effectonce/ci/quick"
 )
 
 func TestMain(m *testing.M) {
-	quick.Only("TestBegin", "TestBeginAs", "TestComplete", "TestCompleteClaim", "TestCommitEffect", "TestOneOfSixConcurrentBeginsClaims")
 	code := m.Run()
 	if err := errors.Join(server.close(), fsyncServer.close()); err != nil {
 		fmt.Fprintln(os.Stderr, err)

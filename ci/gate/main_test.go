@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/ci/quick"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -20,7 +19,6 @@ import (
 var command string
 
 func TestMain(m *testing.M) {
-	quick.Only("TestExitCodeFollowsReports", "TestRuleDemandsCompletePass", "TestGoldenSummaries", "TestPolicyFileSetsRules")
 	os.Exit(build(m))
 }
 

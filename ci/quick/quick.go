@@ -1,4 +1,6 @@
-// Package quick keeps go test -short ./... quick in the kit's own repository.
+// Package quick keeps go test -short ./... quick.
+//
+// Deprecated: The kit's own tests use package testlevel, which shows each skipped test with its reason.
 package quick
 
 import (

@@ -17,7 +17,6 @@ import (
 	"github.com/effectonce/effectonce/adapters/postgres"
 	"github.com/effectonce/effectonce/adapters/redis"
 	"github.com/effectonce/effectonce/adapters/redisttl"
-	"github.com/effectonce/effectonce/ci/quick"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -30,7 +29,6 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	quick.Only("TestOldPlanIsBuiltAndRead", "TestDecodedFilesHaveOldFields", "TestStoredLogsKeepTheirVerdicts")
 	m.Run()
 	if err := errors.Join(postgresServer.Close(), redisServer.Close()); err != nil {
 		log.Fatal(err)

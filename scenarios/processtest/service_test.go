@@ -15,7 +15,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/effectonce/effectonce/ci/quick"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/processtest"
 )
@@ -25,7 +24,6 @@ func TestMain(m *testing.M) {
 	if role := os.Getenv("ROLE"); role != "" {
 		serve(role)
 	}
-	quick.Only("TestMistakesInTheSetUp")
 	m.Run()
 }
 

@@ -19,7 +19,6 @@ import (
 
 	"github.com/effectonce/effectonce/adapters/backend"
 	"github.com/effectonce/effectonce/adapters/backend/internal/dockerprotocol"
-	"github.com/effectonce/effectonce/ci/quick"
 )
 
 // These tests start the test binary again as a child: either as a program that uses servers, or as the docker command. They
@@ -31,7 +30,6 @@ const (
 )
 
 func TestMain(m *testing.M) {
-	quick.Only("TestWrongArgumentsAreRefused")
 	configure()
 	switch os.Getenv(childEnv) {
 	case "":

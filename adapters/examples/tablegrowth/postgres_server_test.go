@@ -16,11 +16,9 @@ import (
 	"github.com/effectonce/effectonce/adapters/backend"
 	"github.com/effectonce/effectonce/adapters/namespaces"
 	"github.com/effectonce/effectonce/adapters/postgres"
-	"github.com/effectonce/effectonce/ci/quick"
 )
 
 func TestMain(m *testing.M) {
-	quick.Only("TestFilterKnowsAllKeysOfLastGeneration", "TestInvalidFilterSizeIsRefused")
 	code := m.Run()
 	if err := server.close(); err != nil {
 		fmt.Fprintln(os.Stderr, err)

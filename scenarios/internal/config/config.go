@@ -41,6 +41,8 @@ type Config struct {
 	Commit    string       // under test; it is always known in a shard
 	Progress  func(string) // receives a line of progress from a long run; nil: nobody does
 	Verbose   bool         // the test tells its progress, however short its budget is
+	// OnTerminal shows progress and the result while the test runs, also without go test -v. It is for the kit's main command.
+	OnTerminal bool
 
 	Only    []plan.Tier // empty: all
 	Without []plan.Tier

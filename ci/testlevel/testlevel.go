@@ -1,0 +1,68 @@
+// Package testlevel sorts the tests of the kit's own repository into three levels. It is of no use in other modules.
+//
+// Plain go test runs the tests that call neither [CI] nor [Long]. The variable TEST_EFFECTONCE_LEVEL raises the level to ci or
+// long. Without the variable, -run takes the highest level, so a test that you name is never skipped.
+package testlevel
+
+import (
+	"flag"
+	"os"
+	"slices"
+)
+
+// variable has a prefix, because the kit refuses each unknown variable that begins with EFFECTONCE_.
+const variable = "TEST_EFFECTONCE_LEVEL"
+
+const (
+	plain = "plain"
+	ci    = "ci"
+	long  = "long"
+)
+
+// TB is the part of testing.TB that this package uses.
+type TB interface {
+	Helper()
+	Skip(args ...any)
+	Fatal(args ...any)
+}
+
+// CI skips the test unless .ci/run runs it. The reason says what makes the test slow.
+func CI(t TB, reason string) {
+	t.Helper()
+	if current(t) == plain {
+		t.Skip(reason + "; .ci/run runs it, and so does " + variable + "=ci")
+	}
+}
+
+// Long skips the test unless .ci/run -long runs it. The reason says what makes the test slow.
+func Long(t TB, reason string) {
+	t.Helper()
+	if !IsLong(t) {
+		t.Skip(reason + "; .ci/run -long runs it, and so does " + variable + "=long")
+	}
+}
+
+// IsLong is for a test that runs at each level, and takes a larger sample at the highest one.
+func IsLong(t TB) bool {
+	t.Helper()
+	return current(t) == long
+}
+
+func current(t TB) string {
+	t.Helper()
+	level := os.Getenv(variable)
+	switch {
+	case level == "" && namesTests():
+		return long
+	case level == "":
+		return plain
+	case !slices.Contains([]string{plain, ci, long}, level):
+		t.Fatal(variable + " is " + level + "; it must be plain, ci or long")
+	}
+	return level
+}
+
+func namesTests() bool {
+	run := flag.Lookup("test.run")
+	return run != nil && run.Value.String() != ""
+}
