@@ -101,30 +101,34 @@ func TestContractFieldsAreListed(t *testing.T) {
 	wantSame(t, "fields of the contract", rows(table, "field"), fields)
 }
 
-const demoCommand = "go run ./scenarios/demo"
-
-func TestReadmeCommandsWork(t *testing.T) {
-	readme := readText(t, "README.md")
-	commands := regexp.MustCompile(`(?m)^    (go .*)$`).FindAllStringSubmatch(readme, -1)
-	if len(commands) != 2 || commands[0][1] != demoCommand { // TestReadmeShowsDemo runs it
-		t.Fatalf("the README has the commands %q, want the demo and a test", commands)
+func TestScriptRunsReadmeCommands(t *testing.T) {
+	commands := regexp.MustCompile(`(?m)^    (go .*)$`).FindAllStringSubmatch(readText(t, "README.md"), -1)
+	if len(commands) != 2 {
+		t.Fatalf("the README has the commands %q, want the main command and that for all tests", commands)
 	}
-	if !strings.Contains(readText(t, ".ci/run"), commands[1][1]+"\n") {
-		t.Errorf("%s: .ci/run does not run this command", commands[1][1])
+	for _, command := range commands {
+		if !strings.Contains(readText(t, ".ci/run"), " "+command[1]+"\n") {
+			t.Errorf("%s: .ci/run does not run this command", command[1])
+		}
 	}
 }
 
-// The README's first picture is the output of the demo. "…" stands for lines that are left out.
-func TestReadmeShowsDemo(t *testing.T) {
+// "…" stands for lines that the page leaves out.
+func TestManualShowsDemo(t *testing.T) {
+	const demoCommand = "go run ./scenarios/demo"
+	page := readText(t, "scenarios/manual/how-it-works.md")
+	if !strings.Contains(page, "\n    "+demoCommand+"\n") {
+		t.Fatal("the page does not show the demo's command")
+	}
 	cmd := exec.CommandContext(t.Context(), "go", strings.Fields(demoCommand)[1:]...)
 	cmd.Dir = root
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%s: %v\n%s", demoCommand, err, out)
 	}
-	picture, found := betweenWords(readText(t, "README.md"), "\n```\nDOUBLED: ", "```\n")
+	picture, found := betweenWords(page, "\n```\nDOUBLED: ", "```\n")
 	if !found {
-		t.Fatal("the README does not show the demo's failure")
+		t.Fatal("the page does not show the demo's failure")
 	}
 	normal := func(text string) string { return regexp.MustCompile(` *\d+ ms`).ReplaceAllString(text, "0 ms") }
 	left := normal(string(out))
@@ -134,7 +138,7 @@ func TestReadmeShowsDemo(t *testing.T) {
 		}
 		_, after, found := strings.Cut(left, line)
 		if !found {
-			t.Fatalf("the README shows the line %q, which the demo does not print there:\n%s", line, out)
+			t.Fatalf("the page shows the line %q, which the demo does not print there:\n%s", line, out)
 		}
 		left = after
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/effectonce/effectonce/adapters/backend"
 )
 
-// This test installs the kit with the README's commands. Its parts share one version, so that Go compiles the kit once.
+// This test installs the kit with the manual's commands. Its parts share one version, so that Go compiles the kit once.
 func TestInstallation(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: this test compiles other modules")
@@ -26,11 +26,11 @@ func TestInstallation(t *testing.T) {
 	postgres := backend.Share(backend.Postgres)
 	defer postgres.Close()
 	postgres.Need(t) // skips this test where the handler has no server
-	readme, moduleCache := readFile(t, "../../README.md"), t.TempDir()
-	get := shownCommands(t, readme, "go get ")
+	page, moduleCache := readFile(t, manual+"install.md"), t.TempDir()
+	get := shownCommands(t, page, "go get ")
 
 	s := newService(t, moduleCache, "")
-	s.mustBuild(strings.Replace(shownCommands(t, readme, "git config "), "https://git.example.com/effectonce.git", s.publishKit(), 1))
+	s.mustBuild(strings.Replace(shownCommands(t, page, "git config "), "https://git.example.com/effectonce.git", s.publishKit(), 1))
 	s.mustBuild(get)
 	zips := t.TempDir()
 	s.mustBuild("cd '" + moduleCache + "/cache/download' && tar c github.com/effectonce | tar x -C '" + zips + "'")
@@ -54,7 +54,7 @@ func TestInstallation(t *testing.T) {
 		ofService := filepath.Join(s.dir, "go.mod")
 		before := readFile(t, ofService)
 		s.write("internal/billing/billing.go", "package billing\n")
-		s.mustBuild(shownCommands(t, readme, "service=") + "\n" + get)
+		s.mustBuild(shownCommands(t, page, "service=") + "\n" + get)
 		s.dir = filepath.Join(s.dir, "effecttest")
 		s.write("service_test.go", "package orders\n\nimport _ \"example.com/shop/internal/billing\"\n")
 		s.addTests()
@@ -78,7 +78,7 @@ func TestInstallation(t *testing.T) {
 		{"a service under a go.work keeps its versions", "example.com/shop", map[string]string{"../go.work": "go 1.24\n\nuse (\n\t./money\n\t./shop\n)\n"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			newService(t, moduleCache, proxies).keepsVersions(shownCommands(t, readme, "service=")+"\n"+get, c.service, c.more)
+			newService(t, moduleCache, proxies).keepsVersions(shownCommands(t, page, "service=")+"\n"+get, c.service, c.more)
 		})
 	}
 }

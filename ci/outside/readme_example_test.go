@@ -62,6 +62,24 @@ func TestReadmeHandlers(t *testing.T) {
 	}
 }
 
+// The README says why its store fails, and what the failure offers.
+func TestReadmeStore(t *testing.T) {
+	s := newReadmeModule(t, "lock_test.go")
+	s.useServersOfCaller()
+	out, err := s.run("EFFECTONCE_SEED=1 go test -count=1 .")
+	if strings.Contains(out, "the test was skipped") {
+		t.Skip(out)
+	}
+	if err == nil {
+		t.Fatalf("the store passed:\n%s", out)
+	}
+	for _, want := range []string{"violated invariant StaleClaimRefused", "Fix: ", "scenarios.Accept(scenarios.LateWorker, "} {
+		if !strings.Contains(out, want) {
+			t.Errorf("the failure lacks %q:\n%s", want, out)
+		}
+	}
+}
+
 // One module has all stores and patterns, because it takes long to link a test.
 func TestStoresAndPatterns(t *testing.T) {
 	s := newReadmeModule(t, "dedup.go", "dedup_test.go", "memory.go", "memory_test.go", "postgres.go", "postgres_test.go",

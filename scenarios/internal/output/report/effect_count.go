@@ -33,7 +33,7 @@ func effectCount(r *checker.Report) []string {
 	case addUp(committed).Messages > 0:
 		lines = append(lines, howOften("committed effect", committed))
 	case len(r.Doubts) == 0:
-		lines = append(lines, "the store never granted a message that was held or DONE"+exceptions(r))
+		lines = append(lines, "within the dedup window, the store never granted a message that was held or DONE"+exceptions(r))
 	}
 	if addUp(guarded).Messages > 0 {
 		lines = append(lines, howOften("external effect behind a key", guarded))

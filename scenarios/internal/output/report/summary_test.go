@@ -17,7 +17,7 @@ import (
 func passOfInbox() checker.Report {
 	return checker.Report{
 		Store: "shop", Scenario: "handler", Verdict: checker.Pass, Completeness: checker.Complete, Seed: 7,
-		Counts:      checker.Counts{Plans: 79, Faults: 267},
+		Counts:      checker.Counts{Plans: 79, Faults: 267, Keys: 412, Operations: 1020},
 		HandWritten: []string{"the message came twice, one after the other", "a worker crashed right after the effect", `the reply to "COMMIT" was lost`},
 		NotReached:  []string{"two workers received the message at once"},
 		Search:      &checker.Search{Workers: 2, Starts: 4, Completed: &checker.SearchBound{Preemptions: 1, Faults: 1}},
@@ -28,7 +28,7 @@ func passOfInbox() checker.Report {
 
 func TestSummaryOfCompletePass(t *testing.T) {
 	const want = `shop: pass, complete, 79 plans, 267 faults; seed 7
-  each message had its effect exactly once
+  412 messages were delivered 1,020 times: each message had its effect exactly once
   survived: duplicates, crashes, lost replies
   worth adding, if it applies: the option RedeliveryWindow, to check a late duplicate
   the page lists what ran and what was not checked: file:///runs/report.html
@@ -40,7 +40,7 @@ func TestSummaryOfCompletePass(t *testing.T) {
 	}
 }
 
-func TestSummaryHasSixLinesAtMost(t *testing.T) {
+func TestSummaryDoesNotGrowWithGaps(t *testing.T) {
 	for _, scenario := range []string{"handler", "stepped"} {
 		r := passOfInbox()
 		r.Scenario, r.Completeness, r.Counts.Takeovers = scenario, checker.Partial, 1
@@ -62,7 +62,7 @@ func TestSummaryHasSixLinesAtMost(t *testing.T) {
 				t.Errorf("want %q in\n%s", want, text)
 			}
 		}
-		if strings.Count(text, "\n") > 6 || strings.Contains(text, "gap 0") {
+		if strings.Count(text, "\n") > 6+len(r.Accepted) || strings.Contains(text, "gap 0") {
 			t.Errorf("too long:\n%s", text)
 		}
 	}
@@ -94,24 +94,12 @@ func TestPassWithHarmHasOnlyTried(t *testing.T) {
 	}
 }
 
-func TestSummaryOfStoreNamesHarm(t *testing.T) {
-	const want = `shop: pass, 0 plans, 0 faults; seed 0
-  the checked invariants held; not promised, and violated: StaleClaimRefused (3 times of 4); effects without a guarantee were repeated or lost: unguarded
-  tried: crashes
-  worth adding, if your store can do it: the interface Fencer
-  the page lists what ran and what was not checked; EFFECTONCE_OUT=folder writes it
-`
-	r := checker.Report{
-		Store: "shop", Verdict: checker.Pass, Missing: []string{"Extender", "Fencer"},
-		Unchecked: []checker.UncheckedInvariant{{Invariant: model.StaleClaimRefused, Broken: 3, Of: 4}},
-		Matrix: checker.Matrix{
-			{FaultClass: "worker-crash", EffectMode: "unguarded", Messages: 9, Faults: 2, Extra: 1},
-			{FaultClass: "network", Messages: 9},
-			{FaultClass: "server-crash", NotTried: "the server is not the test's own"},
-		},
-	}
-	if got := report.Summary(&r); got != want {
-		t.Errorf("got\n%s\nwant\n%s", got, want)
+func TestHandlerSummaryNamesMissingServerCrash(t *testing.T) {
+	const gap = "a crash of the server, because the test has no private server to itself"
+	r := passOfInbox()
+	r.Gaps = append(r.Gaps, gap)
+	if text := report.Summary(&r); !strings.Contains(text, "\n  not checked: "+gap+"\n") {
+		t.Error(text)
 	}
 }
 

@@ -32,6 +32,10 @@ func TestLostCompletionRepeatsExternalEffect(t *testing.T) {
 		if got := p.Matrix[1]; got.EffectMode != "unguarded" || got.Guaranteed || got.Extra != 1 || got.Verdict() != "1 duplicate of 1" {
 			t.Errorf("%+v, want the one duplicate, in a cell without a guarantee\n%s", got, p.Matrix)
 		}
+		// The message comes before the crash, after it, and once more when it is DONE.
+		if got := p.Matrix[1]; got.Deliveries != 3 || got.Unavoidable != 1 || p.Counts.ChaosFaults != 4 {
+			t.Errorf("%+v under %d faults, want 3 deliveries, 1 unavoidable repeat, and a crash for each of 4 messages", got, p.Counts.ChaosFaults)
+		}
 		runPlan(t, testharness.Memory(), afterwards).want(t, checker.Pass, 1, 1, 1, 1)
 	})
 	t.Run("redis", func(t *testing.T) {

@@ -1,0 +1,125 @@
+package report_test
+
+import (
+	"encoding/json"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
+	"github.com/effectonce/effectonce/scenarios/internal/output/report"
+)
+
+// The file is the report of TestPostgres in package scenarios.
+func TestReadmeShowsSummaryOfPostgres(t *testing.T) {
+	stored, err := os.ReadFile("testdata/postgres.json")
+	testharness.Must(t, err)
+	var r checker.Report
+	testharness.Must(t, json.Unmarshal(stored, &r))
+	readme, err := os.ReadFile("../../../../README.md")
+	testharness.Must(t, err)
+	if summary := report.Summary(&r); !strings.Contains(string(readme), "```text\n"+summary+"```\n") {
+		t.Errorf("the README does not show this summary:\n%s", summary)
+	}
+}
+
+// passByKey is the pass of a store that commits no effect, on a server that the test cannot kill.
+func passByKey() checker.Report {
+	return checker.Report{
+		Store: "shop", Verdict: checker.Pass, Missing: []string{"Extender", "Fencer"}, Facts: []string{`completes-by-key="one worker"`},
+		Scope:     &checker.Scope{NamesFunctions: true, FaultClasses: []string{"worker-crash", "network", "server-pause", "connections"}},
+		Counts:    checker.Counts{Plans: 9, ChaosFaults: 2503, CompletedByOthers: 4, AcceptedFromOthers: 3},
+		Unchecked: []checker.UncheckedInvariant{{Invariant: model.StaleClaimRefused, Broken: 3, Of: 4}},
+		Matrix: checker.Matrix{
+			{FaultClass: "worker-crash", EffectMode: "unguarded", Messages: 9, Deliveries: 30, Faults: 2, Once: 7, Repeated: 2, Extra: 3, Unavoidable: 3},
+			{FaultClass: "worker-crash", EffectMode: "unique-key", Guaranteed: true, Messages: 800, Deliveries: 2000, Faults: 2, Once: 800},
+			{FaultClass: "network", EffectMode: "unique-key", Guaranteed: true, Messages: 217, Deliveries: 500, Faults: 6, Once: 217},
+			{FaultClass: "server-crash", EffectMode: "unique-key", NotTried: "needs Server.Kill and Server.Restart"},
+		},
+	}
+}
+
+func TestSummaryOfStoreWithoutCommittedEffect(t *testing.T) {
+	const want = `shop: pass, 9 plans; seed 0
+  1,026 messages were delivered 2,530 times under 2,503 injected faults
+  within the dedup window, the store never granted a message that was held or DONE
+  each external effect behind a key happened exactly once: 1,017 of 1,017; 217 of 217 under toxiproxy's network faults
+  9 external effects without a key had 3 repeats, which no store could prevent: a worker failed or stalled between its effect and DONE
+  tried: crashes, bad networks
+  this server could not have: server crashes, server restarts, failovers
+  CompletesByKey allowed a late worker to complete its successor's message, in 3 of 4 tries
+  worth adding, if your store can do it: ByClaim with the field Complete, which gets the claim and can refuse a late worker
+  the page lists what ran and what was not checked; EFFECTONCE_OUT=folder writes it
+`
+	r := passByKey()
+	if got := report.Summary(&r); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+func TestSummaryClaimsOnlyWhatWasCounted(t *testing.T) {
+	committed := func(cell checker.MatrixCell) func(*checker.Report) {
+		cell.EffectMode = "committed"
+		return func(r *checker.Report) { r.Matrix = checker.Matrix{cell} }
+	}
+	for _, c := range []struct {
+		name         string
+		change       func(*checker.Report)
+		want, untrue string
+	}{
+		{
+			"effects lost in a crash", committed(checker.MatrixCell{FaultClass: "server-crash", Messages: 10, Once: 7, Lost: 2, Repeated: 1}),
+			"7 of 10 did, 2 never happened, 1 happened again, under faults for which the test has given up that guarantee", "  each committed",
+		},
+		{
+			"a guarantee broken in a doubtful plan", committed(checker.MatrixCell{Guaranteed: true, Messages: 10, Once: 9, Repeated: 1}),
+			"not each committed effect happened exactly once", "given up",
+		},
+		{
+			"dead letters", committed(checker.MatrixCell{Guaranteed: true, Messages: 10, Once: 8, Dead: 2}),
+			"8 of 8; dead letters without an effect: 2", "10 of 10",
+		},
+		{
+			"a network whose faults hit nothing", committed(checker.MatrixCell{FaultClass: "network", Messages: 300, Once: 300}),
+			"300 of 300", "toxiproxy",
+		},
+		{
+			"repeats that a better store prevents", func(r *checker.Report) { r.Matrix[0].Unavoidable = 1 },
+			"had 3 repeats, and no store could prevent 1 of them", "which no store",
+		},
+		{
+			"a doubt", func(r *checker.Report) { r.Doubts = []string{"a plan failed once"} },
+			"doubts remain", "never granted",
+		},
+		{
+			"a server that loses data", func(r *checker.Report) { r.Facts = []string{"loses-on-crash=yes"} },
+			"held or DONE, except where LosesOnCrash allows it", "CompletesByKey",
+		},
+		{
+			"a waiver", func(r *checker.Report) {
+				r.Waivers = []checker.Waiver{{Invariant: model.ExclusiveClaim, Reason: "one worker"}}
+			},
+			`waived ExclusiveClaim ("one worker"), which allows a repeat: two workers handle the message at once`, "held or DONE\n",
+		},
+		{
+			"an accepted risk that came true", func(r *checker.Report) { r.Accepted = []checker.AcceptedRisk{{Steps: "#1"}} },
+			"messages that needed an accepted risk are not counted", "held or DONE\n",
+		},
+		{
+			"no chaos tier", func(r *checker.Report) { r.Matrix = nil },
+			"only the chaos tier counts effects", "exactly once",
+		},
+		{
+			"a store behind interfaces", func(r *checker.Report) { r.Scope.NamesFunctions = false },
+			"the interface Fencer", "ByClaim",
+		},
+	} {
+		r := passByKey()
+		c.change(&r)
+		if text := report.Summary(&r); !strings.Contains(text, c.want) || strings.Contains(text, c.untrue) {
+			t.Errorf("%s: want %q and no %q in\n%s", c.name, c.want, c.untrue, text)
+		}
+	}
+}
