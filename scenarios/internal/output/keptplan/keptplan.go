@@ -8,8 +8,8 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/effectonce/effectonce/adapters/testrun"
 	"github.com/effectonce/effectonce/checker/inputfile"
-	"github.com/effectonce/effectonce/scenarios/internal/output/runfolder"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -28,7 +28,7 @@ const extension = ".txt"
 func folderOf(test string) string {
 	name := test
 	if !regexp.MustCompile(`^Test\w{0,100}$`).MatchString(test) {
-		name = runfolder.NameFor(test)
+		name = testrun.FolderName(test)
 	}
 	return filepath.Join("testdata", "effectonce", name)
 }

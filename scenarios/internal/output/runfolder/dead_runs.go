@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/effectonce/effectonce/adapters/testrun"
 )
 
 // lockFile is in the folder of a run that has not ended. A run that lives holds a lock on it, which ends with the process.
@@ -34,7 +36,7 @@ type DeadRun struct {
 func DeadRuns(out, importPath, test string) []DeadRun {
 	dead := deadIn(os.TempDir(), temporaryPrefix(importPath, test))
 	if out != "" {
-		dead = append(dead, deadIn(folderOf(out, importPath, test), "")...)
+		dead = append(dead, deadIn(testrun.Folder(out, importPath, test), "")...)
 	}
 	return dead
 }

@@ -2,6 +2,7 @@ package runfolder
 
 import (
 	"crypto/rand"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/effectonce/effectonce/adapters/testrun"
 )
 
 // Folder is the folder of one run. A nil Folder takes everything and writes nothing.
@@ -26,7 +29,7 @@ type Folder struct {
 
 // Create makes a new folder for a run below out. It is filed by import path and test.
 func Create(out, importPath, test string) (*Folder, error) {
-	dir := folderOf(out, importPath, test)
+	dir := testrun.Folder(out, importPath, test)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, fmt.Errorf("scenarios: make a folder for the run: %w", err)
 	}
@@ -57,7 +60,8 @@ func CreateTemporary(parent, importPath, test string) (*Folder, error) {
 }
 
 func temporaryPrefix(importPath, test string) string {
-	return "effectonce-" + NameFor(test+" "+hash(importPath)) + "-"
+	sum := sha256.Sum256([]byte(importPath))
+	return "effectonce-" + testrun.FolderName(fmt.Sprintf("%s %x", test, sum[:6])) + "-"
 }
 
 // Write writes a file that is complete or absent, whenever the process ends.

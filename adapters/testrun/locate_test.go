@@ -1,4 +1,4 @@
-package config
+package testrun
 
 import (
 	"os"
@@ -24,9 +24,9 @@ func TestRelativeOutCountsFromModule(t *testing.T) {
 		inTest bool
 		want   string
 	}{{"runs", true, filepath.Join(root, "runs")}, {"runs", false, filepath.Join(below, "runs")}, {absolute, true, absolute}, {"", true, ""}} {
-		config := &Config{Out: c.out}
-		if err := config.Locate(c.inTest); err != nil || config.Out != c.want {
-			t.Errorf("%q, in a test %v: %q, %v, want %q", c.out, c.inTest, config.Out, err, c.want)
+		out, _, err := Locate(c.out, c.inTest)
+		if err != nil || out != c.want {
+			t.Errorf("%q, in a test %v: %q, %v, want %q", c.out, c.inTest, out, err, c.want)
 		}
 	}
 	for _, c := range []struct {
@@ -37,7 +37,7 @@ func TestRelativeOutCountsFromModule(t *testing.T) {
 		{"example.com/shop/a/b.test", true, "example.com/shop/a/b"},
 		{"command-line-arguments.test", true, "example.com/shop/a/b"}, // go test some_test.go
 		{"example.com/shop/cmd/verify", false, "example.com/shop/cmd/verify"},
-		{"", true, "github.com/effectonce/effectonce/scenarios/internal/config"}, // the program does not say how it was built
+		{"", true, "github.com/effectonce/effectonce/adapters/testrun"}, // the program does not say how it was built
 	} {
 		if found := packageOf(&debug.BuildInfo{Path: c.built}, c.inTest, below); found != c.want {
 			t.Errorf("%q: package %q, want %q", c.built, found, c.want)

@@ -1,4 +1,4 @@
-package runfolder
+package testrun
 
 import (
 	"crypto/sha256"
@@ -14,21 +14,21 @@ import (
 // maxReadable is how many bytes of a name its folder shows. File systems allow 255 bytes.
 const maxReadable = 80
 
-// folderOf is where the runs of a test are filed below the user's folder.
-func folderOf(out, importPath, test string) string {
+// Folder is where the runs of a test are filed below the user's folder.
+func Folder(out, importPath, test string) string {
 	parts := []string{out}
 	for element := range strings.SplitSeq(importPath, "/") {
 		if element != "" {
-			parts = append(parts, NameFor(element))
+			parts = append(parts, FolderName(element))
 		}
 	}
-	return filepath.Join(append(parts, NameFor(test))...)
+	return filepath.Join(append(parts, FolderName(test))...)
 }
 
-// NameFor turns any text into the name of one folder. Two texts never get the same one, also where upper and lower
+// FolderName turns any text into the name of one folder. Two texts never get the same one, also where upper and lower
 // case are the same: every text that is not plain gets its hash. Go cannot download a module if the name of a file has other
 // characters than these.
-func NameFor(text string) string {
+func FolderName(text string) string {
 	if isPlain(text) {
 		return text
 	}
@@ -44,12 +44,8 @@ func NameFor(text string) string {
 			readable = readable[:len(readable)-1]
 		}
 	}
-	return readable + "@" + hash(text)
-}
-
-func hash(text string) string {
 	sum := sha256.Sum256([]byte(text))
-	return fmt.Sprintf("%x", sum[:6])
+	return fmt.Sprintf("%s@%x", readable, sum[:6])
 }
 
 // isPlain reports whether a text names a folder as it is: TestShop, or lower case such as example.com, but not testshop.

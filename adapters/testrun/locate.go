@@ -1,0 +1,94 @@
+package testrun
+
+import (
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"runtime"
+	"runtime/debug"
+	"strings"
+)
+
+// Locate finds out which package runs, and where a relative out is. go test runs each package in the package's own folder,
+// but the reports of all packages belong together. So a relative out counts from the module's root there. In a program it
+// counts from the working directory. inTest says that the program is a test binary.
+func Locate(out string, inTest bool) (absoluteOut, importPath string, err error) {
+	dir, err := os.Getwd()
+	if err != nil {
+		return "", "", fmt.Errorf("the working directory: %w", err)
+	}
+	info, _ := debug.ReadBuildInfo()
+	importPath = packageOf(info, inTest, dir)
+	if out == "" || filepath.IsAbs(out) {
+		return out, importPath, nil
+	}
+	if inTest {
+		dir = moduleRoot(dir)
+	}
+	return filepath.Join(dir, out), importPath, nil
+}
+
+// moduleRoot is the nearest folder above dir that has a go.mod, or else dir.
+func moduleRoot(dir string) string {
+	for at := dir; ; at = filepath.Dir(at) {
+		if _, err := os.Stat(filepath.Join(at, "go.mod")); err == nil {
+			return at
+		}
+		if at == filepath.Dir(at) {
+			return dir
+		}
+	}
+}
+
+// namedFiles is the import path that go gives to files on its command line.
+const namedFiles = "command-line-arguments"
+
+// packageOf is the import path of the package under test, or of the program. The caller's own package will not do: a test
+// may call the kit from a helper in another one.
+func packageOf(info *debug.BuildInfo, inTest bool, dir string) string {
+	if info == nil || info.Path == "" { // built by another tool than go
+		return packageOfStack()
+	}
+	if !inTest {
+		return info.Path
+	}
+	found := strings.TrimSuffix(info.Path, ".test")
+	root := moduleRoot(dir)
+	below, err := filepath.Rel(root, dir)
+	if module := modulePath(root); found == namedFiles && module != "" && err == nil {
+		return path.Join(module, filepath.ToSlash(below))
+	}
+	return found
+}
+
+// modulePath is the path that a folder's go.mod declares; empty: there is none.
+func modulePath(dir string) string {
+	text, err := os.ReadFile(filepath.Join(dir, "go.mod"))
+	if err != nil {
+		return ""
+	}
+	for line := range strings.Lines(string(text)) {
+		if words := strings.Fields(line); len(words) > 1 && words[0] == "module" {
+			return strings.Trim(words[1], "\"`")
+		}
+	}
+	return ""
+}
+
+// packageOfStack is the package of the outermost function that is not part of Go itself.
+func packageOfStack() string {
+	pcs := make([]uintptr, 200)
+	frames := runtime.CallersFrames(pcs[:runtime.Callers(1, pcs)])
+	found := ""
+	for more := true; more; {
+		var f runtime.Frame
+		f, more = frames.Next()
+		folder, last := path.Split(f.Function)
+		name, _, _ := strings.Cut(last, ".")
+		if name = folder + strings.TrimSuffix(name, "_test"); name != "testing" && name != "runtime" && name != "" {
+			found = strings.ReplaceAll(name, "%2e", ".")
+		}
+	}
+	return found
+}
