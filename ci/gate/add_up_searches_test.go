@@ -26,7 +26,7 @@ func TestShardsClaimOnlyTheBoundThatAllCompleted(t *testing.T) {
 		{shard(2), "all 10 schedules with 2 workers, 1 preemption, 1 fault, from 1 start state; only 23 of", true},
 		{input{report: handled("TestOrders", "handler")}, "no bound was completed", true},
 	} {
-		result := new(policy).judge([]input{merge([]input{c.first, shard(1)})})
+		result := new(policy).judge([]input{merge([]input{c.first, shard(1)})}, skips{})
 		if text := result.markdown(); !strings.Contains(text, c.want) || strings.Contains(text, unevenSearch) != c.uneven {
 			t.Errorf("want %q:\n%s", c.want, text)
 		}

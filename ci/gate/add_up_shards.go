@@ -11,6 +11,7 @@ import (
 // plans, and only the first one plays those that are the same in every run.
 func merge(shards []input) input {
 	all := input{path: shards[0].path, report: shards[0].report, shards: len(shards)}
+	all.isOutdated = slices.ContainsFunc(shards, func(in input) bool { return in.isOutdated })
 	r := &all.report
 	r.Shard, r.Reached, r.Matrix, r.Unchecked, r.Gaps, r.Bounds = "", map[string]int{}, nil, nil, nil, nil
 	r.Counts, r.Effects, r.HandWritten, r.MissedSituations = checker.Counts{}, checker.Effects{}, nil, nil

@@ -20,7 +20,7 @@ type comparison struct {
 }
 
 // compare compares the reports that passed with those in a folder. A failed run stops early, so its counts say nothing.
-func compare(dir string, now []input) *comparison {
+func compare(dir string, now []input, skipped skips) *comparison {
 	c := &comparison{with: dir}
 	before := map[sameTest]*checker.Report{}
 	earlier := mergeShards(readReports([]string{dir}))
@@ -33,6 +33,9 @@ func compare(dir string, now []input) *comparison {
 		}
 	}
 	for i := range now {
+		if now[i].isOutdated {
+			continue
+		}
 		r := &now[i].report
 		of := testOf(r)
 		if before[of] == nil {
@@ -46,7 +49,11 @@ func compare(dir string, now []input) *comparison {
 		}
 	}
 	for of := range before {
-		c.worse = append(c.worse, fmt.Sprintf("%s: has no report now", of))
+		problem := "has no report now"
+		if skipped.cover(of) {
+			problem = "was skipped now"
+		}
+		c.worse = append(c.worse, fmt.Sprintf("%s: %s", of, problem))
 	}
 	slices.Sort(c.worse)
 	return c

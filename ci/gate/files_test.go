@@ -88,7 +88,7 @@ func FuzzPolicy(f *testing.F) {
 	f.Add("require a,,b # c\nrequire ,")
 	f.Fuzz(func(t *testing.T, text string) {
 		p, err := parsePolicy("gate.policy", text, time.Time{})
-		if err == nil && len(p.require) > 0 && p.judge(nil).outcome == pass {
+		if err == nil && len(p.require) > 0 && p.judge(nil, skips{}).outcome == pass {
 			t.Error("the policy requires a report, and passes without any")
 		}
 	})
@@ -108,7 +108,7 @@ func FuzzReport(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
 		r, err := decode(text)
-		result := new(policy).judge(mergeShards([]input{{report: r, err: err}}))
+		result := new(policy).judge(mergeShards([]input{{report: r, err: err}}), skips{})
 		if summary := result.markdown(); result.outcome == pass && (err != nil || len(r.Reasons) > 0) {
 			t.Errorf("an unreadable report or a violation passes:\n%s", summary)
 		}

@@ -37,6 +37,18 @@ func (r *result) annotate(to io.Writer) {
 	}
 }
 
+// annotateSkips prints a workflow command for each skipped test. It is an error if the rules forbid skips, and else a warning.
+func (r *result) annotateSkips(to io.Writer) {
+	level := "warning"
+	if len(r.forbiddenSkips) > 0 {
+		level = "error"
+	}
+	for _, s := range r.skips.tests {
+		text := cut(visible(s.name()+": "+s.Reason), maxLineChars)
+		fmt.Fprintf(to, "::%s title=%s::%s\n", level, workflowValue("effectonce: skipped"), workflowMessage(text))
+	}
+}
+
 // workflowPlace returns the parameters that put an annotation on a line such as "billing/charge.go:17"; empty: that is no line.
 func workflowPlace(source string) string {
 	colon := strings.LastIndex(source, ":")

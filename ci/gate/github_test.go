@@ -96,7 +96,7 @@ func TestShardsShareOneError(t *testing.T) {
 	var b strings.Builder
 	bad := broken(t, "shop")
 	bad.Shard = "2/2"
-	judged := (&policy{}).judge([]input{{report: checker.Report{Store: "shop", Verdict: checker.Violated, Reasons: []checker.Reason{{Invariant: model.NoLostEffect}}}, shards: 2, failed: []input{{report: bad}}}})
+	judged := (&policy{}).judge([]input{{report: checker.Report{Store: "shop", Verdict: checker.Violated, Reasons: []checker.Reason{{Invariant: model.NoLostEffect}}}, shards: 2, failed: []input{{report: bad}}}}, skips{})
 	if judged.annotate(&b); strings.Count(b.String(), "::error ") != 1 || !strings.Contains(b.String(), "shop, shard 2/2: ") {
 		t.Errorf("%s", b.String())
 	}

@@ -2,7 +2,7 @@
 // the rules given as flags, and writes a Markdown summary for the pull request:
 //
 //	EFFECTONCE_OUT=$PWD/runs go test -race -count=1 ./...
-//	go tool gate -require shop,postgres -min-plans 200 -o "$GITHUB_STEP_SUMMARY" runs
+//	go tool gate -forbid-skips -require shop,postgres -min-plans 200 -o "$GITHUB_STEP_SUMMARY" runs
 //
 // A file in the repository can hold the rules (-policy). The reports of several machines that share a campaign are added up, if
 // each of them had its own EFFECTONCE_SHARD.
@@ -11,10 +11,14 @@
 // report of an earlier run still counts. Files that contradict each other are unusable, and a history that proves a
 // violation is one, whatever the report beside it says.
 //
+// The summary names each test that the kit saw skip. Such a test satisfies neither -require nor a baseline, even if the folder
+// has an earlier report of it. Apart from that, a skip changes the exit code only under -forbid-skips.
+//
 // Exit codes:
 //   - 0: every report passed
 //   - 1: violated: a report has a violation, or a waiver, a risk or a missing capability that the rules forbid
-//   - 2: unusable: a report or a shard is missing or unreadable, files contradict each other, or a flag or the policy file is wrong
+//   - 2: unusable: a report or a shard is missing or unreadable, files contradict each other, a flag or the policy file is wrong,
+//     or a test was skipped under -forbid-skips
 //   - 3: undecided: the checker reached a time limit
 //   - 4: inconclusive: a run did too little, as a partial pass does under -complete, or its process died
 //
@@ -52,19 +56,22 @@ func run(args []string, stdout, stderr io.Writer) outcome {
 		}
 		o.policy.fillIn(file, o.isSet)
 	}
-	inputs := mergeShards(readReports(o.paths))
-	result := o.policy.judge(inputs)
+	reports := readReports(o.paths)
+	skipped := readSkips(o.paths, reports)
+	inputs := mergeShards(reports)
+	result := o.policy.judge(inputs, skipped)
 	if o.baseline != "" {
-		result.baseline = compare(o.baseline, inputs)
+		result.baseline = compare(o.baseline, inputs, skipped)
 	}
 	if o.failIfWorse {
 		result.outcome = worse(result.outcome, result.baseline.outcome())
 	}
-	for _, problem := range slices.Concat(result.unusable, result.expired) {
+	for _, problem := range slices.Concat(result.unusable, result.expired, result.forbiddenSkips) {
 		complain(stderr, errors.New(problem))
 	}
 	if os.Getenv("GITHUB_ACTIONS") != "" {
-		result.annotate(stderr) // stdout may go to a file
+		result.annotate(stderr)      // stdout may go to a file
+		result.annotateSkips(stderr) // after the violations, because GitHub shows only ten errors
 	}
 	text := fitSummary(result.markdown(), maxSummary)
 	if _, err := io.WriteString(stdout, text); err != nil {
@@ -106,6 +113,7 @@ func parse(args []string) (*options, error) {
 	flags.Func("require", "`STORE,...` that must have a report, by Harness.Name", list(&o.policy.require))
 	flags.IntVar(&o.policy.minPlans, "min-plans", defaultMinPlans, "minimum number of distinct plans in each report; use 0 to accept the replay of one plan or history")
 	flags.BoolVar(&o.policy.complete, "complete", false, "every pass must be complete; a partial one, or one that does not say, is inconclusive")
+	flags.BoolVar(&o.policy.forbidsSkips, "forbid-skips", false, "fail if a test was skipped, for example because it found no server")
 	flags.Func("forbid-risk", "`RISK,...` that no test may accept", list(&o.policy.forbidden))
 	flags.Func("allow-waiver", "`INVARIANT,...` that a store may waive; all other waivers fail", list(&o.policy.allowed))
 	flags.Func("promised", "`INVARIANT,...` that must be checked for every store; a store without the capability fails", list(&o.policy.promised))

@@ -77,7 +77,7 @@ func TestUntrustedTextDoesNotChangeSummaryLayout(t *testing.T) {
 		fill(&r, s)
 		r.Verdict, r.Schema = v, checker.Schema
 		p := policy{require: []string{"redis"}, promised: []string{"NoLostEffect"}}
-		judged := p.judge([]input{{path: s, report: r}, {path: s, err: errors.New(s)}})
+		judged := p.judge([]input{{path: s, report: r}, {path: s, err: errors.New(s)}}, skips{tests: []skip{{Test: s, Package: s, Shard: s, Reason: s}}})
 		return withoutText(judged.markdown())
 	}
 	for _, verdict := range []checker.Verdict{checker.Violated, checker.Undecided, checker.Inconclusive, checker.Pass} {

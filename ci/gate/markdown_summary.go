@@ -19,7 +19,9 @@ func (r *result) markdown() string {
 		table(&b, shown)
 	}
 	section(&b, "Missing or unreadable reports", codeLines(r.unusable))
-	section(&b, "Rules that are not met", append(codeLines(r.expired), r.each(func(w *row) []string { return codeLines(w.objections) })...))
+	section(&b, "Skipped tests", r.skips.markdown())
+	objections := r.each(func(w *row) []string { return codeLines(w.objections) })
+	section(&b, "Rules that are not met", slices.Concat(codeLines(r.expired), codeLines(r.forbiddenSkips), objections))
 	for i := range shown {
 		shown[i].failure(&b)
 	}
@@ -84,7 +86,7 @@ func (r *result) markdown() string {
 func (r *result) countOutcomes() string {
 	var parts []string
 	for o := pass; o <= inconclusive; o++ {
-		n := len(r.unusable) + len(r.expired)
+		n := r.countUnusable()
 		if o != unusable {
 			n = 0
 			for i := range r.rows {
@@ -101,7 +103,11 @@ func (r *result) countOutcomes() string {
 	if len(r.rows) == 1 {
 		reports = "report"
 	}
-	return fmt.Sprintf("%d %s read; %s. Exit code %d.", len(r.rows), reports, strings.Join(parts, ", "), r.outcome)
+	text := fmt.Sprintf("%d %s read; %s. Exit code %d.", len(r.rows), reports, strings.Join(parts, ", "), r.outcome)
+	if n := len(r.skips.tests); n > 0 {
+		text += fmt.Sprintf(" **Skipped tests: %d.**", n)
+	}
+	return text
 }
 
 // uncheckedInvariants returns the invariants that were not checked, each once and without the waivers.

@@ -56,7 +56,7 @@ func TestGoldenSummaries(t *testing.T) {
 		"no_reports":     {policy{}, []input{{path: "runs", err: errors.New("the folder has no report.json")}}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			judged := c.policy.judge(c.inputs)
+			judged := c.policy.judge(c.inputs, skips{})
 			got := judged.markdown()
 			file := filepath.Join("testdata", name+".md")
 			if *rewrite {

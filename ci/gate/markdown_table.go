@@ -20,6 +20,9 @@ func columns() []column {
 		{"name", "---", false, func(w *row) string { return inlineCode(w.report.Store) }},
 		{"test", "---", false, (*row).test},
 		{"verdict", "---", false, func(w *row) string {
+			if w.outcome == pass && w.isOutdated {
+				return "pass, **skipped since**"
+			}
 			if w.outcome == pass && w.report.Completeness != "" {
 				return pass.String() + ", " + string(w.report.Completeness)
 			} else if w.outcome == pass {

@@ -54,6 +54,8 @@ type policy struct {
 	promised  []string // invariants that must be checked
 	forbidden []string // risks that no test may accept
 
+	forbidsSkips bool
+
 	lines   map[string]string // where the policy file has each rule
 	expired []string          // the waivers of the file whose end date has passed
 }
@@ -99,6 +101,7 @@ type row struct {
 	shards     int      // see [input.shards]
 	failed     []row    // see [input.failed]
 	repeats    []row    // see [foldFailures]
+	isOutdated bool     // see [input.isOutdated]
 }
 
 // result is the content of the summary.
@@ -108,11 +111,14 @@ type result struct {
 	unusable []string // missing and unreadable reports, with the reason
 	expired  []string // see [policy.expired]
 
+	skips          skips
+	forbiddenSkips []string // a sentence for each skip, if the rules forbid them
+
 	baseline *comparison // nil: none was asked for
 }
 
-func (p *policy) judge(inputs []input) result {
-	all := result{expired: p.expired}
+func (p *policy) judge(inputs []input, skipped skips) result {
+	all := result{expired: p.expired, skips: skipped, unusable: slices.Clone(skipped.unreadable)}
 	for _, in := range inputs {
 		if in.err != nil {
 			all.unusable = append(all.unusable, in.path+": "+in.err.Error())
@@ -121,27 +127,44 @@ func (p *policy) judge(inputs []input) result {
 		all.rows = append(all.rows, p.row(in))
 	}
 	hasReport := func(name string) bool {
-		return slices.ContainsFunc(all.rows, func(r row) bool { return r.report.Store == name })
+		return slices.ContainsFunc(all.rows, func(r row) bool { return r.report.Store == name && !r.isOutdated })
 	}
 	for _, value := range p.require {
 		for _, name := range p.missing(value, hasReport) {
-			all.unusable = append(all.unusable, fmt.Sprintf("store %q has no report, but %s asks for one; %s", name, p.source("require", value), all.otherStores()))
+			all.unusable = append(all.unusable, fmt.Sprintf("store %q has no report, but %s asks for one; %s", name, p.source("require", value), all.adviceFor(name)))
+		}
+	}
+	if p.forbidsSkips {
+		for _, s := range skipped.tests {
+			all.forbiddenSkips = append(all.forbiddenSkips, fmt.Sprintf("%s was skipped, but %s forbids that", s.name(), p.source("forbid-skips", "")))
 		}
 	}
 	for i := range all.rows {
 		all.outcome = worse(all.outcome, all.rows[i].outcome)
 	}
-	if len(all.unusable)+len(all.expired) > 0 {
+	if all.countUnusable() > 0 {
 		all.outcome = worse(all.outcome, unusable)
 	}
 	return all
 }
 
-// otherStores says what to do if a store is missing.
-func (r *result) otherStores() string {
+func (r *result) countUnusable() int {
+	return len(r.unusable) + len(r.expired) + len(r.forbiddenSkips)
+}
+
+// adviceFor says what to do if a store is missing.
+func (r *result) adviceFor(store string) string {
+	if slices.ContainsFunc(r.rows, func(w row) bool { return w.report.Store == store }) {
+		return "its test was skipped, and the report of an earlier run does not count"
+	}
+	if r.skips.cover(sameTest{test: store}) { // a store has the name of its test by default
+		return "its test was skipped"
+	}
 	var names []string
 	for i := range r.rows {
-		names = appendNew(names, strconv.Quote(r.rows[i].report.Store))
+		if !r.rows[i].isOutdated {
+			names = appendNew(names, strconv.Quote(r.rows[i].report.Store))
+		}
 	}
 	if len(names) == 0 {
 		return "run its test"
@@ -151,6 +174,7 @@ func (r *result) otherStores() string {
 
 func (p *policy) row(in input) row {
 	r := row{path: in.path, report: in.report, running: in.running, waivers: waivers(&in.report), outcome: outcomeOf(in.report.Verdict), shards: in.shards}
+	r.isOutdated = in.isOutdated
 	r.report.Assess() // from its counts, whatever it says of itself
 	for _, shard := range in.failed {
 		r.failed = append(r.failed, row{path: shard.path, report: shard.report, running: shard.running})

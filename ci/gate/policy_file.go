@@ -21,6 +21,7 @@ import (
 //	# rules for the gate
 //	require postgres
 //	complete
+//	forbid-skips
 //	min-plans 200
 //	promised StaleClaimRefused
 //	allow-waiver NoEarlySteal until 2027-03-31: the old consumer ignores leases, ticket 12
@@ -89,6 +90,12 @@ func (p *policy) readRule(rule, value, at string, today time.Time) (name string,
 			return "", errors.New("complete takes no value; delete the line to accept a partial pass")
 		}
 		return "", nil
+	case "forbid-skips":
+		if withoutComment(" "+value) != "" {
+			return "", errors.New("forbid-skips takes no value; delete the line to accept skipped tests")
+		}
+		p.forbidsSkips = true
+		return "", nil
 	case "min-plans":
 		value = withoutComment(value)
 		if p.minPlans, err = strconv.Atoi(value); err != nil || p.minPlans < 0 {
@@ -141,6 +148,7 @@ func examples() map[string]string {
 	return map[string]string{
 		"require": "require postgres", "min-plans": "min-plans 200", "promised": "promised StaleClaimRefused",
 		"complete": "complete", "allow-waiver": "allow-waiver NoEarlySteal until 2027-03-31: the reason", "forbid-risk": "forbid-risk LateWorker",
+		"forbid-skips": "forbid-skips",
 	}
 }
 
@@ -175,6 +183,7 @@ func (p *policy) fillIn(file *policy, isSet func(flag string) bool) {
 		"complete":     func() { p.complete = file.complete },
 		"promised":     func() { p.promised = file.promised },
 		"forbid-risk":  func() { p.forbidden = file.forbidden },
+		"forbid-skips": func() { p.forbidsSkips = file.forbidsSkips },
 		"allow-waiver": func() { p.allowed, p.expired = file.allowed, file.expired },
 		"min-plans": func() {
 			if file.lines["min-plans"] != "" {

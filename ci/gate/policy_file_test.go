@@ -41,7 +41,7 @@ func TestWrongPolicyFileExitsWith2(t *testing.T) {
 	for text, says := range map[string]string{
 		"":                                      `gate.policy:1: the file has no rule; write one, such as "require postgres"`,
 		"# require shop\n":                      `gate.policy:1: the file has no rule`,
-		"require shop\nrequires shop":           `gate.policy:2: unknown rule "requires"; the rules are allow-waiver, complete, forbid-risk, min-plans, promised, require`,
+		"require shop\nrequires shop":           `gate.policy:2: unknown rule "requires"; the rules are allow-waiver, complete, forbid-risk, forbid-skips, min-plans, promised, require`,
 		"require":                               `gate.policy:1: require has no value; write it behind the name, such as "require postgres"`,
 		"min-plans many":                        `gate.policy:1: min-plans is "many"; write a number from 0`,
 		"min-plans -1":                          `write a number from 0`,

@@ -26,6 +26,8 @@ type input struct {
 	running []string // the plans that ran when the process died
 	err     error
 
+	isOutdated bool // its test was skipped later
+
 	shards int     // how many of them the report adds up; 0: it is that of one run
 	failed []input // the shards that did not pass
 }

@@ -36,7 +36,7 @@ end 8
 }
 
 func summaryOf(inputs ...input) string {
-	judged := (&policy{}).judge(inputs)
+	judged := (&policy{}).judge(inputs, skips{})
 	return judged.markdown()
 }
 
