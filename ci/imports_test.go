@@ -130,7 +130,7 @@ func importRules() []importRule {
 		{"scenarios/internal/store/probe", append(engine("timeout", "plan", "target", "generate", "worker", "sandbox", "config"), "golang.org/x/sys/unix")},
 		{"scenarios/internal/store/campaign", append(engine("callsite", "adapters", "chaos/proxy", "instance", "search", "secrets", "checker", "goexit", "timeout", "plan", "target", "generate", "handwritten", "worker", "sandbox", "run",
 			"chaostier", "diagnose", "keptplan", "config", "probe"), errgroup)},
-		{"scenarios/internal/output/report", engine("checker", "checker/page", "runfolder", "keptplan", "plan", "target", "run", "config")},
+		{"scenarios/internal/output/report", engine("adapters/testrun", "checker", "checker/page", "runfolder", "keptplan", "plan", "target", "run", "config")},
 		{"scenarios/internal/experiment", append(engine("checker", "goexit", "runfolder", "plan", "target", "generate", "sandbox", "run", "config", "campaign"), errgroup)},
 		{"scenarios/internal/selfcheck", append(engine("adapters", "checker", "handlertest", "looptest", "plan", "target", "generate", "config", "campaign"), errgroup)},
 		{"scenarios/internal/delivery/envelope", nil},
@@ -140,7 +140,7 @@ func importRules() []importRule {
 		{"scenarios/internal/delivery/handlertest", append(engine("activity", "statement", "solo", "envelope", "scenarios/internal/database/ageing", "instance", "search", "observe", "adapters", "chaos/proxy", "checker", "goexit", "timeout", "plan", "playscenes", "rig", "config"), errgroup, "pgregory.net/rapid")},
 		{"scenarios/internal/delivery/looptest", append(engine("statement", "handlertest", "solo", "envelope", "adapters", "chaos/proxy", "checker", "instance", "observe", "goexit", "timeout", "plan", "playscenes", "rig", "config"), errgroup, "pgregory.net/rapid")},
 		{"scenarios/internal/delivery/relaytest", append(engine("adapters", "chaos/proxy", "checker", "envelope", "instance", "observe", "goexit", "timeout", "plan", "playscenes", "rig", "config"), "pgregory.net/rapid")},
-		{"scenarios", engine("model/textfile", "activity", "playscenes", "interference", "relaytest", "chaos/proxy", "checker/inputfile", "secrets", "adapters", "checker", "goexit", "plan", "target", "worker", "config", "campaign", "report", "experiment", "handlertest", "looptest", "selfcheck")},
+		{"scenarios", engine("model/textfile", "adapters/testrun", "activity", "playscenes", "interference", "relaytest", "chaos/proxy", "checker/inputfile", "secrets", "adapters", "checker", "goexit", "plan", "target", "worker", "config", "campaign", "report", "experiment", "handlertest", "looptest", "selfcheck")},
 
 		// Tests of a handler, one package for each server.
 		{"scenarios/internal/database/...", own("model/textfile")},

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"sync"
 	"time"
+
+	"github.com/effectonce/effectonce/adapters/testrun"
 )
 
 // sharedStartTimeout is long, because go test may run many packages on the machine at once.
@@ -27,6 +29,7 @@ var errSharedClosed = errors.New("backend: the shared server was closed")
 //	}
 //
 //	func TestPing(t *testing.T) {
+//		scenarios.MustRun(t)
 //		url := redis.Need(t).DSN()
 //		...
 //	}
@@ -100,22 +103,34 @@ type TB interface {
 }
 
 // Need returns the server and logs its description. If the server is not available, Need skips the test and says what to
-// install; if the environment requires the server, the test fails. Every other error fails the test, too.
+// install; if the environment requires the server, the test fails. Every other error fails the test, too. A skipped test
+// leaves a file for the gate below EFFECTONCE_OUT.
 func (s *Shared) Need(t TB) *Server {
 	t.Helper()
 	server, err := s.Get()
 	var absent *Absent
 	switch {
 	case errors.As(err, &absent) && !absent.Required:
+		recordSkip(t, err.Error())
 		t.Skip(err)
 	case err != nil:
 		t.Fatal(err)
+	default:
+		recordSkip(t, "") // the test may still skip itself
 	}
 	if test, ok := t.(Test); ok && err == nil && server.connectAgain != nil {
 		test.Cleanup(s.release)
 	}
 	t.Log(server)
 	return server
+}
+
+// recordSkip does nothing for a TB that has no name, such as a program's own.
+func recordSkip(t TB, reason string) {
+	t.Helper()
+	if test, ok := t.(testrun.Test); ok {
+		testrun.RecordSkip(test, reason)
+	}
 }
 
 // Close stops the server if it was started, as [Server.Close] does. Later calls of Get return an error.

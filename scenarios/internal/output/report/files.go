@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/effectonce/effectonce/adapters/testrun"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/page"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
@@ -51,6 +52,11 @@ func Begin(c *config.Config, store, name, parent string) error {
 	r := notEnded(c, store, f)
 	if err := errors.Join(f.Lock(), write(&r, c, f)); err != nil {
 		return errors.Join(err, f.End(false))
+	}
+	if c.Out != "" {
+		if err := testrun.ForgetSkip(c.Out, c.Package, name); err != nil {
+			return errors.Join(fmt.Errorf("scenarios: %w", err), f.End(false))
+		}
 	}
 	c.Folder = f
 	return nil

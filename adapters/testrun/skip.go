@@ -1,0 +1,138 @@
+package testrun
+
+import (
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+)
+
+// skipFormat must change with the fields of skip, because the gate refuses a field that it does not know.
+const skipFormat = "effectonce skip 1"
+
+// skip is the content of a skip file.
+type skip struct {
+	Format  string    `json:"format"`
+	Test    string    `json:"test"`
+	Package string    `json:"package"`
+	Shard   string    `json:"shard,omitempty"`
+	Reason  string    `json:"reason"`
+	Time    time.Time `json:"time"`
+}
+
+// Test is the part of testing.TB that RecordSkip uses.
+type Test interface {
+	Helper()
+	Name() string
+	Cleanup(func())
+	Skipped() bool
+	Failed() bool
+	Errorf(format string, args ...any)
+}
+
+// RecordSkip leaves a skip file below EFFECTONCE_OUT if the test ends as skipped. If the test passes, the file of an earlier skip
+// is removed. An empty reason is for a test that skips itself, because package testing does not reveal the text of t.Skip.
+// Of several calls in one test, the last one gives the reason.
+func RecordSkip(t Test, reason string) {
+	t.Helper()
+	out := os.Getenv("EFFECTONCE_OUT")
+	if out == "" {
+		return
+	}
+	out, importPath, err := Locate(out, true)
+	if err != nil {
+		t.Errorf("effectonce: find EFFECTONCE_OUT: %v", err)
+		return
+	}
+	if reason == "" {
+		reason = "the test called t.Skip; go test -v shows why"
+	}
+	s := skip{Format: skipFormat, Test: t.Name(), Package: importPath, Reason: hideSecrets(reason), Time: time.Now().UTC()}
+	if number, of := shard(); of > 0 {
+		s.Shard = fmt.Sprintf("%d/%d", number, of)
+	}
+	path := skipPath(out, importPath, t.Name())
+	t.Cleanup(func() {
+		t.Helper()
+		switch {
+		case t.Skipped():
+			if err := s.write(path); err != nil {
+				t.Errorf("effectonce: the gate will miss that this test was skipped: %v; set EFFECTONCE_OUT to a writable folder", err)
+			}
+		case !t.Failed(): // a failed test may have left no report, and an older one must not count in its place
+			if err := removeSkip(path); err != nil {
+				t.Errorf("effectonce: %v", err)
+			}
+		}
+	})
+}
+
+// ForgetSkip removes the file of an earlier skip of this test. Call it when the test has a newer report.
+func ForgetSkip(out, importPath, test string) error {
+	return removeSkip(skipPath(out, importPath, test))
+}
+
+// skipPath is beside the runs of the test. Each shard has its own file, because shards may share a volume.
+func skipPath(out, importPath, test string) string {
+	name := "effectonce-skip.json"
+	if number, of := shard(); of > 0 {
+		name = fmt.Sprintf("effectonce-skip-%d-of-%d.json", number, of)
+	}
+	return filepath.Join(Folder(out, importPath, test), name)
+}
+
+// shard reads EFFECTONCE_SHARD. A wrong value counts as none here, and is refused by the first test that runs.
+func shard() (number, of int) {
+	_, err := fmt.Sscanf(os.Getenv("EFFECTONCE_SHARD"), "%d/%d", &number, &of)
+	if err != nil || number < 1 || number > of {
+		return 0, 0
+	}
+	return number, of
+}
+
+// write leaves a file that is complete or absent, whenever the process ends.
+func (s skip) write(path string) error {
+	if s.isOlderThan(path) {
+		return nil // cleanups run in reverse order, so a later call of RecordSkip has written its reason
+	}
+	text, err := json.MarshalIndent(s, "", "  ")
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	unfinished := path + "." + rand.Text()
+	if err := os.WriteFile(unfinished, append(text, '\n'), 0o644); err != nil {
+		return err
+	}
+	if err := os.Rename(unfinished, path); err != nil {
+		return errors.Join(err, os.Remove(unfinished))
+	}
+	return nil
+}
+
+func (s skip) isOlderThan(path string) bool {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return false
+	}
+	var written skip
+	if err := json.Unmarshal(text, &written); err != nil {
+		return false
+	}
+	return !written.Time.Before(s.Time)
+}
+
+func removeSkip(path string) error {
+	if _, err := os.Lstat(path); err != nil {
+		return nil // also if a parent is no folder, which os.Remove reports as another error
+	}
+	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return fmt.Errorf("remove the file of an earlier skip: %w", err)
+	}
+	return nil
+}
