@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/effectonce/effectonce/adapters/backend"
@@ -25,6 +26,15 @@ func TestReadyFilesUseKnownSettings(t *testing.T) {
 			if !slices.Contains(known, name) {
 				t.Errorf("%s has the unknown setting %s", file, name)
 			}
+		}
+	}
+}
+
+func TestReadyFilesForbidSkips(t *testing.T) {
+	for _, file := range []string{"github-pull-request.yml", "github.yml", "gitlab.yml", "kubernetes-gate.yaml"} {
+		command := regexp.MustCompile(`(go tool gate|"/gate").*`).FindString(readText(t, "ci/campaign/"+file))
+		if !strings.Contains(command, "-forbid-skips") {
+			t.Errorf("the gate of %s accepts skipped tests: %s", file, command)
 		}
 	}
 }

@@ -35,7 +35,7 @@ campaign-gate:
   variables:
     GOTOOLCHAIN: auto # go.mod may ask for a newer Go than the image has
   script:
-    - go tool gate -complete -require TestOrders -o summary.md runs
+    - go tool gate -complete -forbid-skips -require TestOrders -o summary.md runs
   artifacts:
     when: always
     paths:
