@@ -4,6 +4,7 @@
 // Most teams test their handler. Package pgtest, redistest or mariadbtest brings the server:
 //
 //	func TestOrders(t *testing.T) {
+//		scenarios.MustRun(t)
 //		db := pgtest.Database[*sql.DB](t, schema).Watch("orders", "SELECT count(*) FROM orders WHERE event_id = $1")
 //		scenarios.Test(t, db.Handler(func(db *sql.DB) scenarios.Handler { … }))
 //	}

@@ -2,6 +2,7 @@
 // server, applies your schema, and gives each worker its own connections:
 //
 //	func TestOrders(t *testing.T) {
+//		scenarios.MustRun(t)
 //		scenarios.Test(t, mariadbtest.Handler(t, schema, func(db *sql.DB) scenarios.Handler {
 //			inbox := orders.NewInbox(db)
 //			return func(ctx context.Context, m scenarios.Message) error {

@@ -14,6 +14,7 @@ import (
 func Example() {
 	var t *testing.T // the argument of your test
 
+	scenarios.MustRun(t)
 	const schema = `CREATE TABLE inbox (id text PRIMARY KEY); CREATE TABLE orders (n serial, event_id text)`
 	db := pgtest.Database[*pgxpool.Pool](t, schema).Watch("orders", `SELECT count(*) FROM orders WHERE event_id = $1`)
 	scenarios.Test(t, db.Handler(func(pool *pgxpool.Pool) scenarios.Handler {

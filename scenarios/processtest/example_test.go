@@ -15,6 +15,7 @@ import (
 func Example() {
 	var t *testing.T // the argument of your test
 
+	scenarios.MustRun(t)
 	const schema = `CREATE TABLE inbox (id text PRIMARY KEY); CREATE TABLE orders (n serial, event_id text)`
 	db := pgtest.Database[string](t, schema).Watch("orders", `SELECT count(*) FROM orders WHERE event_id = $1`)
 	scenarios.Test(t, db.Service(func(alive context.Context, dsn string) scenarios.Handler {

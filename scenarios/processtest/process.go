@@ -1,6 +1,7 @@
 // Package processtest tests a service as it is deployed: each worker is a real process, in any language. A crash is SIGKILL, and a
 // shutdown is SIGTERM.
 //
+//	scenarios.MustRun(t)
 //	db := pgtest.Database[string](t, schema).Watch("orders", "SELECT count(*) FROM orders WHERE event_id = $1")
 //	scenarios.Test(t, db.Service(func(alive context.Context, dsn string) scenarios.Handler {
 //		app := processtest.Serve(alive, func(port string) processtest.Command {

@@ -14,6 +14,7 @@ import (
 func Example() {
 	var t *testing.T // the argument of your test
 
+	scenarios.MustRun(t)
 	scenarios.Test(t, rabbittest.Loop(t, func(ctx context.Context, env rabbittest.Env) error {
 		conn, err := amqp.Dial(env.URL)
 		if err != nil {

@@ -2,6 +2,7 @@
 // real server:
 //
 //	func TestOrdersConsumer(t *testing.T) {
+//		scenarios.MustRun(t)
 //		scenarios.Test(t, rabbittest.Loop(t, func(ctx context.Context, env rabbittest.Env) error {
 //			conn, err := amqp.Dial(env.URL)
 //			if err != nil {
@@ -13,7 +14,7 @@
 //	}
 //
 // The loop declares its own exchanges and queues. The server is the one that EFFECTONCE_RABBITMQ_URL names, a private process, or
-// a container. Without any, the test is skipped and says what to install.
+// a container. Without any, the test is skipped and says what to install; see [scenarios.MustRun].
 package rabbittest
 
 import (

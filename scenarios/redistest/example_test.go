@@ -13,6 +13,7 @@ import (
 func Example() {
 	var t *testing.T // the argument of your test
 
+	scenarios.MustRun(t)
 	const once = `if redis.call("SET", KEYS[1], 1, "NX", "EX", 86400) then redis.call("INCR", KEYS[2]) end return 1`
 	db := redistest.Database(t).Watch("orders", "GET orders")
 	scenarios.Test(t, db.Handler(func(client *redis.Client) scenarios.Handler {

@@ -2,6 +2,7 @@
 // worker its own client:
 //
 //	func TestOrders(t *testing.T) {
+//		scenarios.MustRun(t)
 //		scenarios.Test(t, redistest.Handler(t, func(rdb *redis.Client) scenarios.Handler {
 //			dedup := orders.NewDedup(rdb, scenarios.Lease)
 //			return func(ctx context.Context, m scenarios.Message) error {
