@@ -29,6 +29,7 @@ func allowedVariables() map[string]string {
 		"scenarios/redistest.server":                        server,
 		"scenarios/redistest.tenants":                       "the namespaces on those servers",
 		"scenarios/mariadbtest.server":                      server,
+		"adapters/testrun.ownRuns":                          "the run folders of all tests of a process",
 		"adapters/backend.ErrAbsent":                        "the public name of an error value of another package",
 		"chaos/proxy.readBuffers":                           "spare memory, because a test of crashes opens thousands of connections",
 		"chaos.ErrArmed":                                    "the old name of an error value",

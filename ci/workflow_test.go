@@ -14,22 +14,27 @@ import (
 	"github.com/effectonce/effectonce/scenarios"
 )
 
-const workflow = ".github/workflows/verify.yml"
+const (
+	workflow = ".github/workflows/verify.yml"
+	nightly  = ".github/workflows/nightly.yml"
+)
 
 // Without the history, the checks of the releases skip.
 func TestWorkflowFetchesTheReleases(t *testing.T) {
-	before, _, found := strings.Cut(readText(t, workflow), " bash .ci/run -strict ")
-	if job := before[strings.LastIndex(before, "runs-on:"):]; !found || !strings.Contains(job, "fetch-depth: 0") {
-		t.Error("a job has to run .ci/run -strict, and needs fetch-depth: 0")
+	for file, command := range map[string]string{workflow: " bash .ci/run -strict\n", nightly: " bash .ci/run -strict -long "} {
+		before, _, found := strings.Cut(readText(t, file), command)
+		if job := before[strings.LastIndex(before, "runs-on:"):]; !found || !strings.Contains(job, "fetch-depth: 0") {
+			t.Errorf("%s: a job has to run %q, and needs fetch-depth: 0", file, command)
+		}
 	}
 }
 
-func TestWorkflowRunsEachPart(t *testing.T) {
+func TestNightlyWorkflowRunsEachPart(t *testing.T) {
 	parts := regexp.MustCompile(`(?m)^ +(.+)\) parts\+=`).FindStringSubmatch(readText(t, ".ci/run"))
 	if parts == nil {
 		t.Fatal(".ci/run takes no parts")
 	}
-	if want := "part: [" + strings.ReplaceAll(parts[1], " |", ",") + "]"; !strings.Contains(readText(t, workflow), want) {
+	if want := "part: [" + strings.ReplaceAll(parts[1], " |", ",") + "]"; !strings.Contains(readText(t, nightly), want) {
 		t.Errorf("the workflow lacks %q", want)
 	}
 }

@@ -28,7 +28,7 @@ jobs:
       # This step also runs after failed tests, because the summary explains the failure.
       - name: gate
         if: always()
-        run: go run ./ci/gate -require memory,redis,postgres -o "$GITHUB_STEP_SUMMARY" "$EFFECTONCE_OUT"
+        run: go run ./ci/gate -forbid-skips -require memory,redis,postgres -o "$GITHUB_STEP_SUMMARY" "$EFFECTONCE_OUT"
       - name: keep the run
         if: always()
         uses: actions/upload-artifact@v7
@@ -55,13 +55,9 @@ jobs:
       - name: suite in containers
         run: go test ./scenarios -short -race -count=1 -run '^Test(Redis|Postgres)$'
 
-  everything:
+  checks:
     runs-on: ubuntu-latest
     timeout-minutes: 60
-    strategy:
-      fail-fast: false
-      matrix:
-        part: [stores, consumers, users]
     steps:
       - uses: actions/checkout@v7
         with:
@@ -69,6 +65,6 @@ jobs:
       - uses: actions/setup-go@v7
         with:
           go-version-file: go.mod
-      # As root, the script installs what is missing, builds the server image, and tests the servers' change of user.
-      - name: all checks
-        run: sudo -E env "PATH=$PATH" bash .ci/run -strict ${{ matrix.part }}
+      # As root, the script installs what is missing, and tests the servers' change of user.
+      - name: checks
+        run: sudo -E env "PATH=$PATH" bash .ci/run -strict

@@ -7,6 +7,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
 	"time"
 )
 
@@ -21,7 +24,12 @@ type skip struct {
 	Shard   string    `json:"shard,omitempty"`
 	Reason  string    `json:"reason"`
 	Time    time.Time `json:"time"`
+	// Runs names the folders of the reports that the test or its subtests wrote before the skip, in the same process.
+	Runs []string `json:"runs,omitempty"`
 }
+
+// ownRuns has the name of the test for each run folder that this process has made.
+var ownRuns sync.Map
 
 // Test is the part of testing.TB that RecordSkip uses.
 type Test interface {
@@ -59,6 +67,7 @@ func RecordSkip(t Test, reason string) {
 		t.Helper()
 		switch {
 		case t.Skipped():
+			s.Runs = runsOf(t.Name())
 			if err := s.write(path); err != nil {
 				t.Errorf("effectonce: the gate will miss that this test was skipped: %v; set EFFECTONCE_OUT to a writable folder", err)
 			}
@@ -70,9 +79,21 @@ func RecordSkip(t Test, reason string) {
 	})
 }
 
-// ForgetSkip removes the file of an earlier skip of this test. Call it when the test has a newer report.
-func ForgetSkip(out, importPath, test string) error {
+// RecordRun says that the test has a new report in the folder run. It removes the file of an earlier skip. The report also stays
+// valid if the test goes on and is then skipped.
+func RecordRun(out, importPath, test, run string) error {
+	ownRuns.Store(filepath.Base(run), test)
 	return removeSkip(skipPath(out, importPath, test))
+}
+
+func runsOf(test string) (runs []string) {
+	for run, of := range ownRuns.Range {
+		if strings.HasPrefix(of.(string)+"/", test+"/") {
+			runs = append(runs, run.(string))
+		}
+	}
+	slices.Sort(runs)
+	return runs
 }
 
 // skipPath is beside the runs of the test. Each shard has its own file, because shards may share a volume.

@@ -142,6 +142,18 @@ func TestLatestOfSkipAndRunCounts(t *testing.T) {
 	gate.want(t, strict, 0)
 }
 
+// One test may check a store in memory, and then find no server for the next one.
+func TestReportBeforeSkipInOneRunCounts(t *testing.T) {
+	gate := buildGate(t)
+	t.Chdir(t.TempDir())
+	runUserTest(t, "Test missing", "SKIP")
+	gate.want(t, "-require TestOfUser -min-plans 0 runs", 0, "Skipped tests: 1.")
+	gate.want(t, "-forbid-skips -min-plans 0 runs", 2)
+
+	runUserTest(t, "missing", "SKIP")
+	gate.want(t, "-require TestOfUser -min-plans 0 runs", 2, "the report of an earlier run does not count")
+}
+
 func TestShardKeepsSkipOfAnother(t *testing.T) {
 	gate := buildGate(t)
 	t.Chdir(t.TempDir())

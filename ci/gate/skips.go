@@ -26,6 +26,7 @@ type skip struct {
 	Shard   string    `json:"shard"`
 	Reason  string    `json:"reason"`
 	Time    time.Time `json:"time"`
+	Runs    []string  `json:"runs"` // the folders of the reports that the test wrote in the same run, before the skip
 
 	packageFolder string // OUT/IMPORT-PATH, without links
 }
@@ -126,13 +127,13 @@ func loadSkip(path string) (skip, error) {
 	return s, nil
 }
 
-// outdates reports whether the skip came after this report. A report in another OUT stays valid, because it is of another job.
+// outdates reports whether this report is from an earlier run than the skip. A report in another OUT stays valid, because it is of another job.
 func (s *skip) outdates(in *input) bool {
 	if !s.covers(testOf(&in.report)) {
 		return false
 	}
 	run := filepath.Dir(resolve(in.path))
-	return filepath.Dir(filepath.Dir(run)) == s.packageFolder
+	return filepath.Dir(filepath.Dir(run)) == s.packageFolder && !slices.Contains(s.Runs, filepath.Base(run))
 }
 
 // covers reports whether this is the skipped test, or one of its subtests.

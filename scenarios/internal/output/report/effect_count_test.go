@@ -12,7 +12,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/output/report"
 )
 
-// The file is the report of TestPostgres in package scenarios.
+// The file is a report of TestPostgres in package scenarios, cut down to the fields that a summary reads.
 func TestReadmeShowsSummaryOfPostgres(t *testing.T) {
 	stored, err := os.ReadFile("testdata/postgres.json")
 	testharness.Must(t, err)

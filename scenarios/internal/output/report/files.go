@@ -54,7 +54,7 @@ func Begin(c *config.Config, store, name, parent string) error {
 		return errors.Join(err, f.End(false))
 	}
 	if c.Out != "" {
-		if err := testrun.ForgetSkip(c.Out, c.Package, name); err != nil {
+		if err := testrun.RecordRun(c.Out, c.Package, name, f.Path); err != nil {
 			return errors.Join(fmt.Errorf("scenarios: %w", err), f.End(false))
 		}
 	}
