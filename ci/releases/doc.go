@@ -7,5 +7,8 @@
 // The folder b2cd4b3 has only what that release added. Three of its inputs are made up, and then judged and printed by its code:
 // the history of the store "sweeper", the log of the handler "lookup", and the scope, search and lockstep in rare-fields.
 //
+// The folder fdc246f7 also has only what that release added. The histories of the store "by hand" and the logs of the handler "h"
+// are made up in its tests, and then judged and printed by its code. It changed no table, Redis key or field of an experiment.
+//
 // Never write these files anew. Add a folder for the next release instead.
 package releases

@@ -99,6 +99,10 @@ func TestStoredFailuresFailAgain(t *testing.T) {
 		{"d8dfd00/relay", both, publishesEarly, []scenarios.Option{scenarios.RecoversWithin(3 * time.Second)}},
 		{"b2cd4b3/job", []string{"kept-plan.txt"}, takesJobFirst, []scenarios.Option{scenarios.DeferredWork(time.Second), scenarios.RecoversWithin(2 * time.Second)}},
 		{"b2cd4b3/events", both, lastEventWins, []scenarios.Option{scenarios.Events("created", "paid"), scenarios.Expect("status", "paid")}},
+		{"fdc246f7/commit", both, ignoresCommit, nil},
+		{"fdc246f7/batch", []string{"plan.txt"}, readsFirstResult, nil},
+		{"fdc246f7/pipeline", []string{"plan.txt"}, claimsInPipeline, nil},
+		{"fdc246f7/findings", []string{"plan.txt"}, releasesByKey, nil},
 	} {
 		t.Run(c.run, func(t *testing.T) {
 			then := decoded[checker.Report](t, c.run+"/report.json")
@@ -132,7 +136,7 @@ func verdictLine(r checker.Report) string {
 
 // The line before each log has the verdict and the invariants that its release found.
 func TestStoredLogsKeepTheirVerdicts(t *testing.T) {
-	logs := stored(t, "d8dfd00/logs.txt") + "\n" + stored(t, "b2cd4b3/logs.txt")
+	logs := stored(t, "d8dfd00/logs.txt") + "\n" + stored(t, "b2cd4b3/logs.txt") + "\n" + stored(t, "fdc246f7/logs.txt")
 	for entry := range strings.SplitSeq(strings.TrimSpace(logs), "\n\n") {
 		then, text, _ := strings.Cut(entry+"\n", "\n")
 		log, err := model.ParseDeliveryLog(text)
@@ -143,9 +147,10 @@ func TestStoredLogsKeepTheirVerdicts(t *testing.T) {
 	}
 }
 
-// Each verdict depends on a word of the history's contract.
+// Each verdict depends on a word that its release added to the history.
 func TestStoredHistoriesKeepTheirVerdicts(t *testing.T) {
-	for entry := range strings.SplitSeq(strings.TrimSpace(stored(t, "b2cd4b3/histories.txt")), "\n\n") {
+	histories := stored(t, "b2cd4b3/histories.txt") + "\n" + stored(t, "fdc246f7/histories.txt")
+	for entry := range strings.SplitSeq(strings.TrimSpace(histories), "\n\n") {
 		then, text, _ := strings.Cut(entry+"\n", "\n")
 		history, err := model.Parse(text)
 		must(t, err)
@@ -157,13 +162,29 @@ func TestStoredHistoriesKeepTheirVerdicts(t *testing.T) {
 
 // The gate assesses each report anew, so a new demand would make a stored pass partial.
 func TestStoredReportsKeepTheirCompleteness(t *testing.T) {
-	for _, run := range []string{"complete", "partial", "process", "rare-fields"} {
-		then := decoded[checker.Report](t, "b2cd4b3/"+run+"/report.json")
+	for _, run := range []string{
+		"b2cd4b3/complete", "b2cd4b3/partial", "b2cd4b3/process", "b2cd4b3/rare-fields",
+		"fdc246f7/accepted", "fdc246f7/claims", "fdc246f7/queue", "fdc246f7/withdrawn",
+	} {
+		then := decoded[checker.Report](t, run+"/report.json")
 		now := then
 		now.Assess()
 		if now.Completeness != then.Completeness || len(now.Shortfalls) != len(then.Shortfalls) {
 			t.Errorf("%s: %s %v\nbecame %s %v", run, then.Completeness, then.Shortfalls, now.Completeness, now.Shortfalls)
 		}
+	}
+}
+
+// A report keeps the log of a violation that does not count. That log alone must lead to the same result.
+func TestStoredWithdrawnViolationStaysWithdrawn(t *testing.T) {
+	then := decoded[checker.Report](t, "fdc246f7/withdrawn/report.json").Withdrawn[0]
+	now, err := checker.JudgeText(then.History)
+	must(t, err)
+	if now.Verdict != checker.Pass || len(now.Withdrawn) != 1 {
+		t.Fatalf("want a pass with one withdrawn violation, got %s with %d", now.Verdict, len(now.Withdrawn))
+	}
+	if got := now.Withdrawn[0].Reason.Invariant; got != then.Reason.Invariant {
+		t.Errorf("%s became %s", then.Reason.Invariant, got)
 	}
 }
 
@@ -202,6 +223,12 @@ func TestGateReadsStoredRuns(t *testing.T) {
 		"-policy b2cd4b3/gate.policy b2cd4b3/partial":                "is a partial pass, but",
 		"-baseline b2cd4b3/complete -fail-if-worse b2cd4b3/complete": "Nothing got worse",
 		"b2cd4b3": "6 reports read; 3 pass, 3 violated. Exit code 1.",
+
+		"-policy fdc246f7/gate.policy fdc246f7/claims":                 "1 report read; 1 pass. Exit code 0.",
+		"-policy fdc246f7/gate.policy fdc246f7/accepted":               "accepts the risk ReleaseAfterComplete, but",
+		"-policy fdc246f7/gate.policy fdc246f7/queue":                  "accepts the risk QueueLosesJob",
+		"-baseline fdc246f7/accepted -fail-if-worse fdc246f7/accepted": "Nothing got worse",
+		"fdc246f7": "8 reports read; 4 pass, 4 violated. Exit code 1.",
 	} {
 		cmd := exec.CommandContext(t.Context(), gate, strings.Fields(args)...)
 		cmd.Dir = "testdata"

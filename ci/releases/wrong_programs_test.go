@@ -3,20 +3,25 @@ package releases_test
 import (
 	"context"
 	"errors"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+	"github.com/redis/go-redis/v9"
 
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/natstest"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
+	"github.com/effectonce/effectonce/scenarios/redistest"
 )
 
-// The stored failures of d8dfd00 and b2cd4b3 are those of these programs.
+// The stored failures of d8dfd00, b2cd4b3 and fdc246f7 are those of these programs.
 
 const ordersTable = `CREATE TABLE orders (id text)`
 
@@ -112,6 +117,108 @@ func lastEventWins(t *testing.T) scenarios.Harness {
 		return func(ctx context.Context, m scenarios.Message) error {
 			_, err := db.Exec(ctx, `INSERT INTO orders VALUES ($1, $2) ON CONFLICT (id) DO UPDATE SET status = $2`, m.Event, m.Kind)
 			return err
+		}
+	})
+}
+
+func inboxAndOrders(t *testing.T) scenarios.Database[*pgxpool.Pool] {
+	return pgtest.Database[*pgxpool.Pool](t, ordersTable+`; CREATE TABLE inbox (id text PRIMARY KEY)`).
+		Watch("orders", `SELECT count(*) FROM orders WHERE id = $1`)
+}
+
+// ignoresCommit acknowledges a message whose commit has failed. A new worker sends one more query, as some drivers do.
+// That moves the number of the COMMIT, so a replay must find this request by its name.
+func ignoresCommit(t *testing.T) scenarios.Harness {
+	return inboxAndOrders(t).Handler(func(db *pgxpool.Pool) scenarios.Handler {
+		var knowsTypes atomic.Bool
+		return func(ctx context.Context, m scenarios.Message) error {
+			tx, err := db.Begin(ctx)
+			if err != nil {
+				return err
+			}
+			defer func() { _ = tx.Rollback(ctx) }()
+			mark, err := tx.Exec(ctx, `INSERT INTO inbox VALUES ($1) ON CONFLICT DO NOTHING`, m.ID)
+			if err != nil || mark.RowsAffected() == 0 {
+				return err
+			}
+			if !knowsTypes.Swap(true) {
+				if _, err := tx.Exec(ctx, `SELECT typname FROM pg_catalog.pg_type WHERE oid = 2278`); err != nil {
+					return err
+				}
+			}
+			if _, err := tx.Exec(ctx, `INSERT INTO orders VALUES ($1)`, m.ID); err != nil {
+				return err
+			}
+			_ = tx.Commit(ctx)
+			return nil
+		}
+	})
+}
+
+// readsFirstResult misses an error in the second statement of its batch.
+func readsFirstResult(t *testing.T) scenarios.Harness {
+	const uniqueViolation = "23505"
+	return inboxAndOrders(t).Handler(func(db *pgxpool.Pool) scenarios.Handler {
+		return func(ctx context.Context, m scenarios.Message) error {
+			var batch pgx.Batch
+			batch.Queue(`INSERT INTO inbox VALUES ($1)`, m.ID)
+			batch.Queue(`INSERT INTO orders VALUES ($1)`, m.ID)
+			results := db.SendBatch(ctx, &batch)
+			defer results.Close()
+			_, err := results.Exec()
+			refusal, isOfServer := errors.AsType[*pgconn.PgError](err)
+			if isOfServer && refusal.Code == uniqueViolation {
+				return nil
+			}
+			return err
+		}
+	})
+}
+
+// claimsInPipeline is a store that looks and claims in a pipeline without MULTI, so a second claim fits between the two commands.
+func claimsInPipeline(t *testing.T) scenarios.Harness {
+	const lease, ttl = 30 * time.Second, 24 * time.Hour
+	return redistest.Database(t).Store(func(client *redis.Client) scenarios.Store {
+		return scenarios.ByKey{Lease: lease, TTL: ttl,
+			Begin: func(ctx context.Context, c scenarios.Call) (bool, error) {
+				pipeline := client.Pipeline()
+				known := pipeline.Exists(ctx, c.Key())
+				pipeline.SetNX(ctx, c.Key(), "running", lease)
+				_, err := pipeline.Exec(ctx)
+				return err == nil && known.Val() == 0, err
+			},
+			Complete: func(ctx context.Context, c scenarios.Call) error { return client.Set(ctx, c.Key(), "done", ttl).Err() },
+		}
+	})
+}
+
+// releasesByKey is a store whose Release names no owner, so a late worker removes the claim of its successor.
+func releasesByKey(*testing.T) scenarios.Harness {
+	return scenarios.InMemory(func() scenarios.Store {
+		var mu sync.Mutex
+		ends := map[string]time.Time{}
+		return scenarios.ByKey{TTL: time.Hour, Lease: time.Minute,
+			Begin: func(_ context.Context, c scenarios.Call) (bool, error) {
+				mu.Lock()
+				defer mu.Unlock()
+				if c.Now().Before(ends[c.Key()]) {
+					return false, nil
+				}
+				ends[c.Key()] = c.Now().Add(c.Lease())
+				return true, nil
+			},
+			Complete: func(_ context.Context, c scenarios.Call) error {
+				mu.Lock()
+				defer mu.Unlock()
+				ends[c.Key()] = c.Now().Add(time.Hour)
+				return nil
+			},
+			Release: func(_ context.Context, c scenarios.Call) error {
+				mu.Lock()
+				defer mu.Unlock()
+				delete(ends, c.Key())
+				return nil
+			},
 		}
 	})
 }
