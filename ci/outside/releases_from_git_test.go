@@ -42,7 +42,9 @@ func (p program) filesIn(t testing.TB, tree string) (files map[string]string, te
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		if filepath.Dir(name) == "." && strings.HasSuffix(name, "_test.go") && !strings.HasPrefix(name, "wrong_") {
 			for _, found := range regexp.MustCompile(`(?m)^func (Test\w+)\(t `).FindAllStringSubmatch(files[name], -1) {
-				tests = append(tests, found[1])
+				if found[1] != p.wrong {
+					tests = append(tests, found[1])
+				}
 			}
 		}
 	}

@@ -10,6 +10,7 @@ type program struct {
 	module   string   // or a folder with a go.mod
 
 	sample   []string // the tests that run; nil: all but those in wrong_*_test.go
+	wrong    string   // a test that fails on purpose; only the commands run it
 	plans    int
 	settings []string
 	gate     bool     // the gate's commands in the release's README must succeed
@@ -64,7 +65,19 @@ func programs() []program {
 			"go test -count=1 ./scenarios/mariadbtest",
 		}},
 		watchedHandlers("b2cd4b3"),
-		serviceInPython("b2cd4b3"),
+		serviceInPython("b2cd4b3", "scenarios/process.md"),
+
+		// Its four modules differ from those of b2cd4b3 only in tests of wrong code.
+		// Its template and the listings of package orders are unchanged, so those listings are only compiled.
+		{release: "fdc246f7", name: "readme", listings: "orders", plans: 8, sample: []string{}, commands: []string{"go test -c -o /dev/null ."}},
+		{release: "fdc246f7", name: "stores", listings: "dedup", files: stores, plans: 100, sample: []string{"TestResponses"},
+			settings: []string{"EFFECTONCE_COMPLETE=0", "EFFECTONCE_BUDGET=2m"}, // the plans must reach each situation, also on a busy machine
+			commands: []string{"go tool gate -require TestResponses -forbid-risk CrashBlocksMessage runs"}},
+		{release: "fdc246f7", name: "patterns", listings: "dedup", files: stores, plans: 4, sample: []string{"TestProviderKey", "TestOutbox"},
+			settings: []string{"EFFECTONCE_ONLY=handwritten"}},
+		tutorial("fdc246f7"),
+		storeDesigns("fdc246f7"),
+		serviceInPython("fdc246f7", "scenarios/manual/process.md"),
 	}
 }
 
@@ -82,10 +95,33 @@ func watchedHandlers(release string) program {
 	}}
 }
 
-// serviceInPython lays out the folder of scenarios/process.md, whose listing lies below the service. If Python lacks a module,
+// tutorial has a handler with a race. The test must find it, and pass once the insert decides who is first.
+func tutorial(release string) program {
+	const (
+		insertFirst = `s/SELECT FROM processed WHERE id = $1/INSERT INTO processed VALUES ($1) ON CONFLICT DO NOTHING/; s/() > 0/() == 0/`
+		dropSecond  = `/if _, err := tx.Exec/,/}/d`
+	)
+	return program{release: release, name: "tutorial", listings: "billing", wrong: "TestCharge", plans: 8, commands: []string{
+		"EFFECTONCE_OUT=wrong go test -count=1 . ; grep AtMostOneEffect wrong/TestCharge/report.json",
+		"sed -i.old '" + insertFirst + "; " + dropSecond + "' billing.go",
+		"go test -count=1 .",
+		"go tool gate -complete -require TestCharge runs",
+	}}
+}
+
+// storeDesigns has a Marker with a cap, accepted risks and effects that fail. No listing has them all, so they come from the
+// release's own tests. These tests were chosen because they check verdicts, and no sentence of a pass.
+func storeDesigns(release string) program {
+	return program{release: release, name: "designs", plans: 300,
+		files:  []string{"adapters/store_functions_test.go", "adapters/designs_test.go", "adapters/known_limits_test.go", "adapters/failed_effects_test.go"},
+		sample: []string{"TestMarkerNeedsItsRisk", "TestEachRiskExcusesOnlyItself", "TestRisksHideNoBug", "TestHandledFailurePasses"},
+	}
+}
+
+// serviceInPython lays out the folder of the page about processes, whose listing lies below the service. If Python lacks a module,
 // the listing is only compiled.
-func serviceInPython(release string) program {
-	page := `git -C "$(go list -m -f '{{.Dir}}' github.com/effectonce/effectonce)" show ` + release + ":scenarios/process.md"
+func serviceInPython(release, path string) program {
+	page := `git -C "$(go list -m -f '{{.Dir}}' github.com/effectonce/effectonce)" show ` + release + ":" + path
 	return program{release: release, name: "process", listings: "effecttest", module: "scenarios/processtest/testdata", plans: 4,
 		settings: []string{"EFFECTONCE_ONLY=handwritten"},
 		commands: []string{
