@@ -67,7 +67,7 @@ func programs() []program {
 		watchedHandlers("b2cd4b3"),
 		serviceInPython("b2cd4b3", "scenarios/process.md"),
 
-		// Its four modules differ from those of b2cd4b3 only in tests of wrong code.
+		// The tests that would run in its four modules are those of b2cd4b3.
 		// Its template and the listings of package orders are unchanged, so those listings are only compiled.
 		{release: "fdc246f7", name: "readme", listings: "orders", plans: 8, sample: []string{}, commands: []string{"go test -c -o /dev/null ."}},
 		{release: "fdc246f7", name: "stores", listings: "dedup", files: stores, plans: 100, sample: []string{"TestResponses"},
@@ -110,12 +110,13 @@ func tutorial(release string) program {
 }
 
 // storeDesigns has a Marker with a cap, accepted risks and effects that fail. No listing has them all, so they come from the
-// release's own tests. These tests were chosen because they check verdicts, and no sentence of a pass.
+// release's own tests. The other tests in these files are left out, because they check sentences, which may change.
 func storeDesigns(release string) program {
-	return program{release: release, name: "designs", plans: 300,
-		files:  []string{"adapters/store_functions_test.go", "adapters/designs_test.go", "adapters/known_limits_test.go", "adapters/failed_effects_test.go"},
-		sample: []string{"TestMarkerNeedsItsRisk", "TestEachRiskExcusesOnlyItself", "TestRisksHideNoBug", "TestHandledFailurePasses"},
-	}
+	const tests = "TestMarkerNeedsItsRisk|TestEachRiskExcusesOnlyItself|TestRisksHideNoBug|TestHandledFailurePasses"
+	files := []string{"adapters/store_functions_test.go", "adapters/designs_test.go", "adapters/known_limits_test.go", "adapters/failed_effects_test.go"}
+	return program{release: release, name: "designs", folders: files, plans: 300, commands: []string{
+		"go test -count=1 -run '^(" + tests + ")$' ./adapters",
+	}}
 }
 
 // serviceInPython lays out the folder of the page about processes, whose listing lies below the service. If Python lacks a module,
