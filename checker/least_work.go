@@ -113,9 +113,13 @@ func (r *Report) decidedLateOwners() []Shortfall {
 	if r.Scope.NamesFunctions {
 		fenced = "ByClaim.Complete"
 	}
-	return lacks("a late owner can complete a message that another worker has taken over, because Complete names no claim (it did in %d of %d tries): "+
+	seen := ""
+	if of > 0 {
+		seen = fmt.Sprintf(" (it did in %d of %d tries)", accepted, of)
+	}
+	return lacks("a late owner can complete a message that another worker has taken over, because Complete names no claim%s: "+
 		"let the completion check the claim (%s), or state in Contract.CompletesByKey why this is right for your store, or add %s",
-		accepted, of, fenced, lineToAccept(model.LateWorker))
+		seen, fenced, lineToAccept(model.LateWorker))
 }
 
 func (r *Report) awaitedTTL() []Shortfall {

@@ -31,6 +31,10 @@ func (r *Report) Outcome() string {
 		return r.relayOutcome()
 	}
 	text := "each message had its effect exactly once"
+	acceptedRepeats := r.Counts.Unavoidable > 0 && slices.Contains(r.Facts, RepeatsAccepted)
+	if acceptedRepeats {
+		text = "each message had its effect at least once"
+	}
 	if slices.Contains(r.Facts, ResultsWatched) {
 		text = "the watched results equalled those of clean single deliveries"
 	}
@@ -41,8 +45,8 @@ func (r *Report) Outcome() string {
 	if r.Effects.None > 0 {
 		text += fmt.Sprintf(", apart from %d that the %s has put aside", r.Effects.None, r.Scenario)
 	}
-	if r.Counts.Unavoidable > 0 && slices.Contains(r.Facts, RepeatsAccepted) {
-		text += fmt.Sprintf(", apart from %d repeated effects, which the test accepts", r.Counts.Unavoidable)
+	if acceptedRepeats {
+		text += fmt.Sprintf(", with %d repeated effects, which the test accepts", r.Counts.Unavoidable)
 	} else if r.Counts.Unavoidable > 0 {
 		text += fmt.Sprintf(", apart from %d repeated effects that no handler could have prevented, because a worker was broken or stood still between the effect and its record, or the dedup window was over", r.Counts.Unavoidable)
 	}

@@ -36,7 +36,7 @@ func effectCount(r *checker.Report) []string {
 		lines = append(lines, "within the dedup window, the store never granted a message that was held or DONE"+exceptions(r))
 	}
 	if addUp(guarded).Messages > 0 {
-		lines = append(lines, howOften("external effect behind a key", guarded))
+		lines = append(lines, howOften("external effect that its receiver deduplicates", guarded))
 	}
 	if addUp(unguarded).Messages > 0 {
 		lines = append(lines, withoutGuard(addUp(unguarded)))
@@ -66,7 +66,7 @@ func withoutChaos(r *checker.Report) string {
 func deliveriesOfChaos(r *checker.Report) string {
 	all := addUp(r.Matrix)
 	line := fmt.Sprintf("%s under %s", delivered(all.Messages, all.Deliveries), counted(r.Counts.ChaosFaults, "injected fault"))
-	if slices.ContainsFunc(r.Accepted, func(risk checker.AcceptedRisk) bool { return risk.Steps != "" }) {
+	if neededRisk(r) {
 		line += "; messages that needed an accepted risk are not counted"
 	}
 	return line
@@ -80,18 +80,18 @@ func delivered(messages, deliveries int) string {
 	return fmt.Sprintf("%s %s delivered %s", counted(messages, "message"), verb, counted(deliveries, "time"))
 }
 
-// exceptions names all that lets the judge accept a grant of a message that was held, or DONE within its dedup window.
+// exceptions names all that lets a store pass although it granted a message that was held, or DONE within its dedup window.
 func exceptions(r *checker.Report) string {
 	var names []string
 	for _, exception := range []struct {
 		applies bool
 		name    string
 	}{
-		{len(r.Accepted) > 0, "an accepted risk"},
+		{neededRisk(r), "an accepted risk"},
 		{len(r.Waivers) > 0, "a waiver"},
-		{hasFact(r, "loses-on-crash"), "LosesOnCrash"},
+		{mayHaveLostData(r), "LosesOnCrash"},
 		{hasFact(r, "window-from-claim"), "WindowFromClaim"},
-		{hasFact(r, "cap"), "Cap"},
+		{hasFact(r, "cap") || sawCap(r), "the pressure of a full cache"},
 	} {
 		if exception.applies {
 			names = append(names, exception.name)
@@ -100,7 +100,7 @@ func exceptions(r *checker.Report) string {
 	if names == nil {
 		return ""
 	}
-	return ", except where " + strings.Join(names, " or ") + " allows it"
+	return ", except under " + strings.Join(names, " or ")
 }
 
 // howOften is for effects that should happen exactly once. It goes by the counts alone, because a fact or a risk can lift that
@@ -109,8 +109,13 @@ func howOften(effect string, cells checker.Matrix) string {
 	all := addUp(cells)
 	line := fmt.Sprintf("each %s happened exactly once: %s", effect, share(all))
 	if all.Lost+all.Repeated > 0 {
-		line = fmt.Sprintf("not each %s happened exactly once: %s did, %s never happened, %s happened again",
-			effect, share(all), grouped(all.Lost), grouped(all.Repeated))
+		line = fmt.Sprintf("not each %s happened exactly once: %s did", effect, share(all))
+		if all.Lost > 0 {
+			line += fmt.Sprintf(", %s got lost", grouped(all.Lost))
+		}
+		if all.Repeated > 0 {
+			line += fmt.Sprintf(", %s happened again", grouped(all.Repeated))
+		}
 		if !slices.ContainsFunc(cells, breaksGuarantee) {
 			line += ", under faults for which the test has given up that guarantee"
 		}
@@ -136,7 +141,7 @@ func share(c checker.MatrixCell) string {
 
 // withoutGuard is for external effects such as an e-mail, which a second worker repeats if the first one fails before DONE.
 func withoutGuard(c checker.MatrixCell) string {
-	line := fmt.Sprintf("%s without a key had %s", counted(c.Messages, "external effect"), counted(c.Extra, "repeat"))
+	line := fmt.Sprintf("%s had %s", counted(c.Messages, "unguarded external effect"), counted(c.Extra, "repeat"))
 	const cause = ": a worker failed or stalled between its effect and DONE"
 	switch {
 	case c.Unavoidable == 0:
@@ -146,7 +151,7 @@ func withoutGuard(c checker.MatrixCell) string {
 		line += ", and no store could prevent " + grouped(c.Unavoidable) + " of them" + cause
 	}
 	if c.Lost > 0 {
-		line += "; " + grouped(c.Lost) + " never happened"
+		line += "; " + grouped(c.Lost) + " got lost"
 	}
 	return line
 }

@@ -45,10 +45,10 @@ func TestSummaryOfStoreWithoutCommittedEffect(t *testing.T) {
 	const want = `shop: pass, 9 plans; seed 0
   1,026 messages were delivered 2,530 times under 2,503 injected faults
   within the dedup window, the store never granted a message that was held or DONE
-  each external effect behind a key happened exactly once: 1,017 of 1,017; 217 of 217 under toxiproxy's network faults
-  9 external effects without a key had 3 repeats, which no store could prevent: a worker failed or stalled between its effect and DONE
-  tried: crashes, bad networks
-  this server could not have: server crashes, server restarts, failovers
+  each external effect that its receiver deduplicates happened exactly once: 1,017 of 1,017; 217 of 217 under toxiproxy's network faults
+  9 unguarded external effects had 3 repeats, which no store could prevent: a worker failed or stalled between its effect and DONE
+  tried: worker crashes, bad networks
+  not tested on this server: server crashes, server restarts, failovers
   CompletesByKey allowed a late worker to complete its successor's message, in 3 of 4 tries
   worth adding, if your store can do it: ByClaim with the field Complete, which gets the claim and can refuse a late worker
   the page lists what ran and what was not checked; EFFECTONCE_OUT=folder writes it
@@ -71,7 +71,7 @@ func TestSummaryClaimsOnlyWhatWasCounted(t *testing.T) {
 	}{
 		{
 			"effects lost in a crash", committed(checker.MatrixCell{FaultClass: "server-crash", Messages: 10, Once: 7, Lost: 2, Repeated: 1}),
-			"7 of 10 did, 2 never happened, 1 happened again, under faults for which the test has given up that guarantee", "  each committed",
+			"7 of 10 did, 2 got lost, 1 happened again, under faults for which the test has given up that guarantee", "  each committed",
 		},
 		{
 			"a guarantee broken in a doubtful plan", committed(checker.MatrixCell{Guaranteed: true, Messages: 10, Once: 9, Repeated: 1}),
@@ -94,8 +94,36 @@ func TestSummaryClaimsOnlyWhatWasCounted(t *testing.T) {
 			"doubts remain", "never granted",
 		},
 		{
-			"a server that loses data", func(r *checker.Report) { r.Facts = []string{"loses-on-crash=yes"} },
-			"held or DONE, except where LosesOnCrash allows it", "CompletesByKey",
+			"a server that loses data", func(r *checker.Report) {
+				r.Facts, r.Unchecked = []string{"loses-on-crash=yes"}, nil
+				r.Scope.FaultClasses = append(r.Scope.FaultClasses, "server-crash")
+			},
+			"held or DONE, except under LosesOnCrash", "survived",
+		},
+		{
+			"a server that loses data, and never crashed", func(r *checker.Report) { r.Facts = []string{"loses-on-crash=yes"} },
+			"held or DONE\n", "LosesOnCrash",
+		},
+		{
+			"a cap that the test does not state", func(r *checker.Report) {
+				r.Observed, r.Unchecked = []string{"cap: the store forgot a message inside its window, after 19021 others"}, nil
+			},
+			"held or DONE, except under the pressure of a full cache", "survived",
+		},
+		{
+			"a risk that no plan needed", func(r *checker.Report) { r.Accepted = make([]checker.AcceptedRisk, 1) },
+			"held or DONE\n", "are not counted",
+		},
+		{
+			"the replay of a plan", func(r *checker.Report) { r.Scope, r.Counts.Plans = nil, 1 },
+			"pass, 1 plan;", "worth adding",
+		},
+		{
+			"a handler that may repeat", func(r *checker.Report) {
+				*r = passOfInbox()
+				r.Facts, r.Counts.Unavoidable = []string{checker.RepeatsAccepted}, 109
+			},
+			"at least once, with 109 repeated effects, which the test accepts\n  tried: ", "exactly once",
 		},
 		{
 			"a waiver", func(r *checker.Report) {

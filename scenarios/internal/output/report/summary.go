@@ -27,9 +27,9 @@ func headline(r *checker.Report) string {
 	if n := len(r.Accepted); n > 0 {
 		words = append(words, fmt.Sprint("accepted risks: ", n))
 	}
-	words = append(words, fmt.Sprintf("%d plans", r.Counts.Plans))
+	words = append(words, counted(r.Counts.Plans, "plan"))
 	if addUp(r.Matrix).Messages == 0 { // otherwise the effect count has the faults
-		words = append(words, fmt.Sprintf("%d faults", r.Counts.Faults))
+		words = append(words, counted(r.Counts.Faults, "fault"))
 	}
 	parts := []string{r.Store + ": " + strings.Join(words, ", ")}
 	if runs, again := strings.CutPrefix(r.Replay, "0 of "); again {
@@ -74,11 +74,6 @@ func allowed(r *checker.Report) (lines []string) {
 			late.AcceptedFromOthers, late.CompletedByOthers))
 	}
 	return lines
-}
-
-// hasFact reports whether the store's contract sets the fact, to any value.
-func hasFact(r *checker.Report, name string) bool {
-	return slices.ContainsFunc(r.Facts, func(fact string) bool { return strings.HasPrefix(fact, name+"=") })
 }
 
 func pointToPage(r *checker.Report) string {

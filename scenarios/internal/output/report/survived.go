@@ -25,11 +25,6 @@ func survived(r *checker.Report) []string {
 	return []string{"survived: " + strings.Join(troubles, ", ")}
 }
 
-func sawHarm(r *checker.Report) bool {
-	isBroken := slices.ContainsFunc(r.Unchecked, func(u checker.UncheckedInvariant) bool { return u.Broken > 0 })
-	return isBroken || len(r.Doubts)+len(r.Withdrawn)+len(r.Accepted)+len(r.Waivers) > 0
-}
-
 // troublesInScenes goes by the titles. A report lists a scene only if its log has shown the situation.
 func troublesInScenes(titles []string) (names []string) {
 	for _, trouble := range []struct{ name, pattern string }{
@@ -83,7 +78,7 @@ type classTrouble struct {
 func troublesByClass() []classTrouble {
 	return []classTrouble{
 		{"redeliveries", plan.ClassBroker},
-		{"crashes", plan.ClassWorkerCrash},
+		{"worker crashes", plan.ClassWorkerCrash},
 		{"stalls", plan.ClassStalledWorker},
 		{"lost requests or replies", plan.ClassRequest},
 		{"wrong clocks", plan.ClassClock},
@@ -115,13 +110,13 @@ func outOfReach(r *checker.Report) []string {
 	case names == nil:
 		return nil
 	case r.Scope.InProcess:
-		return []string{"without a server, the store could not have: " + strings.Join(names, ", ")}
+		return []string{"not tested, because the kit sees no server: " + strings.Join(names, ", ")}
 	}
-	return []string{"this server could not have: " + strings.Join(names, ", ")}
+	return []string{"not tested on this server: " + strings.Join(names, ", ")}
 }
 
-// crashGap is how a handler's or a loop's report says that its server never crashed.
-var crashGap = regexp.MustCompile(`^a crash of the (server|database), because `)
+// crashGap is how the report of a handler, a loop or a relay says that its server never crashed.
+var crashGap = regexp.MustCompile(`^a crash of the (server|database)\b`)
 
 func crashOutOfReach(gaps []string) []string {
 	at := slices.IndexFunc(gaps, crashGap.MatchString)

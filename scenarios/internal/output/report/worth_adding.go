@@ -25,7 +25,7 @@ func warning(r *checker.Report) string {
 		if strings.HasPrefix(text, "a restart before the first commit") {
 			return "not checked: " + text
 		}
-		if strings.HasPrefix(text, "cap: the store forgot") {
+		if strings.HasPrefix(text, observedCap) {
 			return text
 		}
 	}
@@ -61,11 +61,11 @@ func missingOption(r *checker.Report) string {
 // missingCapability speaks of fields if the test names its store's functions, because such a test implements no interface.
 func missingCapability(r *checker.Report) string {
 	name := firstOf(r.Missing, "Fencer", "EffectCommitter", "Releaser", "Pruner")
-	if name == "" {
+	if name == "" || r.Scope == nil { // the replay of a plan has no scope, and does not say how the store is plugged in
 		return ""
 	}
 	const advice = "worth adding, if your store can do it: "
-	if r.Scope != nil && r.Scope.NamesFunctions {
+	if r.Scope.NamesFunctions {
 		return advice + fieldFor(name)
 	}
 	return advice + "the interface " + name
@@ -77,7 +77,7 @@ func fieldFor(capability string) string {
 	case "Fencer":
 		return "ByClaim with the field Complete, which gets the claim and can refuse a late worker"
 	case "EffectCommitter":
-		return "Call.ApplyTx in the field Complete of ByClaim, which commits the effect together with DONE"
+		return "Call.ApplyTx or Call.Apply in the field Complete of ByClaim, which commits the effect together with DONE"
 	case "Releaser":
 		return "the field Release, which gives a claim back"
 	case "Extender":

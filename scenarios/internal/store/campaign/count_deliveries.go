@@ -1,6 +1,8 @@
 package campaign
 
 import (
+	"slices"
+
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -14,16 +16,17 @@ type messageCount struct {
 	doneAt    int64 // the moment at which the store first confirmed DONE; 0: it has not
 }
 
-// countDeliveries takes each grant of the history for right.
+// countDeliveries is for a history that the judge has passed.
 func countDeliveries(h *model.History) map[model.Key]messageCount {
 	counts := map[model.Key]messageCount{}
+	strict := judgedStrictly(h)
 	for _, e := range h.Events() {
 		count := counts[e.Key]
 		if e.Kind.Claims() || e.Kind == model.ApplyOnce || e.Kind == model.Deliver {
 			count.deliveries++
 		}
 		if e.Kind == model.External && e.Rows > 0 {
-			if count.hadEffect && count.isUnavoidable(h, e.Claim) {
+			if strict && count.hadEffect && count.isUnavoidable(h, e.Claim) {
 				count.unavoidable++
 			}
 			count.hadEffect = true
@@ -39,10 +42,17 @@ func countDeliveries(h *model.History) map[model.Key]messageCount {
 // isUnavoidable reports whether any store would have granted the claim behind a repeated effect. That is so if the message was not
 // DONE yet, because its first worker may have died before the effect.
 func (c messageCount) isUnavoidable(h *model.History, claim int) bool {
-	if claim == 0 || len(h.Contract.Waivers) > 0 { // under a waiver, the judge accepts grants that a right store refuses
+	if claim == 0 {
 		return false
 	}
 	return c.doneAt == 0 || h.Operations[claim-1].Call < c.doneAt
+}
+
+// judgedStrictly is false if the judge may have accepted a grant that a better store refuses.
+func judgedStrictly(h *model.History) bool {
+	crashed := slices.ContainsFunc(h.Operations, func(o model.Operation) bool { return o.Kind == model.ServerCrash })
+	lostData := crashed && h.Contract.LosesOnCrash
+	return !lostData && len(h.Contract.Waivers) == 0
 }
 
 func confirmsDone(h *model.History, o *model.Operation) bool {

@@ -13,6 +13,7 @@ func TestRepeatIsUnavoidableOnlyBeforeDone(t *testing.T) {
 	const (
 		first  = `w1/1 begin "orders" "m" now=0s lease=30s %s -> ok claimed`
 		second = `w2/2 begin "orders" "m" now=30s lease=30s %s -> ok claimed`
+		crash  = `w0/0 server-crash %s -> ok`
 		done   = `w1/1 complete "orders" "m" now=1s %s -> ok`
 	)
 	effect := func(worker, claim int) string {
@@ -28,6 +29,7 @@ func TestRepeatIsUnavoidableOnlyBeforeDone(t *testing.T) {
 		{"a crash before DONE", []string{first, effect(1, 1), second, effect(2, 3)}, model.Contract{}, 1},
 		{"DONE after the takeover", []string{first, effect(1, 1), second, done, effect(2, 3)}, model.Contract{}, 1},
 		{"a DONE that the store has lost", []string{first, effect(1, 1), done, second, effect(2, 4)}, model.Contract{LosesOnCrash: true}, 0},
+		{"a claim that the store has lost", []string{first, effect(1, 1), crash, second, effect(2, 4)}, model.Contract{LosesOnCrash: true}, 0},
 		{"a mark that the store has lost", []string{first, effect(1, 1), second, effect(2, 3)}, model.Contract{ClaimIsMark: true}, 0},
 		{
 			"a grant under a waiver", []string{first, effect(1, 1), second, effect(2, 3)},
