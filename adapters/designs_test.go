@@ -11,6 +11,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 )
@@ -57,6 +58,7 @@ func (d seenSet) harness() adapters.Harness {
 }
 
 func TestCaps(t *testing.T) {
+	testlevel.Long(t, "it runs whole tests of many stores")
 	const pass, violated = checker.Pass, checker.Violated
 	for name, c := range map[string]struct {
 		store seenSet

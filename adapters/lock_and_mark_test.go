@@ -10,6 +10,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -66,6 +67,7 @@ func (s *lockAndMark) complete(_ context.Context, c adapters.Call) error {
 
 // A store may put a claim off while a lock lasts. Each flaw here tries to hide behind that.
 func TestLockMayOutlastTheCompletion(t *testing.T) {
+	testlevel.Long(t, "it runs whole tests of many stores")
 	for flaw, want := range map[string]model.InvariantID{
 		"":                               "",
 		"only the lock remembers":        model.RememberedInWindow,

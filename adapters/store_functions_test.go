@@ -14,6 +14,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 )
@@ -115,6 +116,7 @@ func exploreFunctions(t *testing.T, h adapters.Harness) checker.Report {
 }
 
 func TestOwnFunctionsAreJudged(t *testing.T) {
+	testlevel.Long(t, "it runs whole tests of many stores")
 	errHeld := errors.New("held")
 	refusing := func(begin func(context.Context, adapters.Call) (*seat, bool, error), isHeld func(*seat) bool) func(context.Context, adapters.Call) (*seat, bool, error) {
 		return func(ctx context.Context, c adapters.Call) (*seat, bool, error) {
@@ -203,7 +205,10 @@ func TestOwnFunctionsAreJudged(t *testing.T) {
 	}
 }
 
-func TestSelfCheckOfOwnFunctions(t *testing.T) { scenarios.SelfCheck(t, seatsWith(withEverything)) }
+func TestSelfCheckOfOwnFunctions(t *testing.T) {
+	testlevel.Long(t, "it runs whole tests of many stores")
+	scenarios.SelfCheck(t, seatsWith(withEverything))
+}
 
 func TestInboxInMemoryIsJudged(t *testing.T) {
 	for repeats, want := range map[bool]checker.Verdict{false: checker.Pass, true: checker.Violated} {
@@ -227,6 +232,7 @@ func TestInboxInMemoryIsJudged(t *testing.T) {
 }
 
 func TestClaimWithoutEndGetsNoPass(t *testing.T) {
+	testlevel.Long(t, "it runs whole tests of many stores")
 	r := exploreFunctions(t, adapters.InMemory(func() adapters.Store {
 		var seen sync.Map
 		return adapters.ByKey{Forever: true, Contract: model.Contract{NoLease: true},
@@ -243,6 +249,7 @@ func TestClaimWithoutEndGetsNoPass(t *testing.T) {
 }
 
 func TestInboxMayTurnRivalAway(t *testing.T) {
+	testlevel.Long(t, "it runs whole tests of many stores")
 	for stayLocked, want := range map[bool]checker.Verdict{false: checker.Pass, true: checker.Violated} {
 		r := exploreFunctions(t, adapters.InMemory(func() adapters.Store {
 			var locks, seen sync.Map
@@ -391,6 +398,7 @@ func TestLeaseAsLongAsWindowMakesPassPartial(t *testing.T) {
 
 // A plan's clock may stand still between a release and the next claim. A real one moves, but maybe not by a second.
 func TestTimeMayBeTheToken(t *testing.T) {
+	testlevel.Long(t, "it runs whole tests of many stores")
 	for unit, want := range map[time.Duration]checker.Verdict{time.Microsecond: checker.Pass, time.Second: checker.Violated} {
 		r := exploreFunctions(t, adapters.InMemory(func() adapters.Store {
 			s, since := &seats{of: map[string]*seat{}}, sync.Map{}

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters/backend/internal/server"
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 // These tests start the test binary again as a child. The child starts servers and ends in some way. The tests check that
@@ -31,6 +32,7 @@ type ending struct {
 }
 
 func TestNothingIsLeftAfterExit(t *testing.T) {
+	testlevel.Long(t, "it starts, kills or waits for several servers")
 	requireInstalled(t, Postgres, RealRedis)
 	for _, end := range []ending{
 		{how: "close"},
@@ -60,6 +62,7 @@ func TestNothingIsLeftAfterExit(t *testing.T) {
 // Docker takes CAP_SYS_PTRACE from root in a container. Such a root may kill another user's process, but cannot see its
 // working directory.
 func TestNothingIsLeftIfRootCannotTrace(t *testing.T) {
+	testlevel.Long(t, "it starts, kills or waits for several servers")
 	requireInstalled(t, Postgres, RealRedis)
 	if os.Geteuid() != 0 {
 		t.Skip("only root runs the servers as another user")

@@ -13,9 +13,11 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/effectonce/effectonce/adapters/backend/internal/server"
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 func TestStarvedPostgresRefusesConnectionsUntilRelease(t *testing.T) {
+	testlevel.Long(t, "it starts, kills or waits for several servers")
 	t.Parallel()
 	s := startServer(t, Postgres, Options{Force: KindProcess, Settings: []string{"max_connections=30"}})
 	ctx, warm := connect(t, s)
@@ -117,6 +119,7 @@ func checkRelease(t *testing.T, ctx context.Context, s *Server, release func(con
 }
 
 func TestKillEndsStarvation(t *testing.T) {
+	testlevel.Long(t, "it starts, kills or waits for several servers")
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

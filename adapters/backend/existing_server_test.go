@@ -12,6 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/effectonce/effectonce/adapters/backend/internal/server"
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 // expectFastFailure checks that get fails within seconds, names the variable and hides the password.
@@ -36,6 +37,7 @@ func expectFastFailure(t *testing.T, name string, get func(context.Context, Opti
 }
 
 func TestUnreachableServerFailsFast(t *testing.T) {
+	testlevel.Long(t, "it starts, kills or waits for several servers")
 	siexisting, err := net.Listen("tcp", "127.0.0.1:0") // accepts connections but never answers
 	if err != nil {
 		t.Fatal(err)

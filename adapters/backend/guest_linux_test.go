@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/effectonce/effectonce/adapters/namespaces"
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 // runGuest is a run that creates a schema and a key on the servers of the environment, prints its namespace, and hangs.
@@ -54,6 +55,7 @@ func runGuest() {
 }
 
 func TestNextRunRemovesWhatKilledRunLeft(t *testing.T) {
+	testlevel.Long(t, "it starts, kills or waits for several servers")
 	t.Parallel()
 	pg := startServer(t, Postgres, Options{Force: KindProcess, Settings: []string{"max_connections=20"}})
 	red := startServer(t, RealRedis, Options{Force: KindProcess})

@@ -13,6 +13,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters/backend/internal/server"
 	"github.com/effectonce/effectonce/adapters/namespaces"
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 // runMariaDBGuest is a run that creates a table and a database on the server of the environment, prints its namespace, and
@@ -45,6 +46,7 @@ func namesOnMariaDB(ctx context.Context, db *sql.DB) (string, error) {
 }
 
 func TestNextRunRemovesWhatKilledRunLeftOnMariaDB(t *testing.T) {
+	testlevel.Long(t, "it starts, kills or waits for several servers")
 	t.Parallel()
 	own := startServer(t, MariaDB, Options{Force: KindProcess})
 	ctx, db := openMariaDB(t, own)

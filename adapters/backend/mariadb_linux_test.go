@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/go-sql-driver/mysql"
+
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 // MariaDB's error codes.
@@ -37,6 +39,7 @@ func mariaDBValue(ctx context.Context, db *sql.DB, query string) (value string, 
 }
 
 func TestPrivateMariaDBHasDocumentedSettings(t *testing.T) {
+	testlevel.Long(t, "it starts, kills or waits for several servers")
 	t.Parallel()
 	for _, fsync := range []bool{false, true} {
 		begun := time.Now()

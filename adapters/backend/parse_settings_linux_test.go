@@ -12,6 +12,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters/backend/internal/server"
 	"github.com/effectonce/effectonce/adapters/internal/redisoptions"
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 // singleConnectionClient returns a client that uses one connection and never retries.
@@ -67,6 +68,7 @@ func TestInvalidSettingIsRefused(t *testing.T) {
 }
 
 func TestUnknownSettingReportsServerLog(t *testing.T) {
+	testlevel.Long(t, "it starts, kills or waits for several servers")
 	t.Parallel()
 	for name, get := range map[string]func(context.Context, Options) (*Server, error){
 		NamePostgres: Postgres, NameRedis: Redis, NameMariaDB: MariaDB,
@@ -87,6 +89,7 @@ func TestUnknownSettingReportsServerLog(t *testing.T) {
 }
 
 func TestPostgresKeepsSettingsAndDataOverStop(t *testing.T) {
+	testlevel.Long(t, "it starts, kills or waits for several servers")
 	t.Parallel()
 	s := startServer(t, Postgres, Options{Force: KindProcess, Settings: []string{"synchronous_commit=off", "max_connections=20"}})
 	if !strings.Contains(s.Description, "synchronous_commit=off, max_connections=20") {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters/backend/internal/server"
 	"github.com/effectonce/effectonce/adapters/postgres"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 )
@@ -63,6 +64,7 @@ server_reset_query_always = 1
 }
 
 func TestPostgresStoreWorksBehindPgbouncer(t *testing.T) {
+	testlevel.Long(t, "it starts, kills or waits for several servers")
 	pooler := startPgbouncer(t, startServer(t, Postgres, Options{Force: KindProcess}))
 	for _, mode := range []string{"cache_statement", "simple_protocol"} {
 		s := startServer(t, Postgres, Options{PostgresDSN: pooler + "&default_query_exec_mode=" + mode})

@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/effectonce/effectonce/adapters/backend/internal/server"
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 func startServer(t *testing.T, get func(context.Context, Options) (*Server, error), o Options) *Server {
@@ -66,6 +67,7 @@ func connect(t *testing.T, s *Server) (context.Context, *pgx.Conn) {
 }
 
 func TestPrivatePostgresHasDocumentedSettings(t *testing.T) {
+	testlevel.Long(t, "it starts, kills or waits for several servers")
 	t.Parallel()
 	for _, fsync := range []bool{false, true} {
 		s := startServer(t, Postgres, Options{Force: KindProcess, Fsync: fsync})
@@ -172,6 +174,7 @@ exec %[3]s "$@"`, count, taken, binary))
 
 // The cleanup asks Postgres to stop before it kills it. A Postgres that ignores the request is killed.
 func TestServerThatIgnoresStopIsKilled(t *testing.T) {
+	testlevel.Long(t, "it starts, kills or waits for several servers")
 	tmp, dir := tempFolder(t), tempFolder(t)
 	t.Setenv("TMPDIR", tmp)
 	writeScript(t, dir, "initdb", "mkdir data")

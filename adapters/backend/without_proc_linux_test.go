@@ -8,9 +8,11 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/adapters/backend/internal/server"
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 func TestServersAreControlledAsOnMacOS(t *testing.T) {
+	testlevel.Long(t, "it starts, kills or waits for several servers")
 	if server.FindProgram(Options{}, "lsof") == "" {
 		t.Skip("install the Debian package lsof")
 	}

@@ -7,11 +7,13 @@ import (
 
 	"github.com/effectonce/effectonce/adapters/consume"
 	"github.com/effectonce/effectonce/adapters/memory"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 )
 
 func TestSelfCheck(t *testing.T) {
+	testlevel.Long(t, "it runs a whole test for each planted bug")
 	spaces := scenarios.PerNamespace(func() *memory.Space { return memory.New(memory.Options{}) })
 	scenarios.SelfCheck(t, scenarios.Harness{
 		Name: "consumer on memory", Contract: memory.Contract(), Drop: spaces.Drop,

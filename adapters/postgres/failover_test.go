@@ -10,6 +10,7 @@ import (
 	"github.com/effectonce/effectonce/adapters/backend/pgserver"
 	"github.com/effectonce/effectonce/adapters/postgres"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 )
@@ -39,6 +40,7 @@ func startPair(t *testing.T, r pgserver.Replication) *pgserver.Pair {
 }
 
 func TestFailoverToSynchronousStandbyLosesNothing(t *testing.T) {
+	testlevel.Long(t, "it starts a primary and a standby")
 	r := exploreFailover(t, startPair(t, pgserver.Synchronous), false)
 	var guaranteed checker.MatrixCell
 	for _, cell := range r.Matrix {
@@ -52,6 +54,7 @@ func TestFailoverToSynchronousStandbyLosesNothing(t *testing.T) {
 }
 
 func TestFailoverToLaggingStandbyRepeatsEffects(t *testing.T) {
+	testlevel.Long(t, "it starts a primary and a standby")
 	pair := startPair(t, pgserver.Asynchronous)
 	var all checker.MatrixCell
 	for _, cell := range exploreFailover(t, pair, true).Matrix {

@@ -5,11 +5,13 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/adapters/postgres"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 )
 
 func TestSelfCheckOfStore(t *testing.T) {
+	testlevel.Long(t, "it runs a whole test for each planted bug")
 	dsn := testDSN(t)
 	h := harness(t)
 	h.Name = "postgres"
@@ -20,6 +22,7 @@ func TestSelfCheckOfStore(t *testing.T) {
 }
 
 func TestSelfCheckOfInbox(t *testing.T) {
+	testlevel.Long(t, "it runs a whole test for each planted bug")
 	dsn := testDSN(t)
 	h := harness(t)
 	h.Name, h.Contract.NoLease = "postgres inbox", true

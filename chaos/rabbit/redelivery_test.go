@@ -5,9 +5,12 @@ import (
 	"testing"
 
 	amqp "github.com/rabbitmq/amqp091-go"
+
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 func TestRedeliveryMatchesRealOne(t *testing.T) {
+	testlevel.Long(t, "it starts RabbitMQ to compare with it")
 	for _, kind := range []string{amqp.QueueTypeClassic, amqp.QueueTypeQuorum} {
 		inSpace(t, func(c *Connection, ch *amqp.Channel) {
 			for _, queue := range []string{"genuine", "made"} {

@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 // The module testdata/handlers belongs to a team that brings its message handlers, testdata/loops to one that brings its consume
@@ -32,8 +34,14 @@ var mostLines = map[string]int{
 }
 
 // A few random plans are enough, because the scenes must find each bug.
-func TestHandlersOfATeam(t *testing.T) { testTeam(t, "testdata/handlers", "EFFECTONCE_PLANS=12", 4) }
-func TestLoopsOfATeam(t *testing.T)    { testTeam(t, "testdata/loops", "EFFECTONCE_PLANS=8", 12) }
+func TestHandlersOfATeam(t *testing.T) {
+	testlevel.Long(t, "it compiles a module with many libraries")
+	testTeam(t, "testdata/handlers", "EFFECTONCE_PLANS=12", 4)
+}
+func TestLoopsOfATeam(t *testing.T) {
+	testlevel.Long(t, "it compiles a module with many libraries")
+	testTeam(t, "testdata/loops", "EFFECTONCE_PLANS=8", 12)
+}
 
 // testTeam runs the tests of a module, and compares what the kit finds with the comments there.
 func testTeam(t *testing.T, dir, plans string, atOnce int) {

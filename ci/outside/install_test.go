@@ -12,10 +12,12 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/adapters/backend"
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 // This test installs the kit with the manual's commands. Its parts share one version, so that Go compiles the kit once.
 func TestInstallation(t *testing.T) {
+	testlevel.Long(t, "it compiles the kit anew, from a git URL and from a module zip")
 	if testing.Short() {
 		t.Skip("-short: this test compiles other modules")
 	}

@@ -4,10 +4,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 // The faults of chaos/kafka must reach kafka-go, franz-go, sarama and watermill-kafka, which effectonce does not require.
 func TestFaultsReachKafkaClients(t *testing.T) {
+	testlevel.Long(t, "it compiles a module with many libraries")
 	repository, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)

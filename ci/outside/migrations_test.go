@@ -4,10 +4,13 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 // The module testdata/migrations creates its tables with goose and golang-migrate.
 func TestMigrationToolsOfATeam(t *testing.T) {
+	testlevel.Long(t, "it compiles a module with many libraries")
 	if testing.Short() {
 		t.Skip("-short: this test compiles another module")
 	}

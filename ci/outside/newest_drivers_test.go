@@ -4,6 +4,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 // newestDrivers are pinned, so that a new release cannot fail a commit. The other tests of the listings get the oldest
@@ -31,6 +33,7 @@ func needNewDriver() map[string]string {
 }
 
 func TestNewestDrivers(t *testing.T) {
+	testlevel.Long(t, "it compiles a module with many libraries")
 	s := newReadmeModule(t, "dedup.go", "responses.go", "responses_test.go", "postgres.go", "postgres_test.go",
 		"inbox.go", "inbox_test.go", "charge_test.go", "outbox_test.go")
 	shown := shownFiles(t, "../../README.md", manual+"loop.md", manual+"handler.md")

@@ -4,9 +4,12 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 func TestFolderOfTeamWithoutGo(t *testing.T) {
+	testlevel.CI(t, "it compiles and runs listings in another module")
 	if exec.Command("/usr/bin/python3", "-c", "import flask, psycopg2").Run() != nil {
 		t.Skip("/usr/bin/python3 lacks flask or psycopg2; .ci/run installs them")
 	}

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 // These tests put the files that the README and the manual show into a new module. The stores that no page shows are in
@@ -23,6 +25,7 @@ const commandTimeout = 20 * time.Minute
 
 // The tests in the README must pass, also at the gate. After the edits that it proposes, each must fail.
 func TestReadmeHandlers(t *testing.T) {
+	testlevel.CI(t, "it compiles and runs listings in another module")
 	files := []string{"orders.go", "consumer_test.go", "emails_test.go"}
 	s := newReadmeModule(t, append(files, "orders_test.go")...)
 	s.useServersOfCaller()
@@ -64,6 +67,7 @@ func TestReadmeHandlers(t *testing.T) {
 
 // The README says why its store fails, and what the failure offers.
 func TestReadmeStore(t *testing.T) {
+	testlevel.CI(t, "it compiles and runs listings in another module")
 	s := newReadmeModule(t, "lock_test.go")
 	s.useServersOfCaller()
 	out, err := s.run("EFFECTONCE_SEED=1 go test -count=1 .")
@@ -82,6 +86,7 @@ func TestReadmeStore(t *testing.T) {
 
 // One module has all stores and patterns, because it takes long to link a test.
 func TestStoresAndPatterns(t *testing.T) {
+	testlevel.CI(t, "it compiles and runs listings in another module")
 	s := newReadmeModule(t, "dedup.go", "dedup_test.go", "memory.go", "memory_test.go", "postgres.go", "postgres_test.go",
 		"inbox.go", "inbox_test.go", "responses.go", "responses_test.go", "charge_test.go", "outbox_test.go")
 	s.useServersOfCaller()
@@ -136,6 +141,7 @@ func (s *userModule) useServersOfCaller() {
 }
 
 func TestPrintedCommandsReproduceFailure(t *testing.T) {
+	testlevel.CI(t, "it compiles and runs listings in another module")
 	s := newReadmeModule(t, "dedup.go", "dedup_test.go")
 	s.breakStore()
 	s.env = append(s.env, "CI=")
@@ -157,6 +163,7 @@ func TestPrintedCommandsReproduceFailure(t *testing.T) {
 
 // Go's test cache must notice a changed setting. It does so only for variables that the test has read with os.Getenv.
 func TestChangedSettingBypassesTestCache(t *testing.T) {
+	testlevel.Long(t, "it compiles and runs another module several times")
 	s := newReadmeModule(t, "dedup.go", "dedup_test.go")
 	s.write("cached_test.go", `package dedup
 

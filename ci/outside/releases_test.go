@@ -15,6 +15,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters/backend"
 	"github.com/effectonce/effectonce/adapters/backend/rabbitserver"
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 var allOfReleases = flag.Bool("all", false, "run all right tests of the releases instead of the sample")
@@ -24,6 +25,7 @@ const corrected = "Corrected results"
 
 // The programs of each release come from git, and must pass on today's kit as they are.
 func TestProgramsOfReleases(t *testing.T) {
+	testlevel.Long(t, "it compiles and runs the programs of each release")
 	t.Parallel()
 	for _, p := range programs() {
 		t.Run(p.release+"/"+p.name, func(t *testing.T) {
@@ -66,6 +68,7 @@ func TestExceptionsAreOnUpgradePage(t *testing.T) {
 }
 
 func TestEachListingOfReleasesRuns(t *testing.T) {
+	testlevel.CI(t, "it checks out each release")
 	releases := map[string][]string{}
 	for _, p := range programs() {
 		releases[p.release] = append(releases[p.release], p.listings)

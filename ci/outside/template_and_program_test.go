@@ -7,12 +7,15 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 const template = "../../adapters/template"
 
 // The template must pass as it is, and fail after the edit that its comment describes.
 func TestCopiedTemplate(t *testing.T) {
+	testlevel.Long(t, "it compiles and runs another module several times")
 	s := copyTemplate(t)
 	if out, err := s.run("go test -count=1 -v ."); err != nil {
 		t.Fatalf("%v\n%s", err, out)
@@ -55,6 +58,7 @@ func copyTemplate(t *testing.T) *userModule {
 }
 
 func TestProgramExitsWithVerdict(t *testing.T) {
+	testlevel.Long(t, "it compiles and runs another module several times")
 	s := newModule(t, map[string]string{
 		"dedup.go":           readFile(t, "testdata/userstore/dedup.go"),
 		"cmd/verify/main.go": readFile(t, "testdata/program/main.go"),

@@ -7,10 +7,12 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/adapters/backend"
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 // The files, the commands, the fix and the expected output all come from the page.
 func TestTutorial(t *testing.T) {
+	testlevel.CI(t, "it compiles and runs listings in another module")
 	files := shownFiles(t, manual+"tutorial.md")
 	files["billing.go"] = "// billing.go\n" + files["billing.go"] // a reader pastes this line, too, and the failure counts it
 	s := newModule(t, files)

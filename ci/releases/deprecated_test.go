@@ -16,12 +16,14 @@ import (
 	"github.com/effectonce/effectonce/adapters/postgres"
 	"github.com/effectonce/effectonce/chaos"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/jackc/pgx/v5"
 )
 
 func TestOldHarnessRuns(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test through the names of the first release")
 	dsn := postgresServer.Need(t).DSN()
 	var opened atomic.Bool
 	r, err := scenarios.Explore(t.Context(), scenarios.Harness{

@@ -13,6 +13,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters/memory"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 )
@@ -77,6 +78,7 @@ func forgetfulHarness() scenarios.Harness {
 }
 
 func TestStoredFailuresFailAgain(t *testing.T) {
+	testlevel.CI(t, "it replays the stored failures of each release on real servers")
 	store := func(*testing.T) scenarios.Harness { return forgetfulHarness() }
 	withoutDedup := func(*testing.T) scenarios.Harness {
 		return scenarios.InProcess(func() scenarios.Handler {

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"testing"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
@@ -12,6 +13,7 @@ import (
 
 // Both legs have the same statement. A loop that buries the message after the first one leaves half an effect.
 func TestDeadLetterWithHalfAnEffectIsInDoubt(t *testing.T) {
+	testlevel.Long(t, "it waits for rebalances and retries in many scenes")
 	t.Parallel()
 	for buries, want := range map[bool]string{true: "pass … put aside with half of its effect", false: "pass … []"} {
 		d := pgtest.Database[*sql.DB](t, `CREATE TABLE dead (id text); CREATE TABLE ledger (id text, amount int, UNIQUE (id, amount))`).
@@ -31,6 +33,7 @@ func TestDeadLetterWithHalfAnEffectIsInDoubt(t *testing.T) {
 }
 
 func TestDuplicateUnderTheMaskIsInDoubt(t *testing.T) {
+	testlevel.Long(t, "it waits for rebalances and retries in many scenes")
 	t.Parallel()
 	for later, want := range map[string]string{"5 minutes": "pass … a duplicate changes plan.until", "0": "pass … []"} {
 		d := pgtest.Database[*sql.DB](t, `CREATE TABLE plans (id text PRIMARY KEY, until timestamptz)`).Watch("plan", `SELECT until FROM plans WHERE id = $1`)
@@ -43,6 +46,7 @@ func TestDuplicateUnderTheMaskIsInDoubt(t *testing.T) {
 
 // Each third purchase brings a voucher. The wrong loop sends it after its commit, so the next try takes the message for done.
 func TestLossOfOccasionalEffectIsInDoubt(t *testing.T) {
+	testlevel.Long(t, "it waits for rebalances and retries in many scenes")
 	t.Parallel()
 	for sendsLate, want := range map[bool]string{true: `pass … the effect \"voucher\" failed, and its message ended without it`, false: "pass … []"} {
 		d := pgtest.Database[*sql.DB](t, shopSchema).Watch("stamps", `SELECT balance FROM account`)

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/output/report"
@@ -81,6 +82,7 @@ func triesLater(ctx context.Context, env kafkatest.Env, value []byte, _ func(str
 }
 
 func TestCopiesAreFollowedToTheirEnd(t *testing.T) {
+	testlevel.Long(t, "it waits for rebalances and retries in many scenes")
 	t.Parallel()
 	drops := applyOr(func(kafkatest.Env, func(string) error) error { return nil })
 	stops := applyOr(func(kafkatest.Env, func(string) error) error { return errors.New("it failed") })

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
 )
@@ -43,6 +44,7 @@ func askThenMark(mark func(context.Context) context.Context, onError func(error)
 }
 
 func TestFaultsAroundDatabase(t *testing.T) {
+	testlevel.Long(t, "it waits for rebalances and retries in many scenes")
 	t.Parallel()
 	const (
 		stop      = atSecond + "context-cancelled point=after-effect"
@@ -73,6 +75,7 @@ func TestFaultsAroundDatabase(t *testing.T) {
 
 // The test is not parallel, because it needs the server to itself.
 func TestDatabaseCrashes(t *testing.T) {
+	testlevel.Long(t, "it waits for rebalances and retries in many scenes")
 	d := pgtest.Database[*sql.DB](t, inboxSchema)
 	if d.Server.Kill == nil {
 		t.Skip("the kit does not control this server")

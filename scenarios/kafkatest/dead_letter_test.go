@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/kafkatest"
 )
@@ -49,6 +50,7 @@ func forwarding(t *testing.T, done, failed func(value []byte) []byte, options ..
 }
 
 func TestDeadLetters(t *testing.T) {
+	testlevel.Long(t, "it waits for rebalances and retries in many scenes")
 	t.Parallel()
 	envelope := func(value []byte) []byte {
 		b, _ := json.Marshal(map[string]any{"error": "no", "payload": value})

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/kafkatest"
 )
@@ -15,6 +16,7 @@ import (
 const afterError = "AFTER_ERROR"
 
 func TestFailingPlanIsKept(t *testing.T) {
+	testlevel.Long(t, "it waits for rebalances and retries in many scenes")
 	if then, isChild := os.LookupEnv(afterError); isChild {
 		scenarios.Test(t, kafkatest.Loop(t, func(ctx context.Context, env kafkatest.Env) error {
 			return consume(ctx, env, func(err error) error {

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/kafkatest"
@@ -48,6 +49,7 @@ func billing(t *testing.T, failed func(context.Context, *kgo.Client, *kgo.Record
 }
 
 func TestLoopWithFixedNamesOnLentCluster(t *testing.T) {
+	testlevel.Long(t, "it waits for rebalances and retries in many scenes")
 	named := []kafkatest.Option{kafkatest.Topic("payments"), kafkatest.Group("billing")}
 	deadLetter := func(ctx context.Context, c *kgo.Client, r *kgo.Record) error {
 		return c.ProduceSync(ctx, &kgo.Record{Topic: "payments.dlq", Value: r.Value}).FirstErr()
@@ -88,6 +90,7 @@ func TestForeignTopicIsNoDeadLetter(t *testing.T) {
 }
 
 func TestRelayWithFixedTopicOnLentCluster(t *testing.T) {
+	testlevel.Long(t, "it waits for rebalances and retries in many scenes")
 	l := lendToKit(t)
 	defer l.wantState(l.state())
 	write := func(ctx context.Context, _ kafkatest.Env, db *sql.DB, e scenarios.Event) error {

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/kafkatest"
@@ -118,6 +119,7 @@ func TestLoopThatSkipsAfterFiveTriesIsPartial(t *testing.T) {
 }
 
 func TestUselessLoopIsRefused(t *testing.T) {
+	testlevel.Long(t, "it waits for rebalances and retries in many scenes")
 	t.Parallel()
 	right := func(err error) error { return err }
 	for name, c := range map[string]struct {
@@ -219,6 +221,7 @@ func (noLock) Unlock() {}
 
 // A real cluster is used as far as it can be, and left as it was.
 func TestRealCluster(t *testing.T) {
+	testlevel.Long(t, "it waits for rebalances and retries in many scenes")
 	cluster, err := kfake.NewCluster(kfake.NumBrokers(1))
 	if err != nil {
 		t.Fatal(err)

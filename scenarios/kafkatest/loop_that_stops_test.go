@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
@@ -113,6 +114,7 @@ func uncommitted(t *testing.T, pause time.Duration) scenarios.Harness {
 
 // A restart would hide each of these mistakes.
 func TestLoopMustGoOnByItself(t *testing.T) {
+	testlevel.Long(t, "it waits for rebalances and retries in many scenes")
 	t.Parallel()
 	const (
 		fails   = atSecond + "handler-failed"
@@ -150,6 +152,7 @@ func TestLoopMustGoOnByItself(t *testing.T) {
 
 // The loop fills batches of three, and has no timer. Its silence says nothing, so the report has to admit that.
 func TestBatchWithoutTimerIsNotStuck(t *testing.T) {
+	testlevel.Long(t, "it waits for rebalances and retries in many scenes")
 	t.Parallel()
 	expect(t, "pass … holds messages back", kafkatest.Loop(t, func(ctx context.Context, env kafkatest.Env) error {
 		client, err := newClient(env)

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
@@ -80,6 +81,7 @@ func executing(statement string) func(context.Context, *sql.DB, payment) error {
 }
 
 func TestWatchedLoops(t *testing.T) {
+	testlevel.Long(t, "it waits for rebalances and retries in many scenes")
 	t.Parallel()
 	db := pgtest.Database[*sql.DB](t, shopSchema)
 	orders, balance := db.Watch("orders", "SELECT * FROM orders WHERE event = $1"), db.Watch("account", "SELECT balance FROM account")
@@ -162,12 +164,14 @@ func TestLoopsThatCallProvider(t *testing.T) {
 }
 
 func TestSelfCheckOfObservedLoop(t *testing.T) {
+	testlevel.Long(t, "it waits for rebalances and retries in many scenes")
 	t.Parallel()
 	scenarios.SelfCheck(t, posting(t, stableKey, 1, "/charge"))
 }
 
 // The loop only stores a job. A worker in the same program places the order.
 func TestDeferredWorkOfLoop(t *testing.T) {
+	testlevel.Long(t, "it waits for rebalances and retries in many scenes")
 	t.Parallel()
 	d := pgtest.Database[*sql.DB](t, shopSchema+"; CREATE TABLE jobs (id text PRIMARY KEY, done bool DEFAULT false)").Watch("orders", "SELECT count(*) FROM orders WHERE event = $1")
 	expect(t, "pass", kafkatest.LoopWith(t, d, func(ctx context.Context, env kafkatest.Env, db *sql.DB) error {

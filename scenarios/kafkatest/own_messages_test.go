@@ -7,11 +7,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios/kafkatest"
 )
 
 // Each loop has fixed names, finds the id at one place, and writes a failed message to a dead-letter topic.
 func TestIDAnywhereInMessage(t *testing.T) {
+	testlevel.Long(t, "it waits for rebalances and retries in many scenes")
 	t.Parallel()
 	constant := kafkatest.Body(func(string) []byte { return []byte("\x08\x01") })
 	for name, c := range map[string]struct {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
@@ -49,6 +50,7 @@ func waitsBetweenTries(commitsAtRebalance bool) func(context.Context, kafkatest.
 }
 
 func TestFailureBesideRebalance(t *testing.T) {
+	testlevel.Long(t, "it waits for rebalances and retries in many scenes")
 	t.Parallel()
 	scenes := []scenarios.Option{scenarios.AtLeastOnce(), testharness.OnlyScenes("beside the fault")}
 	expect(t, "LOST: When a message failed … beside the fault", kafkatest.Loop(t, waitsBetweenTries(true)), scenes...)

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/kafkatest"
 )
@@ -13,6 +14,7 @@ import (
 func stopAtError(err error) error { return err }
 
 func TestSelfCheckOfLoop(t *testing.T) {
+	testlevel.Long(t, "it waits for rebalances and retries in many scenes")
 	t.Parallel()
 	scenarios.SelfCheck(t, kafkatest.Loop(t, func(ctx context.Context, env kafkatest.Env) error {
 		return consume(ctx, env, stopAtError)
@@ -21,6 +23,7 @@ func TestSelfCheckOfLoop(t *testing.T) {
 
 // This loop remembers its messages, so that it must not repeat an effect either.
 func TestSelfCheckOfLoopThatRemembers(t *testing.T) {
+	testlevel.Long(t, "it waits for rebalances and retries in many scenes")
 	t.Parallel()
 	var working, done sync.Map // by message, because all loops of the self-check share them
 	scenarios.SelfCheck(t, kafkatest.Loop(t, func(ctx context.Context, env kafkatest.Env) error {

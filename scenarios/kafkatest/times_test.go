@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/kafkatest"
@@ -43,6 +44,7 @@ func claiming(t *testing.T, lease, window, backOff time.Duration) scenarios.Harn
 }
 
 func TestTimesOfProduction(t *testing.T) {
+	testlevel.Long(t, "it waits for rebalances and retries in many scenes")
 	t.Parallel()
 	const lease = 5 * time.Minute
 	type options = []scenarios.Option
@@ -67,6 +69,7 @@ func TestTimesOfProduction(t *testing.T) {
 }
 
 func TestAgeingProvesNoStuckMessage(t *testing.T) {
+	testlevel.Long(t, "it waits for rebalances and retries in many scenes")
 	t.Parallel()
 	expect(t, "inconclusive … aged the data instead of waiting", claiming(t, 5*time.Minute, day, time.Hour),
 		onlyPlan(atSecond+"handler-failed rounds=1"), scenarios.RecoversWithin(2*time.Second))
@@ -74,6 +77,7 @@ func TestAgeingProvesNoStuckMessage(t *testing.T) {
 
 // A crash leaves a short claim, so the kit measures no long lease.
 func TestBackOffInDataIsNotStuck(t *testing.T) {
+	testlevel.Long(t, "it waits for rebalances and retries in many scenes")
 	t.Parallel()
 	for backOff, want := range map[time.Duration]string{10 * time.Minute: "inconclusive … once the data was 1h older", day: "STUCK"} {
 		t.Run(backOff.String(), func(t *testing.T) {
@@ -84,6 +88,7 @@ func TestBackOffInDataIsNotStuck(t *testing.T) {
 }
 
 func TestCleanupRunsAfterAgeing(t *testing.T) {
+	testlevel.Long(t, "it waits for rebalances and retries in many scenes")
 	t.Parallel()
 	const orders = "SELECT count(*) FROM orders WHERE event = $1"
 	for name, c := range map[string]struct{ keeps, watch, want string }{

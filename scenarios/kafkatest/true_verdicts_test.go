@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/kafkatest"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
@@ -51,6 +52,7 @@ func loopOn(t *testing.T, d scenarios.Database[*sql.DB], handle func(context.Con
 func goOn(error) error { return nil }
 
 func TestMissingTableIsSetUpError(t *testing.T) {
+	testlevel.Long(t, "it waits for rebalances and retries in many scenes")
 	t.Parallel()
 	for name, onError := range map[string]func(error) error{"the loop ends": stopAtError, "the loop hides the error": goOn} {
 		t.Run(name, func(t *testing.T) {

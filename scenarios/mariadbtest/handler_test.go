@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"testing"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/mariadbtest"
@@ -58,6 +59,7 @@ func TestHandlersOnMariaDB(t *testing.T) {
 
 // MariaDB speaks first on a new connection, and Postgres does not. One proxy has to serve both.
 func TestPostgresBesideMariaDB(t *testing.T) {
+	testlevel.Long(t, "it runs whole tests, or starts more servers")
 	servers := scenarios.Both(pgtest.Database[*sql.DB](t, `CREATE TABLE inbox (id text PRIMARY KEY)`), mariadbtest.Database[*sql.DB](t, schema))
 	h := servers.Handler(func(on scenarios.Two[*sql.DB, *sql.DB]) scenarios.Handler {
 		return func(ctx context.Context, m scenarios.Message) error {

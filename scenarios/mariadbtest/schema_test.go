@@ -11,6 +11,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/effectonce/effectonce/adapters/backend"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testservers"
 	"github.com/effectonce/effectonce/scenarios/mariadbtest"
@@ -87,6 +88,7 @@ func TestForeignNameIsRefusedWithoutBoundary(t *testing.T) {
 }
 
 func TestExistingServerIsLeftAsItWas(t *testing.T) {
+	testlevel.Long(t, "it runs whole tests, or starts more servers")
 	s, db := startShop(t)
 	state := func() (all string) {
 		testharness.Must(t, db.QueryRow(`SELECT group_concat(id ORDER BY id) FROM (SELECT CAST(id AS BINARY) id FROM shop.inbox

@@ -14,6 +14,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/effectonce/effectonce/adapters/backend"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testservers"
@@ -78,6 +79,7 @@ func TestTriggersStayInsideBoundary(t *testing.T) {
 }
 
 func TestServerWithBinaryLog(t *testing.T) {
+	testlevel.Long(t, "it runs whole tests, or starts more servers")
 	s, db := startShop(t, "log_bin=log", "server_id=1")
 	state := func() (all string) {
 		testharness.Must(t, db.QueryRow(`SELECT concat_ws(' ', @@max_connections, @@log_bin_trust_function_creators, (SELECT count(*) FROM shop.inbox),

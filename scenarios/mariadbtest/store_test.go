@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
@@ -44,6 +45,7 @@ func tokenStore(t *testing.T, keyType string) scenarios.Harness {
 }
 
 func TestStoreNeedsBinaryKeys(t *testing.T) {
+	testlevel.Long(t, "it runs whole tests, or starts more servers")
 	right := tokenStore(t, "VARBINARY(255)")
 	testharness.WantNoViolation(t, right, scenarios.Only(scenarios.Stepped), scenarios.Plans(40))
 	if right.Server.Kill != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/natstest"
@@ -86,6 +87,7 @@ func (b burying) declare(ctx context.Context, env natstest.Env, js jetstream.Jet
 }
 
 func TestWhereFailedMessageEnds(t *testing.T) {
+	testlevel.Long(t, "it waits for redeliveries in many scenes")
 	t.Parallel()
 	events := func(subject string) jetstream.StreamConfig {
 		return jetstream.StreamConfig{Subjects: []string{"$JS.EVENT.ADVISORY.CONSUMER." + subject}}

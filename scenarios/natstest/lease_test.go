@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/natstest"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
@@ -28,6 +29,7 @@ func orderUnderClaim(ctx context.Context, db *sql.DB, id string) error {
 }
 
 func TestLongLeaseWithWatchedEffect(t *testing.T) {
+	testlevel.Long(t, "it waits for redeliveries in many scenes")
 	t.Parallel()
 	d := pgtest.Database[*sql.DB](t, "CREATE TABLE claims (id text PRIMARY KEY, done bool, ends timestamptz); CREATE TABLE orders (event text)").
 		Watch("orders", "SELECT count(*) FROM orders WHERE event = $1")

@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/natstest"
 )
@@ -131,6 +132,7 @@ func TestWrongLoopsAreFound(t *testing.T) {
 }
 
 func TestUselessLoopIsRefused(t *testing.T) {
+	testlevel.Long(t, "it waits for redeliveries in many scenes")
 	t.Parallel()
 	for name, c := range map[string]struct {
 		want string

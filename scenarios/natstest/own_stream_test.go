@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/natstest"
 )
@@ -64,6 +65,7 @@ func bySubject(ctx context.Context, env natstest.Env, js jetstream.JetStream, m 
 }
 
 func TestOwnStreamAndMessages(t *testing.T) {
+	testlevel.Long(t, "it waits for redeliveries in many scenes")
 	t.Parallel()
 	constant := natstest.Body(func(string) []byte { return []byte("{}") })
 	inHeader := natstest.Headers(func(id string) map[string]string { return map[string]string{jetstream.MsgIDHeader: id} })
@@ -87,6 +89,7 @@ func TestOwnStreamAndMessages(t *testing.T) {
 }
 
 func TestPoisonThatComesForEver(t *testing.T) {
+	testlevel.Long(t, "it waits for redeliveries in many scenes")
 	t.Parallel()
 	h := reading(t, jetstream.StreamConfig{}, jetstream.DeliverAllPolicy, byBody)
 	const want = "NEVER ENDS: When a message failed for ever, the loop never gave up on message 2, so it comes again and again."

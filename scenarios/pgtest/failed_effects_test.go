@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
@@ -16,6 +17,7 @@ import (
 
 // Each inbox commits after its handler has failed. That works only because the failure leaves the transaction usable.
 func TestFailedEffectLeavesTransactionOpen(t *testing.T) {
+	testlevel.Long(t, "it runs whole tests, or waits for other processes, on Postgres")
 	const unmark = `DELETE FROM inbox WHERE xmin = pg_current_xact_id()::xid`
 	for name, c := range map[string]struct {
 		afterFailure string

@@ -8,6 +8,7 @@ import (
 	"testing/fstest"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
@@ -34,6 +35,7 @@ BEGIN; INSERT INTO inbox VALUES (2, 3); INSERT INTO inbox VALUES (3, 2); COMMIT;
 }
 
 func TestSkippedMigrationAccusesNobody(t *testing.T) {
+	testlevel.Long(t, "it runs whole tests, or waits for other processes, on Postgres")
 	const table, key = "CREATE TABLE orders (id text)", "ALTER TABLE orders ADD PRIMARY KEY (id)"
 	for name, c := range map[string]struct {
 		folder  fstest.MapFS

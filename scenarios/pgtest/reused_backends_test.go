@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testservers"
@@ -66,6 +67,7 @@ func (s service) book(ctx context.Context, db *sql.DB, m scenarios.Message) erro
 }
 
 func TestHandlerThatNoticesReuseGetsFullSearch(t *testing.T) {
+	testlevel.Long(t, "it runs whole tests, or waits for other processes, on Postgres")
 	const (
 		strict = "&require_auth=!password"
 		tenant = "set_config('app.tenant', coalesce(current_setting('app.tenant', true), '1'), false)::int"

@@ -18,6 +18,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/effectonce/effectonce/adapters/backend"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testservers"
@@ -193,6 +194,7 @@ func TestRollbackUndoesRole(t *testing.T) {
 }
 
 func TestRealRolesStayAsTheyWere(t *testing.T) {
+	testlevel.Long(t, "it runs whole tests, or waits for other processes, on Postgres")
 	s := startTeam(t)
 	for _, dsn := range []string{s.dsn, s.admin} {
 		testservers.RunAsGuest(t, backend.EnvPostgresDSN, dsn, "TestChangeOfRealObjectIsRefused", "TestChangeInsideTestIsApplied", "TestRollbackUndoesRole")
@@ -235,6 +237,7 @@ func TestMigrationsDoNotWaitForEachOther(t *testing.T) {
 }
 
 func TestNextRunRemovesRolesOfKilledRun(t *testing.T) {
+	testlevel.Long(t, "it runs whole tests, or waits for other processes, on Postgres")
 	s := startTeam(t)
 	interrupted, killed := s.startAtGate("file"), s.startAtGate("query")
 	s.waitFor(atGate + "2")
@@ -260,6 +263,7 @@ func TestManyRoleChanges(t *testing.T) {
 }
 
 func TestOtherClientMayChangeRoles(t *testing.T) {
+	testlevel.Long(t, "it runs whole tests, or waits for other processes, on Postgres")
 	s := startTeam(t)
 	held := scenarios.Must(s.Begin())
 	defer held.Rollback()

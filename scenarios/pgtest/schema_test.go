@@ -8,6 +8,7 @@ import (
 	"testing/fstest"
 
 	"github.com/effectonce/effectonce/adapters/backend"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testservers"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
@@ -66,6 +67,7 @@ func TestRestoreKeepsForeignKeys(t *testing.T) {
 }
 
 func TestExistingServerIsLeftAsItWas(t *testing.T) {
+	testlevel.Long(t, "it runs whole tests, or waits for other processes, on Postgres")
 	s := testservers.StartPrivate(t, backend.Postgres)
 	db, err := sql.Open("pgx", s.DSN())
 	testharness.Must(t, err)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
@@ -39,6 +40,7 @@ func (s agedStore) harness(t *testing.T) scenarios.Harness {
 const randomToken = "gen_random_uuid()"
 
 func TestAgedStoreNamesLockedData(t *testing.T) {
+	testlevel.Long(t, "it runs whole tests, or waits for other processes, on Postgres")
 	r := testharness.WantNoViolation(t, agedStore{randomToken, "token", "30 s"}.harness(t), scenarios.Only(scenarios.Handwritten))
 	if gaps := strings.Join(r.Gaps, "\n"); r.Scope.RealTime || r.Scope.TTLAbove != "" || !strings.Contains(gaps, "while a transaction holds locks") {
 		t.Errorf("scope %+v, gaps:\n%s", r.Scope, gaps)
@@ -46,6 +48,7 @@ func TestAgedStoreNamesLockedData(t *testing.T) {
 }
 
 func TestAgeingShowsWrongLease(t *testing.T) {
+	testlevel.Long(t, "it runs whole tests, or waits for other processes, on Postgres")
 	testharness.WantViolation(t, agedStore{randomToken, "token", "30 hours"}.harness(t), model.TakeoverAfterExpiry)
 	testharness.WantViolation(t, agedStore{randomToken, "token", "25 s"}.harness(t), model.NoEarlySteal)
 }
@@ -58,6 +61,7 @@ func TestTokenThatAgesIsRefused(t *testing.T) {
 
 // The second of a claim is a token in real time, because a takeover comes 30 s later. A constant is none.
 func TestControlSeparatesViolationFromAgeing(t *testing.T) {
+	testlevel.Long(t, "it runs whole tests, or waits for other processes, on Postgres")
 	for token, want := range map[string]checker.Verdict{"date_trunc('second', now())": checker.Inconclusive, "'worker'": checker.Violated} {
 		r := testharness.Explore(t, agedStore{token, "token", "30 s"}.harness(t), scenarios.Only(scenarios.Handwritten))
 		if r.Verdict != want || want == checker.Inconclusive && !strings.Contains(r.Limit, "of each step in real time") {

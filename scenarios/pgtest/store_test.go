@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters/namespaces"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
@@ -54,6 +55,7 @@ func commitIf(ctx context.Context, db *sql.DB, c scenarios.Call, statement func(
 }
 
 func TestStoreThatCommitsEffects(t *testing.T) {
+	testlevel.Long(t, "it runs whole tests, or waits for other processes, on Postgres")
 	db := pgtest.Database[*sql.DB](t, storeTables)
 	right := db.Store(committing("token = $2"))
 	if c := right.Contract; c.Clock != model.CallerClock || !c.RefusesRepeat || !c.NoRecord || right.Effects == nil {
@@ -71,6 +73,7 @@ func TestStoreThatCommitsEffects(t *testing.T) {
 }
 
 func TestClaimThatIsTransactionIsSentToInbox(t *testing.T) {
+	testlevel.Long(t, "it runs whole tests, or waits for other processes, on Postgres")
 	t.Parallel()
 	db := pgtest.Database[*sql.DB](t, storeTables)
 	for _, lock := range []string{`SELECT pg_try_advisory_xact_lock(hashtext($1))`, `SELECT true FROM pg_advisory_xact_lock(hashtext($1))`} {
@@ -122,6 +125,7 @@ func TestLaterNamespaceStartsAsTheSchemaLeftIt(t *testing.T) {
 }
 
 func TestInboxNeedsOneTransaction(t *testing.T) {
+	testlevel.Long(t, "it runs whole tests, or waits for other processes, on Postgres")
 	db := pgtest.Database[*sql.DB](t, storeTables)
 	inbox := func(inTransaction bool) scenarios.Harness {
 		return db.Store(func(db *sql.DB) scenarios.Store {
@@ -145,6 +149,7 @@ func TestInboxNeedsOneTransaction(t *testing.T) {
 }
 
 func TestLostConflictIsNoViolationUnlessAlone(t *testing.T) {
+	testlevel.Long(t, "it runs whole tests, or waits for other processes, on Postgres")
 	db := pgtest.Database[*sql.DB](t, storeTables)
 	inbox := func(failsAlone bool) scenarios.Harness {
 		return db.Store(func(db *sql.DB) scenarios.Store {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/mariadbtest"
@@ -64,6 +65,7 @@ asyncio.run(main())
 `
 
 func TestPostgresClientsTakeTheAddress(t *testing.T) {
+	testlevel.Long(t, "it starts and kills real processes many times")
 	for name, client := range map[string]func(*testing.T, scenarios.Address) *exec.Cmd{
 		"psql": func(t *testing.T, a scenarios.Address) *exec.Cmd {
 			return exec.Command(installed(t, "psql"), "-X", "-c", insertSeven, a.URL())

@@ -7,6 +7,7 @@ import (
 	"os"
 	"testing"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
 	"github.com/effectonce/effectonce/scenarios/processtest"
@@ -40,6 +41,7 @@ func TestGoMain(t *testing.T) {
 }
 
 func TestFlask(t *testing.T) {
+	testlevel.Long(t, "it starts and kills real processes many times")
 	python := python(t, "flask, psycopg2")
 	pair(t, func(t *testing.T, bug string) scenarios.Harness {
 		return webhook(t, processtest.Command{Args: []string{python, "app.py"}, Dir: "testdata", Env: []string{bug}})
@@ -47,6 +49,7 @@ func TestFlask(t *testing.T) {
 }
 
 func TestExpress(t *testing.T) {
+	testlevel.Long(t, "it starts and kills real processes many times")
 	modules := nodeModules(t, "express", "pg")
 	pair(t, func(t *testing.T, bug string) scenarios.Harness {
 		return webhook(t, processtest.Command{Args: []string{"node", "testdata/app.js"}, Env: []string{modules, bug}, Ready: "/health"})
@@ -54,6 +57,7 @@ func TestExpress(t *testing.T) {
 }
 
 func TestPika(t *testing.T) {
+	testlevel.Long(t, "it starts and kills real processes many times")
 	python := python(t, "pika, psycopg2")
 	pair(t, func(t *testing.T, bug string) scenarios.Harness {
 		return rabbittest.LoopWith(t, orders(t), func(ctx context.Context, env rabbittest.Env, dsn string) error {

@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
@@ -87,6 +88,7 @@ func behindProxy(t *testing.T) scenarios.Harness {
 }
 
 func TestProxyAndCachedIDMisleadNoVerdict(t *testing.T) {
+	testlevel.Long(t, "it starts and kills real processes many times")
 	t.Parallel()
 	for scene, want := range map[string]string{
 		"came twice, one after":                    "pass",

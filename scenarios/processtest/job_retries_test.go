@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/processtest"
@@ -40,6 +41,7 @@ func shipAfterRetries(ctx context.Context) {
 }
 
 func TestKeptWorkerGetsTimeWhileItRetries(t *testing.T) {
+	testlevel.Long(t, "it starts and kills real processes many times")
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux tells which process has sent a request")
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
@@ -99,6 +100,7 @@ func searchQueue(t *testing.T, bug string, options ...scenarios.Option) (checker
 }
 
 func TestSchedulesOfQueueRepeatAndNeedNoStarts(t *testing.T) {
+	testlevel.Long(t, "it starts and kills real processes many times")
 	r, err := searchQueue(t, "", scenarios.Complete())
 	if err != nil || r.Verdict == checker.Violated || len(r.Withdrawn) > 0 { // without the scenes it is no complete pass
 		t.Fatalf("%v, %d withdrawn\n%s", err, len(r.Withdrawn), r.Explain())
@@ -116,6 +118,7 @@ func TestSchedulesOfQueueRepeatAndNeedNoStarts(t *testing.T) {
 }
 
 func TestThreeWorkersWarmUpWithTwoEvents(t *testing.T) {
+	testlevel.Long(t, "it starts and kills real processes many times")
 	r, err := searchQueue(t, "", scenarios.Events("created", "paid"), scenarios.SharedHandler(), scenarios.Budget(time.Second))
 	if err != nil || r.Verdict == checker.Violated || r.Search == nil {
 		t.Fatalf("%v\n%s", err, r.Explain())
@@ -123,6 +126,7 @@ func TestThreeWorkersWarmUpWithTwoEvents(t *testing.T) {
 }
 
 func TestSparedWebProcessHidesNoLoss(t *testing.T) {
+	testlevel.Long(t, "it starts and kills real processes many times")
 	r, err := searchQueue(t, "retries in memory", scenarios.Complete())
 	testharness.WantOutcome(t, "LOST: When a worker crashed, time passed", r, err)
 	if strings.Count(r.Plan, "fault=") != 1 {

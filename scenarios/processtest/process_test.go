@@ -11,12 +11,14 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/processtest"
 	"github.com/effectonce/effectonce/scenarios/rabbittest"
 )
 
 func TestMistakesInTheSetUp(t *testing.T) {
+	testlevel.Long(t, "it starts and kills real processes many times")
 	t.Setenv("PRODUCTION_DSN", "postgres://prod")
 	deaf, unhealthy := self("deaf"), self("right")
 	deaf.ReadyWithin, unhealthy.ReadyWithin, unhealthy.Ready = time.Second, time.Second, "/health"
@@ -73,6 +75,7 @@ func TestCommandNeedsTheContextOfWorker(t *testing.T) {
 
 // The wrong service remembers an id before its work, so only a failure that it survives shows the bug.
 func TestSlowProcessStartsRarely(t *testing.T) {
+	testlevel.Long(t, "it starts and kills real processes many times")
 	var starts atomic.Int64
 	slow := func(t *testing.T, role string) scenarios.Harness {
 		starts.Store(0)
@@ -101,6 +104,7 @@ func TestSlowProcessStartsRarely(t *testing.T) {
 }
 
 func TestJobsInSecondProcess(t *testing.T) {
+	testlevel.Long(t, "it starts and kills real processes many times")
 	for bug, want := range map[string]checker.Verdict{"BUG=1": checker.Violated, "BUG=": checker.Pass} {
 		r, err := scenarios.Explore(t.Context(), orders(t).Service(func(alive context.Context, dsn string) scenarios.Handler {
 			processtest.Start(alive, self("works", "DATABASE_URL="+dsn, bug))
@@ -137,6 +141,7 @@ func survivors(t *testing.T, file string) (alive []string) {
 }
 
 func TestChildrenEndWithTheTest(t *testing.T) {
+	testlevel.Long(t, "it starts and kills real processes many times")
 	file := os.Getenv("KILLED_PIDS") // see the next test
 	if file == "" {
 		file = filepath.Join(t.TempDir(), "pids")

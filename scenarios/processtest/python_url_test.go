@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
 )
@@ -24,6 +25,7 @@ sqlalchemy.create_engine(url.replace("postgres:", "postgresql+psycopg2:", 1)).co
 `
 
 func TestPythonDriversReadTheURL(t *testing.T) {
+	testlevel.Long(t, "it starts and kills real processes many times")
 	const python = "/usr/bin/python3"
 	if exec.Command(python, "-c", "import asyncpg, psycopg2, sqlalchemy").Run() != nil {
 		t.Skip("install python3-sqlalchemy, python3-asyncpg and python3-psycopg2")

@@ -11,11 +11,13 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 )
 
 func TestNextWorkerStartsAhead(t *testing.T) {
+	testlevel.Long(t, "it starts and kills real processes many times")
 	t.Parallel()
 	for role, wantUnused := range map[string]int32{"starts quietly": 1, "slow": 0} { // the second one runs a migration
 		h := webhook(t, self(role))
@@ -60,6 +62,7 @@ func afterCheck(ctx context.Context, db *pgxpool.Pool, handle func(string) error
 }
 
 func TestWorkerThatLostRequestAheadGetsNoPlan(t *testing.T) {
+	testlevel.Long(t, "it starts and kills real processes many times")
 	t.Parallel()
 	r, err := scenarios.Explore(t.Context(), webhook(t, self("checks its tables later")), testharness.OnlyScenes("longer than its lease|shut down right"))
 	testharness.WantOutcome(t, "pass", r, err)

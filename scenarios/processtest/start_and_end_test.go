@@ -16,6 +16,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
@@ -79,6 +80,7 @@ func serveMails(db *pgxpool.Pool) {
 }
 
 func TestStatus143CanBeOrderly(t *testing.T) {
+	testlevel.Long(t, "it starts and kills real processes many times")
 	t.Parallel()
 	for _, c := range []struct {
 		bug       string
@@ -114,6 +116,7 @@ func TestCommandThatCannotStartIsTriedOnce(t *testing.T) {
 }
 
 func TestUsualBugComesBeforeMeasuring(t *testing.T) {
+	testlevel.Long(t, "it starts and kills real processes many times")
 	t.Parallel()
 	r, err := scenarios.Explore(t.Context(), webhook(t, self("loads late", "BUG=1")))
 	testharness.WantOutcome(t, "DOUBLED: When two workers received the message at once", r, err)
@@ -123,6 +126,7 @@ func TestUsualBugComesBeforeMeasuring(t *testing.T) {
 }
 
 func TestJobWorkersAreKept(t *testing.T) {
+	testlevel.Long(t, "it starts and kills real processes many times")
 	t.Parallel()
 	for role, isKept := range map[string]bool{"works": true, "works by cursor": false} {
 		r, err := scenarios.Explore(t.Context(), withJobs(t, role), scenarios.DeferredWork(time.Second), testharness.OnlyScenes("came twice, one after"))

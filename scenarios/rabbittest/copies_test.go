@@ -8,12 +8,14 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/rabbittest"
 )
 
 func TestWhereFailedMessageEnds(t *testing.T) {
+	testlevel.Long(t, "it waits for RabbitMQ in many scenes")
 	t.Parallel()
 	declares := func(queue string, arguments amqp.Table) func(*amqp.Channel, string) error {
 		return func(ch *amqp.Channel, _ string) error {

@@ -12,6 +12,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
@@ -34,6 +35,7 @@ func runChild(t *testing.T, queue string) {
 }
 
 func TestNextRunRemovesKilledRuns(t *testing.T) {
+	testlevel.Long(t, "it waits for RabbitMQ in many scenes")
 	if queue := testharness.ChildRole(); queue != "" {
 		runChild(t, queue)
 		return

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
@@ -48,6 +49,9 @@ func TestWrongLoops(t *testing.T) {
 		}}, "STUCK: When the server cancelled the consumer … channels: 1, consumers: 0"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "AcksFirst" && name != "NackWithoutRequeue" {
+				testlevel.Long(t, "it waits for RabbitMQ in many scenes")
+			}
 			t.Parallel()
 			options := []scenarios.Option{scenarios.AtLeastOnce()}
 			if strings.HasPrefix(c.want, "STUCK") {
@@ -69,6 +73,9 @@ func TestRightLoops(t *testing.T) {
 		"Quorum":           {arguments: amqp.Table{"x-queue-type": "quorum", "x-delivery-limit": 2, "x-dead-letter-exchange": "dlx"}, more: deadLetters("#")},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "Requeues" {
+				testlevel.Long(t, "it waits for RabbitMQ in many scenes")
+			}
 			t.Parallel()
 			expect(t, "pass … closed the channel; the server cancelled the consumer; the server closed the connection; an ack was lost", rabbittest.Loop(t, c.run), scenarios.AtLeastOnce())
 		})
@@ -76,6 +83,7 @@ func TestRightLoops(t *testing.T) {
 }
 
 func TestInboxMakesEffectsOnce(t *testing.T) {
+	testlevel.Long(t, "it waits for RabbitMQ in many scenes")
 	t.Parallel()
 	expect(t, "DOUBLED … in the queue twice", rabbittest.Loop(t, consumer{}.run))
 	db := pgtest.Database[*pgxpool.Pool](t, `CREATE TABLE inbox (id text PRIMARY KEY)`)
@@ -93,6 +101,7 @@ func TestInboxMakesEffectsOnce(t *testing.T) {
 }
 
 func TestMistakesInSetUp(t *testing.T) {
+	testlevel.Long(t, "it waits for RabbitMQ in many scenes")
 	t.Parallel()
 	with := func(change func(*rabbittest.Env)) scenarios.Harness {
 		return rabbittest.Loop(t, func(ctx context.Context, env rabbittest.Env) error {

@@ -12,6 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/redistest"
@@ -52,6 +53,7 @@ func (s setThenGet) harness(t *testing.T) scenarios.Harness {
 }
 
 func TestRecordExpiresInsideBegin(t *testing.T) {
+	testlevel.Long(t, "it runs whole tests on Redis")
 	for grants, want := range map[bool]checker.Verdict{false: checker.Pass, true: checker.Violated} {
 		h := setThenGet{lease: 30 * time.Second, grantsIfGone: grants}.harness(t)
 		if r := testharness.Explore(t, h, testharness.EveryRisk, scenarios.Only(scenarios.Handwritten)); r.Verdict != want {
@@ -61,6 +63,7 @@ func TestRecordExpiresInsideBegin(t *testing.T) {
 }
 
 func TestShortLeaseIsAwaitedAndLongTTLAged(t *testing.T) {
+	testlevel.Long(t, "it runs whole tests on Redis")
 	r := testharness.WantNoViolation(t, setThenGet{lease: 250 * time.Millisecond}.harness(t), scenarios.Only(scenarios.Handwritten))
 	if !r.Scope.RealTime || !slices.Contains(r.HandWritten, "the TTL defines the window") {
 		t.Errorf("scope %+v, plans %q", r.Scope, r.HandWritten)
@@ -76,6 +79,7 @@ func TestCacheKeepsStoreInRealTime(t *testing.T) {
 }
 
 func TestFailedAgeingFallsBackToRealTime(t *testing.T) {
+	testlevel.Long(t, "it runs whole tests on Redis")
 	h := setThenGet{lease: 250 * time.Millisecond}.harness(t)
 	h.Data = slices.Clone(h.Data)
 	h.Data[0].Age = func(context.Context, string, time.Duration) error { return errors.New("a lock is held") }

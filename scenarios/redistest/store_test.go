@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
@@ -34,6 +35,7 @@ func marks(leases time.Duration) func(*redis.Client) scenarios.Store {
 }
 
 func TestStoreOnRedis(t *testing.T) {
+	testlevel.Long(t, "it runs whole tests on Redis")
 	t.Parallel()
 	db := redistest.Database(t)
 	r := testharness.WantNoViolation(t, db.Store(marks(1)), scenarios.Only(scenarios.Stepped), scenarios.Plans(32))
@@ -75,6 +77,7 @@ func unlocking(unlock func(ctx context.Context, rdb *redis.Client, key, token st
 
 // The wrong Release spares a DONE record, so only a lease that ends between its two requests shows the bug.
 func TestLeaseEndsInsideRelease(t *testing.T) {
+	testlevel.Long(t, "it runs whole tests on Redis")
 	t.Parallel()
 	db := redistest.Database(t)
 	options := []scenarios.Option{scenarios.Only(scenarios.Handwritten), scenarios.Budget(time.Minute)}

@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	servers "github.com/effectonce/effectonce/adapters/backend/internal/server"
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 // The kit's own tests run on the local image, so users have to get the same series from a registry.
 func TestDefaultImagesNameTheSeriesOfTheLocalOne(t *testing.T) {
+	testlevel.Long(t, "it needs Docker and the local image")
 	e, label := localEngine(t)
 	for _, name := range []string{servers.NamePostgres, servers.NameRedis, servers.NameMariaDB, servers.NameRabbitMQ} {
 		t.Run(name, func(t *testing.T) {
@@ -34,6 +36,7 @@ func TestDefaultImagesNameTheSeriesOfTheLocalOne(t *testing.T) {
 }
 
 func TestFormerDefaultIsTheLastResort(t *testing.T) {
+	testlevel.Long(t, "it needs Docker and the local image")
 	e, _ := localEngine(t)
 	const absent = "effectonce/absent"
 	for _, c := range []struct{ images, former, image, lacking string }{

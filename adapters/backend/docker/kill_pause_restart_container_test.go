@@ -19,6 +19,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/effectonce/effectonce/adapters/backend"
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 // waitTimeout is long enough for a busy machine and for the three seconds that the cleanup process may search.
@@ -27,6 +28,7 @@ const waitTimeout = 30 * time.Second
 // These tests go the whole way: package backend compiles this command and starts it.
 
 func TestPostgresContainerSurvivesKillPauseRestart(t *testing.T) {
+	testlevel.Long(t, "it runs servers in containers")
 	s := startServer(t, backend.Postgres)
 	query := func(ctx context.Context, sql string) error {
 		conn, err := pgx.Connect(ctx, s.DSN())
@@ -43,6 +45,7 @@ func TestPostgresContainerSurvivesKillPauseRestart(t *testing.T) {
 }
 
 func TestMariaDBContainerSurvivesKillPauseRestart(t *testing.T) {
+	testlevel.Long(t, "it runs servers in containers")
 	s := startServer(t, backend.MariaDB)
 	config, err := mysql.ParseDSN(s.DSN())
 	if err != nil {
@@ -65,6 +68,7 @@ func TestMariaDBContainerSurvivesKillPauseRestart(t *testing.T) {
 }
 
 func TestRedisContainerSurvivesKillPauseRestart(t *testing.T) {
+	testlevel.Long(t, "it runs servers in containers")
 	s := startServer(t, backend.RealRedis)
 	at, err := url.Parse(s.DSN())
 	if err != nil {

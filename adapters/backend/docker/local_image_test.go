@@ -13,6 +13,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/testcontainers/testcontainers-go"
 	"github.com/testcontainers/testcontainers-go/wait"
+
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 // localEngine returns a Docker engine that has the image of ci/image/build. Containers with the returned label are removed
@@ -42,6 +44,7 @@ func localEngine(t *testing.T) (e *engine, label string) {
 const localImage = "effectonce/servers"
 
 func TestFailedStartReportsServerLog(t *testing.T) {
+	testlevel.Long(t, "it runs servers in containers")
 	e, label := localEngine(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -55,6 +58,7 @@ func TestFailedStartReportsServerLog(t *testing.T) {
 // The local image stands in for the official images, so it has to follow their documentation: the same variables, and the
 // log lines that users wait for.
 func TestLocalImageBehavesLikeOfficialImages(t *testing.T) {
+	testlevel.Long(t, "it runs servers in containers")
 	_, label := localEngine(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()

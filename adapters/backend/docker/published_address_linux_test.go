@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/adapters/backend"
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 func TestPortStaysOnLoopbackUnlessTheEngineIsElsewhere(t *testing.T) {
@@ -31,6 +32,7 @@ func TestPortStaysOnLoopbackUnlessTheEngineIsElsewhere(t *testing.T) {
 
 // This dials nothing. The local image is built only where the engine is on this machine, which may itself be a container.
 func TestEngineBesideUsIsReachedOnLoopback(t *testing.T) {
+	testlevel.Long(t, "it needs Docker and the local image")
 	e, _ := localEngine(t)
 	t.Setenv(hostOverride, "")
 	if err := os.Unsetenv(hostOverride); err != nil {
@@ -42,6 +44,7 @@ func TestEngineBesideUsIsReachedOnLoopback(t *testing.T) {
 }
 
 func TestContainerIsDialledAtTheHostOfTestcontainers(t *testing.T) {
+	testlevel.Long(t, "it needs Docker and the local image")
 	localEngine(t)
 	t.Setenv(hostOverride, "127.0.0.2")
 	s, err := backend.Redis(t.Context(), backend.Options{Force: backend.KindDocker, RedisImage: localImage, StartTimeout: commandTimeout})

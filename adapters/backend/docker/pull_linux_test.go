@@ -17,6 +17,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters/backend"
 	servers "github.com/effectonce/effectonce/adapters/backend/internal/server"
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 // mockPulls puts a proxy in front of the engine that answers each pull itself. It knows one image, which is the local one under a
@@ -71,6 +72,7 @@ func enterUserModule(t *testing.T) {
 }
 
 func TestUserGetsPulledImage(t *testing.T) {
+	testlevel.Long(t, "it runs servers in containers")
 	image, pulls := mockPulls(t)
 	enterUserModule(t)
 	notInstalled := servers.Opener{Name: backend.NameRedis, Start: func(_ context.Context, o backend.Options) (*backend.Server, error) {

@@ -19,6 +19,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters/backend"
 	"github.com/effectonce/effectonce/adapters/backend/internal/dockerprotocol"
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 // These tests start the test binary again as a child: either as a program that uses servers, or as the docker command. They
@@ -69,6 +70,7 @@ func TestHang(t *testing.T) {
 }
 
 func TestNoContainerIsLeftAfterCrash(t *testing.T) {
+	testlevel.Long(t, "it runs servers in containers")
 	startServer(t, backend.Postgres) // skips without Docker; also compiles the command before a timeout runs
 	startServer(t, backend.RealRedis)
 	for _, end := range []struct {
@@ -110,6 +112,7 @@ func TestNoContainerIsLeftAfterCrash(t *testing.T) {
 }
 
 func TestNoContainerIsLeftAfterDockerCommandIsKilled(t *testing.T) {
+	testlevel.Long(t, "it runs servers in containers")
 	s := startServer(t, backend.RealRedis)
 	image := dockerOutput(t, "inspect", "-f", "{{.Config.Image}}", containerOf(t, s))
 	kill := func(cmd *exec.Cmd, _ io.Closer) error { return cmd.Process.Kill() }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters/backend/internal/server"
 	"github.com/effectonce/effectonce/chaos/rabbit"
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 func must(t *testing.T, errs ...error) {
@@ -87,6 +88,7 @@ func reachOut(ch *amqp.Channel) error {
 }
 
 func TestLentServerStaysAsItWas(t *testing.T) {
+	testlevel.Long(t, "it starts RabbitMQ several times")
 	t.Setenv(server.EnvBackend, string(server.KindProcess))
 	shared := Share()
 	s := shared.Need(t)

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/adapters/backend/internal/server"
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 func wantRefused(t *testing.T, url, password, want string) {
@@ -21,6 +22,7 @@ func wantRefused(t *testing.T, url, password, want string) {
 }
 
 func TestPrivateServer(t *testing.T) {
+	testlevel.Long(t, "it starts RabbitMQ several times")
 	t.Setenv(server.EnvBackend, string(server.KindProcess))
 	shared := Share()
 	s := shared.Need(t)

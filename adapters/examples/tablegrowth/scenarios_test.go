@@ -9,6 +9,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters/examples/tablegrowth"
 	"github.com/effectonce/effectonce/adapters/postgres"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 )
@@ -26,14 +27,17 @@ var everything = scenarios.Require("Rebeginner", "Fencer", "EffectCommitter", "R
 // plans would take most of it. They run on the store of adapters/postgres, which differs only in the table and in Prune. The random
 // plans prune, too.
 func TestDaysInRandomPlans(t *testing.T) {
+	testlevel.Long(t, "it runs random plans on Postgres")
 	scenarios.Test(t, daysHarness(t), everything, scenarios.Without(scenarios.Handwritten))
 }
 
 func TestOrdersInRandomPlans(t *testing.T) {
+	testlevel.Long(t, "it runs random plans on Postgres")
 	short(t, ordersHarness(t), "Fencer", "EffectCommitter", "Reader")
 }
 
 func TestFilteredInRandomPlans(t *testing.T) {
+	testlevel.Long(t, "it runs random plans on Postgres")
 	short(t, filteredHarness(t), "Rebeginner", "Fencer", "EffectCommitter", "Reader")
 }
 

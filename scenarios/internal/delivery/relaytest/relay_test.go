@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
@@ -27,10 +28,14 @@ type cases map[string]struct {
 	want string
 }
 
-func (all cases) run(t *testing.T) {
+// run plays the cases named quick at each level of tests.
+func (all cases) run(t *testing.T, quick ...string) {
 	t.Parallel()
 	for name, c := range all {
 		t.Run(name, func(t *testing.T) {
+			if !slices.Contains(quick, name) {
+				testlevel.Long(t, "it plays many scenes on a broker and a database")
+			}
 			t.Parallel()
 			var options []scenarios.Option
 			if strings.HasPrefix(c.want, "MISSING") || strings.HasPrefix(c.want, "LOST") || strings.HasPrefix(c.want, "STUCK") {
@@ -59,7 +64,7 @@ func TestWrongRelays(t *testing.T) {
 		"NewID":                  {onRabbitMQ, outbox{variant: newID}, "NEW ID … its message-id changed"},
 		"NoConfirms":             {onRabbitMQ, outbox{noConfirms, true}, "MISSING … only after the broker has acknowledged"},
 		"NeverReconnects":        {onRabbitMQ, outbox{neverReconnects, true}, "STUCK … the ack of a publish was lost … resume by itself"},
-	}.run(t)
+	}.run(t, "RowBesideTransaction", "MarksFirst", "RoundRobin", "NewID")
 }
 
 func TestRightRelays(t *testing.T) {
@@ -70,11 +75,12 @@ func TestRightRelays(t *testing.T) {
 		"LockedCursor":     {onNATS, outbox{variant: lockedCursor}, `pass … in order per key … the scene "two writers committed out of order", because the writers wait`},
 		"SkipLocked":       {onNATS, outbox{skipLocked, true}, "pass … (option InOrder)"},
 		"OutboxAsFallback": {onRabbitMQ, outbox{variant: alsoPublishesAfterCommit}, "pass"},
-	}.run(t)
+	}.run(t, "KafkaPostgres")
 }
 
 // The relay marks one event without publishing it, and no plan can show that again.
 func TestRareLossIsNoPass(t *testing.T) {
+	testlevel.Long(t, "it plays many scenes on a broker and a database")
 	t.Parallel()
 	dropper.left.Store(8) // after those of the first plan
 	r, err := scenarios.Explore(t.Context(), onNATS(t, outbox{variant: dropsOne}), scenarios.RecoversWithin(2*time.Second), scenarios.Only(scenarios.Handwritten))
@@ -86,6 +92,7 @@ func TestRareLossIsNoPass(t *testing.T) {
 
 // The relay gives an event up after five refusals, which only an outage has.
 func TestOutageOutlastsAttempts(t *testing.T) {
+	testlevel.Long(t, "it plays many scenes on a broker and a database")
 	t.Parallel()
 	declared := []scenarios.Option{scenarios.Outlasts(3 * time.Second)}
 	for name, c := range map[string]struct {
@@ -119,6 +126,7 @@ func TestMistakesInSetUp(t *testing.T) {
 }
 
 func TestSettings(t *testing.T) {
+	testlevel.Long(t, "it plays many scenes on a broker and a database")
 	t.Parallel()
 	replay := func(step string) scenarios.Option {
 		return func(c *config.Config) {

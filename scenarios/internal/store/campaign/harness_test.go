@@ -9,6 +9,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
@@ -48,6 +49,7 @@ func TestStoreWithEffectsNeedsEffectsFunction(t *testing.T) {
 }
 
 func TestNamespacesMustBeSeparate(t *testing.T) {
+	testlevel.Long(t, "it searches all races, or does all of the least work")
 	store := broken.NewMemory(broken.None)
 	h := scenarios.Harness{
 		Name:    "one map for all",

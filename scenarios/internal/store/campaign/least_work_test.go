@@ -10,11 +10,13 @@ import (
 
 	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 )
 
 func TestDemandOutlastsEveryTimeLimit(t *testing.T) {
+	testlevel.Long(t, "it searches all races, or does all of the least work")
 	needTwoCores(t)
 	for name, limit := range map[string]scenarios.Option{
 		"Budget": scenarios.Budget(time.Millisecond), "Plans": scenarios.Plans(1), "Duration": scenarios.Duration(time.Millisecond),
@@ -27,6 +29,7 @@ func TestDemandOutlastsEveryTimeLimit(t *testing.T) {
 }
 
 func TestOptionThatCutsWorkMakesPassPartial(t *testing.T) {
+	testlevel.Long(t, "it searches all races, or does all of the least work")
 	for want, cut := range map[string]scenarios.Option{
 		"hand-written plans did not run": scenarios.Without(scenarios.Handwritten), "no pair of calls raced": scenarios.Without(scenarios.Concurrent),
 		"no fault of the class window": scenarios.Classes(scenarios.ClassBroker), "of 60 distinct random plans": scenarios.Plans(200),

@@ -13,6 +13,7 @@ import (
 	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/page"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
@@ -67,6 +68,7 @@ func hasGap(r *checker.Report, text string) bool {
 }
 
 func TestSearchFindsEachRace(t *testing.T) {
+	testlevel.Long(t, "it searches all races, or does all of the least work")
 	onEachServer(t, func(t *testing.T, store storesOn) {
 		for flaw, want := range map[broken.Flaw]model.InvariantID{
 			onserver.RacyClaim:    model.ExclusiveClaim,

@@ -10,6 +10,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters/backend"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
@@ -69,6 +70,7 @@ const (
 // Each row's contract says that records survive a kill of the server process, and the run confirms it or not. A test cannot
 // show a loss of power, because the running kernel keeps everything that was written to it.
 func TestDurabilityAfterKill(t *testing.T) {
+	testlevel.Long(t, "it runs many chaos plans, and waits for timeouts or restarts")
 	const plan = `effectonce plan 1; worker w1 zone=0; worker w2 zone=0; key k1 "orders" "m1"; w1 begin k1 lease=30s; ` +
 		`w1 commit-effect k1 amount=1; server-crash; w2 begin k1 lease=30s; end 4`
 	for _, row := range []struct {

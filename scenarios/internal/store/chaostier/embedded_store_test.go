@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
@@ -92,6 +93,7 @@ func (c fileConsumer) Deliver(_ context.Context, m model.Message) (_ model.Resul
 }
 
 func TestEmbeddedStoreIsReopened(t *testing.T) {
+	testlevel.Long(t, "it runs many chaos plans, and waits for timeouts or restarts")
 	for name, c := range map[string]struct {
 		atOnce, atClose, killed bool
 		want                    checker.Verdict

@@ -12,6 +12,7 @@ import (
 	"github.com/effectonce/effectonce/adapters/postgres"
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
@@ -19,6 +20,7 @@ import (
 )
 
 func TestDefaultRunIsSizedByEvidence(t *testing.T) {
+	testlevel.Long(t, "it runs many chaos plans, and waits for timeouts or restarts")
 	h := servers.Redis(t)
 	tiers := scenarios.Only(scenarios.Stepped, scenarios.Chaos)
 	classes := []scenarios.FaultClass{scenarios.ClassNetwork, scenarios.ClassRequest, scenarios.ClassWorkerCrash}
@@ -57,6 +59,7 @@ func (s needsNewBackend) Begin(ctx context.Context, consumer, id string, now tim
 func (s needsNewBackend) Close() { s.pool.Close() }
 
 func TestReusedBackendAccusesNoStore(t *testing.T) {
+	testlevel.Long(t, "it runs many chaos plans, and waits for timeouts or restarts")
 	s := testservers.StartPostgres(t)
 	h := postgres.Harness(t, s, "")
 	h.Name, h.Contract = "needs new backends", postgres.Contract()

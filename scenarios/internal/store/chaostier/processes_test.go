@@ -8,6 +8,7 @@ import (
 	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/adapters/redis"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
@@ -20,6 +21,7 @@ func inProcesses(opts ...scenarios.Option) []scenarios.Option {
 }
 
 func TestCorrectStoresPassWithWorkerProcesses(t *testing.T) {
+	testlevel.Long(t, "it runs many chaos plans, and waits for timeouts or restarts")
 	for name, open := range map[string]func(testing.TB) scenarios.Harness{
 		"redis": servers.Redis, "postgres": servers.Postgres,
 		"consumer":               func(t testing.TB) scenarios.Harness { return postgresConsumer(t, broken.None) }, // it takes batches, and reads Env.Now
@@ -36,6 +38,7 @@ func TestCorrectStoresPassWithWorkerProcesses(t *testing.T) {
 
 // The flaw shows only if two workers meet. The worker processes share nothing but the server.
 func TestWorkerProcessesFindRace(t *testing.T) {
+	testlevel.Long(t, "it runs many chaos plans, and waits for timeouts or restarts")
 	s := servers.NeedRedis(t)
 	h := scenarios.Harness{
 		Name: "home-made redis", Contract: broken.RedisContract(), Upstream: s.Addr,

@@ -11,6 +11,7 @@ import (
 	"github.com/effectonce/effectonce/adapters/backend"
 	"github.com/effectonce/effectonce/adapters/memory"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
@@ -117,6 +118,7 @@ func (s failingBegin) Begin(ctx context.Context, consumer, id string, now time.T
 // 57014 is the error of a statement_timeout, which the store has chosen itself. 40001 is a serialization failure, which
 // the store has to retry.
 func TestStatementTimeoutIsNoViolation(t *testing.T) {
+	testlevel.Long(t, "it runs many chaos plans, and waits for timeouts or restarts")
 	for code, want := range map[sqlError]checker.Verdict{"57014": checker.Pass, "40001": checker.Violated} {
 		spaces := scenarios.PerNamespace(func() *memory.Space { return memory.New(memory.Options{}) })
 		r := testharness.Explore(t, scenarios.Harness{

@@ -8,6 +8,7 @@ import (
 	"github.com/effectonce/effectonce/adapters/backend"
 	"github.com/effectonce/effectonce/adapters/redis"
 	"github.com/effectonce/effectonce/adapters/redisttl"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testservers"
@@ -23,12 +24,14 @@ func TestRedisTTL(t *testing.T) {
 
 // Here the dedup window ends while a plan runs.
 func TestRedisTTLShortWindow(t *testing.T) {
+	testlevel.Long(t, "it runs a whole test of a store with a TTL")
 	t.Parallel()
 	scenarios.Test(t, redisTTLHarness(testservers.StartRedis(t), 400*time.Millisecond, 200*time.Millisecond), shortBudget)
 }
 
 // Plans can move the clock of miniredis, so that days pass at once.
 func TestRedisTTLOnMiniredis(t *testing.T) {
+	testlevel.Long(t, "it runs a whole test of a store with a TTL")
 	s, err := backend.Miniredis(t.Context())
 	if err != nil {
 		t.Fatal(err)
