@@ -115,7 +115,7 @@ func (r *Report) decidedLateOwners() []Shortfall {
 	}
 	seen := ""
 	if of > 0 {
-		seen = fmt.Sprintf(" (it did in %d of %d tries)", accepted, of)
+		seen = fmt.Sprintf(" (%d of %d tries)", accepted, of)
 	}
 	return lacks("a late owner can complete a message that another worker has taken over, because Complete names no claim%s: "+
 		"let the completion check the claim (%s), or state in Contract.CompletesByKey why this is right for your store, or add %s",

@@ -55,7 +55,7 @@ func TestSettingsAreListed(t *testing.T) {
 	}
 	wantSame(t, "settings", rows(page, "variable"), want)
 	for _, name := range pages(t) {
-		for _, setting := range regexp.MustCompile(`EFFECTONCE_[A-Z_]*[A-Z]`).FindAllString(readText(t, name), -1) {
+		for _, setting := range regexp.MustCompile(`\bEFFECTONCE_[A-Z_]*[A-Z]`).FindAllString(readText(t, name), -1) {
 			if !slices.Contains(want, setting) {
 				t.Errorf("%s names %s, which is not a setting", name, setting)
 			}

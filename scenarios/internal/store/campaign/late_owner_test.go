@@ -26,7 +26,7 @@ func completesByKey() scenarios.Harness {
 func TestLateOwnerNeedsADecision(t *testing.T) {
 	random := []scenarios.Option{scenarios.Seed(1), scenarios.Plans(500), scenarios.Only(scenarios.Stepped)}
 	r := testharness.Explore(t, completesByKey(), random...)
-	for _, part := range []string{"(it did in ", "model.Fencer", "Contract.CompletesByKey"} {
+	for _, part := range []string{" tries): ", "model.Fencer", "Contract.CompletesByKey"} {
 		if r.Verdict != checker.Pass || !strings.Contains(r.Shortfalls[0].What, part) {
 			t.Errorf("%s: %+v; want a partial pass and %q", r.Verdict, r.Shortfalls, part)
 		}
