@@ -2,6 +2,8 @@ package handlertest
 
 import (
 	"context"
+	"fmt"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -93,6 +95,33 @@ func TestScenesFindWrongKeyAndShortMemory(t *testing.T) {
 				t.Errorf("found %q, want %q", got, c.want)
 			}
 		})
+	}
+}
+
+// Five is a common limit of attempts, so a scene has to fail the effect more often than that.
+func TestScenesFindHandlerThatGivesUp(t *testing.T) {
+	shared := &memory{done: map[string]time.Time{}}
+	givesUp := func(ctx context.Context, m adapters.Message) error {
+		if shared.knows(m.ID) {
+			return nil
+		}
+		if err := m.Apply(ctx); err != nil {
+			for attempt := range 4 {
+				if failure := fmt.Sprint(m.ID, " failed ", attempt); !shared.knows(failure) {
+					shared.remember(failure, time.Hour)
+					return err
+				}
+			}
+		}
+		shared.remember(m.ID, time.Hour) // also after the fifth failure
+		return nil
+	}
+	h := &adapters.Harness{Name: "h", OpenHandler: func(context.Context, adapters.Env) (adapters.Handler, error) { return givesUp, nil }}
+	c := &config.Config{Lease: 100 * time.Millisecond, LeaseIsKnown: true, Budget: time.Second, NoRandomPlans: true}
+	c.OnlyScenes = regexp.MustCompile("^the effect failed six times")
+	r, err := Run(t.Context(), h, c, func(checker.Report) {})
+	if err != nil || len(r.Reasons) == 0 || r.Reasons[0].Wrong != "LOST" {
+		t.Errorf("want a lost message, got %s, %v\n%s", r.Verdict, err, r.Explain())
 	}
 }
 
