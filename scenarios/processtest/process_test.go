@@ -141,7 +141,6 @@ func survivors(t *testing.T, file string) (alive []string) {
 }
 
 func TestChildrenEndWithTheTest(t *testing.T) {
-	testlevel.Long(t, "it starts and kills real processes many times")
 	file := os.Getenv("KILLED_PIDS") // see the next test
 	if file == "" {
 		file = filepath.Join(t.TempDir(), "pids")
