@@ -99,7 +99,11 @@ func TestFieldThatIsNotSetIsAGap(t *testing.T) {
 			t.Errorf("error %v, gaps %q, want %q once", err, gaps, want)
 		}
 	}
-	if gaps, err := probed(t, servers.Redis(t)); err != nil || gaps != "" {
+	whole := servers.Redis(t)
+	if whole.Settled == nil {
+		t.Skip("miniredis has no Settled, so only a real Redis sets every field; install redis-server")
+	}
+	if gaps, err := probed(t, whole); err != nil || gaps != "" {
 		t.Errorf("everything is set: error %v, gaps %q", err, gaps)
 	}
 }
