@@ -79,6 +79,7 @@ func leastWork(r *Report) [][]Shortfall {
 		r.sawDataShrink(),
 		r.playedHandWritten(),
 		races,
+		r.wasOvertaken(),
 		r.drew("stepped", stepped),
 		r.drew("concurrent", concurrent),
 		r.reachedSituations(),

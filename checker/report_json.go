@@ -54,6 +54,8 @@ type Report struct {
 	Search *Search `json:"search,omitempty"`
 	// Lockstep stands for the search if the store is in the test's process.
 	Lockstep *Lockstep `json:"lockstep,omitempty"`
+	// Overtakings follow the search or the lockstep of a store.
+	Overtakings *Overtakings `json:"overtakings,omitempty"`
 	// RandomPlans counts the distinct ones, by tier.
 	RandomPlans map[string]int `json:"random_plans,omitempty"`
 	// Observed says what the kit has watched and measured of a handler or a loop, such as its lease.

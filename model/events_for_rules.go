@@ -43,13 +43,15 @@ type Event struct {
 	// For a refusal without fields: what earlier calls may have left beside the record. lockedUntil is the latest end of a
 	// lease, and completedAt the time of the latest completion.
 	lockedUntil, completedAt Instant
+	hasStrangeResult         bool    // the store keeps results, and no completion has stored that of this refusal
 	firstTry                 Instant // see setFirstTries
 	presentedLease           time.Duration
 
 	held                *Event // the claim on which the caller relies; nil: unknown
 	triedToComplete     bool   // another call has tried to complete that claim
 	besideBrokenRelease bool
-	afterBrokenRival    bool // a call with another payload has failed by a fault
+	afterBrokenRival    bool     // a call with another payload has failed by a fault
+	conduct             *conduct // nil: no call is known to be harmless
 }
 
 // Events prepares the operations for [Rules.Step], in the order of their calls.
@@ -97,6 +99,7 @@ func (h *History) Events() []Event {
 	setAfterBrokenRival(events)
 	h.setFirstTries(events)
 	h.setBesideBrokenRelease(events)
+	h.setConduct(events)
 	return events
 }
 
@@ -203,7 +206,10 @@ func setContendedClaims(events []Event) {
 }
 
 func (h *History) setLeftovers(events []Event) {
-	type leftovers struct{ lockedUntil, completedAt Instant }
+	type leftovers struct {
+		lockedUntil, completedAt Instant
+		results                  []string
+	}
 	var of map[Key]leftovers
 	if slices.ContainsFunc(events, func(e Event) bool { return e.isBareRefusal() }) {
 		of = map[Key]leftovers{}
@@ -215,6 +221,10 @@ func (h *History) setLeftovers(events []Event) {
 			now = max(e.CalledAt, e.ReturnedAt, e.OverAt)
 		}
 		e.completedAt, e.lockedUntil = left.completedAt, left.lockedUntil
+		e.hasStrangeResult = left.results != nil && !slices.Contains(left.results, e.Answer.Result)
+		if e.HasResult {
+			left.results = append(left.results, e.Result)
+		}
 		switch {
 		case now == NoInstant:
 			continue

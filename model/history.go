@@ -19,6 +19,8 @@ type History struct {
 	Epoch Instant
 	// Contract is the store's contract. AcceptsKey cannot be printed, so it is nil here.
 	Contract Contract
+	// Harmless narrows what the accepted risks excuse. The kit has observed these calls before the run.
+	Harmless []HarmlessCall
 	// Capabilities are the kinds of the optional methods that the store has, sorted.
 	Capabilities []Kind
 	// Zones are the workers' time zones in seconds east of UTC. Worker 1 comes first; missing zones are UTC.
@@ -66,6 +68,11 @@ func (h *History) Offset(i Instant) time.Duration { return i.Sub(h.Epoch) }
 func (h *History) Validate() error {
 	if err := h.Contract.Validate(); err != nil {
 		return err
+	}
+	for _, c := range h.Harmless {
+		if err := c.validate(); err != nil {
+			return fmt.Errorf("model: history: harmless call: %w", err)
+		}
 	}
 	moments := make([]int64, 0, 2*len(h.Operations))
 	last := int64(0)

@@ -45,6 +45,7 @@ func (p *parser) allSections() []section {
 		{verb: "contract", required: true, read: p.contract},
 		{verb: "waiver", repeats: true, read: p.waiver},
 		{verb: "accept", repeats: true, read: p.acceptance},
+		{verb: "harmless", repeats: true, read: p.harmlessCall},
 		{verb: "capabilities", required: true, read: p.capabilities},
 		{verb: "zone", repeats: true, read: p.zone},
 		{verb: "fault", repeats: true, read: p.fault},
@@ -137,6 +138,23 @@ func (p *parser) acceptance() error {
 	err = p.fields(map[string]func(string) error{"reason": quoted(&a.Reason)}, "reason")
 	p.h.Contract.Accepted = append(p.h.Contract.Accepted, a)
 	return err
+}
+
+func (p *parser) harmlessCall() error {
+	kind, err := p.next()
+	if err != nil {
+		return err
+	}
+	c := HarmlessCall{Kind: Kind(kind)}
+	err = p.fields(map[string]func(string) error{
+		"finds":   func(s string) error { c.Finds = Found(s); return nil },
+		"late-by": parsed(&c.LateBy, time.ParseDuration),
+	}, "finds")
+	if err != nil {
+		return err
+	}
+	p.h.Harmless = append(p.h.Harmless, c)
+	return c.validate()
 }
 
 func (p *parser) capabilities() error {

@@ -83,6 +83,11 @@ func (p *printer) head() {
 	for _, a := range h.Contract.Accepted {
 		p.line("accept %s reason=%s", a.Risk, quote(a.Reason))
 	}
+	for _, c := range h.Harmless {
+		fmt.Fprintf(p, "harmless %s finds=%s", c.Kind, c.Finds)
+		p.field(c.LateBy != 0, "late-by", c.LateBy.String())
+		p.WriteByte('\n')
+	}
 	p.WriteString("capabilities")
 	for _, c := range h.Capabilities {
 		p.WriteString(" " + string(c))

@@ -60,8 +60,11 @@ func (m *moves) outlastedOwnClaim() bool {
 }
 
 // stillCached reports whether a worker may call a message DONE although its TTL has ended for another worker. It was handled, so
-// nothing is lost.
+// nothing is lost. But a mark that outlives its result would hand the caller an empty response.
 func (m *moves) stillCached() bool {
+	if m.e.hasStrangeResult {
+		return false
+	}
 	return m.Retention == ByItself && m.e.isBareRefusal() && m.e.Answer.State != Processing && m.e.completedAt != NoInstant &&
 		m.passed(m.when, at(m.e.completedAt).add(m.Window).widen(m.ClockError)) != no && m.passed(m.when, m.latestExpiry(m.e.completedAt)) != yes
 }

@@ -8,14 +8,16 @@ func (m *moves) riskyMoves(s KeyState) {
 	switch kind := m.e.Kind; {
 	case m.ClaimIsMark:
 	case kind == Release && m.ReleasesByKey:
-		m.removeByKey(s, answered)
+		if !m.sparesRecord(s) {
+			m.removeByKey(s, answered)
+		}
 	case kind == Complete && !answered && m.e.Fault != 0 && m.e.held != nil: // its clean-up may be a release by key
 		if s.State == Processing && s.Claim == m.e.held.Grants {
 			m.giveBack(s, true)
 		}
 		m.removeByKey(s, true)
 	case answered && (kind == Complete || kind == CompleteClaim || kind == CompleteResult):
-		if m.Accepts(LateWorker) && m.mayBeLate(s) {
+		if m.Accepts(LateWorker) && m.mayBeLate(s) && m.mayDropCompletion(s) {
 			m.next = append(m.next, s)
 		}
 	}
@@ -32,6 +34,8 @@ func (m *moves) mayBeLate(s KeyState) bool {
 		return !m.live(s)
 	case m.excuses(NoEarlySteal): // a lease that the store has cut short makes no worker late
 	case !m.e.triedToComplete || s.State != Done:
+		return true
+	case s.Claim != 0 && s.Claim != held.Grants: // another claim has made the message DONE
 		return true
 	}
 	return m.leaseIsOver() != no
@@ -81,7 +85,7 @@ func (m *moves) repeatRelease(first int) {
 		return
 	}
 	for _, s := range m.next[first:] {
-		if !s.committed && (s.State == Processing || s.State == Done) {
+		if !s.committed && !m.sparesRecord(s) && (s.State == Processing || s.State == Done) {
 			m.giveBack(s, true)
 		}
 	}

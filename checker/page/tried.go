@@ -106,6 +106,9 @@ func searched(r *checker.Report) (s section) {
 	if r.Lockstep != nil {
 		add("lockstep: " + r.Lockstep.String())
 	}
+	if r.Overtakings != nil {
+		add("overtakings: " + r.Overtakings.String())
+	}
 	for _, tier := range slices.Sorted(maps.Keys(r.RandomPlans)) {
 		add(fmt.Sprintf("%s in the %s tier", count(r.RandomPlans[tier], "distinct random plan", "distinct random plans"), tier))
 	}

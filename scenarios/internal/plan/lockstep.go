@@ -15,17 +15,31 @@ func (p *Plan) HasLockstep() bool {
 
 func isLockstep(s Step) bool { return s.Lockstep }
 
-func (p *Plan) checkLockstep() error {
-	at := slices.IndexFunc(p.Steps, isLockstep)
-	if at < 0 {
+// Race returns the adjacent steps in lockstep: one call, and then the calls of the other worker.
+func (p *Plan) Race() []Step {
+	from := slices.IndexFunc(p.Steps, isLockstep)
+	if from < 0 {
 		return nil
 	}
-	race := p.Steps[at:min(at+2, len(p.Steps))]
-	isRacer := func(worker int) bool {
-		return slices.ContainsFunc(race, func(s Step) bool { return s.Lockstep && s.IsCall() && s.Worker == worker && s.Batch == 0 })
+	to := from
+	for to < len(p.Steps) && p.Steps[to].Lockstep {
+		to++
 	}
-	if p.Tier != Concurrent || len(p.Keys) != 1 || !isRacer(1) || !isRacer(2) || slices.ContainsFunc(p.Steps[at+2:], isLockstep) {
-		return fmt.Errorf("pace=lockstep is for two adjacent calls of w1 and w2, in a plan of the tier %s with one key", Concurrent)
+	return p.Steps[from:to]
+}
+
+func (p *Plan) checkLockstep() error {
+	race := p.Race()
+	if race == nil {
+		return nil
+	}
+	isRight := p.Tier == Concurrent && len(p.Keys) == 1 && len(race) > 1 && race[0].Worker+race[1].Worker == 3
+	for i, s := range race {
+		isRight = isRight && s.IsCall() && s.Batch == 0 && (i == 0 || s.Worker == race[1].Worker)
+	}
+	rest := p.Steps[slices.IndexFunc(p.Steps, isLockstep)+len(race):]
+	if !isRight || slices.ContainsFunc(rest, isLockstep) {
+		return fmt.Errorf("pace=lockstep is for a call of w1 or w2 and the adjacent calls of the other one, in a plan of the tier %s with one key", Concurrent)
 	}
 	return nil
 }
@@ -33,8 +47,8 @@ func (p *Plan) checkLockstep() error {
 // PrunesOldRecord reports whether a Prune races after time has passed. It would remove the records of all messages at once, so each
 // message needs a time of its own.
 func (p *Plan) PrunesOldRecord() bool {
-	at := slices.IndexFunc(p.Steps, isLockstep)
-	return (p.Steps[at].Verb == model.Prune || p.Steps[at+1].Verb == model.Prune) && timeOf(p.Steps[:at]) > 0
+	prunes := slices.ContainsFunc(p.Race(), func(s Step) bool { return s.Verb == model.Prune })
+	return prunes && timeOf(p.Steps[:slices.IndexFunc(p.Steps, isLockstep)]) > 0
 }
 
 func timeOf(steps []Step) (all time.Duration) {
@@ -72,12 +86,19 @@ func (p *Plan) Spread(n int) (_ *Plan, origins []int) {
 			add(i%from, i/from+1)
 		}
 	}
-	for i := from; i < len(p.Steps); i++ {
-		for k := 1; k == 1 || k <= n && (p.Steps[i].hasKey() || p.Steps[i].Lockstep); k++ {
-			if s := add(i, k); s.Lockstep && s.Verb == model.Prune {
-				s.By -= time.Duration(n-k) * apart
+	for from < len(p.Steps) {
+		together := 1 // steps that each message gets before the next message does
+		if p.Steps[from].Lockstep {
+			together = len(p.Race())
+		}
+		for k := 1; k == 1 || k <= n && (p.Steps[from].hasKey() || p.Steps[from].Lockstep); k++ {
+			for i := range together {
+				if s := add(from+i, k); s.Lockstep && s.Verb == model.Prune {
+					s.By -= time.Duration(n-k) * apart
+				}
 			}
 		}
+		from += together
 	}
 	return q, origins
 }

@@ -95,8 +95,8 @@ type Step struct {
 	Stepwise bool
 	// SkipsIncidental says that a stepwise call does not stop where its driver asks for the schema or the server's settings.
 	SkipsIncidental bool
-	// Lockstep says that this call and the one beside it enter a store in the test's process at the same moment. The other calls of
-	// such a plan follow each other. See [Plan.Spread].
+	// Lockstep says that two workers enter a store in the test's process at the same moment, see [Plan.Race]. The other calls of
+	// such a plan follow each other.
 	Lockstep bool
 	// Shared says that the delivery runs in the process of worker 1, through the same handler and pool.
 	Shared bool

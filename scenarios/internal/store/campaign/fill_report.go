@@ -54,6 +54,7 @@ func (g *Campaign) report(t *Totals) checker.Report {
 		r.Gaps = append(r.Gaps, search.Gap(t.search))
 	}
 	g.addDesigns(&r)
+	r.Overtakings = t.overtakings
 	r.Scope, r.Lockstep, r.RandomPlans = g.scope(), t.lockstep, t.tally.DistinctByTier()
 	if g.Target.OpenConsumer != nil && g.Target.Upstream == "" && !g.Server.Asked.Alive.Load() {
 		r.Gaps = append(r.Gaps, aliveNeverAsked)

@@ -44,6 +44,9 @@ func (g *Campaign) runFromStart(ctx context.Context, reuseSessions bool) (*Total
 	g.extraPlans, g.reusesSessions = map[plan.FaultClass]int{}, reuseSessions
 	defer func() { g.reusesSessions = false }()
 	total := newTotals()
+	if err := g.observeRiskyCalls(ctx); err != nil {
+		return total, err
+	}
 	return total, g.runAll(ctx, total)
 }
 

@@ -1,88 +1,166 @@
 package campaign
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
+	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
 	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
 )
 
-// racedPair is a plan in lockstep, with what its runs have shown.
-type racedPair struct {
+// race is a plan in lockstep, with what its runs have shown.
+type race struct {
 	plan     *plan.Plan
+	wanted   int // overlaps
 	overlaps int
 	idle     bool // a worker has no call to make, for example because it lacks a claim
 }
 
-// turnsInVain is how many runs in a row may have no overlap at all. A busy machine has one within a few.
-const turnsInVain = 200
+func (r *race) isOver() bool { return r.idle || r.overlaps >= r.wanted }
 
-// raceInLockstep is the pair search of a store in the test's process. Each pair runs once, and then again until it has overlapped
-// often enough or the time is over. The pairs take turns, so that a run that is cut short has seen them all.
-func (g *Campaign) raceInLockstep(ctx context.Context, total *Totals, until time.Time) (err error) {
+// Why races end early.
+const (
+	timeIsOver = "the time budget ended"
+	oneCore    = "two goroutines never ran at the same moment; the test needs two cores, and GOMAXPROCS above 1"
+)
+
+// runsInVain is how many runs in a row may have no overlap at all. A busy machine has one within a few.
+const runsInVain = 200
+
+// raceInLockstep is the search of a store in the test's process: first the pairs, then the overtakings. Each part has the time
+// from now to until.
+func (g *Campaign) raceInLockstep(ctx context.Context, total *Totals, until time.Time) error {
 	if g.Target.Upstream != "" || !g.Config.HasTier(plan.Concurrent) || !g.Config.Shard.IsFirst() || g.spoiled {
 		return nil
 	}
 	if (g.waits() || g.isSlow()) && !g.Config.Complete { // one run of a pair would take longer than the budget
 		return nil
 	}
-	plans, gap := handwritten.InLockstep(g.Planner.Profile)
-	if gap != "" {
-		total.gaps = append(total.gaps, gap)
+	plans, limit := handwritten.InLockstep(g.Planner.Profile), time.Until(until)
+	if plans.Gap != "" {
+		total.gaps = append(total.gaps, plans.Gap)
 	}
-	var all []*racedPair
+	if err := g.racePairs(ctx, total, plans.Pairs, until); err != nil || total.failure != nil || total.lockstep.Why != "" {
+		return err
+	}
+	races := overtakingRaces(plans.Overtakings)
+	why, err := g.raceInTurns(ctx, total, races, time.Now().Add(limit))
+	races = slices.DeleteFunc(races, func(r *race) bool { return r.overlaps == 0 })
+	total.overtakings = &checker.Overtakings{Races: len(races), Why: why}
+	return err
+}
+
+// racePairs runs each pair at least once, also after its time.
+func (g *Campaign) racePairs(ctx context.Context, total *Totals, plans []*plan.Plan, until time.Time) (err error) {
+	var pairs []*race
 	for _, p := range plans {
-		all = append(all, &racedPair{plan: p})
+		pairs = append(pairs, &race{plan: p, wanted: checker.EnoughOverlaps})
 	}
-	b, why := g.newSandbox(), "the time budget ended"
-	defer func() {
-		total.lockstep = lockstepOf(all, why)
-		err = errors.Join(err, b.Close(context.WithoutCancel(ctx)))
-	}()
-	inVain, overlapped := 0, false
-	for runs, open := 0, slices.Clone(all); len(open) > 0 && (runs < len(all) || time.Now().Before(until)); runs++ {
-		if runs == len(all) && !overlapped && !worker.HasTwoCores() || inVain == turnsInVain {
-			why = "two goroutines never ran at the same moment; the test needs two cores, and GOMAXPROCS above 1"
-			return nil
-		}
-		pair, before := open[0], open[0].overlaps
-		if err := g.racePair(ctx, b, pair, total); err != nil {
-			return err
-		}
-		if total.failure != nil {
-			g.preferPlainRace(ctx, b, all[0], total)
-			return nil
-		}
-		if inVain++; pair.overlaps > before {
-			inVain, overlapped = 0, true
-		}
-		if open = open[1:]; !pair.idle && pair.overlaps < checker.EnoughOverlaps {
-			open = append(open, pair)
-		}
-	}
-	if len(all) == 0 || !time.Now().Before(until) {
+	why := timeIsOver
+	defer func() { total.lockstep = lockstepOf(pairs, why) }()
+	err = g.raceOnce(ctx, total, pairs, time.Now().Add(plan.FarFuture))
+	switch {
+	case err != nil || len(pairs) == 0:
+		return err
+	case total.failure == nil && overlapsOf(pairs) == 0 && !worker.HasTwoCores():
+		why = oneCore
 		return nil
+	case total.failure == nil:
+		why, err = g.raceInTurns(ctx, total, pairs, until)
 	}
-	return g.raceFirstPairLonger(ctx, b, all[0], total)
+	if total.failure != nil {
+		g.preferPlainRace(ctx, pairs[0], total)
+	}
+	if err != nil || total.failure != nil || why != "" {
+		return err
+	}
+	pairs[0].wanted = firstPairOverlaps
+	_, err = g.raceInTurns(ctx, total, pairs[:1], time.Now().Add(firstPairLimit))
+	return err
 }
 
 // The first pair is two claims of a new message. It needs no wait, and its gap may be only an Unlock before a Lock.
 const firstPairOverlaps, firstPairLimit = 10 * checker.EnoughOverlaps, 2 * time.Second
 
-func (g *Campaign) raceFirstPairLonger(ctx context.Context, b *sandbox.Sandbox, first *racedPair, total *Totals) (err error) {
-	until := time.Now().Add(firstPairLimit)
-	for err == nil && total.failure == nil && first.overlaps < firstPairOverlaps && time.Now().Before(until) {
-		err = g.racePair(ctx, b, first, total)
+// A store has up to a thousand overtakings, and several of them show the same bug. So they share their overlaps. Most gaps are in
+// a claim, which gets more of them.
+const (
+	overlapsOfOvertakings = 30 * checker.EnoughOverlaps
+	weightOfClaim         = 4
+)
+
+func overtakingRaces(plans []*plan.Plan) (all []*race) {
+	weights := 0
+	for _, p := range plans {
+		weight := 1
+		if p.Race()[0].Verb.Claims() {
+			weight = weightOfClaim
+		}
+		all = append(all, &race{plan: p, wanted: weight})
+		weights += weight
 	}
-	return err
+	for _, r := range all {
+		r.wanted = min(r.wanted*overlapsOfOvertakings/weights+1, checker.EnoughOverlaps)
+	}
+	return all
+}
+
+// raceInTurns runs each race until it has overlapped often enough, and says why it has stopped earlier. The races take turns, so
+// that a run that is cut short has seen them all.
+func (g *Campaign) raceInTurns(ctx context.Context, total *Totals, races []*race, until time.Time) (why string, err error) {
+	for inVain := 0; inVain < runsInVain; {
+		open := slices.DeleteFunc(slices.Clone(races), (*race).isOver)
+		if len(open) == 0 {
+			return "", nil
+		}
+		if time.Now().After(until) {
+			return timeIsOver, nil
+		}
+		before := overlapsOf(open)
+		if err := g.raceOnce(ctx, total, open, until); err != nil || total.failure != nil {
+			return timeIsOver, err
+		}
+		inVain += len(open)
+		if overlapsOf(open) > before {
+			inVain = 0
+		}
+	}
+	return oneCore, nil
+}
+
+func overlapsOf(races []*race) (sum int) {
+	for _, r := range races {
+		sum += r.overlaps
+	}
+	return sum
+}
+
+// raceOnce runs one race at a time, because each needs two cores. Races that wait for a lease do that side by side.
+func (g *Campaign) raceOnce(ctx context.Context, total *Totals, races []*race, until time.Time) error {
+	sandboxes := 1
+	if g.Target.RealTime() {
+		sandboxes = min(g.sandboxesFor(plan.Concurrent), len(races))
+	}
+	var taken atomic.Int64
+	return g.inSandboxes(ctx, sandboxes, total, func(b *sandbox.Sandbox, own *Totals) error {
+		for n := int(taken.Add(1)); n <= len(races) && time.Now().Before(until); n = int(taken.Add(1)) {
+			if err := g.runRace(ctx, b, races[n-1], own); err != nil || own.failure != nil {
+				taken.Store(int64(len(races)))
+				return err
+			}
+		}
+		return nil
+	})
 }
 
 // A gap of nanoseconds takes many races. The violation is certain by then, so the search for a plainer one is bounded in time, too.
@@ -90,17 +168,14 @@ const plainOverlaps, plainLimit = 50 * checker.EnoughOverlaps, 10 * time.Second
 
 // preferPlainRace replaces a failure by one of two claims for a new message. A Begin that looks first and writes afterwards undoes
 // whichever call hits its gap, but two owners show the mistake best.
-func (g *Campaign) preferPlainRace(ctx context.Context, b *sandbox.Sandbox, plain *racedPair, total *Totals) {
+func (g *Campaign) preferPlainRace(ctx context.Context, plain *race, total *Totals) {
 	first := total.failure
-	if first.Plan == plain.plan || !slices.ContainsFunc(first.Plan.Steps, func(s plan.Step) bool { return s.Lockstep && s.Verb.Claims() }) {
+	if first.Plan == plain.plan || !slices.ContainsFunc(first.Plan.Race(), func(s plan.Step) bool { return s.Verb.Claims() }) {
 		return
 	}
-	for until := time.Now().Add(plainLimit); total.failure == first && plain.overlaps < plainOverlaps && time.Now().Before(until); {
-		if g.racePair(ctx, b, plain, total) != nil {
-			break // the first failure counts, whatever happens here
-		}
-	}
-	if total.failure.Judgement.Verdict != checker.Violated {
+	total.failure, plain.wanted = nil, plainOverlaps
+	_, _ = g.raceInTurns(ctx, total, []*race{plain}, time.Now().Add(plainLimit)) // the first failure counts, whatever happens here
+	if total.failure == nil || total.failure.Judgement.Verdict != checker.Violated {
 		total.failure = first
 	}
 }
@@ -120,26 +195,34 @@ func (g *Campaign) orInLockstep(ctx context.Context, lucky *diagnose.Failure) *d
 	return raced.failure
 }
 
-func (g *Campaign) racePair(ctx context.Context, b *sandbox.Sandbox, pair *racedPair, total *Totals) error {
+// spareMessages allow for calls that do not overlap.
+const spareMessages = 4
+
+func (g *Campaign) runRace(ctx context.Context, b *sandbox.Sandbox, one *race, own *Totals) error {
 	b.Discard()
-	r, j, err := runAndJudge(ctx, b, pair.plan, pair.plan.OneLine, &checker.Judge{})
+	b.PlanFile.Note(one.plan.OneLine)
+	r, j, err := judgeUntilClockIsSteady(&checker.Judge{}, func() (*run.Result, error) {
+		r, err := run.InLockstep(goexit.While(ctx, one.plan), b, one.plan, one.wanted+spareMessages)
+		return r, cmp.Or(err, context.Cause(ctx))
+	}, b.Discard)
 	if err != nil {
 		return err
 	}
 	r.History.Seed = g.Config.Seed
-	pair.overlaps, pair.idle = pair.overlaps+r.Overlaps, !r.Raced && pair.overlaps == 0
+	one.idle = !r.Raced && one.overlaps == 0
+	one.overlaps += r.Overlaps
 	g.progress.races.Add(int64(r.Overlaps))
 	j.Counts.Plans = 0 // the report counts the races by themselves
-	total.tally.Counts.Add(j.Counts)
-	total.tally.Effects.Add(j.Effects)
-	total.tally.noteExcused(r.History, &j)
+	own.tally.Counts.Add(j.Counts)
+	own.tally.Effects.Add(j.Effects)
+	own.tally.noteExcused(r.History, &j)
 	if j.Verdict != checker.Pass {
-		total.failure = &diagnose.Failure{Plan: pair.plan, Result: r, Judgement: j}
+		own.failure = &diagnose.Failure{Plan: one.plan, Result: r, Judgement: j}
 	}
 	return nil
 }
 
-func lockstepOf(pairs []*racedPair, why string) *checker.Lockstep {
+func lockstepOf(pairs []*race, why string) *checker.Lockstep {
 	l := &checker.Lockstep{}
 	for _, pair := range pairs {
 		if pair.idle {

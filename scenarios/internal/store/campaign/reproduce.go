@@ -202,6 +202,9 @@ func (g *Campaign) Replay(ctx context.Context) (checker.Report, error) {
 	if err != nil {
 		return checker.Report{}, err
 	}
+	if err := g.observeRiskyCalls(ctx); err != nil {
+		return checker.Report{}, err
+	}
 	b := g.newSandbox()
 	f, runs, err := g.repeat(ctx, b, p)
 	if err == nil {

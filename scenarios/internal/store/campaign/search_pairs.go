@@ -45,8 +45,9 @@ type pairSearch struct {
 	atOnce  int
 	numbers atomic.Int64
 
-	mu    sync.Mutex
-	total *Totals
+	mu     sync.Mutex
+	total  *Totals
+	hasGap map[model.Kind]bool // by call that the search has seen: it has had more than one statement
 }
 
 // failedSchedule is the error that ends a search.
@@ -60,7 +61,7 @@ func (g *Campaign) searchPairs(ctx context.Context, total *Totals) (err error) {
 		return nil
 	}
 	sandboxes, _ := g.size(plan.Stepped)
-	s := &pairSearch{Campaign: g, total: total, atOnce: sandboxes, idle: make(chan *sandbox.Sandbox, sandboxes)}
+	s := &pairSearch{Campaign: g, total: total, atOnce: sandboxes, idle: make(chan *sandbox.Sandbox, sandboxes), hasGap: map[model.Kind]bool{}}
 	for range sandboxes {
 		b := g.newSandbox()
 		s.idle <- b
@@ -77,7 +78,7 @@ func (g *Campaign) searchPairs(ctx context.Context, total *Totals) (err error) {
 }
 
 func (s *pairSearch) run(ctx context.Context) error {
-	s.total.search = &checker.Search{Workers: 2, Why: "the time budget ended"}
+	s.total.search = &checker.Search{Workers: 2, Why: timeIsOver}
 	commits, err := s.learnDelivery(ctx)
 	if err != nil {
 		return err
@@ -100,6 +101,11 @@ func (s *pairSearch) run(ctx context.Context) error {
 		if !s.several[i].Load() && s.total.search.Completed != nil {
 			s.total.observed = append(s.total.observed, "pairs of calls with one request each have no faults in the search, because the fault sweep has them")
 			break
+		}
+	}
+	if s.total.search.Completed != nil { // else the requests of a call cannot be put in order, or the time is over
+		if err := s.overtakeCalls(ctx); err != nil {
+			return err
 		}
 	}
 	return s.measureLease(ctx)
@@ -157,6 +163,7 @@ func (s *pairSearch) play(ctx context.Context, schedule *search.Schedule) error 
 				going, pair.Then = take(pair.Then...), nil
 				continue
 			}
+			s.noteGaps(x)
 			move, more := schedule.Next(s.choices(schedule.Start, x.Calls()))
 			if more && move.Call == 1 && pair.LeaseEnd != nil {
 				more, pair.LeaseEnd = take(pair.LeaseEnd...), nil
@@ -205,6 +212,15 @@ func (s *pairSearch) choices(start int, calls []*instance.Call) search.Choices {
 		}
 	}
 	return c
+}
+
+func (s *pairSearch) noteGaps(x *run.Execution) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i, call := range x.Calls() {
+		kind := x.LatestCall(i + 1).Kind
+		s.hasGap[kind] = s.hasGap[kind] || hasSeveralStatements(call)
+	}
 }
 
 func hasSeveralStatements(c *instance.Call) bool {

@@ -14,6 +14,7 @@ type Totals struct {
 	gaps          []string             // what they left out
 	search        *checker.Search      // nil: none ran
 	lockstep      *checker.Lockstep    // nil: no calls raced so
+	overtakings   *checker.Overtakings // nil: none was begun
 	observed      []string
 	missed        missed
 	failure       *diagnose.Failure

@@ -161,7 +161,18 @@ func (l *loop) handleClaimed(ctx context.Context, d *delivery) {
 	if !done || !l.reach(d, plan.AfterComplete) {
 		return
 	}
+	if l.unlocks(d) {
+		l.call(ctx, d, plan.AfterComplete, plan.Step{Verb: model.Release}) // the store may refuse that
+	}
 	l.acknowledge(d)
+}
+
+// unlocks reports whether the worker releases its claim after the completion, as a defer does. Other workers let their lock expire,
+// so every other message does. A release by key would be the risk ReleaseAfterComplete.
+func (l *loop) unlocks(d *delivery) bool {
+	sandbox := l.chaos.run.Sandbox
+	namesClaim := sandbox.Handle(l.consumer.worker.Number).Releaser != nil && !sandbox.Target.Contract.ReleasesByKey
+	return namesClaim && d.key%2 == 1 && l.chaos.settings.Class != plan.ClassAtRates
 }
 
 // completion is the call that makes the message DONE.

@@ -100,6 +100,9 @@ func (d *planDrawer) presentStaleClaim(k int) {
 	switch step := (plan.Step{Worker: w, Key: k + 1, Claim: claim}); {
 	case d.Releases && d.oneIn(6):
 		step.Verb = model.Release
+		if d.Contract.ReleasesByKey && claim == plan.Handed { // only the worker that has claimed may have the data for that
+			step.Worker, step.Claim = max(s.holder, 1), plan.Latest
+		}
 		d.add(step)
 	case d.Extends && d.oneIn(6):
 		step.Verb, step.Lease = model.Extend, d.drawLease()

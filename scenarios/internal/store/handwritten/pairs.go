@@ -24,135 +24,73 @@ type Pair struct {
 	Alike    bool // both workers do the same
 }
 
-// startState is a state of a record, with the calls that change it. Two calls that change nothing cannot race.
-type startState struct {
-	reach        func(*planBuilder)
-	changedBy    []model.Kind
-	partners     []model.Kind     // nil: every operation
-	then         model.Kind       // changes the record again after the first of changedBy
-	claim        plan.ClaimChoice // that worker 2 presents
-	claimed      bool             // there is a claim to present
-	leaseEnds    bool             // during the call of worker 1
-	expires      bool             // the record is about to end, and worker 2 only lets that time pass
-	otherPayload bool             // of worker 1
-}
-
-func storeStates(p target.Profile) []startState {
-	claims := []model.Kind{model.Begin, model.BeginAs}
-	ofOwner := []model.Kind{model.Complete, model.CompleteClaim, model.CommitEffect, model.CompleteResult, model.Release, model.Extend, model.Bury}
-	finishing := (&planBuilder{Profile: p}).finishing()
-	claimAnd := func(then model.Kind) func(*planBuilder) {
-		return func(b *planBuilder) { b.begin(1); b.call(1, then) }
-	}
-	all := []startState{{changedBy: claims, then: finishing}}
-	if !p.Contract.NoLease {
-		all = append(all,
-			startState{reach: func(b *planBuilder) { b.expiredClaim(2) }, changedBy: claims, then: finishing, claimed: true},
-			startState{reach: func(b *planBuilder) { b.begin(1) }, changedBy: ofOwner, partners: claims[:1], claimed: true, leaseEnds: true},
-			startState{reach: func(b *planBuilder) { b.expiredClaim(2); b.begin(1) }, changedBy: []model.Kind{finishing}, partners: ofOwner, claimed: true},
-			startState{changedBy: claims[:1], partners: claims[:1], leaseEnds: true})
-	}
-	if p.Fingerprints {
-		all = append(all, startState{changedBy: claims[:1], partners: claims[:1], then: finishing, otherPayload: true},
-			startState{reach: func(b *planBuilder) { b.expiredClaim(2) }, changedBy: claims[:1], claimed: true, otherPayload: true})
-	}
-	all = append(all, expiringStates(p, ofOwner)...)
-	// A heartbeat and its worker present the same claim.
-	all = append(all, startState{reach: func(b *planBuilder) { b.begin(1) }, changedBy: ofOwner, claim: plan.Handed, claimed: true},
-		startState{reach: (*planBuilder).oldRecord, changedBy: []model.Kind{model.Prune, model.Begin}, then: model.Begin, claim: plan.Handed, claimed: true})
-	if p.Releases {
-		all = append(all, startState{reach: claimAnd(model.Release), changedBy: claims[:1], claim: plan.Handed, claimed: true})
-	}
-	if p.DeadLetters {
-		all = append(all, startState{reach: claimAnd(model.Bury), changedBy: []model.Kind{model.Replay}, then: model.Begin, claim: plan.Handed, claimed: true})
-	}
-	return all
-}
-
-// expiringStates let a record end inside a call, or before a race. In real time the chaos tier does that, but data ages only between
-// its rounds. Most of the time passes before the call, because a lease may begin at any instant of it.
-func expiringStates(p target.Profile, ofOwner []model.Kind) (all []startState) {
-	if !p.AgesLeases {
-		return nil
-	}
-	begin := []model.Kind{(&planBuilder{Profile: p}).beginning()}
-	add := func(calls []model.Kind, isDone bool, end time.Duration) {
-		reach := func(b *planBuilder) {
-			b.begin(1)
-			if isDone {
-				b.finish(1)
-			}
-			b.moveClock(end - b.ClockMargin())
-		}
-		for _, call := range calls {
-			all = append(all, startState{reach: reach, changedBy: []model.Kind{call}, partners: begin, claimed: true, expires: true})
-		}
-	}
-	if !p.Contract.NoLease {
-		add(slices.Concat(begin, ofOwner), false, p.FixedLease)
-	}
-	if p.Contract.Retention == model.ByItself {
-		add(begin, true, p.Contract.Window)
-		add(begin, false, p.Contract.Window)
-		all = append(all, startState{changedBy: begin, partners: begin, reach: func(b *planBuilder) {
-			b.begin(1)
-			b.finish(1)
-			b.moveClock(p.Contract.Window + b.ClockMargin())
-		}})
-	}
-	return all
-}
-
-// deliveryStates are those of an inbox or a consumer. Its unfinished states come from a fault after each of the commits.
-func deliveryStates(p target.Profile, commits []int) []startState {
-	delivery := []model.Kind{p.OneCall}
-	all := []startState{{changedBy: delivery}, {reach: (*planBuilder).oldRecord, changedBy: []model.Kind{model.Prune, p.OneCall}, then: p.OneCall}}
-	if len(commits) > 0 {
-		all = append(all, startState{changedBy: delivery, partners: delivery, leaseEnds: true})
-	}
-	for _, requests := range commits {
-		for _, fault := range []plan.Fault{plan.Crash, plan.ServerError} {
-			all = append(all, startState{changedBy: delivery, partners: delivery, reach: func(b *planBuilder) {
-				b.stepwise(1, p.OneCall)
-				for range requests + 1 {
-					b.add(plan.Step{Worker: 1, Verb: plan.NextStep})
-				}
-				b.last().Fault = fault
-				b.add(plan.Step{Worker: 1, Verb: plan.ContinueStep})
-				b.endAnyLease()
-			}})
-		}
-	}
-	return all
-}
-
 // Pairs lists the starts of the search, the commonest races first. commits are the numbers of steps after which a delivery to an
 // inbox or a consumer is outside a transaction and not over.
-func Pairs(p target.Profile, commits []int) []Pair {
+func Pairs(p target.Profile, commits []int) (all []Pair) {
 	states := storeStates(p)
 	if p.OneCall != "" {
-		states = append(deliveryStates(p, commits), expiringStates(p, nil)...)
+		states = deliveryStates(p, commits)
 	}
-	var all []Pair
 	for _, s := range states {
-		can := func(k model.Kind) bool {
-			return slices.Contains(p.Operations, k) && (s.claimed || !k.Fenced()) && (k != model.Prune || p.Contract.Retention == model.UntilPruned)
-		}
-		for i, first := range s.changedBy {
-			for _, second := range p.Operations {
-				if s.claim == plan.Handed && p.Contract.ReleasesByKey && endOneClaimTwice(first, second) {
-					continue
-				}
-				if can(first) && can(second) && !slices.Contains(s.changedBy[:i], second) && (s.partners == nil || slices.Contains(s.partners, second)) {
-					all = append(all, s.pair(p, first, second, ""))
-				}
-			}
-			if i == 0 && s.then != "" && can(first) && !p.Lacks(s.then) {
-				all = append(all, s.pair(p, first, first, s.then))
-			}
+		for _, m := range s.meetings(&p) {
+			all = append(all, s.pair(p, m))
 		}
 	}
 	return all
+}
+
+// meeting is a call of worker 1 and one of worker 2. then is a further call of worker 2, or empty.
+type meeting struct{ first, second, then model.Kind }
+
+// meetings lets each call that changes the record meet each call of the other worker. Two calls that change nothing cannot race.
+func (s *startState) meetings(p *target.Profile) (all []meeting) {
+	firsts, seconds := s.racers(p)
+	isSymmetric := s.late == 0 && !s.otherPayload
+	for _, first := range firsts {
+		for _, second := range seconds {
+			isMirrored := isSymmetric && slices.Contains(all, meeting{first: second, second: first})
+			endsTwice := s.second.isHanded && p.Contract.ReleasesByKey && endOneClaimTwice(first, second)
+			if !isMirrored && !endsTwice {
+				all = append(all, meeting{first: first, second: second})
+			}
+		}
+	}
+	if s.late != 0 || s.expires || s.second.isHanded {
+		return all
+	}
+	return append(all, s.changedTwice(p, firsts)...)
+}
+
+// racers returns the calls of both workers. A late worker and its successor make only calls that write, and the successor only
+// usual ones, because all calls have met in the states without a takeover.
+func (s *startState) racers(p *target.Profile) (firsts, seconds []model.Kind) {
+	first, second := s.viewOf(p, 1), s.viewOf(p, 2)
+	firsts, seconds = where(first.calls(), first.changes), second.calls()
+	switch {
+	case s.expires: // a claim changes the record once it has ended
+		asksOrChanges := func(k model.Kind) bool { return first.asks(k) || first.changes(k) }
+		return where(first.calls(), asksOrChanges), where(seconds, second.asks, second.isUsual)
+	case s.late == 1:
+		return firsts, where(seconds, second.changes, second.isUsual)
+	case s.late == 2:
+		return where(firsts, first.isUsual), where(seconds, usesClaim)
+	}
+	return firsts, seconds
+}
+
+// changedTwice lets worker 2 make the same call as worker 1, and then take the message one state further.
+func (s *startState) changedTwice(p *target.Profile, firsts []model.Kind) []meeting {
+	for _, same := range s.viewOf(p, 2).sequences(2) {
+		if !slices.Contains(firsts, same.call) {
+			continue
+		}
+		for _, then := range same.longer {
+			if then.after.record == done || then.after.record == held && same.after.record != held {
+				return []meeting{{same.call, same.call, then.call}}
+			}
+		}
+	}
+	return nil
 }
 
 // endOneClaimTwice reports whether one call is a release, and the other one a call that no worker makes after a release by key.
@@ -161,20 +99,27 @@ func endOneClaimTwice(first, second model.Kind) bool {
 	return ends(first) && ends(second) && (first == model.Release || second == model.Release)
 }
 
-func (s *startState) pair(p target.Profile, first, second, then model.Kind) Pair {
-	pair := Pair{Alike: first == second && then == "" && !s.leaseEnds && !s.expires && !s.otherPayload && (!s.claimed || first == model.Prune)}
+// isAlike reports whether both workers do the same, so that the search can let worker 1 begin.
+func (s *startState) isAlike(m meeting) bool {
+	if m.first != m.second || m.then != "" || s.leaseEnds || s.expires || s.otherPayload {
+		return false
+	}
+	return !s.hasClaim() || m.first == model.Prune
+}
+
+func (s *startState) pair(p target.Profile, m meeting) Pair {
+	pair := Pair{Alike: s.isAlike(m)}
 	pair.Before = build(p, plan.Stepped, 2, func(b *planBuilder) {
 		b.longLease = p.RealTime && !s.leaseEnds // a busy machine must not end it
 		if s.reach != nil {
 			s.reach(b)
 		}
-		b.stepwise(1, first)
+		b.stepwise(1, m.first)
 		b.last().OtherPayload = s.otherPayload
 		secondCall := func() {
 			b.longLease = p.RealTime
-			if b.stepwise(2, second); second.Fenced() {
-				b.last().Claim = s.claim
-			}
+			b.stepwise(2, m.second)
+			b.present(s.second)
 		}
 		switch {
 		case s.expires:
@@ -192,11 +137,18 @@ func (s *startState) pair(p target.Profile, first, second, then model.Kind) Pair
 			secondCall()
 		}
 		pair.After = b.aside(b.askForRecord)
-		if then != "" {
-			pair.Then = b.aside(func() { b.stepwise(2, then) })
+		if m.then != "" {
+			pair.Then = b.aside(func() { b.stepwise(2, m.then) })
 		}
 	})
 	return pair
+}
+
+// present lets the last call present the claim of this holder.
+func (b *planBuilder) present(h holder) {
+	if h.isHanded && b.last().Verb.Fenced() {
+		b.last().Claim = plan.Handed
+	}
 }
 
 // aside returns steps instead of adding them to the plan.
@@ -219,31 +171,6 @@ func (b *planBuilder) stepwise(worker int, operation model.Kind) {
 	b.call(worker, operation)
 	if b.last().Stepwise = true; operation == model.Extend && !b.RealTime && b.FixedLease == 0 {
 		b.last().Lease *= time.Duration(1 + worker) // so that it changes the record
-	}
-}
-
-func (b *planBuilder) expiredClaim(worker int) {
-	long := b.longLease
-	b.longLease = false
-	b.begin(worker)
-	b.endLease()
-	b.longLease = long
-}
-
-// oldRecord makes the message DONE before the cut-off of the next Prune.
-func (b *planBuilder) oldRecord() {
-	b.prepareState(sweptCall{operation: model.Prune, state: model.Done})
-}
-
-// endAnyLease also ends the lease of a consumer, whose length the kit does not know.
-func (b *planBuilder) endAnyLease() {
-	switch {
-	case b.OneCall == "":
-		b.endLease()
-	case b.RealTime:
-		b.moveClock(min(b.Contract.Redelivery, b.MaxWait()))
-	default:
-		b.moveClock(b.Contract.Redelivery)
 	}
 }
 

@@ -110,18 +110,17 @@ func (x *Execution) takeSteps(ctx context.Context, number, from, to int) error {
 	w := &x.Workers[number-1]
 	ctx, cancel := context.WithCancel(ctx) // so that the contexts of two workers' calls share no lock
 	defer cancel()
-	meeting := w.Meeting
-	defer meeting.Join(number)()
+	if w.Meeting != nil {
+		return x.race(ctx, w, from, to)
+	}
 	for at := from; at < to; at++ {
 		n := x.Plan.BatchSize(at)
 		if x.Plan.Steps[at].Worker != number {
 			continue
 		}
-		meeting.Await(number)
 		if _, err := x.Call(ctx, w, x.Plan.Steps[at:at+n], at); err != nil {
 			return err
 		}
-		meeting.Finish(number)
 		at += n - 1
 	}
 	return nil

@@ -16,19 +16,19 @@ import (
 )
 
 // So many messages race in one run of a plan. A Prune belongs to the history of every message, so its cost grows with their square.
-const messagesInLockstep, messagesWithPrune = 108, 32
+const MessagesInLockstep, messagesWithPrune = 108, 32
 
 // triesInLockstep take longer than the log is locked, also with the race detector.
 const triesInLockstep = 20_000
 
-// InLockstep runs a plan with two calls in lockstep, for many messages.
-func InLockstep(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan) (*Result, error) {
+// InLockstep runs a plan with calls in lockstep, for up to so many messages.
+func InLockstep(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan, messages int) (*Result, error) {
 	if b.Target.Upstream != "" {
 		return nil, fmt.Errorf("scenarios: %s: the plan has calls in lockstep, which is for a store in the test's process", b.Target.Name)
 	}
-	messages := messagesInLockstep
-	if slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Lockstep && s.Verb == model.Prune }) {
-		messages = messagesWithPrune
+	messages = min(messages, MessagesInLockstep)
+	if slices.ContainsFunc(p.Race(), func(s plan.Step) bool { return s.Verb == model.Prune }) {
+		messages = min(messages, messagesWithPrune)
 	}
 	spread, origins := p.Spread(target.WithinCap(b.Target.Contract, messages))
 	if accepts, k := b.Target.Contract.AcceptsKey, spread.Keys[0]; accepts != nil && accepts(k.Consumer, k.ID) != nil {
@@ -77,9 +77,41 @@ func (x *Execution) roundInLockstep(ctx context.Context, from, to int) error {
 	first, second := &x.Workers[0], &x.Workers[1]
 	defer takeTurn(ctx)()
 	x.meeting = worker.Meet(first, second)
+	if steps := x.Plan.Steps[from:to]; len(steps) > 2 && steps[1].Worker == steps[2].Worker {
+		x.meeting.LetBeOvertaken(steps[0].Worker)
+	}
 	err := x.round(ctx, from, to)
 	if !x.hung {
 		first.Meeting, second.Meeting = nil, nil
 	}
 	return err
+}
+
+// race has one worker take its steps of a round in lockstep. It meets the other worker once for each message.
+func (x *Execution) race(ctx context.Context, w *worker.Worker, from, to int) error {
+	meeting := w.Meeting
+	defer meeting.Join(w.Number)()
+	for at := from; at < to; {
+		if x.Plan.Steps[at].Worker != w.Number {
+			at++
+			continue
+		}
+		meeting.Await(w.Number)
+		for goesOn := true; at < to && x.Plan.Steps[at].Worker == w.Number; at++ {
+			if !goesOn {
+				continue // a worker uses only the claims that it was granted
+			}
+			called, err := x.Call(ctx, w, x.Plan.Steps[at:at+1], at)
+			if err != nil {
+				return err
+			}
+			goesOn = !called.wasRefused()
+		}
+		meeting.Finish(w.Number)
+	}
+	return nil
+}
+
+func (c Called) wasRefused() bool {
+	return c.Operations != nil && c.Operations[0].Kind.Claims() && !c.Operations[0].Granted()
 }

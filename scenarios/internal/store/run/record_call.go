@@ -113,6 +113,18 @@ func (x *Execution) end(ctx context.Context, c *call) (Called, error) {
 	return Called{ops, c.fired.fired}, ctx.Err()
 }
 
+// LatestCall returns the latest operation of a worker, or the zero one.
+func (x *Execution) LatestCall(worker int) (latest model.Operation) {
+	x.Log.Do(func(h *model.History, _ []Note) {
+		for i := len(h.Operations) - 1; i >= 0 && latest.ID == 0; i-- {
+			if h.Operations[i].Worker == worker {
+				latest = h.Operations[i]
+			}
+		}
+	})
+	return latest
+}
+
 // crashBeforeCall records a call that its worker did not live to make.
 func (x *Execution) crashBeforeCall(s *plan.Step, ops []model.Operation) error {
 	x.Log.returned(ops, x.Clock.AtReturn(x.Now()))

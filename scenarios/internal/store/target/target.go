@@ -18,6 +18,8 @@ type Target struct {
 	Intercept func(adapters.Env, Caller) Caller
 	// LeftOut are the parts that earlier findings need. A violation that follows one of them does not count again.
 	LeftOut []Optional
+	// Harmless are the risky calls that need no excuse in this store.
+	Harmless []model.HarmlessCall
 	// Ages says that plans make the server's data older instead of waiting. So much of each clock step is Awaited all the same.
 	Ages    bool
 	Awaited time.Duration

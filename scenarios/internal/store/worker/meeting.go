@@ -9,16 +9,18 @@ import (
 	"time"
 )
 
-// Meeting keeps workers 1 and 2 in lockstep: their n-th calls enter the store at the same moment. A call in memory is over in
+// Meeting keeps workers 1 and 2 in lockstep: they enter the store at the same moment for each message. A call in memory is over in
 // nanoseconds, so the first worker to arrive spins. On a busy machine it then waits until both have a core.
 type Meeting struct {
 	seats    [2]seat
 	inside   atomic.Int32
 	overlaps atomic.Int64
+	// overtaken is the worker whose one call meets several of its partner; 0: both make one.
+	overtaken int
 }
 
 type seat struct {
-	arrived, finished atomic.Int64 // calls
+	arrived, finished atomic.Int64 // messages
 	entered           atomic.Bool
 	wake              chan struct{}
 	spins             int // that are left
@@ -67,13 +69,16 @@ func Meet(first, second *Worker) *Meeting {
 	return m
 }
 
+// LetBeOvertaken says that the partner of this worker makes several calls for each message.
+func (m *Meeting) LetBeOvertaken(worker int) { m.overtaken = worker }
+
 func (m *Meeting) seatsOf(worker int) (own, partner *seat) {
 	return &m.seats[worker-1], &m.seats[2-worker]
 }
 
 // Join comes before the first call of a worker, on its goroutine.
 func (m *Meeting) Join(worker int) (leave func()) {
-	if m == nil || !HasTwoCores() {
+	if !HasTwoCores() {
 		return func() { m.Leave(worker) }
 	}
 	runtime.Gosched() // from the global queue, a busy processor takes it sooner than from that of the partner's
@@ -81,23 +86,18 @@ func (m *Meeting) Join(worker int) (leave func()) {
 	return func() { m.Leave(worker); restore() }
 }
 
-// Await returns when the partner has finished as many calls as this worker. It sleeps if that takes long, because the store may be slow.
+// Await returns when the partner has finished as many messages as this worker. It sleeps if that takes long, because the store may be slow.
 func (m *Meeting) Await(worker int) {
-	if m == nil {
-		return
-	}
 	own, partner := m.seatsOf(worker)
 	for !own.spinUntil(&partner.finished, own.finished.Load()) {
 		<-own.wake
 	}
 }
 
-// Finish follows each step of a worker, also one that made no call.
+// Finish follows the steps of a worker for one message, also if they made no call.
 func (m *Meeting) Finish(worker int) {
-	if m != nil {
-		own, _ := m.seatsOf(worker)
-		m.advance(worker, own.finished.Load()+1)
-	}
+	own, _ := m.seatsOf(worker)
+	m.advance(worker, own.finished.Load()+1)
 }
 
 // Leave lets the partner go on alone.
@@ -124,6 +124,14 @@ func (m *Meeting) enter(worker int) {
 		return
 	}
 	own, partner := m.seatsOf(worker)
+	if own.arrived.Load() > own.finished.Load() { // a further call for this message
+		m.inside.Add(1)
+		return
+	}
+	if worker == m.overtaken {
+		own.spinUntil(&partner.arrived, own.arrived.Load()+1)
+		sleepAtLocks()
+	}
 	own.entered.Store(true)
 	n := own.arrived.Add(1)
 	isLast := partner.arrived.Load() >= n
@@ -136,6 +144,11 @@ func (m *Meeting) enter(worker int) {
 		m.overlaps.Add(1)
 	}
 }
+
+// sleepAtLocks makes the caller sleep if it finds a sync.Mutex locked, which gives its rival the time for a whole delivery. The
+// caller would usually spin and get the lock after one call of the rival. But Go spins only if the processor has no other goroutine
+// to run. An idle processor takes that goroutine after some microseconds, so it has to be started right before the call.
+func sleepAtLocks() { go func() {}() }
 
 func (m *Meeting) exit() {
 	if m != nil {

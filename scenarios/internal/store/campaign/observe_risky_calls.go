@@ -1,0 +1,143 @@
+package campaign
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/effectonce/effectonce/chaos/proxy"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
+	"github.com/effectonce/effectonce/scenarios/internal/store/run"
+)
+
+// A risk excuses only what this store does without a race. So the run first makes each risky call alone, and each later history
+// lists those that were harmless. Nothing is judged here: whatever goes wrong leaves the excuse in place, and the plans report it.
+
+// observeRiskyCalls sets the harmless calls of the target.
+func (g *Campaign) observeRiskyCalls(ctx context.Context) error {
+	g.Target.Harmless = nil
+	var harmless []model.HarmlessCall
+	for _, risky := range handwritten.ObservedRisks(g.Planner.Profile) {
+		seen, err := g.playAlone(ctx, risky.Plan)
+		if err != nil {
+			return err
+		}
+		harmless = append(harmless, seen.harmless(risky.Calls)...)
+	}
+	g.Target.Harmless = harmless
+	return nil
+}
+
+// playedSteps has the calls of a plan by their step. A step that made no call has none.
+type playedSteps struct {
+	contract model.Contract
+	calls    map[int]*model.Operation
+	requests map[int][]*instance.Stop // nil: the store has no server
+}
+
+func (g *Campaign) playAlone(ctx context.Context, p *plan.Plan) (seen playedSteps, err error) {
+	b := g.newSandbox()
+	defer func() { err = errors.Join(err, b.Close(context.WithoutCancel(ctx))) }()
+	b.PlanFile.Note(p.OneLine)
+	x, err := run.New(ctx, b, plan.With(p, nil))
+	if err != nil {
+		return seen, err
+	}
+	x.Traced = true
+	requests := map[int][]*instance.Stop{}
+	r, err := x.Lead(goexit.While(ctx, p), func(x *run.Execution, take func(...plan.Step) bool) {
+		for i, step := range p.Steps {
+			if take(step) && step.IsCall() && x.Calls() != nil && x.Calls()[step.Worker-1] != nil {
+				requests[i] = x.Calls()[step.Worker-1].Trace()
+			}
+		}
+	})
+	if err != nil || x.Hung() || r.Ageing.Err != nil {
+		return seen, err
+	}
+	seen = playedSteps{g.Planner.Profile.Contract, map[int]*model.Operation{}, requests}
+	for i, step := range r.Steps {
+		seen.calls[step] = &r.History.Operations[i]
+	}
+	return seen, nil
+}
+
+// harmless lists a call only if it was harmless each time that it found such a record.
+func (s playedSteps) harmless(risky []handwritten.RiskyCall) (all []model.HarmlessCall) {
+	harmful := map[model.Found]bool{}
+	for _, r := range risky {
+		harmful[r.Finds] = harmful[r.Finds] || !s.isAsIntended(r) || !s.didNoHarm(r)
+	}
+	for _, r := range risky {
+		if harmful[r.Finds] {
+			continue
+		}
+		call, proof := s.calls[r.Step], s.calls[r.Proof]
+		seen := model.HarmlessCall{Kind: call.Kind, Finds: r.Finds}
+		if r.Finds == model.FoundExpired {
+			seen.LateBy = max(0, calledAt(call).Sub(returnedAt(proof).Add(proof.Lease)))
+		}
+		if !slices.Contains(all, seen) {
+			all = append(all, seen)
+		}
+		if r.Finds == model.FoundSuccessor && writesOnce(s.requests[r.Proof]) {
+			all = append(all, model.HarmlessCall{Kind: proof.Kind, Finds: model.FoundExpired})
+		}
+	}
+	return all
+}
+
+// isAsIntended reports whether the call found the intended record. On a busy machine, a short lease can end too early for that.
+func (s playedSteps) isAsIntended(r handwritten.RiskyCall) bool {
+	call, proof, asks := s.calls[r.Step], s.calls[r.Proof], s.calls[r.Asks]
+	if call == nil || proof == nil || asks == nil || !proof.Granted() || call.Fault != 0 {
+		return false
+	}
+	if r.Finds != model.FoundSuccessor {
+		return true
+	}
+	return returnedAt(call).Sub(calledAt(proof)) < proof.Lease-s.contract.ClockError-s.contract.Precision
+}
+
+func (s playedSteps) didNoHarm(r handwritten.RiskyCall) bool {
+	if slices.ContainsFunc(s.requests[r.Step], isRead) {
+		return false // its check and its write can see different records
+	}
+	call, asks := s.calls[r.Step], s.calls[r.Asks]
+	if call.Kind != model.Release && call.Answer.Outcome != model.OK {
+		return true // the worker learns that it was late
+	}
+	return asks.Answer.Outcome == model.OK && !asks.Answer.Yes && asks.Answer.State != model.Processing
+}
+
+func isRead(s *instance.Stop) bool { return s.Request.Role == proxy.Read && !s.IsPreamble() }
+
+func writesOnce(requests []*instance.Stop) bool {
+	writes := 0
+	for _, s := range requests {
+		if search.MayHaveWritten(s) && !s.IsPreamble() {
+			writes++
+		}
+	}
+	return writes == 1
+}
+
+// calledAt and returnedAt go by the clock that decides.
+func calledAt(o *model.Operation) model.Instant {
+	if o.CalledAt == model.NoInstant {
+		return o.Now
+	}
+	return o.CalledAt
+}
+
+func returnedAt(o *model.Operation) model.Instant {
+	if o.ReturnedAt == model.NoInstant {
+		return o.Now
+	}
+	return o.ReturnedAt
+}

@@ -1,0 +1,143 @@
+package campaign
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
+	"github.com/effectonce/effectonce/scenarios/internal/store/run"
+)
+
+// This file plays the overtakings on a server. It first steps through each call alone, to find its gaps. Then a rival makes one
+// call in each gap, then two, and so on. A sequence grows only while the rival gets somewhere, so a call that holds a lock costs little.
+
+// mostGaps bounds the gaps of one call, because a Prune may make thousands of requests.
+const mostGaps = 16
+
+// overtaking is one such race.
+type overtaking struct {
+	*handwritten.Overtaking
+	toGap []plan.Step // take the call to its gap
+	rival handwritten.Rival
+}
+
+// overtakeCalls plays the shortest sequences first, so that the first violation is the simplest one.
+func (s *pairSearch) overtakeCalls(ctx context.Context) error {
+	until := time.Now().Add(s.onDemandLonger(firstSearchLimit))
+	var probes []overtaking
+	for _, o := range handwritten.Overtakings(s.Planner.Profile) {
+		if s.mayHaveGap(o.Call().Verb) {
+			probes = append(probes, overtaking{Overtaking: &o})
+		}
+	}
+	s.total.overtakings = &checker.Overtakings{}
+	races, _, err := s.playEach(ctx, probes, until, s.findGaps)
+	for played := 0; err == nil && len(races) > 0; {
+		races, played, err = s.playEach(ctx, races, until, s.overtake)
+		s.total.overtakings.Races += played
+	}
+	return err
+}
+
+// mayHaveGap is false of a call that has had one statement in all pairs. A shard has not seen all pairs.
+func (s *pairSearch) mayHaveGap(call model.Kind) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	hasGap, wasSeen := s.hasGap[call]
+	return hasGap || !wasSeen || s.Config.Shard.Of > 1
+}
+
+// playEach returns the races that follow from these ones. Of several errors it returns that of the earliest race.
+func (s *pairSearch) playEach(ctx context.Context, races []overtaking, until time.Time, play func(context.Context, overtaking) ([]overtaking, error)) (next []overtaking, played int, err error) {
+	following, failures := make([][]overtaking, len(races)), make([]error, len(races))
+	var hasFailed atomic.Bool
+	var group errgroup.Group
+	group.SetLimit(s.atOnce)
+	for i := 0; i < len(races) && !hasFailed.Load(); i++ {
+		if ctx.Err() != nil || time.Now().After(until) {
+			s.total.overtakings.Why = timeIsOver
+			break
+		}
+		played++
+		group.Go(func() error {
+			failures[i] = goexit.Wait(ctx, func() (err error) {
+				following[i], err = play(ctx, races[i])
+				return err
+			})
+			hasFailed.CompareAndSwap(false, failures[i] != nil)
+			return nil
+		})
+	}
+	_ = group.Wait() // the errors are in failures
+	return slices.Concat(following...), played, cmp.Or(failures...)
+}
+
+// findGaps returns a race for each gap of the call and each first call of the rival. A pipeline has gaps between its commands.
+func (s *pairSearch) findGaps(ctx context.Context, o overtaking) (races []overtaking, err error) {
+	worker := o.Call().Worker
+	next := plan.Step{Worker: worker, Verb: plan.NextStep}
+	var gaps [][]plan.Step
+	_, err = s.lead(ctx, o.Before, func(x *run.Execution, take func(...plan.Step) bool) {
+		call := x.Calls()[worker-1]
+		for taken := []plan.Step{}; call != nil && call.Stop() != nil && !run.Polls(call) && len(gaps) <= mostGaps; taken = append(taken, next) {
+			if len(taken) > 0 {
+				gaps = append(gaps, slices.Clone(taken))
+			}
+			for _, commands := range call.Stop().Splits() {
+				gaps = append(gaps, append(slices.Clone(taken), plan.Step{Worker: worker, Verb: plan.NextStep, Commands: commands}))
+			}
+			if !take(next) {
+				return
+			}
+		}
+	})
+	if len(gaps) > mostGaps {
+		gaps = gaps[:mostGaps]
+		s.addGap("a rival's whole delivery late in a call with very many requests")
+	}
+	for _, gap := range gaps {
+		for _, rival := range o.Rivals {
+			races = append(races, overtaking{o.Overtaking, gap, rival})
+		}
+	}
+	return races, err
+}
+
+// overtake plays one race, and returns those with one more call of the rival.
+func (s *pairSearch) overtake(ctx context.Context, o overtaking) (longer []overtaking, err error) {
+	worker, gotThrough := o.Call().Worker, false
+	_, err = s.lead(ctx, o.Before, func(x *run.Execution, take func(...plan.Step) bool) {
+		call := x.Calls()[worker-1]
+		if !take(o.toGap...) || call == nil {
+			return
+		}
+		gap := call.Stop()
+		if !take(o.LeaseEnd...) || !take(o.rival.Calls...) {
+			return
+		}
+		last := x.LatestCall(o.rival.Calls[0].Worker)
+		wasRefused := last.Kind.Claims() && !last.Granted()
+		gotThrough = gap != nil && call.Stop() == gap && !wasRefused
+		take(plan.Step{Worker: worker, Verb: plan.ContinueStep})
+		if gotThrough {
+			take(o.rival.Finish...)
+		}
+		take(o.rival.After...)
+	})
+	if !gotThrough { // the rival was refused, or it has waited for the call
+		return nil, err
+	}
+	for _, rival := range o.rival.Longer {
+		longer = append(longer, overtaking{o.Overtaking, o.toGap, rival})
+	}
+	return longer, err
+}

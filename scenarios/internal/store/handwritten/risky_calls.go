@@ -1,0 +1,150 @@
+package handwritten
+
+import (
+	"slices"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/generate"
+	"github.com/effectonce/effectonce/scenarios/internal/store/target"
+)
+
+// RiskyCalls is a plan that makes the calls which an accepted risk can excuse, one at a time, each on a message of its own.
+type RiskyCalls struct {
+	Plan  *plan.Plan
+	Calls []RiskyCall
+}
+
+// RiskyCall says where such a call is. The numbers are indexes of the plan's steps.
+type RiskyCall struct {
+	Finds model.Found
+	Step  int
+	// Proof is a Begin that has to be granted, or else the record is not as intended. It has made the claim that the call finds,
+	// or has found a message of the same age forgotten.
+	Proof int
+	// Asks is a Begin after the end of every lease. It is refused only if the message is DONE.
+	Asks int
+}
+
+// ObservedRisks returns the plans for the risks that the test accepts.
+func ObservedRisks(p target.Profile) (all []RiskyCalls) {
+	c := p.Contract
+	if p.OneCall != "" || c.ClaimIsMark || !c.Accepts(model.LateWorker) && !c.Accepts(model.ReleaseAfterComplete) {
+		return nil
+	}
+	add := func(steps func(*riskBuilder)) {
+		var r riskBuilder
+		built := build(p, plan.Stepped, 2, func(b *planBuilder) {
+			r.planBuilder = b
+			steps(&r)
+		})
+		generate.InsertPlanNumber(built, len(all))
+		all = append(all, RiskyCalls{built, r.calls})
+	}
+	if p.Releases && c.ReleasesByKey {
+		add((*riskBuilder).releasesAfterDone)
+	}
+	for _, completion := range []model.Kind{model.Complete, model.CompleteClaim, model.CompleteResult} {
+		if slices.Contains(p.Operations, completion) && c.Accepts(model.LateWorker) && !c.NoLease {
+			add(func(b *riskBuilder) { b.lateCompletions(completion) })
+		}
+	}
+	return all
+}
+
+type riskBuilder struct {
+	*planBuilder
+	calls []RiskyCall
+	asked int // calls whose message was asked for
+}
+
+func (b *riskBuilder) lastStep() int { return len(b.p.Steps) - 1 }
+
+// claim returns the step of a Begin.
+func (b *riskBuilder) claim(worker, key int) int {
+	b.key = key
+	b.begin(worker)
+	return b.lastStep()
+}
+
+// risk lets worker 1 make a risky call on the current message.
+func (b *riskBuilder) risk(kind model.Kind, finds model.Found, proof int) {
+	b.call(1, kind)
+	b.calls = append(b.calls, RiskyCall{Finds: finds, Step: b.lastStep(), Proof: proof})
+}
+
+// ask lets every lease end, and asks for the messages of the latest risky calls.
+func (b *riskBuilder) ask() {
+	b.endLease()
+	for ; b.asked < len(b.calls); b.asked++ {
+		call := &b.calls[b.asked]
+		call.Asks = b.claim(2, b.p.Steps[call.Step].Key)
+	}
+}
+
+// releasesAfterDone lets a worker release its own DONE, and that of its successor.
+func (b *riskBuilder) releasesAfterDone() {
+	const own, successors = 1, 2
+	b.useMessages(2)
+	if !b.Contract.NoLease {
+		b.claim(1, successors)
+		b.endLease()
+		takeover := b.claim(2, successors)
+		b.finish(2)
+		b.risk(model.Release, model.FoundDone, takeover)
+	}
+	claim := b.claim(1, own)
+	b.finish(1)
+	b.risk(model.Release, model.FoundDone, claim)
+	b.ask()
+}
+
+// lateCompletions lets a completion find each record but DONE. It is late by a whole lease, which is later than in any race.
+func (b *riskBuilder) lateCompletions(completion model.Kind) {
+	const expired, takenOver, released, forgotten, twin = 1, 2, 3, 4, 5
+	b.useMessages(5)
+	if b.Releases && !b.Contract.ReleasesByKey { // no worker completes after its release by key
+		claim := b.claim(1, released)
+		b.call(1, model.Release)
+		b.risk(completion, model.FoundReleased, claim)
+	}
+	for _, key := range []int{takenOver, forgotten} {
+		b.claim(1, key)
+	}
+	claim := b.claim(1, expired)
+	b.endLease()
+	b.endLease()
+	b.risk(completion, model.FoundExpired, claim)
+	b.risk(completion, model.FoundSuccessor, b.claim(2, takenOver))
+	for _, key := range []int{forgotten, twin} {
+		b.claim(2, key)
+		b.finish(2)
+	}
+	b.ask()
+	if b.forgetAll() {
+		proof := b.claim(2, twin)
+		b.key = forgotten
+		b.risk(completion, model.FoundNothing, proof)
+		b.ask()
+	}
+}
+
+// forgetAll lets the store forget each DONE message. It returns false if a plan cannot do that.
+func (b *planBuilder) forgetAll() bool {
+	window := b.Contract.Window
+	switch {
+	case b.Contract.Retention == model.UntilPruned && !b.Prunes:
+		return false
+	case b.Contract.Retention == model.UntilPruned && b.RealTime:
+		b.add(plan.Step{Worker: 2, Verb: model.Prune})
+	case b.Contract.Retention == model.UntilPruned:
+		b.pruneAll()
+	case !b.RealTime || b.Ages:
+		b.moveClock(3*window + b.ClockMargin()) // see [model.Contract.ExpiresLate]
+	case window <= b.MaxWait():
+		b.moveClock(window)
+	default:
+		return false
+	}
+	return true
+}

@@ -1,0 +1,195 @@
+package handwritten
+
+import (
+	"slices"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/store/target"
+)
+
+// This file says what a worker can do with one message, and what that makes of the record. The races are derived from it. It only
+// steers the plans: the model judges the answers.
+
+// record is the state of a message's record.
+type record int
+
+const (
+	absent record = iota
+	held
+	expired // the lease is over
+	released
+	done
+	old // DONE before the cut-off of the next Prune
+	dead
+)
+
+// stage is how far a worker has come with its claim.
+type stage int
+
+const (
+	unclaimed stage = iota
+	working
+	extended  // and still working
+	completed // it may still unlock
+	finished  // it has released or buried the claim
+)
+
+// holder is what a worker knows of its claim.
+type holder struct {
+	stage   stage
+	isOwner bool // the record has this claim
+	// isHanded says that another worker has got the claim, as a heartbeat has it of its worker.
+	isHanded bool
+}
+
+func (h holder) isWorking() bool { return h.stage == working || h.stage == extended }
+
+// view is a message as one worker meets it.
+type view struct {
+	store  *target.Profile
+	record record
+	holder
+}
+
+func completes(k model.Kind) bool {
+	return k == model.Complete || k == model.CompleteClaim || k == model.CommitEffect || k == model.CompleteResult
+}
+
+// usesClaim includes a completion by key, which presents none.
+func usesClaim(k model.Kind) bool { return k.Fenced() || completes(k) }
+
+func (v view) asks(k model.Kind) bool { return k.Claims() || k == v.store.OneCall }
+
+// calls lists the operations of the store that the worker is able to call, also those that come too late.
+func (v view) calls() []model.Kind {
+	return where(v.store.Operations, v.canCall)
+}
+
+func (v view) canCall(k model.Kind) bool {
+	byKey := v.store.Contract.ReleasesByKey
+	hasOwnClaim := v.stage != unclaimed && !v.isHanded
+	switch {
+	case k == model.Prune:
+		return v.store.Contract.Retention == model.UntilPruned
+	case byKey && v.stage == finished && (k == model.Release || k == model.Complete):
+		return false // a release by key is a worker's last call by key
+	case byKey && k == model.Release:
+		return hasOwnClaim // its handle may keep data for that call
+	case k == model.Complete:
+		return hasOwnClaim || !v.store.NeedsClaim
+	}
+	return v.stage != unclaimed || !k.Fenced()
+}
+
+// isUsual is true of one way to claim, one way to complete, and all other calls.
+func (v view) isUsual(k model.Kind) bool {
+	if completes(k) {
+		return k == (&planBuilder{Profile: *v.store}).finishing()
+	}
+	return k != model.BeginAs
+}
+
+// changes reports whether a call changes the record. A store may take an old record for a forgotten one.
+func (v view) changes(k model.Kind) bool {
+	switch {
+	case v.asks(k):
+		return v.isClaimable() || v.record == old
+	case k == model.Prune:
+		return v.record == old
+	case k == model.Replay:
+		return v.record == dead
+	}
+	return usesClaim(k) && v.isOwner && v.isWorking()
+}
+
+func (v view) isClaimable() bool {
+	return v.record == absent || v.record == expired || v.record == released
+}
+
+// isLegal reports whether a worker has a reason for this call. It does not know whether its claim still counts.
+func (v view) isLegal(k model.Kind) bool {
+	switch {
+	case v.asks(k):
+		return true
+	case k == model.Prune:
+		return v.record == old || v.store.Contract.PurgesFailed && (v.record == expired || v.record == released)
+	case k == model.Replay:
+		return v.record == dead
+	case k == model.Extend:
+		return v.stage == working
+	case k == model.Release:
+		return v.isWorking() || v.stage == completed
+	}
+	return usesClaim(k) && v.isWorking()
+}
+
+// after returns the view after a legal call. The worker does not go on after a claim that is refused.
+func (v view) after(k model.Kind) (_ view, goesOn bool) {
+	counts := v.isOwner && v.isWorking() // the call is not stale
+	switch {
+	case v.asks(k) && !v.isClaimable():
+		return v, false
+	case k == v.store.OneCall:
+		v.record = done
+	case k.Claims():
+		v.record, v.holder = held, holder{stage: working, isOwner: true}
+	case k == model.Prune:
+		v.record, v.isOwner = absent, false
+	case k == model.Replay:
+		v.record = released
+	case k == model.Extend:
+		v.stage = extended
+		v.becomes(held, counts)
+	case k == model.Bury:
+		v.stage = finished
+		v.becomes(dead, counts)
+	case k == model.Release:
+		v.stage = finished
+		v.becomes(released, counts || v.store.Contract.ReleasesByKey && v.record == held)
+	default:
+		v.stage = completed
+		v.becomes(done, counts || k == model.Complete)
+	}
+	return v, true
+}
+
+func (v *view) becomes(r record, takesEffect bool) {
+	if takesEffect {
+		v.record = r
+	}
+}
+
+// longestSequence is enough for a whole delivery and the next claim: claim, complete, unlock, claim.
+const longestSequence = 4
+
+// sequence is the last call of a worker's sequence, with the longer sequences that go on from there.
+type sequence struct {
+	call          model.Kind
+	before, after view
+	longer        []sequence
+}
+
+// sequences lists each legal sequence of up to so many usual calls, as a tree.
+func (v view) sequences(calls int) (all []sequence) {
+	if calls == 0 {
+		return nil
+	}
+	for _, k := range where(v.calls(), v.isUsual, v.isLegal) {
+		next, goesOn := v.after(k)
+		s := sequence{call: k, before: v, after: next}
+		if goesOn {
+			s.longer = next.sequences(calls - 1)
+		}
+		all = append(all, s)
+	}
+	return all
+}
+
+// where returns the calls that meet all conditions.
+func where(calls []model.Kind, conditions ...func(model.Kind) bool) []model.Kind {
+	calls = slices.Clone(calls)
+	for _, is := range conditions {
+		calls = slices.DeleteFunc(calls, func(k model.Kind) bool { return !is(k) })
+	}
+	return calls
+}
