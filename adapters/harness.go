@@ -91,6 +91,8 @@ type Harness struct {
 	// in real time, and tests several namespaces meanwhile. With Advance it tests one namespace at a time, because the
 	// server has one clock. When the test begins, that clock must show the time of this machine; it keeps running.
 	Advance func(ctx context.Context, d time.Duration) error
+	// FakeClock returns the clock of a namespace. scenarios.InMemoryWithFakeClock sets it.
+	FakeClock func(namespace string) FakeClock
 	// Process lets workers run as processes of their own, if EFFECTONCE_WORKERS=process is set. It needs Upstream. If
 	// nil, workers are goroutines.
 	Process *Process

@@ -110,14 +110,15 @@ func (c Call) Replay(result []byte) {
 	}
 }
 
-// ApplyTx makes the message's effect in the store's transaction, in Inbox.Once or ByClaim.Complete. See [Message.ApplyTx].
+// ApplyTx makes the message's effect in the store's transaction, in Inbox.Once or in a completion. See [Message.ApplyTx].
 //
-// Plans let it return an error, before or after its write, as a handler does. The transaction stays usable. Hand that error to the
-// store. If the store's callback cannot fail, drop the error: the pass then lists handler faults as not checked.
+// Except in a completion by key, plans let it return an error, before or after its write, as a handler does. The transaction stays
+// usable. Hand that error to the store. If the store's callback cannot fail, drop the error: the pass then lists handler faults as not checked.
 func (c Call) ApplyTx(ctx context.Context, tx any) error { return c.effect.ApplyTx(ctx, tx) }
 
 // SQL is that effect as a statement, for a transaction that ApplyTx does not know.
 func (c Call) SQL() string { return c.effect.SQL() }
 
-// Apply is ApplyTx for a store in memory. The effect counts at once, unless Apply returns an error.
+// Apply is ApplyTx for a store in memory. The effect counts at once, unless Apply returns an error. A completion by key
+// cannot make it atomic, so the kit ignores it there, and the pass says so.
 func (c Call) Apply(ctx context.Context) error { return c.effect.Apply(ctx) }

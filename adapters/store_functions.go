@@ -62,7 +62,8 @@ type ByClaim[C any] struct {
 	// Complete makes the message DONE. It returns an error if another worker has taken the claim over. If it commits the effect,
 	// too, call [Call.ApplyTx] in its transaction.
 	Complete func(ctx context.Context, c Call, claim C) error
-	// CompleteByKey is Complete for a store that does not look at the claim. See [ByKey] for what that costs.
+	// CompleteByKey is Complete for a store that does not look at the claim. See [ByKey] for what that costs. If it calls
+	// [Call.ApplyTx], it must skip the effect of a message that is DONE.
 	CompleteByKey func(ctx context.Context, c Call) error
 	// Release gives the claim back, so that the message can be claimed at once.
 	Release func(ctx context.Context, c Call, claim C) error

@@ -76,6 +76,16 @@ func (h *handle) Infallible() string { return h.infallible }
 // Designs reports whether the store keeps results, and fingerprints.
 func (h *handle) Designs() (results, fingerprints bool) { return h.keepsResults, h.errMismatch != nil }
 
+// EffectByKey reports whether a completion by key commits the effect, or makes it where the kit cannot judge it.
+func (h *handle) EffectByKey() (commits, isIgnored bool) { return h.commitsByKey, h.ignoresEffect }
+
+// CommitByKey is Complete with an effect, which cannot fail.
+func (h *handle) CommitByKey(ctx context.Context, consumer, id string, now time.Time, e model.Effect) error {
+	c := h.call(ctx, consumer, id, now)
+	c.effect.effects = &offeredEffect{ledger: &h.space.ledger, effect: model.Applied{Consumer: consumer, MessageID: id, Effect: e}}
+	return h.completeByKey(ctx, c)
+}
+
 type carriedKey struct{}
 
 // Carrying returns the context for a call with these arguments.

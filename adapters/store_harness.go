@@ -80,18 +80,37 @@ func InMemory(open func() Store) Harness {
 	if open == nil {
 		return unusable(errors.New("InMemory needs a function that makes the store"))
 	}
+	return inMemory(open, nil)
+}
+
+// inMemory has one store for each namespace. Without clocks, the stores live in real time.
+func inMemory(open func() Store, clocks *Spaces[FakeClock]) Harness {
 	var stores sync.Map
-	p := &plug{open: func(env Env) (*functions, error) {
-		once, _ := stores.LoadOrStore(env.Namespace, sync.OnceValues(func() (*functions, error) { return functionsOf(open) }))
+	p := &plug{}
+	if clocks != nil {
+		p.FakeClock = clocks.Get
+	}
+	p.open = func(env Env) (*functions, error) {
+		once, _ := stores.LoadOrStore(env.Namespace, sync.OnceValues(func() (f *functions, err error) {
+			onClock(context.Background(), p.clockOf(env.Namespace), func(context.Context) { f, err = functionsOf(open) })
+			return f, err
+		}))
 		return once.(func() (*functions, error))()
-	}}
-	p.Drop = func(_ context.Context, namespace string) error {
+	}
+	p.Drop = func(ctx context.Context, namespace string) error {
+		var f *functions
 		if once, opened := stores.LoadAndDelete(namespace); opened {
-			if f, err := once.(func() (*functions, error))(); err == nil {
-				f.end()
-			}
+			f, _ = once.(func() (*functions, error))() // Open has returned the error
 		}
-		return nil
+		clock := p.clockOf(namespace)
+		if f != nil {
+			onClock(ctx, clock, func(context.Context) { f.end() })
+		}
+		if clock == nil {
+			return nil
+		}
+		clock.Stop(f)
+		return clocks.Drop(ctx, namespace)
 	}
 	return p.harness()
 }
@@ -114,8 +133,9 @@ func functionsOf(open func() Store) (_ *functions, err error) {
 	f, err := s.functions()
 	if err != nil {
 		f.end()
+		return nil, err
 	}
-	return f, err
+	return f, nil
 }
 
 // plug completes a harness for the functions of a store.
@@ -141,16 +161,20 @@ func (p *plug) harness() Harness {
 		spaces.Get(namespace).ledger.statement = p.statementIn(namespace)
 		return nil
 	})
-	open := func(env Env) (*handle, error) {
+	open := func(env Env) (storeOrInbox, error) {
 		f, err := p.open(env)
-		return &handle{f, &o.observed, spaces.Get(env.Namespace), p.prefixIn(env.Namespace), p.Upstream == ""}, err
+		opened := &handle{f, &o.observed, spaces.Get(env.Namespace), p.prefixIn(env.Namespace), p.Upstream == ""}
+		if clock := p.clockOf(env.Namespace); clock != nil {
+			return clockedHandle{opened, clock}, err
+		}
+		return opened, err
 	}
 	if o.isInbox {
 		h.OpenInbox = func(_ context.Context, env Env) (model.Inbox, error) { return orNil[model.Inbox](open(env)) }
 	} else {
 		h.Open = func(_ context.Context, env Env) (model.Store, error) { return orNil[model.Store](open(env)) }
 	}
-	if o.isInbox || o.commits {
+	if o.isInbox || o.commits || o.commitsByKey {
 		h.Effects = func(ctx context.Context, namespace string) (rows []model.Applied, err error) {
 			if p.rows != nil {
 				if rows, err = p.rows(ctx, namespace); err != nil {
@@ -161,6 +185,19 @@ func (p *plug) harness() Harness {
 		}
 	}
 	return h
+}
+
+type storeOrInbox interface {
+	model.Store
+	model.Inbox
+}
+
+// clockOf returns nil for a store in real time.
+func (p *plug) clockOf(namespace string) FakeClock {
+	if p.FakeClock == nil {
+		return nil
+	}
+	return p.FakeClock(namespace)
 }
 
 func orNil[S any](s S, err error) (none S, _ error) {
@@ -195,16 +232,26 @@ func (p *plug) observe() (_ *observer, err error) {
 		cancel()
 		ending, cancel := context.WithTimeout(context.Background(), observeTimeout)
 		defer cancel()
+		if clock := p.clockOf(namespace); err != nil && clock != nil && clock.IsStuck() {
+			return // the store could not be closed
+		}
 		err = cmp.Or(err, each(p.Drop)(ending, namespace))
 	}()
 	if err := each(p.Prepare)(ctx, namespace); err != nil {
 		return nil, err
 	}
-	f, err := p.open(Env{Alive: ctx, Namespace: namespace, Addr: p.Upstream})
+	open := func() (*functions, error) { return p.open(Env{Alive: ctx, Namespace: namespace, Addr: p.Upstream}) }
+	f, err := open()
 	if err != nil {
 		return nil, err
 	}
-	o := &observer{functions: f, ledger: &ledger{statement: p.statementIn(namespace)}, prefix: p.prefixIn(namespace)}
+	o := &observer{functions: f, ledger: &ledger{statement: p.statementIn(namespace)}, prefix: p.prefixIn(namespace), reopen: open, isInMemory: p.Upstream == ""}
+	o.table = func(name string) (Rows, error) {
+		if len(p.Data) != 1 || p.Data[0].Table == nil {
+			return Rows{}, errors.ErrUnsupported
+		}
+		return p.Data[0].Table(ctx, namespace, name)
+	}
 	if p.size != nil {
 		o.size = func() (map[string]int, error) { return p.size(ctx, namespace) }
 	}
@@ -215,6 +262,9 @@ func (p *plug) observe() (_ *observer, err error) {
 	o.facts.SharedNamespace = o.facts.SharedNamespace || o.prefix != "" && f.prune != nil
 	if p.Upstream != "" {
 		defer f.end()
+	}
+	if clock := p.clockOf(namespace); clock != nil {
+		return o, o.observeOn(ctx, clock)
 	}
 	return o, guarded(ctx, o.observe)
 }

@@ -13,9 +13,11 @@ import (
 // observed is what a few calls show about a store before the plans run. It holds only choices that harm no caller. If an answer
 // is wrong, the observation ends, and the plans report it.
 type observed struct {
-	facts        model.Contract
-	commits      bool // Complete makes the effect
-	keepsResults bool
+	facts         model.Contract
+	commits       bool // Complete makes the effect
+	commitsByKey  bool // CompleteByKey makes it in its transaction
+	ignoresEffect bool // CompleteByKey makes it outside of one
+	keepsResults  bool
 	// passesRealTime is for a store that may mix Call.Now with another clock. Both then agree.
 	passesRealTime bool
 	ages           bool // plans make the data older instead of waiting
@@ -34,7 +36,17 @@ type observer struct {
 	prefix   string
 	size     func() (map[string]int, error) // nil: the kit cannot read the store's data
 	age      func(by time.Duration) error   // nil: it cannot make them older
+	table    func(name string) (Rows, error)
+	reopen   func() (*functions, error) // returns another worker's store
 	messages int
+
+	isInMemory, hasFakeClock bool
+	hasNoClaim               bool // Begin only looks, so it grants a message that another worker holds
+}
+
+// skipsTime reports whether a long wait takes no real time.
+func (o *observer) skipsTime() bool {
+	return o.facts.Clock != model.ServerClock || o.ages || o.hasFakeClock
 }
 
 func (o *observer) observe(ctx context.Context) error {
@@ -45,7 +57,7 @@ func (o *observer) observe(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if sign != "" || o.facts.Clock == model.ServerClock {
+	if sign != "" || o.facts.Clock == model.ServerClock || o.hasFakeClock {
 		o.passesRealTime, o.facts.Clock = o.facts.Clock != model.ServerClock, model.ServerClock
 		if err := o.chooseTime(ctx, cmp.Or(sign, "Contract.Clock is the server's")); err != nil {
 			return err
@@ -60,7 +72,7 @@ func (o *observer) observe(ctx context.Context) error {
 	switch {
 	case o.forever && o.facts.Cap == 0:
 		o.gaps = append(o.gaps, "Forever: a store that keeps each DONE message grows without limit")
-	case o.size == nil || o.forever || o.facts.Clock == model.ServerClock && o.ttl > longestRealTTL && !o.ages || o.observeGrowth(ctx) != nil:
+	case o.size == nil || o.forever || o.ttl > longestRealTTL && !o.skipsTime() || o.observeGrowth(ctx) != nil:
 		o.gaps = append(o.gaps, "the store's size: data that no answer shows, such as an index of all keys, may grow for ever")
 	default:
 		o.gaps = append(o.gaps, "the store's size after failures, and inside a value or a key with a TTL")
@@ -143,6 +155,9 @@ func (o *observer) live(ctx context.Context, c Call) (sign otherClock, err error
 		if err := o.askForHeld(ctx, c); err != nil {
 			return "", err
 		}
+		if err := o.checkLease(c.used); err != nil {
+			return "", err
+		}
 		if c.now = later; !o.facts.NoLease {
 			next, granted, _, _ := o.ask(ctx, c)
 			if !granted && o.lease > longestRealLease && c.used.now.Load() { // the plans show a lease of the wrong length
@@ -185,7 +200,9 @@ func (o *observer) askForHeld(outer context.Context, c Call) error {
 	ctx, cancel := context.WithTimeout(outer, heldTimeout)
 	defer cancel()
 	asked := time.Now()
-	switch _, _, _, err := o.ask(ctx, c); {
+	_, granted, _, err := o.ask(ctx, c)
+	o.hasNoClaim = granted
+	switch {
 	case ctx.Err() == nil && time.Since(asked) > longestPoll && o.lease > longestRealLease && !c.used.now.Load() && o.pollsAgain(outer):
 		return fmt.Errorf("%s waits for seconds while another worker holds the message, and plans have thousands of such calls: "+
 			"give the store under test a wait of some milliseconds, or none", o.first())
@@ -243,7 +260,7 @@ func (o *observer) observePurge(ctx context.Context) {
 	if claim, granted, _, _ := o.ask(ctx, released); granted && o.release != nil {
 		_ = o.release(ctx, released, claim, 0)
 	}
-	if o.facts.Clock == model.ServerClock && (abandoned.lease <= longestRealLease || o.ages) {
+	if o.facts.Clock == model.ServerClock && (abandoned.lease <= longestRealLease || o.skipsTime()) {
 		o.pass(abandoned.lease + o.facts.Precision + shortestRealTime/2)
 	}
 	removed, _ := o.prune(ctx, time.Now())
@@ -257,13 +274,32 @@ func (o *observer) checkArguments(used *usedArguments, effect *offeredEffect) er
 		return fmt.Errorf("%s must pass Call.Key to the store, or both Call.Consumer and Call.ID", o.first())
 	case o.isInbox && !effect.taken.Load():
 		return fmt.Errorf("%s made no effect: call Call.ApplyTx in its transaction, or Call.Apply in memory", o.first())
-	case !used.lease.Load() && o.lease == 0 && !o.facts.NoLease:
-		return fmt.Errorf("%s does not pass Call.Lease to the store: set %s.Lease to the store's own lease. "+
-			"If a claim never ends, a worker that crashes blocks its message for ever; Contract.NoLease states that, and needs the risk CrashBlocksMessage", o.first(), o.name)
 	case used.result.Load() && !o.isOneCall():
 		return fmt.Errorf("%s uses Call.Result, which exists only in Complete", o.first())
 	}
 	return nil
+}
+
+// checkLease asks for no lease if the store has no claim. The plans report that.
+func (o *observer) checkLease(used *usedArguments) error {
+	if used.lease.Load() || o.lease > 0 || o.facts.NoLease || o.hasNoClaim {
+		return nil
+	}
+	return fmt.Errorf("%s does not pass Call.Lease to the store: set %s.Lease to the store's own lease. "+
+		"If a claim never ends, a worker that crashes blocks its message for ever; Contract.NoLease states that, and needs the risk CrashBlocksMessage", o.first(), o.name)
+}
+
+// completesByKey makes that call, and notes what it does with the effect.
+func (o *observer) completesByKey(ctx context.Context, c Call) bool {
+	effect := &offeredEffect{ledger: o.ledger}
+	c.effect.effects = effect
+	outside := len(o.ledger.applied)
+	err := o.completeByKey(ctx, c)
+	if effect.taken.Load() {
+		o.ignoresEffect = len(o.ledger.applied) > outside
+		o.commitsByKey = !o.ignoresEffect
+	}
+	return err == nil
 }
 
 // observeCompletion reports whether the owner could complete its message.
@@ -271,10 +307,10 @@ func (o *observer) observeCompletion(ctx context.Context, c Call, claim any) boo
 	if o.completeByKey != nil {
 		missing := o.newCall()
 		missing.now = c.now
-		o.facts.AcceptsMissing = o.facts.AcceptsMissing || o.completeByKey(ctx, missing) == nil
+		o.facts.AcceptsMissing = o.facts.AcceptsMissing || o.completesByKey(ctx, missing)
 	}
 	if o.complete == nil {
-		return o.completeByKey(ctx, c) == nil
+		return o.completesByKey(ctx, c)
 	}
 	effect := &offeredEffect{ledger: o.ledger}
 	c.effect.effects = effect

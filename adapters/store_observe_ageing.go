@@ -18,6 +18,9 @@ const farthestAgeing = 90 * 24 * time.Hour
 
 // chooseTime decides how time passes for a store that does not go by Call.Now.
 func (o *observer) chooseTime(ctx context.Context, sign otherClock) error {
+	if o.hasFakeClock {
+		return o.chooseFakeTime(ctx)
+	}
 	// With whole seconds, even the shortest times take many minutes, and ageing loses no precision.
 	slowLease := o.lease > longestRealLease || o.lease > 0 && o.facts.Precision >= time.Second
 	if o.age != nil && (slowLease || o.ttl > longestRealTTL) {
@@ -31,13 +34,21 @@ func (o *observer) chooseTime(ctx context.Context, sign otherClock) error {
 	if o.ages {
 		o.gaps = append(o.gaps, "times outside the server's values, as in a worker's memory or a key's name, which ageing does not move")
 	}
-	o.agesLeases = o.ages && (slowLease || o.facts.NoLease)
+	o.agesLeases = o.ages && (slowLease || o.facts.NoLease || o.hasNoClaim && o.lease == 0)
 	if !o.agesLeases {
-		return o.validateRealTime(sign)
+		return o.offerFakeClock(o.validateRealTime(sign))
 	}
 	o.facts.Precision = max(o.facts.Precision, time.Second)
 	o.gaps = append(o.gaps, "an error of up to two seconds in a lease, a release or a TTL, because data ages by whole seconds")
 	return nil
+}
+
+// offerFakeClock names the easier way out for a store in memory.
+func (o *observer) offerFakeClock(err error) error {
+	if err == nil || !o.isInMemory {
+		return err
+	}
+	return fmt.Errorf("%w.\nIf the store reads time.Now, keep its times, and replace scenarios.InMemory( with scenarios.InMemoryWithFakeClock(t,", err)
 }
 
 // pass lets so much time pass on the server.

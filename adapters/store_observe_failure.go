@@ -97,7 +97,7 @@ func (o *observer) isHeldBack(ctx context.Context, c Call) bool {
 		return false
 	}
 	latest := facts.Redelivery
-	if inRealTime && !o.ages {
+	if inRealTime && !o.ages && !o.hasFakeClock {
 		latest = min(latest, longestRealLease)
 	}
 	granted, _ = askAfter(latest)

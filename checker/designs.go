@@ -21,7 +21,7 @@ func brokenDesign(rules *model.Rules, found *violation) (id model.InvariantID, w
 	case e.Others > 0 && rules.Cap > 0:
 		return model.RememberedInWindow, fmt.Sprintf("only %d other messages had come since, and Cap is %d", e.Others, rules.Cap)
 	case e.Others > 0:
-		return model.RememberedInWindow, fmt.Sprintf("only %d other messages had come since: the full store forgot all at once", e.Others)
+		return model.RememberedInWindow, fmt.Sprintf("only %d other messages had come since", e.Others)
 	case len(found.before) == 0:
 	case e.Answer.State == model.Mismatch && samePayload:
 		return model.TypedAnswers, "the payload is that of the record's claim"

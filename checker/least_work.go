@@ -127,8 +127,12 @@ func (r *Report) awaitedTTL() []Shortfall {
 	if r.Scope.TTLAbove == "" {
 		return nil
 	}
-	return lacks("no plan saw a DONE record last until its TTL and end there, because the plans' time does not move that TTL: "+
-		"give the store under test a TTL of at most %s", r.Scope.TTLAbove)
+	const unseen = "no plan saw a DONE record last until its TTL and end there, because the plans' time does not move that TTL: " +
+		"give the store under test a TTL of at most %s"
+	if r.Scope.InProcess && r.Scope.NamesFunctions {
+		return lacks(unseen+", or replace scenarios.InMemory( with scenarios.InMemoryWithFakeClock(t,", r.Scope.TTLAbove)
+	}
+	return lacks(unseen, r.Scope.TTLAbove)
 }
 
 func (r *Report) tookOverInWindow() []Shortfall {

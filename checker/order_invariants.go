@@ -194,6 +194,7 @@ func (j *Judge) maybeLostInCrash(found *violation) bool {
 // hasOverlappingClaim reports whether the store granted another claim of the same message while it granted this one.
 func (j *Judge) hasOverlappingClaim(e *model.Event) bool {
 	return e.Granted() && slices.ContainsFunc(j.events, func(o model.Event) bool {
-		return o.ID != e.ID && o.Key == e.Key && o.Granted() && overlap(&o, e)
+		usesClaim := o.Granted() || completes(o.Kind) && o.Answer.Outcome == model.OK
+		return o.ID != e.ID && o.Key == e.Key && usesClaim && overlap(&o, e)
 	})
 }

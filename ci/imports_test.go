@@ -120,8 +120,9 @@ func importRules() []importRule {
 		{"scenarios/internal/store/generate", append(engine("plan", "target"), "pgregory.net/rapid")},
 		{"scenarios/internal/store/handwritten", engine("checker", "plan", "target", "generate")},
 		{"scenarios/internal/store/worker", append(engine("callsite", "secrets", "adapters", "goexit", "timeout", "plan", "target"), "golang.org/x/sys/unix")},
-		{"scenarios/internal/store/sandbox", engine("adapters/namespaces", "secrets", "chaos/proxy", "goexit", "runfolder", "timeout", "plan", "target", "worker")},
+		{"scenarios/internal/store/sandbox", engine("adapters", "adapters/namespaces", "secrets", "chaos/proxy", "goexit", "runfolder", "timeout", "plan", "target", "worker")},
 		{"scenarios/internal/store/flood", engine()},
+		{"scenarios/internal/store/fakeclock", nil},
 		{"scenarios/internal/store/run", engine("callsite", "statement", "flood", "secrets", "adapters", "instance", "search", "chaos/proxy", "checker", "goexit", "timeout", "plan", "target", "worker", "sandbox")},
 		{"scenarios/internal/store/chaostier", engine("chaos/...", "goexit", "timeout", "plan", "worker", "sandbox", "run")},
 		{"scenarios/internal/engine/shrink", engine("plan")},
@@ -140,7 +141,7 @@ func importRules() []importRule {
 		{"scenarios/internal/delivery/handlertest", append(engine("activity", "statement", "solo", "envelope", "scenarios/internal/database/ageing", "instance", "search", "observe", "adapters", "chaos/proxy", "checker", "goexit", "timeout", "plan", "playscenes", "rig", "config"), errgroup, "pgregory.net/rapid")},
 		{"scenarios/internal/delivery/looptest", append(engine("statement", "handlertest", "solo", "envelope", "adapters", "chaos/proxy", "checker", "instance", "observe", "goexit", "timeout", "plan", "playscenes", "rig", "config"), errgroup, "pgregory.net/rapid")},
 		{"scenarios/internal/delivery/relaytest", append(engine("adapters", "chaos/proxy", "checker", "envelope", "instance", "observe", "goexit", "timeout", "plan", "playscenes", "rig", "config"), "pgregory.net/rapid")},
-		{"scenarios", engine("model/textfile", "adapters/testrun", "activity", "playscenes", "interference", "relaytest", "chaos/proxy", "checker/inputfile", "secrets", "adapters", "checker", "goexit", "plan", "target", "worker", "config", "campaign", "report", "experiment", "handlertest", "looptest", "selfcheck")},
+		{"scenarios", engine("model/textfile", "adapters/testrun", "activity", "playscenes", "interference", "relaytest", "chaos/proxy", "checker/inputfile", "secrets", "adapters", "checker", "goexit", "plan", "target", "worker", "config", "campaign", "report", "experiment", "handlertest", "looptest", "selfcheck", "fakeclock")},
 
 		// Tests of a handler, one package for each server.
 		{"scenarios/internal/database/...", own("model/textfile")},

@@ -70,6 +70,9 @@ func (p *parser) invocation(sh shape, o *Operation) error {
 	if o.Kind == Complete || o.Kind == CompleteClaim || o.Kind == CommitEffect {
 		known["result"] = func(s string) error { o.HasResult = true; return quoted(&o.Result)(s) }
 	}
+	if o.Kind == Complete { // it has an effect only if the store commits by key
+		known["effect"], known["account"], known["amount"] = quoted(&o.Effect.ID), quoted(&o.Effect.Account), moment(&o.Effect.Amount)
+	}
 	required := []string{"call"}
 	add := func(wanted bool, name string, set func(string) error) {
 		if wanted {

@@ -132,7 +132,7 @@ func (p *printer) operation(o *Operation) {
 	p.field(o.Payload != 0, "payload", strconv.Itoa(o.Payload))
 	p.field(o.Others != 0, "others", strconv.Itoa(o.Others))
 	p.field(sh.guard, "guard", quote(string(o.Guard)))
-	if sh.effect {
+	if sh.effect || o.Kind == Complete && o.Effect.ID != "" {
 		p.field(true, "effect", quote(o.Effect.ID))
 		p.field(true, "account", quote(o.Effect.Account))
 		p.field(true, "amount", strconv.FormatInt(o.Effect.Amount, 10))

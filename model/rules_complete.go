@@ -6,20 +6,20 @@ func (m *moves) complete(s KeyState) {
 	answered := m.e.Answer.Outcome == OK
 	switch s.State {
 	case Absent:
-		m.move(m.failed(), s)
+		m.stay(m.failed(), s)
 		if m.AcceptsMissing && !s.claimVanished || m.excuses(TypedAnswers) { // a late owner would take nil for DONE
-			m.move(answered, s)
+			m.stay(answered, s)
 		}
 		if m.AcceptsMissing {
-			m.move(answered, KeyState{Token: s.Token, claimed: m.when, Payload: m.e.Payload}.born(m.e).done(m, 0))
+			m.commit(answered, KeyState{Token: s.Token, claimed: m.when, Payload: m.e.Payload}.born(m.e).done(m, 0))
 		}
 	case Processing:
 		owner := s.Handle != 0 && s.Handle == m.e.Handle && !s.Released && !m.e.Disputed
 		must := owner && (m.NoLease || m.passed(m.when, s.lease) == no)
 		m.finish(s, s.done(m, 0), must)
 	case Done:
-		m.finish(s, s, false)
-		m.finish(s.renewed(m), s.renewed(m), false)
+		m.stay(true, s)
+		m.stay(true, s.renewed(m))
 		m.overwriteResult(s)
 	default: // DEAD: a call that names no claim may complete it
 		m.finish(s, s, false)

@@ -18,7 +18,7 @@ func (m *moves) riskyMoves(s KeyState) {
 		m.removeByKey(s, true)
 	case answered && (kind == Complete || kind == CompleteClaim || kind == CompleteResult):
 		if m.Accepts(LateWorker) && m.mayBeLate(s) && m.mayDropCompletion(s) {
-			m.next = append(m.next, s)
+			m.stay(true, s)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package scenarios
 
 import (
 	"context"
+	"testing"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
@@ -9,6 +10,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/handlertest"
 	"github.com/effectonce/effectonce/scenarios/internal/experiment"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/fakeclock"
 )
 
 // Database is a server with your schema. DB is what one worker gets of it, such as a *sql.DB. The packages pgtest, mariadbtest
@@ -108,6 +110,16 @@ func InProcess(open func() Handler) Harness {
 // InMemory makes a [Harness] for a store in the test's process. open makes a new, empty store, and names its functions in a
 // [ByKey], a [ByClaim] or an [Inbox]. See [adapters.InMemory].
 func InMemory(open func() Store) Harness { return adapters.InMemory(open) }
+
+// InMemoryWithFakeClock is [InMemory] for a store that reads time.Now. Each store lives in a testing/synctest bubble, where hours
+// pass at once. So it keeps the lease and the TTL of production.
+//
+// open has to make every channel, context and goroutine of the store. The use of a bubble's channel from outside is a fatal error,
+// and a clock goroutine of a whole package does not follow the fake clock.
+func InMemoryWithFakeClock(t *testing.T, open func() Store) Harness {
+	t.Context().Done() // a context makes its channel at the first use, which must not be in a bubble
+	return adapters.InMemoryOn(func() adapters.FakeClock { return fakeclock.Start(t) }, open)
+}
 
 // Must returns v. It panics on an error, and the test of a handler then reports that error. It keeps the function that opens
 // a handler short.

@@ -15,6 +15,9 @@ func (s *Step) mixInto(h uint64) uint64 {
 	if s.Cancelled {
 		cancelled = 1
 	}
+	if s.TimedOut {
+		h = HashText(h, "timed out")
+	}
 	if s.Shared {
 		h = HashText(h, "shared")
 	}

@@ -100,8 +100,8 @@ type Step struct {
 	Lockstep bool
 	// Shared says that the delivery runs in the process of worker 1, through the same handler and pool.
 	Shared bool
-	// Cancelled says that the call's context ended before the call.
-	Cancelled bool
+	// Cancelled says that the call's context ended before the call. With TimedOut, its deadline has ended it.
+	Cancelled, TimedOut bool
 
 	Point         Point // where in the handling of a delivery the fault happens
 	Round, Rounds int   // in which round a fault begins, and how many rounds it lasts; loop tier: how many deliveries fail

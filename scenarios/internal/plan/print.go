@@ -81,7 +81,7 @@ func stepFields(s *Step) []stepField {
 		faultField(&s.Fault), numberField("request", &s.Request), numberField("commands", &s.Commands),
 		numberField("statement", &s.Statement),
 		numberField("held", &s.Held), {"sent", func() string { return s.Sent.String() }, s.Sent.parse},
-		flagField("context", &s.Cancelled, "cancelled"),
+		flagField("context", &s.Cancelled, "cancelled"), flagField("deadline", &s.TimedOut, "passed"),
 		flagField("run", &s.Stepwise, "stepwise"), flagField("pace", &s.Lockstep, "lockstep"), flagField("process", &s.Shared, "shared"),
 		flagField("skips", &s.SkipsIncidental, "incidental"),
 		textField("point", &s.Point, allPoints),

@@ -11,7 +11,7 @@ import (
 
 // Summary is the text of a passed test, for a reviewer. The page has the bounds of the search, the measurements and all gaps.
 func Summary(r *checker.Report) string {
-	lines := slices.Concat([]string{headline(r)}, whyPartial(r), effectCount(r), survived(r), outOfReach(r), allowed(r), worthAdding(r))
+	lines := slices.Concat([]string{headline(r)}, whyPartial(r), effectCount(r), survived(r), outOfReach(r), caveats(r), allowed(r), worthAdding(r))
 	lines = append(lines, pointToPage(r))
 	for i, line := range lines {
 		lines[i] = strings.ReplaceAll(line, "\n", " ") // a doubt can quote an error
@@ -59,6 +59,17 @@ func whyPartial(r *checker.Report) []string {
 }
 
 func needsTime(s checker.Shortfall) bool { return s.Tier != "" }
+
+// caveats are the observations about a store that narrow what its pass proves.
+func caveats(r *checker.Report) (lines []string) {
+	for _, line := range r.Observed {
+		topic, _, _ := strings.Cut(line, ": ")
+		if !r.OfHandler() && slices.Contains([]string{"time", "ignored", "payloads"}, topic) {
+			lines = append(lines, line)
+		}
+	}
+	return lines
+}
 
 // allowed has a line for each accepted risk and each waiver, and one for late workers that the contract allows.
 func allowed(r *checker.Report) (lines []string) {

@@ -35,6 +35,7 @@ type Campaign struct {
 	expired []model.Waiver  // waivers that no longer count
 	spoiled bool            // see Again
 	outside outside         // known once a plan has failed
+	blocked *blockedMessage // nil: the campaign has not assumed that risk
 
 	reusesSessions bool // see confirmOnFreshSessions
 
@@ -72,6 +73,9 @@ func New(ctx context.Context, t target.Target, c *config.Config) (*Campaign, err
 	if err := g.checkClasses(); err != nil {
 		return nil, err
 	}
+	if g.found.Grows != "" {
+		g.say("the pass will be partial, because " + g.found.Grows + " grows for ever")
+	}
 	if err := g.measureCalls(ctx); err != nil {
 		return nil, err
 	}
@@ -102,7 +106,10 @@ func withoutExpiredWaivers(t target.Target, now time.Time) (target.Target, []mod
 func (g *Campaign) Run(ctx context.Context) (*Totals, error) {
 	g.progress.store, g.progress.started = g.Target.Name, time.Now()
 	defer g.progress.report(ctx, g.Config, g.Config.LongRun())()
-	total, err := g.runFromStart(ctx, g.worksOnReusedSessions(ctx))
+	total, err := newTotals(), g.findBlockedMessage(ctx)
+	if err == nil {
+		total, err = g.runFromStart(ctx, g.worksOnReusedSessions(ctx))
+	}
 	if err == nil {
 		total, err = g.confirmOnFreshSessions(ctx, total)
 	}

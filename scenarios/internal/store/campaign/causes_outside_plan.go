@@ -77,14 +77,11 @@ func (g *Campaign) orWarmUpPrune(ctx context.Context, s *diagnose.Shrinker, f *d
 
 // harnessHint names a mistake of the harness that would give the same history. It is empty if there is none.
 func (g *Campaign) harnessHint(h *model.History, r *checker.Reason) string {
-	var shown []model.Operation
-	for _, id := range r.Operations {
-		shown = append(shown, h.Operations[id-1])
-	}
+	shown := shownOperations(h, r)
 	switch {
 	case g.outside.separate && slices.ContainsFunc(shown, func(o model.Operation) bool { return o.Handle != shown[0].Handle }):
 		return "Two workers do not see each other's records. If this is so only in the test, let Open return one store for each Env.Namespace, as scenarios.Shared does."
-	case g.found.NeedsClaim && !h.Contract.ClaimIsMark && grantsTwiceInARow(shown):
+	case g.hasNoClaim(shown):
 		return "The store has no claim: it asks first and marks after the work, so each duplicate that comes during the work has its effect, too."
 	case g.found.NeedsClaim && r.Invariant == model.SurvivesRestart:
 		return "An UNLOGGED table or a commit without a flush does that. If you accept it, set Contract.LosesOnCrash."
@@ -102,12 +99,27 @@ func (g *Campaign) harnessHint(h *model.History, r *checker.Reason) string {
 	return checker.ContractHint(h, time.Now())
 }
 
+func shownOperations(h *model.History, r *checker.Reason) (shown []model.Operation) {
+	for _, id := range r.Operations {
+		shown = append(shown, h.Operations[id-1])
+	}
+	return shown
+}
+
+// hasNoClaim reports whether a failure shows a store that asks, works, and then marks.
+func (g *Campaign) hasNoClaim(shown []model.Operation) bool {
+	return g.found.NeedsClaim && !g.Target.Contract.ClaimIsMark && !g.outside.separate && grantsTwiceInARow(shown)
+}
+
 // grantsTwiceInARow reports whether a new message was granted to two calls that neither raced nor waited.
 func grantsTwiceInARow(shown []model.Operation) bool {
 	if len(shown) < 2 {
 		return false
 	}
 	a, b := &shown[0], &shown[1]
+	if len(shown) > 2 && shown[2].Call < b.Return {
+		return false // the second call has raced with a later one
+	}
 	isPlain := a.Key == b.Key && a.Payload == b.Payload && a.Fault == 0 && b.Fault == 0 && b.ID == 2 && a.Return < b.Call
 	return isPlain && a.Granted() && b.Granted() && b.Now.Sub(a.Now) < min(a.Lease/4, model.DefaultClockError)
 }

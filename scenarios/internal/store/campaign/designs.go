@@ -5,10 +5,11 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
 )
 
 // addDesigns says what the run has taken from the functions of a store, where no fact or interface shows it.
-func (g *Campaign) addDesigns(r *checker.Report) {
+func (g *Campaign) addDesigns(r *checker.Report, t *Totals) {
 	p := g.Planner.Profile
 	r.Missing = slices.DeleteFunc(r.Missing, func(name string) bool {
 		needsHarness := p.NeedsClaim && slices.Contains([]string{"DeadLetterer", "Reader", "Rebeginner"}, name)
@@ -25,7 +26,35 @@ func (g *Campaign) addDesigns(r *checker.Report) {
 		lines = append(lines, fmt.Sprintf("window: a message is remembered for %v less the time since its first claim, and that end may take a live claim", p.Contract.Window))
 	}
 	if p.Ages {
-		lines = append(lines, "time: the kit aged the server's data instead of waiting")
+		lines = append(lines, "time: the kit aged the server's data instead of waiting. It moved no time in the name of a key, so it would miss a day in the key")
+	}
+	if g.Target.FakeClock != nil {
+		lines = append(lines, "time: the store ran on a fake clock, which crossed midnight in UTC")
+	}
+	if p.CommitsByKey {
+		lines = append(lines, "effects by key: each plan outside the chaos tier has counted the effects that the completion commits")
+	}
+	if p.IgnoresEffect {
+		lines = append(lines, "ignored: the effect that the completion by key makes with Call.Apply, because no transaction joins it to DONE")
+	}
+	if t.tally.tookOverOtherPayload {
+		lines = append(lines, "payloads: the store lets another payload take over an abandoned claim")
 	}
 	r.Observed = append(lines, r.Observed...)
+}
+
+// takesOverOtherPayload reports whether a claim was granted right after one with another payload, which no call had ended.
+func takesOverOtherPayload(h *model.History) bool {
+	latest := map[model.Key]*model.Operation{} // the last call that may have changed the record
+	for i := range h.Operations {
+		o := &h.Operations[i]
+		if o.Payload == 0 || o.Kind.Claims() && !o.Granted() {
+			continue
+		}
+		if before := latest[o.Key]; before != nil && before.Granted() && o.Granted() && before.Payload != o.Payload {
+			return true
+		}
+		latest[o.Key] = o
+	}
+	return false
 }

@@ -53,7 +53,7 @@ func (g *Campaign) report(t *Totals) checker.Report {
 	if r.Search, r.Observed = t.search, t.observed; t.search != nil && search.Gap(t.search) != "" {
 		r.Gaps = append(r.Gaps, search.Gap(t.search))
 	}
-	g.addDesigns(&r)
+	g.addDesigns(&r, t)
 	r.Overtakings = t.overtakings
 	r.Scope, r.Lockstep, r.RandomPlans = g.scope(), t.lockstep, t.tally.DistinctByTier()
 	if g.Target.OpenConsumer != nil && g.Target.Upstream == "" && !g.Server.Asked.Alive.Load() {
@@ -95,6 +95,9 @@ func (g *Campaign) reportFailure(t *Totals, f *diagnose.Failure) checker.Report 
 		if hint := judge.MissingFacts(f.Result.History, &r.Reasons[i]); hint != "" {
 			r.Reasons[i].Sentence += " " + hint
 		}
+	}
+	if cause := f.Result.Flood.Cause(); cause != "" && len(r.Reasons) > 0 {
+		r.Reasons[0].Sentence += " " + cause
 	}
 	if len(r.Reasons) > 0 {
 		if hint := g.harnessHint(f.Result.History, &r.Reasons[0]); hint != "" {

@@ -34,24 +34,48 @@ type finding struct {
 
 // Report shrinks a failing plan, goes on past it, and reports.
 func (g *Campaign) Report(ctx context.Context, t *Totals) (checker.Report, error) {
+	r, err := g.reportFindings(ctx, t)
+	if err != nil {
+		return r, err
+	}
+	return g.withBlockedMessage(r, t), nil
+}
+
+func (g *Campaign) reportFindings(ctx context.Context, t *Totals) (checker.Report, error) {
 	first, err := g.diagnose(ctx, t)
 	if err == nil && first.doubtsAgeing && g.Target.WithoutAgeing().ValidateWaits() == nil {
 		return g.reportWithoutAgeing(ctx, first.report.Limit)
 	}
-	if err != nil || first.beyond == nil {
+	if err != nil || t.failure == nil {
 		return first.report, err
+	}
+	if first.beyond == nil {
+		first.report.AfterFindings = "The run stopped there, so the store may have further bugs."
+		return first.report, nil
 	}
 	if g.Found != nil && first.report.Verdict == checker.Violated {
 		g.Found(withFindings([]finding{first}, ""))
 	}
-	all, rest := g.goOn(ctx, first)
-	r := withFindings(all, secrets.Hide(rest))
+	var assumed []string
+	all, rest := g.goOn(ctx, first, &assumed)
+	r := withFindings(all, secrets.Hide(rest+unlistedLines(assumed, all)))
 	r.Facts, r.Accepted = first.report.Facts, first.report.Accepted // what the test states, and not what the run has assumed
 	return r, nil
 }
 
-// goOn returns all findings, and a sentence about the rest of the run.
-func (g *Campaign) goOn(ctx context.Context, last finding) (all []finding, rest string) {
+// unlistedLines names what the run has assumed for a finding that turned out to have the cause of another one.
+func unlistedLines(assumed []string, all []finding) string {
+	for _, f := range all {
+		assumed = slices.DeleteFunc(assumed, func(line string) bool { return slices.Contains(f.Lines, line) })
+	}
+	if len(assumed) == 0 {
+		return ""
+	}
+	return "\nOn its way, the run has assumed these lines, which did not explain the failure:\n      " + strings.Join(assumed, "\n      ")
+}
+
+// goOn returns all findings, and a sentence about the rest of the run. It adds the lines under which it goes on to assumed.
+func (g *Campaign) goOn(ctx context.Context, last finding, assumed *[]string) (all []finding, rest string) {
 	all = []finding{last}
 	left := g.onDemandLonger(g.budget())
 	for last.beyond != nil {
@@ -59,6 +83,7 @@ func (g *Campaign) goOn(ctx context.Context, last finding) (all []finding, rest 
 			return all, fmt.Sprintf("The run stopped at %d findings.", mostFindings)
 		}
 		g.announce(last)
+		*assumed = append(*assumed, last.Lines...)
 		next, started := g.with(*last.beyond), time.Now()
 		next.progress.violations.Store(int64(len(all)))
 		limited, cancel := context.WithTimeout(ctx, left)
@@ -113,14 +138,18 @@ func withFinding(all []finding, f finding) []finding {
 }
 
 func (g *Campaign) announce(f finding) {
-	if g.Config.Progress == nil {
-		return
-	}
 	what := f.report.Limit
 	if len(f.report.Reasons) > 0 {
 		what = string(f.Invariant) + ": " + f.report.Reasons[0].Sentence
 	}
-	g.Config.Progress(fmt.Sprintf("%s: the run goes on after this finding: %s", g.Target.Name, what))
+	g.say("the run goes on after this finding: " + what)
+}
+
+// say shows a line while the test runs.
+func (g *Campaign) say(line string) {
+	if g.Config.Progress != nil {
+		g.Config.Progress(g.Target.Name + ": " + line)
+	}
 }
 
 // with returns a new campaign for the same store.
@@ -187,7 +216,8 @@ func (g *Campaign) classify(f *diagnose.Failure) (found finding) {
 	case g.Config.StopsAtFirst:
 		return found
 	case f.Result.Chaos.Blocked:
-		return g.blockedForEver()
+		found.Finding, found.beyond = g.blockedFinding(), new(g.Target.Accepting(assumedRisk(model.CrashBlocksMessage)))
+		return found
 	case reason == nil:
 		return found
 	case f.Result.Flood.IsWrong:
@@ -195,6 +225,8 @@ func (g *Campaign) classify(f *diagnose.Failure) (found finding) {
 		return found
 	case g.mayBeCap(f):
 		return g.offerCap(reason.Invariant)
+	case g.hasNoClaim(shownOperations(h, reason)):
+		return g.withoutClaim(reason.Invariant)
 	}
 	var stated model.Contract
 	found.Finding, stated = checker.KnownLimit(h)
@@ -213,11 +245,13 @@ func (g *Campaign) classify(f *diagnose.Failure) (found finding) {
 	return found
 }
 
-func (g *Campaign) blockedForEver() (found finding) {
-	found.Needs = "This needs a worker that crashes or fails after its claim."
-	found.Fix = "Give claims a lease, or record the message together with its effect. If a message may be lost then, accept the risk:"
-	found.Lines = []string{`scenarios.Accept(scenarios.CrashBlocksMessage, "why that is so")`}
-	found.beyond = new(g.Target.Accepting(model.Acceptance{Risk: model.CrashBlocksMessage, Reason: "assumed after an earlier finding"}))
+// withoutClaim goes on with one worker at a time.
+func (g *Campaign) withoutClaim(id model.InvariantID) (found finding) {
+	found.Invariant, found.call = id, model.Begin
+	found.Needs = "This needs only a duplicate that comes while the first worker is at work."
+	found.Fix = "Let Begin write a claim in the request that checks for one, as SET NX or INSERT ON CONFLICT does."
+	found.beyond = new(g.Target)
+	found.beyond.LeftOut = append(slices.Clip(g.Target.LeftOut), secondWorker())
 	return found
 }
 

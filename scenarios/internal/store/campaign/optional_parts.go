@@ -42,6 +42,26 @@ func optionalParts(c model.Contract) []target.Optional {
 	)
 }
 
+// secondWorker is what a store without claims has to do without.
+func secondWorker() target.Optional {
+	return target.Optional{Name: "a second worker at an unfinished message", InAllChaos: true, In: func(calls []*model.Operation) bool {
+		for i, claim := range calls {
+			if claim.Granted() && slices.ContainsFunc(calls[i+1:], func(next *model.Operation) bool { return meets(claim, next, calls) }) {
+				return true
+			}
+		}
+		return false
+	}}
+}
+
+// meets reports whether the next call asks for the message before the worker of the claim has completed or released it.
+func meets(claim, next *model.Operation, calls []*model.Operation) bool {
+	return next.Kind.Claims() && !slices.ContainsFunc(calls, func(end *model.Operation) bool {
+		endsClaim := (completes(end.Kind) || end.Kind == model.Release) && end.Answer.Outcome == model.OK
+		return endsClaim && end.Worker == claim.Worker && claim.Return < end.Call && end.Return < next.Call
+	})
+}
+
 func has(is func(*model.Operation) bool) func([]*model.Operation) bool {
 	return func(calls []*model.Operation) bool { return slices.ContainsFunc(calls, is) }
 }

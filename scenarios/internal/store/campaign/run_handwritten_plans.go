@@ -82,7 +82,7 @@ func (g *Campaign) runCase(ctx context.Context, b *sandbox.Sandbox, own *Totals,
 	started := time.Now()
 	judge.ByKey = c.Plan.Tier == plan.Chaos
 	judge.CheckTwice = len(c.Plan.Keys) <= mostKeysCheckedTwice
-	if c.Afresh {
+	if c.Afresh || g.Target.FakeClock != nil { // a new fake clock is about to cross midnight
 		b.Discard()
 	}
 	r, j, err := runAndJudge(ctx, b, c.Plan, c.Plan.OneLine, judge)

@@ -24,6 +24,8 @@ type tally struct {
 	matrix       map[cellID]*checker.MatrixCell
 	witnesses    map[model.Risk]*model.History
 	effectFailed bool // inside a call
+
+	tookOverOtherPayload bool
 }
 
 // newTally returns an empty tally.
@@ -51,6 +53,7 @@ func (t *tally) AddHandwritten(h *model.History, j *checker.Judgement) {
 	t.Counts.Add(j.Counts)
 	t.Effects.Add(j.Effects)
 	t.noteFailedEffect(h)
+	t.tookOverOtherPayload = t.tookOverOtherPayload || takesOverOtherPayload(h)
 	t.noteExcused(h, j)
 	for _, p := range j.FaultPlaces {
 		t.FaultsMet[p]++
@@ -77,6 +80,7 @@ func (t *tally) Add(u *tally) {
 	t.Counts.Add(u.Counts)
 	t.Effects.Add(u.Effects)
 	t.effectFailed = t.effectFailed || u.effectFailed
+	t.tookOverOtherPayload = t.tookOverOtherPayload || u.tookOverOtherPayload
 	addAll(t.reached, u.reached)
 	addAll(t.reachedByRun, u.reachedByRun)
 	addAll(t.toxicHits, u.toxicHits)

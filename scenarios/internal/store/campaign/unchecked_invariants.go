@@ -23,7 +23,8 @@ func (g *Campaign) uncheckedInvariants(measured checker.Counts) []checker.Unchec
 		}
 		ofHandlers := i.Kinds == nil
 		byTTL := i.ID == model.ForgottenAfterWindow && g.found.Lacks(model.Prune) && g.Target.Contract.Retention == model.ByItself
-		if !ofHandlers && !byTTL && !slices.ContainsFunc(i.Kinds, func(k model.Kind) bool { return slices.Contains(offered, k) }) {
+		byKey := g.found.CommitsByKey && slices.Contains(i.Kinds, model.ApplyOnce) // an invariant of effects
+		if !ofHandlers && !byTTL && !byKey && !slices.ContainsFunc(i.Kinds, func(k model.Kind) bool { return slices.Contains(offered, k) }) {
 			add(i.ID, g.Target.WhyUnchecked(i.Kinds, g.found.Plugged))
 		}
 	}

@@ -3,6 +3,7 @@ package chaostier
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -25,7 +26,8 @@ type chaosRun struct {
 	broker    *broker.Broker
 	consumers []*consumer
 	round     atomic.Int64
-	repaired  atomic.Bool // no fault is active any more
+	repaired  atomic.Bool  // no fault is active any more
+	granted   atomic.Int64 // the message of the latest claim, from 1; 0: there was none
 
 	mu            sync.Mutex
 	faults        map[plan.DeliveryID][]plan.Step
@@ -86,7 +88,7 @@ func Run(ctx context.Context, x *run.Execution) (*run.Result, error) {
 			return nil, errors.Join(err, c.repairAll(context.WithoutCancel(ctx)))
 		}
 	}
-	if err := c.repairAll(context.WithoutCancel(ctx)); err != nil {
+	if err := errors.Join(c.duplicateBeforeRepair(ctx, math.MaxInt64), c.repairAll(context.WithoutCancel(ctx))); err != nil {
 		return nil, err
 	}
 	if err := c.settleMessages(ctx); err != nil {
@@ -160,6 +162,9 @@ func (c *chaosRun) amountOf(key int) int64 {
 }
 
 func (c *chaosRun) takeRound(ctx context.Context) error {
+	if err := c.duplicateBeforeRepair(ctx, c.round.Load()); err != nil {
+		return err
+	}
 	if err := c.repairDue(ctx); err != nil {
 		return err
 	}

@@ -134,6 +134,7 @@ func (l *loop) handleClaimed(ctx context.Context, d *delivery) {
 		return
 	}
 	l.chaos.setClaimed(d.key, true)
+	l.chaos.granted.Store(int64(d.key))
 	if !l.reach(d, plan.AfterBegin) {
 		return
 	}

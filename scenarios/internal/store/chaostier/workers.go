@@ -40,9 +40,12 @@ func (c *chaosRun) dispatch(ctx context.Context, h *consumer) {
 	}
 	prunes := c.prunes(h.worker.Number)
 	batch := c.poll(h)
-	if len(batch) == 0 && !prunes {
-		return
+	if len(batch) > 0 || prunes {
+		c.start(ctx, h, batch, prunes)
 	}
+}
+
+func (c *chaosRun) start(ctx context.Context, h *consumer, batch []delivery, prunes bool) {
 	h.done = make(chan struct{})
 	l := &loop{chaos: c, consumer: h, done: h.done}
 	go goexit.Run(ctx, func() error {

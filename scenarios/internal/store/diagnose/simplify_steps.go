@@ -30,7 +30,7 @@ func simplerSteps() []func(*plan.Step) {
 			}
 		},
 		func(s *plan.Step) { s.Held, s.Stepwise = 0, false },
-		func(s *plan.Step) { s.Cancelled = false },
+		func(s *plan.Step) { s.Cancelled, s.TimedOut = false, false },
 		func(s *plan.Step) { s.Claim = plan.Latest },
 		func(s *plan.Step) { s.OtherPayload = false },
 		func(s *plan.Step) {

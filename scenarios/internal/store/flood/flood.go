@@ -18,6 +18,10 @@ type Flood struct {
 	// Now is the store's time. A message does not count if it took a Lease to handle, or is as old as the Window.
 	Now           func() time.Duration
 	Lease, Window time.Duration
+	// EndWindow lets the dedup window of all messages pass. It returns false if the store cannot be made to forget them.
+	EndWindow func() bool
+	// Together runs some calls of Handle. On a fake clock, that saves a switch of goroutines for each.
+	Together func(calls func())
 
 	Messages int
 	Cap      int // that the test states; 0: none
@@ -31,7 +35,12 @@ type Flood struct {
 	released  map[int]int     // the messages to handle again, by turn
 	distances []int
 	watched   int
+	chained   int // the turn in which the chain of newest messages goes on
 	endTurn   int // 0: no message was forgotten yet
+
+	heap            uint64 // at the beginning
+	lap             time.Time
+	stretches, slow int
 }
 
 // Answer is that of a claim.
@@ -52,6 +61,7 @@ type Watched struct {
 	Others           int // that came in between
 	Began, Completed time.Duration
 	Asked            time.Duration
+	Past             Past
 }
 
 // Result is what a flood has seen.
@@ -62,6 +72,8 @@ type Result struct {
 	// IsWrong is false if the witness shows only an unstated cap.
 	IsWrong bool
 	Stopped string // why the flood ended early
+	// HasReused says that the cap was also checked with messages that came again.
+	HasReused bool
 }
 
 const (
@@ -82,47 +94,84 @@ const (
 // Run ends early with the context.
 func (f *Flood) Run(ctx context.Context) {
 	f.due, f.released, f.distances = map[int]Watched{}, map[int]int{}, f.ladder()
-	heap, slow, lap := liveHeap(), 0, time.Now()
-	chained := 0
-	for f.Handled < f.Messages && !f.IsWrong && f.Stopped == "" && (f.endTurn == 0 || f.turn < f.endTurn) {
-		f.turn++
-		w, isDue := f.due[f.turn]
-		number, isReleased := f.released[f.turn]
-		switch {
-		case isDue:
-			delete(f.due, f.turn)
-			f.ask(w)
-		case isReleased:
-			delete(f.released, f.turn)
-			f.watch(number, f.Cap)
-		case f.turn >= chained && !f.reachesCap():
-			chained = f.turn + newest/2
-			f.watch(f.next(), newest)
-		case f.Handled%watchEvery == 0:
-			f.watched++
-			f.watch(f.next(), f.distances[f.watched%len(f.distances)])
-		case f.Handled%watchEvery == 1 && f.Releases && f.turn > f.Cap: // the first message meets only new ones, so its count is exact
-			f.handleNew(f.next(), true)
-			f.comeBack(f.Handled)
-		default:
-			f.handleNew(f.next(), false)
-		}
-		if f.turn%stretch != 0 {
-			continue
-		}
-		if slow++; f.SlowCall == 0 || time.Since(lap) < stretch*f.SlowCall {
-			slow = 0
-		}
-		lap = time.Now()
-		switch {
-		case slow == slowStretches:
-			f.Stopped = fmt.Sprintf("the store then took more than %v for a message", f.SlowCall)
-		case ctx.Err() != nil:
-			f.Stopped = "the time budget ended"
-		case f.turn%(stretch*slowStretches) == 0 && liveHeap() > heap+mostBytes:
-			f.Stopped = "the test's memory had grown by 1 GiB"
-		}
+	f.heap, f.lap = liveHeap(), time.Now()
+	hasMore := func() bool { return f.Handled < f.Messages && (f.endTurn == 0 || f.turn < f.endTurn) }
+	for f.goesOn() && hasMore() {
+		f.repeat(ctx, stretch, func() {
+			if hasMore() {
+				f.takeTurn()
+			}
+		})
 	}
+	f.reuse(ctx)
+}
+
+func (f *Flood) goesOn() bool { return !f.IsWrong && f.Stopped == "" }
+
+// repeat takes a step so many times, unless the flood has to end.
+func (f *Flood) repeat(ctx context.Context, times int, step func()) {
+	for ; times > 0 && f.goesOn(); times -= stretch {
+		f.Together(func() {
+			for i := 0; i < min(times, stretch) && f.goesOn(); i++ {
+				step()
+			}
+		})
+		f.checkLimits(ctx)
+	}
+}
+
+// checkLimits follows each stretch.
+func (f *Flood) checkLimits(ctx context.Context) {
+	f.stretches++
+	f.slow++
+	if f.SlowCall == 0 || time.Since(f.lap) < stretch*f.SlowCall {
+		f.slow = 0
+	}
+	f.lap = time.Now()
+	switch {
+	case !f.goesOn():
+	case f.slow == slowStretches:
+		f.Stopped = fmt.Sprintf("the store then took more than %v for a message", f.SlowCall)
+	case ctx.Err() != nil:
+		f.Stopped = "the time budget ended"
+	case f.stretches%slowStretches == 0 && liveHeap() > f.heap+mostBytes:
+		f.Stopped = "the test's memory had grown by 1 GiB"
+	}
+}
+
+func (f *Flood) takeTurn() {
+	f.turn++
+	w, isDue := f.due[f.turn]
+	number, isReleased := f.released[f.turn]
+	switch {
+	case isDue:
+		delete(f.due, f.turn)
+		f.ask(w)
+	case isReleased:
+		delete(f.released, f.turn)
+		f.watch(number, f.Cap)
+	case f.turn >= f.chained && !f.reachesCap():
+		f.chained = f.turn + newest/2
+		f.watch(f.next(), newest)
+	case f.Handled%watchEvery == 0:
+		f.watched++
+		f.watch(f.next(), f.distances[f.watched%len(f.distances)])
+	case f.Handled%watchEvery == 1 && f.Releases && f.turn > f.Cap: // the first message meets only new ones, so its count is exact
+		f.handleNew(f.next(), true)
+		f.comeBack(f.Handled)
+	default:
+		f.handleNew(f.next(), false)
+	}
+}
+
+// answerOf ends the flood at an error, and then returns Busy.
+func (f *Flood) answerOf(number int, release bool) Answer {
+	answer, err := f.Handle(number, release)
+	if err != nil {
+		f.Stopped = "the store then returned the error: " + err.Error()
+		return Busy
+	}
+	return answer
 }
 
 func (f *Flood) reachesCap() bool { return 0 < f.Cap && f.Cap < f.Messages }
@@ -151,9 +200,8 @@ func (f *Flood) comeBack(number int) {
 }
 
 func (f *Flood) handleNew(number int, release bool) {
-	switch answer, err := f.Handle(number, release); {
-	case err != nil:
-		f.Stopped = "the store then returned the error: " + err.Error()
+	switch answer := f.answerOf(number, release); {
+	case f.Stopped != "":
 	case answer == Busy:
 		f.Stopped = "the store then refused a new message"
 	case answer != Granted:
@@ -177,19 +225,20 @@ func (f *Flood) watch(number, distance int) {
 }
 
 func (f *Flood) ask(w Watched) {
-	answer, err := f.Handle(w.Number, false)
+	answer := f.answerOf(w.Number, false)
 	w.Asked = f.Now()
 	switch {
-	case err != nil:
-		f.Stopped = "the store then returned the error: " + err.Error()
-	case w.Asked-w.Began >= f.Window:
+	case f.Stopped != "", w.Asked-w.Began >= f.Window:
 	case answer == Changed:
 		f.Witness, f.IsWrong = &w, true
 	case answer != Granted:
 		f.Remembered = max(f.Remembered, min(w.Others, f.Handled-w.Number))
 	default:
 		f.endTurn = cmp.Or(f.endTurn, rounds*f.turn)
-		f.IsWrong = f.Cap > 0 || w.Others < newest && f.forgotOlder(w.Number)
+		f.IsWrong = f.Cap > 0
+		if !f.IsWrong && w.Others < newest && f.forgotOlder(w.Number) {
+			f.IsWrong, w.Past = true, flushed
+		}
 		if f.IsWrong || f.Witness == nil || w.Others < f.Witness.Others {
 			f.Witness = &w
 		}
@@ -206,6 +255,14 @@ func (f *Flood) forgotOlder(than int) bool {
 		}
 	}
 	return true
+}
+
+// Cause says what has happened before a wrong answer, beyond what the history has. It is empty if nothing has.
+func (r Result) Cause() string {
+	if !r.IsWrong {
+		return ""
+	}
+	return string(r.Witness.Past)
 }
 
 func liveHeap() uint64 {

@@ -74,6 +74,10 @@ func (d *planDrawer) complete(w, k int, claim plan.ClaimChoice, f plan.Fault) {
 	switch step.Verb {
 	case model.CommitEffect:
 		step.Effect = plan.AmountAt(1 + len(d.p.Steps))
+	case model.Complete:
+		if d.CommitsByKey {
+			step.Effect = int64(1 + len(d.p.Steps))
+		}
 	case model.CompleteResult:
 		step.Result = [...]plan.ResultValue{plan.ZeroBytes, plan.NilBytes, plan.EmptyBytes, plan.NullBytes, plan.InvalidBytes, plan.ManyBytes}[d.intn(6)]
 	}

@@ -69,7 +69,7 @@ func sweptFaults(p target.Profile) []plan.Fault {
 func faultSweep(p target.Profile) []Case {
 	var all []Case
 	for _, call := range sweptCalls(p) {
-		all = append(all, sweepCase(p, call, firstFaults(p, call.operation), (*planBuilder).sweepCall))
+		all = append(all, sweepCase(p, call, append(firstFaults(p, call.operation), serverErrors(p, call, 1)...), (*planBuilder).sweepCall))
 		if call.expired = true; call.state == model.Processing && call.operation.Claims() && p.HasServer && !p.Contract.NoLease {
 			all = append(all, sweepCase(p, call, []requestFault{{}}, (*planBuilder).sweepCall))
 		}
@@ -93,6 +93,9 @@ func sweepCase(p target.Profile, call sweptCall, faults []requestFault, sweep fu
 		c.FollowUp = func(calls plan.Traffic) *Case {
 			traffic := calls[undisturbed]
 			later := laterFaults(traffic)
+			for request := 2; request <= traffic.Requests; request++ {
+				later = append(later, serverErrors(p, call, request)...)
+			}
 			if len(later) == 0 {
 				return nil
 			}
@@ -154,6 +157,20 @@ func laterFaults(call plan.CallTraffic) []requestFault {
 	return all
 }
 
+// serverErrors lets the server fail a request, where a store could take that for an answer. The search does so for an inbox and a
+// consumer. A conflict needs a rival, so only a claim that has to be refused anyway meets one.
+func serverErrors(p target.Profile, call sweptCall, request int) []requestFault {
+	isClaim := call.operation.Claims()
+	if !p.HasServer || !isClaim && (call.state != model.Processing || !usesClaim(call.operation)) {
+		return nil
+	}
+	all := []requestFault{{fault: plan.ServerError, request: request}}
+	if isClaim && call.state != model.Absent && !call.expired {
+		all = append(all, requestFault{fault: plan.Conflict, request: request})
+	}
+	return all
+}
+
 // sweepCall makes the call once for each fault, on a message of its own. Then the worker may repeat the call, and another
 // worker takes the message over.
 func (b *planBuilder) sweepCall(call sweptCall, faults []requestFault) {
@@ -180,7 +197,11 @@ func (b *planBuilder) sweepCall(call sweptCall, faults []requestFault) {
 // mayHideLoss reports whether a repeated call would hide that the store answered "ok" to a lost request. The first request
 // is lost in two ways, and the call is repeated after one of them.
 func (f requestFault) mayHideLoss() bool {
-	return f.fault == plan.HalfRequest || f.fault == plan.RequestLost && f.request > 1
+	return f.fault == plan.HalfRequest || f.fault == plan.RequestLost && f.request > 1 || f.isServerError()
+}
+
+func (f requestFault) isServerError() bool {
+	return f.fault == plan.ServerError || f.fault == plan.Conflict
 }
 
 // prepareState brings the message into the state in which the call is made.
@@ -210,7 +231,18 @@ func (b *planBuilder) prepareState(call sweptCall) {
 
 // breakLastCall adds a fault to the last call.
 func (b *planBuilder) breakLastCall(f requestFault) {
-	b.last().Fault, b.last().Request, b.last().Commands = f.fault, f.request, f.commands
+	call := b.last()
+	if !f.isServerError() {
+		call.Fault, call.Request, call.Commands = f.fault, f.request, f.commands
+		return
+	}
+	call.Stepwise = true // only a step can have such a fault
+	worker := call.Worker
+	for range f.request {
+		b.add(plan.Step{Worker: worker, Verb: plan.NextStep})
+	}
+	b.last().Fault = f.fault
+	b.add(plan.Step{Worker: worker, Verb: plan.ContinueStep})
 }
 
 // noteUndisturbed remembers the last call if it has no fault, because its traffic tells how many requests it makes. It
@@ -229,6 +261,9 @@ func (b *planBuilder) takeOver() {
 	b.endLease()
 	b.begin(2)
 	b.finish(2)
+	if b.CommitsByKey { // it may go on from what the broken call has left, and no claim keeps it from doing that twice
+		b.finish(2)
+	}
 }
 
 // sweepBatch breaks calls that deliver two messages each. Then the broker delivers all of them again.

@@ -99,6 +99,10 @@ func (b *planBuilder) call(worker int, operation model.Kind) {
 		step.Lease, step.Nonce = b.lease(), len(b.p.Steps)+1
 	case model.CommitEffect, model.ApplyOnce:
 		step.Effect = int64(1 + len(b.p.Steps))
+	case model.Complete:
+		if b.CommitsByKey {
+			step.Effect = int64(1 + len(b.p.Steps))
+		}
 	case model.Deliver:
 		step.Effect = int64(b.key) // the amount belongs to the message, so it is the same at every delivery
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 
-// These plans run only after a failure, in a namespace of their own. Each tests one possible cause.
+// These plans explain a failure, and run in a namespace of their own. Each tests one possible cause.
 
 func afterFailure(p target.Profile, tier plan.Tier, steps func(*planBuilder)) *plan.Plan {
 	built := build(p, tier, 2, steps)
@@ -31,6 +31,18 @@ func FirstDeliveries(p target.Profile) *plan.Plan {
 			}
 		}
 		b.useMessages(b.key)
+	})
+}
+
+// RedeliveryAfterCrash asks for the message of a crashed worker, as late as the broker may redeliver it.
+func RedeliveryAfterCrash(p target.Profile) *plan.Plan {
+	return afterFailure(p, plan.Stepped, func(b *planBuilder) {
+		b.begin(1)
+		b.add(plan.Step{Worker: 1, Verb: plan.CrashStep})
+		if !b.RealTime {
+			b.moveClock(b.Contract.Redelivery)
+		}
+		b.begin(2)
 	})
 }
 

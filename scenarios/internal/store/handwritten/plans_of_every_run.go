@@ -97,6 +97,9 @@ func singlePlans(p target.Profile) []Case {
 		// It comes early, because the tokens are still short in a new namespace.
 		add("the first owner stays refused after many takeovers", 2, (*planBuilder).staleTokens)
 	}
+	if p.OneCall == "" {
+		add("a duplicate whose context has ended is not granted", 2, (*planBuilder).endedContexts)
+	}
 	add("unusual amounts and results are kept, and no reason changes a state", 2, (*planBuilder).edgeValues)
 	if p.Replays {
 		add("a duplicate gets the result of its own message", 2, func(b *planBuilder) { b.keptResults(plan.NilBytes, plan.NilBytes) })
@@ -167,6 +170,21 @@ func (b *planBuilder) duplicateDelivery() {
 	b.finish(1)
 	b.begin(2)
 	b.begin(3)
+}
+
+// endedContexts lets a duplicate of a held message and of a DONE one meet each end of a context. A store may take a timeout for a
+// reason to go on without its server.
+func (b *planBuilder) endedContexts() {
+	b.useMessages(4)
+	b.longLease = true
+	for b.key = 1; b.key <= 4; b.key++ {
+		b.begin(1)
+		if b.key > 2 {
+			b.finish(1)
+		}
+		b.begin(2)
+		b.last().Cancelled, b.last().TimedOut = true, b.key%2 == 0
+	}
 }
 
 // twoFailures lets a handler fail twice. A failed handler keeps its claim until the lease ends.

@@ -3,6 +3,8 @@ package run
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/effectonce/effectonce/model"
@@ -76,7 +78,6 @@ func (x *Execution) round(ctx context.Context, from, to int) error {
 	}
 	barrier := newBarrier(atOnce)
 	running := map[int]bool{}
-	finished := make(chan stopped, len(first))
 	for i, step := range first {
 		if step == 0 {
 			continue
@@ -85,10 +86,21 @@ func (x *Execution) round(ctx context.Context, from, to int) error {
 			x.barriers[i] = barrier
 		}
 		running[i+1] = true
-		go goexit.Run(ctx, func() error {
+	}
+	finished := make(chan stopped, len(first))
+	numbers := slices.Sorted(maps.Keys(running))
+	play := func(ctx context.Context, number int) {
+		goexit.Run(ctx, func() error {
 			defer x.AddPlanToPanic()
-			return x.takeSteps(ctx, i+1, from, to)
-		}, func(err error) { finished <- stopped{i + 1, err} })
+			return x.takeSteps(ctx, number, from, to)
+		}, func(err error) { finished <- stopped{number, err} })
+	}
+	if x.Plan.Steps[from].Lockstep && x.Clock.IsFake() {
+		go x.playOnFakeClock(ctx, numbers, play)
+	} else {
+		for _, number := range numbers {
+			go play(ctx, number)
+		}
 	}
 	if err := x.waitFor(ctx, running, finished); err != nil {
 		return err

@@ -14,6 +14,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/flood"
+	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
 )
 
@@ -27,6 +28,7 @@ const (
 // flooding makes the calls of a flood.
 type flooding struct {
 	*Execution
+	ctx    context.Context // of the calls
 	worker *worker.Worker
 	handle *worker.Handle
 	stem   model.Key
@@ -47,16 +49,16 @@ func (x *Execution) floodStep(ctx context.Context, s *plan.Step) error {
 	x.Sandbox.Discard()
 	h, c := x.Sandbox.Handle(w.Number), x.Sandbox.Target.Contract.WithDefaults()
 	f := &flooding{
-		Execution: x, worker: w, handle: h, stem: x.Plan.Keys[s.Key-1], lease: h.LeaseOr(max(time.Minute, c.MinLease)),
+		Execution: x, ctx: ctx, worker: w, handle: h, stem: x.Plan.Keys[s.Key-1], lease: h.LeaseOr(max(time.Minute, c.MinLease)),
 		tick: min(time.Millisecond, c.Window/4/time.Duration(s.Messages)),
 	}
-	if last := f.key(s.Messages); h.Plug == nil || c.AcceptsKey != nil && c.AcceptsKey(last.Consumer, last.ID) != nil {
+	if last := f.key(3 * s.Messages); h.Plug == nil || c.AcceptsKey != nil && c.AcceptsKey(last.Consumer, last.ID) != nil {
 		x.flood.Stopped = "the store does not take the keys of that search"
 		return nil
 	}
 	search := &flood.Flood{
-		Handle: func(number int, release bool) (flood.Answer, error) { return f.call(ctx, number, release) },
-		Now:    f.now, Lease: f.lease / 2, Window: c.Window / 2, Messages: s.Messages, Cap: c.Cap, Releases: h.Releaser != nil,
+		Handle: f.call, Together: f.together, EndWindow: f.endWindow,
+		Now: f.now, Lease: f.lease / 2, Window: c.Window / 2, Messages: s.Messages, Cap: c.Cap, Releases: h.Releaser != nil,
 	}
 	if x.Sandbox.Target.Upstream == "" && (c.Cap == 0 || s.Messages > mostOfSlowStore) {
 		search.SlowCall = slowInMemory
@@ -90,10 +92,41 @@ func (f *flooding) now() time.Duration {
 	return f.Now() + time.Duration(f.calls.Load())*f.tick
 }
 
-func (f *flooding) call(ctx context.Context, number int, release bool) (_ flood.Answer, err error) {
+func (f *flooding) together(calls func()) {
+	outside := f.ctx
+	f.Clock.Alone(outside, func(inside context.Context) {
+		f.ctx = inside
+		calls()
+	})
+	f.ctx = outside
+}
+
+// endWindow lets so much time pass that a TTL or a Prune removes each message.
+func (f *flooding) endWindow() bool {
+	t := f.Sandbox.Target
+	c := t.Contract.WithDefaults()
+	wait := 3*c.Window + time.Second // see [model.Contract.ExpiresLate]
+	switch {
+	case c.Retention == model.UntilPruned && f.handle.Pruner == nil:
+		return false
+	case c.Retention == model.UntilPruned:
+		return f.handle.PruneAll(f.ctx, f.forStore())
+	case t.RealTime() && !t.Ages && c.Window > target.LongestStatedTTL:
+		return false
+	case t.RealTime() && !t.Ages:
+		wait = c.Window + c.ClockError + c.Precision
+	}
+	return f.Advance(f.ctx, wait) == nil && f.ageing.Err == nil
+}
+
+func (f *flooding) forStore() time.Time {
+	return f.Clock.ForStore(model.InstantOf(f.Clock.Epoch.Add(f.now())))
+}
+
+func (f *flooding) call(number int, release bool) (_ flood.Answer, err error) {
 	f.calls.Add(1)
 	result := f.result(number)
-	f.record, f.granted, err = f.handle.Plug.Handle(ctx, f.key(number), f.Clock.Epoch.Add(f.now()), f.lease, result, release)
+	f.record, f.granted, err = f.handle.Plug.Handle(f.ctx, f.key(number), f.forStore(), f.lease, result, release)
 	switch state := f.record.State; {
 	case f.granted:
 		return flood.Granted, err

@@ -55,6 +55,9 @@ func (l *Log) tick(number int, disturbed bool, requests int) int {
 	if p.operation == 0 || p.hung {
 		return 0
 	}
+	if p.since.IsZero() {
+		p.since = time.Now()
+	}
 	took := time.Since(p.since)
 	if p.ticks++; p.excused || disturbed || requests != p.sent {
 		p.ticks, p.sent = 0, requests

@@ -87,6 +87,18 @@ func (x *Execution) roundInLockstep(ctx context.Context, from, to int) error {
 	return err
 }
 
+// playOnFakeClock moves both workers to the store's clock for the whole round. To hand each call over would take longer than any
+// gap. The time stands still meanwhile.
+func (x *Execution) playOnFakeClock(ctx context.Context, numbers []int, play func(context.Context, int)) {
+	x.Clock.Do(ctx, func(ctx context.Context) {
+		var all sync.WaitGroup
+		for _, number := range numbers {
+			all.Go(func() { play(ctx, number) })
+		}
+		all.Wait()
+	})
+}
+
 // race has one worker take its steps of a round in lockstep. It meets the other worker once for each message.
 func (x *Execution) race(ctx context.Context, w *worker.Worker, from, to int) error {
 	meeting := w.Meeting

@@ -24,7 +24,7 @@ type Ageing struct {
 // AgedAfterTransaction is the situation of a call that had to finish before the data could age.
 const AgedAfterTransaction = "a transaction ended before time passed"
 
-// Advance moves the plan's time. The server's time follows: by the harness, by ageing the data, or by waiting.
+// Advance moves the plan's time. The server's time follows: by the harness, by a fake sleep, by ageing the data, or by waiting.
 func (x *Execution) Advance(ctx context.Context, by time.Duration) error {
 	if x.Clock.RealTime && x.Plan.Tier != plan.Chaos { // slow calls must not use up the wait in which a lease has to end
 		x.time.Store(int64(x.Clock.Elapsed()))
@@ -38,6 +38,8 @@ func (x *Execution) Advance(ctx context.Context, by time.Duration) error {
 		return fmt.Errorf("scenarios: %s: the plan sets the server's clock back by %v, which is impossible", t.Name, -by)
 	case by < 0:
 		return nil
+	case x.Clock.IsFake():
+		return x.Sandbox.Sleep(ctx, by)
 	case t.Advance != nil:
 		return x.Sandbox.Advance(ctx, by)
 	case t.RealTime():

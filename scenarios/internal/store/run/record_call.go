@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
@@ -53,20 +52,12 @@ func (x *Execution) Call(ctx context.Context, w *worker.Worker, steps []plan.Ste
 	if x.OnCall != nil {
 		x.OnCall()
 	}
-	callCtx, cancel := contextOf(ctx, &steps[0])
+	callCtx, cancel := worker.ContextOf(ctx, &steps[0])
 	defer cancel()
 	x.barriers[w.Number-1].wait()
 	x.barriers[w.Number-1] = nil
 	c.failed = w.Call(callCtx, steps, c.handle, c.ops)
 	return x.end(ctx, &c)
-}
-
-func contextOf(ctx context.Context, s *plan.Step) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithTimeout(ctx, timeout.OfCall)
-	if s.Cancelled {
-		cancel()
-	}
-	return ctx, cancel
 }
 
 // begin arms the fault of a call, and gives it its operations.
@@ -77,7 +68,7 @@ func (x *Execution) begin(ctx context.Context, c *call) (err error) {
 	}
 	c.handle = x.Sandbox.Handle(w.Number)
 	c.before, c.started = x.traffic(w, c.handle), time.Now()
-	p := pending{since: c.started, excused: c.armed != nil}
+	p := pending{excused: c.armed != nil}
 	if server := x.Sandbox.Proxy(w.Number); server != nil {
 		p.countRequests = server.Requests
 	}

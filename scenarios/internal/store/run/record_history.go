@@ -36,12 +36,12 @@ type Note struct {
 
 // pending is the call that a worker is in.
 type pending struct {
-	operation int // 0: none
-	since     time.Time
-	ticks     int  // of the watchdog, since the last request
-	sent      int  // the requests by then
-	excused   bool // a fault may make it slow
-	hung      bool // the watchdog gave the worker up
+	operation int       // 0: none
+	since     time.Time // the watchdog has first seen it; the call itself may run on a fake clock
+	ticks     int       // of the watchdog, since the last request
+	sent      int       // the requests by then
+	excused   bool      // a fault may make it slow
+	hung      bool      // the watchdog gave the worker up
 
 	countRequests func() int // nil: the store has no server
 }

@@ -29,7 +29,7 @@ const mostAgedMessages = 150
 // PrepareFor is Prepare, in a namespace that has room for the plan's messages.
 func (b *Sandbox) PrepareFor(ctx context.Context, p *plan.Plan) error {
 	all := b.namespace.messages + len(p.Keys)
-	if b.Target.Ages && b.namespace.messages > mostAgedMessages || target.WithinCap(b.Target.Contract, all) < all {
+	if b.Target.Ages && b.namespace.messages > mostAgedMessages || target.WithinCap(b.Target.Contract, all) < all || b.isFarAhead() {
 		b.Discard()
 	}
 	err := b.Prepare(ctx, p.Tier)

@@ -67,6 +67,9 @@ func (b *Sandbox) Observer() *worker.Worker {
 
 // NewClock starts the clock of a run.
 func (b *Sandbox) NewClock() worker.Clock {
+	if fake := b.fakeClock(); fake != nil {
+		return worker.OnFakeClock(fake)
+	}
 	return worker.NewClock(b.Target, b.Server.Advanced())
 }
 

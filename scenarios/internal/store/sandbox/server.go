@@ -73,7 +73,7 @@ const controlCalls = 100
 func (b *Sandbox) CheckServer(ctx context.Context) error {
 	switch {
 	case b.Target.Upstream == "":
-		return nil
+		return b.checkFakeClock()
 	case b.Target.Control == nil:
 		return errors.New("and the harness has no Control, which tells a slow server from a stuck store")
 	}

@@ -45,6 +45,9 @@ func (found *Capabilities) Make(ctx context.Context, c *Call) (err error) {
 	case model.BeginAs:
 		c.Record, c.Yes, err = found.Rebeginner.BeginAs(ctx, consumer, id, c.Nonce, c.Now, c.Lease)
 	case model.Complete:
+		if c.Effect.ID != "" {
+			return found.Plug.CommitByKey(ctx, consumer, id, c.Now, c.Effect)
+		}
 		err = found.Store.Complete(ctx, consumer, id, c.Now)
 	case model.CompleteClaim:
 		err = found.Fencer.CompleteClaim(ctx, consumer, id, c.Claim, c.Now)

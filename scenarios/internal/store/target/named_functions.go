@@ -26,6 +26,8 @@ type Plugged struct {
 	Ages, AgesLeases bool
 	// Replays says that each completion stores a result, and Fingerprints that Begin compares payloads.
 	Replays, Fingerprints bool
+	// CommitsByKey says that Complete commits an effect. IgnoresEffect says that it makes one outside of a transaction.
+	CommitsByKey, IgnoresEffect bool
 	// UnusualResults are those that the store takes.
 	UnusualResults []plan.ResultValue
 	Plug           Plug
@@ -39,6 +41,8 @@ type Plug interface {
 	Infallible() string
 	Ages() (data, leases bool)
 	Designs() (results, fingerprints bool)
+	EffectByKey() (commits, isIgnored bool)
+	CommitByKey(ctx context.Context, consumer, id string, now time.Time, e model.Effect) error
 	Carrying(ctx context.Context, otherPayload bool, result []byte) context.Context
 	Handle(ctx context.Context, key model.Key, now time.Time, lease time.Duration, result []byte, release bool) (model.Record, bool, error)
 }
@@ -80,6 +84,7 @@ func (c *Capabilities) keepNamedFunctions(handle any) {
 	c.Plug = named
 	c.Ages, c.AgesLeases = named.Ages()
 	c.Replays, c.Fingerprints = named.Designs()
+	c.CommitsByKey, c.IgnoresEffect = named.EffectByKey()
 	if lacks(model.Prune) {
 		c.Pruner = nil
 	}

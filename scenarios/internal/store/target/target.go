@@ -50,7 +50,7 @@ func (t Target) WithoutAgeing() Target {
 // RealTime reports whether plans have to wait in real time, because the server's clock decides and cannot be advanced. Ageing cannot
 // replace the waits for a short lease, because it moves by whole seconds.
 func (t Target) RealTime() bool {
-	return t.Contract.Clock == model.ServerClock && t.Advance == nil && !t.AgesLeases
+	return t.Contract.Clock == model.ServerClock && t.Advance == nil && t.FakeClock == nil && !t.AgesLeases
 }
 
 // OpenHandle opens one worker's store, inbox or consumer, and finds out what it can do.

@@ -9,10 +9,23 @@ import (
 	"strconv"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
+
+// ContextOf returns the context for the call of a step.
+func ContextOf(ctx context.Context, s *plan.Step) (context.Context, context.CancelFunc) {
+	if s.TimedOut {
+		return context.WithTimeout(ctx, 0)
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout.OfCall)
+	if s.Cancelled {
+		cancel()
+	}
+	return ctx, cancel
+}
 
 // Call makes one call and fills in the answers. Several steps are the messages of one batch.
 func (w *Worker) Call(ctx context.Context, steps []plan.Step, h *Handle, ops []model.Operation) error {
@@ -44,7 +57,7 @@ func (w *Worker) Call(ctx context.Context, steps []plan.Step, h *Handle, ops []m
 
 // callStore calls the store's method. The answer is data; a panic of the store is not recovered.
 func (w *Worker) callStore(ctx context.Context, s *plan.Step, h *Handle, o *model.Operation) error {
-	now := w.clock.forStore(o.Now).In(w.zone)
+	now := w.clock.ForStore(o.Now).In(w.zone)
 	c := h.spare.Swap(nil)
 	if c == nil { // this is the first call, or another one has not returned yet
 		c = new(target.Call)
@@ -60,9 +73,9 @@ func (w *Worker) callStore(ctx context.Context, s *plan.Step, h *Handle, o *mode
 	case model.CompleteResult:
 		c.Result = s.Result.Bytes()
 	case model.Release:
-		c.VisibleAt = w.clock.forStore(o.VisibleAt).In(now.Location())
+		c.VisibleAt = w.clock.ForStore(o.VisibleAt).In(now.Location())
 	case model.Prune:
-		c.Before = w.clock.forStore(o.Before).In(w.zone)
+		c.Before = w.clock.ForStore(o.Before).In(w.zone)
 	}
 	if o.Claim > 0 {
 		presented, _ := w.presented(s)

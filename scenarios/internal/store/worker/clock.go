@@ -1,9 +1,11 @@
 package worker
 
 import (
+	"context"
 	"sync/atomic"
 	"time"
 
+	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
@@ -12,14 +14,41 @@ import (
 // Clock tells the time of one run of a plan.
 //
 // If callers pass the time, it is the plan's own. If the server's clock decides, a clock step advances the server's
-// clock, or waits for as long. The server then reads its clock at an instant that is only known to lie between the
+// clock, sleeps on the store's fake clock, or waits for as long. The server then reads its clock at an instant that is only known to lie between the
 // call and the return of an operation.
 type Clock struct {
 	Epoch time.Time
 	// Server says that the server's clock decides, RealTime that nothing but waiting moves it.
 	Server, RealTime bool
-	started          time.Time     // with a monotonic reading
-	aged             *atomic.Int64 // by how many ns the data was made older; nil: it does not age
+	started          time.Time          // with a monotonic reading
+	aged             *atomic.Int64      // by how many ns the data was made older; nil: it does not age
+	fake             adapters.FakeClock // nil: the store has none
+}
+
+// OnFakeClock starts the clock of a run at the time of the store.
+func OnFakeClock(fake adapters.FakeClock) Clock {
+	return Clock{Epoch: fake.Now(), Server: true, fake: fake}
+}
+
+// IsFake reports whether time.Now is not the real time in a call of the store.
+func (c *Clock) IsFake() bool { return c.fake != nil }
+
+// Do and Alone are those of [adapters.FakeClock]. Without one they only call f.
+func (c *Clock) Do(ctx context.Context, f func(context.Context)) {
+	if c.fake == nil {
+		f(ctx)
+		return
+	}
+	c.fake.Do(ctx, f)
+}
+
+// Alone is described at [Clock.Do].
+func (c *Clock) Alone(ctx context.Context, f func(context.Context)) {
+	if c.fake == nil {
+		f(ctx)
+		return
+	}
+	c.fake.Alone(ctx, f)
 }
 
 // NewClock starts a run's clock. advanced is how far the server's clock was moved before.
@@ -35,8 +64,14 @@ func NewClock(t target.Target, advanced time.Duration) Clock {
 	return c
 }
 
-// Elapsed is the real time since the run began, and the time by which the data has aged.
-func (c *Clock) Elapsed() time.Duration { return time.Since(c.started) + c.age() }
+// Elapsed is the real time since the run began, and the time by which the data has aged. On a fake clock it is that
+// clock's time.
+func (c *Clock) Elapsed() time.Duration {
+	if c.fake != nil {
+		return c.fake.Now().Sub(c.Epoch)
+	}
+	return time.Since(c.started) + c.age()
+}
 
 // AddAge notes that the data was made older.
 func (c *Clock) AddAge(by time.Duration) { c.aged.Add(int64(by)) }
@@ -48,12 +83,12 @@ func (c *Clock) age() time.Duration {
 	return time.Duration(c.aged.Load())
 }
 
-// forStore moves an instant of the history back as far as the data has moved.
-func (c *Clock) forStore(i model.Instant) time.Time { return i.Time().Add(-c.age()) }
+// ForStore moves an instant of the history back as far as the data has moved.
+func (c *Clock) ForStore(i model.Instant) time.Time { return i.Time().Add(-c.age()) }
 
 // now is how far the time has come when the plan's time is planned.
 func (c *Clock) now(planned time.Duration) time.Duration {
-	if c.RealTime || c.aged != nil {
+	if c.RealTime || c.aged != nil || c.fake != nil {
 		return c.Elapsed()
 	}
 	return planned
@@ -82,6 +117,9 @@ func (c *Clock) AtReturn(planned time.Duration) model.Instant {
 // WasSet reports whether somebody set the machine's clock by more than tolerance during the run. Comparing such a clock
 // with the time that really passed would accuse a correct store.
 func (c *Clock) WasSet(tolerance time.Duration) bool {
+	if c.fake != nil {
+		return false
+	}
 	now := time.Now()
 	difference := now.Round(0).Sub(c.started.Round(0)) - now.Sub(c.started)
 	return c.Server && difference.Abs() > tolerance

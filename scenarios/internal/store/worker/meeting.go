@@ -17,6 +17,8 @@ type Meeting struct {
 	overlaps atomic.Int64
 	// overtaken is the worker whose one call meets several of its partner; 0: both make one.
 	overtaken int
+	// onFakeClock says that a worker has to sleep while it waits, or else the clock could not move for its partner.
+	onFakeClock bool
 }
 
 type seat struct {
@@ -56,7 +58,7 @@ func (s *seat) spinUntil(counter *atomic.Int64, n int64) bool {
 
 // Meet makes the next calls of two workers race. They no longer see each other's new claims.
 func Meet(first, second *Worker) *Meeting {
-	m := &Meeting{}
+	m := &Meeting{onFakeClock: first.clock.IsFake()}
 	for i, w := range []*Worker{first, second} {
 		if HasTwoCores() {
 			m.seats[i].spins = patientSpins
@@ -90,7 +92,11 @@ func (m *Meeting) Join(worker int) (leave func()) {
 func (m *Meeting) Await(worker int) {
 	own, partner := m.seatsOf(worker)
 	for !own.spinUntil(&partner.finished, own.finished.Load()) {
-		<-own.wake
+		if m.onFakeClock {
+			time.Sleep(time.Millisecond)
+		} else {
+			<-own.wake
+		}
 	}
 }
 

@@ -12,7 +12,6 @@ import (
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
@@ -208,12 +207,9 @@ func (s *server) call(text string) error {
 			return errors.New("the worker cannot make this call")
 		}
 	}
-	ctx, cancel := context.WithTimeout(s.handle.alive, timeout.OfCall)
-	defer cancel()
 	step := &p.Steps[0]
-	if step.Cancelled {
-		cancel()
-	}
+	ctx, cancel := ContextOf(s.handle.alive, step)
+	defer cancel()
 	if err := s.worker.Call(ctx, p.Steps, s.handle, ops); err != nil {
 		return err
 	}

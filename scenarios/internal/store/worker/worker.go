@@ -110,6 +110,9 @@ func (w *Worker) Prepare(s *plan.Step, h *Handle, o *model.Operation) bool {
 		if claimed && c.released.Load() {
 			return false
 		}
+		if h.CommitsByKey && s.Effect != 0 {
+			o.Effect = w.effect(o, s)
+		}
 		return h.Store != nil && !h.Lacks(model.Complete) && (claimed || !h.NeedsClaim)
 	case model.CompleteClaim:
 		return h.Fencer != nil && w.present(s, h, o)
