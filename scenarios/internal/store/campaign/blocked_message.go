@@ -53,7 +53,7 @@ func (g *Campaign) findBlockedMessage(ctx context.Context) (err error) {
 	g.blocked = &blockedMessage{Finding: g.blockedFinding(), limit: g.whyBlocked()}
 	g.blocked.Plan = p.Print()
 	g.blocked.Steps = fmt.Sprintf("   #1  w1  begin    claimed\n       w1  crashes\n   #2  w2  begin    not-claimed  %v later  <- no worker has the message\n",
-		calledAt(redelivery).Sub(calledAt(claim)).Round(time.Second))
+		plainly(calledAt(redelivery).Sub(calledAt(claim)).Round(time.Second)))
 	g.Target = g.Target.Accepting(assumedRisk(model.CrashBlocksMessage))
 	g.Planner.Profile.Contract.Accepted = g.Target.Contract.Accepted
 	g.say("the run goes on after this finding: " + g.blocked.limit)
@@ -72,7 +72,15 @@ func (g *Campaign) whyBlocked() string {
 	case p.BlocksForEver():
 		return "a message never had its effect: with Contract.NoLease, no worker can take over a claim whose worker has crashed or missed the reply"
 	}
-	return fmt.Sprintf("after a crash, the message is blocked for %v: no worker can take over a message within the dedup window, because the lease is as long", p.FixedLease)
+	return fmt.Sprintf("after a crash, the message is blocked for %v: no worker can take over a message within the dedup window, because the lease is as long", plainly(p.FixedLease))
+}
+
+// plainly writes 24h0m0s as 24h.
+func plainly(d time.Duration) string {
+	if d >= time.Hour && d%time.Hour == 0 {
+		return fmt.Sprintf("%dh", d/time.Hour)
+	}
+	return d.String()
 }
 
 func (g *Campaign) blockedFinding() checker.Finding {

@@ -95,8 +95,8 @@ func (x *Execution) round(ctx context.Context, from, to int) error {
 			return x.takeSteps(ctx, number, from, to)
 		}, func(err error) { finished <- stopped{number, err} })
 	}
-	if x.Plan.Steps[from].Lockstep && x.Clock.IsFake() {
-		go x.playOnFakeClock(ctx, numbers, play)
+	if x.Plan.Steps[from].Lockstep {
+		go x.playInLockstep(ctx, numbers, play)
 	} else {
 		for _, number := range numbers {
 			go play(ctx, number)
@@ -151,7 +151,11 @@ func (x *Execution) waitFor(ctx context.Context, running map[int]bool, finished 
 		case <-watch.C:
 			for number := range running {
 				hangs, failed := x.Hangs(ctx, number)
-				if err = errors.Join(err, failed); hangs {
+				err = errors.Join(err, failed)
+				if hangs && x.Clock.IsFake() {
+					return err // the other workers may wait for the clock
+				}
+				if hangs {
 					delete(running, number)
 					x.Workers[number-1].Meeting.Leave(number)
 				}

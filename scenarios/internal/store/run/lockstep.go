@@ -87,10 +87,11 @@ func (x *Execution) roundInLockstep(ctx context.Context, from, to int) error {
 	return err
 }
 
-// playOnFakeClock moves both workers to the store's clock for the whole round. To hand each call over would take longer than any
-// gap. The time stands still meanwhile.
-func (x *Execution) playOnFakeClock(ctx context.Context, numbers []int, play func(context.Context, int)) {
+// playInLockstep moves both workers to the store's clock for the whole round. To hand each call over to a fake clock would take
+// longer than any gap.
+func (x *Execution) playInLockstep(ctx context.Context, numbers []int, play func(context.Context, int)) {
 	x.Clock.Do(ctx, func(ctx context.Context) {
+		x.meeting.Open()
 		var all sync.WaitGroup
 		for _, number := range numbers {
 			all.Go(func() { play(ctx, number) })

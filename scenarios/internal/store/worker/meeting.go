@@ -17,8 +17,6 @@ type Meeting struct {
 	overlaps atomic.Int64
 	// overtaken is the worker whose one call meets several of its partner; 0: both make one.
 	overtaken int
-	// onFakeClock says that a worker has to sleep while it waits, or else the clock could not move for its partner.
-	onFakeClock bool
 }
 
 type seat struct {
@@ -58,17 +56,24 @@ func (s *seat) spinUntil(counter *atomic.Int64, n int64) bool {
 
 // Meet makes the next calls of two workers race. They no longer see each other's new claims.
 func Meet(first, second *Worker) *Meeting {
-	m := &Meeting{onFakeClock: first.clock.IsFake()}
+	m := &Meeting{}
 	for i, w := range []*Worker{first, second} {
 		if HasTwoCores() {
 			m.seats[i].spins = patientSpins
 		}
-		m.seats[i].wake, w.Meeting, w.all = make(chan struct{}, 1), m, slices.Clone(w.all)
+		w.Meeting, w.all = m, slices.Clone(w.all)
 		for k := range w.all {
 			w.all[k] = slices.Clip(w.all[k])
 		}
 	}
 	return m
+}
+
+// Open comes before the workers start, on the same clock. A fake clock cannot move while one of them waits for a channel from outside.
+func (m *Meeting) Open() {
+	for i := range m.seats {
+		m.seats[i].wake = make(chan struct{}, 1)
+	}
 }
 
 // LetBeOvertaken says that the partner of this worker makes several calls for each message.
@@ -92,11 +97,7 @@ func (m *Meeting) Join(worker int) (leave func()) {
 func (m *Meeting) Await(worker int) {
 	own, partner := m.seatsOf(worker)
 	for !own.spinUntil(&partner.finished, own.finished.Load()) {
-		if m.onFakeClock {
-			time.Sleep(time.Millisecond)
-		} else {
-			<-own.wake
-		}
+		<-own.wake
 	}
 }
 
