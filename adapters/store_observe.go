@@ -201,7 +201,7 @@ func (o *observer) askForHeld(outer context.Context, c Call) error {
 	defer cancel()
 	asked := time.Now()
 	_, granted, _, err := o.ask(ctx, c)
-	o.hasNoClaim = granted
+	o.hasNoClaim = granted && o.complete == nil // with a token, it is rather a lease of zero
 	switch {
 	case ctx.Err() == nil && time.Since(asked) > longestPoll && o.lease > longestRealLease && !c.used.now.Load() && o.pollsAgain(outer):
 		return fmt.Errorf("%s waits for seconds while another worker holds the message, and plans have thousands of such calls: "+

@@ -268,7 +268,7 @@ func TestHandlerTestsNeedOnlyTheirOwnDriver(t *testing.T) {
 func TestOnlyTestKitsImportTesting(t *testing.T) {
 	for path, p := range list(t) {
 		kit := path == module+"/scenarios" || path == testHarness || path == testServers || strings.HasPrefix(path, module+"/scenarios/") && strings.HasSuffix(path, "test") && !strings.Contains(path, "/internal/")
-		if !inModule(path) || kit {
+		if !inModule(path) || kit || path == module+"/scenarios/internal/store/fakeclock" { // synctest needs a test
 			continue
 		}
 		for _, i := range p.Imports {

@@ -87,7 +87,7 @@ func TestReadmeStore(t *testing.T) {
 // One module has all stores and patterns, because it takes long to link a test.
 func TestStoresAndPatterns(t *testing.T) {
 	testlevel.CI(t, "it compiles and runs listings in another module")
-	s := newReadmeModule(t, "dedup.go", "dedup_test.go", "memory.go", "memory_test.go", "postgres.go", "postgres_test.go",
+	s := newReadmeModule(t, "dedup.go", "dedup_test.go", "memory.go", "memory_test.go", "clock_test.go", "postgres.go", "postgres_test.go",
 		"inbox.go", "inbox_test.go", "responses.go", "responses_test.go", "charge_test.go", "outbox_test.go")
 	s.useServersOfCaller()
 	out, err := s.run("EFFECTONCE_OUT=runs go test -count=1 -v .")
@@ -105,9 +105,10 @@ func TestStoresAndPatterns(t *testing.T) {
 	for test, want := range map[string][]string{
 		"TestDedup":     {"dedup: pass, "},
 		"TestMemory":    {"TestMemory: pass, ", "retention=by-itself"},
+		"TestOwnClock":  {"TestOwnClock: pass, complete", "ran on a fake clock"},
 		"TestInbox":     {"TestInbox: pass, ", `<th scope="row">Forever</th><td class="">a store that keeps each DONE message`},
 		"TestPostgres":  {"TestPostgres: pass, ", "capabilities: Fencer"},
-		"TestResponses": {"TestResponses: pass, complete, accepted risks: 2", "each replay was compared", "aged the server", "clock=server", "those of go-redis were off"},
+		"TestResponses": {"TestResponses: pass, complete, accepted risks: 2", "each replay was compared", "aged the server", "would miss a day in the key", "clock=server", "those of go-redis were off"},
 	} {
 		_, printed, _ := strings.Cut(out, "=== RUN   "+test+"\n")
 		printed, _, _ = strings.Cut(printed, "=== RUN   ")

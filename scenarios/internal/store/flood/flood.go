@@ -57,6 +57,7 @@ const (
 // Watched is a message that comes again.
 type Watched struct {
 	IsNew            bool // it came only once
+	IsForgotten      bool // it was granted again
 	Number           int
 	Others           int // that came in between
 	Began, Completed time.Duration
@@ -235,7 +236,7 @@ func (f *Flood) ask(w Watched) {
 		f.Remembered = max(f.Remembered, min(w.Others, f.Handled-w.Number))
 	default:
 		f.endTurn = cmp.Or(f.endTurn, rounds*f.turn)
-		f.IsWrong = f.Cap > 0
+		w.IsForgotten, f.IsWrong = true, f.Cap > 0
 		if !f.IsWrong && w.Others < newest && f.forgotOlder(w.Number) {
 			f.IsWrong, w.Past = true, flushed
 		}

@@ -125,6 +125,7 @@ func (f *Flood) askAll(watched []Watched, others int) {
 		if answer != Granted || w.Asked-w.Began >= f.Window {
 			continue
 		}
+		w.IsForgotten = true
 		forgotten++
 		if w.Past == afterWindow || w.Past == released {
 			withPast++

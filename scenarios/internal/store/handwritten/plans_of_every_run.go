@@ -173,7 +173,7 @@ func (b *planBuilder) duplicateDelivery() {
 }
 
 // endedContexts lets a duplicate of a held message and of a DONE one meet each end of a context. A store may take a timeout for a
-// reason to go on without its server.
+// reason to go on without its server, or clean up a record that is not its own.
 func (b *planBuilder) endedContexts() {
 	b.useMessages(4)
 	b.longLease = true
@@ -184,6 +184,7 @@ func (b *planBuilder) endedContexts() {
 		}
 		b.begin(2)
 		b.last().Cancelled, b.last().TimedOut = true, b.key%2 == 0
+		b.begin(2)
 	}
 }
 

@@ -35,9 +35,8 @@ type flooding struct {
 	lease  time.Duration
 	tick   time.Duration // for each call, because a store may evict by the caller's time
 
-	calls   atomic.Int64
-	granted bool // the latest answer
-	record  model.Record
+	calls  atomic.Int64
+	record model.Record // of the latest answer
 }
 
 // floodStep looks for a cap. The history gets only the calls for a message with a wrong answer.
@@ -123,14 +122,15 @@ func (f *flooding) forStore() time.Time {
 	return f.Clock.ForStore(model.InstantOf(f.Clock.Epoch.Add(f.now())))
 }
 
-func (f *flooding) call(number int, release bool) (_ flood.Answer, err error) {
+func (f *flooding) call(number int, release bool) (flood.Answer, error) {
 	f.calls.Add(1)
 	result := f.result(number)
-	f.record, f.granted, err = f.handle.Plug.Handle(f.ctx, f.key(number), f.forStore(), f.lease, result, release)
-	switch state := f.record.State; {
-	case f.granted:
+	record, granted, err := f.handle.Plug.Handle(f.ctx, f.key(number), f.forStore(), f.lease, result, release)
+	f.record = record
+	switch state := record.State; {
+	case granted:
 		return flood.Granted, err
-	case state == model.Mismatch, state == model.Done && !bytes.Equal(f.record.Result, result):
+	case state == model.Mismatch, state == model.Done && !bytes.Equal(record.Result, result):
 		return flood.Changed, err
 	case state == model.Done, f.handle.Inbox != nil:
 		return flood.Done, err
@@ -186,9 +186,12 @@ func (f *flooding) recordWitness(m *flood.Watched) {
 			record(finish, m.Began, m.Completed)
 		}
 	}
-	begin.Others, begin.Answer.Yes = m.Others, f.granted
-	if h.Inbox == nil {
-		begin.Answer.SetRecord(f.record)
+	begin.Others = m.Others
+	if !m.IsForgotten { // the flood has ended at this answer
+		begin.Answer.Yes = false
+		if h.Inbox == nil {
+			begin.Answer.SetRecord(f.record)
+		}
 	}
 	record(begin, m.Completed, m.Asked)
 }

@@ -1,0 +1,52 @@
+package campaign_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
+	"github.com/effectonce/effectonce/scenarios/internal/output/report"
+)
+
+// handwrittenOnly runs the plans that are the same for each seed.
+func handwrittenOnly(t *testing.T, open func() scenarios.Store, options ...scenarios.Option) checker.Report {
+	t.Helper()
+	options = append(options, scenarios.Only(scenarios.Handwritten), scenarios.Plans(1))
+	return testharness.Explore(t, scenarios.InMemory(open), options...)
+}
+
+func goesOn(c *config.Config) { c.StopsAtFirst = false }
+
+// Each of these stores tries to hide behind an answer that the model allows a right store. The races behind a risk are among the
+// composed stores.
+func TestPermissiveMoveHidesNoWrongStore(t *testing.T) {
+	for flaw, want := range map[string]model.InvariantID{
+		writesNoDone:        model.RememberedInWindow,   // a DONE message may be called busy during its lease
+		markOutlivesResult:  model.DoneStaysDone,        // a cache may call it DONE after its TTL
+		keepsFourWindows:    model.ForgottenAfterWindow, // a TTL may be late
+		cleansUpBlindly:     model.ExclusiveClaim,       // a broken call may have taken effect
+		keepsOldFingerprint: model.TypedAnswers,         // another payload may take a claim over
+		grantsAtTimeout:     model.ExclusiveClaim,       // a call may meet a fault
+		keepsTwoWindows:     "",                         // the manual names this limit
+		"":                  "",
+	} {
+		r := handwrittenOnly(t, func() scenarios.Store { return newMapStore(flaw) }, testharness.EveryRisk)
+		switch {
+		case want == "" && r.Verdict != checker.Pass:
+			t.Errorf("%q is accused: %s", flaw, r.Explain())
+		case want != "" && (r.Verdict != checker.Violated || r.Reasons[0].Invariant != want):
+			t.Errorf("%q: want %s, got %s", flaw, want, r.Explain())
+		}
+	}
+}
+
+func TestPassSaysThatAnotherPayloadTakesOver(t *testing.T) {
+	r := handwrittenOnly(t, func() scenarios.Store { return newMapStore("") })
+	if summary := report.Summary(&r); !strings.Contains(summary, "lets another payload take over an abandoned claim") {
+		t.Error(summary)
+	}
+}
