@@ -61,8 +61,10 @@ func timeOf(steps []Step) (all time.Duration) {
 }
 
 // Spread returns a plan in lockstep for n messages, because one race proves little, and two goroutines that have found each other
-// can run many. origins has the original step for each new one.
-func (p *Plan) Spread(n int) (_ *Plan, origins []int) {
+// can run many. The plans differ only in the calls of the rival, and the messages take them in turn. origins has the step of a
+// message's own plan for each new one.
+func Spread(plans []*Plan, n int) (_ *Plan, origins []int) {
+	p := plans[0]
 	q := With(p, make([]Step, 0, n*len(p.Steps)))
 	if q.Keys = p.Keys; n > 1 {
 		q.Keys = nil
@@ -70,35 +72,40 @@ func (p *Plan) Spread(n int) (_ *Plan, origins []int) {
 			q.Keys = append(q.Keys, model.Key{Consumer: p.Keys[0].Consumer, ID: fmt.Sprintf("%s%03d", p.Keys[0].ID, k)})
 		}
 	}
+	planOf := func(key int) *Plan { return plans[(key-1)%len(plans)] }
 	add := func(origin, key int) *Step {
-		s := p.Steps[origin]
+		s := planOf(key).Steps[origin]
 		if s.hasKey() {
 			s.Key = key
 		}
 		q.Steps, origins = append(q.Steps, s), append(origins, origin)
 		return &q.Steps[len(q.Steps)-1]
 	}
-	from, apart := 0, time.Duration(0)
+	addForAll := func(step Step, origin func(key int) int) {
+		for key := 1; key == 1 || key <= n && step.hasKey(); key++ {
+			add(origin(key), key)
+		}
+	}
+	from, apart := slices.IndexFunc(p.Steps, isLockstep), time.Duration(0)
 	if p.PrunesOldRecord() {
-		from = slices.IndexFunc(p.Steps, isLockstep)
 		apart = timeOf(p.Steps[:from])
 		for i := range n * from {
 			add(i%from, i/from+1)
 		}
-	}
-	for from < len(p.Steps) {
-		together := 1 // steps that each message gets before the next message does
-		if p.Steps[from].Lockstep {
-			together = len(p.Race())
+	} else {
+		for i, step := range p.Steps[:from] {
+			addForAll(step, func(int) int { return i })
 		}
-		for k := 1; k == 1 || k <= n && (p.Steps[from].hasKey() || p.Steps[from].Lockstep); k++ {
-			for i := range together {
-				if s := add(from+i, k); s.Lockstep && s.Verb == model.Prune {
-					s.By -= time.Duration(n-k) * apart
-				}
+	}
+	for key := 1; key <= n; key++ {
+		for i := range planOf(key).Race() {
+			if s := add(from+i, key); s.Verb == model.Prune {
+				s.By -= time.Duration(n-key) * apart
 			}
 		}
-		from += together
+	}
+	for i, step := range p.Steps[from+len(p.Race()):] {
+		addForAll(step, func(key int) int { return from + len(planOf(key).Race()) + i })
 	}
 	return q, origins
 }

@@ -103,8 +103,11 @@ func (g *Campaign) withBlockedMessage(r checker.Report, t *Totals) checker.Repor
 	found := g.blocked.Finding
 	r.Accepted = slices.DeleteFunc(slices.Clone(r.Accepted), func(a checker.AcceptedRisk) bool { return a.Risk == model.CrashBlocksMessage })
 	if t.failure == nil {
-		r.Verdict, r.OnlyMissed, r.Limit, r.Plan = checker.Inconclusive, false, g.blocked.limit, found.Plan
 		r.AfterFindings = g.apartFromThat(g.workDone(t))
+	}
+	if r.Plan == "" { // no other plan has failed
+		r.Verdict, r.OnlyMissed = checker.Inconclusive, false
+		r.Limit, r.Plan = g.blocked.limit, found.Plan
 	} else {
 		found.Steps = "INCONCLUSIVE (not a violation): " + g.blocked.limit + "\n\n" + found.Steps
 		if r.Findings == nil {

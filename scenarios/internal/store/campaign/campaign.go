@@ -36,6 +36,7 @@ type Campaign struct {
 	spoiled bool            // see Again
 	outside outside         // known once a plan has failed
 	blocked *blockedMessage // nil: the campaign has not assumed that risk
+	assumed []string        // the lines of findings, under which later campaigns have gone on
 
 	reusesSessions bool // see confirmOnFreshSessions
 

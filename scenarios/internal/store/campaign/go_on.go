@@ -56,9 +56,8 @@ func (g *Campaign) reportFindings(ctx context.Context, t *Totals) (checker.Repor
 	if g.Found != nil && first.report.Verdict == checker.Violated {
 		g.Found(withFindings([]finding{first}, ""))
 	}
-	var assumed []string
-	all, rest := g.goOn(ctx, first, &assumed)
-	r := withFindings(all, secrets.Hide(rest+unlistedLines(assumed, all)))
+	all, rest := g.goOn(ctx, first)
+	r := withFindings(all, secrets.Hide(rest+unlistedLines(g.assumed, all)))
 	r.Facts, r.Accepted = first.report.Facts, first.report.Accepted // what the test states, and not what the run has assumed
 	return r, nil
 }
@@ -74,8 +73,8 @@ func unlistedLines(assumed []string, all []finding) string {
 	return "\nOn its way, the run has assumed these lines, which did not explain the failure:\n      " + strings.Join(assumed, "\n      ")
 }
 
-// goOn returns all findings, and a sentence about the rest of the run. It adds the lines under which it goes on to assumed.
-func (g *Campaign) goOn(ctx context.Context, last finding, assumed *[]string) (all []finding, rest string) {
+// goOn returns all findings, and a sentence about the rest of the run.
+func (g *Campaign) goOn(ctx context.Context, last finding) (all []finding, rest string) {
 	all = []finding{last}
 	left := g.onDemandLonger(g.budget())
 	for last.beyond != nil {
@@ -83,7 +82,7 @@ func (g *Campaign) goOn(ctx context.Context, last finding, assumed *[]string) (a
 			return all, fmt.Sprintf("The run stopped at %d findings.", mostFindings)
 		}
 		g.announce(last)
-		*assumed = append(*assumed, last.Lines...)
+		g.assumed = append(g.assumed, last.Lines...)
 		next, started := g.with(*last.beyond), time.Now()
 		next.progress.violations.Store(int64(len(all)))
 		limited, cancel := context.WithTimeout(ctx, left)

@@ -67,8 +67,11 @@ func TestFloodReusesItsKeys(t *testing.T) {
 	for _, flaw := range []string{"", expiredKeepsPlace, duplicateTakesPlace} {
 		for _, stated := range []int{3000, 2000} {
 			r := handwrittenOnly(t, cacheOf(flaw, 3000, stated), testharness.EveryRisk)
-			isFound := r.Verdict == checker.Violated && strings.Contains(r.Explain(), flaw)
-			if flaw == "" && r.Verdict != checker.Pass || flaw != "" && !isFound {
+			isTrue := r.Verdict == checker.Violated && strings.Contains(r.Explain(), flaw)
+			if flaw == "" {
+				isTrue = r.Verdict == checker.Pass
+			}
+			if !isTrue {
 				t.Errorf("%q with a cap of %d: %s", flaw, stated, r.Explain())
 			}
 		}
@@ -81,7 +84,7 @@ func TestUnstatedCapHidesNoOldPlace(t *testing.T) {
 		h := scenarios.InMemory(cacheOf(flaw, 30_000, 0))
 		r := testharness.Explore(t, h, testharness.EveryRisk, scenarios.Only(scenarios.Handwritten), scenarios.Budget(time.Minute))
 		sawCap := slices.ContainsFunc(r.Observed, func(line string) bool { return strings.HasPrefix(line, "cap: ") })
-		if r.Verdict != want || want == checker.Pass && !sawCap {
+		if r.Verdict != want || sawCap != (want == checker.Pass) {
 			t.Errorf("%q: want %s, got %s%q", flaw, want, r.Explain(), r.Observed)
 		}
 	}

@@ -52,8 +52,11 @@ func (g *Campaign) playAlone(ctx context.Context, p *plan.Plan) (seen playedStep
 	requests := map[int][]*instance.Stop{}
 	r, err := x.Lead(goexit.While(ctx, p), func(x *run.Execution, take func(...plan.Step) bool) {
 		for i, step := range p.Steps {
-			if take(step) && step.IsCall() && x.Calls() != nil && x.Calls()[step.Worker-1] != nil {
-				requests[i] = x.Calls()[step.Worker-1].Trace()
+			if !take(step) || !step.IsCall() || x.Calls() == nil {
+				continue
+			}
+			if call := x.Calls()[step.Worker-1]; call != nil {
+				requests[i] = call.Trace()
 			}
 		}
 	})
@@ -94,8 +97,11 @@ func (s playedSteps) harmless(risky []handwritten.RiskyCall) (all []model.Harmle
 
 // isAsIntended reports whether the call found the intended record. On a busy machine, a short lease can end too early for that.
 func (s playedSteps) isAsIntended(r handwritten.RiskyCall) bool {
-	call, proof, asks := s.calls[r.Step], s.calls[r.Proof], s.calls[r.Asks]
-	if call == nil || proof == nil || asks == nil || !proof.Granted() || call.Fault != 0 {
+	call, proof := s.calls[r.Step], s.calls[r.Proof]
+	if call == nil || proof == nil || s.calls[r.Asks] == nil {
+		return false
+	}
+	if !proof.Granted() || call.Fault != 0 {
 		return false
 	}
 	if r.Finds != model.FoundSuccessor {

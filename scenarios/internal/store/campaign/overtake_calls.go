@@ -88,7 +88,8 @@ func (s *pairSearch) findGaps(ctx context.Context, o overtaking) (races []overta
 	var gaps [][]plan.Step
 	_, err = s.lead(ctx, o.Before, func(x *run.Execution, take func(...plan.Step) bool) {
 		call := x.Calls()[worker-1]
-		for taken := []plan.Step{}; call != nil && call.Stop() != nil && !run.Polls(call) && len(gaps) <= mostGaps; taken = append(taken, next) {
+		standsStill := func() bool { return call != nil && call.Stop() != nil && !run.Polls(call) }
+		for taken := []plan.Step{}; standsStill() && len(gaps) <= mostGaps; taken = append(taken, next) {
 			if len(taken) > 0 {
 				gaps = append(gaps, slices.Clone(taken))
 			}

@@ -18,10 +18,10 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
 )
 
-// race is a plan in lockstep, with what its runs have shown.
+// race is a pair or a group of overtakings in lockstep, with what its runs have shown.
 type race struct {
-	plan     *plan.Plan
-	wanted   int // overlaps
+	plans    []*plan.Plan // the one whose turn is next comes first
+	wanted   int          // overlaps
 	overlaps int
 	idle     bool // a worker has no call to make, for example because it lacks a claim
 }
@@ -55,8 +55,10 @@ func (g *Campaign) raceInLockstep(ctx context.Context, total *Totals, until time
 	}
 	races := overtakingRaces(plans.Overtakings)
 	why, err := g.raceInTurns(ctx, total, races, time.Now().Add(limit))
-	races = slices.DeleteFunc(races, func(r *race) bool { return r.overlaps == 0 })
-	total.overtakings = &checker.Overtakings{Races: len(races), Why: why}
+	total.overtakings = &checker.Overtakings{Why: why}
+	for _, r := range races {
+		total.overtakings.Races += min(len(r.plans), r.overlaps)
+	}
 	return err
 }
 
@@ -64,7 +66,7 @@ func (g *Campaign) raceInLockstep(ctx context.Context, total *Totals, until time
 func (g *Campaign) racePairs(ctx context.Context, total *Totals, plans []*plan.Plan, until time.Time) (err error) {
 	var pairs []*race
 	for _, p := range plans {
-		pairs = append(pairs, &race{plan: p, wanted: checker.EnoughOverlaps})
+		pairs = append(pairs, &race{plans: []*plan.Plan{p}, wanted: checker.EnoughOverlaps})
 	}
 	why := timeIsOver
 	defer func() { total.lockstep = lockstepOf(pairs, why) }()
@@ -92,25 +94,27 @@ func (g *Campaign) racePairs(ctx context.Context, total *Totals, plans []*plan.P
 // The first pair is two claims of a new message. It needs no wait, and its gap may be only an Unlock before a Lock.
 const firstPairOverlaps, firstPairLimit = 10 * checker.EnoughOverlaps, 2 * time.Second
 
-// A store has up to a thousand overtakings, and several of them show the same bug. So they share their overlaps. Most gaps are in
+// A store can have over a thousand overtakings, and several of them show the same bug. So they share their overlaps. Most gaps are in
 // a claim, which gets more of them.
 const (
 	overlapsOfOvertakings = 30 * checker.EnoughOverlaps
 	weightOfClaim         = 4
 )
 
-func overtakingRaces(plans []*plan.Plan) (all []*race) {
-	weights := 0
-	for _, p := range plans {
-		weight := 1
-		if p.Race()[0].Verb.Claims() {
-			weight = weightOfClaim
+func overtakingRaces(groups [][]*plan.Plan) (all []*race) {
+	weightOf := func(group []*plan.Plan) int {
+		if group[0].Race()[0].Verb.Claims() {
+			return weightOfClaim
 		}
-		all = append(all, &race{plan: p, wanted: weight})
-		weights += weight
+		return 1
 	}
-	for _, r := range all {
-		r.wanted = min(r.wanted*overlapsOfOvertakings/weights+1, checker.EnoughOverlaps)
+	weights := 0
+	for _, group := range groups {
+		weights += weightOf(group) * len(group)
+	}
+	for _, group := range groups {
+		each := weightOf(group) * overlapsOfOvertakings / weights
+		all = append(all, &race{plans: group, wanted: len(group) * min(max(each, 1), checker.EnoughOverlaps)})
 	}
 	return all
 }
@@ -170,7 +174,7 @@ const plainOverlaps, plainLimit = 50 * checker.EnoughOverlaps, 10 * time.Second
 // whichever call hits its gap, but two owners show the mistake best.
 func (g *Campaign) preferPlainRace(ctx context.Context, plain *race, total *Totals) {
 	first := total.failure
-	if first.Plan == plain.plan || !slices.ContainsFunc(first.Plan.Race(), func(s plan.Step) bool { return s.Verb.Claims() }) {
+	if first.Plan == plain.plans[0] || !slices.ContainsFunc(first.Plan.Race(), func(s plan.Step) bool { return s.Verb.Claims() }) {
 		return
 	}
 	total.failure, plain.wanted = nil, plainOverlaps
@@ -195,14 +199,14 @@ func (g *Campaign) orInLockstep(ctx context.Context, lucky *diagnose.Failure) *d
 	return raced.failure
 }
 
-// spareMessages allow for calls that do not overlap.
-const spareMessages = 4
+// spareMessages allow for calls that do not overlap. A run with few messages would spend its time on the start.
+const spareMessages = 16
 
 func (g *Campaign) runRace(ctx context.Context, b *sandbox.Sandbox, one *race, own *Totals) error {
 	b.Discard()
-	b.PlanFile.Note(one.plan.OneLine)
+	b.PlanFile.Note(one.plans[0].OneLine)
 	r, j, err := judgeUntilClockIsSteady(&checker.Judge{}, func() (*run.Result, error) {
-		r, err := run.InLockstep(goexit.While(ctx, one.plan), b, one.plan, one.wanted+spareMessages)
+		r, err := run.InLockstep(goexit.While(ctx, one.plans[0]), b, one.plans, one.wanted-one.overlaps+spareMessages)
 		return r, cmp.Or(err, context.Cause(ctx))
 	}, b.Discard)
 	if err != nil {
@@ -217,9 +221,20 @@ func (g *Campaign) runRace(ctx context.Context, b *sandbox.Sandbox, one *race, o
 	own.tally.Effects.Add(j.Effects)
 	own.tally.noteExcused(r.History, &j)
 	if j.Verdict != checker.Pass {
-		own.failure = &diagnose.Failure{Plan: one.plan, Result: r, Judgement: j}
+		own.failure = &diagnose.Failure{Plan: one.planOf(r, j.Reason), Result: r, Judgement: j}
 	}
+	turns := len(r.Messages) % len(one.plans)
+	one.plans = slices.Concat(one.plans[turns:], one.plans[:turns])
 	return nil
+}
+
+// planOf returns the plan of the message that a reason is about, or else the first one.
+func (r *race) planOf(result *run.Result, reason *checker.Reason) *plan.Plan {
+	if reason == nil {
+		return r.plans[0]
+	}
+	shown := result.History.Operations[max(reason.WrongOperation, reason.ShownBy)-1]
+	return r.plans[max(slices.Index(result.Messages, shown.Key), 0)%len(r.plans)]
 }
 
 func lockstepOf(pairs []*race, why string) *checker.Lockstep {

@@ -22,7 +22,7 @@ func RunPlan(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan) (*run.Result
 func runNoted(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan) (*run.Result, error) {
 	ctx = goexit.While(ctx, p)
 	if p.HasLockstep() {
-		return run.InLockstep(ctx, b, p, run.MessagesInLockstep)
+		return run.InLockstep(ctx, b, []*plan.Plan{p}, run.MessagesInLockstep)
 	}
 	x, err := run.New(ctx, b, p)
 	if err != nil {

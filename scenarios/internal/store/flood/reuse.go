@@ -132,5 +132,7 @@ func (f *Flood) askAll(watched []Watched, others int) {
 		}
 		f.Witness, f.IsWrong = &w, f.Cap > 0
 	}
-	f.IsWrong = f.IsWrong || withPast >= suspicious && withPast == forgotten
+	if withPast >= suspicious && withPast == forgotten {
+		f.IsWrong = true
+	}
 }

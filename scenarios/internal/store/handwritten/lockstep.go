@@ -3,6 +3,7 @@ package handwritten
 import (
 	"slices"
 
+	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/generate"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
@@ -11,40 +12,56 @@ import (
 // Lockstep has the races of a store in the test's process, whose requests no proxy can order. It lacks those in which time has to
 // pass in the middle of a call.
 type Lockstep struct {
-	Pairs       []*plan.Plan
-	Overtakings []*plan.Plan
+	Pairs []*plan.Plan
+	// Overtakings are groups of plans that can share a run, because they differ only in the rival's calls.
+	Overtakings [][]*plan.Plan
 	Gap         string // what else is left out
 }
 
 // InLockstep returns the [Pairs] and the [Overtakings] as plans.
 func InLockstep(p target.Profile) (l Lockstep) {
+	takesTooLong := func(q *plan.Plan) bool {
+		if !p.RealTime || !q.PrunesOldRecord() {
+			return false
+		}
+		l.Gap = "a Prune in lockstep with another call, because each race would wait until its record is old"
+		return true
+	}
 	for _, pair := range Pairs(p, nil) {
 		steps := pair.Before.Steps
 		at := slices.IndexFunc(steps, func(s plan.Step) bool { return s.Stepwise })
 		if pair.Then == nil && pair.LeaseEnd == nil && steps[at+1].Stepwise {
-			l.Pairs = l.with(l.Pairs, p, inLockstep(pair.Before, steps[:at], steps[at:], pair.After))
+			l.Pairs = append(l.Pairs, inLockstep(pair.Before, steps[:at], steps[at:], pair.After))
 		}
 	}
+	l.Pairs = slices.DeleteFunc(l.Pairs, takesTooLong)
 	for _, o := range Overtakings(p) {
-		if o.LeaseEnd != nil {
-			continue
-		}
-		before := o.Before.Steps[:len(o.Before.Steps)-1]
-		for rivals := o.Rivals; len(rivals) > 0; rivals = slices.Concat(rivals[1:], rivals[0].Longer) {
-			race := slices.Concat([]plan.Step{o.Call()}, rivals[0].Calls)
-			l.Overtakings = l.with(l.Overtakings, p, inLockstep(o.Before, before, race, rivals[0].After))
+		for _, group := range o.inLockstep() {
+			if len(group) > 0 && !takesTooLong(group[0]) {
+				l.Overtakings = append(l.Overtakings, group)
+			}
 		}
 	}
 	return l
 }
 
-// with adds a plan, unless it would take too long.
-func (l *Lockstep) with(plans []*plan.Plan, p target.Profile, q *plan.Plan) []*plan.Plan {
-	if p.RealTime && q.PrunesOldRecord() {
-		l.Gap = "a Prune in lockstep with another call, because each race would wait until its record is old"
-		return plans
+// inLockstep keeps the plans with a Prune apart, because their messages need times of their own.
+func (o *Overtaking) inLockstep() [][]*plan.Plan {
+	if o.LeaseEnd != nil {
+		return nil
 	}
-	return append(plans, q)
+	var plain, pruning []*plan.Plan
+	before := o.Before.Steps[:len(o.Before.Steps)-1]
+	for rivals := o.Rivals; len(rivals) > 0; rivals = slices.Concat(rivals[1:], rivals[0].Longer) {
+		race := slices.Concat([]plan.Step{o.Call()}, rivals[0].Calls)
+		p := inLockstep(o.Before, before, race, rivals[0].After)
+		if slices.ContainsFunc(race, func(s plan.Step) bool { return s.Verb == model.Prune }) {
+			pruning = append(pruning, p)
+		} else {
+			plain = append(plain, p)
+		}
+	}
+	return [][]*plan.Plan{plain, pruning}
 }
 
 func inLockstep(of *plan.Plan, before, race, after []plan.Step) *plan.Plan {

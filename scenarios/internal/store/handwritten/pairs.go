@@ -61,8 +61,8 @@ func (s *startState) meetings(p *target.Profile) (all []meeting) {
 	return append(all, s.changedTwice(p, firsts)...)
 }
 
-// racers returns the calls of both workers. A late worker and its successor make only calls that write, and the successor only
-// usual ones, because all calls have met in the states without a takeover.
+// racers returns the calls of both workers. Pairs are costly, because they are searched with faults. So a successor only goes on with
+// its delivery, and after the end of a claim only the usual calls begin a race. The other calls meet in the overtakings.
 func (s *startState) racers(p *target.Profile) (firsts, seconds []model.Kind) {
 	first, second := s.viewOf(p, 1), s.viewOf(p, 2)
 	firsts, seconds = where(first.calls(), first.changes), second.calls()
@@ -71,9 +71,11 @@ func (s *startState) racers(p *target.Profile) (firsts, seconds []model.Kind) {
 		asksOrChanges := func(k model.Kind) bool { return first.asks(k) || first.changes(k) }
 		return where(first.calls(), asksOrChanges), where(seconds, second.asks, second.isUsual)
 	case s.late == 1:
-		return firsts, where(seconds, second.changes, second.isUsual)
+		return firsts, where(seconds, second.changes, second.delivers)
 	case s.late == 2:
-		return where(firsts, first.isUsual), where(seconds, usesClaim)
+		return where(firsts, first.delivers), where(seconds, usesClaim)
+	case s.second.stage == completed, s.second.stage == finished:
+		return where(firsts, first.isUsual), seconds
 	}
 	return firsts, seconds
 }

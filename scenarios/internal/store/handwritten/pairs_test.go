@@ -110,7 +110,7 @@ func TestRivalMakesEachLegalSequence(t *testing.T) {
 
 func TestOnlyClaimerReleasesByKey(t *testing.T) {
 	races := handwritten.InLockstep(racingStores()["by-key"])
-	for _, p := range slices.Concat(races.Pairs, races.Overtakings) {
+	for _, p := range append(races.Pairs, slices.Concat(races.Overtakings...)...) {
 		if slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Verb == model.Release && s.Claim == plan.Handed }) {
 			t.Error(p.OneLine())
 		}

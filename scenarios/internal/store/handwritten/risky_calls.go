@@ -29,7 +29,8 @@ type RiskyCall struct {
 // ObservedRisks returns the plans for the risks that the test accepts.
 func ObservedRisks(p target.Profile) (all []RiskyCalls) {
 	c := p.Contract
-	if p.OneCall != "" || c.ClaimIsMark || !c.Accepts(model.LateWorker) && !c.Accepts(model.ReleaseAfterComplete) {
+	hasRisk := c.Accepts(model.LateWorker) || c.Accepts(model.ReleaseAfterComplete)
+	if !hasRisk || p.OneCall != "" || c.ClaimIsMark {
 		return nil
 	}
 	add := func(steps func(*riskBuilder)) {

@@ -52,7 +52,7 @@ type view struct {
 }
 
 func completes(k model.Kind) bool {
-	return k == model.Complete || k == model.CompleteClaim || k == model.CommitEffect || k == model.CompleteResult
+	return slices.Contains([]model.Kind{model.Complete, model.CompleteClaim, model.CommitEffect, model.CompleteResult}, k)
 }
 
 // usesClaim includes a completion by key, which presents none.
@@ -67,11 +67,12 @@ func (v view) calls() []model.Kind {
 
 func (v view) canCall(k model.Kind) bool {
 	byKey := v.store.Contract.ReleasesByKey
+	hasReleased := byKey && v.stage == finished
 	hasOwnClaim := v.stage != unclaimed && !v.isHanded
 	switch {
 	case k == model.Prune:
 		return v.store.Contract.Retention == model.UntilPruned
-	case byKey && v.stage == finished && (k == model.Release || k == model.Complete):
+	case hasReleased && (k == model.Release || k == model.Complete):
 		return false // a release by key is a worker's last call by key
 	case byKey && k == model.Release:
 		return hasOwnClaim // its handle may keep data for that call
@@ -88,6 +89,9 @@ func (v view) isUsual(k model.Kind) bool {
 	}
 	return k != model.BeginAs
 }
+
+// delivers is true of the calls with which a worker usually handles a message.
+func (v view) delivers(k model.Kind) bool { return v.isUsual(k) && (v.asks(k) || completes(k)) }
 
 // changes reports whether a call changes the record. A store may take an old record for a forgotten one.
 func (v view) changes(k model.Kind) bool {
@@ -112,7 +116,8 @@ func (v view) isLegal(k model.Kind) bool {
 	case v.asks(k):
 		return true
 	case k == model.Prune:
-		return v.record == old || v.store.Contract.PurgesFailed && (v.record == expired || v.record == released)
+		hasFailed := v.record == expired || v.record == released
+		return v.record == old || (hasFailed && v.store.Contract.PurgesFailed)
 	case k == model.Replay:
 		return v.record == dead
 	case k == model.Extend:
@@ -145,7 +150,8 @@ func (v view) after(k model.Kind) (_ view, goesOn bool) {
 		v.becomes(dead, counts)
 	case k == model.Release:
 		v.stage = finished
-		v.becomes(released, counts || v.store.Contract.ReleasesByKey && v.record == held)
+		endsAnyClaim := v.store.Contract.ReleasesByKey && v.record == held
+		v.becomes(released, counts || endsAnyClaim)
 	default:
 		v.stage = completed
 		v.becomes(done, counts || k == model.Complete)

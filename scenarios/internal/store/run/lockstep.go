@@ -21,18 +21,18 @@ const MessagesInLockstep, messagesWithPrune = 108, 32
 // triesInLockstep take longer than the log is locked, also with the race detector.
 const triesInLockstep = 20_000
 
-// InLockstep runs a plan with calls in lockstep, for up to so many messages.
-func InLockstep(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan, messages int) (*Result, error) {
+// InLockstep runs plans with calls in lockstep, for up to so many messages. See [plan.Spread].
+func InLockstep(ctx context.Context, b *sandbox.Sandbox, plans []*plan.Plan, messages int) (*Result, error) {
 	if b.Target.Upstream != "" {
 		return nil, fmt.Errorf("scenarios: %s: the plan has calls in lockstep, which is for a store in the test's process", b.Target.Name)
 	}
 	messages = min(messages, MessagesInLockstep)
-	if slices.ContainsFunc(p.Race(), func(s plan.Step) bool { return s.Verb == model.Prune }) {
+	if slices.ContainsFunc(plans[0].Race(), func(s plan.Step) bool { return s.Verb == model.Prune }) {
 		messages = min(messages, messagesWithPrune)
 	}
-	spread, origins := p.Spread(target.WithinCap(b.Target.Contract, messages))
+	spread, origins := plan.Spread(plans, target.WithinCap(b.Target.Contract, messages))
 	if accepts, k := b.Target.Contract.AcceptsKey, spread.Keys[0]; accepts != nil && accepts(k.Consumer, k.ID) != nil {
-		spread, origins = p.Spread(1)
+		spread, origins = plan.Spread(plans, 1)
 	}
 	x, err := New(ctx, b, spread)
 	if err != nil {
@@ -48,6 +48,7 @@ func InLockstep(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan, messages 
 			r.Steps[i] = origins[step]
 		}
 	}
+	r.Messages = x.Plan.Keys
 	if x.meeting != nil {
 		r.Overlaps, r.Raced = x.meeting.Overlaps()
 	}
@@ -77,8 +78,8 @@ func (x *Execution) roundInLockstep(ctx context.Context, from, to int) error {
 	first, second := &x.Workers[0], &x.Workers[1]
 	defer takeTurn(ctx)()
 	x.meeting = worker.Meet(first, second)
-	if steps := x.Plan.Steps[from:to]; len(steps) > 2 && steps[1].Worker == steps[2].Worker {
-		x.meeting.LetBeOvertaken(steps[0].Worker)
+	if hasSequences := to-from > 2*len(x.Plan.Keys); hasSequences {
+		x.meeting.LetBeOvertaken(x.Plan.Steps[from].Worker)
 	}
 	err := x.round(ctx, from, to)
 	if !x.hung {

@@ -27,6 +27,7 @@ type Result struct {
 	// Overlaps and Raced are those of a plan in lockstep, see [worker.Meeting.Overlaps].
 	Overlaps int
 	Raced    bool
+	Messages []model.Key // of such a plan
 	// ReusedSessions says that a connection in this namespace got a Postgres backend that had served another one.
 	ReusedSessions bool
 	// IsKnown says that [Result.Judge] has let a violation pass, because it follows a part that the run leaves out.
