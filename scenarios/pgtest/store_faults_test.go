@@ -53,7 +53,9 @@ func hasCode(code string) func(error) bool {
 	}
 }
 
-func isError(want error) func(error) bool { return func(err error) bool { return errors.Is(err, want) } }
+func isError(want error) func(error) bool {
+	return func(err error) bool { return errors.Is(err, want) }
+}
 
 // A data error is how the store refuses an unusual key.
 func isAnyFault(err error) bool { return !hasCode("22021")(err) }

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
 )
 
 // addDesigns says what the run has taken from the functions of a store, where no fact or interface shows it.
@@ -37,24 +36,6 @@ func (g *Campaign) addDesigns(r *checker.Report, t *Totals) {
 	if p.IgnoresEffect {
 		lines = append(lines, "ignored: the effect that the completion by key makes with Call.Apply, because no transaction joins it to DONE")
 	}
-	if t.tally.tookOverOtherPayload {
-		lines = append(lines, "payloads: the store lets another payload take over an abandoned claim")
-	}
+	lines = append(lines, t.tally.payloads.lines()...)
 	r.Observed = append(lines, r.Observed...)
-}
-
-// takesOverOtherPayload reports whether a claim was granted right after one with another payload, which no call had ended.
-func takesOverOtherPayload(h *model.History) bool {
-	latest := map[model.Key]*model.Operation{} // the last call that may have changed the record
-	for i := range h.Operations {
-		o := &h.Operations[i]
-		if o.Payload == 0 || o.Kind.Claims() && !o.Granted() {
-			continue
-		}
-		if before := latest[o.Key]; before != nil && before.Granted() && o.Granted() && before.Payload != o.Payload {
-			return true
-		}
-		latest[o.Key] = o
-	}
-	return false
 }

@@ -196,7 +196,7 @@ func (g *Campaign) workDone(t *Totals) string {
 	return text
 }
 
-// undecidedRisks names the risks that no finding shows, because they only keep a pass partial.
+// undecidedRisks names what no finding shows, because it only keeps a pass partial.
 func undecidedRisks(s *checker.Scope) (text string) {
 	const needs = ` A complete pass also needs scenarios.Accept(scenarios.%s, "why that is so"), because %s.`
 	if s.LateOwnersOpen {
@@ -204,6 +204,9 @@ func undecidedRisks(s *checker.Scope) (text string) {
 	}
 	if s.LeaseFillsWindow {
 		text += fmt.Sprintf(needs, model.CrashBlocksMessage, "a claim lasts for the whole window")
+	}
+	if s.Grows != "" {
+		text += fmt.Sprintf(" A complete pass also needs a Prune that cleans %s.", s.Grows)
 	}
 	return text
 }

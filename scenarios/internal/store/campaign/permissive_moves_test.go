@@ -1,7 +1,6 @@
 package campaign_test
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
@@ -46,7 +45,5 @@ func TestPermissiveMoveHidesNoWrongStore(t *testing.T) {
 
 func TestPassSaysThatAnotherPayloadTakesOver(t *testing.T) {
 	r := handwrittenOnly(t, func() scenarios.Store { return newMapStore("") })
-	if summary := report.Summary(&r); !strings.Contains(summary, "lets another payload take over an abandoned claim") {
-		t.Error(summary)
-	}
+	wantTexts(t, report.Summary(&r), "lets another payload take over an abandoned claim", "got the response of another payload")
 }

@@ -24,8 +24,7 @@ type tally struct {
 	matrix       map[cellID]*checker.MatrixCell
 	witnesses    map[model.Risk]*model.History
 	effectFailed bool // inside a call
-
-	tookOverOtherPayload bool
+	payloads     otherPayloads
 }
 
 // newTally returns an empty tally.
@@ -53,7 +52,7 @@ func (t *tally) AddHandwritten(h *model.History, j *checker.Judgement) {
 	t.Counts.Add(j.Counts)
 	t.Effects.Add(j.Effects)
 	t.noteFailedEffect(h)
-	t.tookOverOtherPayload = t.tookOverOtherPayload || takesOverOtherPayload(h)
+	t.payloads.add(otherPayloadsIn(h))
 	t.noteExcused(h, j)
 	for _, p := range j.FaultPlaces {
 		t.FaultsMet[p]++
@@ -80,7 +79,7 @@ func (t *tally) Add(u *tally) {
 	t.Counts.Add(u.Counts)
 	t.Effects.Add(u.Effects)
 	t.effectFailed = t.effectFailed || u.effectFailed
-	t.tookOverOtherPayload = t.tookOverOtherPayload || u.tookOverOtherPayload
+	t.payloads.add(u.payloads)
 	addAll(t.reached, u.reached)
 	addAll(t.reachedByRun, u.reachedByRun)
 	addAll(t.toxicHits, u.toxicHits)

@@ -30,6 +30,9 @@ func (b *planBuilder) otherPayloads() {
 		func() { b.finish(1) },
 		b.endLease,
 	}
+	if !b.Contract.NoLease {
+		states = append(states, func() { b.endLease(); b.beginOther(2); b.finish(1); b.endLease() })
+	}
 	if b.Releases {
 		states = append(states, func() { b.call(1, model.Release) })
 	}

@@ -1,0 +1,53 @@
+package campaign
+
+import "github.com/effectonce/effectonce/model"
+
+// otherPayloads is what a store has done with a key that came again with another payload. The model allows both, but some teams
+// call them bugs, so the pass says them.
+type otherPayloads struct {
+	tookOver    bool // a claim that no call had ended
+	gotResponse bool // of a late completion by key
+}
+
+func (o *otherPayloads) add(more otherPayloads) {
+	o.tookOver = o.tookOver || more.tookOver
+	o.gotResponse = o.gotResponse || more.gotResponse
+}
+
+func (o otherPayloads) lines() (all []string) {
+	if o.tookOver {
+		all = append(all, "payloads: the store lets another payload take over an abandoned claim")
+	}
+	if o.gotResponse {
+		all = append(all, "payloads: a duplicate got the response of another payload, because a late completion does not check the fingerprint")
+	}
+	return all
+}
+
+// keptResult is a result of one message.
+type keptResult struct {
+	key    model.Key
+	result string
+}
+
+func otherPayloadsIn(h *model.History) (seen otherPayloads) {
+	latest := map[model.Key]*model.Operation{} // the last call that may have changed the record
+	storedFor := map[keptResult]int{}          // the payload
+	for i := range h.Operations {
+		o := &h.Operations[i]
+		switch before := latest[o.Key]; {
+		case o.Payload == 0:
+			continue
+		case o.HasResult:
+			storedFor[keptResult{o.Key, o.Result}] = o.Payload
+		case o.Granted():
+			seen.tookOver = seen.tookOver || (before != nil && before.Granted() && before.Payload != o.Payload)
+		case o.Kind.Claims():
+			payload, isStored := storedFor[keptResult{o.Key, o.Answer.Result}]
+			seen.gotResponse = seen.gotResponse || (isStored && o.Answer.State == model.Done && payload != o.Payload)
+			continue
+		}
+		latest[o.Key] = o
+	}
+	return seen
+}
