@@ -100,8 +100,8 @@ type clockedHandle struct {
 	clock FakeClock
 }
 
-func (h clockedHandle) Handle(ctx context.Context, key model.Key, now time.Time, lease time.Duration, result []byte, release bool) (r model.Record, granted bool, err error) {
-	h.clock.Do(ctx, func(ctx context.Context) { r, granted, err = h.handle.Handle(ctx, key, now, lease, result, release) })
+func (h clockedHandle) Handle(ctx context.Context, key model.Key, now time.Time, lease time.Duration, result []byte, then model.Kind) (r model.Record, granted bool, err error) {
+	h.clock.Do(ctx, func(ctx context.Context) { r, granted, err = h.handle.Handle(ctx, key, now, lease, result, then) })
 	return r, granted, err
 }
 

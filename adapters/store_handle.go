@@ -55,7 +55,7 @@ type handle struct {
 
 // PluggedFunctions returns the operations that the store has, its fixed lease, what a pass does not check, and what
 // keeps growing.
-func (h *handle) PluggedFunctions() (has []model.Kind, lease time.Duration, gaps []string, grows string) {
+func (h *handle) PluggedFunctions() (has []model.Kind, lease time.Duration, gaps, grows []string) {
 	for kind, is := range map[model.Kind]bool{
 		model.Complete: h.completeByKey != nil, model.CompleteClaim: h.complete != nil, model.CommitEffect: h.commits,
 		model.Release: h.release != nil, model.Extend: h.extend != nil, model.Prune: h.prune != nil,
@@ -93,19 +93,21 @@ func (h *handle) Carrying(ctx context.Context, otherPayload bool, result []byte)
 	return context.WithValue(ctx, carriedKey{}, carried{otherPayload, result})
 }
 
-// Handle claims a message, and completes it with the result, or releases it. It returns the answer of the claim. It remembers
-// nothing, because it is called a million times.
-func (h *handle) Handle(ctx context.Context, key model.Key, now time.Time, lease time.Duration, result []byte, release bool) (model.Record, bool, error) {
+// Handle claims a message. Then it completes it with the result, releases it, or leaves it claimed. It returns the answer of the
+// claim. It remembers nothing, because it is called a million times.
+func (h *handle) Handle(ctx context.Context, key model.Key, now time.Time, lease time.Duration, result []byte, then model.Kind) (model.Record, bool, error) {
 	c := Call{consumer: h.prefix + key.Consumer, id: h.padding + key.ID, now: now, lease: lease, effect: Message{effects: noEffect{}}}
 	c.result = result
 	claim, r, granted, err := h.claim(ctx, c)
 	switch {
 	case !granted:
 		return r, false, err
-	case release:
+	case then == model.Release:
 		return r, true, h.release(ctx, c, claim, 0)
+	case then == model.Complete:
+		return r, true, h.finish(ctx, c, claim)
 	}
-	return r, true, h.finish(ctx, c, claim)
+	return r, true, nil
 }
 
 func (h *handle) call(ctx context.Context, consumer, id string, now time.Time) Call {

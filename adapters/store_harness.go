@@ -246,12 +246,6 @@ func (p *plug) observe() (_ *observer, err error) {
 		return nil, err
 	}
 	o := &observer{functions: f, ledger: &ledger{statement: p.statementIn(namespace)}, prefix: p.prefixIn(namespace), reopen: open, isInMemory: p.Upstream == ""}
-	o.table = func(name string) (Rows, error) {
-		if len(p.Data) != 1 || p.Data[0].Table == nil {
-			return Rows{}, errors.ErrUnsupported
-		}
-		return p.Data[0].Table(ctx, namespace, name)
-	}
 	if p.size != nil {
 		o.size = func() (map[string]int, error) { return p.size(ctx, namespace) }
 	}

@@ -23,9 +23,9 @@ type observed struct {
 	ages           bool // plans make the data older instead of waiting
 	agesLeases     bool // and await no fraction of a second either
 	gaps           []string
-	grows          string // the tables or keys that keep forgotten messages
-	padding        string // in front of each id
-	infallible     string // why plans cannot let the effect fail
+	grows          []string // the tables or keys that keep forgotten messages
+	padding        string   // in front of each id
+	infallible     string   // why plans cannot let the effect fail
 }
 
 // observer makes those calls, in a namespace of its own.
@@ -36,8 +36,7 @@ type observer struct {
 	prefix   string
 	size     func() (map[string]int, error) // nil: the kit cannot read the store's data
 	age      func(by time.Duration) error   // nil: it cannot make them older
-	table    func(name string) (Rows, error)
-	reopen   func() (*functions, error) // returns another worker's store
+	reopen   func() (*functions, error)     // returns another worker's store
 	messages int
 
 	isInMemory, hasFakeClock bool

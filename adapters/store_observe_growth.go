@@ -2,11 +2,8 @@ package adapters
 
 import (
 	"context"
-	"encoding/hex"
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/effectonce/effectonce/model"
@@ -35,61 +32,24 @@ func (o *observer) observeGrowth(ctx context.Context) error {
 	if len(kept) > 0 && err == nil {
 		err = o.awaitCleaner(ctx, now, kept)
 	}
-	if len(kept) == 0 || err != nil {
-		return err
+	if err == nil {
+		o.grows = slices.Sorted(maps.Keys(kept))
 	}
-	names := fmt.Sprintf("%q", slices.Sorted(maps.Keys(kept)))
-	if o.skipsPrune(ctx) {
-		o.gaps = append(o.gaps, "the size of "+names+": Prune returned without asking the server, as a cleaner does that limits its own rate")
-		return nil
-	}
-	o.grows = names
-	return nil
+	return err
 }
 
-// fill handles the messages, and returns the sizes of the store's own tables and keys that have got an entry for each.
+// fill handles the messages, and returns the sizes of the tables and keys that have got an entry for each.
 func (o *observer) fill(ctx context.Context, now time.Time) (map[string]int, error) {
 	before, err := o.size()
 	if err != nil {
 		return nil, err
 	}
-	first := o.newCall()
-	first.now = now
-	claim, granted, _, _ := o.ask(ctx, first)
-	claimed, err := o.size()
-	if err != nil {
-		return nil, err
-	}
-	if granted {
-		_ = o.finish(ctx, first, claim) // the plans report an error
-	}
-	for range growthMessages - 1 {
+	for range growthMessages {
 		o.handleNew(ctx, now)
 	}
 	kept, err := o.size()
-	for _, name := range slices.Sorted(maps.Keys(kept)) {
-		isOfClaim := !o.isInbox && claimed[name] > before[name]
-		switch {
-		case kept[name] < before[name]+growthMessages:
-			delete(kept, name)
-		case !isOfClaim && !o.mayHoldID(name, first.id):
-			delete(kept, name)
-			o.gaps = append(o.gaps, fmt.Sprintf("the size of %q: its rows have no message id, so they count as business data", name))
-		}
-	}
+	maps.DeleteFunc(kept, func(name string, n int) bool { return n < before[name]+growthMessages })
 	return kept, err
-}
-
-// mayHoldID is false of a table without the id, as text or as bytes. A completion may write such a table, and no Prune should touch it.
-func (o *observer) mayHoldID(table, id string) bool {
-	rows, err := o.table(table)
-	if err != nil || len(rows.Values) == 0 {
-		return true // it is a key of Redis, or the kit cannot read it
-	}
-	hasID := func(value string) bool {
-		return strings.Contains(value, id) || strings.Contains(strings.ToLower(value), hex.EncodeToString([]byte(id)))
-	}
-	return slices.ContainsFunc(slices.Concat(rows.Values...), hasID)
 }
 
 // forgetShrinking prunes, and handles one more message. It removes from sizes what has not grown by that.
@@ -125,18 +85,6 @@ func (o *observer) awaitCleaner(ctx context.Context, now time.Time, sizes map[st
 		now = o.nowAfter(now, time.Second)
 	}
 	return err
-}
-
-// skipsPrune reports whether Prune sends no request. It then succeeds with a context that has ended, although a claim fails.
-func (o *observer) skipsPrune(ctx context.Context) bool {
-	if o.prune == nil {
-		return false
-	}
-	ended, cancel := context.WithCancel(ctx)
-	cancel()
-	_, _, _, claimFails := o.ask(ended, o.newCall())
-	_, pruneFails := o.prune(ended, time.Now())
-	return claimFails != nil && pruneFails == nil
 }
 
 // passFrom lets time pass by the clock that decides, and returns the time for the next calls.

@@ -18,6 +18,8 @@ func brokenDesign(rules *model.Rules, found *violation) (id model.InvariantID, w
 		return model.KeysIndependent, fmt.Sprintf("the message was new, after %d others", e.Others)
 	case e.Others > 0 && !e.Answer.Yes:
 		return model.DoneStaysDone, fmt.Sprintf("its result or fingerprint has changed while %d other messages came", e.Others)
+	case e.Others > 0 && !wasDone && e.Kind.Claims() && !rules.ClaimIsMark:
+		return model.ExclusiveClaim, fmt.Sprintf("the earlier claim was live, and only %d other messages had come since", e.Others)
 	case e.Others > 0 && rules.Cap > 0:
 		return model.RememberedInWindow, fmt.Sprintf("only %d other messages had come since, and Cap is %d", e.Others, rules.Cap)
 	case e.Others > 0:

@@ -6,7 +6,7 @@ import (
 	"github.com/effectonce/effectonce/model"
 )
 
-// findKeptMark looks for a call that marked its message as DONE although its effect had failed. The call's error is a right
+// findKeptMark looks for a call that marked its message as DONE although its effect was not committed. The call's error is a right
 // answer, and only the refusal of the next delivery shows the mark.
 func (j *Judge) findKeptMark(rules *model.Rules, found *violation) bool {
 	at := slices.IndexFunc(j.groups, func(g keyGroup) bool { return g.key == found.key })
@@ -17,7 +17,8 @@ func (j *Judge) findKeptMark(rules *model.Rules, found *violation) bool {
 	g.events = eventsUntil(g.events, found.moment)
 	for _, e := range slices.Backward(g.events) {
 		call := &j.events[e.ID-1]
-		if !call.EffectFailed || call.Rows != 0 || call.Answer.Outcome == model.OK || call.ID == found.event.ID {
+		isBrokenByKey := call.Kind == model.Complete && call.Effect.ID != "" && call.Fault != 0
+		if !(call.EffectFailed || isBrokenByKey) || call.Rows != 0 || call.Answer.Outcome == model.OK || call.ID == found.event.ID {
 			continue
 		}
 		if j.isCause(rules, model.NoLostEffect, g, e) {

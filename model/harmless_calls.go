@@ -3,7 +3,6 @@ package model
 import (
 	"fmt"
 	"slices"
-	"time"
 )
 
 // HarmlessCall is a risky call that did no harm when the kit made it without a race. An accepted risk does not excuse such a call,
@@ -11,19 +10,19 @@ import (
 //
 //   - A late completion is harmless if it writes DONE or returns an error, and does not read the record in a request of its own.
 //   - A release by key is harmless if it leaves DONE alone, on the same condition.
-//   - A takeover by Begin is harmless if it writes only once, so that the record is never absent.
+//
+// An expired claim can vanish unseen. So a completion that is not harmless without a record keeps its excuse, unless
+// [Operation.FoundRecord] is set.
 type HarmlessCall struct {
 	Kind  Kind
 	Finds Found
-	// LateBy is how long after the end of its lease a completion has found its expired claim. Later, the record may be gone.
-	LateBy time.Duration
-	_      struct{}
+	_     struct{}
 }
 
 // Found is the record that a [HarmlessCall] finds.
 type Found string
 
-// The records. An expired or released claim is the caller's own, except for a takeover.
+// The records. An expired or released claim is the caller's own.
 const (
 	FoundNothing   Found = "nothing"
 	FoundExpired   Found = "expired"
@@ -39,8 +38,6 @@ func (c HarmlessCall) validate() error {
 		return fmt.Errorf("unknown kind %q", c.Kind)
 	case !slices.Contains(records, c.Finds):
 		return fmt.Errorf("the record %q is not one of %v", c.Finds, records)
-	case c.LateBy < 0:
-		return fmt.Errorf("late by %v, which is negative", c.LateBy)
 	}
 	return nil
 }
@@ -61,34 +58,20 @@ func (h *History) setConduct(events []Event) {
 	}
 }
 
-func (c *conduct) find(kind Kind, finds Found) (HarmlessCall, bool) {
-	if c == nil {
-		return HarmlessCall{}, false
-	}
-	at := slices.IndexFunc(c.harmless, func(call HarmlessCall) bool { return call.Kind == kind && call.Finds == finds })
-	if at < 0 {
-		return HarmlessCall{}, false
-	}
-	return c.harmless[at], true
-}
-
-func (c *conduct) isHarmless(kind Kind, finds Found) bool {
-	_, is := c.find(kind, finds)
-	return is
-}
-
-// sparesRecord reports whether a release by key is known to leave this record alone.
-func (m *moves) sparesRecord(s KeyState) bool {
-	return s.State == Done && m.e.conduct.isHarmless(Release, FoundDone)
+// isHarmless reports whether a call of this event's kind does no harm to such a record.
+func (e *Event) isHarmless(finds Found) bool {
+	return e.conduct != nil && slices.Contains(e.conduct.harmless, HarmlessCall{Kind: e.Kind, Finds: finds})
 }
 
 // mayDropCompletion reports whether a late completion may return nil and leave this record as it is.
 func (m *moves) mayDropCompletion(s KeyState) bool {
 	finds, isClear := m.foundByLateCompletion(s)
-	if !isClear || !m.e.conduct.isHarmless(m.e.Kind, finds) || m.e.followsFault() {
+	if !isClear || !m.e.isHarmless(finds) || m.e.followsFault() {
 		return true
 	}
-	return !m.e.conduct.isHarmless(m.e.Kind, FoundNothing) && m.mayBeGoneUnseen(s)
+	// A janitor, a sweep or a takeover may remove an expired claim at any time, and no answer shows that.
+	mayFindNothing := !m.e.FoundRecord
+	return mayFindNothing && !m.e.isHarmless(FoundNothing)
 }
 
 // foundByLateCompletion is not clear for a record that the kit does not observe. DONE is one, because no completion can lose it.
@@ -106,49 +89,30 @@ func (m *moves) foundByLateCompletion(s KeyState) (finds Found, isClear bool) {
 	return FoundExpired, m.passed(m.when, s.lease) == yes
 }
 
-// mayBeGoneUnseen reports whether the store may have removed a claim that the model still has. If the store counts no attempts,
-// no answer tells an expired claim from an absent one.
-func (m *moves) mayBeGoneUnseen(s KeyState) bool {
-	if m.e.followsRemoval() {
-		return true
-	}
-	switch {
-	case s.Claim != m.e.held.Grants:
-		return !m.live(s)
-	case s.Released:
-		return m.leaseIsOver() != no
-	}
-	observed, _ := m.e.conduct.find(m.e.Kind, FoundExpired)
-	keptFor := min(observed.LateBy, m.e.held.Lease) // the record's TTL may be a multiple of the lease
-	return m.passed(m.when, s.lease.add(keptFor)) != no
-}
-
 // followsFault reports whether a fault has hit this call, or another one on the message since the caller's claim. A broken call
 // can leave a record that no undisturbed call does.
 func (e *Event) followsFault() bool {
-	return e.anySinceClaim(func(other *Event) bool { return other.Fault != 0 })
+	return e.anySince(e.held.Return, func(other *Event) bool { return other.Fault != 0 })
 }
 
-// followsRemoval reports whether a Prune may have removed the claim, or a takeover that deletes the record and inserts a new one.
-func (e *Event) followsRemoval() bool {
-	return e.anySinceClaim(func(other *Event) bool {
-		if other.Kind == Prune {
-			return true
-		}
-		overlaps := e.Call < other.end()
-		return other.Kind.Claims() && overlaps && !e.conduct.isHarmless(other.Kind, FoundExpired)
-	})
+// sparesDone reports whether a release by key is known to leave DONE alone. A completion beside it can come between its check and
+// its write. In memory, nothing shows whether those are one step.
+func (e *Event) sparesDone() bool {
+	if e.conduct == nil || !slices.Contains(e.conduct.harmless, HarmlessCall{Kind: Release, Finds: FoundDone}) {
+		return false
+	}
+	return !e.anySince(e.Call, func(other *Event) bool { return other.Kind.completes() })
 }
 
-// anySinceClaim looks at the calls that can have changed the record between the caller's claim and the end of this call.
-func (e *Event) anySinceClaim(is func(*Event) bool) bool {
+// anySince looks at the calls on the message that were open at some time between a moment and the end of this call.
+func (e *Event) anySince(moment int64, is func(*Event) bool) bool {
 	for i := range e.conduct.events {
 		other := &e.conduct.events[i]
 		if other.Call > e.end() {
 			break
 		}
 		concernsRecord := other.Key == e.Key || other.Kind == Prune
-		if concernsRecord && other.end() > e.held.Return && is(other) {
+		if concernsRecord && other.end() > moment && is(other) {
 			return true
 		}
 	}

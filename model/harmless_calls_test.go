@@ -29,18 +29,23 @@ func historyWith(t *testing.T, harmless string, calls []string) *model.History {
 
 func TestHarmlessCallLosesItsExcuse(t *testing.T) {
 	const (
-		whenLate     = "harmless complete finds=expired late-by=30s\nharmless complete finds=successor\n"
+		whenLate     = "harmless complete finds=expired\nharmless complete finds=successor\n"
 		whenAbsent   = "harmless complete finds=nothing\n"
-		writesOnce   = "harmless begin finds=expired\n"
 		sparesDone   = "harmless release finds=done\n"
 		claim        = "w1 begin m now=0s lease=30s call=1 return=2 -> ok claimed"
 		grantedAgain = "w3 begin m now=1h lease=30s call=11 return=12 -> ok claimed"
 	)
-	lateBy := func(now string, before ...string) []string {
-		calls := append([]string{claim}, before...)
-		return append(calls, "w1 complete m now="+now+" call=7 return=8 -> ok", grantedAgain)
+	lateAfter := func(other, answer string) []string {
+		return []string{claim, other, "w1 complete m now=31s call=7 return=8 -> " + answer, grantedAgain}
 	}
-	takeover := lateBy("31s", "w2 begin m now=31s lease=30s call=3 return=10 -> ok claimed")
+	const overlappingTakeover = "w2 begin m now=31s lease=30s call=3 return=10 -> ok claimed"
+	takeover, takeoverOnWire := lateAfter(overlappingTakeover, "ok"), lateAfter(overlappingTakeover, "ok found-record")
+	afterFault := lateAfter("w3 begin m now=31s lease=30s call=3 return=4 closed=5 -> unknown refusal=failed fault=1", "ok")
+	releaseBesideCompletion := []string{
+		claim, "w2 begin m now=31s lease=30s call=3 return=4 -> ok claimed",
+		`w1 release m claim=#1 now=31s visible-at=31s reason="" call=5 return=8 -> ok`,
+		"w2 complete m now=31s call=6 return=7 -> ok", grantedAgain,
+	}
 	release := []string{
 		claim, "w1 complete m now=1s call=3 return=4 -> ok",
 		`w1 release m claim=#1 now=1s visible-at=1s reason="" call=5 return=6 -> ok`, grantedAgain,
@@ -50,20 +55,15 @@ func TestHarmlessCallLosesItsExcuse(t *testing.T) {
 		calls    []string
 		want     checker.Verdict
 	}{
-		"an old history":                     {"", takeover, checker.Pass},
-		"a takeover overwrites DONE":         {whenLate + whenAbsent, takeover, checker.Violated},
-		"a takeover in one write does":       {whenLate + writesOnce, takeover, checker.Violated},
-		"a takeover may delete and insert":   {whenLate, takeover, checker.Pass},
-		"the store drops it for a successor": {"harmless complete finds=expired late-by=30s\n" + whenAbsent, takeover, checker.Pass},
-		"a late DONE vanishes":               {whenLate, lateBy("40s"), checker.Violated},
-		"the claim may be gone by then":      {whenLate, lateBy("5m"), checker.Pass},
-		"that would not matter":              {whenLate + whenAbsent, lateBy("5m"), checker.Violated},
-		"a Prune may have removed the claim": {whenLate, lateBy("40s", "w2 prune before=35s call=3 return=4 -> ok count=0"), checker.Pass},
-		"a broken call came between": {
-			whenLate + whenAbsent, lateBy("40s", "w3 begin m now=35s lease=30s call=3 return=4 closed=5 -> unknown refusal=failed fault=1"), checker.Pass,
-		},
-		"a release removes DONE":       {"", release, checker.Pass},
-		"but it spares DONE otherwise": {sparesDone, release, checker.Violated},
+		"an old history":                       {"", takeover, checker.Pass},
+		"a takeover overwrites DONE":           {whenLate + whenAbsent, takeover, checker.Violated},
+		"the expired claim may have been gone": {whenLate, takeover, checker.Pass},
+		"but the server has found it":          {whenLate, takeoverOnWire, checker.Violated},
+		"the store drops it for a successor":   {"harmless complete finds=expired\n" + whenAbsent, takeover, checker.Pass},
+		"a broken call came between":           {whenLate + whenAbsent, afterFault, checker.Pass},
+		"a release removes DONE":               {"", release, checker.Pass},
+		"but it spares DONE otherwise":         {sparesDone, release, checker.Violated},
+		"it may have checked before that DONE": {sparesDone, releaseBesideCompletion, checker.Pass},
 	} {
 		h := historyWith(t, c.harmless, c.calls)
 		if r := checker.Check(h); r.Verdict != c.want {
@@ -77,7 +77,7 @@ func TestHarmlessCallLosesItsExcuse(t *testing.T) {
 
 func TestUnknownHarmlessCallIsRefused(t *testing.T) {
 	text := historyWith(t, "harmless release finds=done\n", nil).Print()
-	for _, wrong := range []string{"release finds=gone", "unlock finds=done", "release", "release finds=done late-by=-1s"} {
+	for _, wrong := range []string{"release finds=gone", "unlock finds=done", "release"} {
 		if _, err := model.Parse(strings.Replace(text, "release finds=done", wrong, 1)); err == nil {
 			t.Errorf("%q was read", wrong)
 		}

@@ -68,6 +68,8 @@ func (k Kind) Known() bool { _, known := shapes[k]; return known }
 // Claims reports whether a call of this kind can be answered with a claim.
 func (k Kind) Claims() bool { return k == Begin || k == BeginAs }
 
+func (k Kind) completes() bool { return k == Complete || k == CompleteClaim || k == CompleteResult }
+
 // Fenced reports whether a call of this kind presents a claim to the store.
 func (k Kind) Fenced() bool { return shapes[k].claim && k != External }
 
@@ -188,6 +190,8 @@ type Operation struct {
 	// Applied is true if the outcome is unknown to the worker, but the proxy saw the server's whole reply. So the
 	// call took effect.
 	Applied bool
+	// FoundRecord is true if the server's replies show that a completion has found a record. See [HarmlessCall].
+	FoundRecord bool
 	// EffectFailed is true if the effect returned an error to the store, see [Effect.Err].
 	EffectFailed bool
 	// Hung is true if the call hung: it had not returned in time, although control operations went on.

@@ -146,11 +146,11 @@ func (p *parser) harmlessCall() error {
 		return err
 	}
 	c := HarmlessCall{Kind: Kind(kind)}
-	err = p.fields(map[string]func(string) error{
-		"finds":   func(s string) error { c.Finds = Found(s); return nil },
-		"late-by": parsed(&c.LateBy, time.ParseDuration),
-	}, "finds")
-	if err != nil {
+	setFinds := func(s string) error {
+		c.Finds = Found(s)
+		return nil
+	}
+	if err := p.fields(map[string]func(string) error{"finds": setFinds}, "finds"); err != nil {
 		return err
 	}
 	p.h.Harmless = append(p.h.Harmless, c)

@@ -176,6 +176,7 @@ func (p *parser) answers(sh shape, o *Operation) map[string]func(string) error {
 		"fault":      integer(&o.Fault),
 
 		"effect-failed": flagTo(&o.EffectFailed),
+		"found-record":  flagTo(&o.FoundRecord),
 		"unreachable":   integer(&o.Unreachable),
 	}
 	if a.Outcome == OK && sh.count {

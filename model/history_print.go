@@ -84,9 +84,7 @@ func (p *printer) head() {
 		p.line("accept %s reason=%s", a.Risk, quote(a.Reason))
 	}
 	for _, c := range h.Harmless {
-		fmt.Fprintf(p, "harmless %s finds=%s", c.Kind, c.Finds)
-		p.field(c.LateBy != 0, "late-by", c.LateBy.String())
-		p.WriteByte('\n')
+		p.line("harmless %s finds=%s", c.Kind, c.Finds)
 	}
 	p.WriteString("capabilities")
 	for _, c := range h.Capabilities {
@@ -175,6 +173,7 @@ func (p *printer) answer(sh shape, o *Operation) {
 	p.field(a.Error != "", "error", quote(a.Error))
 	p.flag(o.Unseen, UnseenAnswer)
 	p.flag(o.Applied, "applied")
+	p.flag(o.FoundRecord, "found-record")
 	p.flag(o.Hung, "hung")
 	p.flag(o.EffectFailed, "effect-failed")
 	p.field(o.Fault != 0, "fault", strconv.Itoa(o.Fault))

@@ -8,7 +8,7 @@ func (m *moves) riskyMoves(s KeyState) {
 	switch kind := m.e.Kind; {
 	case m.ClaimIsMark:
 	case kind == Release && m.ReleasesByKey:
-		if !m.sparesRecord(s) {
+		if s.State != Done || !m.e.sparesDone() {
 			m.removeByKey(s, answered)
 		}
 	case kind == Complete && !answered && m.e.Fault != 0 && m.e.held != nil: // its clean-up may be a release by key
@@ -16,7 +16,7 @@ func (m *moves) riskyMoves(s KeyState) {
 			m.giveBack(s, true)
 		}
 		m.removeByKey(s, true)
-	case answered && (kind == Complete || kind == CompleteClaim || kind == CompleteResult):
+	case answered && kind.completes():
 		if m.Accepts(LateWorker) && m.mayBeLate(s) && m.mayDropCompletion(s) {
 			m.stay(true, s)
 		}
@@ -85,7 +85,8 @@ func (m *moves) repeatRelease(first int) {
 		return
 	}
 	for _, s := range m.next[first:] {
-		if !s.committed && !m.sparesRecord(s) && (s.State == Processing || s.State == Done) {
+		isExposed := s.State == Processing || (s.State == Done && !m.e.sparesDone())
+		if isExposed && !s.committed {
 			m.giveBack(s, true)
 		}
 	}

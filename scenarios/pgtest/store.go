@@ -42,9 +42,6 @@ func forStore[DB any](t testing.TB, db *adapters.Database[DB], d *databases, ser
 	db.Data[0].Age = func(ctx context.Context, namespace string, by time.Duration) error {
 		return d.age(ctx, s.nameOf(namespace), by)
 	}
-	db.Data[0].Table = func(ctx context.Context, namespace, name string) (adapters.Rows, error) {
-		return d.table(ctx, s.nameOf(namespace), name)
-	}
 	settled := func(ctx context.Context, namespace string) error { return d.settled(ctx, s.nameOf(namespace)) }
 	size := func(ctx context.Context, namespace string) (map[string]int, error) {
 		return d.countRows(ctx, s.nameOf(namespace))

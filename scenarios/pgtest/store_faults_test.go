@@ -121,3 +121,22 @@ func TestEffectByKeyIsCounted(t *testing.T) {
 		t.Error(r.Explain())
 	}
 }
+
+func TestMarkBeforeEffectByKeyLosesIt(t *testing.T) {
+	marksFirst := pgtest.Database[*pgxpool.Pool](t, leasesTable).Store(func(pool *pgxpool.Pool) scenarios.Store {
+		s := leases(pool, func(error) bool { return false })
+		s.Complete = nil
+		s.CompleteByKey = func(ctx context.Context, c scenarios.Call) error {
+			const finish = `UPDATE leases SET done_at = $2 WHERE key = $1 AND done_at IS NULL RETURNING 1`
+			if err := pool.QueryRow(ctx, finish, c.Key(), c.Now()).Scan(new(int)); err != nil {
+				return err
+			}
+			return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error { return c.ApplyTx(ctx, tx) })
+		}
+		return s
+	})
+	r := testharness.Explore(t, marksFirst, asFound, testharness.EveryRisk, scenarios.Only(scenarios.Handwritten), scenarios.Plans(1))
+	if r.Verdict != checker.Violated || r.Reasons[0].Invariant != model.NoLostEffect {
+		t.Error(r.Explain())
+	}
+}

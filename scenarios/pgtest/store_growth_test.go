@@ -15,20 +15,27 @@ import (
 func TestOnlyStoresOwnDataGrowsForEver(t *testing.T) {
 	db := pgtest.Database[*pgxpool.Pool](t, leasesTable+`; CREATE TABLE written (what text)`)
 	for name, c := range map[string]struct {
-		writes     string // in the completion; $1 is the key
-		cleansIdle bool   // the cleaner waits for an hour after its start
+		isRead     bool // by a duplicate
+		cleansIdle bool // the cleaner waits for an hour after its start
 		grows, gap string
 	}{
-		"an index of all keys":      {writes: "$1::text", grows: `["written"]`},
-		"a business table":          {writes: "length($1::text)", gap: "count as business data"},
-		"a cleaner with a low rate": {writes: "$1::text", cleansIdle: true, gap: "limits its own rate"},
+		"responses that Prune forgets": {isRead: true, grows: `["written"]`},
+		"a business table":             {gap: "counts as business data"},
+		"a cleaner with a low rate":    {cleansIdle: true, gap: "limits its own rate"},
 	} {
 		var lines []string
 		r := testharness.WantNoViolation(t, db.Store(func(pool *pgxpool.Pool) scenarios.Store {
 			s, started := leases(pool, func(error) bool { return false }), time.Now()
-			finish := s.Complete
+			begin, finish := s.Begin, s.Complete
+			s.Begin = func(ctx context.Context, call scenarios.Call) (int64, bool, error) {
+				token, granted, err := begin(ctx, call)
+				if c.isRead && !granted && err == nil {
+					_, err = pool.Exec(ctx, "SELECT FROM written WHERE what = md5($1::text)", call.Key())
+				}
+				return token, granted, err
+			}
 			s.Complete = func(ctx context.Context, call scenarios.Call, token int64) error {
-				if _, err := pool.Exec(ctx, "INSERT INTO written SELECT "+c.writes, call.Key()); err != nil {
+				if _, err := pool.Exec(ctx, "INSERT INTO written VALUES (md5($1::text))", call.Key()); err != nil {
 					return err
 				}
 				return finish(ctx, call, token)

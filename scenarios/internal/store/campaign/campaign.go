@@ -31,6 +31,7 @@ type Campaign struct {
 
 	found   target.Capabilities
 	gaps    []string        // see [checker.Report.Gaps]
+	grows   string          // see [checker.Scope.Grows]
 	program *worker.Program // of worker processes; nil: workers are goroutines
 	expired []model.Waiver  // waivers that no longer count
 	spoiled bool            // see Again
@@ -74,8 +75,8 @@ func New(ctx context.Context, t target.Target, c *config.Config) (*Campaign, err
 	if err := g.checkClasses(); err != nil {
 		return nil, err
 	}
-	if g.found.Grows != "" {
-		g.say("the pass will be partial, because " + g.found.Grows + " grows for ever")
+	if err := g.explainGrowth(ctx); err != nil {
+		return nil, err
 	}
 	if err := g.measureCalls(ctx); err != nil {
 		return nil, err

@@ -25,7 +25,7 @@ func (g *Campaign) scope() *checker.Scope {
 		NamesFunctions: p.NeedsClaim,
 		Situations:     map[string]string{run.Overlapped: string(plan.Concurrent)},
 	}
-	s.LeaseFillsWindow, s.Grows = p.FixedLease >= p.Contract.Window || p.Contract.ClaimIsMark, p.Grows
+	s.LeaseFillsWindow, s.Grows = p.FixedLease >= p.Contract.Window || p.Contract.ClaimIsMark, g.grows
 	s.LeaseFillsWindow = s.LeaseFillsWindow && !p.Contract.Accepts(model.CrashBlocksMessage)
 	s.LateOwnersOpen = s.LateOwnersOpen && !p.Contract.Accepts(model.LateWorker)
 	s.HandWritten = g.handwrittenNames()

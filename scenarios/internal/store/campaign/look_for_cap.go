@@ -50,8 +50,9 @@ func (g *Campaign) lookForCap(ctx context.Context, total *Totals) (err error) {
 	} else {
 		total.gaps = append(total.gaps, secrets.Hide(r.Flood.Gap()))
 	}
-	if hasCap := g.Target.Contract.Cap > 0 || r.Flood.Witness != nil; hasCap && !r.Flood.HasReused {
-		total.gaps = append(total.gaps, "the cap, for messages that come again after their window or many times")
+	hasCap := g.Target.Contract.Cap > 0 || r.Flood.Witness != nil
+	if hasCap && r.Flood.Untried != "" {
+		total.gaps = append(total.gaps, r.Flood.Untried)
 	}
 	return nil
 }

@@ -89,3 +89,38 @@ func TestUnstatedCapHidesNoOldPlace(t *testing.T) {
 		}
 	}
 }
+
+// A store that evicts the entry which expires first does that, because a lease is shorter than a TTL.
+func TestFullStoreKeepsLiveClaims(t *testing.T) {
+	const size = 1000
+	evictingClaims := func() scenarios.Store {
+		s := &mapStore{byKey: map[string]mapRecord{}}
+		store, latestClaim := s.functions(), ""
+		store.Cap = size
+		store.Begin = func(ctx context.Context, c scenarios.Call) (bool, error) {
+			granted, err := s.begin(ctx, c)
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			if granted && len(s.byKey) > size {
+				if latestClaim != c.Key() && s.byKey[latestClaim].marked.IsZero() {
+					delete(s.byKey, latestClaim)
+				}
+				latestClaim = c.Key()
+			}
+			return granted, err
+		}
+		return store
+	}
+	r := handwrittenOnly(t, evictingClaims, testharness.EveryRisk)
+	wantTexts(t, r.Explain(), "ExclusiveClaim", "the earlier claim was live")
+
+	keepingClaims := func() scenarios.Store {
+		store := newMapStore("")
+		store.Cap = size
+		return store
+	}
+	r = handwrittenOnly(t, keepingClaims, testharness.EveryRisk)
+	if gaps := strings.Join(r.Gaps, "\n"); r.Verdict != checker.Pass || strings.Contains(gaps, "the cap, for messages") {
+		t.Errorf("%s\n%s", r.Explain(), gaps)
+	}
+}

@@ -87,5 +87,9 @@ func (s *mapStore) complete(_ context.Context, c scenarios.Call) error {
 
 func newMapStore(flaw string) scenarios.ByKey {
 	s := &mapStore{flaw: flaw, byKey: map[string]mapRecord{}}
+	return s.functions()
+}
+
+func (s *mapStore) functions() scenarios.ByKey {
 	return scenarios.ByKey{Lease: mapLease, TTL: mapTTL, ErrBusy: errHeld, ErrMismatch: errOtherPayload, Begin: s.begin, Complete: s.complete}
 }

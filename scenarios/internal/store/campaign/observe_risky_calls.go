@@ -3,13 +3,14 @@ package campaign
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
@@ -20,16 +21,18 @@ import (
 
 // observeRiskyCalls sets the harmless calls of the target.
 func (g *Campaign) observeRiskyCalls(ctx context.Context) error {
-	g.Target.Harmless = nil
+	g.Target.Harmless, g.Target.RepliesForRecord = nil, nil
 	var harmless []model.HarmlessCall
+	replies := map[model.Kind][]string{}
 	for _, risky := range handwritten.ObservedRisks(g.Planner.Profile) {
 		seen, err := g.playAlone(ctx, risky.Plan)
 		if err != nil {
 			return err
 		}
 		harmless = append(harmless, seen.harmless(risky.Calls)...)
+		maps.Copy(replies, seen.repliesForRecord(risky.Calls))
 	}
-	g.Target.Harmless = harmless
+	g.Target.Harmless, g.Target.RepliesForRecord = harmless, replies
 	return nil
 }
 
@@ -80,16 +83,31 @@ func (s playedSteps) harmless(risky []handwritten.RiskyCall) (all []model.Harmle
 		if harmful[r.Finds] {
 			continue
 		}
-		call, proof := s.calls[r.Step], s.calls[r.Proof]
-		seen := model.HarmlessCall{Kind: call.Kind, Finds: r.Finds}
-		if r.Finds == model.FoundExpired {
-			seen.LateBy = max(0, calledAt(call).Sub(returnedAt(proof).Add(proof.Lease)))
-		}
+		seen := model.HarmlessCall{Kind: s.calls[r.Step].Kind, Finds: r.Finds}
 		if !slices.Contains(all, seen) {
 			all = append(all, seen)
 		}
-		if r.Finds == model.FoundSuccessor && writesOnce(s.requests[r.Proof]) {
-			all = append(all, model.HarmlessCall{Kind: proof.Kind, Finds: model.FoundExpired})
+	}
+	return all
+}
+
+// repliesForRecord returns what the server says to a completion only if that finds a record.
+func (s playedSteps) repliesForRecord(risky []handwritten.RiskyCall) map[model.Kind][]string {
+	withoutRecord := slices.IndexFunc(risky, func(r handwritten.RiskyCall) bool {
+		return r.Finds == model.FoundNothing && s.isAsIntended(r)
+	})
+	all := map[model.Kind][]string{}
+	for _, r := range risky {
+		if r.Finds == model.FoundNothing || r.Finds == model.FoundDone || !s.isAsIntended(r) || !s.didNoHarm(r) {
+			continue
+		}
+		replies := run.Replies(s.requests[r.Step])
+		showsRecord := slices.ContainsFunc(s.requests[r.Step], isUpdate) // a server counts its rows
+		if withoutRecord >= 0 {
+			showsRecord = replies != run.Replies(s.requests[risky[withoutRecord].Step])
+		}
+		if kind := s.calls[r.Step].Kind; showsRecord {
+			all[kind] = append(all[kind], replies)
 		}
 	}
 	return all
@@ -123,15 +141,7 @@ func (s playedSteps) didNoHarm(r handwritten.RiskyCall) bool {
 
 func isRead(s *instance.Stop) bool { return s.Request.Role == proxy.Read && !s.IsPreamble() }
 
-func writesOnce(requests []*instance.Stop) bool {
-	writes := 0
-	for _, s := range requests {
-		if search.MayHaveWritten(s) && !s.IsPreamble() {
-			writes++
-		}
-	}
-	return writes == 1
-}
+func isUpdate(s *instance.Stop) bool { return statement.Verb(s.Request.Text) == "UPDATE" }
 
 // calledAt and returnedAt go by the clock that decides.
 func calledAt(o *model.Operation) model.Instant {

@@ -1,7 +1,11 @@
 package campaign_test
 
 import (
+	"context"
+	"maps"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
@@ -46,4 +50,34 @@ func TestPermissiveMoveHidesNoWrongStore(t *testing.T) {
 func TestPassSaysThatAnotherPayloadTakesOver(t *testing.T) {
 	r := handwrittenOnly(t, func() scenarios.Store { return newMapStore("") })
 	wantTexts(t, report.Summary(&r), "lets another payload take over an abandoned claim", "got the response of another payload")
+}
+
+// Its completion keeps a late DONE if it finds the claim, but the claim of another message may have swept that away.
+func TestSweptClaimStillExcusesLateCompletion(t *testing.T) {
+	sweeping := func() scenarios.Store {
+		s := &mapStore{byKey: map[string]mapRecord{}}
+		var mu sync.Mutex
+		claims := map[string]time.Time{}
+		store := s.functions()
+		store.Begin = func(ctx context.Context, c scenarios.Call) (bool, error) {
+			mu.Lock()
+			defer mu.Unlock()
+			maps.DeleteFunc(claims, func(_ string, end time.Time) bool { return !c.Now().Before(end) })
+			granted, err := s.begin(ctx, c)
+			if granted {
+				claims[c.Key()] = c.Now().Add(mapLease)
+			}
+			return granted, err
+		}
+		store.Complete = func(ctx context.Context, c scenarios.Call) error {
+			mu.Lock()
+			defer mu.Unlock()
+			if _, isClaimed := claims[c.Key()]; !isClaimed {
+				return nil
+			}
+			return s.complete(ctx, c)
+		}
+		return store
+	}
+	testharness.WantNoViolation(t, scenarios.InMemory(sweeping), testharness.EveryRisk, scenarios.Only(scenarios.Stepped), scenarios.Plans(500))
 }

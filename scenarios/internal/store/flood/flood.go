@@ -8,13 +8,15 @@ import (
 	"fmt"
 	"runtime/metrics"
 	"time"
+
+	"github.com/effectonce/effectonce/model"
 )
 
 // Flood is one search. Each call takes a turn, and counts as another message for all others, because a duplicate renews an entry
 // of an LRU cache.
 type Flood struct {
-	// Handle claims the message with this number, and then completes or releases it.
-	Handle func(number int, release bool) (Answer, error)
+	// Handle claims the message with this number, and ends a granted claim in that way.
+	Handle func(number int, then Ending) (Answer, error)
 	// Now is the store's time. A message does not count if it took a Lease to handle, or is as old as the Window.
 	Now           func() time.Duration
 	Lease, Window time.Duration
@@ -26,6 +28,8 @@ type Flood struct {
 	Messages int
 	Cap      int // that the test states; 0: none
 	Releases bool
+	// Claims says that a message is claimed and completed by two calls.
+	Claims bool
 	// SlowCall ends the search for a store that scans all records in each call. Zero means no limit.
 	SlowCall time.Duration
 
@@ -35,6 +39,7 @@ type Flood struct {
 	released  map[int]int     // the messages to handle again, by turn
 	distances []int
 	watched   int
+	tried     []Past
 	chained   int // the turn in which the chain of newest messages goes on
 	endTurn   int // 0: no message was forgotten yet
 
@@ -42,6 +47,16 @@ type Flood struct {
 	lap             time.Time
 	stretches, slow int
 }
+
+// Ending is what a worker does with its claim.
+type Ending = model.Kind
+
+// The endings.
+const (
+	Complete Ending = model.Complete
+	Release  Ending = model.Release
+	Hold     Ending = ""
+)
 
 // Answer is that of a claim.
 type Answer int
@@ -73,8 +88,8 @@ type Result struct {
 	// IsWrong is false if the witness shows only an unstated cap.
 	IsWrong bool
 	Stopped string // why the flood ended early
-	// HasReused says that the cap was also checked with messages that came again.
-	HasReused bool
+	// Untried says with which messages a cap was not checked. It is empty if there are none.
+	Untried string
 }
 
 const (
@@ -105,6 +120,7 @@ func (f *Flood) Run(ctx context.Context) {
 		})
 	}
 	f.reuse(ctx)
+	f.Untried = f.untried()
 }
 
 func (f *Flood) goesOn() bool { return !f.IsWrong && f.Stopped == "" }
@@ -158,16 +174,16 @@ func (f *Flood) takeTurn() {
 		f.watched++
 		f.watch(f.next(), f.distances[f.watched%len(f.distances)])
 	case f.Handled%watchEvery == 1 && f.Releases && f.turn > f.Cap: // the first message meets only new ones, so its count is exact
-		f.handleNew(f.next(), true)
+		f.handleNew(f.next(), Release)
 		f.comeBack(f.Handled)
 	default:
-		f.handleNew(f.next(), false)
+		f.handleNew(f.next(), Complete)
 	}
 }
 
 // answerOf ends the flood at an error, and then returns Busy.
-func (f *Flood) answerOf(number int, release bool) Answer {
-	answer, err := f.Handle(number, release)
+func (f *Flood) answerOf(number int, then Ending) Answer {
+	answer, err := f.Handle(number, then)
 	if err != nil {
 		f.Stopped = "the store then returned the error: " + err.Error()
 		return Busy
@@ -200,8 +216,8 @@ func (f *Flood) comeBack(number int) {
 	}
 }
 
-func (f *Flood) handleNew(number int, release bool) {
-	switch answer := f.answerOf(number, release); {
+func (f *Flood) handleNew(number int, then Ending) {
+	switch answer := f.answerOf(number, then); {
 	case f.Stopped != "":
 	case answer == Busy:
 		f.Stopped = "the store then refused a new message"
@@ -214,7 +230,7 @@ func (f *Flood) handleNew(number int, release bool) {
 // watch handles a message that comes again after so many turns, or a little earlier if that turn is taken.
 func (f *Flood) watch(number, distance int) {
 	w := Watched{Number: number, Began: f.Now()}
-	f.handleNew(number, false)
+	f.handleNew(number, Complete)
 	w.Completed = f.Now()
 	for ; distance > 1 && w.Completed-w.Began < f.Lease; distance-- {
 		if _, isTaken := f.due[f.turn+distance]; !isTaken {
@@ -226,7 +242,7 @@ func (f *Flood) watch(number, distance int) {
 }
 
 func (f *Flood) ask(w Watched) {
-	answer := f.answerOf(w.Number, false)
+	answer := f.answerOf(w.Number, Complete)
 	w.Asked = f.Now()
 	switch {
 	case f.Stopped != "", w.Asked-w.Began >= f.Window:
@@ -250,7 +266,7 @@ func (f *Flood) ask(w Watched) {
 func (f *Flood) forgotOlder(than int) bool {
 	for i := 1; i <= flushWitnesses; i++ {
 		for _, number := range []int{than - 2*newest - i, than * i / (flushWitnesses + 2)} {
-			if answer, err := f.Handle(number, false); answer != Granted || err != nil {
+			if answer, err := f.Handle(number, Complete); answer != Granted || err != nil {
 				return false
 			}
 		}

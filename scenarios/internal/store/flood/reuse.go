@@ -1,9 +1,14 @@
 package flood
 
-import "context"
+import (
+	"context"
+	"slices"
+	"strings"
+)
 
 // A bounded cache breaks where an entry comes again: it keeps the entry's old place in the order of eviction, or it counts
-// duplicates as entries. This file gives messages such a past in the full store, and then checks the cap with them.
+// duplicates as entries. It may also evict claims first. This file gives messages such a past in the full store,
+// and then checks the cap with them.
 
 // Past is what had happened before the store forgot a message. It is empty for a new message among new ones.
 type Past string
@@ -12,6 +17,7 @@ type Past string
 const (
 	afterWindow Past = "The message had come once before, and its TTL or a Prune had ended that record."
 	released    Past = "The message had been claimed and released before."
+	held        Past = "The message was not completed yet, and its lease had not ended."
 	amongTwins  Past = "Each of the other messages came twice."
 	flushed     Past = "The full store forgot all at once."
 )
@@ -25,6 +31,8 @@ const (
 	suspicious = 12
 	// releases is how often one message is released.
 	releases = 3
+	// longestHold is the most messages that come during one claim. They must fit into its lease.
+	longestHold = 1000
 	// reuseShare bounds the distance by a share of the flood, because these rounds make seven calls for each message of it.
 	reuseShare = 4
 )
@@ -47,7 +55,37 @@ func (f *Flood) reuse(ctx context.Context) {
 	for range 2 { // the first round fills the store with messages that have come twice
 		f.probe(ctx, distance, amongTwins, nil)
 	}
-	f.HasReused = f.Stopped == ""
+	if f.Claims {
+		f.probe(ctx, min(distance, longestHold), held, f.newNumbers())
+	}
+}
+
+func (f *Flood) untried() string {
+	var all []string
+	add := func(past Past, words string) {
+		if !slices.Contains(f.tried, past) {
+			all = append(all, words)
+		}
+	}
+	add(afterWindow, "come again after their window")
+	add(amongTwins, "come twice")
+	if f.Claims {
+		add(held, "are still claimed")
+	}
+	if all == nil {
+		return ""
+	}
+	return "the cap, for messages that " + strings.Join(all, ", or ")
+}
+
+// IsClaim reports whether the message was still claimed when it came again.
+func (w *Watched) IsClaim() bool { return w.Past == held }
+
+func (f *Flood) newNumbers() (numbers []int) {
+	for range reused {
+		numbers = append(numbers, f.next())
+	}
+	return numbers
 }
 
 // spreadBack picks messages evenly among the latest ones, because the real cap may be above the stated one.
@@ -63,8 +101,8 @@ func (f *Flood) spreadBack(latest int) (numbers []int) {
 func (f *Flood) releaseSome(ctx context.Context, among int) (numbers []int) {
 	for range reused {
 		number := f.next()
-		f.repeat(ctx, releases, func() { f.answerOf(number, true) })
-		f.repeat(ctx, among/reused, func() { f.handleNew(f.next(), false) })
+		f.repeat(ctx, releases, func() { f.answerOf(number, Release) })
+		f.repeat(ctx, among/reused, func() { f.handleNew(f.next(), Complete) })
 		numbers = append(numbers, number)
 	}
 	return numbers
@@ -73,7 +111,7 @@ func (f *Flood) releaseSome(ctx context.Context, among int) (numbers []int) {
 // probe handles the messages with a past and their controls. It asks for each when one message less than the distance has come.
 func (f *Flood) probe(ctx context.Context, distance int, past Past, numbers []int) {
 	if past == afterWindow { // a store that has dropped its old entries has to fill up again, and then evicts the oldest places
-		f.repeat(ctx, distance/2, func() { f.handleNew(f.next(), false) })
+		f.repeat(ctx, distance/2, func() { f.handleNew(f.next(), Complete) })
 	}
 	var watched []Watched
 	for i := range reused {
@@ -83,13 +121,13 @@ func (f *Flood) probe(ctx context.Context, distance int, past Past, numbers []in
 		watched = f.appendHandled(watched, f.next(), pastOfControl(past))
 	}
 	f.repeat(ctx, distance-2*reused, func() {
-		f.handleNew(f.next(), false)
+		f.handleNew(f.next(), Complete)
 		if past == amongTwins {
-			f.answerOf(f.Handled, false)
+			f.answerOf(f.Handled, Complete)
 		}
 	})
-	f.repeat(ctx, reused-len(numbers), func() { f.handleNew(f.next(), false) })
-	f.askAll(watched, distance-1)
+	f.repeat(ctx, reused-len(numbers), func() { f.handleNew(f.next(), Complete) })
+	f.askAll(watched, past, distance-1)
 }
 
 func pastOfControl(past Past) Past {
@@ -105,7 +143,11 @@ func (f *Flood) appendHandled(watched []Watched, number int, past Past) []Watche
 		return watched
 	}
 	w := Watched{Number: number, Began: f.Now(), Past: past}
-	answer := f.answerOf(number, false)
+	then := Complete
+	if w.IsClaim() {
+		then = Hold
+	}
+	answer := f.answerOf(number, then)
 	w.Completed = f.Now()
 	if answer != Granted || w.Completed-w.Began >= f.Lease {
 		return watched
@@ -114,25 +156,42 @@ func (f *Flood) appendHandled(watched []Watched, number int, past Past) []Watche
 }
 
 // askAll blames the past of the messages if only those with a past are forgotten. An unstated cap is otherwise a measurement.
-func (f *Flood) askAll(watched []Watched, others int) {
-	var forgotten, withPast int
+func (f *Flood) askAll(watched []Watched, past Past, others int) {
+	var forgotten []Watched
+	isTried := false
 	for _, w := range watched {
 		if !f.goesOn() {
 			return
 		}
-		answer := f.answerOf(w.Number, false)
+		answer := f.answerOf(w.Number, Complete)
 		w.Asked, w.Others = f.Now(), others
-		if answer != Granted || w.Asked-w.Began >= f.Window {
+		if !f.isInTime(&w) {
 			continue
 		}
-		w.IsForgotten = true
-		forgotten++
-		if w.Past == afterWindow || w.Past == released {
-			withPast++
+		isTried = isTried || w.Past == past
+		w.IsForgotten = answer == Granted
+		switch {
+		case w.IsForgotten && f.Cap > 0, answer == Changed && !w.IsClaim():
+			f.Witness, f.IsWrong = &w, true
+		case w.IsForgotten:
+			forgotten = append(forgotten, w)
 		}
-		f.Witness, f.IsWrong = &w, f.Cap > 0
 	}
-	if withPast >= suspicious && withPast == forgotten {
-		f.IsWrong = true
+	if isTried && f.Stopped == "" {
+		f.tried = append(f.tried, past)
 	}
+	if len(forgotten) == 0 || f.IsWrong {
+		return
+	}
+	isControl := func(w Watched) bool { return w.Past == pastOfControl(past) }
+	f.Witness = &forgotten[0]
+	f.IsWrong = len(forgotten) >= suspicious && !slices.ContainsFunc(forgotten, isControl)
+}
+
+// isInTime reports whether the store still had to know the message when it came again.
+func (f *Flood) isInTime(w *Watched) bool {
+	if w.IsClaim() {
+		return w.Asked-w.Began < f.Lease
+	}
+	return w.Asked-w.Began < f.Window
 }

@@ -93,9 +93,7 @@ func sweepCase(p target.Profile, call sweptCall, faults []requestFault, sweep fu
 		c.FollowUp = func(calls plan.Traffic) *Case {
 			traffic := calls[undisturbed]
 			later := laterFaults(traffic)
-			for request := 2; request <= traffic.Requests; request++ {
-				later = append(later, serverErrors(p, call, request)...)
-			}
+			later = append(later, laterServerErrors(p, call, traffic)...)
 			if len(later) == 0 {
 				return nil
 			}
@@ -115,9 +113,10 @@ func sweepCase(p target.Profile, call sweptCall, faults []requestFault, sweep fu
 // requestFault is a fault at one request of a call, from 1; 0: the fault does not depend on a request. The zero value is
 // no fault.
 type requestFault struct {
-	fault    plan.Fault
-	request  int
-	commands int // of a batch that is cut
+	fault     plan.Fault
+	request   int
+	commands  int // of a batch that is cut
+	statement int // of a batch, which the server fails
 }
 
 // firstFaults lists the faults for the first plan of a call, when the number of its requests is still unknown.
@@ -167,6 +166,23 @@ func serverErrors(p target.Profile, call sweptCall, request int) []requestFault 
 	all := []requestFault{{fault: plan.ServerError, request: request}}
 	if isClaim && call.state != model.Absent && !call.expired {
 		all = append(all, requestFault{fault: plan.Conflict, request: request})
+	}
+	return all
+}
+
+// laterServerErrors fails each later request. It also fails each command of a pipeline alone, because the others then succeed.
+func laterServerErrors(p target.Profile, call sweptCall, traffic plan.CallTraffic) (all []requestFault) {
+	for request := 1; request <= traffic.Requests; request++ {
+		whole := serverErrors(p, call, request)
+		if request > 1 {
+			all = append(all, whole...)
+		}
+		if whole == nil || traffic.Cuts == 0 {
+			continue
+		}
+		for statement := 1; statement <= traffic.Cuts+1; statement++ {
+			all = append(all, requestFault{fault: plan.ServerError, request: request, statement: statement})
+		}
 	}
 	return all
 }
@@ -241,7 +257,7 @@ func (b *planBuilder) breakLastCall(f requestFault) {
 	for range f.request {
 		b.add(plan.Step{Worker: worker, Verb: plan.NextStep})
 	}
-	b.last().Fault = f.fault
+	b.last().Fault, b.last().Statement = f.fault, f.statement
 	b.add(plan.Step{Worker: worker, Verb: plan.ContinueStep})
 }
 

@@ -41,6 +41,9 @@ func (b *planBuilder) expectCalls(n int) { b.p.Steps = slices.Grow(b.p.Steps, n)
 // last returns the step that was added last.
 func (b *planBuilder) last() *plan.Step { return &b.p.Steps[len(b.p.Steps)-1] }
 
+// lastStep returns the index of that step.
+func (b *planBuilder) lastStep() int { return len(b.p.Steps) - 1 }
+
 func (b *planBuilder) moveClock(by time.Duration) {
 	if by > 0 {
 		b.add(plan.Step{Verb: plan.ClockStep, By: by})

@@ -55,7 +55,7 @@ func Gaps(p target.Profile) []string {
 		gaps = nil
 	}
 	if p.Contract.Cap > 0 {
-		gaps = append(gaps, "Cap: races and faults in a full store, and a claim that it evicts")
+		gaps = append(gaps, "Cap: races and faults in a full store")
 	}
 	if p.Releases && p.Contract.ClaimIsMark {
 		gaps = append(gaps, "a worker that releases after the dedup window: it would remove the next mark")

@@ -59,8 +59,6 @@ type riskBuilder struct {
 	asked int // calls whose message was asked for
 }
 
-func (b *riskBuilder) lastStep() int { return len(b.p.Steps) - 1 }
-
 // claim returns the step of a Begin.
 func (b *riskBuilder) claim(worker, key int) int {
 	b.key = key

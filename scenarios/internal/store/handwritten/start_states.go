@@ -81,9 +81,6 @@ func storeStates(p target.Profile) []startState {
 // expiringStates let a record end inside a call, or before a race. In real time the chaos tier does that, but data ages only between
 // its rounds. Most of the time passes before the call, because a lease may begin at any instant of it.
 func expiringStates(p target.Profile) (all []startState) {
-	if !p.AgesLeases {
-		return nil
-	}
 	aged := func(r record, age time.Duration) func(*planBuilder) {
 		return func(b *planBuilder) {
 			b.begin(1)
@@ -94,6 +91,13 @@ func expiringStates(p target.Profile) (all []startState) {
 		}
 	}
 	window, margin := p.Contract.Window, p.ClockMargin()
+	pastTTL := startState{reach: aged(done, window+margin), record: absent}
+	if !p.AgesLeases {
+		if !passesWindow(p) {
+			return nil
+		}
+		return []startState{pastTTL}
+	}
 	if !p.Contract.NoLease {
 		all = append(all, startState{reach: aged(held, p.FixedLease-margin), record: held, first: holder{stage: working, isOwner: true}, expires: true})
 	}
@@ -101,9 +105,17 @@ func expiringStates(p target.Profile) (all []startState) {
 		all = append(all,
 			startState{reach: aged(done, window-margin), record: done, expires: true},
 			startState{reach: aged(held, window-margin), record: expired, expires: true},
-			startState{reach: aged(done, window+margin), record: absent})
+			pastTTL)
 	}
 	return all
+}
+
+// passesWindow reports whether a race can begin after the end of a TTL. Races in memory share one wait for that.
+func passesWindow(p target.Profile) bool {
+	if p.Contract.Retention != model.ByItself || p.OneCall == model.Deliver {
+		return false
+	}
+	return !p.RealTime || p.Ages || (!p.HasServer && p.Contract.Window <= p.MaxWait())
 }
 
 // deliveryStates are those of an inbox or a consumer. Its unfinished states come from a fault after each of the commits.

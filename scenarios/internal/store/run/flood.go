@@ -58,6 +58,7 @@ func (x *Execution) floodStep(ctx context.Context, s *plan.Step) error {
 	search := &flood.Flood{
 		Handle: f.call, Together: f.together, EndWindow: f.endWindow,
 		Now: f.now, Lease: f.lease / 2, Window: c.Window / 2, Messages: s.Messages, Cap: c.Cap, Releases: h.Releaser != nil,
+		Claims: h.Store != nil && !c.ClaimIsMark,
 	}
 	if x.Sandbox.Target.Upstream == "" && (c.Cap == 0 || s.Messages > mostOfSlowStore) {
 		search.SlowCall = slowInMemory
@@ -122,10 +123,10 @@ func (f *flooding) forStore() time.Time {
 	return f.Clock.ForStore(model.InstantOf(f.Clock.Epoch.Add(f.now())))
 }
 
-func (f *flooding) call(number int, release bool) (flood.Answer, error) {
+func (f *flooding) call(number int, then flood.Ending) (flood.Answer, error) {
 	f.calls.Add(1)
 	result := f.result(number)
-	record, granted, err := f.handle.Plug.Handle(f.ctx, f.key(number), f.forStore(), f.lease, result, release)
+	record, granted, err := f.handle.Plug.Handle(f.ctx, f.key(number), f.forStore(), f.lease, result, then)
 	f.record = record
 	switch state := record.State; {
 	case granted:
@@ -182,7 +183,7 @@ func (f *flooding) recordWitness(m *flood.Watched) {
 		if h.Fencer != nil {
 			finish.Kind, finish.Claim = model.CompleteClaim, claim
 		}
-		if h.Store != nil && !h.Lacks(finish.Kind) {
+		if h.Store != nil && !h.Lacks(finish.Kind) && !m.IsClaim() {
 			record(finish, m.Began, m.Completed)
 		}
 	}

@@ -188,6 +188,7 @@ func (x *Execution) recordIfOver(ctx context.Context, c *gatedCall) error {
 		c.ops, c.failed = c.answers, c.err
 		c.fired.over = quiet && !timedOut(c.ops)
 		c.keptWaiting = x.keptWaiting(trace)
+		c.ops[0].FoundRecord = x.foundRecord(&c.ops[0], trace)
 	}
 	if _, err := x.end(ctx, &c.call); err != nil || !s.Fault.CrashesWorker() {
 		return err

@@ -19,7 +19,7 @@ type Plugged struct {
 	FixedLease time.Duration
 	Gaps       []string
 	// Grows names the tables or keys that keep forgotten messages.
-	Grows string
+	Grows []string
 	// Infallible says why plans cannot let the effect fail.
 	Infallible string
 	// These are the values for [Target].
@@ -37,14 +37,14 @@ type Plugged struct {
 
 // Plug is a handle of package adapters, which documents the methods.
 type Plug interface {
-	PluggedFunctions() (has []model.Kind, lease time.Duration, gaps []string, grows string)
+	PluggedFunctions() (has []model.Kind, lease time.Duration, gaps, grows []string)
 	Infallible() string
 	Ages() (data, leases bool)
 	Designs() (results, fingerprints bool)
 	EffectByKey() (commits, isIgnored bool)
 	CommitByKey(ctx context.Context, consumer, id string, now time.Time, e model.Effect) error
 	Carrying(ctx context.Context, otherPayload bool, result []byte) context.Context
-	Handle(ctx context.Context, key model.Key, now time.Time, lease time.Duration, result []byte, release bool) (model.Record, bool, error)
+	Handle(ctx context.Context, key model.Key, now time.Time, lease time.Duration, result []byte, then model.Kind) (model.Record, bool, error)
 }
 
 // Lacks reports whether the store lacks an operation that model.Store has.

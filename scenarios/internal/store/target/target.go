@@ -20,6 +20,8 @@ type Target struct {
 	LeftOut []Optional
 	// Harmless are the risky calls that need no excuse in this store.
 	Harmless []model.HarmlessCall
+	// RepliesForRecord are what the server says to a completion only if that finds a record.
+	RepliesForRecord map[model.Kind][]string
 	// Ages says that plans make the server's data older instead of waiting. So much of each clock step is Awaited all the same.
 	Ages    bool
 	Awaited time.Duration

@@ -1,0 +1,26 @@
+package run
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+)
+
+// Replies returns what the server has said to a call, without what only a new connection needs.
+func Replies(trace []*instance.Stop) string {
+	var all []string
+	for _, stop := range trace {
+		if !stop.IsPreamble() && !stop.IsIncidental {
+			all = append(all, stop.Reply.Summary)
+		}
+	}
+	return strings.Join(all, "; ")
+}
+
+// foundRecord reports whether the replies to a completion are those that it gets only if it finds a record.
+func (x *Execution) foundRecord(o *model.Operation, trace []*instance.Stop) bool {
+	known := x.Sandbox.Target.RepliesForRecord[o.Kind]
+	return known != nil && slices.Contains(known, Replies(trace))
+}
