@@ -205,8 +205,9 @@ const spareMessages = 16
 func (g *Campaign) runRace(ctx context.Context, b *sandbox.Sandbox, one *race, own *Totals) error {
 	b.Discard()
 	b.PlanFile.Note(one.plans[0].OneLine)
+	messages := one.wanted - one.overlaps + min(spareMessages, one.wanted/8)
 	r, j, err := judgeUntilClockIsSteady(&checker.Judge{}, func() (*run.Result, error) {
-		r, err := run.InLockstep(goexit.While(ctx, one.plans[0]), b, one.plans, one.wanted-one.overlaps+spareMessages)
+		r, err := run.InLockstep(goexit.While(ctx, one.plans[0]), b, one.plans, messages)
 		return r, cmp.Or(err, context.Cause(ctx))
 	}, b.Discard)
 	if err != nil {
