@@ -114,7 +114,11 @@ func overtakingRaces(groups [][]*plan.Plan) (all []*race) {
 	}
 	for _, group := range groups {
 		each := weightOf(group) * overlapsOfOvertakings / weights
-		all = append(all, &race{plans: group, wanted: len(group) * min(max(each, 1), checker.EnoughOverlaps)})
+		each = min(max(each, 1), checker.EnoughOverlaps)
+		// The runs of one race wait for a lease one after the other, so no race gets more of them than a pair.
+		for plans := range slices.Chunk(group, checker.EnoughOverlaps/each) {
+			all = append(all, &race{plans: plans, wanted: len(plans) * each})
+		}
 	}
 	return all
 }

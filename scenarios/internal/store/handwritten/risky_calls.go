@@ -125,7 +125,31 @@ func (b *riskBuilder) lateCompletions(completion model.Kind) {
 		b.key = forgotten
 		b.risk(completion, model.FoundNothing, proof)
 		b.ask()
+	} else if !b.HasServer && b.CallsInTime == 0 {
+		b.abandonedClaim(completion)
 	}
+}
+
+// abandonedClaim gives a sweep or a janitor more chances to remove an expired claim than a run in lockstep does. It is for a store
+// in memory whose completion cannot be seen without a record.
+func (b *riskBuilder) abandonedClaim(completion model.Kind) {
+	const others = 1000
+	abandoned := len(b.p.Keys) + 1
+	if generate.OrdinaryKeys(b.Contract, abandoned+others) == nil {
+		return
+	}
+	b.useMessages(abandoned + others)
+	claim := b.claim(1, abandoned)
+	for range 4 {
+		b.endLease()
+	}
+	for other := 1; other <= others; other++ {
+		b.claim(2, abandoned+other)
+		b.finish(2)
+	}
+	b.key = abandoned
+	b.risk(completion, model.FoundAbandoned, claim)
+	b.ask()
 }
 
 // forgetAll lets the store forget each DONE message. It returns false if a plan cannot do that.
