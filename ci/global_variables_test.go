@@ -32,6 +32,7 @@ func allowedVariables() map[string]string {
 		"adapters/testrun.ownRuns":                          "the run folders of all tests of a process",
 		"adapters/backend.ErrAbsent":                        "the public name of an error value of another package",
 		"chaos/proxy.readBuffers":                           "spare memory, because a test of crashes opens thousands of connections",
+		"chaos/shortage.latest":                             "all tests of a process share the machine",
 		"chaos.ErrArmed":                                    "the old name of an error value",
 		"chaos.ErrDisturbed":                                "the old name of an error value",
 		"scenarios/internal/delivery/observe.instants":      "a compiled pattern",

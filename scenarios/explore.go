@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/inputfile"
@@ -130,8 +131,12 @@ func hideSecrets(r *checker.Report) {
 // keepViolation returns a violation that was found also if the run then ends with an error.
 func keepViolation(ctx context.Context, t target.Target, c *config.Config) (checker.Report, error) {
 	var found atomic.Pointer[checker.Report]
+	witness, started := interference.Of(ctx), time.Now()
 	r, err := goexit.Guard(ctx, func(ctx context.Context) (checker.Report, error) {
 		return runPlans(ctx, t, c, func(r checker.Report) {
+			if witness.BlamesMachine(started, &r, nil) {
+				return
+			}
 			hideSecrets(&r)
 			_ = report.Write(&r, c) // the last report shows the error, too
 			found.Store(&r)
@@ -139,6 +144,11 @@ func keepViolation(ctx context.Context, t target.Target, c *config.Config) (chec
 	})
 	if violation := found.Load(); violation != nil && r.Verdict != checker.Violated {
 		return *violation, err
+	}
+	isConfirmed := found.Load() != nil // the machine was in order then
+	hasFailed := err != nil || r.Verdict != checker.Pass
+	if hasFailed && !isConfirmed && c.History == "" {
+		witness.BlamesMachine(started, &r, err)
 	}
 	return r, err
 }

@@ -6,6 +6,8 @@ import (
 	"io"
 	"net"
 	"time"
+
+	"github.com/effectonce/effectonce/chaos/shortage"
 )
 
 // maxFetchWait shortens the time that the broker holds back an empty fetch. Some clients cannot close while a fetch waits,
@@ -45,6 +47,7 @@ func (c *Connection) accept(l net.Listener, node string) {
 	for {
 		client, err := l.Accept()
 		if err != nil {
+			shortage.Note(err)
 			return // Cut closed the listener
 		}
 		c.mu.Lock()
@@ -71,6 +74,7 @@ func (c *Connection) serve(client net.Conn, node string) {
 	upstream, err := c.broker.network.DialContext(ctx, "tcp", node)
 	cancel()
 	if err != nil {
+		shortage.Note(err)
 		return // the consumer sees a node that is down
 	}
 	c.mu.Lock()

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/effectonce/effectonce/chaos/shortage"
 )
 
 // closeTimeout ends a wait for something that hangs. A loaded machine may need seconds.
@@ -100,10 +102,12 @@ func (c *Connection) accept() {
 	for {
 		client, err := c.listener.Accept()
 		if err != nil {
+			shortage.Note(err)
 			return // closed
 		}
 		upstream, err := net.Dial("tcp", c.server.server.Addr().String())
 		if err != nil {
+			shortage.Note(err)
 			client.Close()
 			continue
 		}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net"
 	"time"
+
+	"github.com/effectonce/effectonce/chaos/shortage"
 )
 
 const dialTimeout = 5 * time.Second
@@ -44,6 +46,7 @@ func (p *Proxy) accept(at *port) {
 	for {
 		client, err := at.listener.Accept()
 		if err != nil {
+			shortage.Note(err)
 			return // the listener was closed
 		}
 		p.running.Add(1)
@@ -102,6 +105,7 @@ func (p *Proxy) dial(ctx context.Context, upstream string) (*net.TCPConn, error)
 	dialer := net.Dialer{Timeout: dialTimeout}
 	server, err := dialer.DialContext(ctx, "tcp", upstream)
 	if err != nil {
+		shortage.Note(err)
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.unreachable = fmt.Errorf("proxy %s: the server cannot be reached: %w", p.name, err)

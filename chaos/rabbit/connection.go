@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/effectonce/effectonce/chaos/shortage"
 )
 
 // Options configure a connection. The functions hold back what the client sends. They may call every method but Flush and Close.
@@ -83,6 +85,7 @@ func (s *Space) Connect(o Options) (*Connection, error) {
 		for {
 			client, err := listener.Accept()
 			if err != nil {
+				shortage.Note(err)
 				return // closed
 			}
 			c.running.Go(func() { c.serve(client) })

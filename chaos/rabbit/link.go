@@ -11,6 +11,8 @@ import (
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
+
+	"github.com/effectonce/effectonce/chaos/shortage"
 )
 
 // link is one connection of a client, with the one to the server behind it.
@@ -51,6 +53,7 @@ func (c *Connection) serve(client net.Conn) {
 	s := c.space
 	upstream, err := net.DialTimeout("tcp", net.JoinHostPort(s.uri.Host, strconv.Itoa(s.uri.Port)), answersWithin)
 	if s.check(err); err != nil {
+		shortage.Note(err)
 		return
 	}
 	l := &link{Space: s, process: c, client: client, upstream: upstream, ended: make(chan struct{}), channels: map[uint16]*channel{}}

@@ -10,6 +10,8 @@ import (
 	"slices"
 
 	"github.com/go-sql-driver/mysql"
+
+	"github.com/effectonce/effectonce/chaos/shortage"
 )
 
 // packet is a packet of the protocol: three bytes of length, a sequence number, and the payload.
@@ -85,6 +87,7 @@ func relay(ctx context.Context, client net.Conn, addr string, onQuery func(*conn
 	context.AfterFunc(ctx, func() { _ = client.Close() })
 	server, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
 	if err != nil {
+		shortage.Note(err)
 		return
 	}
 	context.AfterFunc(ctx, func() { _ = server.Close() })

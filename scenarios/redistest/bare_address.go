@@ -13,6 +13,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/effectonce/effectonce/chaos/shortage"
 	"github.com/effectonce/effectonce/scenarios/internal/database/redisguard"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 )
@@ -29,6 +30,7 @@ func listenBare(alive context.Context, o *redis.Options, m *merged) (string, err
 		for {
 			client, err := l.Accept()
 			if err != nil {
+				shortage.Note(err)
 				return
 			}
 			go relay(alive, client, o, m)
@@ -42,6 +44,7 @@ func relay(alive context.Context, client net.Conn, o *redis.Options, m *merged) 
 	defer client.Close()
 	upstream, err := new(net.Dialer).DialContext(alive, "tcp", o.Addr)
 	if err != nil {
+		shortage.Note(err)
 		return
 	}
 	defer upstream.Close()

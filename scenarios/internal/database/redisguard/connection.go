@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
+
+	"github.com/effectonce/effectonce/chaos/shortage"
 )
 
 // connection is one client's way to the server. One goroutine forwards the commands, and another one the replies.
@@ -32,6 +34,7 @@ func (g *Guard) serve(ctx context.Context, client net.Conn) {
 	defer client.Close()
 	server, err := new(net.Dialer).DialContext(ctx, "tcp", g.options.Addr)
 	if err != nil {
+		shortage.Note(err)
 		return
 	}
 	defer server.Close()

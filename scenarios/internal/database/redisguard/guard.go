@@ -19,6 +19,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/effectonce/effectonce/adapters/namespaces"
+	"github.com/effectonce/effectonce/chaos/shortage"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 )
 
@@ -70,7 +71,12 @@ func Open(ctx context.Context, server *redis.Options) (_ *Guard, err error) {
 	}
 	ctx, g.end = context.WithCancel(context.WithoutCancel(ctx))
 	g.serving.Go(func() {
-		for client, err := g.listener.Accept(); err == nil; client, err = g.listener.Accept() {
+		for {
+			client, err := g.listener.Accept()
+			if err != nil {
+				shortage.Note(err)
+				return
+			}
 			g.serving.Go(func() { g.serve(ctx, client) })
 		}
 	})
