@@ -221,6 +221,9 @@ func (j *Judge) checkConcurrent(rules *model.Rules, g *keyGroup, out *Judgement)
 		return nil, ""
 	case porcupine.Unknown:
 		countEffects(g, out)
+		if found := j.findTwoGrants(rules, g); found != nil {
+			return found, ""
+		}
 		return nil, limit
 	}
 	countEffects(g, out)
@@ -235,7 +238,8 @@ func (j *Judge) search(s *orderSearch, key model.Key, events []*model.Event) (po
 	if result != porcupine.Unknown {
 		return result, ""
 	}
-	return result, fmt.Sprintf("the checker did not finish key %v with %d overlapping operations within %v; raise Judge.Timeout (now %v)",
+	return result, fmt.Sprintf("the checker did not finish key %v with %d overlapping operations within %v; "+
+		"let fewer calls on one message overlap, or call the checker from Go and raise Judge.Timeout (now %v)",
 		key, len(events), timeout, j.budget.key)
 }
 

@@ -1,0 +1,47 @@
+package checker
+
+import (
+	"slices"
+
+	"github.com/anishathalye/porcupine"
+
+	"github.com/effectonce/effectonce/model"
+)
+
+// findTwoGrants is for a key with too many orders. Most of them only differ in their refused claims. A refusal cannot end a claim,
+// so a grant that meets a live claim without the refusals also meets it with them.
+//
+// If it finds such a grant, it removes the refusals from the group, because the diagnosis searches again.
+func (j *Judge) findTwoGrants(rules *model.Rules, g *keyGroup) *violation {
+	fewer := keyGroup{key: g.key, overlaps: true, events: slices.DeleteFunc(slices.Clone(g.events), leavesClaimAlone)}
+	if len(fewer.events) == len(g.events) {
+		return nil
+	}
+	if result, _ := j.search(&orderSearch{rules: rules}, g.key, fewer.events); result != porcupine.Illegal {
+		return nil
+	}
+	found := j.firstUnexplained(rules, &fewer)
+	if found.late || !found.event.Granted() || !j.meetsLiveClaim(rules, fewer, found) {
+		return nil
+	}
+	g.events = fewer.events
+	return found
+}
+
+// leavesClaimAlone is false after a fault, because a driver may have sent the claim twice.
+func leavesClaimAlone(e *model.Event) bool {
+	onlyLooks := e.Kind == model.Lookup || (e.Kind.Claims() && !e.Granted())
+	return onlyLooks && e.Answer.Outcome == model.OK && e.Fault == 0
+}
+
+// meetsLiveClaim reports whether each order has a claim before the grant that was not released. The grant must also be right
+// apart from that claim's lease.
+func (j *Judge) meetsLiveClaim(rules *model.Rules, g keyGroup, grant *violation) bool {
+	isFree := func(s model.KeyState) bool { return s.State != model.Processing || s.Released }
+	if len(grant.before) == 0 || slices.ContainsFunc(grant.before, isFree) {
+		return false
+	}
+	g.events = eventsUntil(g.events, grant.moment)
+	at := slices.IndexFunc(g.events, func(e *model.Event) bool { return e.ID == grant.event.ID })
+	return j.isCause(rules, model.ExclusiveClaim, g, g.events[at]) || j.isCause(rules, model.NoEarlySteal, g, g.events[at])
+}
