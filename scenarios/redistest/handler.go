@@ -70,9 +70,7 @@ func Database(t testing.TB) scenarios.Database[*redis.Client] {
 		if recorder := callsite.Of(alive); recorder != nil {
 			o.Dialer = recorder.Watch(redis.NewDialer(o))
 		}
-		client := redis.NewClient(o)
-		context.AfterFunc(alive, func() { _ = client.Close() })
-		return client, nil
+		return newClient(alive, o), nil
 	})
 }
 

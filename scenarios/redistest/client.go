@@ -1,0 +1,81 @@
+package redistest
+
+import (
+	"context"
+	"net"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// subscriberTimeout is far above the 100 ms after which a subscription dials again.
+const subscriberTimeout = 5 * time.Second
+
+// newClient returns the client of one worker. When the worker ends, its connections close and its commands fail.
+//
+// The client itself stays open while a subscription still dials. Close would end the subscription's channel, and code that is still
+// shutting down does not expect that: asynq panics.
+func newClient(alive context.Context, o *redis.Options) *redis.Client {
+	client := redis.NewClient(o)
+	ending := &clientEnd{alive: alive, dialled: make(chan struct{}, 1)}
+	client.AddHook(ending)
+	context.AfterFunc(alive, func() {
+		ending.awaitSubscribers()
+		_ = client.Close()
+	})
+	return client
+}
+
+// clientEnd is a [redis.Hook].
+type clientEnd struct {
+	alive   context.Context
+	dialled chan struct{} // after the worker's end
+}
+
+func (e *clientEnd) awaitSubscribers() {
+	for {
+		select {
+		case <-e.dialled:
+		case <-time.After(subscriberTimeout):
+			return
+		}
+	}
+}
+
+func (e *clientEnd) DialHook(dial redis.DialHook) redis.DialHook {
+	return func(ctx context.Context, network, addr string) (net.Conn, error) {
+		if e.alive.Err() != nil {
+			select {
+			case e.dialled <- struct{}{}:
+			default:
+			}
+			return nil, net.ErrClosed
+		}
+		conn, err := dial(ctx, network, addr)
+		if err == nil {
+			context.AfterFunc(e.alive, func() { _ = conn.Close() })
+		}
+		return conn, err
+	}
+}
+
+func (e *clientEnd) ProcessHook(process redis.ProcessHook) redis.ProcessHook {
+	return func(ctx context.Context, cmd redis.Cmder) error {
+		if e.alive.Err() != nil {
+			return redis.ErrClosed
+		}
+		return process(ctx, cmd)
+	}
+}
+
+func (e *clientEnd) ProcessPipelineHook(process redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return func(ctx context.Context, cmds []redis.Cmder) error {
+		if e.alive.Err() == nil {
+			return process(ctx, cmds)
+		}
+		for _, cmd := range cmds {
+			cmd.SetErr(redis.ErrClosed)
+		}
+		return redis.ErrClosed
+	}
+}
