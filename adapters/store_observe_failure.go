@@ -49,7 +49,7 @@ func (o *observer) whyEffectCannotFail(ctx context.Context, c Call) string {
 		if try := tries.Add(1); try > mostFailedTries || try > 1 && time.Since(c.now) > longestFailure {
 			return nil
 		}
-		return errors.New("the handler failed, as planned")
+		return errors.New("the handler failed, as planned; if your callback cannot fail, let the test drop this error")
 	}}
 	succeeded := o.handleWith(ctx, c, effect)
 	switch {

@@ -144,3 +144,18 @@ func TestPassSaysThatEffectByKeyWasIgnored(t *testing.T) {
 	})
 	wantTexts(t, report.Summary(&r), ": pass", "ignored: the effect")
 }
+
+// The store is right if its callback cannot fail, but this test hands on the error.
+func TestInfallibleCallbackIsToldItsRemedy(t *testing.T) {
+	once := func() scenarios.Store {
+		var seen sync.Map
+		return scenarios.Inbox{Forever: true, Once: func(ctx context.Context, c scenarios.Call) (bool, error) {
+			if _, isDuplicate := seen.LoadOrStore(c.Key(), true); isDuplicate {
+				return false, nil
+			}
+			return true, c.Apply(ctx)
+		}}
+	}
+	r := handwrittenOnly(t, once, goesOn)
+	wantTexts(t, r.Explain(), "NoLostEffect", "If your callback cannot fail, let the test drop the error")
+}

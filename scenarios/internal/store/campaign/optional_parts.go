@@ -29,7 +29,7 @@ func optionalParts(c model.Contract) []target.Optional {
 	}
 	all = append(all,
 		target.Optional{Name: "a crash of the server", In: hasKind(model.ServerCrash)},
-		target.Optional{Name: "a failing effect", In: has(func(o *model.Operation) bool { return o.EffectFailed })},
+		target.Optional{Name: failingEffect, In: has(func(o *model.Operation) bool { return o.EffectFailed })},
 		target.Optional{Name: "a fault in a call", InAllChaos: true, In: has(func(o *model.Operation) bool { return o.Fault != 0 || o.Unreachable != 0 })},
 		target.Optional{Name: "a completion with a stale claim", In: completesStaleClaim},
 	)
@@ -41,6 +41,8 @@ func optionalParts(c model.Contract) []target.Optional {
 		target.Optional{Name: "a lease that ends", InAllChaos: true, In: afterLease(model.Kind.Keyed)},
 	)
 }
+
+const failingEffect = "a failing effect"
 
 // secondWorker is what a store without claims has to do without.
 func secondWorker() target.Optional {
