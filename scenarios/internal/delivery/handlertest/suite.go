@@ -132,6 +132,7 @@ func (s *suite) execute(ctx context.Context, p *plan.Plan, m mode, then func(con
 		err = s.closeIdle(ctx, l)
 	}
 	x := s.newExecution(p, l, m)
+	defer x.NotePlan()()
 	if s.defersWork {
 		err = errors.Join(err, x.closeSurplus(ctx))
 	}

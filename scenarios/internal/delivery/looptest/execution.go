@@ -144,6 +144,7 @@ func (x *execution) waitForAll(ctx context.Context) error {
 
 // run starts a broker, goes through the phases, and ends everything.
 func (x *execution) run(ctx context.Context, phases ...phase) (err error) {
+	defer x.NotePlan()()
 	lasts, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()
 	x.lasts = lasts

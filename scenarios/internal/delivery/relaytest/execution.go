@@ -43,6 +43,7 @@ func (s *suite) PlayAlone(ctx context.Context, one playscenes.Scene, allowed pla
 		return nil, err
 	}
 	run := s.NewRun(one.Plan, lane.Lane)
+	defer run.NotePlan()()
 	run.ReuseBackends(allowed)
 	x := &execution{suite: s, Run: run, Supervisor: rig.NewSupervisor[*process](run)}
 	x.Log(model.DeliveryEvent{What: model.RelayTested})

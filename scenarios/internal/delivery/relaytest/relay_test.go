@@ -148,3 +148,8 @@ func TestFaultFindsItsRequestAndStatement(t *testing.T) {
 		t.Errorf("%s with the scenes %q; want %q", r.Verdict, r.HandWritten, scene)
 	}
 }
+
+func TestRunningPlanIsOnDisk(t *testing.T) {
+	t.Parallel()
+	testharness.WantRunningPlan(t, onKafka(t, outbox{}))
+}

@@ -62,6 +62,13 @@ func (r *Rig) NewRun(p *plan.Plan, l *Lane) *Run {
 	return &Run{Plan: p, Lane: l, Group: instance.NewGroup(), rig: r, began: time.Now()}
 }
 
+// NotePlan writes the plan down, in case the process dies during it. Call the result when the run is over.
+func (r *Run) NotePlan() (end func()) {
+	file := r.rig.Config.Folder.PlanFile()
+	file.Note(r.Plan.OneLine)
+	return file.Release
+}
+
 // Locked runs a function under a lock.
 func Locked[T any](mu *sync.Mutex, do func() T) T {
 	mu.Lock()

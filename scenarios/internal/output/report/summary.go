@@ -60,12 +60,17 @@ func whyPartial(r *checker.Report) []string {
 
 func needsTime(s checker.Shortfall) bool { return s.Tier != "" }
 
-// caveats are the observations about a store that narrow what its pass proves.
+// caveats are the observations and gaps that narrow what a pass seems to prove.
 func caveats(r *checker.Report) (lines []string) {
 	for _, line := range r.Observed {
 		topic, _, _ := strings.Cut(line, ": ")
 		if !r.OfHandler() && slices.Contains([]string{"time", "ignored", "payloads"}, topic) {
 			lines = append(lines, line)
+		}
+	}
+	for _, gap := range r.Gaps {
+		if strings.HasPrefix(gap, "the responses,") {
+			lines = append(lines, "not checked: "+gap)
 		}
 	}
 	return lines

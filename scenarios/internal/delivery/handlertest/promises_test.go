@@ -1,0 +1,39 @@
+package handlertest_test
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
+	"github.com/effectonce/effectonce/scenarios/internal/output/report"
+)
+
+// webhook makes its effect for each delivery.
+func webhook() scenarios.Harness {
+	return scenarios.InProcess(func() scenarios.Handler {
+		return func(ctx context.Context, m scenarios.Message) error {
+			endpoint := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if err := m.Apply(r.Context()); err != nil {
+					w.WriteHeader(http.StatusInternalServerError)
+				}
+			})
+			request := func(scenarios.Message) *http.Request { return httptest.NewRequest(http.MethodPost, "/", nil) }
+			return scenarios.Webhook(endpoint, request)(ctx, m)
+		}
+	})
+}
+
+func TestRunningPlanIsOnDisk(t *testing.T) {
+	testharness.WantRunningPlan(t, webhook(), scenarios.AtLeastOnce())
+}
+
+func TestPassOfWebhookSaysThatResponsesAreNotCompared(t *testing.T) {
+	r := testharness.WantNoViolation(t, webhook(), scenarios.AtLeastOnce(), scenarios.Only(scenarios.Handwritten))
+	if summary := report.Summary(&r); !strings.Contains(summary, "not checked: the responses") {
+		t.Error(summary)
+	}
+}
