@@ -96,6 +96,10 @@ type Report struct {
 	// Shard says which part of a campaign over several machines this is, such as "2/8". Commit is the commit under test.
 	Shard  string `json:"shard,omitempty"`
 	Commit string `json:"commit,omitempty"`
+	// Kit is the version of this module, and Conditions has the build flags and the settings that size a run. Counts are comparable
+	// only for the same kit, and speeds only under the same conditions.
+	Kit        string `json:"kit,omitempty"`
+	Conditions string `json:"conditions,omitempty"`
 	// OnlyMissed says that the run is inconclusive only because of MissedSituations. Another shard may have reached them.
 	OnlyMissed bool `json:"only_missed,omitempty"`
 	// PlanHashes tells the distinct plans of a shard apart from those of other shards. A long run has millions of them, so

@@ -12,11 +12,16 @@ import (
 // slower is the share of the earlier speed below which a test counts as slower. CI machines differ by a quarter from day to day.
 const slower = 0.7
 
+// certainHits is how many plans the gate has to expect in a situation before it misses it. Chance then spares all of them in about one
+// of a million runs.
+const certainHits = 14
+
 // comparison is what got worse since an earlier run of the same tests.
 type comparison struct {
-	with  string // the folder of the earlier run
-	worse []string
-	err   error // the earlier run cannot be read
+	with    string // the folder of the earlier run
+	worse   []string
+	leftOut []string // what cannot be compared
+	err     error    // the earlier run cannot be read
 }
 
 // compare compares the reports that passed with those in a folder. A failed run stops early, so its counts say nothing.
@@ -56,36 +61,65 @@ func compare(dir string, now []input, skipped skips) *comparison {
 		c.worse = append(c.worse, fmt.Sprintf("%s: %s", of, problem))
 	}
 	slices.Sort(c.worse)
+	slices.Sort(c.leftOut)
 	return c
 }
 
 func (c *comparison) add(of sameTest, old, now *checker.Report) {
-	say := func(format string, args ...any) {
-		c.worse = append(c.worse, of.String()+": "+fmt.Sprintf(format, args...))
+	worse := newRisks(old, now)
+	// Another kit plays other plans, and may know more invariants. An old report names no kit, but only later ones have a scope.
+	isSameKit := old.Kit == now.Kit && (old.Scope == nil) == (now.Scope == nil)
+	if isSameKit {
+		worse = append(worse, lessChecked(old, now)...)
 	}
+	switch before, after := speed(old), speed(now); {
+	case !isSameKit:
+		c.leftOut = append(c.leftOut, of.String()+": situations, coverage, invariants and speed, because another version of the kit ran")
+	case old.Conditions != now.Conditions:
+		c.leftOut = append(c.leftOut, fmt.Sprintf("%s: speed, because it ran with %s, and now with %s", of, old.Conditions, now.Conditions))
+	case after < slower*before:
+		worse = append(worse, fmt.Sprintf("%.1f plans a second instead of %.1f", after, before))
+	}
+	for _, what := range worse {
+		c.worse = append(c.worse, of.String()+": "+what)
+	}
+}
+
+func newRisks(old, now *checker.Report) (worse []string) {
+	for _, a := range now.Accepted {
+		if !slices.ContainsFunc(old.Accepted, func(known checker.AcceptedRisk) bool { return known.Risk == a.Risk }) {
+			worse = append(worse, fmt.Sprintf("accepts the new risk %s", a))
+		}
+	}
+	return worse
+}
+
+func lessChecked(old, now *checker.Report) (worse []string) {
 	renamed := renamedSituations()
 	for name, n := range old.Reached {
-		if n > 0 && now.Reached[name]+now.Reached[renamed[name]] == 0 {
-			say("no plan reached %q; %d did before", name, n)
+		if now.Reached[name]+now.Reached[renamed[name]] == 0 && isBeyondChance(n, old, now) {
+			worse = append(worse, fmt.Sprintf("no plan reached %q; %d did before", name, n))
 		}
 	}
 	if before, after := covered(old.Coverage), covered(now.Coverage); after < before {
-		say("faults hit %.1f %% of the places instead of %.1f %%%s", 100*after, 100*before, newlyMissed(old.Coverage, now.Coverage))
+		missed := newlyMissed(old.Coverage, now.Coverage)
+		worse = append(worse, fmt.Sprintf("faults hit %.1f %% of the places instead of %.1f %%%s", 100*after, 100*before, missed))
 	}
 	for _, u := range now.Unchecked {
 		if !slices.ContainsFunc(old.Unchecked, func(known checker.UncheckedInvariant) bool { return known.Invariant == u.Invariant }) {
-			say("%s is no longer checked: %s", u.Invariant, u.Why)
+			worse = append(worse, fmt.Sprintf("%s is no longer checked: %s", u.Invariant, u.Why))
 		}
 	}
-	for _, a := range now.Accepted {
-		if !slices.ContainsFunc(old.Accepted, func(known checker.AcceptedRisk) bool { return known.Risk == a.Risk }) {
-			say("accepts the new risk %s", a)
-		}
+	return worse
+}
+
+// isBeyondChance reports whether today's plans would certainly reach a situation that so many of the earlier ones have reached.
+func isBeyondChance(reached int, old, now *checker.Report) bool {
+	expected := float64(reached)
+	if now.Counts.Plans < old.Counts.Plans {
+		expected *= float64(now.Counts.Plans) / float64(old.Counts.Plans)
 	}
-	sameWork := (old.Scope == nil) == (now.Scope == nil) // an older release had no lockstep, which takes time but counts no plans
-	if before, after := speed(old), speed(now); sameWork && after < slower*before {
-		say("%.1f plans a second instead of %.1f", after, before)
-	}
+	return expected >= certainHits
 }
 
 // speed is how many plans ran in a second, on each machine.
@@ -140,5 +174,8 @@ func (c *comparison) markdown(b *strings.Builder) {
 		fmt.Fprintf(b, "\nNothing got worse since the baseline %s.\n", inlineCode(c.with))
 	default:
 		section(b, "Worse than the baseline", codeLines(c.worse))
+	}
+	if len(c.leftOut) > 0 {
+		section(b, "Not compared with the baseline", codeLines(c.leftOut))
 	}
 }

@@ -67,3 +67,35 @@ func TestMissingBaselineFailsOnlyIfAsked(t *testing.T) {
 		t.Errorf("exit code %d, want 2: %s", code, stderr)
 	}
 }
+
+func TestBaselineComparesOnlyLikeWithLike(t *testing.T) {
+	run := func(change func(*checker.Report)) checker.Report {
+		r := passed("shop")
+		r.Kit, r.Conditions, r.Seconds = "v1", "cores=2", 10
+		r.Reached = map[string]int{"usual": 500, "rare": 3}
+		change(&r)
+		return r
+	}
+	for name, c := range map[string]struct {
+		change func(*checker.Report)
+		code   int
+		says   string
+	}{
+		"another kit": {func(r *checker.Report) {
+			r.Kit, r.Seconds, r.Reached = "v2", 100, nil
+			r.Unchecked = []checker.UncheckedInvariant{{Invariant: model.StaleClaimRefused, Why: "no Fencer"}}
+		}, 0, "because another version of the kit ran"},
+		"another kit and a new risk": {func(r *checker.Report) {
+			r.Kit, r.Accepted = "v2", []checker.AcceptedRisk{{Acceptance: model.Acceptance{Risk: model.LateWorker, Reason: "rare"}}}
+		}, 4, "accepts the new risk LateWorker"},
+		"other conditions":  {func(r *checker.Report) { r.Conditions, r.Seconds = "cores=1", 100 }, 0, "it ran with cores=2, and now with cores=1"},
+		"a rare situation":  {func(r *checker.Report) { delete(r.Reached, "rare") }, 0, "Nothing got worse"},
+		"a usual situation": {func(r *checker.Report) { delete(r.Reached, "usual") }, 4, `no plan reached "usual"`},
+	} {
+		before, now := writeReports(t, run(func(*checker.Report) {})), writeReports(t, run(c.change))
+		code, stdout, stderr := gate(t, now, "-baseline", before, "-fail-if-worse", ".")
+		if code != c.code || !strings.Contains(stdout, c.says) {
+			t.Errorf("%s: exit code %d, want %d and %q:\n%s%s", name, code, c.code, c.says, stdout, stderr)
+		}
+	}
+}

@@ -79,9 +79,9 @@ func TestAllShardsEqualOneRun(t *testing.T) {
 		tiers   []scenarios.Tier
 		without []string // fields of the report that differ from run to run
 	}{
-		"random plans": {[]scenarios.Tier{scenarios.Stepped}, []string{"Files", "Seconds"}},
+		"random plans": {[]scenarios.Tier{scenarios.Stepped}, []string{"Conditions", "Files", "Seconds"}},
 		// One hand-written plan has workers that run at once.
-		"hand-written plans": {[]scenarios.Tier{scenarios.Handwritten, scenarios.Stepped}, []string{"Files", "Seconds", "Counts", "Effects"}},
+		"hand-written plans": {[]scenarios.Tier{scenarios.Handwritten, scenarios.Stepped}, []string{"Conditions", "Files", "Seconds", "Counts", "Effects"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			together, apart := t.TempDir(), t.TempDir()

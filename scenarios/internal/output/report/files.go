@@ -66,7 +66,7 @@ func Begin(c *config.Config, store, name, parent string) error {
 func notEnded(c *config.Config, store string, f *runfolder.Folder) checker.Report {
 	return checker.Report{
 		Schema: checker.Schema, Store: store, Seed: c.Seed, Verdict: checker.Inconclusive,
-		Limit: "the run did not end: its process died, or it still runs. The plans that ran last are in running-plan-*.txt beside this report. " +
+		Limit: "the run did not end: its process died, or it still runs. Once a plan has begun, the last ones are in running-plan-*.txt beside this report. " +
 			runAgain(c, filepath.Join(f.Path, runfolder.FirstPlanFile)),
 	}
 }
@@ -91,6 +91,7 @@ func Write(r *checker.Report, c *config.Config) error {
 func write(r *checker.Report, c *config.Config, f *runfolder.Folder) error {
 	r.Test, r.Package, r.Files = c.Test, c.Package, []string{filepath.Join(f.Path, reportFile)}
 	r.Shard, r.Commit, r.Seconds = c.Shard.String(), c.Commit, time.Since(c.Started).Seconds()
+	r.Kit, r.Conditions = kitVersion(), conditions(c)
 	for file, text := range map[string]string{planFile: r.Plan, historyFile: r.History, outputFile: r.Output, hashesFile: checker.PrintHashes(r.PlanHashes)} {
 		if text == "" {
 			continue
