@@ -17,6 +17,9 @@ var migrationFiles embed.FS
 
 // MigrationSQL returns the migrations with these names filled in, for a migration tool. Run each text once, in order
 // and in a transaction. The texts create neither the schema nor a table of versions; [Store.Migrate] does both.
+//
+// The second text creates the ledger, and the fourth creates the inbox. Skip the text of a table that another store of
+// the schema has created.
 func MigrationSQL(opts Options) ([]string, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, err
@@ -47,6 +50,9 @@ func renderMigrations(opts Options) ([]string, error) {
 // Migrate brings the schema to this version, in one transaction. It may run at every start, and in many processes at
 // once: an advisory lock on the schema makes them take turns. Open handles keep working, even those of an earlier
 // version of this code. If the schema is newer than this code, Migrate returns an error.
+//
+// A schema can hold several stores and inboxes. Migrate creates the ledger and the inbox that the options name, if they
+// are missing. Stores that name the same ledger or inbox share it.
 func (s *Store) Migrate(ctx context.Context) error { return s.migrate(ctx) }
 
 // Migrate is [Store.Migrate]. It creates the tables of both the store and the inbox.
@@ -107,15 +113,32 @@ func (o Options) migrateIn(ctx context.Context, tx pgx.Tx, texts []string) error
 	if version > len(texts) {
 		return fmt.Errorf("the schema has version %d, this code knows only up to %d", version, len(texts))
 	}
-	for i := version; i < len(texts); i++ {
-		if _, err := tx.Exec(ctx, texts[i]); err != nil {
+	for i, text := range texts {
+		recorded := i < version
+		if err := o.applyIfMissing(ctx, tx, i+1, text, recorded); err != nil {
 			return fmt.Errorf("version %d: %w", i+1, err)
+		}
+		if recorded {
+			continue
 		}
 		if _, err := tx.Exec(ctx, names.Replace("insert into {versions} (store, version) values ($1::text, $2::int)"), o.Table, i+1); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// applyIfMissing runs one migration. For a [sharedTable] the catalog decides, for any other the recorded version.
+func (o Options) applyIfMissing(ctx context.Context, tx pgx.Tx, version int, text string, recorded bool) (err error) {
+	applied := recorded
+	if table, shared := o.sharedTables()[version]; shared {
+		applied, err = table.exists(ctx, tx, o.Schema)
+	}
+	if err != nil || applied {
+		return err
+	}
+	_, err = tx.Exec(ctx, text)
+	return err
 }
 
 // ensureVersions creates the table of versions. It checks first, because "if not exists" would print a notice at every
