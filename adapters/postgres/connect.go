@@ -33,15 +33,18 @@ type OpenOptions struct {
 	// ApplicationName identifies the handle's sessions in pg_stat_activity. It must be printable ASCII of at most 63
 	// bytes, because the server changes any other name. Default: the DSN's.
 	ApplicationName string
-	// Conns is the maximum size of the pool, 4 by default, because one worker seldom has more calls in flight.
-	// Connections are opened when they are needed.
+	// Conns is the maximum size of the pool. Connections are opened when they are needed. If Conns is zero, the DSN's
+	// pool_max_conns, pool_min_conns and pool_min_idle_conns apply. The default maximum is 4, because one worker seldom
+	// has more calls in flight.
+	//
+	// CommitTx holds a connection until it returns. With heartbeats, allow one connection for each concurrent handler.
 	Conns int
 	_     struct{}
 }
 
-// Open makes a store with a pool of its own, which Close ends. It sends nothing: the first call connects. Each new
-// connection prepares the store's statements, if the tables exist. Behind a pooler such as pgbouncer, or with another
-// default_query_exec_mode in the DSN, the store uses no prepared statements.
+// Open makes a store with a pool of its own, which Close ends. The first call connects, unless the DSN sets a minimum
+// size of the pool. Each new connection prepares the store's statements, if the tables exist. Behind a pooler such as
+// pgbouncer, or with another default_query_exec_mode in the DSN, the store uses no prepared statements.
 //
 // The store outlives ctx. To close it together with another context: context.AfterFunc(alive, store.Close).
 func Open(ctx context.Context, dsn string, opts OpenOptions) (*Store, error) {
@@ -66,17 +69,14 @@ func (h *handle) open(ctx context.Context, dsn string, opts OpenOptions, texts [
 	if err := opts.Validate(); err != nil {
 		return err
 	}
-	if opts.Conns == 0 {
-		opts.Conns = defaultConns
-	}
-	if opts.Conns < 1 || opts.Conns > maxConns {
+	if opts.Conns < 0 || opts.Conns > maxConns {
 		return fmt.Errorf("postgres: %s: Conns %d is not within 1 and %d", op, opts.Conns, maxConns)
 	}
 	config, err := parseDSN(dsn, opts.Addr, opts.ApplicationName)
 	if err != nil {
 		return fmt.Errorf("postgres: %s: %w", op, err)
 	}
-	config.MaxConns, config.MinConns, config.MinIdleConns = int32(opts.Conns), 0, 0
+	sizePool(config, dsn, opts.Conns)
 	lookInsteadOfPing(config)
 	config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
 		err := prepare(ctx, conn, texts)

@@ -178,9 +178,11 @@ func settingsFor(url string, o Options) (*goredis.Options, error) {
 	settings.MaxRetries = -1
 	settings.ContextTimeoutEnabled = true
 	settings.ClientName = o.Namespace
-	settings.PoolSize = defaultPoolSize
 	if o.PoolSize > 0 {
 		settings.PoolSize = o.PoolSize
+	}
+	if settings.PoolSize <= 0 {
+		settings.PoolSize = defaultPoolSize
 	}
 	if settings.DialTimeout == 0 {
 		settings.DialTimeout = ioTimeout

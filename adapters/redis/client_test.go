@@ -31,6 +31,22 @@ func TestNewClientSettings(t *testing.T) {
 	}
 }
 
+func TestPoolSizeOfURL(t *testing.T) {
+	for _, c := range []struct {
+		query        string
+		option, want int
+	}{{"", 0, 16}, {"?pool_size=100", 0, 100}, {"?pool_size=100", 3, 3}} {
+		client, err := NewClient("redis://127.0.0.1:1"+c.query, Options{Namespace: "n", PoolSize: c.option})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer client.Close()
+		if got := client.Options().PoolSize; got != c.want {
+			t.Errorf("%q with PoolSize %d gives a pool of %d, want %d", c.query, c.option, got, c.want)
+		}
+	}
+}
+
 // warmer is a store whose Warm returns err.
 type warmer struct{ err error }
 
