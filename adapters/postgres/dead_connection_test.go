@@ -57,6 +57,13 @@ func TestClosedByServerDetectsDeadConnection(t *testing.T) {
 	}
 	eventually(t, "an unrequested error message", func() bool { return closedByServer(client) })
 
+	client, server = pair(t)
+	if _, err := io.WriteString(server, "N"); err != nil {
+		t.Fatal(err)
+	}
+	server.Close()
+	eventually(t, "a warning before the end of the stream", func() bool { return closedByServer(client) })
+
 	client.Close()
 	if !closedByServer(client) {
 		t.Fatal("a closed connection counts as alive")

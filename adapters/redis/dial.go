@@ -2,7 +2,9 @@ package redis
 
 import (
 	"context"
+	"crypto/tls"
 	"net"
+	"syscall"
 	"time"
 )
 
@@ -18,9 +20,30 @@ func deferred(dial dialFunc) dialFunc {
 		if err != nil {
 			return unreached{&dialError{err}}, nil
 		}
-		return conn, nil
+		return withSocket(conn), nil
 	}
 }
+
+// withSocket exposes the socket of a TLS connection. The driver's pool looks at the socket to find a connection that
+// the server has closed. Otherwise each such connection would fail one call, because the store never retries.
+func withSocket(conn net.Conn) net.Conn {
+	encrypted, ok := conn.(*tls.Conn)
+	if !ok {
+		return conn
+	}
+	socket, ok := encrypted.NetConn().(syscall.Conn)
+	if !ok {
+		return conn
+	}
+	return tlsConn{encrypted, socket}
+}
+
+type tlsConn struct {
+	*tls.Conn
+	socket syscall.Conn
+}
+
+func (c tlsConn) SyscallConn() (syscall.RawConn, error) { return c.socket.SyscallConn() }
 
 // dialError proves that nothing was sent to the server.
 type dialError struct{ err error }
