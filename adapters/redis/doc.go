@@ -54,6 +54,8 @@
 //   - Durability: with appendonly and appendfsync always, Redis loses nothing that it has acknowledged. With weaker
 //     settings, set [model.Contract].LosesOnCrash. A failover loses what the replica had not received.
 //   - maxmemory-policy must be noeviction. If Redis evicts a DONE record, the next duplicate is handled again.
+//     [Open] and [Store.Warm] log a warning under an allkeys policy. The volatile policies spare keys without a TTL.
+//   - A full server refuses new claims. Open and Prune still work there, if the namespace exists.
 //
 // # Build your own store
 //

@@ -2,12 +2,14 @@ package redis
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"time"
 
 	goredis "github.com/redis/go-redis/v9"
 
+	"github.com/effectonce/effectonce/adapters/internal/rediseviction"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -29,7 +31,8 @@ type Options struct {
 
 	// Addr is a host:port to connect to instead of the one in the URL, such as a worker's proxy. Open uses it.
 	Addr string
-	// PoolSize is the maximum number of connections, and so of concurrent calls. Open uses it. Default: 16.
+	// PoolSize is the maximum number of connections, and so of concurrent calls. Open uses it. Default: pool_size
+	// of the URL, or 16.
 	PoolSize int
 	_        struct{}
 }
@@ -104,18 +107,27 @@ func (s *Store) Close() error {
 
 // Warm stores the number of partitions, or returns an error if the namespace already has another number. It also loads
 // the scripts, so that the first call is as fast as the others. It can be called repeatedly.
+//
+// On a full server Warm works for an existing namespace, so that a job can start and prune. If the server may evict
+// records, Warm logs a warning with the default logger of log/slog.
 func (s *Store) Warm(ctx context.Context) error {
 	layout := layoutKey(s.namespace)
-	if _, err := s.send(ctx, 1, "setnx", layout, s.partitions); err != nil {
-		return failed("warm", err)
+	_, setErr := s.send(ctx, 1, "setnx", layout, s.partitions)
+	full := goredis.HasErrorPrefix(setErr, "OOM ") // a full server refuses SETNX even if the key exists
+	if setErr != nil && !full {
+		return failed("warm", setErr)
 	}
 	reply, err := s.send(ctx, 1, "get", layout)
+	if full && errors.Is(err, goredis.Nil) {
+		err = setErr
+	}
 	if err != nil {
 		return failed("warm", err)
 	}
 	if reply != s.partitions {
 		return fmt.Errorf("redis: warm: namespace %s has %v partitions, not %s", s.namespace, reply, s.partitions)
 	}
+	rediseviction.Warn(ctx, s.client, rediseviction.WithoutTTL)
 	if s.hasScripts(ctx) {
 		return nil
 	}

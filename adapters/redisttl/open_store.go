@@ -11,6 +11,7 @@ import (
 
 	goredis "github.com/redis/go-redis/v9"
 
+	"github.com/effectonce/effectonce/adapters/internal/rediseviction"
 	"github.com/effectonce/effectonce/adapters/redis"
 	"github.com/effectonce/effectonce/model"
 )
@@ -30,7 +31,7 @@ type Options struct {
 
 	// Addr is a host:port to connect to instead of the one in the URL, such as a worker's proxy. Open uses it.
 	Addr string
-	// PoolSize is the maximum number of connections. Open uses it. Default: 16.
+	// PoolSize is the maximum number of connections. Open uses it. Default: pool_size of the URL, or 16.
 	PoolSize int
 	_        struct{}
 }
@@ -109,13 +110,15 @@ func (s *Store) Close() error {
 	return wrap("close", s.client.Close())
 }
 
-// Warm loads the scripts, so that the first call is as fast as the others. It can be called repeatedly.
+// Warm loads the scripts, so that the first call is as fast as the others. It can be called repeatedly. If the server may
+// evict records, Warm logs a warning with the default logger of log/slog.
 func (s *Store) Warm(ctx context.Context) error {
 	for _, script := range []redis.Script{s.scripts.complete, s.scripts.release, s.scripts.extend} {
 		if err := script.Load(ctx, s.client); err != nil {
 			return failed("warm", err)
 		}
 	}
+	rediseviction.Warn(ctx, s.client, rediseviction.WithTTL)
 	return nil
 }
 
