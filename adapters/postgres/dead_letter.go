@@ -37,8 +37,8 @@ returning r.state`
 // Replay reopens a dead letter, so that it can be claimed from now on; see [model.DeadLetterer]. It keeps its attempts
 // and its reason. It has no owner: every earlier claim is stale.
 //
-// If the record is not DEAD, the error is [ErrNotDead]. If there is no record, it is [model.ErrNotFound]. So of two
-// concurrent replays one is refused.
+// If the record is not DEAD, the error is both [ErrNotDead] and [model.ErrRefused]. If there is no record, it is
+// [model.ErrNotFound]. So of two concurrent replays one is refused.
 func (s *Store) Replay(ctx context.Context, consumer, messageID string, now time.Time) error {
 	const op = "replay"
 	if err := checkKeyAndNow(consumer, messageID, now); err != nil {
@@ -65,7 +65,7 @@ func (s *Store) Replay(ctx context.Context, consumer, messageID string, now time
 	case !exists:
 		return fmt.Errorf("postgres: %s: %w", op, model.ErrNotFound)
 	}
-	return model.NoEffect(fmt.Errorf("postgres: %s: %w", op, ErrNotDead))
+	return refused(op, ErrNotDead)
 }
 
 // replaySQL draws a new token and returns it to no worker, which makes every earlier claim stale. The key's

@@ -17,6 +17,7 @@ func TestBuryAndReplay(t *testing.T) {
 		before, _, err := f.Lookup(f.ctx, "c", "m")
 		must(t, err)
 		wantIs(t, f.Replay(f.ctx, "c", "m", at(time.Hour)), postgres.ErrNotDead)
+		wantIs(t, f.Replay(f.ctx, "c", "m", at(time.Hour)), model.ErrRefused)
 		f.stands(t, "m", before)
 	}
 	f.begin(t, "m", at(0), lease)
