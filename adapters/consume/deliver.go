@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/effectonce/effectonce/adapters/internal/claimtrace"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -102,6 +103,10 @@ func (l *Loop) DeliverEffect(ctx context.Context, messageID string, handler func
 // business write. With the Postgres store, use CommitTx for that, and pass the claim and [Claim.Now]. If the handler
 // returns nil, the loop assumes that the message is DONE.
 //
+// Pass the handler's context to CommitTx. The heartbeat then pauses while CommitTx locks the record, because the lock
+// keeps other deliveries out. So the transaction may outlast the lease, up to [Options].HoldAtMost. CommitTx wraps
+// the error of its function, so apply [Unapplied] to the error that CommitTx returns.
+//
 // Make the commit the last step of the handler. After it a heartbeat finds the message DONE, and may cancel the
 // handler's context.
 func (l *Loop) DeliverCommitted(ctx context.Context, messageID string, handler func(ctx context.Context, claim Claim) error) (model.Result, error) {
@@ -126,7 +131,17 @@ func (l *Loop) deliver(ctx context.Context, messageID string, w work) (model.Rec
 		return model.Record{}, result, err
 	}
 	called := time.Now()
-	record, until, claimed, err := l.begin(ctx, messageID, called)
+	var report claimtrace.OriginReport
+	beginCtx := ctx
+	if l.options.BuryAfter > 0 {
+		beginCtx = claimtrace.WithOriginReport(ctx, l.consumer, messageID, &report)
+	}
+	record, until, claimed, err := l.begin(beginCtx, messageID, called)
+	refusedByStore := errors.Is(err, model.ErrRefused) && l.again == nil // a loop from Again refuses its own misuse
+	if refusedByStore && l.options.BuryAfter > 0 {
+		result, err := l.buryRefusedID(ctx, messageID, err)
+		return model.Record{}, result, err
+	}
 	if err != nil {
 		return model.Record{}, model.ResultInFlight, err
 	}
@@ -135,7 +150,7 @@ func (l *Loop) deliver(ctx context.Context, messageID string, w work) (model.Rec
 		return record, result, err
 	}
 	claim := Claim{Consumer: l.consumer, MessageID: messageID, Record: record, now: l.now}
-	if n := l.options.BuryAfter; n > 0 && record.Attempts > n {
+	if l.attemptsSpent(record.Attempts, report.Origin()) {
 		why := fmt.Errorf("claimed %d times and never finished", record.Attempts-1)
 		result, err := l.bury(ctx, claim, reason(why), fmt.Errorf("consume: begin: %w", why))
 		return record, result, err
@@ -174,6 +189,7 @@ func (l *Loop) handle(ctx context.Context, claim Claim, until time.Time, handler
 	if l.options.Heartbeat > 0 {
 		b := l.beat(ctx, cancel, claim, until)
 		defer func() { end = b.stop() }() // also when the handler panics
+		ctx = claimtrace.WithLockWatcher(ctx, claimtrace.Claim{Consumer: claim.Consumer, MessageID: claim.MessageID, Token: claim.Record.Token}, b)
 	}
 	return heartbeatEnd{}, handler(ctx, claim)
 }

@@ -25,6 +25,25 @@
 // The result alone says the same: with an error it is ResultInFlight, which means "do not acknowledge". There is one
 // exception. The delivery that gives a message up returns ResultBuried with [ErrBuried]; then you may do either.
 //
+// [model.ErrRefused] is not an outage: every redelivery of the same input is refused again. If the ID is empty, or if
+// the store refuses it and Options.BuryAfter is off, move the message to your own dead-letter queue. Otherwise it
+// blocks its partition.
+//
+// # Dead letters
+//
+// With Options.BuryAfter the loop buries a message after its last attempt. After the fix, call the store's Replay and
+// deliver the message again. Replay keeps the count of attempts, so each replay gives one more attempt. If that attempt
+// fails or never finishes, the message is buried again.
+//
+// The stores of this module tell the loop that a claim follows a replay. With any other store the loop cannot tell a
+// replay from a crash. Beyond BuryAfter it then takes turns: one claim buries the message, and the next runs the
+// handler. So a dead letter may need a second replay.
+//
+// A store may refuse an ID: Postgres refuses NUL, invalid UTF-8 and long IDs. With BuryAfter the loop buries such a
+// message without running the handler, and the error is both [ErrBuried] and [model.ErrRefused]. The dead letter has
+// the ID "refused:" followed by the hex SHA-256 of the real ID, and its reason quotes the start of the real ID. A replay
+// cannot help: deliver the message under an ID that the store accepts, such as its hex encoding.
+//
 // # What the loop guarantees
 //
 //   - The handler runs only if this delivery holds the claim. It never runs for a message that is DONE, during the live

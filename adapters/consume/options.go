@@ -37,6 +37,8 @@ type Options struct {
 	// If the caller's context ends, the heartbeat continues until the handler has returned. It always stops before the
 	// message is completed. Each extension has the interval as its timeout; if the store ignores the timeout, Deliver
 	// waits for the call to return.
+	//
+	// The heartbeat pauses during CommitTx of the Postgres store; see [Loop.DeliverCommitted].
 	Heartbeat time.Duration
 	// HoldAtMost is the longest time that a heartbeat extends one claim. After it the last lease runs out, so that a
 	// handler that hangs does not hold its message forever. Minimum: one lease. Default: DefaultHold leases.
@@ -51,6 +53,9 @@ type Options struct {
 	// message becomes a dead letter. If a poison message kills its worker before the handler can fail, the next
 	// delivery buries it without running the handler. Zero turns this off. The store must be a DeadLetterer and count
 	// attempts.
+	//
+	// A message whose ID the store refuses is buried at once. Each Replay gives a dead letter one more attempt. The
+	// package doc has the details of both.
 	BuryAfter int
 	_         struct{}
 }

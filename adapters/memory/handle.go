@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/effectonce/effectonce/adapters/internal/claimtrace"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -33,7 +34,8 @@ func (h *Handle) Begin(ctx context.Context, consumer, messageID string, now time
 	if err := checkLease(ctx, "begin", consumer, messageID, now, lease); err != nil {
 		return model.Record{}, false, err
 	}
-	r, claimed := h.space.begin(key{consumer, messageID}, "", wallTime(now), lease)
+	r, claimed, reopened := h.space.begin(key{consumer, messageID}, "", wallTime(now), lease)
+	claimtrace.ReportOrigin(ctx, consumer, messageID, reopened)
 	return r, claimed, nil
 }
 
@@ -45,7 +47,8 @@ func (h *Handle) BeginAs(ctx context.Context, consumer, messageID, nonce string,
 	if nonce == "" {
 		return model.Record{}, false, refused("begin as", "the nonce is empty")
 	}
-	r, claimed := h.space.begin(key{consumer, messageID}, nonce, wallTime(now), lease)
+	r, claimed, reopened := h.space.begin(key{consumer, messageID}, nonce, wallTime(now), lease)
+	claimtrace.ReportOrigin(ctx, consumer, messageID, reopened)
 	return r, claimed, nil
 }
 
@@ -87,7 +90,8 @@ func (h *Handle) CompleteResult(ctx context.Context, consumer, messageID string,
 	return wrap(op, h.space.completeClaim(key{consumer, messageID}, claim.Token, wallTime(now), outcome{result: result}))
 }
 
-// Prune deletes every DONE record last updated before the given time, and returns how many it deleted.
+// Prune deletes every DONE record last updated before the given time, and returns how many it deleted. It scans in
+// batches, and other calls are served in between. A record that becomes DONE during the call may stay.
 func (h *Handle) Prune(ctx context.Context, before time.Time) (int, error) {
 	if err := checkContext(ctx, "prune"); err != nil {
 		return 0, err

@@ -17,6 +17,7 @@ package memory
 
 import (
 	"fmt"
+	"runtime"
 	"slices"
 	"strconv"
 	"sync"
@@ -67,10 +68,10 @@ type Space struct {
 	issued  uint64 // the last token; it never decreases, so no two claims share a token
 	ledger  []model.Applied
 
-	// done counts the DONE records, and none of them is older than oldest. With these two, Prune can skip the scan if
-	// there is nothing to remove. Only a Prune that scans moves oldest forward.
-	done   int
-	oldest time.Time
+	// No DONE record is older than oldest, which is zero if there is none. So Prune can skip the scan if there is nothing
+	// to remove. A scan computes oldest anew, and holds pruning so that no other Prune reads it meanwhile.
+	oldest  time.Time
+	pruning sync.Mutex // taken before mu
 }
 
 // New returns an empty Space.
@@ -91,17 +92,18 @@ func (s *Space) Effects() []model.Applied {
 // Contract returns the facts about this store: the strict defaults, and tokens that increase.
 func Contract() model.Contract { return model.Contract{OrderedToken: true} }
 
-func (s *Space) begin(k key, nonce string, now time.Time, lease time.Duration) (model.Record, bool) {
+func (s *Space) begin(k key, nonce string, now time.Time, lease time.Duration) (r model.Record, claimed, reopened bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
 	e, found := s.records[k]
 	if found && e.state != processing {
-		return e.record(), false
+		return e.record(), false, false
 	}
 	if found && now.Before(e.leaseUntil) {
-		return e.record(), nonce != "" && nonce == e.nonce
+		return e.record(), nonce != "" && nonce == e.nonce, false
 	}
+	reopened = found && (e.released || e.leaseUntil.Equal(e.updatedAt)) // Replay leaves an empty lease, which no claim has
 	e = entry{
 		attempts:   e.attempts + 1,
 		token:      s.issue(),
@@ -110,7 +112,7 @@ func (s *Space) begin(k key, nonce string, now time.Time, lease time.Duration) (
 		updatedAt:  now,
 	}
 	s.records[k] = e
-	return e.record(), true
+	return e.record(), true, reopened
 }
 
 func (s *Space) issue() uint64 {
@@ -250,33 +252,47 @@ func (s *Space) finish(k key, e entry, now time.Time) {
 	}
 	e.state, e.leaseUntil, e.updatedAt = done, time.Time{}, now
 	s.records[k] = e
-	if s.done == 0 || now.Before(s.oldest) {
-		s.oldest = now
-	}
-	s.done++
+	s.noteDone(now)
 }
 
+func (s *Space) noteDone(at time.Time) {
+	if s.oldest.IsZero() || at.Before(s.oldest) {
+		s.oldest = at
+	}
+}
+
+// pruneBatch limits how many records Prune visits at a time, because other calls wait for the lock.
+const pruneBatch = 1000
+
 func (s *Space) prune(before time.Time) int {
+	s.pruning.Lock()
+	defer s.pruning.Unlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.done == 0 || !s.oldest.Before(before) {
+	if s.oldest.IsZero() || !s.oldest.Before(before) {
 		return 0
 	}
 
-	removed := 0
-	var oldest time.Time
+	removed, visited := 0, 0
+	s.oldest = time.Time{}
 	for k, e := range s.records {
 		switch {
 		case e.state != done:
 		case e.updatedAt.Before(before):
 			delete(s.records, k)
 			removed++
-		case oldest.IsZero() || e.updatedAt.Before(oldest):
-			oldest = e.updatedAt
+		default:
+			s.noteDone(e.updatedAt)
+		}
+		visited++
+		if visited%pruneBatch == 0 {
+			// A map may change between two steps of a range. Without the yield, Prune would take the lock again before
+			// a waiting call wakes up.
+			s.mu.Unlock()
+			runtime.Gosched()
+			s.mu.Lock()
 		}
 	}
-	s.done -= removed
-	s.oldest = oldest
 	return removed
 }
 

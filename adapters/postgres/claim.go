@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/effectonce/effectonce/adapters/internal/claimtrace"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -37,11 +38,21 @@ func (s *Store) claim(ctx context.Context, op, consumer, messageID string, nonce
 	}
 	batch := &pgx.Batch{}
 	batch.Queue(isolationSQL)
+	wantsOrigin := claimtrace.WantsOrigin(ctx, consumer, messageID)
+	if wantsOrigin {
+		batch.Queue(s.sql.ownerless, consumer, messageID)
+	}
 	batch.Queue(s.sql.claim, consumer, messageID, from, until, nonce)
 	batch.Queue(s.sql.reread, consumer, messageID, from, nonce)
 
 	var answer row
+	var reopened bool
 	err = s.send(ctx, op, batch, func(results pgx.BatchResults) error {
+		if wantsOrigin {
+			if err := results.QueryRow().Scan(&reopened); err != nil {
+				return err
+			}
+		}
 		err := answer.scan(results.QueryRow())
 		if errors.Is(err, pgx.ErrNoRows) {
 			err = answer.scan(results.QueryRow())
@@ -54,8 +65,14 @@ func (s *Store) claim(ctx context.Context, op, consumer, messageID string, nonce
 	if err != nil {
 		return model.Record{}, false, err
 	}
+	claimtrace.ReportOrigin(ctx, consumer, messageID, reopened)
 	return answer.record(), answer.mine, nil
 }
+
+// ownerlessSQL tells whether the record was released or replayed. It runs before claimSQL, which overwrites that flag.
+// A dead letter counts too, because a Replay may commit between the two statements.
+const ownerlessSQL = `select exists (select from {table} r
+	where r.consumer = $1::text and r.message_id = $2::text and (r.released or r.state = 'DEAD'))`
 
 // claimSQL returns one row: whether the caller owns the claim, and the record. If another worker was faster, it returns
 // no row, and rereadSQL reads the record.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/effectonce/effectonce/adapters/internal/claimtrace"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -33,6 +34,9 @@ type Claim struct {
 // work uses the transaction for its own statements, and may open savepoints with Begin. It must not end the transaction
 // (Commit and Rollback return an error) or use it after it returns. A takeover of the key waits for work, so work
 // should wait for nothing but the database; see [Options].
+//
+// An Extend of the key waits, too. The heartbeat of package consume pauses instead, if ctx is the handler's context or
+// derived from it.
 func (s *Store) CommitTx(ctx context.Context, claim Claim, work func(pgx.Tx) error) error {
 	const op = "commit"
 	if work == nil {
@@ -59,6 +63,13 @@ func (s *Store) commit(ctx context.Context, op string, claim Claim, work func(pg
 	if !ok {
 		return noToken(op, claim.Record)
 	}
+	watcher := claimtrace.LockWatcherOf(ctx, claimtrace.Claim{Consumer: claim.Consumer, MessageID: claim.MessageID, Token: claim.Record.Token})
+	uncommitted := false
+	defer func() { // runs last, because the watcher needs the row's lock and a connection
+		if uncommitted {
+			watcher.Aborted()
+		}
+	}()
 	conn, err := s.pool.Acquire(ctx)
 	if err != nil {
 		return notSent(op, err)
@@ -81,7 +92,11 @@ func (s *Store) commit(ctx context.Context, op string, claim Claim, work func(pg
 	default:
 		return fmt.Errorf("postgres: %s: claim %s: %w", op, claim.Record.Token, model.ErrNotFound)
 	}
-	return commitWith(ctx, op, conn.Conn(), tx, work)
+	watcher.Locked()
+	uncommitted = true // stays set if work panics
+	err = commitWith(ctx, op, conn.Conn(), tx, work)
+	uncommitted = err != nil
+	return err
 }
 
 // beginAndFence begins the transaction and checks the claim in one round trip.

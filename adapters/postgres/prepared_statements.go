@@ -11,6 +11,7 @@ import (
 // each connection.
 type statements struct {
 	claim, reread, lookup      string
+	ownerless                  string
 	complete, completeClaim    string
 	begin, fence, explainFence string
 	release, extend            string
@@ -23,6 +24,7 @@ func newStatements(o Options) statements {
 	return statements{
 		claim:         names.Replace(claimSQL),
 		reread:        names.Replace(rereadSQL),
+		ownerless:     names.Replace(ownerlessSQL),
 		lookup:        names.Replace(lookupSQL),
 		complete:      names.Replace(completeSQL),
 		completeClaim: names.Replace(completeClaimSQL),
@@ -41,7 +43,7 @@ func newStatements(o Options) statements {
 // all lists the statements that a warm connection has prepared.
 func (s statements) all() []string {
 	return []string{isolationSQL, s.claim, s.reread, s.lookup, s.complete, s.completeClaim, s.begin, s.fence, s.explainFence,
-		s.release, s.extend, s.bury, s.replay, s.ledger, s.prune}
+		s.release, s.extend, s.bury, s.replay, s.ledger, s.prune, s.ownerless}
 }
 
 // warm implements Warm for the store and the inbox.

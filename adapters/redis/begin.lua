@@ -1,7 +1,7 @@
 -- Claim a message.
 -- KEYS: record, counter. ARGV: now, end of the lease, nonce or '', number of partitions, this partition.
--- Returns {1 if the caller holds the claim, otherwise 0; state, attempts, lease, updated, token, reason or nil, result
--- or nil}.
+-- Returns {answer, state, attempts, lease, updated, token, reason or nil, result or nil}. The answer is 0 for a refusal,
+-- 2 for a new claim of a released or replayed record, and 1 for any other claim.
 --
 -- Times are microseconds as decimal strings. They are stored and returned as strings, because Lua prints only 14 digits
 -- of a number.
@@ -20,4 +20,6 @@ token = string.format('%.0f', redis.call('INCR', KEYS[2]) * tonumber(ARGV[4]) + 
 redis.call('HSET', KEYS[1], 'state', 'PROCESSING', 'attempts', attempts, 'lease', ARGV[2],
   'updated', ARGV[1], 'token', token, 'nonce', ARGV[3])
 if released then redis.call('HDEL', KEYS[1], 'released', 'reason') end
-return {1, 'PROCESSING', attempts, ARGV[2], ARGV[1], token, false, false}
+local answer = 1
+if released or (state and lease == updated) then answer = 2 end -- Replay leaves an empty lease, which no claim has
+return {answer, 'PROCESSING', attempts, ARGV[2], ARGV[1], token, false, false}

@@ -8,6 +8,7 @@ import (
 
 	goredis "github.com/redis/go-redis/v9"
 
+	"github.com/effectonce/effectonce/adapters/internal/claimtrace"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -59,7 +60,9 @@ func (s *Store) begin(ctx context.Context, op, consumer, messageID, nonce string
 	if err != nil {
 		return model.Record{}, false, wrap(op, err)
 	}
-	return record, fields[0] == int64(1), nil
+	reopened := fields[0] == int64(2)
+	claimtrace.ReportOrigin(ctx, consumer, messageID, reopened)
+	return record, reopened || fields[0] == int64(1), nil
 }
 
 // Complete marks a message as DONE, no matter which worker holds the claim, and even after a release. If the message is
