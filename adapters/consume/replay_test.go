@@ -111,7 +111,8 @@ func (s foreignStore) Begin(_ context.Context, consumer, id string, now time.Tim
 }
 
 func TestForeignStoreNeedsAtMostTwoReplays(t *testing.T) {
-	handle, c, calls := memory.New(memory.Options{}).Open(), newClock(), 0
+	handle := memory.New(memory.Options{}).Open()
+	c, calls := newClock(), 0
 	l := newLoop(t, foreignStore{handle, handle}, consume.Options{Now: c.Now, BuryAfter: 1})
 	for round := 1; round <= 3; round++ {
 		for range 2 {

@@ -10,7 +10,8 @@ import (
 // sizePool sets the size of a pool: conns if it is not zero, otherwise the DSN's sizes, otherwise the default.
 func sizePool(config *pgxpool.Config, dsn string, conns int) {
 	if conns != 0 {
-		config.MaxConns, config.MinConns, config.MinIdleConns = int32(conns), 0, 0
+		config.MaxConns = int32(conns)
+		config.MinConns, config.MinIdleConns = 0, 0
 		return
 	}
 	if !namesPoolSize(dsn) {
