@@ -33,13 +33,22 @@ end`
 	// On an existing server the guard knows them.
 	guardedKeys = `local keys = redis.owned()`
 
+	// The prelude tries HPTTL, because Valkey reports Redis 7.2.4 whatever it can do. If the command is known but forbidden, the
+	// script fails, because it would miss TTLs.
 	prelude = `
 local out = {}
 local function add(...) for _, s in ipairs({...}) do out[#out + 1] = s end end
-local hasFieldTTLs = (redis.REDIS_VERSION_NUM or 0) >= 0x070400
+local knowsHPTTL
+local function hasFieldTTLs(hash)
+	if knowsHPTTL == nil then
+		local refusal = redis.pcall('HPTTL', hash, 'FIELDS', 1, '').err or ''
+		knowsHPTTL = not string.find(string.lower(refusal), 'unknown .*command')
+	end
+	return knowsHPTTL
+end
 local function expiringFields(key)
 	local all = {}
-	if not hasFieldTTLs or redis.call('TYPE', key).ok ~= 'hash' then return all end
+	if knowsHPTTL == false or redis.call('TYPE', key).ok ~= 'hash' or not hasFieldTTLs(key) then return all end
 	local flat = redis.call('HGETALL', key)
 	for i = 1, #flat, 2 do
 		local ttl = redis.call('HPTTL', key, 'FIELDS', 1, flat[i])[1]
@@ -124,7 +133,7 @@ for i = 1, #ARGV, 5 do
 	local kind, key, field, old, new = unpack(ARGV, i, i + 4)
 	if kind == 'string' and redis.pcall('GET', key) == old then redis.call('SETRANGE', key, 0, new)
 	elseif kind == 'hash' and redis.pcall('HGET', key, field) == old then
-		local ttl = hasFieldTTLs and redis.call('HPTTL', key, 'FIELDS', 1, field)[1] or -1
+		local ttl = hasFieldTTLs(key) and redis.call('HPTTL', key, 'FIELDS', 1, field)[1] or -1
 		redis.call('HSET', key, field, new)
 		if ttl ~= -1 then expireField(key, field, ttl) end
 	elseif kind == 'zset' and tonumber(redis.pcall('ZSCORE', key, field)) == tonumber(old) then redis.call('ZADD', key, new, field) end
@@ -170,7 +179,7 @@ func failed(what string, err error) error {
 	if err == nil {
 		return nil
 	}
-	for _, refusal := range []string{"NOPERM", "ACL failure", "can't run this command", "Unknown Redis command"} {
+	for _, refusal := range []string{"NOPERM", "ACL failure", "can't run this command", "Unknown Redis command", "Unknown command called"} {
 		if strings.Contains(err.Error(), refusal) {
 			return fmt.Errorf("redistest: %s: %w: %w", what, err, errors.ErrUnsupported)
 		}
