@@ -9,10 +9,12 @@ campaign:
     - if: $CI_PIPELINE_SOURCE == "schedule"
   variables:
     GOTOOLCHAIN: auto # go.mod may ask for a newer Go than the image has
+    MODULE: &module . # yours: effecttest, for a nested module
     EFFECTONCE_DURATION: 20m
     EFFECTONCE_COMPLETE: "1"
     EFFECTONCE_REQUIRE: postgres # yours: the servers that must not be missing
   script:
+    - cd "$MODULE"
     - apt-get update -q && apt-get install -q -y --no-install-recommends postgresql
     - export EFFECTONCE_SHARD="$CI_NODE_INDEX/$CI_NODE_TOTAL" EFFECTONCE_COMMIT="$CI_COMMIT_SHA" EFFECTONCE_OUT="$CI_PROJECT_DIR/runs"
     # The number of the pipeline is the same in all shards, and another one each night.
@@ -34,8 +36,10 @@ campaign-gate:
       when: always
   variables:
     GOTOOLCHAIN: auto # go.mod may ask for a newer Go than the image has
+    MODULE: *module
   script:
-    - go tool gate -complete -forbid-skips -require TestOrders -o summary.md runs
+    - cd "$MODULE"
+    - go tool gate -complete -forbid-skips -require TestOrders -o "$CI_PROJECT_DIR/summary.md" "$CI_PROJECT_DIR/runs"
   artifacts:
     when: always
     paths:

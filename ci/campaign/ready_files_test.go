@@ -155,7 +155,25 @@ func TestGitLabPipeline(t *testing.T) {
 	if shards.Parallel < 2 || shards.Artifacts.When != "always" || !slices.Equal(shards.Artifacts.Paths, []string{"runs/"}) {
 		t.Errorf("the shards do not keep their reports: %+v", shards)
 	}
-	if !slices.Equal(gate.Needs, []string{"campaign"}) || len(gate.Rules) != 1 || gate.Rules[0].When != "always" || !strings.HasSuffix(gate.Script[len(gate.Script)-1], " runs") {
+	if !slices.Equal(gate.Needs, []string{"campaign"}) || len(gate.Rules) != 1 || gate.Rules[0].When != "always" {
 		t.Errorf("the gate does not judge all shards, also after a failure: %+v", gate)
+	}
+}
+
+func TestGitLabPipelineRunsInNestedModule(t *testing.T) {
+	var jobs map[string]gitlabJob
+	read(t, "gitlab.yml", &jobs)
+	for name, job := range jobs {
+		if job.Variables["MODULE"] != "." || job.Script[0] != `cd "$MODULE"` {
+			t.Errorf("the job %s has to take its folder from MODULE", name)
+		}
+	}
+	// GitLab looks for artifacts below the root of the repository.
+	if script := strings.Join(jobs["campaign"].Script, "\n"); !strings.Contains(script, `EFFECTONCE_OUT="$CI_PROJECT_DIR/runs"`) {
+		t.Errorf("the shards write below the module:\n%s", script)
+	}
+	script := jobs["campaign-gate"].Script
+	if gate := script[len(script)-1]; !strings.HasSuffix(gate, ` -o "$CI_PROJECT_DIR/summary.md" "$CI_PROJECT_DIR/runs"`) {
+		t.Errorf("the gate reads or writes below the module: %s", gate)
 	}
 }
