@@ -4,11 +4,13 @@
 //
 // The server is the first of these that is available ([Kind]):
 //   - an existing server, whose address is in the environment or in [Options];
+//   - a container, if the environment or [Options] name an image and Docker answers;
 //   - a private process, started from a server binary on this machine;
-//   - a container, if Docker answers;
+//   - a container of the default image, if Docker answers;
 //   - miniredis inside the test process, if there is no other Redis.
 //
-// [Server.Description] says which one was taken.
+// [Server.Description] says which one was taken. Standard error shows the progress of a pull or a slow start, a failed one, and a
+// warning if the server is not of the named image.
 //
 // On an existing server a run is a guest: if it is killed, the next run removes the schemas and keys that it left there.
 //
@@ -22,6 +24,7 @@ package backend
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/effectonce/effectonce/adapters/backend/internal/server"
 	"github.com/effectonce/effectonce/adapters/backend/mariadbserver"
@@ -71,7 +74,7 @@ const (
 	EnvPostgresDSN   = server.EnvPostgresDSN   // address of an existing Postgres, as pgx reads it
 	EnvRedisURL      = server.EnvRedisURL      // address of an existing Redis, redis:// or rediss://
 	EnvMariaDBDSN    = server.EnvMariaDBDSN    // address of an existing MariaDB or MySQL, as go-sql-driver reads it
-	EnvPostgresImage = server.EnvPostgresImage // image for docker
+	EnvPostgresImage = server.EnvPostgresImage // an image, which comes before an installed server
 	EnvRedisImage    = server.EnvRedisImage    // the same for Redis
 	EnvMariaDBImage  = server.EnvMariaDBImage  // the same for MariaDB
 	EnvRabbitMQImage = server.EnvRabbitMQImage // the same for RabbitMQ
@@ -101,7 +104,8 @@ func Redis(ctx context.Context, o Options) (*Server, error) {
 	s, err := redisserver.Open(ctx, o)
 	var absent *Absent
 	if errors.As(err, &absent) && !absent.Required && o.Force == "" && len(o.Settings) == 0 {
-		return startMiniredis(absent.Remedy)
+		reason, _, _ := strings.Cut(absent.Remedy, "\n") // a Description has one line
+		return startMiniredis(reason)
 	}
 	return s, err
 }

@@ -7,6 +7,7 @@ import (
 	"database/sql"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -82,23 +83,38 @@ func redis(password string) serverConfig {
 	}
 }
 
+const mariaDBCollation = "--collation-server=utf8mb4_general_ci"
+
 // mariadb is configured like the private process of package backend. It sends no name to a name server, because that may not
 // answer in a container.
 func mariadb(fsync bool, password string) serverConfig {
 	dsn := func(addr string) string { return "root:" + password + "@tcp(" + addr + ")/test" }
 	argv := []string{
 		"mariadbd", "--skip-name-resolve", "--max-connections=200", "--max-connect-errors=4294967295",
-		"--character-set-server=utf8mb4", "--collation-server=utf8mb4_general_ci", "--default-time-zone=+00:00",
-		"--innodb-buffer-pool-size=32M", "--innodb-log-file-size=16M", "--loose-innodb-use-native-aio=0",
+		"--character-set-server=utf8mb4", mariaDBCollation, "--default-time-zone=+00:00",
+		"--innodb-buffer-pool-size=32M", "--loose-innodb-log-file-size=16M", "--loose-innodb-use-native-aio=0",
 	}
 	if !fsync {
-		argv = append(argv, "--loose-innodb-flush-method=nosync", "--loose-debug-no-sync", "--innodb-flush-log-at-trx-commit=2")
+		argv = append(argv, "--loose-innodb-flush-method=nosync", "--loose-debug-no-sync", "--innodb-flush-log-at-trx-commit=2", "--sync-binlog=0")
 	}
 	return serverConfig{
 		name: "mariadb", port: "3306/tcp", durability: durabilityOf(fsync), argv: argv, dsn: dsn,
 		env:   map[string]string{"MARIADB_ROOT_PASSWORD": password, "MARIADB_DATABASE": "test"},
 		probe: func(ctx context.Context, addr string) (string, error) { return probeMariaDB(ctx, dsn(addr)) },
 	}
+}
+
+// withMysqld adapts the settings of [mariadb] to an image that runs mysqld, such as mysql. The server keeps its own collation,
+// because that decides which keys are duplicates.
+func withMysqld(k serverConfig) serverConfig {
+	options := slices.DeleteFunc(slices.Clone(k.argv[1:]), func(option string) bool { return option == mariaDBCollation })
+	k.argv = append([]string{"mysqld"}, options...)
+	k.env = map[string]string{
+		"MYSQL_ROOT_PASSWORD": k.env["MARIADB_ROOT_PASSWORD"],
+		"MYSQL_DATABASE":      k.env["MARIADB_DATABASE"],
+		"MYSQL_ROOT_HOST":     "%",
+	}
+	return k
 }
 
 func durabilityOf(fsync bool) string {

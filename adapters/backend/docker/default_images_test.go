@@ -44,8 +44,8 @@ func TestFormerDefaultIsTheLastResort(t *testing.T) {
 		{localImage, absent, localImage, ""},
 		{absent, absent + ":old", "", absent},
 	} {
-		image, lacking, err := e.chooseImage(t.Context(), arguments{images: []string{c.images}, former: []string{c.former}})
-		if image != c.image || lacking != c.lacking || err != nil {
+		image, lacking, err := e.chooseImage(t.Context(), arguments{images: []string{c.images}, former: []string{c.former}}, nil)
+		if image != c.image || (lacking == "") != (c.lacking == "") || !strings.Contains(lacking, c.lacking) || err != nil {
 			t.Errorf("%+v: got %q, lacking %q, %v", c, image, lacking, err)
 		}
 	}

@@ -4,7 +4,8 @@
 //	docker [-fsync] [-pull] -images NAME,NAME [-former NAME] postgres|redis|mariadb|rabbitmq
 //
 // It uses the first of these images that the Docker engine has. If it has none, -pull pulls the first. The last resort is the image of
-// -former. If the engine is on this machine, the container's port is published on loopback only.
+// -former. Each name gets the prefix of a mirror, if testcontainers is configured with one.
+// If the engine is on this machine, the container's port is published on loopback only.
 //
 // At the end of standard input, which is also the end of the parent process, it removes the container and its volumes. If
 // this program is killed, its cleanup process removes them.
@@ -19,6 +20,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/signal"
+	"runtime"
 	"strings"
 	"time"
 
@@ -31,12 +34,17 @@ import (
 const commandTimeout = time.Minute
 
 func main() {
-	os.Exit(command(os.Args[1:]))
+	os.Exit(command(os.Args[1:], configure()))
 }
 
-func command(args []string) int {
-	configure()
-	if err := run(args, os.Stdin, os.Stdout); err != nil {
+func command(args []string, prefix mirror) int {
+	var err error
+	if label := os.Getenv(cleanupVariable); label != "" {
+		err = cleanUp(label, os.Stdin)
+	} else {
+		err = run(args, prefix, os.Stdin, os.Stdout)
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
@@ -44,21 +52,21 @@ func command(args []string) int {
 }
 
 // configure changes global settings of testcontainers, which reads them only once.
-func configure() {
+func configure() mirror {
 	// Ryuk, the reaper of testcontainers, needs an image of its own and cleans up late. The cleanup process replaces it.
 	os.Setenv("TESTCONTAINERS_RYUK_DISABLED", "true")
-	// With a prefix, testcontainers would pull another image than the one that this program has chosen.
-	os.Unsetenv("TESTCONTAINERS_HUB_IMAGE_NAME_PREFIX")
 	log.SetDefault(log.NewNoopLogger())
+	return takeOverMirror()
 }
 
-// arguments are the parsed command line.
+// arguments are the parsed command line, and the mirror of the environment.
 type arguments struct {
 	fsync  bool
 	pull   bool
 	images []string
 	former []string
 	server string
+	mirror mirror
 }
 
 func parseArguments(args []string) (arguments, error) {
@@ -82,14 +90,18 @@ func parseArguments(args []string) (arguments, error) {
 }
 
 // run starts the server and executes commands until the input ends.
-func run(args []string, commands io.Reader, answers io.Writer) error {
+func run(args []string, prefix mirror, commands io.Reader, answers io.Writer) error {
 	a, err := parseArguments(args)
 	if err != nil {
 		return err
 	}
+	a.mirror = prefix
 	kind, err := configFor(a)
 	if err != nil {
 		return err
+	}
+	if runtime.GOOS == "windows" {
+		signal.Notify(make(chan os.Signal, 1), os.Interrupt) // Ctrl-C ends the test, which ends the input
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -110,22 +122,34 @@ func run(args []string, commands io.Reader, answers io.Writer) error {
 
 // serve starts the server, reports it, and executes commands.
 func serve(ctx context.Context, k serverConfig, a arguments, commands <-chan string, out *json.Encoder) (err error) {
+	tell := func(note dockerprotocol.Reply) { _ = out.Encode(note) } // the next answer fails in the same way
 	e, err := findEngine(ctx)
 	if err != nil {
 		return out.Encode(dockerprotocol.Reply{NoEngine: err.Error()})
 	}
 	defer e.provider.Close()
-	image, lacking, err := e.chooseImage(ctx, a)
+	if e.warning != "" {
+		tell(dockerprotocol.Reply{Warning: e.warning})
+	}
+	image, lacking, err := e.chooseImage(ctx, a, tell)
 	if lacking != "" {
 		return out.Encode(dockerprotocol.Reply{NoImage: lacking})
 	}
 	if err != nil {
 		return out.Encode(dockerprotocol.Reply{Error: err.Error()})
 	}
+	program, err := e.programOf(ctx, image)
+	if err != nil {
+		return out.Encode(dockerprotocol.Reply{Error: err.Error()})
+	}
+	if program == "mysqld" && k.name == "mariadb" {
+		k = withMysqld(k)
+	}
+	tell(dockerprotocol.Reply{Step: "starting a container of " + image})
 	if err := out.Encode(dockerprotocol.Reply{Started: true}); err != nil {
 		return fmt.Errorf("docker: %w", err)
 	}
-	w, err := startCleanupProcess(e.cli, e.provider.Client().DaemonHost())
+	w, err := startCleanupProcess(e)
 	if err != nil {
 		return out.Encode(dockerprotocol.Reply{Error: err.Error()})
 	}
@@ -133,7 +157,7 @@ func serve(ctx context.Context, k serverConfig, a arguments, commands <-chan str
 	// The engine may still be creating a container if the start was cancelled.
 	defer func() { err = errors.Join(err, w.finish(ctx.Err() == nil || s != nil)) }()
 	if err != nil {
-		return out.Encode(dockerprotocol.Reply{Error: err.Error()})
+		return out.Encode(dockerprotocol.Reply{Error: fmt.Sprintf("a container of %s did not start: %v", image, err)})
 	}
 	if err := out.Encode(s.startedReply()); err != nil {
 		return fmt.Errorf("docker: %w", err)

@@ -112,6 +112,9 @@ func (s *server) logTail() string {
 	return "; the end of its log:\n" + string(all[max(0, len(all)-most):])
 }
 
+// endedAtOnce is the error for a server that exits during its start.
+type endedAtOnce struct{ error }
+
 // answersOnPort waits until the server answers on its published port. An open port proves nothing: Docker's proxy accepts
 // connections before the server does. Nor does a running server: on its first start the image runs a temporary one.
 type answersOnPort struct{ *server }
@@ -132,7 +135,7 @@ func (a answersOnPort) WaitUntilReady(ctx context.Context, target wait.StrategyT
 			return err
 		}
 		if !state.Running {
-			return fmt.Errorf("%s ended at once, exit %d %s", a.config.name, state.ExitCode, state.Error)
+			return endedAtOnce{fmt.Errorf("%s ended at once, exit %d %s", a.config.name, state.ExitCode, state.Error)}
 		}
 		attempt, cancel := context.WithTimeout(ctx, 2*time.Second)
 		a.version, last = a.config.probe(attempt, a.addr())

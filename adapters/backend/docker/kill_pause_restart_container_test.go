@@ -268,7 +268,7 @@ func TestMissingEngineOrImageIsNamed(t *testing.T) {
 
 func TestWrongArgumentsAreRefused(t *testing.T) {
 	for _, args := range [][]string{{}, {"postgres"}, {"-images", "a"}, {"-images", "a", "mysql"}, {"-images", "a", "redis", "postgres"}} {
-		if err := run(args, strings.NewReader(""), noOutput{t}); err == nil {
+		if err := run(args, "", strings.NewReader(""), noOutput{t}); err == nil {
 			t.Errorf("arguments %q were accepted", args)
 		}
 	}

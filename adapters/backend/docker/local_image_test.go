@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/url"
+	"os"
 	"strconv"
 	"strings"
 	"testing"
@@ -17,6 +18,13 @@ import (
 	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
+// The cleanup process is this program again, so it must not run the tests.
+func init() {
+	if os.Getenv(cleanupVariable) != "" {
+		os.Exit(command(nil, configure()))
+	}
+}
+
 // localEngine returns a Docker engine that has the image of ci/image/build. Containers with the returned label are removed
 // at the end of the test, even if the test is killed.
 func localEngine(t *testing.T) (e *engine, label string) {
@@ -29,7 +37,7 @@ func localEngine(t *testing.T) (e *engine, label string) {
 	if _, err := e.firstImage(t.Context(), []string{localImage}); err != nil {
 		t.Skip(err, ": run bash ci/image/build to make "+localImage)
 	}
-	w, err := startCleanupProcess(e.cli, e.provider.Client().DaemonHost())
+	w, err := startCleanupProcess(e)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,54 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/effectonce/effectonce/adapters/backend"
 	servers "github.com/effectonce/effectonce/adapters/backend/internal/server"
 	"github.com/effectonce/effectonce/ci/testlevel"
 )
-
-// mockPulls puts a proxy in front of the engine that answers each pull itself. It knows one image, which is the local one under a
-// new name. That name leads to a registry of this test, so even a pull that got past the proxy would stay on loopback.
-func mockPulls(t *testing.T) (image string, pulls *atomic.Int32) {
-	e, _ := localEngine(t)
-	registry := httptest.NewServer(http.NotFoundHandler())
-	t.Cleanup(registry.Close)
-	image, pulls = registry.Listener.Addr().String()+"/servers", new(atomic.Int32)
-	docker := func(args ...string) error {
-		return exec.Command(e.cli, append([]string{"-H", e.provider.Client().DaemonHost()}, args...)...).Run()
-	}
-	t.Cleanup(func() { _ = docker("rmi", image) }) // removes only the name
-	mux := http.NewServeMux()
-	mux.Handle("/", &httputil.ReverseProxy{
-		Rewrite:   func(r *httputil.ProxyRequest) { r.Out.URL.Scheme, r.Out.URL.Host = "http", "engine" },
-		Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return e.provider.Client().Dialer()(ctx) }},
-	})
-	mux.HandleFunc("/{version}/images/create", func(w http.ResponseWriter, r *http.Request) {
-		if pulls.Add(1); r.FormValue("fromImage") != image || docker("tag", localImage, image) != nil {
-			http.Error(w, "manifest unknown", http.StatusNotFound)
-		}
-	})
-	socket := filepath.Join(t.TempDir(), "s") // other users must not reach the engine through a port
-	l, err := net.Listen("unix", socket)
-	if err != nil {
-		t.Fatal(err)
-	}
-	mock := &http.Server{Handler: mux}
-	go mock.Serve(l)
-	t.Cleanup(func() { mock.Close() })
-	t.Setenv("DOCKER_HOST", "unix://"+socket)
-	return image, pulls
-}
 
 // enterUserModule changes to a module that has the kit in its vendor folder, and knows nothing of testcontainers.
 func enterUserModule(t *testing.T) {
@@ -71,29 +33,117 @@ func enterUserModule(t *testing.T) {
 	}
 }
 
-func TestUserGetsPulledImage(t *testing.T) {
-	testlevel.Long(t, "it runs servers in containers")
-	image, pulls := mockPulls(t)
-	enterUserModule(t)
+// openRedis returns the description of a Redis on a machine that has none installed, or the error. shown is the standard error
+// meanwhile.
+func openRedis(t *testing.T, o backend.Options) (description, shown string, err error) {
+	t.Helper()
 	notInstalled := servers.Opener{Name: backend.NameRedis, Start: func(_ context.Context, o backend.Options) (*backend.Server, error) {
 		return nil, servers.Missing(o, backend.NameRedis, "install it")
 	}}
-	for _, c := range []struct {
-		policy, image, want string
-		pulls               int32
-	}{
-		{"never", image, "has no image", 0},
-		{"", image + "-unknown", "manifest unknown", 1},
-		{"", image, "in container", 1},
+	return describe(t, notInstalled.Open, o)
+}
+
+func describe(t *testing.T, open func(context.Context, backend.Options) (*backend.Server, error), o backend.Options) (description, shown string, err error) {
+	t.Helper()
+	file, err := os.Create(filepath.Join(t.TempDir(), "stderr"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	stderr := os.Stderr
+	os.Stderr = file
+	defer func() { os.Stderr = stderr }()
+	o.StartTimeout = commandTimeout
+	s, err := open(t.Context(), o)
+	if err == nil {
+		description, err = s.Description, s.Close()
+	}
+	text, readErr := os.ReadFile(file.Name())
+	if readErr != nil {
+		t.Fatal(readErr)
+	}
+	return description, string(text), err
+}
+
+// setProperties gives testcontainers a file of properties. The go command keeps its folders, which depend on HOME.
+func setProperties(t *testing.T, text string) {
+	t.Helper()
+	for _, name := range []string{"GOPATH", "GOCACHE", "GOENV"} {
+		value, err := exec.Command("go", "env", name).Output()
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Setenv(name, strings.TrimSpace(string(value)))
+	}
+	t.Setenv("HOME", t.TempDir())
+	writeFile(t, filepath.Join(os.Getenv("HOME"), ".testcontainers.properties"), text)
+}
+
+func TestUserGetsPulledImage(t *testing.T) {
+	testlevel.Long(t, "it runs servers in containers")
+	r := startRegistry(t)
+	enterUserModule(t)
+	o := backend.Options{RedisImage: r.image()}
+	t.Setenv(backend.EnvPull, "never")
+	if _, _, err := openRedis(t, o); !errors.Is(err, backend.ErrAbsent) || r.requests.Load() > 0 {
+		t.Errorf("never: %v, after %d requests", err, r.requests.Load())
+	}
+	t.Setenv(backend.EnvPull, "")
+	description, shown, err := openRedis(t, o)
+	if err != nil || !strings.Contains(description, " of "+r.image()) {
+		t.Errorf("got %q, %v; want a container of the pulled image", description, err)
+	}
+	if !strings.Contains(shown, "pulling "+r.image()) {
+		t.Errorf("the pull is not shown: %q", shown)
+	}
+}
+
+func TestFailedPullIsShownWithItsCauseFirst(t *testing.T) {
+	testlevel.Long(t, "it needs Docker and the local image")
+	r := startRegistry(t)
+	t.Setenv(backend.EnvPull, "missing")
+	for tag, force := range map[string]backend.Kind{"-a": "", "-b": backend.KindDocker} {
+		image := r.image() + tag
+		_, shown, err := openRedis(t, backend.Options{RedisImage: image, Force: force})
+		absent, isSkip := errors.AsType[*backend.Absent](err)
+		if !isSkip || !strings.HasPrefix(absent.Remedy, "the pull of "+image+" failed: ") || !strings.Contains(absent.Remedy, "manifest unknown") {
+			t.Errorf("%q: got %v; want a skip that begins with the pull", force, err)
+		}
+		if !strings.Contains(shown, "manifest unknown") {
+			t.Errorf("%q: the failure is not shown: %q", force, shown)
+		}
+	}
+}
+
+// The test names an image of Docker Hub, so it pulls only after it has seen that the kit applies the prefix.
+func TestMirrorPrefixIsApplied(t *testing.T) {
+	testlevel.Long(t, "it runs servers in containers")
+	for source, setPrefix := range map[string]func(t *testing.T, prefix string){
+		"variable":   func(t *testing.T, prefix string) { t.Setenv(prefixVariable, prefix) },
+		"properties": func(t *testing.T, prefix string) { setProperties(t, "hub.image.name.prefix="+prefix+"\n") },
 	} {
-		t.Setenv(backend.EnvPull, c.policy)
-		s, err := notInstalled.Open(t.Context(), backend.Options{RedisImage: c.image})
-		got := fmt.Sprint(err)
-		if err == nil {
-			got, err = s.Description, s.Close()
-		}
-		if n := pulls.Swap(0); !strings.Contains(got, c.want) || n != c.pulls || err != nil && !errors.Is(err, backend.ErrAbsent) {
-			t.Errorf("%+v: %d pulls, %s, %v", c, n, got, err)
-		}
+		t.Run(source, func(t *testing.T) {
+			r := startRegistry(t)
+			t.Setenv(prefixVariable, "")
+			setPrefix(t, r.host+"/")
+			t.Setenv(backend.EnvPull, "never")
+			if _, _, err := openRedis(t, backend.Options{RedisImage: localImage}); err != nil || r.requests.Load() > 0 {
+				t.Errorf("a local image without the prefix: %v, after %d requests", err, r.requests.Load())
+			}
+			_, _, err := openRedis(t, backend.Options{RedisImage: "effectonce/absent"})
+			if err == nil || !strings.Contains(err.Error(), r.host+"/effectonce/absent") {
+				t.Fatalf("got %v; want the name with the prefix", err)
+			}
+			t.Setenv(backend.EnvPull, "missing")
+			if exec.Command("docker", "image", "inspect", "redis:8.0").Run() == nil {
+				dockerOutput(t, "pull", r.image()) // the kit would take the local one, and pull nothing
+			}
+			for _, image := range []string{"redis:8.0", r.image()} {
+				description, _, err := openRedis(t, backend.Options{RedisImage: image})
+				if err != nil || !strings.Contains(description, " of "+r.image()) {
+					t.Errorf("%s: got %q, %v; want the mirror's image", image, description, err)
+				}
+			}
+		})
 	}
 }

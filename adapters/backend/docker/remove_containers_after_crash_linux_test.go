@@ -31,11 +31,11 @@ const (
 )
 
 func TestMain(m *testing.M) {
-	configure()
+	prefix := configure()
 	switch os.Getenv(childEnv) {
 	case "":
 	case "command":
-		os.Exit(command(os.Args[1:]))
+		os.Exit(command(os.Args[1:], prefix))
 	case "timeout":
 		childServers() // here, because -test.timeout starts to count in m.Run
 	default:
@@ -117,13 +117,13 @@ func TestNoContainerIsLeftAfterDockerCommandIsKilled(t *testing.T) {
 	image := dockerOutput(t, "inspect", "-f", "{{.Config.Image}}", containerOf(t, s))
 	kill := func(cmd *exec.Cmd, _ io.Closer) error { return cmd.Process.Kill() }
 	for name, c := range map[string]struct {
-		lines int // number of answers to read before the end
+		lines int // number of replies to read before the end
 		end   func(*exec.Cmd, io.Closer) error
 	}{
-		"killed":                {2, kill},
-		"killed while starting": {1, kill},
-		"input ended":           {2, func(_ *exec.Cmd, input io.Closer) error { return input.Close() }},
-		"input ended, starting": {1, func(_ *exec.Cmd, input io.Closer) error { return input.Close() }},
+		"killed":                {3, kill},
+		"killed while starting": {2, kill},
+		"input ended":           {3, func(_ *exec.Cmd, input io.Closer) error { return input.Close() }},
+		"input ended, starting": {2, func(_ *exec.Cmd, input io.Closer) error { return input.Close() }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cmd, input, out := startChild(t, "command", "-images", image, "redis")

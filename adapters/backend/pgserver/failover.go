@@ -48,11 +48,12 @@ func StartPair(ctx context.Context, o Options, r Replication) (*Pair, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*server.StartTimeout(o))
 	defer cancel()
-	primary, err := start(ctx, o)
+	opener := server.Opener{Name: server.NamePostgres, Start: start}
+	primary, err := opener.OpenProcess(ctx, o, server.PairNeedsProcesses)
 	if err != nil {
 		return nil, err
 	}
-	standby, err := start(ctx, o)
+	standby, err := opener.OpenProcess(ctx, o, server.PairNeedsProcesses)
 	if err != nil {
 		return nil, errors.Join(err, primary.Close())
 	}

@@ -43,7 +43,7 @@ func connect(ctx context.Context, rawURL string) (*server.Server, error) {
 	s := server.New(rawURL, leave)
 	s.Name, s.Kind, s.Addr = server.NameRedis, server.KindDSN, opts.Addr
 	s.Version = server.RedisVersion(info)
-	s.Description = fmt.Sprintf("redis %s at %s, database %d (from %s)%s", infoField(info, "redis_version"), opts.Addr, opts.DB, server.EnvRedisURL, left)
+	s.Description = fmt.Sprintf("%s at %s, database %d (from %s)%s", s.Version, opts.Addr, opts.DB, server.EnvRedisURL, left)
 	if opts.TLSConfig != nil {
 		server.UseTunnel(s, newTunnel(rawURL, opts.TLSConfig))
 	}

@@ -50,11 +50,14 @@ func StartPair(ctx context.Context, o server.Options) (*Pair, error) {
 	}
 	// The replica logs in to the primary, and after a failover the clients use the same password for the new one.
 	password := rand.Text()
-	primary, err := start(ctx, o, password)
+	opener := server.Opener{Name: server.NameRedis, Start: func(ctx context.Context, o Options) (*server.Server, error) {
+		return start(ctx, o, password)
+	}}
+	primary, err := opener.OpenProcess(ctx, o, server.PairNeedsProcesses)
 	if err != nil {
 		return nil, err
 	}
-	replica, err := start(ctx, o, password)
+	replica, err := opener.OpenProcess(ctx, o, server.PairNeedsProcesses)
 	if err != nil {
 		return nil, errors.Join(err, primary.Close())
 	}

@@ -17,7 +17,13 @@ const (
 
 // Reply is one answer. The first one has only Started set: the child runs and has its image. The second one describes the
 // server. Each may say instead why there is none.
+//
+// A Reply with Step, Progress or Warning is no answer, but a note for the user.
 type Reply struct {
+	Step     string `json:",omitempty"` // what the child begins to do
+	Progress string `json:",omitempty"` // how far that step is
+	Warning  string `json:",omitempty"`
+
 	Started bool `json:",omitempty"`
 	// Command is the number of the command that this answers, counted from 1. A reader that gave up on an earlier command
 	// recognizes the late answer by it.
@@ -26,6 +32,6 @@ type Reply struct {
 	Addr, DSN, Description, Version string `json:",omitempty"`
 
 	NoEngine string `json:",omitempty"` // why no Docker engine is available
-	NoImage  string `json:",omitempty"` // the images that the engine does not have
+	NoImage  string `json:",omitempty"` // why the engine has none of the images
 	Error    string `json:",omitempty"`
 }

@@ -24,8 +24,8 @@ const (
 	// removeTimeout is longer than the command's own limits for removing its container.
 	removeTimeout = 90 * time.Second
 
-	imageRemedy  = "docker pull it, or run bash ci/image/build as root, which makes " + localImage + " without a registry, or set "
-	engineRemedy = "start one, or set " + EnvBackend + " to dsn or process"
+	imageRemedy  = "Pull it with docker pull, or run bash ci/image/build as root, which makes " + localImage + " without a registry, or set "
+	engineRemedy = "start one, set DOCKER_HOST to its socket, or set " + EnvBackend + " to dsn or process"
 )
 
 // containerServer controls a server in a container through a child process, the command docker. The child is compiled on
@@ -38,22 +38,54 @@ type containerServer struct {
 	closing chan struct{}             // closed by close: replies has no reader any more
 	exitErr error                     // the child's exit; read it only after replies is closed
 	stderr  outputTail
+	steps   *progress
 
 	mu           sync.Mutex // held for the whole of each command
 	commandsSent int
 	closed       bool
 }
 
+// containerError is a failed start of a container.
+type containerError struct {
+	name  string
+	cause error
+}
+
+func (e *containerError) Error() string {
+	return fmt.Sprintf("backend: %s: docker: %v", e.name, e.cause)
+}
+func (e *containerError) Unwrap() error { return e.cause }
+
+// containerFailure returns the text of an error of startInContainer, beginning with its cause.
+func containerFailure(err error) string {
+	text := err.Error()
+	if absent, is := errors.AsType[*Absent](err); is {
+		text = absent.Remedy
+	}
+	if failed, is := errors.AsType[*containerError](err); is {
+		text = failed.cause.Error()
+	}
+	if cause := shortageIn(err); cause != "" {
+		return cause + "\n" + text
+	}
+	return text
+}
+
 // startInContainer starts a server in a new container.
 func startInContainer(ctx context.Context, o Options, name string) (*Server, error) {
+	if err := checkFileDescriptors(); err != nil {
+		return nil, err
+	}
 	goTool, err := exec.LookPath("go")
 	if err != nil {
 		return nil, Missing(o, name, "containers need the go command, which compiles the Docker client, and it is not in PATH")
 	}
+	steps := showProgress(name, "compiling testcontainers")
+	defer steps.stop()
 	images, former, variable := o.images(name)
 	kit, err := kitFolder(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("backend: %s: docker: %w", name, err)
+		return nil, &containerError{name, err}
 	}
 	args := []string{"run", "-mod=readonly", "-modfile=", dockerCommand, "-images", strings.Join(images, ",")}
 	if former != "" {
@@ -68,27 +100,26 @@ func startInContainer(ctx context.Context, o Options, name string) (*Server, err
 	cmd := exec.Command(goTool, append(args, name)...)
 	cmd.Dir = kit
 	cmd.Env = append(cmd.Environ(), "GOWORK=off")
-	c, err := startDockerCommand(name, cmd)
+	c, err := startDockerCommand(name, cmd, steps)
 	if err != nil {
-		return nil, fmt.Errorf("backend: %s: docker: %w", name, err)
+		return nil, &containerError{name, err}
 	}
 	line, err := c.waitForServer(ctx, StartTimeout(o))
 	switch {
 	case err != nil:
-		return nil, errors.Join(fmt.Errorf("backend: %s: docker: %w", name, err), c.close())
+		return nil, errors.Join(&containerError{name, err}, c.close())
 	case line.NoEngine != "":
 		return nil, errors.Join(Missing(o, name, "no Docker engine ("+line.NoEngine+"): "+engineRemedy), c.close())
 	case line.NoImage != "":
-		remedy := "the Docker engine has no image " + line.NoImage + ": " + imageRemedy + variable
-		return nil, errors.Join(Missing(o, name, remedy), c.close())
+		return nil, errors.Join(Missing(o, name, line.NoImage+"\n"+imageRemedy+variable), c.close())
 	}
 	return c.server(line), nil
 }
 
-func startDockerCommand(name string, cmd *exec.Cmd) (*containerServer, error) {
-	c := &containerServer{name: name, cmd: cmd, replies: make(chan dockerprotocol.Reply), closing: make(chan struct{})}
+func startDockerCommand(name string, cmd *exec.Cmd, steps *progress) (*containerServer, error) {
+	c := &containerServer{name: name, cmd: cmd, steps: steps, replies: make(chan dockerprotocol.Reply), closing: make(chan struct{})}
 	cmd.Stderr = &c.stderr
-	cmd.SysProcAttr = ownSession()
+	cmd.SysProcAttr = OwnSession()
 	input, err := cmd.StdinPipe()
 	if err != nil {
 		return nil, err
@@ -113,9 +144,18 @@ func (c *containerServer) listen(output io.Reader) {
 		if err := lines.Decode(&line); err != nil {
 			break // the end of the output, or text that is no Reply; the exit status and stderr explain it
 		}
-		select {
-		case c.replies <- line:
-		case <-c.closing:
+		switch {
+		case line.Step != "":
+			c.steps.begin(line.Step)
+		case line.Progress != "":
+			c.steps.advance(line.Progress)
+		case line.Warning != "":
+			warn(line.Warning)
+		default:
+			select {
+			case c.replies <- line:
+			case <-c.closing:
+			}
 		}
 	}
 	_, _ = io.Copy(io.Discard, output) // keep reading: a child that is blocked in a write cannot exit
@@ -126,18 +166,20 @@ func (c *containerServer) listen(output io.Reader) {
 func (c *containerServer) waitForServer(ctx context.Context, timeout time.Duration) (dockerprotocol.Reply, error) {
 	compiling, cancel := context.WithTimeout(ctx, compileTimeout)
 	defer cancel()
-	if line, err := c.awaitReply(compiling, 0); line.NoEngine != "" || line.NoImage != "" {
-		return line, nil
-	} else if err != nil || !line.Started {
-		return dockerprotocol.Reply{}, fmt.Errorf("compile and run %s: %w", dockerCommand, errors.Join(err, replyError(line)))
+	line, err := c.awaitReply(compiling, 0)
+	switch {
+	case err != nil:
+		return dockerprotocol.Reply{}, fmt.Errorf("%s: %w", c.steps.current(), err)
+	case !line.Started:
+		return line, replyError(line)
 	}
 	starting, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	line, err := c.awaitReply(starting, 0)
-	if err = errors.Join(err, replyError(line)); err != nil {
-		return dockerprotocol.Reply{}, fmt.Errorf("start: %w", err)
+	line, err = c.awaitReply(starting, 0)
+	if err != nil {
+		return dockerprotocol.Reply{}, fmt.Errorf("%s: %w", c.steps.current(), err)
 	}
-	return line, nil
+	return line, replyError(line)
 }
 
 func replyError(line dockerprotocol.Reply) error {

@@ -8,23 +8,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"time"
 )
 
-const (
-	kitModule     = "github.com/effectonce/effectonce"
-	engineTimeout = 20 * time.Second
-)
-
-// hasEngine asks the docker command, which is quicker than compiling testcontainers only to find no engine.
-func hasEngine(ctx context.Context, o Options) bool {
-	if o.folders != nil {
-		return false
-	}
-	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
-	defer cancel()
-	return exec.CommandContext(ctx, "docker", "version").Run() == nil
-}
+const kitModule = "github.com/effectonce/effectonce"
 
 // kitFolder returns the folder of the kit's version that the user's module requires. The command docker is compiled there, because
 // the user's go.sum and vendor folder lack testcontainers.

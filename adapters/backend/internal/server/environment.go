@@ -12,7 +12,7 @@ const (
 	EnvPostgresDSN   = "EFFECTONCE_POSTGRES_DSN"   // address of an existing Postgres, as pgx reads it
 	EnvRedisURL      = "EFFECTONCE_REDIS_URL"      // address of an existing Redis, redis:// or rediss://
 	EnvMariaDBDSN    = "EFFECTONCE_MARIADB_DSN"    // address of an existing MariaDB or MySQL, as go-sql-driver reads it
-	EnvPostgresImage = "EFFECTONCE_POSTGRES_IMAGE" // image for docker
+	EnvPostgresImage = "EFFECTONCE_POSTGRES_IMAGE" // an image, which comes before an installed server
 	EnvRedisImage    = "EFFECTONCE_REDIS_IMAGE"    // the same for Redis
 	EnvMariaDBImage  = "EFFECTONCE_MARIADB_IMAGE"  // the same for MariaDB
 	EnvRabbitMQImage = "EFFECTONCE_RABBITMQ_IMAGE" // the same for RabbitMQ

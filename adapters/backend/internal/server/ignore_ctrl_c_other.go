@@ -4,4 +4,5 @@ package server
 
 import "syscall"
 
-func ownSession() *syscall.SysProcAttr { return nil }
+// OwnSession returns nil, because only Unix has sessions.
+func OwnSession() *syscall.SysProcAttr { return nil }

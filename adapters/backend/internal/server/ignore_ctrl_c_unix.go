@@ -4,6 +4,6 @@ package server
 
 import "syscall"
 
-// ownSession starts a child in a session of its own. Ctrl-C then reaches only this program, which stops its servers
+// OwnSession starts a child in a session of its own. Ctrl-C then reaches only this program, which stops its servers
 // itself.
-func ownSession() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setsid: true} }
+func OwnSession() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setsid: true} }

@@ -172,12 +172,13 @@ func (p *Process) stopFirstProcess(ctx context.Context) error {
 
 // Restart implements Server.Restart.
 func (p *Process) Restart(ctx context.Context) error {
-	return p.locked("restart", func() error {
+	err := p.locked("restart", func() error {
 		if p.running() {
 			return errors.New("it is still running: kill it first")
 		}
 		return p.start(ctx, p.Port)
 	})
+	return shortageFirst(err)
 }
 
 // Pause implements Server.Pause.

@@ -20,47 +20,133 @@ type Opener struct {
 	Settings []string
 }
 
-// Open returns the server that the options choose: an existing one, else an installed program, else a container.
+// Open returns the server that the options choose: an existing one, else a container of the named image, else an installed
+// program, else a container of the default image.
 func (by Opener) Open(ctx context.Context, o Options) (*Server, error) {
 	if err := Validate(o); err != nil {
 		return nil, err
 	}
-	if o.Force == KindDocker {
-		return startInContainer(ctx, o, by.Name)
-	}
-	starting, cancel := context.WithTimeout(ctx, StartTimeout(o))
-	defer cancel()
-	address, variable := o.address(by.Name), addressVariable(by.Name)
 	switch {
-	case o.Force != KindProcess && address != "":
-		if err := o.refuseSettings(by.Name, variable); err != nil {
-			return nil, err
-		}
-		connect := func(ctx context.Context) (*Server, error) { return by.Connect(ctx, connstring.Trim(address)) }
-		s, err := connect(starting)
-		if err != nil {
-			return nil, err
-		}
-		s.connectAgain = connect
-		if err := s.openTunnel(); err != nil {
-			return nil, errors.Join(err, s.Close())
-		}
-		return s, nil
+	case o.Force == KindDocker:
+		return by.openForcedContainer(ctx, o)
+	case o.Force == KindProcess:
+		return by.startProcess(ctx, o)
+	case o.address(by.Name) != "":
+		return by.openExisting(ctx, o)
 	case o.Force == KindDSN:
-		return nil, Missing(o, by.Name, fmt.Sprintf("%s=dsn, but %s is not set", EnvBackend, variable))
+		return nil, Missing(o, by.Name, fmt.Sprintf("%s=dsn, but %s is not set", EnvBackend, addressVariable(by.Name)))
+	case len(o.Settings) > 0:
+		return by.OpenProcess(ctx, o, "settings need a private process")
+	case o.namedImage(by.Name) != "":
+		return by.openNamedImage(ctx, o)
 	}
-	private := o
-	private.Settings = slices.Concat(by.Settings, o.Settings)
-	s, err := by.Start(starting, private)
+	return by.openInstalled(ctx, o)
+}
+
+func (by Opener) openExisting(ctx context.Context, o Options) (*Server, error) {
+	variable := addressVariable(by.Name)
+	if err := o.refuseSettings(by.Name, variable); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, StartTimeout(o))
+	defer cancel()
+	connect := func(ctx context.Context) (*Server, error) {
+		return by.Connect(ctx, connstring.Trim(o.address(by.Name)))
+	}
+	s, err := connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	s.connectAgain = connect
+	if err := s.openTunnel(); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	s.noteUnusedImage(o, variable+" names an existing server")
+	return s, nil
+}
+
+// PairNeedsProcesses is a reason for [Opener.OpenProcess].
+const PairNeedsProcesses = "a failover pair needs private processes"
+
+// OpenProcess starts a private process, even if the options name an image. reason says why no container will do.
+func (by Opener) OpenProcess(ctx context.Context, o Options, reason string) (*Server, error) {
+	s, err := by.startProcess(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	s.noteUnusedImage(o, reason)
+	return s, nil
+}
+
+func (by Opener) startProcess(ctx context.Context, o Options) (*Server, error) {
+	if err := checkFileDescriptors(); err != nil {
+		return nil, shortageFirst(err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, StartTimeout(o))
+	defer cancel()
+	o.Settings = slices.Concat(by.Settings, o.Settings)
+	s, err := by.Start(ctx, o)
+	return s, shortageFirst(err)
+}
+
+func (by Opener) openForcedContainer(ctx context.Context, o Options) (*Server, error) {
+	s, err := startInContainer(ctx, o, by.Name)
+	if errors.Is(err, ErrAbsent) {
+		warn(err.Error())
+	}
+	return s, shortageFirst(err)
+}
+
+// openNamedImage falls back to an installed server.
+func (by Opener) openNamedImage(ctx context.Context, o Options) (*Server, error) {
+	cause := "no Docker engine answers"
+	if hasEngine(ctx, o) {
+		s, err := startInContainer(ctx, o, by.Name)
+		if err == nil || ctx.Err() != nil {
+			return s, err
+		}
+		cause = containerFailure(err)
+	}
+	s, err := by.OpenProcess(ctx, o, cause)
+	if absent, isAbsent := errors.AsType[*Absent](err); isAbsent {
+		return nil, by.noContainer(o, cause, absent)
+	}
+	return s, err
+}
+
+// openInstalled falls back to a container of the default image.
+func (by Opener) openInstalled(ctx context.Context, o Options) (*Server, error) {
+	s, err := by.startProcess(ctx, o)
 	absent, isAbsent := errors.AsType[*Absent](err)
-	if !isAbsent || o.Force != "" || len(o.Settings) > 0 {
+	if !isAbsent {
 		return s, err
 	}
 	if !hasEngine(ctx, o) {
 		return nil, Missing(o, by.Name, absent.Remedy+", or start Docker")
 	}
-	if s, err = startInContainer(ctx, o, by.Name); err != nil {
-		return nil, Missing(o, by.Name, fmt.Sprintf("%s. Docker answers, but gave no server: %v", absent.Remedy, err))
+	s, err = startInContainer(ctx, o, by.Name)
+	if err != nil {
+		return nil, by.noContainer(o, containerFailure(err), absent)
 	}
 	return s, nil
+}
+
+// noContainer returns the error for a skip. It also shows it, because the user expects a container and go test prints only ok.
+func (by Opener) noContainer(o Options, cause string, notInstalled *Absent) error {
+	err := Missing(o, by.Name, cause+"\nWithout Docker: "+notInstalled.Remedy)
+	warn(err.Error())
+	return err
+}
+
+// noteUnusedImage tells the user that s is not of the image that the options name. The note is also in the Version, because a CI
+// job has no terminal, and reports show the Version.
+func (s *Server) noteUnusedImage(o Options, reason string) {
+	image := o.namedImage(s.Name)
+	if image == "" || o.Force == KindProcess || o.Force == KindDSN {
+		return // the user has ruled out containers
+	}
+	warn(fmt.Sprintf("the test runs on %s, not on the image %s: %s", s.Version, image, reason))
+	note := " (not the image " + image + ")"
+	s.Version += note
+	s.Description += note
 }

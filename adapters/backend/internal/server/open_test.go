@@ -9,8 +9,38 @@ import (
 	"testing"
 )
 
-func TestWithoutDockerEveryWayOutIsNamed(t *testing.T) {
+func withoutDocker(t *testing.T) {
 	t.Setenv("PATH", t.TempDir())
+	t.Setenv("DOCKER_HOST", "unix://"+filepath.Join(t.TempDir(), "absent"))
+}
+
+func TestUnusedImageIsNamed(t *testing.T) {
+	withoutDocker(t)
+	installed := func(context.Context, Options) (*Server, error) {
+		return &Server{Name: NameRedis, Version: "redis 7.0"}, nil
+	}
+	opener := Opener{Name: NameRedis, Start: installed, Connect: func(ctx context.Context, _ string) (*Server, error) { return installed(ctx, Options{}) }}
+	for reason, o := range map[string]Options{
+		"no Docker engine answers":                {},
+		"settings need a private process":         {Settings: []string{"appendonly=yes"}},
+		EnvRedisURL + " names an existing server": {RedisURL: "redis://127.0.0.1:1"},
+	} {
+		o.RedisImage = "redis:9"
+		s, err := opener.Open(t.Context(), o)
+		if err != nil || s.Version != "redis 7.0 (not the image redis:9)" {
+			t.Errorf("%s: got %+v, %v; want a version that names the image", reason, s, err)
+		}
+		if _, shown := shownWarnings.Load("the test runs on redis 7.0, not on the image redis:9: " + reason); !shown {
+			t.Errorf("%s: no warning", reason)
+		}
+	}
+	if s, err := opener.Open(t.Context(), Options{Force: KindProcess, RedisImage: "redis:9"}); err != nil || s.Version != "redis 7.0" {
+		t.Errorf("got %+v, %v; want no note for a forced process", s, err)
+	}
+}
+
+func TestWithoutDockerEveryWayOutIsNamed(t *testing.T) {
+	withoutDocker(t)
 	missing := func(_ context.Context, o Options) (*Server, error) { return nil, Missing(o, NameRedis, "install it") }
 	_, err := Opener{Name: NameRedis, Start: missing}.Open(t.Context(), Options{})
 	if !errors.Is(err, ErrAbsent) || !strings.HasSuffix(err.Error(), "install it, or start Docker") {

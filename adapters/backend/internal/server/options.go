@@ -11,7 +11,8 @@ import (
 // Kind says how a Server is provided.
 type Kind string
 
-// The kinds of server. KindDocker is the last choice, because it first compiles a separate program with testcontainers.
+// The kinds of server. Without a named image KindDocker is the last choice, because it
+// first compiles a separate program with testcontainers.
 const (
 	KindDSN       Kind = "dsn"       // an existing server from the environment; the package never breaks it
 	KindProcess   Kind = "process"   // a private process, started by this package
@@ -30,7 +31,7 @@ const (
 // Options choose the server. The zero value takes a private process. For Redis it falls back to miniredis.
 type Options struct {
 	// Force allows only this kind: KindDSN, KindProcess or KindDocker. Empty: an existing server if an address is
-	// given, else a process, else a container.
+	// given, else a container if an image is named, else a process, else a container of the default image.
 	Force Kind
 	// Require lists servers (NamePostgres, NameRedis, NameMariaDB) that must be available: a missing one fails the test instead
 	// of skipping it. Miniredis does not count as Redis here.
@@ -40,8 +41,9 @@ type Options struct {
 	PostgresDSN string
 	RedisURL    string
 	MariaDBDSN  string
-	// PostgresImage, RedisImage and MariaDBImage are the images for KindDocker. Empty: postgres:17, redis:8.0 and
-	// mariadb:11.8, or the image that ci/image/build makes if the Docker engine has only that. A missing image is pulled.
+	// PostgresImage, RedisImage and MariaDBImage come before an installed server. If one gives no container, the installed server
+	// is taken with a warning. Empty: postgres:17, redis:8.0 and mariadb:11.8, or the image that ci/image/build makes if the Docker
+	// engine has only that. A missing image is pulled.
 	PostgresImage string
 	RedisImage    string
 	MariaDBImage  string

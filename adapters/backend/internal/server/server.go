@@ -15,7 +15,7 @@ type Server struct {
 	Kind        Kind
 	Addr        string // host:port, for a fault proxy to dial; that of a tunnel if an existing server has TLS
 	Description string // one line that says which server this is, without passwords
-	Version     string // product and version, such as "postgres 17.2"
+	Version     string // product and version, such as "postgres 17.2"; a note follows if this is not the named image
 
 	// Kill ends the server like a crash: SIGKILL for it and all its children. It returns when the last one is gone.
 	// Restart starts the server again with the same address and data.

@@ -28,6 +28,8 @@ const (
 // ErrPortTaken means that the server found its port in use.
 var ErrPortTaken = errors.New("another process took the chosen port")
 
+var errNoAttempt = errors.New("no attempt yet")
+
 // Process is a private server: its folder, its cleanup process and, while it runs, the server process itself.
 type Process struct {
 	Dir  string              // holds the log, and the data if the server keeps any; closed to other users
@@ -204,7 +206,7 @@ func (p *Process) start(ctx context.Context, port int) error {
 
 	poll := time.NewTicker(pollEvery)
 	defer poll.Stop()
-	last := errors.New("no attempt yet")
+	last := errNoAttempt
 	for {
 		select {
 		case <-exited:
@@ -217,10 +219,13 @@ func (p *Process) start(ctx context.Context, port int) error {
 			return fmt.Errorf("%s does not answer: %w (last attempt: %w)%s", filepath.Base(cmd.Path), ctx.Err(), last, p.logTail())
 		case <-poll.C:
 			attempt, cancel := context.WithTimeout(ctx, 2*time.Second)
-			last = p.Ready(attempt, port, cmd.Process.Pid)
+			err := p.Ready(attempt, port, cmd.Process.Pid)
 			cancel()
-			if last == nil {
+			if err == nil {
 				return nil
+			}
+			if !errors.Is(err, context.DeadlineExceeded) || last == errNoAttempt { // the end of the time would hide the cause
+				last = err
 			}
 		}
 	}
@@ -231,6 +236,9 @@ func (p *Process) logTail() string {
 	const most = 2048
 	log, err := os.ReadFile(p.Log())
 	if err != nil || len(bytes.TrimSpace(log)) == 0 {
+		if err := os.WriteFile(p.Log(), []byte("\n"), 0o600); err != nil { // a full disk
+			return "; its log cannot be written: " + err.Error()
+		}
 		return "; its log is empty"
 	}
 	return "; the end of its log:\n" + string(bytes.TrimSpace(log[max(0, len(log)-most):]))

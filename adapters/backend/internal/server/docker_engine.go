@@ -1,0 +1,65 @@
+package server
+
+import (
+	"context"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"time"
+)
+
+const engineTimeout = 20 * time.Second
+
+var hostProperty = regexp.MustCompile(`(?m)^\s*(tc|docker)\.host[ \t]*[=:][ \t]*(\S+)`)
+
+// hasEngine reports whether a Docker engine seems to run. That is quicker than compiling testcontainers only to find none.
+func hasEngine(ctx context.Context, o Options) bool {
+	if o.folders != nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
+	defer cancel()
+	if exec.CommandContext(ctx, "docker", "version").Run() == nil {
+		return true
+	}
+	// Podman, and a socket that is mounted into the container of a CI job, come without the docker command.
+	for _, host := range engineHosts() {
+		if acceptsConnection(ctx, host) {
+			return true
+		}
+	}
+	return false
+}
+
+// engineHosts lists the addresses at which testcontainers looks for an engine.
+func engineHosts() []string {
+	if host := os.Getenv("DOCKER_HOST"); host != "" {
+		return []string{host}
+	}
+	hosts := []string{"unix:///var/run/docker.sock"}
+	if folder := os.Getenv("XDG_RUNTIME_DIR"); folder != "" {
+		hosts = append(hosts, "unix://"+filepath.Join(folder, "docker.sock"))
+	}
+	home, err := os.UserHomeDir()
+	if err != nil {
+		return hosts
+	}
+	properties, _ := os.ReadFile(filepath.Join(home, ".testcontainers.properties")) // the file is optional
+	for _, match := range hostProperty.FindAllStringSubmatch(string(properties), -1) {
+		hosts = append(hosts, strings.ReplaceAll(match[2], `\`, "")) // Java writes tcp\://
+	}
+	return hosts
+}
+
+func acceptsConnection(ctx context.Context, host string) bool {
+	network, address, _ := strings.Cut(host, "://")
+	conn, err := new(net.Dialer).DialContext(ctx, network, address)
+	if err != nil {
+		return false
+	}
+	conn.Close()
+	return true
+}

@@ -1,0 +1,34 @@
+package server
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"sync"
+)
+
+// show prints a line while the test runs. Without -v, go test hides the output of a package that passes or skips, so the line
+// also goes to the terminal.
+func show(line string) {
+	line = "effectonce: " + line
+	fmt.Fprintln(os.Stderr, line)
+	if verbose := flag.Lookup("test.v"); verbose == nil || verbose.Value.String() != "false" {
+		return
+	}
+	if out, err := os.Stderr.Stat(); err == nil && out.Mode()&os.ModeCharDevice != 0 {
+		return // the terminal has it
+	}
+	if terminal, err := os.OpenFile("/dev/tty", os.O_WRONLY, 0); err == nil {
+		fmt.Fprintln(terminal, line)
+		terminal.Close()
+	}
+}
+
+var shownWarnings sync.Map
+
+// warn shows each text once, because a process may start many servers.
+func warn(text string) {
+	if _, shown := shownWarnings.LoadOrStore(text, true); !shown {
+		show("WARNING: " + text)
+	}
+}
