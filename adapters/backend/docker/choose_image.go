@@ -51,8 +51,8 @@ func prefixProperty() string {
 // nameOf returns the name under which the image is pulled. A name with a registry stays as it is.
 func (m mirror) nameOf(image string) string {
 	first, _, hasFolder := strings.Cut(image, "/")
-	isHost := first == "localhost" || strings.ContainsAny(first, ".:")
-	if m == "" || hasFolder && isHost {
+	hasRegistry := hasFolder && (first == "localhost" || strings.ContainsAny(first, ".:"))
+	if m == "" || hasRegistry {
 		return image
 	}
 	return path.Join(string(m), image)
