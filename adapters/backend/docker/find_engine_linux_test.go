@@ -2,6 +2,12 @@ package main
 
 import (
 	"context"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
 	"net"
 	"net/http"
 	"net/http/httputil"
@@ -11,6 +17,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/effectonce/effectonce/adapters/backend"
 	"github.com/effectonce/effectonce/ci/testlevel"
@@ -19,6 +26,17 @@ import (
 // secondSocket returns another address of the local engine, and counts the containers that are created there.
 func secondSocket(t *testing.T) (host string, created *atomic.Int32) {
 	t.Helper()
+	socket := filepath.Join(t.TempDir(), "s") // other users must not reach the engine through an open port
+	l, err := net.Listen("unix", socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return "unix://" + socket, serveEngine(t, l)
+}
+
+func serveEngine(t *testing.T, l net.Listener) (created *atomic.Int32) {
+	t.Helper()
+	t.Cleanup(func() { l.Close() })
 	e, _ := localEngine(t)
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return e.provider.Client().Dialer()(ctx) }
 	created = new(atomic.Int32)
@@ -31,15 +49,10 @@ func secondSocket(t *testing.T) (host string, created *atomic.Int32) {
 			}
 		},
 	}}
-	socket := filepath.Join(t.TempDir(), "s") // other users must not reach the engine through a port
-	l, err := net.Listen("unix", socket)
-	if err != nil {
-		t.Fatal(err)
-	}
 	go proxy.Serve(l)
 	t.Cleanup(func() { proxy.Close() })
 	t.Setenv(backend.EnvPull, "never")
-	return "unix://" + socket, created
+	return created
 }
 
 // useContext selects a new Docker context, in a folder of the test.
@@ -95,6 +108,48 @@ func TestEngineIsFound(t *testing.T) {
 			expectRemoved(t, containerOf(t, &backend.Server{Description: description}), nil)
 		})
 	}
+}
+
+// selfSigned writes a certificate that serves as authority, server and client. It returns the settings of the server.
+func selfSigned(t *testing.T, certFile, keyFile string) *tls.Config {
+	t.Helper()
+	public, private, err := ed25519.GenerateKey(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	template := &x509.Certificate{NotAfter: time.Now().Add(time.Hour), IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}}
+	cert, certErr := x509.CreateCertificate(rand.Reader, template, template, public, private)
+	key, keyErr := x509.MarshalPKCS8PrivateKey(private)
+	if err := errors.Join(certErr, keyErr); err != nil {
+		t.Fatal(err)
+	}
+	certText := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert})
+	writeFile(t, certFile, string(certText))
+	writeFile(t, keyFile, string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})))
+	clients := x509.NewCertPool()
+	clients.AppendCertsFromPEM(certText)
+	return &tls.Config{
+		Certificates: []tls.Certificate{{Certificate: [][]byte{cert}, PrivateKey: private}},
+		ClientAuth:   tls.RequireAndVerifyClientCert,
+		ClientCAs:    clients,
+	}
+}
+
+func TestContextWithTLSIsUsed(t *testing.T) {
+	testlevel.Long(t, "it runs servers in containers")
+	cert := filepath.Join(t.TempDir(), "cert")
+	key := filepath.Join(t.TempDir(), "key")
+	l, err := tls.Listen("tcp", "127.0.0.1:0", selfSigned(t, cert, key))
+	if err != nil {
+		t.Fatal(err)
+	}
+	created := serveEngine(t, l)
+	useContext(t, "tcp://"+l.Addr().String()+",ca="+cert+",cert="+cert+",key="+key)
+	description, _, err := openRedis(t, backend.Options{RedisImage: localImage})
+	if err != nil || created.Load() != 1 {
+		t.Fatalf("%d containers were created through the context, %v; want 1", created.Load(), err)
+	}
+	expectRemoved(t, containerOf(t, &backend.Server{Description: description}), nil)
 }
 
 // testcontainers goes on to its default addresses, and earlier releases have used those.

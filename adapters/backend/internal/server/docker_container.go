@@ -24,7 +24,7 @@ const (
 	// removeTimeout is longer than the command's own limits for removing its container.
 	removeTimeout = 90 * time.Second
 
-	imageRemedy  = "Pull it with docker pull, or run bash ci/image/build as root, which makes " + localImage + " without a registry, or set "
+	imageRemedy  = "Pull it with docker pull, or run bash ci/image/build as root, which makes " + localImage + " without a registry, or name another image in "
 	engineRemedy = "start one, set DOCKER_HOST to its socket, or set " + EnvBackend + " to dsn or process"
 )
 
