@@ -30,6 +30,7 @@ func allowedVariables() map[string]string {
 		"scenarios/redistest.tenants":                       "the namespaces on those servers",
 		"scenarios/mariadbtest.server":                      server,
 		"adapters/testrun.ownRuns":                          "the run folders of all tests of a process",
+		"adapters/backend/internal/server.shownWarnings":    "all tests of a process share its terminal",
 		"adapters/backend.ErrAbsent":                        "the public name of an error value of another package",
 		"chaos/proxy.readBuffers":                           "spare memory, because a test of crashes opens thousands of connections",
 		"chaos/shortage.latest":                             "all tests of a process share the machine",

@@ -98,9 +98,9 @@ func importRules() []importRule {
 		{"adapters/backend/mariadbserver", own("adapters/internal/connstring", "adapters/backend/internal/server", "adapters/namespaces")}, // the user's program imports the driver
 		{"adapters/backend/rabbitserver", append(own("adapters/backend/internal/server"), amqp)},
 		{"adapters/backend/internal/dockerprotocol", nil},
-		// The API of testcontainers needs types from the other two.
+		// The API of testcontainers needs types from moby and containerd. It reads its own settings with the last one.
 		{"adapters/backend/docker", append(own("adapters/backend/internal/dockerprotocol", "adapters/backend/internal/server"), pgx, "github.com/go-sql-driver/mysql", "github.com/testcontainers/testcontainers-go/...",
-			"github.com/moby/moby/...", "github.com/containerd/errdefs")},
+			"github.com/moby/moby/...", "github.com/containerd/errdefs", "github.com/magiconair/properties")},
 		{"adapters/growth", append(own("model", "adapters/postgres", "adapters/examples/tablegrowth"), pgx)},
 		{"adapters/examples/tablegrowth", append(own("model", "adapters/postgres"), pgx, "github.com/bits-and-blooms/bloom/v3")},
 

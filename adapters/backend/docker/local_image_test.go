@@ -4,7 +4,6 @@ import (
 	"context"
 	"net"
 	"net/url"
-	"os"
 	"strconv"
 	"strings"
 	"testing"
@@ -17,13 +16,6 @@ import (
 
 	"github.com/effectonce/effectonce/ci/testlevel"
 )
-
-// The cleanup process is this program again, so it must not run the tests.
-func init() {
-	if os.Getenv(cleanupVariable) != "" {
-		os.Exit(command(nil, configure()))
-	}
-}
 
 // localEngine returns a Docker engine that has the image of ci/image/build. Containers with the returned label are removed
 // at the end of the test, even if the test is killed.

@@ -32,6 +32,9 @@ const (
 
 func TestMain(m *testing.M) {
 	prefix := configure()
+	if os.Getenv(cleanupVariable) != "" { // the cleanup process is this program again
+		os.Exit(command(nil, prefix))
+	}
 	switch os.Getenv(childEnv) {
 	case "":
 	case "command":

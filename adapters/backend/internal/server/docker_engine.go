@@ -13,8 +13,6 @@ import (
 
 const engineTimeout = 20 * time.Second
 
-var hostProperty = regexp.MustCompile(`(?m)^\s*(tc|docker)\.host[ \t]*[=:][ \t]*(\S+)`)
-
 // hasEngine reports whether a Docker engine seems to run. That is quicker than compiling testcontainers only to find none.
 func hasEngine(ctx context.Context, o Options) bool {
 	if o.folders != nil {
@@ -48,6 +46,7 @@ func engineHosts() []string {
 		return hosts
 	}
 	properties, _ := os.ReadFile(filepath.Join(home, ".testcontainers.properties")) // the file is optional
+	hostProperty := regexp.MustCompile(`(?m)^\s*(tc|docker)\.host[ \t]*[=:][ \t]*(\S+)`)
 	for _, match := range hostProperty.FindAllStringSubmatch(string(properties), -1) {
 		hosts = append(hosts, strings.ReplaceAll(match[2], `\`, "")) // Java writes tcp\://
 	}
