@@ -34,6 +34,8 @@ func allowedVariables() map[string]string {
 		"adapters/backend.ErrAbsent":                        "the public name of an error value of another package",
 		"chaos/proxy.readBuffers":                           "spare memory, because a test of crashes opens thousands of connections",
 		"chaos/shortage.latest":                             "all tests of a process share the machine",
+		"chaos/shortage.known":                              table,
+		"chaos/rabbit.countersByServer":                     "a probe of each server, which runs once",
 		"chaos.ErrArmed":                                    "the old name of an error value",
 		"chaos.ErrDisturbed":                                "the old name of an error value",
 		"scenarios/internal/delivery/observe.instants":      "a compiled pattern",

@@ -92,7 +92,7 @@ func importRules() []importRule {
 		{"adapters/redisttl", append(own("model", "adapters/internal/rediseviction", "adapters/redis"), goRedis)},
 		{"adapters/backend", append(own("adapters/backend/internal/server", "adapters/backend/pgserver", "adapters/backend/redisserver", "adapters/backend/mariadbserver"),
 			"github.com/alicebob/miniredis/v2")},
-		{"adapters/backend/internal/server", own("adapters", "adapters/testrun", "adapters/internal/connstring", "adapters/backend/internal/dockerprotocol")},
+		{"adapters/backend/internal/server", own("adapters", "chaos/shortage", "adapters/testrun", "adapters/internal/connstring", "adapters/backend/internal/dockerprotocol")},
 		{"adapters/backend/pgserver", append(own("adapters", "adapters/backend/internal/server", "adapters/internal/connstring", "adapters/namespaces"), pgx)},
 		{"adapters/backend/redisserver", append(own("adapters/backend/internal/server", "adapters/internal/connstring", "adapters/internal/redisoptions", "adapters/namespaces"), goRedis)},
 		{"adapters/backend/mariadbserver", own("adapters/internal/connstring", "adapters/backend/internal/server", "adapters/namespaces")}, // the user's program imports the driver

@@ -2,7 +2,6 @@ package rabbit
 
 import (
 	"encoding/binary"
-	"fmt"
 	"slices"
 )
 
@@ -21,15 +20,4 @@ func (s *Space) markRedelivered(c *command, from *queue) {
 		once := field{name: name, kind: 'l', value: binary.BigEndian.AppendUint64(nil, 1)}
 		c.properties.headers = append(others, once)
 	}
-}
-
-// deliveryCounters returns the headers in which a quorum queue counts the earlier deliveries.
-func (s *Space) deliveryCounters() []string {
-	var major, minor int
-	version, _ := s.client.Properties["version"].(string)
-	_, _ = fmt.Sscanf(version, "%d.%d", &major, &minor) // an unknown version counts as an old one
-	if major > 4 || major == 4 && minor >= 3 {
-		return []string{"x-delivery-count", "x-acquired-count"}
-	}
-	return []string{"x-delivery-count"}
 }

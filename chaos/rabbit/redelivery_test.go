@@ -47,3 +47,13 @@ func TestCopiesOfRedeliveryAreNew(t *testing.T) {
 		}
 	})
 }
+
+func TestServerShowsItsDeliveryCounters(t *testing.T) {
+	testlevel.Long(t, "it starts RabbitMQ")
+	inSpace(t, func(c *Connection, _ *amqp.Channel) {
+		headers, err := c.space.headersOfRedelivery()
+		if err != nil || headers["x-delivery-count"] != int64(1) {
+			t.Errorf("got %v, %v", headers, err)
+		}
+	})
+}

@@ -195,6 +195,9 @@ func (l *link) declare(ch *channel, c *command) {
 	l.mu.Unlock()
 	l.declaring.Lock()
 	reply := l.ask(ch, c)
+	if createsQueue && reply != nil && c.arguments.queueType() == amqp.QueueTypeQuorum {
+		l.learnCounters()
+	}
 	l.declaring.Unlock()
 	switch {
 	case reply == nil:

@@ -10,52 +10,62 @@ import (
 	"os"
 	"regexp"
 	"slices"
-	"strings"
 	"sync/atomic"
-	"syscall"
 	"time"
 )
 
 // Shortage is something that the machine has lacked.
 type Shortage struct {
-	Resource string // such as "free ports"
+	Resource string // such as "port"
 	Remedy   string
-	Evidence string // the error that shows it
+	symptom  *regexp.Regexp
 }
 
 func (s *Shortage) String() string {
-	return "the machine has run out of " + s.Resource + " (" + s.Evidence + "). " + s.Remedy
+	return "the machine has no free " + s.Resource + " (" + s.Remedy + ")"
+}
+
+// known begins with shared memory, because the kernel reports a lack of it as "No space left on device", too.
+var known = []*Shortage{
+	{
+		"shared memory segment or semaphore",
+		"each Postgres needs a segment, and macOS has 32: lower -p and -parallel of go test, or raise the limit; ipcs lists those in use",
+		regexp.MustCompile(`could not create (shared memory segment|semaphores): (No space left|Cannot allocate memory)`),
+	},
+	{
+		"shared memory",
+		"give /dev/shm more room; in a container it has 64 MB",
+		regexp.MustCompile(`could not resize shared memory segment .*No space left`),
+	},
+	{
+		"disk space",
+		"make room, or point TMPDIR at another disk; a container uses the disk of Docker",
+		regexp.MustCompile(`(?i)no space left on device|dis[ck] quota exceeded|\berr(or|no|code):? 28\b|out of disk space`),
+	},
+	{
+		"file descriptor",
+		"raise ulimit -n, lower -parallel of go test, or look for connections that are never closed",
+		regexp.MustCompile(`(?i)too many open files`),
+	},
+	{
+		"port",
+		"a closed connection keeps its port for up to a minute: wait, or lower -p and -parallel of go test",
+		// After an IPv6 address, the first error means that IPv6 is off. Port 0 asks for any free one.
+		regexp.MustCompile(`\d:\d+: connect: (cannot|can't) assign requested address|127\.0\.0\.1:0: bind: (address already|cannot assign|can't assign)`),
+	},
+	{
+		"memory",
+		"lower -p and -parallel of go test",
+		regexp.MustCompile(`(?i)cannot allocate memory|no buffer space available`),
+	},
 }
 
 // In returns the shortage that an error message in a text shows, or nil. It reads text, because errors also come from servers
 // and from other processes.
 func In(text string) *Shortage {
-	const (
-		forPorts  = "A closed connection keeps its port for up to a minute, so wait, run fewer tests at once, or widen the range of ports"
-		forFiles  = "Raise `ulimit -n`, run fewer tests at once, or look for connections that are never closed"
-		forSpace  = "Free some space; in a container, also give /dev/shm more"
-		forMemory = "Run fewer tests at once"
-
-		anyPort = `127\.0\.0\.1:0: bind: `
-	)
-	text = strings.ToLower(text)
-	for _, known := range []struct {
-		resource, remedy string
-		before           string // a pattern
-		errno            syscall.Errno
-	}{
-		{"free ports", forPorts, `\d:\d+: connect: `, syscall.EADDRNOTAVAIL}, // after an IPv6 address, it means that IPv6 is off
-		{"free ports", forPorts, anyPort, syscall.EADDRNOTAVAIL},
-		{"free ports", forPorts, anyPort, syscall.EADDRINUSE},
-		{"file descriptors", forFiles, "", syscall.EMFILE}, // ENFILE has these words, too
-		{"disk or shared memory", forSpace, "", syscall.ENOSPC},
-		{"disk", forSpace, "", syscall.EDQUOT},
-		{"memory", forMemory, "", syscall.ENOBUFS},
-		{"memory", forMemory, "", syscall.ENOMEM},
-	} {
-		message := known.errno.Error()
-		if strings.Contains(text, message) && regexp.MustCompile(known.before+message).MatchString(text) {
-			return &Shortage{known.resource, known.remedy, message}
+	for _, s := range known {
+		if s.symptom.MatchString(text) {
+			return s
 		}
 	}
 	return nil

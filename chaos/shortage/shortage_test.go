@@ -11,10 +11,10 @@ import (
 
 func TestShortageInErrorText(t *testing.T) {
 	for text, want := range map[string]string{
-		"dial tcp 127.0.0.1:5432: connect: " + syscall.EADDRNOTAVAIL.Error():              "free ports",
-		"listen tcp 127.0.0.1:0: bind: address already in use":                            "free ports",
-		"socket: too many open files":                                                     "file descriptors",
-		`ERROR: could not extend file "base/5/16384": No space left on device (SQLSTATE)`: "disk or shared memory",
+		"dial tcp 127.0.0.1:5432: connect: " + syscall.EADDRNOTAVAIL.Error():              "port",
+		"listen tcp 127.0.0.1:0: bind: address already in use":                            "port",
+		"socket: too many open files":                                                     "file descriptor",
+		`ERROR: could not extend file "base/5/16384": No space left on device (SQLSTATE)`: "disk space",
 		"dial tcp [::1]:5432: connect: " + syscall.EADDRNOTAVAIL.Error():                  "",
 		"listen tcp 127.0.0.1:8080: bind: address already in use":                         "",
 		"dial tcp 127.0.0.1:5432: connect: connection refused":                            "",

@@ -26,12 +26,12 @@ const lackingVariable = "TEST_LACKING"
 // shortages are by the words that the failure has to contain.
 func shortages() map[string]func() error {
 	return map[string]func() error{
-		"free ports": func() error {
+		"port": func() error {
 			return errors.Join(
 				os.WriteFile("/proc/sys/net/ipv4/tcp_tw_reuse", []byte("0"), 0),
 				os.WriteFile("/proc/sys/net/ipv4/ip_local_port_range", []byte("40000 40039"), 0))
 		},
-		"file descriptors": func() error {
+		"file descriptor": func() error {
 			open, err := os.ReadDir("/proc/self/fd")
 			limit := uint64(len(open) + 4)
 			return errors.Join(err, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Cur: limit, Max: limit}))
@@ -73,7 +73,7 @@ func TestShortageOfMachineIsNoViolation(t *testing.T) {
 			if errors.Is(err, os.ErrPermission) || strings.Contains(string(output), noNamespaces) {
 				t.Skipf("%s: %v\n%s", noNamespaces, err, output)
 			}
-			if text := string(output); !strings.Contains(text, "the machine has run out of "+lacking) || strings.Contains(text, "violated") {
+			if text := string(output); !strings.Contains(text, "the machine has no free "+lacking) || strings.Contains(text, "violated") {
 				t.Errorf("%v:\n%s", err, output)
 			}
 		})

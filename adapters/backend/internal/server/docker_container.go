@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters/backend/internal/dockerprotocol"
+	"github.com/effectonce/effectonce/chaos/shortage"
 )
 
 const (
@@ -65,8 +66,8 @@ func containerFailure(err error) string {
 	if failed, is := errors.AsType[*containerError](err); is {
 		text = failed.cause.Error()
 	}
-	if cause := shortageIn(err); cause != "" {
-		return cause + "\n" + text
+	if cause := shortage.In(err.Error()); cause != nil {
+		return cause.String() + "\n" + text
 	}
 	return text
 }

@@ -7,6 +7,8 @@ import (
 	"io"
 	"net"
 	"sync"
+
+	"github.com/effectonce/effectonce/chaos/shortage"
 )
 
 // Tunnel leads from a loopback port to an existing server that is reached over TLS. The fault proxies dial that port,
@@ -39,6 +41,7 @@ func (s *Server) openTunnel() error {
 		for {
 			client, err := listener.Accept()
 			if err != nil {
+				shortage.Note(err)
 				return
 			}
 			running.Go(func() { s.tunnel.serve(alive, client, upstream) })
@@ -74,6 +77,7 @@ func (t *Tunnel) connect(ctx context.Context, client net.Conn, upstream string) 
 	dialer := net.Dialer{Timeout: ConnectTimeout}
 	socket, err := dialer.DialContext(ctx, "tcp", upstream)
 	if err != nil {
+		shortage.Note(err)
 		return nil, err
 	}
 	context.AfterFunc(ctx, func() { _ = socket.Close() })
