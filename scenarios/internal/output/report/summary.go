@@ -69,7 +69,7 @@ func caveats(r *checker.Report) (lines []string) {
 		}
 	}
 	for _, gap := range r.Gaps {
-		if strings.HasPrefix(gap, "the responses,") {
+		if strings.HasPrefix(gap, "the responses,") || strings.HasPrefix(gap, "the size of ") {
 			lines = append(lines, "not checked: "+gap)
 		}
 	}

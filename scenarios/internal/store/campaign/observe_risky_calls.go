@@ -98,7 +98,8 @@ func (s playedSteps) repliesForRecord(risky []handwritten.RiskyCall) map[model.K
 	})
 	all := map[model.Kind][]string{}
 	for _, r := range risky {
-		if r.Finds == model.FoundNothing || r.Finds == model.FoundDone || !s.isAsIntended(r) || !s.didNoHarm(r) {
+		findsClaim := r.Finds != model.FoundNothing && r.Finds != model.FoundDone
+		if !findsClaim || !s.isAsIntended(r) || !s.didNoHarm(r) {
 			continue
 		}
 		replies := run.Replies(s.requests[r.Step])

@@ -41,10 +41,14 @@ func otherPayloadsIn(h *model.History) (seen otherPayloads) {
 		case o.HasResult:
 			storedFor[keptResult{o.Key, o.Result}] = o.Payload
 		case o.Granted():
-			seen.tookOver = seen.tookOver || (before != nil && before.Granted() && before.Payload != o.Payload)
+			if before != nil && before.Granted() && before.Payload != o.Payload {
+				seen.tookOver = true
+			}
 		case o.Kind.Claims():
 			payload, isStored := storedFor[keptResult{o.Key, o.Answer.Result}]
-			seen.gotResponse = seen.gotResponse || (isStored && o.Answer.State == model.Done && payload != o.Payload)
+			if isStored && o.Answer.State == model.Done && payload != o.Payload {
+				seen.gotResponse = true
+			}
 			continue
 		}
 		latest[o.Key] = o

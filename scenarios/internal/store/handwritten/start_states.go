@@ -115,7 +115,10 @@ func passesWindow(p target.Profile) bool {
 	if p.Contract.Retention != model.ByItself || p.OneCall == model.Deliver {
 		return false
 	}
-	return !p.RealTime || p.Ages || (!p.HasServer && p.Contract.Window <= p.MaxWait())
+	if !p.RealTime || p.Ages {
+		return true
+	}
+	return !p.HasServer && p.Contract.Window <= p.MaxWait()
 }
 
 // deliveryStates are those of an inbox or a consumer. Its unfinished states come from a fault after each of the commits.
