@@ -12,7 +12,7 @@ import (
 //   - A release by key is harmless if it leaves DONE alone, on the same condition.
 //
 // An expired claim can vanish unseen. So a completion that is not harmless without a record keeps its excuse, unless
-// [Operation.FoundRecord] is set, or it is harmless for [FoundAbandoned].
+// [Operation.FoundRecord] is set.
 type HarmlessCall struct {
 	Kind  Kind
 	Finds Found
@@ -29,12 +29,10 @@ const (
 	FoundReleased  Found = "released"
 	FoundSuccessor Found = "successor"
 	FoundDone      Found = "done"
-	// FoundAbandoned is an expired claim that is older than any in this history, and that more messages have followed.
-	FoundAbandoned Found = "abandoned"
 )
 
 func (c HarmlessCall) validate() error {
-	records := []Found{FoundNothing, FoundExpired, FoundReleased, FoundSuccessor, FoundDone, FoundAbandoned}
+	records := []Found{FoundNothing, FoundExpired, FoundReleased, FoundSuccessor, FoundDone}
 	switch {
 	case !c.Kind.Known():
 		return fmt.Errorf("unknown kind %q", c.Kind)
@@ -72,7 +70,7 @@ func (m *moves) mayDropCompletion(s KeyState) bool {
 		return true
 	}
 	// A janitor, a sweep or a takeover may remove an expired claim at any time, and no answer shows that.
-	mayFindNothing := !m.e.FoundRecord && !m.e.isHarmless(FoundAbandoned)
+	mayFindNothing := !m.e.FoundRecord
 	return mayFindNothing && !m.e.isHarmless(FoundNothing)
 }
 

@@ -58,7 +58,6 @@ func TestHarmlessCallLosesItsExcuse(t *testing.T) {
 		"an old history":                       {"", takeover, checker.Pass},
 		"a takeover overwrites DONE":           {whenLate + whenAbsent, takeover, checker.Violated},
 		"the expired claim may have been gone": {whenLate, takeover, checker.Pass},
-		"but the store keeps older ones":       {whenLate + "harmless complete finds=abandoned\n", takeover, checker.Violated},
 		"but the server has found it":          {whenLate, takeoverOnWire, checker.Violated},
 		"the store drops it for a successor":   {"harmless complete finds=expired\n" + whenAbsent, takeover, checker.Pass},
 		"a broken call came between":           {whenLate + whenAbsent, afterFault, checker.Pass},

@@ -19,8 +19,7 @@ type deadlineRecord struct {
 	until  time.Time
 }
 
-// blindTakeover never forgets, so the kit cannot see its completion without a record. Its takeover checks the deadline again, but
-// not the state.
+// blindTakeover never forgets, so only a release removes a record. Its takeover checks the deadline again, but not the state.
 func blindTakeover() scenarios.Store {
 	var mu sync.Mutex
 	records := map[string]deadlineRecord{}
@@ -49,7 +48,44 @@ func blindTakeover() scenarios.Store {
 			records[c.Key()] = deadlineRecord{true, records[c.Key()].until}
 			return nil
 		},
+		Release: func(_ context.Context, c scenarios.Call) error {
+			mu.Lock()
+			defer mu.Unlock()
+			if !records[c.Key()].isDone {
+				delete(records, c.Key())
+			}
+			return nil
+		},
 	}
+}
+
+// removingTakeover is right. A late completion between its two steps finds no record, and its store always drops such a completion.
+func removingTakeover() scenarios.Store {
+	var records sync.Map
+	return scenarios.ByKey{Lease: mapLease, Forever: true,
+		Begin: func(_ context.Context, c scenarios.Call) (bool, error) {
+			old, _ := records.Load(c.Key())
+			if r, isKnown := old.(deadlineRecord); isKnown && !r.isDone && !c.Now().Before(r.until) {
+				records.CompareAndDelete(c.Key(), old)
+				runtime.Gosched()
+			}
+			_, isTaken := records.LoadOrStore(c.Key(), deadlineRecord{until: c.Now().Add(mapLease)})
+			return !isTaken, nil
+		},
+		Complete: func(_ context.Context, c scenarios.Call) error {
+			for {
+				old, isKnown := records.Load(c.Key())
+				if !isKnown || records.CompareAndSwap(c.Key(), old, deadlineRecord{isDone: true}) {
+					return nil
+				}
+			}
+		},
+	}
+}
+
+func TestTakeoverThatRemovesClaimKeepsItsExcuse(t *testing.T) {
+	testlevel.Long(t, "it does the least work of a store")
+	testharness.WantNoViolation(t, scenarios.InMemory(removingTakeover), testharness.EveryRisk, scenarios.Complete(), scenarios.Budget(time.Second))
 }
 
 // blindRenewal is atomic only for a new message.

@@ -125,30 +125,21 @@ func (b *riskBuilder) lateCompletions(completion model.Kind) {
 		b.key = forgotten
 		b.risk(completion, model.FoundNothing, proof)
 		b.ask()
-	} else if !b.HasServer && b.CallsInTime == 0 {
-		b.abandonedClaim(completion)
+	} else if b.Releases && !b.HasServer {
+		b.afterSuccessorsRelease(completion)
 	}
 }
 
-// abandonedClaim gives a sweep or a janitor more chances to remove an expired claim than a run in lockstep does. It is for a store
-// in memory whose completion cannot be seen without a record.
-func (b *riskBuilder) abandonedClaim(completion model.Kind) {
-	const others = 1000
-	abandoned := len(b.p.Keys) + 1
-	if generate.OrdinaryKeys(b.Contract, abandoned+others) == nil {
-		return
-	}
-	b.useMessages(abandoned + others)
-	claim := b.claim(1, abandoned)
-	for range 4 {
-		b.endLease()
-	}
-	for other := 1; other <= others; other++ {
-		b.claim(2, abandoned+other)
-		b.finish(2)
-	}
-	b.key = abandoned
-	b.risk(completion, model.FoundAbandoned, claim)
+// afterSuccessorsRelease is the only way to an absent record in a store that never forgets. A release in memory deletes the record.
+// A server needs no such step, because its replies show what a completion has found.
+func (b *riskBuilder) afterSuccessorsRelease(completion model.Kind) {
+	key := len(b.p.Keys) + 1
+	b.useMessages(key)
+	b.claim(1, key)
+	b.endLease()
+	takeover := b.claim(2, key)
+	b.call(2, model.Release)
+	b.risk(completion, model.FoundNothing, takeover)
 	b.ask()
 }
 

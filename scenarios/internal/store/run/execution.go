@@ -65,7 +65,7 @@ func New(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan) (*Execution, err
 	x.Log.notes = make([]Note, 0, len(p.Steps))
 	x.Log.history = model.History{
 		Store: b.Target.Name, Scenario: string(p.Tier), Epoch: model.InstantOf(x.Clock.Epoch), Contract: b.Target.Contract, Zones: p.Zones,
-		Harmless: harmlessIn(p, b.Target.Harmless), Operations: make([]model.Operation, 0, len(p.Steps)),
+		Harmless: b.Target.Harmless, Operations: make([]model.Operation, 0, len(p.Steps)),
 	}
 	return x, nil
 }

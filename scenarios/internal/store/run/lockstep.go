@@ -55,14 +55,6 @@ func InLockstep(ctx context.Context, b *sandbox.Sandbox, plans []*plan.Plan, mes
 	return r, nil
 }
 
-// harmlessIn returns the calls that are harmless in a plan. Only a run in lockstep is known to be short, and to have a new store.
-func harmlessIn(p *plan.Plan, observed []model.HarmlessCall) []model.HarmlessCall {
-	if p.HasLockstep() {
-		return observed
-	}
-	return slices.DeleteFunc(slices.Clone(observed), func(c model.HarmlessCall) bool { return c.Finds == model.FoundAbandoned })
-}
-
 // racing is held during a race, because the spinning workers of parallel tests would keep each other from the cores.
 var racing sync.Mutex
 
