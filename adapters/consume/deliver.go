@@ -134,7 +134,7 @@ func (l *Loop) deliver(ctx context.Context, messageID string, w work) (model.Rec
 	var report claimtrace.OriginReport
 	beginCtx := ctx
 	if l.options.BuryAfter > 0 {
-		beginCtx = claimtrace.WithOriginReport(ctx, l.consumer, messageID, &report)
+		beginCtx = claimtrace.WithOriginReport(ctx, &report)
 	}
 	record, until, claimed, err := l.begin(beginCtx, messageID, called)
 	refusedByStore := errors.Is(err, model.ErrRefused) && l.again == nil // a loop from Again refuses its own misuse

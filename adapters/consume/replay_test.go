@@ -125,3 +125,25 @@ func TestForeignStoreNeedsAtMostTwoReplays(t *testing.T) {
 		}
 	}
 }
+
+// tenantStore renames each message, and sends each claim twice, as a wrapper does that has lost the first reply.
+type tenantStore struct{ *memory.Handle }
+
+func (s tenantStore) BeginAs(ctx context.Context, consumer, id, nonce string, now time.Time, lease time.Duration) (model.Record, bool, error) {
+	_, _, _ = s.Handle.BeginAs(ctx, consumer, "tenant/"+id, nonce, now, lease)
+	return s.Handle.BeginAs(ctx, consumer, "tenant/"+id, nonce, now, lease)
+}
+
+func (s tenantStore) Bury(ctx context.Context, consumer, id string, claim model.Record, now time.Time, reason string) error {
+	return s.Handle.Bury(ctx, consumer, "tenant/"+id, claim, now, reason)
+}
+
+func TestReplayWorksThroughWrapper(t *testing.T) {
+	store, c, calls := tenantStore{memory.New(memory.Options{}).Open()}, newClock(), 0
+	l := newLoop(t, store, consume.Options{Now: c.Now, BuryAfter: 1})
+	for range 3 {
+		result, err := l.Deliver(t.Context(), "m", counted(&calls, errBoom))
+		want(t, result, err, model.ResultBuried, consume.ErrBuried, errBoom)
+		must(t, store.Replay(t.Context(), "billing", "tenant/m", c.Now()))
+	}
+}

@@ -35,7 +35,7 @@ func (h *Handle) Begin(ctx context.Context, consumer, messageID string, now time
 		return model.Record{}, false, err
 	}
 	r, claimed, reopened := h.space.begin(key{consumer, messageID}, "", wallTime(now), lease)
-	claimtrace.ReportOrigin(ctx, consumer, messageID, reopened)
+	claimtrace.ReportOrigin(ctx, reopened)
 	return r, claimed, nil
 }
 
@@ -48,7 +48,7 @@ func (h *Handle) BeginAs(ctx context.Context, consumer, messageID, nonce string,
 		return model.Record{}, false, refused("begin as", "the nonce is empty")
 	}
 	r, claimed, reopened := h.space.begin(key{consumer, messageID}, nonce, wallTime(now), lease)
-	claimtrace.ReportOrigin(ctx, consumer, messageID, reopened)
+	claimtrace.ReportOrigin(ctx, reopened)
 	return r, claimed, nil
 }
 

@@ -38,7 +38,7 @@ func (s *Store) claim(ctx context.Context, op, consumer, messageID string, nonce
 	}
 	batch := &pgx.Batch{}
 	batch.Queue(isolationSQL)
-	wantsOrigin := claimtrace.WantsOrigin(ctx, consumer, messageID)
+	wantsOrigin := claimtrace.WantsOrigin(ctx)
 	if wantsOrigin {
 		batch.Queue(s.sql.ownerless, consumer, messageID)
 	}
@@ -65,7 +65,7 @@ func (s *Store) claim(ctx context.Context, op, consumer, messageID string, nonce
 	if err != nil {
 		return model.Record{}, false, err
 	}
-	claimtrace.ReportOrigin(ctx, consumer, messageID, reopened)
+	claimtrace.ReportOrigin(ctx, reopened)
 	return answer.record(), answer.mine, nil
 }
 

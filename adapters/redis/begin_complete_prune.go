@@ -61,7 +61,7 @@ func (s *Store) begin(ctx context.Context, op, consumer, messageID, nonce string
 		return model.Record{}, false, wrap(op, err)
 	}
 	reopened := fields[0] == int64(2)
-	claimtrace.ReportOrigin(ctx, consumer, messageID, reopened)
+	claimtrace.ReportOrigin(ctx, reopened)
 	return record, reopened || fields[0] == int64(1), nil
 }
 

@@ -17,7 +17,8 @@ const (
 	Reopened                 // a record without an owner: it was replayed or released
 )
 
-type originKey struct{ consumer, messageID string }
+// originKey names no message, because a wrapper may rename it.
+type originKey struct{}
 
 // OriginReport receives the origin of one claim. It is atomic, because a wrapper may call the store in another goroutine.
 type OriginReport struct{ origin atomic.Int32 }
@@ -26,26 +27,26 @@ type OriginReport struct{ origin atomic.Int32 }
 func (r *OriginReport) Origin() Origin { return Origin(r.origin.Load()) }
 
 // WithOriginReport returns a context for one Begin of a message. The store fills in report before that Begin returns.
-func WithOriginReport(ctx context.Context, consumer, messageID string, report *OriginReport) context.Context {
-	return context.WithValue(ctx, originKey{consumer, messageID}, report)
+func WithOriginReport(ctx context.Context, report *OriginReport) context.Context {
+	return context.WithValue(ctx, originKey{}, report)
 }
 
 // WantsOrigin reports whether the caller of Begin asks for the origin.
-func WantsOrigin(ctx context.Context, consumer, messageID string) bool {
-	return ctx.Value(originKey{consumer, messageID}) != nil
+func WantsOrigin(ctx context.Context) bool {
+	return ctx.Value(originKey{}) != nil
 }
 
 // ReportOrigin tells the caller of Begin whether the record had been reopened.
-func ReportOrigin(ctx context.Context, consumer, messageID string, reopened bool) {
-	report, wanted := ctx.Value(originKey{consumer, messageID}).(*OriginReport)
+func ReportOrigin(ctx context.Context, reopened bool) {
+	report, wanted := ctx.Value(originKey{}).(*OriginReport)
 	if !wanted {
 		return
 	}
-	origin := Expired
 	if reopened {
-		origin = Reopened
+		report.origin.Store(int32(Reopened))
+		return
 	}
-	report.origin.Store(int32(origin))
+	report.origin.CompareAndSwap(int32(Unreported), int32(Expired)) // a wrapper's second try finds the claim of its first
 }
 
 // Claim identifies one claim. A handler may use its context for other claims, too.
@@ -59,15 +60,23 @@ type LockWatcher interface {
 	Aborted()
 }
 
-// WithLockWatcher returns a context for the handler of a claim.
-func WithLockWatcher(ctx context.Context, claim Claim, watcher LockWatcher) context.Context {
-	return context.WithValue(ctx, claim, watcher)
+type watcherKey struct{ token string }
+
+type watchedClaim struct {
+	Claim
+	watcher LockWatcher
 }
 
-// LockWatcherOf returns the watcher of a claim, or one that does nothing.
+// WithLockWatcher returns a context for the handler of a claim.
+func WithLockWatcher(ctx context.Context, claim Claim, watcher LockWatcher) context.Context {
+	return context.WithValue(ctx, watcherKey{claim.Token}, watchedClaim{claim, watcher})
+}
+
+// LockWatcherOf returns the watcher of a claim, or one that does nothing. A wrapper may have renamed the consumer or the message.
 func LockWatcherOf(ctx context.Context, claim Claim) LockWatcher {
-	if watcher, ok := ctx.Value(claim).(LockWatcher); ok {
-		return watcher
+	watched, ok := ctx.Value(watcherKey{claim.Token}).(watchedClaim)
+	if ok && (watched.Consumer == claim.Consumer || watched.MessageID == claim.MessageID) {
+		return watched.watcher
 	}
 	return noWatcher{}
 }
