@@ -9,7 +9,7 @@ import (
 )
 
 // findTwoGrants is for a key with too many orders. Most of them only differ in their refused claims. A refusal cannot end a claim,
-// so a grant that meets a live claim without the refusals also meets it with them.
+// so a grant that meets a live claim or DONE without the refusals also meets it with them.
 //
 // If it finds such a grant, it removes the refusals from the group, because the diagnosis searches again.
 func (j *Judge) findTwoGrants(rules *model.Rules, g *keyGroup) *violation {
@@ -21,7 +21,7 @@ func (j *Judge) findTwoGrants(rules *model.Rules, g *keyGroup) *violation {
 		return nil
 	}
 	found := j.firstUnexplained(rules, &fewer)
-	if found.late || !found.event.Granted() || !j.meetsLiveClaim(rules, fewer, found) {
+	if found.late || !found.event.Granted() || !j.meetsRecord(rules, fewer, found) {
 		return nil
 	}
 	g.events = fewer.events
@@ -34,14 +34,15 @@ func leavesClaimAlone(e *model.Event) bool {
 	return onlyLooks && e.Answer.Outcome == model.OK && e.Fault == 0
 }
 
-// meetsLiveClaim reports whether each order has a claim before the grant that was not released. The grant must also be right
-// apart from that claim's lease.
-func (j *Judge) meetsLiveClaim(rules *model.Rules, g keyGroup, grant *violation) bool {
-	isFree := func(s model.KeyState) bool { return s.State != model.Processing || s.Released }
+// meetsRecord reports whether each order has a claim or DONE before the grant. The grant must be right apart from that record,
+// because a refusal might explain another mistake.
+func (j *Judge) meetsRecord(rules *model.Rules, g keyGroup, grant *violation) bool {
+	isFree := func(s model.KeyState) bool { return s.State == model.Absent || s.Released }
 	if len(grant.before) == 0 || slices.ContainsFunc(grant.before, isFree) {
 		return false
 	}
 	g.events = eventsUntil(g.events, grant.moment)
 	at := slices.IndexFunc(g.events, func(e *model.Event) bool { return e.ID == grant.event.ID })
-	return j.isCause(rules, model.ExclusiveClaim, g, g.events[at]) || j.isCause(rules, model.NoEarlySteal, g, g.events[at])
+	forbidGrants := []model.InvariantID{model.ExclusiveClaim, model.NoEarlySteal, model.DoneStaysDone, model.RememberedInWindow}
+	return slices.ContainsFunc(forbidGrants, func(id model.InvariantID) bool { return j.isCause(rules, id, g, g.events[at]) })
 }
