@@ -131,10 +131,11 @@ func hideSecrets(r *checker.Report) {
 // keepViolation returns a violation that was found also if the run then ends with an error.
 func keepViolation(ctx context.Context, t target.Target, c *config.Config) (checker.Report, error) {
 	var found atomic.Pointer[checker.Report]
-	witness, started := interference.Of(ctx), time.Now()
+	witness := interference.Of(ctx)
+	machine := interference.Machine{Started: time.Now(), UsesSockets: t.Upstream != "" || t.Loop != nil}
 	r, err := goexit.Guard(ctx, func(ctx context.Context) (checker.Report, error) {
 		return runPlans(ctx, t, c, func(r checker.Report) {
-			if witness.BlamesMachine(started, &r, nil) {
+			if witness.BlamesMachine(machine, &r, nil) {
 				return
 			}
 			hideSecrets(&r)
@@ -148,7 +149,7 @@ func keepViolation(ctx context.Context, t target.Target, c *config.Config) (chec
 	isConfirmed := found.Load() != nil // the machine was in order then
 	hasFailed := err != nil || r.Verdict != checker.Pass
 	if hasFailed && !isConfirmed && c.History == "" {
-		witness.BlamesMachine(started, &r, err)
+		witness.BlamesMachine(machine, &r, err)
 	}
 	return r, err
 }

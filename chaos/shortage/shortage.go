@@ -89,10 +89,17 @@ func Note(err error) {
 	}
 }
 
-// Since returns a shortage that was noted since then, or that the machine has now. It returns nil if there is none.
+// OfDisk returns a shortage that keeps this process from writing a file now, or nil.
+func OfDisk() *Shortage {
+	if err := tryFile(); err != nil {
+		return In(err.Error())
+	}
+	return nil
+}
+
+// Since returns a shortage that has kept the kit from making a connection since then, or does so now. It returns nil if there is none.
 func Since(start time.Time) *Shortage {
 	Note(tryConnection())
-	Note(tryFile())
 	if n := latest.Load(); n != nil && !n.at.Before(start) {
 		return n.shortage
 	}

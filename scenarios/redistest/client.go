@@ -14,7 +14,7 @@ const subscriberTimeout = 5 * time.Second
 // newClient returns the client of one worker. When the worker ends, its connections close and its commands fail.
 //
 // The client itself stays open while a subscription still dials. Close would end the subscription's channel, and code that is still
-// shutting down does not expect that: asynq panics.
+// shutting down does not expect that: asynq panics. So a subscription that nobody closes lasts as long as the process.
 func newClient(alive context.Context, o *redis.Options) *redis.Client {
 	client := redis.NewClient(o)
 	ending := &clientEnd{alive: alive, dialled: make(chan struct{}, 1)}

@@ -64,6 +64,8 @@ func Handler(t testing.TB, open func(*redis.Client) scenarios.Handler) scenarios
 
 // Database finds or starts Redis, and gives each worker a go-redis client. Without a server it skips the test.
 // [scenarios.Database] lists the methods of the result.
+//
+// When a worker ends, its commands fail with [redis.ErrClosed]. The channel of a subscription stays open until your code closes it.
 func Database(t testing.TB) scenarios.Database[*redis.Client] {
 	t.Helper()
 	return newDatabase(t, func(alive context.Context, o *redis.Options, _ *merged) (*redis.Client, error) {

@@ -5,8 +5,11 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
+	"syscall"
 	"testing"
 
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/output/report"
@@ -35,5 +38,23 @@ func TestPassOfWebhookSaysThatResponsesAreNotCompared(t *testing.T) {
 	r := testharness.WantNoViolation(t, webhook(), scenarios.AtLeastOnce(), scenarios.Only(scenarios.Handwritten))
 	if summary := report.Summary(&r); !strings.Contains(summary, "not checked: the responses") {
 		t.Error(summary)
+	}
+}
+
+func TestFullDiskOfMockHidesNoLoss(t *testing.T) {
+	var seen sync.Map
+	marksFirst := scenarios.InProcess(func() scenarios.Handler {
+		return func(ctx context.Context, m scenarios.Message) error {
+			if _, isDuplicate := seen.LoadOrStore(m.ID, true); isDuplicate {
+				return nil
+			}
+			if err := m.Apply(ctx); err != nil {
+				return syscall.ENOSPC
+			}
+			return nil
+		}
+	})
+	if r := testharness.Explore(t, marksFirst, scenarios.OneInstance()); r.Verdict != checker.Violated {
+		t.Error(r.Explain())
 	}
 }
