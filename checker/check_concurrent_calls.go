@@ -220,6 +220,9 @@ func (j *Judge) checkConcurrent(rules *model.Rules, g *keyGroup, out *Judgement)
 		j.sequential.replay(rules, g.key, s.longest.operations(), out)
 		return nil, ""
 	case porcupine.Unknown:
+		if j.fitsWithoutLostCalls(rules, g, out) {
+			return nil, ""
+		}
 		countEffects(g, out)
 		if found := j.findTwoGrants(rules, g); found != nil {
 			return found, ""
@@ -228,6 +231,21 @@ func (j *Judge) checkConcurrent(rules *model.Rules, g *keyGroup, out *Judgement)
 	}
 	countEffects(g, out)
 	return j.firstUnexplained(rules, g), ""
+}
+
+// fitsWithoutLostCalls tries the orders in which no call of unknown outcome has happened. The search tries those last, and a dozen
+// such calls have too many orders before them.
+func (j *Judge) fitsWithoutLostCalls(rules *model.Rules, g *keyGroup, out *Judgement) bool {
+	certain := slices.DeleteFunc(slices.Clone(g.events), optional)
+	if len(certain) == len(g.events) {
+		return false
+	}
+	s := orderSearch{rules: rules}
+	if result, _ := j.search(&s, g.key, certain); result != porcupine.Ok {
+		return false
+	}
+	j.sequential.replay(rules, g.key, s.longest.operations(), out)
+	return true
 }
 
 func (j *Judge) search(s *orderSearch, key model.Key, events []*model.Event) (porcupine.CheckResult, string) {
