@@ -12,6 +12,7 @@ import (
 
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/kafkatest"
 )
 
@@ -75,7 +76,7 @@ func TestDeadLetters(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r, err := scenarios.Explore(t.Context(), forwarding(t, c.done, c.failed, c.options...), scenarios.AtLeastOnce(), scenarios.Only(scenarios.Handwritten))
+			r, err := testharness.Run(t, forwarding(t, c.done, c.failed, c.options...), scenarios.AtLeastOnce(), scenarios.Only(scenarios.Handwritten))
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/kafkatest"
 )
 
@@ -42,7 +43,7 @@ func twoConsumers(c *config.Config) {
 // parts, which " … " separates.
 func expect(t *testing.T, want string, h scenarios.Harness, options ...scenarios.Option) {
 	t.Helper()
-	r, err := scenarios.Explore(t.Context(), h, options...)
+	r, err := testharness.Run(t, h, options...)
 	got := fmt.Sprintf("%s: %s %q %q %q", r.Verdict, r.Limit, r.Gaps, r.Observed, r.Doubts)
 	if err != nil {
 		got = "error: " + err.Error()

@@ -118,6 +118,6 @@ func TestRelayWithFixedTopicOnLentCluster(t *testing.T) {
 		return err
 	}
 	h := kafkatest.Relay(t, pgtest.Database[*sql.DB](t, "CREATE TABLE outbox (id text PRIMARY KEY)"), write, relay)
-	r, err := scenarios.Explore(t.Context(), h, scenarios.Only(scenarios.Handwritten))
+	r, err := testharness.Run(t, h, scenarios.Only(scenarios.Handwritten))
 	testharness.WantOutcome(t, "pass", r, err)
 }

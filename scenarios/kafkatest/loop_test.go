@@ -52,7 +52,7 @@ func consumeWith(ctx context.Context, env kafkatest.Env, handle func(context.Con
 
 func verdict(t *testing.T, h scenarios.Harness, options ...scenarios.Option) string {
 	t.Helper()
-	r, err := scenarios.Explore(t.Context(), h, append(options, scenarios.AtLeastOnce())...)
+	r, err := testharness.Run(t, h, append(options, scenarios.AtLeastOnce())...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,7 +66,7 @@ func verdict(t *testing.T, h scenarios.Harness, options ...scenarios.Option) str
 // The loop commits each message, so every fault of the scenes has to happen, except a failed write: it makes none.
 func TestLoopThatEndsAtAnErrorPasses(t *testing.T) {
 	t.Parallel()
-	r, err := scenarios.Explore(t.Context(), kafkatest.Loop(t, func(ctx context.Context, env kafkatest.Env) error {
+	r, err := testharness.Run(t, kafkatest.Loop(t, func(ctx context.Context, env kafkatest.Env) error {
 		return consume(ctx, env, func(err error) error { return err })
 	}), scenarios.AtLeastOnce(), scenarios.Only(scenarios.Handwritten))
 	if err != nil || r.Verdict != "pass" {
@@ -109,7 +109,7 @@ func TestLoopThatSkipsAfterFiveTriesIsPartial(t *testing.T) {
 			return nil
 		}, stopAtError)
 	})
-	r, err := scenarios.Explore(t.Context(), h, scenarios.AtLeastOnce(), testharness.OnlyScenes("six times"))
+	r, err := testharness.Run(t, h, scenarios.AtLeastOnce(), testharness.OnlyScenes("six times"))
 	isLost := func(doubt string) bool {
 		return strings.HasPrefix(doubt, "When the handler failed at a message up to six times")
 	}
@@ -173,7 +173,7 @@ func TestUselessLoopIsRefused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			_, err := scenarios.Explore(t.Context(), kafkatest.Loop(t, c.run))
+			_, err := testharness.Run(t, kafkatest.Loop(t, c.run))
 			if err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("%v, want %q", err, c.want)
 			}
@@ -200,7 +200,7 @@ func TestSecondConsumerOfSameMessage(t *testing.T) {
 				return err
 			}, func(err error) error { return err })
 		})
-		r, err := scenarios.Explore(t.Context(), h, scenarios.HandlerLease(time.Minute)) // a slow machine excuses nothing
+		r, err := testharness.Run(t, h, scenarios.HandlerLease(time.Minute)) // a slow machine excuses nothing
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -228,7 +228,7 @@ func TestRealCluster(t *testing.T) {
 	}
 	defer cluster.Close()
 	t.Setenv(kafkatest.EnvBrokers, strings.Join(cluster.ListenAddrs(), ","))
-	r, err := scenarios.Explore(t.Context(), kafkatest.Loop(t, func(ctx context.Context, env kafkatest.Env) error {
+	r, err := testharness.Run(t, kafkatest.Loop(t, func(ctx context.Context, env kafkatest.Env) error {
 		return consume(ctx, env, func(err error) error { return err })
 	}), scenarios.AtLeastOnce(), scenarios.Only(scenarios.Handwritten))
 	if err != nil || r.Verdict != "pass" {

@@ -40,7 +40,7 @@ func TestRefusedCommitAnnouncesNoRebalance(t *testing.T) {
 		}
 		return err
 	})
-	r, err := scenarios.Explore(t.Context(), h, scenarios.AtLeastOnce(), testharness.OnlyScenes("a commit was refused"))
+	r, err := testharness.Run(t, h, scenarios.AtLeastOnce(), testharness.OnlyScenes("a commit was refused"))
 	testharness.WantOutcome(t, "pass", r, err)
 	if !timedOut.Load() {
 		t.Error("no commit got REQUEST_TIMED_OUT")

@@ -10,7 +10,6 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/natstest"
 )
@@ -73,7 +72,7 @@ func TestRequestsToBucketFail(t *testing.T) {
 		},
 	} {
 		h := natstest.Loop(t, func(ctx context.Context, env natstest.Env) error { return withBucket(ctx, env, isNew) })
-		r, err := scenarios.Explore(t.Context(), h, testharness.OnlyScenes("twice|^the broker failed"))
+		r, err := testharness.Run(t, h, testharness.OnlyScenes("twice|^the broker failed"))
 		testharness.WantOutcome(t, want, r, err)
 	}
 }

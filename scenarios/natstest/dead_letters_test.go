@@ -113,7 +113,7 @@ func TestWhereFailedMessageEnds(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r, err := scenarios.Explore(t.Context(), natstest.Loop(t, c.run),
+			r, err := testharness.Run(t, natstest.Loop(t, c.run),
 				scenarios.AtLeastOnce(), scenarios.RecoversWithin(15*time.Second), testharness.OnlyScenes(c.scenes))
 			testharness.WantOutcome(t, c.want, r, err)
 		})

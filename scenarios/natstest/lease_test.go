@@ -13,6 +13,7 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/natstest"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
 )
@@ -33,7 +34,7 @@ func TestLongLeaseWithWatchedEffect(t *testing.T) {
 	t.Parallel()
 	d := pgtest.Database[*sql.DB](t, "CREATE TABLE claims (id text PRIMARY KEY, done bool, ends timestamptz); CREATE TABLE orders (event text)").
 		Watch("orders", "SELECT count(*) FROM orders WHERE event = $1")
-	r, err := scenarios.Explore(t.Context(), natstest.LoopWith(t, d, func(ctx context.Context, env natstest.Env, db *sql.DB) error {
+	r, err := testharness.Run(t, natstest.LoopWith(t, d, func(ctx context.Context, env natstest.Env, db *sql.DB) error {
 		nc, err := nats.Connect(env.URL)
 		if err != nil {
 			return err

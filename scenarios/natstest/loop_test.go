@@ -15,6 +15,7 @@ import (
 
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/natstest"
 )
 
@@ -79,7 +80,7 @@ func createStream(ctx context.Context, env natstest.Env) error {
 
 func verdict(t *testing.T, h scenarios.Harness, options ...scenarios.Option) string {
 	t.Helper()
-	r, err := scenarios.Explore(t.Context(), h, append(options, scenarios.AtLeastOnce())...)
+	r, err := testharness.Run(t, h, append(options, scenarios.AtLeastOnce())...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -182,7 +183,7 @@ func TestUselessLoopIsRefused(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			begun := time.Now()
-			_, err := scenarios.Explore(t.Context(), natstest.Loop(t, c.run))
+			_, err := testharness.Run(t, natstest.Loop(t, c.run))
 			t.Log(time.Since(begun), err)
 			if err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("%v, want %q", err, c.want)

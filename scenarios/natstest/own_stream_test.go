@@ -13,6 +13,7 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/natstest"
 )
 
@@ -104,7 +105,7 @@ func TestSecondConsumerOfSameMessage(t *testing.T) {
 	for locks, want := range map[bool]checker.Verdict{true: checker.Pass, false: checker.Violated} {
 		var lock sync.Mutex
 		var done sync.Map
-		r, err := scenarios.Explore(t.Context(), reading(t, jetstream.StreamConfig{}, jetstream.DeliverAllPolicy, func(ctx context.Context, env natstest.Env, _ jetstream.JetStream, m jetstream.Msg) (err error) {
+		r, err := testharness.Run(t, reading(t, jetstream.StreamConfig{}, jetstream.DeliverAllPolicy, func(ctx context.Context, env natstest.Env, _ jetstream.JetStream, m jetstream.Msg) (err error) {
 			if locks {
 				lock.Lock()
 				defer lock.Unlock()

@@ -12,6 +12,7 @@ import (
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
 )
 
@@ -31,7 +32,7 @@ func TestFailedEffectLeavesTransactionOpen(t *testing.T) {
 			t.Setenv("EFFECTONCE_PLAN", failsTwice)
 			db := pgtest.Database[*pgxpool.Pool](t, `CREATE TABLE inbox (id text PRIMARY KEY)`)
 			h := db.Store(func(pool *pgxpool.Pool) scenarios.Store { return committingInbox(pool, c.afterFailure) })
-			r := scenarios.Must(scenarios.Explore(t.Context(), h, scenarios.Plans(1)))
+			r := scenarios.Must(testharness.Run(t, h, scenarios.Plans(1)))
 			var got model.InvariantID
 			if r.Verdict != checker.Pass {
 				got = r.Reasons[0].Invariant

@@ -117,7 +117,7 @@ func TestUnusableInputIsRefused(t *testing.T) {
 			return errors.New("try again")
 		})},
 	} {
-		r, err := scenarios.Explore(t.Context(), c.harness)
+		r, err := testharness.Run(t, c.harness)
 		text := r.Explain()
 		if err != nil {
 			text = err.Error()

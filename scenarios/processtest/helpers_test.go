@@ -10,12 +10,13 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 )
 
 // pair tests a program with its bug and without. The right one must have had the least search, unless the time ended.
 func pair(t *testing.T, harness func(t *testing.T, bug string) scenarios.Harness, wrong string) {
 	t.Run("wrong", func(t *testing.T) {
-		r, err := scenarios.Explore(t.Context(), harness(t, "BUG=1"))
+		r, err := testharness.Run(t, harness(t, "BUG=1"))
 		t.Log(r.Explain())
 		if err != nil || r.Verdict != checker.Violated || r.Reasons[0].Wrong != wrong {
 			t.Fatalf("%v, %s, want %s", err, r.Verdict, wrong)
@@ -25,7 +26,7 @@ func pair(t *testing.T, harness func(t *testing.T, bug string) scenarios.Harness
 		}
 	})
 	t.Run("right", func(t *testing.T) {
-		r, err := scenarios.Explore(t.Context(), harness(t, "BUG="))
+		r, err := testharness.Run(t, harness(t, "BUG="))
 		t.Logf("%s %v %+v\n%s", r.Outcome(), r.Shortfalls, r.Search, strings.Join(append(r.Observed, r.Gaps...), "\n"))
 		if err != nil || r.Verdict != checker.Pass || len(r.Doubts) > 0 {
 			t.Fatalf("%v %s %s %v", err, r.Explain(), r.Limit, r.Doubts)

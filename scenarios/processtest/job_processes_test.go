@@ -94,7 +94,7 @@ func TestProxyAndCachedIDMisleadNoVerdict(t *testing.T) {
 		"came twice, one after":                    "pass",
 		"two workers received the message at once": "DOUBLED: When two workers received the message at once",
 	} {
-		r, err := scenarios.Explore(t.Context(), behindProxy(t), scenarios.DeferredWork(3*time.Second), testharness.OnlyScenes(scene))
+		r, err := testharness.Run(t, behindProxy(t), scenarios.DeferredWork(3*time.Second), testharness.OnlyScenes(scene))
 		testharness.WantOutcome(t, want, r, err)
 	}
 }

@@ -55,7 +55,7 @@ func TestKeptWorkerGetsTimeWhileItRetries(t *testing.T) {
 					return self("pushes", "REDIS_URL="+url, "PORT="+port)
 				}), "/paid?id={{event}}", "{}")
 			})
-			r, err := scenarios.Explore(t.Context(), h, scenarios.DeferredWork(3*time.Second), scenarios.RecoversWithin(3*time.Second),
+			r, err := testharness.Run(t, h, scenarios.DeferredWork(3*time.Second), scenarios.RecoversWithin(3*time.Second),
 				scenarios.Accept(scenarios.QueueLosesJob("queue"), "the worker pops its jobs"),
 				testharness.OnlyScenes(`looked for jobs|^the server failed a job's "eval`))
 			testharness.WantOutcome(t, want, r, err)

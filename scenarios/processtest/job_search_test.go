@@ -96,7 +96,7 @@ func searchQueue(t *testing.T, bug string, options ...scenarios.Option) (checker
 		}), "/paid?id={{event}}", "{}")
 	})
 	options = append(options, scenarios.DeferredWork(time.Second), scenarios.RecoversWithin(2*time.Second), scenarios.Only(scenarios.Concurrent))
-	return scenarios.Explore(t.Context(), h, append(options, func(c *config.Config) { c.NoRandomPlans = true })...)
+	return testharness.Run(t, h, append(options, func(c *config.Config) { c.NoRandomPlans = true })...)
 }
 
 func TestSchedulesOfQueueRepeatAndNeedNoStarts(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/ci/testlevel"
-	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 )
 
@@ -13,7 +12,7 @@ func TestSecondProcessThatStillLoadsIsAwaited(t *testing.T) {
 	t.Parallel()
 	const scene = "two workers received the message at once"
 	for bug, want := range map[string]string{"BUG=1": "DOUBLED: When " + scene, "BUG=": "pass … nothing went wrong; " + scene} {
-		r, err := scenarios.Explore(t.Context(), webhook(t, self("loads late", bug)), testharness.OnlyScenes(scene))
+		r, err := testharness.Run(t, webhook(t, self("loads late", bug)), testharness.OnlyScenes(scene))
 		testharness.WantOutcome(t, want, r, err)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/processtest"
 	"github.com/effectonce/effectonce/scenarios/rabbittest"
 )
@@ -37,7 +38,7 @@ func TestMistakesInTheSetUp(t *testing.T) {
 		"fails":        {self("fails"), []string{"status 500", `relation "nowhere" does not exist`}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, err := scenarios.Explore(t.Context(), webhook(t, c.command))
+			_, err := testharness.Run(t, webhook(t, c.command))
 			if mustSay(t, err, c.says...); name == "fails" && strings.Contains(err.Error(), "no request") {
 				t.Error("it has sent one")
 			}
@@ -63,7 +64,7 @@ func mustSay(t *testing.T, err error, phrases ...string) {
 }
 
 func TestConsumerThatExits(t *testing.T) {
-	_, err := scenarios.Explore(t.Context(), rabbittest.LoopWith(t, orders(t), func(ctx context.Context, _ rabbittest.Env, dsn string) error {
+	_, err := testharness.Run(t, rabbittest.LoopWith(t, orders(t), func(ctx context.Context, _ rabbittest.Env, dsn string) error {
 		return processtest.Run(ctx, self("exits", "DATABASE_URL="+dsn))
 	}))
 	mustSay(t, err, "not ready for messages", "exit status 1", "cannot use")
@@ -87,17 +88,17 @@ func TestSlowProcessStartsRarely(t *testing.T) {
 		}
 		return h
 	}
-	r, err := scenarios.Explore(t.Context(), slow(t, "slow"), scenarios.Only(scenarios.Concurrent), scenarios.Complete())
+	r, err := testharness.Run(t, slow(t, "slow"), scenarios.Only(scenarios.Concurrent), scenarios.Complete())
 	if t.Logf("%d starts, %d faults", starts.Load(), r.Counts.Faults); err != nil || len(r.Reasons)+len(r.Doubts) > 0 || starts.Load() > int64(r.Counts.Faults)/2 {
 		t.Errorf("%v %s", err, r.Explain())
 	}
-	r, err = scenarios.Explore(t.Context(), slow(t, "slow with a cache"), scenarios.Only(scenarios.Concurrent))
+	r, err = testharness.Run(t, slow(t, "slow with a cache"), scenarios.Only(scenarios.Concurrent))
 	if err != nil || r.Verdict != checker.Violated || r.Replay != "3 of 3" {
 		t.Fatalf("%v %s %s", err, r.Replay, r.Explain())
 	}
 	t.Setenv("EFFECTONCE_PLAN", r.Plan)
 	for role, want := range map[string]checker.Verdict{"slow": checker.Pass, "slow with a cache": checker.Violated} {
-		if r, err := scenarios.Explore(t.Context(), slow(t, role)); err != nil || r.Verdict != want {
+		if r, err := testharness.Run(t, slow(t, role)); err != nil || r.Verdict != want {
 			t.Errorf("the plan on %q: %v %s", role, err, r.Explain())
 		}
 	}
@@ -106,7 +107,7 @@ func TestSlowProcessStartsRarely(t *testing.T) {
 func TestJobsInSecondProcess(t *testing.T) {
 	testlevel.Long(t, "it starts and kills real processes many times")
 	for bug, want := range map[string]checker.Verdict{"BUG=1": checker.Violated, "BUG=": checker.Pass} {
-		r, err := scenarios.Explore(t.Context(), orders(t).Service(func(alive context.Context, dsn string) scenarios.Handler {
+		r, err := testharness.Run(t, orders(t).Service(func(alive context.Context, dsn string) scenarios.Handler {
 			processtest.Start(alive, self("works", "DATABASE_URL="+dsn, bug))
 			return scenarios.Webhook(processtest.Serve(alive, func(port string) processtest.Command { return self("enqueues", "DATABASE_URL="+dsn, "PORT="+port) }), paid)
 		}), scenarios.DeferredWork(time.Second), scenarios.Only(scenarios.Handwritten))
@@ -145,7 +146,7 @@ func TestChildrenEndWithTheTest(t *testing.T) {
 	if file == "" {
 		file = filepath.Join(t.TempDir(), "pids")
 	}
-	if r, err := scenarios.Explore(t.Context(), webhook(t, self("right", "PIDS="+file)), scenarios.Only(scenarios.Handwritten)); err != nil || r.Verdict != checker.Pass {
+	if r, err := testharness.Run(t, webhook(t, self("right", "PIDS="+file)), scenarios.Only(scenarios.Handwritten)); err != nil || r.Verdict != checker.Pass {
 		t.Errorf("%v %s", err, r.Explain())
 	}
 	if alive := survivors(t, file); alive != nil {

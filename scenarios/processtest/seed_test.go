@@ -54,6 +54,6 @@ func TestRedisTakesNoSeedSQL(t *testing.T) {
 	h := redistest.Address(t).SeedSQL("SET a 1").Handler(func(scenarios.Address) scenarios.Handler {
 		return func(ctx context.Context, m scenarios.Message) error { return m.Apply(ctx) }
 	})
-	_, err := scenarios.Explore(t.Context(), h)
+	_, err := testharness.Run(t, h)
 	mustSay(t, err, "SeedSQL: this database takes no SQL; use Seed")
 }

@@ -34,7 +34,7 @@ func TestNextWorkerStartsAhead(t *testing.T) {
 				return handle(ctx, m)
 			}, err
 		}
-		r, err := scenarios.Explore(t.Context(), h, testharness.OnlyScenes("crashed right before"))
+		r, err := testharness.Run(t, h, testharness.OnlyScenes("crashed right before"))
 		testharness.WantOutcome(t, "pass", r, err)
 		if unused.Load() != wantUnused {
 			t.Errorf("%s: %d workers got no message, want %d", role, unused.Load(), wantUnused)
@@ -64,7 +64,7 @@ func afterCheck(ctx context.Context, db *pgxpool.Pool, handle func(string) error
 func TestWorkerThatLostRequestAheadGetsNoPlan(t *testing.T) {
 	testlevel.Long(t, "it starts and kills real processes many times")
 	t.Parallel()
-	r, err := scenarios.Explore(t.Context(), webhook(t, self("checks its tables later")), testharness.OnlyScenes("longer than its lease|shut down right"))
+	r, err := testharness.Run(t, webhook(t, self("checks its tables later")), testharness.OnlyScenes("longer than its lease|shut down right"))
 	testharness.WantOutcome(t, "pass", r, err)
 	if observed := strings.Join(r.Observed, "\n"); len(r.Doubts)+len(r.Withdrawn) > 0 || strings.Contains(observed, "after a plan had failed") {
 		t.Errorf("doubts %q\n%s", r.Doubts, observed)

@@ -92,7 +92,7 @@ func TestStatus143CanBeOrderly(t *testing.T) {
 		{"BUG=", true, "pass … the program shut down right before the effect"},
 	} {
 		both := scenarios.Both(pgtest.FromFiles[string](t, os.DirFS("testdata")), providertest.New(providertest.Provider{}))
-		r, err := scenarios.Explore(t.Context(), both.Service(func(alive context.Context, on scenarios.Two[string, providertest.Endpoint]) scenarios.Handler {
+		r, err := testharness.Run(t, both.Service(func(alive context.Context, on scenarios.Two[string, providertest.Endpoint]) scenarios.Handler {
 			return scenarios.Webhook(processtest.Serve(alive, func(port string) processtest.Command {
 				command := self("mails", "DATABASE_URL="+on.First, "MAIL_URL="+on.Second.URL, "PORT="+port, c.bug)
 				command.EndsBySIGTERM = c.isOrderly
@@ -110,7 +110,7 @@ func TestCommandThatCannotStartIsTriedOnce(t *testing.T) {
 		tries++
 		return open(ctx, env)
 	}
-	if _, err := scenarios.Explore(t.Context(), h); err == nil || tries != 1 {
+	if _, err := testharness.Run(t, h); err == nil || tries != 1 {
 		t.Errorf("%d tries, %v", tries, err)
 	}
 }
@@ -118,7 +118,7 @@ func TestCommandThatCannotStartIsTriedOnce(t *testing.T) {
 func TestUsualBugComesBeforeMeasuring(t *testing.T) {
 	testlevel.Long(t, "it starts and kills real processes many times")
 	t.Parallel()
-	r, err := scenarios.Explore(t.Context(), webhook(t, self("loads late", "BUG=1")))
+	r, err := testharness.Run(t, webhook(t, self("loads late", "BUG=1")))
 	testharness.WantOutcome(t, "DOUBLED: When two workers received the message at once", r, err)
 	if observed := strings.Join(r.Observed, "\n"); strings.Contains(observed, "dedup window") || !strings.Contains(observed, "process starts: ") {
 		t.Error(observed)
@@ -129,7 +129,7 @@ func TestJobWorkersAreKept(t *testing.T) {
 	testlevel.Long(t, "it starts and kills real processes many times")
 	t.Parallel()
 	for role, isKept := range map[string]bool{"works": true, "works by cursor": false} {
-		r, err := scenarios.Explore(t.Context(), withJobs(t, role), scenarios.DeferredWork(time.Second), testharness.OnlyScenes("came twice, one after"))
+		r, err := testharness.Run(t, withJobs(t, role), scenarios.DeferredWork(time.Second), testharness.OnlyScenes("came twice, one after"))
 		testharness.WantOutcome(t, "pass", r, err)
 		needsNew := slices.ContainsFunc(r.Observed, func(line string) bool { return strings.HasPrefix(line, "each plan got new workers") })
 		if t.Log(r.Observed); needsNew == isKept || len(r.Doubts) > 0 {

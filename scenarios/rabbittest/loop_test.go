@@ -19,7 +19,7 @@ import (
 
 func expect(t *testing.T, want string, h scenarios.Harness, options ...scenarios.Option) {
 	t.Helper()
-	r, err := scenarios.Explore(t.Context(), h, append(options, scenarios.Plans(8))...)
+	r, err := testharness.Run(t, h, append(options, scenarios.Plans(8))...)
 	testharness.WantOutcome(t, want, r, err)
 }
 

@@ -14,7 +14,7 @@ import (
 
 func wantInScenes(t *testing.T, h scenarios.Harness, titles, outcome string, opts ...scenarios.Option) {
 	t.Helper()
-	r, err := scenarios.Explore(t.Context(), h, append(opts, testharness.OnlyScenes(titles))...)
+	r, err := testharness.Run(t, h, append(opts, testharness.OnlyScenes(titles))...)
 	testharness.WantOutcome(t, outcome, r, err)
 }
 

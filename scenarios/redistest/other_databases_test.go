@@ -27,7 +27,7 @@ func checkOwnDatabase(t *testing.T) {
 		return claims{inDatabase(t, url, "2"), time.Minute}.handler(func(context.Context, string) {})
 	})
 	for window, want := range map[time.Duration]string{time.Hour: "pass", 72 * time.Hour: "DOUBLED … redelivery window"} {
-		r, err := scenarios.Explore(t.Context(), h, scenarios.Only(scenarios.Handwritten), scenarios.RedeliveryWindow(window))
+		r, err := testharness.Run(t, h, scenarios.Only(scenarios.Handwritten), scenarios.RedeliveryWindow(window))
 		if testharness.WantOutcome(t, want, r, err); r.Verdict == checker.Pass && !strings.Contains(strings.Join(r.Observed, "; "), "dedup window: 24h; lease: 1m") {
 			t.Errorf("measured %q", r.Observed)
 		}
@@ -74,7 +74,7 @@ func TestBareAddressAccusesNoSecondDatabase(t *testing.T) {
 		}
 	}
 	bare := twice(func(addr, number string) *redis.Client { return open(t, "redis://"+addr+"/"+number) })
-	r, err := scenarios.Explore(t.Context(), redistest.Addr(t).Handler(bare), scenarios.Only(scenarios.Handwritten))
+	r, err := testharness.Run(t, redistest.Addr(t).Handler(bare), scenarios.Only(scenarios.Handwritten))
 	if told := fmt.Sprint(err, r.Limit); r.Verdict == checker.Violated || !strings.Contains(told, "Use redistest.URL") {
 		t.Errorf("%s: %s", r.Verdict, told)
 	}

@@ -18,7 +18,7 @@ import (
 
 func expect(t *testing.T, want string, h scenarios.Harness, options ...scenarios.Option) {
 	t.Helper()
-	r, err := scenarios.Explore(t.Context(), h, append(options, scenarios.Plans(6))...)
+	r, err := testharness.Run(t, h, append(options, scenarios.Plans(6))...)
 	testharness.WantOutcome(t, want, r, err)
 }
 
@@ -83,7 +83,7 @@ func TestRareLossIsNoPass(t *testing.T) {
 	testlevel.Long(t, "it plays many scenes on a broker and a database")
 	t.Parallel()
 	dropper.left.Store(8) // after those of the first plan
-	r, err := scenarios.Explore(t.Context(), onNATS(t, outbox{variant: dropsOne}), scenarios.RecoversWithin(2*time.Second), scenarios.Only(scenarios.Handwritten))
+	r, err := testharness.Run(t, onNATS(t, outbox{variant: dropsOne}), scenarios.RecoversWithin(2*time.Second), scenarios.Only(scenarios.Handwritten))
 	told := strings.Join(append(r.Doubts, r.Limit), "\n") // a pause of this process makes it a doubt
 	if err != nil || !strings.Contains(told, "was committed, but not published") || r.Verdict == checker.Violated {
 		t.Errorf("%v, %s: %q", err, r.Verdict, told)
