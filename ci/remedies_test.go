@@ -57,7 +57,7 @@ func quotesWithRemedy(t *testing.T) (quotes []string) {
 func carriesDoubt(name ast.Expr) bool {
 	return slices.Contains([]string{
 		"Beyond", "Doubt", "Doubts", "ForbidPass", "Inconclusive", "Lacks", "Limit", "Shortfall", "Spoil", "Undecided", "UnmetIf",
-		"doubt", "doubtAboutAgeing", "doubts", "inconclusive", "limit", "unsearchable", "withdraw",
+		"doubt", "doubtAboutAgeing", "doubts", "inconclusive", "limit", "unconfirmed", "unsearchable", "withdraw",
 	}, lastName(name))
 }
 

@@ -1,61 +1,125 @@
 package playscenes
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/callsite"
 )
 
-// First plays the scene in which nothing goes wrong, and returns its outcome if it fails. It also finds code that uses the kit in a
-// wrong way.
-func (s *Series) First(ctx context.Context, undisturbed Scene) (failed *Outcome, err error) {
-	o, err := s.PlayAlone(ctx, undisturbed, NoShortcuts)
+// confirmation makes the reruns that [next] asks for.
+type confirmation struct {
+	series *Series
+	first  *Outcome // has the violation
+	beside []Scene  // ran beside it
+
+	replay    *Outcome // of the latest run alone
+	otherPlan *Outcome // see otherPlanCounts
+}
+
+// confirm runs a failed plan again until the evidence decides, and returns the outcome that counts.
+func (s *Series) confirm(ctx context.Context, first *Outcome, beside []Scene) (*Outcome, error) {
+	defer activity.Of(ctx).Wait("a violation is confirmed or refuted")()
+	c := &confirmation{series: s, first: first, beside: beside}
+	counts, err := c.run(ctx)
+	if err != nil && first.IsProof() { // a search that ends with an error can still pass
+		s.withdraw(first, "The test ended before the kit could look at that again")
+	}
+	return counts, err
+}
+
+func (c *confirmation) run(ctx context.Context) (*Outcome, error) {
+	s := c.series
+	e := s.evidenceOf(c.first)
+	for {
+		step := next(e)
+		s.examined |= step.cause &^ Aged // plans may still age the data while no worker is at work
+		if step.forbidden != NoShortcuts {
+			s.forbid(c.first, step.forbidden)
+		}
+		if step.doubt != "" {
+			s.withdraw(c.first, step.doubt)
+		}
+		if step.ending != 0 {
+			return c.conclude(ctx, step, e.count(alone))
+		}
+
+		var err error
+		step.rerun.result, err = c.play(ctx, step.rerun)
+		if err != nil {
+			return nil, err
+		}
+		e.reruns = append(e.reruns, step.rerun)
+	}
+}
+
+func (c *confirmation) conclude(ctx context.Context, last step, runsAlone int) (*Outcome, error) {
+	switch last.ending {
+	case replayCounts:
+		c.replay.alone = runsAlone
+		return c.series.steadyWitness(ctx, c.replay)
+	case violationStands:
+		return c.first, nil
+	case otherPlanCounts:
+		return c.otherPlan, nil
+	case goOn:
+		return c.replay, nil
+	}
+	c.first.isUnconfirmed = last.ending == staysUnconfirmed
+	return c.first.inconclusive(c.first.seen() + " " + last.limit), nil
+}
+
+func (c *confirmation) play(ctx context.Context, r rerun) (result, error) {
+	s := c.series
+	switch r.kind {
+	case alone:
+		return c.playAlone(ctx)
+	case patiently:
+		return c.playPatiently(ctx)
+	case withWarmWorkers:
+		fails, err := s.failsUnder(ctx, WarmsWorkers, c.first, ReusedWorkers)
+		return failedIf(fails), err
+	case withTwoWorkers:
+		searcher, canTell := s.Player.(Searcher)
+		return failedIf(canTell && searcher.SharesConnections(ctx)), nil
+	case allScenes:
+		return c.playAllScenes(ctx)
+	case sideBySide:
+		return c.playSideBySide(ctx)
+	}
+	return c.playWithShortcuts(ctx, r), nil
+}
+
+func failedIf(fails bool) result {
+	if fails {
+		return failed
+	}
+	return passed
+}
+
+func (c *confirmation) playAlone(ctx context.Context) (_ result, err error) {
+	c.replay, err = c.series.PlayAlone(ctx, c.first.Scene, NoShortcuts)
 	if err != nil {
-		return nil, err
+		return notRun, err
 	}
-	if o.Misuse != nil {
-		return nil, fmt.Errorf("scenarios: %s: %w", s.Name, o.Misuse)
+	c.series.keepWithdrawn(c.replay)
+	if c.replay.Violated() && !c.replay.IsProof() {
+		return timedOut, nil
 	}
-	if o.Violated() {
-		if err := s.checkCalled(ctx, o); err != nil {
-			return nil, err
-		}
-		if failed, err = s.withPatience(ctx, o); err != nil {
-			return nil, err
-		}
-		if failed, err = s.steadyWitness(ctx, failed); err != nil {
-			return nil, err
-		}
-		o = failed
-	}
-	if s.Config.Shard.IsFirst() || failed != nil { // every shard plays it, and it counts once
-		s.Add(o)
-	}
-	return failed, nil
+	return failedIf(c.replay.Violated()), nil
 }
 
-// checkCalled returns an error if the code under test never calls the kit. Its effects may then happen, but the kit cannot count
-// them. Code that takes a new message for a duplicate calls the kit only when a message comes again, so a few more scenes run.
-func (s *Series) checkCalled(ctx context.Context, lost *Outcome) error {
-	if lost.Report.Reasons[0].Wrong != "LOST" || s.Called.Load() {
-		return nil
+func (c *confirmation) playPatiently(ctx context.Context) (_ result, err error) {
+	c.replay, err = c.series.withPatience(ctx, c.replay)
+	if err != nil {
+		return notRun, err
 	}
-	for _, one := range s.Scenes()[0] { // alone, because the player still learns from the first scene
-		if _, err := s.PlayAlone(ctx, one, NoShortcuts); err != nil || s.Called.Load() {
-			return err
-		}
-	}
-	return fmt.Errorf("scenarios: %s: the test never called m.ApplyTx or m.Apply, so the kit cannot see your work; watch your data with Database.Watch, or call one of them in its place. "+
-		"If the call is there, your code never reached it: it took each message for a duplicate, swallowed an error, or returned before the work was done", s.Name)
+	c.series.keepWithdrawn(c.replay)
+	return failedIf(!c.replay.passed()), nil
 }
 
-// withPatience looks again at a message that did not end in time. A lost or doubled effect is no question of time.
+// withPatience looks again at a message that did not end in time. A proved violation is no question of time.
 func (s *Series) withPatience(ctx context.Context, o *Outcome) (*Outcome, error) {
 	if o.IsProof() {
 		return o, nil
@@ -67,125 +131,80 @@ func (s *Series) withPatience(ctx context.Context, o *Outcome) (*Outcome, error)
 	return patient, s.controlCrash(ctx, patient)
 }
 
-// A doubtful scene runs again at least twice, and more often while the budget lasts.
-const leastTries, mostTries = 2, 5
+// playWithShortcuts returns no error, because a shortcut may be the cause of that, too.
+func (c *confirmation) playWithShortcuts(ctx context.Context, r rerun) result {
+	control, err := c.series.PlayAlone(ctx, c.first.Scene, r.allowed)
+	switch {
+	case err != nil:
+		return broken
+	case r.kind == withSuspects:
+		return failedIf(c.first.recursIn(control))
+	}
+	return failedIf(control.Violated())
+}
 
-// playDoubtful plays each doubtful scene alone, until the machine is fast enough for it. It returns the first one that loses or doubles
-// an effect then, or whose doubt remains.
-func (s *Series) playDoubtful(ctx context.Context, outcomes []Outcome) (*Outcome, error) {
-	until := time.Now().Add(s.Config.Budget)
+// recursIn reports whether another run has failed, too. Only the same violation explains a proved one.
+func (o *Outcome) recursIn(again *Outcome) bool {
+	if !o.IsProof() {
+		return again.Violated()
+	}
+	return again.IsProof() && again.Report.Reasons[0].Invariant == o.Report.Reasons[0].Invariant
+}
+
+// playAllScenes ends with the failed plan, which may be no scene.
+func (c *confirmation) playAllScenes(ctx context.Context) (result, error) {
+	batches, err := c.series.chosenScenes()
+	if err != nil {
+		return notRun, err
+	}
+	for _, batch := range append(batches, []Scene{c.first.Scene}) {
+		outcomes, err := c.series.play(ctx, batch)
+		if err != nil {
+			return notRun, err
+		}
+		if ended, err := c.confirmEach(ctx, outcomes); ended == failed || err != nil {
+			return ended, err
+		}
+	}
+	return passed, nil
+}
+
+// playSideBySide is the last run of plans side by side: from here on, they run one at a time.
+func (c *confirmation) playSideBySide(ctx context.Context) (result, error) {
+	s := c.series
+	s.examined |= Parallel
+	s.AtOnce = 1
+	s.report.Observed = append(s.report.Observed, "plans ran one at a time, after one had failed beside others and passed alone")
+	outcomes, err := s.Play(ctx, slices.Concat(c.beside, s.lastDrawn))
+	if err != nil {
+		return notRun, err
+	}
+	return c.confirmEach(ctx, outcomes)
+}
+
+// runsOneAtATime reports whether plans may disturb each other.
+func (s *Series) runsOneAtATime() bool { return s.examined.Has(Parallel) }
+
+// confirmEach returns the result of a rerun of several plans. A violation in it counts like any other.
+func (c *confirmation) confirmEach(ctx context.Context, outcomes []Outcome) (result, error) {
+	ended := passed
 	for i := range outcomes {
-		again := &outcomes[i]
-		for try := 0; again.Doubtful && (try < leastTries || try < mostTries && time.Now().Before(until)); try++ {
-			var err error
-			if again, err = s.PlayAlone(ctx, again.Scene, NoShortcuts); err != nil {
-				return nil, err
-			}
-			if again.IsProof() {
-				again.alone = 1
-				return again, nil
-			}
-			if again.Violated() {
-				if failed, err := s.Confirm(ctx, again); failed != nil || err != nil {
-					return failed, err
-				}
-				break
-			}
-			s.keepWithdrawn(again)
-			s.witness(again)
-		}
-		if again.Doubtful {
-			return again.inconclusive(fmt.Sprintf("When %s, the effect happened twice, but the work took longer than the lease of %v, so the kit cannot tell a takeover from a missing claim. "+
-				"Give the claims a lease of three times the work and tell the kit with scenarios.HandlerLease, or run the test while the machine is less busy", again.Scene.Title, again.Log.Lease)), nil
-		}
-	}
-	return nil, nil
-}
-
-// Confirm returns what remains of a violation once its plan has run again; nil: the test goes on.
-func (s *Series) Confirm(ctx context.Context, o *Outcome) (*Outcome, error) {
-	return s.firstConfirmed(ctx, []Outcome{*o})
-}
-
-// firstConfirmed returns the first violation that also happens when its plan runs alone, and lists the others by their titles.
-func (s *Series) firstConfirmed(ctx context.Context, outcomes []Outcome) (*Outcome, error) {
-	var first, unconfirmed *Outcome
-	for _, o := range leftOutLast(outcomes) {
-		if o.isLeftOut() {
-			if first != nil {
-				continue
-			}
-			played, err := s.PlayAlone(ctx, o.Scene, NoShortcuts)
-			if err != nil {
-				return nil, err
-			}
-			*o = *played
-		}
-		switch {
-		case !o.Violated():
-			s.Add(o)
-			continue
-		case first != nil:
-			if also := strings.ToLower(o.Report.Reasons[0].Wrong) + " when " + o.Scene.Title; !slices.Contains(s.also, also) {
-				s.also = append(s.also, also)
-			}
+		o := &outcomes[i]
+		c.series.keepWithdrawn(o)
+		if !o.Violated() {
 			continue
 		}
-		again, err := s.confirm(ctx, o, scenesOf(outcomes))
-		switch {
-		case err != nil && o.IsProof() && !o.Shortcuts.Has(ReusedWorkers):
-			return o, nil // the time of the test may be over, and the violation counts all the same
-		case err != nil:
-			return nil, err
-		case again.passed():
-			s.Add(again)
-		case again.alone == 0:
-			unconfirmed = cmp.Or(unconfirmed, again)
-		case !again.Violated():
-			return again, nil
-		default:
-			s.Add(again)
-			first = again
+		if !o.IsProof() {
+			ended = timedOut
+		}
+		counts, err := c.series.confirm(ctx, o, nil)
+		if err != nil {
+			return notRun, err
+		}
+		if !counts.passed() {
+			c.otherPlan = counts
+			return failed, nil
 		}
 	}
-	return cmp.Or(first, unconfirmed), nil
-}
-
-func leftOutLast(outcomes []Outcome) (all []*Outcome) {
-	for _, isLeftOut := range []bool{false, true} {
-		for i := range outcomes {
-			if outcomes[i].isLeftOut() == isLeftOut {
-				all = append(all, &outcomes[i])
-			}
-		}
-	}
-	return all
-}
-
-// confirm runs a failed plan alone, and returns the outcome that counts. others ran beside it.
-func (s *Series) confirm(ctx context.Context, o *Outcome, others []Scene) (again *Outcome, err error) {
-	defer activity.Of(ctx).Wait("a violation is confirmed or refuted")()
-	defer func() {
-		if err != nil && o.IsProof() { // a search that ends with an error can still pass
-			s.withdraw(o, "The test ended before the kit could look at that again")
-		}
-	}()
-	for n := 1; n == 1 || n <= replays && o.IsProof(); n++ {
-		if again, err = s.PlayAlone(ctx, o.Scene, NoShortcuts); err != nil {
-			return nil, err
-		}
-		s.keepWithdrawn(again)
-		if !again.Violated() {
-			continue
-		}
-		if again, err = s.withPatience(ctx, again); err != nil {
-			return again, err
-		}
-		s.keepWithdrawn(again)
-		if !again.passed() || !o.IsProof() { // more patience explains no proved violation
-			again.alone = n
-			return s.steadyWitness(ctx, again)
-		}
-	}
-	return s.seenOnce(ctx, o, again, others)
+	return ended, nil
 }

@@ -11,7 +11,8 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// This file has all control runs. Each repeats a failed plan with one thing changed, before the kit blames that thing.
+// A control run repeats a failed plan with one thing changed, before the kit blames that thing. This file has those for a violation
+// that does happen again. [next] asks for the others.
 
 // Control is a change that only the player can make.
 type Control int
@@ -128,96 +129,4 @@ func (s *Series) controlStall(ctx context.Context, stalled *Outcome, first check
 	}
 	s.beginAgain()
 	return s.playAll(ctx, func(o *Outcome) { found(s.Failure(o)) })
-}
-
-// needsWarmWorkers reports whether kept job workers have shown a violation only because they were no longer new. Workers in production
-// are like that, so the shortcut is not to blame.
-func (s *Series) needsWarmWorkers(ctx context.Context, o *Outcome) (bool, error) {
-	for n := 0; n < controlRuns && o.Shortcuts.Has(KeptJobWorkers); n++ {
-		if fails, err := s.failsUnder(ctx, WarmsWorkers, o, ReusedWorkers); fails || err != nil {
-			return fails, err
-		}
-	}
-	return false, nil
-}
-
-// controlRuns tell a cause from a rare bug, which may hit one of them by chance.
-const controlRuns = 2
-
-// findCause returns the fewest shortcuts with which a plan keeps failing. The plan has passed without any.
-func (s *Series) findCause(ctx context.Context, o *Outcome) Shortcuts {
-	needed := o.Shortcuts & s.Optional & controllable
-	if o.Log.Has(model.JobOverdue) { // each wait for a job ages the data, so that explains nothing
-		needed &^= Aged
-	}
-	if needed&^ReusedWorkers == NoShortcuts {
-		return NoShortcuts
-	}
-	if known := needed & s.causes; known != NoShortcuts && !o.IsProof() { // each control run would wait again
-		return known
-	}
-	for range controlRuns {
-		again, err := s.PlayAlone(ctx, o.Scene, needed)
-		if err != nil || !o.recursIn(again) {
-			return NoShortcuts
-		}
-	}
-	for one := ReusedWorkers; one.Has(controllable); one <<= 1 {
-		if !needed.Has(one) || needed == one {
-			continue
-		}
-		without, err := s.PlayAlone(ctx, o.Scene, needed&^one)
-		if err != nil {
-			return NoShortcuts
-		}
-		if without.Violated() {
-			needed &^= one
-		}
-	}
-	needed &^= ReusedWorkers
-	s.causes |= needed &^ Aged // plans may still age, if no worker is at work
-	return needed
-}
-
-// recursIn reports whether another run has failed, too. Only the same violation explains a proved one.
-func (o *Outcome) recursIn(again *Outcome) bool {
-	if !o.IsProof() {
-		return again.Violated()
-	}
-	return again.IsProof() && again.Report.Reasons[0].Invariant == o.Report.Reasons[0].Invariant
-}
-
-const onlyBesideOthers = "That happened beside other plans, and not again. " +
-	"Do all messages share a lock, or does the code depend on chance?"
-
-// controlParallel finds out whether plans make each other wait, as they do if the code has one lock for all messages. They must fail
-// side by side once more, and pass alone. Such code is right and fails so only now and then, so otherwise the pass is partial. From
-// here on, plans run one at a time. It returns a violation of that run which counts.
-func (s *Series) controlParallel(ctx context.Context, o *Outcome, all []Scene) (failed *Outcome, err error) {
-	if o.IsProof() { // plans that wait for each other explain no lost or doubled effect
-		s.withdraw(o, onlyBesideOthers)
-	}
-	if s.oneByOne { // the first such violation has decided
-		return nil, nil
-	}
-	s.oneByOne, s.AtOnce = true, 1
-	s.report.Observed = append(s.report.Observed, "plans ran one at a time, after one had failed beside others and passed alone")
-	outcomes, err := s.Play(ctx, all)
-	if err != nil {
-		return nil, err
-	}
-	shown := false
-	for i := range outcomes {
-		s.keepWithdrawn(&outcomes[i])
-		if beside := &outcomes[i]; beside.Violated() {
-			shown = shown || !beside.IsProof()
-			if alone, err := s.confirm(ctx, beside, nil); err != nil || !alone.passed() {
-				return alone, err
-			}
-		}
-	}
-	if !shown {
-		s.withdraw(o, onlyBesideOthers)
-	}
-	return nil, nil
 }

@@ -47,13 +47,13 @@ func (o *Outcome) needsNumbers() bool {
 // play is [Series.Play], unless plans have to run one at a time.
 func (s *Series) play(ctx context.Context, all []Scene) (outcomes []Outcome, err error) {
 	size := max(len(all), 1)
-	if s.oneByOne {
+	if s.runsOneAtATime() {
 		size = 1
 	}
 	for group := range slices.Chunk(all, size) {
 		played, err := s.Play(ctx, group)
 		for i := range played {
-			played[i].Shortcuts &^= Parallel.If(s.oneByOne)
+			played[i].Shortcuts &^= Parallel.If(s.runsOneAtATime())
 		}
 		if outcomes = append(outcomes, played...); err != nil {
 			return outcomes, err

@@ -55,7 +55,7 @@ type Spreader interface {
 
 func (s *Series) openLanes(ctx context.Context) (int, error) {
 	player, spreads := s.Player.(Spreader)
-	if !spreads || s.oneByOne {
+	if !spreads || s.runsOneAtATime() {
 		return 1, nil
 	}
 	lanes, err := player.SpreadRandom(ctx)
@@ -107,7 +107,7 @@ func (s *Series) plansLacking() int {
 func (s *Series) playUntilViolation(ctx context.Context, d *drawing) (*Outcome, error) {
 	ended, running := make(chan played), 0
 	atOnce := max(s.AtOnce, d.lanes)
-	if s.oneByOne || s.forbidden.Has(ParallelNamespaces) {
+	if s.runsOneAtATime() || s.forbidden.Has(ParallelNamespaces) {
 		atOnce = s.AtOnce
 	}
 	start := func() {

@@ -60,7 +60,7 @@ func (s *Series) playSchedules(ctx context.Context) (failed *Outcome, err error)
 			all.Least = config.Uncapped
 		}
 	}
-	if s.oneByOne {
+	if s.runsOneAtATime() {
 		all.AtOnce = 1
 	}
 	all.Excluded = activity.Of(ctx).StartTime

@@ -97,8 +97,7 @@ type Series struct {
 	searched    time.Duration
 	noRandom    bool              // see playRandom
 	forbidden   Shortcuts         // after a plan had failed with them
-	causes      Shortcuts         // that control runs have shown
-	oneByOne    bool              // plans may disturb each other
+	examined    Shortcuts         // see [violation]
 	doubtful    int               // random plans, see [Outcome.Doubtful]
 	demanded    []string          // the titles of the scenes that options ask for
 	excused     []string          // the titles of the scenes with an excused violation

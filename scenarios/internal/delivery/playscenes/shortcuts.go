@@ -1,6 +1,7 @@
 package playscenes
 
 import (
+	"iter"
 	"strings"
 )
 
@@ -30,6 +31,8 @@ const (
 	OfSearch = SparedProcess | KeptJobWorkers | AnyOffset | RestoredRows | ParallelNamespaces
 
 	controllable = AgedUnderWorker - 1
+	// slowWorkersDown delay a worker now and then: a reused process has broken connections, and lanes share the processors.
+	slowWorkersDown = SparedProcess | ParallelNamespaces
 )
 
 // Has reports whether the set has one of some.
@@ -41,6 +44,17 @@ func (s Shortcuts) If(holds bool) Shortcuts {
 		return s
 	}
 	return NoShortcuts
+}
+
+// each yields the shortcuts of the set one by one.
+func (s Shortcuts) each() iter.Seq[Shortcuts] {
+	return func(yield func(Shortcuts) bool) {
+		for shortcut := ReusedWorkers; shortcut <= SkippedTimers; shortcut <<= 1 {
+			if s.Has(shortcut) && !yield(shortcut) {
+				return
+			}
+		}
+	}
 }
 
 func (s Shortcuts) String() string {

@@ -23,6 +23,12 @@ func (p *sensitive) PlayAlone(_ context.Context, one Scene, allowed Shortcuts) (
 	return new(passOf(one)), nil
 }
 
+func (*sensitive) Scenes() [][]Scene { return nil }
+
+func (*sensitive) Play(_ context.Context, scenes []Scene) ([]Outcome, error) {
+	return []Outcome{passOf(scenes[0])}, nil
+}
+
 func (p *sensitive) Forbid(some Shortcuts) { p.forbidden |= some }
 
 func TestControlRunsNameTheShortcut(t *testing.T) {

@@ -81,9 +81,6 @@ func (s *Series) replay(ctx context.Context) (checker.Report, error) {
 	return r, nil
 }
 
-// replays is how often a failing plan runs again.
-const replays = 3
-
 // timesFailed says how often a failing plan fails alone, as the printed command runs it. A plan that waits for a stuck message does
 // not run once more.
 func (s *Series) timesFailed(ctx context.Context, o *Outcome) (string, error) {

@@ -49,29 +49,31 @@ func TestWithdrawnLossKeepsItsSteps(t *testing.T) {
 	}
 }
 
-// rerun gives each plan one result. With more patience the plan passes.
-type rerun struct {
+// sameAgain gives each plan one result. With more patience the plan passes.
+type sameAgain struct {
 	Player
 	result *Outcome
 	err    error
 }
 
-func (r rerun) PlayAlone(context.Context, Scene, Shortcuts) (*Outcome, error) { return r.result, r.err }
+func (r sameAgain) PlayAlone(context.Context, Scene, Shortcuts) (*Outcome, error) {
+	return r.result, r.err
+}
 
-func (rerun) PlayPatiently(_ context.Context, o *Outcome) (*Outcome, error) {
+func (sameAgain) PlayPatiently(_ context.Context, o *Outcome) (*Outcome, error) {
 	return new(passOf(o.Scene)), nil
 }
 
 func TestProvedViolationOfScheduleNeverVanishes(t *testing.T) {
 	for name, c := range map[string]struct {
-		again  rerun
+		again  sameAgain
 		beside bool
 	}{
-		"the time ends":                {again: rerun{err: context.DeadlineExceeded}},
-		"the rerun is only slow":       {again: rerun{result: new(violating(model.EveryMessageEnds))}},
-		"plans already run one by one": {again: rerun{result: new(passOf(Scene{}))}, beside: true},
+		"the time ends":                {again: sameAgain{err: context.DeadlineExceeded}},
+		"the rerun is only slow":       {again: sameAgain{result: new(violating(model.EveryMessageEnds))}},
+		"plans already run one by one": {again: sameAgain{result: new(passOf(Scene{}))}, beside: true},
 	} {
-		s := &Series{Player: c.again, Config: &config.Config{}, oneByOne: true}
+		s := &Series{Player: c.again, Config: &config.Config{}, examined: Parallel}
 		s.Begin()
 		o := loss("", model.RenewsClaims)
 		o.Shortcuts = Parallel.If(c.beside)

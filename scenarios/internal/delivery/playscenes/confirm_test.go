@@ -11,6 +11,7 @@ import (
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // fickle passes alone. Side by side, its first scene fails in the first rounds.
@@ -85,20 +86,70 @@ func TestViolationThatDoesNotRecurNeverVanishes(t *testing.T) {
 		} else if slices.ContainsFunc(s.pass().Doubts, func(doubt string) bool { return strings.HasPrefix(doubt, "It went wrong.") }) {
 			got = partial
 		}
-		if err != nil || got != c.want || s.oneByOne != c.beside {
-			t.Errorf("%s: %s, %v, one by one: %v; want %s", name, got, err, s.oneByOne, c.want)
+		if err != nil || got != c.want || s.runsOneAtATime() != c.beside {
+			t.Errorf("%s: %s, %v, one by one: %v; want %s", name, got, err, s.runsOneAtATime(), c.want)
 		}
 	}
 }
 
-func TestNamespacesExplainNoUnharmedJob(t *testing.T) {
-	for fault, wantDoubts := range map[model.DeliveryStep]int{model.LateRequest: 1, model.WorkerCrashed: 0} {
+func TestJobThatStaysUndoneOnceLeavesADoubt(t *testing.T) {
+	for _, fault := range []model.DeliveryStep{model.LateRequest, model.WorkerCrashed} {
 		overdue := violating(model.NoLostEffect, fault, model.JobOverdue)
 		overdue.Shortcuts = ParallelNamespaces
 		s := &Series{Player: keeping{}, Config: &config.Config{}, Optional: ^NoShortcuts}
 		s.Begin()
-		if failed, err := s.Confirm(t.Context(), &overdue); failed != nil || err != nil || len(s.pass().Doubts) != wantDoubts {
+		if failed, err := s.Confirm(t.Context(), &overdue); failed != nil || err != nil || len(s.pass().Doubts) != 1 {
 			t.Errorf("%s: %+v, %v, doubts %q", fault, failed, err, s.pass().Doubts)
+		}
+	}
+}
+
+// slowedDown passes each plan, apart from the scene with a bug.
+type slowedDown struct {
+	Player
+	bugIn     string
+	forbidden Shortcuts
+	played    []string // the titles of the scenes, once the shortcut was forbidden
+}
+
+func (*slowedDown) Scenes() [][]Scene {
+	p := planOf(plan.Handler, 1, "w1 deliver k1")
+	return [][]Scene{{{Title: "first", Plan: p}}, {{Title: "second", Plan: p}}}
+}
+
+func (p *slowedDown) Forbid(some Shortcuts) { p.forbidden |= some }
+
+func (p *slowedDown) Play(ctx context.Context, scenes []Scene) ([]Outcome, error) {
+	if p.forbidden.Has(ParallelNamespaces) {
+		p.played = append(p.played, scenes[0].Title)
+	}
+	o, err := p.PlayAlone(ctx, scenes[0], NoShortcuts)
+	return []Outcome{*o}, err
+}
+
+func (p *slowedDown) PlayAlone(_ context.Context, scene Scene, _ Shortcuts) (*Outcome, error) {
+	o := passOf(scene)
+	if scene.Title == p.bugIn {
+		o = violating(model.AtMostOneEffect)
+		o.Scene = scene
+	}
+	return &o, nil
+}
+
+func TestTimeoutInALaneNeedsAllScenesAgain(t *testing.T) {
+	for bugIn, wantPlayed := range map[string][]string{"none": {"first", "second", "slow"}, "second": {"first", "second"}} {
+		player := &slowedDown{bugIn: bugIn}
+		s := &Series{Player: player, Config: &config.Config{}, Optional: ^NoShortcuts}
+		s.Begin()
+		stuck := violating(model.EveryMessageEnds)
+		stuck.Scene.Title = "slow"
+		stuck.Shortcuts = ParallelNamespaces
+		failure, err := s.Confirm(t.Context(), &stuck)
+		if err != nil || (failure != nil) != (bugIn != "none") {
+			t.Errorf("a bug in %s: %+v, %v", bugIn, failure, err)
+		}
+		if doubts := s.pass().Doubts; !slices.Equal(player.played, wantPlayed) || len(doubts) > 0 {
+			t.Errorf("a bug in %s: played %q, with the doubts %q", bugIn, player.played, doubts)
 		}
 	}
 }

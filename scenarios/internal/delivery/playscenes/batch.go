@@ -1,0 +1,76 @@
+package playscenes
+
+import (
+	"cmp"
+	"context"
+	"strings"
+)
+
+// Confirm returns what remains of a violation once its plan has run again. It returns nil if the test goes on.
+func (s *Series) Confirm(ctx context.Context, o *Outcome) (*Outcome, error) {
+	return s.firstConfirmed(ctx, []Outcome{*o})
+}
+
+// firstConfirmed counts the outcomes of plans that ran side by side. It returns the first violation that also happens alone,
+// and lists the later ones by their titles. If no violation happens again, it returns the first one that still counts.
+func (s *Series) firstConfirmed(ctx context.Context, outcomes []Outcome) (*Outcome, error) {
+	var confirmed, seenOnce *Outcome
+	for _, o := range leftOutLast(outcomes) {
+		if o.isLeftOut() && confirmed != nil {
+			continue
+		}
+		if o.isLeftOut() {
+			played, err := s.PlayAlone(ctx, o.Scene, NoShortcuts)
+			if err != nil {
+				return nil, err
+			}
+			*o = *played
+		}
+		if !o.Violated() {
+			s.Add(o)
+			continue
+		}
+		if confirmed != nil {
+			s.also = AppendNew(s.also, strings.ToLower(o.Report.Reasons[0].Wrong)+" when "+o.Scene.Title)
+			continue
+		}
+
+		counts, err := s.confirm(ctx, o, scenesOf(outcomes))
+		switch {
+		case err != nil && o.IsProof() && !o.Shortcuts.Has(ReusedWorkers):
+			return o, nil // the time of the test may be over, and the violation counts all the same
+		case err != nil:
+			return nil, err
+		case counts.passed():
+			s.Add(counts)
+		case counts.alone == 0:
+			seenOnce = cmp.Or(seenOnce, counts)
+		case !counts.Violated():
+			return counts, nil
+		default:
+			s.Add(counts)
+			confirmed = counts
+		}
+	}
+	return cmp.Or(confirmed, seenOnce), nil
+}
+
+// leftOutLast orders the outcomes. A plan that was left out has to run only if no violation of the others is confirmed.
+func leftOutLast(outcomes []Outcome) []*Outcome {
+	var played, leftOut []*Outcome
+	for i := range outcomes {
+		if o := &outcomes[i]; o.isLeftOut() {
+			leftOut = append(leftOut, o)
+		} else {
+			played = append(played, o)
+		}
+	}
+	return append(played, leftOut...)
+}
+
+func scenesOf(outcomes []Outcome) (scenes []Scene) {
+	for i := range outcomes {
+		scenes = append(scenes, outcomes[i].Scene)
+	}
+	return scenes
+}
