@@ -19,8 +19,8 @@ import (
 
 // This file finds out whether ageing the data does what waiting does, and measures the lease and the dedup window with it.
 
-// timing is what the kit knows about the handler's times.
-type timing struct {
+// calibration is what the kit has measured of the handler's times. No failure changes it: a failure only forbids a shortcut.
+type calibration struct {
 	lease      time.Duration // a claim has ended by then
 	sureLease  time.Duration // a claim lasts at least so long
 	window     time.Duration // after it a message may have its effect again; 0: never
@@ -29,14 +29,13 @@ type timing struct {
 	claim      claimPlace    // where a worker has its claim
 	polls      bool          // the handler waits for the end of a claim instead of returning an error
 
-	persists       []string      // places at which a stalled worker was seen not to time out
-	whyNotAged     string        // empty: ageing is trusted
-	agesLive       bool          // also under a worker that is at work
-	hasTimeToken   bool          // see [suite.findTimeToken]
-	leaseIsInKeys  bool          // so it can end while a transaction is open
-	leaksHeartbeat bool          // so ageing would end a claim that waiting does not
-	worksLater     bool          // a new message has its usual effect on very old data
-	longestPause   time.Duration // in real time
+	whyNotAgeable        string        // empty: ageing is trusted
+	isAgeableUnderWorker bool          // also under a worker that is at work
+	hasTimeToken         bool          // see [suite.findTimeToken]
+	leaseIsInKeys        bool          // so it can end while a transaction is open
+	leaksHeartbeat       bool          // so ageing would end a claim that waiting does not
+	worksLater           bool          // a new message has its usual effect on very old data
+	affordablePause      time.Duration // in real time
 }
 
 // claimPlace is a stop of a message, as the words of a step.
@@ -57,19 +56,17 @@ func (s *suite) observeNoLease() {
 	}
 }
 
-func (t *timing) ages() bool { return t.whyNotAged == "" }
-
 // outage is longer than drivers retry by default. It ends earlier if the handler returns.
-func (t *timing) outage() time.Duration { return max(min(t.lease*3/2, shortWait), time.Second) }
+func (t *calibration) outage() time.Duration { return max(min(t.lease*3/2, shortWait), time.Second) }
 
 // calibrate returns a sentence if the test cannot go on, because it would have to wait for a long lease.
 func (s *suite) calibrate(ctx context.Context) (limit string, err error) {
 	if err := s.surveyTimes(ctx); err != nil {
 		return "", err
 	}
-	s.whyNotAged = ""
+	s.whyNotAgeable = ""
 	if err := s.First.Data.Age(ctx, time.Millisecond); err != nil {
-		s.whyNotAged = err.Error()
+		s.whyNotAgeable = err.Error()
 	}
 	if err := s.learnClaim(ctx); err != nil {
 		return "", err
@@ -99,11 +96,11 @@ func (s *suite) calibrate(ctx context.Context) (limit string, err error) {
 	affordable := s.lease <= longestWait || 4*s.lease <= max(s.Config.Budget, s.Config.Duration)
 	switch {
 	case couldAge && !s.ages() && !affordable:
-		return fmt.Sprintf("the kit would have to wait for leases of %s, because %s; use scenarios.Lease in the test, or allow the wait with a Budget of %s", observe.Short(s.lease), s.whyNotAged, observe.Short(4*s.lease)), nil
+		return fmt.Sprintf("the kit would have to wait for leases of %s, because %s; use scenarios.Lease in the test, or allow the wait with a Budget of %s", observe.Short(s.lease), s.whyNotAged(), observe.Short(4*s.lease)), nil
 	case s.ages() && !s.leaksHeartbeat && (!s.Config.RenewsClaims && !s.Config.Complete || !affordable):
-		s.longestPause = shortWait
+		s.affordablePause = shortWait
 	default:
-		s.longestPause = max(s.longestPause, 2*s.lease)
+		s.affordablePause = max(s.affordablePause, 2*s.lease)
 	}
 	return "", nil
 }
@@ -113,7 +110,7 @@ func (s *suite) surveyTimes(ctx context.Context) error {
 		return nil
 	}
 	p := planOf(s.story(""))
-	err := s.execute(ctx, plan.With(p, nil), quickly(), func(ctx context.Context, x *execution) error {
+	err := s.execute(ctx, plan.With(p, nil), s.quickly(), func(ctx context.Context, x *execution) error {
 		deliver := func() error {
 			for _, step := range p.Steps {
 				if err := x.extend(ctx, step); err != nil {
@@ -141,9 +138,9 @@ func (s *suite) learnDrift(ctx context.Context) error {
 	return s.LearnDrift(ctx, s.deliverCleanly, s.prepared...)
 }
 
-func (s *suite) claimProbe(ctx context.Context, m mode) rig.ClaimProbe {
+func (s *suite) claimProbe(ctx context.Context, p purpose) rig.ClaimProbe {
+	m := s.quickly().forPurpose(p)
 	return func(after time.Duration) (ends bool, l *model.DeliveryLog, err error) {
-		m.probes = true
 		err = s.execute(ctx, s.withClaim(plan.Crash, fmt.Sprintf("; clock by=%v; w2 deliver k#", after)), m, func(_ context.Context, x *execution) error {
 			second := x.last()
 			work := slices.DeleteFunc(second.Trace(), func(stop *instance.Stop) bool { return stop.IsIncidental })
@@ -166,7 +163,7 @@ func (s *suite) learnClaim(ctx context.Context) error {
 
 // findClaim finds out whether a crashed worker leaves a claim.
 func (s messageWorkload) findClaim(ctx context.Context) (err error) {
-	s.Claimless, err = s.claimProbe(ctx, quickly()).Ends(0)
+	s.Claimless, err = s.claimProbe(ctx, probing).Ends(0)
 	if why, is := errors.AsType[rig.Unmeasured](err); is {
 		s.NotChecked("the length of the lease, because " + string(why))
 		return nil
@@ -185,9 +182,9 @@ func (s *suite) measureLease(ctx context.Context) error {
 	if s.lease <= config.HandlerLease {
 		short = s.lease * 6 / 5
 	}
-	found, err := s.MeasureLease(s.claimProbe(ctx, quickly()), short)
+	found, err := s.MeasureLease(s.claimProbe(ctx, probing), short)
 	if why, is := errors.AsType[rig.Unmeasured](err); is {
-		s.whyNotAged = string(why)
+		s.whyNotAgeable = string(why)
 		return nil
 	}
 	if !s.Config.LeaseIsKnown && found.Most > 0 && found.Most <= observe.LongestLease {
@@ -203,9 +200,7 @@ func (s *suite) findLeaseInKeys(ctx context.Context) error {
 	if s.Claimless || s.lease <= shortWait || len(s.MoreUpstreams) == 0 || !s.IgnoresTimesInTables() {
 		return nil
 	}
-	m := quickly()
-	m.agesOnlyKeys = true
-	ends, err := s.claimProbe(ctx, m).Ends(s.lease * 6 / 5)
+	ends, err := s.claimProbe(ctx, probingKeys).Ends(s.lease * 6 / 5)
 	if s.leaseIsInKeys = ends && err == nil; errors.As(err, new(rig.Unmeasured)) {
 		return nil
 	}
@@ -215,7 +210,7 @@ func (s *suite) findLeaseInKeys(ctx context.Context) error {
 // tryLater finds out whether a second message may come after a long time. Its seed may have expired by then, for example.
 func (s messageWorkload) tryLater(ctx context.Context) error {
 	p := planOf(fmt.Sprintf("w1 deliver k1; clock by=%v; w2 deliver k2", max(s.Config.RedeliveryWindow, observe.LongestWindow*21/20)))
-	return s.execute(ctx, p, quickly(), func(ctx context.Context, x *execution) error {
+	return s.execute(ctx, p, s.quickly(), func(ctx context.Context, x *execution) error {
 		right, err := x.compare(ctx)
 		if right && err == nil {
 			right, err = x.suite.workload.hasEffects(ctx, x)
@@ -232,10 +227,9 @@ func (s *suite) windowProbe(ctx context.Context, m mode) rig.WindowProbe {
 }
 
 func (s messageWorkload) measureWindow(ctx context.Context) (observe.Span, error) {
-	return s.MeasureWindow(s.windowProbe(ctx, quickly()), func(gap time.Duration) rig.WindowProbe {
+	return s.MeasureWindow(s.windowProbe(ctx, s.quickly()), func(gap time.Duration) rig.WindowProbe {
 		return func(after time.Duration) (*playscenes.Outcome, error) {
-			m, one := quickly(), named("", fmt.Sprintf("w1 deliver k1; clock by=%v; w1 deliver k2; clock by=%v; w1 deliver k2", gap, after))
-			m.checksNoMore = true
+			m, one := s.quickly().forPurpose(measuringWindow), named("", fmt.Sprintf("w1 deliver k1; clock by=%v; w1 deliver k2; clock by=%v; w1 deliver k2", gap, after))
 			return s.play(ctx, one.Showing(playscenes.Of(2, model.Acknowledged), playscenes.Of(2, model.Delivered).Later(after)), m)
 		}
 	})
@@ -249,7 +243,7 @@ func (s *suite) learnWindow(ctx context.Context) error {
 	if err == nil && found.Most == time.Second {
 		var really bool
 		if really, err = s.windowProbe(ctx, faithfully()).Forgets(found.Most * 21 / 20); err == nil && !really {
-			s.whyNotAged = "the handler forgets a message after an aged second, but not after a real one"
+			s.whyNotAgeable = "the handler forgets a message after an aged second, but not after a real one"
 			return nil
 		}
 	}

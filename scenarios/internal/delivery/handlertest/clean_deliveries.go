@@ -40,9 +40,11 @@ func (x *execution) timeline() observe.Timeline {
 
 // deliverCleanly is a [rig.Clean].
 func (s *suite) deliverCleanly(ctx context.Context, n int, order []int, pause time.Duration) (result observe.Result, err error) {
-	m := quickly()
-	if m.fresh = len(s.prepared) == 0 && n == 1 && pause == 0 && len(order) > 0; m.fresh { // a column with the worker's name has to differ while the mask is learned
-		m.waitsUpTo = shortWait
+	m := s.quickly()
+	learnsMask := len(s.prepared) == 0 && n == 1
+	if learnsMask && pause == 0 && len(order) > 0 {
+		m = m.onNewWorkers() // a column with the worker's name has to differ
+		m.realTimeUpTo = shortWait
 	}
 	err = s.execute(ctx, planOfClean(n), m, func(ctx context.Context, x *execution) error {
 		result, err = x.deliverCleanly(ctx, order, pause)

@@ -37,7 +37,7 @@ func (x *execution) moveClock(ctx context.Context, by time.Duration) error {
 // canAge is false while a transaction is open, because its row locks would block the kit, unless the tables do not matter.
 func (x *execution) canAge() bool {
 	s := x.suite
-	return x.alone && s.ages() && (s.agesLive || !x.isAtWork()) && (!x.holdsLocks() || s.leaseIsInKeys && s.IgnoresTimesInTables())
+	return x.isAlone() && s.ages() && (s.agesUnderWorker() || !x.isAtWork()) && (!x.holdsLocks() || s.leaseIsInKeys && s.IgnoresTimesInTables())
 }
 
 func (x *execution) isAtWork() bool {
@@ -66,11 +66,11 @@ func (x *execution) pass(ctx context.Context, d time.Duration) error {
 	s, left := x.suite, x.runTimers(ctx, d)
 	thaw := x.freeze(ctx)
 	defer thaw()
-	if d > max(x.waitsUpTo, shortWait) && x.alone && s.ages() && len(x.stalledJobs()) == 0 {
+	if d > max(x.realTimeUpTo, shortWait) && x.isAlone() && s.ages() && len(x.stalledJobs()) == 0 {
 		x.awaitRollbacks(ctx)
 	}
 	x.outlasted = x.outlasted || len(x.stalledJobs()) > 0 && d > shortWait
-	pause := rig.Pause{Length: left, Age: x.ageingFor(d), IsTooLong: d > max(x.waitsUpTo, s.longestPause), Release: thaw}
+	pause := rig.Pause{Length: left, Age: x.ageingFor(d), IsTooLong: d > max(x.realTimeUpTo, s.longestPause()), Release: thaw}
 	if err := x.Pass(ctx, pause); err != nil {
 		x.noteLeftOut(err)
 		return ctx.Err()
@@ -90,7 +90,7 @@ func (x *execution) ageingFor(d time.Duration) func(context.Context, time.Durati
 	if d > shortWait && s.ages() && len(x.stalledJobs()) > 0 && x.holdsLocks() {
 		return x.ageUnderJob
 	}
-	if d <= x.waitsUpTo || !x.canAge() || d <= s.longestPause && x.mayStillRenew() {
+	if d <= x.realTimeUpTo || !x.canAge() || d <= s.longestPause() && x.mayStillRenew() {
 		return nil
 	}
 	return func(ctx context.Context, by time.Duration) error {
@@ -100,7 +100,7 @@ func (x *execution) ageingFor(d time.Duration) func(context.Context, time.Durati
 		if d > s.sureLease {
 			x.awaitNextSecond(ctx)
 		}
-		if x.agesOnlyKeys || x.holdsLocks() && s.leaseIsInKeys {
+		if x.purpose == probingKeys || x.holdsLocks() && s.leaseIsInKeys {
 			return x.Lane.Data.AgeKeys(ctx, by)
 		}
 		return x.Lane.Data.Age(ctx, by)
@@ -113,11 +113,12 @@ func (x *execution) noteLeftOut(why error) {
 	switch {
 	case errors.Is(why, errLockedByJob):
 	case errors.Is(why, rig.ErrTooLong):
-		x.cutShort = fmt.Sprintf("a pause of more than %v while the data cannot be aged, as in a transaction or under a renewed claim; use scenarios.Lease in the test", s.longestPause)
+		x.cutShort = fmt.Sprintf("a pause of more than %v while the data cannot be aged, as in a transaction or under a renewed claim; use scenarios.Lease in the test", s.longestPause())
 		s.NotChecked(x.cutShort)
 	default:
-		s.whyNotAged = fmt.Sprintf("ageing failed (%v)", why)
-		x.cutShort = "a pause, because " + s.whyNotAged
+		failure := fmt.Sprintf("ageing failed (%v)", why)
+		s.ageingFailure.Store(&failure)
+		x.cutShort = "a pause, because " + failure
 	}
 }
 

@@ -40,7 +40,7 @@ func (s *suite) Describe(r *checker.Report) {
 
 func (s messageWorkload) describe() {
 	if !s.ages() && s.Upstream != "" {
-		s.Observe("leases ended in real time, because " + s.whyNotAged)
+		s.Observe("leases ended in real time, because " + s.whyNotAged())
 	}
 	if n := s.guessed.Load(); n > 0 {
 		s.Observe(fmt.Sprintf("plans in which a timer decided that a worker waits, because no server reported a lock: %d", n))
@@ -56,7 +56,7 @@ func (s messageWorkload) describe() {
 	s.NotCheckedIf(s.sharesLock && c.OneInstance && !c.RecoversPanics, "a panic, because a lock in a variable of the package would outlive it")
 	s.NotCheckedIf(cameTo(plan.ReplyLost) == rig.Hidden, "an error for a lost reply, because the driver sent each request again")
 	s.NotCheckedIf(cameTo(plan.EffectRequestLost) == rig.Planned, "what happens when "+instance.Tell(plan.EffectRequestLost)+", because no delivery came to it")
-	s.NotCheckedIf(c.RedeliveryWindow > s.longestPause && !s.ages(), "the RedeliveryWindow, because the data cannot be aged")
+	s.NotCheckedIf(c.RedeliveryWindow > s.longestPause() && !s.ages(), "the RedeliveryWindow, because the data cannot be aged")
 	s.UnmetIf(c.RedeliveryWindow > shortWait && s.ages() && s.Unmoved() != "", "the RedeliveryWindow, because "+s.Unmoved())
 	s.UnmetIf(s.Drift() != "", "old data, because "+s.Drift())
 	_ = s.AskOracle(s.deliverCleanly, func(o *observe.Oracle) error {
@@ -75,7 +75,7 @@ func (s *suite) gapsOfSearch() (gaps []string) {
 	if s.sendsTogether.Load() {
 		gaps = append(gaps, "other orders of the requests that one delivery sends side by side; the search sorts them by their text")
 	}
-	if s.ages() && !s.agesLive || !s.ages() && !s.Claimless && s.Upstream != "" {
+	if s.ages() && !s.agesUnderWorker() || !s.ages() && !s.Claimless && s.Upstream != "" {
 		gaps = append(gaps, "a lease that ends inside an enumerated schedule; scenes and drawn plans let it end in real time")
 	}
 	return gaps

@@ -27,14 +27,14 @@ const (
 // rest waits until all deliveries have returned or stand still. It gives up on those that do neither.
 func (x *execution) rest(ctx context.Context) error {
 	s := x.suite
-	if x.probes {
+	if x.isProbe() {
 		x.Group.Settle(ctx, 2*x.Group.Patience)
 		return ctx.Err()
 	}
 	if err := x.endClaimsForPollers(ctx); err != nil {
 		return err
 	}
-	for x.Group.Settle(ctx, hangsAfter+max(redeliveries*min(s.lease, s.longestPause), x.patience)) {
+	for x.Group.Settle(ctx, hangsAfter+max(redeliveries*min(s.lease, s.longestPause()), x.patience)) {
 		if !x.gather(ctx) && !x.outwait(ctx, x.mayBeAsleep()) {
 			return ctx.Err()
 		}
@@ -48,7 +48,7 @@ func (x *execution) rest(ctx context.Context) error {
 // endClaimsForPollers ages the data while deliveries only wait for a claim. A slow one may begin to poll late.
 func (x *execution) endClaimsForPollers(ctx context.Context) error {
 	s, began := x.suite, time.Now()
-	for aged := 0; aged < redeliveries && s.polls && s.lease > x.waitsUpTo && x.alone && s.ages(); {
+	for aged := 0; aged < redeliveries && s.polls && s.lease > x.realTimeUpTo && x.isAlone() && s.ages(); {
 		switch {
 		case x.Group.Settle(ctx, x.Group.Patience/10):
 			return nil
@@ -119,7 +119,7 @@ func (x *execution) settle(ctx context.Context) error {
 			}
 		}
 	}
-	if right, err := x.compare(ctx); err != nil || !right || isUndisturbed(x.Plan) || x.checksNoMore {
+	if right, err := x.compare(ctx); err != nil || !right || isUndisturbed(x.Plan) || x.purpose == measuringWindow {
 		return err
 	}
 	again := x.suite.listed(len(x.numbers))

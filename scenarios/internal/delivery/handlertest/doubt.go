@@ -29,11 +29,11 @@ func (s *suite) PlayPatiently(ctx context.Context, stuck *playscenes.Outcome) (*
 	patient := stuck
 	if byAgeing || leaseMayBeLonger || refusesSlowly(stuck.Log) {
 		m := faithfully()
-		if m.waitsUpTo = 2 * longestWait; !first {
+		if m.realTimeUpTo = 2 * longestWait; !first {
 			m.patience = longestWait
 		}
 		if s.lease > longestWait && !byAgeing {
-			m.waitsUpTo = 0 // nothing was broken, so no claim is left
+			m.realTimeUpTo = 0 // nothing was broken, so no claim is left
 		}
 		if m.patience > 0 && s.Config.Progress != nil {
 			s.Config.Progress(fmt.Sprintf("%s: waiting up to %v until the handler accepts a message that it refuses (option HandlerLease)", s.Name, m.patience))

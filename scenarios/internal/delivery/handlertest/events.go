@@ -44,7 +44,7 @@ func (s *eventWorkload) learnWatches(ctx context.Context) error {
 func (*eventWorkload) tryLater(context.Context) error { return nil }
 
 func (s *eventWorkload) measureWindow(ctx context.Context) (observe.Span, error) {
-	probe := s.windowProbe(ctx, quickly())
+	probe := s.windowProbe(ctx, s.quickly())
 	return s.MeasureWindow(probe, func(time.Duration) rig.WindowProbe { return probe })
 }
 
@@ -162,10 +162,11 @@ func (x *execution) awaitCleanJob(ctx context.Context) error {
 
 func (s *eventWorkload) learn(ctx context.Context) error {
 	var names [2][][]string
-	m := quickly()
+	m := s.quickly()
 	s.takes, s.works = hangsAfter, hangsAfter
 	for i := range names {
-		m.fresh, m.keepsWorkers = i == 0, true // so that the second story lacks a login
+		m = m.withIf(playscenes.ReusedWorkers, i > 0) // so that the second story lacks a login
+		m.keepsNewWorkers = true
 		err := s.execute(ctx, planOf(s.story("")), m, func(ctx context.Context, x *execution) error {
 			earlier := s.ofEvent
 			s.ofEvent = nil
@@ -212,7 +213,7 @@ func (s *eventWorkload) countCleanEffects(ctx context.Context) error {
 	var all []map[string]int
 	var replays []string
 	for _, order := range s.orders() {
-		err := s.execute(ctx, plan.With(planOf(s.story("")), nil), quickly(), func(ctx context.Context, x *execution) error {
+		err := s.execute(ctx, plan.With(planOf(s.story("")), nil), s.quickly(), func(ctx context.Context, x *execution) error {
 			_, err := s.cleanResult(ctx, x, len(order), order, 0)
 			names, reading := x.effectsOfEvents(ctx)
 			all = append(all, tallyOfNames(names))
@@ -320,7 +321,7 @@ func (s *eventWorkload) findClaim(ctx context.Context) error {
 	for k, e := range s.ofEvent {
 		for _, at := range e.places() {
 			s.claim = claimPlace{k + 1, at}
-			if ends, err := s.claimProbe(ctx, quickly()).Ends(0); err != nil || !ends {
+			if ends, err := s.claimProbe(ctx, probing).Ends(0); err != nil || !ends {
 				return s.messageWorkload.findClaim(ctx)
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
@@ -55,11 +56,11 @@ func (s *suite) newExecution(p *plan.Plan, l *rig.Lane, m mode) *execution {
 		consumers: make([]*consumer, len(p.Zones)), numbers: make([]int, len(messages.All)), jobState: jobState{isSwept: true},
 	}
 	x.breaksClaim = slices.ContainsFunc(p.Steps, func(step plan.Step) bool { return step.Point == plan.InJob && step.Request == 1 })
-	if m.pooled && s.reusesBackends() {
+	if m.may(playscenes.ReusedBackends) && s.reusesBackends() {
 		x.Pool = l.Pool
 	}
-	x.KeepsData, x.Group.Blocked = m.keepsData, &s.blocked
-	x.Group.ForServer = m.forServer
+	x.KeepsData, x.Group.Blocked = m.control == playscenes.KeepsData, &s.blocked
+	x.Group.ForServer = m.serverTimeout
 	if s.Config.OneInstance && slices.ContainsFunc(p.Steps, func(step plan.Step) bool { return step.Stepwise }) {
 		x.Group.Patience = lockPatience
 	}
@@ -206,7 +207,7 @@ func (x *execution) start(ctx context.Context, worker int, offset int64) (*consu
 		return nil, err
 	}
 	x.used = append(x.used, c)
-	if c.Spare(x.spares); c.serves.Load() == nil && x.suite.warmsUp && offset == 0 {
+	if c.Spare(x.may(playscenes.SparedProcess)); c.serves.Load() == nil && x.suite.warmsUp && offset == 0 {
 		x.suite.warmUp(ctx, c)
 	}
 	c.serves.Store(x)
@@ -320,7 +321,7 @@ func (x *execution) end(ctx context.Context) error {
 	for _, d := range x.running() {
 		d.consumer.Kill()
 	}
-	x.metStale = x.metStale || (x.spares || x.hasKeptWorker) && x.metStaleConnection()
+	x.metStale = x.metStale || (x.may(playscenes.SparedProcess) || x.hasKeptWorker) && x.metStaleConnection()
 	var broken []*consumer
 	for _, c := range x.used {
 		if c.IsCutOff() && !c.IsDead() && !x.rejoin(ctx, c.Instance) {
@@ -330,7 +331,7 @@ func (x *execution) end(ctx context.Context) error {
 		if c.lostConnection.Swap(false) && !x.outlivesItsFault(c) {
 			c.worn.Store(true)
 		}
-		if c.worn.Load() || c.IsDead() || c.IsShuttingDown() || c.isSpent.Load() || x.fresh && !x.keepsWorkers && !x.suite.startsSlowly() || x.offsets != nil || !x.leavesIdle(ctx, c) {
+		if c.worn.Load() || c.IsDead() || c.IsShuttingDown() || c.isSpent.Load() || x.needsNewWorkers() && !x.keepsNewWorkers && !x.suite.startsSlowly() || x.offsets != nil || !x.leavesIdle(ctx, c) {
 			c.Kill() // all first, because one may wait for the lock of another
 			broken = append(broken, c)
 		} else {
@@ -339,7 +340,7 @@ func (x *execution) end(ctx context.Context) error {
 	}
 	var errs []error
 	for _, c := range broken {
-		if x.spares && !c.isSpent.Load() {
+		if x.may(playscenes.SparedProcess) && !c.isSpent.Load() {
 			if next := x.suite.revive(ctx, c); next != nil {
 				x.suite.put(next)
 				continue

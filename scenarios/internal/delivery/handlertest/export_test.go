@@ -30,7 +30,7 @@ func WithPlayer(ctx context.Context, h adapters.Harness, do func(Player)) error 
 
 // Steps plays steps as the search does.
 func (p Player) Steps(ctx context.Context, steps string) (*model.DeliveryLog, error) {
-	o, err := p.play(ctx, named("", steps), quickly())
+	o, err := p.play(ctx, named("", steps), p.quickly())
 	if err != nil {
 		return nil, err
 	}

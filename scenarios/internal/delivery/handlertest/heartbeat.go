@@ -16,8 +16,8 @@ func (s *suite) findHeartbeat(ctx context.Context) error {
 	if s.Upstream == "" || s.Claimless || s.lease > config.HandlerLease {
 		return nil
 	}
-	m := quickly()
-	m.waitsUpTo = shortWait
+	m := s.quickly()
+	m.realTimeUpTo = shortWait
 	return s.execute(ctx, s.withClaim(plan.Stall, fmt.Sprintf("; clock by=%v", s.lease)), m, func(_ context.Context, x *execution) error {
 		s.beats = x.last().HasBackground()
 		return nil
@@ -66,8 +66,7 @@ const leakedHeartbeat = "a heartbeat that outlives its failed delivery, because 
 
 // sendsAfter watches the first worker for one lease after a plan, unless a failure has left no claim.
 func (s *suite) sendsAfter(ctx context.Context, p *plan.Plan) (sends bool, err error) {
-	m := quickly()
-	m.fresh, m.probes = true, true
+	m := s.quickly().onNewWorkers().forPurpose(probing)
 	err = s.execute(ctx, p, m, func(ctx context.Context, x *execution) error {
 		if !isFaultless(p) && x.last().did(model.Acknowledged) {
 			return nil

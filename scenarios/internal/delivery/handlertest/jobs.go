@@ -147,7 +147,7 @@ func (b *background) takes(r *proxy.Request, origin instance.Origin, deliveryIsF
 		return true
 	case has(&s.jobs.ofHandler, kind) && (deliveryIsFree || !has(&s.jobs.kinds, kind)):
 		return false
-	case b.isAtWork.Load() || has(&s.jobs.kinds, kind) && !b.of.learnsJobs:
+	case b.isAtWork.Load() || has(&s.jobs.kinds, kind) && b.of.purpose != learningJobs:
 		return true
 	}
 	s.jobs.ofHandler.Store(kind, true)
@@ -198,7 +198,7 @@ func (b *background) decide(stop *instance.Stop) plan.Fault {
 	if stop.Request != nil {
 		b.arrived[stop] = time.Now()
 	}
-	if stop.Request != nil && x.learnsPolls { // one that blocks may never end
+	if stop.Request != nil && x.purpose == learningPolls { // one that blocks may never end
 		found, _ := known.polls.LoadOrStore(statement.Kind(stop.Request), &poll{blocks: statement.MayBlock(stop.Request)})
 		found.(*poll).texts.Store(stop.Request.Text, true)
 		found.(*poll).mayBeOfServer.CompareAndSwap(false, stop.Origin != instance.Portless)
@@ -325,7 +325,9 @@ func (b *background) holdBack(r *proxy.Request) {
 	x, known := b.of, &b.of.suite.jobs
 	_, isPoll := known.polls.Load(statement.Kind(r))
 	isStoring := func() bool {
-		return slices.ContainsFunc(x.running(), func(d *delivery) bool { return (x.learnsJobs || d.step.Point == plan.InJob) && d.Stop() == nil })
+		return slices.ContainsFunc(x.running(), func(d *delivery) bool {
+			return (x.purpose == learningJobs || d.step.Point == plan.InJob) && d.Stop() == nil
+		})
 	}
 	waitsForJob := statement.MayBlock(r) && !rig.Locked(&known.mu, func() bool { return known.isPrivatePop(r) })
 	comesFirst := func() bool { return x.breaksClaim && waitsForJob && len(x.begun()) == 0 } // it would be at the server already

@@ -10,6 +10,7 @@ import (
 
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
@@ -151,8 +152,8 @@ func (s jobWorkload) prepare(ctx context.Context) error {
 	if s.Upstream == "" {
 		return nil
 	}
-	m, lasts := quickly(), min(s.Config.DeferredWork, watchesIdleFor)
-	m.learnsPolls, m.pooled = true, false
+	m := s.quickly().withIf(playscenes.ReusedBackends, false).forPurpose(learningPolls)
+	lasts := min(s.Config.DeferredWork, watchesIdleFor)
 	s.jobs.mayKeepWorkers = s.starts.Load() > 0 && s.loop == nil && s.First.Data.Restores()
 	return s.execute(ctx, plan.With(planOf("w1 deliver k1"), nil), m, func(ctx context.Context, x *execution) error {
 		if err := x.staff(ctx, len(x.consumers)); err != nil {
@@ -214,10 +215,10 @@ func (s jobWorkload) learnJobs(ctx context.Context) error {
 		err = cmp.Or(err, x.restJobs(ctx))
 		return rig.Locked(&s.jobs.mu, func() []jobStop { return slices.Clone(x.passed) }), err
 	}
-	m := quickly()
-	m.learnsJobs = true
+	m := s.quickly().forPurpose(learningJobs)
+	m.keepsNewWorkers = true
 	for i := range runs {
-		m.fresh, m.keepsWorkers = i == 0 && s.keepsJobWorkers(), true // a new worker and a kept one may differ
+		m = m.withIf(playscenes.ReusedWorkers, i > 0 || !s.keepsJobWorkers()) // a new worker and a kept one may differ
 		err := s.execute(ctx, planOf(s.story("")), m, func(ctx context.Context, x *execution) (err error) {
 			if runs[i], err = passed(ctx, x); err != nil {
 				return err

@@ -67,7 +67,7 @@ func (s jobWorkload) takenOver(again string) string {
 func (s jobWorkload) learnTakeover(ctx context.Context, claimed int) error {
 	j := &s.jobs
 	j.crashesAt = max(claimed, 1+slices.IndexFunc(j.stops[:j.first], func(stop jobStop) bool { return stop.isEffect }))
-	return s.execute(ctx, planOf(s.takenOver("")), quickly(), func(_ context.Context, x *execution) error {
+	return s.execute(ctx, planOf(s.takenOver("")), s.quickly(), func(_ context.Context, x *execution) error {
 		j.mu.Lock()
 		defer j.mu.Unlock()
 		j.takeover = nil
@@ -113,8 +113,8 @@ func (s jobWorkload) tryStarts(ctx context.Context, undone crashedJob) (crashedJ
 }
 
 func (s jobWorkload) probeJob(ctx context.Context, stop int, patience time.Duration) (job crashedJob, err error) {
-	m := quickly()
-	m.measuresJobs, m.patience = true, patience
+	m := s.quickly().forPurpose(measuringJobLease)
+	m.patience = patience
 	job.stop = stop
 	err = s.execute(ctx, planOf(s.story(atJob(plan.Crash, stop))), m, func(ctx context.Context, x *execution) (err error) {
 		job.isDone, err = x.compare(ctx)

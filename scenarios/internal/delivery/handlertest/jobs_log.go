@@ -55,7 +55,7 @@ func (b *background) isProgress(stop *instance.Stop, hasBegun, isBeside bool) bo
 	isBeat := known.beats[withoutCounts(stop)] && x.namedBy(r) == 0
 	delete(b.arrived, stop)
 	b.sent[kind] = arrived
-	if x.learnsPolls {
+	if x.purpose == learningPolls {
 		writes := search.MayHaveWritten(stop) && !statement.FoundNothing(seen.reply)
 		known.notePoll(seen, b.polled[kind], writes)
 		if kind == "PUBLISH" || writes && kind == "MULTI" {
@@ -83,7 +83,7 @@ func (b *background) isProgress(stop *instance.Stop, hasBegun, isBeside bool) bo
 	if !isBeside && !isEnd {
 		known.kinds.Store(kind, true)
 	}
-	if b.repeats[seen]++; b.repeats[seen] > loggedRepeats*len(x.numbers)*max(known.repeats, 1) && stop.Fault == plan.NoFault && !x.learnsJobs {
+	if b.repeats[seen]++; b.repeats[seen] > loggedRepeats*len(x.numbers)*max(known.repeats, 1) && stop.Fault == plan.NoFault && x.purpose != learningJobs {
 		return false
 	}
 	if kindOfJobStop(stop) != "" {

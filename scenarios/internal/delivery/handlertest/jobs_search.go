@@ -69,7 +69,7 @@ func (x *execution) hasWarmRacers() bool {
 // to a provider cannot be told from those of its jobs.
 func (d *delivery) sparesJobWorker() bool {
 	s, b := d.of.suite, d.consumer.background.Load()
-	if !d.of.sparesJobs || !s.jobs.goFirst() || !s.keepsJobWorkers() || s.sendsHTTP || s.jobs.outlastsCutOff.Load() {
+	if !d.of.sparesJobWorker || !s.jobs.goFirst() || !s.keepsJobWorkers() || s.sendsHTTP || s.jobs.outlastsCutOff.Load() {
 		return false
 	}
 	return !rig.Locked(&s.jobs.mu, b.awaitsAnyReply)

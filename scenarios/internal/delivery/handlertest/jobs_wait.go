@@ -45,17 +45,17 @@ func (s jobWorkload) settle(ctx context.Context, x *execution, look func() (prog
 	began := time.Now()
 	w := &jobWait{execution: x, look: look, isBroken: !isFaultless(x.Plan)}
 	w.after(x.restJobs(ctx))
-	runsAgain := !x.ranAgain && !x.measuresJobs && x.mayHaveBrokenJob()
+	runsAgain := !x.ranAgain && x.purpose != measuringJobLease && x.mayHaveBrokenJob()
 	x.ranAgain = x.ranAgain || runsAgain
 	moves := x.moves()
 	ladder := x.ladder()
 	for i, by := range ladder {
-		if x.patience > 0 && !x.measuresJobs && i == 0 {
+		if x.patience > 0 && x.purpose != measuringJobLease && i == 0 {
 			w.wait(ctx, s.Config.DeferredWork, 0) // a job may wait in real time, and give up on old data
 		}
 		if w.isLate() || runsAgain && w.err == nil && (i == 0 || i == 1 && s.jobs.needsStart && w.now == done) {
 			moves = x.moves()
-			w.age(ctx, by, i == 0 || by == slices.Max(ladder[1:]) || x.measuresJobs || x.patience > 0)
+			w.age(ctx, by, i == 0 || by == slices.Max(ladder[1:]) || x.purpose == measuringJobLease || x.patience > 0)
 		}
 	}
 	for i := 0; i < mostBackOffs && w.isLate() && s.ages() && x.moves() > moves; i++ { // a sweeper may have set a back-off after the last rung
@@ -66,9 +66,9 @@ func (s jobWorkload) settle(ctx context.Context, x *execution, look func() (prog
 	if w.isLate() && (x.patience > 0 || s.jobs.areSlow.Load()) {
 		limit, by = s.jobPatience(), rungs()[1]
 	}
-	if w.now != done && (!x.measuresJobs || x.patience > 0) && (w.now == lacking || !s.Config.MayRepeat) {
+	if w.now != done && (x.purpose != measuringJobLease || x.patience > 0) && (w.now == lacking || !s.Config.MayRepeat) {
 		w.waitWhileItMoves(ctx, limit, by)
-		if isUndisturbed(x.Plan) && w.now == done && !x.inAnyLane {
+		if isUndisturbed(x.Plan) && w.now == done && !x.may(playscenes.ParallelNamespaces) {
 			s.jobTakes = max(s.jobTakes, time.Since(began))
 		}
 		w.after(x.restJobs(ctx))
@@ -159,9 +159,9 @@ func (x *execution) ladder() []time.Duration {
 	switch {
 	case !s.ages():
 		return nil
-	case x.measuresJobs && x.patience > 0:
+	case x.purpose == measuringJobLease && x.patience > 0:
 		return []time.Duration{s.jobs.lease}
-	case x.measuresJobs:
+	case x.purpose == measuringJobLease:
 		return all
 	}
 	first := max(s.jobs.lease, all[1])
@@ -392,7 +392,7 @@ func (s *suite) awaitSlowSweeper(ctx context.Context, late *playscenes.Outcome) 
 	}
 	why := patient.Unmoved
 	if !s.ages() {
-		why = "the kit cannot age the data: " + s.whyNotAged
+		why = "the kit cannot age the data: " + s.whyNotAged()
 	}
 	switch {
 	case !patient.Violated():
@@ -407,10 +407,10 @@ func (s *suite) awaitSlowSweeper(ctx context.Context, late *playscenes.Outcome) 
 
 // holdJobs is [execution.runTimers] for stalled jobs.
 func (x *execution) holdJobs(ctx context.Context, by time.Duration) {
-	if !x.suite.givesUp() || by <= max(x.waitsUpTo, shortWait) {
+	if !x.suite.givesUp() || by <= max(x.realTimeUpTo, shortWait) {
 		return
 	}
-	if x.holds {
+	if x.control == playscenes.HoldsStalled {
 		x.Poll(ctx, func(w *timeout.Stopwatch) bool {
 			return w.Total > min(by, x.suite.Config.RecoveryWithoutLease()) || len(x.stalledJobs()) == 0
 		})

@@ -133,7 +133,7 @@ func (s *suite) tryKeepingWorkers(ctx context.Context) error {
 		return nil
 	}
 	for range 2 {
-		o, err := s.play(ctx, s.workload.firstScene(), quickly())
+		o, err := s.play(ctx, s.workload.firstScene(), s.quickly())
 		if err != nil {
 			return err
 		}
@@ -150,7 +150,7 @@ func (s *suite) tryKeepingForOracle(ctx context.Context, isUsual func(observe.Re
 		return nil
 	}
 	works := false
-	err := s.execute(ctx, planOfClean(1), quickly(), func(ctx context.Context, x *execution) error {
+	err := s.execute(ctx, planOfClean(1), s.quickly(), func(ctx context.Context, x *execution) error {
 		result, err := x.deliverCleanly(ctx, []int{1}, 0)
 		works = err == nil && isUsual(result)
 		return err
@@ -173,7 +173,8 @@ func (s *suite) keepsJobWorkers() bool {
 
 // leaveJobWorkers plays a clean plan, so that a control run finds workers that have been kept.
 func (s *suite) leaveJobWorkers(ctx context.Context, m mode) error {
-	m.fresh, m.keepsWorkers = true, true
+	m = m.onNewWorkers()
+	m.keepsNewWorkers = true
 	return s.execute(ctx, planOf(s.story("")+"; w2 deliver k1"), m, func(ctx context.Context, x *execution) error {
 		_, err := x.compare(ctx)
 		return err
@@ -184,10 +185,10 @@ func (s *suite) leaveJobWorkers(ctx context.Context, m mode) error {
 // a blocking poll waits at the server. For the same reason, a fault at the claim needs new workers.
 func (x *execution) closeSurplus(ctx context.Context) error {
 	s, room := x.suite, x.workersAtFirst()
-	if x.takesKept {
+	if x.purpose == searching {
 		room = max(room, mostRacers)
 	}
-	if x.breaksClaim || !s.keepsJobWorkers() || x.only != playscenes.NoShortcuts && !x.only.Has(playscenes.KeptJobWorkers) {
+	if x.breaksClaim || !s.keepsJobWorkers() || !x.may(playscenes.KeptJobWorkers) {
 		room = 0
 	}
 	var surplus []*consumer
@@ -220,7 +221,7 @@ func (x *execution) adoptKept(ctx context.Context) error {
 	hasIdle := func() bool {
 		return slices.ContainsFunc(s.idle, func(c *consumer) bool { return c.lane == x.Lane && c.pool == x.Pool && !c.IsDead() })
 	}
-	for s.defersWork && x.takesKept && rig.Locked(&s.mu, hasIdle) {
+	for s.defersWork && x.purpose == searching && rig.Locked(&s.mu, hasIdle) {
 		if _, err := x.start(ctx, len(x.used)+1, 0); err != nil {
 			return err
 		}
@@ -230,7 +231,7 @@ func (x *execution) adoptKept(ctx context.Context) error {
 
 // workersAtFirst counts those that [execution.takeSteps] starts. A plan without steps gets them later, and has at least one.
 func (x *execution) workersAtFirst() int {
-	if x.staffsAll {
+	if x.purpose == probingConnections {
 		return len(x.consumers)
 	}
 	seats := map[int]bool{}

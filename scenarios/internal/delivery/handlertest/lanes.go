@@ -138,8 +138,8 @@ func (s *suite) SpreadRandom(ctx context.Context) (int, error) {
 
 func (s *suite) playSideBySide(ctx context.Context, all []playscenes.Scene, lanes int) ([]playscenes.Outcome, error) {
 	return playscenes.SideBySide(ctx, all, lanes, func(one playscenes.Scene) (*playscenes.Outcome, error) {
-		m := s.modeOf(one)
-		m.inAnyLane, m.pooled = true, one.Random || !s.MayNoticeReuse()
+		m := s.modeOf(one).with(playscenes.ParallelNamespaces)
+		m = m.withIf(playscenes.ReusedBackends, one.Random || !s.MayNoticeReuse())
 		return s.play(ctx, one, m)
 	}, (*playscenes.Outcome).Violated)
 }
@@ -147,8 +147,7 @@ func (s *suite) playSideBySide(ctx context.Context, all []playscenes.Scene, lane
 // tryLanes handles a message in each of so many lanes at once. The server may have no room for them, or the code may choose its
 // database itself.
 func (s *suite) tryLanes(ctx context.Context, n int) (works bool) {
-	m := quickly()
-	m.inAnyLane = true
+	m := s.quickly().with(playscenes.ParallelNamespaces)
 	err := s.execute(ctx, planOf(s.story("")), m, func(ctx context.Context, x *execution) (err error) {
 		if works = rig.KeepsToLanes(ctx) && x.Lane.Data.Restores() && (n == 1 || s.tryLanes(ctx, n-1)); works {
 			works, err = x.compare(ctx)
@@ -163,19 +162,19 @@ func (s *suite) tryLanes(ctx context.Context, n int) (works bool) {
 func (s *suite) enter(ctx context.Context, p *plan.Plan, m mode) (l *rig.Lane, restores bool, leave func(), err error) {
 	isDue := func(l *rig.Lane) bool {
 		played := s.stateOf(l).played.Add(1)
-		return played == restoreAtLatest || m.alone && (played > restoreAfter || s.Watches() || m.fresh || s.fetches)
+		return played == restoreAtLatest || m.isAlone() && (played > restoreAfter || s.Watches() || m.needsNewWorkers() || s.fetches)
 	}
-	if m.inAnyLane {
+	if m.may(playscenes.ParallelNamespaces) {
 		if l, leave, err = s.Enter(ctx, rig.Need{Slots: consumersAtOnce / rig.MostLanes, Own: true}); err != nil {
 			return nil, false, nil, err
 		}
 		return l, isDue(l), leave, nil
 	}
 	slots := min(len(p.Zones), consumersAtOnce)
-	if restores = isDue(s.First); m.alone || restores {
+	if restores = isDue(s.First); m.isAlone() || restores {
 		slots = consumersAtOnce
 	}
-	if l, leave, err = s.Enter(ctx, rig.Need{Slots: slots}); err == nil && m.alone && slices.ContainsFunc(p.Steps, crashesServer) {
+	if l, leave, err = s.Enter(ctx, rig.Need{Slots: slots}); err == nil && m.isAlone() && slices.ContainsFunc(p.Steps, crashesServer) {
 		if err = s.CloseOtherLanes(); err != nil {
 			leave()
 		}

@@ -69,7 +69,7 @@ func (s messageWorkload) learn(ctx context.Context) error {
 	var effects [3]int
 	takes, works := hangsAfter, hangsAfter
 	for i := range traces {
-		err := s.execute(ctx, planOf("w1 deliver k1"), quickly(), func(ctx context.Context, x *execution) error {
+		err := s.execute(ctx, planOf("w1 deliver k1"), s.quickly(), func(ctx context.Context, x *execution) error {
 			d := x.begun()[0]
 			traces[i], effects[i] = x.requestsOf(d), d.effectsSoFar()
 			works = min(works, x.longestSilence()-x.Group.Lost)
@@ -124,7 +124,7 @@ func markOccasional(requests []request, others ...[]request) {
 
 // findSharedLock takes steps that end with a stalled delivery, and a second one beside it.
 func (s *suite) findSharedLock(ctx context.Context, steps string) error {
-	return s.execute(ctx, planOf(steps), quickly(), func(ctx context.Context, x *execution) error {
+	return s.execute(ctx, planOf(steps), s.quickly(), func(ctx context.Context, x *execution) error {
 		first, second := x.begun()[len(x.begun())-2], x.last()
 		p := second.consumer.Proxy
 		s.sharesLock = second.State() == instance.Silent && (p == nil || p.Unanswered() == 0 && len(second.Trace()) < len(s.requests))
@@ -139,7 +139,7 @@ func (s *suite) findSharedLock(ctx context.Context, steps string) error {
 
 // warmUp has a new consumer handle a message that no plan judges, so that it fills its caches. It returns nil if that did not begin.
 func (s *suite) warmUp(ctx context.Context, c *consumer) *delivery {
-	x := s.newExecution(planOf(s.story("")), c.lane, mode{})
+	x := s.newExecution(planOf(s.story("")), c.lane, s.sideBySide())
 	x.consumers[0] = c
 	c.serves.Store(x)
 	if c.lane.Data.Seed(ctx, x.messages) == nil {
@@ -158,7 +158,7 @@ func (s *suite) findEffectRequest(ctx context.Context) error {
 		return nil
 	}
 	var writes, tables []string
-	err := s.execute(ctx, planOf("w1 deliver k1 run=stepwise"), quickly(), func(ctx context.Context, x *execution) (err error) {
+	err := s.execute(ctx, planOf("w1 deliver k1 run=stepwise"), s.quickly(), func(ctx context.Context, x *execution) (err error) {
 		tables, err = x.WatchedTables(ctx, func() error {
 			d := x.begun()[0]
 			x.beginSnapshots(ctx)
@@ -222,7 +222,7 @@ func (s *suite) watchDuplicate(ctx context.Context) error {
 	if !s.Watches() {
 		return nil
 	}
-	return s.execute(ctx, planOf("w1 deliver k1"), quickly(), func(ctx context.Context, x *execution) error {
+	return s.execute(ctx, planOf("w1 deliver k1"), s.quickly(), func(ctx context.Context, x *execution) error {
 		if _, err := x.compare(ctx); err != nil { // which waits for deferred work
 			return err
 		}

@@ -33,7 +33,7 @@ func (s *suite) learnEffects(ctx context.Context) error {
 		x.noteIgnoredEffects()
 		return err
 	}
-	if err := s.execute(ctx, two.Plan, quickly(), look); err != nil {
+	if err := s.execute(ctx, two.Plan, s.quickly(), look); err != nil {
 		return err
 	}
 	occasional := slices.Concat(observe.Without(first, second), observe.Without(second, first))
@@ -41,7 +41,7 @@ func (s *suite) learnEffects(ctx context.Context) error {
 		return nil
 	}
 	laterOnly := observe.Without(second, first)
-	err := s.execute(ctx, two.Plan, quickly(), func(ctx context.Context, x *execution) error { // for another customer
+	err := s.execute(ctx, two.Plan, s.quickly(), func(ctx context.Context, x *execution) error { // for another customer
 		err := look(ctx, x)
 		x.learnSharedEffects(laterOnly)
 		return err
@@ -92,8 +92,8 @@ func (x *execution) hadUnchecked(message int, name string) bool {
 // does so twice, because generated words differ between the runs.
 func (s *suite) learnNames(ctx context.Context) error {
 	var runs [2][3][]string
-	m, p := quickly(), planOf("w1 deliver k1; w1 deliver k2; w2 deliver k3")
-	m.fresh, p.Keys = true, append(p.Keys, model.Key{}) // three messages would get similar ids
+	m, p := s.quickly().onNewWorkers(), planOf("w1 deliver k1; w1 deliver k2; w2 deliver k3")
+	p.Keys = append(p.Keys, model.Key{}) // three messages would get similar ids
 	for i := range runs {
 		err := s.execute(ctx, p, m, func(ctx context.Context, x *execution) error {
 			if err := x.suite.workload.settle(ctx, x, func() (progress, error) {

@@ -22,7 +22,7 @@ type lookups struct {
 // findUnchangedTables sees what triggers and foreign keys write, too.
 func (s *suite) findUnchangedTables(ctx context.Context) error {
 	p := planOf(s.story(""))
-	return s.execute(ctx, plan.With(p, nil), quickly(), func(ctx context.Context, x *execution) error {
+	return s.execute(ctx, plan.With(p, nil), s.quickly(), func(ctx context.Context, x *execution) error {
 		before, err := x.Lane.Data.Checksums(ctx)
 		if err != nil || len(before) == 0 {
 			return err

@@ -1,7 +1,6 @@
 package handlertest
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
@@ -21,7 +20,7 @@ type placed struct {
 const firstOffset = 300
 
 func (s *suite) place(p *plan.Plan, m mode, in *lane) placed {
-	if s.loop == nil || !m.fresh && cmp.Or(m.only, s.Allowed()).Has(playscenes.AnyOffset) && !s.loop.usesOffsets.Load() {
+	if s.loop == nil || !m.needsNewWorkers() && m.may(playscenes.AnyOffset) && !s.loop.usesOffsets.Load() {
 		return placed{}
 	}
 	room := int64(4 * (len(p.Keys) + len(p.Zones) + redeliveries))

@@ -151,7 +151,7 @@ func (s *suite) lateFailures() []playscenes.Scene {
 		}),
 	}
 	for i, r := range s.requests {
-		if i > 0 && !r.inTransaction && !s.Claimless && s.ages() && s.agesLive {
+		if i > 0 && !r.inTransaction && !s.Claimless && s.ages() && s.agesUnderWorker() {
 			all = append(all, named(fmt.Sprintf("a worker sent %q after its lease was over, and the new owner crashed", s.nameOfRequest(i)),
 				fmt.Sprintf("w1 deliver k1 held=%d%s; clock by=%v; w2 deliver k1 fault=stall point=before-effect; w1 continue; w2 crash", i+1, s.wordsOf(r), pause)).
 				Showing(stands(1), begins(2).Later(s.lease), goesOn(1)))

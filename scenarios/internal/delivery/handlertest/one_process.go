@@ -26,7 +26,7 @@ func (s *suite) findSharedConnections(ctx context.Context) error {
 		s.isOneProcess = s.Config.OneInstance
 		return nil
 	}
-	m, p := mode{alone: true, probes: true, staffsAll: true}, planOf("w1 deliver k1; w2 deliver k2")
+	m, p := s.withIdleWorkers().forPurpose(probingConnections), planOf("w1 deliver k1; w2 deliver k2")
 	var borrows [2]bool
 	err := s.execute(ctx, plan.With(p, nil), m, func(ctx context.Context, x *execution) error {
 		for i := range p.Steps {

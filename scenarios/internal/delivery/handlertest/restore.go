@@ -39,7 +39,7 @@ func (s *suite) tryRestore(ctx context.Context) error {
 	}
 	var changes [2]int // 0: the delivery failed
 	for i := range changes {
-		err := s.execute(ctx, planOf("w1 deliver k1"), quickly(), func(ctx context.Context, x *execution) error {
+		err := s.execute(ctx, planOf("w1 deliver k1"), s.quickly(), func(ctx context.Context, x *execution) error {
 			found, err := s.First.Data.Read(ctx, x.messages)
 			if err != nil || !x.happened(1, model.Acknowledged) || x.holdsLocks() {
 				return err

@@ -82,7 +82,7 @@ type course struct {
 
 func (s *suite) deliverInNewWorkers(ctx context.Context, pooled bool) (c course, err error) {
 	p := planOf("w1 deliver k1 fault=crash point=after-complete; w1 deliver k1")
-	err = s.execute(ctx, p, mode{alone: true, fresh: true, pooled: pooled}, func(_ context.Context, x *execution) error {
+	err = s.execute(ctx, p, mode{shortcuts: playscenes.ReusedBackends.If(pooled)}, func(_ context.Context, x *execution) error {
 		var requests []string
 		for i, d := range x.begun() {
 			for _, stop := range d.Trace() {

@@ -73,11 +73,11 @@ func (s *suite) run(ctx context.Context, test testFunc) (checker.Report, error) 
 func (of subject) newSuite() *suite {
 	h, c := *of.h, of.c
 	s := &suite{
-		Rig:    rig.New(&h, c, plan.Handler),
-		found:  of.found,
-		inLane: map[*rig.Lane]*lane{},
-		jobs:   jobProfile{idle: map[exchange]bool{}, beats: map[exchange]bool{}, poppedBy: map[string]int{}, queues: map[string]bool{}},
-		timing: timing{claim: claimPlace{1, "point=before-effect"}, lease: c.Lease, sureLease: c.Lease, whyNotAged: "it is not calibrated", longestPause: longestWait},
+		Rig:         rig.New(&h, c, plan.Handler),
+		found:       of.found,
+		inLane:      map[*rig.Lane]*lane{},
+		jobs:        jobProfile{idle: map[exchange]bool{}, beats: map[exchange]bool{}, poppedBy: map[string]int{}, queues: map[string]bool{}},
+		calibration: calibration{claim: claimPlace{1, "point=before-effect"}, lease: c.Lease, sureLease: c.Lease, whyNotAgeable: "it is not calibrated", affordablePause: longestWait},
 	}
 	s.setWorkload(of.loop)
 	if statement := h.EffectStatement; statement != nil {

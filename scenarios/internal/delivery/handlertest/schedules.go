@@ -43,8 +43,10 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 	if err != nil {
 		return nil, err
 	}
-	m, atOnce := quickly(), consumersAtOnce/2
-	if m.alone = s.isQuick(); m.alone {
+	atOnce := consumersAtOnce / 2
+	m := s.quickly().withIf(playscenes.Parallel, !s.isQuick()).forPurpose(searching)
+	m.sparesJobWorker = true
+	if m.isAlone() {
 		if atOnce, err = s.lanesOfSchedules(ctx); err != nil {
 			return nil, err
 		}
@@ -62,9 +64,10 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 	}
 	var playing sync.RWMutex // a second look at a schedule may change what the suite believes
 	play := func(ctx context.Context, schedule *search.Schedule) error {
-		m := m
-		m.spares, m.takesKept, m.sparesJobs = s.sparesProcesses(), true, true
-		m.inAnyLane = m.alone && atOnce > 1 && !schedule.IsRepeated() // it may have strayed because of another lane
+		m := m.withIf(playscenes.SparedProcess, s.sparesProcesses())
+		if m.isAlone() && atOnce > 1 && !schedule.IsRepeated() { // a repeated one may have strayed because of another lane
+			m = m.with(playscenes.ParallelNamespaces)
+		}
 		playing.RLock()
 		o, err := s.playSchedule(ctx, races[schedule.Start], schedule, faults, m)
 		if playing.RUnlock(); err != nil {
@@ -83,11 +86,11 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 		return judged(o)
 	}
 	isSlow := !s.reusesBackends() && !s.startsSlowly() || s.defersWork || s.starts.Load() > int64(quickStart) && !s.sparesProcesses()
-	return &search.Search{Starts: len(races), Later: later, AtOnce: atOnce, InRealTime: !m.alone, Insists: s.fetches, Slow: isSlow, Play: play}, nil
+	return &search.Search{Starts: len(races), Later: later, AtOnce: atOnce, InRealTime: !m.isAlone(), Insists: s.fetches, Slow: isSlow, Play: play}, nil
 }
 
 func (s *suite) playSchedule(ctx context.Context, r race, schedule *search.Schedule, faults []plan.Fault, m mode) (o *playscenes.Outcome, err error) {
-	byRows, learned := m.alone && s.Allowed().Has(playscenes.RestoredRows), s.learned.Load()
+	byRows, learned := m.isAlone() && s.Allowed().Has(playscenes.RestoredRows), s.learned.Load()
 	metStale := false
 	if byRows {
 		ctx = ageing.WithShortcut(ctx, &s.Shortcut)
@@ -130,7 +133,7 @@ func (x *execution) follow(ctx context.Context, r race, schedule *search.Schedul
 	for acks := 0; ; {
 		x.letJobsGoFirst(ctx)
 		if !r.twins {
-			choices.Faults, choices.LeaseCanEnd = faults, !s.Claimless && s.agesLive && (!s.givesUp() || s.persists != nil) && x.canAge()
+			choices.Faults, choices.LeaseCanEnd = faults, !s.Claimless && s.agesUnderWorker() && (!s.givesUp() || s.persists != nil) && x.canAge()
 		}
 		move, more := schedule.Next(choices)
 		if !more {
@@ -202,8 +205,12 @@ func (s messageWorkload) startStates(ctx context.Context) (starts []string, err 
 	for k, r := range s.requests {
 		ways = append(ways, fmt.Sprintf("w1 deliver k1 fault=crash request=%d%s", k+1, s.wordsOf(r)))
 	}
-	known, m := map[string]bool{"": true}, quickly()
-	m.spares, m.takesKept, m.sparesJobs = s.sparesProcesses(), s.jobs.goFirst(), true // as in the schedules
+	known := map[string]bool{"": true}
+	m := s.quickly().withIf(playscenes.SparedProcess, s.sparesProcesses()) // as in the schedules
+	m.sparesJobWorker = true
+	if s.jobs.goFirst() {
+		m.purpose = searching
+	}
 	for _, steps := range ways {
 		err := s.execute(ctx, planOf(steps), m, func(_ context.Context, x *execution) error {
 			d := x.begun()[0]

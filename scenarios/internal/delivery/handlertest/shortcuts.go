@@ -2,6 +2,7 @@ package handlertest
 
 import (
 	"context"
+	"time"
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
@@ -9,61 +10,76 @@ import (
 )
 
 // PlayAlone implements [playscenes.Player].
-func (s *suite) PlayAlone(ctx context.Context, one playscenes.Scene, allowed playscenes.Shortcuts) (*playscenes.Outcome, error) {
-	m := faithfully()
-	m.fresh = !allowed.Has(playscenes.ReusedWorkers)
-	m.pooled = allowed.Has(playscenes.ReusedBackends)
-	m.spares = allowed.Has(playscenes.SparedProcess)
-	m.takesStandby = m.spares
-	m.sparesJobs = allowed.Has(playscenes.KeptJobWorkers) && one.Random
-	m.only = allowed
-	m.keepsData = one.Control == playscenes.KeepsData
-	m.holds = one.Control == playscenes.HoldsStalled
-	if m.holds {
-		s.SayWaiting(s.Config.RecoveryWithoutLease(), "a stalled worker gives up")
+func (s *suite) PlayAlone(ctx context.Context, scene playscenes.Scene, allowed playscenes.Shortcuts) (*playscenes.Outcome, error) {
+	m := faithfully().with(allowed)
+	m.takesStandby = m.may(playscenes.SparedProcess)
+	m.sparesJobWorker = m.may(playscenes.KeptJobWorkers) && scene.Random
+	if m.may(playscenes.Aged) {
+		m.realTimeUpTo = 0
 	}
-	if allowed.Has(playscenes.Aged) {
-		m.waitsUpTo = 0
-	}
-	if allowed.Has(playscenes.RestoredRows) {
+	if m.may(playscenes.RestoredRows) {
 		ctx = ageing.WithShortcut(ctx, &s.Shortcut)
 	}
-	isWarm := one.Control == playscenes.WarmsWorkers
-	if isWarm || allowed.Has(playscenes.KeptJobWorkers) && !m.fresh {
+
+	switch scene.Control {
+	case playscenes.HoldsStalled:
+		s.SayWaiting(s.Config.RecoveryWithoutLease(), "a stalled worker gives up")
+	case playscenes.WarmsWorkers:
+		m = m.with(playscenes.KeptJobWorkers)
+	}
+	if m.may(playscenes.KeptJobWorkers) && !m.needsNewWorkers() {
 		if err := s.leaveJobWorkers(ctx, m); err != nil {
 			return nil, err
 		}
 	}
-	if isWarm {
-		m.keepsRows = true
-		m.only |= playscenes.KeptJobWorkers
-	}
-	return s.play(ctx, one, m)
+	m.control = scene.Control
+	return s.play(ctx, scene, m)
 }
 
 // Forbid implements [playscenes.Player].
-func (s *suite) Forbid(some playscenes.Shortcuts) {
-	s.Rig.Forbid(some)
-	if some.Has(playscenes.ReusedBackends) {
+func (s *suite) Forbid(shortcuts playscenes.Shortcuts) {
+	s.Rig.Forbid(shortcuts)
+	if shortcuts.Has(playscenes.ReusedBackends) {
 		s.misled.Store(true)
 	}
-	if some.Has(playscenes.AgedUnderWorker) {
-		s.agesLive = false
+}
+
+// ages reports whether the kit may age the data instead of waiting.
+func (s *suite) ages() bool { return s.whyNotAged() == "" }
+
+// whyNotAged completes "…, because". It is empty if ageing is trusted.
+func (s *suite) whyNotAged() string {
+	if !s.Allowed().Has(playscenes.Aged) {
+		return "a plan failed with aged data and passed in real time"
 	}
-	if some.Has(playscenes.Aged) {
-		s.whyNotAged = "a plan failed with aged data and passed in real time"
-		s.longestPause = max(s.longestPause, longestWait)
+	if failure := s.ageingFailure.Load(); failure != nil {
+		return *failure
 	}
+	return s.calibration.whyNotAgeable
+}
+
+// agesUnderWorker reports whether the kit may also age the data while a worker is at work.
+func (s *suite) agesUnderWorker() bool {
+	return s.calibration.isAgeableUnderWorker && s.Allowed().Has(playscenes.AgedUnderWorker)
+}
+
+// longestPause is the longest time that a plan lets pass in real time.
+func (s *suite) longestPause() time.Duration {
+	if !s.Allowed().Has(playscenes.Aged) {
+		return max(s.calibration.affordablePause, longestWait)
+	}
+	return s.calibration.affordablePause
 }
 
 // shortcutsTaken returns those that only a handler's run has.
 func (x *execution) shortcutsTaken(l *model.DeliveryLog) playscenes.Shortcuts {
-	return playscenes.ReusedWorkers.If(!x.fresh && (x.pooled || x.spares || x.hasKeptWorker || l.Has(model.RenewsClaims))) |
-		playscenes.SparedProcess.If(x.spares || x.tookStandby) |
-		playscenes.KeptJobWorkers.If(x.hasKeptWorker) |
-		playscenes.AnyOffset.If(x.suite.loop != nil && x.offsets == nil) |
-		playscenes.SkippedTimers.If(x.outlasted) |
-		playscenes.AgedUnderWorker.If(x.agedLive) |
-		playscenes.ParallelNamespaces.If(x.inAnyLane) |
-		playscenes.Parallel.If(!x.alone)
+	taken := x.shortcuts & (playscenes.SparedProcess | playscenes.ParallelNamespaces | playscenes.Parallel)
+	hasUsedState := x.may(playscenes.ReusedBackends|playscenes.SparedProcess) || x.hasKeptWorker || l.Has(model.RenewsClaims)
+	taken |= playscenes.ReusedWorkers.If(hasUsedState && !x.needsNewWorkers())
+	taken |= playscenes.SparedProcess.If(x.tookStandby)
+	taken |= playscenes.KeptJobWorkers.If(x.hasKeptWorker)
+	taken |= playscenes.AnyOffset.If(x.suite.loop != nil && x.offsets == nil)
+	taken |= playscenes.SkippedTimers.If(x.outlasted)
+	taken |= playscenes.AgedUnderWorker.If(x.agedLive)
+	return taken
 }

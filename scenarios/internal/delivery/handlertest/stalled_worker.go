@@ -88,8 +88,8 @@ func (x *execution) stalled(by time.Duration) []*delivery {
 func (x *execution) runTimers(ctx context.Context, by time.Duration) time.Duration {
 	stalled, began := x.stalled(by), time.Now()
 	switch {
-	case len(stalled) == 0 || !x.suite.givesUp() || by <= max(x.waitsUpTo, shortWait):
-	case x.holds:
+	case len(stalled) == 0 || !x.suite.givesUp() || by <= max(x.realTimeUpTo, shortWait):
+	case x.control == playscenes.HoldsStalled:
 		x.hold(ctx, stalled, min(by, x.suite.Config.RecoveryWithoutLease()))
 		return max(by-time.Since(began), 0)
 	default:

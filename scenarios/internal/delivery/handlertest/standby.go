@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync/atomic"
 	"time"
+
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 )
 
 // This file starts the next worker while a plan runs. That is only for processes which send no request before their first message: a
@@ -33,7 +35,7 @@ func (b *standby) close(ctx context.Context) error {
 // startsAhead is false for a confirmation. A pool would hand the standby sessions that the plan has yet to give up.
 func (x *execution) startsAhead() bool {
 	s := x.suite
-	isOwn := x.alone && !x.inAnyLane && x.Pool == nil
+	isOwn := x.isAlone() && !x.may(playscenes.ParallelNamespaces) && x.Pool == nil
 	return x.takesStandby && isOwn && s.sparesProcesses() && !s.Config.OneInstance && !s.standby.isOver.Load()
 }
 

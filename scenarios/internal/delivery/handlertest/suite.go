@@ -24,7 +24,7 @@ type suite struct {
 	*rig.Rig
 	reuse
 	profile
-	timing
+	calibration
 	coverage
 	concurrency
 	traits
@@ -36,6 +36,9 @@ type suite struct {
 	blocked  sync.Map             // see instance.Group.Blocked
 	loop     *Loop                // nil: the code is a handler
 	found    func(checker.Report) // see [subject]
+
+	ageingFailure atomic.Pointer[string] // the error of the kit, after which plans wait in real time
+	persists      []string               // places at which a stalled worker was seen not to time out
 
 	spreadsRandom bool // see [suite.SpreadRandom]
 	isOneProcess  bool // the workers share their connections, or the test says that there is one
@@ -52,37 +55,6 @@ type suite struct {
 	inLane map[*rig.Lane]*lane
 	idle   []*consumer
 }
-
-// mode says how a plan runs.
-type mode struct {
-	alone        bool                 // no other plan runs, so the data can be aged and watched
-	inAnyLane    bool                 // and alone only there
-	pooled       bool                 // new consumers get the server sessions of crashed ones
-	fresh        bool                 // all consumers are new
-	waitsUpTo    time.Duration        // a shorter time passes in real time, even if the data could be aged
-	patience     time.Duration        // for a refused message, if more than a few leases
-	forServer    time.Duration        // see instance.Group.ForServer
-	probes       bool                 // a delivery that does not return soon is left as it is
-	holds        bool                 // a stalled worker gets real time before its lease is aged
-	agesOnlyKeys bool                 // and no table
-	checksNoMore bool                 // no message comes once more at the end
-	keepsData    bool                 // a server crash only ends the connections
-	spares       bool                 // real processes outlive a crash
-	takesStandby bool                 // a new consumer may have started before the plan
-	sparesJobs   bool                 // and a job worker goes on
-	only         playscenes.Shortcuts // of a control run; zero: those that the test allows
-	keepsWorkers bool                 // for the next plan, although they were new
-	keepsRows    bool                 // of the plan before
-	staffsAll    bool                 // its workers, although it has no steps yet
-	takesKept    bool                 // job workers that it has no step for, because schedules with two and three workers alternate
-	learnsPolls  bool
-	learnsJobs   bool
-	measuresJobs bool // their lease
-}
-
-// quickly is for many plans. Its violations are confirmed faithfully.
-func quickly() mode    { return mode{alone: true, pooled: true, takesStandby: true} }
-func faithfully() mode { return mode{alone: true, fresh: true, waitsUpTo: shortWait} }
 
 const (
 	// consumersAtOnce is well below what a server has connections for: a handler may open several.
@@ -106,16 +78,18 @@ func (s *suite) modeOf(one playscenes.Scene) mode {
 	has := func(is func(plan.Step) bool) bool { return slices.ContainsFunc(one.Plan.Steps, is) }
 	switch {
 	case has(crashesServer):
-		return mode{alone: true}
+		return s.withIdleWorkers()
 	case s.isSerial() && s.lease <= config.HandlerLease && has(func(step plan.Step) bool { return step.Fault == plan.CutOff }):
-		return mode{alone: true, pooled: true, waitsUpTo: shortWait}
+		m := s.withIdleWorkers().with(playscenes.ReusedBackends)
+		m.realTimeUpTo = shortWait
+		return m
 	case s.isSerial(), s.ages() && has(func(step plan.Step) bool { return step.By > shortWait }):
-		return quickly()
+		return s.quickly()
 	case s.isQuick() && has(func(step plan.Step) bool { return step.Stepwise }),
 		s.isQuick() && !one.Random && !has(func(step plan.Step) bool { return step.Verb == plan.ClockStep || step.Fault == plan.Outage }):
-		return quickly()
+		return s.quickly()
 	}
-	return mode{}
+	return s.sideBySide()
 }
 
 // execute takes the steps of a plan, and hands the execution to then.
@@ -128,7 +102,7 @@ func (s *suite) execute(ctx context.Context, p *plan.Plan, m mode, then func(con
 		return err
 	}
 	defer leave()
-	if m.fresh {
+	if m.needsNewWorkers() {
 		err = s.closeIdle(ctx, l)
 	}
 	x := s.newExecution(p, l, m)
@@ -136,10 +110,10 @@ func (s *suite) execute(ctx context.Context, p *plan.Plan, m mode, then func(con
 	if s.defersWork {
 		err = errors.Join(err, x.closeSurplus(ctx))
 	}
-	if s.defersWork && m.takesKept {
+	if s.defersWork && m.purpose == searching {
 		err = errors.Join(err, x.warmUpRacers(ctx))
 	}
-	if restores && !m.keepsRows {
+	if restores && m.control != playscenes.WarmsWorkers {
 		s.stateOf(l).played.Store(0)
 		err = errors.Join(err, s.restore(ctx, l))
 	}
@@ -176,7 +150,7 @@ func (s *suite) play(ctx context.Context, one playscenes.Scene, m mode) (*playsc
 	}
 	patient := m
 	if !one.Random {
-		patient.forServer = slowServer
+		patient.serverTimeout = slowServer
 	}
 	o, hasWaited, err := s.playOnce(ctx, one, patient)
 	if err == nil && hasWaited && !o.Violated() {
@@ -193,9 +167,8 @@ func (s *suite) playOnce(ctx context.Context, one playscenes.Scene, m mode) (o *
 		isRevived = slices.ContainsFunc(x.begun(), func(d *delivery) bool { return d.consumer.isRevived })
 		return err
 	})
-	if err == nil && isRevived && !one.Random && o.Unfired && !o.Violated() && m.alone { // its pool may have had a broken connection left
-		m.fresh = true
-		return s.playOnce(ctx, one, m)
+	if err == nil && isRevived && !one.Random && o.Unfired && !o.Violated() && m.isAlone() { // its pool may have had a broken connection left
+		return s.playOnce(ctx, one, m.onNewWorkers())
 	}
 	return o, waitedForServer, err
 }
@@ -219,9 +192,12 @@ func (s *suite) Play(ctx context.Context, all []playscenes.Scene) ([]playscenes.
 	hangs := false
 	for i := range all {
 		m, began := s.modeOf(all[i]), time.Now()
-		m.pooled, m.spares = m.pooled && (all[i].Random || !s.MayNoticeReuse()), s.sparesIn(all[i])
+		m = m.withIf(playscenes.SparedProcess, s.sparesIn(all[i]))
+		if !all[i].Random && s.MayNoticeReuse() {
+			m = m.withIf(playscenes.ReusedBackends, false)
+		}
 		switch {
-		case !m.alone:
+		case !m.isAlone():
 			later = append(later, i)
 		case hangs:
 			outcomes[i] = playscenes.Outcome{Scene: all[i]}
@@ -234,7 +210,7 @@ func (s *suite) Play(ctx context.Context, all []playscenes.Scene) ([]playscenes.
 	}
 	var beside errgroup.Group
 	for _, i := range later {
-		beside.Go(func() error { return play(i, mode{spares: s.sparesIn(all[i])}) })
+		beside.Go(func() error { return play(i, s.sideBySide().withIf(playscenes.SparedProcess, s.sparesIn(all[i]))) })
 	}
 	return outcomes, beside.Wait()
 }

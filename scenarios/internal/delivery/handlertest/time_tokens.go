@@ -16,12 +16,13 @@ import (
 
 // tryAgeingLive finds out whether a worker notices that its claim was aged, for example because the time is its fencing token.
 func (s *suite) tryAgeingLive(ctx context.Context) error {
-	if s.agesLive = !s.Config.RenewsClaims; !s.agesLive || s.Claimless {
+	s.isAgeableUnderWorker = !s.Config.RenewsClaims
+	if !s.isAgeableUnderWorker || s.Claimless {
 		return nil
 	}
 	var replies [2][]string
 	for i, by := range []time.Duration{0, min(s.sureLease/4, 2*time.Second)} {
-		err := s.execute(ctx, s.withClaim(plan.Stall, ""), quickly(), func(ctx context.Context, x *execution) error {
+		err := s.execute(ctx, s.withClaim(plan.Stall, ""), s.quickly(), func(ctx context.Context, x *execution) error {
 			if !x.canAge() {
 				return nil
 			}
@@ -35,13 +36,13 @@ func (s *suite) tryAgeingLive(ctx context.Context) error {
 			return err
 		}
 	}
-	s.agesLive = slices.Equal(replies[0], replies[1])
+	s.isAgeableUnderWorker = slices.Equal(replies[0], replies[1])
 	return nil
 }
 
 // findTimeToken looks at the replies, because a worker may ignore that its completion or its release has changed nothing.
 func (s *suite) findTimeToken(ctx context.Context) error {
-	if !s.agesLive || s.Claimless || s.sureLease <= shortWait { // a short lease ends in real time when a plan is confirmed
+	if !s.agesUnderWorker() || s.Claimless || s.sureLease <= shortWait { // a short lease ends in real time when a plan is confirmed
 		return nil
 	}
 	for _, then := range []plan.Fault{plan.NoFault, plan.EffectRequestLost} {
@@ -62,7 +63,7 @@ func (s *suite) findTimeToken(ctx context.Context) error {
 
 // repliesAfter ages the claim of a stalled worker, and lets it go on.
 func (s *suite) repliesAfter(ctx context.Context, by time.Duration, then plan.Fault) (replies []string, err error) {
-	err = s.execute(ctx, s.withClaim(plan.Stall, ""), quickly(), func(ctx context.Context, x *execution) error {
+	err = s.execute(ctx, s.withClaim(plan.Stall, ""), s.quickly(), func(ctx context.Context, x *execution) error {
 		d := x.last()
 		if !x.canAge() || d.Stop() == nil {
 			return nil
@@ -83,7 +84,7 @@ func (s *suite) repliesAfter(ctx context.Context, by time.Duration, then plan.Fa
 // awaitNextSecond keeps the next owner from getting the token of a stalled one, which no real wait would allow. The search
 // has no time for that, but the confirmation of its schedules has.
 func (x *execution) awaitNextSecond(ctx context.Context) {
-	isSearched := x.waitsUpTo == 0 && slices.ContainsFunc(x.Plan.Steps, func(s plan.Step) bool { return s.Stepwise })
+	isSearched := x.realTimeUpTo == 0 && slices.ContainsFunc(x.Plan.Steps, func(s plan.Step) bool { return s.Stepwise })
 	if x.suite.hasTimeToken && x.isAtWork() && !isSearched {
 		timeout.Pause(ctx, time.Second)
 	}
