@@ -27,8 +27,8 @@ func main() {
 	before, after := load(os.Args[1]), load(os.Args[2])
 	c := comparison{moved: map[string]string{}}
 	for path, old := range before {
-		if now := after[path]; now != nil {
-			c.comparePackage(path, old, now)
+		if current := after[path]; current != nil {
+			c.comparePackage(path, old, current)
 		} else {
 			fmt.Println(path + ": removed")
 		}
@@ -41,12 +41,12 @@ func main() {
 // load returns the packages that another module can import, by their folders.
 func load(dir string) map[string]*types.Package {
 	const mode = packages.NeedName | packages.NeedModule | packages.NeedTypes | packages.NeedImports | packages.NeedDeps
-	all, err := packages.Load(&packages.Config{Dir: dir, Mode: mode}, "./...")
-	if err != nil || len(all) == 0 || packages.PrintErrors(all) > 0 {
+	loaded, err := packages.Load(&packages.Config{Dir: dir, Mode: mode}, "./...")
+	if err != nil || len(loaded) == 0 || packages.PrintErrors(loaded) > 0 {
 		log.Fatalf("apicheck: cannot load the packages of %s: %v", dir, err)
 	}
 	public := map[string]*types.Package{}
-	for _, p := range all {
+	for _, p := range loaded {
 		if p.Name != "main" && !strings.Contains(p.PkgPath+"/", "/internal/") {
 			public[strings.TrimPrefix(p.PkgPath, p.Module.Path+"/")] = p.Types
 		}
@@ -56,7 +56,7 @@ func load(dir string) map[string]*types.Package {
 
 type change struct {
 	path, message string
-	old, now      *types.Package // the message names types relative to these
+	old, current  *types.Package // the message names types relative to these
 }
 
 type comparison struct {
@@ -64,31 +64,38 @@ type comparison struct {
 	moved   map[string]string // the full name of each exported type, by its old one
 }
 
-func (c *comparison) comparePackage(path string, old, now *types.Package) {
-	for _, message := range incompatible(old, now) {
-		c.changes = append(c.changes, change{path, message, old, now})
+func (c *comparison) comparePackage(path string, old, current *types.Package) {
+	for _, message := range incompatible(old, current) {
+		c.changes = append(c.changes, change{path, message, old, current})
 	}
 	for _, name := range old.Scope().Names() {
-		was, is := definition(old, name), definition(now, name)
-		if was == nil || is == nil {
+		oldType, newType := definition(old, name), definition(current, name)
+		if oldType == nil || newType == nil {
 			continue
 		}
-		c.moved[fullName(was)] = fullName(is)
-		if was.Pkg() == old && is.Pkg() == now {
-			continue
+		c.moved[fullName(oldType)] = fullName(newType)
+		if oldType.Pkg() == old && newType.Pkg() == current {
+			continue // the comparison above has covered it
 		}
-		is.Pkg().Scope().Insert(types.NewTypeName(0, is.Pkg(), was.Name(), is.Type())) // in case it was renamed, too
-		ofType := regexp.MustCompile(`^(\(\*)?` + was.Name() + `\b`)
-		for _, message := range incompatible(was.Pkg(), is.Pkg()) {
-			if ofType.MatchString(message) {
-				c.changes = append(c.changes, change{path, message, was.Pkg(), is.Pkg()})
-			}
+		c.compareAliased(path, oldType, newType)
+	}
+}
+
+// compareAliased compares the fields and methods of a type that is defined in another package, before or after the change.
+func (c *comparison) compareAliased(path string, oldType, newType *types.TypeName) {
+	old, current := oldType.Pkg(), newType.Pkg()
+	// apidiff matches types by name, and this one may have been renamed, too. So its package also gets the old name.
+	current.Scope().Insert(types.NewTypeName(0, current, oldType.Name(), newType.Type()))
+	aboutType := regexp.MustCompile(`^(\(\*)?` + oldType.Name() + `\b`)
+	for _, message := range incompatible(old, current) {
+		if aboutType.MatchString(message) {
+			c.changes = append(c.changes, change{path, message, old, current})
 		}
 	}
 }
 
-func incompatible(old, now *types.Package) (messages []string) {
-	for _, c := range apidiff.Changes(old, now).Changes {
+func incompatible(old, current *types.Package) (messages []string) {
+	for _, c := range apidiff.Changes(old, current).Changes {
 		if !c.Compatible {
 			messages = append(messages, c.Message)
 		}
@@ -98,30 +105,33 @@ func incompatible(old, now *types.Package) (messages []string) {
 
 // definition follows the aliases of an exported type. It returns nil for other names.
 func definition(p *types.Package, name string) *types.TypeName {
-	if t, is := p.Scope().Lookup(name).(*types.TypeName); is && t.Exported() {
-		if named, is := types.Unalias(t.Type()).(*types.Named); is {
-			return named.Obj()
-		}
+	t, isType := p.Scope().Lookup(name).(*types.TypeName)
+	if !isType || !t.Exported() {
+		return nil
 	}
-	return nil
+	named, isNamed := types.Unalias(t.Type()).(*types.Named)
+	if !isNamed {
+		return nil
+	}
+	return named.Obj()
 }
 
 func fullName(t *types.TypeName) string { return t.Pkg().Path() + "." + t.Name() }
 
 // isOnlyMove reports whether the old and the new type in a message differ only in where their named types are defined.
-func (c *comparison) isOnlyMove(of change) bool {
-	_, both, changed := strings.Cut(of.message, ": changed from ")
-	was, is, _ := strings.Cut(both, " to ")
-	return changed && c.resolve(of.old, was) == c.resolve(of.now, is)
+func (c *comparison) isOnlyMove(ch change) bool {
+	_, both, changed := strings.Cut(ch.message, ": changed from ")
+	oldType, newType, _ := strings.Cut(both, " to ")
+	return changed && c.resolve(ch.old, oldType) == c.resolve(ch.current, newType)
 }
 
 // resolve replaces each named type in a text by its full name of today.
 func (c *comparison) resolve(p *types.Package, text string) string {
 	text = strings.ReplaceAll(text, " any]", "]") // a generic type prints its constraint, and its alias does not
 	return regexp.MustCompile(`\w[\w./-]*`).ReplaceAllStringFunc(text, func(name string) string {
-		for _, in := range append([]*types.Package{p}, p.Imports()...) {
-			short, qualified := strings.CutPrefix(name, in.Path()+".")
-			if t := definition(in, short); t != nil && (qualified || in == p) {
+		for _, candidate := range append([]*types.Package{p}, p.Imports()...) {
+			short, qualified := strings.CutPrefix(name, candidate.Path()+".")
+			if t := definition(candidate, short); t != nil && (qualified || candidate == p) {
 				name = fullName(t)
 				break
 			}
