@@ -10,29 +10,30 @@ import (
 // gaps lists what a report's verdict does not cover, apart from whole invariants.
 func (w *row) gaps() []string {
 	r := &w.report
-	all := slices.Clone(r.Gaps)
+	gaps := slices.Clone(r.Gaps)
 	if r.Verdict == checker.Violated {
-		return all // the run stopped early, so it tried little
+		return gaps // the run stopped early, so it tried little
 	}
 	for _, c := range r.Matrix {
 		if c.NotTried == "" {
 			continue
 		}
 		what := "faults of the class " + c.FaultClass
-		if slices.ContainsFunc(r.Matrix, func(d checker.MatrixCell) bool { return d.FaultClass == c.FaultClass && d.NotTried == "" }) {
+		triedSameClass := func(other checker.MatrixCell) bool { return other.FaultClass == c.FaultClass && other.NotTried == "" }
+		if slices.ContainsFunc(r.Matrix, triedSameClass) {
 			what += " with the effect mode " + c.EffectMode
 		}
-		all = appendNew(all, what+": "+c.NotTried)
+		gaps = appendNew(gaps, what+": "+c.NotTried)
 	}
 	if c := r.Coverage; c != nil && c.Covered < c.Places {
-		all = append(all, fmt.Sprintf("no fault hit %d of %d places; the report lists them", c.Places-c.Covered, c.Places))
+		gaps = append(gaps, fmt.Sprintf("no fault hit %d of %d places; the report lists them", c.Places-c.Covered, c.Places))
 	}
 	if slices.Contains(r.Facts, checker.RepeatsAccepted) {
-		all = append(all, "duplicates: the test accepts them")
+		gaps = append(gaps, "duplicates: the test accepts them")
 	} else if r.Counts.Unavoidable > 0 {
-		all = append(all, fmt.Sprintf("repeated effects that were forgiven as unavoidable: %d", r.Counts.Unavoidable))
+		gaps = append(gaps, fmt.Sprintf("repeated effects that were forgiven as unavoidable: %d", r.Counts.Unavoidable))
 	}
-	return all
+	return gaps
 }
 
 // notCheckedCell names the unchecked invariants, and counts the gaps.

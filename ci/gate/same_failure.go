@@ -14,7 +14,9 @@ import (
 // has its own plans.
 func sameFailure(a, b *row) bool {
 	x, y := &a.report, &b.report
-	if x.Verdict != checker.Violated || y.Verdict != checker.Violated || len(x.Reasons) == 0 || len(a.failed)+len(b.failed) > 0 {
+	bothViolated := x.Verdict == checker.Violated && y.Verdict == checker.Violated
+	hasFailedShards := len(a.failed)+len(b.failed) > 0
+	if !bothViolated || len(x.Reasons) == 0 || hasFailedShards {
 		return false
 	}
 	return testOf(x) == testOf(y) && slices.EqualFunc(x.Reasons, y.Reasons, func(r, s checker.Reason) bool {
@@ -48,25 +50,27 @@ func (w *row) seedsCell() string {
 	return strings.Join(seeds, ", ")
 }
 
-// listRepeats gives the sentence of a report only if it is new, because that may be another bug.
+// listRepeats lists the other reports with the same failure. A different sentence may mean a different bug, so each new one is
+// printed.
 func (w *row) listRepeats(b *strings.Builder) {
 	if len(w.repeats) == 0 {
 		return
 	}
 	b.WriteString("\nThe same failure is in these reports:\n\n")
-	told := []string{sentence(&w.report.Reasons[0])}
+	printed := []string{sentence(&w.report.Reasons[0])}
 	for i := range w.repeats {
 		r := &w.repeats[i].report
 		fmt.Fprintf(b, "- %s, seed %d", inlineCode(w.repeats[i].path), r.Seed)
-		if text := sentence(&r.Reasons[0]); !slices.Contains(told, text) {
-			told = append(told, text)
+		if text := sentence(&r.Reasons[0]); !slices.Contains(printed, text) {
+			printed = append(printed, text)
 			b.WriteString(": " + inlineCode(text))
 		}
 		b.WriteString("\n")
 	}
 }
 
-// faults adds those of failed plans, which the reports of handlers, loops and relays leave out.
+// faults counts the injected faults. The report of a handler, a loop or a relay leaves out the faults of a failed plan, so those
+// are counted in its log.
 func (w *row) faults() int {
 	n := w.report.Counts.Faults
 	if w.shards == 0 {

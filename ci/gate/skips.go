@@ -39,7 +39,7 @@ type skips struct {
 
 // readSkips reads the skip files below the paths, and marks each report that is older than a skip of its test.
 func readSkips(paths []string, reports []input) skips {
-	var all skips
+	var found skips
 	seen := map[string]bool{}
 	for _, path := range skipFiles(slices.Concat(paths, foldersBehindShortcuts(reports))) {
 		resolved := resolve(path)
@@ -49,17 +49,17 @@ func readSkips(paths []string, reports []input) skips {
 		seen[resolved] = true
 		s, err := loadSkip(path)
 		if err != nil {
-			all.unreadable = append(all.unreadable, fmt.Sprintf("%s: %v; delete the file, and run its test again", path, err))
+			found.unreadable = append(found.unreadable, fmt.Sprintf("%s: %v; delete the file, and run its test again", path, err))
 			continue
 		}
 		s.packageFolder = filepath.Dir(filepath.Dir(resolved))
-		all.tests = append(all.tests, s)
+		found.tests = append(found.tests, s)
 	}
 	for i := range reports {
 		in := &reports[i]
-		in.isOutdated = slices.ContainsFunc(all.tests, func(s skip) bool { return s.outdates(in) })
+		in.isOutdated = slices.ContainsFunc(found.tests, func(s skip) bool { return s.outdates(in) })
 	}
-	return all
+	return found
 }
 
 // foldersBehindShortcuts returns the test's own folder for each report that was read through the link OUT/TEST. That link leads to
@@ -67,9 +67,9 @@ func readSkips(paths []string, reports []input) skips {
 func foldersBehindShortcuts(reports []input) (folders []string) {
 	for i := range reports {
 		in := &reports[i]
-		run, isThere := in.runFolder()
+		run, isInRunFolder := in.runFolder()
 		resolved := filepath.Dir(resolve(in.path))
-		if !isThere && filepath.Base(resolved) == filepath.Base(run) {
+		if !isInRunFolder && filepath.Base(resolved) == filepath.Base(run) {
 			folders = append(folders, filepath.Dir(resolved))
 		}
 	}
@@ -127,7 +127,8 @@ func loadSkip(path string) (skip, error) {
 	return s, nil
 }
 
-// outdates reports whether this report is from an earlier run than the skip. A report in another OUT stays valid, because it is of another job.
+// outdates reports whether a report is from an earlier run than the skip. A report in another OUT stays valid, because another
+// job wrote it.
 func (s *skip) outdates(in *input) bool {
 	if !s.covers(testOf(&in.report)) {
 		return false
@@ -144,11 +145,12 @@ func (s *skip) covers(of sameTest) bool {
 	return of.test == s.Test || strings.HasPrefix(of.test, s.Test+"/")
 }
 
+// cover reports whether a skip file covers the test.
 func (s *skips) cover(of sameTest) bool {
-	return slices.ContainsFunc(s.tests, func(one skip) bool { return one.covers(of) })
+	return slices.ContainsFunc(s.tests, func(skipped skip) bool { return skipped.covers(of) })
 }
 
-// name is plain text.
+// name returns the test and its shard as plain text. The caller escapes it for Markdown.
 func (s *skip) name() string {
 	name := sameTest{importPath: s.Package, test: s.Test}.String()
 	if s.Shard != "" {
