@@ -10,8 +10,8 @@ import (
 	"slices"
 )
 
-// variable has a prefix, because the kit refuses each unknown variable that begins with EFFECTONCE_.
-const variable = "TEST_EFFECTONCE_LEVEL"
+// levelVariable begins with TEST_, because the kit refuses each unknown variable that begins with EFFECTONCE_.
+const levelVariable = "TEST_EFFECTONCE_LEVEL"
 
 const (
 	plain = "plain"
@@ -30,7 +30,7 @@ type TB interface {
 func CI(t TB, reason string) {
 	t.Helper()
 	if current(t) == plain {
-		t.Skip(reason + "; .ci/run runs it, and so does " + variable + "=ci")
+		t.Skip(reason + "; .ci/run runs it, and so does " + levelVariable + "=ci")
 	}
 }
 
@@ -38,7 +38,7 @@ func CI(t TB, reason string) {
 func Long(t TB, reason string) {
 	t.Helper()
 	if !IsLong(t) {
-		t.Skip(reason + "; .ci/run -long runs it, and so does " + variable + "=long")
+		t.Skip(reason + "; .ci/run -long runs it, and so does " + levelVariable + "=long")
 	}
 }
 
@@ -50,19 +50,19 @@ func IsLong(t TB) bool {
 
 func current(t TB) string {
 	t.Helper()
-	level := os.Getenv(variable)
+	level := os.Getenv(levelVariable)
 	switch {
-	case level == "" && namesTests():
+	case level == "" && hasRunFlag():
 		return long
 	case level == "":
 		return plain
 	case !slices.Contains([]string{plain, ci, long}, level):
-		t.Fatal(variable + " is " + level + "; it must be plain, ci or long")
+		t.Fatal(levelVariable + " is " + level + "; it must be plain, ci or long")
 	}
 	return level
 }
 
-func namesTests() bool {
+func hasRunFlag() bool {
 	run := flag.Lookup("test.run")
 	return run != nil && run.Value.String() != ""
 }
