@@ -14,12 +14,15 @@ import (
 	"github.com/ThreeDotsLabs/watermill/message"
 )
 
-const table, pause = "outbox", 50 * time.Millisecond
+const (
+	table        = "outbox"
+	pollInterval = 50 * time.Millisecond
+)
 
 func reader(db *sql.DB) (*outbox.Subscriber, error) {
 	return outbox.NewSubscriber(outbox.BeginnerFromStdSQL(db), outbox.SubscriberConfig{
 		SchemaAdapter: outbox.DefaultPostgreSQLSchema{}, OffsetsAdapter: outbox.DefaultPostgreSQLOffsetsAdapter{},
-		PollInterval: pause, ResendInterval: pause, RetryInterval: pause,
+		PollInterval: pollInterval, ResendInterval: pollInterval, RetryInterval: pollInterval,
 	}, nil)
 }
 
@@ -48,7 +51,8 @@ func Place(ctx context.Context, db *sql.DB, order []byte) error {
 	if err != nil {
 		return err
 	}
-	if err := forwarder.NewPublisher(rows, forwarder.PublisherConfig{ForwarderTopic: table}).Publish("orders", message.NewMessage(watermill.NewUUID(), order)); err != nil {
+	publisher := forwarder.NewPublisher(rows, forwarder.PublisherConfig{ForwarderTopic: table})
+	if err := publisher.Publish("orders", message.NewMessage(watermill.NewUUID(), order)); err != nil {
 		return err
 	}
 	return tx.Commit()
