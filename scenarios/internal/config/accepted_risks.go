@@ -9,20 +9,20 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// checkAccepted is for handlers and loops. The contract of a store checks its own risks.
+// checkAccepted validates the accepted risks of a handler or a loop. Those of a store are validated with its contract.
 func (c *Config) checkAccepted(entry plan.Tier) error {
 	if entry == store {
 		return nil
 	}
 	for i, a := range c.Accepted {
 		_, keys := a.Risk.Split()
-		isOfQueue := a.Risk == model.QueueLosesJob(keys...)
+		isQueueRisk := a.Risk == model.QueueLosesJob(keys...)
 		switch {
-		case a.Risk != model.LateWorker && !isOfQueue:
-			return fmt.Errorf("%s cannot accept the risk %.80q; its risks are LateWorker and QueueLosesJob", called(entry), a.Risk)
-		case isOfQueue && (keys == nil || slices.ContainsFunc(keys, namesNoKey)):
+		case a.Risk != model.LateWorker && !isQueueRisk:
+			return fmt.Errorf("%s cannot accept the risk %.80q; its risks are LateWorker and QueueLosesJob", entryNames(entry), a.Risk)
+		case isQueueRisk && (keys == nil || slices.ContainsFunc(keys, namesNoKey)):
 			return fmt.Errorf(`the risk %s needs the keys of the queue, such as "rq:queue:default" or "rq:*"`, a.Risk)
-		case isOfQueue && c.DeferredWork == 0:
+		case isQueueRisk && c.DeferredWork == 0:
 			return fmt.Errorf("the risk %s needs the option DeferredWork", a.Risk)
 		case strings.TrimSpace(a.Reason) == "":
 			return fmt.Errorf("the risk %s is accepted without a reason", a.Risk)
@@ -33,5 +33,5 @@ func (c *Config) checkAccepted(entry plan.Tier) error {
 	return nil
 }
 
-// namesNoKey also refuses a pattern for all keys, which would excuse a fault at any request.
+// namesNoKey reports whether a pattern is empty or has only wildcards. A pattern for all keys would excuse a fault at any request.
 func namesNoKey(pattern string) bool { return strings.Trim(pattern, "* ") == "" }

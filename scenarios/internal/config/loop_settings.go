@@ -7,8 +7,9 @@ import (
 
 // LoopDemands are what a team demands of its consume loop beyond the default.
 type LoopDemands struct {
-	Recovery                                    time.Duration // 0: the default
-	Outlasts                                    time.Duration // of a relay; 0: the test declares none
+	Recovery time.Duration // 0: the default
+	Outlasts time.Duration // the longest slow commit or broker outage that a relay must survive; 0: the test declares none
+
 	SkipsPoison, SkipsUndecodable, StopsCleanly bool
 }
 
@@ -23,7 +24,7 @@ func (c *Config) Recovery() time.Duration {
 	return cmp.Or(c.Loop.Recovery, max(defaultRecovery, 2*c.Lease))
 }
 
-// RecoveryWithoutLease is the recovery time of code whose leases end by ageing.
+// RecoveryWithoutLease is [Config.Recovery] for code whose leases the kit ends by ageing the data. Its default ignores the lease.
 func (c *Config) RecoveryWithoutLease() time.Duration {
 	return cmp.Or(c.Loop.Recovery, defaultRecovery)
 }

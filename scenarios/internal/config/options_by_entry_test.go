@@ -30,7 +30,7 @@ func TestOptionOfAnotherEntryIsRefusedOrNoted(t *testing.T) {
 	} {
 		err, notes := c.config.CheckOptions(c.entry), c.config.IdleOptions(c.entry)
 		if (err == nil) != (c.refusal == "") || !strings.Contains(fmt.Sprint(err), c.refusal) || len(notes) != c.notes {
-			t.Errorf("%s: %v, notes %q; want %q and %d notes", called(c.entry), err, notes, c.refusal, c.notes)
+			t.Errorf("%s: %v, notes %q; want %q and %d notes", entryNames(c.entry), err, notes, c.refusal, c.notes)
 		}
 	}
 }
@@ -49,7 +49,7 @@ func TestOptionsThatAreNotSetAreListed(t *testing.T) {
 	} {
 		got := c.config.Unasked(c.entry, c.claimless)
 		if !slices.EqualFunc(got, c.want, func(gap, name string) bool { return strings.HasSuffix(gap, "(option "+name+")") }) {
-			t.Errorf("%s: %q, want %q", called(c.entry), got, c.want)
+			t.Errorf("%s: %q, want %q", entryNames(c.entry), got, c.want)
 		}
 	}
 }

@@ -5,19 +5,21 @@ import (
 	"time"
 )
 
-// Work is how much a run does. The least work is counted, see checker.Report.Assess, and time only caps it.
+// Work is how much a run does. A complete pass needs a least amount of work, see checker.Report.Assess. That work is measured by
+// counts, and time only caps it.
 type Work struct {
-	Plans  int           // random ones; 0: the default of the entry
-	Budget time.Duration // for them
-	// Cap is the time for each part of the least work that the budget has left undone. It is zero if the user has sized the run.
+	Plans  int           // how many random plans run; 0: the default of the entry
+	Budget time.Duration // the time for the random plans
+	// Cap is the extra time for each part of the least work that is still missing after the budget. It is zero if the user has
+	// sized the run.
 	Cap time.Duration
 }
 
 const (
 	// Uncapped is the cap of a run that demands a complete pass. Only its deadline ends it.
 	Uncapped = 100 * 365 * 24 * time.Hour
-	// capBudgets is for a run that the user has not sized.
-	capBudgets = 18
+	// budgetsPerCap is the cap of a run that the user has not sized, as a multiple of its budget.
+	budgetsPerCap = 18
 )
 
 // Work reads the settings that size a run.
@@ -29,14 +31,22 @@ func (c *Config) Work() Work {
 	switch {
 	case c.Complete:
 		w.Cap = Uncapped
-	case !c.HasBudget && c.Plans == 0 && c.Duration == 0 && !c.Short && c.Shard.Of == 0:
-		w.Cap = capBudgets * w.Budget
+	case !c.isSizedByUser():
+		w.Cap = budgetsPerCap * w.Budget
 	}
 	return w
 }
 
+// isSizedByUser reports whether a setting says how much the run does.
+func (c *Config) isSizedByUser() bool {
+	hasLimit := c.HasBudget || c.Plans != 0 || c.Duration != 0
+	isShard := c.Shard.Of != 0
+	return hasLimit || c.Short || isShard
+}
+
 func (c *Config) setComplete(value string) {
-	if c.Complete = value == "1"; !c.Complete && value != "0" {
+	c.Complete = value == "1"
+	if value != "0" && value != "1" {
 		c.fail(fmt.Errorf("EFFECTONCE_COMPLETE is %q; it must be 0 or 1", value))
 	}
 }
