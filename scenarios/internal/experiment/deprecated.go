@@ -4,7 +4,10 @@ import (
 	"encoding/json"
 )
 
-func (r *Row) fillDeprecated() { r.Style, r.Right = r.EffectMode, r.ExactlyOnce }
+func (r *Row) fillDeprecated() {
+	r.Style = r.EffectMode
+	r.Right = r.ExactlyOnce
+}
 
 // UnmarshalJSON also fills the deprecated fields.
 func (r *Row) UnmarshalJSON(text []byte) error {
