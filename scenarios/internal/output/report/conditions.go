@@ -18,7 +18,7 @@ func kitVersion() string {
 	return "unversioned"
 }
 
-// conditions lists what changes the plans per second of unchanged code.
+// conditions lists the settings that affect how many plans run in a second, apart from the code under test.
 func conditions(c *config.Config) string {
 	return fmt.Sprintf("%s %s/%s cores=%d flags=%v budget=%v duration=%v plans=%d short=%t complete=%t only=%v without=%v classes=%v workers=%v",
 		runtime.Version(), runtime.GOOS, runtime.GOARCH, runtime.GOMAXPROCS(0), buildFlags(),

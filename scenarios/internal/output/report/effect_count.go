@@ -22,7 +22,7 @@ func effectCount(r *checker.Report) []string {
 		lines = append(lines, "no bug was proved but doubts remain")
 	}
 	if addUp(r.Matrix).Messages == 0 {
-		return append(lines, withoutChaos(r))
+		return append(lines, lineWithoutChaos(r))
 	}
 	lines = append(lines, deliveriesOfChaos(r))
 
@@ -31,15 +31,15 @@ func effectCount(r *checker.Report) []string {
 	unguarded := withModes(r.Matrix, plan.EffectMode(model.Unguarded), plan.EffectMode(model.FencingToken))
 	switch {
 	case addUp(committed).Messages > 0:
-		lines = append(lines, howOften("committed effect", committed))
+		lines = append(lines, exactlyOnceLine("committed effect", committed))
 	case len(r.Doubts) == 0:
 		lines = append(lines, "within the dedup window, the store never granted a message that was held or DONE"+exceptions(r))
 	}
 	if addUp(guarded).Messages > 0 {
-		lines = append(lines, howOften("external effect that its receiver deduplicates", guarded))
+		lines = append(lines, exactlyOnceLine("external effect that its receiver deduplicates", guarded))
 	}
 	if addUp(unguarded).Messages > 0 {
-		lines = append(lines, withoutGuard(addUp(unguarded)))
+		lines = append(lines, unguardedLine(addUp(unguarded)))
 	}
 	return lines
 }
@@ -55,7 +55,7 @@ func deliveriesOfScenes(r *checker.Report) string {
 	return delivered(r.Counts.Keys, r.Counts.Operations) + ": "
 }
 
-func withoutChaos(r *checker.Report) string {
+func lineWithoutChaos(r *checker.Report) string {
 	judged := counted(r.Counts.Operations, "call")
 	if len(r.Doubts) > 0 {
 		return judged + " ran; only the chaos tier counts effects"
@@ -64,8 +64,8 @@ func withoutChaos(r *checker.Report) string {
 }
 
 func deliveriesOfChaos(r *checker.Report) string {
-	all := addUp(r.Matrix)
-	line := fmt.Sprintf("%s under %s", delivered(all.Messages, all.Deliveries), counted(r.Counts.ChaosFaults, "injected fault"))
+	total := addUp(r.Matrix)
+	line := fmt.Sprintf("%s under %s", delivered(total.Messages, total.Deliveries), counted(r.Counts.ChaosFaults, "injected fault"))
 	if neededRisk(r) {
 		line += "; messages that needed an accepted risk are not counted"
 	}
@@ -80,7 +80,8 @@ func delivered(messages, deliveries int) string {
 	return fmt.Sprintf("%s %s delivered %s", counted(messages, "message"), verb, counted(deliveries, "time"))
 }
 
-// exceptions names all that lets a store pass although it granted a message that was held, or DONE within its dedup window.
+// exceptions ends a sentence with the excuses that apply to this run. Each of them lets a store pass although it granted a message
+// that was held, or DONE within its dedup window.
 func exceptions(r *checker.Report) string {
 	var names []string
 	for _, exception := range []struct {
@@ -103,44 +104,43 @@ func exceptions(r *checker.Report) string {
 	return ", except under " + strings.Join(names, " or ")
 }
 
-// howOften is for effects that should happen exactly once. It goes by the counts alone, because a fact or a risk can lift that
-// guarantee in some cells.
-func howOften(effect string, cells checker.Matrix) string {
-	all := addUp(cells)
-	line := fmt.Sprintf("each %s happened exactly once: %s", effect, share(all))
-	if all.Lost+all.Repeated > 0 {
-		line = fmt.Sprintf("not each %s happened exactly once: %s did", effect, share(all))
-		if all.Lost > 0 {
-			line += fmt.Sprintf(", %s got lost", grouped(all.Lost))
+// exactlyOnceLine is the line for effects that should happen exactly once. It goes by the counts alone, because a fact or a risk
+// can lift that guarantee in some cells.
+func exactlyOnceLine(effect string, cells checker.Matrix) string {
+	total := addUp(cells)
+	line := fmt.Sprintf("each %s happened exactly once: %s", effect, shareOnce(total))
+	if total.Lost+total.Repeated > 0 {
+		line = fmt.Sprintf("not each %s happened exactly once: %s did", effect, shareOnce(total))
+		if total.Lost > 0 {
+			line += fmt.Sprintf(", %s got lost", grouped(total.Lost))
 		}
-		if all.Repeated > 0 {
-			line += fmt.Sprintf(", %s happened again", grouped(all.Repeated))
+		if total.Repeated > 0 {
+			line += fmt.Sprintf(", %s happened again", grouped(total.Repeated))
 		}
 		if !slices.ContainsFunc(cells, breaksGuarantee) {
 			line += ", under faults for which the test has given up that guarantee"
 		}
 	}
-	network := addUp(slices.DeleteFunc(slices.Clone(cells), func(c checker.MatrixCell) bool {
-		return c.FaultClass != string(plan.ClassNetwork) || c.Faults == 0
-	}))
+	network := addUp(withNetworkFaults(cells))
 	if network.Messages >= checker.EnoughMessages {
-		line += fmt.Sprintf("; %s under toxiproxy's network faults", share(network))
+		line += fmt.Sprintf("; %s under toxiproxy's network faults", shareOnce(network))
 	}
-	if all.Dead > 0 {
-		line += "; dead letters without an effect: " + grouped(all.Dead)
+	if total.Dead > 0 {
+		line += "; dead letters without an effect: " + grouped(total.Dead)
 	}
 	return line
 }
 
 func breaksGuarantee(c checker.MatrixCell) bool { return c.Guaranteed && c.Lost+c.Repeated > 0 }
 
-// share leaves out dead letters, because a message that was put aside owes no effect.
-func share(c checker.MatrixCell) string {
+// shareOnce says how many messages had their effect exactly once, as in "98 of 100". It leaves out dead letters, because a message
+// that was put aside owes no effect.
+func shareOnce(c checker.MatrixCell) string {
 	return grouped(c.Once) + " of " + grouped(c.Messages-c.Dead)
 }
 
-// withoutGuard is for external effects such as an e-mail, which a second worker repeats if the first one fails before DONE.
-func withoutGuard(c checker.MatrixCell) string {
+// unguardedLine is for external effects such as an e-mail, which a second worker repeats if the first one fails before DONE.
+func unguardedLine(c checker.MatrixCell) string {
 	line := fmt.Sprintf("%s had %s", counted(c.Messages, "unguarded external effect"), counted(c.Extra, "repeat"))
 	const cause = ": a worker failed or stalled between its effect and DONE"
 	switch {
@@ -162,6 +162,12 @@ func withModes(m checker.Matrix, modes ...plan.EffectMode) checker.Matrix {
 	})
 }
 
+func withNetworkFaults(m checker.Matrix) checker.Matrix {
+	return slices.DeleteFunc(slices.Clone(m), func(c checker.MatrixCell) bool {
+		return c.FaultClass != string(plan.ClassNetwork) || c.Faults == 0
+	})
+}
+
 func addUp(m checker.Matrix) (sum checker.MatrixCell) {
 	for _, c := range m {
 		sum.Add(c)
@@ -169,6 +175,7 @@ func addUp(m checker.Matrix) (sum checker.MatrixCell) {
 	return sum
 }
 
+// counted writes a number with its noun, such as "1 plan" or "1,200 plans".
 func counted(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun

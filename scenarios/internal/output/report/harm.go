@@ -10,6 +10,7 @@ import (
 
 // This file finds what may have gone wrong in a run that passed.
 
+// sawHarm reports whether a plan may have gone wrong although the run passed.
 func sawHarm(r *checker.Report) bool {
 	if len(r.Doubts)+len(r.Withdrawn)+len(r.Accepted)+len(r.Waivers) > 0 {
 		return true
@@ -17,8 +18,8 @@ func sawHarm(r *checker.Report) bool {
 	if slices.Contains(r.Facts, checker.RepeatsAccepted) && r.Counts.Unavoidable > 0 {
 		return true
 	}
-	isBroken := slices.ContainsFunc(r.Unchecked, func(u checker.UncheckedInvariant) bool { return u.Broken > 0 })
-	return isBroken || mayHaveLostData(r) || sawCap(r)
+	brokeUncheckedInvariant := slices.ContainsFunc(r.Unchecked, func(u checker.UncheckedInvariant) bool { return u.Broken > 0 })
+	return brokeUncheckedInvariant || mayHaveLostData(r) || sawCap(r)
 }
 
 // neededRisk reports whether a message has passed only because the test accepts a risk.
@@ -31,7 +32,7 @@ func mayHaveLostData(r *checker.Report) bool {
 	if !hasFact(r, "loses-on-crash") {
 		return false
 	}
-	if r.Scope == nil { // the replay of a plan does not say what its server can have
+	if r.Scope == nil { // the replay of a plan does not say which faults its server can have
 		return true
 	}
 	endsServer := []plan.FaultClass{plan.ClassServerCrash, plan.ClassServerRestart, plan.ClassFailover}

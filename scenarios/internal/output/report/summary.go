@@ -11,7 +11,16 @@ import (
 
 // Summary is the text of a passed test, for a reviewer. The page has the bounds of the search, the measurements and all gaps.
 func Summary(r *checker.Report) string {
-	lines := slices.Concat([]string{headline(r)}, whyPartial(r), effectCount(r), survived(r), outOfReach(r), caveats(r), allowed(r), worthAdding(r))
+	lines := slices.Concat(
+		[]string{headline(r)},
+		whyPartial(r),
+		effectCount(r),
+		survived(r),
+		untestedFaults(r),
+		caveats(r),
+		allowed(r),
+		worthAdding(r),
+	)
 	lines = append(lines, pointToPage(r))
 	for i, line := range lines {
 		lines[i] = strings.ReplaceAll(line, "\n", " ") // a doubt can quote an error
@@ -32,7 +41,7 @@ func headline(r *checker.Report) string {
 		words = append(words, counted(r.Counts.Faults, "fault"))
 	}
 	parts := []string{r.Store + ": " + strings.Join(words, ", ")}
-	if runs, again := strings.CutPrefix(r.Replay, "0 of "); again {
+	if runs, neverFailed := strings.CutPrefix(r.Replay, "0 of "); neverFailed {
 		parts = append(parts, fmt.Sprintf("the plan passed %s of %s times", runs, runs))
 	}
 	kept := slices.DeleteFunc(slices.Clone(r.HandWritten), func(name string) bool { return !strings.HasPrefix(name, "testdata") })
@@ -45,19 +54,23 @@ func headline(r *checker.Report) string {
 // searchBound is how a shortfall names a bound of the search.
 var searchBound = regexp.MustCompile(` \d+ preemptions?, \d+ faults?`)
 
-// whyPartial prefers a shortfall that more time does not mend.
+// whyPartial names one reason why the pass is partial. It prefers a shortfall that a longer run would still have.
 func whyPartial(r *checker.Report) []string {
 	if len(r.Shortfalls) == 0 {
 		return nil
 	}
-	first := max(0, slices.IndexFunc(r.Shortfalls, func(s checker.Shortfall) bool { return !needsTime(s) }))
-	line := "partial: " + searchBound.ReplaceAllString(r.Shortfalls[first].What, "")
+	shown := slices.IndexFunc(r.Shortfalls, func(s checker.Shortfall) bool { return !needsTime(s) })
+	if shown < 0 {
+		shown = 0
+	}
+	line := "partial: " + searchBound.ReplaceAllString(r.Shortfalls[shown].What, "")
 	if more := len(r.Shortfalls) - 1; more > 0 {
 		line += fmt.Sprintf("; the page has %d more", more)
 	}
 	return []string{line}
 }
 
+// needsTime reports whether more random plans would remove the shortfall.
 func needsTime(s checker.Shortfall) bool { return s.Tier != "" }
 
 // caveats are the observations and gaps that narrow what a pass seems to prove.
@@ -84,18 +97,17 @@ func allowed(r *checker.Report) (lines []string) {
 	for _, w := range r.Waivers {
 		lines = append(lines, fmt.Sprintf("waived %s (%q), which allows %s", w.Invariant, w.Reason, w.Invariant.Harm()))
 	}
-	late := r.Counts
-	if late.AcceptedFromOthers > 0 && hasFact(r, "completes-by-key") {
+	if r.Counts.AcceptedFromOthers > 0 && hasFact(r, "completes-by-key") {
 		lines = append(lines, fmt.Sprintf("CompletesByKey allowed a late worker to complete its successor's message, in %d of %d tries",
-			late.AcceptedFromOthers, late.CompletedByOthers))
+			r.Counts.AcceptedFromOthers, r.Counts.CompletedByOthers))
 	}
 	return lines
 }
 
 func pointToPage(r *checker.Report) string {
-	const has = "the page lists what ran and what was not checked"
+	const pageContent = "the page lists what ran and what was not checked"
 	if path := fileOf(r, pageFile); path != "" {
-		return has + ": " + fileURL(path)
+		return pageContent + ": " + fileURL(path)
 	}
-	return has + "; EFFECTONCE_OUT=folder writes it"
+	return pageContent + "; EFFECTONCE_OUT=folder writes it"
 }

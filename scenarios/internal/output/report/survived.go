@@ -9,25 +9,26 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// survived names the kinds of trouble that the run has shown. If a plan went wrong and the test passed all the same, any of them
+// survived names the kinds of fault that occurred in the run. If a plan went wrong and the test passed all the same, any of them
 // may have been the cause, so they count only as tried.
 func survived(r *checker.Report) []string {
-	troubles := troublesOfStore(r)
+	faults := faultsOfStore(r)
 	if r.OfHandler() {
-		troubles = troublesInScenes(r.HandWritten)
+		faults = faultsInScenes(r.HandWritten)
 	}
 	switch {
-	case troubles == nil:
+	case faults == nil:
 		return nil
 	case sawHarm(r):
-		return []string{"tried: " + strings.Join(troubles, ", ")}
+		return []string{"tried: " + strings.Join(faults, ", ")}
 	}
-	return []string{"survived: " + strings.Join(troubles, ", ")}
+	return []string{"survived: " + strings.Join(faults, ", ")}
 }
 
-// troublesInScenes goes by the titles. A report lists a scene only if its log has shown the situation.
-func troublesInScenes(titles []string) (names []string) {
-	for _, trouble := range []struct{ name, pattern string }{
+// faultsInScenes finds the kinds of fault by the titles of the scenes. That is enough, because a report lists a scene only if
+// its log has shown the situation.
+func faultsInScenes(titles []string) (names []string) {
+	for _, fault := range []struct{ name, pattern string }{
 		{"duplicates", `^the message came twice|^the same message was in the`},
 		{"races", `^two workers received|another (one|consumer) got the message`},
 		{"crashes", `^(a worker|the consumer|the relay) crashed`},
@@ -42,41 +43,44 @@ func troublesInScenes(titles []string) (names []string) {
 		{"late commits", `^two writers committed out of order`},
 		{"a server crash", `^the (server|database) crashed`},
 	} {
-		if slices.ContainsFunc(titles, regexp.MustCompile(trouble.pattern).MatchString) {
-			names = append(names, trouble.name)
+		if slices.ContainsFunc(titles, regexp.MustCompile(fault.pattern).MatchString) {
+			names = append(names, fault.name)
 		}
 	}
 	return names
 }
 
-// troublesOfStore leaves out the class of handler errors, which may have run without a failed effect.
-func troublesOfStore(r *checker.Report) (names []string) {
+// faultsOfStore finds the kinds of fault in the report of a store. It leaves out the class of handler errors, because that class
+// may have run without a failed effect.
+func faultsOfStore(r *checker.Report) (names []string) {
 	isSearched := r.Search != nil && r.Search.Completed != nil
-	if isSearched || r.Lockstep != nil && r.Lockstep.Overlaps > 0 {
+	hasOverlapped := r.Lockstep != nil && r.Lockstep.Overlaps > 0
+	if isSearched || hasOverlapped {
 		names = append(names, "races")
 	}
 	if r.Counts.Takeovers > 0 {
 		names = append(names, "takeovers")
 	}
-	for _, trouble := range troublesByClass() {
+	for _, fault := range namedClasses() {
 		isHit := func(c checker.MatrixCell) bool {
-			return c.FaultClass == string(trouble.class) && c.NotTried == "" && c.Messages > 0 && c.Faults > 0
+			hasRun := c.NotTried == "" && c.Messages > 0
+			return c.FaultClass == string(fault.class) && hasRun && c.Faults > 0
 		}
 		if slices.ContainsFunc(r.Matrix, isHit) {
-			names = append(names, trouble.name)
+			names = append(names, fault.name)
 		}
 	}
 	return names
 }
 
-// classTrouble is the plain name of a fault class.
-type classTrouble struct {
+// namedClass is a fault class with its name in the summary.
+type namedClass struct {
 	name  string
 	class plan.FaultClass
 }
 
-func troublesByClass() []classTrouble {
-	return []classTrouble{
+func namedClasses() []namedClass {
+	return []namedClass{
 		{"redeliveries", plan.ClassBroker},
 		{"worker crashes", plan.ClassWorkerCrash},
 		{"stalls", plan.ClassStalledWorker},
@@ -91,19 +95,19 @@ func troublesByClass() []classTrouble {
 	}
 }
 
-// outOfReach names the faults that the test could not cause on its server. The pass is complete without them.
-func outOfReach(r *checker.Report) []string {
+// untestedFaults names the faults that the test could not cause on its server. The pass is complete without them.
+func untestedFaults(r *checker.Report) []string {
 	if r.OfHandler() {
-		return crashOutOfReach(r.Gaps)
+		return untestedCrash(r.Gaps)
 	}
 	if r.Scope == nil {
 		return nil
 	}
 	var names []string
-	for _, trouble := range troublesByClass() {
-		needsServer := trouble.class.OfServer() || trouble.class == plan.ClassNetwork
-		if needsServer && !slices.Contains(r.Scope.FaultClasses, string(trouble.class)) {
-			names = append(names, trouble.name)
+	for _, fault := range namedClasses() {
+		needsServer := fault.class.OfServer() || fault.class == plan.ClassNetwork
+		if needsServer && !slices.Contains(r.Scope.FaultClasses, string(fault.class)) {
+			names = append(names, fault.name)
 		}
 	}
 	switch {
@@ -118,7 +122,7 @@ func outOfReach(r *checker.Report) []string {
 // crashGap is how the report of a handler, a loop or a relay says that its server never crashed.
 var crashGap = regexp.MustCompile(`^a crash of the (server|database)\b`)
 
-func crashOutOfReach(gaps []string) []string {
+func untestedCrash(gaps []string) []string {
 	at := slices.IndexFunc(gaps, crashGap.MatchString)
 	if at < 0 {
 		return nil

@@ -51,16 +51,17 @@ func missingOption(r *checker.Report) string {
 			checks[found[2]] = found[1]
 		}
 	}
-	option := firstOf(options, "SkipsPoison", "RedeliveryWindow", "SharedHandler", "InOrder")
+	option := pickPreferred(options, "SkipsPoison", "RedeliveryWindow", "SharedHandler", "InOrder")
 	if option == "" {
 		return ""
 	}
 	return fmt.Sprintf("worth adding, if it applies: the option %s, to check %s", option, checks[option])
 }
 
-// missingCapability speaks of fields if the test names its store's functions, because such a test implements no interface.
+// missingCapability suggests an optional interface that the store lacks. A test that names its store's functions implements no
+// interface, so it gets the name of a field instead.
 func missingCapability(r *checker.Report) string {
-	name := firstOf(r.Missing, "Fencer", "EffectCommitter", "Releaser", "Pruner")
+	name := pickPreferred(r.Missing, "Fencer", "EffectCommitter", "Releaser", "Pruner")
 	if name == "" || r.Scope == nil { // the replay of a plan has no scope, and does not say how the store is plugged in
 		return ""
 	}
@@ -88,8 +89,9 @@ func fieldFor(capability string) string {
 	return "a Harness whose store has the interface " + capability
 }
 
-// firstOf picks one of the names. The preferred ones apply to most services.
-func firstOf(names []string, preferred ...string) string {
+// pickPreferred returns the first preferred name that is among the names, or else the first name. Callers prefer the advice that
+// applies to most services.
+func pickPreferred(names []string, preferred ...string) string {
 	for _, name := range slices.Concat(preferred, names) {
 		if slices.Contains(names, name) {
 			return name
