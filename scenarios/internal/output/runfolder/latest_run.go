@@ -22,7 +22,10 @@ func shortcutOf(out, test string) string {
 //
 // Errors are ignored, because the run is complete without a link, and some file systems have none.
 func (f *Folder) link() {
-	if f.shortcut == "" || os.MkdirAll(filepath.Dir(f.shortcut), 0o755) != nil {
+	if f.shortcut == "" {
+		return
+	}
+	if err := os.MkdirAll(filepath.Dir(f.shortcut), 0o755); err != nil {
 		return
 	}
 	if info, err := os.Lstat(f.shortcut); err != nil || !info.IsDir() {
@@ -30,33 +33,44 @@ func (f *Folder) link() {
 		return
 	}
 	if isTaken(filepath.Join(f.shortcut, "report.json")) {
-		return // links beside it would be of another run
+		return // the folder holds a real report, and links beside it would belong to another run
 	}
 	for _, name := range []string{"plan.txt", "history.txt", "distinct-plans.bin", "report.json"} {
-		path, file := filepath.Join(f.shortcut, name), filepath.Join(f.Path, name)
+		path := filepath.Join(f.shortcut, name)
+		file := filepath.Join(f.Path, name)
 		if _, err := os.Stat(file); err == nil {
 			replaceLink(path, file)
 		} else if !isTaken(path) {
-			_ = os.Remove(path) // it is of an earlier run
+			_ = os.Remove(path) // this link leads to an earlier run
 		}
 	}
 }
 
-// replaceLink replaces only a link. The new one is relative, so that the folders may be moved together.
+// replaceLink makes path a link to target, unless a file or a folder is there. The link is relative, so that the folders may be
+// moved together.
 func replaceLink(path, target string) {
 	if isTaken(path) {
 		return
 	}
-	from, err := filepath.EvalSymlinks(filepath.Dir(path))
-	if err == nil {
-		target, err = filepath.EvalSymlinks(target)
+	dir, err := filepath.EvalSymlinks(filepath.Dir(path))
+	if err != nil {
+		return
 	}
-	if err == nil {
-		target, err = filepath.Rel(from, target)
+	target, err = filepath.EvalSymlinks(target)
+	if err != nil {
+		return
 	}
-	unfinished := filepath.Join(from, "."+rand.Text())
-	if err == nil && os.Symlink(target, unfinished) == nil && os.Rename(unfinished, path) != nil {
-		_ = os.Remove(unfinished)
+	relative, err := filepath.Rel(dir, target)
+	if err != nil {
+		return
+	}
+	// Symlink cannot overwrite the old link, but Rename can.
+	temporary := filepath.Join(dir, "."+rand.Text())
+	if err := os.Symlink(relative, temporary); err != nil {
+		return
+	}
+	if err := os.Rename(temporary, path); err != nil {
+		_ = os.Remove(temporary)
 	}
 }
 
