@@ -24,20 +24,23 @@ func hideEncoded(text string, hasSecret func(string) bool) string {
 	return patterns.inDecimal.ReplaceAllStringFunc(text, maskIfSecret(fromDecimal))
 }
 
-// mayBeEncoded spares most statements the patterns. Bytes as numbers have many digits, and base64 has capitals inside words.
+// mayBeEncoded is a cheap test that saves running the patterns on most statements. Bytes that are printed as numbers have many
+// digits, and base64 has capitals inside words.
 func mayBeEncoded(text string) bool {
-	const leastDigits = 4
+	const minDigits = 4
 	digits := 0
 	for i := range len(text) {
-		if '0' <= text[i] && text[i] <= '9' {
+		if isDigit(text[i]) {
 			digits++
 		}
-		isCapital := 'A' <= text[i] && text[i] <= 'Z'
-		if isCapital && i > 0 && isAlphanumeric(text[i-1]) && (text[i-1] < 'A' || text[i-1] > 'Z') {
+		if i == 0 || !isUpper(text[i]) {
+			continue
+		}
+		if isLower(text[i-1]) || isDigit(text[i-1]) {
 			return true
 		}
 	}
-	return digits >= leastDigits
+	return digits >= minDigits
 }
 
 // fromBase64 decodes from each of four starts, because other text may stand before the encoded part.
@@ -45,12 +48,12 @@ func fromBase64(stretch string) string {
 	stretch = strings.TrimRight(stretch, "=")
 	stretch = strings.ReplaceAll(stretch, "-", "+")
 	stretch = strings.ReplaceAll(stretch, "_", "/")
-	var all []byte
+	var decoded []byte
 	for start := range 4 {
-		all, _ = base64.RawStdEncoding.AppendDecode(all, []byte(stretch[start:])) // it keeps what precedes an error
-		all = append(all, '\n')
+		decoded, _ = base64.RawStdEncoding.AppendDecode(decoded, []byte(stretch[start:])) // it keeps what precedes an error
+		decoded = append(decoded, '\n')
 	}
-	return string(all)
+	return string(decoded)
 }
 
 func fromHex(stretch string) string {

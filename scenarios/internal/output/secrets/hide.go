@@ -17,8 +17,12 @@ func (m masked) Unwrap() error { return m.error }
 
 const mask = "***"
 
-// Hide masks what may be a secret in a text of unknown origin, such as the error of somebody else's store. It rather masks
-// too much: a raw @ or space in a password hides where the password ends.
+// Hide masks what may be a secret in a text of unknown origin, such as the error of somebody else's store. In doubt it masks
+// too much, because the end of a password with a raw @ or space cannot be recognized.
 func Hide(text string) string {
-	return hideNamedValues(hideHeadersAndFlags(hideRequests(hideLogins(known.hide(text)))))
+	text = known.hide(text)
+	text = hideLogins(text)
+	text = hideRequests(text)
+	text = hideHeadersAndFlags(text)
+	return hideNamedValues(text)
 }

@@ -41,18 +41,23 @@ func (r *registry) add(value string, lasts bool) {
 		list = &r.lasting
 	}
 	if at := slices.Index(*list, value); at >= 0 {
-		*list = append(slices.Delete(*list, at, at+1), value)
+		*list = append(slices.Delete(*list, at, at+1), value) // it becomes the newest
 		return
 	}
 	*list = append(*list, value)
 	r.secrets = append(r.secrets, newSecret(value))
 	if len(r.recent) > maxRecent {
-		r.recent = r.recent[maxRecent/2:]
-		r.secrets = slices.DeleteFunc(r.secrets, func(s *secret) bool {
-			return !slices.Contains(r.lasting, s.value) && !slices.Contains(r.recent, s.value)
-		})
+		r.evictOldest()
 	}
 	slices.SortStableFunc(r.secrets, func(a, b *secret) int { return len(b.value) - len(a.value) })
+}
+
+// evictOldest forgets the older half of the recent values. The caller holds the lock.
+func (r *registry) evictOldest() {
+	r.recent = r.recent[maxRecent/2:]
+	r.secrets = slices.DeleteFunc(r.secrets, func(s *secret) bool {
+		return !slices.Contains(r.lasting, s.value) && !slices.Contains(r.recent, s.value)
+	})
 }
 
 func (r *registry) hide(text string) string {
@@ -61,15 +66,16 @@ func (r *registry) hide(text string) string {
 	if len(r.secrets) == 0 {
 		return text
 	}
-	text = hideEncoded(text, r.isIn)
+	text = hideEncoded(text, r.occursIn)
 	for _, s := range r.secrets {
 		text = s.hide(text)
 	}
 	return text
 }
 
-// isIn leaves out the shortest values, because any id decodes to one of them now and then.
-func (r *registry) isIn(decoded string) bool {
-	const shortest = 4
-	return slices.ContainsFunc(r.secrets, func(s *secret) bool { return len(s.value) >= shortest && s.hide(decoded) != decoded })
+// occursIn reports whether a decoded text contains a known value. It ignores very short values, because an id can decode to one of
+// them by chance.
+func (r *registry) occursIn(decoded string) bool {
+	const minLength = 4
+	return slices.ContainsFunc(r.secrets, func(s *secret) bool { return len(s.value) >= minLength && s.hide(decoded) != decoded })
 }

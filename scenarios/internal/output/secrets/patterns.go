@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 // enclosed matches a value whose end is certain: in quotes, in brackets, or masked.
@@ -72,18 +73,21 @@ func hideRequests(text string) string {
 	}
 	return patterns.request.ReplaceAllStringFunc(text, func(request string) string {
 		parts := patterns.request.FindStringSubmatch(request)
-		segments := strings.Split(parts[2], "/")
+		hostOrMethod := parts[1]
+		path := parts[2]
+		query := parts[3]
+		segments := strings.Split(path, "/")
 		for i, segment := range segments {
 			if !isRoute(segment) {
 				segments[i] = mask
 			}
 		}
-		return parts[1] + strings.Join(segments, "/") + patterns.queryValue.ReplaceAllString(parts[3], "="+mask)
+		return hostOrMethod + strings.Join(segments, "/") + patterns.queryValue.ReplaceAllString(query, "="+mask)
 	})
 }
 
 func isRoute(segment string) bool {
-	pieces := strings.FieldsFunc(segment, func(r rune) bool { return r < 0x80 && !isAlphanumeric(byte(r)) })
+	pieces := strings.FieldsFunc(segment, func(r rune) bool { return r < utf8.RuneSelf && !isAlphanumeric(byte(r)) })
 	return !slices.ContainsFunc(pieces, func(piece string) bool { return !patterns.routePiece.MatchString(piece) })
 }
 
@@ -108,8 +112,7 @@ func hideHeadersAndFlags(text string) string {
 	})
 }
 
-// hideNamedValues masks the values of password=..., Password:..., "api_key": "..." and the like. A value after an equals sign
-// reaches to the next name, a backquote or the line's end.
+// hideNamedValues masks the values of password=..., Password:..., "api_key": "..." and the like.
 func hideNamedValues(text string) string {
 	lower := strings.ToLower(text)
 	has := func(part string) bool { return strings.Contains(lower, part) }
@@ -121,15 +124,10 @@ func hideNamedValues(text string) string {
 		name := text[at[0]:at[1]]
 		out.WriteString(text[:at[1]])
 		text = text[at[1]:]
-		end := len(text)
-		switch next := patterns.nextName.FindStringIndex(text); {
-		case patterns.placeholder.MatchString(text):
-			continue
-		case !strings.Contains(name, "="):
-			end = len(patterns.oneValue.FindString(text))
-		case next != nil:
-			end = next[0]
+		if patterns.placeholder.MatchString(text) {
+			continue // $1 or ? in SQL is no value
 		}
+		end := valueLength(name, text)
 		if end > 0 {
 			out.WriteString(mask)
 		}
@@ -138,6 +136,20 @@ func hideNamedValues(text string) string {
 	return out.String() + text
 }
 
-func isAlphanumeric(c byte) bool {
-	return '0' <= c && c <= '9' || 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
+// valueLength returns the length of the value with which rest begins. name is what precedes it, with the colon or the equals sign.
+// A value after an equals sign reaches to the next name, a backquote or the line's end.
+func valueLength(name, rest string) int {
+	if !strings.Contains(name, "=") {
+		return len(patterns.oneValue.FindString(rest))
+	}
+	if next := patterns.nextName.FindStringIndex(rest); next != nil {
+		return next[0]
+	}
+	return len(rest)
 }
+
+func isAlphanumeric(c byte) bool { return isDigit(c) || isLower(c) || isUpper(c) }
+
+func isDigit(c byte) bool { return '0' <= c && c <= '9' }
+func isLower(c byte) bool { return 'a' <= c && c <= 'z' }
+func isUpper(c byte) bool { return 'A' <= c && c <= 'Z' }

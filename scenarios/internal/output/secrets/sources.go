@@ -28,7 +28,11 @@ func KnowEnvironment(variables []string) {
 			Know("", unescaped(m[1]))
 		}
 		for _, m := range inKeywords.FindAllStringSubmatch(value, -1) {
-			login := append(user.FindStringSubmatch(value), "", "")[1]
+			login := ""
+			if found := user.FindStringSubmatch(value); found != nil {
+				login = found[1]
+			}
+			// The keyword may be in a connection string, which quotes, or in the query of a URL, which escapes.
 			Know(login, strings.NewReplacer(`\\`, `\`, `\'`, `'`).Replace(strings.Trim(m[1], `'"`)))
 			Know(login, unescaped(m[1]))
 		}
@@ -48,6 +52,7 @@ func KnowArguments(args []string) {
 	KnowEnvironment(append(asVariables(args), asVariables(words)...))
 }
 
+// asVariables rewrites arguments as NAME=value. The name of a plain argument is the flag before it, if there is one.
 func asVariables(args []string) (variables []string) {
 	flag := ""
 	for _, arg := range args {
@@ -78,7 +83,8 @@ func unescaped(text string) string {
 func KnowRequest(r *http.Request) {
 	learn := func(name string, values []string) {
 		for _, value := range values {
-			if credential := value[strings.LastIndex(value, " ")+1:]; isSecretName(name) && isSecretValue(credential) {
+			credential := value[strings.LastIndex(value, " ")+1:] // without a scheme such as Bearer
+			if isSecretName(name) && isSecretValue(credential) {
 				KnowForNow(credential)
 			}
 		}
@@ -97,31 +103,45 @@ func KnowRequest(r *http.Request) {
 	}
 }
 
-// isSecretName is false if the last word says that the value only points to a secret, as in PASSWORD_FILE and TOKEN_URL.
+// isSecretName reports whether the name of a variable, a flag, a header or a query parameter says that its value is secret.
 func isSecretName(name string) bool {
 	name = strings.ToLower(name)
 	words := strings.FieldsFunc(name, func(r rune) bool { return r == '_' || r == '-' || r == '.' })
 	if len(words) == 0 || name == "--routing-key" || name == "--partition-key" {
 		return false
 	}
-	if slices.Contains([]string{"auth", "cookie", "credential", "credentials", "passphrase"}, words[len(words)-1]) {
+	last := words[len(words)-1]
+	switch {
+	case slices.Contains([]string{"auth", "cookie", "credential", "credentials", "passphrase"}, last):
+		return true
+	case last == "pwd":
+		return strings.HasSuffix(name, "_pwd") // MYSQL_PWD is a password, and PWD is the working directory
+	case slices.Contains([]string{"file", "path", "dir", "url", "uri", "name", "prefix", "header"}, last):
+		return false // the value only points to a secret, as in PASSWORD_FILE and TOKEN_URL
+	case strings.Contains(name, "idempoten"):
+		return false // an idempotency key is no secret
+	}
+	return slices.ContainsFunc(words, isSecretWord)
+}
+
+func isSecretWord(word string) bool {
+	if word == "key" || word == "pass" {
 		return true
 	}
-	isSecret := func(word string) bool {
-		ends := func(suffix string) bool { return strings.HasSuffix(word, suffix) }
-		return word == "key" || word == "pass" || slices.ContainsFunc([]string{"password", "passwd", "pwd", "secret", "token", "apikey", "authorization"}, ends)
-	}
-	return slices.ContainsFunc(words, isSecret) && !strings.Contains(name, "idempoten") &&
-		!slices.Contains([]string{"file", "path", "dir", "url", "uri", "name", "prefix", "header", "pwd"}, words[len(words)-1]) || strings.HasSuffix(name, "_pwd")
+	suffixes := []string{"password", "passwd", "pwd", "secret", "token", "apikey", "authorization"}
+	return slices.ContainsFunc(suffixes, func(suffix string) bool { return strings.HasSuffix(word, suffix) })
 }
 
 // isSecretValue leaves out files, and what is too short or too plain to be told from other text, such as "true" or "postgres".
 func isSecretValue(value string) bool {
-	isWord := !strings.ContainsFunc(value, func(r rune) bool { return r < 'a' || r > 'z' })
-	return len(value) >= wordLength && !isFile(value) && (!isWord || len(value) > wordLength)
+	if len(value) < wordLength || isFile(value) {
+		return false
+	}
+	isPlainWord := !strings.ContainsFunc(value, func(r rune) bool { return r < 'a' || r > 'z' })
+	return !isPlainWord || len(value) > wordLength
 }
 
-// isFile has to look, because a key in base64 may begin with a slash, too.
+// isFile asks the file system, because a key in base64 may begin with a slash, too.
 func isFile(value string) bool {
 	if !strings.HasPrefix(value, "/") {
 		return false

@@ -9,9 +9,9 @@ import (
 	"unicode/utf8"
 )
 
-// The escapes of all languages keep ASCII letters and digits. In place of another character they put a short text that
-// begins with a sign, and that usually ends with the character, its number or its name. So one pattern finds a secret
-// in any of them, also in one inside another.
+// A secret may be printed with escapes, such as %40, \u0040 or &#64; for @. The escapes of all languages keep ASCII letters and
+// digits. They replace any other character by a short text that begins with a punctuation sign, and that usually ends with the
+// character, its number or its name. So one pattern finds a secret in any of these spellings, also if it was escaped twice.
 
 const (
 	// wordLength is the length from which a value is masked inside a word, too. A shorter one would match by chance.
@@ -27,7 +27,7 @@ const (
 // secret is a known value.
 type secret struct {
 	value     string
-	anchor    string // is a part of each spelling
+	anchor    string // the longest run of letters and digits; each spelling contains it
 	spellings func() *regexp.Regexp
 }
 
@@ -46,6 +46,8 @@ func newSecret(value string) *secret {
 
 func mayBeEscaped(r rune) bool { return r >= utf8.RuneSelf || !isAlphanumeric(byte(r)) }
 
+// patternOf matches the value in each spelling. lettersSuffice says that its letters and digits identify it by themselves, so that
+// the pattern can be lax about the other characters.
 func patternOf(value string, lettersSuffice bool) *regexp.Regexp {
 	// These join words, and a password such as order-events must not hide the table order_events.
 	const joiners = "_.-"
@@ -91,14 +93,15 @@ func (s *secret) hide(text string) string {
 		return text
 	}
 	var out strings.Builder
-	done := 0
+	copied := 0 // how much of the text is in out
 	for _, at := range s.spellings().FindAllStringIndex(text, -1) {
-		if len(s.value) >= wordLength || isWord(text, at[0], at[1]) {
-			out.WriteString(text[done:at[0]] + mask)
-			done = at[1]
+		from, to := at[0], at[1]
+		if len(s.value) >= wordLength || isWord(text, from, to) {
+			out.WriteString(text[copied:from] + mask)
+			copied = to
 		}
 	}
-	return out.String() + text[done:]
+	return out.String() + text[copied:]
 }
 
 // isWord reports whether a part of the text stands alone. An escape or a colour code before it is no part of a word.
