@@ -2,7 +2,7 @@ package plan
 
 import "strings"
 
-// brokerPrefix marks a fault that only one broker knows. The test of a loop refuses one that its broker does not state.
+// brokerPrefix marks a fault that only one broker knows. The test of a loop refuses such a fault unless its broker lists it.
 const brokerPrefix = "broker:"
 
 // BrokerFault returns the name that a broker's fault has in a plan.
@@ -14,10 +14,11 @@ func BrokerFault(name string) Fault {
 }
 
 func (f Fault) ofOneBroker() bool {
-	name, has := strings.CutPrefix(string(f), brokerPrefix)
-	return has && name != "" && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-") == ""
+	name, hasPrefix := strings.CutPrefix(string(f), brokerPrefix)
+	return hasPrefix && name != "" && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-") == ""
 }
 
+// faultField accepts the known faults, and any well-formed fault of one broker.
 func faultField(to *Fault) stepField {
 	field := textField("fault", to, allFaults)
 	setKnown := field.set

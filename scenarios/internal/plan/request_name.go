@@ -35,11 +35,13 @@ func (n RequestName) String() string {
 func (n *RequestName) parse(text string) (err error) {
 	const allowed = "ABCDEFGHIJKLMNOPQRSTUVWXYZ-0123456789abcdef"
 	kind, nth, hasNth := strings.Cut(text, "/")
-	n.Kind, n.Nth = kind, 1
+	n.Kind = kind
+	n.Nth = 1
 	if hasNth {
 		n.Nth, err = strconv.Atoi(nth)
 	}
-	if err != nil || n.Nth < 1 || kind == "" || strings.Trim(kind, allowed) != "" {
+	isValidKind := kind != "" && strings.Trim(kind, allowed) == ""
+	if err != nil || n.Nth < 1 || !isValidKind {
 		return fmt.Errorf("bad value %q, want a name such as COMMIT-3f2a or COMMIT-3f2a/2", text)
 	}
 	return nil
