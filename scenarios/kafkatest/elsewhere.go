@@ -18,9 +18,9 @@ type position struct {
 // isInternal reports whether a topic belongs to the cluster itself.
 func isInternal(topic string) bool { return strings.HasPrefix(topic, "__") }
 
-// Elsewhere implements [adapters.Broker]. It reads all commits before any record, so that a passed copy has left its
-// successor.
-func (b *broker) Elsewhere(ctx context.Context) (all []adapters.Elsewhere, err error) {
+// Elsewhere implements [adapters.Broker]. A consumer may write a copy on to another topic, and then commit it. Elsewhere reads
+// all commits before any record, so that it also sees the next copy of each committed one.
+func (b *broker) Elsewhere(ctx context.Context) (copies []adapters.Elsewhere, err error) {
 	topics, err := b.topicsWithCopies(ctx)
 	if err != nil {
 		return nil, err
@@ -38,21 +38,24 @@ func (b *broker) Elsewhere(ctx context.Context) (all []adapters.Elsewhere, err e
 		}
 		for _, r := range records {
 			if topic != b.topic || !b.isOwn(r) {
-				all = append(all, b.copyOf(r, topic, commits[topic]))
+				copies = append(copies, b.copyOf(r, topic, commits[topic]))
 			}
 		}
 	}
-	return all, nil
+	return copies, nil
 }
 
-// topicsWithCopies has the loop's own topic only if the loop has written to it.
+// topicsWithCopies lists the topics that may hold a copy of a message. The loop's own topic counts only if the loop has written to it.
 func (b *broker) topicsWithCopies(ctx context.Context) ([]string, error) {
 	topics, err := b.kafka.Topics(ctx)
 	_, requeues := b.kafka.Traffic(b.topic)
-	return slices.DeleteFunc(topics, func(topic string) bool { return isInternal(topic) || topic == b.topic && !requeues }), err
+	return slices.DeleteFunc(topics, func(topic string) bool {
+		return isInternal(topic) || (topic == b.topic && !requeues)
+	}), err
 }
 
-func (b *broker) commitsOfReaders(ctx context.Context, topic string) (all [][]int64, err error) {
+// commitsOfReaders returns the committed offsets of each group that reads a topic, by partition.
+func (b *broker) commitsOfReaders(ctx context.Context, topic string) (commits [][]int64, err error) {
 	groups, _ := b.kafka.Traffic(topic)
 	if topic == b.topic {
 		groups = []string{b.group}
@@ -64,11 +67,12 @@ func (b *broker) commitsOfReaders(ctx context.Context, topic string) (all [][]in
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, offsets)
+		commits = append(commits, offsets)
 	}
-	return all, nil
+	return commits, nil
 }
 
+// isOwn reports whether the kit has published a record of the loop's topic.
 func (b *broker) isOwn(r kafka.Record) bool {
 	b.publishing.Lock()
 	defer b.publishing.Unlock()
@@ -80,12 +84,13 @@ func (b *broker) copyOf(r kafka.Record, topic string, commits [][]int64) adapter
 	for _, h := range r.Headers {
 		e.Labels = fmt.Appendf(e.Labels, "\n%s", h.Value)
 	}
-	if _, isRead := b.readTopics.Load(e.Topic); isRead { // in this plan its group may still be starting
-		e.Reader, e.ReadAt = "a group", b.kafka.ReadAt(topic, r)
+	// A group that has read the topic in any plan counts, because in this plan it may still be starting.
+	if _, isRead := b.readTopics.Load(e.Topic); isRead {
+		e.Reader = "a group"
+		e.ReadAt = b.kafka.ReadAt(topic, r)
 	}
-	e.Passed = len(commits) > 0 && !slices.ContainsFunc(commits, func(next []int64) bool {
-		return int(r.Partition) >= len(next) || next[r.Partition] <= r.Offset
-	})
+	isPending := func(next []int64) bool { return int(r.Partition) >= len(next) || next[r.Partition] <= r.Offset }
+	e.Passed = len(commits) > 0 && !slices.ContainsFunc(commits, isPending)
 	return e
 }
 

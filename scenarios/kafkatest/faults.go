@@ -27,8 +27,10 @@ func faults() []adapters.BrokerFault {
 
 func words() model.BrokerWords {
 	return model.BrokerWords{
-		TooEarly: "Commit only what the handler has finished. These come too early: auto-commit, ReadMessage of kafka-go with a GroupID, and a commit of the newest message that was read.",
-		TooHigh:  "Commit the offset of the next message, and no higher one. CommitMessages of kafka-go and CommitRecords of franz-go take the message that is done, and add one by themselves.",
+		TooEarly: "Commit only what the handler has finished. " +
+			"These come too early: auto-commit, ReadMessage of kafka-go with a GroupID, and a commit of the newest message that was read.",
+		TooHigh: "Commit the offset of the next message, and no higher one. " +
+			"CommitMessages of kafka-go and CommitRecords of franz-go take the message that is done, and add one by themselves.",
 	}
 }
 
@@ -37,7 +39,7 @@ func failPartition(_ context.Context, instance adapters.BrokerProxy, partition i
 	return c.connection.FailPartition(c.broker.topic, int32(partition)), nil
 }
 
-// failedFetches is more than a client repeats at once.
+// failedFetches is how many fetches fail in a row. It is more than a client retries immediately.
 const failedFetches = 3
 
 func failFetches(_ context.Context, instance adapters.BrokerProxy, partition int) (hit func() bool, err error) {
@@ -50,6 +52,7 @@ func failWrite(ctx context.Context, instance adapters.BrokerProxy, _ int) (hit f
 	return hitOf(b.kafka.FailNextWrite(ctx, b.topic))
 }
 
+// hitOf turns the broker's count of failed requests into the result of an injection.
 func hitOf(failed func() int, err error) (func() bool, error) {
 	if errors.Is(err, kafka.ErrNotSupported) {
 		err = adapters.ErrNotSupported
@@ -78,7 +81,7 @@ func (b *broker) Disturb(ctx context.Context, d adapters.Disturbance, partition 
 	return err
 }
 
-// OnRequest leaves the commits of the loop's own topic to the faults above.
+// OnRequest lets decide break each request, except a commit of the loop's own topic. Those have their own entries in [faults].
 func (c *client) OnRequest(decide func(name string, hasReply bool) (refuse, loseReply bool)) {
 	c.connection.OnRequest(func(name string, hasReply bool) (bool, bool) {
 		if name == "commit of "+c.broker.topic {

@@ -3,7 +3,6 @@ package kafkatest
 import (
 	"context"
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/effectonce/effectonce/adapters"
@@ -26,7 +25,7 @@ func Relay[DB any](t testing.TB, d scenarios.Database[DB], write func(ctx contex
 }
 
 // Published implements [adapters.Recorder].
-func (b *broker) Published(ctx context.Context) (all []adapters.Publication, err error) {
+func (b *broker) Published(ctx context.Context) (published []adapters.Publication, err error) {
 	topics, err := b.kafka.Topics(ctx)
 	if err != nil {
 		return nil, err
@@ -40,14 +39,14 @@ func (b *broker) Published(ctx context.Context) (all []adapters.Publication, err
 			return nil, err
 		}
 		for _, r := range records {
-			p := adapters.Publication{Topic: strings.Replace(topic, b.topic, b.shownTopic, 1), Partition: int(r.Partition), Key: r.Key, Body: r.Value, Headers: map[string]string{}}
+			p := adapters.Publication{Topic: b.shown(topic), Partition: int(r.Partition), Key: r.Key, Body: r.Value, Headers: map[string]string{}}
 			for _, h := range r.Headers {
 				p.Headers[h.Key] = string(h.Value)
 			}
-			all = append(all, p)
+			published = append(published, p)
 		}
 	}
-	return all, nil
+	return published, nil
 }
 
 // OnPublish implements [adapters.Interceptor].
