@@ -20,8 +20,8 @@ import (
 
 const eventPrefix = "$JS.EVENT."
 
-// resolveAdvisory puts the message that an advisory names in its place. It returns [jetstream.ErrMsgNotFound] for another
-// event, and if that message is gone, as from a work queue.
+// resolveAdvisory replaces the content of an advisory by that of the message which it names. It returns [jetstream.ErrMsgNotFound]
+// if the event is of another kind, or if the message is gone, as it is from a work queue.
 func (b *broker) resolveAdvisory(ctx context.Context, e *adapters.Elsewhere, subject string) error {
 	var named struct {
 		Stream   string `json:"stream"`
@@ -32,12 +32,12 @@ func (b *broker) resolveAdvisory(ctx context.Context, e *adapters.Elsewhere, sub
 	if !endsMessage || json.Unmarshal(e.Body, &named) != nil {
 		return jetstream.ErrMsgNotFound
 	}
-	m, err := b.stored(ctx, named.Stream, named.Sequence)
+	m, err := b.storedMessage(ctx, named.Stream, named.Sequence)
 	e.Body, e.Labels = m.Body, m.Labels
 	return err
 }
 
-func (b *broker) stored(ctx context.Context, name string, sequence uint64) (adapters.Elsewhere, error) {
+func (b *broker) storedMessage(ctx context.Context, name string, sequence uint64) (adapters.Elsewhere, error) {
 	stream, err := b.nats.JetStream.Stream(ctx, name)
 	if err != nil {
 		return adapters.Elsewhere{}, err
@@ -46,11 +46,12 @@ func (b *broker) stored(ctx context.Context, name string, sequence uint64) (adap
 	return m, err
 }
 
-// dueAdvisories returns those that a stream will get. The server sends one only when it tries the next delivery, and a
-// plan may end before that.
-func (b *broker) dueAdvisories(ctx context.Context, in *jetstream.StreamInfo, stored []adapters.Elsewhere) (all []adapters.Elsewhere, err error) {
+// dueAdvisories returns the given-up messages whose advisories a stream has yet to get. The server sends an advisory only when it
+// tries the next delivery, and a plan may end before that.
+func (b *broker) dueAdvisories(ctx context.Context, info *jetstream.StreamInfo, stored []adapters.Elsewhere) (due []adapters.Elsewhere, err error) {
 	subject := fmt.Sprintf("%s.%s.%s", server.JSAdvisoryConsumerMaxDeliveryExceedPre, b.stream, b.consumer)
-	if !slices.ContainsFunc(in.Config.Subjects, func(taken string) bool { return server.SubjectsCollide(taken, subject) }) {
+	matchesAdvisory := func(filter string) bool { return server.SubjectsCollide(filter, subject) }
+	if !slices.ContainsFunc(info.Config.Subjects, matchesAdvisory) {
 		return nil, nil
 	}
 	progress, err := b.nats.Progress(ctx, b.stream, b.consumer)
@@ -58,24 +59,27 @@ func (b *broker) dueAdvisories(ctx context.Context, in *jetstream.StreamInfo, st
 		return nil, err
 	}
 	for sequence := range progress.GivenUp {
-		m, err := b.stored(ctx, b.stream, sequence)
-		if err != nil && !errors.Is(err, jetstream.ErrMsgNotFound) {
+		m, err := b.storedMessage(ctx, b.stream, sequence)
+		if errors.Is(err, jetstream.ErrMsgNotFound) {
+			continue
+		}
+		if err != nil {
 			return nil, err
 		}
 		isStored := func(e adapters.Elsewhere) bool { return bytes.Equal(e.Body, m.Body) && bytes.Equal(e.Labels, m.Labels) }
-		if err == nil && !slices.ContainsFunc(stored, isStored) {
-			m.Topic = b.shown(in.Config.Name)
-			all = append(all, m)
+		if !slices.ContainsFunc(stored, isStored) {
+			m.Topic = b.shown(info.Config.Name)
+			due = append(due, m)
 		}
 	}
-	return all, nil
+	return due, nil
 }
 
 // DeliveryLimit returns the highest MaxDeliver of all consumers.
 func (b *broker) DeliveryLimit(ctx context.Context) (limit int) {
 	streams, err := b.streams(ctx)
 	if err != nil {
-		return 0 // the plan's next look reports it
+		return 0 // the next call of Elsewhere reports the error
 	}
 	for _, stream := range streams {
 		for _, c := range consumersOf(ctx, stream) {

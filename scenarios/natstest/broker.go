@@ -209,7 +209,7 @@ func (c *client) OnGiveBack(tell func(offset int64)) {
 
 // SharesPartition implements [solo.Sharer]. A push consumer without a group has one subscriber, and so has a pinned one.
 func (c *client) SharesPartition() bool {
-	ctx, cancel := context.WithTimeout(context.Background(), troubleTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
 	stream, err := c.broker.nats.JetStream.Stream(ctx, c.broker.stream)
 	return err == nil && slices.ContainsFunc(consumersOf(ctx, stream), func(found *jetstream.ConsumerInfo) bool {

@@ -24,12 +24,14 @@ func words() model.BrokerWords {
 		AfterFailure: "Ack and Term both end a message for good. After an error, call Nak, or do nothing: the message comes again.",
 		TooEarly:     "Acknowledge after the work. With AckNone, the server takes a message for done when it sends it: use AckExplicit.",
 		WithLater:    "With AckAll, an ack also ends all earlier messages. Use AckExplicit.",
-		GivenUp: "After MaxDeliver deliveries a message never comes again. Keep the advisories $JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES.> in a stream, " +
-			"and the message in its own until a copy is stored. Or leave MaxDeliver out and end a message only once its dead letter is stored.",
+		GivenUp: "After MaxDeliver deliveries a message never comes again. " +
+			"Keep the advisories $JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES.> in a stream, " +
+			"and the message in its own until a copy is stored. " +
+			"Or leave MaxDeliver out and end a message only once its dead letter is stored.",
 	}
 }
 
-// OnRequest leaves the acks of the loop's own consumer to the faults above.
+// OnRequest lets decide break each request, except an ack for the loop's own consumer. Those have their own entries in [faults].
 func (c *client) OnRequest(decide func(name string, hasReply bool) (refuse, loseReply bool)) {
 	b := c.broker
 	c.Connection.OnRequest(func(name string, hasReply bool) (bool, bool) {

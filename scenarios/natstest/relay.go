@@ -29,7 +29,7 @@ func Relay[DB any](t testing.TB, d scenarios.Database[DB], write func(ctx contex
 }
 
 // Published implements [adapters.Recorder].
-func (b *broker) Published(ctx context.Context) (all []adapters.Publication, err error) {
+func (b *broker) Published(ctx context.Context) (published []adapters.Publication, err error) {
 	streams := b.nats.JetStream.ListStreams(ctx)
 	for info := range streams.Info() {
 		name := info.Config.Name
@@ -37,7 +37,10 @@ func (b *broker) Published(ctx context.Context) (all []adapters.Publication, err
 		if err != nil {
 			return nil, fmt.Errorf("natstest: stream %s: %w", name, err)
 		}
-		for sequence := max(1, info.State.FirstSeq); sequence <= info.State.LastSeq && !strings.HasPrefix(name, "KV_"); sequence++ {
+		if strings.HasPrefix(name, "KV_") {
+			continue // the stream of a key-value bucket
+		}
+		for sequence := max(1, info.State.FirstSeq); sequence <= info.State.LastSeq; sequence++ {
 			m, err := stream.GetMsg(ctx, sequence)
 			if errors.Is(err, jetstream.ErrMsgNotFound) {
 				continue // deleted
@@ -45,14 +48,19 @@ func (b *broker) Published(ctx context.Context) (all []adapters.Publication, err
 			if err != nil {
 				return nil, fmt.Errorf("natstest: message %d of the stream %s: %w", sequence, name, err)
 			}
-			p := adapters.Publication{Topic: strings.Replace(name, b.stream, b.shownStream, 1), Key: []byte(m.Subject), Body: m.Data, Headers: map[string]string{}}
+			p := adapters.Publication{
+				Topic:   strings.Replace(name, b.stream, b.shownStream, 1),
+				Key:     []byte(m.Subject),
+				Body:    m.Data,
+				Headers: map[string]string{},
+			}
 			for header := range m.Header {
 				p.Headers[header] = m.Header.Get(header)
 			}
-			all = append(all, p)
+			published = append(published, p)
 		}
 	}
-	return all, streams.Err()
+	return published, streams.Err()
 }
 
 // PublishTrouble implements [adapters.Interceptor].
@@ -61,7 +69,8 @@ func (c *client) PublishTrouble() string {
 		return c.Trouble()
 	}
 	if subject := c.LastSubject(); subject != "" {
-		return fmt.Sprintf("it publishes to the subject %q, and the stream takes %q; give it your subjects with the option natstest.Stream", subject, c.broker.subjects)
+		return fmt.Sprintf("it publishes to the subject %q, and the stream takes %q; give it your subjects with the option natstest.Stream",
+			subject, c.broker.subjects)
 	}
 	return ""
 }
