@@ -29,13 +29,14 @@ func (s *settings) start(open func() (*rabbit.Space, error), partitions int) (ad
 		return nil, err
 	}
 	b := &broker{s, space}
-	if err := b.prepare(); err != nil {
+	if err := b.runDeclare(); err != nil {
 		return nil, errors.Join(fmt.Errorf("rabbittest: Declare: %w", err), space.Close())
 	}
 	return b, nil
 }
 
-func (b *broker) prepare() error {
+// runDeclare runs the function of the option [Declare], on a connection of its own.
+func (b *broker) runDeclare() error {
 	if b.declare == nil {
 		return nil
 	}
@@ -77,20 +78,29 @@ func (b *broker) Send(ctx context.Context, out adapters.Outgoing) (int64, error)
 	if err != nil || number > 1 {
 		return number, err
 	}
-	all, err := b.space.Messages(ctx)
-	if err == nil && !slices.ContainsFunc(all, b.isOwn) {
-		err = fmt.Errorf("rabbittest: the exchange %q does not route the key %q to the queue %q; set both with the option rabbittest.Route", exchange, key, b.queue)
+	return number, b.checkRoute(ctx, exchange, key) // only after the first message
+}
+
+// checkRoute returns an error if no message of the kit has reached the loop's queue.
+func (b *broker) checkRoute(ctx context.Context, exchange, key string) error {
+	messages, err := b.space.Messages(ctx)
+	if err != nil {
+		return err
 	}
-	return number, err
+	if !slices.ContainsFunc(messages, b.isOwn) {
+		return fmt.Errorf("rabbittest: the exchange %q does not route the key %q to the queue %q; set both with the option rabbittest.Route",
+			exchange, key, b.queue)
+	}
+	return nil
 }
 
 // isOwn reports whether the kit has published a message for the loop.
 func (b *broker) isOwn(m rabbit.Message) bool { return m.Number > 0 && m.Queue == b.queue }
 
 func (b *broker) Committed(ctx context.Context) ([]adapters.Progress, error) {
-	all, err := b.space.Messages(ctx)
+	messages, err := b.space.Messages(ctx)
 	p := adapters.Progress{Single: map[int64]bool{}, GivenUp: map[int64]int{}}
-	for _, m := range all {
+	for _, m := range messages {
 		switch {
 		case !b.isOwn(m):
 		case m.Settled:
@@ -104,33 +114,37 @@ func (b *broker) Committed(ctx context.Context) ([]adapters.Progress, error) {
 
 // Elsewhere implements [adapters.Broker]. It includes the retries that have come back to the loop's own queue.
 func (b *broker) Elsewhere(ctx context.Context) (found []adapters.Elsewhere, err error) {
-	all, err := b.space.Messages(ctx)
-	for _, m := range all {
-		if !b.isOwn(m) || m.Settled && m.Waits {
+	messages, err := b.space.Messages(ctx)
+	for _, m := range messages {
+		hasComeBack := m.Settled && m.Waits
+		if !b.isOwn(m) || hasComeBack {
 			found = append(found, b.copyOf(m))
 		}
 	}
 	return found, err
 }
 
-// copyOf takes a dropped copy for one that was under way, so that it is no dead letter.
+// copyOf describes a copy of a message. A copy that the server has dropped counts as one on its way back to the loop, because the
+// kit would otherwise take it for a dead letter.
 func (b *broker) copyOf(m rabbit.Message) adapters.Elsewhere {
 	e := adapters.Elsewhere{Topic: m.Queue, Body: m.Body, Labels: fmt.Append(nil, m.Key, " ", m.Headers), Passed: !m.Waits}
 	e.ExpiresAfter = m.ExpiresAfter
-	e.IsRead = m.Queue == b.queue || m.Dropped || m.ComesBack && !m.HasReader
+	waitsInDelayQueue := m.ComesBack && !m.HasReader
+	e.IsRead = m.Queue == b.queue || m.Dropped || waitsInDelayQueue
 	if m.HasReader && !e.IsRead {
-		e.Reader, e.ReadAt = "a consumer", m.ReadAt
+		e.Reader = "a consumer"
+		e.ReadAt = m.ReadAt
 	}
 	return e
 }
 
-// DeliveryLimit returns the highest one of all queues.
+// DeliveryLimit returns the highest delivery limit of all queues.
 func (b *broker) DeliveryLimit(context.Context) int { return b.space.DeliveryLimit() }
 
-// Rewind implements [adapters.Broker]. An acknowledged message is gone.
+// Rewind implements [adapters.Broker]. It is not supported, because an acknowledged message is gone.
 func (b *broker) Rewind(context.Context, int, int64) error { return adapters.ErrNotSupported }
 
-// Disturb implements [adapters.Broker]. All faults concern one instance.
+// Disturb implements [adapters.Broker]. It is not supported, because each fault of this broker hits only one instance.
 func (b *broker) Disturb(context.Context, adapters.Disturbance, int) error {
 	return adapters.ErrNotSupported
 }
@@ -145,8 +159,9 @@ type client struct {
 }
 
 func (b *broker) Connect(_ context.Context, hooks adapters.CommitHooks) (adapters.BrokerProxy, error) {
-	commitOf := func(a rabbit.Ack) (adapters.Commit, bool) {
-		return adapters.Commit{Next: a.Number + 1, Single: true, Detail: a.How}, a.Number > 0 && a.Queue == b.queue
+	commitOf := func(a rabbit.Ack) (commit adapters.Commit, isOwn bool) {
+		commit = adapters.Commit{Next: a.Number + 1, Single: true, Detail: a.How}
+		return commit, a.Number > 0 && a.Queue == b.queue
 	}
 	answers := map[adapters.CommitAnswer]rabbit.Answer{adapters.RefuseCommit: rabbit.Lose, adapters.LoseCommitReply: rabbit.BreakAfter}
 	connection, err := b.space.Connect(rabbit.Options{
@@ -174,26 +189,29 @@ func (c *client) Expire(context.Context) error {
 
 func (c *client) Trouble() string {
 	a := c.Activity()
-	switch trouble := troubleOf(a); {
+	switch {
 	case slices.Contains(a.Read, c.queue):
 		return ""
 	case len(a.Read) > 0:
-		return fmt.Sprintf("it consumes the queue %q, and the messages of this test are for %q; use env.Queue, or the option rabbittest.Queue", a.Read[0], c.queue)
-	case trouble != "":
-		return trouble
+		return fmt.Sprintf("it consumes the queue %q, and the messages of this test are for %q; use env.Queue, or the option rabbittest.Queue",
+			a.Read[0], c.queue)
+	}
+	if problem := connectionProblem(a); problem != "" {
+		return problem
 	}
 	return "it consumes no queue; declare env.Queue and consume it"
 }
 
-// troubleOf says why a process can neither consume nor publish.
-func troubleOf(a rabbit.Activity) string {
+// connectionProblem says why a process can neither consume nor publish.
+func connectionProblem(a rabbit.Activity) string {
 	switch {
 	case !a.Dialled:
 		return "it has never connected to the server of this test; use env.URL"
 	case a.NotAMQP:
 		return "it speaks TLS or another protocol than AMQP 0-9-1; dial env.URL without TLS"
 	case strings.HasPrefix(a.LastError, "NOT_FOUND"):
-		return fmt.Sprintf("the server answered %q; each plan begins without exchanges and queues, so declare them in your code or with the option rabbittest.Declare", a.LastError)
+		return fmt.Sprintf("the server answered %q; each plan begins without exchanges and queues, so declare them in your code or with the option rabbittest.Declare",
+			a.LastError)
 	case a.LastError != "":
 		return fmt.Sprintf("the server answered %q", a.LastError)
 	}
@@ -210,7 +228,7 @@ func (c *client) Received() string {
 // IsConsuming implements [adapters.Watcher].
 func (c *client) IsConsuming() bool { return slices.Contains(c.Activity().Reads, c.queue) }
 
-// OnGiveBack ends a message of the queue at its nack.
+// OnGiveBack makes a nack with requeue end its message, so that it does not come again. tell gets each such message of the loop's queue.
 func (c *client) OnGiveBack(tell func(offset int64)) {
 	c.EndAtRequeue(func(a rabbit.Ack) {
 		if a.Queue == c.queue {

@@ -9,6 +9,8 @@ import (
 )
 
 func faults() []adapters.BrokerFault {
+	nackPublish := atNextPublish(true, nil)
+	loseConfirm := atNextPublish(false, func() {})
 	return []adapters.BrokerFault{
 		{Name: adapters.SessionOver, Title: "the server closed the channel"},
 		{Name: "consumer-cancelled", Title: "the server cancelled the consumer", Inject: atOnce((*client).CancelConsumers)},
@@ -16,8 +18,8 @@ func faults() []adapters.BrokerFault {
 		{Name: adapters.CommitRefused, Title: "an ack was lost with its connection"},
 		{Name: adapters.CommitReplyLost, Title: "the connection broke right after an ack"},
 		{Name: adapters.TakenOver, Title: "the channel was closed, and another consumer got the message that the first one still handled"},
-		{Name: "publish-nacked", Title: "a failed message was published again, and the server nacked it", Inject: atNextPublish(true, nil), HitsWrites: true},
-		{Name: "confirm-lost", Title: "a failed message was published again, and its confirm was lost", Inject: atNextPublish(false, func() {}), HitsWrites: true},
+		{Name: "publish-nacked", Title: "a failed message was published again, and the server nacked it", Inject: nackPublish, HitsWrites: true},
+		{Name: "confirm-lost", Title: "a failed message was published again, and its confirm was lost", Inject: loseConfirm, HitsWrites: true},
 	}
 }
 
@@ -25,16 +27,18 @@ func words() model.BrokerWords {
 	return model.BrokerWords{
 		Topic:       "queue",
 		SessionOver: "the server closes its channel",
-		AfterFailure: "Ack ends a message for good, and so do Nack and Reject without requeue, unless a dead-letter exchange routes it to a queue. After an error, call Nack with requeue. " +
-			"If you publish a copy, wait for its confirm before the Ack.",
-		TooEarly: "Call Ack(false) after the work. With autoAck, a message is gone once the server has sent it. With multiple=true, an Ack also ends all earlier deliveries of its channel.",
-		GivenUp: "RabbitMQ drops a message at x-delivery-limit or at its TTL unless the queue has a dead-letter exchange, and deletes an exclusive or auto-delete queue with its messages. " +
-			"Use a durable queue with x-dead-letter-exchange.",
+		AfterFailure: "Ack ends a message for good, and so do Nack and Reject without requeue, unless a dead-letter exchange routes it to a queue. " +
+			"After an error, call Nack with requeue. If you publish a copy, wait for its confirm before the Ack.",
+		TooEarly: "Call Ack(false) after the work. With autoAck, a message is gone once the server has sent it. " +
+			"With multiple=true, an Ack also ends all earlier deliveries of its channel.",
+		GivenUp: "RabbitMQ drops a message at x-delivery-limit or at its TTL unless the queue has a dead-letter exchange, " +
+			"and deletes an exclusive or auto-delete queue with its messages. Use a durable queue with x-dead-letter-exchange.",
 	}
 }
 
 type injection = func(context.Context, adapters.BrokerProxy, int) (hit func() bool, err error)
 
+// atOnce makes an injection that strikes immediately. inject reports whether it has hit anything.
 func atOnce(inject func(*client) bool) injection {
 	return func(_ context.Context, instance adapters.BrokerProxy, _ int) (func() bool, error) {
 		hit := inject(instance.(*client))
@@ -42,6 +46,7 @@ func atOnce(inject func(*client) bool) injection {
 	}
 }
 
+// atNextPublish makes an injection that strikes the next publish of the instance. For its arguments see [adapters.PublishHook].
 func atNextPublish(refuse bool, loseAck func()) injection {
 	return func(_ context.Context, instance adapters.BrokerProxy, _ int) (func() bool, error) {
 		var hit atomic.Bool
@@ -55,7 +60,7 @@ func atNextPublish(refuse bool, loseAck func()) injection {
 	}
 }
 
-// OnRequest leaves the acks of the loop's own queue to the faults above.
+// OnRequest lets decide break each request, except an ack for the loop's own queue. Those have their own entries in [faults].
 func (c *client) OnRequest(decide func(name string, hasReply bool) (refuse, loseReply bool)) {
 	c.Connection.OnRequest(func(name string, hasReply bool) (bool, bool) {
 		if name == "ack for "+c.queue {

@@ -34,8 +34,8 @@ import (
 // server serves all tests of the process. It ends with the process, even if that is killed.
 var server = rabbitserver.Share()
 
-// lent is the kind of a server that EFFECTONCE_RABBITMQ_URL names.
-const lent = "dsn"
+// existingServer is the kind of a server that EFFECTONCE_RABBITMQ_URL names.
+const existingServer = "dsn"
 
 // Env is what one instance gets from the kit.
 type Env struct {
@@ -107,17 +107,17 @@ func LoopWith[DB any](t testing.TB, d scenarios.Database[DB], run func(ctx conte
 
 func loopOf(t testing.TB, options []Option) *adapters.Loop {
 	t.Helper()
-	on := server.Need(t)
-	secrets.KnowEnvironment(on.Env())
+	running := server.Need(t)
+	secrets.KnowEnvironment(running.Env())
 	open := func() (*rabbit.Space, error) {
-		if on.Kind == lent {
-			return rabbit.Borrow(on.DSN(), func(line string) { t.Log(line) })
+		if running.Kind == existingServer {
+			return rabbit.Borrow(running.DSN(), func(line string) { t.Log(line) })
 		}
-		return rabbit.Open(on.DSN())
+		return rabbit.Open(running.DSN())
 	}
 	s := &settings{queue: "orders", loop: adapters.Loop{Acks: true, Declares: true, Faults: faults(), Words: words()}}
 	s.loop.Broker = func(ctx context.Context, partitions int) (adapters.Broker, error) {
-		interference.Of(ctx).RanOn(on.Version)
+		interference.Of(ctx).RanOn(running.Version)
 		return s.start(open, partitions)
 	}
 	for _, o := range options {

@@ -25,19 +25,22 @@ func Relay[DB any](t testing.TB, d scenarios.Database[DB], write func(ctx contex
 }
 
 // Published implements [adapters.Recorder].
-func (b *broker) Published(ctx context.Context) (all []adapters.Publication, err error) {
+func (b *broker) Published(ctx context.Context) (published []adapters.Publication, err error) {
 	messages, err := b.space.Messages(ctx)
 	for _, m := range messages {
-		all = append(all, adapters.Publication{Topic: m.Queue, Key: []byte(m.Key), Body: m.Body, Headers: m.Headers})
+		published = append(published, adapters.Publication{Topic: m.Queue, Key: []byte(m.Key), Body: m.Body, Headers: m.Headers})
 	}
-	return all, err
+	return published, err
 }
 
 // PublishTrouble implements [adapters.Interceptor].
 func (c *client) PublishTrouble() string {
 	a := c.Activity()
-	if trouble := troubleOf(a); trouble != "" || a.LastRoute == "" {
-		return trouble
+	if problem := connectionProblem(a); problem != "" {
+		return problem
+	}
+	if a.LastRoute == "" {
+		return "" // it has not published yet
 	}
 	return "it publishes to " + a.LastRoute + ", and no queue is bound to that; declare one with the option rabbittest.Declare"
 }
