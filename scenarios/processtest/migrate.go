@@ -36,20 +36,21 @@ func Migrate(command func(db scenarios.Address) Command) func(ctx context.Contex
 
 const (
 	shownLines = 25
-	// outputWithin bounds the wait for a daemon that the command has left behind, and that holds its output open.
-	outputWithin = 200 * time.Millisecond
+	// outputTimeout bounds the wait for a daemon that the command has left behind, and that holds its output open.
+	outputTimeout = 200 * time.Millisecond
 )
 
 func (c Command) runToEnd(ctx context.Context) error {
 	name := strings.Join(c.Args, " ")
+	cannotStart := func(err error) error { return fmt.Errorf("the command %q cannot start: %w", name, err) }
 	cmd, err := c.prepare(ctx)
-	var output strings.Builder
-	if err == nil {
-		cmd.Stdout, cmd.Stderr = &output, &output
-		err = cmd.Start()
-	}
 	if err != nil {
-		return fmt.Errorf("the command %q cannot start: %w", name, err)
+		return cannotStart(err)
+	}
+	var output strings.Builder
+	cmd.Stdout, cmd.Stderr = &output, &output
+	if err := cmd.Start(); err != nil {
+		return cannotStart(err)
 	}
 	err = cmd.Wait()
 	if err == nil || errors.Is(err, exec.ErrWaitDelay) {
@@ -66,26 +67,28 @@ func (c Command) prepare(ctx context.Context) (*exec.Cmd, error) {
 	if len(c.Args) == 0 {
 		return nil, errors.New("its Args are empty")
 	}
-	own := c.child()
-	for i, variable := range own.Env {
+	spec := c.child()
+	for i, variable := range spec.Env {
 		if strings.Index(variable, "=") < 1 {
 			return nil, fmt.Errorf("its Env[%d] is not NAME=value", i)
 		}
 	}
-	secrets.KnowEnvironment(own.Env)
-	cmd := exec.CommandContext(ctx, own.Args[0], own.Args[1:]...)
-	cmd.Dir, cmd.Env, cmd.WaitDelay = own.Dir, []string{}, outputWithin
+	secrets.KnowEnvironment(spec.Env)
+	cmd := exec.CommandContext(ctx, spec.Args[0], spec.Args[1:]...)
+	cmd.Dir = spec.Dir
+	cmd.WaitDelay = outputTimeout
+	cmd.Env = []string{} // with nil, the command would inherit all variables
 	for _, name := range []string{"PATH", "HOME", "TMPDIR", "LANG", "LC_ALL", "TZ"} {
 		if value, isSet := os.LookupEnv(name); isSet {
 			cmd.Env = append(cmd.Env, name+"="+value)
 		}
 	}
-	cmd.Env = append(cmd.Env, own.Env...)
+	cmd.Env = append(cmd.Env, spec.Env...)
 	cancelAsGroup(cmd)
 	return cmd, nil
 }
 
-// excerpt masks before it cuts, because a secret may have several lines.
+// excerpt returns the last lines of the output. It masks secrets before it cuts, because a secret may have several lines.
 func excerpt(output string) string {
 	output = strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) && r != '\n' && r != '\t' {

@@ -47,7 +47,7 @@ type Command struct {
 	_ struct{}
 }
 
-const readyWithin = 20 * time.Second
+const defaultReadyTimeout = 20 * time.Second
 
 func (c Command) child() child.Command {
 	secrets.KnowArguments(c.Args)
@@ -59,7 +59,7 @@ func (c Command) child() child.Command {
 func Serve(alive context.Context, command func(port string) Command) http.Handler {
 	return child.Serve(alive, func(port string) (child.Command, child.Readiness) {
 		c := command(port)
-		return c.child(), child.Readiness{Path: c.Ready, Within: cmp.Or(c.ReadyWithin, readyWithin)}
+		return c.child(), child.Readiness{Path: c.Ready, Within: cmp.Or(c.ReadyWithin, defaultReadyTimeout)}
 	})
 }
 

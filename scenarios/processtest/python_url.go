@@ -13,19 +13,24 @@ import (
 // No Postgres URL suits all drivers. Several in Go demand TLS unless it has sslmode=disable. SQLAlchemy passes each
 // parameter on to asyncpg or pg8000, which refuse that one. So Python gets the setting as PGSSLMODE.
 
-// environment repeats the port where sslmode was, because a service may append "&name=value" to its URL.
+// environment returns Env, with sslmode=disable moved from the kit's URLs to PGSSLMODE if Python reads them. A service may append
+// "&name=value" to its URL, so the query must not become empty: a parameter that repeats the port takes the place of sslmode.
 func (c Command) environment() []string {
 	const disabled = "PGSSLMODE=disable"
 	hasOwnMode := func(variable string) bool { return strings.HasPrefix(variable, "PGSSLMODE=") && variable != disabled }
 	if slices.ContainsFunc(c.Env, hasOwnMode) {
 		return c.Env
 	}
-	ofKit := regexp.MustCompile(`(=postgres(?:ql)?(?P<driver>\+\w+)?://[^/]*@127\.0\.0\.1:(?P<port>\d+)/\S*[?&])sslmode=disable\b`)
+	kitURL := regexp.MustCompile(`(=postgres(?:ql)?(?P<driver>\+\w+)?://[^/]*@127\.0\.0\.1:(?P<port>\d+)/\S*[?&])sslmode=disable\b`)
 	env := slices.Clone(c.Env)
 	for i, variable := range env {
-		parts := ofKit.FindStringSubmatch(variable)
-		if parts != nil && (parts[ofKit.SubexpIndex("driver")] != "" || c.runsPython()) {
-			env[i] = ofKit.ReplaceAllString(variable, "${1}port=${port}")
+		parts := kitURL.FindStringSubmatch(variable)
+		if parts == nil {
+			continue
+		}
+		namesDriver := parts[kitURL.SubexpIndex("driver")] != "" // as in SQLAlchemy's postgresql+asyncpg://
+		if namesDriver || c.runsPython() {
+			env[i] = kitURL.ReplaceAllString(variable, "${1}port=${port}")
 		}
 	}
 	if slices.Equal(env, c.Env) {
@@ -36,13 +41,16 @@ func (c Command) environment() []string {
 
 // runsPython looks at the command line, and into the program if that is a script.
 func (c Command) runsPython() bool {
+	if len(c.Args) == 0 {
+		return false
+	}
 	python := regexp.MustCompile(`(^|[\s/])(python[\d.]*|uv|poetry|uvicorn|gunicorn|hypercorn|celery|\S+\.py)(\s|$)`)
-	return len(c.Args) > 0 && (python.MatchString(strings.Join(c.Args, " ")) || python.MatchString(c.script()))
+	return python.MatchString(strings.Join(c.Args, " ")) || python.MatchString(c.script())
 }
 
 // script returns the start of the program; nothing if it is binary or missing.
 func (c Command) script() string {
-	const enough = 8 << 10
+	const maxBytes = 8 << 10
 	path := c.Args[0]
 	if !strings.Contains(path, "/") {
 		path, _ = exec.LookPath(path)
@@ -54,7 +62,7 @@ func (c Command) script() string {
 		return ""
 	}
 	defer file.Close()
-	start, _ := io.ReadAll(io.LimitReader(file, enough))
+	start, _ := io.ReadAll(io.LimitReader(file, maxBytes))
 	if !strings.HasPrefix(string(start), "#!") {
 		return ""
 	}
