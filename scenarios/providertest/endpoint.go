@@ -34,7 +34,8 @@ func open(alive context.Context, p *service) (Endpoint, error) {
 	sink, until := observe.SinkOf(alive, listener.Addr().String())
 	l := &link{p, sink}
 	server := &http.Server{Handler: l}
-	server.SetKeepAlivesEnabled(false) // net/http repeats a request on a used connection only, so schedules would depend on earlier ones
+	// net/http retries a request only on a reused connection. With keep-alives, a schedule would depend on the ones before it.
+	server.SetKeepAlivesEnabled(false)
 	go server.Serve(listener)
 	context.AfterFunc(until, func() { _ = server.Close() })
 	return Endpoint{URL: "http://" + listener.Addr().String(), Transport: l}, nil
@@ -42,7 +43,7 @@ func open(alive context.Context, p *service) (Endpoint, error) {
 
 func (l *link) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	const relayed = true
-	if l.respond(w, r, relayed) != nil {
+	if err := l.respond(w, r, relayed); err != nil {
 		panic(http.ErrAbortHandler) // ends the connection without a response
 	}
 }

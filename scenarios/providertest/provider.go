@@ -66,16 +66,19 @@ func (p *service) read(r *http.Request) (*observe.Request, error) {
 			return nil, err
 		}
 	}
+	// Each function of the Provider may read the body, so each gets its own copy of the request.
 	fresh := func() *http.Request {
 		c := r.Clone(r.Context())
 		c.Body = io.NopCloser(bytes.NewReader(body))
 		return c
 	}
 	request := &observe.Request{
-		To: &p.observed, NeedsNoKey: p.Keyless != nil && p.Keyless(fresh()),
-		Line: r.Method + " " + r.URL.Path, Text: fmt.Appendf(nil, "%s %v %s", r.URL, r.Header, body),
-		Content: fmt.Appendf(nil, "%s %s", r.URL.RequestURI(), unzipped(body)),
-		Execute: func() *observe.Answer { return p.answer(fresh()) },
+		To:         &p.observed,
+		NeedsNoKey: p.Keyless != nil && p.Keyless(fresh()),
+		Line:       r.Method + " " + r.URL.Path,
+		Text:       fmt.Appendf(nil, "%s %v %s", r.URL, r.Header, body),
+		Content:    fmt.Appendf(nil, "%s %s", r.URL.RequestURI(), unzipped(body)),
+		Execute:    func() *observe.Answer { return p.answer(fresh()) },
 	}
 	if p.Effect != nil {
 		request.Effect = p.Effect(fresh())
