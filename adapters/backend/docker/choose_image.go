@@ -27,8 +27,8 @@ var errNoImage = errors.New("docker: no image")
 // mirror is the prefix that the user has given testcontainers for the images of Docker Hub. It may be empty.
 type mirror string
 
-// takeOverMirror returns the prefix and hides it from testcontainers. That would add it to the name of the chosen image, and pull
-// the result even if pulls are forbidden.
+// takeOverMirror returns the prefix and hides it from testcontainers. Otherwise testcontainers would add the prefix to
+// the name of the chosen image, and pull the result even if pulls are forbidden.
 func takeOverMirror() mirror {
 	prefix := cmp.Or(os.Getenv(prefixVariable), prefixProperty())
 	os.Setenv(prefixVariable, ".") // an empty value would not override the property, and path.Join drops the dot
@@ -66,6 +66,7 @@ func (m mirror) localNames(images []string) (names []string) {
 	return slices.Compact(names)
 }
 
+// firstImage returns the first of the images that the engine has, or errNoImage.
 func (e *engine) firstImage(ctx context.Context, images []string) (string, error) {
 	for _, image := range images {
 		_, err := e.provider.Client().ImageInspect(ctx, image)
@@ -79,33 +80,35 @@ func (e *engine) firstImage(ctx context.Context, images []string) (string, error
 	return "", errNoImage
 }
 
-// chooseImage takes the first image that the engine has, else pulls the first, else takes a former default. lacking says why there
-// is none.
-func (e *engine) chooseImage(ctx context.Context, a arguments, tell func(dockerprotocol.Reply)) (image, lacking string, err error) {
+// chooseImage takes the first image that the engine has. If it has none, chooseImage pulls the preferred one, and falls
+// back to a former default. If that is missing too, whyMissing is the reason for the user.
+func (e *engine) chooseImage(ctx context.Context, a arguments, notify func(dockerprotocol.Reply)) (image, whyMissing string, err error) {
 	names := a.mirror.localNames(a.images)
-	if image, err = e.firstImage(ctx, names); !errors.Is(err, errNoImage) {
+	image, err = e.firstImage(ctx, names)
+	if !errors.Is(err, errNoImage) {
 		return image, "", err
 	}
-	lacking = "the Docker engine has no image " + strings.Join(names, ", ") + ", and pulls are off"
+	whyMissing = "the Docker engine has no image " + strings.Join(names, ", ") + ", and pulls are off"
 	if a.pull {
-		if err = e.pull(ctx, names[0], tell); err == nil {
+		err = e.pull(ctx, names[0], notify)
+		if err == nil {
 			return names[0], "", nil
 		}
-		lacking = fmt.Sprintf("the pull of %s failed: %v", names[0], err)
+		whyMissing = fmt.Sprintf("the pull of %s failed: %v", names[0], err)
 	}
 	image, err = e.firstImage(ctx, a.mirror.localNames(a.former))
 	if errors.Is(err, errNoImage) {
-		return "", lacking, nil
+		return "", whyMissing, nil
 	}
 	if err == nil && a.pull {
-		tell(dockerprotocol.Reply{Warning: lacking + "; the test runs on " + image})
+		notify(dockerprotocol.Reply{Warning: whyMissing + "; the test runs on " + image})
 	}
 	return image, "", err
 }
 
 // pull makes one attempt. Without a network, the pull of testcontainers would retry for minutes.
-func (e *engine) pull(ctx context.Context, image string, tell func(dockerprotocol.Reply)) error {
-	tell(dockerprotocol.Reply{Step: "pulling " + image})
+func (e *engine) pull(ctx context.Context, image string, notify func(dockerprotocol.Reply)) error {
+	notify(dockerprotocol.Reply{Step: "pulling " + image})
 	var options client.ImagePullOptions
 	if _, login, err := testcontainers.DockerImageAuth(ctx, image); err == nil { // a public image needs no login
 		if options.RegistryAuth, err = authconfig.Encode(login); err != nil {
@@ -117,7 +120,7 @@ func (e *engine) pull(ctx context.Context, image string, tell func(dockerprotoco
 		return err
 	}
 	var downloaded int64
-	ofLayer := map[string]int64{}
+	bytesByLayer := map[string]int64{}
 	for message, err := range response.JSONMessages(ctx) {
 		switch {
 		case err != nil:
@@ -125,9 +128,9 @@ func (e *engine) pull(ctx context.Context, image string, tell func(dockerprotoco
 		case message.Error != nil:
 			return message.Error
 		case message.Status == "Downloading" && message.Progress != nil:
-			downloaded += message.Progress.Current - ofLayer[message.ID]
-			ofLayer[message.ID] = message.Progress.Current
-			tell(dockerprotocol.Reply{Progress: fmt.Sprintf("%d MB downloaded", downloaded/1e6)})
+			downloaded += message.Progress.Current - bytesByLayer[message.ID]
+			bytesByLayer[message.ID] = message.Progress.Current
+			notify(dockerprotocol.Reply{Progress: fmt.Sprintf("%d MB downloaded", downloaded/1e6)})
 		}
 	}
 	return nil
@@ -135,12 +138,12 @@ func (e *engine) pull(ctx context.Context, image string, tell func(dockerprotoco
 
 // programOf returns the program that the image runs by default, or "".
 func (e *engine) programOf(ctx context.Context, image string) (string, error) {
-	about, err := e.provider.Client().ImageInspect(ctx, image)
+	info, err := e.provider.Client().ImageInspect(ctx, image)
 	if err != nil {
 		return "", fmt.Errorf("image %s: %w", image, err)
 	}
-	if about.Config == nil || len(about.Config.Cmd) == 0 {
+	if info.Config == nil || len(info.Config.Cmd) == 0 {
 		return "", nil
 	}
-	return path.Base(about.Config.Cmd[0]), nil
+	return path.Base(info.Config.Cmd[0]), nil
 }

@@ -122,18 +122,18 @@ func run(args []string, prefix mirror, commands io.Reader, answers io.Writer) er
 
 // serve starts the server, reports it, and executes commands.
 func serve(ctx context.Context, k serverConfig, a arguments, commands <-chan string, out *json.Encoder) (err error) {
-	tell := func(note dockerprotocol.Reply) { _ = out.Encode(note) } // the next answer fails in the same way
+	notify := func(note dockerprotocol.Reply) { _ = out.Encode(note) } // the next answer fails in the same way
 	e, err := findEngine(ctx)
 	if err != nil {
 		return out.Encode(dockerprotocol.Reply{NoEngine: err.Error()})
 	}
 	defer e.provider.Close()
 	if e.warning != "" {
-		tell(dockerprotocol.Reply{Warning: e.warning})
+		notify(dockerprotocol.Reply{Warning: e.warning})
 	}
-	image, lacking, err := e.chooseImage(ctx, a, tell)
-	if lacking != "" {
-		return out.Encode(dockerprotocol.Reply{NoImage: lacking})
+	image, whyMissing, err := e.chooseImage(ctx, a, notify)
+	if whyMissing != "" {
+		return out.Encode(dockerprotocol.Reply{NoImage: whyMissing})
 	}
 	if err != nil {
 		return out.Encode(dockerprotocol.Reply{Error: err.Error()})
@@ -145,7 +145,7 @@ func serve(ctx context.Context, k serverConfig, a arguments, commands <-chan str
 	if program == "mysqld" && k.name == "mariadb" {
 		k = withMysqld(k)
 	}
-	tell(dockerprotocol.Reply{Step: "starting a container of " + image})
+	notify(dockerprotocol.Reply{Step: "starting a container of " + image})
 	if err := out.Encode(dockerprotocol.Reply{Started: true}); err != nil {
 		return fmt.Errorf("docker: %w", err)
 	}

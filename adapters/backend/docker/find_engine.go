@@ -19,7 +19,7 @@ const engineTimeout = 10 * time.Second // for an engine to answer a ping
 // engine is a Docker engine that answers.
 type engine struct {
 	provider *testcontainers.DockerProvider
-	warning  string // says so if this is not the engine of the user's Docker context
+	warning  string // set if this is not the engine of the user's Docker context
 }
 
 // findEngine connects to the Docker engine that testcontainers is configured for, or else to that of the Docker context. Every
@@ -44,14 +44,14 @@ func findEngine(ctx context.Context) (*engine, error) {
 		return nil, err
 	}
 	// If no engine answers at DOCKER_HOST, testcontainers silently tries the default addresses.
-	taken := provider.Client().DaemonHost()
+	actual := provider.Client().DaemonHost()
 	switch {
-	case wanted == "" || wanted == taken:
+	case wanted == "" || wanted == actual:
 		return &engine{provider: provider}, nil
 	case contextName != "":
-		return &engine{provider: provider, warning: problem + ", and uses " + taken}, nil
+		return &engine{provider: provider, warning: problem + ", and uses " + actual}, nil
 	}
-	return nil, errors.Join(fmt.Errorf("%s, only at %s", problem, taken), provider.Close())
+	return nil, errors.Join(fmt.Errorf("%s, only at %s", problem, actual), provider.Close())
 }
 
 func connect(ctx context.Context) (provider *testcontainers.DockerProvider, err error) {
@@ -88,7 +88,8 @@ type dockerContext struct {
 // context's name, or "" if there is none or the user has named an engine in another way.
 func adoptContext(ctx context.Context) (name string, err error) {
 	config := testcontainers.ReadConfig().Config
-	if os.Getenv("DOCKER_HOST") != "" || config.Host != "" || config.TestcontainersHost != "" {
+	engineIsNamed := os.Getenv("DOCKER_HOST") != "" || config.Host != "" || config.TestcontainersHost != ""
+	if engineIsNamed {
 		return "", nil
 	}
 	c, found := currentContext(ctx)
@@ -105,10 +106,12 @@ func adoptContext(ctx context.Context) (name string, err error) {
 		verify = ""
 	}
 	certificates := filepath.Join(c.Storage.TLSPath, "docker")
-	return c.Name, errors.Join(err, os.Setenv("DOCKER_CERT_PATH", certificates), os.Setenv("DOCKER_TLS_VERIFY", verify))
+	err = errors.Join(err, os.Setenv("DOCKER_CERT_PATH", certificates), os.Setenv("DOCKER_TLS_VERIFY", verify))
+	return c.Name, err
 }
 
-// currentContext finds none if the docker command is missing, or is Podman under that name.
+// currentContext returns the user's Docker context, unless that is the default one. It finds none if the docker command
+// is missing, or is Podman under that name.
 func currentContext(ctx context.Context) (c dockerContext, found bool) {
 	out, err := exec.CommandContext(ctx, "docker", "context", "inspect", "--format", "{{json .}}").Output()
 	if err != nil || json.Unmarshal(out, &c) != nil {

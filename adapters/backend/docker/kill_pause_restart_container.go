@@ -21,13 +21,13 @@ type server struct {
 	engine    *engine
 	config    serverConfig
 	image     string
-	place     place
+	host      containerHost
 	port      int // on the engine's machine
 	container *testcontainers.DockerContainer
 	version   string // product and version, as the server reports them
 }
 
-func (s *server) addr() string { return s.place.addr(s.port) }
+func (s *server) addr() string { return s.host.addr(s.port) }
 
 func (s *server) startedReply() dockerprotocol.Reply {
 	return dockerprotocol.Reply{Addr: s.addr(), DSN: s.config.dsn(s.addr()), Version: s.version, Description: fmt.Sprintf("%s on %s in container %.12s of %s (%s)",

@@ -17,59 +17,60 @@ import (
 	"github.com/testcontainers/testcontainers-go"
 )
 
-// place is where a container's port is published, and where this machine reaches it.
-type place struct {
-	host      string
-	published netip.Addr
+// containerHost is the machine on which a container's port is published.
+type containerHost struct {
+	name      string     // what this machine dials
+	published netip.Addr // the address that the engine binds; zero: all addresses
 }
 
-func onLoopback(ip netip.Addr) place { return place{ip.String(), ip} }
+func onLoopback(ip netip.Addr) containerHost { return containerHost{name: ip.String(), published: ip} }
 
-func localhost() place { return onLoopback(netip.AddrFrom4([4]byte{127, 0, 0, 1})) }
+func localhost() containerHost { return onLoopback(netip.AddrFrom4([4]byte{127, 0, 0, 1})) }
 
 const hostOverride = "TESTCONTAINERS_HOST_OVERRIDE"
 
-// runsBesideUs reports whether the engine behind a socket has our host name or our network. Inside a container, testcontainers
-// assumes that the engine is outside, and may name the machine's router as its host.
-func (e *engine) runsBesideUs(ctx context.Context) bool {
+// isLocal reports whether the engine listens on a Unix socket and shares our host name or our network. testcontainers
+// cannot tell: inside a container it assumes that the engine is outside, and may name the machine's router as its host.
+func (e *engine) isLocal(ctx context.Context) bool {
 	docker := e.provider.Client()
 	if !strings.HasPrefix(docker.DaemonHost(), "unix:") {
 		return false
 	}
 	name, _ := os.Hostname()
-	if about, err := docker.Info(ctx, client.InfoOptions{}); err == nil && about.Info.Name == name {
+	if system, err := docker.Info(ctx, client.InfoOptions{}); err == nil && system.Info.Name == name {
 		return true
 	}
 	bridge, err := docker.NetworkInspect(ctx, "bridge", client.NetworkInspectOptions{})
-	if err == nil {
-		_, err = net.InterfaceByName(bridge.Network.Options["com.docker.network.bridge.name"])
+	if err != nil {
+		return false
 	}
+	_, err = net.InterfaceByName(bridge.Network.Options["com.docker.network.bridge.name"])
 	return err == nil
 }
 
-// findPlace asks testcontainers, which knows remote engines, engines outside of this container, and [hostOverride].
-func (e *engine) findPlace(ctx context.Context) (place, error) {
-	if os.Getenv(hostOverride) == "" && e.runsBesideUs(ctx) {
+// findContainerHost asks testcontainers, which knows remote engines, engines outside of this container, and [hostOverride].
+func (e *engine) findContainerHost(ctx context.Context) (containerHost, error) {
+	if os.Getenv(hostOverride) == "" && e.isLocal(ctx) {
 		return localhost(), nil
 	}
 	host, err := e.provider.DaemonHost(ctx)
 	if err != nil {
-		return place{}, fmt.Errorf("find the host of the containers: %w", err)
+		return containerHost{}, fmt.Errorf("find the host of the containers: %w", err)
 	}
 	if host == "localhost" || host == "" {
 		return localhost(), nil
 	}
 	addresses, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 	if err != nil {
-		return place{}, fmt.Errorf("find the host of the containers; %s can name it: %w", hostOverride, err)
+		return containerHost{}, fmt.Errorf("find the host of the containers; %s can name it: %w", hostOverride, err)
 	}
 	own, _ := net.InterfaceAddrs() // without them the host counts as another machine, which works for this one, too
-	return placeAt(host, addresses, own), nil
+	return containerHostAt(host, addresses, own), nil
 }
 
-// placeAt keeps the port on loopback if the host is this machine. Another machine publishes it on all its addresses, because it may
-// know the one that we dial only through NAT.
-func placeAt(host string, addresses []netip.Addr, own []net.Addr) place {
+// containerHostAt keeps the port on loopback if the host is this machine. Another machine publishes the port on all its
+// addresses, because behind NAT the address that we dial is not one of its own.
+func containerHostAt(host string, addresses []netip.Addr, own []net.Addr) containerHost {
 	for _, ip := range addresses {
 		isOwn := func(a net.Addr) bool {
 			prefix, err := netip.ParsePrefix(a.String())
@@ -82,21 +83,23 @@ func placeAt(host string, addresses []netip.Addr, own []net.Addr) place {
 			return localhost()
 		}
 	}
-	return place{host: host}
+	return containerHost{name: host}
 }
 
-func (p place) addr(port int) string { return net.JoinHostPort(p.host, strconv.Itoa(port)) }
+func (h containerHost) addr(port int) string { return net.JoinHostPort(h.name, strconv.Itoa(port)) }
 
-// publish publishes a container's port.
-func (p place) publish(inside string, port int) testcontainers.CustomizeRequestOption {
+// publish returns the option that makes containerPort reachable at hostPort.
+func (h containerHost) publish(containerPort string, hostPort int) testcontainers.CustomizeRequestOption {
 	return func(r *testcontainers.GenericContainerRequest) error {
-		exposed, err := network.ParsePort(inside)
+		exposed, err := network.ParsePort(containerPort)
 		if err != nil {
 			return err
 		}
-		published := []network.PortBinding{{HostIP: p.published, HostPort: strconv.Itoa(port)}}
-		return errors.Join(testcontainers.WithExposedPorts(inside)(r), testcontainers.WithHostConfigModifier(func(h *container.HostConfig) {
-			h.PortBindings = network.PortMap{exposed: published}
-		})(r))
+		published := []network.PortBinding{{HostIP: h.published, HostPort: strconv.Itoa(hostPort)}}
+		expose := testcontainers.WithExposedPorts(containerPort)
+		bind := testcontainers.WithHostConfigModifier(func(config *container.HostConfig) {
+			config.PortBindings = network.PortMap{exposed: published}
+		})
+		return errors.Join(expose(r), bind(r))
 	}
 }

@@ -23,7 +23,7 @@ func TestPortStaysOnLoopbackUnlessTheEngineIsElsewhere(t *testing.T) {
 		{"docker", "192.0.2.7", "docker:1", netip.Addr{}.String()},
 		{"2001:db8::1", "2001:db8::1", "[2001:db8::1]:1", netip.Addr{}.String()},
 	} {
-		got := placeAt(c.host, []netip.Addr{netip.MustParseAddr(c.address)}, own)
+		got := containerHostAt(c.host, []netip.Addr{netip.MustParseAddr(c.address)}, own)
 		if got.addr(1) != c.dialled || got.published.String() != c.published {
 			t.Errorf("%s: dialled at %s, published on %v", c.host, got.addr(1), got.published)
 		}
@@ -38,7 +38,7 @@ func TestEngineBesideUsIsReachedOnLoopback(t *testing.T) {
 	if err := os.Unsetenv(hostOverride); err != nil {
 		t.Fatal(err)
 	}
-	if at, err := e.findPlace(t.Context()); at != localhost() || err != nil {
+	if at, err := e.findContainerHost(t.Context()); at != localhost() || err != nil {
 		t.Errorf("got %+v, %v; want loopback", at, err)
 	}
 }

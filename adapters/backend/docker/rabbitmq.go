@@ -14,11 +14,14 @@ import (
 func rabbitmq(password string) serverConfig {
 	const settings = "/effectonce.conf"
 	return serverConfig{
-		name: "rabbitmq", port: "5672/tcp", durability: "default settings", argv: []string{"rabbitmq-server"},
-		env:   map[string]string{"RABBITMQ_CONFIG_FILE": settings, "RABBITMQ_NODENAME": "effectonce@localhost"},
-		files: map[string]string{settings: "default_user = effectonce\ndefault_pass = " + password + "\n"},
-		dsn:   func(addr string) string { return "amqp://effectonce:" + password + "@" + addr + "/" },
-		probe: probeRabbitMQ,
+		name:       "rabbitmq",
+		port:       "5672/tcp",
+		durability: "default settings",
+		argv:       []string{"rabbitmq-server"},
+		env:        map[string]string{"RABBITMQ_CONFIG_FILE": settings, "RABBITMQ_NODENAME": "effectonce@localhost"},
+		files:      map[string]string{settings: "default_user = effectonce\ndefault_pass = " + password + "\n"},
+		dsn:        func(addr string) string { return "amqp://effectonce:" + password + "@" + addr + "/" },
+		probe:      probeRabbitMQ,
 	}
 }
 
@@ -30,16 +33,20 @@ func probeRabbitMQ(ctx context.Context, addr string) (string, error) {
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	var head [7]byte
-	if _, err = conn.Write([]byte("AMQP\x00\x00\x09\x01")); err == nil {
-		_, err = io.ReadFull(conn, head[:])
-	}
-	if err != nil {
+	const protocolHeader = "AMQP\x00\x00\x09\x01"
+	if _, err := conn.Write([]byte(protocolHeader)); err != nil {
 		return "", err
 	}
-	start, err := io.ReadAll(io.LimitReader(conn, int64(binary.BigEndian.Uint32(head[3:]))))
-	if version := regexp.MustCompile(`(?s)\x07versionS....([0-9.]+)`).FindSubmatch(start); version != nil {
-		return servers.Version(servers.NameRabbitMQ, string(version[1])), err
+	var frameHeader [7]byte // one byte of type, two of channel, four of size
+	if _, err := io.ReadFull(conn, frameHeader[:]); err != nil {
+		return "", err
 	}
-	return "", fmt.Errorf("%s reports no version", addr)
+	size := binary.BigEndian.Uint32(frameHeader[3:])
+	payload, err := io.ReadAll(io.LimitReader(conn, int64(size)))
+	// The server's properties hold the name "version", the type S, four bytes of length, and the value.
+	version := regexp.MustCompile(`(?s)\x07versionS....([0-9.]+)`).FindSubmatch(payload)
+	if version == nil {
+		return "", fmt.Errorf("%s reports no version", addr)
+	}
+	return servers.Version(servers.NameRabbitMQ, string(version[1])), err
 }

@@ -19,12 +19,13 @@ import (
 	servers "github.com/effectonce/effectonce/adapters/backend/internal/server"
 )
 
-// The cleanup process removes the containers of this run, however this program ends. It is this program again, so it reaches the
-// engine in the same way and needs no docker command. It reads from a pipe. Only this program holds the write end, and the kernel
-// closes that with the program. A normal exit uses the same way.
+// The cleanup process removes the containers of this run, however this program ends. It runs this program's own
+// executable, so it reaches the engine in the same way and needs no docker command. It waits for the end of a pipe whose
+// write end only this program holds. The kernel closes that end after a crash, and finish closes it at a normal exit.
 //
-// The pipe has the word "orderly" if the program ended normally. Otherwise the engine may still be creating a container, which
-// would appear after a search that found none. So the cleanup process then searches for three seconds.
+// At a normal exit this program first writes the word "orderly". Without that word the engine may still be creating a
+// container, which would appear after a search that found none. So the cleanup process then searches until it has found
+// nothing for searchDuration.
 //
 // It also removes the containers' anonymous volumes. A run creates no networks and no named volumes.
 const (
@@ -43,32 +44,32 @@ type cleanupProcess struct {
 	stderr bytes.Buffer
 }
 
-// startCleanupProcess starts the cleanup. Call it before the first container is created.
+// startCleanupProcess must be called before the first container is created.
 func startCleanupProcess(e *engine) (*cleanupProcess, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, fmt.Errorf("cleanup process: %w", err)
 	}
-	w := &cleanupProcess{label: rand.Text(), cmd: exec.Command(self)}
-	w.cmd.Env = append(os.Environ(), cleanupVariable+"="+w.label, "DOCKER_HOST="+e.provider.Client().DaemonHost())
-	w.cmd.SysProcAttr = servers.OwnSession()
-	w.cmd.Stderr = &w.stderr
-	if w.pipe, err = w.cmd.StdinPipe(); err != nil {
+	p := &cleanupProcess{label: rand.Text(), cmd: exec.Command(self)}
+	p.cmd.Env = append(os.Environ(), cleanupVariable+"="+p.label, "DOCKER_HOST="+e.provider.Client().DaemonHost())
+	p.cmd.SysProcAttr = servers.OwnSession()
+	p.cmd.Stderr = &p.stderr
+	if p.pipe, err = p.cmd.StdinPipe(); err != nil {
 		return nil, fmt.Errorf("cleanup process: %w", err)
 	}
-	if err := w.cmd.Start(); err != nil {
+	if err := p.cmd.Start(); err != nil {
 		return nil, fmt.Errorf("cleanup process: %w", err)
 	}
-	return w, nil
+	return p, nil
 }
 
 // finish starts the cleanup and waits until it is done. orderly means that the engine is not creating a container any more.
-func (w *cleanupProcess) finish(orderly bool) error {
+func (p *cleanupProcess) finish(orderly bool) error {
 	if orderly {
-		_, _ = io.WriteString(w.pipe, orderlyEnd) // it fails if the process has ended, and Wait reports that
+		_, _ = io.WriteString(p.pipe, orderlyEnd) // it fails if the process has ended, and Wait reports that
 	}
-	if err := errors.Join(w.pipe.Close(), w.cmd.Wait()); err != nil {
-		return fmt.Errorf("cleanup process: containers with the label %s=%s may be left: %w: %s", runLabel, w.label, err, &w.stderr)
+	if err := errors.Join(p.pipe.Close(), p.cmd.Wait()); err != nil {
+		return fmt.Errorf("cleanup process: containers with the label %s=%s may be left: %w: %s", runLabel, p.label, err, &p.stderr)
 	}
 	return nil
 }
@@ -81,7 +82,7 @@ func cleanUp(label string, input io.Reader) error {
 		return err
 	}
 	defer provider.Close()
-	word, _ := io.ReadAll(input) // an error is an end, too
+	word, _ := io.ReadAll(input) // an error also means that the pipe has ended
 	quietDuration := searchDuration
 	if string(word) == orderlyEnd {
 		quietDuration = 0
@@ -106,15 +107,15 @@ func cleanUp(label string, input io.Reader) error {
 }
 
 func removeContainers(ctx context.Context, docker client.APIClient, label string) (found bool, err error) {
-	ofRun := make(client.Filters).Add("label", runLabel+"="+label)
-	list, err := docker.ContainerList(ctx, client.ContainerListOptions{All: true, Filters: ofRun})
+	filter := make(client.Filters).Add("label", runLabel+"="+label)
+	list, err := docker.ContainerList(ctx, client.ContainerListOptions{All: true, Filters: filter})
 	if err != nil {
 		return false, err
 	}
 	for _, c := range list.Items {
-		_, removing := docker.ContainerRemove(ctx, c.ID, client.ContainerRemoveOptions{Force: true, RemoveVolumes: true})
-		if !errdefs.IsNotFound(removing) {
-			err = errors.Join(err, removing)
+		_, removeErr := docker.ContainerRemove(ctx, c.ID, client.ContainerRemoveOptions{Force: true, RemoveVolumes: true})
+		if !errdefs.IsNotFound(removeErr) {
+			err = errors.Join(err, removeErr)
 		}
 	}
 	return len(list.Items) > 0, err

@@ -26,7 +26,7 @@ const (
 // start starts the server on a free port. If another process takes the port first, it tries another one. Docker could
 // choose the port itself, but might choose a different one after a restart.
 func (e *engine) start(ctx context.Context, k serverConfig, image, label string) (*server, error) {
-	at, err := e.findPlace(ctx)
+	at, err := e.findContainerHost(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -35,7 +35,7 @@ func (e *engine) start(ctx context.Context, k serverConfig, image, label string)
 		if portErr != nil {
 			return nil, portErr
 		}
-		s := &server{engine: e, config: k, image: image, place: at, port: port}
+		s := &server{engine: e, config: k, image: image, host: at, port: port}
 		if s.container, err = e.create(ctx, s, label); err == nil {
 			return s, nil
 		}
@@ -63,7 +63,7 @@ func (e *engine) create(ctx context.Context, s *server, label string) (*testcont
 		testcontainers.WithEnv(s.config.env),
 		testcontainers.WithFiles(files...),
 		testcontainers.WithCmd(s.config.argv...),
-		s.place.publish(s.config.port, s.port),
+		s.host.publish(s.config.port, s.port),
 		testcontainers.WithWaitStrategy(answersOnPort{s}),
 	)
 }
