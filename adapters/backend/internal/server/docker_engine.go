@@ -15,7 +15,7 @@ const engineTimeout = 20 * time.Second
 
 // hasEngine reports whether a Docker engine seems to run. That is quicker than compiling testcontainers only to find none.
 func hasEngine(ctx context.Context, o Options) bool {
-	if o.folders != nil {
+	if o.folders != nil { // see SearchOnly
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, engineTimeout)

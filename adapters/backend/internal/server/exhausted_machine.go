@@ -9,8 +9,9 @@ import (
 	"github.com/effectonce/effectonce/chaos/shortage"
 )
 
-// shortageFirst puts a shortage of the machine before the error of a start. An [Absent] stays as it is.
-func shortageFirst(err error) error {
+// explainShortage looks at the error of a start. If it shows that the machine has run out of a resource, that cause is
+// put in front of it. An [Absent] stays as it is.
+func explainShortage(err error) error {
 	if err == nil || errors.Is(err, ErrAbsent) {
 		return err
 	}
@@ -20,8 +21,8 @@ func shortageFirst(err error) error {
 	return err
 }
 
-// checkFileDescriptors fails if this process cannot open a file. The search for a server, its user or Docker would then find
-// nothing, and the test would be skipped with the advice to install it.
+// checkFileDescriptors fails if this process cannot open a file. Without this check, the search for a server, its user
+// or Docker would find nothing, and the test would be skipped with the advice to install the server.
 func checkFileDescriptors() error {
 	file, err := os.Open(os.DevNull)
 	if err == nil {

@@ -27,10 +27,11 @@ func SearchPath(o Options, usual ...string) []string {
 // not linked into PATH.
 func Homebrew(patterns ...string) (folders []string) {
 	for _, prefix := range []string{os.Getenv("HOMEBREW_PREFIX"), "/opt/homebrew", "/usr/local"} {
+		if !filepath.IsAbs(prefix) {
+			continue
+		}
 		for _, pattern := range patterns {
-			if filepath.IsAbs(prefix) {
-				folders = append(folders, NewestFirst(filepath.Join(prefix, pattern))...)
-			}
+			folders = append(folders, NewestFirst(filepath.Join(prefix, pattern))...)
 		}
 	}
 	return folders
@@ -41,7 +42,8 @@ func NewestFirst(pattern string) []string {
 	folders, _ := filepath.Glob(pattern) // a malformed pattern matches nothing
 	version := func(folder string) float64 {
 		parent := filepath.Base(filepath.Dir(folder))
-		v, _ := strconv.ParseFloat(parent[strings.LastIndexAny(parent, "@-")+1:], 64) // 0, the lowest version, if it is not a number
+		suffix := parent[strings.LastIndexAny(parent, "@-")+1:]
+		v, _ := strconv.ParseFloat(suffix, 64) // 0, the lowest version, if it is not a number
 		return v
 	}
 	slices.SortStableFunc(folders, func(a, b string) int { return cmp.Compare(version(b), version(a)) })
@@ -50,7 +52,8 @@ func NewestFirst(pattern string) []string {
 
 // FindProgram returns the path of a server binary, or an empty string.
 func FindProgram(o Options, name string) string {
-	usual := append(Homebrew("bin", "opt/mariadb*/bin", "opt/redis*/bin"), "/usr/local/bin", "/usr/bin", "/usr/local/sbin", "/usr/sbin")
+	usual := Homebrew("bin", "opt/mariadb*/bin", "opt/redis*/bin")
+	usual = append(usual, "/usr/local/bin", "/usr/bin", "/usr/local/sbin", "/usr/sbin")
 	for _, dir := range SearchPath(o, usual...) {
 		if path := filepath.Join(dir, name); IsExecutable(path) {
 			return path

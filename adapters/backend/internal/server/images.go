@@ -3,32 +3,51 @@ package server
 // localImage contains all servers. ci/image/build makes it.
 const localImage = "effectonce/servers"
 
-// images lists the images that can run a server, the preferred one first, and the variable that overrides them. A default names the
-// series that localImage has, because the kit's own tests run on that. former is the default of earlier releases, which a machine
-// without a registry may still hold.
-func (o Options) images(name string) (images []string, former, variable string) {
-	pinned, variable := "postgres:17", EnvPostgresImage
+// imageDefaults says which image runs a server if the user names none.
+type imageDefaults struct {
+	pinned   string // the series that localImage has, because the kit's own tests run on that
+	former   string // the default of earlier releases, which a machine without a registry may still hold
+	variable string // the environment variable that names another image
+}
+
+func imageDefaultsOf(name string) imageDefaults {
 	switch name {
 	case NameRedis:
-		pinned, former, variable = "redis:8.0", "redis:8", EnvRedisImage
+		return imageDefaults{pinned: "redis:8.0", former: "redis:8", variable: EnvRedisImage}
 	case NameMariaDB:
-		pinned, former, variable = "mariadb:11.8", "mariadb:11", EnvMariaDBImage
+		return imageDefaults{pinned: "mariadb:11.8", former: "mariadb:11", variable: EnvMariaDBImage}
 	case NameRabbitMQ:
-		pinned, former, variable = "rabbitmq:4.0", "rabbitmq:3.13", EnvRabbitMQImage
+		return imageDefaults{pinned: "rabbitmq:4.0", former: "rabbitmq:3.13", variable: EnvRabbitMQImage}
 	}
+	return imageDefaults{pinned: "postgres:17", variable: EnvPostgresImage}
+}
+
+// images lists the images that can run a server, the preferred one first. An image that the user has named has no
+// fallback. For former and variable, see [imageDefaults].
+func (o Options) images(name string) (images []string, former, variable string) {
+	defaults := imageDefaultsOf(name)
 	if named := o.namedImage(name); named != "" {
-		return []string{named}, "", variable
+		return []string{named}, "", defaults.variable
 	}
-	return []string{pinned, localImage}, former, variable
+	return []string{defaults.pinned, localImage}, defaults.former, defaults.variable
 }
 
 // namedImage returns the image that the user has named for a server, or "".
 func (o Options) namedImage(name string) string {
-	return map[string]string{NamePostgres: o.PostgresImage, NameRedis: o.RedisImage, NameMariaDB: o.MariaDBImage, NameRabbitMQ: o.RabbitMQImage}[name]
+	switch name {
+	case NamePostgres:
+		return o.PostgresImage
+	case NameRedis:
+		return o.RedisImage
+	case NameMariaDB:
+		return o.MariaDBImage
+	case NameRabbitMQ:
+		return o.RabbitMQImage
+	}
+	return ""
 }
 
 // DefaultImage returns the image that a server's container gets from a registry.
 func DefaultImage(name string) string {
-	images, _, _ := Options{}.images(name)
-	return images[0]
+	return imageDefaultsOf(name).pinned
 }

@@ -178,7 +178,7 @@ func (p *Process) Restart(ctx context.Context) error {
 		}
 		return p.start(ctx, p.Port)
 	})
-	return shortageFirst(err)
+	return explainShortage(err)
 }
 
 // Pause implements Server.Pause.

@@ -80,13 +80,13 @@ func (by Opener) OpenProcess(ctx context.Context, o Options, reason string) (*Se
 
 func (by Opener) startProcess(ctx context.Context, o Options) (*Server, error) {
 	if err := checkFileDescriptors(); err != nil {
-		return nil, shortageFirst(err)
+		return nil, explainShortage(err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, StartTimeout(o))
 	defer cancel()
 	o.Settings = slices.Concat(by.Settings, o.Settings)
 	s, err := by.Start(ctx, o)
-	return s, shortageFirst(err)
+	return s, explainShortage(err)
 }
 
 func (by Opener) openForcedContainer(ctx context.Context, o Options) (*Server, error) {
@@ -94,7 +94,7 @@ func (by Opener) openForcedContainer(ctx context.Context, o Options) (*Server, e
 	if errors.Is(err, ErrAbsent) {
 		warn(err.Error())
 	}
-	return s, shortageFirst(err)
+	return s, explainShortage(err)
 }
 
 // openNamedImage falls back to an installed server.

@@ -20,14 +20,29 @@ type Pool struct {
 	members []*member
 }
 
+// member is one server of a Pool.
 type member struct {
-	shared *Shared
-	tests  []Test // guarded by Pool.mu
-	alone  Test   // shares the server with no later test; guarded by Pool.mu
+	shared     *Shared
+	tests      []Test // guarded by Pool.mu
+	reservedBy Test   // while it is in tests, no later test gets this server; guarded by Pool.mu
 
 	mu         sync.Mutex
 	namespaces map[string]bool
-	down       chan struct{} // closed by the restart; nil while the server is up
+	down       chan struct{} // closed when the server is repaired; nil while it is up
+}
+
+// markDownLocked makes new namespaces wait until markUpLocked.
+func (m *member) markDownLocked() {
+	if m.down == nil {
+		m.down = make(chan struct{})
+	}
+}
+
+func (m *member) markUpLocked() {
+	if m.down != nil {
+		close(m.down)
+		m.down = nil
+	}
 }
 
 // Test is the part of testing.TB that Take uses.
@@ -48,9 +63,11 @@ func (p *Pool) Take(t Test) *Taken {
 		defer p.mu.Unlock()
 		m.tests = slices.DeleteFunc(m.tests, func(other Test) bool { return other == t })
 	})
-	return &Taken{m.shared.Need(t), m, p}
+	return &Taken{Server: m.shared.Need(t), member: m, pool: p}
 }
 
+// choose returns the test's own server, if it has one. Otherwise it prefers an idle server, then a new one, and then the
+// one with the fewest tests.
 func (p *Pool) choose(t Test) *member {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -59,14 +76,14 @@ func (p *Pool) choose(t Test) *member {
 		if slices.Contains(m.tests, t) {
 			return m
 		}
-		if slices.Contains(m.tests, m.alone) {
+		if slices.Contains(m.tests, m.reservedBy) {
 			continue
 		}
 		if idlest == nil || len(m.tests) < len(idlest.tests) {
 			idlest = m
 		}
 	}
-	if idlest == nil || len(idlest.tests) > 0 && p.canGrow() {
+	if idlest == nil || (len(idlest.tests) > 0 && p.canGrow()) {
 		idlest = &member{shared: Share(p.open), namespaces: map[string]bool{}}
 		p.members = append(p.members, idlest)
 	}
@@ -74,14 +91,19 @@ func (p *Pool) choose(t Test) *member {
 	return idlest
 }
 
-// canGrow allows at least as many servers as go test runs parallel tests by default.
+// minPoolLimit is the number of servers that a pool may start even on a machine with fewer cores.
+const minPoolLimit = 4
+
+// canGrow reports whether the pool may start another server. The limit follows GOMAXPROCS, because go test runs that
+// many parallel tests by default.
 func (p *Pool) canGrow() bool {
 	first, err := p.members[0].shared.Get()
 	if err != nil {
 		return false
 	}
 	defer p.members[0].shared.release()
-	return first.Kill != nil && len(p.members) < max(4, runtime.GOMAXPROCS(0))
+	isPrivate := first.Kill != nil
+	return isPrivate && len(p.members) < max(minPoolLimit, runtime.GOMAXPROCS(0))
 }
 
 // Taken is a server of a [Pool].
@@ -129,20 +151,20 @@ func (t *Taken) Faults(killed func()) adapters.Server {
 	if t.Kill == nil {
 		return adapters.Server{}
 	}
-	return adapters.Server{Restart: t.restart, Kill: func(ctx context.Context) error {
+	kill := func(ctx context.Context) error {
 		t.member.mu.Lock()
 		defer t.member.mu.Unlock()
 		if len(t.member.namespaces) > 1 {
 			return fmt.Errorf("backend: %s: kill: another test uses the server: %w", t.Name, errors.ErrUnsupported)
 		}
-		if t.member.down == nil {
-			t.member.down = make(chan struct{})
-		}
+		t.member.markDownLocked()
 		defer killed()
 		return t.Kill(ctx)
-	}}
+	}
+	return adapters.Server{Kill: kill, Restart: t.restart}
 }
 
+// restart does nothing if the server is up.
 func (t *Taken) restart(ctx context.Context) error {
 	t.member.mu.Lock()
 	defer t.member.mu.Unlock()
@@ -150,12 +172,14 @@ func (t *Taken) restart(ctx context.Context) error {
 		return nil
 	}
 	err := t.Restart(ctx)
-	if err != nil && t.Kill(ctx) == nil { // an earlier kill or restart was interrupted
-		err = t.Restart(ctx)
+	if err != nil {
+		// An earlier kill or restart may have been interrupted, so kill the server and try once more.
+		if killErr := t.Kill(ctx); killErr == nil {
+			err = t.Restart(ctx)
+		}
 	}
 	if err == nil {
-		close(t.member.down)
-		t.member.down = nil
+		t.member.markUpLocked()
 	}
 	return err
 }

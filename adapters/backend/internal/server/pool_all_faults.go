@@ -16,70 +16,84 @@ func (t *Taken) AllFaults(ended func()) (faults adapters.Server, gaps []string) 
 	if t.Kill == nil {
 		return faults, nil
 	}
-	if !t.keepAlone() {
+	if !t.reserve() {
 		return faults, []string{"faults of the server: more tests hold a database than there are servers; call t.Parallel before Database"}
 	}
 	faults.Restart = t.restart
-	faults.Kill, faults.Stop, faults.Pause = t.breaking(t.Kill, ended), t.breaking(t.Stop, ended), t.breaking(t.Pause, func() {})
+	faults.Kill = t.wrapFault(t.Kill, ended)
+	faults.Stop = t.wrapFault(t.Stop, ended)
+	faults.Pause = t.wrapFault(t.Pause, func() {})
 	if t.Resume != nil {
-		faults.Resume = t.repairing(t.Resume)
+		faults.Resume = t.wrapRepair(t.Resume)
 	}
 	if t.Starve != nil {
-		faults.Starve = func(ctx context.Context) (release func(context.Context) error, err error) {
-			err = t.breaking(func(ctx context.Context) (err error) {
-				release, err = t.Starve(ctx)
-				return err
-			}, func() {})(ctx)
-			if release == nil {
-				return nil, err
-			}
-			return t.repairing(release), err
-		}
+		faults.Starve = t.starve
 	}
 	return faults, nil
 }
 
-func (t *Taken) keepAlone() bool {
+// starve is Starve as a fault, with its release as the repair.
+func (t *Taken) starve(ctx context.Context) (release func(context.Context) error, err error) {
+	takeConnections := func(ctx context.Context) (err error) {
+		release, err = t.Starve(ctx)
+		return err
+	}
+	fault := t.wrapFault(takeConnections, func() {})
+	err = fault(ctx)
+	if release == nil {
+		return nil, err
+	}
+	return t.wrapRepair(release), err
+}
+
+// reserve keeps later tests off the server. It fails if the server is shared already.
+func (t *Taken) reserve() bool {
 	t.pool.mu.Lock()
 	defer t.pool.mu.Unlock()
 	if len(t.member.tests) != 1 {
 		return false
 	}
-	t.member.alone = t.member.tests[0]
+	t.member.reservedBy = t.member.tests[0]
 	return true
 }
 
-// breaking refuses a fault while the server has namespaces of two runs. Until the repair, new namespaces wait.
-func (t *Taken) breaking(fault func(context.Context) error, after func()) func(context.Context) error {
+// wrapFault makes a fault fail while the server has namespaces of several runs. From the fault until its repair, new
+// namespaces wait.
+func (t *Taken) wrapFault(fault func(context.Context) error, after func()) func(context.Context) error {
 	if fault == nil {
 		return nil
 	}
 	return func(ctx context.Context) error {
 		t.member.mu.Lock()
 		defer t.member.mu.Unlock()
-		runs := map[string]bool{}
-		for name := range t.member.namespaces {
-			runs[name[:strings.LastIndexByte(name, '_')+1]] = true
-		}
-		if len(runs) > 1 {
+		if t.member.countRunsLocked() > 1 {
 			return fmt.Errorf("backend: %s: another test uses the server; let each parallel test call Database itself: %w", t.Name, errors.ErrUnsupported)
 		}
-		if t.member.down == nil {
-			t.member.down = make(chan struct{})
-		}
+		t.member.markDownLocked()
 		defer after()
 		return fault(ctx)
 	}
 }
 
-func (t *Taken) repairing(repair func(context.Context) error) func(context.Context) error {
+// countRunsLocked returns the number of runs that have a namespace on the server. The namespaces of one run differ only
+// in the number after the last underscore.
+func (m *member) countRunsLocked() int {
+	runs := map[string]bool{}
+	for name := range m.namespaces {
+		run := name[:strings.LastIndexByte(name, '_')+1]
+		runs[run] = true
+	}
+	return len(runs)
+}
+
+// wrapRepair lets the waiting namespaces go on once the repair has succeeded.
+func (t *Taken) wrapRepair(repair func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		t.member.mu.Lock()
 		defer t.member.mu.Unlock()
 		err := repair(ctx)
-		if err == nil && t.member.down != nil {
-			close(t.member.down)
-			t.member.down = nil
+		if err == nil {
+			t.member.markUpLocked()
 		}
 		return err
 	}

@@ -13,10 +13,10 @@ func show(line string) {
 	line = "effectonce: " + line
 	fmt.Fprintln(os.Stderr, line)
 	if verbose := flag.Lookup("test.v"); verbose == nil || verbose.Value.String() != "false" {
-		return
+		return // not a test, or a verbose one
 	}
 	if out, err := os.Stderr.Stat(); err == nil && out.Mode()&os.ModeCharDevice != 0 {
-		return // the terminal has it
+		return // stderr is the terminal
 	}
 	if terminal, err := os.OpenFile("/dev/tty", os.O_WRONLY, 0); err == nil {
 		fmt.Fprintln(terminal, line)

@@ -84,7 +84,8 @@ func (t *Tunnel) connect(ctx context.Context, client net.Conn, upstream string) 
 	return t.Handshake(ctx, client, socket)
 }
 
-// splice ends each direction by itself. So a proxy still sees when the server has finished the work of a lost client.
+// splice copies in both directions, and closes each direction separately. So a proxy whose client is gone still sees
+// when the server has finished that client's work.
 func splice(client net.Conn, server *tls.Conn) {
 	var requests sync.WaitGroup
 	requests.Go(func() {
@@ -99,7 +100,7 @@ func splice(client net.Conn, server *tls.Conn) {
 }
 
 func closeWrite(conn net.Conn) {
-	if half, can := conn.(interface{ CloseWrite() error }); can {
+	if half, ok := conn.(interface{ CloseWrite() error }); ok {
 		_ = half.CloseWrite() // fails only if the connection has ended
 	}
 }

@@ -13,7 +13,8 @@ func Version(product, reported string) string {
 	return product + " " + reported
 }
 
-// MariaDBVersion reads VERSION() or a greeting, in which MariaDB 10 begins with the number of an old MySQL.
+// MariaDBVersion reads the result of VERSION(), or the version in the server's greeting. In the greeting, MariaDB 10 puts
+// the number of an old MySQL before its own.
 func MariaDBVersion(reported string) string {
 	if !strings.Contains(reported, "MariaDB") {
 		return Version("mysql", reported)
@@ -21,10 +22,11 @@ func MariaDBVersion(reported string) string {
 	return Version(NameMariaDB, strings.TrimPrefix(reported, "5.5.5-"))
 }
 
-// RedisVersion reads the answer to INFO. Valkey also names the Redis that it imitates.
+// RedisVersion reads the answer to INFO. Valkey is tried first, because it also reports a redis_version.
 func RedisVersion(info string) string {
 	for _, product := range []string{"valkey", NameRedis} {
-		if found := regexp.MustCompile(`(?m)^` + product + `_version:(\S+)`).FindStringSubmatch(info); found != nil {
+		versionLine := regexp.MustCompile(`(?m)^` + product + `_version:(\S+)`)
+		if found := versionLine.FindStringSubmatch(info); found != nil {
 			return Version(product, found[1])
 		}
 	}
