@@ -101,7 +101,7 @@ func connectWith(ctx context.Context, driver, dsn string, settings *tls.Config) 
 	if strings.Contains(version, "MariaDB") {
 		product = "mariadb"
 	}
-	hasTLS := settings != nil && !fellBack(connecting, db, dsn)
+	hasTLS := settings != nil && !fellBackToPlaintext(connecting, db, dsn)
 	leave, left := visitMariaDB(ctx, db, c)
 	s := server.New(dsn, leave)
 	s.Name, s.Kind, s.Addr = server.NameMariaDB, server.KindDSN, c.addr

@@ -27,12 +27,16 @@ const (
 	tlsCapability = 1 << 3 // in the second byte of the capabilities
 )
 
-// builtInTLS reads the parameter tls like the driver. It returns nil for a name that the program has registered there.
+// builtInTLS reads the DSN's parameter tls as the driver does. It returns nil if TLS is off, or if the parameter names a
+// configuration that the program has registered with the driver.
 func builtInTLS(dsn string) *tls.Config {
 	_, query, _ := strings.Cut(dsn[strings.LastIndexByte(dsn, '/')+1:], "?")
 	parameters, _ := url.ParseQuery(query) // it skips what it cannot read
-	modes := append([]string{"false"}, parameters["tls"]...)
-	switch strings.ToLower(modes[len(modes)-1]) {
+	modes := parameters["tls"]
+	if len(modes) == 0 {
+		return nil
+	}
+	switch strings.ToLower(modes[len(modes)-1]) { // the last value counts
 	case "true", "1":
 		return &tls.Config{}
 	case "skip-verify", "preferred":
@@ -41,8 +45,8 @@ func builtInTLS(dsn string) *tls.Config {
 	return nil
 }
 
-// fellBack reports whether a DSN that only prefers TLS has got none.
-func fellBack(ctx context.Context, db *sql.DB, dsn string) bool {
+// fellBackToPlaintext reports whether a DSN that only prefers TLS has got an unencrypted session.
+func fellBackToPlaintext(ctx context.Context, db *sql.DB, dsn string) bool {
 	lower := strings.ToLower(dsn)
 	if !strings.Contains(lower, "tls=preferred") && !strings.Contains(lower, "allowfallbacktoplaintext=") {
 		return false
@@ -52,7 +56,8 @@ func fellBack(ctx context.Context, db *sql.DB, dsn string) bool {
 	return err == nil && cipher == ""
 }
 
-// newTunnel leaves the DSN as it is. MySQL's caching_sha2_password needs a first login whose client knows of the TLS.
+// newTunnel leaves the server's DSN as it is, so that DSN bypasses the tunnel. The reason is MySQL's
+// caching_sha2_password: it needs a first login by a client that knows that its connection is encrypted.
 func newTunnel(addr string, settings *tls.Config) server.Tunnel {
 	settings = settings.Clone()
 	if settings.ServerName == "" && !settings.InsecureSkipVerify {
@@ -76,12 +81,13 @@ func relayGreeting(client, socket net.Conn) error {
 	if err != nil {
 		return err
 	}
-	const afterVersion = 1 + 4 + 8 + 1 // its end, the connection's number, the salt and a filler
-	at := bytes.IndexByte(greeting, 0) + afterVersion + 1
-	if at >= len(greeting) || greeting[at]&tlsCapability == 0 {
+	const versionToCapabilities = 1 + 4 + 8 + 1 // the version's final NUL, the connection id, the salt and a filler
+	capabilitiesAt := bytes.IndexByte(greeting, 0) + versionToCapabilities
+	tlsAt := capabilitiesAt + 1
+	if tlsAt >= len(greeting) || greeting[tlsAt]&tlsCapability == 0 {
 		return errors.New("the server offers no TLS")
 	}
-	greeting[at] &^= tlsCapability
+	greeting[tlsAt] &^= tlsCapability
 	_, err = client.Write(newPacket(0, greeting))
 	return err
 }
@@ -89,16 +95,17 @@ func relayGreeting(client, socket net.Conn) error {
 // relayLogin puts a request for TLS before the client's login. Until the login ends, the server's sequence numbers are
 // therefore one ahead of the client's.
 func relayLogin(client net.Conn, conn *tls.Conn) error {
-	const fixedPart = 32
+	const tlsRequestSize = 32 // a request for TLS is the fixed part with which a login begins
 	request, err := readPacket(client)
 	if err != nil {
 		return err
 	}
-	if len(request) <= headerSize+fixedPart {
+	if len(request) <= headerSize+tlsRequestSize {
 		return errors.New("the client must log in without TLS of its own")
 	}
 	request[headerSize+1] |= tlsCapability
-	if _, err := conn.NetConn().Write(newPacket(1, request[headerSize:][:fixedPart])); err != nil {
+	tlsRequest := newPacket(1, request[headerSize:][:tlsRequestSize])
+	if _, err := conn.NetConn().Write(tlsRequest); err != nil {
 		return err
 	}
 	for {
@@ -106,7 +113,8 @@ func relayLogin(client net.Conn, conn *tls.Conn) error {
 		if _, err := conn.Write(request); err != nil {
 			return err
 		}
-		if isOver, err := relayAnswer(client, conn); isOver || err != nil {
+		isOver, err := relayAnswer(client, conn)
+		if isOver || err != nil {
 			return err
 		}
 		if request, err = readPacket(client); err != nil {
@@ -117,7 +125,7 @@ func relayLogin(client net.Conn, conn *tls.Conn) error {
 
 // relayAnswer returns when it is the client's turn, or the login is over.
 func relayAnswer(client, conn net.Conn) (isOver bool, _ error) {
-	const cachedPassword = "\x01\x03" // an OK follows
+	const fastAuthSuccess = "\x01\x03" // the server has the password in its cache, and sends an OK next
 	for {
 		answer, err := readPacket(conn)
 		if err != nil {
@@ -127,9 +135,12 @@ func relayAnswer(client, conn net.Conn) (isOver bool, _ error) {
 		if _, err := client.Write(answer); err != nil {
 			return false, err
 		}
-		if body := answer[headerSize:]; string(body) != cachedPassword {
-			return len(body) > 0 && (body[0] == okPacket || body[0] == errorPacket), nil
+		body := answer[headerSize:]
+		if string(body) == fastAuthSuccess {
+			continue
 		}
+		isOver = len(body) > 0 && (body[0] == okPacket || body[0] == errorPacket)
+		return isOver, nil
 	}
 }
 
@@ -139,7 +150,8 @@ func readPacket(r io.Reader) ([]byte, error) {
 	if _, err := io.ReadFull(r, header); err != nil {
 		return nil, err
 	}
-	body := make([]byte, int(header[0])|int(header[1])<<8|int(header[2])<<16)
+	size := int(header[0]) | int(header[1])<<8 | int(header[2])<<16
+	body := make([]byte, size)
 	_, err := io.ReadFull(r, body)
 	return append(header, body...), err
 }
@@ -152,8 +164,8 @@ func newPacket(sequence byte, body []byte) []byte {
 
 func refusal(err error) []byte {
 	const badHandshake = 1043
-	reason, isOfServer := errors.AsType[*mariaDBError](err)
-	if !isOfServer {
+	reason, fromServer := errors.AsType[*mariaDBError](err)
+	if !fromServer {
 		reason = &mariaDBError{code: badHandshake, text: err.Error()}
 	}
 	code := binary.LittleEndian.AppendUint16(nil, reason.code)
