@@ -24,8 +24,7 @@ const (
 	Synchronous
 )
 
-// replicationPoll is the pause between two looks at a server's state.
-const replicationPoll = 5 * time.Millisecond
+const replicationPollInterval = 5 * time.Millisecond
 
 // Pair is a primary with a streaming standby, both private processes. Pass it to postgres.Harness in place of a server, and the
 // kit tests failovers. Its methods may be called from several goroutines.
@@ -57,11 +56,13 @@ func StartPair(ctx context.Context, o Options, r Replication) (*Pair, error) {
 	if err != nil {
 		return nil, errors.Join(err, primary.Close())
 	}
-	at := func(hosts string) string { return strings.Replace(primary.DSN(), primary.Addr, hosts, 1) }
+	dsnAt := func(hosts string) string { return strings.Replace(primary.DSN(), primary.Addr, hosts, 1) }
 	p := &Pair{
-		replication: r, primary: primary, standby: standby,
-		urls: map[*server.Server]string{primary: primary.DSN(), standby: at(standby.Addr)},
-		dsn:  at(primary.Addr+","+standby.Addr) + "&target_session_attrs=primary",
+		replication: r,
+		primary:     primary,
+		standby:     standby,
+		urls:        map[*server.Server]string{primary: primary.DSN(), standby: dsnAt(standby.Addr)},
+		dsn:         dsnAt(primary.Addr+","+standby.Addr) + "&target_session_attrs=primary",
 	}
 	if err := p.Restore(ctx); err != nil {
 		return nil, errors.Join(err, p.Close())
@@ -76,7 +77,11 @@ func (p *Pair) DSN() string { return p.dsn }
 func (p *Pair) Harness() adapters.Harness {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return adapters.Harness{Upstream: p.primary.Addr, ServerVersion: p.primary.Version, Server: adapters.Server{Lag: p.Lag, Failover: p.Failover, Restore: p.Restore}}
+	return adapters.Harness{
+		Upstream:      p.primary.Addr,
+		ServerVersion: p.primary.Version,
+		Server:        adapters.Server{Lag: p.Lag, Failover: p.Failover, Restore: p.Restore},
+	}
 }
 
 // String describes the pair.
@@ -98,11 +103,17 @@ func (p *Pair) Lag(ctx context.Context) error {
 		if p.replication == Synchronous {
 			return p.await(ctx, p.standby, "pg_is_wal_replay_paused()", "SELECT pg_wal_replay_pause()")
 		}
-		const caughtUp = "EXISTS (SELECT FROM pg_stat_replication WHERE flush_lsn >= current_setting('effectonce.lsn')::pg_lsn)"
-		if err := p.await(ctx, p.primary, caughtUp, "SELECT set_config('effectonce.lsn', pg_current_wal_flush_lsn()::text, false)"); err != nil {
+		// The standby first receives all earlier commits, and is then disconnected.
+		const (
+			notePosition = "SELECT set_config('effectonce.lsn', pg_current_wal_flush_lsn()::text, false)"
+			caughtUp     = "EXISTS (SELECT FROM pg_stat_replication WHERE flush_lsn >= current_setting('effectonce.lsn')::pg_lsn)"
+			disconnect   = "ALTER SYSTEM SET primary_conninfo = ''"
+			disconnected = "NOT EXISTS (SELECT FROM pg_stat_wal_receiver)"
+		)
+		if err := p.await(ctx, p.primary, caughtUp, notePosition); err != nil {
 			return err
 		}
-		return p.await(ctx, p.standby, "NOT EXISTS (SELECT FROM pg_stat_wal_receiver)", "ALTER SYSTEM SET primary_conninfo = ''", reload)
+		return p.await(ctx, p.standby, disconnected, disconnect, reload)
 	})
 }
 
@@ -116,7 +127,8 @@ func (p *Pair) Failover(ctx context.Context) (addr string, err error) {
 		if err := p.primary.Kill(ctx); err != nil {
 			return err
 		}
-		p.primary, p.standby, addr = p.standby, p.primary, p.standby.Addr
+		p.primary, p.standby = p.standby, p.primary
+		addr = p.primary.Addr
 		return p.await(ctx, p.primary, "NOT pg_is_in_recovery()", "SELECT pg_wal_replay_resume()", "SELECT pg_promote(false)")
 	})
 	return addr, err
@@ -132,22 +144,23 @@ func (p *Pair) Restore(ctx context.Context) error {
 		if p.replication == Synchronous {
 			names, state = "*", "sync"
 		}
-		// Commits begin to wait only when the checkpointer has read the setting, which it does before a checkpoint.
-		if err := p.await(ctx, p.primary, "EXISTS (SELECT FROM pg_stat_replication WHERE state = 'streaming' AND sync_state = '"+state+"')",
-			"ALTER SYSTEM SET synchronous_standby_names = '"+names+"'", reload); err != nil {
+		setNames := "ALTER SYSTEM SET synchronous_standby_names = '" + names + "'"
+		streaming := "EXISTS (SELECT FROM pg_stat_replication WHERE state = 'streaming' AND sync_state = '" + state + "')"
+		if err := p.await(ctx, p.primary, streaming, setNames, reload); err != nil {
 			return err
 		}
+		// Commits begin to wait only when the checkpointer has read the setting, which it does before a checkpoint.
 		return p.await(ctx, p.primary, "true", "CHECKPOINT")
 	})
 }
 
 const reload = "SELECT pg_reload_conf()"
 
-func (p *Pair) exclusively(what string, do func() error) error {
+func (p *Pair) exclusively(op string, do func() error) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err := do(); err != nil {
-		return fmt.Errorf("backend: postgres pair: %s: %w", what, err)
+		return fmt.Errorf("backend: postgres pair: %s: %w", op, err)
 	}
 	return nil
 }
@@ -164,12 +177,14 @@ func (p *Pair) await(ctx context.Context, s *server.Server, condition string, st
 			return err
 		}
 	}
-	for holds := false; ; time.Sleep(replicationPoll) {
+	for {
+		var holds bool
 		if err := conn.QueryRow(ctx, "SELECT "+condition).Scan(&holds); err != nil {
 			return fmt.Errorf("wait until %s: %w", condition, err)
 		}
 		if holds {
 			return nil
 		}
+		time.Sleep(replicationPollInterval)
 	}
 }

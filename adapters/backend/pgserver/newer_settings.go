@@ -18,10 +18,13 @@ const (
 	certificateLoaders newerSetting = "clientCertificateLoaders"
 )
 
-// hasCertificate reports whether the client has one. Since 5.13, pgx keeps it apart from the settings of TLS.
+// hasCertificate reports whether the client has a certificate. Since 5.13, pgx keeps it outside of TLSConfig.
 func hasCertificate(config *pgconn.Config) bool {
+	if len(config.TLSConfig.Certificates) > 0 {
+		return true
+	}
 	loaders := certificateLoaders.fieldIn(config)
-	return len(config.TLSConfig.Certificates) > 0 || loaders.Kind() == reflect.Map && loaders.Len() > 0
+	return loaders.Kind() == reflect.Map && loaders.Len() > 0
 }
 
 // of returns "" if pgx lacks the setting.

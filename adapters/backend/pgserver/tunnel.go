@@ -25,14 +25,15 @@ type tunnel struct {
 	ownPassword string         // see logIn; empty: clients log in at the server
 }
 
-// watchTLS notes the settings of the last handshake, because each host of a DSN has its own.
+// watchTLS returns a pointer that each handshake sets to its TLS settings. Each host of a DSN has settings of its own,
+// and the tunnel needs those of the host that answered.
 func watchTLS(config *pgconn.Config) *atomic.Pointer[tls.Config] {
-	all := []*tls.Config{config.TLSConfig}
+	perHost := []*tls.Config{config.TLSConfig}
 	for _, fallback := range config.Fallbacks {
-		all = append(all, fallback.TLSConfig)
+		perHost = append(perHost, fallback.TLSConfig)
 	}
 	var last atomic.Pointer[tls.Config]
-	for _, settings := range all {
+	for _, settings := range perHost {
 		if settings == nil {
 			continue
 		}
@@ -49,7 +50,9 @@ func watchTLS(config *pgconn.Config) *atomic.Pointer[tls.Config] {
 }
 
 func newTunnel(dsn string, config *pgconn.Config, settings *tls.Config) server.Tunnel {
-	oneHost := *config // pgx finds the certificate by the address of its settings, and only Copy keeps that link
+	// pgx finds the client certificate by the address of the TLS settings. Only Copy carries that link over to the
+	// cloned settings, so they must be in place before the Copy.
+	oneHost := *config
 	oneHost.TLSConfig = settings
 	oneHost.Fallbacks = nil
 	t := &tunnel{config: oneHost.Copy()}
@@ -68,8 +71,8 @@ func (t *tunnel) handshake(ctx context.Context, client, socket net.Conn) (*tls.C
 	if err != nil {
 		return nil, err
 	}
-	var startup pgproto3.StartupMessage
 	if t.ownPassword != "" && !isCancel(first) {
+		var startup pgproto3.StartupMessage
 		if err := startup.Decode(first[lengthSize:]); err != nil {
 			return nil, err
 		}
@@ -79,21 +82,24 @@ func (t *tunnel) handshake(ctx context.Context, client, socket net.Conn) (*tls.C
 	if err != nil {
 		return nil, err
 	}
-	if _, err := conn.Write(first); err != nil || isCancel(first) {
+	if _, err := conn.Write(first); err != nil {
 		return conn, err
 	}
-	return conn, relayOffer(client, conn)
+	if isCancel(first) {
+		return conn, nil // no login follows a cancel request
+	}
+	return conn, relayAuthRequest(client, conn)
 }
 
 func isCancel(first []byte) bool {
 	return new(pgproto3.CancelRequest).Decode(first[lengthSize:]) == nil
 }
 
-// readStartup returns the first message that does not ask for encryption.
+// readStartup refuses each request for encryption, and returns the first other message.
 func readStartup(client net.Conn) ([]byte, error) {
 	const encryptionRequestSize = 8
 	for {
-		message, err := readMessage(client, 0)
+		message, err := readMessage(client, untyped)
 		if err != nil || len(message) != encryptionRequestSize {
 			return message, err
 		}
@@ -119,37 +125,48 @@ func (t *tunnel) startTLS(socket net.Conn) (*tls.Conn, error) {
 	return tls.Client(socket, t.config.TLSConfig), nil
 }
 
-// relayOffer hides the login methods with channel binding, because libpq takes them for an attack if it has no TLS.
-func relayOffer(client, conn net.Conn) error {
-	const negotiatesVersion = 'v'
+// relayAuthRequest passes on the server's answer to the startup message. It removes the login methods with channel
+// binding, because libpq takes them for an attack if its own connection has no TLS.
+func relayAuthRequest(client, conn net.Conn) error {
+	const (
+		authentication           = 'R'
+		negotiateProtocolVersion = 'v' // the request for authentication follows it
+	)
 	for {
-		message, err := readMessage(conn, 1)
+		message, err := readMessage(conn, typed)
 		if err != nil {
 			return err
 		}
 		var offer pgproto3.AuthenticationSASL
-		if message[0] == 'R' && offer.Decode(message[1+lengthSize:]) == nil {
-			binds := func(method string) bool { return strings.HasSuffix(method, "-PLUS") }
-			offer.AuthMechanisms = slices.DeleteFunc(offer.AuthMechanisms, binds)
+		if message[0] == authentication && offer.Decode(message[typed+lengthSize:]) == nil {
+			bindsChannel := func(method string) bool { return strings.HasSuffix(method, "-PLUS") }
+			offer.AuthMechanisms = slices.DeleteFunc(offer.AuthMechanisms, bindsChannel)
 			return send(client, &offer)
 		}
-		if _, err := client.Write(message); err != nil || message[0] != negotiatesVersion {
+		if _, err := client.Write(message); err != nil {
 			return err
+		}
+		if message[0] != negotiateProtocolVersion {
+			return nil
 		}
 	}
 }
 
-const lengthSize = 4
+// A message has a type, a length and a body. The client's first messages have no type.
+const (
+	untyped, typed = 0, 1 // the size of the type
+	lengthSize     = 4
+)
 
-// readMessage reads a message of the login, whose type has this size. Unlike pgproto3 it never reads ahead.
+// readMessage returns a message of the login with its header. Unlike pgproto3 it never reads ahead.
 func readMessage(r io.Reader, typeSize int) ([]byte, error) {
-	const longest = 1 << 16
+	const maxSize = 1 << 16
 	header := make([]byte, typeSize+lengthSize)
 	if _, err := io.ReadFull(r, header); err != nil {
 		return nil, err
 	}
 	size := binary.BigEndian.Uint32(header[typeSize:])
-	if size < lengthSize || size > longest {
+	if size < lengthSize || size > maxSize {
 		return nil, fmt.Errorf("a message of the login has %d bytes", size)
 	}
 	body := make([]byte, size-lengthSize)
@@ -171,9 +188,9 @@ func send(w io.Writer, messages ...pgproto3.Message) (err error) {
 func refusal(err error) []byte {
 	const connectionFailure = "08006"
 	response := pgproto3.ErrorResponse{Severity: "FATAL", Code: connectionFailure, Message: err.Error()}
-	if ofServer, is := errors.AsType[*pgconn.PgError](err); is {
-		response.Code = ofServer.Code
-		response.Message = ofServer.Message
+	if serverErr, ok := errors.AsType[*pgconn.PgError](err); ok {
+		response.Code = serverErr.Code
+		response.Message = serverErr.Message
 	}
 	encoded, _ := response.Encode(nil) // fails only for a gigabyte
 	return encoded

@@ -17,32 +17,42 @@ func (t *tunnel) redirect(dsn, addr string) string {
 	scheme, _, _ := strings.Cut(dsn, "://")
 	if scheme != "postgres" && scheme != "postgresql" {
 		host, port, _ := net.SplitHostPort(addr)
-		escape := strings.NewReplacer(`\`, `\\`, `'`, `\'`)
-		for _, setting := range append(settings, "host="+host, "port="+port, "password="+password) {
-			name, value, _ := strings.Cut(setting, "=")
-			dsn += " " + name + "='" + escape.Replace(value) + "'" // the last value of a keyword counts
-		}
-		return dsn
+		return overrideKeywords(dsn, append(settings, "host="+host, "port="+port, "password="+password))
 	}
 	_, query, _ := strings.Cut(dsn, "?")
-	kept := slices.DeleteFunc(strings.Split(query, "&"), func(setting string) bool {
-		name, _, _ := strings.Cut(setting, "=")
-		isReplaced := slices.ContainsFunc(settings, func(own string) bool { return strings.HasPrefix(own, name+"=") })
-		isOfServer := strings.HasPrefix(name, "ssl") || slices.Contains([]string{"host", "port", "password"}, name)
-		return name == "" || isReplaced || isOfServer
-	})
 	redirected := url.URL{
 		Scheme:   scheme,
 		User:     url.UserPassword(t.config.User, password),
 		Host:     addr,
 		Path:     "/" + t.config.Database,
-		RawQuery: strings.Join(append(kept, settings...), "&"),
+		RawQuery: overrideQuery(query, settings),
 	}
 	return redirected.String()
 }
 
-// withoutTLS overrides each demand that the tunnel meets for its clients. A demand may come from the environment, so
-// deleting it from the DSN is not enough.
+// overrideKeywords appends the settings to a DSN of keywords, in which the last value of a keyword counts.
+func overrideKeywords(dsn string, settings []string) string {
+	escape := strings.NewReplacer(`\`, `\\`, `'`, `\'`)
+	for _, setting := range settings {
+		name, value, _ := strings.Cut(setting, "=")
+		dsn += " " + name + "='" + escape.Replace(value) + "'"
+	}
+	return dsn
+}
+
+// overrideQuery puts the settings into the query of a URL. It drops the parameters that say how to reach the server itself.
+func overrideQuery(query string, settings []string) string {
+	kept := slices.DeleteFunc(strings.Split(query, "&"), func(parameter string) bool {
+		name, _, _ := strings.Cut(parameter, "=")
+		isReplaced := slices.ContainsFunc(settings, func(setting string) bool { return strings.HasPrefix(setting, name+"=") })
+		isForServer := strings.HasPrefix(name, "ssl") || slices.Contains([]string{"host", "port", "password"}, name)
+		return name == "" || isReplaced || isForServer
+	})
+	return strings.Join(append(kept, settings...), "&")
+}
+
+// withoutTLS returns the settings that turn off a client's TLS requirements, because the tunnel meets them in its place.
+// A requirement may come from the environment, so deleting it from the DSN is not enough.
 func (t *tunnel) withoutTLS(dsn string) []string {
 	settings := []string{"sslmode=disable"}
 	if strings.Contains(dsn, "sslrootcert") || os.Getenv("PGSSLROOTCERT") != "" {

@@ -20,6 +20,7 @@ func (t *tunnel) logIn(ctx context.Context, client, socket net.Conn, parameters 
 	}
 	config := t.configFor(socket, parameters)
 	if subtle.ConstantTimeCompare([]byte(password), []byte(t.ownPassword)) == 0 {
+		// The client lacks the tunnel's password, so the server has to check the one that it gave.
 		config.Password = password
 		demandPassword(config)
 	}
@@ -34,15 +35,15 @@ func (t *tunnel) logIn(ctx context.Context, client, socket net.Conn, parameters 
 	if err != nil {
 		return nil, err
 	}
-	encrypted, is := session.Conn.(*tls.Conn)
-	if !is {
+	encrypted, ok := session.Conn.(*tls.Conn)
+	if !ok {
 		return nil, errors.New("the session has no TLS")
 	}
-	return encrypted, send(client, welcome(session)...)
+	return encrypted, send(client, loginSuccess(session)...)
 }
 
-// demandPassword keeps the certificate alone from letting a client in. If pgx cannot demand a password, the login goes
-// without the certificate.
+// demandPassword makes sure that the tunnel's certificate alone lets no client in. If this version of pgx cannot demand
+// a password, the login goes without the certificate.
 func demandPassword(config *pgconn.Config) {
 	requireAuth.set(config, "password,md5,scram-sha-256")
 	if requireAuth.of(config) == "" {
@@ -54,12 +55,12 @@ func askForPassword(client net.Conn) (string, error) {
 	if err := send(client, &pgproto3.AuthenticationCleartextPassword{}); err != nil {
 		return "", err
 	}
-	message, err := readMessage(client, 1)
+	message, err := readMessage(client, typed)
 	if err != nil {
 		return "", err
 	}
 	var answer pgproto3.PasswordMessage
-	err = answer.Decode(message[1+lengthSize:])
+	err = answer.Decode(message[typed+lengthSize:])
 	return answer.Password, err
 }
 
@@ -79,8 +80,8 @@ func (t *tunnel) configFor(socket net.Conn, parameters map[string]string) *pgcon
 	return config
 }
 
-// welcome is the end of a login.
-func welcome(session *pgconn.HijackedConn) []pgproto3.Message {
+// loginSuccess returns the messages with which a server ends a successful login.
+func loginSuccess(session *pgconn.HijackedConn) []pgproto3.Message {
 	messages := []pgproto3.Message{&pgproto3.AuthenticationOk{}}
 	for name, value := range session.ParameterStatuses {
 		messages = append(messages, &pgproto3.ParameterStatus{Name: name, Value: value})
