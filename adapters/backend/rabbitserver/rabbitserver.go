@@ -20,8 +20,8 @@ import (
 // Options choose the server. They are those of package backend.
 type Options = server.Options
 
-// startsWithin is long, because a start needs several seconds of a processor.
-const startsWithin = 3 * time.Minute
+// sharedStartTimeout is long, because a start needs several seconds of CPU time.
+const sharedStartTimeout = 3 * time.Minute
 
 // Open returns a server. The error is a backend.Absent if none is available.
 func Open(ctx context.Context, o Options) (*server.Server, error) {
@@ -34,7 +34,7 @@ func Open(ctx context.Context, o Options) (*server.Server, error) {
 // Share returns one server for many tests. The first test that needs it starts it, with the options of the environment.
 func Share() *server.Shared {
 	return server.Share(func(ctx context.Context, o Options) (*server.Server, error) {
-		o.StartTimeout = startsWithin
+		o.StartTimeout = sharedStartTimeout
 		return Open(ctx, o)
 	})
 }
@@ -46,8 +46,10 @@ func dial(url string) (*amqp.Connection, error) {
 func connect(_ context.Context, url string) (*server.Server, error) {
 	const variable = server.EnvRabbitMQURL
 	uri, err := amqp.ParseURI(url)
-	if err != nil || strings.Contains(uri.Vhost, "@") { // the rest of a password with a slash
-		return nil, fmt.Errorf("backend: %s cannot be read (its value is hidden: it may hold a password); write amqp://user:password@host:5672/vhost, with special characters percent-encoded", variable)
+	// If the password has an unescaped slash, its rest and the @ end up in the virtual host.
+	if err != nil || strings.Contains(uri.Vhost, "@") {
+		return nil, fmt.Errorf("backend: %s cannot be read (its value is hidden: it may hold a password); "+
+			"write amqp://user:password@host:5672/vhost, with special characters percent-encoded", variable)
 	}
 	if uri.Scheme != "amqp" {
 		return nil, fmt.Errorf("backend: %s asks for TLS, but the fault proxy has to read the traffic; use an amqp:// URL", variable)
@@ -58,11 +60,13 @@ func connect(_ context.Context, url string) (*server.Server, error) {
 		return nil, fmt.Errorf("backend: %s: log in at %s: %w", variable, addr, err)
 	}
 	defer conn.Close()
-	if err := checkRights(conn); err != nil {
+	if err := checkPermissions(conn); err != nil {
 		return nil, fmt.Errorf("backend: the user of %s needs the configure, write and read permissions for ^effectonce-: %w", variable, err)
 	}
 	s := server.New(url, nil)
-	s.Name, s.Kind, s.Addr = server.NameRabbitMQ, server.KindDSN, addr
+	s.Name = server.NameRabbitMQ
+	s.Kind = server.KindDSN
+	s.Addr = addr
 	s.Version = versionOf(conn)
 	s.Description = fmt.Sprintf("rabbitmq %v at %s, virtual host %q (from %s)", conn.Properties["version"], addr, uri.Vhost, variable)
 	return s, nil
@@ -72,8 +76,9 @@ func versionOf(conn *amqp.Connection) string {
 	return server.Version(server.NameRabbitMQ, fmt.Sprint(conn.Properties["version"]))
 }
 
-// checkRights leaves nothing behind. An unbind needs the write and the read permission, but no exchange.
-func checkRights(conn *amqp.Connection) error {
+// checkPermissions tries the three permissions and leaves nothing behind. Declaring an exclusive queue needs the
+// configure permission. An unbind needs the write and the read permission, and the exchange does not have to exist.
+func checkPermissions(conn *amqp.Connection) error {
 	ch, err := conn.Channel()
 	if err != nil {
 		return err
@@ -82,8 +87,9 @@ func checkRights(conn *amqp.Connection) error {
 	if _, err := ch.QueueDeclare(name, false, false, true, false, nil); err != nil {
 		return err
 	}
-	if e, is := errors.AsType[*amqp.Error](ch.QueueUnbind(name, "", name, nil)); is && e.Code == amqp.AccessRefused {
-		return e
+	err = ch.QueueUnbind(name, "", name, nil)
+	if refusal, ok := errors.AsType[*amqp.Error](err); ok && refusal.Code == amqp.AccessRefused {
+		return refusal
 	}
 	return nil
 }

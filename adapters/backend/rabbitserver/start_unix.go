@@ -36,36 +36,55 @@ default_pass = %s
 log.console.level = error
 `
 
-const attempts = 3
+// portAttempts limits the starts that fail because another process has taken a port.
+const portAttempts = 3
 
 func start(ctx context.Context, o Options) (*server.Server, error) {
-	path := server.SearchPath(o, append(server.Homebrew("opt/rabbitmq/sbin", "opt/erlang*/bin"), "/usr/sbin", "/usr/bin", "/bin")...)
-	at := slices.IndexFunc(path, func(dir string) bool { return server.IsExecutable(filepath.Join(dir, "rabbitmq-server")) })
-	if at < 0 {
+	usual := append(server.Homebrew("opt/rabbitmq/sbin", "opt/erlang*/bin"), "/usr/sbin", "/usr/bin", "/bin")
+	path := server.SearchPath(o, usual...)
+	bin := findProgram(path)
+	if bin == "" {
 		return nil, server.Missing(o, server.NameRabbitMQ, "install the Debian package rabbitmq-server, or set "+server.EnvRabbitMQURL)
-	}
-	bin := filepath.Join(path[at], "rabbitmq-server")
-	// The program in sbin is a wrapper that works only for the system's own node.
-	if direct := "/usr/lib/rabbitmq/bin/rabbitmq-server"; server.IsExecutable(direct) {
-		bin = direct
 	}
 	for attempt := 1; ; attempt++ {
 		p, err := server.NewProcess(server.NameRabbitMQ, "rabbitmq")
 		if err != nil {
 			return nil, fmt.Errorf("backend: rabbitmq: %w", err)
 		}
-		if err = launch(ctx, p, bin, strings.Join(path, ":")); err == nil {
-			s := p.Server(urlOf(p, p.Port), fmt.Sprintf("%s, a private process on 127.0.0.1:%d (%s)", p.Version, p.Port, bin), nil)
+		err = launch(ctx, p, bin, strings.Join(path, ":"))
+		if err == nil {
+			description := fmt.Sprintf("%s, a private process on 127.0.0.1:%d (%s)", p.Version, p.Port, bin)
+			s := p.Server(urlOf(p, p.Port), description, nil)
 			s.Stop, s.Starve = nil, nil
 			return s, nil
 		}
-		log, _ := os.ReadFile(p.Log()) // without a log, the first error counts
+		log, _ := os.ReadFile(p.Log()) // without a log there is no retry
 		err = errors.Join(fmt.Errorf("backend: rabbitmq: start: %w", err), p.Close())
-		// If net_kernel cannot listen or register, the log has no reason at this level.
-		if portTaken := regexp.MustCompile(`eaddrinuse|in use|epmd|net_kernel`).Match(log); !portTaken || attempt == attempts {
+		if !showsPortTaken(log) || attempt == portAttempts {
 			return nil, err
 		}
 	}
+}
+
+// findProgram returns the program that starts a node, or "" if no folder of the path has RabbitMQ.
+func findProgram(path []string) string {
+	const name = "rabbitmq-server"
+	i := slices.IndexFunc(path, func(dir string) bool { return server.IsExecutable(filepath.Join(dir, name)) })
+	if i < 0 {
+		return ""
+	}
+	// The program in sbin is a wrapper that works only for the system's own node.
+	const unwrapped = "/usr/lib/rabbitmq/bin/rabbitmq-server"
+	if server.IsExecutable(unwrapped) {
+		return unwrapped
+	}
+	return filepath.Join(path[i], name)
+}
+
+// showsPortTaken counts every failure of net_kernel. If net_kernel cannot listen or register, the log gives no reason at
+// the level "error".
+func showsPortTaken(log []byte) bool {
+	return regexp.MustCompile(`eaddrinuse|in use|epmd|net_kernel`).Match(log)
 }
 
 func urlOf(p *server.Process, port int) string {
@@ -73,18 +92,23 @@ func urlOf(p *server.Process, port int) string {
 }
 
 func launch(ctx context.Context, p *server.Process, bin, path string) error {
-	for name, text := range map[string]string{"rabbitmq.conf": fmt.Sprintf(settings, p.Password), ".erlang.cookie": rand.Text(), "plugins": "[].\n"} {
+	files := map[string]string{
+		"rabbitmq.conf":  fmt.Sprintf(settings, p.Password),
+		".erlang.cookie": rand.Text(),
+		"plugins":        "[].\n",
+	}
+	for name, text := range files {
 		if _, err := p.WriteSecret(name, text); err != nil {
 			return err
 		}
 	}
-	distribution, err := server.FreePort()
-	epmd, epmdErr := server.FreePort()
-	if err = errors.Join(err, epmdErr); err != nil {
+	distPort, distErr := server.FreePort()
+	epmdPort, epmdErr := server.FreePort()
+	if err := errors.Join(distErr, epmdErr); err != nil {
 		return err
 	}
 	p.Argv = func(port int) []string {
-		return []string{"/bin/sh", "-c", script, "rabbitmq", bin, path, strconv.Itoa(port), strconv.Itoa(distribution), strconv.Itoa(epmd)}
+		return []string{"/bin/sh", "-c", script, "rabbitmq", bin, path, strconv.Itoa(port), strconv.Itoa(distPort), strconv.Itoa(epmdPort)}
 	}
 	p.Ready = func(_ context.Context, port, _ int) error {
 		conn, err := dial(urlOf(p, port)) // no other server knows the password
