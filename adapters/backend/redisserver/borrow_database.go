@@ -14,11 +14,13 @@ import (
 )
 
 // A handler chooses its own keys, so only a logical database can tell them from other keys. A namespace borrows one that is empty
-// and that no client has selected, and marks it with a key. That holds the time of the run's last sign of life, and its keys then.
+// and that no client has selected, and marks it with a key. The mark holds the time of the run's last heartbeat, and the names of
+// the database's keys at that time.
 const (
 	borrowedPrefix = "effectonce:borrowed:"
 
-	// borrowScript gets the mark and the databases to leave alone. It prefers high numbers, because programs prefer low ones.
+	// borrowScript gets the name of the mark and the output of CLIENT LIST, which shows the selected databases. It
+	// prefers high numbers, because programs prefer low ones.
 	borrowScript = `
 local last = 0
 while last < 255 and not redis.pcall('SELECT', last + 1).err do last = last + 1 end
@@ -31,7 +33,35 @@ for db = last, 1, -1 do
 end
 return redis.error_reply('ERR no other logical database is empty and unused')`
 
+	// renewScript is the heartbeat. It never creates a mark that is gone.
 	renewScript = `redis.call('SET', KEYS[1], cmsgpack.pack(redis.call('TIME')[1], redis.call('KEYS', '*')), 'XX') return 0`
+
+	// returnScript deletes all keys, if the database still has its mark.
+	returnScript = `
+if redis.call('EXISTS', KEYS[1]) == 1 then
+	for _, key in ipairs(redis.call('KEYS', '*')) do redis.call('DEL', key) end
+end
+return 0`
+
+	// cleanupScript deletes the keys of a killed process. It gets the mark, and the seconds for which the process may
+	// have outlived its last heartbeat.
+	//
+	// A key that was used after that stays, because another program may have moved in. Redis shares one object among
+	// equal small numbers, and so one idle time. Such a key is deleted if the mark lists it.
+	cleanupScript = `
+local mark, known, removed = redis.call('GET', KEYS[1]), {}, 0
+if not mark then return 0 end
+local seen, keys = cmsgpack.unpack(mark)
+for _, key in ipairs(keys) do known[key] = true end
+local silent = redis.call('TIME')[1] - seen - ARGV[1]
+redis.call('DEL', KEYS[1])
+for _, key in ipairs(redis.call('KEYS', '*')) do
+	local idle = redis.pcall('OBJECT', 'IDLETIME', key)
+	local left = known[key]
+	if type(idle) == 'number' and redis.call('OBJECT', 'REFCOUNT', key) == 1 then left = idle >= silent end
+	if left then removed = removed + redis.call('DEL', key) end
+end
+return removed`
 )
 
 // Borrowed is a logical database in which all keys belong to one namespace.
@@ -51,20 +81,26 @@ func Borrow(ctx context.Context, url, namespace string) (*Borrowed, error) {
 	}
 	defer home.Close()
 	b := &Borrowed{Mark: borrowedPrefix + namespace, stopped: make(chan struct{})}
-	number := 0
-	clients, err := home.ClientList(ctx).Result()
-	if err == nil {
-		number, err = home.Eval(ctx, borrowScript, nil, b.Mark, clients).Int()
-	}
+	number, err := markFreeDatabase(ctx, home, b.Mark)
 	if _, refused := errors.AsType[redis.Error](err); refused {
 		return nil, fmt.Errorf("%w: %w", err, errors.ErrUnsupported)
-	} else if err != nil {
+	}
+	if err != nil {
 		return nil, err
 	}
 	b.Client = clientFor(home, number)
 	ctx, b.stop = context.WithCancel(context.WithoutCancel(ctx))
 	go b.renew(ctx)
 	return b, nil
+}
+
+// markFreeDatabase returns the number of the database that it has marked.
+func markFreeDatabase(ctx context.Context, home *redis.Client, mark string) (int, error) {
+	clients, err := home.ClientList(ctx).Result()
+	if err != nil {
+		return 0, err
+	}
+	return home.Eval(ctx, borrowScript, nil, mark, clients).Int()
 }
 
 // clientFor returns a client for another logical database of the same server.
@@ -96,40 +132,23 @@ func (b *Borrowed) renew(ctx context.Context) {
 func (b *Borrowed) Return(ctx context.Context) error {
 	b.stop()
 	<-b.stopped
-	const empty = `
-if redis.call('EXISTS', KEYS[1]) == 1 then
-	for _, key in ipairs(redis.call('KEYS', '*')) do redis.call('DEL', key) end
-end
-return 0`
-	return errors.Join(b.Eval(ctx, empty, []string{b.Mark}).Err(), b.Close())
+	return errors.Join(b.Eval(ctx, returnScript, []string{b.Mark}).Err(), b.Close())
 }
 
-// returnDatabases cleans the databases that a killed process has borrowed. A key that was used after the process's end stays,
-// because another program may have moved in since. Equal small numbers share one idle time, so there the mark's list decides.
+// returnDatabases cleans the databases that a killed process has borrowed, and returns the number of deleted keys.
 func returnDatabases(ctx context.Context, home *redis.Client, owner string) (removed int, err error) {
-	const clean = `
-local mark, known, removed = redis.call('GET', KEYS[1]), {}, 0
-if not mark then return 0 end
-local seen, keys = cmsgpack.unpack(mark)
-for _, key in ipairs(keys) do known[key] = true end
-local silent = redis.call('TIME')[1] - seen - ARGV[1]
-redis.call('DEL', KEYS[1])
-for _, key in ipairs(redis.call('KEYS', '*')) do
-	local idle = redis.pcall('OBJECT', 'IDLETIME', key)
-	local left = known[key]
-	if type(idle) == 'number' and redis.call('OBJECT', 'REFCOUNT', key) == 1 then left = idle >= silent end
-	if left then removed = removed + redis.call('DEL', key) end
-end
-return removed`
+	graceSeconds := 3 * server.RenewEvery.Seconds()
 	for line := range strings.Lines(home.Info(ctx, "keyspace").Val()) {
 		number := 0
 		if _, err := fmt.Sscanf(line, "db%d:", &number); err != nil || number == 0 {
-			continue
+			continue // the line names no database, or database 0, which is never borrowed
 		}
 		c := clientFor(home, number)
-		for marks := c.Scan(ctx, 0, borrowedPrefix+owner+"*", scanCount).Iterator(); marks.Next(ctx); {
-			n, cleaning := c.Eval(ctx, clean, []string{marks.Val()}, 3*server.RenewEvery.Seconds()).Int()
-			removed, err = removed+n, errors.Join(err, cleaning)
+		marks := c.Scan(ctx, 0, borrowedPrefix+owner+"*", scanCount).Iterator()
+		for marks.Next(ctx) {
+			n, cleanupErr := c.Eval(ctx, cleanupScript, []string{marks.Val()}, graceSeconds).Int()
+			removed += n
+			err = errors.Join(err, cleanupErr)
 		}
 		err = errors.Join(err, c.Close())
 	}

@@ -18,7 +18,7 @@ func newTunnel(rawURL string, settings *tls.Config) server.Tunnel {
 		},
 		Refusal: func(err error) []byte { return []byte("-ERR " + err.Error() + "\r\n") },
 		DSN: func(addr string) string {
-			u, _ := url.Parse(rawURL) // go-redis has read it
+			u, _ := url.Parse(rawURL) // go-redis has parsed it before, so this cannot fail
 			query := u.Query()
 			query.Del("skip_verify")
 			u.Scheme = "redis"
