@@ -32,11 +32,11 @@ var (
 type message struct{ consumer, id string }
 
 type record struct {
-	claim    int64 // unique among all claims
-	attempts int
-	until    time.Time
-	finished time.Time // zero: not yet
-	buried   bool
+	claim      int64 // unique among all claims
+	attempts   int
+	leaseUntil time.Time
+	finished   time.Time // zero: not yet
+	buried     bool
 }
 
 // Desk is the database that all consumers of a namespace share. It is safe for concurrent use. Create it with NewDesk.
@@ -57,45 +57,47 @@ func NewDesk(options Style) *Desk {
 }
 
 // Effects lists the effects of the applied messages.
-func (t *Desk) Effects() []model.Applied {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return slices.Clone(t.applied)
+func (d *Desk) Effects() []model.Applied {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Clone(d.applied)
 }
 
 // begin returns the number of a new claim, or 0 and the answer to the broker.
-func (t *Desk) begin(k message, now time.Time) (claim int64, answer model.Result) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if w := t.options.Window; w > 0 {
-		t.prune(now.Add(-w))
+func (d *Desk) begin(k message, now time.Time) (claim int64, answer model.Result) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if window := d.options.Window; window > 0 {
+		d.pruneLocked(now.Add(-window))
 	}
-	r := t.records[k]
+	r := d.records[k]
 	switch {
 	case r == nil:
 		r = &record{}
-		t.records[k] = r
+		d.records[k] = r
 	case r.buried:
 		return 0, model.ResultBuried
 	case !r.finished.IsZero():
 		return 0, model.ResultDuplicate
-	case now.Before(r.until):
+	case now.Before(r.leaseUntil):
 		return 0, model.ResultInFlight
 	}
-	if n := t.options.BuryAfter; n > 0 && r.attempts >= n {
+	if n := d.options.BuryAfter; n > 0 && r.attempts >= n {
 		r.buried = true
 		return 0, model.ResultBuried
 	}
-	t.lastClaim++
-	r.claim, r.attempts, r.until = t.lastClaim, r.attempts+1, now.Add(t.options.Lease)
+	d.lastClaim++
+	r.claim = d.lastClaim
+	r.attempts++
+	r.leaseUntil = now.Add(d.options.Lease)
 	return r.claim, model.ResultApplied
 }
 
 // finish writes the effect and DONE. If the same claim asks again, it succeeds again and changes nothing.
-func (t *Desk) finish(k message, claim int64, now time.Time, e model.Effect) error {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	r := t.records[k]
+func (d *Desk) finish(k message, claim int64, now time.Time, e model.Effect) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	r := d.records[k]
 	if r == nil || r.claim != claim || r.buried {
 		return errTakenOver
 	}
@@ -103,26 +105,25 @@ func (t *Desk) finish(k message, claim int64, now time.Time, e model.Effect) err
 		return nil
 	}
 	r.finished = now
-	t.applied = append(t.applied, model.Applied{Consumer: k.consumer, MessageID: k.id, Effect: e})
-	if t.options.Unsteady && len(t.applied)%2 == 0 {
+	d.applied = append(d.applied, model.Applied{Consumer: k.consumer, MessageID: k.id, Effect: e})
+	if d.options.Unsteady && len(d.applied)%2 == 0 {
 		return errNoReply
 	}
 	return nil
 }
 
-func (t *Desk) release(k message, claim int64, now time.Time) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if r := t.records[k]; r != nil && r.claim == claim && r.finished.IsZero() {
-		r.until = now
+func (d *Desk) release(k message, claim int64, now time.Time) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if r := d.records[k]; r != nil && r.claim == claim && r.finished.IsZero() {
+		r.leaseUntil = now
 	}
 }
 
-// prune needs the lock.
-func (t *Desk) prune(before time.Time) (n int) {
-	for k, r := range t.records {
+func (d *Desk) pruneLocked(before time.Time) (n int) {
+	for k, r := range d.records {
 		if !r.finished.IsZero() && r.finished.Before(before) {
-			delete(t.records, k)
+			delete(d.records, k)
 			n++
 		}
 	}
@@ -176,10 +177,11 @@ type Polling struct{ *Clerk }
 func (c Polling) DeliverBatch(ctx context.Context, batch []model.Message) ([]model.Result, error) {
 	results := make([]model.Result, len(batch))
 	for i, m := range batch {
-		var err error
-		if results[i], err = c.Deliver(ctx, m); err != nil {
-			results[i] = model.ResultInFlight
+		result, err := c.Deliver(ctx, m)
+		if err != nil {
+			result = model.ResultInFlight
 		}
+		results[i] = result
 	}
 	return results, nil
 }
@@ -188,5 +190,5 @@ func (c Polling) DeliverBatch(ctx context.Context, batch []model.Message) ([]mod
 func (c Polling) Prune(_ context.Context, before time.Time) (int, error) {
 	c.Desk.mu.Lock()
 	defer c.Desk.mu.Unlock()
-	return c.Desk.prune(before), nil
+	return c.Desk.pruneLocked(before), nil
 }
