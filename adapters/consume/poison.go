@@ -20,10 +20,12 @@ func (l *Loop) attemptsSpent(attempts int, origin claimtrace.Origin) bool {
 	case limit == 0 || attempts <= limit:
 		return false
 	case origin == claimtrace.Unreported:
-		// Every other claim runs the handler. So a message that kills its worker is buried, and the second replay works.
+		// The store does not tell the two cases apart, so the claims beyond the limit take turns: one buries, the next
+		// runs the handler. A message that kills its worker is still buried, and the second replay works.
 		return (attempts-limit)%2 == 1
 	case l.again != nil:
-		return false // the lost Begin may have made the claim, and the origin was in its reply
+		// This Begin repeats one whose reply was lost. If that one made the claim, the true origin was lost with it.
+		return false
 	}
 	return origin == claimtrace.Expired
 }

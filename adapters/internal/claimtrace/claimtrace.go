@@ -17,7 +17,7 @@ const (
 	Reopened                 // a record without an owner: it was replayed or released
 )
 
-// originKey names no message, because a wrapper may rename it.
+// originKey holds no message id, because a wrapper may rename the message.
 type originKey struct{}
 
 // OriginReport receives the origin of one claim. It is atomic, because a wrapper may call the store in another goroutine.
@@ -46,7 +46,8 @@ func ReportOrigin(ctx context.Context, reopened bool) {
 		report.origin.Store(int32(Reopened))
 		return
 	}
-	report.origin.CompareAndSwap(int32(Unreported), int32(Expired)) // a wrapper's second try finds the claim of its first
+	// If a wrapper retries Begin, the second try finds the claim of the first. It must not overwrite Reopened.
+	report.origin.CompareAndSwap(int32(Unreported), int32(Expired))
 }
 
 // Claim identifies one claim. A handler may use its context for other claims, too.
@@ -72,7 +73,8 @@ func WithLockWatcher(ctx context.Context, claim Claim, watcher LockWatcher) cont
 	return context.WithValue(ctx, watcherKey{claim.Token}, watchedClaim{claim, watcher})
 }
 
-// LockWatcherOf returns the watcher of a claim, or one that does nothing. A wrapper may have renamed the consumer or the message.
+// LockWatcherOf returns the watcher of a claim, or one that does nothing. Beside the token, either the consumer or the
+// message id has to match, because a wrapper may have renamed the other.
 func LockWatcherOf(ctx context.Context, claim Claim) LockWatcher {
 	watched, ok := ctx.Value(watcherKey{claim.Token}).(watchedClaim)
 	if ok && (watched.Consumer == claim.Consumer || watched.MessageID == claim.MessageID) {
