@@ -11,7 +11,7 @@ import (
 // newTxBatch returns a batch whose first statement begins a transaction, which saves a round trip.
 func newTxBatch(begin string) *pgx.Batch {
 	batch := &pgx.Batch{}
-	if beginner, is := any(batch).(interface{ BeginTx(pgx.TxOptions) }); is {
+	if beginner, ok := any(batch).(interface{ BeginTx(pgx.TxOptions) }); ok { // since pgx v5.12
 		beginner.BeginTx(pgx.TxOptions{BeginQuery: begin})
 	} else {
 		batch.Queue(begin)
@@ -22,13 +22,13 @@ func newTxBatch(begin string) *pgx.Batch {
 // sendTxBatch sends a batch from newTxBatch. Close the results before you use the transaction.
 func sendTxBatch(ctx context.Context, conn *pgx.Conn, batch *pgx.Batch) (pgx.BatchResults, pgx.Tx) {
 	results := conn.SendBatch(ctx, batch)
-	if begun, is := results.(interface{ Tx() pgx.Tx }); is {
+	if begun, ok := results.(interface{ Tx() pgx.Tx }); ok {
 		return results, begun.Tx()
 	}
 	return results, &batchTx{conn: conn}
 }
 
-// batchTx is the transaction of a batch for pgx before v5.12, which has none.
+// batchTx is the transaction that a batch has begun. pgx before v5.12 has no pgx.Tx for it.
 type batchTx struct {
 	conn    *pgx.Conn
 	ended   bool   // the connection may be back in the pool
@@ -50,7 +50,8 @@ func (t *batchTx) Rollback(ctx context.Context) error {
 
 // end leaves the cleanup after an error to the pool, which closes a connection that is still in a transaction.
 func (t *batchTx) end(ctx context.Context, statement string) (pgconn.CommandTag, error) {
-	isOpen := !t.ended && t.conn.PgConn().TxStatus() != 'I'
+	const idle = 'I' // the status outside of a transaction
+	isOpen := !t.ended && t.conn.PgConn().TxStatus() != idle
 	t.ended = true
 	if !isOpen {
 		return pgconn.CommandTag{}, pgx.ErrTxClosed

@@ -8,14 +8,17 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// adaptToPooler makes a pool work behind a pooler such as pgbouncer. There each transaction may get another session, which lacks the
-// prepared statements. A pooler gives itself away by the process id that it invents for its clients. Call it after lookInsteadOfPing.
+// adaptToPooler makes a pool work behind a pooler such as pgbouncer. There each transaction may get another session, which
+// lacks the prepared statements. So the pool switches to a mode without them once it has detected a pooler. Call it after
+// lookInsteadOfPing.
 func adaptToPooler(config *pgxpool.Config) {
-	if mode := config.ConnConfig.DefaultQueryExecMode; mode == pgx.QueryExecModeExec || mode == pgx.QueryExecModeSimpleProtocol {
-		return
+	mode := config.ConnConfig.DefaultQueryExecMode
+	if mode == pgx.QueryExecModeExec || mode == pgx.QueryExecModeSimpleProtocol {
+		return // these modes keep no prepared statements
 	}
-	var direct, pooled atomic.Bool
-	afterConnect, usable := config.AfterConnect, config.PrepareConn
+	var direct, pooled atomic.Bool // what a new connection has found
+	afterConnect := config.AfterConnect
+	prepareConn := config.PrepareConn
 	config.BeforeConnect = func(_ context.Context, c *pgx.ConnConfig) error {
 		if pooled.Load() {
 			c.DefaultQueryExecMode = pgx.QueryExecModeExec
@@ -24,11 +27,11 @@ func adaptToPooler(config *pgxpool.Config) {
 	}
 	config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
 		if !direct.Load() && conn.Config().DefaultQueryExecMode != pgx.QueryExecModeExec {
-			var pid uint32
-			if err := conn.QueryRow(ctx, "select pg_backend_pid()", pgx.QueryExecModeExec).Scan(&pid); err != nil {
+			found, err := isBehindPooler(ctx, conn)
+			if err != nil {
 				return err
 			}
-			if pid != conn.PgConn().PID() {
+			if found {
 				pooled.Store(true)
 				return conn.Close(ctx) // its mode is fixed, so the pool has to open another one
 			}
@@ -43,6 +46,15 @@ func adaptToPooler(config *pgxpool.Config) {
 		if conn.IsClosed() {
 			return false, nil
 		}
-		return usable(ctx, conn)
+		return prepareConn(ctx, conn)
 	}
+}
+
+// isBehindPooler compares the session's process id with the one from the login. A pooler invents the latter.
+func isBehindPooler(ctx context.Context, conn *pgx.Conn) (bool, error) {
+	var pid uint32
+	if err := conn.QueryRow(ctx, "select pg_backend_pid()", pgx.QueryExecModeExec).Scan(&pid); err != nil {
+		return false, err
+	}
+	return pid != conn.PgConn().PID(), nil
 }
