@@ -1,3 +1,4 @@
-// Package testrun files what a test leaves below the folder EFFECTONCE_OUT. Both the servers and package scenarios write there,
-// so Go's rule for internal packages cannot hide it. It is for the kit itself: a user's test does not need it.
+// Package testrun decides where a test's files go below the folder EFFECTONCE_OUT, and records skipped tests there. It is
+// for the kit itself: a user's test does not need it. It cannot be an internal package, because both the servers and
+// package scenarios use it.
 package testrun

@@ -14,15 +14,17 @@ const (
 	shortestSecret = 6
 )
 
-// hideSecrets masks what may be a secret in the reason of a skip. The kit's own words have none, but they may quote an error of
-// Docker, or come from a user's function that opens a server.
+// hideSecrets masks what may be a secret in the reason of a skip. The kit's own texts hold none, but a reason may quote an
+// error of Docker, or come from a user's function that opens a server.
 func hideSecrets(text string) string {
 	for _, value := range secretsOfEnvironment() {
 		text = strings.ReplaceAll(text, value, mask)
 	}
+	// Each pattern has two groups: the text before the secret, and the text after it.
 	for _, pattern := range []string{
 		`(://)\S+(@)`,                  // the login in a URL
 		`([^\s:/]*:)[^\s/]\S*(@\w*\()`, // user:password@tcp(host) of MySQL
+		// password=value or "token": value; the value may be quoted, or follow "Bearer" or "Basic"
 		`(?i)(` + secretWord + `"?\s*[=:]\s*)(?:'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|(?:(?:bearer|basic)\s+)?\S+)()`,
 	} {
 		text = regexp.MustCompile(pattern).ReplaceAllString(text, "${1}"+mask+"${2}")

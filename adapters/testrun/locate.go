@@ -56,7 +56,8 @@ func packageOf(info *debug.BuildInfo, inTest bool, dir string) string {
 	found := strings.TrimSuffix(info.Path, ".test")
 	root := moduleRoot(dir)
 	below, err := filepath.Rel(root, dir)
-	if module := modulePath(root); found == namedFiles && module != "" && err == nil {
+	module := modulePath(root)
+	if found == namedFiles && module != "" && err == nil {
 		return path.Join(module, filepath.ToSlash(below))
 	}
 	return found
@@ -78,17 +79,26 @@ func modulePath(dir string) string {
 
 // packageOfStack is the package of the outermost function that is not part of Go itself.
 func packageOfStack() string {
-	pcs := make([]uintptr, 200)
+	const maxFrames = 200
+	pcs := make([]uintptr, maxFrames)
 	frames := runtime.CallersFrames(pcs[:runtime.Callers(1, pcs)])
-	found := ""
-	for more := true; more; {
-		var f runtime.Frame
-		f, more = frames.Next()
-		folder, last := path.Split(f.Function)
-		name, _, _ := strings.Cut(last, ".")
-		if name = folder + strings.TrimSuffix(name, "_test"); name != "testing" && name != "runtime" && name != "" {
-			found = strings.ReplaceAll(name, "%2e", ".")
+	outermost := ""
+	for {
+		frame, more := frames.Next()
+		name := packageOfFunction(frame.Function)
+		if name != "testing" && name != "runtime" && name != "" {
+			outermost = name
+		}
+		if !more {
+			return outermost
 		}
 	}
-	return found
+}
+
+// packageOfFunction returns the import path in a function's full name. An external test counts as the package that it tests.
+func packageOfFunction(function string) string {
+	folder, last := path.Split(function)
+	name, _, _ := strings.Cut(last, ".")
+	importPath := folder + strings.TrimSuffix(name, "_test")
+	return strings.ReplaceAll(importPath, "%2e", ".") // the linker escapes the dots of the last element
 }

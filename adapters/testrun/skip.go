@@ -59,8 +59,8 @@ func RecordSkip(t Test, reason string) {
 		reason = "the test called t.Skip; go test -v shows why"
 	}
 	s := skip{Format: skipFormat, Test: t.Name(), Package: importPath, Reason: hideSecrets(reason), Time: time.Now().UTC()}
-	if number, of := shard(); of > 0 {
-		s.Shard = fmt.Sprintf("%d/%d", number, of)
+	if number, total := shard(); total > 0 {
+		s.Shard = fmt.Sprintf("%d/%d", number, total)
 	}
 	path := skipPath(out, importPath, t.Name())
 	t.Cleanup(func() {
@@ -86,9 +86,10 @@ func RecordRun(out, importPath, test, run string) error {
 	return removeSkip(skipPath(out, importPath, test))
 }
 
+// runsOf returns the run folders of the test and of its subtests.
 func runsOf(test string) (runs []string) {
-	for run, of := range ownRuns.Range {
-		if strings.HasPrefix(of.(string)+"/", test+"/") {
+	for run, owner := range ownRuns.Range {
+		if strings.HasPrefix(owner.(string)+"/", test+"/") {
 			runs = append(runs, run.(string))
 		}
 	}
@@ -99,22 +100,22 @@ func runsOf(test string) (runs []string) {
 // skipPath is beside the runs of the test. Each shard has its own file, because shards may share a volume.
 func skipPath(out, importPath, test string) string {
 	name := "effectonce-skip.json"
-	if number, of := shard(); of > 0 {
-		name = fmt.Sprintf("effectonce-skip-%d-of-%d.json", number, of)
+	if number, total := shard(); total > 0 {
+		name = fmt.Sprintf("effectonce-skip-%d-of-%d.json", number, total)
 	}
 	return filepath.Join(Folder(out, importPath, test), name)
 }
 
 // shard reads EFFECTONCE_SHARD. A wrong value counts as none here, and is refused by the first test that runs.
-func shard() (number, of int) {
-	_, err := fmt.Sscanf(os.Getenv("EFFECTONCE_SHARD"), "%d/%d", &number, &of)
-	if err != nil || number < 1 || number > of {
+func shard() (number, total int) {
+	_, err := fmt.Sscanf(os.Getenv("EFFECTONCE_SHARD"), "%d/%d", &number, &total)
+	if err != nil || number < 1 || number > total {
 		return 0, 0
 	}
-	return number, of
+	return number, total
 }
 
-// write leaves a file that is complete or absent, whenever the process ends.
+// write renames a temporary file, so that a crash cannot leave half a file.
 func (s skip) write(path string) error {
 	if s.isOlderThan(path) {
 		return nil // cleanups run in reverse order, so a later call of RecordSkip has written its reason
@@ -126,12 +127,12 @@ func (s skip) write(path string) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
-	unfinished := path + "." + rand.Text()
-	if err := os.WriteFile(unfinished, append(text, '\n'), 0o644); err != nil {
+	temporary := path + "." + rand.Text()
+	if err := os.WriteFile(temporary, append(text, '\n'), 0o644); err != nil {
 		return err
 	}
-	if err := os.Rename(unfinished, path); err != nil {
-		return errors.Join(err, os.Remove(unfinished))
+	if err := os.Rename(temporary, path); err != nil {
+		return errors.Join(err, os.Remove(temporary))
 	}
 	return nil
 }
