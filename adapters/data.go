@@ -18,10 +18,11 @@ type Data struct {
 	// Save remembers the data. Each call of restore brings it back, while no worker has a transaction open. Timestamps come
 	// back unchanged, and TTLs with the time that they had left. Sequences keep counting.
 	Save func(ctx context.Context, namespace string) (restore func(context.Context) error, err error)
-	// Reusable is Save for a new namespace that is to serve again. reset also ends its transactions and sets its sequences back. It is
-	// nil, or returns an error, if the namespace cannot become as new.
+	// Reusable is Save for a new namespace that the kit wants to use several times. reset also ends the namespace's transactions and
+	// sets its sequences back. If the namespace cannot be made as new, reset is nil or returns an error.
 	Reusable func(ctx context.Context, namespace string) (reset func(context.Context) error)
-	// Remember is for a server without Checksums. intact reports whether all data is as it was, apart from what has expired.
+	// Remember takes a snapshot, on a server without Checksums. intact reports whether all data still equals the snapshot, apart from
+	// what has expired.
 	Remember func(ctx context.Context, namespace string) (intact func(context.Context) (bool, error), err error)
 	// Query runs a query of the test, with id for each $1. NULL is "NULL".
 	Query func(ctx context.Context, namespace, query, id string) (Rows, error)
@@ -31,8 +32,8 @@ type Data struct {
 	Respell func(query string) string
 	// Checksums returns a checksum of each of the team's tables, by name.
 	Checksums func(ctx context.Context, namespace string) (map[string]string, error)
-	// Table returns the rows of a table that Checksums names, and none for another name. A server without tables answers the
-	// empty name with the texts in which Age moves no time.
+	// Table returns the rows of a table that Checksums names, and none for another name. On a server without tables, the
+	// empty name returns the stored texts in which Age moves no time.
 	Table func(ctx context.Context, namespace, name string) (Rows, error)
 	_     struct{}
 }

@@ -4,7 +4,7 @@ import "context"
 
 // BrokerFault is one way in which a broker breaks. The kit plays a scene for each, and draws them in random plans.
 type BrokerFault struct {
-	// Name stands in plans: lower-case words with hyphens.
+	// Name identifies the fault in plans. It consists of lower-case words with hyphens.
 	Name Disturbance
 	// Title completes the sentence "When …, the message was lost", in the broker's words: "the channel was closed".
 	Title string

@@ -19,7 +19,8 @@ type Writer func(context.Context, Event) error
 func (d Database[DB]) Relay(l *Loop, write func(context.Context, LoopEnv, DB, Event) error, run func(context.Context, LoopEnv, DB) error) Harness {
 	l.OpenWriter = func(env LoopEnv) (Writer, error) {
 		db, err := d.open(env.Env)
-		return func(ctx context.Context, e Event) error { return write(ctx, env, db, e) }, err
+		writer := func(ctx context.Context, e Event) error { return write(ctx, env, db, e) }
+		return writer, err
 	}
 	return d.Loop(l, run)
 }
@@ -40,14 +41,16 @@ type Recorder interface {
 }
 
 // PublishHook decides about one message before the broker sees it. content has its body, key and headers, in any framing.
+// The hook may wait, and may cut the proxy.
 //
-// The broker does not store a refused message, and the client gets an error if it waits for an answer. If loseAck is not nil, the
-// broker gets the message, loseAck runs, and the connection ends in place of the answer. The hook may wait, and may cut the proxy.
+//   - If refuse is true, the broker does not store the message. The client gets an error if it waits for an answer.
+//   - If loseAck is not nil, the broker gets the message, loseAck runs, and the connection ends in place of the answer.
 type PublishHook = func(content []byte) (refuse bool, loseAck func())
 
 // Interceptor is implemented by a [BrokerProxy] that can break what its instance publishes.
 type Interceptor interface {
 	OnPublish(PublishHook)
-	// PublishTrouble says in a sentence why the broker may have no message of the instance; empty: it knows no reason.
+	// PublishTrouble says in a sentence why the broker may have no message of the instance. It is empty if the proxy knows no
+	// reason.
 	PublishTrouble() string
 }

@@ -12,16 +12,16 @@ import (
 //
 // $1 is the message's id, as in [Database.Watch]. Several statements run in one transaction, with your triggers and
 // foreign keys. They run for each message, so the insert of a row that messages share has to ignore a duplicate.
-// Of two databases, the first one that takes SQL gets them.
+// With two databases, they run on the first one that takes SQL.
 func (d Database[DB]) SeedSQL(statements string) Database[DB] {
 	open := func(_ context.Context, namespace string) (hookFunc, error) {
-		at := slices.IndexFunc(d.Data, func(data Data) bool { return data.Write != nil })
-		if at < 0 {
+		i := slices.IndexFunc(d.Data, func(data Data) bool { return data.Write != nil })
+		if i < 0 {
 			return nil, errors.New("this database takes no SQL; use Seed")
 		}
 		return func(ctx context.Context, m Message) (Rows, error) {
-			return Rows{}, d.Data[at].Write(ctx, namespace, statements, m.Event)
+			return Rows{}, d.Data[i].Write(ctx, namespace, statements, m.Event)
 		}, nil
 	}
-	return d.with(Hook{Role: Seeds, Name: "SeedSQL", Open: open})
+	return d.withHook(Hook{Role: Seeds, Name: "SeedSQL", Open: open})
 }

@@ -14,18 +14,18 @@ type Call struct {
 	now          time.Time
 	lease        time.Duration
 	effect       Message
-	carried
+	extraArguments
 	replayed *replayed      // nil: the call is no Begin
-	used     *usedArguments // nil: not needed
+	used     *usedArguments // nil: only the observer needs it
 }
 
 // usedArguments notes what a function has read of its Call.
 type usedArguments struct{ consumer, id, now, lease, fingerprint, result, replay atomic.Bool }
 
-// carried is what the interfaces of the model have no argument for.
-type carried struct {
-	otherPayload bool
-	result       []byte // nil: any will do
+// extraArguments travel in the context, because the interfaces of the model have no parameter for them.
+type extraArguments struct {
+	otherPayload bool   // the key comes with a payload that differs from the usual one
+	result       []byte // nil: Call.Result returns a default
 }
 
 // replayed is what a Begin has handed to [Call.Replay].
@@ -106,14 +106,15 @@ func (c Call) Replay(result []byte) {
 		c.used.replay.Store(true)
 	}
 	if c.replayed != nil {
-		*c.replayed = replayed{slices.Clone(result), true}
+		*c.replayed = replayed{result: slices.Clone(result), isSet: true}
 	}
 }
 
 // ApplyTx makes the message's effect in the store's transaction, in Inbox.Once or in a completion. See [Message.ApplyTx].
 //
 // Except in a completion by key, plans let it return an error, before or after its write, as a handler does. The transaction stays
-// usable. Hand that error to the store. If the store's callback cannot fail, drop the error: the pass then lists handler faults as not checked.
+// usable. Hand that error to the store. If the store's callback cannot fail, drop the error: the pass then lists handler faults
+// as not checked.
 func (c Call) ApplyTx(ctx context.Context, tx any) error { return c.effect.ApplyTx(ctx, tx) }
 
 // SQL is that effect as a statement, for a transaction that ApplyTx does not know.

@@ -1,7 +1,6 @@
 package adapters
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -11,41 +10,46 @@ import (
 
 // validate returns an error that names the field to change.
 func (f *functions) validate() error {
-	fields := func(format string, a ...any) error { return fmt.Errorf(f.name+"."+format, a...) }
-	switch c := f.contract; {
+	fieldError := func(format string, a ...any) error { return fmt.Errorf(string(f.kind)+"."+format, a...) }
+	c := f.contract
+	switch {
 	case f.begin == nil:
-		return errors.New(f.first() + " is not set")
+		return errors.New(f.beginName() + " is not set")
 	case !f.isOneCall() && f.complete == nil && f.completeByKey == nil:
-		return fields("Complete is not set. If one call records the message together with its effect, use Inbox; if one call checks and marks it, use Marker; otherwise test the store in its handler")
+		return fieldError("Complete is not set. If one call records the message together with its effect, use Inbox; " +
+			"if one call checks and marks it, use Marker; otherwise test the store in its handler")
 	case f.ttl < 0:
-		return fields("TTL is negative: %v", f.ttl)
+		return fieldError("TTL is negative: %v", f.ttl)
 	case f.errMismatch != nil && (errors.Is(f.errBusy, f.errMismatch) || errors.Is(f.errDone, f.errMismatch)):
-		return fields("ErrMismatch also matches ErrBusy or ErrDone; let Begin return an error of its own for another payload")
-	case c.ClaimIsMark && !f.isMarker:
-		return fields("Contract.ClaimIsMark is set; use Marker instead")
+		return fieldError("ErrMismatch also matches ErrBusy or ErrDone; let Begin return an error of its own for another payload")
+	case c.ClaimIsMark && f.kind != kindMarker:
+		return fieldError("Contract.ClaimIsMark is set; use Marker instead")
 	case f.lease < 0:
-		return fields("Lease is negative: %v", f.lease)
+		return fieldError("Lease is negative: %v", f.lease)
 	case f.prune == nil && f.ttl == 0 && !f.forever:
-		return fields("Prune, TTL and Forever are all unset: say with one of them when the store forgets a DONE message")
+		return fieldError("Prune, TTL and Forever are all unset: say with one of them when the store forgets a DONE message")
 	case f.forever && (f.prune != nil || f.ttl > 0):
-		return fields("Forever is set beside Prune or TTL; keep the one that is true")
+		return fieldError("Forever is set beside Prune or TTL; keep the one that is true")
 	case f.ttl > 0 && c.Window != 0 && c.Window != f.ttl:
-		return fields("TTL is %v, but Contract.Window is %v; leave Window out", f.ttl, c.Window)
+		return fieldError("TTL is %v, but Contract.Window is %v; leave Window out", f.ttl, c.Window)
 	case f.ttl > 0 && c.Redelivery >= f.ttl:
-		return fields("TTL is %v, so a message that the broker redelivers after %v (Contract.Redelivery) has its effect again", f.ttl, c.Redelivery)
+		return fieldError("TTL is %v, so a message that the broker redelivers after %v (Contract.Redelivery) has its effect again", f.ttl, c.Redelivery)
 	case f.ttl == 0 && c.Retention == model.ByItself:
-		return fields("TTL is not set, but Contract.Retention is ByItself; set TTL instead")
+		return fieldError("TTL is not set, but Contract.Retention is ByItself; set TTL instead")
 	case c.MaxAttempts > 0:
-		return fields("Contract.MaxAttempts is set, but these functions cannot say that a message is DEAD: give the store under test no limit, or fill in a Harness")
+		return fieldError("Contract.MaxAttempts is set, but these functions cannot say that a message is DEAD: " +
+			"give the store under test no limit, or fill in a Harness")
 	case f.lease > 0 && c.NoLease:
-		return fields("Lease is set beside Contract.NoLease; keep the one that is true")
+		return fieldError("Lease is set beside Contract.NoLease; keep the one that is true")
 	case f.complete != nil && c.CompletesByKey != "":
-		return fields("Complete gets the claim, so it must refuse a late owner, but Contract.CompletesByKey says that it cannot. If it ignores the claim, set CompleteByKey instead")
+		return fieldError("Complete gets the claim, so it must refuse a late owner, but Contract.CompletesByKey says that it cannot. " +
+			"If it ignores the claim, set CompleteByKey instead")
 	}
 	return nil
 }
 
-// In real time a plan has to tell before from after, and waits several times.
+// The limits for a store whose times pass in real time. A plan must be able to tell a call before the end of a lease or
+// a TTL from one after it, and it waits for that end several times.
 const (
 	shortestRealTime = 250 * time.Millisecond
 	longestRealLease = 5 * time.Second
@@ -53,41 +57,59 @@ const (
 )
 
 // validateRealTime returns an error if plans cannot wait for the store's times.
-func (f *functions) validateRealTime(sign otherClock) error {
+func (f *functions) validateRealTime(sign otherClockSign) error {
 	const why = "%s.%s is %v, but plans have to wait in real time, because %s: give the store under test %s"
+	isTooShort := func(d time.Duration) bool { return 0 < d && d < shortestRealTime }
 	switch {
-	case f.lease > longestRealLease, 0 < f.lease && f.lease < shortestRealTime:
+	case f.lease > longestRealLease || isTooShort(f.lease):
 		want := fmt.Sprintf("a lease from %v to %v", shortestRealTime, longestRealLease)
 		if f.ttl > longestRealTTL {
 			want += fmt.Sprintf(", and a TTL of at most %v", longestRealTTL)
 		}
-		return fmt.Errorf(why, f.name, "Lease", f.lease, sign, want)
-	case 0 < f.ttl && f.ttl < shortestRealTime:
-		return fmt.Errorf(why, f.name, "TTL", f.ttl, sign, fmt.Sprintf("a TTL of at least %v", shortestRealTime))
+		return fmt.Errorf(why, f.kind, "Lease", f.lease, sign, want)
+	case isTooShort(f.ttl):
+		return fmt.Errorf(why, f.kind, "TTL", f.ttl, sign, fmt.Sprintf("a TTL of at least %v", shortestRealTime))
 	}
 	return nil
 }
 
-// usualPrecision spares a store the question whether it keeps milliseconds, or compares with < or <=. Neither harms a caller.
+// usualPrecision is the finest default for Contract.Precision. So a store need not state that it keeps only milliseconds,
+// or whether it compares with < or <=. Neither harms a caller.
 const usualPrecision = time.Millisecond
 
 // statedContract adds the facts that follow from the fields. precision is that of the server's times.
 func (f *functions) statedContract(precision time.Duration) model.Contract {
 	c := f.contract
-	c.Precision, c.MinLease = cmp.Or(c.Precision, max(precision, usualPrecision)), cmp.Or(f.lease, c.MinLease)
-	c.NoAttempts, c.ReleasesAtOnce = true, c.ReleasesAtOnce || f.release != nil && !f.delays
-	if f.isInbox {
+	if c.Precision == 0 {
+		c.Precision = max(precision, usualPrecision)
+	}
+	if f.lease != 0 {
+		c.MinLease = f.lease
+	}
+	if f.cap != 0 {
+		c.Cap = f.cap
+	}
+	c.NoAttempts = true
+	if f.release != nil && !f.delaysRelease {
+		c.ReleasesAtOnce = true
+	}
+	if f.kind == kindInbox {
 		c.NoLease = true
 	} else {
-		c.NoTimes, c.NoRecord = true, !f.tellsWhy()
+		c.NoTimes = true
+		c.NoRecord = !f.explainsRefusal()
 	}
-	c.Cap = cmp.Or(f.cap, c.Cap)
-	if f.isMarker { // its Prune also counts the marks of warm-ups
-		c.ClaimIsMark, c.NoLease, c.PurgesFailed = true, true, f.prune != nil
+	if f.kind == kindMarker {
+		c.ClaimIsMark = true
+		c.NoLease = true
+		c.PurgesFailed = f.prune != nil // its Prune also counts the marks that the kit's warm-up calls leave
 	}
 	if f.ttl > 0 {
-		c.Retention, c.Window, c.ExpiresLate = model.ByItself, f.ttl, true
+		c.Retention = model.ByItself
+		c.Window = f.ttl
+		c.ExpiresLate = true
 	}
+	// Redelivery must be shorter than Window, so a short window needs a shorter default.
 	if c.Redelivery == 0 && 0 < c.Window && c.Window < 2*model.DefaultRedelivery {
 		c.Redelivery = c.Window / 2
 	}

@@ -1,7 +1,6 @@
 package adapters
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,31 +22,31 @@ type ledger struct {
 	applied []model.Applied // outside a transaction
 }
 
-// with returns the effects, given the rows of the table.
-func (l *ledger) with(rows []model.Applied) ([]model.Applied, error) {
+// effects returns the effects that were applied outside a transaction, and those whose numbers the table's rows hold.
+func (l *ledger) effects(rows []model.Applied) ([]model.Applied, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	all := slices.Clone(l.applied)
+	effects := slices.Clone(l.applied)
 	for _, row := range rows {
 		number, err := strconv.Atoi(row.Effect.ID)
 		if err != nil || number < 0 || number >= len(l.offered) {
 			return nil, fmt.Errorf("adapters: the table of effects has the row %q, which no call has written", row.Effect.ID)
 		}
-		all = append(all, l.offered[number])
+		effects = append(effects, l.offered[number])
 	}
-	return all, nil
+	return effects, nil
 }
 
 // offeredEffect is the effect of one call.
 type offeredEffect struct {
 	ledger *ledger
 	effect model.Applied
-	taken  atomic.Bool
+	taken  atomic.Bool // the store has applied the effect, or asked for its statement
 	// failure returns the handler's error for one try; nil: the effect never fails.
 	failure func() error
 }
 
-func (e *offeredEffect) fail() error {
+func (e *offeredEffect) plannedFailure() error {
 	if e.failure == nil {
 		return nil
 	}
@@ -55,7 +54,7 @@ func (e *offeredEffect) fail() error {
 }
 
 func (e *offeredEffect) Apply(context.Context) error {
-	if err := e.fail(); err != nil {
+	if err := e.plannedFailure(); err != nil {
 		return err
 	}
 	e.taken.Store(true)
@@ -69,17 +68,20 @@ func (e *offeredEffect) ApplyTx(_ context.Context, insert func(statement string)
 	if e.ledger.statement == nil {
 		return errors.New("adapters: ApplyTx needs a database of pgtest or mariadbtest; in memory call Apply")
 	}
-	failure := e.fail()
+	failure := e.plannedFailure()
 	if failure != nil && !isAfterWrite(failure) {
 		return failure
 	}
-	return cmp.Or(insert(e.Statement()), failure)
+	if err := insert(e.Statement()); err != nil {
+		return err
+	}
+	return failure
 }
 
 // isAfterWrite reports whether the plan lets the handler write before it fails. The store then has to roll that write back.
 func isAfterWrite(failure error) bool {
-	planned, is := failure.(interface{ AfterWrite() bool })
-	return is && planned.AfterWrite()
+	planned, ok := failure.(interface{ AfterWrite() bool })
+	return ok && planned.AfterWrite()
 }
 
 func (e *offeredEffect) Statement() string {
@@ -90,7 +92,8 @@ func (e *offeredEffect) Statement() string {
 	e.ledger.mu.Lock()
 	defer e.ledger.mu.Unlock()
 	e.ledger.offered = append(e.ledger.offered, e.effect)
-	return e.ledger.statement(strconv.Itoa(len(e.ledger.offered) - 1))
+	number := len(e.ledger.offered) - 1
+	return e.ledger.statement(strconv.Itoa(number))
 }
 
 func (*offeredEffect) PutAside() {}

@@ -1,7 +1,6 @@
 package adapters
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,9 +13,10 @@ import (
 type FakeClock interface {
 	// Now is the time of the latest call or sleep.
 	Now() time.Time
-	// Do runs f where time.Now is this clock, beside other calls. With the context that f gets, a further Do runs at once.
+	// Do runs f so that time.Now reads this clock. Other calls may run at the same time. A nested Do with the context that f
+	// gets runs at once.
 	Do(ctx context.Context, f func(context.Context))
-	// Alone is Do for work beside which nothing else runs. A sleep of f takes no real time.
+	// Alone is Do without other calls at the same time. A sleep of f takes no real time.
 	Alone(ctx context.Context, f func(context.Context))
 	// IsStuck reports whether the clock cannot move.
 	IsStuck() bool
@@ -30,13 +30,13 @@ func InMemoryOn(start func() FakeClock, open func() Store) Harness {
 	if open == nil || start == nil {
 		return unusable(errors.New("InMemoryWithFakeClock needs a function that makes the store"))
 	}
-	// A package may start one clock goroutine for all of its stores. That has to happen in real time, where the first calls notice
-	// it. On one store's fake clock it would work for that store alone.
+	// A package may start one clock goroutine for all of its stores. Started on one store's fake clock, that goroutine would
+	// work for that store alone. So the first store is opened in real time, and the first calls notice a clock that stands still.
 	first, err := functionsOf(open)
 	if err != nil {
 		return unusable(err)
 	}
-	defer first.end()
+	defer first.closeStore()
 	return inMemory(open, PerNamespace(start))
 }
 
@@ -52,7 +52,7 @@ func onClock(ctx context.Context, clock FakeClock, f func(context.Context)) {
 // observeOnClockTimeout is shorter than on a server, because no call waits in real time.
 const observeOnClockTimeout = 20 * time.Second
 
-// observeOn makes the first calls where each sleep is fake.
+// observeOn runs observe on the fake clock, where a sleep takes no real time.
 func (o *observer) observeOn(ctx context.Context, clock FakeClock) error {
 	ctx, cancel := context.WithTimeout(ctx, observeOnClockTimeout)
 	defer cancel()
@@ -68,25 +68,32 @@ func (o *observer) observeOn(ctx context.Context, clock FakeClock) error {
 	return err
 }
 
-// chooseFakeTime returns an error unless a sleep ends a claim and a record. The plans would otherwise blame the store for the clock.
+// chooseFakeTime checks that a sleep on the fake clock ends a claim and a DONE record. If the store does not follow that clock,
+// the plans would report violations that are none.
 func (o *observer) chooseFakeTime(ctx context.Context) error {
 	o.age = func(by time.Duration) error {
 		time.Sleep(by)
 		return nil
 	}
-	const stays = "%s did not end on the fake clock. That is a bug, unless the store has a clock goroutine for its whole package, " +
+	const didNotEnd = "%s did not end on the fake clock. That is a bug, unless the store has a clock goroutine for its whole package, " +
 		"which the fake clock does not move; then use InMemory, with a lease of at most %v and a TTL of at most %v"
-	held, done := o.newCall(), o.newCall()
-	_, _, _, _ = o.ask(ctx, held)
-	if !o.facts.NoLease && o.ageUntilGranted(ctx, held, "", held.lease+time.Hour, 4*max(o.ttl, held.lease)) != nil {
-		return fmt.Errorf(stays, "a claim", longestRealLease, longestRealTTL)
+	held := o.newCall()
+	done := o.newCall()
+	_, _, _, _ = o.callBegin(ctx, held)
+	if !o.facts.NoLease {
+		if err := o.ageUntilGranted(ctx, held, "", held.lease+time.Hour, 4*max(o.ttl, held.lease)); err != nil {
+			return fmt.Errorf(didNotEnd, "a claim", longestRealLease, longestRealTTL)
+		}
 	}
 	done.now = time.Now()
-	if o.ttl > 0 && o.handle(ctx, done) && o.ageUntilGranted(ctx, done, "", 4*o.ttl+time.Hour) != nil {
-		return fmt.Errorf(stays, "a DONE record", longestRealLease, longestRealTTL)
+	if o.ttl > 0 && o.claimAndComplete(ctx, done) {
+		if err := o.ageUntilGranted(ctx, done, "", 4*o.ttl+time.Hour); err != nil {
+			return fmt.Errorf(didNotEnd, "a DONE record", longestRealLease, longestRealTTL)
+		}
 	}
-	hasLongTimes := cmp.Or(o.lease, time.Hour) > longestRealLease && cmp.Or(o.ttl, time.Hour) > longestRealTTL
-	if hasLongTimes && o.contract.Precision == 0 { // many caches keep whole seconds
+	hasShortLease := 0 < o.lease && o.lease <= longestRealLease
+	hasShortTTL := 0 < o.ttl && o.ttl <= longestRealTTL
+	if !hasShortLease && !hasShortTTL && o.contract.Precision == 0 { // many caches keep whole seconds
 		o.facts.Precision = time.Second
 		o.gaps = append(o.gaps, "an error of up to a second in a lease, a release or a TTL; Contract.Precision states a finer unit")
 	}

@@ -13,17 +13,17 @@ import (
 	"github.com/effectonce/effectonce/model"
 )
 
-// space is what the workers of one namespace share.
-type space struct {
-	ledger ledger
-	claims sync.Map // of heldClaim, by token; a record of the model can only carry a text
-	tokens atomic.Int64
-	calls  sync.Map // of *atomic.Int64, by key
+// namespaceState is what the workers of one namespace share.
+type namespaceState struct {
+	ledger    ledger
+	claims    sync.Map // of heldClaim, by token; a claim has any type, but a model.Record only carries a token
+	lastToken atomic.Int64
+	calls     sync.Map // of *atomic.Int64, by key; counts the calls for distinctTime
 }
 
-// distinct adds a microsecond for each earlier call on a message. A plan's clock stands still between calls and a real one does
+// distinctTime adds a microsecond for each earlier call on a message. A plan's clock stands still between calls and a real one does
 // not, so a store may use the time as its token. The sum stays well within the precision that is judged.
-func (s *space) distinct(key model.Key, now time.Time) time.Time {
+func (s *namespaceState) distinctTime(key model.Key, now time.Time) time.Time {
 	calls, known := s.calls.Load(key)
 	if !known {
 		calls, _ = s.calls.LoadOrStore(key, new(atomic.Int64))
@@ -38,8 +38,8 @@ type heldClaim struct {
 }
 
 // keep returns the token under which a claim is found again.
-func (s *space) keep(c heldClaim) string {
-	token := "c" + strconv.FormatInt(s.tokens.Add(1), 10)
+func (s *namespaceState) keep(c heldClaim) string {
+	token := "c" + strconv.FormatInt(s.lastToken.Add(1), 10)
 	s.claims.Store(token, c)
 	return token
 }
@@ -48,7 +48,7 @@ func (s *space) keep(c heldClaim) string {
 type handle struct {
 	*functions
 	*observed
-	space  *space
+	state  *namespaceState
 	prefix string // of each consumer
 	shared bool   // with the other workers, so that Close leaves it open
 }
@@ -56,11 +56,16 @@ type handle struct {
 // PluggedFunctions returns the operations that the store has, its fixed lease, what a pass does not check, and what
 // keeps growing.
 func (h *handle) PluggedFunctions() (has []model.Kind, lease time.Duration, gaps, grows []string) {
-	for kind, is := range map[model.Kind]bool{
-		model.Complete: h.completeByKey != nil, model.CompleteClaim: h.complete != nil, model.CommitEffect: h.commits,
-		model.Release: h.release != nil, model.Extend: h.extend != nil, model.Prune: h.prune != nil,
-	} {
-		if is {
+	available := map[model.Kind]bool{
+		model.Complete:      h.completeByKey != nil,
+		model.CompleteClaim: h.complete != nil,
+		model.CommitEffect:  h.commits,
+		model.Release:       h.release != nil,
+		model.Extend:        h.extend != nil,
+		model.Prune:         h.prune != nil,
+	}
+	for kind, isAvailable := range available {
+		if isAvailable {
 			has = append(has, kind)
 		}
 	}
@@ -77,24 +82,27 @@ func (h *handle) Infallible() string { return h.infallible }
 func (h *handle) Designs() (results, fingerprints bool) { return h.keepsResults, h.errMismatch != nil }
 
 // EffectByKey reports whether a completion by key commits the effect, or makes it where the kit cannot judge it.
-func (h *handle) EffectByKey() (commits, isIgnored bool) { return h.commitsByKey, h.ignoresEffect }
+func (h *handle) EffectByKey() (commits, isIgnored bool) {
+	return h.byKeyEffect == effectInTransaction, h.byKeyEffect == effectOutsideTransaction
+}
 
 // CommitByKey is Complete with an effect, which cannot fail.
 func (h *handle) CommitByKey(ctx context.Context, consumer, id string, now time.Time, e model.Effect) error {
-	c := h.call(ctx, consumer, id, now)
-	c.effect.effects = &offeredEffect{ledger: &h.space.ledger, effect: model.Applied{Consumer: consumer, MessageID: id, Effect: e}}
+	c := h.newCall(ctx, consumer, id, now)
+	applied := model.Applied{Consumer: consumer, MessageID: id, Effect: e}
+	c.effect.effects = &offeredEffect{ledger: &h.state.ledger, effect: applied}
 	return h.completeByKey(ctx, c)
 }
 
-type carriedKey struct{}
+type extraArgumentsKey struct{}
 
 // Carrying returns the context for a call with these arguments.
 func (h *handle) Carrying(ctx context.Context, otherPayload bool, result []byte) context.Context {
-	return context.WithValue(ctx, carriedKey{}, carried{otherPayload, result})
+	return context.WithValue(ctx, extraArgumentsKey{}, extraArguments{otherPayload: otherPayload, result: result})
 }
 
 // Handle claims a message. Then it completes it with the result, releases it, or leaves it claimed. It returns the answer of the
-// claim. It remembers nothing, because it is called a million times.
+// claim. It keeps no claim in the namespace's state, because a flood calls it a million times.
 func (h *handle) Handle(ctx context.Context, key model.Key, now time.Time, lease time.Duration, result []byte, then model.Kind) (model.Record, bool, error) {
 	c := Call{consumer: h.prefix + key.Consumer, id: h.padding + key.ID, now: now, lease: lease, effect: Message{effects: noEffect{}}}
 	c.result = result
@@ -110,19 +118,25 @@ func (h *handle) Handle(ctx context.Context, key model.Key, now time.Time, lease
 	return r, true, nil
 }
 
-func (h *handle) call(ctx context.Context, consumer, id string, now time.Time) Call {
+// timeMayBeToken reports whether the store returns claims, goes by Call.Now, and is judged with enough slack for distinctTime.
+func (h *handle) timeMayBeToken() bool {
+	return h.kind == kindByClaim && h.facts.Clock == model.CallerClock && h.facts.ClockError >= usualPrecision
+}
+
+func (h *handle) newCall(ctx context.Context, consumer, id string, now time.Time) Call {
 	if h.passesRealTime {
 		now = time.Now()
-	} else if h.keepsClaims && h.facts.Clock == model.CallerClock && h.facts.ClockError >= usualPrecision {
-		now = h.space.distinct(model.Key{Consumer: consumer, ID: id}, now)
+	} else if h.timeMayBeToken() {
+		now = h.state.distinctTime(model.Key{Consumer: consumer, ID: id}, now)
 	}
 	c := Call{consumer: h.prefix + consumer, id: h.padding + id, now: now, lease: h.lease, effect: Message{effects: noEffect{}}}
-	c.carried, _ = ctx.Value(carriedKey{}).(carried)
+	c.extraArguments, _ = ctx.Value(extraArgumentsKey{}).(extraArguments)
 	return c
 }
 
 func (h *handle) withEffect(ctx context.Context, c Call, consumer string, e model.Effect) Call {
-	effect := &offeredEffect{ledger: &h.space.ledger, effect: model.Applied{Consumer: consumer, MessageID: c.id[len(h.padding):], Effect: e}}
+	applied := model.Applied{Consumer: consumer, MessageID: c.id[len(h.padding):], Effect: e}
+	effect := &offeredEffect{ledger: &h.state.ledger, effect: applied}
 	if h.infallible == "" {
 		effect.failure = func() error { return e.Err(ctx) }
 	}
@@ -130,26 +144,29 @@ func (h *handle) withEffect(ctx context.Context, c Call, consumer string, e mode
 	return c
 }
 
-// presenting calls do with the claim that the store's Begin returned for this message. Without one it calls nothing.
-func (h *handle) presenting(consumer, id string, r model.Record, do func(claim any) error) error {
-	if !h.keepsClaims {
+// withHeldClaim calls do with the claim that the store's Begin returned for this message. If there is none, it returns
+// [model.ErrFenced] and leaves the store alone.
+func (h *handle) withHeldClaim(consumer, id string, r model.Record, do func(claim any) error) error {
+	if h.kind != kindByClaim {
 		return do(nil)
 	}
-	found, _ := h.space.claims.Load(r.Token)
-	if held, is := found.(heldClaim); is && held.key == (model.Key{Consumer: consumer, ID: id}) {
+	found, _ := h.state.claims.Load(r.Token)
+	held, ok := found.(heldClaim)
+	if ok && held.key == (model.Key{Consumer: consumer, ID: id}) {
 		return do(held.claim)
 	}
 	return fmt.Errorf("adapters: Begin has not granted this claim: %w", model.ErrFenced)
 }
 
 func (h *handle) Begin(ctx context.Context, consumer, id string, now time.Time, lease time.Duration) (model.Record, bool, error) {
-	c := h.call(ctx, consumer, id, now)
+	c := h.newCall(ctx, consumer, id, now)
 	if c.lease == 0 {
 		c.lease = lease
 	}
 	claim, r, granted, err := h.claim(ctx, c)
-	if granted && h.keepsClaims {
-		r.Token = h.space.keep(heldClaim{model.Key{Consumer: consumer, ID: id}, claim})
+	if granted && h.kind == kindByClaim {
+		key := model.Key{Consumer: consumer, ID: id}
+		r.Token = h.state.keep(heldClaim{key: key, claim: claim})
 	}
 	return r, granted, err
 }
@@ -158,7 +175,7 @@ func (h *handle) claim(ctx context.Context, c Call) (any, model.Record, bool, er
 	if h.keepsResults {
 		c.replayed = new(replayed)
 	}
-	claim, granted, state, err := h.ask(ctx, c)
+	claim, granted, state, err := h.callBegin(ctx, c)
 	r := model.Record{State: state}
 	if h.keepsResults && !granted && err == nil {
 		r = h.refusal(state, c.replayed)
@@ -166,7 +183,8 @@ func (h *handle) claim(ctx context.Context, c Call) (any, model.Record, bool, er
 	return claim, r, granted, err
 }
 
-// refusal takes a replay for the sign of DONE, if the store has no other.
+// refusal returns the record for a refused Begin of a store that keeps results. If the store does not say why it refused,
+// a call of Call.Replay means DONE. A JSON result is compacted, because its spaces may differ.
 func (h *handle) refusal(state model.State, found *replayed) model.Record {
 	switch {
 	case state == model.Absent && found.isSet:
@@ -182,36 +200,43 @@ func (h *handle) refusal(state model.State, found *replayed) model.Record {
 }
 
 func (h *handle) ApplyOnce(ctx context.Context, consumer, id string, now time.Time, e model.Effect) (bool, error) {
-	_, applied, _, err := h.ask(ctx, h.withEffect(ctx, h.call(ctx, consumer, id, now), consumer, e))
+	c := h.newCall(ctx, consumer, id, now)
+	c = h.withEffect(ctx, c, consumer, e)
+	_, applied, _, err := h.callBegin(ctx, c)
 	return applied, err
 }
 
 func (h *handle) Complete(ctx context.Context, consumer, id string, now time.Time) error {
-	return h.completeByKey(ctx, h.call(ctx, consumer, id, now))
+	return h.completeByKey(ctx, h.newCall(ctx, consumer, id, now))
 }
 
 func (h *handle) CompleteClaim(ctx context.Context, consumer, id string, r model.Record, now time.Time) error {
-	return h.presenting(consumer, id, r, func(claim any) error { return h.complete(ctx, h.call(ctx, consumer, id, now), claim) })
+	return h.withHeldClaim(consumer, id, r, func(claim any) error {
+		return h.complete(ctx, h.newCall(ctx, consumer, id, now), claim)
+	})
 }
 
 func (h *handle) CommitEffect(ctx context.Context, consumer, id string, r model.Record, now time.Time, e model.Effect) error {
-	return h.presenting(consumer, id, r, func(claim any) error {
-		return h.complete(ctx, h.withEffect(ctx, h.call(ctx, consumer, id, now), consumer, e), claim)
+	return h.withHeldClaim(consumer, id, r, func(claim any) error {
+		c := h.newCall(ctx, consumer, id, now)
+		c = h.withEffect(ctx, c, consumer, e)
+		return h.complete(ctx, c, claim)
 	})
 }
 
 func (h *handle) Release(ctx context.Context, consumer, id string, r model.Record, now, visibleAt time.Time, _ string) error {
-	return h.presenting(consumer, id, r, func(claim any) error {
-		return h.release(ctx, h.call(ctx, consumer, id, now), claim, max(visibleAt.Sub(now), 0))
+	return h.withHeldClaim(consumer, id, r, func(claim any) error {
+		delay := max(visibleAt.Sub(now), 0)
+		return h.release(ctx, h.newCall(ctx, consumer, id, now), claim, delay)
 	})
 }
 
 func (h *handle) Extend(ctx context.Context, consumer, id string, r model.Record, now time.Time, lease time.Duration) (model.Record, error) {
-	c := h.call(ctx, consumer, id, now)
+	c := h.newCall(ctx, consumer, id, now)
 	if c.lease == 0 {
 		c.lease = lease
 	}
-	return model.Record{}, h.presenting(consumer, id, r, func(claim any) error { return h.extend(ctx, c, claim) })
+	return model.Record{}, h.withHeldClaim(consumer, id, r, func(claim any) error { return h.extend(ctx, c, claim) })
 }
 
 func (h *handle) Prune(ctx context.Context, before time.Time) (int, error) {
@@ -220,12 +245,6 @@ func (h *handle) Prune(ctx context.Context, before time.Time) (int, error) {
 
 func (h *handle) Close() {
 	if !h.shared {
-		h.end()
-	}
-}
-
-func (f *functions) end() {
-	if f.close != nil {
-		f.close()
+		h.closeStore()
 	}
 }

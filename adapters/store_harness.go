@@ -1,12 +1,12 @@
 package adapters
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"runtime/debug"
+	"slices"
 	"sync"
 	"time"
 
@@ -60,9 +60,22 @@ func (d Database[DB]) Store(open func(DB) Store) Harness {
 	if err != nil {
 		return unusable(err)
 	}
-	p := &plug{
-		Harness:   Harness{Upstream: d.Upstreams[0], Data: d.Data, Prepare: d.Prepare, Drop: d.Drop, Server: d.Server, Control: server.Control, Settled: server.Settled},
-		statement: d.EffectStatement, rows: d.Effects, shared: server.Shared, size: server.Size, precision: server.Precision, gaps: server.Gaps,
+	b := &harnessBuilder{
+		Harness: Harness{
+			Upstream: d.Upstreams[0],
+			Data:     d.Data,
+			Prepare:  d.Prepare,
+			Drop:     d.Drop,
+			Server:   d.Server,
+			Control:  server.Control,
+			Settled:  server.Settled,
+		},
+		statement: d.EffectStatement,
+		rows:      d.Effects,
+		shared:    server.Shared,
+		size:      server.Size,
+		precision: server.Precision,
+		gaps:      server.Gaps,
 		open: func(env Env) (*functions, error) {
 			db, err := d.open(env)
 			if err != nil {
@@ -71,7 +84,7 @@ func (d Database[DB]) Store(open func(DB) Store) Harness {
 			return functionsOf(func() Store { return open(db) })
 		},
 	}
-	return p.harness()
+	return b.harness()
 }
 
 // InMemory is [Database.Store] for a store in the test's process. open makes a new, empty store each time. All workers of a plan
@@ -85,26 +98,28 @@ func InMemory(open func() Store) Harness {
 
 // inMemory has one store for each namespace. Without clocks, the stores live in real time.
 func inMemory(open func() Store, clocks *Spaces[FakeClock]) Harness {
-	var stores sync.Map
-	p := &plug{}
+	type openOnce = func() (*functions, error)
+	var stores sync.Map // of openOnce, by namespace
+	b := &harnessBuilder{}
 	if clocks != nil {
-		p.FakeClock = clocks.Get
+		b.FakeClock = clocks.Get
 	}
-	p.open = func(env Env) (*functions, error) {
-		once, _ := stores.LoadOrStore(env.Namespace, sync.OnceValues(func() (f *functions, err error) {
-			onClock(context.Background(), p.clockOf(env.Namespace), func(context.Context) { f, err = functionsOf(open) })
+	b.open = func(env Env) (*functions, error) {
+		openOnClock := func() (f *functions, err error) {
+			onClock(context.Background(), b.clockOf(env.Namespace), func(context.Context) { f, err = functionsOf(open) })
 			return f, err
-		}))
-		return once.(func() (*functions, error))()
+		}
+		once, _ := stores.LoadOrStore(env.Namespace, sync.OnceValues(openOnClock))
+		return once.(openOnce)()
 	}
-	p.Drop = func(ctx context.Context, namespace string) error {
+	b.Drop = func(ctx context.Context, namespace string) error {
 		var f *functions
 		if once, opened := stores.LoadAndDelete(namespace); opened {
-			f, _ = once.(func() (*functions, error))() // Open has returned the error
+			f, _ = once.(openOnce)() // Open has returned the error
 		}
-		clock := p.clockOf(namespace)
+		clock := b.clockOf(namespace)
 		if f != nil {
-			onClock(ctx, clock, func(context.Context) { f.end() })
+			onClock(ctx, clock, func(context.Context) { f.closeStore() })
 		}
 		if clock == nil {
 			return nil
@@ -112,14 +127,15 @@ func inMemory(open func() Store, clocks *Spaces[FakeClock]) Harness {
 		clock.Stop(f)
 		return clocks.Drop(ctx, namespace)
 	}
-	return p.harness()
+	return b.harness()
 }
 
+// unusable returns a harness that fails with err when it is opened.
 func unusable(err error) Harness {
 	return Harness{Open: func(context.Context, Env) (model.Store, error) { return nil, err }}
 }
 
-// functionsOf returns the error of a panic, too, because that is how scenarios.Must reports one.
+// functionsOf opens a store. It turns a panic into an error, because scenarios.Must reports errors by panicking.
 func functionsOf(open func() Store) (_ *functions, err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -132,14 +148,14 @@ func functionsOf(open func() Store) (_ *functions, err error) {
 	}
 	f, err := s.functions()
 	if err != nil {
-		f.end()
+		f.closeStore()
 		return nil, err
 	}
 	return f, nil
 }
 
-// plug completes a harness for the functions of a store.
-type plug struct {
+// harnessBuilder completes a harness for the functions of a store. Its fields come from [Database] and [StoreServer].
+type harnessBuilder struct {
 	Harness
 	open      func(Env) (*functions, error)
 	statement func(namespace, messageID, effectID string) string
@@ -150,38 +166,46 @@ type plug struct {
 	gaps      []string
 }
 
-func (p *plug) harness() Harness {
-	o, err := p.observe()
+func (b *harnessBuilder) harness() Harness {
+	o, err := b.observe()
 	if err != nil {
 		return unusable(err)
 	}
-	h, spaces := p.Harness, PerNamespace(func() *space { return new(space) })
-	h.Contract, h.Drop = o.facts, each(p.Drop, spaces.Drop)
-	h.Prepare = each(p.Prepare, func(_ context.Context, namespace string) error {
-		spaces.Get(namespace).ledger.statement = p.statementIn(namespace)
+	states := PerNamespace(func() *namespaceState { return new(namespaceState) })
+	h := b.Harness
+	h.Contract = o.facts
+	h.Drop = each(b.Drop, states.Drop)
+	h.Prepare = each(b.Prepare, func(_ context.Context, namespace string) error {
+		states.Get(namespace).ledger.statement = b.statementIn(namespace)
 		return nil
 	})
 	open := func(env Env) (storeOrInbox, error) {
-		f, err := p.open(env)
-		opened := &handle{f, &o.observed, spaces.Get(env.Namespace), p.prefixIn(env.Namespace), p.Upstream == ""}
-		if clock := p.clockOf(env.Namespace); clock != nil {
+		f, err := b.open(env)
+		opened := &handle{
+			functions: f,
+			observed:  &o.observed,
+			state:     states.Get(env.Namespace),
+			prefix:    b.prefixIn(env.Namespace),
+			shared:    b.isInMemory(),
+		}
+		if clock := b.clockOf(env.Namespace); clock != nil {
 			return clockedHandle{opened, clock}, err
 		}
 		return opened, err
 	}
-	if o.isInbox {
-		h.OpenInbox = func(_ context.Context, env Env) (model.Inbox, error) { return orNil[model.Inbox](open(env)) }
+	if o.kind == kindInbox {
+		h.OpenInbox = func(_ context.Context, env Env) (model.Inbox, error) { return nilOnError[model.Inbox](open(env)) }
 	} else {
-		h.Open = func(_ context.Context, env Env) (model.Store, error) { return orNil[model.Store](open(env)) }
+		h.Open = func(_ context.Context, env Env) (model.Store, error) { return nilOnError[model.Store](open(env)) }
 	}
-	if o.isInbox || o.commits || o.commitsByKey {
+	if o.kind == kindInbox || o.commits || o.byKeyEffect == effectInTransaction {
 		h.Effects = func(ctx context.Context, namespace string) (rows []model.Applied, err error) {
-			if p.rows != nil {
-				if rows, err = p.rows(ctx, namespace); err != nil {
+			if b.rows != nil {
+				if rows, err = b.rows(ctx, namespace); err != nil {
 					return nil, err
 				}
 			}
-			return spaces.Get(namespace).ledger.with(rows)
+			return states.Get(namespace).ledger.effects(rows)
 		}
 	}
 	return h
@@ -192,30 +216,32 @@ type storeOrInbox interface {
 	model.Inbox
 }
 
+func (b *harnessBuilder) isInMemory() bool { return b.Upstream == "" }
+
 // clockOf returns nil for a store in real time.
-func (p *plug) clockOf(namespace string) FakeClock {
-	if p.FakeClock == nil {
+func (b *harnessBuilder) clockOf(namespace string) FakeClock {
+	if b.FakeClock == nil {
 		return nil
 	}
-	return p.FakeClock(namespace)
+	return b.FakeClock(namespace)
 }
 
-func orNil[S any](s S, err error) (none S, _ error) {
+func nilOnError[S any](s S, err error) (none S, _ error) {
 	if err != nil {
 		return none, err
 	}
 	return s, nil
 }
 
-func (p *plug) statementIn(namespace string) func(number string) string {
-	if p.statement == nil {
+func (b *harnessBuilder) statementIn(namespace string) func(number string) string {
+	if b.statement == nil {
 		return nil
 	}
-	return func(number string) string { return p.statement(namespace, "store", number) }
+	return func(number string) string { return b.statement(namespace, "store", number) }
 }
 
-func (p *plug) prefixIn(namespace string) string {
-	if p.shared != nil && p.shared(namespace) {
+func (b *harnessBuilder) prefixIn(namespace string) string {
+	if b.shared != nil && b.shared(namespace) {
 		return namespace + "."
 	}
 	return ""
@@ -225,45 +251,63 @@ func (p *plug) prefixIn(namespace string) string {
 const observeTimeout = 2 * time.Minute
 
 // observe opens the store in a namespace of its own, without a proxy.
-func (p *plug) observe() (_ *observer, err error) {
+func (b *harnessBuilder) observe() (_ *observer, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), observeTimeout)
 	namespace := namespaces.New(uint64(rand.Uint32()), 0)
 	defer func() {
 		cancel()
-		ending, cancel := context.WithTimeout(context.Background(), observeTimeout)
-		defer cancel()
-		if clock := p.clockOf(namespace); err != nil && clock != nil && clock.IsStuck() {
-			return // the store could not be closed
+		clock := b.clockOf(namespace)
+		if err != nil && clock != nil && clock.IsStuck() {
+			return // Drop would have to close the store on that clock
 		}
-		err = cmp.Or(err, each(p.Drop)(ending, namespace))
+		dropCtx, cancelDrop := context.WithTimeout(context.Background(), observeTimeout)
+		defer cancelDrop()
+		dropErr := each(b.Drop)(dropCtx, namespace)
+		if err == nil {
+			err = dropErr
+		}
 	}()
-	if err := each(p.Prepare)(ctx, namespace); err != nil {
+	if err := each(b.Prepare)(ctx, namespace); err != nil {
 		return nil, err
 	}
-	open := func() (*functions, error) { return p.open(Env{Alive: ctx, Namespace: namespace, Addr: p.Upstream}) }
+	open := func() (*functions, error) { return b.open(Env{Alive: ctx, Namespace: namespace, Addr: b.Upstream}) }
 	f, err := open()
 	if err != nil {
 		return nil, err
 	}
-	o := &observer{functions: f, ledger: &ledger{statement: p.statementIn(namespace)}, prefix: p.prefixIn(namespace), reopen: open, isInMemory: p.Upstream == ""}
-	if p.size != nil {
-		o.size = func() (map[string]int, error) { return p.size(ctx, namespace) }
+	o := b.newObserver(ctx, namespace, f, open)
+	if !b.isInMemory() { // Drop closes a store in memory
+		defer f.closeStore()
 	}
-	if len(p.Data) == 1 && p.Data[0].Age != nil {
-		o.age = func(by time.Duration) error { return p.Data[0].Age(ctx, namespace, by) }
-	}
-	o.facts, o.gaps = f.statedContract(p.precision), p.gaps[:len(p.gaps):len(p.gaps)]
-	o.facts.SharedNamespace = o.facts.SharedNamespace || o.prefix != "" && f.prune != nil
-	if p.Upstream != "" {
-		defer f.end()
-	}
-	if clock := p.clockOf(namespace); clock != nil {
+	if clock := b.clockOf(namespace); clock != nil {
 		return o, o.observeOn(ctx, clock)
 	}
 	return o, guarded(ctx, o.observe)
 }
 
-// guarded returns an error if the store panics or hangs.
+func (b *harnessBuilder) newObserver(ctx context.Context, namespace string, f *functions, reopen func() (*functions, error)) *observer {
+	o := &observer{
+		functions:  f,
+		ledger:     &ledger{statement: b.statementIn(namespace)},
+		prefix:     b.prefixIn(namespace),
+		reopen:     reopen,
+		isInMemory: b.isInMemory(),
+	}
+	if b.size != nil {
+		o.size = func() (map[string]int, error) { return b.size(ctx, namespace) }
+	}
+	if len(b.Data) == 1 && b.Data[0].Age != nil {
+		o.age = func(by time.Duration) error { return b.Data[0].Age(ctx, namespace, by) }
+	}
+	o.gaps = slices.Clip(b.gaps)
+	o.facts = f.statedContract(b.precision)
+	if o.prefix != "" && f.prune != nil { // Prune also sees the keys of other namespaces
+		o.facts.SharedNamespace = true
+	}
+	return o
+}
+
+// guarded runs calls of the store. It returns an error if they panic, hang, or end their goroutine.
 func guarded(ctx context.Context, calls func(context.Context) error) error {
 	done := make(chan error, 1)
 	go func() {
@@ -278,7 +322,10 @@ func guarded(ctx context.Context, calls func(context.Context) error) error {
 	}()
 	select {
 	case err := <-done:
-		return cmp.Or(err, ctx.Err())
+		if err != nil {
+			return err
+		}
+		return ctx.Err()
 	case <-ctx.Done():
 		return fmt.Errorf("one of the store's first calls has not returned after %v", observeTimeout)
 	}

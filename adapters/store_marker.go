@@ -30,11 +30,18 @@ type Marker struct {
 
 func (s Marker) functions() (*functions, error) {
 	f := &functions{
-		name: "Marker", begin: withoutClaim(s.Mark), prune: s.Prune, close: s.Close,
-		errDone: s.ErrDone, ttl: s.TTL, cap: s.Cap, contract: s.Contract, forever: s.Forever, isMarker: true,
+		kind:     kindMarker,
+		begin:    withoutClaim(s.Mark),
+		prune:    s.Prune,
+		close:    s.Close,
+		errDone:  s.ErrDone,
+		ttl:      s.TTL,
+		cap:      s.Cap,
+		contract: s.Contract,
+		forever:  s.Forever,
 	}
 	if s.Release != nil {
-		f.releaseByKey(s.Release)
+		f.setReleaseByKey(s.Release)
 	}
 	return f, f.validate()
 }

@@ -13,28 +13,30 @@ import (
 // Plans cannot wait for a lease of 30 s or a TTL of a day, so they make the server's data older. This file checks first that the
 // store cannot tell that from the passing of time.
 
-// farthestAgeing stays within the range in which stored values count as times.
+// farthestAgeing is the longest step. Ageing moves only recent times, and this stays within their range.
 const farthestAgeing = 90 * 24 * time.Hour
 
 // chooseTime decides how time passes for a store that does not go by Call.Now.
-func (o *observer) chooseTime(ctx context.Context, sign otherClock) error {
+func (o *observer) chooseTime(ctx context.Context, sign otherClockSign) error {
 	if o.hasFakeClock {
 		return o.chooseFakeTime(ctx)
 	}
-	// With whole seconds, even the shortest times take many minutes, and ageing loses no precision.
-	slowLease := o.lease > longestRealLease || o.lease > 0 && o.facts.Precision >= time.Second
+	// Plans for a store that keeps whole seconds take minutes even with the shortest times, and ageing loses it no precision.
+	keepsWholeSeconds := o.facts.Precision >= time.Second
+	slowLease := o.lease > longestRealLease || (o.lease > 0 && keepsWholeSeconds)
 	if o.age != nil && (slowLease || o.ttl > longestRealTTL) {
 		err := o.checkAgeing(ctx)
 		o.ages = err == nil
 		if err != nil {
-			sign += otherClock(", and the kit cannot age its data: " + err.Error())
+			sign += otherClockSign(", and the kit cannot age its data: " + err.Error())
 			o.gaps = append(o.gaps, "aged data, because "+err.Error())
 		}
 	}
 	if o.ages {
 		o.gaps = append(o.gaps, "times outside the server's values, as in a worker's memory or a key's name, which ageing does not move")
 	}
-	o.agesLeases = o.ages && (slowLease || o.facts.NoLease || o.hasNoClaim && o.lease == 0)
+	hasNoLease := o.facts.NoLease || (o.hasNoClaim && o.lease == 0)
+	o.agesLeases = o.ages && (slowLease || hasNoLease)
 	if !o.agesLeases {
 		return o.offerFakeClock(o.validateRealTime(sign))
 	}
@@ -43,7 +45,7 @@ func (o *observer) chooseTime(ctx context.Context, sign otherClock) error {
 	return nil
 }
 
-// offerFakeClock names the easier way out for a store in memory.
+// offerFakeClock adds the easier remedy to the error of a store in memory.
 func (o *observer) offerFakeClock(err error) error {
 	if err == nil || !o.isInMemory {
 		return err
@@ -51,8 +53,8 @@ func (o *observer) offerFakeClock(err error) error {
 	return fmt.Errorf("%w.\nIf the store reads time.Now, keep its times, and replace scenarios.InMemory( with scenarios.InMemoryWithFakeClock(t,", err)
 }
 
-// pass lets so much time pass on the server.
-func (o *observer) pass(d time.Duration) {
+// passTime lets at least d pass on the server.
+func (o *observer) passTime(d time.Duration) {
 	if !o.ages {
 		time.Sleep(d)
 		return
@@ -63,7 +65,8 @@ func (o *observer) pass(d time.Duration) {
 }
 
 func (o *observer) checkAgeing(ctx context.Context) error {
-	for _, check := range []func(context.Context) error{o.checkAgedOwner, o.checkAgedLease, o.checkAgedTTL, o.checkAgedPrune} {
+	checks := []func(context.Context) error{o.checkAgedOwner, o.checkAgedLease, o.checkAgedTTL, o.checkAgedPrune}
+	for _, check := range checks {
 		if err := check(ctx); err != nil {
 			return err
 		}
@@ -71,10 +74,11 @@ func (o *observer) checkAgeing(ctx context.Context) error {
 	return nil
 }
 
-// checkAgedOwner returns an error if ageing takes a live claim from its owner. A call that also fails without it is left to the plans.
+// checkAgedOwner returns an error if ageing takes a live claim from its owner. A call that also fails without ageing is left
+// to the plans.
 func (o *observer) checkAgedOwner(ctx context.Context) error {
-	if o.isOneCall() || o.newCall().lease <= time.Second+o.facts.Precision { // such a claim never outlives an ageing
-		return o.age(0)
+	if o.isOneCall() || o.newCall().lease <= time.Second+o.facts.Precision {
+		return o.age(0) // no claim outlives an ageing by a second, so only check that ageing works
 	}
 	for _, kind := range []model.Kind{model.Complete, model.Release, model.Extend} {
 		works, err := o.worksAfter(ctx, kind, time.Second)
@@ -85,16 +89,18 @@ func (o *observer) checkAgedOwner(ctx context.Context) error {
 			continue
 		}
 		if worksAtOnce, _ := o.worksAfter(ctx, kind, 0); worksAtOnce {
-			return fmt.Errorf("an owner could not %s after its record was made a second older, as if the token held a time or the row's version", kind)
+			return fmt.Errorf("an owner could not %s after its record was made a second older, "+
+				"as if the token held a time or the row's version", kind)
 		}
 	}
 	return nil
 }
 
-// worksAfter asks a later Begin, because a call that misses its record may return nil.
+// worksAfter claims a message, ages it, and reports whether the owner's call of this kind still works. A later Begin confirms
+// a completion or a release, because a call that misses its record may return nil.
 func (o *observer) worksAfter(ctx context.Context, kind model.Kind, by time.Duration) (works bool, err error) {
 	c := o.newCall()
-	claim, granted, _, _ := o.ask(ctx, c)
+	claim, granted, _, _ := o.callBegin(ctx, c)
 	if by > 0 {
 		err = o.age(by)
 	}
@@ -113,63 +119,75 @@ func (o *observer) worksAfter(ctx context.Context, kind model.Kind, by time.Dura
 		err = o.age(c.lease.Truncate(time.Second) + 2*time.Second)
 	}
 	c.now = time.Now()
-	_, granted, state, _ := o.ask(ctx, c)
+	_, granted, state, _ := o.callBegin(ctx, c)
 	if kind == model.Release {
 		return works && granted, err
 	}
-	return works && (!granted && state != model.Processing || 0 < o.ttl && o.ttl <= 2*c.lease), err
+	looksDone := !granted && state != model.Processing
+	mayBeForgotten := 0 < o.ttl && o.ttl <= 2*c.lease // the ageing past the lease may have ended the TTL, too
+	return works && (looksDone || mayBeForgotten), err
 }
 
-// checkAgedLease accepts a lease of the wrong length, because the plans show that better.
+// checkAgedLease returns an error if ageing never ends a claim. It accepts a lease of the wrong length, because the plans show
+// that better.
 func (o *observer) checkAgedLease(ctx context.Context) error {
 	if o.facts.NoLease {
 		return nil
 	}
 	c := o.newCall()
-	_, _, _, _ = o.ask(ctx, c)
+	_, _, _, _ = o.callBegin(ctx, c)
 	return o.ageUntilGranted(ctx, c, "a claim", c.lease+time.Hour, farthestAgeing)
 }
 
-// checkAgedTTL stops before the end of the TTL, as plans do, because a time that is too old moves no further.
+// checkAgedTTL returns an error if ageing never ends a DONE record. Its first step stops before the end of the TTL, as in the
+// plans, because a stored time that has become too old is not moved again.
 func (o *observer) checkAgedTTL(ctx context.Context) error {
 	c := o.newCall()
-	if o.ttl == 0 || !o.handle(ctx, c) {
+	if o.ttl == 0 || !o.claimAndComplete(ctx, c) {
 		return nil
 	}
 	return o.ageUntilGranted(ctx, c, "a DONE record", o.ttl-time.Minute, max(4*o.ttl, farthestAgeing))
 }
 
-// ageUntilGranted also asks before the first step, which fills a cache of the worker.
+// ageUntilGranted ages the data step by step, and returns an error if Begin refuses the message after each step. It also calls
+// Begin before the first step, so that a worker's cache, which does not age, has the record.
 func (o *observer) ageUntilGranted(ctx context.Context, c Call, what string, steps ...time.Duration) error {
-	_, _, young, _ := o.ask(ctx, c)
+	_, _, stateBefore, _ := o.callBegin(ctx, c)
 	for _, by := range steps {
 		if err := o.age(max(by, 0).Truncate(time.Second)); err != nil {
 			return err
 		}
 		c.now = time.Now()
-		if _, granted, old, err := o.ask(ctx, c); granted || err != nil || young == model.Done && old != young { // the plans judge that answer
-			return nil
+		_, granted, state, err := o.callBegin(ctx, c)
+		noLongerDone := stateBefore == model.Done && state != model.Done
+		if granted || err != nil || noLongerDone {
+			return nil // the ageing has had an effect, and the plans judge the answer
 		}
 	}
-	return fmt.Errorf("%s did not end when it was made months older (a bug, unless it ends by a background job, by a time in memory, or after more than 100 days)", what)
+	return fmt.Errorf("%s did not end when it was made months older "+
+		"(a bug, unless it ends by a background job, by a time in memory, or after more than 100 days)", what)
 }
 
+// checkAgedPrune returns an error if Prune still goes by the time at which an aged record was written.
 func (o *observer) checkAgedPrune(ctx context.Context) error {
 	c := o.newCall()
-	if o.prune == nil || o.ttl > 0 || !o.handle(ctx, c) {
+	if o.prune == nil || o.ttl > 0 || !o.claimAndComplete(ctx, c) {
 		return nil
 	}
 	window := cmp.Or(o.facts.Window, model.DefaultWindow).Truncate(time.Second)
 	if err := errors.Join(o.age(window), o.age(time.Hour)); err != nil {
 		return err
 	}
-	goesBy := func(cutOff time.Time) bool {
+	isPrunedAt := func(cutOff time.Time) bool {
 		_, _ = o.prune(ctx, cutOff)
-		_, granted, _, _ := o.ask(ctx, c)
+		_, granted, _, _ := o.callBegin(ctx, c)
 		return granted
 	}
-	if goesBy(time.Now().Add(-window-time.Hour/2)) || !goesBy(time.Now().Add(time.Minute)) { // the plans report a Prune that removes nothing
+	if isPrunedAt(time.Now().Add(-window - time.Hour/2)) {
 		return nil
+	}
+	if !isPrunedAt(time.Now().Add(time.Minute)) {
+		return nil // the plans report a Prune that removes nothing
 	}
 	return errors.New("the store's Prune took an aged record for a young one")
 }

@@ -5,28 +5,30 @@ import (
 	"fmt"
 )
 
-// The functions of a store state a design by what they read of their Call. Half a design is an error, because it would go unchecked.
+// The functions of a store show that it keeps fingerprints or results by what they read of their Call. Each of these designs has
+// two halves. One half alone is an error, because the plans would not check it.
 
-// observeFingerprint follows the first duplicate of a DONE message, because a store may need the fingerprint only then.
-func (o *observer) observeFingerprint(used *usedArguments) error {
-	switch reads := used.fingerprint.Load(); {
+func (o *observer) checkFingerprintUse(used *usedArguments) error {
+	reads := used.fingerprint.Load()
+	switch {
 	case o.isOneCall() && (reads || used.result.Load()):
-		return fmt.Errorf("%s uses Call.Fingerprint or Call.Result, which only ByClaim and ByKey check; pass a constant instead", o.first())
+		return fmt.Errorf("%s uses Call.Fingerprint or Call.Result, which only ByClaim and ByKey check; pass a constant instead", o.beginName())
 	case reads && o.errMismatch == nil:
-		return fmt.Errorf("%s passes Call.Fingerprint to the store: set %s.ErrMismatch to its error for another payload", o.first(), o.name)
+		return fmt.Errorf("%s passes Call.Fingerprint to the store: set %s.ErrMismatch to its error for another payload", o.beginName(), o.kind)
 	case !reads && o.errMismatch != nil:
-		return fmt.Errorf("%s.ErrMismatch is set, but Begin does not pass Call.Fingerprint to the store", o.name)
+		return fmt.Errorf("%s.ErrMismatch is set, but Begin does not pass Call.Fingerprint to the store", o.kind)
 	}
 	return nil
 }
 
-// observeResult follows the same call. isDone says that the store called it so.
-func (o *observer) observeResult(used *usedArguments, isDone bool) error {
-	switch replays := used.replay.Load(); {
+// checkResultUse follows a Begin for a completed message. isDone says that the store has reported it as DONE.
+func (o *observer) checkResultUse(used *usedArguments, isDone bool) error {
+	replays := used.replay.Load()
+	switch {
 	case replays && !o.keepsResults:
-		return errors.New(o.first() + " calls Call.Replay, but Complete does not pass Call.Result to the store")
+		return errors.New(o.beginName() + " calls Call.Replay, but Complete does not pass Call.Result to the store")
 	case !replays && o.keepsResults && isDone:
-		return errors.New(o.first() + " did not hand the stored result of a DONE message to Call.Replay")
+		return errors.New(o.beginName() + " did not hand the stored result of a DONE message to Call.Replay")
 	}
 	return nil
 }

@@ -1,7 +1,6 @@
 package adapters
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"sync/atomic"
@@ -19,12 +18,15 @@ const (
 )
 
 // The effect fails for longer than in any plan, so that a store gets to the end of its own retries.
-const mostFailedTries, longestFailure = 10, 2 * time.Second
+const (
+	maxFailedTries     = 10
+	maxFailureDuration = 2 * time.Second
+)
 
 // observeFailure lets one effect fail. It is the last observation, because a wrong store may keep a lock afterwards.
 func (o *observer) observeFailure(ctx context.Context) {
 	c := o.newCall()
-	c.lease = cmp.Or(o.lease, max(shortestRealTime, o.facts.MinLease))
+	c.lease = o.leaseNear(shortestRealTime)
 	ctx, cancel := context.WithTimeout(ctx, heldTimeout)
 	defer cancel()
 	var why string
@@ -36,22 +38,24 @@ func (o *observer) observeFailure(ctx context.Context) {
 		o.infallible = why
 		return
 	}
-	o.close = nil // it may wait for that lock
+	// The store has panicked or hangs. It may still hold a lock, for which its Close would wait.
+	o.close = nil
 	if ctx.Err() == nil {
 		o.infallible = panicsAtError
 	}
 }
 
-// whyEffectCannotFail returns nothing if plans can judge what the store does after a failure, be it right or wrong.
+// whyEffectCannotFail returns "" if plans can judge what the store does after a failure, whether that is right or wrong.
 func (o *observer) whyEffectCannotFail(ctx context.Context, c Call) string {
 	var tries atomic.Int64
 	effect := &offeredEffect{ledger: o.ledger, failure: func() error {
-		if try := tries.Add(1); try > mostFailedTries || try > 1 && time.Since(c.now) > longestFailure {
+		try := tries.Add(1)
+		if try > maxFailedTries || (try > 1 && time.Since(c.now) > maxFailureDuration) {
 			return nil
 		}
 		return errors.New("the handler failed, as planned; if your callback cannot fail, let the test drop this error")
 	}}
-	succeeded := o.handleWith(ctx, c, effect)
+	succeeded := o.processWithEffect(ctx, c, effect)
 	switch {
 	case tries.Load() == 0 && effect.taken.Load():
 		return onlyStatement
@@ -63,43 +67,50 @@ func (o *observer) whyEffectCannotFail(ctx context.Context, c Call) string {
 	return ""
 }
 
-// handleWith takes a new message through the store, and reports whether the store calls that a success.
-func (o *observer) handleWith(ctx context.Context, c Call, effect *offeredEffect) bool {
+// processWithEffect takes a new message through the store, and reports whether the store calls that a success.
+func (o *observer) processWithEffect(ctx context.Context, c Call, effect *offeredEffect) bool {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // as in a plan; database/sql ends a transaction with its context
 	c.effect.effects = effect
-	claim, granted, _, _ := o.ask(ctx, c)
-	return granted && (o.isInbox || o.complete(ctx, c, claim) == nil)
+	claim, granted, _, _ := o.callBegin(ctx, c)
+	if !granted {
+		return false
+	}
+	return o.kind == kindInbox || o.complete(ctx, c, claim) == nil
 }
 
 // isHeldBack reports whether a failed message is refused after its lease, and taken again before the broker gives up.
 func (o *observer) isHeldBack(ctx context.Context, c Call) bool {
-	facts, failedAt := o.facts.WithDefaults(), time.Now()
+	facts := o.facts.WithDefaults()
+	failedAt := time.Now()
 	inRealTime := facts.Clock == model.ServerClock || !c.used.now.Load()
-	askAfter := func(wait time.Duration) (granted, done bool) {
+	// beginAfter calls Begin once so much time has passed since the failure.
+	beginAfter := func(wait time.Duration) (granted, done bool) {
 		c.now = failedAt.Add(wait)
-		if left := time.Until(c.now); inRealTime {
-			o.pass(left)
-			if o.ages {
+		if inRealTime {
+			left := time.Until(c.now)
+			o.passTime(left)
+			if o.ages { // the data has moved into the past, and the failure with it
 				failedAt = failedAt.Add(-max(left, 0))
 			}
 			c.now = time.Now()
 		}
-		_, granted, _, err := o.ask(ctx, c)
+		_, granted, _, err := o.callBegin(ctx, c)
 		forgotten := c.now.Sub(failedAt) >= facts.Window
-		return granted && !forgotten, o.isInbox && !granted && err == nil
+		done = o.kind == kindInbox && !granted && err == nil
+		return granted && !forgotten, done
 	}
-	granted, done := askAfter(0)
-	if !granted && !o.isInbox && !facts.NoLease {
-		granted, done = askAfter(time.Since(failedAt) + c.lease + facts.Precision + facts.ClockError)
+	granted, done := beginAfter(0)
+	if !granted && o.kind != kindInbox && !facts.NoLease {
+		granted, done = beginAfter(time.Since(failedAt) + c.lease + facts.Precision + facts.ClockError)
 	}
 	if granted || done {
 		return false
 	}
-	latest := facts.Redelivery
+	longestWait := facts.Redelivery
 	if inRealTime && !o.ages && !o.hasFakeClock {
-		latest = min(latest, longestRealLease)
+		longestWait = min(longestWait, longestRealLease)
 	}
-	granted, _ = askAfter(latest)
+	granted, _ = beginAfter(longestWait)
 	return granted
 }

@@ -12,30 +12,57 @@ import (
 // This file looks for growth that no answer shows: an index that is never cleaned, or a row that goes only when its key comes again.
 
 const (
-	// growthMessages is more than the calls that follow them can add.
+	// growthMessages is the number of messages that the store has to forget. It exceeds what the later rounds add.
 	growthMessages = 16
-	// growthTurns of half a TTL each outlast what [model.Contract.ExpiresLate] allows.
-	growthTurns = 7
-	// patientTurns are for a cleaner that runs at every hundredth message.
-	patientTurns = 300
+	// growthRounds of half a TTL each outlast what [model.Contract.ExpiresLate] allows.
+	growthRounds = 7
+	// cleanerRounds are enough for a cleaner that runs at every hundredth message.
+	cleanerRounds = 300
 )
+
+// observeSize looks for growth if it can, and notes what remains unchecked.
+func (o *observer) observeSize(ctx context.Context) {
+	switch {
+	case o.forever && o.facts.Cap == 0:
+		o.gaps = append(o.gaps, "Forever: a store that keeps each DONE message grows without limit")
+	case !o.canObserveGrowth() || o.observeGrowth(ctx) != nil:
+		o.gaps = append(o.gaps, "the store's size: data that no answer shows, such as an index of all keys, may grow for ever")
+	default:
+		o.gaps = append(o.gaps, "the store's size after failures, and inside a value or a key with a TTL")
+	}
+}
+
+// canObserveGrowth reports whether the kit can measure the store's data, and can wait until the store forgets a message.
+func (o *observer) canObserveGrowth() bool {
+	if o.size == nil || o.forever {
+		return false
+	}
+	return o.ttl <= longestRealTTL || o.skipsTime()
+}
 
 // observeGrowth completes some messages, and lets the store forget them. It notes a table or key that has kept an entry for each.
 // That is no violation, because a job that the test does not know may remove them.
 func (o *observer) observeGrowth(ctx context.Context) error {
-	now := o.nowAfter(time.Now(), 2*(o.newCall().lease+time.Hour)+4*o.ttl)
-	kept, err := o.fill(ctx, now)
-	for turn := 0; turn < growthTurns && len(kept) > 0 && err == nil; turn++ {
+	started := time.Now()
+	lease := o.newCall().lease
+	now := o.nowAfter(started, 2*(lease+time.Hour)+4*o.ttl)
+	growing, err := o.fill(ctx, now)
+	if err != nil {
+		return err
+	}
+	for round := 0; round < growthRounds && len(growing) > 0; round++ {
 		now = o.passFrom(now, o.ttl/2)
-		err = o.forgetShrinking(ctx, now, kept)
+		if err := o.pruneAndRemeasure(ctx, now, growing); err != nil {
+			return err
+		}
 	}
-	if len(kept) > 0 && err == nil {
-		err = o.awaitCleaner(ctx, now, kept)
+	if len(growing) > 0 {
+		if err := o.awaitCleaner(ctx, now, growing); err != nil {
+			return err
+		}
 	}
-	if err == nil {
-		o.grows = slices.Sorted(maps.Keys(kept))
-	}
-	return err
+	o.grows = slices.Sorted(maps.Keys(growing))
+	return nil
 }
 
 // fill handles the messages, and returns the sizes of the tables and keys that have got an entry for each.
@@ -47,28 +74,29 @@ func (o *observer) fill(ctx context.Context, now time.Time) (map[string]int, err
 	for range growthMessages {
 		o.handleNew(ctx, now)
 	}
-	kept, err := o.size()
-	maps.DeleteFunc(kept, func(name string, n int) bool { return n < before[name]+growthMessages })
-	return kept, err
+	growing, err := o.size()
+	maps.DeleteFunc(growing, func(name string, n int) bool { return n < before[name]+growthMessages })
+	return growing, err
 }
 
-// forgetShrinking prunes, and handles one more message. It removes from sizes what has not grown by that.
-func (o *observer) forgetShrinking(ctx context.Context, now time.Time, sizes map[string]int) error {
+// pruneAndRemeasure prunes, and handles one more message. It updates sizes, and removes each table or key that has not grown.
+func (o *observer) pruneAndRemeasure(ctx context.Context, now time.Time, sizes map[string]int) error {
 	if o.prune != nil {
 		_, _ = o.prune(ctx, now.Add(time.Minute))
 	}
 	o.handleNew(ctx, now)
-	left, err := o.size()
-	for name, n := range sizes {
-		sizes[name] = left[name]
-		if left[name] <= n {
+	after, err := o.size()
+	for name, before := range sizes {
+		if after[name] > before {
+			sizes[name] = after[name]
+		} else {
 			delete(sizes, name)
 		}
 	}
 	return err
 }
 
-// awaitCleaner gives a cleaner that limits its own rate its chances: months pass, a new worker begins, and many messages come.
+// awaitCleaner triggers a cleaner that runs only now and then: months pass, a new worker starts, and many messages come.
 func (o *observer) awaitCleaner(ctx context.Context, now time.Time, sizes map[string]int) error {
 	if o.skipsTime() {
 		now = o.passFrom(now, farthestAgeing)
@@ -77,20 +105,23 @@ func (o *observer) awaitCleaner(ctx context.Context, now time.Time, sizes map[st
 	if err != nil {
 		return err
 	}
-	defer fresh.end()
-	defer func(first *functions) { o.functions = first }(o.functions)
+	defer fresh.closeStore()
+	original := o.functions
 	o.functions = fresh
-	for turn := 0; turn < patientTurns && len(sizes) > 0 && err == nil; turn++ {
-		err = o.forgetShrinking(ctx, now, sizes)
+	defer func() { o.functions = original }()
+	for round := 0; round < cleanerRounds && len(sizes) > 0; round++ {
+		if err := o.pruneAndRemeasure(ctx, now, sizes); err != nil {
+			return err
+		}
 		now = o.nowAfter(now, time.Second)
 	}
-	return err
+	return nil
 }
 
 // passFrom lets time pass by the clock that decides, and returns the time for the next calls.
 func (o *observer) passFrom(now time.Time, d time.Duration) time.Time {
 	if o.facts.Clock == model.ServerClock {
-		o.pass(d)
+		o.passTime(d)
 	}
 	return o.nowAfter(now, d)
 }
@@ -106,5 +137,5 @@ func (o *observer) nowAfter(now time.Time, d time.Duration) time.Time {
 func (o *observer) handleNew(ctx context.Context, now time.Time) {
 	c := o.newCall()
 	c.now = now
-	o.handle(ctx, c)
+	o.claimAndComplete(ctx, c)
 }

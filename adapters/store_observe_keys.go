@@ -11,38 +11,41 @@ import (
 	"unicode/utf8"
 )
 
-// longestKey is above every key of a plan.
+// longestKey is longer than every key of a plan, in bytes.
 const longestKey = 1100
 
 // oddText is a kind of text that a column or a validation may refuse.
 type oddText struct {
 	name, example string
-	in            func(text string) bool
+	occursIn      func(text string) bool
 }
 
 func oddTexts() []oddText {
 	has := func(is func(rune) bool) func(string) bool {
 		return func(text string) bool { return strings.ContainsFunc(text, is) }
 	}
-	all := []oddText{
+	texts := []oddText{
 		{"a zero byte", "\x00", has(func(r rune) bool { return r == 0 })},
 		{"invalid UTF-8", "\xff", func(text string) bool { return !utf8.ValidString(text) }},
 		{"a control character", "\r\n\t", has(unicode.IsControl)},
 		{"a space", " ", has(unicode.IsSpace)},
 		{"more than ASCII", "\u00e9\ufb01\u200b", has(func(r rune) bool { return r > unicode.MaxASCII })},
 	}
-	for _, sign := range append(strings.Split("!\"#$%&'()*+,./:;<=>?@[\\]^_`{|}~", ""), "->", "::", "..", "--", "__", "||") {
-		all = append(all, oddText{strconv.Quote(sign), sign, func(text string) bool { return strings.Contains(text, sign) }})
+	signs := strings.Split("!\"#$%&'()*+,./:;<=>?@[\\]^_`{|}~", "")
+	signs = append(signs, "->", "::", "..", "--", "__", "||")
+	for _, sign := range signs {
+		hasSign := func(text string) bool { return strings.Contains(text, sign) }
+		texts = append(texts, oddText{strconv.Quote(sign), sign, hasSign})
 	}
-	return all
+	return texts
 }
 
-// observeShortestID finds the padding that a store needs which refuses short ids. If no length helps, the error has another cause.
+// observeShortestID finds the padding for a store that refuses short ids. If no length helps, the error has another cause.
 func (o *observer) observeShortestID(ctx context.Context) {
 	for _, length := range []int{0, 8, 16, 32, 64} {
 		c := o.newCall()
 		c.id = strings.Repeat("x", length) + "m1"
-		claim, granted, _, err := o.ask(ctx, c)
+		claim, granted, _, err := o.callBegin(ctx, c)
 		if err != nil {
 			continue
 		}
@@ -54,38 +57,41 @@ func (o *observer) observeShortestID(ctx context.Context) {
 	}
 }
 
-// observeKeys leaves the keys out of the plans for which the store returns an error. Its caller learns of that error, unlike of
-// two keys that the store takes for one.
+// observeKeys finds the keys for which the store returns an error, and leaves them out of the plans. Such an error is no
+// violation, because the caller sees it. It would not see that the store takes two keys for one.
 func (o *observer) observeKeys(ctx context.Context) {
 	var refused []oddText
 	var names []string
 	for _, odd := range oddTexts() {
 		c := o.newCall()
-		c.consumer, c.id = c.consumer+odd.example+"x", c.id+odd.example+"x"
-		if _, _, _, err := o.ask(ctx, c); err != nil {
-			refused, names = append(refused, odd), append(names, odd.name)
+		c.consumer += odd.example + "x"
+		c.id += odd.example + "x"
+		if _, _, _, err := o.callBegin(ctx, c); err != nil {
+			refused = append(refused, odd)
+			names = append(names, odd.name)
 		}
 	}
-	consumer, byConsumer := o.longest(ctx, func(c *Call) *string { return &c.consumer })
-	id, byID := o.longest(ctx, func(c *Call) *string { return &c.id })
-	if id < longestKey {
-		names = append(names, fmt.Sprintf("an id above %d bytes", id))
+	maxConsumer, keyWithMaxConsumer := o.longestAccepted(ctx, func(c *Call) *string { return &c.consumer })
+	maxID, keyWithMaxID := o.longestAccepted(ctx, func(c *Call) *string { return &c.id })
+	if maxID < longestKey {
+		names = append(names, fmt.Sprintf("an id above %d bytes", maxID))
 	}
-	if consumer < longestKey {
-		names = append(names, fmt.Sprintf("a consumer above %d bytes", consumer))
+	if maxConsumer < longestKey {
+		names = append(names, fmt.Sprintf("a consumer above %d bytes", maxConsumer))
 	}
 	if names == nil {
 		return
 	}
-	o.gaps = append(o.gaps, "keys for which "+o.first()+" returns an error: those with "+strings.Join(names, ", "))
-	prefix, padding, joined := o.prefix, o.padding, max(byConsumer, byID)
+	o.gaps = append(o.gaps, "keys for which "+o.beginName()+" returns an error: those with "+strings.Join(names, ", "))
+	maxKey := max(keyWithMaxConsumer, keyWithMaxID)
+	prefix, padding := o.prefix, o.padding
 	o.facts.AcceptsKey = func(consumerName, messageID string) error {
 		c := Call{consumer: prefix + consumerName, id: padding + messageID}
-		if len(c.consumer) > consumer || len(c.id) > id || len(c.Key()) > joined {
+		if len(c.consumer) > maxConsumer || len(c.id) > maxID || len(c.Key()) > maxKey {
 			return errors.New("the key is too long")
 		}
 		for _, odd := range refused {
-			if odd.in(consumerName) || odd.in(messageID) {
+			if odd.occursIn(consumerName) || odd.occursIn(messageID) {
 				return errors.New("the key has " + odd.name)
 			}
 		}
@@ -93,20 +99,21 @@ func (o *observer) observeKeys(ctx context.Context) {
 	}
 }
 
-// longest returns how long one part of a key may be, and how long the whole key is then.
-func (o *observer) longest(ctx context.Context, part func(*Call) *string) (ofPart, ofKey int) {
+// longestAccepted returns how long one part of a key may be, and how long the whole key is then.
+func (o *observer) longestAccepted(ctx context.Context, part func(*Call) *string) (partLength, keyLength int) {
 	refuses := func(length int) bool {
 		c := o.newCall()
-		*part(&c) += strings.Repeat("x", max(length-len(*part(&c)), 0))
-		if _, _, _, err := o.ask(ctx, c); err != nil {
+		text := part(&c)
+		*text += strings.Repeat("x", max(length-len(*text), 0))
+		if _, _, _, err := o.callBegin(ctx, c); err != nil {
 			return true
 		}
-		ofKey = max(ofKey, len(c.Key()))
+		keyLength = max(keyLength, len(c.Key()))
 		return false
 	}
 	if !refuses(longestKey) {
-		return longestKey, ofKey
+		return longestKey, keyLength
 	}
-	ofPart = sort.Search(longestKey, refuses) - 1
-	return ofPart, ofKey
+	partLength = sort.Search(longestKey, refuses) - 1
+	return partLength, keyLength
 }

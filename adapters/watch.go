@@ -15,37 +15,40 @@ import (
 // The result may be any rows. Whatever went wrong, it must equal the result after clean single deliveries of the same messages, in
 // some order. Serials and generated times are masked. The kit restores the data before each plan.
 func (d Database[DB]) Watch(name, query string) Database[DB] {
-	return d.with(Hook{Role: Watches, Name: name, Query: d.respelled(query), Open: d.querying(query)})
+	return d.withHook(Hook{Role: Watches, Name: name, Query: d.respelled(query), Open: d.queryHook(query)})
 }
 
 // WatchFunc is [Database.Watch] with a function. It gets connections of its own, which no fault hits. Numbers in the result tell a
 // lost effect from a doubled one.
 func (d Database[DB]) WatchFunc(name string, read func(ctx context.Context, db DB, m Message) (string, error)) Database[DB] {
-	return d.with(Hook{Role: Watches, Name: name, Open: d.calling(func(ctx context.Context, db DB, m Message) (Rows, error) {
+	open := d.funcHook(func(ctx context.Context, db DB, m Message) (Rows, error) {
 		value, err := read(ctx, db, m)
 		return Rows{Columns: []string{"result"}, Values: [][]string{{value}}}, err
-	})})
+	})
+	return d.withHook(Hook{Role: Watches, Name: name, Open: open})
 }
 
 // DeadLetters is a query that returns a row, or a count above zero, if your code has given up on message $1. Such a message needs
-// no effect. It stands for [Message.PutAside].
+// no effect. The query replaces calls of [Message.PutAside].
 func (d Database[DB]) DeadLetters(query string) Database[DB] {
-	return d.with(Hook{Role: FindsDeadLetter, Name: "DeadLetters", Query: d.respelled(query), Open: d.querying(query)})
+	return d.withHook(Hook{Role: FindsDeadLetter, Name: "DeadLetters", Query: d.respelled(query), Open: d.queryHook(query)})
 }
 
 // Seed writes the rows that a message needs, such as the order that it pays. It runs once for each message, before the first
 // delivery and outside the faults.
 func (d Database[DB]) Seed(write func(ctx context.Context, db DB, m Message) error) Database[DB] {
-	return d.with(Hook{Role: Seeds, Name: "Seed", Open: d.calling(func(ctx context.Context, db DB, m Message) (Rows, error) {
+	open := d.funcHook(func(ctx context.Context, db DB, m Message) (Rows, error) {
 		return Rows{}, write(ctx, db, m)
-	})})
+	})
+	return d.withHook(Hook{Role: Seeds, Name: "Seed", Open: open})
 }
 
 // Cleanup is your job that deletes old dedup records or frees old claims. The kit runs it whenever it has let time pass.
 func (d Database[DB]) Cleanup(job func(ctx context.Context, db DB) error) Database[DB] {
-	return d.with(Hook{Role: CleansUp, Name: "Cleanup", Open: d.calling(func(ctx context.Context, db DB, _ Message) (Rows, error) {
+	open := d.funcHook(func(ctx context.Context, db DB, _ Message) (Rows, error) {
 		return Rows{}, job(ctx, db)
-	})})
+	})
+	return d.withHook(Hook{Role: CleansUp, Name: "Cleanup", Open: open})
 }
 
 // Hook is code of the test that the kit runs beside the workers. The methods of [Database] make hooks.
@@ -79,34 +82,46 @@ type (
 	openHook = func(alive context.Context, namespace string) (hookFunc, error)
 )
 
-func (d Database[DB]) with(h Hook) Database[DB] {
+func (d Database[DB]) withHook(h Hook) Database[DB] {
 	d.hooks = append(slices.Clip(d.hooks), h)
 	return d
 }
 
-// querying sends a query to the first server that takes one.
-// respelled lets the kit see whether a query names the message.
+// respelled returns the query with $1 as its placeholder, so that the kit can see whether it names the message.
 func (d Database[DB]) respelled(query string) string {
-	if at := slices.IndexFunc(d.Data, func(data Data) bool { return data.Query != nil }); at >= 0 && d.Data[at].Respell != nil {
-		return d.Data[at].Respell(query)
+	data, ok := d.queryServer()
+	if !ok || data.Respell == nil {
+		return query
 	}
-	return query
+	return data.Respell(query)
 }
 
-func (d Database[DB]) querying(query string) openHook {
-	return func(_ context.Context, namespace string) (hookFunc, error) {
-		for _, data := range d.Data {
-			if data.Query != nil {
-				return func(ctx context.Context, m Message) (Rows, error) { return data.Query(ctx, namespace, query, m.Event) }, nil
-			}
+// queryServer returns the first server that takes queries.
+func (d Database[DB]) queryServer() (Data, bool) {
+	for _, data := range d.Data {
+		if data.Query != nil {
+			return data, true
 		}
-		return nil, errors.New("this database takes no queries; use WatchFunc")
+	}
+	return Data{}, false
+}
+
+func (d Database[DB]) queryHook(query string) openHook {
+	return func(_ context.Context, namespace string) (hookFunc, error) {
+		data, ok := d.queryServer()
+		if !ok {
+			return nil, errors.New("this database takes no queries; use WatchFunc")
+		}
+		run := func(ctx context.Context, m Message) (Rows, error) { return data.Query(ctx, namespace, query, m.Event) }
+		return run, nil
 	}
 }
 
-func (d Database[DB]) calling(do func(context.Context, DB, Message) (Rows, error)) openHook {
+// funcHook connects to the servers directly, so no fault hits the function.
+func (d Database[DB]) funcHook(do func(context.Context, DB, Message) (Rows, error)) openHook {
 	return func(alive context.Context, namespace string) (hookFunc, error) {
 		db, err := d.Connect(alive, namespace, d.Upstreams)
-		return func(ctx context.Context, m Message) (Rows, error) { return do(ctx, db, m) }, err
+		run := func(ctx context.Context, m Message) (Rows, error) { return do(ctx, db, m) }
+		return run, err
 	}
 }
