@@ -9,7 +9,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// noteExcused keeps the shortest history that needs each accepted risk.
+// noteExcused keeps a witness for each accepted risk: the shortest history that passes only because of that risk.
 func (t *tally) noteExcused(h *model.History, j *checker.Judgement) {
 	for _, risks := range j.Excused {
 		for _, risk := range risks {
@@ -25,20 +25,23 @@ func (t *tally) keepWitness(risk model.Risk, h *model.History) {
 }
 
 // acceptedRisks says what the run saw of each risk that the test accepts.
-func (g *Campaign) acceptedRisks(t *Totals) (all []checker.AcceptedRisk) {
+func (g *Campaign) acceptedRisks(t *Totals) (risks []checker.AcceptedRisk) {
 	for _, a := range g.Target.Contract.Accepted {
 		risk := checker.AcceptedRisk{Acceptance: a, Seen: g.seenWithoutWitness(a.Risk, t)}
 		if h := t.tally.witnesses[a.Risk]; h != nil {
+			// The witness is judged again without the risk, so that the checker explains the harm.
+			isThisRisk := func(other model.Acceptance) bool { return other == a }
 			strict := *h
-			strict.Contract.Accepted = slices.DeleteFunc(slices.Clone(h.Contract.Accepted), func(other model.Acceptance) bool { return other == a })
+			strict.Contract.Accepted = slices.DeleteFunc(slices.Clone(h.Contract.Accepted), isThisRisk)
 			if r := checker.Check(&strict); r.Verdict == checker.Violated {
 				r.Reasons = r.Reasons[:1]
-				risk.Seen, risk.Steps = harmOf(a.Risk, &h.Operations[r.Reasons[0].WrongOperation-1]), r.Explain()
+				risk.Seen = harmOf(a.Risk, &h.Operations[r.Reasons[0].WrongOperation-1])
+				risk.Steps = r.Explain()
 			}
 		}
-		all = append(all, risk)
+		risks = append(risks, risk)
 	}
-	return all
+	return risks
 }
 
 func harmOf(risk model.Risk, excused *model.Operation) string {
@@ -62,7 +65,9 @@ func (g *Campaign) seenWithoutWitness(risk model.Risk, t *Totals) string {
 		return fmt.Sprintf("after a crash or a fault, a message is blocked for %v", p.FixedLease)
 	case risk == model.LateWorker && g.completesByKey() && t.tally.Counts.AcceptedFromOthers > 0:
 		return "a late worker can complete the message of its successor"
-	case t.failure != nil || len(t.handwritten) == 0 || len(t.missed.plans) > 0 || !g.Config.HasTier(plan.Stepped):
+	}
+	ranAllHandwritten := len(t.handwritten) > 0 && len(t.missed.plans) == 0
+	if t.failure != nil || !ranAllHandwritten || !g.Config.HasTier(plan.Stepped) {
 		return "no plan that ran has needed it"
 	}
 	return "no plan has needed it, so the line can go"

@@ -13,14 +13,14 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 
-// Ageing differs from time in three ways: it rewrites the records, it takes no real time, and it misses what a call has read
-// already. A violation that follows an ageing counts only if none of them explains it.
+// Ageing differs from real time in three ways: it rewrites the records, it takes no time, and it misses a timestamp that a call
+// has read already. Control runs test each difference. A violation after an ageing counts only if none of them explains it.
 
 const (
 	// controlRuns allows for a plan that fails only now and then.
 	controlRuns = 3
-	// mostAwaitedSteps bounds a control's time. Each step of a longer plan still takes real time.
-	mostAwaitedSteps = 30
+	// maxAwaitedSteps bounds the time of a control run, which waits in real time at each clock step.
+	maxAwaitedSteps = 30
 )
 
 // doubtAboutAgeing says why a failure may come from ageing. It is empty if the failure stands.
@@ -30,14 +30,15 @@ func (g *Campaign) doubtAboutAgeing(ctx context.Context, f *diagnose.Failure) st
 	}
 	id := f.Judgement.Reason.Invariant
 	awaited := target.WholeSeconds(g.Planner.Profile.Contract.ClockError + 1)
-	touched := withClockStepsOf(time.Second, f.Plan)
+	barelyAged := withClockStepsAtMost(time.Second, f.Plan)
+	missedExpiry := id == model.TakeoverAfterExpiry || id == model.ForgottenAfterWindow
 	var why string
 	switch {
-	case (id == model.TakeoverAfterExpiry || id == model.ForgottenAfterWindow) && agedInsideCall(f) && !g.failsAwaiting(ctx, withAgeingRepeated(f), awaited, 1):
+	case missedExpiry && agedInsideCall(f) && !g.failsWithRealWait(ctx, withAgeingRepeated(f), awaited, 1):
 		why = "a call may have written back a time that it had read before the ageing"
-	case len(f.Result.Ageing.Moments) <= mostAwaitedSteps && !g.failsAwaiting(ctx, f.Plan, awaited, controlRuns):
+	case len(f.Result.Ageing.Moments) <= maxAwaitedSteps && !g.failsWithRealWait(ctx, f.Plan, awaited, controlRuns):
 		why = fmt.Sprintf("it has not failed again with %v of each step in real time", awaited)
-	case f.Plan.Tier == plan.Stepped && g.failsAwaiting(ctx, touched, 0, 1) && !g.failsAwaiting(ctx, touched, awaited, controlRuns):
+	case f.Plan.Tier == plan.Stepped && g.failsOnlyWithAgeing(ctx, barelyAged, awaited):
 		why = "the store answers otherwise after a second of ageing than after a real one"
 	default:
 		return ""
@@ -64,7 +65,8 @@ func agedBetween(f *diagnose.Failure, from, to int64) bool {
 	return slices.ContainsFunc(f.Result.Ageing.Moments, func(moment int64) bool { return from < moment && moment < to })
 }
 
-// withAgeingRepeated lets all of the plan's time pass again before the wrong answer. A time that has missed an ageing is over then, too.
+// withAgeingRepeated repeats the plan's clock steps before the wrong answer. A call that overlaps the ageing can write an old
+// timestamp back, and the repeated steps expire that one, too. If the plan then passes, the kit was at fault.
 func withAgeingRepeated(f *diagnose.Failure) *plan.Plan {
 	r := f.Judgement.Reason
 	at := max(f.Result.Steps[max(r.WrongOperation, r.ShownBy)-1], 0)
@@ -72,18 +74,23 @@ func withAgeingRepeated(f *diagnose.Failure) *plan.Plan {
 	return plan.With(f.Plan, slices.Concat(f.Plan.Steps[:at], clockSteps, f.Plan.Steps[at:at+1]))
 }
 
-func withClockStepsOf(by time.Duration, p *plan.Plan) *plan.Plan {
+func withClockStepsAtMost(longest time.Duration, p *plan.Plan) *plan.Plan {
 	steps := slices.Clone(p.Steps)
 	for i := range steps {
 		if steps[i].Verb == plan.ClockStep {
-			steps[i].By = min(steps[i].By, by)
+			steps[i].By = min(steps[i].By, longest)
 		}
 	}
 	return plan.With(p, steps)
 }
 
-// failsAwaiting reports whether one of so many runs has a violation, if a part of each clock step passes in real time.
-func (g *Campaign) failsAwaiting(ctx context.Context, p *plan.Plan, awaited time.Duration, runs int) bool {
+// failsOnlyWithAgeing reports whether a plan fails if the data ages, and passes if the kit waits instead.
+func (g *Campaign) failsOnlyWithAgeing(ctx context.Context, p *plan.Plan, awaited time.Duration) bool {
+	return g.failsWithRealWait(ctx, p, 0, 1) && !g.failsWithRealWait(ctx, p, awaited, controlRuns)
+}
+
+// failsWithRealWait reports whether one of the runs has a violation. awaited is the part of each clock step that passes in real time.
+func (g *Campaign) failsWithRealWait(ctx context.Context, p *plan.Plan, awaited time.Duration, runs int) bool {
 	b := g.newSandbox()
 	defer b.Close(context.WithoutCancel(ctx)) // the caller's sandbox meets the same errors
 	b.Target.Awaited = awaited
@@ -97,11 +104,13 @@ func (g *Campaign) failsAwaiting(ctx context.Context, p *plan.Plan, awaited time
 
 // inDoubt reports a failure as inconclusive.
 func (g *Campaign) inDoubt(t *Totals, f diagnose.Failure, doubt string) finding {
-	f.Judgement.Verdict, f.Judgement.Reason, f.Judgement.Limit = checker.Inconclusive, nil, doubt
-	return finding{report: g.reportFailure(t, &f), doubtsAgeing: true}
+	f.Judgement.Verdict = checker.Inconclusive
+	f.Judgement.Reason = nil
+	f.Judgement.Limit = doubt
+	return finding{report: g.reportFailure(t, &f), suspect: suspectAgeing}
 }
 
-// reportWithoutAgeing begins again for a store without a long lease. With a long TTL, its pass is partial.
+// reportWithoutAgeing repeats the run in real time, which needs a store with a short lease. If its TTL is long, the pass is partial.
 func (g *Campaign) reportWithoutAgeing(ctx context.Context, doubt string) (checker.Report, error) {
 	again := g.with(g.Target.WithoutAgeing())
 	again.gaps = append(again.gaps, "ageing, because "+doubt)

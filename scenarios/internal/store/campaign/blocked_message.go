@@ -16,10 +16,10 @@ import (
 // If a claim lasts for the whole dedup window, a crash blocks its message. That follows from the store's shape, so one small plan
 // shows it before all others. The run then assumes the risk, and does its work only once.
 
-// blockedMessage is that finding.
+// blockedMessage is the finding that a crash blocks a message.
 type blockedMessage struct {
 	checker.Finding
-	limit string
+	limit string // see [checker.Report.Limit]
 }
 
 // failsForBlockedMessage reports whether the test cannot pass without the risk CrashBlocksMessage. A claim that never ends fails
@@ -40,11 +40,12 @@ func (g *Campaign) findBlockedMessage(ctx context.Context) (err error) {
 	if !g.failsForBlockedMessage() {
 		return nil
 	}
-	b, p := g.newSandbox(), handwritten.RedeliveryAfterCrash(g.Planner.Profile)
+	b := g.newSandbox()
+	p := handwritten.RedeliveryAfterCrash(g.Planner.Profile)
 	defer func() { err = errors.Join(err, b.Close(context.WithoutCancel(ctx))) }()
 	r, j, err := runAndJudge(ctx, b, p, p.OneLine, &checker.Judge{})
 	if err != nil || j.Verdict != checker.Pass {
-		return err // the plans report a wrong answer
+		return err // a wrong answer is left to the later plans, which report it
 	}
 	claim, redelivery := &r.History.Operations[0], &r.History.Operations[1]
 	if !claim.Granted() || redelivery.Answer.Outcome != model.OK || redelivery.Granted() {
@@ -52,8 +53,10 @@ func (g *Campaign) findBlockedMessage(ctx context.Context) (err error) {
 	}
 	g.blocked = &blockedMessage{Finding: g.blockedFinding(), limit: g.whyBlocked()}
 	g.blocked.Plan = p.Print()
-	g.blocked.Steps = fmt.Sprintf("   #1  w1  begin    claimed\n       w1  crashes\n   #2  w2  begin    not-claimed  %v later  <- no worker has the message\n",
-		plainly(calledAt(redelivery).Sub(calledAt(claim)).Round(time.Second)))
+	delay := calledAt(redelivery).Sub(calledAt(claim)).Round(time.Second)
+	g.blocked.Steps = fmt.Sprintf("   #1  w1  begin    claimed\n"+
+		"       w1  crashes\n"+
+		"   #2  w2  begin    not-claimed  %v later  <- no worker has the message\n", formatHours(delay))
 	g.Target = g.Target.Accepting(assumedRisk(model.CrashBlocksMessage))
 	g.Planner.Profile.Contract.Accepted = g.Target.Contract.Accepted
 	g.say("the run goes on after this finding: " + g.blocked.limit)
@@ -72,11 +75,12 @@ func (g *Campaign) whyBlocked() string {
 	case p.BlocksForEver():
 		return "a message never had its effect: with Contract.NoLease, no worker can take over a claim whose worker has crashed or missed the reply"
 	}
-	return fmt.Sprintf("after a crash, the message is blocked for %v: no worker can take over a message within the dedup window, because the lease is as long", plainly(p.FixedLease))
+	return fmt.Sprintf("after a crash, the message is blocked for %v: "+
+		"no worker can take over a message within the dedup window, because the lease is as long", formatHours(p.FixedLease))
 }
 
-// plainly writes 24h0m0s as 24h.
-func plainly(d time.Duration) string {
+// formatHours writes 24h0m0s as 24h.
+func formatHours(d time.Duration) string {
 	if d >= time.Hour && d%time.Hour == 0 {
 		return fmt.Sprintf("%dh", d/time.Hour)
 	}
@@ -95,19 +99,22 @@ func (g *Campaign) blockedFinding() checker.Finding {
 	}
 }
 
-// withBlockedMessage adds that finding to the report of the run that has assumed its risk.
+// withBlockedMessage adds the blocked message to the report. The run has only assumed that risk, so it is not listed as accepted.
 func (g *Campaign) withBlockedMessage(r checker.Report, t *Totals) checker.Report {
 	if g.blocked == nil || r.Scope == nil {
 		return r
 	}
 	found := g.blocked.Finding
-	r.Accepted = slices.DeleteFunc(slices.Clone(r.Accepted), func(a checker.AcceptedRisk) bool { return a.Risk == model.CrashBlocksMessage })
+	isAssumed := func(a checker.AcceptedRisk) bool { return a.Risk == model.CrashBlocksMessage }
+	r.Accepted = slices.DeleteFunc(slices.Clone(r.Accepted), isAssumed)
 	if t.failure == nil {
 		r.AfterFindings = g.apartFromThat(g.workDone(t))
 	}
 	if r.Plan == "" { // no other plan has failed
-		r.Verdict, r.OnlyMissed = checker.Inconclusive, false
-		r.Limit, r.Plan = g.blocked.limit, found.Plan
+		r.Verdict = checker.Inconclusive
+		r.OnlyMissed = false
+		r.Limit = g.blocked.limit
+		r.Plan = found.Plan
 	} else {
 		found.Steps = "INCONCLUSIVE (not a violation): " + g.blocked.limit + "\n\n" + found.Steps
 		if r.Findings == nil {

@@ -35,8 +35,10 @@ func (g *Campaign) checkSetUp(ctx context.Context, b *sandbox.Sandbox) error {
 	calls := r.History.Operations
 	g.outside.noEffects = r.History.LedgerRead > 0 && len(r.History.Effects) == 0
 	for _, first := range calls {
-		if !slices.ContainsFunc(calls, func(o model.Operation) bool { return o.Kind == first.Kind && !hasFailed(o) }) {
-			return fmt.Errorf("scenarios: %s: set-up: %s fails for every new message, without any fault: %s", g.Target.Name, first.Kind, first.Answer.Error)
+		sameKindWorks := func(o model.Operation) bool { return o.Kind == first.Kind && !hasFailed(o) }
+		if !slices.ContainsFunc(calls, sameKindWorks) {
+			return fmt.Errorf("scenarios: %s: set-up: %s fails for every new message, without any fault: %s",
+				g.Target.Name, first.Kind, first.Answer.Error)
 		}
 	}
 	return nil
@@ -59,16 +61,16 @@ func (g *Campaign) lookOutside(ctx context.Context, b *sandbox.Sandbox, f *diagn
 	return nil
 }
 
-// orWarmUpPrune returns the failure of a plan that prunes as a warm-up does, if that call is wrong. No history has the calls
-// of a warm-up, so such a Prune would get a later call accused.
+// orWarmUpPrune replaces f if the store gets the Prune of a warm-up wrong. No history has the calls of a warm-up, so the checker
+// would blame a later call. The returned failure comes from a plan that makes the same Prune, and that passes without it.
 func (g *Campaign) orWarmUpPrune(ctx context.Context, s *diagnose.Shrinker, f *diagnose.Failure) *diagnose.Failure {
 	if p := g.Planner.Profile; !p.HasServer || !p.Prunes || f.Judgement.Reason.Invariant == model.EveryCallReturns {
 		return f
 	}
-	with := handwritten.PruneOfWarmUp(g.Planner.Profile)
-	without := slices.DeleteFunc(slices.Clone(with.Steps), func(s plan.Step) bool { return s.Verb == model.Prune })
-	pruned := s.Fails(ctx, with)
-	if pruned == nil || s.Fails(ctx, plan.With(with, without)) != nil {
+	withPrune := handwritten.PruneOfWarmUp(g.Planner.Profile)
+	otherSteps := slices.DeleteFunc(slices.Clone(withPrune.Steps), func(s plan.Step) bool { return s.Verb == model.Prune })
+	pruned := s.Fails(ctx, withPrune)
+	if pruned == nil || s.Fails(ctx, plan.With(withPrune, otherSteps)) != nil {
 		return f
 	}
 	pruned.Number, pruned.Result.History.Seed = f.Number, g.Config.Seed
@@ -91,7 +93,7 @@ func (g *Campaign) harnessHint(h *model.History, r *checker.Reason) string {
 		return "Harness.Effects found no effect at all, even for new messages without a fault: either none is written, or it reads another place."
 	case g.ignoresClock() && needsClock(r.Invariant, shown):
 		return "The consumer never read Env.Now, so the plan's time did not pass for it."
-	case r.Invariant == model.TakeoverAfterExpiry && g.found.NeedsClaim && g.Target.RealTime() && passesWithReaper(h):
+	case g.found.NeedsClaim && r.Invariant == model.TakeoverAfterExpiry && g.mayHaveReaper(h):
 		return "If a reaper frees expired claims, set Contract.ClockError above its interval."
 	case (r.Invariant == model.RememberedInWindow || r.Invariant == model.DoneStaysDone) && follows(model.Release, shown, r):
 		return "Release must leave a DONE record alone: workers also release in a defer, and after a completion that returned an error but took effect."
@@ -108,7 +110,8 @@ func shownOperations(h *model.History, r *checker.Reason) (shown []model.Operati
 
 // hasNoClaim reports whether a failure shows a store that asks, works, and then marks.
 func (g *Campaign) hasNoClaim(shown []model.Operation) bool {
-	return g.found.NeedsClaim && !g.Target.Contract.ClaimIsMark && !g.outside.separate && grantsTwiceInARow(shown)
+	shouldClaim := g.found.NeedsClaim && !g.Target.Contract.ClaimIsMark
+	return shouldClaim && !g.outside.separate && grantsTwiceInARow(shown)
 }
 
 // grantsTwiceInARow reports whether a new message was granted to two calls that neither raced nor waited.
@@ -116,29 +119,42 @@ func grantsTwiceInARow(shown []model.Operation) bool {
 	if len(shown) < 2 {
 		return false
 	}
-	a, b := &shown[0], &shown[1]
-	if len(shown) > 2 && shown[2].Call < b.Return {
+	first, second := &shown[0], &shown[1]
+	if len(shown) > 2 && shown[2].Call < second.Return {
 		return false // the second call has raced with a later one
 	}
-	isPlain := a.Key == b.Key && a.Payload == b.Payload && a.Fault == 0 && b.Fault == 0 && b.ID == 2 && a.Return < b.Call
-	return isPlain && a.Granted() && b.Granted() && b.Now.Sub(a.Now) < min(a.Lease/4, model.DefaultClockError)
+	if first.Key != second.Key || first.Payload != second.Payload {
+		return false
+	}
+	if first.Fault != 0 || second.Fault != 0 {
+		return false
+	}
+	inARow := second.ID == 2 && first.Return < second.Call
+	bothGranted := first.Granted() && second.Granted()
+	withoutWait := second.Now.Sub(first.Now) < min(first.Lease/4, model.DefaultClockError)
+	return inARow && bothGranted && withoutWait
 }
 
-// passesWithReaper reports whether a history passes if leases may end a little later.
-func passesWithReaper(h *model.History) bool {
+// mayHaveReaper reports whether a history in real time passes if leases may end a little later, as they do if a reaper frees them.
+func (g *Campaign) mayHaveReaper(h *model.History) bool {
+	if !g.Target.RealTime() || h.Contract.ClockError != 0 {
+		return false
+	}
 	late := *h
 	late.Contract.ClockError = 4 * model.DefaultClockError
-	return h.Contract.ClockError == 0 && checker.Check(&late).Verdict == checker.Pass
+	return checker.Check(&late).Verdict == checker.Pass
 }
 
-// follows reports whether the wrong answer is the first one after such a call.
+// follows reports whether the wrong answer is a grant that comes right after a call of this kind.
 func follows(kind model.Kind, shown []model.Operation, r *checker.Reason) bool {
 	at := slices.IndexFunc(shown, func(o model.Operation) bool { return o.ID == max(r.WrongOperation, r.ShownBy) })
 	return at > 0 && shown[at].Granted() && shown[at-1].Kind == kind
 }
 
+// ignoresClock reports whether a consumer should take its time from Env.Now, and has never read it.
 func (g *Campaign) ignoresClock() bool {
-	return g.Target.OpenConsumer != nil && g.program == nil && g.Target.Contract.Clock == model.CallerClock && !g.Server.Asked.Now.Load()
+	isInProcessConsumer := g.Target.OpenConsumer != nil && g.program == nil
+	return isInProcessConsumer && g.Target.Contract.Clock == model.CallerClock && !g.Server.Asked.Now.Load()
 }
 
 // needsClock reports whether another clock can explain a violation: a lease or window does not end, or a Prune takes a

@@ -7,12 +7,18 @@ import (
 	"github.com/effectonce/effectonce/checker"
 )
 
-// addDesigns says what the run has taken from the functions of a store, where no fact or interface shows it.
+// addDesigns reports what the run has learned from the functions of a store, because no fact or interface shows it. It also
+// removes the interfaces that do not apply to such a store from the list of missing ones.
 func (g *Campaign) addDesigns(r *checker.Report, t *Totals) {
 	p := g.Planner.Profile
 	r.Missing = slices.DeleteFunc(r.Missing, func(name string) bool {
-		needsHarness := p.NeedsClaim && slices.Contains([]string{"DeadLetterer", "Reader", "Rebeginner"}, name)
-		return needsHarness || p.Replays && name == "ResultKeeper" || p.Contract.ClaimIsMark && name != "Releaser"
+		if p.NeedsClaim && slices.Contains([]string{"DeadLetterer", "Reader", "Rebeginner"}, name) {
+			return true // only a store with a harness of its own can have these
+		}
+		if p.Replays && name == "ResultKeeper" {
+			return true // Complete stores the result
+		}
+		return p.Contract.ClaimIsMark && name != "Releaser"
 	})
 	var lines []string
 	if p.Replays {
@@ -22,7 +28,8 @@ func (g *Campaign) addDesigns(r *checker.Report, t *Totals) {
 		lines = append(lines, "fingerprints: each answer was judged by its payload")
 	}
 	if p.Contract.WindowFromClaim {
-		lines = append(lines, fmt.Sprintf("window: a message is remembered for %v less the time since its first claim, and that end may take a live claim", p.Contract.Window))
+		lines = append(lines, fmt.Sprintf(
+			"window: a message is remembered for %v less the time since its first claim, and that end may take a live claim", p.Contract.Window))
 	}
 	if p.Ages {
 		lines = append(lines, "time: the kit aged the server's data instead of waiting. It moved no time in the name of a key, so it would miss a day in the key")

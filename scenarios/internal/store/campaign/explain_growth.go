@@ -22,22 +22,23 @@ func (g *Campaign) explainGrowth(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var own []string
+	var growing []string
 	for _, name := range g.found.Grows {
 		if seen.isBusinessTable(name, life) {
 			g.gaps = append(g.gaps, fmt.Sprintf("the size of %q: no claim, duplicate or Prune names it, so it counts as business data", name))
 		} else {
-			own = append(own, name)
+			growing = append(growing, name)
 		}
 	}
-	switch {
-	case len(own) == 0:
-	case seen.skipsPrune(life):
-		g.gaps = append(g.gaps, fmt.Sprintf("the size of %q: Prune sent no request, as a cleaner does that limits its own rate", own))
-	default:
-		g.grows = fmt.Sprintf("%q", own)
-		g.say("the pass will be partial, because " + g.grows + " grows for ever")
+	if len(growing) == 0 {
+		return nil
 	}
+	if seen.skipsPrune(life) {
+		g.gaps = append(g.gaps, fmt.Sprintf("the size of %q: Prune sent no request, as a cleaner does that limits its own rate", growing))
+		return nil
+	}
+	g.grows = fmt.Sprintf("%q", growing)
+	g.say("the pass will be partial, because " + g.grows + " grows for ever")
 	return nil
 }
 

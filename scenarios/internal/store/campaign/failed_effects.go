@@ -1,7 +1,6 @@
 package campaign
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/effectonce/effectonce/checker"
@@ -13,7 +12,9 @@ import (
 
 func (t *tally) noteFailedEffect(h *model.History) {
 	for i := range h.Operations {
-		t.effectFailed = t.effectFailed || h.Operations[i].EffectFailed
+		if h.Operations[i].EffectFailed {
+			t.effectFailed = true
+		}
 	}
 }
 
@@ -29,7 +30,7 @@ func (g *Campaign) withdrawFailedEffects(r *checker.Report, t *tally) {
 	}
 	r.HandWritten = without(r.HandWritten, handwritten.FailedEffects)
 	if p.NeedsClaim && p.Infallible == "" {
-		return // the effect can fail, so the least work needs that
+		return // the effect can fail, so these plans stay in the scope, and the pass is partial without them
 	}
 	r.Scope.HandWritten = without(r.Scope.HandWritten, handwritten.FailedEffects)
 	if p.OneCall != "" { // the plans of the class still run, because they also cancel contexts
@@ -47,8 +48,10 @@ func (t *tally) whyNoEffectFailed(p target.Profile) string {
 	switch {
 	case t.effectFailed || !p.MakesEffects():
 		return ""
+	case p.NeedsClaim && p.Infallible != "":
+		return p.Infallible
 	case p.NeedsClaim:
-		return cmp.Or(p.Infallible, "no plan with such a fault has reached the effect")
+		return "no plan with such a fault has reached the effect"
 	}
 	return "a plan can fail the effect only if the code calls model.Effect.Err"
 }

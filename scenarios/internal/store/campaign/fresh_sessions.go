@@ -15,8 +15,11 @@ import (
 // Plans run on reused Postgres backends, which differ from new ones in a few ways (see proxy.SessionPool). So only a
 // violation on new backends is reported as one.
 
-// worksOnReusedSessions is false if a new worker's first call fails only once it gets the backend of a crashed one, as with
-// require_auth. The pool learns from the first worker that the server is a Postgres, so the third one is the first to get one.
+// workersUntilReuse is how many workers have to connect until one gets a reused backend. The pool learns from the first worker
+// that the server is a Postgres, so it keeps the backend of the second one for the third.
+const workersUntilReuse = 3
+
+// worksOnReusedSessions is false if a new worker's first call fails only on the backend of a crashed worker, as with require_auth.
 func (g *Campaign) worksOnReusedSessions(ctx context.Context) bool {
 	if g.Target.Upstream == "" {
 		return true
@@ -26,7 +29,11 @@ func (g *Campaign) worksOnReusedSessions(ctx context.Context) bool {
 	defer b.Close(context.WithoutCancel(ctx)) // the plans meet the same errors
 	_, err := probe.OpenFirst(ctx, b)
 	for workers := 1; err == nil; workers++ {
-		if err = b.Ping(ctx, 1); err != nil || workers == 3 || b.Crash(1) != nil {
+		err = b.Ping(ctx, 1)
+		if err != nil || workers == workersUntilReuse {
+			break
+		}
+		if b.Crash(1) != nil {
 			break
 		}
 		_, err = b.OpenCold(ctx, b.Observer())
@@ -41,7 +48,8 @@ func (g *Campaign) worksOnReusedSessions(ctx context.Context) bool {
 func (g *Campaign) runFromStart(ctx context.Context, reuseSessions bool) (*Totals, error) {
 	clear(g.plans)
 	clear(g.chaosPlans)
-	g.extraPlans, g.reusesSessions = map[plan.FaultClass]int{}, reuseSessions
+	g.extraPlans = map[plan.FaultClass]int{}
+	g.reusesSessions = reuseSessions
 	defer func() { g.reusesSessions = false }()
 	total := newTotals()
 	if err := g.observeRiskyCalls(ctx); err != nil {
@@ -54,7 +62,8 @@ func (g *Campaign) runFromStart(ctx context.Context, reuseSessions bool) (*Total
 // repeated on them, because the violation may need earlier plans or a rare order.
 func (g *Campaign) confirmOnFreshSessions(ctx context.Context, total *Totals) (*Totals, error) {
 	f := total.failure
-	if f == nil || f.Judgement.Verdict != checker.Violated || !f.Result.ReusedSessions || g.spoiled {
+	violatedOnReused := f != nil && f.Judgement.Verdict == checker.Violated && f.Result.ReusedSessions
+	if !violatedOnReused || g.spoiled {
 		return total, nil
 	}
 	confirmed, err := g.failAgain(ctx, f)
@@ -70,7 +79,9 @@ func (g *Campaign) confirmOnFreshSessions(ctx context.Context, total *Totals) (*
 	}
 	f.Judgement.Limit = "a plan violated " + string(f.Judgement.Reason.Invariant) + " on reused Postgres backends, and has not failed " +
 		"on new ones; it may be a rare race: read its history, and replay it with a large EFFECTONCE_PLANS"
-	f.Judgement.Verdict, f.Judgement.Reason, total.failure = checker.Undecided, nil, f
+	f.Judgement.Verdict = checker.Undecided
+	f.Judgement.Reason = nil
+	total.failure = f
 	return total, err
 }
 
@@ -78,7 +89,8 @@ func (g *Campaign) confirmOnFreshSessions(ctx context.Context, total *Totals) (*
 func (g *Campaign) failAgain(ctx context.Context, f *diagnose.Failure) (_ *diagnose.Failure, err error) {
 	b := g.newSandbox()
 	defer func() { err = errors.Join(err, b.Close(context.WithoutCancel(ctx))) }()
-	runs, until := replaysConcurrent, time.Now().Add(config.DefaultBudget)
+	until := time.Now().Add(config.DefaultBudget)
+	runs := replaysConcurrent
 	if f.Plan.Tier == plan.Stepped {
 		runs = replaysStepped
 	}
@@ -96,8 +108,8 @@ func (g *Campaign) failAgain(ctx context.Context, f *diagnose.Failure) (_ *diagn
 	return nil, nil
 }
 
-// blamesReuse reports whether the store cannot work on reused backends. The run has passed on new ones, so plans without
-// concurrency have to fail in each of several runs on reused ones. A rare bug would not.
+// blamesReuse reports whether the store cannot work on reused backends, after the run has passed on new ones. A rare bug could
+// also cause that difference. So a stepped plan has to fail in each of several runs on reused backends.
 func (g *Campaign) blamesReuse(ctx context.Context, f *diagnose.Failure) bool {
 	for range replaysStepped {
 		again, _ := g.runFromStart(ctx, true)

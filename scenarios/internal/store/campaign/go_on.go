@@ -20,17 +20,26 @@ import (
 // A known limit must not hide a bug. So after a finding, the run begins again as if the test had stated the limit that explains it,
 // or else without the optional part that it needs.
 
-const mostFindings = 5
+const maxFindings = 5
 
 // finding is a failure after shrinking, with its report.
 type finding struct {
 	checker.Finding
-	report checker.Report
-	call   model.Kind     // that violated the invariant
-	beyond *target.Target // with which the run can go on; nil: it cannot
-
-	doubtsAgeing, isOfCap, needsCall bool
+	report     checker.Report
+	call       model.Kind     // that violated the invariant
+	nextTarget *target.Target // with which the run can go on; nil: it cannot
+	suspect    suspect
 }
+
+// suspect is what may have caused a finding.
+type suspect int
+
+const (
+	noSuspect           suspect = iota
+	suspectAgeing               // the kit has aged the data
+	suspectCap                  // the store remembers only so many messages
+	suspectOptionalCall         // the failure follows a call that the run can leave out
+)
 
 // Report shrinks a failing plan, goes on past it, and reports.
 func (g *Campaign) Report(ctx context.Context, t *Totals) (checker.Report, error) {
@@ -43,28 +52,28 @@ func (g *Campaign) Report(ctx context.Context, t *Totals) (checker.Report, error
 
 func (g *Campaign) reportFindings(ctx context.Context, t *Totals) (checker.Report, error) {
 	first, err := g.diagnose(ctx, t)
-	if err == nil && first.doubtsAgeing && g.Target.WithoutAgeing().ValidateWaits() == nil {
+	if err == nil && first.suspect == suspectAgeing && g.Target.WithoutAgeing().ValidateWaits() == nil {
 		return g.reportWithoutAgeing(ctx, first.report.Limit)
 	}
 	if err != nil || t.failure == nil {
 		return first.report, err
 	}
-	if first.beyond == nil {
+	if first.nextTarget == nil {
 		first.report.AfterFindings = "The run stopped there, so the store may have further bugs."
 		return first.report, nil
 	}
 	if g.Found != nil && first.report.Verdict == checker.Violated {
 		g.Found(withFindings([]finding{first}, ""))
 	}
-	all, rest := g.goOn(ctx, first)
-	r := withFindings(all, secrets.Hide(rest+unlistedLines(g.assumed, all)))
+	findings, rest := g.goOn(ctx, first)
+	r := withFindings(findings, secrets.Hide(rest+unlistedLines(g.assumed, findings)))
 	r.Facts, r.Accepted = first.report.Facts, first.report.Accepted // what the test states, and not what the run has assumed
 	return r, nil
 }
 
 // unlistedLines names what the run has assumed for a finding that turned out to have the cause of another one.
-func unlistedLines(assumed []string, all []finding) string {
-	for _, f := range all {
+func unlistedLines(assumed []string, findings []finding) string {
+	for _, f := range findings {
 		assumed = slices.DeleteFunc(assumed, func(line string) bool { return slices.Contains(f.Lines, line) })
 	}
 	if len(assumed) == 0 {
@@ -74,42 +83,43 @@ func unlistedLines(assumed []string, all []finding) string {
 }
 
 // goOn returns all findings, and a sentence about the rest of the run.
-func (g *Campaign) goOn(ctx context.Context, last finding) (all []finding, rest string) {
-	all = []finding{last}
-	left := g.onDemandLonger(g.budget())
-	for last.beyond != nil {
-		if len(all) == mostFindings {
-			return all, fmt.Sprintf("The run stopped at %d findings.", mostFindings)
+func (g *Campaign) goOn(ctx context.Context, last finding) (findings []finding, rest string) {
+	findings = []finding{last}
+	timeLeft := g.onDemandLonger(g.budget())
+	for last.nextTarget != nil {
+		if len(findings) == maxFindings {
+			return findings, fmt.Sprintf("The run stopped at %d findings.", maxFindings)
 		}
 		g.announce(last)
 		g.assumed = append(g.assumed, last.Lines...)
-		next, started := g.with(*last.beyond), time.Now()
-		next.progress.violations.Store(int64(len(all)))
-		limited, cancel := context.WithTimeout(ctx, left)
+		next := g.with(*last.nextTarget)
+		started := time.Now()
+		next.progress.violations.Store(int64(len(findings)))
+		limited, cancel := context.WithTimeout(ctx, timeLeft)
 		t, err := next.Run(limited)
 		cancel()
-		left -= time.Since(started)
+		timeLeft -= time.Since(started)
 		switch {
 		case t.failure == nil && ctx.Err() != nil:
-			return all, next.apartFromThat("before the test's deadline.")
+			return findings, next.apartFromThat("before the test's deadline.")
 		case t.failure == nil && t.missed.byTest:
-			return all, next.apartFromThat("before its time was over. scenarios.Complete() lifts the budget.")
+			return findings, next.apartFromThat("before its time was over. scenarios.Complete() lifts the budget.")
 		case t.failure == nil && err == nil:
-			return all, next.apartFromThat(next.workDone(t))
+			return findings, next.apartFromThat(next.workDone(t))
 		case err == nil:
 			last, err = next.diagnose(ctx, t)
 		}
 		switch {
 		case err != nil:
-			return all, "The run could not go on: " + err.Error()
-		case last.report.Verdict != checker.Violated && last.beyond == nil:
-			return all, "The run could not go on: " + last.report.Limit
+			return findings, "The run could not go on: " + err.Error()
+		case last.report.Verdict != checker.Violated && last.nextTarget == nil:
+			return findings, "The run could not go on: " + last.report.Limit
 		case last.report.Verdict == checker.Violated && !g.violatesOwnContract(t.failure):
-			return all, "The run could not go on, because other answers of the store contradict the facts above. Do not state them."
+			return findings, "The run could not go on, because other answers of the store contradict the facts above. Do not state them."
 		}
-		all = withFinding(all, last)
+		findings = withFinding(findings, last)
 	}
-	return all, fmt.Sprintf("The run stopped at the violation of %s, because it found no way to go on without it.", last.Invariant)
+	return findings, fmt.Sprintf("The run stopped at the violation of %s, because it found no way to go on without it.", last.Invariant)
 }
 
 // violatesOwnContract judges a later failure by what the test states, because an assumed fact can also forbid answers.
@@ -119,21 +129,25 @@ func (g *Campaign) violatesOwnContract(f *diagnose.Failure) bool {
 	return new(checker.Judge).Judge(&h).Verdict == checker.Violated
 }
 
-// withFinding lists one cause once. If a call is wrong in the same way with a limit stated, that limit was not the cause.
-func withFinding(all []finding, f finding) []finding {
-	isAlike := func(known finding) bool {
-		if known.needsCall && f.needsCall { // each call has code of its own
-			return known.Needs == f.Needs
+// withFinding adds a finding, and lists each cause only once. If a call is still wrong in the same way after the run has assumed
+// a limit, that limit was not the cause. So a finding without Lines replaces the earlier ones of its cause.
+func withFinding(findings []finding, f finding) []finding {
+	hasSameCause := func(known finding) bool {
+		switch {
+		case known.suspect == suspectOptionalCall && f.suspect == suspectOptionalCall:
+			return known.Needs == f.Needs // two different calls have different code, and so different bugs
+		case known.suspect == suspectCap && f.suspect == suspectCap:
+			return true
 		}
-		return known.Invariant == f.Invariant && known.call == f.call || known.isOfCap && f.isOfCap
+		return known.Invariant == f.Invariant && known.call == f.call
 	}
-	if slices.ContainsFunc(all, func(known finding) bool { return isAlike(known) && known.Lines == nil }) {
-		return all
+	if slices.ContainsFunc(findings, func(known finding) bool { return hasSameCause(known) && known.Lines == nil }) {
+		return findings
 	}
 	if f.Lines == nil {
-		all = slices.DeleteFunc(all, isAlike)
+		findings = slices.DeleteFunc(findings, hasSameCause)
 	}
-	return append(all, f)
+	return append(findings, f)
 }
 
 func (g *Campaign) announce(f finding) {
@@ -189,14 +203,14 @@ func (g *Campaign) workDone(t *Totals) string {
 	}
 	text := fmt.Sprintf("in %d plans. Its pass would be partial:", r.Counts.Plans)
 	for i, s := range r.Shortfalls {
-		if i == 0 || s.Tier == "" { // more time mends the others
+		if i == 0 || s.Tier == "" { // a shortfall with a tier only needs more time
 			text += "\n  " + s.What
 		}
 	}
 	return text
 }
 
-// undecidedRisks names what no finding shows, because it only keeps a pass partial.
+// undecidedRisks names the risks that would keep a pass partial. They fail no plan, so no finding shows them.
 func undecidedRisks(s *checker.Scope) (text string) {
 	const needs = ` A complete pass also needs scenarios.Accept(scenarios.%s, "why that is so"), because %s.`
 	if s.LateOwnersOpen {
@@ -211,57 +225,8 @@ func undecidedRisks(s *checker.Scope) (text string) {
 	return text
 }
 
-// classify says what a small failure needs, and how the run can go on.
-func (g *Campaign) classify(f *diagnose.Failure) (found finding) {
-	reason, h := f.Judgement.Reason, f.Result.History
-	switch {
-	case g.Config.StopsAtFirst:
-		return found
-	case f.Result.Chaos.Blocked:
-		found.Finding, found.beyond = g.blockedFinding(), new(g.Target.Accepting(assumedRisk(model.CrashBlocksMessage)))
-		return found
-	case reason == nil:
-		return found
-	case f.Result.Flood.IsWrong:
-		found.Invariant, found.isOfCap = reason.Invariant, true
-		return found
-	case g.mayBeCap(f):
-		return g.offerCap(reason.Invariant)
-	case g.hasNoClaim(shownOperations(h, reason)):
-		return g.withoutClaim(reason.Invariant)
-	}
-	var stated model.Contract
-	found.Finding, stated = checker.KnownLimit(h)
-	found.Invariant, found.call = reason.Invariant, h.Operations[reason.WrongOperation-1].Kind
-	if found.Lines != nil {
-		found.beyond = new(g.Target.Under(stated))
-		return found
-	}
-	part := target.FirstBefore(optionalParts(h.Contract), h, cmp.Or(reason.ShownBy, reason.WrongOperation))
-	if part == nil || reason.Invariant == model.EveryCallReturns { // each hung call costs the watchdog's whole time
-		return found
-	}
-	found.Needs = "The smallest plan that the run found for this has " + part.Name + "."
-	if part.Name == failingEffect && reason.Invariant == model.NoLostEffect {
-		found.Fix = "Keep no mark if the effect has failed. If your callback cannot fail, let the test drop the error of Apply or ApplyTx."
-	}
-	found.beyond, found.needsCall = new(g.Target), part.IsCall
-	found.beyond.LeftOut = append(slices.Clip(g.Target.LeftOut), *part)
-	return found
-}
-
-// withoutClaim goes on with one worker at a time.
-func (g *Campaign) withoutClaim(id model.InvariantID) (found finding) {
-	found.Invariant, found.call = id, model.Begin
-	found.Needs = "This needs only a duplicate that comes while the first worker is at work."
-	found.Fix = "Let Begin write a claim in the request that checks for one, as SET NX or INSERT ON CONFLICT does."
-	found.beyond = new(g.Target)
-	found.beyond.LeftOut = append(slices.Clip(g.Target.LeftOut), secondWorker())
-	return found
-}
-
-// withFindings returns the report of the first finding that nothing explains, with the others behind it.
-func withFindings(all []finding, rest string) checker.Report {
+// withFindings returns one report for all findings. Those that no known limit explains come first, and then the other violations.
+func withFindings(findings []finding, rest string) checker.Report {
 	rank := func(f finding) int {
 		switch {
 		case f.Lines == nil:
@@ -271,10 +236,10 @@ func withFindings(all []finding, rest string) checker.Report {
 		}
 		return 2
 	}
-	slices.SortStableFunc(all, func(a, b finding) int { return cmp.Compare(rank(a), rank(b)) })
-	r := all[0].report
+	slices.SortStableFunc(findings, func(a, b finding) int { return cmp.Compare(rank(a), rank(b)) })
+	r := findings[0].report
 	r.AfterFindings = rest
-	for i, f := range all {
+	for i, f := range findings {
 		if i > 0 {
 			f.Steps, f.Plan = f.report.Explain(), f.report.Plan
 		}

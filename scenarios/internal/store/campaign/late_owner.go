@@ -14,7 +14,8 @@ func (g *Campaign) completesByKey() bool {
 // uncheckedLateOwner says how the store treated completions by other workers than the owner.
 func (g *Campaign) uncheckedLateOwner(measured checker.Counts) checker.UncheckedInvariant {
 	u := checker.UncheckedInvariant{
-		Invariant: model.StaleClaimRefused, Why: g.found.WithoutInterface("Fencer"), Broken: measured.AcceptedFromOthers, Of: measured.CompletedByOthers,
+		Invariant: model.StaleClaimRefused, Why: g.found.WithoutInterface("Fencer"),
+		Broken: measured.AcceptedFromOthers, Of: measured.CompletedByOthers,
 	}
 	if why := g.Target.Contract.CompletesByKey; why != "" {
 		u.Why = "completes by key: " + why

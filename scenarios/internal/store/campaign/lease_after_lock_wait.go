@@ -18,7 +18,7 @@ import (
 type lockWait struct {
 	handwritten.Pair
 	onSQL    bool
-	released model.Instant // zero: the claim did not wait
+	released model.Instant // when the lock was released; zero: the claim did not wait
 }
 
 // measureLease reports how much lease is left after such a wait. One of the store's own calls has to hold the lock.
@@ -30,7 +30,8 @@ func (s *pairSearch) measureLease(ctx context.Context) error {
 		if err != nil || !wait.onSQL {
 			return err
 		}
-		switch claim := r.History.Operations[len(r.History.Operations)-1]; {
+		claim := r.History.Operations[len(r.History.Operations)-1]
+		switch {
 		case wait.released == model.NoInstant || !claim.Granted():
 			why = "no call of the store keeps a takeover waiting between two of its requests"
 		case claim.Answer.LeaseUntil == model.NoInstant:
@@ -56,7 +57,10 @@ func (w *lockWait) lead(x *run.Execution, take func(...plan.Step) bool) {
 		return
 	}
 	w.onSQL = claim.Stop().Request.Session != 0
-	for stop := holder.Stop(); stop != nil && (stop.Request.Role != proxy.Commit || !run.MayHoldLocks(holder)); stop = holder.Stop() {
+	for stop := holder.Stop(); stop != nil; stop = holder.Stop() {
+		if stop.Request.Role == proxy.Commit && run.MayHoldLocks(holder) {
+			break
+		}
 		if !take(plan.Step{Worker: 1, Verb: plan.NextStep}) {
 			return
 		}
@@ -73,8 +77,10 @@ func (w *lockWait) lead(x *run.Execution, take func(...plan.Step) bool) {
 }
 
 func (w *lockWait) describe(claim *model.Operation, serverClock bool) string {
-	left := min(max(claim.Answer.LeaseUntil.Sub(w.released), 0), claim.Lease).Round(time.Millisecond)
-	text := fmt.Sprintf("%s%v of %v left after waiting %v", leaseAfterWait, left, claim.Lease, w.LeaseEnd[0].By.Round(time.Millisecond))
+	left := claim.Answer.LeaseUntil.Sub(w.released)
+	left = min(max(left, 0), claim.Lease).Round(time.Millisecond)
+	waited := w.LeaseEnd[0].By.Round(time.Millisecond)
+	text := fmt.Sprintf("%s%v of %v left after waiting %v", leaseAfterWait, left, claim.Lease, waited)
 	switch {
 	case left > 0:
 		return text

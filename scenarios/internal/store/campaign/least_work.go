@@ -15,19 +15,23 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
 )
 
-// This file does what a run lacks of the least work. The table is that of [checker.Report.Assess], which also judges the report.
+// A complete pass needs a minimum of plans, faults and situations: the least work. [checker.Report.Assess] has its table, and lists
+// the shortfalls of a report. This file draws further plans until no shortfall is left.
 
-// scope says what this store can have.
+// scope says which parts of the least work apply to this store.
 func (g *Campaign) scope() *checker.Scope {
 	p := g.Planner.Profile
 	s := &checker.Scope{
-		InProcess: !p.HasServer, RealTime: p.RealTime, Shortened: p.CallsInTime > 0, LateOwnersOpen: g.completesByKey() && p.Contract.CompletesByKey == "",
+		InProcess:      !p.HasServer,
+		RealTime:       p.RealTime,
+		Shortened:      p.CallsInTime > 0,
 		NamesFunctions: p.NeedsClaim,
 		Situations:     map[string]string{run.Overlapped: string(plan.Concurrent)},
+		Grows:          g.grows,
 	}
-	s.LeaseFillsWindow, s.Grows = p.FixedLease >= p.Contract.Window || p.Contract.ClaimIsMark, g.grows
-	s.LeaseFillsWindow = s.LeaseFillsWindow && !p.Contract.Accepts(model.CrashBlocksMessage)
-	s.LateOwnersOpen = s.LateOwnersOpen && !p.Contract.Accepts(model.LateWorker)
+	s.LateOwnersOpen = g.completesByKey() && p.Contract.CompletesByKey == "" && !p.Contract.Accepts(model.LateWorker)
+	claimFillsWindow := p.FixedLease >= p.Contract.Window || p.Contract.ClaimIsMark
+	s.LeaseFillsWindow = claimFillsWindow && !p.Contract.Accepts(model.CrashBlocksMessage)
 	s.HandWritten = g.handwrittenNames()
 	if p.WindowIsTooLong() && p.Contract.Retention == model.ByItself {
 		s.TTLAbove = p.LongestWindow().String()
@@ -36,12 +40,13 @@ func (g *Campaign) scope() *checker.Scope {
 		s.Situations[name] = string(plan.Stepped)
 	}
 	for _, class := range p.FaultClasses() {
-		if s.FaultClasses = append(s.FaultClasses, string(class)); class.OfServer() {
+		s.FaultClasses = append(s.FaultClasses, string(class))
+		if class.OfServer() {
 			s.OfServer = append(s.OfServer, string(class))
 		}
 	}
-	for _, toxic := range plan.NetworkFaults() {
-		if p.HasServer {
+	if p.HasServer {
+		for _, toxic := range plan.NetworkFaults() {
 			s.Toxics = append(s.Toxics, string(toxic))
 		}
 	}
@@ -64,43 +69,52 @@ func (g *Campaign) timeCap() time.Duration {
 	return g.Config.Work().Cap
 }
 
-// drawn names the random plans that help against a shortfall.
-type drawn struct {
+// planKind names the random plans that help against a shortfall.
+type planKind struct {
 	tier  plan.Tier
 	class plan.FaultClass
 }
 
-// mostTurns is after how many turns without progress a run gives up. A shortfall may never end, for example if a store refuses most keys.
-func (d drawn) mostTurns() int {
-	if d.class.OfServer() || slices.Contains(generate.LoadedClasses(), d.class) { // these turns are slow, and each has many faults
+// maxIdleTurns is after how many turns without progress a run gives up. A shortfall may never end, for example if a store refuses
+// most keys.
+func (kind planKind) maxIdleTurns() int {
+	if kind.class.OfServer() || slices.Contains(generate.LoadedClasses(), kind.class) { // these turns are slow, and each has many faults
 		return 5
 	}
 	return 40
 }
 
-// plansFor allows for plans that are drawn twice. A small shortfall may be a rare situation, which takes many.
+// plansFor returns how many plans to draw against a shortfall. It adds a tenth, because some plans are drawn twice. A small
+// shortfall may be a rare situation, which takes many plans.
 func plansFor(missing int) int {
-	const plansOfTurn, small = 50, 10
-	if missing < small {
-		return plansOfTurn
+	const plansPerTurn, smallShortfall = 50, 10
+	if missing < smallShortfall {
+		return plansPerTurn
 	}
 	return missing + missing/10 + 1
 }
 
-// topUp draws plans until the least work is done, or until g.until. Of several shards, the first one does it.
+// topUp draws plans until the least work is done, or until g.until. Only the first shard does that.
 func (g *Campaign) topUp(ctx context.Context, total *Totals) error {
 	if g.Target.LeftOut != nil {
 		return nil // the least work needs the parts that are left out
 	}
-	before, inVain := map[drawn]int{}, map[drawn]int{}
-	for g.Config.Shard.IsFirst() && !g.isSlow() && total.failure == nil && ctx.Err() == nil && time.Now().Before(g.until) {
+	missingBefore := map[planKind]int{}
+	idleTurns := map[planKind]int{}
+	for g.Config.Shard.IsFirst() && !g.isSlow() && total.failure == nil {
+		if ctx.Err() != nil || !time.Now().Before(g.until) {
+			break
+		}
 		lacking := g.lacking(total)
-		for d, missing := range lacking {
-			if inVain[d]++; missing != before[d] {
-				inVain[d] = 0
+		for kind, missing := range lacking {
+			if missing == missingBefore[kind] {
+				idleTurns[kind]++
+			} else {
+				idleTurns[kind] = 0
 			}
-			if before[d] = missing; inVain[d] >= d.mostTurns() {
-				delete(lacking, d)
+			missingBefore[kind] = missing
+			if idleTurns[kind] >= kind.maxIdleTurns() {
+				delete(lacking, kind)
 			}
 		}
 		if len(lacking) == 0 {
@@ -113,38 +127,43 @@ func (g *Campaign) topUp(ctx context.Context, total *Totals) error {
 	return ctx.Err()
 }
 
-// lacking leaves out the tiers and classes that the options exclude.
-func (g *Campaign) lacking(total *Totals) map[drawn]int {
-	all := map[drawn]int{}
+// lacking adds up the shortfalls by the plans that help against them. It skips the tiers and classes that the options exclude.
+func (g *Campaign) lacking(total *Totals) map[planKind]int {
+	missing := map[planKind]int{}
 	for _, s := range g.report(total).Shortfalls {
-		if d := (drawn{plan.Tier(s.Tier), plan.FaultClass(s.FaultClass)}); g.Config.HasTier(d.tier) && (d.class == "" || g.Config.HasClass(d.class)) {
-			all[d] += s.Missing
+		kind := planKind{plan.Tier(s.Tier), plan.FaultClass(s.FaultClass)}
+		if g.Config.HasTier(kind.tier) && (kind.class == "" || g.Config.HasClass(kind.class)) {
+			missing[kind] += s.Missing
 		}
 	}
-	return all
+	return missing
 }
 
 // drawMore is one turn. Plans that break the server run last, one at a time.
-func (g *Campaign) drawMore(ctx context.Context, total *Totals, lacking map[drawn]int) error {
+func (g *Campaign) drawMore(ctx context.Context, total *Totals, lacking map[planKind]int) error {
 	for _, tier := range []plan.Tier{plan.Stepped, plan.Concurrent} {
-		if missing := lacking[drawn{tier: tier}]; missing > 0 && total.failure == nil {
+		if missing := lacking[planKind{tier: tier}]; missing > 0 && total.failure == nil {
 			if err := g.runRandomPlans(ctx, tier, g.sandboxesFor(tier), 0, plansFor(missing), total); err != nil {
 				return err
 			}
 		}
 	}
-	var beside, alone []chaosPlan
+	var parallel, serial []chaosPlan
 	for _, class := range plan.FaultClasses() {
-		if missing := lacking[drawn{plan.Chaos, class}]; missing > 0 && class.OfServer() {
-			alone = append(alone, g.nextChaosPlans(class, missing)...)
-		} else if missing > 0 {
-			beside = append(beside, g.nextChaosPlans(class, missing)...)
+		missing := lacking[planKind{plan.Chaos, class}]
+		if missing <= 0 {
+			continue
+		}
+		if class.OfServer() {
+			serial = append(serial, g.nextChaosPlans(class, missing)...)
+		} else {
+			parallel = append(parallel, g.nextChaosPlans(class, missing)...)
 		}
 	}
-	if err := g.runChaosPlans(ctx, total, beside, g.sandboxesFor(plan.Chaos)); err != nil {
+	if err := g.runChaosPlans(ctx, total, parallel, g.sandboxesFor(plan.Chaos)); err != nil {
 		return err
 	}
-	return g.runChaosPlans(ctx, total, alone, 1)
+	return g.runChaosPlans(ctx, total, serial, 1)
 }
 
 type chaosPlan struct {
@@ -155,19 +174,22 @@ type chaosPlan struct {
 // firstExtraPlan is above the numbers of the load plans.
 const firstExtraPlan = 150_000
 
-// nextChaosPlans takes load plans if the class has some. In memory, each effect mode needs its messages, and plans are cheap.
-func (g *Campaign) nextChaosPlans(class plan.FaultClass, missing int) (all []chaosPlan) {
+// nextChaosPlans returns load plans if the class has some, and the store has a server or runs in real time. Other stores get
+// ordinary plans, because plans are cheap there and each effect mode needs its messages.
+func (g *Campaign) nextChaosPlans(class plan.FaultClass, missing int) (plans []chaosPlan) {
 	first, n := firstExtraPlan, missing
 	if p := g.Planner.Profile; slices.Contains(generate.LoadedClasses(), class) && (p.HasServer || p.RealTime) {
-		if first, n = generate.FirstLoadPlan, 1+missing/generate.LoadMessages; class == plan.ClassNetwork {
+		first = generate.FirstLoadPlan
+		n = 1 + missing/generate.LoadMessages
+		if class == plan.ClassNetwork {
 			n = generate.LoadPlans
 		}
 	}
 	for range n {
-		all = append(all, chaosPlan{class, first + g.extraPlans[class]})
+		plans = append(plans, chaosPlan{class, first + g.extraPlans[class]})
 		g.extraPlans[class]++
 	}
-	return all
+	return plans
 }
 
 func (g *Campaign) runChaosPlans(ctx context.Context, total *Totals, plans []chaosPlan, sandboxes int) error {
@@ -178,8 +200,9 @@ func (g *Campaign) runChaosPlans(ctx context.Context, total *Totals, plans []cha
 	return g.inSandboxes(ctx, min(sandboxes, len(plans)), total, func(b *sandbox.Sandbox, own *Totals) error {
 		judge := &checker.Judge{ByKey: true}
 		for n := int(taken.Add(1)); n <= len(plans) && time.Now().Before(g.until); n = int(taken.Add(1)) {
-			if err := g.runChaosPlan(ctx, b, own, judge, plans[n-1].class, plans[n-1].number); err != nil || own.failure != nil {
-				taken.Store(int64(len(plans)))
+			next := plans[n-1]
+			if err := g.runChaosPlan(ctx, b, own, judge, next.class, next.number); err != nil || own.failure != nil {
+				taken.Store(int64(len(plans))) // stops the other sandboxes
 				return err
 			}
 		}

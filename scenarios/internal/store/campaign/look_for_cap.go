@@ -1,7 +1,6 @@
 package campaign
 
 import (
-	"cmp"
 	"context"
 	"errors"
 
@@ -14,19 +13,24 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 
-// floodShare is the fraction of the budget that the search for an unstated cap gets on top.
+// floodShare divides the budget. The search for an unstated cap gets the result as extra time.
 const floodShare = 4
 
-// floodPerPlan bounds its messages in a run that the user has sized by plans.
-const floodPerPlan = 200
+// If the user has sized a run by plans, that search gets floodPerPlan messages for each plan, and for at least minFloodPlans.
+const (
+	floodPerPlan  = 200
+	minFloodPlans = 100
+)
 
+// lookForCap floods the store with new messages, to see after how many it forgets one.
 func (g *Campaign) lookForCap(ctx context.Context, total *Totals) (err error) {
 	p := handwritten.Flood(g.Planner.Profile)
 	if p == nil || g.spoiled || total.failure != nil {
 		return nil
 	}
-	if flood := &p.Steps[0]; g.Config.Plans > 0 && !g.Config.Complete && g.Target.Contract.Cap == 0 {
-		flood.Messages = min(flood.Messages, floodPerPlan*max(g.Config.Plans, 100))
+	flood := &p.Steps[0]
+	if g.Config.Plans > 0 && !g.Config.Complete && g.Target.Contract.Cap == 0 {
+		flood.Messages = min(flood.Messages, floodPerPlan*max(g.Config.Plans, minFloodPlans))
 	}
 	b := g.newSandbox()
 	defer func() { err = errors.Join(err, b.Close(context.WithoutCancel(ctx))) }()
@@ -39,15 +43,20 @@ func (g *Campaign) lookForCap(ctx context.Context, total *Totals) (err error) {
 		x.FloodTime = g.onDemandLonger(g.budget() / floodShare)
 	}
 	r, err := x.Stepped(ctx)
-	if err = cmp.Or(err, context.Cause(ctx)); err != nil {
+	if err == nil {
+		err = context.Cause(ctx)
+	}
+	if err != nil {
 		return err
 	}
 	r.History.Seed = g.Config.Seed
-	if j := r.Judge(new(checker.Judge)); j.Verdict != checker.Pass {
+	j := r.Judge(new(checker.Judge))
+	switch {
+	case j.Verdict != checker.Pass:
 		total.failure = &diagnose.Failure{Plan: p, Result: r, Judgement: j}
-	} else if r.Flood.Witness != nil { // a cap that was seen is a measurement
+	case r.Flood.Witness != nil: // the flood has found a cap, so it has a measurement to report
 		total.observed = append(total.observed, r.Flood.Gap())
-	} else {
+	default:
 		total.gaps = append(total.gaps, secrets.Hide(r.Flood.Gap()))
 	}
 	hasCap := g.Target.Contract.Cap > 0 || r.Flood.Witness != nil
@@ -61,17 +70,20 @@ func (g *Campaign) lookForCap(ctx context.Context, total *Totals) (err error) {
 func (g *Campaign) mayBeCap(f *diagnose.Failure) bool {
 	r := f.Judgement.Reason
 	shown := &f.Result.History.Operations[max(r.WrongOperation, r.ShownBy)-1]
-	return g.found.Plug != nil && g.Target.Contract.Cap == 0 && shown.Answer.Yes && len(f.Together) > target.LeastCap
+	canStateCap := g.found.Plug != nil && g.Target.Contract.Cap == 0
+	return canStateCap && shown.Answer.Yes && len(f.Together) > target.LeastCap
 }
 
-// offerCap names no value, because the user has to know what the store promises. The run goes on with the least one.
+// offerCap suggests the field Cap. It names no value, because only the user knows what the store promises. The run goes on with
+// the smallest cap that a test can state.
 func (g *Campaign) offerCap(id model.InvariantID) (found finding) {
-	found.Invariant, found.isOfCap = id, true
+	found.Invariant = id
+	found.suspect = suspectCap
 	found.Needs = "This is right if the store has a cap."
 	found.Fix = "If that is your design, state it beside the store's functions:"
 	found.Lines = []string{"Cap: n, // no message is forgotten before n others have come"}
 	assumed := g.Target.Contract
 	assumed.Cap = target.LeastCap
-	found.beyond = new(g.Target.Under(assumed))
+	found.nextTarget = new(g.Target.Under(assumed))
 	return found
 }

@@ -16,8 +16,9 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 )
 
-// A risk excuses only what this store does without a race. So the run first makes each risky call alone, and each later history
-// lists those that were harmless. Nothing is judged here: whatever goes wrong leaves the excuse in place, and the plans report it.
+// An accepted risk excuses only the harm that this store also does without a race. So the run first makes each risky call alone,
+// and each later history lists the calls that were harmless. Nothing is judged here. If a call goes wrong, its excuse stays, and
+// the later plans report the failure.
 
 // observeRiskyCalls sets the harmless calls of the target.
 func (g *Campaign) observeRiskyCalls(ctx context.Context) error {
@@ -43,6 +44,7 @@ type playedSteps struct {
 	requests map[int][]*instance.Stop // nil: the store has no server
 }
 
+// playAlone runs a plan in a sandbox of its own, and traces each call. The result is empty if a call hung or the ageing failed.
 func (g *Campaign) playAlone(ctx context.Context, p *plan.Plan) (seen playedSteps, err error) {
 	b := g.newSandbox()
 	defer func() { err = errors.Join(err, b.Close(context.WithoutCancel(ctx))) }()
@@ -55,7 +57,8 @@ func (g *Campaign) playAlone(ctx context.Context, p *plan.Plan) (seen playedStep
 	requests := map[int][]*instance.Stop{}
 	r, err := x.Lead(goexit.While(ctx, p), func(x *run.Execution, take func(...plan.Step) bool) {
 		for i, step := range p.Steps {
-			if !take(step) || !step.IsCall() || x.Calls() == nil {
+			taken := take(step)
+			if !taken || !step.IsCall() || x.Calls() == nil {
 				continue
 			}
 			if call := x.Calls()[step.Worker-1]; call != nil {
@@ -74,44 +77,47 @@ func (g *Campaign) playAlone(ctx context.Context, p *plan.Plan) (seen playedStep
 }
 
 // harmless lists a call only if it was harmless each time that it found such a record.
-func (s playedSteps) harmless(risky []handwritten.RiskyCall) (all []model.HarmlessCall) {
+func (s playedSteps) harmless(risky []handwritten.RiskyCall) (calls []model.HarmlessCall) {
 	harmful := map[model.Found]bool{}
 	for _, r := range risky {
-		harmful[r.Finds] = harmful[r.Finds] || !s.isAsIntended(r) || !s.didNoHarm(r)
+		if harmful[r.Finds] {
+			continue
+		}
+		harmful[r.Finds] = !s.isAsIntended(r) || !s.didNoHarm(r)
 	}
 	for _, r := range risky {
 		if harmful[r.Finds] {
 			continue
 		}
 		seen := model.HarmlessCall{Kind: s.calls[r.Step].Kind, Finds: r.Finds}
-		if !slices.Contains(all, seen) {
-			all = append(all, seen)
+		if !slices.Contains(calls, seen) {
+			calls = append(calls, seen)
 		}
 	}
-	return all
+	return calls
 }
 
-// repliesForRecord returns what the server says to a completion only if that finds a record.
+// repliesForRecord returns the replies that a completion gets only if it finds a record, by the kind of completion.
 func (s playedSteps) repliesForRecord(risky []handwritten.RiskyCall) map[model.Kind][]string {
 	withoutRecord := slices.IndexFunc(risky, func(r handwritten.RiskyCall) bool {
 		return r.Finds == model.FoundNothing && s.isAsIntended(r)
 	})
-	all := map[model.Kind][]string{}
+	byKind := map[model.Kind][]string{}
 	for _, r := range risky {
 		findsClaim := r.Finds != model.FoundNothing && r.Finds != model.FoundDone
 		if !findsClaim || !s.isAsIntended(r) || !s.didNoHarm(r) {
 			continue
 		}
 		replies := run.Replies(s.requests[r.Step])
-		showsRecord := slices.ContainsFunc(s.requests[r.Step], isUpdate) // a server counts its rows
+		showsRecord := slices.ContainsFunc(s.requests[r.Step], isUpdate) // the reply to an UPDATE has the number of rows
 		if withoutRecord >= 0 {
 			showsRecord = replies != run.Replies(s.requests[risky[withoutRecord].Step])
 		}
 		if kind := s.calls[r.Step].Kind; showsRecord {
-			all[kind] = append(all[kind], replies)
+			byKind[kind] = append(byKind[kind], replies)
 		}
 	}
-	return all
+	return byKind
 }
 
 // isAsIntended reports whether the call found the intended record. On a busy machine, a short lease can end too early for that.
@@ -126,7 +132,8 @@ func (s playedSteps) isAsIntended(r handwritten.RiskyCall) bool {
 	if r.Finds != model.FoundSuccessor {
 		return true
 	}
-	return returnedAt(call).Sub(calledAt(proof)) < proof.Lease-s.contract.ClockError-s.contract.Precision
+	certainLease := proof.Lease - s.contract.ClockError - s.contract.Precision
+	return returnedAt(call).Sub(calledAt(proof)) < certainLease
 }
 
 func (s playedSteps) didNoHarm(r handwritten.RiskyCall) bool {
@@ -144,7 +151,7 @@ func isRead(s *instance.Stop) bool { return s.Request.Role == proxy.Read && !s.I
 
 func isUpdate(s *instance.Stop) bool { return statement.Verb(s.Request.Text) == "UPDATE" }
 
-// calledAt and returnedAt go by the clock that decides.
+// calledAt and returnedAt return the server's time if its clock decides, and otherwise the caller's.
 func calledAt(o *model.Operation) model.Instant {
 	if o.CalledAt == model.NoInstant {
 		return o.Now

@@ -9,13 +9,13 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 
-// optionalParts lists what a run can do without, the least loss first.
+// optionalParts lists the parts that a run can leave out. The first ones cost the least coverage.
 func optionalParts(c model.Contract) []target.Optional {
-	var all []target.Optional
+	var parts []target.Optional
 	if c.AcceptsKey == nil || c.AcceptsKey("orders", "m1") == nil {
-		all = append(all, target.Optional{Name: "an unusual key", In: hasUnusualKey()})
+		parts = append(parts, target.Optional{Name: "an unusual key", In: hasUnusualKey()})
 	}
-	all = append(all,
+	parts = append(parts,
 		target.Optional{Name: "an unusual result", In: has(hasUnusualResult)},
 		target.Optional{Name: "another payload", In: has(func(o *model.Operation) bool { return o.Payload > 1 })})
 	for _, call := range []struct {
@@ -25,18 +25,18 @@ func optionalParts(c model.Contract) []target.Optional {
 		{"Replay", model.Replay}, {"Bury", model.Bury}, {"BeginAs", model.BeginAs}, {"CompleteResult", model.CompleteResult},
 		{"Extend", model.Extend}, {"Release", model.Release}, {"Prune", model.Prune},
 	} {
-		all = append(all, target.Optional{Name: "a call of " + call.name, IsCall: true, In: hasKind(call.kind)})
+		parts = append(parts, target.Optional{Name: "a call of " + call.name, IsCall: true, In: hasKind(call.kind)})
 	}
-	all = append(all,
+	parts = append(parts,
 		target.Optional{Name: "a crash of the server", In: hasKind(model.ServerCrash)},
 		target.Optional{Name: failingEffect, In: has(func(o *model.Operation) bool { return o.EffectFailed })},
-		target.Optional{Name: "a fault in a call", InAllChaos: true, In: has(func(o *model.Operation) bool { return o.Fault != 0 || o.Unreachable != 0 })},
+		target.Optional{Name: "a fault in a call", InAllChaos: true, In: has(hasFault)},
 		target.Optional{Name: "a completion with a stale claim", In: completesStaleClaim},
 	)
 	if c.NoLease {
-		return all
+		return parts
 	}
-	return append(all,
+	return append(parts,
 		target.Optional{Name: "a late completion", In: afterLease(completes)},
 		target.Optional{Name: "a lease that ends", InAllChaos: true, In: afterLease(model.Kind.Keyed)},
 	)
@@ -44,28 +44,32 @@ func optionalParts(c model.Contract) []target.Optional {
 
 const failingEffect = "a failing effect"
 
-// secondWorker is what a store without claims has to do without.
+// secondWorker is the part that a run has to leave out for a store without claims.
 func secondWorker() target.Optional {
-	return target.Optional{Name: "a second worker at an unfinished message", InAllChaos: true, In: func(calls []*model.Operation) bool {
-		for i, claim := range calls {
-			if claim.Granted() && slices.ContainsFunc(calls[i+1:], func(next *model.Operation) bool { return meets(claim, next, calls) }) {
-				return true
-			}
-		}
-		return false
-	}}
+	return target.Optional{Name: "a second worker at an unfinished message", InAllChaos: true, In: hasSecondWorker}
 }
 
-// meets reports whether the next call asks for the message before the worker of the claim has completed or released it.
-func meets(claim, next *model.Operation, calls []*model.Operation) bool {
+func hasSecondWorker(calls []*model.Operation) bool {
+	for i, claim := range calls {
+		comesTooEarly := func(next *model.Operation) bool { return findsUnfinished(claim, next, calls) }
+		if claim.Granted() && slices.ContainsFunc(calls[i+1:], comesTooEarly) {
+			return true
+		}
+	}
+	return false
+}
+
+// findsUnfinished reports whether the next call asks for the message before the worker of the claim has completed or released it.
+func findsUnfinished(claim, next *model.Operation, calls []*model.Operation) bool {
 	return next.Kind.Claims() && !slices.ContainsFunc(calls, func(end *model.Operation) bool {
 		endsClaim := (completes(end.Kind) || end.Kind == model.Release) && end.Answer.Outcome == model.OK
-		return endsClaim && end.Worker == claim.Worker && claim.Return < end.Call && end.Return < next.Call
+		isBetween := claim.Return < end.Call && end.Return < next.Call
+		return endsClaim && end.Worker == claim.Worker && isBetween
 	})
 }
 
-func has(is func(*model.Operation) bool) func([]*model.Operation) bool {
-	return func(calls []*model.Operation) bool { return slices.ContainsFunc(calls, is) }
+func has(matches func(*model.Operation) bool) func([]*model.Operation) bool {
+	return func(calls []*model.Operation) bool { return slices.ContainsFunc(calls, matches) }
 }
 
 func hasKind(kind model.Kind) func([]*model.Operation) bool {
@@ -79,12 +83,19 @@ func hasUnusualKey() func([]*model.Operation) bool {
 	})
 }
 
+func hasFault(o *model.Operation) bool { return o.Fault != 0 || o.Unreachable != 0 }
+
 func hasUnusualResult(o *model.Operation) bool {
-	return o.HasResult && (!strings.HasPrefix(o.Result, `{"claim"`) || len(o.Result) > 1<<10)
+	const maxUsualBytes = 1 << 10
+	return o.HasResult && (!strings.HasPrefix(o.Result, `{"claim"`) || len(o.Result) > maxUsualBytes)
 }
 
 func completes(k model.Kind) bool {
-	return k == model.Complete || k == model.CompleteClaim || k == model.CommitEffect || k == model.CompleteResult
+	switch k {
+	case model.Complete, model.CompleteClaim, model.CommitEffect, model.CompleteResult:
+		return true
+	}
+	return false
 }
 
 func completesStaleClaim(calls []*model.Operation) bool {
@@ -100,24 +111,27 @@ func completesStaleClaim(calls []*model.Operation) bool {
 }
 
 // afterLease looks for a call that came after the end of an open claim's lease. For a completion, only its worker's claim counts.
-func afterLease(counts func(model.Kind) bool) func([]*model.Operation) bool {
+func afterLease(isRelevant func(model.Kind) bool) func([]*model.Operation) bool {
 	return func(calls []*model.Operation) bool {
-		ends := map[int]model.Instant{} // by worker
+		leaseEnds := map[int]model.Instant{} // by worker
 		for _, o := range calls {
 			called, returned := o.Now, o.Now
 			if o.CalledAt != model.NoInstant {
 				called, returned = o.CalledAt, o.ReturnedAt
 			}
-			for worker, end := range ends {
-				if counts(o.Kind) && returned >= end && (worker == o.Worker || !completes(o.Kind)) {
+			for worker, end := range leaseEnds {
+				if completes(o.Kind) && worker != o.Worker {
+					continue
+				}
+				if isRelevant(o.Kind) && returned >= end {
 					return true
 				}
 			}
 			switch {
 			case o.Granted(), o.Kind.Claims() && !o.Known():
-				ends[o.Worker] = called.Add(o.Lease)
+				leaseEnds[o.Worker] = called.Add(o.Lease)
 			case completes(o.Kind) && o.Answer.Outcome == model.OK:
-				delete(ends, o.Worker)
+				delete(leaseEnds, o.Worker)
 			}
 		}
 		return false

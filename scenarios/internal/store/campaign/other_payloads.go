@@ -2,26 +2,30 @@ package campaign
 
 import "github.com/effectonce/effectonce/model"
 
-// otherPayloads is what a store has done with a key that came again with another payload. The model allows both, but some teams
-// call them bugs, so the pass says them.
+// otherPayloads is what a store has done with a key that came again with another payload. The model allows both behaviours, but
+// some teams call them bugs, so the report of a pass lists them.
 type otherPayloads struct {
-	tookOver    bool // a claim that no call had ended
-	gotResponse bool // of a late completion by key
+	tookOver    bool // the other payload took over a claim that no call had ended
+	gotResponse bool // a duplicate got the response that a late completion by key had stored for the other payload
 }
 
 func (o *otherPayloads) add(more otherPayloads) {
-	o.tookOver = o.tookOver || more.tookOver
-	o.gotResponse = o.gotResponse || more.gotResponse
+	if more.tookOver {
+		o.tookOver = true
+	}
+	if more.gotResponse {
+		o.gotResponse = true
+	}
 }
 
-func (o otherPayloads) lines() (all []string) {
+func (o otherPayloads) lines() (lines []string) {
 	if o.tookOver {
-		all = append(all, "payloads: the store lets another payload take over an abandoned claim")
+		lines = append(lines, "payloads: the store lets another payload take over an abandoned claim")
 	}
 	if o.gotResponse {
-		all = append(all, "payloads: a duplicate got the response of another payload, because a late completion does not check the fingerprint")
+		lines = append(lines, "payloads: a duplicate got the response of another payload, because a late completion does not check the fingerprint")
 	}
-	return all
+	return lines
 }
 
 // keptResult is a result of one message.
@@ -35,7 +39,8 @@ func otherPayloadsIn(h *model.History) (seen otherPayloads) {
 	storedFor := map[keptResult]int{}          // the payload
 	for i := range h.Operations {
 		o := &h.Operations[i]
-		switch before := latest[o.Key]; {
+		before := latest[o.Key]
+		switch {
 		case o.Payload == 0:
 			continue
 		case o.HasResult:

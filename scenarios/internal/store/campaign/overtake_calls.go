@@ -17,16 +17,17 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 )
 
-// This file plays the overtakings on a server. It first steps through each call alone, to find its gaps. Then a rival makes one
-// call in each gap, then two, and so on. A sequence grows only while the rival gets somewhere, so a call that holds a lock costs little.
+// This file plays the overtakings on a server. It first steps through each call alone, to find the gaps between its requests. Then
+// a rival makes one call in each gap, then two, and so on. A sequence stops growing once the rival is refused or has to wait, so a
+// call that holds a lock costs little.
 
-// mostGaps bounds the gaps of one call, because a Prune may make thousands of requests.
-const mostGaps = 16
+// maxGaps bounds the gaps of one call, because a Prune may make thousands of requests.
+const maxGaps = 16
 
 // overtaking is one such race.
 type overtaking struct {
 	*handwritten.Overtaking
-	toGap []plan.Step // take the call to its gap
+	toGap []plan.Step // the steps that take the call to its gap
 	rival handwritten.Rival
 }
 
@@ -41,14 +42,15 @@ func (s *pairSearch) overtakeCalls(ctx context.Context) error {
 	}
 	s.total.overtakings = &checker.Overtakings{}
 	races, _, err := s.playEach(ctx, probes, until, s.findGaps)
-	for played := 0; err == nil && len(races) > 0; {
+	for err == nil && len(races) > 0 {
+		var played int
 		races, played, err = s.playEach(ctx, races, until, s.overtake)
 		s.total.overtakings.Races += played
 	}
 	return err
 }
 
-// mayHaveGap is false of a call that has had one statement in all pairs. A shard has not seen all pairs.
+// mayHaveGap is false if the call has sent only one statement in every pair. A shard cannot tell, because it has not seen all pairs.
 func (s *pairSearch) mayHaveGap(call model.Kind) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -56,9 +58,13 @@ func (s *pairSearch) mayHaveGap(call model.Kind) bool {
 	return hasGap || !wasSeen || s.Config.Shard.Of > 1
 }
 
-// playEach returns the races that follow from these ones. Of several errors it returns that of the earliest race.
-func (s *pairSearch) playEach(ctx context.Context, races []overtaking, until time.Time, play func(context.Context, overtaking) ([]overtaking, error)) (next []overtaking, played int, err error) {
-	following, failures := make([][]overtaking, len(races)), make([]error, len(races))
+// playFunc plays one race, and returns the races that follow from it.
+type playFunc func(context.Context, overtaking) ([]overtaking, error)
+
+// playEach returns the races that follow from these ones. If several races fail, it returns the error of the earliest.
+func (s *pairSearch) playEach(ctx context.Context, races []overtaking, until time.Time, play playFunc) (next []overtaking, played int, err error) {
+	following := make([][]overtaking, len(races))
+	failures := make([]error, len(races))
 	var hasFailed atomic.Bool
 	var group errgroup.Group
 	group.SetLimit(s.atOnce)
@@ -73,7 +79,9 @@ func (s *pairSearch) playEach(ctx context.Context, races []overtaking, until tim
 				following[i], err = play(ctx, races[i])
 				return err
 			})
-			hasFailed.CompareAndSwap(false, failures[i] != nil)
+			if failures[i] != nil {
+				hasFailed.Store(true)
+			}
 			return nil
 		})
 	}
@@ -88,21 +96,24 @@ func (s *pairSearch) findGaps(ctx context.Context, o overtaking) (races []overta
 	var gaps [][]plan.Step
 	_, err = s.lead(ctx, o.Before, func(x *run.Execution, take func(...plan.Step) bool) {
 		call := x.Calls()[worker-1]
-		standsStill := func() bool { return call != nil && call.Stop() != nil && !run.Polls(call) }
-		for taken := []plan.Step{}; standsStill() && len(gaps) <= mostGaps; taken = append(taken, next) {
+		isParked := func() bool { return call != nil && call.Stop() != nil && !run.Polls(call) }
+		var taken []plan.Step
+		for isParked() && len(gaps) <= maxGaps {
 			if len(taken) > 0 {
 				gaps = append(gaps, slices.Clone(taken))
 			}
 			for _, commands := range call.Stop().Splits() {
-				gaps = append(gaps, append(slices.Clone(taken), plan.Step{Worker: worker, Verb: plan.NextStep, Commands: commands}))
+				partOfPipeline := plan.Step{Worker: worker, Verb: plan.NextStep, Commands: commands}
+				gaps = append(gaps, append(slices.Clone(taken), partOfPipeline))
 			}
 			if !take(next) {
 				return
 			}
+			taken = append(taken, next)
 		}
 	})
-	if len(gaps) > mostGaps {
-		gaps = gaps[:mostGaps]
+	if len(gaps) > maxGaps {
+		gaps = gaps[:maxGaps]
 		s.addGap("a rival's whole delivery late in a call with very many requests")
 	}
 	for _, gap := range gaps {
@@ -115,7 +126,8 @@ func (s *pairSearch) findGaps(ctx context.Context, o overtaking) (races []overta
 
 // overtake plays one race, and returns those with one more call of the rival.
 func (s *pairSearch) overtake(ctx context.Context, o overtaking) (longer []overtaking, err error) {
-	worker, gotThrough := o.Call().Worker, false
+	worker := o.Call().Worker
+	gotThrough := false
 	_, err = s.lead(ctx, o.Before, func(x *run.Execution, take func(...plan.Step) bool) {
 		call := x.Calls()[worker-1]
 		if !take(o.toGap...) || call == nil {

@@ -19,7 +19,7 @@ type progress struct {
 	races                                atomic.Int64 // schedules of the search, or overlaps in lockstep
 }
 
-const progressEvery = 9 * time.Second
+const progressInterval = 9 * time.Second
 
 func (p *progress) count(j *checker.Judgement) {
 	p.plans.Add(1)
@@ -43,15 +43,16 @@ func (p *progress) line(total time.Duration) string {
 	return line
 }
 
-// report tells from time to time how far a long or verbose run has come, until stop is called.
+// report prints the progress of a long or verbose run until stop is called. total is the duration of a long run, or 0.
 func (p *progress) report(ctx context.Context, c *config.Config, total time.Duration) (stop func()) {
 	say := c.Progress
-	if total == 0 && !c.Verbose || say == nil {
+	isWanted := total != 0 || c.Verbose
+	if !isWanted || say == nil {
 		return func() {}
 	}
 	over, stopped := make(chan struct{}), make(chan struct{})
 	go goexit.Run(ctx, func() error {
-		tick := time.NewTicker(progressEvery)
+		tick := time.NewTicker(progressInterval)
 		defer tick.Stop()
 		for {
 			select {
@@ -65,5 +66,8 @@ func (p *progress) report(ctx context.Context, c *config.Config, total time.Dura
 			}
 		}
 	}, func(error) { close(stopped) })
-	return func() { close(over); <-stopped }
+	return func() {
+		close(over)
+		<-stopped
+	}
 }

@@ -1,7 +1,6 @@
 package campaign
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"sync/atomic"
@@ -20,8 +19,8 @@ import (
 
 // race is a pair or a group of overtakings in lockstep, with what its runs have shown.
 type race struct {
-	plans    []*plan.Plan // the one whose turn is next comes first
-	wanted   int          // overlaps
+	plans    []*plan.Plan // they take turns, and the next one comes first
+	wanted   int          // how many overlaps the race needs
 	overlaps int
 	idle     bool // a worker has no call to make, for example because it lacks a claim
 }
@@ -34,27 +33,32 @@ const (
 	oneCore    = "two goroutines never ran at the same moment; the test needs two cores, and GOMAXPROCS above 1"
 )
 
-// runsInVain is how many runs in a row may have no overlap at all. A busy machine has one within a few.
-const runsInVain = 200
+// maxRunsWithoutOverlap is how many runs in a row may have no overlap at all. A busy machine has one within a few.
+const maxRunsWithoutOverlap = 200
 
-// raceInLockstep is the search of a store in the test's process: first the pairs, then the overtakings. Each part has the time
-// from now to until.
+// raceInLockstep looks for races in a store in the test's process: first in the pairs, then in the overtakings. Each of the two
+// parts gets as much time as there is from now to until.
 func (g *Campaign) raceInLockstep(ctx context.Context, total *Totals, until time.Time) error {
-	if g.Target.Upstream != "" || !g.Config.HasTier(plan.Concurrent) || !g.Config.Shard.IsFirst() || g.spoiled {
+	if g.Target.Upstream != "" || g.spoiled {
+		return nil
+	}
+	if !g.Config.HasTier(plan.Concurrent) || !g.Config.Shard.IsFirst() {
 		return nil
 	}
 	if (g.waits() || g.isSlow()) && !g.Config.Complete { // one run of a pair would take longer than the budget
 		return nil
 	}
-	plans, limit := handwritten.InLockstep(g.Planner.Profile), time.Until(until)
+	plans := handwritten.InLockstep(g.Planner.Profile)
+	timePerPart := time.Until(until)
 	if plans.Gap != "" {
 		total.gaps = append(total.gaps, plans.Gap)
 	}
-	if err := g.racePairs(ctx, total, plans.Pairs, until); err != nil || total.failure != nil || total.lockstep.Why != "" {
+	err := g.racePairs(ctx, total, plans.Pairs, until)
+	if err != nil || total.failure != nil || total.lockstep.Why != "" {
 		return err
 	}
 	races := overtakingRaces(plans.Overtakings)
-	why, err := g.raceInTurns(ctx, total, races, time.Now().Add(limit))
+	why, err := g.raceInTurns(ctx, total, races, time.Now().Add(timePerPart))
 	total.overtakings = &checker.Overtakings{Why: why}
 	for _, r := range races {
 		total.overtakings.Races += min(len(r.plans), r.overlaps)
@@ -62,7 +66,7 @@ func (g *Campaign) raceInLockstep(ctx context.Context, total *Totals, until time
 	return err
 }
 
-// racePairs runs each pair at least once, also after its time.
+// racePairs runs each pair at least once, even if the time is over.
 func (g *Campaign) racePairs(ctx context.Context, total *Totals, plans []*plan.Plan, until time.Time) (err error) {
 	var pairs []*race
 	for _, p := range plans {
@@ -87,21 +91,25 @@ func (g *Campaign) racePairs(ctx context.Context, total *Totals, plans []*plan.P
 		return err
 	}
 	pairs[0].wanted = firstPairOverlaps
-	_, err = g.raceInTurns(ctx, total, pairs[:1], time.Now().Add(firstPairLimit))
+	_, err = g.raceInTurns(ctx, total, pairs[:1], time.Now().Add(firstPairTimeout))
 	return err
 }
 
-// The first pair is two claims of a new message. It needs no wait, and its gap may be only an Unlock before a Lock.
-const firstPairOverlaps, firstPairLimit = 10 * checker.EnoughOverlaps, 2 * time.Second
+// The first pair is two claims of a new message. It gets more overlaps, because it needs no wait, and because its gap may be as
+// short as an Unlock before a Lock.
+const (
+	firstPairOverlaps = 10 * checker.EnoughOverlaps
+	firstPairTimeout  = 2 * time.Second
+)
 
-// A store can have over a thousand overtakings, and several of them show the same bug. So they share their overlaps. Most gaps are in
-// a claim, which gets more of them.
+// A store can have over a thousand overtakings, and several of them show the same bug. So they share a fixed number of overlaps.
+// Most gaps are in a claim, so an overtaken claim gets a larger share.
 const (
 	overlapsOfOvertakings = 30 * checker.EnoughOverlaps
 	weightOfClaim         = 4
 )
 
-func overtakingRaces(groups [][]*plan.Plan) (all []*race) {
+func overtakingRaces(groups [][]*plan.Plan) (races []*race) {
 	weightOf := func(group []*plan.Plan) int {
 		if group[0].Race()[0].Verb.Claims() {
 			return weightOfClaim
@@ -113,20 +121,21 @@ func overtakingRaces(groups [][]*plan.Plan) (all []*race) {
 		weights += weightOf(group) * len(group)
 	}
 	for _, group := range groups {
-		each := weightOf(group) * overlapsOfOvertakings / weights
-		each = min(max(each, 1), checker.EnoughOverlaps)
+		overlapsPerPlan := weightOf(group) * overlapsOfOvertakings / weights
+		overlapsPerPlan = min(max(overlapsPerPlan, 1), checker.EnoughOverlaps)
 		// The runs of one race wait for a lease one after the other, so no race gets more of them than a pair.
-		for plans := range slices.Chunk(group, checker.EnoughOverlaps/each) {
-			all = append(all, &race{plans: plans, wanted: len(plans) * each})
+		for plans := range slices.Chunk(group, checker.EnoughOverlaps/overlapsPerPlan) {
+			races = append(races, &race{plans: plans, wanted: len(plans) * overlapsPerPlan})
 		}
 	}
-	return all
+	return races
 }
 
 // raceInTurns runs each race until it has overlapped often enough, and says why it has stopped earlier. The races take turns, so
 // that a run that is cut short has seen them all.
 func (g *Campaign) raceInTurns(ctx context.Context, total *Totals, races []*race, until time.Time) (why string, err error) {
-	for inVain := 0; inVain < runsInVain; {
+	runsWithoutOverlap := 0
+	for runsWithoutOverlap < maxRunsWithoutOverlap {
 		open := slices.DeleteFunc(slices.Clone(races), (*race).isOver)
 		if len(open) == 0 {
 			return "", nil
@@ -138,9 +147,9 @@ func (g *Campaign) raceInTurns(ctx context.Context, total *Totals, races []*race
 		if err := g.raceOnce(ctx, total, open, until); err != nil || total.failure != nil {
 			return timeIsOver, err
 		}
-		inVain += len(open)
+		runsWithoutOverlap += len(open)
 		if overlapsOf(open) > before {
-			inVain = 0
+			runsWithoutOverlap = 0
 		}
 	}
 	return oneCore, nil
@@ -163,7 +172,7 @@ func (g *Campaign) raceOnce(ctx context.Context, total *Totals, races []*race, u
 	return g.inSandboxes(ctx, sandboxes, total, func(b *sandbox.Sandbox, own *Totals) error {
 		for n := int(taken.Add(1)); n <= len(races) && time.Now().Before(until); n = int(taken.Add(1)) {
 			if err := g.runRace(ctx, b, races[n-1], own); err != nil || own.failure != nil {
-				taken.Store(int64(len(races)))
+				taken.Store(int64(len(races))) // stops the other sandboxes
 				return err
 			}
 		}
@@ -171,18 +180,23 @@ func (g *Campaign) raceOnce(ctx context.Context, total *Totals, races []*race, u
 	})
 }
 
-// A gap of nanoseconds takes many races. The violation is certain by then, so the search for a plainer one is bounded in time, too.
-const plainOverlaps, plainLimit = 50 * checker.EnoughOverlaps, 10 * time.Second
+// It takes many races to hit a gap of nanoseconds. The search for a plainer failure has a timeout, too, because the run has its
+// violation already.
+const (
+	plainRaceOverlaps = 50 * checker.EnoughOverlaps
+	plainRaceTimeout  = 10 * time.Second
+)
 
-// preferPlainRace replaces a failure by one of two claims for a new message. A Begin that looks first and writes afterwards undoes
-// whichever call hits its gap, but two owners show the mistake best.
+// preferPlainRace tries to replace a failure by a race between two claims of a new message. A Begin that reads first and writes
+// afterwards undoes whichever call hits its gap, but two owners show the mistake best.
 func (g *Campaign) preferPlainRace(ctx context.Context, plain *race, total *Totals) {
 	first := total.failure
 	if first.Plan == plain.plans[0] || !slices.ContainsFunc(first.Plan.Race(), func(s plan.Step) bool { return s.Verb.Claims() }) {
 		return
 	}
-	total.failure, plain.wanted = nil, plainOverlaps
-	_, _ = g.raceInTurns(ctx, total, []*race{plain}, time.Now().Add(plainLimit)) // the first failure counts, whatever happens here
+	total.failure = nil
+	plain.wanted = plainRaceOverlaps
+	_, _ = g.raceInTurns(ctx, total, []*race{plain}, time.Now().Add(plainRaceTimeout)) // the first failure counts, whatever happens here
 	if total.failure == nil || total.failure.Judgement.Verdict != checker.Violated {
 		total.failure = first
 	}
@@ -194,7 +208,8 @@ func (g *Campaign) orInLockstep(ctx context.Context, lucky *diagnose.Failure) *d
 		return lucky
 	}
 	raced := newTotals()
-	if g.raceInLockstep(ctx, raced, time.Now().Add(plainLimit)) != nil || raced.failure == nil || raced.failure.Judgement.Verdict != checker.Violated {
+	err := g.raceInLockstep(ctx, raced, time.Now().Add(plainRaceTimeout))
+	if err != nil || raced.failure == nil || raced.failure.Judgement.Verdict != checker.Violated {
 		return lucky
 	}
 	if id := raced.failure.Judgement.Reason.Invariant; id != lucky.Judgement.Reason.Invariant && id != model.ExclusiveClaim {
@@ -206,30 +221,34 @@ func (g *Campaign) orInLockstep(ctx context.Context, lucky *diagnose.Failure) *d
 // spareMessages allow for calls that do not overlap. A run with few messages would spend its time on the start.
 const spareMessages = 16
 
-func (g *Campaign) runRace(ctx context.Context, b *sandbox.Sandbox, one *race, own *Totals) error {
+func (g *Campaign) runRace(ctx context.Context, b *sandbox.Sandbox, r *race, own *Totals) error {
 	b.Discard()
-	b.PlanFile.Note(one.plans[0].OneLine)
-	messages := one.wanted - one.overlaps + min(spareMessages, one.wanted/8)
-	r, j, err := judgeUntilClockIsSteady(&checker.Judge{}, func() (*run.Result, error) {
-		r, err := run.InLockstep(goexit.While(ctx, one.plans[0]), b, one.plans, messages)
-		return r, cmp.Or(err, context.Cause(ctx))
+	b.PlanFile.Note(r.plans[0].OneLine)
+	messages := r.wanted - r.overlaps + min(spareMessages, r.wanted/8)
+	result, j, err := judgeUntilClockIsSteady(&checker.Judge{}, func() (*run.Result, error) {
+		result, err := run.InLockstep(goexit.While(ctx, r.plans[0]), b, r.plans, messages)
+		if err == nil {
+			err = context.Cause(ctx)
+		}
+		return result, err
 	}, b.Discard)
 	if err != nil {
 		return err
 	}
-	r.History.Seed = g.Config.Seed
-	one.idle = !r.Raced && one.overlaps == 0
-	one.overlaps += r.Overlaps
-	g.progress.races.Add(int64(r.Overlaps))
-	j.Counts.Plans = 0 // the report counts the races by themselves
+	result.History.Seed = g.Config.Seed
+	r.idle = !result.Raced && r.overlaps == 0
+	r.overlaps += result.Overlaps
+	g.progress.races.Add(int64(result.Overlaps))
+	j.Counts.Plans = 0 // the report counts races apart from plans
 	own.tally.Counts.Add(j.Counts)
 	own.tally.Effects.Add(j.Effects)
-	own.tally.noteExcused(r.History, &j)
+	own.tally.noteExcused(result.History, &j)
 	if j.Verdict != checker.Pass {
-		own.failure = &diagnose.Failure{Plan: one.planOf(r, j.Reason), Result: r, Judgement: j}
+		own.failure = &diagnose.Failure{Plan: r.planOf(result, j.Reason), Result: result, Judgement: j}
 	}
-	turns := len(r.Messages) % len(one.plans)
-	one.plans = slices.Concat(one.plans[turns:], one.plans[:turns])
+	// The messages have taken the plans in turn. The next run goes on where this one has stopped.
+	turns := len(result.Messages) % len(r.plans)
+	r.plans = slices.Concat(r.plans[turns:], r.plans[:turns])
 	return nil
 }
 
@@ -239,7 +258,8 @@ func (r *race) planOf(result *run.Result, reason *checker.Reason) *plan.Plan {
 		return r.plans[0]
 	}
 	shown := result.History.Operations[max(reason.WrongOperation, reason.ShownBy)-1]
-	return r.plans[max(slices.Index(result.Messages, shown.Key), 0)%len(r.plans)]
+	message := max(slices.Index(result.Messages, shown.Key), 0)
+	return r.plans[message%len(r.plans)]
 }
 
 func lockstepOf(pairs []*race, why string) *checker.Lockstep {
@@ -251,7 +271,8 @@ func lockstepOf(pairs []*race, why string) *checker.Lockstep {
 		if l.Pairs == 0 || pair.overlaps < l.Least {
 			l.Least = pair.overlaps
 		}
-		l.Pairs, l.Overlaps = l.Pairs+1, l.Overlaps+pair.overlaps
+		l.Pairs++
+		l.Overlaps += pair.overlaps
 	}
 	if l.Least < checker.EnoughOverlaps {
 		l.Why = why

@@ -48,24 +48,24 @@ func (g *Campaign) metPause(f *diagnose.Failure) bool {
 // behind, so they are replayed together with it as one plan. It returns false if nothing fails again; the failure then
 // counts only if no better one is found.
 func (g *Campaign) reproduce(ctx context.Context, b *sandbox.Sandbox, f *diagnose.Failure) (*diagnose.Failure, bool) {
-	before := b.Passed()
+	earlierPlans := b.Passed()
 	b.Discard()
 	if f.Judgement.Verdict != checker.Violated || f.Judgement.Reason.Invariant == model.EveryCallReturns || f.Plan.Tier != plan.Stepped {
-		return f, true // a concurrent plan may pass the next time, and is true all the same
+		return f, true // a concurrent plan may pass the next time, but its failure still counts
 	}
 	s := g.shrinker(b)
 	if s.Fails(ctx, f.Plan) != nil {
 		return f, true
 	}
-	if len(before) > 0 && g.Target.Contract.Clock == model.CallerClock {
+	if len(earlierPlans) > 0 && g.Target.Contract.Clock == model.CallerClock {
 		for n := 1; ; n *= 4 {
-			n = min(n, len(before))
-			joined := plan.Join(append(slices.Clone(before[len(before)-n:]), f.Plan))
+			n = min(n, len(earlierPlans))
+			joined := plan.Join(append(slices.Clone(earlierPlans[len(earlierPlans)-n:]), f.Plan))
 			if again := s.Fails(ctx, joined); again != nil {
 				again.Number = f.Number
 				return again, true
 			}
-			if n == len(before) {
+			if n == len(earlierPlans) {
 				break
 			}
 		}
@@ -77,12 +77,14 @@ func (g *Campaign) reproduce(ctx context.Context, b *sandbox.Sandbox, f *diagnos
 // diagnose shrinks a failing plan and reports.
 func (g *Campaign) diagnose(ctx context.Context, t *Totals) (found finding, err error) {
 	defer g.progress.report(ctx, g.Config, 0)()
-	b, f := g.newSandbox(), t.failure
+	b := g.newSandbox()
+	f := t.failure
 	defer func() { err = errors.Join(err, b.Close(context.WithoutCancel(ctx))) }()
 	switch {
 	case f != nil:
 		err = g.lookOutside(ctx, b, f)
-	case t.tally.Counts.Unknown > 0 && t.tally.Counts.Claims+t.tally.Effects.Once == 0: // a timeout is no violation
+	case t.tally.Counts.Unknown > 0 && t.tally.Counts.Claims+t.tally.Effects.Once == 0:
+		// A timeout is no violation, so all plans pass even if no call succeeds.
 		err = g.checkSetUp(ctx, b)
 	}
 	switch {
@@ -97,6 +99,12 @@ func (g *Campaign) diagnose(ctx context.Context, t *Totals) (found finding, err 
 		found.report = g.reportFailure(t, f)
 		return found, nil
 	}
+	return g.diagnoseViolation(ctx, b, t), nil
+}
+
+// diagnoseViolation shrinks the plan of t.failure, and measures how often the small plan fails.
+func (g *Campaign) diagnoseViolation(ctx context.Context, b *sandbox.Sandbox, t *Totals) (found finding) {
+	f := t.failure
 	if g.Found != nil && !followsAgeing(f) {
 		g.Found(g.reportFailure(t, f))
 	}
@@ -105,29 +113,34 @@ func (g *Campaign) diagnose(ctx context.Context, t *Totals) (found finding, err 
 		found = g.classify(f)
 		found.report = g.reportFailure(t, f)
 		found.report.Replay = timesFailed(s.Replay(ctx, f))
-		return found, nil
+		return found
 	}
 	if t.kept.IsSmall() {
 		f = s.WithOtherMessages(ctx, f)
-	} else if f = g.orInLockstep(ctx, f); !f.Plan.HasLockstep() { // such a plan is one pair of calls already
-		f = s.Shrink(ctx, g.orWarmUpPrune(ctx, s, f))
+	} else {
+		f = g.orInLockstep(ctx, f)
+		if !f.Plan.HasLockstep() { // a plan in lockstep is one pair of calls already
+			f = s.Shrink(ctx, g.orWarmUpPrune(ctx, s, f))
+		}
 	}
 	if doubt := g.doubtAboutAgeing(ctx, f); doubt != "" {
-		return g.inDoubt(t, *f, doubt), nil
+		return g.inDoubt(t, *f, doubt)
 	}
 	found = g.classify(f)
-	if found.beyond == nil && !t.kept.IsSmall() {
+	if found.nextTarget == nil && !t.kept.IsSmall() {
 		f = g.withFurtherCauses(ctx, f)
 	}
 	if ctx.Err() != nil {
 		found.report = g.reportFailure(t, f)
-		return found, nil
+		return found
 	}
 	failed, runs := g.timesFailing(ctx, b, s, f)
-	// A long plan that fails is worth more than a short one that confirms any fix.
+	// A small plan that never fails again would confirm any fix. The original plan is more useful then, if it does fail again.
 	if failed == 0 && f.Plan != t.failure.Plan && f.Judgement.Reason.Invariant == t.failure.Judgement.Reason.Invariant {
-		if again, of := g.timesFailing(ctx, b, s, t.failure); again > 0 {
-			f, failed, runs = t.failure, again, of
+		originalFailed, originalRuns := g.timesFailing(ctx, b, s, t.failure)
+		if originalFailed > 0 {
+			f = t.failure
+			failed, runs = originalFailed, originalRuns
 			found = g.classify(f)
 		}
 	}
@@ -135,12 +148,13 @@ func (g *Campaign) diagnose(ctx context.Context, t *Totals) (found finding, err 
 	found.report = g.reportFailure(t, f)
 	addStatements(f, &found.report)
 	found.report.Replay = timesFailed(failed, runs)
-	return found, nil
+	return found
 }
 
 // timesFailing runs a failed plan again. If a few runs of a race pass, it goes on for as long as the printed command would.
 func (g *Campaign) timesFailing(ctx context.Context, b *sandbox.Sandbox, s *diagnose.Shrinker, f *diagnose.Failure) (failed, runs int) {
-	if failed, runs = s.Replay(ctx, f); failed > 0 || f.Plan.Tier == plan.Stepped {
+	failed, runs = s.Replay(ctx, f)
+	if failed > 0 || f.Plan.Tier == plan.Stepped {
 		return failed, runs
 	}
 	b.Discard()
@@ -161,14 +175,18 @@ const (
 
 // repeat runs a plan until it fails, or so often that a pass means something, or until the budget is over.
 func (g *Campaign) repeat(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan) (last *diagnose.Failure, runs int, err error) {
-	times, until := replaysConcurrent, time.Now().Add(g.Config.Budget)
+	until := time.Now().Add(g.Config.Budget)
+	times := replaysConcurrent
 	if g.Config.Plans > 0 {
 		times = g.Config.Plans
 	} else if p.Tier == plan.Stepped {
 		times = replaysStepped
 	}
-	for runs < times && (runs == 0 || time.Now().Before(until) && ctx.Err() == nil) {
+	for runs < times {
 		if runs > 0 {
+			if !time.Now().Before(until) || ctx.Err() != nil {
+				break
+			}
 			b.Discard()
 		}
 		r, err := RunPlan(ctx, b, p)
@@ -176,66 +194,11 @@ func (g *Campaign) repeat(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan)
 			return nil, runs, err
 		}
 		runs++
-		last = &diagnose.Failure{Plan: p, Result: r, Judgement: r.Judge(&checker.Judge{CheckTwice: runs == 1, ByKey: p.Tier == plan.Chaos})}
+		judge := &checker.Judge{CheckTwice: runs == 1, ByKey: p.Tier == plan.Chaos}
+		last = &diagnose.Failure{Plan: p, Result: r, Judgement: r.Judge(judge)}
 		if last.Judgement.Verdict != checker.Pass {
 			break
 		}
 	}
 	return last, runs, nil
-}
-
-// planNamed is the plan of a text: the plan itself, or how it is drawn.
-func (g *Campaign) planNamed(text string) (*plan.Plan, error) {
-	if d, err := plan.ParseDrawn(text); err == nil {
-		return g.Planner.DrawAgain(d)
-	}
-	return plan.Parse(text)
-}
-
-// Replay runs the one plan that the settings name, and says how often it fails.
-func (g *Campaign) Replay(ctx context.Context) (checker.Report, error) {
-	text, err := g.Config.PlanText()
-	if err != nil {
-		return checker.Report{}, err
-	}
-	p, err := g.planNamed(text)
-	if err != nil {
-		return checker.Report{}, err
-	}
-	if err := g.observeRiskyCalls(ctx); err != nil {
-		return checker.Report{}, err
-	}
-	b := g.newSandbox()
-	f, runs, err := g.repeat(ctx, b, p)
-	if err == nil {
-		err = g.lookOutside(ctx, b, f)
-	}
-	if err != nil {
-		return checker.Report{}, errors.Join(err, b.Close(context.WithoutCancel(ctx)))
-	}
-	if f.Judgement.Verdict == checker.Violated {
-		f = g.traced(ctx, b, g.shrinker(b).WithOtherMessages(ctx, f))
-		if doubt := g.doubtAboutAgeing(ctx, f); doubt != "" {
-			f.Judgement.Verdict, f.Judgement.Reason, f.Judgement.Limit = checker.Inconclusive, nil, doubt
-		}
-	}
-	t := newTotals()
-	t.tally.AddRandom(p, f.Result.History, &f.Judgement)
-	if p.Tier == plan.Chaos {
-		t.tally.AddToMatrix(p, f.Result, &f.Judgement)
-	}
-	report := g.reportFailure(t, f)
-	report.MissedSituations, report.Bounds, report.Coverage = nil, nil, nil // one plan does not have to reach everything
-	report.Matrix = slices.DeleteFunc(report.Matrix, func(c checker.MatrixCell) bool { return c.Plans == 0 })
-	if report.Completeness != "" {
-		report.Scope, report.Shortfalls = nil, []checker.Shortfall{{What: "only the plan of EFFECTONCE_PLAN ran"}}
-	}
-	failed := 0
-	if f.Judgement.Verdict == checker.Violated {
-		again, of := g.shrinker(b).Replay(ctx, f)
-		failed, runs = 1+again, runs+of
-		addStatements(f, &report)
-	}
-	report.Replay = timesFailed(failed, runs)
-	return report, b.Close(context.WithoutCancel(ctx))
 }

@@ -17,7 +17,7 @@ func (g *Campaign) runRandom(ctx context.Context, tier plan.Tier, total *Totals)
 	sandboxes, plans := g.size(tier)
 	least := 0
 	if g.Config.Complete && g.Config.Shard.Of == 0 && g.Target.LeftOut == nil && !g.spoiled { // new namespaces for the rest would cost more than its plans
-		least = g.lacking(total)[drawn{tier: tier}]
+		least = g.lacking(total)[planKind{tier: tier}]
 	}
 	if least > 0 {
 		least = plansFor(least)

@@ -1,7 +1,6 @@
 package campaign
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -37,17 +36,17 @@ const firstSchedule = 2_000_000
 type pairSearch struct {
 	*Campaign
 	pairs []handwritten.Pair
-	// several says by pair that a call has sent more than one statement. Otherwise the calls can only follow each other, and the
-	// fault sweep has tried their faults.
-	several []atomic.Bool
-	repeats int // see [search.Choices]
-	idle    chan *sandbox.Sandbox
-	atOnce  int
-	numbers atomic.Int64
+	// isMultiStatement says for each pair that a call has sent more than one statement. Otherwise the calls can only follow each
+	// other, and the fault sweep has tried their faults.
+	isMultiStatement []atomic.Bool
+	repeats          int // see [search.Choices]
+	idleSandboxes    chan *sandbox.Sandbox
+	atOnce           int
+	lastNumber       atomic.Int64
 
 	mu     sync.Mutex
 	total  *Totals
-	hasGap map[model.Kind]bool // by call that the search has seen: it has had more than one statement
+	hasGap map[model.Kind]bool // for each kind of call that the search has seen: it has sent more than one statement
 }
 
 // failedSchedule is the error that ends a search.
@@ -61,14 +60,17 @@ func (g *Campaign) searchPairs(ctx context.Context, total *Totals) (err error) {
 		return nil
 	}
 	sandboxes, _ := g.size(plan.Stepped)
-	s := &pairSearch{Campaign: g, total: total, atOnce: sandboxes, idle: make(chan *sandbox.Sandbox, sandboxes), hasGap: map[model.Kind]bool{}}
+	s := &pairSearch{
+		Campaign: g, total: total, atOnce: sandboxes,
+		idleSandboxes: make(chan *sandbox.Sandbox, sandboxes), hasGap: map[model.Kind]bool{},
+	}
 	for range sandboxes {
 		b := g.newSandbox()
-		s.idle <- b
+		s.idleSandboxes <- b
 		defer func() { err = errors.Join(err, b.Close(context.WithoutCancel(ctx))) }()
 	}
 	err = s.run(ctx)
-	if failed, is := errors.AsType[failedSchedule](err); is {
+	if failed, ok := errors.AsType[failedSchedule](err); ok {
 		total.failure = failed.Failure
 	}
 	if total.failure != nil {
@@ -83,23 +85,16 @@ func (s *pairSearch) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	all, until := handwritten.Pairs(s.Planner.Profile, commits), time.Now().Add(min(time.Until(s.until), s.onDemandLonger(firstSearchLimit)))
-	err = s.searchAll(ctx, all, until)
-	if err == nil && s.Config.Complete && !s.Target.RealTime() && s.atOnce > 1 && search.Strayed(s.total.search) {
-		s.atOnce = 1 // namespaces may share a lock, as they do with MySQL's GET_LOCK
-		err = s.searchAll(ctx, all, until)
-	}
-	if first := s.total.search; err == nil && first.Completed == nil && ctx.Err() == nil && time.Now().Before(until) && slices.ContainsFunc(all, prunes) {
-		// The requests of a Prune may depend on all other records. That must not end the search of the other calls.
-		s.total.gaps = append(s.total.gaps, "all schedules with a Prune: "+first.Why)
-		err = s.searchAll(ctx, slices.DeleteFunc(all, prunes), until)
-	}
+	pairs := handwritten.Pairs(s.Planner.Profile, commits)
+	until := time.Now().Add(min(time.Until(s.until), s.onDemandLonger(firstSearchLimit)))
+	err = s.searchWithRetries(ctx, pairs, until)
 	if err != nil || !s.Config.Shard.IsFirst() {
 		return err
 	}
-	for i := range s.several {
-		if !s.several[i].Load() && s.total.search.Completed != nil {
-			s.total.observed = append(s.total.observed, "pairs of calls with one request each have no faults in the search, because the fault sweep has them")
+	for i := range s.isMultiStatement {
+		if !s.isMultiStatement[i].Load() && s.total.search.Completed != nil {
+			s.total.observed = append(s.total.observed,
+				"pairs of calls with one request each have no faults in the search, because the fault sweep has them")
 			break
 		}
 	}
@@ -111,29 +106,57 @@ func (s *pairSearch) run(ctx context.Context) error {
 	return s.measureLease(ctx)
 }
 
+// searchWithRetries repeats an incomplete search: first with one schedule at a time, and then without the pairs that prune.
+func (s *pairSearch) searchWithRetries(ctx context.Context, pairs []handwritten.Pair, until time.Time) error {
+	if err := s.searchAll(ctx, pairs, until); err != nil {
+		return err
+	}
+	mayRetrySerially := s.Config.Complete && !s.Target.RealTime() && s.atOnce > 1
+	if mayRetrySerially && search.Strayed(s.total.search) {
+		s.atOnce = 1 // namespaces may share a lock, as they do with MySQL's GET_LOCK
+		if err := s.searchAll(ctx, pairs, until); err != nil {
+			return err
+		}
+	}
+	if s.total.search.Completed != nil {
+		return nil
+	}
+	hasTime := ctx.Err() == nil && time.Now().Before(until)
+	if !hasTime || !slices.ContainsFunc(pairs, prunes) {
+		return nil
+	}
+	// The requests of a Prune may depend on all other records. That must not end the search of the other calls.
+	s.total.gaps = append(s.total.gaps, "all schedules with a Prune: "+s.total.search.Why)
+	return s.searchAll(ctx, slices.DeleteFunc(pairs, prunes), until)
+}
+
 func prunes(p handwritten.Pair) bool {
 	return slices.ContainsFunc(p.Before.Steps, func(s plan.Step) bool { return s.Verb == model.Prune })
 }
 
-// searchAll searches this shard's part of the pairs. until ends the bound without faults.
-func (s *pairSearch) searchAll(ctx context.Context, all []handwritten.Pair, until time.Time) (err error) {
+// searchAll searches this shard's part of the pairs. until is the deadline for the schedules without faults.
+func (s *pairSearch) searchAll(ctx context.Context, pairs []handwritten.Pair, until time.Time) (err error) {
 	s.pairs = nil
-	for i, shard := 0, s.Config.Shard; i < len(all); i++ {
-		if shard.Of == 0 || len(s.Config.ChosenTiers()) == 1 || i%shard.Of == shard.Number-1 { // with one tier, only the first shard runs
-			s.pairs = append(s.pairs, all[i])
+	shard := s.Config.Shard
+	takesAll := shard.Of == 0 || len(s.Config.ChosenTiers()) == 1 // with one tier, only the first shard runs
+	for i, pair := range pairs {
+		if takesAll || i%shard.Of == shard.Number-1 {
+			s.pairs = append(s.pairs, pair)
 		}
 	}
-	s.several = make([]atomic.Bool, len(s.pairs))
+	s.isMultiStatement = make([]atomic.Bool, len(s.pairs))
 	bounded := search.Search{
 		Starts: len(s.pairs), Play: s.play, AtOnce: s.atOnce, Insists: s.Config.Complete,
-		First: time.Until(until), Races: s.onDemandLonger(s.budget()), Least: max(searchBudgets*s.budget(), s.timeCap(), s.Config.Duration/3),
+		First: time.Until(until),
+		Races: s.onDemandLonger(s.budget()),
+		Least: max(searchBudgets*s.budget(), s.timeCap(), s.Config.Duration/3),
 		Wider: max(s.budget(), s.Config.Duration/2) / widerSearchShare,
 	}
 	if s.Config.Plans > 0 && s.Config.Duration == 0 { // the budget is then only a limit
 		bounded.Wider = 0
 	}
 	s.total.search, err = bounded.Run(ctx)
-	s.total.search.Starts = len(all)
+	s.total.search.Starts = len(pairs)
 	return err
 }
 
@@ -145,7 +168,9 @@ func (s *pairSearch) learnDelivery(ctx context.Context) (commits []int, err erro
 	_, err = s.lead(ctx, handwritten.OneDelivery(s.Planner.Profile), func(x *run.Execution, take func(...plan.Step) bool) {
 		call := x.Calls()[0]
 		for steps := 1; take(plan.Step{Worker: 1, Verb: plan.NextStep}) && call.Stop() != nil; steps++ {
-			if trace := call.Trace(); len(trace) > 0 && trace[len(trace)-1].Request.Role != proxy.Read && !call.Instance.InTransaction() {
+			trace := call.Trace()
+			mayHaveWritten := len(trace) > 0 && trace[len(trace)-1].Request.Role != proxy.Read
+			if mayHaveWritten && !call.Instance.InTransaction() {
 				commits = append(commits, steps)
 			}
 		}
@@ -156,40 +181,65 @@ func (s *pairSearch) learnDelivery(ctx context.Context) (commits []int, err erro
 
 func (s *pairSearch) play(ctx context.Context, schedule *search.Schedule) error {
 	pair := s.pairs[schedule.Start]
-	var planned time.Duration
+	var plannedWait time.Duration
 	r, err := s.lead(ctx, pair.Before, func(x *run.Execution, take func(...plan.Step) bool) {
-		for going := !slices.Contains(x.Calls(), nil); going; { // a worker without a claim makes no call
-			if pair.Then != nil && x.Calls()[1].IsOver() {
-				going, pair.Then = take(pair.Then...), nil
-				continue
-			}
-			s.noteGaps(x)
-			move, more := schedule.Next(s.choices(schedule.Start, x.Calls()))
-			if more && move.Call == 1 && pair.LeaseEnd != nil {
-				more, pair.LeaseEnd = take(pair.LeaseEnd...), nil
-			}
-			going = more && take(move.Step(move.Call+1))
-		}
+		s.followSchedule(schedule, pair, x, take)
 		take(pair.After...)
 		for _, step := range x.Plan.Steps {
 			if step.Verb == plan.ClockStep {
-				planned += step.By
+				plannedWait += step.By
 			}
 		}
 	})
-	if err == nil && s.outlastedLease(r.History, planned) && !schedule.PlayAgain() {
+	if err == nil && s.outlastedLease(r.History, plannedWait) && !schedule.PlayAgain() {
 		s.addGap("some schedules took longer than the store's lease, so a claim may have ended before the plan wanted it; a longer Lease helps")
 	}
 	return err
 }
 
-// outlastedLease reports whether a fixed lease can have ended outside the planned waits. A fault may take any time.
-func (s *pairSearch) outlastedLease(h *model.History, planned time.Duration) bool {
+// followSchedule makes the moves of a schedule, until it has none left or the run is over.
+func (s *pairSearch) followSchedule(schedule *search.Schedule, pair handwritten.Pair, x *run.Execution, take func(...plan.Step) bool) {
+	if slices.Contains(x.Calls(), nil) {
+		return // a worker without a claim makes no call
+	}
+	const secondCall = 1 // an index of x.Calls
+	for {
+		if pair.Then != nil && x.Calls()[secondCall].IsOver() {
+			if !take(pair.Then...) {
+				return
+			}
+			pair.Then = nil
+			continue
+		}
+		s.noteGaps(x)
+		move, more := schedule.Next(s.choices(schedule.Start, x.Calls()))
+		if !more {
+			return
+		}
+		if move.Call == secondCall && pair.LeaseEnd != nil {
+			if !take(pair.LeaseEnd...) {
+				return
+			}
+			pair.LeaseEnd = nil
+		}
+		if !take(move.Step(move.Call + 1)) {
+			return
+		}
+	}
+}
+
+// outlastedLease reports whether a fixed lease can have ended outside the planned waits. A history with a fault does not count,
+// because a fault may take any time.
+func (s *pairSearch) outlastedLease(h *model.History, plannedWait time.Duration) bool {
 	p, ops := s.Planner.Profile, h.Operations
-	if !p.RealTime || p.FixedLease == 0 || len(h.Faults) > 0 || len(ops) == 0 {
+	if !p.RealTime || p.FixedLease == 0 {
 		return false
 	}
-	return ops[len(ops)-1].ReturnedAt.Sub(ops[0].CalledAt)-planned > p.FixedLease-p.Contract.ClockError
+	if len(h.Faults) > 0 || len(ops) == 0 {
+		return false
+	}
+	elapsed := ops[len(ops)-1].ReturnedAt.Sub(ops[0].CalledAt)
+	return elapsed-plannedWait > p.FixedLease-p.Contract.ClockError
 }
 
 func (s *pairSearch) addGap(gap string) {
@@ -203,9 +253,9 @@ func (s *pairSearch) addGap(gap string) {
 func (s *pairSearch) choices(start int, calls []*instance.Call) search.Choices {
 	c := search.Choices{Calls: calls, Alike: s.pairs[start].Alike, Repeats: s.repeats}
 	if slices.ContainsFunc(calls, hasSeveralStatements) {
-		s.several[start].Store(true)
+		s.isMultiStatement[start].Store(true)
 	}
-	if s.several[start].Load() {
+	if s.isMultiStatement[start].Load() {
 		c.Faults = []plan.Fault{plan.ReplyLost, plan.ServerError}
 		if s.Planner.Profile.OneCall != "" {
 			c.Faults = append(c.Faults, plan.RequestLost, plan.Crash)
@@ -219,20 +269,29 @@ func (s *pairSearch) noteGaps(x *run.Execution) {
 	defer s.mu.Unlock()
 	for i, call := range x.Calls() {
 		kind := x.LatestCall(i + 1).Kind
-		s.hasGap[kind] = s.hasGap[kind] || hasSeveralStatements(call)
+		if !s.hasGap[kind] {
+			s.hasGap[kind] = hasSeveralStatements(call) // false is stored too, to note that the call was seen
+		}
 	}
 }
 
 func hasSeveralStatements(c *instance.Call) bool {
 	stop := c.Stop()
-	return stop != nil && (len(c.Trace()) > 0 || stop.Request != nil && len(stop.Request.Failable) > 1)
+	if stop == nil {
+		return false
+	}
+	if len(c.Trace()) > 0 {
+		return true
+	}
+	return stop.Request != nil && len(stop.Request.Failable) > 1
 }
 
 // lead runs a plan and the steps that a leader adds to it, and judges the history. The error of a violation has the whole plan.
 func (s *pairSearch) lead(ctx context.Context, start *plan.Plan, leader run.Leader) (*run.Result, error) {
-	b := <-s.idle
-	defer func() { s.idle <- b }()
-	p, number := plan.With(start, start.Steps), int(s.numbers.Add(1))
+	b := <-s.idleSandboxes
+	defer func() { s.idleSandboxes <- b }()
+	p := plan.With(start, start.Steps)
+	number := int(s.lastNumber.Add(1))
 	p.Keys = slices.Clone(p.Keys)
 	generate.InsertPlanNumber(p, firstSchedule+number)
 	b.PlanFile.Note(p.OneLine)
@@ -241,7 +300,10 @@ func (s *pairSearch) lead(ctx context.Context, start *plan.Plan, leader run.Lead
 		return nil, err
 	}
 	r, err := x.Lead(goexit.While(ctx, p), leader)
-	if err = cmp.Or(err, context.Cause(ctx)); err != nil {
+	if err == nil {
+		err = context.Cause(ctx)
+	}
+	if err != nil {
 		return nil, err
 	}
 	r.History.Seed = s.Config.Seed
@@ -269,7 +331,7 @@ func (s *pairSearch) count(h *model.History, j checker.Judgement) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	j.Counts.Plans = 0 // the report counts schedules by themselves
+	j.Counts.Plans = 0 // the report counts schedules apart from plans
 	s.total.tally.Counts.Add(j.Counts)
 	s.total.tally.Effects.Add(j.Effects)
 	s.total.tally.noteExcused(h, &j)

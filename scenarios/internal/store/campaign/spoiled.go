@@ -20,7 +20,8 @@ func (g *Campaign) Again(ctx context.Context, t target.Target, tier plan.Tier) (
 	settings.Only = []plan.Tier{tier}
 	settings.Verbose = false
 	shared := *t.Harness
-	shared.Server, t.Harness = adapters.Server{}, &shared // other saboteurs use the server meanwhile
+	shared.Server = adapters.Server{} // no plan may break the server, because other saboteurs use it meanwhile
+	t.Harness = &shared
 	profile := target.NewProfile(t, g.found)
 	profile.CallsInTime = g.Planner.Profile.CallsInTime
 	again := &Campaign{
@@ -37,7 +38,7 @@ func (g *Campaign) Again(ctx context.Context, t target.Target, tier plan.Tier) (
 		judge := &checker.Judge{}
 		for n := int(next.Add(1)); n <= g.plans[tier]; n = int(next.Add(1)) {
 			if failed, err := again.runRandomPlan(ctx, b, own, judge, tier, n-1); failed || err != nil {
-				next.Store(int64(g.plans[tier]))
+				next.Store(int64(g.plans[tier])) // stops the other sandboxes
 				return err
 			}
 		}

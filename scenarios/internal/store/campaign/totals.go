@@ -11,9 +11,9 @@ type Totals struct {
 	tally         tally
 	laterPlaces   []checker.FaultPlace // of the fault sweep, at later requests than the first
 	handwritten   []string             // names of the hand-written plans that passed
-	gaps          []string             // what they left out
+	gaps          []string             // see [checker.Report.Gaps]
 	search        *checker.Search      // nil: none ran
-	lockstep      *checker.Lockstep    // nil: no calls raced so
+	lockstep      *checker.Lockstep    // nil: no calls raced in lockstep
 	overtakings   *checker.Overtakings // nil: none was begun
 	observed      []string
 	missed        missed
@@ -37,7 +37,10 @@ func (t *Totals) add(u *Totals) {
 }
 
 func earlier(a, b *diagnose.Failure) *diagnose.Failure {
-	if a == nil || b != nil && b.Number < a.Number {
+	if a == nil {
+		return b
+	}
+	if b != nil && b.Number < a.Number {
 		return b
 	}
 	return a

@@ -1,0 +1,67 @@
+package campaign
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
+	"github.com/effectonce/effectonce/scenarios/internal/store/target"
+)
+
+// classify says what a small failure needs, and how the run can go on.
+func (g *Campaign) classify(f *diagnose.Failure) (found finding) {
+	reason, h := f.Judgement.Reason, f.Result.History
+	switch {
+	case g.Config.StopsAtFirst:
+		return found
+	case f.Result.Chaos.Blocked:
+		found.Finding = g.blockedFinding()
+		found.nextTarget = new(g.Target.Accepting(assumedRisk(model.CrashBlocksMessage)))
+		return found
+	case reason == nil:
+		return found
+	case f.Result.Flood.IsWrong:
+		found.Invariant = reason.Invariant
+		found.suspect = suspectCap
+		return found
+	case g.mayBeCap(f):
+		return g.offerCap(reason.Invariant)
+	case g.hasNoClaim(shownOperations(h, reason)):
+		return g.withoutClaim(reason.Invariant)
+	}
+	var stated model.Contract
+	found.Finding, stated = checker.KnownLimit(h)
+	found.Invariant = reason.Invariant
+	found.call = h.Operations[reason.WrongOperation-1].Kind
+	if found.Lines != nil {
+		found.nextTarget = new(g.Target.Under(stated))
+		return found
+	}
+	part := target.FirstBefore(optionalParts(h.Contract), h, cmp.Or(reason.ShownBy, reason.WrongOperation))
+	if part == nil || reason.Invariant == model.EveryCallReturns { // each hung call costs the watchdog's whole time
+		return found
+	}
+	found.Needs = "The smallest plan that the run found for this has " + part.Name + "."
+	if part.Name == failingEffect && reason.Invariant == model.NoLostEffect {
+		found.Fix = "Keep no mark if the effect has failed. If your callback cannot fail, let the test drop the error of Apply or ApplyTx."
+	}
+	if part.IsCall {
+		found.suspect = suspectOptionalCall
+	}
+	found.nextTarget = new(g.Target)
+	found.nextTarget.LeftOut = append(slices.Clip(g.Target.LeftOut), *part)
+	return found
+}
+
+// withoutClaim is the finding for a store that writes no claim. The run goes on with one worker at a time.
+func (g *Campaign) withoutClaim(id model.InvariantID) (found finding) {
+	found.Invariant = id
+	found.call = model.Begin
+	found.Needs = "This needs only a duplicate that comes while the first worker is at work."
+	found.Fix = "Let Begin write a claim in the request that checks for one, as SET NX or INSERT ON CONFLICT does."
+	found.nextTarget = new(g.Target)
+	found.nextTarget.LeftOut = append(slices.Clip(g.Target.LeftOut), secondWorker())
+	return found
+}

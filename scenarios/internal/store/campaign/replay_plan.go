@@ -1,0 +1,79 @@
+package campaign
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
+)
+
+// Replay runs the one plan that the settings name, and says how often it fails.
+func (g *Campaign) Replay(ctx context.Context) (checker.Report, error) {
+	text, err := g.Config.PlanText()
+	if err != nil {
+		return checker.Report{}, err
+	}
+	p, err := g.planNamed(text)
+	if err != nil {
+		return checker.Report{}, err
+	}
+	if err := g.observeRiskyCalls(ctx); err != nil {
+		return checker.Report{}, err
+	}
+	b := g.newSandbox()
+	f, runs, err := g.repeat(ctx, b, p)
+	if err == nil {
+		err = g.lookOutside(ctx, b, f)
+	}
+	if err != nil {
+		return checker.Report{}, errors.Join(err, b.Close(context.WithoutCancel(ctx)))
+	}
+	if f.Judgement.Verdict == checker.Violated {
+		f = g.traced(ctx, b, g.shrinker(b).WithOtherMessages(ctx, f))
+		if doubt := g.doubtAboutAgeing(ctx, f); doubt != "" {
+			f.Judgement.Verdict = checker.Inconclusive
+			f.Judgement.Reason = nil
+			f.Judgement.Limit = doubt
+		}
+	}
+	report := g.reportOnePlan(p, f)
+	failed := 0
+	if f.Judgement.Verdict == checker.Violated {
+		moreFailed, moreRuns := g.shrinker(b).Replay(ctx, f)
+		failed = 1 + moreFailed
+		runs += moreRuns
+		addStatements(f, &report)
+	}
+	report.Replay = timesFailed(failed, runs)
+	return report, b.Close(context.WithoutCancel(ctx))
+}
+
+// planNamed returns the plan that a text names. The text is a printed plan, or says how to draw one.
+func (g *Campaign) planNamed(text string) (*plan.Plan, error) {
+	if d, err := plan.ParseDrawn(text); err == nil {
+		return g.Planner.DrawAgain(d)
+	}
+	return plan.Parse(text)
+}
+
+// reportOnePlan reports the last run of a replay. One plan does not have to reach everything, so the report omits the coverage.
+func (g *Campaign) reportOnePlan(p *plan.Plan, f *diagnose.Failure) checker.Report {
+	t := newTotals()
+	t.tally.AddRandom(p, f.Result.History, &f.Judgement)
+	if p.Tier == plan.Chaos {
+		t.tally.AddToMatrix(p, f.Result, &f.Judgement)
+	}
+	report := g.reportFailure(t, f)
+	report.MissedSituations = nil
+	report.Bounds = nil
+	report.Coverage = nil
+	report.Matrix = slices.DeleteFunc(report.Matrix, func(c checker.MatrixCell) bool { return c.Plans == 0 })
+	if report.Completeness != "" {
+		report.Scope = nil
+		report.Shortfalls = []checker.Shortfall{{What: "only the plan of EFFECTONCE_PLAN ran"}}
+	}
+	return report
+}
