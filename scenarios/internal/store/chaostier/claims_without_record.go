@@ -14,23 +14,25 @@ import (
 func (c *chaosRun) claimsAreOver() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.knowsClaims = true; !c.run.Clock.RealTime || c.run.Sandbox.Target.Contract.NoLease {
+	c.knowsClaims = true
+	if !c.run.Clock.RealTime || c.run.Sandbox.Target.Contract.NoLease {
 		clear(c.claimedUntil)
 	}
 }
 
-// setClaimed notes whether a worker may hold a message from now on. That ends with the lease, because a call may fail on a dead
-// connection long after the last fault.
-func (c *chaosRun) setClaimed(key int, is bool) {
+// setClaimed notes whether a worker may hold a message from now on. A call may fail on a dead connection long after the last fault,
+// when claimsAreOver has run already. So the note expires by itself, after the lease.
+func (c *chaosRun) setClaimed(key int, claimed bool) {
 	var until time.Duration
 	now := c.run.Now()
 	if c.run.Clock.RealTime { // slow calls leave the plan's time behind, and it catches up without a wait
 		now = max(now, c.run.Clock.Elapsed())
 	}
-	switch contract := c.run.Sandbox.Target.Contract.WithDefaults(); {
-	case is && contract.NoLease:
+	contract := c.run.Sandbox.Target.Contract.WithDefaults()
+	switch {
+	case claimed && contract.NoLease:
 		until = math.MaxInt64
-	case is:
+	case claimed:
 		until = now + 2*c.settings.Lease + contract.ClockError + contract.Precision
 	}
 	c.mu.Lock()

@@ -9,7 +9,7 @@ import (
 )
 
 // A store may grant a claim although its server has failed. For a new message that is the right answer, so only a duplicate shows
-// it. The broker seldom has one at that moment.
+// the bug. The broker seldom has a duplicate at that moment, so this file adds some.
 
 // duplicatesUnderFault is two, because the first call may only learn that its connection is dead.
 const duplicatesUnderFault = 2
