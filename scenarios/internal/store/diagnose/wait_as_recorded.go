@@ -9,9 +9,11 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// waitAsRecorded replaces the real time that slow calls and filler have passed by waits. Dropping the filler would not work,
-// because the plan needs its time. It first keeps only the calls for the violated messages, and then also the steps without a
-// message, such as a prune or a crash.
+// waitAsRecorded shrinks a plan that needs real time to pass. Slow calls and filler, the calls for other messages, may have passed
+// that time, so dropping them would let the plan pass. They are replaced by waits instead.
+//
+// The first candidates keep only the calls for the violated messages. The next ones also keep the steps without a message, such as
+// a prune or a crash.
 func (r *Shrinker) waitAsRecorded(ctx context.Context) {
 	if !r.canWaitAsRecorded() {
 		return
@@ -23,14 +25,23 @@ func (r *Shrinker) waitAsRecorded(ctx context.Context) {
 		}
 	}
 	tried := map[string]bool{}
-	for _, withoutMessage := range []bool{false, true} {
-		keep := func(s plan.Step) bool { return s.Key == 0 && withoutMessage || s.Key != 0 && violated[s.Key] }
+	for _, keepsStepsWithoutMessage := range []bool{false, true} {
+		keep := func(s plan.Step) bool {
+			if s.Key == 0 {
+				return keepsStepsWithoutMessage
+			}
+			return violated[s.Key]
+		}
 		// A store can act at the start of a slow call or at its end.
-		for _, p := range []*plan.Plan{r.withAmpleWaits(keep), r.withRecordedWaits(keep, false), r.withRecordedWaits(keep, true)} {
-			if text := p.Print(); waits(p) > 0 && !tried[text] {
-				if tried[text] = true; r.small.Try(ctx, p) {
-					return
-				}
+		candidates := []*plan.Plan{r.withAmpleWaits(keep), r.withRecordedWaits(keep, false), r.withRecordedWaits(keep, true)}
+		for _, p := range candidates {
+			text := p.Print()
+			if waits(p) <= 0 || tried[text] {
+				continue
+			}
+			tried[text] = true
+			if r.small.Try(ctx, p) {
+				return
 			}
 		}
 	}
@@ -38,7 +49,8 @@ func (r *Shrinker) waitAsRecorded(ctx context.Context) {
 
 // canWaitAsRecorded reports whether calls can have passed the time that the plan needs. Interleaved calls get their whole waits.
 func (r *Shrinker) canWaitAsRecorded() bool {
-	return r.ShortWhile > 0 && r.best.Plan.Tier == plan.Stepped && !slices.ContainsFunc(r.best.Plan.Steps, func(s plan.Step) bool { return s.Stepwise })
+	isStepwise := func(s plan.Step) bool { return s.Stepwise }
+	return r.ShortWhile > 0 && r.best.Plan.Tier == plan.Stepped && !slices.ContainsFunc(r.best.Plan.Steps, isStepwise)
 }
 
 // withAmpleWaits is withRecordedWaits with a longer last wait. Filler ends right after the instant that matters, so a slow call
@@ -60,21 +72,23 @@ const waitUnit = 10 * time.Millisecond
 // withRecordedWaits returns the kept steps up to the violation, with waits that start each call when the history did. If atEnd is
 // set, a call starts when it returned. The last call always does, because it has to come late enough.
 func (r *Shrinker) withRecordedWaits(keep func(plan.Step) bool, atEnd bool) *plan.Plan {
-	all := r.upToViolation(false).Steps
+	original := r.upToViolation(false).Steps
 	starts := map[int]model.Instant{} // by step
 	for i, at := range r.best.Result.Steps {
 		o := &r.best.Result.History.Operations[i]
-		if starts[at] = o.CalledAt; atEnd || at == len(all)-1 {
+		starts[at] = o.CalledAt
+		if atEnd || at == len(original)-1 {
 			starts[at] = max(o.CalledAt, o.ReturnedAt)
 		}
 	}
 	var steps []plan.Step
 	reached := model.NoInstant // by the waits so far
-	for at, s := range all {
+	for at, s := range original {
 		if s.Verb == plan.ClockStep || !keep(s) {
 			continue
 		}
-		switch start := starts[at]; {
+		start := starts[at]
+		switch {
 		case reached == model.NoInstant:
 			reached = start
 		case start.Sub(reached) >= r.ShortWhile/10:
@@ -83,8 +97,9 @@ func (r *Shrinker) withRecordedWaits(keep func(plan.Step) bool, atEnd bool) *pla
 		}
 		steps = append(steps, s)
 	}
-	// An error of unknown outcome may belong to any later time, until another call has returned.
-	if first := slices.IndexFunc(steps, func(s plan.Step) bool { return s.Key != 0 }); first >= 0 && !r.violatedOperation().Known() {
+	// A call with an unknown outcome may take effect at any later time, until another call has returned. So the plan gets one more call.
+	first := slices.IndexFunc(steps, func(s plan.Step) bool { return s.Key != 0 })
+	if first >= 0 && !r.violatedOperation().Known() {
 		steps = append(steps, steps[first])
 	}
 	return plan.With(r.best.Plan, steps)
