@@ -17,10 +17,10 @@ import (
 )
 
 const (
-	// betweenCalls passes after a call has returned, because a store may take its tokens from the time.
-	betweenCalls = time.Microsecond
-	// pace lets the clock follow real time while a call is under way, because that call may sleep.
-	pace = time.Millisecond
+	// callInterval passes after a call has returned, because a store may take its tokens from the time.
+	callInterval = time.Microsecond
+	// tickInterval is the step in which the clock follows real time while a call is under way, because that call may sleep.
+	tickInterval = time.Millisecond
 	// answerTimeout is far longer than a bubble needs for a short sleep, also on a busy machine.
 	answerTimeout = 5 * time.Second
 )
@@ -30,7 +30,7 @@ type Clock struct {
 	requests    chan func() // for the bubble's first goroutine
 	ended       chan struct{}
 	now         atomic.Int64 // in ns since 1970
-	hasReturned atomic.Bool  // a call, since the time has moved
+	hasReturned atomic.Bool  // a call has returned since callInterval last passed
 
 	// These belong to the first goroutine.
 	isStopped bool
@@ -49,7 +49,11 @@ func Start(t *testing.T) *Clock {
 func (c *Clock) serve(t *testing.T, start time.Time) {
 	hasStarted := false
 	defer func() {
-		leftGoroutines := hasStarted && recover() != nil // such as a janitor that never stops
+		leftGoroutines := false
+		if hasStarted {
+			// synctest.Test panics if goroutines are left in the bubble, such as a janitor that never stops.
+			leftGoroutines = recover() != nil
+		}
 		close(c.ended)
 		if leftGoroutines {
 			c.keepStore()
@@ -59,7 +63,8 @@ func (c *Clock) serve(t *testing.T, start time.Time) {
 		hasStarted = true
 		time.Sleep(time.Until(start))
 		for !c.isStopped {
-			(<-c.requests)()
+			request := <-c.requests
+			request()
 		}
 	})
 }
@@ -74,11 +79,14 @@ func (c *Clock) keepStore() {
 // Now implements adapters.FakeClock.
 func (c *Clock) Now() time.Time { return time.Unix(0, c.now.Load()).UTC() }
 
-// publish runs in the bubble.
+// publish makes the bubble's time visible to Now. Several goroutines of the bubble call it, and it never moves the time back.
 func (c *Clock) publish() {
 	now := time.Now().UnixNano()
-	for known := c.now.Load(); known < now && !c.now.CompareAndSwap(known, now); {
-		known = c.now.Load()
+	for {
+		known := c.now.Load()
+		if known >= now || c.now.CompareAndSwap(known, now) {
+			return
+		}
 	}
 }
 
@@ -87,26 +95,26 @@ func (c *Clock) sleep(d time.Duration) {
 	c.publish()
 }
 
-// place says where the goroutine of a context runs.
-type place int
+// callMode says where the goroutine of a context runs.
+type callMode int
 
 const (
-	outside place = iota
-	beside        // in the bubble, perhaps with other calls
-	alone
+	outside    callMode = iota
+	concurrent          // in the bubble, perhaps with other calls
+	alone               // in the bubble, while no other call can begin
 )
 
-type placeKey struct{ *Clock }
+type callModeKey struct{ *Clock }
 
 // Do implements adapters.FakeClock.
 func (c *Clock) Do(ctx context.Context, f func(context.Context)) {
-	where, _ := ctx.Value(placeKey{c}).(place)
-	if where == outside {
-		c.handOver(ctx, beside, f)
+	mode, _ := ctx.Value(callModeKey{c}).(callMode)
+	if mode == outside {
+		c.handOver(ctx, concurrent, f)
 		return
 	}
-	if where == alone {
-		time.Sleep(betweenCalls)
+	if mode == alone {
+		time.Sleep(callInterval)
 	}
 	defer c.publish()
 	f(ctx)
@@ -124,66 +132,69 @@ type call struct {
 }
 
 // handOver ends in the same way as f: it returns, panics, or ends its goroutine.
-func (c *Clock) handOver(ctx context.Context, where place, f func(context.Context)) {
-	one := &call{done: make(chan struct{})}
-	c.requests <- func() { c.begin(ctx, where, one, f) }
-	c.await(ctx, where, one)
+func (c *Clock) handOver(ctx context.Context, mode callMode, f func(context.Context)) {
+	pending := &call{done: make(chan struct{})}
+	c.requests <- func() { c.begin(ctx, mode, pending, f) }
+	c.await(ctx, mode, pending)
 	switch {
-	case one.panicked != "":
-		panic(one.panicked)
-	case !one.returned:
+	case pending.panicked != "":
+		panic(pending.panicked)
+	case !pending.returned:
 		runtime.Goexit()
 	}
 }
 
 // begin runs on the bubble's first goroutine.
-func (c *Clock) begin(ctx context.Context, where place, one *call, f func(context.Context)) {
+func (c *Clock) begin(ctx context.Context, mode callMode, pending *call, f func(context.Context)) {
 	if c.hasReturned.Swap(false) {
-		c.sleep(betweenCalls)
+		c.sleep(callInterval)
 	}
 	if ctx.Err() == nil { // the clock could not move while f waits for a context from outside
 		ctx = context.WithoutCancel(ctx)
 	}
-	ctx, one.cancel = context.WithCancel(context.WithValue(ctx, placeKey{c}, where))
-	over := make(chan struct{})
+	ctx = context.WithValue(ctx, callModeKey{c}, mode)
+	ctx, pending.cancel = context.WithCancel(ctx)
+	over := make(chan struct{}) // unlike pending.done it belongs to the bubble, so a wait for it lets the time move
 	go func() {
 		defer func() {
 			if p := recover(); p != nil {
-				one.panicked = fmt.Sprintf("%v\n\n%s", p, debug.Stack())
+				pending.panicked = fmt.Sprintf("%v\n\n%s", p, debug.Stack())
 			}
-			one.cancel()
+			pending.cancel()
 			c.publish()
 			c.hasReturned.Store(true)
-			close(one.done)
+			close(pending.done)
 			close(over)
 		}()
 		f(ctx)
-		one.returned = true
+		pending.returned = true
 	}()
-	if where == alone {
+	if mode == alone {
 		<-over
 	}
 }
 
 // await moves the clock for a call that takes long, and passes the end of its context on.
-func (c *Clock) await(ctx context.Context, where place, one *call) {
-	if where == alone {
-		<-one.done
+func (c *Clock) await(ctx context.Context, mode callMode, pending *call) {
+	if mode == alone {
+		<-pending.done
 		return
 	}
-	ticker := time.NewTicker(pace)
+	ticker := time.NewTicker(tickInterval)
 	defer ticker.Stop()
-	for ended := ctx.Done(); ; {
-		request := func() { c.sleep(pace) }
+	ended := ctx.Done()
+	for {
+		request := func() { c.sleep(tickInterval) }
 		select {
-		case <-one.done:
+		case <-pending.done:
 			return
 		case <-ticker.C:
 		case <-ended:
-			ended, request = nil, func() { one.cancel() }
+			ended = nil // the call is canceled only once
+			request = func() { pending.cancel() }
 		}
 		select {
-		case <-one.done:
+		case <-pending.done:
 			return
 		case c.requests <- request:
 		}
@@ -191,11 +202,15 @@ func (c *Clock) await(ctx context.Context, where place, one *call) {
 }
 
 // IsStuck implements adapters.FakeClock.
-func (c *Clock) IsStuck() bool { return !c.ask(func() { c.sleep(betweenCalls) }) }
+func (c *Clock) IsStuck() bool { return !c.ask(func() { c.sleep(callInterval) }) }
 
 // Stop implements adapters.FakeClock.
 func (c *Clock) Stop(store any) {
-	if !c.ask(func() { c.isStopped, c.store = true, store }) {
+	stop := func() {
+		c.isStopped = true
+		c.store = store
+	}
+	if !c.ask(stop) {
 		return // the stuck bubble keeps the store
 	}
 	select {
@@ -206,9 +221,14 @@ func (c *Clock) Stop(store any) {
 
 // ask reports whether the first goroutine has run the request in time.
 func (c *Clock) ask(request func()) bool {
-	done, late := make(chan struct{}), time.After(answerTimeout)
+	done := make(chan struct{})
+	late := time.After(answerTimeout)
+	runAndSignal := func() {
+		request()
+		close(done)
+	}
 	select {
-	case c.requests <- func() { request(); close(done) }:
+	case c.requests <- runAndSignal:
 	case <-late:
 		return false
 	}
