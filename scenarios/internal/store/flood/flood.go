@@ -3,7 +3,6 @@
 package flood
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"runtime/metrics"
@@ -35,17 +34,19 @@ type Flood struct {
 
 	Result
 	turn      int
-	due       map[int]Watched // by turn
-	released  map[int]int     // the messages to handle again, by turn
-	distances []int
-	watched   int
-	tried     []Past
-	chained   int // the turn in which the chain of newest messages goes on
-	endTurn   int // 0: no message was forgotten yet
+	due       map[int]Watched // the messages to ask for again, by turn
+	released  map[int]int     // the messages to handle again after their release, by turn
+	distances []int           // see watchDistances
+	watched   int             // how many messages have got one of the distances
+	tried     []Past          // with which the cap was checked
 
-	heap            uint64 // at the beginning
-	lap             time.Time
-	stretches, slow int
+	nextChainTurn int // see chainDistance
+	endTurn       int // 0: no message was forgotten yet
+
+	heapAtStart  uint64
+	batchStarted time.Time
+	batches      int
+	slowBatches  int // in a row
 }
 
 // Ending is what a worker does with its claim.
@@ -58,7 +59,7 @@ const (
 	Hold     Ending = ""
 )
 
-// Answer is that of a claim.
+// Answer is the store's answer to a claim.
 type Answer int
 
 // The answers.
@@ -71,10 +72,11 @@ const (
 
 // Watched is a message that comes again.
 type Watched struct {
-	IsNew            bool // it came only once
-	IsForgotten      bool // it was granted again
-	Number           int
-	Others           int // that came in between
+	IsNew       bool // it came only once
+	IsForgotten bool // it was granted again
+	Number      int
+	Others      int // how many other messages came in between
+	// Began and Completed are the store's times around the first delivery. Asked is its time after the second one.
 	Began, Completed time.Duration
 	Asked            time.Duration
 	Past             Past
@@ -83,8 +85,8 @@ type Watched struct {
 // Result is what a flood has seen.
 type Result struct {
 	Handled    int
-	Remembered int      // the most other messages that one has outlasted
-	Witness    *Watched // the message that was forgotten after the fewest, or got a wrong answer; nil: none did
+	Remembered int      // the most other messages after which the store still knew a message
+	Witness    *Watched // the message that was forgotten soonest, or got a wrong answer; nil: there is none
 	// IsWrong is false if the witness shows only an unstated cap.
 	IsWrong bool
 	Stopped string // why the flood ended early
@@ -93,27 +95,34 @@ type Result struct {
 }
 
 const (
-	// newest is after how many turns a message of an unbroken chain comes again, so that one of them meets each flush.
-	newest = 16
-	// watchEvery so many messages, one comes again after a longer distance. It is prime, to meet each phase of a cap.
+	// A full store may flush all of its entries. So the flood watches a chain of overlapping messages, each of which comes again
+	// after chainDistance turns. Each flush hits one of them.
+	chainDistance = 16
+	// One in watchEvery messages comes again after a longer distance. The number is prime, to meet each phase of a cap.
 	watchEvery = 29
-	// flushWitnesses are so many that no random or sharded eviction takes them all.
+	// To show a flush, flushWitnesses recent messages and as many old ones must be gone. No random or sharded eviction takes them all.
 	flushWitnesses = 32
-	// After the first forgotten message, the flood goes on to so many times its length.
-	rounds = 4
+	// After the first forgotten message, the flood goes on until it is extensionFactor times as long.
+	extensionFactor = 4
 
-	mostBytes = 1 << 30
-	// A store is slow if so many stretches of messages in a row are. A busy machine spares some of them.
-	stretch, slowStretches = 16, 64
+	maxHeapGrowth       = 1 << 30
+	batchesPerHeapCheck = 64
+	// The flood checks its limits after each batch of messages.
+	batchSize = 16
+	// A store is slow if maxSlowBatches batches in a row are slow. On a machine that is only busy, some batches are fast.
+	maxSlowBatches = 64
 )
 
-// Run ends early with the context.
+// Run floods the store, and fills in the Result. It stops early if the context ends.
 func (f *Flood) Run(ctx context.Context) {
-	f.due, f.released, f.distances = map[int]Watched{}, map[int]int{}, f.ladder()
-	f.heap, f.lap = liveHeap(), time.Now()
+	f.due = map[int]Watched{}
+	f.released = map[int]int{}
+	f.distances = f.watchDistances()
+	f.heapAtStart = liveHeap()
+	f.batchStarted = time.Now()
 	hasMore := func() bool { return f.Handled < f.Messages && (f.endTurn == 0 || f.turn < f.endTurn) }
 	for f.goesOn() && hasMore() {
-		f.repeat(ctx, stretch, func() {
+		f.repeat(ctx, batchSize, func() {
 			if hasMore() {
 				f.takeTurn()
 			}
@@ -127,9 +136,9 @@ func (f *Flood) goesOn() bool { return !f.IsWrong && f.Stopped == "" }
 
 // repeat takes a step so many times, unless the flood has to end.
 func (f *Flood) repeat(ctx context.Context, times int, step func()) {
-	for ; times > 0 && f.goesOn(); times -= stretch {
+	for ; times > 0 && f.goesOn(); times -= batchSize {
 		f.Together(func() {
-			for i := 0; i < min(times, stretch) && f.goesOn(); i++ {
+			for i := 0; i < min(times, batchSize) && f.goesOn(); i++ {
 				step()
 			}
 		})
@@ -137,21 +146,23 @@ func (f *Flood) repeat(ctx context.Context, times int, step func()) {
 	}
 }
 
-// checkLimits follows each stretch.
+// checkLimits runs after each batch. It stops the flood if the store is slow, the time is over, or the heap has grown too much.
 func (f *Flood) checkLimits(ctx context.Context) {
-	f.stretches++
-	f.slow++
-	if f.SlowCall == 0 || time.Since(f.lap) < stretch*f.SlowCall {
-		f.slow = 0
+	f.batches++
+	f.slowBatches++
+	if f.SlowCall == 0 || time.Since(f.batchStarted) < batchSize*f.SlowCall {
+		f.slowBatches = 0
 	}
-	f.lap = time.Now()
+	f.batchStarted = time.Now()
+	if !f.goesOn() {
+		return
+	}
 	switch {
-	case !f.goesOn():
-	case f.slow == slowStretches:
+	case f.slowBatches == maxSlowBatches:
 		f.Stopped = fmt.Sprintf("the store then took more than %v for a message", f.SlowCall)
 	case ctx.Err() != nil:
 		f.Stopped = "the time budget ended"
-	case f.stretches%slowStretches == 0 && liveHeap() > f.heap+mostBytes:
+	case f.batches%batchesPerHeapCheck == 0 && liveHeap() > f.heapAtStart+maxHeapGrowth:
 		f.Stopped = "the test's memory had grown by 1 GiB"
 	}
 }
@@ -167,15 +178,16 @@ func (f *Flood) takeTurn() {
 	case isReleased:
 		delete(f.released, f.turn)
 		f.watch(number, f.Cap)
-	case f.turn >= f.chained && !f.reachesCap():
-		f.chained = f.turn + newest/2
-		f.watch(f.next(), newest)
+	case f.turn >= f.nextChainTurn && !f.reachesCap():
+		f.nextChainTurn = f.turn + chainDistance/2
+		f.watch(f.next(), chainDistance)
 	case f.Handled%watchEvery == 0:
 		f.watched++
 		f.watch(f.next(), f.distances[f.watched%len(f.distances)])
-	case f.Handled%watchEvery == 1 && f.Releases && f.turn > f.Cap: // the first message meets only new ones, so its count is exact
+	case f.Handled%watchEvery == 1 && f.Releases && f.turn > f.Cap:
+		// Releases begin only after Cap turns. So the first message meets only new ones, and its count is exact.
 		f.handleNew(f.next(), Release)
-		f.comeBack(f.Handled)
+		f.scheduleRedelivery(f.Handled)
 	default:
 		f.handleNew(f.next(), Complete)
 	}
@@ -193,15 +205,16 @@ func (f *Flood) answerOf(number int, then Ending) Answer {
 
 func (f *Flood) reachesCap() bool { return 0 < f.Cap && f.Cap < f.Messages }
 
-// ladder lists the distances, in turns, after which messages come again.
-func (f *Flood) ladder() (all []int) {
+// watchDistances lists the distances, in turns, after which messages come again. Without a cap to check, each is a sixth shorter
+// than the one before.
+func (f *Flood) watchDistances() (distances []int) {
 	if f.reachesCap() {
 		return []int{f.Cap}
 	}
-	for d := f.Messages; d > newest; d -= d / 6 {
-		all = append(all, d)
+	for d := f.Messages; d > chainDistance; d -= d / 6 {
+		distances = append(distances, d)
 	}
-	return append(all, newest)
+	return append(distances, chainDistance)
 }
 
 func (f *Flood) next() int {
@@ -209,21 +222,25 @@ func (f *Flood) next() int {
 	return f.Handled
 }
 
-// comeBack lets a released message come again. A store may keep its old place in the order of eviction.
-func (f *Flood) comeBack(number int) {
+// scheduleRedelivery lets a released message come again. A store may keep its old place in the order of eviction.
+func (f *Flood) scheduleRedelivery(number int) {
 	if f.Cap > 0 {
 		f.released[f.turn+f.Cap/2] = number
 	}
 }
 
 func (f *Flood) handleNew(number int, then Ending) {
-	switch answer := f.answerOf(number, then); {
-	case f.Stopped != "":
+	answer := f.answerOf(number, then)
+	if f.Stopped != "" {
+		return
+	}
+	switch {
 	case answer == Busy:
 		f.Stopped = "the store then refused a new message"
 	case answer != Granted:
 		now := f.Now()
-		f.Witness, f.IsWrong = &Watched{IsNew: true, Number: number, Others: f.Handled - 1, Completed: now, Asked: now}, true
+		f.Witness = &Watched{IsNew: true, Number: number, Others: f.Handled - 1, Completed: now, Asked: now}
+		f.IsWrong = true
 	}
 }
 
@@ -232,7 +249,10 @@ func (f *Flood) watch(number, distance int) {
 	w := Watched{Number: number, Began: f.Now()}
 	f.handleNew(number, Complete)
 	w.Completed = f.Now()
-	for ; distance > 1 && w.Completed-w.Began < f.Lease; distance-- {
+	if w.Completed-w.Began >= f.Lease {
+		return // the claim may have ended before the completion
+	}
+	for ; distance > 1; distance-- {
 		if _, isTaken := f.due[f.turn+distance]; !isTaken {
 			w.Others = distance - 1
 			f.due[f.turn+distance] = w
@@ -241,20 +261,27 @@ func (f *Flood) watch(number, distance int) {
 	}
 }
 
+// ask delivers a watched message again.
 func (f *Flood) ask(w Watched) {
 	answer := f.answerOf(w.Number, Complete)
 	w.Asked = f.Now()
+	if f.Stopped != "" || w.Asked-w.Began >= f.Window {
+		return
+	}
 	switch {
-	case f.Stopped != "", w.Asked-w.Began >= f.Window:
 	case answer == Changed:
 		f.Witness, f.IsWrong = &w, true
 	case answer != Granted:
 		f.Remembered = max(f.Remembered, min(w.Others, f.Handled-w.Number))
 	default:
-		f.endTurn = cmp.Or(f.endTurn, rounds*f.turn)
-		w.IsForgotten, f.IsWrong = true, f.Cap > 0
-		if !f.IsWrong && w.Others < newest && f.forgotOlder(w.Number) {
-			f.IsWrong, w.Past = true, flushed
+		if f.endTurn == 0 {
+			f.endTurn = extensionFactor * f.turn
+		}
+		w.IsForgotten = true
+		f.IsWrong = f.Cap > 0
+		if !f.IsWrong && w.Others < chainDistance && f.forgotOlder(w.Number) {
+			f.IsWrong = true
+			w.Past = flushed
 		}
 		if f.IsWrong || f.Witness == nil || w.Others < f.Witness.Others {
 			f.Witness = &w
@@ -262,10 +289,13 @@ func (f *Flood) ask(w Watched) {
 	}
 }
 
-// forgotOlder asks for messages from all of the past. A cache that admits no new entry while it is full still has old ones.
+// forgotOlder reports whether the older messages are gone too, as after a flush. It samples the whole past, because a cache that
+// admits no new entry while it is full still has the oldest ones.
 func (f *Flood) forgotOlder(than int) bool {
 	for i := 1; i <= flushWitnesses; i++ {
-		for _, number := range []int{than - 2*newest - i, than * i / (flushWitnesses + 2)} {
+		recent := than - 2*chainDistance - i
+		spread := than * i / (flushWitnesses + 2)
+		for _, number := range []int{recent, spread} {
 			if answer, err := f.Handle(number, Complete); answer != Granted || err != nil {
 				return false
 			}
@@ -292,7 +322,8 @@ func liveHeap() uint64 {
 func (r Result) Gap() string {
 	switch {
 	case r.Witness != nil:
-		return fmt.Sprintf("cap: the store forgot a message inside its window, after %d others; the field Cap lets the test demand a number", r.Witness.Others)
+		return fmt.Sprintf("cap: the store forgot a message inside its window, after %d others; "+
+			"the field Cap lets the test demand a number", r.Witness.Others)
 	case r.Stopped != "":
 		return fmt.Sprintf("a cap above %d messages, because %s", r.Remembered+1, r.Stopped)
 	}

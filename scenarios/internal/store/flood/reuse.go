@@ -15,74 +15,75 @@ type Past string
 
 // The pasts.
 const (
-	afterWindow Past = "The message had come once before, and its TTL or a Prune had ended that record."
-	released    Past = "The message had been claimed and released before."
-	held        Past = "The message was not completed yet, and its lease had not ended."
-	amongTwins  Past = "Each of the other messages came twice."
-	flushed     Past = "The full store forgot all at once."
+	afterWindow     Past = "The message had come once before, and its TTL or a Prune had ended that record."
+	released        Past = "The message had been claimed and released before."
+	held            Past = "The message was not completed yet, and its lease had not ended."
+	amongDuplicates Past = "Each of the other messages came twice."
+	flushed         Past = "The full store forgot all at once."
 )
 
 const (
-	// reused is how many messages with a past are watched. Each has a new message beside it, as a control.
-	reused = 32
-	// leastDistance has room for all of them.
-	leastDistance = 3 * reused
-	// suspicious is so many forgotten ones that no random eviction takes them and spares all controls.
-	suspicious = 12
-	// releases is how often one message is released.
-	releases = 3
-	// longestHold is the most messages that come during one claim. They must fit into its lease.
-	longestHold = 1000
+	// probeMessages is how many messages with a past are watched. Each has a new message beside it, as a control.
+	probeMessages = 32
+	// minDistance has room for all of them.
+	minDistance = 3 * probeMessages
+	// minSuspicious forgotten messages show a bug if no control is among them. No random eviction takes so many and spares all controls.
+	minSuspicious = 12
+	// releasesPerMessage is how often one message is released.
+	releasesPerMessage = 3
+	// maxHoldDistance is the most messages that come during one claim. They must fit into its lease.
+	maxHoldDistance = 1000
 	// reuseShare bounds the distance by a share of the flood, because these rounds make seven calls for each message of it.
 	reuseShare = 4
 )
 
-// reuse follows the flood of new messages. Without a stated cap, it demands half of the cap that the flood has found.
+// reuse runs after the flood of new messages, and checks the cap with each past. Without a stated cap, it demands half of the cap
+// that the flood has found.
 func (f *Flood) reuse(ctx context.Context) {
 	distance := f.Cap
 	if f.Cap == 0 && f.Witness != nil {
 		distance = f.Witness.Others / 2
 	}
-	if distance < leastDistance || distance > f.Messages/reuseShare {
+	if distance < minDistance || distance > f.Messages/reuseShare {
 		return
 	}
 	if f.goesOn() && f.EndWindow() {
 		f.probe(ctx, distance, afterWindow, f.spreadBack(2*distance))
 	}
 	if f.Releases {
-		f.probe(ctx, distance, released, f.releaseSome(ctx, distance/2))
+		f.probe(ctx, distance, released, f.releaseAmongNew(ctx, distance/2))
 	}
 	for range 2 { // the first round fills the store with messages that have come twice
-		f.probe(ctx, distance, amongTwins, nil)
+		f.probe(ctx, distance, amongDuplicates, nil)
 	}
 	if f.Claims {
-		f.probe(ctx, min(distance, longestHold), held, f.newNumbers())
+		f.probe(ctx, min(distance, maxHoldDistance), held, f.newNumbers())
 	}
 }
 
 func (f *Flood) untried() string {
-	var all []string
+	var cases []string
 	add := func(past Past, words string) {
 		if !slices.Contains(f.tried, past) {
-			all = append(all, words)
+			cases = append(cases, words)
 		}
 	}
 	add(afterWindow, "come again after their window")
-	add(amongTwins, "come twice")
+	add(amongDuplicates, "come twice")
 	if f.Claims {
 		add(held, "are still claimed")
 	}
-	if all == nil {
+	if cases == nil {
 		return ""
 	}
-	return "the cap, for messages that " + strings.Join(all, ", or ")
+	return "the cap, for messages that " + strings.Join(cases, ", or ")
 }
 
 // IsClaim reports whether the message was still claimed when it came again.
 func (w *Watched) IsClaim() bool { return w.Past == held }
 
 func (f *Flood) newNumbers() (numbers []int) {
-	for range reused {
+	for range probeMessages {
 		numbers = append(numbers, f.next())
 	}
 	return numbers
@@ -91,47 +92,47 @@ func (f *Flood) newNumbers() (numbers []int) {
 // spreadBack picks messages evenly among the latest ones, because the real cap may be above the stated one.
 func (f *Flood) spreadBack(latest int) (numbers []int) {
 	latest = min(latest, f.Handled)
-	for i := range reused {
-		numbers = append(numbers, f.Handled-i*latest/reused)
+	for i := range probeMessages {
+		numbers = append(numbers, f.Handled-i*latest/probeMessages)
 	}
 	return numbers
 }
 
-// releaseSome releases messages that are spread among so many new ones.
-func (f *Flood) releaseSome(ctx context.Context, among int) (numbers []int) {
-	for range reused {
+// releaseAmongNew releases messages that are spread among so many new ones.
+func (f *Flood) releaseAmongNew(ctx context.Context, among int) (numbers []int) {
+	for range probeMessages {
 		number := f.next()
-		f.repeat(ctx, releases, func() { f.answerOf(number, Release) })
-		f.repeat(ctx, among/reused, func() { f.handleNew(f.next(), Complete) })
+		f.repeat(ctx, releasesPerMessage, func() { f.answerOf(number, Release) })
+		f.repeat(ctx, among/probeMessages, func() { f.handleNew(f.next(), Complete) })
 		numbers = append(numbers, number)
 	}
 	return numbers
 }
 
-// probe handles the messages with a past and their controls. It asks for each when one message less than the distance has come.
+// probe handles the messages with a past and their controls. It asks for each of them again after distance-1 other messages.
 func (f *Flood) probe(ctx context.Context, distance int, past Past, numbers []int) {
 	if past == afterWindow { // a store that has dropped its old entries has to fill up again, and then evicts the oldest places
 		f.repeat(ctx, distance/2, func() { f.handleNew(f.next(), Complete) })
 	}
 	var watched []Watched
-	for i := range reused {
+	for i := range probeMessages {
 		if numbers != nil {
 			watched = f.appendHandled(watched, numbers[i], past)
 		}
 		watched = f.appendHandled(watched, f.next(), pastOfControl(past))
 	}
-	f.repeat(ctx, distance-2*reused, func() {
+	f.repeat(ctx, distance-2*probeMessages, func() {
 		f.handleNew(f.next(), Complete)
-		if past == amongTwins {
+		if past == amongDuplicates {
 			f.answerOf(f.Handled, Complete)
 		}
 	})
-	f.repeat(ctx, reused-len(numbers), func() { f.handleNew(f.next(), Complete) })
+	f.repeat(ctx, probeMessages-len(numbers), func() { f.handleNew(f.next(), Complete) })
 	f.askAll(watched, past, distance-1)
 }
 
 func pastOfControl(past Past) Past {
-	if past == amongTwins {
+	if past == amongDuplicates {
 		return past
 	}
 	return ""
@@ -168,7 +169,9 @@ func (f *Flood) askAll(watched []Watched, past Past, others int) {
 		if !f.isInTime(&w) {
 			continue
 		}
-		isTried = isTried || w.Past == past
+		if w.Past == past {
+			isTried = true
+		}
 		w.IsForgotten = answer == Granted
 		switch {
 		case w.IsForgotten && f.Cap > 0, answer == Changed && !w.IsClaim():
@@ -185,7 +188,7 @@ func (f *Flood) askAll(watched []Watched, past Past, others int) {
 	}
 	isControl := func(w Watched) bool { return w.Past == pastOfControl(past) }
 	f.Witness = &forgotten[0]
-	f.IsWrong = len(forgotten) >= suspicious && !slices.ContainsFunc(forgotten, isControl)
+	f.IsWrong = len(forgotten) >= minSuspicious && !slices.ContainsFunc(forgotten, isControl)
 }
 
 // isInTime reports whether the store still had to know the message when it came again.
