@@ -11,13 +11,13 @@ import (
 const (
 	FirstLoadPlan = 100_000
 	lastLoadPlan  = FirstLoadPlan + 999
-	// LoadPlans in a row begin with each toxic once, and have enough messages for a cell of the matrix.
+	// LoadPlans is how many load plans in a row begin with each toxic once. They have enough messages for a cell of the matrix.
 	LoadPlans = 9
 
 	LoadMessages = 24
 	loadWorkers  = 4
-	// toxicPeriod is a round with a toxic, one in which stuck workers return, and one in which they connect again. Without
-	// the last one, the next toxic would hit only logins.
+	// toxicPeriod is three rounds: one with a toxic, one in which stuck workers return, and one in which they connect again.
+	// Without the last one, the next toxic would hit only logins.
 	toxicPeriod = 3
 )
 
@@ -37,7 +37,9 @@ func (d *planDrawer) loadPlan(class plan.FaultClass, number int) *plan.Plan {
 	}
 	p.Zones = make([]int, loadWorkers)
 	c := p.Chaos
-	c.Class, c.Partitions, c.Rounds = class, 0, len(p.Keys)
+	c.Class = class
+	c.Partitions = 0
+	c.Rounds = len(p.Keys)
 	c.EffectModes = slices.Repeat([]plan.EffectMode{d.LoadedMode()}, len(p.Keys))
 	if class == plan.ClassNetwork {
 		d.toxicsInTurn(number)
