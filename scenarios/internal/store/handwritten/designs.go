@@ -26,18 +26,30 @@ func (b *planBuilder) keptResults(results ...plan.ResultValue) {
 // otherPayloads reuses a key in each state of its record. Then both payloads ask what the store has kept.
 func (b *planBuilder) otherPayloads() {
 	states := []func(){
-		func() { b.beginOther(2); b.finish(1) },
+		func() { // the other payload came during the claim
+			b.beginOther(2)
+			b.finish(1)
+		},
 		func() { b.finish(1) },
 		b.endLease,
 	}
 	if !b.Contract.NoLease {
-		states = append(states, func() { b.endLease(); b.beginOther(2); b.finish(1); b.endLease() })
+		states = append(states, func() { // a late completion, after the other payload has asked
+			b.endLease()
+			b.beginOther(2)
+			b.finish(1)
+			b.endLease()
+		})
 	}
 	if b.Releases {
 		states = append(states, func() { b.call(1, model.Release) })
 	}
 	if !b.RealTime {
-		states = append(states, func() { b.finish(1); b.pruneAll(); b.moveClock(4 * b.Contract.Window) })
+		states = append(states, func() { // the message is forgotten
+			b.finish(1)
+			b.pruneAll()
+			b.moveClock(4 * b.Contract.Window)
+		})
 	}
 	b.useMessages(len(states))
 	for i, reach := range states {
@@ -57,7 +69,8 @@ func (b *planBuilder) beginOther(worker int) {
 	b.last().OtherPayload = true
 }
 
-// A flood passes a cap of 2^20 in memory. It passes a stated cap several times, because the first eviction may be the kindest.
+// A flood in memory exceeds a cap of 2^20. A flood exceeds a stated cap several times over, because a later eviction may remove
+// more than the first one.
 const (
 	floodInProcess = 1_050_000
 	floodOnServer  = 4 * messagesOnServer
@@ -66,7 +79,10 @@ const (
 
 // Flood returns the plan that looks for a cap; nil: the store gets none.
 func Flood(p target.Profile) *plan.Plan {
-	if p.Plug == nil || p.HasServer && p.Contract.Cap == 0 {
+	if p.Plug == nil {
+		return nil
+	}
+	if p.HasServer && p.Contract.Cap == 0 {
 		return nil
 	}
 	messages := floodInProcess
@@ -76,7 +92,9 @@ func Flood(p target.Profile) *plan.Plan {
 	if stated := p.Contract.Cap; stated > 0 && stated < messages {
 		messages = min(messages, max(floodedCaps*stated, messagesInProcess))
 	}
-	flood := build(p, plan.Stepped, 1, func(b *planBuilder) { b.add(plan.Step{Worker: 1, Verb: plan.FloodStep, Key: 1, Messages: messages}) })
+	flood := build(p, plan.Stepped, 1, func(b *planBuilder) {
+		b.add(plan.Step{Worker: 1, Verb: plan.FloodStep, Key: 1, Messages: messages})
+	})
 	generate.InsertPlanNumber(flood, 0)
 	return flood
 }

@@ -13,7 +13,7 @@ type Life struct {
 	Prune      int // -1: the store has none
 }
 
-// LifeOfMessage returns that plan. Its requests show which tables each call needs.
+// LifeOfMessage returns the Life for a store. Its requests show which tables each call needs.
 func LifeOfMessage(p target.Profile) Life {
 	life := Life{Prune: -1}
 	life.Plan = build(p, plan.Stepped, 2, func(b *planBuilder) {

@@ -9,8 +9,8 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 
-// Lockstep has the races of a store in the test's process, whose requests no proxy can order. It lacks those in which time has to
-// pass in the middle of a call.
+// Lockstep has the races for a store in the test's process. No proxy can order the work of such a store, so both workers begin at
+// the same moment. Races in which time has to pass in the middle of a call are left out.
 type Lockstep struct {
 	Pairs []*plan.Plan
 	// Overtakings are groups of plans that can share a run, because they differ only in the rival's calls.
@@ -52,9 +52,12 @@ func (o *Overtaking) inLockstep() [][]*plan.Plan {
 	}
 	var plain, pruning []*plan.Plan
 	before := o.Before.Steps[:len(o.Before.Steps)-1]
-	for rivals := o.Rivals; len(rivals) > 0; rivals = slices.Concat(rivals[1:], rivals[0].Longer) {
-		race := slices.Concat([]plan.Step{o.Call()}, rivals[0].Calls)
-		p := inLockstep(o.Before, before, race, rivals[0].After)
+	queue := o.Rivals // breadth first, so the shortest sequences come first
+	for len(queue) > 0 {
+		rival := queue[0]
+		queue = slices.Concat(queue[1:], rival.Longer)
+		race := slices.Concat([]plan.Step{o.Call()}, rival.Calls)
+		p := inLockstep(o.Before, before, race, rival.After)
 		if slices.ContainsFunc(race, func(s plan.Step) bool { return s.Verb == model.Prune }) {
 			pruning = append(pruning, p)
 		} else {
@@ -64,9 +67,10 @@ func (o *Overtaking) inLockstep() [][]*plan.Plan {
 	return [][]*plan.Plan{plain, pruning}
 }
 
-func inLockstep(of *plan.Plan, before, race, after []plan.Step) *plan.Plan {
-	p := plan.With(of, slices.Concat(before, race, after))
-	p.Tier, p.Keys = plan.Concurrent, slices.Clone(p.Keys)
+func inLockstep(base *plan.Plan, before, race, after []plan.Step) *plan.Plan {
+	p := plan.With(base, slices.Concat(before, race, after))
+	p.Tier = plan.Concurrent
+	p.Keys = slices.Clone(p.Keys)
 	for i := range race {
 		s := &p.Steps[len(before)+i]
 		s.Stepwise, s.Lockstep = false, true

@@ -8,7 +8,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 
-// Overtaking is a call that stands between two of its requests, while a rival makes whole calls. A real rival can claim, complete
+// Overtaking is a call that pauses between two of its requests, while a rival makes whole calls. A real rival can claim, complete
 // and unlock in that time.
 type Overtaking struct {
 	// Before reaches a start state. Its last step begins the call stepwise.
@@ -18,7 +18,7 @@ type Overtaking struct {
 	Rivals   []Rival
 }
 
-// Call is the step of the call that stands.
+// Call is the step of the call that pauses.
 func (o *Overtaking) Call() plan.Step { return o.Before.Steps[len(o.Before.Steps)-1] }
 
 // Rival is a legal sequence of a worker's calls.
@@ -32,9 +32,9 @@ type Rival struct {
 	Longer []Rival
 }
 
-// Overtakings lets each call of each worker stand in each start state. The rival of an inbox or a consumer handles a whole message
+// Overtakings pauses each call of each worker in each start state. The rival of an inbox or a consumer handles a whole message
 // in one call, so [Pairs] has its races.
-func Overtakings(p target.Profile) (all []Overtaking) {
+func Overtakings(p target.Profile) (overtakings []Overtaking) {
 	if p.OneCall != "" {
 		return nil
 	}
@@ -43,32 +43,32 @@ func Overtakings(p target.Profile) (all []Overtaking) {
 			continue // time is the only rival
 		}
 		for worker := 1; worker <= 2; worker++ {
-			for _, call := range s.standingCalls(&p, worker) {
-				all = append(all, s.overtaking(p, worker, call))
+			for _, call := range s.pausableCalls(&p, worker) {
+				overtakings = append(overtakings, s.overtaking(p, worker, call))
 			}
 		}
 	}
-	return all
+	return overtakings
 }
 
-// standingCalls lists the legal calls of a worker. It leaves out those for which the two workers would only change their roles.
-func (s *startState) standingCalls(p *target.Profile, worker int) []model.Kind {
+// pausableCalls lists the legal calls of a worker. It leaves out those for which the two workers would only swap their roles.
+func (s *startState) pausableCalls(p *target.Profile, worker int) []model.Kind {
 	v := s.viewOf(p, worker)
-	calls := where(v.calls(), v.isLegal)
+	calls := filterCalls(v.calls(), v.isLegal)
 	switch {
 	case worker == 1 && s.second.isHanded: // the better rival is the worker that has claimed, because it can make every call
 		heartbeat := s.viewOf(p, 2)
-		return where(calls, func(k model.Kind) bool { return !heartbeat.canCall(k) })
+		return filterCalls(calls, func(k model.Kind) bool { return !heartbeat.canCall(k) })
 	case worker == 1, s.second.isHanded:
 		return calls
 	case s.leaseEnds, s.otherPayload:
 		return nil
 	}
-	return where(calls, usesClaim)
+	return filterCalls(calls, usesClaim)
 }
 
 func (s *startState) overtaking(p target.Profile, worker int, call model.Kind) (o Overtaking) {
-	rival := 3 - worker
+	rival := 3 - worker // the other one of workers 1 and 2
 	o.Before = build(p, plan.Stepped, 2, func(b *planBuilder) {
 		if s.reach != nil {
 			s.reach(b)
@@ -78,9 +78,9 @@ func (s *startState) overtaking(p target.Profile, worker int, call model.Kind) (
 		b.last().OtherPayload = s.otherPayload
 		longest := max(b.last().Lease, b.lease())
 		if s.leaseEnds {
-			o.LeaseEnd = b.aside(b.endLease)
+			o.LeaseEnd = b.captureSteps(b.endLease)
 		}
-		after := b.aside(func() {
+		after := b.captureSteps(func() {
 			b.begin(worker)
 			b.moveClock(max(longest, b.lease()) + b.ClockMargin())
 			b.begin(rival)
@@ -91,19 +91,19 @@ func (s *startState) overtaking(p target.Profile, worker int, call model.Kind) (
 }
 
 // rivals returns the steps of sequences that go on after the earlier calls.
-func (b *planBuilder) rivals(worker int, sequences []sequence, earlier, after []plan.Step) (all []Rival) {
+func (b *planBuilder) rivals(worker int, sequences []sequence, earlier, after []plan.Step) (rivals []Rival) {
 	for _, s := range sequences {
 		r := Rival{After: after}
-		r.Calls = slices.Concat(earlier, b.aside(func() {
+		r.Calls = slices.Concat(earlier, b.captureSteps(func() {
 			b.call(worker, s.call)
 			b.present(s.before.holder)
 		}))
 		hidesOwner := b.Contract.NoRecord || b.Contract.NoTimes
 		if hidesOwner && s.call.Claims() && s.before.isClaimable() {
-			r.Finish = b.aside(func() { b.finish(worker) })
+			r.Finish = b.captureSteps(func() { b.finish(worker) })
 		}
 		r.Longer = b.rivals(worker, s.longer, r.Calls, after)
-		all = append(all, r)
+		rivals = append(rivals, r)
 	}
-	return all
+	return rivals
 }

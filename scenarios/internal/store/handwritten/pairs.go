@@ -13,82 +13,84 @@ import (
 type Pair struct {
 	// Before reaches the state, and begins the first call of each worker stepwise.
 	Before *plan.Plan
-	// Then is a further stepwise call of worker 2, for a record that changes twice behind the back of worker 1.
+	// Then is a further stepwise call of worker 2, so that the record changes twice during the call of worker 1.
 	Then []plan.Step
 	// After asks what has become of the record.
 	After []plan.Step
-	// LeaseEnd moves the server's clock past the lease before the first request of worker 2; nil: it does not end. In the search it
-	// also begins that call, because the lease of a call that spans the wait may have ended in it. Until then a call on another
-	// message stands in.
+	// LeaseEnd moves the server's clock past the lease before the first request of worker 2; nil: the lease does not end.
+	//
+	// If the call of worker 2 spanned that wait, its own lease might end in it. So in the search, LeaseEnd also begins that call.
+	// Until then, worker 2 has a call on another message as a placeholder.
 	LeaseEnd []plan.Step
 	Alike    bool // both workers do the same
 }
 
 // Pairs lists the starts of the search, the commonest races first. commits are the numbers of steps after which a delivery to an
 // inbox or a consumer is outside a transaction and not over.
-func Pairs(p target.Profile, commits []int) (all []Pair) {
+func Pairs(p target.Profile, commits []int) (pairs []Pair) {
 	states := storeStates(p)
 	if p.OneCall != "" {
 		states = deliveryStates(p, commits)
 	}
 	for _, s := range states {
-		for _, m := range s.meetings(&p) {
-			all = append(all, s.pair(p, m))
+		for _, calls := range s.callPairs(&p) {
+			pairs = append(pairs, s.pair(p, calls))
 		}
 	}
-	return all
+	return pairs
 }
 
-// meeting is a call of worker 1 and one of worker 2. then is a further call of worker 2, or empty.
-type meeting struct{ first, second, then model.Kind }
+// callPair is a call of worker 1 and one of worker 2. then is a further call of worker 2, or empty.
+type callPair struct{ first, second, then model.Kind }
 
-// meetings lets each call that changes the record meet each call of the other worker. Two calls that change nothing cannot race.
-func (s *startState) meetings(p *target.Profile) (all []meeting) {
+// callPairs pairs each call that changes the record with each call of the other worker. Two calls that change nothing cannot race.
+func (s *startState) callPairs(p *target.Profile) (pairs []callPair) {
 	firsts, seconds := s.racers(p)
 	isSymmetric := s.late == 0 && !s.otherPayload
 	for _, first := range firsts {
 		for _, second := range seconds {
-			isMirrored := isSymmetric && slices.Contains(all, meeting{first: second, second: first})
+			isMirrored := isSymmetric && slices.Contains(pairs, callPair{first: second, second: first})
 			endsTwice := s.second.isHanded && p.Contract.ReleasesByKey && endOneClaimTwice(first, second)
 			if !isMirrored && !endsTwice {
-				all = append(all, meeting{first: first, second: second})
+				pairs = append(pairs, callPair{first: first, second: second})
 			}
 		}
 	}
 	if s.late != 0 || s.expires || s.second.isHanded {
-		return all
+		return pairs
 	}
-	return append(all, s.changedTwice(p, firsts)...)
+	return append(pairs, s.changedTwice(p, firsts)...)
 }
 
 // racers returns the calls of both workers. Pairs are costly, because they are searched with faults. So a successor only goes on with
 // its delivery, and after the end of a claim only the usual calls begin a race. The other calls meet in the overtakings.
 func (s *startState) racers(p *target.Profile) (firsts, seconds []model.Kind) {
 	first, second := s.viewOf(p, 1), s.viewOf(p, 2)
-	firsts, seconds = where(first.calls(), first.changes), second.calls()
+	firsts, seconds = filterCalls(first.calls(), first.changes), second.calls()
 	switch {
 	case s.expires: // a claim changes the record once it has ended
 		asksOrChanges := func(k model.Kind) bool { return first.asks(k) || first.changes(k) }
-		return where(first.calls(), asksOrChanges), where(seconds, second.asks, second.isUsual)
+		return filterCalls(first.calls(), asksOrChanges), filterCalls(seconds, second.asks, second.isUsual)
 	case s.late == 1:
-		return firsts, where(seconds, second.changes, second.delivers)
+		return firsts, filterCalls(seconds, second.changes, second.delivers)
 	case s.late == 2:
-		return where(firsts, first.delivers), where(seconds, usesClaim)
+		return filterCalls(firsts, first.delivers), filterCalls(seconds, usesClaim)
 	case s.second.stage == completed, s.second.stage == finished:
-		return where(firsts, first.isUsual), seconds
+		return filterCalls(firsts, first.isUsual), seconds
 	}
 	return firsts, seconds
 }
 
 // changedTwice lets worker 2 make the same call as worker 1, and then take the message one state further.
-func (s *startState) changedTwice(p *target.Profile, firsts []model.Kind) []meeting {
+func (s *startState) changedTwice(p *target.Profile, firsts []model.Kind) []callPair {
 	for _, same := range s.viewOf(p, 2).sequences(2) {
 		if !slices.Contains(firsts, same.call) {
 			continue
 		}
 		for _, then := range same.longer {
-			if then.after.record == done || then.after.record == held && same.after.record != held {
-				return []meeting{{same.call, same.call, then.call}}
+			claimsRecord := then.after.record == held && same.after.record != held
+			if then.after.record == done || claimsRecord {
+				return []callPair{{same.call, same.call, then.call}}
 			}
 		}
 	}
@@ -97,50 +99,57 @@ func (s *startState) changedTwice(p *target.Profile, firsts []model.Kind) []meet
 
 // endOneClaimTwice reports whether one call is a release, and the other one a call that no worker makes after a release by key.
 func endOneClaimTwice(first, second model.Kind) bool {
-	ends := func(k model.Kind) bool { return k == model.Release || k == model.Complete }
-	return ends(first) && ends(second) && (first == model.Release || second == model.Release)
+	endsClaim := func(k model.Kind) bool { return k == model.Release || k == model.Complete }
+	hasRelease := first == model.Release || second == model.Release
+	return hasRelease && endsClaim(first) && endsClaim(second)
 }
 
 // isAlike reports whether both workers do the same, so that the search can let worker 1 begin.
-func (s *startState) isAlike(m meeting) bool {
-	if m.first != m.second || m.then != "" || s.leaseEnds || s.expires || s.otherPayload {
+func (s *startState) isAlike(calls callPair) bool {
+	if calls.first != calls.second || calls.then != "" {
 		return false
 	}
-	return !s.hasClaim() || m.first == model.Prune
+	if s.leaseEnds || s.expires || s.otherPayload {
+		return false
+	}
+	return !s.hasClaim() || calls.first == model.Prune
 }
 
-func (s *startState) pair(p target.Profile, m meeting) Pair {
-	pair := Pair{Alike: s.isAlike(m)}
+func (s *startState) pair(p target.Profile, calls callPair) Pair {
+	pair := Pair{Alike: s.isAlike(calls)}
 	pair.Before = build(p, plan.Stepped, 2, func(b *planBuilder) {
 		b.longLease = p.RealTime && !s.leaseEnds // a busy machine must not end it
 		if s.reach != nil {
 			s.reach(b)
 		}
-		b.stepwise(1, m.first)
+		b.stepwise(1, calls.first)
 		b.last().OtherPayload = s.otherPayload
 		secondCall := func() {
 			b.longLease = p.RealTime
-			b.stepwise(2, m.second)
+			b.stepwise(2, calls.second)
 			b.present(s.second)
 		}
 		switch {
 		case s.expires:
 			b.useMessages(2)
 			b.onMessage(2, secondCall)
-			pair.LeaseEnd = b.aside(func() { b.moveClock(2 * b.ClockMargin()) })
+			pair.LeaseEnd = b.captureSteps(func() { b.moveClock(2 * b.ClockMargin()) })
 		case s.leaseEnds && p.ServerClock:
-			pair.LeaseEnd = b.aside(func() { b.endAnyLease(); secondCall() })
+			pair.LeaseEnd = b.captureSteps(func() {
+				b.endAnyLease()
+				secondCall()
+			})
 			b.useMessages(2)
 			b.onMessage(2, secondCall)
 		case s.leaseEnds:
 			b.endAnyLease() // worker 1 has read its clock already
-			fallthrough
+			secondCall()
 		default:
 			secondCall()
 		}
-		pair.After = b.aside(b.askForRecord)
-		if m.then != "" {
-			pair.Then = b.aside(func() { b.stepwise(2, m.then) })
+		pair.After = b.captureSteps(b.askForRecord)
+		if calls.then != "" {
+			pair.Then = b.captureSteps(func() { b.stepwise(2, calls.then) })
 		}
 	})
 	return pair
@@ -153,8 +162,8 @@ func (b *planBuilder) present(h holder) {
 	}
 }
 
-// aside returns steps instead of adding them to the plan.
-func (b *planBuilder) aside(add func()) []plan.Step {
+// captureSteps returns the steps that add builds, and keeps them out of the plan.
+func (b *planBuilder) captureSteps(add func()) []plan.Step {
 	from := len(b.p.Steps)
 	add()
 	steps := slices.Clone(b.p.Steps[from:])
@@ -171,7 +180,8 @@ func (b *planBuilder) onMessage(key int, add func()) {
 
 func (b *planBuilder) stepwise(worker int, operation model.Kind) {
 	b.call(worker, operation)
-	if b.last().Stepwise = true; operation == model.Extend && !b.RealTime && b.FixedLease == 0 {
+	b.last().Stepwise = true
+	if operation == model.Extend && !b.RealTime && b.FixedLease == 0 {
 		b.last().Lease *= time.Duration(1 + worker) // so that it changes the record
 	}
 }
@@ -194,9 +204,12 @@ func OneDelivery(p target.Profile) *plan.Plan {
 }
 
 // LockHolders lists pairs in which worker 1 may lock an expired claim that worker 2 wants to take over.
-func LockHolders(p target.Profile) (all []Pair) {
+func LockHolders(p target.Profile) (pairs []Pair) {
+	if p.OneCall != "" || p.Contract.NoLease {
+		return nil
+	}
 	for _, holder := range p.Operations {
-		if p.OneCall != "" || p.Contract.NoLease || holder == model.Prune || holder == model.Lookup {
+		if holder == model.Prune || holder == model.Lookup {
 			continue
 		}
 		var pair Pair
@@ -204,9 +217,9 @@ func LockHolders(p target.Profile) (all []Pair) {
 			b.expiredClaim(1)
 			b.stepwise(1, holder)
 			b.stepwise(2, model.Begin)
-			pair.LeaseEnd = b.aside(b.endLease)
+			pair.LeaseEnd = b.captureSteps(b.endLease)
 		})
-		all = append(all, pair)
+		pairs = append(pairs, pair)
 	}
-	return all
+	return pairs
 }

@@ -21,13 +21,18 @@ func afterFailure(p target.Profile, tier plan.Tier, steps func(*planBuilder)) *p
 func FirstDeliveries(p target.Profile) *plan.Plan {
 	const messages = 3
 	return afterFailure(p, plan.Stepped, func(b *planBuilder) {
-		b.key, b.longLease = 0, true
-		for _, last := range []model.Kind{p.OneCall, model.Complete, model.CompleteClaim, model.CommitEffect, model.CompleteResult} {
-			for i := 0; i < messages && slices.Contains(p.Operations, last); i++ {
-				if b.key++; last != p.OneCall {
+		b.key = 0
+		b.longLease = true
+		for _, completion := range []model.Kind{p.OneCall, model.Complete, model.CompleteClaim, model.CommitEffect, model.CompleteResult} {
+			if !slices.Contains(p.Operations, completion) {
+				continue
+			}
+			for range messages {
+				b.key++
+				if completion != p.OneCall {
 					b.begin(1)
 				}
-				b.call(1, last)
+				b.call(1, completion)
 			}
 		}
 		b.useMessages(b.key)
@@ -49,9 +54,13 @@ func RedeliveryAfterCrash(p target.Profile) *plan.Plan {
 // PruneOfWarmUp prunes with a cut-off in the far past, which must leave a record of each state alone.
 func PruneOfWarmUp(p target.Profile) *plan.Plan {
 	return afterFailure(p, plan.Stepped, func(b *planBuilder) {
-		b.key, b.longLease = 0, true
+		b.key = 0
+		b.longLease = true
 		for _, state := range []model.State{model.Done, model.Processing, model.Dead} {
-			if state == model.Processing && p.OneCall != "" || state == model.Dead && !p.DeadLetters {
+			if state == model.Processing && p.OneCall != "" {
+				continue
+			}
+			if state == model.Dead && !p.DeadLetters {
 				continue
 			}
 			b.key++

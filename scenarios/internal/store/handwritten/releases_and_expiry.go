@@ -8,7 +8,8 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 
-// The answer to a Release proves nothing, and a TTL gives none. These plans ask with a claim what has become of the record.
+// The answer to a Release proves nothing, and an expiry gives no answer at all. So these plans claim the message again, to see what
+// has become of its record.
 
 // releasedMessage expects that another worker gets the message long before the lease would have ended. It asks twice, because
 // in real time a slow call can use up a wait.
@@ -27,7 +28,12 @@ func (b *planBuilder) releasedMessage() {
 // staleReleases lets a worker lose its claim in each way. It then releases the message while its successor has it, and again
 // after the successor has completed it.
 func (b *planBuilder) staleReleases() {
-	losses := []func(){func() { b.begin(1); b.call(1, model.Release); b.moveClock(b.ClockMargin()) }}
+	byRelease := func() {
+		b.begin(1)
+		b.call(1, model.Release)
+		b.moveClock(b.ClockMargin())
+	}
+	losses := []func(){byRelease}
 	if !b.Contract.NoLease {
 		losses = append(losses, func() { b.expiredClaim(1) })
 	}
@@ -96,7 +102,7 @@ func mayPurgeClaims(p target.Profile) bool {
 	return p.Contract.PurgesFailed && p.Prunes
 }
 
-// purgedClaim is vanishedClaim for a claim that goes with the old DONE records.
+// purgedClaim is vanishedClaim for a claim that is removed together with the old DONE records.
 func (b *planBuilder) purgedClaim() {
 	b.expiredClaim(1)
 	switch {
@@ -111,11 +117,13 @@ func (b *planBuilder) purgedClaim() {
 	b.begin(2)
 }
 
-// expiryAroundWindow delivers one message again right before the end of the window. It delivers another one when even a late TTL
-// must have removed its record, because a duplicate may renew the TTL. Other messages come meanwhile, because all may share one TTL
-// that each completion renews.
+// expiryAroundWindow checks both sides of the window's end. It needs two messages for that, because a duplicate may renew the TTL.
+//
+//   - Message 2 comes again right before the end of the window.
+//   - Message 1 comes again when even a late TTL must have removed its record.
+//   - Other messages come meanwhile, because all records may share one TTL that each completion renews.
 func (b *planBuilder) expiryAroundWindow() {
-	halves := 1 // of a window, by which the TTL may be late
+	halves := 1 // how many half windows the TTL may be late
 	if b.Contract.ExpiresLate {
 		halves = 4
 	}
@@ -151,7 +159,10 @@ func (b *planBuilder) expiryAroundWindow() {
 
 // expireAll asks for each message when even a late TTL is over, because a fault may have left a record without one.
 func (b *planBuilder) expireAll() {
-	if b.Contract.Retention != model.ByItself || b.WindowIsTooLong() || !b.Ages && !b.Contract.ClaimIsMark {
+	if b.Contract.Retention != model.ByItself || b.WindowIsTooLong() {
+		return
+	}
+	if !b.Ages && !b.Contract.ClaimIsMark {
 		return
 	}
 	b.moveClock(3*b.Contract.Window + b.ClockMargin())

@@ -19,15 +19,15 @@ type RiskyCalls struct {
 type RiskyCall struct {
 	Finds model.Found
 	Step  int
-	// Proof is a Begin that has to be granted, or else the record is not as intended. It has made the claim that the call finds,
-	// or has found a message of the same age forgotten.
+	// Proof is a Begin whose grant proves that the record is as intended. Either it makes the claim that the call finds, or it
+	// shows that a message of the same age is forgotten.
 	Proof int
 	// Asks is a Begin after the end of every lease. It is refused only if the message is DONE.
 	Asks int
 }
 
 // ObservedRisks returns the plans for the risks that the test accepts.
-func ObservedRisks(p target.Profile) (all []RiskyCalls) {
+func ObservedRisks(p target.Profile) (plans []RiskyCalls) {
 	c := p.Contract
 	hasRisk := c.Accepts(model.LateWorker) || c.Accepts(model.ReleaseAfterComplete)
 	if !hasRisk || p.OneCall != "" || c.ClaimIsMark {
@@ -39,8 +39,8 @@ func ObservedRisks(p target.Profile) (all []RiskyCalls) {
 			r.planBuilder = b
 			steps(&r)
 		})
-		generate.InsertPlanNumber(built, len(all))
-		all = append(all, RiskyCalls{built, r.calls})
+		generate.InsertPlanNumber(built, len(plans))
+		plans = append(plans, RiskyCalls{built, r.calls})
 	}
 	if p.Releases && c.ReleasesByKey {
 		add((*riskBuilder).releasesAfterDone)
@@ -50,16 +50,16 @@ func ObservedRisks(p target.Profile) (all []RiskyCalls) {
 			add(func(b *riskBuilder) { b.lateCompletions(completion) })
 		}
 	}
-	return all
+	return plans
 }
 
 type riskBuilder struct {
 	*planBuilder
 	calls []RiskyCall
-	asked int // calls whose message was asked for
+	asked int // how many of the calls have their Asks step
 }
 
-// claim returns the step of a Begin.
+// claim adds a Begin, and returns its step.
 func (b *riskBuilder) claim(worker, key int) int {
 	b.key = key
 	b.begin(worker)
@@ -83,12 +83,12 @@ func (b *riskBuilder) ask() {
 
 // releasesAfterDone lets a worker release its own DONE, and that of its successor.
 func (b *riskBuilder) releasesAfterDone() {
-	const own, successors = 1, 2
+	const own, ofSuccessor = 1, 2
 	b.useMessages(2)
 	if !b.Contract.NoLease {
-		b.claim(1, successors)
+		b.claim(1, ofSuccessor)
 		b.endLease()
-		takeover := b.claim(2, successors)
+		takeover := b.claim(2, ofSuccessor)
 		b.finish(2)
 		b.risk(model.Release, model.FoundDone, takeover)
 	}
@@ -100,7 +100,13 @@ func (b *riskBuilder) releasesAfterDone() {
 
 // lateCompletions lets a completion find each record but DONE. It is late by a whole lease, which is later than in any race.
 func (b *riskBuilder) lateCompletions(completion model.Kind) {
-	const expired, takenOver, released, forgotten, twin = 1, 2, 3, 4, 5
+	const ( // the messages
+		expired = iota + 1
+		takenOver
+		released
+		forgotten
+		sameAge // as forgotten; see [RiskyCall.Proof]
+	)
 	b.useMessages(5)
 	if b.Releases && !b.Contract.ReleasesByKey { // no worker completes after its release by key
 		claim := b.claim(1, released)
@@ -114,14 +120,15 @@ func (b *riskBuilder) lateCompletions(completion model.Kind) {
 	b.endLease()
 	b.endLease()
 	b.risk(completion, model.FoundExpired, claim)
-	b.risk(completion, model.FoundSuccessor, b.claim(2, takenOver))
-	for _, key := range []int{forgotten, twin} {
+	takeover := b.claim(2, takenOver)
+	b.risk(completion, model.FoundSuccessor, takeover)
+	for _, key := range []int{forgotten, sameAge} {
 		b.claim(2, key)
 		b.finish(2)
 	}
 	b.ask()
 	if b.forgetAll() {
-		proof := b.claim(2, twin)
+		proof := b.claim(2, sameAge)
 		b.key = forgotten
 		b.risk(completion, model.FoundNothing, proof)
 		b.ask()

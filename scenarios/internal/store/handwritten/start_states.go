@@ -47,40 +47,40 @@ func storeStates(p target.Profile) []startState {
 			b.call(2, call)
 		}
 	}
-	all := []startState{{record: absent}}
+	states := []startState{{record: absent}}
 	if !p.Contract.NoLease {
 		takenOver := func(b *planBuilder) {
 			b.expiredClaim(2)
 			b.begin(1)
 		}
-		all = append(all,
+		states = append(states,
 			startState{reach: expiredOfSecond, record: expired, second: owner},
 			startState{reach: claimOfFirst, record: held, first: owner, late: 1, leaseEnds: true},
 			startState{reach: takenOver, record: held, first: owner, second: holder{stage: working}, late: 2},
 			startState{record: absent, late: 1, leaseEnds: true})
 	}
 	if p.Fingerprints {
-		all = append(all,
+		states = append(states,
 			startState{record: absent, otherPayload: true},
 			startState{reach: expiredOfSecond, record: expired, second: owner, otherPayload: true})
 	}
-	all = append(all, expiringStates(p)...)
+	states = append(states, expiringStates(p)...)
 	heartbeat := holder{stage: working, isOwner: true, isHanded: true}
-	all = append(all,
+	states = append(states,
 		startState{reach: claimOfFirst, record: held, first: owner, second: heartbeat},
 		startState{reach: (*planBuilder).oldRecord, record: old, second: holder{stage: completed}})
 	if p.Releases {
-		all = append(all, startState{reach: endedBy(model.Release), record: released, second: holder{stage: finished}})
+		states = append(states, startState{reach: endedBy(model.Release), record: released, second: holder{stage: finished}})
 	}
 	if p.DeadLetters {
-		all = append(all, startState{reach: endedBy(model.Bury), record: dead, second: holder{stage: finished}})
+		states = append(states, startState{reach: endedBy(model.Bury), record: dead, second: holder{stage: finished}})
 	}
-	return all
+	return states
 }
 
-// expiringStates let a record end inside a call, or before a race. In real time the chaos tier does that, but data ages only between
-// its rounds. Most of the time passes before the call, because a lease may begin at any instant of it.
-func expiringStates(p target.Profile) (all []startState) {
+// expiringStates let a record end inside a call, or before a race. The chaos tier covers that in real time, but it ages data only
+// between its rounds. Most of the time passes before the call, because a lease may begin at any instant of a call.
+func expiringStates(p target.Profile) (states []startState) {
 	aged := func(r record, age time.Duration) func(*planBuilder) {
 		return func(b *planBuilder) {
 			b.begin(1)
@@ -99,15 +99,16 @@ func expiringStates(p target.Profile) (all []startState) {
 		return []startState{pastTTL}
 	}
 	if !p.Contract.NoLease {
-		all = append(all, startState{reach: aged(held, p.FixedLease-margin), record: held, first: holder{stage: working, isOwner: true}, expires: true})
+		owner := holder{stage: working, isOwner: true}
+		states = append(states, startState{reach: aged(held, p.FixedLease-margin), record: held, first: owner, expires: true})
 	}
 	if p.Contract.Retention == model.ByItself {
-		all = append(all,
+		states = append(states,
 			startState{reach: aged(done, window-margin), record: done, expires: true},
 			startState{reach: aged(held, window-margin), record: expired, expires: true},
 			pastTTL)
 	}
-	return all
+	return states
 }
 
 // passesWindow reports whether a race can begin after the end of a TTL. Races in memory share one wait for that.
@@ -123,13 +124,13 @@ func passesWindow(p target.Profile) bool {
 
 // deliveryStates are those of an inbox or a consumer. Its unfinished states come from a fault after each of the commits.
 func deliveryStates(p target.Profile, commits []int) []startState {
-	all := []startState{{record: absent}, {reach: (*planBuilder).oldRecord, record: old}}
+	states := []startState{{record: absent}, {reach: (*planBuilder).oldRecord, record: old}}
 	if len(commits) > 0 {
-		all = append(all, startState{record: absent, late: 1, leaseEnds: true})
+		states = append(states, startState{record: absent, late: 1, leaseEnds: true})
 	}
 	for _, requests := range commits {
 		for _, fault := range []plan.Fault{plan.Crash, plan.ServerError} {
-			all = append(all, startState{record: expired, late: 1, reach: func(b *planBuilder) {
+			states = append(states, startState{record: expired, late: 1, reach: func(b *planBuilder) {
 				b.stepwise(1, p.OneCall)
 				for range requests + 1 {
 					b.add(plan.Step{Worker: 1, Verb: plan.NextStep})
@@ -140,7 +141,7 @@ func deliveryStates(p target.Profile, commits []int) []startState {
 			}})
 		}
 	}
-	return append(all, expiringStates(p)...)
+	return append(states, expiringStates(p)...)
 }
 
 func (b *planBuilder) expiredClaim(worker int) {

@@ -38,13 +38,13 @@ const (
 type holder struct {
 	stage   stage
 	isOwner bool // the record has this claim
-	// isHanded says that another worker has got the claim, as a heartbeat has it of its worker.
+	// isHanded says that the claim was granted to another worker and handed to this one, as a worker hands it to its heartbeat.
 	isHanded bool
 }
 
 func (h holder) isWorking() bool { return h.stage == working || h.stage == extended }
 
-// view is a message as one worker meets it.
+// view is a message as one worker sees it.
 type view struct {
 	store  *target.Profile
 	record record
@@ -55,14 +55,15 @@ func completes(k model.Kind) bool {
 	return slices.Contains([]model.Kind{model.Complete, model.CompleteClaim, model.CommitEffect, model.CompleteResult}, k)
 }
 
-// usesClaim includes a completion by key, which presents none.
+// usesClaim reports whether a call acts on the worker's claim. That includes a completion by key, although it presents no claim.
 func usesClaim(k model.Kind) bool { return k.Fenced() || completes(k) }
 
+// asks reports whether a call asks for the message: a claim, or the one call of an inbox or a consumer.
 func (v view) asks(k model.Kind) bool { return k.Claims() || k == v.store.OneCall }
 
 // calls lists the operations of the store that the worker is able to call, also those that come too late.
 func (v view) calls() []model.Kind {
-	return where(v.store.Operations, v.canCall)
+	return filterCalls(v.store.Operations, v.canCall)
 }
 
 func (v view) canCall(k model.Kind) bool {
@@ -82,7 +83,7 @@ func (v view) canCall(k model.Kind) bool {
 	return v.stage != unclaimed || !k.Fenced()
 }
 
-// isUsual is true of one way to claim, one way to complete, and all other calls.
+// isUsual picks one of the ways to claim, and one of the ways to complete. All other calls are usual, too.
 func (v view) isUsual(k model.Kind) bool {
 	if completes(k) {
 		return k == (&planBuilder{Profile: *v.store}).finishing()
@@ -110,7 +111,7 @@ func (v view) isClaimable() bool {
 	return v.record == absent || v.record == expired || v.record == released
 }
 
-// isLegal reports whether a worker has a reason for this call. It does not know whether its claim still counts.
+// isLegal reports whether a worker has a reason for this call. The worker does not know whether its claim is stale.
 func (v view) isLegal(k model.Kind) bool {
 	switch {
 	case v.asks(k):
@@ -130,31 +131,33 @@ func (v view) isLegal(k model.Kind) bool {
 
 // after returns the view after a legal call. The worker does not go on after a claim that is refused.
 func (v view) after(k model.Kind) (_ view, goesOn bool) {
-	counts := v.isOwner && v.isWorking() // the call is not stale
+	isCurrent := v.isOwner && v.isWorking() // the call is not stale
 	switch {
 	case v.asks(k) && !v.isClaimable():
 		return v, false
 	case k == v.store.OneCall:
 		v.record = done
 	case k.Claims():
-		v.record, v.holder = held, holder{stage: working, isOwner: true}
+		v.record = held
+		v.holder = holder{stage: working, isOwner: true}
 	case k == model.Prune:
-		v.record, v.isOwner = absent, false
+		v.record = absent
+		v.isOwner = false
 	case k == model.Replay:
 		v.record = released
 	case k == model.Extend:
 		v.stage = extended
-		v.becomes(held, counts)
+		v.becomes(held, isCurrent)
 	case k == model.Bury:
 		v.stage = finished
-		v.becomes(dead, counts)
+		v.becomes(dead, isCurrent)
 	case k == model.Release:
 		v.stage = finished
 		endsAnyClaim := v.store.Contract.ReleasesByKey && v.record == held
-		v.becomes(released, counts || endsAnyClaim)
+		v.becomes(released, isCurrent || endsAnyClaim)
 	default:
 		v.stage = completed
-		v.becomes(done, counts || k == model.Complete)
+		v.becomes(done, isCurrent || k == model.Complete)
 	}
 	return v, true
 }
@@ -176,26 +179,26 @@ type sequence struct {
 }
 
 // sequences lists each legal sequence of up to so many usual calls, as a tree.
-func (v view) sequences(calls int) (all []sequence) {
+func (v view) sequences(calls int) (sequences []sequence) {
 	if calls == 0 {
 		return nil
 	}
-	for _, k := range where(v.calls(), v.isUsual, v.isLegal) {
+	for _, k := range filterCalls(v.calls(), v.isUsual, v.isLegal) {
 		next, goesOn := v.after(k)
 		s := sequence{call: k, before: v, after: next}
 		if goesOn {
 			s.longer = next.sequences(calls - 1)
 		}
-		all = append(all, s)
+		sequences = append(sequences, s)
 	}
-	return all
+	return sequences
 }
 
-// where returns the calls that meet all conditions.
-func where(calls []model.Kind, conditions ...func(model.Kind) bool) []model.Kind {
+// filterCalls returns the calls that meet all conditions.
+func filterCalls(calls []model.Kind, conditions ...func(model.Kind) bool) []model.Kind {
 	calls = slices.Clone(calls)
-	for _, is := range conditions {
-		calls = slices.DeleteFunc(calls, func(k model.Kind) bool { return !is(k) })
+	for _, condition := range conditions {
+		calls = slices.DeleteFunc(calls, func(k model.Kind) bool { return !condition(k) })
 	}
 	return calls
 }
