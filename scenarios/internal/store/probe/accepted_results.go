@@ -47,12 +47,15 @@ func acceptedResults(ctx context.Context, b *sandbox.Sandbox, h *worker.Handle) 
 	return accepted, gaps
 }
 
+// storeAndAsk claims the message of duplicate, completes it with the result, and then makes the duplicate call.
 func storeAndAsk(ctx context.Context, h *worker.Handle, result []byte, duplicate *target.Call) error {
 	c := *duplicate
 	if err := h.Make(ctx, &c); err != nil {
 		return err
 	}
-	c.Kind, c.Claim, c.Result = model.Complete, c.Record, result
+	c.Kind = model.Complete
+	c.Claim = c.Record
+	c.Result = result
 	if h.Fencer != nil {
 		c.Kind = model.CompleteClaim
 	}
