@@ -19,21 +19,21 @@ import (
 )
 
 const (
-	// slowInMemory is many times what a map and a lock take, also with the race detector.
-	slowInMemory = 100 * time.Microsecond
-	// mostOfSlowStore is how many messages even a slow store gets, to check a stated cap.
-	mostOfSlowStore = 20_000
+	// slowCallThreshold is many times what a map and a lock take, also with the race detector.
+	slowCallThreshold = 100 * time.Microsecond
+	// maxMessagesOfSlowStore is how many messages even a slow store gets, to check a stated cap.
+	maxMessagesOfSlowStore = 20_000
 )
 
-// flooding makes the calls of a flood.
-type flooding struct {
+// floodCaller makes the calls of a flood.
+type floodCaller struct {
 	*Execution
-	ctx    context.Context // of the calls
-	worker *worker.Worker
-	handle *worker.Handle
-	stem   model.Key
-	lease  time.Duration
-	tick   time.Duration // for each call, because a store may evict by the caller's time
+	ctx       context.Context // of the calls
+	worker    *worker.Worker
+	handle    *worker.Handle
+	keyPrefix model.Key
+	lease     time.Duration
+	tick      time.Duration // passes with each call, because a store may evict by the caller's time
 
 	calls  atomic.Int64
 	record model.Record // of the latest answer
@@ -46,22 +46,27 @@ func (x *Execution) floodStep(ctx context.Context, s *plan.Step) error {
 		return err
 	}
 	x.Sandbox.Discard()
-	h, c := x.Sandbox.Handle(w.Number), x.Sandbox.Target.Contract.WithDefaults()
-	f := &flooding{
-		Execution: x, ctx: ctx, worker: w, handle: h, stem: x.Plan.Keys[s.Key-1], lease: h.LeaseOr(max(time.Minute, c.MinLease)),
-		tick: min(time.Millisecond, c.Window/4/time.Duration(s.Messages)),
+	h := x.Sandbox.Handle(w.Number)
+	c := x.Sandbox.Target.Contract.WithDefaults()
+	f := &floodCaller{
+		Execution: x, ctx: ctx, worker: w, handle: h,
+		keyPrefix: x.Plan.Keys[s.Key-1],
+		lease:     h.LeaseOr(max(time.Minute, c.MinLease)),
+		tick:      min(time.Millisecond, c.Window/4/time.Duration(s.Messages)),
 	}
-	if last := f.key(3 * s.Messages); h.Plug == nil || c.AcceptsKey != nil && c.AcceptsKey(last.Consumer, last.ID) != nil {
+	if h.Plug == nil || refusesKey(c, f.key(3*s.Messages)) {
 		x.flood.Stopped = "the store does not take the keys of that search"
 		return nil
 	}
 	search := &flood.Flood{
 		Handle: f.call, Together: f.together, EndWindow: f.endWindow,
-		Now: f.now, Lease: f.lease / 2, Window: c.Window / 2, Messages: s.Messages, Cap: c.Cap, Releases: h.Releaser != nil,
-		Claims: h.Store != nil && !c.ClaimIsMark,
+		Now: f.now, Lease: f.lease / 2, Window: c.Window / 2,
+		Messages: s.Messages, Cap: c.Cap,
+		Releases: h.Releaser != nil,
+		Claims:   h.Store != nil && !c.ClaimIsMark,
 	}
-	if x.Sandbox.Target.Upstream == "" && (c.Cap == 0 || s.Messages > mostOfSlowStore) {
-		search.SlowCall = slowInMemory
+	if x.Sandbox.Target.Upstream == "" && (c.Cap == 0 || s.Messages > maxMessagesOfSlowStore) {
+		search.SlowCall = slowCallThreshold
 	}
 	if err := f.run(ctx, search); err != nil {
 		return err
@@ -73,26 +78,30 @@ func (x *Execution) floodStep(ctx context.Context, s *plan.Step) error {
 	return nil
 }
 
-func (f *flooding) key(number int) model.Key {
-	return model.Key{Consumer: f.stem.Consumer, ID: f.stem.ID + strconv.Itoa(number)}
+func refusesKey(c model.Contract, k model.Key) bool {
+	return c.AcceptsKey != nil && c.AcceptsKey(k.Consumer, k.ID) != nil
 }
 
-// result differs in length, because a store may reuse a buffer.
-func (f *flooding) result(number int) []byte {
+func (f *floodCaller) key(number int) model.Key {
+	return model.Key{Consumer: f.keyPrefix.Consumer, ID: f.keyPrefix.ID + strconv.Itoa(number)}
+}
+
+// result returns what a message stores. The results differ in length, because a store may reuse a buffer.
+func (f *floodCaller) result(number int) []byte {
 	if !f.handle.Replays {
 		return nil
 	}
 	return fmt.Appendf(nil, `{"claim":%d}`, number<<(number%8))
 }
 
-func (f *flooding) now() time.Duration {
+func (f *floodCaller) now() time.Duration {
 	if f.Clock.Server {
 		return f.Clock.Elapsed()
 	}
 	return f.Now() + time.Duration(f.calls.Load())*f.tick
 }
 
-func (f *flooding) together(calls func()) {
+func (f *floodCaller) together(calls func()) {
 	outside := f.ctx
 	f.Clock.Alone(outside, func(inside context.Context) {
 		f.ctx = inside
@@ -102,7 +111,7 @@ func (f *flooding) together(calls func()) {
 }
 
 // endWindow lets so much time pass that a TTL or a Prune removes each message.
-func (f *flooding) endWindow() bool {
+func (f *floodCaller) endWindow() bool {
 	t := f.Sandbox.Target
 	c := t.Contract.WithDefaults()
 	wait := 3*c.Window + time.Second // see [model.Contract.ExpiresLate]
@@ -119,16 +128,17 @@ func (f *flooding) endWindow() bool {
 	return f.Advance(f.ctx, wait) == nil && f.ageing.Err == nil
 }
 
-func (f *flooding) forStore() time.Time {
+func (f *floodCaller) forStore() time.Time {
 	return f.Clock.ForStore(model.InstantOf(f.Clock.Epoch.Add(f.now())))
 }
 
-func (f *flooding) call(number int, then flood.Ending) (flood.Answer, error) {
+func (f *floodCaller) call(number int, then flood.Ending) (flood.Answer, error) {
 	f.calls.Add(1)
 	result := f.result(number)
 	record, granted, err := f.handle.Plug.Handle(f.ctx, f.key(number), f.forStore(), f.lease, result, then)
 	f.record = record
-	switch state := record.State; {
+	state := record.State
+	switch {
 	case granted:
 		return flood.Granted, err
 	case state == model.Mismatch, state == model.Done && !bytes.Equal(record.Result, result):
@@ -140,7 +150,7 @@ func (f *flooding) call(number int, then flood.Ending) (flood.Answer, error) {
 }
 
 // run has a watchdog of its own, because the log does not know these calls.
-func (f *flooding) run(ctx context.Context, search *flood.Flood) error {
+func (f *floodCaller) run(ctx context.Context, search *flood.Flood) error {
 	limited, cancel := context.WithTimeout(ctx, cmp.Or(f.FloodTime, plan.FarFuture))
 	defer cancel()
 	done := make(chan error, 1)
@@ -149,12 +159,15 @@ func (f *flooding) run(ctx context.Context, search *flood.Flood) error {
 		search.Run(limited)
 		return nil
 	}, func(err error) { done <- err })
-	for before := int64(-1); before != f.calls.Load(); {
-		before = f.calls.Load()
+	for {
+		callsBefore := f.calls.Load()
 		select {
 		case err := <-done:
 			return err
 		case <-time.After(timeout.OfCall):
+		}
+		if f.calls.Load() == callsBefore {
+			break // a call hangs
 		}
 	}
 	f.Sandbox.Abandon()
@@ -162,10 +175,13 @@ func (f *flooding) run(ctx context.Context, search *flood.Flood) error {
 		f.Sandbox.Target.Name, f.calls.Load(), timeout.OfCall, f.Plan.OneLine())
 }
 
-func (f *flooding) recordWitness(m *flood.Watched) {
+// recordWitness adds the calls for one message to the history, so that the checker can judge them.
+func (f *floodCaller) recordWitness(m *flood.Watched) {
 	instant := func(d time.Duration) model.Instant { return model.InstantOf(f.Clock.Epoch.Add(d)) }
 	record := func(o model.Operation, from, to time.Duration) int {
-		o.Worker, o.Handle, o.Key, o.Now = f.worker.Number, f.worker.HandleNumber, f.key(m.Number), instant(to)
+		o.Worker, o.Handle = f.worker.Number, f.worker.HandleNumber
+		o.Key = f.key(m.Number)
+		o.Now = instant(to)
 		o.Answer.Outcome = model.OK
 		if f.Clock.Server {
 			o.CalledAt, o.ReturnedAt = instant(from), instant(to)

@@ -8,15 +8,15 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 )
 
-// Replies returns what the server has said to a call, without what only a new connection needs.
+// Replies returns the server's replies to a call. It skips the incidental requests, and those that only a new connection needs.
 func Replies(trace []*instance.Stop) string {
-	var all []string
+	var replies []string
 	for _, stop := range trace {
 		if !stop.IsPreamble() && !stop.IsIncidental {
-			all = append(all, stop.Reply.Summary)
+			replies = append(replies, stop.Reply.Summary)
 		}
 	}
-	return strings.Join(all, "; ")
+	return strings.Join(replies, "; ")
 }
 
 // foundRecord reports whether the replies to a completion are those that it gets only if it finds a record.

@@ -24,7 +24,7 @@ type interleaving struct {
 	harness *adapters.Harness
 	open    []*gatedCall
 	latest  []*instance.Call // by worker
-	moved   time.Time
+	moved   time.Time        // when the latest wait for the calls began
 }
 
 // gatedCall is a call whose requests pass through an instance.
@@ -39,7 +39,11 @@ type gatedCall struct {
 func (x *Execution) Calls() []*instance.Call { return x.gated.latest }
 
 func (x *Execution) isGated(s *plan.Step) bool {
-	return x.Sandbox.Target.Upstream != "" && (s.Stepwise || s.Held > 0 || x.Traced || len(x.gated.open) > 0)
+	if x.Sandbox.Target.Upstream == "" {
+		return false
+	}
+	pauses := s.Stepwise || s.Held > 0
+	return pauses || x.Traced || len(x.gated.open) > 0
 }
 
 func (x *Execution) openCall(number int) *gatedCall {
@@ -56,12 +60,18 @@ func (x *Execution) startGated(ctx context.Context, w *worker.Worker, steps []pl
 	if x.gated.group == nil {
 		x.gated = interleaving{group: instance.NewGroup(), harness: x.withLockWaits(), latest: make([]*instance.Call, len(x.Workers))}
 	}
-	c, s := &gatedCall{call: call{worker: w, steps: steps, at: at}}, steps[0]
+	c := &gatedCall{call: call{worker: w, steps: steps, at: at}}
+	s := steps[0]
 	if err := x.begin(ctx, &c.call); err != nil || c.ops == nil {
 		return err
 	}
 	c.answers = slices.Clone(c.ops)
-	script := instance.Script{Stepwise: s.Stepwise, Scans: s.Verb == model.Prune, Log: x.Log.statementsOf(c.ops[0]), Returned: func(err error) { c.err = err }}
+	script := instance.Script{
+		Stepwise: s.Stepwise,
+		Scans:    s.Verb == model.Prune,
+		Log:      x.Log.statementsOf(c.ops[0]),
+		Returned: func(err error) { c.err = err },
+	}
 	script.Decide = func(stop *instance.Stop) plan.Fault {
 		if s.Held > 0 && stop.Number == s.Held {
 			return plan.Stall
@@ -75,7 +85,8 @@ func (x *Execution) startGated(ctx context.Context, w *worker.Worker, steps []pl
 		defer cancel()
 		return w.Call(ctx, steps, c.handle, c.answers)
 	})
-	x.gated.open, x.gated.latest[w.Number-1] = append(x.gated.open, c), c.Call
+	x.gated.open = append(x.gated.open, c)
+	x.gated.latest[w.Number-1] = c.Call
 	if s.Stepwise || s.Held > 0 {
 		return x.settleGated(ctx)
 	}
@@ -120,10 +131,11 @@ func staysOpen(open, during *plan.Step) bool {
 func (x *Execution) finishGated(ctx context.Context, c *gatedCall) error {
 	for slices.Contains(x.gated.open, c) {
 		parked := slices.IndexFunc(x.gated.open, func(other *gatedCall) bool { return other.Stop() != nil })
-		switch state := c.State(); {
+		state := c.State()
+		switch {
 		case len(x.gated.open) == 1, state == instance.Silent, Polls(c.Call):
-			for _, each := range x.gated.open {
-				each.Continue(plan.NoFault)
+			for _, open := range x.gated.open {
+				open.Continue(plan.NoFault)
 			}
 		case state == instance.Blocked && parked >= 0:
 			x.gated.open[parked].Step(plan.NoFault)
@@ -170,17 +182,20 @@ func (x *Execution) recordIfOver(ctx context.Context, c *gatedCall) error {
 	x.gated.open = slices.DeleteFunc(x.gated.open, func(other *gatedCall) bool { return other == c })
 	c.AwaitBrokenRequests(ctx)
 	c.Instance.Detach()
-	c.steps, c.gated = slices.Clone(c.steps), true
-	s, trace, server := &c.steps[0], c.Trace(), c.Instance.Proxy
-	quiet := server.Unanswered()+server.Ending() == 0
+	c.steps = slices.Clone(c.steps)
+	c.gated = true
+	s := &c.steps[0]
+	trace := c.Trace()
+	quiet := isQuiet(c.Instance.Proxy, trace)
 	for _, stop := range trace {
-		quiet = quiet && stop.Request.Protocol != proxy.UnknownProtocol
-		if stop.Fault != plan.NoFault && stop.Fault != plan.Stall && (stop.Reply.Lost || stop.Reply.Failed || !stop.Fault.AtRequest()) {
-			s.Fault, s.Request, c.fired = stop.Fault, stop.Number, fired{fired: true, detail: fmt.Sprintf("request %d (%s)", stop.Number, stop.Request.Name)}
+		if faultHasFired(stop) {
+			s.Fault, s.Request = stop.Fault, stop.Number
+			c.fired = fired{fired: true, detail: fmt.Sprintf("request %d (%s)", stop.Number, stop.Request.Name)}
 		}
 	}
 	if c.State() == instance.Dead {
-		s.Fault, c.fired = plan.CrashWithin, fired{over: quiet && c.ends()}
+		s.Fault = plan.CrashWithin
+		c.fired = fired{over: quiet && c.endsInTime()}
 		for i := range c.ops {
 			c.ops[i].Answer = model.Answer{Outcome: model.Unknown, Refusal: model.Failed, Error: "the worker crashed"}
 		}
@@ -196,8 +211,24 @@ func (x *Execution) recordIfOver(ctx context.Context, c *gatedCall) error {
 	return x.Crash(c.worker)
 }
 
-// ends reports whether the goroutine of a crashed worker notices that its context has ended.
-func (c *gatedCall) ends() bool {
+// isQuiet reports whether no request of a call can still take effect. The proxy can tell that only for a protocol that it knows.
+func isQuiet(server *proxy.Proxy, trace []*instance.Stop) bool {
+	if server.Unanswered()+server.Ending() != 0 {
+		return false
+	}
+	return !slices.ContainsFunc(trace, func(stop *instance.Stop) bool { return stop.Request.Protocol == proxy.UnknownProtocol })
+}
+
+// faultHasFired reports whether a fault has changed a request. A fault of the proxy must show in the reply.
+func faultHasFired(stop *instance.Stop) bool {
+	if stop.Fault == plan.NoFault || stop.Fault == plan.Stall {
+		return false
+	}
+	return stop.Reply.Lost || stop.Reply.Failed || !stop.Fault.AtRequest()
+}
+
+// endsInTime reports whether the goroutine of a crashed worker notices that its context has ended.
+func (c *gatedCall) endsInTime() bool {
 	select {
 	case <-c.Done():
 		return true

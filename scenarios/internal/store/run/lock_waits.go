@@ -14,22 +14,25 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// guessAfter is when a request counts as waiting for a lock if the harness cannot ask the server. A wrong guess changes the
+// lockGuessDelay is when a request counts as waiting for a lock if the harness cannot ask the server. A wrong guess changes the
 // order of a schedule, and never a verdict.
-const guessAfter = 25 * time.Millisecond
+const lockGuessDelay = 25 * time.Millisecond
 
 // GuessedLockWait is the situation of a plan that needed that guess.
 const GuessedLockWait = "lock wait guessed"
 
-// withLockWaits returns the harness with a Blocked, its own or one that guesses.
+// withLockWaits returns a copy of the harness. If the harness has no Blocked, the copy gets one that guesses.
 func (x *Execution) withLockWaits() *adapters.Harness {
 	h := *x.Sandbox.Target.Harness
 	if h.Blocked != nil {
 		return &h
 	}
 	h.Blocked = func(context.Context, uint32) ([]uint32, error) {
-		known := slices.ContainsFunc(x.gated.open, func(c *gatedCall) bool { return c.State() == instance.Blocked })
-		if !x.parkedWithLocks() || !known && time.Since(x.gated.moved) < guessAfter {
+		alreadyBlocked := slices.ContainsFunc(x.gated.open, func(c *gatedCall) bool { return c.State() == instance.Blocked })
+		if !x.parkedWithLocks() {
+			return nil, nil
+		}
+		if !alreadyBlocked && time.Since(x.gated.moved) < lockGuessDelay {
 			return nil, nil
 		}
 		x.Log.Reach(GuessedLockWait)
@@ -58,7 +61,10 @@ func MayHoldLocks(c *instance.Call) bool {
 // keptWaiting reports whether a call that has just returned may have given up on a lock that the plan held for unnaturally
 // long: by a lock timeout, or after its last try.
 func (x *Execution) keptWaiting(trace []*instance.Stop) bool {
-	return x.parkedWithLocks() || len(x.gated.open) > 0 && search.Repeats(trace) > 1
+	if x.parkedWithLocks() {
+		return true
+	}
+	return len(x.gated.open) > 0 && search.Repeats(trace) > 1
 }
 
 // Polls reports whether a call gets the same reply again and again.
@@ -68,9 +74,18 @@ func Polls(c *instance.Call) bool { return search.Repeats(c.Trace()) > 2 }
 // functions need not retry. Before the work, any error will do. After it, only a deadlock or a serialization failure does, because
 // the work is repeated. A call that ran alone has no such excuse.
 func (x *Execution) lostConflict(c *call, o *model.Operation) bool {
-	if !c.handle.NeedsClaim || o.Answer.Outcome == model.OK || !c.gated && x.Plan.Tier == plan.Stepped {
+	if !c.handle.NeedsClaim || o.Answer.Outcome == model.OK {
 		return false
 	}
-	rolledBack := strings.Contains(o.Answer.Error, "40001)") || strings.Contains(o.Answer.Error, "40P01)")
-	return rolledBack && x.Sandbox.Target.Upstream != "" || (o.Kind.Claims() || o.Kind == model.ApplyOnce) && x.Log.hadRival(o)
+	if !c.gated && x.Plan.Tier == plan.Stepped {
+		return false // the call ran alone
+	}
+	// These are SQLSTATEs, as they end the text of an error.
+	const serializationFailure, deadlock = "40001)", "40P01)"
+	rolledBack := strings.Contains(o.Answer.Error, serializationFailure) || strings.Contains(o.Answer.Error, deadlock)
+	if rolledBack && x.Sandbox.Target.Upstream != "" {
+		return true
+	}
+	isBeforeWork := o.Kind.Claims() || o.Kind == model.ApplyOnce
+	return isBeforeWork && x.Log.hadRival(o)
 }

@@ -15,11 +15,16 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
 )
 
-// So many messages race in one run of a plan. A Prune belongs to the history of every message, so its cost grows with their square.
-const MessagesInLockstep, messagesWithPrune = 108, 32
+const (
+	// MessagesInLockstep is the most messages that race in one run of a plan.
+	MessagesInLockstep = 108
+	// messagesWithPrune is smaller. A Prune belongs to the history of every message, so its cost grows with their square.
+	messagesWithPrune = 32
+)
 
-// triesInLockstep take longer than the log is locked, also with the race detector.
-const triesInLockstep = 20_000
+// lockTriesInLockstep is how often a worker tries the log's lock before it sleeps. So many tries take longer than the other worker
+// holds the lock, also with the race detector.
+const lockTriesInLockstep = 20_000
 
 // InLockstep runs plans with calls in lockstep, for up to so many messages. See [plan.Spread].
 func InLockstep(ctx context.Context, b *sandbox.Sandbox, plans []*plan.Plan, messages int) (*Result, error) {
@@ -31,14 +36,14 @@ func InLockstep(ctx context.Context, b *sandbox.Sandbox, plans []*plan.Plan, mes
 		messages = min(messages, messagesWithPrune)
 	}
 	spread, origins := plan.Spread(plans, target.WithinCap(b.Target.Contract, messages))
-	if accepts, k := b.Target.Contract.AcceptsKey, spread.Keys[0]; accepts != nil && accepts(k.Consumer, k.ID) != nil {
+	if refusesKey(b.Target.Contract, spread.Keys[0]) { // the ids of several messages are longer
 		spread, origins = plan.Spread(plans, 1)
 	}
 	x, err := New(ctx, b, spread)
 	if err != nil {
 		return nil, err
 	}
-	x.Log.tries = triesInLockstep
+	x.Log.tries = lockTriesInLockstep
 	r, err := x.Concurrent(ctx)
 	if err != nil {
 		return nil, err
@@ -58,9 +63,11 @@ func InLockstep(ctx context.Context, b *sandbox.Sandbox, plans []*plan.Plan, mes
 // racing is held during a race, because the spinning workers of parallel tests would keep each other from the cores.
 var racing sync.Mutex
 
-// takeTurn waits for other races only as long as they usually take, because a slow or hung store must not stop other tests.
-func takeTurn(ctx context.Context) (end func()) {
-	for range 100 {
+// lockRacing waits for other races only as long as they usually take, and then goes on without the lock. A slow or hung store must
+// not stop other tests.
+func lockRacing(ctx context.Context) (unlock func()) {
+	const tries = 100
+	for range tries {
 		if racing.TryLock() {
 			return racing.Unlock
 		}
@@ -69,16 +76,18 @@ func takeTurn(ctx context.Context) (end func()) {
 	return func() {}
 }
 
-// goTogether reports whether two calls of such a plan belong to one round.
+// goTogether reports whether two calls of a plan in lockstep belong to one round.
 func goTogether(a, b *plan.Step) bool {
 	return a.Lockstep == b.Lockstep && (a.Lockstep || a.Worker == b.Worker)
 }
 
 func (x *Execution) roundInLockstep(ctx context.Context, from, to int) error {
 	first, second := &x.Workers[0], &x.Workers[1]
-	defer takeTurn(ctx)()
+	unlock := lockRacing(ctx)
+	defer unlock()
 	x.meeting = worker.Meet(first, second)
-	if hasSequences := to-from > 2*len(x.Plan.Keys); hasSequences {
+	hasSequences := to-from > 2*len(x.Plan.Keys) // a pair has only two calls for each message
+	if hasSequences {
 		x.meeting.LetBeOvertaken(x.Plan.Steps[from].Worker)
 	}
 	err := x.round(ctx, from, to)
@@ -93,33 +102,35 @@ func (x *Execution) roundInLockstep(ctx context.Context, from, to int) error {
 func (x *Execution) playInLockstep(ctx context.Context, numbers []int, play func(context.Context, int)) {
 	x.Clock.Do(ctx, func(ctx context.Context) {
 		x.meeting.Open()
-		var all sync.WaitGroup
+		var workers sync.WaitGroup
 		for _, number := range numbers {
-			all.Go(func() { play(ctx, number) })
+			workers.Go(func() { play(ctx, number) })
 		}
-		all.Wait()
+		workers.Wait()
 	})
 }
 
 // race has one worker take its steps of a round in lockstep. It meets the other worker once for each message.
 func (x *Execution) race(ctx context.Context, w *worker.Worker, from, to int) error {
 	meeting := w.Meeting
-	defer meeting.Join(w.Number)()
+	leave := meeting.Join(w.Number)
+	defer leave()
 	for at := from; at < to; {
 		if x.Plan.Steps[at].Worker != w.Number {
 			at++
 			continue
 		}
 		meeting.Await(w.Number)
-		for goesOn := true; at < to && x.Plan.Steps[at].Worker == w.Number; at++ {
-			if !goesOn {
+		refused := false
+		for ; at < to && x.Plan.Steps[at].Worker == w.Number; at++ {
+			if refused {
 				continue // a worker uses only the claims that it was granted
 			}
 			called, err := x.Call(ctx, w, x.Plan.Steps[at:at+1], at)
 			if err != nil {
 				return err
 			}
-			goesOn = !called.wasRefused()
+			refused = called.wasRefused()
 		}
 		meeting.Finish(w.Number)
 	}

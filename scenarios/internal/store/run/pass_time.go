@@ -15,8 +15,8 @@ import (
 
 // Ageing says how a run has made the server's data older. Data ages by whole seconds, because a column may keep no fraction.
 type Ageing struct {
-	Moments []int64 // of the history
-	Err     error   // after it, the data has stayed as it was
+	Moments []int64 // of the history, at which the data aged
+	Err     error   // of an ageing; no further ageing follows it
 
 	owed time.Duration // the plan's time that has not passed for the data yet
 }
@@ -56,13 +56,14 @@ func (x *Execution) Advance(ctx context.Context, by time.Duration) error {
 	return err
 }
 
-// awaitPlanTime is no guess at when something else is ready: the plan's own time has to pass. It ages what it can of a long wait.
+// awaitPlanTime waits until the clock has reached the plan's time. If it can, it ages the data instead of waiting for all of it.
 func (x *Execution) awaitPlanTime(ctx context.Context) error {
 	t := x.Sandbox.Target
 	left := x.Now() - x.Clock.Elapsed()
-	isQuiet := !x.inFlight() && len(x.gated.open) == 0
-	if t.Ages && (isQuiet || left > target.LongestStatedTTL) {
-		if err := x.age(ctx, (left - t.Awaited).Truncate(time.Second)); err != nil || x.ageing.Err != nil {
+	noCallIsOpen := !x.inFlight() && len(x.gated.open) == 0
+	if t.Ages && (noCallIsOpen || left > target.LongestStatedTTL) {
+		by := (left - t.Awaited).Truncate(time.Second)
+		if err := x.age(ctx, by); err != nil || x.ageing.Err != nil {
 			return err
 		}
 	}
@@ -71,9 +72,9 @@ func (x *Execution) awaitPlanTime(ctx context.Context) error {
 }
 
 // inFlight reports whether a request of the chaos tier may be under way, or the server down.
-func (x *Execution) inFlight() bool { return x.disturbed() || x.Busy != nil && x.Busy() }
+func (x *Execution) inFlight() bool { return x.disturbed() || (x.Busy != nil && x.Busy()) }
 
-// age lets the plan go on after an error of the server, because the cause may be a lock that the store has leaked.
+// age makes the data older. An error of the server does not end the plan, because its cause may be a lock that the store has leaked.
 func (x *Execution) age(ctx context.Context, by time.Duration) error {
 	if by <= 0 || x.ageing.Err != nil {
 		return nil
@@ -83,6 +84,7 @@ func (x *Execution) age(ctx context.Context, by time.Duration) error {
 	}
 	err := x.Sandbox.Age(ctx, by)
 	if err != nil && slices.ContainsFunc(x.gated.open, inTransaction) {
+		// A transaction that seemed only to read may hold locks. With ReadsLock, the next try finishes it first.
 		x.Sandbox.Server.ReadsLock.Store(true)
 		return x.age(ctx, by)
 	}
@@ -98,8 +100,8 @@ func (x *Execution) age(ctx context.Context, by time.Duration) error {
 func (x *Execution) finishBeforeAgeing(ctx context.Context) error {
 	for {
 		at := slices.IndexFunc(x.gated.open, func(c *gatedCall) bool {
-			locks := MayHoldLocks(c.Call) || x.Sandbox.Server.ReadsLock.Load() && inTransaction(c)
-			return locks || c.State() != instance.Parked || c.steps[0].Verb == model.Prune
+			holdsLocks := MayHoldLocks(c.Call) || (x.Sandbox.Server.ReadsLock.Load() && inTransaction(c))
+			return holdsLocks || c.State() != instance.Parked || c.steps[0].Verb == model.Prune
 		})
 		if at < 0 {
 			return nil

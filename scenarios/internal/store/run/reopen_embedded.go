@@ -22,7 +22,8 @@ func (x *Execution) ReopenEmbedded(ctx context.Context, kill bool, step int) err
 	crash := x.Log.BeginServerCrash(step)
 	var err error
 	for i := range x.Workers {
-		if x.Workers[i].HandleNumber = 0; kill {
+		x.Workers[i].HandleNumber = 0
+		if kill {
 			err = errors.Join(err, b.Crash(i+1))
 		}
 	}

@@ -15,8 +15,8 @@ import (
 
 // statement is an event at a request of a call.
 type statement struct {
-	model.DeliveryEvent        // its delivery is the call
-	text                string // if it is no statement
+	model.DeliveryEvent        // Delivery is the number of the call
+	text                string // describes an event that is no statement
 	at                  time.Time
 	sent                callsite.Sent
 }
@@ -40,9 +40,8 @@ func (l *Log) statementsOf(o model.Operation) func(instance.Event) {
 		}
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		logged := model.DeliveryEvent{
-			Message: 1, Delivery: o.ID, Worker: o.Worker, What: e.What, Detail: strings.ReplaceAll(e.Detail, e.Stop.Call.Instance.Env.Namespace, "<namespace>"),
-		}
+		detail := strings.ReplaceAll(e.Detail, e.Stop.Call.Instance.Env.Namespace, "<namespace>")
+		logged := model.DeliveryEvent{Message: 1, Delivery: o.ID, Worker: o.Worker, What: e.What, Detail: detail}
 		if e.What == model.Statement {
 			l.numbers.Describe(&logged, e.Stop)
 		}
@@ -50,7 +49,7 @@ func (l *Log) statementsOf(o model.Operation) func(instance.Event) {
 	}
 }
 
-func (l *Log) sortedStatements(suspects ...int) (all []checker.Statement) {
+func (l *Log) sortedStatements(suspects ...int) (statements []checker.Statement) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	slices.SortStableFunc(l.statements, func(a, b statement) int { return a.at.Compare(b.at) })
@@ -64,10 +63,10 @@ func (l *Log) sortedStatements(suspects ...int) (all []checker.Statement) {
 	}
 	lines := sent.Lines()
 	for i, e := range checker.TellDeliveries(&requests) {
-		all = append(all, checker.Statement{
+		statements = append(statements, checker.Statement{
 			Operation: e.Delivery, Worker: e.Worker, Text: cmp.Or(l.statements[i].text, e.Line()), Source: lines[i],
 			IsEvidence: slices.Contains(suspects, e.Delivery) && e.What == model.Statement && !request.ControlsTransaction(e.Detail),
 		})
 	}
-	return all
+	return statements
 }
