@@ -18,7 +18,8 @@ func (b *Sandbox) fakeClock() adapters.FakeClock {
 	return b.Target.FakeClock(b.namespace.name)
 }
 
-// farAhead leaves each plan about as much room as on the caller's clock. Instants end in the year 2262.
+// Instants end in the year 2262. A fake clock that is at most farAhead in the future leaves each plan about as much room as the
+// caller's clock does.
 const farAhead = 5 * 365 * 24 * time.Hour
 
 func (b *Sandbox) isFarAhead() bool {
