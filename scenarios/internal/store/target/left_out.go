@@ -10,9 +10,9 @@ import (
 type Optional struct {
 	Name   string
 	IsCall bool
-	// InAllChaos says that nearly each plan of the chaos tier has it.
+	// InAllChaos says that nearly every plan of the chaos tier has this part.
 	InAllChaos bool
-	// In reports whether the calls on one message have it.
+	// In reports whether the calls on one message have this part.
 	In func(calls []*model.Operation) bool
 }
 
@@ -22,8 +22,8 @@ func FirstBefore(parts []Optional, h *model.History, number int) *Optional {
 	var calls []*model.Operation
 	for i := range h.Operations {
 		o := &h.Operations[i]
-		concerns := o.Key == last.Key || !o.Kind.Keyed()
-		if concerns && (last.Return == 0 || o.Call < last.Return) {
+		concernsMessage := o.Key == last.Key || !o.Kind.Keyed()
+		if concernsMessage && (last.Return == 0 || o.Call < last.Return) {
 			calls = append(calls, o)
 		}
 	}

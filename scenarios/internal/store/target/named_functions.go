@@ -49,7 +49,13 @@ type Plug interface {
 
 // Lacks reports whether the store lacks an operation that model.Store has.
 func (p Plugged) Lacks(k model.Kind) bool {
-	return k == model.Complete && p.noComplete || k == model.Prune && p.noPrune
+	switch k {
+	case model.Complete:
+		return p.noComplete
+	case model.Prune:
+		return p.noPrune
+	}
+	return false
 }
 
 // LeaseOr returns the lease that a claim gets if a plan wants this one.
@@ -65,21 +71,28 @@ func (p Plugged) SkipsBy() string {
 
 // WithoutInterface says that a store lacks an optional interface, in the words of its plug-in.
 func (p Plugged) WithoutInterface(name string) string {
-	if own := map[string]string{"Fencer": "Complete gets no claim", "EffectCommitter": "Complete commits no effect"}[name]; p.NeedsClaim && own != "" {
-		return own
+	switch {
+	case p.NeedsClaim && name == "Fencer":
+		return "Complete gets no claim"
+	case p.NeedsClaim && name == "EffectCommitter":
+		return "Complete commits no effect"
 	}
 	return "no " + name
 }
 
 // keepNamedFunctions removes the interfaces behind which a handle of package adapters has no function.
 func (c *Capabilities) keepNamedFunctions(handle any) {
-	named, is := handle.(Plug)
-	if !is {
+	named, ok := handle.(Plug)
+	if !ok {
 		return
 	}
 	has, lease, gaps, grows := named.PluggedFunctions()
 	lacks := func(k model.Kind) bool { return !slices.Contains(has, k) }
-	c.Plugged = Plugged{NeedsClaim: true, FixedLease: lease, Gaps: gaps, Grows: grows, noComplete: c.Store != nil && lacks(model.Complete), noPrune: lacks(model.Prune)}
+	c.Plugged = Plugged{
+		NeedsClaim: true, FixedLease: lease, Gaps: gaps, Grows: grows,
+		noComplete: c.Store != nil && lacks(model.Complete),
+		noPrune:    lacks(model.Prune),
+	}
 	c.Infallible = named.Infallible()
 	c.Plug = named
 	c.Ages, c.AgesLeases = named.Ages()

@@ -3,7 +3,6 @@ package target
 import (
 	"fmt"
 	"reflect"
-	"slices"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
@@ -32,15 +31,20 @@ func (t Target) NearMisses(c *Capabilities) (notes []string) {
 
 func optionalInterfaces() map[string]reflect.Type {
 	return map[string]reflect.Type{
-		"Rebeginner": reflect.TypeFor[model.Rebeginner](), "Fencer": reflect.TypeFor[model.Fencer](),
-		"EffectCommitter": reflect.TypeFor[model.EffectCommitter](), "Reader": reflect.TypeFor[model.Reader](),
-		"Releaser": reflect.TypeFor[model.Releaser](), "Extender": reflect.TypeFor[model.Extender](),
-		"DeadLetterer": reflect.TypeFor[model.DeadLetterer](), "ResultKeeper": reflect.TypeFor[model.ResultKeeper](),
-		"BatchConsumer": reflect.TypeFor[adapters.BatchConsumer](), "Pruner": reflect.TypeFor[pruner](),
+		"Rebeginner":      reflect.TypeFor[model.Rebeginner](),
+		"Fencer":          reflect.TypeFor[model.Fencer](),
+		"EffectCommitter": reflect.TypeFor[model.EffectCommitter](),
+		"Reader":          reflect.TypeFor[model.Reader](),
+		"Releaser":        reflect.TypeFor[model.Releaser](),
+		"Extender":        reflect.TypeFor[model.Extender](),
+		"DeadLetterer":    reflect.TypeFor[model.DeadLetterer](),
+		"ResultKeeper":    reflect.TypeFor[model.ResultKeeper](),
+		"BatchConsumer":   reflect.TypeFor[adapters.BatchConsumer](),
+		"Pruner":          reflect.TypeFor[pruner](),
 	}
 }
 
-// nearMiss is empty if the handle has no method of the interface.
+// nearMiss says why a handle does not implement an interface. It is empty if the handle has no method of that interface.
 func nearMiss(handle reflect.Value, wanted reflect.Type) string {
 	var fits, absent string
 	for want := range wanted.Methods() {
@@ -73,14 +77,16 @@ func hiddenByFrom(v reflect.Value, method string, depth int) bool {
 	if v.Kind() == reflect.Interface {
 		v = v.Elem()
 	}
-	if v = reflect.Indirect(v); v.Kind() != reflect.Struct || depth == 0 {
+	v = reflect.Indirect(v)
+	if v.Kind() != reflect.Struct || depth == 0 {
 		return false
 	}
 	for field, inner := range v.Fields() {
 		if !field.Anonymous {
 			continue
 		}
-		if slices.Contains([]string{"StoreWithOwnRecord", "StoreWithBool"}, field.Name) && inner.Kind() == reflect.Interface && !inner.IsNil() {
+		isWrappedStore := field.Name == "StoreWithOwnRecord" || field.Name == "StoreWithBool"
+		if isWrappedStore && inner.Kind() == reflect.Interface && !inner.IsNil() {
 			if _, has := inner.Elem().Type().MethodByName(method); has {
 				return true
 			}

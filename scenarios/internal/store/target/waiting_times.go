@@ -26,7 +26,8 @@ func shortWhile(c model.Contract) time.Duration {
 // ClockMargin is the distance that a call must keep from the end of a lease, so that it is certainly before or after it.
 // It is zero if callers pass the time, and the store is judged to the instant.
 func (p Profile) ClockMargin() time.Duration {
-	switch c := p.Contract; {
+	c := p.Contract
+	switch {
 	case p.AgesLeases:
 		return WholeSeconds(c.ClockError + c.Precision + callSlack)
 	case p.ServerClock:
@@ -40,7 +41,8 @@ func (p Profile) ClockMargin() time.Duration {
 // MaxWait bounds how long one plan waits in real time.
 func (p Profile) MaxWait() time.Duration { return 8 * p.ShortWhile() }
 
-// LongestStatedTTL is awaited by one hand-written plan, because the user has stated it as TTL.
+// LongestStatedTTL is the longest TTL whose end a run awaits in real time. One hand-written plan waits for the TTL that the user
+// has stated.
 const LongestStatedTTL = 10 * time.Second
 
 // LongestWindow is the longest dedup window whose end a plan awaits in real time.
