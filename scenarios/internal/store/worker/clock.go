@@ -14,8 +14,8 @@ import (
 // Clock tells the time of one run of a plan.
 //
 // If callers pass the time, it is the plan's own. If the server's clock decides, a clock step advances the server's
-// clock, sleeps on the store's fake clock, or waits for as long. The server then reads its clock at an instant that is only known to lie between the
-// call and the return of an operation.
+// clock, sleeps on the store's fake clock, or waits for as long. The server then reads its clock at an instant that is
+// only known to lie between the call and the return of an operation.
 type Clock struct {
 	Epoch time.Time
 	// Server says that the server's clock decides, RealTime that nothing but waiting moves it.
@@ -33,7 +33,7 @@ func OnFakeClock(fake adapters.FakeClock) Clock {
 // IsFake reports whether time.Now is not the real time in a call of the store.
 func (c *Clock) IsFake() bool { return c.fake != nil }
 
-// Do and Alone are those of [adapters.FakeClock]. Without one they only call f.
+// Do runs f on the store's fake clock, beside other calls; see [adapters.FakeClock]. Without a fake clock it only calls f.
 func (c *Clock) Do(ctx context.Context, f func(context.Context)) {
 	if c.fake == nil {
 		f(ctx)
@@ -42,7 +42,7 @@ func (c *Clock) Do(ctx context.Context, f func(context.Context)) {
 	c.fake.Do(ctx, f)
 }
 
-// Alone is described at [Clock.Do].
+// Alone is [Clock.Do] for work beside which nothing else runs.
 func (c *Clock) Alone(ctx context.Context, f func(context.Context)) {
 	if c.fake == nil {
 		f(ctx)
@@ -86,7 +86,7 @@ func (c *Clock) age() time.Duration {
 // ForStore moves an instant of the history back as far as the data has moved.
 func (c *Clock) ForStore(i model.Instant) time.Time { return i.Time().Add(-c.age()) }
 
-// now is how far the time has come when the plan's time is planned.
+// now is the time since the epoch. It is the plan's own time, unless real time, ageing or a fake clock moves the clock.
 func (c *Clock) now(planned time.Duration) time.Duration {
 	if c.RealTime || c.aged != nil || c.fake != nil {
 		return c.Elapsed()

@@ -9,13 +9,13 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// A poisoned effect outlasts the few retries that a store makes within one call. It ends, because a store may also retry until the
-// effect succeeds.
+// A poisoned effect keeps failing through the few retries that a store makes within one call. It succeeds in the end, because a
+// store may also retry until it does.
 const (
-	poisonedTries = 10
-	poisonedFor   = time.Second
-	// poisonedWork is how long the handler works before it fails, so that a duplicate can arrive meanwhile.
-	poisonedWork = 3 * time.Millisecond
+	poisonedTries   = 10
+	poisonedTimeout = time.Second
+	// poisonedWorkTime is how long the handler works before it fails, so that a duplicate can arrive meanwhile.
+	poisonedWorkTime = 3 * time.Millisecond
 )
 
 // failingEffect is the effect of a step with the fault [plan.HandlerFailed] or [plan.Poisoned].
@@ -47,7 +47,7 @@ func failEffects(ctx context.Context, steps []plan.Step, ops []model.Operation) 
 		if failing == nil {
 			failing = map[int]*failingEffect{}
 		}
-		failing[i] = &failingEffect{poisoned: s.Fault == plan.Poisoned, err: handlerError{s.Point == plan.AfterEffect}}
+		failing[i] = &failingEffect{poisoned: s.Fault == plan.Poisoned, err: handlerError{afterWrite: s.Point == plan.AfterEffect}}
 		ctx = context.WithValue(ctx, model.Effect{ID: ops[i].Effect.ID}, failing[i].try)
 	}
 	return ctx, failing
@@ -58,12 +58,12 @@ func (e *failingEffect) try() error {
 	defer e.mu.Unlock()
 	if e.failures == 0 {
 		e.since = time.Now()
-	} else if !e.poisoned || e.failures == poisonedTries || time.Since(e.since) > poisonedFor {
+	} else if !e.poisoned || e.failures == poisonedTries || time.Since(e.since) > poisonedTimeout {
 		return nil
 	}
 	e.failures++
 	if e.poisoned {
-		time.Sleep(poisonedWork)
+		time.Sleep(poisonedWorkTime)
 	}
 	return e.err
 }

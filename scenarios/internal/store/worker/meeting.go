@@ -1,7 +1,6 @@
 package worker
 
 import (
-	"cmp"
 	"math"
 	"runtime"
 	"slices"
@@ -19,36 +18,41 @@ type Meeting struct {
 	overtaken int
 }
 
+// seat is the state of one worker in a meeting.
 type seat struct {
-	arrived, finished atomic.Int64 // messages
-	entered           atomic.Bool
+	arrived, finished atomic.Int64 // how many messages
+	entered           atomic.Bool  // the worker has made a call
 	wake              chan struct{}
-	spins             int // that are left
-	spun              time.Duration
-	_                 [64]byte // a cache line of its own
+	spinsLeft         int
+	spinTime          time.Duration // so far
+	_                 [64]byte      // keeps the two seats in different cache lines
 }
 
 // A worker that yields makes room for its partner on the same core, where their calls cannot overlap. So it first spins for longer
 // than a scheduler's time slice, for all its calls together. The count is for a testing/synctest bubble, where time stands still.
 const (
-	patience     = 50 * time.Millisecond
-	patientSpins = 20_000_000
-	spinsPerLook = 1 << 10 // at the clock
+	spinTimeout       = 50 * time.Millisecond
+	maxSpins          = 20_000_000
+	spinsPerClockRead = 1 << 10
 )
 
 // HasTwoCores reports whether two goroutines can run at the same moment.
 func HasTwoCores() bool { return min(runtime.GOMAXPROCS(0), runtime.NumCPU()) > 1 }
 
-// spinUntil returns false if the worker's patience has ended before the partner's counter reached n.
+// spinUntil waits until the partner's counter has reached n. It returns false if the worker has used up its spins or its time.
 func (s *seat) spinUntil(counter *atomic.Int64, n int64) bool {
-	var looked time.Time
+	var lastRead time.Time
 	for spin := 1; counter.Load() < n; spin++ {
-		if s.spins--; s.spins < 0 || s.spun > patience {
+		s.spinsLeft--
+		if s.spinsLeft < 0 || s.spinTime > spinTimeout {
 			return false
 		}
-		if spin%spinsPerLook == 0 {
+		if spin%spinsPerClockRead == 0 {
 			now := time.Now()
-			s.spun, looked = s.spun+now.Sub(cmp.Or(looked, now)), now
+			if !lastRead.IsZero() {
+				s.spinTime += now.Sub(lastRead)
+			}
+			lastRead = now
 		}
 	}
 	return true
@@ -59,9 +63,10 @@ func Meet(first, second *Worker) *Meeting {
 	m := &Meeting{}
 	for i, w := range []*Worker{first, second} {
 		if HasTwoCores() {
-			m.seats[i].spins = patientSpins
+			m.seats[i].spinsLeft = maxSpins
 		}
-		w.Meeting, w.all = m, slices.Clone(w.all)
+		w.Meeting = m
+		w.all = slices.Clone(w.all)
 		for k := range w.all {
 			w.all[k] = slices.Clip(w.all[k])
 		}
@@ -69,7 +74,8 @@ func Meet(first, second *Worker) *Meeting {
 	return m
 }
 
-// Open comes before the workers start, on the same clock. A fake clock cannot move while one of them waits for a channel from outside.
+// Open makes the workers' channels. Call it before they start, and on their clock, because a fake clock cannot move while a worker
+// waits for a channel from outside its bubble.
 func (m *Meeting) Open() {
 	for i := range m.seats {
 		m.seats[i].wake = make(chan struct{}, 1)
@@ -83,14 +89,18 @@ func (m *Meeting) seatsOf(worker int) (own, partner *seat) {
 	return &m.seats[worker-1], &m.seats[2-worker]
 }
 
-// Join comes before the first call of a worker, on its goroutine.
+// Join moves a worker to cores of its own. The worker calls it on its goroutine, before its first call.
 func (m *Meeting) Join(worker int) (leave func()) {
 	if !HasTwoCores() {
 		return func() { m.Leave(worker) }
 	}
-	runtime.Gosched() // from the global queue, a busy processor takes it sooner than from that of the partner's
+	// Gosched moves this goroutine to the global queue. A busy processor takes it from there sooner than from the partner's queue.
+	runtime.Gosched()
 	restore := useOwnCores(worker)
-	return func() { m.Leave(worker); restore() }
+	return func() {
+		m.Leave(worker)
+		restore()
+	}
 }
 
 // Await returns when the partner has finished as many messages as this worker. It sleeps if that takes long, because the store may be slow.
@@ -101,7 +111,7 @@ func (m *Meeting) Await(worker int) {
 	}
 }
 
-// Finish follows the steps of a worker for one message, also if they made no call.
+// Finish notes that a worker has taken its steps for one message, even if they made no call.
 func (m *Meeting) Finish(worker int) {
 	own, _ := m.seatsOf(worker)
 	m.advance(worker, own.finished.Load()+1)
@@ -114,18 +124,23 @@ func (m *Meeting) Leave(worker int) {
 	}
 }
 
-func (m *Meeting) advance(worker int, calls int64) {
+func (m *Meeting) advance(worker int, messages int64) {
 	own, partner := m.seatsOf(worker)
-	own.arrived.Store(calls)
-	own.finished.Store(calls)
+	own.arrived.Store(messages)
+	own.finished.Store(messages)
 	select {
 	case partner.wake <- struct{}{}:
 	default:
 	}
 }
 
-// enter stands right before the store's method. The worker that arrives last would always be first in the store, so it lets a
-// time pass that differs from call to call.
+// The worker that arrives last would always be first in the store. So it spins for a delay that differs from call to call.
+const (
+	distinctDelays = 16
+	spinsPerDelay  = 8
+)
+
+// enter waits for the partner, right before the store's method.
 func (m *Meeting) enter(worker int) {
 	if m == nil {
 		return
@@ -145,7 +160,11 @@ func (m *Meeting) enter(worker int) {
 	for !own.spinUntil(&partner.arrived, n) {
 		runtime.Gosched()
 	}
-	for delay := n % 16 * 8; isLast && delay > 0 && m.inside.Load() == 0; delay-- {
+	if isLast {
+		delay := (n % distinctDelays) * spinsPerDelay
+		for delay > 0 && m.inside.Load() == 0 {
+			delay--
+		}
 	}
 	if m.inside.Add(1) == 2 {
 		m.overlaps.Add(1)

@@ -10,22 +10,25 @@ import (
 // so workers 1 and 2 would otherwise take turns there.
 func useOwnCores(worker int) (restore func()) {
 	runtime.LockOSThread()
-	var all, own unix.CPUSet
-	if unix.SchedGetaffinity(0, &all) != nil {
+	var allowed, own unix.CPUSet
+	if unix.SchedGetaffinity(0, &allowed) != nil {
 		return runtime.UnlockOSThread
 	}
-	for cpu, n := 0, 0; n < all.Count(); cpu++ {
-		if all.IsSet(cpu) {
-			if n++; n%2 == worker%2 {
-				own.Set(cpu)
-			}
+	seen := 0
+	for cpu := 0; seen < allowed.Count(); cpu++ {
+		if !allowed.IsSet(cpu) {
+			continue
+		}
+		seen++
+		if seen%2 == worker%2 {
+			own.Set(cpu)
 		}
 	}
 	if unix.SchedSetaffinity(0, &own) != nil {
 		return runtime.UnlockOSThread
 	}
 	return func() {
-		if unix.SchedSetaffinity(0, &all) == nil { // else the thread ends with its goroutine
+		if unix.SchedSetaffinity(0, &allowed) == nil { // else the thread ends with its goroutine
 			runtime.UnlockOSThread()
 		}
 	}
