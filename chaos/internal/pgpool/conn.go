@@ -3,7 +3,6 @@ package pgpool
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"io"
 	"net"
 	"sync"
@@ -12,11 +11,8 @@ import (
 	"github.com/effectonce/effectonce/chaos/internal/wire"
 )
 
-const (
-	headerSize = 5 // type and length
-	// maxUnsent limits how much of an incomplete request is kept from the backend.
-	maxUnsent = 1 << 20
-)
+// maxUnsent limits how much of an incomplete request is kept from the backend.
+const maxUnsent = 1 << 20
 
 // Conn is one client's connection to a server. One goroutine writes and then calls CloseWrite. Another one reads until
 // an error and then calls Close. At io.EOF the server has finished the client's requests and released its locks.
@@ -24,30 +20,30 @@ type Conn struct {
 	pool     *Pool
 	server   string
 	dial     func(context.Context) (*net.TCPConn, error)
-	alive    context.Context // ends a login
+	alive    context.Context // its end interrupts a login
 	cancel   context.CancelFunc
 	loginIn  *io.PipeReader
 	loginOut *io.PipeWriter
 
 	// Only the reader uses these.
-	startup  string
+	startup  string       // the client's first packet
 	offered  *backend     // waits for the client's password
 	socket   *net.TCPConn // nil until a backend is attached
 	received []byte       // an incomplete message of the server
 	readable bytes.Buffer
 
 	mu            sync.Mutex
-	backend       *backend // nil before the login, and after it was given up
+	backend       *backend // nil before the login, and after Close has returned or discarded it
 	secret        string   // the client's cancel key
 	unsent        []byte   // an incomplete request
-	owed          int      // ReadyForQuery messages
+	owed          int      // how many ReadyForQuery messages the server still has to send
 	inTransaction bool
 	loggingIn     bool // with the real server
-	writing       bool
-	unclean       bool // the backend ends with this client
+	writing       bool // send has released mu for a write
+	unclean       bool // the backend cannot be reused, so it ends with this client
 	ended         bool // the client sends nothing more
 	closed        bool
-	resetting     bool // what the server owes is for the pool
+	resetting     bool // the reset was sent, so the client does not get the server's further messages
 	drained       bool // the reader has got its error
 }
 
@@ -59,24 +55,13 @@ func (p *Pool) Connect(server string, dial func(context.Context) (*net.TCPConn, 
 	return c
 }
 
-// cutMessage returns the first message of b, or nil if it is incomplete.
-func cutMessage(b []byte) (message, rest []byte) {
-	if len(b) < headerSize {
-		return nil, b
-	}
-	size := max(headerSize, 1+int64(binary.BigEndian.Uint32(b[1:])))
-	if size > int64(len(b)) {
-		return nil, b
-	}
-	return b[:size], b[size:]
-}
-
 // Write keeps an incomplete request back, because a backend that got half a message is of no further use.
 func (c *Conn) Write(b []byte) (int, error) {
 	n, err := c.loginOut.Write(b)
 	if err == nil {
 		return n, nil
 	}
+	// The pipe is closed, so the login reads nothing more. The remaining bytes are for the backend.
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.ended || c.backend == nil {
@@ -88,21 +73,32 @@ func (c *Conn) Write(b []byte) (int, error) {
 
 // readRequests returns how many of the unsent bytes the backend gets now. The caller holds c.mu.
 func (c *Conn) readRequests() (size int) {
-	for message, rest := cutMessage(c.unsent); message != nil && !c.unclean && !c.ended; message, rest = cutMessage(rest) {
-		end := len(c.unsent) - len(rest)
-		switch kind, alone := message[0], end == size+len(message); {
-		case kind == 'P', kind == 'B', kind == 'D', kind == 'E', kind == 'C':
-		case kind == 'S', kind == 'Q' && alone:
-			c.owed, size = c.owed+1, end
-		case kind == 'p' && c.loggingIn:
-			c.backend.login.exchange, size = append(c.backend.login.exchange, string(message[headerSize:])), end
-		case kind == 'X' && alone:
+	for end := 0; !c.unclean && !c.ended; {
+		message, _ := cutMessage(c.unsent[end:])
+		if message == nil {
+			break
+		}
+		startsRequest := end == size
+		end += len(message)
+		switch kind := message[0]; {
+		case kind == msgParse, kind == msgBind, kind == msgDescribe, kind == msgExecute, kind == msgClose:
+			// The request goes on until its Sync.
+		case kind == msgSync, kind == msgQuery && startsRequest:
+			c.owed++
+			size = end
+		case kind == msgPassword && c.loggingIn:
+			c.backend.login.exchange = append(c.backend.login.exchange, string(message[headerSize:]))
+			size = end
+		case kind == msgTerminate && startsRequest:
 			c.ended = true
 		default: // after a Flush or a COPY, counting is not enough to know what the server owes
 			c.unclean = true
 		}
 	}
-	if c.unclean = c.unclean || len(c.unsent)-size > maxUnsent; c.unclean {
+	if len(c.unsent)-size > maxUnsent {
+		c.unclean = true
+	}
+	if c.unclean { // the backend gets no further client, so half a request does no harm
 		return len(c.unsent)
 	}
 	return size
@@ -111,14 +107,19 @@ func (c *Conn) readRequests() (size int) {
 // send writes the first unsent bytes. The caller holds c.mu, which is released meanwhile.
 func (c *Conn) send(size int) (err error) {
 	if size > 0 {
-		socket, b := c.backend.socket, c.unsent[:size]
-		c.unsent, c.writing = c.unsent[size:], true
+		socket := c.backend.socket
+		b := c.unsent[:size]
+		c.unsent = c.unsent[size:]
+		c.writing = true
 		c.mu.Unlock()
 		_, err = socket.Write(b)
 		c.mu.Lock()
-		c.writing, c.unclean = false, c.unclean || err != nil
+		c.writing = false
+		if err != nil {
+			c.unclean = true
+		}
 	}
-	c.settle()
+	c.windDown()
 	return err
 }
 
@@ -128,16 +129,25 @@ func (c *Conn) CloseWrite() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	size := 0
-	for message, rest := cutMessage(c.unsent); message != nil && !c.ended && c.backend != nil; message, rest = cutMessage(rest) {
-		if message[0] == 'E' { // a real server would have executed it
-			c.unclean, size = true, len(c.unsent)
-		}
+	// Without the pool the server would have got the incomplete request, and would have run its Execute.
+	if !c.ended && c.backend != nil && containsExecute(c.unsent) {
+		c.unclean = true
+		size = len(c.unsent)
 	}
 	c.ended = true
 	return c.send(size)
 }
 
-// SetWriteDeadline takes every time for the past: it interrupts the current write and fails all further ones.
+func containsExecute(messages []byte) bool {
+	for message, rest := cutMessage(messages); message != nil; message, rest = cutMessage(rest) {
+		if message[0] == msgExecute {
+			return true
+		}
+	}
+	return false
+}
+
+// SetWriteDeadline treats every deadline as expired: it interrupts the current write and fails all further ones.
 func (c *Conn) SetWriteDeadline(time.Time) error {
 	c.cancel()
 	c.loginOut.Close()
@@ -157,9 +167,10 @@ func (c *Conn) Close() error {
 	c.loginOut.Close()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.ended, c.closed = true, true
+	c.ended = true
+	c.closed = true
 	if !c.drained || c.backend == nil {
-		c.settle()
+		c.windDown()
 		return nil
 	}
 	if c.unclean {
@@ -171,30 +182,42 @@ func (c *Conn) Close() error {
 	return nil
 }
 
-// settle takes the next step after the client's end. Errors are left to the reader. The caller holds c.mu.
-func (c *Conn) settle() {
+// windDown takes the next step once the client has ended: it resets a clean backend, and disconnects an unclean one.
+// Errors are left to the reader. The caller holds c.mu.
+func (c *Conn) windDown() {
 	if !c.ended || c.backend == nil {
 		return
 	}
 	socket := c.backend.socket
-	c.unclean = c.unclean || c.loggingIn || c.closed && c.owed > 0 && !c.resetting
+	closedMidRequest := c.closed && c.owed > 0 && !c.resetting
+	if c.loggingIn || closedMidRequest {
+		c.unclean = true
+	}
 	switch {
 	case c.unclean && c.closed:
 		socket.Close()
-	case c.writing:
+	case c.writing: // send calls windDown again after its write
 	case c.unclean:
 		_ = socket.CloseWrite()
 	case c.owed == 0 && !c.resetting:
-		var reset []byte
-		if c.inTransaction {
-			reset, c.owed = wire.PostgresMessage('Q', "ROLLBACK\x00"), 1
-		}
-		c.resetting, c.owed = true, c.owed+1
-		_, _ = socket.Write(append(reset, wire.PostgresMessage('Q', "DISCARD ALL\x00")...))
+		c.sendReset()
 	}
 	if c.closed {
 		_ = socket.SetReadDeadline(time.Now().Add(closeTimeout))
 	}
+}
+
+// sendReset makes the backend drop the client's transaction and session state. The caller holds c.mu.
+func (c *Conn) sendReset() {
+	var queries []byte
+	if c.inTransaction {
+		queries = wire.PostgresMessage(msgQuery, "ROLLBACK\x00")
+		c.owed++
+	}
+	queries = append(queries, wire.PostgresMessage(msgQuery, "DISCARD ALL\x00")...)
+	c.owed++
+	c.resetting = true
+	_, _ = c.backend.socket.Write(queries)
 }
 
 func (c *Conn) Read(b []byte) (n int, err error) {
@@ -210,7 +233,8 @@ func (c *Conn) Read(b []byte) (n int, err error) {
 	if err != nil {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.drained, c.unclean = true, !c.isReset()
+		c.drained = true
+		c.unclean = !c.isReset()
 		return 0, err
 	}
 	return c.readable.Read(b)
@@ -228,14 +252,20 @@ func (c *Conn) receive(buffer []byte) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for message, rest := cutMessage(c.received); message != nil; message, rest = cutMessage(rest) {
-		if c.received = rest; c.loggingIn {
+		c.received = rest
+		if c.loggingIn {
 			message = c.readLogin(message)
 		}
-		switch kind := message[0]; {
-		case kind == 'Z':
-			c.owed, c.inTransaction = c.owed-1, string(message[headerSize:]) != "I"
-		case kind == 'G', kind == 'W', kind == 'E' && c.resetting: // a COPY waits for the client, or the reset failed
+		switch message[0] {
+		case msgReadyForQuery:
+			c.owed--
+			c.inTransaction = string(message[headerSize:]) != noTransaction
+		case msgCopyInResponse, msgCopyBothResponse: // a COPY waits for the client
 			c.unclean = true
+		case msgErrorResponse:
+			if c.resetting { // the reset failed
+				c.unclean = true
+			}
 		}
 		if !c.resetting {
 			c.readable.Write(message)
@@ -244,6 +274,6 @@ func (c *Conn) receive(buffer []byte) error {
 	if c.isReset() {
 		return io.EOF
 	}
-	c.settle()
+	c.windDown()
 	return err
 }

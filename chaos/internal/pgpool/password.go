@@ -21,7 +21,7 @@ const (
 	authFinal     = "\x00\x00\x00\x0c"
 )
 
-// maxIterations bounds the work that a server's SCRAM message can ask for. Its default is 4096.
+// maxIterations bounds the work that a server's SCRAM message can ask for. A server's default is 4096.
 const maxIterations = 1 << 20
 
 // login is the record of a real login. It does not reveal a hashed password, but it can verify one.
@@ -36,10 +36,18 @@ func (l *login) needsPassword() bool { return len(l.exchange) > 0 }
 
 // verifiable reports whether the method is trust, password, md5 or scram-sha-256.
 func (l *login) verifiable() bool {
-	return !l.needsPassword() || l.is(authCleartext, 2) || l.is(authMD5, 2) || l.is(authSASL, 5)
+	if !l.needsPassword() {
+		return true
+	}
+	return l.usedCleartext() || l.usedMD5() || l.usedSCRAM()
 }
 
-func (l *login) is(method string, messages int) bool {
+func (l *login) usedCleartext() bool { return l.used(authCleartext, 2) }
+func (l *login) usedMD5() bool       { return l.used(authMD5, 2) }
+func (l *login) usedSCRAM() bool     { return l.used(authSASL, 5) }
+
+// used reports whether the server asked for this method, and the exchange has that method's number of messages.
+func (l *login) used(method string, messages int) bool {
 	return len(l.exchange) == messages && strings.HasPrefix(l.exchange[0], method)
 }
 
@@ -49,12 +57,13 @@ func (l *login) accepts(password string) (ok bool) {
 	switch {
 	case hmac.Equal(hash[:], l.verified):
 		return true
-	case l.is(authCleartext, 2):
-		ok = equal(l.exchange[1], password+"\x00")
-	case l.is(authMD5, 2):
-		salted := fmt.Appendf(nil, "%x%s", md5.Sum([]byte(password+l.user)), l.exchange[0][len(authMD5):])
-		ok = equal(l.exchange[1], fmt.Sprintf("md5%x\x00", md5.Sum(salted)))
-	case l.is(authSASL, 5):
+	case l.usedCleartext():
+		ok = constantTimeEqual(l.exchange[1], password+"\x00")
+	case l.usedMD5():
+		salt := l.exchange[0][len(authMD5):]
+		salted := fmt.Appendf(nil, "%x%s", md5.Sum([]byte(password+l.user)), salt)
+		ok = constantTimeEqual(l.exchange[1], fmt.Sprintf("md5%x\x00", md5.Sum(salted)))
+	case l.usedSCRAM():
 		ok = l.acceptsSCRAM(password)
 	}
 	if ok {
@@ -77,7 +86,7 @@ func (l *login) acceptsSCRAM(password string) bool {
 	}
 	key, err := pbkdf2.Key(sha256.New, password, salt, iterations, sha256.Size)
 	signature := sign(sign(key, "Server Key"), clientFirst+","+serverFirst+","+clientFinal)
-	return err == nil && equal(l.exchange[4], authFinal+"v="+base64.StdEncoding.EncodeToString(signature))
+	return err == nil && constantTimeEqual(l.exchange[4], authFinal+"v="+base64.StdEncoding.EncodeToString(signature))
 }
 
 func sign(key []byte, text string) []byte {
@@ -86,4 +95,4 @@ func sign(key []byte, text string) []byte {
 	return mac.Sum(nil)
 }
 
-func equal(a, b string) bool { return hmac.Equal([]byte(a), []byte(b)) }
+func constantTimeEqual(a, b string) bool { return hmac.Equal([]byte(a), []byte(b)) }

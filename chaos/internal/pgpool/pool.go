@@ -1,5 +1,5 @@
 // Package pgpool keeps Postgres backends alive between their clients. A [Conn] behaves like a new connection to the
-// server, but usually costs no fork. proxy.SessionPool documents what holds.
+// server, but usually costs no fork. proxy.SessionPool documents the guarantees and the differences.
 package pgpool
 
 import (
@@ -52,7 +52,7 @@ func (p *Pool) take(ctx context.Context, server, parameters string) *backend {
 		if b == nil {
 			break
 		}
-		if b.answers(ctx) {
+		if b.ping(ctx) {
 			p.Reused.Store(true)
 			return b
 		}
@@ -65,7 +65,7 @@ func (p *Pool) take(ctx context.Context, server, parameters string) *backend {
 // had at one time.
 func (p *Pool) makeRoom(server string) {
 	if b := p.remove(func(b *backend) bool { return b.server == server }); b != nil {
-		p.end(b)
+		p.terminate(b)
 	}
 }
 
@@ -100,10 +100,10 @@ func (p *Pool) discard(b *backend) {
 	b.socket.Close()
 }
 
-// end returns when an idle backend has exited.
-func (p *Pool) end(b *backend) {
+// terminate ends an idle backend, and waits until it has exited.
+func (p *Pool) terminate(b *backend) {
 	_ = b.socket.SetDeadline(time.Now().Add(closeTimeout))
-	if _, err := b.socket.Write(wire.PostgresMessage('X', "")); err == nil {
+	if _, err := b.socket.Write(wire.PostgresMessage(msgTerminate, "")); err == nil {
 		_, _ = io.Copy(io.Discard, b.socket)
 	}
 	p.discard(b)
@@ -113,37 +113,38 @@ func (p *Pool) end(b *backend) {
 func (p *Pool) Close() {
 	p.mu.Lock()
 	idle := p.idle
-	p.idle, p.closed = nil, true
+	p.idle = nil
+	p.closed = true
 	p.mu.Unlock()
-	var all sync.WaitGroup
+	var wg sync.WaitGroup
 	for _, b := range idle {
-		all.Go(func() { p.end(b) })
+		wg.Go(func() { p.terminate(b) })
 	}
-	all.Wait()
+	wg.Wait()
 }
 
-func (p *Pool) setOwner(of process, c *Conn) {
+func (p *Pool) setOwner(id process, c *Conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.owners == nil {
 		p.owners = map[process]*Conn{}
 	}
-	p.owners[of] = c
+	p.owners[id] = c
 }
 
-func (p *Pool) owner(of process) *Conn {
+func (p *Pool) owner(id process) *Conn {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.owners[of]
+	return p.owners[id]
 }
 
-// answers makes an empty round trip. It also fails if the backend has said anything while it was idle.
-func (b *backend) answers(ctx context.Context) bool {
+// ping makes an empty round trip. It also fails if the backend has said anything while it was idle.
+func (b *backend) ping(ctx context.Context) bool {
 	stop := context.AfterFunc(ctx, func() { b.socket.Close() })
-	want := wire.PostgresMessage('Z', "I")
+	want := wire.PostgresMessage(msgReadyForQuery, noTransaction)
 	got := make([]byte, len(want))
 	_ = b.socket.SetDeadline(time.Time{})
-	if _, err := b.socket.Write(wire.PostgresMessage('S', "")); err == nil {
+	if _, err := b.socket.Write(wire.PostgresMessage(msgSync, "")); err == nil {
 		_, _ = io.ReadFull(b.socket, got)
 	}
 	return stop() && bytes.Equal(got, want)
