@@ -26,9 +26,9 @@ func (r Role) String() string {
 type Batch struct {
 	Bytes         []byte
 	Last          int   // where the last request begins in Bytes
-	SQL           []SQL // what the requests execute, or else what they prepare
-	Prepares      bool  // they execute nothing
-	InTransaction bool  // before them
+	SQL           []SQL // what the requests execute; if Prepares is set, what they prepare
+	Prepares      bool  // the requests only prepare statements
+	InTransaction bool  // a transaction was open before the requests
 }
 
 // SQL is the text that one message of a client executes or prepares.
@@ -46,8 +46,8 @@ func (p Protocol) OnlyBegins(b Batch) bool {
 	if word := p.FirstWord(b.SQL[0].Text); word != "BEGIN" && word != "START" {
 		return false
 	}
-	all := p.operations(b)
-	return len(all) == 1 && all[0].begins
+	operations := p.operations(b)
+	return len(operations) == 1 && operations[0].begins
 }
 
 // operation is one SQL statement or Redis command.
@@ -78,20 +78,20 @@ func (p Protocol) Describe(b Batch) (text string, role Role) {
 	return oneLine(strings.Join(texts, "; ")), role
 }
 
-func (p Protocol) operations(b Batch) (all []operation) {
+func (p Protocol) operations(b Batch) (operations []operation) {
 	switch p {
 	case Redis:
 		for _, c := range redisCommands(b.Bytes) {
 			if c.executes {
-				all = append(all, operation{text: c.text(), role: c.role()})
+				operations = append(operations, operation{text: c.text(), role: c.role()})
 			}
 		}
 	case Postgres, MySQL:
 		for _, sql := range b.SQL {
-			all = append(all, p.sqlOperations(sql.Text)...)
+			operations = append(operations, p.sqlOperations(sql.Text)...)
 		}
 	}
-	return all
+	return operations
 }
 
 // oneLine replaces line ends, control characters and invalid UTF-8.

@@ -19,7 +19,7 @@ type redisCommand struct {
 }
 
 // redisCommands returns the complete commands with which b begins.
-func redisCommands(b []byte) (all []redisCommand) {
+func redisCommands(b []byte) (commands []redisCommand) {
 	var reader redisConversation
 	for len(b) > 0 {
 		owed := reader.unanswered
@@ -32,25 +32,29 @@ func redisCommands(b []byte) (all []redisCommand) {
 		if c.executes {
 			c.arguments = redisWords(c.bytes)[1:]
 		}
-		all, b = append(all, c), b[n:]
+		commands = append(commands, c)
+		b = b[n:]
 	}
-	return all
+	return commands
 }
 
 // redisWords splits one command that ReadRequest has accepted.
 func redisWords(b []byte) (words []string) {
-	if b[0] != '*' {
+	if b[0] != '*' { // an inline command
 		return strings.Fields(string(b))
 	}
-	for _, b, _ = bytes.Cut(b, []byte("\n")); len(b) > 0; {
+	_, b, _ = bytes.Cut(b, []byte("\n")) // skips the number of words
+	for len(b) > 0 {
 		line, rest, _ := bytes.Cut(b, []byte("\n"))
 		size, _ := strconv.Atoi(strings.Trim(string(line), "$\r"))
-		words, b = append(words, string(rest[:size])), rest[size+2:]
+		words = append(words, string(rest[:size]))
+		b = rest[size+len("\r\n"):]
 	}
 	return words
 }
 
-// text keeps keys and option words. A script appears as the beginning of its hash.
+// text returns the command with its keys and option words, and masks its values. A script appears as the beginning of
+// its hash.
 func (c redisCommand) text() string {
 	words := []string{c.name}
 	for i, argument := range c.arguments {
@@ -59,7 +63,7 @@ func (c redisCommand) text() string {
 			argument = fmt.Sprintf("%.8s", argument)
 		case i == 0 && strings.HasPrefix(c.name, "EVAL"):
 			argument = fmt.Sprintf("%.4x", sha1.Sum([]byte(argument)))
-		case c.isKey(i):
+		case c.isKey(i): // stays as it is
 		case c.isOption(i):
 			argument = strings.ToUpper(argument)
 		default:
@@ -70,7 +74,7 @@ func (c redisCommand) text() string {
 	return strings.Join(words, " ")
 }
 
-// isKey also accepts what stands before the keys: a subcommand, a function, the number of keys.
+// isKey reports whether argument i is a key, or stands before the keys: a subcommand, a function, the number of keys.
 func (c redisCommand) isKey(i int) bool {
 	switch c.name {
 	case "DEL", "UNLINK", "EXISTS", "TOUCH", "WATCH", "MGET", "SINTER", "SUNION", "SDIFF", "PFCOUNT":
@@ -78,12 +82,11 @@ func (c redisCommand) isKey(i int) bool {
 	case "BLPOP", "BRPOP", "BZPOPMIN", "BZPOPMAX":
 		return i < len(c.arguments)-1
 	case "LMPOP", "ZMPOP":
-		return c.isCountedAt(0, i)
+		return c.isCountedKey(0, i)
 	case "BLMPOP", "BZMPOP":
-		return c.isCountedAt(1, i)
-	case "XREAD", "XREADGROUP": // the streams are followed by as many ids
-		first := 1 + slices.IndexFunc(c.arguments, func(word string) bool { return strings.EqualFold(word, "STREAMS") })
-		return i == 0 || first > 0 && first <= i && i < first+(len(c.arguments)-first)/2
+		return c.isCountedKey(1, i)
+	case "XREAD", "XREADGROUP":
+		return i == 0 || c.isStreamKey(i)
 	case "MSET", "MSETNX":
 		return i%2 == 0
 	case "RENAME", "RENAMENX", "COPY", "SMOVE", "LMOVE", "BLMOVE", "RPOPLPUSH", "BRPOPLPUSH":
@@ -91,28 +94,40 @@ func (c redisCommand) isKey(i int) bool {
 	case "EVAL", "EVALSHA", "EVAL_RO", "EVALSHA_RO", "FCALL", "FCALL_RO":
 		if i > 0 {
 			keys, err := strconv.Atoi(c.arguments[1])
-			return err == nil && i-2 < keys
+			const firstKey = 2 // after the script and the number of keys
+			return err == nil && i-firstKey < keys
 		}
-	case "?":
+	case "?": // the name itself is masked
 		return false
 	}
 	return i == 0
 }
 
-// isCountedAt reports whether an argument is one of the keys that follow their number.
-func (c redisCommand) isCountedAt(number, i int) bool {
-	if i <= number {
+// isStreamKey reports whether argument i is a stream of an XREAD. STREAMS is followed by the streams and as many ids.
+func (c redisCommand) isStreamKey(i int) bool {
+	keyword := slices.IndexFunc(c.arguments, func(word string) bool { return strings.EqualFold(word, "STREAMS") })
+	if keyword < 0 {
 		return false
 	}
-	keys, err := strconv.Atoi(c.arguments[number])
-	return err == nil && i-number <= keys
+	first := keyword + 1
+	streams := (len(c.arguments) - first) / 2
+	return first <= i && i < first+streams
+}
+
+// isCountedKey reports whether argument i is one of the keys that follow their number, which is argument countIndex.
+func (c redisCommand) isCountedKey(countIndex, i int) bool {
+	if i <= countIndex {
+		return false
+	}
+	keys, err := strconv.Atoi(c.arguments[countIndex])
+	return err == nil && i-countIndex <= keys
 }
 
 func (c redisCommand) isOption(i int) bool {
 	var options string
 	switch c.name {
 	case "SET", "GETEX", "DELEX":
-		if c.name != "SET" || i > 1 {
+		if c.name != "SET" || i > 1 { // the value of a SET may look like an option
 			options = "NX XX GET EX PX EXAT PXAT KEEPTTL PERSIST IFEQ IFNE"
 		}
 	case "EXPIRE", "PEXPIRE", "EXPIREAT", "PEXPIREAT", "HEXPIRE", "HPEXPIRE", "ZADD":

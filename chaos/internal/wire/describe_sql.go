@@ -6,49 +6,58 @@ import (
 )
 
 // sqlOperations splits SQL into its statements. It drops comments and masks literals.
-func (p Protocol) sqlOperations(sql string) (all []operation) {
+func (p Protocol) sqlOperations(sql string) (operations []operation) {
 	var text strings.Builder
 	var tokens []string // in upper case
 	var start, read int
 	endStatement := func() {
 		if len(tokens) > 0 {
-			all = append(all, operation{
-				text: text.String(), role: sqlRole(tokens), unlocks: slices.ContainsFunc(tokens, unlocks),
-				begins: begins(tokens), chains: slices.Contains(tokens, "CHAIN"), nests: p.nests(tokens), start: start,
+			operations = append(operations, operation{
+				text:    text.String(),
+				role:    sqlRole(tokens),
+				unlocks: slices.ContainsFunc(tokens, isUnlockFunction),
+				begins:  beginsTransaction(tokens),
+				chains:  slices.Contains(tokens, "CHAIN"),
+				nests:   p.nestsStatements(tokens),
+				start:   start,
 			})
 			start = read
 		}
 		text.Reset()
 		tokens = tokens[:0]
 	}
-	spaced := false
+	afterSpace := false
 	for kind, token := range p.sqlTokens(sql) {
 		read += len(token)
 		switch {
 		case kind == spaceToken:
-			spaced = true
+			afterSpace = true
 			continue
 		case token == ";":
 			endStatement()
 			continue
-		case kind == literalToken, len(tokens) > 0 && tokens[len(tokens)-1] == "SAVEPOINT": // gorm's have random names
+		case kind == literalToken:
+			token = "?"
+		case len(tokens) > 0 && tokens[len(tokens)-1] == "SAVEPOINT": // gorm gives its savepoints random names
 			token = "?"
 		}
-		if spaced && len(tokens) > 0 {
+		if afterSpace && len(tokens) > 0 {
 			text.WriteByte(' ')
 		}
 		text.WriteString(token)
-		tokens, spaced = append(tokens, strings.ToUpper(token)), false
+		tokens = append(tokens, strings.ToUpper(token))
+		afterSpace = false
 	}
 	endStatement()
-	return all
+	return operations
 }
 
 func sqlRole(tokens []string) Role {
 	has := func(word string) bool { return slices.Contains(tokens, word) }
 	switch first := tokens[0]; {
 	case has("PREPARED"), has("ATOMIC"), first == "START" && has("SNAPSHOT"): // these do more than their first word says
-	case begins(tokens):
+		return Statement
+	case beginsTransaction(tokens):
 		return Begin
 	case first == "COMMIT", first == "END":
 		return Commit
@@ -60,23 +69,26 @@ func sqlRole(tokens []string) Role {
 	return Statement
 }
 
-func begins(tokens []string) bool {
+func beginsTransaction(tokens []string) bool {
 	if tokens[0] == "START" {
 		return slices.Contains(tokens, "TRANSACTION")
 	}
 	return tokens[0] == "BEGIN" && !slices.Contains(tokens, "ATOMIC")
 }
 
-func (p Protocol) nests(tokens []string) bool {
+// nestsStatements reports whether a statement may hold or call other statements.
+func (p Protocol) nestsStatements(tokens []string) bool {
 	has := func(word string) bool { return slices.Contains(tokens, word) }
 	if p == Postgres {
 		return tokens[0] == "CREATE" && (has("ATOMIC") || has("RULE"))
 	}
 	switch tokens[0] {
-	case "CALL", "EXECUTE", "IF", "CASE", "LOOP", "WHILE", "REPEAT", "FOR", "DECLARE", "/": // the last begins /*!
+	case "CALL", "EXECUTE", "IF", "CASE", "LOOP", "WHILE", "REPEAT", "FOR", "DECLARE":
+		return true
+	case "/": // begins /*! ... */, whose content MySQL executes
 		return true
 	case "CREATE", "ALTER":
-		return has("PROCEDURE") || has("FUNCTION") || has("TRIGGER") || has("EVENT")
+		return slices.ContainsFunc([]string{"PROCEDURE", "FUNCTION", "TRIGGER", "EVENT"}, has)
 	}
 	return has("ATOMIC")
 }
@@ -84,11 +96,13 @@ func (p Protocol) nests(tokens []string) bool {
 // onlyReads reports whether a query takes no lock, changes no row and calls only built-in functions without side effects.
 func onlyReads(tokens []string) bool {
 	for i := 1; i < len(tokens); i++ {
-		switch before := tokens[i-1]; tokens[i] {
+		switch tokens[i] {
 		case "INSERT", "UPDATE", "DELETE", "MERGE", "INTO", "FOR", "LOCK", "NEXTVAL":
 			return false
 		case "(":
-			isName, qualified := len(before) > 1 || isWordByte(before[0]), i > 1 && tokens[i-2] == "."
+			before := tokens[i-1]
+			isName := len(before) > 1 || isWordByte(before[0])
+			qualified := i > 1 && tokens[i-2] == "."
 			if isName && (qualified || !harmlessBeforeParenthesis(before)) {
 				return false
 			}
@@ -110,6 +124,6 @@ func harmlessBeforeParenthesis(word string) bool {
 	return false
 }
 
-func unlocks(word string) bool {
+func isUnlockFunction(word string) bool {
 	return strings.HasPrefix(word, "PG_ADVISORY_UNLOCK") || word == "RELEASE_LOCK" || word == "RELEASE_ALL_LOCKS"
 }

@@ -5,28 +5,28 @@ import (
 	"slices"
 )
 
-func (c *mysqlConversation) Failable(b Batch) []string { return MySQL.namesOf(c.places(b)) }
+func (c *mysqlConversation) Failable(b Batch) []string { return MySQL.namesOf(c.failPoints(b)) }
 
-// places leaves out a command of several packets, because its answer has other sequence numbers.
-func (c *mysqlConversation) places(b Batch) []place {
-	return slices.DeleteFunc(MySQL.places(b, false), func(at place) bool {
+// failPoints leaves out a command of several packets, because its answer has other sequence numbers.
+func (c *mysqlConversation) failPoints(b Batch) []failPoint {
+	return slices.DeleteFunc(MySQL.failPoints(b, false), func(point failPoint) bool {
 		const room = 1 << 10 // for the statements that Fail adds
-		if at.message.size+room >= maxPacket || c.sent.answerTo(at.message, len(c.expected)) < 0 {
+		if point.message.size+room >= maxPacket || c.sent.answerTo(point.message, len(c.expected)) < 0 {
 			return true
 		}
-		_, message, _ := c.sent.split(b, at.message)
-		withSQL := []byte{mysqlQuery, mysqlPrepare, mysqlExecute, mariaDBBulkExecute}
-		return !slices.Contains(withSQL, message[mysqlHeader])
+		_, message, _ := c.sent.split(b, point.message)
+		commandsWithSQL := []byte{mysqlQuery, mysqlPrepare, mysqlExecute, mariaDBBulkExecute}
+		return !slices.Contains(commandsWithSQL, message[mysqlHeader])
 	})
 }
 
 // Fail replaces the chosen statement and the rest of its query. Later commands run.
 func (c *mysqlConversation) Fail(b Batch, n int, conflict bool) Failure {
-	at, ok := choose(c.places(b), b, n, conflict)
+	point, ok := chooseFailPoint(c.failPoints(b), b, n, conflict)
 	if !ok {
 		return Failure{}
 	}
-	before, message, after := c.sent.split(b, at.message)
+	before, message, after := c.sent.split(b, point.message)
 	var failing []byte
 	var answers []mysqlPending
 	send := func(command byte, rest string, hidden int) {
@@ -36,28 +36,30 @@ func (c *mysqlConversation) Fail(b Batch, n int, conflict bool) Failure {
 	if message[mysqlHeader] == mysqlExecute {
 		send(mysqlResetStatement, statementID(message[mysqlHeader+1:]), 1) // drops its long data
 	}
-	earlier := at.message.Text[:at.start]
+	earlier := point.message.Text[:point.start]
 	switch {
-	case !conflict && at.role != Commit:
-		send(mysqlQuery, earlier+signal(conflict), 0)
-	case at.index == 0: // the session may allow only one statement in a query
+	case !conflict && point.role != Commit: // only a deadlock or a failed COMMIT rolls the transaction back
+		send(mysqlQuery, earlier+signalSQL(conflict), 0)
+	case point.index == 0: // the session may allow only one statement in a query
 		send(mysqlQuery, "ROLLBACK", 1)
-		send(mysqlQuery, signal(conflict), 0)
+		send(mysqlQuery, signalSQL(conflict), 0)
 	default:
-		send(mysqlQuery, earlier+"ROLLBACK; "+signal(conflict), at.index+1)
+		send(mysqlQuery, earlier+"ROLLBACK; "+signalSQL(conflict), point.index+1)
 	}
-	own := c.sent.answerTo(at.message, len(c.expected))
-	c.expected = slices.Replace(c.expected, own, own+1, answers...)
-	resumes := !b.Prepares && at.message.sent != b.SQL[len(b.SQL)-1].sent
-	return Failure{Bytes: slices.Concat(before, failing, after), Executes: at.followsWork || resumes}
+	answerIndex := c.sent.answerTo(point.message, len(c.expected))
+	c.expected = slices.Replace(c.expected, answerIndex, answerIndex+1, answers...)
+	laterCommandsRun := !b.Prepares && point.message.sent != b.SQL[len(b.SQL)-1].sent
+	return Failure{Bytes: slices.Concat(before, failing, after), Executes: point.followsWork || laterCommandsRun}
 }
 
-func signal(conflict bool) string {
+// signalSQL returns a statement that raises the injected error.
+func signalSQL(conflict bool) string {
+	const errDiskFull, errLockDeadlock = 1021, 1213
 	const format = "SIGNAL SQLSTATE '%s' SET MYSQL_ERRNO = %d, MESSAGE_TEXT = '%s'"
 	if conflict {
-		return fmt.Sprintf(format, "40001", 1213, injectedConflict)
+		return fmt.Sprintf(format, "40001", errLockDeadlock, injectedConflict)
 	}
-	return fmt.Sprintf(format, "HY000", 1021, injectedError)
+	return fmt.Sprintf(format, "HY000", errDiskFull, injectedError)
 }
 
 // endResult hides the result of a statement that Fail added. The error after it takes over its sequence number.

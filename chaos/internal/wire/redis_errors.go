@@ -27,65 +27,97 @@ func (c *redisConversation) Failable(b Batch) (names []string) {
 		if command.canFail(inMulti) {
 			names = append(names, command.name)
 		}
-		inMulti = command.leavesInMulti(inMulti)
+		inMulti = command.inMultiAfter(inMulti)
 	}
 	return names
 }
 
 // Fail makes the server look full or busy from the n-th command to the end of the batch. For 0 it is both.
-func (c *redisConversation) Fail(b Batch, n int, conflict bool) (f Failure) {
-	if failable := len(c.Failable(b)); conflict || failable == 0 || n < 0 || n > failable {
+func (c *redisConversation) Fail(b Batch, n int, conflict bool) Failure {
+	failable := len(c.Failable(b))
+	if conflict || failable == 0 {
 		return Failure{}
 	}
-	var edits []redisEdit
-	send := func(command []byte, edit redisEdit) {
-		f.Bytes = append(f.Bytes, command...)
-		edits = append(edits, edit)
+	if n < 0 || n > failable {
+		return Failure{}
 	}
-	full, busy := n == 0, n == 0
-	inMulti := b.InTransaction
+	f := redisFailure{full: n == 0, busy: n == 0, inMulti: b.InTransaction}
 	seen := 0
-	var queued, refused bool // a command of this transaction that needs memory
 	commands := redisCommands(b.Bytes)
 	for i, command := range commands {
-		canFail := command.canFail(inMulti)
-		if canFail {
+		if command.canFail(f.inMulti) {
 			seen++
+			if seen == n {
+				f.startFailing(commands[i:])
+			}
 		}
-		if canFail && seen == n {
-			needsMemory := command.needsMemory() || command.role() == Commit && queued
-			full = needsMemory && areKnownWhenFull(commands[i:], inMulti)
-			busy = !full
-		}
-		switch {
-		case command.empty:
-		case !canFail:
-			send(command.bytes, redisEdit{})
-		case command.role() == Commit && (full || busy):
-			send([]byte(rejectedCommand), redisEdit{hidden: true})
-			send(command.bytes, abortOf(full && queued, refused))
-			c.unanswered++
-		case full && command.needsMemory():
-			send([]byte(rejectedCommand), redisEdit{refusal: redisFull})
-			refused = true
-		case busy:
-			send([]byte(rejectedCommand), redisEdit{refusal: redisBusy})
-		default:
-			send(command.bytes, redisEdit{})
-			f.Executes = f.Executes || !inMulti || command.role() == Commit
-			queued = queued || command.needsMemory()
-		}
-		inMulti = command.leavesInMulti(inMulti)
-		queued = queued && inMulti
-		refused = refused && inMulti
+		f.add(command)
 	}
-	c.edits = edits
-	c.editsAfter = c.unanswered - len(edits)
-	return f
+	c.unanswered += f.addedCommands
+	c.edits = f.edits
+	c.editsAfter = c.unanswered - len(f.edits)
+	return f.Failure
 }
 
-// abortOf returns the edit for an EXEC that fails.
-func abortOf(lacksMemory, followsOOM bool) redisEdit {
+// redisFailure builds the replacement of a batch, command by command.
+type redisFailure struct {
+	Failure
+	edits         []redisEdit // one for each answer
+	addedCommands int         // how many more commands the server gets than the client has sent
+
+	full, busy bool // how the server looks by now
+	inMulti    bool
+	// A command of the current transaction that needs memory was queued, or was refused.
+	queued, refused bool
+}
+
+// startFailing decides how the server looks to the remaining commands: full if that fails the first of them and the
+// answers to the others are known, and busy otherwise.
+func (f *redisFailure) startFailing(remaining []redisCommand) {
+	first := remaining[0]
+	needsMemory := first.needsMemory() || (first.role() == Commit && f.queued)
+	f.full = needsMemory && fullServersAgree(remaining, f.inMulti)
+	f.busy = !f.full
+}
+
+// add appends the client's next command, or what the server gets in its place.
+func (f *redisFailure) add(command redisCommand) {
+	switch {
+	case command.empty:
+	case !command.canFail(f.inMulti):
+		f.send(command.bytes, redisEdit{})
+	case command.role() == Commit && (f.full || f.busy):
+		f.send([]byte(rejectedCommand), redisEdit{hidden: true})
+		f.send(command.bytes, abortedExec(f.full && f.queued, f.refused))
+		f.addedCommands++
+	case f.full && command.needsMemory():
+		f.send([]byte(rejectedCommand), redisEdit{refusal: redisFull})
+		f.refused = true
+	case f.busy:
+		f.send([]byte(rejectedCommand), redisEdit{refusal: redisBusy})
+	default:
+		f.send(command.bytes, redisEdit{})
+		if !f.inMulti || command.role() == Commit {
+			f.Executes = true
+		}
+		if command.needsMemory() {
+			f.queued = true
+		}
+	}
+	f.inMulti = command.inMultiAfter(f.inMulti)
+	if !f.inMulti {
+		f.queued = false
+		f.refused = false
+	}
+}
+
+func (f *redisFailure) send(command []byte, edit redisEdit) {
+	f.Bytes = append(f.Bytes, command...)
+	f.edits = append(f.edits, edit)
+}
+
+// abortedExec returns the edit for an EXEC that fails.
+func abortedExec(lacksMemory, followsOOM bool) redisEdit {
 	switch {
 	case lacksMemory:
 		return redisEdit{refusal: redisAborts + redisFull}
@@ -95,21 +127,21 @@ func abortOf(lacksMemory, followsOOM bool) redisEdit {
 	return redisEdit{refusal: redisAborts + redisBusy}
 }
 
-// areKnownWhenFull reports whether each full server gives the same answers to these commands. A script fails only if its
+// fullServersAgree reports whether each full server gives the same answers to these commands. A script fails only if its
 // first write needs memory, and only some versions queue a command that needs none.
-func areKnownWhenFull(commands []redisCommand, inMulti bool) bool {
+func fullServersAgree(commands []redisCommand, inMulti bool) bool {
 	for _, c := range commands {
 		isScript := strings.HasPrefix(c.name, "EVAL") || strings.HasPrefix(c.name, "FCALL")
-		isQueued := inMulti && c.leavesInMulti(inMulti)
-		if isScript || isQueued && !c.needsMemory() {
+		isQueued := inMulti && c.inMultiAfter(inMulti)
+		if isScript || (isQueued && !c.needsMemory()) {
 			return false
 		}
-		inMulti = c.leavesInMulti(inMulti)
+		inMulti = c.inMultiAfter(inMulti)
 	}
 	return true
 }
 
-// editAnswer applies to the answer that has just ended what Fail has planned for it.
+// editAnswer applies the edit that Fail has planned for the answer that has just ended.
 func (c *redisConversation) editAnswer() {
 	if c.editsAfter > 0 {
 		c.editsAfter--
@@ -144,8 +176,15 @@ func (c redisCommand) canFail(inMulti bool) bool {
 	return c.executes
 }
 
-func (c redisCommand) leavesInMulti(before bool) bool {
-	return c.name == "MULTI" || before && c.name != "EXEC" && c.name != "DISCARD"
+// inMultiAfter reports whether a transaction is open after the command.
+func (c redisCommand) inMultiAfter(inMulti bool) bool {
+	switch c.name {
+	case "MULTI":
+		return true
+	case "EXEC", "DISCARD":
+		return false
+	}
+	return inMulti
 }
 
 // needsMemory holds for the commands with the flag denyoom.

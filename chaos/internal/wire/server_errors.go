@@ -11,59 +11,71 @@ const (
 
 // Failure is what the server gets in place of a batch.
 type Failure struct {
-	Bytes    []byte // nil: the batch cannot fail so
+	Bytes    []byte // nil: the batch cannot fail in this way
 	Executes bool   // other statements of the batch run, and may be kept
 }
 
-// place is an SQL statement at which a real server can fail.
-type place struct {
+// failPoint is an SQL statement at which a real server can fail.
+type failPoint struct {
 	operation
 	message     SQL
 	index       int  // among the statements of its message
 	followsWork bool // the batch has more than a BEGIN before it
 }
 
-// places leaves out what always works: beginning a transaction, and giving up a transaction or a lock. In an aborted
-// transaction the server has its own error for each statement.
-func (p Protocol) places(b Batch, aborted bool) (all []place) {
+// failPoints lists the statements of a batch at which an error can be injected. aborted says whether the batch begins
+// in an aborted transaction. That transaction's statements are left out, because the server has its own error for them.
+func (p Protocol) failPoints(b Batch, aborted bool) (points []failPoint) {
 	open := b.InTransaction // a COMMIT may have something to commit
 	worked := false
 	for _, message := range b.SQL {
 		for i, o := range p.sqlOperations(message.Text) {
 			idleCommit := o.role == Commit && (b.Prepares || !open)
-			if !o.begins && o.role != Rollback && !o.unlocks && !idleCommit && !aborted {
-				all = append(all, place{operation: o, message: message, index: i, followsWork: worked})
+			if !o.alwaysSucceeds() && !idleCommit && !aborted {
+				points = append(points, failPoint{operation: o, message: message, index: i, followsWork: worked})
 			}
 			if b.Prepares {
 				break
 			}
 			open = o.role != Commit || o.chains
-			worked = worked || !o.begins
-			aborted = aborted && o.role != Rollback && o.role != Commit
+			if !o.begins {
+				worked = true
+			}
+			if o.role == Rollback || o.role == Commit {
+				aborted = false
+			}
 			if o.nests {
 				break
 			}
 		}
 	}
-	return all
+	return points
 }
 
-func (p Protocol) namesOf(places []place) (names []string) {
-	for _, at := range places {
-		names = append(names, p.FirstWord(at.text))
+// alwaysSucceeds reports whether the operation begins a transaction, or gives up a transaction or a lock.
+func (o operation) alwaysSucceeds() bool {
+	return o.begins || o.role == Rollback || o.unlocks
+}
+
+func (p Protocol) namesOf(points []failPoint) (names []string) {
+	for _, point := range points {
+		names = append(names, p.FirstWord(point.text))
 	}
 	return names
 }
 
-// choose returns the n-th place, or the first one for 0. Only work on data meets a conflict.
-func choose(places []place, b Batch, n int, conflict bool) (place, bool) {
+// chooseFailPoint returns the n-th point, or the first one for 0.
+func chooseFailPoint(points []failPoint, b Batch, n int, conflict bool) (failPoint, bool) {
+	if conflict && b.Prepares { // only work on data can meet a conflict
+		return failPoint{}, false
+	}
 	if n == 0 {
 		n = 1
 	}
-	if n < 1 || n > len(places) || conflict && b.Prepares {
-		return place{}, false
+	if n < 1 || n > len(points) {
+		return failPoint{}, false
 	}
-	return places[n-1], true
+	return points[n-1], true
 }
 
 // progress counts what a client has sent. A batch and the owed answers both end with the last message, so the
@@ -82,7 +94,10 @@ func (now progress) split(b Batch, m SQL) (before, message, after []byte) {
 
 // answerTo returns the index of the answer to a message among the owed ones. It is negative if the server skips the
 // message.
-func (now progress) answerTo(m SQL, owed int) int { return owed - 1 - (now.answers - m.sent.answers) }
+func (now progress) answerTo(m SQL, owed int) int {
+	laterAnswers := now.answers - m.sent.answers
+	return owed - 1 - laterAnswers
+}
 
 func (*unknownConversation) Failable(Batch) []string { return nil }
 

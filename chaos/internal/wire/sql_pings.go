@@ -11,7 +11,8 @@ func (p Protocol) readStatement(text string, transaction byte) preparedStatement
 	s := preparedStatement{sql: text, name: p.FirstWord(text)}
 	sql := strings.TrimRight(p.withoutComments(text), "; \t\r\n")
 	if sql == "" {
-		s.name, s.isPing = "nothing", true
+		s.name = "nothing"
+		s.isPing = true
 	}
 	if transaction != 'I' || strings.Contains(sql, ";") {
 		return s
@@ -28,7 +29,7 @@ func (p Protocol) readStatement(text string, transaction byte) preparedStatement
 // FirstWord returns the keyword with which SQL begins, or a question mark.
 func (p Protocol) FirstWord(sql string) string {
 	sql = p.withoutComments(sql)
-	end := span(sql, func(c byte) bool { return 'a' <= c|0x20 && c|0x20 <= 'z' })
+	end := span(sql, isLetter)
 	return cmp.Or(strings.ToUpper(sql[:min(end, maxWord)]), "?")
 }
 

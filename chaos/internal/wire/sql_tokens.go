@@ -3,6 +3,7 @@ package wire
 import (
 	"iter"
 	"strings"
+	"unicode/utf8"
 )
 
 type tokenKind int
@@ -40,7 +41,7 @@ func (p Protocol) firstToken(s string) (kind tokenKind, size int) {
 		return literalToken, quotedSize(s, p == MySQL)
 	case c == '"', c == '`' && p == MySQL:
 		return quotedToken, quotedSize(s, false)
-	case p == Postgres && c|0x20 == 'e' && strings.HasPrefix(s[1:], "'"):
+	case p == Postgres && (strings.HasPrefix(s, "e'") || strings.HasPrefix(s, "E'")):
 		return literalToken, 1 + quotedSize(s[1:], true)
 	case p == Postgres && dollarTag(s) != "":
 		tag := dollarTag(s)
@@ -53,29 +54,50 @@ func (p Protocol) firstToken(s string) (kind tokenKind, size int) {
 	return signToken, 1
 }
 
-// commentSize is zero if s begins with anything else. MySQL executes /*! ... */, so that is no comment.
+// commentSize measures the comment with which s begins. It is zero if s begins with anything else.
 func (p Protocol) commentSize(s string) int {
-	dashes, block := strings.HasPrefix(s, "--"), strings.HasPrefix(s, "/*")
+	switch p {
+	case MySQL:
+		return mysqlCommentSize(s)
+	case Postgres:
+		return postgresCommentSize(s)
+	}
+	return 0
+}
+
+func mysqlCommentSize(s string) int {
+	dashesAndSpace := strings.HasPrefix(s, "--") && (len(s) == 2 || s[2] <= ' ')
 	switch {
-	case p == MySQL && (s[0] == '#' || dashes && (len(s) == 2 || s[2] <= ' ')):
+	case s[0] == '#', dashesAndSpace:
 		return sizeUpTo(s, 1, "\n")
-	case p == MySQL && block && !strings.HasPrefix(s, "/*!") && !strings.HasPrefix(s, "/*M!"):
+	case strings.HasPrefix(s, "/*!"), strings.HasPrefix(s, "/*M!"): // the server executes these
+		return 0
+	case strings.HasPrefix(s, "/*"):
 		return sizeUpTo(s, 2, "*/")
-	case p == Postgres && dashes:
+	}
+	return 0
+}
+
+func postgresCommentSize(s string) int {
+	switch {
+	case strings.HasPrefix(s, "--"):
 		return span(s, func(c byte) bool { return c != '\n' && c != '\r' })
-	case p == Postgres && block:
+	case strings.HasPrefix(s, "/*"):
 		return nestedCommentSize(s)
 	}
 	return 0
 }
 
 func nestedCommentSize(s string) int {
-	for at, depth := 0, 0; at+2 <= len(s); at++ {
+	depth := 0
+	for at := 0; at+2 <= len(s); at++ {
 		switch s[at : at+2] {
 		case "/*":
-			depth, at = depth+1, at+1
+			depth++
+			at++
 		case "*/":
-			depth, at = depth-1, at+1
+			depth--
+			at++
 		}
 		if depth == 0 {
 			return at + 1
@@ -86,11 +108,14 @@ func nestedCommentSize(s string) int {
 
 // quotedSize measures the quoted text with which s begins. A doubled quote stands for itself.
 func quotedSize(s string, backslashEscapes bool) int {
+	quote := s[0]
 	for at := 1; at < len(s); at++ {
 		switch {
-		case s[at] == '\\' && backslashEscapes, s[at] == s[0] && strings.HasPrefix(s[at+1:], s[:1]):
+		case s[at] == '\\' && backslashEscapes:
 			at++
-		case s[at] == s[0]:
+		case s[at] == quote && at+1 < len(s) && s[at+1] == quote:
+			at++
+		case s[at] == quote:
 			return at + 1
 		}
 	}
@@ -115,6 +140,7 @@ func sizeUpTo(s string, from int, end string) int {
 	return len(s) - len(rest)
 }
 
+// span counts the leading bytes of s for which belongs is true.
 func span(s string, belongs func(byte) bool) (n int) {
 	for n < len(s) && belongs(s[n]) {
 		n++
@@ -124,6 +150,15 @@ func span(s string, belongs func(byte) bool) (n int) {
 
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 
+func isLetter(c byte) bool {
+	lower := c | 0x20
+	return 'a' <= lower && lower <= 'z'
+}
+
 func isWordByte(c byte) bool {
-	return 'a' <= c|0x20 && c|0x20 <= 'z' || isDigit(c) || c == '_' || c == '$' || c >= 0x80
+	switch {
+	case isLetter(c), isDigit(c), c == '_', c == '$':
+		return true
+	}
+	return c >= utf8.RuneSelf
 }

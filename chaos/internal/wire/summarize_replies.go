@@ -3,6 +3,7 @@ package wire
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"fmt"
 	"strconv"
 	"strings"
@@ -19,8 +20,8 @@ type summary struct {
 
 	raised bool // one of the errors is that of Fail
 
-	last        Message
-	replacement string // of the last message
+	last        Message // for whom the server's last message is
+	replacement string  // what the client gets in place of that message
 }
 
 const maxResults = 16
@@ -33,7 +34,8 @@ func (s *summary) add(result string) {
 	} else {
 		s.omitted++
 	}
-	s.rows, s.value = 0, ""
+	s.rows = 0
+	s.value = ""
 }
 
 func (s *summary) addRows() {
@@ -46,7 +48,9 @@ func (s *summary) addRows() {
 
 func (s *summary) fail(code, message string) {
 	s.failure = strings.TrimSuffix("error "+code+": "+message, ": ")
-	s.raised = s.raised || strings.HasPrefix(message, injected)
+	if strings.HasPrefix(message, injected) {
+		s.raised = true
+	}
 }
 
 // nextMessage forgets what was decided about the last message.
@@ -90,36 +94,75 @@ func maskQuoted(message, quotes string) string {
 func (s *summary) readPostgres(kind byte, body []byte) {
 	s.nextMessage()
 	switch kind {
-	case 'N':
-		if text := postgresField(body, 'M'); postgresField(body, 'V') == "LOG" && strings.HasPrefix(text, "process ") {
-			if s.last = ForProxy; strings.Contains(text, " still waiting for ") {
-				s.last = LockWait
-			}
-		}
-	case 'D': // DataRow: the number of columns, then the size and the bytes of each
-		if s.rows++; s.rows == 1 && len(body) > 6 && body[0] == 0 && body[1] == 1 {
-			s.value = smallPostgresValue(body[6:])
-		}
-	case 'C', 's':
-		if kind == 's' || bytes.HasPrefix(body, []byte("SELECT ")) {
+	case 'N': // NoticeResponse
+		s.readPostgresNotice(body)
+	case 'D': // DataRow
+		s.readPostgresRow(body)
+	case 's': // PortalSuspended
+		s.addRows()
+	case 'C': // CommandComplete
+		if bytes.HasPrefix(body, []byte("SELECT ")) {
 			s.addRows()
 		} else {
 			s.add(commandTag(body))
 		}
-	case 'E':
-		code, message := strings.ToUpper(errorCode(body)), postgresField(body, 'M')
-		switch {
-		case postgresField(body, 'R') == "exec_stmt_raise" && message != injectedError && message != injectedConflict, code == "P0001":
-			message = "" // the user's own text
-		case strings.HasPrefix(code, "23"), strings.HasPrefix(code, "42") && code != "42601": // these quote only names
-		default:
-			message = maskQuoted(message, `"'`)
-		}
-		s.fail(code, message)
+	case 'E': // ErrorResponse
+		s.readPostgresError(body)
 	}
 }
 
-// smallPostgresValue reads the text or the binary format.
+// The fields of an error or a notice.
+const (
+	messageField  = 'M'
+	routineField  = 'R'
+	severityField = 'V'
+)
+
+// readPostgresNotice keeps the notices of log_lock_waits from the client.
+func (s *summary) readPostgresNotice(body []byte) {
+	text := postgresField(body, messageField)
+	if postgresField(body, severityField) != "LOG" || !strings.HasPrefix(text, "process ") {
+		return
+	}
+	s.last = ForProxy
+	if strings.Contains(text, " still waiting for ") {
+		s.last = LockWait
+	}
+}
+
+// readPostgresRow reads a DataRow: the number of columns, then the size and the bytes of each.
+func (s *summary) readPostgresRow(body []byte) {
+	const firstValue = 2 + 4
+	s.rows++
+	if s.rows == 1 && len(body) > firstValue && binary.BigEndian.Uint16(body) == 1 {
+		s.value = smallPostgresValue(body[firstValue:])
+	}
+}
+
+// readPostgresError records an error without the user's data.
+func (s *summary) readPostgresError(body []byte) {
+	const (
+		raiseException = "P0001"
+		syntaxError    = "42601"
+		integrityClass = "23"
+		accessClass    = "42" // syntax errors and access rule violations
+	)
+	code := strings.ToUpper(errorCode(body))
+	message := postgresField(body, messageField)
+	isRaised := postgresField(body, routineField) == "exec_stmt_raise"
+	isInjected := message == injectedError || message == injectedConflict
+	switch {
+	case isRaised && !isInjected, code == raiseException:
+		message = "" // the user's own text
+	case strings.HasPrefix(code, integrityClass), strings.HasPrefix(code, accessClass) && code != syntaxError:
+		// These errors quote only names.
+	default:
+		message = maskQuoted(message, `"'`)
+	}
+	s.fail(code, message)
+}
+
+// smallPostgresValue returns a boolean or an integer of one digit, in the text or the binary format, and otherwise "".
 func smallPostgresValue(v []byte) string {
 	switch last := v[len(v)-1]; {
 	case string(v) == "t", string(v) == "\x01":
@@ -128,7 +171,7 @@ func smallPostgresValue(v []byte) string {
 		return "false"
 	case len(v) == 1 && isDigit(last):
 		return string(v)
-	case len(v) <= 8 && len(bytes.TrimLeft(v, "\x00")) <= 1 && last < 10:
+	case len(v) <= 8 && len(bytes.TrimLeft(v, "\x00")) <= 1 && last < 10: // a big-endian integer
 		return strconv.Itoa(int(last))
 	}
 	return ""
@@ -146,16 +189,23 @@ func postgresField(body []byte, name byte) string {
 
 func (s *summary) readMySQLRow(body []byte) {
 	s.rows++
-	switch {
-	case len(body) == 2 && body[0] == 1 && isDigit(body[1]): // as text
+	if len(body) == 2 && body[0] == 1 && isDigit(body[1]) { // the text format: a length and one digit
 		s.value = string(body[1:])
-	case len(body) > 2 && len(body) <= 10 && body[0] == 0 && body[1] == 0 && body[2] < 10 && len(bytes.TrimRight(body, "\x00")) <= 3:
-		s.value = strconv.Itoa(int(body[2]))
+		return
+	}
+	// In the binary format a header and the bitmap of NULLs come first. An integer is little-endian, of up to 8 bytes.
+	value, isBinary := bytes.CutPrefix(body, []byte{0, 0})
+	if !isBinary || len(value) == 0 || len(value) > 8 {
+		return
+	}
+	if value[0] < 10 && len(bytes.TrimRight(value, "\x00")) <= 1 {
+		s.value = strconv.Itoa(int(value[0]))
 	}
 }
 
 func (s *summary) readMySQLError(code string, body []byte) {
-	const header, userDefined = len("\xff..#HY000"), "1644"
+	const header = len("\xff..#HY000") // a marker, two bytes of code, and the SQLSTATE
+	const userDefined = "1644"         // a SIGNAL with the user's own text
 	if code == userDefined || len(body) < header {
 		s.fail(code, "")
 		return
@@ -165,21 +215,24 @@ func (s *summary) readMySQLError(code string, body []byte) {
 
 // readRedis reads the first line of a value. An array appears as its elements.
 func (s *summary) readRedis(line []byte) {
-	switch kind, rest := line[0], string(line[1:]); {
-	case kind == '-', kind == '!':
+	kind, rest := line[0], string(line[1:])
+	switch {
+	case kind == '-', kind == '!': // error, bulk error
 		code, message, _ := strings.Cut(rest, " ")
 		s.fail(strings.ToUpper(safeName(code)), maskQuoted(message, "\"'`"))
-	case kind == '+' && (rest == "OK" || rest == "QUEUED"), kind == ':' && len(strings.TrimPrefix(rest, "-")) == 1:
+	case kind == '+' && (rest == "OK" || rest == "QUEUED"):
 		s.add(rest)
-	case kind == ':', kind == ',', kind == '(':
+	case kind == ':' && len(strings.TrimPrefix(rest, "-")) == 1: // an integer of one digit
+		s.add(rest)
+	case kind == ':', kind == ',', kind == '(': // integer, double, big number
 		s.add("a number")
 	case kind == '#':
 		s.add(strconv.FormatBool(rest == "t"))
-	case kind == '_', rest == "-1":
+	case kind == '_', rest == "-1": // the null of RESP 3, and that of RESP 2
 		s.add("nil")
-	case kind == '+', kind == '$', kind == '=':
+	case kind == '+', kind == '$', kind == '=': // simple, bulk and verbatim string
 		s.add("a value")
-	case rest == "0":
+	case rest == "0": // an array, a map or the like without elements
 		s.add("empty")
 	}
 }
