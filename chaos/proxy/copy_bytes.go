@@ -10,7 +10,7 @@ import (
 )
 
 // start begins to copy the bytes of a connection. In the end it calls requestsDone, repliesDone and serverDone, once each.
-// first is what was read of the client before.
+// first holds the bytes that were already read from the client.
 func (c *connection) start(first []byte) {
 	c.requests = &outlet{connection: c, up: true, write: c.writeToServer, done: c.requestsDone}
 	c.replies = &outlet{connection: c, write: c.writeToClient, done: c.repliesDone}
@@ -41,26 +41,25 @@ func readPieces(r io.Reader, take func([]byte)) {
 }
 
 func (c *connection) copyRequests(input <-chan []byte) {
-	var next []byte
-	for last := false; !last; {
-		next = c.waitForBegin(next, input)
-		if next == nil {
-			next = <-input
-		}
-		next = c.withPipeline(c.withSync(next, input), input)
+	var readAhead []byte // what the client has sent while its last request waited at the gate
+	for {
+		next := c.nextFromClient(readAhead, input)
+		readAhead = nil
 		var out forwarding
 		if next == nil {
 			out = forwarding{bytes: c.clientLeft(), last: true}
 		} else {
 			out.bytes, out.last = c.fromClient(next)
 		}
-		if next = nil; c.arrived != nil {
-			out, next = c.waitAtGate(input)
+		if c.arrived != nil {
+			out, readAhead = c.waitAtGate(input)
 		}
 		c.callGate()
 		c.waitWhileHeld()
 		c.requests.send(out.bytes)
-		last = out.last
+		if out.last {
+			break
+		}
 	}
 	c.requests.finish()
 	for range input { // discard everything until the client's side has ended
@@ -68,29 +67,42 @@ func (c *connection) copyRequests(input <-chan []byte) {
 	}
 }
 
-// syncsWithin is far above the time between two writes of a client.
-const syncsWithin = 100 * time.Millisecond
+// nextFromClient returns the client's next bytes, or nil when its side has ended.
+func (c *connection) nextFromClient(readAhead []byte, input <-chan []byte) []byte {
+	next := c.waitForBegin(readAhead, input)
+	if next == nil {
+		next = <-input
+	}
+	next = c.withSync(next, input)
+	return c.withPipeline(next, input)
+}
 
-// withSync adds the Sync that a Postgres client writes right after a Flush, so that both are one request whenever they arrive. A
-// client that waits for an answer instead is delayed once.
+// nextWriteTimeout is far above the time between two writes of a client.
+const nextWriteTimeout = 100 * time.Millisecond
+
+// withSync adds the Sync that a Postgres client writes right after a Flush, so that both are one request whatever the
+// timing. A client that waits for an answer instead is delayed once.
 func (c *connection) withSync(b []byte, input <-chan []byte) []byte {
-	const enough = 16
+	const tailSize = 16 // enough for wire.MayLackSync
 	if b == nil || c.flushesAlone {
 		return b
 	}
-	c.lastBytes = append(c.lastBytes[max(0, len(c.lastBytes)-enough):], b[max(0, len(b)-enough):]...)
+	c.lastBytes = append(tailOf(c.lastBytes, tailSize), tailOf(b, tailSize)...)
 	if !wire.MayLackSync(c.lastBytes) {
 		return b
 	}
 	select {
 	case more := <-input:
-		c.lastBytes, c.syncsAfterFlush = nil, true
+		c.lastBytes = nil
+		c.syncsAfterFlush = true
 		return append(b, more...)
-	case <-time.After(syncsWithin):
+	case <-time.After(nextWriteTimeout):
 		c.flushesAlone = !c.syncsAfterFlush
 		return b
 	}
 }
+
+func tailOf(b []byte, size int) []byte { return b[max(0, len(b)-size):] }
 
 // copyReplies reads the server's answers to their end, even if the client does not get them any more.
 func (c *connection) copyReplies() {

@@ -82,10 +82,12 @@ type Request struct {
 	raw        []byte
 	connection *connection
 	gate       Gate
-	decided    bool            // it was released or dropped; the proxy's mu guards it
-	failAt     int             // the proxy's mu guards it
-	decision   chan forwarding // has room for a head and the one decision
-	head       *pipelineHead   // the proxy's mu guards it
+	decision   chan forwarding // has room for the head of a split pipeline and the one decision
+
+	// The proxy's mu guards these.
+	decided bool // the request was released or dropped
+	failAt  int
+	head    *pipelineHead // set by Split
 }
 
 // Index returns the position of a value in the request as the client sent it, or -1. The values themselves stay hidden.
@@ -139,7 +141,8 @@ func (r *Request) Release(kind Kind) {
 	if r.decided {
 		return
 	}
-	if kind.breaksRequest() && r.head == nil && (c.fault == nil || c.fault.disarmed) {
+	hasArmedFault := c.fault != nil && !c.fault.disarmed
+	if kind.breaksRequest() && r.head == nil && !hasArmedFault {
 		c.attach(c.proxy.newFault(Fault{Kind: kind}))
 		c.fault.failAt = r.failAt
 	}
@@ -156,14 +159,25 @@ func (c *connection) arrive() {
 		role = Statement
 	}
 	r := &Request{
-		Server: slices.Index(c.proxy.ports, c.port), Session: status.Session, Connection: c.number, Database: status.Database, Protocol: c.protocol,
-		Name: c.held.title(), Text: cmp.Or(text, c.held.title()), Role: role, InTransaction: c.held.InTransaction,
-		raw: bytes.Clone(c.held.Bytes), connection: c, gate: c.proxy.gate, decision: make(chan forwarding, 2),
+		Server:        slices.Index(c.proxy.ports, c.port),
+		Session:       status.Session,
+		Connection:    c.number,
+		Database:      status.Database,
+		Protocol:      c.protocol,
+		Name:          c.held.title(),
+		Text:          cmp.Or(text, c.held.title()),
+		Role:          role,
+		InTransaction: c.held.InTransaction,
+		raw:           bytes.Clone(c.held.Bytes),
+		connection:    c,
+		gate:          c.proxy.gate,
+		decision:      make(chan forwarding, 2),
 	}
 	if !status.InRequest {
 		r.Failable = c.conversation.Failable(c.held.Batch)
 	}
-	c.gated, c.arrived = r, r
+	c.gated = r
+	c.arrived = r
 	c.gateCalls = append(c.gateCalls, func() { r.gate.Arrived(r) })
 }
 
@@ -175,16 +189,22 @@ func (c *connection) endGated(answered bool) {
 	}
 	reply := Reply{Summary: "no reply", Lost: !answered, Executed: r.decided || r.head != nil}
 	if a := c.fault; a != nil && a.state.Fired {
-		reply.Broken, reply.Executed = a.state.Kind, a.state.Outcome() != NotExecuted
-		reply.Lost = reply.Lost || a.state.Kind.breaksReply()
+		reply.Broken = a.state.Kind
+		reply.Executed = a.state.Outcome() != NotExecuted
+		if a.state.Kind.breaksReply() {
+			reply.Lost = true
+		}
 	}
 	if answered {
 		reply.Summary, reply.Failed = c.conversation.Summary()
 		reply.Settled = !c.conversation.Status().InTransaction
 		reply.InTransaction = !reply.Lost && !reply.Settled
 	}
-	if !r.decided {
-		r.decided, c.counted, c.finished, c.holding = true, false, true, nil
+	if !r.decided { // the request still waits at the gate, and is dropped
+		r.decided = true
+		c.counted = false
+		c.finished = true
+		c.holding = nil
 		r.decision <- forwarding{bytes: c.unlock(), last: true}
 	}
 	c.gated = nil
@@ -219,8 +239,8 @@ func (c *connection) closeClient() {
 	c.proxy.running.Go(c.callGate)
 }
 
-// waitAtGate waits for the decision about the request that has just arrived. It reads on to notice a client that leaves,
-// and returns what it read.
+// waitAtGate waits for the decision about the request that has just arrived. It keeps reading, to notice a client that
+// leaves, and returns what it read.
 func (c *connection) waitAtGate(input <-chan []byte) (_ forwarding, read []byte) {
 	r := c.arrived
 	c.arrived = nil
@@ -234,14 +254,14 @@ func (c *connection) waitAtGate(input <-chan []byte) (_ forwarding, read []byte)
 			c.requests.send(decision.bytes)
 		case b, open := <-input:
 			read = append(read, b...)
-			left := !open || r.Protocol.IsGoodbye(read)
-			if left {
+			clientLeft := !open || r.Protocol.IsGoodbye(read)
+			if clientLeft {
 				c.proxy.mu.Lock()
 				c.closeClient()
 				c.proxy.mu.Unlock()
 			}
-			if left || len(read) > maxGated {
-				input = nil
+			if clientLeft || len(read) > maxGated {
+				input = nil // stop reading, and only wait for the decision
 			}
 		}
 	}

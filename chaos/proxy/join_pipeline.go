@@ -5,32 +5,34 @@ import (
 	"time"
 )
 
-// pipelineJoiner is a gate whose clients may write each command of a Redis pipeline by itself, as Ruby's does. Chance would
-// then decide where its requests end.
+// pipelineJoiner is a gate that can ask the proxy to join the writes of a Redis pipeline. Some clients, such as Ruby's,
+// write each command by itself, so timing would decide where their requests end.
 type pipelineJoiner interface{ JoinsPipelines() bool }
 
 const (
-	// nextCommandWithin delays each request of such a gate.
-	nextCommandWithin = 2 * time.Millisecond
-	// mostJoined ends the request of a client that never stops writing.
-	mostJoined = 256
+	// nextCommandTimeout is how long the proxy waits for a further command. It delays each request of such a gate.
+	nextCommandTimeout = 2 * time.Millisecond
+	// maxJoined ends the request of a client that never stops writing.
+	maxJoined = 256
 )
 
-// withPipeline adds the commands that a client writes without waiting for a reply. It waits longer for the EXEC after a MULTI, until
-// the client has shown that it needs a reply first.
+// withPipeline adds the commands that a client writes without waiting for a reply. After a MULTI it waits longer, for
+// the EXEC. If that wait times out once, the client needs a reply first, and gets no long wait again.
 func (c *connection) withPipeline(b []byte, input <-chan []byte) []byte {
 	if b == nil || !c.joinsPipelines(b) {
 		return b
 	}
-	for range mostJoined {
-		within := nextCommandWithin
-		lacksExec := !c.queuesAlone && lastIndexOf(b, "MULTI") > max(lastIndexOf(b, "EXEC"), lastIndexOf(b, "DISCARD"))
+	for range maxJoined {
+		timeout := nextCommandTimeout
+		lacksExec := !c.queuesAlone && endsInsideMulti(b)
 		if lacksExec {
-			within = syncsWithin
+			timeout = nextWriteTimeout
 		}
-		more := nextPiece(input, within)
+		more := nextPiece(input, timeout)
 		if more == nil {
-			c.queuesAlone = c.queuesAlone || lacksExec
+			if lacksExec {
+				c.queuesAlone = true
+			}
 			return b
 		}
 		b = append(b, more...)
@@ -39,11 +41,11 @@ func (c *connection) withPipeline(b []byte, input <-chan []byte) []byte {
 }
 
 // nextPiece returns nil if nothing comes in time. On a busy machine the timer may fire although a piece is there.
-func nextPiece(input <-chan []byte, within time.Duration) []byte {
+func nextPiece(input <-chan []byte, timeout time.Duration) []byte {
 	select {
 	case piece := <-input:
 		return piece
-	case <-time.After(within):
+	case <-time.After(timeout):
 	}
 	select {
 	case piece := <-input:
@@ -56,9 +58,14 @@ func nextPiece(input <-chan []byte, within time.Duration) []byte {
 func (c *connection) joinsPipelines(b []byte) bool {
 	c.proxy.mu.Lock()
 	joiner, mayJoin := c.proxy.gate.(pipelineJoiner)
-	isRedis := c.protocol == Redis || c.conversation == nil && bytes.HasPrefix(b, []byte("*"))
+	opensAsRedis := c.conversation == nil && bytes.HasPrefix(b, []byte("*")) // the protocol is not detected yet
+	isRedis := c.protocol == Redis || opensAsRedis
 	c.proxy.mu.Unlock()
 	return mayJoin && isRedis && joiner.JoinsPipelines()
+}
+
+func endsInsideMulti(b []byte) bool {
+	return lastIndexOf(b, "MULTI") > max(lastIndexOf(b, "EXEC"), lastIndexOf(b, "DISCARD"))
 }
 
 // lastIndexOf finds a command without arguments.

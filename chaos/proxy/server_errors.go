@@ -6,7 +6,7 @@ import "time"
 // caller holds p.mu.
 func (c *connection) failRequest(now time.Time) []byte {
 	a := c.fault
-	if c.held.onlyBegins {
+	if c.held.onlyBegins { // a BEGIN cannot fail, so the next request gets the error
 		c.postponed = a
 		return nil
 	}

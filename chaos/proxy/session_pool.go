@@ -51,8 +51,11 @@ func (p *Proxy) pooled(upstream string) serverConn {
 	if p.pool == nil {
 		return nil
 	}
-	if _, known := p.pool.postgres.Load(upstream); p.protocol != Postgres && (!known || p.protocol != AutoDetect) {
+	_, answeredAsPostgres := p.pool.postgres.Load(upstream)
+	isPostgres := p.protocol == Postgres || (p.protocol == AutoDetect && answeredAsPostgres)
+	if !isPostgres {
 		return nil
 	}
-	return p.pool.backends.Connect(upstream, func(ctx context.Context) (*net.TCPConn, error) { return p.dial(ctx, upstream) })
+	dial := func(ctx context.Context) (*net.TCPConn, error) { return p.dial(ctx, upstream) }
+	return p.pool.backends.Connect(upstream, dial)
 }

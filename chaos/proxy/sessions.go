@@ -25,13 +25,19 @@ func (p *Proxy) inTransaction(withRedis bool) (open bool) {
 		if c.protocol == Redis && !withRedis {
 			return
 		}
-		if r := c.gated; r != nil && !r.decided {
-			open = open || r.InTransaction
-		} else {
-			open = open || c.counted || c.conversation.Status().InTransaction
+		if !open {
+			open = c.inTransaction()
 		}
 	})
 	return open
+}
+
+// inTransaction is [Proxy.InTransaction] for one session. The caller holds p.mu.
+func (c *connection) inTransaction() bool {
+	if r := c.gated; r != nil && !r.decided { // the server has not got the request that waits at the gate
+		return r.InTransaction
+	}
+	return c.counted || c.conversation.Status().InTransaction
 }
 
 // Ending returns the number of connections whose client is gone, and whose session may still hold locks. A session

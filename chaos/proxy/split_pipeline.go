@@ -7,7 +7,8 @@ import (
 	"github.com/effectonce/effectonce/chaos/internal/wire"
 )
 
-// Splits lists after how many commands of a Redis pipeline the server can run those of another client.
+// Splits lists the places in a Redis pipeline at which the server can run another client's commands. Each place is the
+// number of commands before it.
 func (r *Request) Splits() (commands []int) {
 	for _, s := range r.splits() {
 		commands = append(commands, s.Commands)
@@ -23,12 +24,12 @@ func (r *Request) splits() []wire.Split {
 // The others wait until [Request.Release], and no fault hits them. The text is empty if the request has no such split,
 // or was split or released before. Do not call it from a method of the [Gate].
 func (r *Request) Split(ctx context.Context, commands int) (text string) {
-	all := r.splits()
-	at := slices.IndexFunc(all, func(s wire.Split) bool { return s.Commands == commands })
+	splits := r.splits()
+	at := slices.IndexFunc(splits, func(s wire.Split) bool { return s.Commands == commands })
 	if at < 0 {
 		return ""
 	}
-	head := &pipelineHead{all[at], make(chan struct{}, 1)}
+	head := &pipelineHead{Split: splits[at], answered: make(chan struct{}, 1)}
 	if !r.sendHead(head) {
 		return ""
 	}
@@ -58,12 +59,17 @@ func (r *Request) sendHead(head *pipelineHead) bool {
 	return true
 }
 
-// noteHead ends the wait of [Request.Split]. The caller holds p.mu.
+// noteHead ends the wait of [Request.Split] if the server has answered the head. The caller holds p.mu.
 func (c *connection) noteHead() {
-	if r := c.gated; r != nil && r.head != nil && wire.Owed(c.conversation) <= r.head.Owed {
-		select {
-		case r.head.answered <- struct{}{}:
-		default:
-		}
+	r := c.gated
+	if r == nil || r.head == nil {
+		return
+	}
+	if wire.Owed(c.conversation) > r.head.Owed {
+		return
+	}
+	select {
+	case r.head.answered <- struct{}{}:
+	default:
 	}
 }
