@@ -11,8 +11,8 @@ import (
 type Activity struct {
 	// IsMember says that the consumer has its assignment. It is false during a rebalance, and after the session has ended.
 	IsMember bool
-	// AwaitsKIP848 says that the consumer has looked for the group, and sent no JoinGroup. A client that speaks only the newer
-	// group protocol does that, because the proxy does not offer it.
+	// AwaitsKIP848 says that the consumer has looked for the group, and sent no JoinGroup. A client that speaks only
+	// the newer group protocol does that, because the proxy does not offer that protocol.
 	AwaitsKIP848 bool
 	Heartbeat    time.Time           // the last one; zero: none
 	Fetches      map[int32]time.Time // the last one of each partition
@@ -25,10 +25,13 @@ func (c *Connection) Activity(group, topic string) Activity {
 	defer c.mu.Unlock()
 	a := Activity{
 		AwaitsKIP848: c.seen.sought[group] && !c.seen.groups[group] && len(c.seen.fetches[topic]) == 0,
-		Heartbeat:    c.seen.heartbeats[group], Fetches: maps.Clone(c.seen.fetches[topic]),
+		Heartbeat:    c.seen.heartbeats[group],
+		Fetches:      maps.Clone(c.seen.fetches[topic]),
 	}
-	for m, joining := range c.members {
-		a.IsMember = a.IsMember || m.group == group && joining == nil && c.seen.assigned[m]
+	for m, pendingJoin := range c.members {
+		if m.group == group && pendingJoin == nil && c.seen.assigned[m] {
+			a.IsMember = true
+		}
 	}
 	return a
 }

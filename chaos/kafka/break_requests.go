@@ -19,14 +19,7 @@ func (c *Connection) OnRequest(decide func(name string, hasReply bool) (refuse, 
 var errRequestLost = errors.New("kafka: the request is lost on purpose")
 
 func (l *link) answerOrBreak(q *request) ([]byte, error) {
-	refuse, loseReply := false, false
-	if decide := l.onRequest.Load(); decide != nil {
-		for _, name := range l.namesOf(q) {
-			if !refuse && !loseReply {
-				refuse, loseReply = (*decide)(name, expectsReply(q.message))
-			}
-		}
-	}
+	refuse, loseReply := l.faultFor(q)
 	if refuse {
 		return l.refuseRequest(q)
 	}
@@ -37,11 +30,26 @@ func (l *link) answerOrBreak(q *request) ([]byte, error) {
 	return reply, err
 }
 
-// namesOf has one name for each topic of a request.
+// faultFor asks the function of [Connection.OnRequest] about each name of a request, until it chooses a fault.
+func (l *link) faultFor(q *request) (refuse, loseReply bool) {
+	decide := l.onRequest.Load()
+	if decide == nil {
+		return false, false
+	}
+	for _, name := range l.namesOf(q) {
+		refuse, loseReply = (*decide)(name, expectsReply(q.message))
+		if refuse || loseReply {
+			break
+		}
+	}
+	return refuse, loseReply
+}
+
+// namesOf returns the names under which OnRequest sees a request. A write or an offset commit has one for each topic.
 func (l *link) namesOf(q *request) (names []string) {
 	switch message := q.message.(type) {
 	case *kmsg.ProduceRequest:
-		_ = q.decode() // the answer reports an error
+		_ = q.decode() // link.answer decodes it again, and reports the error
 		for _, t := range message.Topics {
 			names = append(names, "publish to "+l.topicName(t.Topic, t.TopicID))
 		}
@@ -69,23 +77,23 @@ func (l *link) refuseRequest(q *request) ([]byte, error) {
 		}
 	case *kmsg.EndTxnRequest:
 		if message.Commit {
-			return l.timeOut(q, message)
+			return l.abortAndFence(q, message)
 		}
 	}
 	return nil, errRequestLost
 }
 
-// timeOut aborts a transaction in place of its commit.
-func (l *link) timeOut(q *request, message *kmsg.EndTxnRequest) ([]byte, error) {
+// abortAndFence aborts a transaction in place of its commit, and answers as after the transaction's timeout.
+func (l *link) abortAndFence(q *request, message *kmsg.EndTxnRequest) ([]byte, error) {
 	message.Commit = false
 	q.encode()
 	if _, err := l.endTransaction(q, message); err != nil {
 		return nil, err
 	}
-	const knowsFenced = 2
+	const firstVersionWithFenced = 2
 	response := message.ResponseKind().(*kmsg.EndTxnResponse)
 	response.ErrorCode = kerr.ProducerFenced.Code
-	if message.Version < knowsFenced {
+	if message.Version < firstVersionWithFenced {
 		response.ErrorCode = kerr.InvalidProducerEpoch.Code
 	}
 	return q.encodeReply(response), nil

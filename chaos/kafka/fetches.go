@@ -20,11 +20,11 @@ func (l *link) fetch(q *request, message *kmsg.FetchRequest) ([]byte, error) {
 	}
 	l.followSession(message)
 	l.mu.Lock()
-	for at := range l.fetching {
-		if l.seen.fetches[at.topic] == nil {
-			l.seen.fetches[at.topic] = map[int32]time.Time{}
+	for tp := range l.fetching {
+		if l.seen.fetches[tp.topic] == nil {
+			l.seen.fetches[tp.topic] = map[int32]time.Time{}
 		}
-		l.seen.fetches[at.topic][at.partition] = time.Now()
+		l.seen.fetches[tp.topic][tp.partition] = time.Now()
 	}
 	l.mu.Unlock()
 	message.MaxWaitMillis = min(message.MaxWaitMillis, int32(maxFetchWait.Milliseconds()))
@@ -64,6 +64,7 @@ type partitionFault struct {
 	hit atomic.Bool
 }
 
+// failPartition applies [Connection.FailPartition] to a reply.
 func (l *link) failPartition(r *kmsg.FetchResponse) {
 	f := l.partitionFault.Load()
 	if f == nil || !l.fetching[f.topicPartition] {
@@ -75,10 +76,16 @@ func (l *link) failPartition(r *kmsg.FetchResponse) {
 	}
 	for i := range r.Topics {
 		t := &r.Topics[i]
-		if l.topicName(t.Topic, t.TopicID) == f.topic && slices.ContainsFunc(t.Partitions, triggers) && !f.hit.Swap(true) {
-			failed := kmsg.NewFetchResponseTopicPartition()
-			failed.Partition, failed.ErrorCode, failed.RecordBatches = f.partition, kerr.UnknownServerError.Code, []byte{}
-			t.Partitions = append(slices.DeleteFunc(t.Partitions, isTarget), failed)
+		if l.topicName(t.Topic, t.TopicID) != f.topic || !slices.ContainsFunc(t.Partitions, triggers) {
+			continue
 		}
+		if f.hit.Swap(true) {
+			continue // the fault fires only once
+		}
+		failed := kmsg.NewFetchResponseTopicPartition()
+		failed.Partition = f.partition
+		failed.ErrorCode = kerr.UnknownServerError.Code
+		failed.RecordBatches = []byte{}
+		t.Partitions = append(slices.DeleteFunc(t.Partitions, isTarget), failed)
 	}
 }

@@ -24,12 +24,13 @@ func (l *link) produce(q *request, message *kmsg.ProduceRequest) (reply []byte, 
 		l.broker.remember(l.broker.topics, l.topicName(t.Topic, t.TopicID))
 		l.broker.withTraffic(l.topicName(t.Topic, t.TopicID), func(t *traffic) { t.isWritten = true })
 	}
-	refuse, loseAck := false, (func())(nil)
+	var refuse bool
+	var loseAck func()
 	if decide := l.onPublish.Load(); decide != nil {
 		refuse, loseAck = (*decide)(contentOf(message))
 	}
 	switch {
-	case refuse && message.Acks == 0:
+	case refuse && message.Acks == 0: // the client expects no reply, so the request is only dropped
 	case refuse:
 		reply = q.encodeReply(refusedProduce(message))
 	case message.Acks == 0:
@@ -64,7 +65,8 @@ func refusedProduce(message *kmsg.ProduceRequest) kmsg.Response {
 		topic.Topic, topic.TopicID = t.Topic, t.TopicID
 		for _, p := range t.Partitions {
 			partition := kmsg.NewProduceResponseTopicPartition()
-			partition.Partition, partition.ErrorCode = p.Partition, kerr.UnknownServerError.Code
+			partition.Partition = p.Partition
+			partition.ErrorCode = kerr.UnknownServerError.Code
 			topic.Partitions = append(topic.Partitions, partition)
 		}
 		response.Topics = append(response.Topics, topic)

@@ -15,10 +15,10 @@ type traffic struct {
 	replies   []fetchReply
 }
 
-// fetchReply is one that had records.
+// fetchReply is a reply to a fetch that had records of a partition.
 type fetchReply struct {
 	partition int32
-	end       int64
+	end       int64 // the partition's high watermark
 	at        time.Time
 }
 
@@ -33,7 +33,10 @@ func (b *Broker) withTraffic(topic string, do func(*traffic)) {
 
 // Traffic returns the groups in which consumers have read a topic, and whether a consumer has written to it.
 func (b *Broker) Traffic(topic string) (groups []string, isWritten bool) {
-	b.withTraffic(topic, func(t *traffic) { groups, isWritten = slices.Sorted(maps.Keys(t.groups)), t.isWritten })
+	b.withTraffic(topic, func(t *traffic) {
+		groups = slices.Sorted(maps.Keys(t.groups))
+		isWritten = t.isWritten
+	})
 	return groups, isWritten
 }
 
@@ -79,7 +82,7 @@ func (l *link) fetchOffsets(q *request) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	begin := func(topic string, offset *int64) {
+	defaultToZero := func(topic string, offset *int64) {
 		if *offset < 0 && l.options.BeginsAtZero(topic) {
 			*offset = 0
 		}
@@ -87,13 +90,13 @@ func (l *link) fetchOffsets(q *request) ([]byte, error) {
 	response := decoded.(*kmsg.OffsetFetchResponse)
 	for _, t := range response.Topics { // up to version 7
 		for i := range t.Partitions {
-			begin(t.Topic, &t.Partitions[i].Offset)
+			defaultToZero(t.Topic, &t.Partitions[i].Offset)
 		}
 	}
 	for _, group := range response.Groups {
 		for _, t := range group.Topics {
 			for i := range t.Partitions {
-				begin(l.topicName(t.Topic, t.TopicID), &t.Partitions[i].Offset)
+				defaultToZero(l.topicName(t.Topic, t.TopicID), &t.Partitions[i].Offset)
 			}
 		}
 	}

@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -19,14 +18,14 @@ import (
 // kitPrefix begins each name that a space makes.
 const kitPrefix = "effectonce-"
 
-// space is the part of a lent cluster that belongs to one Broker. It is the Broker's only network, so the consumers and the
-// Broker's own requests pass the same boundary.
+// space is the part of a lent cluster that belongs to one Broker. It is the Broker's only network, so the consumers and
+// the Broker's own requests pass the same boundary.
 type space struct {
 	*names
-	lender lender // beyond the boundary
+	admin clusterAdmin // bypasses the boundary
 
-	life    context.Context
-	end     context.CancelFunc
+	ctx     context.Context // ends at stop
+	cancel  context.CancelFunc
 	running sync.WaitGroup
 
 	copying sync.Mutex      // each request waits for it, so none overtakes a write that waits for its topic
@@ -44,14 +43,16 @@ type space struct {
 //
 // Close deletes the topics and groups. After a kill, [RemoveAbandoned] does.
 func Borrow(ctx context.Context, addresses []string) (_ *Broker, prefix string, err error) {
-	s := &space{names: newNames(kitPrefix + strings.ToLower(rand.Text())), copied: map[string]bool{}}
-	if s.lender, err = dialLender(addresses); err != nil {
+	id := kitPrefix + strings.ToLower(rand.Text())
+	s := &space{names: newNames(id), copied: map[string]bool{}}
+	s.admin, err = dialCluster(addresses)
+	if err != nil {
 		return nil, "", err
 	}
-	s.life, s.end = context.WithCancel(context.Background())
-	if err := s.arrive(ctx); err != nil {
-		s.leave()
-		s.lender.Close()
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	if err := s.startHeartbeat(ctx); err != nil {
+		s.stop()
+		s.admin.Close()
 		return nil, "", fmt.Errorf("kafka: attach to %q: %w", addresses, err)
 	}
 	b, err := open(nil, s, addresses)
@@ -59,19 +60,19 @@ func Borrow(ctx context.Context, addresses []string) (_ *Broker, prefix string, 
 		return nil, "", errors.Join(err, s.close())
 	}
 	b.space = s
-	return b, s.verbatim(), nil
+	return b, s.verbatimPrefix(), nil
 }
 
 // fail keeps the first reason why clients did not get what the cluster would have given them.
 func (s *space) fail(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.life.Err() == nil {
-		s.failure = cmp.Or(s.failure, err)
+	if s.ctx.Err() == nil && s.failure == nil {
+		s.failure = err
 	}
 }
 
-// failed returns that reason. A Broker without a space has none.
+// failed returns the error that fail has kept. s is nil in a Broker without a space.
 func (s *space) failed() error {
 	if s == nil {
 		return nil
@@ -81,63 +82,71 @@ func (s *space) failed() error {
 	return s.failure
 }
 
-// leave ends all connections and the signs of life.
-func (s *space) leave() {
+// stop ends all connections and the heartbeat.
+func (s *space) stop() {
 	s.mu.Lock()
-	s.end()
+	s.cancel()
 	s.mu.Unlock()
 	s.running.Wait()
 }
 
 func (s *space) close() error {
-	s.leave()
-	defer s.lender.Close()
+	s.stop()
+	defer s.admin.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 	defer cancel()
-	wasMarked, err := s.lender.remove(ctx, s.names)
+	hadMarker, err := s.admin.remove(ctx, s.names)
 	if err != nil {
 		err = fmt.Errorf("kafka: delete the topics and groups %s*: %w", s.id, err)
-	} else if !wasMarked {
-		err = fmt.Errorf("kafka: another program has deleted the topic %s; a run does that with all topics of a test that stands still for %v", s.id, silentFor)
+	} else if !hadMarker {
+		err = fmt.Errorf("kafka: another program has deleted the topic %s; a run does that with all topics of a test that stands still for %v",
+			s.id, silenceTimeout)
 	}
 	return errors.Join(s.failed(), err)
 }
 
-// lender is a client that sees the whole cluster.
-type lender struct {
+// clusterAdmin is a client that sees the whole cluster.
+type clusterAdmin struct {
 	*kadm.Client
 	raw *kgo.Client
 }
 
-func dialLender(addresses []string) (lender, error) {
+func dialCluster(addresses []string) (clusterAdmin, error) {
 	if len(addresses) == 0 {
-		return lender{}, errors.New("kafka: attach: no address")
+		return clusterAdmin{}, errors.New("kafka: attach: no address")
 	}
-	client, err := kgo.NewClient(kgo.SeedBrokers(addresses...), kgo.Dialer((&net.Dialer{Timeout: dialTimeout}).DialContext), kgo.MetadataMinAge(retryDelay))
+	client, err := kgo.NewClient(
+		kgo.SeedBrokers(addresses...),
+		kgo.Dialer((&net.Dialer{Timeout: dialTimeout}).DialContext),
+		kgo.MetadataMinAge(retryDelay),
+	)
 	if err != nil {
-		return lender{}, fmt.Errorf("kafka: addresses %q: %w", addresses, err)
+		return clusterAdmin{}, fmt.Errorf("kafka: addresses %q: %w", addresses, err)
 	}
-	return lender{kadm.NewClient(client), client}, nil
+	return clusterAdmin{kadm.NewClient(client), client}, nil
 }
 
 // remove deletes the groups and topics of a space. Its marker goes last, so that a later run can finish the work.
-func (l lender) remove(ctx context.Context, of *names) (wasMarked bool, err error) {
-	topics, err := l.ListTopics(ctx)
-	groups, groupsErr := l.ListGroups(ctx)
-	if err = errors.Join(err, groupsErr); err != nil {
+func (a clusterAdmin) remove(ctx context.Context, n *names) (hadMarker bool, err error) {
+	topics, topicsErr := a.ListTopics(ctx)
+	groups, groupsErr := a.ListGroups(ctx)
+	if err := errors.Join(topicsErr, groupsErr); err != nil {
 		return false, err
 	}
-	for _, group := range slices.DeleteFunc(groups.Groups(), of.isForeign) {
-		err = errors.Join(err, l.deleteGroup(ctx, group))
+	ownGroups := slices.DeleteFunc(groups.Groups(), n.isForeign)
+	for _, group := range ownGroups {
+		err = errors.Join(err, a.deleteGroup(ctx, group))
 	}
-	if err = errors.Join(err, l.deleteTopics(ctx, slices.DeleteFunc(topics.Names(), of.isForeign)...)); err != nil {
+	ownTopics := slices.DeleteFunc(topics.Names(), n.isForeign)
+	err = errors.Join(err, a.deleteTopics(ctx, ownTopics...))
+	if err != nil {
 		return false, err
 	}
-	return topics.Has(of.id), l.deleteTopics(ctx, of.id)
+	return topics.Has(n.id), a.deleteTopics(ctx, n.id)
 }
 
-func (l lender) deleteTopics(ctx context.Context, topics ...string) error {
-	deleted, err := l.DeleteTopics(ctx, topics...)
+func (a clusterAdmin) deleteTopics(ctx context.Context, topics ...string) error {
+	deleted, err := a.DeleteTopics(ctx, topics...)
 	for _, topic := range deleted {
 		if !errors.Is(topic.Err, kerr.UnknownTopicOrPartition) {
 			err = errors.Join(err, topic.Err)
@@ -147,15 +156,15 @@ func (l lender) deleteTopics(ctx context.Context, topics ...string) error {
 }
 
 // deleteGroup removes the members first, because those of a killed run stay until their sessions end.
-func (l lender) deleteGroup(ctx context.Context, group string) error {
-	described, err := l.DescribeGroups(ctx, group)
+func (a clusterAdmin) deleteGroup(ctx context.Context, group string) error {
+	described, err := a.DescribeGroups(ctx, group)
 	for _, m := range described[group].Members {
-		err = errors.Join(err, leave(ctx, l.raw, member{group, m.MemberID}))
+		err = errors.Join(err, leave(ctx, a.raw, member{group, m.MemberID}))
 	}
 	if err != nil {
 		return err
 	}
-	if _, err := l.DeleteGroup(ctx, group); !errors.Is(err, kerr.GroupIDNotFound) {
+	if _, err := a.DeleteGroup(ctx, group); !errors.Is(err, kerr.GroupIDNotFound) {
 		return err
 	}
 	return nil

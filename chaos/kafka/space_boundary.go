@@ -12,14 +12,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// crossing is one connection through the boundary of a space.
-type crossing struct {
+// boundaryConn is one connection through the boundary of a space.
+type boundaryConn struct {
 	*space
 	inside, node net.Conn
-	isKafkaGo    bool // see [crossing.standIns]
+	isKafkaGo    bool // see [boundaryConn.placeholderTopics]
 }
 
-// insideEnd is what the Broker holds of a crossing.
+// insideEnd is the Broker's end of a boundaryConn.
 type insideEnd struct {
 	net.Conn
 	node net.Conn
@@ -27,7 +27,7 @@ type insideEnd struct {
 
 // Close stops the wait for a reply. A request that was written before still reaches the node.
 func (e insideEnd) Close() error {
-	_ = e.node.SetReadDeadline(time.Now()) // it fails if the crossing has ended
+	_ = e.node.SetReadDeadline(time.Now()) // it fails if the boundaryConn has ended
 	return e.Conn.Close()
 }
 
@@ -39,28 +39,33 @@ func (s *space) DialContext(ctx context.Context, network, address string) (net.C
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.life.Err() != nil {
+	if s.ctx.Err() != nil {
 		node.Close()
 		return nil, net.ErrClosed
 	}
-	near, far := net.Pipe()
-	c := &crossing{space: s, inside: far, node: node}
+	brokerEnd, boundaryEnd := net.Pipe()
+	c := &boundaryConn{space: s, inside: boundaryEnd, node: node}
 	s.running.Go(c.serve)
-	return insideEnd{near, node}, nil
+	return insideEnd{brokerEnd, node}, nil
 }
 
-func (c *crossing) serve() {
-	end := func() {
+func (c *boundaryConn) serve() {
+	closeBoth := func() {
 		c.inside.Close()
 		c.node.Close()
 	}
-	defer end()
-	defer context.AfterFunc(c.life, end)()
-	for c.next() == nil {
+	defer closeBoth()
+	stop := context.AfterFunc(c.ctx, closeBoth)
+	defer stop()
+	for {
+		if err := c.next(); err != nil {
+			return
+		}
 	}
 }
 
-func (c *crossing) next() error {
+// next reads one request and answers it.
+func (c *boundaryConn) next() error {
 	frame, err := readFrame(c.inside)
 	if err != nil {
 		return err
@@ -78,15 +83,16 @@ func (c *crossing) next() error {
 }
 
 // answer returns the reply to a request, nil if the client expects none.
-func (c *crossing) answer(q *request) ([]byte, error) {
-	switch key := kmsg.Key(q.message.Key()); {
+func (c *boundaryConn) answer(q *request) ([]byte, error) {
+	key := kmsg.Key(q.message.Key())
+	switch {
 	case key == kmsg.ApiVersions: // it names nothing, and a client may try any version
 		c.isKafkaGo = q.message.GetVersion() == 0
 		return q.exchange(c.node)
 	case !isConfined(key):
 		return c.refuse(q, errors.New("it could reach what belongs to others")), nil
 	case q.message.GetVersion() > q.message.MaxVersion():
-		return nil, c.refused(q, fmt.Errorf("its version %d is too new to be read", q.message.GetVersion()))
+		return nil, c.recordRefusal(q, fmt.Errorf("its version %d is too new to be read", q.message.GetVersion()))
 	}
 	if err := q.decode(); err != nil {
 		return nil, err
@@ -104,17 +110,18 @@ func (c *crossing) answer(q *request) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	standIns := c.standIns(q.message, response)
+	placeholders := c.placeholderTopics(q.message, response)
 	c.toClient(response)
-	if listing, is := response.(*kmsg.MetadataResponse); is {
-		listing.Topics = append(listing.Topics, standIns...)
+	if listing, ok := response.(*kmsg.MetadataResponse); ok {
+		listing.Topics = append(listing.Topics, placeholders...)
 	}
 	return q.encodeReply(response), nil
 }
 
 // send passes on a translated request.
-func (c *crossing) send(q *request, topics []string) ([]byte, error) {
-	if reply, isSent, err := c.prepare(q, topics); isSent || err != nil {
+func (c *boundaryConn) send(q *request, topics []string) ([]byte, error) {
+	reply, isSent, err := c.copyMissingTopics(q, topics)
+	if isSent || err != nil {
 		return reply, err
 	}
 	if !expectsReply(q.message) {
@@ -125,11 +132,12 @@ func (c *crossing) send(q *request, topics []string) ([]byte, error) {
 }
 
 func expectsReply(message kmsg.Request) bool {
-	produce, is := message.(*kmsg.ProduceRequest)
-	return !is || produce.Acks != 0
+	produce, isProduce := message.(*kmsg.ProduceRequest)
+	return !isProduce || produce.Acks != 0
 }
 
-func (c *crossing) refused(q *request, why error) error {
+// recordRefusal returns the error for a refused request, and keeps it for Topics and Close.
+func (c *boundaryConn) recordRefusal(q *request, why error) error {
 	err := fmt.Errorf("kafka: your code has sent the request %s, which is refused on a lent cluster because %w; leave it out of the test, or use the broker in the test's process",
 		kmsg.NameForKey(q.message.Key()), why)
 	c.fail(err)
@@ -137,8 +145,8 @@ func (c *crossing) refused(q *request, why error) error {
 }
 
 // refuse answers in place of the cluster.
-func (c *crossing) refuse(q *request, why error) []byte {
-	err := c.refused(q, why)
+func (c *boundaryConn) refuse(q *request, why error) []byte {
+	err := c.recordRefusal(q, why)
 	if !expectsReply(q.message) {
 		return nil
 	}
@@ -147,7 +155,8 @@ func (c *crossing) refuse(q *request, why error) []byte {
 	return q.encodeReply(response)
 }
 
-// setError puts an error into each place of a reply that can hold one, and reports whether there is any. Such a list gets one element.
+// setError puts an error into each field of a reply that can hold one, and reports whether there is such a field. A list
+// whose elements can hold an error gets one element.
 func setError(v reflect.Value, text string) (isSet bool) {
 	for f, value := range v.Fields() {
 		switch {
@@ -157,7 +166,8 @@ func setError(v reflect.Value, text string) (isSet bool) {
 		case f.Name == "ErrorMessage" && value.Kind() == reflect.Pointer:
 			value.Set(reflect.ValueOf(&text))
 		case value.Kind() == reflect.Slice && f.Type.Elem().Kind() == reflect.Struct:
-			if list := reflect.MakeSlice(f.Type, 1, 1); setError(list.Index(0), text) {
+			list := reflect.MakeSlice(f.Type, 1, 1)
+			if setError(list.Index(0), text) {
 				value.Set(list)
 				isSet = true
 			}

@@ -15,30 +15,36 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// prepare copies the topics of a request that the cluster has and the space has not. It sends the request itself if the client
-// may not know the copy's leader.
-func (c *crossing) prepare(q *request, topics []string) (reply []byte, isSent bool, err error) {
+// copyMissingTopics copies those topics of a request that exist in the cluster, but not yet in the space. It sends the
+// request itself if the client may not know the copy's leader.
+func (c *boundaryConn) copyMissingTopics(q *request, topics []string) (reply []byte, isSent bool, err error) {
 	c.copying.Lock()
 	defer c.copying.Unlock()
 	if _, creates := q.message.(*kmsg.CreateTopicsRequest); creates || len(topics) == 0 {
 		return nil, false, nil
 	}
-	ctx, cancel := context.WithTimeout(c.life, requestTimeout)
+	ctx, cancel := context.WithTimeout(c.ctx, requestTimeout)
 	defer cancel()
 	for _, topic := range topics {
 		if _, isKnown := c.copied[topic]; isKnown || !canBeCopied(topic) {
 			continue
 		}
-		if c.copied[topic], err = c.copyTopic(ctx, topic); err != nil {
+		c.copied[topic], err = c.copyTopic(ctx, topic)
+		if err != nil {
 			c.fail(fmt.Errorf("kafka: make an empty copy of the topic %q for this test: %w", topic, err))
 			return nil, false, err
 		}
 	}
-	if p, is := q.message.(*kmsg.ProduceRequest); is && c.isKafkaGo && len(topics) == 1 && c.copied[topics[0]] && len(p.Topics[0].Partitions) == 1 {
-		reply, err = c.writeAtLeader(ctx, q, p)
-		return reply, true, err
+	produce, isProduce := q.message.(*kmsg.ProduceRequest)
+	if !isProduce || !c.isKafkaGo {
+		return nil, false, nil
 	}
-	return nil, false, nil
+	toOnePartitionOfCopy := len(topics) == 1 && c.copied[topics[0]] && len(produce.Topics[0].Partitions) == 1
+	if !toOnePartitionOfCopy {
+		return nil, false, nil
+	}
+	reply, err = c.writeAtLeader(ctx, q, produce)
+	return reply, true, err
 }
 
 func canBeCopied(topic string) bool {
@@ -47,12 +53,12 @@ func canBeCopied(topic string) bool {
 
 // copyTopic gives the space an empty topic with the partitions and settings of the cluster's topic of that name.
 func (s *space) copyTopic(ctx context.Context, topic string) (exists bool, err error) {
-	listed, err := s.lender.ListTopics(ctx, topic)
+	listed, err := s.admin.ListTopics(ctx, topic)
 	original := listed[topic]
 	if err != nil || len(original.Partitions) == 0 {
 		return false, unlessDenied(err)
 	}
-	described, err := s.lender.DescribeTopicConfigs(ctx, topic)
+	described, err := s.admin.DescribeTopicConfigs(ctx, topic)
 	if unlessDenied(err) != nil {
 		return false, err
 	}
@@ -65,14 +71,16 @@ func (s *space) copyTopic(ctx context.Context, topic string) (exists bool, err e
 		}
 	}
 	name := s.inCluster(topic)
-	_, err = s.lender.CreateTopic(ctx, int32(len(original.Partitions)), int16(original.Partitions.NumReplicas()), settings, name)
+	partitions := int32(len(original.Partitions))
+	replicas := int16(original.Partitions.NumReplicas())
+	_, err = s.admin.CreateTopic(ctx, partitions, replicas, settings, name)
 	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
 		return false, err
 	}
-	return true, s.lender.awaitLeaders(ctx, name)
+	return true, s.admin.awaitLeaders(ctx, name)
 }
 
-// unlessDenied lets the space do without what the cluster's ACLs hide.
+// unlessDenied drops an authorization error, because the space can do without what the cluster's ACLs hide.
 func unlessDenied(err error) error {
 	if _, isDenied := errors.AsType[*kadm.AuthError](err); isDenied {
 		return nil
@@ -81,12 +89,16 @@ func unlessDenied(err error) error {
 }
 
 // awaitLeaders waits for a new topic, which a cluster creates in the background.
-func (l lender) awaitLeaders(ctx context.Context, topic string) error {
+func (a clusterAdmin) awaitLeaders(ctx context.Context, topic string) error {
+	lacksLeader := func(p kadm.PartitionDetail) bool { return p.Leader < 0 }
 	for {
-		listed, err := l.ListTopics(ctx, topic)
-		partitions := listed[topic].Partitions.Sorted()
-		if err != nil || len(partitions) > 0 && !slices.ContainsFunc(partitions, func(p kadm.PartitionDetail) bool { return p.Leader < 0 }) {
+		listed, err := a.ListTopics(ctx, topic)
+		if err != nil {
 			return err
+		}
+		partitions := listed[topic].Partitions.Sorted()
+		if len(partitions) > 0 && !slices.ContainsFunc(partitions, lacksLeader) {
+			return nil
 		}
 		select {
 		case <-ctx.Done():
@@ -96,51 +108,58 @@ func (l lender) awaitLeaders(ctx context.Context, topic string) error {
 	}
 }
 
-// kafkaGoMetadata is the version in which the Transport of kafka-go lists topics, after ApiVersions in version 0.
-const kafkaGoMetadata = 8
+// kafkaGoMetadataVersion is the version in which kafka-go's Transport lists topics, after ApiVersions in version 0.
+const kafkaGoMetadataVersion = 8
 
-// standIns returns the topics that a client sees although the space has no copy of them yet. Only kafka-go gets any: its Writer
-// never asks for a topic by name, and refuses to write to one that is missing in the list of all topics.
-func (c *crossing) standIns(request kmsg.Request, response kmsg.Response) (found []kmsg.MetadataResponseTopic) {
-	asked, is := request.(*kmsg.MetadataRequest)
-	if !is || asked.Topics != nil || !c.isKafkaGo || asked.Version < kafkaGoMetadata {
+// placeholderTopics returns the topics that a client sees although the space has no copy of them yet. Only kafka-go gets
+// any: its Writer never asks for a topic by name, and refuses to write to one that is missing in the list of all topics.
+func (c *boundaryConn) placeholderTopics(request kmsg.Request, response kmsg.Response) (placeholders []kmsg.MetadataResponseTopic) {
+	metadata, isMetadata := request.(*kmsg.MetadataRequest)
+	listsAllTopics := isMetadata && metadata.Topics == nil
+	if !listsAllTopics || !c.isKafkaGo || metadata.Version < kafkaGoMetadataVersion {
 		return nil
 	}
-	all := response.(*kmsg.MetadataResponse).Topics
+	topics := response.(*kmsg.MetadataResponse).Topics
 	exists := map[string]bool{}
-	for _, t := range all {
+	for _, t := range topics {
 		if t.Topic != nil {
 			exists[*t.Topic] = true
 		}
 	}
-	for _, t := range all {
+	for _, t := range topics {
 		if t.Topic != nil && canBeCopied(*t.Topic) && !exists[c.inCluster(*t.Topic)] {
 			t.TopicID = topicID{}
-			found = append(found, t)
+			placeholders = append(placeholders, t)
 		}
 	}
-	return found
+	return placeholders
 }
 
-// writeAtLeader sends a write to the leader of a copy, because a stand-in has the leaders of the original.
+// writeAtLeader sends a write to the leader of a copy, because a placeholder has the leaders of the original.
 func (s *space) writeAtLeader(ctx context.Context, q *request, p *kmsg.ProduceRequest) ([]byte, error) {
 	topic := p.Topics[0].Topic
-	m, err := s.lender.Metadata(ctx, topic)
+	m, err := s.admin.Metadata(ctx, topic)
 	if err != nil {
 		return nil, err
 	}
-	leader := m.Topics[topic].Partitions[p.Topics[0].Partitions[0].Partition].Leader
-	at := max(0, slices.IndexFunc(m.Brokers, func(b kadm.BrokerDetail) bool { return b.NodeID == leader })) // any node can say that there is none
-	node, err := new(net.Dialer).DialContext(ctx, "tcp", net.JoinHostPort(m.Brokers[at].Host, strconv.Itoa(int(m.Brokers[at].Port))))
+	partition := p.Topics[0].Partitions[0].Partition
+	leader := m.Topics[topic].Partitions[partition].Leader
+	i := slices.IndexFunc(m.Brokers, func(b kadm.BrokerDetail) bool { return b.NodeID == leader })
+	if i < 0 {
+		i = 0 // any node can answer that there is no leader
+	}
+	address := net.JoinHostPort(m.Brokers[i].Host, strconv.Itoa(int(m.Brokers[i].Port)))
+	node, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}
 	defer node.Close()
-	defer context.AfterFunc(ctx, func() { node.Close() })()
+	stop := context.AfterFunc(ctx, func() { node.Close() })
+	defer stop()
 	if p.Acks == 0 { // only a reply says when the connection may end
 		p.Acks = 1
 		q.encode()
-		p.Acks = 0
+		p.Acks = 0 // the client still expects no reply
 	}
 	return q.exchange(node)
 }

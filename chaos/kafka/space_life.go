@@ -15,63 +15,80 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Kafka ties nothing to a connection. So each space has a marker: a topic that exists before all its other names, and grows while
-// its process runs. Others watch the marker, and compare no clocks. A process that stands still, as in a debugger, writes nothing;
-// a socket in the temporary folder shows to the runs of the same machine that it still exists.
+// Kafka deletes nothing when a connection ends, so a killed process leaves its topics and groups behind. Therefore each
+// space has a marker: a topic that is created before all its other names, and gets heartbeats while its process runs.
+// Other runs watch whether the marker grows, so they compare no clocks.
+//
+// A process that stands still, as in a debugger, writes no heartbeats. A socket in the temporary folder shows the runs
+// on the same machine that it still exists.
 
 const (
-	beatEvery = 500 * time.Millisecond
-	// silentFor is above the time that a cluster needs to replace a leader.
-	silentFor = 15 * time.Second
+	heartbeatInterval = 500 * time.Millisecond
+	// silenceTimeout is above the time that a cluster needs to replace a leader.
+	silenceTimeout = 15 * time.Second
 )
 
 func socketOf(id string) string { return filepath.Join(os.TempDir(), id) }
 
-// arrive creates the marker, and gives the signs of life until leave.
-func (s *space) arrive(ctx context.Context) error {
-	if socket, err := net.Listen("unix", socketOf(s.id)); err == nil { // the marker is enough for a process that runs
-		s.running.Go(func() {
-			for asker, err := socket.Accept(); err == nil; asker, err = socket.Accept() {
-				asker.Close()
-			}
-		})
-		s.running.Go(func() {
-			<-s.life.Done()
-			socket.Close()
-		})
-	}
+// startHeartbeat opens the socket, creates the marker, and writes to the marker until stop.
+func (s *space) startHeartbeat(ctx context.Context) error {
+	s.listenOnSocket()
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	if _, err := s.lender.CreateTopic(ctx, 1, -1, nil, s.id); err != nil {
+	const partitions, defaultReplicas = 1, -1
+	if _, err := s.admin.CreateTopic(ctx, partitions, defaultReplicas, nil, s.id); err != nil {
 		return err
 	}
+	s.running.Go(s.writeHeartbeats)
+	return s.admin.awaitLeaders(ctx, s.id)
+}
+
+func (s *space) listenOnSocket() {
+	socket, err := net.Listen("unix", socketOf(s.id))
+	if err != nil {
+		return // the marker is enough for a process that runs
+	}
 	s.running.Go(func() {
-		for beats := time.Tick(beatEvery); ; {
-			select {
-			case <-beats:
-				s.lender.raw.TryProduce(s.life, &kgo.Record{Topic: s.id, Key: []byte("alive")}, nil)
-			case <-s.life.Done():
+		for {
+			conn, err := socket.Accept()
+			if err != nil {
 				return
 			}
+			conn.Close()
 		}
 	})
-	return s.lender.awaitLeaders(ctx, s.id)
+	s.running.Go(func() {
+		<-s.ctx.Done()
+		socket.Close()
+	})
+}
+
+func (s *space) writeHeartbeats() {
+	ticks := time.Tick(heartbeatInterval)
+	for {
+		select {
+		case <-ticks:
+			s.admin.raw.TryProduce(s.ctx, &kgo.Record{Topic: s.id, Key: []byte("alive")}, nil)
+		case <-s.ctx.Done():
+			return
+		}
+	}
 }
 
 // RemoveAbandoned deletes the topics and groups of each Broker of [Borrow] whose process was killed, and returns the number of
 // those Brokers. If there is one, it takes 15 s to be sure.
 func RemoveAbandoned(ctx context.Context, addresses []string) (removed int, err error) {
-	l, err := dialLender(addresses)
+	a, err := dialCluster(addresses)
 	if err != nil {
 		return 0, err
 	}
-	defer l.Close()
-	ctx, cancel := context.WithTimeout(ctx, silentFor+2*requestTimeout)
+	defer a.Close()
+	ctx, cancel := context.WithTimeout(ctx, silenceTimeout+2*requestTimeout)
 	defer cancel()
-	dead, err := l.silentMarkers(ctx)
+	dead, err := a.silentMarkers(ctx)
 	for _, id := range dead {
-		if _, failed := l.remove(ctx, newNames(id)); failed != nil {
-			err = errors.Join(err, failed)
+		if _, removeErr := a.remove(ctx, newNames(id)); removeErr != nil {
+			err = errors.Join(err, removeErr)
 			continue
 		}
 		removed++
@@ -83,38 +100,41 @@ func RemoveAbandoned(ctx context.Context, addresses []string) (removed int, err 
 	return removed, err
 }
 
-// silentMarkers watches the markers until each one has shown life, or for silentFor.
-func (l lender) silentMarkers(ctx context.Context) ([]string, error) {
-	listing, cancel := context.WithTimeout(ctx, requestTimeout)
+// silentMarkers returns the markers that get no heartbeat for silenceTimeout. It returns early if each marker has got one.
+func (a clusterAdmin) silentMarkers(ctx context.Context) ([]string, error) {
+	listCtx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	topics, err := l.ListTopics(listing)
+	topics, err := a.ListTopics(listCtx)
 	if err != nil {
 		return nil, err
 	}
 	marker := regexp.MustCompile(`^` + kitPrefix + `[a-z2-7]{26}$`)
-	silent := slices.DeleteFunc(topics.Names(), func(name string) bool { return !marker.MatchString(name) || existsHere(name) })
-	first, err := l.beatsOf(ctx, silent)
-	for since := time.Now(); err == nil && len(first) > 0; {
+	candidates := slices.DeleteFunc(topics.Names(), func(name string) bool {
+		return !marker.MatchString(name) || runsOnThisMachine(name)
+	})
+	silent, err := a.heartbeatCounts(ctx, candidates)
+	start := time.Now()
+	for err == nil && len(silent) > 0 {
 		select {
 		case <-ctx.Done():
 			return nil, ctx.Err()
-		case <-time.After(beatEvery / 2):
+		case <-time.After(heartbeatInterval / 2):
 		}
-		isLast := time.Since(since) > silentFor
-		var now map[string]int64
-		now, err = l.beatsOf(ctx, slices.Collect(maps.Keys(first)))
-		maps.DeleteFunc(first, func(id string, before int64) bool {
-			beats, isRead := now[id]
-			return !isRead || beats != before
+		isLastPoll := time.Since(start) > silenceTimeout
+		var counts map[string]int64
+		counts, err = a.heartbeatCounts(ctx, slices.Collect(maps.Keys(silent)))
+		maps.DeleteFunc(silent, func(id string, firstCount int64) bool {
+			count, isRead := counts[id]
+			return !isRead || count != firstCount
 		})
-		if isLast {
+		if isLastPoll {
 			break
 		}
 	}
-	return slices.Sorted(maps.Keys(first)), err
+	return slices.Sorted(maps.Keys(silent)), err
 }
 
-func existsHere(id string) bool {
+func runsOnThisMachine(id string) bool {
 	socket, err := net.DialTimeout("unix", socketOf(id), dialTimeout)
 	if err == nil {
 		socket.Close()
@@ -122,14 +142,15 @@ func existsHere(id string) bool {
 	return err == nil
 }
 
-// beatsOf leaves out a marker that is gone or has no leader, because its silence proves nothing.
-func (l lender) beatsOf(ctx context.Context, markers []string) (map[string]int64, error) {
-	beats := map[string]int64{}
+// heartbeatCounts leaves out a marker that is gone or has no leader, because its silence proves nothing.
+func (a clusterAdmin) heartbeatCounts(ctx context.Context, markers []string) (map[string]int64, error) {
+	counts := map[string]int64{}
 	for _, id := range markers {
-		ends, err := l.ListEndOffsets(ctx, id)
-		if end, has := ends.Lookup(id, 0); has && err == nil && end.Err == nil {
-			beats[id] = end.Offset
+		ends, err := a.ListEndOffsets(ctx, id)
+		end, found := ends.Lookup(id, 0)
+		if found && err == nil && end.Err == nil {
+			counts[id] = end.Offset
 		}
 	}
-	return beats, ctx.Err()
+	return counts, ctx.Err()
 }

@@ -1,12 +1,10 @@
 package kafka
 
 import (
-	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"reflect"
-	"slices"
 	"strings"
 	"sync"
 
@@ -21,29 +19,32 @@ type topicID = [16]byte
 type names struct {
 	id string // begins all names in the cluster, and is the name of the marker
 
-	mu     sync.Mutex
-	own    map[topicID]bool
-	decoys map[topicID]topicID // ids of no topic, which the cluster has got in place of foreign ones
+	mu  sync.Mutex
+	own map[topicID]bool // the ids of the space's topics
+	// A client must not reach a foreign topic by its id, so the cluster gets a random id in its place. decoys maps these
+	// random ids back to those that the client sent.
+	decoys map[topicID]topicID
 }
 
 func newNames(id string) *names {
 	return &names{id: id, own: map[topicID]bool{}, decoys: map[topicID]topicID{}}
 }
 
-// verbatim begins the names that are the same on both sides.
-func (n *names) verbatim() string { return n.id + "-" }
+// verbatimPrefix begins the names that are the same on both sides.
+func (n *names) verbatimPrefix() string { return n.id + "-" }
 
-func (n *names) added() string { return n.id + "." }
+// addedPrefix is put before all other names on their way to the cluster.
+func (n *names) addedPrefix() string { return n.id + "." }
 
 func (n *names) inCluster(name string) string {
-	if strings.HasPrefix(name, n.verbatim()) {
+	if strings.HasPrefix(name, n.verbatimPrefix()) {
 		return name
 	}
-	return n.added() + name
+	return n.addedPrefix() + name
 }
 
 func (n *names) isForeign(inCluster string) bool {
-	return !strings.HasPrefix(inCluster, n.verbatim()) && !strings.HasPrefix(inCluster, n.added())
+	return !strings.HasPrefix(inCluster, n.verbatimPrefix()) && !strings.HasPrefix(inCluster, n.addedPrefix())
 }
 
 // isConfined says whether a request can change only what it names.
@@ -105,8 +106,12 @@ func meaningOf(parent reflect.Value, field string) meaning {
 	return unknownField
 }
 
-// walk visits each text and each id in a message. If visit returns false, the innermost list around that value loses its element.
-func walk(v reflect.Value, field string, m meaning, visit func(v reflect.Value, field string, m meaning) bool) (keep bool) {
+// visitor gets a text or an id, with the name and the meaning of its field.
+type visitor func(v reflect.Value, field string, m meaning) (keep bool)
+
+// walk visits each text and each id in a message. If visit returns false, the innermost list around that value loses its
+// element.
+func walk(v reflect.Value, field string, m meaning, visit visitor) (keep bool) {
 	switch v.Kind() {
 	case reflect.String, reflect.Array:
 		return visit(v, field, m)
@@ -114,7 +119,7 @@ func walk(v reflect.Value, field string, m meaning, visit func(v reflect.Value, 
 		return v.IsNil() || walk(v.Elem(), field, m, visit)
 	case reflect.Slice:
 		if kind := v.Type().Elem().Kind(); kind >= reflect.Int && kind <= reflect.Uint64 {
-			break
+			break // bytes or numbers hold no names
 		}
 		kept := 0
 		for i := range v.Len() {
@@ -139,22 +144,28 @@ func walk(v reflect.Value, field string, m meaning, visit func(v reflect.Value, 
 func (n *names) toCluster(request kmsg.Request) (topics []string, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	refuse := func(why error) {
+		if err == nil {
+			err = why
+		}
+	}
 	walk(reflect.ValueOf(request), "", unknownField, func(v reflect.Value, field string, m meaning) bool {
 		switch {
 		case m == clusterField && kmsg.Key(request.Key()) != kmsg.DescribeConfigs:
-			err = cmp.Or(err, errors.New("it changes the settings of the cluster"))
+			refuse(errors.New("it changes the settings of the cluster"))
 		case m == groupField: // the empty name is a valid group
 			v.SetString(n.inCluster(v.String()))
 		case v.IsZero():
 		case m == unknownField:
-			err = cmp.Or(err, fmt.Errorf("its field %s could name what belongs to others", field))
+			refuse(fmt.Errorf("its field %s could name what belongs to others", field))
 		case m == transactionField:
 			v.SetString(n.inCluster(v.String()))
 		case m == topicField:
 			name := v.String()
 			topics = append(topics, name)
-			if v.SetString(n.inCluster(name)); v.Len() > maxTopicName && len(name) <= maxTopicName {
-				err = cmp.Or(err, fmt.Errorf("the name of the topic %q leaves no room for a prefix of %d characters", name, len(n.added())))
+			v.SetString(n.inCluster(name))
+			if v.Len() > maxTopicName && len(name) <= maxTopicName {
+				refuse(fmt.Errorf("the name of the topic %q leaves no room for a prefix of %d characters", name, len(n.addedPrefix())))
 			}
 		case m == topicIDField && !n.own[topicID(v.Bytes())]:
 			var decoy topicID
@@ -176,12 +187,12 @@ func (n *names) toClient(response kmsg.Response) {
 		switch {
 		case v.IsZero():
 		case m == errorField:
-			v.SetString(strings.ReplaceAll(v.String(), n.added(), ""))
-		case slices.Contains([]meaning{topicField, groupField, transactionField}, m):
+			v.SetString(strings.ReplaceAll(v.String(), n.addedPrefix(), ""))
+		case m == topicField, m == groupField, m == transactionField:
 			if n.isForeign(v.String()) {
 				return false
 			}
-			v.SetString(strings.TrimPrefix(v.String(), n.added()))
+			v.SetString(strings.TrimPrefix(v.String(), n.addedPrefix()))
 		case m == topicIDField && !n.own[topicID(v.Bytes())]:
 			asked, isDecoy := n.decoys[topicID(v.Bytes())]
 			copy(v.Bytes(), asked[:])
@@ -194,7 +205,8 @@ func (n *names) toClient(response kmsg.Response) {
 // learnIDs reads the replies that tie an id to a name.
 func (n *names) learnIDs(response kmsg.Response) {
 	learn := func(name *string, id topicID) {
-		if _, isDecoy := n.decoys[id]; name != nil && !n.isForeign(*name) && !isDecoy {
+		_, isDecoy := n.decoys[id]
+		if name != nil && !n.isForeign(*name) && !isDecoy {
 			n.own[id] = true
 		}
 	}

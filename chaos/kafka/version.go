@@ -7,7 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 )
 
-// Version names the broker for a report. Kafka tells no version, so that of a cluster is inferred from the requests that it knows.
+// Version names the broker for a report. Kafka does not report its version, so a cluster's version is inferred from the
+// requests that it supports.
 func (b *Broker) Version(ctx context.Context) string {
 	if b.cluster != nil {
 		return "kfake, which imitates Kafka"
