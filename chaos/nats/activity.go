@@ -10,7 +10,7 @@ import (
 type Activity struct {
 	IsConnected bool
 	Pull        time.Time // its last request for messages; zero: none, as with a push consumer
-	Unacked     int       // messages in its hands
+	Unacked     int       // messages that it has received and not acknowledged
 	_           struct{}
 }
 

@@ -18,14 +18,19 @@ func (c *Connection) OnRequest(decide func(name string, hasReply bool) (refuse, 
 
 const (
 	apiPrefix = "$JS.API."
-	toStream  = "publish to "
-	ackFor    = "ack for "
-	// nobody is a subject without a subscriber.
-	nobody = "$EFFECTONCE.NOBODY"
+	// unusedSubject has no subscriber, so the server answers a request to it with "no responders".
+	unusedSubject = "$EFFECTONCE.NOBODY"
 )
 
-// breaks reports whether it has taken a frame, and then whether the connection goes on.
-func (l *link) breaks(f frame) (does, goesOn bool) {
+// The beginnings of two names that [Connection.OnRequest] sees.
+const (
+	publishToPrefix = "publish to "
+	ackForPrefix    = "ack for "
+)
+
+// breakRequest applies the fault that the function of [Connection.OnRequest] chooses for a frame. It reports whether
+// there was a fault, in which case the frame is dealt with, and whether the connection goes on.
+func (l *link) breakRequest(f frame) (isBroken, goesOn bool) {
 	decide := l.onRequest.Load()
 	if decide == nil {
 		return false, true
@@ -35,35 +40,38 @@ func (l *link) breaks(f frame) (does, goesOn bool) {
 		return false, true
 	}
 	_, _, isReply := deliveryOf(f.subject)
-	refuse, loseReply := (*decide)(name, f.reply != "" && !isReply)
+	hasReply := f.reply != "" && !isReply
+	refuse, loseReply := (*decide)(name, hasReply)
 	switch {
 	case loseReply:
 		return true, l.send(f, false, func() {})
 	case !refuse:
 		return false, true
-	case strings.HasPrefix(name, ackFor):
+	case strings.HasPrefix(name, ackForPrefix): // a nak has the effect of an AckWait that runs out at once
 		return true, l.server.answer(f.subject, []byte(nak)) == nil
-	case isReply:
+	case isReply: // any other reply to a delivery is only dropped
 		return true, true
-	case strings.HasPrefix(name, toStream):
+	case strings.HasPrefix(name, publishToPrefix):
 		return true, l.send(f, true, nil)
 	}
-	f.raw = fmt.Appendf(nil, "PUB %s %s 0\r\n\r\n", nobody, f.reply)
+	f.raw = fmt.Appendf(nil, "PUB %s %s 0\r\n\r\n", unusedSubject, f.reply)
 	return true, l.send(f, false, nil)
 }
 
-// nameOf is empty for a frame that belongs to no message, such as a pull.
+// nameOf returns the name under which OnRequest sees a frame. It is empty for a frame that belongs to no message, such
+// as a pull.
 func (l *link) nameOf(f frame) string {
 	if m, _, isReply := deliveryOf(f.subject); isReply {
 		verb := "sign of life for "
 		if endsMessage(f.payload) {
-			verb = ackFor
+			verb = ackForPrefix
 		} else if bytes.HasPrefix(f.payload, []byte(nak)) {
 			verb = "nak for "
 		}
 		return verb + m.stream + "/" + m.name
 	}
-	for _, request := range []string{"DIRECT.GET", "STREAM.MSG.GET", "STREAM.MSG.DELETE", "STREAM.INFO", "STREAM.CREATE", "STREAM.UPDATE"} {
+	requests := []string{"DIRECT.GET", "STREAM.MSG.GET", "STREAM.MSG.DELETE", "STREAM.INFO", "STREAM.CREATE", "STREAM.UPDATE"}
+	for _, request := range requests {
 		if strings.HasPrefix(f.subject, apiPrefix+request) {
 			return "request " + request
 		}
@@ -74,7 +82,7 @@ func (l *link) nameOf(f frame) string {
 	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 	defer cancel()
 	if stream, err := l.server.JetStream.StreamNameBySubject(ctx, f.subject); err == nil {
-		return toStream + stream
+		return publishToPrefix + stream
 	}
 	return "publish outside of a stream"
 }

@@ -3,4 +3,4 @@
 package nats
 
 // removeAtExit needs a Unix shell. Here only Close removes the folder.
-func removeAtExit(string) (now func()) { return func() {} }
+func removeAtExit(string) (removeNow func()) { return func() {} }

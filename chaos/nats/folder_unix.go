@@ -9,11 +9,15 @@ import (
 
 // removeAtExit starts a shell that removes the folder when its input ends. The kernel ends that input with this process, even
 // after kill -9. The returned function ends it now. Without a shell, only Close removes the folder.
-func removeAtExit(folder string) (now func()) {
-	cmd := exec.Command("/bin/sh", "-c", `trap '' HUP INT TERM; read -r _; command -p rm -rf -- "$1"`, "effectonce-cleanup", folder)
+func removeAtExit(folder string) (removeNow func()) {
+	const script = `trap '' HUP INT TERM; read -r _; command -p rm -rf -- "$1"`
+	cmd := exec.Command("/bin/sh", "-c", script, "effectonce-cleanup", folder)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // survives a signal to the process group
 	input, err := cmd.StdinPipe()
-	if err != nil || cmd.Start() != nil {
+	if err != nil {
+		return func() {}
+	}
+	if err := cmd.Start(); err != nil {
 		return func() {}
 	}
 	done := make(chan struct{})

@@ -44,7 +44,7 @@ func (l *link) fromClient() {
 			l.pulled = time.Now()
 			l.mu.Unlock()
 		}
-		isBroken, goesOn := l.breaks(f)
+		isBroken, goesOn := l.breakRequest(f)
 		if !goesOn {
 			return
 		}

@@ -31,9 +31,11 @@ func (l *link) forward(f frame) bool {
 	return l.send(f, refuse, loseAck)
 }
 
+// send writes a frame to the server, with the faults of [Connection.OnPublish]. It reports whether the connection goes on.
 func (l *link) send(f frame, refuse bool, loseAck func()) bool {
 	if refuse {
-		// Through the same connection, so that the reply cannot overtake the subscription to it.
+		// The refusal is published through the client's own connection, so that it cannot overtake the client's
+		// subscription to the reply subject.
 		f.raw = nil
 		if f.reply != "" {
 			f.raw = fmt.Appendf(nil, "PUB %s %d\r\n%s\r\n", f.reply, len(refusal), refusal)
@@ -46,6 +48,7 @@ func (l *link) send(f frame, refuse bool, loseAck func()) bool {
 	return err == nil && loseAck == nil
 }
 
+// decide notes the subject of a published message, and asks the function of [Connection.OnPublish] about it.
 func (l *link) decide(f frame) (refuse bool, loseAck func()) {
 	if f.subject == "" || strings.HasPrefix(f.subject, "$") {
 		return false, nil

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// Read is the first delivery of a message to any consumer. A work queue deletes the message after its ack.
+// Read is the first delivery of a message to any consumer. It keeps the content, because a work queue deletes the
+// message after its ack.
 type Read struct {
 	At            time.Time
 	Subject       string
@@ -13,7 +14,7 @@ type Read struct {
 	_             struct{}
 }
 
-// Reads returns those of a stream, by sequence number.
+// Reads returns the reads of a stream, by sequence number.
 func (s *Server) Reads(stream string) map[uint64]Read {
 	s.mu.Lock()
 	defer s.mu.Unlock()
