@@ -8,7 +8,8 @@ func (c *Connection) OnRequest(decide func(name string, hasReply bool) (refuse, 
 	c.onRequest.Store(&decide)
 }
 
-func (l *link) askAbout(name string, hasReply bool) (refuse, loseReply bool) {
+// faultFor asks the function of [Connection.OnRequest] about a request. A request without a name gets no fault.
+func (l *link) faultFor(name string, hasReply bool) (refuse, loseReply bool) {
 	decide := l.process.onRequest.Load()
 	if decide == nil || name == "" {
 		return false, false
@@ -16,9 +17,9 @@ func (l *link) askAbout(name string, hasReply bool) (refuse, loseReply bool) {
 	return (*decide)(name, hasReply)
 }
 
-// isLost is for all commands but a publish.
+// isLost reports whether a command is lost with its connection. A publish never is, because [link.publish] breaks it.
 func (l *link) isLost(ch *channel, c *command) bool {
-	refuse, _ := l.askAbout(l.nameOf(ch, c), false)
+	refuse, _ := l.faultFor(l.nameOf(ch, c), false)
 	return refuse
 }
 
@@ -31,14 +32,14 @@ func (l *link) nameOf(ch *channel, c *command) string {
 	case txCommit:
 		return "commit of a transaction"
 	case basicAck, basicNack, basicReject:
-		all := l.settlements(ch, c)
-		if len(all) == 0 {
+		settlements := l.settlements(ch, c)
+		if len(settlements) == 0 {
 			return ""
 		}
-		if all[0].requeue {
-			return "requeue to " + all[0].message.Queue
+		if settlements[0].requeue {
+			return "requeue to " + settlements[0].message.Queue
 		}
-		return "ack for " + all[0].message.Queue
+		return "ack for " + settlements[0].message.Queue
 	}
 	return ""
 }

@@ -14,7 +14,8 @@ import (
 	"github.com/effectonce/effectonce/chaos/shortage"
 )
 
-// Options configure a connection. The functions hold back what the client sends. They may call every method but Flush and Close.
+// Options configure a connection. While one of the functions runs, the proxy holds back what the client sends. They may
+// call every method but Flush and Close.
 type Options struct {
 	// OnAck decides about an ack before the server sees it.
 	OnAck func(Ack) Answer
@@ -27,7 +28,7 @@ type Options struct {
 type Ack struct {
 	Queue  string
 	Number int64
-	How    string // empty: by an ack of this message alone
+	How    string // such as "a nack without requeue"; empty: by an ack of this message alone
 }
 
 // Answer says what happens to an ack.
@@ -49,12 +50,12 @@ type Connection struct {
 	onRequest atomic.Pointer[func(name string, hasReply bool) (refuse, loseReply bool)]
 
 	// The mutex of the Space guards the rest.
-	cut       bool
-	links     map[*link]bool
-	seen      Activity
-	repeats   bool
-	onRequeue func(Ack)
-	onPublish func(content []byte) (refuse bool, loseAck func())
+	cut        bool
+	links      map[*link]bool
+	seen       Activity
+	redelivers bool      // see Redelivers
+	onRequeue  func(Ack) // see EndAtRequeue
+	onPublish  func(content []byte) (refuse bool, loseAck func())
 }
 
 // Activity is what the server has seen of a process.
@@ -67,13 +68,14 @@ type Activity struct {
 
 	// The present state.
 	Connections, Channels, Unacked int
-	Reads                          []string
+	Reads                          []string // the queue of each consumer
 }
 
 // Connect opens a proxy. Close it.
 func (s *Space) Connect(o Options) (*Connection, error) {
 	// The address is the proxy's own, because a client that has outlived its test may still dial an old port.
-	listener, err := net.Listen("tcp", fmt.Sprintf("127.%d.%d.%d:0", 1+rand.IntN(254), rand.IntN(256), 1+rand.IntN(254)))
+	address := fmt.Sprintf("127.%d.%d.%d:0", 1+rand.IntN(254), rand.IntN(256), 1+rand.IntN(254))
+	listener, err := net.Listen("tcp", address)
 	if err != nil { // some systems have only one loopback address
 		listener, err = net.Listen("tcp", "127.0.0.1:0")
 	}
@@ -81,23 +83,26 @@ func (s *Space) Connect(o Options) (*Connection, error) {
 		return nil, fmt.Errorf("rabbit: proxy: %w", err)
 	}
 	c := &Connection{space: s, options: o, listener: listener, links: map[*link]bool{}}
-	c.running.Go(func() {
-		for {
-			client, err := listener.Accept()
-			if err != nil {
-				shortage.Note(err)
-				return // closed
-			}
-			c.running.Go(func() { c.serve(client) })
-		}
-	})
+	c.running.Go(c.accept)
 	return c, nil
+}
+
+func (c *Connection) accept() {
+	for {
+		client, err := c.listener.Accept()
+		if err != nil {
+			shortage.Note(err)
+			return // Cut has closed the listener
+		}
+		c.running.Go(func() { c.serve(client) })
+	}
 }
 
 // URL is the address that the process has to use. It holds the password.
 func (c *Connection) URL() string {
-	uri, at := c.space.uri, c.listener.Addr().(*net.TCPAddr)
-	uri.Host, uri.Port = at.IP.String(), at.Port
+	address := c.listener.Addr().(*net.TCPAddr)
+	uri := c.space.uri
+	uri.Host, uri.Port = address.IP.String(), address.Port
 	return uri.String()
 }
 
@@ -109,7 +114,8 @@ func (c *Connection) Activity() Activity {
 	for l := range c.links {
 		a.Connections++
 		for _, ch := range l.channels {
-			a.Channels, a.Unacked = a.Channels+1, a.Unacked+len(ch.unacked)
+			a.Channels++
+			a.Unacked += len(ch.unacked)
 			for _, consumer := range ch.consumers {
 				a.Reads = append(a.Reads, consumer.queue)
 			}
@@ -118,19 +124,20 @@ func (c *Connection) Activity() Activity {
 	return a
 }
 
-// EndAtRequeue lets a nack or a reject with requeue end its messages, so that the caller decides who gets them again. tell learns of
-// each one. A channel with transactions requeues as usual.
+// EndAtRequeue turns a nack or a reject with requeue into an ack, so that the caller decides who gets the messages
+// again. tell is called for each message. A channel with transactions requeues as usual.
 func (c *Connection) EndAtRequeue(tell func(Ack)) {
 	c.space.mu.Lock()
 	defer c.space.mu.Unlock()
 	c.onRequeue = tell
 }
 
-// Redelivers lets the first delivery of a message of [Space.Publish] look like a second one, as if another consumer had died with it.
+// Redelivers lets the first delivery of a message of [Space.Publish] look like a second one, as if another consumer had
+// died with it.
 func (c *Connection) Redelivers(does bool) {
 	c.space.mu.Lock()
 	defer c.space.mu.Unlock()
-	c.repeats = does
+	c.redelivers = does
 }
 
 // IsSerial reports whether only one consumer at a time gets messages of a queue.
@@ -175,10 +182,11 @@ func (c *Connection) Close() error {
 		defer close(ended)
 		c.running.Wait()
 	}()
+	const closeTimeout = 2 * replyTimeout
 	select {
 	case <-ended:
 		return nil
-	case <-time.After(2 * answersWithin):
-		return fmt.Errorf("rabbit: close: a connection is still in use after %v; a function of its options may hang", 2*answersWithin)
+	case <-time.After(closeTimeout):
+		return fmt.Errorf("rabbit: close: a connection is still in use after %v; a function of its options may hang", closeTimeout)
 	}
 }

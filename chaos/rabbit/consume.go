@@ -1,7 +1,6 @@
 package rabbit
 
 import (
-	"cmp"
 	"crypto/rand"
 	"maps"
 	"slices"
@@ -9,38 +8,49 @@ import (
 )
 
 type consumer struct {
-	queue     string
-	autoAck   bool
-	leaves    bool // the client has cancelled it
-	cancelled bool // the proxy has
+	queue             string
+	autoAck           bool
+	cancelledByClient bool
+	cancelledByProxy  bool // see [Connection.CancelConsumers]
 }
 
+// The bits of the methods of the class basic.
 const (
-	getNoAck, consumeNoAck     = 1, 2
-	consumeExclusive           = 4
-	redelivered                = 1
-	multiple                   = 1
-	rejectRequeue, nackRequeue = 1, 2
+	getNoAck         = 1 << 0
+	consumeNoAck     = 1 << 1
+	consumeExclusive = 1 << 2
+	cancelNoWait     = 1 << 0
+	redelivered      = 1 << 0 // of deliver and get-ok
+	multiple         = 1 << 0 // of ack and nack
+	rejectRequeue    = 1 << 0
+	nackRequeue      = 1 << 1
 )
 
 // subscribe notes a basic.consume or a basic.get. The caller holds l.mu.
 func (l *link) subscribe(ch *channel, c *command) {
-	noAck := c.bits & getNoAck
+	autoAck := c.bits&getNoAck != 0
 	if c.method == basicConsume {
-		noAck, c.text = c.bits&consumeNoAck, cmp.Or(c.text, "amq.ctag-"+rand.Text())
+		autoAck = c.bits&consumeNoAck != 0
+		if c.text == "" { // the proxy chooses the consumer tag in place of the server
+			c.text = "amq.ctag-" + rand.Text()
+		}
 	}
 	q := l.queue(c.queue)
-	if q.flushed == nil {
-		return // the server will answer NOT_FOUND
+	if !q.hasMirror() {
+		return // no client has declared the queue, so the server will answer NOT_FOUND
 	}
-	ch.consumers[c.text], q.isRead = &consumer{queue: c.queue, autoAck: noAck != 0}, true
-	q.isSerial = q.isSerial || c.method == basicConsume && c.bits&consumeExclusive != 0
-	if seen := &l.process.seen; !slices.Contains(seen.Read, c.queue) {
+	ch.consumers[c.text] = &consumer{queue: c.queue, autoAck: autoAck}
+	q.isRead = true
+	if c.method == basicConsume && c.bits&consumeExclusive != 0 {
+		q.isSerial = true
+	}
+	seen := &l.process.seen
+	if !slices.Contains(seen.Read, c.queue) {
 		seen.Read = append(seen.Read, c.queue)
 	}
 }
 
-// deliver takes the number out of a message, and notes who has it.
+// deliver removes the number from a message's headers, and notes which channel holds the message.
 func (l *link) deliver(c *command) {
 	headers := c.properties.headers
 	at := headers.index(numberHeader)
@@ -55,16 +65,22 @@ func (l *link) deliver(c *command) {
 		l.mu.Unlock()
 		return
 	}
-	to := ch.consumers[c.text]
-	m := l.copyOf(number, to.queue)
-	if l.process.repeats && m.Number > 0 {
-		l.markRedelivered(c, l.queue(to.queue))
+	receiver := ch.consumers[c.text]
+	m := l.copyOf(number, receiver.queue)
+	if l.process.redelivers && m.Number > 0 {
+		l.markRedelivered(c, l.queue(receiver.queue))
 	}
-	m.Deliveries, m.holders, ch.unacked[c.tag] = m.Deliveries+1, m.holders+1, m
-	m.ReadAt = cmp.Or(m.ReadAt, time.Now())
-	l.process.seen.First = cmp.Or(l.process.seen.First, m.Number)
+	m.Deliveries++
+	m.holders++
+	ch.unacked[c.tag] = m
+	if m.ReadAt.IsZero() {
+		m.ReadAt = time.Now()
+	}
+	if l.process.seen.First == 0 {
+		l.process.seen.First = m.Number
+	}
 	l.mu.Unlock()
-	if to.autoAck {
+	if receiver.autoAck {
 		l.finish(ch, []settlement{{tag: c.tag, message: m, how: "autoAck"}})
 	}
 }
@@ -74,61 +90,72 @@ type settlement struct {
 	tag     uint64
 	message *stored
 	requeue bool
-	how     string
+	how     string // see [Ack.How]
 }
 
-func (s settlement) ack() Ack { return Ack{s.message.Queue, s.message.Number, s.how} }
+func (s settlement) ack() Ack {
+	return Ack{Queue: s.message.Queue, Number: s.message.Number, How: s.how}
+}
 
-func (l *link) settlements(ch *channel, c *command) (all []settlement) {
+func (l *link) settlements(ch *channel, c *command) (settlements []settlement) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, tag := range covered(c, ch.unacked) {
+	for _, tag := range coveredTags(c, ch.unacked) {
 		s := settlement{tag: tag, message: ch.unacked[tag]}
 		switch {
 		case c.method == basicReject:
-			s.requeue, s.how = c.bits&rejectRequeue != 0, "a reject without requeue"
+			s.requeue = c.bits&rejectRequeue != 0
+			s.how = "a reject without requeue"
 		case c.method == basicNack:
-			s.requeue, s.how = c.bits&nackRequeue != 0, "a nack without requeue"
+			s.requeue = c.bits&nackRequeue != 0
+			s.how = "a nack without requeue"
 		case tag != c.tag:
 			s.how = "a later ack with multiple=true"
 		}
-		all = append(all, s)
+		settlements = append(settlements, s)
 	}
-	return all
+	return settlements
 }
 
-// covered returns the open tags that an ack, a nack or a reject is for.
-func covered[T any](c *command, open map[uint64]T) []uint64 {
+// coveredTags returns the open tags that an ack, a nack or a reject is for.
+func coveredTags[T any](c *command, open map[uint64]T) []uint64 {
 	isMultiple := c.method != basicReject && c.bits&multiple != 0
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(open)), func(tag uint64) bool {
-		return tag != c.tag && (!isMultiple || tag > c.tag && c.tag != 0)
-	})
+	covers := func(tag uint64) bool {
+		if !isMultiple {
+			return tag == c.tag
+		}
+		return tag <= c.tag || c.tag == 0 // with multiple, the tag 0 stands for all open tags
+	}
+	tags := slices.Sorted(maps.Keys(open))
+	return slices.DeleteFunc(tags, func(tag uint64) bool { return !covers(tag) })
 }
 
+// settle handles an ack, a nack or a reject of the client.
 func (l *link) settle(ch *channel, c *command) {
-	all := l.settlements(ch, c)
+	settlements := l.settlements(ch, c)
 	if ch.transactional {
-		ch.uncommitted = append(ch.uncommitted, all...)
+		ch.uncommitted = append(ch.uncommitted, settlements...)
 		l.send(c)
 		return
 	}
-	if !l.endAtRequeue(ch, c, all) {
-		l.decide(ch, all, func() bool { return l.execute(ch, c) })
+	if l.endAtRequeue(ch, c, settlements) {
+		return
 	}
+	l.decide(ch, settlements, func() bool { return l.execute(ch, c) })
 }
 
-// endAtRequeue reports whether it has taken a command, see [Connection.EndAtRequeue].
-func (l *link) endAtRequeue(ch *channel, c *command, all []settlement) bool {
+// endAtRequeue applies [Connection.EndAtRequeue], and reports whether it has sent acks in place of the command.
+func (l *link) endAtRequeue(ch *channel, c *command, settlements []settlement) bool {
 	l.mu.Lock()
 	tell := l.process.onRequeue
 	l.mu.Unlock()
-	if tell == nil || len(all) == 0 || !all[0].requeue {
+	if tell == nil || len(settlements) == 0 || !settlements[0].requeue {
 		return false
 	}
-	for _, s := range all {
+	for _, s := range settlements {
 		if l.execute(ch, &command{channel: c.channel, method: basicAck, tag: s.tag}) {
 			l.mu.Lock()
-			l.letGo(ch, s.tag)
+			l.release(ch, s.tag)
 			s.message.departures++
 			l.mu.Unlock()
 			tell(s.ack())
@@ -139,32 +166,51 @@ func (l *link) endAtRequeue(ch *channel, c *command, all []settlement) bool {
 
 func (l *link) commit(ch *channel, c *command) {
 	var reply *command
-	l.decide(ch, ch.uncommitted, func() bool { reply = l.ask(ch, c); return reply != nil })
-	if ch.uncommitted = nil; reply != nil {
-		l.tell(reply)
+	l.decide(ch, ch.uncommitted, func() bool {
+		reply = l.ask(ch, c)
+		return reply != nil
+	})
+	ch.uncommitted = nil
+	if reply != nil {
+		l.sendToClient(reply)
 	}
 }
 
-// decide asks OnAck, and acts on its answer. pass reports whether the server has accepted the settlements.
-func (l *link) decide(ch *channel, all []settlement, pass func() bool) {
-	answer := Pass
-	for _, s := range all {
-		if onAck := l.process.options.OnAck; onAck != nil && !s.requeue && answer == Pass {
-			answer = onAck(s.ack())
-		}
-	}
-	if answer != Lose && pass() {
-		l.finish(ch, all)
+// decide asks OnAck, and acts on its answer. forward sends the settlements, and reports whether the server has accepted
+// them.
+func (l *link) decide(ch *channel, settlements []settlement, forward func() bool) {
+	answer := l.askOnAck(settlements)
+	if answer != Lose && forward() {
+		l.finish(ch, settlements)
 	}
 	if answer != Pass {
 		l.end()
 	}
 }
 
-func (l *link) finish(ch *channel, all []settlement) {
-	for _, s := range all {
+// askOnAck asks about each message that ends for good, and returns the first answer that is a fault.
+func (l *link) askOnAck(settlements []settlement) Answer {
+	onAck := l.process.options.OnAck
+	if onAck == nil {
+		return Pass
+	}
+	for _, s := range settlements {
+		if s.requeue {
+			continue
+		}
+		if answer := onAck(s.ack()); answer != Pass {
+			return answer
+		}
+	}
+	return Pass
+}
+
+// finish notes the settlements that the server has accepted.
+func (l *link) finish(ch *channel, settlements []settlement) {
+	for _, s := range settlements {
 		l.mu.Lock()
-		if l.letGo(ch, s.tag); !s.requeue {
+		l.release(ch, s.tag)
+		if !s.requeue {
 			s.message.departures++
 		}
 		l.mu.Unlock()
@@ -174,14 +220,15 @@ func (l *link) finish(ch *channel, all []settlement) {
 	}
 }
 
-// release notes that the server takes back all messages of a channel. The caller holds l.mu.
-func (l *link) release(ch *channel) {
+// releaseAll notes that the server takes back all messages of a channel. The caller holds l.mu.
+func (l *link) releaseAll(ch *channel) {
 	for tag := range ch.unacked {
-		l.letGo(ch, tag)
+		l.release(ch, tag)
 	}
 }
 
-func (l *link) letGo(ch *channel, tag uint64) {
+// release notes that a channel no longer holds a message. The caller holds l.mu.
+func (l *link) release(ch *channel, tag uint64) {
 	if m := ch.unacked[tag]; m != nil {
 		m.holders--
 		l.queue(m.Queue).emptySince = time.Time{}

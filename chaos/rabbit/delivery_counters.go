@@ -11,15 +11,16 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// A quorum queue counts the earlier deliveries of a message in headers, and newer servers have more of them. The Space finds out
-// which by one real redelivery.
+// A quorum queue counts the earlier deliveries of a message in headers, and newer servers have more such headers. The
+// Space causes one real redelivery to learn their names.
 
 // countersByServer has the names of those headers by host:port.
 var countersByServer sync.Map
 
 func (s *Space) server() string { return net.JoinHostPort(s.uri.Host, strconv.Itoa(s.uri.Port)) }
 
-// deliveryCounters falls back to the header that each version has. A policy of the server may forbid the probe's queue.
+// deliveryCounters returns the names of the headers. A policy of the server may forbid the probe's queue, so the default
+// is the header that each version has.
 func (s *Space) deliveryCounters() []string {
 	if names, isKnown := countersByServer.Load(s.server()); isKnown {
 		return names.([]string)
@@ -45,14 +46,16 @@ func (s *Space) learnCounters() {
 
 // headersOfRedelivery lets a consumer die with a message, and reads that again. The queue expires if the process is killed.
 func (s *Space) headersOfRedelivery() (_ amqp.Table, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), answersWithin)
+	ctx, cancel := context.WithTimeout(context.Background(), replyTimeout)
 	defer cancel()
 	name := s.prefix + "effectonce-redelivery"
-	arguments := amqp.Table{amqp.QueueTypeArg: amqp.QueueTypeQuorum, amqp.QueueTTLArg: 2 * answersWithin.Milliseconds()}
-	defer func() { err = errors.Join(err, s.call(func(ch *amqp.Channel) error { return deleteQueue(ch, name) })) }()
+	arguments := amqp.Table{amqp.QueueTypeArg: amqp.QueueTypeQuorum, amqp.QueueTTLArg: 2 * replyTimeout.Milliseconds()}
+	defer func() {
+		deleteErr := s.call(func(ch *amqp.Channel) error { return deleteQueue(ch, name) })
+		err = errors.Join(err, deleteErr)
+	}()
 	err = s.call(func(ch *amqp.Channel) error {
-		const durable = true
-		if _, err := ch.QueueDeclare(name, durable, false, false, false, arguments); err != nil {
+		if _, err := ch.QueueDeclare(name, true /* durable */, false, false, false, arguments); err != nil {
 			return err
 		}
 		if err := ch.QueueBind(name, name, s.prefix, false, nil); err != nil {
@@ -63,10 +66,10 @@ func (s *Space) headersOfRedelivery() (_ amqp.Table, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := s.takeAndDie(ctx, name); err != nil {
+	if _, err := s.getWithoutAck(ctx, name); err != nil {
 		return nil, err
 	}
-	return s.takeAndDie(ctx, name)
+	return s.getWithoutAck(ctx, name)
 }
 
 func deleteQueue(ch *amqp.Channel, name string) error {
@@ -74,18 +77,20 @@ func deleteQueue(ch *amqp.Channel, name string) error {
 	return err
 }
 
-// takeAndDie returns the headers of the next message, and closes its channel without an ack.
-func (s *Space) takeAndDie(ctx context.Context, queue string) (amqp.Table, error) {
+// getWithoutAck returns the headers of the next message, and closes its channel without an ack.
+func (s *Space) getWithoutAck(ctx context.Context, queue string) (amqp.Table, error) {
 	ch, err := s.client.Channel()
 	if err != nil {
 		return nil, err
 	}
 	defer ch.Close()
+	const pollInterval = 10 * time.Millisecond
 	for ctx.Err() == nil {
-		if delivery, found, err := ch.Get(queue, false); found || err != nil {
+		delivery, found, err := ch.Get(queue, false /* autoAck */)
+		if found || err != nil {
 			return delivery.Headers, err
 		}
-		time.Sleep(10 * time.Millisecond)
+		time.Sleep(pollInterval)
 	}
 	return nil, ctx.Err()
 }

@@ -11,18 +11,19 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// AMQP cannot list names. So a Space on a lent server writes each name into a ledger before it declares it. The ledger is a durable
-// queue that all Spaces share. An exclusive queue is a Space's sign of life, because the server deletes it with the connection.
+// AMQP cannot list names. So a Space on a lent server writes each name into a ledger before it declares it. The ledger
+// is a durable queue that all Spaces share. Each Space also has a liveness queue, which shows that its process runs:
+// that queue is exclusive, so the server deletes it with the connection.
 //
 // Another exclusive queue is a lock. Only its holder reads, creates or deletes the ledger. A Space writes its first entry under
 // the lock; that entry keeps the ledger in place for the later ones.
 
 const (
-	ledgerName = "effectonce-ledger" // also of the exchange that leads there, which ends with the queue
-	lockName   = "effectonce-ledger-lock"
-	lockEvery  = 20 * time.Millisecond
-	// lockWithin is above the time after which the server drops a holder that sends no heartbeats.
-	lockWithin = 2 * answersWithin
+	ledgerName        = "effectonce-ledger" // also of the exchange that leads there, which ends with the queue
+	lockName          = "effectonce-ledger-lock"
+	lockRetryInterval = 20 * time.Millisecond
+	// lockTimeout is above the time after which the server drops a holder that sends no heartbeats.
+	lockTimeout = 2 * replyTimeout
 )
 
 // entry is a name on the server.
@@ -36,59 +37,69 @@ type ledger struct {
 	written map[entry]bool // calling guards it
 }
 
-// signOfLife is no name under the prefix, so clients cannot reach it.
-func signOfLife(prefix string) string { return strings.TrimSuffix(prefix, ".") }
+// livenessQueue returns a name outside the prefix, so that clients cannot reach the queue.
+func livenessQueue(prefix string) string { return strings.TrimSuffix(prefix, ".") }
 
-// enter gives the sign of life, writes the first entry, and removes what killed runs left.
-func (s *Space) enter() error {
+// joinLedger declares the liveness queue, writes the first entry, and removes what killed runs left.
+func (s *Space) joinLedger() error {
 	return s.withLock(func() error {
-		err := s.call(func(ch *amqp.Channel) error {
-			if _, err := ch.QueueDeclare(signOfLife(s.prefix), false, false, true, false, nil); err != nil {
-				return err
-			}
-			arguments := amqp.Table{"x-queue-type": "classic", deadLetterExchange: ledgerName + nowhere}
-			if _, err := ch.QueueDeclare(ledgerName, true, false, false, false, arguments); err != nil {
-				return err
-			}
-			if err := ch.ExchangeDeclare(ledgerName, amqp.ExchangeFanout, true, true, false, false, amqp.Table{alternateExchange: ledgerName + nowhere}); err != nil {
-				return err
-			}
-			return ch.QueueBind(ledgerName, "", ledgerName, false, nil)
-		})
-		if err == nil {
-			err = s.record(entry{exchangeEntry, s.prefix})
+		if err := s.call(s.declareLedger); err != nil {
+			return err
 		}
-		if err != nil {
+		if err := s.record(entry{exchangeEntry, s.prefix}); err != nil {
 			return err
 		}
 		return s.sweep()
 	})
 }
 
-// leave takes back the sign of life, so that the sweep takes the Space's own entries out of the ledger.
-func (s *Space) leave() error {
+// declareLedger declares the Space's liveness queue, and the ledger with its exchange.
+func (s *Space) declareLedger(ch *amqp.Channel) error {
+	if err := declareExclusive(ch, livenessQueue(s.prefix), nil); err != nil {
+		return err
+	}
+	arguments := amqp.Table{"x-queue-type": "classic", deadLetterExchange: ledgerName + nowhere}
+	if _, err := ch.QueueDeclare(ledgerName, true /* durable */, false, false, false, arguments); err != nil {
+		return err
+	}
+	arguments = amqp.Table{alternateExchange: ledgerName + nowhere}
+	err := ch.ExchangeDeclare(ledgerName, amqp.ExchangeFanout, true /* durable */, true /* autoDelete */, false, false, arguments)
+	if err != nil {
+		return err
+	}
+	return ch.QueueBind(ledgerName, "", ledgerName, false, nil)
+}
+
+// declareExclusive declares a queue that the server deletes with the connection.
+func declareExclusive(ch *amqp.Channel, name string, arguments amqp.Table) error {
+	_, err := ch.QueueDeclare(name, false, false, true /* exclusive */, false, arguments)
+	return err
+}
+
+// leaveLedger deletes the liveness queue, so that the sweep takes the Space's own entries out of the ledger.
+func (s *Space) leaveLedger() error {
 	return s.withLock(func() error {
-		return errors.Join(s.remove(entry{queueEntry, signOfLife(s.prefix)}), s.sweep())
+		return errors.Join(s.remove(entry{queueEntry, livenessQueue(s.prefix)}), s.sweep())
 	})
 }
 
 func (s *Space) withLock(do func() error) error {
-	for until := time.Now().Add(lockWithin); ; time.Sleep(lockEvery) {
-		err := s.call(func(ch *amqp.Channel) error {
-			_, err := ch.QueueDeclare(lockName, false, false, true, false, nil)
-			return err
-		})
+	deadline := time.Now().Add(lockTimeout)
+	for {
+		err := s.call(func(ch *amqp.Channel) error { return declareExclusive(ch, lockName, nil) })
 		if err == nil {
 			return errors.Join(do(), s.remove(entry{queueEntry, lockName}))
 		}
 		// A queue that is being deleted can give either error.
-		if isTaken := codeOf(err) == amqp.ResourceLocked || codeOf(err) == amqp.NotFound; !isTaken || time.Now().After(until) {
+		isTaken := codeOf(err) == amqp.ResourceLocked || codeOf(err) == amqp.NotFound
+		if !isTaken || time.Now().After(deadline) {
 			return err
 		}
+		time.Sleep(lockRetryInterval)
 	}
 }
 
-// record returns once the server has stored the entry.
+// record writes an entry to the ledger, and returns once the server has stored it.
 func (s *Space) record(e entry) error {
 	if s.ledger == nil {
 		return nil
@@ -97,9 +108,10 @@ func (s *Space) record(e entry) error {
 		if s.ledger.written[e] {
 			return nil
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), answersWithin)
+		ctx, cancel := context.WithTimeout(context.Background(), replyTimeout)
 		defer cancel()
-		confirm, err := ch.PublishWithDeferredConfirmWithContext(ctx, ledgerName, "", false, false, amqp.Publishing{DeliveryMode: amqp.Persistent, Type: e.kind, Body: []byte(e.name)})
+		message := amqp.Publishing{DeliveryMode: amqp.Persistent, Type: e.kind, Body: []byte(e.name)}
+		confirm, err := ch.PublishWithDeferredConfirmWithContext(ctx, ledgerName, "", false, false, message)
 		if err == nil {
 			s.ledger.written[e], err = confirm.WaitContext(ctx)
 		}
@@ -110,17 +122,19 @@ func (s *Space) record(e entry) error {
 	})
 }
 
-// sweep deletes the names of all Spaces without a sign of life, and then the ledger if it is empty. The caller holds the lock.
+// sweep deletes the names of all Spaces without a liveness queue, and then the ledger if it is empty. The caller holds
+// the lock.
 func (s *Space) sweep() error {
 	reader, err := s.client.Channel()
 	if err != nil {
 		return err
 	}
-	defer reader.Close() // it returns the entries that stay
+	defer reader.Close() // requeues the entries that got no ack
 	prefixOf := regexp.MustCompile(`^effectonce-[a-z2-7]{16}\.`).FindString
-	isDead, removed, kept := map[string]bool{"": false}, 0, 0
+	isDead := map[string]bool{"": false} // by prefix; a name without one is never deleted
+	var removed, kept int
 	for {
-		d, isRead, err := reader.Get(ledgerName, false)
+		d, isRead, err := reader.Get(ledgerName, false /* autoAck */)
 		if err != nil {
 			return err
 		}
@@ -134,12 +148,17 @@ func (s *Space) sweep() error {
 		}
 		if !isDead[prefix] {
 			kept++
-		} else if err := s.remove(e); err != nil {
+			continue
+		}
+		if err := s.remove(e); err != nil {
 			s.ledger.log(fmt.Sprintf("the %s %q stays on the RabbitMQ until a later run can delete it: %v", e.kind, e.name, err))
 			kept++
-		} else if err := d.Ack(false); err != nil {
+			continue
+		}
+		if err := d.Ack(false); err != nil {
 			return err
-		} else if prefix != s.prefix {
+		}
+		if prefix != s.prefix {
 			removed++
 		}
 	}
@@ -152,11 +171,13 @@ func (s *Space) sweep() error {
 	return s.remove(entry{queueEntry, ledgerName})
 }
 
+// isDead reports whether the liveness queue of the Space with this prefix is gone.
 func (s *Space) isDead(prefix string) bool {
-	return amqp.NotFound == codeOf(s.call(func(ch *amqp.Channel) error {
-		_, err := ch.QueueDeclarePassive(signOfLife(prefix), false, false, true, false, nil)
+	err := s.call(func(ch *amqp.Channel) error {
+		_, err := ch.QueueDeclarePassive(livenessQueue(prefix), false, false, true /* exclusive */, false, nil)
 		return err
-	}))
+	})
+	return codeOf(err) == amqp.NotFound
 }
 
 // remove deletes a queue or an exchange, if it exists.
@@ -168,9 +189,10 @@ func (s *Space) remove(e entry) error {
 		if e.kind == exchangeEntry {
 			return ch.ExchangeDelete(e.name, false, false)
 		}
-		if _, err := ch.QueueDelete(e.name, false, false, false); codeOf(err) != amqp.ResourceLocked {
-			return err
+		err := deleteQueue(ch, e.name)
+		if codeOf(err) == amqp.ResourceLocked {
+			return nil // an exclusive queue ends with its connection
 		}
-		return nil // an exclusive queue ends with its connection
+		return err
 	})
 }

@@ -1,11 +1,9 @@
 package rabbit
 
 import (
-	"cmp"
 	"io"
 	"net"
 	"slices"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,9 +21,9 @@ type link struct {
 	muted            atomic.Bool   // the client gets nothing more
 	ended            chan struct{} // closed when the server's side has ended
 
-	sending sync.Mutex
-	opened  bool // the handshake is over
-	closing bool // the server gets nothing more
+	sending sync.Mutex // guards opened and closing, and is held during each write of commands to the server
+	opened  bool       // the handshake is over
+	closing bool       // the server gets nothing more
 
 	channels map[uint16]*channel // that are open; the mutex of the Space guards them
 }
@@ -35,30 +33,39 @@ type channel struct {
 	awaited method        // the reply that [link.ask] waits for
 	replies chan *command // closed with the channel
 	reason  string        // replaces the text with which the server closes it
-	closing bool          // by the client, so that one more request would be an error of the connection
+	closing bool          // the client has sent channel.close, so one more request would be an error of the connection
 
-	declared  string               // the last queue
+	declared  string               // the queue that was declared last
 	consumers map[string]*consumer // by tag; the empty tag stands for basic.get
-	unacked   map[uint64]*stored
+	unacked   map[uint64]*stored   // by delivery tag
 
 	transactional bool
 	uncommitted   []settlement
 
-	published   uint64
-	unconfirmed map[uint64]bool // true: it gets a nack; nil: the channel has no confirms
+	published   uint64          // the tag of the last publish with a confirm
+	unconfirmed map[uint64]bool // by tag; true: the publish gets a nack; nil: the channel has no confirms
 }
 
 func (c *Connection) serve(client net.Conn) {
 	defer client.Close()
 	s := c.space
-	upstream, err := net.DialTimeout("tcp", net.JoinHostPort(s.uri.Host, strconv.Itoa(s.uri.Port)), answersWithin)
-	if s.check(err); err != nil {
+	upstream, err := net.DialTimeout("tcp", s.server(), replyTimeout)
+	s.noteFailure(err)
+	if err != nil {
 		shortage.Note(err)
 		return
 	}
-	l := &link{Space: s, process: c, client: client, upstream: upstream, ended: make(chan struct{}), channels: map[uint16]*channel{}}
+	l := &link{
+		Space:    s,
+		process:  c,
+		client:   client,
+		upstream: upstream,
+		ended:    make(chan struct{}),
+		channels: map[uint16]*channel{},
+	}
 	s.mu.Lock()
-	c.links[l], c.seen.Dialled = true, true
+	c.links[l] = true
+	c.seen.Dialled = true
 	isCut := c.cut
 	s.mu.Unlock()
 	c.running.Go(l.fromServer)
@@ -66,7 +73,8 @@ func (c *Connection) serve(client net.Conn) {
 	if isCut || !l.greet() {
 		return
 	}
-	for r := newReader(client); ; {
+	r := newReader(client)
+	for {
 		next, err := r.next()
 		if err != nil || l.muted.Load() {
 			return
@@ -75,6 +83,7 @@ func (c *Connection) serve(client net.Conn) {
 	}
 }
 
+// greet passes on the client's first bytes, and reports whether the connection goes on.
 func (l *link) greet() bool {
 	first := make([]byte, len(greeting))
 	if _, err := io.ReadFull(l.client, first); err != nil {
@@ -94,21 +103,23 @@ func (l *link) greet() bool {
 func (l *link) end() {
 	l.muted.Store(true)
 	l.client.Close()
-	_ = l.upstream.SetDeadline(time.Now().Add(answersWithin))
-	l.send(closeCommand(200, "the client is gone"))
+	_ = l.upstream.SetDeadline(time.Now().Add(replyTimeout))
+	const replySuccess = 200
+	l.send(closeCommand(replySuccess, "the client is gone"))
 }
 
 func closeCommand(code uint16, text string) *command {
-	return &command{method: connectionClose, code: code, text: text, rest: make([]byte, 4)}
+	noFailedMethod := make([]byte, 4) // the ids of a class and a method
+	return &command{method: connectionClose, code: code, text: text, rest: noFailedMethod}
 }
 
 // send writes commands to the server, all or none.
-func (l *link) send(all ...*command) {
+func (l *link) send(commands ...*command) {
 	var frames []byte
-	for _, c := range all {
+	for _, c := range commands {
 		encoded, err := l.toServer(*c)
 		if err != nil {
-			l.check(err)
+			l.noteFailure(err)
 			l.upstream.Close()
 			return
 		}
@@ -119,34 +130,45 @@ func (l *link) send(all ...*command) {
 	if l.closing {
 		return
 	}
-	l.opened, l.closing = l.opened || all[0].method == connectionOpen, all[0].method == connectionClose
-	if _, err := l.upstream.Write(frames); err != nil || l.closing && !l.opened {
+	switch commands[0].method {
+	case connectionOpen:
+		l.opened = true
+	case connectionClose:
+		l.closing = true
+	}
+	_, err := l.upstream.Write(frames)
+	closesDuringHandshake := l.closing && !l.opened
+	if err != nil || closesDuringHandshake {
 		l.upstream.Close()
 	}
 }
 
-func (l *link) tell(c *command) {
+// sendToClient writes a command to the client, unless the link is muted.
+func (l *link) sendToClient(c *command) {
 	if !l.muted.Load() {
 		_, _ = l.client.Write(c.encode()) // serve notices a client that is gone
 	}
 }
 
 // ask sends commands and takes the reply to the last one. It returns nil if the channel closes first.
-func (l *link) ask(ch *channel, all ...*command) *command {
+func (l *link) ask(ch *channel, commands ...*command) *command {
 	l.mu.Lock()
-	ch.awaited = all[len(all)-1].method + 1
+	ch.awaited = commands[len(commands)-1].method + 1 // the id of a reply follows that of its request
 	l.mu.Unlock()
-	l.send(all...)
+	l.send(commands...)
 	return <-ch.replies
 }
 
-// execute sends a command that has no reply, and reports whether the server has accepted it.
+// execute sends a command that has no reply, and reports whether the server has accepted it. A harmless request follows
+// the command; its reply comes only if the server has not closed the channel.
 func (l *link) execute(ch *channel, c *command) bool {
-	return l.ask(ch, c, &command{channel: c.channel, method: exchangeDeclare, text: amqp.ExchangeDirect, bits: passive}) != nil
+	probe := &command{channel: c.channel, method: exchangeDeclare, text: amqp.ExchangeDirect, bits: passive}
+	return l.ask(ch, c, probe) != nil
 }
 
 func (l *link) fromClient(c *command) {
-	switch ch := l.noteRequest(c); {
+	ch := l.noteRequest(c)
+	switch {
 	case ch == nil:
 		l.send(c)
 	case l.isLost(ch, c):
@@ -164,7 +186,7 @@ func (l *link) fromClient(c *command) {
 	}
 }
 
-// noteRequest returns the channel of a command; nil: it is not open.
+// noteRequest follows a command of the client, and returns its channel, or nil if that is not open.
 func (l *link) noteRequest(c *command) *channel {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -172,25 +194,30 @@ func (l *link) noteRequest(c *command) *channel {
 	case c.method == connectionOpen:
 		c.text = l.uri.Vhost
 	case c.method == channelOpen && l.process.links[l]:
-		l.channels[c.channel] = &channel{replies: make(chan *command, 1), consumers: map[string]*consumer{}, unacked: map[uint64]*stored{}}
+		l.channels[c.channel] = &channel{
+			replies:   make(chan *command, 1),
+			consumers: map[string]*consumer{},
+			unacked:   map[uint64]*stored{},
+		}
 	}
 	ch := l.channels[c.channel]
 	if ch == nil {
 		return nil
 	}
-	switch ch.nameQueue(c); c.method {
+	ch.nameQueue(c)
+	switch c.method {
 	case basicConsume, basicGet:
 		l.subscribe(ch, c)
 	case basicCancel:
 		if consumer := ch.consumers[c.text]; consumer != nil {
-			consumer.leaves = true
+			consumer.cancelledByClient = true
 		}
 	case exchangeDelete:
 		for _, q := range l.queues {
 			q.bindings = slices.DeleteFunc(q.bindings, func(b binding) bool { return b.exchange == c.exchange })
 		}
 	case basicRecover:
-		l.release(ch)
+		l.releaseAll(ch)
 	case channelClose:
 		ch.closing = true
 	case confirmSelect:
@@ -198,13 +225,15 @@ func (l *link) noteRequest(c *command) *channel {
 			ch.unconfirmed = map[uint64]bool{}
 		}
 	case txSelect, txRollback:
-		ch.transactional, ch.uncommitted = true, nil
+		ch.transactional = true
+		ch.uncommitted = nil
 	}
 	return ch
 }
 
 func (l *link) fromServer() {
-	for r := newReader(l.upstream); ; {
+	r := newReader(l.upstream)
+	for {
 		c, err := r.next()
 		if err != nil {
 			break
@@ -214,7 +243,7 @@ func (l *link) fromServer() {
 			l.deliver(c)
 		}
 		for _, reply := range l.noteReply(c) {
-			l.tell(reply)
+			l.sendToClient(reply)
 		}
 		if c.method == connectionCloseOK || c.method == connectionClose {
 			break
@@ -236,10 +265,12 @@ func (l *link) fromServer() {
 func (l *link) noteReply(c *command) []*command {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	switch ch := l.channels[c.channel]; {
+	ch := l.channels[c.channel]
+	channelIsClosed := ch == nil && c.channel != 0 // channel 0 is the connection itself
+	switch {
 	case c.method == connectionClose:
 		l.process.seen.LastError = c.text
-	case ch == nil && c.channel != 0 && c.method != channelClose && c.method != channelCloseOK:
+	case channelIsClosed && c.method != channelClose && c.method != channelCloseOK:
 		return nil // at a late frame of a closed channel, amqp091-go closes the whole connection
 	case ch == nil:
 	case c.method == ch.awaited:
@@ -247,14 +278,18 @@ func (l *link) noteReply(c *command) []*command {
 		ch.replies <- c
 		return nil
 	case c.method == channelClose:
-		c.text = cmp.Or(ch.reason, c.text)
+		if ch.reason != "" {
+			c.text = ch.reason
+		}
 		l.process.seen.LastError = c.text
 		l.forget(c.channel)
 	case c.method == channelCloseOK:
 		l.forget(c.channel)
 	case c.method == basicCancel, c.method == basicCancelOK:
-		if consumer := ch.consumers[c.text]; consumer != nil && consumer.cancelled {
-			c.method, c.bits = basicCancel, 1 // no-wait
+		if consumer := ch.consumers[c.text]; consumer != nil && consumer.cancelledByProxy {
+			// The client has not asked for this, so it gets a cancel of the server in place of the cancel-ok.
+			c.method = basicCancel
+			c.bits = cancelNoWait
 		}
 		delete(ch.consumers, c.text)
 	case c.method == basicAck, c.method == basicNack:
@@ -265,7 +300,7 @@ func (l *link) noteReply(c *command) []*command {
 
 // forget notes that a channel is closed. The caller holds l.mu.
 func (l *link) forget(number uint16) {
-	l.release(l.channels[number])
+	l.releaseAll(l.channels[number])
 	close(l.channels[number].replies)
 	delete(l.channels, number)
 }

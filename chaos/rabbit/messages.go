@@ -1,7 +1,6 @@
 package rabbit
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,18 +30,20 @@ type Message struct {
 	ExpiresAfter time.Duration
 }
 
+// copyID identifies the copy of a message in one queue.
 type copyID struct {
 	number int64
 	queue  string
 }
 
-// stored counts, because a mirror may report an arrival after the client's ack.
+// stored is the copy of a message in one queue. It counts arrivals and departures instead of keeping a state, because a
+// mirror may report an arrival after the client's ack.
 type stored struct {
 	Message
 	arrivals, departures int
-	holders              int // channels on which it is unacknowledged
-	expires              bool
-	ttl                  time.Duration // its own
+	holders              int           // channels on which it is unacknowledged
+	expires              bool          // it has a TTL of its own
+	ttl                  time.Duration // that TTL
 }
 
 func (m *stored) waits() bool { return m.arrivals > m.departures && !m.Dropped }
@@ -54,7 +55,8 @@ func (s *Space) copyOf(number, queue string) *stored {
 	if s.copies[id] == nil {
 		s.copies[id] = &stored{Message: Message{Number: n, Queue: queue}}
 	}
-	s.queue(queue).emptySince, s.copies[id].Dropped = time.Time{}, false
+	s.queue(queue).emptySince = time.Time{}
+	s.copies[id].Dropped = false
 	return s.copies[id]
 }
 
@@ -66,20 +68,21 @@ func (s *Space) openMirror(q *queue) error {
 	if err != nil {
 		return err
 	}
-	name, flushed := s.mirrorOf(q), make(chan struct{}, 1)
-	if _, err := ch.QueueDeclare(name, false, false, true, false, amqp.Table{deadLetterExchange: s.nowhere()}); err != nil {
+	name := s.mirrorOf(q)
+	if err := declareExclusive(ch, name, amqp.Table{deadLetterExchange: s.nowhere()}); err != nil {
 		return err
 	}
-	arrivals, err := ch.Consume(name, "", true, false, false, false, nil)
+	arrivals, err := ch.Consume(name, "", true /* autoAck */, false, false, false, nil)
 	if err != nil {
 		return err
 	}
+	flushed := make(chan struct{}, 1)
 	go func() {
 		defer close(flushed)
 		for d := range arrivals {
 			if number, has := d.Headers[numberHeader].(string); has {
-				s.arrive(q, number, d)
-			} else {
+				s.noteArrival(q, number, d)
+			} else { // the empty message of flush
 				flushed <- struct{}{}
 			}
 		}
@@ -90,62 +93,101 @@ func (s *Space) openMirror(q *queue) error {
 	return ch.QueueBind(name, name, s.prefix, false, nil)
 }
 
-func (s *Space) arrive(q *queue, number string, d amqp.Delivery) {
+// noteArrival records a message that the mirror of q has delivered.
+func (s *Space) noteArrival(q *queue, number string, d amqp.Delivery) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	m := s.copyOf(number, q.name)
-	if deaths, _ := d.Headers["x-death"].([]any); len(deaths) > 0 {
-		last, _ := deaths[0].(amqp.Table)
-		from := s.copies[copyID{m.Number, strings.TrimPrefix(fmt.Sprint(last["queue"]), s.prefix)}]
-		if from != nil && from.arrivals > from.departures && last["reason"] != "rejected" { // the proxy counts rejects
-			from.departures++
-		}
-	}
-	if m.arrivals++; m.arrivals > 1 {
+	s.noteDeadLettered(m.Number, d.Headers)
+	m.arrivals++
+	if m.arrivals > 1 {
 		return
 	}
-	m.Key, m.Body, m.expires = d.RoutingKey, d.Body, d.Expiration != ""
+	m.Key = d.RoutingKey
+	m.Body = d.Body
+	m.expires = d.Expiration != ""
 	if milliseconds, err := strconv.ParseInt(d.Expiration, 10, 64); err == nil {
 		m.ttl = ttlOf(milliseconds)
 	}
-	m.Headers = map[string]string{"message-id": d.MessageId, "correlation-id": d.CorrelationId}
-	for name, value := range d.Headers {
-		if raw, is := value.([]byte); is {
-			value = string(raw)
-		}
-		m.Headers[name] = fmt.Sprint(value)
-	}
-	delete(m.Headers, numberHeader)
+	m.Headers = headersOf(d)
 	s.arrived = append(s.arrived, m)
 }
 
+// noteDeadLettered counts a message's departure from the queue that has dead-lettered it last, if there is one. The
+// caller holds s.mu.
+func (s *Space) noteDeadLettered(number int64, headers amqp.Table) {
+	deaths, _ := headers["x-death"].([]any)
+	if len(deaths) == 0 {
+		return
+	}
+	last, _ := deaths[0].(amqp.Table)
+	if last["reason"] == "rejected" {
+		return // the proxy counts a reject when it passes
+	}
+	queue := strings.TrimPrefix(fmt.Sprint(last["queue"]), s.prefix)
+	from := s.copies[copyID{number, queue}]
+	if from != nil && from.arrivals > from.departures {
+		from.departures++
+	}
+}
+
+// headersOf returns [Message.Headers].
+func headersOf(d amqp.Delivery) map[string]string {
+	headers := map[string]string{"message-id": d.MessageId, "correlation-id": d.CorrelationId}
+	for name, value := range d.Headers {
+		if raw, ok := value.([]byte); ok {
+			value = string(raw)
+		}
+		headers[name] = fmt.Sprint(value)
+	}
+	delete(headers, numberHeader)
+	return headers
+}
+
 // Messages returns all messages that have ever reached a queue, in the order of each queue. It changes no queue.
-func (s *Space) Messages(ctx context.Context) (all []Message, err error) {
+func (s *Space) Messages(ctx context.Context) (messages []Message, err error) {
 	queues := s.allQueues()
 	// A queue answers after it has dead-lettered the earlier rejects, so the mirrors come second.
-	for _, look := range []func(context.Context, *amqp.Channel, *queue) error{s.noteDropped, s.flush} {
-		for _, q := range queues {
-			if q.flushed != nil && err == nil {
-				err = s.call(func(ch *amqp.Channel) error { return look(ctx, ch, &q) })
-			}
-		}
+	err = s.eachMirrored(queues, s.noteDropped)
+	if err == nil {
+		err = s.eachMirrored(queues, func(ch *amqp.Channel, q *queue) error { return s.flush(ctx, ch, q) })
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err = cmp.Or(s.failure, err); err != nil {
+	if s.failure != nil {
+		err = s.failure
+	}
+	if err != nil {
 		return nil, fmt.Errorf("rabbit: follow the queues: %w", err)
 	}
 	for _, m := range s.arrived {
 		q := s.queues[m.Queue]
-		m.Settled, m.Waits, m.MovesOn = m.departures > 0, m.waits(), q.isRead || q.passesOn && (q.hasTTL || m.expires)
-		m.HasReader, m.ExpiresAfter = q.isRead, q.dropsAfter(m.ttl)
-		m.ComesBack = (q.hasTTL || m.expires) && s.expiresToReader(q, m.Key, map[*queue]bool{})
-		all = append(all, m.Message)
+		expires := q.hasTTL || m.expires
+		m.Settled = m.departures > 0
+		m.Waits = m.waits()
+		m.MovesOn = q.isRead || (q.deadLetters && expires)
+		m.HasReader = q.isRead
+		m.ExpiresAfter = q.dropsAfter(m.ttl)
+		m.ComesBack = expires && s.expiresToReader(q, m.Key, map[*queue]bool{})
+		messages = append(messages, m.Message)
 	}
-	return all, nil
+	return messages, nil
 }
 
-// flush sends an empty message through a mirror.
+// eachMirrored calls do with the Space's own channel for each queue that has a mirror, until the first error.
+func (s *Space) eachMirrored(queues []queue, do func(*amqp.Channel, *queue) error) error {
+	for _, q := range queues {
+		if !q.hasMirror() {
+			continue
+		}
+		if err := s.call(func(ch *amqp.Channel) error { return do(ch, &q) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// flush sends an empty message through a mirror and waits for it, so that all earlier arrivals are recorded.
 func (s *Space) flush(ctx context.Context, ch *amqp.Channel, q *queue) error {
 	if err := ch.PublishWithContext(ctx, s.prefix, s.mirrorOf(q), false, false, amqp.Publishing{}); err != nil {
 		return err
@@ -156,31 +198,35 @@ func (s *Space) flush(ctx context.Context, ch *amqp.Channel, q *queue) error {
 			return nil
 		}
 		return amqp.ErrClosed
-	case <-time.After(answersWithin):
+	case <-time.After(replyTimeout):
 		return errors.New("the server delivers nothing; does it have a memory or disk alarm?")
 	}
 }
 
-// droppedAfter is far above the time that a message needs from a queue to the proxy, or back from a closed channel.
-const droppedAfter = 2 * time.Second
+// dropTimeout is far above the time that a message needs from a queue to the proxy, or back from a closed channel.
+const dropTimeout = 2 * time.Second
 
-// noteDropped finds messages that are neither in their queue nor at a client. The server tells nobody when it drops one.
-func (s *Space) noteDropped(_ context.Context, ch *amqp.Channel, of *queue) error {
+// noteDropped finds messages that are neither in their queue nor at a client. The server tells nobody when it drops a
+// message, so one counts as dropped when its queue has been empty for dropTimeout.
+func (s *Space) noteDropped(ch *amqp.Channel, snapshot *queue) error {
 	asked := time.Now()
-	state, err := ch.QueueDeclarePassive(s.prefix+of.name, false, false, false, false, nil)
+	state, err := ch.QueueDeclarePassive(s.prefix+snapshot.name, false, false, false, false, nil)
 	if err != nil && codeOf(err) != amqp.NotFound && codeOf(err) != amqp.ResourceLocked {
 		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	switch q := s.queues[of.name]; {
+	q := s.queues[snapshot.name]
+	switch {
 	case state.Messages > 0 || codeOf(err) == amqp.ResourceLocked:
 		q.emptySince = time.Time{}
 	case q.emptySince.IsZero():
 		q.emptySince = time.Now()
-	case asked.Sub(q.emptySince) > droppedAfter:
+	case asked.Sub(q.emptySince) > dropTimeout:
 		for _, m := range s.arrived {
-			m.Dropped = m.Dropped || m.Queue == q.name && m.waits() && m.holders == 0
+			if m.Queue == q.name && m.waits() && m.holders == 0 {
+				m.Dropped = true
+			}
 		}
 	}
 	return nil

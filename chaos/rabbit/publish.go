@@ -17,29 +17,23 @@ func (c *Connection) OnPublish(decide func(content []byte) (refuse bool, loseAck
 }
 
 func (l *link) publish(ch *channel, c *command) {
-	l.mu.Lock()
-	decide, hasConfirms := l.process.onPublish, ch.unconfirmed != nil
-	l.process.seen.LastRoute = fmt.Sprintf("the exchange %q with the routing key %q", c.exchange, c.key)
-	l.mu.Unlock()
-	var loseAck func()
-	refuse, loseReply := l.askAbout("publish to "+cmp.Or(c.exchange, c.key), hasConfirms)
-	if loseReply {
-		loseAck = func() {}
-	} else if decide != nil && !refuse {
-		refuse, loseAck = decide(c.content())
-	}
+	refuse, loseAck := l.faultForPublish(ch, c)
 	l.mu.Lock()
 	if ch.unconfirmed != nil {
 		ch.published++
 		ch.unconfirmed[ch.published] = refuse
 	}
 	l.mu.Unlock()
-	c.properties.headers = append(c.properties.headers, field{name: numberHeader, kind: textKind, value: strconv.AppendInt(nil, l.others.Add(-1), 10)})
+	number := strconv.AppendInt(nil, l.lastClientNumber.Add(-1), 10)
+	c.properties.headers = append(c.properties.headers, field{name: numberHeader, kind: textKind, value: number})
 	switch {
 	case refuse && ch.transactional:
 		l.end()
 	case refuse: // an unroutable message keeps the server's count of confirms in step
-		c.exchange, c.key, c.bits, c.properties.headers = "", "", 0, nil
+		c.exchange = ""
+		c.key = ""
+		c.bits = 0
+		c.properties.headers = nil
 		l.send(c)
 	case loseAck != nil:
 		l.muted.Store(true)
@@ -51,15 +45,33 @@ func (l *link) publish(ch *channel, c *command) {
 	}
 }
 
+// faultForPublish notes the route of a publish. It asks the function of [Connection.OnRequest], and if that chooses no
+// fault, the function of [Connection.OnPublish].
+func (l *link) faultForPublish(ch *channel, c *command) (refuse bool, loseAck func()) {
+	l.mu.Lock()
+	onPublish := l.process.onPublish
+	hasConfirms := ch.unconfirmed != nil
+	l.process.seen.LastRoute = fmt.Sprintf("the exchange %q with the routing key %q", c.exchange, c.key)
+	l.mu.Unlock()
+	refuse, loseReply := l.faultFor("publish to "+cmp.Or(c.exchange, c.key), hasConfirms)
+	if loseReply {
+		return refuse, func() {}
+	}
+	if refuse || onPublish == nil {
+		return refuse, nil
+	}
+	return onPublish(c.content())
+}
+
 // confirms splits a confirm of the server into one for each message.
-func (ch *channel) confirms(c *command) (all []*command) {
-	for _, tag := range covered(c, ch.unconfirmed) {
-		one := &command{channel: c.channel, method: c.method, tag: tag}
-		if ch.unconfirmed[tag] {
-			one.method = basicNack
+func (ch *channel) confirms(c *command) (confirms []*command) {
+	for _, tag := range coveredTags(c, ch.unconfirmed) {
+		confirm := &command{channel: c.channel, method: c.method, tag: tag}
+		if wasRefused := ch.unconfirmed[tag]; wasRefused {
+			confirm.method = basicNack
 		}
 		delete(ch.unconfirmed, tag)
-		all = append(all, one)
+		confirms = append(confirms, confirm)
 	}
-	return all
+	return confirms
 }

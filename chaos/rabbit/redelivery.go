@@ -17,7 +17,7 @@ func (s *Space) markRedelivered(c *command, from *queue) {
 	}
 	for _, name := range s.deliveryCounters() {
 		others := slices.DeleteFunc(c.properties.headers, func(f field) bool { return f.name == name })
-		once := field{name: name, kind: 'l', value: binary.BigEndian.AppendUint64(nil, 1)}
-		c.properties.headers = append(others, once)
+		counter := field{name: name, kind: int64Kind, value: binary.BigEndian.AppendUint64(nil, 1)}
+		c.properties.headers = append(others, counter)
 	}
 }

@@ -13,14 +13,16 @@ type limits struct {
 	deliveries int // 0: no limit is declared
 	hasTTL     bool
 	ttl        time.Duration
-	passesOn   bool // to a dead-letter exchange
-	exchange   string
-	key        string // empty: the message keeps its own
+
+	deadLetters bool
+	exchange    string // the dead-letter exchange
+	key         string // the dead-letter routing key; empty: the message keeps its own
 }
 
 func limitsOf(arguments table) (l limits) {
 	if at := arguments.index(deadLetterExchange); at >= 0 {
-		l.passesOn, l.exchange = true, string(arguments[at].value)
+		l.deadLetters = true
+		l.exchange = string(arguments[at].value)
 	}
 	values := arguments.scalars()
 	deliveries, _ := values["x-delivery-limit"].(int64)
@@ -33,20 +35,20 @@ func limitsOf(arguments table) (l limits) {
 	return l
 }
 
-// ttlOf is never zero, although a TTL can be.
+// ttlOf turns a TTL of 0 into 1 ms, because a zero duration stands for no TTL.
 func ttlOf(milliseconds int64) time.Duration {
 	return time.Duration(max(milliseconds, 1)) * time.Millisecond
 }
 
-// dropsAfter returns [Message.ExpiresAfter] for a message with its own TTL, or with zero.
+// dropsAfter returns [Message.ExpiresAfter]. own is the message's own TTL; zero: it has none.
 func (l limits) dropsAfter(own time.Duration) time.Duration {
 	switch {
-	case l.passesOn:
+	case l.deadLetters:
 		return 0
 	case own > 0 && l.ttl > 0:
 		return min(own, l.ttl)
 	}
-	return max(own, l.ttl)
+	return max(own, l.ttl) // at most one of them is set
 }
 
 // DeliveryLimit returns the highest x-delivery-limit of all queues; 0: none has one.
@@ -57,22 +59,22 @@ func (s *Space) DeliveryLimit() (limit int) {
 	return limit
 }
 
-// expiresToReader reports whether a message that expires in a queue can come to one that a client reads. In doubt it can:
-// only a direct exchange is known to keep it from a bound queue. The caller holds s.mu.
+// expiresToReader reports whether a message that expires in a queue can reach a queue that a client reads. In doubt the
+// answer is yes, because the Space compares routing keys only for a direct exchange. The caller holds s.mu.
 func (s *Space) expiresToReader(from *queue, key string, seen map[*queue]bool) bool {
-	if !from.passesOn || seen[from] {
+	if !from.deadLetters || seen[from] {
 		return false
 	}
 	seen[from] = true
 	key = cmp.Or(from.key, key)
 	isDirect := from.exchange == "" || s.exchanges[from.exchange] == amqp.ExchangeDirect
-	leads := func(b binding) bool { return b.exchange == from.exchange && (!isDirect || b.key == key) }
+	matches := func(b binding) bool { return b.exchange == from.exchange && (!isDirect || b.key == key) }
 	isRouted := false
 	for _, q := range s.queues {
-		if !slices.ContainsFunc(q.bindings, leads) {
+		if !slices.ContainsFunc(q.bindings, matches) {
 			continue
 		}
-		if q.isRead || q.hasTTL && s.expiresToReader(q, key, seen) {
+		if q.isRead || (q.hasTTL && s.expiresToReader(q, key, seen)) {
 			return true
 		}
 		isRouted = true

@@ -9,7 +9,6 @@
 package rabbit
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -26,8 +25,8 @@ import (
 
 const (
 	numberHeader = "effectonce-number"
-	// answersWithin ends a wait for a server that hangs. A loaded machine may need seconds.
-	answersWithin = 30 * time.Second
+	// replyTimeout ends a wait for a server that hangs. A loaded machine may need seconds.
+	replyTimeout = 30 * time.Second
 )
 
 // Space is the exchanges and queues of one test. Its methods may be called from several goroutines.
@@ -35,16 +34,18 @@ type Space struct {
 	uri    amqp.URI
 	prefix string
 	client *amqp.Connection
-	ledger *ledger      // nil: the Space is not from Borrow
-	own    atomic.Int64 // messages of Publish count up from 1
-	others atomic.Int64 // those of clients count down from -1
+	ledger *ledger // nil: the Space is not from Borrow
+
+	// The number that was given out last. Messages of Publish count up from 1, those of clients count down from -1.
+	lastOwnNumber    atomic.Int64
+	lastClientNumber atomic.Int64
 
 	// declaring lets one client declare at a time. The server answers a second declaration of a quorum queue before the queue works.
 	declaring sync.Mutex
 
 	calling sync.Mutex // guards channel; take it before mu
 	channel *amqp.Channel
-	closed  chan *amqp.Error
+	closed  chan *amqp.Error // says why the server has closed channel
 
 	mu        sync.Mutex        // also guards the connections with their links
 	exchanges map[string]string // that may exist, with their types
@@ -64,7 +65,7 @@ func Borrow(url string, log func(line string)) (*Space, error) {
 	if log == nil {
 		log = func(string) {}
 	}
-	return open(url, &ledger{log, map[entry]bool{}})
+	return open(url, &ledger{log: log, written: map[entry]bool{}})
 }
 
 func open(url string, l *ledger) (*Space, error) {
@@ -73,14 +74,20 @@ func open(url string, l *ledger) (*Space, error) {
 		return nil, errors.New("rabbit: want a URL such as amqp://user:password@host:5672/vhost")
 	}
 	s := &Space{
-		uri: uri, ledger: l, prefix: "effectonce-" + strings.ToLower(rand.Text()[:16]) + ".",
-		exchanges: map[string]string{}, provided: map[string]bool{}, queues: map[string]*queue{}, copies: map[copyID]*stored{},
+		uri:       uri,
+		ledger:    l,
+		prefix:    "effectonce-" + strings.ToLower(rand.Text()[:16]) + ".",
+		exchanges: map[string]string{},
+		provided:  map[string]bool{},
+		queues:    map[string]*queue{},
+		copies:    map[copyID]*stored{},
 	}
-	if s.client, err = amqp.Dial(url); err != nil {
+	s.client, err = amqp.Dial(url)
+	if err != nil {
 		return nil, fmt.Errorf("rabbit: connect: %w", err)
 	}
 	if l != nil {
-		if err := s.enter(); err != nil {
+		if err := s.joinLedger(); err != nil {
 			return nil, errors.Join(fmt.Errorf("rabbit: write to the queue %s: %w", ledgerName, err), s.client.Close())
 		}
 	}
@@ -90,7 +97,7 @@ func open(url string, l *ledger) (*Space, error) {
 	return s, nil
 }
 
-// call lends the Space's own channel. The server closes a channel at each error.
+// call runs do with the Space's own channel. The server closes a channel at each error, so call opens a new one if needed.
 func (s *Space) call(do func(*amqp.Channel) error) error {
 	s.calling.Lock()
 	defer s.calling.Unlock()
@@ -102,23 +109,26 @@ func (s *Space) call(do func(*amqp.Channel) error) error {
 		if err != nil {
 			return err
 		}
-		s.channel, s.closed = ch, ch.NotifyClose(make(chan *amqp.Error, 1))
+		s.channel = ch
+		s.closed = ch.NotifyClose(make(chan *amqp.Error, 1))
 	}
 	return do(s.channel)
 }
 
-// check keeps an error for [Space.Messages].
-func (s *Space) check(err error) {
+// noteFailure keeps the first error for [Space.Messages]. err may be nil.
+func (s *Space) noteFailure(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.failure = cmp.Or(s.failure, err)
+	if s.failure == nil {
+		s.failure = err
+	}
 }
 
 // Publish sends a message, waits for the confirm, and returns the message's number.
 func (s *Space) Publish(ctx context.Context, exchange, key string, m amqp.Publishing) (number int64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, answersWithin)
+	ctx, cancel := context.WithTimeout(ctx, replyTimeout)
 	defer cancel()
-	number = s.own.Add(1)
+	number = s.lastOwnNumber.Add(1)
 	headers := amqp.Table{numberHeader: strconv.FormatInt(number, 10)}
 	maps.Copy(headers, m.Headers)
 	m.Headers = headers
@@ -127,11 +137,16 @@ func (s *Space) Publish(ctx context.Context, exchange, key string, m amqp.Publis
 		if err != nil {
 			return err
 		}
-		switch taken, err := confirm.WaitContext(ctx); {
-		case ch.IsClosed():
-			return fmt.Errorf("rabbit: the server closed the channel: %s", strings.ReplaceAll(fmt.Sprint(<-s.closed), s.prefix, ""))
-		case err != nil || taken || s.hasTemporaryQueue():
+		acked, err := confirm.WaitContext(ctx)
+		if ch.IsClosed() {
+			reason := strings.ReplaceAll(fmt.Sprint(<-s.closed), s.prefix, "")
+			return fmt.Errorf("rabbit: the server closed the channel: %s", reason)
+		}
+		if err != nil {
 			return err
+		}
+		if acked || s.hasTemporaryQueue() {
+			return nil
 		}
 		return errors.New("rabbit: the server nacked the message; is the queue at its x-max-length?")
 	})
@@ -149,16 +164,18 @@ func (s *Space) Close() (err error) {
 		err = errors.Join(err, s.remove(entry{exchangeEntry, s.prefix + name}))
 	}
 	if s.ledger != nil {
-		err = errors.Join(err, s.leave())
+		err = errors.Join(err, s.leaveLedger())
 	}
-	if err = errors.Join(err, s.client.CloseDeadline(time.Now().Add(answersWithin))); err != nil {
+	err = errors.Join(err, s.client.CloseDeadline(time.Now().Add(replyTimeout)))
+	if err != nil {
 		return fmt.Errorf("rabbit: delete the queues and exchanges %s*: %w", s.prefix, err)
 	}
 	return nil
 }
 
+// codeOf returns the reply code of an AMQP error, or 0.
 func codeOf(err error) int {
-	if e, is := errors.AsType[*amqp.Error](err); is {
+	if e, ok := errors.AsType[*amqp.Error](err); ok {
 		return e.Code
 	}
 	return 0

@@ -55,7 +55,7 @@ func next(t *testing.T, ch *amqp.Channel, queue string) amqp.Delivery {
 	select {
 	case d := <-deliveries:
 		return d
-	case <-time.After(answersWithin):
+	case <-time.After(replyTimeout):
 		t.Fatal("no message in", queue)
 		return amqp.Delivery{}
 	}

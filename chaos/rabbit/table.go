@@ -15,13 +15,15 @@ type decoder struct {
 
 func (d *decoder) take(n uint64) (taken []byte) {
 	if n > uint64(len(d.rest)) {
-		d.rest, d.failed = nil, true
+		d.rest = nil
+		d.failed = true
 		return nil
 	}
 	taken, d.rest = d.rest[:n:n], d.rest[n:]
 	return taken
 }
 
+// number reads a big-endian integer of this many bytes.
 func (d *decoder) number(width uint64) (n uint64) {
 	for _, b := range d.take(width) {
 		n = n<<8 | uint64(b)
@@ -32,13 +34,17 @@ func (d *decoder) number(width uint64) (n uint64) {
 // sized reads a length of this width, and that many bytes.
 func (d *decoder) sized(width uint64) []byte { return d.take(d.number(width)) }
 
+// appendShort appends a short string: a length of one byte, and at most 255 bytes.
 func appendShort(to []byte, s string) []byte {
 	s = s[:min(len(s), math.MaxUint8)]
-	return append(append(to, byte(len(s))), s...)
+	to = append(to, byte(len(s)))
+	return append(to, s...)
 }
 
+// appendLong appends a long string: a length of four bytes, and the bytes.
 func appendLong(to, b []byte) []byte {
-	return append(binary.BigEndian.AppendUint32(to, uint32(len(b))), b...)
+	to = binary.BigEndian.AppendUint32(to, uint32(len(b)))
+	return append(to, b...)
 }
 
 // table is a field table, or an array if its fields have no names.
@@ -48,10 +54,21 @@ type field struct {
 	name  string
 	kind  byte
 	value []byte
-	inner table
+	inner table // in place of value, for a table or an array
 }
 
-const textKind, bytesKind, tableKind, arrayKind = 'S', 'x', 'F', 'A'
+// Some kinds of fields. widthOf knows the others.
+const (
+	textKind  = 'S'
+	bytesKind = 'x'
+	tableKind = 'F'
+	arrayKind = 'A'
+	boolKind  = 't'
+	int8Kind  = 'b'
+	int16Kind = 's'
+	int32Kind = 'I'
+	int64Kind = 'l'
+)
 
 func (d *decoder) table(named bool) (t table) {
 	in := &decoder{rest: d.sized(4)}
@@ -60,7 +77,8 @@ func (d *decoder) table(named bool) (t table) {
 		if named {
 			f.name = string(in.sized(1))
 		}
-		switch f.kind = byte(in.number(1)); f.kind {
+		f.kind = byte(in.number(1))
+		switch f.kind {
 		case tableKind, arrayKind:
 			f.inner = in.table(f.kind == tableKind)
 		case textKind, bytesKind:
@@ -70,23 +88,26 @@ func (d *decoder) table(named bool) (t table) {
 		}
 		t = append(t, f)
 	}
-	d.failed = d.failed || in.failed
+	if in.failed {
+		d.failed = true
+	}
 	return t
 }
 
+// widthOf returns the size of a value of a fixed size. For an unknown kind it returns a size that makes the decoder fail.
 func widthOf(kind byte) uint64 {
 	switch kind {
-	case 'V':
+	case 'V': // void
 		return 0
-	case 't', 'b', 'B':
+	case boolKind, int8Kind, 'B': // uint8
 		return 1
-	case 's', 'u':
+	case int16Kind, 'u': // uint16
 		return 2
-	case 'I', 'i', 'f':
+	case int32Kind, 'i', 'f': // uint32, float32
 		return 4
-	case 'D':
+	case 'D': // decimal
 		return 5
-	case 'l', 'L', 'd', 'T':
+	case int64Kind, 'L', 'd', 'T': // another 64-bit integer, float64, timestamp
 		return 8
 	}
 	return math.MaxUint64
@@ -97,7 +118,8 @@ func (t table) encode(named bool) (b []byte) {
 		if named {
 			b = appendShort(b, f.name)
 		}
-		switch b = append(b, f.kind); f.kind {
+		b = append(b, f.kind)
+		switch f.kind {
 		case tableKind, arrayKind:
 			b = appendLong(b, f.inner.encode(f.kind == tableKind))
 		case textKind, bytesKind:
@@ -123,17 +145,25 @@ func (t table) trim(prefix string) {
 
 // properties are those of a message. Only the headers are decoded.
 type properties struct {
-	class         []byte
-	size          uint64
+	class         []byte // the class id and the weight
+	size          uint64 // of the body
 	flags         uint16
-	before, after []byte
+	before, after []byte // the encoded properties before and after the headers
 	headers       table
 }
 
-const hasContentType, hasEncoding, hasHeaders = 1 << 15, 1 << 14, 1 << 13
+// The flags of the first three properties.
+const (
+	hasContentType = 1 << 15
+	hasEncoding    = 1 << 14
+	hasHeaders     = 1 << 13
+)
 
 func (d *decoder) properties() *properties {
-	p := &properties{class: d.take(4), size: d.number(8), flags: uint16(d.number(2))}
+	p := &properties{}
+	p.class = d.take(4)
+	p.size = d.number(8)
+	p.flags = uint16(d.number(2))
 	for _, flag := range []uint16{hasContentType, hasEncoding} {
 		if p.flags&flag != 0 {
 			p.before = appendShort(p.before, string(d.sized(1)))
@@ -147,9 +177,13 @@ func (d *decoder) properties() *properties {
 }
 
 func (p *properties) encode() []byte {
-	flags, headers := p.flags&^hasHeaders, []byte(nil)
+	flags := p.flags &^ hasHeaders
+	var headers []byte
 	if len(p.headers) > 0 {
-		flags, headers = flags|hasHeaders, appendLong(nil, p.headers.encode(true))
+		flags |= hasHeaders
+		headers = appendLong(nil, p.headers.encode(true))
 	}
-	return slices.Concat(binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint64(p.class, p.size), flags), p.before, headers, p.after)
+	head := binary.BigEndian.AppendUint64(p.class, p.size)
+	head = binary.BigEndian.AppendUint16(head, flags)
+	return slices.Concat(head, p.before, headers, p.after)
 }

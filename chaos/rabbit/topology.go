@@ -25,6 +25,8 @@ type queue struct {
 	emptySince time.Time // see [Space.noteDropped]
 }
 
+func (q *queue) hasMirror() bool { return q.flushed != nil }
+
 type binding struct{ exchange, key, arguments string }
 
 const (
@@ -43,13 +45,14 @@ func (s *Space) queue(name string) *queue {
 	return s.queues[name]
 }
 
-func (s *Space) allQueues() (all []queue) {
+// allQueues returns a snapshot of each queue, sorted by name.
+func (s *Space) allQueues() (queues []queue) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, name := range slices.Sorted(maps.Keys(s.queues)) {
-		all = append(all, *s.queues[name])
+		queues = append(queues, *s.queues[name])
 	}
-	return all
+	return queues
 }
 
 // hasTemporaryQueue reports whether a queue can vanish during a publish, which the server answers with a nack.
@@ -72,9 +75,24 @@ func (s *Space) Route(queue, word string) (exchange, key string) {
 	return "", queue
 }
 
-// provide declares an exchange if every virtual host has one of this name.
+// predeclaredType returns the type of an exchange that every virtual host has, and "" for any other name.
+func predeclaredType(exchange string) string {
+	switch exchange {
+	case "", "amq.direct":
+		return amqp.ExchangeDirect
+	case "amq.fanout":
+		return amqp.ExchangeFanout
+	case "amq.topic":
+		return amqp.ExchangeTopic
+	case "amq.headers", "amq.match":
+		return amqp.ExchangeHeaders
+	}
+	return ""
+}
+
+// provide declares the Space's own copy of an exchange that every virtual host has. It ignores other names.
 func (s *Space) provide(exchange string) error {
-	kind := map[string]string{"": "direct", "amq.direct": "direct", "amq.fanout": "fanout", "amq.topic": "topic", "amq.headers": "headers", "amq.match": "headers"}[exchange]
+	kind := predeclaredType(exchange)
 	s.mu.Lock()
 	exists := s.provided[exchange]
 	s.mu.Unlock()
@@ -85,35 +103,42 @@ func (s *Space) provide(exchange string) error {
 		return err
 	}
 	err := s.call(func(ch *amqp.Channel) error {
-		return ch.ExchangeDeclare(s.prefix+exchange, kind, exchange != "", false, false, false, amqp.Table{alternateExchange: s.nowhere()})
+		durable := exchange != ""
+		arguments := amqp.Table{alternateExchange: s.nowhere()}
+		return ch.ExchangeDeclare(s.prefix+exchange, kind, durable, false, false, false, arguments)
 	})
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.exchanges[exchange], s.provided[exchange] = kind, err == nil
+	s.exchanges[exchange] = kind
+	s.provided[exchange] = err == nil
 	return err
 }
 
 // toServer returns a command with the server's names. After an error the server must not get it.
 func (s *Space) toServer(c command) (_ []byte, err error) {
 	for _, letter := range c.method.layout() {
-		switch name := c.name(letter); letter {
-		case 'e', 'd':
-			err = errors.Join(err, fits(*name, s.prefix), s.provide(*name))
+		name := c.stringArgument(letter)
+		switch letter {
+		case 'e', 'd': // an exchange
+			err = errors.Join(err, checkLength(*name, s.prefix), s.provide(*name))
 			*name = s.prefix + *name
-		case 'q':
-			err = errors.Join(err, fits(*name, s.mirrorOf(&queue{})))
+		case 'q': // a queue, whose mirror has a longer name
+			mirrorPrefix := s.mirrorOf(&queue{})
+			err = errors.Join(err, checkLength(*name, mirrorPrefix))
 			*name = s.prefix + *name
 		}
 	}
 	c.arguments = slices.Clone(c.arguments)
 	for i, f := range c.arguments {
-		if (f.kind == textKind || f.kind == bytesKind) && (f.name == deadLetterExchange || f.name == alternateExchange) {
+		isString := f.kind == textKind || f.kind == bytesKind
+		namesExchange := f.name == deadLetterExchange || f.name == alternateExchange
+		if isString && namesExchange {
 			err = errors.Join(err, s.provide(string(f.value)))
 			c.arguments[i].value = append([]byte(s.prefix), f.value...)
 		}
 	}
 	switch {
-	case err != nil || c.bits&passive != 0:
+	case err != nil || c.bits&passive != 0: // nothing will be created
 	case c.method == exchangeDeclare:
 		s.overrulePolicies(&c, alternateExchange)
 		err = s.record(entry{exchangeEntry, c.exchange})
@@ -126,14 +151,15 @@ func (s *Space) toServer(c command) (_ []byte, err error) {
 	return c.encode(), err
 }
 
-func fits(name, prefix string) error {
+func checkLength(name, prefix string) error {
 	if room := maxName - len(prefix); len(name) > room {
 		return fmt.Errorf("the name %q leaves no room for the prefix of this test; use at most %d bytes", name, room)
 	}
 	return nil
 }
 
-func (s *Space) nowhere() string { return signOfLife(s.prefix) + nowhere }
+// nowhere returns the name of an exchange that does not exist, and that no client can declare.
+func (s *Space) nowhere() string { return livenessQueue(s.prefix) + nowhere }
 
 // overrulePolicies gives a declaration an argument that it lacks. A policy for all names would otherwise send the test's rejected
 // or unroutable messages to a real exchange.
@@ -160,7 +186,8 @@ func (t table) queueType() string {
 
 // toClient gives a command the client's names.
 func (s *Space) toClient(c *command) {
-	c.queue, c.exchange = strings.TrimPrefix(c.queue, s.prefix), strings.TrimPrefix(c.exchange, s.prefix)
+	c.queue = strings.TrimPrefix(c.queue, s.prefix)
+	c.exchange = strings.TrimPrefix(c.exchange, s.prefix)
 	c.text = strings.ReplaceAll(c.text, s.prefix, "")
 	if c.properties != nil {
 		c.properties.headers.trim(s.prefix)
@@ -169,9 +196,12 @@ func (s *Space) toClient(c *command) {
 
 // The bits of the declarations.
 const (
-	passive, exclusive, autoDelete, declareNoWait = 1, 4, 8, 16
+	passive       = 1 << 0
+	exclusive     = 1 << 2
+	autoDelete    = 1 << 3
+	declareNoWait = 1 << 4
 
-	bindNoWait = 1
+	bindNoWait = 1 << 0
 )
 
 // declare passes on a change of the topology. The client gets its reply once the mirrors have followed.
@@ -180,17 +210,13 @@ func (l *link) declare(ch *channel, c *command) {
 	if c.method == queueBind {
 		noWait = c.bits & bindNoWait
 	}
-	c.bits &^= noWait
+	c.bits &^= noWait // the proxy needs the reply, even if the client does not
 	createsQueue := c.method == queueDeclare && c.bits&passive == 0
 	l.mu.Lock() // before the request, because the client may die before the reply
 	if c.method == exchangeDeclare && c.bits&passive == 0 {
 		l.exchanges[c.exchange] = c.text
 	} else if createsQueue {
-		q := l.queue(c.queue)
-		q.temporary, q.limits = c.bits&(exclusive|autoDelete) != 0, limitsOf(c.arguments)
-		at := c.arguments.index("x-single-active-consumer")
-		q.isSerial = q.isSerial || at >= 0 && slices.Equal(c.arguments[at].value, []byte{1})
-		q.isQuorum = c.arguments.queueType() == amqp.QueueTypeQuorum
+		l.queue(c.queue).noteDeclaration(c)
 	}
 	l.mu.Unlock()
 	l.declaring.Lock()
@@ -202,37 +228,54 @@ func (l *link) declare(ch *channel, c *command) {
 	switch {
 	case reply == nil:
 		return
-	case createsQueue:
+	case createsQueue: // the Space's default exchange is a direct one, so each queue needs a binding by its name
 		l.declare(ch, &command{channel: c.channel, method: queueBind, queue: c.queue, key: c.queue, bits: bindNoWait})
 	case c.method == queueBind || c.method == queueUnbind:
-		l.check(l.call(func(own *amqp.Channel) error { return l.mirror(own, c) }))
+		err := l.call(func(own *amqp.Channel) error { return l.mirror(own, c) })
+		l.noteFailure(err)
 	}
 	if noWait == 0 {
-		l.tell(reply)
+		l.sendToClient(reply)
 	}
+}
+
+// noteDeclaration takes the properties of a queue from its declaration. The caller holds the mutex of the Space.
+func (q *queue) noteDeclaration(c *command) {
+	q.temporary = c.bits&(exclusive|autoDelete) != 0
+	q.limits = limitsOf(c.arguments)
+	at := c.arguments.index("x-single-active-consumer")
+	if at >= 0 && slices.Equal(c.arguments[at].value, []byte{1}) {
+		q.isSerial = true
+	}
+	q.isQuorum = c.arguments.queueType() == amqp.QueueTypeQuorum
 }
 
 // mirror repeats a bind or an unbind for the mirror of its queue.
 func (s *Space) mirror(ch *amqp.Channel, c *command) (err error) {
-	b := binding{c.exchange, c.key, string(c.arguments.encode(true))}
+	b := binding{exchange: c.exchange, key: c.key, arguments: string(c.arguments.encode(true))}
 	s.mu.Lock()
 	q := s.queue(c.queue)
-	exists, isBound := q.flushed != nil, slices.Contains(q.bindings, b)
+	hasMirror := q.hasMirror()
+	isBound := slices.Contains(q.bindings, b)
 	s.mu.Unlock()
-	if !exists {
-		err = s.openMirror(q)
+	if !hasMirror {
+		if err := s.openMirror(q); err != nil {
+			return err
+		}
 	}
-	switch {
-	case err != nil || isBound == (c.method == queueBind):
-		return err
-	case c.method == queueBind:
+	binds := c.method == queueBind
+	if isBound == binds {
+		return nil // the command changes nothing
+	}
+	if binds {
 		err = ch.QueueBind(s.mirrorOf(q), c.key, s.prefix+c.exchange, false, c.arguments.scalars())
-	default:
+	} else {
 		err = ch.QueueUnbind(s.mirrorOf(q), c.key, s.prefix+c.exchange, c.arguments.scalars())
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if q.bindings = slices.DeleteFunc(q.bindings, func(other binding) bool { return other == b }); c.method == queueBind {
+	q.bindings = slices.DeleteFunc(q.bindings, func(other binding) bool { return other == b })
+	if binds {
 		q.bindings = append(q.bindings, b)
 	}
 	return err
@@ -243,13 +286,16 @@ func (t table) scalars() amqp.Table {
 	values := amqp.Table{}
 	for _, f := range t {
 		width := uint64(len(f.value))
-		switch number := (&decoder{rest: f.value}).number(width); f.kind {
+		d := decoder{rest: f.value}
+		number := d.number(width)
+		switch f.kind {
 		case textKind:
 			values[f.name] = string(f.value)
-		case 't':
+		case boolKind:
 			values[f.name] = number != 0
-		case 'b', 's', 'I', 'l':
-			values[f.name] = int64(number) << (64 - 8*width) >> (64 - 8*width)
+		case int8Kind, int16Kind, int32Kind, int64Kind:
+			unusedBits := 64 - 8*width
+			values[f.name] = int64(number) << unusedBits >> unusedBits // extends the sign
 		default:
 			values[f.name] = nil // matches any value
 		}
@@ -259,14 +305,15 @@ func (t table) scalars() amqp.Table {
 
 // nameQueue fills in an empty name, as the server does: with a new one, or with that of the channel's last declaration.
 func (ch *channel) nameQueue(c *command) {
-	switch {
-	case c.queue != "" || !strings.Contains(c.method.layout(), "q"):
-	case c.method == queueDeclare:
-		c.queue = "amq.gen-" + rand.Text()
-	default:
-		c.queue = ch.declared
-	}
 	if c.method == queueDeclare {
+		if c.queue == "" {
+			c.queue = "amq.gen-" + rand.Text()
+		}
 		ch.declared = c.queue
+		return
+	}
+	takesQueue := strings.Contains(c.method.layout(), "q")
+	if takesQueue && c.queue == "" {
+		c.queue = ch.declared
 	}
 }

@@ -12,7 +12,9 @@ import (
 const greeting = "AMQP\x00\x00\x09\x01"
 
 const (
-	methodFrame, headerFrame, bodyFrame = 1, 2, 3
+	methodFrame = 1
+	headerFrame = 2
+	bodyFrame   = 3
 
 	frameEnd = 0xce
 	maxFrame = 16 << 20 // the server's default is 128 KiB
@@ -24,7 +26,7 @@ var errMalformed = errors.New("rabbit: not a frame of AMQP 0-9-1")
 type method uint32
 
 const (
-	heartbeat         method = 0
+	heartbeat         method = 0 // stands for each frame that is no part of a method
 	connectionOpen    method = 10<<16 | 40
 	connectionClose   method = 10<<16 | 50
 	connectionCloseOK method = 10<<16 | 51
@@ -101,7 +103,11 @@ func (m method) layout() string {
 }
 
 func (m method) hasContent() bool {
-	return m == basicPublish || m == basicReturn || m == basicDeliver || m == basicGetOK
+	switch m {
+	case basicPublish, basicReturn, basicDeliver, basicGetOK:
+		return true
+	}
+	return false
 }
 
 // command is a method with its content.
@@ -115,17 +121,26 @@ type command struct {
 	exchange    string // e
 	destination string // d: an exchange
 	key         string // k
-	tag         uint64 // n
+	tag         uint64 // n: a delivery tag
 	bits        byte   // b
 	arguments   table  // a
-	rest        []byte
+	rest        []byte // the arguments that the proxy does not read; for a heartbeat, the whole frame
 
 	properties *properties
 	body       [][]byte // by frame
-	missing    int64    // bytes of the body
+	missing    int64    // bytes of the body that are still to come
 }
 
-func (c *command) name(letter rune) *string {
+// isComplete reports whether all frames of the command have come.
+func (c *command) isComplete() bool {
+	if !c.method.hasContent() {
+		return true
+	}
+	return c.properties != nil && c.missing <= 0
+}
+
+// stringArgument returns the field for a letter of [method.layout] that stands for a short string.
+func (c *command) stringArgument(letter rune) *string {
 	switch letter {
 	case 'q':
 		return &c.queue
@@ -152,7 +167,7 @@ func (c *command) decode(d *decoder) {
 		case 'a':
 			c.arguments = d.table(true)
 		default:
-			*c.name(letter) = string(d.sized(1))
+			*c.stringArgument(letter) = string(d.sized(1))
 		}
 	}
 	c.rest = d.rest
@@ -174,7 +189,7 @@ func (c *command) encode() []byte {
 		case 'a':
 			b = appendLong(b, c.arguments.encode(true))
 		default:
-			b = appendShort(b, *c.name(letter))
+			b = appendShort(b, *c.stringArgument(letter))
 		}
 	}
 	frames := c.appendFrame(nil, methodFrame, append(b, c.rest...))
@@ -188,21 +203,28 @@ func (c *command) encode() []byte {
 }
 
 func (c *command) appendFrame(to []byte, kind byte, payload []byte) []byte {
-	return append(appendLong(binary.BigEndian.AppendUint16(append(to, kind), c.channel), payload), frameEnd)
+	to = append(to, kind)
+	to = binary.BigEndian.AppendUint16(to, c.channel)
+	to = appendLong(to, payload)
+	return append(to, frameEnd)
 }
 
 // content returns everything in a message that can hold an id.
 func (c *command) content() []byte {
-	return append(append(bytes.Join(c.body, nil), c.properties.encode()...), c.key...)
+	content := bytes.Join(c.body, nil)
+	content = append(content, c.properties.encode()...)
+	return append(content, c.key...)
 }
 
-// reader puts frames together. Those of different channels may alternate.
+// reader assembles commands from frames. The frames of different channels may alternate.
 type reader struct {
 	from  *bufio.Reader
-	begun map[uint16]*command
+	begun map[uint16]*command // the incomplete command of each channel
 }
 
-func newReader(from io.Reader) *reader { return &reader{bufio.NewReader(from), map[uint16]*command{}} }
+func newReader(from io.Reader) *reader {
+	return &reader{from: bufio.NewReader(from), begun: map[uint16]*command{}}
+}
 
 func (r *reader) next() (*command, error) {
 	for {
@@ -210,12 +232,13 @@ func (r *reader) next() (*command, error) {
 		if err != nil {
 			return nil, err
 		}
-		c, d := r.begun[channel], &decoder{rest: payload}
+		c := r.begun[channel]
+		d := &decoder{rest: payload}
 		switch {
 		case kind == methodFrame:
 			c = &command{channel: channel}
 			c.decode(d)
-		case kind > bodyFrame:
+		case kind > bodyFrame: // a heartbeat, which passes unread
 			c = &command{channel: channel}
 			c.rest = c.appendFrame(nil, kind, payload)
 			return c, nil
@@ -223,14 +246,15 @@ func (r *reader) next() (*command, error) {
 			c.properties = d.properties()
 			c.missing = int64(c.properties.size)
 		case kind == bodyFrame && c != nil && c.properties != nil:
-			c.body, c.missing = append(c.body, payload), c.missing-int64(len(payload))
+			c.body = append(c.body, payload)
+			c.missing -= int64(len(payload))
 		default:
 			d.failed = true
 		}
-		if d.failed || c.method == heartbeat {
+		if d.failed || c.method == heartbeat { // no method has the id 0
 			return nil, errMalformed
 		}
-		if !c.method.hasContent() || c.properties != nil && c.missing <= 0 {
+		if c.isComplete() {
 			delete(r.begun, channel)
 			return c, nil
 		}
@@ -239,7 +263,7 @@ func (r *reader) next() (*command, error) {
 }
 
 func (r *reader) frame() (kind byte, channel uint16, payload []byte, err error) {
-	var head [7]byte
+	var head [1 + 2 + 4]byte // the kind, the channel and the size
 	if _, err := io.ReadFull(r.from, head[:]); err != nil {
 		return 0, 0, nil, err
 	}
@@ -248,7 +272,8 @@ func (r *reader) frame() (kind byte, channel uint16, payload []byte, err error) 
 		return 0, 0, nil, errMalformed
 	}
 	payload = make([]byte, size+1)
-	if _, err = io.ReadFull(r.from, payload); err == nil && payload[size] != frameEnd {
+	_, err = io.ReadFull(r.from, payload)
+	if err == nil && payload[size] != frameEnd {
 		err = errMalformed
 	}
 	return head[0], binary.BigEndian.Uint16(head[1:]), payload[:size], err
