@@ -71,13 +71,14 @@ func In(text string) *Shortage {
 	return nil
 }
 
-type noted struct {
+// occurrence is a shortage with the time at which the kit noticed it.
+type occurrence struct {
 	shortage *Shortage
 	at       time.Time
 }
 
 // latest is for the whole process, because all of its tests share the machine.
-var latest atomic.Pointer[noted]
+var latest atomic.Pointer[occurrence]
 
 // Note remembers an error of the kit's own dial or accept, if it shows a shortage. The client sees only a closed connection.
 func Note(err error) {
@@ -85,7 +86,7 @@ func Note(err error) {
 		return
 	}
 	if s := In(err.Error()); s != nil {
-		latest.Store(&noted{s, time.Now()})
+		latest.Store(&occurrence{s, time.Now()})
 	}
 }
 
@@ -97,11 +98,12 @@ func OfDisk() *Shortage {
 	return nil
 }
 
-// Since returns a shortage that has kept the kit from making a connection since then, or does so now. It returns nil if there is none.
+// Since returns a shortage that has kept the kit from making a connection since start, or does so now. It returns nil
+// if there is none.
 func Since(start time.Time) *Shortage {
 	Note(tryConnection())
-	if n := latest.Load(); n != nil && !n.at.Before(start) {
-		return n.shortage
+	if last := latest.Load(); last != nil && !last.at.Before(start) {
+		return last.shortage
 	}
 	return nil
 }
