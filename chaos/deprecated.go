@@ -77,7 +77,9 @@ func Kinds() []Kind {
 
 // proxyKinds is indexed by Kind.
 func proxyKinds() []proxy.Kind {
-	return []proxy.Kind{"", proxy.RequestLost, proxy.ReplyLost, proxy.HalfRequest, proxy.HalfReply, proxy.ConnectionCut, proxy.BatchCut}
+	return []proxy.Kind{
+		"", proxy.RequestLost, proxy.ReplyLost, proxy.HalfRequest, proxy.HalfReply, proxy.ConnectionCut, proxy.BatchCut,
+	}
 }
 
 // String returns the name that histories and reports use.
@@ -159,28 +161,51 @@ type State struct {
 
 	ForwardedAt, FiredAt, ReplySeen, Ended time.Time
 
-	whole proxy.State
+	original proxy.State
 }
 
 func stateOf(s proxy.State) State {
 	return State{
-		Kind(slices.Index(proxyKinds(), s.Kind)), s.Reached, s.Fired, s.Request, s.Answer, s.Connection, s.Backend, s.Protocol,
-		s.Forwarded, s.ForwardedAt, s.FiredAt, s.ReplySeen, s.Ended, s,
+		Kind:        Kind(slices.Index(proxyKinds(), s.Kind)),
+		Reached:     s.Reached,
+		Fired:       s.Fired,
+		Request:     s.Request,
+		Answer:      s.Answer,
+		Connection:  s.Connection,
+		Backend:     s.Backend,
+		Protocol:    s.Protocol,
+		Forwarded:   s.Forwarded,
+		ForwardedAt: s.ForwardedAt,
+		FiredAt:     s.FiredAt,
+		ReplySeen:   s.ReplySeen,
+		Ended:       s.Ended,
+		original:    s,
 	}
 }
 
-func (s State) current() proxy.State {
-	c := s.whole
-	c.Kind, c.Reached, c.Fired, c.Request, c.Answer = proxy.Kind(s.Kind.String()), s.Reached, s.Fired, s.Request, s.Answer
-	c.Connection, c.Backend, c.Protocol, c.Forwarded = s.Connection, s.Backend, s.Protocol, s.Forwarded
-	c.ForwardedAt, c.FiredAt, c.ReplySeen, c.Ended = s.ForwardedAt, s.FiredAt, s.ReplySeen, s.Ended
-	return c
+// proxyState converts s back. The caller may have changed the exported fields, so they override the original.
+func (s State) proxyState() proxy.State {
+	state := s.original
+	state.Kind = proxy.Kind(s.Kind.String())
+	state.Reached = s.Reached
+	state.Fired = s.Fired
+	state.Request = s.Request
+	state.Answer = s.Answer
+	state.Connection = s.Connection
+	state.Backend = s.Backend
+	state.Protocol = s.Protocol
+	state.Forwarded = s.Forwarded
+	state.ForwardedAt = s.ForwardedAt
+	state.FiredAt = s.FiredAt
+	state.ReplySeen = s.ReplySeen
+	state.Ended = s.Ended
+	return state
 }
 
 // Outcome is [proxy.State.Outcome].
-func (s State) Outcome() Outcome { return s.current().Outcome() }
+func (s State) Outcome() Outcome { return s.proxyState().Outcome() }
 
-func (s State) String() string { return s.current().String() }
+func (s State) String() string { return s.proxyState().String() }
 
 // Deprecated: Use [proxy.BrokenNetwork].
 type Disturbed struct{ network *proxy.BrokenNetwork }
@@ -198,7 +223,7 @@ type NetworkState struct {
 }
 
 func networkStateOf(s proxy.NetworkState) NetworkState {
-	return NetworkState{s.Kind, s.Pieces, s.Ends, s.Dials, s.Fired()}
+	return NetworkState{Kind: s.Kind, Pieces: s.Pieces, Ends: s.Ends, Dials: s.Dials, Bitten: s.Fired()}
 }
 
 func (s NetworkState) String() string {
@@ -222,7 +247,20 @@ type BrokerCounts struct {
 // Counts is [broker.Broker.Counts].
 func (b *Broker) Counts() BrokerCounts {
 	c := b.Broker.Counts()
-	return BrokerCounts{c.Published, c.Delivered, c.Redelivered, c.Acked, c.AcksLost, c.AcksRefused, c.Nacked, c.TimedOut, c.Bursts, c.Scheduled, c.Dead, c.Replayed}
+	return BrokerCounts{
+		Published:   c.Published,
+		Delivered:   c.Delivered,
+		Redelivered: c.Redelivered,
+		Acked:       c.Acked,
+		AcksLost:    c.AcksLost,
+		AcksRefused: c.AcksRefused,
+		Nacked:      c.Nacked,
+		TimedOut:    c.TimedOut,
+		Bursts:      c.Bursts,
+		Recalled:    c.Scheduled,
+		Dead:        c.Dead,
+		Replayed:    c.Replayed,
+	}
 }
 
 func unlessFailed[T any](v *T, err error) (*T, error) {
