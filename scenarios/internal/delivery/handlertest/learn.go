@@ -57,7 +57,7 @@ type request struct {
 const slowDelivery = 50 * time.Millisecond
 
 func (s *suite) tryShortcuts(ctx context.Context) error {
-	if err := s.tryReuse(ctx); err != nil {
+	if _, err := s.tryReuse(ctx); err != nil {
 		return err
 	}
 	return s.tryRestore(ctx)

@@ -11,15 +11,15 @@ import (
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/reuse"
 )
 
-// reuse is the shortcut of giving a new worker the Postgres backends of a crashed one. A handler can tell them from new ones, see
+// backendReuse is the shortcut of giving a new worker the Postgres backends of a crashed one. A handler can tell them from new ones, see
 // [proxy.SessionPool], so the suite checks the shortcut before it learns anything with it, and again when a plan fails.
-type reuse struct {
+type backendReuse struct {
 	isSetUp bool
 	// postponesReuse is for processes that start slowly. Trying the shortcut takes six starts, and only the search repays those.
 	postponesReuse bool
-	reuseWorks     bool        // a delivery went the same way on reused backends
 	misled         atomic.Bool // the pool has changed what a plan did, so nothing that the suite has learned counts
 }
 
@@ -42,47 +42,44 @@ func (s *suite) mayHaveFailedByReuse(err error) bool {
 }
 
 // tryReuse switches the pool off unless a new worker handles a message and its duplicate in the same way on reused backends
-// as on new ones. The first round fills the pool.
-func (s *suite) tryReuse(ctx context.Context) (err error) {
+// as on new ones.
+func (s *suite) tryReuse(ctx context.Context) (_ reuse.Result, err error) {
 	if !s.reusesBackends() || s.Upstream == "" {
-		return nil
+		return reuse.Unknown, nil
 	}
-	defer func() { err = errors.Join(err, s.First.Data.Restore(ctx)) }()
-	if first, err := s.deliverInNewWorkers(ctx, true); err != nil || !first.onPostgres || !first.acknowledged {
-		return err // after a failed login, the test starts again without the pool
-	}
-	fresh, err := s.deliverInNewWorkers(ctx, false)
-	if err != nil {
-		return err
-	}
-	reused, failed := s.deliverInNewWorkers(ctx, true)
-	if s.reuseWorks = failed == nil && reused == fresh; !s.reuseWorks {
+	result := reuse.Check(func(withPool bool) reuse.Trial {
+		trial, trialErr := s.deliverInNewWorkers(ctx, withPool)
+		if !trial.Reused { // otherwise the shortcut may be the cause of the error
+			err = trialErr
+		}
+		return trial
+	})
+	if result == reuse.Differs && err == nil {
 		s.useNewBackends("a delivery went differently on reused ones")
 	}
-	return nil
+	return result, errors.Join(err, s.First.Data.Restore(ctx))
 }
 
 // tryPostponedReuse leaves job workers alone, because they are kept with their connections.
 func (s *suite) tryPostponedReuse(ctx context.Context) error {
-	if !s.postponesReuse || s.defersWork || !s.UsesPostgres() || s.MayNoticeReuse() {
+	if !s.postponesReuse || s.defersWork {
+		return nil
+	}
+	if !s.UsesPostgres() || s.MayNoticeReuse() {
 		return nil
 	}
 	s.postponesReuse = false
-	if err := s.tryReuse(ctx); err != nil || !s.reuseWorks { // a worker may not be able to log in to a reused backend
+	if result, err := s.tryReuse(ctx); err != nil || result == reuse.Unknown {
 		s.Rig.Forbid(playscenes.ReusedBackends)
 	}
 	return ctx.Err()
 }
 
-// course is how a clean delivery and its duplicate went.
-type course struct {
-	requests                 string // sorted, because a handler may send some side by side
-	onPostgres, acknowledged bool
-}
-
-func (s *suite) deliverInNewWorkers(ctx context.Context, pooled bool) (c course, err error) {
+// deliverInNewWorkers delivers a message and its duplicate. Their course is their requests to Postgres.
+func (s *suite) deliverInNewWorkers(ctx context.Context, withPool bool) (trial reuse.Trial, err error) {
 	p := planOf("w1 deliver k1 fault=crash point=after-complete; w1 deliver k1")
-	err = s.execute(ctx, p, mode{shortcuts: playscenes.ReusedBackends.If(pooled)}, func(_ context.Context, x *execution) error {
+	m := mode{shortcuts: playscenes.ReusedBackends.If(withPool)}
+	err = s.execute(ctx, p, m, func(_ context.Context, x *execution) error {
 		var requests []string
 		for i, d := range x.begun() {
 			for _, stop := range d.Trace() {
@@ -91,9 +88,13 @@ func (s *suite) deliverInNewWorkers(ctx context.Context, pooled bool) (c course,
 				}
 			}
 		}
-		slices.Sort(requests)
-		c = course{strings.Join(slices.Compact(requests), "\n"), requests != nil, x.begun()[0].did(model.Acknowledged)}
+		slices.Sort(requests) // a handler may send some side by side
+		trial.Course = strings.Join(slices.Compact(requests), "\n")
+		trial.NeedsNoPool = requests == nil
+		trial.Failed = !x.begun()[0].did(model.Acknowledged)
 		return nil
 	})
-	return c, err
+	trial.Failed = trial.Failed || err != nil
+	trial.Reused = withPool && s.First.Pool.Reused()
+	return trial, err
 }

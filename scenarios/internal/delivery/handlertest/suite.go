@@ -22,7 +22,7 @@ import (
 // suite tests one handler in one namespace. It implements [rig.Entry].
 type suite struct {
 	*rig.Rig
-	reuse
+	backendReuse
 	profile
 	calibration
 	coverage

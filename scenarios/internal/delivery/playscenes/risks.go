@@ -8,17 +8,16 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/findings"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// A known risk must not hide a bug. So after a finding that a risk explains, the test begins again as if it had accepted that risk.
-
-const mostFindings = 5
+// After a finding that a risk explains, the test begins again as if it had accepted that risk.
 
 // Test runs a whole test. found receives the report of a violation before its plan shrinks.
 type Test func(c *config.Config, found func(checker.Report)) (checker.Report, error)
 
-// finding is a failure with its report.
+// finding is a failure with its report. It implements [findings.Finding].
 type finding struct {
 	checker.Finding
 	report checker.Report
@@ -34,55 +33,60 @@ func findingOf(r checker.Report) finding {
 	return f
 }
 
-// GoOn runs a test, and goes on past each finding that a risk explains.
-func GoOn(ctx context.Context, c *config.Config, found func(checker.Report), test Test) (checker.Report, error) {
-	first, err := test(c, found)
-	first.Accepted = stated(c, &first)
-	if err != nil || first.Verdict != checker.Violated || c.StopsAtFirst || c.Plan != "" {
-		return first, err
+func (f finding) Parts() (checker.Finding, checker.Report) { return f.Finding, f.report }
+
+func (f finding) WhyLast() string {
+	if f.risk != "" {
+		return ""
 	}
-	all := []finding{findingOf(first)}
-	if all[0].risk == "" {
-		return first, nil
-	}
-	assuming := *c
-	assuming.Duration = 0
-	report := func(all []finding, rest string) checker.Report {
-		r := withFindings(all, rest)
-		r.Accepted = first.Accepted // what the test states, and not what the run has assumed
-		return r
-	}
-	for last := all[0]; last.risk != ""; last = all[len(all)-1] {
-		if len(all) == mostFindings {
-			return report(all, fmt.Sprintf("The run stopped at %d findings.", mostFindings)), nil
-		}
-		found(report(all, ""))
-		if c.Progress != nil {
-			c.Progress(fmt.Sprintf("%s: the run goes on as if the test had %s", first.Store, last.Lines[0]))
-		}
-		assuming.Accepted = append(slices.Clip(assuming.Accepted), model.Acceptance{Risk: last.risk, Reason: "assumed after an earlier finding"})
-		next, err := test(&assuming, func(r checker.Report) { found(report(append(slices.Clip(all), findingOf(r)), "")) })
-		if next.Verdict != checker.Violated {
-			return report(all, apartFromThat(ctx, &next, err)), nil
-		}
-		all = append(all, findingOf(next))
-	}
-	return report(all, "The run stopped at the first violation above, because no risk explains it."), nil
+	return "The run stopped at the first violation above, because no risk explains it."
 }
 
-// withFindings returns the report of the finding that nothing explains, with the others behind it.
-func withFindings(all []finding, rest string) checker.Report {
-	if last := len(all) - 1; all[last].risk == "" {
-		all = slices.Concat(all[last:], all[:last])
+// GoOn runs a test, and goes on past each finding that a risk explains.
+func GoOn(ctx context.Context, c *config.Config, found func(checker.Report), test Test) (checker.Report, error) {
+	r, err := test(c, found)
+	r.Accepted = stated(c, &r)
+	if err != nil || r.Verdict != checker.Violated {
+		return r, err
 	}
-	r := all[0].report
-	r.AfterFindings = rest
-	for i, f := range all {
-		if i > 0 {
-			f.Steps, f.Plan = f.report.Explain(), f.report.Plan
-		}
-		r.Findings = append(r.Findings, f.Finding)
+	first := findingOf(r)
+	if first.risk == "" || c.StopsAtFirst || c.Plan != "" {
+		return r, nil
 	}
+	later := &laterRuns{test: test, assuming: *c, found: found, first: r}
+	later.assuming.Duration = 0
+	return later.report(findings.GoOn(ctx, later, first)), nil
+}
+
+// laterRuns implements [findings.Test].
+type laterRuns struct {
+	test     Test
+	assuming config.Config // has the risks that explain the findings so far
+	found    func(checker.Report)
+	first    checker.Report
+}
+
+func (l *laterRuns) RunPast(ctx context.Context, latest finding, soFar []finding) (next finding, ending string) {
+	l.found(l.report(soFar, ""))
+	if l.assuming.Progress != nil {
+		l.assuming.Progress(fmt.Sprintf("%s: the run goes on as if the test had %s", l.first.Store, latest.Lines[0]))
+	}
+	assumed := model.Acceptance{Risk: latest.risk, Reason: "assumed after an earlier finding"}
+	l.assuming.Accepted = append(slices.Clip(l.assuming.Accepted), assumed)
+	r, err := l.test(&l.assuming, func(r checker.Report) { l.found(l.report(l.Add(soFar, findingOf(r)), "")) })
+	if r.Verdict != checker.Violated {
+		return finding{}, apartFromThat(ctx, &r, err)
+	}
+	return findingOf(r), ""
+}
+
+func (*laterRuns) Add(soFar []finding, next finding) []finding {
+	return append(slices.Clip(soFar), next)
+}
+
+func (l *laterRuns) report(found []finding, ending string) checker.Report {
+	r := findings.Report(found, ending)
+	r.Accepted = l.first.Accepted // what the test states, and not what the run has assumed
 	return r
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/reuse"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 )
 
@@ -49,26 +50,34 @@ func (r *Run) ReuseBackends(allowed playscenes.Shortcuts) {
 	}
 }
 
-// TryReuse plays an undisturbed plan until it has run on reused backends. It forbids them if anything goes wrong, as for a client
-// that cannot log in to one. It returns a violation that has another cause.
-func (r *Rig) TryReuse(ctx context.Context, t *playscenes.Series) (failed *playscenes.Outcome, err error) {
-	const rounds = 3 // the pool has to recognise the server, and to get a backend
-	t.Optional |= playscenes.ReusedBackends
-	for n := 0; n < rounds && r.usesPostgres.Load() && !r.MayNoticeReuse(); n++ {
-		o, err := t.PlayAlone(ctx, t.FirstScenes()[0], playscenes.ReusedBackends)
+// TryReuse checks reused backends with the undisturbed scene of a loop or a relay, and forbids them unless they work. It returns
+// a violation that has another cause.
+func (r *Rig) TryReuse(ctx context.Context, series *playscenes.Series) (*playscenes.Outcome, error) {
+	series.Optional |= playscenes.ReusedBackends
+	var violation *playscenes.Outcome
+	result := reuse.Check(func(bool) reuse.Trial {
+		if !r.UsesPostgres() || r.MayNoticeReuse() {
+			return reuse.Trial{NeedsNoPool: true}
+		}
+		o, err := series.PlayAlone(ctx, series.FirstScenes()[0], playscenes.ReusedBackends)
+		if err == nil && o.Violated() {
+			violation = o
+		}
 		if err != nil || o.Violated() || slices.ContainsFunc(o.Log.Events, isErrorOfProgram) {
-			r.Forbid(playscenes.ReusedBackends)
-			r.Observe("each worker got new Postgres backends, which is slower, because a plan went wrong when the kit tried reused ones")
-			if err == nil && o.Violated() {
-				return t.Confirm(ctx, o)
-			}
-			break
+			return reuse.Trial{Failed: true, Reused: true} // a client that cannot log in may leave no log
 		}
-		if o.Shortcuts.Has(playscenes.ReusedBackends) {
-			return nil, nil
-		}
+		return reuse.Trial{Reused: o.Shortcuts.Has(playscenes.ReusedBackends)}
+	})
+	if result == reuse.Works {
+		return nil, nil
 	}
 	r.Forbid(playscenes.ReusedBackends)
+	if result == reuse.Differs {
+		r.Observe("each worker got new Postgres backends, which is slower, because a plan went wrong when the kit tried reused ones")
+	}
+	if violation != nil {
+		return series.Confirm(ctx, violation)
+	}
 	return nil, ctx.Err()
 }
 

@@ -7,17 +7,16 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/reuse"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/probe"
+	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
+	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
 )
 
 // Plans run on reused Postgres backends, which differ from new ones in a few ways (see proxy.SessionPool). So only a
 // violation on new backends is reported as one.
-
-// workersUntilReuse is how many workers have to connect until one gets a reused backend. The pool learns from the first worker
-// that the server is a Postgres, so it keeps the backend of the second one for the third.
-const workersUntilReuse = 3
 
 // worksOnReusedSessions is false if a new worker's first call fails only on the backend of a crashed worker, as with require_auth.
 func (g *Campaign) worksOnReusedSessions(ctx context.Context) bool {
@@ -27,22 +26,28 @@ func (g *Campaign) worksOnReusedSessions(ctx context.Context) bool {
 	b := g.newSandbox()
 	b.ReusesSessions = true
 	defer b.Close(context.WithoutCancel(ctx)) // the plans meet the same errors
-	_, err := probe.OpenFirst(ctx, b)
-	for workers := 1; err == nil; workers++ {
-		err = b.Ping(ctx, 1)
-		if err != nil || workers == workersUntilReuse {
-			break
+	open := probe.OpenFirst
+	result := reuse.Check(func(bool) reuse.Trial {
+		_, err := open(ctx, b)
+		if err == nil {
+			err = b.Ping(ctx, 1)
 		}
-		if b.Crash(1) != nil {
-			break
-		}
-		_, err = b.OpenCold(ctx, b.Observer())
-	}
-	if err == nil || !b.ReusedSessions() {
+		open = replaceFirst
+		return reuse.Trial{Failed: err != nil, Reused: b.ReusedSessions()}
+	})
+	if result != reuse.Differs {
 		return true
 	}
 	g.gaps = append(g.gaps, "reused Postgres backends: a call failed there, so each worker got new ones")
 	return false
+}
+
+// replaceFirst crashes the first worker, and opens another one in its place.
+func replaceFirst(ctx context.Context, b *sandbox.Sandbox) (*worker.Handle, error) {
+	if err := b.Crash(1); err != nil {
+		return nil, err
+	}
+	return b.OpenCold(ctx, b.Observer())
 }
 
 func (g *Campaign) runFromStart(ctx context.Context, reuseSessions bool) (*Totals, error) {

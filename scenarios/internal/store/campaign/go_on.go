@@ -1,7 +1,6 @@
 package campaign
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/findings"
 	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
@@ -17,10 +17,8 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 
-// A known limit must not hide a bug. So after a finding, the run begins again as if the test had stated the limit that explains it,
-// or else without the optional part that it needs.
-
-const maxFindings = 5
+// After a finding, the run begins again as if the test had stated the limit that explains it, or else without the optional part that
+// the finding needs.
 
 // finding is a failure after shrinking, with its report.
 type finding struct {
@@ -29,6 +27,17 @@ type finding struct {
 	call       model.Kind     // that violated the invariant
 	nextTarget *target.Target // with which the run can go on; nil: it cannot
 	suspect    suspect
+}
+
+// Parts implements [findings.Finding].
+func (f finding) Parts() (checker.Finding, checker.Report) { return f.Finding, f.report }
+
+// WhyLast implements [findings.Finding].
+func (f finding) WhyLast() string {
+	if f.nextTarget != nil {
+		return ""
+	}
+	return fmt.Sprintf("The run stopped at the violation of %s, because it found no way to go on without it.", f.Invariant)
 }
 
 // suspect is what may have caused a finding.
@@ -63,17 +72,17 @@ func (g *Campaign) reportFindings(ctx context.Context, t *Totals) (checker.Repor
 		return first.report, nil
 	}
 	if g.Found != nil && first.report.Verdict == checker.Violated {
-		g.Found(withFindings([]finding{first}, ""))
+		g.Found(findings.Report([]finding{first}, ""))
 	}
-	findings, rest := g.goOn(ctx, first)
-	r := withFindings(findings, secrets.Hide(rest+unlistedLines(g.assumed, findings)))
+	found, ending := findings.GoOn(ctx, &laterRuns{first: g, timeLeft: g.onDemandLonger(g.budget())}, first)
+	r := findings.Report(found, secrets.Hide(ending+unlistedLines(g.assumed, found)))
 	r.Facts, r.Accepted = first.report.Facts, first.report.Accepted // what the test states, and not what the run has assumed
 	return r, nil
 }
 
 // unlistedLines names what the run has assumed for a finding that turned out to have the cause of another one.
-func unlistedLines(assumed []string, findings []finding) string {
-	for _, f := range findings {
+func unlistedLines(assumed []string, found []finding) string {
+	for _, f := range found {
 		assumed = slices.DeleteFunc(assumed, func(line string) bool { return slices.Contains(f.Lines, line) })
 	}
 	if len(assumed) == 0 {
@@ -82,44 +91,43 @@ func unlistedLines(assumed []string, findings []finding) string {
 	return "\nOn its way, the run has assumed these lines, which did not explain the failure:\n      " + strings.Join(assumed, "\n      ")
 }
 
-// goOn returns all findings, and a sentence about the rest of the run.
-func (g *Campaign) goOn(ctx context.Context, last finding) (findings []finding, rest string) {
-	findings = []finding{last}
-	timeLeft := g.onDemandLonger(g.budget())
-	for last.nextTarget != nil {
-		if len(findings) == maxFindings {
-			return findings, fmt.Sprintf("The run stopped at %d findings.", maxFindings)
-		}
-		g.announce(last)
-		g.assumed = append(g.assumed, last.Lines...)
-		next := g.with(*last.nextTarget)
-		started := time.Now()
-		next.progress.violations.Store(int64(len(findings)))
-		limited, cancel := context.WithTimeout(ctx, timeLeft)
-		t, err := next.Run(limited)
-		cancel()
-		timeLeft -= time.Since(started)
-		switch {
-		case t.failure == nil && ctx.Err() != nil:
-			return findings, next.apartFromThat("before the test's deadline.")
-		case t.failure == nil && t.missed.byTest:
-			return findings, next.apartFromThat("before its time was over. scenarios.Complete() lifts the budget.")
-		case t.failure == nil && err == nil:
-			return findings, next.apartFromThat(next.workDone(t))
-		case err == nil:
-			last, err = next.diagnose(ctx, t)
-		}
-		switch {
-		case err != nil:
-			return findings, "The run could not go on: " + err.Error()
-		case last.report.Verdict != checker.Violated && last.nextTarget == nil:
-			return findings, "The run could not go on: " + last.report.Limit
-		case last.report.Verdict == checker.Violated && !g.violatesOwnContract(t.failure):
-			return findings, "The run could not go on, because other answers of the store contradict the facts above. Do not state them."
-		}
-		findings = withFinding(findings, last)
+// laterRuns implements [findings.Test]. Together they get one more budget.
+type laterRuns struct {
+	first    *Campaign
+	timeLeft time.Duration
+}
+
+func (l *laterRuns) RunPast(ctx context.Context, latest finding, soFar []finding) (next finding, ending string) {
+	g := l.first
+	g.announce(latest)
+	g.assumed = append(g.assumed, latest.Lines...)
+	again := g.with(*latest.nextTarget)
+	again.progress.violations.Store(int64(len(soFar)))
+
+	started := time.Now()
+	limited, cancel := context.WithTimeout(ctx, l.timeLeft)
+	t, err := again.Run(limited)
+	cancel()
+	l.timeLeft -= time.Since(started)
+	switch {
+	case t.failure == nil && ctx.Err() != nil:
+		return next, again.apartFromThat("before the test's deadline.")
+	case t.failure == nil && t.missed.byTest:
+		return next, again.apartFromThat("before its time was over. scenarios.Complete() lifts the budget.")
+	case t.failure == nil && err == nil:
+		return next, again.apartFromThat(again.workDone(t))
+	case err == nil:
+		next, err = again.diagnose(ctx, t)
 	}
-	return findings, fmt.Sprintf("The run stopped at the violation of %s, because it found no way to go on without it.", last.Invariant)
+	switch {
+	case err != nil:
+		return next, "The run could not go on: " + err.Error()
+	case next.report.Verdict != checker.Violated && next.nextTarget == nil:
+		return next, "The run could not go on: " + next.report.Limit
+	case next.report.Verdict == checker.Violated && !g.violatesOwnContract(t.failure):
+		return next, "The run could not go on, because other answers of the store contradict the facts above. Do not state them."
+	}
+	return next, ""
 }
 
 // violatesOwnContract judges a later failure by what the test states, because an assumed fact can also forbid answers.
@@ -129,9 +137,9 @@ func (g *Campaign) violatesOwnContract(f *diagnose.Failure) bool {
 	return new(checker.Judge).Judge(&h).Verdict == checker.Violated
 }
 
-// withFinding adds a finding, and lists each cause only once. If a call is still wrong in the same way after the run has assumed
+// Add lists each cause only once. If a call is still wrong in the same way after the run has assumed
 // a limit, that limit was not the cause. So a finding without Lines replaces the earlier ones of its cause.
-func withFinding(findings []finding, f finding) []finding {
+func (*laterRuns) Add(soFar []finding, f finding) []finding {
 	hasSameCause := func(known finding) bool {
 		switch {
 		case known.suspect == suspectOptionalCall && f.suspect == suspectOptionalCall:
@@ -141,13 +149,13 @@ func withFinding(findings []finding, f finding) []finding {
 		}
 		return known.Invariant == f.Invariant && known.call == f.call
 	}
-	if slices.ContainsFunc(findings, func(known finding) bool { return hasSameCause(known) && known.Lines == nil }) {
-		return findings
+	if slices.ContainsFunc(soFar, func(known finding) bool { return hasSameCause(known) && known.Lines == nil }) {
+		return soFar
 	}
 	if f.Lines == nil {
-		findings = slices.DeleteFunc(findings, hasSameCause)
+		soFar = slices.DeleteFunc(soFar, hasSameCause)
 	}
-	return append(findings, f)
+	return append(soFar, f)
 }
 
 func (g *Campaign) announce(f finding) {
@@ -223,27 +231,4 @@ func undecidedRisks(s *checker.Scope) (text string) {
 		text += fmt.Sprintf(" A complete pass also needs a Prune that cleans %s.", s.Grows)
 	}
 	return text
-}
-
-// withFindings returns one report for all findings. Those that no known limit explains come first, and then the other violations.
-func withFindings(findings []finding, rest string) checker.Report {
-	rank := func(f finding) int {
-		switch {
-		case f.Lines == nil:
-			return 0
-		case f.report.Verdict == checker.Violated:
-			return 1
-		}
-		return 2
-	}
-	slices.SortStableFunc(findings, func(a, b finding) int { return cmp.Compare(rank(a), rank(b)) })
-	r := findings[0].report
-	r.AfterFindings = rest
-	for i, f := range findings {
-		if i > 0 {
-			f.Steps, f.Plan = f.report.Explain(), f.report.Plan
-		}
-		r.Findings = append(r.Findings, f.Finding)
-	}
-	return r
 }
