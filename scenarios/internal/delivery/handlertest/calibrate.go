@@ -72,7 +72,7 @@ func (s *suite) calibrate(ctx context.Context) (limit string, err error) {
 		return "", err
 	}
 	couldAge := s.ages()
-	for _, step := range []func(context.Context) error{s.learnDrift, s.workload.tryLater, s.learnWindow, s.measureLease, s.findLeaseInKeys, s.tryAgeingLive, s.findTimeToken, s.workload.measureOwnTimes} {
+	for _, step := range []func(context.Context) error{s.learnDrift, s.tryLater, s.learnWindow, s.measureLease, s.findLeaseInKeys, s.tryAgeingLive, s.findTimeToken, s.jobs.MeasureLease} {
 		if !s.ages() {
 			break
 		}
@@ -208,7 +208,10 @@ func (s *suite) findLeaseInKeys(ctx context.Context) error {
 }
 
 // tryLater finds out whether a second message may come after a long time. Its seed may have expired by then, for example.
-func (s messageWorkload) tryLater(ctx context.Context) error {
+func (s *suite) tryLater(ctx context.Context) error {
+	if s.isStory { // no plan has a second story
+		return nil
+	}
 	p := planOf(fmt.Sprintf("w1 deliver k1; clock by=%v; w2 deliver k2", max(s.Config.RedeliveryWindow, observe.LongestWindow*21/20)))
 	return s.execute(ctx, p, s.quickly(), func(ctx context.Context, x *execution) error {
 		right, err := x.compare(ctx)

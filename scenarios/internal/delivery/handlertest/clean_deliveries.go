@@ -31,7 +31,7 @@ func (x *execution) timeline() observe.Timeline {
 	}
 	for k := 1; k <= len(x.numbers); k++ {
 		t.Begun, t.Done = append(t.Begun, first(k, model.Delivered)), append(t.Done, min(first(k, model.Acknowledged)+x.suite.Config.DeferredWork, t.Now))
-		if x.suite.defersWork && !isFaultless(x.Plan) { // its job may have waited for a lease
+		if x.suite.defersWork && !x.Plan.IsFaultless() { // its job may have waited for a lease
 			t.Done[k-1] = t.Now
 		}
 	}
@@ -61,14 +61,14 @@ func planOfClean(messages int) *plan.Plan {
 func (x *execution) deliverCleanly(ctx context.Context, order []int, pause time.Duration) (observe.Result, error) {
 	s := x.suite
 	if s.defersWork && s.starts.Load() > 0 { // the time of a job leaves out the start
-		if err := x.staff(ctx, 1); err != nil {
+		if err := x.startWorkers(ctx, 1); err != nil {
 			return nil, err
 		}
-		x.awaitFirstPolls(ctx)
+		x.jobs.AwaitFirstPolls(ctx)
 	}
-	x.teachesOracle.Store(true)
+	x.jobs.TeachOracle()
 	result, err := s.workload.cleanResult(ctx, x, len(x.Plan.Keys), order, pause)
-	x.areJobsTaken = true
+	x.jobs.NoteResults()
 	return result, err
 }
 
@@ -85,17 +85,17 @@ func (x *execution) deliverOnce(ctx context.Context, key int, before observe.Res
 	s, began, changes := x.suite, time.Now(), 0
 	isFirst := s.changes == 0
 	for within := cmp.Or(s.Config.DeferredWork, instance.DefaultPatience); ; timeout.Pause(ctx, timeout.CheckEvery) {
-		isOver, wasAtRest := time.Since(began) > within, s.jobs.knowsClaim() && x.areJobsAtRest()
+		isOver, wasAtRest := time.Since(began) > within, s.jobs.KnowsClaim() && x.jobs.AreAtRest()
 		if after, err = s.First.Data.Read(ctx, x.messages); err != nil {
 			return nil, err
 		}
 		if !after.Equal(before) {
 			before, changes = after, changes+1
 			if isFirst {
-				s.changes, s.jobTakes = changes, time.Since(began)
+				s.changes, s.jobs.Takes = changes, time.Since(began)
 			}
 		}
-		if isOver || !isFirst && changes >= s.changes && (s.Config.DeferredWork == 0 || wasAtRest || time.Since(began) > 2*s.jobTakes) {
+		if isOver || !isFirst && changes >= s.changes && (s.Config.DeferredWork == 0 || wasAtRest || time.Since(began) > 2*s.jobs.Takes) {
 			return after, nil
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/jobs"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
@@ -29,8 +30,7 @@ func (x *execution) moveClock(ctx context.Context, by time.Duration) error {
 	if running := x.running(); len(running) > 0 && x.planned == by && by < x.suite.lease {
 		by -= x.Now() - running[0].began()
 	}
-	x.skipsStart = x.suite.jobs.needsStart && !x.mayHaveBrokenJob() // a sweeper has nothing to find yet
-	defer func() { x.skipsStart = false }()
+	defer x.jobs.BeginClockStep()()
 	return x.pass(ctx, max(by, 0))
 }
 
@@ -57,19 +57,21 @@ func (x *execution) awaitRollbacks(ctx context.Context) {
 
 // pass lets time pass, and then runs the team's cleanup job.
 func (x *execution) pass(ctx context.Context, d time.Duration) error {
-	if x.suite.defersWork && x.happened(0, model.Acknowledged) { // no job that is at work may get old
-		if err := x.restJobs(ctx); err != nil {
+	if x.happened(0, model.Acknowledged) { // no job that is at work may get old
+		if err := x.jobs.Rest(ctx); err != nil {
 			return err
 		}
 	}
-	x.holdJobs(ctx, d)
+	if x.suite.givesUp() && d > max(x.realTimeUpTo, shortWait) {
+		x.jobs.TimeOutStalled(ctx, d)
+	}
 	s, left := x.suite, x.runTimers(ctx, d)
-	thaw := x.freeze(ctx)
+	thaw := x.jobs.Freeze(ctx)
 	defer thaw()
-	if d > max(x.realTimeUpTo, shortWait) && x.isAlone() && s.ages() && len(x.stalledJobs()) == 0 {
+	if d > max(x.realTimeUpTo, shortWait) && x.isAlone() && s.ages() && !x.jobs.HasStalledJob() {
 		x.awaitRollbacks(ctx)
 	}
-	x.outlasted = x.outlasted || len(x.stalledJobs()) > 0 && d > shortWait
+	x.outlasted = x.outlasted || x.jobs.HasStalledJob() && d > shortWait
 	pause := rig.Pause{Length: left, Age: x.ageingFor(d), IsTooLong: d > max(x.realTimeUpTo, s.longestPause()), Release: thaw}
 	if err := x.Pass(ctx, pause); err != nil {
 		x.noteLeftOut(err)
@@ -79,16 +81,16 @@ func (x *execution) pass(ctx context.Context, d time.Duration) error {
 	if err := cmp.Or(ctx.Err(), x.cleanUp(ctx)); err != nil {
 		return err
 	}
-	x.letOwnersRenew(ctx)
+	x.jobs.LetOwnersRenew(ctx)
 	thaw()
-	return x.sweep(ctx)
+	return x.jobs.Sweep(ctx)
 }
 
 // ageingFor returns [rig.Pause.Age].
 func (x *execution) ageingFor(d time.Duration) func(context.Context, time.Duration) error {
 	s := x.suite
-	if d > shortWait && s.ages() && len(x.stalledJobs()) > 0 && x.holdsLocks() {
-		return x.ageUnderJob
+	if d > shortWait && s.ages() && x.jobs.HasStalledJob() && x.holdsLocks() {
+		return x.jobs.AgeUnderStalledJob
 	}
 	if d <= x.realTimeUpTo || !x.canAge() || d <= s.longestPause() && x.mayStillRenew() {
 		return nil
@@ -111,7 +113,7 @@ func (x *execution) noteLeftOut(why error) {
 	s := x.suite
 	x.skipped = true
 	switch {
-	case errors.Is(why, errLockedByJob):
+	case errors.Is(why, jobs.ErrLocked):
 	case errors.Is(why, rig.ErrTooLong):
 		x.cutShort = fmt.Sprintf("a pause of more than %v while the data cannot be aged, as in a transaction or under a renewed claim; use scenarios.Lease in the test", s.longestPause())
 		s.NotChecked(x.cutShort)
@@ -153,5 +155,5 @@ func (x *execution) cleanUp(ctx context.Context) error {
 // isWindowScene reports whether the plan only asks how long a message is remembered. Its wait lies within the window, however slow
 // the machine is.
 func (x *execution) isWindowScene() bool {
-	return isFaultless(x.Plan) && x.planned <= x.suite.window && !x.happened(0, model.HandlerError)
+	return x.Plan.IsFaultless() && x.planned <= x.suite.window && !x.happened(0, model.HandlerError)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/chaos/proxy"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/jobs"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/solo"
@@ -33,13 +34,10 @@ type consumer struct {
 	isSpent  atomic.Bool
 	refusals atomic.Int64 // errors in a row, also in earlier plans
 
-	background                atomic.Pointer[background] // nil: the test has no jobs
-	hasPolled, isBetweenPlans atomic.Bool
-	heldRequests              atomic.Int32              // between plans
-	mayHaveTimedOut           atomic.Bool               // such a request
-	heir                      *atomic.Pointer[consumer] // that has its real processes now
-	isRevived                 bool
-	isWarm                    atomic.Bool // see [execution.warmUpRacers]
+	jobs      *jobs.Process
+	heir      *atomic.Pointer[consumer] // that has its real processes now
+	isRevived bool
+	isWarm    atomic.Bool // see [execution.warmUpRacers]
 
 	closeAddresses func()      // of its providers
 	wasRefused     atomic.Bool // by one of them
@@ -130,7 +128,7 @@ func (s *suite) launch(ctx context.Context, l *rig.Lane, pool *proxy.SessionPool
 	if err != nil {
 		return nil, s.Errorf("%w", err)
 	}
-	c, env := &consumer{Instance: i, lane: l, pool: pool, heir: &atomic.Pointer[consumer]{}}, i.Env
+	c, env := &consumer{Instance: i, jobs: jobs.NewProcess(i), lane: l, pool: pool, heir: &atomic.Pointer[consumer]{}}, i.Env
 	c.heir.Store(c)
 	until, closeAddresses := context.WithCancel(context.WithoutCancel(ctx))
 	c.closeAddresses = closeAddresses
@@ -200,10 +198,10 @@ func (c *consumer) send(ctx context.Context, r *observe.Request) (*observe.Answe
 			r.Messages = nil
 		}
 		d, p := x.sender(c, message)
-		if isAtWork := d != nil && d.consumer == c && !d.over.Load() && d.Stop() == nil; d != nil && c.background.Load() != nil && r.Effect != "" &&
-			(!isAtWork || x.suite.jobs.sends(r.Effect)) {
+		if isAtWork := d != nil && d.consumer == c && !d.over.Load() && d.Stop() == nil; d != nil && c.jobs.Worker() != nil && r.Effect != "" &&
+			(!isAtWork || x.suite.jobs.HasEffect(r.Effect)) {
 			x.suite.namesRequests.Store(true)
-			return c.background.Load().counter(message).Send(ctx, r)
+			return c.jobs.Worker().Counter(message).Send(ctx, r)
 		}
 		// A schedule has to be the same for new and used workers, so it has no login.
 		if d != nil && (r.Effect != "" || !d.over.Load() && (!d.step.Stepwise || !slices.Contains(x.suite.logins, r.Line))) {

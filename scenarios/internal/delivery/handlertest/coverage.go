@@ -35,10 +35,16 @@ func (s *suite) Describe(r *checker.Report) {
 	if r.Verdict != checker.Violated {
 		r.KeepEvidence(&s.seenEarly)
 	}
-	s.workload.describe()
+	if s.loop != nil {
+		s.describeLoop()
+		return
+	}
+	s.describeHandler()
+	s.NotCheckedIf(s.isStory, "events about two things at once, and outages and panics at each request; a test without Events has them")
+	s.jobs.Describe()
 }
 
-func (s messageWorkload) describe() {
+func (s *suite) describeHandler() {
 	if !s.ages() && s.Upstream != "" {
 		s.Observe("leases ended in real time, because " + s.whyNotAged())
 	}

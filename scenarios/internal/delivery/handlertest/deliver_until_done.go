@@ -69,7 +69,7 @@ func (x *execution) endClaimsForPollers(ctx context.Context) error {
 func (x *execution) isPolling() bool {
 	running := x.running()
 	asksOnce := func(d *delivery) bool { return !search.Polls(d.Call, x.suite.repeats) }
-	return !isFaultless(x.Plan) && (!slices.ContainsFunc(running, asksOnce) || !slices.ContainsFunc(running, func(d *delivery) bool {
+	return !x.Plan.IsFaultless() && (!slices.ContainsFunc(running, asksOnce) || !slices.ContainsFunc(running, func(d *delivery) bool {
 		isAtEffect := rig.Locked(&d.mu, func() bool { return d.effects > 0 })
 		return isAtEffect && asksOnce(d) || d.Stop() != nil || len(d.Trace()) == 0
 	}))
@@ -103,7 +103,7 @@ func (x *execution) letGo(ctx context.Context, d *delivery, f plan.Fault) error 
 // settle lets every delivery end. Then it delivers each message until it is acknowledged, and once more after that, because a
 // broker may always repeat a message.
 func (x *execution) settle(ctx context.Context) error {
-	if err := x.resumeJobs(ctx, plan.NoFault); err != nil {
+	if err := x.jobs.Resume(ctx, plan.NoFault); err != nil {
 		return err
 	}
 	for running := x.running(); len(running) > 0; running = x.running() {
@@ -119,7 +119,7 @@ func (x *execution) settle(ctx context.Context) error {
 			}
 		}
 	}
-	if right, err := x.compare(ctx); err != nil || !right || isUndisturbed(x.Plan) || x.purpose == measuringWindow {
+	if right, err := x.compare(ctx); err != nil || !right || x.Plan.IsUndisturbed() || x.purpose == measuringWindow {
 		return err
 	}
 	again := x.suite.listed(len(x.numbers))
@@ -143,15 +143,6 @@ func (x *execution) seemsDone(key int) bool {
 	return x.happened(key, model.Acknowledged) && (unannounced || x.happened(key, model.EffectApplied, model.KeyedEffect, model.EffectWritten))
 }
 
-func isFaultless(p *plan.Plan) bool {
-	return !slices.ContainsFunc(p.Steps, func(s plan.Step) bool {
-		return s.Fault != plan.NoFault || s.Held > 0 || s.Stepwise || s.Verb == plan.CrashStep || s.Verb == plan.ServerCrashStep
-	})
-}
-
-// isUndisturbed reports whether the plan is a single delivery without a fault.
-func isUndisturbed(p *plan.Plan) bool { return len(p.Steps) <= 1 && isFaultless(p) }
-
 // deliverUntilDone delivers a message until the handler returns nil. Its workers take turns. If nothing has gone wrong in the
 // plan, the same worker gets the message each time: another one that keeps a lock has no excuse then.
 func (x *execution) deliverUntilDone(ctx context.Context, key int, why string) error {
@@ -159,7 +150,7 @@ func (x *execution) deliverUntilDone(ctx context.Context, key int, why string) e
 	for waits := x.waits(); ; waits = waits[1:] {
 		if panics := x.find(key, model.EffectPanics); len(panics) > 0 && x.suite.Config.RecoversPanics {
 			worker = panics[0].Worker // it has survived, so it has to cope
-		} else if worker == 0 || !isFaultless(x.Plan) {
+		} else if worker == 0 || !x.Plan.IsFaultless() {
 			worker = x.nextWorker(key, worker == 0)
 		}
 		d, err := x.deliver(ctx, []plan.Step{{Worker: worker, Verb: model.Deliver, Key: key}}, why)
@@ -194,7 +185,7 @@ func (x *execution) nextWorker(key int, first bool) int {
 // waits returns the pauses between the deliveries of a message that the handler refuses.
 func (x *execution) waits() []time.Duration {
 	s, wait := x.suite, x.suite.lease*6/5
-	if isUndisturbed(x.Plan) { // no worker had a claim
+	if x.Plan.IsUndisturbed() { // no worker had a claim
 		wait = min(wait, config.HandlerLease)
 	}
 	if x.patience > 0 && !s.Config.LeaseIsKnown && s.lease > longestWait { // ageing has already passed the measured lease
@@ -206,7 +197,7 @@ func (x *execution) waits() []time.Duration {
 		waits = append(waits, wait)
 	}
 	isRenewed := s.leaksHeartbeat && x.mayStillRenew()
-	if x.canAge() && !isRenewed && !s.Config.LeaseIsKnown && x.patience == 0 && !isFaultless(x.Plan) {
+	if x.canAge() && !isRenewed && !s.Config.LeaseIsKnown && x.patience == 0 && !x.Plan.IsFaultless() {
 		waits = append(waits, observe.LongestLease) // a back-off in the data may be longer than the lease
 	}
 	return waits

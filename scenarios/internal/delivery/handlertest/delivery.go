@@ -11,6 +11,7 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/jobs"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
@@ -53,8 +54,7 @@ func (x *execution) deliver(ctx context.Context, steps []plan.Step, why string) 
 	if err != nil {
 		return nil, err
 	}
-	x.closeJobs()
-	x.areJobsDone = false
+	x.jobs.NoteDelivery()
 	d := &delivery{of: x, step: steps[0], consumer: c, names: rig.RequestNames{}}
 	var messages []adapters.Message
 	for _, s := range steps {
@@ -110,7 +110,7 @@ func (d *delivery) decide(stop *instance.Stop) plan.Fault {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	s, point := &d.step, d.pointOf(stop)
-	f, isNamed := faultAt(stop, s.Fault), d.isNamedRequest(stop)
+	f, isNamed := rig.FaultAt(stop, s.Fault), d.isNamedRequest(stop)
 	d.of.suite.hasIncidental.CompareAndSwap(false, stop.IsIncidental)
 	d.remote = d.remote || stop.Remote
 	switch {
@@ -160,14 +160,6 @@ func (d *delivery) pointOf(stop *instance.Stop) plan.Point {
 	return ""
 }
 
-// faultAt lets the server fail an effect that is a request.
-func faultAt(stop *instance.Stop, f plan.Fault) plan.Fault {
-	if f == plan.EffectRequestLost && stop != nil && stop.Request != nil {
-		return plan.ServerError
-	}
-	return f
-}
-
 // counter counts the effects of one message of the delivery.
 func (d *delivery) counter(p part) observe.Counter {
 	x, s := d.of, d.of.suite
@@ -176,7 +168,7 @@ func (d *delivery) counter(p part) observe.Counter {
 		Message: p.message,
 		Log: func(what model.DeliveryStep, detail string) {
 			if b := d.job(); b != nil && what != model.EffectWritten { // the row names the delivery
-				b.counter(p.message).Log(what, detail)
+				b.Counter(p.message).Log(what, detail)
 			} else {
 				x.log(d, p, what, detail)
 			}
@@ -185,11 +177,11 @@ func (d *delivery) counter(p part) observe.Counter {
 }
 
 // job returns who goes on with the message of a delivery that has returned; nil: the kit does not know.
-func (d *delivery) job() *background {
+func (d *delivery) job() *jobs.Worker {
 	if !d.over.Load() {
 		return nil
 	}
-	return d.of.lastAtWork()
+	return d.of.jobs.LastAtWork()
 }
 
 func (d *delivery) effectsSoFar() int { return rig.Locked(&d.mu, func() int { return d.effects }) }
@@ -218,7 +210,7 @@ func (d *delivery) returned(err error) {
 	if d.consumer.refusals.Add(1); err == nil {
 		d.consumer.refusals.Store(0)
 	}
-	d.of.suite.workload.returned(d)
+	d.of.jobs.NoteReturn(d.Call)
 	for _, p := range d.parts {
 		if err := errorOf(p.sent.ID, err); err != nil {
 			d.of.log(d, p, model.HandlerError, err.Error())

@@ -18,11 +18,15 @@ func (s *suite) PlayPatiently(ctx context.Context, stuck *playscenes.Outcome) (*
 		return nil, s.loop.endsSearch(stuck)
 	}
 	if stuck.Log.Has(model.JobOverdue) {
-		return s.awaitSlowSweeper(ctx, stuck)
+		return s.jobs.AwaitSlowSweeper(stuck, func(patience time.Duration) (*playscenes.Outcome, error) {
+			m := faithfully()
+			m.patience = patience
+			return s.play(ctx, stuck.Scene, m)
+		})
 	}
-	first := isUndisturbed(stuck.Scene.Plan)
+	first := stuck.Scene.Plan.IsUndisturbed()
 	leaseMayBeLonger := !s.Config.LeaseIsKnown && !first
-	byAgeing := (stuck.Shortcuts.Has(playscenes.Aged) || stuck.Missed) && !isFaultless(stuck.Scene.Plan)
+	byAgeing := (stuck.Shortcuts.Has(playscenes.Aged) || stuck.Missed) && !stuck.Scene.Plan.IsFaultless()
 	if byAgeing && s.lease > longestWait && (s.Config.LeaseIsKnown || stuck.Missed) {
 		return stuck.AddFact(model.LeaseAged, "leases of "+observe.Short(s.lease)), nil
 	}
@@ -46,7 +50,7 @@ func (s *suite) PlayPatiently(ctx context.Context, stuck *playscenes.Outcome) (*
 	switch waited := longestRefusal(patient.Log); {
 	case patient.Violated() && first:
 		return nil, s.Errorf("%w", setUpError(stuck.Log.Events))
-	case patient.Violated() && leaseMayBeLonger && patient.Unmoved != "" && !isFaultless(stuck.Scene.Plan):
+	case patient.Violated() && leaseMayBeLonger && patient.Unmoved != "" && !stuck.Scene.Plan.IsFaultless():
 		return patient.AddFact(model.LeaseUnknown, patient.Unmoved), nil
 	case patient.Violated() && byAgeing && s.lease <= longestWait:
 		return patient, nil

@@ -48,9 +48,9 @@ func (s *suite) drawSteps(t *rapid.T, p *plan.Plan) []plan.Step {
 	request := rapid.IntRange(1, len(s.requests)+1) // a takeover may need one more
 	switch kind := evenly(t, "kind", []string{"clean", "clock", "crash", "continue", "stall", "stall", "effect", "effect", "request", "request", "late"}); {
 	case kind == "clean":
-	case kind == "effect" && s.jobs.first > 0:
+	case kind == "effect" && s.jobs.StopsPerJob() > 0:
 		step.Fault, step.Point = evenly(t, "fault", []plan.Fault{plan.Crash, plan.ServerError, plan.ReplyLost}), plan.InJob
-		step.Request = rapid.IntRange(1, s.jobs.first).Draw(t, "request")
+		step.Request = rapid.IntRange(1, s.jobs.StopsPerJob()).Draw(t, "request")
 	case kind == "clock":
 		step = plan.Step{Verb: plan.ClockStep, By: evenly(t, "tenths", []time.Duration{3, 6, 12, 15}) * s.lease / 10}
 	case kind == "crash":

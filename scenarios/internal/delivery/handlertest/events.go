@@ -34,14 +34,9 @@ type profileOfEvent struct {
 	effectStops, usualEffects int
 }
 
-func (*eventWorkload) needs() traits { return traits{isStory: true} }
-
 func (s *eventWorkload) learnWatches(ctx context.Context) error {
 	return s.LearnWatches(ctx, s.deliverCleanly, s.orders()...)
 }
-
-// tryLater does nothing, because no plan has a second story.
-func (*eventWorkload) tryLater(context.Context) error { return nil }
 
 func (s *eventWorkload) measureWindow(ctx context.Context) (observe.Span, error) {
 	probe := s.windowProbe(ctx, s.quickly())
@@ -59,11 +54,6 @@ func (s *eventWorkload) isOwnEffect(name string) bool { return s.most[name] > 1 
 
 // hasEffects leaves the counting to [eventWorkload.result].
 func (*eventWorkload) hasEffects(context.Context, *execution) (bool, error) { return true, nil }
-
-func (s *eventWorkload) describe() {
-	s.messageWorkload.describe()
-	s.NotChecked("events about two things at once, and outages and panics at each request; a test without Events has them")
-}
 
 // story returns the steps that deliver one message, or all events. The first step gets some more words.
 func (s *suite) story(first string) string {
@@ -155,9 +145,9 @@ func (x *execution) awaitCleanJob(ctx context.Context) error {
 	if s.changes < len(x.numbers) {
 		s.changes++
 		timeout.Pause(ctx, s.Config.DeferredWork)
-		s.jobTakes = max(s.jobTakes, x.lastStir().Sub(began))
+		s.jobs.Takes = max(s.jobs.Takes, x.jobs.LastActivity().Sub(began))
 	}
-	return x.restJobs(ctx)
+	return x.jobs.Rest(ctx)
 }
 
 func (s *eventWorkload) learn(ctx context.Context) error {

@@ -88,11 +88,11 @@ func (s *eventWorkload) faultsOfEvent(key int) []playscenes.Scene {
 	stall.Then += fmt.Sprintf("; w2 deliver k%d%s; w1 continue", key, later)
 
 	steps := after(s.listed(key-1), "w1 deliver k# {fault}", key)
-	atRequests := playscenes.Sweep{Steps: steps, New: tracedIn(key, 0), Table: []playscenes.Row{
+	atRequests := playscenes.Sweep{Steps: steps, New: playscenes.TracedIn(key, 0), Table: []playscenes.Row{
 		alone(plan.Crash), overtaken(plan.Crash), alone(plan.ReplyLost), overtaken(plan.ReplyLost),
 		alone(plan.RequestLost), alone(plan.ContextCancelled), stall, alone(plan.ServerError),
 	}}
-	atEffects := playscenes.Sweep{Steps: steps + " point=before-effect", New: tracedIn(key, 0), Table: []playscenes.Row{
+	atEffects := playscenes.Sweep{Steps: steps + " point=before-effect", New: playscenes.TracedIn(key, 0), Table: []playscenes.Row{
 		alone(plan.Crash), overtaken(plan.Crash), alone(plan.EffectRequestLost), overtaken(plan.EffectRequestLost), stall,
 	}}
 	if s.sendsHTTP {

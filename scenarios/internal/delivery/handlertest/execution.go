@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/jobs"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
@@ -23,12 +25,13 @@ type execution struct {
 	suite *suite
 	mode
 	placed
-	jobState
-	messages  *observe.Messages
-	resent    map[int]adapters.Message // by message: its event under another id
-	consumers []*consumer              // by worker; nil: it has not started yet
-	used      []*consumer              // all that it ever had
-	numbers   []int                    // deliveries so far, by message
+	jobs         *jobs.Tracker
+	jobConsumers sync.Map // by their *jobs.Process
+	messages     *observe.Messages
+	resent       map[int]adapters.Message // by message: its event under another id
+	consumers    []*consumer              // by worker; nil: it has not started yet
+	used         []*consumer              // all that it ever had
+	numbers      []int                    // deliveries so far, by message
 
 	hangs     bool          // a delivery does not return
 	skipped   bool          // a step could not be taken
@@ -40,11 +43,9 @@ type execution struct {
 	metStale  bool          // see [execution.metStaleConnection]
 	agedLive  bool          // the data was aged under a worker that was at work
 
-	tookStandby   bool
-	teachesOracle atomic.Bool
-	snapshots     atomic.Pointer[snapshots] // nil: jobs take none
-	gathered      []*instance.Stop          // see [execution.gather]
-	sleeps        atomic.Int64              // see [delivery.awaitEnd]
+	tookStandby bool
+	gathered    []*instance.Stop // see [execution.gather]
+	sleeps      atomic.Int64     // see [delivery.awaitEnd]
 
 	deliveries []*delivery // Mu guards it
 }
@@ -53,9 +54,9 @@ func (s *suite) newExecution(p *plan.Plan, l *rig.Lane, m mode) *execution {
 	messages := s.Sender.New(len(p.Keys))
 	x := &execution{
 		Run: s.NewRun(p, l), suite: s, mode: m, placed: s.place(p, m, s.stateOf(l)), messages: messages, resent: map[int]adapters.Message{},
-		consumers: make([]*consumer, len(p.Zones)), numbers: make([]int, len(messages.All)), jobState: jobState{isSwept: true},
+		consumers: make([]*consumer, len(p.Zones)), numbers: make([]int, len(messages.All)),
 	}
-	x.breaksClaim = slices.ContainsFunc(p.Steps, func(step plan.Step) bool { return step.Point == plan.InJob && step.Request == 1 })
+	x.jobs = s.jobs.Track(x.Run, executionOfJobs{x}, messages, m.ofJobs())
 	if m.may(playscenes.ReusedBackends) && s.reusesBackends() {
 		x.Pool = l.Pool
 	}
@@ -82,7 +83,7 @@ func (x *execution) takeSteps(ctx context.Context) error {
 			}
 		}
 		if x.Plan.Steps[i].Point == plan.InJob {
-			if err := x.staff(ctx, len(x.consumers)); err != nil {
+			if err := x.startWorkers(ctx, len(x.consumers)); err != nil {
 				return err
 			}
 		}
@@ -90,8 +91,8 @@ func (x *execution) takeSteps(ctx context.Context) error {
 	if err := x.adoptKept(ctx); err != nil {
 		return err
 	}
-	x.awaitHeldRequests(ctx)
-	x.awaitFirstPolls(ctx)
+	x.jobs.AwaitHeldRequests(ctx)
+	x.jobs.AwaitFirstPolls(ctx)
 	if slices.ContainsFunc(x.Plan.Steps, func(s plan.Step) bool { return s.Point == plan.InJob }) { // a worker that starts may look for jobs once
 		timeout.Pause(ctx, x.Group.Patience/2)
 	}
@@ -133,8 +134,8 @@ func (x *execution) take(ctx context.Context, steps []plan.Step) (err error) {
 		_, err = x.deliver(ctx, steps, "")
 	case s.Verb != plan.NextStep && s.Verb != plan.ContinueStep && s.Verb != plan.CrashStep:
 		return x.suite.Errorf("a plan for a handler cannot have the step %q", s.Verb)
-	case d == nil && s.Verb == plan.ContinueStep && len(x.stalledJobs()) > 0:
-		err = x.resumeJobs(ctx, s.Fault)
+	case d == nil && s.Verb == plan.ContinueStep && x.jobs.HasStalledJob():
+		err = x.jobs.Resume(ctx, s.Fault)
 	case d == nil:
 		return nil
 	case s.Verb == plan.NextStep:
@@ -144,7 +145,7 @@ func (x *execution) take(ctx context.Context, steps []plan.Step) (err error) {
 			stop.Reconnect()
 		}
 	case s.Verb == plan.ContinueStep:
-		return x.letGo(ctx, d, faultAt(d.Stop(), s.Fault))
+		return x.letGo(ctx, d, rig.FaultAt(d.Stop(), s.Fault))
 	default:
 		x.logCrash(d.consumer)
 		d.consumer.Kill()
@@ -152,10 +153,10 @@ func (x *execution) take(ctx context.Context, steps []plan.Step) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := x.rest(ctx); err != nil || s.Point != plan.InJob && (s.Verb != model.Deliver || len(x.armed())+len(x.stalledJobs()) == 0) {
+	if err := x.rest(ctx); err != nil || s.Point != plan.InJob && (s.Verb != model.Deliver || !x.jobs.HasOpenFault()) {
 		return err
 	}
-	return x.restJobs(ctx)
+	return x.jobs.Rest(ctx)
 }
 
 func (x *execution) seatOf(s *plan.Step) int {
@@ -172,7 +173,7 @@ func (x *execution) mustStart(s *plan.Step) bool {
 
 // holdsTheirStart reports whether a stalled worker has locks for which the migrations of a new process could wait.
 func (x *execution) holdsTheirStart() bool {
-	isStalled := slices.ContainsFunc(x.running(), func(d *delivery) bool { return d.Stop() != nil }) || len(x.stalledJobs()) > 0
+	isStalled := slices.ContainsFunc(x.running(), func(d *delivery) bool { return d.Stop() != nil }) || x.jobs.HasStalledJob()
 	return x.suite.starts.Load() > 0 && isStalled && x.holdsLocks()
 }
 
@@ -180,7 +181,7 @@ func (x *execution) holdsTheirStart() bool {
 func (x *execution) consumer(ctx context.Context, s *plan.Step) (*consumer, error) {
 	at := x.seatOf(s)
 	if c := x.consumers[at]; c != nil && c.IsCutOff() && s.Verb == model.Deliver { // only a new one may get the message
-		c.background.Load().noteFault(instance.Event{At: time.Now(), What: model.WorkerCrashed})
+		c.jobs.NoteFault(instance.Event{At: time.Now(), What: model.WorkerCrashed})
 		c.Kill()
 	}
 	if !x.mustStart(s) {
@@ -202,7 +203,7 @@ func (x *execution) consumer(ctx context.Context, s *plan.Step) (*consumer, erro
 
 // start gives the plan one more consumer.
 func (x *execution) start(ctx context.Context, worker int, offset int64) (*consumer, error) {
-	c, err := x.acquire(ctx, offset, func(c *consumer) { x.suite.workload.started(ctx, x, c, worker) })
+	c, err := x.acquire(ctx, offset, func(c *consumer) { x.followJobs(ctx, c, worker) })
 	if err != nil {
 		return nil, err
 	}
@@ -282,7 +283,7 @@ func (x *execution) crashServer(ctx context.Context) error {
 	x.skipped = x.skipped || !happened
 	s.crashed.CompareAndSwap(false, happened && !x.KeepsData)
 	for _, c := range x.used {
-		c.background.Load().noteFault(instance.Event{At: time.Now(), What: model.NetworkBroken, Detail: "the server has restarted"})
+		c.jobs.NoteFault(instance.Event{At: time.Now(), What: model.NetworkBroken, Detail: "the server has restarted"})
 		if c.worn.Store(true); x.KeepsData {
 			c.Proxy.Disconnect()
 		}
@@ -311,20 +312,23 @@ func (x *execution) silence(ctx context.Context) (end func()) {
 // leavesIdle reports whether a consumer does nothing until the next plan.
 func (x *execution) leavesIdle(ctx context.Context, c *consumer) bool {
 	if x.suite.defersWork {
-		return x.holdForNextPlan(ctx, c)
+		return x.suite.keepsJobWorkers() && x.jobs.HoldForNextPlan(ctx, c.jobs)
 	}
 	return !c.InTransaction()
 }
+
+// rejoinTimeout is about what a start takes.
+const rejoinTimeout = 2 * time.Second
 
 // end stops the consumers that no other plan may use: none of their transactions can commit later.
 func (x *execution) end(ctx context.Context) error {
 	for _, d := range x.running() {
 		d.consumer.Kill()
 	}
-	x.metStale = x.metStale || (x.may(playscenes.SparedProcess) || x.hasKeptWorker) && x.metStaleConnection()
+	x.metStale = x.metStale || (x.may(playscenes.SparedProcess) || x.jobs.HasKeptWorker()) && x.metStaleConnection()
 	var broken []*consumer
 	for _, c := range x.used {
-		if c.IsCutOff() && !c.IsDead() && !x.rejoin(ctx, c.Instance) {
+		if c.IsCutOff() && !c.IsDead() && !x.jobs.Rejoin(ctx, c.jobs, rejoinTimeout+2*x.suite.takes) {
 			c.worn.Store(true)
 		}
 		c.isSpent.CompareAndSwap(false, c.refusals.Load() >= mostRefusals)

@@ -68,7 +68,7 @@ const leakedHeartbeat = "a heartbeat that outlives its failed delivery, because 
 func (s *suite) sendsAfter(ctx context.Context, p *plan.Plan) (sends bool, err error) {
 	m := s.quickly().onNewWorkers().forPurpose(probing)
 	err = s.execute(ctx, p, m, func(ctx context.Context, x *execution) error {
-		if !isFaultless(p) && x.last().did(model.Acknowledged) {
+		if !p.IsFaultless() && x.last().did(model.Acknowledged) {
 			return nil
 		}
 		if s.lease > longestWait {

@@ -9,6 +9,7 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/jobs"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
@@ -49,19 +50,19 @@ func (s *suite) furnish(ctx context.Context, l *rig.Lane) error {
 		return l.Data.Save(ctx)
 	}
 	if c.HasProcesses() { // one without a port may still create its tables
-		timeout.Pause(ctx, min(s.Config.DeferredWork, watchesIdleFor))
+		timeout.Pause(ctx, s.jobs.IdleTime())
 	}
 	if err := c.Close(ctx); err != nil { // it would take the jobs of a plan
 		return err
 	}
-	l.Data.AgeUnsaved(ctx, rungs()[1]) // it may have become the leader, and each plan would begin under its lease
+	jobs.OutlastStart(ctx, l.Data)
 	return l.Data.Save(ctx)
 }
 
 // lanesOfSchedules returns more than one if a schedule leaves the processors idle.
 func (s *suite) lanesOfSchedules(ctx context.Context) (int, error) {
 	const waits = 10 * time.Millisecond
-	if s.defersWork && !s.waitsForJobs() || s.works < waits && !s.sleeps && !s.fetches {
+	if s.defersWork && !s.jobs.AreWaitedFor() || s.works < waits && !s.sleeps && !s.fetches {
 		return 1, nil
 	}
 	return s.openLanes(ctx)
@@ -80,14 +81,6 @@ func (s *suite) openLanes(ctx context.Context) (int, error) {
 	return 1, s.CloseOtherLanes()
 }
 
-// waitsForJobs reports whether a plan spends most of its time waiting for polls, or for the work of a job.
-func (s *suite) waitsForJobs() bool {
-	const long = 150 * time.Millisecond
-	s.jobs.mu.Lock()
-	defer s.jobs.mu.Unlock()
-	return s.defersWork && max(s.jobs.recurring()[s.jobs.claim], s.jobTakes) > long
-}
-
 // playInLanes is [suite.Play] for plans that wait for jobs. It returns nil if they have to take turns.
 func (s *suite) playInLanes(ctx context.Context, all []playscenes.Scene) ([]playscenes.Outcome, error) {
 	if slices.ContainsFunc(all, needsFirstLane) {
@@ -96,7 +89,7 @@ func (s *suite) playInLanes(ctx context.Context, all []playscenes.Scene) ([]play
 	if len(all) == 1 && all[0].Random && s.spreadsRandom && s.Allowed().Has(playscenes.ParallelNamespaces) {
 		return s.playSideBySide(ctx, all, 1)
 	}
-	waits := s.waitsForJobs() || s.jobs.knowsClaim() && slices.ContainsFunc(all, breaksJob)
+	waits := s.jobs.AreWaitedFor() || s.jobs.KnowsClaim() && slices.ContainsFunc(all, breaksJob)
 	if !waits || len(all) < 2*rig.MostLanes || all[0].Random {
 		return nil, nil
 	}
@@ -113,7 +106,7 @@ func (s *suite) playInLanes(ctx context.Context, all []playscenes.Scene) ([]play
 }
 
 func needsFirstLane(one playscenes.Scene) bool {
-	return slices.ContainsFunc(one.Plan.Steps, crashesServer) || isUndisturbed(one.Plan)
+	return slices.ContainsFunc(one.Plan.Steps, crashesServer) || one.Plan.IsUndisturbed()
 }
 
 // breaksJob reports whether a scene waits for a worker's back-off, however often that worker polls.
@@ -123,7 +116,7 @@ func breaksJob(one playscenes.Scene) bool {
 
 // SpreadRandom implements [playscenes.Spreader]. The oracle learns first, because it needs all lanes for that.
 func (s *suite) SpreadRandom(ctx context.Context) (int, error) {
-	if !s.waitsForJobs() {
+	if !s.jobs.AreWaitedFor() {
 		return 1, nil
 	}
 	for messages := 1; messages <= mostDrawnMessages; messages++ {

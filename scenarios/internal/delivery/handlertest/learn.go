@@ -38,7 +38,6 @@ type profile struct {
 	warmsUp       bool          // a new consumer makes other requests than a used one
 	takes         time.Duration // one delivery
 	works         time.Duration // the part of it in which the handler waits by itself
-	jobTakes      time.Duration // deferred work
 	changes       int           // how often the watched data changes from the acknowledgement on
 	prepared      []int         // numbers of messages for which the oracle is ready
 
@@ -61,6 +60,17 @@ func (s *suite) tryShortcuts(ctx context.Context) error {
 		return err
 	}
 	return s.tryRestore(ctx)
+}
+
+// learnCleanWork finds out what deliveries and their jobs do if nothing goes wrong.
+func (s *suite) learnCleanWork(ctx context.Context) error {
+	if err := s.jobs.LearnStops(ctx, s.keepsJobWorkers()); err != nil {
+		return err
+	}
+	if err := s.workload.learn(ctx); err != nil || !s.jobs.EffectsDiffered() {
+		return err
+	}
+	return s.jobs.LearnStops(ctx, s.keepsJobWorkers())
 }
 
 // learn makes clean deliveries through one consumer, and notes what they have in common.
@@ -161,8 +171,8 @@ func (s *suite) findEffectRequest(ctx context.Context) error {
 	err := s.execute(ctx, planOf("w1 deliver k1 run=stepwise"), s.quickly(), func(ctx context.Context, x *execution) (err error) {
 		tables, err = x.WatchedTables(ctx, func() error {
 			d := x.begun()[0]
-			x.beginSnapshots(ctx)
-			defer x.endSnapshots()
+			x.jobs.BeginSnapshots(ctx)
+			defer x.jobs.EndSnapshots()
 			sent, err := x.stepThrough(ctx, d)
 			if err != nil {
 				return err
@@ -206,7 +216,7 @@ func (x *execution) stepThrough(ctx context.Context, d *delivery) (sent int, err
 				sent = len(d.Trace())
 			}
 			steps = append(steps, now)
-			x.snapshots.Load().take()
+			x.jobs.TakeSnapshot()
 		}
 	}
 	if err != nil || !x.suite.Watches() {

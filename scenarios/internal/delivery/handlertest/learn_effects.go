@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/jobs"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 )
@@ -84,7 +85,7 @@ func (x *execution) doubtWelcomes(title string) {
 func (x *execution) hadUnchecked(message int, name string) bool {
 	delivered := x.find(message, model.Delivered)
 	return slices.ContainsFunc(x.find(message, model.EffectApplied, model.KeyedEffect, model.CommittedEffect), func(e model.DeliveryEvent) bool {
-		return e.Detail == name && (e.Delivery >= firstJob || delivered[e.Delivery-1].Detail != model.AsCheck)
+		return e.Detail == name && (jobs.IsOfJob(e) || delivered[e.Delivery-1].Detail != model.AsCheck)
 	})
 }
 
@@ -96,9 +97,9 @@ func (s *suite) learnNames(ctx context.Context) error {
 	p.Keys = append(p.Keys, model.Key{}) // three messages would get similar ids
 	for i := range runs {
 		err := s.execute(ctx, p, m, func(ctx context.Context, x *execution) error {
-			if err := x.suite.workload.settle(ctx, x, func() (progress, error) {
+			if err := x.awaitJobs(ctx, func() (jobs.Progress, error) {
 				isDone, err := x.suite.workload.hasEffects(ctx, x)
-				return progressOf(isDone), err
+				return jobs.DoneIf(isDone), err
 			}); err != nil {
 				return err
 			}

@@ -20,7 +20,7 @@ func (x *execution) log(d *delivery, p part, what model.DeliveryStep, detail str
 func (x *execution) logSeen(d *delivery, p part, e instance.Event) {
 	d.consumer.noteWear(e)
 	if e.What == model.NetworkBroken {
-		d.consumer.background.Load().noteFault(e)
+		d.consumer.jobs.NoteFault(e)
 	}
 	e.Detail = x.messages.Anonymous(e.Detail)
 	x.Mu.Lock()
@@ -137,7 +137,7 @@ func (d *delivery) isLastRequest(s *instance.Stop) bool {
 
 // logCrash notes a crash for each delivery and each job that runs in a consumer.
 func (x *execution) logCrash(c *consumer) {
-	c.background.Load().noteFault(instance.Event{At: time.Now(), What: model.WorkerCrashed})
+	c.jobs.NoteFault(instance.Event{At: time.Now(), What: model.WorkerCrashed})
 	x.logCrashOfDeliveries(c.Instance)
 }
 

@@ -106,27 +106,8 @@ func whyNotSearched(ctx context.Context, r *checker.Report, err error) string {
 	return r.Limit
 }
 
-// loopWorkload gives another workload to a consume loop.
-type loopWorkload struct {
-	workload
-	*suite
-}
-
-func (s loopWorkload) needs() traits {
-	t := s.workload.needs()
-	t.fetches = true
-	return t
-}
-
-func (s loopWorkload) prepare(ctx context.Context) error {
-	if err := s.meetLoop(ctx); err != nil {
-		return err
-	}
-	return s.workload.prepare(ctx)
-}
-
-// scenes lie beyond the least bound, and a shared broker's plans age no live claim.
-func (s loopWorkload) scenes() [][]playscenes.Scene {
+// scenesOfLoop lie beyond the least bound, and a shared broker's plans age no live claim.
+func (s *suite) scenesOfLoop() [][]playscenes.Scene {
 	if s.Claimless || s.Upstream == "" {
 		return nil
 	}
@@ -138,7 +119,10 @@ func (s loopWorkload) scenes() [][]playscenes.Scene {
 }
 
 // meetLoop finds out whether the loop commits at once, and whether its requests depend on the offset.
-func (s loopWorkload) meetLoop(ctx context.Context) error {
+func (s *suite) meetLoop(ctx context.Context) error {
+	if s.loop == nil {
+		return nil
+	}
 	const rounds = 3
 	l, m, withOffset, least := s.loop, faithfully(), 0, time.Hour
 	l.isKnown.Store(false)
@@ -197,8 +181,8 @@ func (l *Loop) endsSearch(o *playscenes.Outcome) error {
 	return unsearchable(fmt.Sprintf("a message did not end when %s, while each consumer had a broker to itself", o.Log.Scene))
 }
 
-// describe lists what the search leaves out.
-func (s loopWorkload) describe() {
+// describeLoop lists what the search leaves out.
+func (s *suite) describeLoop() {
 	l := s.loop
 	l.gaps = s.gapsOfSearch()
 	add := func(holds bool, gap string) {

@@ -15,12 +15,6 @@ import (
 // messageWorkload is independent messages. Each has had its effect when it is acknowledged.
 type messageWorkload struct{ *suite }
 
-func (messageWorkload) needs() traits                                       { return traits{} }
-func (messageWorkload) prepare(context.Context) error                       { return nil }
-func (messageWorkload) measureOwnTimes(context.Context) error               { return nil }
-func (messageWorkload) started(context.Context, *execution, *consumer, int) {}
-func (messageWorkload) returned(*delivery)                                  {}
-
 func (s messageWorkload) learnWatches(ctx context.Context) error {
 	return s.LearnWatches(ctx, s.deliverCleanly)
 }
@@ -35,11 +29,6 @@ const mostDrawnMessages = 2
 func (messageWorkload) drawStart(t *rapid.T) *plan.Plan {
 	sizes := []string{"w3 deliver k1", "w2 deliver k1", "w3 deliver k1; w3 deliver k2"}
 	return plan.With(planOf(rapid.SampledFrom(sizes).Draw(t, "workers and messages")), nil)
-}
-
-func (messageWorkload) settle(_ context.Context, _ *execution, look func() (progress, error)) error {
-	_, err := look()
-	return err
 }
 
 func (messageWorkload) cleanResult(ctx context.Context, x *execution, _ int, order []int, pause time.Duration) (observe.Result, error) {

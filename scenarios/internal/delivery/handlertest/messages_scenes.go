@@ -74,7 +74,7 @@ func (s messageWorkload) atEffects() []playscenes.Scene {
 	const before, after = plan.BeforeEffect, plan.AfterEffect
 	stops := s.effects()
 	stops[0].Name, stops[0].Words = "the effect", ""
-	all := playscenes.Sweep{Steps: "w1 deliver k1 {fault}", New: tracedIn(1, 1), Table: []playscenes.Row{
+	all := playscenes.Sweep{Steps: "w1 deliver k1 {fault}", New: playscenes.TracedIn(1, 1), Table: []playscenes.Row{
 		{Fault: plan.EffectRequestLost, Point: before, Title: "{stop} failed at first"},
 		{Fault: plan.Crash, Point: before, Title: "a worker crashed right before {stop}"},
 		{Fault: plan.Crash, Point: after, Title: "a worker crashed right after {stop}"},
@@ -191,7 +191,7 @@ func (s messageWorkload) atRequests() []playscenes.Scene {
 	for i, r := range s.requests {
 		stops = append(stops, s.stopOf(r, i, strconv.Quote(s.nameOfRequest(i))))
 	}
-	all := playscenes.Sweep{Steps: "w1 deliver k1 {fault}", New: tracedIn(1, 1), Table: []playscenes.Row{
+	all := playscenes.Sweep{Steps: "w1 deliver k1 {fault}", New: playscenes.TracedIn(1, 1), Table: []playscenes.Row{
 		{Fault: plan.RequestLost, Title: "the request {stop} was lost"},
 		{Fault: plan.ReplyLost, Title: "the reply to {stop} was lost"},
 		{Fault: plan.ServerError, Title: "the server failed {stop}"},
@@ -213,7 +213,7 @@ func (s messageWorkload) batches() []playscenes.Scene {
 		named("a batch had the message twice", "w1 deliver k1 batch=1; w1 deliver k1 batch=1"),
 		named("the message came again in a batch with new ones", "w2 deliver k2; w1 deliver k1 batch=1"+others),
 	}
-	sweep := playscenes.Sweep{Steps: "w1 deliver k1 batch=1 {fault} point=before-effect" + others, New: tracedIn(0, 0), Table: []playscenes.Row{
+	sweep := playscenes.Sweep{Steps: "w1 deliver k1 batch=1 {fault} point=before-effect" + others, New: playscenes.TracedIn(0, 0), Table: []playscenes.Row{
 		{Fault: plan.EffectRequestLost, Title: "the effect failed, at {stop} of a batch"},
 		{Fault: plan.Crash, Title: "a worker crashed, at {stop} of a batch"},
 		{Fault: plan.ContextCancelled, Title: "the program shut down, at {stop} of a batch"},

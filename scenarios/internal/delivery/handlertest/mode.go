@@ -3,14 +3,16 @@ package handlertest
 import (
 	"time"
 
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/jobs"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 )
 
 // mode says how a plan runs.
 type mode struct {
-	shortcuts playscenes.Shortcuts // that the run may take
-	control   playscenes.Control
-	purpose   purpose
+	shortcuts  playscenes.Shortcuts // that the run may take
+	control    playscenes.Control
+	purpose    purpose
+	jobPurpose jobs.Purpose
 
 	realTimeUpTo  time.Duration // a shorter pause passes in real time, even if the data could be aged
 	patience      time.Duration // for a refused message or an overdue job, beyond the usual few leases
@@ -32,9 +34,6 @@ const (
 	probingKeys        // only the keys of Redis are aged, and no table
 	probingConnections // all workers start, although the plan has no steps yet
 	measuringWindow    // no message comes once more at the end
-	learningPolls
-	learningJobs
-	measuringJobLease
 )
 
 // withIdleWorkers runs a plan alone, on workers that earlier plans have left. Each other mode is a change of this one.

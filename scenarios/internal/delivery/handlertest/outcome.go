@@ -7,6 +7,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/jobs"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
@@ -16,14 +17,14 @@ import (
 // compare logs whether the watched data shows the effect of each acknowledged message once. Deferred work gets its time first.
 func (x *execution) compare(ctx context.Context) (right bool, err error) {
 	var events []model.DeliveryEvent
-	err = x.suite.workload.settle(ctx, x, func() (progress, error) {
+	err = x.awaitJobs(ctx, func() (jobs.Progress, error) {
 		var err error
 		if events, right, err = x.watched(ctx); err == nil && right && x.suite.defersWork {
 			right, err = x.suite.workload.hasEffects(ctx, x)
 		} else if !right && !slices.ContainsFunc(events, func(e model.DeliveryEvent) bool { return e.What == model.ResultShort }) {
-			return surplus, err
+			return jobs.Surplus, err
 		}
-		return progressOf(right), err
+		return jobs.DoneIf(right), err
 	})
 	for _, e := range events {
 		x.logFor(e.Message, e.What, e.Detail)
@@ -34,7 +35,7 @@ func (x *execution) compare(ctx context.Context) (right bool, err error) {
 // due returns the messages that must have had their effect by now.
 func (x *execution) due() (due []int) {
 	for k := 1; k <= len(x.numbers); k++ {
-		if x.happened(k, model.Acknowledged) && (!x.happened(k, model.MessageAside) || isFaultless(x.Plan)) {
+		if x.happened(k, model.Acknowledged) && (!x.happened(k, model.MessageAside) || x.Plan.IsFaultless()) {
 			due = append(due, k)
 		}
 	}
@@ -123,7 +124,7 @@ func (x *execution) judge(ctx context.Context, one playscenes.Scene) (*playscene
 	if x.Group.Guessed > 0 {
 		x.suite.guessed.Add(1)
 	}
-	if o.Misuse == nil && isUndisturbed(x.Plan) && o.IsProof() && !l.Has(model.Acknowledged) {
+	if o.Misuse == nil && x.Plan.IsUndisturbed() && o.IsProof() && !l.Has(model.Acknowledged) {
 		o.Misuse = setUpError(l.Events) // each delivery failed after its effect
 	}
 	return o, nil

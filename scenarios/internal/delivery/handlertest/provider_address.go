@@ -2,7 +2,6 @@ package handlertest
 
 import (
 	"slices"
-	"time"
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
@@ -29,33 +28,20 @@ func (c *consumer) callerOf(r *observe.Request) *consumer {
 }
 
 // crashedBetweenStops returns the dead consumers whose job may have a call on its way.
-func (x *execution) crashedBetweenStops() (all []*consumer) {
-	x.suite.jobs.mu.Lock()
-	defer x.suite.jobs.mu.Unlock()
-	for _, b := range x.backgrounds {
-		c := b.consumer
-		if c.IsDead() && b.isAtWork.Load() && !b.hasFailed() && !c.wasRefused.Load() && time.Since(b.movedAt) < slowRequest {
-			all = append(all, c)
-		}
-	}
-	return all
+func (x *execution) crashedBetweenStops() []*consumer {
+	crashed := x.consumersOf(x.jobs.CrashedBetweenStops())
+	return slices.DeleteFunc(crashed, func(c *consumer) bool { return c.wasRefused.Load() })
 }
 
 // atWork returns the consumers that can call the provider now. First comes the one whose job has moved last.
-func (x *execution) atWork() (all []*consumer) {
-	jobs := slices.DeleteFunc(x.liveBackgrounds(), func(b *background) bool { return !b.isAtWork.Load() || b.Stop() != nil })
-	x.suite.jobs.mu.Lock()
-	slices.SortFunc(jobs, func(a, b *background) int { return b.movedAt.Compare(a.movedAt) })
-	x.suite.jobs.mu.Unlock()
-	for _, b := range jobs {
-		all = append(all, b.consumer)
-	}
+func (x *execution) atWork() []*consumer {
+	callers := x.consumersOf(x.jobs.AtWork())
 	for _, d := range slices.Backward(x.running()) {
 		if _, isFree := d.progress(); isFree {
-			all = append(all, d.consumer)
+			callers = append(callers, d.consumer)
 		}
 	}
-	return all
+	return callers
 }
 
 // logRefusal notes the first call of a dead consumer. A live one may have made it, with an address that the kit has

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/jobs"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -53,7 +54,7 @@ func (s *suite) revive(ctx context.Context, old *consumer) *consumer {
 	if err != nil {
 		return nil
 	}
-	c := &consumer{Instance: i, handle: old.handle, lane: old.lane, pool: old.pool, heir: old.heir, isRevived: true}
+	c := &consumer{Instance: i, jobs: jobs.NewProcess(i), handle: old.handle, lane: old.lane, pool: old.pool, heir: old.heir, isRevived: true}
 	c.closeAddresses = old.closeAddresses
 	c.heir.Store(c)
 	for range warmUps {
@@ -71,7 +72,7 @@ func (s *suite) revive(ctx context.Context, old *consumer) *consumer {
 // outlivesItsFault reports whether a later plan gets a consumer whose handler has lost a connection. Its job worker is another
 // process, which has noticed nothing. The handler may still have that connection in its pool, as a revived one may.
 func (x *execution) outlivesItsFault(c *consumer) bool {
-	c.isRevived = c.isRevived || x.suite.jobs.runApart.Load() && x.suite.keepsJobWorkers()
+	c.isRevived = c.isRevived || x.suite.jobs.RunApart() && x.suite.keepsJobWorkers()
 	return c.isRevived && x.suite.defersWork
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/jobs"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
@@ -76,9 +77,9 @@ func (of subject) newSuite() *suite {
 		Rig:         rig.New(&h, c, plan.Handler),
 		found:       of.found,
 		inLane:      map[*rig.Lane]*lane{},
-		jobs:        jobProfile{idle: map[exchange]bool{}, beats: map[exchange]bool{}, poppedBy: map[string]int{}, queues: map[string]bool{}},
 		calibration: calibration{claim: claimPlace{1, "point=before-effect"}, lease: c.Lease, sureLease: c.Lease, whyNotAgeable: "it is not calibrated", affordablePause: longestWait},
 	}
+	s.jobs = jobs.NewProfile(s.Rig, testOfJobs{s})
 	s.setWorkload(of.loop)
 	if statement := h.EffectStatement; statement != nil {
 		h.EffectStatement = func(namespace, messageID, effectID string) string {
@@ -98,7 +99,13 @@ func (s *suite) SetUp(ctx context.Context) error {
 		return s.Errorf("the option Expect needs a watch; see Database.Watch")
 	}
 	s.postponesReuse = s.startsSlowly()
-	if err := s.workload.prepare(ctx); err != nil {
+	if err := s.meetLoop(ctx); err != nil {
+		return err
+	}
+	if s.defersWork && s.Upstream != "" {
+		s.canKeepJobWorkers = s.starts.Load() > 0 && s.loop == nil && s.First.Data.Restores()
+	}
+	if err := s.jobs.LearnPolls(ctx); err != nil {
 		return err
 	}
 	if err := s.findSharedConnections(ctx); err != nil || !s.Watches() {
@@ -126,7 +133,7 @@ func (s *suite) Learn(ctx context.Context, t *playscenes.Series) (*checker.Repor
 	if err := s.tryKeepingWorkers(ctx); err != nil {
 		return nil, err
 	}
-	if err := s.workload.learn(ctx); err != nil {
+	if err := s.learnCleanWork(ctx); err != nil {
 		return nil, err
 	}
 	t.Optional = ^playscenes.NoShortcuts

@@ -15,14 +15,7 @@ import (
 // enumerate. They list no order of requests.
 
 func named(title, steps string) playscenes.Scene {
-	return playscenes.Named(plan.Handler, 2, title, steps)
-}
-
-// tracedIn returns [playscenes.Sweep.New] for a fault in a delivery of a message. Zero stands for any.
-func tracedIn(message, delivery int) func(title, steps string, f plan.Fault) playscenes.Scene {
-	return func(title, steps string, f plan.Fault) playscenes.Scene {
-		return named(title, steps).Showing(playscenes.Moment{Message: message, Delivery: delivery, OneOf: instance.Traces(f)})
-	}
+	return playscenes.ForHandler(title, steps)
 }
 
 // stopOf takes the index of a request in its delivery.
@@ -51,7 +44,16 @@ func planOf(steps string) *plan.Plan { return named("", steps).Plan }
 func (s *suite) FirstScenes() []playscenes.Scene { return []playscenes.Scene{s.workload.firstScene()} }
 
 // Scenes implements [playscenes.Player].
-func (s *suite) Scenes() [][]playscenes.Scene { return s.workload.scenes() }
+func (s *suite) Scenes() [][]playscenes.Scene {
+	if s.loop != nil {
+		return s.scenesOfLoop()
+	}
+	batches := s.workload.scenes()
+	if s.defersWork {
+		batches = slices.Insert(batches, 1, s.earlyJobs(), s.jobs.Scenes())
+	}
+	return batches
+}
 
 // Tell implements [playscenes.Searcher].
 func (s *suite) Tell(p *plan.Plan) playscenes.Scene {

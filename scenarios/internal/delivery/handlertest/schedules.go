@@ -131,7 +131,7 @@ func (x *execution) follow(ctx context.Context, r race, schedule *search.Schedul
 		}}
 	}
 	for acks := 0; ; {
-		x.letJobsGoFirst(ctx)
+		x.jobs.GoFirst(ctx)
 		if !r.twins {
 			choices.Faults, choices.LeaseCanEnd = faults, !s.Claimless && s.agesUnderWorker() && (!s.givesUp() || s.persists != nil) && x.canAge()
 		}
@@ -208,7 +208,7 @@ func (s messageWorkload) startStates(ctx context.Context) (starts []string, err 
 	known := map[string]bool{"": true}
 	m := s.quickly().withIf(playscenes.SparedProcess, s.sparesProcesses()) // as in the schedules
 	m.sparesJobWorker = true
-	if s.jobs.goFirst() {
+	if s.jobs.WaitAtQueue() {
 		m.purpose = searching
 	}
 	for _, steps := range ways {

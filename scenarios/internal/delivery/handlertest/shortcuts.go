@@ -74,10 +74,10 @@ func (s *suite) longestPause() time.Duration {
 // shortcutsTaken returns those that only a handler's run has.
 func (x *execution) shortcutsTaken(l *model.DeliveryLog) playscenes.Shortcuts {
 	taken := x.shortcuts & (playscenes.SparedProcess | playscenes.ParallelNamespaces | playscenes.Parallel)
-	hasUsedState := x.may(playscenes.ReusedBackends|playscenes.SparedProcess) || x.hasKeptWorker || l.Has(model.RenewsClaims)
+	hasUsedState := x.may(playscenes.ReusedBackends|playscenes.SparedProcess) || x.jobs.HasKeptWorker() || l.Has(model.RenewsClaims)
 	taken |= playscenes.ReusedWorkers.If(hasUsedState && !x.needsNewWorkers())
 	taken |= playscenes.SparedProcess.If(x.tookStandby)
-	taken |= playscenes.KeptJobWorkers.If(x.hasKeptWorker)
+	taken |= playscenes.KeptJobWorkers.If(x.jobs.HasKeptWorker())
 	taken |= playscenes.AnyOffset.If(x.suite.loop != nil && x.offsets == nil)
 	taken |= playscenes.SkippedTimers.If(x.outlasted)
 	taken |= playscenes.AgedUnderWorker.If(x.agedLive)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/jobs"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
@@ -29,7 +30,7 @@ type suite struct {
 	concurrency
 	traits
 	workload workload
-	jobs     jobProfile
+	jobs     *jobs.Profile
 	lookups  lookups
 	standby  standby
 	kinds    requestKinds
@@ -40,8 +41,9 @@ type suite struct {
 	ageingFailure atomic.Pointer[string] // the error of the kit, after which plans wait in real time
 	persists      []string               // places at which a stalled worker was seen not to time out
 
-	spreadsRandom bool // see [suite.SpreadRandom]
-	isOneProcess  bool // the workers share their connections, or the test says that there is one
+	canKeepJobWorkers bool // see [suite.tryKeepingWorkers]
+	spreadsRandom     bool // see [suite.SpreadRandom]
+	isOneProcess      bool // the workers share their connections, or the test says that there is one
 
 	writesRows      atomic.Bool // the handler has asked for the statement of an effect
 	namesRequests   atomic.Bool // a provider has got an effect
@@ -107,12 +109,7 @@ func (s *suite) execute(ctx context.Context, p *plan.Plan, m mode, then func(con
 	}
 	x := s.newExecution(p, l, m)
 	defer x.NotePlan()()
-	if s.defersWork {
-		err = errors.Join(err, x.closeSurplus(ctx))
-	}
-	if s.defersWork && m.purpose == searching {
-		err = errors.Join(err, x.warmUpRacers(ctx))
-	}
+	err = errors.Join(err, x.prepareJobWorkers(ctx))
 	if restores && m.control != playscenes.WarmsWorkers {
 		s.stateOf(l).played.Store(0)
 		err = errors.Join(err, s.restore(ctx, l))

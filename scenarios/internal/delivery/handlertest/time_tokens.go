@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -69,7 +70,7 @@ func (s *suite) repliesAfter(ctx context.Context, by time.Duration, then plan.Fa
 			return nil
 		}
 		before := len(d.Trace())
-		err := errors.Join(x.pass(ctx, by), x.letGo(ctx, d, faultAt(d.Stop(), then)))
+		err := errors.Join(x.pass(ctx, by), x.letGo(ctx, d, rig.FaultAt(d.Stop(), then)))
 		for _, stop := range d.Trace()[before:] {
 			if !stop.IsPreamble() && !stop.IsIncidental {
 				replies = append(replies, x.withoutIDs(stop.Reply.Summary))

@@ -12,28 +12,20 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// workload is what the code under test works on: independent messages, or events about one thing. Jobs and a consume
-// loop each wrap another workload.
+// workload is what the code under test works on: independent messages, or events about one thing.
 type workload interface {
 	learner
 	planner
 	observer
-	needs() traits
-	// describe notes what a pass of this workload leaves out.
-	describe()
 }
 
 // learner gets to know the code, in this order.
 type learner interface {
-	prepare(context.Context) error
 	learnWatches(context.Context) error
 	// learn fills in the [profile].
 	learn(context.Context) error
 	findClaim(context.Context) error
-	tryLater(context.Context) error
 	measureWindow(context.Context) (observe.Span, error)
-	// measureOwnTimes runs last, if the data can be aged.
-	measureOwnTimes(context.Context) error
 }
 
 // planner is the source of plans.
@@ -48,11 +40,6 @@ type planner interface {
 
 // observer follows one plan.
 type observer interface {
-	// started sees a new consumer before its code runs.
-	started(ctx context.Context, x *execution, c *consumer, worker int)
-	returned(*delivery)
-	// settle looks at the result until the work that may follow an acknowledgement is done.
-	settle(ctx context.Context, x *execution, look func() (progress, error)) error
 	// cleanResult is [rig.Clean] in a plan without steps.
 	cleanResult(ctx context.Context, x *execution, n int, order []int, pause time.Duration) (observe.Result, error)
 	// result compares the data with that of clean deliveries.
@@ -64,11 +51,11 @@ type observer interface {
 	isOwnEffect(name string) bool
 }
 
-// traits say what the executor may assume. The zero value is for independent messages.
+// traits say what the executor may assume. The zero value is for a handler of independent messages.
 type traits struct {
-	// isStory says that each plan has the same messages, and that only their common result counts.
+	// isStory says that each plan has the same events, and that only their common result counts.
 	isStory bool
-	// defersWork says that a worker may write at any time, so no plan can hand it on to another one.
+	// defersWork says that a worker may write at any time, so no plan can simply hand it on to another one.
 	defersWork bool
 	// fetches says that workers fetch their work. Plans then wait much, need clean data, and may take another course
 	// when they are repeated.
@@ -77,16 +64,18 @@ type traits struct {
 
 // setWorkload takes nil for a handler.
 func (s *suite) setWorkload(loop *Loop) {
-	s.loop, s.workload = loop, messageWorkload{s}
-	if len(s.Config.Events) > 0 {
+	s.isStory = len(s.Config.Events) > 0
+	s.defersWork = s.Config.DeferredWork > 0
+	s.fetches = s.defersWork || loop != nil
+
+	s.workload = messageWorkload{s}
+	if s.isStory {
 		s.workload = &eventWorkload{messageWorkload: messageWorkload{s}}
 	}
-	if s.Config.DeferredWork > 0 {
-		s.workload = jobWorkload{s.workload, s}
-	}
 	if loop != nil {
-		s.workload = loopWorkload{s.workload, s}
-		s.Profile, s.Sender.Body, loop.isSearched = loop.Profile, loop.Body, false
+		s.loop = loop
+		s.Profile = loop.Profile
+		s.Sender.Body = loop.Body
+		loop.isSearched = false
 	}
-	s.traits = s.workload.needs()
 }

@@ -52,6 +52,9 @@ func Named(tier plan.Tier, leastWorkers int, title, steps string) Scene {
 	return Scene{Title: title, Plan: planOf(tier, leastWorkers, steps)}
 }
 
+// ForHandler makes a scene of a handler with at least two workers.
+func ForHandler(title, steps string) Scene { return Named(plan.Handler, 2, title, steps) }
+
 // SceneOf finds the scene of a plan, so that a replay says the same as the first run.
 func SceneOf(player Player, p *plan.Plan) Scene {
 	is := func(known *Scene) bool { // a handler's plan may have workers that take no step

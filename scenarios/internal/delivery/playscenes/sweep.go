@@ -41,6 +41,13 @@ type Sweep struct {
 	New func(title, steps string, f plan.Fault) Scene
 }
 
+// TracedIn returns [Sweep.New] for a handler's fault in a delivery of a message. Zero stands for any.
+func TracedIn(message, delivery int) func(title, steps string, f plan.Fault) Scene {
+	return func(title, steps string, f plan.Fault) Scene {
+		return ForHandler(title, steps).Showing(Moment{Message: message, Delivery: delivery, OneOf: instance.Traces(f)})
+	}
+}
+
 // Over returns the scenes, stop by stop.
 func (s Sweep) Over(stops []Stop) (all []Scene) {
 	for _, stop := range stops {

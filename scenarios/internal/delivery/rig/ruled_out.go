@@ -24,3 +24,11 @@ func (r *Run) CanInject(f plan.Fault, at *instance.Stop) bool {
 	}
 	return can
 }
+
+// FaultAt returns the fault that stands for f at a stop. An effect that is a request to the database fails with an error of the server.
+func FaultAt(at *instance.Stop, f plan.Fault) plan.Fault {
+	if f == plan.EffectRequestLost && at != nil && at.Request != nil {
+		return plan.ServerError
+	}
+	return f
+}

@@ -1,0 +1,219 @@
+package handlertest
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+)
+
+// A job worker that is a real process takes seconds to start. This file hands such workers on from plan to plan.
+
+// mostRacers is the number of workers in a schedule with a start state.
+const mostRacers = 3
+
+func (s *suite) keepsJobWorkers() bool {
+	return s.canKeepJobWorkers && !s.isOneProcess && s.Allowed().Has(playscenes.KeptJobWorkers)
+}
+
+// tryKeepingWorkers checks that a kept worker does a job on restored data, as a new one does.
+func (s *suite) tryKeepingWorkers(ctx context.Context) error {
+	if !s.keepsJobWorkers() {
+		return nil
+	}
+	for range 2 { // the second plan gets the worker of the first one
+		o, err := s.play(ctx, s.workload.firstScene(), s.quickly())
+		if err != nil {
+			return err
+		}
+		if o.Violated() || o.Log.Has(model.HandlerError) || o.Log.Has(model.WorkerCrashed) {
+			return s.keepNoWorkers(ctx)
+		}
+	}
+	return nil
+}
+
+// tryKeepingForOracle is [observe.Oracle.TryUsedWorker]. The oracle would learn wrong results from a worker that keeps the id of a row.
+func (s *suite) tryKeepingForOracle(ctx context.Context, isUsual func(observe.Result) bool) error {
+	if !s.keepsJobWorkers() {
+		return nil
+	}
+	works := false
+	err := s.execute(ctx, planOfClean(1), s.quickly(), func(ctx context.Context, x *execution) error {
+		result, err := x.deliverCleanly(ctx, []int{1}, 0)
+		works = err == nil && isUsual(result)
+		return err
+	})
+	if works || (err != nil && !errors.Is(err, observe.ErrRefused)) {
+		return err
+	}
+	return s.keepNoWorkers(ctx)
+}
+
+func (s *suite) keepNoWorkers(ctx context.Context) error {
+	s.canKeepJobWorkers = false
+	s.Observe("each plan got new workers, because one that had done a job failed on restored data")
+	return s.closeIdle(ctx, s.First)
+}
+
+// leaveJobWorkers plays a clean plan, so that a control run finds workers that have been kept.
+func (s *suite) leaveJobWorkers(ctx context.Context, m mode) error {
+	m = m.onNewWorkers()
+	m.keepsNewWorkers = true
+	return s.execute(ctx, planOf(s.story("")+"; w2 deliver k1"), m, func(ctx context.Context, x *execution) error {
+		_, err := x.compare(ctx)
+		return err
+	})
+}
+
+// prepareJobWorkers runs before the data is restored for a plan.
+func (x *execution) prepareJobWorkers(ctx context.Context) error {
+	if !x.suite.defersWork {
+		return nil
+	}
+	err := x.closeSurplus(ctx)
+	if x.purpose == searching {
+		err = errors.Join(err, x.warmUpRacers(ctx))
+	}
+	return err
+}
+
+// canTake reports whether an idle consumer fits the plan.
+func (x *execution) canTake(c *consumer) bool {
+	return c.lane == x.Lane && c.pool == x.Pool && !c.IsDead()
+}
+
+// closeSurplus ends the idle workers that a plan does not take before its first delivery. They would take its jobs unseen, because
+// a blocking poll waits at the server.
+func (x *execution) closeSurplus(ctx context.Context) error {
+	s := x.suite
+	room := x.roomForKeptWorkers()
+	var surplus []*consumer
+	s.mu.Lock()
+	s.idle = slices.DeleteFunc(s.idle, func(c *consumer) bool {
+		if c.lane != x.Lane {
+			return false
+		}
+		if room > 0 && x.canTake(c) {
+			room--
+			return false
+		}
+		surplus = append(surplus, c)
+		return true
+	})
+	s.mu.Unlock()
+
+	var errs []error
+	for _, c := range surplus {
+		errs = append(errs, c.Close(ctx))
+	}
+	return errors.Join(errs...)
+}
+
+func (x *execution) roomForKeptWorkers() int {
+	switch {
+	case !x.suite.keepsJobWorkers() || !x.may(playscenes.KeptJobWorkers) || x.jobs.BreaksClaim():
+		return 0
+	case x.purpose == searching: // schedules with two and with three workers alternate
+		return max(x.workersAtFirst(), mostRacers)
+	}
+	return x.workersAtFirst()
+}
+
+// workersAtFirst counts those that [execution.takeSteps] starts. A plan without steps gets them later, and has at least one.
+func (x *execution) workersAtFirst() int {
+	if x.purpose == probingConnections {
+		return len(x.consumers)
+	}
+	seats := map[int]bool{}
+	for i := range x.Plan.Steps {
+		step := &x.Plan.Steps[i]
+		if step.Point == plan.InJob {
+			return len(x.consumers)
+		}
+		if step.Verb == model.Deliver {
+			seats[x.seatOf(step)] = true
+		}
+	}
+	return max(len(seats), 1)
+}
+
+// adoptKept lets the idle workers that [execution.closeSurplus] has left work on the jobs of a schedule, although it has no step for them.
+func (x *execution) adoptKept(ctx context.Context) error {
+	s := x.suite
+	if !s.defersWork || x.purpose != searching {
+		return nil
+	}
+	hasIdle := func() bool { return slices.ContainsFunc(s.idle, x.canTake) }
+	for rig.Locked(&s.mu, hasIdle) {
+		if _, err := x.start(ctx, len(x.used)+1, 0); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// warmUpRacers has each worker of a schedule handle a message before the data is restored. A client may declare its queue at its
+// first use and after an error, so the same moves would meet other requests.
+func (x *execution) warmUpRacers(ctx context.Context) error {
+	const tries = 3
+	s := x.suite
+	if !s.jobs.WaitAtQueue() || !s.keepsJobWorkers() {
+		return nil
+	}
+	steps := "w1 deliver k1; w2 deliver k2; w3 deliver k3"
+	if s.isStory && len(s.Config.Events) < mostRacers {
+		steps = "w1 deliver k1; w2 deliver k2; w3 deliver k2"
+	}
+	for try := 0; try < tries && !x.hasWarmRacers(); try++ {
+		warmUp := s.newExecution(planOf(steps), x.Lane, x.mode)
+		err := x.Lane.Data.Seed(ctx, warmUp.messages)
+		if err == nil {
+			err = errors.Join(warmUp.takeSteps(ctx), warmUp.finishCleanJobs(ctx))
+		}
+		for _, d := range warmUp.begun() {
+			d.consumer.isWarm.Store(d.did(model.Acknowledged))
+		}
+		if err = errors.Join(err, warmUp.end(ctx)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (x *execution) hasWarmRacers() bool {
+	s := x.suite
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	warm := 0
+	for _, c := range s.idle {
+		if c.lane == x.Lane && !c.IsDead() && c.isWarm.Load() {
+			warm++
+		}
+	}
+	return warm >= mostRacers
+}
+
+func (x *execution) finishCleanJobs(ctx context.Context) error {
+	if !x.suite.keepsJobWorkers() {
+		return nil
+	}
+	return x.jobs.FinishCleanJobs(ctx)
+}
+
+// sparesJobWorker is [instance.Script.SparesJobs].
+func (d *delivery) sparesJobWorker() bool {
+	s := d.of.suite
+	if !d.of.sparesJobWorker || !s.jobs.WaitAtQueue() || !s.keepsJobWorkers() {
+		return false
+	}
+	if s.sendsHTTP { // the calls of a web process to a provider cannot be told from those of its jobs
+		return false
+	}
+	return d.consumer.jobs.CanOutliveCrash()
+}

@@ -1,0 +1,129 @@
+package jobs
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+)
+
+// This file finds out what makes another worker finish the job of a crashed one.
+
+// crashedJob is what became of a job whose worker crashed.
+type crashedJob struct {
+	stop   int
+	aged   time.Duration // the data, until the job was done
+	isDone bool
+	// isAccepted says that the job stayed undone, and that a risk of the test excuses that.
+	isAccepted bool
+}
+
+// afterClaim is the first stop at which a job can hold anything.
+const afterClaim = 2
+
+// MeasureLease crashes a job as soon as it has a lease. If no worker finishes that job, the scenes will show it.
+func (p *Profile) MeasureLease(ctx context.Context) error {
+	if !p.hasJobs() {
+		return nil
+	}
+	activity.Of(ctx).Enter("measuring the lease of a job")
+	const forward, backward = 1, -1
+	job, err := p.findLease(ctx, afterClaim, forward)
+	if err == nil && job.isAccepted { // such a queue may record the job after it has popped it, and then run it twice
+		job, err = p.findLease(ctx, p.stopsPerJob, backward)
+	}
+	if err == nil && !job.isDone {
+		job, err = p.findSweepAtStart(ctx, job)
+	}
+	if err != nil || !job.isDone || job.aged == 0 {
+		return err
+	}
+	p.lease = job.aged
+	p.rig.Observe("lease of a job: at most " + observe.Short(job.aged))
+	return p.learnTakeover(ctx, job.stop)
+}
+
+// findLease crashes a job at one stop after another, until it is not done at once.
+func (p *Profile) findLease(ctx context.Context, from, direction int) (job crashedJob, err error) {
+	job.isDone = true
+	for stop := from; afterClaim <= stop && stop <= p.stopsPerJob; stop += direction {
+		job, err = p.crashJob(ctx, stop, 0)
+		if err != nil || !job.isDone || job.aged > 0 {
+			break
+		}
+	}
+	return job, err
+}
+
+func (p *Profile) crashJob(ctx context.Context, stop int, patience time.Duration) (crashedJob, error) {
+	job := crashedJob{stop: stop}
+	crash := planOf(p.test.Story(faultAt(plan.Crash, stop)))
+	err := p.test.Probe(ctx, crash, Mode{Purpose: MeasuringLease, Patience: patience}, func(ctx context.Context, t *Tracker) (err error) {
+		job.isDone, err = t.execution.Compare(ctx)
+		job.aged = t.run.Aged()
+		job.isAccepted = !job.isDone && t.run.NeedsRisk()
+		return err
+	})
+	return job, err
+}
+
+// findSweepAtStart is for a sweeper that runs when its worker starts, and then by a slow timer. The kit waits for that timer once,
+// unless the test accepts the loss of the job. After that, each plan starts a worker in the timer's place.
+func (p *Profile) findSweepAtStart(ctx context.Context, undone crashedJob) (crashedJob, error) {
+	p.sweepsAtStart = !p.test.IsOneProcess()
+	afterStart, err := p.crashJob(ctx, undone.stop, 0)
+	p.sweepsAtStart = false
+	if err != nil || !afterStart.isDone {
+		return undone, err
+	}
+	if undone.isAccepted {
+		p.sweepsAtStart = true
+		p.rig.Observe("a worker that starts takes up the job of a crashed one, so the kit started one whenever time had passed")
+		return afterStart, nil
+	}
+
+	p.lease = afterStart.aged
+	p.rig.SayWaiting(p.sweeperTimeout(), "a sweeper takes up the job of a crashed worker")
+	byTimer, err := p.crashJob(ctx, afterStart.stop, p.sweeperTimeout())
+	switch {
+	case byTimer.isDone:
+		p.rig.Observe("a slow sweeper took up the job of a crashed worker; " +
+			"the kit waited for it once, and then started another worker in its place")
+	case err == nil && p.rig.Config.Loop.Recovery == 0: // there is a sweeper, and the test does not say how often it runs
+		p.rig.Undecided(fmt.Sprintf("the job of a crashed worker stayed undone for %s, until another worker started. "+
+			"It is lost if you only sweep at the start; "+
+			"say with RecoversWithin how often you sweep, or give the sweeper to the database with Cleanup", observe.Short(p.sweeperTimeout())))
+	default:
+		p.lease = 0
+		return undone, err
+	}
+	p.sweepsAtStart = true
+	return afterStart, err
+}
+
+// learnTakeover crashes a job at its effect, where it has all its claims, or else at the first stop with a lease.
+func (p *Profile) learnTakeover(ctx context.Context, firstWithLease int) error {
+	effect := 1 + slices.IndexFunc(p.stops[:p.stopsPerJob], func(s stop) bool { return s.isEffect })
+	p.crashStop = max(firstWithLease, effect)
+	return p.test.Probe(ctx, planOf(p.takeoverSteps("")), Mode{}, func(_ context.Context, t *Tracker) error {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.takeover = nil
+		for _, s := range t.passed[t.passedBeforePause:] {
+			if countOf(p.takeover, s.kind) == 0 {
+				p.takeover = append(p.takeover, s)
+			}
+		}
+		return nil
+	})
+}
+
+// takeoverSteps crash a job that has its lease, deliver the message again, and end the lease. That delivery ends with moreWords.
+func (p *Profile) takeoverSteps(moreWords string) string {
+	crash := p.test.Story(faultAt(plan.Crash, p.crashStop))
+	return fmt.Sprintf("%s; w2 deliver k1%s; clock by=%v; w1 continue", crash, moreWords, p.lease)
+}

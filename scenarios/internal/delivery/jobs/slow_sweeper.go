@@ -1,0 +1,59 @@
+package jobs
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+)
+
+// sweeperTimeout outlasts a sweeper that runs once a minute, unless the test sets another time.
+func (p *Profile) sweeperTimeout() time.Duration {
+	const overAMinute = 65 * time.Second
+	if recovery := p.rig.Config.Loop.Recovery; recovery > 0 {
+		return max(recovery, p.deferredWork())
+	}
+	return max(overAMinute, p.deferredWork())
+}
+
+// AwaitSlowSweeper gives an overdue job as long as a slow sweeper takes, and returns the outcome that counts. replay runs the plan
+// again with that patience.
+func (p *Profile) AwaitSlowSweeper(overdue *playscenes.Outcome, replay func(patience time.Duration) (*playscenes.Outcome, error)) (*playscenes.Outcome, error) {
+	patient := overdue
+	if !p.areSlow.Load() && !p.areUnaged.Load() { // otherwise an earlier plan has shown what patience brings
+		p.announceWait(overdue)
+		var err error
+		patient, err = replay(p.sweeperTimeout())
+		if err != nil {
+			return overdue, err
+		}
+	}
+	if !patient.Violated() {
+		p.areSlow.Store(true)
+		p.rig.Observe(fmt.Sprintf("after a fault a job took more than %s, so the kit waited longer", observe.Short(p.deferredWork())))
+		return patient, nil
+	}
+
+	whyLeaseMayLast := patient.Unmoved
+	if !p.ages() {
+		whyLeaseMayLast = "the kit cannot age the data: " + p.test.WhyNotAged()
+	}
+	if patient.IsProof() || whyLeaseMayLast == "" {
+		return patient, nil
+	}
+	p.areUnaged.Store(true)
+	return patient.AddFact(model.LeaseUnknown, whyLeaseMayLast), nil
+}
+
+func (p *Profile) announceWait(overdue *playscenes.Outcome) {
+	r := p.rig
+	r.SayWaiting(p.sweeperTimeout(), "a job is done that has met a fault")
+	mayBeDeadLetter := !observe.Has(r.Harness, adapters.FindsDeadLetter) && !overdue.Log.Has(model.WorkerCrashed)
+	if r.Config.Progress != nil && mayBeDeadLetter {
+		r.Config.Progress(r.Name + `: if a job may end in a state such as "failed", name that state with DeadLetters, ` +
+			"and the kit does not wait for it")
+	}
+}
