@@ -173,22 +173,24 @@ func runPlans(ctx context.Context, t target.Target, c *config.Config, found func
 	if entry == "" {
 		r, err = runStore(ctx, t, c, found)
 	} else {
-		r, err = playscenes.GoOn(ctx, c, found, func(c *config.Config, found func(checker.Report)) (checker.Report, error) {
-			return runEntry(ctx, t.Harness, c, announcing(t.Name, c, found))
-		})
+		r, err = playscenes.GoOn(ctx, c, found, testOf(ctx, t.Harness))
 	}
 	r.Observed = append(r.Observed, c.IdleOptions(entry)...)
 	return r, err
 }
 
-func runEntry(ctx context.Context, h *Harness, c *config.Config, found func(checker.Report)) (checker.Report, error) {
+// testOf returns the test of a handler, a loop or a relay. All three take the same way, which rig.Rig.Test shows from top to bottom.
+func testOf(ctx context.Context, h *Harness) playscenes.Test {
+	run := handlertest.Run
 	switch tierOf(h) {
 	case plan.Relay:
-		return relaytest.Run(ctx, h, c, found)
+		run = relaytest.Run
 	case plan.Loop:
-		return looptest.Run(ctx, h, c, found)
+		run = looptest.Run
 	}
-	return handlertest.Run(ctx, h, c, found)
+	return func(c *config.Config, found func(checker.Report)) (checker.Report, error) {
+		return run(ctx, h, c, announcing(h.Name, c, found))
+	}
 }
 
 func runStore(ctx context.Context, t target.Target, c *config.Config, found func(checker.Report)) (checker.Report, error) {

@@ -21,10 +21,11 @@ type Player struct {
 // WithPlayer calls do once the handler is learned and calibrated.
 func WithPlayer(ctx context.Context, h adapters.Harness, do func(Player)) error {
 	c := &config.Config{Lease: config.HandlerLease, Budget: time.Second}
-	_, err := subject{h: &h, c: c}.within(ctx, func(s *suite, t *playscenes.Series) (checker.Report, error) {
+	play := func(s *suite, t *playscenes.Series) (checker.Report, error) {
 		do(Player{s, t})
 		return checker.Report{}, nil
-	})
+	}
+	_, err := subject{h: &h, c: c, insteadOfPlans: play}.test(ctx)
 	return err
 }
 

@@ -57,7 +57,7 @@ const commitsWithin = 300 * time.Millisecond
 func RunLoop(ctx context.Context, h *adapters.Harness, c *config.Config, l *Loop, found func(checker.Report)) (checker.Report, error) {
 	own := *c
 	own.NoRandomPlans, l.trails = true, map[string]trail{}
-	r, err := subject{h: h, c: &own, loop: l}.run(ctx, found)
+	r, err := subject{h: h, c: &own, loop: l, found: found}.test(ctx)
 	closing := l.Wait(ctx)
 	switch {
 	case l.isSearched && (r.Verdict == checker.Violated || c.Plan != "" || r.Verdict == checker.Inconclusive && err == nil):

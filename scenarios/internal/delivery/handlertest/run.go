@@ -17,67 +17,70 @@ import (
 
 // Run tests a handler: scenes, schedules, and random plans. found receives the report of a violation before its plan shrinks.
 func Run(ctx context.Context, h *adapters.Harness, c *config.Config, found func(checker.Report)) (checker.Report, error) {
-	return subject{h: h, c: c}.run(ctx, found)
-}
-
-func (of subject) run(ctx context.Context, found func(checker.Report)) (checker.Report, error) {
-	of.found = found
-	return of.within(ctx, func(_ *suite, t *playscenes.Series) (checker.Report, error) { return t.Run(ctx, found) })
+	return subject{h: h, c: c, found: found}.test(ctx)
 }
 
 // Scenes plays the scenes only. It trusts the measured lease, because it is for spoiled handlers, which pass as they are.
 func Scenes(ctx context.Context, h *adapters.Harness, c *config.Config) (checker.Report, error) {
 	c.ChooseSeed()
 	own := *c
-	return subject{h: h, c: &own}.within(ctx, func(_ *suite, t *playscenes.Series) (checker.Report, error) {
+	onlyScenes := func(_ *suite, series *playscenes.Series) (checker.Report, error) {
 		own.LeaseIsKnown = true
-		return t.RunScenes(ctx)
-	})
+		return series.RunScenes(ctx)
+	}
+	return subject{h: h, c: &own, insteadOfPlans: onlyScenes}.test(ctx)
 }
 
 // Announces reports whether the kit learns of the handler's effects only through its messages.
 func Announces(ctx context.Context, h *adapters.Harness, c *config.Config) (announces bool, err error) {
-	_, err = subject{h: h, c: c}.within(ctx, func(s *suite, _ *playscenes.Series) (checker.Report, error) {
+	look := func(s *suite, _ *playscenes.Series) (checker.Report, error) {
 		announces = !s.Watches() && !s.sendsHTTP
 		return checker.Report{}, nil
-	})
+	}
+	_, err = subject{h: h, c: c, insteadOfPlans: look}.test(ctx)
 	return announces, err
 }
 
-// testFunc goes on with a handler that the kit has got to know.
-type testFunc func(*suite, *playscenes.Series) (checker.Report, error)
-
 // subject is the code under test, with its settings.
 type subject struct {
-	h     *adapters.Harness
-	c     *config.Config
-	loop  *Loop
-	found func(checker.Report) // nil: the caller plays the scenes itself
+	h    *adapters.Harness
+	c    *config.Config
+	loop *Loop // nil: the code is a handler
+
+	// A whole test has found. Any other one has insteadOfPlans; see [rig.Rig].
+	found          func(checker.Report)
+	insteadOfPlans func(*suite, *playscenes.Series) (checker.Report, error)
 }
 
-// within runs a test on reused Postgres backends, and once more on new ones if the handler can tell them apart.
-func (of subject) within(ctx context.Context, test testFunc) (checker.Report, error) {
+// test runs on reused Postgres backends, and once more on new ones if the handler can tell them apart.
+func (of subject) test(ctx context.Context) (checker.Report, error) {
 	s := of.newSuite()
-	report, err := s.run(ctx, test)
+	report, err := s.Test(ctx, s, of.found)
 	if report.Verdict == checker.Violated || ctx.Err() != nil || !s.mayHaveFailedByReuse(err) {
 		return report, err
 	}
 	s = of.newSuite()
 	s.useNewBackends("the test failed on reused ones")
-	return s.run(ctx, test)
-}
-
-func (s *suite) run(ctx context.Context, test testFunc) (checker.Report, error) {
-	return s.Test(ctx, s, consumersAtOnce/2, func(t *playscenes.Series) (checker.Report, error) { return test(s, t) })
+	return s.Test(ctx, s, of.found)
 }
 
 func (of subject) newSuite() *suite {
 	h, c := *of.h, of.c
 	s := &suite{
-		Rig:         rig.New(&h, c, plan.Handler),
-		found:       of.found,
-		inLane:      map[*rig.Lane]*lane{},
-		calibration: calibration{claim: claimPlace{1, "point=before-effect"}, lease: c.Lease, sureLease: c.Lease, whyNotAgeable: "it is not calibrated", affordablePause: longestWait},
+		Rig:    rig.New(&h, c, plan.Handler),
+		found:  of.found,
+		inLane: map[*rig.Lane]*lane{},
+		calibration: calibration{
+			claim:           claimPlace{1, "point=before-effect"},
+			lease:           c.Lease,
+			sureLease:       c.Lease,
+			whyNotAgeable:   "it is not calibrated",
+			affordablePause: longestWait,
+		},
+	}
+	s.PlansAtOnce = consumersAtOnce / 2
+	if of.insteadOfPlans != nil {
+		s.InsteadOfPlans = func(series *playscenes.Series) (checker.Report, error) { return of.insteadOfPlans(s, series) }
 	}
 	s.jobs = jobs.NewProfile(s.Rig, testOfJobs{s})
 	s.setWorkload(of.loop)

@@ -73,6 +73,7 @@ type suite struct {
 
 func newSuite(h *adapters.Harness, c *config.Config) *suite {
 	s := &suite{Rig: rig.New(h, c, plan.Loop), kinds: kindsOf(h.Loop), repeats: countedRepeats}
+	s.PlansAtOnce = atOnce(h, c)
 	s.brokerStops.byTitle = map[string]brokerStop{}
 	if s.Watches() {
 		s.watch = &watch{}
@@ -89,51 +90,57 @@ func Run(ctx context.Context, h *adapters.Harness, c *config.Config, found func(
 	if r, isOver, err := replaySchedules(ctx, h, c, found); isOver {
 		return r, err
 	}
-	var known *suite
-	r, err := within(ctx, h, c, func(s *suite, t *playscenes.Series) (checker.Report, error) {
-		if known = s; s.hasSchedules() {
-			t.OtherTier = plan.Handler
-		}
-		r, err := t.Run(ctx, found)
-		if err == nil && r.Verdict == checker.Pass && c.Plan == "" {
-			r.Scope.HasSchedules = s.hasSchedules()
-			s.tellNewestOffset(ctx, &r)
-			err = s.measureWindow(ctx)
-		}
-		return r, err
-	})
-	if err != nil || r.Verdict != checker.Pass || c.Plan != "" || !known.hasSchedules() || !c.HasTier(plan.Concurrent) {
+	s := newSuite(h, c)
+	r, err := s.Test(ctx, s, found)
+	if err != nil || r.Verdict != checker.Pass || c.Plan != "" {
 		return r, err
 	}
-	return known.search(ctx, r, found)
+	if !s.hasSchedules() || !c.HasTier(plan.Concurrent) {
+		return r, nil
+	}
+	return s.search(ctx, r, found)
+}
+
+// ExtendPass implements [rig.PassExtender].
+func (s *suite) ExtendPass(ctx context.Context, r *checker.Report) error {
+	r.Scope.HasSchedules = s.hasSchedules()
+	s.tellNewestOffset(ctx, r)
+	return s.measureWindow(ctx)
 }
 
 // Scenes plays the scenes only.
 func Scenes(ctx context.Context, h *adapters.Harness, c *config.Config) (checker.Report, error) {
-	return within(ctx, h, c, func(_ *suite, t *playscenes.Series) (checker.Report, error) { return t.RunScenes(ctx) })
+	s := newSuite(h, c)
+	s.InsteadOfPlans = func(series *playscenes.Series) (checker.Report, error) { return series.RunScenes(ctx) }
+	return s.Test(ctx, s, nil)
 }
 
 // Announces reports whether the loop makes its effects through its messages. Otherwise the kit only observes them.
-func Announces(ctx context.Context, h *adapters.Harness, c *config.Config) (announces bool, err error) {
-	_, err = within(ctx, h, c, func(s *suite, _ *playscenes.Series) (checker.Report, error) {
-		announces = s.announces.Load()
+func Announces(ctx context.Context, h *adapters.Harness, c *config.Config) (bool, error) {
+	s, _, err := learnOnly(ctx, h, c)
+	return s != nil && s.announces.Load(), err
+}
+
+// learnOnly gets to know a loop, and plays no further plan. If the test ends before that, it returns no suite, but its report.
+func learnOnly(ctx context.Context, h *adapters.Harness, c *config.Config) (learned *suite, r checker.Report, err error) {
+	s := newSuite(h, c)
+	s.InsteadOfPlans = func(*playscenes.Series) (checker.Report, error) {
+		learned = s
 		return checker.Report{}, nil
-	})
-	return announces, err
+	}
+	r, err = s.Test(ctx, s, nil)
+	return learned, r, err
 }
 
 // Withholding makes a loop lose a message without a change of its code: it gets a duplicate in that message's place.
 func Withholding(ctx context.Context, h *adapters.Harness, c *config.Config) (checker.Report, error) {
-	return within(ctx, h, c, func(s *suite, t *playscenes.Series) (checker.Report, error) {
-		s.withholds = true
-		failed, err := t.First(ctx, undisturbed())
-		return t.Failure(failed), err
-	})
-}
-
-func within(ctx context.Context, h *adapters.Harness, c *config.Config, test func(*suite, *playscenes.Series) (checker.Report, error)) (checker.Report, error) {
 	s := newSuite(h, c)
-	return s.Test(ctx, s, atOnce(h, c), func(t *playscenes.Series) (checker.Report, error) { return test(s, t) })
+	s.InsteadOfPlans = func(series *playscenes.Series) (checker.Report, error) {
+		s.withholds = true
+		failure, err := series.First(ctx, undisturbed())
+		return series.Failure(failure), err
+	}
+	return s.Test(ctx, s, nil)
 }
 
 // SetUp implements [rig.Entry].
@@ -186,6 +193,9 @@ func (s *suite) Learn(ctx context.Context, t *playscenes.Series) (*checker.Repor
 	if failed == nil && err == nil && s.Config.Loop.SkipsPoison {
 		failed, err = t.First(ctx, failsForEver())
 		s.skips = !s.asides.Load()
+	}
+	if s.hasSchedules() {
+		t.OtherTier = plan.Handler
 	}
 	if failed == nil {
 		return nil, err

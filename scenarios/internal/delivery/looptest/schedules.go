@@ -33,11 +33,7 @@ func replaySchedules(ctx context.Context, h *adapters.Harness, c *config.Config,
 	if !isSchedule(c) && (c.Plan != "" || !playscenes.Keeps(c, plan.Handler)) {
 		return r, false, nil
 	}
-	var known *suite
-	r, err = within(ctx, h, c, func(s *suite, _ *playscenes.Series) (checker.Report, error) {
-		known = s
-		return checker.Report{}, nil
-	})
+	known, r, err := learnOnly(ctx, h, c)
 	if known == nil || err != nil {
 		return r, true, err
 	}

@@ -107,17 +107,21 @@ type Holder interface {
 }
 
 // controlStall decides about a violation that needs [SkippedTimers]. Its control run is slow, so the test first looks for
-// a violation without that shortcut. If a risk explains it, [GoOn] does that.
-func (s *Series) controlStall(ctx context.Context, stalled *Outcome, first checker.Report, found func(checker.Report)) (checker.Report, error) {
+// a violation without that shortcut. If a risk explains the violation, [GoOn] does that.
+func (s *Series) controlStall(ctx context.Context, stalled *Outcome, found func(checker.Report)) (checker.Report, error) {
+	first, err := s.finish(ctx, stalled) // while the shortcut is still allowed
+	if err != nil {
+		return checker.Report{}, err
+	}
 	failsIfHeld := sync.OnceValues(func() (bool, error) { return s.failsUnder(ctx, HoldsStalled, stalled, NoShortcuts) })
 	if _, risk := checker.KnownRisk(stalled.Log); risk != "" && !s.Config.StopsAtFirst {
 		if fails, err := failsIfHeld(); fails || err != nil {
 			return first, err
 		}
 	}
+
 	s.Forbid(SkippedTimers)
-	s.beginAgain()
-	without, err := s.playAll(ctx, func(o *Outcome) { found(s.Failure(o)) })
+	without, err := s.runAgain(ctx, found)
 	if err != nil || without.Verdict == checker.Violated {
 		return without, err
 	}
@@ -127,6 +131,12 @@ func (s *Series) controlStall(ctx context.Context, stalled *Outcome, first check
 	if persists, err := s.Player.(Holder).HoldEverywhere(ctx); !persists || err != nil {
 		return without, err
 	}
+	return s.runAgain(ctx, found)
+}
+
+// runAgain plays all plans once more, from the beginning.
+func (s *Series) runAgain(ctx context.Context, found func(checker.Report)) (checker.Report, error) {
 	s.beginAgain()
-	return s.playAll(ctx, func(o *Outcome) { found(s.Failure(o)) })
+	failure, err := s.findFailure(ctx)
+	return s.conclude(ctx, failure, err, found)
 }

@@ -109,60 +109,74 @@ type Series struct {
 	lastDrawn   []Scene           // may have run beside a failed one
 }
 
-// Run plays the scenes, the schedules, and then random plans for a part of the budget; or the one plan that the settings name. found receives
-// the report of a violation before its plan shrinks.
+// Run plays all plans up to the first violation that counts, and reports it. found receives that report before its plan shrinks.
 func (s *Series) Run(ctx context.Context, found func(checker.Report)) (checker.Report, error) {
-	if s.Config.Plan != "" {
-		return s.replay(ctx)
+	failure, err := s.findFailure(ctx)
+	if err == nil && failure != nil && failure.Violated() && failure.Shortcuts.Has(SkippedTimers) {
+		return s.controlStall(ctx, failure, found)
 	}
-	var stalled *Outcome
-	r, err := s.playAll(ctx, func(o *Outcome) {
-		if o.Shortcuts.Has(SkippedTimers) {
-			stalled = o
-		} else {
-			found(s.Failure(o))
-		}
-	})
-	switch {
-	case stalled == nil:
-		return r, err
-	case err != nil:
-		return checker.Report{}, err
-	}
-	return s.controlStall(ctx, stalled, r, found)
+	return s.conclude(ctx, failure, err, found)
 }
 
-// playAll ends at the first violation that recurs.
-func (s *Series) playAll(ctx context.Context, found func(*Outcome)) (checker.Report, error) {
+// findFailure plays the scenes, the schedules, and then random plans for a part of the budget. Each of these stages confirms
+// its violations. The result is nil for a pass, and otherwise violated or inconclusive.
+func (s *Series) findFailure(ctx context.Context) (*Outcome, error) {
 	s.report.Scope = s.scope()
-	scenes, err := s.chosenScenes()
+	failure, err := s.playAllScenes(ctx)
+	if err != nil || !s.Config.HasTier(plan.Concurrent) {
+		return failure, err
+	}
+	if failure != nil {
+		return s.forceBySearch(ctx, failure), nil
+	}
+	if failure, err = s.playSchedules(ctx); failure != nil || err != nil {
+		return failure, err
+	}
+	return s.playRandom(ctx)
+}
+
+func (s *Series) playAllScenes(ctx context.Context) (*Outcome, error) {
+	batches, err := s.chosenScenes()
 	if err != nil {
+		return nil, noScenes{err}
+	}
+	failure, err := s.playScenes(ctx, batches)
+	if failure == nil && err == nil {
+		failure, err = s.playLateScenes(ctx)
+	}
+	return cmp.Or(failure, s.early), err
+}
+
+// noScenes is an error in the settings or the kept plans. No plan has run, so the test has no report.
+type noScenes struct{ error }
+
+func (e noScenes) Unwrap() error { return e.error }
+
+// forceBySearch looks for a schedule that always shows a violation which a scene has shown only by chance. Without one, the
+// scene's outcome stands.
+func (s *Series) forceBySearch(ctx context.Context, failure *Outcome) *Outcome {
+	if !failure.isUnconfirmed {
+		return failure
+	}
+	if forced, _ := s.playSchedules(ctx); forced != nil && forced.Violated() {
+		return forced
+	}
+	return failure
+}
+
+// conclude turns the result of [Series.findFailure] into a report.
+func (s *Series) conclude(ctx context.Context, failure *Outcome, err error, found func(checker.Report)) (checker.Report, error) {
+	switch {
+	case errors.As(err, new(noScenes)):
 		return checker.Report{}, err
-	}
-	failed, err := s.playScenes(ctx, scenes)
-	if err == nil && failed == nil {
-		failed, err = s.playLateScenes(ctx)
-	}
-	failed = cmp.Or(failed, s.early)
-	if err == nil && failed != nil && failed.isUnconfirmed && s.Config.HasTier(plan.Concurrent) {
-		if exact, _ := s.playSchedules(ctx); exact != nil && exact.Violated() { // otherwise the scene's result stands
-			failed = exact
-		}
-	}
-	for _, play := range []func(context.Context) (*Outcome, error){s.playSchedules, s.playRandom} {
-		if s.Config.HasTier(plan.Concurrent) && failed == nil && err == nil {
-			failed, err = play(ctx)
-		}
-	}
-	if failed == nil || err != nil {
+	case failure == nil || err != nil:
 		return s.pass(), err
+	case !failure.Violated():
+		failure.Report.KeepEvidence(&s.report)
+		return failure.Report, nil
 	}
-	if !failed.Violated() {
-		failed.Report.KeepEvidence(&s.report)
-		return failed.Report, nil
-	}
-	found(failed)
-	return s.finish(ctx, failed)
+	found(s.Failure(failure))
+	return s.finish(ctx, failure)
 }
 
 // finish makes the report of a confirmed violation.

@@ -47,8 +47,8 @@ func (s *Series) shrink(ctx context.Context, failed *Outcome) *Outcome {
 	return failed
 }
 
-// replay plays the one plan that the settings name. It may fail only now and then, so it runs several times.
-func (s *Series) replay(ctx context.Context) (checker.Report, error) {
+// Replay plays the one plan that the settings name. It may fail only now and then, so it runs several times.
+func (s *Series) Replay(ctx context.Context) (checker.Report, error) {
 	text, err := s.Config.PlanText()
 	if err != nil {
 		return checker.Report{}, err

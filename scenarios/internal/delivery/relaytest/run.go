@@ -40,7 +40,8 @@ type suite struct {
 // its plan shrinks.
 func Run(ctx context.Context, h *adapters.Harness, c *config.Config, found func(checker.Report)) (checker.Report, error) {
 	s := &suite{Rig: rig.New(h, c, plan.Relay), spare: make(chan spareLane, atOnce)}
-	report, err := s.Test(ctx, s, atOnce, func(t *playscenes.Series) (checker.Report, error) { return t.Run(ctx, found) })
+	s.PlansAtOnce = atOnce
+	report, err := s.Test(ctx, s, found)
 	for len(s.spare) > 0 {
 		err = errors.Join(err, (<-s.spare).Close())
 	}
