@@ -10,13 +10,14 @@ import (
 	"time"
 )
 
-// RecentDays is how far a time may lie from the present, in both directions. Steps that double up to 30 days add up to less.
+// RecentDays is how far a time may lie from the present, in both directions. The kit's steps double up to 30 days, and
+// their sum stays below this limit.
 const RecentDays = 100
 
 // FutureDays is how far ahead a timestamp or a date may lie, as the end of a yearly plan does. A later one stands for "never".
 const FutureDays = 3660
 
-const recent = RecentDays * 24 * time.Hour
+const recentWindow = RecentDays * 24 * time.Hour
 
 func units() []time.Duration {
 	return []time.Duration{time.Second, time.Millisecond, time.Microsecond, time.Nanosecond}
@@ -24,13 +25,17 @@ func units() []time.Duration {
 
 // recentEpochs returns the range of recent times, in units since 1970.
 func recentEpochs(unit time.Duration) (from, to int64) {
-	now := time.Now().Truncate(24 * time.Hour) // keeps a statement's text the same, so that it is prepared once
-	return now.Add(-recent).UnixNano() / int64(unit), now.Add(recent).UnixNano() / int64(unit)
+	// The range ends up in SQL. Whole days keep the statement's text the same, so that it is prepared only once.
+	today := time.Now().Truncate(24 * time.Hour)
+	from = today.Add(-recentWindow).UnixNano() / int64(unit)
+	to = today.Add(recentWindow).UnixNano() / int64(unit)
+	return from, to
 }
 
 // IsIdentifier reports whether a column or field with this name identifies something. Its number stays, even if it looks like a time.
 func IsIdentifier(name string) bool {
-	switch strings.ToLower(name[strings.LastIndexByte(name, '_')+1:]) {
+	lastWord := name[strings.LastIndexByte(name, '_')+1:]
+	switch strings.ToLower(lastWord) {
 	case "id", "token", "owner", "version":
 		return true
 	}
@@ -58,20 +63,32 @@ func NewText() Text {
 // Age moves each recent time in the text back. The text keeps its length, because a binary format may have stored that.
 func (t Text) Age(text string, by time.Duration) string {
 	return t.times.ReplaceAllStringFunc(text, func(found string) string {
-		if at, err := time.Parse(time.RFC3339, found); err == nil && time.Since(at).Abs() < recent {
-			zone := strings.LastIndexAny(found, "Z+-")
-			_, offset := at.Zone()
-			moved := at.Add(-by).In(time.FixedZone("", offset)).Format("2006-01-02T15:04:05.000000000")
-			kept := min(zone, len(moved))
-			return moved[:kept] + found[kept:]
+		at, err := time.Parse(time.RFC3339, found)
+		if err == nil && time.Since(at).Abs() < recentWindow {
+			return ageTimestamp(found, at, by)
 		}
-		whole, _, _ := strings.Cut(found, ".")
-		n, _ := strconv.ParseInt(whole, 10, 64) // after an error n is out of range
-		for _, unit := range units() {
-			if from, to := recentEpochs(unit); from <= n && n <= to {
-				return fmt.Sprintf("%0*d%s", len(whole), n-int64(by/unit), found[len(whole):])
-			}
-		}
-		return found
+		return ageEpoch(found, by)
 	})
+}
+
+// ageTimestamp moves an RFC 3339 text back, whose parsed time is at. The zone and the number of decimals stay.
+func ageTimestamp(text string, at time.Time, by time.Duration) string {
+	zoneStart := strings.LastIndexAny(text, "Z+-")
+	_, offset := at.Zone()
+	moved := at.Add(-by).In(time.FixedZone("", offset)).Format("2006-01-02T15:04:05.000000000")
+	end := min(zoneStart, len(moved))
+	return moved[:end] + text[end:]
+}
+
+// ageEpoch moves a number back if it is a recent time in one of the units. Its decimals stay.
+func ageEpoch(text string, by time.Duration) string {
+	whole, _, _ := strings.Cut(text, ".")
+	n, _ := strconv.ParseInt(whole, 10, 64) // after an error, n is not a recent time in any unit
+	for _, unit := range units() {
+		from, to := recentEpochs(unit)
+		if from <= n && n <= to {
+			return fmt.Sprintf("%0*d%s", len(whole), n-int64(by/unit), text[len(whole):])
+		}
+	}
+	return text
 }

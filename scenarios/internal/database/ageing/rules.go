@@ -11,8 +11,12 @@ type Column struct{ Table, Name string }
 
 // ColumnOf accepts names as SQL spells them.
 func ColumnOf(table, name string) Column {
-	bare := func(text string) string { return strings.ReplaceAll(strings.ReplaceAll(text, `"`, ""), "`", "") }
-	return Column{bare(table[strings.LastIndexByte(table, '.')+1:]), bare(name)}
+	withoutSchema := table[strings.LastIndexByte(table, '.')+1:]
+	return Column{Table: unquote(withoutSchema), Name: unquote(name)}
+}
+
+func unquote(name string) string {
+	return strings.ReplaceAll(strings.ReplaceAll(name, `"`, ""), "`", "")
 }
 
 func (c Column) String() string { return strings.TrimPrefix(c.Table+"."+c.Name, ".") }
@@ -21,11 +25,12 @@ func (c Column) String() string { return strings.TrimPrefix(c.Table+"."+c.Name, 
 type Rules struct {
 	FromClock   []Column // move, although they are in a key
 	FromMessage []Column // stay, because the message comes again with the same time
-	// Sees gets each value of a key that may hold a time; it may be nil.
+	// Sees is called with each Redis value that may hold a time. It may be nil.
 	Sees func(place Column, value string)
 }
 
-// placeOf names the values of all keys that differ only in their ids. A word with a digit counts as a part of an id.
+// placeOf returns the Column of a value in Redis. Keys that differ only in their ids share a Column: a word with a digit
+// counts as a part of an id, and becomes "*".
 func placeOf(key, field string) Column {
 	words := strings.FieldsFunc(key+":"+field, func(r rune) bool { return strings.ContainsRune(":/.{} ", r) })
 	for i, word := range words {
@@ -56,10 +61,13 @@ func RulesOf(ctx context.Context) Rules {
 	return r
 }
 
-// Moves reports whether the times of a column get older. A partitioned table has several names.
+// Moves reports whether the times of a column get older. tables has several names if the table is partitioned.
 func (r Rules) Moves(inKey bool, name string, tables ...string) bool {
-	has := func(listed []Column) bool {
-		return slices.ContainsFunc(tables, func(table string) bool { return slices.Contains(listed, ColumnOf(table, name)) })
+	isListedIn := func(columns []Column) bool {
+		return slices.ContainsFunc(tables, func(table string) bool { return slices.Contains(columns, ColumnOf(table, name)) })
 	}
-	return !has(r.FromMessage) && !IsIdentifier(name) && (!inKey || has(r.FromClock))
+	if isListedIn(r.FromMessage) || IsIdentifier(name) {
+		return false
+	}
+	return !inKey || isListedIn(r.FromClock)
 }

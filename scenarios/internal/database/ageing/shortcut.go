@@ -6,17 +6,18 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"unicode/utf8"
 )
 
-// Shortcut lets a database save work in a schedule. It may restore rows in another order, and need not age a saved time that no
-// statement reads. A violation that follows is confirmed without it.
+// Shortcut lets a database save work in a schedule. The database may restore rows in another order, and may skip the ageing
+// of a saved time that no statement reads. The kit confirms a violation without the shortcut.
 type Shortcut struct {
 	isTaken atomic.Bool
 
 	mu         sync.Mutex
-	statements map[string][]string // with their words
+	statements map[string][]string // the words of each statement, by its text
 	read       map[Column]bool     // what Reads has answered
-	checked    int                 // statements, by Missed
+	checked    int                 // the number of statements at the last call of Missed
 }
 
 type shortcutKey struct{}
@@ -26,7 +27,7 @@ func WithShortcut(ctx context.Context, s *Shortcut) context.Context {
 	return context.WithValue(ctx, shortcutKey{}, s)
 }
 
-// TakeShortcut returns nil if everything has to be exact.
+// TakeShortcut returns the context's shortcut, and marks it as taken. It returns nil if the database has to be exact.
 func TakeShortcut(ctx context.Context) *Shortcut {
 	s, _ := ctx.Value(shortcutKey{}).(*Shortcut)
 	if s != nil {
@@ -48,11 +49,22 @@ func (s *Shortcut) Add(statement string) {
 	if s.statements == nil {
 		s.statements = map[string][]string{}
 	}
-	text := strings.NewReplacer("(*)", "", "*", " * ").Replace(strings.ToLower(statement))
-	s.statements[statement] = strings.FieldsFunc(text, func(r rune) bool { return r != '*' && r != '_' && r < 128 && !isLetterOrDigit(r) })
+	s.statements[statement] = wordsOf(statement)
 }
 
-func isLetterOrDigit(r rune) bool { return 'a' <= r && r <= 'z' || '0' <= r && r <= '9' }
+// wordsOf splits a statement into words in lower case. A star is a word, except in a call such as count(*).
+func wordsOf(statement string) []string {
+	text := strings.NewReplacer("(*)", "", "*", " * ").Replace(strings.ToLower(statement))
+	return strings.FieldsFunc(text, isSeparator)
+}
+
+func isSeparator(r rune) bool { return r < utf8.RuneSelf && r != '*' && !isWordCharacter(r) }
+
+func isWordCharacter(r rune) bool {
+	isLetter := 'a' <= r && r <= 'z'
+	isDigit := '0' <= r && r <= '9'
+	return isLetter || isDigit || r == '_'
+}
 
 // Reads reports whether a statement names the column's table, and the column or a whole row.
 func (s *Shortcut) Reads(c Column) bool {
@@ -67,22 +79,31 @@ func (s *Shortcut) Reads(c Column) bool {
 	return s.read[c]
 }
 
+// isNamed is Reads without the cache. The caller holds s.mu.
 func (s *Shortcut) isNamed(c Column) bool {
 	table, name := strings.ToLower(c.Table), strings.ToLower(c.Name)
-	if strings.ContainsFunc(table+name, func(r rune) bool { return r != '_' && !isLetterOrDigit(r) }) {
-		return true
+	if strings.ContainsFunc(table+name, func(r rune) bool { return !isWordCharacter(r) }) {
+		return true // wordsOf may split such a name, so a search could miss it
 	}
+	readsColumn := func(word string) bool { return word == name || mayReadWholeRow(word) }
 	for _, words := range s.statements {
-		if slices.Contains(words, table) && slices.ContainsFunc(words, func(word string) bool {
-			return word == name || word == "*" || word == "table" || word == "natural" || strings.Contains(word, "json")
-		}) {
+		if slices.Contains(words, table) && slices.ContainsFunc(words, readsColumn) {
 			return true
 		}
 	}
 	return false
 }
 
-// Missed reports whether a later statement reads a column that [Shortcut.Reads] has let a database leave out.
+// mayReadWholeRow recognises SELECT *, TABLE t, NATURAL JOIN, and functions such as row_to_json.
+func mayReadWholeRow(word string) bool {
+	switch word {
+	case "*", "table", "natural":
+		return true
+	}
+	return strings.Contains(word, "json")
+}
+
+// Missed reports whether a statement that was added later reads a column for which [Shortcut.Reads] has answered false.
 func (s *Shortcut) Missed() (missed bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -91,8 +112,10 @@ func (s *Shortcut) Missed() (missed bool) {
 	}
 	s.checked = len(s.statements)
 	for c, wasRead := range s.read {
-		s.read[c] = wasRead || s.isNamed(c)
-		missed = missed || s.read[c] != wasRead
+		if !wasRead && s.isNamed(c) {
+			s.read[c] = true
+			missed = true
+		}
 	}
 	return missed
 }
