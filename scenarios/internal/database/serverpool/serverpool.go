@@ -26,6 +26,7 @@ type Pool[T Test, S io.Closer] struct {
 
 type backendPool[T Test, S io.Closer] interface{ Take(T) S }
 
+// generation is one pool of the backend, with the servers that tests have taken from it.
 type generation[T Test, S io.Closer] struct {
 	backendPool[T, S]
 	servers []S
@@ -33,7 +34,10 @@ type generation[T Test, S io.Closer] struct {
 
 // New returns a Pool. newPool is the function Pool of a backend.
 func New[P backendPool[T, S], T Test, S io.Closer](newPool func() P) *Pool[T, S] {
-	return &Pool[T, S]{newPool: func() backendPool[T, S] { return newPool() }, tests: map[T]*generation[T, S]{}}
+	return &Pool[T, S]{
+		newPool: func() backendPool[T, S] { return newPool() },
+		tests:   map[T]*generation[T, S]{},
+	}
 }
 
 // Take returns the same server for each call of a test. After retire, tests that begin later get another one.
@@ -53,20 +57,22 @@ func (p *Pool[T, S]) Take(t T) (server S, retire func()) {
 	}
 }
 
+// join returns the generation of a test. The test's first call binds it to the current one.
 func (p *Pool[T, S]) join(t T) *generation[T, S] {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.tests[t] == nil {
-		if p.current == nil {
-			p.current = &generation[T, S]{backendPool: p.newPool()}
-		}
-		p.tests[t] = p.current
-		t.Cleanup(func() {
-			for _, s := range p.leave(t) {
-				_ = s.Close() // a server that is left ends with the process
-			}
-		})
+	if g := p.tests[t]; g != nil {
+		return g
 	}
+	if p.current == nil {
+		p.current = &generation[T, S]{backendPool: p.newPool()}
+	}
+	p.tests[t] = p.current
+	t.Cleanup(func() {
+		for _, s := range p.leave(t) {
+			_ = s.Close() // if Close fails, the server still ends with the process
+		}
+	})
 	return p.tests[t]
 }
 

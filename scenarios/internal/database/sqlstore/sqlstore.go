@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Retries returns the gap of a pass, or an error if the test asks for retries.
+// Retries returns the text that a pass lists as not checked. It returns an error if the test asks for retries.
 func Retries(retries int) (gap string, err error) {
 	if retries != 0 {
 		return "", errors.New("Database.Retries is for redistest: a driver for SQL repeats no statement that it has sent; leave it out")
@@ -30,8 +30,8 @@ func CountRows(tables []string, scan func(query string, n *int) error) (map[stri
 	return counts, nil
 }
 
-// settlePoll is short, because a run waits for it after every fault. A server offers no event to wait for.
-const settlePoll = 2 * time.Millisecond
+// idlePollInterval is short, because a run waits for it after every fault. A server offers no event to wait for.
+const idlePollInterval = 2 * time.Millisecond
 
 // AwaitIdle returns once no session is busy.
 func AwaitIdle(ctx context.Context, countBusy func(sessions *int) error) error {
@@ -41,7 +41,7 @@ func AwaitIdle(ctx context.Context, countBusy func(sessions *int) error) error {
 			return err
 		}
 		select {
-		case <-time.After(settlePoll):
+		case <-time.After(idlePollInterval):
 		case <-ctx.Done():
 			return fmt.Errorf("%d sessions are busy: %w", busy, ctx.Err())
 		}
