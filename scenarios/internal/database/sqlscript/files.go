@@ -35,11 +35,11 @@ func Read(fsys fs.FS) (*Folder, error) {
 	if _, err := fs.ReadDir(fsys, "."); err != nil {
 		return nil, fmt.Errorf("%w (a relative path begins at the test's package)", err)
 	}
-	all, err := list(fsys)
+	listed, err := list(fsys)
 	if err != nil {
 		return nil, err
 	}
-	names := choose(all)
+	names := choose(listed)
 	if names == nil {
 		return nil, errors.New("the folder has no *.sql file that migrates up")
 	}
@@ -47,40 +47,49 @@ func Read(fsys fs.FS) (*Folder, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Folder{Files: withVersionTable(fromSnapshot(files)), Skipped: skipped(all, names)}, nil
+	return &Folder{Files: withVersionTable(fromSnapshot(files)), Skipped: skipped(listed, names)}, nil
 }
 
 // list returns the files of the first levels, without hidden ones and those that undo a migration. Unlike fs.WalkDir, it follows links.
-func list(fsys fs.FS) (all []string, err error) {
+func list(fsys fs.FS) ([]string, error) {
 	const levels = 6
+	var names []string
 	for level := range levels {
-		names, err := fs.Glob(fsys, strings.Repeat("*/", level)+"*.*")
+		ofLevel, err := fs.Glob(fsys, strings.Repeat("*/", level)+"*.*")
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, names...)
+		names = append(names, ofLevel...)
 	}
-	listed := map[string]bool{}
-	for _, name := range all {
-		listed[strings.ToLower(name)] = true
+	return withoutHiddenAndUndo(names), nil
+}
+
+func withoutHiddenAndUndo(names []string) []string {
+	exists := map[string]bool{}
+	for _, name := range names {
+		exists[strings.ToLower(name)] = true
 	}
 	ignored := regexp.MustCompile(`(^|/)\.|(^|/)U[\d._]+__|(?i)(^|[/.])(down|undo|rollback)\.sql$|(^|/)(down|undo|rollback|revert)/`)
-	// These names undo a migration only if it is there, because 1_countdown.sql and u1__users.sql may migrate up.
-	undo := regexp.MustCompile(`(^|/)u([\d._]+__)`)
-	return slices.DeleteFunc(all, func(name string) bool {
-		lower := strings.ToLower(name)
-		up := undo.ReplaceAllString(lower, "${1}v${2}")
-		if stem, isDown := strings.CutSuffix(lower, "down.sql"); isDown {
-			up = stem + "up.sql"
+	flywayUndo := regexp.MustCompile(`(^|/)u([\d._]+__)`)
+	return slices.DeleteFunc(names, func(name string) bool {
+		if ignored.MatchString(name) {
+			return true
 		}
-		return ignored.MatchString(name) || up != lower && listed[up]
-	}), nil
+		// Names such as 1_countdown.sql and u1__users.sql may migrate up. They count as undo files only if the matching
+		// up file exists.
+		lower := strings.ToLower(name)
+		upFile := flywayUndo.ReplaceAllString(lower, "${1}v${2}")
+		if stem, isDown := strings.CutSuffix(lower, "down.sql"); isDown {
+			upFile = stem + "up.sql"
+		}
+		return upFile != lower && exists[upFile]
+	})
 }
 
 // baseOf returns the name of a file without its folder, and with Flyway's V or R as a capital.
 func baseOf(name string) string {
 	base := path.Base(name)
-	isVersion := len(base) > 1 && base[0] == 'v' && '0' <= base[1] && base[1] <= '9'
+	isVersion := len(base) > 1 && base[0] == 'v' && isDigit(base[1])
 	if isVersion || strings.HasPrefix(base, "r__") {
 		return strings.ToUpper(base[:1]) + base[1:]
 	}
@@ -90,25 +99,42 @@ func baseOf(name string) string {
 func isSQL(name string) bool  { return strings.EqualFold(path.Ext(name), ".sql") }
 func levelOf(name string) int { return strings.Count(name, "/") }
 
-// choose returns the SQL files that run, in their order. Only Flyway reads subfolders. If those repeat a version, they are for
-// different servers.
-func choose(all []string) []string {
-	scripts := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return !isSQL(name) })
+// choose returns the SQL files that run, in their order. names is sorted by level. Only Flyway reads subfolders, so for other
+// tools the files come from the first level that has any.
+func choose(names []string) []string {
+	scripts := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !isSQL(name) })
 	if len(scripts) == 0 {
 		return nil
 	}
-	first := slices.DeleteFunc(slices.Clone(scripts), func(name string) bool { return levelOf(name) > levelOf(scripts[0]) })
-	flyway, versions := regexp.MustCompile(`^(?:([VB][\d._]+)__|R__)`), map[string]bool{}
-	ofFlyway := slices.DeleteFunc(scripts, func(name string) bool { return !flyway.MatchString(baseOf(name)) })
-	isFlyway := !slices.ContainsFunc(first, func(name string) bool { return !slices.Contains(ofFlyway, name) })
-	for _, name := range ofFlyway {
-		version := cmp.Or(flyway.FindStringSubmatch(baseOf(name))[1], baseOf(name))
-		isFlyway, versions[version] = isFlyway && !versions[version], true
+	firstLevel := slices.DeleteFunc(slices.Clone(scripts), func(name string) bool { return levelOf(name) > levelOf(scripts[0]) })
+	ofFlyway, repeatsVersion := flywayScripts(scripts)
+	usesOtherTool := slices.ContainsFunc(firstLevel, func(name string) bool { return !slices.Contains(ofFlyway, name) })
+	if usesOtherTool || repeatsVersion { // subfolders that repeat a version are for different servers
+		return sortedBy(firstLevel, orderOf)
 	}
-	if isFlyway {
-		return sortedBy(ofFlyway, func(name string) string { return orderOf(path.Base(name)) })
+	return sortedBy(ofFlyway, func(name string) string { return orderOf(path.Base(name)) })
+}
+
+// flywayScripts returns the scripts that have Flyway's names, and whether two of them have the same version.
+func flywayScripts(scripts []string) (ofFlyway []string, repeatsVersion bool) {
+	flywayName := regexp.MustCompile(`^(?:([VB][\d._]+)__|R__)`)
+	seen := map[string]bool{}
+	for _, name := range scripts {
+		match := flywayName.FindStringSubmatch(baseOf(name))
+		if match == nil {
+			continue
+		}
+		version := match[1]
+		if version == "" { // a repeatable migration has only its name
+			version = baseOf(name)
+		}
+		if seen[version] {
+			repeatsVersion = true
+		}
+		seen[version] = true
+		ofFlyway = append(ofFlyway, name)
 	}
-	return sortedBy(first, orderOf)
+	return ofFlyway, repeatsVersion
 }
 
 func sortedBy(names []string, keyOf func(string) string) []string {
@@ -120,26 +146,28 @@ func sortedBy(names []string, keyOf func(string) string) []string {
 	return names
 }
 
-// orderOf puts 2 before 10, and V1__a before V1_1__b. Flyway's repeatable migrations come last.
+// orderOf returns a sort key that puts 2 before 10, and V1__a before V1_1__b. Flyway's repeatable migrations come last.
 func orderOf(name string) string {
 	folder, _ := path.Split(name)
 	name = baseOf(name)
 	if strings.HasPrefix(name, "R__") {
 		name = "~" + name
 	}
-	return regexp.MustCompile(`\d+`).ReplaceAllStringFunc(folder+strings.Replace(name, "__", " ", 1), func(n string) string { return fmt.Sprintf("%024s", n) })
+	name = strings.Replace(name, "__", " ", 1) // a space sorts before the rest of a longer version
+	padWithZeros := func(number string) string { return fmt.Sprintf("%024s", number) }
+	return regexp.MustCompile(`\d+`).ReplaceAllStringFunc(folder+name, padWithZeros)
 }
 
 // skipped returns the numbered files that are code or SQL, and do not run.
-func skipped(all, chosen []string) []string {
+func skipped(names, chosen []string) []string {
 	migration := regexp.MustCompile(`(?i)(^|/)(V[\d._]+__|\d+[_.-]?)[^/]*\.(sql|go|java|kt|py|rb|php|exs|sh|[cm]?js|ts|xml|ya?ml)$`)
 	ofTests := regexp.MustCompile(`(?i)(^|/)testdata/|_test\.go$`)
-	return slices.DeleteFunc(slices.Clone(all), func(name string) bool {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 		return !migration.MatchString(name) || ofTests.MatchString(name) || slices.Contains(chosen, name)
 	})
 }
 
-// readAll refuses files that are too large before it reads one.
+// readAll checks the total size of the files before it reads any of them.
 func readAll(fsys fs.FS, names []string) (files []File, err error) {
 	var total int64
 	for _, name := range names {
@@ -150,8 +178,10 @@ func readAll(fsys fs.FS, names []string) (files []File, err error) {
 		if !info.Mode().IsRegular() {
 			return nil, fmt.Errorf("%s is no regular file", name)
 		}
-		if total += info.Size(); total > MostBytes {
-			return nil, fmt.Errorf("with %s the SQL files have more than %d MiB; dump only the schema, and the rows that your code needs", name, MostBytes>>20)
+		total += info.Size()
+		if total > MostBytes {
+			return nil, fmt.Errorf("with %s the SQL files have more than %d MiB; dump only the schema, and the rows that your code needs",
+				name, MostBytes>>20)
 		}
 	}
 	for _, name := range names {
@@ -175,21 +205,25 @@ func readText(fsys fs.FS, name string) (string, error) {
 	if info, err := f.Stat(); err == nil {
 		text.Grow(int(min(info.Size(), MostBytes)))
 	}
-	if n, err := io.Copy(&text, io.LimitReader(f, MostBytes+1)); err != nil || n > MostBytes {
-		return "", cmp.Or(err, fmt.Errorf("%s has grown beyond %d MiB", name, MostBytes>>20))
+	n, err := io.Copy(&text, io.LimitReader(f, MostBytes+1))
+	if err != nil {
+		return "", err
+	}
+	if n > MostBytes {
+		return "", fmt.Errorf("%s has grown beyond %d MiB", name, MostBytes>>20)
 	}
 	return text.String(), nil
 }
 
-// Warn tells the run of a context that its schema may not be the team's. tool is the function that takes the real tool. A nil folder
-// has nothing to tell.
+// Warn tells the context's run about skipped migrations, because its schema may then differ from the team's. tool names the
+// kit's function that takes the team's migration tool. Warn does nothing on a nil folder.
 func (f *Folder) Warn(ctx context.Context, tool string) {
 	if doubt := f.doubt(tool); doubt != "" {
 		interference.Of(ctx).Lacks(doubt)
 	}
 }
 
-// Explain adds to the error of a migration that a file before it did not run.
+// Explain adds the skipped files to the error of a migration, because they may be its cause.
 func (f *Folder) Explain(err error, tool string) error {
 	if doubt := f.doubt(tool); err != nil && doubt != "" {
 		return fmt.Errorf("%w\nNote that %s", err, doubt)

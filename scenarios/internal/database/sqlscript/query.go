@@ -9,34 +9,42 @@ import (
 // SplitQuery returns the statements of a text that a client sends to the server. escapes says whether a backslash escapes in a plain
 // string.
 func SplitQuery(d Dialect, query string, escapes bool) ([]Statement, error) {
-	var all []Statement
-	for s := (splitter{dialect: d, rest: query, line: 1, delimiter: ";", isQuery: true, escapes: escapes}); s.rest != ""; {
+	var statements []Statement
+	s := splitter{dialect: d, rest: query, line: 1, delimiter: ";", isQuery: true, escapes: escapes}
+	for s.rest != "" {
 		offset := len(query) - len(s.rest)
 		next, closed := s.statement()
 		if !closed {
 			return nil, errors.New("a quote or comment of the query never ends")
 		}
-		if next.File, next.Offset = "query", offset; next.Tokens != nil {
-			all = append(all, next)
+		if next.Tokens != nil {
+			next.File = "query"
+			next.Offset = offset
+			statements = append(statements, next)
 		}
 	}
-	return all, nil
+	return statements, nil
 }
 
-// skippedCommit begins what takes the place of a COMMIT.
+// skippedCommit begins the statement that replaces a COMMIT. Its comment keeps the original words for [WithCommits].
 const skippedCommit = "NULL/*effectonce "
 
 // WithoutCommits returns a DO block or the definition of a PL/pgSQL procedure in which each COMMIT does nothing.
 func WithoutCommits(text string) string {
 	var out strings.Builder
-	for s := (splitter{rest: text, delimiter: ";"}); s.rest != ""; {
+	s := splitter{rest: text, delimiter: ";"}
+	for s.rest != "" {
 		n, _ := s.scan()
 		if n < 0 {
 			return text
 		}
 		token := s.take(n)
-		if size := strings.IndexByte(token[1:], '$') + 2; token[0] == '$' && len(token) > 2*size && size > 1 {
-			token = token[:size] + skipCommits(token[size:len(token)-size]) + token[:size]
+		tagLength := strings.IndexByte(token[1:], '$') + 2 // of $$ or $name$; 1 if there is no second $
+		isDollarQuoted := token[0] == '$' && tagLength > 1
+		if isDollarQuoted && len(token) > 2*tagLength {
+			tag := token[:tagLength]
+			body := token[tagLength : len(token)-tagLength]
+			token = tag + skipCommits(body) + tag
 		}
 		out.WriteString(token)
 	}
@@ -47,7 +55,8 @@ func skipCommits(body string) string {
 	commit := regexp.MustCompile(`^(?i:(COMMIT(?:\s+AND(?:\s+NO)?\s+CHAIN)?)\s*;)`)
 	var out strings.Builder
 	var previous Token
-	for s := (splitter{rest: body, delimiter: ";"}); s.rest != ""; {
+	s := splitter{rest: body, delimiter: ";"}
+	for s.rest != "" {
 		if found := commit.FindStringSubmatch(s.rest); found != nil && previous.Is(";|BEGIN|THEN|ELSE|LOOP") {
 			out.WriteString(skippedCommit + s.take(len(found[1])) + "*/")
 		}
@@ -56,7 +65,8 @@ func skipCommits(body string) string {
 			return body
 		}
 		text := s.take(n)
-		if out.WriteString(text); kind == token {
+		out.WriteString(text)
+		if kind == token {
 			previous.Text = text
 		}
 	}

@@ -38,7 +38,8 @@ func (t Token) Is(words string) bool {
 
 // Name returns an identifier without its quotes, or in lower case if it has none.
 func (t Token) Name() string {
-	if len(t.Text) < 2 || t.Text[0] != '"' && t.Text[0] != '`' {
+	isQuoted := len(t.Text) >= 2 && (t.Text[0] == '"' || t.Text[0] == '`')
+	if !isQuoted {
 		return strings.ToLower(t.Text)
 	}
 	quote := t.Text[:1]
@@ -86,13 +87,16 @@ func (s Statement) Replace(first, last int, with string) string {
 	return s.Text[:s.At(first).Offset] + with + s.Text[s.At(last).Offset+len(s.At(last).Text):]
 }
 
-// Failed adds the file, the line and the line's text to an error. The error lies that many lines below the statement's first one.
+// Failed adds the file, the line and the line's text to an error. below counts the lines from the statement's first line to the
+// error. If the statement may hold a password, the error shows only its first words and the roles that it alters.
 func (s Statement) Failed(below int, err error) error {
 	lines := strings.Split(s.Text, "\n")
 	below = max(0, min(below, len(lines)-1))
 	shown := strings.TrimSpace(lines[below])
-	if regexp.MustCompile(`(?is)\b(ROLE|USER)\b.*\b(PASSWORD|IDENTIFIED)\b`).MatchString(s.Text) { // also in the body of a DO block
-		shown = strings.Join(regexp.MustCompile(`(?i)^\w+( +\w+)?|\bALTER (ROLE|USER) \w+`).FindAllString(s.Text, -1), " ... ") + " ..."
+	setsPassword := regexp.MustCompile(`(?is)\b(ROLE|USER)\b.*\b(PASSWORD|IDENTIFIED)\b`) // also matches in the body of a DO block
+	if setsPassword.MatchString(s.Text) {
+		safeWords := regexp.MustCompile(`(?i)^\w+( +\w+)?|\bALTER (ROLE|USER) \w+`).FindAllString(s.Text, -1)
+		shown = strings.Join(safeWords, " ... ") + " ..."
 	}
 	return fmt.Errorf("%s:%d: %w\n\t%.120s", s.File, s.Line+below, textfile.Shorten(secrets.Mask(err)), shown)
 }

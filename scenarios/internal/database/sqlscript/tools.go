@@ -11,11 +11,13 @@ import (
 
 // This file knows the marks and tables of migration tools.
 
-// marks finds the comments that have a line to themselves, with their places. So the rows of a dump meet no regular expression.
+// marks calls each for every comment that has a line to itself, with the line's range in the text. Only those lines are
+// matched against regular expressions, because a dump can have millions of rows.
 func marks(text string, each func(mark string, from, to int)) {
 	at := 0
 	for line := range strings.Lines(text) {
-		if mark := strings.TrimSpace(line); strings.HasPrefix(mark, "--") || strings.HasPrefix(mark, "# --") {
+		mark := strings.TrimSpace(line)
+		if strings.HasPrefix(mark, "--") || strings.HasPrefix(mark, "# --") {
 			each(mark, at, at+len(line))
 		}
 		at += len(line)
@@ -23,55 +25,70 @@ func marks(text string, each func(mark string, from, to int)) {
 }
 
 func hasMark(text, pattern string) (found bool) {
-	is := regexp.MustCompile(pattern)
-	marks(text, func(mark string, _, _ int) { found = found || is.MatchString(mark) })
+	wanted := regexp.MustCompile(pattern)
+	marks(text, func(mark string, _, _ int) {
+		if !found {
+			found = wanted.MatchString(mark)
+		}
+	})
 	return found
 }
 
-// upOnly decodes a script and empties the lines of its Down sections: those of goose, sql-migrate, dbmate, tern, node-pg-migrate, Play,
-// MyBatis and Atlas.
-func upOnly(text string) string {
-	text = textfile.Decode(text)
+// sectionMarks returns the patterns of the comments that begin an Up section and a Down section. It knows those of goose,
+// sql-migrate, dbmate, tern, node-pg-migrate, Play, MyBatis and Atlas.
+func sectionMarks(text string) (upMark, downMark *regexp.Regexp) {
 	const upMigration = `^--[\s-]*up\s+migration[\s-]*$`
-	ups, downs := `^--\s*(\+goose\s+|\+migrate\s+|migrate:)up\b|^(# -)?--\s*!Ups$`, `^--\s*((\+goose\s+|\+migrate\s+|migrate:)down\b|-- create above / drop below|//@UNDO$)|^(# -)?--\s*!Downs$`
+	up := `^--\s*(\+goose\s+|\+migrate\s+|migrate:)up\b|^(# -)?--\s*!Ups$`
+	down := `^--\s*((\+goose\s+|\+migrate\s+|migrate:)down\b|-- create above / drop below|//@UNDO$)|^(# -)?--\s*!Downs$`
 	if hasMark(text, "(?i)"+upMigration) { // otherwise "Down migration" may be any comment
-		ups, downs = ups+"|"+upMigration, downs+`|^--[\s-]*down\s+migration[\s-]*$`
+		up += "|" + upMigration
+		down += `|^--[\s-]*down\s+migration[\s-]*$`
 	}
 	if hasMark(text, `^-- atlas:txtar`) {
-		ups, downs = ups+`|^-- migration\.sql --$`, downs+`|^-- \S+ --$`
+		up += `|^-- migration\.sql --$`
+		down += `|^-- \S+ --$`
 	}
-	isUp, isDown := regexp.MustCompile("(?i)"+ups), regexp.MustCompile("(?i)"+downs)
+	return regexp.MustCompile("(?i)" + up), regexp.MustCompile("(?i)" + down)
+}
+
+// upOnly decodes a script and empties the lines of its Down sections. The other lines keep their numbers.
+func upOnly(text string) string {
+	text = textfile.Decode(text)
+	upMark, downMark := sectionMarks(text)
 	var kept strings.Builder
-	up, done := true, 0
-	take := func(to int) {
-		if part := text[done:to]; up {
-			kept.WriteString(part)
-		} else {
-			kept.WriteString(strings.Repeat("\n", strings.Count(part, "\n")))
+	done := 0 // the end of the text that kept covers
+	advance := func(to int, keep bool) {
+		part := text[done:to]
+		if !keep {
+			part = strings.Repeat("\n", strings.Count(part, "\n"))
 		}
+		kept.WriteString(part)
 		done = to
 	}
+	inUpSection := true
 	marks(text, func(mark string, from, to int) {
-		if begins := isUp.MatchString(mark); begins || isDown.MatchString(mark) {
-			take(from)
-			up = false
-			take(to)
-			up = begins
+		beginsUp := upMark.MatchString(mark)
+		if beginsUp || downMark.MatchString(mark) {
+			advance(from, inUpSection)
+			advance(to, false) // the mark's own line
+			inUpSection = beginsUp
 		}
 	})
-	if done == 0 {
+	if done == 0 { // the script has no sections
 		return text
 	}
-	take(len(text))
+	advance(len(text), inUpSection)
 	return kept.String()
 }
 
 // HasNoTransaction reports whether the file tells its tool to commit each statement.
 func (f File) HasNoTransaction() bool {
-	return hasMark(f.Text, `(?i)^--\s*(\+goose\s+no\s+transaction|atlas:txmode\s+none|migrate:up\s.*transaction:false|\+migrate\s+up\s+notransaction|-- tern: disable-tx)`)
+	const noTransaction = `(?i)^--\s*(\+goose\s+no\s+transaction|atlas:txmode\s+none|migrate:up\s.*transaction:false|` +
+		`\+migrate\s+up\s+notransaction|-- tern: disable-tx)`
+	return hasMark(f.Text, noTransaction)
 }
 
-// fromSnapshot begins at the last file that stands for all before it: a checkpoint of Atlas, or a baseline of Flyway.
+// fromSnapshot drops the files that the last snapshot replaces. A snapshot is a checkpoint of Atlas, or a baseline of Flyway.
 func fromSnapshot(files []File) []File {
 	isBaseline := regexp.MustCompile(`^B[\d._]+__`)
 	for i, f := range slices.Backward(files) {
@@ -79,8 +96,8 @@ func fromSnapshot(files []File) []File {
 		if isBaseline.MatchString(name) {
 			version, _, _ := strings.Cut(name[1:], "__")
 			return slices.DeleteFunc(files[i:], func(other File) bool {
-				own, _, _ := strings.Cut(baseOf(other.Name), "__")
-				return strings.HasPrefix(own, "V") && orderOf(own) <= orderOf("V"+version)
+				otherVersion, _, _ := strings.Cut(baseOf(other.Name), "__")
+				return strings.HasPrefix(otherVersion, "V") && orderOf(otherVersion) <= orderOf("V"+version)
 			})
 		}
 		if strings.Contains(f.Text, "atlas:checkpoint") && hasMark(f.Text, `^-- atlas:checkpoint`) {
@@ -90,13 +107,16 @@ func fromSnapshot(files []File) []File {
 	return files
 }
 
-// withVersionTable begins with the table in which a tool notes its migrations, if a file names that table and none creates it.
+// withVersionTable puts a file first that creates the table in which a tool records its migrations. It does so only if a file
+// names that table and none creates it.
 func withVersionTable(files []File) []File {
 	tables := []struct{ name, columns, onlyWith string }{
 		{"schema_migrations", "version varchar(128) PRIMARY KEY", "migrate:up"},         // dbmate
 		{"schema_migrations", "version bigint PRIMARY KEY, dirty boolean NOT NULL", ""}, // golang-migrate
-		{"goose_db_version", "id serial PRIMARY KEY, version_id bigint NOT NULL, is_applied boolean NOT NULL, tstamp timestamp DEFAULT now()", ""},
-		{"flyway_schema_history", "installed_rank int PRIMARY KEY, version varchar(50), description varchar(200), type varchar(20), script varchar(1000), checksum int, " +
+		{"goose_db_version", "id serial PRIMARY KEY, version_id bigint NOT NULL, is_applied boolean NOT NULL, " +
+			"tstamp timestamp DEFAULT now()", ""},
+		{"flyway_schema_history", "installed_rank int PRIMARY KEY, version varchar(50), description varchar(200), " +
+			"type varchar(20), script varchar(1000), checksum int, " +
 			"installed_by varchar(100), installed_on timestamp DEFAULT now(), execution_time int, success boolean", ""},
 	}
 	for _, t := range tables {
@@ -116,12 +136,20 @@ func needsTable(files []File, table string) (isNamed bool) {
 		}
 		statements, _ := Split(Postgres, []File{f}) // good enough for names in MySQL, too; a broken file gets its error later
 		for _, s := range statements {
-			at := slices.IndexFunc(s.Tokens, func(t Token) bool { return t.Name() == table })
-			if at >= 0 && (s.Begins("CREATE TABLE") || s.Has("RENAME")) || s.Begins("DO") && strings.Contains(s.Text, table) && strings.Contains(strings.ToUpper(s.Text), "CREATE TABLE") {
+			namesTable := slices.ContainsFunc(s.Tokens, func(t Token) bool { return t.Name() == table })
+			createsTable := namesTable && (s.Begins("CREATE TABLE") || s.Has("RENAME"))
+			if createsTable || mayCreateInBlock(s, table) {
 				return false
 			}
-			isNamed = isNamed || at >= 0
+			if namesTable {
+				isNamed = true
+			}
 		}
 	}
 	return isNamed
+}
+
+// mayCreateInBlock reports whether s is a DO block that may create the table. The body is a single token, so it searches the text.
+func mayCreateInBlock(s Statement, table string) bool {
+	return s.Begins("DO") && strings.Contains(s.Text, table) && strings.Contains(strings.ToUpper(s.Text), "CREATE TABLE")
 }
