@@ -16,8 +16,8 @@ import (
 // the waiting, and the ledger sees the key before the pop does.
 
 const (
-	pollEvery     = 5 * time.Millisecond
-	shortestBlock = "0.002" // seconds
+	pollInterval    = 5 * time.Millisecond
+	shortestTimeout = "0.002" // seconds
 )
 
 // wait is a command that blocks until it can take something.
@@ -41,7 +41,7 @@ func waitOf(c Command) *wait {
 	if err != nil || seconds < 0 {
 		return nil
 	}
-	*timeout = shortestBlock
+	*timeout = shortestTimeout
 	return &wait{seconds: seconds, atOnce: c, isReady: func(ctx context.Context, db *redis.Client) (bool, error) {
 		existing, err := db.Exists(ctx, keys...).Result()
 		return existing > 0, err
@@ -50,22 +50,27 @@ func waitOf(c Command) *wait {
 
 // blockingPop returns the keys on which a command waits, and the word with its timeout. keys is nil for other commands.
 func blockingPop(c Command) (keys []string, timeout *string) {
-	switch name, last := c.Word(0), len(c)-1; {
-	case last < 2:
-	case name == "BLPOP", name == "BRPOP", name == "BZPOPMIN", name == "BZPOPMAX":
+	last := len(c) - 1
+	if last < 2 {
+		return nil, nil
+	}
+	switch c.Word(0) {
+	case "BLPOP", "BRPOP", "BZPOPMIN", "BZPOPMAX":
 		return c[1:last], &c[last]
-	case name == "BLMOVE", name == "BRPOPLPUSH":
+	case "BLMOVE", "BRPOPLPUSH":
 		return c[1:2], &c[last]
-	case name == "BLMPOP", name == "BZMPOP":
-		if keys := keysOfScript(c)[1:]; len(keys) > 0 { // the same form: a number, and then so many keys
+	case "BLMPOP", "BZMPOP":
+		// These commands declare their keys as EVAL does: a number, and then that many keys.
+		if keys := keysOfScript(c)[1:]; len(keys) > 0 {
 			return keys, &c[1]
 		}
 	}
 	return nil, nil
 }
 
-// mayMeetOthers is false in a transaction, where nothing blocks.
-func (c *connection) mayMeetOthers() bool {
+// needsGuardToWait reports whether the guard waits in place of a blocking command. It does not in a borrowed database, which has
+// no real producer, in a transaction, where nothing blocks, or if it cannot count the replies.
+func (c *connection) needsGuardToWait() bool {
 	c.guard.mu.Lock()
 	borrowed := c.guard.isBorrowed(c.db)
 	c.guard.mu.Unlock()
@@ -76,10 +81,12 @@ func (c *connection) mayMeetOthers() bool {
 
 // pop forwards the command once it is ready, or its time is over. It returns an error if the client has left.
 func (c *connection) pop(ctx context.Context, in *bufio.Reader, w *wait) error {
-	c.pops.Store(true)
-	for began := time.Now(); ; {
-		isOver := w.seconds > 0 && time.Since(began).Seconds() >= w.seconds
-		if sent, err := c.tryPop(ctx, w, isOver); sent || err != nil {
+	c.hasPopped.Store(true)
+	began := time.Now()
+	for {
+		timedOut := w.seconds > 0 && time.Since(began).Seconds() >= w.seconds
+		sent, err := c.tryPop(ctx, w, timedOut)
+		if sent || err != nil {
 			return err
 		}
 		if err := c.pause(in); err != nil {
@@ -89,32 +96,39 @@ func (c *connection) pop(ctx context.Context, in *bufio.Reader, w *wait) error {
 }
 
 // tryPop lets one connection at a time take an element, so that no other one gets an empty reply before its time.
-func (c *connection) tryPop(ctx context.Context, w *wait, isOver bool) (sent bool, err error) {
-	g, isReady := c.guard, false
-	g.popping.Lock()
-	defer g.popping.Unlock()
-	err = g.useJoined(ctx, c.db, func(db *redis.Client) (_ []note, err error) {
+func (c *connection) tryPop(ctx context.Context, w *wait, timedOut bool) (sent bool, err error) {
+	g := c.guard
+	g.poppingMu.Lock()
+	defer g.poppingMu.Unlock()
+	var isReady bool
+	err = g.joinAndUse(ctx, c.db, func(db *redis.Client) (_ []note, err error) {
 		isReady, err = w.isReady(ctx, db)
 		return nil, err
 	})
-	if err != nil || !isReady && !isOver {
+	if err != nil {
 		return false, err
 	}
-	if err = c.forward(ctx, []Command{w.atOnce}); err == nil {
-		c.succeeded()
+	if !isReady && !timedOut {
+		return false, nil
 	}
-	return true, err
+	if err := c.forward(ctx, []Command{w.atOnce}); err != nil {
+		return true, err
+	}
+	c.awaitReplies()
+	return true, nil
 }
 
-// pause notices if the client leaves.
+// pause waits for pollInterval. It does so by reading ahead, which returns an error if the client leaves.
 func (c *connection) pause(in *bufio.Reader) error {
-	_ = c.client.SetReadDeadline(time.Now().Add(pollEvery))
+	_ = c.client.SetReadDeadline(time.Now().Add(pollInterval))
 	defer c.client.SetReadDeadline(time.Time{})
 	_, err := in.Peek(in.Buffered() + 1)
-	if errors.Is(err, bufio.ErrBufferFull) {
-		time.Sleep(pollEvery)
-	} else if !errors.Is(err, os.ErrDeadlineExceeded) {
-		return err
+	switch {
+	case errors.Is(err, bufio.ErrBufferFull): // Peek has not waited
+		time.Sleep(pollInterval)
+		return nil
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		return nil
 	}
-	return nil
+	return err
 }

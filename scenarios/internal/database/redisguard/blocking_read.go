@@ -41,7 +41,8 @@ func waitOfGroup(c Command) *wait {
 	}
 }
 
-// isDrained reports whether the group has got each entry. It is false after an error, which the client's command then meets.
+// isDrained reports whether the group has received every entry. It is false after an error, so that the client's own command
+// runs and gets that error.
 func isDrained(ctx context.Context, db *redis.Client, key, group string) bool {
 	for _, info := range db.XInfoGroups(ctx, key).Val() {
 		if info.Name == group {

@@ -15,11 +15,13 @@ func refusal() Command { return Command{"refused by effectonce"} }
 // confine returns a harmless command for each one of a batch, and the keys that it has claimed for them.
 func (g *Guard) confine(ctx context.Context, db int, batch []Command) (safe []Command, claimed []string, err error) {
 	var questions []Command
-	var asked []int
+	var positions []int // of each question in the batch
 	for i, command := range batch {
 		rewritten, question := g.rewrite(ctx, db, command)
-		if safe = append(safe, rewritten); question != nil {
-			questions, asked = append(questions, question), append(asked, i)
+		safe = append(safe, rewritten)
+		if question != nil {
+			questions = append(questions, question)
+			positions = append(positions, i)
 		}
 	}
 	if questions == nil {
@@ -27,8 +29,9 @@ func (g *Guard) confine(ctx context.Context, db int, batch []Command) (safe []Co
 	}
 	answers, err := g.admit(ctx, db, questions)
 	for i, a := range answers {
-		if claimed = append(claimed, a.claimed...); !a.admitted {
-			safe[asked[i]] = refusal()
+		claimed = append(claimed, a.claimed...)
+		if !a.admitted {
+			safe[positions[i]] = refusal()
 		}
 	}
 	return safe, claimed, err
@@ -36,33 +39,69 @@ func (g *Guard) confine(ctx context.Context, db int, batch []Command) (safe []Co
 
 // rewrite returns what the server gets in place of a command, and the command about which the ledger has to decide first.
 func (g *Guard) rewrite(ctx context.Context, db int, c Command) (safe, question Command) {
-	switch name := c.Word(0); {
-	case name == "SCRIPT" && c.Word(1) == "LOAD" && len(c) == 3:
+	switch c.Word(0) {
+	case "SCRIPT":
+		return g.rewriteScriptCommand(db, c), nil
+	case "FUNCTION":
+		return g.rewriteFunctionCommand(ctx, db, c), nil
+	case "EVAL", "EVALSHA":
+		if len(c) >= 3 && g.confinesScripts() {
+			return g.confineScript(db, c), keysOfScript(c)
+		}
+	case "FLUSHDB", "FLUSHALL":
+		if g.confinesScripts() {
+			return g.confineScript(db, Command{"EVAL", flushScript, "0"}), nil
+		}
+	}
+	if isHarmless(c) {
+		return c, nil
+	}
+	return c, c
+}
+
+// rewriteScriptCommand allows SCRIPT LOAD and SCRIPT EXISTS. A script whose text the guard has not seen counts as missing;
+// see confineScript.
+func (g *Guard) rewriteScriptCommand(db int, c Command) Command {
+	if c.Word(1) == "LOAD" && len(c) == 3 {
 		g.scripts.Store(hashOf(c[2]), c[2])
-	case name == "SCRIPT" && c.Word(1) == "EXISTS" && g.confinesScripts():
+		return c
+	}
+	if c.Word(1) != "EXISTS" {
+		return g.refuseSubcommand(db, c)
+	}
+	if g.confinesScripts() {
 		for i := 2; i < len(c); i++ {
 			if _, known := g.scripts.Load(strings.ToLower(c[i])); !known {
 				c[i] = noScript()
 			}
 		}
-	case (name == "EVAL" || name == "EVALSHA") && len(c) >= 3 && g.confinesScripts():
-		return g.confineScript(db, c), keysOfScript(c)
-	case (name == "FLUSHDB" || name == "FLUSHALL") && g.confinesScripts():
-		return g.confineScript(db, Command{"EVAL", flushScript, "0"}), nil
-	case name == "FUNCTION" && c.Word(1) == "LOAD" && (c.Word(2) != "REPLACE" || g.replacesNothing(ctx, c[len(c)-1])):
-	case name == "SCRIPT" && c.Word(1) != "EXISTS", name == "FUNCTION" && c.Word(1) != "LIST":
-		g.tell(db, note{refused, name + " " + c.Word(1)})
-		return refusal(), nil
-	case !isHarmless(c):
-		return c, c
 	}
-	return c, nil
+	return c
+}
+
+// rewriteFunctionCommand allows FUNCTION LIST, and a FUNCTION LOAD that leaves the server's libraries as they are.
+func (g *Guard) rewriteFunctionCommand(ctx context.Context, db int, c Command) Command {
+	switch c.Word(1) {
+	case "LIST":
+		return c
+	case "LOAD":
+		if c.Word(2) != "REPLACE" || g.replacesNothing(ctx, c[len(c)-1]) {
+			return c
+		}
+	}
+	return g.refuseSubcommand(db, c)
+}
+
+func (g *Guard) refuseSubcommand(db int, c Command) Command {
+	g.tell(db, note{refused, c.Word(0) + " " + c.Word(1)})
+	return refusal()
 }
 
 // isHarmless reports whether a command concerns only its connection, or only asks about the server.
 func isHarmless(c Command) bool {
 	switch c.Word(0) {
-	case "AUTH", "HELLO", "SELECT", "RESET", "QUIT", "PING", "ECHO", "INFO", "ROLE", "TIME", "COMMAND", "SCRIPT", "FUNCTION", "MULTI", "EXEC", "DISCARD", "UNWATCH":
+	case "AUTH", "HELLO", "SELECT", "RESET", "QUIT", "PING", "ECHO", "INFO", "ROLE", "TIME", "COMMAND",
+		"SCRIPT", "FUNCTION", "MULTI", "EXEC", "DISCARD", "UNWATCH":
 		return true
 	case "CLIENT":
 		return !slices.Contains([]string{"KILL", "PAUSE", "UNPAUSE", "UNBLOCK"}, c.Word(1))
@@ -72,6 +111,7 @@ func isHarmless(c Command) bool {
 	return false
 }
 
+// flushScript stands in for FLUSHDB and FLUSHALL. It deletes only the test's keys.
 const flushScript = `for _, key in ipairs(redis.owned()) do redis.call('DEL', key) end return redis.status_reply('OK')`
 
 func hashOf(script string) string { return fmt.Sprintf("%x", sha1.Sum([]byte(script))) }
@@ -79,8 +119,8 @@ func hashOf(script string) string { return fmt.Sprintf("%x", sha1.Sum([]byte(scr
 // noScript is a hash that the server does not know, so that the client sends the script itself.
 func noScript() string { return strings.Repeat("0", 2*sha1.Size) }
 
-// confineScript lets each call of a script pass the ledger, because a script can make up keys. The server may have the same script
-// from the real service, so the guard runs only scripts whose text it has seen.
+// confineScript sends each redis.call of a script through the ledger, because a script can make up keys. The server may have the
+// same script from the real service, without that check. So the guard runs only scripts whose text it has seen.
 func (g *Guard) confineScript(db int, c Command) Command {
 	script := c[1]
 	if c.Word(0) == "EVAL" {
@@ -100,13 +140,16 @@ func (g *Guard) confineScript(db int, c Command) Command {
 
 // keysOfScript returns a command that reads the keys which a script declares.
 func keysOfScript(c Command) Command {
-	n, _ := strconv.Atoi(c[2])
-	return slices.Concat(Command{"EXISTS"}, c[3:3+min(max(n, 0), len(c)-3)])
+	declared, _ := strconv.Atoi(c[2])
+	arguments := c[3:]
+	count := min(max(declared, 0), len(arguments))
+	return slices.Concat(Command{"EXISTS"}, arguments[:count])
 }
 
 // FirstKeys returns the keys that a script declares, or else the first argument, which is a key in most commands.
 func (c Command) FirstKeys() []string {
-	switch name := c.Word(0); {
+	name := c.Word(0)
+	switch {
 	case len(c) < 2 || isHarmless(c):
 		return nil
 	case len(c) >= 3 && (strings.HasPrefix(name, "EVAL") || strings.HasPrefix(name, "FCALL")):
@@ -119,11 +162,15 @@ func (c Command) FirstKeys() []string {
 
 // replacesNothing reports whether the server lacks the library that this code defines, or has the same code.
 func (g *Guard) replacesNothing(ctx context.Context, code string) bool {
-	first, _, _ := strings.Cut(code, "\n")
+	shebang, _, _ := strings.Cut(code, "\n")
 	libraries, err := g.home.Do(ctx, "FUNCTION", "LIST", "WITHCODE").Slice()
 	for _, library := range libraries {
 		fields, _ := library.([]any) // the name comes first, and the code last
-		if len(fields) < 2 || slices.Contains(strings.Fields(first), fmt.Sprint("name=", fields[1])) && fields[len(fields)-1] != code {
+		if len(fields) < 2 {
+			return false
+		}
+		hasSameName := slices.Contains(strings.Fields(shebang), fmt.Sprint("name=", fields[1]))
+		if hasSameName && fields[len(fields)-1] != code {
 			return false
 		}
 	}

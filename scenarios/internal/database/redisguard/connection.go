@@ -12,24 +12,26 @@ import (
 	"github.com/effectonce/effectonce/chaos/shortage"
 )
 
-// connection is one client's way to the server. One goroutine forwards the commands, and another one the replies.
+const readBufferSize = 64 << 10
+
+// connection relays between one client and the server. One goroutine forwards the commands, and another one the replies.
 type connection struct {
 	guard          *Guard
 	client, server net.Conn
-	db             int
-	pops           atomic.Bool // it has waited for a key that others may write
+	db             int         // the selected database
+	hasPopped      atomic.Bool // the client has waited for a key that others may write; see pop
 
-	mu        sync.Mutex
-	answered  sync.Cond // owed has become 0
-	owed      int       // replies
-	failed    bool      // the last reply was an error
-	inMulti   bool
-	uncounted bool             // replies no longer match commands, as after SUBSCRIBE
-	claimed   map[int][]string // by database: the keys of the writes under way
+	mu          sync.Mutex
+	answered    sync.Cond // owedReplies has become 0
+	owedReplies int
+	failed      bool // the last reply was an error
+	inMulti     bool
+	uncounted   bool             // replies no longer match commands, as after SUBSCRIBE
+	claimed     map[int][]string // by database: the keys of the writes under way
 }
 
-// serve ends the client's connection only after the server has ended its own. So the fault proxy in front of the guard still knows
-// when a request can take effect no more.
+// serve closes the client's connection only after the server has closed its own. The fault proxy in front of the guard relies on
+// that to know when a request can no longer take effect.
 func (g *Guard) serve(ctx context.Context, client net.Conn) {
 	defer client.Close()
 	server, err := new(net.Dialer).DialContext(ctx, "tcp", g.options.Addr)
@@ -52,29 +54,37 @@ func (g *Guard) serve(ctx context.Context, client net.Conn) {
 	c.settle(ctx, c.claimed)
 }
 
-// forwardCommands keeps a pipeline together, apart from a SELECT: its reply decides where the next commands go.
+// forwardCommands keeps a pipeline together. It splits one only at a SELECT, whose reply decides where the next commands go,
+// and at a blocking pop.
 func (c *connection) forwardCommands(ctx context.Context) {
 	var batch []Command
-	for in := bufio.NewReaderSize(c.client, 64<<10); ; {
+	in := bufio.NewReaderSize(c.client, readBufferSize)
+	for {
 		command := ReadCommand(in)
-		if w := waitOf(command); w != nil && c.mayMeetOthers() {
-			if c.forward(ctx, batch) != nil || c.pop(ctx, in, w) != nil {
+		if command == nil {
+			_ = c.forward(ctx, batch) // the connection ends anyway
+			return
+		}
+		if w := waitOf(command); w != nil && c.needsGuardToWait() {
+			if err := c.forward(ctx, batch); err != nil {
+				return
+			}
+			if err := c.pop(ctx, in, w); err != nil {
 				return
 			}
 			batch = batch[:0]
 			continue
 		}
-		if command != nil {
-			batch = append(batch, command)
-		}
+		batch = append(batch, command)
 		selects := command.Word(0) == "SELECT" || command.Word(0) == "RESET"
-		if command != nil && !selects && in.Buffered() > 0 {
-			continue
+		if !selects && in.Buffered() > 0 {
+			continue // the pipeline has more commands
 		}
-		if c.forward(ctx, batch) != nil || command == nil {
+		if err := c.forward(ctx, batch); err != nil {
 			return
 		}
-		if batch = batch[:0]; selects && c.succeeded() {
+		batch = batch[:0]
+		if selects && c.awaitReplies() {
 			c.db, _ = strconv.Atoi(command.Word(1)) // 0 after RESET
 		}
 	}
@@ -89,7 +99,7 @@ func (c *connection) forward(ctx context.Context, batch []Command) error {
 	for _, command := range safe {
 		out = c.follow(command).AppendTo(out)
 	}
-	c.owed += len(safe)
+	c.owedReplies += len(safe)
 	c.mu.Unlock()
 	if err == nil {
 		_, err = c.server.Write(out)
@@ -99,15 +109,20 @@ func (c *connection) forward(ctx context.Context, batch []Command) error {
 
 // follow notes what a command does to the connection. It refuses a SELECT whose outcome would stay unknown. The caller holds c.mu.
 func (c *connection) follow(command Command) Command {
-	switch name := command.Word(0); name {
+	name := command.Word(0)
+	switch name {
 	case "MULTI", "EXEC", "DISCARD":
 		c.inMulti = name == "MULTI"
 	case "SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE":
 		c.uncounted = true
 	case "UNSUBSCRIBE", "PUNSUBSCRIBE", "SUNSUBSCRIBE":
-		c.uncounted = c.uncounted || len(command) > 2 || c.inMulti // each channel gets a reply
+		if len(command) > 2 || c.inMulti { // each channel gets a reply
+			c.uncounted = true
+		}
 	case "CLIENT":
-		c.uncounted = c.uncounted || command.Word(1) == "REPLY"
+		if command.Word(1) == "REPLY" {
+			c.uncounted = true
+		}
 	case "SELECT", "RESET":
 		if c.inMulti || c.uncounted {
 			c.guard.tell(c.db, note{refused, name + " in a transaction or a subscription"})
@@ -117,11 +132,11 @@ func (c *connection) follow(command Command) Command {
 	return command
 }
 
-// succeeded waits for the reply to the last command.
-func (c *connection) succeeded() bool {
+// awaitReplies waits for the reply to the last command, and reports whether that command is known to have succeeded.
+func (c *connection) awaitReplies() (succeeded bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for c.owed > 0 && !c.uncounted {
+	for c.owedReplies > 0 && !c.uncounted {
 		c.answered.Wait()
 	}
 	return !c.failed && !c.uncounted
@@ -135,7 +150,8 @@ func (c *connection) forwardReplies(ctx context.Context) {
 		c.answered.Broadcast()
 	}()
 	var out bytes.Buffer
-	for in := bufio.NewReaderSize(c.server, 64<<10); ; {
+	in := bufio.NewReaderSize(c.server, readBufferSize)
+	for {
 		start := out.Len()
 		kind, err := copyReply(&out, in)
 		if err != nil {
@@ -143,10 +159,12 @@ func (c *connection) forwardReplies(ctx context.Context) {
 			return
 		}
 		var written map[int][]string
-		if kind != '>' || answersUnsubscribe(out.Bytes()[start:]) {
-			written = c.count(kind)
+		if kind != respPush || answersUnsubscribe(out.Bytes()[start:]) {
+			written = c.countReply(kind)
 		}
-		if c.pops.Load() { // else a real job that comes right after the reply would count as the test's own write
+		// A real producer may push a job right after the reply to a pop. If the claims were settled after the reply, that job
+		// would count as the test's own write.
+		if c.hasPopped.Load() {
 			c.settle(ctx, written)
 			written = nil
 		}
@@ -158,19 +176,24 @@ func (c *connection) forwardReplies(ctx context.Context) {
 	}
 }
 
-// count returns the claimed keys if this reply ends all writes.
-func (c *connection) count(kind byte) (written map[int][]string) {
+// countReply counts one reply. If no write is under way after it, countReply returns the claimed keys for the caller to settle.
+func (c *connection) countReply(kind byte) (written map[int][]string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.uncounted {
 		return nil
 	}
-	if c.owed, c.failed = c.owed-1, kind == '-' || kind == '!'; c.owed > 0 {
+	c.owedReplies--
+	c.failed = kind == respError || kind == respBulkError
+	if c.owedReplies > 0 {
 		return nil
 	}
-	if c.answered.Broadcast(); !c.inMulti {
-		written, c.claimed = c.claimed, map[int][]string{}
+	c.answered.Broadcast()
+	if c.inMulti {
+		return nil // the writes are only queued
 	}
+	written = c.claimed
+	c.claimed = map[int][]string{}
 	return written
 }
 

@@ -28,19 +28,19 @@ type Guard struct {
 	// Kept names the keys of killed runs that Open has left, for the test's log.
 	Kept []string
 
-	options  *redis.Options // of the server's URL
-	home     *redis.Client
-	onServer onServer
-	ledger   ledger
-	code     string     // see prelude
-	popping  sync.Mutex // see connection.pop
-	scripts  sync.Map   // texts, by their hash
-	listener net.Listener
-	end      context.CancelFunc
-	serving  sync.WaitGroup
+	options   *redis.Options // of the server's URL
+	home      *redis.Client  // for the database of that URL
+	onServer  onServer
+	ledger    ledger     // onServer, unless the server refuses it
+	code      string     // see prelude
+	poppingMu sync.Mutex // see connection.tryPop
+	scripts   sync.Map   // texts, by their hash
+	listener  net.Listener
+	cancel    context.CancelFunc // ends all connections
+	serving   sync.WaitGroup
 
-	using  sync.RWMutex // is locked while the test joins or leaves a database
-	joined map[int]*redis.Client
+	joinedMu sync.RWMutex          // is locked for writing while the test joins or leaves a database
+	joined   map[int]*redis.Client // the databases in which the test has a ledger
 
 	mu     sync.Mutex
 	visits map[string]visit // by namespace
@@ -48,7 +48,7 @@ type Guard struct {
 	db     int
 }
 
-// visit is one namespace.
+// visit is the use of a database by one namespace, from Enter to Leave.
 type visit struct {
 	db       int
 	borrowed bool
@@ -59,52 +59,62 @@ type visit struct {
 func Open(ctx context.Context, server *redis.Options) (_ *Guard, err error) {
 	test := namespaces.New(uint64(rand.Uint32()), 0)
 	g := &Guard{
-		options: server, db: server.DB, onServer: newOnServer(test, server.DB), code: codeOnOneLine(),
-		joined: map[int]*redis.Client{}, visits: map[string]visit{},
+		options:  server,
+		db:       server.DB,
+		onServer: newOnServer(test, server.DB),
+		code:     codeOnOneLine(),
+		joined:   map[int]*redis.Client{},
+		visits:   map[string]visit{},
 	}
 	g.home = g.newClient(server.DB)
-	if g.ledger, err = g.chooseLedger(ctx); err == nil {
-		g.listener, err = net.Listen("tcp", "127.0.0.1:0")
-	}
+	g.ledger, err = g.chooseLedger(ctx)
 	if err != nil {
 		return nil, errors.Join(err, g.home.Close())
 	}
-	ctx, g.end = context.WithCancel(context.WithoutCancel(ctx))
-	g.serving.Go(func() {
-		for {
-			client, err := g.listener.Accept()
-			if err != nil {
-				shortage.Note(err)
-				return
-			}
-			g.serving.Go(func() { g.serve(ctx, client) })
-		}
-	})
+	g.listener, err = net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, errors.Join(err, g.home.Close())
+	}
+	ctx, g.cancel = context.WithCancel(context.WithoutCancel(ctx))
+	g.serving.Go(func() { g.accept(ctx) })
 	return g, nil
 }
 
-// chooseLedger tries the one on the server.
+func (g *Guard) accept(ctx context.Context) {
+	for {
+		client, err := g.listener.Accept()
+		if err != nil {
+			shortage.Note(err)
+			return
+		}
+		g.serving.Go(func() { g.serve(ctx, client) })
+	}
+}
+
+// chooseLedger tries the ledger on the server. If the server refuses it, the ledger is kept in memory.
 func (g *Guard) chooseLedger(ctx context.Context) (ledger, error) {
 	err := g.onServer.join(ctx, g.home)
 	if isRefusal(err) {
 		return newInMemory(ctx, g.home)
-	} else if err == nil {
-		_, err = g.onServer.leave(ctx, g.home, false)
 	}
 	if err != nil {
+		return nil, err
+	}
+	if _, err := g.onServer.leave(ctx, g.home, false); err != nil {
 		return nil, err
 	}
 	return g.onServer, g.removeKilledRuns(ctx)
 }
 
+// isRefusal reports whether the error is a reply of the server, and not a failure of the connection.
 func isRefusal(err error) bool {
-	_, is := errors.AsType[redis.Error](err)
-	return is
+	_, ok := errors.AsType[redis.Error](err)
+	return ok
 }
 
 func (g *Guard) confinesScripts() bool {
-	_, does := g.ledger.(onServer)
-	return does
+	_, ok := g.ledger.(onServer)
+	return ok
 }
 
 func (g *Guard) newClient(db int) *redis.Client {
@@ -121,27 +131,36 @@ func (g *Guard) Addr() string { return g.listener.Addr().String() }
 func (g *Guard) Choose(db int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.chosen, g.db = true, db
+	g.chosen = true
+	g.db = db
 }
 
-// Enter returns the database of a new namespace. If whyShared is empty, it is borrowed: it was empty, and no other namespace gets it.
-// The run in ctx hears of trouble until [Guard.Leave].
+// Enter returns the database of a new namespace. If whyShared is empty, the database is borrowed: it was empty, and no other
+// namespace gets it. Until [Guard.Leave], the guard reports to the run in ctx what the ledger notices.
 func (g *Guard) Enter(ctx context.Context, namespace string) (db int, whyShared string, err error) {
-	g.using.Lock()
-	defer g.using.Unlock()
+	g.joinedMu.Lock()
+	defer g.joinedMu.Unlock()
 	g.mu.Lock()
-	v, chosen := visit{db: g.db, witness: interference.Of(ctx)}, g.chosen
+	v := visit{db: g.db, witness: interference.Of(ctx)}
+	chosen := g.chosen
 	g.mu.Unlock()
-	if chosen {
+	switch {
+	case chosen:
 		whyShared = "it may hold keys that the code needs"
-	} else if !g.confinesScripts() {
+	case !g.confinesScripts():
 		whyShared = "the server's user may not run the kit's scripts"
-	} else if db, err := g.onServer.borrow(ctx, g.home); err == nil {
-		v.db, v.borrowed, g.joined[db] = db, true, g.newClient(db)
-	} else if isRefusal(err) || errors.Is(err, errNoSpareDatabase) {
-		whyShared = err.Error()
-	} else {
-		return 0, "", err
+	default:
+		spare, err := g.onServer.borrow(ctx, g.home)
+		switch {
+		case err == nil:
+			v.db = spare
+			v.borrowed = true
+			g.joined[spare] = g.newClient(spare)
+		case isRefusal(err), errors.Is(err, errNoSpareDatabase):
+			whyShared = err.Error()
+		default:
+			return 0, "", err
+		}
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -149,15 +168,20 @@ func (g *Guard) Enter(ctx context.Context, namespace string) (db int, whyShared 
 	return v.db, whyShared, nil
 }
 
-// isBorrowed needs g.mu.
+// isBorrowed reports whether a namespace has the database to itself. The caller holds g.mu.
 func (g *Guard) isBorrowed(db int) bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(g.visits)), func(v visit) bool { return v.borrowed && v.db == db })
+	for _, v := range g.visits {
+		if v.borrowed && v.db == db {
+			return true
+		}
+	}
+	return false
 }
 
 // Leave deletes the keys in a borrowed database. After the last namespace it deletes the test's keys in all databases.
 func (g *Guard) Leave(ctx context.Context, namespace string) (err error) {
-	g.using.Lock()
-	defer g.using.Unlock()
+	g.joinedMu.Lock()
+	defer g.joinedMu.Unlock()
 	g.mu.Lock()
 	v, entered := g.visits[namespace]
 	last := len(g.visits) == 1
@@ -173,11 +197,11 @@ func (g *Guard) Leave(ctx context.Context, namespace string) (err error) {
 	return err
 }
 
-// leaveAll also looks into databases that only a script may have selected. The caller has locked g.using.
+// leaveAll also looks into databases that only a script may have selected. The caller has locked g.joinedMu.
 func (g *Guard) leaveAll(ctx context.Context) (err error) {
-	all := slices.Concat(g.usedDatabases(ctx), slices.Collect(maps.Keys(g.joined)))
-	slices.Sort(all)
-	for _, db := range slices.Compact(all) {
+	databases := slices.Concat(g.usedDatabases(ctx), slices.Collect(maps.Keys(g.joined)))
+	slices.Sort(databases)
+	for _, db := range slices.Compact(databases) {
 		err = errors.Join(err, g.leave(ctx, db))
 	}
 	return err
@@ -185,7 +209,8 @@ func (g *Guard) leaveAll(ctx context.Context) (err error) {
 
 func (g *Guard) leave(ctx context.Context, db int) error {
 	client, joined := g.joined[db]
-	if delete(g.joined, db); !joined {
+	delete(g.joined, db)
+	if !joined {
 		client = g.newClient(db)
 	}
 	notes, err := g.ledger.leave(ctx, client, joined)
@@ -196,7 +221,7 @@ func (g *Guard) leave(ctx context.Context, db int) error {
 // Close ends all connections, and deletes what they have written since the last [Guard.Leave].
 func (g *Guard) Close(ctx context.Context) error {
 	err := g.listener.Close()
-	g.end()
+	g.cancel()
 	g.serving.Wait()
 	if len(g.joined) > 0 {
 		err = errors.Join(err, g.leaveAll(ctx))
@@ -204,20 +229,23 @@ func (g *Guard) Close(ctx context.Context) error {
 	return errors.Join(err, g.home.Close())
 }
 
-func (g *Guard) admit(ctx context.Context, db int, commands []Command) (all []admission, err error) {
-	err = g.useJoined(ctx, db, func(client *redis.Client) (notes []note, err error) {
-		all, notes, err = g.ledger.admit(ctx, client, commands)
+func (g *Guard) admit(ctx context.Context, db int, commands []Command) (admissions []admission, err error) {
+	err = g.joinAndUse(ctx, db, func(client *redis.Client) (notes []note, err error) {
+		admissions, notes, err = g.ledger.admit(ctx, client, commands)
 		return notes, err
 	})
-	return all, err
+	return admissions, err
 }
 
-// useJoined joins the database first, if the test has not.
-func (g *Guard) useJoined(ctx context.Context, db int, call func(*redis.Client) ([]note, error)) (err error) {
-	for done := false; !done && err == nil; {
-		if done, err = g.use(db, call); !done {
-			err = g.join(ctx, db)
+// joinAndUse is useIfJoined, but it joins the database first if necessary. It also reports an error to the runs.
+func (g *Guard) joinAndUse(ctx context.Context, db int, call func(*redis.Client) ([]note, error)) (err error) {
+	for err == nil { // a Leave may come between the join and the call
+		var joined bool
+		joined, err = g.useIfJoined(db, call)
+		if joined {
+			break
 		}
+		err = g.join(ctx, db)
 	}
 	if err != nil && ctx.Err() == nil {
 		g.tell(db, note{failed, err.Error()})
@@ -226,27 +254,28 @@ func (g *Guard) useJoined(ctx context.Context, db int, call func(*redis.Client) 
 }
 
 func (g *Guard) settle(ctx context.Context, db int, keys []string) {
-	if _, err := g.use(db, func(client *redis.Client) ([]note, error) { return g.ledger.settle(ctx, client, keys) }); err != nil {
+	_, err := g.useIfJoined(db, func(client *redis.Client) ([]note, error) { return g.ledger.settle(ctx, client, keys) })
+	if err != nil {
 		g.tell(db, note{failed, err.Error()})
 	}
 }
 
-// use calls the ledger, unless the test has not joined the database.
-func (g *Guard) use(db int, call func(*redis.Client) ([]note, error)) (joined bool, err error) {
-	g.using.RLock()
-	defer g.using.RUnlock()
+// useIfJoined runs a call of the ledger and passes its notes on. It does nothing if the test has not joined the database.
+func (g *Guard) useIfJoined(db int, call func(*redis.Client) ([]note, error)) (joined bool, err error) {
+	g.joinedMu.RLock()
+	defer g.joinedMu.RUnlock()
 	client, joined := g.joined[db]
-	if joined {
-		var notes []note
-		notes, err = call(client)
-		g.tell(db, notes...)
+	if !joined {
+		return false, nil
 	}
-	return joined, err
+	notes, err := call(client)
+	g.tell(db, notes...)
+	return true, err
 }
 
 func (g *Guard) join(ctx context.Context, db int) error {
-	g.using.Lock()
-	defer g.using.Unlock()
+	g.joinedMu.Lock()
+	defer g.joinedMu.Unlock()
 	if g.joined[db] != nil {
 		return nil
 	}

@@ -11,49 +11,55 @@ import (
 	"github.com/effectonce/effectonce/adapters/namespaces"
 )
 
-// usedDatabases returns those with keys; none if the user may not ask.
-func (g *Guard) usedDatabases(ctx context.Context) (all []int) {
+// usedDatabases returns the databases that have keys. It returns none if the user may not run INFO.
+func (g *Guard) usedDatabases(ctx context.Context) (databases []int) {
 	for line := range strings.Lines(g.home.Info(ctx, "keyspace").Val()) {
 		db := 0
 		if _, err := fmt.Sscanf(line, "db%d:", &db); err == nil {
-			all = append(all, db)
+			databases = append(databases, db)
 		}
 	}
-	return all
+	return databases
 }
 
-// removeKilledRuns deletes the keys of tests whose process is gone. A live one has a connection with its name, see package
+// removeKilledRuns deletes the keys of tests whose process is gone. A live process has a connection with its name; see package
 // redisserver. Nothing is deleted if the server hides its clients.
 func (g *Guard) removeKilledRuns(ctx context.Context) (err error) {
-	var all []*redis.Client
+	var databases []*redis.Client
 	tests := map[string]bool{}
 	for _, db := range g.usedDatabases(ctx) {
 		c := g.newClient(db)
 		defer c.Close()
-		all = append(all, c)
-		for fields := c.HScan(ctx, ledgerKey, 0, "test:*", 1000).Iterator(); fields.Next(ctx); {
+		databases = append(databases, c)
+		fields := c.HScan(ctx, ledgerKey, 0, "test:*", 1000).Iterator()
+		for fields.Next(ctx) {
 			tests[strings.TrimPrefix(fields.Val(), "test:")] = true
 		}
 	}
-	clients := g.home.ClientList(ctx).Val() // after the ledgers, so that it has each test that they have
+	// The clients are listed after the ledgers are read. Otherwise a test that starts in between would look killed.
+	clients := g.home.ClientList(ctx).Val()
 	isAlive := func(process string) bool { return strings.Contains(clients, " name="+process) }
 	for test := range tests {
-		if process := namespaces.Owner(test); process == "" || isAlive(process) || !isAlive(namespaces.OfThisProcess()) {
+		process := namespaces.Owner(test)
+		if process == "" || isAlive(process) {
 			continue
 		}
-		for _, c := range all {
-			kept, _, leaving := newOnServer(test, g.options.DB).leaveBy(ctx, c, "releaseKilled", false)
+		if !isAlive(namespaces.OfThisProcess()) {
+			continue // the server hides its clients
+		}
+		for _, c := range databases {
+			kept, _, leaveErr := newOnServer(test, g.options.DB).leaveBy(ctx, c, "releaseKilled", false)
 			g.noteKept(c.Options().DB, kept)
-			err = errors.Join(err, leaving)
+			err = errors.Join(err, leaveErr)
 		}
 	}
 	return err
 }
 
 func (g *Guard) noteKept(db int, keys []string) {
-	const mostShown = 10
+	const maxShown = 10
 	if len(keys) > 0 {
 		const text = "database %d keeps %d of a killed run's keys, because another program may use them now: %.80q"
-		g.Kept = append(g.Kept, fmt.Sprintf(text, db, len(keys), keys[:min(len(keys), mostShown)]))
+		g.Kept = append(g.Kept, fmt.Sprintf(text, db, len(keys), keys[:min(len(keys), maxShown)]))
 	}
 }

@@ -42,18 +42,20 @@ const KeyPrefix = "effectonce:"
 
 const ledgerKey = KeyPrefix + "ledger"
 
-// codeOnOneLine is what a script's prelude has of the ledger.
+// codeOnOneLine returns the ledger's Lua code for the prelude. It is one line, so that a handler's script keeps its line numbers.
 func codeOnOneLine() string {
 	var code []string
 	for line := range strings.Lines(ledgerCode + confineCode) {
-		if line = strings.TrimSpace(line); !strings.HasPrefix(line, "--") {
+		line = strings.TrimSpace(line)
+		if !strings.HasPrefix(line, "--") {
 			code = append(code, line)
 		}
 	}
 	return strings.Join(code, " ")
 }
 
-// prelude stands before each script of a test, on the script's first line. Valkey calls the table server.
+// prelude stands before each script of a test, on the script's first line. It replaces the table redis, and the table server,
+// which is Valkey's name for it.
 func (g *Guard) prelude(db int) string {
 	return fmt.Sprintf("local redis = (function() local server, test, here, there = redis, '%s', '%d', '%d' %s end)() local server = redis ",
 		g.onServer.test, db, g.onServer.home, g.code)
@@ -72,13 +74,20 @@ func newOnServer(test string, home int) onServer {
 }
 
 func (l onServer) arguments(db *redis.Client, name string, joined bool, arguments []string) []string {
-	return slices.Concat([]string{l.test, strconv.Itoa(db.Options().DB), strconv.Itoa(l.home), name, map[bool]string{true: "1"}[joined]}, arguments)
+	joinedFlag := ""
+	if joined {
+		joinedFlag = "1"
+	}
+	header := []string{l.test, strconv.Itoa(db.Options().DB), strconv.Itoa(l.home), name, joinedFlag}
+	return slices.Concat(header, arguments)
 }
 
+// call runs the function of ledger_calls.lua with this name.
 func (l onServer) call(ctx context.Context, db *redis.Client, name string, joined bool, arguments ...string) ([]string, []note, error) {
 	return readReply(l.script.Run(ctx, db, nil, l.arguments(db, name, joined, arguments)))
 }
 
+// readReply decodes the two lists that a call returns: its result, and the notes as pairs of a kind and a subject.
 func readReply(reply *redis.Cmd) (result []string, notes []note, err error) {
 	lists, err := reply.Slice()
 	if err != nil {
@@ -92,7 +101,7 @@ func readReply(reply *redis.Cmd) (result []string, notes []note, err error) {
 		}
 	}
 	for pair := range slices.Chunk(words[1], 2) {
-		notes = append(notes, note{trouble(pair[0]), pair[1]})
+		notes = append(notes, note{noteKind(pair[0]), pair[1]})
 	}
 	return words[0], notes, nil
 }
@@ -108,7 +117,8 @@ func (l onServer) borrow(ctx context.Context, home *redis.Client) (db int, err e
 	found, _, err := l.call(ctx, home, "borrow", false, clients)
 	if err != nil {
 		return 0, err
-	} else if found == nil {
+	}
+	if found == nil {
 		return 0, errNoSpareDatabase
 	}
 	return strconv.Atoi(found[0])
@@ -119,8 +129,9 @@ func (l onServer) join(ctx context.Context, db *redis.Client) error {
 	return err
 }
 
-func (l onServer) admit(ctx context.Context, db *redis.Client, commands []Command) (all []admission, notes []note, err error) {
-	batch, replies := db.Pipeline(), make([]*redis.Cmd, len(commands))
+func (l onServer) admit(ctx context.Context, db *redis.Client, commands []Command) (admissions []admission, notes []note, err error) {
+	batch := db.Pipeline()
+	replies := make([]*redis.Cmd, len(commands))
 	for i, command := range commands {
 		replies[i] = l.script.EvalSha(ctx, batch, nil, l.arguments(db, "admit", true, command))
 	}
@@ -129,14 +140,16 @@ func (l onServer) admit(ctx context.Context, db *redis.Client, commands []Comman
 		if redis.HasErrorPrefix(reply.Err(), "NOSCRIPT") {
 			reply = l.script.Eval(ctx, db, nil, l.arguments(db, "admit", true, commands[i]))
 		}
-		result, noted, failed := readReply(reply)
-		if err = errors.Join(err, failed); failed != nil {
-			all = append(all, admission{})
+		result, notesSoFar, replyErr := readReply(reply)
+		err = errors.Join(err, replyErr)
+		if replyErr != nil {
+			admissions = append(admissions, admission{})
 			continue
 		}
-		all, notes = append(all, admission{result[0] == "admitted", result[1:]}), noted
+		admissions = append(admissions, admission{admitted: result[0] == "admitted", claimed: result[1:]})
+		notes = notesSoFar // each reply has all notes of the test
 	}
-	return all, notes, err
+	return admissions, notes, err
 }
 
 func (l onServer) settle(ctx context.Context, db *redis.Client, keys []string) ([]note, error) {
@@ -149,15 +162,18 @@ func (l onServer) leave(ctx context.Context, db *redis.Client, joined bool) ([]n
 	return notes, err
 }
 
-// leaveBy returns the keys that the named call has given up without deleting them.
+// leaveBy releases the test's keys page by page with the named call, and then leaves the database. It returns the keys that the
+// call has given up without deleting them.
 func (l onServer) leaveBy(ctx context.Context, db *redis.Client, release string, joined bool) (kept []string, _ []note, _ error) {
-	for cursor := "0"; ; {
+	cursor := "0"
+	for {
 		result, _, err := l.call(ctx, db, release, joined, cursor)
 		if err != nil {
 			return kept, nil, err
 		}
 		kept = append(kept, result[1:]...)
-		if cursor = result[0]; cursor == "0" {
+		cursor = result[0]
+		if cursor == "0" {
 			_, notes, err := l.call(ctx, db, "leave", joined)
 			return kept, notes, err
 		}

@@ -9,6 +9,19 @@ import (
 	"strings"
 )
 
+// The first byte of a value in RESP is its type.
+const (
+	respArray      = '*'
+	respAttributes = '|'
+	respBulkError  = '!'
+	respBulkString = '$'
+	respError      = '-'
+	respMap        = '%'
+	respPush       = '>'
+	respSet        = '~'
+	respVerbatim   = '='
+)
+
 // Command is a command's name and its arguments.
 type Command []string
 
@@ -36,22 +49,35 @@ func ReadCommand(r *bufio.Reader) (c Command) {
 		if err != nil {
 			return nil
 		}
-		if line[0] != '*' {
+		if line[0] != respArray {
 			c = strings.Fields(string(line))
 			continue
 		}
 		for range sizeOf(line) {
-			if line, err = r.ReadSlice('\n'); err != nil || line[0] != '$' || sizeOf(line) < 0 {
+			word, ok := readBulkString(r)
+			if !ok {
 				return nil
 			}
-			var word strings.Builder
-			if _, err := io.CopyN(&word, r, int64(sizeOf(line)+len(lineEnd))); err != nil {
-				return nil
-			}
-			c = append(c, word.String()[:word.Len()-len(lineEnd)])
+			c = append(c, word)
 		}
 	}
 	return c
+}
+
+func readBulkString(r *bufio.Reader) (text string, ok bool) {
+	header, err := r.ReadSlice('\n')
+	if err != nil || header[0] != respBulkString {
+		return "", false
+	}
+	size := sizeOf(header)
+	if size < 0 {
+		return "", false
+	}
+	var word strings.Builder
+	if _, err := io.CopyN(&word, r, int64(size+len(lineEnd))); err != nil {
+		return "", false
+	}
+	return word.String()[:size], true
 }
 
 const lineEnd = "\r\n"
@@ -69,23 +95,27 @@ func sizeOf(line []byte) int {
 func copyReply(to *bytes.Buffer, r *bufio.Reader) (kind byte, err error) {
 	for values := 1; values > 0; values-- {
 		line, err := r.ReadBytes('\n')
-		if to.Write(line); err != nil {
+		to.Write(line)
+		if err != nil {
 			return 0, err
 		}
 		if kind == 0 {
 			kind = line[0]
 		}
-		switch size := sizeOf(line); {
-		case size < 0:
-		case line[0] == '$', line[0] == '!', line[0] == '=':
+		size := sizeOf(line)
+		if size < 0 {
+			continue // the line is the whole value
+		}
+		switch line[0] {
+		case respBulkString, respBulkError, respVerbatim:
 			if _, err := io.CopyN(to, r, int64(size+len(lineEnd))); err != nil {
 				return 0, err
 			}
-		case line[0] == '*', line[0] == '~', line[0] == '>':
+		case respArray, respSet, respPush:
 			values += size
-		case line[0] == '%':
+		case respMap:
 			values += 2 * size
-		case line[0] == '|': // attributes stand before their value
+		case respAttributes: // attributes stand before their value
 			values += 2*size + 1
 		}
 	}
