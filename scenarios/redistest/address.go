@@ -15,7 +15,7 @@ import (
 // separate settings.
 func Address(t testing.TB) scenarios.Database[scenarios.Address] {
 	t.Helper()
-	return newDatabase(t, func(_ context.Context, o *redis.Options, _ *merged) (scenarios.Address, error) {
+	return newDatabase(t, func(_ context.Context, o *redis.Options, _ *keyCollisions) (scenarios.Address, error) {
 		a := scenarios.Address{Scheme: "redis", User: o.Username, Password: o.Password, Name: strconv.Itoa(o.DB)}
 		var err error
 		a.Host, a.Port, err = net.SplitHostPort(o.Addr)

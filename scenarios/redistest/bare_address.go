@@ -20,7 +20,7 @@ import (
 
 // listenBare returns an address for clients that know neither the password nor the logical database. It logs each connection in,
 // and passes it on to the worker's proxy.
-func listenBare(alive context.Context, o *redis.Options, m *merged) (string, error) {
+func listenBare(alive context.Context, o *redis.Options, collisions *keyCollisions) (string, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return "", failed("listen", err)
@@ -33,14 +33,14 @@ func listenBare(alive context.Context, o *redis.Options, m *merged) (string, err
 				shortage.Note(err)
 				return
 			}
-			go relay(alive, client, o, m)
+			go relay(alive, client, o, collisions)
 		}
 	}()
 	return l.Addr().String(), nil
 }
 
 // relay reports every error by closing the connection.
-func relay(alive context.Context, client net.Conn, o *redis.Options, m *merged) {
+func relay(alive context.Context, client net.Conn, o *redis.Options, collisions *keyCollisions) {
 	defer client.Close()
 	upstream, err := new(net.Dialer).DialContext(alive, "tcp", o.Addr)
 	if err != nil {
@@ -62,9 +62,16 @@ func relay(alive context.Context, client net.Conn, o *redis.Options, m *merged) 
 		defer client.Close()
 		_, _ = io.Copy(client, replies)
 	}()
+	forwardCommands(alive, client, upstream, o, collisions)
+}
+
+// forwardCommands returns when one of the connections ends.
+func forwardCommands(alive context.Context, client, upstream net.Conn, o *redis.Options, collisions *keyCollisions) {
+	const readBufferSize = 64 << 10
+	commands := bufio.NewReaderSize(client, readBufferSize)
 	selected := "0"
-	var batch []byte // a pipeline stays one write, because the proxy counts it as one request
-	for commands := bufio.NewReaderSize(client, 64<<10); ; {
+	var batch []byte
+	for {
 		command := redisguard.ReadCommand(commands)
 		if command == nil {
 			return
@@ -72,32 +79,36 @@ func relay(alive context.Context, client net.Conn, o *redis.Options, m *merged) 
 		if command.Word(0) == "SELECT" {
 			selected = command.Word(1)
 		}
-		m.note(alive, selected, command)
-		if batch = confine(command, o).AppendTo(batch); commands.Buffered() == 0 {
-			if _, err := upstream.Write(batch); err != nil {
-				return
-			}
-			batch = batch[:0]
+		collisions.check(alive, selected, command)
+		batch = confine(command, o).AppendTo(batch)
+		if commands.Buffered() > 0 {
+			continue // a pipeline stays one write, because the proxy counts it as one request
 		}
+		if _, err := upstream.Write(batch); err != nil {
+			return
+		}
+		batch = batch[:0]
 	}
 }
 
-// merged notices a key that the code has in two logical databases, because the bare address makes one of them.
-type merged struct {
-	selected sync.Map // by key
+// keyCollisions notices if the code uses the same key in two logical databases. The bare address leads both to one database,
+// where the two keys overwrite each other.
+type keyCollisions struct {
+	selected sync.Map // by key: the database that the code had selected at the key's first use
 }
 
-func (d *databases) mergedOf(name string) *merged {
+func (d *databases) collisionsOf(name string) *keyCollisions {
 	if db, _ := d.find(name); db != nil {
-		return &db.merged
+		return &db.collisions
 	}
-	return new(merged)
+	return new(keyCollisions)
 }
 
-func (m *merged) note(ctx context.Context, selected string, c redisguard.Command) {
+func (k *keyCollisions) check(ctx context.Context, selected string, c redisguard.Command) {
 	for _, key := range c.FirstKeys() {
-		if first, _ := m.selected.LoadOrStore(key, selected); first != selected {
-			interference.Of(ctx).Doubt(fmt.Sprintf("your code has the same key in the databases %s and %s, and redistest.Addr leads both to one. Use redistest.URL", first, selected))
+		if first, _ := k.selected.LoadOrStore(key, selected); first != selected {
+			interference.Of(ctx).Doubt(fmt.Sprintf("your code has the same key in the databases %s and %s, "+
+				"and redistest.Addr leads both to one. Use redistest.URL", first, selected))
 		}
 	}
 }
@@ -114,15 +125,17 @@ func loginOf(o *redis.Options) (commands []redisguard.Command) {
 // confine keeps a client in the test's database, whatever number and password its code has. It makes the server refuse
 // administration, because the address asks for no password.
 func confine(command redisguard.Command, o *redis.Options) redisguard.Command {
-	switch name := strings.ToUpper(command[0]); name {
+	name := strings.ToUpper(command[0])
+	switch name {
 	case "SELECT", "AUTH":
 		return []string{"SELECT", strconv.Itoa(o.DB)}
-	case "HELLO":
+	case "HELLO": // HELLO version AUTH user password
 		if len(command) >= 5 && strings.EqualFold(command[2], "AUTH") {
 			return slices.Delete(command, 2, 5)
 		}
-	case "ACL", "CONFIG", "DEBUG", "FAILOVER", "FLUSHALL", "MIGRATE", "MODULE", "MONITOR", "PSYNC", "REPLICAOF", "RESET", "SHUTDOWN", "SLAVEOF", "SWAPDB", "SYNC":
-		return []string{name + " needs redistest.URL"}
+	case "ACL", "CONFIG", "DEBUG", "FAILOVER", "FLUSHALL", "MIGRATE", "MODULE", "MONITOR", "PSYNC",
+		"REPLICAOF", "RESET", "SHUTDOWN", "SLAVEOF", "SWAPDB", "SYNC":
+		return []string{name + " needs redistest.URL"} // the server's error quotes this unknown command
 	}
 	return command
 }

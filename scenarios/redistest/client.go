@@ -17,60 +17,61 @@ const subscriberTimeout = 5 * time.Second
 // shutting down does not expect that: asynq panics. So a subscription that nobody closes lasts as long as the process.
 func newClient(alive context.Context, o *redis.Options) *redis.Client {
 	client := redis.NewClient(o)
-	ending := &clientEnd{alive: alive, dialled: make(chan struct{}, 1)}
-	client.AddHook(ending)
+	hook := &shutdownHook{alive: alive, dialled: make(chan struct{}, 1)}
+	client.AddHook(hook)
 	context.AfterFunc(alive, func() {
-		ending.awaitSubscribers()
+		hook.awaitSubscribers()
 		_ = client.Close()
 	})
 	return client
 }
 
-// clientEnd is a [redis.Hook].
-type clientEnd struct {
+// shutdownHook is a [redis.Hook] that makes dials and commands fail once the worker has ended.
+type shutdownHook struct {
 	alive   context.Context
-	dialled chan struct{} // after the worker's end
+	dialled chan struct{} // signals a dial after the worker's end
 }
 
-func (e *clientEnd) awaitSubscribers() {
+// awaitSubscribers returns once nothing has dialled for subscriberTimeout.
+func (h *shutdownHook) awaitSubscribers() {
 	for {
 		select {
-		case <-e.dialled:
+		case <-h.dialled:
 		case <-time.After(subscriberTimeout):
 			return
 		}
 	}
 }
 
-func (e *clientEnd) DialHook(dial redis.DialHook) redis.DialHook {
+func (h *shutdownHook) DialHook(dial redis.DialHook) redis.DialHook {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
-		if e.alive.Err() != nil {
+		if h.alive.Err() != nil {
 			select {
-			case e.dialled <- struct{}{}:
+			case h.dialled <- struct{}{}:
 			default:
 			}
 			return nil, net.ErrClosed
 		}
 		conn, err := dial(ctx, network, addr)
 		if err == nil {
-			context.AfterFunc(e.alive, func() { _ = conn.Close() })
+			context.AfterFunc(h.alive, func() { _ = conn.Close() })
 		}
 		return conn, err
 	}
 }
 
-func (e *clientEnd) ProcessHook(process redis.ProcessHook) redis.ProcessHook {
+func (h *shutdownHook) ProcessHook(process redis.ProcessHook) redis.ProcessHook {
 	return func(ctx context.Context, cmd redis.Cmder) error {
-		if e.alive.Err() != nil {
+		if h.alive.Err() != nil {
 			return redis.ErrClosed
 		}
 		return process(ctx, cmd)
 	}
 }
 
-func (e *clientEnd) ProcessPipelineHook(process redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+func (h *shutdownHook) ProcessPipelineHook(process redis.ProcessPipelineHook) redis.ProcessPipelineHook {
 	return func(ctx context.Context, cmds []redis.Cmder) error {
-		if e.alive.Err() == nil {
+		if h.alive.Err() == nil {
 			return process(ctx, cmds)
 		}
 		for _, cmd := range cmds {

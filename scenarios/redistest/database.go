@@ -22,6 +22,9 @@ import (
 // envDatabase chooses the logical database on an existing server.
 const envDatabase = "EFFECTONCE_REDIS_DATABASE"
 
+// noRetries switches the retries of go-redis off. 0 would mean its default.
+const noRetries = -1
+
 // databases finds a logical database for each namespace. If it can, it borrows an empty one.
 type databases struct {
 	url      string
@@ -31,19 +34,19 @@ type databases struct {
 	forStore bool
 	readOnly sync.Map // has the names of commands that passed checkReadOnly
 
-	mu     sync.Mutex
-	byName map[string]*database
-	places []string // for the test's log
+	mu       sync.Mutex
+	byName   map[string]*database
+	logLines []string // for the test's log
 }
 
 // database is the kit's own access to one namespace.
 type database struct {
 	keys
 	tenant
-	merged  merged
-	written atomic.Pointer[written] // since the last save
-	shared  bool                    // with other keys, so the kit neither ages nor restores it
-	drop    func(context.Context) error
+	collisions keyCollisions
+	tracker    atomic.Pointer[changeTracker] // since the last save
+	shared     bool                          // with other keys, so the kit neither ages nor restores it
+	drop       func(context.Context) error
 }
 
 func newDatabases(ctx context.Context, url string, private bool) (*databases, error) {
@@ -64,8 +67,9 @@ func newDatabases(ctx context.Context, url string, private bool) (*databases, er
 	if d.guard, err = redisguard.Open(ctx, o); err != nil {
 		return nil, failed("use the existing server", err)
 	}
-	d.places = d.guard.Kept
-	if d.addr = d.guard.Addr(); chosen != "" {
+	d.logLines = d.guard.Kept
+	d.addr = d.guard.Addr()
+	if chosen != "" {
 		d.guard.Choose(int(number))
 	}
 	return d, nil
@@ -87,8 +91,14 @@ func (d *databases) create(ctx context.Context, name string) error {
 	if err != nil {
 		return fmt.Errorf("redistest: find a logical database for this test: %w", err)
 	}
-	db.tenant = tenant{in: tenants, addr: d.addr, number: db.Options().DB, isUnseen: d.forStore, others: map[int]*other{}}
-	db.moveIn()
+	db.tenant = tenant{
+		registry:     tenants,
+		addr:         d.addr,
+		number:       db.Options().DB,
+		maySelectAny: d.forStore,
+		others:       map[int]*otherDatabase{},
+	}
+	db.register()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.byName[name] = db
@@ -99,8 +109,10 @@ func (d *databases) openPrivate(ctx context.Context, name string) (*database, er
 	borrowed, err := redisserver.Borrow(ctx, d.url, name)
 	if errors.Is(err, errors.ErrUnsupported) {
 		client := d.newClient(0)
-		return &database{keys: keys{Client: client}, shared: true, drop: func(context.Context) error { return client.Close() }}, nil
-	} else if err != nil {
+		closeClient := func(context.Context) error { return client.Close() }
+		return &database{keys: keys{Client: client}, shared: true, drop: closeClient}, nil
+	}
+	if err != nil {
 		return nil, err
 	}
 	return &database{keys: keys{Client: borrowed.Client, mark: borrowed.Mark}, drop: borrowed.Return}, nil
@@ -111,19 +123,21 @@ func (d *databases) openGuarded(ctx context.Context, name string) (*database, er
 	if err != nil {
 		return nil, err
 	}
-	place := fmt.Sprintf("the test has used database %d, which was empty; %s chooses another one", number, envDatabase)
+	logLine := fmt.Sprintf("the test has used database %d, which was empty; %s chooses another one", number, envDatabase)
 	if whyShared != "" {
-		place = fmt.Sprintf("the test has shared database %d, without ageing or restoring it, because %s", number, whyShared)
+		logLine = fmt.Sprintf("the test has shared database %d, without ageing or restoring it, because %s", number, whyShared)
 	}
 	d.mu.Lock()
-	if !slices.Contains(d.places, place) {
-		d.places = append(d.places, place)
+	if !slices.Contains(d.logLines, logLine) {
+		d.logLines = append(d.logLines, logLine)
 	}
 	d.mu.Unlock()
 	client := d.newClient(number)
-	db := &database{keys: keys{Client: client, isGuarded: true}, shared: whyShared != "", drop: func(ctx context.Context) error {
-		return errors.Join(client.Close(), d.guard.Leave(ctx, name))
-	}}
+	db := &database{
+		keys:   keys{Client: client, isGuarded: true},
+		shared: whyShared != "",
+		drop:   func(ctx context.Context) error { return errors.Join(client.Close(), d.guard.Leave(ctx, name)) },
+	}
 	if err := client.Ping(ctx).Err(); err != nil {
 		return nil, errors.Join(fmt.Errorf("database %d: %w", number, err), db.drop(ctx))
 	}
@@ -132,23 +146,30 @@ func (d *databases) openGuarded(ctx context.Context, name string) (*database, er
 
 func (d *databases) newClient(number int) *redis.Client {
 	o := d.optionsOf("", d.addr)
-	o.DB, o.Protocol, o.MaxRetries, o.ContextTimeoutEnabled = number, 2, -1, true
+	o.DB = number
+	o.Protocol = 2
+	o.MaxRetries = noRetries
+	o.ContextTimeoutEnabled = true
 	return redis.NewClient(o)
 }
 
-// find also returns how many other namespaces have the same database.
+// find returns the database of a namespace, or nil, and how many other namespaces have the same logical database.
 func (d *databases) find(name string) (db *database, neighbours int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	db = d.byName[name]
+	if db == nil {
+		return nil, 0
+	}
 	for _, other := range d.byName {
-		if db != nil && other != db && other.Options().DB == db.Options().DB {
+		if other != db && other.Options().DB == db.Options().DB {
 			neighbours++
 		}
 	}
 	return db, neighbours
 }
 
+// borrowed returns the database of a namespace, unless the namespace shares it with other keys.
 func (d *databases) borrowed(name string) (*database, error) {
 	if db, _ := d.find(name); db != nil && !db.shared {
 		return db, nil
@@ -164,8 +185,8 @@ func (d *databases) drop(ctx context.Context, name string) error {
 	if db == nil {
 		return nil
 	}
-	db.written.Load().close()
-	return failed("remove the test's keys", errors.Join(db.moveOut(), db.drop(ctx)))
+	db.tracker.Load().close()
+	return failed("remove the test's keys", errors.Join(db.unregister(), db.drop(ctx)))
 }
 
 // optionsOf returns a worker's options for one namespace, dialled at addr.

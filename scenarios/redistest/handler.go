@@ -68,7 +68,7 @@ func Handler(t testing.TB, open func(*redis.Client) scenarios.Handler) scenarios
 // When a worker ends, its commands fail with [redis.ErrClosed]. The channel of a subscription stays open until your code closes it.
 func Database(t testing.TB) scenarios.Database[*redis.Client] {
 	t.Helper()
-	return newDatabase(t, func(alive context.Context, o *redis.Options, _ *merged) (*redis.Client, error) {
+	return newDatabase(t, func(alive context.Context, o *redis.Options, _ *keyCollisions) (*redis.Client, error) {
 		if recorder := callsite.Of(alive); recorder != nil {
 			o.Dialer = recorder.Watch(redis.NewDialer(o))
 		}
@@ -79,7 +79,7 @@ func Database(t testing.TB) scenarios.Database[*redis.Client] {
 // URL is [Database] for code that opens its own client, with any driver. Each worker gets redis://:password@host:port/database.
 func URL(t testing.TB) scenarios.Database[string] {
 	t.Helper()
-	return newDatabase(t, func(_ context.Context, o *redis.Options, _ *merged) (string, error) {
+	return newDatabase(t, func(_ context.Context, o *redis.Options, _ *keyCollisions) (string, error) {
 		u := url.URL{Scheme: "redis", Host: o.Addr, Path: "/" + strconv.Itoa(o.DB)}
 		if o.Username != "" || o.Password != "" {
 			u.User = url.UserPassword(o.Username, o.Password)
@@ -97,7 +97,7 @@ func Addr(t testing.TB) scenarios.Database[string] {
 }
 
 // connector opens what one worker gets.
-type connector[DB any] func(alive context.Context, o *redis.Options, m *merged) (DB, error)
+type connector[DB any] func(alive context.Context, o *redis.Options, collisions *keyCollisions) (DB, error)
 
 func newDatabase[DB any](t testing.TB, connect connector[DB]) scenarios.Database[DB] {
 	t.Helper()
@@ -107,8 +107,8 @@ func newDatabase[DB any](t testing.TB, connect connector[DB]) scenarios.Database
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		for _, place := range d.places {
-			t.Log("redistest:", place)
+		for _, line := range d.logLines {
+			t.Log("redistest:", line)
 		}
 		if err := d.close(); err != nil {
 			t.Error(err)
@@ -119,8 +119,8 @@ func newDatabase[DB any](t testing.TB, connect connector[DB]) scenarios.Database
 		Data:   []adapters.Data{{Age: d.age, Save: d.save, Remember: d.remember, Query: d.query, Table: d.table}},
 		Server: s.Faults(func() {}), // go-redis notices a closed connection
 		Connect: func(alive context.Context, namespace string, addrs []string) (DB, error) {
-			instance.OnDatabase(alive, addrs[0], func(number int) { d.notice(alive, namespace, number) })
-			return connect(alive, d.optionsOf(namespace, addrs[0]), d.mergedOf(namespace))
+			instance.OnDatabase(alive, addrs[0], func(number int) { d.noteSelect(alive, namespace, number) })
+			return connect(alive, d.optionsOf(namespace, addrs[0]), d.collisionsOf(namespace))
 		},
 		ForStore: func(db *scenarios.Database[DB], retries int) (adapters.StoreServer, error) {
 			return forStore(db, d, s.AllFaults, retries, connect)

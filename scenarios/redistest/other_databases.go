@@ -11,45 +11,45 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 )
 
-// This file is for code that selects a logical database by itself. The kit ages and restores that one, too, while no other
-// namespace uses it.
+// The code under test may select another logical database than the one that the kit passes to it. The kit ages and restores
+// that database, too, while no other namespace uses it.
 
-// tenants are the namespaces of all tests of the process, because those may share a private server.
-var tenants = new(register)
+// tenants has the namespaces of all tests of the process, because those tests may share a private server.
+var tenants = new(tenantRegistry)
 
-type register struct {
-	sync.Mutex // also guards [tenant], and is held during work on another database
-	all        []*tenant
+type tenantRegistry struct {
+	sync.Mutex // also guards each [tenant], and is held during work on an [otherDatabase]
+	tenants    []*tenant
 }
 
 // tenant is what one namespace uses of its server.
 type tenant struct {
-	in       *register
-	addr     string
-	number   int  // of its own database
-	isUnseen bool // no gate tells which databases its code selects
-	usesOwn  bool
-	others   map[int]*other
+	registry     *tenantRegistry
+	addr         string
+	number       int  // of its own database
+	maySelectAny bool // no gate tells the kit which databases the code selects
+	usesOwn      bool // the code has selected its own database
+	others       map[int]*otherDatabase
 }
 
-// other is a database that the code has chosen.
-type other struct {
+// otherDatabase is a logical database that the code has chosen by itself.
+type otherDatabase struct {
 	keys
 	saved      []string
 	isSaved    bool
-	isRestored bool
+	isRestored bool // at least once
 }
 
-func (t *tenant) moveIn() {
-	t.in.Lock()
-	defer t.in.Unlock()
-	t.in.all = append(t.in.all, t)
+func (t *tenant) register() {
+	t.registry.Lock()
+	defer t.registry.Unlock()
+	t.registry.tenants = append(t.registry.tenants, t)
 }
 
-func (t *tenant) moveOut() (err error) {
-	t.in.Lock()
-	defer t.in.Unlock()
-	t.in.all = slices.DeleteFunc(t.in.all, func(one *tenant) bool { return one == t })
+func (t *tenant) unregister() (err error) {
+	t.registry.Lock()
+	defer t.registry.Unlock()
+	t.registry.tenants = slices.DeleteFunc(t.registry.tenants, func(listed *tenant) bool { return listed == t })
 	for _, o := range t.others {
 		err = errors.Join(err, o.Close())
 	}
@@ -57,40 +57,51 @@ func (t *tenant) moveOut() (err error) {
 	return err
 }
 
-// isAloneIn needs the lock.
+// isAloneIn reports whether no other namespace may use a database. The caller has locked the registry.
 func (t *tenant) isAloneIn(number int) bool {
-	return !slices.ContainsFunc(t.in.all, func(next *tenant) bool {
-		return next != t && next.addr == t.addr && (next.isUnseen || next.number == number || next.others[number] != nil)
+	return !slices.ContainsFunc(t.registry.tenants, func(neighbour *tenant) bool {
+		return neighbour != t && neighbour.addr == t.addr && neighbour.mayUse(number)
 	})
 }
 
-// notice runs before a worker's first request reaches a database.
-func (d *databases) notice(ctx context.Context, name string, number int) {
+func (t *tenant) mayUse(number int) bool {
+	return t.maySelectAny || t.number == number || t.others[number] != nil
+}
+
+// noteSelect saves a database that the code has chosen. It runs before a worker's first request reaches a database.
+func (d *databases) noteSelect(ctx context.Context, name string, number int) {
 	db, err := d.borrowed(name)
 	if err != nil {
 		return
 	}
-	db.in.Lock()
-	defer db.in.Unlock()
-	if db.usesOwn = db.usesOwn || number == db.number; number == db.number || db.others == nil || db.others[number] != nil {
+	db.registry.Lock()
+	defer db.registry.Unlock()
+	if number == db.number {
+		db.usesOwn = true
+		return
+	}
+	if db.others == nil { // the namespace was dropped meanwhile
+		return
+	}
+	if db.others[number] != nil { // already noted
 		return
 	}
 	interference.Of(ctx).LeavesNamespace()
-	o := &other{keys: keys{Client: d.newClient(number), isGuarded: db.isGuarded}}
+	o := &otherDatabase{keys: keys{Client: d.newClient(number), isGuarded: db.isGuarded}}
 	db.others[number] = o
-	_ = o.keep(context.WithoutCancel(ctx)) // the next restore tries again
+	_ = o.takeSnapshot(context.WithoutCancel(ctx)) // the next restore tries again
 }
 
-func (o *other) keep(ctx context.Context) (err error) {
+func (o *otherDatabase) takeSnapshot(ctx context.Context) (err error) {
 	o.saved, err = o.save(ctx)
 	o.isSaved = err == nil
 	return err
 }
 
-// inOthers calls do for each other database that the namespace has to itself, and returns the numbers of the rest.
-func (t *tenant) inOthers(do func(*other) error) (shared []int, err error) {
-	t.in.Lock()
-	defer t.in.Unlock()
+// forEachOther calls do for each other database that the namespace has to itself, and returns the numbers of the rest.
+func (t *tenant) forEachOther(do func(*otherDatabase) error) (shared []int, err error) {
+	t.registry.Lock()
+	defer t.registry.Unlock()
 	for _, number := range slices.Sorted(maps.Keys(t.others)) {
 		if t.isAloneIn(number) {
 			err = errors.Join(err, do(t.others[number]))
@@ -101,32 +112,36 @@ func (t *tenant) inOthers(do func(*other) error) (shared []int, err error) {
 	return shared, err
 }
 
-func sharing(numbers []int) string {
-	return fmt.Sprintf("your code selects database %d of the Redis, which another test may use, too. Let it use the database that the kit passes to it", numbers[0])
+func describeSharing(numbers []int) string {
+	return fmt.Sprintf("your code selects database %d of the Redis, which another test may use, too. "+
+		"Let it use the database that the kit passes to it", numbers[0])
 }
 
-// restoreOthers leaves a shared database as it is. The plans may have relied on its restore.
+// restoreOthers restores the other databases that the namespace has to itself. A shared one stays as it is. If the kit has
+// restored that one before, the plans may rely on the restore, so the run gets a doubt.
 func (t *tenant) restoreOthers(ctx context.Context) error {
-	shared, err := t.inOthers(func(o *other) error {
+	shared, err := t.forEachOther(func(o *otherDatabase) error {
 		if !o.isSaved {
-			return o.keep(ctx)
+			return o.takeSnapshot(ctx)
 		}
 		o.isRestored = true
 		return o.restore(ctx, o.saved)
 	})
-	t.in.Lock()
-	defer t.in.Unlock()
-	if shared = slices.DeleteFunc(shared, func(number int) bool { return !t.others[number].isRestored }); len(shared) > 0 {
-		interference.Of(ctx).Doubt(sharing(shared))
+	t.registry.Lock()
+	defer t.registry.Unlock()
+	shared = slices.DeleteFunc(shared, func(number int) bool { return !t.others[number].isRestored })
+	if len(shared) > 0 {
+		interference.Of(ctx).Doubt(describeSharing(shared))
 	}
 	return err
 }
 
 // inUse returns the database for the test's queries: the namespace's own one, unless the code has only used one other.
 func (db *database) inUse() keys {
-	db.in.Lock()
-	defer db.in.Unlock()
-	if others := slices.Collect(maps.Values(db.others)); !db.usesOwn && len(others) == 1 {
+	db.registry.Lock()
+	defer db.registry.Unlock()
+	others := slices.Collect(maps.Values(db.others))
+	if !db.usesOwn && len(others) == 1 {
 		return others[0].keys
 	}
 	return db.keys

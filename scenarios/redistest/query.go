@@ -24,7 +24,8 @@ func (d *databases) query(ctx context.Context, name, query, id string) (adapters
 		return adapters.Rows{}, fmt.Errorf("redistest: query: the namespace %s does not exist", name)
 	}
 	if neighbours > 0 && !strings.Contains(query, "$1") {
-		interference.Of(ctx).Doubt(fmt.Sprintf("several plans had to share database %d of the Redis, and so the result of %q. Watch a key with $1 in its name", db.Options().DB, query))
+		interference.Of(ctx).Doubt(fmt.Sprintf("several plans had to share database %d of the Redis, and so the result of %q. "+
+			"Watch a key with $1 in its name", db.Options().DB, query))
 	}
 	client := db.inUse().Client
 	if err := d.checkReadOnly(ctx, client, words[0]); err != nil {
@@ -34,16 +35,12 @@ func (d *databases) query(ctx context.Context, name, query, id string) (adapters
 	for word := range strings.FieldsSeq(query) {
 		command = append(command, strings.ReplaceAll(word, "$1", id))
 	}
-	rows := adapters.Rows{Columns: []string{"value"}}
-	if words[0] == "hgetall" || slices.Contains(words, "withscores") {
-		rows.Columns = []string{"field", "value"}
-	} else if words[0] == "xrange" || words[0] == "xrevrange" {
-		rows.Columns = []string{"id", "value"}
-	}
+	rows := adapters.Rows{Columns: columnsOf(words)}
 	reply, err := client.Do(ctx, command...).Result()
 	if errors.Is(err, redis.Nil) {
 		return rows, nil
-	} else if err != nil {
+	}
+	if err != nil {
 		return rows, failed("query", err)
 	}
 	cells := cellsOf(reply, len(rows.Columns))
@@ -57,7 +54,18 @@ func (d *databases) query(ctx context.Context, name, query, id string) (adapters
 	return rows, nil
 }
 
-// cellsOf flattens so many levels of a reply.
+// columnsOf names the columns of a command's reply. The command's words are in lower case.
+func columnsOf(words []string) []string {
+	switch {
+	case words[0] == "hgetall", slices.Contains(words, "withscores"):
+		return []string{"field", "value"}
+	case words[0] == "xrange", words[0] == "xrevrange":
+		return []string{"id", "value"}
+	}
+	return []string{"value"}
+}
+
+// cellsOf flattens the outer levels of a reply. A list below them becomes one cell.
 func cellsOf(reply any, levels int) (cells []string) {
 	list, isList := reply.([]any)
 	switch {
@@ -72,7 +80,7 @@ func cellsOf(reply any, levels int) (cells []string) {
 	return cells
 }
 
-// checkReadOnly asks the server once for each command.
+// checkReadOnly returns an error if the command may write. It asks the server only once about a command that passes.
 func (d *databases) checkReadOnly(ctx context.Context, client *redis.Client, command string) error {
 	if _, known := d.readOnly.Load(command); known {
 		return nil
@@ -81,7 +89,8 @@ func (d *databases) checkReadOnly(ctx context.Context, client *redis.Client, com
 	if err != nil {
 		return err
 	}
-	if !slices.Contains(cellsOf(info, 3), "readonly") {
+	const levelOfFlags = 3 // the list of commands, a command's fields, its flags
+	if !slices.Contains(cellsOf(info, levelOfFlags), "readonly") {
 		return fmt.Errorf("%s is not a Redis command that only reads", strings.ToUpper(command))
 	}
 	d.readOnly.Store(command, true)

@@ -1,7 +1,6 @@
 package redistest
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,16 +12,19 @@ import (
 	shipped "github.com/effectonce/effectonce/adapters/redis"
 )
 
+// forStore changes db for the test of a store.
 func forStore[DB any](db *adapters.Database[DB], d *databases, allFaults func(ended func()) (adapters.Server, []string), retries int,
 	connect connector[DB]) (adapters.StoreServer, error) {
 	faults, gaps := allFaults(func() {}) // go-redis notices a closed connection
-	db.Server, d.forStore = faults, true
+	db.Server = faults
+	d.forStore = true
 	s := adapters.StoreServer{Control: shipped.Control, Size: d.size, Precision: time.Millisecond}
 	s.Shared = func(namespace string) bool {
 		_, err := d.borrowed(namespace)
 		return err != nil
 	}
-	if _, opens := any(*new(DB)).(*redis.Client); !opens {
+	var zero DB
+	if _, kitOpensClient := any(zero).(*redis.Client); !kitOpensClient {
 		s.Gaps = append(gaps, "retries: the store opens its own client, so only its own setting was tried")
 		if retries != 0 {
 			return s, errors.New("Database.Retries is for the client of redistest.Database; set the retries where the store opens its own")
@@ -35,8 +37,12 @@ func forStore[DB any](db *adapters.Database[DB], d *databases, allFaults func(en
 	}
 	db.Connect = func(alive context.Context, namespace string, addrs []string) (DB, error) {
 		o := d.optionsOf(namespace, addrs[0])
-		o.MaxRetries, o.ClientName = cmp.Or(retries, -1), namespace
-		return connect(alive, o, d.mergedOf(namespace))
+		o.ClientName = namespace
+		o.MaxRetries = retries
+		if retries == 0 {
+			o.MaxRetries = noRetries
+		}
+		return connect(alive, o, d.collisionsOf(namespace))
 	}
 	if d.guard == nil { // the server cannot tell of a request that is still in the guard
 		s.Settled = func(ctx context.Context, namespace string) error { return shipped.Settled(ctx, d.url, namespace) }
