@@ -15,10 +15,11 @@ func addressOf(c *mysql.Config, addr string) (scenarios.Address, error) {
 	return a, failed("read the server's address", err)
 }
 
-// addressForTool returns where a command reaches the login for the schema.
-func (d *databases) addressForTool(db *database, inner login) (scenarios.Address, error) {
-	if hasProxy := inner.Addr != db.login.Addr; hasProxy { // see allowTriggers
-		return addressOf(inner.Config, inner.Addr)
+// addressForTool returns the address at which a migration command logs in.
+func (d *databases) addressForTool(db *database, schemaLogin login) (scenarios.Address, error) {
+	hasProxy := schemaLogin.Addr != db.login.Addr // see allowTriggers
+	if hasProxy {
+		return addressOf(schemaLogin.Config, schemaLogin.Addr)
 	}
-	return addressOf(inner.Config, d.addr)
+	return addressOf(schemaLogin.Config, d.addr)
 }

@@ -16,16 +16,15 @@ import (
 // DEFINER. So a proxy lends it to the test's user for the one statement that the server has refused. The rights on databases stay
 // as they are, and the body later runs without SUPER.
 
-const needsSuper = 1419
-
-// allowTriggers returns the login for the schema and the kit. It leads through that proxy if the server needs it.
+// allowTriggers returns the login for the schema and the kit. The login leads through the proxy if the server needs that.
 func (d *databases) allowTriggers(ctx context.Context, db *database) (login, error) {
 	l := db.login
 	if l.account == "" {
 		return l, nil
 	}
 	var isNeeded bool
-	if err := d.admin.QueryRowContext(ctx, "SELECT @@log_bin AND NOT @@log_bin_trust_function_creators").Scan(&isNeeded); err != nil || !isNeeded {
+	err := d.admin.QueryRowContext(ctx, "SELECT @@log_bin AND NOT @@log_bin_trust_function_creators").Scan(&isNeeded)
+	if err != nil || !isNeeded {
 		return l, err
 	}
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -37,17 +36,19 @@ func (d *databases) allowTriggers(ctx context.Context, db *database) (login, err
 		cancel()
 		_ = listener.Close()
 	}
+	onQuery := func(c *connection, query string) error { return d.runScript(alive, c, db.login.account, query) }
 	go func() {
 		for {
 			client, err := listener.Accept()
 			if err != nil {
 				return
 			}
-			go relay(alive, client, d.addr, func(c *connection, query string) error { return d.runScript(alive, c, db.login.account, query) })
+			go relay(alive, client, d.addr, onQuery)
 		}
 	}()
 	l.Config = l.Clone()
-	l.Addr, l.TLSConfig, l.TLS = listener.Addr().String(), "", nil
+	l.Addr = listener.Addr().String()
+	l.TLSConfig, l.TLS = "", nil
 	return l, nil
 }
 
@@ -63,44 +64,54 @@ func (d *databases) runScript(ctx context.Context, c *connection, account, query
 	}
 	for len(statements) > 0 {
 		s := statements[0]
+		statements = statements[1:]
 		r, err := c.ask(s.Text)
-		// Only the server knows where the body of a routine ends.
-		for statements = statements[1:]; err == nil && endsTooEarly(r.err) && len(statements) > 0; statements = statements[1:] {
-			s.Text = query[s.Offset : statements[0].Offset+len(statements[0].Text)]
+		// Only the server knows where the body of a routine ends. While it misses the end, the next piece is added.
+		for err == nil && endsTooEarly(r.err) && len(statements) > 0 {
+			next := statements[0]
+			statements = statements[1:]
+			s.Text = query[s.Offset : next.Offset+len(next.Text)]
 			r, err = c.ask(s.Text)
-		}
-		if err == nil && errorNumber(r.err) == needsSuper && isAboutTriggerOrFunction(s) {
-			r, err = d.askWithSuper(ctx, c, account, withOwnDefiner(s), r)
 		}
 		if err != nil {
 			return err
 		}
-		if err := c.answer(r, len(statements) > 0); err != nil || r.err != nil {
+		if errorNumber(r.err) == needsSuper && isAboutTriggerOrFunction(s) {
+			r, err = d.askWithSuper(ctx, c, account, withOwnDefiner(s), r)
+			if err != nil {
+				return err
+			}
+		}
+		if err := c.answer(r, len(statements) > 0); err != nil {
 			return err
+		}
+		if r.err != nil {
+			return nil // the server, too, skips the rest of a query after an error
 		}
 	}
 	return nil
 }
 
-// askWithSuper sends a statement under a role that exists only meanwhile. If the DSN's user cannot grant SUPER, the refusal stands.
+// askWithSuper sends a statement under a temporary role that has SUPER. If the DSN's user cannot grant SUPER, it returns refusal.
 func (d *databases) askWithSuper(ctx context.Context, c *connection, account, statement string, refusal reply) (r reply, err error) {
 	role := quote(namespaces.OfThisProcess() + strings.ToLower(rand.Text()[:8]))
 	if _, err := d.admin.ExecContext(ctx, "CREATE ROLE "+role); err != nil {
 		return refusal, nil
 	}
 	defer func() {
-		_, dropping := d.admin.ExecContext(context.WithoutCancel(ctx), "DROP ROLE "+role)
-		err = errors.Join(err, dropping)
+		_, dropErr := d.admin.ExecContext(context.WithoutCancel(ctx), "DROP ROLE "+role)
+		err = errors.Join(err, dropErr)
 	}()
 	if _, err := d.admin.ExecContext(ctx, "GRANT SUPER ON *.* TO "+role+"; GRANT "+role+" TO "+account); err != nil {
 		return refusal, nil
 	}
-	if r, err = c.ask("SET ROLE " + role); err != nil || r.err != nil {
+	r, err = c.ask("SET ROLE " + role)
+	if err != nil || r.err != nil {
 		return r, err
 	}
 	if r, err = c.ask(statement); err != nil {
 		return r, err
 	}
-	back, err := c.ask("SET ROLE NONE")
-	return r, errors.Join(err, back.err) // an error ends the connection
+	reset, err := c.ask("SET ROLE NONE")
+	return r, errors.Join(err, reset.err) // an error ends the connection
 }

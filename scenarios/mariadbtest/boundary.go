@@ -27,13 +27,13 @@ type login struct {
 
 // newLogin falls back to the user of the DSN if the server refuses a new one.
 func (d *databases) newLogin(ctx context.Context, name string) (login, error) {
-	lent := login{Config: d.config.Clone()}
-	lent.DBName = name
+	ofDSN := login{Config: d.config.Clone()}
+	ofDSN.DBName = name
 	var host string
 	if err := d.admin.QueryRowContext(ctx, "SELECT substring_index(user(), '@', -1)").Scan(&host); err != nil {
-		return lent, err
+		return ofDSN, err
 	}
-	own := login{Config: lent.Clone()}
+	own := login{Config: ofDSN.Clone()}
 	own.User = namespaces.OfThisProcess() + rand.Text()[:8] // MySQL allows 32 characters
 	own.Passwd = rand.Text() + "-a1"                        // satisfies the usual password rules
 	secrets.KnowForNow(own.Passwd)
@@ -44,18 +44,18 @@ func (d *databases) newLogin(ctx context.Context, name string) (login, error) {
 			return own, nil
 		}
 		if err := d.dropUser(ctx, own); err != nil {
-			return lent, err
+			return ofDSN, err
 		}
 	}
 	if isDenied(err) {
-		return lent, nil
+		return ofDSN, nil
 	}
-	return lent, err
+	return ofDSN, err
 }
 
 func (d *databases) grant(ctx context.Context, l login) error {
-	exactly := quote(strings.ReplaceAll(l.DBName, "_", `\_`)) // in a grant, _ is a wildcard
-	if _, err := d.admin.ExecContext(ctx, "GRANT ALL ON "+exactly+".* TO "+l.account); err != nil {
+	pattern := quote(strings.ReplaceAll(l.DBName, "_", `\_`)) // in a grant, _ is a wildcard
+	if _, err := d.admin.ExecContext(ctx, "GRANT ALL ON "+pattern+".* TO "+l.account); err != nil {
 		return err
 	}
 	db, err := openDB(l.Config)
@@ -77,7 +77,8 @@ func (d *databases) dropUser(ctx context.Context, l login) error {
 var errForeignName = errors.New("the statement names another database, which the server would let it change. Nothing was run. " +
 	"Remove the name (dump without --databases), or give the DSN's user the rights CREATE USER and GRANT OPTION")
 
-// refuseForeignNames stands in for the boundary if the kit has no user of its own. databases are those of the server.
+// refuseForeignNames returns an error if a statement names one of the server's databases. It protects them if the kit could not
+// create a user with limited rights.
 func refuseForeignNames(statements []sqlscript.Statement, databases []string) error {
 	dynamic := slices.ContainsFunc(statements, func(s sqlscript.Statement) bool { return s.Has("EXECUTE") })
 	for _, s := range statements {
@@ -94,17 +95,32 @@ func namesDatabase(s sqlscript.Statement, databases []string, dynamic bool) bool
 		return true
 	}
 	for i, t := range s.Tokens {
-		isNamed := func(name string) bool { return name != "information_schema" && strings.EqualFold(name, t.Name()) }
-		if t.Is("USE") && !s.At(i+1).Is("INDEX|KEY") || s.At(i+1).Is(".") && slices.ContainsFunc(databases, isNamed) {
+		next := s.At(i + 1)
+		if t.Is("USE") && !next.Is("INDEX|KEY") { // USE INDEX is a hint in a query
 			return true
 		}
-		if quote := t.Text[:1]; dynamic && (quote == "'" || quote == `"`) {
-			text := strings.NewReplacer("'", " ", `"`, " ", `\n`, " ", `\`, " ").Replace(t.Text)
-			inner, _ := sqlscript.Split(sqlscript.MySQL, []sqlscript.File{{Text: text}}) // most strings are no SQL
-			if refuseForeignNames(inner, databases) != nil {
-				return true
-			}
+		if next.Is(".") && isOneOf(t, databases) {
+			return true
+		}
+		if dynamic && isStringThatNamesDatabase(t, databases) {
+			return true
 		}
 	}
 	return false
+}
+
+// isOneOf reports whether a token is the name of one of the databases, except information_schema.
+func isOneOf(t sqlscript.Token, databases []string) bool {
+	return slices.ContainsFunc(databases, func(name string) bool {
+		return name != "information_schema" && strings.EqualFold(name, t.Name())
+	})
+}
+
+func isStringThatNamesDatabase(t sqlscript.Token, databases []string) bool {
+	if t.Text[0] != '\'' && t.Text[0] != '"' {
+		return false
+	}
+	text := strings.NewReplacer("'", " ", `"`, " ", `\n`, " ", `\`, " ").Replace(t.Text)
+	statements, _ := sqlscript.Split(sqlscript.MySQL, []sqlscript.File{{Text: text}}) // most strings are not SQL
+	return refuseForeignNames(statements, databases) != nil
 }

@@ -42,8 +42,9 @@ func (d *databases) readTables(ctx context.Context, db *database) (tables []tabl
 		if err != nil {
 			return nil, err
 		}
-		for i, row := range rows {
-			if i == 0 || row[0] != rows[i-1][0] {
+		for i, row := range rows { // one for each column
+			beginsTable := i == 0 || row[0] != rows[i-1][0]
+			if beginsTable {
 				tables = append(tables, table{name: quote(database) + "." + quote(row[0])})
 			}
 			t := &tables[len(tables)-1]
@@ -67,26 +68,37 @@ func guardTriggers(ctx context.Context, db *sql.DB, database string) error {
 		return err
 	}
 	for _, name := range names {
-		shown, err := queryText(ctx, db, "SHOW CREATE TRIGGER "+quote(database)+"."+quote(name[0]))
-		if err != nil {
+		if err := guardTrigger(ctx, db, database, name[0]); err != nil {
 			return err
-		}
-		mode, original := shown[0][1], shown[0][2]
-		parts := regexp.MustCompile(`(?is)^(.*?\bFOR\s+EACH\s+ROW\b)(.*?)[;\s]*$`).FindStringSubmatch(original)
-		if parts == nil {
-			return fmt.Errorf("the trigger %s cannot be switched off: %w", name[0], errors.ErrUnsupported)
-		}
-		replace := func(create string) error {
-			_, err := db.ExecContext(ctx, fmt.Sprintf("USE %s; SET sql_mode = '%s'; DROP TRIGGER IF EXISTS %s; %s\n; SET sql_mode = %s",
-				quote(database), mode, quote(name[0]), create, kitMode))
-			return err
-		}
-		if err := replace(fmt.Sprintf("%s IF %s IS NULL THEN %s\n; END IF", parts[1], kitVariable, parts[2])); err != nil {
-			if err := replace(original); err != nil {
-				return err
-			}
-			return fmt.Errorf("the trigger %s cannot be switched off: %w: %w", name[0], err, errors.ErrUnsupported)
 		}
 	}
 	return nil
+}
+
+// guardTrigger creates a trigger again, with a body that does nothing in the kit's sessions. If the server refuses that, the
+// original comes back.
+func guardTrigger(ctx context.Context, db *sql.DB, database, name string) error {
+	shown, err := queryText(ctx, db, "SHOW CREATE TRIGGER "+quote(database)+"."+quote(name))
+	if err != nil {
+		return err
+	}
+	mode, original := shown[0][1], shown[0][2]
+	parts := regexp.MustCompile(`(?is)^(.*?\bFOR\s+EACH\s+ROW\b)(.*?)[;\s]*$`).FindStringSubmatch(original)
+	if parts == nil {
+		return fmt.Errorf("the trigger %s cannot be switched off: %w", name, errors.ErrUnsupported)
+	}
+	head, body := parts[1], parts[2]
+	replace := func(create string) error {
+		_, err := db.ExecContext(ctx, fmt.Sprintf("USE %s; SET sql_mode = '%s'; DROP TRIGGER IF EXISTS %s; %s\n; SET sql_mode = %s",
+			quote(database), mode, quote(name), create, kitMode))
+		return err
+	}
+	guardErr := replace(fmt.Sprintf("%s IF %s IS NULL THEN %s\n; END IF", head, kitVariable, body))
+	if guardErr == nil {
+		return nil
+	}
+	if err := replace(original); err != nil {
+		return err
+	}
+	return fmt.Errorf("the trigger %s cannot be switched off: %w: %w", name, guardErr, errors.ErrUnsupported)
 }

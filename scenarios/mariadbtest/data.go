@@ -3,57 +3,53 @@ package mariadbtest
 import (
 	"context"
 	"database/sql/driver"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/go-sql-driver/mysql"
-
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
 )
 
-// isDenied reports whether the user lacks a right: to a database, a table, a column, a routine, or a global one.
-func isDenied(err error) bool {
-	e, ok := errors.AsType[*mysql.MySQLError](err)
-	return ok && slices.Contains([]uint16{1044, 1045, 1142, 1143, 1370, 1227}, e.Number)
-}
-
-// failed names what failed. Missing rights become [errors.ErrUnsupported].
-func failed(what string, err error) error {
-	switch {
-	case err == nil:
-		return nil
-	case isDenied(err):
-		return fmt.Errorf("mariadbtest: %s: %w: %w", what, err, errors.ErrUnsupported)
-	}
-	return fmt.Errorf("mariadbtest: %s: %w", what, err)
-}
-
-// blockers returns the session 0 for every wait. Only information_schema names the holder, and it answers from a cache that is
-// never refreshed while it is read often.
+// blockers returns the session 0 as the holder of any lock that the session waits for. Only information_schema names the real
+// holder, and it answers from a cache that is never refreshed while it is read often.
 func (d *databases) blockers(ctx context.Context, _ string, session uint32) ([]uint32, error) {
 	rows, err := queryText(ctx, d.admin, "SHOW ENGINE INNODB STATUS; SHOW PROCESSLIST")
 	if err != nil {
 		return nil, failed("look for lock waits", err)
 	}
 	id := strconv.FormatUint(uint64(session), 10)
-	for _, transaction := range strings.Split(rows[0][2], "\n---TRANSACTION ")[1:] {
-		head, thread, _ := strings.Cut(transaction, " thread id ")
-		if strings.HasPrefix(thread, id+",") && strings.Contains(head, "\nLOCK WAIT") {
-			return []uint32{0}, nil
-		}
-	}
-	for _, process := range rows[1:] {
-		state := process[6]
-		if process[0] == id && (state == "User lock" || strings.HasPrefix(state, "Waiting for") && strings.HasSuffix(state, " lock")) {
-			return []uint32{0}, nil
-		}
+	innodbStatus, processes := rows[0][2], rows[1:]
+	if waitsInInnoDB(innodbStatus, id) || waitsInServer(processes, id) {
+		return []uint32{0}, nil
 	}
 	return nil, nil
+}
+
+// waitsInInnoDB reports whether SHOW ENGINE INNODB STATUS has a lock wait of the session.
+func waitsInInnoDB(status, session string) bool {
+	for _, transaction := range strings.Split(status, "\n---TRANSACTION ")[1:] {
+		head, thread, _ := strings.Cut(transaction, " thread id ")
+		if strings.HasPrefix(thread, session+",") && strings.Contains(head, "\nLOCK WAIT") {
+			return true
+		}
+	}
+	return false
+}
+
+// waitsInServer reports whether SHOW PROCESSLIST has the session waiting for a lock, such as a metadata lock or one of GET_LOCK.
+func waitsInServer(processes [][]string, session string) bool {
+	const idColumn, stateColumn = 0, 6
+	return slices.ContainsFunc(processes, func(process []string) bool {
+		state := process[stateColumn]
+		return process[idColumn] == session && isLockWait(state)
+	})
+}
+
+func isLockWait(state string) bool {
+	return state == "User lock" || (strings.HasPrefix(state, "Waiting for") && strings.HasSuffix(state, " lock"))
 }
 
 func (d *databases) age(ctx context.Context, name string, by time.Duration) error {
@@ -68,34 +64,39 @@ func (d *databases) age(ctx context.Context, name string, by time.Duration) erro
 		return failed("age the data", err)
 	}
 	var updates strings.Builder
-	for _, t := range db.written.Load().toAge(ctx, tables) {
+	for _, t := range db.tracker.Load().toAge(ctx, tables) {
 		updates.WriteString(t.ageStatement(by, ageing.RulesOf(ctx)))
 	}
 	return failed("age the data", db.transact(ctx, updates.String()))
 }
 
-// table also makes ageing reach a table that the code has created since the data was saved.
+// table returns the rows of a table. It also refreshes db.tables, so that ageing reaches a table that the code has created since
+// the data was saved.
 func (d *databases) table(ctx context.Context, namespace, name string) (adapters.Rows, error) {
 	db, err := d.open(namespace)
 	if err != nil {
 		return adapters.Rows{}, err
 	}
 	tables, err := d.readTables(ctx, db)
-	at := slices.IndexFunc(tables, func(t table) bool { return ageing.ColumnOf(t.name, "") == ageing.ColumnOf(name, "") })
-	if err != nil || at < 0 {
+	if err != nil {
 		return adapters.Rows{}, failed("read a table", err)
+	}
+	at := slices.IndexFunc(tables, func(t table) bool { return ageing.ColumnOf(t.name, "") == ageing.ColumnOf(name, "") })
+	if at < 0 {
+		return adapters.Rows{}, nil
 	}
 	db.tables.Store(&tables)
 	rows, err := queryRows(ctx, db.DB, "SELECT * FROM "+tables[at].name)
 	return rows, failed("read a table", err)
 }
 
-// ageStatement assigns to each timestamp, which keeps ON UPDATE CURRENT_TIMESTAMP from doing so. The result is empty if no column
-// can hold a time.
+// ageStatement returns the UPDATE that ages a table, or "" if no column can hold a time. It also assigns to a timestamp that is
+// to stay, because ON UPDATE CURRENT_TIMESTAMP would otherwise change it.
 func (t table) ageStatement(by time.Duration, rules ageing.Rules) string {
 	var sets []string
 	for _, c := range t.columns {
-		name, step := quote(c.name), by
+		name := quote(c.name)
+		step := by
 		if !rules.Moves(c.inKey, c.name, t.name) {
 			step = 0
 		}
@@ -104,7 +105,8 @@ func (t table) ageStatement(by time.Duration, rules ageing.Rules) string {
 			step = step.Truncate(24 * time.Hour)
 			fallthrough
 		case "timestamp", "datetime":
-			sets = append(sets, fmt.Sprintf("%s = IF(datediff(%[1]s, now()) BETWEEN -%d AND %d, %[1]s - INTERVAL %[4]d MICROSECOND, %[1]s)", name, ageing.RecentDays, ageing.FutureDays, step.Microseconds()))
+			const moveIfRecent = "%s = IF(datediff(%[1]s, now()) BETWEEN -%d AND %d, %[1]s - INTERVAL %[4]d MICROSECOND, %[1]s)"
+			sets = append(sets, fmt.Sprintf(moveIfRecent, name, ageing.RecentDays, ageing.FutureDays, step.Microseconds()))
 		case "int", "bigint", "decimal", "double":
 			if step != 0 {
 				sets = append(sets, fmt.Sprintf("%s = %[1]s - coalesce(%d DIV %s, 0)", name, step, ageing.EpochUnit(name)))
@@ -129,34 +131,47 @@ func (d *databases) save(ctx context.Context, name string) (restore func(context
 	db.tables.Store(&tables)
 	scripts := map[string]string{}
 	for _, t := range tables {
-		var names, literals []string
-		for _, c := range t.columns {
-			names, literals = append(names, quote(c.name)), append(literals, c.literal())
-		}
-		rows, err := queryText(ctx, db.DB, fmt.Sprintf("SELECT concat_ws(',', %s) FROM %s", strings.Join(literals, ", "), t.name))
+		scripts[t.name], err = db.restoreScript(ctx, t)
 		if err != nil {
 			return nil, failed("save the data", err)
 		}
-		if scripts[t.name] = fmt.Sprintf("DELETE FROM %s;", t.name); rows != nil {
-			scripts[t.name] += fmt.Sprintf("INSERT INTO %s (%s) VALUES (%s);", t.name, strings.Join(names, ", "), strings.Join(slices.Concat(rows...), "), ("))
-		}
 	}
-	w, err := d.follow(ctx, db, tables)
+	tracker, err := d.trackChanges(ctx, db, tables)
 	if err != nil {
 		return nil, failed("save the data", err)
 	}
-	db.written.Store(w)
+	db.tracker.Store(tracker)
 	return func(ctx context.Context) error {
-		return failed("restore the data", w.restore(ctx, db, tables, scripts))
+		return failed("restore the data", tracker.restore(ctx, db, tables, scripts))
 	}, nil
+}
+
+// restoreScript returns the statements that bring the present rows of a table back.
+func (db *database) restoreScript(ctx context.Context, t table) (string, error) {
+	var names, literals []string
+	for _, c := range t.columns {
+		names = append(names, quote(c.name))
+		literals = append(literals, c.literal())
+	}
+	rows, err := queryText(ctx, db.DB, fmt.Sprintf("SELECT concat_ws(',', %s) FROM %s", strings.Join(literals, ", "), t.name))
+	if err != nil {
+		return "", err
+	}
+	script := fmt.Sprintf("DELETE FROM %s;", t.name)
+	if rows != nil {
+		values := strings.Join(slices.Concat(rows...), "), (")
+		script += fmt.Sprintf("INSERT INTO %s (%s) VALUES (%s);", t.name, strings.Join(names, ", "), values)
+	}
+	return script, nil
 }
 
 // literal returns an expression that gives the column's value as an SQL literal.
 func (c column) literal() string {
-	value, charset := quote(c.name), "utf8mb4"
+	value := quote(c.name)
 	if c.dataType == "float" {
 		value += " + 0e0" // a float is printed with six digits only
 	}
+	charset := "utf8mb4"
 	for _, raw := range []string{"binary", "blob", "bit", "geom", "point", "linestring", "polygon", "vector"} {
 		if strings.Contains(c.dataType, raw) {
 			charset = "binary"

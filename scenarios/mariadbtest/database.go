@@ -24,7 +24,7 @@ type databases struct {
 	schema  schema
 	private *privateServer // nil on an existing server
 
-	oneTool sync.Mutex // migration tools have global state
+	toolMu sync.Mutex // one migration tool runs at a time, because tools have global state
 
 	mu     sync.Mutex
 	byName map[string]*database
@@ -34,13 +34,13 @@ type databases struct {
 type database struct {
 	*sql.DB
 	name       string      // holds the table of effects; on a private server the login may have another database
-	hasNames   atomic.Bool // see takeNames
+	ownsNamed  atomic.Bool // see lockNamedDatabases
 	settings   string      // of a private server, before the schema
 	closeProxy func()
 	reader     *sql.DB // for the queries of the test; its sessions cannot write
 	login      login
-	tables     atomic.Pointer[[]table] // as of the last save
-	written    atomic.Pointer[written] // since then
+	tables     atomic.Pointer[[]table]       // as of the last save
+	tracker    atomic.Pointer[changeTracker] // since then
 }
 
 const (
@@ -69,7 +69,8 @@ func newDatabases(dsn, addr string, schema schema, retire func()) (*databases, e
 	config.ParseTime = true // as most programs have it
 	d := &databases{config: config, addr: addr, schema: schema, byName: map[string]*database{}}
 	if retire != nil {
-		d.private, config.DBName = &privateServer{retire: retire}, "" // a test may drop that database
+		d.private = &privateServer{retire: retire}
+		config.DBName = "" // a test may drop that database
 	}
 	d.admin, err = openForScripts(config)
 	return d, err
@@ -96,38 +97,39 @@ func newConnector(config *mysql.Config) (driver.Connector, error) {
 // openForScripts allows several statements in one request, and reads times as text.
 func openForScripts(config *mysql.Config) (*sql.DB, error) {
 	config = config.Clone()
-	config.MultiStatements, config.ParseTime = true, false
+	config.MultiStatements = true
+	config.ParseTime = false
 	return openDB(config)
 }
 
 func (d *databases) create(ctx context.Context, name string) error {
 	d.schema.folder.Warn(ctx, forTools)
 	if d.schema.isTool {
-		d.oneTool.Lock()
-		defer d.oneTool.Unlock()
+		d.toolMu.Lock()
+		defer d.toolMu.Unlock()
 	}
 	if _, err := d.admin.ExecContext(ctx, "CREATE DATABASE "+quote(name)); err != nil {
 		return fmt.Errorf("mariadbtest: create a database for this test: %w", err)
 	}
 	db := &database{name: name, closeProxy: func() {}}
-	inner, err := d.connect(ctx, db)
+	schemaLogin, err := d.connect(ctx, db)
 	if err != nil {
 		return errors.Join(fmt.Errorf("mariadbtest: create a user for this test: %w", err), d.release(ctx, db))
 	}
 	d.mu.Lock()
 	d.byName[name] = db
 	d.mu.Unlock()
-	forTool, err := d.addressForTool(db, inner)
+	forTool, err := d.addressForTool(db, schemaLogin)
 	if err != nil {
 		return err
 	}
-	if err := d.schema.apply(address.WithMigration(ctx, forTool), inner); err != nil {
+	if err := d.schema.apply(address.WithMigration(ctx, forTool), schemaLogin); err != nil {
 		return fmt.Errorf("mariadbtest: apply the schema of the test: %w", d.schema.folder.Explain(err, forTools))
 	}
 	if err := d.noteSchema(ctx, db); err != nil {
 		return failed("look at the server", err)
 	}
-	if err := db.nameIsolation(ctx); err != nil {
+	if err := db.reportSnapshotIsolation(ctx); err != nil {
 		return failed("read the server's settings", err)
 	}
 	_, err = db.ExecContext(ctx, fmt.Sprintf(effectTable, quote(name)))
@@ -135,27 +137,34 @@ func (d *databases) create(ctx context.Context, name string) error {
 }
 
 // connect gives a database its login and the kit's connections. It returns the login for the schema.
-func (d *databases) connect(ctx context.Context, db *database) (inner login, err error) {
+func (d *databases) connect(ctx context.Context, db *database) (schemaLogin login, err error) {
 	if d.private != nil {
 		db.login, err = d.privateLogin(ctx, db)
 	} else {
 		db.login, err = d.newLogin(ctx, db.name)
 	}
 	if err != nil {
-		return inner, err
+		return schemaLogin, err
 	}
-	if inner, err = d.allowTriggers(ctx, db); err != nil {
-		return inner, err
+	if schemaLogin, err = d.allowTriggers(ctx, db); err != nil {
+		return schemaLogin, err
 	}
-	own := inner.Clone()
+	own := schemaLogin.Clone()
 	own.Params = map[string]string{
-		kitVariable: "1", "sql_mode": kitMode, "foreign_key_checks": "0", "sql_safe_updates": "0", "autocommit": "1", "time_zone": "'+00:00'",
-		"innodb_lock_wait_timeout": "3", "lock_wait_timeout": "3",
+		kitVariable:                "1",
+		"sql_mode":                 kitMode,
+		"foreign_key_checks":       "0",
+		"sql_safe_updates":         "0",
+		"autocommit":               "1",
+		"time_zone":                "'+00:00'",
+		"innodb_lock_wait_timeout": "3",
+		"lock_wait_timeout":        "3",
 	}
-	if db.DB, err = openForScripts(own); err == nil {
-		db.reader, err = openForScripts(db.login.Config)
+	if db.DB, err = openForScripts(own); err != nil {
+		return schemaLogin, err
 	}
-	return inner, err
+	db.reader, err = openForScripts(db.login.Config)
+	return schemaLogin, err
 }
 
 // release undoes connect.
@@ -183,8 +192,9 @@ func (d *databases) disconnect() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	closeIdle := func(db *sql.DB) {
+		const defaultMaxIdleConns = 2 // of database/sql
 		db.SetMaxIdleConns(0)
-		db.SetMaxIdleConns(2)
+		db.SetMaxIdleConns(defaultMaxIdleConns)
 	}
 	closeIdle(d.admin)
 	for _, db := range d.byName {
@@ -202,8 +212,8 @@ func (d *databases) drop(ctx context.Context, name string) (err error) {
 		err = d.release(ctx, db)
 	}
 	defer d.disconnect()
-	_, dropping := d.admin.ExecContext(ctx, "DROP DATABASE IF EXISTS "+quote(name))
-	return errors.Join(err, dropping)
+	_, dropErr := d.admin.ExecContext(ctx, "DROP DATABASE IF EXISTS "+quote(name))
+	return errors.Join(err, dropErr)
 }
 
 func (d *databases) effects(ctx context.Context, name string) ([]model.Applied, error) {
@@ -212,11 +222,11 @@ func (d *databases) effects(ctx context.Context, name string) ([]model.Applied, 
 		return nil, err
 	}
 	rows, err := queryText(ctx, db.DB, "SELECT message_id, effect_id FROM "+quote(name)+".effectonce_effects")
-	all := make([]model.Applied, len(rows))
+	applied := make([]model.Applied, len(rows))
 	for i, row := range rows {
-		all[i].MessageID, all[i].Effect.ID = row[0], row[1]
+		applied[i].MessageID, applied[i].Effect.ID = row[0], row[1]
 	}
-	return all, failed("read the effects", err)
+	return applied, failed("read the effects", err)
 }
 
 // configOf is a worker's configuration for one database, dialled at addr.
@@ -226,6 +236,7 @@ func (d *databases) configOf(name, addr string) (*mysql.Config, error) {
 		return nil, err
 	}
 	config := db.login.Clone()
-	config.Net, config.Addr, config.TLSConfig, config.TLS = "tcp", addr, "", nil // TLS begins behind the proxy
+	config.Net, config.Addr = "tcp", addr
+	config.TLSConfig, config.TLS = "", nil // TLS begins behind the proxy
 	return config, nil
 }

@@ -1,7 +1,6 @@
 package mariadbtest
 
 import (
-	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -16,22 +15,24 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
 )
 
-// On a private server the schema and the handler run as the administrator. Databases with names of their own belong to one namespace
-// at a time, and are dropped with it. After any other change the server serves no later test.
+// On a private server the schema and the handler run as the administrator, so they can create databases with names of their own.
+// These named databases belong to one namespace at a time, and are dropped with it. After any other change the server is retired:
+// it serves no later test.
 
-// privateServer watches for such changes.
+// privateServer watches for the changes that retire a server.
 type privateServer struct {
 	retire       func()
 	setsSettings atomic.Bool // the schema has changed a global setting
 
-	mu     sync.Mutex
-	before string // at the first namespace
+	mu           sync.Mutex
+	initialState string // the settings, accounts and plugins at the first namespace
 }
 
 const (
-	namesLock       = "effectonce_names" // a database, because that outlasts a crash
-	defaultDatabase = "test"             // the server has it from the start, empty
-	databaseExists  = 1007
+	// namesLock exists while a namespace owns the named databases. The lock is a database, because that outlasts a crash.
+	namesLock = "effectonce_names"
+	// defaultDatabase is on the server from the start, and empty.
+	defaultDatabase = "test"
 )
 
 func isSystem(database string) bool {
@@ -42,18 +43,19 @@ func isSystem(database string) bool {
 // have, it gets a user whose rights end at its own database, as on an existing server.
 func (d *databases) privateLogin(ctx context.Context, db *database) (login, error) {
 	var err error
-	if db.settings, err = d.lookForChanges(ctx); err != nil {
+	if db.settings, err = d.retireIfChanged(ctx); err != nil {
 		return login{}, err
 	}
 	l := login{Config: d.config.Clone(), retire: d.private.retire}
 	l.DBName = db.name
-	if !d.schema.isTool && refuseForeignNames(d.schema.statements, []string{defaultDatabase}) == nil {
+	mayNameDatabase := d.schema.isTool || refuseForeignNames(d.schema.statements, []string{defaultDatabase}) != nil
+	if !mayNameDatabase {
 		return l, nil
 	}
-	if err := d.takeNames(ctx, db); err != nil {
+	if err := d.lockNamedDatabases(ctx, db); err != nil {
 		return l, err
 	}
-	if !db.hasNames.Load() {
+	if !db.ownsNamed.Load() {
 		return d.newLogin(ctx, db.name)
 	}
 	if used := usedDatabases(d.schema.statements); len(used) == 1 && !isSystem(used[0]) {
@@ -63,11 +65,11 @@ func (d *databases) privateLogin(ctx context.Context, db *database) (login, erro
 	return l, err
 }
 
-// takeNames gives the namespace all named databases of the server, unless another one has them.
-func (d *databases) takeNames(ctx context.Context, db *database) error {
+// lockNamedDatabases gives the namespace all named databases of the server, unless another one has them.
+func (d *databases) lockNamedDatabases(ctx context.Context, db *database) error {
 	_, err := d.admin.ExecContext(ctx, "CREATE DATABASE "+namesLock)
 	if err == nil {
-		db.hasNames.Store(true)
+		db.ownsNamed.Store(true)
 	}
 	if errorNumber(err) == databaseExists {
 		return nil
@@ -79,37 +81,45 @@ func (d *databases) takeNames(ctx context.Context, db *database) error {
 func (d *databases) namedDatabases(ctx context.Context) ([]string, error) {
 	rows, err := queryText(ctx, d.admin, fmt.Sprintf(`SELECT schema_name FROM information_schema.schemata
 		WHERE schema_name <> '%s' OR EXISTS (SELECT 1 FROM information_schema.tables WHERE table_schema = '%[1]s')`, defaultDatabase))
-	return slices.DeleteFunc(slices.Concat(rows...), func(name string) bool { return isSystem(name) || name == namesLock || namespaces.Owner(name) != "" }), err
+	isReserved := func(name string) bool { return isSystem(name) || name == namesLock || namespaces.Owner(name) != "" }
+	return slices.DeleteFunc(slices.Concat(rows...), isReserved), err
 }
 
-// databasesOf lists the databases that hold a namespace's data. A handler, too, may create one.
+// databasesOf lists the databases that hold a namespace's data, with the namespace's own one last. It asks the server each
+// time, because a handler may create a database, too.
 func (d *databases) databasesOf(ctx context.Context, db *database) ([]string, error) {
 	if db.login.retire == nil {
 		return []string{db.name}, nil
 	}
 	named, err := d.namedDatabases(ctx)
-	if err == nil && len(named) > 0 && !db.hasNames.Load() {
-		if err = d.takeNames(ctx, db); err == nil {
+	if err == nil && len(named) > 0 && !db.ownsNamed.Load() {
+		if err = d.lockNamedDatabases(ctx, db); err == nil {
 			named, err = d.namedDatabases(ctx) // another namespace may just have dropped them
 		}
 	}
-	if !db.hasNames.Load() {
+	if !db.ownsNamed.Load() {
 		named = nil
 	}
-	return append(slices.DeleteFunc(named, func(name string) bool { return name == db.name }), db.name), err
+	named = slices.DeleteFunc(named, func(name string) bool { return name == db.name })
+	return append(named, db.name), err
 }
 
-// dropNames drops the named databases, if they are those of this namespace.
-func (d *databases) dropNames(ctx context.Context, db *database) error {
+// dropNamedDatabases drops the named databases, if they are those of this namespace.
+func (d *databases) dropNamedDatabases(ctx context.Context, db *database) error {
 	databases, err := d.databasesOf(ctx, db)
-	if err != nil || !db.hasNames.Swap(false) {
+	if err != nil {
 		return err
+	}
+	owned := db.ownsNamed.Swap(false)
+	if !owned {
+		return nil
 	}
 	script := "SET foreign_key_checks = 0;"
 	for _, name := range databases[:len(databases)-1] {
 		script += "DROP DATABASE " + quote(name) + ";"
 	}
-	_, err = d.admin.ExecContext(ctx, script+"SET foreign_key_checks = 1; CREATE DATABASE IF NOT EXISTS "+defaultDatabase+"; DROP DATABASE "+namesLock)
+	script += "SET foreign_key_checks = 1; CREATE DATABASE IF NOT EXISTS " + defaultDatabase + "; DROP DATABASE " + namesLock
+	_, err = d.admin.ExecContext(ctx, script)
 	return err
 }
 
@@ -120,44 +130,49 @@ func (d *databases) noteSchema(ctx context.Context, db *database) error {
 	}
 	databases, err := d.databasesOf(ctx, db)
 	if err == nil && len(databases) == 1 {
-		err = d.dropNames(ctx, db) // the next namespace may need them
+		err = d.dropNamedDatabases(ctx, db) // the schema has created none, so release the lock for the next namespace
 	}
-	settings, looking := d.lookForChanges(ctx)
+	settings, checkErr := d.retireIfChanged(ctx)
 	if settings != db.settings {
 		d.private.setsSettings.Store(true)
 	}
-	return errors.Join(err, looking)
+	return errors.Join(err, checkErr)
 }
 
 func (d *databases) leavePrivateServer(ctx context.Context, db *database) error {
 	if db.login.retire == nil {
 		return nil
 	}
-	_, looking := d.lookForChanges(ctx)
-	err := errors.Join(looking, d.dropNames(ctx, db))
+	_, checkErr := d.retireIfChanged(ctx)
+	err := errors.Join(checkErr, d.dropNamedDatabases(ctx, db))
 	if err != nil {
 		d.private.retire()
 	}
 	return err
 }
 
-// lookForChanges retires the server if its settings, accounts or plugins differ from those at the first call. It returns the
+// retireIfChanged retires the server if its settings, accounts or plugins differ from those at the first call. It returns the
 // settings.
-func (d *databases) lookForChanges(ctx context.Context) (string, error) {
-	// Those left out count the transactions, or differ after the first start.
-	settings, err := queryText(ctx, d.admin, "SHOW GLOBAL VARIABLES WHERE variable_name NOT REGEXP '^(gtid_.*|innodb_buffer_pool_load_at_startup)$'")
+func (d *databases) retireIfChanged(ctx context.Context) (string, error) {
+	// The variables that are left out count the transactions, or differ after the server's first start.
+	settings, err := queryText(ctx, d.admin,
+		"SHOW GLOBAL VARIABLES WHERE variable_name NOT REGEXP '^(gtid_.*|innodb_buffer_pool_load_at_startup)$'")
 	if err != nil {
 		return "", err
 	}
-	rest, err := queryText(ctx, d.admin, `SELECT grantee, privilege_type FROM information_schema.user_privileges
+	accountsAndPlugins, err := queryText(ctx, d.admin, `SELECT grantee, privilege_type FROM information_schema.user_privileges
 		WHERE locate('effectonce_', grantee) <> 2 ORDER BY 1, 2; SHOW PLUGINS`)
 	if err != nil {
 		return "", err
 	}
-	now, p := fmt.Sprint(settings, rest), d.private
+	state := fmt.Sprint(settings, accountsAndPlugins)
+	p := d.private
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.before = cmp.Or(p.before, now); now != p.before {
+	if p.initialState == "" {
+		p.initialState = state
+	}
+	if state != p.initialState {
 		p.retire()
 	}
 	return fmt.Sprint(settings), nil
@@ -176,28 +191,49 @@ func (d *databases) keepSettings(faults adapters.Server) adapters.Server {
 	return faults
 }
 
-// runOnPrivateServer runs a statement about another database or an account, which confine leaves out. It may fail, because an earlier
-// namespace ran it, or because a dump names accounts that it does not create. used are the databases in the script's USE statements.
-func (l login) runOnPrivateServer(ctx context.Context, conn *sql.Conn, s sqlscript.Statement, used []string) (err error) {
-	switch name := databaseOf(s); {
+// runOnPrivateServer runs a statement about another database or an account, which confine leaves out. used has the databases in
+// the script's USE statements.
+func (l login) runOnPrivateServer(ctx context.Context, conn *sql.Conn, s sqlscript.Statement, used []string) error {
+	switch {
 	case s.Begins("USE"):
 		if len(used) > 1 {
-			_, err = conn.ExecContext(ctx, s.Text)
+			_, err := conn.ExecContext(ctx, s.Text)
+			return err
 		}
 	case isAboutAccounts(s) && !l.isLockedOutBy(s):
 		l.retire()
-		fallthrough
-	case s.Begins("FLUSH PRIVILEGES"), name != "" && name != l.DBName && name != defaultDatabase && !isSystem(name):
-		if _, err = conn.ExecContext(ctx, s.Text); errorNumber(err) != 0 {
-			return nil
-		}
+		return execIgnoringRefusal(ctx, conn, s.Text)
+	case s.Begins("FLUSH PRIVILEGES"):
+		return execIgnoringRefusal(ctx, conn, s.Text)
+	case l.isAboutOtherDatabase(s) && databaseOf(s) != defaultDatabase:
+		return execIgnoringRefusal(ctx, conn, s.Text)
+	}
+	return nil
+}
+
+// execIgnoringRefusal ignores an error of the server. An earlier namespace may have run the same statement, and a dump names
+// accounts that it does not create.
+func execIgnoringRefusal(ctx context.Context, conn *sql.Conn, statement string) error {
+	_, err := conn.ExecContext(ctx, statement)
+	if errorNumber(err) != 0 {
+		return nil
 	}
 	return err
 }
 
+// isAboutOtherDatabase reports whether a statement uses, creates, alters or drops a database that is neither the login's nor one of
+// the system.
+func (l login) isAboutOtherDatabase(s sqlscript.Statement) bool {
+	name := databaseOf(s)
+	return name != "" && name != l.DBName && !isSystem(name)
+}
+
 // isLockedOutBy reports whether a statement about accounts may take the kit's login or its rights away.
 func (l login) isLockedOutBy(s sqlscript.Statement) bool {
-	if s.Begins("SET ROLE|DEFAULT") || s.Begins("GRANT") && !s.Has("IDENTIFIED|REQUIRE|WITH") {
+	if s.Begins("SET ROLE|DEFAULT") {
+		return false
+	}
+	if s.Begins("GRANT") && !s.Has("IDENTIFIED|REQUIRE|WITH") { // it only adds rights
 		return false
 	}
 	namesLogin := func(t sqlscript.Token) bool { return strings.Trim(t.Text, "`'\"") == l.User || t.Is("CURRENT_USER") }

@@ -19,10 +19,17 @@ type packet []byte
 
 const (
 	headerSize = 4
+	sequenceAt = 3 // the index of the sequence number
 	maxPayload = 1<<24 - 1
 
-	commandQuery                          = 3
-	okPacket, fileRequest, eof, errPacket = 0x00, 0xfb, 0xfe, 0xff
+	// The first byte of the payload says what a packet is.
+	commandQuery = 3
+	okPacket     = 0x00
+	fileRequest  = 0xfb
+	eof          = 0xfe
+	errPacket    = 0xff
+
+	progressReport = 0xffff // in place of the number in an error packet
 
 	moreResults = 1 << 3 // in the status of an OK or EOF packet
 	// The proxy hides these capabilities of the server: compression, TLS, results without EOF or columns, and attributes of a query.
@@ -31,22 +38,42 @@ const (
 
 func (p packet) is(kind byte) bool { return len(p) > headerSize && p[headerSize] == kind }
 
+// isEOF also checks the length, because a row that begins with a very long value has the same first byte.
 func (p packet) isEOF() bool { return p.is(eof) && len(p) < headerSize+9 }
 
-// status returns the place of the status in an OK or EOF packet.
-func (p packet) status() int {
+// isWholeQuery reports whether the packet begins a command, and holds the complete text of a query.
+func (p packet) isWholeQuery() bool {
+	return p.is(commandQuery) && p[sequenceAt] == 0 && len(p) < maxPayload
+}
+
+// statusAt returns the index of the status in an OK or EOF packet.
+func (p packet) statusAt() int {
 	if p.isEOF() {
-		return headerSize + 3
+		return headerSize + 3 // after the first byte and the number of warnings
 	}
 	at := headerSize + 1
 	for range 2 { // the number of rows and the last id
-		at += 1 + map[byte]int{0xfc: 2, 0xfd: 3, 0xfe: 8}[p[at]]
+		at += integerSize(p[at])
 	}
 	return at
 }
 
+// integerSize returns the size of a length-encoded integer that begins with this byte.
+func integerSize(first byte) int {
+	switch first {
+	case 0xfc:
+		return 1 + 2
+	case 0xfd:
+		return 1 + 3
+	case 0xfe:
+		return 1 + 8
+	}
+	return 1
+}
+
 func queryPacket(text string) packet {
-	return slices.Concat(binary.LittleEndian.AppendUint32(nil, uint32(len(text)+1)), []byte{commandQuery}, []byte(text))
+	header := binary.LittleEndian.AppendUint32(nil, uint32(len(text)+1)) // its last byte is the sequence number 0
+	return slices.Concat(header, []byte{commandQuery}, []byte(text))
 }
 
 // readPackets returns a channel that closes when the connection or the context ends.
@@ -54,12 +81,14 @@ func readPackets(ctx context.Context, conn net.Conn) <-chan packet {
 	packets := make(chan packet)
 	go func() {
 		defer close(packets)
-		for r := bufio.NewReader(conn); ; {
+		r := bufio.NewReader(conn)
+		for {
 			header, err := r.Peek(headerSize)
 			if err != nil {
 				return
 			}
-			p := make(packet, headerSize+binary.LittleEndian.Uint32(header)&maxPayload)
+			payloadSize := binary.LittleEndian.Uint32(header) & maxPayload
+			p := make(packet, headerSize+payloadSize)
 			if _, err := io.ReadFull(r, p); err != nil {
 				return
 			}
@@ -99,7 +128,7 @@ func relay(ctx context.Context, client net.Conn, addr string, onQuery func(*conn
 		case p, isOpen = <-c.fromServer:
 			_, err = client.Write(p)
 		case p, isOpen = <-c.fromClient:
-			if p.is(commandQuery) && p[3] == 0 && len(p) < maxPayload {
+			if p.isWholeQuery() {
 				c.sequence = 0
 				err = onQuery(c, string(p[headerSize+1:]))
 			} else {
@@ -114,8 +143,11 @@ func hideCapabilities(greeting packet) packet {
 	if !greeting.is(protocolVersion) {
 		return greeting
 	}
-	low := headerSize + bytes.IndexByte(greeting[headerSize:], 0) + 14 // after the server's version, the connection's id and the salt
-	for i, at := range []int{low, low + 1, low + 5, low + 6} {
+	// The two low bytes of the capabilities follow the server's version, the connection's id and the salt. The character set and
+	// the status lie between them and the two high bytes.
+	low := headerSize + bytes.IndexByte(greeting[headerSize:], 0) + 14
+	high := low + 5
+	for i, at := range []int{low, low + 1, high, high + 1} {
 		if at < len(greeting) {
 			greeting[at] &^= byte(uint32(hiddenCapabilities) >> (8 * i))
 		}
@@ -144,10 +176,13 @@ func (c *connection) ask(statement string) (r reply, err error) {
 	for p := range c.fromServer {
 		switch {
 		case p.is(errPacket) && len(p) >= headerSize+3:
-			if number := binary.LittleEndian.Uint16(p[headerSize+1:]); number != 0xffff { // otherwise it reports progress
-				return reply{append(r.packets, p), &mysql.MySQLError{Number: number, Message: string(p[headerSize+3:])}}, nil
+			number := binary.LittleEndian.Uint16(p[headerSize+1:])
+			if number == progressReport {
+				continue
 			}
-			continue
+			r.packets = append(r.packets, p)
+			r.err = &mysql.MySQLError{Number: number, Message: string(p[headerSize+3:])}
+			return r, nil
 		case eofsLeft == 0 && p.is(fileRequest):
 			if err := c.sendFile(r, p); err != nil {
 				return r, err
@@ -159,7 +194,8 @@ func (c *connection) ask(statement string) (r reply, err error) {
 		case eofsLeft > 0 && p.isEOF():
 			eofsLeft--
 		}
-		if r.packets = append(r.packets, p); eofsLeft == 0 && p[p.status()]&moreResults == 0 {
+		r.packets = append(r.packets, p)
+		if eofsLeft == 0 && p[p.statusAt()]&moreResults == 0 {
 			return r, nil
 		}
 	}
@@ -168,13 +204,15 @@ func (c *connection) ask(statement string) (r reply, err error) {
 
 // sendFile serves LOAD DATA LOCAL. An empty packet ends the file.
 func (c *connection) sendFile(before reply, request packet) error {
-	sequence := request[3]
+	sequence := request[sequenceAt]
 	if err := c.answer(reply{packets: append(before.packets, request)}, false); err != nil {
 		return err
 	}
 	for p := range c.fromClient {
+		// The client and the server count packets differently, because the server gets the statements one by one.
+		c.sequence = p[sequenceAt]
 		sequence++
-		c.sequence, p[3] = p[3], sequence
+		p[sequenceAt] = sequence
 		if _, err := c.server.Write(p); err != nil || len(p) == headerSize {
 			return err
 		}
@@ -184,12 +222,13 @@ func (c *connection) sendFile(before reply, request packet) error {
 
 // answer passes a reply to the client, as a part of the answer to its query.
 func (c *connection) answer(r reply, moreFollow bool) error {
-	if last := r.packets[len(r.packets)-1]; moreFollow && r.err == nil {
-		last[last.status()] |= moreResults
+	last := r.packets[len(r.packets)-1]
+	if moreFollow && r.err == nil {
+		last[last.statusAt()] |= moreResults
 	}
 	for _, p := range r.packets {
 		c.sequence++
-		p[3] = c.sequence
+		p[sequenceAt] = c.sequence
 	}
 	_, err := c.client.Write(slices.Concat(r.packets...))
 	return err

@@ -11,7 +11,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
 )
 
-// respell leaves a query that it cannot read, because running it reports the error.
+// respell writes each ? as $1. A query that it cannot read stays as it is, because running it reports the error.
 func respell(query string) string {
 	if bound, err := sqlscript.Bind(sqlscript.MySQL, query, func() string { return "$1" }); err == nil {
 		return bound
@@ -71,7 +71,9 @@ func (d *databases) checksums(ctx context.Context, name string) (map[string]stri
 	rows, err := queryText(ctx, db.DB, "CHECKSUM TABLE "+strings.Join(names, ", "))
 	sums := map[string]string{}
 	for _, row := range rows {
-		sums[strings.TrimPrefix(strings.TrimPrefix(row[0], name+"."), db.login.DBName+".")] = row[1]
+		table := strings.TrimPrefix(row[0], name+".")
+		table = strings.TrimPrefix(table, db.login.DBName+".")
+		sums[table] = row[1]
 	}
 	delete(sums, "effectonce_effects")
 	return sums, failed("read the tables", err)
@@ -83,32 +85,34 @@ func queryText(ctx context.Context, db *sql.DB, query string) ([][]string, error
 }
 
 // queryRows returns the rows of all statements in the query, and the columns of the last one that has some.
-func queryRows(ctx context.Context, db *sql.DB, query string) (all adapters.Rows, err error) {
+func queryRows(ctx context.Context, db *sql.DB, query string) (result adapters.Rows, err error) {
 	rows, err := db.QueryContext(ctx, query)
 	if err != nil {
-		return all, err
+		return result, err
 	}
 	defer rows.Close()
 	for more := true; more; more = rows.NextResultSet() {
-		if all.Columns, err = rows.Columns(); err != nil {
-			return all, err
+		if result.Columns, err = rows.Columns(); err != nil {
+			return result, err
 		}
-		cells, into := make([]sql.NullString, len(all.Columns)), make([]any, len(all.Columns))
+		cells := make([]sql.NullString, len(result.Columns))
+		pointers := make([]any, len(cells))
 		for i := range cells {
-			into[i] = &cells[i]
+			pointers[i] = &cells[i]
 		}
 		for rows.Next() {
-			if err := rows.Scan(into...); err != nil {
-				return all, err
+			if err := rows.Scan(pointers...); err != nil {
+				return result, err
 			}
 			row := make([]string, len(cells))
 			for i, cell := range cells {
-				if row[i] = cell.String; !cell.Valid {
+				row[i] = cell.String
+				if !cell.Valid {
 					row[i] = "NULL"
 				}
 			}
-			all.Values = append(all.Values, row)
+			result.Values = append(result.Values, row)
 		}
 	}
-	return all, rows.Err()
+	return result, rows.Err()
 }

@@ -9,8 +9,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/go-sql-driver/mysql"
-
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
 )
 
@@ -22,33 +20,38 @@ type schema struct {
 	isTool     bool              // the statements are unknown
 }
 
-// forTools is the way out if the kit does not do what a migration tool does.
+// forTools is the function that errors recommend if the kit cannot apply files as the team's migration tool does.
 const forTools = "mariadbtest.Migrated"
 
 func schemaOf(files ...sqlscript.File) schema {
-	statements, err := sqlscript.Split(sqlscript.MySQL, files)
+	statements, splitErr := sqlscript.Split(sqlscript.MySQL, files)
 	return schema{statements: statements, apply: func(ctx context.Context, l login) error {
-		if err != nil {
-			return err
+		if splitErr != nil {
+			return splitErr
 		}
-		db, err := openForScripts(l.Config)
-		if err != nil {
-			return err
-		}
-		defer db.Close()
-		if l.account == "" && l.retire == nil {
-			databases, err := queryText(ctx, db, "SHOW DATABASES")
-			if err := errors.Join(err, refuseForeignNames(statements, slices.Concat(databases...))); err != nil {
-				return err
-			}
-		}
-		conn, err := db.Conn(ctx)
-		if err != nil {
-			return err
-		}
-		defer conn.Close()
-		return apply(ctx, conn, l, statements)
+		return connectAndApply(ctx, l, statements)
 	}}
+}
+
+func connectAndApply(ctx context.Context, l login, statements []sqlscript.Statement) error {
+	db, err := openForScripts(l.Config)
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	if l.account == "" && l.retire == nil { // the DSN's user on an existing server, whose rights may reach other databases
+		databases, listErr := queryText(ctx, db, "SHOW DATABASES")
+		refusal := refuseForeignNames(statements, slices.Concat(databases...))
+		if err := errors.Join(listErr, refusal); err != nil {
+			return err
+		}
+	}
+	conn, err := db.Conn(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	return apply(ctx, conn, l, statements)
 }
 
 func apply(ctx context.Context, conn *sql.Conn, l login, statements []sqlscript.Statement) error {
@@ -59,17 +62,19 @@ func apply(ctx context.Context, conn *sql.Conn, l login, statements []sqlscript.
 			if err := l.runOnPrivateServer(ctx, conn, s, used); err != nil {
 				return explain(s, err)
 			}
-			if name := databaseOf(s); used != nil && name != "" && name != l.DBName && !isSystem(name) {
-				continue
+			if used != nil && l.isAboutOtherDatabase(s) {
+				continue // confine would apply its options to the login's database
 			}
 		} else if s.Begins("USE") && !strings.EqualFold(databaseOf(s), used[0]) {
 			return s.Failed(0, errors.New("a test has one database, and this is a second one; keep only the handler's"))
 		}
-		if s.Text = confine(s, l.DBName); s.Text == "" {
+		s.Text = confine(s, l.DBName)
+		if s.Text == "" {
 			continue
 		}
 		_, err := conn.ExecContext(ctx, s.Text)
-		// Only the server knows where the body of a routine ends.
+		// Only the server knows where the body of a routine ends. While it misses the end, the next piece is added. The line
+		// breaks between the pieces are kept, so that an error names the right line.
 		for endsTooEarly(err) && i+1 < len(statements) && statements[i+1].File == s.File {
 			i++
 			gap := statements[i].Line - s.Line - strings.Count(s.Text, "\n")
@@ -98,7 +103,9 @@ func confine(s sqlscript.Statement, database string) string {
 			return ""
 		}
 		return "ALTER DATABASE " + quote(database) + options
-	case s.Begins("USE|FLUSH", "DROP DATABASE|SCHEMA"), isAboutAccounts(s), s.Begins("SET") && s.Has("GTID_PURGED|GTID_SLAVE_POS|SQL_LOG_BIN"):
+	case s.Begins("USE|FLUSH", "DROP DATABASE|SCHEMA"), isAboutAccounts(s):
+		return ""
+	case s.Begins("SET") && s.Has("GTID_PURGED|GTID_SLAVE_POS|SQL_LOG_BIN"):
 		return ""
 	}
 	return withOwnDefiner(s)
@@ -145,32 +152,18 @@ func usedDatabases(statements []sqlscript.Statement) (names []string) {
 	return names
 }
 
-func endsTooEarly(err error) bool { return strings.Contains(syntaxError(err), " near '' at line ") }
-
-func errorNumber(err error) uint16 {
-	if e, ok := errors.AsType[*mysql.MySQLError](err); ok {
-		return e.Number
-	}
-	return 0
-}
-
-// syntaxError returns the server's message, which ends with a line number. It is empty for other errors.
-func syntaxError(err error) string {
-	if e, ok := errors.AsType[*mysql.MySQLError](err); ok && e.Number == 1064 {
-		return e.Message
-	}
-	return ""
-}
-
+// explain adds the place in the file and a remedy to the error of a statement.
 func explain(s sqlscript.Statement, err error) error {
-	wayOut := "If your migration tool accepts this file, call the tool in " + forTools + ". If it is written for MySQL, MariaDB may lack its syntax, function or collation"
+	remedy := "If your migration tool accepts this file, call the tool in " + forTools +
+		". If it is written for MySQL, MariaDB may lack its syntax, function or collation"
 	if isDenied(err) {
-		wayOut = "The schema's rights end at the test's database: write names without a database, and leave out what changes the server"
+		remedy = "The schema's rights end at the test's database: write names without a database, and leave out what changes the server"
 	}
 	if errorNumber(err) == needsSuper {
-		wayOut = "Write it as a plain statement, and give the DSN's user SUPER with GRANT OPTION; or unset EFFECTONCE_MARIADB_DSN to run on a private server"
+		remedy = "Write it as a plain statement, and give the DSN's user SUPER with GRANT OPTION; " +
+			"or unset EFFECTONCE_MARIADB_DSN to run on a private server"
 	}
 	message := syntaxError(err)
 	line, _ := strconv.Atoi(message[strings.LastIndexByte(message, ' ')+1:]) // 0 if there is none
-	return fmt.Errorf("%w\n%s", s.Failed(line-1, err), wayOut)
+	return fmt.Errorf("%w\n%s", s.Failed(line-1, err), remedy)
 }

@@ -8,11 +8,19 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlstore"
 )
 
-func forStore[DB any](db *adapters.Database[DB], d *databases, allFaults func(ended func()) (adapters.Server, []string), retries int) (adapters.StoreServer, error) {
+// forStore changes db for the test of a store.
+func forStore[DB any](db *adapters.Database[DB], d *databases, allFaults func(ended func()) (adapters.Server, []string),
+	retries int) (adapters.StoreServer, error) {
 	gap, err := sqlstore.Retries(retries)
 	faults, gaps := allFaults(d.disconnect)
 	db.Server = d.keepSettings(faults)
-	return adapters.StoreServer{Control: d.ping, Settled: d.settled, Size: d.countRows, Precision: time.Microsecond, Gaps: append(gaps, gap)}, err
+	return adapters.StoreServer{
+		Control:   d.ping,
+		Settled:   d.settled,
+		Size:      d.countRows,
+		Precision: time.Microsecond,
+		Gaps:      append(gaps, gap),
+	}, err
 }
 
 func (d *databases) countRows(ctx context.Context, name string) (map[string]int, error) {
@@ -51,5 +59,6 @@ func (d *databases) settled(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	return failed("wait for the store's requests", sqlstore.AwaitIdle(ctx, func(sessions *int) error { return db.QueryRowContext(ctx, busy).Scan(sessions) }))
+	countBusy := func(sessions *int) error { return db.QueryRowContext(ctx, busy).Scan(sessions) }
+	return failed("wait for the store's requests", sqlstore.AwaitIdle(ctx, countBusy))
 }

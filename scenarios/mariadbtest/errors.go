@@ -1,0 +1,61 @@
+package mariadbtest
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/go-sql-driver/mysql"
+)
+
+// The numbers of the server's errors.
+const (
+	databaseExists  = 1007
+	databaseDenied  = 1044
+	loginDenied     = 1045
+	parseError      = 1064
+	tableDenied     = 1142
+	columnDenied    = 1143
+	privilegeDenied = 1227 // a global right
+	routineDenied   = 1370
+	needsSuper      = 1419 // see allowTriggers
+)
+
+// errorNumber returns 0 unless the error comes from the server.
+func errorNumber(err error) uint16 {
+	if e, ok := errors.AsType[*mysql.MySQLError](err); ok {
+		return e.Number
+	}
+	return 0
+}
+
+// isDenied reports whether the user lacks a right.
+func isDenied(err error) bool {
+	switch errorNumber(err) {
+	case databaseDenied, loginDenied, tableDenied, columnDenied, routineDenied, privilegeDenied:
+		return true
+	}
+	return false
+}
+
+// syntaxError returns the server's message, which ends with a line number. It is empty for other errors.
+func syntaxError(err error) string {
+	if e, ok := errors.AsType[*mysql.MySQLError](err); ok && e.Number == parseError {
+		return e.Message
+	}
+	return ""
+}
+
+// endsTooEarly reports whether the server expected more text at the end of a statement.
+func endsTooEarly(err error) bool { return strings.Contains(syntaxError(err), " near '' at line ") }
+
+// failed names what failed. Missing rights become [errors.ErrUnsupported].
+func failed(what string, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case isDenied(err):
+		return fmt.Errorf("mariadbtest: %s: %w: %w", what, err, errors.ErrUnsupported)
+	}
+	return fmt.Errorf("mariadbtest: %s: %w", what, err)
+}
