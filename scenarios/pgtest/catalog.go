@@ -13,9 +13,9 @@ import (
 type table struct {
 	Name     string
 	Columns  []column // without generated columns
-	Root     string   // of a partition; empty: it is none
+	Root     string   // the partitioned table at the top; empty if this table is not a partition
 	Triggers bool     // a trigger or row security applies even to the kit's session
-	Indirect bool     // a statement can read a column of it without naming that
+	Indirect bool     // a statement can read a column of it without naming the column
 }
 
 type column struct {

@@ -56,16 +56,18 @@ func (d *databases) age(ctx context.Context, name string, by time.Duration) erro
 		return failed("age the data", err)
 	}
 	updates := ageUpdates(tables, ageing.RulesOf(ctx))
-	return failed("age the data", db.rewrite(func() error { return db.age(ctx, updates, by) }))
+	return failed("age the data", db.writeDespitePublications(func() error { return db.age(ctx, updates, by) }))
 }
 
+// age uses the undo log if it can. Otherwise it ages every table as a whole, without logging that.
 func (db *database) age(ctx context.Context, updates []update, by time.Duration) error {
 	log := db.log.Load()
 	if log.age(ctx, updates, by) {
 		return nil
 	}
 	var batch pgx.Batch
-	if log.forget(); log != nil {
+	if log != nil {
+		log.forget()
 		batch.Queue(silence, "on")
 	}
 	for _, u := range updates {
@@ -74,38 +76,49 @@ func (db *database) age(ctx context.Context, updates []update, by time.Duration)
 	return db.SendBatch(ctx, db.unpublished(&batch)).Close()
 }
 
-// ageUpdates ages a partitioned table as a whole if a key moves, because its rows may have to change their partition.
-func ageUpdates(tables []table, rules ageing.Rules) (all []update) {
-	families := map[string][]string{} // by root
+// ageUpdates returns an update for each table that has times to move. If a key moves, it updates a partitioned table as a whole,
+// because its rows may have to change their partition.
+func ageUpdates(tables []table, rules ageing.Rules) (updates []update) {
+	partitions := map[string][]string{} // by root
 	for _, t := range tables {
-		families[t.Root] = append(families[t.Root], t.Name)
+		partitions[t.Root] = append(partitions[t.Root], t.Name)
 	}
 	for _, t := range tables {
-		names, target := []string{t.Name}, "ONLY "+t.Name
-		if t.Root != "" {
-			names = append([]string{t.Root}, families[t.Root]...)
+		isPartition := t.Root != ""
+		names := []string{t.Name}
+		if isPartition {
+			names = append([]string{t.Root}, partitions[t.Root]...)
 		}
-		t.Columns = slices.DeleteFunc(slices.Clone(t.Columns), func(c column) bool { return !c.holdsTimes() || !rules.Moves(c.InKey, c.Name, names...) })
-		if t.Root != "" && slices.ContainsFunc(t.Columns, func(c column) bool { return c.InKey }) {
-			if target = t.Root; t.Name != names[1] {
-				continue
+		stays := func(c column) bool { return !c.mayHoldTime() || !rules.Moves(c.InKey, c.Name, names...) }
+		t.Columns = slices.DeleteFunc(slices.Clone(t.Columns), stays)
+		mayChangePartition := isPartition && slices.ContainsFunc(t.Columns, func(c column) bool { return c.InKey })
+		target := "ONLY " + t.Name
+		if mayChangePartition {
+			if t.Name != partitions[t.Root][0] {
+				continue // the update of the first partition covers this one
 			}
+			target = t.Root
 		}
 		if len(t.Columns) > 0 {
-			all = append(all, update{t, target, names})
+			updates = append(updates, update{table: t, target: target, writes: names})
 		}
 	}
-	return all
+	return updates
 }
 
-// table also makes ageing reach a table that the code has created since the data was saved.
+// table returns the rows of a table. If the code has created the table since the data was saved, it also refreshes db.tables, so
+// that ageing reaches the table.
 func (d *databases) table(ctx context.Context, namespace, name string) (adapters.Rows, error) {
 	db, readable, err := d.readableTables(ctx, namespace)
-	at := slices.IndexFunc(readable, func(quoted string) bool { return strings.ReplaceAll(quoted, `"`, "") == name })
-	if err != nil || at < 0 {
+	if err != nil {
 		return adapters.Rows{}, err
 	}
-	if saved := db.tables.Load(); saved != nil && !slices.ContainsFunc(*saved, func(t table) bool { return ageing.ColumnOf(t.Name, "") == ageing.ColumnOf(name, "") }) {
+	at := slices.IndexFunc(readable, func(quoted string) bool { return strings.ReplaceAll(quoted, `"`, "") == name })
+	if at < 0 {
+		return adapters.Rows{}, nil
+	}
+	hasName := func(t table) bool { return ageing.ColumnOf(t.Name, "") == ageing.ColumnOf(name, "") }
+	if saved := db.tables.Load(); saved != nil && !slices.ContainsFunc(*saved, hasName) {
 		if tables, err := readTables(ctx, db.Pool); err == nil { // otherwise its times count as unmoved
 			db.tables.Store(&tables)
 		}
@@ -120,7 +133,7 @@ type update struct {
 	writes []string // the tables whose rows it may change
 }
 
-// text has $1 for the nanoseconds. It ends with its condition.
+// text returns the statement, with $1 for the nanoseconds. It ends with its WHERE clause, so a caller can append a condition.
 func (u update) text() string {
 	var sets, conditions []string
 	for _, c := range u.Columns {
@@ -131,19 +144,27 @@ func (u update) text() string {
 	return fmt.Sprintf("UPDATE %s SET %s WHERE (%s)", u.target, strings.Join(sets, ", "), strings.Join(conditions, " OR "))
 }
 
-// holdsTimes reports whether the column's type can.
-func (c column) holdsTimes() bool {
-	return slices.Contains([]string{"timestamp with time zone", "timestamp without time zone", "date", "integer", "bigint", "numeric", "double precision"}, c.Type)
+func (c column) mayHoldTime() bool {
+	switch c.Type {
+	case "timestamp with time zone", "timestamp without time zone", "date", "integer", "bigint", "numeric", "double precision":
+		return true
+	}
+	return false
 }
 
-// ageing returns the condition for a value that moves, and by how much it does.
+// ageing returns two SQL expressions: the condition under which a value moves, and the step by which it moves.
 func (c column) ageing() (recent, step string) {
 	switch {
 	case strings.HasPrefix(c.Type, "timestamp"):
-		return fmt.Sprintf("%s BETWEEN now() - interval '%d days' AND now() + interval '%d days'", c.Name, ageing.RecentDays, ageing.FutureDays),
-			"$1::bigint / 1000 * interval '1 microsecond'"
+		recent = fmt.Sprintf("%s BETWEEN now() - interval '%d days' AND now() + interval '%d days'",
+			c.Name, ageing.RecentDays, ageing.FutureDays)
+		step = "$1::bigint / 1000 * interval '1 microsecond'"
 	case c.Type == "date":
-		return fmt.Sprintf("%s BETWEEN current_date - %d AND current_date + %d", c.Name, ageing.RecentDays, ageing.FutureDays), fmt.Sprintf("($1::bigint / %d)::int", 24*time.Hour)
+		recent = fmt.Sprintf("%s BETWEEN current_date - %d AND current_date + %d", c.Name, ageing.RecentDays, ageing.FutureDays)
+		step = fmt.Sprintf("($1::bigint / %d)::int", 24*time.Hour)
+	default: // a number since 1970
+		recent = ageing.EpochUnit(c.Name) + " > 0"
+		step = "$1::bigint / " + ageing.EpochUnit(c.Name)
 	}
-	return ageing.EpochUnit(c.Name) + " > 0", "$1::bigint / " + ageing.EpochUnit(c.Name)
+	return recent, step
 }

@@ -38,7 +38,7 @@ type database struct {
 	restores atomic.Int64
 	log      atomic.Pointer[undoLog] // of the last save; nil: there is none
 
-	suspendsPublications atomic.Bool // see rewrite
+	suspendsPublications atomic.Bool // see writeDespitePublications
 }
 
 // The table of effects lies in a schema of its own, beside the handler's tables. Every role may write to it.

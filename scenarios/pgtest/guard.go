@@ -16,11 +16,11 @@ import (
 // guard keeps the migrations of one test from changing the rest of the server. Each statement runs in a transaction that only the
 // guard commits, after it has compared the catalogs that all databases share.
 type guard struct {
-	config     *pgx.ConnConfig       // of the test's database
-	retire     func()                // keeps a private server from later tests; nil on an existing server
-	alive      context.Context       // ends when the database is dropped
-	refusal    atomic.Pointer[error] // the first one, because a tool may ignore it
-	halfUndone atomic.Bool           // a transaction was rolled back after releaseRoles had committed its first part
+	config           *pgx.ConnConfig       // of the test's database
+	retire           func()                // keeps a private server from later tests; nil on an existing server
+	alive            context.Context       // ends when the database is dropped
+	refusal          atomic.Pointer[error] // the first one; it is kept because a tool may ignore the error
+	partlyRolledBack atomic.Bool           // a transaction was rolled back after releaseRoles had committed its first part
 }
 
 // apply runs the migrations.
@@ -29,8 +29,9 @@ func (g *guard) apply(ctx context.Context, migrations schema) error {
 	if refusal := g.refusal.Load(); refusal != nil {
 		return *refusal
 	}
-	if err == nil && g.halfUndone.Load() {
-		return errors.New("the tool rolled back a transaction that had changed a role. On an existing server the kit commits such a change at once; " +
+	if err == nil && g.partlyRolledBack.Load() {
+		return errors.New("the tool rolled back a transaction that had changed a role. " +
+			"On an existing server the kit commits such a change at once; " +
 			"give it a transaction of its own, or unset EFFECTONCE_POSTGRES_DSN to run on a private server")
 	}
 	return err
@@ -39,29 +40,30 @@ func (g *guard) apply(ctx context.Context, migrations schema) error {
 // session is one connection of the migrations.
 type session struct {
 	*guard
-	conn      *pgconn.PgConn
-	database  string         // a tool may connect to another one than the test's
-	witness   *pgconn.PgConn // sees only what is committed; nil until it is needed
-	tx        transaction
-	rollsBack bool                // the file or query at hand has a ROLLBACK
-	last      sqlscript.Statement // gets the blame for a deferred trigger
-	catalogs  string              // the oids of the shared ones, as an array
-	custom    []string            // the names of the custom settings that statements have set; pg_settings lacks them
+	conn           *pgconn.PgConn
+	database       string         // a tool may connect to another one than the test's
+	witness        *pgconn.PgConn // a second connection, which sees only what is committed; nil until it is needed
+	tx             transaction
+	rollsBack      bool                // the current file or query has a ROLLBACK
+	lastWrite      sqlscript.Statement // errors name it if a deferred trigger writes to a shared catalog
+	catalogOIDs    string              // of the shared catalogs, as an array
+	customSettings []string            // the names of those that statements have set; pg_settings lacks them
 }
 
 type transaction struct {
 	implicit        bool                 // the guard began it
-	nested          bool                 // the migration has set a savepoint, which rules out a snapshot until the end
-	split           bool                 // the guard has committed a part
+	hasSavepoint    bool                 // of the migration; the server then exports no snapshot, so inspect waits for the end
+	partlyCommitted bool                 // by releaseRoles
 	suspect         *sqlscript.Statement // the first write to a shared catalog that is not yet inspected
 	maySetPassword  bool
 	setsConstraints bool
-	writes          *writes // as of the last statement; nil if unknown
+	writes          *writeCounts // as of the last statement; nil if unknown
 }
 
 // sender sends a statement, with this text.
 type sender func(text string) error
 
+// SQLSTATE codes.
 const (
 	invalidTermination = "2D000"
 	inTransactionBlock = "25001"
@@ -69,10 +71,20 @@ const (
 	duplicateObject    = "42710"
 	undefinedObject    = "42704"
 	reservedName       = "42939"
+)
 
+// The values of [pgconn.PgConn.TxStatus].
+const (
+	txIdle   = 'I'
+	txOpen   = 'T'
+	txFailed = 'E'
+)
+
+const (
 	begin   = "BEGIN ISOLATION LEVEL READ COMMITTED"
 	asLogin = "SET LOCAL SESSION AUTHORIZATION DEFAULT; SET LOCAL role TO DEFAULT;"
-	undo    = "ROLLBACK TO effectonce_statement; RELEASE effectonce_statement" // makes a transaction usable after an error of run
+	// undoStatement makes a transaction usable again after an error of run.
+	undoStatement = "ROLLBACK TO effectonce_statement; RELEASE effectonce_statement"
 )
 
 // run sends one statement. If it begins a transaction for that, the caller ends it with finish.
@@ -80,23 +92,23 @@ func (s *session) run(ctx context.Context, st sqlscript.Statement, send sender) 
 	switch {
 	case st.Begins("COMMIT|END|ROLLBACK|ABORT", "PREPARE TRANSACTION") && !st.Has("TO|PREPARED"):
 		return s.end(ctx, st, send)
-	case s.conn.TxStatus() == 'E':
+	case s.conn.TxStatus() == txFailed:
 		return send(st.Text)
 	case st.Begins("BEGIN|START"):
 		s.tx.implicit = false
 		return send(st.Text)
-	case s.conn.TxStatus() == 'I':
+	case s.conn.TxStatus() == txIdle:
 		if err := s.exec(ctx, begin); err != nil {
 			return err
 		}
 		s.tx = transaction{implicit: true}
 	}
 	s.noteSettings(st)
-	if st.Begins("SAVEPOINT") && !s.tx.nested {
+	if st.Begins("SAVEPOINT") && !s.tx.hasSavepoint {
 		if err := s.exec(ctx, "SAVEPOINT effectonce_transaction"); err != nil {
 			return err
 		}
-		s.tx.nested = true
+		s.tx.hasSavepoint = true
 	}
 	if st.Begins("SET|RESET|SHOW|LOCK|SAVEPOINT|RELEASE|ROLLBACK") && !st.Begins("SET CONSTRAINTS", "ROLLBACK PREPARED") {
 		return send(st.Text) // writes nothing, and may have to come before the transaction's first query
@@ -104,11 +116,16 @@ func (s *session) run(ctx context.Context, st sqlscript.Statement, send sender) 
 	return s.runWrite(ctx, st, send)
 }
 
+// runWrite sends a statement that may write, and inspects the shared catalogs if it has written to one.
 func (s *session) runWrite(ctx context.Context, st sqlscript.Statement, send sender) error {
-	s.last = st
-	err := s.withoutCommits(ctx, st, func(text string) error { return s.observe(ctx, st, func() error { return send(text) }) })
-	if state := sqlState(err); s.tx.implicit && needsSavepoint(st) && (state == inTransactionBlock || state == invalidTermination) {
-		if err := s.exec(ctx, undo); err != nil {
+	s.lastWrite = st
+	err := s.withoutCommits(ctx, st, func(text string) error {
+		return s.watchWrites(ctx, st, func() error { return send(text) })
+	})
+	state := sqlState(err)
+	refusedInTransaction := state == inTransactionBlock || state == invalidTermination
+	if refusedInTransaction && s.tx.implicit && needsSavepoint(st) {
+		if err := s.exec(ctx, undoStatement); err != nil {
 			return err
 		}
 		return s.runOutside(ctx, st, send, err)
@@ -116,27 +133,33 @@ func (s *session) runWrite(ctx context.Context, st sqlscript.Statement, send sen
 	if errors.Is(err, errCommits) {
 		return s.runOutside(ctx, st, send, err)
 	}
-	if err != nil || s.tx.suspect == nil || s.tx.nested {
+	if err != nil {
 		return err
+	}
+	if s.tx.suspect == nil || s.tx.hasSavepoint {
+		return nil
 	}
 	if err := s.inspect(ctx); err != nil {
 		return err
 	}
-	s.tx.suspect, s.tx.writes = nil, nil // the guard's own writes count, too
+	s.tx.suspect = nil
+	s.tx.writes = nil // the counts are stale, because inspect writes, too
 	return s.releaseRoles(ctx)
 }
 
-// observe notes whether a statement writes to a shared catalog.
-func (s *session) observe(ctx context.Context, st sqlscript.Statement, send func() error) (err error) {
+// watchWrites sends a statement, and notes whether it writes to a shared catalog.
+func (s *session) watchWrites(ctx context.Context, st sqlscript.Statement, send func() error) (err error) {
 	before := s.tx.writes
-	if s.tx.writes = nil; before == nil {
+	s.tx.writes = nil
+	if before == nil {
 		if before, err = s.countWrites(ctx, ""); err != nil {
 			return err
 		}
 	}
 	release := ""
 	if needsSavepoint(st) {
-		release, err = "RELEASE effectonce_statement;", s.repeatAfterRace(ctx, send)
+		release = "RELEASE effectonce_statement;"
+		err = s.repeatAfterRace(ctx, send)
 	} else {
 		err = send()
 	}
@@ -147,7 +170,8 @@ func (s *session) observe(ctx context.Context, st sqlscript.Statement, send func
 	if err != nil {
 		return err
 	}
-	if s.tx.writes = after; after.all != before.all && s.tx.suspect == nil {
+	s.tx.writes = after
+	if after.all != before.all && s.tx.suspect == nil {
 		s.tx.suspect = &st
 	}
 	if after.roleUpdates != before.roleUpdates && (!st.Begins("ALTER ROLE|USER|GROUP") || st.Has("PASSWORD")) {
@@ -156,16 +180,16 @@ func (s *session) observe(ctx context.Context, st sqlscript.Statement, send func
 	return nil
 }
 
-// needsSavepoint is false for rows, of which a dump has thousands, and because a savepoint rules out COPY FREEZE.
+// needsSavepoint is false for statements that load rows. A dump has thousands of them, and a savepoint rules out COPY FREEZE.
 func needsSavepoint(st sqlscript.Statement) bool { return !st.Begins("INSERT|COPY") }
 
-// runOutside runs a statement that the server refuses in a transaction. Nothing could be undone, so an existing server gets only those
-// that work on tables, or on the test's database itself.
+// runOutside runs a statement that the server refuses in a transaction. The guard cannot undo such a statement. So on an existing
+// server it allows only those that work on tables, or on the test's database itself.
 func (s *session) runOutside(ctx context.Context, st sqlscript.Statement, send sender, cause error) error {
 	onOwnDatabase := st.Begins("CREATE|DROP DATABASE") && st.At(max(2, st.After("IF EXISTS"))).Name() == s.config.Database
-	if !onOwnDatabase && !st.Has("CONCURRENTLY") && !st.Begins("VACUUM|REINDEX|CLUSTER|DISCARD") {
+	if !onOwnDatabase && !worksOnTables(st) {
 		s.tx.suspect = &st
-		if err := s.reachesBeyond(fmt.Sprintf("the kit cannot check it in a transaction (%v)", cause)); err != nil {
+		if err := s.refuseOrRetire(fmt.Sprintf("the kit cannot check it in a transaction (%v)", cause)); err != nil {
 			return err
 		}
 	}
@@ -175,13 +199,17 @@ func (s *session) runOutside(ctx context.Context, st sqlscript.Statement, send s
 	return send(st.Text)
 }
 
+func worksOnTables(st sqlscript.Statement) bool {
+	return st.Has("CONCURRENTLY") || st.Begins("VACUUM|REINDEX|CLUSTER|DISCARD")
+}
+
 // end sends a statement that ends the transaction.
 func (s *session) end(ctx context.Context, st sqlscript.Statement, send sender) error {
 	var err error
-	if s.conn.TxStatus() == 'T' && !isRollback(st) {
+	if s.conn.TxStatus() == txOpen && !isRollback(st) {
 		err = s.inspectRest(ctx)
-	} else if s.tx.split {
-		s.halfUndone.Store(true)
+	} else if s.tx.partlyCommitted {
+		s.partlyRolledBack.Store(true)
 	}
 	s.tx = transaction{}
 	if err != nil {
@@ -194,19 +222,23 @@ func isRollback(st sqlscript.Statement) bool { return st.Begins("ROLLBACK|ABORT"
 
 // inspectRest inspects what could not be inspected before the end: savepoints and deferred triggers.
 func (s *session) inspectRest(ctx context.Context) error {
-	if s.tx.nested {
+	if s.tx.hasSavepoint {
 		if err := s.exec(ctx, "RELEASE effectonce_transaction"); err != nil {
 			return err
 		}
 	}
-	if err := s.observe(ctx, s.last, func() error { return s.exec(ctx, "SET CONSTRAINTS ALL IMMEDIATE") }); err != nil || s.tx.suspect == nil {
+	fireDeferredTriggers := func() error { return s.exec(ctx, "SET CONSTRAINTS ALL IMMEDIATE") }
+	if err := s.watchWrites(ctx, s.lastWrite, fireDeferredTriggers); err != nil {
 		return err
+	}
+	if s.tx.suspect == nil {
+		return nil
 	}
 	return s.inspect(ctx)
 }
 
 func (s *session) commit(ctx context.Context) error {
-	if s.conn.TxStatus() == 'I' {
+	if s.conn.TxStatus() == txIdle {
 		return nil
 	}
 	return s.end(ctx, sqlscript.Statement{}, func(string) error { return s.exec(ctx, "COMMIT") }) // rolls back after an error
@@ -220,8 +252,9 @@ func (s *session) finish(ctx context.Context) error {
 	return s.commit(ctx)
 }
 
-// reachesBeyond refuses the suspect on an existing server. A private server allows it, and serves no later test.
-func (s *session) reachesBeyond(how string) error {
+// refuseOrRetire handles a suspect that reaches beyond the test's database. On an existing server it refuses the statement. On a
+// private server it allows the statement, and keeps the server from later tests.
+func (s *session) refuseOrRetire(how string) error {
 	if s.retire != nil {
 		s.retire()
 		return nil

@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// Only a superuser sees passwords. For other users, the row lock tells which roles a transaction has updated: the witness updates each
-// role in a transaction that it rolls back, and has to wait if the migration was there first.
+// Only a superuser sees passwords. For other users, the row lock tells which roles a transaction has updated. The witness updates
+// each role in a transaction that it rolls back. If it has to wait for the migration, the migration has updated that role.
 
 // refuseHiddenChanges refuses a transaction that has updated one of these roles.
 func (s *session) refuseHiddenChanges(ctx context.Context, roles []string) error {
@@ -21,17 +21,19 @@ func (s *session) refuseHiddenChanges(ctx context.Context, roles []string) error
 			return err
 		}
 		if updated {
-			return s.reachesBeyond("it writes to the role " + role + ", whose password only a superuser can compare")
+			return s.refuseOrRetire("it writes to the role " + role + ", whose password only a superuser can compare")
 		}
 	}
 	return nil
 }
 
-// blocksWitness returns whether the witness waits for this session, directly or not. It is NULL if the witness waits for none.
+// blocksWitness returns whether the witness waits for this session, directly or indirectly. It is NULL if the witness is not waiting.
 const blocksWitness = `WITH RECURSIVE b(pid) AS (SELECT unnest(pg_blocking_pids(%d)) UNION SELECT unnest(pg_blocking_pids(pid)) FROM b)
 	SELECT bool_or(pid = pg_backend_pid()) FROM b`
 
+// hasUpdated reports whether the session's transaction has updated a role.
 func (s *session) hasUpdated(ctx context.Context, role string) (bool, error) {
+	const lockPollInterval = time.Millisecond
 	witness, err := s.openWitness(ctx)
 	if err != nil {
 		return false, err
@@ -49,18 +51,36 @@ func (s *session) hasUpdated(ctx context.Context, role string) (bool, error) {
 	for {
 		select {
 		case err := <-done:
-			// The user may not alter the role, or another client has just dropped or altered it.
-			if e, ok := errors.AsType[*pgconn.PgError](err); ok && (e.Code == insufficientPrivilege || e.Code == reservedName || e.Code == undefinedObject || lostRace(e)) {
+			if isRoleOutOfReach(err) {
 				err = witness.Exec(ctx, "ROLLBACK").Close()
 			}
 			return false, err
-		case <-time.After(time.Millisecond):
+		case <-time.After(lockPollInterval):
 		}
-		if rows, err := queryText(ctx, s.conn, fmt.Sprintf(blocksWitness, witness.PID())); err != nil || rows[0][0] != "" {
-			cancel()
-			<-done
-			s.closeWitness(ctx)
-			return err == nil && rows[0][0] == "t", err
+		rows, err := queryText(ctx, s.conn, fmt.Sprintf(blocksWitness, witness.PID()))
+		if err == nil && rows[0][0] == "" {
+			continue // the witness is not waiting
 		}
+		cancel()
+		<-done
+		s.closeWitness(ctx)
+		if err != nil {
+			return false, err
+		}
+		return rows[0][0] == "t", nil
 	}
+}
+
+// isRoleOutOfReach reports whether ALTER ROLE failed because the user may not alter the role, or because another client has just
+// dropped or altered it.
+func isRoleOutOfReach(err error) bool {
+	e, ok := errors.AsType[*pgconn.PgError](err)
+	if !ok {
+		return false
+	}
+	switch e.Code {
+	case insufficientPrivilege, reservedName, undefinedObject:
+		return true
+	}
+	return lostRace(e)
 }

@@ -10,20 +10,23 @@ import (
 
 var errCommits = errors.New("it commits")
 
-// withoutCommits runs a DO block or a CALL as one transaction, because the guard would not see the commits inside. The server refuses
-// any that remains. On a private server it sends nothing and returns errCommits, so that the statement runs as it is.
+// withoutCommits runs a DO block or a CALL as one transaction, because the guard would not see the commits inside. It disables each
+// COMMIT in the block and in the procedures, and the server refuses any that it has missed. If the statement has a COMMIT on a private
+// server, withoutCommits sends nothing and returns errCommits, so that the caller runs the statement as it is.
 func (s *session) withoutCommits(ctx context.Context, st sqlscript.Statement, send sender) error {
 	if !s.tx.implicit || !st.Begins("DO|CALL") {
 		return send(st.Text)
 	}
-	text, procedures := sqlscript.WithoutCommits(st.Text), ""
+	text := sqlscript.WithoutCommits(st.Text)
+	procedures := "" // a script that redefines the procedures without their commits
 	if strings.Contains(strings.ToLower(text), "call") {
 		var err error
 		if procedures, err = s.rewriteProcedures(ctx, sqlscript.WithoutCommits); err != nil {
 			return err
 		}
 	}
-	if s.retire != nil && (text != st.Text || procedures != "") {
+	commits := text != st.Text || procedures != ""
+	if commits && s.retire != nil {
 		return errCommits
 	}
 	if procedures == "" {

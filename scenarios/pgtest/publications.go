@@ -24,8 +24,9 @@ END$$`
 	beyondReplicaIdentity = "42P10" // of a row filter or a list of columns
 )
 
-// rewrite begins to suspend publications only after one has refused a write, because that discards all query plans.
-func (db *database) rewrite(write func() error) error {
+// writeDespitePublications calls write, and calls it again if a publication has refused it. Publications are suspended only from
+// then on, because suspending them discards all query plans.
+func (db *database) writeDespitePublications(write func() error) error {
 	err := write()
 	if state := sqlState(err); state != lacksReplicaIdentity && state != beyondReplicaIdentity {
 		return err
@@ -34,7 +35,7 @@ func (db *database) rewrite(write func() error) error {
 	return write()
 }
 
-// unpublished returns the batch for the writes of one transaction.
+// unpublished wraps the writes of one transaction in the statements that suspend and resume publications, if that is necessary.
 func (db *database) unpublished(writes *pgx.Batch) *pgx.Batch {
 	if !db.suspendsPublications.Load() {
 		return writes

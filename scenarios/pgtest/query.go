@@ -48,7 +48,8 @@ func (d *databases) query(ctx context.Context, name, query, id string) (rows ada
 		for _, values := range result.Read().Rows { // Close returns the error
 			row := make([]string, len(values))
 			for i, value := range values {
-				if row[i] = string(value); value == nil {
+				row[i] = string(value)
+				if value == nil {
 					row[i] = "NULL"
 				}
 			}
@@ -58,7 +59,7 @@ func (d *databases) query(ctx context.Context, name, query, id string) (rows ada
 	return rows, failed("query", results.Close())
 }
 
-// A partition counts as its table. A name has its schema only if the search path does not lead to it.
+// listReadableTables counts a partition as part of its table. A name has its schema only if the search path does not lead to it.
 const listReadableTables = `
 SELECT r.oid::regclass::text FROM pg_class r JOIN pg_namespace n ON n.oid = relnamespace
 WHERE relkind IN ('r', 'p') AND NOT relispartition AND nspname !~ '^(pg_|information_schema$|effectonce$)'
@@ -82,7 +83,8 @@ func (d *databases) checksums(ctx context.Context, name string) (map[string]stri
 	var batch pgx.Batch
 	sums := map[string]string{}
 	for _, table := range tables {
-		batch.Queue("SELECT coalesce(sum(hashtextextended((r.*)::text, 0)), 0)::text FROM " + table + " r").QueryRow(func(row pgx.Row) error {
+		checksum := "SELECT coalesce(sum(hashtextextended((r.*)::text, 0)), 0)::text FROM " + table + " r"
+		batch.Queue(checksum).QueryRow(func(row pgx.Row) error {
 			var sum string
 			err := row.Scan(&sum)
 			sums[strings.ReplaceAll(table, `"`, "")] = sum

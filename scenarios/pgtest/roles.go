@@ -22,17 +22,21 @@ const (
 		EXCEPTION WHEN dependent_objects_still_exist OR insufficient_privilege OR internal_error THEN END; END LOOP; END$$`
 )
 
-// dropUnusedRoles drops the roles of tests unless the server has a test's database other than the empty one. A new test calls it
-// before its migrations: that removes the roles of a killed run, and waits for a call that is under way.
-func dropUnusedRoles(ctx context.Context, home *pgx.Conn, empty string) error {
+// dropUnusedRoles drops the roles of tests, unless a test still has a database on the server. The caller's own database, which is
+// empty or dropped, does not count. A new test calls dropUnusedRoles before its migrations: that removes the roles of a killed run,
+// and waits for a call that is under way.
+func dropUnusedRoles(ctx context.Context, home *pgx.Conn, ownDatabase string) error {
 	return pgx.BeginTxFunc(ctx, home, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, `SELECT pg_advisory_xact_lock(hashtext('effectonce roles'))`); err != nil {
 			return err
 		}
-		rows, _ := tx.Query(ctx, "SELECT datname::text FROM pg_database WHERE datname <> $1", empty) // CollectRows returns the error
+		rows, _ := tx.Query(ctx, "SELECT datname::text FROM pg_database WHERE datname <> $1", ownDatabase) // CollectRows returns the error
 		names, err := pgx.CollectRows(rows, pgx.RowTo[string])
-		if err != nil || slices.ContainsFunc(names, func(name string) bool { return namespaces.Owner(name) != "" }) {
+		if err != nil {
 			return err
+		}
+		if slices.ContainsFunc(names, func(name string) bool { return namespaces.Owner(name) != "" }) {
+			return nil // another test may use the roles
 		}
 		_, err = tx.Exec(ctx, dropRoles)
 		return err

@@ -8,11 +8,11 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// truncateEvery is the number of restores after which the dead rows go. VACUUM would also change the query plans.
+// truncateEvery is the number of restores after which TRUNCATE removes the dead rows. VACUUM would also change the query plans.
 const truncateEvery = 200
 
-// saved is a table with its rows, as the text of an array.
-type saved struct {
+// savedTable is a table with its rows, as the text of an array.
+type savedTable struct {
 	table
 	rows  string
 	count int
@@ -29,51 +29,67 @@ func (d *databases) save(ctx context.Context, name string) (restore func(context
 		return nil, failed("save the data", err)
 	}
 	db.tables.Store(&tables)
-	all, batch := make([]saved, len(tables)), new(pgx.Batch)
-	for i, t := range tables {
-		all[i].table = t
-		batch.Queue(t.saveStatement()).QueryRow(func(row pgx.Row) error { return row.Scan(&all[i].rows, &all[i].count, &all[i].times) })
-	}
-	if err := db.once(ctx, batch); err != nil {
+	saved, err := db.saveRows(ctx, tables)
+	if err != nil {
 		return nil, failed("save the data", err)
 	}
-	log := newUndoLog(ctx, db, all)
+	log := newUndoLog(ctx, db, saved)
 	db.log.Store(log)
-	bringBack := func(ctx context.Context) error {
-		if log != nil && log == db.log.Load() {
-			return log.restore(ctx)
-		}
-		db.log.Load().forget()
-		var batch pgx.Batch // one transaction
-		refill(&batch, all, db.restores.Add(1)%truncateEvery == 0)
-		return db.SendBatch(ctx, db.unpublished(&batch)).Close()
-	}
 	return func(ctx context.Context) error {
-		return failed("restore the data", db.rewrite(func() error { return bringBack(ctx) }))
+		return failed("restore the data", db.writeDespitePublications(func() error { return db.restore(ctx, saved, log) }))
 	}, nil
 }
 
-// once sends queries that see the same data.
-func (db *database) once(ctx context.Context, batch *pgx.Batch) error {
-	return pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.RepeatableRead}, func(tx pgx.Tx) error { return tx.SendBatch(ctx, batch).Close() })
+func (db *database) saveRows(ctx context.Context, tables []table) ([]savedTable, error) {
+	saved := make([]savedTable, len(tables))
+	var batch pgx.Batch
+	for i, t := range tables {
+		s := &saved[i]
+		s.table = t
+		batch.Queue(t.saveStatement()).QueryRow(func(row pgx.Row) error { return row.Scan(&s.rows, &s.count, &s.times) })
+	}
+	err := db.sendInSnapshot(ctx, &batch)
+	return saved, err
 }
 
+// restore brings the saved tables back. Their undo log, which may be nil, is valid only until the next save.
+func (db *database) restore(ctx context.Context, saved []savedTable, log *undoLog) error {
+	if log != nil && log == db.log.Load() {
+		return log.restore(ctx)
+	}
+	db.log.Load().forget()
+	truncates := db.restores.Add(1)%truncateEvery == 0
+	var batch pgx.Batch // one transaction
+	refill(&batch, saved, truncates)
+	return db.SendBatch(ctx, db.unpublished(&batch)).Close()
+}
+
+// sendInSnapshot sends a batch whose statements all see the same data.
+func (db *database) sendInSnapshot(ctx context.Context, batch *pgx.Batch) error {
+	return pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.RepeatableRead}, func(tx pgx.Tx) error {
+		return tx.SendBatch(ctx, batch).Close()
+	})
+}
+
+// saveStatement returns the query for the rows, the count and the times of a [savedTable].
 func (t table) saveStatement() string {
 	times := []string{"NULL"}
 	for _, c := range t.Columns {
-		if c.holdsTimes() {
+		if c.mayHoldTime() {
 			recent, _ := c.ageing()
 			times = append(times, fmt.Sprintf("CASE WHEN bool_or(%s) THEN %s END", recent, literal(c.Name)))
 		}
 	}
-	return fmt.Sprintf("SELECT coalesce(array_agg(r.*)::text, ''), count(*), array_remove(ARRAY[%s]::text[], NULL) FROM ONLY %s r", strings.Join(times, ", "), t.Name)
+	return fmt.Sprintf("SELECT coalesce(array_agg(r.*)::text, ''), count(*), array_remove(ARRAY[%s]::text[], NULL) FROM ONLY %s r",
+		strings.Join(times, ", "), t.Name)
 }
 
 // refill queues the statements that bring these tables back, with their rows in the saved order.
-func refill(batch *pgx.Batch, tables []saved, truncates bool) {
+func refill(batch *pgx.Batch, tables []savedTable, truncates bool) {
 	var names, deletes, inserts, rows []string
 	for _, t := range tables {
-		names, deletes = append(names, t.Name), append(deletes, "DELETE FROM ONLY "+t.Name)
+		names = append(names, t.Name)
+		deletes = append(deletes, "DELETE FROM ONLY "+t.Name)
 		if t.count > 0 {
 			rows = append(rows, t.rows)
 			inserts = append(inserts, t.insertStatement(fmt.Sprintf("($1::text[])[%d]", len(rows))))
@@ -95,7 +111,8 @@ func (t table) insertStatement(array string) string {
 	for _, c := range t.Columns {
 		names = append(names, c.Name)
 	}
-	return fmt.Sprintf("INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %[2]s FROM unnest(%[3]s::%[1]s[])", t.Name, strings.Join(names, ", "), array)
+	return fmt.Sprintf("INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %[2]s FROM unnest(%[3]s::%[1]s[])",
+		t.Name, strings.Join(names, ", "), array)
 }
 
 // asOneStatement makes the order of the tables irrelevant, because foreign keys are checked at the end of a statement.

@@ -24,10 +24,10 @@ func schemaOf(files ...sqlscript.File) schema {
 		if err != nil {
 			return err
 		}
-		m := &session{guard: g, conn: conn, database: g.config.Database}
-		defer m.close(ctx)
+		s := &session{guard: g, conn: conn, database: g.config.Database}
+		defer s.close(ctx)
 		for _, f := range files {
-			if err := m.applyFile(ctx, f); err != nil {
+			if err := s.applyFile(ctx, f); err != nil {
 				return err
 			}
 		}
@@ -35,7 +35,7 @@ func schemaOf(files ...sqlscript.File) schema {
 	}
 }
 
-// forTools is the way out if the kit does not do what a migration tool does.
+// forTools is the function that errors recommend if the kit cannot apply files as the team's migration tool does.
 const forTools = "pgtest.Migrated"
 
 func (s *session) applyFile(ctx context.Context, f sqlscript.File) error {
@@ -44,19 +44,27 @@ func (s *session) applyFile(ctx context.Context, f sqlscript.File) error {
 		return err
 	}
 	s.rollsBack = slices.ContainsFunc(statements, isRollback)
-	commitsEach, inOwnTransaction := f.HasNoTransaction(), false
+	commitsEach := f.HasNoTransaction()
+	inOwnTransaction := false // between a BEGIN of the file and its end
 	for i, st := range statements {
-		inOwnTransaction = st.Begins("BEGIN|START") || inOwnTransaction && (!st.Begins("COMMIT|END|ROLLBACK|ABORT") || st.Has("TO"))
+		switch {
+		case st.Begins("BEGIN|START"):
+			inOwnTransaction = true
+		case inOwnTransaction && st.Begins("COMMIT|END|ROLLBACK|ABORT") && !st.Has("TO"):
+			inOwnTransaction = false
+		}
 		isLast := i == len(statements)-1
+		commits := isLast || (commitsEach && !inOwnTransaction)
 		err := s.apply(ctx, st)
-		if err == nil && (isLast || commitsEach && !inOwnTransaction) {
+		if err == nil && commits {
 			err = s.commit(ctx)
 		}
 		if err == nil && isLast {
 			err = s.exec(ctx, "RESET SESSION AUTHORIZATION; RESET ROLE; RESET ALL") // a dump empties search_path
 		}
 		if err != nil {
-			return fmt.Errorf("%w\nIf your migration tool accepts this file, call the tool in %s", st.Failed(lineOf(err, st.Text), err), forTools)
+			err = st.Failed(lineOf(err, st.Text), err)
+			return fmt.Errorf("%w\nIf your migration tool accepts this file, call the tool in %s", err, forTools)
 		}
 	}
 	return nil
@@ -74,7 +82,8 @@ func lineOf(err error, statement string) int {
 
 // apply runs one statement of a file.
 func (s *session) apply(ctx context.Context, st sqlscript.Statement) (err error) {
-	if st.Text, err = confine(st, s.config.Database); st.Text == "" {
+	st.Text, err = confine(st, s.config.Database)
+	if st.Text == "" {
 		return err
 	}
 	send := func(text string) error {
@@ -89,32 +98,41 @@ func (s *session) apply(ctx context.Context, st sqlscript.Statement) (err error)
 		if err = s.commit(ctx); err == nil {
 			err = s.run(ctx, st, send)
 		}
-		s.tx.implicit = true // CONCURRENTLY works in here, too
+		s.tx.implicit = true // lets runOutside commit it, so that CONCURRENTLY works in the file's own transaction, too
+		return err
 	case st.Begins("ALTER TYPE") && st.Has("ADD VALUE"):
-		if err = s.run(ctx, st, send); err == nil {
-			err = s.commitAndGoOn(ctx) // the value cannot be used before
+		if err := s.run(ctx, st, send); err != nil {
+			return err
 		}
-	case st.Begins("DROP ROLE|USER|GROUP") && !st.At(2).Is("MAPPING"): // a dump drops roles that others may need
-		if s.retire != nil {
-			if err = s.run(ctx, st, send); sqlState(err) != "" {
-				err = s.exec(ctx, undo)
-			}
-		}
+		return s.commitAndGoOn(ctx) // a new value of an enum cannot be used before its commit
+	case st.Begins("DROP ROLE|USER|GROUP") && !st.At(2).Is("MAPPING"):
+		return s.dropRole(ctx, st, send)
 	case st.Begins("GRANT|REVOKE") || st.Has("ROLE|USER|GROUP|OWNER|AUTHORIZATION|POLICY|PRIVILEGES"):
-		err = s.runWithRoles(ctx, st, send)
-	default:
-		err = s.run(ctx, st, send)
+		return s.runWithRoles(ctx, st, send)
+	}
+	return s.run(ctx, st, send)
+}
+
+// dropRole skips the statement on an existing server, because a dump drops roles that others may need. On a private server it
+// ignores an error of the server.
+func (s *session) dropRole(ctx context.Context, st sqlscript.Statement, send sender) error {
+	if s.retire == nil {
+		return nil
+	}
+	err := s.run(ctx, st, send)
+	if sqlState(err) != "" {
+		return s.exec(ctx, undoStatement)
 	}
 	return err
 }
 
-// commitAndGoOn keeps the effect of SET LOCAL for the rest of the file.
+// commitAndGoOn commits, and begins a new transaction in which the file's SET LOCAL still applies.
 func (s *session) commitAndGoOn(ctx context.Context) error {
 	restore, err := s.saveSettings(ctx)
-	if err == nil {
-		err = s.commit(ctx)
-	}
 	if err != nil {
+		return err
+	}
+	if err := s.commit(ctx); err != nil {
 		return err
 	}
 	s.tx.implicit = true
@@ -124,23 +142,29 @@ func (s *session) commitAndGoOn(ctx context.Context) error {
 // confine returns the statement with the test's database in place of the team's. It is empty if there is nothing to run.
 func confine(s sqlscript.Statement, database string) (string, error) {
 	altersRole := s.Begins("ALTER ROLE|USER|GROUP") && !s.At(2).Is("MAPPING")
-	name := s.After("ALTER|ON|IN DATABASE")
+	nameAt := s.After("ALTER|ON|IN DATABASE")
 	switch {
 	case s.Begins(`\restrict|\unrestrict|\connect|\c|\echo|\encoding|\set`, "CREATE|DROP DATABASE"),
 		s.Begins("SET transaction_timeout"): // each dump of Postgres 17 has it, and older servers refuse it
 		return "", nil
 	case strings.HasPrefix(s.Text, `\`):
 		return "", errors.New("only psql knows this command; write it as SQL, or pass the files that it includes to pgtest.FromFiles")
-	case name > 0 && (altersRole || s.Begins("ALTER DATABASE", "COMMENT ON DATABASE", "GRANT|REVOKE")) && !s.At(name).Is("TO|FROM|,|."):
-		last := name
-		for s.At(last + 1).Is(",") {
+	case nameAt > 0 && namesDatabaseAt(s, nameAt, altersRole):
+		last := nameAt
+		for s.At(last + 1).Is(",") { // a list of databases
 			last += 2
 		}
-		return s.Replace(name, last, database), nil
+		return s.Replace(nameAt, last, database), nil
 	case altersRole && s.At(3).Is("SET|RESET"):
 		return s.Replace(2, 2, s.At(2).Text+" IN DATABASE "+database), nil
 	}
 	return s.Text, nil
+}
+
+// namesDatabaseAt reports whether the token at i, which follows the word DATABASE, is the name of a database.
+func namesDatabaseAt(s sqlscript.Statement, i int, altersRole bool) bool {
+	takesDatabase := altersRole || s.Begins("ALTER DATABASE", "COMMENT ON DATABASE", "GRANT|REVOKE")
+	return takesDatabase && !s.At(i).Is("TO|FROM|,|.") // these follow a table or a schema that is called "database"
 }
 
 func createsRole(s sqlscript.Statement) bool {
@@ -152,7 +176,7 @@ func (s *session) runWithRoles(ctx context.Context, st sqlscript.Statement, send
 	for {
 		err := s.run(ctx, st, send)
 		if sqlState(err) == duplicateObject && createsRole(st) {
-			return s.exec(ctx, undo)
+			return s.exec(ctx, undoStatement)
 		}
 		if sqlState(err) != undefinedObject {
 			return err
@@ -161,15 +185,20 @@ func (s *session) runWithRoles(ctx context.Context, st sqlscript.Statement, send
 		if missing == nil {
 			return err
 		}
-		create, creating := sqlscript.SplitQuery(sqlscript.Postgres, "CREATE ROLE "+pgx.Identifier{missing[1]}.Sanitize(), false)
-		if creating == nil {
-			creating = s.exec(ctx, undo)
-		}
-		if creating == nil {
-			creating = s.apply(ctx, create[0])
-		}
-		if creating != nil {
-			return fmt.Errorf("%w; create it, or dump with --no-owner --no-privileges (%w)", err, creating)
+		if createErr := s.createMissingRole(ctx, missing[1]); createErr != nil {
+			return fmt.Errorf("%w; create it, or dump with --no-owner --no-privileges (%w)", err, createErr)
 		}
 	}
+}
+
+// createMissingRole undoes the statement that has failed for lack of the role, and creates the role.
+func (s *session) createMissingRole(ctx context.Context, role string) error {
+	create, err := sqlscript.SplitQuery(sqlscript.Postgres, "CREATE ROLE "+pgx.Identifier{role}.Sanitize(), false)
+	if err != nil {
+		return err
+	}
+	if err := s.exec(ctx, undoStatement); err != nil {
+		return err
+	}
+	return s.apply(ctx, create[0])
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
 )
 
-// write has a connection of its own, because the kit's sessions fire no triggers. A batch is one transaction.
+// write runs a seed as one batch, which is one transaction. It has a connection of its own, because the kit's sessions fire no triggers.
 func (d *databases) write(ctx context.Context, name, text, id string) error {
 	statements, err := sqlscript.SplitSeed(sqlscript.Postgres, text)
 	if err != nil {

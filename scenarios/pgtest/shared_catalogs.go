@@ -9,12 +9,12 @@ import (
 	"strings"
 )
 
-// catalog is a table that all databases of a server share. Its other fields are SQL about the row t.
+// catalog is a table that all databases of a server share. what, roles, where and content are SQL expressions about its row t.
 type catalog struct {
 	name    string
-	what    string // the row in words
-	roles   string // the row vanishes with each of these roles
-	where   string // leaves out the rows of the test's database, whose oid is db
+	what    string // describes the row in an error
+	roles   string // the oids of roles; the row vanishes if one of them is dropped
+	where   string // selects the rows to compare; db is the oid of the test's database, and login is the DSN's user
 	content string // what counts as a change, if not the whole row
 	vital   bool   // the kit cannot go on after a change, so a private server refuses it, too
 }
@@ -22,23 +22,26 @@ type catalog struct {
 const nameOfObject = `coalesce((SELECT 'the role ' || rolname FROM pg_roles WHERE oid = %[1]s),
 	(SELECT 'the database ' || datname FROM pg_database WHERE oid = %[1]s), (SELECT 'the tablespace ' || spcname FROM pg_tablespace WHERE oid = %[1]s))`
 
-// sharedCatalogs lists all but pg_shdepend, which follows from the others. Only a superuser can read pg_authid, so pg_roles stands
-// beside it.
+// sharedCatalogs lists all shared catalogs except pg_shdepend, which follows from the others. It also lists the view pg_roles,
+// because only a superuser can read pg_authid.
 func sharedCatalogs() []catalog {
 	const role = `concat(to_jsonb(t) - 'rolvaliduntil' - 'rolconfig', extract(epoch FROM rolvaliduntil))` // the same in each time zone
 	object := fmt.Sprintf(nameOfObject, "t.objoid")
+	settings := fmt.Sprintf("'the settings of ' || coalesce(%s, %s, 'all roles')",
+		fmt.Sprintf(nameOfObject, "t.setrole"), fmt.Sprintf(nameOfObject, "t.setdatabase"))
 	return []catalog{
 		{name: "pg_authid", what: "'the login of the role ' || rolname", where: "rolname = login", vital: true,
 			content: "concat(oid, rolsuper, rolcanlogin, rolpassword, rolvaliduntil < now() OR NULL)"},
 		{name: "pg_database", what: "'whether the database is a template'", where: "t.oid = db AND datistemplate", content: "''", vital: true},
 		{name: "pg_authid", what: "'the role ' || rolname", roles: "oid", content: role},
 		{name: "pg_roles", what: "'the role ' || rolname", roles: "oid", content: role},
-		{name: "pg_auth_members", what: "format('the membership of %s in the role %s', pg_get_userbyid(member), pg_get_userbyid(roleid))", roles: "roleid, member"},
-		{name: "pg_db_role_setting", roles: "setrole", where: "setdatabase <> db", what: fmt.Sprintf("'the settings of ' || coalesce(%s, %s, 'all roles')",
-			fmt.Sprintf(nameOfObject, "t.setrole"), fmt.Sprintf(nameOfObject, "t.setdatabase"))},
+		{name: "pg_auth_members", roles: "roleid, member",
+			what: "format('the membership of %s in the role %s', pg_get_userbyid(member), pg_get_userbyid(roleid))"},
+		{name: "pg_db_role_setting", what: settings, roles: "setrole", where: "setdatabase <> db"},
 		{name: "pg_shdescription", what: "'the comment on ' || " + object, roles: "objoid", where: "objoid <> db"},
 		{name: "pg_shseclabel", what: "'the security label of ' || " + object, roles: "objoid", where: "objoid <> db"},
-		{name: "pg_database", what: "'the database ' || datname", where: "t.oid <> db", content: "to_jsonb(t) - 'datfrozenxid' - 'datminmxid' - 'dathasloginevt'"},
+		{name: "pg_database", what: "'the database ' || datname", where: "t.oid <> db",
+			content: "to_jsonb(t) - 'datfrozenxid' - 'datminmxid' - 'dathasloginevt'"},
 		{name: "pg_tablespace", what: "'the tablespace ' || spcname"},
 		{name: "pg_parameter_acl", what: "'the rights on the parameter ' || parname"},
 		{name: "pg_replication_origin", what: "'the replication origin ' || roname"},
@@ -46,12 +49,14 @@ func sharedCatalogs() []catalog {
 	}
 }
 
-// query returns the digest, the words, the roles and the catalog of each row, and whether it is vital.
+// query returns a SELECT of each row's digest, description, roles and catalog, and of whether the row is vital.
 func (c catalog) query() string {
-	return fmt.Sprintf(`SELECT encode(sha256(convert_to('%s' || (%s)::text, 'UTF8')), 'hex'), %s, concat_ws(',', %s), '%[1]s', %[5]t FROM pg_catalog.%[1]s t, test WHERE %[6]s`,
-		c.name, cmp.Or(c.content, "to_jsonb(t)"), c.what, cmp.Or(c.roles, "NULL"), c.vital, cmp.Or(c.where, "true"))
+	const text = `SELECT encode(sha256(convert_to('%s' || (%s)::text, 'UTF8')), 'hex'), %s, concat_ws(',', %s), '%[1]s', %[5]t ` +
+		`FROM pg_catalog.%[1]s t, test WHERE %[6]s`
+	return fmt.Sprintf(text, c.name, cmp.Or(c.content, "to_jsonb(t)"), c.what, cmp.Or(c.roles, "NULL"), c.vital, cmp.Or(c.where, "true"))
 }
 
+// catalogNames returns a FROM clause with the columns name and catalog. catalog is NULL if the server lacks that one.
 func catalogNames() string {
 	var names []string
 	for _, c := range sharedCatalogs() {
@@ -61,27 +66,32 @@ func catalogNames() string {
 	return "unnest('{" + strings.Join(slices.Compact(names), ",") + "}'::text[]) name, to_regclass('pg_catalog.' || name) catalog"
 }
 
-// writes has two counters of a transaction. One changes with each write to a shared catalog, the other with each update of a role.
-type writes struct{ all, roleUpdates string }
+// writeCounts has two counters of a transaction. They are only compared for equality.
+type writeCounts struct {
+	all         string // changes with each write to a shared catalog
+	roleUpdates string // changes with each update of a role
+}
 
-// countWrites sends the statements in first along. If the server keeps no counts, both change each time.
-func (s *session) countWrites(ctx context.Context, first string) (*writes, error) {
-	if s.catalogs == "" {
+// countWrites reads the counters. It sends the statements in first ahead of its query, in the same round trip. If the server keeps
+// no statistics, the counters are random, so that every statement counts as a write.
+func (s *session) countWrites(ctx context.Context, first string) (*writeCounts, error) {
+	if s.catalogOIDs == "" {
 		rows, err := queryText(ctx, s.conn, "SELECT array_agg(catalog::oid) FROM "+catalogNames())
 		if err != nil {
 			return nil, err
 		}
-		s.catalogs = rows[0][0]
+		s.catalogOIDs = rows[0][0]
 	}
-	rows, err := queryText(ctx, s.conn, first+`SELECT current_setting('track_counts'), pg_stat_get_xact_tuples_updated('pg_catalog.pg_authid'::regclass),
-		sum(pg_stat_get_xact_tuples_inserted(c) + pg_stat_get_xact_tuples_updated(c) + pg_stat_get_xact_tuples_deleted(c)) FROM unnest('`+s.catalogs+"'::oid[]) c")
+	const readCounts = `SELECT current_setting('track_counts'), pg_stat_get_xact_tuples_updated('pg_catalog.pg_authid'::regclass),
+		sum(pg_stat_get_xact_tuples_inserted(c) + pg_stat_get_xact_tuples_updated(c) + pg_stat_get_xact_tuples_deleted(c))`
+	rows, err := queryText(ctx, s.conn, first+readCounts+" FROM unnest('"+s.catalogOIDs+"'::oid[]) c")
 	if err != nil {
 		return nil, err
 	}
 	if rows[0][0] == "off" {
-		return &writes{rand.Text(), rand.Text()}, nil
+		return &writeCounts{all: rand.Text(), roleUpdates: rand.Text()}, nil
 	}
-	return &writes{all: rows[0][2], roleUpdates: rows[0][1]}, nil
+	return &writeCounts{all: rows[0][2], roleUpdates: rows[0][1]}, nil
 }
 
 // change is a row of a shared catalog that a transaction has added or removed. An update is both.
@@ -107,19 +117,26 @@ func (s *session) changes(ctx context.Context, readable []string) ([]change, err
 		return nil, err
 	}
 	at := slices.IndexFunc(inside, func(row []string) bool { return row[0] == "" })
-	outside, err := s.askWitness(ctx, "BEGIN ISOLATION LEVEL REPEATABLE READ; SET TRANSACTION SNAPSHOT "+literal(inside[at][1])+"; "+read+"; ROLLBACK")
-	rows := slices.Concat(outside, slices.Delete(inside, at, at+1))
-	seen := map[string]int{}
+	snapshot := inside[at][1]
+	inside = slices.Delete(inside, at, at+1)
+	enterSnapshot := "BEGIN ISOLATION LEVEL REPEATABLE READ; SET TRANSACTION SNAPSHOT " + literal(snapshot)
+	outside, err := s.askWitness(ctx, enterSnapshot+"; "+read+"; ROLLBACK")
+	return difference(outside, inside), err
+}
+
+// difference returns the rows of [catalog.query] that only one side has.
+func difference(outside, inside [][]string) (changes []change) {
+	rows := slices.Concat(outside, inside)
+	occurrences := map[string]int{} // by digest
 	for _, row := range rows {
-		seen[row[0]]++
+		occurrences[row[0]]++
 	}
-	var changes []change
 	for _, row := range rows {
-		if seen[row[0]] == 1 {
+		if occurrences[row[0]] == 1 {
 			changes = append(changes, change{what: row[1], roles: strings.Split(row[2], ","), catalog: row[3], vital: row[4] == "t"})
 		}
 	}
-	return changes, err
+	return changes
 }
 
 // inspect refuses what the transaction has changed beyond the test's database and roles, and marks the roles that it has created.
@@ -139,7 +156,9 @@ func (s *session) inspect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	roles, err := s.askWitness(ctx, "SELECT oid, rolname FROM pg_roles WHERE NOT "+isTestRole+" UNION ALL SELECT oid, NULL FROM pg_roles WHERE "+isTestRole)
+	const listRoles = "SELECT oid, rolname FROM pg_roles WHERE NOT " + isTestRole +
+		" UNION ALL SELECT oid, NULL FROM pg_roles WHERE " + isTestRole
+	roles, err := s.askWitness(ctx, listRoles)
 	if err != nil {
 		return err
 	}
@@ -148,8 +167,9 @@ func (s *session) inspect(ctx context.Context) error {
 		if c.vital {
 			return s.refuse(fmt.Errorf("the statement changes %s, and the kit could not clean up after that; leave it out", c.what))
 		}
-		if !slices.ContainsFunc(c.roles, func(oid string) bool { return slices.Contains(own, oid) }) {
-			if err := s.reachesBeyond("it changes " + c.what); err != nil {
+		vanishesWithOwnRole := slices.ContainsFunc(c.roles, func(oid string) bool { return slices.Contains(own, oid) })
+		if !vanishesWithOwnRole {
+			if err := s.refuseOrRetire("it changes " + c.what); err != nil {
 				return err
 			}
 		}

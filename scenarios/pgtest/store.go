@@ -20,33 +20,47 @@ type takenServer interface {
 	Drop(drop func(context.Context, string) error) func(context.Context, string) error
 }
 
-func forStore[DB any](t testing.TB, db *adapters.Database[DB], d *databases, server takenServer, version string, retries int) (adapters.StoreServer, error) {
+// forStore changes db for the test of a store. A namespace may get the database of an earlier one, so each function looks up
+// the database's name first.
+func forStore[DB any](t testing.TB, db *adapters.Database[DB], d *databases, server takenServer, version string,
+	retries int) (adapters.StoreServer, error) {
 	gap, err := sqlstore.Retries(retries)
 	faults, gaps := server.AllFaults(d.disconnect)
-	s, connect := &spares{databases: d, inUse: map[string]*spare{}}, db.Connect
+	s := &spares{databases: d, inUse: map[string]*spare{}}
 	t.Cleanup(func() {
 		if err := s.dropAll(context.Background()); err != nil {
 			t.Error(err)
 		}
 	})
-	db.Server, db.Prepare, db.Drop = faults, interference.On(version, server.Prepare(s.take)), server.Drop(s.giveBack)
+	db.Server = faults
+	db.Prepare = interference.On(version, server.Prepare(s.take))
+	db.Drop = server.Drop(s.giveBack)
+	connect := db.Connect
 	db.Connect = func(alive context.Context, namespace string, addrs []string) (DB, error) {
 		return connect(alive, s.nameOf(namespace), addrs)
 	}
 	db.Effects = func(ctx context.Context, namespace string) ([]model.Applied, error) {
 		return d.effects(ctx, s.nameOf(namespace))
 	}
-	db.Data = []adapters.Data{{Blockers: func(ctx context.Context, namespace string, session uint32) ([]uint32, error) {
-		return d.blockers(ctx, s.nameOf(namespace), session)
-	}}}
-	db.Data[0].Age = func(ctx context.Context, namespace string, by time.Duration) error {
-		return d.age(ctx, s.nameOf(namespace), by)
-	}
-	settled := func(ctx context.Context, namespace string) error { return d.settled(ctx, s.nameOf(namespace)) }
-	size := func(ctx context.Context, namespace string) (map[string]int, error) {
-		return d.countRows(ctx, s.nameOf(namespace))
-	}
-	return adapters.StoreServer{Control: d.ping, Settled: settled, Size: size, Precision: time.Microsecond, Gaps: append(gaps, gap)}, err
+	db.Data = []adapters.Data{{
+		Blockers: func(ctx context.Context, namespace string, session uint32) ([]uint32, error) {
+			return d.blockers(ctx, s.nameOf(namespace), session)
+		},
+		Age: func(ctx context.Context, namespace string, by time.Duration) error {
+			return d.age(ctx, s.nameOf(namespace), by)
+		},
+	}}
+	return adapters.StoreServer{
+		Control: d.ping,
+		Settled: func(ctx context.Context, namespace string) error {
+			return d.settled(ctx, s.nameOf(namespace))
+		},
+		Size: func(ctx context.Context, namespace string) (map[string]int, error) {
+			return d.countRows(ctx, s.nameOf(namespace))
+		},
+		Precision: time.Microsecond,
+		Gaps:      append(gaps, gap),
+	}, err
 }
 
 func (d *databases) countRows(ctx context.Context, name string) (map[string]int, error) {
@@ -80,5 +94,6 @@ func (d *databases) settled(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	return failed("wait for the store's requests", sqlstore.AwaitIdle(ctx, func(sessions *int) error { return db.QueryRow(ctx, busy).Scan(sessions) }))
+	countBusy := func(sessions *int) error { return db.QueryRow(ctx, busy).Scan(sessions) }
+	return failed("wait for the store's requests", sqlstore.AwaitIdle(ctx, countBusy))
 }

@@ -19,22 +19,24 @@ type spares struct {
 	free  []*spare
 }
 
+// spare is a database with what it takes to reset it.
 type spare struct {
 	name      string
 	restore   func(context.Context) error // nil: the database serves once
-	relations string
-	sequences string // statements that set them back
+	relations string                      // the result of listRelations
+	sequences string                      // statements that set them back
 }
 
 const (
-	// listRelations changes if the store creates or drops a table, which a restore would miss. It ends with whether there is a slot.
+	// listRelations gives another result if the store creates or drops a table, which a restore would miss. The result ends in
+	// "true" if the database has a replication slot.
 	listRelations = `SELECT coalesce(string_agg(oid::text, ' ' ORDER BY oid), '') || EXISTS (SELECT FROM pg_replication_slots WHERE database = current_database())::text
 		FROM pg_class WHERE relkind IN ('r', 'p', 'S', 'm') AND relpersistence <> 't'`
 	saveSequences = `SELECT coalesce(string_agg(format('SELECT setval(%L, %s, %L)', format('%I.%I', schemaname, sequencename),
 		coalesce(last_value, start_value), last_value IS NOT NULL), ';'), '') FROM pg_sequences`
 	endSessions = `SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity
 		WHERE datname = current_database() AND pid <> pg_backend_pid() AND backend_type = 'client backend'`
-	// endBusySessions spares those that wait for the next plan.
+	// endBusySessions leaves the idle sessions, which wait for the next plan.
 	endBusySessions = endSessions + ` AND state <> 'idle'`
 )
 
@@ -53,7 +55,8 @@ func (s *spares) take(ctx context.Context, namespace string) (err error) {
 	var db *spare
 	s.mu.Lock()
 	if last := len(s.free) - 1; last >= 0 {
-		db, s.free = s.free[last], s.free[:last]
+		db = s.free[last]
+		s.free = s.free[:last]
 	}
 	s.mu.Unlock()
 	if db == nil {
@@ -72,29 +75,40 @@ func (s *spares) take(ctx context.Context, namespace string) (err error) {
 func (d *databases) remember(ctx context.Context, name string) *spare {
 	db := &spare{name: name}
 	pool, err := d.open(ctx, name)
-	if err == nil && pool.QueryRow(ctx, "SELECT ("+listRelations+"), ("+saveSequences+")").Scan(&db.relations, &db.sequences) == nil {
-		db.restore, _ = d.save(ctx, name)
+	if err != nil {
+		return db
 	}
+	err = pool.QueryRow(ctx, "SELECT ("+listRelations+"), ("+saveSequences+")").Scan(&db.relations, &db.sequences)
+	if err != nil {
+		return db
+	}
+	db.restore, _ = d.save(ctx, name) // nil after an error
 	return db
 }
 
-// reusable returns nil for a database with a replication slot, which would tell of the earlier plan.
+// reusable returns the function that resets a database for the next plan. It returns nil if the database cannot be saved, or has a
+// replication slot, which would still hold the changes of the earlier plan.
 func (d *databases) reusable(ctx context.Context, name string) func(context.Context) error {
 	db := d.remember(ctx, name)
-	if db.restore == nil || strings.HasSuffix(db.relations, "true") {
+	if db.restore == nil || db.hasReplicationSlot() {
 		return nil
 	}
 	return func(ctx context.Context) error { return d.reset(ctx, db, endBusySessions) }
 }
 
-// giveBack drops a database that cannot be reset.
+func (db *spare) hasReplicationSlot() bool { return strings.HasSuffix(db.relations, "true") }
+
+// giveBack resets the database of a namespace for a later one. If that fails, it drops the database.
 func (s *spares) giveBack(ctx context.Context, namespace string) error {
 	name := s.nameOf(namespace)
 	s.mu.Lock()
 	db := s.inUse[namespace]
 	delete(s.inUse, namespace)
 	s.mu.Unlock()
-	if db == nil || db.restore == nil || s.reset(ctx, db, endSessions) != nil {
+	if db == nil || db.restore == nil {
+		return s.drop(ctx, name)
+	}
+	if err := s.reset(ctx, db, endSessions); err != nil {
 		return s.drop(ctx, name)
 	}
 	s.mu.Lock()
@@ -103,7 +117,8 @@ func (s *spares) giveBack(ctx context.Context, namespace string) error {
 	return nil
 }
 
-func (d *databases) reset(ctx context.Context, db *spare, ending string) error {
+// reset ends sessions with endQuery, and brings the sequences and the rows back.
+func (d *databases) reset(ctx context.Context, db *spare, endQuery string) error {
 	pool, err := d.open(ctx, db.name)
 	if err != nil {
 		return err
@@ -113,18 +128,18 @@ func (d *databases) reset(ctx context.Context, db *spare, ending string) error {
 		return err
 	}
 	var relations string
-	err = errors.Join(
-		sqlstore.AwaitIdle(ctx, func(sessions *int) error { return conn.QueryRow(ctx, ending).Scan(sessions) }),
-		conn.QueryRow(ctx, listRelations).Scan(&relations),
-		conn.Conn().PgConn().Exec(ctx, db.sequences).Close())
+	endErr := sqlstore.AwaitIdle(ctx, func(sessions *int) error { return conn.QueryRow(ctx, endQuery).Scan(sessions) })
+	listErr := conn.QueryRow(ctx, listRelations).Scan(&relations)
+	sequencesErr := conn.Conn().PgConn().Exec(ctx, db.sequences).Close()
 	conn.Release()
-	if ending == endSessions {
+	if endQuery == endSessions {
 		pool.Reset() // its other sessions have ended, too
 	}
-	if err == nil && relations != db.relations {
-		return errors.New("the store has changed the schema")
-	} else if err != nil {
+	if err := errors.Join(endErr, listErr, sequencesErr); err != nil {
 		return err
+	}
+	if relations != db.relations {
+		return errors.New("the store has changed the schema")
 	}
 	return db.restore(ctx)
 }

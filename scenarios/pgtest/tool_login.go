@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"io"
 	"net"
 	"strconv"
 	"strings"
@@ -15,7 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// listen starts the proxy for a migration tool, and returns the configuration that leads through it. The server judges the login.
+// listen starts the proxy for a migration tool, and returns the configuration that leads through it. The server checks the login.
 func (g *guard) listen() (*pgx.ConnConfig, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -32,7 +31,8 @@ func (g *guard) listen() (*pgx.ConnConfig, error) {
 		}
 	}()
 	config := g.config.Copy()
-	config.Host, config.Port = "127.0.0.1", uint16(listener.Addr().(*net.TCPAddr).Port)
+	config.Host = "127.0.0.1"
+	config.Port = uint16(listener.Addr().(*net.TCPAddr).Port)
 	return config, nil
 }
 
@@ -46,86 +46,85 @@ func (g *guard) serve(client net.Conn) {
 		return
 	}
 	context.AfterFunc(ctx, func() { _ = server.Close() })
-	t := &tool{session: &session{guard: g}, client: client, in: bufio.NewReader(client), statements: map[string]prepared{}, portals: map[string]prepared{}}
-	if t.logIn(server) == nil {
-		defer t.close(ctx)
-		t.relay(ctx)
+	t := &toolConn{
+		session:    &session{guard: g},
+		client:     client,
+		in:         bufio.NewReader(client),
+		statements: map[string]prepared{},
+		portals:    map[string]prepared{},
 	}
-}
-
-// message is a message of the protocol: its type, its length and its body.
-type message []byte
-
-const headerSize = 5
-
-func (m message) body() []byte { return m[headerSize:] }
-
-// readMessage reads a message whose type has this size. The first message of a connection has none.
-func readMessage(r io.Reader, typeSize int) (message, error) {
-	m := make(message, typeSize+4)
-	if _, err := io.ReadFull(r, m); err != nil {
-		return nil, err
+	if err := t.logIn(server); err != nil {
+		return
 	}
-	size := int64(binary.BigEndian.Uint32(m[typeSize:])) - 4
-	body, err := io.ReadAll(io.LimitReader(r, size))
-	if err == nil && int64(len(body)) != size {
-		err = io.ErrUnexpectedEOF
-	}
-	return append(m, body...), err
+	defer t.close(ctx)
+	t.relay(ctx)
 }
 
 // startUp forwards the first message that does not ask for encryption.
-func (t *tool) startUp(server net.Conn) error {
+func (t *toolConn) startUp(server net.Conn) error {
 	const encryptionRequestSize = 8
 	for {
-		m, err := readMessage(t.in, 0)
+		m, err := readStartupMessage(t.in)
 		if err != nil {
 			return err
 		}
 		if len(m) != encryptionRequestSize {
 			var startup pgproto3.StartupMessage
-			if startup.Decode(m[4:]) == nil { // otherwise it cancels a query
+			if startup.Decode(m[lengthSize:]) == nil { // otherwise the message cancels a query
 				t.database = startup.Parameters["database"]
 			}
 			_, err = server.Write(m)
 			return err
 		}
-		if _, err := t.client.Write([]byte{'N'}); err != nil {
+		if _, err := t.client.Write([]byte{noEncryption}); err != nil {
 			return err
 		}
 	}
 }
 
 // logIn relays the login, and then hands the connection to the session.
-func (t *tool) logIn(server net.Conn) error {
-	const accepted, lastOfSASL = 0, 12
+func (t *toolConn) logIn(server net.Conn) error {
+	if err := t.startUp(server); err != nil {
+		return err
+	}
 	parameters := map[string]string{}
-	for err := t.startUp(server); ; {
-		var m message
-		if err == nil {
-			m, err = readMessage(server, 1)
-		}
-		if err == nil {
-			_, err = t.client.Write(m)
-		}
+	for {
+		m, err := readMessage(server)
 		if err != nil {
 			return err
 		}
-		switch m[0] {
-		case 'R':
-			if code := binary.BigEndian.Uint32(m.body()); code != accepted && code != lastOfSASL {
-				if m, err = readMessage(t.in, 1); err == nil {
-					_, err = server.Write(m)
-				}
+		if _, err := t.client.Write(m); err != nil {
+			return err
+		}
+		switch m.kind() {
+		case authenticationMessage:
+			if err := t.answerAuthentication(server, m); err != nil {
+				return err
 			}
-		case 'S':
+		case parameterStatusMessage:
 			name, value, _ := strings.Cut(strings.TrimSuffix(string(m.body()), "\x00"), "\x00")
 			parameters[name] = value
-		case 'E':
+		case errorMessage:
 			return errors.New("the server refused the login")
-		case 'Z':
-			t.conn, err = pgconn.Construct(&pgconn.HijackedConn{Conn: server, ParameterStatuses: parameters, TxStatus: 'I', Config: &t.config.Config})
+		case readyForQueryMessage:
+			t.conn, err = pgconn.Construct(&pgconn.HijackedConn{
+				Conn: server, ParameterStatuses: parameters, TxStatus: txIdle, Config: &t.config.Config,
+			})
 			return err
 		}
 	}
+}
+
+// answerAuthentication forwards the client's answer, if the server's request needs one.
+func (t *toolConn) answerAuthentication(server net.Conn, request message) error {
+	code := binary.BigEndian.Uint32(request.body())
+	if code == pgproto3.AuthTypeOk || code == pgproto3.AuthTypeSASLFinal {
+		return nil
+	}
+	answer, err := readMessage(t.in)
+	if err != nil {
+		return err
+	}
+	_, err = server.Write(answer)
+	return err
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
 )
 
-// tool is one connection of a migration tool. Its statements reach the server one by one, through the guard.
-type tool struct {
+// toolConn is one connection of a migration tool. Its statements reach the server one by one, through the guard.
+type toolConn struct {
 	*session
 	client net.Conn
 	in     *bufio.Reader
@@ -24,28 +24,31 @@ type tool struct {
 	statements, portals map[string]prepared
 	bind                *pgproto3.Bind // waits for its Execute, because the guard's own queries would end the portal
 	describe            message        // of that portal
-	failed              bool           // the server would skip all up to the next Sync
+	failed              bool           // the server would skip all messages up to the next Sync
 	replies             []byte         // for the client
 }
 
+// prepared is a prepared statement, with the message that prepared it.
 type prepared struct {
 	sqlscript.Statement
 	parse pgproto3.Parse
 }
 
 // relay returns when one of the connections ends.
-func (t *tool) relay(ctx context.Context) {
+func (t *toolConn) relay(ctx context.Context) {
 	for !t.conn.IsClosed() {
-		m, err := readMessage(t.in, 1)
-		if err != nil || m[0] == 'X' {
+		m, err := readMessage(t.in)
+		if err != nil || m.kind() == terminateMessage {
 			return
 		}
 		if !t.failed {
 			t.report(ctx, t.handle(ctx, m))
 		}
-		if m[0] == 'S' || m[0] == 'Q' || m[0] == 'F' {
+		switch m.kind() {
+		case syncMessage, queryMessage, functionCallMessage: // the client waits for ReadyForQuery
 			t.report(ctx, t.finish(ctx))
-			t.failed, t.replies = false, append(t.replies, encode(&pgproto3.ReadyForQuery{TxStatus: t.conn.TxStatus()})...)
+			t.failed = false
+			t.reply(&pgproto3.ReadyForQuery{TxStatus: t.conn.TxStatus()})
 		}
 		if t.flush() != nil {
 			return
@@ -53,69 +56,76 @@ func (t *tool) relay(ctx context.Context) {
 	}
 }
 
-func (t *tool) flush() error {
+// reply queues a message for the client.
+func (t *toolConn) reply(m pgproto3.Message) { t.replies = append(t.replies, encode(m)...) }
+
+func (t *toolConn) flush() error {
 	_, err := t.client.Write(t.replies)
 	t.replies = nil
 	return err
 }
 
-// encode cannot fail, because each message was decoded before, or is short.
-func encode(m pgproto3.Message) message {
-	encoded, _ := m.Encode(nil)
-	return encoded
-}
-
-// report passes an error to the client. After one of the guard's own, it leaves the transaction failed, as the server would.
-func (t *tool) report(ctx context.Context, err error) {
+// report passes an error to the client. If the error comes from the guard, report also makes the transaction fail, as an error of
+// the server would.
+func (t *toolConn) report(ctx context.Context, err error) {
 	if err == nil {
 		return
 	}
-	if t.conn.TxStatus() == 'T' {
+	if t.conn.TxStatus() == txOpen {
 		_ = t.exec(ctx, "ROLLBACK; BEGIN; SELECT 'the kit refused a statement'::int")
 	}
 	e, ok := errors.AsType[*pgconn.PgError](err)
 	if !ok {
 		e = &pgconn.PgError{Severity: "ERROR", SeverityUnlocalized: "ERROR", Code: insufficientPrivilege, Message: "pgtest: " + err.Error()}
 	}
-	t.failed, t.bind, t.describe = true, nil, nil
-	t.replies = append(t.replies, encode(&pgproto3.ErrorResponse{
-		Severity: e.Severity, SeverityUnlocalized: e.SeverityUnlocalized, Code: e.Code, Message: e.Message, Detail: e.Detail, Hint: e.Hint,
-		Position: e.Position, InternalPosition: e.InternalPosition, InternalQuery: e.InternalQuery, Where: e.Where, SchemaName: e.SchemaName,
-		TableName: e.TableName, ColumnName: e.ColumnName, DataTypeName: e.DataTypeName, ConstraintName: e.ConstraintName, File: e.File, Line: e.Line,
-		Routine: e.Routine,
-	})...)
+	t.failed = true
+	t.bind, t.describe = nil, nil
+	t.reply(&pgproto3.ErrorResponse{
+		Severity: e.Severity, SeverityUnlocalized: e.SeverityUnlocalized, Code: e.Code,
+		Message: e.Message, Detail: e.Detail, Hint: e.Hint,
+		Position: e.Position, InternalPosition: e.InternalPosition, InternalQuery: e.InternalQuery, Where: e.Where,
+		SchemaName: e.SchemaName, TableName: e.TableName, ColumnName: e.ColumnName,
+		DataTypeName: e.DataTypeName, ConstraintName: e.ConstraintName,
+		File: e.File, Line: e.Line, Routine: e.Routine,
+	})
 }
 
-func (t *tool) handle(ctx context.Context, m message) error {
-	name, _, _ := strings.Cut(string(m.body()), "\x00")
-	switch {
-	case t.bind != nil && m[0] == 'D' && t.describe == nil && name == "P"+t.bind.DestinationPortal:
-		t.describe = m
-		return nil
-	case t.bind != nil && m[0] == 'E' && name == t.bind.DestinationPortal:
-		return t.execute(ctx, t.portals[name], m)
-	case t.bind != nil:
-		if err := t.execute(ctx, t.portals[t.bind.DestinationPortal], nil); err != nil {
+func (t *toolConn) handle(ctx context.Context, m message) error {
+	// The first string of the body is the text of a Query, the portal of an Execute, or the target of a Describe.
+	first, _, _ := strings.Cut(string(m.body()), "\x00")
+	if t.bind != nil {
+		portal := t.bind.DestinationPortal
+		if m.kind() == describeMessage && first == portalPrefix+portal && t.describe == nil {
+			t.describe = m
+			return nil
+		}
+		if m.kind() == executeMessage && first == portal {
+			return t.execute(ctx, t.portals[portal], m)
+		}
+		// This message is not about the waiting Bind, so the Bind goes ahead of it, without an Execute.
+		if err := t.execute(ctx, t.portals[portal], nil); err != nil {
 			return err
 		}
 	}
-	switch m[0] {
-	case 'Q':
-		return t.query(ctx, name)
-	case 'P':
+	switch m.kind() {
+	case queryMessage:
+		return t.query(ctx, first)
+	case parseMessage:
 		return t.parse(ctx, m)
-	case 'B':
+	case bindMessage:
 		t.bind = &pgproto3.Bind{}
 		err := t.bind.Decode(m.body())
 		t.portals[t.bind.DestinationPortal] = t.statements[t.bind.PreparedStatement]
 		return err
-	case 'E':
-		return t.execute(ctx, t.portals[name], m)
-	case 'F':
-		return t.runAndReply(ctx, sqlscript.Statement{File: "function call"}, func(string) ([]byte, error) { return t.exchange(ctx, m, false) })
-	case 'D', 'C':
-		if m[0] == 'D' && name == "S" {
-			m = slices.Concat(t.statements[""].parseAgain(t.statements[""].Text), m)
+	case executeMessage:
+		return t.execute(ctx, t.portals[first], m)
+	case functionCallMessage:
+		call := func(string) ([]byte, error) { return t.exchange(ctx, m, false) }
+		return t.runAndReply(ctx, sqlscript.Statement{File: "function call"}, call)
+	case describeMessage, closeMessage:
+		if m.kind() == describeMessage && first == unnamedStatement {
+			unnamed := t.statements[""]
+			m = slices.Concat(unnamed.parseAgain(unnamed.Text), m)
 		}
 		replies, err := t.exchange(ctx, m, true)
 		t.replies = append(t.replies, replies...)
@@ -124,14 +134,15 @@ func (t *tool) handle(ctx context.Context, m message) error {
 	return nil // Sync, Flush, or the rest of a COPY that failed
 }
 
-func (t *tool) split(query string) ([]sqlscript.Statement, error) {
-	return sqlscript.SplitQuery(sqlscript.Postgres, query, t.conn.ParameterStatus("standard_conforming_strings") == "off")
+func (t *toolConn) split(query string) ([]sqlscript.Statement, error) {
+	backslashEscapes := t.conn.ParameterStatus("standard_conforming_strings") == "off"
+	return sqlscript.SplitQuery(sqlscript.Postgres, query, backslashEscapes)
 }
 
-func (t *tool) query(ctx context.Context, query string) error {
+func (t *toolConn) query(ctx context.Context, query string) error {
 	statements, err := t.split(query)
 	if err == nil && statements == nil {
-		t.replies = append(t.replies, encode(&pgproto3.EmptyQueryResponse{})...)
+		t.reply(&pgproto3.EmptyQueryResponse{})
 	}
 	t.rollsBack = slices.ContainsFunc(statements, isRollback)
 	for _, st := range statements {
@@ -139,7 +150,7 @@ func (t *tool) query(ctx context.Context, query string) error {
 			return t.exchange(ctx, encode(&pgproto3.Query{String: text}), false)
 		})
 		if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Position > 0 {
-			e.Position += int32(utf8.RuneCountInString(query[:st.Offset]))
+			e.Position += int32(utf8.RuneCountInString(query[:st.Offset])) // the client counts from the start of its query
 		}
 		if err != nil {
 			return err
@@ -148,35 +159,40 @@ func (t *tool) query(ctx context.Context, query string) error {
 	return err
 }
 
-func (t *tool) parse(ctx context.Context, m message) error {
+func (t *toolConn) parse(ctx context.Context, m message) error {
 	var p prepared
 	if err := p.parse.Decode(m.body()); err != nil {
 		return err
 	}
 	replies, err := t.exchange(ctx, m, true)
-	if t.replies = append(t.replies, replies...); err != nil {
+	t.replies = append(t.replies, replies...)
+	if err != nil {
 		return err
 	}
-	statements, err := t.split(p.parse.Query) // the server accepts one at most
+	statements, err := t.split(p.parse.Query)
+	if err != nil {
+		return err
+	}
 	if statements != nil {
-		p.Statement = statements[0]
+		p.Statement = statements[0] // the server accepts one at most
 	}
-	if err == nil {
-		t.statements[p.parse.Name], t.replies = p, append(t.replies, encode(&pgproto3.ParseComplete{})...)
-	}
-	return err
+	t.statements[p.parse.Name] = p
+	t.reply(&pgproto3.ParseComplete{})
+	return nil
 }
 
-// parseAgain makes a text the unnamed statement, which each query of the guard removes.
+// parseAgain returns a Parse that makes text the unnamed statement. It is needed before each use of that statement, because any
+// query of the guard removes it.
 func (p prepared) parseAgain(text string) message {
-	if p.parse.Name = ""; text != p.Text {
+	p.parse.Name = ""
+	if text != p.Text {
 		p.parse.Query = text
 	}
 	return encode(&p.parse)
 }
 
 // execute sends the waiting Bind and Describe, if any, and then the Execute.
-func (t *tool) execute(ctx context.Context, p prepared, execute message) error {
+func (t *toolConn) execute(ctx context.Context, p prepared, execute message) error {
 	bind, describe := t.bind, t.describe
 	t.bind, t.describe = nil, nil
 	st := p.Statement
@@ -188,7 +204,8 @@ func (t *tool) execute(ctx context.Context, p prepared, execute message) error {
 		if bind != nil {
 			b := *bind
 			if b.PreparedStatement == "" || text != p.Text {
-				request, b.PreparedStatement = p.parseAgain(text), ""
+				request = p.parseAgain(text)
+				b.PreparedStatement = ""
 			}
 			request = append(request, encode(&b)...)
 		}
@@ -196,8 +213,9 @@ func (t *tool) execute(ctx context.Context, p prepared, execute message) error {
 	})
 }
 
-// runAndReply keeps the replies of the guard's last attempt. A role that another test has created counts as created.
-func (t *tool) runAndReply(ctx context.Context, st sqlscript.Statement, attempt func(text string) ([]byte, error)) error {
+// runAndReply runs a statement through the guard, which may make several attempts. The client gets the replies of the last one.
+// CREATE ROLE succeeds if another test has already created the role.
+func (t *toolConn) runAndReply(ctx context.Context, st sqlscript.Statement, attempt func(text string) ([]byte, error)) error {
 	var replies []byte
 	var failure error
 	err := t.run(ctx, st, func(text string) error {
@@ -208,16 +226,18 @@ func (t *tool) runAndReply(ctx context.Context, st sqlscript.Statement, attempt 
 		t.replies = append(t.replies, replies...)
 	}
 	if sqlState(err) == duplicateObject && createsRole(st) {
-		if shared, _ := t.askWitness(ctx, "SELECT FROM pg_roles WHERE rolname = "+literal(st.At(2).Name())+" AND "+isTestRole); shared != nil {
-			t.replies = append(t.replies, encode(&pgproto3.CommandComplete{CommandTag: []byte("CREATE ROLE")})...)
-			return t.exec(ctx, undo)
+		role := st.At(2).Name()
+		testRoles, _ := t.askWitness(ctx, "SELECT FROM pg_roles WHERE rolname = "+literal(role)+" AND "+isTestRole)
+		if testRoles != nil {
+			t.reply(&pgproto3.CommandComplete{CommandTag: []byte("CREATE ROLE")})
+			return t.exec(ctx, undoStatement)
 		}
 	}
 	return err
 }
 
 // exchange sends a request, and returns the replies without ParseComplete, the error and ReadyForQuery.
-func (t *tool) exchange(ctx context.Context, request message, isExtended bool) (replies []byte, failure error) {
+func (t *toolConn) exchange(ctx context.Context, request message, isExtended bool) (replies []byte, failure error) {
 	var sync message
 	if isExtended {
 		sync = encode(&pgproto3.Sync{})
@@ -237,7 +257,8 @@ func (t *tool) exchange(ctx context.Context, request message, isExtended bool) (
 		case *pgproto3.ErrorResponse:
 			failure = pgconn.ErrorResponseToPgError(reply)
 		case *pgproto3.CopyInResponse:
-			t.replies, replies = slices.Concat(t.replies, replies, encode(reply)), nil
+			t.replies = slices.Concat(t.replies, replies, encode(reply))
+			replies = nil
 			if err := t.copyIn(sync); err != nil {
 				return nil, errors.Join(err, t.conn.Close(ctx))
 			}
@@ -247,21 +268,23 @@ func (t *tool) exchange(ctx context.Context, request message, isExtended bool) (
 	}
 }
 
-// copyIn forwards the rows of a COPY. The server ignores a Sync among them, so it gets one more.
-func (t *tool) copyIn(sync message) error {
-	for err := t.flush(); ; {
-		var m message
-		if err == nil {
-			m, err = readMessage(t.in, 1)
-		}
+// copyIn forwards the rows of a COPY. The server ignores a Sync during a COPY, so copyIn sends sync again at the end.
+func (t *toolConn) copyIn(sync message) error {
+	if err := t.flush(); err != nil {
+		return err
+	}
+	for {
+		m, err := readMessage(t.in)
 		if err != nil {
 			return err
 		}
-		switch m[0] {
-		case 'd':
-			_, err = t.conn.Conn().Write(m)
-		case 'c', 'f':
-			_, err = t.conn.Conn().Write(slices.Concat(m, sync))
+		switch m.kind() {
+		case copyDataMessage:
+			if _, err := t.conn.Conn().Write(m); err != nil {
+				return err
+			}
+		case copyDoneMessage, copyFailMessage:
+			_, err := t.conn.Conn().Write(slices.Concat(m, sync))
 			return err
 		}
 	}
