@@ -46,7 +46,7 @@ type claimPlace struct {
 
 // withClaim returns the steps that bring a worker there, and let it meet a fault. In then, k# is its message.
 func (s *suite) withClaim(f plan.Fault, then string) *plan.Plan {
-	return planOf(after(s.listed(s.claim.key-1), fmt.Sprintf("w1 deliver k# fault=%s %s%s", f, s.claim.at, then), s.claim.key))
+	return planOf(after(s.listed(s.times.claim.key-1), fmt.Sprintf("w1 deliver k# fault=%s %s%s", f, s.times.claim.at, then), s.times.claim.key))
 }
 
 // observeNoLease says nothing beside jobs, because their lease is the one that matters.
@@ -64,9 +64,9 @@ func (s *suite) calibrate(ctx context.Context) (limit string, err error) {
 	if err := s.surveyTimes(ctx); err != nil {
 		return "", err
 	}
-	s.whyNotAgeable = ""
+	s.times.whyNotAgeable = ""
 	if err := s.First.Data.Age(ctx, time.Millisecond); err != nil {
-		s.whyNotAgeable = err.Error()
+		s.times.whyNotAgeable = err.Error()
 	}
 	if err := s.learnClaim(ctx); err != nil {
 		return "", err
@@ -80,27 +80,27 @@ func (s *suite) calibrate(ctx context.Context) (limit string, err error) {
 			return "", err
 		}
 	}
-	s.knowsUsual.Store(true)
+	s.goroutines.knowsUsual.Store(true)
 	if err := s.findHeartbeat(ctx); err != nil {
 		return "", err
 	}
 	if err := s.findLeakedHeartbeat(ctx); err != nil {
 		return "", err
 	}
-	if s.window > 0 {
-		s.window = max(s.window, s.lease*8/5) // a message that is forgotten with its claim is not remembered at all
+	if s.times.window > 0 {
+		s.times.window = max(s.times.window, s.times.lease*8/5) // a message that is forgotten with its claim is not remembered at all
 	}
 	if s.Config.RedeliveryWindow > 0 {
-		s.window = s.Config.RedeliveryWindow
+		s.times.window = s.Config.RedeliveryWindow
 	}
-	affordable := s.lease <= longestWait || 4*s.lease <= max(s.Config.Budget, s.Config.Duration)
+	affordable := s.times.lease <= longestWait || 4*s.times.lease <= max(s.Config.Budget, s.Config.Duration)
 	switch {
 	case couldAge && !s.ages() && !affordable:
-		return fmt.Sprintf("the kit would have to wait for leases of %s, because %s; use scenarios.Lease in the test, or allow the wait with a Budget of %s", observe.Short(s.lease), s.whyNotAged(), observe.Short(4*s.lease)), nil
-	case s.ages() && !s.leaksHeartbeat && (!s.Config.RenewsClaims && !s.Config.Complete || !affordable):
-		s.affordablePause = shortWait
+		return fmt.Sprintf("the kit would have to wait for leases of %s, because %s; use scenarios.Lease in the test, or allow the wait with a Budget of %s", observe.Short(s.times.lease), s.whyNotAged(), observe.Short(4*s.times.lease)), nil
+	case s.ages() && !s.times.leaksHeartbeat && (!s.Config.RenewsClaims && !s.Config.Complete || !affordable):
+		s.times.affordablePause = shortWait
 	default:
-		s.affordablePause = max(s.affordablePause, 2*s.lease)
+		s.times.affordablePause = max(s.times.affordablePause, 2*s.times.lease)
 	}
 	return "", nil
 }
@@ -135,7 +135,7 @@ func (s *suite) surveyTimes(ctx context.Context) error {
 }
 
 func (s *suite) learnDrift(ctx context.Context) error {
-	return s.LearnDrift(ctx, s.deliverCleanly, s.prepared...)
+	return s.LearnDrift(ctx, s.deliverCleanly, s.clean.prepared...)
 }
 
 func (s *suite) claimProbe(ctx context.Context, p purpose) rig.ClaimProbe {
@@ -144,8 +144,8 @@ func (s *suite) claimProbe(ctx context.Context, p purpose) rig.ClaimProbe {
 		err = s.execute(ctx, s.withClaim(plan.Crash, fmt.Sprintf("; clock by=%v; w2 deliver k#", after)), m, func(_ context.Context, x *execution) error {
 			second := x.last()
 			work := slices.DeleteFunc(second.Trace(), func(stop *instance.Stop) bool { return stop.IsIncidental })
-			s.polls = s.polls || len(work) > len(s.requests)+2 || !second.IsOver()
-			ends, l = second.did(model.Acknowledged) && (after > 0 || !s.polls), x.Recorded("", 0)
+			s.times.polls = s.times.polls || len(work) > len(s.clean.requests)+2 || !second.IsOver()
+			ends, l = second.did(model.Acknowledged) && (after > 0 || !s.times.polls), x.Recorded("", 0)
 			return nil
 		})
 		return ends, l, err
@@ -154,10 +154,10 @@ func (s *suite) claimProbe(ctx context.Context, p purpose) rig.ClaimProbe {
 
 // learnClaim asks the workload once.
 func (s *suite) learnClaim(ctx context.Context) error {
-	if s.Upstream == "" || s.knowsClaim {
+	if s.Upstream == "" || s.times.knowsClaim {
 		return nil
 	}
-	s.knowsClaim = true
+	s.times.knowsClaim = true
 	return s.workload.findClaim(ctx)
 }
 
@@ -179,17 +179,17 @@ func (s *suite) measureLease(ctx context.Context) error {
 		return nil
 	}
 	var short time.Duration
-	if s.lease <= config.HandlerLease {
-		short = s.lease * 6 / 5
+	if s.times.lease <= config.HandlerLease {
+		short = s.times.lease * 6 / 5
 	}
 	found, err := s.MeasureLease(s.claimProbe(ctx, probing), short)
 	if why, is := errors.AsType[rig.Unmeasured](err); is {
-		s.whyNotAgeable = string(why)
+		s.times.whyNotAgeable = string(why)
 		return nil
 	}
 	if !s.Config.LeaseIsKnown && found.Most > 0 && found.Most <= observe.LongestLease {
-		if s.lease = found.Most; found.Least > time.Second { // a lease of one whole second can end at any moment
-			s.sureLease = found.Least
+		if s.times.lease = found.Most; found.Least > time.Second { // a lease of one whole second can end at any moment
+			s.times.sureLease = found.Least
 		}
 	}
 	return err
@@ -197,11 +197,11 @@ func (s *suite) measureLease(ctx context.Context) error {
 
 // findLeaseInKeys is for a long claim in Redis around a transaction in SQL.
 func (s *suite) findLeaseInKeys(ctx context.Context) error {
-	if s.Claimless || s.lease <= shortWait || len(s.MoreUpstreams) == 0 || !s.IgnoresTimesInTables() {
+	if s.Claimless || s.times.lease <= shortWait || len(s.MoreUpstreams) == 0 || !s.IgnoresTimesInTables() {
 		return nil
 	}
-	ends, err := s.claimProbe(ctx, probingKeys).Ends(s.lease * 6 / 5)
-	if s.leaseIsInKeys = ends && err == nil; errors.As(err, new(rig.Unmeasured)) {
+	ends, err := s.claimProbe(ctx, probingKeys).Ends(s.times.lease * 6 / 5)
+	if s.times.leaseIsInKeys = ends && err == nil; errors.As(err, new(rig.Unmeasured)) {
 		return nil
 	}
 	return err
@@ -218,7 +218,7 @@ func (s *suite) tryLater(ctx context.Context) error {
 		if right && err == nil {
 			right, err = x.suite.workload.hasEffects(ctx, x)
 		}
-		s.worksLater = right && x.happened(2, model.Acknowledged)
+		s.times.worksLater = right && x.happened(2, model.Acknowledged)
 		return err
 	})
 }
@@ -246,12 +246,12 @@ func (s *suite) learnWindow(ctx context.Context) error {
 	if err == nil && found.Most == time.Second {
 		var really bool
 		if really, err = s.windowProbe(ctx, faithfully()).Forgets(found.Most * 21 / 20); err == nil && !really {
-			s.whyNotAgeable = "the handler forgets a message after an aged second, but not after a real one"
+			s.times.whyNotAgeable = "the handler forgets a message after an aged second, but not after a real one"
 			return nil
 		}
 	}
 	if err == nil && found.Most > 0 {
-		s.window = max(found.Least*9/10, 1)
+		s.times.window = max(found.Least*9/10, 1)
 	}
 	return s.TellWindow(found, err)
 }

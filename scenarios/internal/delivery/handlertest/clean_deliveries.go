@@ -16,10 +16,10 @@ import (
 
 // prepareOracle runs before a plan, because clean deliveries need the data for themselves.
 func (s *suite) prepareOracle(ctx context.Context, messages int) error {
-	if !s.Watches() || s.isStory || slices.Contains(s.prepared, messages) {
+	if !s.Watches() || s.isStory || slices.Contains(s.clean.prepared, messages) {
 		return nil
 	}
-	s.prepared = append(s.prepared, messages)
+	s.clean.prepared = append(s.clean.prepared, messages)
 	return s.AskOracle(s.deliverCleanly, func(o *observe.Oracle) error { return o.Prepare(ctx, messages) })
 }
 
@@ -41,7 +41,7 @@ func (x *execution) timeline() observe.Timeline {
 // deliverCleanly is a [rig.Clean].
 func (s *suite) deliverCleanly(ctx context.Context, n int, order []int, pause time.Duration) (result observe.Result, err error) {
 	m := s.quickly()
-	learnsMask := len(s.prepared) == 0 && n == 1
+	learnsMask := len(s.clean.prepared) == 0 && n == 1
 	if learnsMask && pause == 0 && len(order) > 0 {
 		m = m.onNewWorkers() // a column with the worker's name has to differ
 		m.realTimeUpTo = shortWait
@@ -60,7 +60,7 @@ func planOfClean(messages int) *plan.Plan {
 
 func (x *execution) deliverCleanly(ctx context.Context, order []int, pause time.Duration) (observe.Result, error) {
 	s := x.suite
-	if s.defersWork && s.starts.Load() > 0 { // the time of a job leaves out the start
+	if s.defersWork && s.workers.starts.Load() > 0 { // the time of a job leaves out the start
 		if err := x.startWorkers(ctx, 1); err != nil {
 			return nil, err
 		}
@@ -83,7 +83,7 @@ func (x *execution) deliverOnce(ctx context.Context, key int, before observe.Res
 	// The data may change again after the acknowledgement. Without DeferredWork that is a loss, which the plans will show. The first
 	// clean delivery is watched for the whole time, and the others until they have had as many changes.
 	s, began, changes := x.suite, time.Now(), 0
-	isFirst := s.changes == 0
+	isFirst := s.clean.changes == 0
 	for within := cmp.Or(s.Config.DeferredWork, instance.DefaultPatience); ; timeout.Pause(ctx, timeout.CheckEvery) {
 		isOver, wasAtRest := time.Since(began) > within, s.jobs.KnowsClaim() && x.jobs.AreAtRest()
 		if after, err = s.First.Data.Read(ctx, x.messages); err != nil {
@@ -92,10 +92,10 @@ func (x *execution) deliverOnce(ctx context.Context, key int, before observe.Res
 		if !after.Equal(before) {
 			before, changes = after, changes+1
 			if isFirst {
-				s.changes, s.jobs.Takes = changes, time.Since(began)
+				s.clean.changes, s.jobs.Takes = changes, time.Since(began)
 			}
 		}
-		if isOver || !isFirst && changes >= s.changes && (s.Config.DeferredWork == 0 || wasAtRest || time.Since(began) > 2*s.jobs.Takes) {
+		if isOver || !isFirst && changes >= s.clean.changes && (s.Config.DeferredWork == 0 || wasAtRest || time.Since(began) > 2*s.jobs.Takes) {
 			return after, nil
 		}
 	}

@@ -27,7 +27,7 @@ const (
 // does not end the lease.
 func (x *execution) moveClock(ctx context.Context, by time.Duration) error {
 	x.planned += by
-	if running := x.running(); len(running) > 0 && x.planned == by && by < x.suite.lease {
+	if running := x.running(); len(running) > 0 && x.planned == by && by < x.suite.times.lease {
 		by -= x.Now() - running[0].began()
 	}
 	defer x.jobs.BeginClockStep()()
@@ -37,7 +37,7 @@ func (x *execution) moveClock(ctx context.Context, by time.Duration) error {
 // canAge is false while a transaction is open, because its row locks would block the kit, unless the tables do not matter.
 func (x *execution) canAge() bool {
 	s := x.suite
-	return x.isAlone() && s.ages() && (s.agesUnderWorker() || !x.isAtWork()) && (!x.holdsLocks() || s.leaseIsInKeys && s.IgnoresTimesInTables())
+	return x.isAlone() && s.ages() && (s.agesUnderWorker() || !x.isAtWork()) && (!x.holdsLocks() || s.times.leaseIsInKeys && s.IgnoresTimesInTables())
 }
 
 func (x *execution) isAtWork() bool {
@@ -99,10 +99,10 @@ func (x *execution) ageingFor(d time.Duration) func(context.Context, time.Durati
 		s.NotCheckedIf(x.mayStillRenew(), leakedHeartbeat+"the kit aged the claim; use scenarios.Lease in the test")
 		x.outlasted = x.outlasted || len(x.stalled(d)) > 0
 		x.agedLive = x.agedLive || x.isAtWork()
-		if d > s.sureLease {
+		if d > s.times.sureLease {
 			x.awaitNextSecond(ctx)
 		}
-		if x.purpose == probingKeys || x.holdsLocks() && s.leaseIsInKeys {
+		if x.purpose == probingKeys || x.holdsLocks() && s.times.leaseIsInKeys {
 			return x.Lane.Data.AgeKeys(ctx, by)
 		}
 		return x.Lane.Data.Age(ctx, by)
@@ -128,12 +128,12 @@ func (x *execution) noteLeftOut(why error) {
 func (x *execution) logPause(d time.Duration) {
 	s := x.suite
 	x.logForAll(model.TimePasses, d.Round(time.Millisecond).String())
-	if s.window == 0 || x.isWindowScene() {
+	if s.times.window == 0 || x.isWindowScene() {
 		return
 	}
 	for k := 1; k <= len(x.numbers); k++ {
 		first := x.find(k, model.Delivered)
-		if len(first) > 0 && x.Now()-first[0].At > s.window+s.takes && !x.happened(k, model.WindowOver) {
+		if len(first) > 0 && x.Now()-first[0].At > s.times.window+s.clean.takes && !x.happened(k, model.WindowOver) {
 			x.logFor(k, model.WindowOver, "")
 		}
 	}
@@ -155,5 +155,5 @@ func (x *execution) cleanUp(ctx context.Context) error {
 // isWindowScene reports whether the plan only asks how long a message is remembered. Its wait lies within the window, however slow
 // the machine is.
 func (x *execution) isWindowScene() bool {
-	return x.Plan.IsFaultless() && x.planned <= x.suite.window && !x.happened(0, model.HandlerError)
+	return x.Plan.IsFaultless() && x.planned <= x.suite.times.window && !x.happened(0, model.HandlerError)
 }

@@ -68,7 +68,7 @@ func (s *suite) take(ctx context.Context, l *rig.Lane, pool *proxy.SessionPool, 
 			return c, nil
 		}
 	}
-	if s.isOneProcess { // an older one would use the connections of the new one
+	if s.workers.isOneProcess { // an older one would use the connections of the new one
 		if err := s.closeIdle(ctx, l); err != nil {
 			return nil, err
 		}
@@ -84,37 +84,37 @@ func (s *suite) take(ctx context.Context, l *rig.Lane, pool *proxy.SessionPool, 
 	}
 	if c.HasProcesses() {
 		s.noteStart(time.Since(began))
-		s.standby.noteStart(c, launched, time.Since(began))
+		s.workers.standby.noteStart(c, launched, time.Since(began))
 	}
 	return c, nil
 }
 
 // takeIdle returns nil if no consumer fits.
 func (s *suite) takeIdle(l *rig.Lane, pool *proxy.SessionPool) *consumer {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	at := slices.IndexFunc(s.idle, func(c *consumer) bool { return c.lane == l && c.pool == pool && !c.IsDead() })
+	s.workers.mu.Lock()
+	defer s.workers.mu.Unlock()
+	at := slices.IndexFunc(s.workers.idle, func(c *consumer) bool { return c.lane == l && c.pool == pool && !c.IsDead() })
 	if at < 0 {
 		return nil
 	}
-	c := s.idle[at]
-	s.idle = slices.Delete(s.idle, at, at+1)
+	c := s.workers.idle[at]
+	s.workers.idle = slices.Delete(s.workers.idle, at, at+1)
 	return c
 }
 
 // put keeps a consumer for the next plan, because a new connection costs more than most plans.
 func (s *suite) put(c *consumer) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.idle = append(s.idle, c)
+	s.workers.mu.Lock()
+	defer s.workers.mu.Unlock()
+	s.workers.idle = append(s.workers.idle, c)
 }
 
 // closeIdle ends the idle consumers of a lane.
 func (s *suite) closeIdle(ctx context.Context, l *rig.Lane) error {
-	s.mu.Lock()
-	idle := slices.DeleteFunc(slices.Clone(s.idle), func(c *consumer) bool { return c.lane != l })
-	s.idle = slices.DeleteFunc(s.idle, func(c *consumer) bool { return c.lane == l })
-	s.mu.Unlock()
+	s.workers.mu.Lock()
+	idle := slices.DeleteFunc(slices.Clone(s.workers.idle), func(c *consumer) bool { return c.lane != l })
+	s.workers.idle = slices.DeleteFunc(s.workers.idle, func(c *consumer) bool { return c.lane == l })
+	s.workers.mu.Unlock()
 	var errs []error
 	for _, c := range idle {
 		errs = append(errs, c.Close(ctx))
@@ -124,7 +124,7 @@ func (s *suite) closeIdle(ctx context.Context, l *rig.Lane) error {
 
 // launch starts a consumer. Its processes may not be ready yet.
 func (s *suite) launch(ctx context.Context, l *rig.Lane, pool *proxy.SessionPool, offset int64, follow func(*consumer)) (*consumer, error) {
-	i, err := instance.Start(ctx, s.Harness, l.Namespace, int(s.opened.Add(1)), pool)
+	i, err := instance.Start(ctx, s.Harness, l.Namespace, int(s.workers.opened.Add(1)), pool)
 	if err != nil {
 		return nil, s.Errorf("%w", err)
 	}
@@ -194,18 +194,18 @@ func (c *consumer) send(ctx context.Context, r *observe.Request) (*observe.Answe
 		r.NamesSomebody = r.NamesSomebody || len(r.Messages) > 0
 		x.suite.Names.Classify(r)
 		message := x.messageOf(c, r)
-		if slices.Contains(x.suite.sharedEffects, r.Effect) {
+		if slices.Contains(x.suite.clean.sharedEffects, r.Effect) {
 			r.Messages = nil
 		}
 		d, p := x.sender(c, message)
 		if isAtWork := d != nil && d.consumer == c && !d.over.Load() && d.Stop() == nil; d != nil && c.jobs.Worker() != nil && r.Effect != "" &&
 			(!isAtWork || x.suite.jobs.HasEffect(r.Effect)) {
-			x.suite.namesRequests.Store(true)
+			x.suite.seen.namesRequests.Store(true)
 			return c.jobs.Worker().Counter(message).Send(ctx, r)
 		}
 		// A schedule has to be the same for new and used workers, so it has no login.
-		if d != nil && (r.Effect != "" || !d.over.Load() && (!d.step.Stepwise || !slices.Contains(x.suite.logins, r.Line))) {
-			x.suite.namesRequests.CompareAndSwap(false, r.Effect != "")
+		if d != nil && (r.Effect != "" || !d.over.Load() && (!d.step.Stepwise || !slices.Contains(x.suite.clean.logins, r.Line))) {
+			x.suite.seen.namesRequests.CompareAndSwap(false, r.Effect != "")
 			return d.counter(p).Send(ctx, r)
 		}
 	}

@@ -33,7 +33,7 @@ func (s *suite) noteFault(f plan.Fault, fired, retried bool) {
 // Describe implements [rig.Entry].
 func (s *suite) Describe(r *checker.Report) {
 	if r.Verdict != checker.Violated {
-		r.KeepEvidence(&s.seenEarly)
+		r.KeepEvidence(&s.clean.seenEarly)
 	}
 	if s.loop != nil {
 		s.describeLoop()
@@ -48,18 +48,18 @@ func (s *suite) describeHandler() {
 	if !s.ages() && s.Upstream != "" {
 		s.Observe("leases ended in real time, because " + s.whyNotAged())
 	}
-	if n := s.guessed.Load(); n > 0 {
+	if n := s.coverage.guessed.Load(); n > 0 {
 		s.Observe(fmt.Sprintf("plans in which a timer decided that a worker waits, because no server reported a lock: %d", n))
 	}
 	c, cameTo := s.Config, func(f plan.Fault) rig.Reach { return s.ReachOf(string(f)) }
 	s.NotCheckedIf(s.Upstream == "", "the handler runs in the test process without a server, so no request was lost")
-	s.NotCheckedIf(s.Upstream != "" && !s.crashed.Load(), "a crash of the server, because the test has no private server to itself")
-	s.NotCheckedIf(s.Upstream != "", fmt.Sprintf("an outage of more than %v, which may outlast the handler's own retries", s.outage()))
-	s.NotCheckedIf(s.sendsHTTP, rig.OtherAnswers)
-	s.NotCheckedIf(s.isOneProcess, "two instances of the service at once, as during a deployment")
-	s.NotCheckedIf(s.sharesLock && !c.OneInstance, "races between processes, and a panic, because all workers seem to share a lock in the test process; create it in the function that opens the handler")
-	s.NotCheckedIf(cameTo(plan.Panic) == rig.Planned && !s.sharesLock, "a panic in the effect, because the handler's goroutine does not call the kit there")
-	s.NotCheckedIf(s.sharesLock && c.OneInstance && !c.RecoversPanics, "a panic, because a lock in a variable of the package would outlive it")
+	s.NotCheckedIf(s.Upstream != "" && !s.coverage.crashed.Load(), "a crash of the server, because the test has no private server to itself")
+	s.NotCheckedIf(s.Upstream != "", fmt.Sprintf("an outage of more than %v, which may outlast the handler's own retries", s.times.outage()))
+	s.NotCheckedIf(s.clean.sendsHTTP, rig.OtherAnswers)
+	s.NotCheckedIf(s.workers.isOneProcess, "two instances of the service at once, as during a deployment")
+	s.NotCheckedIf(s.clean.sharesLock && !c.OneInstance, "races between processes, and a panic, because all workers seem to share a lock in the test process; create it in the function that opens the handler")
+	s.NotCheckedIf(cameTo(plan.Panic) == rig.Planned && !s.clean.sharesLock, "a panic in the effect, because the handler's goroutine does not call the kit there")
+	s.NotCheckedIf(s.clean.sharesLock && c.OneInstance && !c.RecoversPanics, "a panic, because a lock in a variable of the package would outlive it")
 	s.NotCheckedIf(cameTo(plan.ReplyLost) == rig.Hidden, "an error for a lost reply, because the driver sent each request again")
 	s.NotCheckedIf(cameTo(plan.EffectRequestLost) == rig.Planned, "what happens when "+instance.Tell(plan.EffectRequestLost)+", because no delivery came to it")
 	s.NotCheckedIf(c.RedeliveryWindow > s.longestPause() && !s.ages(), "the RedeliveryWindow, because the data cannot be aged")
@@ -69,16 +69,16 @@ func (s *suite) describeHandler() {
 		s.UnmetIf(c.MayRepeat && o.HasTotal(), rig.CancelOut)
 		return nil
 	})
-	s.NotCheckedIf(s.starts.Load() > 0, "more requests at once than the pool of a process has connections")
+	s.NotCheckedIf(s.workers.starts.Load() > 0, "more requests at once than the pool of a process has connections")
 	s.NotCheckedIf(s.Upstream != "", "a fault at a request that only a new worker makes, such as a lazy load")
 	s.NotChecked(s.gapsOfSearch()...)
 }
 
 func (s *suite) gapsOfSearch() (gaps []string) {
-	if s.hasPeriodic.Load() {
+	if s.goroutines.hasPeriodic.Load() {
 		gaps = append(gaps, "the orders of a heartbeat's or a poll's requests, which the search lets pass as they come")
 	}
-	if s.sendsTogether.Load() {
+	if s.goroutines.sendsTogether.Load() {
 		gaps = append(gaps, "other orders of the requests that one delivery sends side by side; the search sorts them by their text")
 	}
 	if s.ages() && !s.agesUnderWorker() || !s.ages() && !s.Claimless && s.Upstream != "" {

@@ -34,7 +34,7 @@ func (x *execution) rest(ctx context.Context) error {
 	if err := x.endClaimsForPollers(ctx); err != nil {
 		return err
 	}
-	for x.Group.Settle(ctx, hangsAfter+max(redeliveries*min(s.lease, s.longestPause()), x.patience)) {
+	for x.Group.Settle(ctx, hangsAfter+max(redeliveries*min(s.times.lease, s.longestPause()), x.patience)) {
 		if !x.gather(ctx) && !x.outwait(ctx, x.mayBeAsleep()) {
 			return ctx.Err()
 		}
@@ -48,13 +48,13 @@ func (x *execution) rest(ctx context.Context) error {
 // endClaimsForPollers ages the data while deliveries only wait for a claim. A slow one may begin to poll late.
 func (x *execution) endClaimsForPollers(ctx context.Context) error {
 	s, began := x.suite, time.Now()
-	for aged := 0; aged < redeliveries && s.polls && s.lease > x.realTimeUpTo && x.isAlone() && s.ages(); {
+	for aged := 0; aged < redeliveries && s.times.polls && s.times.lease > x.realTimeUpTo && x.isAlone() && s.ages(); {
 		switch {
 		case x.Group.Settle(ctx, x.Group.Patience/10):
 			return nil
 		case x.canAge() && x.isPolling():
 			aged++
-			if err := x.pass(ctx, s.lease*6/5); err != nil {
+			if err := x.pass(ctx, s.times.lease*6/5); err != nil {
 				return err
 			}
 		case x.Group.Settle(ctx, x.Group.Patience) || time.Since(began) > hangsAfter || ctx.Err() != nil:
@@ -68,7 +68,7 @@ func (x *execution) endClaimsForPollers(ctx context.Context) error {
 // first try.
 func (x *execution) isPolling() bool {
 	running := x.running()
-	asksOnce := func(d *delivery) bool { return !search.Polls(d.Call, x.suite.repeats) }
+	asksOnce := func(d *delivery) bool { return !search.Polls(d.Call, x.suite.clean.repeats) }
 	return !x.Plan.IsFaultless() && (!slices.ContainsFunc(running, asksOnce) || !slices.ContainsFunc(running, func(d *delivery) bool {
 		isAtEffect := rig.Locked(&d.mu, func() bool { return d.effects > 0 })
 		return isAtEffect && asksOnce(d) || d.Stop() != nil || len(d.Trace()) == 0
@@ -139,7 +139,7 @@ func (x *execution) settle(ctx context.Context) error {
 
 // seemsDone reports whether a message has probably had its effect. Only the end of the plan tells this for sure.
 func (x *execution) seemsDone(key int) bool {
-	unannounced := (x.suite.effectRequest != "" || x.suite.Watches() || x.suite.isStory) && !x.happened(key, model.MessageAside)
+	unannounced := (x.suite.clean.effectRequest != "" || x.suite.Watches() || x.suite.isStory) && !x.happened(key, model.MessageAside)
 	return x.happened(key, model.Acknowledged) && (unannounced || x.happened(key, model.EffectApplied, model.KeyedEffect, model.EffectWritten))
 }
 
@@ -184,11 +184,11 @@ func (x *execution) nextWorker(key int, first bool) int {
 
 // waits returns the pauses between the deliveries of a message that the handler refuses.
 func (x *execution) waits() []time.Duration {
-	s, wait := x.suite, x.suite.lease*6/5
+	s, wait := x.suite, x.suite.times.lease*6/5
 	if x.Plan.IsUndisturbed() { // no worker had a claim
 		wait = min(wait, config.HandlerLease)
 	}
-	if x.patience > 0 && !s.Config.LeaseIsKnown && s.lease > longestWait { // ageing has already passed the measured lease
+	if x.patience > 0 && !s.Config.LeaseIsKnown && s.times.lease > longestWait { // ageing has already passed the measured lease
 		wait = config.HandlerLease
 	}
 	waits := slices.Repeat([]time.Duration{wait}, redeliveries)
@@ -196,7 +196,7 @@ func (x *execution) waits() []time.Duration {
 		wait = min(2*wait, left) // fewer attempts of a handler that counts them
 		waits = append(waits, wait)
 	}
-	isRenewed := s.leaksHeartbeat && x.mayStillRenew()
+	isRenewed := s.times.leaksHeartbeat && x.mayStillRenew()
 	if x.canAge() && !isRenewed && !s.Config.LeaseIsKnown && x.patience == 0 && !x.Plan.IsFaultless() {
 		waits = append(waits, observe.LongestLease) // a back-off in the data may be longer than the lease
 	}

@@ -71,7 +71,7 @@ func (x *execution) deliver(ctx context.Context, steps []plan.Step, why string) 
 	}
 	d.batch.others = messages[1:]
 	script := instance.Script{
-		Decide: d.decide, Classify: d.classify, Stepwise: d.step.Stepwise, Lasts: x.suite.outage(), Recovers: true, Log: d.logStop, Returned: d.returned,
+		Decide: d.decide, Classify: d.classify, Stepwise: d.step.Stepwise, Lasts: x.suite.times.outage(), Recovers: true, Log: d.logStop, Returned: d.returned,
 		SkipsIncidental: d.step.SkipsIncidental, SparesJobs: d.sparesJobWorker,
 	}
 	ctx, script.Returned = d.withStatus(ctx, script.Returned)
@@ -111,12 +111,12 @@ func (d *delivery) decide(stop *instance.Stop) plan.Fault {
 	defer d.mu.Unlock()
 	s, point := &d.step, d.pointOf(stop)
 	f, isNamed := rig.FaultAt(stop, s.Fault), d.isNamedRequest(stop)
-	d.of.suite.hasIncidental.CompareAndSwap(false, stop.IsIncidental)
+	d.of.suite.seen.hasIncidental.CompareAndSwap(false, stop.IsIncidental)
 	d.remote = d.remote || stop.Remote
 	switch {
 	case d.fired:
 		return plan.NoFault
-	case f == plan.Panic && d.of.suite.sharesLock && !d.of.suite.Config.RecoversPanics:
+	case f == plan.Panic && d.of.suite.clean.sharesLock && !d.of.suite.Config.RecoversPanics:
 		d.of.RuleOut("a lock in the test's process would outlive the panic")
 		return plan.NoFault
 	case isNamed && s.Held > 0:
@@ -148,7 +148,7 @@ func (d *delivery) pointOf(stop *instance.Stop) plan.Point {
 	if stop.Request != nil && stop.Number == 0 {
 		return ""
 	}
-	d.afterEffect = stop.Request != nil && d.of.suite.effectRequest != "" && d.of.withoutIDs(stop.Request.Text) == d.of.suite.effectRequest
+	d.afterEffect = stop.Request != nil && d.of.suite.clean.effectRequest != "" && d.of.withoutIDs(stop.Request.Text) == d.of.suite.clean.effectRequest
 	isEffect := stop.Name != "" || !stop.Remote
 	switch {
 	case after && d.step.Point == plan.AfterEffect && d.effects == max(d.step.Request, 1), isEffect && stop.Point == plan.AfterEffect:

@@ -27,8 +27,8 @@ func (s *suite) PlayPatiently(ctx context.Context, stuck *playscenes.Outcome) (*
 	first := stuck.Scene.Plan.IsUndisturbed()
 	leaseMayBeLonger := !s.Config.LeaseIsKnown && !first
 	byAgeing := (stuck.Shortcuts.Has(playscenes.Aged) || stuck.Missed) && !stuck.Scene.Plan.IsFaultless()
-	if byAgeing && s.lease > longestWait && (s.Config.LeaseIsKnown || stuck.Missed) {
-		return stuck.AddFact(model.LeaseAged, "leases of "+observe.Short(s.lease)), nil
+	if byAgeing && s.times.lease > longestWait && (s.Config.LeaseIsKnown || stuck.Missed) {
+		return stuck.AddFact(model.LeaseAged, "leases of "+observe.Short(s.times.lease)), nil
 	}
 	patient := stuck
 	if byAgeing || leaseMayBeLonger || refusesSlowly(stuck.Log) {
@@ -36,7 +36,7 @@ func (s *suite) PlayPatiently(ctx context.Context, stuck *playscenes.Outcome) (*
 		if m.realTimeUpTo = 2 * longestWait; !first {
 			m.patience = longestWait
 		}
-		if s.lease > longestWait && !byAgeing {
+		if s.times.lease > longestWait && !byAgeing {
 			m.realTimeUpTo = 0 // nothing was broken, so no claim is left
 		}
 		if m.patience > 0 && s.Config.Progress != nil {
@@ -52,11 +52,11 @@ func (s *suite) PlayPatiently(ctx context.Context, stuck *playscenes.Outcome) (*
 		return nil, s.Errorf("%w", setUpError(stuck.Log.Events))
 	case patient.Violated() && leaseMayBeLonger && patient.Unmoved != "" && !stuck.Scene.Plan.IsFaultless():
 		return patient.AddFact(model.LeaseUnknown, patient.Unmoved), nil
-	case patient.Violated() && byAgeing && s.lease <= longestWait:
+	case patient.Violated() && byAgeing && s.times.lease <= longestWait:
 		return patient, nil
 	case patient.Violated():
 		return stuck, nil
-	case leaseMayBeLonger && waited > redeliveries*s.lease:
+	case leaseMayBeLonger && waited > redeliveries*s.times.lease:
 		return stuck.AddFact(model.LeaseLonger, waited.Round(100*time.Millisecond).String()), nil
 	case stuck.Log.Has(model.PauseLeftOut) && !patient.Log.Has(model.PauseLeftOut): // no lease could end in the first run
 		return patient, nil
@@ -67,7 +67,7 @@ func (s *suite) PlayPatiently(ctx context.Context, stuck *playscenes.Outcome) (*
 // SharesConnections reports whether one of two new workers handles a message without a request of its own. Code may
 // begin to share its connections after [suite.findSharedConnections] has looked.
 func (s *suite) SharesConnections(ctx context.Context) (shares bool) {
-	if len(s.requests) == 0 || s.isOneProcess {
+	if len(s.clean.requests) == 0 || s.workers.isOneProcess {
 		return false
 	}
 	err := s.execute(ctx, planOf("w1 deliver k1; w2 deliver k2"), faithfully(), func(_ context.Context, x *execution) error {

@@ -45,14 +45,14 @@ func evenly[T any](t *rapid.T, label string, from []T) T {
 func (s *suite) drawSteps(t *rapid.T, p *plan.Plan) []plan.Step {
 	worker := rapid.IntRange(1, len(p.Zones)).Draw(t, "worker")
 	step := plan.Step{Verb: model.Deliver, Worker: worker, Key: rapid.IntRange(1, len(p.Keys)).Draw(t, "message")}
-	request := rapid.IntRange(1, len(s.requests)+1) // a takeover may need one more
+	request := rapid.IntRange(1, len(s.clean.requests)+1) // a takeover may need one more
 	switch kind := evenly(t, "kind", []string{"clean", "clock", "crash", "continue", "stall", "stall", "effect", "effect", "request", "request", "late"}); {
 	case kind == "clean":
 	case kind == "effect" && s.jobs.StopsPerJob() > 0:
 		step.Fault, step.Point = evenly(t, "fault", []plan.Fault{plan.Crash, plan.ServerError, plan.ReplyLost}), plan.InJob
 		step.Request = rapid.IntRange(1, s.jobs.StopsPerJob()).Draw(t, "request")
 	case kind == "clock":
-		step = plan.Step{Verb: plan.ClockStep, By: evenly(t, "tenths", []time.Duration{3, 6, 12, 15}) * s.lease / 10}
+		step = plan.Step{Verb: plan.ClockStep, By: evenly(t, "tenths", []time.Duration{3, 6, 12, 15}) * s.times.lease / 10}
 	case kind == "crash":
 		step = plan.Step{Verb: plan.CrashStep, Worker: worker}
 	case kind == "continue":

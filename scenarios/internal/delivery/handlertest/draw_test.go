@@ -26,7 +26,7 @@ func TestDrawingNeverPanics(t *testing.T) {
 
 func TestDrawnPlansRepeatAndReachEachFault(t *testing.T) {
 	s := subject{h: &adapters.Harness{Upstream: "127.0.0.1:1"}, c: &config.Config{Seed: 7, Lease: time.Second}}.newSuite()
-	s.requests = make([]request, 4)
+	s.clean.requests = make([]request, 4)
 	distinct, drawn := map[string]bool{}, map[plan.Fault]bool{}
 	for number := range 500 {
 		p := s.Draw(number).Plan

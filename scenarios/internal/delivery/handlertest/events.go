@@ -142,8 +142,8 @@ func (x *execution) awaitCleanJob(ctx context.Context) error {
 	if !s.defersWork {
 		return nil
 	}
-	if s.changes < len(x.numbers) {
-		s.changes++
+	if s.clean.changes < len(x.numbers) {
+		s.clean.changes++
 		timeout.Pause(ctx, s.Config.DeferredWork)
 		s.jobs.Takes = max(s.jobs.Takes, x.jobs.LastActivity().Sub(began))
 	}
@@ -153,7 +153,7 @@ func (x *execution) awaitCleanJob(ctx context.Context) error {
 func (s *eventWorkload) learn(ctx context.Context) error {
 	var names [2][][]string
 	m := s.quickly()
-	s.takes, s.works = hangsAfter, hangsAfter
+	s.clean.takes, s.clean.works = hangsAfter, hangsAfter
 	for i := range names {
 		m = m.withIf(playscenes.ReusedWorkers, i > 0) // so that the second story lacks a login
 		m.keepsNewWorkers = true
@@ -167,9 +167,9 @@ func (s *eventWorkload) learn(ctx context.Context) error {
 					e.usualEffects = earlier[k].effectStops
 				}
 				s.ofEvent = append(s.ofEvent, e)
-				s.repeats, s.sendsHTTP = max(s.repeats, search.Repeats(d.Trace())), s.sendsHTTP || d.isRemote()
+				s.clean.repeats, s.clean.sendsHTTP = max(s.clean.repeats, search.Repeats(d.Trace())), s.clean.sendsHTTP || d.isRemote()
 			}
-			s.takes, s.works = min(s.takes, x.Now()/time.Duration(len(x.numbers))), min(s.works, x.longestSilence()-x.Group.Lost)
+			s.clean.takes, s.clean.works = min(s.clean.takes, x.Now()/time.Duration(len(x.numbers))), min(s.clean.works, x.longestSilence()-x.Group.Lost)
 			_, err := x.compare(ctx)
 			if err == nil {
 				names[i], err = x.effectsOfEvents(ctx)
@@ -181,8 +181,8 @@ func (s *eventWorkload) learn(ctx context.Context) error {
 		}
 	}
 	for k, e := range s.ofEvent {
-		if s.Names.Compare(names[0][k], names[1][k]); len(e.requests) > len(s.requests) {
-			s.requests = e.requests
+		if s.Names.Compare(names[0][k], names[1][k]); len(e.requests) > len(s.clean.requests) {
+			s.clean.requests = e.requests
 		}
 	}
 	first, second := s.Names.All(slices.Concat(names[0]...)), s.Names.All(slices.Concat(names[1]...))
@@ -194,7 +194,7 @@ func (s *eventWorkload) learn(ctx context.Context) error {
 			return err
 		}
 	}
-	key := 1 + slices.IndexFunc(s.ofEvent, func(e profileOfEvent) bool { return len(e.requests) == len(s.requests) })
+	key := 1 + slices.IndexFunc(s.ofEvent, func(e profileOfEvent) bool { return len(e.requests) == len(s.clean.requests) })
 	return s.findSharedLock(ctx, after(s.listed(key-1), "w1 deliver k# held=1; w2 deliver k#", key))
 }
 
@@ -235,7 +235,7 @@ func (s *eventWorkload) countCleanEffects(ctx context.Context) error {
 	s.fewest, s.most = fewest, most
 	for name, n := range most {
 		if n == 1 && !slices.Contains(replays, name) {
-			s.sharedEffects = append(s.sharedEffects, name)
+			s.clean.sharedEffects = append(s.clean.sharedEffects, name)
 		}
 	}
 	return nil
@@ -290,7 +290,7 @@ func (s *eventWorkload) countEffects(ctx context.Context, x *execution) (model.D
 	names, err := x.effectsOfEvents(ctx)
 	found := tallyOfNames(names)
 	// After these, one event may make an effect that another one has made and not recorded.
-	mayRepeat := x.happened(0, append(faultsOfConnections(), model.ServerError, model.TimePasses)...) || !s.Claimless && x.Now() > s.sureLease/2
+	mayRepeat := x.happened(0, append(faultsOfConnections(), model.ServerError, model.TimePasses)...) || !s.Claimless && x.Now() > s.times.sureLease/2
 	for _, name := range slices.Sorted(maps.Keys(s.most)) {
 		isExternal := slices.ContainsFunc(x.find(0, model.EffectApplied), func(e model.DeliveryEvent) bool { return e.Detail == name })
 		tell := func(expected int) string {
@@ -310,7 +310,7 @@ func (s *eventWorkload) countEffects(ctx context.Context, x *execution) (model.D
 func (s *eventWorkload) findClaim(ctx context.Context) error {
 	for k, e := range s.ofEvent {
 		for _, at := range e.places() {
-			s.claim = claimPlace{k + 1, at}
+			s.times.claim = claimPlace{k + 1, at}
 			if ends, err := s.claimProbe(ctx, probing).Ends(0); err != nil || !ends {
 				return s.messageWorkload.findClaim(ctx)
 			}

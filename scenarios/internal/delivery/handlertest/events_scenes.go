@@ -32,7 +32,7 @@ func (s *eventWorkload) scenes() [][]playscenes.Scene {
 	if window := s.Config.RedeliveryWindow; window > 0 {
 		broken = append(broken, playscenes.OnDemand(s.lateDuplicate("the events came again just before the end of the redelivery window", observe.JustWithin(window)))...)
 	}
-	broken = append(broken, s.lateDuplicate("the events came again later than a lease after they were done", 3*s.lease/2))
+	broken = append(broken, s.lateDuplicate("the events came again later than a lease after they were done", 3*s.times.lease/2))
 	var crashes []playscenes.Scene
 	if s.CanCrashServer() {
 		crashes = append(crashes, named("the server crashed after the first event", "w1 deliver k1; "+string(plan.ServerCrashStep)).Showing(playscenes.Any(model.ServerCrashed)))
@@ -81,8 +81,8 @@ func (s *eventWorkload) faultsOfEvent(key int) []playscenes.Scene {
 	stall := alone(plan.Stall)
 	if !s.Claimless {
 		stall.Title += " for longer than its lease"
-		stall.Then = fmt.Sprintf("; clock by=%v", 3*s.lease/2)
-		stall.At = func(stop playscenes.Stop) bool { return !stop.InTransaction || s.lease <= shortWait }
+		stall.Then = fmt.Sprintf("; clock by=%v", 3*s.times.lease/2)
+		stall.At = func(stop playscenes.Stop) bool { return !stop.InTransaction || s.times.lease <= shortWait }
 	}
 	stall.Title += ", and its duplicate and the later events overtook it"
 	stall.Then += fmt.Sprintf("; w2 deliver k%d%s; w1 continue", key, later)
@@ -95,7 +95,7 @@ func (s *eventWorkload) faultsOfEvent(key int) []playscenes.Scene {
 	atEffects := playscenes.Sweep{Steps: steps + " point=before-effect", New: playscenes.TracedIn(key, 0), Table: []playscenes.Row{
 		alone(plan.Crash), overtaken(plan.Crash), alone(plan.EffectRequestLost), overtaken(plan.EffectRequestLost), stall,
 	}}
-	if s.sendsHTTP {
+	if s.clean.sendsHTTP {
 		atEffects.Table = append(atEffects.Table, alone(plan.EffectReplyLost))
 	}
 	var requests []playscenes.Stop
@@ -120,8 +120,8 @@ func (s *eventWorkload) races(context.Context) (all []race, _ error) {
 	for b := 1; b <= len(s.ofEvent); b++ {
 		before := s.listed(b - 1)
 		add(before, "", b, b, false)
-		if !s.Claimless && s.claim.key == b {
-			add(before, fmt.Sprintf("w1 deliver k# fault=crash %s; clock by=%v; ", s.claim.at, 3*s.lease/2), b, b, false)
+		if !s.Claimless && s.times.claim.key == b {
+			add(before, fmt.Sprintf("w1 deliver k# fault=crash %s; clock by=%v; ", s.times.claim.at, 3*s.times.lease/2), b, b, false)
 		}
 		for a := 1; a < b; a++ {
 			add(before, "", a, b, !s.Config.KeepsOrder) // a is a duplicate

@@ -65,7 +65,7 @@ func (s *suite) newExecution(p *plan.Plan, l *rig.Lane, m mode) *execution {
 	if s.Config.OneInstance && slices.ContainsFunc(p.Steps, func(step plan.Step) bool { return step.Stepwise }) {
 		x.Group.Patience = lockPatience
 	}
-	x.Group.Patience += 2 * s.takes
+	x.Group.Patience += 2 * s.clean.takes
 	for _, step := range p.Steps {
 		if step.Nonce > 0 && step.Key > 0 {
 			x.resent[step.Key] = x.messages.Resend(step.Key)
@@ -120,7 +120,7 @@ func (x *execution) take(ctx context.Context, steps []plan.Step) (err error) {
 		err = x.moveClock(ctx, s.By)
 	case s.Verb == plan.ServerCrashStep:
 		err = x.crashServer(ctx)
-	case s.Verb == model.Deliver && len(steps) > 1 && !x.suite.takesBatches:
+	case s.Verb == model.Deliver && len(steps) > 1 && !x.suite.clean.takesBatches:
 		return x.suite.Errorf("the plan has a batch, which needs a handler of scenarios.Batch")
 	case s.Verb == model.Deliver && (x.waitsForItsTurn(s) || x.comesTooEarly(s) || x.mustStart(s) && x.holdsTheirStart()):
 		x.skipped = true
@@ -160,7 +160,7 @@ func (x *execution) take(ctx context.Context, steps []plan.Step) (err error) {
 }
 
 func (x *execution) seatOf(s *plan.Step) int {
-	if s.Shared || x.suite.isOneProcess {
+	if s.Shared || x.suite.workers.isOneProcess {
 		return 0
 	}
 	return s.Worker - 1
@@ -174,7 +174,7 @@ func (x *execution) mustStart(s *plan.Step) bool {
 // holdsTheirStart reports whether a stalled worker has locks for which the migrations of a new process could wait.
 func (x *execution) holdsTheirStart() bool {
 	isStalled := slices.ContainsFunc(x.running(), func(d *delivery) bool { return d.Stop() != nil }) || x.jobs.HasStalledJob()
-	return x.suite.starts.Load() > 0 && isStalled && x.holdsLocks()
+	return x.suite.workers.starts.Load() > 0 && isStalled && x.holdsLocks()
 }
 
 // consumer returns the running consumer for a delivery. After a crash it is a new one.
@@ -190,7 +190,7 @@ func (x *execution) consumer(ctx context.Context, s *plan.Step) (*consumer, erro
 	if c := x.consumers[at]; c != nil {
 		x.Poll(ctx, func(*timeout.Stopwatch) bool { return !c.IsShuttingDown() })
 	}
-	if x.suite.isOneProcess {
+	if x.suite.workers.isOneProcess {
 		x.makeRoom(ctx)
 	}
 	_, offset := x.offsetOf(s)
@@ -208,7 +208,7 @@ func (x *execution) start(ctx context.Context, worker int, offset int64) (*consu
 		return nil, err
 	}
 	x.used = append(x.used, c)
-	if c.Spare(x.may(playscenes.SparedProcess)); c.serves.Load() == nil && x.suite.warmsUp && offset == 0 {
+	if c.Spare(x.may(playscenes.SparedProcess)); c.serves.Load() == nil && x.suite.clean.warmsUp && offset == 0 {
 		x.suite.warmUp(ctx, c)
 	}
 	c.serves.Store(x)
@@ -268,7 +268,7 @@ func (x *execution) sender(c *consumer, message int) (best *delivery, of part) {
 func (x *execution) crashServer(ctx context.Context) error {
 	s, began := x.suite, time.Now()
 	if s.CanCrashServer() && !x.KeepsData {
-		if err := errors.Join(s.closeIdle(ctx, x.Lane), s.standby.close(ctx)); err != nil {
+		if err := errors.Join(s.closeIdle(ctx, x.Lane), s.workers.standby.close(ctx)); err != nil {
 			return err
 		}
 		defer x.silence(ctx)()
@@ -281,7 +281,7 @@ func (x *execution) crashServer(ctx context.Context) error {
 		x.logForAllAt(began, model.ServerCrashed, "")
 	}
 	x.skipped = x.skipped || !happened
-	s.crashed.CompareAndSwap(false, happened && !x.KeepsData)
+	s.coverage.crashed.CompareAndSwap(false, happened && !x.KeepsData)
 	for _, c := range x.used {
 		c.jobs.NoteFault(instance.Event{At: time.Now(), What: model.NetworkBroken, Detail: "the server has restarted"})
 		if c.worn.Store(true); x.KeepsData {
@@ -328,7 +328,7 @@ func (x *execution) end(ctx context.Context) error {
 	x.metStale = x.metStale || (x.may(playscenes.SparedProcess) || x.jobs.HasKeptWorker()) && x.metStaleConnection()
 	var broken []*consumer
 	for _, c := range x.used {
-		if c.IsCutOff() && !c.IsDead() && !x.jobs.Rejoin(ctx, c.jobs, rejoinTimeout+2*x.suite.takes) {
+		if c.IsCutOff() && !c.IsDead() && !x.jobs.Rejoin(ctx, c.jobs, rejoinTimeout+2*x.suite.clean.takes) {
 			c.worn.Store(true)
 		}
 		c.isSpent.CompareAndSwap(false, c.refusals.Load() >= mostRefusals)

@@ -13,13 +13,13 @@ import (
 
 // findHeartbeat holds a worker for one lease, if that is short.
 func (s *suite) findHeartbeat(ctx context.Context) error {
-	if s.Upstream == "" || s.Claimless || s.lease > config.HandlerLease {
+	if s.Upstream == "" || s.Claimless || s.times.lease > config.HandlerLease {
 		return nil
 	}
 	m := s.quickly()
 	m.realTimeUpTo = shortWait
-	return s.execute(ctx, s.withClaim(plan.Stall, fmt.Sprintf("; clock by=%v", s.lease)), m, func(_ context.Context, x *execution) error {
-		s.beats = x.last().HasBackground()
+	return s.execute(ctx, s.withClaim(plan.Stall, fmt.Sprintf("; clock by=%v", s.times.lease)), m, func(_ context.Context, x *execution) error {
+		s.times.beats = x.last().HasBackground()
 		return nil
 	})
 }
@@ -36,7 +36,7 @@ func (s *suite) findLeakedHeartbeat(ctx context.Context) error {
 		}
 		if afterFailure {
 			always, err := s.sendsAfter(ctx, planOf(s.story("")))
-			s.leaksHeartbeat = !always
+			s.times.leaksHeartbeat = !always
 			s.NotCheckedIf(always, leakedHeartbeat+"an idle worker sends requests, too")
 			return err
 		}
@@ -50,12 +50,12 @@ func (s *suite) failuresWithClaim() (all []*plan.Plan) {
 	if s.Config.RecoversPanics {
 		failures = append(failures, plan.Panic)
 	}
-	if s.beats || s.lease > config.HandlerLease && s.lease <= shortWait { // a longer one would cost each test that time
+	if s.times.beats || s.times.lease > config.HandlerLease && s.times.lease <= shortWait { // a longer one would cost each test that time
 		failures = append(failures, plan.EffectRequestLost)
 	}
 	for _, f := range failures {
 		all = append(all, s.withClaim(f, "; w2 deliver k#"))
-		for effect := 2; effect <= s.effectStops; effect++ {
+		for effect := 2; effect <= s.clean.effectStops; effect++ {
 			all = append(all, planOf(fmt.Sprintf("w1 deliver k1 fault=%s request=%d point=before-effect; w2 deliver k1", f, effect)))
 		}
 	}
@@ -71,16 +71,16 @@ func (s *suite) sendsAfter(ctx context.Context, p *plan.Plan) (sends bool, err e
 		if !p.IsFaultless() && x.last().did(model.Acknowledged) {
 			return nil
 		}
-		if s.lease > longestWait {
+		if s.times.lease > longestWait {
 			s.NotChecked(leakedHeartbeat + "the kit aged the claim; use scenarios.Lease in the test")
 			return nil
 		}
-		timeout.Pause(ctx, s.lease/10) // for a last request that is on its way
+		timeout.Pause(ctx, s.times.lease/10) // for a last request that is on its way
 		worker := x.consumers[0].Proxy
 		before := worker.Requests()
 		x.Poll(ctx, func(w *timeout.Stopwatch) bool {
 			sends = worker.Requests() > before
-			return sends || w.Total > s.lease*9/10
+			return sends || w.Total > s.times.lease*9/10
 		})
 		return nil
 	})
@@ -91,7 +91,7 @@ func (s *suite) sendsAfter(ctx context.Context, p *plan.Plan) (sends bool, err e
 // and waiting does not. A schedule takes the short way, because scenes show that bug.
 func (x *execution) mayStillRenew() bool {
 	s := x.suite
-	if !s.beats && !s.leaksHeartbeat && !s.Config.RenewsClaims || slices.ContainsFunc(x.Plan.Steps, func(step plan.Step) bool { return step.Stepwise }) {
+	if !s.times.beats && !s.times.leaksHeartbeat && !s.Config.RenewsClaims || slices.ContainsFunc(x.Plan.Steps, func(step plan.Step) bool { return step.Stepwise }) {
 		return false
 	}
 	return slices.ContainsFunc(x.begun(), func(d *delivery) bool {

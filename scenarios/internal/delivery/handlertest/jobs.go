@@ -21,8 +21,8 @@ type testOfJobs struct{ s *suite }
 func (t testOfJobs) Story(firstWords string) string { return t.s.story(firstWords) }
 func (t testOfJobs) IsOwnEffect(name string) bool   { return t.s.workload.isOwnEffect(name) }
 func (t testOfJobs) WhyNotAged() string             { return t.s.whyNotAged() }
-func (t testOfJobs) StartsProcesses() bool          { return t.s.starts.Load() > 0 }
-func (t testOfJobs) IsOneProcess() bool             { return t.s.isOneProcess }
+func (t testOfJobs) StartsProcesses() bool          { return t.s.workers.starts.Load() > 0 }
+func (t testOfJobs) IsOneProcess() bool             { return t.s.workers.isOneProcess }
 
 func (t testOfJobs) Probe(ctx context.Context, p *plan.Plan, of jobs.Mode, look func(context.Context, *jobs.Tracker) error) error {
 	m := t.s.quickly().withIf(playscenes.ReusedWorkers, !of.NewWorkers)
@@ -119,7 +119,7 @@ func (x *execution) followJobs(ctx context.Context, c *consumer, worker int) {
 		return
 	}
 	x.jobConsumers.Store(c.jobs, c)
-	x.jobs.Follow(ctx, c.jobs, worker, x.suite.outage())
+	x.jobs.Follow(ctx, c.jobs, worker, x.suite.times.outage())
 	c.serves.Store(x)
 }
 
@@ -161,9 +161,9 @@ func (s *suite) earlyJobs() (scenes []playscenes.Scene) {
 	if s.isStory {
 		return nil
 	}
-	for i := 1; i < len(s.requests); i++ {
+	for i := 1; i < len(s.clean.requests); i++ {
 		title := fmt.Sprintf("the workers looked for jobs while the request %q was late", s.nameOfRequest(i))
-		steps := fmt.Sprintf("w1 deliver k1 held=%d%s; clock by=1ms; w1 continue", i+1, s.wordsOf(s.requests[i]))
+		steps := fmt.Sprintf("w1 deliver k1 held=%d%s; clock by=1ms; w1 continue", i+1, s.wordsOf(s.clean.requests[i]))
 		scenes = append(scenes, named(title, steps).Showing(stands(1), goesOn(1)))
 	}
 	return scenes

@@ -18,7 +18,7 @@ import (
 const mostRacers = 3
 
 func (s *suite) keepsJobWorkers() bool {
-	return s.canKeepJobWorkers && !s.isOneProcess && s.Allowed().Has(playscenes.KeptJobWorkers)
+	return s.workers.canKeepJobWorkers && !s.workers.isOneProcess && s.Allowed().Has(playscenes.KeptJobWorkers)
 }
 
 // tryKeepingWorkers checks that a kept worker does a job on restored data, as a new one does.
@@ -56,7 +56,7 @@ func (s *suite) tryKeepingForOracle(ctx context.Context, isUsual func(observe.Re
 }
 
 func (s *suite) keepNoWorkers(ctx context.Context) error {
-	s.canKeepJobWorkers = false
+	s.workers.canKeepJobWorkers = false
 	s.Observe("each plan got new workers, because one that had done a job failed on restored data")
 	return s.closeIdle(ctx, s.First)
 }
@@ -94,8 +94,8 @@ func (x *execution) closeSurplus(ctx context.Context) error {
 	s := x.suite
 	room := x.roomForKeptWorkers()
 	var surplus []*consumer
-	s.mu.Lock()
-	s.idle = slices.DeleteFunc(s.idle, func(c *consumer) bool {
+	s.workers.mu.Lock()
+	s.workers.idle = slices.DeleteFunc(s.workers.idle, func(c *consumer) bool {
 		if c.lane != x.Lane {
 			return false
 		}
@@ -106,7 +106,7 @@ func (x *execution) closeSurplus(ctx context.Context) error {
 		surplus = append(surplus, c)
 		return true
 	})
-	s.mu.Unlock()
+	s.workers.mu.Unlock()
 
 	var errs []error
 	for _, c := range surplus {
@@ -149,8 +149,8 @@ func (x *execution) adoptKept(ctx context.Context) error {
 	if !s.defersWork || x.purpose != searching {
 		return nil
 	}
-	hasIdle := func() bool { return slices.ContainsFunc(s.idle, x.canTake) }
-	for rig.Locked(&s.mu, hasIdle) {
+	hasIdle := func() bool { return slices.ContainsFunc(s.workers.idle, x.canTake) }
+	for rig.Locked(&s.workers.mu, hasIdle) {
 		if _, err := x.start(ctx, len(x.used)+1, 0); err != nil {
 			return err
 		}
@@ -188,10 +188,10 @@ func (x *execution) warmUpRacers(ctx context.Context) error {
 
 func (x *execution) hasWarmRacers() bool {
 	s := x.suite
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.workers.mu.Lock()
+	defer s.workers.mu.Unlock()
 	warm := 0
-	for _, c := range s.idle {
+	for _, c := range s.workers.idle {
 		if c.lane == x.Lane && !c.IsDead() && c.isWarm.Load() {
 			warm++
 		}
@@ -212,7 +212,7 @@ func (d *delivery) sparesJobWorker() bool {
 	if !d.of.sparesJobWorker || !s.jobs.WaitAtQueue() || !s.keepsJobWorkers() {
 		return false
 	}
-	if s.sendsHTTP { // the calls of a web process to a provider cannot be told from those of its jobs
+	if s.clean.sendsHTTP { // the calls of a web process to a provider cannot be told from those of its jobs
 		return false
 	}
 	return d.consumer.jobs.CanOutliveCrash()

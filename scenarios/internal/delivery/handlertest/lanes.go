@@ -25,17 +25,17 @@ type lane struct {
 }
 
 func (s *suite) stateOf(l *rig.Lane) *lane {
-	return rig.Locked(&s.mu, func() *lane { return s.inLane[l] })
+	return rig.Locked(&s.workers.mu, func() *lane { return s.workers.inLane[l] })
 }
 
 // furnish saves the data of a new lane as its first worker finds it.
 func (s *suite) furnish(ctx context.Context, l *rig.Lane) error {
-	s.mu.Lock()
-	s.inLane[l] = &lane{}
-	s.mu.Unlock()
+	s.workers.mu.Lock()
+	s.workers.inLane[l] = &lane{}
+	s.workers.mu.Unlock()
 	l.OnClose(func() error { return s.closeIdle(ctx, l) })
 	if s.First == nil {
-		l.OnClose(func() error { return s.standby.close(ctx) })
+		l.OnClose(func() error { return s.workers.standby.close(ctx) })
 	}
 	var pool *proxy.SessionPool // that of a server has to be empty when it is tried
 	if s.Upstream == "" && s.reusesBackends() {
@@ -62,7 +62,7 @@ func (s *suite) furnish(ctx context.Context, l *rig.Lane) error {
 // lanesOfSchedules returns more than one if a schedule leaves the processors idle.
 func (s *suite) lanesOfSchedules(ctx context.Context) (int, error) {
 	const waits = 10 * time.Millisecond
-	if s.defersWork && !s.jobs.AreWaitedFor() || s.works < waits && !s.sleeps && !s.fetches {
+	if s.defersWork && !s.jobs.AreWaitedFor() || s.clean.works < waits && !s.clean.sleeps && !s.fetches {
 		return 1, nil
 	}
 	return s.openLanes(ctx)
@@ -71,7 +71,7 @@ func (s *suite) lanesOfSchedules(ctx context.Context) (int, error) {
 // openLanes returns more than one if nothing is known to connect two lanes.
 func (s *suite) openLanes(ctx context.Context) (int, error) {
 	watchesProcess := slices.ContainsFunc(s.Hooks, func(h adapters.Hook) bool { return h.Role == adapters.Watches && h.Query == "" })
-	isShared := watchesProcess || s.sharesLock || s.isOneProcess || !s.First.Data.Restores()
+	isShared := watchesProcess || s.clean.sharesLock || s.workers.isOneProcess || !s.First.Data.Restores()
 	if isShared || !s.Allowed().Has(playscenes.ParallelNamespaces) || s.Config.Compared != nil {
 		return 1, nil
 	}
@@ -86,7 +86,7 @@ func (s *suite) playInLanes(ctx context.Context, all []playscenes.Scene) ([]play
 	if slices.ContainsFunc(all, needsFirstLane) {
 		return nil, nil
 	}
-	if len(all) == 1 && all[0].Random && s.spreadsRandom && s.Allowed().Has(playscenes.ParallelNamespaces) {
+	if len(all) == 1 && all[0].Random && s.workers.spreadsRandom && s.Allowed().Has(playscenes.ParallelNamespaces) {
 		return s.playSideBySide(ctx, all, 1)
 	}
 	waits := s.jobs.AreWaitedFor() || s.jobs.KnowsClaim() && slices.ContainsFunc(all, breaksJob)
@@ -125,7 +125,7 @@ func (s *suite) SpreadRandom(ctx context.Context) (int, error) {
 		}
 	}
 	lanes, err := s.openLanes(ctx)
-	s.spreadsRandom = lanes > 1
+	s.workers.spreadsRandom = lanes > 1
 	return lanes, err
 }
 

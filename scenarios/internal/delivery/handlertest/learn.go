@@ -83,24 +83,24 @@ func (s messageWorkload) learn(ctx context.Context) error {
 			d := x.begun()[0]
 			traces[i], effects[i] = x.requestsOf(d), d.effectsSoFar()
 			works = min(works, x.longestSilence()-x.Group.Lost)
-			takes, s.repeats = min(takes, x.Now()), search.Repeats(d.Trace())
-			s.namesEffects = s.namesEffects || slices.ContainsFunc(x.find(1, model.EffectApplied, model.KeyedEffect, model.EffectWritten), func(e model.DeliveryEvent) bool { return e.Detail != "" })
+			takes, s.clean.repeats = min(takes, x.Now()), search.Repeats(d.Trace())
+			s.clean.namesEffects = s.clean.namesEffects || slices.ContainsFunc(x.find(1, model.EffectApplied, model.KeyedEffect, model.EffectWritten), func(e model.DeliveryEvent) bool { return e.Detail != "" })
 			d.mu.Lock()
 			defer d.mu.Unlock()
-			s.takesBatches, s.effectStops, s.sendsHTTP = d.over.Load() && d.batch.taken, d.effects, d.remote
+			s.clean.takesBatches, s.clean.effectStops, s.clean.sendsHTTP = d.over.Load() && d.batch.taken, d.effects, d.remote
 			return nil
 		})
 		if err != nil {
 			return err
 		}
 	}
-	s.usualEffects = slices.Min(effects[:])
+	s.clean.usualEffects = slices.Min(effects[:])
 	if err := s.learnEffects(ctx); err != nil {
 		return err
 	}
-	s.takes, s.works, s.requests = takes, works, traces[2]
-	markOccasional(s.requests, traces[0], traces[1])
-	s.warmsUp = len(traces[0]) != len(traces[2]) && !s.isSerial()
+	s.clean.takes, s.clean.works, s.clean.requests = takes, works, traces[2]
+	markOccasional(s.clean.requests, traces[0], traces[1])
+	s.clean.warmsUp = len(traces[0]) != len(traces[2]) && !s.isSerial()
 	if err := s.findEffectRequest(ctx); err != nil {
 		return err
 	}
@@ -137,11 +137,11 @@ func (s *suite) findSharedLock(ctx context.Context, steps string) error {
 	return s.execute(ctx, planOf(steps), s.quickly(), func(ctx context.Context, x *execution) error {
 		first, second := x.begun()[len(x.begun())-2], x.last()
 		p := second.consumer.Proxy
-		s.sharesLock = second.State() == instance.Silent && (p == nil || p.Unanswered() == 0 && len(second.Trace()) < len(s.requests))
+		s.clean.sharesLock = second.State() == instance.Silent && (p == nil || p.Unanswered() == 0 && len(second.Trace()) < len(s.clean.requests))
 		_, isIdle := second.progress()
-		wasRefused := second.State() == instance.Silent && isIdle && len(second.Trace()) > 0 && search.Repeats(second.Trace()) <= max(s.repeats, 1)
+		wasRefused := second.State() == instance.Silent && isIdle && len(second.Trace()) > 0 && search.Repeats(second.Trace()) <= max(s.clean.repeats, 1)
 		if wasRefused && !s.Config.OneInstance && s.loop == nil && x.outwait(ctx, []*delivery{second}) {
-			s.sharesLock, s.sleeps = false, true
+			s.clean.sharesLock, s.clean.sleeps = false, true
 		}
 		return errors.Join(x.letGo(ctx, first, plan.NoFault), x.letGo(ctx, second, plan.NoFault))
 	})
@@ -164,7 +164,7 @@ func (s *suite) warmUp(ctx context.Context, c *consumer) *delivery {
 // findEffectRequest finds the request of an effect that has no points of its own. It takes a delivery step by step until the effect
 // shows. The last write to a watched table is the effect then, or else the last write of all.
 func (s *suite) findEffectRequest(ctx context.Context) error {
-	if !s.Watches() && s.effectStops > 0 || s.Upstream == "" {
+	if !s.Watches() && s.clean.effectStops > 0 || s.Upstream == "" {
 		return nil
 	}
 	var writes, tables []string
@@ -196,10 +196,10 @@ func (s *suite) findEffectRequest(ctx context.Context) error {
 		return !slices.ContainsFunc(tables, func(table string) bool { return statement.Mentions(text, table) })
 	})
 	if writes = append(writes, watched...); len(writes) > 0 {
-		s.effectRequest = writes[len(writes)-1]
-		s.effectStops++
-		if slices.ContainsFunc(s.requests, func(r request) bool { return r.text == s.effectRequest && !r.isOccasional }) {
-			s.usualEffects++
+		s.clean.effectRequest = writes[len(writes)-1]
+		s.clean.effectStops++
+		if slices.ContainsFunc(s.clean.requests, func(r request) bool { return r.text == s.clean.effectRequest && !r.isOccasional }) {
+			s.clean.usualEffects++
 		}
 	}
 	return err

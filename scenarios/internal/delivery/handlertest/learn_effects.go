@@ -13,7 +13,7 @@ import (
 
 // learnEffects finds the effects that each message must have.
 func (s *suite) learnEffects(ctx context.Context) error {
-	if !s.namesEffects && !s.namesRequests.Load() {
+	if !s.clean.namesEffects && !s.seen.namesRequests.Load() {
 		s.Names.Settle(nil, nil)
 	} else if err := s.learnNames(ctx); err != nil {
 		return err
@@ -26,11 +26,11 @@ func (s *suite) learnEffects(ctx context.Context) error {
 	look := func(ctx context.Context, x *execution) error {
 		o, err := x.judge(ctx, two)
 		if err == nil && o.IsProof() && (o.Report.Reasons[0].Invariant == model.AtMostOneEffect || o.Log.Has(model.ResultShort)) {
-			s.seenEarly.KeepEvidence(&o.Report)
+			s.clean.seenEarly.KeepEvidence(&o.Report)
 			s.Undecided(o.Report.Reasons[0].Sentence + " The scenes did not show that again. Does the code depend on chance?")
 		}
 		first, second = x.effectNames(1), x.effectNames(2)
-		s.usualEffects = min(s.usualEffects, x.begun()[0].effectsSoFar()) // a login is no effect any more
+		s.clean.usualEffects = min(s.clean.usualEffects, x.begun()[0].effectsSoFar()) // a login is no effect any more
 		x.noteIgnoredEffects()
 		return err
 	}
@@ -38,7 +38,7 @@ func (s *suite) learnEffects(ctx context.Context) error {
 		return err
 	}
 	occasional := slices.Concat(observe.Without(first, second), observe.Without(second, first))
-	if s.effectNames, s.SecondHasEffect = observe.Without(first, occasional), len(second) > 0; len(occasional) == 0 {
+	if s.clean.effectNames, s.SecondHasEffect = observe.Without(first, occasional), len(second) > 0; len(occasional) == 0 {
 		return nil
 	}
 	laterOnly := observe.Without(second, first)
@@ -49,7 +49,7 @@ func (s *suite) learnEffects(ctx context.Context) error {
 	})
 	for _, name := range occasional {
 		if slices.Contains(first, name) && !slices.Contains(second, name) {
-			s.welcomes = append(s.welcomes, name)
+			s.clean.welcomes = append(s.clean.welcomes, name)
 		} else {
 			s.Occasional = append(s.Occasional, name)
 			s.NotChecked(fmt.Sprintf("a loss of the effect %q, because not each clean message had it", name))
@@ -62,7 +62,7 @@ func (s *suite) learnEffects(ctx context.Context) error {
 // their rule. But a plan in which no message has one, or two do without a fault, makes the pass partial.
 func (x *execution) doubtWelcomes(title string) {
 	isBroken := x.happened(0, model.WorkerCrashed, model.LostRequest, model.LostReply, model.ServerError, model.NetworkBroken, model.ServerCrashed, model.TimePasses)
-	for _, name := range x.suite.welcomes {
+	for _, name := range x.suite.clean.welcomes {
 		had := 0
 		for k := range x.numbers {
 			if x.hadUnchecked(k+1, name) {
@@ -75,7 +75,7 @@ func (x *execution) doubtWelcomes(title string) {
 		} else if had > 0 || len(x.due()) < len(x.numbers) {
 			continue
 		}
-		if _, isTold := x.suite.doubted.LoadOrStore(name+what, true); !isTold {
+		if _, isTold := x.suite.coverage.doubted.LoadOrStore(name+what, true); !isTold {
 			x.suite.Undecided(fmt.Sprintf(`When %s, the effect %q %s, although a customer's clean messages have it once. If that is harmless, let Provider.Effect return "" for it`, title, name, what))
 		}
 	}
@@ -105,7 +105,7 @@ func (s *suite) learnNames(ctx context.Context) error {
 			}
 			_, err := x.finish(ctx, "")
 			runs[i] = [3][]string{x.effectNames(1), x.effectNames(2), x.effectNames(3)}
-			s.logins = oncePerProcess(x.providerRequests(1), x.providerRequests(2), x.providerRequests(3))
+			s.clean.logins = oncePerProcess(x.providerRequests(1), x.providerRequests(2), x.providerRequests(3))
 			return err
 		})
 		if err != nil {

@@ -81,7 +81,7 @@ func (x *execution) logDelivery(d *delivery, p part, why string) {
 	if x.log(d, p, model.Delivered, why); p.number > 1 {
 		return
 	}
-	for _, name := range x.suite.effectNames {
+	for _, name := range x.suite.clean.effectNames {
 		x.log(d, p, model.EffectExpected, name)
 	}
 	if p.sent.Kind != "" {

@@ -133,14 +133,14 @@ func (s *suite) sleepsAfter(trouble bool) time.Duration {
 	case !s.loop.isKnown.Load():
 		return 3*commitsWithin + s.loop.StartsWithin/4
 	case trouble:
-		return instance.DefaultPatience*3/5 + 2*s.works + time.Duration(s.loop.lag.Load())
+		return instance.DefaultPatience*3/5 + 2*s.clean.works + time.Duration(s.loop.lag.Load())
 	}
-	return 4*instance.DefaultPatience + 4*s.takes + s.loop.StartsWithin/4
+	return 4*instance.DefaultPatience + 4*s.clean.takes + s.loop.StartsWithin/4
 }
 
 // hasMetTrouble reports whether anything has gone otherwise than for a new message.
 func (d *delivery) hasMetTrouble() bool {
-	usual := d.of.suite.requests
+	usual := d.of.suite.clean.requests
 	for i, stop := range d.Trace() {
 		if stop.Reply.Lost || usual != nil && (i >= len(usual) || stop.Reply.Summary != usual[i].reply) {
 			return true

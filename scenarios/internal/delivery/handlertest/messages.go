@@ -19,9 +19,11 @@ func (s messageWorkload) learnWatches(ctx context.Context) error {
 	return s.LearnWatches(ctx, s.deliverCleanly)
 }
 
-func (s messageWorkload) usualRequests(int) []request { return s.requests }
+func (s messageWorkload) usualRequests(int) []request { return s.clean.requests }
 
-func (s messageWorkload) isOwnEffect(name string) bool { return slices.Contains(s.effectNames, name) }
+func (s messageWorkload) isOwnEffect(name string) bool {
+	return slices.Contains(s.clean.effectNames, name)
+}
 
 // mostDrawnMessages is the size of the largest start.
 const mostDrawnMessages = 2
@@ -60,7 +62,7 @@ func (s messageWorkload) result(ctx context.Context, x *execution) (events []mod
 
 func (s messageWorkload) hasEffects(ctx context.Context, x *execution) (bool, error) {
 	rows, err := x.committed(ctx)
-	least := len(s.effectNames)
+	least := len(s.clean.effectNames)
 	if !s.Watches() {
 		least = max(least, 1)
 	}

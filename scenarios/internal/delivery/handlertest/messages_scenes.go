@@ -50,7 +50,7 @@ func (s messageWorkload) repeated() []playscenes.Scene {
 // rivals is the moment in which a second delivery sends a request, waits, or gets its answer. No log shows a wait for a
 // lock in the process.
 func (s messageWorkload) rivals() playscenes.Moment {
-	if s.sharesLock || s.isOneProcess || s.Upstream == "" {
+	if s.clean.sharesLock || s.workers.isOneProcess || s.Upstream == "" {
 		return begins(2)
 	}
 	return playscenes.In(2, model.Statement, model.WaitsForLock, model.HandlerError, model.Acknowledged)
@@ -67,7 +67,7 @@ func stands(delivery int) playscenes.Moment {
 }
 
 func (s messageWorkload) effects() []playscenes.Stop {
-	return effectStops(max(s.effectStops, 1), s.effectStops, s.usualEffects)
+	return effectStops(max(s.clean.effectStops, 1), s.clean.effectStops, s.clean.usualEffects)
 }
 
 func (s messageWorkload) atEffects() []playscenes.Scene {
@@ -81,7 +81,7 @@ func (s messageWorkload) atEffects() []playscenes.Scene {
 		{Fault: plan.ContextCancelled, Point: before, Title: "the program shut down right before {stop}"},
 		{Fault: plan.ContextCancelled, Point: after, Title: "the program shut down right after {stop}"},
 		{Fault: plan.Panic, Point: before, Title: "{stop} panicked", Demanded: s.Config.RecoversPanics},
-		{Fault: plan.EffectReplyLost, Point: before, Title: "the provider's response to {stop} was lost", Skip: !s.sendsHTTP},
+		{Fault: plan.EffectReplyLost, Point: before, Title: "the provider's response to {stop} was lost", Skip: !s.clean.sendsHTTP},
 	}}.Over(stops)
 	return append(all,
 		named("the effect failed six times", strings.Repeat(effectFails+"; ", 5)+effectFails).Showing(fails(0).Times(6)...),
@@ -96,7 +96,7 @@ func comesAgain(title string, after time.Duration) playscenes.Scene {
 
 // lateDuplicate has a new message before the duplicate, because a handler may prune its records as it goes.
 func (s messageWorkload) lateDuplicate(title string, after time.Duration) playscenes.Scene {
-	if !s.worksLater {
+	if !s.times.worksLater {
 		return comesAgain(title, after)
 	}
 	return named(title, fmt.Sprintf("w1 deliver k1; clock by=%v; w2 deliver k2; w2 deliver k1", after)).
@@ -108,13 +108,13 @@ func takesOver(first string, after time.Duration) string {
 }
 
 func (s messageWorkload) pauses() []playscenes.Scene {
-	pause, inTime := 3*s.lease/2, s.sureLease*7/10
-	if s.sureLease > time.Second { // a store that keeps whole seconds may end the lease a second early
-		inTime = min(inTime, (s.sureLease-time.Second)*8/10)
+	pause, inTime := 3*s.times.lease/2, s.times.sureLease*7/10
+	if s.times.sureLease > time.Second { // a store that keeps whole seconds may end the lease a second early
+		inTime = min(inTime, (s.times.sureLease-time.Second)*8/10)
 	}
-	outlasts := []playscenes.Moment{begins(1), begins(2).Later(s.lease), goesOn(1)}
+	outlasts := []playscenes.Moment{begins(1), begins(2).Later(s.times.lease), goesOn(1)}
 	early := named("the lease of the first worker was not over yet", takesOver(stalls, inTime)).
-		Showing(begins(1), begins(2).Sooner(s.sureLease), goesOn(1))
+		Showing(begins(1), begins(2).Sooner(s.times.sureLease), goesOn(1))
 	if s.Claimless {
 		early = early.Unless(noLease, stands(1))
 	}
@@ -128,9 +128,9 @@ func (s messageWorkload) pauses() []playscenes.Scene {
 	if s.Upstream != "" {
 		all = append(all, named("a worker was cut off for longer than its lease", takesOver(isCutOff, pause)).Showing(outlasts...))
 	}
-	if s.beats || s.Upstream != "" && s.Config.RenewsClaims && s.lease <= shortWait {
+	if s.times.beats || s.Upstream != "" && s.Config.RenewsClaims && s.times.lease <= shortWait {
 		all = append(all, named("the heartbeat of a worker went on after another one had finished the message",
-			fmt.Sprintf("%s fault=stall; clock by=%v; w1 crash; clock by=%v; w2 deliver k1", takesOver(isCutOff, pause), s.lease, pause)).
+			fmt.Sprintf("%s fault=stall; clock by=%v; w1 crash; clock by=%v; w2 deliver k1", takesOver(isCutOff, pause), s.times.lease, pause)).
 			Showing(playscenes.In(2, model.Acknowledged), playscenes.In(1, model.Statement), playscenes.In(1, model.WorkerCrashed)))
 	}
 	return all
@@ -138,7 +138,7 @@ func (s messageWorkload) pauses() []playscenes.Scene {
 
 // lateFailures have the end of a lease, and then a failure of the old or the new owner.
 func (s *suite) lateFailures() []playscenes.Scene {
-	pause := 3 * s.lease / 2
+	pause := 3 * s.times.lease / 2
 	all := []playscenes.Scene{
 		s.afterTakeover(func(first string) playscenes.Scene {
 			return named("a worker failed after its lease was over, while another one had the message",
@@ -150,11 +150,11 @@ func (s *suite) lateFailures() []playscenes.Scene {
 				Showing(playscenes.In(2, model.Acknowledged), goesOn(1), fails(1))
 		}),
 	}
-	for i, r := range s.requests {
+	for i, r := range s.clean.requests {
 		if i > 0 && !r.inTransaction && !s.Claimless && s.ages() && s.agesUnderWorker() {
 			all = append(all, named(fmt.Sprintf("a worker sent %q after its lease was over, and the new owner crashed", s.nameOfRequest(i)),
 				fmt.Sprintf("w1 deliver k1 held=%d%s; clock by=%v; w2 deliver k1 fault=stall point=before-effect; w1 continue; w2 crash", i+1, s.wordsOf(r), pause)).
-				Showing(stands(1), begins(2).Later(s.lease), goesOn(1)))
+				Showing(stands(1), begins(2).Later(s.times.lease), goesOn(1)))
 		}
 	}
 	return all
@@ -178,8 +178,8 @@ func (s *suite) afterTakeover(with func(first string) playscenes.Scene) playscen
 const noLease = "the handler holds no lease at that place"
 
 func (s *suite) nameOfRequest(i int) string {
-	name := s.requests[i].name
-	if slices.ContainsFunc(s.requests[:i], func(earlier request) bool { return earlier.name == name }) {
+	name := s.clean.requests[i].name
+	if slices.ContainsFunc(s.clean.requests[:i], func(earlier request) bool { return earlier.name == name }) {
 		name += fmt.Sprintf(" (request %d)", i+1)
 	}
 	return name
@@ -188,7 +188,7 @@ func (s *suite) nameOfRequest(i int) string {
 // atRequests break each request of a delivery, however many there are.
 func (s messageWorkload) atRequests() []playscenes.Scene {
 	var stops []playscenes.Stop
-	for i, r := range s.requests {
+	for i, r := range s.clean.requests {
 		stops = append(stops, s.stopOf(r, i, strconv.Quote(s.nameOfRequest(i))))
 	}
 	all := playscenes.Sweep{Steps: "w1 deliver k1 {fault}", New: playscenes.TracedIn(1, 1), Table: []playscenes.Row{
@@ -205,7 +205,7 @@ func (s messageWorkload) atRequests() []playscenes.Scene {
 }
 
 func (s messageWorkload) batches() []playscenes.Scene {
-	if !s.takesBatches {
+	if !s.clean.takesBatches {
 		return nil
 	}
 	const others = "; w1 deliver k2 batch=1; w1 deliver k3 batch=1"
@@ -218,7 +218,7 @@ func (s messageWorkload) batches() []playscenes.Scene {
 		{Fault: plan.Crash, Title: "a worker crashed, at {stop} of a batch"},
 		{Fault: plan.ContextCancelled, Title: "the program shut down, at {stop} of a batch"},
 	}}
-	return append(all, sweep.Over(effectStops(3*max(s.effectStops, 1), 0, 0))...)
+	return append(all, sweep.Over(effectStops(3*max(s.clean.effectStops, 1), 0, 0))...)
 }
 
 // optional are the scenes that options ask for.

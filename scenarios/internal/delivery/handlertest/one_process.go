@@ -23,7 +23,7 @@ var errKeepsFirstPool = errors.New("a second worker sent its requests through th
 // findSharedConnections opens a second worker, and looks through whose connections each one sends.
 func (s *suite) findSharedConnections(ctx context.Context) error {
 	if s.Upstream == "" {
-		s.isOneProcess = s.Config.OneInstance
+		s.workers.isOneProcess = s.Config.OneInstance
 		return nil
 	}
 	m, p := s.withIdleWorkers().forPurpose(probingConnections), planOf("w1 deliver k1; w2 deliver k2")
@@ -58,7 +58,7 @@ func (s *suite) findSharedConnections(ctx context.Context) error {
 	if err == nil && borrows[1] && !borrows[0] {
 		return s.Errorf("%w", errKeepsFirstPool)
 	}
-	if s.isOneProcess = borrows[0] || s.Config.OneInstance; s.isOneProcess && !s.Config.OneInstance {
+	if s.workers.isOneProcess = borrows[0] || s.Config.OneInstance; s.workers.isOneProcess && !s.Config.OneInstance {
 		s.Undecided("the workers share their connections, so the kit tested your code as one process, in which a lock in memory can hide a race. " +
 			"Keep the connections in the function that opens the handler, or say with the option OneInstance that your service has one instance")
 	}

@@ -58,7 +58,7 @@ func (x *execution) watched(ctx context.Context) (events []model.DeliveryEvent, 
 
 // committed reads the kit's table of effects, unless the handler has never asked for a statement.
 func (x *execution) committed(ctx context.Context) (map[string][]observe.Row, error) {
-	if !x.suite.writesRows.Load() {
+	if !x.suite.seen.writesRows.Load() {
 		return nil, nil
 	}
 	return observe.Committed(ctx, x.suite.Harness, x.Lane.Namespace)
@@ -89,12 +89,12 @@ func (x *execution) finish(ctx context.Context, title string) (*model.DeliveryLo
 	if x.cutShort != "" {
 		x.logForAll(model.PauseLeftOut, x.cutShort)
 	}
-	return x.Recorded(title, s.sureLease), err
+	return x.Recorded(title, s.times.sureLease), err
 }
 
 // judge delivers each message until it is done, and judges the plan.
 func (x *execution) judge(ctx context.Context, one playscenes.Scene) (*playscenes.Outcome, error) {
-	x.unplanned = x.Now() - x.planned - x.Group.Guessed - time.Duration(len(x.begun()))*x.suite.takes
+	x.unplanned = x.Now() - x.planned - x.Group.Guessed - time.Duration(len(x.begun()))*x.suite.clean.takes
 	if x.happened(0, model.NetworkBroken, model.ServerCrashed, model.LostRequest) {
 		x.unplanned = 0 // the driver has waited
 	}
@@ -122,7 +122,7 @@ func (x *execution) judge(ctx context.Context, one playscenes.Scene) (*playscene
 		o.MarkDoubtful()
 	}
 	if x.Group.Guessed > 0 {
-		x.suite.guessed.Add(1)
+		x.suite.coverage.guessed.Add(1)
 	}
 	if o.Misuse == nil && x.Plan.IsUndisturbed() && o.IsProof() && !l.Has(model.Acknowledged) {
 		o.Misuse = setUpError(l.Events) // each delivery failed after its effect
@@ -134,7 +134,7 @@ func (x *execution) judge(ctx context.Context, one playscenes.Scene) (*playscene
 // rest of the lease is short, so it is enough that the next delivery began in time.
 func (x *execution) isExcusedBySlowness(l *model.DeliveryLog) bool {
 	if x.planned > l.Lease { // a second lease may have ended while the machine was busy
-		return !x.suite.polls && x.unplanned > l.Lease*3/4 && checker.ExcusedByDelay(l, x.unplanned)
+		return !x.suite.times.polls && x.unplanned > l.Lease*3/4 && checker.ExcusedByDelay(l, x.unplanned)
 	}
 	if began := x.find(0, model.Delivered); x.planned > 0 && len(began) > 1 && began[1].At-began[0].At < l.Lease*9/10 {
 		return false
@@ -154,7 +154,7 @@ func (x *execution) tally() (all bool) {
 				fired = fired && (d.did(model.ServerError) || d.step.Point == plan.InJob && x.happened(0, model.ServerError))
 			}
 			if f == plan.Conflict && fired && d.did(model.Acknowledged) {
-				x.suite.retriesConflicts.Store(true)
+				x.suite.coverage.retriesConflicts.Store(true)
 			}
 			x.suite.noteFault(f, fired, d.did(model.Retried))
 			all = all && (fired || d.parts[0].number > 1) // a duplicate does not come to the effect

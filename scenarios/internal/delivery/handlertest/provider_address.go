@@ -20,10 +20,10 @@ func (c *consumer) callerOf(r *observe.Request) *consumer {
 		return crashed[0] // a live caller can try again, but an effect of a dead one would count against it
 	}
 	callers := slices.DeleteFunc(x.atWork(), lacksAddress)
-	if len(callers) == 0 || slices.Contains(callers, c) && !x.suite.sharesAddresses.Load() {
+	if len(callers) == 0 || slices.Contains(callers, c) && !x.suite.seen.sharesAddresses.Load() {
 		return c
 	}
-	x.suite.sharesAddresses.Store(true)
+	x.suite.seen.sharesAddresses.Store(true)
 	return callers[0]
 }
 

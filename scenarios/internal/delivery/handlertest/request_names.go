@@ -28,7 +28,7 @@ func (s *suite) keepsName(n plan.RequestName) bool { return has(&s.kinds.common,
 // isNamedRequest counts a stop, and reports whether it is the request at which the step holds or breaks the delivery. It needs d.mu.
 func (d *delivery) isNamedRequest(stop *instance.Stop) bool {
 	s, step := d.of.suite, &d.step
-	number, learns := step.Held, !s.knowsUsual.Load()
+	number, learns := step.Held, !s.goroutines.knowsUsual.Load()
 	if number == 0 && step.Point == "" {
 		number = step.Request
 	}

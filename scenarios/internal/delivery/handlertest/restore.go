@@ -12,11 +12,11 @@ import (
 // This file restores the data between plans. A worker outlives that, unless it keeps something of the data in its memory.
 
 func (s *suite) restore(ctx context.Context, l *rig.Lane) (err error) {
-	if s.remembersData {
+	if s.clean.remembersData {
 		err = s.closeIdle(ctx, l)
 	}
 	if l.Data.Restores() { // clean deliveries have to differ in their offsets, so that a stored one is masked
-		s.stateOf(l).offsets.Store(s.restores.Add(1) % 61)
+		s.stateOf(l).offsets.Store(s.workers.restores.Add(1) % 61)
 	}
 	return errors.Join(err, l.Data.Restore(ctx))
 }
@@ -55,7 +55,7 @@ func (s *suite) tryRestore(ctx context.Context) error {
 			return err
 		}
 	}
-	if s.remembersData = changes[1] < changes[0]; s.remembersData {
+	if s.clean.remembersData = changes[1] < changes[0]; s.clean.remembersData {
 		s.Observe("each plan got new workers, because one that had handled a message failed on restored data")
 	}
 	return s.restore(ctx, s.First)

@@ -26,7 +26,7 @@ type backendReuse struct {
 var errReuseShows = errors.New("handlertest: the handler behaves differently on reused Postgres backends")
 
 func (s *suite) reusesBackends() bool {
-	return !s.postponesReuse && s.Allowed().Has(playscenes.ReusedBackends)
+	return !s.backends.postponesReuse && s.Allowed().Has(playscenes.ReusedBackends)
 }
 
 // useNewBackends is for a suite that has learned nothing on reused ones.
@@ -37,8 +37,8 @@ func (s *suite) useNewBackends(why string) {
 
 // mayHaveFailedByReuse also counts an error in the set-up, such as that of a worker which cannot log in.
 func (s *suite) mayHaveFailedByReuse(err error) bool {
-	failedInSetUp := err != nil && !errors.As(err, new(unsearchable)) && !s.isSetUp
-	return s.misled.Load() || failedInSetUp && s.reusesBackends() && s.First != nil && s.First.Pool.Reused()
+	failedInSetUp := err != nil && !errors.As(err, new(unsearchable)) && !s.backends.isSetUp
+	return s.backends.misled.Load() || failedInSetUp && s.reusesBackends() && s.First != nil && s.First.Pool.Reused()
 }
 
 // tryReuse switches the pool off unless a new worker handles a message and its duplicate in the same way on reused backends
@@ -62,13 +62,13 @@ func (s *suite) tryReuse(ctx context.Context) (_ reuse.Result, err error) {
 
 // tryPostponedReuse leaves job workers alone, because they are kept with their connections.
 func (s *suite) tryPostponedReuse(ctx context.Context) error {
-	if !s.postponesReuse || s.defersWork {
+	if !s.backends.postponesReuse || s.defersWork {
 		return nil
 	}
 	if !s.UsesPostgres() || s.MayNoticeReuse() {
 		return nil
 	}
-	s.postponesReuse = false
+	s.backends.postponesReuse = false
 	if result, err := s.tryReuse(ctx); err != nil || result == reuse.Unknown {
 		s.Rig.Forbid(playscenes.ReusedBackends)
 	}

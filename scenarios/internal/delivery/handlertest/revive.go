@@ -25,7 +25,7 @@ const (
 
 // startsSlowly reports whether it pays to save starts. Nothing shows how long a job worker takes before its first plan.
 func (s *suite) startsSlowly() bool {
-	took := time.Duration(s.starts.Load())
+	took := time.Duration(s.workers.starts.Load())
 	return s.loop == nil && (took > quickStart || took > 0 && s.defersWork)
 }
 
@@ -38,19 +38,19 @@ func (s *suite) sparesIn(one playscenes.Scene) bool {
 }
 
 func (s *suite) sparesProcesses() bool {
-	return time.Duration(s.starts.Load()) > quickStart && s.Allowed().Has(playscenes.SparedProcess) && !s.fetches && !s.isOneProcess && !s.remembersData
+	return time.Duration(s.workers.starts.Load()) > quickStart && s.Allowed().Has(playscenes.SparedProcess) && !s.fetches && !s.workers.isOneProcess && !s.clean.remembersData
 }
 
 // noteStart keeps the shortest time that processes have taken to get ready.
 func (s *suite) noteStart(took time.Duration) {
-	if before := s.starts.Load(); before == 0 || int64(took) < before {
-		s.starts.Store(int64(took))
+	if before := s.workers.starts.Load(); before == 0 || int64(took) < before {
+		s.workers.starts.Store(int64(took))
 	}
 }
 
 // revive returns a new consumer for the processes of a broken one; nil: they are of no use, and have to be closed.
 func (s *suite) revive(ctx context.Context, old *consumer) *consumer {
-	i, err := old.Revive(ctx, answersWithin+2*s.takes)
+	i, err := old.Revive(ctx, answersWithin+2*s.clean.takes)
 	if err != nil {
 		return nil
 	}

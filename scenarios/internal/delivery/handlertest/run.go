@@ -34,7 +34,7 @@ func Scenes(ctx context.Context, h *adapters.Harness, c *config.Config) (checker
 // Announces reports whether the kit learns of the handler's effects only through its messages.
 func Announces(ctx context.Context, h *adapters.Harness, c *config.Config) (announces bool, err error) {
 	look := func(s *suite, _ *playscenes.Series) (checker.Report, error) {
-		announces = !s.Watches() && !s.sendsHTTP
+		announces = !s.Watches() && !s.clean.sendsHTTP
 		return checker.Report{}, nil
 	}
 	_, err = subject{h: h, c: c, insteadOfPlans: look}.test(ctx)
@@ -67,10 +67,10 @@ func (of subject) test(ctx context.Context) (checker.Report, error) {
 func (of subject) newSuite() *suite {
 	h, c := *of.h, of.c
 	s := &suite{
-		Rig:    rig.New(&h, c, plan.Handler),
-		found:  of.found,
-		inLane: map[*rig.Lane]*lane{},
-		calibration: calibration{
+		Rig:     rig.New(&h, c, plan.Handler),
+		found:   of.found,
+		workers: consumerPool{inLane: map[*rig.Lane]*lane{}},
+		times: calibration{
 			claim:           claimPlace{1, "point=before-effect"},
 			lease:           c.Lease,
 			sureLease:       c.Lease,
@@ -86,7 +86,7 @@ func (of subject) newSuite() *suite {
 	s.setWorkload(of.loop)
 	if statement := h.EffectStatement; statement != nil {
 		h.EffectStatement = func(namespace, messageID, effectID string) string {
-			s.writesRows.Store(true)
+			s.seen.writesRows.Store(true)
 			return statement(namespace, messageID, effectID)
 		}
 	}
@@ -101,12 +101,12 @@ func (s *suite) SetUp(ctx context.Context) error {
 	if s.Config.Expected != nil && !s.Watches() {
 		return s.Errorf("the option Expect needs a watch; see Database.Watch")
 	}
-	s.postponesReuse = s.startsSlowly()
+	s.backends.postponesReuse = s.startsSlowly()
 	if err := s.meetLoop(ctx); err != nil {
 		return err
 	}
 	if s.defersWork && s.Upstream != "" {
-		s.canKeepJobWorkers = s.starts.Load() > 0 && s.loop == nil && s.First.Data.Restores()
+		s.workers.canKeepJobWorkers = s.workers.starts.Load() > 0 && s.loop == nil && s.First.Data.Restores()
 	}
 	if err := s.jobs.LearnPolls(ctx); err != nil {
 		return err
@@ -151,9 +151,9 @@ func (s *suite) Learn(ctx context.Context, t *playscenes.Series) (*checker.Repor
 		t.AtOnce = 1
 	}
 	if !s.ages() {
-		t.WaitsFor(s.lease, fmt.Sprintf("leases of %v end", s.lease))
+		t.WaitsFor(s.times.lease, fmt.Sprintf("leases of %v end", s.times.lease))
 	}
-	s.isSetUp, t.InProcess = true, s.sendsNoRequests()
+	s.backends.isSetUp, t.InProcess = true, s.sendsNoRequests()
 	if s.loop != nil {
 		s.loop.isSearched, t.OtherTier = true, plan.Loop
 	}

@@ -74,9 +74,9 @@ func (s *suite) Tell(p *plan.Plan) playscenes.Scene {
 			part = "two workers received two messages at once"
 		case step.Held > 0:
 			part = "a request was late"
-		case step.Verb == plan.ClockStep && step.By > s.lease && s.Claimless:
+		case step.Verb == plan.ClockStep && step.By > s.times.lease && s.Claimless:
 			part = "time passed"
-		case step.Verb == plan.ClockStep && step.By > s.lease:
+		case step.Verb == plan.ClockStep && step.By > s.times.lease:
 			part = "the lease ended"
 		case step.Verb == plan.CrashStep:
 			part = instance.Tell(plan.Crash)

@@ -26,7 +26,7 @@ type race struct {
 	isLater bool
 }
 
-func (s *suite) sendsNoRequests() bool { return s.Upstream == "" && !s.sendsHTTP }
+func (s *suite) sendsNoRequests() bool { return s.Upstream == "" && !s.clean.sendsHTTP }
 
 // Search implements [playscenes.Searcher].
 func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) error) (*search.Search, error) {
@@ -52,14 +52,14 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 		}
 	}
 	faults := []plan.Fault{plan.Crash, plan.ServerError, plan.ReplyLost, plan.EffectRequestLost, plan.EffectReplyLost}
-	if s.retriesConflicts.Load() { // else a conflict is one more server error
+	if s.coverage.retriesConflicts.Load() { // else a conflict is one more server error
 		faults = append(faults, plan.Conflict)
 	}
 	var later []bool
 	for _, r := range races {
 		later = append(later, r.isLater)
 		for i, step := range r.plan.Steps {
-			r.plan.Steps[i].SkipsIncidental = step.Stepwise && s.hasIncidental.Load()
+			r.plan.Steps[i].SkipsIncidental = step.Stepwise && s.seen.hasIncidental.Load()
 		}
 	}
 	var playing sync.RWMutex // a second look at a schedule may change what the suite believes
@@ -85,12 +85,12 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 		}
 		return judged(o)
 	}
-	isSlow := !s.reusesBackends() && !s.startsSlowly() || s.defersWork || s.starts.Load() > int64(quickStart) && !s.sparesProcesses()
+	isSlow := !s.reusesBackends() && !s.startsSlowly() || s.defersWork || s.workers.starts.Load() > int64(quickStart) && !s.sparesProcesses()
 	return &search.Search{Starts: len(races), Later: later, AtOnce: atOnce, InRealTime: !m.isAlone(), Insists: s.fetches, Slow: isSlow, Play: play}, nil
 }
 
 func (s *suite) playSchedule(ctx context.Context, r race, schedule *search.Schedule, faults []plan.Fault, m mode) (o *playscenes.Outcome, err error) {
-	byRows, learned := m.isAlone() && s.Allowed().Has(playscenes.RestoredRows), s.learned.Load()
+	byRows, learned := m.isAlone() && s.Allowed().Has(playscenes.RestoredRows), s.goroutines.learned.Load()
 	metStale := false
 	if byRows {
 		ctx = ageing.WithShortcut(ctx, &s.Shortcut)
@@ -100,10 +100,10 @@ func (s *suite) playSchedule(ctx context.Context, r race, schedule *search.Sched
 			return
 		}
 		if s.Shortcut.Missed() {
-			s.learned.Add(1) // the schedules beside this one have missed it, too
+			s.goroutines.learned.Add(1) // the schedules beside this one have missed it, too
 		}
 		o.Shortcuts |= playscenes.RestoredRows.If(byRows && s.Shortcut.WasTaken())
-		if s.learned.Load() != learned || metStale {
+		if s.goroutines.learned.Load() != learned || metStale {
 			schedule.PlayAgain()
 		}
 	}()
@@ -121,11 +121,11 @@ func (s *suite) playSchedule(ctx context.Context, r race, schedule *search.Sched
 func (x *execution) follow(ctx context.Context, r race, schedule *search.Schedule, faults []plan.Fault) error {
 	s := x.suite
 	racers := slices.DeleteFunc(x.begun(), func(d *delivery) bool { return !d.step.Stepwise })
-	choices := search.Choices{Alike: r.alike, LocksInMemory: s.Config.OneInstance, Repeats: s.repeats * len(racers[0].parts)}
+	choices := search.Choices{Alike: r.alike, LocksInMemory: s.Config.OneInstance, Repeats: s.clean.repeats * len(racers[0].parts)}
 	for _, d := range racers {
 		choices.Calls = append(choices.Calls, d.Call)
 	}
-	if c := s.Config.Compared; racers[0].consumer != racers[1].consumer && !s.defersWork && !s.hasPeriodic.Load() && (c == nil || c.Reduces) {
+	if c := s.Config.Compared; racers[0].consumer != racers[1].consumer && !s.defersWork && !s.goroutines.hasPeriodic.Load() && (c == nil || c.Reduces) {
 		choices.Reducer = &search.Reducer{Anonymous: x.messages.Anonymous, IsLookup: s.lookups.has, Acknowledged: func(i int) bool {
 			return slices.ContainsFunc(racers[i].parts, func(p part) bool { return racers[i].acknowledged(p) })
 		}}
@@ -141,7 +141,7 @@ func (x *execution) follow(ctx context.Context, r race, schedule *search.Schedul
 		}
 		step := move.Step(racers[move.Call].step.Worker)
 		if move.EndsLease {
-			step = plan.Step{Verb: plan.ClockStep, By: s.lease * 3 / 2}
+			step = plan.Step{Verb: plan.ClockStep, By: s.times.lease * 3 / 2}
 		}
 		if err := x.extend(ctx, step); err != nil {
 			return err
@@ -193,7 +193,7 @@ func (s messageWorkload) races(ctx context.Context) (all []race, err error) {
 	if s.Config.ResendsEvents && s.loop.overlaps(true) {
 		all = append(all, race{plan: planOf(first + "; w2 deliver k1 nonce=1 run=stepwise"), alike: true, twins: true})
 	}
-	if s.takesBatches {
+	if s.clean.takesBatches {
 		all = append(all, race{plan: planOf("w1 deliver k1 batch=1 run=stepwise; w1 deliver k2 batch=1; w2 deliver k2 run=stepwise")})
 	}
 	return all, err
@@ -202,7 +202,7 @@ func (s messageWorkload) races(ctx context.Context) (all []race, err error) {
 // startStates returns the steps to each distinct state that one delivery can leave, apart from that of a new message.
 func (s messageWorkload) startStates(ctx context.Context) (starts []string, err error) {
 	ways := []string{"w1 deliver k1", effectFails, "w1 deliver k1 fault=crash point=before-effect"}
-	for k, r := range s.requests {
+	for k, r := range s.clean.requests {
 		ways = append(ways, fmt.Sprintf("w1 deliver k1 fault=crash request=%d%s", k+1, s.wordsOf(r)))
 	}
 	known := map[string]bool{"": true}
@@ -216,7 +216,7 @@ func (s messageWorkload) startStates(ctx context.Context) (starts []string, err 
 			d := x.begun()[0]
 			state := d.leftBehind()
 			if (d.consumer.IsDead() || d.consumer.IsCutOff()) && state != "" && (!s.Claimless || s.ages()) {
-				state, steps = state+"aged", fmt.Sprintf("%s; clock by=%v", steps, s.lease*3/2)
+				state, steps = state+"aged", fmt.Sprintf("%s; clock by=%v", steps, s.times.lease*3/2)
 			}
 			if !known[state] {
 				known[state], starts = true, append(starts, steps)

@@ -39,9 +39,9 @@ func (x *execution) learnSharedEffects(laterOnly []string) {
 	for _, name := range observe.Without(first, x.effectNames(2)) {
 		switch next := x.effectAfterReplay(2, name); {
 		case !slices.Contains(x.replays(2), name):
-			s.sharedEffects = append(s.sharedEffects, name)
+			s.clean.sharedEffects = append(s.clean.sharedEffects, name)
 		case next != "" && slices.Contains(observe.Without(laterOnly, first), next):
-			s.sharedEffects = append(s.sharedEffects, name)
+			s.clean.sharedEffects = append(s.clean.sharedEffects, name)
 			s.Undecided(fmt.Sprintf("the provider ignored %q of a second message, because it knew the key, and the code "+
 				"went on with %q. If that takes its place, give both one name with Provider.Effect. "+
 				"Otherwise the effect is lost, and each message needs its own key", name, next))

@@ -40,7 +40,7 @@ func (s *suite) PlayAlone(ctx context.Context, scene playscenes.Scene, allowed p
 func (s *suite) Forbid(shortcuts playscenes.Shortcuts) {
 	s.Rig.Forbid(shortcuts)
 	if shortcuts.Has(playscenes.ReusedBackends) {
-		s.misled.Store(true)
+		s.backends.misled.Store(true)
 	}
 }
 
@@ -55,20 +55,20 @@ func (s *suite) whyNotAged() string {
 	if failure := s.ageingFailure.Load(); failure != nil {
 		return *failure
 	}
-	return s.calibration.whyNotAgeable
+	return s.times.whyNotAgeable
 }
 
 // agesUnderWorker reports whether the kit may also age the data while a worker is at work.
 func (s *suite) agesUnderWorker() bool {
-	return s.calibration.isAgeableUnderWorker && s.Allowed().Has(playscenes.AgedUnderWorker)
+	return s.times.isAgeableUnderWorker && s.Allowed().Has(playscenes.AgedUnderWorker)
 }
 
 // longestPause is the longest time that a plan lets pass in real time.
 func (s *suite) longestPause() time.Duration {
 	if !s.Allowed().Has(playscenes.Aged) {
-		return max(s.calibration.affordablePause, longestWait)
+		return max(s.times.affordablePause, longestWait)
 	}
-	return s.calibration.affordablePause
+	return s.times.affordablePause
 }
 
 // shortcutsTaken returns those that only a handler's run has.

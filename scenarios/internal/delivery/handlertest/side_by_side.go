@@ -50,7 +50,7 @@ func (c *concurrency) learn(into *sync.Map, kind string) {
 
 // classify is [instance.Script.Classify].
 func (d *delivery) classify(a instance.Arrival) instance.Class {
-	c, kind := &d.of.suite.concurrency, statement.Kind(a.Request)
+	c, kind := &d.of.suite.goroutines, statement.Kind(a.Request)
 	d.of.suite.lookups.note(a.Request)
 	switch learns := !c.knowsUsual.Load(); {
 	case learns && a.WaitsAt == nil && d.step.Fault != plan.Stall:
@@ -89,15 +89,15 @@ func (d *delivery) keepsSending(kind string, at *instance.Stop) bool {
 		at   *instance.Stop
 	}
 	t := tallyOf(&d.arrivals, place{kind, at})
-	return t.count.Add(1) >= times && (time.Since(t.since) >= lasting || !has(&d.of.suite.usual, kind))
+	return t.count.Add(1) >= times && (time.Since(t.since) >= lasting || !has(&d.of.suite.goroutines.usual, kind))
 }
 
 // isAlone reports whether each request of the process is this delivery's.
-func (d *delivery) isAlone() bool { return !d.step.Shared && !d.of.suite.isOneProcess }
+func (d *delivery) isAlone() bool { return !d.step.Shared && !d.of.suite.workers.isOneProcess }
 
 // gather waits for the other requests that stepwise deliveries send side by side. It reports whether it has waited.
 func (x *execution) gather(ctx context.Context) (waited bool) {
-	c := &x.suite.concurrency
+	c := &x.suite.goroutines
 	waiting := func() (all []*instance.Stop) {
 		for _, d := range x.running() {
 			if stops := d.Steps(); len(stops) > 1 || len(stops) == 1 && has(&c.together, kindOfStop(stops[0])) {

@@ -19,11 +19,11 @@ func (x *execution) outwait(ctx context.Context, silent []*delivery) (woke bool)
 	for _, d := range silent {
 		places = append(places, d.place())
 	}
-	if len(silent) == 0 || slices.ContainsFunc(places, func(place string) bool { return has(&s.locksAt, place) }) {
+	if len(silent) == 0 || slices.ContainsFunc(places, func(place string) bool { return has(&s.goroutines.locksAt, place) }) {
 		return false
 	}
 	patience, guessed, began := g.Patience, g.Guessed, time.Now()
-	g.Patience = min(shortWait, cmp.Or(s.window/2, shortWait))
+	g.Patience = min(shortWait, cmp.Or(s.times.window/2, shortWait))
 	if slices.ContainsFunc(silent, (*delivery).mayBeStarting) {
 		g.Patience = hangsAfter
 	}
@@ -32,10 +32,10 @@ func (x *execution) outwait(ctx context.Context, silent []*delivery) (woke bool)
 	woke = true
 	for i, d := range silent {
 		if d.State() == instance.Silent {
-			s.locksAt.Store(places[i], true)
+			s.goroutines.locksAt.Store(places[i], true)
 			woke = false
 		} else {
-			s.learn(&s.sleepsAt, places[i]) // a busy machine looks the same, so this schedule runs again
+			s.goroutines.learn(&s.goroutines.sleepsAt, places[i]) // a busy machine looks the same, so this schedule runs again
 		}
 	}
 	return woke
@@ -44,7 +44,7 @@ func (x *execution) outwait(ctx context.Context, silent []*delivery) (woke bool)
 // mayBeAsleep returns the silent deliveries that wait for no server, in a schedule or before their first request.
 func (x *execution) mayBeAsleep() (all []*delivery) {
 	s := x.suite
-	if s.Config.OneInstance || s.sharesLock {
+	if s.Config.OneInstance || s.clean.sharesLock {
 		return nil
 	}
 	for _, d := range x.running() {
@@ -62,7 +62,7 @@ func (x *execution) mayBeAsleep() (all []*delivery) {
 func (d *delivery) mayBeStarting() bool {
 	s := d.of.suite
 	steps, _ := d.progress()
-	return steps == 0 && s.Upstream != "" && d.isAlone() && (s.isSetUp || d.consumer.HasProcesses())
+	return steps == 0 && s.Upstream != "" && d.isAlone() && (s.backends.isSetUp || d.consumer.HasProcesses())
 }
 
 // place is the last request of a delivery with its reply, in words that are the same for all messages.

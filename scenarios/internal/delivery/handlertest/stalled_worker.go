@@ -32,7 +32,7 @@ func (s *suite) HoldEverywhere(ctx context.Context) (persists bool, err error) {
 // which the worker did not give up.
 func (s *suite) placesWithoutTimeout(ctx context.Context) (persists []string, err error) {
 	places := []string{"fault=stall point=before-effect"}
-	for request := 2; request <= len(s.requests); request++ { // before the first one there is no claim
+	for request := 2; request <= len(s.clean.requests); request++ { // before the first one there is no claim
 		places = append(places, fmt.Sprintf("held=%d", request))
 	}
 	if s.isStory || s.Claimless { // no plan has as many messages, or only a job was stalled
@@ -44,9 +44,9 @@ func (s *suite) placesWithoutTimeout(ctx context.Context) (persists []string, er
 			steps = append(steps, fmt.Sprintf("w%d deliver k%[1]d %s", i+1, place))
 		}
 		err := s.execute(ctx, planOf(strings.Join(steps, "; ")), faithfully(), func(ctx context.Context, x *execution) error {
-			stalled := x.stalled(s.lease * 2)
+			stalled := x.stalled(s.times.lease * 2)
 			before := x.placesOf(stalled)
-			x.hold(ctx, stalled, min(s.sureLease, s.Config.RecoveryWithoutLease()))
+			x.hold(ctx, stalled, min(s.times.sureLease, s.Config.RecoveryWithoutLease()))
 			persists = playscenes.AppendNew(persists, observe.Without(before, observe.Without(before, x.placesOf(stalled)))...)
 			return nil
 		})
@@ -79,7 +79,7 @@ func (x *execution) hold(ctx context.Context, stalled []*delivery, most time.Dur
 func (x *execution) stalled(by time.Duration) []*delivery {
 	s := x.suite
 	return slices.DeleteFunc(x.running(), func(d *delivery) bool {
-		keepsClaim := x.Now()+by-d.began() < s.sureLease && (!s.givesUp() || by < s.Config.RecoveryWithoutLease())
+		keepsClaim := x.Now()+by-d.began() < s.times.sureLease && (!s.givesUp() || by < s.Config.RecoveryWithoutLease())
 		return s.Claimless || d.Stop() == nil || len(d.Trace()) == 0 || keepsClaim
 	})
 }

@@ -36,7 +36,7 @@ func (b *standby) close(ctx context.Context) error {
 func (x *execution) startsAhead() bool {
 	s := x.suite
 	isOwn := x.isAlone() && !x.may(playscenes.ParallelNamespaces) && x.Pool == nil
-	return x.takesStandby && isOwn && s.sparesProcesses() && !s.Config.OneInstance && !s.standby.isOver.Load()
+	return x.takesStandby && isOwn && s.sparesProcesses() && !s.Config.OneInstance && !s.workers.standby.isOver.Load()
 }
 
 // takeAhead is [suite.take] for a plan that starts ahead.
@@ -45,8 +45,8 @@ func (x *execution) takeAhead(ctx context.Context, follow func(*consumer)) (*con
 	if c := s.takeIdle(x.Lane, x.Pool); c != nil {
 		return c, nil
 	}
-	c := s.standby.next
-	s.standby.next = nil
+	c := s.workers.standby.next
+	s.workers.standby.next = nil
 	if c != nil {
 		c.StandBy(false)
 		if c.HasAsked() || c.IsDead() {
@@ -54,9 +54,9 @@ func (x *execution) takeAhead(ctx context.Context, follow func(*consumer)) (*con
 		}
 	}
 	next, err := s.launch(ctx, x.Lane, x.Pool, 0, func(next *consumer) { next.StandBy(true) })
-	s.standby.next = next
+	s.workers.standby.next = next
 	if err != nil { // such as a request of the function itself
-		s.standby.isOver.Store(true)
+		s.workers.standby.isOver.Store(true)
 	}
 	if c == nil {
 		return s.take(ctx, x.Lane, x.Pool, 0, follow)
@@ -70,7 +70,7 @@ func (x *execution) takeAhead(ctx context.Context, follow func(*consumer)) (*con
 
 // replaceStandby ends the shortcut, because a worker has lost a request or its life before it had a plan.
 func (x *execution) replaceStandby(ctx context.Context, c *consumer, follow func(*consumer)) (*consumer, error) {
-	x.suite.standby.isOver.Store(true)
+	x.suite.workers.standby.isOver.Store(true)
 	if err := c.Close(ctx); err != nil {
 		return nil, err
 	}

@@ -23,35 +23,46 @@ import (
 // suite tests one handler in one namespace. It implements [rig.Entry].
 type suite struct {
 	*rig.Rig
-	backendReuse
-	profile
-	calibration
-	coverage
-	concurrency
 	traits
 	workload workload
-	jobs     *jobs.Profile
-	lookups  lookups
-	standby  standby
-	kinds    requestKinds
-	blocked  sync.Map             // see instance.Group.Blocked
 	loop     *Loop                // nil: the code is a handler
 	found    func(checker.Report) // see [subject]
 
-	ageingFailure atomic.Pointer[string] // the error of the kit, after which plans wait in real time
-	persists      []string               // places at which a stalled worker was seen not to time out
+	// What the kit has learned about the code.
+	clean      profile
+	times      calibration
+	jobs       *jobs.Profile
+	goroutines concurrency
+	lookups    lookups
+	kinds      requestKinds
+	seen       habits
+	blocked    sync.Map // see instance.Group.Blocked
+	persists   []string // places at which a stalled worker was seen not to time out
 
-	canKeepJobWorkers bool // see [suite.tryKeepingWorkers]
-	spreadsRandom     bool // see [suite.SpreadRandom]
-	isOneProcess      bool // the workers share their connections, or the test says that there is one
+	workers       consumerPool
+	backends      backendReuse
+	ageingFailure atomic.Pointer[string] // an error of the kit, after which plans wait in real time
+	coverage      coverage
+}
 
+// habits are what the code has done in any plan so far.
+type habits struct {
 	writesRows      atomic.Bool // the handler has asked for the statement of an effect
 	namesRequests   atomic.Bool // a provider has got an effect
 	sharesAddresses atomic.Bool // a worker has called the provider at the address of another one
 	hasIncidental   atomic.Bool // see [instance.Stop.IsIncidental]
-	restores        atomic.Int64
-	opened          atomic.Int64 // consumers so far
-	starts          atomic.Int64 // see [suite.noteStart]; 0: the workers are no processes
+}
+
+// consumerPool has the consumers between plans, and knows how the next one can start.
+type consumerPool struct {
+	standby standby
+	opened  atomic.Int64 // consumers so far
+	starts  atomic.Int64 // see [suite.noteStart]; 0: the workers are no processes
+
+	isOneProcess      bool // the workers share their connections, or the test says that there is one
+	canKeepJobWorkers bool // see [suite.tryKeepingWorkers]
+	spreadsRandom     bool // see [suite.SpreadRandom]
+	restores          atomic.Int64
 
 	mu     sync.Mutex
 	inLane map[*rig.Lane]*lane
@@ -67,12 +78,12 @@ const (
 
 // isSerial reports whether every plan has to run alone.
 func (s *suite) isSerial() bool {
-	return s.Watches() || s.isOneProcess || s.defersWork || s.ages() && s.lease > config.HandlerLease
+	return s.Watches() || s.workers.isOneProcess || s.defersWork || s.ages() && s.times.lease > config.HandlerLease
 }
 
 // isQuick reports whether plans are faster one by one with ageing than side by side in real time.
 func (s *suite) isQuick() bool {
-	return s.isSerial() || (s.works < slowDelivery || s.loop != nil) && s.Upstream != "" && (s.ages() || s.Claimless)
+	return s.isSerial() || (s.clean.works < slowDelivery || s.loop != nil) && s.Upstream != "" && (s.ages() || s.Claimless)
 }
 
 // modeOf chooses how a plan runs. Pauses and outages stay in real time if they can, because they test the handler's own timers.
@@ -81,7 +92,7 @@ func (s *suite) modeOf(one playscenes.Scene) mode {
 	switch {
 	case has(crashesServer):
 		return s.withIdleWorkers()
-	case s.isSerial() && s.lease <= config.HandlerLease && has(func(step plan.Step) bool { return step.Fault == plan.CutOff }):
+	case s.isSerial() && s.times.lease <= config.HandlerLease && has(func(step plan.Step) bool { return step.Fault == plan.CutOff }):
 		m := s.withIdleWorkers().with(playscenes.ReusedBackends)
 		m.realTimeUpTo = shortWait
 		return m
@@ -96,7 +107,7 @@ func (s *suite) modeOf(one playscenes.Scene) mode {
 
 // execute takes the steps of a plan, and hands the execution to then.
 func (s *suite) execute(ctx context.Context, p *plan.Plan, m mode, then func(context.Context, *execution) error) (err error) {
-	if s.misled.Load() {
+	if s.backends.misled.Load() {
 		return errReuseShows
 	}
 	l, restores, leave, err := s.enter(ctx, p, m)

@@ -17,12 +17,12 @@ import (
 
 // tryAgeingLive finds out whether a worker notices that its claim was aged, for example because the time is its fencing token.
 func (s *suite) tryAgeingLive(ctx context.Context) error {
-	s.isAgeableUnderWorker = !s.Config.RenewsClaims
-	if !s.isAgeableUnderWorker || s.Claimless {
+	s.times.isAgeableUnderWorker = !s.Config.RenewsClaims
+	if !s.times.isAgeableUnderWorker || s.Claimless {
 		return nil
 	}
 	var replies [2][]string
-	for i, by := range []time.Duration{0, min(s.sureLease/4, 2*time.Second)} {
+	for i, by := range []time.Duration{0, min(s.times.sureLease/4, 2*time.Second)} {
 		err := s.execute(ctx, s.withClaim(plan.Stall, ""), s.quickly(), func(ctx context.Context, x *execution) error {
 			if !x.canAge() {
 				return nil
@@ -37,13 +37,13 @@ func (s *suite) tryAgeingLive(ctx context.Context) error {
 			return err
 		}
 	}
-	s.isAgeableUnderWorker = slices.Equal(replies[0], replies[1])
+	s.times.isAgeableUnderWorker = slices.Equal(replies[0], replies[1])
 	return nil
 }
 
 // findTimeToken looks at the replies, because a worker may ignore that its completion or its release has changed nothing.
 func (s *suite) findTimeToken(ctx context.Context) error {
-	if !s.agesUnderWorker() || s.Claimless || s.sureLease <= shortWait { // a short lease ends in real time when a plan is confirmed
+	if !s.agesUnderWorker() || s.Claimless || s.times.sureLease <= shortWait { // a short lease ends in real time when a plan is confirmed
 		return nil
 	}
 	for _, then := range []plan.Fault{plan.NoFault, plan.EffectRequestLost} {
@@ -55,9 +55,9 @@ func (s *suite) findTimeToken(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		s.hasTimeToken = s.hasTimeToken || !slices.Equal(usual, aged)
+		s.times.hasTimeToken = s.times.hasTimeToken || !slices.Equal(usual, aged)
 	}
-	s.NotCheckedIf(s.hasTimeToken, "a slow worker that still owns its claim, because ageing changes a value that the code compares; "+
+	s.NotCheckedIf(s.times.hasTimeToken, "a slow worker that still owns its claim, because ageing changes a value that the code compares; "+
 		"use a random token, or scenarios.Lease in the test")
 	return nil
 }
@@ -86,7 +86,7 @@ func (s *suite) repliesAfter(ctx context.Context, by time.Duration, then plan.Fa
 // has no time for that, but the confirmation of its schedules has.
 func (x *execution) awaitNextSecond(ctx context.Context) {
 	isSearched := x.realTimeUpTo == 0 && slices.ContainsFunc(x.Plan.Steps, func(s plan.Step) bool { return s.Stepwise })
-	if x.suite.hasTimeToken && x.isAtWork() && !isSearched {
+	if x.suite.times.hasTimeToken && x.isAtWork() && !isSearched {
 		timeout.Pause(ctx, time.Second)
 	}
 }

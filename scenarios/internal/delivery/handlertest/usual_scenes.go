@@ -13,7 +13,7 @@ import (
 // playUsualScenes looks for the usual bugs before the lease and the window are measured, because that takes minutes with real
 // processes or jobs. Other handlers are measured in a moment.
 func (s *suite) playUsualScenes(ctx context.Context, t *playscenes.Series) (*checker.Report, error) {
-	if s.found == nil || s.loop != nil || !s.defersWork && s.starts.Load() == 0 {
+	if s.found == nil || s.loop != nil || !s.defersWork && s.workers.starts.Load() == 0 {
 		return nil, nil
 	}
 	batches := s.Scenes()
