@@ -2,7 +2,7 @@ package model
 
 import "encoding/json"
 
-// BrokerWords are the terms and the advice with which the failure of a consume loop speaks of its broker. They are stored in the
+// BrokerWords are the broker-specific terms and advice for the failure text of a consume loop. They are stored in the
 // [DeliveryLog], so a judge needs no list of brokers. For an empty field the judge uses neutral words.
 type BrokerWords struct {
 	Topic       string `json:"topic,omitempty"`        // where messages lie, such as "queue"
@@ -19,14 +19,18 @@ type BrokerWords struct {
 
 // Event returns the words as a line of a log.
 func (w BrokerWords) Event() DeliveryEvent {
-	text, _ := json.Marshal(w) // strings have no error
+	text, _ := json.Marshal(w) // a struct of strings cannot fail
 	return DeliveryEvent{What: WordsOfBroker, Detail: string(text)}
 }
 
 // Words returns the words of the log's broker. Fields that the log does not state keep their value in neutral.
 func (l *DeliveryLog) Words(neutral BrokerWords) BrokerWords {
 	for _, e := range l.Events {
-		if stated := neutral; e.What == WordsOfBroker && json.Unmarshal([]byte(e.Detail), &stated) == nil {
+		if e.What != WordsOfBroker {
+			continue
+		}
+		stated := neutral
+		if err := json.Unmarshal([]byte(e.Detail), &stated); err == nil {
 			return stated
 		}
 	}

@@ -20,13 +20,18 @@ const (
 
 // Further faults that the kit injects.
 const (
-	ServerError      DeliveryStep = "server-error"       // the server failed the request that Detail names
-	Retried          DeliveryStep = "retried"            // the broken request was sent again and worked
-	NetworkBroken    DeliveryStep = "network-broken"     // between the worker and its servers; Detail says how
-	EffectPanics     DeliveryStep = "effect-panics"      // nothing was done
-	ServerCrashed    DeliveryStep = "server-crashed"     // it concerns all messages
-	ServerLostData   DeliveryStep = "server-lost-data"   // in its crash, so lost and repeated effects are no violation; with a Detail, of rows, a pass is partial
-	ServerDataUnseen DeliveryStep = "server-data-unseen" // only its crash hurt, and its data cannot be read; a pass is partial
+	ServerError   DeliveryStep = "server-error"   // the server failed the request that Detail names
+	Retried       DeliveryStep = "retried"        // the broken request was sent again and worked
+	NetworkBroken DeliveryStep = "network-broken" // between the worker and its servers; Detail says how
+	EffectPanics  DeliveryStep = "effect-panics"  // nothing was done
+	ServerCrashed DeliveryStep = "server-crashed" // it concerns all messages
+
+	// ServerLostData says that the server lost data in its crash, so lost and repeated effects are no violation. If the data were
+	// committed rows, the step has a Detail, and a pass is partial.
+	ServerLostData DeliveryStep = "server-lost-data"
+	// ServerDataUnseen says that the plan fails with a server crash and passes if only the connections end. The kit cannot read the
+	// server's data to see whether some was lost, so a pass is partial.
+	ServerDataUnseen DeliveryStep = "server-data-unseen"
 )
 
 // The steps of named and observed effects. Detail of an effect is its name.
@@ -35,7 +40,7 @@ const (
 	KeyedEffect    DeliveryStep = "effect-with-key" // the provider executed it under a new idempotency key
 	KeyMissing     DeliveryStep = "key-missing"     // the provider honours keys, and gets none; the effect follows
 	EffectReplayed DeliveryStep = "effect-replayed" // the provider knew the key and did nothing
-	CallRefused    DeliveryStep = "call-refused"    // at the provider, because the kit took the caller for a crashed worker
+	CallRefused    DeliveryStep = "call-refused"    // the provider refused a call, because the kit took the caller for a crashed worker
 
 	// The team's own data, compared with that of clean deliveries. Detail has both.
 	ResultMatches DeliveryStep = "result-matches"
@@ -44,7 +49,7 @@ const (
 	ResultBeyond  DeliveryStep = "result-beyond"
 )
 
-// ProviderUnavailable is the detail of [ServerError] for a request to a provider that is no effect.
+// ProviderUnavailable is the detail of [ServerError] if the request went to a provider and was not an effect.
 const ProviderUnavailable = "status 503 from the provider"
 
 func laterSteps() []DeliveryStep {

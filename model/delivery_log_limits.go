@@ -2,11 +2,11 @@ package model
 
 // The facts that limit what a violation in a log proves.
 const (
-	DataAged       DeliveryStep = "data-aged"       // instead of a wait; Detail says by how much
+	DataAged       DeliveryStep = "data-aged"       // the kit aged the data instead of waiting; Detail says by how much
 	TimeUnmoved    DeliveryStep = "time-unmoved"    // the code has read a time that ageing does not move; Detail names it
 	BeyondDeclared DeliveryStep = "beyond-declared" // the plan asks more than the test declares; Detail names the option
 	CommitUnknown  DeliveryStep = "commit-unknown"  // a writer has given up a commit that may have happened
-	LeaseAged      DeliveryStep = "lease-aged"      // it is too long to wait for; Detail says how long
+	LeaseAged      DeliveryStep = "lease-aged"      // the kit aged a lease that is too long to wait for; Detail says how long
 	LeaseUnknown   DeliveryStep = "lease-unknown"   // a claim may outlast the wait; Detail says why ageing cannot tell
 	LeaseLonger    DeliveryStep = "lease-longer"    // in another run the message ended, after the time in Detail
 	EndedInRerun   DeliveryStep = "ended-in-rerun"  // in another run the message ended in time
@@ -21,13 +21,18 @@ func limitSteps() []DeliveryStep {
 	}
 }
 
-// CanProve reports whether no further waiting could undo a violation of this invariant. Other violations rest on a wait.
+// CanProve reports whether a violation of this invariant is final. Other violations rest on a timeout, and might go away if the
+// kit waited longer.
 func (l *DeliveryLog) CanProve(id InvariantID) bool {
 	switch id {
 	case AtMostOneEffect, KeyOrderKept, NoPhantomEvent, EventIDKept:
 		return true
-	case NoLostEffect: // without an acknowledgement, a lost message looks like one that still waits
-		return !l.OfRelay() && !l.Has(JobOverdue) && (!l.Has(NeverCommits) || l.Has(AcksMessages))
+	case NoLostEffect:
+		// Without an acknowledgement, a lost message looks like one that still waits.
+		if l.OfRelay() || l.Has(JobOverdue) {
+			return false
+		}
+		return !l.Has(NeverCommits) || l.Has(AcksMessages)
 	case EveryCallReturns:
 		return l.Has(LoopPanicked)
 	}

@@ -35,7 +35,9 @@ func (o *Operation) withoutDeprecated() *Operation {
 		return o
 	}
 	moved := *o
-	moved.Hung, moved.Late = o.Hung || o.Late, false
-	moved.Answer.DeliveryResult, moved.Answer.Told = cmp.Or(o.Answer.DeliveryResult, o.Answer.Told), 0
+	moved.Hung = o.Hung || o.Late
+	moved.Late = false
+	moved.Answer.DeliveryResult = cmp.Or(o.Answer.DeliveryResult, o.Answer.Told)
+	moved.Answer.Told = 0
 	return &moved
 }

@@ -50,8 +50,8 @@ type Event struct {
 	held                *Event // the claim on which the caller relies; nil: unknown
 	triedToComplete     bool   // another call has tried to complete that claim
 	besideBrokenRelease bool
-	afterBrokenRival    bool     // a call with another payload has failed by a fault
-	conduct             *conduct // nil: no call is known to be harmless
+	afterBrokenRival    bool           // a call with another payload has failed by a fault
+	harmless            *harmlessCalls // nil: no call is known to be harmless
 }
 
 // Events prepares the operations for [Rules.Step], in the order of their calls.
@@ -99,7 +99,7 @@ func (h *History) Events() []Event {
 	setAfterBrokenRival(events)
 	h.setFirstTries(events)
 	h.setBesideBrokenRelease(events)
-	h.setConduct(events)
+	h.setHarmlessCalls(events)
 	return events
 }
 

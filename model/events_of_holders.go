@@ -10,13 +10,15 @@ func (h *History) setHeld(events []Event) {
 		key    Key
 		handle int
 	}
-	byHandle, byKey := map[holder]*Event{}, map[Key]*Event{}
+	byHandle := map[holder]*Event{}
+	byKey := map[Key]*Event{}
 	firstCompletion := map[*Event]*Event{} // by claim
 	for i := range events {
 		e := &events[i]
 		switch {
 		case e.Granted():
-			byHandle[holder{e.Key, e.Handle}], byKey[e.Key] = e, e
+			byHandle[holder{e.Key, e.Handle}] = e
+			byKey[e.Key] = e
 		case e.Presented > 0:
 			e.held = &events[e.Presented-1]
 		case e.Kind == Complete:
@@ -25,7 +27,7 @@ func (h *History) setHeld(events []Event) {
 				e.held = byKey[e.Key]
 			}
 		}
-		completes := e.Kind == Complete || e.Kind == CompleteClaim || e.Kind == CommitEffect || e.Kind == CompleteResult
+		completes := e.Kind.completes() || e.Kind == CommitEffect
 		if completes && e.held != nil && firstCompletion[e.held] == nil {
 			firstCompletion[e.held] = e
 		}
@@ -39,14 +41,20 @@ func (h *History) setHeld(events []Event) {
 
 // setBesideBrokenRelease finds the calls that overlap a release by key which has met a fault.
 func (h *History) setBesideBrokenRelease(events []Event) {
-	for i := 0; h.Contract.ReleasesByKey && i < len(events); i++ {
+	if !h.Contract.ReleasesByKey {
+		return
+	}
+	for i := range events {
 		release := &events[i]
 		if release.Kind != Release || release.Alone || release.Fault == 0 {
 			continue
 		}
 		for k := range events {
 			e := &events[k]
-			if k != i && e.Key == release.Key && e.Call < release.end() && release.Call < e.end() {
+			if k == i || e.Key != release.Key {
+				continue
+			}
+			if e.Call < release.end() && release.Call < e.end() {
 				e.besideBrokenRelease = true
 			}
 		}

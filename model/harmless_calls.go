@@ -42,31 +42,31 @@ func (c HarmlessCall) validate() error {
 	return nil
 }
 
-// conduct has the harmless calls of a history, and its events.
-type conduct struct {
-	harmless []HarmlessCall
-	events   []Event
+// harmlessCalls is shared by all events of a history. It has the events, because a fault or a race cancels what the list says.
+type harmlessCalls struct {
+	calls  []HarmlessCall
+	events []Event
 }
 
-func (h *History) setConduct(events []Event) {
+func (h *History) setHarmlessCalls(events []Event) {
 	if len(h.Harmless) == 0 {
 		return
 	}
-	shared := &conduct{h.Harmless, events}
+	shared := &harmlessCalls{h.Harmless, events}
 	for i := range events {
-		events[i].conduct = shared
+		events[i].harmless = shared
 	}
 }
 
 // isHarmless reports whether a call of this event's kind does no harm to such a record.
 func (e *Event) isHarmless(finds Found) bool {
-	return e.conduct != nil && slices.Contains(e.conduct.harmless, HarmlessCall{Kind: e.Kind, Finds: finds})
+	return e.harmless != nil && slices.Contains(e.harmless.calls, HarmlessCall{Kind: e.Kind, Finds: finds})
 }
 
 // mayDropCompletion reports whether a late completion may return nil and leave this record as it is.
 func (m *moves) mayDropCompletion(s KeyState) bool {
-	finds, isClear := m.foundByLateCompletion(s)
-	if !isClear || !m.e.isHarmless(finds) || m.e.followsFault() {
+	finds, ok := m.foundByLateCompletion(s)
+	if !ok || !m.e.isHarmless(finds) || m.e.followsFault() {
 		return true
 	}
 	// A janitor, a sweep or a takeover may remove an expired claim at any time, and no answer shows that.
@@ -74,8 +74,9 @@ func (m *moves) mayDropCompletion(s KeyState) bool {
 	return mayFindNothing && !m.e.isHarmless(FoundNothing)
 }
 
-// foundByLateCompletion is not clear for a record that the kit does not observe. DONE is one, because no completion can lose it.
-func (m *moves) foundByLateCompletion(s KeyState) (finds Found, isClear bool) {
+// foundByLateCompletion classifies the record that a late completion finds. ok is false if the kit does not observe completions on
+// such a record. That includes DONE, because no completion can lose it.
+func (m *moves) foundByLateCompletion(s KeyState) (finds Found, ok bool) {
 	switch {
 	case s.State == Absent:
 		return FoundNothing, true
@@ -95,24 +96,24 @@ func (e *Event) followsFault() bool {
 	return e.anySince(e.held.Return, func(other *Event) bool { return other.Fault != 0 })
 }
 
-// sparesDone reports whether a release by key is known to leave DONE alone. A completion beside it can come between its check and
-// its write. In memory, nothing shows whether those are one step.
+// sparesDone reports whether a release by key is known to leave DONE alone. That is unknown if a completion overlaps the release,
+// because it may come between the release's check and its write. An in-memory store does not show whether those are one step.
 func (e *Event) sparesDone() bool {
-	if e.conduct == nil || !slices.Contains(e.conduct.harmless, HarmlessCall{Kind: Release, Finds: FoundDone}) {
+	if e.harmless == nil || !slices.Contains(e.harmless.calls, HarmlessCall{Kind: Release, Finds: FoundDone}) {
 		return false
 	}
 	return !e.anySince(e.Call, func(other *Event) bool { return other.Kind.completes() })
 }
 
-// anySince looks at the calls on the message that were open at some time between a moment and the end of this call.
-func (e *Event) anySince(moment int64, is func(*Event) bool) bool {
-	for i := range e.conduct.events {
-		other := &e.conduct.events[i]
+// anySince reports whether a matching call on the message was open at some time between moment and the end of this call.
+func (e *Event) anySince(moment int64, matches func(*Event) bool) bool {
+	for i := range e.harmless.events {
+		other := &e.harmless.events[i]
 		if other.Call > e.end() {
 			break
 		}
 		concernsRecord := other.Key == e.Key || other.Kind == Prune
-		if concernsRecord && other.end() > moment && is(other) {
+		if concernsRecord && other.end() > moment && matches(other) {
 			return true
 		}
 	}

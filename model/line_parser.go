@@ -37,7 +37,8 @@ func (p *lineParser) parse(text, header string, read func() error) error {
 	ended := false
 	for number, line := range textfile.Lines(text) {
 		isFirst := p.number == 0
-		p.number, p.rest = number, line
+		p.number = number
+		p.rest = line
 		var err error
 		switch {
 		case isFirst && line != header:
@@ -45,7 +46,8 @@ func (p *lineParser) parse(text, header string, read func() error) error {
 		case ended:
 			err = errors.New("text after the end line")
 		case !isFirst:
-			if err = read(); err == nil && p.rest != "" {
+			err = read()
+			if err == nil && p.rest != "" {
 				err = fmt.Errorf("unexpected %q", p.rest)
 			}
 		}
@@ -75,7 +77,8 @@ func (p *lineParser) end(count int, what string) error {
 
 // next takes the next word of the line. A quoted string belongs to its word, even if it contains spaces.
 func (p *lineParser) next() (word string, err error) {
-	if word, p.rest = textfile.CutWord(p.rest); word == "" {
+	word, p.rest = textfile.CutWord(p.rest)
+	if word == "" {
 		return "", errors.New("truncated: a word is missing")
 	}
 	return word, nil
@@ -118,7 +121,7 @@ func (p *lineParser) fields(known map[string]func(string) error, required ...str
 	return nil
 }
 
-// parsed stores what parse makes of a word.
+// parsed returns a setter that parses a word and stores the result in to.
 func parsed[T any](to *T, parse func(string) (T, error)) func(string) error {
 	return func(s string) (err error) {
 		*to, err = parse(s)
@@ -139,12 +142,14 @@ func unsigned(to *uint64) func(string) error {
 }
 
 // numbered reads a word such as w3.
-func numbered(prefix string, to *int, most int) func(string) error {
+func numbered(prefix string, to *int, limit int) func(string) error {
 	return func(s string) error {
-		digits, has := strings.CutPrefix(s, prefix)
-		if !has || integer(to)(digits) != nil || *to < 0 || *to > most {
-			return fmt.Errorf("%q is not one of %s0 to %s%d", s, prefix, prefix, most)
+		if digits, ok := strings.CutPrefix(s, prefix); ok {
+			err := integer(to)(digits)
+			if err == nil && 0 <= *to && *to <= limit {
+				return nil
+			}
 		}
-		return nil
+		return fmt.Errorf("%q is not one of %s0 to %s%d", s, prefix, prefix, limit)
 	}
 }

@@ -12,8 +12,11 @@ const RiskAccepted DeliveryStep = "risk-accepted"
 // any text.
 //
 // It excuses the loss of a job if its worker died or lost its network after it had removed the job from these keys, or if a fault hit a
-// worker's request to them. It excuses no repeat, no fault at one other request, no job that was never enqueued, and none that
-// has come back and skipped its work.
+// worker's request to them. These remain violations:
+//   - a repeated effect
+//   - a loss after a fault at a single request to other keys
+//   - a job that was never enqueued
+//   - a job that came back and skipped its work
 func QueueLosesJob(keys ...string) Risk {
 	var quoted []string
 	for _, key := range keys {

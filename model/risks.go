@@ -39,12 +39,13 @@ func (c Contract) Accepts(risk Risk) bool {
 
 func (c Contract) validateAccepted() error {
 	for i, a := range c.Accepted {
+		earlier := Contract{Accepted: c.Accepted[:i]}
 		switch {
 		case !slices.Contains(Risks(), a.Risk):
 			return fmt.Errorf("model: contract: %q is no risk that can be accepted; the risks are %v", a.Risk, Risks())
 		case !saysSomething(a.Reason):
 			return fmt.Errorf("model: contract: the risk %s is accepted without a reason", a.Risk)
-		case Contract{Accepted: c.Accepted[:i]}.Accepts(a.Risk):
+		case earlier.Accepts(a.Risk):
 			return fmt.Errorf("model: contract: the risk %s is accepted twice", a.Risk)
 		}
 	}

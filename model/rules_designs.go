@@ -7,14 +7,16 @@ import "cmp"
 // anyPayload is the fingerprint of a record that a late completion has written without one.
 const anyPayload = -1
 
-// refuseOtherPayload reports whether it has judged a Begin. A refusal changes nothing, and hands out no result.
+// refuseOtherPayload judges a Begin whose answer depends on the payload's fingerprint. It returns false for any other Begin.
+// A refusal must change nothing and hand out no result.
 func (m *moves) refuseOtherPayload(s KeyState) bool {
 	a := &m.e.Answer
 	differs := s.State != Absent && s.Payload != m.e.Payload
 	switch {
 	case a.State == Mismatch:
-		leftOver := s.State != Done && m.e.afterBrokenRival // that call may have written its fingerprint alone
-		m.move(differs && a.Result == "" || leftOver || m.excuses(TypedAnswers), m.afterDuplicate(s))
+		isRightRefusal := differs && a.Result == ""
+		mayBeLeftOver := s.State != Done && m.e.afterBrokenRival // the broken call may have written only its fingerprint
+		m.move(isRightRefusal || mayBeLeftOver || m.excuses(TypedAnswers), m.afterDuplicate(s))
 		return true
 	case differs && s.Payload != anyPayload && m.saysDone(s):
 		m.move(m.excuses(TypedAnswers), s)
@@ -23,14 +25,19 @@ func (m *moves) refuseOtherPayload(s KeyState) bool {
 	return false
 }
 
-// saysDone takes a refusal without a reason for DONE, once no lock of the record's claim can be left.
+// saysDone reports whether a Begin was refused because the message is DONE. A refusal without a state could also come from the
+// lock of the record's claim, so it counts only once that lock has expired.
 func (m *moves) saysDone(s KeyState) bool {
 	a := &m.e.Answer
 	isUnlocked := s.State == Done && m.e.Alone && m.passed(m.when, m.leaseEnd(m.e, s.claimed)) == yes
-	return a.Outcome == OK && !a.Yes && (a.State == Done || a.State == Absent && isUnlocked)
+	if a.Outcome != OK || a.Yes {
+		return false
+	}
+	return a.State == Done || (a.State == Absent && isUnlocked)
 }
 
-// choosePayload lets a completion by key write its own fingerprint over that of its successor. The states from first on are its own.
+// choosePayload lets a completion by key write its own fingerprint over that of its successor. m.next[first:] are the states that
+// the completion has added.
 func (m *moves) choosePayload(before KeyState, first int) {
 	for _, s := range m.next[first:] {
 		if s.State != Done {
@@ -47,12 +54,20 @@ func (m *moves) choosePayload(before KeyState, first int) {
 	}
 }
 
+// setAfterBrokenRival finds the Mismatch answers that may follow a call with another payload which a fault has broken.
 func setAfterBrokenRival(events []Event) {
 	for i := range events {
 		e := &events[i]
-		for k := 0; e.Answer.State == Mismatch && k < len(events) && events[k].Call < e.Return; k++ {
+		if e.Answer.State != Mismatch {
+			continue
+		}
+		for k := range events {
 			rival := &events[k]
-			if rival.Key == e.Key && rival.Payload != e.Payload && rival.Fault != 0 && rival.Answer.Outcome != OK {
+			if rival.Call >= e.Return {
+				break
+			}
+			isBroken := rival.Fault != 0 && rival.Answer.Outcome != OK
+			if isBroken && rival.Key == e.Key && rival.Payload != e.Payload {
 				e.afterBrokenRival = true
 			}
 		}
@@ -65,7 +80,8 @@ func (m *moves) mark() {
 	m.move(m.e.Granted(), marked.born(m.e))
 }
 
-// unmark handles its Release. That names no owner, so it also removes the mark of a later window.
+// unmark handles the Release of a store with [Contract.ClaimIsMark]. That Release names no owner, so it may also remove the mark of
+// a later window.
 func (m *moves) unmark(s KeyState) {
 	isOwn := s.State == Done && s.Claim == m.e.Presented
 	m.move(m.e.Answer.Outcome == OK, s.forgotten())
@@ -96,7 +112,8 @@ func (r *Rules) windowEnded(s KeyState, now span) comparison {
 	return r.passed(now, s.created.add(r.Window).widen(r.ClockError))
 }
 
-// setFirstTries is for an inbox that creates its record before the transaction of the effect. A call that fails may leave that record.
+// setFirstTries notes when the earliest failed or overlapping ApplyOnce of each message was called. An inbox may create its record
+// before the effect's transaction. A failed call can then leave that record, and the window counts from that call.
 func (h *History) setFirstTries(events []Event) {
 	if !h.Contract.WindowFromClaim {
 		return
@@ -108,7 +125,8 @@ func (h *History) setFirstTries(events []Event) {
 			continue
 		}
 		e.firstTry = failedAt[e.Key]
-		switch at := cmp.Or(e.CalledAt, e.Now); {
+		at := cmp.Or(e.CalledAt, e.Now)
+		switch {
 		case e.Answer.Outcome != OK || !e.Alone:
 			failedAt[e.Key] = min(cmp.Or(e.firstTry, at), at)
 		case e.Answer.Yes:

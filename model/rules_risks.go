@@ -1,17 +1,21 @@
 package model
 
-// This file has the moves of calls that name no owner, and those that an accepted risk adds. Each other call on the message is
-// judged as always.
+// This file has the moves of calls that name no owner, and the moves that an accepted risk adds. An accepted risk changes nothing
+// for the other calls on the message.
 
 func (m *moves) riskyMoves(s KeyState) {
+	if m.ClaimIsMark {
+		return
+	}
+	kind := m.e.Kind
 	answered := m.e.Answer.Outcome == OK
-	switch kind := m.e.Kind; {
-	case m.ClaimIsMark:
+	failedByFault := !answered && m.e.Fault != 0
+	switch {
 	case kind == Release && m.ReleasesByKey:
 		if s.State != Done || !m.e.sparesDone() {
 			m.removeByKey(s, answered)
 		}
-	case kind == Complete && !answered && m.e.Fault != 0 && m.e.held != nil: // its clean-up may be a release by key
+	case kind == Complete && failedByFault && m.e.held != nil: // its clean-up may be a release by key
 		if s.State == Processing && s.Claim == m.e.held.Grants {
 			m.giveBack(s, true)
 		}
@@ -33,6 +37,7 @@ func (m *moves) mayBeLate(s KeyState) bool {
 	case s.State == Processing && s.Claim == held.Grants:
 		return !m.live(s)
 	case m.excuses(NoEarlySteal): // a lease that the store has cut short makes no worker late
+		return m.leaseIsOver() != no
 	case !m.e.triedToComplete || s.State != Done:
 		return true
 	case s.Claim != 0 && s.Claim != held.Grants: // another claim has made the message DONE
@@ -50,36 +55,38 @@ func (m *moves) leaseIsOver() comparison {
 
 // removeByKey lets a call remove a record that is not its caller's claim. No risk covers a DONE that was committed with its effect,
 // because the effect would then be in the user's database twice.
-func (m *moves) removeByKey(s KeyState, fits bool) {
-	if len(m.Accepted) == 0 || m.e.held == nil || s.committed || s.State != Processing && s.State != Done {
+func (m *moves) removeByKey(s KeyState, answered bool) {
+	if len(m.Accepted) == 0 || m.e.held == nil || s.committed {
+		return
+	}
+	if s.State != Processing && s.State != Done {
 		return
 	}
 	afterComplete := m.e.triedToComplete && (s.State == Done || m.leaseIsOver() != yes)
 	switch {
 	case m.Accepts(LateWorker) && m.mayBeLate(s):
+		m.giveBack(s, answered)
 	case m.Accepts(ReleaseAfterComplete) && (afterComplete || m.NoLease): // without a lease, only this risk ends another's claim
-	default:
-		return
+		m.giveBack(s, answered)
 	}
-	m.giveBack(s, fits)
 }
 
 // giveBack lets the message be claimed at once.
-func (m *moves) giveBack(s KeyState, fits bool) {
+func (m *moves) giveBack(s KeyState, answered bool) {
 	s.State = Processing
 	s.lease = span{firstInstant, m.when.to}
 	s.updated = m.when
 	s.Released = true
 	s.tokenKnown = false
 	s.Result, s.HasResult = "", false
-	m.move(fits, s)
+	m.move(answered, s)
 	if m.NoAttempts {
-		m.move(fits, s.forgotten())
+		m.move(answered, s.forgotten())
 	}
 }
 
-// repeatRelease lets a driver's second try of a release by key remove what this call has just written. The states from first on
-// are the call's own.
+// repeatRelease lets a driver's retry of a release by key remove what this call has just written. m.next[first:] are the states
+// that this call has added.
 func (m *moves) repeatRelease(first int) {
 	if !m.e.besideBrokenRelease || !m.Accepts(LateWorker) {
 		return

@@ -5,12 +5,12 @@ import (
 	"strings"
 )
 
-// An error says where at its start, and what to do at its end.
+// An error has the position at its start and the remedy at its end, so only its middle is cut. The limits are in bytes.
 const (
-	longestLine   = 1500
-	keptOfLine    = 350 // at each end
-	longestError  = 64 << 10
-	keptOfAnError = 2 << 10
+	maxLineLength  = 1500
+	keptOfLine     = 350 // at each end
+	maxErrorLength = 64 << 10
+	keptOfError    = 2 << 10
 )
 
 // Shorten returns an error with the same chain, whose text lacks the middle of each very long line. It is for errors
@@ -22,9 +22,9 @@ func Shorten(err error) error {
 	whole := err.Error()
 	var lines strings.Builder
 	for line := range strings.Lines(whole) {
-		lines.WriteString(withoutMiddle(line, longestLine, keptOfLine))
+		lines.WriteString(withoutMiddle(line, maxLineLength, keptOfLine))
 	}
-	text := withoutMiddle(lines.String(), longestError, keptOfAnError)
+	text := withoutMiddle(lines.String(), maxErrorLength, keptOfError)
 	if text == whole {
 		return err
 	}

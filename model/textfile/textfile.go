@@ -43,7 +43,11 @@ func Lines(text string) iter.Seq2[int, string] {
 		number := 0
 		for line := range strings.Lines(Decode(text)) {
 			number++
-			if line = tidy(line); line != "" && !yield(number, line) {
+			line = tidy(line)
+			if line == "" {
+				continue
+			}
+			if !yield(number, line) {
 				return
 			}
 		}
@@ -53,11 +57,13 @@ func Lines(text string) iter.Seq2[int, string] {
 func tidy(line string) string {
 	var b strings.Builder
 	b.Grow(len(line))
-	for word, rest := CutWord(strings.TrimSpace(line)); word != "" && word[0] != '#'; word, rest = CutWord(rest) {
+	word, rest := CutWord(strings.TrimSpace(line))
+	for word != "" && word[0] != '#' {
 		if b.Len() > 0 {
 			b.WriteByte(' ')
 		}
 		b.WriteString(word)
+		word, rest = CutWord(rest)
 	}
 	return b.String()
 }
@@ -90,7 +96,11 @@ func Unquote(word string) (string, error) {
 		return "", errors.New("a quoted string is not UTF-8; save the file as UTF-8")
 	}
 	text, err := strconv.Unquote(word)
-	if err != nil && (json.Unmarshal([]byte(word), &text) != nil || strings.ContainsRune(text, utf8.RuneError)) {
+	if err == nil {
+		return text, nil
+	}
+	err = json.Unmarshal([]byte(word), &text)
+	if err != nil || strings.ContainsRune(text, utf8.RuneError) {
 		return "", errors.New("a quoted string has no closing quote, text after it, or an unknown escape")
 	}
 	return text, nil
