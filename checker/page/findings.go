@@ -19,7 +19,8 @@ type finding struct {
 
 func (n *narrator) findings() []finding {
 	own := slices.DeleteFunc(slices.Clone(n.told), func(e checker.ToldEvent) bool { return !n.concerns(&e.DeliveryEvent) })
-	switch invariant := n.reason.Invariant; {
+	invariant := n.reason.Invariant
+	switch {
 	case len(own) == 0:
 		return nil
 	case invariant == model.KeyOrderKept:
@@ -34,6 +35,7 @@ func (n *narrator) findings() []finding {
 	return append(watched(own, model.ResultShort), n.ends(own)...)
 }
 
+// first returns the index of the first event with one of these steps, or -1.
 func first(told []checker.ToldEvent, steps ...model.DeliveryStep) int {
 	return slices.IndexFunc(told, func(e checker.ToldEvent) bool { return slices.Contains(steps, e.What) })
 }
@@ -53,11 +55,13 @@ func watched(own []checker.ToldEvent, result model.DeliveryStep) []finding {
 }
 
 // counted says how often each effect of the message happened. It returns nothing if the counts do not show the violation.
-func (n *narrator) counted(own []checker.ToldEvent) (all []finding) {
+func (n *narrator) counted(own []checker.ToldEvent) (findings []finding) {
 	var names []string
-	counts, expected := map[string]int{}, map[string]bool{}
+	counts := map[string]int{}
+	expected := map[string]bool{}
 	for i := range own {
-		switch e := &own[i]; e.What {
+		e := &own[i]
+		switch e.What {
 		case model.EffectApplied, model.KeyedEffect, model.CommittedEffect:
 			counts[e.Detail]++
 		case model.EffectExpected:
@@ -65,36 +69,45 @@ func (n *narrator) counted(own []checker.ToldEvent) (all []finding) {
 		default:
 			continue
 		}
-		if !slices.Contains(names, own[i].Detail) {
-			names = append(names, own[i].Detail)
+		if !slices.Contains(names, e.Detail) {
+			names = append(names, e.Detail)
 		}
 	}
 	isEvent := first(own, model.OfKind) >= 0
 	if names == nil && !isEvent && first(n.told, model.ResultMatches, model.ResultShort, model.ResultBeyond) < 0 {
-		names = []string{""}
+		names = []string{""} // the message should have had its one unnamed effect
 	}
 	for _, name := range names {
-		f := finding{What: strings.TrimSpace("effect " + visible(name)), Expected: "1", Found: strconv.Itoa(counts[name]), IsRight: counts[name] == 1}
+		f := finding{
+			What:     strings.TrimSpace("effect " + visible(name)),
+			Expected: "1",
+			Found:    strconv.Itoa(counts[name]),
+			IsRight:  counts[name] == 1,
+		}
 		switch {
 		case n.log.Has(model.MayRepeat):
-			f.Expected, f.IsRight = "at least 1", counts[name] > 0
+			f.Expected = "at least 1"
+			f.IsRight = counts[name] > 0
 		case first(own, model.WindowOver) >= 0:
 			f.Expected = "1 in each dedup window"
 		case isEvent && !expected[name]:
 			f.Expected = "at most 1"
 		}
 		if n.reason.Invariant == model.NoLostEffect && n.onlyAfterAck(own, name) {
-			f.Expected, f.Found, f.IsRight = "before the acknowledgement", "only in a later delivery", false
+			f.Expected = "before the acknowledgement"
+			f.Found = "only in a later delivery"
+			f.IsRight = false
 		}
-		all = append(all, f)
+		findings = append(findings, f)
 	}
-	if !slices.ContainsFunc(all, func(f finding) bool { return !f.IsRight }) {
+	if !slices.ContainsFunc(findings, func(f finding) bool { return !f.IsRight }) {
 		return nil
 	}
-	return all
+	return findings
 }
 
-// onlyAfterAck reports whether the first effect came from a delivery that began after an acknowledgement. A broker would not have made it.
+// onlyAfterAck reports whether the first effect came from a delivery that began after an acknowledgement. A real broker would not have
+// made that delivery.
 func (n *narrator) onlyAfterAck(own []checker.ToldEvent, name string) bool {
 	ack := first(own, model.Acknowledged)
 	effect := slices.IndexFunc(own, func(e checker.ToldEvent) bool { return n.effects[e.DeliveryEvent] > 0 && e.Detail == name })
@@ -104,7 +117,7 @@ func (n *narrator) onlyAfterAck(own []checker.ToldEvent, name string) bool {
 }
 
 // ends says where the message ended up.
-func (n *narrator) ends(own []checker.ToldEvent) (all []finding) {
+func (n *narrator) ends(own []checker.ToldEvent) (findings []finding) {
 	for i := range own {
 		e := &own[i]
 		f := finding{What: cmp.Or(n.messages[e.Message], "the message"), Found: strings.TrimPrefix(wordsOf(e), inTheEnd)}
@@ -128,32 +141,42 @@ func (n *narrator) ends(own []checker.ToldEvent) (all []finding) {
 		default:
 			continue
 		}
-		isBeside := e.What == model.EndsPassed || e.What == model.EndsElsewhere // these are wrong only for a lost effect
-		if !slices.Contains(all, f) && (!isBeside || n.reason.Invariant == model.NoLostEffect) {
-			all = append(all, f)
+		isWrongOnlyIfLost := e.What == model.EndsPassed || e.What == model.EndsElsewhere
+		if isWrongOnlyIfLost && n.reason.Invariant != model.NoLostEffect {
+			continue
+		}
+		if !slices.Contains(findings, f) {
+			findings = append(findings, f)
 		}
 	}
-	return all
+	return findings
 }
 
 // publications compares the write of a relay's event with its copies at the broker.
 func (n *narrator) publications(own []checker.ToldEvent) []finding {
 	var copies []string
 	for i := range own {
-		if e := &own[i]; e.What == model.EndsPublished {
+		e := &own[i]
+		if e.What == model.EndsPublished {
 			copies = append(copies, placeOf(e))
 		} else if e.What == model.PublishedAs && len(copies) > 0 && n.reason.Invariant == model.EventIDKept {
 			copies[len(copies)-1] += " with " + visible(e.Detail)
 		}
 	}
-	f := finding{What: "event " + n.reason.MessageID, Expected: "published, because it was committed", Found: cmp.Or(strings.Join(copies, "; "), "no copy at the broker")}
-	switch stalled := first(own, model.LoopStalled); {
+	f := finding{
+		What:     "event " + n.reason.MessageID,
+		Expected: "published, because it was committed",
+		Found:    cmp.Or(strings.Join(copies, "; "), "no copy at the broker"),
+	}
+	stalled := first(own, model.LoopStalled)
+	switch {
 	case n.reason.Invariant == model.NoPhantomEvent:
 		f.Expected = "no copy, because it was never committed"
 	case n.reason.Invariant == model.EventIDKept:
 		f.Expected = "the same id in each copy"
 	case stalled >= 0 && copies != nil:
-		f.Expected, f.Found = "published within "+visible(own[stalled].Detail), "only later, "+f.Found
+		f.Expected = "published within " + visible(own[stalled].Detail)
+		f.Found = "only later, " + f.Found
 	}
 	return []finding{f}
 }
@@ -162,23 +185,29 @@ func placeOf(e *checker.ToldEvent) string {
 	return fmt.Sprintf("in %s at %d/%d", visible(e.Detail), e.Partition, e.Offset)
 }
 
-// order lists the messages with the key of the violated one: a loop's as their effects happened, and a relay's as the broker has them.
+// order lists the messages that have the same key as the violated one. For a loop they are in the order of their effects, and for a
+// relay in the order at the broker.
 func (n *narrator) order(own []checker.ToldEvent) []finding {
-	hasKey, expected := model.Published, "effects in the order of the messages"
+	stepWithKey := model.Published
+	expected := "effects in the order of the messages"
 	if n.log.OfRelay() {
-		hasKey, expected = model.Delivered, "one partition, in the order of the commits"
+		stepWithKey = model.Delivered
+		expected = "one partition, in the order of the commits"
 	}
-	at := first(own, hasKey)
+	at := first(own, stepWithKey)
 	if at < 0 {
 		return nil
 	}
-	key, sameKey := own[at].Detail, map[int]bool{}
+	key := own[at].Detail
+	sameKey := map[int]bool{} // by message
 	var found []string
 	for i := range n.told {
-		switch e := &n.told[i]; {
-		case e.What == hasKey:
+		e := &n.told[i]
+		switch {
+		case e.What == stepWithKey:
 			sameKey[e.Message] = e.Detail == key
 		case !sameKey[e.Message]:
+			continue
 		case e.What == model.EndsPublished:
 			found = append(found, n.message(e.Message)+" "+placeOf(e))
 		case n.effects[e.DeliveryEvent] > 0 && !slices.Contains(found, n.message(e.Message)):

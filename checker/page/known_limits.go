@@ -8,7 +8,7 @@ import (
 )
 
 // furtherFindings says what the failure needs, and what else the run found.
-func furtherFindings(r *checker.Report) (all []section) {
+func furtherFindings(r *checker.Report) (sections []section) {
 	for i, f := range r.Findings {
 		s := section{
 			Title: fmt.Sprintf("Finding %d of %d", i+1, len(r.Findings)),
@@ -19,18 +19,18 @@ func furtherFindings(r *checker.Report) (all []section) {
 			s.Title += ", shown above"
 		}
 		if s.Note != "" || s.Text != "" {
-			all = append(all, s)
+			sections = append(sections, s)
 		}
 	}
 	if r.AfterFindings != "" {
-		all = append(all, section{Title: "The rest of the run", Note: r.AfterFindings})
+		sections = append(sections, section{Title: "The rest of the run", Note: r.AfterFindings})
 	}
-	return all
+	return sections
 }
 
-func acceptedRisks(r *checker.Report) (all []section) {
+func acceptedRisks(r *checker.Report) (sections []section) {
 	for _, a := range r.Accepted {
-		all = append(all, section{Title: "Accepted risk", Note: a.String(), Text: a.Steps})
+		sections = append(sections, section{Title: "Accepted risk", Note: a.String(), Text: a.Steps})
 	}
-	return all
+	return sections
 }

@@ -22,28 +22,31 @@ type rails struct {
 }
 
 func railsOf(steps []checker.ToldEvent, fates map[int]model.Writes) rails {
-	var all []*rail
+	var inOrder []*rail
 	byTransaction := map[int]*rail{}
 	for i := range steps {
 		e := &steps[i]
 		if e.Transaction == 0 {
 			continue
 		}
-		if byTransaction[e.Transaction] == nil {
-			byTransaction[e.Transaction] = &rail{worker: e.Worker, transaction: e.Transaction, from: i, fate: fates[e.Transaction]}
-			all = append(all, byTransaction[e.Transaction])
+		r := byTransaction[e.Transaction]
+		if r == nil {
+			r = &rail{worker: e.Worker, transaction: e.Transaction, from: i, fate: fates[e.Transaction]}
+			byTransaction[e.Transaction] = r
+			inOrder = append(inOrder, r)
 		}
-		byTransaction[e.Transaction].to = i
+		r.to = i
 	}
 	tracks := map[int][][]*rail{}
-	for _, r := range all {
+	for _, r := range inOrder {
 		if r.fate == "" {
 			r.extend(steps)
 		}
 		own := tracks[r.worker]
 		free := slices.IndexFunc(own, func(track []*rail) bool { return track[len(track)-1].to < r.from })
 		if free < 0 {
-			free, own = len(own), append(own, nil)
+			free = len(own)
+			own = append(own, nil)
 		}
 		own[free] = append(own[free], r)
 		tracks[r.worker] = own
@@ -55,29 +58,34 @@ func railsOf(steps []checker.ToldEvent, fates map[int]model.Writes) rails {
 func (r *rail) extend(steps []checker.ToldEvent) {
 	last := &steps[r.to]
 	for i := r.to + 1; i < len(steps); i++ {
-		switch e := &steps[i]; {
+		e := &steps[i]
+		switch {
 		case e.Folds > 0:
 			return
 		case e.What == model.ServerCrashed, e.What == model.WorkerCrashed && e.Worker == r.worker:
-			if r.to = i; !strings.HasPrefix(strings.ToUpper(last.Text), "COMMIT") {
+			r.to = i
+			if !strings.HasPrefix(strings.ToUpper(last.Text), "COMMIT") {
 				r.fate = model.RolledBack
 			}
 			return
 		case e.Worker != r.worker || e.Message != last.Message:
-		case e.Delivery != last.Delivery, e.What == model.Acknowledged, e.What == model.HandlerError, e.Connection > 0 && e.Connection == last.Connection:
+			continue
+		case e.Delivery != last.Delivery, e.What == model.Acknowledged, e.What == model.HandlerError:
+			return // the delivery is over
+		case e.Connection > 0 && e.Connection == last.Connection:
+			return // the connection has gone on without the transaction
+		}
+		r.to = i
+		if e.What == model.LostRequest || e.What == model.LostReply || e.What == model.NetworkBroken {
 			return
-		default:
-			if r.to = i; e.What == model.LostRequest || e.What == model.LostReply || e.What == model.NetworkBroken {
-				return
-			}
 		}
 	}
 }
 
-// at returns the classes of a worker's pieces of rail in a row, one for each track.
-func (all rails) at(row, worker int) []string {
-	pieces := make([]string, max(1, len(all.tracks[worker])))
-	for k, track := range all.tracks[worker] {
+// at returns the CSS classes of a worker's pieces of rail in a row, one for each track.
+func (rs rails) at(row, worker int) []string {
+	pieces := make([]string, max(1, len(rs.tracks[worker])))
+	for k, track := range rs.tracks[worker] {
 		i, _ := slices.BinarySearchFunc(track, row, func(r *rail, row int) int { return r.to - row })
 		if i == len(track) || track[i].from > row {
 			continue
@@ -90,7 +98,7 @@ func (all rails) at(row, worker int) []string {
 		if row == r.to {
 			pieces[k] += " last"
 		}
-		if row == r.to || all.steps[row].Transaction == r.transaction {
+		if row == r.to || rs.steps[row].Transaction == r.transaction {
 			pieces[k] += " own"
 		}
 	}

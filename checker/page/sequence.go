@@ -51,16 +51,16 @@ type lane struct {
 	Rails []string // the classes of each transaction's piece of rail; empty: a gap
 }
 
-// narrator has the facts of the whole log that a part of it needs.
+// narrator lays out the steps of a log. It keeps facts about the whole log, because a sequence may show only a part of it.
 type narrator struct {
 	log      *model.DeliveryLog
 	told     []checker.ToldEvent
 	reason   checker.Reason
-	anchored map[delivery]bool
+	anchored map[delivery]bool           // the deliveries that have their #call-N already
 	calls    map[delivery]int            // the numbers of deliveries, as they began
 	effects  map[model.DeliveryEvent]int // 1 for a message's first effect of that name, 2 for its repeat
-	messages map[int]string
-	fates    map[int]model.Writes // by transaction
+	messages map[int]string              // the names of a loop's messages, such as "offset 2"
+	fates    map[int]model.Writes        // by transaction
 }
 
 type delivery struct{ message, number int }
@@ -79,22 +79,32 @@ func newFailure(r *checker.Report) (*failure, error) {
 	}
 	told := checker.TellDeliveries(l)
 	n := newNarrator(l, told)
-	all := stepsOf(told)
-	story := all
-	f := &failure{Steps: count(len(all), "step", "steps")}
+	whole := stepsOf(told)
+	story := whole
+	f := &failure{Steps: count(len(whole), "step", "steps")}
 	if len(r.Reasons) > 0 {
 		n.reason = r.Reasons[0]
-		story, f.Findings = stepsOf(checker.TellStory(l, &n.reason)), n.findings()
+		story = stepsOf(checker.TellStory(l, &n.reason))
+		f.Findings = n.findings()
 	}
-	f.Story, f.Legend = n.sequence(story), legendOf(story)
-	if len(story) < len(all) {
-		f.Whole = n.sequence(all)
+	f.Story = n.sequence(story)
+	f.Legend = legendOf(story)
+	if len(story) < len(whole) {
+		f.Whole = n.sequence(whole)
 	}
 	return f, nil
 }
 
 func newNarrator(l *model.DeliveryLog, told []checker.ToldEvent) *narrator {
-	n := &narrator{log: l, told: told, anchored: map[delivery]bool{}, calls: map[delivery]int{}, effects: numberEffects(l), messages: map[int]string{}, fates: map[int]model.Writes{}}
+	n := &narrator{
+		log:      l,
+		told:     told,
+		anchored: map[delivery]bool{},
+		calls:    map[delivery]int{},
+		effects:  numberEffects(l),
+		messages: map[int]string{},
+		fates:    map[int]model.Writes{},
+	}
 	for i := range told {
 		e := &told[i]
 		switch {
@@ -112,27 +122,36 @@ func newNarrator(l *model.DeliveryLog, told []checker.ToldEvent) *narrator {
 // numberEffects counts the repeats of each effect. A delivery may write its effect more often than it commits it, because of a retry.
 // Then its last writes count.
 func numberEffects(l *model.DeliveryLog) map[model.DeliveryEvent]int {
-	type effect struct {
+	type ofDelivery struct {
 		delivery
 		name string
 	}
-	surplus := map[effect]int{}
+	uncommitted := map[ofDelivery]int{}
 	for _, e := range l.Events {
-		switch of := (effect{deliveryOf(&e), e.Detail}); e.What {
+		effect := ofDelivery{deliveryOf(&e), e.Detail}
+		switch e.What {
 		case model.EffectWritten:
-			surplus[of]++
+			uncommitted[effect]++
 		case model.CommittedEffect:
-			surplus[of]--
+			uncommitted[effect]--
 		}
 	}
-	numbers, counts := map[model.DeliveryEvent]int{}, map[effect]int{}
+
+	type ofMessage struct {
+		message int
+		name    string
+	}
+	counts := map[ofMessage]int{}
+	numbers := map[model.DeliveryEvent]int{}
 	for _, e := range l.Events {
-		if of := (effect{deliveryOf(&e), e.Detail}); e.What == model.EffectWritten && surplus[of] > 0 {
-			surplus[of]--
-		} else if e.What == model.EffectWritten || e.What == model.EffectApplied || e.What == model.KeyedEffect {
-			of.number = 0
-			counts[of]++
-			numbers[e] = counts[of]
+		write := ofDelivery{deliveryOf(&e), e.Detail}
+		switch {
+		case e.What == model.EffectWritten && uncommitted[write] > 0:
+			uncommitted[write]--
+		case e.What == model.EffectWritten, e.What == model.EffectApplied, e.What == model.KeyedEffect:
+			effect := ofMessage{e.Message, e.Detail}
+			counts[effect]++
+			numbers[e] = counts[effect]
 		}
 	}
 	return numbers
@@ -141,9 +160,15 @@ func numberEffects(l *model.DeliveryLog) map[model.DeliveryEvent]int {
 // stepsOf returns the events that get a row. The log has an event for each message that a commit passes, and the page shows one.
 func stepsOf(told []checker.ToldEvent) (steps []checker.ToldEvent) {
 	for i := range told {
-		switch e, last := &told[i], len(steps)-1; {
-		case e.Text == "":
-		case last < 0 || !isSameCommit(e, &steps[last]) || e.IsWrong && steps[last].IsWrong:
+		e := &told[i]
+		if e.Text == "" {
+			continue
+		}
+		last := len(steps) - 1
+		switch {
+		case last < 0 || !isSameCommit(e, &steps[last]):
+			steps = append(steps, *e)
+		case e.IsWrong && steps[last].IsWrong: // each lost message keeps its row
 			steps = append(steps, *e)
 		case e.IsWrong:
 			steps[last] = *e
@@ -153,8 +178,11 @@ func stepsOf(told []checker.ToldEvent) (steps []checker.ToldEvent) {
 }
 
 func isSameCommit(e, before *checker.ToldEvent) bool {
-	return e.What == model.OffsetCommitted && before.What == e.What && before.Worker == e.Worker && before.Partition == e.Partition &&
-		before.Offset == e.Offset && e.Message != before.Message
+	if e.What != model.OffsetCommitted || before.What != model.OffsetCommitted {
+		return false
+	}
+	samePlace := e.Partition == before.Partition && e.Offset == before.Offset
+	return e.Worker == before.Worker && samePlace && e.Message != before.Message
 }
 
 // workerWord is the word before the number of a worker.
@@ -169,28 +197,31 @@ func workerWord(l *model.DeliveryLog) string {
 }
 
 func concernsAll(e *checker.ToldEvent) bool {
-	return e.Worker == 0 || slices.Contains([]model.DeliveryStep{model.TimePasses, model.WindowOver, model.ServerCrashed, model.ServerLostData}, e.What)
+	switch e.What {
+	case model.TimePasses, model.WindowOver, model.ServerCrashed, model.ServerLostData:
+		return true
+	}
+	return e.Worker == 0
 }
 
 // sequence lays steps out. An id must be unique, so the first sequence that shows a delivery gets its anchor.
 func (n *narrator) sequence(steps []checker.ToldEvent) *sequence {
-	var workers []int
-	for i := range steps {
-		if e := &steps[i]; !concernsAll(e) && !slices.Contains(workers, e.Worker) {
-			workers = append(workers, e.Worker)
-		}
-	}
-	slices.Sort(workers)
-	s, word := &sequence{}, workerWord(n.log)
+	workers := workersOf(steps)
+	word := workerWord(n.log)
+	s := &sequence{}
 	for _, w := range workers {
 		s.Workers = append(s.Workers, fmt.Sprint(word, w))
 	}
-	rails, lastWorker, lastMessage := railsOf(steps, n.fates), 0, map[int]int{}
+	rails := railsOf(steps, n.fates)
+	lastWorker := 0
+	lastMessage := map[int]int{} // by worker
 	for i := range steps {
 		e := &steps[i]
 		r := n.row(e)
-		if d := deliveryOf(&e.DeliveryEvent); begins(&e.DeliveryEvent) && !n.anchored[d] {
-			r.Call, n.anchored[d] = n.calls[d], true
+		d := deliveryOf(&e.DeliveryEvent)
+		if begins(&e.DeliveryEvent) && !n.anchored[d] {
+			r.Call = n.calls[d]
+			n.anchored[d] = true
 		}
 		if !concernsAll(e) {
 			for _, w := range workers {
@@ -202,7 +233,8 @@ func (n *narrator) sequence(steps []checker.ToldEvent) *sequence {
 			lastWorker = e.Worker
 		}
 		if e.Delivery > 0 && !concernsAll(e) {
-			if last := lastMessage[e.Worker]; last > 0 && last != e.Message && !begins(&e.DeliveryEvent) {
+			last := lastMessage[e.Worker]
+			if last > 0 && last != e.Message && !begins(&e.DeliveryEvent) {
 				r.Note = "for " + n.message(e.Message)
 			}
 			lastMessage[e.Worker] = e.Message
@@ -210,6 +242,18 @@ func (n *narrator) sequence(steps []checker.ToldEvent) *sequence {
 		s.Rows = append(s.Rows, r)
 	}
 	return s
+}
+
+// workersOf returns the workers that need a column, in ascending order.
+func workersOf(steps []checker.ToldEvent) (workers []int) {
+	for i := range steps {
+		e := &steps[i]
+		if !concernsAll(e) && !slices.Contains(workers, e.Worker) {
+			workers = append(workers, e.Worker)
+		}
+	}
+	slices.Sort(workers)
+	return workers
 }
 
 func (n *narrator) message(number int) string {
@@ -226,13 +270,15 @@ func (n *narrator) concerns(e *model.DeliveryEvent) bool {
 
 func (n *narrator) row(e *checker.ToldEvent) row {
 	r := row{At: shortTime(e.At), Via: e.Via, Text: wordsOf(e), Source: visible(e.Source)}
-	switch nth := n.effects[e.DeliveryEvent]; {
+	nth := n.effects[e.DeliveryEvent]
+	switch {
 	case e.Folds > 0:
 		r.Kind, r.Text = "fold", "… "+e.Text
 	case e.What == model.Statement:
 		r.Request = true
 		r.Text, r.Reply, _ = strings.Cut(e.Text, " → ")
-		if r.Fate, r.Remark, _ = strings.Cut(e.Remark, ": "); r.Remark != "" {
+		r.Fate, r.Remark, _ = strings.Cut(e.Remark, ": ")
+		if r.Remark != "" {
 			r.Kind = "outside"
 		}
 	case nth > 0:
@@ -248,7 +294,8 @@ func (n *narrator) row(e *checker.ToldEvent) row {
 	case e.What.IsFault() && e.Detail != model.EndOfTest:
 		r.Kind, r.Label = "injected", "fault"
 	case begins(&e.DeliveryEvent):
-		if r.Kind = "begins"; e.What == model.Delivered && e.Delivery > 1 {
+		r.Kind = "begins"
+		if e.What == model.Delivered && e.Delivery > 1 {
 			r.Note = fmt.Sprint("delivery ", e.Delivery)
 		}
 	case e.What == model.EventCommitted:
@@ -262,8 +309,9 @@ func (n *narrator) row(e *checker.ToldEvent) row {
 
 func ordinal(n int) string {
 	suffix := "th"
-	if last := n % 10; last >= 1 && last <= 3 && n/10%10 != 1 {
-		suffix = []string{"st", "nd", "rd"}[last-1]
+	ones, tens := n%10, n/10%10
+	if ones >= 1 && ones <= 3 && tens != 1 {
+		suffix = []string{"st", "nd", "rd"}[ones-1]
 	}
 	return strconv.Itoa(n) + suffix
 }
@@ -283,7 +331,8 @@ var (
 	cutOut   = regexp.MustCompile(`\.\.\.\(\d+ more\)\.\.\.`)
 )
 
-// wordsOf is the text of an event for a page. A terminal needs capitals in place of colors, and cuts a long detail.
+// wordsOf returns the text of an event for a page. The text for a terminal has capitals in place of colors, and cuts a long detail.
+// wordsOf undoes both.
 func wordsOf(e *checker.ToldEvent) string {
 	if e.What == model.Statement {
 		return e.Text
@@ -313,7 +362,9 @@ func legendOf(steps []checker.ToldEvent) (legend []string) {
 	}
 	add("A red bar marks a statement that the verdict rests on.", func(e checker.ToldEvent) bool { return e.IsEvidence })
 	add("c1, c2: a worker's connections.", func(e checker.ToldEvent) bool { return strings.HasPrefix(e.Via, "c") })
-	add("tx1: a transaction. Its bracket is green if it committed, and dashed if it rolled back.", func(e checker.ToldEvent) bool { return e.Transaction > 0 })
+	add("tx1: a transaction. Its bracket is green if it committed, and dashed if it rolled back.", func(e checker.ToldEvent) bool {
+		return e.Transaction > 0
+	})
 	add("The kit injects each fault.", func(e checker.ToldEvent) bool { return e.What.IsFault() && e.Detail != model.EndOfTest })
 	add("A worker that stands still is paused, as in a long garbage collection.", func(e checker.ToldEvent) bool {
 		return e.What == model.StandsBefore || e.What == model.StandsAfter

@@ -8,13 +8,18 @@ import (
 )
 
 // statementTables shows the requests behind each failure of a store, with a column for each worker.
-func statementTables(r *checker.Report) (all []section) {
+func statementTables(r *checker.Report) (sections []section) {
 	for _, reason := range r.Reasons {
-		s := section{Title: "Statements", Note: string(reason.Invariant) + ": what the server got, in order. Values are masked, and a bar marks what the verdict rests on.", Head: []string{"call"}}
+		s := section{
+			Title: "Statements",
+			Note:  string(reason.Invariant) + ": what the server got, in order. Values are masked, and a bar marks what the verdict rests on.",
+			Head:  []string{"call"},
+		}
 		var workers []int
 		for _, statement := range reason.Statements {
 			if !slices.Contains(workers, statement.Worker) {
-				workers, s.Head = append(workers, statement.Worker), append(s.Head, fmt.Sprintf("worker %d", statement.Worker))
+				workers = append(workers, statement.Worker)
+				s.Head = append(s.Head, fmt.Sprintf("worker %d", statement.Worker))
 			}
 		}
 		for _, statement := range reason.Statements {
@@ -24,10 +29,10 @@ func statementTables(r *checker.Report) (all []section) {
 			s.Rows = append(s.Rows, row)
 		}
 		if s.Rows != nil {
-			all = append(all, s)
+			sections = append(sections, s)
 		}
 	}
-	return all
+	return sections
 }
 
 func statementCell(s checker.Statement) cell {
