@@ -10,7 +10,8 @@ import (
 	"github.com/effectonce/effectonce/model"
 )
 
-// This file has the evidence for advice. A rule gives a remedy only if the log rules out the causes that it would not mend.
+// This file has what the advice_*.go rules share. A rule gives a remedy only if the log rules out every cause that the remedy
+// would not fix.
 
 // advice is [Reason.Shows] and [Reason.Advice]. Each may be empty.
 type advice struct{ shows, remedy string }
@@ -19,6 +20,7 @@ func shows(format string, args ...any) advice { return advice{shows: fmt.Sprintf
 
 func remedy(text string) advice { return advice{remedy: text} }
 
+// so adds the remedy that follows from the facts.
 func (a advice) so(remedy string) advice { return advice{a.shows, remedy} }
 
 // and adds a fact.
@@ -26,25 +28,26 @@ func (a advice) and(fact string) advice {
 	return advice{strings.TrimSpace(a.shows + " " + fact), a.remedy}
 }
 
-// trail is a delivery with its told events.
-type trail struct {
+// trace is a delivery with its told events.
+type trace struct {
 	*delivery
 	steps []ToldEvent
 }
 
-// trails lists the deliveries of a message as they began.
-func (m *message) trails() (all []trail) {
+// traces lists the deliveries of a message in the order in which they began.
+func (m *message) traces() (traces []trace) {
 	for _, d := range m.inOrder() {
-		all = append(all, trail{d, m.facts.told()[deliveryID{m.number, d.events[0].Delivery}]})
+		id := deliveryID{m.number, d.events[0].Delivery}
+		traces = append(traces, trace{d, m.facts.told()[id]})
 	}
-	return all
+	return traces
 }
 
-func trailOf(all []trail, d *delivery) trail {
-	return all[slices.IndexFunc(all, func(t trail) bool { return t.delivery == d })]
+func traceOf(traces []trace, d *delivery) trace {
+	return traces[slices.IndexFunc(traces, func(t trace) bool { return t.delivery == d })]
 }
 
-func (t trail) where(holds func(*ToldEvent) bool) (found []ToldEvent) {
+func (t trace) where(holds func(*ToldEvent) bool) (found []ToldEvent) {
 	for i := range t.steps {
 		if holds(&t.steps[i]) {
 			found = append(found, t.steps[i])
@@ -53,27 +56,28 @@ func (t trail) where(holds func(*ToldEvent) bool) (found []ToldEvent) {
 	return found
 }
 
-// requests are those to the database.
-func (t trail) requests() []ToldEvent { return t.where((*ToldEvent).isRequest) }
+// requests returns the delivery's requests to the database, or nil if it sent none.
+func (t trace) requests() []ToldEvent { return t.where((*ToldEvent).isRequest) }
 
-// changes are the requests from one time until another that have left something in the database.
-func (t trail) changes(from, until time.Duration) []ToldEvent {
+// changes returns the requests in [from, until) that have left something in the database, or nil if there are none.
+func (t trace) changes(from, until time.Duration) []ToldEvent {
 	return t.where(func(e *ToldEvent) bool { return e.isChange() && from <= e.At && e.At < until })
 }
 
-func (t trail) changedData() bool { return t.changes(0, never) != nil }
+func (t trace) changedData() bool { return t.changes(0, never) != nil }
 
-func (t trail) madeEffect() bool {
+func (t trace) madeEffect() bool {
 	return t.has(model.EffectApplied, model.KeyedEffect, model.EffectWritten)
 }
 
 // failure returns the last fault that the delivery met as an error before it returned, unless a retry made up for it.
-func (t trail) failure() (model.DeliveryEvent, bool) {
+func (t trace) failure() (model.DeliveryEvent, bool) {
 	for _, e := range slices.Backward(t.events) {
 		switch e.What {
 		case model.Retried:
 			return e, false
-		case model.EffectFails, model.EffectPanics, model.ServerError, model.LostRequest, model.LostReply, model.LostLastReply, model.NetworkBroken, model.ContextEnded:
+		case model.EffectFails, model.EffectPanics, model.ServerError, model.LostRequest, model.LostReply, model.LostLastReply,
+			model.NetworkBroken, model.ContextEnded:
 			if e.At <= t.returned {
 				return e, true
 			}
@@ -82,8 +86,8 @@ func (t trail) failure() (model.DeliveryEvent, bool) {
 	return model.DeliveryEvent{}, false
 }
 
-// end returns when the delivery failed or crashed; never: it did neither.
-func (t trail) end() time.Duration {
+// failedAt returns when the delivery failed or crashed, or never if it did neither.
+func (t trace) failedAt() time.Duration {
 	if e, failed := t.failure(); failed {
 		return e.At
 	}
@@ -93,26 +97,38 @@ func (t trail) end() time.Duration {
 	return never
 }
 
-// isClean reports whether the kit has broken nothing in the delivery. It may have held it.
-func (t trail) isClean() bool { return t.end() == never && !t.has(model.Retried) }
+// isClean reports whether the kit has broken nothing in the delivery. A pause does not count.
+func (t trace) isClean() bool { return t.failedAt() == never && !t.has(model.Retried) }
 
-// triedAgain reports whether a request after this time is like one before it.
-func (t trail) triedAgain(after time.Duration) bool {
-	all := t.requests()
-	return slices.ContainsFunc(all, func(again ToldEvent) bool {
-		return again.At > after && slices.ContainsFunc(all, func(e ToldEvent) bool { return e.At <= after && e.request() == again.request() })
-	})
+// triedAgain reports whether a request after this time repeats one from before it.
+func (t trace) triedAgain(after time.Duration) bool {
+	requests := t.requests()
+	for _, again := range requests {
+		isOriginal := func(e ToldEvent) bool { return e.At <= after && e.hasSameRequest(again) }
+		if again.At > after && slices.ContainsFunc(requests, isOriginal) {
+			return true
+		}
+	}
+	return false
 }
 
-// strayWrite returns a write that was kept beside a transaction which did not commit.
-func (t trail) strayWrite() (ToldEvent, bool) {
+// strayWrite returns a write that another connection committed while the delivery's transaction did not commit.
+func (t trace) strayWrite() (ToldEvent, bool) {
 	for _, e := range t.steps {
-		if e.outside > 0 && !slices.ContainsFunc(t.steps, func(end ToldEvent) bool { return end.Transaction == e.outside && end.Writes == model.Kept }) {
+		isCommit := func(end ToldEvent) bool { return end.Transaction == e.outside && end.Writes == model.Kept }
+		if e.outside > 0 && !slices.ContainsFunc(t.steps, isCommit) {
 			return e, true
 		}
 	}
 	return ToldEvent{}, false
 }
+
+// mentionsTableOf reports whether a request of the delivery names the table of a write.
+func (t trace) mentionsTableOf(write ToldEvent) bool {
+	return slices.ContainsFunc(t.requests(), func(e ToldEvent) bool { return e.hasWord(write.table()) })
+}
+
+func isOneOf[T comparable](value T, options ...T) bool { return slices.Contains(options, value) }
 
 func (e *ToldEvent) request() string {
 	request, _ := requestAndReply(&e.DeliveryEvent)
@@ -135,10 +151,11 @@ func (e *ToldEvent) isRequest() bool {
 
 func (e *ToldEvent) isSQL() bool {
 	return e.Transaction > 0 || e.Writes != "" ||
-		slices.Contains([]string{"SELECT", "INSERT", "UPDATE", "DELETE", "REPLACE", "MERGE", "WITH", "CALL", "BEGIN", "START", "COMMIT", "ROLLBACK"}, e.verb())
+		isOneOf(e.verb(), "SELECT", "INSERT", "UPDATE", "DELETE", "REPLACE", "MERGE", "WITH", "CALL", "BEGIN", "START", "COMMIT", "ROLLBACK")
 }
 
-// isChange takes each command of Redis for one, unless it only reads or its reply is empty.
+// isChange reports whether a request has left something in the database. For SQL, the write must have been kept. A Redis command
+// counts unless it only reads or has found nothing.
 func (e *ToldEvent) isChange() bool {
 	if !e.isRequest() || e.isSQL() {
 		return e.fate == model.Kept
@@ -150,32 +167,47 @@ func (e *ToldEvent) isChange() bool {
 var readsRedis = regexp.MustCompile(`^[HLPSXZ]?(M?GET(ALL|BIT|RANGE)?|EXISTS|TTL|TYPE|KEYS|VALS|SCAN|(STR)?LEN|CARD|COUNT|INDEX|POS|MEMBERS|M?ISMEMBER|M?SCORE|` +
 	`(REV)?(RANK|RANGE(BY\w+)?)|PENDING|INFO|READ|(UN)?WATCH|PING|TIME|\w+_RO)$`)
 
+// foundNothing reports whether the reply says that the request has found or changed nothing.
 func (e *ToldEvent) foundNothing() bool {
-	if e.verb() == "SET" && e.names("GET") { // it answers with the old value
-		return e.names("NX") && e.reply() != "nil" || changesNothing.MatchString(e.reply())
+	reply := e.reply()
+	if e.verb() == "SET" && e.hasWord("GET") { // the reply is the old value, so nil means that the key was new
+		keyExisted := e.hasWord("NX") && reply != "nil"
+		return keyExisted || changesNothing.MatchString(reply)
 	}
-	return e.reply() == "nil" || e.reply() == "0" || e.isAborted() || changesNothing.MatchString(e.reply())
+	return isOneOf(reply, "nil", "0") || e.isAborted() || changesNothing.MatchString(reply)
+}
+
+// isNoOpWrite reports whether a request is an SQL write that has changed no row.
+func (e *ToldEvent) isNoOpWrite() bool {
+	return e.isRequest() && e.table() != "" && e.foundNothing()
 }
 
 // isAborted reports whether Redis has dropped a transaction, because a watched key had changed.
 func (e *ToldEvent) isAborted() bool { return strings.HasSuffix(e.reply(), "QUEUED, nil") }
 
-// table returns the one that an SQL statement writes; empty: there is none.
+// table returns the table that an SQL statement writes, without schema and quotes. It is empty for other requests.
 func (e *ToldEvent) table() string {
-	if found := writesRows.FindStringSubmatch(e.request()); found != nil {
-		return strings.Trim(found[len(found)-1][strings.LastIndex(found[len(found)-1], ".")+1:], "\"`")
+	match := writesRows.FindStringSubmatch(e.request())
+	if match == nil {
+		return ""
 	}
-	return ""
+	qualified := match[len(match)-1]
+	name := qualified[strings.LastIndex(qualified, ".")+1:]
+	return strings.Trim(name, "\"`")
 }
 
-// names reports whether a request has a word, such as a table.
-func (e *ToldEvent) names(word string) bool {
-	return slices.ContainsFunc(strings.FieldsFunc(e.request(), func(r rune) bool { return strings.ContainsRune(" .,;()\"`", r) }), func(w string) bool {
-		return strings.EqualFold(w, word)
-	})
+// hasWord reports whether a request has a word, such as a keyword or a table. It ignores case.
+func (e *ToldEvent) hasWord(word string) bool {
+	isSeparator := func(r rune) bool { return strings.ContainsRune(" .,;()\"`", r) }
+	words := strings.FieldsFunc(e.request(), isSeparator)
+	return slices.ContainsFunc(words, func(w string) bool { return strings.EqualFold(w, word) })
 }
 
-// quotedRequest is enough of it to find it in the picture.
+func (e *ToldEvent) hasAnyWord(words ...string) bool { return slices.ContainsFunc(words, e.hasWord) }
+
+func (e *ToldEvent) hasSameRequest(other ToldEvent) bool { return e.request() == other.request() }
+
+// quotedRequest returns the start of the request in quotes. That is enough to find it among the printed steps.
 func (e *ToldEvent) quotedRequest() string {
 	const width = 56
 	lines := wrap(printable(e.request()), width)
@@ -186,6 +218,7 @@ func (e *ToldEvent) quotedRequest() string {
 }
 
 func strayAdvice(e ToldEvent) advice {
-	return shows("%s went over another connection than the transaction, so it was kept although the transaction did not commit.", e.quotedRequest()).
+	return shows("%s went over another connection than the transaction, so it was kept although the transaction did not commit.",
+		e.quotedRequest()).
 		so("Send that statement through the transaction, and not through the pool.")
 }

@@ -16,17 +16,18 @@ const (
 	remedyMarked = "Mark a message as done only after its effect, or in the same transaction. While there is only a claim, return an error."
 )
 
-// adviseOnLoss is for handlers. missing is the name of the effect.
+// adviseOnLoss says why a handler has acknowledged a message without its effect. missing is the name of that effect.
 func (m *message) adviseOnLoss(l *model.DeliveryLog, acknowledged *delivery, missing string) advice {
-	all := slices.DeleteFunc(m.trails(), trail.isBrokenPoll)
-	by := trailOf(all, acknowledged)
+	traces := slices.DeleteFunc(m.traces(), trace.isBrokenPoll)
+	by := traceOf(traces, acknowledged)
 	fault, failed := by.failure()
 	ofOwnRecord, metOwnRecord := adviseOnOwnRecord(l, by)
+	isOnlyDelivery := len(traces) == 1
 	switch {
 	case m.wasOnlyReplayed(missing):
 		return adviseOnSharedKey()
-	case slices.ContainsFunc(all, func(t trail) bool { return t.isJob }):
-		return cmp.Or(adviseOnOwnMark(all), adviseOnQueueKeys(l, all), adviseOnLostJob(all))
+	case slices.ContainsFunc(traces, func(t trace) bool { return t.isJob }):
+		return cmp.Or(adviseOnOwnMark(traces), adviseOnQueueKeys(l, traces), adviseOnLostJob(traces))
 	case metOwnRecord && m.kind == "":
 		return ofOwnRecord
 	case failed:
@@ -39,21 +40,31 @@ func (m *message) adviseOnLoss(l *model.DeliveryLog, acknowledged *delivery, mis
 		return shows("The effect was written, but its transaction was not committed.").so("Return nil only after the commit.")
 	case by.leavesWriteOpen():
 		return shows("The message was acknowledged while the transaction with its writes was still open.").so("Commit before you answer.")
-	case by.has(model.WorkerCrashed) && len(all) == 1 && m.overdue == "":
+	case by.has(model.WorkerCrashed) && isOnlyDelivery && m.overdue == "":
 		return shows("The worker crashed after it had returned nil.").
 			so("Return nil only when the work is done, or stored as a job. Declare such jobs with scenarios.DeferredWork.")
-	case len(all) == 1 && len(messagesOf(l)) == 1 && !m.disturbed && by.changedData():
+	case isOnlyDelivery && m.isAloneAndUndisturbed(l) && by.changedData():
 		return shows("Nothing was broken. If the delivery has stored a job that does the work later, declare its time with scenarios.DeferredWork.")
-	case all[0].delivery == acknowledged && by.isClean() && !slices.ContainsFunc(all, func(t trail) bool { return by.overlaps(t.delivery) }):
+	case traces[0].delivery == acknowledged && by.isClean() && !by.overlapsAny(traces):
 		return m.adviseOnOtherMessage(l, by)
 	}
-	return m.adviseOnSkip(all, by)
+	return m.adviseOnSkip(traces, by)
+}
+
+// isAloneAndUndisturbed reports whether this is the log's only message, and it met neither a fault nor a race.
+func (m *message) isAloneAndUndisturbed(l *model.DeliveryLog) bool {
+	return len(messagesOf(l)) == 1 && !m.disturbed
+}
+
+func (t trace) overlapsAny(others []trace) bool {
+	return slices.ContainsFunc(others, func(other trace) bool { return t.overlaps(other.delivery) })
 }
 
 // isBrokenPoll reports whether a job has only waited at its queue when the connection ended.
-func (t trail) isBrokenPoll() bool {
-	all := t.requests()
-	return t.isJob && len(all) > 0 && !slices.ContainsFunc(all, func(e ToldEvent) bool { return !e.isBrokenWait() })
+func (t trace) isBrokenPoll() bool {
+	requests := t.requests()
+	isWork := func(e ToldEvent) bool { return !e.isBrokenWait() }
+	return t.isJob && len(requests) > 0 && !slices.ContainsFunc(requests, isWork)
 }
 
 // isBrokenWait reports whether a blocking command of Redis has ended without an answer.
@@ -64,12 +75,12 @@ func (e *ToldEvent) isBrokenWait() bool {
 var blocksRedis = regexp.MustCompile(`^(B[LRZ]M?(POP|MOVE)|XREAD.* BLOCK )`)
 
 // leavesWriteOpen reports whether the last request of a delivery is a write, and its transaction has not ended.
-func (t trail) leavesWriteOpen() bool {
-	all := t.requests()
-	if len(all) == 0 {
+func (t trace) leavesWriteOpen() bool {
+	requests := t.requests()
+	if len(requests) == 0 {
 		return false
 	}
-	last := &all[len(all)-1].DeliveryEvent
+	last := &requests[len(requests)-1].DeliveryEvent
 	return last.Transaction > 0 && last.Writes == "" && isWrite(last)
 }
 
@@ -87,8 +98,9 @@ func adviseOnSharedKey() advice {
 		so("Give each effect of each message its own key.")
 }
 
-func adviseOnIgnoredError(by trail, fault model.DeliveryEvent) advice {
-	switch later := by.changes(fault.At, by.returned+1); {
+func adviseOnIgnoredError(by trace, fault model.DeliveryEvent) advice {
+	later := by.changes(fault.At, by.returned+1)
+	switch {
 	case by.triedAgain(fault.At):
 		return shows("The delivery met an error, tried again, and returned nil without the effect.")
 	case fault.What == model.EffectPanics:
@@ -99,14 +111,19 @@ func adviseOnIgnoredError(by trail, fault model.DeliveryEvent) advice {
 	case strings.HasSuffix(strings.ToUpper(fault.Detail), "COMMIT"):
 		return shows("The COMMIT failed, and the handler returned nil.").so("Return the error of Commit.")
 	}
-	return shows("The delivery met an error, and returned nil without the effect.").so("Return the error, so that the message comes again.")
+	return shows("The delivery met an error, and returned nil without the effect.").
+		so("Return the error, so that the message comes again.")
 }
 
 // adviseOnRetry is for a delivery whose last broken request was sent again.
-func adviseOnRetry(by trail) advice {
+func adviseOnRetry(by trace) advice {
 	requests := by.requests()
-	for i := 1; i < len(requests) && by.has(model.LostReply, model.LostLastReply); i++ {
-		if first, again := &requests[i-1], &requests[i]; first.request() == again.request() && first.isChange() && again.foundNothing() {
+	if len(requests) < 2 || !by.has(model.LostReply, model.LostLastReply) {
+		return advice{}
+	}
+	for i := 1; i < len(requests); i++ {
+		first, again := requests[i-1], requests[i]
+		if first.hasSameRequest(again) && first.isChange() && again.foundNothing() {
 			return shows("%s was sent again after its reply was lost, so it met its own write.", first.quotedRequest()).
 				so("Take a message for a duplicate only if its work is finished. While there is only a claim, return an error.")
 		}
@@ -115,8 +132,8 @@ func adviseOnRetry(by trail) advice {
 }
 
 // adviseOnSkip is for a delivery without a fault, after or beside others that did not finish the message.
-func (m *message) adviseOnSkip(all []trail, by trail) advice {
-	others := slices.DeleteFunc(slices.Clone(all), func(t trail) bool { return t.delivery == by.delivery || t.begun > by.returned })
+func (m *message) adviseOnSkip(traces []trace, by trace) advice {
+	others := slices.DeleteFunc(slices.Clone(traces), func(t trace) bool { return t.delivery == by.delivery || t.begun > by.returned })
 	if len(others) == 0 || !by.isClean() {
 		return advice{}
 	}
@@ -125,71 +142,88 @@ func (m *message) adviseOnSkip(all []trail, by trail) advice {
 	}
 	for _, other := range others {
 		stray, found := other.strayWrite()
-		if found && slices.ContainsFunc(by.requests(), func(e ToldEvent) bool { return e.names(stray.table()) }) && !by.changedData() {
+		if found && by.mentionsTableOf(stray) && !by.changedData() {
 			return strayAdvice(stray).and("The next delivery found it.")
 		}
 	}
-	failures := len(slices.DeleteFunc(slices.Clone(others), trail.isClean))
-	switch first := others[0]; {
-	case slices.ContainsFunc(others, func(t trail) bool { return by.overlaps(t.delivery) }) && m.ofLoop == nil && !m.inLoop:
+	failures := len(slices.DeleteFunc(slices.Clone(others), trace.isClean))
+	switch {
+	case by.overlapsAny(others) && m.isOfHandler():
 		return shows("One worker acknowledged the message while another one had not finished it.").
 			so("While another worker has the message, return an error and not nil: nobody gets it again if that worker fails.")
 	case failures > 1:
-		return shows("The message was acknowledged after %d failed attempts. If it then becomes a dead letter, tell the kit with m.PutAside or DeadLetters.", failures)
-	case first.end() == never || first.end() > by.begun:
+		return shows("The message was acknowledged after %d failed attempts. "+
+			"If it then becomes a dead letter, tell the kit with m.PutAside or DeadLetters.", failures)
+	}
+	return adviseOnSkipAfterFailure(others[0], by)
+}
+
+// adviseOnSkipAfterFailure says what a failed delivery has left behind that made the next one skip the work.
+func adviseOnSkipAfterFailure(first, next trace) advice {
+	failedAt := first.failedAt()
+	switch {
+	case failedAt == never || failedAt > next.begun:
 		return advice{}
-	case by.requests() == nil && first.requests() != nil && first.worker == by.worker:
+	case next.requests() == nil && first.requests() != nil && first.worker == next.worker:
 		return shows("The second delivery sent no request, so what made it skip the work is in the worker's memory.").
 			so("Remember a message in memory only after its effect is committed.")
 	case first.commitAfterError() != nil:
 		return shows("After the error, the first delivery committed its transaction.").so("Roll back after each error and panic.")
 	case first.implicitCommit() != nil:
-		return shows("%s committed the transaction before its work was done.", first.implicitCommit()[0].quotedRequest()).so("Keep that statement out of the transaction.")
-	case first.has(model.EffectPanics) && first.changes(0, first.end()) != nil && first.changes(first.end(), never) != nil:
-		return shows("After the panic, the delivery sent %s.", first.changes(first.end(), never)[0].quotedRequest()).
+		return shows("%s committed the transaction before its work was done.", first.implicitCommit()[0].quotedRequest()).
+			so("Keep that statement out of the transaction.")
+	case first.has(model.EffectPanics) && first.changes(0, failedAt) != nil && first.changes(failedAt, never) != nil:
+		return shows("After the panic, the delivery sent %s.", first.changes(failedAt, never)[0].quotedRequest()).
 			so("Mark a message as done only after its effect. A deferred function sees a nil error during a panic.")
 	case first.changedData():
-		return shows("The failed delivery had sent %s, and the next one skipped the work.", first.markFor(by).quotedRequest()).so(remedyMarked)
-	case first.requests() == nil && by.requests() == nil:
+		return shows("The failed delivery had sent %s, and the next one skipped the work.", first.likelyDedupMark(next).quotedRequest()).
+			so(remedyMarked)
+	case first.requests() == nil && next.requests() == nil:
 		return shows("The delivery after the failed one skipped the work.").so(remedyMarked)
 	}
 	return advice{}
 }
 
-// markFor returns the change that has most likely made another delivery skip the work: the last one before the failure, to a table that
-// the other one names if there is such a table. Changes after the failure may only clean up.
-func (t trail) markFor(other trail) *ToldEvent {
-	left := t.changes(0, never)[:max(1, len(t.changes(0, t.end())))]
-	for _, change := range slices.Backward(left) {
-		if slices.ContainsFunc(other.requests(), func(e ToldEvent) bool { return e.names(change.table()) }) {
+// likelyDedupMark returns the change that has most likely made another delivery skip the work. That is the last change before the
+// failure, preferably to a table that the other delivery names. Changes after the failure may be mere clean-up.
+func (t trace) likelyDedupMark(other trace) *ToldEvent {
+	changes := t.changes(0, never)
+	beforeFailure := len(t.changes(0, t.failedAt()))
+	candidates := changes[:max(1, beforeFailure)]
+	for _, change := range slices.Backward(candidates) {
+		if other.mentionsTableOf(change) {
 			return &change
 		}
 	}
-	return &left[len(left)-1]
+	return &candidates[len(candidates)-1]
 }
 
 // commitAfterError returns the end of a transaction that had a write before the delivery's failure, and was committed after it.
-func (t trail) commitAfterError() []ToldEvent {
-	before := t.changes(0, t.end())
+func (t trace) commitAfterError() []ToldEvent {
+	before := t.changes(0, t.failedAt())
 	return t.where(func(e *ToldEvent) bool {
-		return e.Transaction > 0 && e.Writes == model.Kept && e.At > t.end() && slices.ContainsFunc(before, func(write ToldEvent) bool { return write.Transaction == e.Transaction })
+		isInTransaction := func(write ToldEvent) bool { return write.Transaction == e.Transaction }
+		return e.commits() && e.At > t.failedAt() && slices.ContainsFunc(before, isInTransaction)
 	})
 }
 
+// commits reports whether a statement has ended a transaction and kept its writes.
+func (e *ToldEvent) commits() bool { return e.Transaction > 0 && e.Writes == model.Kept }
+
 // implicitCommit returns the statements that have committed a transaction without asking for it, as DDL does on MySQL.
-func (t trail) implicitCommit() []ToldEvent {
+func (t trace) implicitCommit() []ToldEvent {
 	return t.where(func(e *ToldEvent) bool {
-		return e.Transaction > 0 && e.Writes == model.Kept && slices.Contains([]string{"CREATE", "ALTER", "DROP", "TRUNCATE", "LOCK"}, e.verb())
+		return e.commits() && isOneOf(e.verb(), "CREATE", "ALTER", "DROP", "TRUNCATE", "LOCK")
 	})
 }
 
 // adviseOnOtherMessage is for a first delivery that met no fault.
-func (m *message) adviseOnOtherMessage(l *model.DeliveryLog, by trail) advice {
+func (m *message) adviseOnOtherMessage(l *model.DeliveryLog, by trace) advice {
 	for _, other := range messagesOf(l) {
 		if other.number == m.number {
 			continue
 		}
-		for _, t := range other.trails() {
+		for _, t := range other.traces() {
 			if t.worker != by.worker && by.overlaps(t.delivery) && m.result != nil {
 				return adviseOnTwoMessages(by, t)
 			}
@@ -198,15 +232,19 @@ func (m *message) adviseOnOtherMessage(l *model.DeliveryLog, by trail) advice {
 	isAfterAnother := slices.ContainsFunc(l.Events, func(e model.DeliveryEvent) bool {
 		return e.What == model.Acknowledged && e.Message != m.number && e.At <= by.begun
 	})
-	if isAfterAnother && !by.changedData() && !by.madeEffect() && !l.Has(model.TimePasses) && !slices.ContainsFunc(l.Events, func(e model.DeliveryEvent) bool { return e.What.IsFault() }) {
-		return shows("Nothing was broken, and the first delivery of this message changed nothing. Another message had come before it.").
-			so("Recognise a duplicate by its whole id: two orders with the same content are two orders.")
+	if !isAfterAnother || by.changedData() || by.madeEffect() {
+		return advice{}
 	}
-	return advice{}
+	isFault := func(e model.DeliveryEvent) bool { return e.What.IsFault() }
+	if l.Has(model.TimePasses) || slices.ContainsFunc(l.Events, isFault) {
+		return advice{}
+	}
+	return shows("Nothing was broken, and the first delivery of this message changed nothing. Another message had come before it.").
+		so("Recognise a duplicate by its whole id: two orders with the same content are two orders.")
 }
 
-// adviseOnTwoMessages is for two that were acknowledged, although the data lacks the effect of one.
-func adviseOnTwoMessages(both ...trail) advice {
+// adviseOnTwoMessages is for two messages that were both acknowledged, although the data lacks the effect of one.
+func adviseOnTwoMessages(both ...trace) advice {
 	for _, t := range both {
 		if !t.isClean() {
 			return advice{}
@@ -216,13 +254,17 @@ func adviseOnTwoMessages(both ...trail) advice {
 		refused := t.where(func(e *ToldEvent) bool {
 			return e.isRequest() && (strings.HasPrefix(e.reply(), "error ") || e.isAborted())
 		})
-		if refused != nil && t.changes(refused[len(refused)-1].At, never) == nil {
-			return shows("%s failed because of another message, and its message was acknowledged.", refused[len(refused)-1].quotedRequest()).
+		if refused == nil {
+			continue
+		}
+		last := refused[len(refused)-1]
+		if t.changes(last.At, never) == nil {
+			return shows("%s failed because of another message, and its message was acknowledged.", last.quotedRequest()).
 				so("A conflict is a reason to try again, and no duplicate.")
 		}
 	}
 	for _, t := range both {
-		missed := t.where(func(e *ToldEvent) bool { return e.isRequest() && e.table() != "" && e.foundNothing() })
+		missed := t.where((*ToldEvent).isNoOpWrite)
 		if missed != nil {
 			return shows("Two messages were handled at once, and %s changed nothing for one of them.", missed[0].quotedRequest())
 		}
@@ -236,8 +278,10 @@ func adviseOnTwoMessages(both ...trail) advice {
 
 // hintOfDeadLetters is for a job that has met an error and has survived it. It ends with a space, unless it is empty.
 func (m *message) hintOfDeadLetters() string {
-	for _, t := range m.trails() {
-		if _, failed := t.failure(); t.isJob && failed && !t.has(model.WorkerCrashed) && !slices.ContainsFunc(t.requests(), isPop) {
+	for _, t := range m.traces() {
+		_, failed := t.failure()
+		survivedError := failed && !t.has(model.WorkerCrashed)
+		if t.isJob && survivedError && !slices.ContainsFunc(t.requests(), isPop) {
 			return `If a job may end in a state such as "failed", name that state with DeadLetters. `
 		}
 	}
@@ -247,16 +291,18 @@ func (m *message) hintOfDeadLetters() string {
 func isPop(e ToldEvent) bool { return e.removes() }
 
 // adviseOnOwnMark is for a job that has met what an earlier try had written for its message, and has not tried again.
-func adviseOnOwnMark(all []trail) advice {
+func adviseOnOwnMark(traces []trace) advice {
 	var marks, refusals []ToldEvent
-	for _, t := range all {
+	for _, t := range traces {
 		for _, e := range t.requests() {
 			isMark := strings.HasPrefix(e.verb(), "SET") && strings.Contains(e.request(), "<m")
+			if !t.isJob || !isMark {
+				continue
+			}
 			switch {
-			case !t.isJob || !isMark:
 			case e.isChange():
 				marks = append(marks, e)
-			case slices.ContainsFunc(marks, e.isLike):
+			case slices.ContainsFunc(marks, e.hasSameRequest):
 				refusals = append(refusals, e)
 			}
 		}
@@ -268,7 +314,7 @@ func adviseOnOwnMark(all []trail) advice {
 }
 
 // adviseOnQueueKeys is for a test that accepts [model.QueueLosesJob], and whose job was lost at a request to other keys.
-func adviseOnQueueKeys(l *model.DeliveryLog, all []trail) advice {
+func adviseOnQueueKeys(l *model.DeliveryLog, traces []trace) advice {
 	var named []string
 	for _, risk := range acceptedIn(l) {
 		_, keys := risk.Split()
@@ -277,23 +323,31 @@ func adviseOnQueueKeys(l *model.DeliveryLog, all []trail) advice {
 	if named == nil {
 		return advice{}
 	}
-	for _, t := range all {
+	for _, t := range traces {
 		fault, failed := t.failure()
-		hit := t.where(func(e *ToldEvent) bool { return e.isRequest() && e.At <= fault.At })
-		if !t.isJob || !failed || fault.What == model.EffectFails || hit == nil {
+		if !t.isJob || !failed || fault.What == model.EffectFails {
 			continue
 		}
-		if last := hit[len(hit)-1]; !last.isSQL() && !last.namesKey(named) {
-			return shows("The fault hit %s. If the queue's library sends that request, add its keys to QueueLosesJob.", last.quotedRequest())
+		sent := t.where(func(e *ToldEvent) bool { return e.isRequest() && e.At <= fault.At })
+		if sent == nil {
+			continue
+		}
+		hit := sent[len(sent)-1]
+		if !hit.isSQL() && !hit.namesKey(named) {
+			return shows("The fault hit %s. If the queue's library sends that request, add its keys to QueueLosesJob.", hit.quotedRequest())
 		}
 	}
 	return advice{}
 }
 
-func adviseOnLostJob(all []trail) advice {
-	for _, t := range slices.Backward(all) {
-		if fault, failed := t.failure(); t.isJob && failed && t.changes(fault.At, never) != nil {
-			return shows("After its error, the job sent %s.", t.changes(fault.At, never)[0].quotedRequest())
+func adviseOnLostJob(traces []trace) advice {
+	for _, t := range slices.Backward(traces) {
+		fault, failed := t.failure()
+		if !t.isJob || !failed {
+			continue
+		}
+		if later := t.changes(fault.At, never); later != nil {
+			return shows("After its error, the job sent %s.", later[0].quotedRequest())
 		}
 	}
 	return advice{}

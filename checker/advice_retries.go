@@ -16,11 +16,11 @@ const remedyNewTransaction = "Roll back after an error, and repeat the whole tra
 // be the duplicate.
 func (r repetition) adviseOnWriteAfterError() (found advice, explains bool) {
 	var steps, copies []ToldEvent
-	for _, t := range r.all {
+	for _, t := range r.traces {
 		steps = append(steps, t.steps...)
 	}
 	for _, e := range steps {
-		if e.isChange() && slices.ContainsFunc(r.twice, e.isLike) {
+		if e.isChange() && slices.ContainsFunc(r.twice, e.hasSameRequest) {
 			copies = append(copies, e)
 		}
 	}
@@ -32,7 +32,8 @@ func (r repetition) adviseOnWriteAfterError() (found advice, explains bool) {
 	if slices.ContainsFunc(copies, isElsewhere) || !hasErrorBetween(steps, first.At, last.At) {
 		return advice{}, false
 	}
-	return shows("After an error, %s was sent again in the same transaction, which kept both.", first.quotedRequest()).so(remedyNewTransaction), true
+	return shows("After an error, %s was sent again in the same transaction, which kept both.", first.quotedRequest()).
+		so(remedyNewTransaction), true
 }
 
 // adviseOnRetryAfterRollback is for a server that has ended a transaction at an error, as MySQL does in a deadlock.
@@ -43,20 +44,21 @@ func (r repetition) adviseOnRetryAfterRollback() (found advice, explains bool) {
 			continue
 		}
 		later := requests[i+1:]
-		goesOn := slices.ContainsFunc(later, func(e ToldEvent) bool { return e.Transaction == 0 && e.isChange() && e.isLike(failed) })
+		goesOn := slices.ContainsFunc(later, func(e ToldEvent) bool { return e.Transaction == 0 && e.isChange() && e.hasSameRequest(failed) })
 		lost := slices.IndexFunc(requests[:i], func(e ToldEvent) bool {
-			isLeftOut := e.Transaction == failed.Transaction && e.fate == model.RolledBack && !slices.ContainsFunc(later, e.isLike)
-			return isLeftOut && slices.ContainsFunc(r.b.changes(0, never), e.isLike)
+			isLeftOut := e.Transaction == failed.Transaction && e.fate == model.RolledBack && !slices.ContainsFunc(later, e.hasSameRequest)
+			return isLeftOut && slices.ContainsFunc(r.b.changes(0, never), e.hasSameRequest)
 		})
 		if goesOn && lost >= 0 {
-			return shows("The server rolled %s back at the error, and the retry went on without it.", requests[lost].quotedRequest()).so(remedyNewTransaction), true
+			return shows("The server rolled %s back at the error, and the retry went on without it.", requests[lost].quotedRequest()).
+				so(remedyNewTransaction), true
 		}
 	}
 	return advice{}, false
 }
 
 // adviseOnOwnRecord is for a retry that has skipped the work, because it met the insert of the attempt before.
-func adviseOnOwnRecord(l *model.DeliveryLog, by trail) (found advice, explains bool) {
+func adviseOnOwnRecord(l *model.DeliveryLog, by trace) (found advice, explains bool) {
 	if by.isInBatch(l) {
 		return advice{}, false
 	}
@@ -65,40 +67,38 @@ func adviseOnOwnRecord(l *model.DeliveryLog, by trail) (found advice, explains b
 		if first.Transaction == 0 || first.verb() != "INSERT" || !first.isChange() {
 			continue
 		}
-		again := slices.IndexFunc(requests[i+1:], first.isLike)
+		again := slices.IndexFunc(requests[i+1:], first.hasSameRequest)
 		if again < 0 {
 			continue
 		}
 		second := requests[i+1+again]
-		isRefused := second.Transaction == first.Transaction && second.metItsKey()
+		isRefused := second.Transaction == first.Transaction && second.hitDuplicateKey()
 		if isRefused && hasErrorBetween(by.steps, first.At, second.At) && by.changes(second.At, never) == nil {
-			return shows("After an error, %s was sent again in the same transaction, so it met its own write.", first.quotedRequest()).so(remedyNewTransaction), true
+			return shows("After an error, %s was sent again in the same transaction, so it met its own write.", first.quotedRequest()).
+				so(remedyNewTransaction), true
 		}
 	}
 	return advice{}, false
 }
 
 // isInBatch reports whether the worker had another message at the same time. Equal statements may then be for different messages.
-func (t trail) isInBatch(l *model.DeliveryLog) bool {
+func (t trace) isInBatch(l *model.DeliveryLog) bool {
 	return slices.ContainsFunc(messagesOf(l), func(m *message) bool {
 		isBeside := func(d *delivery) bool { return d.worker == t.worker && d.overlaps(t.delivery) }
 		return m.number != t.events[0].Message && slices.ContainsFunc(m.inOrder(), isBeside)
 	})
 }
 
-// metItsKey reports whether an insert has changed nothing because its row exists.
-func (e *ToldEvent) metItsKey() bool {
-	return slices.ContainsFunc([]string{"INSERT 0 0", "OK, 0 rows", "0 rows", "error 23505", "error 1062"}, func(reply string) bool {
-		return strings.HasPrefix(e.reply(), reply)
-	})
+// hitDuplicateKey reports whether an insert has changed nothing because its row exists.
+func (e *ToldEvent) hitDuplicateKey() bool {
+	replies := []string{"INSERT 0 0", "OK, 0 rows", "0 rows", postgresDuplicateKey, mySQLDuplicateKey}
+	return slices.ContainsFunc(replies, func(reply string) bool { return strings.HasPrefix(e.reply(), reply) })
 }
-
-func (e *ToldEvent) isLike(other ToldEvent) bool { return e.request() == other.request() }
 
 // hasErrorBetween looks for an error that a transaction can outlive.
 func hasErrorBetween(steps []ToldEvent, from, until time.Duration) bool {
 	return slices.ContainsFunc(steps, func(e ToldEvent) bool {
-		isError := e.What == model.ServerError || e.What == model.EffectFails || e.What == model.EffectPanics || e.What == model.HandlerError
+		isError := isOneOf(e.What, model.ServerError, model.EffectFails, model.EffectPanics, model.HandlerError)
 		return isError && from <= e.At && e.At <= until
 	})
 }

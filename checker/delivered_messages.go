@@ -20,8 +20,8 @@ type delivery struct {
 	acknowledged bool
 	isJob        bool // see [model.JobBegins]
 	afterAck     bool // it began after the message was acknowledged
-	broken       []breakage
-	cutOff       time.Duration // when it lost its server, and so maybe its claim; never: it did not
+	broken       []loggedFault
+	cutOff       time.Duration // when it lost its server, and so maybe its claim; never if it did not
 	events       []model.DeliveryEvent
 
 	shared               *workerFaults
@@ -48,6 +48,7 @@ func (d *delivery) overlaps(other *delivery) bool {
 	return d != other && d.begun < other.stopped() && other.begun < d.stopped()
 }
 
+// stopped returns when the delivery crashed or returned.
 func (d *delivery) stopped() time.Duration {
 	if crash, found := d.last(model.WorkerCrashed); found {
 		return crash.At
@@ -90,109 +91,156 @@ type message struct {
 	hasJob     bool
 	facts      *logFacts
 
-	mayRepeatLate, mayBeLost bool // an accepted risk has excused that
+	mayRepeatLate, mayBeLost bool // an accepted risk has excused its repeat, or its loss
 
 	// While the log is read:
-	latest      *delivery // that is no job
+	latest      *delivery // the latest delivery that is not a job
 	uncommitted []*delivery
 	acks        int // acknowledged deliveries
 	isCommitted bool
 }
 
-// inOrder lists the deliveries as they began.
+// inOrder lists the deliveries in the order in which they began.
 func (m *message) inOrder() []*delivery {
 	return slices.SortedFunc(maps.Values(m.deliveries), func(a, b *delivery) int { return cmp.Compare(a.number, b.number) })
 }
 
 // hadEffect reports whether the kit has counted or observed an effect.
 func (m *message) hadEffect() bool {
-	return len(m.effects) > 0 || m.result != nil && m.result.What != model.ResultShort
+	return len(m.effects) > 0 || (m.result != nil && m.result.What != model.ResultShort)
 }
+
+// isOfHandler reports whether the kit has called a handler with the message, as opposed to a consume loop reading it.
+func (m *message) isOfHandler() bool { return m.ofLoop == nil && !m.inLoop }
 
 // messagesOf groups the events of a log by message.
 func messagesOf(l *model.DeliveryLog) []*message {
-	var all []*message
 	facts := factsOf(l)
-	shared := sharedFaults{workers: map[int]*workerFaults{}, movedJobs: map[*delivery]bool{}}
-	type statement struct {
-		message, delivery int
-		name              string
+	r := logReader{
+		facts:        facts,
+		isLoop:       l.OfLoop(),
+		renews:       l.Has(model.RenewsClaims),
+		shared:       sharedFaults{workers: map[int]*workerFaults{}, activeJobs: map[*delivery]bool{}},
+		window:       afterWindow{isShared: facts.has(model.ResultsShared)},
+		written:      map[effectID]effect{},
+		lacksKey:     map[effectID]bool{},
+		disconnected: map[int]bool{},
 	}
-	written, lacksKey := map[statement]effect{}, map[statement]bool{}
-	disconnected := map[int]bool{} // workers: a broken network ends their connections, which only a later delivery may notice
-	isLoop, renews, deliveries := l.OfLoop(), l.Has(model.RenewsClaims), 0
-	window := afterWindow{isShared: facts.has(model.ResultsShared)}
 	for line, e := range l.Events {
-		if e.What == model.CallRefused { // nothing was done
-			continue
-		}
-		if e.What == model.ServerCrashed {
-			shared.serverCrashed(all, e.At)
-		}
-		if e.What == model.TimePasses {
-			shared.outlastJobs(e.At)
-		}
-		if isLoop {
-			shared.of(e.Worker).noteInLoop(&e, line)
-		}
-		if isLoop && (e.What.OfWorker() || e.Message == 0) {
-			continue
-		}
-		for len(all) < e.Message {
-			all = append(all, &message{number: len(all) + 1, deliveries: map[int]*delivery{}, forgotten: never, renews: renews, facts: facts})
-		}
-		m := all[e.Message-1]
-		if window.allows(m, &e) {
-			continue
-		}
-		if isLoop {
-			m.ofLoop = append(m.ofLoop, e)
-		}
-		if e.What == model.Delivered || e.What == model.JobBegins {
-			deliveries++
-			shared.begin(m.begin(&e, deliveries), m.number)
-			m.disturbed = m.disturbed || !isLoop && disconnected[e.Worker]
-		}
-		if e.What == model.NetworkBroken || e.What == model.WorkerCrashed {
-			disconnected[e.Worker] = e.What == model.NetworkBroken
-		}
-		m.note(&e)
-		d := m.deliveries[e.Delivery]
-		if d == nil {
-			continue
-		}
-		d.note(&e, line)
-		if d.isJob {
-			shared.movedJobs[d] = true
-		}
-		switch of := (statement{e.Message, e.Delivery, e.Detail}); e.What {
-		case model.Acknowledged, model.HandlerError:
-			m.finish(d, e.At, e.What == model.Acknowledged)
-		case model.KeyMissing:
-			lacksKey[of] = true
-		case model.EffectApplied, model.KeyedEffect:
-			m.effects = append(m.effects, effect{name: e.Detail, at: e.At, line: line, of: e.Delivery, keyed: e.What == model.KeyedEffect, lacksKey: lacksKey[of]})
-		case model.EffectWritten:
-			written[of] = effect{at: e.At, line: line}
-		case model.CommittedEffect:
-			w := written[of] // zero if the handler has executed the statement itself
-			m.effects = append(m.effects, effect{name: e.Detail, at: w.at, line: w.line, of: e.Delivery, transaction: true})
+		r.read(&e, line)
+	}
+	if r.isLoop {
+		endAtLastWork(r.messages)
+	}
+	return r.messages
+}
+
+// logReader is the state of [messagesOf].
+type logReader struct {
+	facts          *logFacts
+	isLoop, renews bool
+
+	messages   []*message
+	deliveries int // how many have begun
+	shared     sharedFaults
+	window     afterWindow
+	written    map[effectID]effect // in a transaction that may not commit
+	lacksKey   map[effectID]bool
+	// disconnected has the workers whose network broke. That ends their connections, which only a later delivery may notice.
+	disconnected map[int]bool
+}
+
+// effectID is a named effect of one delivery.
+type effectID struct {
+	message, delivery int
+	name              string
+}
+
+// read applies one event. The event's message may keep the pointer.
+func (r *logReader) read(e *model.DeliveryEvent, line int) {
+	switch e.What {
+	case model.CallRefused:
+		return // nothing was done
+	case model.ServerCrashed:
+		r.shared.serverCrashed(r.messages, e.At)
+	case model.TimePasses:
+		r.shared.timePassed(e.At)
+	}
+	if r.isLoop {
+		r.shared.of(e.Worker).noteInLoop(e, line)
+		if e.What.OfWorker() || e.Message == 0 {
+			return // the event belongs to no single message
 		}
 	}
-	if isLoop {
-		endAtLastWork(all)
+
+	m := r.message(e.Message)
+	if r.window.excuses(m, e) {
+		return
 	}
-	return all
+	if r.isLoop {
+		m.ofLoop = append(m.ofLoop, *e)
+	}
+	switch e.What {
+	case model.Delivered, model.JobBegins:
+		r.deliveries++
+		d := m.begin(e, r.deliveries)
+		r.shared.begin(d, m.number)
+		if !r.isLoop && r.disconnected[e.Worker] {
+			m.disturbed = true
+		}
+	case model.NetworkBroken:
+		r.disconnected[e.Worker] = true
+	case model.WorkerCrashed:
+		r.disconnected[e.Worker] = false
+	}
+	m.note(e)
+	if d := m.deliveries[e.Delivery]; d != nil {
+		r.noteInDelivery(m, d, e, line)
+	}
+}
+
+// message returns the message with this number. It creates that one and all before it if they are new.
+func (r *logReader) message(number int) *message {
+	for len(r.messages) < number {
+		m := &message{number: len(r.messages) + 1, deliveries: map[int]*delivery{}, forgotten: never, renews: r.renews, facts: r.facts}
+		r.messages = append(r.messages, m)
+	}
+	return r.messages[number-1]
+}
+
+func (r *logReader) noteInDelivery(m *message, d *delivery, e *model.DeliveryEvent, line int) {
+	d.note(e, line)
+	if d.isJob {
+		r.shared.activeJobs[d] = true
+	}
+	id := effectID{e.Message, e.Delivery, e.Detail}
+	switch e.What {
+	case model.Acknowledged, model.HandlerError:
+		m.finish(d, e.At, e.What == model.Acknowledged)
+	case model.KeyMissing:
+		r.lacksKey[id] = true
+	case model.EffectApplied, model.KeyedEffect:
+		m.effects = append(m.effects, effect{
+			name: e.Detail, at: e.At, line: line, of: e.Delivery, keyed: e.What == model.KeyedEffect, lacksKey: r.lacksKey[id],
+		})
+	case model.EffectWritten:
+		r.written[id] = effect{at: e.At, line: line}
+	case model.CommittedEffect:
+		w := r.written[id] // zero if the handler has executed the statement itself
+		m.effects = append(m.effects, effect{name: e.Detail, at: w.at, line: w.line, of: e.Delivery, transaction: true})
+	}
 }
 
 func (m *message) begin(e *model.DeliveryEvent, number int) *delivery {
 	d := &delivery{number: number, worker: e.Worker, begun: e.At, returned: never, cutOff: never, sharedTo: math.MaxInt}
 	d.isJob = e.What == model.JobBegins
-	d.afterAck = m.isCommitted || m.acks > 0 && !d.isJob
+	d.afterAck = m.isCommitted || (m.acks > 0 && !d.isJob)
 	if d.isJob {
 		m.hasJob = true
 	} else {
-		m.disturbed = m.disturbed || m.latest != nil && m.latest.returned == never
+		if m.latest != nil && m.latest.returned == never {
+			m.disturbed = true // two deliveries overlap
+		}
 		m.latest = d
 	}
 	m.deliveries[e.Delivery] = d
@@ -213,7 +261,9 @@ func (m *message) finish(d *delivery, at time.Duration, acknowledged bool) {
 }
 
 func (m *message) note(e *model.DeliveryEvent) {
-	m.disturbed = m.disturbed || e.What.IsFault()
+	if e.What.IsFault() {
+		m.disturbed = true
+	}
 	switch e.What {
 	case model.OffsetCommitted, model.UnseenCommit:
 		m.committed(e)
@@ -240,7 +290,8 @@ func (m *message) note(e *model.DeliveryEvent) {
 	case model.MessageAside, model.EndsElsewhere:
 		m.aside = true
 	case model.DeliveryIsStuck:
-		m.hangs, m.lastError = true, ""
+		m.hangs = true
+		m.lastError = ""
 	case model.GivenUp:
 		m.givenUp = true
 	}
@@ -251,8 +302,8 @@ func (d *delivery) note(e *model.DeliveryEvent, line int) {
 	case model.Retried:
 		d.noteRetry(line)
 	case model.WorkerCrashed, model.LostRequest, model.LostReply, model.ServerError:
-		if e.Detail != model.ProviderUnavailable { // that keeps no worker from recording its effect
-			d.broken = append(d.broken, breakage{at: e.At, line: line})
+		if e.Detail != model.ProviderUnavailable { // an unavailable provider does not keep a worker from recording its effect
+			d.broken = append(d.broken, loggedFault{at: e.At, line: line})
 		}
 	case model.NetworkBroken:
 		d.cutOff = min(d.cutOff, e.At)

@@ -10,12 +10,12 @@ import (
 
 // logFacts answers questions about a whole log. A rule runs for each message, so it must not scan the log itself.
 type logFacts struct {
-	details        map[model.DeliveryStep]string // of each step that the log has: the first one that is not empty
+	details        map[model.DeliveryStep]string // for each step in the log, its first detail that is not empty
 	messageFaults  map[model.DeliveryStep]bool   // the faults that hit a message
 	hasFault       bool
 	severalWorkers bool
-	firstOutage    time.Duration   // never: there was none
-	returns        []time.Duration // of a loop, in order
+	firstOutage    time.Duration   // never if there was none
+	returns        []time.Duration // when a loop returned, in order
 
 	told func() map[deliveryID][]ToldEvent // only advice needs it
 }
@@ -35,10 +35,14 @@ func factsOf(l *model.DeliveryLog) *logFacts {
 
 func (f *logFacts) note(e *model.DeliveryEvent) {
 	f.details[e.What] = cmp.Or(f.details[e.What], e.Detail)
-	f.hasFault = f.hasFault || e.What.IsFault()
-	f.severalWorkers = f.severalWorkers || e.Worker > 1
-	if e.What.IsFault() && e.Message > 0 {
-		f.messageFaults[e.What] = true
+	if e.Worker > 1 {
+		f.severalWorkers = true
+	}
+	if e.What.IsFault() {
+		f.hasFault = true
+		if e.Message > 0 {
+			f.messageFaults[e.What] = true
+		}
 	}
 	switch e.What {
 	case model.NetworkBroken, model.ServerCrashed:
@@ -53,11 +57,11 @@ func (f *logFacts) has(step model.DeliveryStep) bool {
 	return has
 }
 
-func groupBy[T any, K comparable](all []T, keyOf func(T) K) map[K][]T {
+func groupBy[T any, K comparable](items []T, keyOf func(T) K) map[K][]T {
 	groups := map[K][]T{}
-	for _, one := range all {
-		key := keyOf(one)
-		groups[key] = append(groups[key], one)
+	for _, item := range items {
+		key := keyOf(item)
+		groups[key] = append(groups[key], item)
 	}
 	return groups
 }

@@ -11,16 +11,16 @@ import (
 // This file applies the events that concern many deliveries at once. Only the first event of a kind changes a delivery,
 // so each list is emptied after use.
 
-// breakage is a crash, a lost request, a lost reply or a server error.
-type breakage struct {
-	at     time.Duration
-	line   int
-	spares int // a message that logs this fault itself; 0: none
+// loggedFault is a crash, a lost request, a lost reply or a server error.
+type loggedFault struct {
+	at            time.Duration
+	line          int
+	exceptMessage int // a message that logs this fault itself, or 0
 }
 
 // workerFaults is what the deliveries of one worker share.
 type workerFaults struct {
-	broken    []breakage            // in a loop these hit each open delivery, because one request can finish a batch
+	broken    []loggedFault         // in a loop these hit each open delivery, because one request can finish a batch
 	retried   map[time.Duration]int // the line of the retry that worked, by the time of its fault
 	running   []*delivery           // begun since the loop last ended
 	connected map[int][]*delivery   // by message: begun since the network last broke
@@ -30,8 +30,8 @@ type workerFaults struct {
 type sharedFaults struct {
 	workers    map[int]*workerFaults
 	sinceCrash []*delivery
-	disturbed  int                // so many messages have met a crash of the server
-	movedJobs  map[*delivery]bool // since time last passed
+	disturbed  int                // how many messages existed at the last server crash
+	activeJobs map[*delivery]bool // the jobs that had an event since time last passed
 }
 
 func (s *sharedFaults) of(worker int) *workerFaults {
@@ -43,45 +43,48 @@ func (s *sharedFaults) of(worker int) *workerFaults {
 
 func (s *sharedFaults) begin(d *delivery, message int) {
 	w := s.of(d.worker)
-	d.shared, d.sharedFrom = w, len(w.broken)
+	d.shared = w
+	d.sharedFrom = len(w.broken)
 	w.running = append(w.running, d)
 	w.connected[message] = append(w.connected[message], d)
 	s.sinceCrash = append(s.sinceCrash, d)
 }
 
-func (s *sharedFaults) serverCrashed(all []*message, at time.Duration) {
-	for _, m := range all[s.disturbed:] {
+func (s *sharedFaults) serverCrashed(messages []*message, at time.Duration) {
+	for _, m := range messages[s.disturbed:] {
 		m.disturbed = true
 	}
+	s.disturbed = len(messages)
 	cutOff(s.sinceCrash, at)
-	s.disturbed, s.sinceCrash = len(all), nil
+	s.sinceCrash = nil
 }
 
-func cutOff(all []*delivery, at time.Duration) {
-	for _, d := range all {
+// cutOff notes that the deliveries which are still open have lost their server.
+func cutOff(deliveries []*delivery, at time.Duration) {
+	for _, d := range deliveries {
 		if d.returned == never {
 			d.cutOff = min(d.cutOff, at)
 		}
 	}
 }
 
-// outlastJobs notes that time has passed under the jobs that stand still, or have not come to their effect. Their claims
-// may have ended.
-func (s *sharedFaults) outlastJobs(at time.Duration) {
-	for d := range s.movedJobs {
+// timePassed cuts off the jobs that are paused or have not reached their effect, because their claims may have expired meanwhile.
+func (s *sharedFaults) timePassed(at time.Duration) {
+	for d := range s.activeJobs {
 		last, _ := d.last(model.LateRequest, model.StandsBefore, model.StandsAfter, model.Continues, model.EffectApplied)
-		if last.What != model.EffectApplied && (last.What != model.Continues || !d.has(model.EffectApplied)) {
+		isPastEffect := last.What == model.EffectApplied || (last.What == model.Continues && d.has(model.EffectApplied))
+		if !isPastEffect {
 			d.cutOff = min(d.cutOff, at)
 		}
 	}
-	s.movedJobs = map[*delivery]bool{}
+	s.activeJobs = map[*delivery]bool{}
 }
 
 // noteInLoop notes what concerns all deliveries that the worker has not finished.
 func (w *workerFaults) noteInLoop(e *model.DeliveryEvent, line int) {
 	switch e.What {
 	case model.LostRequest, model.LostReply, model.ServerError:
-		w.broken = append(w.broken, breakage{at: e.At, line: line, spares: e.Message})
+		w.broken = append(w.broken, loggedFault{at: e.At, line: line, exceptMessage: e.Message})
 	case model.NetworkBroken:
 		for message, deliveries := range w.connected {
 			if message != e.Message {
@@ -90,7 +93,7 @@ func (w *workerFaults) noteInLoop(e *model.DeliveryEvent, line int) {
 		}
 		w.connected = map[int][]*delivery{e.Message: w.connected[e.Message]}
 	case model.WorkerCrashed:
-		w.broken = append(w.broken, breakage{at: e.At, line: line})
+		w.broken = append(w.broken, loggedFault{at: e.At, line: line})
 		w.endAll(e.At)
 	case model.LoopReturned:
 		w.endAll(e.At)
@@ -121,14 +124,20 @@ func (d *delivery) noteRetry(line int) {
 	}
 }
 
+// brokenBetween reports whether a fault hit the delivery or its worker in [from, to], and no retry made up for it.
 func (d *delivery) brokenBetween(from, to time.Duration) bool {
-	counts := func(b breakage) bool { return b.spares != d.events[0].Message && d.shared.retried[b.at] < b.line }
+	counts := func(b loggedFault) bool {
+		return b.exceptMessage != d.events[0].Message && d.shared.retried[b.at] < b.line
+	}
 	ofWorker := d.shared.broken[d.sharedFrom:min(d.sharedTo, len(d.shared.broken))]
-	return slices.ContainsFunc(breakagesBetween(d.broken, from, to), counts) ||
-		slices.ContainsFunc(breakagesBetween(ofWorker, from, to), counts)
+	return slices.ContainsFunc(faultsBetween(d.broken, from, to), counts) ||
+		slices.ContainsFunc(faultsBetween(ofWorker, from, to), counts)
 }
 
-func breakagesBetween(all []breakage, from, to time.Duration) []breakage {
-	all = all[sort.Search(len(all), func(i int) bool { return all[i].at >= from }):]
-	return all[:sort.Search(len(all), func(i int) bool { return all[i].at > to })]
+// faultsBetween needs the faults in the order of their times.
+func faultsBetween(faults []loggedFault, from, to time.Duration) []loggedFault {
+	start := sort.Search(len(faults), func(i int) bool { return faults[i].at >= from })
+	faults = faults[start:]
+	end := sort.Search(len(faults), func(i int) bool { return faults[i].at > to })
+	return faults[:end]
 }

@@ -24,14 +24,19 @@ func Wider(a, b model.InvariantID) bool {
 // FillDeprecated copies values into the deprecated fields of the report and its parts. The kit calls it on the reports that it
 // returns or decodes.
 func (r *Report) FillDeprecated() {
-	r.Named, r.Missed, r.NotPromised = r.HandWritten, r.MissedSituations, r.Unchecked
+	r.Named = r.HandWritten
+	r.Missed = r.MissedSituations
+	r.NotPromised = r.Unchecked
 	r.Counts.fillDeprecated()
 	for i := range r.Reasons {
 		r.Reasons[i].Guilty = r.Reasons[i].WrongOperation
 	}
 	for i := range r.Matrix {
 		c := &r.Matrix[i]
-		c.Style, c.Class, c.Promised, c.Troubles = c.EffectMode, c.FaultClass, c.Guaranteed, c.Faults
+		c.Style = c.EffectMode
+		c.Class = c.FaultClass
+		c.Promised = c.Guaranteed
+		c.Troubles = c.Faults
 	}
 }
 
@@ -44,30 +49,35 @@ func (r *Report) UnmarshalJSON(text []byte) error {
 }
 
 func (j *Judgement) fillDeprecated() {
-	j.Marks, j.Met = j.Situations, j.FaultPlaces
+	j.Marks = j.Situations
+	j.Met = j.FaultPlaces
 	j.Counts.fillDeprecated()
 	if j.Reason != nil {
 		j.Reason.Guilty = j.Reason.WrongOperation
 	}
 }
 
-// withoutDeprecated takes the deprecated fields of a cell that a program has built with them.
+// withoutDeprecated moves the values of the deprecated fields to their replacements, for a cell that a program has built itself.
 func (c MatrixCell) withoutDeprecated() MatrixCell {
 	if c.EffectMode == "" && c.FaultClass == "" {
-		c.EffectMode, c.FaultClass, c.Guaranteed = c.Style, c.Class, c.Guaranteed || c.Promised
+		c.EffectMode = c.Style
+		c.FaultClass = c.Class
+		c.Guaranteed = c.Guaranteed || c.Promised
 	}
 	return c
 }
 
-// withoutDeprecated takes the deprecated fields of a judgement that a program has built with them.
+// withoutDeprecated moves the values of the deprecated fields to their replacements, for a judgement that a program has built itself.
 func (j Judgement) withoutDeprecated() Judgement {
 	j.Situations = cmp.Or(j.Situations, j.Marks)
 	c := &j.Counts
-	c.ConcurrentKeys, c.CompletedByOthers = cmp.Or(c.ConcurrentKeys, c.Porcupine), cmp.Or(c.CompletedByOthers, c.ByKey)
+	c.ConcurrentKeys = cmp.Or(c.ConcurrentKeys, c.Porcupine)
+	c.CompletedByOthers = cmp.Or(c.CompletedByOthers, c.ByKey)
 	c.AcceptedFromOthers = cmp.Or(c.AcceptedFromOthers, c.ByKeyAccepted)
 	if j.Reason != nil {
 		reason := *j.Reason
-		reason.WrongOperation, j.Reason = reason.wrongOperation(), &reason
+		reason.WrongOperation = reason.wrongOperation()
+		j.Reason = &reason
 	}
 	return j
 }
@@ -75,7 +85,9 @@ func (j Judgement) withoutDeprecated() Judgement {
 func (r *Reason) wrongOperation() int { return cmp.Or(r.WrongOperation, r.Guilty) }
 
 func (c *Counts) fillDeprecated() {
-	c.Porcupine, c.ByKey, c.ByKeyAccepted = c.ConcurrentKeys, c.CompletedByOthers, c.AcceptedFromOthers
+	c.Porcupine = c.ConcurrentKeys
+	c.ByKey = c.CompletedByOthers
+	c.ByKeyAccepted = c.AcceptedFromOthers
 }
 
 func (c *Counts) addDeprecated(d Counts) {

@@ -1,7 +1,6 @@
 package checker
 
 import (
-	"cmp"
 	"strings"
 
 	"github.com/effectonce/effectonce/model"
@@ -9,14 +8,15 @@ import (
 
 // excuse says when a fact in a delivery log keeps a violation from counting.
 type excuse struct {
-	fact   model.DeliveryStep
-	and    func(*logFacts) bool // nil: the fact is enough
-	covers violations
-	result excused
+	fact      model.DeliveryStep
+	condition func(*logFacts) bool // must hold, too; nil if the fact is enough
+	covers    violations
+	result    excused
 	// In text, {seen} is the violation's sentence, {detail} is that of the fact, and {entry} is "handler" or "loop".
 	text string
 }
 
+// violations is the kind of violation that an excuse covers.
 type violations int
 
 const (
@@ -104,7 +104,7 @@ func (v violations) include(f *finding) bool {
 // excuses reports whether a row of the table covers a finding. The report then says what is left open, and keeps the log.
 func (r *Report) excuses(table []excuse, facts *logFacts, found *finding) bool {
 	for _, e := range table {
-		if !facts.has(e.fact) || e.and != nil && !e.and(facts) || !e.covers.include(found) {
+		if !e.applies(facts, found) {
 			continue
 		}
 		detail := facts.details[e.fact]
@@ -114,7 +114,8 @@ func (r *Report) excuses(table []excuse, facts *logFacts, found *finding) bool {
 		case e.result == partialPass && r.Doubts == nil:
 			r.Doubts = []string{e.tell(found, detail, r.Scenario)}
 		case e.result == inconclusive:
-			r.Verdict, r.Limit = Inconclusive, e.tell(found, detail, r.Scenario)
+			r.Verdict = Inconclusive
+			r.Limit = e.tell(found, detail, r.Scenario)
 		}
 		if r.Withdrawn == nil {
 			r.Withdrawn = []Withdrawn{{Reason: found.reason(), History: found.log.Print()}}
@@ -124,10 +125,27 @@ func (r *Report) excuses(table []excuse, facts *logFacts, found *finding) bool {
 	return false
 }
 
+func (e excuse) applies(facts *logFacts, found *finding) bool {
+	if !facts.has(e.fact) {
+		return false
+	}
+	if e.condition != nil && !e.condition(facts) {
+		return false
+	}
+	return e.covers.include(found)
+}
+
+// tell fills in the placeholders of the excuse's text.
 func (e excuse) tell(found *finding, detail, entry string) string {
-	wrong := map[model.InvariantID]string{model.AtMostOneEffect: "doubled", model.NoLostEffect: "lost"}[found.invariant]
+	wrong := "wrong"
+	switch found.invariant {
+	case model.AtMostOneEffect:
+		wrong = "doubled"
+	case model.NoLostEffect:
+		wrong = "lost"
+	}
 	return strings.NewReplacer(
 		"{seen}", found.reason().Sentence, "{detail}", printable(detail), "{entry}", entry,
-		"{WRONG}", found.wrong, "{wrong}", cmp.Or(wrong, "wrong"),
+		"{WRONG}", found.wrong, "{wrong}", wrong,
 	).Replace(e.text)
 }

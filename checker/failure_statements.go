@@ -14,8 +14,8 @@ type Statement struct {
 	Text      string `json:"text"`
 	// Source is the line of the user's code that has sent it, as in [Reason].
 	Source string `json:"source,omitempty"`
-	// IsEvidence says that the verdict rests on it: the wrong call or its rival in a race has sent it, and it does more than to
-	// begin or end a transaction.
+	// IsEvidence says that the verdict rests on this statement: the wrong call or its rival in a race has sent it. Statements that
+	// only begin or end a transaction are left out.
 	IsEvidence bool `json:"evidence,omitempty"`
 }
 
@@ -34,14 +34,16 @@ func (r *Reason) writeStatements(b *strings.Builder) {
 	if earlier > 0 {
 		fmt.Fprintf(b, "   ... %d earlier ones are on the page\n", earlier)
 	}
-	shown, sourceWidth := r.Statements[earlier:], 0
+	shown := r.Statements[earlier:]
+	sourceWidth := 0
 	for _, s := range shown {
 		if s.Source != "" {
 			sourceWidth = max(sourceWidth, utf8.RuneCountInString(shortSource(s.Source))+2)
 		}
 	}
 	for _, s := range shown {
-		mark, text := "", strings.Map(printableRune, shortTo(s.Text, shownOfStatement))
+		text := strings.Map(printableRune, shortTo(s.Text, shownOfStatement))
+		mark := ""
 		if s.IsEvidence {
 			mark = evidenceMark
 		}

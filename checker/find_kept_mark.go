@@ -18,10 +18,11 @@ func (j *Judge) findKeptMark(rules *model.Rules, found *violation) bool {
 	for _, e := range slices.Backward(g.events) {
 		call := &j.events[e.ID-1]
 		isBrokenByKey := call.Kind == model.Complete && call.Effect.ID != "" && call.Fault != 0
-		if !(call.EffectFailed || isBrokenByKey) || call.Rows != 0 || call.Answer.Outcome == model.OK || call.ID == found.event.ID {
+		if !call.EffectFailed && !isBrokenByKey {
 			continue
 		}
-		if j.isCause(rules, model.NoLostEffect, g, e) {
+		failedWithoutEffect := call.Rows == 0 && call.Answer.Outcome != model.OK
+		if failedWithoutEffect && call.ID != found.event.ID && j.isCause(rules, model.NoLostEffect, g, e) {
 			found.cause = call
 			return true
 		}
@@ -32,7 +33,9 @@ func (j *Judge) findKeptMark(rules *model.Rules, found *violation) bool {
 // findKeptWrite blames a repeated effect on an earlier call that has committed the write of a failed handler.
 func (j *Judge) findKeptWrite(found *violation) {
 	for i := range j.events[:found.event.ID-1] {
-		if e := &j.events[i]; e.Key == found.key && e.EffectFailed && e.Rows > 0 && e.Answer.Outcome != model.OK {
+		e := &j.events[i]
+		handlerFailed := e.EffectFailed && e.Answer.Outcome != model.OK
+		if e.Key == found.key && handlerFailed && e.Rows > 0 {
 			found.cause = e
 		}
 	}
@@ -40,6 +43,8 @@ func (j *Judge) findKeptWrite(found *violation) {
 
 // hidesFailure reports whether a call lets its caller acknowledge a message whose effect has just failed.
 func hidesFailure(e *model.Event) bool {
-	result := e.Answer.DeliveryResult
-	return e.EffectFailed && e.Rows == 0 && e.Answer.Outcome == model.OK && result != model.ResultInFlight && result != model.ResultBuried
+	if !e.EffectFailed || e.Rows != 0 {
+		return false
+	}
+	return e.Answer.Outcome == model.OK && !isOneOf(e.Answer.DeliveryResult, model.ResultInFlight, model.ResultBuried)
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/effectonce/effectonce/model"
 )
 
-// findTwoGrants is for a key with too many orders. Most of them only differ in their refused claims. A refusal cannot end a claim,
-// so a grant that meets a live claim or DONE without the refusals also meets it with them.
+// findTwoGrants is for a key whose calls have too many orders to search. Most orders only differ in their refused claims.
+// A refusal cannot end a claim, so a grant that meets a live claim or DONE without the refusals also meets it with them.
 //
 // If it finds such a grant, it removes the refusals from the group, because the diagnosis searches again.
 func (j *Judge) findTwoGrants(rules *model.Rules, g *keyGroup) *violation {
@@ -28,7 +28,8 @@ func (j *Judge) findTwoGrants(rules *model.Rules, g *keyGroup) *violation {
 	return found
 }
 
-// leavesClaimAlone is false after a fault, because a driver may have sent the claim twice.
+// leavesClaimAlone reports whether a call is a lookup or a refused claim. It is false after a fault, because a driver may have sent
+// the claim twice.
 func leavesClaimAlone(e *model.Event) bool {
 	onlyLooks := e.Kind == model.Lookup || (e.Kind.Claims() && !e.Granted())
 	return onlyLooks && e.Answer.Outcome == model.OK && e.Fault == 0

@@ -1,7 +1,6 @@
 package checker
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -19,16 +18,17 @@ const relayScenario = "relay"
 // OrderPerKey is in [Report.Facts] if the test of a relay has checked the order of the events.
 const OrderPerKey = "events keep their order per key"
 
-// outboxEvent has the steps of one event in ofLoop.
+// outboxEvent is one event that a writer has put into the outbox. The embedded message has its steps, in ofLoop.
 type outboxEvent struct {
 	message
 	key    string
 	writer int
 	write  int                        // its number among all writes, from 1
-	lines  map[model.DeliveryStep]int // of the first such step in the log; 0: none
+	lines  map[model.DeliveryStep]int // the line of its first step of each kind in the log, or 0
 	copies []publication
 }
 
+// publication is one copy of an event at the broker.
 type publication struct {
 	model.DeliveryEvent
 	ids map[string]string
@@ -37,9 +37,9 @@ type publication struct {
 type relayJudge struct {
 	log      *model.DeliveryLog
 	events   []*outboxEvent
-	tails    map[stream][]streamTail    // nil: the order is free
+	tails    map[stream][]streamTail    // nil if the test does not check the order
 	told     func() map[int][]ToldEvent // by event
-	isPolled map[string]bool            // by table, as far as advice has asked
+	isPolled map[string]bool            // by table; a cache for [relayJudge.polls]
 }
 
 func newRelayJudge(l *model.DeliveryLog) relayJudge {
@@ -54,28 +54,39 @@ func newRelayJudge(l *model.DeliveryLog) relayJudge {
 }
 
 func outboxEventsOf(l *model.DeliveryLog) []*outboxEvent {
-	all := map[int]*outboxEvent{}
+	byNumber := map[int]*outboxEvent{}
 	for line, step := range l.Events {
 		if step.What == model.Delivered {
-			all[step.Message] = &outboxEvent{message: message{number: step.Message}, key: step.Detail, writer: step.Worker, write: len(all) + 1, lines: map[model.DeliveryStep]int{}}
+			byNumber[step.Message] = &outboxEvent{
+				message: message{number: step.Message},
+				key:     step.Detail,
+				writer:  step.Worker,
+				write:   len(byNumber) + 1,
+				lines:   map[model.DeliveryStep]int{},
+			}
 		}
-		e := all[step.Message]
+		e := byNumber[step.Message]
 		if e == nil {
 			continue
 		}
-		e.ofLoop, e.lines[step.What] = append(e.ofLoop, step), cmp.Or(e.lines[step.What], line)
-		if step.What == model.EndsPublished {
+		e.ofLoop = append(e.ofLoop, step)
+		if e.lines[step.What] == 0 {
+			e.lines[step.What] = line
+		}
+		switch {
+		case step.What == model.EndsPublished:
 			e.copies = append(e.copies, publication{step, map[string]string{}})
-		} else if name, value, _ := strings.Cut(step.Detail, "="); step.What == model.PublishedAs && len(e.copies) > 0 {
+		case step.What == model.PublishedAs && len(e.copies) > 0:
+			name, value, _ := strings.Cut(step.Detail, "=")
 			e.copies[len(e.copies)-1].ids[name] = value
 		}
 	}
-	return slices.SortedFunc(maps.Values(all), func(a, b *outboxEvent) int { return a.number - b.number })
+	return slices.SortedFunc(maps.Values(byNumber), func(a, b *outboxEvent) int { return a.number - b.number })
 }
 
 func (e *outboxEvent) String() string { return "event " + nameOf(e.number) }
 
-// firstIn returns the first copy in a topic; nil: there is none.
+// firstIn returns the first copy in a topic, or nil if there is none.
 func (e *outboxEvent) firstIn(topic string) *publication {
 	if at := slices.IndexFunc(e.copies, func(c publication) bool { return c.Detail == topic }); at >= 0 {
 		return &e.copies[at]
@@ -99,7 +110,10 @@ func (r *Report) judgeRelay(l *model.DeliveryLog) {
 			}
 		}
 	}
-	for _, guarantee := range []func(*outboxEvent) *finding{j.onlyCommittedIsPublished, j.idIsKept, j.keyOrderIsKept, j.committedIsPublished, j.relayGoesOn} {
+	guarantees := []func(*outboxEvent) *finding{
+		j.onlyCommittedIsPublished, j.idIsKept, j.keyOrderIsKept, j.committedIsPublished, j.relayGoesOn,
+	}
+	for _, guarantee := range guarantees {
 		for _, e := range j.events {
 			if found := guarantee(e); found != nil {
 				r.fail(found, e.write)
@@ -113,17 +127,22 @@ func (j relayJudge) onlyCommittedIsPublished(e *outboxEvent) *finding {
 	if len(e.copies) == 0 || e.has(model.EventCommitted) {
 		return nil
 	}
-	return e.violates(j.log, model.NoPhantomEvent, "PHANTOM", fmt.Sprintf("%s was published, although its transaction never committed", e), j.adviseOnPhantom(e))
+	sentence := fmt.Sprintf("%s was published, although its transaction never committed", e)
+	return e.violates(j.log, model.NoPhantomEvent, "PHANTOM", sentence, j.adviseOnPhantom(e))
 }
 
 func (j relayJudge) idIsKept(e *outboxEvent) *finding {
 	for _, again := range e.copies {
 		first := e.firstIn(again.Detail)
 		for _, name := range slices.Sorted(maps.Keys(first.ids)) {
-			if first.ids[name] != again.ids[name] {
-				return e.violates(j.log, model.EventIDKept, "NEW ID", fmt.Sprintf("%s was published twice, and its %s changed from %q to %q", e, escaped(name), first.ids[name], again.ids[name]),
-					shows("A consumer knows a duplicate by its id.").so("Make the id when the event is written, store it in the outbox row, and publish that one."))
+			before, after := first.ids[name], again.ids[name]
+			if before == after {
+				continue
 			}
+			sentence := fmt.Sprintf("%s was published twice, and its %s changed from %q to %q", e, escaped(name), before, after)
+			return e.violates(j.log, model.EventIDKept, "NEW ID", sentence,
+				shows("A consumer knows a duplicate by its id.").
+					so("Make the id when the event is written, store it in the outbox row, and publish that one."))
 		}
 	}
 	return nil
@@ -132,7 +151,7 @@ func (j relayJudge) idIsKept(e *outboxEvent) *finding {
 // stream is the events that must keep their order.
 type stream struct{ key, topic string }
 
-// streamTail sums up the first copies of the events whose writes began at a line or later.
+// streamTail summarizes the events of a stream whose writes began at line or later. Only the first copy of each event counts.
 type streamTail struct {
 	line, partition int
 	isSpread        bool // over several partitions
@@ -140,15 +159,16 @@ type streamTail struct {
 }
 
 func tailsOf(events []*outboxEvent) map[stream][]streamTail {
-	all := map[stream][]streamTail{}
+	byStream := map[stream][]streamTail{}
 	for _, e := range events {
 		for _, c := range e.copies {
-			in, first := stream{e.key, c.Detail}, e.firstIn(c.Detail)
+			in := stream{e.key, c.Detail}
+			first := e.firstIn(c.Detail)
 			tail := streamTail{line: e.lines[model.Delivered], partition: first.Partition, leastOffset: first.Offset}
-			all[in] = append(all[in], tail)
+			byStream[in] = append(byStream[in], tail)
 		}
 	}
-	for _, tails := range all {
+	for _, tails := range byStream {
 		slices.SortFunc(tails, func(a, b streamTail) int { return a.line - b.line })
 		for i := len(tails) - 2; i >= 0; i-- {
 			tail, next := &tails[i], tails[i+1]
@@ -156,13 +176,14 @@ func tailsOf(events []*outboxEvent) map[stream][]streamTail {
 			tail.leastOffset = min(tail.leastOffset, next.leastOffset)
 		}
 	}
-	return all
+	return byStream
 }
 
 // isOvertaken reports whether an event that began after this one's commit lies before it, or in another partition.
 func (j relayJudge) isOvertaken(e *outboxEvent) bool {
 	return slices.ContainsFunc(e.copies, func(c publication) bool {
-		tails, first := j.tails[stream{e.key, c.Detail}], e.firstIn(c.Detail)
+		tails := j.tails[stream{e.key, c.Detail}]
+		first := e.firstIn(c.Detail)
 		at := sort.Search(len(tails), func(i int) bool { return tails[i].line >= e.lines[model.EventCommitted] })
 		if at == len(tails) {
 			return false
@@ -181,13 +202,18 @@ func (j relayJudge) keyOrderIsKept(e *outboxEvent) *finding {
 			continue
 		}
 		for _, c := range e.copies {
-			switch first, other := e.firstIn(c.Detail), later.firstIn(c.Detail); {
-			case other == nil:
+			first, other := e.firstIn(c.Detail), later.firstIn(c.Detail)
+			if other == nil {
+				continue
+			}
+			switch {
 			case other.Partition != first.Partition:
-				return e.violates(j.log, model.KeyOrderKept, "OUT OF ORDER", fmt.Sprintf("%s and %s have the same key and lie in different partitions, so they have no order", e, later),
+				sentence := fmt.Sprintf("%s and %s have the same key and lie in different partitions, so they have no order", e, later)
+				return e.violates(j.log, model.KeyOrderKept, "OUT OF ORDER", sentence,
 					remedy("Publish with the event's key, and with a partitioner that hashes it."))
 			case other.Offset < first.Offset:
-				return e.violates(j.log, model.KeyOrderKept, "OUT OF ORDER", fmt.Sprintf("%s was published before %s, which has the same key and was committed before its write began", later, e), j.adviseOnOrder(e, later))
+				sentence := fmt.Sprintf("%s was published before %s, which has the same key and was committed before its write began", later, e)
+				return e.violates(j.log, model.KeyOrderKept, "OUT OF ORDER", sentence, j.adviseOnOrder(e, later))
 			}
 		}
 	}
@@ -203,8 +229,8 @@ func (j relayJudge) committedIsPublished(e *outboxEvent) *finding {
 	if j.isPassed(e) {
 		wrong = "LOST"
 	}
-	return e.violates(j.log, model.NoLostEffect, wrong, fmt.Sprintf("%s was committed, but not published within %s, nor after a restart of the relay", e, escaped(stalled.Detail)),
-		j.adviseOnMissing(e).and(mayNeedLonger))
+	sentence := fmt.Sprintf("%s was committed, but not published within %s, nor after a restart of the relay", e, escaped(stalled.Detail))
+	return e.violates(j.log, model.NoLostEffect, wrong, sentence, j.adviseOnMissing(e).and(recoveryTimeCaveat))
 }
 
 func (j relayJudge) relayGoesOn(e *outboxEvent) *finding {
@@ -212,6 +238,8 @@ func (j relayJudge) relayGoesOn(e *outboxEvent) *finding {
 	if !waited {
 		return nil
 	}
-	return e.violates(j.log, model.EveryMessageEnds, "STUCK", fmt.Sprintf("%s waited for %s although nothing was broken any more, and was published only after a restart of the relay", e, escaped(stalled.Detail)),
-		shows(mayNeedLonger).so("Let the relay resume by itself, or return an error, so that its supervisor starts it again."))
+	sentence := fmt.Sprintf("%s waited for %s although nothing was broken any more, and was published only after a restart of the relay",
+		e, escaped(stalled.Detail))
+	return e.violates(j.log, model.EveryMessageEnds, "STUCK", sentence,
+		shows(recoveryTimeCaveat).so("Let the relay resume by itself, or return an error, so that its supervisor starts it again."))
 }

@@ -20,20 +20,23 @@ func KnownLimit(h *model.History) (Finding, model.Contract) {
 		needs = appendNew(needs, f.needs)
 		fixes = appendNew(fixes, f.fix)
 	}
-	found.Needs, found.Fix = strings.Join(needs, " "), strings.Join(fixes, " ")
+	found.Needs = strings.Join(needs, " ")
+	found.Fix = strings.Join(fixes, " ")
 	return found, withFacts(h, needed).Contract
 }
 
-// likelyRisks lists the risks that are moves of the model. One that needs no lapse of time comes first, because a slow machine makes
-// any worker late.
-func likelyRisks(h *model.History) (all []possibleFact) {
+// likelyRisks lists the risks that allow further answers and that the contract does not accept yet. LateWorker comes last, because
+// a slow machine can make any worker late.
+func likelyRisks(h *model.History) (risks []possibleFact) {
 	add := func(risk model.Risk, needs, fix string) {
 		if h.Contract.Accepts(risk) {
 			return
 		}
-		all = append(all, possibleFact{
-			needs: "This needs " + needs + ".", fix: fix + ", accept the risk:", line: lineToAccept(risk),
-			set: func(h *model.History) { h.Contract = assuming(h.Contract, risk) },
+		risks = append(risks, possibleFact{
+			needs: "This needs " + needs + ".",
+			fix:   fix + ", accept the risk:",
+			line:  lineToAccept(risk),
+			set:   func(h *model.History) { h.Contract = assuming(h.Contract, risk) },
 		})
 	}
 	fixOfLate := "Let Complete return an error if it has not written DONE."
@@ -47,10 +50,11 @@ func likelyRisks(h *model.History) (all []possibleFact) {
 	add(model.ReleaseAfterComplete, "a worker that releases what it has tried to complete, as a defer does",
 		"Let a release spare a DONE record. If your workers never release after Complete")
 	add(model.LateWorker, late, fixOfLate+" If your workers always stop in time")
-	return all
+	return risks
 }
 
-// isOfRiskyRelease reports whether a release by key explains the history. The record that it removed looks like one that expired.
+// isOfRiskyRelease reports whether a release by key explains the history. A record that such a release has removed looks as if it
+// had expired.
 func isOfRiskyRelease(h *model.History) bool {
 	return hasReleaseByKey(h) && new(Judge).fewestToPass(h, likelyRisks(h)) != nil
 }
@@ -64,7 +68,8 @@ func hasReleaseByKey(h *model.History) bool {
 func releasesWhatItCompletes(h *model.History) bool {
 	return slices.ContainsFunc(h.Operations, func(release model.Operation) bool {
 		return release.Kind == model.Release && slices.ContainsFunc(h.Operations, func(o model.Operation) bool {
-			return completes(o.Kind) && o.Claim == release.Claim && o.Call < release.Return && release.Call < o.Return
+			overlaps := o.Call < release.Return && release.Call < o.Return
+			return completes(o.Kind) && o.Claim == release.Claim && overlaps
 		})
 	})
 }
@@ -92,16 +97,19 @@ func (j *Judge) findRiskyCall(rules *model.Rules, found *violation) bool {
 	g := j.groups[at]
 	g.events = eventsUntil(g.events, found.moment)
 	for _, e := range slices.Backward(g.events) {
-		isRisky := e.Kind == model.Release && rules.ReleasesByKey || completes(e.Kind) && e.Answer.Outcome == model.OK
+		isReleaseByKey := e.Kind == model.Release && rules.ReleasesByKey
+		isRisky := isReleaseByKey || (completes(e.Kind) && e.Answer.Outcome == model.OK)
 		if isRisky && e.ID != found.event.ID && j.fitsUnder(rules, &lenient, g, e) {
-			found.cause, found.risky = &j.events[e.ID-1], true
+			found.cause = &j.events[e.ID-1]
+			found.risky = true
 			return true
 		}
 	}
 	return false
 }
 
-// brokenByRelease tells a worker that removes its own DONE from one whose claim was taken over.
+// brokenByRelease returns the invariant that a release by key has violated. That depends on whether its worker removed its own DONE,
+// or had lost its claim in a takeover.
 func (j *Judge) brokenByRelease(release *model.Event) model.InvariantID {
 	since := j.events[release.Presented:release.ID]
 	isOwnCompletion := func(e model.Event) bool {
@@ -126,20 +134,20 @@ func (j *Judge) excused(rules *model.Rules) map[model.Key][]model.Risk {
 	if len(rules.Accepted) == 0 {
 		return nil
 	}
-	all := map[model.Key][]model.Risk{}
+	needed := map[model.Key][]model.Risk{}
 	strict := *rules
 	for _, g := range j.groups {
 		strict.Accepted = nil
 		if j.hasOrder(&strict, g) {
 			continue
 		}
-		all[g.key] = nil // if each of two risks will do, neither is needed
+		needed[g.key] = nil // the list stays empty if either of two risks is enough
 		for i, a := range rules.Accepted {
 			strict.Accepted = slices.Delete(slices.Clone(rules.Accepted), i, i+1)
 			if !j.hasOrder(&strict, g) {
-				all[g.key] = append(all[g.key], a.Risk)
+				needed[g.key] = append(needed[g.key], a.Risk)
 			}
 		}
 	}
-	return all
+	return needed
 }

@@ -8,18 +8,18 @@ import (
 	"github.com/effectonce/effectonce/model"
 )
 
-// Completeness says whether a pass has done the least work of its kind of test.
+// Completeness says whether a pass has done the least work: the minimum coverage that its kind of test requires.
 type Completeness string
 
-// A report of an older release has neither.
+// The values of Completeness. In a report of an older release it is empty.
 const (
 	Complete Completeness = "complete"
 	Partial  Completeness = "partial"
 )
 
-// Scope says what the tested code and its server can have, and so which rows of the least work apply. No option of a run changes it.
+// Scope describes the tested code and its server. It decides which rows of the least work apply. No option of a run changes it.
 type Scope struct {
-	InProcess bool `json:"in_process,omitempty"` // it sends no requests
+	InProcess bool `json:"in_process,omitempty"` // the code sends no requests
 	RealTime  bool `json:"real_time,omitempty"`  // plans wait for leases
 	// NamesFunctions says that the test plugs its store in with a struct such as adapters.ByKey, and implements no interface.
 	NamesFunctions bool `json:"names_functions,omitempty"`
@@ -55,16 +55,16 @@ type Shortfall struct {
 	_          struct{}
 }
 
-// leastWork is the table for stores, inboxes and consumers, unless the report is of another entry.
-// scenarios/manual/coverage.md gives the reason for each row.
+// leastWork returns the shortfalls of a report, with one entry for each requirement. The table here is for stores, inboxes and
+// consumers. scenarios/manual/coverage.md gives the reason for each row.
 func leastWork(r *Report) [][]Shortfall {
 	if r.OfHandler() {
 		return leastWorkOfScenes(r)
 	}
 	s := r.Scope
-	stepped, concurrent := 300, 60
+	steppedPlans, concurrentPlans := 300, 60
 	if s.RealTime {
-		stepped, concurrent = 100, 20
+		steppedPlans, concurrentPlans = 100, 20
 	}
 	loaded := []string{"network", "request", "worker-crash", "window"}
 	races := r.searched("the pair search", SearchBound{Preemptions: 1, Faults: 1})
@@ -79,9 +79,9 @@ func leastWork(r *Report) [][]Shortfall {
 		r.sawDataShrink(),
 		r.playedHandWritten(),
 		races,
-		r.wasOvertaken(),
-		r.drew("stepped", stepped),
-		r.drew("concurrent", concurrent),
+		r.racedOvertakings(),
+		r.ranRandomPlans("stepped", steppedPlans),
+		r.ranRandomPlans("concurrent", concurrentPlans),
 		r.reachedSituations(),
 		r.metFaults(),
 		r.keptGuarantees(loaded, s.InProcess && !s.RealTime),
@@ -91,23 +91,28 @@ func leastWork(r *Report) [][]Shortfall {
 
 // Assess sets Completeness and Shortfalls from the report's other fields. Call it again after adding up shards.
 func (r *Report) Assess() {
-	r.Completeness, r.Shortfalls = "", nil
+	r.Completeness = ""
+	r.Shortfalls = nil
 	if r.Scope == nil || r.Verdict == Violated || r.Verdict == Undecided {
 		return
 	}
-	if r.Completeness, r.Shortfalls = Complete, slices.Concat(leastWork(r)...); len(r.Shortfalls) > 0 {
+	r.Shortfalls = slices.Concat(leastWork(r)...)
+	r.Completeness = Complete
+	if len(r.Shortfalls) > 0 {
 		r.Completeness = Partial
 	}
 }
 
-func lacks(format string, args ...any) []Shortfall {
+func newShortfall(format string, args ...any) []Shortfall {
 	return []Shortfall{{What: fmt.Sprintf(format, args...)}}
 }
 
-// decidedLateOwners needs no decision if the store refused every such call, as one does whose handles remember their claims.
+// decidedLateOwners requires that the test says whether a late owner may complete a message. That is unnecessary if the store
+// refused every such call, for example because its handles remember their claims.
 func (r *Report) decidedLateOwners() []Shortfall {
-	of, accepted := r.Counts.CompletedByOthers, r.Counts.AcceptedFromOthers
-	if !r.Scope.LateOwnersOpen || of > 0 && accepted == 0 {
+	tries, accepted := r.Counts.CompletedByOthers, r.Counts.AcceptedFromOthers
+	refusedAll := tries > 0 && accepted == 0
+	if !r.Scope.LateOwnersOpen || refusedAll {
 		return nil
 	}
 	fenced := "model.Fencer"
@@ -115,10 +120,10 @@ func (r *Report) decidedLateOwners() []Shortfall {
 		fenced = "ByClaim.Complete"
 	}
 	seen := ""
-	if of > 0 {
-		seen = fmt.Sprintf(" (%d of %d tries)", accepted, of)
+	if tries > 0 {
+		seen = fmt.Sprintf(" (%d of %d tries)", accepted, tries)
 	}
-	return lacks("a late owner can complete a message that another worker has taken over, because Complete names no claim%s: "+
+	return newShortfall("a late owner can complete a message that another worker has taken over, because Complete names no claim%s: "+
 		"let the completion check the claim (%s), or state in Contract.CompletesByKey why this is right for your store, or add %s",
 		seen, fenced, lineToAccept(model.LateWorker))
 }
@@ -130,16 +135,16 @@ func (r *Report) awaitedTTL() []Shortfall {
 	const unseen = "no plan saw a DONE record last until its TTL and end there, because the plans' time does not move that TTL: " +
 		"give the store under test a TTL of at most %s"
 	if r.Scope.InProcess && r.Scope.NamesFunctions {
-		return lacks(unseen+", or replace scenarios.InMemory( with scenarios.InMemoryWithFakeClock(t,", r.Scope.TTLAbove)
+		return newShortfall(unseen+", or replace scenarios.InMemory( with scenarios.InMemoryWithFakeClock(t,", r.Scope.TTLAbove)
 	}
-	return lacks(unseen, r.Scope.TTLAbove)
+	return newShortfall(unseen, r.Scope.TTLAbove)
 }
 
 func (r *Report) tookOverInWindow() []Shortfall {
 	if !r.Scope.LeaseFillsWindow {
 		return nil
 	}
-	return lacks("no worker can take over a message within the dedup window, because the lease is as long: after a crash, every redelivery "+
+	return newShortfall("no worker can take over a message within the dedup window, because the lease is as long: after a crash, every redelivery "+
 		"in that time is refused. Give a claim a shorter time than a DONE record, or add %s", lineToAccept(model.CrashBlocksMessage))
 }
 
@@ -147,7 +152,7 @@ func (r *Report) sawDataShrink() []Shortfall {
 	if r.Scope.Grows == "" {
 		return nil
 	}
-	return lacks("the server keeps an entry in %s for each message that the store has forgotten, so that grows for ever. "+
+	return newShortfall("the server keeps an entry in %s for each message that the store has forgotten, so that grows for ever. "+
 		"If a job of yours removes them, call it in Prune", r.Scope.Grows)
 }
 
@@ -155,9 +160,9 @@ func (r *Report) playedHandWritten() []Shortfall {
 	open := slices.DeleteFunc(slices.Clone(r.Scope.HandWritten), func(name string) bool { return slices.Contains(r.HandWritten, name) })
 	switch {
 	case len(open) > 0:
-		return lacks("%d of %d hand-written plans did not run, such as %q", len(open), len(r.Scope.HandWritten), open[0])
+		return newShortfall("%d of %d hand-written plans did not run, such as %q", len(open), len(r.Scope.HandWritten), open[0])
 	case r.Scope.Shortened:
-		return lacks("the hand-written plans with many messages were shortened, because the store is slow")
+		return newShortfall("the hand-written plans with many messages were shortened, because the store is slow")
 	}
 	return nil
 }
@@ -166,41 +171,45 @@ func (r *Report) searched(search string, least SearchBound) []Shortfall {
 	s := r.Search
 	switch {
 	case s == nil:
-		return lacks("%s did not run", search)
-	case s.Starts == 0 && s.Completed == nil && s.Unfinished == nil && s.Why != "":
-		return lacks("schedules not searched, because %s", s.Why)
+		return newShortfall("%s did not run", search)
+	case s.wasSkipped():
+		return newShortfall("schedules not searched, because %s", s.Why)
 	case !s.Completed.covers(least) && !s.Main.covers(least) && !s.Faultless.covers(least):
 		why := s.Why
 		if least.Faults == 0 && s.WhyNotFaultless != "" {
 			why = s.WhyNotFaultless
 		}
-		return lacks("%s did not complete %s, because %s", search, least.limits(), why)
+		return newShortfall("%s did not complete %s, because %s", search, least.limits(), why)
 	}
 	return nil
 }
 
 func (r *Report) overlapped(least int) []Shortfall {
-	switch l := r.Lockstep; {
+	l := r.Lockstep
+	switch {
 	case l == nil:
-		return lacks("no pair of calls raced in lockstep")
+		return newShortfall("no pair of calls raced in lockstep")
 	case l.Least < least:
-		return lacks("a pair of calls overlapped only %d of %d times inside the store, because %s", l.Least, least, l.Why)
+		return newShortfall("a pair of calls overlapped only %d of %d times inside the store, because %s", l.Least, least, l.Why)
 	}
 	return nil
 }
 
-func (r *Report) drew(tier string, least int) []Shortfall {
-	if n := r.RandomPlans[tier]; n < least {
-		return []Shortfall{{What: fmt.Sprintf("only %d of %d distinct random plans of the %s tier ran", n, least, tier), Tier: tier, Missing: least - n}}
+func (r *Report) ranRandomPlans(tier string, least int) []Shortfall {
+	ran := r.RandomPlans[tier]
+	if ran >= least {
+		return nil
 	}
-	return nil
+	what := fmt.Sprintf("only %d of %d distinct random plans of the %s tier ran", ran, least, tier)
+	return []Shortfall{{What: what, Tier: tier, Missing: least - ran}}
 }
 
 // reachedSituations has one shortfall for each tier.
-func (r *Report) reachedSituations() (all []Shortfall) {
+func (r *Report) reachedSituations() (shortfalls []Shortfall) {
 	missed := map[string][]string{}
 	for _, name := range slices.Sorted(maps.Keys(r.Scope.Situations)) {
-		if tier := r.Scope.Situations[name]; r.Reached[name] == 0 {
+		if r.Reached[name] == 0 {
+			tier := r.Scope.Situations[name]
 			missed[tier] = append(missed[tier], name)
 		}
 	}
@@ -210,33 +219,37 @@ func (r *Report) reachedSituations() (all []Shortfall) {
 		if len(names) > 1 {
 			what += fmt.Sprintf(" and %d more situations", len(names)-1)
 		}
-		all = append(all, Shortfall{What: what, Tier: tier, Missing: len(names)})
+		shortfalls = append(shortfalls, Shortfall{What: what, Tier: tier, Missing: len(names)})
 	}
-	return all
+	return shortfalls
 }
 
 // met reports whether a fault of the class has changed something.
 func (r *Report) met(class string) bool {
 	return slices.ContainsFunc(r.Matrix, func(c MatrixCell) bool {
-		return c.FaultClass == class && c.Plans > 0 && (c.Faults > 0 || class == "none")
+		hadFault := c.Faults > 0 || class == "none"
+		return c.FaultClass == class && c.Plans > 0 && hadFault
 	})
 }
 
-func (r *Report) metFaults() (all []Shortfall) {
+func (r *Report) metFaults() (shortfalls []Shortfall) {
 	for _, class := range r.Scope.FaultClasses {
 		if !r.met(class) {
-			all = append(all, Shortfall{What: "no fault of the class " + class + " happened", Tier: "chaos", FaultClass: class, Missing: 1})
+			shortfalls = append(shortfalls, Shortfall{What: "no fault of the class " + class + " happened", Tier: "chaos", FaultClass: class, Missing: 1})
 		}
 	}
-	return all
+	return shortfalls
 }
 
-// keptGuarantees wants [EnoughMessages] in the first guaranteed cell of the loaded classes. With everyCell it wants them in each
-// guaranteed cell of each class that leaves the server alone.
-func (r *Report) keptGuarantees(loaded []string, everyCell bool) (all []Shortfall) {
+// keptGuarantees requires [EnoughMessages] in the first guaranteed cell of each class in loaded. With everyCell it requires them in
+// every guaranteed cell of every class. Classes that break the server are exempt.
+func (r *Report) keptGuarantees(loaded []string, everyCell bool) (shortfalls []Shortfall) {
 	for _, class := range r.Scope.FaultClasses {
 		cells := slices.DeleteFunc(slices.Clone(r.Matrix), func(c MatrixCell) bool { return c.FaultClass != class || !c.Guaranteed })
-		if len(cells) == 0 || !r.met(class) || slices.Contains(r.Scope.OfServer, class) || !everyCell && !slices.Contains(loaded, class) {
+		if len(cells) == 0 || !r.met(class) || slices.Contains(r.Scope.OfServer, class) {
+			continue
+		}
+		if !everyCell && !slices.Contains(loaded, class) {
 			continue
 		}
 		c := cells[0]
@@ -245,10 +258,10 @@ func (r *Report) keptGuarantees(loaded []string, everyCell bool) (all []Shortfal
 		}
 		if c.Once < EnoughMessages {
 			what := fmt.Sprintf("only %d of %d messages had their effect under the class %s", c.Once, EnoughMessages, class)
-			all = append(all, Shortfall{What: what, Tier: "chaos", FaultClass: class, Missing: EnoughMessages - c.Once})
+			shortfalls = append(shortfalls, Shortfall{What: what, Tier: "chaos", FaultClass: class, Missing: EnoughMessages - c.Once})
 		}
 	}
-	return all
+	return shortfalls
 }
 
 func (r *Report) hitByToxics() []Shortfall {
@@ -256,5 +269,6 @@ func (r *Report) hitByToxics() []Shortfall {
 	if len(idle) == 0 || !r.met("network") {
 		return nil
 	}
-	return []Shortfall{{What: fmt.Sprintf("these network faults hit no request: %v", idle), Tier: "chaos", FaultClass: "network", Missing: len(idle)}}
+	what := fmt.Sprintf("these network faults hit no request: %v", idle)
+	return []Shortfall{{What: what, Tier: "chaos", FaultClass: "network", Missing: len(idle)}}
 }

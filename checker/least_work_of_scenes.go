@@ -8,23 +8,25 @@ const leastDrawnPlans = 20
 // leastWorkOfScenes is the table for handlers, loops and relays. scenarios/manual/coverage.md gives the reason for each row.
 func leastWorkOfScenes(r *Report) [][]Shortfall {
 	var races []Shortfall
-	if r.Scenario == "handler" && !r.Scope.InProcess || r.Scope.HasSchedules {
+	isHandlerOnServer := r.Scenario == "handler" && !r.Scope.InProcess
+	if isHandlerOnServer || r.Scope.HasSchedules {
 		races = r.searched("the search", SearchBound{Preemptions: 1, Faults: 1})
-		if faultless := r.searched("the search", SearchBound{Preemptions: 2}); races == nil {
-			races = faultless
+		if races == nil {
+			races = r.searched("the search", SearchBound{Preemptions: 2})
 		}
 	}
-	return [][]Shortfall{r.leftNoDoubt(), r.playedScenes(), races, r.drew("concurrent", leastDrawnPlans)}
+	return [][]Shortfall{r.leftNoDoubt(), r.playedScenes(), races, r.ranRandomPlans("concurrent", leastDrawnPlans)}
 }
 
-func (r *Report) leftNoDoubt() (all []Shortfall) {
+func (r *Report) leftNoDoubt() (shortfalls []Shortfall) {
 	for _, doubt := range r.Doubts {
-		all = append(all, Shortfall{What: doubt})
+		shortfalls = append(shortfalls, Shortfall{What: doubt})
 	}
-	return all
+	return shortfalls
 }
 
-// playedScenes accepts a scene that was not reached. If its fault had to fire, the report has a doubt.
+// playedScenes requires that each scene ran. A scene that missed its situation counts, because the report already has a doubt if
+// its fault had to fire.
 func (r *Report) playedScenes() []Shortfall {
 	open := slices.DeleteFunc(slices.Clone(r.Scope.HandWritten), func(title string) bool {
 		return slices.Contains(r.HandWritten, title) || slices.Contains(r.NotReached, title)
@@ -32,5 +34,5 @@ func (r *Report) playedScenes() []Shortfall {
 	if len(open) == 0 {
 		return nil
 	}
-	return lacks("%d of %d scenes did not run, such as %q", len(open), len(r.Scope.HandWritten), open[0])
+	return newShortfall("%d of %d scenes did not run, such as %q", len(open), len(r.Scope.HandWritten), open[0])
 }

@@ -19,63 +19,153 @@ type possibleFact struct {
 	line, needs, fix string
 }
 
+// contractFact is a [possibleFact] that sets one field of the contract.
+type contractFact struct {
+	fits  bool   // the contract lacks it, and the history's answers suggest it
+	means string // completes "If …"
+	field string // its name, or "Name to value"
+	set   func(*model.Contract)
+}
+
 // fewestInBatch is the smallest count of a Prune that looks like a limit.
 const fewestInBatch = 10
 
 // likelyFacts lists the facts that the contract lacks and that fit the kind of answers in a history. It leaves out the
 // facts that accept a harm, such as LosesOnCrash. If two facts explain a history, the earlier one is named.
 func likelyFacts(h *model.History) []possibleFact {
-	c := h.Contract.WithDefaults()
-	has := func(is func(o model.Operation) bool) bool { return slices.ContainsFunc(h.Operations, is) }
-	claims := has(func(o model.Operation) bool { return o.Kind.Claims() })
-	prunes, expires := has(func(o model.Operation) bool { return o.Kind == model.Prune }), c.Retention == model.ByItself
-	pruned, attempts, deadAt := highestNumbers(h)
-	var all []possibleFact
-	add := func(fits bool, is, field string, set func(*model.Contract)) {
-		if fits {
-			all = append(all, possibleFact{
-				hint: "If " + is + ", set Contract." + field + ".", set: func(h *model.History) { set(&h.Contract) },
-				line: lineToState(field, set), needs: "This is right if " + is + ".", fix: "If that is your design, state it:",
-			})
+	var likely []possibleFact
+	for _, f := range slices.Concat(factsOfAnswers(h), factsOfRetention(h), factsOfLimits(h)) {
+		if !f.fits {
+			continue
 		}
+		likely = append(likely, possibleFact{
+			hint:  "If " + f.means + ", set Contract." + f.field + ".",
+			set:   func(h *model.History) { f.set(&h.Contract) },
+			line:  lineToState(f.field, f.set),
+			needs: "This is right if " + f.means + ".",
+			fix:   "If that is your design, state it:",
+		})
 	}
-	add(!c.NoAttempts && claims && attempts <= 1,
-		"the store does not count attempts", "NoAttempts", func(c *model.Contract) { c.NoAttempts = true })
-	add(!c.NoTimes && claims && !has(func(o model.Operation) bool { return o.Answer.LeaseUntil != model.NoInstant }),
-		"the store does not return times", "NoTimes", func(c *model.Contract) { c.NoTimes = true })
-	add(!c.NoRecord && has(func(o model.Operation) bool {
-		return o.Kind.Claims() && o.Answer.Outcome == model.OK && o.Answer.State == model.Absent
-	}),
-		"Begin only says whether it granted the claim", "NoRecord", func(c *model.Contract) { c.NoRecord = true })
-	add(!c.AcceptsMissing && has(func(o model.Operation) bool { return o.Kind == model.Complete && o.Answer.Outcome == model.OK }),
-		"Complete may return nil although there is no record", "AcceptsMissing", func(c *model.Contract) { c.AcceptsMissing = true })
-	add(!c.RefusesRepeat && has(func(o model.Operation) bool {
-		return completes(o.Kind) && o.Kind.Fenced() && o.Answer.Outcome != model.OK
-	}),
-		"a claim may complete only once", "RefusesRepeat", func(c *model.Contract) { c.RefusesRepeat = true })
-	add(!c.ReleasesAtOnce && has(func(o model.Operation) bool { return o.Kind == model.Release }),
-		"Release has no delay", "ReleasesAtOnce", func(c *model.Contract) { c.ReleasesAtOnce = true })
-	add(!c.LeaseIsRecord && claims && expires,
-		"the record of a claim expires with its lease", "LeaseIsRecord", func(c *model.Contract) { c.LeaseIsRecord = true })
-	add(!c.PurgesFailed && claims && (prunes || expires),
-		"the store also removes old records that are released, DEAD or abandoned", "PurgesFailed", func(c *model.Contract) { c.PurgesFailed = true })
-	leftRecord := c.NoAttempts && has(func(o model.Operation) bool { return o.Kind == model.ApplyOnce && o.Answer.Outcome != model.OK })
-	add(!c.WindowFromClaim && (c.NoTimes && claims || leftRecord) && (prunes && c.ClockError > 0 || expires) && !isOfRiskyRelease(h),
-		"the dedup window counts from the claim", "WindowFromClaim", func(c *model.Contract) { c.WindowFromClaim = true })
-	add(!c.NoCount && prunes && pruned == 0,
-		"Prune does not count what it removes", "NoCount", func(c *model.Contract) { c.NoCount = true })
-	add(!expires && pruned == 0,
-		"a TTL removes the DONE records instead of Prune", "Retention to model.ByItself", func(c *model.Contract) { c.Retention = model.ByItself })
-	add(c.PruneAtMost == 0 && pruned >= fewestInBatch,
-		fmt.Sprintf("one Prune removes at most %d records", pruned), "PruneAtMost", func(c *model.Contract) { c.PruneAtMost = pruned })
-	add(c.MaxAttempts == 0 && deadAt > 0,
-		fmt.Sprintf("a message is DEAD after %d %s", deadAt, plural(deadAt, "attempt")), "MaxAttempts", func(c *model.Contract) { c.MaxAttempts = deadAt })
-	add(c.Clock == model.CallerClock && c.ClockError > 0 && c.Precision < time.Second && !has(hasShortLease) && !hasShortFixedLease(c), // its answers have no times that could show the unit
-		"the store keeps whole seconds, or a second more or less does no harm", "Precision to time.Second", func(c *model.Contract) { c.Precision, c.MinLease = time.Second, max(c.MinLease, time.Second) })
-	return append(all, factsOfTime(h)...)
+	return append(likely, factsOfTime(h)...)
 }
 
-// hasShortLease reports whether a second more or less would be much of a claim's lease.
+// factsOfAnswers are about what the store's calls return and accept.
+func factsOfAnswers(h *model.History) []contractFact {
+	c := h.Contract.WithDefaults()
+	has := func(matches func(model.Operation) bool) bool { return slices.ContainsFunc(h.Operations, matches) }
+	claims := has(func(o model.Operation) bool { return o.Kind.Claims() })
+	_, attempts, _ := highestNumbers(h)
+	returnsLeaseEnd := func(o model.Operation) bool { return o.Answer.LeaseUntil != model.NoInstant }
+	isClaimWithoutState := func(o model.Operation) bool {
+		return o.Kind.Claims() && o.Answer.Outcome == model.OK && o.Answer.State == model.Absent
+	}
+	isAcceptedComplete := func(o model.Operation) bool { return o.Kind == model.Complete && o.Answer.Outcome == model.OK }
+	isFailedFencedCompletion := func(o model.Operation) bool {
+		return completes(o.Kind) && o.Kind.Fenced() && o.Answer.Outcome != model.OK
+	}
+	return []contractFact{{
+		fits:  !c.NoAttempts && claims && attempts <= 1,
+		means: "the store does not count attempts",
+		field: "NoAttempts",
+		set:   func(c *model.Contract) { c.NoAttempts = true },
+	}, {
+		fits:  !c.NoTimes && claims && !has(returnsLeaseEnd),
+		means: "the store does not return times",
+		field: "NoTimes",
+		set:   func(c *model.Contract) { c.NoTimes = true },
+	}, {
+		fits:  !c.NoRecord && has(isClaimWithoutState),
+		means: "Begin only says whether it granted the claim",
+		field: "NoRecord",
+		set:   func(c *model.Contract) { c.NoRecord = true },
+	}, {
+		fits:  !c.AcceptsMissing && has(isAcceptedComplete),
+		means: "Complete may return nil although there is no record",
+		field: "AcceptsMissing",
+		set:   func(c *model.Contract) { c.AcceptsMissing = true },
+	}, {
+		fits:  !c.RefusesRepeat && has(isFailedFencedCompletion),
+		means: "a claim may complete only once",
+		field: "RefusesRepeat",
+		set:   func(c *model.Contract) { c.RefusesRepeat = true },
+	}, {
+		fits:  !c.ReleasesAtOnce && has(func(o model.Operation) bool { return o.Kind == model.Release }),
+		means: "Release has no delay",
+		field: "ReleasesAtOnce",
+		set:   func(c *model.Contract) { c.ReleasesAtOnce = true },
+	}}
+}
+
+// factsOfRetention are about when and how the store removes records.
+func factsOfRetention(h *model.History) []contractFact {
+	c := h.Contract.WithDefaults()
+	has := func(matches func(model.Operation) bool) bool { return slices.ContainsFunc(h.Operations, matches) }
+	claims := has(func(o model.Operation) bool { return o.Kind.Claims() })
+	prunes := has(func(o model.Operation) bool { return o.Kind == model.Prune })
+	expires := c.Retention == model.ByItself
+	removes := prunes || expires
+	pruned, _, _ := highestNumbers(h)
+
+	leftRecord := c.NoAttempts && has(func(o model.Operation) bool { return o.Kind == model.ApplyOnce && o.Answer.Outcome != model.OK })
+	hidesWindowStart := (c.NoTimes && claims) || leftRecord
+	mayRemoveByOwnClock := (prunes && c.ClockError > 0) || expires
+	mayCountFromClaim := hidesWindowStart && mayRemoveByOwnClock
+	return []contractFact{{
+		fits:  !c.LeaseIsRecord && claims && expires,
+		means: "the record of a claim expires with its lease",
+		field: "LeaseIsRecord",
+		set:   func(c *model.Contract) { c.LeaseIsRecord = true },
+	}, {
+		fits:  !c.PurgesFailed && claims && removes,
+		means: "the store also removes old records that are released, DEAD or abandoned",
+		field: "PurgesFailed",
+		set:   func(c *model.Contract) { c.PurgesFailed = true },
+	}, {
+		fits:  !c.WindowFromClaim && mayCountFromClaim && !isOfRiskyRelease(h),
+		means: "the dedup window counts from the claim",
+		field: "WindowFromClaim",
+		set:   func(c *model.Contract) { c.WindowFromClaim = true },
+	}, {
+		fits:  !c.NoCount && prunes && pruned == 0,
+		means: "Prune does not count what it removes",
+		field: "NoCount",
+		set:   func(c *model.Contract) { c.NoCount = true },
+	}, {
+		fits:  !expires && pruned == 0,
+		means: "a TTL removes the DONE records instead of Prune",
+		field: "Retention to model.ByItself",
+		set:   func(c *model.Contract) { c.Retention = model.ByItself },
+	}}
+}
+
+// factsOfLimits are about the store's batch size, attempts and precision.
+func factsOfLimits(h *model.History) []contractFact {
+	c := h.Contract.WithDefaults()
+	pruned, _, deadAt := highestNumbers(h)
+	// The answers of such a store have no times that could show its unit.
+	mayKeepSeconds := c.Clock == model.CallerClock && c.ClockError > 0 && c.Precision < time.Second
+	return []contractFact{{
+		fits:  c.PruneAtMost == 0 && pruned >= fewestInBatch,
+		means: fmt.Sprintf("one Prune removes at most %d records", pruned),
+		field: "PruneAtMost",
+		set:   func(c *model.Contract) { c.PruneAtMost = pruned },
+	}, {
+		fits:  c.MaxAttempts == 0 && deadAt > 0,
+		means: fmt.Sprintf("a message is DEAD after %d %s", deadAt, plural(deadAt, "attempt")),
+		field: "MaxAttempts",
+		set:   func(c *model.Contract) { c.MaxAttempts = deadAt },
+	}, {
+		fits:  mayKeepSeconds && !slices.ContainsFunc(h.Operations, hasShortLease) && !hasShortFixedLease(c),
+		means: "the store keeps whole seconds, or a second more or less does no harm",
+		field: "Precision to time.Second",
+		set: func(c *model.Contract) {
+			c.Precision = time.Second
+			c.MinLease = max(c.MinLease, time.Second)
+		},
+	}}
+}
+
+// hasShortLease reports whether a claim's lease is so short that an error of one second matters.
 func hasShortLease(o model.Operation) bool { return o.Granted() && o.Lease <= time.Second }
 
 func hasShortFixedLease(c model.Contract) bool {
@@ -87,7 +177,8 @@ func lineToState(field string, set func(*model.Contract)) string {
 	var c model.Contract
 	set(&c)
 	name, value, hasValue := strings.Cut(field, " to ")
-	switch number := c.PruneAtMost + c.MaxAttempts; {
+	number := c.PruneAtMost + c.MaxAttempts // a fact sets at most one of them
+	switch {
 	case c.Retention == model.ByItself:
 		return ""
 	case number > 0:
@@ -102,7 +193,8 @@ func lineToState(field string, set func(*model.Contract)) string {
 func highestNumbers(h *model.History) (pruned, attempts, deadAt int) {
 	for i := range h.Operations {
 		a := &h.Operations[i].Answer
-		pruned, attempts = max(pruned, a.Count), max(attempts, a.Attempts)
+		pruned = max(pruned, a.Count)
+		attempts = max(attempts, a.Attempts)
 		if a.State == model.Dead {
 			deadAt = max(deadAt, a.Attempts)
 		}
@@ -121,7 +213,8 @@ func factsOfTime(h *model.History) []possibleFact {
 	}
 	unit := time.Duration(0)
 	for i := range h.Operations {
-		if o := &h.Operations[i]; h.Contract.Clock == model.CallerClock && o.Granted() && o.Answer.LeaseUntil != model.NoInstant {
+		o := &h.Operations[i]
+		if h.Contract.Clock == model.CallerClock && o.Granted() && o.Answer.LeaseUntil != model.NoInstant {
 			unit = max(unit, unitOf(o.Answer.LeaseUntil, o.Now.Add(o.Lease)))
 		}
 	}
@@ -131,7 +224,8 @@ func factsOfTime(h *model.History) []possibleFact {
 	return []possibleFact{{
 		hint: fmt.Sprintf("The store seems to keep only multiples of %v: if so, set Contract.Precision to it.", unit),
 		set: func(h *model.History) {
-			h.Contract.Precision, h.Contract.MinLease = unit, max(unit, h.Contract.MinLease)
+			h.Contract.Precision = unit
+			h.Contract.MinLease = max(unit, h.Contract.MinLease)
 		},
 		ofTime: true,
 	}}
@@ -142,10 +236,13 @@ const otherClockDistance = 90 * 24 * time.Hour
 
 // startByOtherClock returns when a lease began according to the store, if that is far from the caller's time.
 func startByOtherClock(h *model.History) model.Instant {
+	if h.Contract.Clock != model.CallerClock {
+		return model.NoInstant
+	}
 	for i := range h.Operations {
 		o := &h.Operations[i]
 		start := o.Answer.LeaseUntil.Add(-o.Lease)
-		if h.Contract.Clock == model.CallerClock && o.Granted() && start != model.NoInstant && start.Sub(o.Now).Abs() > otherClockDistance {
+		if o.Granted() && start != model.NoInstant && start.Sub(o.Now).Abs() > otherClockDistance {
 			return start
 		}
 	}
@@ -155,9 +252,11 @@ func startByOtherClock(h *model.History) model.Instant {
 // putOnServerClock lets the server's clock decide. The history has not recorded that clock, so each call gets a wide span
 // around the one instant that is known.
 func putOnServerClock(h *model.History, around model.Instant) {
-	h.Contract.Clock, h.Operations = model.ServerClock, slices.Clone(h.Operations)
+	h.Contract.Clock = model.ServerClock
+	h.Operations = slices.Clone(h.Operations)
 	for i := range h.Operations {
-		h.Operations[i].CalledAt, h.Operations[i].ReturnedAt = around.Add(-maxClockDistance), around.Add(maxClockDistance)
+		h.Operations[i].CalledAt = around.Add(-maxClockDistance)
+		h.Operations[i].ReturnedAt = around.Add(maxClockDistance)
 	}
 }
 

@@ -11,36 +11,41 @@ type terms struct {
 
 func termsOf(l *model.DeliveryLog) terms {
 	if l.Has(model.AcksMessages) {
-		return terms{offset: "message", commit: "acknowledge", commitOffset: "acknowledge it", BrokerWords: l.Words(model.BrokerWords{
-			Topic: "stream", SessionOver: "its ack timeout runs out",
+		neutral := model.BrokerWords{
+			Topic:        "stream",
+			SessionOver:  "its ack timeout runs out",
 			AfterFailure: "An acknowledged message never comes again. After an error, give it back to the broker.",
 			TooEarly:     "Acknowledge after the work.",
 			WithLater:    "This ack also ends all earlier messages. Acknowledge each message by itself.",
 			GivenUp:      "Keep the message as a dead letter at its last delivery, or remove the limit on deliveries.",
-		})}
+		}
+		return terms{BrokerWords: l.Words(neutral), offset: "message", commit: "acknowledge", commitOffset: "acknowledge it"}
 	}
-	return terms{offset: "offset", commit: "commit", commitOffset: "commit its offset", BrokerWords: l.Words(model.BrokerWords{
-		Topic: "topic", SessionOver: "its session runs out",
-		AfterFailure: "An error does not bring a message back: the next commit passes it. End the loop at the error, retry the message, or move it to a dead-letter topic before the next one. " +
+	neutral := model.BrokerWords{
+		Topic:       "topic",
+		SessionOver: "its session runs out",
+		AfterFailure: "An error does not bring a message back: the next commit passes it. " +
+			"End the loop at the error, retry the message, or move it to a dead-letter topic before the next one. " +
 			"A retry must not take the failed attempt for a finished one.",
 		TooEarly:  "Commit only what the handler has finished. Auto-commit comes too early, and so does a commit of the newest message that was read.",
 		WithLater: "A commit covers all smaller offsets of its partition. Commit only up to the smallest offset that is still being handled.",
 		TooHigh:   "Commit the offset of the next message, and no higher one. Some clients add one by themselves.",
-	})}
+	}
+	return terms{BrokerWords: l.Words(neutral), offset: "offset", commit: "commit", commitOffset: "commit its offset"}
 }
 
 // loopWords says in a few words what each step of a consume loop is.
 func loopWords(l *model.DeliveryLog) map[model.DeliveryStep]string {
-	call := termsOf(l)
+	t := termsOf(l)
 	words := map[model.DeliveryStep]string{
-		model.Published:       call.offset + " %d is published",
+		model.Published:       t.offset + " %d is published",
 		model.OffsetCommitted: "commits past offset %d",
 		model.RefusedCommit:   "its commit past offset %d is refused",
 		model.UnseenCommit:    "commits past offset %d, but the reply is lost",
 		model.CommittedEarly:  "offset %d had been committed before",
 		model.CommittedBack:   "commits offset %d: the group moves BACK",
 		model.OffsetsReset:    "the group begins again at offset %d",
-		model.SessionOver:     call.SessionOver,
+		model.SessionOver:     t.SessionOver,
 		model.LoopStarted:     "the loop starts",
 		model.LoopReturned:    "the loop returns",
 		model.LoopPanicked:    "THE PANIC ENDS THE LOOP",
@@ -49,11 +54,11 @@ func loopWords(l *model.DeliveryLog) map[model.DeliveryStep]string {
 		model.NeverWorks:      "the message is bad",
 		model.LoopStalled:     "the message has waited for the recovery time",
 		model.EndsPassed:      "in the end, offset %d lies before the committed offset",
-		model.EndsWaiting:     "in the end, " + call.offset + " %d still waits",
-		model.EndsElsewhere:   "in the end, the message is in another " + call.Topic,
-		model.EndsRepeated:    "in the end, the message is in another " + call.Topic + " several times",
-		model.EndsRetried:     "in the end, no copy waits any more in the " + call.Topic,
-		model.EndsUnclear:     "in the end, the message may be in another " + call.Topic,
+		model.EndsWaiting:     "in the end, " + t.offset + " %d still waits",
+		model.EndsElsewhere:   "in the end, the message is in another " + t.Topic,
+		model.EndsRepeated:    "in the end, the message is in another " + t.Topic + " several times",
+		model.EndsRetried:     "in the end, no copy waits any more in the " + t.Topic,
+		model.EndsUnclear:     "in the end, the message may be in another " + t.Topic,
 		model.EndsDropped:     "the server gives the message up",
 	}
 	if l.Has(model.AcksMessages) {

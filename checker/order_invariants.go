@@ -40,53 +40,58 @@ func IsWider(a, b model.InvariantID) bool {
 // cause than a short lease or an overlapping prune that removed the first claim, so ExclusiveClaim then comes before
 // their invariants.
 func (j *Judge) candidates(rules *model.Rules, found *violation) []model.InvariantID {
-	all := invariantsToTry()
+	order := invariantsToTry()
 	if !j.maybeLostInCrash(found) {
-		all = all[1:]
+		order = order[1:] // without SurvivesRestart
 	}
 	if found.duplicateOfUnfinished() { // the other delivery is a likelier cause than another key
-		all = movedBefore(all, model.KeysIndependent, model.ForgottenAfterWindow)
+		order = movedBefore(order, model.KeysIndependent, model.ForgottenAfterWindow)
 	}
 	if j.mayBeOwnOldRecord(found.event) {
-		all = movedBefore(all, model.KeysIndependent, model.RememberedInWindow)
+		order = movedBefore(order, model.KeysIndependent, model.RememberedInWindow)
 	}
 	if j.reportsBareDone(found.event) {
-		all = slices.DeleteFunc(all, func(id model.InvariantID) bool { return id == model.KeysIndependent })
+		order = slices.DeleteFunc(order, func(id model.InvariantID) bool { return id == model.KeysIndependent })
 	}
-	all = j.orderForWrongFields(all, found)
+	order = j.orderForWrongFields(order, found)
 	if j.tookErrorForAnswer(rules, found) {
-		all = recordLast(all)
+		order = recordLast(order)
 	}
 	if j.followsUncountedPrune(rules, found) {
-		all = movedBefore(all, model.PruneOnlyOldDone, model.NoEarlySteal)
+		order = movedBefore(order, model.PruneOnlyOldDone, model.NoEarlySteal)
 	}
 	if j.hasOverlappingClaim(found.event) {
-		all = movedBefore(all, model.ExclusiveClaim, model.NoEarlySteal)
+		order = movedBefore(order, model.ExclusiveClaim, model.NoEarlySteal)
 	}
-	return all
+	return order
 }
 
-func movedBefore(all []model.InvariantID, moved, next model.InvariantID) []model.InvariantID {
-	all = slices.DeleteFunc(all, func(id model.InvariantID) bool { return id == moved })
-	return slices.Insert(all, slices.Index(all, next), moved)
+func movedBefore(order []model.InvariantID, moved, next model.InvariantID) []model.InvariantID {
+	order = slices.DeleteFunc(order, func(id model.InvariantID) bool { return id == moved })
+	return slices.Insert(order, slices.Index(order, next), moved)
 }
 
 // mayBeOwnOldRecord reports whether a claim was refused without a time, for a message that the store has granted before. A record
 // that has outlived the window is then a likelier cause than another key.
 func (j *Judge) mayBeOwnOldRecord(e *model.Event) bool {
-	return e.Kind.Claims() && e.Known() && !e.Granted() && e.Answer.UpdatedAt == model.NoInstant &&
-		slices.ContainsFunc(j.events[:e.ID-1], func(o model.Event) bool { return o.Key == e.Key && o.Granted() })
+	isRefusedClaim := e.Kind.Claims() && e.Known() && !e.Granted()
+	if !isRefusedClaim || e.Answer.UpdatedAt != model.NoInstant {
+		return false
+	}
+	return slices.ContainsFunc(j.events[:e.ID-1], func(o model.Event) bool { return o.Key == e.Key && o.Granted() })
 }
 
 // followsUncountedPrune reports whether a live claim was granted again right after a Prune whose count cannot show that it removed
 // too much. That Prune is a likelier cause than a short lease.
 func (j *Judge) followsUncountedPrune(rules *model.Rules, found *violation) bool {
 	e := found.event
-	uncounted := rules.NoCount || rules.PurgesFailed && rules.Clock == model.ServerClock
-	held := slices.ContainsFunc(found.before, func(s model.KeyState) bool { return s.State == model.Processing })
+	uncounted := rules.NoCount || (rules.PurgesFailed && rules.Clock == model.ServerClock)
+	if !uncounted || !found.mayHaveBeen(model.Processing) {
+		return false
+	}
 	for _, o := range slices.Backward(j.events[:e.ID-1]) {
 		if o.Kind == model.Prune || o.Key == e.Key {
-			return uncounted && held && e.Granted() && o.Kind == model.Prune
+			return e.Granted() && o.Kind == model.Prune
 		}
 	}
 	return false
@@ -104,35 +109,44 @@ func (j *Judge) reportsBareDone(e *model.Event) bool {
 func (j *Judge) tookErrorForAnswer(rules *model.Rules, found *violation) bool {
 	e := found.event
 	at := slices.IndexFunc(j.groups, func(g keyGroup) bool { return g.key == found.key })
-	return at >= 0 && e.Fault != 0 && e.Known() && !e.Granted() && j.fitsWithout(rules, j.groups[at], e)
+	if at < 0 || e.Fault == 0 {
+		return false
+	}
+	return e.Known() && !e.Granted() && j.fitsWithout(rules, j.groups[at], e)
 }
 
 // orderForWrongFields changes the order for an answer whose decision was right and whose fields are wrong:
 //   - A token that no claim ever had is no sign of a stale claim. Neither is a call without a claim on no record.
 //   - A wrong instant in a refusal does not show that the record has it, too. Neither does a missing end of a lease. The
 //     record is the cause only if later answers agree with the told instant.
-func (j *Judge) orderForWrongFields(all []model.InvariantID, found *violation) []model.InvariantID {
+func (j *Judge) orderForWrongFields(order []model.InvariantID, found *violation) []model.InvariantID {
 	e := found.event
-	is := func(name string) bool {
+	isWrong := func(name string) bool {
 		return slices.ContainsFunc(found.wrong, func(f model.WrongField) bool { return f.Name == name })
 	}
 	noClaim := e.Kind.Fenced() && e.Presented == 0 && found.before.AllAbsent()
-	if is("token") && !j.wasToken(e) || noClaim {
-		all = slices.DeleteFunc(all, func(id model.InvariantID) bool {
+	unknownToken := isWrong("token") && !j.wasToken(e)
+	if unknownToken || noClaim {
+		order = slices.DeleteFunc(order, func(id model.InvariantID) bool {
 			return id == model.StaleClaimRefused || id == model.StaleClaimRefusedAfterForgetting
 		})
 	}
-	if !is("lease-until") && !is("updated-at") || e.Granted() && e.Answer.LeaseUntil != model.NoInstant {
-		return all
+	if !isWrong("lease-until") && !isWrong("updated-at") {
+		return order
 	}
-	return recordLast(all)
+	if e.Granted() && e.Answer.LeaseUntil != model.NoInstant {
+		return order
+	}
+	return recordLast(order)
 }
 
-// recordLast moves the invariants to the end that blame the record, for an answer that may be wrong about it.
-func recordLast(all []model.InvariantID) []model.InvariantID {
-	last := []model.InvariantID{model.TakeoverAfterExpiry, model.NoEarlySteal, model.ForgottenAfterWindow, model.RememberedInWindow, model.PruneOnlyOldDone}
-	all = slices.DeleteFunc(all, func(id model.InvariantID) bool { return slices.Contains(last, id) })
-	return append(all, last...)
+// recordLast moves the invariants that blame the record to the end. It is for an answer that may misreport a correct record.
+func recordLast(order []model.InvariantID) []model.InvariantID {
+	last := []model.InvariantID{
+		model.TakeoverAfterExpiry, model.NoEarlySteal, model.ForgottenAfterWindow, model.RememberedInWindow, model.PruneOnlyOldDone,
+	}
+	order = slices.DeleteFunc(order, func(id model.InvariantID) bool { return slices.Contains(last, id) })
+	return append(order, last...)
 }
 
 // wasToken reports whether the token in an answer belongs to an earlier claim of the same message.
@@ -155,7 +169,7 @@ func (f *violation) reportsDuplicate() bool {
 // duplicateOfUnfinished reports whether a delivery was dropped as a duplicate although the other delivery of the
 // message was still running, or may never have finished.
 func (f *violation) duplicateOfUnfinished() bool {
-	return f.reportsDuplicate() && (f.event.Contended || slices.ContainsFunc(f.before, func(s model.KeyState) bool { return s.State == model.Processing }))
+	return f.reportsDuplicate() && (f.event.Contended || f.mayHaveBeen(model.Processing))
 }
 
 // maybeLostInCrash reports whether a server crash may have lost the message's record or effect. Either the operation is
@@ -176,25 +190,32 @@ func (j *Judge) maybeLostInCrash(found *violation) bool {
 		return !found.reportsDuplicate() || j.calledBefore(found.event)
 	}
 	inFlight := found.event.Kind == model.Deliver && found.event.Answer.DeliveryResult == model.ResultInFlight
-	last := int64(0)
+	crashedAt := int64(0) // zero once an answer has shown that the record survived
 	for i := range j.events {
 		e := &j.events[i]
 		switch {
 		case e.Kind == model.ServerCrash && e.Call < found.event.Return:
-			last = e.Return
-		case inFlight && e.Key == found.key && e.Rows > 0:
+			crashedAt = e.Return
+		case e.Key != found.key:
+			continue
+		case inFlight && e.Rows > 0:
 			return false
-		case e.Key == found.key && e.Kind != model.External && e.Known() && e.Return < found.event.Call && e.Return > last && e.Unreachable == 0:
-			last = 0
+		case isAnsweredByServer(e) && crashedAt < e.Return && e.Return < found.event.Call:
+			crashedAt = 0
 		}
 	}
-	return last > 0
+	return crashedAt > 0
+}
+
+func isAnsweredByServer(e *model.Event) bool {
+	return e.Kind != model.External && e.Known() && e.Unreachable == 0
 }
 
 // hasOverlappingClaim reports whether the store granted another claim of the same message while it granted this one.
 func (j *Judge) hasOverlappingClaim(e *model.Event) bool {
 	return e.Granted() && slices.ContainsFunc(j.events, func(o model.Event) bool {
-		usesClaim := o.Granted() || completes(o.Kind) && o.Answer.Outcome == model.OK
-		return o.ID != e.ID && o.Key == e.Key && usesClaim && overlap(&o, e)
+		isRival := o.ID != e.ID && o.Key == e.Key
+		usesClaim := o.Granted() || (completes(o.Kind) && o.Answer.Outcome == model.OK)
+		return isRival && usesClaim && overlap(&o, e)
 	})
 }

@@ -9,7 +9,7 @@ import (
 
 // Finding is one failure of a run that goes on past its failures.
 type Finding struct {
-	// Needs says in which situation the failure happens. Fix is the mend, if one is known.
+	// Needs says in which situation the failure happens. Fix is the remedy, if one is known.
 	Needs string `json:"needs,omitempty"`
 	Fix   string `json:"fix,omitempty"`
 	// Lines are Go code that states the known limit behind the failure. Without lines, nothing explains the failure.

@@ -5,9 +5,9 @@ import "fmt"
 // Lockstep says how often two workers were inside a store in the test's process at the same moment, for the same record.
 // [Counts].Overlaps also counts calls that were only open together, and so grows on one core, too.
 type Lockstep struct {
-	Pairs    int `json:"pairs"`    // of calls, each from one state of the record
-	Overlaps int `json:"overlaps"` // of all pairs
-	Least    int `json:"least"`    // of one pair
+	Pairs    int `json:"pairs"`    // pairs of calls, each from one state of the record
+	Overlaps int `json:"overlaps"` // the sum over all pairs
+	Least    int `json:"least"`    // the fewest overlaps of any pair
 	// Why says what kept a pair below [EnoughOverlaps].
 	Why string `json:"why,omitempty"`
 	_   struct{}

@@ -19,10 +19,11 @@ func (o *Overtakings) String() string {
 	return text
 }
 
-// wasOvertaken has no shortfall if no such race was begun. The pairs have one then, or the report is of an earlier release.
-func (r *Report) wasOvertaken() []Shortfall {
+// racedOvertakings requires that all of these races ran. If none was begun, either the pair search has the shortfall, or the report is
+// of an older release.
+func (r *Report) racedOvertakings() []Shortfall {
 	if r.Overtakings == nil || r.Overtakings.Why == "" {
 		return nil
 	}
-	return lacks("some races with a rival's whole delivery did not run, because %s", r.Overtakings.Why)
+	return newShortfall("some races with a rival's whole delivery did not run, because %s", r.Overtakings.Why)
 }

@@ -32,31 +32,47 @@ type SearchBound struct {
 
 // String states the bound that was completed, and the one that was not.
 func (s *Search) String() string {
-	text := "no bound was completed"
-	if s.Starts == 0 && s.Completed == nil && s.Unfinished == nil && s.Why != "" {
+	if s.wasSkipped() {
 		return "no schedules, because " + s.Why
 	}
-	if b := s.Completed; b != nil {
-		text = fmt.Sprintf("all %d schedules%s with %d workers, %s, from %d start %s", b.Schedules, b.distinct(), s.Workers, b.limits(), s.Starts, plural(s.Starts, "state"))
-		if f := s.Faultless; f != nil && f.Preemptions > b.Preemptions {
-			text += fmt.Sprintf("; all %d%s with %s", f.Schedules, f.distinct(), f.limits())
-		}
+	return s.describeCompleted() + s.describeUnfinished()
+}
+
+// wasSkipped reports whether the search never began, for the reason in Why.
+func (s *Search) wasSkipped() bool {
+	ranNothing := s.Starts == 0 && s.Completed == nil && s.Unfinished == nil
+	return ranNothing && s.Why != ""
+}
+
+func (s *Search) describeCompleted() string {
+	b := s.Completed
+	if b == nil {
+		return "no bound was completed"
 	}
-	b := s.Unfinished
-	if m := s.Main; m != nil && b != nil && m.limits() == b.limits() {
-		others := "none"
-		if b.Schedules > m.Schedules {
-			others = fmt.Sprint("only ", b.Schedules-m.Schedules)
-		}
-		return text + fmt.Sprintf("; all %d%s with %s, from %d of the %d start states; %s from the others, because %s",
-			m.Schedules, m.distinct(), m.limits(), s.MainStarts, s.Starts, others, s.Why)
-	}
-	if b != nil && b.Schedules == 0 {
-		text += fmt.Sprintf("; not those with %s, because %s", b.limits(), s.Why)
-	} else if b != nil {
-		text += fmt.Sprintf("; only %d of those with %s, because %s", b.Schedules, b.limits(), s.Why)
+	text := fmt.Sprintf("all %d schedules%s with %d workers, %s, from %d start %s",
+		b.Schedules, b.distinct(), s.Workers, b.limits(), s.Starts, plural(s.Starts, "state"))
+	if f := s.Faultless; f != nil && f.Preemptions > b.Preemptions {
+		text += fmt.Sprintf("; all %d%s with %s", f.Schedules, f.distinct(), f.limits())
 	}
 	return text
+}
+
+func (s *Search) describeUnfinished() string {
+	b, main := s.Unfinished, s.Main
+	switch {
+	case b == nil:
+		return ""
+	case main != nil && main.limits() == b.limits():
+		others := "none"
+		if b.Schedules > main.Schedules {
+			others = fmt.Sprint("only ", b.Schedules-main.Schedules)
+		}
+		return fmt.Sprintf("; all %d%s with %s, from %d of the %d start states; %s from the others, because %s",
+			main.Schedules, main.distinct(), main.limits(), s.MainStarts, s.Starts, others, s.Why)
+	case b.Schedules == 0:
+		return fmt.Sprintf("; not those with %s, because %s", b.limits(), s.Why)
+	}
+	return fmt.Sprintf("; only %d of those with %s, because %s", b.Schedules, b.limits(), s.Why)
 }
 
 func (b *SearchBound) distinct() string {

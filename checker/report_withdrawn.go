@@ -26,8 +26,8 @@ func (w *Withdrawn) Explain() string {
 // maxWithdrawn bounds the logs for one invariant, because one cause can show in thousands of schedules.
 const maxWithdrawn = 4
 
-// KeepEvidence adds the violation of a delivery log in another report to [Report.Withdrawn], and all that this other
-// report has withdrawn.
+// KeepEvidence adds the evidence of another report to [Report.Withdrawn]: everything that the other report has withdrawn, and its
+// violation if that has a delivery log.
 func (r *Report) KeepEvidence(of *Report) {
 	for i := range of.Withdrawn {
 		r.keep(&of.Withdrawn[i])

@@ -2,20 +2,24 @@ package checker
 
 import "github.com/effectonce/effectonce/model"
 
-// afterWindow follows a log with [model.ResultsShared]. Once one message may repeat, the data cannot tell whose repeat
-// it shows.
+// afterWindow follows a log with [model.ResultsShared], in which several messages change the same watched data. Once the dedup window
+// of one message is over, that message may repeat, and the data cannot tell whose repeat it shows.
 type afterWindow struct {
-	isShared, isOver bool
-	mayBeUndone      bool // by a forgotten event that came again
+	isShared    bool
+	isOver      bool // the results are shared, and the window of some message is over
+	mayBeUndone bool // a forgotten event came again, and may have undone a later one
 }
 
-// allows takes each event before its message does. It reports whether the event is a wrong result that proves nothing.
-func (w *afterWindow) allows(m *message, e *model.DeliveryEvent) bool {
+// excuses reports whether the event is a wrong result that proves nothing. It has to see each event before [message.note] does.
+func (w *afterWindow) excuses(m *message, e *model.DeliveryEvent) bool {
 	switch e.What {
 	case model.WindowOver:
 		w.isOver = w.isShared
 	case model.Acknowledged:
-		w.mayBeUndone = w.mayBeUndone || w.isOver && m.kind != "" && m.forgotten != never && m.acks > 0
+		isForgottenEvent := m.kind != "" && m.forgotten != never
+		if w.isOver && isForgottenEvent && m.acks > 0 {
+			w.mayBeUndone = true
+		}
 	case model.ResultBeyond:
 		return w.isOver
 	case model.ResultShort:

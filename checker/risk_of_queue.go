@@ -1,7 +1,6 @@
 package checker
 
 import (
-	"cmp"
 	"maps"
 	"regexp"
 	"slices"
@@ -22,13 +21,14 @@ func mayDropJob(l *model.DeliveryLog, keys []string) bool {
 	return at > 0 && !isSkippedAfter(l, at, keys)
 }
 
-// lastDropAtFault returns the index of an event; zero: there is none.
+// lastDropAtFault returns the index of the last crash, shutdown or broken request at which a worker may have dropped a job. It returns
+// zero if there is none.
 func lastDropAtFault(l *model.DeliveryLog, keys []string) (at int) {
 	isJob := map[deliveryID]bool{}
 	atQueue := map[deliveryID]*ToldEvent{} // the last step of a job, if that is a request to the keys
 	hasTaken := map[int]bool{}             // by worker
 	isEnding := map[deliveryID]bool{}      // its worker shuts down, and its pop may be answered after that
-	isQueued := false
+	isQueued := false                      // some request has written to the keys
 	for i := range l.Events {
 		e := &ToldEvent{DeliveryEvent: l.Events[i]}
 		id := deliveryID{e.Message, e.Delivery}
@@ -44,21 +44,27 @@ func lastDropAtFault(l *model.DeliveryLog, keys []string) (at int) {
 			if !e.isRequest() || !e.namesKey(keys) {
 				break
 			}
-			isQueued = isQueued || e.isChange()
-			if isJob[id] {
-				atQueue[id] = e
-				takes := e.takesFrom(keys)
-				if takes && isEnding[id] {
+			if !isQueued {
+				isQueued = e.isChange()
+			}
+			if !isJob[id] {
+				break
+			}
+			atQueue[id] = e
+			if e.takesFrom(keys) {
+				hasTaken[e.Worker] = true
+				if isEnding[id] {
 					at = i
 				}
-				hasTaken[e.Worker] = hasTaken[e.Worker] || takes
 			}
 		case model.LostRequest, model.LostReply, model.ServerError:
 			if last == nil || httpRequest.MatchString(e.Detail) || e.Detail == model.ProviderUnavailable {
 				break
 			}
-			if hasTaken[e.Worker] || e.What == model.LostReply && isQueued && last.mayRemove() {
+			if hasTaken[e.Worker] {
 				at = i
+			} else if e.What == model.LostReply && isQueued && last.mayRemove() {
+				at = i // the lost reply may have held a job
 			}
 		case model.WorkerCrashed, model.ContextEnded:
 			if hasTaken[e.Worker] {
@@ -76,17 +82,19 @@ const cutOffDelivery = "cut-off"
 // lastDropWithNetwork looks for a worker that has taken a job before its network broke, or while it was bad. Such a worker cannot put
 // the job back. The log need not show that: it has no request on a refused connection, and it has replies that the network swallowed.
 func lastDropWithNetwork(l *model.DeliveryLog, keys []string) (at int) {
-	isJob, isOver := map[deliveryID]bool{}, map[deliveryID]bool{}
+	isJob := map[deliveryID]bool{}
+	isOver := map[deliveryID]bool{}
 	hasTaken := map[int]bool{}       // by worker
 	brokenBy := map[int]deliveryID{} // by worker; the network heals when that delivery is over
 	for i := range l.Events {
 		e := &ToldEvent{DeliveryEvent: l.Events[i]}
-		switch id := (deliveryID{e.Message, e.Delivery}); e.What {
+		id := deliveryID{e.Message, e.Delivery}
+		switch e.What {
 		case model.JobBegins:
 			isJob[id] = true
 		case model.Acknowledged, model.HandlerError, model.WorkerCrashed:
 			isOver[id] = true
-		case model.Delivered: // until then, the log may get a pop that has raced with the healing
+		case model.Delivered: // a pop that raced with the healing may be logged until the next delivery begins
 			maps.DeleteFunc(brokenBy, func(_ int, by deliveryID) bool { return isOver[by] })
 		case model.NetworkBroken:
 			if e.Detail == cutOffDelivery {
@@ -112,9 +120,10 @@ func lastDropWithNetwork(l *model.DeliveryLog, keys []string) (at int) {
 }
 
 // isSkippedAfter reports whether the only job of a log has come back after an event, has repeated a request of its own code, and has
-// changed nothing. Its queue has then done its part. Of several jobs, the log does not show which one runs.
+// changed nothing. The queue is not to blame then. With several jobs it returns false, because the log does not show which one runs.
 func isSkippedAfter(l *model.DeliveryLog, event int, keys []string) bool {
-	isJob, wasSent := map[deliveryID]bool{}, map[string]bool{}
+	isJob := map[deliveryID]bool{}
+	wasSent := map[string]bool{} // by request, until the event
 	isBack, repeats := false, false
 	for i := range l.Events {
 		e := &ToldEvent{DeliveryEvent: l.Events[i], fate: l.Events[i].Writes}
@@ -124,21 +133,24 @@ func isSkippedAfter(l *model.DeliveryLog, event int, keys []string) bool {
 		case e.What == model.JobBegins:
 			isJob[id] = true
 		case !isJob[id]:
+			continue
 		case i <= event && isOwnRequest:
 			wasSent[e.request()] = true
 		case i > event && e.takesFrom(keys):
 			isBack = true
 		case !isBack:
+			continue
 		case e.What == model.EffectApplied, e.What == model.KeyedEffect, isOwnRequest && e.isChange():
 			return false
-		case isOwnRequest:
-			repeats = repeats || wasSent[e.request()]
+		case isOwnRequest && wasSent[e.request()]:
+			repeats = true
 		}
 	}
 	return repeats && countStoredJobs(l, isJob, keys) == 1
 }
 
-// countStoredJobs counts the commands of deliveries that add to these keys, or to any if the jobs come to the keys only later.
+// countStoredJobs counts the commands with which deliveries add to these keys. If there are none, the jobs reach the keys only later,
+// so it counts the additions to any key.
 func countStoredJobs(l *model.DeliveryLog, isJob map[deliveryID]bool, keys []string) int {
 	atKeys, anywhere := 0, 0
 	for i := range l.Events {
@@ -152,13 +164,19 @@ func countStoredJobs(l *model.DeliveryLog, isJob map[deliveryID]bool, keys []str
 			atKeys += n
 		}
 	}
-	return cmp.Or(atKeys, anywhere)
+	if atKeys > 0 {
+		return atKeys
+	}
+	return anywhere
 }
 
 var storesJob = regexp.MustCompile(`(^|; )([LR]PUSH|[XZ]ADD|EVAL|FCALL)`)
 
 func (e *ToldEvent) takesFrom(keys []string) bool {
-	return e.isRequest() && e.namesKey(keys) && e.mayRemove() && e.isChange()
+	if !e.isRequest() || !e.namesKey(keys) {
+		return false
+	}
+	return e.mayRemove() && e.isChange()
 }
 
 // removesElements matches a command of Redis that takes elements from a list or a set, and puts them nowhere.
@@ -175,12 +193,13 @@ func (e *ToldEvent) mayRemove() bool {
 }
 
 // keys returns the words of Redis commands that are neither a command nor a value.
-func (e *ToldEvent) keys() (all []string) {
+func (e *ToldEvent) keys() (keys []string) {
+	isMaskedValue := func(word string) bool { return word == "?" }
 	for command := range strings.SplitSeq(e.request(), "; ") {
-		_, arguments, _ := strings.Cut(command, " ")
-		all = append(all, slices.DeleteFunc(strings.Fields(arguments), func(word string) bool { return word == "?" })...)
+		_, words := redisCommand(command)
+		keys = append(keys, slices.DeleteFunc(words, isMaskedValue)...)
 	}
-	return all
+	return keys
 }
 
 func (e *ToldEvent) namesKey(patterns []string) bool {
@@ -189,7 +208,7 @@ func (e *ToldEvent) namesKey(patterns []string) bool {
 	})
 }
 
-// matchesKey takes a star for any text.
+// matchesKey reports whether a key matches a pattern in which a star stands for any text.
 func matchesKey(pattern, key string) bool {
 	head, tail, hasStar := strings.Cut(pattern, "*")
 	rest, hasHead := strings.CutPrefix(key, head)
@@ -204,19 +223,19 @@ func matchesKey(pattern, key string) bool {
 	return false
 }
 
-// poppedKeys lists the keys from which single commands have taken elements. A key with the id of a message is no queue. A script or a
-// transaction may put the job into a safe place, so it is offered no risk.
-func poppedKeys(l *model.DeliveryLog) (all []string) {
+// poppedKeys lists the keys for which the kit may offer [model.QueueLosesJob]: those from which single commands have taken elements.
+// A script or a transaction does not count, because it may put the job into a safe place.
+func poppedKeys(l *model.DeliveryLog) (keys []string) {
 	for i := range l.Events {
 		e := &ToldEvent{DeliveryEvent: l.Events[i]}
 		if !e.isRequest() || !e.removes() || strings.Contains(e.request(), "; ") {
 			continue
 		}
 		for _, key := range e.keys() {
-			if !strings.Contains(key, "<m") {
-				all = appendNew(all, key)
+			if !strings.Contains(key, "<m") { // a key with the id of a message is not a queue
+				keys = appendNew(keys, key)
 			}
 		}
 	}
-	return all
+	return keys
 }

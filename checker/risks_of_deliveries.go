@@ -12,16 +12,16 @@ import (
 // This file says which violations of a handler, a job or a loop an accepted risk excuses.
 
 // acceptedIn lists the risks that a log accepts.
-func acceptedIn(l *model.DeliveryLog) (all []model.Risk) {
+func acceptedIn(l *model.DeliveryLog) (risks []model.Risk) {
 	for _, e := range l.Events {
 		if e.What == model.RiskAccepted {
-			all = append(all, model.Risk(e.Detail))
+			risks = append(risks, model.Risk(e.Detail))
 		}
 	}
-	return all
+	return risks
 }
 
-// riskJudge holds the findings of one log against some risks.
+// riskJudge decides which findings of one log the accepted risks excuse.
 type riskJudge struct {
 	log       *model.DeliveryLog
 	risks     []model.Risk
@@ -37,14 +37,17 @@ func newRiskJudge(l *model.DeliveryLog, risks []model.Risk) *riskJudge {
 	return j
 }
 
-// excuse returns the risk that excuses a finding; empty: none does. The message then passes that guarantee.
+// excuse returns the risk that excuses a finding, or "" if none does. It marks the message, which then passes that guarantee.
 func (j *riskJudge) excuse(f *finding) model.Risk {
+	m := f.of
+	isOpenRepeat := f.invariant == model.AtMostOneEffect && !m.mayRepeatLate
+	isOpenLoss := f.wrong == "LOST" && !m.mayBeLost && !m.aside
 	for _, risk := range j.risks {
-		switch m := f.of; {
-		case risk == model.LateWorker && f.invariant == model.AtMostOneEffect && !m.mayRepeatLate && m.repeatsFollowLateWorker(j.log):
+		switch {
+		case risk == model.LateWorker && isOpenRepeat && m.repeatsFollowLateWorker(j.log):
 			m.mayRepeatLate = true
 			return risk
-		case j.dropsJobs[risk] && f.wrong == "LOST" && !m.mayBeLost && !m.aside:
+		case j.dropsJobs[risk] && isOpenLoss:
 			m.mayBeLost = true
 			return risk
 		}
@@ -56,47 +59,62 @@ func (j *riskJudge) excuse(f *finding) model.Risk {
 // and neither has one that an idempotency key would have prevented.
 func (m *message) repeatsFollowLateWorker(l *model.DeliveryLog) bool {
 	wrong, _ := m.repeats(l.Lease)
-	if len(wrong) == 0 || m.renews || m.result != nil && m.result.What == model.ResultBeyond {
+	repeatsInData := m.result != nil && m.result.What == model.ResultBeyond
+	if len(wrong) == 0 || m.renews || repeatsInData {
 		return false
 	}
-	all := m.trails()
+	traces := m.traces()
 	for _, r := range wrong {
-		if r.first.transaction || r.second.transaction || r.first.keyed || r.second.keyed || r.first.lacksKey {
+		if r.isInTransaction() || r.isPreventableByKey() {
 			return false
 		}
-		one, other := trailOf(all, m.deliveries[r.first.of]), trailOf(all, m.deliveries[r.second.of])
-		if !slices.ContainsFunc(all, func(late trail) bool {
-			if one.delivery == other.delivery { // one worker has run the job twice
-				return one.isJob && late.unseats(one, r.second.at, l.Lease)
-			}
-			return late.delivery != other.delivery && late.unseats(one, other.asksBefore(r.second.at), l.Lease) ||
-				late.delivery != one.delivery && late.unseats(other, one.asksBefore(r.first.at), l.Lease)
-		}) {
+		a := traceOf(traces, m.deliveries[r.first.of])
+		b := traceOf(traces, m.deliveries[r.second.of])
+		if !slices.ContainsFunc(traces, func(late trace) bool { return late.causesRepeat(r, a, b, l.Lease) }) {
 			return false
 		}
 	}
 	return true
 }
 
-// asksBefore returns when a delivery has asked for the message whose effect it then had; zero: it has no request. The log of a job may
-// begin with a sweep, so its last pop counts.
-func (t trail) asksBefore(effect time.Duration) (at time.Duration) {
+// causesRepeat reports whether this delivery, as a late worker, has freed the claim of a or b for the other one. a and b made the
+// two effects of r.
+func (t trace) causesRepeat(r repeat, a, b trace, lease time.Duration) bool {
+	if a.delivery == b.delivery { // one worker has run the job twice
+		return a.isJob && t.overwritesClaimOf(a, r.second.at, lease)
+	}
+	if t.delivery != b.delivery && t.overwritesClaimOf(a, b.tookMessageAt(r.second.at), lease) {
+		return true
+	}
+	return t.delivery != a.delivery && t.overwritesClaimOf(b, a.tookMessageAt(r.first.at), lease)
+}
+
+// tookMessageAt returns when the delivery took the message for its effect, or zero if it sent no request. That is its first request.
+// A job may begin with a sweep, so there the last pop before the effect counts.
+func (t trace) tookMessageAt(effectAt time.Duration) (at time.Duration) {
 	for i, e := range t.requests() {
-		if i == 0 || t.isJob && e.At <= effect && strings.HasSuffix(e.verb(), "POP") && e.isChange() {
+		switch {
+		case i == 0:
+			at = e.At
+		case !t.isJob || e.At > effectAt:
+			continue
+		case strings.HasSuffix(e.verb(), "POP") && e.isChange():
 			at = e.At
 		}
 	}
 	return at
 }
 
-// unseats reports whether a delivery has changed the data after its lease, between the claim of its successor and the time at which
-// the message was taken once more. In a race for a takeover, the third worker has asked before that change.
-func (t trail) unseats(successor trail, takenAgain, lease time.Duration) bool {
-	own, claims := t.changes(0, never), successor.changes(0, never)
+// overwritesClaimOf reports whether the delivery changed the data after its lease, between its successor's claim and takenAgain. At
+// takenAgain a third worker took the message. If that worker came before the change, it only raced for the takeover.
+func (t trace) overwritesClaimOf(successor trace, takenAgain, lease time.Duration) bool {
+	own := t.changes(0, never)
+	claims := successor.changes(0, never)
 	if t.delivery == successor.delivery || len(own) == 0 || len(claims) == 0 {
 		return false
 	}
-	takeover, end := claims[0].At, t.ends(lease)
+	takeover := claims[0].At
+	end := t.leaseEnd(lease)
 	if t.isJob { // its lease is not the handler's
 		end = t.cutOff
 	}
@@ -133,7 +151,8 @@ func KnownRisk(l *model.DeliveryLog) (Finding, model.Risk) {
 		}, model.LateWorker
 	}
 	for _, key := range poppedKeys(l) {
-		if risk := model.QueueLosesJob(key); !slices.Contains(accepted, risk) && explains(risk) {
+		risk := model.QueueLosesJob(key)
+		if !slices.Contains(accepted, risk) && explains(risk) {
 			return Finding{
 				Needs: "This needs a crash or a fault after the queue has removed the job.",
 				Fix:   "Use a queue that keeps a job until it is done, or sweep for work that was never done. If a job may be lost then, accept the risk:",

@@ -20,7 +20,8 @@ func foldChatter(story []ToldEvent, reason *Reason) (folded []ToldEvent) {
 	isChatter := findChatter(story, reason)
 	maskedRun := regexp.MustCompile(`\?( \?){4,}|a value(, a value){3,}|QUEUED(, QUEUED){3,}|nil(, nil){3,}`)
 	for i := 0; i < len(story); {
-		first, n := story[i], 0
+		first := story[i]
+		n := 0
 		for i+n < len(story) && isChatter[i+n] && deliveryOfEvent(&story[i+n]) == deliveryOfEvent(&first) {
 			n++
 		}
@@ -51,26 +52,33 @@ func foldRepeats(maskedRun *regexp.Regexp, text string) string {
 
 func deliveryOfEvent(e *ToldEvent) deliveryID { return deliveryID{e.Message, e.Delivery} }
 
-// findChatter has one entry for each event.
+// findChatter reports for each event of the story whether it is chatter.
 func findChatter(story []ToldEvent, reason *Reason) []bool {
-	rules, isDisturbed := newChatterRules(story), findDisturbed(story)
-	said := reason.Shows + reason.Advice
+	rules := newChatterRules(story)
+	isDisturbed := findDisturbed(story)
+	adviceText := reason.Shows + reason.Advice
 	mayFold := func(i int) bool {
 		e := &story[i]
 		hasFailed := strings.Contains(e.reply(), "error") || strings.Contains(e.reply(), "no reply") || e.isAborted()
-		return e.isRequest() && !isDisturbed[i] && !hasFailed && !rules.namesMessage.MatchString(e.Detail) &&
-			!strings.Contains(said, e.quotedRequest())
+		if !e.isRequest() || isDisturbed[i] || hasFailed {
+			return false
+		}
+		return !rules.namesMessage.MatchString(e.Detail) && !strings.Contains(adviceText, e.quotedRequest())
 	}
 	isChatter := make([]bool, len(story))
 	hasChatter, hasWork := map[int]bool{}, map[int]bool{} // by transaction
 	for i := range story {
 		e := &story[i]
-		if !mayFold(i) {
+		switch {
+		case !mayFold(i):
 			hasWork[e.Transaction] = true
-		} else if !controlsTransaction(e) {
-			isChatter[i] = rules.isChatter(e)
-			hasChatter[e.Transaction] = hasChatter[e.Transaction] || isChatter[i]
-			hasWork[e.Transaction] = hasWork[e.Transaction] || !isChatter[i]
+		case controlsTransaction(e):
+			continue // the rest of its transaction decides
+		case rules.isChatter(e):
+			isChatter[i] = true
+			hasChatter[e.Transaction] = true
+		default:
+			hasWork[e.Transaction] = true
 		}
 	}
 	for i := range story {
@@ -81,9 +89,9 @@ func findChatter(story []ToldEvent, reason *Reason) []bool {
 	return isChatter
 }
 
-// controlsTransaction is false for a request that also does something else.
+// controlsTransaction reports whether a request only begins or ends a transaction.
 func controlsTransaction(e *ToldEvent) bool {
-	return slices.Contains([]string{"BEGIN", "START", "COMMIT", "ROLLBACK", "MULTI", "EXEC"}, e.verb()) &&
+	return isOneOf(e.verb(), "BEGIN", "START", "COMMIT", "ROLLBACK", "MULTI", "EXEC") &&
 		!strings.Contains(strings.TrimSuffix(e.request(), ";"), ";")
 }
 
@@ -91,18 +99,21 @@ func controlsTransaction(e *ToldEvent) bool {
 // before the statement that they hit, and others after it.
 func findDisturbed(story []ToldEvent) map[int]bool {
 	disturbed := map[int]bool{}
-	latest, isNext := map[deliveryID]int{}, map[deliveryID]bool{}
+	latest := map[deliveryID]int{}      // the index of the latest statement
+	faultSince := map[deliveryID]bool{} // a fault came after that statement
 	for i := range story {
 		e := &story[i]
 		of := deliveryOfEvent(e)
 		switch {
 		case e.What == model.Statement:
-			disturbed[i], latest[of], isNext[of] = isNext[of], i, false
+			disturbed[i] = faultSince[of]
+			latest[of] = i
+			faultSince[of] = false
 		case e.What.IsFault(), e.What == model.WaitsForLock:
 			if before, found := latest[of]; found {
 				disturbed[before] = true
 			}
-			isNext[of] = true
+			faultSince[of] = true
 		}
 	}
 	return disturbed
@@ -157,12 +168,16 @@ func (r *chatterRules) note(e *ToldEvent) {
 	commands := strings.Split(e.request(), "; ")
 	for _, command := range commands {
 		verb, keys := redisCommand(command)
-		reads := readsRedis.MatchString(verb)
-		isTest := len(commands) == 1 && slices.Contains([]string{"SADD", "SREM", "ZREM"}, verb)
-		decides := !r.overwrites.MatchString(verb) || isTest || slices.Contains(keys, "NX") || slices.Contains(keys, "GET")
+		onlyReads := readsRedis.MatchString(verb)
+		testsMember := len(commands) == 1 && isOneOf(verb, "SADD", "SREM", "ZREM")
+		countsAsRead := !r.overwrites.MatchString(verb) || testsMember || seesOldValue(keys)
 		for _, key := range slices.DeleteFunc(keys, isOptionOrValue) {
-			r.isRead[key] = r.isRead[key] || decides
-			r.isWritten[key] = r.isWritten[key] || !reads
+			if countsAsRead {
+				r.isRead[key] = true
+			}
+			if !onlyReads {
+				r.isWritten[key] = true
+			}
 		}
 	}
 }
@@ -173,15 +188,21 @@ func redisCommand(command string) (verb string, words []string) {
 	return verb, strings.Fields(rest)
 }
 
+// seesOldValue reports whether the options of a Redis write make its reply depend on the key's old value.
+func seesOldValue(words []string) bool {
+	return slices.Contains(words, "NX") || slices.Contains(words, "GET")
+}
+
 func isOptionOrValue(word string) bool {
-	return slices.Contains([]string{"?", "NX", "XX", "GET", "EX", "PX", "COUNT", "LIMIT", "WITHSCORES"}, word)
+	return isOneOf(word, "?", "NX", "XX", "GET", "EX", "PX", "COUNT", "LIMIT", "WITHSCORES")
 }
 
 // isSurelySQL tells the SET of SQL from that of Redis, which has a masked value right after its key.
 func isSurelySQL(e *ToldEvent) bool {
-	switch words := strings.Fields(e.request()); e.verb() {
+	switch e.verb() {
 	case "SET":
-		hasKeyAndValue := len(words) > 2 && strings.TrimSuffix(words[2], ";") == "?" && !e.names("NAMES")
+		words := strings.Fields(e.request())
+		hasKeyAndValue := len(words) > 2 && strings.TrimSuffix(words[2], ";") == "?" && !e.hasWord("NAMES")
 		return e.Transaction > 0 || !hasKeyAndValue
 	case "SELECT":
 		return e.reply() != "OK"
@@ -191,11 +212,15 @@ func isSurelySQL(e *ToldEvent) bool {
 	return e.isSQL()
 }
 
-// isChatter reports whether all parts of a request are.
+// isChatter reports whether every statement or command of a request is chatter.
 func (r *chatterRules) isChatter(e *ToldEvent) bool {
-	isSQL, inJob := isSurelySQL(e), r.isJob[deliveryOfEvent(e)]
+	isSQL := isSurelySQL(e)
+	inJob := r.isJob[deliveryOfEvent(e)]
 	for part := range strings.SplitSeq(strings.TrimSuffix(e.request(), ";"), "; ") {
-		if isSQL && !r.isSQLChatter(part) || !isSQL && !r.isRedisChatter(part, inJob) {
+		if isSQL && !r.isSQLChatter(part) {
+			return false
+		}
+		if !isSQL && !r.isRedisChatter(part, inJob) {
 			return false
 		}
 	}
@@ -214,6 +239,6 @@ func (r *chatterRules) isRedisChatter(command string, inJob bool) bool {
 	if r.hasNoData.MatchString(verb) {
 		return true
 	}
-	isPlain := r.overwrites.MatchString(verb) || readsRedis.MatchString(verb) && verb != "XREAD"
+	isPlain := r.overwrites.MatchString(verb) || (readsRedis.MatchString(verb) && verb != "XREAD")
 	return inJob && isPlain && !slices.ContainsFunc(keys, func(key string) bool { return r.isRead[key] && r.isWritten[key] })
 }

@@ -7,35 +7,30 @@ import (
 	"github.com/effectonce/effectonce/model"
 )
 
-// foldPolls folds what a delivery asks again and again while others go on, with the same reply. The fold stands where the last poll
-// stood. [foldRetries] is for rounds without other events between them.
+// foldPolls folds the requests that a delivery repeats with the same reply while other deliveries go on. The fold takes the place of
+// the last poll. [foldRetries] handles rounds without other events between them.
 func foldPolls(story []ToldEvent) (folded []ToldEvent) {
-	places := map[deliveryID][]int{}
-	for i := range story {
-		if e := &story[i]; e.Delivery > 0 && e.What != model.TimePasses {
-			places[deliveryOfEvent(e)] = append(places[deliveryOfEvent(e)], i)
-		}
-	}
-	isFolded, folds := map[int]bool{}, map[int]ToldEvent{}
-	for _, at := range places {
+	isFolded := map[int]bool{}
+	folds := map[int]ToldEvent{} // by the index of the last poll
+	for _, indexes := range indexesByDelivery(story) {
 		var own []ToldEvent
-		for _, i := range at {
+		for _, i := range indexes {
 			own = append(own, story[i])
 		}
 		for len(own) > 0 {
 			length, again := longestRepeat(own)
 			end := length * (1 + again)
-			last := at[end-1]
-			hasOthersBetween := slices.ContainsFunc(story[at[0]:last], func(e ToldEvent) bool {
+			last := indexes[end-1]
+			hasOthersBetween := slices.ContainsFunc(story[indexes[0]:last], func(e ToldEvent) bool {
 				return e.What != model.TimePasses && deliveryOfEvent(&e) != deliveryOfEvent(&own[0])
 			})
 			if again > 0 && hasOthersBetween && !slices.ContainsFunc(own[:length], isNoPoll) {
-				for _, i := range at[length:end] {
+				for _, i := range indexes[length:end] {
 					isFolded[i] = true
 				}
 				folds[last] = foldOfPolls(&story[last], length, again)
 			}
-			own, at = own[end:], at[end:]
+			own, indexes = own[end:], indexes[end:]
 		}
 	}
 	for i, e := range story {
@@ -48,9 +43,23 @@ func foldPolls(story []ToldEvent) (folded []ToldEvent) {
 	return folded
 }
 
+// indexesByDelivery returns where each delivery's events are in the story. It leaves out the pauses.
+func indexesByDelivery(story []ToldEvent) map[deliveryID][]int {
+	indexes := map[deliveryID][]int{}
+	for i := range story {
+		e := &story[i]
+		if e.Delivery > 0 && e.What != model.TimePasses {
+			id := deliveryOfEvent(e)
+			indexes[id] = append(indexes[id], i)
+		}
+	}
+	return indexes
+}
+
 func isNoPoll(e ToldEvent) bool { return !e.isRequest() || e.isChange() }
 
 func foldOfPolls(last *ToldEvent, length, again int) ToldEvent {
 	at := model.DeliveryEvent{At: last.At, Message: last.Message, Delivery: last.Delivery, Worker: last.Worker}
-	return ToldEvent{DeliveryEvent: at, Folds: length, Text: fmt.Sprintf("has polled %d more %s until now, with the same reply", again, plural(again, "time"))}
+	text := fmt.Sprintf("has polled %d more %s until now, with the same reply", again, plural(again, "time"))
+	return ToldEvent{DeliveryEvent: at, Folds: length, Text: text}
 }

@@ -1,7 +1,6 @@
 package checker
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,7 +10,7 @@ import (
 
 // tellRelay replaces the words for a consume loop by those for a relay.
 func tellRelay(told []ToldEvent) {
-	words := map[model.DeliveryStep]string{
+	words := map[model.DeliveryStep]string{ // @ stands for the event's name
 		model.Delivered:      "begins to write @",
 		model.LateRequest:    "waits before the commit of @",
 		model.EventCommitted: "COMMITS @",
@@ -24,13 +23,16 @@ func tellRelay(told []ToldEvent) {
 		model.LoopStalled:    "@ has waited for the recovery time",
 	}
 	for i := range told {
-		switch e := &told[i]; e.What {
+		e := &told[i]
+		switch e.What {
 		case model.LoopStarted, model.LoopReturned:
-			e.Text = strings.Replace(e.Text, "loop", "relay", 1)
+			e.Text = strings.Replace(e.Text, "loop", "relay", 1) // keeps the detail that follows the words
 		case model.EndsPublished:
 			e.Text = fmt.Sprintf("in the end, %s is in %s at %d/%d", nameOf(e.Message), escaped(e.Detail), e.Partition, e.Offset)
 		default:
-			e.Text = cmp.Or(strings.ReplaceAll(words[e.What], "@", nameOf(e.Message)), e.Text)
+			if text, ok := words[e.What]; ok {
+				e.Text = strings.ReplaceAll(text, "@", nameOf(e.Message))
+			}
 		}
 	}
 }
@@ -38,7 +40,8 @@ func tellRelay(told []ToldEvent) {
 // relayStory leaves out the statements of other events. The log has each request of a relay only once.
 func relayStory(l *model.DeliveryLog, event string) []ToldEvent {
 	return slices.DeleteFunc(TellDeliveries(l), func(e ToldEvent) bool {
-		return e.What == model.Acknowledged || e.What == model.Statement && e.Message > 0 && nameOf(e.Message) != event
+		isOfOtherEvent := e.What == model.Statement && e.Message > 0 && nameOf(e.Message) != event
+		return e.What == model.Acknowledged || isOfOtherEvent
 	})
 }
 

@@ -8,20 +8,22 @@ import (
 	"github.com/effectonce/effectonce/model"
 )
 
-// tellStatus words the end of a delivery over HTTP. It takes the status out of the detail, which leaves the body.
+// tellStatus sets the text for the end of a delivery over HTTP. It takes the status out of the detail, which leaves the body.
 func tellStatus(e *ToldEvent) {
 	words := fmt.Sprintf("answered %d", e.Status)
 	isSuccess := e.Status/100 == 2
 	body, isOfWebhook := strings.CutPrefix(e.Detail, fmt.Sprintf("status %d: ", e.Status))
 	cause, isUnanswered := strings.CutPrefix(body, "no response: ")
 	switch {
-	case e.What == model.Acknowledged && isSuccess:
 	case e.What == model.Acknowledged:
-		words += ", which acknowledges"
+		if !isSuccess {
+			words += ", which acknowledges"
+		}
 	case !isOfWebhook:
 		words += ", but the handler returns an error"
-	case isUnanswered && e.Status == http.StatusBadGateway: // the status is the kit's, in place of a process
-		words, body = "gave no response", cause
+	case isUnanswered && e.Status == http.StatusBadGateway: // the kit has made this status up
+		words = "gave no response"
+		body = cause
 	case isSuccess:
 		words += ", which does not acknowledge"
 	}

@@ -1,7 +1,6 @@
 package checker
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -23,48 +22,60 @@ func storyOf(l *model.DeliveryLog, reason *Reason) []ToldEvent {
 }
 
 func shorten(story []ToldEvent) []ToldEvent {
-	story = foldRetries(joinPauses(foldPolls(story)))
+	story = foldPolls(story)
+	story = joinPauses(story)
+	story = foldRetries(story)
 	nameConnections(story)
 	return story
 }
 
-// eventsOf returns what a reader has to know about one message.
+// eventsOf returns the events that a reader needs to follow one message.
 func eventsOf(l *model.DeliveryLog, message string) []ToldEvent {
 	if l.OfRelay() {
 		return relayStory(l, message)
 	}
-	all, isLoop := TellDeliveries(l), l.OfLoop()
-	passed := slices.IndexFunc(all, func(e ToldEvent) bool { return e.IsWrong && nameOf(e.Message) == message })
-	var commit model.DeliveryEvent
+	told := TellDeliveries(l)
+	isLoop := l.OfLoop()
+	passed := slices.IndexFunc(told, func(e ToldEvent) bool { return e.IsWrong && nameOf(e.Message) == message })
+	var commit model.DeliveryEvent // the one that has lost the message
 	if passed >= 0 {
-		commit = all[passed].DeliveryEvent
+		commit = told[passed].DeliveryEvent
 	}
-	beside, isStalled, stops := racing(messagesOf(l)), l.Has(model.LoopStalled), l.Has(model.StopsCleanly) && l.Has(model.ContextEnded)
-	return slices.DeleteFunc(all, func(e ToldEvent) bool {
-		if e.Delivery > 0 && beside[e.Message] {
-			return false
+	isRacing := racing(messagesOf(l))
+	isStalled := l.Has(model.LoopStalled)
+	hasOrderlyStop := l.Has(model.StopsCleanly) && l.Has(model.ContextEnded)
+
+	isNeeded := func(e *ToldEvent) bool {
+		isAtCommit := passed >= 0 && commit.Offset == e.Offset && commit.Partition == e.Partition
+		switch {
+		case e.Delivery > 0 && isRacing[e.Message]:
+			return true
+		case hasOrderlyStop && e.What == model.OffsetCommitted:
+			return true // the last commit before the stop may be too low
+		case !isLoop:
+			return !e.IsCheck // a handler's plan keeps only the messages that matter
+		case e.What == model.Delivered && isAtCommit:
+			return true // the message whose commit has passed this one
+		case isStalled && (e.What.IsFault() || e.What == model.NeverWorks):
+			return true // a loop can stop at another message than the one that waits
 		}
-		if isLoop && e.What == model.Delivered && passed >= 0 && commit.Offset == e.Offset && commit.Partition == e.Partition {
-			return false // the message whose commit has passed this one
-		}
-		if stops && e.What == model.OffsetCommitted {
-			return false // the last one before the stop may be too low
-		}
-		if isLoop && (e.What.IsFault() || e.What == model.NeverWorks) && isStalled {
-			return false // a loop can stop at another message than the one that waits
-		}
-		return e.IsCheck || isLoop && nameOf(e.Message) != message && !e.What.OfWorker() // a handler's plan keeps only the messages that matter
-	})
+		return !e.IsCheck && (nameOf(e.Message) == message || e.What.OfWorker())
+	}
+	return slices.DeleteFunc(told, func(e ToldEvent) bool { return !isNeeded(&e) })
 }
 
 // joinPauses makes one pause of several in a row.
 func joinPauses(story []ToldEvent) (joined []ToldEvent) {
 	for _, e := range story {
-		if last := len(joined) - 1; last >= 0 && e.What == model.TimePasses && joined[last].What == e.What {
+		last := len(joined) - 1
+		if last >= 0 && e.What == model.TimePasses && joined[last].What == e.What {
 			before, errBefore := time.ParseDuration(joined[last].Detail)
-			if more, err := time.ParseDuration(e.Detail); cmp.Or(err, errBefore) == nil {
+			more, errMore := time.ParseDuration(e.Detail)
+			if errBefore == nil && errMore == nil {
 				sum := (before + more).String()
-				e.Text, e.Detail, joined = strings.TrimSuffix(e.Text, e.Detail)+sum, sum, joined[:last]
+				e.Text = strings.TrimSuffix(e.Text, e.Detail) + sum
+				e.Detail = sum
+				joined = joined[:last]
 			}
 		}
 		joined = append(joined, e)
@@ -79,28 +90,38 @@ const longestRetry = 40
 func foldRetries(story []ToldEvent) (folded []ToldEvent) {
 	for len(story) > 0 {
 		length, again := longestRepeat(story)
-		folded, story = append(folded, story[:length]...), story[length:]
+		folded = append(folded, story[:length]...)
+		story = story[length:]
 		if again > 0 {
 			last := story[again*length-1]
-			folded, story = append(folded, ToldEvent{DeliveryEvent: model.DeliveryEvent{At: last.At}, Folds: length, Text: foldedText(length, again)}), story[again*length:]
+			fold := ToldEvent{DeliveryEvent: model.DeliveryEvent{At: last.At}, Folds: length, Text: foldedText(length, again)}
+			folded = append(folded, fold)
+			story = story[again*length:]
 		}
 	}
 	return folded
 }
 
-// longestRepeat returns the length of the round at the beginning whose repeats have the most events, and how often it comes again.
+// leastRetriedEvents is the fewest repeated events that are folded.
+const leastRetriedEvents = 3
+
+// longestRepeat looks for a round of events that repeats at the start of the story. It returns the round's length and how often it
+// comes again. Of several such rounds, it takes the one whose repeats have the most events.
 func longestRepeat(story []ToldEvent) (length, again int) {
 	length = 1
 	for n := 1; n <= min(longestRetry, len(story)/2); n++ {
-		if k := roundsAfterFirst(story, n); k*n > again*length && k*n > 2 {
-			length, again = n, k
+		rounds := roundsAfterFirst(story, n)
+		events := rounds * n
+		if events > again*length && events >= leastRetriedEvents {
+			length, again = n, rounds
 		}
 	}
 	return length, again
 }
 
 func roundsAfterFirst(story []ToldEvent, length int) int {
-	first, rounds := story[:length], 0
+	first := story[:length]
+	rounds := 0
 	for round := range slices.Chunk(story[length:], length) {
 		if !slices.EqualFunc(first, round, func(e, again ToldEvent) bool { return e.isRetriedBy(&again) }) {
 			break
@@ -114,16 +135,23 @@ func roundsAfterFirst(story []ToldEvent, length int) int {
 	return rounds
 }
 
-// isRefusal reports whether a round is one whole delivery that failed. Which worker got it says nothing.
+// isRefusal reports whether a round is one whole delivery that failed. Such rounds are equal whichever worker got them.
 func isRefusal(round []ToldEvent) bool {
 	round = slices.DeleteFunc(slices.Clone(round), func(e ToldEvent) bool { return e.What == model.TimePasses })
-	return len(round) > 1 && round[0].What == model.Delivered && round[len(round)-1].What == model.HandlerError &&
-		!slices.ContainsFunc(round, func(e ToldEvent) bool { return e.Delivery != round[0].Delivery })
+	if len(round) < 2 || round[0].What != model.Delivered || round[len(round)-1].What != model.HandlerError {
+		return false
+	}
+	return !slices.ContainsFunc(round, func(e ToldEvent) bool { return e.Delivery != round[0].Delivery })
 }
 
 func (e *ToldEvent) isRetriedBy(again *ToldEvent) bool {
-	return !e.IsEffect && !again.IsEffect && !again.IsWrong && e.What == again.What && e.Message == again.Message &&
-		e.fate == again.fate && (e.Text == again.Text || e.What == model.TimePasses)
+	if e.IsEffect || again.IsEffect || again.IsWrong {
+		return false // these may be the violation
+	}
+	if e.What != again.What || e.Message != again.Message || e.fate != again.fate {
+		return false
+	}
+	return e.Text == again.Text || e.What == model.TimePasses
 }
 
 func foldedText(length, again int) string {

@@ -17,8 +17,12 @@ var (
 	changesNothing = regexp.MustCompile(`^((INSERT 0|UPDATE|DELETE|MERGE) 0$|OK, 0 rows|0 rows|1 row: (false|0)$|error |no reply)`)
 )
 
-// mySQLDeadlock rolls a whole transaction back, and its reply does not say so.
-const mySQLDeadlock = "error 1213"
+// The beginnings of error replies.
+const (
+	mySQLDeadlock        = "error 1213" // it rolls the whole transaction back, and the reply does not say so
+	mySQLDuplicateKey    = "error 1062"
+	postgresDuplicateKey = "error 23505"
+)
 
 // requestAndReply splits the detail of a statement.
 func requestAndReply(e *model.DeliveryEvent) (request, reply string) {
@@ -32,7 +36,7 @@ func isWrite(e *model.DeliveryEvent) bool {
 	return e.What == model.Statement && writesRows.MatchString(request) && !changesNothing.MatchString(reply)
 }
 
-// transaction is one that has not ended yet.
+// transaction is an SQL transaction that has not ended yet.
 type transaction struct {
 	number, worker int
 	delivery       deliveryID
@@ -40,10 +44,11 @@ type transaction struct {
 	savepoints     []int // how many writes came before each; the log masks their names
 }
 
-func (t *transaction) end(from int, as model.Writes) {
+// end sets the fate of t.writes[from:] and drops them. An empty fate means that it is unknown.
+func (t *transaction) end(from int, fate model.Writes) {
 	from = min(from, len(t.writes))
 	for _, write := range t.writes[from:] {
-		write.fate = as
+		write.fate = fate
 	}
 	t.writes = t.writes[:from]
 }
@@ -52,20 +57,22 @@ func (t *transaction) follow(e *ToldEvent) {
 	if isWrite(&e.DeliveryEvent) {
 		t.writes = append(t.writes, e)
 	}
-	switch last := len(t.savepoints) - 1; {
+	last := len(t.savepoints) - 1
+	switch {
 	case strings.HasPrefix(e.reply(), mySQLDeadlock):
 		t.end(0, model.RolledBack)
-	case e.Writes == "" && (e.names("COMMIT") || e.verb() == "END"): // nobody knows whether it has worked
+	case e.Writes == "" && (e.hasWord("COMMIT") || e.verb() == "END"): // the log does not show whether the commit has worked
 		t.end(0, "")
 	case strings.HasPrefix(e.reply(), "error ") || e.reply() == "no reply":
+		return
 	case e.verb() == "SAVEPOINT":
 		t.savepoints = append(t.savepoints, len(t.writes))
 	case e.verb() == "RELEASE" && last >= 0:
 		t.savepoints = t.savepoints[:last]
-	case e.names("ROLLBACK") && e.Writes == "" && last >= 0: // it may go back to any of them
+	case e.hasWord("ROLLBACK") && e.Writes == "" && last >= 0: // it may go back to any of them
 		t.end(t.savepoints[last], model.RolledBack)
 		t.end(t.savepoints[0], "")
-	case e.names("ROLLBACK") && e.Writes == "":
+	case e.hasWord("ROLLBACK") && e.Writes == "":
 		t.end(0, "")
 	}
 }
@@ -76,65 +83,87 @@ func tellTransactions(told []ToldEvent) {
 	for i := range told {
 		lastLine[told[i].Transaction] = i
 	}
-	open := map[int]*transaction{}
-	abandoned := map[int][]*transaction{} // by worker: open, and without a later statement
-	ofDelivery := map[deliveryID][]*transaction{}
-	rollBack := func(worker int) {
-		for _, t := range abandoned[worker] {
-			t.end(0, model.RolledBack)
-			delete(open, t.number)
-		}
-		delete(abandoned, worker)
+	tracker := transactionTracker{
+		open:       map[int]*transaction{},
+		abandoned:  map[int][]*transaction{},
+		ofDelivery: map[deliveryID][]*transaction{},
 	}
 	for i := range told {
 		e := &told[i]
-		id := deliveryID{e.Message, e.Delivery}
 		switch {
 		case e.What == model.WorkerCrashed:
-			rollBack(e.Worker)
+			tracker.rollBackAbandoned(e.Worker)
 		case e.What == model.ServerCrashed:
-			for worker := range abandoned {
-				rollBack(worker)
+			for worker := range tracker.abandoned {
+				tracker.rollBackAbandoned(worker)
 			}
-		case e.What != model.Statement:
-		case e.Transaction == 0:
-			ofDelivery[id] = slices.DeleteFunc(ofDelivery[id], func(t *transaction) bool { return open[t.number] != t })
-			tellSingleStatement(e, ofDelivery[id])
-		default:
-			t, isOpen := open[e.Transaction]
-			if !isOpen {
-				t = &transaction{number: e.Transaction, worker: e.Worker}
-				open[t.number] = t
-			}
-			if !isOpen || t.delivery != id {
-				t.delivery = id
-				ofDelivery[id] = append(ofDelivery[id], t)
-			}
-			t.follow(e)
-			if e.Writes != "" {
-				t.end(0, e.Writes)
-				delete(open, t.number)
-			} else if lastLine[t.number] == i {
-				abandoned[t.worker] = append(abandoned[t.worker], t)
-			}
+		case e.What == model.Statement && e.Transaction == 0:
+			tellSingleStatement(e, tracker.openOf(deliveryOfEvent(e)))
+		case e.What == model.Statement:
+			tracker.follow(e, lastLine[e.Transaction] == i)
 		}
 	}
-	doubtRollbacks(told)
+	clearDoubtfulRollbacks(told)
 }
 
-// doubtRollbacks takes the mark from an insert that a later one has met. A table of MySQL may have no transactions.
-func doubtRollbacks(told []ToldEvent) {
+// transactionTracker has the transactions that are open at some point of a log.
+type transactionTracker struct {
+	open       map[int]*transaction          // by number
+	abandoned  map[int][]*transaction        // by worker: open, and without a later statement
+	ofDelivery map[deliveryID][]*transaction // may still list some that have ended
+}
+
+func (tr *transactionTracker) rollBackAbandoned(worker int) {
+	for _, t := range tr.abandoned[worker] {
+		t.end(0, model.RolledBack)
+		delete(tr.open, t.number)
+	}
+	delete(tr.abandoned, worker)
+}
+
+// openOf returns the open transactions that a delivery has used.
+func (tr *transactionTracker) openOf(id deliveryID) []*transaction {
+	hasEnded := func(t *transaction) bool { return tr.open[t.number] != t }
+	tr.ofDelivery[id] = slices.DeleteFunc(tr.ofDelivery[id], hasEnded)
+	return tr.ofDelivery[id]
+}
+
+// follow applies a statement to its transaction. isLast says that the log has no later statement of that transaction.
+func (tr *transactionTracker) follow(e *ToldEvent, isLast bool) {
+	t, isOpen := tr.open[e.Transaction]
+	if !isOpen {
+		t = &transaction{number: e.Transaction, worker: e.Worker}
+		tr.open[t.number] = t
+	}
+	id := deliveryOfEvent(e)
+	if !isOpen || t.delivery != id {
+		t.delivery = id
+		tr.ofDelivery[id] = append(tr.ofDelivery[id], t)
+	}
+	t.follow(e)
+	if e.Writes != "" {
+		t.end(0, e.Writes)
+		delete(tr.open, t.number)
+	} else if isLast {
+		tr.abandoned[t.worker] = append(tr.abandoned[t.worker], t)
+	}
+}
+
+// clearDoubtfulRollbacks makes the fate of a rolled-back insert unknown if a later insert has met its row. A MySQL table may have no
+// transactions, so the row can outlive the rollback.
+func clearDoubtfulRollbacks(told []ToldEvent) {
 	type insert struct {
 		message int
 		request string
 	}
-	isKept, lastMet := map[string]bool{}, map[insert]time.Duration{}
+	isKept := map[string]bool{} // by request
+	lastMet := map[insert]time.Duration{}
 	for i := range told {
 		e := &told[i]
 		if e.fate == model.Kept {
 			isKept[e.request()] = true
 		}
-		if e.What == model.Statement && (strings.HasPrefix(e.reply(), "OK, 0 rows") || strings.HasPrefix(e.reply(), "error 1062")) {
+		if e.What == model.Statement && (strings.HasPrefix(e.reply(), "OK, 0 rows") || strings.HasPrefix(e.reply(), mySQLDuplicateKey)) {
 			lastMet[insert{e.Message, e.request()}] = e.At
 		}
 	}
@@ -149,6 +178,7 @@ func doubtRollbacks(told []ToldEvent) {
 	}
 }
 
+// tellSingleStatement handles a statement outside any transaction. It notes if the delivery had a transaction open meanwhile.
 func tellSingleStatement(e *ToldEvent, open []*transaction) {
 	if !isWrite(&e.DeliveryEvent) || e.Writes == "" {
 		return
@@ -171,9 +201,11 @@ func (n numbering) of(id int) int {
 	return n[id]
 }
 
-// nameConnections fills in Via and Remark. It numbers anew, so that a part of a log has no gaps. A worker with one connection needs no name for it.
+// nameConnections fills in Via and Remark. It renumbers connections and transactions, so that a part of a log has no gaps. If a worker
+// has only one connection, that one gets no name.
 func nameConnections(told []ToldEvent) {
-	connections, transactions := map[int]numbering{}, numbering{} // the first by worker
+	connections := map[int]numbering{} // by worker
+	transactions := numbering{}
 	for _, e := range told {
 		if connections[e.Worker] == nil {
 			connections[e.Worker] = numbering{}
@@ -191,7 +223,9 @@ func nameConnections(told []ToldEvent) {
 		if e.Transaction > 0 {
 			via = append(via, fmt.Sprint("tx", transactions.of(e.Transaction)))
 		}
-		if e.Via, e.Remark = strings.Join(via, " "), strings.ReplaceAll(string(e.fate), "-", " "); e.outside > 0 {
+		e.Via = strings.Join(via, " ")
+		e.Remark = strings.ReplaceAll(string(e.fate), "-", " ")
+		if e.outside > 0 {
 			e.Remark += fmt.Sprintf(": another connection sent it, outside tx%d", transactions.of(e.outside))
 		}
 	}

@@ -14,6 +14,12 @@ import (
 // repeat is an effect that happened again.
 type repeat struct{ first, second effect }
 
+// isInTransaction reports whether one of the effects was written in a transaction. The dedup record belongs in that transaction.
+func (r repeat) isInTransaction() bool { return r.first.transaction || r.second.transaction }
+
+// isPreventableByKey reports whether the provider honours idempotency keys. The same key would have prevented the repeat.
+func (r repeat) isPreventableByKey() bool { return r.first.keyed || r.second.keyed || r.first.lacksKey }
+
 // repeats returns the repeated effects that the handler could have prevented, and counts the others.
 func (m *message) repeats(lease time.Duration) (wrong []repeat, unavoidable int) {
 	byName := map[string][]effect{}
@@ -30,24 +36,28 @@ func (m *message) repeats(lease time.Duration) (wrong []repeat, unavoidable int)
 	return wrong, unavoidable
 }
 
-// isUnavoidable reports whether a right handler may make the second effect after the first.
+// isUnavoidable reports whether a correct handler may make the second effect after the first.
 func (m *message) isUnavoidable(first, second effect, lease time.Duration) bool {
+	r := repeat{first, second}
 	a, b := m.deliveries[first.of], m.deliveries[second.of]
 	switch {
 	case a != b && max(second.at, b.begun) >= m.forgotten:
 		return true
-	case first.transaction || second.transaction: // the dedup record belongs in that transaction
-		return false
-	case first.keyed || second.keyed || first.lacksKey: // the same key would have prevented it
+	case r.isInTransaction() || r.isPreventableByKey():
 		return false
 	case a.isJob || b.isJob: // one worker may run a job several times, and its lease is not the handler's
-		return a.brokenBetween(first.at, second.at) || a.cutOff <= second.at || b.begun < first.at && b.cutOff <= second.at
+		secondWasCutOff := b.begun < first.at && b.cutOff <= second.at
+		return a.brokenBetween(first.at, second.at) || a.cutOff <= second.at || secondWasCutOff
 	case b.afterAck:
 		return false
-	case a == b && (m.ofLoop == nil && !m.inLoop || a.goesStraightOn(first.at, second.at)):
+	case a == b && (m.isOfHandler() || a.repeatsNoStatement(first.at, second.at)):
 		return a.missedResponse(first.at, second.at)
+	case a.brokenBetween(first.at, second.at):
+		return true
+	case a == b && !m.inLoop: // a single try cannot take the claim over from itself
+		return false
 	}
-	return a.brokenBetween(first.at, second.at) || (a != b || m.inLoop) && (m.lostClaim(a, second.at, lease) || m.lostClaim(b, first.at, lease))
+	return m.lostClaim(a, second.at, lease) || m.lostClaim(b, first.at, lease)
 }
 
 var httpRequest = regexp.MustCompile(`^[A-Z]+ (/|$)`)
@@ -55,18 +65,22 @@ var httpRequest = regexp.MustCompile(`^[A-Z]+ (/|$)`)
 // missedResponse reports whether the delivery lost a provider's response in this time. Otherwise it knew of its effect.
 func (d *delivery) missedResponse(from, to time.Duration) bool {
 	return slices.ContainsFunc(d.events, func(e model.DeliveryEvent) bool {
-		return e.What == model.LostReply && (e.Detail == "" || httpRequest.MatchString(e.Detail)) && from <= e.At && e.At <= to
+		if e.What != model.LostReply || e.At < from || e.At > to {
+			return false
+		}
+		return e.Detail == "" || httpRequest.MatchString(e.Detail)
 	})
 }
 
-// goesStraightOn reports whether a delivery repeated none of its earlier statements between two effects. A loop that begins the
-// message again stands in for the broker, and cannot know of the first effect.
-func (d *delivery) goesStraightOn(from, to time.Duration) bool {
+// repeatsNoStatement reports whether a delivery sent statements before the first effect, and repeated none of them until the second.
+// Otherwise its loop may have started the message over. That is like a redelivery, which cannot know of the first effect.
+func (d *delivery) repeatsNoStatement(from, to time.Duration) bool {
 	var earlier []string
 	for _, e := range d.events {
 		text, _, _ := strings.Cut(e.Detail, " → ")
 		switch {
 		case e.What != model.Statement || httpRequest.MatchString(text) || e.At > to:
+			continue
 		case e.At < from:
 			earlier = append(earlier, text)
 		case slices.Contains(earlier, text):
@@ -79,13 +93,14 @@ func (d *delivery) goesStraightOn(from, to time.Duration) bool {
 // lostClaim reports whether a delivery had lost its claim by some time while it was at work, so that another worker was allowed
 // to take over.
 func (m *message) lostClaim(d *delivery, by, lease time.Duration) bool {
-	end := d.ends(lease)
-	return d.cutOff <= by || !m.renews && d.returned > end && by > end
+	end := d.leaseEnd(lease)
+	leaseExpired := !m.renews && d.returned > end && by > end
+	return d.cutOff <= by || leaseExpired
 }
 
-// ends returns when the lease of a delivery may be over. Many stores keep such instants in whole seconds, so a lease of several
-// seconds can end a second early.
-func (d *delivery) ends(lease time.Duration) time.Duration {
+// leaseEnd returns the earliest time at which the delivery's lease may be over. Many stores keep such instants in whole seconds, so
+// a lease of several seconds can end a second early.
+func (d *delivery) leaseEnd(lease time.Duration) time.Duration {
 	early := lease / 20
 	if lease > time.Second {
 		early += time.Second
@@ -117,7 +132,10 @@ func (m *message) isOnlySlow(l *model.DeliveryLog) bool {
 	for k, second := range m.effects {
 		for _, first := range m.effects[:k] {
 			a, b := m.deliveries[first.of], m.deliveries[second.of]
-			if first.name == second.name && !a.isJob && !b.isJob && max(a.begun, b.begun) <= min(a.ends(l.Lease), b.ends(l.Lease)) {
+			if first.name != second.name || a.isJob || b.isJob {
+				continue
+			}
+			if max(a.begun, b.begun) <= min(a.leaseEnd(l.Lease), b.leaseEnd(l.Lease)) {
 				return true
 			}
 		}
