@@ -63,3 +63,5 @@ func explainsPayload(id model.InvariantID) bool {
 	return isOneOf(id, model.StaleClaimRefused, model.StaleClaimRefusedAfterForgetting, model.KeysIndependent,
 		model.ForgottenAfterWindow, model.SurvivesRestart)
 }
+
+func isOneOf[T comparable](value T, options ...T) bool { return slices.Contains(options, value) }

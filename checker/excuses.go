@@ -3,13 +3,15 @@ package checker
 import (
 	"strings"
 
+	"github.com/effectonce/effectonce/checker/internal/messagelog"
+	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
 )
 
 // excuse says when a fact in a delivery log keeps a violation from counting.
 type excuse struct {
 	fact      model.DeliveryStep
-	condition func(*logFacts) bool // must hold, too; nil if the fact is enough
+	condition func(*messagelog.Facts) bool // must hold, too; nil if the fact is enough
 	covers    violations
 	result    excused
 	// In text, {seen} is the violation's sentence, {detail} is that of the fact, and {entry} is "handler" or "loop".
@@ -39,7 +41,7 @@ const (
 
 // excusesOfMessage cover the violation of one message. Its other guarantees and the other messages are still judged.
 func excusesOfMessage() []excuse {
-	lostRows := func(f *logFacts) bool { return f.details[model.ServerLostData] != "" }
+	lostRows := func(f *messagelog.Facts) bool { return f.Details[model.ServerLostData] != "" }
 	return []excuse{
 		{model.ServerLostData, lostRows, ofEffect, partialPass,
 			"{seen} The server lost committed rows in its crash: is a table UNLOGGED or in memory, or synchronous_commit off?"},
@@ -80,8 +82,8 @@ func excusesOfRun() []excuse {
 	}
 }
 
-func logHas(step model.DeliveryStep) func(*logFacts) bool {
-	return func(f *logFacts) bool { return f.has(step) }
+func logHas(step model.DeliveryStep) func(*messagelog.Facts) bool {
+	return func(f *messagelog.Facts) bool { return f.Has(step) }
 }
 
 func (v violations) include(f *finding) bool {
@@ -102,12 +104,12 @@ func (v violations) include(f *finding) bool {
 }
 
 // excuses reports whether a row of the table covers a finding. The report then says what is left open, and keeps the log.
-func (r *Report) excuses(table []excuse, facts *logFacts, found *finding) bool {
+func (r *Report) excuses(table []excuse, facts *messagelog.Facts, found *finding) bool {
 	for _, e := range table {
 		if !e.applies(facts, found) {
 			continue
 		}
-		detail := facts.details[e.fact]
+		detail := facts.Details[e.fact]
 		switch {
 		case e.result == notChecked && r.Gaps == nil:
 			r.Gaps = []string{e.tell(found, detail, r.Scenario)}
@@ -125,8 +127,8 @@ func (r *Report) excuses(table []excuse, facts *logFacts, found *finding) bool {
 	return false
 }
 
-func (e excuse) applies(facts *logFacts, found *finding) bool {
-	if !facts.has(e.fact) {
+func (e excuse) applies(facts *messagelog.Facts, found *finding) bool {
+	if !facts.Has(e.fact) {
 		return false
 	}
 	if e.condition != nil && !e.condition(facts) {
@@ -145,7 +147,7 @@ func (e excuse) tell(found *finding, detail, entry string) string {
 		wrong = "lost"
 	}
 	return strings.NewReplacer(
-		"{seen}", found.reason().Sentence, "{detail}", printable(detail), "{entry}", entry,
+		"{seen}", found.reason().Sentence, "{detail}", wording.Printable(detail), "{entry}", entry,
 		"{WRONG}", found.wrong, "{wrong}", wrong,
 	).Replace(e.text)
 }

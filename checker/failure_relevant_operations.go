@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -69,7 +70,7 @@ func (j *Judge) addOtherMessages(r *Reason, list bool) {
 	if r.Invariant == model.KeysIndependent || others < 1 || !slices.Contains(j.Together, e.Key) {
 		return
 	}
-	r.Sentence += fmt.Sprintf(" This needs the calls for %d other %s, too: without them, the answer is right.", others, plural(others, "message"))
+	r.Sentence += fmt.Sprintf(" This needs the calls for %d other %s, too: without them, the answer is right.", others, wording.Plural(others, "message"))
 	if list {
 		r.Operations = relevantOperations(j.events, &violation{key: e.Key, event: e, otherEffect: r.Invariant == model.BalanceKept}, j.Together)
 	}

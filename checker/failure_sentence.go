@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/effectonce/effectonce/checker/internal/tell"
+	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -102,7 +104,7 @@ func describeWrongFields(found *violation) (sentence, arrow string) {
 	}
 	var words, names []string
 	for _, f := range wrong {
-		words, names = append(words, plain(f.String())), append(names, f.Name)
+		words, names = append(words, wording.Plain(f.String())), append(names, f.Name)
 	}
 	did := "answered"
 	switch {
@@ -137,19 +139,19 @@ func answerInWords(h *model.History, e *model.Event) string {
 	case a.Refusal == model.Fenced:
 		return fmt.Sprintf("%s refused %s as stale", store, call(e))
 	case a.Outcome != model.OK:
-		return fmt.Sprintf("%s answered %s with the error %s", store, call(e), `"`+short(escaped(cmp.Or(a.Error, string(a.Refusal))))+`"`)
+		return fmt.Sprintf("%s answered %s with the error %s", store, call(e), `"`+wording.Short(wording.Escaped(cmp.Or(a.Error, string(a.Refusal))))+`"`)
 	case e.Granted() && a.Attempts > 0:
 		return fmt.Sprintf("%s granted %s as attempt %d", store, call(e), a.Attempts)
 	case e.Granted():
 		return fmt.Sprintf("%s granted %s", store, call(e))
 	case e.Kind.Claims():
-		return fmt.Sprintf("%s refused %s and reported %s", store, call(e), cmp.Or(short(escaped(string(a.State))), "no record"))
+		return fmt.Sprintf("%s refused %s and reported %s", store, call(e), cmp.Or(wording.Short(wording.Escaped(string(a.State))), "no record"))
 	case e.Kind == model.Deliver || e.Kind == model.ApplyOnce:
-		return fmt.Sprintf("%s reported %s as %s", store, call(e), answered(h, e.Operation))
+		return fmt.Sprintf("%s reported %s as %s", store, call(e), tell.Answered(h, e.Operation))
 	case e.Kind == model.Complete || e.Kind == model.Replay || e.Kind.Fenced():
 		return fmt.Sprintf("%s accepted %s", store, call(e))
 	}
-	return fmt.Sprintf("%s answered %s with %s", store, call(e), answered(h, e.Operation))
+	return fmt.Sprintf("%s answered %s with %s", store, call(e), tell.Answered(h, e.Operation))
 }
 
 // recordBefore lists the states that the record can have been in before the operation. It is empty if there was no
@@ -165,7 +167,7 @@ func recordBefore(h *model.History, found *violation) string {
 		}
 	}
 	if more := len(states) - maxStatesShown; more > 0 {
-		states = append(states[:maxStatesShown], fmt.Sprintf("in %d more %s", more, plural(more, "state")))
+		states = append(states[:maxStatesShown], fmt.Sprintf("in %d more %s", more, wording.Plural(more, "state")))
 	}
 	return strings.Join(states, ", or ")
 }
@@ -266,7 +268,7 @@ func (j *Judge) whyWrong(rules *model.Rules, id model.InvariantID, found *violat
 	case model.DoneStaysDone:
 		return changedDone(found)
 	case model.KeysIndependent:
-		return "the answer belongs to another key, " + shortKey(*other)
+		return "the answer belongs to another key, " + wording.ShortKey(*other)
 	}
 	return j.wrongAnswer(rules, found)
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/effectonce/effectonce/checker/internal/wording"
 )
 
 // Statement is one request of a store's call with its reply, or something that happened to the request. Values are masked.
@@ -38,19 +40,19 @@ func (r *Reason) writeStatements(b *strings.Builder) {
 	sourceWidth := 0
 	for _, s := range shown {
 		if s.Source != "" {
-			sourceWidth = max(sourceWidth, utf8.RuneCountInString(shortSource(s.Source))+2)
+			sourceWidth = max(sourceWidth, utf8.RuneCountInString(wording.ShortSource(s.Source))+2)
 		}
 	}
 	for _, s := range shown {
-		text := strings.Map(printableRune, shortTo(s.Text, shownOfStatement))
+		text := strings.Map(printableRune, wording.ShortTo(s.Text, shownOfStatement))
 		mark := ""
 		if s.IsEvidence {
-			mark = evidenceMark
+			mark = wording.EvidenceMark
 		}
-		fmt.Fprintf(b, "%-3s#%d  w%d  %-*s%s\n", mark, s.Operation, s.Worker, sourceWidth, shortSource(s.Source), text)
+		fmt.Fprintf(b, "%-3s#%d  w%d  %-*s%s\n", mark, s.Operation, s.Worker, sourceWidth, wording.ShortSource(s.Source), text)
 	}
 	if r.Source != "" {
-		fmt.Fprintf(b, "\n  Look at %s\n", printable(r.Source))
+		fmt.Fprintf(b, "\n  Look at %s\n", wording.Printable(r.Source))
 	}
 }
 

@@ -5,12 +5,13 @@ import (
 	"math"
 	"slices"
 
+	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
 )
 
 func newReason(id model.InvariantID, found *violation) *Reason {
 	return &Reason{
-		Invariant: id, Statement: id.Statement(), Consumer: escaped(found.key.Consumer), MessageID: escaped(found.key.ID),
+		Invariant: id, Statement: id.Statement(), Consumer: wording.Escaped(found.key.Consumer), MessageID: wording.Escaped(found.key.ID),
 		WrongOperation: found.event.ID, Symptom: symptomOf(found.event),
 	}
 }
@@ -93,13 +94,6 @@ func (j *Judge) invariantAndCause(rules *model.Rules, found *violation) (model.I
 		j.findKeptWrite(found)
 	}
 	return id, other
-}
-
-func plural(n int, word string) string {
-	if n == 1 {
-		return word
-	}
-	return word + "s"
 }
 
 // violatedInvariant tries each invariant first on the history up to the violation, which is cheap. Only an invariant

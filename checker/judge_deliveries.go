@@ -6,6 +6,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/effectonce/effectonce/checker/internal/advise"
+	"github.com/effectonce/effectonce/checker/internal/messagelog"
+	"github.com/effectonce/effectonce/checker/internal/tell"
+	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -13,7 +17,9 @@ import (
 // returned for a message, and how often the message had its effect. Each guarantee has one function.
 
 // JudgeDeliveries judges what a handler did with its messages.
-func JudgeDeliveries(l *model.DeliveryLog) Report { return judgeDeliveries(l, acceptedIn(l)) }
+func JudgeDeliveries(l *model.DeliveryLog) Report {
+	return judgeDeliveries(l, messagelog.AcceptedIn(l))
+}
 
 func judgeDeliveries(l *model.DeliveryLog, accepted []model.Risk) Report {
 	r := Report{
@@ -24,8 +30,8 @@ func judgeDeliveries(l *model.DeliveryLog, accepted []model.Risk) Report {
 		r.judgeRelay(l)
 		return r
 	}
-	all := messagesOf(l)
-	loop, violated := newLoopJudge(l, all), func(m *message) *finding { return m.violated(l) }
+	all := messagelog.Read(l)
+	loop, violated := newLoopJudge(l, all), func(m *messagelog.Message) *finding { return violated(m, l) }
 	if l.OfLoop() {
 		r.Scenario, violated = "loop", loop.violated
 	} else if l.Has(model.InLoop) {
@@ -44,18 +50,18 @@ func judgeDeliveries(l *model.DeliveryLog, accepted []model.Risk) Report {
 			found = violated(m)
 		}
 		r.count(l, m)
-		if found != nil && r.excuses(excuses, m.facts, found) {
-			found = m.everyCallReturns(l) // lost data hangs no call
-			if found == nil || r.excuses(excuses, m.facts, found) {
+		if found != nil && r.excuses(excuses, m.Facts, found) {
+			found = everyCallReturns(m, l) // lost data hangs no call
+			if found == nil || r.excuses(excuses, m.Facts, found) {
 				continue
 			}
 		}
-		unclear, isUnclear := m.last(model.EndsUnclear)
+		unclear, isUnclear := m.Last(model.EndsUnclear)
 		switch {
-		case found == nil && m.isOnlySlow(l):
+		case found == nil && m.IsOnlySlow(l):
 			r.Limit = fmt.Sprintf("an effect happened twice while the work took longer than the lease of %v; use a longer lease, and tell the kit with scenarios.HandlerLease", l.Lease)
-		case found == nil && (l.OfLoop() || m.inLoop) && m.aside && m.half && m.result != nil:
-			r.Doubts = []string{fmt.Sprintf("When %s, a message was put aside with half of its effect: %s. Write all parts in one transaction, or undo the first part before the message becomes a dead letter", l.Scene, m.result.Detail)}
+		case found == nil && (l.OfLoop() || m.InLoop) && m.Aside && m.Half && m.Result != nil:
+			r.Doubts = []string{fmt.Sprintf("When %s, a message was put aside with half of its effect: %s. Write all parts in one transaction, or undo the first part before the message becomes a dead letter", l.Scene, m.Result.Detail)}
 		case found == nil:
 		case isUnclear:
 			r.Limit = loop.unclearPlace(unclear.Detail)
@@ -64,7 +70,7 @@ func judgeDeliveries(l *model.DeliveryLog, accepted []model.Risk) Report {
 		}
 	}
 	if worst = cmp.Or(worst, loop.keyOrderIsKept()); worst != nil {
-		r.fail(worst, worst.of.wrongDelivery(l.Lease))
+		r.fail(worst, wrongDelivery(worst.of, l.Lease))
 	}
 	if r.Verdict == Pass && r.Limit != "" {
 		r.Verdict = Inconclusive
@@ -73,17 +79,17 @@ func judgeDeliveries(l *model.DeliveryLog, accepted []model.Risk) Report {
 }
 
 // count counts a message. Forgiven repeats do not count as more effects: [Counts.Unavoidable] has them.
-func (r *Report) count(l *model.DeliveryLog, m *message) {
-	wrong, forgiven := m.repeats(l.Lease)
-	if m.facts.has(model.MayRepeat) || m.facts.has(model.ServerLostData) {
+func (r *Report) count(l *model.DeliveryLog, m *messagelog.Message) {
+	wrong, forgiven := m.Repeats(l.Lease)
+	if m.Facts.Has(model.MayRepeat) || m.Facts.Has(model.ServerLostData) {
 		wrong, forgiven = nil, len(wrong)+forgiven
 	}
 	r.Counts.Keys++
-	r.Counts.Operations += len(m.deliveries)
+	r.Counts.Operations += len(m.Deliveries)
 	r.Counts.Unavoidable += forgiven
 	switch {
-	case m.mayRepeatLate || m.mayBeLost: // it proves nothing
-	case !m.hadEffect() && (m.kind == "" || m.result != nil):
+	case m.MayRepeatLate || m.MayBeLost: // it proves nothing
+	case !m.HadEffect() && (m.Kind == "" || m.Result != nil):
 		r.Effects.None++
 	case len(wrong) == 0:
 		r.Effects.Once++
@@ -94,75 +100,75 @@ func (r *Report) count(l *model.DeliveryLog, m *message) {
 }
 
 // violated returns the reason why the outcome of a message is wrong; nil: it is right.
-func (m *message) violated(l *model.DeliveryLog) *finding {
-	return cmp.Or(m.atMostOneEffect(l), m.noLostEffect(l), m.everyCallReturns(l), m.everyMessageEnds(l))
+func violated(m *messagelog.Message, l *model.DeliveryLog) *finding {
+	return cmp.Or(atMostOneEffect(m, l), noLostEffect(m, l), everyCallReturns(m, l), everyMessageEnds(m, l))
 }
 
 // finding is a violation whose text is not written yet. Writing it reads the whole log, so that happens only for the
 // finding that is reported.
 type finding struct {
 	log       *model.DeliveryLog
-	of        *message
+	of        *messagelog.Message
 	invariant model.InvariantID
 	wrong     string
-	explain   func() (sentence string, a advice)
+	explain   func() (sentence string, a advise.Advice)
 }
 
 func (f *finding) reason() Reason {
 	sentence, a := f.explain()
 	return Reason{
-		Invariant: f.invariant, Statement: f.invariant.Statement(), MessageID: nameOf(f.of.number), Wrong: f.wrong,
-		Sentence: "When " + f.log.Scene + ", " + sentence + ".", Shows: a.shows, Advice: a.remedy,
+		Invariant: f.invariant, Statement: f.invariant.Statement(), MessageID: wording.MessageName(f.of.Number), Wrong: f.wrong,
+		Sentence: "When " + f.log.Scene + ", " + sentence + ".", Shows: a.Facts, Advice: a.Remedy,
 	}
 }
 
-func (m *message) suffers(l *model.DeliveryLog, id model.InvariantID, wrong string, explain func() (string, advice)) *finding {
+func suffers(m *messagelog.Message, l *model.DeliveryLog, id model.InvariantID, wrong string, explain func() (string, advise.Advice)) *finding {
 	return &finding{l, m, id, wrong, explain}
 }
 
-// violates is [message.suffers] for a text that is at hand.
-func (m *message) violates(l *model.DeliveryLog, id model.InvariantID, wrong, sentence string, a advice) *finding {
-	return m.suffers(l, id, wrong, func() (string, advice) { return sentence, a })
+// violates is [suffers] for a text that is at hand.
+func violates(m *messagelog.Message, l *model.DeliveryLog, id model.InvariantID, wrong, sentence string, a advise.Advice) *finding {
+	return suffers(m, l, id, wrong, func() (string, advise.Advice) { return sentence, a })
 }
 
 // fail reports a finding, unless the log excuses it. operation is [Reason.WrongOperation].
 func (r *Report) fail(f *finding, operation int) {
-	if r.excuses(excusesOfRun(), factsOf(f.log), f) {
+	if r.excuses(excusesOfRun(), messagelog.FactsOf(f.log), f) {
 		return
 	}
 	reason := f.reason()
 	reason.WrongOperation = operation
 	if slices.ContainsFunc(f.log.Events, func(e model.DeliveryEvent) bool { return e.Source != "" }) {
-		reason.Source = markEvidence(storyOf(f.log, &reason), f.log, &reason)
+		reason.Source = tell.LineToLookAt(f.log, reason.toTell())
 	}
 	r.Verdict, r.History, r.Reasons = Violated, f.log.Print(), []Reason{reason}
 }
 
-func (m *message) atMostOneEffect(l *model.DeliveryLog) *finding {
-	if m.facts.has(model.MayRepeat) || m.mayRepeatLate {
+func atMostOneEffect(m *messagelog.Message, l *model.DeliveryLog) *finding {
+	if m.Facts.Has(model.MayRepeat) || m.MayRepeatLate {
 		return nil
 	}
-	if m.result != nil && m.result.What == model.ResultBeyond && m.forgotten == never {
-		return m.suffers(l, model.AtMostOneEffect, "DOUBLED", func() (string, advice) {
-			return "the data shows more than one effect: " + m.result.Detail, m.adviseOnResult(l)
+	if m.Result != nil && m.Result.What == model.ResultBeyond && m.Forgotten == messagelog.Never {
+		return suffers(m, l, model.AtMostOneEffect, "DOUBLED", func() (string, advise.Advice) {
+			return "the data shows more than one effect: " + m.Result.Detail, advise.OnResult(m, l)
 		})
 	}
-	wrong, _ := m.repeats(l.Lease)
+	wrong, _ := m.Repeats(l.Lease)
 	if len(wrong) == 0 {
 		return nil
 	}
-	again, times := wrong[0].second, 0
-	for _, e := range m.effects {
-		if e.name == again.name {
+	again, times := wrong[0].Second, 0
+	for _, e := range m.Effects {
+		if e.Name == again.Name {
 			times++
 		}
 	}
-	sentence := fmt.Sprintf("the %s happened %d times", effectCalled(again.name), times)
-	if again.transaction {
-		sentence = fmt.Sprintf("%d transactions with the %s were committed", times, effectCalled(again.name))
+	sentence := fmt.Sprintf("the %s happened %d times", effectCalled(again.Name), times)
+	if again.Transaction {
+		sentence = fmt.Sprintf("%d transactions with the %s were committed", times, effectCalled(again.Name))
 	}
-	return m.suffers(l, model.AtMostOneEffect, "DOUBLED", func() (string, advice) {
-		return sentence, cmp.Or(m.adviseOnRepeat(l, wrong[0]), remedy(l.Advice))
+	return suffers(m, l, model.AtMostOneEffect, "DOUBLED", func() (string, advise.Advice) {
+		return sentence, cmp.Or(advise.OnRepeat(m, l, wrong[0]), advise.Remedy(l.Advice))
 	})
 }
 
@@ -173,60 +179,60 @@ func effectCalled(name string) string {
 	return fmt.Sprintf("effect %q", name)
 }
 
-func (m *message) noLostEffect(l *model.DeliveryLog) *finding {
-	by, name := m.acknowledgedTooEarly()
-	if by == nil || m.mayBeLost || m.aside && (m.disturbed && !m.half || m.inLoop) {
+func noLostEffect(m *messagelog.Message, l *model.DeliveryLog) *finding {
+	by, name := acknowledgedTooEarly(m)
+	if by == nil || m.MayBeLost || m.Aside && (m.Disturbed && !m.Half || m.InLoop) {
 		return nil
 	}
 	sentence := fmt.Sprintf("the message was acknowledged, but its %s never happened", effectCalled(name))
-	if m.overdue != "" {
+	if m.Overdue != "" {
 		sentence = fmt.Sprintf("the message was acknowledged, but its %s is missing", effectCalled(name))
 	}
 	switch {
-	case m.aside && m.half:
-		return m.violates(l, model.NoLostEffect, "LOST", "the message was put aside with half of its effect: "+m.result.Detail,
-			remedy("Write all parts in one transaction, or undo the first part before the message becomes a dead letter."))
-	case m.half:
-		sentence = "the message was acknowledged with half of its effect: " + m.result.Detail
-	case m.aside:
-		return m.violates(l, model.NoLostEffect, "LOST", "the handler put the message aside, although nothing had failed", remedy(l.Advice))
-	case m.kind != "" && m.result != nil && m.result.What == model.ResultShort:
-		sentence = "all events were acknowledged, but the result is wrong: " + m.result.Detail
-	case m.result != nil && m.result.What == model.ResultShort:
-		sentence = "the message was acknowledged, but the data lacks an effect: " + m.result.Detail
-	case slices.ContainsFunc(m.effects, func(e effect) bool { return e.name == name }):
+	case m.Aside && m.Half:
+		return violates(m, l, model.NoLostEffect, "LOST", "the message was put aside with half of its effect: "+m.Result.Detail,
+			advise.Remedy("Write all parts in one transaction, or undo the first part before the message becomes a dead letter."))
+	case m.Half:
+		sentence = "the message was acknowledged with half of its effect: " + m.Result.Detail
+	case m.Aside:
+		return violates(m, l, model.NoLostEffect, "LOST", "the handler put the message aside, although nothing had failed", advise.Remedy(l.Advice))
+	case m.Kind != "" && m.Result != nil && m.Result.What == model.ResultShort:
+		sentence = "all events were acknowledged, but the result is wrong: " + m.Result.Detail
+	case m.Result != nil && m.Result.What == model.ResultShort:
+		sentence = "the message was acknowledged, but the data lacks an effect: " + m.Result.Detail
+	case slices.ContainsFunc(m.Effects, func(e messagelog.Effect) bool { return e.Name == name }):
 		sentence = fmt.Sprintf("the message was acknowledged without its %s, which happened only because the message came once more", effectCalled(name))
 	}
-	if m.overdue != "" {
-		return m.suffers(l, model.NoLostEffect, "LOST", func() (string, advice) {
-			return sentence + ". That did not change within " + m.overdue,
-				m.adviseOnLoss(l, by, name).and(m.hintOfDeadLetters() + "The kit cannot tell a lost job from one that waits for a slower sweeper. " +
+	if m.Overdue != "" {
+		return suffers(m, l, model.NoLostEffect, "LOST", func() (string, advise.Advice) {
+			return sentence + ". That did not change within " + m.Overdue,
+				advise.OnLoss(m, l, by, name).And(advise.HintOfDeadLetters(m) + "The kit cannot tell a lost job from one that waits for a slower sweeper. " +
 					"If you have one, give it to the database with Cleanup, or state its period with RecoversWithin.")
 		})
 	}
-	return m.suffers(l, model.NoLostEffect, "LOST", func() (string, advice) {
-		return sentence, cmp.Or(m.adviseOnLoss(l, by, name), remedy(l.Advice))
+	return suffers(m, l, model.NoLostEffect, "LOST", func() (string, advise.Advice) {
+		return sentence, cmp.Or(advise.OnLoss(m, l, by, name), advise.Remedy(l.Advice))
 	})
 }
 
 // acknowledgedTooEarly returns a delivery that was acknowledged before any delivery with the named effect had begun. A broker
 // forgets an acknowledged message. If the kit delivers it again all the same, and the effect happens then, that was luck.
-func (m *message) acknowledgedTooEarly() (by *delivery, name string) {
-	expected := m.expected
-	if expected == nil && m.result == nil && m.kind == "" {
+func acknowledgedTooEarly(m *messagelog.Message) (by *messagelog.Delivery, name string) {
+	expected := m.Expected
+	if expected == nil && m.Result == nil && m.Kind == "" {
 		expected = []string{""}
 	}
-	for _, d := range m.inOrder() {
-		if !d.acknowledged {
+	for _, d := range m.InOrder() {
+		if !d.Acknowledged {
 			continue
 		}
-		if m.result != nil && m.result.What == model.ResultShort {
+		if m.Result != nil && m.Result.What == model.ResultShort {
 			return d, ""
 		}
 		for _, name := range expected {
-			if !slices.ContainsFunc(m.effects, func(e effect) bool {
-				of := m.deliveries[e.of]
-				return (e.name == name || m.expected == nil) && (of.isJob || of.number <= d.number || of.begun < d.returned)
+			if !slices.ContainsFunc(m.Effects, func(e messagelog.Effect) bool {
+				of := m.Deliveries[e.Of]
+				return (e.Name == name || m.Expected == nil) && (of.IsJob || of.Number <= d.Number || of.Begun < d.Returned)
 			}) {
 				return d, name
 			}
@@ -235,42 +241,48 @@ func (m *message) acknowledgedTooEarly() (by *delivery, name string) {
 	return nil, ""
 }
 
-func (m *message) everyCallReturns(l *model.DeliveryLog) *finding {
-	if !m.hangs {
+func everyCallReturns(m *messagelog.Message, l *model.DeliveryLog) *finding {
+	if !m.Hangs {
 		return nil
 	}
-	return m.violates(l, model.EveryCallReturns, "HANGS", "the handler did not return, although its context had ended",
-		shows("Each worker stands for a process of its own, so a mutex belongs in the function that opens the handler.").so("Pass the context to everything that waits."))
+	return violates(m, l, model.EveryCallReturns, "HANGS", "the handler did not return, although its context had ended",
+		advise.Shows("Each worker stands for a process of its own, so a mutex belongs in the function that opens the handler.").So("Pass the context to everything that waits."))
 }
 
-func (m *message) everyMessageEnds(l *model.DeliveryLog) *finding {
+func everyMessageEnds(m *messagelog.Message, l *model.DeliveryLog) *finding {
 	switch {
-	case !m.givenUp:
+	case !m.GivenUp:
 		return nil
-	case m.half:
-		return m.violates(l, model.EveryMessageEnds, "STUCK",
-			fmt.Sprintf("the message has half of its effect (%s), and the handler still returns %q", m.result.Detail, short(m.lastError)),
-			remedy(remedyHalf))
-	case m.hadEffect():
-		return m.suffers(l, model.EveryMessageEnds, "NEVER ENDS", func() (string, advice) {
-			return fmt.Sprintf("the effect has happened, but the handler still returns %q, so the message comes again and again", short(m.lastError)), m.adviseOnRefusal(l)
+	case m.Half:
+		return violates(m, l, model.EveryMessageEnds, "STUCK",
+			fmt.Sprintf("the message has half of its effect (%s), and the handler still returns %q", m.Result.Detail, wording.Short(m.LastError)),
+			advise.Remedy(advise.RemedyHalf))
+	case m.HadEffect():
+		return suffers(m, l, model.EveryMessageEnds, "NEVER ENDS", func() (string, advise.Advice) {
+			return fmt.Sprintf("the effect has happened, but the handler still returns %q, so the message comes again and again", wording.Short(m.LastError)), advise.OnRefusal(m, l)
 		})
 	}
-	return m.suffers(l, model.EveryMessageEnds, "STUCK", func() (string, advice) {
-		return fmt.Sprintf("no worker has the message any more, but the handler still returns %q, and the effect never happened", short(m.lastError)), m.adviseOnRefusal(l)
+	return suffers(m, l, model.EveryMessageEnds, "STUCK", func() (string, advise.Advice) {
+		return fmt.Sprintf("no worker has the message any more, but the handler still returns %q, and the effect never happened", wording.Short(m.LastError)), advise.OnRefusal(m, l)
 	})
 }
 
 // wrongDelivery returns the number of the delivery that shows the violation: it repeated the effect, or it was acknowledged
 // without the effect, or it was the last one. It returns 0 if the message was never delivered.
-func (m *message) wrongDelivery(lease time.Duration) (last int) {
-	if wrong, _ := m.repeats(lease); len(wrong) > 0 {
-		return m.deliveries[wrong[0].second.of].number
+func wrongDelivery(m *messagelog.Message, lease time.Duration) (last int) {
+	if wrong, _ := m.Repeats(lease); len(wrong) > 0 {
+		return m.Deliveries[wrong[0].Second.Of].Number
 	}
-	for _, d := range m.inOrder() {
-		if last = d.number; d.acknowledged && !m.hadEffect() {
+	for _, d := range m.InOrder() {
+		if last = d.Number; d.Acknowledged && !m.HadEffect() {
 			break
 		}
 	}
 	return last
+}
+
+// ExcusedByDelay reports whether a repeated effect was excused only because the machine or the handler was slow: its deliveries
+// took longer than their leases, and they took up to this delay longer than the plan asked for.
+func ExcusedByDelay(l *model.DeliveryLog, delay time.Duration) bool {
+	return messagelog.ExcusedByDelay(l, delay)
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -151,7 +152,7 @@ func factsOfLimits(h *model.History) []contractFact {
 		set:   func(c *model.Contract) { c.PruneAtMost = pruned },
 	}, {
 		fits:  c.MaxAttempts == 0 && deadAt > 0,
-		means: fmt.Sprintf("a message is DEAD after %d %s", deadAt, plural(deadAt, "attempt")),
+		means: fmt.Sprintf("a message is DEAD after %d %s", deadAt, wording.Plural(deadAt, "attempt")),
 		field: "MaxAttempts",
 		set:   func(c *model.Contract) { c.MaxAttempts = deadAt },
 	}, {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -74,6 +75,6 @@ func (j *Judge) violates(h *model.History, r *Reason) bool {
 	}
 	// A wrong count of a Prune belongs to no message, so it counts for each.
 	return !slices.ContainsFunc(j.groups, func(g keyGroup) bool { return g.violated }) || slices.ContainsFunc(j.groups, func(g keyGroup) bool {
-		return g.violated && escaped(g.key.Consumer) == r.Consumer && escaped(g.key.ID) == r.MessageID
+		return g.violated && wording.Escaped(g.key.Consumer) == r.Consumer && wording.Escaped(g.key.ID) == r.MessageID
 	})
 }

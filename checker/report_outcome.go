@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -95,4 +96,15 @@ func (r *Report) Checked() []model.InvariantID {
 		add(r.Reasons[i].Invariant)
 	}
 	return ids
+}
+
+func (r *Report) relayOutcome() string {
+	text := "each committed event was published and no other" + r.exceptWithdrawn()
+	if r.Effects.None > 0 {
+		text += fmt.Sprintf(", apart from %d that the relay has put aside", r.Effects.None)
+	}
+	if slices.Contains(r.Facts, OrderPerKey) {
+		text += ", in order per key"
+	}
+	return text + fmt.Sprintf(", with %d %s under the same id", r.Counts.Unavoidable, wording.Plural(r.Counts.Unavoidable, "duplicate"))
 }

@@ -1,6 +1,10 @@
 package checker
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/effectonce/effectonce/checker/internal/wording"
+)
 
 // Overtakings counts the races between one call of a store and a rival that makes up to four whole calls meanwhile. On a server the
 // call stands between two of its requests. In the test's process both workers begin in lockstep.
@@ -12,7 +16,7 @@ type Overtakings struct {
 }
 
 func (o *Overtakings) String() string {
-	text := fmt.Sprintf("%d %s of one call with a rival's sequence of calls", o.Races, plural(o.Races, "race"))
+	text := fmt.Sprintf("%d %s of one call with a rival's sequence of calls", o.Races, wording.Plural(o.Races, "race"))
 	if o.Why != "" {
 		text += "; not the others, because " + o.Why
 	}

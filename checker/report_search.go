@@ -1,6 +1,10 @@
 package checker
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/effectonce/effectonce/checker/internal/wording"
+)
 
 // Search says which orders of two workers' requests a run has enumerated.
 type Search struct {
@@ -50,7 +54,7 @@ func (s *Search) describeCompleted() string {
 		return "no bound was completed"
 	}
 	text := fmt.Sprintf("all %d schedules%s with %d workers, %s, from %d start %s",
-		b.Schedules, b.distinct(), s.Workers, b.limits(), s.Starts, plural(s.Starts, "state"))
+		b.Schedules, b.distinct(), s.Workers, b.limits(), s.Starts, wording.Plural(s.Starts, "state"))
 	if f := s.Faultless; f != nil && f.Preemptions > b.Preemptions {
 		text += fmt.Sprintf("; all %d%s with %s", f.Schedules, f.distinct(), f.limits())
 	}
@@ -87,5 +91,5 @@ func (b *SearchBound) covers(least SearchBound) bool {
 }
 
 func (b *SearchBound) limits() string {
-	return fmt.Sprintf("%d %s, %d %s", b.Preemptions, plural(b.Preemptions, "preemption"), b.Faults, plural(b.Faults, "fault"))
+	return fmt.Sprintf("%d %s, %d %s", b.Preemptions, wording.Plural(b.Preemptions, "preemption"), b.Faults, wording.Plural(b.Faults, "fault"))
 }

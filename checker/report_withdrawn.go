@@ -3,6 +3,8 @@ package checker
 import (
 	"slices"
 
+	"github.com/effectonce/effectonce/checker/internal/tell"
+	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -15,12 +17,12 @@ type Withdrawn struct {
 
 // Explain draws the steps. It gives no remedy, because the code may be right.
 func (w *Withdrawn) Explain() string {
-	text := "Seen, but not held against the code: " + printable(w.Reason.Sentence) + "\n\n"
+	text := "Seen, but not held against the code: " + wording.Printable(w.Reason.Sentence) + "\n\n"
 	l, err := model.ParseDeliveryLog(w.History)
 	if err != nil {
 		return text + "Its steps cannot be read: " + err.Error() + "\n"
 	}
-	return text + drawStory(l, &w.Reason)
+	return text + tell.DrawStory(l, w.Reason.toTell())
 }
 
 // maxWithdrawn bounds the logs for one invariant, because one cause can show in thousands of schedules.

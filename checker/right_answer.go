@@ -1,6 +1,8 @@
 package checker
 
-import "github.com/effectonce/effectonce/model"
+import (
+	"github.com/effectonce/effectonce/model"
+)
 
 // rightAnswer returns an answer that the store could have given in place of the wrong one. It is empty if the answer was right
 // in itself, and only its effect was wrong.

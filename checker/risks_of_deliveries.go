@@ -6,20 +6,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/effectonce/effectonce/checker/internal/advise"
+	"github.com/effectonce/effectonce/checker/internal/messagelog"
+	"github.com/effectonce/effectonce/checker/internal/tell"
+	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
 )
 
 // This file says which violations of a handler, a job or a loop an accepted risk excuses.
-
-// acceptedIn lists the risks that a log accepts.
-func acceptedIn(l *model.DeliveryLog) (risks []model.Risk) {
-	for _, e := range l.Events {
-		if e.What == model.RiskAccepted {
-			risks = append(risks, model.Risk(e.Detail))
-		}
-	}
-	return risks
-}
 
 // riskJudge decides which findings of one log the accepted risks excuse.
 type riskJudge struct {
@@ -40,15 +34,15 @@ func newRiskJudge(l *model.DeliveryLog, risks []model.Risk) *riskJudge {
 // excuse returns the risk that excuses a finding, or "" if none does. It marks the message, which then passes that guarantee.
 func (j *riskJudge) excuse(f *finding) model.Risk {
 	m := f.of
-	isOpenRepeat := f.invariant == model.AtMostOneEffect && !m.mayRepeatLate
-	isOpenLoss := f.wrong == "LOST" && !m.mayBeLost && !m.aside
+	isOpenRepeat := f.invariant == model.AtMostOneEffect && !m.MayRepeatLate
+	isOpenLoss := f.wrong == "LOST" && !m.MayBeLost && !m.Aside
 	for _, risk := range j.risks {
 		switch {
-		case risk == model.LateWorker && isOpenRepeat && m.repeatsFollowLateWorker(j.log):
-			m.mayRepeatLate = true
+		case risk == model.LateWorker && isOpenRepeat && repeatsFollowLateWorker(m, j.log):
+			m.MayRepeatLate = true
 			return risk
 		case j.dropsJobs[risk] && isOpenLoss:
-			m.mayBeLost = true
+			m.MayBeLost = true
 			return risk
 		}
 	}
@@ -57,20 +51,20 @@ func (j *riskJudge) excuse(f *finding) model.Risk {
 
 // repeatsFollowLateWorker reports whether a late worker explains each wrong repeat. A repeat in the user's database has no such excuse,
 // and neither has one that an idempotency key would have prevented.
-func (m *message) repeatsFollowLateWorker(l *model.DeliveryLog) bool {
-	wrong, _ := m.repeats(l.Lease)
-	repeatsInData := m.result != nil && m.result.What == model.ResultBeyond
-	if len(wrong) == 0 || m.renews || repeatsInData {
+func repeatsFollowLateWorker(m *messagelog.Message, l *model.DeliveryLog) bool {
+	wrong, _ := m.Repeats(l.Lease)
+	repeatsInData := m.Result != nil && m.Result.What == model.ResultBeyond
+	if len(wrong) == 0 || m.Renews || repeatsInData {
 		return false
 	}
-	traces := m.traces()
+	traces := advise.Traces(m)
 	for _, r := range wrong {
-		if r.isInTransaction() || r.isPreventableByKey() {
+		if r.IsInTransaction() || r.IsPreventableByKey() {
 			return false
 		}
-		a := traceOf(traces, m.deliveries[r.first.of])
-		b := traceOf(traces, m.deliveries[r.second.of])
-		if !slices.ContainsFunc(traces, func(late trace) bool { return late.causesRepeat(r, a, b, l.Lease) }) {
+		a := advise.TraceOf(traces, m.Deliveries[r.First.Of])
+		b := advise.TraceOf(traces, m.Deliveries[r.Second.Of])
+		if !slices.ContainsFunc(traces, func(late advise.Trace) bool { return causesRepeat(late, r, a, b, l.Lease) }) {
 			return false
 		}
 	}
@@ -79,26 +73,26 @@ func (m *message) repeatsFollowLateWorker(l *model.DeliveryLog) bool {
 
 // causesRepeat reports whether this delivery, as a late worker, has freed the claim of a or b for the other one. a and b made the
 // two effects of r.
-func (t trace) causesRepeat(r repeat, a, b trace, lease time.Duration) bool {
-	if a.delivery == b.delivery { // one worker has run the job twice
-		return a.isJob && t.overwritesClaimOf(a, r.second.at, lease)
+func causesRepeat(t advise.Trace, r messagelog.Repeat, a, b advise.Trace, lease time.Duration) bool {
+	if a.Delivery == b.Delivery { // one worker has run the job twice
+		return a.IsJob && overwritesClaimOf(t, a, r.Second.At, lease)
 	}
-	if t.delivery != b.delivery && t.overwritesClaimOf(a, b.tookMessageAt(r.second.at), lease) {
+	if t.Delivery != b.Delivery && overwritesClaimOf(t, a, tookMessageAt(b, r.Second.At), lease) {
 		return true
 	}
-	return t.delivery != a.delivery && t.overwritesClaimOf(b, a.tookMessageAt(r.first.at), lease)
+	return t.Delivery != a.Delivery && overwritesClaimOf(t, b, tookMessageAt(a, r.First.At), lease)
 }
 
 // tookMessageAt returns when the delivery took the message for its effect, or zero if it sent no request. That is its first request.
 // A job may begin with a sweep, so there the last pop before the effect counts.
-func (t trace) tookMessageAt(effectAt time.Duration) (at time.Duration) {
-	for i, e := range t.requests() {
+func tookMessageAt(t advise.Trace, effectAt time.Duration) (at time.Duration) {
+	for i, e := range t.Requests() {
 		switch {
 		case i == 0:
 			at = e.At
-		case !t.isJob || e.At > effectAt:
+		case !t.IsJob || e.At > effectAt:
 			continue
-		case strings.HasSuffix(e.verb(), "POP") && e.isChange():
+		case strings.HasSuffix(e.Verb(), "POP") && e.IsChange():
 			at = e.At
 		}
 	}
@@ -107,18 +101,18 @@ func (t trace) tookMessageAt(effectAt time.Duration) (at time.Duration) {
 
 // overwritesClaimOf reports whether the delivery changed the data after its lease, between its successor's claim and takenAgain. At
 // takenAgain a third worker took the message. If that worker came before the change, it only raced for the takeover.
-func (t trace) overwritesClaimOf(successor trace, takenAgain, lease time.Duration) bool {
-	own := t.changes(0, never)
-	claims := successor.changes(0, never)
-	if t.delivery == successor.delivery || len(own) == 0 || len(claims) == 0 {
+func overwritesClaimOf(t advise.Trace, successor advise.Trace, takenAgain, lease time.Duration) bool {
+	own := t.Changes(0, messagelog.Never)
+	claims := successor.Changes(0, messagelog.Never)
+	if t.Delivery == successor.Delivery || len(own) == 0 || len(claims) == 0 {
 		return false
 	}
 	takeover := claims[0].At
-	end := t.leaseEnd(lease)
-	if t.isJob { // its lease is not the handler's
-		end = t.cutOff
+	end := t.LeaseEnd(lease)
+	if t.IsJob { // its lease is not the handler's
+		end = t.CutOff
 	}
-	return own[0].At < takeover && end <= takeover && t.changes(takeover, takenAgain) != nil
+	return own[0].At < takeover && end <= takeover && t.Changes(takeover, takenAgain) != nil
 }
 
 // noteAccepted keeps the steps of the first finding that a risk has excused.
@@ -131,14 +125,14 @@ func (r *Report) noteAccepted(risk model.Risk, f *finding) {
 		seen = "a late worker can free the message of its successor, so that an effect repeats"
 	}
 	reason := f.reason()
-	steps := fmt.Sprintf("%s: %s\n\n%s", reason.Wrong, printable(reason.Sentence), drawStory(f.log, &reason))
+	steps := fmt.Sprintf("%s: %s\n\n%s", reason.Wrong, wording.Printable(reason.Sentence), tell.DrawStory(f.log, reason.toTell()))
 	r.Accepted = append(r.Accepted, AcceptedRisk{Acceptance: model.Acceptance{Risk: risk}, Seen: seen, Steps: steps})
 }
 
 // KnownRisk looks for a risk with which a violated delivery log passes, and returns the finding that offers it. The risk is empty if
 // none explains the log.
 func KnownRisk(l *model.DeliveryLog) (Finding, model.Risk) {
-	accepted := acceptedIn(l)
+	accepted := messagelog.AcceptedIn(l)
 	explains := func(risk model.Risk) bool {
 		r := judgeDeliveries(l, append(slices.Clip(accepted), risk))
 		return r.Verdict == Pass && slices.ContainsFunc(r.Accepted, func(a AcceptedRisk) bool { return a.Risk == risk })

@@ -65,7 +65,11 @@ func importRules() []importRule {
 	return []importRule{
 		{"model/textfile", nil},
 		{"model", own("model/textfile")},
-		{"checker", append(own("model"), "github.com/anishathalye/porcupine")},
+		{"checker/internal/wording", own("model")},
+		{"checker/internal/messagelog", own("model", "checker/internal/wording")},
+		{"checker/internal/tell", own("model", "checker/internal/wording", "checker/internal/messagelog")},
+		{"checker/internal/advise", own("model", "checker/internal/wording", "checker/internal/messagelog", "checker/internal/tell")},
+		{"checker", append(own("model", "checker/internal/..."), "github.com/anishathalye/porcupine")},
 		{"checker/inputfile", own("model/textfile")},
 		{"checker/page", own("checker", "model")},
 		{"chaos", own("chaos/broker", "chaos/proxy")},

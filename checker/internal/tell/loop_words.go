@@ -1,15 +1,18 @@
-package checker
+package tell
 
-import "github.com/effectonce/effectonce/model"
+import (
+	"github.com/effectonce/effectonce/model"
+)
 
-// terms are the words for a consume loop. A loop commits offsets or acknowledges single messages, and its log has the broker's own
+// Terms are the words for a consume loop. A loop commits offsets or acknowledges single messages, and its log has the broker's own
 // words for the rest.
-type terms struct {
+type Terms struct {
 	model.BrokerWords
-	offset, commit, commitOffset string
+	Offset, Commit, CommitOffset string
 }
 
-func termsOf(l *model.DeliveryLog) terms {
+// TermsOf returns the words for the loop of a log.
+func TermsOf(l *model.DeliveryLog) Terms {
 	if l.Has(model.AcksMessages) {
 		neutral := model.BrokerWords{
 			Topic:        "stream",
@@ -19,7 +22,7 @@ func termsOf(l *model.DeliveryLog) terms {
 			WithLater:    "This ack also ends all earlier messages. Acknowledge each message by itself.",
 			GivenUp:      "Keep the message as a dead letter at its last delivery, or remove the limit on deliveries.",
 		}
-		return terms{BrokerWords: l.Words(neutral), offset: "message", commit: "acknowledge", commitOffset: "acknowledge it"}
+		return Terms{BrokerWords: l.Words(neutral), Offset: "message", Commit: "acknowledge", CommitOffset: "acknowledge it"}
 	}
 	neutral := model.BrokerWords{
 		Topic:       "topic",
@@ -31,14 +34,14 @@ func termsOf(l *model.DeliveryLog) terms {
 		WithLater: "A commit covers all smaller offsets of its partition. Commit only up to the smallest offset that is still being handled.",
 		TooHigh:   "Commit the offset of the next message, and no higher one. Some clients add one by themselves.",
 	}
-	return terms{BrokerWords: l.Words(neutral), offset: "offset", commit: "commit", commitOffset: "commit its offset"}
+	return Terms{BrokerWords: l.Words(neutral), Offset: "offset", Commit: "commit", CommitOffset: "commit its offset"}
 }
 
 // loopWords says in a few words what each step of a consume loop is.
 func loopWords(l *model.DeliveryLog) map[model.DeliveryStep]string {
-	t := termsOf(l)
+	t := TermsOf(l)
 	words := map[model.DeliveryStep]string{
-		model.Published:       t.offset + " %d is published",
+		model.Published:       t.Offset + " %d is published",
 		model.OffsetCommitted: "commits past offset %d",
 		model.RefusedCommit:   "its commit past offset %d is refused",
 		model.UnseenCommit:    "commits past offset %d, but the reply is lost",
@@ -54,7 +57,7 @@ func loopWords(l *model.DeliveryLog) map[model.DeliveryStep]string {
 		model.NeverWorks:      "the message is bad",
 		model.LoopStalled:     "the message has waited for the recovery time",
 		model.EndsPassed:      "in the end, offset %d lies before the committed offset",
-		model.EndsWaiting:     "in the end, " + t.offset + " %d still waits",
+		model.EndsWaiting:     "in the end, " + t.Offset + " %d still waits",
 		model.EndsElsewhere:   "in the end, the message is in another " + t.Topic,
 		model.EndsRepeated:    "in the end, the message is in another " + t.Topic + " several times",
 		model.EndsRetried:     "in the end, no copy waits any more in the " + t.Topic,

@@ -1,15 +1,16 @@
-package checker
+package tell
 
 import (
 	"fmt"
 	"net/http"
 	"strings"
 
+	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/model"
 )
 
 // tellStatus sets the text for the end of a delivery over HTTP. It takes the status out of the detail, which leaves the body.
-func tellStatus(e *ToldEvent) {
+func tellStatus(e *messagelog.Step) {
 	words := fmt.Sprintf("answered %d", e.Status)
 	isSuccess := e.Status/100 == 2
 	body, isOfWebhook := strings.CutPrefix(e.Detail, fmt.Sprintf("status %d: ", e.Status))

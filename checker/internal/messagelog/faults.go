@@ -1,4 +1,4 @@
-package checker
+package messagelog
 
 import (
 	"slices"
@@ -22,27 +22,27 @@ type loggedFault struct {
 type workerFaults struct {
 	broken    []loggedFault         // in a loop these hit each open delivery, because one request can finish a batch
 	retried   map[time.Duration]int // the line of the retry that worked, by the time of its fault
-	running   []*delivery           // begun since the loop last ended
-	connected map[int][]*delivery   // by message: begun since the network last broke
+	running   []*Delivery           // begun since the loop last ended
+	connected map[int][]*Delivery   // by message: begun since the network last broke
 }
 
 // sharedFaults lists the deliveries that a later event can still change.
 type sharedFaults struct {
 	workers    map[int]*workerFaults
-	sinceCrash []*delivery
+	sinceCrash []*Delivery
 	disturbed  int                // how many messages existed at the last server crash
-	activeJobs map[*delivery]bool // the jobs that had an event since time last passed
+	activeJobs map[*Delivery]bool // the jobs that had an event since time last passed
 }
 
 func (s *sharedFaults) of(worker int) *workerFaults {
 	if s.workers[worker] == nil {
-		s.workers[worker] = &workerFaults{retried: map[time.Duration]int{}, connected: map[int][]*delivery{}}
+		s.workers[worker] = &workerFaults{retried: map[time.Duration]int{}, connected: map[int][]*Delivery{}}
 	}
 	return s.workers[worker]
 }
 
-func (s *sharedFaults) begin(d *delivery, message int) {
-	w := s.of(d.worker)
+func (s *sharedFaults) begin(d *Delivery, message int) {
+	w := s.of(d.Worker)
 	d.shared = w
 	d.sharedFrom = len(w.broken)
 	w.running = append(w.running, d)
@@ -50,9 +50,9 @@ func (s *sharedFaults) begin(d *delivery, message int) {
 	s.sinceCrash = append(s.sinceCrash, d)
 }
 
-func (s *sharedFaults) serverCrashed(messages []*message, at time.Duration) {
+func (s *sharedFaults) serverCrashed(messages []*Message, at time.Duration) {
 	for _, m := range messages[s.disturbed:] {
-		m.disturbed = true
+		m.Disturbed = true
 	}
 	s.disturbed = len(messages)
 	cutOff(s.sinceCrash, at)
@@ -60,10 +60,10 @@ func (s *sharedFaults) serverCrashed(messages []*message, at time.Duration) {
 }
 
 // cutOff notes that the deliveries which are still open have lost their server.
-func cutOff(deliveries []*delivery, at time.Duration) {
+func cutOff(deliveries []*Delivery, at time.Duration) {
 	for _, d := range deliveries {
-		if d.returned == never {
-			d.cutOff = min(d.cutOff, at)
+		if d.Returned == Never {
+			d.CutOff = min(d.CutOff, at)
 		}
 	}
 }
@@ -71,13 +71,13 @@ func cutOff(deliveries []*delivery, at time.Duration) {
 // timePassed cuts off the jobs that are paused or have not reached their effect, because their claims may have expired meanwhile.
 func (s *sharedFaults) timePassed(at time.Duration) {
 	for d := range s.activeJobs {
-		last, _ := d.last(model.LateRequest, model.StandsBefore, model.StandsAfter, model.Continues, model.EffectApplied)
-		isPastEffect := last.What == model.EffectApplied || (last.What == model.Continues && d.has(model.EffectApplied))
+		last, _ := d.Last(model.LateRequest, model.StandsBefore, model.StandsAfter, model.Continues, model.EffectApplied)
+		isPastEffect := last.What == model.EffectApplied || (last.What == model.Continues && d.Has(model.EffectApplied))
 		if !isPastEffect {
-			d.cutOff = min(d.cutOff, at)
+			d.CutOff = min(d.CutOff, at)
 		}
 	}
-	s.activeJobs = map[*delivery]bool{}
+	s.activeJobs = map[*Delivery]bool{}
 }
 
 // noteInLoop notes what concerns all deliveries that the worker has not finished.
@@ -91,7 +91,7 @@ func (w *workerFaults) noteInLoop(e *model.DeliveryEvent, line int) {
 				cutOff(deliveries, e.At)
 			}
 		}
-		w.connected = map[int][]*delivery{e.Message: w.connected[e.Message]}
+		w.connected = map[int][]*Delivery{e.Message: w.connected[e.Message]}
 	case model.WorkerCrashed:
 		w.broken = append(w.broken, loggedFault{at: e.At, line: line})
 		w.endAll(e.At)
@@ -102,7 +102,7 @@ func (w *workerFaults) noteInLoop(e *model.DeliveryEvent, line int) {
 
 func (w *workerFaults) endAll(at time.Duration) {
 	for _, d := range w.running {
-		if d.returned == never {
+		if d.Returned == Never {
 			d.finish(at)
 		}
 	}
@@ -110,24 +110,24 @@ func (w *workerFaults) endAll(at time.Duration) {
 }
 
 // finish ends a delivery. Later faults of its worker miss it.
-func (d *delivery) finish(at time.Duration) {
-	d.returned = at
+func (d *Delivery) finish(at time.Duration) {
+	d.Returned = at
 	d.sharedTo = min(d.sharedTo, len(d.shared.broken))
 }
 
 // noteRetry is for a retry that has worked. A request that the server got exactly once excuses nothing, also for the
 // other messages of its worker.
-func (d *delivery) noteRetry(line int) {
-	fault, found := d.last(model.LostRequest, model.LostReply, model.ServerError)
+func (d *Delivery) noteRetry(line int) {
+	fault, found := d.Last(model.LostRequest, model.LostReply, model.ServerError)
 	if found && fault.What != model.LostReply {
 		d.shared.retried[fault.At] = line
 	}
 }
 
 // brokenBetween reports whether a fault hit the delivery or its worker in [from, to], and no retry made up for it.
-func (d *delivery) brokenBetween(from, to time.Duration) bool {
+func (d *Delivery) brokenBetween(from, to time.Duration) bool {
 	counts := func(b loggedFault) bool {
-		return b.exceptMessage != d.events[0].Message && d.shared.retried[b.at] < b.line
+		return b.exceptMessage != d.Events[0].Message && d.shared.retried[b.at] < b.line
 	}
 	ofWorker := d.shared.broken[d.sharedFrom:min(d.sharedTo, len(d.shared.broken))]
 	return slices.ContainsFunc(faultsBetween(d.broken, from, to), counts) ||

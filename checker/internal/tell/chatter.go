@@ -1,4 +1,4 @@
-package checker
+package tell
 
 import (
 	"fmt"
@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -16,13 +17,13 @@ import (
 const leastChatter = 2
 
 // foldChatter replaces each run of chatter with one event. It keeps the statements that the reason quotes.
-func foldChatter(story []ToldEvent, reason *Reason) (folded []ToldEvent) {
+func foldChatter(story []messagelog.Step, reason *Violation) (folded []messagelog.Step) {
 	isChatter := findChatter(story, reason)
 	maskedRun := regexp.MustCompile(`\?( \?){4,}|a value(, a value){3,}|QUEUED(, QUEUED){3,}|nil(, nil){3,}`)
 	for i := 0; i < len(story); {
 		first := story[i]
 		n := 0
-		for i+n < len(story) && isChatter[i+n] && deliveryOfEvent(&story[i+n]) == deliveryOfEvent(&first) {
+		for i+n < len(story) && isChatter[i+n] && messagelog.DeliveryOfEvent(&story[i+n]) == messagelog.DeliveryOfEvent(&first) {
 			n++
 		}
 		if n < leastChatter {
@@ -33,7 +34,7 @@ func foldChatter(story []ToldEvent, reason *Reason) (folded []ToldEvent) {
 		}
 		fold := model.DeliveryEvent{At: first.At, Message: first.Message, Delivery: first.Delivery, Worker: first.Worker}
 		text := fmt.Sprintf("… %d statements left out: set-up and bookkeeping", n)
-		folded = append(folded, ToldEvent{DeliveryEvent: fold, Text: text})
+		folded = append(folded, messagelog.Step{DeliveryEvent: fold, Text: text})
 		i += n
 	}
 	return folded
@@ -50,20 +51,18 @@ func foldRepeats(maskedRun *regexp.Regexp, text string) string {
 	})
 }
 
-func deliveryOfEvent(e *ToldEvent) deliveryID { return deliveryID{e.Message, e.Delivery} }
-
 // findChatter reports for each event of the story whether it is chatter.
-func findChatter(story []ToldEvent, reason *Reason) []bool {
+func findChatter(story []messagelog.Step, reason *Violation) []bool {
 	rules := newChatterRules(story)
 	isDisturbed := findDisturbed(story)
 	adviceText := reason.Shows + reason.Advice
 	mayFold := func(i int) bool {
 		e := &story[i]
-		hasFailed := strings.Contains(e.reply(), "error") || strings.Contains(e.reply(), "no reply") || e.isAborted()
-		if !e.isRequest() || isDisturbed[i] || hasFailed {
+		hasFailed := strings.Contains(e.Reply(), "error") || strings.Contains(e.Reply(), "no reply") || e.IsAborted()
+		if !e.IsRequest() || isDisturbed[i] || hasFailed {
 			return false
 		}
-		return !rules.namesMessage.MatchString(e.Detail) && !strings.Contains(adviceText, e.quotedRequest())
+		return !rules.namesMessage.MatchString(e.Detail) && !strings.Contains(adviceText, e.QuotedRequest())
 	}
 	isChatter := make([]bool, len(story))
 	hasChatter, hasWork := map[int]bool{}, map[int]bool{} // by transaction
@@ -90,20 +89,20 @@ func findChatter(story []ToldEvent, reason *Reason) []bool {
 }
 
 // controlsTransaction reports whether a request only begins or ends a transaction.
-func controlsTransaction(e *ToldEvent) bool {
-	return isOneOf(e.verb(), "BEGIN", "START", "COMMIT", "ROLLBACK", "MULTI", "EXEC") &&
-		!strings.Contains(strings.TrimSuffix(e.request(), ";"), ";")
+func controlsTransaction(e *messagelog.Step) bool {
+	return isOneOf(e.Verb(), "BEGIN", "START", "COMMIT", "ROLLBACK", "MULTI", "EXEC") &&
+		!strings.Contains(strings.TrimSuffix(e.Request(), ";"), ";")
 }
 
 // findDisturbed marks the statements of a delivery on both sides of a fault or a lock wait. The log has some faults
 // before the statement that they hit, and others after it.
-func findDisturbed(story []ToldEvent) map[int]bool {
+func findDisturbed(story []messagelog.Step) map[int]bool {
 	disturbed := map[int]bool{}
-	latest := map[deliveryID]int{}      // the index of the latest statement
-	faultSince := map[deliveryID]bool{} // a fault came after that statement
+	latest := map[messagelog.DeliveryID]int{}      // the index of the latest statement
+	faultSince := map[messagelog.DeliveryID]bool{} // a fault came after that statement
 	for i := range story {
 		e := &story[i]
-		of := deliveryOfEvent(e)
+		of := messagelog.DeliveryOfEvent(e)
 		switch {
 		case e.What == model.Statement:
 			disturbed[i] = faultSince[of]
@@ -127,11 +126,11 @@ type chatterRules struct {
 
 	// Redis
 	hasNoData, overwrites *regexp.Regexp
-	isJob                 map[deliveryID]bool
+	isJob                 map[messagelog.DeliveryID]bool
 	isRead, isWritten     map[string]bool // by key
 }
 
-func newChatterRules(story []ToldEvent) *chatterRules {
+func newChatterRules(story []messagelog.Step) *chatterRules {
 	const (
 		constant  = `\?|cast\(\? as [\w ]+(\(\?\))?\)`
 		ofSession = `@@[\w.]+|current_\w+|(pg_catalog\.)?(version|database|current_\w+)\([?$\w]*\)`
@@ -146,7 +145,7 @@ func newChatterRules(story []ToldEvent) *chatterRules {
 		matters:      regexp.MustCompile(`(?i)^set .*(isolation|autocommit)|^select .*(lock|pg_stat_activity)`),
 		hasNoData:    regexp.MustCompile(`^(` + noData + `)$`),
 		overwrites:   regexp.MustCompile(`^(P?SETEX|H?M?SET|P?EXPIRE(AT)?|PERSIST|H?DEL|UNLINK|[SZ]ADD|[LSZ]REM\w*)$`),
-		isJob:        map[deliveryID]bool{},
+		isJob:        map[messagelog.DeliveryID]bool{},
 		isRead:       map[string]bool{},
 		isWritten:    map[string]bool{},
 	}
@@ -158,17 +157,17 @@ func newChatterRules(story []ToldEvent) *chatterRules {
 
 // note learns which keys the story reads and writes. A write counts as a read, too, if it has a condition, or if it
 // stands alone and its reply tells whether the member was there.
-func (r *chatterRules) note(e *ToldEvent) {
+func (r *chatterRules) note(e *messagelog.Step) {
 	if e.What == model.JobBegins {
-		r.isJob[deliveryOfEvent(e)] = true
+		r.isJob[messagelog.DeliveryOfEvent(e)] = true
 	}
-	if !e.isRequest() || isSurelySQL(e) {
+	if !e.IsRequest() || isSurelySQL(e) {
 		return
 	}
-	commands := strings.Split(e.request(), "; ")
+	commands := strings.Split(e.Request(), "; ")
 	for _, command := range commands {
-		verb, keys := redisCommand(command)
-		onlyReads := readsRedis.MatchString(verb)
+		verb, keys := messagelog.RedisCommand(command)
+		onlyReads := messagelog.ReadsRedis.MatchString(verb)
 		testsMember := len(commands) == 1 && isOneOf(verb, "SADD", "SREM", "ZREM")
 		countsAsRead := !r.overwrites.MatchString(verb) || testsMember || seesOldValue(keys)
 		for _, key := range slices.DeleteFunc(keys, isOptionOrValue) {
@@ -182,12 +181,6 @@ func (r *chatterRules) note(e *ToldEvent) {
 	}
 }
 
-// redisCommand returns the name and the other words. The log masks all arguments but keys and options.
-func redisCommand(command string) (verb string, words []string) {
-	verb, rest, _ := strings.Cut(command, " ")
-	return verb, strings.Fields(rest)
-}
-
 // seesOldValue reports whether the options of a Redis write make its reply depend on the key's old value.
 func seesOldValue(words []string) bool {
 	return slices.Contains(words, "NX") || slices.Contains(words, "GET")
@@ -198,25 +191,25 @@ func isOptionOrValue(word string) bool {
 }
 
 // isSurelySQL tells the SET of SQL from that of Redis, which has a masked value right after its key.
-func isSurelySQL(e *ToldEvent) bool {
-	switch e.verb() {
+func isSurelySQL(e *messagelog.Step) bool {
+	switch e.Verb() {
 	case "SET":
-		words := strings.Fields(e.request())
-		hasKeyAndValue := len(words) > 2 && strings.TrimSuffix(words[2], ";") == "?" && !e.hasWord("NAMES")
+		words := strings.Fields(e.Request())
+		hasKeyAndValue := len(words) > 2 && strings.TrimSuffix(words[2], ";") == "?" && !e.HasWord("NAMES")
 		return e.Transaction > 0 || !hasKeyAndValue
 	case "SELECT":
-		return e.reply() != "OK"
+		return e.Reply() != "OK"
 	case "SHOW", "RESET", "USE", "DEALLOCATE":
 		return true
 	}
-	return e.isSQL()
+	return e.IsSQL()
 }
 
 // isChatter reports whether every statement or command of a request is chatter.
-func (r *chatterRules) isChatter(e *ToldEvent) bool {
+func (r *chatterRules) isChatter(e *messagelog.Step) bool {
 	isSQL := isSurelySQL(e)
-	inJob := r.isJob[deliveryOfEvent(e)]
-	for part := range strings.SplitSeq(strings.TrimSuffix(e.request(), ";"), "; ") {
+	inJob := r.isJob[messagelog.DeliveryOfEvent(e)]
+	for part := range strings.SplitSeq(strings.TrimSuffix(e.Request(), ";"), "; ") {
 		if isSQL && !r.isSQLChatter(part) {
 			return false
 		}
@@ -235,10 +228,10 @@ func (r *chatterRules) isSQLChatter(statement string) bool {
 // isRedisChatter is true for a command without data. In a job it is also true for a heartbeat and the like: a write that
 // does no harm twice and that no command reads, or a read of a key that no command writes.
 func (r *chatterRules) isRedisChatter(command string, inJob bool) bool {
-	verb, keys := redisCommand(command)
+	verb, keys := messagelog.RedisCommand(command)
 	if r.hasNoData.MatchString(verb) {
 		return true
 	}
-	isPlain := r.overwrites.MatchString(verb) || (readsRedis.MatchString(verb) && verb != "XREAD")
+	isPlain := r.overwrites.MatchString(verb) || (messagelog.ReadsRedis.MatchString(verb) && verb != "XREAD")
 	return inJob && isPlain && !slices.ContainsFunc(keys, func(key string) bool { return r.isRead[key] && r.isWritten[key] })
 }

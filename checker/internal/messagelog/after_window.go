@@ -1,6 +1,8 @@
-package checker
+package messagelog
 
-import "github.com/effectonce/effectonce/model"
+import (
+	"github.com/effectonce/effectonce/model"
+)
 
 // afterWindow follows a log with [model.ResultsShared], in which several messages change the same watched data. Once the dedup window
 // of one message is over, that message may repeat, and the data cannot tell whose repeat it shows.
@@ -10,13 +12,13 @@ type afterWindow struct {
 	mayBeUndone bool // a forgotten event came again, and may have undone a later one
 }
 
-// excuses reports whether the event is a wrong result that proves nothing. It has to see each event before [message.note] does.
-func (w *afterWindow) excuses(m *message, e *model.DeliveryEvent) bool {
+// excuses reports whether the event is a wrong result that proves nothing. It has to see each event before [Message.note] does.
+func (w *afterWindow) excuses(m *Message, e *model.DeliveryEvent) bool {
 	switch e.What {
 	case model.WindowOver:
 		w.isOver = w.isShared
 	case model.Acknowledged:
-		isForgottenEvent := m.kind != "" && m.forgotten != never
+		isForgottenEvent := m.Kind != "" && m.Forgotten != Never
 		if w.isOver && isForgottenEvent && m.acks > 0 {
 			w.mayBeUndone = true
 		}

@@ -1,15 +1,17 @@
-package checker
+package tell
 
 import (
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/effectonce/effectonce/checker/internal/messagelog"
+	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
 )
 
 // tellRelay replaces the words for a consume loop by those for a relay.
-func tellRelay(told []ToldEvent) {
+func tellRelay(told []messagelog.Step) {
 	words := map[model.DeliveryStep]string{ // @ stands for the event's name
 		model.Delivered:      "begins to write @",
 		model.LateRequest:    "waits before the commit of @",
@@ -28,30 +30,19 @@ func tellRelay(told []ToldEvent) {
 		case model.LoopStarted, model.LoopReturned:
 			e.Text = strings.Replace(e.Text, "loop", "relay", 1) // keeps the detail that follows the words
 		case model.EndsPublished:
-			e.Text = fmt.Sprintf("in the end, %s is in %s at %d/%d", nameOf(e.Message), escaped(e.Detail), e.Partition, e.Offset)
+			e.Text = fmt.Sprintf("in the end, %s is in %s at %d/%d", wording.MessageName(e.Message), wording.Escaped(e.Detail), e.Partition, e.Offset)
 		default:
 			if text, ok := words[e.What]; ok {
-				e.Text = strings.ReplaceAll(text, "@", nameOf(e.Message))
+				e.Text = strings.ReplaceAll(text, "@", wording.MessageName(e.Message))
 			}
 		}
 	}
 }
 
 // relayStory leaves out the statements of other events. The log has each request of a relay only once.
-func relayStory(l *model.DeliveryLog, event string) []ToldEvent {
-	return slices.DeleteFunc(TellDeliveries(l), func(e ToldEvent) bool {
-		isOfOtherEvent := e.What == model.Statement && e.Message > 0 && nameOf(e.Message) != event
+func relayStory(l *model.DeliveryLog, event string) []messagelog.Step {
+	return slices.DeleteFunc(Events(l), func(e messagelog.Step) bool {
+		isOfOtherEvent := e.What == model.Statement && e.Message > 0 && wording.MessageName(e.Message) != event
 		return e.What == model.Acknowledged || isOfOtherEvent
 	})
-}
-
-func (r *Report) relayOutcome() string {
-	text := "each committed event was published and no other" + r.exceptWithdrawn()
-	if r.Effects.None > 0 {
-		text += fmt.Sprintf(", apart from %d that the relay has put aside", r.Effects.None)
-	}
-	if slices.Contains(r.Facts, OrderPerKey) {
-		text += ", in order per key"
-	}
-	return text + fmt.Sprintf(", with %d %s under the same id", r.Counts.Unavoidable, plural(r.Counts.Unavoidable, "duplicate"))
 }

@@ -1,16 +1,29 @@
-package checker
+package tell
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
 
+	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
 )
 
-func (r *Reason) writeOperations(b *strings.Builder, h *model.History) {
+// Operations is what the table of a store's failure shows. The fields are those of checker.Reason.
+type Operations struct {
+	Operations     []int
+	WrongOperation int
+	Wrong          string
+	ShownBy        int
+	Fields         []string
+}
+
+// Write writes one line for each operation, with an arrow at the wrong one.
+func (r *Operations) Write(b *strings.Builder, h *model.History) {
 	var shown []*model.Operation
 	for _, id := range r.Operations {
 		if id >= 1 && id <= len(h.Operations) {
@@ -31,7 +44,7 @@ func (r *Reason) writeOperations(b *strings.Builder, h *model.History) {
 		}
 		arrow := ""
 		switch o.ID {
-		case r.wrongOperation():
+		case r.WrongOperation:
 			arrow = "\t<- " + r.Wrong
 		case r.ShownBy:
 			arrow = "\t<- shows it"
@@ -40,7 +53,7 @@ func (r *Reason) writeOperations(b *strings.Builder, h *model.History) {
 		if o.Kind == model.ServerCrash {
 			worker = ""
 		}
-		fmt.Fprintf(lines, "   #%d\t%s\t%s\t%s\t%s%s\n", o.ID, worker, t.call(o), answered(h, o), t.time(o), arrow)
+		fmt.Fprintf(lines, "   #%d\t%s\t%s\t%s\t%s%s\n", o.ID, worker, t.call(o), Answered(h, o), t.time(o), arrow)
 	}
 	lines.Flush()
 	for line := range strings.Lines(table.String()) {
@@ -55,7 +68,7 @@ func (r *Reason) writeOperations(b *strings.Builder, h *model.History) {
 }
 
 // effects lists the effects in the ledger that belong to the shown operations, with the calls that wrote them.
-func (r *Reason) effects(h *model.History, shown []*model.Operation) string {
+func (r *Operations) effects(h *model.History, shown []*model.Operation) string {
 	if h.LedgerRead == 0 || !slices.ContainsFunc(shown, func(o *model.Operation) bool { return o.Effect.ID != "" }) {
 		return ""
 	}
@@ -63,12 +76,12 @@ func (r *Reason) effects(h *model.History, shown []*model.Operation) string {
 	for i := range h.Effects {
 		id, key := h.Effects[i].Effect.ID, h.Effects[i].Key
 		if by := slices.IndexFunc(shown, func(o *model.Operation) bool { return o.Effect.ID == id }); by >= 0 {
-			found = append(found, fmt.Sprintf("%s (#%d)", plain(quote(id)), shown[by].ID))
+			found = append(found, fmt.Sprintf("%s (#%d)", wording.Plain(wording.Quote(id)), shown[by].ID))
 			continue
 		}
 		ofKey := slices.ContainsFunc(shown, func(o *model.Operation) bool { return o.Kind.Keyed() && o.Key == key })
 		if ofKey && !slices.ContainsFunc(h.Operations, func(o model.Operation) bool { return o.Effect.ID == id }) {
-			found = append(found, plain(quote(id))+" (no call used this ID)")
+			found = append(found, wording.Plain(wording.Quote(id))+" (no call used this ID)")
 		}
 	}
 	if found == nil {
@@ -101,7 +114,8 @@ func anyOverlap(shown []*model.Operation) bool {
 		if o.Call <= last {
 			return true
 		}
-		last = max(last, end(&model.Event{Operation: o}))
+		event := model.Event{Operation: o}
+		last = max(last, cmp.Or(event.End(), math.MaxInt64)) // an operation without an end may take effect at any time
 	}
 	return false
 }
@@ -114,9 +128,9 @@ func (t *operationTable) fault(f *model.Fault) string {
 	if f.To != 0 {
 		until = fmt.Sprintf("to %d", f.To)
 	}
-	text := plain(quote(f.Name)) + ", " + workers
+	text := wording.Plain(wording.Quote(f.Name)) + ", " + workers
 	if f.Detail != "" {
-		text += ": " + short(escaped(f.Detail))
+		text += ": " + wording.Short(wording.Escaped(f.Detail))
 	}
 	return fmt.Sprintf("   \t\tfault %d: %s\t\tfrom moment %d %s\n", f.ID, text, f.From, until)
 }
@@ -125,10 +139,10 @@ func (t *operationTable) call(o *model.Operation) string {
 	var b strings.Builder
 	b.WriteString(string(o.Kind))
 	if t.keys && o.Kind.Keyed() {
-		b.WriteString(" " + shortKey(o.Key))
+		b.WriteString(" " + wording.ShortKey(o.Key))
 	}
 	if o.Nonce != "" {
-		b.WriteString(" nonce=" + plain(quote(o.Nonce)))
+		b.WriteString(" nonce=" + wording.Plain(wording.Quote(o.Nonce)))
 	}
 	if o.Claim > 0 {
 		fmt.Fprintf(&b, " claim=#%d", o.Claim)
@@ -143,22 +157,22 @@ func (t *operationTable) call(o *model.Operation) string {
 		fmt.Fprintf(&b, " visible-at=%v", t.h.Offset(o.VisibleAt))
 	}
 	if o.Guard != "" {
-		b.WriteString(" guard=" + plain(quote(string(o.Guard))))
+		b.WriteString(" guard=" + wording.Plain(wording.Quote(string(o.Guard))))
 	}
 	if o.Effect.ID != "" {
-		b.WriteString(" effect=" + plain(quote(o.Effect.ID)))
+		b.WriteString(" effect=" + wording.Plain(wording.Quote(o.Effect.ID)))
 	}
 	if o.Effect.ID != "" && o.Effect.Amount <= 0 { // some stores take it for no effect
 		fmt.Fprintf(&b, " amount=%d", o.Effect.Amount)
 	}
 	if o.Kind == model.Release || o.Kind == model.Bury {
-		b.WriteString(" reason=" + plain(quote(o.Reason)))
+		b.WriteString(" reason=" + wording.Plain(wording.Quote(o.Reason)))
 	}
 	if o.Payload > 1 {
 		b.WriteString(" payload=other")
 	}
 	if o.Kind == model.CompleteResult || o.HasResult && t.results {
-		b.WriteString(" result=" + plain(quote(o.Result)))
+		b.WriteString(" result=" + wording.Plain(wording.Quote(o.Result)))
 	}
 	return b.String()
 }
@@ -192,11 +206,11 @@ func (t *operationTable) time(o *model.Operation) string {
 	return strings.Join(parts, " ")
 }
 
-// answered returns the answer as the history prints it, without the parts that need not be said.
-func answered(h *model.History, o *model.Operation) string {
+// Answered returns the answer as the history prints it, without the parts that need not be said.
+func Answered(h *model.History, o *model.Operation) string {
 	answer := h.PrintAnswer(o)
 	if o.Kind != model.Complete && (!o.Kind.Fenced() || o.Kind == model.Extend) { // the rest of the answer says more than ok
 		answer = strings.TrimPrefix(answer, "ok ")
 	}
-	return plain(strings.Replace(answer, ` state="PROCESSING"`, "", 1))
+	return wording.Plain(strings.Replace(answer, ` state="PROCESSING"`, "", 1))
 }

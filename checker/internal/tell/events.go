@@ -1,42 +1,22 @@
-package checker
+package tell
 
 import (
 	"fmt"
 	"maps"
 	"strconv"
 	"strings"
-	"unicode"
 
+	"github.com/effectonce/effectonce/checker/internal/messagelog"
+	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
 )
 
 // This file has the words for what happened to messages. The text of a failure and its page use the same ones.
 
-// ToldEvent is an event of a log, in a few words.
-type ToldEvent struct {
-	model.DeliveryEvent // of a loop: a delivery has the offset of its message, too
-	Text                string
-	IsEffect            bool // an effect that really happened
-	IsWrong             bool // the commit that lost the message
-	// IsEvidence says that the verdict rests on this statement or failed effect. Only [TellStory] sets it.
-	IsEvidence bool
-	// IsCheck says that the kit only delivered the message once more, and that nothing happened.
-	IsCheck bool
-	// Via names the connection and the transaction of a statement, such as "c2 tx1". Each worker counts its own connections.
-	Via string
-	// Remark says what became of a write: "kept" or "rolled back", and maybe why.
-	Remark string
-	// Folds is set if the event stands for further rounds of so many events before it. It has the time of the last one.
-	Folds int
-
-	fate    model.Writes
-	outside int // the transaction that the delivery had open on another connection
-}
-
-// TellDeliveries says in a few words what each event of a log is. An event without a text says nothing that a reader needs.
-func TellDeliveries(l *model.DeliveryLog) []ToldEvent {
+// Events says in a few words what each event of a log is. An event without a text says nothing that a reader needs.
+func Events(l *model.DeliveryLog) []messagelog.Step {
 	type delivery struct{ message, number int }
-	words, told := wordsOf(l), make([]ToldEvent, len(l.Events))
+	words, told := wordsOf(l), make([]messagelog.Step, len(l.Events))
 	committed, changes := map[delivery]bool{}, map[delivery]bool{}
 	for _, e := range l.Events {
 		committed[delivery{e.Message, e.Delivery}] = committed[delivery{e.Message, e.Delivery}] || e.What == model.CommittedEffect
@@ -46,7 +26,7 @@ func TellDeliveries(l *model.DeliveryLog) []ToldEvent {
 	}
 	for i, e := range l.Events {
 		of := delivery{e.Message, e.Delivery}
-		told[i] = ToldEvent{
+		told[i] = messagelog.Step{
 			DeliveryEvent: e, Text: tell(&e, words), IsCheck: !changes[of],
 			IsEffect: e.What == model.EffectApplied || e.What == model.KeyedEffect || e.What == model.EffectWritten && committed[of],
 		}
@@ -65,11 +45,11 @@ func TellDeliveries(l *model.DeliveryLog) []ToldEvent {
 		tellRelay(told)
 	} else if l.OfLoop() {
 		tellOffsets(l, told)
-	} else if all := messagesOf(l); len(all) > 1 || hasKinds {
+	} else if all := messagelog.Read(l); len(all) > 1 || hasKinds {
 		for i := range told {
 			if e := &told[i]; e.What == model.Delivered || e.What == model.JobBegins {
-				name := "message " + nameOf(e.Message)
-				if kind := all[e.Message-1].kind; kind != "" {
+				name := "message " + wording.MessageName(e.Message)
+				if kind := all[e.Message-1].Kind; kind != "" {
 					name = strconv.Quote(kind)
 				}
 				if e.What == model.JobBegins && hasKinds { // its requests may only name the thing that all events share
@@ -83,30 +63,30 @@ func TellDeliveries(l *model.DeliveryLog) []ToldEvent {
 }
 
 // tellOffsets names the messages of a loop by their offsets, and marks each commit that lost one.
-func tellOffsets(l *model.DeliveryLog, told []ToldEvent) {
-	call, lines := termsOf(l), map[int][]int{} // by message
+func tellOffsets(l *model.DeliveryLog, told []messagelog.Step) {
+	call, lines := TermsOf(l), map[int][]int{} // by message
 	for i := range told {
 		lines[told[i].Message] = append(lines[told[i].Message], i)
 	}
-	for _, m := range messagesOf(l) {
-		first, _ := m.first(model.Published)
-		last, _ := m.last(model.Published)
-		passed, isPassed := m.last(model.EndsPassed)
-		commit, found := m.passing(passed.Partition, passed.Offset)
-		for _, i := range lines[m.number] {
+	for _, m := range messagelog.Read(l) {
+		first, _ := m.First(model.Published)
+		last, _ := m.Last(model.Published)
+		passed, isPassed := m.Last(model.EndsPassed)
+		commit, found := m.Passing(passed.Partition, passed.Offset)
+		for _, i := range lines[m.Number] {
 			e := &told[i]
 			switch {
 			case e.What == model.Delivered && first == last: // else nobody knows which copy it is
 				e.Partition, e.Offset = first.Partition, first.Offset
-				e.Text = fmt.Sprintf("receives %s %d", call.offset, first.Offset)
-			case isPassed && found && !m.aside && e.DeliveryEvent == commit:
-				if e.IsWrong = true; m.result != nil && m.progressAt(commit) == atWork {
+				e.Text = fmt.Sprintf("receives %s %d", call.Offset, first.Offset)
+			case isPassed && found && !m.Aside && e.DeliveryEvent == commit:
+				if e.IsWrong = true; m.Result != nil && m.ProgressAt(commit) == messagelog.AtWork {
 					continue // the log does not show when watched work is done
 				}
-				if did := m.progressAt(commit).words(); commit.Offset == passed.Offset {
+				if did := m.ProgressAt(commit).Words(); commit.Offset == passed.Offset {
 					e.Text += " (it " + did + ")"
 				} else {
-					e.Text += fmt.Sprintf(": this passes %s %d, which %s", call.offset, passed.Offset, did)
+					e.Text += fmt.Sprintf(": this passes %s %d, which %s", call.Offset, passed.Offset, did)
 				}
 			}
 		}
@@ -123,26 +103,16 @@ func tell(e *model.DeliveryEvent, words map[model.DeliveryStep]string) string {
 	}
 	switch {
 	case e.What == model.Statement:
-		return printable(e.Detail)
+		return wording.Printable(e.Detail)
 	case text == "" || e.Detail == "" || e.What == model.Published:
 	case e.What == model.OffsetCommitted && strings.HasSuffix(text, "acknowledged"):
-		text = strings.TrimSuffix(text, "acknowledged") + "ended by " + short(escaped(e.Detail))
+		text = strings.TrimSuffix(text, "acknowledged") + "ended by " + wording.Short(wording.Escaped(e.Detail))
 	case e.What == model.Delivered:
 		text += " " + e.Detail
 	default:
-		text += ": " + short(strings.ReplaceAll(escaped(e.Detail), `\"`, `"`))
+		text += ": " + wording.Short(strings.ReplaceAll(wording.Escaped(e.Detail), `\"`, `"`))
 	}
 	return text
-}
-
-// printable keeps control characters of a statement away from the terminal.
-func printable(text string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsPrint(r) {
-			return r
-		}
-		return ' '
-	}, text)
 }
 
 // wordsOf says in a few words what each step is.

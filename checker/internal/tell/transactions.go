@@ -1,46 +1,29 @@
-package checker
+package tell
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/model"
 )
 
 // This file follows the SQL transactions of a log, to say which writes were kept.
 
-var (
-	writesRows     = regexp.MustCompile(`(?i)(?:^|[;()])\s*(?:INSERT|UPDATE|DELETE|REPLACE|MERGE|COPY)\s+(?:(?:IGNORE|INTO|FROM|ONLY)\s+)*([^\s(;]+)`)
-	changesNothing = regexp.MustCompile(`^((INSERT 0|UPDATE|DELETE|MERGE) 0$|OK, 0 rows|0 rows|1 row: (false|0)$|error |no reply)`)
-)
-
 // The beginnings of error replies.
 const (
 	mySQLDeadlock        = "error 1213" // it rolls the whole transaction back, and the reply does not say so
-	mySQLDuplicateKey    = "error 1062"
-	postgresDuplicateKey = "error 23505"
+	MySQLDuplicateKey    = "error 1062"
+	PostgresDuplicateKey = "error 23505"
 )
-
-// requestAndReply splits the detail of a statement.
-func requestAndReply(e *model.DeliveryEvent) (request, reply string) {
-	request, reply, _ = strings.Cut(e.Detail, " → ")
-	return request, reply
-}
-
-// isWrite reports whether an event is an SQL statement that may have changed a row.
-func isWrite(e *model.DeliveryEvent) bool {
-	request, reply := requestAndReply(e)
-	return e.What == model.Statement && writesRows.MatchString(request) && !changesNothing.MatchString(reply)
-}
 
 // transaction is an SQL transaction that has not ended yet.
 type transaction struct {
 	number, worker int
-	delivery       deliveryID
-	writes         []*ToldEvent
+	delivery       messagelog.DeliveryID
+	writes         []*messagelog.Step
 	savepoints     []int // how many writes came before each; the log masks their names
 }
 
@@ -48,37 +31,37 @@ type transaction struct {
 func (t *transaction) end(from int, fate model.Writes) {
 	from = min(from, len(t.writes))
 	for _, write := range t.writes[from:] {
-		write.fate = fate
+		write.Fate = fate
 	}
 	t.writes = t.writes[:from]
 }
 
-func (t *transaction) follow(e *ToldEvent) {
-	if isWrite(&e.DeliveryEvent) {
+func (t *transaction) follow(e *messagelog.Step) {
+	if messagelog.IsWrite(&e.DeliveryEvent) {
 		t.writes = append(t.writes, e)
 	}
 	last := len(t.savepoints) - 1
 	switch {
-	case strings.HasPrefix(e.reply(), mySQLDeadlock):
+	case strings.HasPrefix(e.Reply(), mySQLDeadlock):
 		t.end(0, model.RolledBack)
-	case e.Writes == "" && (e.hasWord("COMMIT") || e.verb() == "END"): // the log does not show whether the commit has worked
+	case e.Writes == "" && (e.HasWord("COMMIT") || e.Verb() == "END"): // the log does not show whether the commit has worked
 		t.end(0, "")
-	case strings.HasPrefix(e.reply(), "error ") || e.reply() == "no reply":
+	case strings.HasPrefix(e.Reply(), "error ") || e.Reply() == "no reply":
 		return
-	case e.verb() == "SAVEPOINT":
+	case e.Verb() == "SAVEPOINT":
 		t.savepoints = append(t.savepoints, len(t.writes))
-	case e.verb() == "RELEASE" && last >= 0:
+	case e.Verb() == "RELEASE" && last >= 0:
 		t.savepoints = t.savepoints[:last]
-	case e.hasWord("ROLLBACK") && e.Writes == "" && last >= 0: // it may go back to any of them
+	case e.HasWord("ROLLBACK") && e.Writes == "" && last >= 0: // it may go back to any of them
 		t.end(t.savepoints[last], model.RolledBack)
 		t.end(t.savepoints[0], "")
-	case e.hasWord("ROLLBACK") && e.Writes == "":
+	case e.HasWord("ROLLBACK") && e.Writes == "":
 		t.end(0, "")
 	}
 }
 
 // tellTransactions finds out what became of each write.
-func tellTransactions(told []ToldEvent) {
+func tellTransactions(told []messagelog.Step) {
 	lastLine := map[int]int{} // by transaction
 	for i := range told {
 		lastLine[told[i].Transaction] = i
@@ -86,7 +69,7 @@ func tellTransactions(told []ToldEvent) {
 	tracker := transactionTracker{
 		open:       map[int]*transaction{},
 		abandoned:  map[int][]*transaction{},
-		ofDelivery: map[deliveryID][]*transaction{},
+		ofDelivery: map[messagelog.DeliveryID][]*transaction{},
 	}
 	for i := range told {
 		e := &told[i]
@@ -98,7 +81,7 @@ func tellTransactions(told []ToldEvent) {
 				tracker.rollBackAbandoned(worker)
 			}
 		case e.What == model.Statement && e.Transaction == 0:
-			tellSingleStatement(e, tracker.openOf(deliveryOfEvent(e)))
+			tellSingleStatement(e, tracker.openOf(messagelog.DeliveryOfEvent(e)))
 		case e.What == model.Statement:
 			tracker.follow(e, lastLine[e.Transaction] == i)
 		}
@@ -108,9 +91,9 @@ func tellTransactions(told []ToldEvent) {
 
 // transactionTracker has the transactions that are open at some point of a log.
 type transactionTracker struct {
-	open       map[int]*transaction          // by number
-	abandoned  map[int][]*transaction        // by worker: open, and without a later statement
-	ofDelivery map[deliveryID][]*transaction // may still list some that have ended
+	open       map[int]*transaction                     // by number
+	abandoned  map[int][]*transaction                   // by worker: open, and without a later statement
+	ofDelivery map[messagelog.DeliveryID][]*transaction // may still list some that have ended
 }
 
 func (tr *transactionTracker) rollBackAbandoned(worker int) {
@@ -122,20 +105,20 @@ func (tr *transactionTracker) rollBackAbandoned(worker int) {
 }
 
 // openOf returns the open transactions that a delivery has used.
-func (tr *transactionTracker) openOf(id deliveryID) []*transaction {
+func (tr *transactionTracker) openOf(id messagelog.DeliveryID) []*transaction {
 	hasEnded := func(t *transaction) bool { return tr.open[t.number] != t }
 	tr.ofDelivery[id] = slices.DeleteFunc(tr.ofDelivery[id], hasEnded)
 	return tr.ofDelivery[id]
 }
 
 // follow applies a statement to its transaction. isLast says that the log has no later statement of that transaction.
-func (tr *transactionTracker) follow(e *ToldEvent, isLast bool) {
+func (tr *transactionTracker) follow(e *messagelog.Step, isLast bool) {
 	t, isOpen := tr.open[e.Transaction]
 	if !isOpen {
 		t = &transaction{number: e.Transaction, worker: e.Worker}
 		tr.open[t.number] = t
 	}
-	id := deliveryOfEvent(e)
+	id := messagelog.DeliveryOfEvent(e)
 	if !isOpen || t.delivery != id {
 		t.delivery = id
 		tr.ofDelivery[id] = append(tr.ofDelivery[id], t)
@@ -151,7 +134,7 @@ func (tr *transactionTracker) follow(e *ToldEvent, isLast bool) {
 
 // clearDoubtfulRollbacks makes the fate of a rolled-back insert unknown if a later insert has met its row. A MySQL table may have no
 // transactions, so the row can outlive the rollback.
-func clearDoubtfulRollbacks(told []ToldEvent) {
+func clearDoubtfulRollbacks(told []messagelog.Step) {
 	type insert struct {
 		message int
 		request string
@@ -160,33 +143,33 @@ func clearDoubtfulRollbacks(told []ToldEvent) {
 	lastMet := map[insert]time.Duration{}
 	for i := range told {
 		e := &told[i]
-		if e.fate == model.Kept {
-			isKept[e.request()] = true
+		if e.Fate == model.Kept {
+			isKept[e.Request()] = true
 		}
-		if e.What == model.Statement && (strings.HasPrefix(e.reply(), "OK, 0 rows") || strings.HasPrefix(e.reply(), mySQLDuplicateKey)) {
-			lastMet[insert{e.Message, e.request()}] = e.At
+		if e.What == model.Statement && (strings.HasPrefix(e.Reply(), "OK, 0 rows") || strings.HasPrefix(e.Reply(), MySQLDuplicateKey)) {
+			lastMet[insert{e.Message, e.Request()}] = e.At
 		}
 	}
 	for i := range told {
 		e := &told[i]
-		if e.fate != model.RolledBack || e.verb() != "INSERT" || !strings.HasPrefix(e.reply(), "OK") {
+		if e.Fate != model.RolledBack || e.Verb() != "INSERT" || !strings.HasPrefix(e.Reply(), "OK") {
 			continue
 		}
-		if lastMet[insert{e.Message, e.request()}] > e.At && !isKept[e.request()] {
-			e.fate = ""
+		if lastMet[insert{e.Message, e.Request()}] > e.At && !isKept[e.Request()] {
+			e.Fate = ""
 		}
 	}
 }
 
 // tellSingleStatement handles a statement outside any transaction. It notes if the delivery had a transaction open meanwhile.
-func tellSingleStatement(e *ToldEvent, open []*transaction) {
-	if !isWrite(&e.DeliveryEvent) || e.Writes == "" {
+func tellSingleStatement(e *messagelog.Step, open []*transaction) {
+	if !messagelog.IsWrite(&e.DeliveryEvent) || e.Writes == "" {
 		return
 	}
-	e.fate = e.Writes
+	e.Fate = e.Writes
 	for _, t := range open {
-		if t.worker == e.Worker && t.delivery == (deliveryID{e.Message, e.Delivery}) {
-			e.outside = t.number
+		if t.worker == e.Worker && t.delivery == (messagelog.DeliveryID{Message: e.Message, Number: e.Delivery}) {
+			e.Outside = t.number
 		}
 	}
 }
@@ -203,7 +186,7 @@ func (n numbering) of(id int) int {
 
 // nameConnections fills in Via and Remark. It renumbers connections and transactions, so that a part of a log has no gaps. If a worker
 // has only one connection, that one gets no name.
-func nameConnections(told []ToldEvent) {
+func nameConnections(told []messagelog.Step) {
 	connections := map[int]numbering{} // by worker
 	transactions := numbering{}
 	for _, e := range told {
@@ -224,21 +207,9 @@ func nameConnections(told []ToldEvent) {
 			via = append(via, fmt.Sprint("tx", transactions.of(e.Transaction)))
 		}
 		e.Via = strings.Join(via, " ")
-		e.Remark = strings.ReplaceAll(string(e.fate), "-", " ")
-		if e.outside > 0 {
-			e.Remark += fmt.Sprintf(": another connection sent it, outside tx%d", transactions.of(e.outside))
+		e.Remark = strings.ReplaceAll(string(e.Fate), "-", " ")
+		if e.Outside > 0 {
+			e.Remark += fmt.Sprintf(": another connection sent it, outside tx%d", transactions.of(e.Outside))
 		}
 	}
-}
-
-// Line is the text with all that belongs to it, such as "c2 tx1: DELETE FROM jobs → DELETE 1 [rolled back]".
-func (e *ToldEvent) Line() string {
-	line := e.Text
-	if e.Via != "" {
-		line = e.Via + ": " + line
-	}
-	if e.Remark != "" {
-		line += " [" + e.Remark + "]"
-	}
-	return line
 }

@@ -1,4 +1,4 @@
-package checker
+package tell
 
 import (
 	"fmt"
@@ -6,22 +6,36 @@ import (
 	"strings"
 	"time"
 
+	"github.com/effectonce/effectonce/checker/internal/messagelog"
+	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
 )
 
-// TellStory returns the events that show why a message has a violation, each with a text. Equal retries are folded into one event,
+// Violation is what a story needs to know of a violation. The fields are those of checker.Reason.
+type Violation struct {
+	Invariant     model.InvariantID
+	MessageID     string
+	Shows, Advice string
+}
+
+// Story returns the events that show why a message has a violation, each with a text. Equal retries are folded into one event,
 // which has Folds.
-func TellStory(l *model.DeliveryLog, reason *Reason) []ToldEvent {
+func Story(l *model.DeliveryLog, reason *Violation) []messagelog.Step {
 	story := storyOf(l, reason)
 	markEvidence(story, l, reason)
 	return shorten(story)
 }
 
-func storyOf(l *model.DeliveryLog, reason *Reason) []ToldEvent {
-	return slices.DeleteFunc(eventsOf(l, reason.MessageID), func(e ToldEvent) bool { return e.Text == "" })
+// LineToLookAt returns the line of the user's code that a violation points to. It is empty if the log shows none.
+func LineToLookAt(l *model.DeliveryLog, reason *Violation) string {
+	return markEvidence(storyOf(l, reason), l, reason)
 }
 
-func shorten(story []ToldEvent) []ToldEvent {
+func storyOf(l *model.DeliveryLog, reason *Violation) []messagelog.Step {
+	return slices.DeleteFunc(eventsOf(l, reason.MessageID), func(e messagelog.Step) bool { return e.Text == "" })
+}
+
+func shorten(story []messagelog.Step) []messagelog.Step {
 	story = foldPolls(story)
 	story = joinPauses(story)
 	story = foldRetries(story)
@@ -30,22 +44,22 @@ func shorten(story []ToldEvent) []ToldEvent {
 }
 
 // eventsOf returns the events that a reader needs to follow one message.
-func eventsOf(l *model.DeliveryLog, message string) []ToldEvent {
+func eventsOf(l *model.DeliveryLog, message string) []messagelog.Step {
 	if l.OfRelay() {
 		return relayStory(l, message)
 	}
-	told := TellDeliveries(l)
+	told := Events(l)
 	isLoop := l.OfLoop()
-	passed := slices.IndexFunc(told, func(e ToldEvent) bool { return e.IsWrong && nameOf(e.Message) == message })
+	passed := slices.IndexFunc(told, func(e messagelog.Step) bool { return e.IsWrong && wording.MessageName(e.Message) == message })
 	var commit model.DeliveryEvent // the one that has lost the message
 	if passed >= 0 {
 		commit = told[passed].DeliveryEvent
 	}
-	isRacing := racing(messagesOf(l))
+	isRacing := messagelog.Racing(messagelog.Read(l))
 	isStalled := l.Has(model.LoopStalled)
 	hasOrderlyStop := l.Has(model.StopsCleanly) && l.Has(model.ContextEnded)
 
-	isNeeded := func(e *ToldEvent) bool {
+	isNeeded := func(e *messagelog.Step) bool {
 		isAtCommit := passed >= 0 && commit.Offset == e.Offset && commit.Partition == e.Partition
 		switch {
 		case e.Delivery > 0 && isRacing[e.Message]:
@@ -59,13 +73,13 @@ func eventsOf(l *model.DeliveryLog, message string) []ToldEvent {
 		case isStalled && (e.What.IsFault() || e.What == model.NeverWorks):
 			return true // a loop can stop at another message than the one that waits
 		}
-		return !e.IsCheck && (nameOf(e.Message) == message || e.What.OfWorker())
+		return !e.IsCheck && (wording.MessageName(e.Message) == message || e.What.OfWorker())
 	}
-	return slices.DeleteFunc(told, func(e ToldEvent) bool { return !isNeeded(&e) })
+	return slices.DeleteFunc(told, func(e messagelog.Step) bool { return !isNeeded(&e) })
 }
 
 // joinPauses makes one pause of several in a row.
-func joinPauses(story []ToldEvent) (joined []ToldEvent) {
+func joinPauses(story []messagelog.Step) (joined []messagelog.Step) {
 	for _, e := range story {
 		last := len(joined) - 1
 		if last >= 0 && e.What == model.TimePasses && joined[last].What == e.What {
@@ -87,14 +101,14 @@ func joinPauses(story []ToldEvent) (joined []ToldEvent) {
 const longestRetry = 40
 
 // foldRetries keeps the first round of each run of equal rounds. An effect is never folded, because its repeat may be the violation.
-func foldRetries(story []ToldEvent) (folded []ToldEvent) {
+func foldRetries(story []messagelog.Step) (folded []messagelog.Step) {
 	for len(story) > 0 {
 		length, again := longestRepeat(story)
 		folded = append(folded, story[:length]...)
 		story = story[length:]
 		if again > 0 {
 			last := story[again*length-1]
-			fold := ToldEvent{DeliveryEvent: model.DeliveryEvent{At: last.At}, Folds: length, Text: foldedText(length, again)}
+			fold := messagelog.Step{DeliveryEvent: model.DeliveryEvent{At: last.At}, Folds: length, Text: foldedText(length, again)}
 			folded = append(folded, fold)
 			story = story[again*length:]
 		}
@@ -107,7 +121,7 @@ const leastRetriedEvents = 3
 
 // longestRepeat looks for a round of events that repeats at the start of the story. It returns the round's length and how often it
 // comes again. Of several such rounds, it takes the one whose repeats have the most events.
-func longestRepeat(story []ToldEvent) (length, again int) {
+func longestRepeat(story []messagelog.Step) (length, again int) {
 	length = 1
 	for n := 1; n <= min(longestRetry, len(story)/2); n++ {
 		rounds := roundsAfterFirst(story, n)
@@ -119,14 +133,14 @@ func longestRepeat(story []ToldEvent) (length, again int) {
 	return length, again
 }
 
-func roundsAfterFirst(story []ToldEvent, length int) int {
+func roundsAfterFirst(story []messagelog.Step, length int) int {
 	first := story[:length]
 	rounds := 0
 	for round := range slices.Chunk(story[length:], length) {
-		if !slices.EqualFunc(first, round, func(e, again ToldEvent) bool { return e.isRetriedBy(&again) }) {
+		if !slices.EqualFunc(first, round, func(e, again messagelog.Step) bool { return isRetriedBy(&e, &again) }) {
 			break
 		}
-		bySameWorkers := slices.EqualFunc(first, round, func(e, again ToldEvent) bool { return e.Worker == again.Worker })
+		bySameWorkers := slices.EqualFunc(first, round, func(e, again messagelog.Step) bool { return e.Worker == again.Worker })
 		if !bySameWorkers && (!isRefusal(first) || !isRefusal(round)) {
 			break
 		}
@@ -136,19 +150,19 @@ func roundsAfterFirst(story []ToldEvent, length int) int {
 }
 
 // isRefusal reports whether a round is one whole delivery that failed. Such rounds are equal whichever worker got them.
-func isRefusal(round []ToldEvent) bool {
-	round = slices.DeleteFunc(slices.Clone(round), func(e ToldEvent) bool { return e.What == model.TimePasses })
+func isRefusal(round []messagelog.Step) bool {
+	round = slices.DeleteFunc(slices.Clone(round), func(e messagelog.Step) bool { return e.What == model.TimePasses })
 	if len(round) < 2 || round[0].What != model.Delivered || round[len(round)-1].What != model.HandlerError {
 		return false
 	}
-	return !slices.ContainsFunc(round, func(e ToldEvent) bool { return e.Delivery != round[0].Delivery })
+	return !slices.ContainsFunc(round, func(e messagelog.Step) bool { return e.Delivery != round[0].Delivery })
 }
 
-func (e *ToldEvent) isRetriedBy(again *ToldEvent) bool {
+func isRetriedBy(e *messagelog.Step, again *messagelog.Step) bool {
 	if e.IsEffect || again.IsEffect || again.IsWrong {
 		return false // these may be the violation
 	}
-	if e.What != again.What || e.Message != again.Message || e.fate != again.fate {
+	if e.What != again.What || e.Message != again.Message || e.Fate != again.Fate {
 		return false
 	}
 	return e.Text == again.Text || e.What == model.TimePasses
@@ -159,5 +173,5 @@ func foldedText(length, again int) string {
 	if length == 1 {
 		what = "the last step"
 	}
-	return fmt.Sprintf("%s, %d more %s", what, again, plural(again, "time"))
+	return fmt.Sprintf("%s, %d more %s", what, again, wording.Plural(again, "time"))
 }

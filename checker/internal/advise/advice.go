@@ -1,0 +1,153 @@
+package advise
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/effectonce/effectonce/checker/internal/messagelog"
+	"github.com/effectonce/effectonce/checker/internal/tell"
+	"github.com/effectonce/effectonce/model"
+)
+
+// This file has what the rules share. A rule gives a remedy only if the log rules out every cause that the remedy
+// would not fix.
+
+// Advice is what the steps of a failure show, and the remedy that follows from that. Each may be empty.
+type Advice struct{ Facts, Remedy string }
+
+// Shows returns advice that has only facts.
+func Shows(format string, args ...any) Advice { return Advice{Facts: fmt.Sprintf(format, args...)} }
+
+// Remedy returns advice that has only a remedy.
+func Remedy(text string) Advice { return Advice{Remedy: text} }
+
+// So adds the remedy that follows from the facts.
+func (a Advice) So(remedy string) Advice { return Advice{a.Facts, remedy} }
+
+// And adds a fact.
+func (a Advice) And(fact string) Advice {
+	return Advice{strings.TrimSpace(a.Facts + " " + fact), a.Remedy}
+}
+
+// Trace is a delivery with its told events.
+type Trace struct {
+	*messagelog.Delivery
+	steps []messagelog.Step
+}
+
+// Traces lists the deliveries of a message in the order in which they began.
+func Traces(m *messagelog.Message) (traces []Trace) {
+	if m.Facts.Steps == nil {
+		m.Facts.Steps = groupBy(tell.Events(m.Facts.Log), func(e messagelog.Step) messagelog.DeliveryID { return messagelog.DeliveryOfEvent(&e) })
+	}
+	for _, d := range m.InOrder() {
+		id := messagelog.DeliveryID{Message: m.Number, Number: d.Events[0].Delivery}
+		traces = append(traces, Trace{d, m.Facts.Steps[id]})
+	}
+	return traces
+}
+
+// TraceOf returns the trace of a delivery, which must be in the list.
+func TraceOf(traces []Trace, d *messagelog.Delivery) Trace {
+	return traces[slices.IndexFunc(traces, func(t Trace) bool { return t.Delivery == d })]
+}
+
+func (t Trace) where(holds func(*messagelog.Step) bool) (found []messagelog.Step) {
+	for i := range t.steps {
+		if holds(&t.steps[i]) {
+			found = append(found, t.steps[i])
+		}
+	}
+	return found
+}
+
+// Requests returns the delivery's requests to the database, or nil if it sent none.
+func (t Trace) Requests() []messagelog.Step { return t.where((*messagelog.Step).IsRequest) }
+
+// Changes returns the requests in [from, until) that have left something in the database, or nil if there are none.
+func (t Trace) Changes(from, until time.Duration) []messagelog.Step {
+	return t.where(func(e *messagelog.Step) bool { return e.IsChange() && from <= e.At && e.At < until })
+}
+
+func (t Trace) changedData() bool { return t.Changes(0, messagelog.Never) != nil }
+
+func (t Trace) madeEffect() bool {
+	return t.Has(model.EffectApplied, model.KeyedEffect, model.EffectWritten)
+}
+
+// failure returns the last fault that the delivery met as an error before it returned, unless a retry made up for it.
+func (t Trace) failure() (model.DeliveryEvent, bool) {
+	for _, e := range slices.Backward(t.Events) {
+		switch e.What {
+		case model.Retried:
+			return e, false
+		case model.EffectFails, model.EffectPanics, model.ServerError, model.LostRequest, model.LostReply, model.LostLastReply,
+			model.NetworkBroken, model.ContextEnded:
+			if e.At <= t.Returned {
+				return e, true
+			}
+		}
+	}
+	return model.DeliveryEvent{}, false
+}
+
+// failedAt returns when the delivery failed or crashed, or never if it did neither.
+func (t Trace) failedAt() time.Duration {
+	if e, failed := t.failure(); failed {
+		return e.At
+	}
+	if e, crashed := t.Last(model.WorkerCrashed); crashed && e.At <= t.Returned && e.Detail != model.EndOfTest {
+		return e.At
+	}
+	return messagelog.Never
+}
+
+// isClean reports whether the kit has broken nothing in the delivery. A pause does not count.
+func (t Trace) isClean() bool { return t.failedAt() == messagelog.Never && !t.Has(model.Retried) }
+
+// triedAgain reports whether a request after this time repeats one from before it.
+func (t Trace) triedAgain(after time.Duration) bool {
+	requests := t.Requests()
+	for _, again := range requests {
+		isOriginal := func(e messagelog.Step) bool { return e.At <= after && e.HasSameRequest(again) }
+		if again.At > after && slices.ContainsFunc(requests, isOriginal) {
+			return true
+		}
+	}
+	return false
+}
+
+// strayWrite returns a write that another connection committed while the delivery's transaction did not commit.
+func (t Trace) strayWrite() (messagelog.Step, bool) {
+	for _, e := range t.steps {
+		isCommit := func(end messagelog.Step) bool { return end.Transaction == e.Outside && end.Writes == model.Kept }
+		if e.Outside > 0 && !slices.ContainsFunc(t.steps, isCommit) {
+			return e, true
+		}
+	}
+	return messagelog.Step{}, false
+}
+
+// mentionsTableOf reports whether a request of the delivery names the table of a write.
+func (t Trace) mentionsTableOf(write messagelog.Step) bool {
+	return slices.ContainsFunc(t.Requests(), func(e messagelog.Step) bool { return e.HasWord(write.Table()) })
+}
+
+func isOneOf[T comparable](value T, options ...T) bool { return slices.Contains(options, value) }
+
+func strayAdvice(e messagelog.Step) Advice {
+	return Shows("%s went over another connection than the transaction, so it was kept although the transaction did not commit.",
+		e.QuotedRequest()).
+		So("Send that statement through the transaction, and not through the pool.")
+}
+
+func groupBy[T any, K comparable](items []T, keyOf func(T) K) map[K][]T {
+	groups := map[K][]T{}
+	for _, item := range items {
+		key := keyOf(item)
+		groups[key] = append(groups[key], item)
+	}
+	return groups
+}

@@ -1,0 +1,190 @@
+package advise
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"sort"
+	"time"
+
+	"github.com/effectonce/effectonce/checker/internal/messagelog"
+	"github.com/effectonce/effectonce/checker/internal/tell"
+	"github.com/effectonce/effectonce/model"
+)
+
+// This file compares what a consume loop has committed with what it had handled.
+
+// Loop is the log of a consume loop, with the words of its broker.
+type Loop struct {
+	tell.Terms
+	Log      *model.DeliveryLog
+	Messages []*messagelog.Message
+	Acks     bool // the loop acknowledges single messages
+	Facts    *messagelog.Facts
+}
+
+// NewLoop takes the messages of the log.
+func NewLoop(l *model.DeliveryLog, messages []*messagelog.Message) Loop {
+	return Loop{Terms: tell.TermsOf(l), Log: l, Messages: messages, Acks: l.Has(model.AcksMessages), Facts: messagelog.FactsOf(l)}
+}
+
+// RecoveryTimeCaveat is added to each verdict that rests on the recovery time.
+const RecoveryTimeCaveat = "A longer back-off or lease looks the same; scenarios.RecoversWithin makes the kit wait for it."
+
+// handledBy returns a lookup of the highest offset in a partition that a consumer had begun to handle by some time. The lookup
+// returns -1 if there is none.
+func (j *Loop) handledBy() func(worker, partition int, at time.Duration) int64 {
+	type reader struct{ worker, partition int }
+	type read struct {
+		at     time.Duration
+		offset int64
+	}
+	byReader := map[reader][]read{}
+	for _, m := range j.Messages {
+		if m.Count(model.Published) != 1 {
+			continue // the log does not show which copy a delivery has read
+		}
+		place, _ := m.First(model.Published)
+		for _, d := range m.Deliveries {
+			by := reader{d.Worker, place.Partition}
+			byReader[by] = append(byReader[by], read{d.Begun, place.Offset})
+		}
+	}
+	for _, reads := range byReader {
+		slices.SortFunc(reads, func(a, b read) int { return cmp.Compare(a.at, b.at) })
+		for i := 1; i < len(reads); i++ {
+			reads[i].offset = max(reads[i].offset, reads[i-1].offset)
+		}
+	}
+	return func(worker, partition int, at time.Duration) int64 {
+		reads := byReader[reader{worker, partition}]
+		n := sort.Search(len(reads), func(i int) bool { return reads[i].at > at })
+		if n == 0 {
+			return -1
+		}
+		return reads[n-1].offset
+	}
+}
+
+// OnStop is for a message that came again after an orderly stop.
+func (j *Loop) OnStop(m *messagelog.Message) Advice {
+	const remedyStop = "Before the loop returns, finish the message in hand, " +
+		"and %s with a context that outlives the stop, such as context.WithoutCancel."
+	if j.Acks {
+		return Remedy(fmt.Sprintf(remedyStop, j.CommitOffset))
+	}
+	events := j.Log.Events
+	place, _ := m.First(model.Published)
+	stop := slices.IndexFunc(events, func(e model.DeliveryEvent) bool { return e.What == model.LoopReturned && e.At >= m.Effects[0].At })
+	if stop < 0 {
+		return Advice{}
+	}
+
+	handledBy := j.handledBy()
+	committed := int64(-1)
+	commitsByLag := map[int64]int{} // the lag is the handled offset minus the committed one
+	for i, e := range events {
+		if e.What != model.OffsetCommitted {
+			continue
+		}
+		if i > 0 && events[i-1].What == e.What && events[i-1].Offset == e.Offset {
+			continue // the log has one commit once for each message that it passes
+		}
+		lag := handledBy(e.Worker, e.Partition, e.At) - e.Offset
+		commitsByLag[lag]++
+		if e.Partition == place.Partition && i < stop {
+			committed = e.Offset
+		}
+	}
+
+	handled := handledBy(events[stop].Worker, place.Partition, events[stop].At)
+	facts := Shows("The loop had handled offset %d when it returned, and no commit had passed a message.", handled)
+	if committed >= 0 {
+		facts = Shows("The loop had handled offset %d when it returned, and its last commit made the group resume at offset %d.",
+			handled, committed+1)
+	}
+	switch {
+	case len(commitsByLag) == 1 && commitsByLag[1] > 1:
+		return facts.And("Each commit that passed a message named the offset that the loop had just handled.").
+			So("Commit the offset of the next message: the handled one plus one.")
+	case commitsByLag[0] > 0:
+		return facts.So(fmt.Sprintf(remedyStop, j.CommitOffset))
+	}
+	return facts
+}
+
+// wasCutShort reports whether the work on a message was still to come after a commit had passed it.
+func wasCutShort(m *messagelog.Message, l *model.DeliveryLog, commit model.DeliveryEvent) bool {
+	for _, e := range l.Events {
+		if e.Worker != commit.Worker || e.At < commit.At {
+			continue
+		}
+		isWork := isOneOf(e.What, model.Delivered, model.Statement, model.StandsBefore, model.Continues, model.EffectFails)
+		isEnd := isOneOf(e.What, model.WorkerCrashed, model.ContextEnded) && e.Detail != model.EndOfTest
+		if (isWork && e.Message == m.Number) || isEnd {
+			return true
+		}
+	}
+	isStillPaused := func(d *messagelog.Delivery) bool {
+		pause, found := d.Last(model.StandsBefore, model.LateRequest, model.Continues)
+		return found && pause.What != model.Continues && pause.At <= commit.At
+	}
+	return slices.ContainsFunc(m.InOrder(), isStillPaused)
+}
+
+// returnsAfter reports whether a consumer returned after a commit without handling another message.
+func (j *Loop) returnsAfter(commit model.DeliveryEvent) bool {
+	from := max(0, slices.Index(j.Log.Events, commit))
+	for _, e := range j.Log.Events[from:] {
+		if e.Worker == commit.Worker && (e.What == model.Delivered || e.What.OfWorker()) {
+			return e.What == model.LoopReturned && e.Detail != model.EndOfTest
+		}
+	}
+	return false
+}
+
+// adviseOnCommit says why a commit or an ack has passed a message without its effect.
+func (j *Loop) adviseOnCommit(m *messagelog.Message, commit model.DeliveryEvent, isOwn bool) Advice {
+	now := m.ProgressAt(commit)
+	switch {
+	case now == messagelog.HadFail && j.Acks && commit.Detail == "": // the log does not show a redelivery that the loop skips
+		return Remedy("Acknowledge a message only after an attempt has succeeded, also a redelivered one. " + j.AfterFailure)
+	case now == messagelog.HadFail && !j.Acks && j.returnsAfter(commit):
+		return Shows("The loop made that commit after the failure, and then returned.").
+			So("Commit only the messages that have succeeded, also when the loop returns.")
+	case now == messagelog.HadFail:
+		return Remedy(j.AfterFailure)
+	case now == messagelog.Written:
+		return Shows("The effect was written, but its transaction had not committed.").
+			So("Commit the transaction first. If it fails, all of its messages have to be handled again.")
+	case now == messagelog.AtWork && m.CameAgain(commit.At) && !wasCutShort(m, j.Log, commit):
+		before := slices.DeleteFunc(Traces(m), func(t Trace) bool { return t.Begun > commit.At })
+		return adviseOnSkip(m, before, before[len(before)-1])
+	case now == messagelog.Unread && j.Log.Has(model.CommittedEarly):
+		return Remedy(j.TooHigh)
+	case wasCutShort(m, j.Log, commit) && (isOwn || now == messagelog.Unread):
+		return Remedy(j.TooEarly)
+	case wasCutShort(m, j.Log, commit):
+		return Remedy(j.WithLater)
+	case now == messagelog.Unread || len(m.Deliveries) == 0:
+		return Shows("The log has no request and no call of the kit for this message.")
+	}
+	traces := Traces(m)
+	return adviseOnRetry(traces[len(traces)-1])
+}
+
+// OnRace is for different messages that two consumers handled at once.
+func (j *Loop) OnRace(numbers map[int]bool) Advice {
+	var traces []Trace
+	for _, number := range slices.Sorted(maps.Keys(numbers)) {
+		traces = append(traces, Traces(j.Messages[number-1])...)
+	}
+	return adviseOnTwoMessages(traces...)
+}
+
+// Name is "offset 2" or "message 2".
+func (j *Loop) Name(m *messagelog.Message) string {
+	last, _ := m.Last(model.Published)
+	return fmt.Sprintf("%s %d", j.Offset, last.Offset)
+}

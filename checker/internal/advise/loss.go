@@ -1,0 +1,349 @@
+package advise
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/effectonce/effectonce/checker/internal/messagelog"
+	"github.com/effectonce/effectonce/checker/internal/tell"
+	"github.com/effectonce/effectonce/model"
+)
+
+// This file says why a delivery was acknowledged without its effect.
+
+const (
+	RemedyHalf   = "Write all parts in one transaction, or let each part go on if it is already done."
+	remedyMarked = "Mark a message as done only after its effect, or in the same transaction. While there is only a claim, return an error."
+)
+
+// OnLoss says why a handler has acknowledged a message without its effect. missing is the name of that effect.
+func OnLoss(m *messagelog.Message, l *model.DeliveryLog, acknowledged *messagelog.Delivery, missing string) Advice {
+	traces := slices.DeleteFunc(Traces(m), Trace.isBrokenPoll)
+	by := TraceOf(traces, acknowledged)
+	fault, failed := by.failure()
+	ofOwnRecord, metOwnRecord := adviseOnOwnRecord(l, by)
+	isOnlyDelivery := len(traces) == 1
+	switch {
+	case WasOnlyReplayed(m, missing):
+		return OnSharedKey()
+	case slices.ContainsFunc(traces, func(t Trace) bool { return t.IsJob }):
+		return cmp.Or(adviseOnOwnMark(traces), adviseOnQueueKeys(l, traces), adviseOnLostJob(traces))
+	case metOwnRecord && m.Kind == "":
+		return ofOwnRecord
+	case failed:
+		return adviseOnIgnoredError(by, fault)
+	case m.Kind != "": // the delivery need not be the one that lacks its effect
+		return Advice{}
+	case by.Has(model.Retried):
+		return adviseOnRetry(by)
+	case by.Has(model.EffectWritten) && !by.Has(model.CommittedEffect) && !m.Half:
+		return Shows("The effect was written, but its transaction was not committed.").So("Return nil only after the commit.")
+	case by.leavesWriteOpen():
+		return Shows("The message was acknowledged while the transaction with its writes was still open.").So("Commit before you answer.")
+	case by.Has(model.WorkerCrashed) && isOnlyDelivery && m.Overdue == "":
+		return Shows("The worker crashed after it had returned nil.").
+			So("Return nil only when the work is done, or stored as a job. Declare such jobs with scenarios.DeferredWork.")
+	case isOnlyDelivery && isAloneAndUndisturbed(m, l) && by.changedData():
+		return Shows("Nothing was broken. If the delivery has stored a job that does the work later, declare its time with scenarios.DeferredWork.")
+	case traces[0].Delivery == acknowledged && by.isClean() && !by.overlapsAny(traces):
+		return adviseOnOtherMessage(m, l, by)
+	}
+	return adviseOnSkip(m, traces, by)
+}
+
+// isAloneAndUndisturbed reports whether this is the log's only message, and it met neither a fault nor a race.
+func isAloneAndUndisturbed(m *messagelog.Message, l *model.DeliveryLog) bool {
+	return len(messagelog.Read(l)) == 1 && !m.Disturbed
+}
+
+func (t Trace) overlapsAny(others []Trace) bool {
+	return slices.ContainsFunc(others, func(other Trace) bool { return t.Overlaps(other.Delivery) })
+}
+
+// isBrokenPoll reports whether a job has only waited at its queue when the connection ended.
+func (t Trace) isBrokenPoll() bool {
+	requests := t.Requests()
+	isWork := func(e messagelog.Step) bool { return !tell.IsBrokenWait(&e) }
+	return t.IsJob && len(requests) > 0 && !slices.ContainsFunc(requests, isWork)
+}
+
+// leavesWriteOpen reports whether the last request of a delivery is a write, and its transaction has not ended.
+func (t Trace) leavesWriteOpen() bool {
+	requests := t.Requests()
+	if len(requests) == 0 {
+		return false
+	}
+	last := &requests[len(requests)-1].DeliveryEvent
+	return last.Transaction > 0 && last.Writes == "" && messagelog.IsWrite(last)
+}
+
+// WasOnlyReplayed reports whether the provider knew the key of an effect that the message never had.
+func WasOnlyReplayed(m *messagelog.Message, name string) bool {
+	if slices.ContainsFunc(m.Effects, func(e messagelog.Effect) bool { return e.Name == name }) {
+		return false
+	}
+	isReplay := func(e model.DeliveryEvent) bool { return e.What == model.EffectReplayed && e.Detail == name }
+	return slices.ContainsFunc(m.InOrder(), func(d *messagelog.Delivery) bool { return slices.ContainsFunc(d.Events, isReplay) })
+}
+
+// OnSharedKey is for an effect that the provider ignored, because another message had used its key.
+func OnSharedKey() Advice {
+	return Shows("The provider knew the idempotency key from another request.").
+		So("Give each effect of each message its own key.")
+}
+
+func adviseOnIgnoredError(by Trace, fault model.DeliveryEvent) Advice {
+	later := by.Changes(fault.At, by.Returned+1)
+	switch {
+	case by.triedAgain(fault.At):
+		return Shows("The delivery met an error, tried again, and returned nil without the effect.")
+	case fault.What == model.EffectPanics:
+		return Shows("The handler recovered from the panic, and returned nil.").So("Turn the panic into an error.")
+	case later != nil:
+		return Shows("The delivery met an error, sent %s, and returned nil without the effect.", later[0].QuotedRequest()).
+			So("Return the error, so that the message comes again. If you keep it as a dead letter, tell the kit with m.PutAside or DeadLetters.")
+	case strings.HasSuffix(strings.ToUpper(fault.Detail), "COMMIT"):
+		return Shows("The COMMIT failed, and the handler returned nil.").So("Return the error of Commit.")
+	}
+	return Shows("The delivery met an error, and returned nil without the effect.").
+		So("Return the error, so that the message comes again.")
+}
+
+// adviseOnRetry is for a delivery whose last broken request was sent again.
+func adviseOnRetry(by Trace) Advice {
+	requests := by.Requests()
+	if len(requests) < 2 || !by.Has(model.LostReply, model.LostLastReply) {
+		return Advice{}
+	}
+	for i := 1; i < len(requests); i++ {
+		first, again := requests[i-1], requests[i]
+		if first.HasSameRequest(again) && first.IsChange() && again.FoundNothing() {
+			return Shows("%s was sent again after its reply was lost, so it met its own write.", first.QuotedRequest()).
+				So("Take a message for a duplicate only if its work is finished. While there is only a claim, return an error.")
+		}
+	}
+	return Advice{}
+}
+
+// adviseOnSkip is for a delivery without a fault, after or beside others that did not finish the message.
+func adviseOnSkip(m *messagelog.Message, traces []Trace, by Trace) Advice {
+	others := slices.DeleteFunc(slices.Clone(traces), func(t Trace) bool { return t.Delivery == by.Delivery || t.Begun > by.Returned })
+	if len(others) == 0 || !by.isClean() {
+		return Advice{}
+	}
+	if m.Half {
+		return Remedy(RemedyHalf)
+	}
+	for _, other := range others {
+		stray, found := other.strayWrite()
+		if found && by.mentionsTableOf(stray) && !by.changedData() {
+			return strayAdvice(stray).And("The next delivery found it.")
+		}
+	}
+	failures := len(slices.DeleteFunc(slices.Clone(others), Trace.isClean))
+	switch {
+	case by.overlapsAny(others) && m.IsOfHandler():
+		return Shows("One worker acknowledged the message while another one had not finished it.").
+			So("While another worker has the message, return an error and not nil: nobody gets it again if that worker fails.")
+	case failures > 1:
+		return Shows("The message was acknowledged after %d failed attempts. "+
+			"If it then becomes a dead letter, tell the kit with m.PutAside or DeadLetters.", failures)
+	}
+	return adviseOnSkipAfterFailure(others[0], by)
+}
+
+// adviseOnSkipAfterFailure says what a failed delivery has left behind that made the next one skip the work.
+func adviseOnSkipAfterFailure(first, next Trace) Advice {
+	failedAt := first.failedAt()
+	switch {
+	case failedAt == messagelog.Never || failedAt > next.Begun:
+		return Advice{}
+	case next.Requests() == nil && first.Requests() != nil && first.Worker == next.Worker:
+		return Shows("The second delivery sent no request, so what made it skip the work is in the worker's memory.").
+			So("Remember a message in memory only after its effect is committed.")
+	case first.commitAfterError() != nil:
+		return Shows("After the error, the first delivery committed its transaction.").So("Roll back after each error and panic.")
+	case first.implicitCommit() != nil:
+		return Shows("%s committed the transaction before its work was done.", first.implicitCommit()[0].QuotedRequest()).
+			So("Keep that statement out of the transaction.")
+	case first.Has(model.EffectPanics) && first.Changes(0, failedAt) != nil && first.Changes(failedAt, messagelog.Never) != nil:
+		return Shows("After the panic, the delivery sent %s.", first.Changes(failedAt, messagelog.Never)[0].QuotedRequest()).
+			So("Mark a message as done only after its effect. A deferred function sees a nil error during a panic.")
+	case first.changedData():
+		return Shows("The failed delivery had sent %s, and the next one skipped the work.", first.likelyDedupMark(next).QuotedRequest()).
+			So(remedyMarked)
+	case first.Requests() == nil && next.Requests() == nil:
+		return Shows("The delivery after the failed one skipped the work.").So(remedyMarked)
+	}
+	return Advice{}
+}
+
+// likelyDedupMark returns the change that has most likely made another delivery skip the work. That is the last change before the
+// failure, preferably to a table that the other delivery names. Changes after the failure may be mere clean-up.
+func (t Trace) likelyDedupMark(other Trace) *messagelog.Step {
+	changes := t.Changes(0, messagelog.Never)
+	beforeFailure := len(t.Changes(0, t.failedAt()))
+	candidates := changes[:max(1, beforeFailure)]
+	for _, change := range slices.Backward(candidates) {
+		if other.mentionsTableOf(change) {
+			return &change
+		}
+	}
+	return &candidates[len(candidates)-1]
+}
+
+// commitAfterError returns the end of a transaction that had a write before the delivery's failure, and was committed after it.
+func (t Trace) commitAfterError() []messagelog.Step {
+	before := t.Changes(0, t.failedAt())
+	return t.where(func(e *messagelog.Step) bool {
+		isInTransaction := func(write messagelog.Step) bool { return write.Transaction == e.Transaction }
+		return commits(e) && e.At > t.failedAt() && slices.ContainsFunc(before, isInTransaction)
+	})
+}
+
+// commits reports whether a statement has ended a transaction and kept its writes.
+func commits(e *messagelog.Step) bool { return e.Transaction > 0 && e.Writes == model.Kept }
+
+// implicitCommit returns the statements that have committed a transaction without asking for it, as DDL does on MySQL.
+func (t Trace) implicitCommit() []messagelog.Step {
+	return t.where(func(e *messagelog.Step) bool {
+		return commits(e) && isOneOf(e.Verb(), "CREATE", "ALTER", "DROP", "TRUNCATE", "LOCK")
+	})
+}
+
+// adviseOnOtherMessage is for a first delivery that met no fault.
+func adviseOnOtherMessage(m *messagelog.Message, l *model.DeliveryLog, by Trace) Advice {
+	for _, other := range messagelog.Read(l) {
+		if other.Number == m.Number {
+			continue
+		}
+		for _, t := range Traces(other) {
+			if t.Worker != by.Worker && by.Overlaps(t.Delivery) && m.Result != nil {
+				return adviseOnTwoMessages(by, t)
+			}
+		}
+	}
+	isAfterAnother := slices.ContainsFunc(l.Events, func(e model.DeliveryEvent) bool {
+		return e.What == model.Acknowledged && e.Message != m.Number && e.At <= by.Begun
+	})
+	if !isAfterAnother || by.changedData() || by.madeEffect() {
+		return Advice{}
+	}
+	isFault := func(e model.DeliveryEvent) bool { return e.What.IsFault() }
+	if l.Has(model.TimePasses) || slices.ContainsFunc(l.Events, isFault) {
+		return Advice{}
+	}
+	return Shows("Nothing was broken, and the first delivery of this message changed nothing. Another message had come before it.").
+		So("Recognise a duplicate by its whole id: two orders with the same content are two orders.")
+}
+
+// adviseOnTwoMessages is for two messages that were both acknowledged, although the data lacks the effect of one.
+func adviseOnTwoMessages(both ...Trace) Advice {
+	for _, t := range both {
+		if !t.isClean() {
+			return Advice{}
+		}
+	}
+	for _, t := range both {
+		refused := t.where(func(e *messagelog.Step) bool {
+			return e.IsRequest() && (strings.HasPrefix(e.Reply(), "error ") || e.IsAborted())
+		})
+		if refused == nil {
+			continue
+		}
+		last := refused[len(refused)-1]
+		if t.Changes(last.At, messagelog.Never) == nil {
+			return Shows("%s failed because of another message, and its message was acknowledged.", last.QuotedRequest()).
+				So("A conflict is a reason to try again, and no duplicate.")
+		}
+	}
+	for _, t := range both {
+		missed := t.where((*messagelog.Step).IsNoOpWrite)
+		if missed != nil {
+			return Shows("Two messages were handled at once, and %s changed nothing for one of them.", missed[0].QuotedRequest())
+		}
+		if !t.changedData() {
+			return Advice{}
+		}
+	}
+	return Shows("Two messages changed the data at once, and both were acknowledged.").
+		So("Change the value in one statement, or lock it before you read it.")
+}
+
+// HintOfDeadLetters is for a job that has met an error and has survived it. It ends with a space, unless it is empty.
+func HintOfDeadLetters(m *messagelog.Message) string {
+	for _, t := range Traces(m) {
+		_, failed := t.failure()
+		survivedError := failed && !t.Has(model.WorkerCrashed)
+		if t.IsJob && survivedError && !slices.ContainsFunc(t.Requests(), isPop) {
+			return `If a job may end in a state such as "failed", name that state with DeadLetters. `
+		}
+	}
+	return ""
+}
+
+func isPop(e messagelog.Step) bool { return e.Removes() }
+
+// adviseOnOwnMark is for a job that has met what an earlier try had written for its message, and has not tried again.
+func adviseOnOwnMark(traces []Trace) Advice {
+	var marks, refusals []messagelog.Step
+	for _, t := range traces {
+		for _, e := range t.Requests() {
+			isMark := strings.HasPrefix(e.Verb(), "SET") && strings.Contains(e.Request(), "<m")
+			if !t.IsJob || !isMark {
+				continue
+			}
+			switch {
+			case e.IsChange():
+				marks = append(marks, e)
+			case slices.ContainsFunc(marks, e.HasSameRequest):
+				refusals = append(refusals, e)
+			}
+		}
+	}
+	if len(refusals) != 1 {
+		return Advice{}
+	}
+	return Shows("The job ran again, and %s met what an earlier try had left.", refusals[0].QuotedRequest()).So(remedyMarked)
+}
+
+// adviseOnQueueKeys is for a test that accepts [model.QueueLosesJob], and whose job was lost at a request to other keys.
+func adviseOnQueueKeys(l *model.DeliveryLog, traces []Trace) Advice {
+	var named []string
+	for _, risk := range messagelog.AcceptedIn(l) {
+		_, keys := risk.Split()
+		named = append(named, keys...)
+	}
+	if named == nil {
+		return Advice{}
+	}
+	for _, t := range traces {
+		fault, failed := t.failure()
+		if !t.IsJob || !failed || fault.What == model.EffectFails {
+			continue
+		}
+		sent := t.where(func(e *messagelog.Step) bool { return e.IsRequest() && e.At <= fault.At })
+		if sent == nil {
+			continue
+		}
+		hit := sent[len(sent)-1]
+		if !hit.IsSQL() && !hit.NamesKey(named) {
+			return Shows("The fault hit %s. If the queue's library sends that request, add its keys to QueueLosesJob.", hit.QuotedRequest())
+		}
+	}
+	return Advice{}
+}
+
+func adviseOnLostJob(traces []Trace) Advice {
+	for _, t := range slices.Backward(traces) {
+		fault, failed := t.failure()
+		if !t.IsJob || !failed {
+			continue
+		}
+		if later := t.Changes(fault.At, messagelog.Never); later != nil {
+			return Shows("After its error, the job sent %s.", later[0].QuotedRequest())
+		}
+	}
+	return Advice{}
+}

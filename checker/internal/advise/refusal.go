@@ -1,0 +1,75 @@
+package advise
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/effectonce/effectonce/checker/internal/messagelog"
+	"github.com/effectonce/effectonce/model"
+)
+
+// OnRefusal says why a handler keeps returning an error.
+func OnRefusal(m *messagelog.Message, l *model.DeliveryLog) Advice {
+	traces := Traces(m)
+	if len(traces) == 0 {
+		return Advice{}
+	}
+	first, last := traces[0], traces[len(traces)-1]
+	if unlock, found := unlockElsewhere(first); found {
+		return Shows("%s went over another connection than its lock.", unlock.QuotedRequest()).
+			So("Lock and unlock on one connection, or take a lock of the transaction.")
+	}
+	endless, isEndless := endlessKey(first, last)
+	switch {
+	case slices.ContainsFunc(traces, func(t Trace) bool { return t.Acknowledged }):
+		return Shows("An earlier delivery was acknowledged.").
+			So("Return nil for a message that is done. If your consumer acknowledges this error, return nil for it in the test.")
+	case first.Requests() != nil && last.Requests() == nil && first.Has(model.EffectPanics):
+		return Shows("Since the panic, the handler refuses the message without a request, so the cause is in its memory.").
+			So("Release such state with defer.")
+	case first.Requests() != nil && last.Requests() == nil:
+		return Shows("The handler refuses the message without a request, so the cause is in its process.")
+	case isEndless:
+		return Shows("%s set a key without an expiry, which refuses each later delivery.", endless.QuotedRequest()).
+			So("Give the key its expiry in the command that sets it.")
+	case m.Disturbed && !l.Has(model.ServerCrashed):
+		return Shows("The kit waited for several leases of %v (scenarios.HandlerLease).", l.Lease)
+	}
+	return Advice{}
+}
+
+// unlockElsewhere finds the release of an advisory lock by a session that does not hold it.
+func unlockElsewhere(t Trace) (messagelog.Step, bool) {
+	holder := 0
+	for _, e := range t.Requests() {
+		text := strings.ToLower(e.Request())
+		switch {
+		case strings.Contains(text, "advisory_lock(") || strings.Contains(text, "get_lock("):
+			holder = e.Connection
+		case strings.Contains(text, "advisory_unlock(") || strings.Contains(text, "release_lock("):
+			if holder > 0 && e.Connection != holder && t.isClean() {
+				return e, true
+			}
+		}
+	}
+	return messagelog.Step{}, false
+}
+
+// endlessKey returns the last change of the first delivery. It reports whether that change set a Redis key without an expiry, and
+// the last delivery failed to set the same key.
+func endlessKey(first, last Trace) (messagelog.Step, bool) {
+	changes := first.Changes(0, messagelog.Never)
+	if changes == nil {
+		return messagelog.Step{}, false
+	}
+	set := changes[len(changes)-1]
+	isRefused := func(e messagelog.Step) bool { return e.HasSameRequest(set) && e.FoundNothing() }
+	return set, locksWithoutExpiry(&set) && slices.ContainsFunc(last.Requests(), isRefused)
+}
+
+func locksWithoutExpiry(e *messagelog.Step) bool {
+	if e.Verb() == "SETNX" {
+		return true
+	}
+	return e.Verb() == "SET" && e.HasWord("NX") && !e.HasAnyWord("EX", "PX", "EXAT", "PXAT")
+}

@@ -1,0 +1,131 @@
+package advise
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/effectonce/effectonce/checker/internal/messagelog"
+	"github.com/effectonce/effectonce/checker/internal/tell"
+	"github.com/effectonce/effectonce/model"
+)
+
+// This file says why a relay has published too much or too little.
+
+const remedyOutbox = "No order of a publish and a commit is safe. " +
+	"Write the event to an outbox table in the transaction, and let only the relay publish it."
+
+// Relay is the log of an outbox relay.
+type Relay struct {
+	Events   []*messagelog.OutboxEvent
+	told     func() map[int][]messagelog.Step // by event
+	isPolled map[string]bool                  // by table; a cache for polls
+}
+
+// NewRelay reads a log.
+func NewRelay(l *model.DeliveryLog) Relay {
+	told := sync.OnceValue(func() map[int][]messagelog.Step {
+		return groupBy(tell.Events(l), func(e messagelog.Step) int { return e.Message })
+	})
+	return Relay{Events: messagelog.OutboxEventsOf(l), told: told, isPolled: map[string]bool{}}
+}
+
+// writerTrace returns what the writer of an event did for it.
+func (j Relay) writerTrace(e *messagelog.OutboxEvent) Trace {
+	ofEvent := Trace{steps: j.told()[e.Number]}
+	return Trace{steps: ofEvent.where(func(step *messagelog.Step) bool { return step.Worker == e.Writer })}
+}
+
+// relayTrace returns what the relays did. Their requests belong to no event.
+func (j Relay) relayTrace() Trace { return Trace{steps: j.told()[0]} }
+
+// outboxWrites returns the kept writes of a writer to a table that the relay reads.
+func (j Relay) outboxWrites(e *messagelog.OutboxEvent) []messagelog.Step {
+	return j.writerTrace(e).where(func(write *messagelog.Step) bool { return write.IsChange() && j.polls(write.Table()) })
+}
+
+func (j Relay) hasOutboxWrite(e *messagelog.OutboxEvent) bool { return j.outboxWrites(e) != nil }
+
+// polls reports whether a request of a relay names the table.
+func (j Relay) polls(table string) bool {
+	if _, isKnown := j.isPolled[table]; !isKnown {
+		j.isPolled[table] = slices.ContainsFunc(j.relayTrace().Requests(), func(poll messagelog.Step) bool { return poll.HasWord(table) })
+	}
+	return j.isPolled[table]
+}
+
+// OnPhantom is for an event that was published, although its transaction never committed.
+func (j Relay) OnPhantom(e *messagelog.OutboxEvent) Advice {
+	stray, isStray := j.writerTrace(e).strayWrite()
+	switch {
+	case e.IsSentByWriter():
+		return Shows("The writer published the event itself.").So(remedyOutbox)
+	case isStray && slices.ContainsFunc(j.outboxWrites(e), func(write messagelog.Step) bool { return write.At == stray.At }):
+		return strayAdvice(stray)
+	case j.hasOutboxWrite(e):
+		return Shows("%s was kept, and the business change was not.", j.outboxWrites(e)[0].QuotedRequest()).
+			So("Write the outbox row in the transaction of the business change.")
+	}
+	return Advice{}
+}
+
+// OnOrder is for an event that lies behind a later one with the same key.
+func (j Relay) OnOrder(e, later *messagelog.OutboxEvent) Advice {
+	sent, _ := e.First(model.PublishSent)
+	laterSent, _ := later.First(model.PublishSent)
+	switch {
+	case e.Has(model.PublishRefused):
+		return Shows("The broker had refused %s.", e).So("After a failed publish, hold back the later events of its key.")
+	case sent.Worker != laterSent.Worker:
+		return Shows("Two processes published the events of one key.").
+			So("Let one relay work at a time, or take only the oldest unpublished event of each key.")
+	}
+	return Remedy("Read the rows in the order of a sequence, and publish an event only after the broker has acknowledged the earlier ones of its key.")
+}
+
+// IsPassed reports whether the relay seems to have skipped the event: no fault hit it, and the relay has published another event
+// whose write began later and committed earlier.
+func (j Relay) IsPassed(e *messagelog.OutboxEvent) bool {
+	if e.Has(model.WorkerCrashed, model.PublishRefused, model.PublishSent) {
+		return false
+	}
+	if slices.ContainsFunc(j.Events, (*messagelog.OutboxEvent).IsSentByWriter) {
+		return false
+	}
+	return slices.ContainsFunc(j.Events, func(other *messagelog.OutboxEvent) bool {
+		beganLater := other.Lines[model.Delivered] > e.Lines[model.Delivered]
+		return beganLater && len(other.Copies) > 0 && other.Lines[model.EventCommitted] < e.Lines[model.EventCommitted]
+	})
+}
+
+// OnMissing is for a committed event that the broker lacks.
+func (j Relay) OnMissing(e *messagelog.OutboxEvent) Advice {
+	crash, crashed := e.First(model.WorkerCrashed)
+	rows := j.outboxWrites(e)
+	hasOutbox := slices.ContainsFunc(j.Events, func(other *messagelog.OutboxEvent) bool { return other.IsSentByRelay() || j.hasOutboxWrite(other) })
+	writersSend := slices.ContainsFunc(j.Events, (*messagelog.OutboxEvent).IsSentByWriter)
+	writerCrashed := crashed && crash.Worker == e.Writer
+	relayCrashed := crashed && crash.Worker != e.Writer
+	switch {
+	case j.IsPassed(e):
+		return Shows("A later row became visible first and was published, and the relay never sent this one.").
+			So("A cursor on a sequence or a timestamp passes such a row. Mark each row, or read only below the oldest open transaction.")
+	case writersSend && !hasOutbox:
+		return Shows("Only the writers publish, and they write no table that the relay reads.").So(remedyOutbox)
+	case writersSend && len(rows) == 1 && !e.IsSentByRelay():
+		return Shows("%s was kept, its writer did not get the event to the broker, and the relay never sent it.", rows[0].QuotedRequest()).
+			So("Let the relay take each row that is not published, also one whose writer stopped right after its commit.")
+	case rows == nil && writerCrashed && slices.ContainsFunc(j.Events, j.hasOutboxWrite):
+		return Shows("The writer crashed after its commit, and had no row in the relay's table yet.").
+			So("Write the outbox row in the transaction of the business change.")
+	case e.Has(model.PublishRefused) && e.IsSentByRelay() && !crashed:
+		return Shows("The broker refused the event, and no later attempt delivered it.").
+			So("Retry without a limit, and take a row out of the outbox only after the broker has acknowledged its message. " +
+				"Tell the kit of a deliberate limit with DeadLetters.")
+	case relayCrashed && j.relayTrace().changedData():
+		return Shows("The relay crashed at the event, and no later attempt delivered it.").
+			So("Mark or delete a row only after the broker has acknowledged its message. Let a claim expire.")
+	case e.Has(model.PublishSent):
+		return Shows("The event was sent, but the broker did not keep it.")
+	}
+	return Shows("No process sent the event.")
+}

@@ -1,0 +1,382 @@
+package advise
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/checker/internal/messagelog"
+	"github.com/effectonce/effectonce/checker/internal/wording"
+	"github.com/effectonce/effectonce/model"
+)
+
+// This file says why a second effect was not prevented, in a handler or a loop.
+
+const (
+	remedyOneTransaction = "Write the effect and its dedup record in one transaction."
+	remedyFailsOpen      = "If a request of the dedup check fails, treat the message as failed."
+)
+
+// repetition is an effect that happened twice, with the deliveries that made it.
+type repetition struct {
+	log           *model.DeliveryLog
+	message       *messagelog.Message
+	traces        []Trace // all deliveries of the message
+	a, b          Trace   // a made the first effect, and b the second; they may be the same delivery
+	first, second messagelog.Effect
+	twice         []messagelog.Step // the changes of a that were made again
+}
+
+// OnRepeat is for an effect that has happened twice.
+func OnRepeat(m *messagelog.Message, l *model.DeliveryLog, r messagelog.Repeat) Advice {
+	switch {
+	case r.Second.Keyed:
+		return Shows("The provider got the effect under two idempotency keys.").So("Derive the key from the message alone.")
+	case r.First.LacksKey:
+		return Shows("The provider honours idempotency keys, and got none.").
+			So("Send one that is derived from the message alone. If this request cannot have one, say so with Provider.Keyless.")
+	}
+	traces := Traces(m)
+	a := TraceOf(traces, m.Deliveries[r.First.Of])
+	b := TraceOf(traces, m.Deliveries[r.Second.Of])
+	return repetition{log: l, message: m, traces: traces, a: a, b: b, first: r.First, second: r.Second, twice: changedTwice(a, b)}.advise()
+}
+
+// OnResult is for watched data with too many effects. The kit does not know which deliveries wrote them, so one pair has to have
+// more changes in common than any other.
+func OnResult(m *messagelog.Message, l *model.DeliveryLog) Advice {
+	traces := Traces(m)
+	writers := slices.DeleteFunc(slices.Clone(traces), func(t Trace) bool {
+		return t.IsJob != m.HasJob || t.Changes(0, m.Result.At+1) == nil
+	})
+	if len(writers) > 2 {
+		writers = closestPair(writers)
+	}
+	if len(writers) == 0 || m.Kind != "" {
+		return Advice{}
+	}
+	a, b := writers[0], writers[len(writers)-1]
+	r := repetition{log: l, message: m, traces: traces, a: a, b: b, twice: changedTwice(a, b)}
+	if len(r.twice) == 0 {
+		return r.adviseOnChangeOfDuplicate()
+	}
+	again := b.where(func(e *messagelog.Step) bool { return e.IsChange() && e.HasSameRequest(r.twice[0]) })
+	r.first = messagelog.Effect{At: r.twice[0].At, Transaction: true}
+	r.second = messagelog.Effect{At: again[len(again)-1].At, Transaction: true}
+	found := r.advise()
+	if found.Facts == "" && len(r.twice) == 1 {
+		found.Facts = r.twice[0].QuotedRequest() + " changed the data twice."
+	}
+	return found
+}
+
+// closestPair returns the two deliveries with the most changes in common, or nil if there is a tie.
+func closestPair(writers []Trace) (pair []Trace) {
+	most := 0
+	for i, a := range writers {
+		for _, b := range writers[i+1:] {
+			common := len(changedTwice(a, b))
+			switch {
+			case common > most:
+				pair = []Trace{a, b}
+				most = common
+			case common == most:
+				pair = nil
+			}
+		}
+	}
+	return pair
+}
+
+// changedTwice returns the changes of a that b has made, too. If a and b are the same delivery, the copy has to come later.
+func changedTwice(a, b Trace) []messagelog.Step {
+	again := b.Changes(0, messagelog.Never)
+	return slices.DeleteFunc(a.Changes(0, messagelog.Never), func(first messagelog.Step) bool {
+		return !slices.ContainsFunc(again, func(e messagelog.Step) bool {
+			return e.HasSameRequest(first) && (a.Delivery != b.Delivery || e.At > first.At)
+		})
+	})
+}
+
+func (r repetition) advise() Advice {
+	if found, explains := r.adviseOnWriteAfterError(); explains {
+		return found
+	}
+	if found, explains := r.adviseOnRetryAfterRollback(); explains {
+		return found
+	}
+	stray, isStray := r.a.strayWrite()
+	isSingleWrite := r.first.Transaction && len(r.twice) == 1
+	switch {
+	case isStray && isSingleWrite && r.twice[0].HasSameRequest(stray):
+		return strayAdvice(stray).And("The next attempt made it again.")
+	case r.a.IsJob || r.b.IsJob:
+		return r.adviseOnJob()
+	case r.a.Delivery == r.b.Delivery:
+		return r.adviseOnOneDelivery()
+	case r.a.Events[0].Detail == model.UnderNewID || r.b.Events[0].Detail == model.UnderNewID:
+		return Shows("The event came under two message ids.").So("Recognise a duplicate by the event, in one atomic step.")
+	}
+	if found, explains := adviseOnErrorBefore(r.a, r.first.At); explains {
+		return found
+	}
+	if found, explains := adviseOnErrorBefore(r.b, r.second.At); explains {
+		return found
+	}
+	workersOverlap := r.a.Worker != r.b.Worker && r.a.Overlaps(r.b.Delivery)
+	if workersOverlap || r.b.Events[0].Detail == model.InSameProcess {
+		return r.adviseOnOverlap()
+	}
+	if r.isCutByShutdown() {
+		return Shows("The context ended, and nothing was written after the first effect.").
+			So("Write the dedup record with context.WithoutCancel.")
+	}
+	if !r.a.isClean() {
+		return r.adviseOnFailureAfterEffect()
+	}
+	return r.adviseOnCleanDuplicate()
+}
+
+// adviseOnErrorBefore is for a delivery that went on to its effect after an error.
+func adviseOnErrorBefore(t Trace, effectAt time.Duration) (found Advice, explains bool) {
+	changedData := t.changedData()
+	for _, e := range t.steps {
+		if e.Fate != model.RolledBack || e.At >= effectAt {
+			continue
+		}
+		isSentAgain := slices.ContainsFunc(t.steps, func(again messagelog.Step) bool { return again.At > e.At && again.HasSameRequest(e) })
+		if changedData && !isSentAgain && t.triedAgain(e.At) {
+			return Shows("%s was rolled back, and the retry left it out.", e.QuotedRequest()).
+				So("Repeat the whole transaction in each attempt."), true
+		}
+	}
+	fault, failed := t.failure()
+	if !failed || fault.At >= effectAt {
+		return Advice{}, false
+	}
+	if isOneOf(fault.What, model.ContextEnded, model.EffectFails, model.EffectPanics) {
+		return Advice{}, false // no request of the dedup check has failed
+	}
+	sqlAfterFault := t.where(func(e *messagelog.Step) bool {
+		isBetween := fault.At < e.At && e.At < effectAt
+		return e.IsRequest() && isBetween && e.IsSQL()
+	})
+	if sqlAfterFault != nil {
+		return Advice{}, false // a retry may have made up for the error
+	}
+	return Shows("A delivery met an error, and did the work all the same.").So(remedyFailsOpen), true
+}
+
+func (r repetition) adviseOnJob() Advice {
+	if !r.first.Transaction || r.a.Delivery == r.b.Delivery {
+		return Advice{}
+	}
+	failedAt := r.a.failedAt()
+	failedBetween := r.first.At <= failedAt && failedAt <= r.b.Begun
+	if failedBetween && r.a.Changes(failedAt, messagelog.Never) == nil {
+		return Shows("A job ended after its effect, and the next run made the effect again.").So(remedyOneTransaction)
+	}
+	return Advice{}
+}
+
+func (r repetition) adviseOnOneDelivery() Advice {
+	switch {
+	case r.a.isClean() && r.message.IsOfHandler() && r.message.Result == nil:
+		return Shows("One delivery made the effect twice, without a fault. If these are different effects, name them with m.Named.")
+	case r.a.isClean():
+		return Advice{}
+	case !r.first.Transaction && (r.a.Requests() == nil || r.a.RepeatsNoStatement(r.first.At, r.second.At)):
+		return Shows("A retry repeated an effect that had succeeded.").
+			So("Keep the effect out of what is retried, or give it an idempotency key.")
+	}
+	return Shows("A retry repeated work that had succeeded.").
+		So("Check the dedup record in each attempt, and write it in one step with the effect.")
+}
+
+// isCutByShutdown reports whether a shutdown kept the first delivery from writing its dedup record. The second delivery shows that
+// this record comes after the effect.
+func (r repetition) isCutByShutdown() bool {
+	contextEnded := slices.ContainsFunc(r.log.Events, func(e model.DeliveryEvent) bool {
+		isBetween := r.a.Begun <= e.At && e.At <= r.b.Begun
+		return e.What == model.ContextEnded && e.Worker == r.a.Worker && isBetween
+	})
+	marksAfterEffect := r.b.Changes(r.second.At, messagelog.Never) != nil || (r.b.Requests() == nil && r.message.OfLoop == nil)
+	if !contextEnded || !marksAfterEffect || r.first.Transaction {
+		return false
+	}
+	return !r.a.Has(model.EffectFails, model.ServerError) && r.a.Changes(r.first.At, messagelog.Never) == nil
+}
+
+func (r repetition) adviseOnFailureAfterEffect() Advice {
+	a := r.a
+	failedAt := a.failedAt()
+	fault, _ := a.failure()
+	later := a.Changes(failedAt, messagelog.Never)
+	switch {
+	case failedAt == messagelog.Never, failedAt < r.first.At && fault.What != model.ContextEnded:
+		return Advice{}
+	case later != nil:
+		return Shows("The first delivery failed after its effect, and then sent %s.", later[0].QuotedRequest())
+	case !a.Acknowledged && len(r.message.Expected) > 1 && fault.What == model.EffectFails:
+		return Shows("The delivery failed between two effects, and the next one repeated the first.").
+			So("Keep a dedup record for each effect.")
+	case !r.first.Transaction:
+		return Advice{}
+	case !r.log.Has(model.TimePasses) || len(r.b.Changes(0, messagelog.Never)) > len(a.Changes(0, messagelog.Never)):
+		return Shows("The first delivery ended after its effect was kept, and nothing stopped the next one.").So(remedyOneTransaction)
+	}
+	return Advice{}
+}
+
+// adviseOnCleanDuplicate is for a duplicate that came after a delivery without a fault.
+func (r repetition) adviseOnCleanDuplicate() Advice {
+	a, b := r.a, r.b
+	between := slices.IndexFunc(r.traces, func(t Trace) bool {
+		return t.Delivery != a.Delivery && t.Delivery != b.Delivery && t.Changes(a.Returned, b.Begun) != nil
+	})
+	hasWaited := slices.ContainsFunc(r.log.Events, func(e model.DeliveryEvent) bool {
+		return e.What == model.TimePasses && e.At >= a.Begun && e.At <= b.Begun
+	})
+	isExternalInLoop := r.message.OfLoop != nil && !r.first.Transaction
+	switch {
+	case !b.isClean() || r.log.Has(model.ServerCrashed):
+		return Advice{}
+	case between >= 0 && !r.traces[between].Acknowledged:
+		return Shows("After the message was done, another delivery sent %s.", r.traces[between].Changes(a.Returned, b.Begun)[0].QuotedRequest()).
+			So("Release or overwrite a claim only if it is still yours.")
+	case len(r.traces) > 2 && r.traces[0].Delivery != a.Delivery:
+		return Advice{}
+	case !haveSameRequestsAndReplies(a, b):
+		return r.adviseOnChangeOfDuplicate()
+	case r.deletion(a) != nil && !hasWaited:
+		return Shows("The first delivery sent %s, and the duplicate went the way of a new message.", r.deletion(a)[0].QuotedRequest())
+	case hasWaited:
+		delay := (b.Begun - a.Returned).Round(100 * time.Millisecond)
+		return Shows("The duplicate came %v later, and went the way of a new message.", delay).
+			So("Remember a message that is done for as long as your broker may repeat it.")
+	case isExternalInLoop && r.log.Has(model.ContextEnded) && a.changedData():
+		return Advice{}
+	}
+	return adviseOnUndetectedDuplicate(b)
+}
+
+// adviseOnUndetectedDuplicate is for a duplicate that sent the same requests as the first delivery, and got the same replies.
+func adviseOnUndetectedDuplicate(duplicate Trace) Advice {
+	guards := duplicate.where(func(e *messagelog.Step) bool {
+		return e.IsChange() && e.HasAnyWord("NOTHING", "IGNORE", "NX", "SETNX")
+	})
+	if guards != nil {
+		return Shows("%s succeeded for the duplicate, too.", guards[0].QuotedRequest()).
+			So("Let it meet a unique key that is the same in each delivery of a message.")
+	}
+	checks := duplicate.where(func(e *messagelog.Step) bool {
+		return e.IsRequest() && (e.FoundNothing() || e.HasAnyWord("CONFLICT", "DUPLICATE"))
+	})
+	if checks != nil { // the code may have a dedup record, and the log does not show its flaw
+		return Shows("The duplicate went the way of a new message: %s got the same reply.", checks[0].QuotedRequest())
+	}
+	return Shows("The duplicate went the way of a new message.").
+		So("Remember each message by its id, at a place that all workers share, and skip a duplicate.")
+}
+
+// deletion returns the requests with which a delivery may have removed its own record before the second effect.
+func (r repetition) deletion(t Trace) []messagelog.Step {
+	return t.where(func(e *messagelog.Step) bool {
+		return e.IsChange() && e.At < r.second.At && isOneOf(e.Verb(), "DELETE", "DEL", "UNLINK")
+	})
+}
+
+// haveSameRequestsAndReplies reports whether two deliveries sent the same requests, and got the same replies.
+func haveSameRequestsAndReplies(a, b Trace) bool {
+	return slices.EqualFunc(a.Requests(), b.Requests(), func(x, y messagelog.Step) bool { return x.Detail == y.Detail })
+}
+
+// adviseOnChangeOfDuplicate is for a duplicate that left out some of the work.
+func (r repetition) adviseOnChangeOfDuplicate() Advice {
+	if r.message.Result == nil || r.a.Delivery == r.b.Delivery {
+		return Advice{}
+	}
+	if !r.a.isClean() || !r.b.isClean() {
+		return Advice{}
+	}
+	changes := r.b.Changes(0, messagelog.Never)
+	refused := r.b.where((*messagelog.Step).IsNoOpWrite)
+	if len(changes) != 1 || refused == nil {
+		return Advice{}
+	}
+	lastRefused := refused[len(refused)-1]
+	return Shows("%s changed nothing for the duplicate, but %s was kept.", lastRefused.QuotedRequest(), changes[0].QuotedRequest()).
+		So("Check for a duplicate before each write, in the same transaction.")
+}
+
+// adviseOnOverlap is for two deliveries that ran at the same time.
+func (r repetition) adviseOnOverlap() Advice {
+	l := r.log
+	owner, rival := r.a, r.b
+	if owner.Number > rival.Number {
+		owner, rival = rival, owner
+	}
+	lastEffectAt := max(r.first.At, r.second.At)
+	pause := slices.IndexFunc(l.Events, func(e model.DeliveryEvent) bool {
+		return e.What == model.TimePasses && e.At >= owner.Begun && e.At <= lastEffectAt
+	})
+	hasWaited := pause >= 0
+
+	// A delivery may hold a claim if it changed something before its rival began, or before time passed.
+	claimedBy := rival.Begun
+	if hasWaited {
+		claimedBy = l.Events[pause].At
+		if owner.Changes(0, claimedBy) == nil && rival.Changes(0, claimedBy) != nil {
+			owner, rival = rival, owner
+		}
+	}
+	hasClaim := owner.Changes(0, claimedBy) != nil || owner.Requests() == nil
+	hasLostClaim := func() bool {
+		return (hasWaited && r.message.LostClaim(owner.Delivery, lastEffectAt, l.Lease)) || owner.CutOff <= rival.Begun
+	}
+	third := slices.IndexFunc(r.traces, func(t Trace) bool {
+		isOther := t.Delivery != owner.Delivery && t.Delivery != rival.Delivery
+		return isOther && t.Overlaps(owner.Delivery) && t.Returned <= max(owner.Begun, rival.Begun)
+	})
+
+	switch {
+	case hasClaim && r.message.Renews && lastEffectAt > owner.LeaseEnd(l.Lease):
+		return Shows("The claim ended while its worker was alive.").So("Renew it for as long as the work runs.")
+	case hasClaim && r.second.Transaction && hasLostClaim():
+		return Shows("A worker committed after its lease was over, and another one had taken the message.").
+			So("Check in the transaction of the effect that the claim is still yours.")
+	case third >= 0 && r.traces[third].Changes(owner.Begun, rival.Begun) != nil && hasClaim:
+		change := r.traces[third].Changes(owner.Begun, rival.Begun)[0]
+		return Shows("While one worker had the message, a failed delivery sent %s.", change.QuotedRequest()).
+			So("Release or overwrite a claim only if it is still yours.")
+	case third >= 0 || !owner.isClean() || !rival.isClean():
+		return Advice{}
+	case hasWaited && hasClaim:
+		return Shows("Both workers were at work after %s had passed. The test assumes a lease of %v (scenarios.HandlerLease).",
+			wording.Escaped(l.Events[pause].Detail), l.Lease)
+	case rival.Events[0].Detail == model.InSameProcess && hasClaim:
+		return Shows("Both deliveries ran through one handler, and the claim of the first did not stop the second.").
+			So("Claim the message in one atomic step, under an owner name that each delivery has to itself.")
+	case owner.Delivery != r.traces[0].Delivery && r.traces[0].changedData():
+		return Shows("Both workers took the message over from an earlier one.").
+			So("Repeat the condition in the statement that takes the claim, set the new deadline there, and check that it changed something.")
+	}
+	return r.adviseOnRacingChecks(owner, rival)
+}
+
+// adviseOnRacingChecks is for two overlapping deliveries that met no fault and no expired claim.
+func (r repetition) adviseOnRacingChecks(a, b Trace) Advice {
+	both := Shows("Both workers passed the dedup check.")
+	isSQL := b.Requests() == nil || slices.ContainsFunc(b.Requests(), func(e messagelog.Step) bool { return e.IsSQL() })
+	switch {
+	case !r.second.Transaction:
+		return both.So("Claim the message before the work, in one atomic step. If you take a lock, ask and mark inside it.")
+	case r.deletion(a) != nil || r.deletion(b) != nil:
+		return both
+	case isSQL:
+		insertsFirst := both.So("Insert the record first, in the effect's transaction, and stop if that inserts nothing: " +
+			"a unique key makes the second worker wait.")
+		return cmp.Or(adviseOnUnlockedRow(a, b), insertsFirst)
+	}
+	return both.So("Check and write in one atomic step: a script, or a transaction that watches the key before it reads it.")
+}

@@ -1,0 +1,130 @@
+package messagelog
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/model"
+)
+
+// A consume loop returns nothing for a single message. This file reads from its commits how far each message has come.
+
+// progress is how far the handling of a message was at an instant.
+type progress string
+
+const (
+	Unread  progress = "unread"
+	AtWork  progress = "at work"
+	Written progress = "written" // in a transaction
+	HadFail progress = "failed"
+)
+
+// Words completes a sentence such as "offset 2, which …".
+func (p progress) Words() string {
+	return map[progress]string{Unread: "had not been handled yet", AtWork: "was still being handled", Written: "had no committed effect", HadFail: "had failed"}[p]
+}
+
+// ProgressAt returns how far the handling was when a commit passed the message.
+func (m *Message) ProgressAt(commit model.DeliveryEvent) progress {
+	now := Unread
+	for _, e := range m.OfLoop {
+		switch {
+		case e == commit:
+			return now
+		case e.What == model.Delivered:
+			now = AtWork
+		case e.What == model.EffectWritten:
+			now = Written
+		case e.What == model.Retried:
+			now = AtWork
+		case slices.Contains([]model.DeliveryStep{model.EffectFails, model.HandlerError, model.EffectPanics}, e.What),
+			now != Written && slices.Contains([]model.DeliveryStep{model.ServerError, model.LostRequest, model.LostReply, model.NetworkBroken}, e.What):
+			now = HadFail
+		}
+	}
+	return now
+}
+
+// CameAgain reports whether the message had been delivered more than once by then. The loop may have taken it for a duplicate.
+func (m *Message) CameAgain(at time.Duration) bool {
+	times := 0
+	for _, d := range m.Deliveries {
+		if d.Begun <= at {
+			times++
+		}
+	}
+	return times > 1
+}
+
+// Passing returns the first commit that passed a message for good: no earlier offset was committed after it.
+func (m *Message) Passing(partition int, offset int64) (first model.DeliveryEvent, found bool) {
+	for _, e := range m.OfLoop {
+		if e.Partition != partition {
+			continue
+		}
+		switch {
+		case e.What == model.OffsetsReset:
+			found = false
+		case (e.What == model.OffsetCommitted || e.What == model.UnseenCommit) && e.Offset >= offset && !found:
+			first, found = e, true
+		}
+	}
+	return first, found
+}
+
+// Racing returns the messages that different consumers handled at once, if the watched data lacks an effect.
+func Racing(all []*Message) (numbers map[int]bool) {
+	if !slices.ContainsFunc(all, func(m *Message) bool { return m.Has(model.ResultShort) }) {
+		return nil
+	}
+	var deliveries []*Delivery
+	for _, m := range all {
+		deliveries = slices.AppendSeq(deliveries, maps.Values(m.Deliveries))
+	}
+	slices.SortFunc(deliveries, func(a, b *Delivery) int { return a.Number - b.Number })
+	numbers = map[int]bool{}
+	atWork := map[int][]*Delivery{} // by worker
+	for _, d := range deliveries {
+		for worker, others := range atWork {
+			if worker == d.Worker {
+				continue
+			}
+			atWork[worker] = slices.DeleteFunc(others, func(o *Delivery) bool { return o.stopped() <= d.Begun })
+			for _, o := range atWork[worker] {
+				if one, other := d.Events[0].Message, o.Events[0].Message; one != other && d.Overlaps(o) {
+					numbers[one], numbers[other] = true, true
+				}
+			}
+		}
+		maps.DeleteFunc(atWork, func(_ int, others []*Delivery) bool { return len(others) == 0 })
+		atWork[d.Worker] = append(atWork[d.Worker], d)
+	}
+	return numbers
+}
+
+// committed notes that a worker has finished its deliveries of the message: it has committed an offset behind it.
+func (m *Message) committed(e *model.DeliveryEvent) {
+	m.isCommitted = m.OfLoop != nil
+	for _, d := range m.uncommitted {
+		if d.Worker == e.Worker && d.Returned == Never {
+			m.finish(d, e.At, true)
+		}
+	}
+	m.uncommitted = slices.DeleteFunc(m.uncommitted, func(d *Delivery) bool { return d.Returned != Never })
+}
+
+// endAtLastWork ends each delivery with the last thing that it did. A commit may come seconds later, and that is no slow work that
+// could have outlasted a lease.
+func endAtLastWork(all []*Message) {
+	for _, m := range all {
+		for _, d := range m.Deliveries {
+			d.Returned = d.Begun
+			for _, e := range d.Events {
+				if e.What != model.CommittedEffect {
+					d.Returned = e.At
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,162 @@
+package messagelog
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/effectonce/effectonce/checker/internal/wording"
+	"github.com/effectonce/effectonce/model"
+)
+
+// Step is an event of a log, with its text and with what became of its write. Package tell fills it in.
+type Step struct {
+	model.DeliveryEvent // of a loop: a delivery has the offset of its message, too
+	Text                string
+	IsEffect            bool // an effect that really happened
+	IsWrong             bool // the commit that lost the message
+	// IsEvidence says that the verdict rests on this statement or failed effect. Only the story of a violation sets it.
+	IsEvidence bool
+	// IsCheck says that the kit only delivered the message once more, and that nothing happened.
+	IsCheck bool
+	// Via names the connection and the transaction of a statement, such as "c2 tx1". Each worker counts its own connections.
+	Via string
+	// Remark says what became of a write: "kept" or "rolled back", and maybe why.
+	Remark string
+	// Folds is set if the event stands for further rounds of so many events before it. It has the time of the last one.
+	Folds int
+
+	Fate    model.Writes // what became of its write in the end
+	Outside int          // the transaction that the delivery had open on another connection
+}
+
+// Request is the text of a statement, without its reply.
+func (e *Step) Request() string {
+	request, _ := requestAndReply(&e.DeliveryEvent)
+	return request
+}
+
+// Reply is the summary of a statement's reply.
+func (e *Step) Reply() string {
+	_, reply := requestAndReply(&e.DeliveryEvent)
+	return reply
+}
+
+// Verb is the first word of the request, in capitals.
+func (e *Step) Verb() string {
+	verb, _, _ := strings.Cut(strings.ToUpper(e.Request()), " ")
+	return strings.TrimSuffix(verb, ";")
+}
+
+// IsRequest reports whether the step is a request to the database, and not to a provider.
+func (e *Step) IsRequest() bool {
+	return e.What == model.Statement && !HTTPRequest.MatchString(e.Request())
+}
+
+// IsSQL tells SQL from a command of Redis.
+func (e *Step) IsSQL() bool {
+	return e.Transaction > 0 || e.Writes != "" ||
+		isOneOf(e.Verb(), "SELECT", "INSERT", "UPDATE", "DELETE", "REPLACE", "MERGE", "WITH", "CALL", "BEGIN", "START", "COMMIT", "ROLLBACK")
+}
+
+// IsChange reports whether a request has left something in the database. For SQL, the write must have been kept. A Redis command
+// counts unless it only reads or has found nothing.
+func (e *Step) IsChange() bool {
+	if !e.IsRequest() || e.IsSQL() {
+		return e.Fate == model.Kept
+	}
+	return !ReadsRedis.MatchString(e.Verb()) && !e.FoundNothing()
+}
+
+// ReadsRedis matches the families of commands that change nothing. A first letter names the type of the value.
+var ReadsRedis = regexp.MustCompile(`^[HLPSXZ]?(M?GET(ALL|BIT|RANGE)?|EXISTS|TTL|TYPE|KEYS|VALS|SCAN|(STR)?LEN|CARD|COUNT|INDEX|POS|MEMBERS|M?ISMEMBER|M?SCORE|` +
+	`(REV)?(RANK|RANGE(BY\w+)?)|PENDING|INFO|READ|(UN)?WATCH|PING|TIME|\w+_RO)$`)
+
+// FoundNothing reports whether the reply says that the request has found or changed nothing.
+func (e *Step) FoundNothing() bool {
+	reply := e.Reply()
+	if e.Verb() == "SET" && e.HasWord("GET") { // the reply is the old value, so nil means that the key was new
+		keyExisted := e.HasWord("NX") && reply != "nil"
+		return keyExisted || changesNothing.MatchString(reply)
+	}
+	return isOneOf(reply, "nil", "0") || e.IsAborted() || changesNothing.MatchString(reply)
+}
+
+// IsNoOpWrite reports whether a request is an SQL write that has changed no row.
+func (e *Step) IsNoOpWrite() bool {
+	return e.IsRequest() && e.Table() != "" && e.FoundNothing()
+}
+
+// IsAborted reports whether Redis has dropped a transaction, because a watched key had changed.
+func (e *Step) IsAborted() bool { return strings.HasSuffix(e.Reply(), "QUEUED, nil") }
+
+// Table returns the table that an SQL statement writes, without schema and quotes. It is empty for other requests.
+func (e *Step) Table() string {
+	match := writesRows.FindStringSubmatch(e.Request())
+	if match == nil {
+		return ""
+	}
+	qualified := match[len(match)-1]
+	name := qualified[strings.LastIndex(qualified, ".")+1:]
+	return strings.Trim(name, "\"`")
+}
+
+// HasWord reports whether a request has a word, such as a keyword or a table. It ignores case.
+func (e *Step) HasWord(word string) bool {
+	isSeparator := func(r rune) bool { return strings.ContainsRune(" .,;()\"`", r) }
+	words := strings.FieldsFunc(e.Request(), isSeparator)
+	return slices.ContainsFunc(words, func(w string) bool { return strings.EqualFold(w, word) })
+}
+
+func (e *Step) HasAnyWord(words ...string) bool { return slices.ContainsFunc(words, e.HasWord) }
+
+func (e *Step) HasSameRequest(other Step) bool { return e.Request() == other.Request() }
+
+// QuotedRequest returns the start of the request in quotes. That is enough to find it among the printed steps.
+func (e *Step) QuotedRequest() string {
+	const width = 56
+	lines := wording.Wrap(wording.Printable(e.Request()), width)
+	if len(lines) > 1 {
+		lines = []string{lines[0], "…"}
+	}
+	return `"` + strings.Join(lines, " ") + `"`
+}
+
+func DeliveryOfEvent(e *Step) DeliveryID { return DeliveryID{e.Message, e.Delivery} }
+
+// RedisCommand returns the name and the other words. The log masks all arguments but keys and options.
+func RedisCommand(command string) (verb string, words []string) {
+	verb, rest, _ := strings.Cut(command, " ")
+	return verb, strings.Fields(rest)
+}
+
+var (
+	writesRows     = regexp.MustCompile(`(?i)(?:^|[;()])\s*(?:INSERT|UPDATE|DELETE|REPLACE|MERGE|COPY)\s+(?:(?:IGNORE|INTO|FROM|ONLY)\s+)*([^\s(;]+)`)
+	changesNothing = regexp.MustCompile(`^((INSERT 0|UPDATE|DELETE|MERGE) 0$|OK, 0 rows|0 rows|1 row: (false|0)$|error |no reply)`)
+)
+
+// requestAndReply splits the detail of a statement.
+func requestAndReply(e *model.DeliveryEvent) (request, reply string) {
+	request, reply, _ = strings.Cut(e.Detail, " → ")
+	return request, reply
+}
+
+// IsWrite reports whether an event is an SQL statement that may have changed a row.
+func IsWrite(e *model.DeliveryEvent) bool {
+	request, reply := requestAndReply(e)
+	return e.What == model.Statement && writesRows.MatchString(request) && !changesNothing.MatchString(reply)
+}
+
+// Line is the text with all that belongs to it, such as "c2 tx1: DELETE FROM jobs → DELETE 1 [rolled back]".
+func (e *Step) Line() string {
+	line := e.Text
+	if e.Via != "" {
+		line = e.Via + ": " + line
+	}
+	if e.Remark != "" {
+		line += " [" + e.Remark + "]"
+	}
+	return line
+}
+
+func isOneOf[T comparable](value T, options ...T) bool { return slices.Contains(options, value) }

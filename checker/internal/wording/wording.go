@@ -1,0 +1,115 @@
+// Package wording shortens, quotes and wraps the texts of failures. Such a text may hold any bytes that a user's code has sent.
+package wording
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/effectonce/effectonce/model"
+)
+
+// MessageName is how a failure calls a message.
+func MessageName(message int) string { return fmt.Sprintf("m%d", message) }
+
+// EvidenceMark begins the line of a statement that the verdict rests on.
+const EvidenceMark = ">"
+
+// ShortSource leaves out the folder, as package testing does.
+func ShortSource(source string) string { return Printable(source[strings.LastIndex(source, "/")+1:]) }
+
+// Wrap breaks a text into lines at its spaces. A longer word is not broken.
+func Wrap(text string, width int) []string {
+	var lines []string
+	for _, word := range strings.Fields(text) {
+		if last := len(lines) - 1; last >= 0 && utf8.RuneCountInString(lines[last]+" "+word) <= width {
+			lines[last] += " " + word
+		} else {
+			lines = append(lines, word)
+		}
+	}
+	return lines
+}
+
+// Quote keeps control characters and look-alike letters away from the terminal.
+func Quote(s string) string { return strconv.QuoteToASCII(s) }
+
+// Escaped returns the quoted text without its quotes.
+func Escaped(s string) string {
+	quoted := Quote(s)
+	return quoted[1 : len(quoted)-1]
+}
+
+// Plain removes the quotes around words that need none.
+func Plain(line string) string {
+	var b strings.Builder
+	for line != "" {
+		before, rest, quoted := strings.Cut(line, `"`)
+		b.WriteString(before)
+		if !quoted {
+			break
+		}
+		word, err := strconv.QuotedPrefix(`"` + rest)
+		if err != nil {
+			b.WriteString(`"` + rest)
+			break
+		}
+		line = rest[len(word)-1:]
+		if strings.ContainsFunc(word[1:len(word)-1], special) || word == `""` {
+			b.WriteString(`"` + Short(word[1:len(word)-1]) + `"`)
+		} else {
+			b.WriteString(Short(word[1 : len(word)-1]))
+		}
+	}
+	return b.String()
+}
+
+// Short cuts the middle out of a long text, such as a result of many bytes. Both ends stay, because that is where IDs
+// mostly differ. The history has the whole text.
+func Short(s string) string { return ShortTo(s, shownOfEachEnd) }
+
+// ShortTo is [Short] with so many bytes of each end.
+func ShortTo(s string, ofEachEnd int) string {
+	if len(s) <= 2*ofEachEnd+len("...(1000 more)...") {
+		return s
+	}
+	return fmt.Sprintf("%s...(%d more)...%s", s[:ofEachEnd], len(s)-2*ofEachEnd, s[len(s)-ofEachEnd:])
+}
+
+const (
+	shownOfEachEnd   = 60
+	shownOfKeyAtEach = 20 // a line can have two keys
+)
+
+// ShortKey is the key as it prints, with a long part cut.
+func ShortKey(k model.Key) string {
+	return fmt.Sprintf(`"%s"/"%s"`, ShortTo(Escaped(k.Consumer), shownOfKeyAtEach), ShortTo(Escaped(k.ID), shownOfKeyAtEach))
+}
+
+func special(r rune) bool {
+	switch {
+	case r >= 'a' && r <= 'z', r >= 'A' && r <= 'Z', r >= '0' && r <= '9':
+		return false
+	}
+	return !strings.ContainsRune("-_.:/", r)
+}
+
+// Plural returns the form of a regular noun that follows the number.
+func Plural(n int, word string) string {
+	if n == 1 {
+		return word
+	}
+	return word + "s"
+}
+
+// Printable keeps control characters of a statement away from the terminal.
+func Printable(text string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsPrint(r) {
+			return r
+		}
+		return ' '
+	}, text)
+}
