@@ -73,10 +73,14 @@ func (s *Shortcut) Reads(c Column) bool {
 	if s.read == nil {
 		s.read = map[Column]bool{}
 	}
-	if _, isKnown := s.read[c]; !isKnown || s.checked != len(s.statements) {
+	wasRead, isKnown := s.read[c]
+	if !isKnown {
 		s.read[c] = s.isNamed(c)
+		return s.read[c]
 	}
-	return s.read[c]
+	// An earlier false has to stay until Missed has seen it.
+	hasNewStatements := s.checked != len(s.statements)
+	return wasRead || (hasNewStatements && s.isNamed(c))
 }
 
 // isNamed is Reads without the cache. The caller holds s.mu.
