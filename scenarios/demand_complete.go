@@ -9,11 +9,16 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 )
 
-// demandComplete makes a partial pass inconclusive if the test asks for that. A shard has only a part of the work, so the gate
-// judges the sum. A replay is about one plan.
+// demandComplete makes a partial pass inconclusive if the test asks for that.
 func demandComplete(ctx context.Context, c *config.Config, r *checker.Report) {
-	if !c.Complete || c.Shard.Of > 0 || c.Plan != "" || r.Completeness != checker.Partial {
+	if !c.Complete || r.Completeness != checker.Partial {
 		return
+	}
+	if c.Shard.Of > 0 {
+		return // a shard has only a part of the work, so the gate judges the sum
+	}
+	if c.Plan != "" {
+		return // a replay is about one plan
 	}
 	if !r.OfHandler() && r.Plan != "" {
 		return // a doubtful plan has ended the run, and Limit says why
@@ -31,5 +36,7 @@ func demandComplete(ctx context.Context, c *config.Config, r *checker.Report) {
 	case len(c.Only)+len(c.Without)+len(c.Classes) > 0:
 		parts = append(parts, "Only, Without or Classes cut the work; EFFECTONCE_COMPLETE=0 lifts the demand")
 	}
-	r.Verdict, r.OnlyMissed, r.Limit = checker.Inconclusive, false, "the test demands a complete pass, but "+strings.Join(parts, "; ")
+	r.Verdict = checker.Inconclusive
+	r.OnlyMissed = false
+	r.Limit = "the test demands a complete pass, but " + strings.Join(parts, "; ")
 }

@@ -212,7 +212,8 @@ func (p *Plan) current() *plan.Plan {
 		step := s.onto(s.newer)
 		step.Fault = cmp.Or(s.Fault, Fault(s.Disturbance), Fault(s.Trouble))
 		if s.Trouble == Crash && s.Fault != Seen && !s.Fault.CrashesWorker() {
-			if step.Fault = CrashAfter; s.Request > 0 {
+			step.Fault = CrashAfter
+			if s.Request > 0 {
 				step.Fault = CrashWithin
 			}
 		}
@@ -223,9 +224,25 @@ func (p *Plan) current() *plan.Plan {
 
 // onto overwrites the fields that both types have.
 func (s Step) onto(t plan.Step) plan.Step {
-	t.Worker, t.Verb, t.Key, t.Lease, t.By, t.Batch, t.Delivery = s.Worker, s.Verb, s.Key, s.Lease, s.By, s.Batch, s.Delivery
-	t.Nonce, t.Claim, t.Effect, t.Result, t.Fault, t.Request, t.Held = s.Nonce, s.Claim, s.Effect, s.Result, s.Fault, s.Request, s.Held
-	t.Cancelled, t.Point, t.Round, t.Rounds, t.Guard = s.Cancelled, s.Point, s.Round, s.Rounds, s.Guard
+	t.Worker = s.Worker
+	t.Verb = s.Verb
+	t.Key = s.Key
+	t.Lease = s.Lease
+	t.By = s.By
+	t.Batch = s.Batch
+	t.Delivery = s.Delivery
+	t.Nonce = s.Nonce
+	t.Claim = s.Claim
+	t.Effect = s.Effect
+	t.Result = s.Result
+	t.Fault = s.Fault
+	t.Request = s.Request
+	t.Held = s.Held
+	t.Cancelled = s.Cancelled
+	t.Point = s.Point
+	t.Round = s.Round
+	t.Rounds = s.Rounds
+	t.Guard = s.Guard
 	return t
 }
 
@@ -239,13 +256,16 @@ func oldStep(s plan.Step) Step {
 	switch {
 	case s.Verb != FateStep && s.Verb != NemesisStep:
 	case s.Fault.OfNetwork():
-		old.Trouble, old.Disturbance, old.Fault = Network, proxy.Kind(s.Fault), Seen
+		old.Trouble = Network
+		old.Disturbance = proxy.Kind(s.Fault)
+		old.Fault = Seen
 	case s.Fault.CrashesWorker():
 		old.Trouble = Crash
 	case s.Fault.OfCall():
 		old.Trouble = CallBroken
 	default:
-		old.Trouble, old.Fault = Trouble(s.Fault), Seen
+		old.Trouble = Trouble(s.Fault)
+		old.Fault = Seen
 	}
 	return old
 }

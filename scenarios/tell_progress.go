@@ -13,7 +13,8 @@ import (
 // tellProgress keeps a verbose or long run from being silent, until stop is called. The tiers of a store tell of a long run themselves.
 func tellProgress(meter *activity.Meter, h *Harness, c *config.Config) (stop func()) {
 	isLong := tierOf(h) != "" && (c.LongRun() > 0 || c.Complete)
-	if c.Progress == nil || !c.Verbose && !isLong {
+	wantsProgress := c.Verbose || isLong
+	if c.Progress == nil || !wantsProgress {
 		return func() {}
 	}
 	c.Progress, stop = meter.BreakSilence(h.Name, c.Progress)
