@@ -31,7 +31,7 @@ func (s *Series) firstConfirmed(ctx context.Context, outcomes []Outcome) (*Outco
 			continue
 		}
 		if confirmed != nil {
-			s.also = AppendNew(s.also, strings.ToLower(o.Report.Reasons[0].Wrong)+" when "+o.Scene.Title)
+			s.furtherViolations = AppendNew(s.furtherViolations, strings.ToLower(o.Report.Reasons[0].Wrong)+" when "+o.Scene.Title)
 			continue
 		}
 
@@ -43,7 +43,7 @@ func (s *Series) firstConfirmed(ctx context.Context, outcomes []Outcome) (*Outco
 			return nil, err
 		case counts.passed():
 			s.Add(counts)
-		case counts.alone == 0:
+		case counts.runsAlone == 0:
 			seenOnce = cmp.Or(seenOnce, counts)
 		case !counts.Violated():
 			return counts, nil

@@ -57,8 +57,8 @@ func (c *confirmation) run(ctx context.Context) (*Outcome, error) {
 func (c *confirmation) conclude(ctx context.Context, last step, runsAlone int) (*Outcome, error) {
 	switch last.ending {
 	case replayCounts:
-		c.replay.alone = runsAlone
-		return c.series.steadyWitness(ctx, c.replay)
+		c.replay.runsAlone = runsAlone
+		return c.series.reproduceLossByCrash(ctx, c.replay)
 	case violationStands:
 		return c.first, nil
 	case otherPlanCounts:
@@ -67,7 +67,7 @@ func (c *confirmation) conclude(ctx context.Context, last step, runsAlone int) (
 		return c.replay, nil
 	}
 	c.first.isUnconfirmed = last.ending == staysUnconfirmed
-	return c.first.inconclusive(c.first.seen() + " " + last.limit), nil
+	return c.first.inconclusive(c.first.violationSentence() + " " + last.limit), nil
 }
 
 func (c *confirmation) play(ctx context.Context, r rerun) (result, error) {

@@ -11,8 +11,8 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// A control run repeats a failed plan with one thing changed, before the kit blames that thing. This file has those for a violation
-// that does happen again. [next] asks for the others.
+// A control run repeats a failed plan with one thing changed. If the plan then passes, that thing has caused the violation.
+// This file has the control runs for a violation that recurs. [next] asks for those of a violation that does not.
 
 // Control is a change that only the player can make.
 type Control int
@@ -27,109 +27,131 @@ const (
 	WarmsWorkers
 )
 
-// failsUnder reports whether the plan of a violation fails with that change, too.
-func (s *Series) failsUnder(ctx context.Context, c Control, o *Outcome, allowed Shortcuts) (bool, error) {
-	one := o.Scene
-	one.Control = c
-	again, err := s.PlayAlone(ctx, one, allowed)
+// failsUnder makes a control run of a failed plan, and reports whether it fails, too.
+func (s *Series) failsUnder(ctx context.Context, control Control, o *Outcome, allowed Shortcuts) (bool, error) {
+	scene := o.Scene
+	scene.Control = control
+	again, err := s.PlayAlone(ctx, scene, allowed)
 	return err == nil && again.Violated(), err
 }
 
-// controlCrash blames the server if only its crash hurts, and a confirmed write is gone. The code cannot tell a crash
-// from the end of its connections.
+// controlCrash finds out whether a violation after a server crash is the fault of the server. To the code, a crash looks like the
+// end of its connections. So if the plan passes when only the connections end, the server has lost a confirmed write, and
+// controlCrash adds that fact to the log.
 func (s *Series) controlCrash(ctx context.Context, o *Outcome) error {
-	const ofRows = "rows of a table"
-	if !o.Violated() && len(o.Report.Accepted) > 0 && o.Crash == observe.RowsLost { // no risk covers what a database forgets
-		o.judgeWith(model.ServerLostData, ofRows)
+	const rowsOfTable = "rows of a table"
+	// The test may have accepted a risk that explains the violation. But no risk covers a database that forgets rows.
+	passedByRisk := !o.Violated() && len(o.Report.Accepted) > 0
+	if passedByRisk && o.Crash == observe.RowsLost {
+		o.judgeWith(model.ServerLostData, rowsOfTable)
 	}
+
 	if !o.IsProof() || !o.Log.Has(model.ServerCrashed) || o.Crash == observe.DataKept {
 		return nil
 	}
-	if fails, err := s.failsUnder(ctx, KeepsData, o, o.Shortcuts&Aged); fails || err != nil {
+	failsWithoutCrash, err := s.failsUnder(ctx, KeepsData, o, o.Shortcuts&Aged)
+	if failsWithoutCrash || err != nil {
 		return err
 	}
 	switch o.Crash {
 	case observe.DataUnseen:
 		o.AddFact(model.ServerDataUnseen, "")
 	case observe.RowsLost:
-		o.AddFact(model.ServerLostData, ofRows)
+		o.AddFact(model.ServerLostData, rowsOfTable)
 	default:
 		o.AddFact(model.ServerLostData, "")
 	}
 	return nil
 }
 
-// steadyWitness replaces a loss that has raced with a commit after a process's response. A crash after the response shows it each time.
-func (s *Series) steadyWitness(ctx context.Context, o *Outcome) (*Outcome, error) {
-	isOfProcess := s.Tier == plan.Handler && o.Report.Output != "" && !o.Log.Has(model.InLoop)
-	if !o.IsProof() || o.Report.Reasons[0].Invariant != model.NoLostEffect || !isOfProcess {
+// reproduceLossByCrash looks for a plan that shows a lost effect in every run. A process that responds before its commit loses the
+// effect only if the commit loses a race. A crash right after the response loses it each time. If that plan shows the same
+// violation, reproduceLossByCrash returns its outcome, and otherwise o.
+func (s *Series) reproduceLossByCrash(ctx context.Context, o *Outcome) (*Outcome, error) {
+	isHandlerProcess := s.Tier == plan.Handler && o.Report.Output != "" && !o.Log.Has(model.InLoop)
+	isLoss := o.IsProof() && o.Report.Reasons[0].Invariant == model.NoLostEffect
+	if !isLoss || !isHandlerProcess {
 		return o, nil
 	}
-	// The log has a commit from the time at which it was sent, so the kit may have read the data before its end.
-	if !answersAfter(o.Log, func(e model.DeliveryEvent) bool { return e.Transaction > 0 }) {
+	// The log dates a commit by the time at which it was sent, and the kit may have read the data before it ended. So here a
+	// commit counts like any other statement of a transaction.
+	isInTransaction := func(e model.DeliveryEvent) bool { return e.Transaction > 0 }
+	if !acksRightAfter(o.Log, isInTransaction) {
 		return o, nil
 	}
-	p := planOf(plan.Handler, 2, "w1 deliver k1 fault=crash point=after-complete")
-	if slices.Equal(p.Steps, o.Scene.Plan.Steps) {
+
+	crashAfterResponse := planOf(plan.Handler, 2, "w1 deliver k1 fault=crash point=after-complete")
+	if slices.Equal(crashAfterResponse.Steps, o.Scene.Plan.Steps) {
 		return o, nil
 	}
-	crashed, err := s.PlayAlone(ctx, SceneOf(s.Player, p), NoShortcuts)
+	crashed, err := s.PlayAlone(ctx, SceneOf(s.Player, crashAfterResponse), NoShortcuts)
 	if err != nil || !o.recursIn(crashed) {
 		return o, err
 	}
-	if !answersAfter(crashed.Log, func(e model.DeliveryEvent) bool { return e.Transaction > 0 && e.Writes == "" }) {
+	leavesTransactionOpen := func(e model.DeliveryEvent) bool { return e.Transaction > 0 && e.Writes == "" }
+	if !acksRightAfter(crashed.Log, leavesTransactionOpen) {
 		return o, nil // no transaction was open, so the loss needs no crash
 	}
-	crashed.alone = 1
+	crashed.runsAlone = 1
 	return crashed, nil
 }
 
-// answersAfter reports whether a delivery was acknowledged right after such a statement, with no fault between them.
-func answersAfter(l *model.DeliveryLog, isSuch func(model.DeliveryEvent) bool) bool {
-	wasLast := map[[2]int]bool{}
+// acksRightAfter reports whether a delivery was acknowledged right after a matching statement, with no fault between them.
+func acksRightAfter(l *model.DeliveryLog, matches func(model.DeliveryEvent) bool) bool {
+	type deliveryID struct{ message, number int }
+	lastMatched := map[deliveryID]bool{}
 	for _, e := range l.Events {
-		switch of := [2]int{e.Message, e.Delivery}; {
+		id := deliveryID{e.Message, e.Delivery}
+		switch {
 		case e.What == model.Statement:
-			wasLast[of] = isSuch(e)
-		case e.What == model.Acknowledged && wasLast[of]:
+			lastMatched[id] = matches(e)
+		case e.What == model.Acknowledged && lastMatched[id]:
 			return true
 		case e.What.IsFault():
-			delete(wasLast, of)
+			delete(lastMatched, id)
 		}
 	}
 	return false
 }
 
-// Holder is a [Player] that takes the shortcut [SkippedTimers]. Without it, a worker dies before its lease is aged away.
+// Holder is a [Player] that takes the shortcut [SkippedTimers]. If that is forbidden, the player kills a stalled worker before it
+// ages its lease away, as the worker's own timeout would.
 type Holder interface {
-	// HoldEverywhere reports whether a stalled worker never gives up at some places. From then on it survives there.
-	HoldEverywhere(context.Context) (persists bool, err error)
+	// HoldEverywhere stalls a worker at each place in real time, and reports whether it failed to time out at some of them.
+	// From then on, a worker that is stalled at such a place survives the end of its lease.
+	HoldEverywhere(context.Context) (survives bool, err error)
 }
 
-// controlStall decides about a violation that needs [SkippedTimers]. Its control run is slow, so the test first looks for
-// a violation without that shortcut. If a risk explains the violation, [GoOn] does that.
+// controlStall decides about a violation in which a stalled worker has outlived an aged lease. In real time, that worker might
+// have timed out first. The control run holds it in real time, which is slow. So the test first looks for a violation that
+// needs no such worker.
 func (s *Series) controlStall(ctx context.Context, stalled *Outcome, found func(checker.Report)) (checker.Report, error) {
-	first, err := s.finish(ctx, stalled) // while the shortcut is still allowed
+	stallReport, err := s.finish(ctx, stalled) // shrink the plan while the shortcut is still allowed
 	if err != nil {
 		return checker.Report{}, err
 	}
-	failsIfHeld := sync.OnceValues(func() (bool, error) { return s.failsUnder(ctx, HoldsStalled, stalled, NoShortcuts) })
+	failsInRealTime := sync.OnceValues(func() (bool, error) { return s.failsUnder(ctx, HoldsStalled, stalled, NoShortcuts) })
+
+	// If a risk explains the violation, GoOn looks for further ones anyway, so the control run can come first.
 	if _, risk := checker.KnownRisk(stalled.Log); risk != "" && !s.Config.StopsAtFirst {
-		if fails, err := failsIfHeld(); fails || err != nil {
-			return first, err
+		if fails, err := failsInRealTime(); fails || err != nil {
+			return stallReport, err
 		}
 	}
 
 	s.Forbid(SkippedTimers)
-	without, err := s.runAgain(ctx, found)
-	if err != nil || without.Verdict == checker.Violated {
-		return without, err
+	reportWithoutShortcut, err := s.runAgain(ctx, found)
+	if err != nil || reportWithoutShortcut.Verdict == checker.Violated {
+		return reportWithoutShortcut, err
 	}
-	if fails, err := failsIfHeld(); fails || err != nil {
-		return first, err
+	if fails, err := failsInRealTime(); fails || err != nil {
+		return stallReport, err
 	}
-	if persists, err := s.Player.(Holder).HoldEverywhere(ctx); !persists || err != nil {
-		return without, err
+
+	// The worker times out at the place of this plan, but it may lack a timeout at another place.
+	survives, err := s.Player.(Holder).HoldEverywhere(ctx)
+	if !survives || err != nil {
+		return reportWithoutShortcut, err
 	}
 	return s.runAgain(ctx, found)
 }

@@ -97,7 +97,7 @@ func TestCrashShowsCommitThatRacedWithTheRead(t *testing.T) {
 	for atCrash, wantsCrash := range map[model.Writes]bool{"": true, model.Kept: false} {
 		seen, _ := lateCommitter{last: model.Kept}.PlayAlone(t.Context(), clean, NoShortcuts)
 		s := &Series{Player: lateCommitter{last: atCrash}, Config: &config.Config{}, Tier: plan.Handler}
-		shown, err := s.steadyWitness(t.Context(), seen)
+		shown, err := s.reproduceLossByCrash(t.Context(), seen)
 		if err != nil || (shown != seen) != wantsCrash {
 			t.Errorf("writes at the crash %q: the failure shows %q, %v", atCrash, shown.Scene.Title, err)
 		}

@@ -37,13 +37,13 @@ func (s *Series) clearDoubt(ctx context.Context, o *Outcome, deadline time.Time)
 		case err != nil:
 			return nil, err
 		case o.IsProof():
-			o.alone = 1
+			o.runsAlone = 1
 			return o, nil
 		case o.Violated():
 			return s.Confirm(ctx, o)
 		}
 		s.keepWithdrawn(o)
-		s.witness(o)
+		s.recordScene(o)
 	}
 	if !o.Doubtful {
 		return nil, nil

@@ -14,30 +14,31 @@ import (
 
 // PlayEarly plays scenes before the lease and the dedup window are measured, and returns the report of a violation. A run in which
 // time has mattered counts for nothing, and [Series.Run] plays its scene again.
-func (s *Series) PlayEarly(ctx context.Context, all []Scene, found func(checker.Report)) (*checker.Report, error) {
+func (s *Series) PlayEarly(ctx context.Context, scenes []Scene, found func(checker.Report)) (*checker.Report, error) {
 	c := s.Config
 	if c.Plan != "" || !c.HasTier(plan.Handwritten) || Keeps(c, s.Tier) {
 		return nil, nil
 	}
-	all = s.chosen(all)
-	for i, one := range all {
-		activity.Of(ctx).Enter(fmt.Sprintf("playing the usual scenes, %d of %d", i+1, len(all)))
-		outcomes, err := s.Play(ctx, []Scene{one})
+	scenes = s.chosen(scenes)
+	for i, scene := range scenes {
+		activity.Of(ctx).Enter(fmt.Sprintf("playing the usual scenes, %d of %d", i+1, len(scenes)))
+		outcomes, err := s.Play(ctx, []Scene{scene})
 		if err != nil {
 			return nil, err
 		}
 		o := &outcomes[0]
+		isClearPass := o.passed() && !o.Missed && !o.Doubtful
 		switch {
-		case o.Log.Has(model.TimePasses):
-		case o.passed() && !o.Missed && !o.Doubtful && o.Report.Counts.Unavoidable == 0:
+		case o.Log.Has(model.TimePasses): // counts for nothing
+		case isClearPass && o.Report.Counts.Unavoidable == 0:
 			s.Add(o)
-			s.passedEarly = append(s.passedEarly, one.Title)
+			s.passedEarly = append(s.passedEarly, scene.Title)
 		case o.IsProof():
 			failed, err := s.Confirm(ctx, o)
 			if err != nil {
 				return nil, err
 			}
-			if failed != nil && failed.IsProof() && failed.alone > 0 {
+			if failed != nil && failed.IsProof() && failed.runsAlone > 0 {
 				found(s.Failure(failed))
 				r, err := s.finish(ctx, failed)
 				return &r, err
@@ -48,4 +49,4 @@ func (s *Series) PlayEarly(ctx context.Context, all []Scene, found func(checker.
 	return nil, nil
 }
 
-func (s *Series) hasPassedEarly(one Scene) bool { return slices.Contains(s.passedEarly, one.Title) }
+func (s *Series) hasPassedEarly(scene Scene) bool { return slices.Contains(s.passedEarly, scene.Title) }

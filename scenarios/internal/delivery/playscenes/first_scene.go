@@ -28,7 +28,7 @@ func (s *Series) First(ctx context.Context, undisturbed Scene) (*Outcome, error)
 	if o, err = s.withPatience(ctx, o); err != nil {
 		return nil, err
 	}
-	if o, err = s.steadyWitness(ctx, o); err != nil {
+	if o, err = s.reproduceLossByCrash(ctx, o); err != nil {
 		return nil, err
 	}
 	s.Add(o)

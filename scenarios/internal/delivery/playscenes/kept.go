@@ -35,16 +35,17 @@ func (s *Series) withKept(batches [][]Scene) ([][]Scene, error) {
 		if f.Plan.Tier != s.Tier {
 			return nil, f.Misplaced(plan.Header, fmt.Sprintf("its tier is %s, and this test needs the tier %s", f.Plan.Tier, s.Tier))
 		}
-		one := SceneOf(s.Player, f.Plan)
-		one.KeptIn, one.Random = f.Path, !f.IsSmall()
-		first = append(first, one)
+		scene := SceneOf(s.Player, f.Plan)
+		scene.KeptIn = f.Path
+		scene.Random = !f.IsSmall()
+		first = append(first, scene)
 		isKept[f.Plan.Print()] = true
 	}
 	if len(batches) == 0 {
 		return [][]Scene{first}, nil
 	}
 	for i := range batches {
-		batches[i] = slices.DeleteFunc(batches[i], func(one Scene) bool { return isKept[one.Plan.Print()] })
+		batches[i] = slices.DeleteFunc(batches[i], func(scene Scene) bool { return isKept[scene.Plan.Print()] })
 	}
 	batches[0] = append(first, batches[0]...)
 	return batches, nil

@@ -23,7 +23,7 @@ const (
 	Required
 )
 
-// RequiredIf returns [Wanted] otherwise.
+// RequiredIf returns [Required] for a place that all clean work had, and otherwise [Wanted].
 func RequiredIf(isUsual bool) Need {
 	if isUsual {
 		return Required
@@ -31,9 +31,10 @@ func RequiredIf(isUsual bool) Need {
 	return Wanted
 }
 
-// Needing takes the scene's situation so far for its fault.
+// Needing says what follows if the scene's fault does not fire. The moments that the scene has so far are those of that fault.
 func (s Scene) Needing(n Need) Scene {
-	s.need, s.fault = n, slices.Clone(s.Situation)
+	s.need = n
+	s.fault = slices.Clone(s.Situation)
 	return s
 }
 
@@ -52,8 +53,8 @@ func (s Scene) reasonIn(l *model.DeliveryLog) string {
 	return ""
 }
 
-// witness lists a scene as passed if one of its runs has shown its situation, and otherwise as not reached.
-func (s *Series) witness(o *Outcome) {
+// recordScene lists a scene as passed if one of its runs has shown its situation, and otherwise as not reached.
+func (s *Series) recordScene(o *Outcome) {
 	r, title := &s.report, o.Scene.Title
 	if !o.passed() || o.Scene.Random || slices.Contains(r.HandWritten, title) {
 		return
@@ -69,7 +70,8 @@ func (s *Series) witness(o *Outcome) {
 	if o.excused {
 		s.excused = append(s.excused, title)
 	}
-	if o.Unfired && o.Scene.need != Optional && o.RuledOut == "" && !o.excused {
+	hasReason := o.RuledOut != "" || o.excused
+	if o.Unfired && o.Scene.need != Optional && !hasReason {
 		s.unfired = append(s.unfired, o.Scene)
 	}
 }
@@ -80,20 +82,20 @@ const rerunsIfWanted, rerunsIfRequired = 3, 11
 // playUnfired gives each fault that has not fired some runs alone.
 func (s *Series) playUnfired(ctx context.Context) (*Outcome, error) {
 	defer func() { s.unfired = nil }()
-	for _, one := range slices.Clone(s.unfired) {
+	for _, scene := range slices.Clone(s.unfired) {
 		reruns := rerunsIfWanted
-		if one.need == Required && len(s.report.Doubts) == 0 {
+		if scene.need == Required && len(s.report.Doubts) == 0 {
 			reruns = rerunsIfRequired
 		}
-		for n := 0; n < reruns && slices.ContainsFunc(s.unfired, one.hasTitleOf); n++ {
+		for n := 0; n < reruns && slices.ContainsFunc(s.unfired, scene.hasTitleOf); n++ {
 			allowed := ReusedWorkers.If(n > 0) // new and used workers may send different requests
-			if failed, err := s.playAgain(ctx, one, allowed); failed != nil || err != nil {
+			if failed, err := s.playAgain(ctx, scene, allowed); failed != nil || err != nil {
 				return failed, err
 			}
 		}
-		if one.need == Required && slices.ContainsFunc(s.unfired, one.hasTitleOf) {
+		if scene.need == Required && slices.ContainsFunc(s.unfired, scene.hasTitleOf) {
 			s.doubt(fmt.Sprintf("no run came into the scene %q, although clean messages come to that place. "+
-				"Does the code depend on chance, or on something that it keeps from earlier messages?", one.Title))
+				"Does the code depend on chance, or on something that it keeps from earlier messages?", scene.Title))
 		}
 	}
 	return nil, nil
@@ -101,8 +103,8 @@ func (s *Series) playUnfired(ctx context.Context) (*Outcome, error) {
 
 func (s Scene) hasTitleOf(other Scene) bool { return s.Title == other.Title }
 
-func (s *Series) playAgain(ctx context.Context, one Scene, allowed Shortcuts) (failed *Outcome, err error) {
-	o, err := s.PlayAlone(ctx, one, allowed)
+func (s *Series) playAgain(ctx context.Context, scene Scene, allowed Shortcuts) (failed *Outcome, err error) {
+	o, err := s.PlayAlone(ctx, scene, allowed)
 	if err != nil {
 		return nil, err
 	}
@@ -110,13 +112,14 @@ func (s *Series) playAgain(ctx context.Context, one Scene, allowed Shortcuts) (f
 		return s.Confirm(ctx, o)
 	}
 	s.count(o)
-	s.witness(o)
+	s.recordScene(o)
 	return s.playDoubtful(ctx, []Outcome{*o})
 }
 
 func (s *Series) listMissed(r *checker.Report) {
 	for _, title := range r.NotReached {
-		switch reason := s.ruledOut[title]; {
+		reason := s.ruledOut[title]
+		switch {
 		case slices.Contains(s.excused, title): // its own line says why
 		case reason != "":
 			r.RuledOut = append(r.RuledOut, fmt.Sprintf("the scene %q, because %s", title, reason))

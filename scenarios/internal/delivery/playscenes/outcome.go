@@ -20,7 +20,7 @@ type Outcome struct {
 	Doubtful bool
 	// Missed says that the log does not show what the scene's title says.
 	Missed bool
-	// Unfired says that not even its fault has happened.
+	// Unfired says that the scene's fault has not happened either.
 	Unfired bool
 	// RuledOut says why this code cannot have the scene; empty: the run shows no reason.
 	RuledOut string
@@ -36,11 +36,11 @@ type Outcome struct {
 
 	excused       bool // its report says why a violation does not count
 	isUnconfirmed bool // a lost or doubled effect did not recur, maybe because it needs an order that only the search can force
-	alone         int  // how many runs alone it took to fail again; 0: it did not
+	runsAlone     int  // how many runs alone it took to fail again; 0: it did not
 	began, ended  time.Time
 }
 
-// IsProof reports whether the log shows a violation that no further waiting could undo. Other violations rest on a wait.
+// IsProof reports whether the log shows a violation that no further waiting could undo. Any other violation is a timeout.
 func (o *Outcome) IsProof() bool {
 	return o.Violated() && o.Log.CanProve(o.Report.Reasons[0].Invariant)
 }
@@ -75,27 +75,33 @@ func AppendFact(l *model.DeliveryLog, what model.DeliveryStep, detail string) {
 	}
 	fact := model.DeliveryEvent{At: l.Events[len(l.Events)-1].At, What: what, Detail: secrets.Hide(detail)}
 	if first := l.Events[0]; !l.OfLoop() && !l.OfRelay() { // each event of a handler belongs to a delivery
-		fact.Message, fact.Delivery, fact.Worker = first.Message, first.Delivery, first.Worker
+		fact.Message = first.Message
+		fact.Delivery = first.Delivery
+		fact.Worker = first.Worker
 	}
 	l.Events = append(l.Events, fact)
 }
 
-// seen tells the violation in one sentence.
-func (o *Outcome) seen() string { return o.Report.Reasons[0].Sentence }
+func (o *Outcome) violationSentence() string { return o.Report.Reasons[0].Sentence }
 
-// Judge judges the log of a plan that has just ended. If the log lacks what the scene's title says, a failure begins with instead.
-func Judge(one Scene, l *model.DeliveryLog, began time.Time, missed bool, instead string) *Outcome {
-	switch missed = missed || !one.IsShownBy(l); {
-	case one.Sharper != nil && one.Sharper.IsShownBy(l):
-		l.Scene, missed = one.Sharper.Title, false
-	case missed && !one.Random:
-		l.Scene = instead
+// Judge judges the log of a plan that has just ended. If the log does not show the scene's situation, it gets actualTitle.
+func Judge(scene Scene, l *model.DeliveryLog, began time.Time, missed bool, actualTitle string) *Outcome {
+	if !missed {
+		missed = !scene.IsShownBy(l)
 	}
-	o := &Outcome{Scene: one, Log: l, Missed: missed, began: began, ended: time.Now()}
-	o.Unfired, o.RuledOut = !one.Showing(one.fault...).IsShownBy(l), one.reasonIn(l)
+	switch {
+	case scene.Sharper != nil && scene.Sharper.IsShownBy(l):
+		l.Scene = scene.Sharper.Title
+		missed = false
+	case missed && !scene.Random:
+		l.Scene = actualTitle
+	}
+	o := &Outcome{Scene: scene, Log: l, Missed: missed, began: began, ended: time.Now()}
+	o.Unfired = !scene.Showing(scene.fault...).IsShownBy(l)
+	o.RuledOut = scene.reasonIn(l)
 	o.judge()
-	if one.Beyond != "" {
-		o.AddFact(model.BeyondDeclared, one.Beyond)
+	if scene.Beyond != "" {
+		o.AddFact(model.BeyondDeclared, scene.Beyond)
 	}
 	return o
 }

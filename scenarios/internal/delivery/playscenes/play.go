@@ -9,24 +9,24 @@ import (
 
 // Each run of the player passes through this file.
 
-// PlayAlone is that of the player, with the further runs that its outcome needs.
-func (s *Series) PlayAlone(ctx context.Context, one Scene, allowed Shortcuts) (*Outcome, error) {
+// PlayAlone is [Player.PlayAlone], with the further runs that its outcome needs.
+func (s *Series) PlayAlone(ctx context.Context, scene Scene, allowed Shortcuts) (*Outcome, error) {
 	if allowed == NoShortcuts { // such a run confirms a violation, and the failure shows it
 		ctx = callsite.Record(ctx)
 	}
-	o, err := s.Player.PlayAlone(ctx, one, allowed)
+	o, err := s.Player.PlayAlone(ctx, scene, allowed)
 	if err != nil {
 		return nil, err
 	}
 	if o.needsNumbers() {
-		return s.PlayAlone(ctx, one.With(o.ByNumber), allowed)
+		return s.PlayAlone(ctx, scene.With(o.ByNumber), allowed)
 	}
 	return o, s.controlCrash(ctx, o)
 }
 
 // Play is [Series.PlayAlone] for plans side by side.
-func (s *Series) Play(ctx context.Context, all []Scene) ([]Outcome, error) {
-	outcomes, err := s.Player.Play(ctx, all)
+func (s *Series) Play(ctx context.Context, scenes []Scene) ([]Outcome, error) {
+	outcomes, err := s.Player.Play(ctx, scenes)
 	for i := 0; i < len(outcomes) && err == nil; i++ {
 		o := &outcomes[i]
 		if !o.needsNumbers() {
@@ -40,22 +40,25 @@ func (s *Series) Play(ctx context.Context, all []Scene) ([]Outcome, error) {
 	return outcomes, err
 }
 
+// needsNumbers reports whether the plan names a request that the code has not sent. It then runs again, and aims at the
+// request's number.
 func (o *Outcome) needsNumbers() bool {
 	return o.ByNumber != nil && !o.Violated() && len(o.Report.Withdrawn) == 0
 }
 
 // play is [Series.Play], unless plans have to run one at a time.
-func (s *Series) play(ctx context.Context, all []Scene) (outcomes []Outcome, err error) {
-	size := max(len(all), 1)
+func (s *Series) play(ctx context.Context, scenes []Scene) (outcomes []Outcome, err error) {
+	size := max(len(scenes), 1)
 	if s.runsOneAtATime() {
 		size = 1
 	}
-	for group := range slices.Chunk(all, size) {
+	for group := range slices.Chunk(scenes, size) {
 		played, err := s.Play(ctx, group)
 		for i := range played {
 			played[i].Shortcuts &^= Parallel.If(s.runsOneAtATime())
 		}
-		if outcomes = append(outcomes, played...); err != nil {
+		outcomes = append(outcomes, played...)
+		if err != nil {
 			return outcomes, err
 		}
 	}

@@ -18,13 +18,15 @@ type played struct {
 	err      error
 }
 
-// playRandom plays random plans until their budget is over, and then those that the least work lacks.
+// playRandom plays random plans until their budget is over. It goes on if a complete pass needs more of them.
 func (s *Series) playRandom(ctx context.Context) (*Outcome, error) {
 	c := s.Config
 	if c.NoRandomPlans {
 		return nil, nil
 	}
-	if s.noRandom = s.slowest > randomTime(c) && c.Plans == 0 && c.HasTier(plan.Handwritten) && !c.Complete; s.noRandom {
+	isAskedFor := c.Plans != 0 || !c.HasTier(plan.Handwritten) || c.Complete
+	s.skippedRandom = s.longestWait > randomTime(c) && !isAskedFor
+	if s.skippedRandom {
 		return nil, nil // one plan would take longer than all of them may
 	}
 	activity.Of(ctx).Enter("playing random plans")
@@ -70,7 +72,7 @@ type drawing struct {
 	lanes  int
 	number int
 	until  time.Time // the end of their budget
-	latest time.Time // for those of the least work
+	latest time.Time // the end for the plans that the test asks for, or that a complete pass needs
 }
 
 // plansAsked is zero if the time decides. A duration replaces a number.
@@ -87,10 +89,16 @@ func (s *Series) drawsMore(d *drawing, running int) bool {
 	if now.Before(d.until) && (asked == 0 || d.number < asked) {
 		return true
 	}
-	return now.Before(d.latest) && (d.number < asked || s.Config.Shard.IsFirst() && s.plansLacking() > running)
+	if !now.Before(d.latest) {
+		return false
+	}
+	if d.number < asked {
+		return true
+	}
+	return s.Config.Shard.IsFirst() && s.plansLacking() > running
 }
 
-// plansLacking asks the table of the least work.
+// plansLacking returns how many more random plans a complete pass needs.
 func (s *Series) plansLacking() int {
 	r := s.report
 	r.Assess()
@@ -105,7 +113,8 @@ func (s *Series) plansLacking() int {
 // playUntilViolation begins the next plan when one ends, so a slow plan holds up no other. After a violation nothing starts any
 // more, because it is confirmed alone.
 func (s *Series) playUntilViolation(ctx context.Context, d *drawing) (*Outcome, error) {
-	ended, running := make(chan played), 0
+	ended := make(chan played)
+	running := 0
 	atOnce := max(s.AtOnce, d.lanes)
 	if s.runsOneAtATime() || s.forbidden.Has(ParallelNamespaces) {
 		atOnce = s.AtOnce
@@ -114,53 +123,55 @@ func (s *Series) playUntilViolation(ctx context.Context, d *drawing) (*Outcome, 
 		if !s.drawsMore(d, running) {
 			return
 		}
-		one := s.Draw(s.Config.Shard.PlanNumber(d.number))
-		d.number, running = d.number+1, running+1
-		s.lastDrawn = append(s.lastDrawn[max(0, len(s.lastDrawn)-2*atOnce):], one)
+		scene := s.Draw(s.Config.Shard.PlanNumber(d.number))
+		d.number++
+		running++
+		s.lastDrawn = append(s.lastDrawn[max(0, len(s.lastDrawn)-2*atOnce):], scene)
 		go func() {
-			outcomes, err := s.play(ctx, []Scene{one})
-			ended <- played{outcomes, err}
+			outcomes, playErr := s.play(ctx, []Scene{scene})
+			ended <- played{outcomes, playErr}
 		}()
 	}
 	for range atOnce {
 		start()
 	}
-	var open []Outcome // from the first violation on
-	var failed error
+	var pending []Outcome // from the first violation on
+	var err error
 	for running > 0 {
 		group := <-ended
 		running--
-		failed, open = errors.Join(failed, group.err), append(open, group.outcomes...)
-		if failed != nil || slices.ContainsFunc(open, func(o Outcome) bool { return o.Violated() || o.isLeftOut() }) {
+		err = errors.Join(err, group.err)
+		pending = append(pending, group.outcomes...)
+		if err != nil || slices.ContainsFunc(pending, func(o Outcome) bool { return o.Violated() || o.isLeftOut() }) {
 			continue
 		}
-		for i := range open {
-			s.Add(&open[i])
+		for i := range pending {
+			s.Add(&pending[i])
 		}
-		open = nil
+		pending = nil
 		start()
 	}
 	if ctx.Err() != nil { // the time of the test is over, and what it has shown so far counts
-		if at := slices.IndexFunc(open, func(o Outcome) bool { return o.Violated() && !o.IsProof() }); at >= 0 {
-			s.withdraw(&open[at], "The time of the test ended before the kit could look at that again")
+		if at := slices.IndexFunc(pending, func(o Outcome) bool { return o.Violated() && !o.IsProof() }); at >= 0 {
+			s.withdraw(&pending[at], "The time of the test ended before the kit could look at that again")
 		}
-		open = slices.DeleteFunc(open, func(o Outcome) bool { return !o.IsProof() })
-	} else if failed != nil {
-		return nil, failed
+		pending = slices.DeleteFunc(pending, func(o Outcome) bool { return !o.IsProof() })
+	} else if err != nil {
+		return nil, err
 	}
-	return s.firstConfirmed(ctx, open)
+	return s.firstConfirmed(ctx, pending)
 }
 
 // timeLeft is the time for random plans. The search takes up to half of it, unless the settings ask for a number of plans.
 func (s *Series) timeLeft() time.Duration {
-	all := randomTime(s.Config)
+	total := randomTime(s.Config)
 	if s.Config.Plans > 0 && s.Config.Duration == 0 {
-		return all
+		return total
 	}
 	if s.Config.Duration > 0 && s.OtherTier != "" { // its search follows
-		return all / 2
+		return total / 2
 	}
-	return max(all-s.searched, all/2)
+	return max(total-s.searchTime, total/2)
 }
 
 // randomShare is the part of the budget that random plans get. The scenes find most mistakes, so there are fewer random

@@ -45,7 +45,7 @@ func (f finding) WhyLast() string {
 // GoOn runs a test, and goes on past each finding that a risk explains.
 func GoOn(ctx context.Context, c *config.Config, found func(checker.Report), test Test) (checker.Report, error) {
 	r, err := test(c, found)
-	r.Accepted = stated(c, &r)
+	r.Accepted = acceptedRisks(c, &r)
 	if err != nil || r.Verdict != checker.Violated {
 		return r, err
 	}
@@ -75,7 +75,7 @@ func (l *laterRuns) RunPast(ctx context.Context, latest finding, soFar []finding
 	l.assuming.Accepted = append(slices.Clip(l.assuming.Accepted), assumed)
 	r, err := l.test(&l.assuming, func(r checker.Report) { l.found(l.report(l.Add(soFar, findingOf(r)), "")) })
 	if r.Verdict != checker.Violated {
-		return finding{}, apartFromThat(ctx, &r, err)
+		return finding{}, describeEnding(ctx, &r, err)
 	}
 	return findingOf(r), ""
 }
@@ -90,7 +90,7 @@ func (l *laterRuns) report(found []finding, ending string) checker.Report {
 	return r
 }
 
-func apartFromThat(ctx context.Context, r *checker.Report, err error) string {
+func describeEnding(ctx context.Context, r *checker.Report, err error) string {
 	const nothing = "Apart from that, the run found nothing "
 	switch {
 	case ctx.Err() != nil:
@@ -109,8 +109,8 @@ func apartFromThat(ctx context.Context, r *checker.Report, err error) string {
 	return text
 }
 
-// stated says what a run has seen of each risk that the test accepts.
-func stated(c *config.Config, r *checker.Report) (all []checker.AcceptedRisk) {
+// acceptedRisks says what a run has seen of each risk that the test accepts.
+func acceptedRisks(c *config.Config, r *checker.Report) (risks []checker.AcceptedRisk) {
 	for _, a := range c.Accepted {
 		risk := checker.AcceptedRisk{Seen: "no plan that ran has needed it"}
 		if at := slices.IndexFunc(r.Accepted, func(seen checker.AcceptedRisk) bool { return seen.Risk == a.Risk }); at >= 0 {
@@ -119,14 +119,14 @@ func stated(c *config.Config, r *checker.Report) (all []checker.AcceptedRisk) {
 			risk.Seen = "no plan has needed it, so the line can go"
 		}
 		risk.Acceptance = a
-		all = append(all, risk)
+		risks = append(risks, risk)
 	}
-	return all
+	return risks
 }
 
-// KeepAccepted adds the first witness of each risk that another report has needed.
-func KeepAccepted(r, of *checker.Report) {
-	for _, a := range of.Accepted {
+// KeepAccepted adds the risks that another report has needed. For each risk, the first plan that needed it stays.
+func KeepAccepted(r, other *checker.Report) {
+	for _, a := range other.Accepted {
 		if !slices.ContainsFunc(r.Accepted, func(known checker.AcceptedRisk) bool { return known.Risk == a.Risk }) {
 			r.Accepted = append(r.Accepted, a)
 		}
@@ -143,6 +143,6 @@ func (s *Series) controlLateness(ctx context.Context, o *Outcome) (*Outcome, err
 	if err != nil || !inTime.IsProof() {
 		return o, err
 	}
-	inTime.alone = 1
+	inTime.runsAlone = 1
 	return inTime, nil
 }

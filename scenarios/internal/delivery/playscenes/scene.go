@@ -21,7 +21,7 @@ type Scene struct {
 	need      Need
 	reasons   []Scene // see [Scene.Unless]
 	Otherwise *Scene  // another way into the situation, if this plan does not reach it
-	Sharper   *Scene  // a situation that only wrong code comes into; a failure that shows it gets its title
+	Sharper   *Scene  // a narrower situation that only wrong code comes into; a failure that shows it gets its title
 	// Beyond is for a scene that asks more than code has to promise. A lost or waiting message makes the pass partial, with this advice.
 	Beyond   string
 	Demanded bool // by an option of the test, so a pass without it is partial
@@ -40,11 +40,11 @@ func (s Scene) With(p *plan.Plan) Scene {
 }
 
 // OnDemand marks the scenes that options ask for.
-func OnDemand(all ...Scene) []Scene {
-	for i := range all {
-		all[i].Demanded = true
+func OnDemand(scenes ...Scene) []Scene {
+	for i := range scenes {
+		scenes[i].Demanded = true
 	}
-	return all
+	return scenes
 }
 
 // Named makes a scene. steps are those of its plan, as they print; "; " separates them.
@@ -57,17 +57,17 @@ func ForHandler(title, steps string) Scene { return Named(plan.Handler, 2, title
 
 // SceneOf finds the scene of a plan, so that a replay says the same as the first run.
 func SceneOf(player Player, p *plan.Plan) Scene {
-	is := func(known *Scene) bool { // a handler's plan may have workers that take no step
+	matches := func(known *Scene) bool { // a handler's plan may have workers that take no step
 		if known == nil || !slices.EqualFunc(known.Plan.Steps, p.Steps, isSameStep) {
 			return false
 		}
 		return p.Tier == plan.Handler || plan.With(known.Plan, p.Steps).Print() == p.Print()
 	}
 	for _, known := range slices.Concat(append(player.Scenes(), player.FirstScenes())...) {
-		if is(&known) {
+		if matches(&known) {
 			return known.With(p)
 		}
-		if is(known.Otherwise) {
+		if matches(known.Otherwise) {
 			return known.Otherwise.With(p)
 		}
 	}
@@ -83,7 +83,7 @@ func isSameStep(known, step plan.Step) bool {
 	return known == step
 }
 
-// planOf makes the plan of a scene. It has as many workers and messages as the steps name, and at least some workers.
+// planOf makes the plan of a scene. It has as many workers and messages as the steps name, and at least leastWorkers.
 func planOf(tier plan.Tier, leastWorkers int, steps string) *plan.Plan {
 	var head strings.Builder
 	consumer := "handler"
@@ -93,10 +93,13 @@ func planOf(tier plan.Tier, leastWorkers int, steps string) *plan.Plan {
 	for n := 1; n <= leastWorkers || strings.Contains(steps, fmt.Sprintf("w%d ", n)); n++ {
 		fmt.Fprintf(&head, "worker w%d zone=0; ", n)
 	}
-	hasFrom := func(n int) bool { // a plan of events may leave some out
-		return strings.Contains(steps, fmt.Sprintf("k%d", n)) || n < 10 && regexp.MustCompile(fmt.Sprintf(`deliver k[%d-9]\b`, n)).MatchString(steps)
+	needsKey := func(n int) bool { // a plan of events may leave some out
+		if strings.Contains(steps, fmt.Sprintf("k%d", n)) {
+			return true
+		}
+		return n < 10 && regexp.MustCompile(fmt.Sprintf(`deliver k[%d-9]\b`, n)).MatchString(steps)
 	}
-	for n := 1; hasFrom(n); n++ {
+	for n := 1; needsKey(n); n++ {
 		fmt.Fprintf(&head, "key k%d %q \"m%d\"; ", n, consumer, n)
 	}
 	text := fmt.Sprintf("%s; tier %s; %s%s; end %d", plan.Header, tier, head.String(), steps, strings.Count(steps, "; ")+1)

@@ -34,7 +34,7 @@ func (s *Series) playSchedules(ctx context.Context) (failed *Outcome, err error)
 	}
 	activity.Of(ctx).Enter("searching schedules")
 	var mu sync.Mutex
-	all, err := searcher.Search(ctx, func(o *Outcome) (err error) {
+	schedules, err := searcher.Search(ctx, func(o *Outcome) (err error) {
 		mu.Lock()
 		defer mu.Unlock()
 		if failed == nil {
@@ -45,28 +45,30 @@ func (s *Series) playSchedules(ctx context.Context) (failed *Outcome, err error)
 		}
 		return err
 	})
-	if all == nil || err != nil {
+	if schedules == nil || err != nil {
 		return nil, err
 	}
-	all.Shard, all.Shards = s.Config.Shard.Number, s.Config.Shard.Of
-	all.Least, all.Wider = searchTimes(s.Config, all.InRealTime)
-	if all.Slow && s.Config.Duration == 0 {
-		all.Least *= slowdown
+	schedules.Shard, schedules.Shards = s.Config.Shard.Number, s.Config.Shard.Of
+	schedules.Least, schedules.Wider = searchTimes(s.Config, schedules.InRealTime)
+	if schedules.Slow && s.Config.Duration == 0 {
+		schedules.Least *= slowdown
 	}
-	all.First, all.Races = 2*all.Least, all.Least
+	schedules.First, schedules.Races = 2*schedules.Least, schedules.Least
 	if s.Config.Complete {
-		all.First, all.Races, all.Main = config.Uncapped, config.Uncapped, config.Uncapped
-		if !slices.Contains(all.Later, true) || s.Config.Compared != nil {
-			all.Least = config.Uncapped
+		schedules.First = config.Uncapped
+		schedules.Races = config.Uncapped
+		schedules.Main = config.Uncapped
+		if !slices.Contains(schedules.Later, true) || s.Config.Compared != nil {
+			schedules.Least = config.Uncapped
 		}
 	}
 	if s.runsOneAtATime() {
-		all.AtOnce = 1
+		schedules.AtOnce = 1
 	}
-	all.Excluded = activity.Of(ctx).StartTime
+	schedules.Excluded = activity.Of(ctx).StartTime
 	began := time.Now()
-	s.report.Search, err = all.Run(ctx)
-	s.searched += time.Since(began)
+	s.report.Search, err = schedules.Run(ctx)
+	s.searchTime += time.Since(began)
 	switch {
 	case failed != nil:
 		return failed, nil
@@ -81,7 +83,8 @@ func (s *Series) playSchedules(ctx context.Context) (failed *Outcome, err error)
 
 func (s *Series) judgeSchedule(ctx context.Context, o *Outcome) (*Outcome, error) {
 	if s.Config.Compared != nil {
-		s.Config.Compared.Outcome(o.Log, len(slices.DeleteFunc(slices.Clone(o.Scene.Plan.Steps), func(step plan.Step) bool { return step.Verb != model.Deliver })))
+		deliveries := slices.DeleteFunc(slices.Clone(o.Scene.Plan.Steps), func(step plan.Step) bool { return step.Verb != model.Deliver })
+		s.Config.Compared.Outcome(o.Log, len(deliveries))
 		return nil, nil
 	}
 	if !o.Violated() {
@@ -112,9 +115,10 @@ func (s *Series) settleDoubt(ctx context.Context, o *Outcome) (*Outcome, error) 
 	return nil, nil
 }
 
-// searchTimes gives the first bound several budgets, so that a busy machine finds the same bugs. It rarely needs one. Schedules that
-// wait in real time would use them all. A larger budget never gets less time.
-func searchTimes(c *config.Config, waits bool) (least, wider time.Duration) {
+// searchTimes returns the time for the least bound of the search, and for the wider ones. The least bound rarely needs a whole
+// budget, but gets several, so that a busy machine finds the same bugs. Schedules that wait in real time get one, because they
+// would use them all. A larger budget never gets less time.
+func searchTimes(c *config.Config, inRealTime bool) (least, wider time.Duration) {
 	budget, usual := c.Work().Budget, config.DefaultBudget
 	if c.Short {
 		usual /= 2
@@ -122,7 +126,7 @@ func searchTimes(c *config.Config, waits bool) (least, wider time.Duration) {
 	switch {
 	case c.Duration > 0:
 		return c.Duration / 2, c.Duration / 2
-	case waits:
+	case inRealTime:
 		return budget, budget / searchShare
 	case c.Budget < config.DefaultBudget:
 		return budget, min(budget/2, usual/searchShare)
@@ -133,6 +137,7 @@ func searchTimes(c *config.Config, waits bool) (least, wider time.Duration) {
 }
 
 const (
+	// searchShare divides the budget, and gives the time for the wider bounds.
 	searchShare = 6
 	// slowdown is how many times longer a schedule takes on new Postgres backends than on reused ones.
 	slowdown = 3

@@ -1,6 +1,13 @@
 // Package playscenes tests a team's own code with scenes, which are plans by name, and then with random plans. It confirms a
 // violation, shrinks its plan and replays it. A [Player] knows how one plan runs: handlertest, looptest and relaytest each
 // have one.
+//
+// The package uses these terms:
+//   - A [Scene] is a handwritten plan with a title. Its situation is the list of moments that its log has to show.
+//   - A [Stop] is a request or an effect at which the kit can hold or break a delivery.
+//   - A schedule is one order of the requests of two deliveries. The search enumerates them.
+//   - A shortcut makes a run faster, but less faithful; see [Shortcuts].
+//   - A control run repeats a failed plan with one thing changed.
 package playscenes
 
 import (
@@ -24,9 +31,9 @@ import (
 // Player runs plans and judges them.
 type Player interface {
 	// Play runs plans side by side, and judges them. After a violation it may leave some out; those have no log.
-	Play(ctx context.Context, all []Scene) ([]Outcome, error)
+	Play(ctx context.Context, scenes []Scene) ([]Outcome, error)
 	// PlayAlone runs one plan while nothing else runs. It takes only the allowed shortcuts, and ages what is too long to wait for.
-	PlayAlone(ctx context.Context, one Scene, allowed Shortcuts) (*Outcome, error)
+	PlayAlone(ctx context.Context, scene Scene, allowed Shortcuts) (*Outcome, error)
 	// FirstScenes run alone, while the player gets to know the code. In the first of them nothing goes wrong.
 	FirstScenes() []Scene
 	// Scenes are the other scenes, in batches.
@@ -44,17 +51,18 @@ type Player interface {
 var ErrLeftOut = errors.New("the plan was left out")
 
 // SideBySide runs so many plans at once, in their order. It leaves out those that have not begun after an error or a last outcome.
-func SideBySide(ctx context.Context, all []Scene, atOnce int, play func(Scene) (*Outcome, error), isLast func(*Outcome) bool) ([]Outcome, error) {
-	outcomes := make([]Outcome, len(all))
+func SideBySide(ctx context.Context, scenes []Scene, atOnce int, play func(Scene) (*Outcome, error), isLast func(*Outcome) bool) ([]Outcome, error) {
+	outcomes := make([]Outcome, len(scenes))
 	var plans errgroup.Group
 	var ended atomic.Bool
 	plans.SetLimit(atOnce)
-	for i := range all {
+	for i := range scenes {
 		plans.Go(func() error {
-			if outcomes[i].Scene = all[i]; ended.Load() {
+			outcomes[i].Scene = scenes[i]
+			if ended.Load() {
 				return nil
 			}
-			o, err := play(all[i])
+			o, err := play(scenes[i])
 			activity.Of(ctx).CountScene()
 			if errors.Is(err, ErrLeftOut) {
 				return nil
@@ -62,7 +70,9 @@ func SideBySide(ctx context.Context, all []Scene, atOnce int, play func(Scene) (
 			if err == nil {
 				outcomes[i] = *o
 			}
-			ended.CompareAndSwap(false, err != nil || isLast(o))
+			if err != nil || isLast(o) {
+				ended.Store(true)
+			}
 			return err
 		})
 	}
@@ -78,41 +88,42 @@ type Series struct {
 	AtOnce int       // how many random plans run side by side
 	// Optional are the shortcuts that the player can do without.
 	Optional Shortcuts
-	// DrawsFor is the time for the least number of them, if that is more than the budget.
+	// DrawsFor is the time for the least number of random plans, if that is more than the budget.
 	DrawsFor time.Duration
 	// InProcess says that the code sends no requests, so that there are no schedules.
 	InProcess bool
-	// OtherTier is that of the kept plans which another series of the test plays.
+	// OtherTier is the tier of the kept plans that another series of the test plays.
 	OtherTier plan.Tier
 	// Called says that the code under test has called the kit at an effect at least once.
 	Called *atomic.Bool
 	// Pauses are those of the test's process. The caller watches them.
 	Pauses timeout.Pauses
 
-	report      checker.Report
-	passedEarly []string       // the titles of scenes
-	flaky       checker.Report // has the violations that did not recur
-	slowest     time.Duration  // see WaitsFor
-	why         string
-	searched    time.Duration
-	noRandom    bool              // see playRandom
-	forbidden   Shortcuts         // after a plan had failed with them
-	examined    Shortcuts         // see [violation]
-	doubtful    int               // random plans, see [Outcome.Doubtful]
-	demanded    []string          // the titles of the scenes that options ask for
-	excused     []string          // the titles of the scenes with an excused violation
-	ruledOut    map[string]string // by title, see [Outcome.RuledOut]
-	unfired     []Scene           // that have to run again
-	also        []string          // further violations
-	plans       map[string]bool   // as text, to count the distinct ones
-	early       *Outcome          // see [Series.PlayEarly]; it did not recur
-	lastDrawn   []Scene           // may have run beside a failed one
+	report            checker.Report
+	passedEarly       []string          // the titles of scenes
+	flaky             checker.Report    // has the violations that did not recur
+	longestWait       time.Duration     // how long one plan may wait; see [Series.WaitsFor]
+	waitReason        string            // what it waits for
+	searchTime        time.Duration     // by the search of schedules
+	skippedRandom     bool              // random plans were left out, because each would take too long
+	forbidden         Shortcuts         // after a plan had failed with them
+	examined          Shortcuts         // see [violation]
+	doubtful          int               // the number of random plans with [Outcome.Doubtful]
+	demanded          []string          // the titles of the scenes that options ask for
+	excused           []string          // the titles of the scenes with an excused violation
+	ruledOut          map[string]string // by title, see [Outcome.RuledOut]
+	unfired           []Scene           // their fault did not fire, so they have to run again
+	furtherViolations []string          // of the same batch, as text
+	plans             map[string]bool   // as text, to count the distinct ones
+	early             *Outcome          // see [Series.PlayEarly]; it did not recur
+	lastDrawn         []Scene           // may have run beside a failed one
 }
 
 // Run plays all plans up to the first violation that counts, and reports it. found receives that report before its plan shrinks.
 func (s *Series) Run(ctx context.Context, found func(checker.Report)) (checker.Report, error) {
 	failure, err := s.findFailure(ctx)
-	if err == nil && failure != nil && failure.Violated() && failure.Shortcuts.Has(SkippedTimers) {
+	isViolated := err == nil && failure != nil && failure.Violated()
+	if isViolated && failure.Shortcuts.Has(SkippedTimers) {
 		return s.controlStall(ctx, failure, found)
 	}
 	return s.conclude(ctx, failure, err, found)
@@ -220,15 +231,15 @@ func (s *Series) playLateScenes(ctx context.Context) (*Outcome, error) {
 		return nil, nil
 	}
 	late := s.chosen(player.LateScenes())
-	for _, one := range late {
-		s.report.Scope.HandWritten = AppendNew(s.report.Scope.HandWritten, one.Title)
+	for _, scene := range late {
+		s.report.Scope.HandWritten = AppendNew(s.report.Scope.HandWritten, scene.Title)
 	}
 	return s.playScenes(ctx, [][]Scene{late})
 }
 
-func (s *Series) chosen(all []Scene) []Scene {
+func (s *Series) chosen(scenes []Scene) []Scene {
 	only := s.Config.OnlyScenes
-	return slices.DeleteFunc(all, func(one Scene) bool { return only != nil && !only.MatchString(one.Title) })
+	return slices.DeleteFunc(scenes, func(scene Scene) bool { return only != nil && !only.MatchString(scene.Title) })
 }
 
 // RunScenes plays the scenes only.
@@ -244,36 +255,47 @@ func (s *Series) RunScenes(ctx context.Context) (checker.Report, error) {
 // no time, and find most mistakes. The others run side by side.
 func (s *Series) playScenes(ctx context.Context, batches [][]Scene) (unconfirmed *Outcome, err error) {
 	for _, batch := range batches {
-		activity.Of(ctx).EnterScenes(fmt.Sprintf("playing scenes, %d passed", len(s.report.HandWritten)), len(batch))
-		outcomes, err := s.play(ctx, batch)
-		if err != nil {
-			return nil, err
-		}
-		failed, err := s.firstConfirmed(ctx, outcomes)
-		if failed == nil && err == nil {
-			failed, err = s.playDoubtful(ctx, outcomes)
-		}
-		if others := otherWays(outcomes); failed == nil && err == nil && len(others) > 0 {
-			failed, err = s.playScenes(ctx, [][]Scene{others})
-		}
-		if failed == nil && err == nil {
-			failed, err = s.playUnfired(ctx)
-		}
-		if failed != nil && failed.isUnconfirmed && err == nil { // a later scene may force what chance has shown
-			unconfirmed = cmp.Or(unconfirmed, failed)
-		} else if failed != nil && (failed.Violated() || unconfirmed == nil) || err != nil {
+		failed, err := s.playBatch(ctx, batch)
+		switch {
+		case err != nil:
 			return failed, err
+		case failed == nil:
+		case failed.isUnconfirmed: // a later scene may force what chance has shown
+			unconfirmed = cmp.Or(unconfirmed, failed)
+		case failed.Violated() || unconfirmed == nil:
+			return failed, nil
 		}
 	}
 	return unconfirmed, nil
 }
 
-// otherWays returns the plans that may reach the situations which these have missed.
-func otherWays(outcomes []Outcome) (all []Scene) {
-	for i := range outcomes {
-		if o := &outcomes[i]; o.Missed && o.Scene.Otherwise != nil {
-			all = append(all, *o.Scene.Otherwise)
+// playBatch plays scenes side by side, and then gives further runs to those that have proved nothing. It returns the first failure.
+func (s *Series) playBatch(ctx context.Context, batch []Scene) (*Outcome, error) {
+	activity.Of(ctx).EnterScenes(fmt.Sprintf("playing scenes, %d passed", len(s.report.HandWritten)), len(batch))
+	outcomes, err := s.play(ctx, batch)
+	if err != nil {
+		return nil, err
+	}
+	if failed, err := s.firstConfirmed(ctx, outcomes); failed != nil || err != nil {
+		return failed, err
+	}
+	if failed, err := s.playDoubtful(ctx, outcomes); failed != nil || err != nil {
+		return failed, err
+	}
+	if others := otherWays(outcomes); len(others) > 0 {
+		if failed, err := s.playScenes(ctx, [][]Scene{others}); failed != nil || err != nil {
+			return failed, err
 		}
 	}
-	return all
+	return s.playUnfired(ctx)
+}
+
+// otherWays returns the plans that may reach the situations which these have missed.
+func otherWays(outcomes []Outcome) (scenes []Scene) {
+	for i := range outcomes {
+		if o := &outcomes[i]; o.Missed && o.Scene.Otherwise != nil {
+			scenes = append(scenes, *o.Scene.Otherwise)
+		}
+	}
+	return scenes
 }

@@ -8,21 +8,28 @@ import (
 // Shortcuts is a set of ways in which a run differs from one with new workers, alone and in real time.
 type Shortcuts uint32
 
-// Control runs leave them out in this order.
+// Control runs leave the shortcuts out in this order.
 const (
-	// ReusedWorkers is never to blame by itself, because a worker handles many messages in production, too.
+	// ReusedWorkers takes the workers of earlier plans. It is never to blame by itself, because a worker handles many messages in
+	// production, too.
 	ReusedWorkers Shortcuts = 1 << iota
+	// Aged makes the data older instead of waiting.
 	Aged
+	// SparedProcess lets a crash only cut a real process off, so that a later plan can use it.
 	SparedProcess
+	// KeptJobWorkers keeps job workers alive between plans.
 	KeptJobWorkers
+	// AnyOffset lets a message of a loop come again at another offset.
 	AnyOffset
+	// RestoredRows lets the database restore rows in another order, and skip the ageing of times that no statement reads.
 	RestoredRows
+	// ReusedBackends gives a new worker the Postgres backends of an earlier one.
 	ReusedBackends
 
 	// No control run takes these.
-	AgedUnderWorker
-	ParallelNamespaces
-	Parallel // with other plans in the same program or on the same data
+	AgedUnderWorker    // the data is aged while a worker is at work
+	ParallelNamespaces // plans run in several lanes at once
+	Parallel           // with other plans in the same program or on the same data
 	// SkippedTimers ages the lease of a stalled worker. That worker goes on, although it may have given up in real time.
 	SkippedTimers
 
@@ -35,8 +42,8 @@ const (
 	slowWorkersDown = SparedProcess | ParallelNamespaces
 )
 
-// Has reports whether the set has one of some.
-func (s Shortcuts) Has(some Shortcuts) bool { return s&some != 0 }
+// Has reports whether the set has at least one of the others.
+func (s Shortcuts) Has(others Shortcuts) bool { return s&others != 0 }
 
 // If returns the set, or an empty one.
 func (s Shortcuts) If(holds bool) Shortcuts {
@@ -71,16 +78,17 @@ func (s Shortcuts) String() string {
 }
 
 // forbid ends some of the shortcuts that a failed run has taken. Ageing is first given up only under a live worker.
-func (s *Series) forbid(o *Outcome, some Shortcuts) {
-	some &= o.Shortcuts & s.Optional
-	if some.Has(Aged) && o.Shortcuts.Has(AgedUnderWorker) {
-		some = some&^Aged | AgedUnderWorker
+func (s *Series) forbid(o *Outcome, shortcuts Shortcuts) {
+	shortcuts &= o.Shortcuts & s.Optional
+	if shortcuts.Has(Aged) && o.Shortcuts.Has(AgedUnderWorker) {
+		shortcuts = shortcuts&^Aged | AgedUnderWorker
 	}
 	s.report.KeepEvidence(&o.Report)
-	if some &^= s.forbidden; some == NoShortcuts {
+	shortcuts &^= s.forbidden
+	if shortcuts == NoShortcuts {
 		return
 	}
-	s.forbidden |= some
-	s.report.Observed = append(s.report.Observed, "the kit went on without "+some.String()+", after a plan had failed with that shortcut")
-	s.Forbid(some)
+	s.forbidden |= shortcuts
+	s.report.Observed = append(s.report.Observed, "the kit went on without "+shortcuts.String()+", after a plan had failed with that shortcut")
+	s.Forbid(shortcuts)
 }

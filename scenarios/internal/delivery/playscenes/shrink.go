@@ -15,7 +15,7 @@ import (
 // shrink makes a random plan or a schedule shorter; a scene is as short as it can be. The shorter plan has to fail alone, too. A plan that
 // has waited for the recovery time stays as it is, because each try would wait again.
 func (s *Series) shrink(ctx context.Context, failed *Outcome) *Outcome {
-	if !failed.Scene.Random || failed.alone == 0 || failed.HasWaited() {
+	if !failed.Scene.Random || failed.runsAlone == 0 || failed.HasWaited() {
 		return failed
 	}
 	failsAlike := func(o Outcome) bool {
@@ -23,28 +23,34 @@ func (s *Series) shrink(ctx context.Context, failed *Outcome) *Outcome {
 		return o.Violated() && o.Report.Reasons[0].Wrong == failed.Report.Reasons[0].Wrong && !needsControl
 	}
 	sceneOf := func(p *plan.Plan) Scene {
-		one := failed.Scene.With(p)
+		scene := failed.Scene.With(p)
 		if _, tellsPlans := s.Player.(Searcher); tellsPlans {
-			one.Title = SceneOf(s.Player, p).Title
+			scene.Title = SceneOf(s.Player, p).Title
 		}
-		return one
+		return scene
 	}
 	shrinker := shrink.Shrinker{Plan: failed.Scene.Plan, AtOnce: s.AtOnce, Until: time.Now().Add(s.Config.Budget)}
 	shrinker.FirstFailing = func(ctx context.Context, candidates []*plan.Plan) int {
-		var all []Scene
+		var scenes []Scene
 		for _, p := range candidates {
-			all = append(all, sceneOf(p))
+			scenes = append(scenes, sceneOf(p))
 		}
-		outcomes, _ := s.Play(ctx, all) // a plan that cannot run does not fail
+		outcomes, _ := s.Play(ctx, scenes) // a plan that cannot run does not fail
 		return slices.IndexFunc(outcomes, failsAlike)
 	}
-	if small := shrinker.Shrink(ctx); small != failed.Scene.Plan {
-		if o, err := s.PlayAlone(ctx, sceneOf(small), NoShortcuts); err == nil && failsAlike(*o) && (o.IsProof() || !o.Shortcuts.Has(Aged)) {
-			o.alone = 1
-			return o
-		}
+	small := shrinker.Shrink(ctx)
+	if small == failed.Scene.Plan {
+		return failed
 	}
-	return failed
+	o, err := s.PlayAlone(ctx, sceneOf(small), NoShortcuts)
+	if err != nil || !failsAlike(*o) {
+		return failed
+	}
+	if !o.IsProof() && o.Shortcuts.Has(Aged) { // ageing may have caused that timeout
+		return failed
+	}
+	o.runsAlone = 1
+	return o
 }
 
 // Replay plays the one plan that the settings name. It may fail only now and then, so it runs several times.
@@ -63,13 +69,15 @@ func (s *Series) Replay(ctx context.Context) (checker.Report, error) {
 	times := max(s.Config.Plans, replays)
 	for n := 1; n <= times; n++ {
 		o, err := s.PlayAlone(ctx, SceneOf(s.Player, p), NoShortcuts)
-		if err == nil && o.Violated() && (o.Shortcuts.Has(Aged) || o.Log.Has(model.PauseLeftOut)) {
+		isViolated := err == nil && o.Violated()
+		if isViolated && (o.Shortcuts.Has(Aged) || o.Log.Has(model.PauseLeftOut)) {
 			o, err = s.withPatience(ctx, o)
 		}
 		if err != nil {
 			return checker.Report{}, err
 		}
-		if s.Add(o); o.Violated() {
+		s.Add(o)
+		if o.Violated() {
 			r := s.Failure(o)
 			r.Replay = fmt.Sprintf("1 of %d", n)
 			return r, nil
@@ -84,10 +92,10 @@ func (s *Series) Replay(ctx context.Context) (checker.Report, error) {
 // timesFailed says how often a failing plan fails alone, as the printed command runs it. A plan that waits for a stuck message does
 // not run once more.
 func (s *Series) timesFailed(ctx context.Context, o *Outcome) (string, error) {
-	if o.alone == 0 {
+	if o.runsAlone == 0 {
 		return fmt.Sprintf("0 of %d", replays), ctx.Err()
 	}
-	failed, runs := 1, o.alone
+	failed, runs := 1, o.runsAlone
 	for ; runs < replays && o.IsProof() && !o.HasWaited(); runs++ {
 		again, err := s.PlayAlone(ctx, o.Scene, NoShortcuts)
 		if err != nil {

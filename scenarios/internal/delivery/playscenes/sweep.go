@@ -49,20 +49,21 @@ func TracedIn(message, delivery int) func(title, steps string, f plan.Fault) Sce
 }
 
 // Over returns the scenes, stop by stop.
-func (s Sweep) Over(stops []Stop) (all []Scene) {
+func (s Sweep) Over(stops []Stop) (scenes []Scene) {
 	for _, stop := range stops {
 		for _, row := range s.Table {
 			for _, place := range row.placesIn(stop) {
-				all = append(all, s.cell(row, place))
+				scenes = append(scenes, s.cell(row, place))
 			}
 		}
 	}
-	return all
+	return scenes
 }
 
-// placesIn has each statement of a request at which a real server can fail it in this way.
-func (r Row) placesIn(stop Stop) (all []Stop) {
-	if r.Skip || r.At != nil && !r.At(stop) {
+// placesIn returns where the row's fault can happen at a stop. For a server error, that is each statement of the request that a
+// real server can fail in this way.
+func (r Row) placesIn(stop Stop) (places []Stop) {
+	if r.Skip || (r.At != nil && !r.At(stop)) {
 		return nil
 	}
 	if r.Fault != plan.ServerError && r.Fault != plan.Conflict {
@@ -70,10 +71,10 @@ func (r Row) placesIn(stop Stop) (all []Stop) {
 	}
 	for _, e := range stop.Errors {
 		if e.Fault == r.Fault {
-			all = append(all, Stop{Name: stop.Name + e.Where(), Words: stop.Words + e.Words(), Need: stop.Need})
+			places = append(places, Stop{Name: stop.Name + e.Where(), Words: stop.Words + e.Words(), Need: stop.Need})
 		}
 	}
-	return all
+	return places
 }
 
 func (s Sweep) cell(row Row, place Stop) Scene {
@@ -82,13 +83,13 @@ func (s Sweep) cell(row Row, place Stop) Scene {
 		fault += " point=" + string(row.Point)
 	}
 	steps := strings.Replace(cmp.Or(row.Steps, s.Steps), "{fault}", fault, 1) + row.Then
-	one := s.New(strings.Replace(row.Title, "{stop}", place.Name, 1), steps, row.Fault)
+	scene := s.New(strings.Replace(row.Title, "{stop}", place.Name, 1), steps, row.Fault)
 	if !row.Optional {
-		one = one.Needing(place.Need)
+		scene = scene.Needing(place.Need)
 	}
-	one.Situation = append(one.Situation, row.Shows...)
-	one.Demanded = row.Demanded
-	return one
+	scene.Situation = append(scene.Situation, row.Shows...)
+	scene.Demanded = row.Demanded
+	return scene
 }
 
 // AtEffect is for [Row.At].

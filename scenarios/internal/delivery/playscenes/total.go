@@ -27,8 +27,10 @@ func (s *Series) Begin() {
 func (s *Series) beginAgain() {
 	observed := s.report.Observed
 	s.Begin()
-	s.also, s.excused, s.passedEarly = nil, nil, nil
-	s.searched, s.doubtful = 0, 0
+	s.furtherViolations = nil
+	s.excused = nil
+	s.passedEarly = nil
+	s.searchTime, s.doubtful = 0, 0
 	s.report.Observed = observed
 	s.report.Doubts = slices.Clone(s.flaky.Doubts)
 	s.report.KeepEvidence(&s.flaky)
@@ -36,7 +38,8 @@ func (s *Series) beginAgain() {
 
 // WaitsFor tells how long one plan may wait, and for what. It says why nothing seems to happen if that is long.
 func (s *Series) WaitsFor(d time.Duration, why string) {
-	if s.slowest, s.why = d, why; s.Config.Progress != nil && d >= longPlan {
+	s.longestWait, s.waitReason = d, why
+	if s.Config.Progress != nil && d >= longPlan {
 		s.Config.Progress(fmt.Sprintf("%s: this test takes about %v, because it waits until %s", s.Name, 8*d, why))
 	}
 }
@@ -48,7 +51,7 @@ func (s *Series) Inconclusive(limit string) checker.Report {
 	return r
 }
 
-// longPlan is one whose scenes take minutes.
+// longPlan is the wait in one plan from which the scenes take minutes.
 const longPlan = 5 * time.Second
 
 // Add counts what a plan has shown.
@@ -66,17 +69,17 @@ func (s *Series) Add(o *Outcome) {
 	if o.Doubtful && o.Scene.Random {
 		s.doubtful++
 	}
-	s.witness(o)
+	s.recordScene(o)
 }
 
 // AppendNew appends the texts that a list lacks.
-func AppendNew(all []string, texts ...string) []string {
+func AppendNew(list []string, texts ...string) []string {
 	for _, text := range texts {
-		if !slices.Contains(all, text) {
-			all = append(all, text)
+		if !slices.Contains(list, text) {
+			list = append(list, text)
 		}
 	}
-	return all
+	return list
 }
 
 // doubt makes a pass partial.
@@ -84,10 +87,10 @@ func (s *Series) doubt(why string) { s.report.Doubts = AppendNew(s.report.Doubts
 
 // withdraw makes a pass partial because of a violation that the kit could not confirm.
 func (s *Series) withdraw(o *Outcome, why string) {
-	s.doubt(o.seen() + " " + why)
+	s.doubt(o.violationSentence() + " " + why)
 	s.report.KeepEvidence(&o.Report)
 	if !o.Shortcuts.Has(SkippedTimers) {
-		s.flaky.Doubts = AppendNew(s.flaky.Doubts, o.seen()+" "+why)
+		s.flaky.Doubts = AppendNew(s.flaky.Doubts, o.violationSentence()+" "+why)
 		s.flaky.KeepEvidence(&o.Report)
 	}
 }
@@ -95,10 +98,10 @@ func (s *Series) withdraw(o *Outcome, why string) {
 // scope is what a complete pass needs, whatever the settings leave out.
 func (s *Series) scope() *checker.Scope {
 	scope := &checker.Scope{InProcess: s.InProcess}
-	for _, one := range slices.Concat(s.Scenes()...) {
-		scope.HandWritten = AppendNew(scope.HandWritten, one.Title)
-		if one.Demanded {
-			s.demanded = AppendNew(s.demanded, one.Title)
+	for _, scene := range slices.Concat(s.Scenes()...) {
+		scope.HandWritten = AppendNew(scope.HandWritten, scene.Title)
+		if scene.Demanded {
+			s.demanded = AppendNew(s.demanded, scene.Title)
 		}
 	}
 	return scope
@@ -143,8 +146,8 @@ func (s *Series) pass() checker.Report {
 		r.Gaps = append(r.Gaps, search.Gap(r.Search))
 	}
 	s.listMissed(&r)
-	if s.noRandom {
-		r.Gaps = append(r.Gaps, fmt.Sprintf("no random plans ran, because they would wait until %s; set Plans or Duration to run some", s.why))
+	if s.skippedRandom {
+		r.Gaps = append(r.Gaps, fmt.Sprintf("no random plans ran, because they would wait until %s; set Plans or Duration to run some", s.waitReason))
 	}
 	if s.doubtful > 0 {
 		r.Gaps = append(r.Gaps, fmt.Sprintf("%d drawn plans, in which the kit held a worker for longer than its lease without meaning to, so that a repeat was forgiven", s.doubtful))
@@ -163,7 +166,10 @@ func (s *Series) Failure(o *Outcome) checker.Report {
 		return checker.Report{}
 	}
 	r := o.Report
-	r.Counts.Plans, r.Counts.Distinct, r.Also, r.Kept = s.report.Counts.Plans, len(s.plans), s.also, o.Scene.KeptIn
+	r.Counts.Plans = s.report.Counts.Plans
+	r.Counts.Distinct = len(s.plans)
+	r.Also = s.furtherViolations
+	r.Kept = o.Scene.KeptIn
 	if o.Violated() && o.Shortcuts.Has(SkippedTimers) && s.Config.Plan == "" {
 		r.Reasons = slices.Clone(r.Reasons)
 		r.Reasons[0].Shows = strings.TrimSpace(fmt.Sprintf("%s The kit aged the lease, and held the worker for up to %s in real time. "+

@@ -11,22 +11,29 @@ func (o *Outcome) judge() {
 	for i := range o.Report.Withdrawn {
 		o.Report.Withdrawn[i].Plan = o.Report.Plan
 	}
-	if o.excused = o.passed() && len(o.Report.Gaps)+len(o.Report.Doubts) > 0; o.excused {
-		o.Missed, o.Report.Effects = true, checker.Effects{}
+	o.excused = o.passed() && len(o.Report.Gaps)+len(o.Report.Doubts) > 0
+	if o.excused {
+		o.Missed = true
+		o.Report.Effects = checker.Effects{}
 	}
 }
 
 // inconclusive takes the verdict back, for a reason that names the way out.
 func (o *Outcome) inconclusive(limit string) *Outcome {
 	o.Report.KeepEvidence(&o.Report)
-	o.Report.Verdict, o.Report.Limit, o.Report.Reasons, o.Report.History = checker.Inconclusive, limit, nil, ""
+	o.Report.Verdict = checker.Inconclusive
+	o.Report.Limit = limit
+	o.Report.Reasons = nil
+	o.Report.History = ""
 	return o
 }
 
 // MarkDoubtful is for a run without a violation that a slow machine has spoiled. Further runs decide about its plan.
 func (o *Outcome) MarkDoubtful() {
 	if !o.Violated() {
-		o.Doubtful, o.Report.Verdict, o.Report.Limit = true, checker.Pass, ""
+		o.Doubtful = true
+		o.Report.Verdict = checker.Pass
+		o.Report.Limit = ""
 	}
 }
 

@@ -53,15 +53,22 @@ func (s Scene) Showing(moments ...Moment) Scene {
 func (s Scene) IsShownBy(l *model.DeliveryLog) bool {
 	rest, last := l.Events, time.Duration(0)
 	for _, m := range s.Situation {
-		at := slices.IndexFunc(rest, func(e model.DeliveryEvent) bool {
-			inTime := e.At-last >= m.After && (m.Within == 0 || e.At-last < m.Within)
-			isOwn := (m.Message == 0 || e.Message == m.Message) && (m.Delivery == 0 || e.Delivery == m.Delivery)
-			return inTime && isOwn && slices.Contains(m.OneOf, e.What) && e.Detail != model.EndOfTest
-		})
+		at := slices.IndexFunc(rest, func(e model.DeliveryEvent) bool { return m.matches(e, e.At-last) })
 		if at < 0 {
 			return false
 		}
 		rest, last = rest[at+1:], rest[at].At
 	}
 	return true
+}
+
+// matches reports whether an event is this moment. elapsed is the time since the previous moment.
+func (m Moment) matches(e model.DeliveryEvent, elapsed time.Duration) bool {
+	switch {
+	case elapsed < m.After, m.Within != 0 && elapsed >= m.Within:
+		return false
+	case m.Message != 0 && e.Message != m.Message, m.Delivery != 0 && e.Delivery != m.Delivery:
+		return false
+	}
+	return slices.Contains(m.OneOf, e.What) && e.Detail != model.EndOfTest
 }
