@@ -25,8 +25,8 @@ type Reach int
 
 // The zero value is for a fault that no plan had.
 const (
-	Planned Reach = iota + 1
-	Hidden        // by a retry
+	Planned Reach = iota + 1 // a plan had the fault, but it did not fire
+	Hidden                   // it fired, but a retry hid it from the code
 	Met
 )
 
@@ -50,7 +50,8 @@ func (g *Gaps) NotCheckedIf(holds bool, gap string) {
 
 // UnmetIf lists a demand of the test that could not be checked. That makes a pass partial.
 func (g *Gaps) UnmetIf(holds bool, demand string) {
-	if g.NotCheckedIf(holds, demand); holds {
+	if holds {
+		g.NotChecked(demand)
 		g.add(&g.doubts, "the kit could not check "+demand)
 	}
 }
@@ -101,5 +102,6 @@ func (g *Gaps) addTo(r *checker.Report) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	r.Observed = append(r.Observed, g.observed...)
-	r.Gaps, r.Doubts = playscenes.AppendNew(r.Gaps, g.gaps...), playscenes.AppendNew(r.Doubts, g.doubts...)
+	r.Gaps = playscenes.AppendNew(r.Gaps, g.gaps...)
+	r.Doubts = playscenes.AppendNew(r.Doubts, g.doubts...)
 }

@@ -17,7 +17,8 @@ type failure struct {
 	message, line int
 }
 
-// doubtDroppedEffects is for an effect that only some messages have, so that no judge expects it. It needs Mu.
+// doubtDroppedEffects raises a doubt if an effect has failed, and its message has ended without it. It is for effects that only
+// some messages have, because no judge expects those. The caller holds Mu.
 func (r *Run) doubtDroppedEffects() {
 	for _, f := range r.failures {
 		has := func(steps ...model.DeliveryStep) bool {
@@ -26,28 +27,34 @@ func (r *Run) doubtDroppedEffects() {
 			})
 		}
 		happens := func(e model.DeliveryEvent) bool {
-			return e.Detail == f.name && slices.Contains([]model.DeliveryStep{model.EffectApplied, model.KeyedEffect, model.EffectReplayed, model.CommittedEffect}, e.What)
+			effectSteps := []model.DeliveryStep{model.EffectApplied, model.KeyedEffect, model.EffectReplayed, model.CommittedEffect}
+			return e.Detail == f.name && slices.Contains(effectSteps, e.What)
 		}
-		hadIt := slices.ContainsFunc(r.Events, func(e model.DeliveryEvent) bool { return e.Message == f.message && happens(e) })
+		hadEffect := slices.ContainsFunc(r.Events, func(e model.DeliveryEvent) bool { return e.Message == f.message && happens(e) })
 		isGivenUp := has(model.MessageAside, model.EndsElsewhere, model.EndsUnclear, model.NeverWorks, model.MaySkip)
-		if has(model.Acknowledged, model.OffsetCommitted) && !isGivenUp && !hadIt && !slices.ContainsFunc(r.Events[f.line:], happens) {
+		isFinished := has(model.Acknowledged, model.OffsetCommitted) && !isGivenUp
+		if isFinished && !hadEffect && !slices.ContainsFunc(r.Events[f.line:], happens) {
 			r.rig.Undecided(fmt.Sprintf(`the effect %q failed, and its message ended without it. Not each message has that effect, so the kit cannot tell whether it was lost. `+
 				`If it may be dropped, let Provider.Effect return "" for it`, f.name))
 		}
 	}
 }
 
-// wayOfDuplicates reports whether the first message came again, and whether it then asked and heard the same as at first.
-func wayOfDuplicates(events []model.DeliveryEvent) (cameAgain, asNew bool) {
+// compareDuplicates reports whether the first message came again, and whether it then asked and heard the same as at first.
+func compareDuplicates(events []model.DeliveryEvent) (cameAgain, asNew bool) {
 	asked := map[int][]string{} // by delivery
 	for _, e := range events {
-		if e.Message == 1 && e.What == model.Statement && !statement.ControlsTransaction(e.Detail) && e.Delivery != 0 {
+		isOfFirstMessage := e.Message == 1 && e.Delivery != 0
+		if isOfFirstMessage && e.What == model.Statement && !statement.ControlsTransaction(e.Detail) {
 			asked[e.Delivery] = playscenes.AppendNew(asked[e.Delivery], e.Detail)
 		}
 	}
 	for delivery, statements := range asked {
 		if delivery > 1 {
-			cameAgain, asNew = true, asNew || slices.Equal(statements, asked[1])
+			cameAgain = true
+			if slices.Equal(statements, asked[1]) {
+				asNew = true
+			}
 		}
 	}
 	return cameAgain, asNew
@@ -56,10 +63,12 @@ func wayOfDuplicates(events []model.DeliveryEvent) (cameAgain, asNew bool) {
 // noticeForgetting is for a watched time in the future, such as the end of a subscription. Once that has passed, a repeat may look
 // like the first effect. But the late duplicate then goes the way of a new message. It needs Mu.
 func (r *Run) noticeForgetting(o *playscenes.Outcome) {
-	if !r.rig.renewsUnseen.Load() || r.aged == 0 || slices.ContainsFunc(r.Events, func(e model.DeliveryEvent) bool { return e.What.IsFault() && e.Detail != model.EndOfTest }) {
+	isFault := func(e model.DeliveryEvent) bool { return e.What.IsFault() && e.Detail != model.EndOfTest }
+	if !r.rig.renewsUnseen.Load() || r.aged == 0 || slices.ContainsFunc(r.Events, isFault) {
 		return
 	}
-	if _, o.Forgot = wayOfDuplicates(r.Events); o.Forgot && o.Scene.Demanded {
+	_, o.Forgot = compareDuplicates(r.Events)
+	if o.Forgot && o.Scene.Demanded {
 		r.rig.Undecided("within the RedeliveryWindow, a duplicate made the requests of a new message and got the same replies. The watched time had passed by then, " +
 			"so it cannot show a second effect; watch something that stays, such as a count of rows")
 	}

@@ -15,7 +15,8 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
 
-// Lane is a namespace with its data. Plans can share one, because their messages have different ids.
+// Lane is a namespace, such as a database, with its data. Plans can share a lane, because their messages have different ids.
+// Plans that age or watch the data can run at the same time only in different lanes.
 type Lane struct {
 	Namespace string
 	Data      *observe.Data
@@ -30,11 +31,11 @@ const MostLanes = 4
 type lanes struct {
 	First *Lane
 
-	slots   *semaphore.Weighted
-	all     int        // slots
-	idle    chan *Lane // in which no plan runs that needs it to itself
-	furnish func(context.Context, *Lane) error
-	isFull  atomic.Bool // see [Need.Waits]
+	slots     *semaphore.Weighted
+	slotCount int
+	idle      chan *Lane // in which no plan runs that needs it to itself
+	setUpLane func(context.Context, *Lane) error
+	isFull    atomic.Bool // see [Need.Waits]
 }
 
 // OpenLane creates a namespace. Close the result.
@@ -58,8 +59,8 @@ func (r *Rig) OpenLane(ctx context.Context) (_ *Lane, err error) {
 		l.Data.Close()
 		return nil
 	})
-	if err == nil && r.furnish != nil {
-		err = r.furnish(ctx, l)
+	if err == nil && r.setUpLane != nil {
+		err = r.setUpLane(ctx, l)
 	}
 	if err != nil {
 		return nil, errors.Join(err, l.Close())
@@ -78,10 +79,10 @@ func (l *Lane) Close() (err error) {
 	return err
 }
 
-// KeepLanes opens the first of the lanes that last until the test ends. Plans share so many slots. furnish runs in each new lane, unless
-// it is nil.
-func (r *Rig) KeepLanes(ctx context.Context, slots int, furnish func(context.Context, *Lane) error) (err error) {
-	r.lanes = lanes{slots: semaphore.NewWeighted(int64(slots)), all: slots, idle: make(chan *Lane, MostLanes), furnish: furnish}
+// KeepLanes opens the first of the lanes that last until the test ends. slots limits what runs at once; each plan takes
+// [Need.Slots] of them. setUpLane runs in each new lane, unless it is nil.
+func (r *Rig) KeepLanes(ctx context.Context, slots int, setUpLane func(context.Context, *Lane) error) (err error) {
+	r.lanes = lanes{slots: semaphore.NewWeighted(int64(slots)), slotCount: slots, idle: make(chan *Lane, MostLanes), setUpLane: setUpLane}
 	if r.First, err = r.OpenLane(ctx); err == nil {
 		r.idle <- r.First
 	}
@@ -103,7 +104,7 @@ func KeepsToLanes(ctx context.Context) bool { return !interference.Of(ctx).HasLe
 // Enter waits until a plan can run.
 func (r *Rig) Enter(ctx context.Context, n Need) (l *Lane, leave func(), err error) {
 	if n.Own && !KeepsToLanes(ctx) {
-		n.Slots = r.all
+		n.Slots = r.slotCount
 	}
 	if err := r.slots.Acquire(ctx, int64(n.Slots)); err != nil {
 		return nil, nil, err
@@ -116,7 +117,11 @@ func (r *Rig) Enter(ctx context.Context, n Need) (l *Lane, leave func(), err err
 		release()
 		return nil, nil, err
 	}
-	return l, func() { r.idle <- l; release() }, nil
+	leave = func() {
+		r.idle <- l
+		release()
+	}
+	return l, leave, nil
 }
 
 func (r *Rig) takeLane(ctx context.Context, n Need) (*Lane, error) {
@@ -145,7 +150,7 @@ func (r *Rig) takeLane(ctx context.Context, n Need) (*Lane, error) {
 	}
 }
 
-// CloseOtherLanes leaves the first lane. The caller has all slots.
+// CloseOtherLanes closes all lanes but the first. The caller has all slots.
 func (r *Rig) CloseOtherLanes() (err error) {
 	for range len(r.idle) {
 		if l := <-r.idle; l != r.First {
@@ -157,7 +162,7 @@ func (r *Rig) CloseOtherLanes() (err error) {
 	return err
 }
 
-// closeLanes runs when no plan does.
+// closeLanes closes all lanes. No plan may be running.
 func (r *Rig) closeLanes() (err error) {
 	for len(r.idle) > 0 {
 		err = errors.Join(err, (<-r.idle).Close())

@@ -23,10 +23,12 @@ func forLog(events []model.DeliveryEvent) []model.DeliveryEvent {
 		e := &events[i]
 		text, seen := shown[e.Detail]
 		if !seen {
-			if text = e.Detail; e.What != model.WordsOfBroker {
+			text = e.Detail
+			if e.What != model.WordsOfBroker {
 				text = secrets.Hide(e.Detail)
 			}
-			if alike[text]++; alike[text] > 1 {
+			alike[text]++
+			if alike[text] > 1 {
 				text = fmt.Sprintf("%s (%d)", text, alike[text])
 			}
 			shown[e.Detail] = text

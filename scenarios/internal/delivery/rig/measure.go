@@ -32,13 +32,13 @@ type Unmeasured string
 
 func (u Unmeasured) Error() string { return string(u) }
 
-// tries is how often a probe may miss its situation, as it does if a busy machine makes a delivery fail.
-const tries = 3
+// probeTries is how often a probe may miss its situation, as it does if a busy machine makes a delivery fail.
+const probeTries = 3
 
 // Ends reports whether a crashed worker's claim ends within this time. With [Unmeasured] it returns what the last probe saw.
 func (probe ClaimProbe) Ends(after time.Duration) (ends bool, err error) {
 	situation := playscenes.Scene{}.Showing(playscenes.Any(model.WorkerCrashed), playscenes.Any(model.TimePasses).Later(after))
-	for range tries {
+	for range probeTries {
 		var l *model.DeliveryLog
 		if ends, l, err = probe(after); err != nil || situation.IsShownBy(l) {
 			return ends, err
@@ -47,11 +47,13 @@ func (probe ClaimProbe) Ends(after time.Duration) (ends bool, err error) {
 	return ends, Unmeasured("the kit could not crash a worker before its effect, and let time pass after that")
 }
 
-// MeasureLease returns the lease, or zero if claims end within short. That saves most probes; zero skips the try.
+// MeasureLease measures the lease. It first tries whether claims end within short, and returns zero if so, which saves most
+// probes. A short of zero skips that try.
 func (r *Rig) MeasureLease(probe ClaimProbe, short time.Duration) (observe.Span, error) {
 	r.meter.Enter("measuring the lease")
 	if short > 0 {
-		switch isShort, err := probe.Ends(short); {
+		isShort, err := probe.Ends(short)
+		switch {
 		case err != nil:
 			return observe.Span{}, err
 		case isShort:
@@ -64,7 +66,8 @@ func (r *Rig) MeasureLease(probe ClaimProbe, short time.Duration) (observe.Span,
 			return *known, err
 		}
 	}
-	switch found, err := observe.Measure(probe.Ends); {
+	found, err := observe.Measure(probe.Ends)
+	switch {
 	case err != nil:
 		return observe.Span{}, err
 	case found.Most == 0:
@@ -78,14 +81,17 @@ func (r *Rig) MeasureLease(probe ClaimProbe, short time.Duration) (observe.Span,
 
 // Forgets reports whether a message has its effect again after this time.
 func (probe WindowProbe) Forgets(after time.Duration) (bool, error) {
-	for range tries {
-		switch o, err := probe(after); {
+	for range probeTries {
+		o, err := probe(after)
+		switch {
 		case err != nil:
 			return false, err
-		case o.Missed:
+		case o.Missed: // try again
 		case !o.Violated():
 			return o.Report.Counts.Unavoidable > 0 || o.Forgot, nil
-		case o.Report.Reasons[0].Invariant == model.AtMostOneEffect, o.IsProof() && o.Log.Has(model.OfKind): // a forgotten event undoes newer ones
+		case o.Report.Reasons[0].Invariant == model.AtMostOneEffect:
+			return true, nil
+		case o.IsProof() && o.Log.Has(model.OfKind): // a forgotten event undoes newer ones
 			return true, nil
 		default: // it has waited for long
 			return false, Unmeasured(fmt.Sprintf("a message was %s on data that was %s older", o.Report.Reasons[0].Wrong, observe.Short(after)))
@@ -113,7 +119,8 @@ func (r *Rig) measureWindow(probe WindowProbe, later func(time.Duration) WindowP
 	if err != nil || found.Least < time.Minute || cmp.Or(r.Unmoved(), r.Drift()) != "" {
 		return found, err
 	}
-	switch forgets, err := later(found.Least * 9 / 10).Forgets(found.Least / 2); {
+	forgets, err := later(found.Least * 9 / 10).Forgets(found.Least / 2)
+	switch {
 	case forgets:
 		r.Undecided(fmt.Sprintf("a first message was remembered for %s, but a later one for less than half of that. Do the records share one expiry, such as the TTL of a set? Then a message can be forgotten at once", found))
 		found.Least = 0
@@ -133,7 +140,8 @@ func (r *Rig) TellWindow(found observe.Span, err error) error {
 		r.NotChecked("that the dedup window is not shorter than measured, because " + why)
 	}
 	r.NotCheckedIf(err == nil, "a limit on the number of remembered messages, because few came between a message and its duplicate")
-	switch _, isUnknown := errors.AsType[Unmeasured](err); {
+	_, isUnknown := errors.AsType[Unmeasured](err)
+	switch {
 	case isUnknown:
 		r.NotChecked(fmt.Sprintf("the length of the dedup window (%v)", err))
 	case err != nil:

@@ -20,7 +20,7 @@ type Program struct {
 
 	// [Run.Mu] guards the rest.
 	Call  *instance.Call // the latest
-	Asked bool           // to end
+	Asked bool           // the kit has asked it to end
 	pause time.Duration  // before the next program starts in its place
 }
 
@@ -100,8 +100,10 @@ type Service struct {
 
 // Supervise runs the team's loop or relay in a program. If the plan is ending, it only closes the program.
 func (s *Supervisor[P]) Supervise(ctx context.Context, process P, service Service) {
-	r, p, script := s.run, process.program(), service.Script
-	script.Concurrent, script.Returned = true, func(err error) { s.returned(ctx, p, err, service.Script.Returned) }
+	r, p := s.run, process.program()
+	script := service.Script
+	script.Concurrent = true
+	script.Returned = func(err error) { s.returned(ctx, p, err, service.Script.Returned) }
 	r.Mu.Lock()
 	ending := s.Ending
 	if !ending {
@@ -110,9 +112,11 @@ func (s *Supervisor[P]) Supervise(ctx context.Context, process P, service Servic
 			p.Client.Cut(ctx)
 			s.startAgain(ctx, p, service.Restart)
 		}
-		s.Go(ctx, p, model.DeliveryEvent{Worker: p.Env.Worker, What: model.LoopStarted}, script, func(ctx context.Context) error { return r.rig.Loop.Run(ctx, service.Env) })
+		started := model.DeliveryEvent{Worker: p.Env.Worker, What: model.LoopStarted}
+		s.Go(ctx, p, started, script, func(ctx context.Context) error { return r.rig.Loop.Run(ctx, service.Env) })
 	}
-	if r.Mu.Unlock(); ending {
+	r.Mu.Unlock()
+	if ending {
 		r.Check("close a program", p.Close(ctx))
 	}
 }
@@ -128,7 +132,8 @@ func (s *Supervisor[P]) returned(ctx context.Context, p *Program, err error, tel
 	s.run.Mu.Lock()
 	defer s.run.Mu.Unlock()
 	e := model.DeliveryEvent{Worker: p.Env.Worker, What: model.LoopReturned}
-	if tell(err); err != nil && !p.Asked {
+	tell(err)
+	if err != nil && !p.Asked {
 		e.Detail = err.Error()
 	}
 	s.run.Add(e)

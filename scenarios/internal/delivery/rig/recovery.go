@@ -10,27 +10,29 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 )
 
-// This file keeps the waits for the recovery time few. One plan waits for it in vain, and its confirmation does so again.
+// A stuck program makes each plan wait for the whole recovery time. This file ends the waits of the other plans once one plan has
+// timed out, so that only that plan and its confirmation wait to the end.
 
 // recovery is what the plans of one test know of each other's waits.
 type recovery struct {
-	mu     sync.Mutex
-	inVain int // waits that have ended with a violation
-	toldAt time.Time
+	mu       sync.Mutex
+	timeouts int // waits that have ended with a violation
+	toldAt   time.Time
 }
 
-type inVainBefore struct{}
+// timeoutsBeforeKey is the context key for the number of timeouts when the plans began.
+type timeoutsBeforeKey struct{}
 
-// AmongOthers marks the context of plans that may be left out once another plan has waited in vain.
+// AmongOthers marks the context of plans that may be left out once another plan has timed out.
 func (r *Rig) AmongOthers(ctx context.Context) context.Context {
-	return context.WithValue(ctx, inVainBefore{}, Locked(&r.recovery.mu, func() int { return r.recovery.inVain }))
+	return context.WithValue(ctx, timeoutsBeforeKey{}, Locked(&r.recovery.mu, func() int { return r.recovery.timeouts }))
 }
 
 func (r *recovery) note(o *playscenes.Outcome) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if o.HasWaited() {
-		r.inVain++
+		r.timeouts++
 	}
 }
 
@@ -48,9 +50,9 @@ func (r *Rig) SayWaiting(limit time.Duration, until string) {
 // made useless. The caller does not hold Mu.
 func (r *Run) AwaitsRecovery(ctx context.Context, quiet, limit time.Duration, until string) {
 	known := &r.rig.recovery
-	before, isAmongOthers := ctx.Value(inVainBefore{}).(int)
+	before, isAmongOthers := ctx.Value(timeoutsBeforeKey{}).(int)
 	known.mu.Lock()
-	isUseless := isAmongOthers && known.inVain > before && limit-quiet > noticeableWait
+	isUseless := isAmongOthers && known.timeouts > before && limit-quiet > noticeableWait
 	isNews := !isUseless && quiet > noticeableWait && time.Since(known.toldAt) > limit
 	if isNews {
 		known.toldAt = time.Now()

@@ -16,7 +16,8 @@ type RequestNames map[string]int
 
 // Next counts a request of a run, and returns its name.
 func (seen RequestNames) Next(in *Run, r *proxy.Request) plan.RequestName {
-	verb, _, _ := strings.Cut(strings.Replace(r.Text, "EVALSHA", "EVAL", 1), " ")
+	text := strings.Replace(r.Text, "EVALSHA", "EVAL", 1) // both run the same script
+	verb, _, _ := strings.Cut(text, " ")
 	kind := plan.KindOf(verb, strings.ReplaceAll(statement.Kind(r), in.Lane.Namespace, ""))
 	seen[kind]++
 	return plan.RequestName{Kind: kind, Nth: seen[kind]}

@@ -48,7 +48,7 @@ type Run struct {
 	began    time.Time
 	aged     time.Duration
 	moved    time.Time
-	nextMove chan struct{} // closed then; nil: no wait sleeps
+	nextMove chan struct{} // the next [Run.Move] closes it; nil: nothing waits for that
 	crash    observe.AfterCrash
 	numbers  instance.Numbers
 	sent     callsite.Requests
@@ -96,7 +96,8 @@ func (r *Run) Now() time.Duration {
 // Add appends an event. Without a time it happens now. The caller holds Mu.
 func (r *Run) Add(e model.DeliveryEvent) {
 	e.At = cmp.Or(e.At, r.At(time.Now()))
-	if r.Events = append(r.Events, e); r.OnEvent != nil {
+	r.Events = append(r.Events, e)
+	if r.OnEvent != nil {
 		r.OnEvent(&e)
 	}
 }
@@ -110,15 +111,18 @@ func (r *Run) Log(e model.DeliveryEvent) {
 
 // AddStop appends what package instance has seen. e says to whom it happened. The caller holds Mu.
 func (r *Run) AddStop(e model.DeliveryEvent, seen instance.Event) {
-	e.At, e.What, e.Detail = r.At(seen.At), seen.What, seen.Detail
+	e.At = r.At(seen.At)
+	e.What, e.Detail = seen.What, seen.Detail
 	if seen.What == model.Statement && seen.Stop != nil { // a request to a provider has no stop
 		r.numbers.Describe(&e, seen.Stop)
 		r.rig.noteRequest(seen.Stop.Request)
-		if r.noteReads(seen.Stop.Request.Text); seen.Stop.Request.Protocol != proxy.Redis {
+		r.noteReads(seen.Stop.Request.Text)
+		if seen.Stop.Request.Protocol != proxy.Redis {
 			r.rig.Shortcut.Add(seen.Stop.Request.Text)
 		}
 	}
-	if seen.Stop != nil && slices.Contains([]model.DeliveryStep{model.Statement, model.WaitsForLock, model.EffectFails, model.EffectPanics}, seen.What) {
+	stepsWithSource := []model.DeliveryStep{model.Statement, model.WaitsForLock, model.EffectFails, model.EffectPanics}
+	if seen.Stop != nil && slices.Contains(stepsWithSource, seen.What) {
 		r.sent.Add(len(r.Events), seen.Stop.Sent())
 	}
 	if seen.What == model.EffectFails && seen.Stop != nil && slices.Contains(r.rig.Occasional, seen.Stop.Name) {
@@ -165,8 +169,8 @@ func (r *Run) Misused(format string, args ...any) {
 	r.Misuse = cmp.Or(r.Misuse, fmt.Errorf(format, args...))
 }
 
-// restartsWithin is far above what a server needs for its recovery.
-const restartsWithin = 2 * time.Minute
+// restartTimeout is far above what a server needs for its recovery.
+const restartTimeout = 2 * time.Minute
 
 // CanCrashServer reports whether the harness controls its first server.
 func (r *Rig) CanCrashServer() bool { return r.Server.Kill != nil && r.Server.Restart != nil }
@@ -179,11 +183,11 @@ func (r *Run) CrashServer(ctx context.Context) (happened bool, err error) {
 	}
 	ctx = context.WithoutCancel(ctx) // other tests need the server
 	data, err := r.Lane.Data.Across(ctx, func() error {
-		err := timeout.Run(ctx, restartsWithin, r.rig.Server.Kill)
+		err := timeout.Run(ctx, restartTimeout, r.rig.Server.Kill)
 		if errors.Is(err, errors.ErrUnsupported) {
 			return err
 		}
-		return errors.Join(err, timeout.Run(ctx, restartsWithin, r.rig.Server.Restart))
+		return errors.Join(err, timeout.Run(ctx, restartTimeout, r.rig.Server.Restart))
 	})
 	if errors.Is(err, errors.ErrUnsupported) {
 		return false, nil
@@ -221,11 +225,11 @@ func (r *Run) NeedsRisk() bool {
 var ErrIgnoresServers = errors.New("the process has sent no request to the test's database. Pass its address in Command.Env, under the name that your program reads")
 
 // Judge is [playscenes.Judge] for the log of this run.
-func (r *Run) Judge(one playscenes.Scene, l *model.DeliveryLog, missed bool, instead string) *playscenes.Outcome {
+func (r *Run) Judge(scene playscenes.Scene, l *model.DeliveryLog, missed bool, actualTitle string) *playscenes.Outcome {
 	r.Mu.Lock()
 	defer r.Mu.Unlock()
 	r.addRisks(l)
-	o := playscenes.Judge(one, l, r.began, missed, instead)
+	o := playscenes.Judge(scene, l, r.began, missed, actualTitle)
 	o.Misuse, o.Crash = r.Misuse, r.crash
 	if reason := r.ruledOut.Load(); reason != nil {
 		o.RuledOut = *reason
@@ -234,7 +238,10 @@ func (r *Run) Judge(one playscenes.Scene, l *model.DeliveryLog, missed bool, ins
 	if r.Group.IgnoresServers() {
 		o.Misuse = ErrIgnoresServers
 	}
-	if r.rig.hasProcesses.CompareAndSwap(false, r.Group.HasProcesses()); o.Violated() {
+	if r.Group.HasProcesses() {
+		r.rig.hasProcesses.Store(true)
+	}
+	if o.Violated() {
 		o.Report.Output = r.Group.Output()
 	}
 	r.nameRequests(o)

@@ -18,14 +18,14 @@ type shortcuts struct {
 	forbidden    atomic.Uint32
 	usesPostgres atomic.Bool
 	noticesReuse atomic.Bool
-	statements   sync.Map // that were searched for that
+	statements   sync.Map // the texts that noteRequest has already examined
 }
 
 // Allowed returns the shortcuts that no plan has spoken against.
 func (s *shortcuts) Allowed() playscenes.Shortcuts { return ^playscenes.Shortcuts(s.forbidden.Load()) }
 
 // Forbid implements [playscenes.Player].
-func (s *shortcuts) Forbid(some playscenes.Shortcuts) { s.forbidden.Or(uint32(some)) }
+func (s *shortcuts) Forbid(forbidden playscenes.Shortcuts) { s.forbidden.Or(uint32(forbidden)) }
 
 // MayNoticeReuse reports whether the code has named what a reused backend keeps: its pid, or a custom setting.
 func (s *shortcuts) MayNoticeReuse() bool { return s.noticesReuse.Load() }

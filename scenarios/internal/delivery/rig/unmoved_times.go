@@ -15,7 +15,7 @@ import (
 
 // This file is for times that a delivery writes and ageing does not move. Aged data is then in a state that waiting never makes.
 
-const toMove = "keep the times that decide in TTLs, or in timestamp columns outside of keys, and take them from the clock"
+const adviceOnUnmoved = "keep the times that decide in TTLs, or in timestamp columns outside of keys, and take them from the clock"
 
 // SurveyTimes is [observe.Data.Survey] for all lanes. Restore the data afterwards.
 func (r *Run) SurveyTimes(ctx context.Context, ms *observe.Messages, deliver func() error) error {
@@ -39,14 +39,14 @@ func (r *Rig) Unmoved() string {
 }
 
 func tellUnmoved(unmoved []observe.Unmoved) string {
-	var all []string
+	var names []string
 	for _, u := range unmoved {
-		all = append(all, u.String())
+		names = append(names, u.String())
 	}
-	return fmt.Sprintf("ageing does not move %s; %s", strings.Join(all, "; nor "), toMove)
+	return fmt.Sprintf("ageing does not move %s; %s", strings.Join(names, "; nor "), adviceOnUnmoved)
 }
 
-// noteReads needs Mu.
+// noteReads notes the unmoved times that a statement may read. The caller holds Mu.
 func (r *Run) noteReads(text string) {
 	for _, u := range r.rig.unmoved {
 		if !slices.Contains(r.unmoved, u) && statement.MayRead(text, u.Table, u.Name) {

@@ -8,8 +8,8 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// A quiet plan sleeps until it moves. Time limits and some states of a broker have no event, so it still looks now and then, late
-// by a small share of its quiet time.
+// A quiet plan sleeps until it moves. But time limits and some states of a broker have no event, so it also wakes up after a
+// small share of the time for which it has been quiet.
 const quietShare, longestSleep = 20, 100 * time.Millisecond
 
 // Move notes that the plan has come further. The caller holds Mu.
@@ -24,7 +24,8 @@ func (r *Run) Move() {
 // Poll calls isOver until it is true or the plan has an error. The stopwatch is quiet since the last [Run.Move].
 func (r *Run) Poll(ctx context.Context, isOver func(*timeout.Stopwatch) bool) {
 	w := timeout.NewStopwatch()
-	for slept, lost := timeout.CheckEvery, time.Duration(0); r.Err(ctx) == nil; {
+	slept, lost := timeout.CheckEvery, time.Duration(0)
+	for r.Err(ctx) == nil {
 		moved, next := r.moves()
 		w.TickAfter(slept, lost, moved)
 		if isOver(w) {

@@ -79,7 +79,10 @@ func (r *Rig) Drift() string { return Locked(&r.asking, r.oracle.Drift) }
 
 // IgnoresTimesInTables reports whether nothing is known to depend on them: no statement, no watch and no cleanup job.
 func (r *Rig) IgnoresTimesInTables() bool {
-	return !observe.Has(r.Harness, adapters.CleansUp) && !Locked(&r.asking, r.oracle.Drifts) && !slices.ContainsFunc(r.First.Data.Times(), r.Shortcut.Reads)
+	if observe.Has(r.Harness, adapters.CleansUp) || Locked(&r.asking, r.oracle.Drifts) {
+		return false
+	}
+	return !slices.ContainsFunc(r.First.Data.Times(), r.Shortcut.Reads)
 }
 
 // WatchedTables returns the tables that a delivery writes and a watching query names. It lists the other ones as not checked.
@@ -113,7 +116,8 @@ func (r *Run) WatchDuplicate(ctx context.Context, ms *observe.Messages, deliverA
 	if err != nil {
 		return err
 	}
-	if others = slices.Concat(watched, others); !keysAreIntact(ctx) {
+	others = slices.Concat(watched, others)
+	if !keysAreIntact(ctx) {
 		others = append(others, "keys of Redis")
 	}
 	r.rig.NotCheckedIf(len(others) > 0, "data that a duplicate changes, apart from what the watches show of it: "+strings.Join(others, ", "))
@@ -122,7 +126,7 @@ func (r *Run) WatchDuplicate(ctx context.Context, ms *observe.Messages, deliverA
 		return err
 	}
 	r.Mu.Lock()
-	cameAgain, asNew := wayOfDuplicates(r.Events)
+	cameAgain, asNew := compareDuplicates(r.Events)
 	r.Mu.Unlock()
 	r.rig.asking.Lock()
 	defer r.rig.asking.Unlock()
@@ -135,7 +139,8 @@ func (r *Run) WatchDuplicate(ctx context.Context, ms *observe.Messages, deliverA
 
 // describeWatches says what the comparison with clean deliveries proves. Those may be wrong themselves.
 func (r *Rig) describeWatches(report *checker.Report) {
-	report.Facts, report.Observed = append(report.Facts, checker.ResultsWatched), append(report.Observed, r.oracle.Claim())
+	report.Facts = append(report.Facts, checker.ResultsWatched)
+	report.Observed = append(report.Observed, r.oracle.Claim())
 	r.Undecided(r.oracle.Doubts()...)
 	if idle := observe.Without(r.oracle.Idle(), r.Config.OnlyFirstChanges); len(idle) > 0 && !r.SecondHasEffect {
 		r.Undecided(fmt.Sprintf("a second message with a new id leaves %q unchanged. Either your code takes it for a duplicate, as with a key from its content, "+
