@@ -24,20 +24,21 @@ func (*failedItems) Error() string { return "reported as failed" }
 // Batch turns a handler of batches into an [adapters.Handler].
 func Batch(handle func(context.Context, []adapters.Message) (failed []string, err error)) adapters.Handler {
 	return func(ctx context.Context, first adapters.Message) error {
-		all := []adapters.Message{first}
+		messages := []adapters.Message{first}
 		if b, found := ctx.Value(batchKey{}).(*batch); found {
-			all, b.taken = append(all, b.others...), true
+			messages = append(messages, b.others...)
+			b.taken = true
 		}
-		failed, err := handle(ctx, slices.Clone(all))
+		failed, err := handle(ctx, slices.Clone(messages))
 		if err != nil || len(failed) == 0 {
 			return err
 		}
 		for _, id := range failed {
-			if !slices.ContainsFunc(all, func(m adapters.Message) bool { return m.ID == id }) {
+			if !slices.ContainsFunc(messages, func(m adapters.Message) bool { return m.ID == id }) {
 				return errors.New("the handler reported an id as failed that is not in the batch")
 			}
 		}
-		if len(all) == 1 {
+		if len(messages) == 1 {
 			return errors.New("reported as failed")
 		}
 		return &failedItems{failed}

@@ -21,45 +21,47 @@ import (
 
 // calibration is what the kit has measured of the handler's times. No failure changes it: a failure only forbids a shortcut.
 type calibration struct {
-	lease      time.Duration // a claim has ended by then
-	sureLease  time.Duration // a claim lasts at least so long
-	window     time.Duration // after it a message may have its effect again; 0: never
-	beats      bool          // a worker that stands still sends requests
-	knowsClaim bool          // the next two
-	claim      claimPlace    // where a worker has its claim
-	polls      bool          // the handler waits for the end of a claim instead of returning an error
+	lease         time.Duration // a claim has ended by then
+	minLease      time.Duration // a claim lasts at least so long
+	window        time.Duration // after it a message may have its effect again; 0: never
+	hasHeartbeat  bool          // a worker that stands still sends requests
+	knowsClaim    bool          // the next two fields are measured
+	claim         claimPlace    // where a worker holds its claim
+	pollsForClaim bool          // the handler waits for the end of a claim instead of returning an error
 
 	whyNotAgeable        string        // empty: ageing is trusted
 	isAgeableUnderWorker bool          // also under a worker that is at work
 	hasTimeToken         bool          // see [suite.findTimeToken]
 	leaseIsInKeys        bool          // so it can end while a transaction is open
 	leaksHeartbeat       bool          // so ageing would end a claim that waiting does not
-	worksLater           bool          // a new message has its usual effect on very old data
+	worksOnOldData       bool          // a new message has its usual effect on very old data
 	affordablePause      time.Duration // in real time
 }
 
-// claimPlace is a stop of a message, as the words of a step.
+// claimPlace is a place in the delivery of one message. at has the words of a step, such as "request=2".
 type claimPlace struct {
 	key int
 	at  string
 }
 
-// withClaim returns the steps that bring a worker there, and let it meet a fault. In then, k# is its message.
+// withClaim returns a plan in which w1 meets a fault while it holds a claim. then has further steps, with k# for that message.
 func (s *suite) withClaim(f plan.Fault, then string) *plan.Plan {
-	return planOf(after(s.listed(s.times.claim.key-1), fmt.Sprintf("w1 deliver k# fault=%s %s%s", f, s.times.claim.at, then), s.times.claim.key))
+	claim := s.times.claim
+	steps := fmt.Sprintf("w1 deliver k# fault=%s %s%s", f, claim.at, then)
+	return planOf(afterEvents(s.firstKeys(claim.key-1), steps, claim.key))
 }
 
-// observeNoLease says nothing beside jobs, because their lease is the one that matters.
+// observeNoLease reports that the handler has no lease. With deferred work it stays silent, because the job's lease is what matters.
 func (s *suite) observeNoLease() {
 	if !s.defersWork {
 		s.Observe("lease: none, a crashed worker's message can be handled at once")
 	}
 }
 
-// outage is longer than drivers retry by default. It ends earlier if the handler returns.
+// outage returns how long an outage lasts: longer than drivers retry by default. It ends earlier if the handler returns.
 func (t *calibration) outage() time.Duration { return max(min(t.lease*3/2, shortWait), time.Second) }
 
-// calibrate returns a sentence if the test cannot go on, because it would have to wait for a long lease.
+// calibrate measures the handler's times. limit is set if the test cannot go on, because it would have to wait for a long lease.
 func (s *suite) calibrate(ctx context.Context) (limit string, err error) {
 	if err := s.surveyTimes(ctx); err != nil {
 		return "", err
@@ -72,7 +74,11 @@ func (s *suite) calibrate(ctx context.Context) (limit string, err error) {
 		return "", err
 	}
 	couldAge := s.ages()
-	for _, step := range []func(context.Context) error{s.learnDrift, s.tryLater, s.learnWindow, s.measureLease, s.findLeaseInKeys, s.tryAgeingLive, s.findTimeToken, s.jobs.MeasureLease} {
+	stepsWithAgeing := []func(context.Context) error{
+		s.learnDrift, s.tryMessageOnOldData, s.learnWindow, s.measureLease,
+		s.findLeaseInKeys, s.tryAgeingLive, s.findTimeToken, s.jobs.MeasureLease,
+	}
+	for _, step := range stepsWithAgeing {
 		if !s.ages() {
 			break
 		}
@@ -93,18 +99,22 @@ func (s *suite) calibrate(ctx context.Context) (limit string, err error) {
 	if s.Config.RedeliveryWindow > 0 {
 		s.times.window = s.Config.RedeliveryWindow
 	}
-	affordable := s.times.lease <= longestWait || 4*s.times.lease <= max(s.Config.Budget, s.Config.Duration)
-	switch {
-	case couldAge && !s.ages() && !affordable:
-		return fmt.Sprintf("the kit would have to wait for leases of %s, because %s; use scenarios.Lease in the test, or allow the wait with a Budget of %s", observe.Short(s.times.lease), s.whyNotAged(), observe.Short(4*s.times.lease)), nil
-	case s.ages() && !s.times.leaksHeartbeat && (!s.Config.RenewsClaims && !s.Config.Complete || !affordable):
+	canWaitForLease := s.times.lease <= longestWait || 4*s.times.lease <= max(s.Config.Budget, s.Config.Duration)
+	if couldAge && !s.ages() && !canWaitForLease {
+		return fmt.Sprintf("the kit would have to wait for leases of %s, because %s; use scenarios.Lease in the test, or allow the wait with a Budget of %s",
+			observe.Short(s.times.lease), s.whyNotAged(), observe.Short(4*s.times.lease)), nil
+	}
+	ageingSuffices := s.ages() && !s.times.leaksHeartbeat
+	wantsRealTime := s.Config.RenewsClaims || s.Config.Complete
+	if ageingSuffices && (!wantsRealTime || !canWaitForLease) {
 		s.times.affordablePause = shortWait
-	default:
+	} else {
 		s.times.affordablePause = max(s.times.affordablePause, 2*s.times.lease)
 	}
 	return "", nil
 }
 
+// surveyTimes finds the times that a delivery writes and ageing does not move.
 func (s *suite) surveyTimes(ctx context.Context) error {
 	if !s.First.Data.Restores() {
 		return nil
@@ -118,13 +128,14 @@ func (s *suite) surveyTimes(ctx context.Context) error {
 				}
 			}
 			_, err := x.compare(ctx) // which waits for deferred work
-			if x.awaitRollbacks(ctx); err == nil && x.holdsLocks() && !s.defersWork {
-				x.used[0].Kill()
+			x.awaitRollbacks(ctx)
+			if err == nil && x.holdsLocks() && !s.defersWork {
+				x.usedConsumers[0].Kill()
 				x.Group.Settle(ctx, timeout.Grace)
 			}
 			return err
 		}
-		if s.isStory { // a handler often orders them by their own times
+		if s.isStory { // a handler often orders events by their own times
 			if err := x.Lane.Data.Rehearse(ctx, x.messages, deliver, func() error { return x.reset(ctx) }); err != nil {
 				return err
 			}
@@ -141,18 +152,23 @@ func (s *suite) learnDrift(ctx context.Context) error {
 func (s *suite) claimProbe(ctx context.Context, p purpose) rig.ClaimProbe {
 	m := s.quickly().forPurpose(p)
 	return func(after time.Duration) (ends bool, l *model.DeliveryLog, err error) {
-		err = s.execute(ctx, s.withClaim(plan.Crash, fmt.Sprintf("; clock by=%v; w2 deliver k#", after)), m, func(_ context.Context, x *execution) error {
-			second := x.last()
+		crash := s.withClaim(plan.Crash, fmt.Sprintf("; clock by=%v; w2 deliver k#", after))
+		err = s.execute(ctx, crash, m, func(_ context.Context, x *execution) error {
+			second := x.lastDelivery()
 			work := slices.DeleteFunc(second.Trace(), func(stop *instance.Stop) bool { return stop.IsIncidental })
-			s.times.polls = s.times.polls || len(work) > len(s.clean.requests)+2 || !second.IsOver()
-			ends, l = second.did(model.Acknowledged) && (after > 0 || !s.times.polls), x.Recorded("", 0)
+			if len(work) > len(s.clean.requests)+2 || !second.IsOver() {
+				s.times.pollsForClaim = true
+			}
+			// A polling handler succeeds in the end even if it has met a claim.
+			ends = second.did(model.Acknowledged) && (after > 0 || !s.times.pollsForClaim)
+			l = x.Recorded("", 0)
 			return nil
 		})
 		return ends, l, err
 	}
 }
 
-// learnClaim asks the workload once.
+// learnClaim finds out where a worker holds a claim, unless that is known.
 func (s *suite) learnClaim(ctx context.Context) error {
 	if s.Upstream == "" || s.times.knowsClaim {
 		return nil
@@ -188,27 +204,31 @@ func (s *suite) measureLease(ctx context.Context) error {
 		return nil
 	}
 	if !s.Config.LeaseIsKnown && found.Most > 0 && found.Most <= observe.LongestLease {
-		if s.times.lease = found.Most; found.Least > time.Second { // a lease of one whole second can end at any moment
-			s.times.sureLease = found.Least
+		s.times.lease = found.Most
+		if found.Least > time.Second { // a lease of one whole second can end at any moment
+			s.times.minLease = found.Least
 		}
 	}
 	return err
 }
 
-// findLeaseInKeys is for a long claim in Redis around a transaction in SQL.
+// findLeaseInKeys finds out whether ageing the keys of Redis alone ends a long claim. Such a lease can end while an SQL
+// transaction is open.
 func (s *suite) findLeaseInKeys(ctx context.Context) error {
-	if s.Claimless || s.times.lease <= shortWait || len(s.MoreUpstreams) == 0 || !s.IgnoresTimesInTables() {
+	hasLongLease := !s.Claimless && s.times.lease > shortWait
+	if !hasLongLease || len(s.MoreUpstreams) == 0 || !s.IgnoresTimesInTables() {
 		return nil
 	}
 	ends, err := s.claimProbe(ctx, probingKeys).Ends(s.times.lease * 6 / 5)
-	if s.times.leaseIsInKeys = ends && err == nil; errors.As(err, new(rig.Unmeasured)) {
+	s.times.leaseIsInKeys = ends && err == nil
+	if errors.As(err, new(rig.Unmeasured)) {
 		return nil
 	}
 	return err
 }
 
-// tryLater finds out whether a second message may come after a long time. Its seed may have expired by then, for example.
-func (s *suite) tryLater(ctx context.Context) error {
+// tryMessageOnOldData finds out whether a second message may come after a long time. Its seed may have expired by then, for example.
+func (s *suite) tryMessageOnOldData(ctx context.Context) error {
 	if s.isStory { // no plan has a second story
 		return nil
 	}
@@ -218,7 +238,7 @@ func (s *suite) tryLater(ctx context.Context) error {
 		if right && err == nil {
 			right, err = x.suite.workload.hasEffects(ctx, x)
 		}
-		s.times.worksLater = right && x.happened(2, model.Acknowledged)
+		s.times.worksOnOldData = right && x.happened(2, model.Acknowledged)
 		return err
 	})
 }
@@ -232,8 +252,10 @@ func (s *suite) windowProbe(ctx context.Context, m mode) rig.WindowProbe {
 func (s messageWorkload) measureWindow(ctx context.Context) (observe.Span, error) {
 	return s.MeasureWindow(s.windowProbe(ctx, s.quickly()), func(gap time.Duration) rig.WindowProbe {
 		return func(after time.Duration) (*playscenes.Outcome, error) {
-			m, one := s.quickly().forPurpose(measuringWindow), named("", fmt.Sprintf("w1 deliver k1; clock by=%v; w1 deliver k2; clock by=%v; w1 deliver k2", gap, after))
-			return s.play(ctx, one.Showing(playscenes.Of(2, model.Acknowledged), playscenes.Of(2, model.Delivered).Later(after)), m)
+			m := s.quickly().forPurpose(measuringWindow)
+			steps := fmt.Sprintf("w1 deliver k1; clock by=%v; w1 deliver k2; clock by=%v; w1 deliver k2", gap, after)
+			scene := newScene("", steps).Showing(playscenes.Of(2, model.Acknowledged), playscenes.Of(2, model.Delivered).Later(after))
+			return s.play(ctx, scene, m)
 		}
 	})
 }
@@ -244,8 +266,8 @@ func (s *suite) learnWindow(ctx context.Context) error {
 	}
 	found, err := s.workload.measureWindow(ctx)
 	if err == nil && found.Most == time.Second {
-		var really bool
-		if really, err = s.windowProbe(ctx, faithfully()).Forgets(found.Most * 21 / 20); err == nil && !really {
+		var forgetsInRealTime bool
+		if forgetsInRealTime, err = s.windowProbe(ctx, faithfully()).Forgets(found.Most * 21 / 20); err == nil && !forgetsInRealTime {
 			s.times.whyNotAgeable = "the handler forgets a message after an aged second, but not after a real one"
 			return nil
 		}

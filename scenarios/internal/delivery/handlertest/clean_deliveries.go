@@ -14,7 +14,8 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// prepareOracle runs before a plan, because clean deliveries need the data for themselves.
+// prepareOracle makes the clean deliveries for plans with so many messages. It runs before the plan, because they need the data
+// to themselves.
 func (s *suite) prepareOracle(ctx context.Context, messages int) error {
 	if !s.Watches() || s.isStory || slices.Contains(s.clean.prepared, messages) {
 		return nil
@@ -25,17 +26,21 @@ func (s *suite) prepareOracle(ctx context.Context, messages int) error {
 
 // timeline says when the messages can have had their effects.
 func (x *execution) timeline() observe.Timeline {
-	t := observe.Timeline{Now: x.Now(), Aged: x.Aged()}
+	timeline := observe.Timeline{Now: x.Now(), Aged: x.Aged()}
 	first := func(k int, what model.DeliveryStep) time.Duration {
-		return append(x.find(k, what), model.DeliveryEvent{At: t.Now})[0].At
+		if events := x.find(k, what); len(events) > 0 {
+			return events[0].At
+		}
+		return timeline.Now
 	}
-	for k := 1; k <= len(x.numbers); k++ {
-		t.Begun, t.Done = append(t.Begun, first(k, model.Delivered)), append(t.Done, min(first(k, model.Acknowledged)+x.suite.Config.DeferredWork, t.Now))
+	for k := 1; k <= len(x.deliveryCounts); k++ {
+		timeline.Begun = append(timeline.Begun, first(k, model.Delivered))
+		timeline.Done = append(timeline.Done, min(first(k, model.Acknowledged)+x.suite.Config.DeferredWork, timeline.Now))
 		if x.suite.defersWork && !x.Plan.IsFaultless() { // its job may have waited for a lease
-			t.Done[k-1] = t.Now
+			timeline.Done[k-1] = timeline.Now
 		}
 	}
-	return t
+	return timeline
 }
 
 // deliverCleanly is a [rig.Clean].
@@ -60,7 +65,7 @@ func planOfClean(messages int) *plan.Plan {
 
 func (x *execution) deliverCleanly(ctx context.Context, order []int, pause time.Duration) (observe.Result, error) {
 	s := x.suite
-	if s.defersWork && s.workers.starts.Load() > 0 { // the time of a job leaves out the start
+	if s.defersWork && s.workers.shortestStart.Load() > 0 { // start first, so that the start does not count as the time of a job
 		if err := x.startWorkers(ctx, 1); err != nil {
 			return nil, err
 		}
@@ -82,22 +87,35 @@ func (x *execution) deliverOnce(ctx context.Context, key int, before observe.Res
 	}
 	// The data may change again after the acknowledgement. Without DeferredWork that is a loss, which the plans will show. The first
 	// clean delivery is watched for the whole time, and the others until they have had as many changes.
-	s, began, changes := x.suite, time.Now(), 0
+	s := x.suite
+	began := time.Now()
+	watchTime := cmp.Or(s.Config.DeferredWork, instance.DefaultPatience)
 	isFirst := s.clean.changes == 0
-	for within := cmp.Or(s.Config.DeferredWork, instance.DefaultPatience); ; timeout.Pause(ctx, timeout.CheckEvery) {
-		isOver, wasAtRest := time.Since(began) > within, s.jobs.KnowsClaim() && x.jobs.AreAtRest()
+	changes := 0
+	for {
+		isTimeUp := time.Since(began) > watchTime
+		jobsWereAtRest := s.jobs.KnowsClaim() && x.jobs.AreAtRest()
 		if after, err = s.First.Data.Read(ctx, x.messages); err != nil {
 			return nil, err
 		}
 		if !after.Equal(before) {
-			before, changes = after, changes+1
+			before = after
+			changes++
 			if isFirst {
-				s.clean.changes, s.jobs.Takes = changes, time.Since(began)
+				s.clean.changes = changes
+				s.jobs.Takes = time.Since(began)
 			}
 		}
-		if isOver || !isFirst && changes >= s.clean.changes && (s.Config.DeferredWork == 0 || wasAtRest || time.Since(began) > 2*s.jobs.Takes) {
+		if isTimeUp {
 			return after, nil
 		}
+		if !isFirst && changes >= s.clean.changes {
+			jobsAreDone := s.Config.DeferredWork == 0 || jobsWereAtRest || time.Since(began) > 2*s.jobs.Takes
+			if jobsAreDone {
+				return after, nil
+			}
+		}
+		timeout.Pause(ctx, timeout.CheckEvery)
 	}
 }
 

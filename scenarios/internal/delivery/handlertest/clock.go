@@ -26,52 +26,68 @@ const (
 // moveClock takes a clock step. A step within the lease counts from the beginning of the oldest running delivery, so that slow work
 // does not end the lease.
 func (x *execution) moveClock(ctx context.Context, by time.Duration) error {
-	x.planned += by
-	if running := x.running(); len(running) > 0 && x.planned == by && by < x.suite.times.lease {
+	x.plannedPause += by
+	if running := x.running(); len(running) > 0 && x.plannedPause == by && by < x.suite.times.lease {
 		by -= x.Now() - running[0].began()
 	}
-	defer x.jobs.BeginClockStep()()
-	return x.pass(ctx, max(by, 0))
+	endClockStep := x.jobs.BeginClockStep()
+	defer endClockStep()
+	return x.letTimePass(ctx, max(by, 0))
 }
 
-// canAge is false while a transaction is open, because its row locks would block the kit, unless the tables do not matter.
+// canAge reports whether the data can be aged at this moment of the plan.
 func (x *execution) canAge() bool {
 	s := x.suite
-	return x.isAlone() && s.ages() && (s.agesUnderWorker() || !x.isAtWork()) && (!x.holdsLocks() || s.times.leaseIsInKeys && s.IgnoresTimesInTables())
+	if !x.isAlone() || !s.ages() {
+		return false
+	}
+	if !s.agesUnderWorker() && x.isAtWork() {
+		return false
+	}
+	if x.holdsLocks() { // row locks would block the kit, so it can age only the keys of Redis
+		return s.times.leaseIsInKeys && s.IgnoresTimesInTables()
+	}
+	return true
 }
 
+// isAtWork reports whether a running delivery has sent a request.
 func (x *execution) isAtWork() bool {
 	return slices.ContainsFunc(x.running(), func(d *delivery) bool { return len(d.Trace()) > 0 })
 }
 
 // awaitRollbacks waits for transactions whose deliveries have returned. After a shutdown, pgx ends one in the background.
 func (x *execution) awaitRollbacks(ctx context.Context) {
-	if x.leaks || len(x.running()) > 0 {
+	if x.hasLeakedTransaction || len(x.running()) > 0 {
 		return
 	}
 	x.Poll(ctx, func(w *timeout.Stopwatch) bool {
-		x.leaks = x.holdsLocks()
-		return !x.leaks || w.Total > timeout.Grace
+		x.hasLeakedTransaction = x.holdsLocks()
+		return !x.hasLeakedTransaction || w.Total > timeout.Grace
 	})
 }
 
-// pass lets time pass, and then runs the team's cleanup job.
-func (x *execution) pass(ctx context.Context, d time.Duration) error {
+// letTimePass lets time pass, and then runs the team's cleanup job.
+func (x *execution) letTimePass(ctx context.Context, d time.Duration) error {
 	if x.happened(0, model.Acknowledged) { // no job that is at work may get old
 		if err := x.jobs.Rest(ctx); err != nil {
 			return err
 		}
 	}
-	if x.suite.givesUp() && d > max(x.realTimeUpTo, shortWait) {
+	s := x.suite
+	isLong := d > max(x.realTimeUpTo, shortWait)
+	if s.killsStalledWorkers() && isLong {
 		x.jobs.TimeOutStalled(ctx, d)
 	}
-	s, left := x.suite, x.runTimers(ctx, d)
+	left := x.runTimers(ctx, d)
 	thaw := x.jobs.Freeze(ctx)
 	defer thaw()
-	if d > max(x.realTimeUpTo, shortWait) && x.isAlone() && s.ages() && !x.jobs.HasStalledJob() {
+	wantsAgeing := isLong && x.isAlone() && s.ages()
+	if wantsAgeing && !x.jobs.HasStalledJob() {
 		x.awaitRollbacks(ctx)
 	}
-	x.outlasted = x.outlasted || x.jobs.HasStalledJob() && d > shortWait
+	if !x.skippedTimers {
+		x.skippedTimers = x.jobs.HasStalledJob() && d > shortWait
+	}
 	pause := rig.Pause{Length: left, Age: x.ageingFor(d), IsTooLong: d > max(x.realTimeUpTo, s.longestPause()), Release: thaw}
 	if err := x.Pass(ctx, pause); err != nil {
 		x.noteLeftOut(err)
@@ -86,41 +102,50 @@ func (x *execution) pass(ctx context.Context, d time.Duration) error {
 	return x.jobs.Sweep(ctx)
 }
 
-// ageingFor returns [rig.Pause.Age].
+// ageingFor returns the function that ages the data for a pause of this length. It returns nil if the pause needs real time.
 func (x *execution) ageingFor(d time.Duration) func(context.Context, time.Duration) error {
 	s := x.suite
-	if d > shortWait && s.ages() && x.jobs.HasStalledJob() && x.holdsLocks() {
+	wantsAgeing := d > shortWait && s.ages()
+	if wantsAgeing && x.jobs.HasStalledJob() && x.holdsLocks() {
 		return x.jobs.AgeUnderStalledJob
 	}
-	if d <= x.realTimeUpTo || !x.canAge() || d <= s.longestPause() && x.mayStillRenew() {
+	if d <= x.realTimeUpTo || !x.canAge() {
+		return nil
+	}
+	if d <= s.longestPause() && x.mayStillRenew() {
 		return nil
 	}
 	return func(ctx context.Context, by time.Duration) error {
 		s.NotCheckedIf(x.mayStillRenew(), leakedHeartbeat+"the kit aged the claim; use scenarios.Lease in the test")
-		x.outlasted = x.outlasted || len(x.stalled(d)) > 0
-		x.agedLive = x.agedLive || x.isAtWork()
-		if d > s.times.sureLease {
+		if !x.skippedTimers {
+			x.skippedTimers = len(x.stalled(d)) > 0
+		}
+		if !x.agedUnderWorker {
+			x.agedUnderWorker = x.isAtWork()
+		}
+		if d > s.times.minLease {
 			x.awaitNextSecond(ctx)
 		}
-		if x.purpose == probingKeys || x.holdsLocks() && s.times.leaseIsInKeys {
+		if x.purpose == probingKeys || (x.holdsLocks() && s.times.leaseIsInKeys) {
 			return x.Lane.Data.AgeKeys(ctx, by)
 		}
 		return x.Lane.Data.Age(ctx, by)
 	}
 }
 
+// noteLeftOut records why a pause did not happen.
 func (x *execution) noteLeftOut(why error) {
 	s := x.suite
-	x.skipped = true
+	x.hasSkippedStep = true
 	switch {
 	case errors.Is(why, jobs.ErrLocked):
 	case errors.Is(why, rig.ErrTooLong):
-		x.cutShort = fmt.Sprintf("a pause of more than %v while the data cannot be aged, as in a transaction or under a renewed claim; use scenarios.Lease in the test", s.longestPause())
-		s.NotChecked(x.cutShort)
+		x.omittedPause = fmt.Sprintf("a pause of more than %v while the data cannot be aged, as in a transaction or under a renewed claim; use scenarios.Lease in the test", s.longestPause())
+		s.NotChecked(x.omittedPause)
 	default:
 		failure := fmt.Sprintf("ageing failed (%v)", why)
 		s.ageingFailure.Store(&failure)
-		x.cutShort = "a pause, because " + failure
+		x.omittedPause = "a pause, because " + failure
 	}
 }
 
@@ -131,15 +156,16 @@ func (x *execution) logPause(d time.Duration) {
 	if s.times.window == 0 || x.isWindowScene() {
 		return
 	}
-	for k := 1; k <= len(x.numbers); k++ {
+	for k := 1; k <= len(x.deliveryCounts); k++ {
 		first := x.find(k, model.Delivered)
-		if len(first) > 0 && x.Now()-first[0].At > s.times.window+s.clean.takes && !x.happened(k, model.WindowOver) {
+		if len(first) > 0 && x.Now()-first[0].At > s.times.window+s.clean.deliveryTime && !x.happened(k, model.WindowOver) {
 			x.logFor(k, model.WindowOver, "")
 		}
 	}
 }
 
-// cleanUp does not wait for a job that waits for the locks of a stalled worker. The job runs again when more time has passed.
+// cleanUp runs the team's cleanup job. That job may wait for the locks of a stalled worker. Then cleanUp gives up without an
+// error, because the job runs again after the next pause.
 func (x *execution) cleanUp(ctx context.Context) error {
 	if !x.holdsLocks() {
 		return x.Lane.Data.CleanUp(ctx)
@@ -155,5 +181,5 @@ func (x *execution) cleanUp(ctx context.Context) error {
 // isWindowScene reports whether the plan only asks how long a message is remembered. Its wait lies within the window, however slow
 // the machine is.
 func (x *execution) isWindowScene() bool {
-	return x.Plan.IsFaultless() && x.planned <= x.suite.times.window && !x.happened(0, model.HandlerError)
+	return x.Plan.IsFaultless() && x.plannedPause <= x.suite.times.window && !x.happened(0, model.HandlerError)
 }

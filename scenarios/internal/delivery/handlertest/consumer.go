@@ -27,24 +27,23 @@ type consumer struct {
 	loop           *solo.Worker // in place of handle
 	lane           *rig.Lane
 	pool           *proxy.SessionPool        // nil: its server sessions are new
-	serves         atomic.Pointer[execution] // nil: it has no plan yet
-	worn           atomic.Bool               // something of it was broken, so no other plan gets it
-	lostConnection atomic.Bool               // in a delivery; see [execution.outlivesItsFault]
-	// isSpent says that its process ends with its delivery.
-	isSpent  atomic.Bool
-	refusals atomic.Int64 // errors in a row, also in earlier plans
+	execution      atomic.Pointer[execution] // its latest plan; nil: it has had none
+	isBroken       atomic.Bool               // it is unfit for later plans, unless [suite.revive] succeeds
+	lostConnection atomic.Bool               // in a delivery; see [execution.isKeptAfterLostConnection]
+	mustExit       atomic.Bool               // it is killed when its delivery returns, and never revived
+	errorsInARow   atomic.Int64              // of its handler, also in earlier plans
 
-	jobs      *jobs.Process
-	heir      *atomic.Pointer[consumer] // that has its real processes now
-	isRevived bool
-	isWarm    atomic.Bool // see [execution.warmUpRacers]
+	jobs         *jobs.Process
+	processOwner *atomic.Pointer[consumer] // owns the real processes: this consumer, or the one that was revived from it
+	isRevived    bool
+	isWarm       atomic.Bool // it has had no fault since [execution.warmUpRacers]
 
-	closeAddresses func()      // of its providers
-	wasRefused     atomic.Bool // by one of them
+	closeAddresses func()      // closes its addresses of the providers
+	wasRefused     atomic.Bool // a call to a provider came after its death
 }
 
-// mostRefusals may open a circuit breaker, so no other plan gets such a consumer.
-const mostRefusals = 3
+// Errors in a row may open a circuit breaker, so no other plan gets a consumer that has had maxErrorsInARow.
+const maxErrorsInARow = 3
 
 // OpenError is what scenarios.Must panics with, in a function that opens a handler and returns no error.
 type OpenError struct{ error }
@@ -57,9 +56,9 @@ func Must[T any](v T, err error) T {
 	return v
 }
 
-// take returns an idle consumer, or starts one. A loop's messages begin at an offset, unless that is zero. follow gets a new
-// consumer before its code runs, and a kept job worker.
-func (s *suite) take(ctx context.Context, l *rig.Lane, pool *proxy.SessionPool, offset int64, follow func(*consumer)) (*consumer, error) {
+// takeConsumer returns an idle consumer, or starts one. A loop's messages begin at an offset, unless that is zero. follow is called
+// with a new consumer before its code runs, and with an idle one if it has a job worker.
+func (s *suite) takeConsumer(ctx context.Context, l *rig.Lane, pool *proxy.SessionPool, offset int64, follow func(*consumer)) (*consumer, error) {
 	if offset == 0 {
 		if c := s.takeIdle(l, pool); c != nil {
 			if s.defersWork {
@@ -102,8 +101,8 @@ func (s *suite) takeIdle(l *rig.Lane, pool *proxy.SessionPool) *consumer {
 	return c
 }
 
-// put keeps a consumer for the next plan, because a new connection costs more than most plans.
-func (s *suite) put(c *consumer) {
+// keepIdle keeps a consumer for the next plan, because a new connection costs more than most plans.
+func (s *suite) keepIdle(c *consumer) {
 	s.workers.mu.Lock()
 	defer s.workers.mu.Unlock()
 	s.workers.idle = append(s.workers.idle, c)
@@ -128,12 +127,13 @@ func (s *suite) launch(ctx context.Context, l *rig.Lane, pool *proxy.SessionPool
 	if err != nil {
 		return nil, s.Errorf("%w", err)
 	}
-	c, env := &consumer{Instance: i, jobs: jobs.NewProcess(i), lane: l, pool: pool, heir: &atomic.Pointer[consumer]{}}, i.Env
-	c.heir.Store(c)
+	c := &consumer{Instance: i, jobs: jobs.NewProcess(i), lane: l, pool: pool, processOwner: &atomic.Pointer[consumer]{}}
+	env := i.Env
+	c.processOwner.Store(c)
 	until, closeAddresses := context.WithCancel(context.WithoutCancel(ctx))
 	c.closeAddresses = closeAddresses
 	env.Alive = observe.WithSink(env.Alive, until, func(ctx context.Context, r *observe.Request) (*observe.Answer, error) {
-		return c.heir.Load().callerOf(r).send(ctx, r)
+		return c.processOwner.Load().callerOf(r).send(ctx, r)
 	})
 	follow(c)
 	if s.loop != nil {
@@ -182,32 +182,50 @@ func (c *consumer) Close(ctx context.Context) error {
 	return c.Instance.Close(ctx)
 }
 
-// send takes a request to the provider. See [execution.messageOf] for whose it is.
+// send takes a request to the provider. If the request belongs to a delivery or a job, that one counts it and may break it.
 func (c *consumer) send(ctx context.Context, r *observe.Request) (*observe.Answer, error) {
 	if c.IsDead() {
 		c.logRefusal(r)
 		return nil, instance.ErrCrashed
 	}
-	if x := c.serves.Load(); x != nil {
-		r.Effect, r.NamesSomebody = x.withoutIDs(r.Effect), x.messages.Anonymous(string(r.Text)) != string(r.Text)
-		r.Messages = x.messages.NamedIn(r.Content)
-		r.NamesSomebody = r.NamesSomebody || len(r.Messages) > 0
-		x.suite.Names.Classify(r)
-		message := x.messageOf(c, r)
-		if slices.Contains(x.suite.clean.sharedEffects, r.Effect) {
-			r.Messages = nil
-		}
-		d, p := x.sender(c, message)
-		if isAtWork := d != nil && d.consumer == c && !d.over.Load() && d.Stop() == nil; d != nil && c.jobs.Worker() != nil && r.Effect != "" &&
-			(!isAtWork || x.suite.jobs.HasEffect(r.Effect)) {
-			x.suite.seen.namesRequests.Store(true)
-			return c.jobs.Worker().Counter(message).Send(ctx, r)
-		}
-		// A schedule has to be the same for new and used workers, so it has no login.
-		if d != nil && (r.Effect != "" || !d.over.Load() && (!d.step.Stepwise || !slices.Contains(x.suite.clean.logins, r.Line))) {
-			x.suite.seen.namesRequests.CompareAndSwap(false, r.Effect != "")
-			return d.counter(p).Send(ctx, r)
-		}
+	x := c.execution.Load()
+	if x == nil { // such as a login when the program starts
+		return r.Execute(), nil
 	}
-	return r.Execute(), nil // such as a login when the program starts
+	message := x.describeRequest(c, r)
+	d, p := x.sender(c, message)
+	if d == nil {
+		return r.Execute(), nil
+	}
+
+	s := x.suite
+	isHandlerAtWork := d.consumer == c && !d.hasReturned.Load() && d.Stop() == nil
+	mayBeEffectOfJob := c.jobs.Worker() != nil && r.Effect != ""
+	if mayBeEffectOfJob && (!isHandlerAtWork || s.jobs.HasEffect(r.Effect)) {
+		s.habits.namesRequests.Store(true)
+		return c.jobs.Worker().Counter(message).Send(ctx, r)
+	}
+	if r.Effect != "" {
+		s.habits.namesRequests.Store(true)
+		return d.counter(p).Send(ctx, r)
+	}
+	// A schedule has to be the same for new and used workers, so it leaves logins out.
+	if d.hasReturned.Load() || (d.step.Stepwise && slices.Contains(s.clean.logins, r.Line)) {
+		return r.Execute(), nil
+	}
+	return d.counter(p).Send(ctx, r)
+}
+
+// describeRequest fills in the effect of a request and the messages that it names. It returns [execution.messageOf].
+func (x *execution) describeRequest(c *consumer, r *observe.Request) (message int) {
+	r.Effect = x.withoutIDs(r.Effect)
+	hasID := x.messages.Anonymous(string(r.Text)) != string(r.Text)
+	r.Messages = x.messages.NamedIn(r.Content)
+	r.NamesSomebody = hasID || len(r.Messages) > 0
+	x.suite.Names.Classify(r)
+	message = x.messageOf(c, r)
+	if slices.Contains(x.suite.clean.sharedEffects, r.Effect) {
+		r.Messages = nil
+	}
+	return message
 }

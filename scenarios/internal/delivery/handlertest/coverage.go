@@ -17,7 +17,7 @@ type coverage struct {
 	guessed          atomic.Int64 // plans in which a timer decided that a worker waits
 	crashed          atomic.Bool  // the server
 	retriesConflicts atomic.Bool
-	doubted          sync.Map // see doubtWelcomes
+	doubted          sync.Map // the doubts that [execution.checkFirstOnlyEffects] has raised
 }
 
 func (s *suite) noteFault(f plan.Fault, fired, retried bool) {
@@ -51,7 +51,8 @@ func (s *suite) describeHandler() {
 	if n := s.coverage.guessed.Load(); n > 0 {
 		s.Observe(fmt.Sprintf("plans in which a timer decided that a worker waits, because no server reported a lock: %d", n))
 	}
-	c, cameTo := s.Config, func(f plan.Fault) rig.Reach { return s.ReachOf(string(f)) }
+	c := s.Config
+	cameTo := func(f plan.Fault) rig.Reach { return s.ReachOf(string(f)) }
 	s.NotCheckedIf(s.Upstream == "", "the handler runs in the test process without a server, so no request was lost")
 	s.NotCheckedIf(s.Upstream != "" && !s.coverage.crashed.Load(), "a crash of the server, because the test has no private server to itself")
 	s.NotCheckedIf(s.Upstream != "", fmt.Sprintf("an outage of more than %v, which may outlast the handler's own retries", s.times.outage()))
@@ -69,7 +70,7 @@ func (s *suite) describeHandler() {
 		s.UnmetIf(c.MayRepeat && o.HasTotal(), rig.CancelOut)
 		return nil
 	})
-	s.NotCheckedIf(s.workers.starts.Load() > 0, "more requests at once than the pool of a process has connections")
+	s.NotCheckedIf(s.workers.shortestStart.Load() > 0, "more requests at once than the pool of a process has connections")
 	s.NotCheckedIf(s.Upstream != "", "a fault at a request that only a new worker makes, such as a lazy load")
 	s.NotChecked(s.gapsOfSearch()...)
 }
@@ -81,7 +82,9 @@ func (s *suite) gapsOfSearch() (gaps []string) {
 	if s.goroutines.sendsTogether.Load() {
 		gaps = append(gaps, "other orders of the requests that one delivery sends side by side; the search sorts them by their text")
 	}
-	if s.ages() && !s.agesUnderWorker() || !s.ages() && !s.Claimless && s.Upstream != "" {
+	agesOnlyAtRest := s.ages() && !s.agesUnderWorker()
+	mustWaitForLease := !s.ages() && !s.Claimless && s.Upstream != ""
+	if agesOnlyAtRest || mustWaitForLease {
 		gaps = append(gaps, "a lease that ends inside an enumerated schedule; scenes and drawn plans let it end in real time")
 	}
 	return gaps

@@ -8,24 +8,23 @@ import (
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 const (
-	// hangsAfter is far longer than a delivery waits for anything but a lease, which comes on top.
-	hangsAfter = 10 * time.Second
-	// graceAfterEnd is for a handler whose context has ended.
-	graceAfterEnd = 5 * time.Second
+	// hangTimeout is far longer than a delivery waits for anything but a lease, which comes on top.
+	hangTimeout = 10 * time.Second
+	// cancelTimeout is for a handler whose context has ended.
+	cancelTimeout = 5 * time.Second
 	// A refused message comes again so often, each time a fifth of a lease after the lease. A faster pace would use up the attempts
 	// of a handler that counts them.
 	redeliveries = 3
 )
 
-// rest waits until all deliveries have returned or stand still. It gives up on those that do neither.
-func (x *execution) rest(ctx context.Context) error {
+// awaitRest waits until all deliveries have returned or stand still. It gives up on those that do neither.
+func (x *execution) awaitRest(ctx context.Context) error {
 	s := x.suite
 	if x.isProbe() {
 		x.Group.Settle(ctx, 2*x.Group.Patience)
@@ -34,8 +33,8 @@ func (x *execution) rest(ctx context.Context) error {
 	if err := x.endClaimsForPollers(ctx); err != nil {
 		return err
 	}
-	for x.Group.Settle(ctx, hangsAfter+max(redeliveries*min(s.times.lease, s.longestPause()), x.patience)) {
-		if !x.gather(ctx) && !x.outwait(ctx, x.mayBeAsleep()) {
+	for x.Group.Settle(ctx, hangTimeout+max(redeliveries*min(s.times.lease, s.longestPause()), x.patience)) {
+		if !x.gather(ctx) && !x.awaitWakeUp(ctx, x.mayBeAsleep()) {
 			return ctx.Err()
 		}
 	}
@@ -47,46 +46,62 @@ func (x *execution) rest(ctx context.Context) error {
 
 // endClaimsForPollers ages the data while deliveries only wait for a claim. A slow one may begin to poll late.
 func (x *execution) endClaimsForPollers(ctx context.Context) error {
-	s, began := x.suite, time.Now()
-	for aged := 0; aged < redeliveries && s.times.polls && s.times.lease > x.realTimeUpTo && x.isAlone() && s.ages(); {
+	s := x.suite
+	began := time.Now()
+	for aged := 0; aged < redeliveries && x.mayAgeForPollers(); {
 		switch {
 		case x.Group.Settle(ctx, x.Group.Patience/10):
 			return nil
 		case x.canAge() && x.isPolling():
 			aged++
-			if err := x.pass(ctx, s.times.lease*6/5); err != nil {
+			if err := x.letTimePass(ctx, s.times.lease*6/5); err != nil {
 				return err
 			}
-		case x.Group.Settle(ctx, x.Group.Patience) || time.Since(began) > hangsAfter || ctx.Err() != nil:
+		case x.Group.Settle(ctx, x.Group.Patience) || time.Since(began) > hangTimeout || ctx.Err() != nil:
 			return nil
 		}
 	}
 	return nil
 }
 
-// isPolling reports whether all running deliveries only wait for the claim of a worker that has failed. That may be their own
-// first try.
+func (x *execution) mayAgeForPollers() bool {
+	s := x.suite
+	wouldPollLong := s.times.pollsForClaim && s.times.lease > x.realTimeUpTo
+	return wouldPollLong && x.isAlone() && s.ages()
+}
+
+// isPolling reports whether all running deliveries only wait for the claim of a worker that has failed. That claim may be from
+// their own first try.
 func (x *execution) isPolling() bool {
 	running := x.running()
-	asksOnce := func(d *delivery) bool { return !search.Polls(d.Call, x.suite.clean.repeats) }
-	return !x.Plan.IsFaultless() && (!slices.ContainsFunc(running, asksOnce) || !slices.ContainsFunc(running, func(d *delivery) bool {
-		isAtEffect := rig.Locked(&d.mu, func() bool { return d.effects > 0 })
-		return isAtEffect && asksOnce(d) || d.Stop() != nil || len(d.Trace()) == 0
-	}))
+	if x.Plan.IsFaultless() {
+		return false
+	}
+	doesNotPoll := func(d *delivery) bool { return !search.Polls(d.Call, x.suite.clean.repeats) }
+	if !slices.ContainsFunc(running, doesNotPoll) {
+		return true
+	}
+	isNotWaiting := func(d *delivery) bool {
+		if d.effectsSoFar() > 0 && doesNotPoll(d) {
+			return true
+		}
+		return d.Stop() != nil || len(d.Trace()) == 0
+	}
+	return !slices.ContainsFunc(running, isNotWaiting)
 }
 
 // giveUp ends the context of a delivery that does not return. If that does not help either, the handler hangs.
 func (x *execution) giveUp(d *delivery) {
 	d.gaveUp = true
-	d.consumer.worn.Store(true)
+	d.consumer.isBroken.Store(true)
 	d.Cancel()
 	d.Continue(plan.NoFault)
 	select {
 	case <-d.Done():
-	case <-time.After(graceAfterEnd):
+	case <-time.After(cancelTimeout):
 		d.log(model.DeliveryIsStuck, "")
 		d.consumer.Kill()
-		x.hangs = true
+		x.hasStuckDelivery = true
 	}
 }
 
@@ -94,7 +109,7 @@ func (x *execution) giveUp(d *delivery) {
 func (x *execution) letGo(ctx context.Context, d *delivery, f plan.Fault) error {
 	for ; ; f = plan.NoFault {
 		d.Continue(f)
-		if err := x.rest(ctx); err != nil || d.State() != instance.Parked {
+		if err := x.awaitRest(ctx); err != nil || d.State() != instance.Parked {
 			return err
 		}
 	}
@@ -112,22 +127,31 @@ func (x *execution) settle(ctx context.Context) error {
 			return err
 		}
 	}
-	for k := 1; k <= len(x.numbers) && !x.hangs; k++ {
+	for k := 1; k <= len(x.deliveryCounts) && !x.hasStuckDelivery; k++ {
 		if !x.happened(k, model.Acknowledged) {
 			if err := x.deliverUntilDone(ctx, k, ""); err != nil {
 				return err
 			}
 		}
 	}
-	if right, err := x.compare(ctx); err != nil || !right || x.Plan.IsUndisturbed() || x.purpose == measuringWindow {
+	right, err := x.compare(ctx)
+	if err != nil || !right {
 		return err
 	}
-	again := x.suite.listed(len(x.numbers))
-	if x.suite.isStory { // a newer one would repair what an older one undoes
+	if x.Plan.IsUndisturbed() || x.purpose == measuringWindow {
+		return nil
+	}
+	return x.redeliverAsCheck(ctx)
+}
+
+// redeliverAsCheck delivers each finished message once more, and compares the data again.
+func (x *execution) redeliverAsCheck(ctx context.Context) error {
+	again := x.suite.firstKeys(len(x.deliveryCounts))
+	if x.suite.isStory { // oldest last, because a newer event would repair what an older one undoes
 		slices.Reverse(again)
 	}
 	for _, k := range again {
-		if !x.hangs && x.seemsDone(k) {
+		if !x.hasStuckDelivery && x.seemsDone(k) {
 			if err := x.deliverUntilDone(ctx, k, model.AsCheck); err != nil {
 				return err
 			}
@@ -139,15 +163,20 @@ func (x *execution) settle(ctx context.Context) error {
 
 // seemsDone reports whether a message has probably had its effect. Only the end of the plan tells this for sure.
 func (x *execution) seemsDone(key int) bool {
-	unannounced := (x.suite.clean.effectRequest != "" || x.suite.Watches() || x.suite.isStory) && !x.happened(key, model.MessageAside)
-	return x.happened(key, model.Acknowledged) && (unannounced || x.happened(key, model.EffectApplied, model.KeyedEffect, model.EffectWritten))
+	s := x.suite
+	logMayLackEffect := s.clean.effectRequest != "" || s.Watches() || s.isStory
+	trustsAck := logMayLackEffect && !x.happened(key, model.MessageAside)
+	if !x.happened(key, model.Acknowledged) {
+		return false
+	}
+	return trustsAck || x.happened(key, model.EffectApplied, model.KeyedEffect, model.EffectWritten)
 }
 
 // deliverUntilDone delivers a message until the handler returns nil. Its workers take turns. If nothing has gone wrong in the
 // plan, the same worker gets the message each time: another one that keeps a lock has no excuse then.
 func (x *execution) deliverUntilDone(ctx context.Context, key int, why string) error {
 	worker := 0
-	for waits := x.waits(); ; waits = waits[1:] {
+	for waits := x.redeliveryPauses(); ; waits = waits[1:] {
 		if panics := x.find(key, model.EffectPanics); len(panics) > 0 && x.suite.Config.RecoversPanics {
 			worker = panics[0].Worker // it has survived, so it has to cope
 		} else if worker == 0 || !x.Plan.IsFaultless() {
@@ -157,23 +186,23 @@ func (x *execution) deliverUntilDone(ctx context.Context, key int, why string) e
 		if err != nil {
 			return err
 		}
-		if err := x.rest(ctx); err != nil || d.did(model.Acknowledged) {
+		if err := x.awaitRest(ctx); err != nil || d.did(model.Acknowledged) {
 			return err
 		}
-		if len(waits) == 0 || d.gaveUp || x.hangs {
+		if len(waits) == 0 || d.gaveUp || x.hasStuckDelivery {
 			d.log(model.GivenUp, "")
 			return nil
 		}
-		if err := x.pass(ctx, waits[0]); err != nil {
+		if err := x.letTimePass(ctx, waits[0]); err != nil {
 			return err
 		}
 	}
 }
 
-// nextWorker returns who gets a message again. The first turn goes to a worker that is alive, because a new one takes time.
+// nextWorker returns the worker for a redelivery. The first turn goes to a worker that is alive, because a new one takes time.
 func (x *execution) nextWorker(key int, first bool) int {
 	workers := len(x.consumers)
-	turn := func(n int) int { return workers - (x.numbers[key-1]+n)%workers }
+	turn := func(n int) int { return workers - (x.deliveryCounts[key-1]+n)%workers }
 	for n := 0; first && n < workers; n++ {
 		if c := x.consumers[turn(n)-1]; c != nil && !c.IsDead() && !c.IsCutOff() {
 			return turn(n)
@@ -182,9 +211,10 @@ func (x *execution) nextWorker(key int, first bool) int {
 	return turn(0)
 }
 
-// waits returns the pauses between the deliveries of a message that the handler refuses.
-func (x *execution) waits() []time.Duration {
-	s, wait := x.suite, x.suite.times.lease*6/5
+// redeliveryPauses returns the pauses between the deliveries of a message that the handler refuses.
+func (x *execution) redeliveryPauses() []time.Duration {
+	s := x.suite
+	wait := s.times.lease * 6 / 5
 	if x.Plan.IsUndisturbed() { // no worker had a claim
 		wait = min(wait, config.HandlerLease)
 	}
@@ -193,11 +223,13 @@ func (x *execution) waits() []time.Duration {
 	}
 	waits := slices.Repeat([]time.Duration{wait}, redeliveries)
 	for left := x.patience - redeliveries*wait; left > 0; left -= wait {
-		wait = min(2*wait, left) // fewer attempts of a handler that counts them
+		wait = min(2*wait, left) // doubling keeps the attempts few, for a handler that counts them
 		waits = append(waits, wait)
 	}
 	isRenewed := s.times.leaksHeartbeat && x.mayStillRenew()
-	if x.canAge() && !isRenewed && !s.Config.LeaseIsKnown && x.patience == 0 && !x.Plan.IsFaultless() {
+	ageingEndsClaim := x.canAge() && !isRenewed
+	mayWaitLonger := !s.Config.LeaseIsKnown && x.patience == 0
+	if ageingEndsClaim && mayWaitLonger && !x.Plan.IsFaultless() {
 		waits = append(waits, observe.LongestLease) // a back-off in the data may be longer than the lease
 	}
 	return waits

@@ -22,24 +22,24 @@ import (
 // delivery is one call of the handler.
 type delivery struct {
 	*instance.Call
-	of       *execution
-	step     plan.Step // says where the delivery stands still or is broken
-	parts    []part    // more than one in a batch
-	consumer *consumer
-	batch    batch
-	over     atomic.Bool   // the handler has returned
-	gaveUp   bool          // the kit has ended its context, because it took too long
-	arrivals sync.Map      // see [delivery.keepsSending]
-	points   atomic.Int64  // before and after effects, so far
-	lag      time.Duration // of a loop's commit behind its work
+	execution         *execution
+	step              plan.Step // says where the delivery stands still or is broken
+	parts             []part    // more than one in a batch
+	consumer          *consumer
+	batch             batch
+	hasReturned       atomic.Bool
+	gaveUp            bool          // the kit has ended its context, because it took too long
+	arrivals          sync.Map      // see [delivery.keepsSending]
+	effectStopsPassed atomic.Int64  // how many stops before and after effects it has passed
+	lag               time.Duration // of a loop's commit behind its work
 
-	mu          sync.Mutex
-	effects     int  // that it has come to
-	afterEffect bool // its last stop was the request of a watched effect
-	remote      bool // it has called the provider
-	fired       bool // the step's fault
-	names       rig.RequestNames
-	latest      plan.RequestName // until the fault has fired
+	mu             sync.Mutex
+	effects        int  // how many it has come to
+	afterEffect    bool // its last stop was the request of a watched effect
+	calledProvider bool
+	hasFired       bool // the step's fault has happened
+	names          rig.RequestNames
+	latest         plan.RequestName // its latest request, or the one that the fault has hit
 }
 
 // part is one message of a delivery.
@@ -50,35 +50,45 @@ type part struct {
 
 // deliver begins a delivery of one step, or of the steps of a batch. why is empty or [model.AsCheck].
 func (x *execution) deliver(ctx context.Context, steps []plan.Step, why string) (*delivery, error) {
-	c, err := x.seat(ctx, &steps[0])
+	c, err := x.consumerAtOffset(ctx, &steps[0])
 	if err != nil {
 		return nil, err
 	}
 	x.jobs.NoteDelivery()
-	d := &delivery{of: x, step: steps[0], consumer: c, names: rig.RequestNames{}}
+	d := &delivery{execution: x, step: steps[0], consumer: c, names: rig.RequestNames{}}
 	var messages []adapters.Message
 	for _, s := range steps {
-		x.numbers[s.Key-1]++
-		p := part{s.Key, x.numbers[s.Key-1], x.sentBy(&s)}
+		x.deliveryCounts[s.Key-1]++
+		p := part{s.Key, x.deliveryCounts[s.Key-1], x.sentBy(&s)}
 		if s.Shared {
 			why = model.InSameProcess
 		}
 		if s.Nonce > 0 {
 			why = model.UnderNewID
 		}
-		d.parts, messages = append(d.parts, p), append(messages, d.message(p))
+		d.parts = append(d.parts, p)
+		messages = append(messages, d.message(p))
 		x.logDelivery(d, p, why)
 	}
 	d.batch.others = messages[1:]
 	script := instance.Script{
-		Decide: d.decide, Classify: d.classify, Stepwise: d.step.Stepwise, Lasts: x.suite.times.outage(), Recovers: true, Log: d.logStop, Returned: d.returned,
-		SkipsIncidental: d.step.SkipsIncidental, SparesJobs: d.sparesJobWorker,
+		Decide:          d.decide,
+		Classify:        d.classify,
+		Stepwise:        d.step.Stepwise,
+		Lasts:           x.suite.times.outage(),
+		Recovers:        true,
+		Log:             d.logStop,
+		Returned:        d.returned,
+		SkipsIncidental: d.step.SkipsIncidental,
+		SparesJobs:      d.sparesJobWorker,
 	}
 	ctx, script.Returned = d.withStatus(ctx, script.Returned)
 	begun := make(chan struct{})
 	defer close(begun)
-	d.Call = x.Group.Go(context.WithValue(ctx, batchKey{}, &d.batch), c.Instance, script, func(ctx context.Context, call *instance.Call) error {
-		if <-begun; c.loop != nil {
+	ctx = context.WithValue(ctx, batchKey{}, &d.batch)
+	d.Call = x.Group.Go(ctx, c.Instance, script, func(ctx context.Context, call *instance.Call) error {
+		<-begun // d.Call is set, and the plan knows the delivery
+		if c.loop != nil {
 			return d.consume(ctx)
 		}
 		err := c.handle(ctx, messages[0])
@@ -101,7 +111,7 @@ func (x *execution) sentBy(s *plan.Step) adapters.Message {
 func (d *delivery) message(p part) adapters.Message {
 	m := adapters.NewMessage(p.sent.ID, slices.Clone(p.sent.Body), d.counter(p))
 	m.Event, m.Kind = p.sent.Event, p.sent.Kind
-	return d.of.messages.AsSent(m)
+	return d.execution.messages.AsSent(m)
 }
 
 // decide returns the step's fault if this is its place. With a point, Step.Request says which of several effects it means.
@@ -109,49 +119,66 @@ func (d *delivery) decide(stop *instance.Stop) plan.Fault {
 	d.holdCommit(stop)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	s, point := &d.step, d.pointOf(stop)
-	f, isNamed := rig.FaultAt(stop, s.Fault), d.isNamedRequest(stop)
-	d.of.suite.seen.hasIncidental.CompareAndSwap(false, stop.IsIncidental)
-	d.remote = d.remote || stop.Remote
-	switch {
-	case d.fired:
-		return plan.NoFault
-	case f == plan.Panic && d.of.suite.clean.sharesLock && !d.of.suite.Config.RecoversPanics:
-		d.of.RuleOut("a lock in the test's process would outlive the panic")
-		return plan.NoFault
-	case isNamed && s.Held > 0:
-		f = plan.Stall
-	case isNamed, s.Held > 0 && s.Point == "" && s.Request > 0 && stop.Number == s.Request:
-	case s.Point != "" && point == s.Point && d.effects == max(s.Request, 1):
-	default:
+	s, step := d.execution.suite, &d.step
+	point := d.pointOf(stop)
+	fault := rig.FaultAt(stop, step.Fault)
+	isNamed := d.isNamedRequest(stop)
+	if stop.IsIncidental {
+		s.habits.hasIncidental.Store(true)
+	}
+	if stop.Remote {
+		d.calledProvider = true
+	}
+	if d.hasFired {
 		return plan.NoFault
 	}
-	if d.fired = d.of.CanInject(f, stop); !d.fired {
+	if fault == plan.Panic && s.clean.sharesLock && !s.Config.RecoversPanics {
+		d.execution.RuleOut("a lock in the test's process would outlive the panic")
 		return plan.NoFault
 	}
-	stop.Aim(s)
-	return f
+
+	// If a step both holds a request and breaks one, the name belongs to the held request. The other one goes by its number.
+	holdsAndBreaks := step.Held > 0 && step.Point == "" && step.Request > 0
+	isAtRequest := isNamed || (holdsAndBreaks && stop.Number == step.Request)
+	isAtPoint := step.Point != "" && point == step.Point && d.effects == max(step.Request, 1)
+	if !isAtRequest && !isAtPoint {
+		return plan.NoFault
+	}
+	if isNamed && step.Held > 0 {
+		fault = plan.Stall
+	}
+	d.hasFired = d.execution.CanInject(fault, stop)
+	if !d.hasFired {
+		return plan.NoFault
+	}
+	stop.Aim(step)
+	return fault
 }
 
-// holdCommit is for a process that will crash after its response. If it has answered before this commit, the crash comes first.
-// Otherwise it waits for the commit, which nothing shows, so the hold ends after a while.
+// holdCommit delays a commit of a process that is to crash after its response. If the process answers without waiting for the
+// commit, the crash comes first and loses it. The kit cannot see whether the process waits, so the delay has a fixed length.
 func (d *delivery) holdCommit(stop *instance.Stop) {
-	crashesAtEnd := d.step.Fault == plan.Crash && d.step.Point == plan.AfterComplete
-	if crashesAtEnd && stop.Request != nil && stop.Request.Role == proxy.Commit && d.consumer.HasProcesses() {
+	isCommit := stop.Request != nil && stop.Request.Role == proxy.Commit
+	if d.crashesAtEnd() && isCommit && d.consumer.HasProcesses() {
 		timeout.Pause(d.consumer.Env.Alive, instance.DefaultPatience)
 	}
 }
 
+func (d *delivery) crashesAtEnd() bool {
+	return d.step.Fault == plan.Crash && d.step.Point == plan.AfterComplete
+}
+
 // pointOf says where a stop lies in relation to an effect. A watched effect has no points of its own, so its request stands for them.
 func (d *delivery) pointOf(stop *instance.Stop) plan.Point {
-	after := d.afterEffect
+	followsEffect := d.afterEffect
 	if stop.Request != nil && stop.Number == 0 {
 		return ""
 	}
-	d.afterEffect = stop.Request != nil && d.of.suite.clean.effectRequest != "" && d.of.withoutIDs(stop.Request.Text) == d.of.suite.clean.effectRequest
+	clean := &d.execution.suite.clean
+	d.afterEffect = stop.Request != nil && clean.effectRequest != "" && d.execution.withoutIDs(stop.Request.Text) == clean.effectRequest
 	isEffect := stop.Name != "" || !stop.Remote
 	switch {
-	case after && d.step.Point == plan.AfterEffect && d.effects == max(d.step.Request, 1), isEffect && stop.Point == plan.AfterEffect:
+	case followsEffect && d.step.Point == plan.AfterEffect && d.effects == max(d.step.Request, 1), isEffect && stop.Point == plan.AfterEffect:
 		return plan.AfterEffect
 	case d.afterEffect, isEffect && stop.Point == plan.BeforeEffect:
 		d.effects++
@@ -162,13 +189,20 @@ func (d *delivery) pointOf(stop *instance.Stop) plan.Point {
 
 // counter counts the effects of one message of the delivery.
 func (d *delivery) counter(p part) observe.Counter {
-	x, s := d.of, d.of.suite
+	x, s := d.execution, d.execution.suite
 	return observe.Counter{
-		Harness: s.Harness, Namespace: x.Lane.Namespace, Event: p.sent.Event, Delivery: p.number, Keys: &x.Keys, Names: &s.Names, Called: &s.Called, At: d.at,
-		Message: p.message,
+		Harness:   s.Harness,
+		Namespace: x.Lane.Namespace,
+		Event:     p.sent.Event,
+		Delivery:  p.number,
+		Keys:      &x.Keys,
+		Names:     &s.Names,
+		Called:    &s.Called,
+		At:        d.at,
+		Message:   p.message,
 		Log: func(what model.DeliveryStep, detail string) {
-			if b := d.job(); b != nil && what != model.EffectWritten { // the row names the delivery
-				b.Counter(p.message).Log(what, detail)
+			if worker := d.job(); worker != nil && what != model.EffectWritten { // the row names the delivery
+				worker.Counter(p.message).Log(what, detail)
 			} else {
 				x.log(d, p, what, detail)
 			}
@@ -176,25 +210,26 @@ func (d *delivery) counter(p part) observe.Counter {
 	}
 }
 
-// job returns who goes on with the message of a delivery that has returned; nil: the kit does not know.
+// job returns the job worker that goes on with the message after the delivery has returned; nil: the kit does not know it.
 func (d *delivery) job() *jobs.Worker {
-	if !d.over.Load() {
+	if !d.hasReturned.Load() {
 		return nil
 	}
-	return d.of.jobs.LastAtWork()
+	return d.execution.jobs.LastAtWork()
 }
 
 func (d *delivery) effectsSoFar() int { return rig.Locked(&d.mu, func() int { return d.effects }) }
-func (d *delivery) isRemote() bool    { return rig.Locked(&d.mu, func() bool { return d.remote }) }
+func (d *delivery) isRemote() bool    { return rig.Locked(&d.mu, func() bool { return d.calledProvider }) }
 
-// at is the place before or after an effect.
+// at is called before and after an effect. It lets the plan hold or break the delivery there, or the job that has the message.
 func (d *delivery) at(ctx context.Context, stop *instance.Stop) error {
-	x := d.of
-	defer d.points.Add(1)
-	switch over := d.over.Load(); {
+	x := d.execution
+	defer d.effectStopsPassed.Add(1)
+	over := d.hasReturned.Load()
+	switch {
 	case d.job() != nil && stop.External:
 		return d.job().At(ctx, stop)
-	case x.suite.defersWork && (over || stop.Remote && d.consumer.IsDead()):
+	case x.suite.defersWork && over, x.suite.defersWork && stop.Remote && d.consumer.IsDead():
 		return nil
 	case over && stop.Point == plan.BeforeEffect:
 		err := errors.New("your handler makes the effect after it has returned; it has to wait for its effect, because a worker can crash after the message is acknowledged. If it stores a job that does the work later, use the option scenarios.DeferredWork")
@@ -206,31 +241,32 @@ func (d *delivery) at(ctx context.Context, stop *instance.Stop) error {
 
 // returned notes what the handler returned.
 func (d *delivery) returned(err error) {
-	d.over.Store(true)
-	if d.consumer.refusals.Add(1); err == nil {
-		d.consumer.refusals.Store(0)
+	d.hasReturned.Store(true)
+	d.consumer.errorsInARow.Add(1)
+	if err == nil {
+		d.consumer.errorsInARow.Store(0)
 	}
-	d.of.jobs.NoteReturn(d.Call)
+	d.execution.jobs.NoteReturn(d.Call)
 	for _, p := range d.parts {
 		if err := errorOf(p.sent.ID, err); err != nil {
-			d.of.log(d, p, model.HandlerError, err.Error())
+			d.execution.log(d, p, model.HandlerError, err.Error())
 		} else {
-			d.of.log(d, p, model.Acknowledged, "")
+			d.execution.log(d, p, model.Acknowledged, "")
 		}
 	}
-	if _, panicked := errors.AsType[instance.PanicError](err); panicked && !d.of.suite.Config.RecoversPanics {
-		d.of.logCrash(d.consumer) // for the other deliveries of its process
+	if _, panicked := errors.AsType[instance.PanicError](err); panicked && !d.execution.suite.Config.RecoversPanics {
+		d.execution.logCrash(d.consumer) // for the other deliveries of its process
 		d.consumer.Kill()
 	}
-	if d.consumer.isSpent.Load() {
+	if d.consumer.mustExit.Load() {
 		d.consumer.Kill()
 	}
-	if d.step.Fault == plan.Crash && d.step.Point == plan.AfterComplete {
+	if d.crashesAtEnd() {
 		d.mu.Lock()
-		d.fired = true
+		d.hasFired = true
 		d.mu.Unlock()
 		d.log(model.WorkerCrashed, "")
-		d.of.logCrash(d.consumer)
+		d.execution.logCrash(d.consumer)
 		d.consumer.Kill()
 	}
 }

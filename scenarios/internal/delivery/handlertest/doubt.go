@@ -24,19 +24,30 @@ func (s *suite) PlayPatiently(ctx context.Context, stuck *playscenes.Outcome) (*
 			return s.play(ctx, stuck.Scene, m)
 		})
 	}
-	first := stuck.Scene.Plan.IsUndisturbed()
-	leaseMayBeLonger := !s.Config.LeaseIsKnown && !first
-	byAgeing := (stuck.Shortcuts.Has(playscenes.Aged) || stuck.Missed) && !stuck.Scene.Plan.IsFaultless()
-	if byAgeing && s.times.lease > longestWait && (s.Config.LeaseIsKnown || stuck.Missed) {
-		return stuck.AddFact(model.LeaseAged, "leases of "+observe.Short(s.times.lease)), nil
+	return s.awaitRefusedMessage(ctx, stuck)
+}
+
+// awaitRefusedMessage decides about a message that the handler has refused until the kit gave up.
+func (s *suite) awaitRefusedMessage(ctx context.Context, stuck *playscenes.Outcome) (*playscenes.Outcome, error) {
+	isUndisturbed := stuck.Scene.Plan.IsUndisturbed()
+	hasFault := !stuck.Scene.Plan.IsFaultless()
+	leaseMayBeLonger := !s.Config.LeaseIsKnown && !isUndisturbed
+	mayBeFromAgeing := (stuck.Shortcuts.Has(playscenes.Aged) || stuck.Missed) && hasFault
+	leaseIsTooLong := s.times.lease > longestWait
+	if mayBeFromAgeing && leaseIsTooLong {
+		if s.Config.LeaseIsKnown || stuck.Missed {
+			return stuck.AddFact(model.LeaseAged, "leases of "+observe.Short(s.times.lease)), nil
+		}
 	}
+
 	patient := stuck
-	if byAgeing || leaseMayBeLonger || refusesSlowly(stuck.Log) {
+	if mayBeFromAgeing || leaseMayBeLonger || refusesSlowly(stuck.Log) {
 		m := faithfully()
-		if m.realTimeUpTo = 2 * longestWait; !first {
+		m.realTimeUpTo = 2 * longestWait
+		if !isUndisturbed {
 			m.patience = longestWait
 		}
-		if s.times.lease > longestWait && !byAgeing {
+		if leaseIsTooLong && !mayBeFromAgeing {
 			m.realTimeUpTo = 0 // nothing was broken, so no claim is left
 		}
 		if m.patience > 0 && s.Config.Progress != nil {
@@ -47,15 +58,20 @@ func (s *suite) PlayPatiently(ctx context.Context, stuck *playscenes.Outcome) (*
 			return stuck, err
 		}
 	}
-	switch waited := longestRefusal(patient.Log); {
-	case patient.Violated() && first:
-		return nil, s.Errorf("%w", setUpError(stuck.Log.Events))
-	case patient.Violated() && leaseMayBeLonger && patient.Unmoved != "" && !stuck.Scene.Plan.IsFaultless():
-		return patient.AddFact(model.LeaseUnknown, patient.Unmoved), nil
-	case patient.Violated() && byAgeing && s.times.lease <= longestWait:
-		return patient, nil
-	case patient.Violated():
+
+	waited := longestRefusal(patient.Log)
+	if patient.Violated() {
+		switch {
+		case isUndisturbed:
+			return nil, s.Errorf("%w", setUpError(stuck.Log.Events))
+		case leaseMayBeLonger && patient.Unmoved != "" && hasFault:
+			return patient.AddFact(model.LeaseUnknown, patient.Unmoved), nil
+		case mayBeFromAgeing && s.times.lease <= longestWait:
+			return patient, nil
+		}
 		return stuck, nil
+	}
+	switch {
 	case leaseMayBeLonger && waited > redeliveries*s.times.lease:
 		return stuck.AddFact(model.LeaseLonger, waited.Round(100*time.Millisecond).String()), nil
 	case stuck.Log.Has(model.PauseLeftOut) && !patient.Log.Has(model.PauseLeftOut): // no lease could end in the first run
@@ -71,7 +87,7 @@ func (s *suite) SharesConnections(ctx context.Context) (shares bool) {
 		return false
 	}
 	err := s.execute(ctx, planOf("w1 deliver k1; w2 deliver k2"), faithfully(), func(_ context.Context, x *execution) error {
-		shares = slices.ContainsFunc(x.begun(), func(d *delivery) bool { return d.did(model.Acknowledged) && len(d.Trace()) == 0 })
+		shares = slices.ContainsFunc(x.begunDeliveries(), func(d *delivery) bool { return d.did(model.Acknowledged) && len(d.Trace()) == 0 })
 		return nil
 	})
 	return shares && err == nil
@@ -84,7 +100,10 @@ func refusesSlowly(l *model.DeliveryLog) bool {
 		if refused == nil && e.What == model.HandlerError {
 			refused = &e
 		}
-		if refused != nil && e.What == model.Delivered && e.Message == refused.Message && e.Delivery == refused.Delivery {
+		if refused == nil || e.What != model.Delivered {
+			continue
+		}
+		if e.Message == refused.Message && e.Delivery == refused.Delivery {
 			return refused.At-e.At >= slowDelivery
 		}
 	}

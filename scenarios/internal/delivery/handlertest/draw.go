@@ -12,7 +12,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// crashesEvery is rare, because every other plan has to wait for the server's restart.
+// One of crashesEvery plans crashes the server. That is rare, because all other plans have to wait for the restart.
 const crashesEvery = 100
 
 // Draw implements [playscenes.Player]. Its plans lie beyond the bound of the search: three workers, several faults, bad networks.
@@ -24,7 +24,9 @@ func (s *suite) Draw(number int) playscenes.Scene {
 
 func (s *suite) drawPlan(t *rapid.T, crashesServer bool) *plan.Plan {
 	p := s.workload.drawStart(t)
-	p.Steps = append(p.Steps, slices.Concat(rapid.SliceOfN(rapid.Custom(func(t *rapid.T) []plan.Step { return s.drawSteps(t, p) }), 2, 6).Draw(t, "steps")...)...)
+	stepGroup := rapid.Custom(func(t *rapid.T) []plan.Step { return s.drawSteps(t, p) })
+	groups := rapid.SliceOfN(stepGroup, 2, 6).Draw(t, "steps")
+	p.Steps = append(p.Steps, slices.Concat(groups...)...)
 	if crashesServer && s.CanCrashServer() {
 		p.Steps = slices.Insert(p.Steps, rapid.IntRange(1, len(p.Steps)).Draw(t, "server crash"), plan.Step{Verb: plan.ServerCrashStep})
 	}
@@ -35,7 +37,8 @@ func (s *suite) drawPlan(t *rapid.T, crashesServer bool) *plan.Plan {
 func evenly[T any](t *rapid.T, label string, from []T) T {
 	bits := 0
 	for range 10 {
-		if bits *= 2; rapid.Bool().Draw(t, label) {
+		bits *= 2
+		if rapid.Bool().Draw(t, label) {
 			bits++
 		}
 	}
@@ -46,7 +49,9 @@ func (s *suite) drawSteps(t *rapid.T, p *plan.Plan) []plan.Step {
 	worker := rapid.IntRange(1, len(p.Zones)).Draw(t, "worker")
 	step := plan.Step{Verb: model.Deliver, Worker: worker, Key: rapid.IntRange(1, len(p.Keys)).Draw(t, "message")}
 	request := rapid.IntRange(1, len(s.clean.requests)+1) // a takeover may need one more
-	switch kind := evenly(t, "kind", []string{"clean", "clock", "crash", "continue", "stall", "stall", "effect", "effect", "request", "request", "late"}); {
+	kinds := []string{"clean", "clock", "crash", "continue", "stall", "stall", "effect", "effect", "request", "request", "late"}
+	kind := evenly(t, "kind", kinds)
+	switch {
 	case kind == "clean":
 	case kind == "effect" && s.jobs.StopsPerJob() > 0:
 		step.Fault, step.Point = evenly(t, "fault", []plan.Fault{plan.Crash, plan.ServerError, plan.ReplyLost}), plan.InJob
@@ -56,17 +61,21 @@ func (s *suite) drawSteps(t *rapid.T, p *plan.Plan) []plan.Step {
 	case kind == "crash":
 		step = plan.Step{Verb: plan.CrashStep, Worker: worker}
 	case kind == "continue":
-		step = plan.Step{Verb: plan.ContinueStep, Worker: worker, Fault: evenly(t, "fault", []plan.Fault{plan.NoFault, plan.EffectRequestLost})}
+		fault := evenly(t, "fault", []plan.Fault{plan.NoFault, plan.EffectRequestLost})
+		step = plan.Step{Verb: plan.ContinueStep, Worker: worker, Fault: fault}
 	case kind == "late" && s.Upstream != "":
 		other := step
-		step.Held, other.Worker = request.Draw(t, "request"), worker%len(p.Zones)+1
+		step.Held = request.Draw(t, "request")
+		other.Worker = worker%len(p.Zones) + 1
 		return []plan.Step{step, other}
 	case kind == "request" && s.Upstream != "":
-		step.Fault, step.Request = evenly(t, "fault", instance.RequestFaults()), request.Draw(t, "request")
+		step.Fault = evenly(t, "fault", instance.RequestFaults())
+		step.Request = request.Draw(t, "request")
 	case kind == "stall":
 		step.Fault, step.Point = plan.Stall, evenly(t, "point", []plan.Point{plan.BeforeEffect, plan.AfterEffect})
 	default:
-		step.Fault, step.Point = evenly(t, "fault", []plan.Fault{plan.Crash, plan.ContextCancelled, plan.EffectRequestLost, plan.Panic}), plan.BeforeEffect
+		step.Fault = evenly(t, "fault", []plan.Fault{plan.Crash, plan.ContextCancelled, plan.EffectRequestLost, plan.Panic})
+		step.Point = plan.BeforeEffect
 		if (step.Fault == plan.Crash || step.Fault == plan.ContextCancelled) && rapid.Bool().Draw(t, "after") {
 			step.Point = plan.AfterEffect
 		}

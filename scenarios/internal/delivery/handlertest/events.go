@@ -55,13 +55,13 @@ func (s *eventWorkload) isOwnEffect(name string) bool { return s.most[name] > 1 
 // hasEffects leaves the counting to [eventWorkload.result].
 func (*eventWorkload) hasEffects(context.Context, *execution) (bool, error) { return true, nil }
 
-// story returns the steps that deliver one message, or all events. The first step gets some more words.
+// story returns the steps that deliver one message, or all events in their order. first is appended to the first step.
 func (s *suite) story(first string) string {
-	return strings.Replace(inOrder(s.listed(max(len(s.Config.Events), 1))...), "k1", "k1"+first, 1)
+	return strings.Replace(inOrder(s.firstKeys(max(len(s.Config.Events), 1))...), "k1", "k1"+first, 1)
 }
 
-// listed returns the first n events.
-func (s *suite) listed(n int) (keys []int) {
+// firstKeys returns the numbers of the first n messages: 1 to n.
+func (s *suite) firstKeys(n int) (keys []int) {
 	for k := range n {
 		keys = append(keys, k+1)
 	}
@@ -76,46 +76,47 @@ func inOrder(keys ...int) string {
 	return strings.Join(steps, "; ")
 }
 
-// after returns steps that follow the clean deliveries of some events.
-func after(done []int, format string, key int) string {
-	return strings.TrimPrefix(inOrder(done...)+"; "+strings.ReplaceAll(format, "k#", fmt.Sprint("k", key)), "; ")
+// afterEvents returns steps that deliver the events of done, followed by format. In format, k# stands for the message key.
+func afterEvents(done []int, format string, key int) string {
+	steps := strings.ReplaceAll(format, "k#", fmt.Sprint("k", key))
+	return strings.TrimPrefix(inOrder(done...)+"; "+steps, "; ")
 }
 
-// orders returns those in which the events may come, the listed one first.
+// orders returns each order in which the events may come, the listed one first.
 func (s *eventWorkload) orders() [][]int {
 	n := len(s.Config.Events)
 	if s.Config.KeepsOrder {
-		return [][]int{s.listed(n)}
+		return [][]int{s.firstKeys(n)}
 	}
-	all := [][]int{nil}
+	orders := [][]int{nil}
 	for k := n; k > 0; k-- {
 		var longer [][]int
-		for _, order := range all {
+		for _, order := range orders {
 			for at := range len(order) + 1 {
 				longer = append(longer, slices.Insert(slices.Clone(order), at, k))
 			}
 		}
-		all = longer
+		orders = longer
 	}
-	return all
+	return orders
 }
 
 // comesTooEarly reports whether the sender would still wait for an earlier event.
 func (x *execution) comesTooEarly(s *plan.Step) bool {
 	return x.suite.isStory && x.suite.Config.KeepsOrder &&
-		slices.ContainsFunc(x.suite.listed(s.Key-1), func(k int) bool { return !x.happened(k, model.Acknowledged) })
+		slices.ContainsFunc(x.suite.firstKeys(s.Key-1), func(k int) bool { return !x.happened(k, model.Acknowledged) })
 }
 
-// cleanResult takes message 1 for all events if n is 1. An event that the handler refuses comes again
-// after the others.
+// cleanResult delivers the events in an order. If n is 1, message 1 stands for all events. An event that the handler refuses
+// comes again after the others.
 func (s *eventWorkload) cleanResult(ctx context.Context, x *execution, n int, order []int, pause time.Duration) (result observe.Result, err error) {
-	all := s.listed(len(x.numbers))
+	events := s.firstKeys(len(x.deliveryCounts))
 	if at := slices.Index(order, 1); n == 1 && at >= 0 {
-		order = slices.Concat(order[:at], all, order[at+1:])
+		order = slices.Concat(order[:at], events, order[at+1:])
 	}
 	for _, k := range order {
 		if k == observe.Pause {
-			err = x.pass(ctx, pause)
+			err = x.letTimePass(ctx, pause)
 		} else {
 			err = x.extend(ctx, plan.Step{Worker: 1, Verb: model.Deliver, Key: k})
 		}
@@ -123,7 +124,7 @@ func (s *eventWorkload) cleanResult(ctx context.Context, x *execution, n int, or
 			return nil, err
 		}
 	}
-	for _, k := range all {
+	for _, k := range events {
 		if len(order) > 0 && !x.happened(k, model.Acknowledged) {
 			if err := cmp.Or(x.deliverUntilDone(ctx, k, ""), x.awaitCleanJob(ctx)); err != nil {
 				return nil, err
@@ -142,7 +143,7 @@ func (x *execution) awaitCleanJob(ctx context.Context) error {
 	if !s.defersWork {
 		return nil
 	}
-	if s.clean.changes < len(x.numbers) {
+	if s.clean.changes < len(x.deliveryCounts) {
 		s.clean.changes++
 		timeout.Pause(ctx, s.Config.DeferredWork)
 		s.jobs.Takes = max(s.jobs.Takes, x.jobs.LastActivity().Sub(began))
@@ -153,23 +154,27 @@ func (x *execution) awaitCleanJob(ctx context.Context) error {
 func (s *eventWorkload) learn(ctx context.Context) error {
 	var names [2][][]string
 	m := s.quickly()
-	s.clean.takes, s.clean.works = hangsAfter, hangsAfter
+	s.clean.deliveryTime, s.clean.workTime = hangTimeout, hangTimeout
 	for i := range names {
 		m = m.withIf(playscenes.ReusedWorkers, i > 0) // so that the second story lacks a login
 		m.keepsNewWorkers = true
 		err := s.execute(ctx, planOf(s.story("")), m, func(ctx context.Context, x *execution) error {
 			earlier := s.ofEvent
 			s.ofEvent = nil
-			for k, d := range x.begun() {
+			for k, d := range x.begunDeliveries() {
 				e := profileOfEvent{requests: x.requestsOf(d), effectStops: d.effectsSoFar()}
 				if k < len(earlier) {
 					markOccasional(e.requests, earlier[k].requests)
 					e.usualEffects = earlier[k].effectStops
 				}
 				s.ofEvent = append(s.ofEvent, e)
-				s.clean.repeats, s.clean.sendsHTTP = max(s.clean.repeats, search.Repeats(d.Trace())), s.clean.sendsHTTP || d.isRemote()
+				s.clean.repeats = max(s.clean.repeats, search.Repeats(d.Trace()))
+				if d.isRemote() {
+					s.clean.sendsHTTP = true
+				}
 			}
-			s.clean.takes, s.clean.works = min(s.clean.takes, x.Now()/time.Duration(len(x.numbers))), min(s.clean.works, x.longestSilence()-x.Group.Lost)
+			s.clean.deliveryTime = min(s.clean.deliveryTime, x.Now()/time.Duration(len(x.deliveryCounts)))
+			s.clean.workTime = min(s.clean.workTime, x.longestSilence()-x.Group.Lost)
 			_, err := x.compare(ctx)
 			if err == nil {
 				names[i], err = x.effectsOfEvents(ctx)
@@ -181,12 +186,14 @@ func (s *eventWorkload) learn(ctx context.Context) error {
 		}
 	}
 	for k, e := range s.ofEvent {
-		if s.Names.Compare(names[0][k], names[1][k]); len(e.requests) > len(s.clean.requests) {
+		s.Names.Compare(names[0][k], names[1][k])
+		if len(e.requests) > len(s.clean.requests) {
 			s.clean.requests = e.requests
 		}
 	}
 	first, second := s.Names.All(slices.Concat(names[0]...)), s.Names.All(slices.Concat(names[1]...))
-	if s.Names.Settle(observe.Without(first, second), observe.Without(first, second)); len(second) == 0 && !s.Watches() {
+	s.Names.Settle(observe.Without(first, second), observe.Without(first, second))
+	if len(second) == 0 && !s.Watches() {
 		return s.Errorf("the events have no effect that the kit can see; watch your data with Database.Watch, and say with Expect what it must show")
 	}
 	if len(second) > 0 {
@@ -195,36 +202,36 @@ func (s *eventWorkload) learn(ctx context.Context) error {
 		}
 	}
 	key := 1 + slices.IndexFunc(s.ofEvent, func(e profileOfEvent) bool { return len(e.requests) == len(s.clean.requests) })
-	return s.findSharedLock(ctx, after(s.listed(key-1), "w1 deliver k# held=1; w2 deliver k#", key))
+	return s.findSharedLock(ctx, afterEvents(s.firstKeys(key-1), "w1 deliver k# held=1; w2 deliver k#", key))
 }
 
 // countCleanEffects finds out how many events have each effect, in each order.
 func (s *eventWorkload) countCleanEffects(ctx context.Context) error {
-	var all []map[string]int
+	var countsByOrder []map[string]int
 	var replays []string
 	for _, order := range s.orders() {
 		err := s.execute(ctx, plan.With(planOf(s.story("")), nil), s.quickly(), func(ctx context.Context, x *execution) error {
 			_, err := s.cleanResult(ctx, x, len(order), order, 0)
-			names, reading := x.effectsOfEvents(ctx)
-			all = append(all, tallyOfNames(names))
-			for k, d := range x.begun() {
+			names, readErr := x.effectsOfEvents(ctx)
+			countsByOrder = append(countsByOrder, countByName(names))
+			for k, d := range x.begunDeliveries() {
 				if slices.IsSorted(order) && k < len(s.ofEvent) { // a login is no effect any more
 					s.ofEvent[k].usualEffects = min(s.ofEvent[k].usualEffects, d.effectsSoFar())
 				}
 			}
 			replays = append(replays, x.replays(0)...)
 			x.noteIgnoredEffects()
-			return cmp.Or(err, reading)
+			return cmp.Or(err, readErr)
 		})
 		if err != nil {
 			return err
 		}
 	}
 	fewest, most := map[string]int{}, map[string]int{}
-	for _, tally := range all {
-		for name, n := range tally {
+	for _, counts := range countsByOrder {
+		for name, n := range counts {
 			fewest[name], most[name] = n, max(most[name], n)
-			for _, other := range all {
+			for _, other := range countsByOrder {
 				fewest[name] = min(fewest[name], other[name])
 			}
 			if fewest[name] < n {
@@ -242,29 +249,29 @@ func (s *eventWorkload) countCleanEffects(ctx context.Context) error {
 }
 
 // effectsOfEvents returns the names of the effects that each event has announced or sent.
-func (x *execution) effectsOfEvents(ctx context.Context) (all [][]string, err error) {
+func (x *execution) effectsOfEvents(ctx context.Context) (byEvent [][]string, err error) {
 	rows, err := x.committed(ctx)
 	for k, m := range x.messages.All {
 		names := x.effectNames(k + 1)
 		for _, row := range rows[observe.RowID(m.Event)] {
 			names = playscenes.AppendNew(names, row.Name)
 		}
-		all = append(all, names)
+		byEvent = append(byEvent, names)
 	}
-	return all, err
+	return byEvent, err
 }
 
-func tallyOfNames(byEvent [][]string) map[string]int {
-	tally := map[string]int{}
+func countByName(byEvent [][]string) map[string]int {
+	counts := map[string]int{}
 	for _, name := range slices.Concat(byEvent...) {
-		tally[name]++
+		counts[name]++
 	}
-	return tally
+	return counts
 }
 
-// result lays its finding on the last event.
+// result judges the whole story, once all events are acknowledged. It logs the finding at the event that was acknowledged last.
 func (s *eventWorkload) result(ctx context.Context, x *execution) (events []model.DeliveryEvent, right bool, err error) {
-	if len(x.due()) < len(x.numbers) {
+	if len(x.dueMessages()) < len(x.deliveryCounts) {
 		return nil, true, nil
 	}
 	finding, err := s.countEffects(ctx, x)
@@ -288,9 +295,10 @@ func (s *eventWorkload) result(ctx context.Context, x *execution) (events []mode
 func (s *eventWorkload) countEffects(ctx context.Context, x *execution) (model.DeliveryEvent, error) {
 	finding := model.DeliveryEvent{What: model.ResultMatches}
 	names, err := x.effectsOfEvents(ctx)
-	found := tallyOfNames(names)
-	// After these, one event may make an effect that another one has made and not recorded.
-	mayRepeat := x.happened(0, append(faultsOfConnections(), model.ServerError, model.TimePasses)...) || !s.Claimless && x.Now() > s.times.sureLease/2
+	found := countByName(names)
+	// After a fault or the end of a lease, one event may make an effect that another one has made and not recorded.
+	mayRepeat := x.happened(0, append(faultsOfConnections(), model.ServerError, model.TimePasses)...) ||
+		(!s.Claimless && x.Now() > s.times.minLease/2)
 	for _, name := range slices.Sorted(maps.Keys(s.most)) {
 		isExternal := slices.ContainsFunc(x.find(0, model.EffectApplied), func(e model.DeliveryEvent) bool { return e.Detail == name })
 		tell := func(expected int) string {
@@ -322,12 +330,12 @@ func (s *eventWorkload) findClaim(ctx context.Context) error {
 }
 
 // places lists where a delivery may hold a claim.
-func (e profileOfEvent) places() (all []string) {
+func (e profileOfEvent) places() (places []string) {
 	if e.effectStops > 0 {
-		all = append(all, "point=before-effect")
+		places = append(places, "point=before-effect")
 	}
 	for i := 1; i < len(e.requests); i++ {
-		all = append(all, fmt.Sprint("request=", i+1))
+		places = append(places, fmt.Sprint("request=", i+1))
 	}
-	return all
+	return places
 }

@@ -21,7 +21,7 @@ import (
 func (s *suite) kind(key int) string { return fmt.Sprintf("%q", s.Config.Events[key-1]) }
 
 func (*eventWorkload) firstScene() playscenes.Scene {
-	return named("the events came as listed", "w1 deliver k1")
+	return newScene("the events came as listed", "w1 deliver k1")
 }
 
 func (s *eventWorkload) scenes() [][]playscenes.Scene {
@@ -35,34 +35,35 @@ func (s *eventWorkload) scenes() [][]playscenes.Scene {
 	broken = append(broken, s.lateDuplicate("the events came again later than a lease after they were done", 3*s.times.lease/2))
 	var crashes []playscenes.Scene
 	if s.CanCrashServer() {
-		crashes = append(crashes, named("the server crashed after the first event", "w1 deliver k1; "+string(plan.ServerCrashStep)).Showing(playscenes.Any(model.ServerCrashed)))
+		crashes = append(crashes, newScene("the server crashed after the first event", "w1 deliver k1; "+string(plan.ServerCrashStep)).Showing(playscenes.Any(model.ServerCrashed)))
 	}
 	return [][]playscenes.Scene{s.reordered(), broken, crashes}
 }
 
-// reordered has each order, and each duplicate after each later event.
-func (s *eventWorkload) reordered() (all []playscenes.Scene) {
+// reordered returns a scene for each other order, and for each duplicate after each later event.
+func (s *eventWorkload) reordered() (scenes []playscenes.Scene) {
 	for _, order := range s.orders()[1:] {
 		var kinds []string
 		for _, k := range order {
 			kinds = append(kinds, s.kind(k))
 		}
-		all = append(all, named("the events came in the order "+strings.Join(kinds, ", "), inOrder(order...)))
+		scenes = append(scenes, newScene("the events came in the order "+strings.Join(kinds, ", "), inOrder(order...)))
 	}
 	for last := 1; last <= len(s.Config.Events); last++ {
-		all = append(all, named(s.kind(last)+" came twice", after(s.listed(last), "w2 deliver k#", last)))
+		scenes = append(scenes, newScene(s.kind(last)+" came twice", afterEvents(s.firstKeys(last), "w2 deliver k#", last)))
 		for k := 1; k < last; k++ {
-			all = append(all, named(fmt.Sprintf("%s came again after %s", s.kind(k), s.kind(last)), after(s.listed(last), "w2 deliver k#", k)))
+			scenes = append(scenes, newScene(fmt.Sprintf("%s came again after %s", s.kind(k), s.kind(last)), afterEvents(s.firstKeys(last), "w2 deliver k#", k)))
 		}
 	}
-	return all
+	return scenes
 }
 
 // lateDuplicate leaves the last event to the check at the end of the plan, because it may renew the record that stops the others.
 func (s *eventWorkload) lateDuplicate(title string, late time.Duration) playscenes.Scene {
-	again := s.listed(len(s.Config.Events) - 1)
-	slices.Reverse(again) // a newer one would repair what an older one undoes
-	return named(title, fmt.Sprintf("%s; clock by=%v; %s", s.story(""), late, inOrder(again...))).Showing(playscenes.Any(model.TimePasses), playscenes.Any(model.Delivered))
+	again := s.firstKeys(len(s.Config.Events) - 1)
+	slices.Reverse(again) // oldest last, because a newer event would repair what an older one undoes
+	steps := fmt.Sprintf("%s; clock by=%v; %s", s.story(""), late, inOrder(again...))
+	return newScene(title, steps).Showing(playscenes.Any(model.TimePasses), playscenes.Any(model.Delivered))
 }
 
 // faultsOfEvent breaks each stop of one event. If the order is free, the later events overtake it then.
@@ -87,7 +88,7 @@ func (s *eventWorkload) faultsOfEvent(key int) []playscenes.Scene {
 	stall.Title += ", and its duplicate and the later events overtook it"
 	stall.Then += fmt.Sprintf("; w2 deliver k%d%s; w1 continue", key, later)
 
-	steps := after(s.listed(key-1), "w1 deliver k# {fault}", key)
+	steps := afterEvents(s.firstKeys(key-1), "w1 deliver k# {fault}", key)
 	atRequests := playscenes.Sweep{Steps: steps, New: playscenes.TracedIn(key, 0), Table: []playscenes.Row{
 		alone(plan.Crash), overtaken(plan.Crash), alone(plan.ReplyLost), overtaken(plan.ReplyLost),
 		alone(plan.RequestLost), alone(plan.ContextCancelled), stall, alone(plan.ServerError),
@@ -107,18 +108,18 @@ func (s *eventWorkload) faultsOfEvent(key int) []playscenes.Scene {
 }
 
 // races lists each pair of events that can be under way at once, after the events that may be done by then.
-func (s *eventWorkload) races(context.Context) (all []race, _ error) {
+func (s *eventWorkload) races(context.Context) (races []race, _ error) {
 	add := func(done []int, start string, a, b int, isLater bool) {
-		steps := after(done, start+fmt.Sprintf("w2 deliver k%d run=stepwise; w3 deliver k# run=stepwise", a), b)
-		if p := planOf(steps); !slices.ContainsFunc(all, func(r race) bool { return slices.Equal(r.plan.Steps, p.Steps) }) {
-			all = append(all, race{plan: p, alike: a == b, isLater: isLater})
+		steps := afterEvents(done, start+fmt.Sprintf("w2 deliver k%d run=stepwise; w3 deliver k# run=stepwise", a), b)
+		if p := planOf(steps); !slices.ContainsFunc(races, func(r race) bool { return slices.Equal(r.plan.Steps, p.Steps) }) {
+			races = append(races, race{plan: p, alike: a == b, isLater: isLater})
 		}
 		if s.Config.SharedHandler && start == "" && !isLater {
-			all = append(all, race{plan: planOf(after(done, fmt.Sprintf("w1 deliver k%d run=stepwise; w2 deliver k# run=stepwise process=shared", a), b))})
+			races = append(races, race{plan: planOf(afterEvents(done, fmt.Sprintf("w1 deliver k%d run=stepwise; w2 deliver k# run=stepwise process=shared", a), b))})
 		}
 	}
 	for b := 1; b <= len(s.ofEvent); b++ {
-		before := s.listed(b - 1)
+		before := s.firstKeys(b - 1)
 		add(before, "", b, b, false)
 		if !s.Claimless && s.times.claim.key == b {
 			add(before, fmt.Sprintf("w1 deliver k# fault=crash %s; clock by=%v; ", s.times.claim.at, 3*s.times.lease/2), b, b, false)
@@ -126,12 +127,12 @@ func (s *eventWorkload) races(context.Context) (all []race, _ error) {
 		for a := 1; a < b; a++ {
 			add(before, "", a, b, !s.Config.KeepsOrder) // a is a duplicate
 			if !s.Config.KeepsOrder {
-				add(s.listed(a-1), "", a, b, false)
+				add(s.firstKeys(a-1), "", a, b, false)
 				add(slices.Delete(slices.Clone(before), a-1, a), "", a, b, true)
 			}
 		}
 	}
-	return all, nil
+	return races, nil
 }
 
 // drawStart begins with some events that are done, so that a fixed order allows the later ones.

@@ -21,8 +21,8 @@ type Player struct {
 // WithPlayer calls do once the handler is learned and calibrated.
 func WithPlayer(ctx context.Context, h adapters.Harness, do func(Player)) error {
 	c := &config.Config{Lease: config.HandlerLease, Budget: time.Second}
-	play := func(s *suite, t *playscenes.Series) (checker.Report, error) {
-		do(Player{s, t})
+	play := func(s *suite, series *playscenes.Series) (checker.Report, error) {
+		do(Player{s, series})
 		return checker.Report{}, nil
 	}
 	_, err := subject{h: &h, c: c, insteadOfPlans: play}.test(ctx)
@@ -31,7 +31,7 @@ func WithPlayer(ctx context.Context, h adapters.Harness, do func(Player)) error 
 
 // Steps plays steps as the search does.
 func (p Player) Steps(ctx context.Context, steps string) (*model.DeliveryLog, error) {
-	o, err := p.play(ctx, named("", steps), p.quickly())
+	o, err := p.play(ctx, newScene("", steps), p.quickly())
 	if err != nil {
 		return nil, err
 	}

@@ -11,22 +11,24 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// findHeartbeat holds a worker for one lease, if that is short.
+// findHeartbeat holds a worker for one lease, and looks whether it sends requests meanwhile. It skips long leases.
 func (s *suite) findHeartbeat(ctx context.Context) error {
 	if s.Upstream == "" || s.Claimless || s.times.lease > config.HandlerLease {
 		return nil
 	}
 	m := s.quickly()
 	m.realTimeUpTo = shortWait
-	return s.execute(ctx, s.withClaim(plan.Stall, fmt.Sprintf("; clock by=%v", s.times.lease)), m, func(_ context.Context, x *execution) error {
-		s.times.beats = x.last().HasBackground()
+	stall := s.withClaim(plan.Stall, fmt.Sprintf("; clock by=%v", s.times.lease))
+	return s.execute(ctx, stall, m, func(_ context.Context, x *execution) error {
+		s.times.hasHeartbeat = x.lastDelivery().HasBackground()
 		return nil
 	})
 }
 
 // findLeakedHeartbeat looks for a worker that keeps sending after a failed delivery, and not after a clean one.
 func (s *suite) findLeakedHeartbeat(ctx context.Context) error {
-	if s.Upstream == "" || s.Claimless || s.fetches || !s.ages() {
+	hasClaim := s.Upstream != "" && !s.Claimless
+	if !hasClaim || s.fetches || !s.ages() {
 		return nil
 	}
 	for _, p := range s.failuresWithClaim() {
@@ -45,21 +47,23 @@ func (s *suite) findLeakedHeartbeat(ctx context.Context) error {
 }
 
 // failuresWithClaim returns plans in which a worker survives a failure, and another one gets the message.
-func (s *suite) failuresWithClaim() (all []*plan.Plan) {
+func (s *suite) failuresWithClaim() (plans []*plan.Plan) {
 	var failures []plan.Fault
 	if s.Config.RecoversPanics {
 		failures = append(failures, plan.Panic)
 	}
-	if s.times.beats || s.times.lease > config.HandlerLease && s.times.lease <= shortWait { // a longer one would cost each test that time
+	// findHeartbeat has skipped such a lease. Watching an even longer one would slow each test down.
+	mayHaveUnseenHeartbeat := s.times.lease > config.HandlerLease && s.times.lease <= shortWait
+	if s.times.hasHeartbeat || mayHaveUnseenHeartbeat {
 		failures = append(failures, plan.EffectRequestLost)
 	}
 	for _, f := range failures {
-		all = append(all, s.withClaim(f, "; w2 deliver k#"))
+		plans = append(plans, s.withClaim(f, "; w2 deliver k#"))
 		for effect := 2; effect <= s.clean.effectStops; effect++ {
-			all = append(all, planOf(fmt.Sprintf("w1 deliver k1 fault=%s request=%d point=before-effect; w2 deliver k1", f, effect)))
+			plans = append(plans, planOf(fmt.Sprintf("w1 deliver k1 fault=%s request=%d point=before-effect; w2 deliver k1", f, effect)))
 		}
 	}
-	return all
+	return plans
 }
 
 const leakedHeartbeat = "a heartbeat that outlives its failed delivery, because "
@@ -68,7 +72,7 @@ const leakedHeartbeat = "a heartbeat that outlives its failed delivery, because 
 func (s *suite) sendsAfter(ctx context.Context, p *plan.Plan) (sends bool, err error) {
 	m := s.quickly().onNewWorkers().forPurpose(probing)
 	err = s.execute(ctx, p, m, func(ctx context.Context, x *execution) error {
-		if !p.IsFaultless() && x.last().did(model.Acknowledged) {
+		if !p.IsFaultless() && x.lastDelivery().did(model.Acknowledged) {
 			return nil
 		}
 		if s.times.lease > longestWait {
@@ -91,10 +95,12 @@ func (s *suite) sendsAfter(ctx context.Context, p *plan.Plan) (sends bool, err e
 // and waiting does not. A schedule takes the short way, because scenes show that bug.
 func (x *execution) mayStillRenew() bool {
 	s := x.suite
-	if !s.times.beats && !s.times.leaksHeartbeat && !s.Config.RenewsClaims || slices.ContainsFunc(x.Plan.Steps, func(step plan.Step) bool { return step.Stepwise }) {
+	mayHaveHeartbeat := s.times.hasHeartbeat || s.times.leaksHeartbeat || s.Config.RenewsClaims
+	if !mayHaveHeartbeat || isSchedule(x.Plan) {
 		return false
 	}
-	return slices.ContainsFunc(x.begun(), func(d *delivery) bool {
-		return d.IsOver() && !d.consumer.IsDead() && d.step.Point == plan.BeforeEffect && d.did(model.EffectPanics, model.EffectFails, model.ServerError)
+	return slices.ContainsFunc(x.begunDeliveries(), func(d *delivery) bool {
+		hasSurvived := d.IsOver() && !d.consumer.IsDead()
+		return hasSurvived && d.step.Point == plan.BeforeEffect && d.did(model.EffectPanics, model.EffectFails, model.ServerError)
 	})
 }

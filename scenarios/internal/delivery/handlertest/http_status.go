@@ -17,7 +17,7 @@ func Answered(ctx context.Context, status int) {
 	}
 }
 
-// withStatus returns the context for the handler, and a returned that adds the status to the event that it logs.
+// withStatus returns the context for the handler. It also wraps returned, so that the logged event gets the HTTP status.
 func (d *delivery) withStatus(ctx context.Context, returned func(error)) (context.Context, func(error)) {
 	status := new(atomic.Int32)
 	return context.WithValue(ctx, statusKey{}, status), func(err error) {
@@ -32,7 +32,7 @@ func (d *delivery) withStatus(ctx context.Context, returned func(error)) (contex
 const responsesGap = "the responses, which are not compared. If a duplicate must get the first response, also test the store behind it, with Call.Replay"
 
 func (d *delivery) logStatus(status int) {
-	x, p := d.of, d.parts[0]
+	x, p := d.execution, d.parts[0]
 	x.suite.NotChecked(responsesGap)
 	x.Mu.Lock()
 	defer x.Mu.Unlock()

@@ -21,15 +21,15 @@ type testOfJobs struct{ s *suite }
 func (t testOfJobs) Story(firstWords string) string { return t.s.story(firstWords) }
 func (t testOfJobs) IsOwnEffect(name string) bool   { return t.s.workload.isOwnEffect(name) }
 func (t testOfJobs) WhyNotAged() string             { return t.s.whyNotAged() }
-func (t testOfJobs) StartsProcesses() bool          { return t.s.workers.starts.Load() > 0 }
+func (t testOfJobs) StartsProcesses() bool          { return t.s.workers.shortestStart.Load() > 0 }
 func (t testOfJobs) IsOneProcess() bool             { return t.s.workers.isOneProcess }
 
-func (t testOfJobs) Probe(ctx context.Context, p *plan.Plan, of jobs.Mode, look func(context.Context, *jobs.Tracker) error) error {
-	m := t.s.quickly().withIf(playscenes.ReusedWorkers, !of.NewWorkers)
-	m.jobPurpose = of.Purpose
-	m.patience = of.Patience
-	m.keepsNewWorkers = of.NewWorkers
-	if of.Purpose == jobs.LearningPolls { // reused backends have not been tried yet
+func (t testOfJobs) Probe(ctx context.Context, p *plan.Plan, j jobs.Mode, look func(context.Context, *jobs.Tracker) error) error {
+	m := t.s.quickly().withIf(playscenes.ReusedWorkers, !j.NewWorkers)
+	m.jobPurpose = j.Purpose
+	m.patience = j.Patience
+	m.keepsNewWorkers = j.NewWorkers
+	if j.Purpose == jobs.LearningPolls { // reused backends have not been tried yet
 		m = m.withIf(playscenes.ReusedBackends, false)
 	}
 	return t.s.execute(ctx, p, m, func(ctx context.Context, x *execution) error { return look(ctx, x.jobs) })
@@ -61,18 +61,18 @@ func (e executionOfJobs) LogForAll(what model.DeliveryStep, detail string) {
 func (e executionOfJobs) LogCrash(i *instance.Instance) { e.x.logCrashOfDeliveries(i) }
 
 func (e executionOfJobs) LetTimePass(ctx context.Context, d time.Duration) error {
-	return e.x.pass(ctx, d)
+	return e.x.letTimePass(ctx, d)
 }
 
 func (e executionOfJobs) Deliveries() (deliveries []jobs.Delivery) {
-	for _, d := range e.x.begun() {
+	for _, d := range e.x.begunDeliveries() {
 		deliveries = append(deliveries, deliveryOfJobs{d})
 	}
 	return deliveries
 }
 
 func (e executionOfJobs) AddWorker(ctx context.Context) (started bool, err error) {
-	if e.x.holdsTheirStart() {
+	if e.x.locksBlockStart() {
 		return false, nil
 	}
 	_, err = e.x.start(ctx, len(e.x.consumers)+1, 0)
@@ -82,21 +82,21 @@ func (e executionOfJobs) AddWorker(ctx context.Context) (started bool, err error
 // deliveryOfJobs implements [jobs.Delivery].
 type deliveryOfJobs struct{ d *delivery }
 
-func (of deliveryOfJobs) HandlerCall() *instance.Call { return of.d.Call }
-func (of deliveryOfJobs) PlanStep() *plan.Step        { return &of.d.step }
-func (of deliveryOfJobs) Began() time.Duration        { return of.d.began() }
+func (j deliveryOfJobs) HandlerCall() *instance.Call { return j.d.Call }
+func (j deliveryOfJobs) PlanStep() *plan.Step        { return &j.d.step }
+func (j deliveryOfJobs) Began() time.Duration        { return j.d.began() }
 
-func (of deliveryOfJobs) HasFired() bool {
-	of.d.mu.Lock()
-	defer of.d.mu.Unlock()
-	return of.d.fired
+func (j deliveryOfJobs) HasFired() bool {
+	j.d.mu.Lock()
+	defer j.d.mu.Unlock()
+	return j.d.hasFired
 }
 
-func (of deliveryOfJobs) Fire() bool {
-	of.d.mu.Lock()
-	defer of.d.mu.Unlock()
-	isFirst := !of.d.fired
-	of.d.fired = true
+func (j deliveryOfJobs) Fire() bool {
+	j.d.mu.Lock()
+	defer j.d.mu.Unlock()
+	isFirst := !j.d.hasFired
+	j.d.hasFired = true
 	return isFirst
 }
 
@@ -120,7 +120,7 @@ func (x *execution) followJobs(ctx context.Context, c *consumer, worker int) {
 	}
 	x.jobConsumers.Store(c.jobs, c)
 	x.jobs.Follow(ctx, c.jobs, worker, x.suite.times.outage())
-	c.serves.Store(x)
+	c.execution.Store(x)
 }
 
 // consumersOf returns the consumers to which the processes of some job workers belong.
@@ -138,7 +138,7 @@ func (x *execution) awaitJobs(ctx context.Context, look func() (jobs.Progress, e
 	if overdue == "" {
 		return err
 	}
-	if due := x.due(); len(due) > 0 {
+	if due := x.dueMessages(); len(due) > 0 {
 		x.logFor(due[0], model.JobOverdue, overdue)
 	}
 	return err
@@ -164,7 +164,7 @@ func (s *suite) earlyJobs() (scenes []playscenes.Scene) {
 	for i := 1; i < len(s.clean.requests); i++ {
 		title := fmt.Sprintf("the workers looked for jobs while the request %q was late", s.nameOfRequest(i))
 		steps := fmt.Sprintf("w1 deliver k1 held=%d%s; clock by=1ms; w1 continue", i+1, s.wordsOf(s.clean.requests[i]))
-		scenes = append(scenes, named(title, steps).Showing(stands(1), goesOn(1)))
+		scenes = append(scenes, newScene(title, steps).Showing(stands(1), goesOn(1)))
 	}
 	return scenes
 }

@@ -130,17 +130,17 @@ func (x *execution) workersAtFirst() int {
 	if x.purpose == probingConnections {
 		return len(x.consumers)
 	}
-	seats := map[int]bool{}
+	indexes := map[int]bool{}
 	for i := range x.Plan.Steps {
 		step := &x.Plan.Steps[i]
 		if step.Point == plan.InJob {
 			return len(x.consumers)
 		}
 		if step.Verb == model.Deliver {
-			seats[x.seatOf(step)] = true
+			indexes[x.consumerIndex(step)] = true
 		}
 	}
-	return max(len(seats), 1)
+	return max(len(indexes), 1)
 }
 
 // adoptKept lets the idle workers that [execution.closeSurplus] has left work on the jobs of a schedule, although it has no step for them.
@@ -151,7 +151,7 @@ func (x *execution) adoptKept(ctx context.Context) error {
 	}
 	hasIdle := func() bool { return slices.ContainsFunc(s.workers.idle, x.canTake) }
 	for rig.Locked(&s.workers.mu, hasIdle) {
-		if _, err := x.start(ctx, len(x.used)+1, 0); err != nil {
+		if _, err := x.start(ctx, len(x.usedConsumers)+1, 0); err != nil {
 			return err
 		}
 	}
@@ -176,7 +176,7 @@ func (x *execution) warmUpRacers(ctx context.Context) error {
 		if err == nil {
 			err = errors.Join(warmUp.takeSteps(ctx), warmUp.finishCleanJobs(ctx))
 		}
-		for _, d := range warmUp.begun() {
+		for _, d := range warmUp.begunDeliveries() {
 			d.consumer.isWarm.Store(d.did(model.Acknowledged))
 		}
 		if err = errors.Join(err, warmUp.end(ctx)); err != nil {
@@ -208,8 +208,8 @@ func (x *execution) finishCleanJobs(ctx context.Context) error {
 
 // sparesJobWorker is [instance.Script.SparesJobs].
 func (d *delivery) sparesJobWorker() bool {
-	s := d.of.suite
-	if !d.of.sparesJobWorker || !s.jobs.WaitAtQueue() || !s.keepsJobWorkers() {
+	s := d.execution.suite
+	if !d.execution.sparesJobWorker || !s.jobs.WaitAtQueue() || !s.keepsJobWorkers() {
 		return false
 	}
 	if s.clean.sendsHTTP { // the calls of a web process to a provider cannot be told from those of its jobs

@@ -16,20 +16,21 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// Plans run in the first lane. Those that need the data to themselves, and spend their time waiting, take one of several.
+// A lane is a namespace with its own data; see [rig.Lane]. Plans usually run in the first lane. Plans that need the data to
+// themselves and mostly wait are spread over several lanes.
 
 // lane is what the suite keeps for a namespace.
 type lane struct {
 	played  atomic.Int64 // plans since the data was restored
-	offsets atomic.Int64 // that those have taken, see [placed]
+	offsets atomic.Int64 // how many offsets those plans have reserved; see [offsetPlan]
 }
 
 func (s *suite) stateOf(l *rig.Lane) *lane {
 	return rig.Locked(&s.workers.mu, func() *lane { return s.workers.inLane[l] })
 }
 
-// furnish saves the data of a new lane as its first worker finds it.
-func (s *suite) furnish(ctx context.Context, l *rig.Lane) error {
+// setUpLane starts the first worker of a new lane, and saves the data as that worker leaves it. Restores return to that state.
+func (s *suite) setUpLane(ctx context.Context, l *rig.Lane) error {
 	s.workers.mu.Lock()
 	s.workers.inLane[l] = &lane{}
 	s.workers.mu.Unlock()
@@ -37,16 +38,16 @@ func (s *suite) furnish(ctx context.Context, l *rig.Lane) error {
 	if s.First == nil {
 		l.OnClose(func() error { return s.workers.standby.close(ctx) })
 	}
-	var pool *proxy.SessionPool // that of a server has to be empty when it is tried
+	var pool *proxy.SessionPool // with a server, the pool has to stay empty until [suite.tryReuse]
 	if s.Upstream == "" && s.reusesBackends() {
 		pool = l.Pool
 	}
-	c, err := s.take(ctx, l, pool, 0, func(*consumer) {})
+	c, err := s.takeConsumer(ctx, l, pool, 0, func(*consumer) {})
 	if err != nil {
 		return err
 	}
 	if !s.defersWork {
-		s.put(c)
+		s.keepIdle(c)
 		return l.Data.Save(ctx)
 	}
 	if c.HasProcesses() { // one without a port may still create its tables
@@ -61,8 +62,11 @@ func (s *suite) furnish(ctx context.Context, l *rig.Lane) error {
 
 // lanesOfSchedules returns more than one if a schedule leaves the processors idle.
 func (s *suite) lanesOfSchedules(ctx context.Context) (int, error) {
-	const waits = 10 * time.Millisecond
-	if s.defersWork && !s.jobs.AreWaitedFor() || s.clean.works < waits && !s.clean.sleeps && !s.fetches {
+	if s.defersWork && !s.jobs.AreWaitedFor() {
+		return 1, nil
+	}
+	const noticeableWork = 10 * time.Millisecond
+	if s.clean.workTime < noticeableWork && !s.clean.duplicateSleeps && !s.fetches {
 		return 1, nil
 	}
 	return s.openLanes(ctx)
@@ -71,7 +75,8 @@ func (s *suite) lanesOfSchedules(ctx context.Context) (int, error) {
 // openLanes returns more than one if nothing is known to connect two lanes.
 func (s *suite) openLanes(ctx context.Context) (int, error) {
 	watchesProcess := slices.ContainsFunc(s.Hooks, func(h adapters.Hook) bool { return h.Role == adapters.Watches && h.Query == "" })
-	isShared := watchesProcess || s.clean.sharesLock || s.workers.isOneProcess || !s.First.Data.Restores()
+	sharesProcess := watchesProcess || s.clean.sharesLock || s.workers.isOneProcess
+	isShared := sharesProcess || !s.First.Data.Restores()
 	if isShared || !s.Allowed().Has(playscenes.ParallelNamespaces) || s.Config.Compared != nil {
 		return 1, nil
 	}
@@ -82,19 +87,20 @@ func (s *suite) openLanes(ctx context.Context) (int, error) {
 }
 
 // playInLanes is [suite.Play] for plans that wait for jobs. It returns nil if they have to take turns.
-func (s *suite) playInLanes(ctx context.Context, all []playscenes.Scene) ([]playscenes.Outcome, error) {
-	if slices.ContainsFunc(all, needsFirstLane) {
+func (s *suite) playInLanes(ctx context.Context, scenes []playscenes.Scene) ([]playscenes.Outcome, error) {
+	if slices.ContainsFunc(scenes, needsFirstLane) {
 		return nil, nil
 	}
-	if len(all) == 1 && all[0].Random && s.workers.spreadsRandom && s.Allowed().Has(playscenes.ParallelNamespaces) {
-		return s.playSideBySide(ctx, all, 1)
+	isOneRandomPlan := len(scenes) == 1 && scenes[0].Random
+	if isOneRandomPlan && s.workers.spreadsRandom && s.Allowed().Has(playscenes.ParallelNamespaces) {
+		return s.playSideBySide(ctx, scenes, 1)
 	}
-	waits := s.jobs.AreWaitedFor() || s.jobs.KnowsClaim() && slices.ContainsFunc(all, breaksJob)
-	if !waits || len(all) < 2*rig.MostLanes || all[0].Random {
+	waits := s.jobs.AreWaitedFor() || (s.jobs.KnowsClaim() && slices.ContainsFunc(scenes, breaksJob))
+	if !waits || len(scenes) < 2*rig.MostLanes || scenes[0].Random {
 		return nil, nil
 	}
-	for _, one := range all {
-		if err := s.prepareOracle(ctx, len(one.Plan.Keys)); err != nil {
+	for _, scene := range scenes {
+		if err := s.prepareOracle(ctx, len(scene.Plan.Keys)); err != nil {
 			return nil, err
 		}
 	}
@@ -102,16 +108,16 @@ func (s *suite) playInLanes(ctx context.Context, all []playscenes.Scene) ([]play
 	if lanes == 1 || err != nil {
 		return nil, err
 	}
-	return s.playSideBySide(ctx, all, lanes)
+	return s.playSideBySide(ctx, scenes, lanes)
 }
 
-func needsFirstLane(one playscenes.Scene) bool {
-	return slices.ContainsFunc(one.Plan.Steps, crashesServer) || one.Plan.IsUndisturbed()
+func needsFirstLane(scene playscenes.Scene) bool {
+	return slices.ContainsFunc(scene.Plan.Steps, crashesServer) || scene.Plan.IsUndisturbed()
 }
 
 // breaksJob reports whether a scene waits for a worker's back-off, however often that worker polls.
-func breaksJob(one playscenes.Scene) bool {
-	return slices.ContainsFunc(one.Plan.Steps, func(step plan.Step) bool { return step.Point == plan.InJob })
+func breaksJob(scene playscenes.Scene) bool {
+	return slices.ContainsFunc(scene.Plan.Steps, func(step plan.Step) bool { return step.Point == plan.InJob })
 }
 
 // SpreadRandom implements [playscenes.Spreader]. The oracle learns first, because it needs all lanes for that.
@@ -129,50 +135,69 @@ func (s *suite) SpreadRandom(ctx context.Context) (int, error) {
 	return lanes, err
 }
 
-func (s *suite) playSideBySide(ctx context.Context, all []playscenes.Scene, lanes int) ([]playscenes.Outcome, error) {
-	return playscenes.SideBySide(ctx, all, lanes, func(one playscenes.Scene) (*playscenes.Outcome, error) {
-		m := s.modeOf(one).with(playscenes.ParallelNamespaces)
-		m = m.withIf(playscenes.ReusedBackends, one.Random || !s.MayNoticeReuse())
-		return s.play(ctx, one, m)
+func (s *suite) playSideBySide(ctx context.Context, scenes []playscenes.Scene, lanes int) ([]playscenes.Outcome, error) {
+	return playscenes.SideBySide(ctx, scenes, lanes, func(scene playscenes.Scene) (*playscenes.Outcome, error) {
+		m := s.modeOf(scene).with(playscenes.ParallelNamespaces)
+		m = m.withIf(playscenes.ReusedBackends, scene.Random || !s.MayNoticeReuse())
+		return s.play(ctx, scene, m)
 	}, (*playscenes.Outcome).Violated)
 }
 
 // tryLanes handles a message in each of so many lanes at once. The server may have no room for them, or the code may choose its
 // database itself.
-func (s *suite) tryLanes(ctx context.Context, n int) (works bool) {
+func (s *suite) tryLanes(ctx context.Context, n int) (ok bool) {
 	m := s.quickly().with(playscenes.ParallelNamespaces)
-	err := s.execute(ctx, planOf(s.story("")), m, func(ctx context.Context, x *execution) (err error) {
-		if works = rig.KeepsToLanes(ctx) && x.Lane.Data.Restores() && (n == 1 || s.tryLanes(ctx, n-1)); works {
-			works, err = x.compare(ctx)
+	err := s.execute(ctx, planOf(s.story("")), m, func(ctx context.Context, x *execution) error {
+		if !rig.KeepsToLanes(ctx) || !x.Lane.Data.Restores() {
+			return nil
 		}
-		works = works && x.happened(1, model.Acknowledged) && (!x.canAge() || x.Age(ctx, time.Millisecond) == nil)
+		if n != 1 && !s.tryLanes(ctx, n-1) { // this plan holds its lane meanwhile
+			return nil
+		}
+		right, err := x.compare(ctx)
+		if right && x.happened(1, model.Acknowledged) {
+			ok = !x.canAge() || x.Age(ctx, time.Millisecond) == nil
+		}
 		return err
 	})
-	return works && err == nil
+	return ok && err == nil
 }
 
-// enter waits until a plan can run. restores says that its lane is due for that, and has no other plan.
+// enter waits until a plan can run. restores says that the data of its lane is due for a restore; the lane has no other plan then.
 func (s *suite) enter(ctx context.Context, p *plan.Plan, m mode) (l *rig.Lane, restores bool, leave func(), err error) {
-	isDue := func(l *rig.Lane) bool {
-		played := s.stateOf(l).played.Add(1)
-		return played == restoreAtLatest || m.isAlone() && (played > restoreAfter || s.Watches() || m.needsNewWorkers() || s.fetches)
-	}
 	if m.may(playscenes.ParallelNamespaces) {
-		if l, leave, err = s.Enter(ctx, rig.Need{Slots: consumersAtOnce / rig.MostLanes, Own: true}); err != nil {
+		l, leave, err = s.Enter(ctx, rig.Need{Slots: consumersAtOnce / rig.MostLanes, Own: true})
+		if err != nil {
 			return nil, false, nil, err
 		}
-		return l, isDue(l), leave, nil
+		return l, s.countPlan(l, m), leave, nil
 	}
 	slots := min(len(p.Zones), consumersAtOnce)
-	if restores = isDue(s.First); m.isAlone() || restores {
+	restores = s.countPlan(s.First, m)
+	if m.isAlone() || restores {
 		slots = consumersAtOnce
 	}
-	if l, leave, err = s.Enter(ctx, rig.Need{Slots: slots}); err == nil && m.isAlone() && slices.ContainsFunc(p.Steps, crashesServer) {
+	l, leave, err = s.Enter(ctx, rig.Need{Slots: slots})
+	if err == nil && m.isAlone() && slices.ContainsFunc(p.Steps, crashesServer) {
 		if err = s.CloseOtherLanes(); err != nil {
 			leave()
 		}
 	}
 	return l, restores, leave, err
+}
+
+// countPlan counts one more plan in a lane, and reports whether the data has to be restored before it.
+func (s *suite) countPlan(l *rig.Lane, m mode) (restores bool) {
+	played := s.stateOf(l).played.Add(1)
+	switch {
+	case played == restoreAtLatest:
+		return true
+	case !m.isAlone():
+		return false
+	case played > restoreAfter:
+		return true
+	}
+	return s.Watches() || m.needsNewWorkers() || s.fetches
 }
 
 func crashesServer(s plan.Step) bool { return s.Verb == plan.ServerCrashStep }

@@ -20,26 +20,26 @@ import (
 
 // profile is what clean deliveries show of the handler.
 type profile struct {
-	requests      []request
-	repeats       int      // see [search.Choices]
-	effectNames   []string // that each message has, beside the watched ones
-	welcomes      []string // effects that only a customer's first message has
-	sharedEffects []string // that one message may have for the others, so that they may share a key
-	logins        []string // requests to a provider that only a new worker makes
-	effectRequest string   // the request that writes a watched effect; empty: there is none
-	effectStops   int      // how many effects a delivery comes to
-	usualEffects  int      // and each one does
-	sendsHTTP     bool
-	namesEffects  bool // an announced effect has a name
-	takesBatches  bool
-	sharesLock    bool          // all workers take one lock in the test process
-	sleeps        bool          // a duplicate does, while another worker has the message
-	remembersData bool          // a worker keeps something of the data, such as the id of a row, so a restore would break it
-	warmsUp       bool          // a new consumer makes other requests than a used one
-	takes         time.Duration // one delivery
-	works         time.Duration // the part of it in which the handler waits by itself
-	changes       int           // how often the watched data changes from the acknowledgement on
-	prepared      []int         // numbers of messages for which the oracle is ready
+	requests         []request
+	repeats          int      // see [search.Choices]
+	effectNames      []string // that each message has, beside the watched ones
+	firstOnlyEffects []string // effects that only a customer's first message has
+	sharedEffects    []string // that one message may have for the others, so that they may share a key
+	logins           []string // requests to a provider that only a new worker makes
+	effectRequest    string   // the request that writes a watched effect; empty: there is none
+	effectStops      int      // how many effects a delivery comes to
+	usualEffects     int      // how many of them every clean delivery has come to
+	sendsHTTP        bool
+	namesEffects     bool // an announced effect has a name
+	takesBatches     bool
+	sharesLock       bool          // all workers take one lock in the test process
+	duplicateSleeps  bool          // a duplicate sleeps while another worker has the message
+	remembersData    bool          // a worker keeps something of the data, such as the id of a row, so a restore would break it
+	needsWarmUp      bool          // a new consumer makes other requests than a used one
+	deliveryTime     time.Duration // of the fastest clean delivery
+	workTime         time.Duration // the part of it in which the handler works or sleeps without a request
+	changes          int           // how often the watched data changes from the acknowledgement on
+	prepared         []int         // numbers of messages for which the oracle is ready
 
 	seenEarly checker.Report // has the steps of clean deliveries that went wrong
 }
@@ -77,17 +77,23 @@ func (s *suite) learnCleanWork(ctx context.Context) error {
 func (s messageWorkload) learn(ctx context.Context) error {
 	var traces [3][]request
 	var effects [3]int
-	takes, works := hangsAfter, hangsAfter
+	deliveryTime, workTime := hangTimeout, hangTimeout
 	for i := range traces {
 		err := s.execute(ctx, planOf("w1 deliver k1"), s.quickly(), func(ctx context.Context, x *execution) error {
-			d := x.begun()[0]
+			d := x.begunDeliveries()[0]
 			traces[i], effects[i] = x.requestsOf(d), d.effectsSoFar()
-			works = min(works, x.longestSilence()-x.Group.Lost)
-			takes, s.clean.repeats = min(takes, x.Now()), search.Repeats(d.Trace())
-			s.clean.namesEffects = s.clean.namesEffects || slices.ContainsFunc(x.find(1, model.EffectApplied, model.KeyedEffect, model.EffectWritten), func(e model.DeliveryEvent) bool { return e.Detail != "" })
+			workTime = min(workTime, x.longestSilence()-x.Group.Lost)
+			deliveryTime = min(deliveryTime, x.Now())
+			s.clean.repeats = search.Repeats(d.Trace())
+			announced := x.find(1, model.EffectApplied, model.KeyedEffect, model.EffectWritten)
+			if slices.ContainsFunc(announced, func(e model.DeliveryEvent) bool { return e.Detail != "" }) {
+				s.clean.namesEffects = true
+			}
 			d.mu.Lock()
 			defer d.mu.Unlock()
-			s.clean.takesBatches, s.clean.effectStops, s.clean.sendsHTTP = d.over.Load() && d.batch.taken, d.effects, d.remote
+			s.clean.takesBatches = d.hasReturned.Load() && d.batch.taken
+			s.clean.effectStops = d.effects
+			s.clean.sendsHTTP = d.calledProvider
 			return nil
 		})
 		if err != nil {
@@ -98,9 +104,10 @@ func (s messageWorkload) learn(ctx context.Context) error {
 	if err := s.learnEffects(ctx); err != nil {
 		return err
 	}
-	s.clean.takes, s.clean.works, s.clean.requests = takes, works, traces[2]
+	s.clean.deliveryTime, s.clean.workTime = deliveryTime, workTime
+	s.clean.requests = traces[2]
 	markOccasional(s.clean.requests, traces[0], traces[1])
-	s.clean.warmsUp = len(traces[0]) != len(traces[2]) && !s.isSerial()
+	s.clean.needsWarmUp = len(traces[0]) != len(traces[2]) && !s.isSerial()
 	if err := s.findEffectRequest(ctx); err != nil {
 		return err
 	}
@@ -110,16 +117,16 @@ func (s messageWorkload) learn(ctx context.Context) error {
 	return s.findSharedLock(ctx, stalls+"; w2 deliver k1")
 }
 
-func (x *execution) requestsOf(d *delivery) (all []request) {
+func (x *execution) requestsOf(d *delivery) (requests []request) {
 	names := rig.RequestNames{}
 	for _, stop := range d.Trace() {
 		r := stop.Request
-		all = append(all, request{
+		requests = append(requests, request{
 			name: statement.Name(r), text: x.withoutIDs(r.Text), reply: stop.Reply.Summary, sent: names.Next(x.Run, r),
 			inTransaction: r.InTransaction && r.Protocol != proxy.Redis, errors: stop.ServerErrors(),
 		})
 	}
-	return all
+	return requests
 }
 
 func markOccasional(requests []request, others ...[]request) {
@@ -132,45 +139,58 @@ func markOccasional(requests []request, others ...[]request) {
 	}
 }
 
-// findSharedLock takes steps that end with a stalled delivery, and a second one beside it.
+// findSharedLock finds out whether all workers take one lock in the test process. The steps end with a stalled delivery and its
+// rival. The rival waits for such a lock if it falls silent without waiting for a server, and does not wake up by itself.
 func (s *suite) findSharedLock(ctx context.Context, steps string) error {
 	return s.execute(ctx, planOf(steps), s.quickly(), func(ctx context.Context, x *execution) error {
-		first, second := x.begun()[len(x.begun())-2], x.last()
-		p := second.consumer.Proxy
-		s.clean.sharesLock = second.State() == instance.Silent && (p == nil || p.Unanswered() == 0 && len(second.Trace()) < len(s.clean.requests))
+		first, second := x.begunDeliveries()[len(x.begunDeliveries())-2], x.lastDelivery()
+		s.clean.sharesLock = second.State() == instance.Silent && second.hasStoppedEarly()
 		_, isIdle := second.progress()
-		wasRefused := second.State() == instance.Silent && isIdle && len(second.Trace()) > 0 && search.Repeats(second.Trace()) <= max(s.clean.repeats, 1)
-		if wasRefused && !s.Config.OneInstance && s.loop == nil && x.outwait(ctx, []*delivery{second}) {
-			s.clean.sharesLock, s.clean.sleeps = false, true
+		isSilent := second.State() == instance.Silent && isIdle
+		wasRefused := isSilent && len(second.Trace()) > 0 && search.Repeats(second.Trace()) <= max(s.clean.repeats, 1)
+		maySleep := wasRefused && !s.Config.OneInstance && s.loop == nil
+		if maySleep && x.awaitWakeUp(ctx, []*delivery{second}) {
+			s.clean.sharesLock, s.clean.duplicateSleeps = false, true
 		}
 		return errors.Join(x.letGo(ctx, first, plan.NoFault), x.letGo(ctx, second, plan.NoFault))
 	})
+}
+
+// hasStoppedEarly reports whether a delivery has all of its replies, but has sent fewer requests than a clean one. It is true
+// for a handler without a server.
+func (d *delivery) hasStoppedEarly() bool {
+	p := d.consumer.Proxy
+	if p == nil {
+		return true
+	}
+	return p.Unanswered() == 0 && len(d.Trace()) < len(d.execution.suite.clean.requests)
 }
 
 // warmUp has a new consumer handle a message that no plan judges, so that it fills its caches. It returns nil if that did not begin.
 func (s *suite) warmUp(ctx context.Context, c *consumer) *delivery {
 	x := s.newExecution(planOf(s.story("")), c.lane, s.sideBySide())
 	x.consumers[0] = c
-	c.serves.Store(x)
+	c.execution.Store(x)
 	if c.lane.Data.Seed(ctx, x.messages) == nil {
 		_ = x.takeSteps(ctx) // the plan meets the same error
 	}
-	if len(x.begun()) == 0 {
+	if len(x.begunDeliveries()) == 0 {
 		return nil
 	}
-	return x.last()
+	return x.lastDelivery()
 }
 
 // findEffectRequest finds the request of an effect that has no points of its own. It takes a delivery step by step until the effect
 // shows. The last write to a watched table is the effect then, or else the last write of all.
 func (s *suite) findEffectRequest(ctx context.Context) error {
-	if !s.Watches() && s.clean.effectStops > 0 || s.Upstream == "" {
+	announcesEffects := !s.Watches() && s.clean.effectStops > 0
+	if announcesEffects || s.Upstream == "" {
 		return nil
 	}
 	var writes, tables []string
 	err := s.execute(ctx, planOf("w1 deliver k1 run=stepwise"), s.quickly(), func(ctx context.Context, x *execution) (err error) {
 		tables, err = x.WatchedTables(ctx, func() error {
-			d := x.begun()[0]
+			d := x.begunDeliveries()[0]
 			x.jobs.BeginSnapshots(ctx)
 			defer x.jobs.EndSnapshots()
 			sent, err := x.stepThrough(ctx, d)
@@ -195,7 +215,8 @@ func (s *suite) findEffectRequest(ctx context.Context) error {
 	watched := slices.DeleteFunc(slices.Clone(writes), func(text string) bool {
 		return !slices.ContainsFunc(tables, func(table string) bool { return statement.Mentions(text, table) })
 	})
-	if writes = append(writes, watched...); len(writes) > 0 {
+	writes = append(writes, watched...) // so that the last write is a watched one, if there is any
+	if len(writes) > 0 {
 		s.clean.effectRequest = writes[len(writes)-1]
 		s.clean.effectStops++
 		if slices.ContainsFunc(s.clean.requests, func(r request) bool { return r.text == s.clean.effectRequest && !r.isOccasional }) {
@@ -212,7 +233,8 @@ func (x *execution) stepThrough(ctx context.Context, d *delivery) (sent int, err
 	steps := []observe.Result{now}
 	for err == nil && d.State() == instance.Parked {
 		if err = x.extend(ctx, plan.Step{Worker: 1, Verb: plan.NextStep}); err == nil && !d.consumer.InTransaction() {
-			if now, err = x.Lane.Data.Read(ctx, x.messages); sent == 0 && !now.Equal(steps[0]) {
+			now, err = x.Lane.Data.Read(ctx, x.messages)
+			if sent == 0 && !now.Equal(steps[0]) {
 				sent = len(d.Trace())
 			}
 			steps = append(steps, now)
@@ -238,8 +260,8 @@ func (s *suite) watchDuplicate(ctx context.Context) error {
 		}
 		return x.WatchDuplicate(ctx, x.messages, func() error {
 			err := x.extend(ctx, plan.Step{Worker: 2, Verb: model.Deliver, Key: 1})
-			_, comparing := x.compare(ctx)
-			return errors.Join(err, comparing)
+			_, compareErr := x.compare(ctx)
+			return errors.Join(err, compareErr)
 		})
 	})
 }

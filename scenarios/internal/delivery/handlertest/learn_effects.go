@@ -13,43 +13,46 @@ import (
 
 // learnEffects finds the effects that each message must have.
 func (s *suite) learnEffects(ctx context.Context) error {
-	if !s.clean.namesEffects && !s.seen.namesRequests.Load() {
+	if !s.clean.namesEffects && !s.habits.namesRequests.Load() {
 		s.Names.Settle(nil, nil)
 	} else if err := s.learnNames(ctx); err != nil {
 		return err
 	}
-	two := named("two messages came one after the other", "w1 deliver k1; w1 deliver k2")
-	if err := s.prepareOracle(ctx, len(two.Plan.Keys)); err != nil {
+	twoMessages := newScene("two messages came one after the other", "w1 deliver k1; w1 deliver k2")
+	if err := s.prepareOracle(ctx, len(twoMessages.Plan.Keys)); err != nil {
 		return err
 	}
 	var first, second []string
 	look := func(ctx context.Context, x *execution) error {
-		o, err := x.judge(ctx, two)
-		if err == nil && o.IsProof() && (o.Report.Reasons[0].Invariant == model.AtMostOneEffect || o.Log.Has(model.ResultShort)) {
+		o, err := x.judge(ctx, twoMessages)
+		isProved := err == nil && o.IsProof()
+		if isProved && (o.Report.Reasons[0].Invariant == model.AtMostOneEffect || o.Log.Has(model.ResultShort)) {
 			s.clean.seenEarly.KeepEvidence(&o.Report)
 			s.Undecided(o.Report.Reasons[0].Sentence + " The scenes did not show that again. Does the code depend on chance?")
 		}
 		first, second = x.effectNames(1), x.effectNames(2)
-		s.clean.usualEffects = min(s.clean.usualEffects, x.begun()[0].effectsSoFar()) // a login is no effect any more
+		s.clean.usualEffects = min(s.clean.usualEffects, x.begunDeliveries()[0].effectsSoFar()) // a login is no effect any more
 		x.noteIgnoredEffects()
 		return err
 	}
-	if err := s.execute(ctx, two.Plan, s.quickly(), look); err != nil {
+	if err := s.execute(ctx, twoMessages.Plan, s.quickly(), look); err != nil {
 		return err
 	}
 	occasional := slices.Concat(observe.Without(first, second), observe.Without(second, first))
-	if s.clean.effectNames, s.SecondHasEffect = observe.Without(first, occasional), len(second) > 0; len(occasional) == 0 {
+	s.clean.effectNames = observe.Without(first, occasional)
+	s.SecondHasEffect = len(second) > 0
+	if len(occasional) == 0 {
 		return nil
 	}
 	laterOnly := observe.Without(second, first)
-	err := s.execute(ctx, two.Plan, s.quickly(), func(ctx context.Context, x *execution) error { // for another customer
+	err := s.execute(ctx, twoMessages.Plan, s.quickly(), func(ctx context.Context, x *execution) error { // for another customer
 		err := look(ctx, x)
 		x.learnSharedEffects(laterOnly)
 		return err
 	})
 	for _, name := range occasional {
 		if slices.Contains(first, name) && !slices.Contains(second, name) {
-			s.clean.welcomes = append(s.clean.welcomes, name)
+			s.clean.firstOnlyEffects = append(s.clean.firstOnlyEffects, name)
 		} else {
 			s.Occasional = append(s.Occasional, name)
 			s.NotChecked(fmt.Sprintf("a loss of the effect %q, because not each clean message had it", name))
@@ -58,21 +61,22 @@ func (s *suite) learnEffects(ctx context.Context) error {
 	return err
 }
 
-// doubtWelcomes looks at the effects that only a customer's first message has. They accuse nobody, because the kit does not know
-// their rule. But a plan in which no message has one, or two do without a fault, makes the pass partial.
-func (x *execution) doubtWelcomes(title string) {
-	isBroken := x.happened(0, model.WorkerCrashed, model.LostRequest, model.LostReply, model.ServerError, model.NetworkBroken, model.ServerCrashed, model.TimePasses)
-	for _, name := range x.suite.clean.welcomes {
+// checkFirstOnlyEffects looks at the effects that only a customer's first message has, such as a welcome mail. The kit does not know
+// their rule, so it reports no violation. But the pass is partial if no message had the effect, or if two had it without a fault.
+func (x *execution) checkFirstOnlyEffects(title string) {
+	hadFault := x.happened(0, model.WorkerCrashed, model.LostRequest, model.LostReply, model.ServerError,
+		model.NetworkBroken, model.ServerCrashed, model.TimePasses)
+	for _, name := range x.suite.clean.firstOnlyEffects {
 		had := 0
-		for k := range x.numbers {
-			if x.hadUnchecked(k+1, name) {
+		for k := range x.deliveryCounts {
+			if x.hadEffectBeforeCheck(k+1, name) {
 				had++
 			}
 		}
 		what := "never happened"
-		if had > 1 && !isBroken && !x.suite.Config.MayRepeat {
+		if had > 1 && !hadFault && !x.suite.Config.MayRepeat {
 			what = "happened for two messages"
-		} else if had > 0 || len(x.due()) < len(x.numbers) {
+		} else if had > 0 || len(x.dueMessages()) < len(x.deliveryCounts) {
 			continue
 		}
 		if _, isTold := x.suite.coverage.doubted.LoadOrStore(name+what, true); !isTold {
@@ -81,10 +85,11 @@ func (x *execution) doubtWelcomes(title string) {
 	}
 }
 
-// hadUnchecked reports whether a message had an effect before the kit delivered it once more as a check. No broker owes it that.
-func (x *execution) hadUnchecked(message int, name string) bool {
+// hadEffectBeforeCheck reports whether a message had an effect outside of the kit's final redelivery. A real broker need not make that one.
+func (x *execution) hadEffectBeforeCheck(message int, name string) bool {
 	delivered := x.find(message, model.Delivered)
-	return slices.ContainsFunc(x.find(message, model.EffectApplied, model.KeyedEffect, model.CommittedEffect), func(e model.DeliveryEvent) bool {
+	effects := x.find(message, model.EffectApplied, model.KeyedEffect, model.CommittedEffect)
+	return slices.ContainsFunc(effects, func(e model.DeliveryEvent) bool {
 		return e.Detail == name && (jobs.IsOfJob(e) || delivered[e.Delivery-1].Detail != model.AsCheck)
 	})
 }
@@ -116,7 +121,9 @@ func (s *suite) learnNames(ctx context.Context) error {
 		s.Names.Compare(runs[0][k], runs[1][k])
 	}
 	s.Names.Compare(runs[0][1], runs[0][2])
-	first, second, elsewhere := s.Names.All(runs[0][0]), s.Names.All(runs[0][1]), s.Names.All(runs[0][2])
+	first := s.Names.All(runs[0][0])
+	second := s.Names.All(runs[0][1])
+	elsewhere := s.Names.All(runs[0][2])
 	if len(second) == 0 && !s.Watches() { // the scenes will call that a loss
 		first = nil
 	}
@@ -124,6 +131,7 @@ func (s *suite) learnNames(ctx context.Context) error {
 	return nil
 }
 
+// oncePerProcess returns what the first message of each process had, and the second one lacked.
 func oncePerProcess(first, second, elsewhere []string) []string {
 	notInSecond := observe.Without(first, second)
 	return observe.Without(notInSecond, observe.Without(notInSecond, elsewhere))

@@ -18,7 +18,7 @@ func (x *execution) log(d *delivery, p part, what model.DeliveryStep, detail str
 }
 
 func (x *execution) logSeen(d *delivery, p part, e instance.Event) {
-	d.consumer.noteWear(e)
+	d.consumer.noteDamage(e)
 	if e.What == model.NetworkBroken {
 		d.consumer.jobs.NoteFault(e)
 	}
@@ -28,8 +28,8 @@ func (x *execution) logSeen(d *delivery, p part, e instance.Event) {
 	x.AddStop(model.DeliveryEvent{Message: p.message, Delivery: p.number, Worker: d.step.Worker}, e)
 }
 
-// noteWear notes what a fault leaves in a consumer for later plans.
-func (c *consumer) noteWear(e instance.Event) {
+// noteDamage notes whether a fault makes the consumer unfit for later plans.
+func (c *consumer) noteDamage(e instance.Event) {
 	if !e.What.IsFault() {
 		return
 	}
@@ -42,7 +42,7 @@ func (c *consumer) noteWear(e instance.Event) {
 		if e.Stop != nil && e.Stop.SparedJobs {
 			c.lostConnection.Store(true)
 		} else {
-			c.worn.Store(true)
+			c.isBroken.Store(true)
 		}
 	}
 }
@@ -50,13 +50,13 @@ func (c *consumer) noteWear(e instance.Event) {
 // log notes an event for each message of the delivery.
 func (d *delivery) log(what model.DeliveryStep, detail string) {
 	for _, p := range d.parts {
-		d.of.log(d, p, what, detail)
+		d.execution.log(d, p, what, detail)
 	}
 }
 
 // logFor notes an event at the last delivery of a message, if it has one.
 func (x *execution) logFor(message int, what model.DeliveryStep, detail string) {
-	for _, d := range slices.Backward(x.begun()) {
+	for _, d := range slices.Backward(x.begunDeliveries()) {
 		if at := slices.IndexFunc(d.parts, func(p part) bool { return p.message == message }); at >= 0 {
 			x.log(d, d.parts[at], what, detail)
 			return
@@ -70,15 +70,16 @@ func (x *execution) logForAll(what model.DeliveryStep, detail string) {
 }
 
 func (x *execution) logForAllAt(at time.Time, what model.DeliveryStep, detail string) {
-	if all := x.begun(); len(all) > 0 {
-		last := all[len(all)-1]
+	if deliveries := x.begunDeliveries(); len(deliveries) > 0 {
+		last := deliveries[len(deliveries)-1]
 		x.logSeen(last, last.parts[0], instance.Event{At: at, What: what, Detail: detail})
 	}
 }
 
-// logDelivery notes that a message is delivered, and at first what the judge has to know about it.
+// logDelivery notes that a message is delivered. At its first delivery it adds what the judge has to know about the message.
 func (x *execution) logDelivery(d *delivery, p part, why string) {
-	if x.log(d, p, model.Delivered, why); p.number > 1 {
+	x.log(d, p, model.Delivered, why)
+	if p.number > 1 {
 		return
 	}
 	for _, name := range x.suite.clean.effectNames {
@@ -101,7 +102,11 @@ func (x *execution) logDelivery(d *delivery, p part, why string) {
 // isOnlySlowWork reports whether nothing in a plan hinders the renewal of a claim.
 func isOnlySlowWork(p *plan.Plan) bool {
 	return !slices.ContainsFunc(p.Steps, func(s plan.Step) bool {
-		return s.Held > 0 || s.Stepwise || s.Verb == plan.CrashStep || s.Fault != plan.NoFault && (s.Fault != plan.Stall || s.Point != plan.BeforeEffect)
+		if s.Held > 0 || s.Stepwise || s.Verb == plan.CrashStep {
+			return true
+		}
+		isSlowEffect := s.Fault == plan.Stall && s.Point == plan.BeforeEffect
+		return s.Fault != plan.NoFault && !isSlowEffect
 	})
 }
 
@@ -110,9 +115,9 @@ func (d *delivery) logStop(e instance.Event) {
 	parts := d.parts
 	switch {
 	case e.What == model.WorkerCrashed && e.Stop.SparedJobs:
-		d.over.Store(true) // further calls to a provider are those of jobs
+		d.hasReturned.Store(true) // further calls to a provider are those of jobs
 	case e.What == model.WorkerCrashed:
-		d.of.logCrash(d.consumer)
+		d.execution.logCrash(d.consumer)
 		return
 	case e.What == model.LostReply && d.isLastRequest(e.Stop):
 		e.What = model.LostLastReply
@@ -124,15 +129,22 @@ func (d *delivery) logStop(e instance.Event) {
 		parts = parts[:1]
 	}
 	for _, p := range parts {
-		d.of.logSeen(d, p, e)
+		d.execution.logSeen(d, p, e)
 	}
 }
 
 // isLastRequest reports whether the server has done all that the delivery would ask of it.
 func (d *delivery) isLastRequest(s *instance.Stop) bool {
-	usual := d.of.suite.workload.usualRequests(d.parts[0].message)
-	return s.Reply.Broken != "" && plan.Fault(s.Reply.Broken) != plan.ConnectionCut && plan.Fault(s.Reply.Broken) != plan.BatchCut && !s.Reply.Failed &&
-		len(d.parts) == 1 && len(usual) > 0 && s.Number >= len(usual) && d.of.withoutIDs(s.Request.Text) == usual[len(usual)-1].text
+	usual := d.execution.suite.workload.usualRequests(d.parts[0].message)
+	breakage := plan.Fault(s.Reply.Broken)
+	wasCut := breakage == plan.ConnectionCut || breakage == plan.BatchCut
+	if breakage == "" || wasCut || s.Reply.Failed {
+		return false
+	}
+	if len(d.parts) != 1 || len(usual) == 0 {
+		return false
+	}
+	return s.Number >= len(usual) && d.execution.withoutIDs(s.Request.Text) == usual[len(usual)-1].text
 }
 
 // logCrash notes a crash for each delivery and each job that runs in a consumer.
@@ -142,8 +154,8 @@ func (x *execution) logCrash(c *consumer) {
 }
 
 func (x *execution) logCrashOfDeliveries(i *instance.Instance) {
-	for _, d := range x.begun() {
-		if d.consumer.Instance == i && !d.over.Load() {
+	for _, d := range x.begunDeliveries() {
+		if d.consumer.Instance == i && !d.hasReturned.Load() {
 			d.log(model.WorkerCrashed, "")
 		}
 	}
@@ -152,7 +164,7 @@ func (x *execution) logCrashOfDeliveries(i *instance.Instance) {
 // withoutIDs makes a text the same for all messages.
 func (x *execution) withoutIDs(text string) string {
 	text = x.messages.Anonymous(text)
-	for k := range x.numbers {
+	for k := range x.deliveryCounts {
 		text = strings.ReplaceAll(text, "<m"+strconv.Itoa(k+1)+">", "<id>")
 	}
 	return text
@@ -177,16 +189,17 @@ func (x *execution) happened(message int, steps ...model.DeliveryStep) bool {
 // did reports whether the delivery's first message has such an event.
 func (d *delivery) did(steps ...model.DeliveryStep) bool {
 	p := d.parts[0]
-	return slices.ContainsFunc(d.of.find(p.message, steps...), func(e model.DeliveryEvent) bool { return e.Delivery == p.number })
+	return slices.ContainsFunc(d.execution.find(p.message, steps...), func(e model.DeliveryEvent) bool { return e.Delivery == p.number })
 }
 
 func (d *delivery) acknowledged(p part) bool {
-	return slices.ContainsFunc(d.of.find(p.message, model.Acknowledged), func(e model.DeliveryEvent) bool { return e.Delivery == p.number })
+	acks := d.execution.find(p.message, model.Acknowledged)
+	return slices.ContainsFunc(acks, func(e model.DeliveryEvent) bool { return e.Delivery == p.number })
 }
 
 func (d *delivery) began() time.Duration {
 	p := d.parts[0]
-	return d.of.find(p.message, model.Delivered)[p.number-1].At
+	return d.execution.find(p.message, model.Delivered)[p.number-1].At
 }
 
 // longestSilence is the longest time between two events. A busy machine delays each request a little, and slow work one a lot.

@@ -14,12 +14,12 @@ import (
 // lookups knows the queries whose replies no worker can change, such as those for a price.
 type lookups struct {
 	mu        sync.Mutex
-	unchanged []string        // tables, by a clean delivery
+	unchanged []string        // the tables that a clean delivery leaves as they are
 	writes    []string        // all statements so far that may write
 	known     map[string]bool // by query
 }
 
-// findUnchangedTables sees what triggers and foreign keys write, too.
+// findUnchangedTables compares checksums around a clean delivery, so that it also sees what triggers and foreign keys write.
 func (s *suite) findUnchangedTables(ctx context.Context) error {
 	p := planOf(s.story(""))
 	return s.execute(ctx, plan.With(p, nil), s.quickly(), func(ctx context.Context, x *execution) error {
@@ -53,25 +53,25 @@ func (l *lookups) note(r *proxy.Request) {
 	}
 }
 
-// has reports whether a request only reads tables that nothing writes. A view is no such table. In a transaction it is none, because
-// a read may take the snapshot there.
+// has reports whether a request only reads tables that nothing writes. A read of a view never counts. Nor does a read in a
+// transaction, because it may take the snapshot.
 func (l *lookups) has(r *proxy.Request) bool {
 	if r.Role != proxy.Read || r.InTransaction || r.Protocol == proxy.Redis {
 		return false
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if is, isKnown := l.known[r.Text]; isKnown {
-		return is
+	if isLookup, isKnown := l.known[r.Text]; isKnown {
+		return isLookup
 	}
 	tables := statement.Sources(r.Text)
-	is := tables != nil && !slices.ContainsFunc(tables, func(table string) bool {
+	isLookup := tables != nil && !slices.ContainsFunc(tables, func(table string) bool {
 		isWritten := slices.ContainsFunc(l.writes, func(write string) bool { return statement.Mentions(write, table) })
 		return isWritten || !slices.Contains(l.unchanged, table)
 	})
 	if l.known == nil {
 		l.known = map[string]bool{}
 	}
-	l.known[r.Text] = is
-	return is
+	l.known[r.Text] = isLookup
+	return isLookup
 }

@@ -34,66 +34,82 @@ type Loop struct {
 	IsIn func(m adapters.Outgoing, value []byte) bool
 	// IsMoved reports whether an instance has passed its message on to a retry or a dead letter.
 	IsMoved func(m adapters.Outgoing, published [][]byte, written []adapters.Elsewhere) bool
-	Skips   bool // a message that fails more than once
+	// Skips says that the loop may skip a message that fails more than once.
+	Skips bool
 
-	isKnown         atomic.Bool  // the next two are measured
+	isKnown         atomic.Bool  // the next two fields are measured
 	sharesPartition bool         // see [solo.Sharer]
-	lag             atomic.Int64 // of a commit behind the work, at most
-	dropsCopies     atomic.Bool  // its broker does
-	usesOffsets     atomic.Bool  // so no delivery may have another one than its message
-	hasMoved, sleep atomic.Bool  // in some plan, a message was moved; the loop fell asleep
+	lag             atomic.Int64 // the longest time between the work and its commit
+	dropsCopies     atomic.Bool  // the broker drops the copy of a message that it has had
+	usesOffsets     atomic.Bool  // its requests contain the offset, so each delivery of a message needs the same one
+	hasMoved        atomic.Bool  // in some plan, it has moved a message to a retry or a dead letter
+	hasSlept        atomic.Bool  // in some plan, it has fallen asleep; see [delivery.awaitEnd]
 
-	mu     sync.Mutex
-	trails map[string]trail // by the requests and replies before them
+	mu        sync.Mutex
+	followUps map[string]followUp // by the requests and replies of the delivery
 
 	isSearched bool
 	gaps       []string
 }
 
-// commitsWithin is the longest time between the work and its commit with which a search ends in minutes.
-const commitsWithin = 300 * time.Millisecond
+// maxCommitLag is the longest time between the work and its commit with which a search ends in minutes.
+const maxCommitLag = 300 * time.Millisecond
 
-// RunLoop plays the kept plans of the tier handler and the schedules. A pass has only what they add to that of the loop's own plans.
+// RunLoop plays the kept plans of the tier handler, and searches the schedules. The report of a pass has only what these add to
+// the loop's own plans.
 func RunLoop(ctx context.Context, h *adapters.Harness, c *config.Config, l *Loop, found func(checker.Report)) (checker.Report, error) {
 	own := *c
-	own.NoRandomPlans, l.trails = true, map[string]trail{}
+	own.NoRandomPlans = true
+	l.followUps = map[string]followUp{}
 	r, err := subject{h: h, c: &own, loop: l, found: found}.test(ctx)
-	closing := l.Wait(ctx)
+	closeErr := l.Wait(ctx)
+
+	isInconclusive := r.Verdict == checker.Inconclusive && err == nil
+	isFinal := r.Verdict == checker.Violated || c.Plan != "" || isInconclusive
+	failedBeforeSearch := r.Search == nil && err != nil
 	switch {
-	case l.isSearched && (r.Verdict == checker.Violated || c.Plan != "" || r.Verdict == checker.Inconclusive && err == nil):
-		r.Scenario = "loop"
-		return r, errors.Join(err, closing)
-	case l.isSearched && r.Search == nil && err != nil && ctx.Err() == nil && !errors.As(err, new(unsearchable)):
-		return checker.Report{}, err // such as a kept plan that cannot be read
 	case !l.isSearched:
 		r = checker.Report{Limit: r.Limit, Reasons: r.Reasons}
+	case isFinal:
+		r.Scenario = "loop"
+		return r, errors.Join(err, closeErr)
+	case failedBeforeSearch && ctx.Err() == nil && !errors.As(err, new(unsearchable)):
+		return checker.Report{}, err // such as a kept plan that cannot be read
 	}
+
 	added := checker.Report{Verdict: checker.Pass, Search: r.Search, Counts: r.Counts, Effects: r.Effects, Doubts: r.Doubts, Gaps: l.gaps}
 	added.Withdrawn, added.Accepted = r.Withdrawn, r.Accepted
 	added.Counts.Plans, added.Counts.Distinct = 0, 0
-	if why := whyNotSearched(ctx, &r, err); why != "" && c.Plan != "" {
-		return checker.Report{}, fmt.Errorf("scenarios: %s: the plan cannot run, because %s", h.Name, why)
-	} else if why != "" {
+	if why := whyNotSearched(ctx, &r, err); why != "" {
+		if c.Plan != "" {
+			return checker.Report{}, fmt.Errorf("scenarios: %s: the plan cannot run, because %s", h.Name, why)
+		}
 		added.Search = cmp.Or(r.Search, &checker.Search{Workers: 2})
 		added.Search.Why = why
 	}
-	if r.Search != nil && search.Gap(r.Search) != "" {
-		added.Gaps = append(added.Gaps, search.Gap(r.Search))
+	if r.Search == nil {
+		return added, closeErr
 	}
-	if s := r.Search; s != nil && err != nil && ctx.Err() == nil && (s.Main != nil || search.Gap(s) == "") {
-		added.Doubts = append(added.Doubts, "the search ended beyond its least bound, because "+s.Why)
+	gap := search.Gap(r.Search)
+	if gap != "" {
+		added.Gaps = append(added.Gaps, gap)
 	}
-	return added, closing
+	endedWithError := err != nil && ctx.Err() == nil
+	if endedWithError && (r.Search.Main != nil || gap == "") {
+		added.Doubts = append(added.Doubts, "the search ended beyond its least bound, because "+r.Search.Why)
+	}
+	return added, closeErr
 }
 
-// unsearchable completes "…, because".
+// unsearchable is the reason why the schedules of a loop cannot be searched. Its text follows the word "because".
 type unsearchable string
 
 func (u unsearchable) Error() string { return string(u) }
 
 func whyNotSearched(ctx context.Context, r *checker.Report, err error) string {
 	const alone = "each consumer had a broker to itself, and then "
-	switch why, isKnown := errors.AsType[unsearchable](err); {
+	why, isKnown := errors.AsType[unsearchable](err)
+	switch {
 	case ctx.Err() != nil:
 		return "the time of the test ended"
 	case isKnown:
@@ -106,58 +122,65 @@ func whyNotSearched(ctx context.Context, r *checker.Report, err error) string {
 	return r.Limit
 }
 
-// scenesOfLoop lie beyond the least bound, and a shared broker's plans age no live claim.
+// scenesOfLoop returns the failures after the end of a lease. They lie beyond the least bound of the search, and the plans on a
+// shared broker never age the claim of a live worker.
 func (s *suite) scenesOfLoop() [][]playscenes.Scene {
 	if s.Claimless || s.Upstream == "" {
 		return nil
 	}
-	all := s.lateFailures()
-	for i := range all {
-		all[i].Random, all[i].Otherwise = true, nil // the pass does not list them
+	scenes := s.lateFailures()
+	for i := range scenes {
+		scenes[i].Random, scenes[i].Otherwise = true, nil // the pass does not list them
 	}
-	return [][]playscenes.Scene{all}
+	return [][]playscenes.Scene{scenes}
 }
 
-// meetLoop finds out whether the loop commits at once, and whether its requests depend on the offset.
-func (s *suite) meetLoop(ctx context.Context) error {
+// probeLoop finds out whether the loop commits at once, and whether its requests depend on the offset.
+func (s *suite) probeLoop(ctx context.Context) error {
 	if s.loop == nil {
 		return nil
 	}
 	const rounds = 3
-	l, m, withOffset, least := s.loop, faithfully(), 0, time.Hour
+	l := s.loop
+	m := faithfully()
+	roundsWithOffset := 0
+	shortestLag := time.Hour
 	l.isKnown.Store(false)
 	for range rounds {
 		err := s.execute(ctx, planOf("w1 deliver k1; w1 deliver k2"), m, func(_ context.Context, x *execution) error {
-			d := x.begun()[len(x.begun())-1] // it has waited for a whole period of a timer
+			d := x.lastDelivery() // if the loop commits on a timer, the second message has waited for a whole period
 			if d.parts[0].message == 1 || !d.acknowledged(d.parts[0]) {
-				least = time.Hour
+				shortestLag = time.Hour
 				return nil
 			}
-			least, l.sharesPartition = min(least, d.lag), d.consumer.loop.SharesPartition()
-			l.lag.Store(max(l.lag.Load(), int64(min(d.lag, commitsWithin))))
+			shortestLag = min(shortestLag, d.lag)
+			l.sharesPartition = d.consumer.loop.SharesPartition()
+			l.lag.Store(max(l.lag.Load(), int64(min(d.lag, maxCommitLag))))
 			if d.sendsOffset() {
-				withOffset++
+				roundsWithOffset++
 			}
 			return nil
 		})
 		if err != nil {
 			return err
 		}
-		if least > 2*commitsWithin {
+		if shortestLag > 2*maxCommitLag {
 			break
 		}
 	}
-	if least > commitsWithin {
-		return unsearchable(fmt.Sprintf("the loop does not commit a message within %v of its work; commit at once in the test, or test its handler, too", commitsWithin))
+	if shortestLag > maxCommitLag {
+		return unsearchable(fmt.Sprintf("the loop does not commit a message within %v of its work; commit at once in the test, or test its handler, too", maxCommitLag))
 	}
-	l.usesOffsets.CompareAndSwap(false, withOffset == rounds)
+	if roundsWithOffset == rounds {
+		l.usesOffsets.Store(true)
+	}
 	l.isKnown.Store(true)
 	return s.restore(ctx, s.First)
 }
 
 // sendsOffset reports whether a request has the offset of the delivery's message, or the next one.
 func (d *delivery) sendsOffset() bool {
-	offset, has := d.of.offsets[d.parts[0].sent.ID]
+	offset, has := d.execution.offsets[d.parts[0].sent.ID]
 	for _, stop := range d.Trace() {
 		for _, form := range append(envelope.OnWire(strconv.FormatInt(offset, 10)), envelope.OnWire(strconv.FormatInt(offset+1, 10))...) {
 			if has && stop.Request.Index(form) >= 0 {
@@ -168,9 +191,13 @@ func (d *delivery) sendsOffset() bool {
 	return false
 }
 
-// overlaps reports whether the real broker can give two consumers two messages at once. Those about one event have one key.
+// overlaps reports whether the real broker can give two consumers two messages at once. Messages about one event have one key,
+// and so one partition. It is true for a handler, where l is nil.
 func (l *Loop) overlaps(ofOneEvent bool) bool {
-	return l == nil || l.sharesPartition || l.Partitions > 1 && !ofOneEvent
+	if l == nil || l.sharesPartition {
+		return true
+	}
+	return l.Partitions > 1 && !ofOneEvent
 }
 
 // endsSearch returns an error for a message that did not end. A real broker may end it, for example by taking a partition away.
@@ -194,5 +221,5 @@ func (s *suite) describeLoop() {
 	add(!l.overlaps(false) && l.Acks, "schedules with two messages, because the consumer's settings let only one instance have messages at a time")
 	add(!l.overlaps(false) && !l.Acks, "schedules with two messages, because those of this test have one key, and so one partition (option Key)")
 	add(l.hasMoved.Load(), "in schedules, the loss of a message that the loop has moved to a retry or a dead letter")
-	add(l.sleep.Load(), fmt.Sprintf("in schedules, what the loop does after a pause of more than %v; the kit crashed it there", s.sleepsAfter(true).Round(timeout.CheckEvery)))
+	add(l.hasSlept.Load(), fmt.Sprintf("in schedules, what the loop does after a pause of more than %v; the kit crashed it there", s.silenceTimeout(true).Round(timeout.CheckEvery)))
 }

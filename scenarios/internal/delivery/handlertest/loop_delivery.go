@@ -34,14 +34,14 @@ func (c *consumer) receive(value []byte) adapters.Message {
 	if c.IsDead() {
 		goexit.End() // it may retry for ever
 	}
-	if x := c.serves.Load(); x != nil {
-		for _, d := range slices.Backward(x.begun()) {
+	if x := c.execution.Load(); x != nil {
+		for _, d := range slices.Backward(x.begunDeliveries()) {
 			if p := d.parts[0]; d.consumer == c && x.suite.loop.IsIn(x.outgoing(p), value) {
 				return d.message(p)
 			}
 		}
 	}
-	c.worn.Store(true) // its broker has repeated a message of an earlier plan
+	c.isBroken.Store(true) // its broker has repeated a message of an earlier plan
 	return adapters.Message{Body: value}
 }
 
@@ -52,34 +52,52 @@ func (x *execution) outgoing(p part) adapters.Outgoing {
 
 // consume stands for the call of a handler.
 func (d *delivery) consume(ctx context.Context) error {
-	c, l, out := d.consumer, d.of.suite.loop, d.of.outgoing(d.parts[0])
+	c, l := d.consumer, d.execution.suite.loop
+	out := d.execution.outgoing(d.parts[0])
 	previous := part{message: d.parts[0].message, number: d.parts[0].number - 1}
 	isAgain := previous.number > 0 && d.step.Nonce == 0 && !d.acknowledged(previous)
 	if err := c.loop.Give(ctx, out, isAgain); err != nil {
-		l.dropsCopies.CompareAndSwap(false, solo.IsDropped(err))
-		c.isSpent.Store(true)
+		if solo.IsDropped(err) {
+			l.dropsCopies.Store(true)
+		}
+		c.mustExit.Store(true)
 		return err
 	}
 	end, err := d.awaitEnd(ctx)
 	if err != nil {
-		c.isSpent.Store(true)
+		c.mustExit.Store(true)
 		return err
 	}
-	d.awaitTrail(ctx, end.Err != nil)
-	c.isSpent.Store(c.loop.Gone() != nil)
-	c.worn.CompareAndSwap(false, c.loop.Messages() > mostMessages)
+	d.awaitFollowUp(ctx, end.Err != nil)
+	c.mustExit.Store(c.loop.Gone() != nil)
+	if c.loop.Messages() > mostMessages {
+		c.isBroken.Store(true)
+	}
 	if end.Err != nil {
 		return end.Err
 	}
-	isMoved, failures := false, d.of.failures(d.parts[0].message)
+	return d.logIfSetAside(ctx, out, end, isAgain)
+}
+
+// logIfSetAside notes that the loop may have ended a message without its effect: it has moved it, or may have skipped it.
+func (d *delivery) logIfSetAside(ctx context.Context, out adapters.Outgoing, end solo.End, isAgain bool) error {
+	c, l := d.consumer, d.execution.suite.loop
+	failures := d.execution.failures(d.parts[0].message)
 	if end.IsRejected || end.Published != nil {
 		written, err := c.loop.Elsewhere(ctx)
-		isMoved = err == nil && l.IsMoved(out, end.Published, written)
-		if c.isSpent.CompareAndSwap(false, isMoved || err != nil); err != nil { // it must not read the copy
+		if err != nil {
+			c.mustExit.Store(true)
 			return err
 		}
+		if l.IsMoved(out, end.Published, written) {
+			c.mustExit.Store(true) // it must not read the copy
+			l.hasMoved.Store(true)
+			d.log(model.MessageAside, "")
+			return nil
+		}
 	}
-	if l.hasMoved.CompareAndSwap(false, isMoved); isMoved || l.Skips && (failures > 1 || failures > 0 && isAgain && l.Acks) {
+	failedAsRedelivery := failures > 0 && isAgain && l.Acks
+	if l.Skips && (failures > 1 || failedAsRedelivery) {
 		d.log(model.MessageAside, "")
 	}
 	return nil
@@ -88,32 +106,40 @@ func (d *delivery) consume(ctx context.Context) error {
 // progress grows while a delivery works. isIdle says that it waits for neither the kit nor a server.
 func (d *delivery) progress() (steps int, isIdle bool) {
 	p := d.consumer.Proxy
-	return len(d.Trace()) + int(d.points.Load()), d.Stop() == nil && (p == nil || p.Unanswered() == 0)
+	return len(d.Trace()) + int(d.effectStopsPassed.Load()), d.Stop() == nil && (p == nil || p.Unanswered() == 0)
 }
 
 var errAsleep = errors.New("the loop did nothing with its message")
 
-// awaitEnd crashes a loop that falls asleep: it waits for a long back-off, or for the broker's timeout. A crash can happen anywhere.
+// awaitEnd waits until the loop has ended its message. A loop that stays silent has fallen asleep: it waits for a long back-off,
+// or for the broker's timeout. The kit crashes it then, which is fair, because a crash can happen anywhere.
 func (d *delivery) awaitEnd(ctx context.Context) (solo.End, error) {
-	s, w, tick := d.of.suite, d.consumer.loop, time.NewTicker(timeout.CheckEvery)
+	s, w := d.execution.suite, d.consumer.loop
+	tick := time.NewTicker(timeout.CheckEvery)
 	defer tick.Stop()
-	quiet, seen, times := timeout.NewStopwatch(), 0, time.Duration(1)
-	if !d.step.Stepwise { // the first commit of a new consumer may only be slow, and the next one would be as new
-		times <<= min(d.of.sleeps.Load(), redeliveries+1)
+	quiet := timeout.NewStopwatch()
+	stepsSeen := 0
+
+	// The first commit of a new consumer may only be slow. Its replacement would be just as slow, so each crash doubles the wait.
+	factor := time.Duration(1)
+	if !d.step.Stepwise {
+		factor <<= min(d.execution.crashesAfterSilence.Load(), redeliveries+1)
 	}
 	for {
 		steps, isIdle := d.progress()
-		if quiet.Tick(time.Time{}); steps > seen || !isIdle {
-			seen, quiet.Quiet = steps, 0
+		quiet.Tick(time.Time{})
+		if steps > stepsSeen || !isIdle {
+			stepsSeen = steps
+			quiet.Quiet = 0
 		}
 		if end, has := w.End(); has {
 			d.lag = quiet.Quiet
 			return end, nil
 		}
-		if quiet.Quiet > times*s.sleepsAfter(true) && quiet.Quiet > s.sleepsAfter(d.hasMetTrouble()) {
-			s.loop.sleep.Store(true)
-			d.of.sleeps.Add(1)
-			d.of.logCrash(d.consumer)
+		if quiet.Quiet > factor*s.silenceTimeout(true) && quiet.Quiet > s.silenceTimeout(d.hasLeftUsualPath()) {
+			s.loop.hasSlept.Store(true)
+			d.execution.crashesAfterSilence.Add(1)
+			d.execution.logCrash(d.consumer)
 			d.consumer.Kill()
 			return solo.End{}, errAsleep
 		}
@@ -126,80 +152,113 @@ func (d *delivery) awaitEnd(ctx context.Context) (solo.End, error) {
 	}
 }
 
-// sleepsAfter ends before the patience of a plan only if the loop has a reason to sleep. Otherwise it may wait for a lock in the
-// process, and the schedule has to stray.
-func (s *suite) sleepsAfter(trouble bool) time.Duration {
+// silenceTimeout returns the silence after which a loop counts as asleep. That is shorter than the patience of a plan only if the
+// loop has a reason to back off. Otherwise it may wait for a lock in the process, and the schedule has to take another course.
+func (s *suite) silenceTimeout(mayBackOff bool) time.Duration {
 	switch {
 	case !s.loop.isKnown.Load():
-		return 3*commitsWithin + s.loop.StartsWithin/4
-	case trouble:
-		return instance.DefaultPatience*3/5 + 2*s.clean.works + time.Duration(s.loop.lag.Load())
+		return 3*maxCommitLag + s.loop.StartsWithin/4
+	case mayBackOff:
+		return instance.DefaultPatience*3/5 + 2*s.clean.workTime + time.Duration(s.loop.lag.Load())
 	}
-	return 4*instance.DefaultPatience + 4*s.clean.takes + s.loop.StartsWithin/4
+	return 4*instance.DefaultPatience + 4*s.clean.deliveryTime + s.loop.StartsWithin/4
 }
 
-// hasMetTrouble reports whether anything has gone otherwise than for a new message.
-func (d *delivery) hasMetTrouble() bool {
-	usual := d.of.suite.clean.requests
+// hasLeftUsualPath reports whether the delivery has had a failure, or other replies than a new message gets.
+func (d *delivery) hasLeftUsualPath() bool {
+	usual := d.execution.suite.clean.requests
 	for i, stop := range d.Trace() {
-		if stop.Reply.Lost || usual != nil && (i >= len(usual) || stop.Reply.Summary != usual[i].reply) {
+		if stop.Reply.Lost {
+			return true
+		}
+		if usual != nil && (i >= len(usual) || stop.Reply.Summary != usual[i].reply) {
 			return true
 		}
 	}
 	return d.did(model.EffectFails, model.ServerError, model.LostReply)
 }
 
-// trail is what a loop does after its commit or its nack, such as the release of a lock.
-type trail struct{ seen, steps int }
+// followUp is what a loop does after its commit or its nack, such as the release of a lock.
+type followUp struct {
+	seen  int // how often the kit has watched it
+	steps int // the most requests and effect stops that it had
+}
 
-// awaitTrail learns the trail of each way through the loop from a quiet time, and then waits for just that.
-func (d *delivery) awaitTrail(ctx context.Context, failed bool) {
-	const learnsFrom, quietFor, lookEvery = 2, 30 * time.Millisecond, 200 * time.Microsecond
-	l, way := d.of.suite.loop, fmt.Sprint(failed, d.points.Load())
+// awaitFollowUp waits for what the loop does after the end of its message. Nothing signals the end of that. So the first deliveries
+// on each path through the loop wait for a quiet time, and later ones only for as many steps as those had.
+func (d *delivery) awaitFollowUp(ctx context.Context, failed bool) {
+	const (
+		samplesNeeded = 2
+		quietTime     = 30 * time.Millisecond
+		pollInterval  = 200 * time.Microsecond
+	)
+	l := d.execution.suite.loop
+	path := fmt.Sprint(failed, d.effectStopsPassed.Load())
 	trace := d.Trace()
 	for _, stop := range trace {
-		way += statement.Kind(stop.Request) + d.of.withoutIDs(stop.Reply.Summary)
+		path += statement.Kind(stop.Request) + d.execution.withoutIDs(stop.Reply.Summary)
 	}
-	known := rig.Locked(&l.mu, func() trail { return l.trails[way] })
-	first, steps, isUsual := len(trace)+int(d.points.Load()), 0, true
-	for quiet := timeout.NewStopwatch(); ctx.Err() == nil && d.consumer.loop.Gone() == nil; timeout.Pause(ctx, lookEvery) {
-		now, isIdle := d.progress()
-		if quiet.Tick(time.Time{}); now-first > steps || !isIdle {
-			steps, quiet.Quiet = now-first, 0
+	known := rig.Locked(&l.mu, func() followUp { return l.followUps[path] })
+	isRunning := func() bool { return ctx.Err() == nil && d.consumer.loop.Gone() == nil }
+
+	stepsBefore := len(trace) + int(d.effectStopsPassed.Load())
+	steps := 0
+	hadFault := false
+	quiet := timeout.NewStopwatch()
+	for isRunning() {
+		total, isIdle := d.progress()
+		quiet.Tick(time.Time{})
+		if total-stepsBefore > steps || !isIdle {
+			steps = total - stepsBefore
+			quiet.Quiet = 0
 		}
-		isUsual = !slices.ContainsFunc(d.Trace()[len(trace):], func(s *instance.Stop) bool { return s.Fault != plan.NoFault })
-		isExpected := isUsual && known.seen >= learnsFrom
-		if isIdle && isExpected && steps >= known.steps || quiet.Quiet > quietFor && (!isExpected || quiet.Quiet > instance.DefaultPatience/2) {
+		hadFault = slices.ContainsFunc(d.Trace()[len(trace):], func(s *instance.Stop) bool { return s.Fault != plan.NoFault })
+		knowsSteps := !hadFault && known.seen >= samplesNeeded
+		if isIdle && knowsSteps && steps >= known.steps {
+			break
+		}
+		if quiet.Quiet > quietTime && (!knowsSteps || quiet.Quiet > instance.DefaultPatience/2) {
 			break
 		}
 		if !isIdle {
 			timeout.Pause(ctx, time.Millisecond)
 		}
+		timeout.Pause(ctx, pollInterval)
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if isUsual && known.seen < learnsFrom && ctx.Err() == nil && d.consumer.loop.Gone() == nil {
-		l.trails[way] = trail{known.seen + 1, max(known.steps, steps)}
+	if !hadFault && known.seen < samplesNeeded && isRunning() {
+		l.followUps[path] = followUp{seen: known.seen + 1, steps: max(known.steps, steps)}
 	}
 }
 
 // failures counts what may have made the loop try a message again.
 func (x *execution) failures(message int) int {
 	n := len(x.find(message, model.EffectFails, model.LostRequest, model.LostReply, model.LostLastReply))
-	for _, d := range x.begun() {
+	for _, d := range x.begunDeliveries() {
 		for _, stop := range d.Trace() {
 			if d.delivers(message) && stop.Reply.Failed {
 				n++
 			}
 		}
 	}
-	return n + len(slices.DeleteFunc(x.find(message, model.ServerError), func(e model.DeliveryEvent) bool { return e.Detail != model.ProviderUnavailable }))
+	for _, e := range x.find(message, model.ServerError) {
+		if e.Detail == model.ProviderUnavailable {
+			n++
+		}
+	}
+	return n
 }
 
 // waitsForItsTurn reports whether the real broker would hold a message back, because it has handed out another one.
 func (x *execution) waitsForItsTurn(s *plan.Step) bool {
-	return slices.ContainsFunc(x.begun(), func(d *delivery) bool {
+	return slices.ContainsFunc(x.begunDeliveries(), func(d *delivery) bool {
 		k := d.parts[0].message
-		return (k != s.Key || d.step.Nonce != s.Nonce) && !x.suite.loop.overlaps(k == s.Key) && (!d.IsOver() || !x.happened(k, model.Acknowledged))
+		isOther := k != s.Key || d.step.Nonce != s.Nonce
+		if !isOther || x.suite.loop.overlaps(k == s.Key) {
+			return false
+		}
+		return !d.IsOver() || !x.happened(k, model.Acknowledged)
 	})
 }

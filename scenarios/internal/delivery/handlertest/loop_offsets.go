@@ -7,28 +7,34 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// A message that comes again has the same offset, and no other message has it. A running consumer cannot move its broker, so that
-// costs a new one for most deliveries. Schedules take any offset, unless the loop depends on it; their violations are confirmed.
+// With a real broker, a message that comes again has the same offset, and no other message has it. A running consumer cannot
+// move its broker to an offset, so most deliveries would need a new consumer. Schedules therefore take any offset, unless the
+// loop depends on it. Their violations are confirmed with real offsets.
 
-// placed is where the messages of a plan lie. Only the goroutine of the plan uses it.
-type placed struct {
+// offsetPlan is where the messages of a plan lie. Only the goroutine of the plan uses it.
+type offsetPlan struct {
 	offsets map[string]int64 // by id; nil: any offset will do
-	free    []int64          // by partition
+	free    []int64          // the next offset, by partition
 }
 
 // firstOffset has three digits, so that a request can be searched for it.
 const firstOffset = 300
 
-func (s *suite) place(p *plan.Plan, m mode, in *lane) placed {
-	if s.loop == nil || !m.needsNewWorkers() && m.may(playscenes.AnyOffset) && !s.loop.usesOffsets.Load() {
-		return placed{}
+// place reserves offsets for the messages of a plan, unless any offset will do.
+func (s *suite) place(p *plan.Plan, m mode, in *lane) offsetPlan {
+	if s.loop == nil {
+		return offsetPlan{}
 	}
-	room := int64(4 * (len(p.Keys) + len(p.Zones) + redeliveries))
+	if !m.needsNewWorkers() && m.may(playscenes.AnyOffset) && !s.loop.usesOffsets.Load() {
+		return offsetPlan{}
+	}
+	reserved := int64(4 * (len(p.Keys) + len(p.Zones) + redeliveries))
 	free := make([]int64, s.loop.Partitions)
-	for i, first := 0, firstOffset+in.offsets.Add(room)-room; i < len(free); i++ {
+	first := firstOffset + in.offsets.Add(reserved) - reserved
+	for i := range free {
 		free[i] = first
 	}
-	return placed{map[string]int64{}, free}
+	return offsetPlan{offsets: map[string]int64{}, free: free}
 }
 
 // offsetOf returns zero if any offset will do.
@@ -47,19 +53,20 @@ func (x *execution) offsetOf(s *plan.Step) (partition int, offset int64) {
 	return partition, x.offsets[id]
 }
 
-// seat returns a consumer whose broker can take the step's message. To one that has had it, a producer may send a copy.
-func (x *execution) seat(ctx context.Context, s *plan.Step) (*consumer, error) {
+// consumerAtOffset returns a consumer whose broker can take the step's message at its offset. If the running one cannot, it is replaced.
+func (x *execution) consumerAtOffset(ctx context.Context, s *plan.Step) (*consumer, error) {
 	c, err := x.consumer(ctx, s)
 	if err != nil || c.loop == nil {
 		return c, err
 	}
 	partition, offset := x.offsetOf(s)
 	next, isKnown := c.loop.Next(partition)
-	switch had := c.loop.Had(x.sentBy(s).ID); {
-	case c.loop.Gone() != nil, had && x.suite.loop.dropsCopies.Load():
+	had := c.loop.Had(x.sentBy(s).ID)
+	switch {
+	case c.loop.Gone() != nil, had && x.suite.loop.dropsCopies.Load(): // it cannot get the message at any offset
 	case offset == 0 || !isKnown || next == offset:
 		return c, nil
-	case had && next >= x.free[partition]:
+	case had && next >= x.free[partition]: // a producer may send a copy, which gets a later offset
 		x.free[partition] = next + 1
 		return c, nil
 	}

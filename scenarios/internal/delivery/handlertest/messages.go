@@ -38,7 +38,7 @@ func (messageWorkload) cleanResult(ctx context.Context, x *execution, _ int, ord
 	for i := 0; i < len(order) && err == nil; i++ {
 		if order[i] != observe.Pause {
 			result, err = x.deliverOnce(ctx, order[i], result)
-		} else if err = x.pass(ctx, pause); err == nil {
+		} else if err = x.letTimePass(ctx, pause); err == nil {
 			result, err = x.Lane.Data.Read(ctx, x.messages)
 		}
 	}
@@ -54,7 +54,7 @@ func (s messageWorkload) result(ctx context.Context, x *execution) (events []mod
 		return nil, false, err
 	}
 	err = s.AskOracle(s.deliverCleanly, func(o *observe.Oracle) (err error) {
-		events, right, err = o.Judge(ctx, found, len(x.numbers), x.due(), x.timeline())
+		events, right, err = o.Judge(ctx, found, len(x.deliveryCounts), x.dueMessages(), x.timeline())
 		return err
 	})
 	return events, right, err
@@ -66,7 +66,7 @@ func (s messageWorkload) hasEffects(ctx context.Context, x *execution) (bool, er
 	if !s.Watches() {
 		least = max(least, 1)
 	}
-	return !slices.ContainsFunc(x.due(), func(k int) bool {
+	return !slices.ContainsFunc(x.dueMessages(), func(k int) bool {
 		return len(x.find(k, model.EffectApplied, model.KeyedEffect))+len(rows[observe.RowID(x.messages.All[k-1].Event)]) < least
 	}), err
 }

@@ -15,21 +15,22 @@ import (
 )
 
 func (messageWorkload) firstScene() playscenes.Scene {
-	return named("nothing went wrong", "w1 deliver k1")
+	return newScene("nothing went wrong", "w1 deliver k1")
 }
 
 func (s messageWorkload) scenes() [][]playscenes.Scene {
 	var exact, racy []playscenes.Scene // a shutdown races with the driver, so another scene shows the same bug better
-	for _, one := range slices.Concat(s.atEffects(), s.pauses(), s.atRequests(), s.batches(), playscenes.OnDemand(s.optional()...)) {
-		if one.Plan.Steps[0].Fault == plan.ContextCancelled {
-			racy = append(racy, one)
+	for _, scene := range slices.Concat(s.atEffects(), s.pauses(), s.atRequests(), s.batches(), playscenes.OnDemand(s.optional()...)) {
+		if scene.Plan.Steps[0].Fault == plan.ContextCancelled {
+			racy = append(racy, scene)
 		} else {
-			exact = append(exact, one)
+			exact = append(exact, scene)
 		}
 	}
 	return [][]playscenes.Scene{s.repeated(), append(exact, racy...), s.serverCrashes()}
 }
 
+// The first steps of many scenes.
 const (
 	stalls      = "w1 deliver k1 fault=stall point=before-effect"
 	isCutOff    = "w1 deliver k1 fault=cut-off point=before-effect"
@@ -39,10 +40,10 @@ const (
 // repeated are the scenes that only repeat a message. They take no time and find most mistakes.
 func (s messageWorkload) repeated() []playscenes.Scene {
 	return []playscenes.Scene{
-		named("the message came twice, one after the other", "w1 deliver k1; w2 deliver k1").Showing(playscenes.In(1, model.Acknowledged), begins(2)),
-		named("two messages had the same content", "w1 deliver k1; w2 deliver k2"),
-		named("three messages had similar ids", "w1 deliver k1; w2 deliver k2; w1 deliver k3"),
-		named("two workers received the message at once", stalls+"; w2 deliver k1; w1 continue").
+		newScene("the message came twice, one after the other", "w1 deliver k1; w2 deliver k1").Showing(playscenes.In(1, model.Acknowledged), begins(2)),
+		newScene("two messages had the same content", "w1 deliver k1; w2 deliver k2"),
+		newScene("three messages had similar ids", "w1 deliver k1; w2 deliver k2; w1 deliver k3"),
+		newScene("two workers received the message at once", stalls+"; w2 deliver k1; w1 continue").
 			Showing(stands(1), s.rivals(), goesOn(1)).Needing(s.effects()[0].Need),
 	}
 }
@@ -56,7 +57,7 @@ func (s messageWorkload) rivals() playscenes.Moment {
 	return playscenes.In(2, model.Statement, model.WaitsForLock, model.HandlerError, model.Acknowledged)
 }
 
-// The moments of the situations.
+// The next four functions return moments. Each takes the number of a delivery of the first message.
 func begins(delivery int) playscenes.Moment { return playscenes.In(delivery, model.Delivered) }
 func goesOn(delivery int) playscenes.Moment { return playscenes.In(delivery, model.Continues) }
 func fails(delivery int) playscenes.Moment {
@@ -74,7 +75,7 @@ func (s messageWorkload) atEffects() []playscenes.Scene {
 	const before, after = plan.BeforeEffect, plan.AfterEffect
 	stops := s.effects()
 	stops[0].Name, stops[0].Words = "the effect", ""
-	all := playscenes.Sweep{Steps: "w1 deliver k1 {fault}", New: playscenes.TracedIn(1, 1), Table: []playscenes.Row{
+	scenes := playscenes.Sweep{Steps: "w1 deliver k1 {fault}", New: playscenes.TracedIn(1, 1), Table: []playscenes.Row{
 		{Fault: plan.EffectRequestLost, Point: before, Title: "{stop} failed at first"},
 		{Fault: plan.Crash, Point: before, Title: "a worker crashed right before {stop}"},
 		{Fault: plan.Crash, Point: after, Title: "a worker crashed right after {stop}"},
@@ -83,81 +84,86 @@ func (s messageWorkload) atEffects() []playscenes.Scene {
 		{Fault: plan.Panic, Point: before, Title: "{stop} panicked", Demanded: s.Config.RecoversPanics},
 		{Fault: plan.EffectReplyLost, Point: before, Title: "the provider's response to {stop} was lost", Skip: !s.clean.sendsHTTP},
 	}}.Over(stops)
-	return append(all,
-		named("the effect failed six times", strings.Repeat(effectFails+"; ", 5)+effectFails).Showing(fails(0).Times(6)...),
-		named("a worker crashed while another one received the message", stalls+"; w2 deliver k1; w1 crash").Showing(s.rivals(), playscenes.In(1, model.WorkerCrashed)),
-		named("a worker crashed right after it had acknowledged the message", "w1 deliver k1 fault=crash point=after-complete").
+	return append(scenes,
+		newScene("the effect failed six times", strings.Repeat(effectFails+"; ", 5)+effectFails).Showing(fails(0).Times(6)...),
+		newScene("a worker crashed while another one received the message", stalls+"; w2 deliver k1; w1 crash").Showing(s.rivals(), playscenes.In(1, model.WorkerCrashed)),
+		newScene("a worker crashed right after it had acknowledged the message", "w1 deliver k1 fault=crash point=after-complete").
 			Showing(playscenes.In(1, model.Acknowledged), playscenes.In(1, model.WorkerCrashed)))
 }
 
 func comesAgain(title string, after time.Duration) playscenes.Scene {
-	return named(title, fmt.Sprintf("w1 deliver k1; clock by=%v; w2 deliver k1", after)).Showing(playscenes.In(1, model.Acknowledged), begins(2).Later(after))
+	return newScene(title, fmt.Sprintf("w1 deliver k1; clock by=%v; w2 deliver k1", after)).Showing(playscenes.In(1, model.Acknowledged), begins(2).Later(after))
 }
 
 // lateDuplicate has a new message before the duplicate, because a handler may prune its records as it goes.
 func (s messageWorkload) lateDuplicate(title string, after time.Duration) playscenes.Scene {
-	if !s.times.worksLater {
+	if !s.times.worksOnOldData {
 		return comesAgain(title, after)
 	}
-	return named(title, fmt.Sprintf("w1 deliver k1; clock by=%v; w2 deliver k2; w2 deliver k1", after)).
+	return newScene(title, fmt.Sprintf("w1 deliver k1; clock by=%v; w2 deliver k2; w2 deliver k1", after)).
 		Showing(playscenes.In(1, model.Acknowledged), playscenes.Of(2, model.Delivered).Later(after), begins(2))
 }
 
+// takesOver returns steps in which w2 gets the message some time after the first step has stopped w1. Then w1 goes on.
 func takesOver(first string, after time.Duration) string {
 	return fmt.Sprintf("%s; clock by=%v; w2 deliver k1; w1 continue", first, after)
 }
 
 func (s messageWorkload) pauses() []playscenes.Scene {
-	pause, inTime := 3*s.times.lease/2, s.times.sureLease*7/10
-	if s.times.sureLease > time.Second { // a store that keeps whole seconds may end the lease a second early
-		inTime = min(inTime, (s.times.sureLease-time.Second)*8/10)
+	pause, inTime := 3*s.times.lease/2, s.times.minLease*7/10
+	if s.times.minLease > time.Second { // a store that keeps whole seconds may end the lease a second early
+		inTime = min(inTime, (s.times.minLease-time.Second)*8/10)
 	}
 	outlasts := []playscenes.Moment{begins(1), begins(2).Later(s.times.lease), goesOn(1)}
-	early := named("the lease of the first worker was not over yet", takesOver(stalls, inTime)).
-		Showing(begins(1), begins(2).Sooner(s.times.sureLease), goesOn(1))
+	early := newScene("the lease of the first worker was not over yet", takesOver(stalls, inTime)).
+		Showing(begins(1), begins(2).Sooner(s.times.minLease), goesOn(1))
 	if s.Claimless {
 		early = early.Unless(noLease, stands(1))
 	}
-	all := []playscenes.Scene{
+	scenes := []playscenes.Scene{
 		early.Needing(min(playscenes.Wanted, s.effects()[0].Need)),
-		named("a worker stood still for longer than its lease, right before the effect", takesOver(stalls, pause)).Showing(outlasts...),
-		named("a worker stood still for longer than its lease, right after the effect", takesOver("w1 deliver k1 fault=stall point=after-effect", pause)).Showing(outlasts...),
+		newScene("a worker stood still for longer than its lease, right before the effect", takesOver(stalls, pause)).Showing(outlasts...),
+		newScene("a worker stood still for longer than its lease, right after the effect", takesOver("w1 deliver k1 fault=stall point=after-effect", pause)).Showing(outlasts...),
 		comesAgain("the message came again later than a lease after it was done", pause),
 	}
-	all = append(all, s.lateFailures()...)
+	scenes = append(scenes, s.lateFailures()...)
 	if s.Upstream != "" {
-		all = append(all, named("a worker was cut off for longer than its lease", takesOver(isCutOff, pause)).Showing(outlasts...))
+		scenes = append(scenes, newScene("a worker was cut off for longer than its lease", takesOver(isCutOff, pause)).Showing(outlasts...))
 	}
-	if s.times.beats || s.Upstream != "" && s.Config.RenewsClaims && s.times.lease <= shortWait {
-		all = append(all, named("the heartbeat of a worker went on after another one had finished the message",
+	declaresShortHeartbeat := s.Upstream != "" && s.Config.RenewsClaims && s.times.lease <= shortWait
+	if s.times.hasHeartbeat || declaresShortHeartbeat {
+		scenes = append(scenes, newScene("the heartbeat of a worker went on after another one had finished the message",
 			fmt.Sprintf("%s fault=stall; clock by=%v; w1 crash; clock by=%v; w2 deliver k1", takesOver(isCutOff, pause), s.times.lease, pause)).
 			Showing(playscenes.In(2, model.Acknowledged), playscenes.In(1, model.Statement), playscenes.In(1, model.WorkerCrashed)))
 	}
-	return all
+	return scenes
 }
 
 // lateFailures have the end of a lease, and then a failure of the old or the new owner.
 func (s *suite) lateFailures() []playscenes.Scene {
 	pause := 3 * s.times.lease / 2
-	all := []playscenes.Scene{
+	scenes := []playscenes.Scene{
 		s.afterTakeover(func(first string) playscenes.Scene {
-			return named("a worker failed after its lease was over, while another one had the message",
+			return newScene("a worker failed after its lease was over, while another one had the message",
 				fmt.Sprintf("%s; clock by=%v; w2 deliver k1 fault=stall point=before-effect; w1 continue fault=effect-request-lost; w3 deliver k1; w2 continue", first, pause)).
 				Showing(stands(2), goesOn(1), fails(1), goesOn(2))
 		}),
 		s.afterTakeover(func(first string) playscenes.Scene {
-			return named("a worker failed after its lease was over, and another one had finished the message", takesOver(first, pause)+" fault=effect-request-lost").
+			return newScene("a worker failed after its lease was over, and another one had finished the message", takesOver(first, pause)+" fault=effect-request-lost").
 				Showing(playscenes.In(2, model.Acknowledged), goesOn(1), fails(1))
 		}),
 	}
 	for i, r := range s.clean.requests {
-		if i > 0 && !r.inTransaction && !s.Claimless && s.ages() && s.agesUnderWorker() {
-			all = append(all, named(fmt.Sprintf("a worker sent %q after its lease was over, and the new owner crashed", s.nameOfRequest(i)),
+		if i == 0 || r.inTransaction || s.Claimless {
+			continue
+		}
+		if s.ages() && s.agesUnderWorker() {
+			scenes = append(scenes, newScene(fmt.Sprintf("a worker sent %q after its lease was over, and the new owner crashed", s.nameOfRequest(i)),
 				fmt.Sprintf("w1 deliver k1 held=%d%s; clock by=%v; w2 deliver k1 fault=stall point=before-effect; w1 continue; w2 crash", i+1, s.wordsOf(r), pause)).
 				Showing(stands(1), begins(2).Later(s.times.lease), goesOn(1)))
 		}
 	}
-	return all
+	return scenes
 }
 
 // afterTakeover makes a scene whose first worker has to lose its claim. If a heartbeat keeps the claim of a stalled worker, that
@@ -165,14 +171,14 @@ func (s *suite) lateFailures() []playscenes.Scene {
 func (s *suite) afterTakeover(with func(first string) playscenes.Scene) playscenes.Scene {
 	const keepsLock = "the second worker waits for a lock of the first one"
 	waits := playscenes.In(2, model.WaitsForLock)
-	one := with(stalls)
+	scene := with(stalls)
 	switch {
 	case s.Claimless:
-		return one.Unless(noLease, stands(1), begins(2))
+		return scene.Unless(noLease, stands(1), begins(2))
 	case s.Upstream != "":
-		one.Otherwise = new(with(isCutOff).Unless(keepsLock, waits))
+		scene.Otherwise = new(with(isCutOff).Unless(keepsLock, waits))
 	}
-	return one
+	return scene
 }
 
 const noLease = "the handler holds no lease at that place"
@@ -191,17 +197,17 @@ func (s messageWorkload) atRequests() []playscenes.Scene {
 	for i, r := range s.clean.requests {
 		stops = append(stops, s.stopOf(r, i, strconv.Quote(s.nameOfRequest(i))))
 	}
-	all := playscenes.Sweep{Steps: "w1 deliver k1 {fault}", New: playscenes.TracedIn(1, 1), Table: []playscenes.Row{
+	scenes := playscenes.Sweep{Steps: "w1 deliver k1 {fault}", New: playscenes.TracedIn(1, 1), Table: []playscenes.Row{
 		{Fault: plan.RequestLost, Title: "the request {stop} was lost"},
 		{Fault: plan.ReplyLost, Title: "the reply to {stop} was lost"},
 		{Fault: plan.ServerError, Title: "the server failed {stop}"},
 		{Fault: plan.Conflict, Title: "a serialization failure hit {stop}"},
 		{Fault: plan.Outage, Title: "an outage began at {stop}"},
 	}}.Over(stops)
-	if len(all) > 0 {
-		all = append(all, named("the message came twice, the second time during an outage", "w1 deliver k1; w2 deliver k1 fault=outage request=1").Showing(playscenes.In(2, model.NetworkBroken)))
+	if len(scenes) > 0 {
+		scenes = append(scenes, newScene("the message came twice, the second time during an outage", "w1 deliver k1; w2 deliver k1 fault=outage request=1").Showing(playscenes.In(2, model.NetworkBroken)))
 	}
-	return all
+	return scenes
 }
 
 func (s messageWorkload) batches() []playscenes.Scene {
@@ -209,41 +215,41 @@ func (s messageWorkload) batches() []playscenes.Scene {
 		return nil
 	}
 	const others = "; w1 deliver k2 batch=1; w1 deliver k3 batch=1"
-	all := []playscenes.Scene{
-		named("a batch had the message twice", "w1 deliver k1 batch=1; w1 deliver k1 batch=1"),
-		named("the message came again in a batch with new ones", "w2 deliver k2; w1 deliver k1 batch=1"+others),
+	scenes := []playscenes.Scene{
+		newScene("a batch had the message twice", "w1 deliver k1 batch=1; w1 deliver k1 batch=1"),
+		newScene("the message came again in a batch with new ones", "w2 deliver k2; w1 deliver k1 batch=1"+others),
 	}
 	sweep := playscenes.Sweep{Steps: "w1 deliver k1 batch=1 {fault} point=before-effect" + others, New: playscenes.TracedIn(0, 0), Table: []playscenes.Row{
 		{Fault: plan.EffectRequestLost, Title: "the effect failed, at {stop} of a batch"},
 		{Fault: plan.Crash, Title: "a worker crashed, at {stop} of a batch"},
 		{Fault: plan.ContextCancelled, Title: "the program shut down, at {stop} of a batch"},
 	}}
-	return append(all, sweep.Over(effectStops(3*max(s.clean.effectStops, 1), 0, 0))...)
+	return append(scenes, sweep.Over(effectStops(3*max(s.clean.effectStops, 1), 0, 0))...)
 }
 
 // optional are the scenes that options ask for.
-func (s messageWorkload) optional() (all []playscenes.Scene) {
+func (s messageWorkload) optional() (scenes []playscenes.Scene) {
 	c := s.Config
 	if c.RedeliveryWindow > 0 {
-		all = append(all, s.lateDuplicate("the message came again just before the end of the redelivery window", observe.JustWithin(c.RedeliveryWindow)))
+		scenes = append(scenes, s.lateDuplicate("the message came again just before the end of the redelivery window", observe.JustWithin(c.RedeliveryWindow)))
 	}
 	if c.ResendsEvents {
-		all = append(all, named("the event came twice, under two message ids", "w1 deliver k1; w2 deliver k1 nonce=1"),
-			named("two workers received the event under two ids at once", stalls+"; w2 deliver k1 nonce=1; w1 continue"))
+		scenes = append(scenes, newScene("the event came twice, under two message ids", "w1 deliver k1; w2 deliver k1 nonce=1"),
+			newScene("two workers received the event under two ids at once", stalls+"; w2 deliver k1 nonce=1; w1 continue"))
 	}
 	if c.SharedHandler {
-		all = append(all, named("one handler received the message twice at once", stalls+"; w2 deliver k1 process=shared; w1 continue"),
-			named("one handler had the message twice, and the first effect failed", stalls+"; w2 deliver k1 process=shared; w1 continue fault=effect-request-lost"),
-			named("one handler received two messages at once", stalls+"; w2 deliver k2 process=shared; w1 continue"))
+		scenes = append(scenes, newScene("one handler received the message twice at once", stalls+"; w2 deliver k1 process=shared; w1 continue"),
+			newScene("one handler had the message twice, and the first effect failed", stalls+"; w2 deliver k1 process=shared; w1 continue fault=effect-request-lost"),
+			newScene("one handler received two messages at once", stalls+"; w2 deliver k2 process=shared; w1 continue"))
 	}
-	return all
+	return scenes
 }
 
 func (s messageWorkload) serverCrashes() []playscenes.Scene {
 	if !s.CanCrashServer() {
 		return nil
 	}
-	return []playscenes.Scene{named("the server crashed, with one message done and one at work",
+	return []playscenes.Scene{newScene("the server crashed, with one message done and one at work",
 		fmt.Sprintf("w1 deliver k1; w2 deliver k2 fault=stall point=after-effect; %s; w2 continue", plan.ServerCrashStep)).
 		Showing(playscenes.In(1, model.Acknowledged), playscenes.Of(2, instance.Traces(plan.Stall)...), playscenes.Any(model.ServerCrashed))}
 }

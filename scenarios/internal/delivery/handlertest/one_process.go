@@ -14,7 +14,7 @@ import (
 // This file is for code that keeps its connections in a variable of its package. The test's process then holds only one instance
 // of it, so all workers are goroutines of that one.
 
-// lockPatience is how long a schedule waits before it takes a worker for waiting at a lock in the process.
+// lockPatience is the silence after which a schedule assumes that a worker waits for a lock in the process.
 const lockPatience = 20 * time.Millisecond
 
 var errKeepsFirstPool = errors.New("a second worker sent its requests through the connections of the first one, so your code opens them only once, as with sync.Once. " +
@@ -26,15 +26,16 @@ func (s *suite) findSharedConnections(ctx context.Context) error {
 		s.workers.isOneProcess = s.Config.OneInstance
 		return nil
 	}
-	m, p := s.withIdleWorkers().forPurpose(probingConnections), planOf("w1 deliver k1; w2 deliver k2")
-	var borrows [2]bool
+	m := s.withIdleWorkers().forPurpose(probingConnections)
+	p := planOf("w1 deliver k1; w2 deliver k2")
+	var borrows [2]bool // by worker: it has sent its requests through the connections of the other one
 	err := s.execute(ctx, plan.With(p, nil), m, func(ctx context.Context, x *execution) error {
 		for i := range p.Steps {
 			c, err := x.consumer(ctx, &p.Steps[i])
 			if err != nil {
 				return err
 			}
-			c.worn.Store(!s.startsSlowly() || s.defersWork) // nobody knows yet when a job is done
+			c.isBroken.Store(!s.startsSlowly() || s.defersWork) // nobody knows yet when a job is done
 		}
 		for i := range borrows {
 			own, other := x.consumers[i].Proxy, x.consumers[1-i].Proxy
@@ -44,32 +45,35 @@ func (s *suite) findSharedConnections(ctx context.Context) error {
 			}
 			borrows[i] = own.Requests() == ownBefore && other.Requests() > otherBefore && x.happened(i+1, model.Acknowledged)
 		}
-		if x.Group.IgnoresServers() && len(x.due()) > 0 && !s.isStory { // a refusal may have another cause, and an event no effect
+		if x.Group.IgnoresServers() && len(x.dueMessages()) > 0 && !s.isStory { // a refusal may have another cause, and an event no effect
 			return s.Errorf("%w", rig.ErrIgnoresServers)
 		}
 		return nil
 	})
-	if borrows[0] || borrows[1] {
+	isShared := borrows[0] || borrows[1]
+	if isShared {
 		err = errors.Join(err, s.closeIdle(ctx, s.First))
 	}
-	if err == nil && s.loop != nil && (borrows[0] || borrows[1]) {
+	if err == nil && s.loop != nil && isShared {
 		return unsearchable("the consumers use each other's connections; keep them in the function of the loop, and not in a variable of the package")
 	}
 	if err == nil && borrows[1] && !borrows[0] {
 		return s.Errorf("%w", errKeepsFirstPool)
 	}
-	if s.workers.isOneProcess = borrows[0] || s.Config.OneInstance; s.workers.isOneProcess && !s.Config.OneInstance {
+	s.workers.isOneProcess = borrows[0] || s.Config.OneInstance
+	if s.workers.isOneProcess && !s.Config.OneInstance {
 		s.Undecided("the workers share their connections, so the kit tested your code as one process, in which a lock in memory can hide a race. " +
 			"Keep the connections in the function that opens the handler, or say with the option OneInstance that your service has one instance")
 	}
 	return errors.Join(err, s.restore(ctx, s.First))
 }
 
-// makeRoom ends all of the last instance, because its goroutines would reach the server through the connections of the next one.
-func (x *execution) makeRoom(ctx context.Context) {
+// awaitPreviousInstance waits for the deliveries of the previous instance, because they would reach the server through the connections of
+// the next one.
+func (x *execution) awaitPreviousInstance(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, timeout.Grace)
 	defer cancel()
-	for _, d := range x.begun() {
+	for _, d := range x.begunDeliveries() {
 		select {
 		case <-d.Done():
 		case <-ctx.Done():

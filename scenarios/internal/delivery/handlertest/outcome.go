@@ -10,6 +10,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/jobs"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -19,10 +20,13 @@ func (x *execution) compare(ctx context.Context) (right bool, err error) {
 	var events []model.DeliveryEvent
 	err = x.awaitJobs(ctx, func() (jobs.Progress, error) {
 		var err error
-		if events, right, err = x.watched(ctx); err == nil && right && x.suite.defersWork {
-			right, err = x.suite.workload.hasEffects(ctx, x)
-		} else if !right && !slices.ContainsFunc(events, func(e model.DeliveryEvent) bool { return e.What == model.ResultShort }) {
+		events, right, err = x.watched(ctx)
+		isShort := func(e model.DeliveryEvent) bool { return e.What == model.ResultShort }
+		if !right && !slices.ContainsFunc(events, isShort) { // waiting cannot mend that
 			return jobs.Surplus, err
+		}
+		if err == nil && right && x.suite.defersWork {
+			right, err = x.suite.workload.hasEffects(ctx, x)
 		}
 		return jobs.DoneIf(right), err
 	})
@@ -32,9 +36,9 @@ func (x *execution) compare(ctx context.Context) (right bool, err error) {
 	return right, err
 }
 
-// due returns the messages that must have had their effect by now.
-func (x *execution) due() (due []int) {
-	for k := 1; k <= len(x.numbers); k++ {
+// dueMessages returns the messages that must have had their effect by now.
+func (x *execution) dueMessages() (due []int) {
+	for k := 1; k <= len(x.deliveryCounts); k++ {
 		if x.happened(k, model.Acknowledged) && (!x.happened(k, model.MessageAside) || x.Plan.IsFaultless()) {
 			due = append(due, k)
 		}
@@ -58,7 +62,7 @@ func (x *execution) watched(ctx context.Context) (events []model.DeliveryEvent, 
 
 // committed reads the kit's table of effects, unless the handler has never asked for a statement.
 func (x *execution) committed(ctx context.Context) (map[string][]observe.Row, error) {
-	if !x.suite.seen.writesRows.Load() {
+	if !x.suite.habits.writesRows.Load() {
 		return nil, nil
 	}
 	return observe.Committed(ctx, x.suite.Harness, x.Lane.Namespace)
@@ -70,7 +74,7 @@ func (x *execution) finish(ctx context.Context, title string) (*model.DeliveryLo
 		return nil, err
 	}
 	rows, err := x.committed(ctx)
-	for _, d := range x.begun() {
+	for _, d := range x.begunDeliveries() {
 		for _, p := range d.parts {
 			for _, row := range rows[observe.RowID(p.sent.Event)] {
 				if row.Delivery == p.number {
@@ -86,81 +90,94 @@ func (x *execution) finish(ctx context.Context, title string) (*model.DeliveryLo
 	if x.happened(0, model.WindowOver) {
 		x.logForAll(model.ResultsShared, "")
 	}
-	if x.cutShort != "" {
-		x.logForAll(model.PauseLeftOut, x.cutShort)
+	if x.omittedPause != "" {
+		x.logForAll(model.PauseLeftOut, x.omittedPause)
 	}
-	return x.Recorded(title, s.times.sureLease), err
+	return x.Recorded(title, s.times.minLease), err
 }
 
 // judge delivers each message until it is done, and judges the plan.
-func (x *execution) judge(ctx context.Context, one playscenes.Scene) (*playscenes.Outcome, error) {
-	x.unplanned = x.Now() - x.planned - x.Group.Guessed - time.Duration(len(x.begun()))*x.suite.clean.takes
+func (x *execution) judge(ctx context.Context, scene playscenes.Scene) (*playscenes.Outcome, error) {
+	x.unplannedDelay = x.Now() - x.plannedPause - x.Group.Guessed - time.Duration(len(x.begunDeliveries()))*x.suite.clean.deliveryTime
 	if x.happened(0, model.NetworkBroken, model.ServerCrashed, model.LostRequest) {
-		x.unplanned = 0 // the driver has waited
+		x.unplannedDelay = 0 // the driver has waited
 	}
 	if err := x.settle(ctx); err != nil {
 		return nil, err
 	}
-	l, err := x.finish(ctx, one.Title)
+	l, err := x.finish(ctx, scene.Title)
 	if err != nil {
 		return nil, err
 	}
 	happened := x.suite.Tell(asLogged(x.Plan, l)).Title
-	if one.Random {
+	if scene.Random {
 		l.Scene = happened
 	}
 	x.noteRequests()
-	o := x.Judge(one, l, !x.tally() || x.skipped, happened)
+	allFired := x.noteFiredFaults()
+	o := x.Judge(scene, l, !allFired || x.hasSkippedStep, happened)
 	if !o.Violated() {
-		x.doubtWelcomes(happened)
+		x.checkFirstOnlyEffects(happened)
 	}
-	if x.cutShort != "" && !one.Random {
-		o.Report.Doubts = append(o.Report.Doubts, "a scene lacked "+x.cutShort)
+	if x.omittedPause != "" && !scene.Random {
+		o.Report.Doubts = append(o.Report.Doubts, "a scene lacked "+x.omittedPause)
 	}
 	o.Shortcuts |= x.shortcutsTaken(l)
-	if o.Report.Verdict == checker.Inconclusive || !o.Violated() && o.Report.Counts.Unavoidable > 0 && !x.suite.Config.MayRepeat && x.isExcusedBySlowness(l) {
+	if x.mayBeSpoiledBySlowness(o, l) {
 		o.MarkDoubtful()
 	}
 	if x.Group.Guessed > 0 {
 		x.suite.coverage.guessed.Add(1)
 	}
-	if o.Misuse == nil && x.Plan.IsUndisturbed() && o.IsProof() && !l.Has(model.Acknowledged) {
+	failsWithoutFault := x.Plan.IsUndisturbed() && o.IsProof() && !l.Has(model.Acknowledged)
+	if o.Misuse == nil && failsWithoutFault {
 		o.Misuse = setUpError(l.Events) // each delivery failed after its effect
 	}
 	return o, nil
 }
 
+// mayBeSpoiledBySlowness reports whether a faster machine might have shown a violation.
+func (x *execution) mayBeSpoiledBySlowness(o *playscenes.Outcome, l *model.DeliveryLog) bool {
+	if o.Report.Verdict == checker.Inconclusive {
+		return true
+	}
+	hasForgivenRepeat := !o.Violated() && o.Report.Counts.Unavoidable > 0 && !x.suite.Config.MayRepeat
+	return hasForgivenRepeat && x.isExcusedBySlowness(l)
+}
+
 // isExcusedBySlowness reports whether a repeat was forgiven for the end of a lease that the plan did not ask for. After a pause the
 // rest of the lease is short, so it is enough that the next delivery began in time.
 func (x *execution) isExcusedBySlowness(l *model.DeliveryLog) bool {
-	if x.planned > l.Lease { // a second lease may have ended while the machine was busy
-		return !x.suite.times.polls && x.unplanned > l.Lease*3/4 && checker.ExcusedByDelay(l, x.unplanned)
+	if x.plannedPause > l.Lease { // a second lease may have ended while the machine was busy
+		return !x.suite.times.pollsForClaim && x.unplannedDelay > l.Lease*3/4 && checker.ExcusedByDelay(l, x.unplannedDelay)
 	}
-	if began := x.find(0, model.Delivered); x.planned > 0 && len(began) > 1 && began[1].At-began[0].At < l.Lease*9/10 {
+	if began := x.find(0, model.Delivered); x.plannedPause > 0 && len(began) > 1 && began[1].At-began[0].At < l.Lease*9/10 {
 		return false
 	}
-	return x.planned+x.Group.Guessed <= l.Lease*3/4 && checker.ExcusedByDelay(l, x.Now())
+	return x.plannedPause+x.Group.Guessed <= l.Lease*3/4 && checker.ExcusedByDelay(l, x.Now())
 }
 
-// tally notes which of the plan's faults the handler has met, and reports whether all of them fired.
-func (x *execution) tally() (all bool) {
-	all = true
-	for _, d := range x.begun() {
-		d.mu.Lock()
-		fired := d.fired
-		d.mu.Unlock()
-		if f := d.step.Fault; f != plan.NoFault {
-			if f == plan.ServerError || f == plan.Conflict { // the proxy spares some requests
-				fired = fired && (d.did(model.ServerError) || d.step.Point == plan.InJob && x.happened(0, model.ServerError))
-			}
-			if f == plan.Conflict && fired && d.did(model.Acknowledged) {
-				x.suite.coverage.retriesConflicts.Store(true)
-			}
-			x.suite.noteFault(f, fired, d.did(model.Retried))
-			all = all && (fired || d.parts[0].number > 1) // a duplicate does not come to the effect
+// noteFiredFaults notes which of the plan's faults the handler has met, and reports whether all of them fired.
+func (x *execution) noteFiredFaults() (allFired bool) {
+	allFired = true
+	for _, d := range x.begunDeliveries() {
+		fired := rig.Locked(&d.mu, func() bool { return d.hasFired })
+		f := d.step.Fault
+		if f == plan.NoFault {
+			continue
+		}
+		if fired && (f == plan.ServerError || f == plan.Conflict) { // the proxy spares some requests, so ask the log
+			fired = d.did(model.ServerError) || (d.step.Point == plan.InJob && x.happened(0, model.ServerError))
+		}
+		if f == plan.Conflict && fired && d.did(model.Acknowledged) {
+			x.suite.coverage.retriesConflicts.Store(true)
+		}
+		x.suite.noteFault(f, fired, d.did(model.Retried))
+		if !fired && d.parts[0].number <= 1 { // a duplicate does not come to the effect, so its fault need not fire
+			allFired = false
 		}
 	}
-	return all
+	return allFired
 }
 
 // asLogged returns a plan without the faults and steps that have left no trace in its log.

@@ -7,12 +7,16 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 )
 
-// Each worker has its own address of the provider, so that the kit knows who calls. That ends once another worker has read that address.
+// Each worker has its own address of the provider, so that the kit knows who calls. But a worker may read the address of
+// another one, and call that. This file then guesses the caller.
 
 // callerOf returns who has sent a request to this consumer's address.
 func (c *consumer) callerOf(r *observe.Request) *consumer {
-	x := c.serves.Load()
-	if x == nil || !r.Relayed || c.IsDead() && c.MayStillCall() {
+	x := c.execution.Load()
+	if x == nil || !r.Relayed {
+		return c
+	}
+	if c.IsDead() && c.MayStillCall() {
 		return c
 	}
 	lacksAddress := func(other *consumer) bool { return other != c && !other.HasReadAddressOf(c.Instance) }
@@ -20,10 +24,13 @@ func (c *consumer) callerOf(r *observe.Request) *consumer {
 		return crashed[0] // a live caller can try again, but an effect of a dead one would count against it
 	}
 	callers := slices.DeleteFunc(x.atWork(), lacksAddress)
-	if len(callers) == 0 || slices.Contains(callers, c) && !x.suite.seen.sharesAddresses.Load() {
+	if len(callers) == 0 {
 		return c
 	}
-	x.suite.seen.sharesAddresses.Store(true)
+	if slices.Contains(callers, c) && !x.suite.habits.sharesAddresses.Load() {
+		return c
+	}
+	x.suite.habits.sharesAddresses.Store(true)
 	return callers[0]
 }
 
@@ -47,11 +54,11 @@ func (x *execution) atWork() []*consumer {
 // logRefusal notes the first call of a dead consumer. A live one may have made it, with an address that the kit has
 // not seen it read.
 func (c *consumer) logRefusal(r *observe.Request) {
-	x := c.serves.Load()
+	x := c.execution.Load()
 	if x == nil || !r.Relayed || c.wasRefused.Swap(true) {
 		return
 	}
-	for _, d := range x.begun() {
+	for _, d := range x.begunDeliveries() {
 		if d.consumer == c {
 			x.log(d, d.parts[0], model.CallRefused, r.Line)
 			return

@@ -9,11 +9,12 @@ import (
 )
 
 // A new worker or connection sends more requests than a used one, so the number of a request differs between two runs of a plan.
+// A step therefore also has the name of its request: its kind, and how many of that kind came before.
 
 // requestKinds is what the kit has learned of each [plan.KindOf].
 type requestKinds struct {
-	firstSender sync.Map // the number of a worker
-	common      sync.Map // that another worker has sent, too
+	firstSender sync.Map // by kind: the number of the worker that has sent it first
+	common      sync.Map // the kinds that another worker has sent, too
 }
 
 func (k *requestKinds) note(kind string, worker int) {
@@ -27,15 +28,19 @@ func (s *suite) keepsName(n plan.RequestName) bool { return has(&s.kinds.common,
 
 // isNamedRequest counts a stop, and reports whether it is the request at which the step holds or breaks the delivery. It needs d.mu.
 func (d *delivery) isNamedRequest(stop *instance.Stop) bool {
-	s, step := d.of.suite, &d.step
-	number, learns := step.Held, !s.goroutines.knowsUsual.Load()
+	s, step := d.execution.suite, &d.step
+	learns := !s.goroutines.knowsUsual.Load()
+	number := step.Held
 	if number == 0 && step.Point == "" {
 		number = step.Request
 	}
-	if stop.Number == 0 || d.fired || number == 0 && !learns {
+	if stop.Number == 0 || d.hasFired {
 		return false
 	}
-	d.latest = d.names.Next(d.of.Run, stop.Request)
+	if number == 0 && !learns {
+		return false
+	}
+	d.latest = d.names.Next(d.execution.Run, stop.Request)
 	if learns {
 		s.kinds.note(d.latest.Kind, d.consumer.Env.Worker)
 	}
@@ -53,15 +58,17 @@ func (s *suite) wordsOf(r request) string {
 	return " sent=" + r.sent.String()
 }
 
+// noteRequests fills in [rig.Run.Aims].
 func (x *execution) noteRequests() {
-	for _, d := range x.begun() {
+	for _, d := range x.begunDeliveries() {
 		aim := rig.Aim{Step: d.step}
 		cameToNumber := len(d.Trace()) >= max(d.step.Request, d.step.Held)
 		d.mu.Lock()
-		if d.fired && d.step.Point == "" && x.suite.keepsName(d.latest) {
+		if d.hasFired && d.step.Point == "" && x.suite.keepsName(d.latest) {
 			aim.Hit = d.latest
 		}
-		aim.IsMissed = cameToNumber && !d.fired && d.names[d.step.Sent.Kind] == 0 && x.suite.keepsName(d.step.Sent)
+		neverSent := !d.hasFired && d.names[d.step.Sent.Kind] == 0
+		aim.IsMissed = cameToNumber && neverSent && x.suite.keepsName(d.step.Sent)
 		d.mu.Unlock()
 		x.Aims = append(x.Aims, aim)
 	}

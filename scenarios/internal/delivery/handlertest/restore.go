@@ -16,23 +16,27 @@ func (s *suite) restore(ctx context.Context, l *rig.Lane) (err error) {
 		err = s.closeIdle(ctx, l)
 	}
 	if l.Data.Restores() { // clean deliveries have to differ in their offsets, so that a stored one is masked
-		s.stateOf(l).offsets.Store(s.workers.restores.Add(1) % 61)
+		const distinctOffsets = 61
+		s.stateOf(l).offsets.Store(s.workers.restores.Add(1) % distinctOffsets)
 	}
 	return errors.Join(err, l.Data.Restore(ctx))
 }
 
 // reset makes the messages of a plan new again, to its workers and to the data.
 func (x *execution) reset(ctx context.Context) error {
-	for _, c := range x.used {
+	for _, c := range x.usedConsumers {
 		c.Kill()
 	}
 	return errors.Join(x.end(ctx), x.suite.restore(ctx, x.Lane), x.Lane.Data.Seed(ctx, x.messages))
 }
 
 // holdsLocks reports whether a transaction is open. It could block the kit's own writes.
-func (x *execution) holdsLocks() bool { return slices.ContainsFunc(x.used, (*consumer).InTransaction) }
+func (x *execution) holdsLocks() bool {
+	return slices.ContainsFunc(x.usedConsumers, (*consumer).InTransaction)
+}
 
-// tryRestore lets one worker handle a message before a restore, and another one after it.
+// tryRestore finds out whether a worker survives a restore. One worker handles a message before a restore, and a second
+// message after it. If the second changes less, the worker has kept something of the old data.
 func (s *suite) tryRestore(ctx context.Context) error {
 	if !s.First.Data.Restores() || s.defersWork {
 		return nil
@@ -55,7 +59,8 @@ func (s *suite) tryRestore(ctx context.Context) error {
 			return err
 		}
 	}
-	if s.clean.remembersData = changes[1] < changes[0]; s.clean.remembersData {
+	s.clean.remembersData = changes[1] < changes[0]
+	if s.clean.remembersData {
 		s.Observe("each plan got new workers, because one that had handled a message failed on restored data")
 	}
 	return s.restore(ctx, s.First)

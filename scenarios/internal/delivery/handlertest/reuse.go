@@ -17,10 +17,10 @@ import (
 // backendReuse is the shortcut of giving a new worker the Postgres backends of a crashed one. A handler can tell them from new ones, see
 // [proxy.SessionPool], so the suite checks the shortcut before it learns anything with it, and again when a plan fails.
 type backendReuse struct {
-	isSetUp bool
+	isSetUp bool // the suite has learned and calibrated all that it needs
 	// postponesReuse is for processes that start slowly. Trying the shortcut takes six starts, and only the search repays those.
-	postponesReuse bool
-	misled         atomic.Bool // the pool has changed what a plan did, so nothing that the suite has learned counts
+	postponesReuse  bool
+	hasAffectedPlan atomic.Bool // reuse has changed what a plan did, so nothing that the suite has learned counts
 }
 
 var errReuseShows = errors.New("handlertest: the handler behaves differently on reused Postgres backends")
@@ -38,7 +38,13 @@ func (s *suite) useNewBackends(why string) {
 // mayHaveFailedByReuse also counts an error in the set-up, such as that of a worker which cannot log in.
 func (s *suite) mayHaveFailedByReuse(err error) bool {
 	failedInSetUp := err != nil && !errors.As(err, new(unsearchable)) && !s.backends.isSetUp
-	return s.backends.misled.Load() || failedInSetUp && s.reusesBackends() && s.First != nil && s.First.Pool.Reused()
+	if s.backends.hasAffectedPlan.Load() {
+		return true
+	}
+	if !failedInSetUp || !s.reusesBackends() {
+		return false
+	}
+	return s.First != nil && s.First.Pool.Reused()
 }
 
 // tryReuse switches the pool off unless a new worker handles a message and its duplicate in the same way on reused backends
@@ -81,7 +87,7 @@ func (s *suite) deliverInNewWorkers(ctx context.Context, withPool bool) (trial r
 	m := mode{shortcuts: playscenes.ReusedBackends.If(withPool)}
 	err = s.execute(ctx, p, m, func(_ context.Context, x *execution) error {
 		var requests []string
-		for i, d := range x.begun() {
+		for i, d := range x.begunDeliveries() {
 			for _, stop := range d.Trace() {
 				if stop.Request.Protocol == proxy.Postgres {
 					requests = append(requests, fmt.Sprint(i, " ", x.withoutIDs(stop.Request.Text), " ", stop.Reply.Failed))
@@ -91,7 +97,7 @@ func (s *suite) deliverInNewWorkers(ctx context.Context, withPool bool) (trial r
 		slices.Sort(requests) // a handler may send some side by side
 		trial.Course = strings.Join(slices.Compact(requests), "\n")
 		trial.NeedsNoPool = requests == nil
-		trial.Failed = !x.begun()[0].did(model.Acknowledged)
+		trial.Failed = !x.begunDeliveries()[0].did(model.Acknowledged)
 		return nil
 	})
 	trial.Failed = trial.Failed || err != nil

@@ -11,57 +11,75 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// This file saves starts of real processes. In schedules and drawn plans a crash only cuts a process off. A later plan gets it, or one
-// whose connections a scene has broken, once it has handled a message again. Confirmations kill it.
+// A real process starts slowly, so this file reuses it. In schedules and random plans, a crash only cuts the process off from its
+// servers: it is spared. A spared process, or one whose connections a scene has broken, is revived: once it has handled a message
+// again, a later plan gets it. A run that confirms a violation kills the process for real.
 
 const (
 	// quickStart is about what it takes to revive a process.
 	quickStart = 40 * time.Millisecond
-	// answersWithin is for a process that has lost its servers. One that keeps trying is killed.
-	answersWithin = 200 * time.Millisecond
-	// warmUps allows for a pool that finds its broken connections one by one. That of HikariCP has ten.
-	warmUps = 16
+	// reviveTimeout is for a process that has lost its servers. One that keeps trying is killed.
+	reviveTimeout = 200 * time.Millisecond
+	// maxWarmUps allows for a pool that finds its broken connections one by one. That of HikariCP has ten.
+	maxWarmUps = 16
 )
 
 // startsSlowly reports whether it pays to save starts. Nothing shows how long a job worker takes before its first plan.
 func (s *suite) startsSlowly() bool {
-	took := time.Duration(s.workers.starts.Load())
-	return s.loop == nil && (took > quickStart || took > 0 && s.defersWork)
+	took := time.Duration(s.workers.shortestStart.Load())
+	if s.loop != nil {
+		return false
+	}
+	return took > quickStart || (took > 0 && s.defersWork)
 }
 
 // sparesIn reports whether a plan takes the shortcut. A scene that ends a worker does so for real.
-func (s *suite) sparesIn(one playscenes.Scene) bool {
+func (s *suite) sparesIn(scene playscenes.Scene) bool {
 	endsWorker := func(step plan.Step) bool {
-		return step.Verb == plan.CrashStep || crashesServer(step) || slices.Contains([]plan.Fault{plan.Crash, plan.ContextCancelled, plan.Panic}, step.Fault)
+		hasFatalFault := step.Fault == plan.Crash || step.Fault == plan.ContextCancelled || step.Fault == plan.Panic
+		return step.Verb == plan.CrashStep || crashesServer(step) || hasFatalFault
 	}
-	return s.sparesProcesses() && (one.Random || !slices.ContainsFunc(one.Plan.Steps, endsWorker))
+	return s.sparesProcesses() && (scene.Random || !slices.ContainsFunc(scene.Plan.Steps, endsWorker))
 }
 
 func (s *suite) sparesProcesses() bool {
-	return time.Duration(s.workers.starts.Load()) > quickStart && s.Allowed().Has(playscenes.SparedProcess) && !s.fetches && !s.workers.isOneProcess && !s.clean.remembersData
+	if time.Duration(s.workers.shortestStart.Load()) <= quickStart || !s.Allowed().Has(playscenes.SparedProcess) {
+		return false
+	}
+	return !s.fetches && !s.workers.isOneProcess && !s.clean.remembersData
 }
 
 // noteStart keeps the shortest time that processes have taken to get ready.
 func (s *suite) noteStart(took time.Duration) {
-	if before := s.workers.starts.Load(); before == 0 || int64(took) < before {
-		s.workers.starts.Store(int64(took))
+	if before := s.workers.shortestStart.Load(); before == 0 || int64(took) < before {
+		s.workers.shortestStart.Store(int64(took))
 	}
 }
 
 // revive returns a new consumer for the processes of a broken one; nil: they are of no use, and have to be closed.
 func (s *suite) revive(ctx context.Context, old *consumer) *consumer {
-	i, err := old.Revive(ctx, answersWithin+2*s.clean.takes)
+	i, err := old.Revive(ctx, reviveTimeout+2*s.clean.deliveryTime)
 	if err != nil {
 		return nil
 	}
-	c := &consumer{Instance: i, jobs: jobs.NewProcess(i), handle: old.handle, lane: old.lane, pool: old.pool, heir: old.heir, isRevived: true}
-	c.closeAddresses = old.closeAddresses
-	c.heir.Store(c)
-	for range warmUps {
-		if d := s.warmUp(ctx, c); d == nil || c.IsDead() {
+	c := &consumer{
+		Instance:       i,
+		jobs:           jobs.NewProcess(i),
+		handle:         old.handle,
+		lane:           old.lane,
+		pool:           old.pool,
+		processOwner:   old.processOwner,
+		isRevived:      true,
+		closeAddresses: old.closeAddresses,
+	}
+	c.processOwner.Store(c)
+	for range maxWarmUps {
+		d := s.warmUp(ctx, c)
+		if d == nil || c.IsDead() {
 			break
-		} else if d.did(model.Acknowledged) && !c.InTransaction() {
-			c.worn.Store(false)
+		}
+		if d.did(model.Acknowledged) && !c.InTransaction() {
+			c.isBroken.Store(false)
 			return c
 		}
 	}
@@ -69,20 +87,26 @@ func (s *suite) revive(ctx context.Context, old *consumer) *consumer {
 	return nil
 }
 
-// outlivesItsFault reports whether a later plan gets a consumer whose handler has lost a connection. Its job worker is another
+// isKeptAfterLostConnection reports whether a later plan gets a consumer whose handler has lost a connection. Its job worker is another
 // process, which has noticed nothing. The handler may still have that connection in its pool, as a revived one may.
-func (x *execution) outlivesItsFault(c *consumer) bool {
-	c.isRevived = c.isRevived || x.suite.jobs.RunApart() && x.suite.keepsJobWorkers()
+func (x *execution) isKeptAfterLostConnection(c *consumer) bool {
+	if !c.isRevived {
+		c.isRevived = x.suite.jobs.RunApart() && x.suite.keepsJobWorkers()
+	}
 	return c.isRevived && x.suite.defersWork
 }
 
 // metStaleConnection reports whether a revived process has failed without a cause in the plan. Such a process is not spared again.
 func (x *execution) metStaleConnection() (met bool) {
-	for _, d := range x.begun() {
-		if d.consumer.isRevived && len(d.Trace()) == 0 && d.did(model.HandlerError) && !slices.ContainsFunc(x.find(0, faultsOfConnections()...), func(e model.DeliveryEvent) bool {
-			return e.Worker == d.step.Worker || e.What == model.ServerCrashed
-		}) && d.step.Fault == plan.NoFault {
-			d.consumer.isSpent.Store(true)
+	for _, d := range x.begunDeliveries() {
+		failedWithoutRequest := d.consumer.isRevived && len(d.Trace()) == 0 && d.did(model.HandlerError)
+		if !failedWithoutRequest {
+			continue
+		}
+		hitsWorker := func(e model.DeliveryEvent) bool { return e.Worker == d.step.Worker || e.What == model.ServerCrashed }
+		hasCause := slices.ContainsFunc(x.find(0, faultsOfConnections()...), hitsWorker) || d.step.Fault != plan.NoFault
+		if !hasCause {
+			d.consumer.mustExit.Store(true)
 			met = true
 		}
 	}
@@ -90,5 +114,7 @@ func (x *execution) metStaleConnection() (met bool) {
 }
 
 func faultsOfConnections() []model.DeliveryStep {
-	return []model.DeliveryStep{model.WorkerCrashed, model.LostRequest, model.LostReply, model.LostLastReply, model.NetworkBroken, model.ServerCrashed}
+	return []model.DeliveryStep{
+		model.WorkerCrashed, model.LostRequest, model.LostReply, model.LostLastReply, model.NetworkBroken, model.ServerCrashed,
+	}
 }

@@ -47,46 +47,46 @@ type subject struct {
 	c    *config.Config
 	loop *Loop // nil: the code is a handler
 
-	// A whole test has found. Any other one has insteadOfPlans; see [rig.Rig].
+	// A whole test sets found, which receives a violation before its plan shrinks. Any other use sets insteadOfPlans; see [rig.Rig].
 	found          func(checker.Report)
 	insteadOfPlans func(*suite, *playscenes.Series) (checker.Report, error)
 }
 
 // test runs on reused Postgres backends, and once more on new ones if the handler can tell them apart.
-func (of subject) test(ctx context.Context) (checker.Report, error) {
-	s := of.newSuite()
-	report, err := s.Test(ctx, s, of.found)
+func (sub subject) test(ctx context.Context) (checker.Report, error) {
+	s := sub.newSuite()
+	report, err := s.Test(ctx, s, sub.found)
 	if report.Verdict == checker.Violated || ctx.Err() != nil || !s.mayHaveFailedByReuse(err) {
 		return report, err
 	}
-	s = of.newSuite()
+	s = sub.newSuite()
 	s.useNewBackends("the test failed on reused ones")
-	return s.Test(ctx, s, of.found)
+	return s.Test(ctx, s, sub.found)
 }
 
-func (of subject) newSuite() *suite {
-	h, c := *of.h, of.c
+func (sub subject) newSuite() *suite {
+	h, c := *sub.h, sub.c
 	s := &suite{
 		Rig:     rig.New(&h, c, plan.Handler),
-		found:   of.found,
+		found:   sub.found,
 		workers: consumerPool{inLane: map[*rig.Lane]*lane{}},
 		times: calibration{
 			claim:           claimPlace{1, "point=before-effect"},
 			lease:           c.Lease,
-			sureLease:       c.Lease,
+			minLease:        c.Lease,
 			whyNotAgeable:   "it is not calibrated",
 			affordablePause: longestWait,
 		},
 	}
 	s.PlansAtOnce = consumersAtOnce / 2
-	if of.insteadOfPlans != nil {
-		s.InsteadOfPlans = func(series *playscenes.Series) (checker.Report, error) { return of.insteadOfPlans(s, series) }
+	if sub.insteadOfPlans != nil {
+		s.InsteadOfPlans = func(series *playscenes.Series) (checker.Report, error) { return sub.insteadOfPlans(s, series) }
 	}
 	s.jobs = jobs.NewProfile(s.Rig, testOfJobs{s})
-	s.setWorkload(of.loop)
+	s.setWorkload(sub.loop)
 	if statement := h.EffectStatement; statement != nil {
 		h.EffectStatement = func(namespace, messageID, effectID string) string {
-			s.seen.writesRows.Store(true)
+			s.habits.writesRows.Store(true)
 			return statement(namespace, messageID, effectID)
 		}
 	}
@@ -95,18 +95,18 @@ func (of subject) newSuite() *suite {
 
 // SetUp implements [rig.Entry].
 func (s *suite) SetUp(ctx context.Context) error {
-	if err := s.KeepLanes(ctx, consumersAtOnce, s.furnish); err != nil {
+	if err := s.KeepLanes(ctx, consumersAtOnce, s.setUpLane); err != nil {
 		return err
 	}
 	if s.Config.Expected != nil && !s.Watches() {
 		return s.Errorf("the option Expect needs a watch; see Database.Watch")
 	}
 	s.backends.postponesReuse = s.startsSlowly()
-	if err := s.meetLoop(ctx); err != nil {
+	if err := s.probeLoop(ctx); err != nil {
 		return err
 	}
 	if s.defersWork && s.Upstream != "" {
-		s.workers.canKeepJobWorkers = s.workers.starts.Load() > 0 && s.loop == nil && s.First.Data.Restores()
+		s.workers.canKeepJobWorkers = s.workers.shortestStart.Load() > 0 && s.loop == nil && s.First.Data.Restores()
 	}
 	if err := s.jobs.LearnPolls(ctx); err != nil {
 		return err
@@ -127,8 +127,8 @@ func (s *suite) SetUp(ctx context.Context) error {
 }
 
 // Learn implements [rig.Entry].
-func (s *suite) Learn(ctx context.Context, t *playscenes.Series) (*checker.Report, error) {
-	if !s.Watches() { // else that has happened before the oracle learned
+func (s *suite) Learn(ctx context.Context, series *playscenes.Series) (*checker.Report, error) {
+	if !s.Watches() { // with watches, SetUp has done this
 		if err := s.tryShortcuts(ctx); err != nil {
 			return nil, err
 		}
@@ -139,23 +139,25 @@ func (s *suite) Learn(ctx context.Context, t *playscenes.Series) (*checker.Repor
 	if err := s.learnCleanWork(ctx); err != nil {
 		return nil, err
 	}
-	t.Optional = ^playscenes.NoShortcuts
-	if failed, err := s.playUsualScenes(ctx, t); failed != nil || err != nil {
+	series.Optional = ^playscenes.NoShortcuts
+	if failed, err := s.playUsualScenes(ctx, series); failed != nil || err != nil {
 		return failed, err
 	}
 	activity.Of(ctx).Enter("trying whether the data can be aged")
 	if limit, err := s.calibrate(ctx); err != nil || limit != "" {
-		return new(t.Inconclusive(limit)), err
+		return new(series.Inconclusive(limit)), err
 	}
 	if s.isSerial() {
-		t.AtOnce = 1
+		series.AtOnce = 1
 	}
 	if !s.ages() {
-		t.WaitsFor(s.times.lease, fmt.Sprintf("leases of %v end", s.times.lease))
+		series.WaitsFor(s.times.lease, fmt.Sprintf("leases of %v end", s.times.lease))
 	}
-	s.backends.isSetUp, t.InProcess = true, s.sendsNoRequests()
+	s.backends.isSetUp = true
+	series.InProcess = s.sendsNoRequests()
 	if s.loop != nil {
-		s.loop.isSearched, t.OtherTier = true, plan.Loop
+		s.loop.isSearched = true
+		series.OtherTier = plan.Loop
 	}
 	return nil, nil
 }

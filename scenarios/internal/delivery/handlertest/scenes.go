@@ -14,7 +14,7 @@ import (
 // Scenes are what the search of schedules does not reach: real time, more messages or faults than its bound, and code that it cannot
 // enumerate. They list no order of requests.
 
-func named(title, steps string) playscenes.Scene {
+func newScene(title, steps string) playscenes.Scene {
 	return playscenes.ForHandler(title, steps)
 }
 
@@ -26,19 +26,19 @@ func (s *suite) stopOf(r request, i int, name string) playscenes.Stop {
 	}
 }
 
-// effectStops returns n of them. Clean deliveries have come to the first ones: some to seen, and all to usual.
-func effectStops(n, seen, usual int) (all []playscenes.Stop) {
+// effectStops returns the stops of n effects. Some clean delivery has come to the first seen of them, and every one to the first usual.
+func effectStops(n, seen, usual int) (stops []playscenes.Stop) {
 	for i := 1; i <= n; i++ {
 		stop := playscenes.Stop{Name: fmt.Sprint("effect ", i), Words: fmt.Sprint("request=", i), Number: i, IsEffect: true}
 		if i <= seen {
 			stop.Need = playscenes.RequiredIf(i <= usual)
 		}
-		all = append(all, stop)
+		stops = append(stops, stop)
 	}
-	return all
+	return stops
 }
 
-func planOf(steps string) *plan.Plan { return named("", steps).Plan }
+func planOf(steps string) *plan.Plan { return newScene("", steps).Plan }
 
 // FirstScenes implements [playscenes.Player].
 func (s *suite) FirstScenes() []playscenes.Scene { return []playscenes.Scene{s.workload.firstScene()} }
@@ -88,8 +88,10 @@ func (s *suite) Tell(p *plan.Plan) playscenes.Scene {
 		}
 	}
 	title := "messages came one after the other"
-	if last := len(parts) - 1; last >= 0 {
-		title = strings.TrimPrefix(strings.Join(parts[:last], ", ")+" and "+parts[last], " and ")
+	if len(parts) == 1 {
+		title = parts[0]
+	} else if last := len(parts) - 1; last > 0 {
+		title = strings.Join(parts[:last], ", ") + " and " + parts[last]
 	}
 	return playscenes.Scene{Title: title, Plan: p, Random: true}
 }

@@ -16,12 +16,13 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// race is a start state with the two stepwise deliveries that begin in it.
+// race is a start state with its racers: the two stepwise deliveries that begin in it.
 type race struct {
 	plan  *plan.Plan
-	alike bool
-	// twins are two messages about one event. They race without faults, because the log has one acknowledgement for both.
-	twins bool
+	alike bool // the two deliveries are interchangeable; see [search.Choices]
+	// isResentEvent says that the racers have one event under two message ids. They race without faults, because the log has one
+	// acknowledgement for both.
+	isResentEvent bool
 	// isLater says that its start state is none of the main ones.
 	isLater bool
 }
@@ -51,15 +52,12 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 			return nil, err
 		}
 	}
-	faults := []plan.Fault{plan.Crash, plan.ServerError, plan.ReplyLost, plan.EffectRequestLost, plan.EffectReplyLost}
-	if s.coverage.retriesConflicts.Load() { // else a conflict is one more server error
-		faults = append(faults, plan.Conflict)
-	}
+	faults := s.faultsOfSearch()
 	var later []bool
 	for _, r := range races {
 		later = append(later, r.isLater)
 		for i, step := range r.plan.Steps {
-			r.plan.Steps[i].SkipsIncidental = step.Stepwise && s.seen.hasIncidental.Load()
+			r.plan.Steps[i].SkipsIncidental = step.Stepwise && s.habits.hasIncidental.Load()
 		}
 	}
 	var playing sync.RWMutex // a second look at a schedule may change what the suite believes
@@ -70,7 +68,8 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 		}
 		playing.RLock()
 		o, err := s.playSchedule(ctx, races[schedule.Start], schedule, faults, m)
-		if playing.RUnlock(); err != nil {
+		playing.RUnlock()
+		if err != nil {
 			return err
 		}
 		if err := s.loop.endsSearch(o); err != nil {
@@ -85,12 +84,31 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 		}
 		return judged(o)
 	}
-	isSlow := !s.reusesBackends() && !s.startsSlowly() || s.defersWork || s.workers.starts.Load() > int64(quickStart) && !s.sparesProcesses()
-	return &search.Search{Starts: len(races), Later: later, AtOnce: atOnce, InRealTime: !m.isAlone(), Insists: s.fetches, Slow: isSlow, Play: play}, nil
+	return &search.Search{
+		Starts: len(races), Later: later, AtOnce: atOnce, InRealTime: !m.isAlone(), Insists: s.fetches, Slow: s.hasSlowSchedules(), Play: play,
+	}, nil
+}
+
+func (s *suite) faultsOfSearch() []plan.Fault {
+	faults := []plan.Fault{plan.Crash, plan.ServerError, plan.ReplyLost, plan.EffectRequestLost, plan.EffectReplyLost}
+	if s.coverage.retriesConflicts.Load() { // otherwise a conflict is just one more server error
+		faults = append(faults, plan.Conflict)
+	}
+	return faults
+}
+
+// hasSlowSchedules reports whether a schedule has to wait for new backends, for jobs, or for the start of a process.
+func (s *suite) hasSlowSchedules() bool {
+	needsNewBackends := !s.reusesBackends() && !s.startsSlowly()
+	if needsNewBackends || s.defersWork {
+		return true
+	}
+	return s.workers.shortestStart.Load() > int64(quickStart) && !s.sparesProcesses()
 }
 
 func (s *suite) playSchedule(ctx context.Context, r race, schedule *search.Schedule, faults []plan.Fault, m mode) (o *playscenes.Outcome, err error) {
-	byRows, learned := m.isAlone() && s.Allowed().Has(playscenes.RestoredRows), s.goroutines.learned.Load()
+	byRows := m.isAlone() && s.Allowed().Has(playscenes.RestoredRows)
+	learned := s.goroutines.learned.Load()
 	metStale := false
 	if byRows {
 		ctx = ageing.WithShortcut(ctx, &s.Shortcut)
@@ -111,7 +129,7 @@ func (s *suite) playSchedule(ctx context.Context, r race, schedule *search.Sched
 		if err = x.follow(ctx, r, schedule, faults); err == nil {
 			o, err = x.judge(ctx, s.Tell(x.Plan))
 		}
-		metStale = x.metStale
+		metStale = x.hadStaleConnection
 		return err
 	})
 	return o, err
@@ -120,20 +138,19 @@ func (s *suite) playSchedule(ctx context.Context, r race, schedule *search.Sched
 // follow makes the moves of a schedule, and writes them into the plan.
 func (x *execution) follow(ctx context.Context, r race, schedule *search.Schedule, faults []plan.Fault) error {
 	s := x.suite
-	racers := slices.DeleteFunc(x.begun(), func(d *delivery) bool { return !d.step.Stepwise })
+	racers := slices.DeleteFunc(x.begunDeliveries(), func(d *delivery) bool { return !d.step.Stepwise })
 	choices := search.Choices{Alike: r.alike, LocksInMemory: s.Config.OneInstance, Repeats: s.clean.repeats * len(racers[0].parts)}
 	for _, d := range racers {
 		choices.Calls = append(choices.Calls, d.Call)
 	}
-	if c := s.Config.Compared; racers[0].consumer != racers[1].consumer && !s.defersWork && !s.goroutines.hasPeriodic.Load() && (c == nil || c.Reduces) {
-		choices.Reducer = &search.Reducer{Anonymous: x.messages.Anonymous, IsLookup: s.lookups.has, Acknowledged: func(i int) bool {
-			return slices.ContainsFunc(racers[i].parts, func(p part) bool { return racers[i].acknowledged(p) })
-		}}
-	}
-	for acks := 0; ; {
+	choices.Reducer = x.reducerFor(racers)
+	effectIsDueAtAck := !r.isResentEvent && !s.defersWork && !s.isStory
+	acks := 0
+	for {
 		x.jobs.GoFirst(ctx)
-		if !r.twins {
-			choices.Faults, choices.LeaseCanEnd = faults, !s.Claimless && s.agesUnderWorker() && (!s.givesUp() || s.persists != nil) && x.canAge()
+		if !r.isResentEvent {
+			choices.Faults = faults
+			choices.LeaseCanEnd = x.canEndLease()
 		}
 		move, more := schedule.Next(choices)
 		if !more {
@@ -146,29 +163,56 @@ func (x *execution) follow(ctx context.Context, r race, schedule *search.Schedul
 		if err := x.extend(ctx, step); err != nil {
 			return err
 		}
-		if now := len(x.due()); now > acks && !r.twins && !s.defersWork && !s.isStory {
-			if acks = now; x.isRepairable() {
-				if err := x.crashIfEarly(ctx); err != nil {
-					return err
-				}
+		acksNow := len(x.dueMessages())
+		if acksNow <= acks || !effectIsDueAtAck {
+			continue
+		}
+		acks = acksNow
+		if x.isRepairable() {
+			if err := x.crashIfAckedEarly(ctx); err != nil {
+				return err
 			}
 		}
 	}
 }
 
-// isRepairable reports whether a running delivery has a message that is already acknowledged.
-func (x *execution) isRepairable() bool {
-	return slices.ContainsFunc(x.running(), func(d *delivery) bool { return slices.ContainsFunc(x.due(), d.delivers) })
+// reducerFor returns what lets the search skip equivalent schedules. It returns nil if the racers can affect each other in
+// other ways than by their own requests.
+func (x *execution) reducerFor(racers []*delivery) *search.Reducer {
+	s := x.suite
+	if racers[0].consumer == racers[1].consumer || s.defersWork || s.goroutines.hasPeriodic.Load() {
+		return nil
+	}
+	if compared := s.Config.Compared; compared != nil && !compared.Reduces {
+		return nil
+	}
+	isAcknowledged := func(i int) bool { return slices.ContainsFunc(racers[i].parts, racers[i].acknowledged) }
+	return &search.Reducer{Anonymous: x.messages.Anonymous, IsLookup: s.lookups.has, Acknowledged: isAcknowledged}
 }
 
-// crashIfEarly looks for the effect at its acknowledgement. If it is missing, the other worker would hide the loss, so it crashes.
-func (x *execution) crashIfEarly(ctx context.Context) error {
-	_, there, err := x.watched(ctx)
-	if there && err == nil {
-		there, err = x.suite.workload.hasEffects(ctx, x)
+// canEndLease reports whether the next move of a schedule may age a lease away.
+func (x *execution) canEndLease() bool {
+	s := x.suite
+	if s.Claimless || !s.agesUnderWorker() {
+		return false
+	}
+	workerMaySurvive := !s.killsStalledWorkers() || s.placesWithoutTimeout != nil
+	return workerMaySurvive && x.canAge()
+}
+
+// isRepairable reports whether a running delivery has a message that is already acknowledged.
+func (x *execution) isRepairable() bool {
+	return slices.ContainsFunc(x.running(), func(d *delivery) bool { return slices.ContainsFunc(x.dueMessages(), d.delivers) })
+}
+
+// crashIfAckedEarly looks for the effect at its acknowledgement. If it is missing, the other worker would hide the loss, so it crashes.
+func (x *execution) crashIfAckedEarly(ctx context.Context) error {
+	_, hasEffect, err := x.watched(ctx)
+	if hasEffect && err == nil {
+		hasEffect, err = x.suite.workload.hasEffects(ctx, x)
 	}
 	for _, d := range x.running() {
-		if !there && err == nil {
+		if !hasEffect && err == nil {
 			err = x.extend(ctx, plan.Step{Worker: d.step.Worker, Verb: plan.CrashStep})
 		}
 	}
@@ -176,27 +220,32 @@ func (x *execution) crashIfEarly(ctx context.Context) error {
 }
 
 // races lists each pair of deliveries from each start state.
-func (s messageWorkload) races(ctx context.Context) (all []race, err error) {
+func (s messageWorkload) races(ctx context.Context) (races []race, err error) {
 	starts, err := s.startStates(ctx)
 	const first, second = "w1 deliver k1 run=stepwise", "; w2 deliver k%d run=stepwise"
-	for key := 1; key == 1 || key == 2 && s.loop.overlaps(false); key++ {
-		all = append(all, race{plan: planOf(fmt.Sprintf(first+second, key)), alike: key == 2 || s.loop == nil || !s.loop.Acks}) // else one is marked as a redelivery
+	keys := []int{1} // of the second racer
+	if s.loop.overlaps(false) {
+		keys = append(keys, 2)
+	}
+	for _, key := range keys {
+		marksRedelivery := key == 1 && s.loop != nil && s.loop.Acks // then the two deliveries differ
+		races = append(races, race{plan: planOf(fmt.Sprintf(first+second, key)), alike: !marksRedelivery})
 		for _, start := range starts {
-			all = append(all, race{plan: planOf(fmt.Sprintf("%s; w2 deliver k1 run=stepwise; w3 deliver k%d run=stepwise", start, key)), alike: key == 1})
-			r := &all[len(all)-1]
+			races = append(races, race{plan: planOf(fmt.Sprintf("%s; w2 deliver k1 run=stepwise; w3 deliver k%d run=stepwise", start, key)), alike: key == 1})
+			r := &races[len(races)-1]
 			r.isLater = r.plan.Steps[0].Fault != plan.NoFault && (key == 2 || r.plan.Steps[0].Point == "")
 		}
 		if s.Config.SharedHandler {
-			all = append(all, race{plan: planOf(fmt.Sprintf(first+second+" process=shared", key))})
+			races = append(races, race{plan: planOf(fmt.Sprintf(first+second+" process=shared", key))})
 		}
 	}
 	if s.Config.ResendsEvents && s.loop.overlaps(true) {
-		all = append(all, race{plan: planOf(first + "; w2 deliver k1 nonce=1 run=stepwise"), alike: true, twins: true})
+		races = append(races, race{plan: planOf(first + "; w2 deliver k1 nonce=1 run=stepwise"), alike: true, isResentEvent: true})
 	}
 	if s.clean.takesBatches {
-		all = append(all, race{plan: planOf("w1 deliver k1 batch=1 run=stepwise; w1 deliver k2 batch=1; w2 deliver k2 run=stepwise")})
+		races = append(races, race{plan: planOf("w1 deliver k1 batch=1 run=stepwise; w1 deliver k2 batch=1; w2 deliver k2 run=stepwise")})
 	}
-	return all, err
+	return races, err
 }
 
 // startStates returns the steps to each distinct state that one delivery can leave, apart from that of a new message.
@@ -213,13 +262,17 @@ func (s messageWorkload) startStates(ctx context.Context) (starts []string, err 
 	}
 	for _, steps := range ways {
 		err := s.execute(ctx, planOf(steps), m, func(_ context.Context, x *execution) error {
-			d := x.begun()[0]
+			d := x.begunDeliveries()[0]
 			state := d.leftBehind()
-			if (d.consumer.IsDead() || d.consumer.IsCutOff()) && state != "" && (!s.Claimless || s.ages()) {
-				state, steps = state+"aged", fmt.Sprintf("%s; clock by=%v", steps, s.times.lease*3/2)
+			hasCrashed := d.consumer.IsDead() || d.consumer.IsCutOff()
+			leftWritesAtCrash := hasCrashed && state != ""
+			if leftWritesAtCrash && (!s.Claimless || s.ages()) {
+				state += "aged"
+				steps = fmt.Sprintf("%s; clock by=%v", steps, s.times.lease*3/2)
 			}
 			if !known[state] {
-				known[state], starts = true, append(starts, steps)
+				known[state] = true
+				starts = append(starts, steps)
 			}
 			return nil
 		})
@@ -237,8 +290,9 @@ func (d *delivery) leftBehind() string {
 	for _, stop := range d.Trace() {
 		r, reply := stop.Request, stop.Reply
 		worked := reply.Executed && !reply.Failed && !reply.Lost
-		if worked && r.Role == proxy.Statement && !statement.IsSessionLock(r.Text) && !stop.IsIncidental {
-			open[r.Session] = append(open[r.Session], d.of.withoutIDs(r.Text))
+		isWrite := worked && r.Role == proxy.Statement && !statement.IsSessionLock(r.Text)
+		if isWrite && !stop.IsIncidental {
+			open[r.Session] = append(open[r.Session], d.execution.withoutIDs(r.Text))
 		}
 		if !reply.InTransaction {
 			if worked && r.Role != proxy.Rollback {

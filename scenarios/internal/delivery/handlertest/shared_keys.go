@@ -24,7 +24,9 @@ func (x *execution) effectAfterReplay(message int, ignored string) string {
 	isAfter := false
 	for _, e := range x.find(message, model.EffectExpected, model.EffectApplied, model.KeyedEffect) {
 		if e.What == model.EffectExpected {
-			isAfter = isAfter || e.Detail == ignored
+			if e.Detail == ignored {
+				isAfter = true
+			}
 		} else if isAfter {
 			return e.Detail
 		}
@@ -37,7 +39,8 @@ func (x *execution) effectAfterReplay(message int, ignored string) string {
 func (x *execution) learnSharedEffects(laterOnly []string) {
 	s, first := x.suite, x.effectNames(1)
 	for _, name := range observe.Without(first, x.effectNames(2)) {
-		switch next := x.effectAfterReplay(2, name); {
+		next := x.effectAfterReplay(2, name)
+		switch {
 		case !slices.Contains(x.replays(2), name):
 			s.clean.sharedEffects = append(s.clean.sharedEffects, name)
 		case next != "" && slices.Contains(observe.Without(laterOnly, first), next):
@@ -49,7 +52,8 @@ func (x *execution) learnSharedEffects(laterOnly []string) {
 	}
 }
 
-// noteIgnoredEffects accuses nobody, because some providers keep their keys for each path.
+// noteIgnoredEffects lists the effects that the provider has always ignored. That is no violation, because some providers keep
+// their keys for each path.
 func (x *execution) noteIgnoredEffects() {
 	for _, name := range observe.Without(x.replays(0), x.effectNames(0)) {
 		x.suite.NotChecked(fmt.Sprintf("the effect %q, which never happened, because another effect had used its key. "+
@@ -60,22 +64,24 @@ func (x *execution) noteIgnoredEffects() {
 // messageOf returns the message that a request belongs to; 0: the one that its consumer handles. A request may mention
 // another message, such as the first order of the customer.
 func (x *execution) messageOf(c *consumer, r *observe.Request) int {
-	s, named := x.suite, x.messages.Find(r.Text)
+	s := x.suite
+	mentioned := x.messages.Find(r.Text)
 	if r.Key == "" || s.fetches {
-		return named
+		return mentioned
 	}
 	isHandled := func(message int) bool {
 		d, p := x.sender(c, message)
-		return d != nil && d.consumer == c && !d.IsOver() && (message == 0 || p.message == message)
+		isRunningHere := d != nil && d.consumer == c && !d.IsOver()
+		return isRunningHere && (message == 0 || p.message == message)
 	}
-	if isHandled(named) || !isHandled(0) {
-		return named
+	if isHandled(mentioned) || !isHandled(0) {
+		return mentioned
 	}
 	if at := slices.IndexFunc(r.Messages, isHandled); at >= 0 {
 		return r.Messages[at]
 	}
 	if s.workload.isOwnEffect(r.Effect) { // it does the work of the other message
-		return named
+		return mentioned
 	}
 	return 0
 }

@@ -40,7 +40,7 @@ func (s *suite) PlayAlone(ctx context.Context, scene playscenes.Scene, allowed p
 func (s *suite) Forbid(shortcuts playscenes.Shortcuts) {
 	s.Rig.Forbid(shortcuts)
 	if shortcuts.Has(playscenes.ReusedBackends) {
-		s.backends.misled.Store(true)
+		s.backends.hasAffectedPlan.Store(true)
 	}
 }
 
@@ -71,7 +71,7 @@ func (s *suite) longestPause() time.Duration {
 	return s.times.affordablePause
 }
 
-// shortcutsTaken returns those that only a handler's run has.
+// shortcutsTaken returns the shortcuts of this run, apart from those that [rig.Run.Judge] knows.
 func (x *execution) shortcutsTaken(l *model.DeliveryLog) playscenes.Shortcuts {
 	taken := x.shortcuts & (playscenes.SparedProcess | playscenes.ParallelNamespaces | playscenes.Parallel)
 	hasUsedState := x.may(playscenes.ReusedBackends|playscenes.SparedProcess) || x.jobs.HasKeptWorker() || l.Has(model.RenewsClaims)
@@ -79,7 +79,7 @@ func (x *execution) shortcutsTaken(l *model.DeliveryLog) playscenes.Shortcuts {
 	taken |= playscenes.SparedProcess.If(x.tookStandby)
 	taken |= playscenes.KeptJobWorkers.If(x.jobs.HasKeptWorker())
 	taken |= playscenes.AnyOffset.If(x.suite.loop != nil && x.offsets == nil)
-	taken |= playscenes.SkippedTimers.If(x.outlasted)
-	taken |= playscenes.AgedUnderWorker.If(x.agedLive)
+	taken |= playscenes.SkippedTimers.If(x.skippedTimers)
+	taken |= playscenes.AgedUnderWorker.If(x.agedUnderWorker)
 	return taken
 }

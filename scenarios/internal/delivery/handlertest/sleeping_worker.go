@@ -10,10 +10,12 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 )
 
-// A silent worker sleeps, or waits for a lock in the process. Only one that sleeps goes on while its rival stands still.
+// A silent worker either sleeps, or waits for a lock in the process. The kit tells them apart by waiting: only a worker that
+// sleeps goes on while the other worker stands still.
 
-// outwait gives silent deliveries the time to wake up, and reports whether they all have. It waits in vain only once for each place.
-func (x *execution) outwait(ctx context.Context, silent []*delivery) (woke bool) {
+// awaitWakeUp gives silent deliveries the time to wake up, and reports whether they all have. If a delivery stays silent, the kit
+// does not wait at its place again.
+func (x *execution) awaitWakeUp(ctx context.Context, silent []*delivery) (woke bool) {
 	s, g := x.suite, x.Group
 	var places []string
 	for _, d := range silent {
@@ -22,13 +24,15 @@ func (x *execution) outwait(ctx context.Context, silent []*delivery) (woke bool)
 	if len(silent) == 0 || slices.ContainsFunc(places, func(place string) bool { return has(&s.goroutines.locksAt, place) }) {
 		return false
 	}
-	patience, guessed, began := g.Patience, g.Guessed, time.Now()
+	patience, guessed := g.Patience, g.Guessed
+	began := time.Now()
 	g.Patience = min(shortWait, cmp.Or(s.times.window/2, shortWait))
 	if slices.ContainsFunc(silent, (*delivery).mayBeStarting) {
-		g.Patience = hangsAfter
+		g.Patience = hangTimeout
 	}
-	g.Settle(ctx, hangsAfter)
-	g.Patience, g.Guessed = patience, guessed+time.Since(began)
+	g.Settle(ctx, hangTimeout)
+	g.Patience = patience
+	g.Guessed = guessed + time.Since(began)
 	woke = true
 	for i, d := range silent {
 		if d.State() == instance.Silent {
@@ -42,27 +46,34 @@ func (x *execution) outwait(ctx context.Context, silent []*delivery) (woke bool)
 }
 
 // mayBeAsleep returns the silent deliveries that wait for no server, in a schedule or before their first request.
-func (x *execution) mayBeAsleep() (all []*delivery) {
+func (x *execution) mayBeAsleep() (silent []*delivery) {
 	s := x.suite
 	if s.Config.OneInstance || s.clean.sharesLock {
 		return nil
 	}
 	for _, d := range x.running() {
 		_, isIdle := d.progress()
+		isRacerOrStarting := d.IsStepwise() || d.mayBeStarting()
+		if !isRacerOrStarting || d.State() != instance.Silent || !isIdle {
+			continue
+		}
 		// A loop is crashed after a long silence, which would look like the end of a sleep.
-		if (d.IsStepwise() || d.mayBeStarting()) && d.State() == instance.Silent && isIdle && (s.loop == nil || d.hasMetTrouble()) {
-			all = append(all, d)
+		if s.loop == nil || d.hasLeftUsualPath() {
+			silent = append(silent, d)
 		}
 	}
-	return all
+	return silent
 }
 
 // mayBeStarting reports whether a delivery has done nothing yet, and no lock in the test's process can explain that.
 // A server may listen before it has loaded the application.
 func (d *delivery) mayBeStarting() bool {
-	s := d.of.suite
+	s := d.execution.suite
 	steps, _ := d.progress()
-	return steps == 0 && s.Upstream != "" && d.isAlone() && (s.backends.isSetUp || d.consumer.HasProcesses())
+	if steps != 0 || s.Upstream == "" || !d.hasProcessToItself() {
+		return false
+	}
+	return s.backends.isSetUp || d.consumer.HasProcesses()
 }
 
 // place is the last request of a delivery with its reply, in words that are the same for all messages.
@@ -72,5 +83,5 @@ func (d *delivery) place() string {
 		return ""
 	}
 	last := trace[len(trace)-1]
-	return statement.Kind(last.Request) + " " + d.of.withoutIDs(last.Reply.Summary)
+	return statement.Kind(last.Request) + " " + d.execution.withoutIDs(last.Reply.Summary)
 }

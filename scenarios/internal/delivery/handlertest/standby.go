@@ -13,33 +13,38 @@ import (
 
 // standby is the worker that has started ahead of its plan. Only a plan that has the first lane to itself uses next.
 type standby struct {
-	next   *consumer // nil: there is none
-	isOver atomic.Bool
+	next       *consumer   // nil: there is none
+	isDisabled atomic.Bool // the code does not allow this shortcut
 }
 
 // noteStart ends the shortcut for a worker that has sent a request, or whose function has itself waited for the processes.
 func (b *standby) noteStart(c *consumer, launched, ready time.Duration) {
 	if c.HasAsked() || launched > ready/2 {
-		b.isOver.Store(true)
+		b.isDisabled.Store(true)
 	}
 }
 
 func (b *standby) close(ctx context.Context) error {
 	c := b.next
-	if b.next = nil; c == nil {
+	b.next = nil
+	if c == nil {
 		return nil
 	}
 	return c.Close(ctx)
 }
 
-// startsAhead is false for a confirmation. A pool would hand the standby sessions that the plan has yet to give up.
+// startsAhead reports whether the plan uses a standby. A confirmation does not. Nor does a plan with a session pool, which would
+// hand the standby sessions that the plan has yet to give up.
 func (x *execution) startsAhead() bool {
 	s := x.suite
-	isOwn := x.isAlone() && !x.may(playscenes.ParallelNamespaces) && x.Pool == nil
-	return x.takesStandby && isOwn && s.sparesProcesses() && !s.Config.OneInstance && !s.workers.standby.isOver.Load()
+	ownsFirstLane := x.isAlone() && !x.may(playscenes.ParallelNamespaces)
+	if !x.takesStandby || !ownsFirstLane || x.Pool != nil {
+		return false
+	}
+	return s.sparesProcesses() && !s.Config.OneInstance && !s.workers.standby.isDisabled.Load()
 }
 
-// takeAhead is [suite.take] for a plan that starts ahead.
+// takeAhead is [suite.takeConsumer] for a plan that starts ahead.
 func (x *execution) takeAhead(ctx context.Context, follow func(*consumer)) (*consumer, error) {
 	s := x.suite
 	if c := s.takeIdle(x.Lane, x.Pool); c != nil {
@@ -56,10 +61,10 @@ func (x *execution) takeAhead(ctx context.Context, follow func(*consumer)) (*con
 	next, err := s.launch(ctx, x.Lane, x.Pool, 0, func(next *consumer) { next.StandBy(true) })
 	s.workers.standby.next = next
 	if err != nil { // such as a request of the function itself
-		s.workers.standby.isOver.Store(true)
+		s.workers.standby.isDisabled.Store(true)
 	}
 	if c == nil {
-		return s.take(ctx, x.Lane, x.Pool, 0, follow)
+		return s.takeConsumer(ctx, x.Lane, x.Pool, 0, follow)
 	}
 	if c.AwaitProcesses(ctx) != nil {
 		return x.replaceStandby(ctx, c, follow)
@@ -68,11 +73,11 @@ func (x *execution) takeAhead(ctx context.Context, follow func(*consumer)) (*con
 	return c, nil
 }
 
-// replaceStandby ends the shortcut, because a worker has lost a request or its life before it had a plan.
+// replaceStandby ends the shortcut, because the standby has sent a request or has died before it had a plan.
 func (x *execution) replaceStandby(ctx context.Context, c *consumer, follow func(*consumer)) (*consumer, error) {
-	x.suite.workers.standby.isOver.Store(true)
+	x.suite.workers.standby.isDisabled.Store(true)
 	if err := c.Close(ctx); err != nil {
 		return nil, err
 	}
-	return x.suite.take(ctx, x.Lane, x.Pool, 0, follow)
+	return x.suite.takeConsumer(ctx, x.Lane, x.Pool, 0, follow)
 }

@@ -29,15 +29,15 @@ type suite struct {
 	found    func(checker.Report) // see [subject]
 
 	// What the kit has learned about the code.
-	clean      profile
-	times      calibration
-	jobs       *jobs.Profile
-	goroutines concurrency
-	lookups    lookups
-	kinds      requestKinds
-	seen       habits
-	blocked    sync.Map // see instance.Group.Blocked
-	persists   []string // places at which a stalled worker was seen not to time out
+	clean                profile
+	times                calibration
+	jobs                 *jobs.Profile
+	goroutines           concurrency
+	lookups              lookups
+	kinds                requestKinds
+	habits               habits
+	blocked              sync.Map // see instance.Group.Blocked
+	placesWithoutTimeout []string // places at which a stalled worker was seen not to time out
 
 	workers       consumerPool
 	backends      backendReuse
@@ -55,9 +55,9 @@ type habits struct {
 
 // consumerPool has the consumers between plans, and knows how the next one can start.
 type consumerPool struct {
-	standby standby
-	opened  atomic.Int64 // consumers so far
-	starts  atomic.Int64 // see [suite.noteStart]; 0: the workers are no processes
+	standby       standby
+	opened        atomic.Int64 // consumers so far
+	shortestStart atomic.Int64 // the shortest time that a process took to get ready; 0: the workers are no processes
 
 	isOneProcess      bool // the workers share their connections, or the test says that there is one
 	canKeepJobWorkers bool // see [suite.tryKeepingWorkers]
@@ -78,28 +78,42 @@ const (
 
 // isSerial reports whether every plan has to run alone.
 func (s *suite) isSerial() bool {
-	return s.Watches() || s.workers.isOneProcess || s.defersWork || s.ages() && s.times.lease > config.HandlerLease
+	if s.Watches() || s.workers.isOneProcess || s.defersWork {
+		return true
+	}
+	return s.ages() && s.times.lease > config.HandlerLease
 }
 
 // isQuick reports whether plans are faster one by one with ageing than side by side in real time.
 func (s *suite) isQuick() bool {
-	return s.isSerial() || (s.clean.works < slowDelivery || s.loop != nil) && s.Upstream != "" && (s.ages() || s.Claimless)
+	if s.isSerial() {
+		return true
+	}
+	hasFastWork := s.clean.workTime < slowDelivery || s.loop != nil
+	if !hasFastWork || s.Upstream == "" {
+		return false
+	}
+	return s.ages() || s.Claimless
 }
 
 // modeOf chooses how a plan runs. Pauses and outages stay in real time if they can, because they test the handler's own timers.
-func (s *suite) modeOf(one playscenes.Scene) mode {
-	has := func(is func(plan.Step) bool) bool { return slices.ContainsFunc(one.Plan.Steps, is) }
+func (s *suite) modeOf(scene playscenes.Scene) mode {
+	hasStep := func(matches func(plan.Step) bool) bool { return slices.ContainsFunc(scene.Plan.Steps, matches) }
+	cutsOff := func(step plan.Step) bool { return step.Fault == plan.CutOff }
+	isLongPause := func(step plan.Step) bool { return step.By > shortWait }
+	testsTimers := func(step plan.Step) bool { return step.Verb == plan.ClockStep || step.Fault == plan.Outage }
 	switch {
-	case has(crashesServer):
+	case hasStep(crashesServer):
 		return s.withIdleWorkers()
-	case s.isSerial() && s.times.lease <= config.HandlerLease && has(func(step plan.Step) bool { return step.Fault == plan.CutOff }):
+	case s.isSerial() && s.times.lease <= config.HandlerLease && hasStep(cutsOff):
 		m := s.withIdleWorkers().with(playscenes.ReusedBackends)
 		m.realTimeUpTo = shortWait
 		return m
-	case s.isSerial(), s.ages() && has(func(step plan.Step) bool { return step.By > shortWait }):
+	case s.isSerial(), s.ages() && hasStep(isLongPause):
 		return s.quickly()
-	case s.isQuick() && has(func(step plan.Step) bool { return step.Stepwise }),
-		s.isQuick() && !one.Random && !has(func(step plan.Step) bool { return step.Verb == plan.ClockStep || step.Fault == plan.Outage }):
+	case s.isQuick() && isSchedule(scene.Plan):
+		return s.quickly()
+	case s.isQuick() && !scene.Random && !hasStep(testsTimers):
 		return s.quickly()
 	}
 	return s.sideBySide()
@@ -107,7 +121,7 @@ func (s *suite) modeOf(one playscenes.Scene) mode {
 
 // execute takes the steps of a plan, and hands the execution to then.
 func (s *suite) execute(ctx context.Context, p *plan.Plan, m mode, then func(context.Context, *execution) error) (err error) {
-	if s.backends.misled.Load() {
+	if s.backends.hasAffectedPlan.Load() {
 		return errReuseShows
 	}
 	l, restores, leave, err := s.enter(ctx, p, m)
@@ -119,7 +133,8 @@ func (s *suite) execute(ctx context.Context, p *plan.Plan, m mode, then func(con
 		err = s.closeIdle(ctx, l)
 	}
 	x := s.newExecution(p, l, m)
-	defer x.NotePlan()()
+	forgetPlan := x.NotePlan()
+	defer forgetPlan()
 	err = errors.Join(err, x.prepareJobWorkers(ctx))
 	if restores && m.control != playscenes.WarmsWorkers {
 		s.stateOf(l).played.Store(0)
@@ -147,78 +162,82 @@ func (s *suite) execute(ctx context.Context, p *plan.Plan, m mode, then func(con
 	return x.finishCleanJobs(ctx)
 }
 
-// slowServer is what an answer may take on a busy machine.
-const slowServer = 2 * time.Second
+// slowServerTimeout is what an answer may take on a busy machine.
+const slowServerTimeout = 2 * time.Second
 
 // play runs and judges a plan. A scene waits for a slow server, because it would miss its situation otherwise. But a request may also
 // wait there for the stalled worker, as in a stored function that polls. So such a scene runs once more without that wait.
-func (s *suite) play(ctx context.Context, one playscenes.Scene, m mode) (*playscenes.Outcome, error) {
-	if err := s.prepareOracle(ctx, len(one.Plan.Keys)); err != nil {
+func (s *suite) play(ctx context.Context, scene playscenes.Scene, m mode) (*playscenes.Outcome, error) {
+	if err := s.prepareOracle(ctx, len(scene.Plan.Keys)); err != nil {
 		return nil, err
 	}
 	patient := m
-	if !one.Random {
-		patient.serverTimeout = slowServer
+	if !scene.Random {
+		patient.serverTimeout = slowServerTimeout
 	}
-	o, hasWaited, err := s.playOnce(ctx, one, patient)
+	o, hasWaited, err := s.playOnce(ctx, scene, patient)
 	if err == nil && hasWaited && !o.Violated() {
-		o, _, err = s.playOnce(ctx, one, m)
+		o, _, err = s.playOnce(ctx, scene, m)
 	}
 	return o, err
 }
 
-func (s *suite) playOnce(ctx context.Context, one playscenes.Scene, m mode) (o *playscenes.Outcome, waitedForServer bool, err error) {
+func (s *suite) playOnce(ctx context.Context, scene playscenes.Scene, m mode) (o *playscenes.Outcome, waitedForServer bool, err error) {
 	isRevived := false
-	err = s.execute(ctx, one.Plan, m, func(ctx context.Context, x *execution) (err error) {
-		o, err = x.judge(ctx, one)
+	err = s.execute(ctx, scene.Plan, m, func(ctx context.Context, x *execution) (err error) {
+		o, err = x.judge(ctx, scene)
 		waitedForServer = x.Group.WaitedForServer
-		isRevived = slices.ContainsFunc(x.begun(), func(d *delivery) bool { return d.consumer.isRevived })
+		isRevived = slices.ContainsFunc(x.begunDeliveries(), func(d *delivery) bool { return d.consumer.isRevived })
 		return err
 	})
-	if err == nil && isRevived && !one.Random && o.Unfired && !o.Violated() && m.isAlone() { // its pool may have had a broken connection left
-		return s.playOnce(ctx, one, m.onNewWorkers())
+	if err != nil || !isRevived || scene.Random {
+		return o, waitedForServer, err
+	}
+	if o.Unfired && !o.Violated() && m.isAlone() { // the pool of the revived process may have had a broken connection left
+		return s.playOnce(ctx, scene, m.onNewWorkers())
 	}
 	return o, waitedForServer, err
 }
 
 // Play implements [playscenes.Player]. The plans that run alone come first. After a slow violation the rest of them is left
 // out, because a stuck handler would make each of them wait.
-func (s *suite) Play(ctx context.Context, all []playscenes.Scene) ([]playscenes.Outcome, error) {
-	if outcomes, err := s.playInLanes(ctx, all); outcomes != nil || err != nil {
+func (s *suite) Play(ctx context.Context, scenes []playscenes.Scene) ([]playscenes.Outcome, error) {
+	if outcomes, err := s.playInLanes(ctx, scenes); outcomes != nil || err != nil {
 		return outcomes, err
 	}
-	outcomes := make([]playscenes.Outcome, len(all))
+	outcomes := make([]playscenes.Outcome, len(scenes))
 	play := func(i int, m mode) error {
-		o, err := s.play(ctx, all[i], m)
+		o, err := s.play(ctx, scenes[i], m)
 		activity.Of(ctx).CountScene()
 		if err == nil {
 			outcomes[i] = *o
 		}
 		return err
 	}
-	var later []int
-	hangs := false
-	for i := range all {
-		m, began := s.modeOf(all[i]), time.Now()
-		m = m.withIf(playscenes.SparedProcess, s.sparesIn(all[i]))
-		if !all[i].Random && s.MayNoticeReuse() {
+	var parallel []int
+	hadSlowViolation := false
+	for i := range scenes {
+		m := s.modeOf(scenes[i])
+		began := time.Now()
+		m = m.withIf(playscenes.SparedProcess, s.sparesIn(scenes[i]))
+		if !scenes[i].Random && s.MayNoticeReuse() {
 			m = m.withIf(playscenes.ReusedBackends, false)
 		}
 		switch {
 		case !m.isAlone():
-			later = append(later, i)
-		case hangs:
-			outcomes[i] = playscenes.Outcome{Scene: all[i]}
+			parallel = append(parallel, i)
+		case hadSlowViolation:
+			outcomes[i] = playscenes.Outcome{Scene: scenes[i]}
 		default:
 			if err := play(i, m); err != nil {
 				return nil, err
 			}
-			hangs = outcomes[i].Violated() && time.Since(began) > time.Second
+			hadSlowViolation = outcomes[i].Violated() && time.Since(began) > time.Second
 		}
 	}
-	var beside errgroup.Group
-	for _, i := range later {
-		beside.Go(func() error { return play(i, s.sideBySide().withIf(playscenes.SparedProcess, s.sparesIn(all[i]))) })
+	var group errgroup.Group
+	for _, i := range parallel {
+		group.Go(func() error { return play(i, s.sideBySide().withIf(playscenes.SparedProcess, s.sparesIn(scenes[i]))) })
 	}
-	return outcomes, beside.Wait()
+	return outcomes, group.Wait()
 }

@@ -22,13 +22,13 @@ func (s *suite) tryAgeingLive(ctx context.Context) error {
 		return nil
 	}
 	var replies [2][]string
-	for i, by := range []time.Duration{0, min(s.times.sureLease/4, 2*time.Second)} {
+	for i, by := range []time.Duration{0, min(s.times.minLease/4, 2*time.Second)} {
 		err := s.execute(ctx, s.withClaim(plan.Stall, ""), s.quickly(), func(ctx context.Context, x *execution) error {
 			if !x.canAge() {
 				return nil
 			}
-			err := errors.Join(x.pass(ctx, by), x.settle(ctx))
-			for _, d := range x.begun() {
+			err := errors.Join(x.letTimePass(ctx, by), x.settle(ctx))
+			for _, d := range x.begunDeliveries() {
 				replies[i] = append(replies[i], fmt.Sprint(len(d.Trace()), d.did(model.Acknowledged)))
 			}
 			return err
@@ -41,9 +41,10 @@ func (s *suite) tryAgeingLive(ctx context.Context) error {
 	return nil
 }
 
-// findTimeToken looks at the replies, because a worker may ignore that its completion or its release has changed nothing.
+// findTimeToken finds out whether a worker uses the time of its claim as a fencing token. It compares the replies with and
+// without ageing, because a worker may ignore that its completion or its release has changed nothing.
 func (s *suite) findTimeToken(ctx context.Context) error {
-	if !s.agesUnderWorker() || s.Claimless || s.times.sureLease <= shortWait { // a short lease ends in real time when a plan is confirmed
+	if !s.agesUnderWorker() || s.Claimless || s.times.minLease <= shortWait { // a short lease ends in real time when a plan is confirmed
 		return nil
 	}
 	for _, then := range []plan.Fault{plan.NoFault, plan.EffectRequestLost} {
@@ -55,7 +56,9 @@ func (s *suite) findTimeToken(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		s.times.hasTimeToken = s.times.hasTimeToken || !slices.Equal(usual, aged)
+		if !slices.Equal(usual, aged) {
+			s.times.hasTimeToken = true
+		}
 	}
 	s.NotCheckedIf(s.times.hasTimeToken, "a slow worker that still owns its claim, because ageing changes a value that the code compares; "+
 		"use a random token, or scenarios.Lease in the test")
@@ -65,12 +68,12 @@ func (s *suite) findTimeToken(ctx context.Context) error {
 // repliesAfter ages the claim of a stalled worker, and lets it go on.
 func (s *suite) repliesAfter(ctx context.Context, by time.Duration, then plan.Fault) (replies []string, err error) {
 	err = s.execute(ctx, s.withClaim(plan.Stall, ""), s.quickly(), func(ctx context.Context, x *execution) error {
-		d := x.last()
+		d := x.lastDelivery()
 		if !x.canAge() || d.Stop() == nil {
 			return nil
 		}
 		before := len(d.Trace())
-		err := errors.Join(x.pass(ctx, by), x.letGo(ctx, d, rig.FaultAt(d.Stop(), then)))
+		err := errors.Join(x.letTimePass(ctx, by), x.letGo(ctx, d, rig.FaultAt(d.Stop(), then)))
 		for _, stop := range d.Trace()[before:] {
 			if !stop.IsPreamble() && !stop.IsIncidental {
 				replies = append(replies, x.withoutIDs(stop.Reply.Summary))
@@ -85,7 +88,7 @@ func (s *suite) repliesAfter(ctx context.Context, by time.Duration, then plan.Fa
 // awaitNextSecond keeps the next owner from getting the token of a stalled one, which no real wait would allow. The search
 // has no time for that, but the confirmation of its schedules has.
 func (x *execution) awaitNextSecond(ctx context.Context) {
-	isSearched := x.realTimeUpTo == 0 && slices.ContainsFunc(x.Plan.Steps, func(s plan.Step) bool { return s.Stepwise })
+	isSearched := x.realTimeUpTo == 0 && isSchedule(x.Plan)
 	if x.suite.times.hasTimeToken && x.isAtWork() && !isSearched {
 		timeout.Pause(ctx, time.Second)
 	}

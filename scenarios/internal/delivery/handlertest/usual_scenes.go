@@ -12,8 +12,9 @@ import (
 
 // playUsualScenes looks for the usual bugs before the lease and the window are measured, because that takes minutes with real
 // processes or jobs. Other handlers are measured in a moment.
-func (s *suite) playUsualScenes(ctx context.Context, t *playscenes.Series) (*checker.Report, error) {
-	if s.found == nil || s.loop != nil || !s.defersWork && s.workers.starts.Load() == 0 {
+func (s *suite) playUsualScenes(ctx context.Context, series *playscenes.Series) (*checker.Report, error) {
+	isMeasuredQuickly := !s.defersWork && s.workers.shortestStart.Load() == 0
+	if s.found == nil || s.loop != nil || isMeasuredQuickly {
 		return nil, nil
 	}
 	batches := s.Scenes()
@@ -21,7 +22,7 @@ func (s *suite) playUsualScenes(ctx context.Context, t *playscenes.Series) (*che
 	slices.SortStableFunc(first, func(a, b playscenes.Scene) int { // each number of messages needs its own clean runs
 		return cmp.Compare(len(a.Plan.Keys), len(b.Plan.Keys))
 	})
-	if failed, err := t.PlayEarly(ctx, first, s.found); failed != nil || err != nil {
+	if failed, err := series.PlayEarly(ctx, first, s.found); failed != nil || err != nil {
 		return failed, err
 	}
 	if s.defersWork { // a crashed job has a lease, or waits for a sweeper
@@ -30,16 +31,17 @@ func (s *suite) playUsualScenes(ctx context.Context, t *playscenes.Series) (*che
 	if err := s.learnClaim(ctx); err != nil || !s.Claimless {
 		return nil, err
 	}
-	isUnusual := func(one playscenes.Scene) bool { return !breaksOnlyEffect(one.Plan) }
-	return t.PlayEarly(ctx, slices.DeleteFunc(slices.Concat(batches[1:]...), isUnusual), s.found)
+	isUnusual := func(scene playscenes.Scene) bool { return !breaksOnlyEffect(scene.Plan) }
+	return series.PlayEarly(ctx, slices.DeleteFunc(slices.Concat(batches[1:]...), isUnusual), s.found)
 }
 
-func letsTimePass(one playscenes.Scene) bool {
-	return slices.ContainsFunc(one.Plan.Steps, func(step plan.Step) bool { return step.Verb == plan.ClockStep })
+func letsTimePass(scene playscenes.Scene) bool {
+	return slices.ContainsFunc(scene.Plan.Steps, func(step plan.Step) bool { return step.Verb == plan.ClockStep })
 }
 
 // breaksOnlyEffect reports whether the plan is one delivery whose effect fails, or that crashes at its effect or after its end.
 func breaksOnlyEffect(p *plan.Plan) bool {
 	step := p.Steps[0]
-	return len(p.Steps) == 1 && step.Point != "" && (step.Fault == plan.Crash || step.Fault == plan.EffectRequestLost)
+	breaksEffect := step.Fault == plan.Crash || step.Fault == plan.EffectRequestLost
+	return len(p.Steps) == 1 && step.Point != "" && breaksEffect
 }
