@@ -173,7 +173,7 @@ func runPlans(ctx context.Context, t target.Target, c *config.Config, found func
 	if entry == "" {
 		r, err = runStore(ctx, t, c, found)
 	} else {
-		r, err = playscenes.GoOn(ctx, c, found, testOf(ctx, t.Harness))
+		r, err = playscenes.RunPastRisks(ctx, c, found, testOf(ctx, t.Harness))
 	}
 	r.Observed = append(r.Observed, c.IdleOptions(entry)...)
 	return r, err

@@ -166,7 +166,7 @@ func (s *suite) tryLanes(ctx context.Context, n int) (ok bool) {
 // enter waits until a plan can run. restores says that the data of its lane is due for a restore; the lane has no other plan then.
 func (s *suite) enter(ctx context.Context, p *plan.Plan, m mode) (l *rig.Lane, restores bool, leave func(), err error) {
 	if m.may(playscenes.ParallelNamespaces) {
-		l, leave, err = s.Enter(ctx, rig.Need{Slots: consumersAtOnce / rig.MostLanes, Own: true})
+		l, leave, err = s.Enter(ctx, rig.Need{Slots: consumersAtOnce / rig.MostLanes, OwnLane: true})
 		if err != nil {
 			return nil, false, nil, err
 		}

@@ -111,16 +111,16 @@ func (s *suite) playSchedule(ctx context.Context, r race, schedule *search.Sched
 	learned := s.goroutines.learned.Load()
 	metStale := false
 	if byRows {
-		ctx = ageing.WithShortcut(ctx, &s.Shortcut)
+		ctx = ageing.WithShortcut(ctx, &s.AgeingShortcut)
 	}
 	defer func() {
 		if err != nil {
 			return
 		}
-		if s.Shortcut.Missed() {
+		if s.AgeingShortcut.Missed() {
 			s.goroutines.learned.Add(1) // the schedules beside this one have missed it, too
 		}
-		o.Shortcuts |= playscenes.RestoredRows.If(byRows && s.Shortcut.WasTaken())
+		o.Shortcuts |= playscenes.RestoredRows.If(byRows && s.AgeingShortcut.WasTaken())
 		if s.goroutines.learned.Load() != learned || metStale {
 			schedule.PlayAgain()
 		}

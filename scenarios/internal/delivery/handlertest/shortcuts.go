@@ -18,7 +18,7 @@ func (s *suite) PlayAlone(ctx context.Context, scene playscenes.Scene, allowed p
 		m.realTimeUpTo = 0
 	}
 	if m.may(playscenes.RestoredRows) {
-		ctx = ageing.WithShortcut(ctx, &s.Shortcut)
+		ctx = ageing.WithShortcut(ctx, &s.AgeingShortcut)
 	}
 
 	switch scene.Control {

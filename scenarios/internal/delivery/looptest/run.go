@@ -232,12 +232,12 @@ func (s *suite) Play(ctx context.Context, all []playscenes.Scene) ([]playscenes.
 // needOf says what a plan takes. A plan that crashes the server runs alone, and in the only namespace. A plan that ages the data,
 // whose total is watched, or whose loop is serial has its lane to itself.
 func (s *suite) needOf(p *plan.Plan) rig.Need {
-	n := rig.Need{Slots: 1, Own: s.watchesTotal() || s.hasLongLease() || s.isSerial, Waits: s.isSerial}
-	n.Only = slices.ContainsFunc(p.Steps, func(step plan.Step) bool { return step.Fault.OfServer() })
+	n := rig.Need{Slots: 1, OwnLane: s.watchesTotal() || s.hasLongLease() || s.isSerial, WaitsForLane: s.isSerial}
+	n.ClosesOthers = slices.ContainsFunc(p.Steps, func(step plan.Step) bool { return step.Fault.OfServer() })
 	switch all := atOnce(s.Harness, s.Config); {
-	case n.Only || s.oneAtATime || !n.Own && slices.ContainsFunc(p.Steps, isClock):
+	case n.ClosesOthers || s.oneAtATime || !n.OwnLane && slices.ContainsFunc(p.Steps, isClock):
 		n.Slots = all
-	case n.Own:
+	case n.OwnLane:
 		n.Slots = all / rig.MostLanes
 	}
 	return n
@@ -258,7 +258,7 @@ func (s *suite) takeOffsets(p *plan.Plan) int64 {
 // PlayAlone implements [playscenes.Player].
 func (s *suite) PlayAlone(ctx context.Context, one playscenes.Scene, allowed playscenes.Shortcuts) (*playscenes.Outcome, error) {
 	need := s.needOf(one.Plan)
-	allowed &^= playscenes.ReusedBackends.If(need.Only) // the server crashes
+	allowed &^= playscenes.ReusedBackends.If(need.ClosesOthers) // the server crashes
 	l, leave, err := s.Enter(ctx, need)
 	if err != nil {
 		return nil, err

@@ -111,9 +111,9 @@ func (s *suite) Scenes() [][]playscenes.Scene {
 		passed = "it was acknowledged"
 	}
 	slow := sceneOf("a message was slow", 1, atSecond+"crash-once-passed"+before)
-	slow.Sharper = new(playscenes.Scene{Title: "a message was slow, and its consumer crashed once " + passed}.Showing(stands(), crashes()))
+	slow.Narrower = new(playscenes.Scene{Title: "a message was slow, and its consumer crashed once " + passed}.Showing(stands(), crashes()))
 	thrice := sceneOf("the handler failed at a message three times", 1, atSecond+"handler-failed rounds=3").Unless(endsEarlier, fails(), isPutAside())
-	thrice.Sharper = new(playscenes.Scene{Title: "the handler failed at a message more than once"}.Showing(fails(), fails(), playscenes.Any(model.EndsRetried)))
+	thrice.Narrower = new(playscenes.Scene{Title: "the handler failed at a message more than once"}.Showing(fails(), fails(), playscenes.Any(model.EndsRetried)))
 	batches := [][]playscenes.Scene{{
 		sceneOf("the handler failed at a message", 1, atSecond+"handler-failed rounds=1").Needing(s.atEffect()),
 		thrice,

@@ -44,11 +44,11 @@ func next(e evidence) step {
 	case e.has(withTwoWorkers, failed):
 		return withdraw(sharedConnections)
 	case e.hasOverdueJob:
-		return withdraw(jobOverdueOnce).without(OfSearch)
+		return withdraw(jobOverdueOnce).without(SpeedOnly)
 	case e.took(Aged):
-		return withdraw(onceWithAgedData).without(OfSearch | Aged)
-	case e.took(OfSearch):
-		return withdraw(onceWithShortcuts).without(OfSearch)
+		return withdraw(onceWithAgedData).without(SpeedOnly | Aged)
+	case e.took(SpeedOnly):
+		return withdraw(onceWithShortcuts).without(SpeedOnly)
 	case !e.restsOnTime() && e.took(ReusedWorkers):
 		return unconfirmed(onlyWithUsedWorkers)
 	case !e.restsOnTime(): // the log proves the harm, and nothing but the code can have caused it
@@ -100,9 +100,9 @@ func controlSlowdown(e evidence) step {
 	slowdown := e.taken & slowWorkersDown
 	switch {
 	case e.examined.Has(slowdown):
-		return step{ending: goOn}.without(OfSearch)
+		return step{ending: goOn}.without(SpeedOnly)
 	case e.count(allScenes) == 0:
-		return play(allScenes).without(OfSearch)
+		return play(allScenes).without(SpeedOnly)
 	case e.has(allScenes, failed):
 		return step{ending: otherPlanCounts}
 	}

@@ -95,7 +95,7 @@ func TestAllEvidenceHasASoundConclusion(t *testing.T) {
 	check := func(c conclusion) {
 		endings[c.ending]++
 		hasFailedAlone := c.has(alone, failed) || c.has(patiently, failed)
-		canBlameKit := c.restsOnTime() || c.took(ReusedWorkers|Aged|OfSearch)
+		canBlameKit := c.restsOnTime() || c.took(ReusedWorkers|Aged|SpeedOnly)
 		switch {
 		case c.count(alone) == 0:
 			t.Fatalf("the plan never ran alone: %+v", c)

@@ -90,8 +90,8 @@ func Judge(scene Scene, l *model.DeliveryLog, began time.Time, missed bool, actu
 		missed = !scene.IsShownBy(l)
 	}
 	switch {
-	case scene.Sharper != nil && scene.Sharper.IsShownBy(l):
-		l.Scene = scene.Sharper.Title
+	case scene.Narrower != nil && scene.Narrower.IsShownBy(l):
+		l.Scene = scene.Narrower.Title
 		missed = false
 	case missed && !scene.Random:
 		l.Scene = actualTitle

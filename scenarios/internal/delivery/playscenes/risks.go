@@ -42,8 +42,8 @@ func (f finding) WhyLast() string {
 	return "The run stopped at the first violation above, because no risk explains it."
 }
 
-// GoOn runs a test, and goes on past each finding that a risk explains.
-func GoOn(ctx context.Context, c *config.Config, found func(checker.Report), test Test) (checker.Report, error) {
+// RunPastRisks runs a test, and goes on past each finding that a risk explains.
+func RunPastRisks(ctx context.Context, c *config.Config, found func(checker.Report), test Test) (checker.Report, error) {
 	r, err := test(c, found)
 	r.Accepted = acceptedRisks(c, &r)
 	if err != nil || r.Verdict != checker.Violated {

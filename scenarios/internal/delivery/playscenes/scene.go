@@ -21,7 +21,7 @@ type Scene struct {
 	need      Need
 	reasons   []Scene // see [Scene.Unless]
 	Otherwise *Scene  // another way into the situation, if this plan does not reach it
-	Sharper   *Scene  // a narrower situation that only wrong code comes into; a failure that shows it gets its title
+	Narrower  *Scene  // a narrower situation that only wrong code comes into; a failure that shows it gets its title
 	// Beyond is for a scene that asks more than code has to promise. A lost or waiting message makes the pass partial, with this advice.
 	Beyond   string
 	Demanded bool // by an option of the test, so a pass without it is partial

@@ -34,8 +34,8 @@ const (
 	SkippedTimers
 
 	NoShortcuts Shortcuts = 0
-	// OfSearch are the shortcuts that cost only time if the kit goes on without them.
-	OfSearch = SparedProcess | KeptJobWorkers | AnyOffset | RestoredRows | ParallelNamespaces
+	// SpeedOnly are the shortcuts that cost only time if the kit goes on without them.
+	SpeedOnly = SparedProcess | KeptJobWorkers | AnyOffset | RestoredRows | ParallelNamespaces
 
 	controllable = AgedUnderWorker - 1
 	// slowWorkersDown delay a worker now and then: a reused process has broken connections, and lanes share the processors.

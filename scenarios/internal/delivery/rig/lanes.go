@@ -35,7 +35,7 @@ type lanes struct {
 	slotCount int
 	idle      chan *Lane // in which no plan runs that needs it to itself
 	setUpLane func(context.Context, *Lane) error
-	isFull    atomic.Bool // see [Need.Waits]
+	isFull    atomic.Bool // see [Need.WaitsForLane]
 }
 
 // OpenLane creates a namespace. Close the result.
@@ -92,10 +92,10 @@ func (r *Rig) KeepLanes(ctx context.Context, slots int, setUpLane func(context.C
 // Need is what a plan takes while it runs.
 type Need struct {
 	Slots int
-	// Own asks for a lane in which no other plan runs. Only also removes all other lanes, and needs all slots.
-	Own, Only bool
-	// Waits takes the next lane that is free, if no further one can be opened.
-	Waits bool
+	// OwnLane asks for a lane in which no other plan runs. Only also removes all other lanes, and needs all slots.
+	OwnLane, ClosesOthers bool
+	// WaitsForLane takes the next lane that is free, if no further one can be opened.
+	WaitsForLane bool
 }
 
 // KeepsToLanes is false once the code has chosen a database by itself, which all lanes then share.
@@ -103,14 +103,14 @@ func KeepsToLanes(ctx context.Context) bool { return !interference.Of(ctx).HasLe
 
 // Enter waits until a plan can run.
 func (r *Rig) Enter(ctx context.Context, n Need) (l *Lane, leave func(), err error) {
-	if n.Own && !KeepsToLanes(ctx) {
+	if n.OwnLane && !KeepsToLanes(ctx) {
 		n.Slots = r.slotCount
 	}
 	if err := r.slots.Acquire(ctx, int64(n.Slots)); err != nil {
 		return nil, nil, err
 	}
 	release := func() { r.slots.Release(int64(n.Slots)) }
-	if !n.Own {
+	if !n.OwnLane {
 		return r.First, release, nil
 	}
 	if l, err = r.takeLane(ctx, n); err != nil {
@@ -125,7 +125,7 @@ func (r *Rig) Enter(ctx context.Context, n Need) (l *Lane, leave func(), err err
 }
 
 func (r *Rig) takeLane(ctx context.Context, n Need) (*Lane, error) {
-	for n.Only && len(r.idle) > 1 {
+	for n.ClosesOthers && len(r.idle) > 1 {
 		if err := (<-r.idle).Close(); err != nil {
 			return nil, err
 		}
@@ -135,9 +135,9 @@ func (r *Rig) takeLane(ctx context.Context, n Need) (*Lane, error) {
 		return l, nil
 	default:
 	}
-	if !n.Waits || !r.isFull.Load() {
+	if !n.WaitsForLane || !r.isFull.Load() {
 		l, err := r.OpenLane(ctx)
-		if err == nil || !n.Waits {
+		if err == nil || !n.WaitsForLane {
 			return l, err
 		}
 		r.isFull.Store(true)

@@ -40,8 +40,8 @@ type Rig struct {
 	// Occasional names the effects that only some clean messages had, by a rule that the kit does not know.
 	Occasional []string
 
-	// Shortcut knows the SQL of the code and of the test.
-	Shortcut ageing.Shortcut
+	// AgeingShortcut knows the SQL of the code and of the test.
+	AgeingShortcut ageing.Shortcut
 
 	Gaps
 	lanes
@@ -65,7 +65,7 @@ func New(h *adapters.Harness, c *config.Config, tier plan.Tier) *Rig {
 	r := &Rig{Harness: h, Config: c, tier: tier, Sender: observe.Sender{ID: c.MessageID, Body: c.MessageBody, Kinds: c.Events}}
 	r.meter = new(activity.Meter)
 	for _, hook := range h.Hooks {
-		r.Shortcut.Add(hook.Query)
+		r.AgeingShortcut.Add(hook.Query)
 	}
 	return r
 }

@@ -118,7 +118,7 @@ func (r *Run) AddStop(e model.DeliveryEvent, seen instance.Event) {
 		r.rig.noteRequest(seen.Stop.Request)
 		r.noteReads(seen.Stop.Request.Text)
 		if seen.Stop.Request.Protocol != proxy.Redis {
-			r.rig.Shortcut.Add(seen.Stop.Request.Text)
+			r.rig.AgeingShortcut.Add(seen.Stop.Request.Text)
 		}
 	}
 	stepsWithSource := []model.DeliveryStep{model.Statement, model.WaitsForLock, model.EffectFails, model.EffectPanics}

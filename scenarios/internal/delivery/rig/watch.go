@@ -82,7 +82,7 @@ func (r *Rig) IgnoresTimesInTables() bool {
 	if observe.Has(r.Harness, adapters.CleansUp) || Locked(&r.asking, r.oracle.Drifts) {
 		return false
 	}
-	return !slices.ContainsFunc(r.First.Data.Times(), r.Shortcut.Reads)
+	return !slices.ContainsFunc(r.First.Data.Times(), r.AgeingShortcut.Reads)
 }
 
 // WatchedTables returns the tables that a delivery writes and a watching query names. It lists the other ones as not checked.
