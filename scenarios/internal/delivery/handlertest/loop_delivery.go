@@ -69,8 +69,8 @@ func (d *delivery) consume(ctx context.Context) error {
 		return err
 	}
 	d.awaitFollowUp(ctx, end.Err != nil)
-	c.mustExit.Store(c.loop.Gone() != nil)
-	if c.loop.Messages() > mostMessages {
+	c.mustExit.Store(c.loop.ExitError() != nil)
+	if c.loop.MessageCount() > mostMessages {
 		c.isBroken.Store(true)
 	}
 	if end.Err != nil {
@@ -199,7 +199,7 @@ func (d *delivery) awaitFollowUp(ctx context.Context, failed bool) {
 		path += statement.Kind(stop.Request) + d.execution.withoutIDs(stop.Reply.Summary)
 	}
 	known := rig.Locked(&l.mu, func() followUp { return l.followUps[path] })
-	isRunning := func() bool { return ctx.Err() == nil && d.consumer.loop.Gone() == nil }
+	isRunning := func() bool { return ctx.Err() == nil && d.consumer.loop.ExitError() == nil }
 
 	stepsBefore := len(trace) + int(d.effectStopsPassed.Load())
 	steps := 0

@@ -61,9 +61,9 @@ func (x *execution) consumerAtOffset(ctx context.Context, s *plan.Step) (*consum
 	}
 	partition, offset := x.offsetOf(s)
 	next, isKnown := c.loop.Next(partition)
-	had := c.loop.Had(x.sentBy(s).ID)
+	had := c.loop.HasID(x.sentBy(s).ID)
 	switch {
-	case c.loop.Gone() != nil, had && x.suite.loop.dropsCopies.Load(): // it cannot get the message at any offset
+	case c.loop.ExitError() != nil, had && x.suite.loop.dropsCopies.Load(): // it cannot get the message at any offset
 	case offset == 0 || !isKnown || next == offset:
 		return c, nil
 	case had && next >= x.free[partition]: // a producer may send a copy, which gets a later offset

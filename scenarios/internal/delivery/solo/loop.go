@@ -36,19 +36,21 @@ type Loop struct {
 	Partitions   int
 	StartsWithin time.Duration
 
-	named   sync.Once
-	name    string
-	closing sync.WaitGroup // brokers
-	code    sync.WaitGroup
+	nameOnce    sync.Once
+	name        string         // shared by all its brokers, see [Name]
+	openBrokers sync.WaitGroup // the brokers that are not closed yet
+	running     sync.WaitGroup // the instances that have not returned yet
+
 	mu      sync.Mutex
-	failure error
+	failure error // the first one in closing a broker
 }
 
 type nameKey struct{}
 
 // Name returns the random part of the name for a broker's topic. isShared says that other brokers have the same one.
 func Name(ctx context.Context) (name string, isShared bool) {
-	if name, isShared = ctx.Value(nameKey{}).(string); !isShared {
+	name, isShared = ctx.Value(nameKey{}).(string)
+	if !isShared {
 		name = rand.Text()
 	}
 	return name, isShared
@@ -57,17 +59,19 @@ func Name(ctx context.Context) (name string, isShared bool) {
 // Start returns once the loop waits for messages. Its partitions begin at an offset, if the broker allows that. The instance and its
 // broker end with env.Alive, also after an error.
 func (l *Loop) Start(ctx context.Context, env adapters.LoopEnv, offset int64) (w *Worker, err error) {
-	l.named.Do(func() { l.name = rand.Text() })
+	l.nameOnce.Do(func() { l.name = rand.Text() })
 	w = newWorker(l.Partitions)
-	if w.broker, err = l.Broker(context.WithValue(context.WithoutCancel(ctx), nameKey{}, l.name), l.Partitions); err != nil {
+	brokerCtx := context.WithValue(context.WithoutCancel(ctx), nameKey{}, l.name)
+	w.broker, err = l.Broker(brokerCtx, l.Partitions)
+	if err != nil {
 		return nil, fmt.Errorf("start a broker: %w", err)
 	}
 	if err = w.connect(ctx, offset); err != nil {
 		return nil, errors.Join(err, w.broker.Close())
 	}
-	l.closing.Add(1)
+	l.openBrokers.Add(1)
 	context.AfterFunc(env.Alive, func() {
-		defer l.closing.Done()
+		defer l.openBrokers.Done()
 		w.client.Cut(context.WithoutCancel(ctx))
 		err := errors.Join(w.client.Close(), w.broker.Close())
 		l.mu.Lock()
@@ -75,9 +79,9 @@ func (l *Loop) Start(ctx context.Context, env adapters.LoopEnv, offset int64) (w
 		l.failure = cmp.Or(l.failure, err)
 	})
 	env.Client = w.client
-	l.code.Add(1)
+	l.running.Add(1)
 	go goexit.Run(ctx, func() error {
-		defer l.code.Done()
+		defer l.running.Done()
 		return l.Run(env.Alive, env)
 	}, func(err error) { w.returned(env.Alive, err) })
 	return w, w.awaitStart(ctx, l.StartsWithin)
@@ -85,9 +89,9 @@ func (l *Loop) Start(ctx context.Context, env adapters.LoopEnv, offset int64) (w
 
 // Wait returns when the brokers of the ended instances are closed.
 func (l *Loop) Wait(ctx context.Context) error {
-	l.closing.Wait()
+	l.openBrokers.Wait()
 	_ = timeout.Run(context.WithoutCancel(ctx), timeout.Grace, func(context.Context) error {
-		l.code.Wait() // killed code may hang for ever
+		l.running.Wait() // killed code may hang for ever
 		return nil
 	})
 	l.mu.Lock()

@@ -21,15 +21,17 @@ type Worker struct {
 	broker adapters.Broker
 	client adapters.BrokerProxy
 
-	mu        sync.Mutex
-	next      []int64 // by partition; nil: the broker chooses the offsets
-	had       map[string]int64
-	partition int // of the message
+	mu         sync.Mutex
+	next       []int64          // the next offset, by partition; nil: the broker chooses the offsets
+	offsetByID map[string]int64 // the last offset of each id that the broker has got
+	exitErr    error            // why the loop has returned; nil: it runs
+
+	// Where the current message lies, and what the loop has done since it was published.
+	partition int
 	offset    int64
-	commits   []adapters.Commit // since it was published, as are the next two
-	givenBack []int64
+	commits   []adapters.Commit
+	givenBack []int64 // offsets
 	published [][]byte
-	gone      error
 }
 
 // End is what a loop has done with its message.
@@ -46,7 +48,7 @@ var (
 )
 
 func newWorker(partitions int) *Worker {
-	return &Worker{Changed: make(chan struct{}, 1), next: make([]int64, partitions), had: map[string]int64{}}
+	return &Worker{Changed: make(chan struct{}, 1), next: make([]int64, partitions), offsetByID: map[string]int64{}}
 }
 
 func (w *Worker) connect(ctx context.Context, offset int64) (err error) {
@@ -60,24 +62,25 @@ func (w *Worker) connect(ctx context.Context, offset int64) (err error) {
 	}
 	w.client, err = w.broker.Connect(ctx, adapters.CommitHooks{
 		Before: func(adapters.Commit) adapters.CommitAnswer { return adapters.PassCommit },
-		After:  func(c adapters.Commit) { w.note(func() { w.commits = append(w.commits, c) }) },
+		After:  func(c adapters.Commit) { w.update(func() { w.commits = append(w.commits, c) }) },
 	})
 	if err != nil {
 		return err
 	}
 	if c, is := w.client.(Refuser); is {
-		c.OnGiveBack(func(offset int64) { w.note(func() { w.givenBack = append(w.givenBack, offset) }) })
+		c.OnGiveBack(func(offset int64) { w.update(func() { w.givenBack = append(w.givenBack, offset) }) })
 	}
 	if c, is := w.client.(adapters.Interceptor); is {
 		c.OnPublish(func(content []byte) (refuse bool, loseAck func()) {
-			w.note(func() { w.published = append(w.published, slices.Clone(content)) })
+			w.update(func() { w.published = append(w.published, slices.Clone(content)) })
 			return false, nil
 		})
 	}
 	return nil
 }
 
-func (w *Worker) note(change func()) {
+// update runs a change under the lock, and signals it on w.Changed.
+func (w *Worker) update(change func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	change()
@@ -93,31 +96,40 @@ func (w *Worker) returned(alive context.Context, err error) {
 		defer cancel()
 		c.Flush(ctx)
 	}
-	w.note(func() { w.gone = cmp.Or(err, errors.New("the loop has returned")) })
+	w.update(func() { w.exitErr = cmp.Or(err, errors.New("the loop has returned")) })
 }
 
 func (w *Worker) awaitStart(ctx context.Context, within time.Duration) error {
-	const lookEvery = 500 * time.Microsecond
+	const pollInterval = 500 * time.Microsecond
 	for waited := timeout.NewStopwatch(); ; waited.Tick(time.Time{}) {
-		watcher, isWatcher := w.client.(adapters.Watcher)
-		fetcher, isFetcher := w.client.(Fetcher)
 		switch {
-		case w.Gone() != nil:
-			return fmt.Errorf("the loop ended at its start: %w", w.Gone())
-		case (!isWatcher || watcher.IsConsuming()) && (!isFetcher || fetcher.HasFetched()) && w.client.Trouble() == "":
+		case w.ExitError() != nil:
+			return fmt.Errorf("the loop ended at its start: %w", w.ExitError())
+		case w.isReady():
 			return nil
 		case waited.Total > within || ctx.Err() != nil:
 			return fmt.Errorf("an instance of the loop was not ready for messages within %v", within)
 		}
-		timeout.Pause(ctx, lookEvery)
+		timeout.Pause(ctx, pollInterval)
 	}
 }
 
-// Gone returns why the loop has returned; nil: it runs.
-func (w *Worker) Gone() error {
+// isReady reports whether the loop has joined its group and waits for messages, as far as its proxy can tell.
+func (w *Worker) isReady() bool {
+	if watcher, is := w.client.(adapters.Watcher); is && !watcher.IsConsuming() {
+		return false
+	}
+	if fetcher, is := w.client.(Fetcher); is && !fetcher.HasFetched() {
+		return false
+	}
+	return w.client.Trouble() == ""
+}
+
+// ExitError returns why the loop has returned; nil: it runs.
+func (w *Worker) ExitError() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.gone
+	return w.exitErr
 }
 
 // SharesPartition is false for a broker that is no [Sharer].
@@ -136,19 +148,19 @@ func (w *Worker) Next(partition int) (offset int64, isKnown bool) {
 	return w.next[partition], true
 }
 
-// Had reports whether the broker has got a message with this id.
-func (w *Worker) Had(id string) bool {
+// HasID reports whether the broker has got a message with this id.
+func (w *Worker) HasID(id string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	_, had := w.had[id]
+	_, had := w.offsetByID[id]
 	return had
 }
 
-// Messages counts the ids that the broker has got.
-func (w *Worker) Messages() int {
+// MessageCount counts the ids that the broker has got.
+func (w *Worker) MessageCount() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return len(w.had)
+	return len(w.offsetByID)
 }
 
 // IsDropped reports whether an error of [Worker.Give] says that the broker takes each message only once.
@@ -159,17 +171,23 @@ func (w *Worker) Give(ctx context.Context, m adapters.Outgoing, isAgain bool) er
 	if c, is := w.client.(Refuser); is {
 		c.Redelivers(isAgain)
 	}
-	w.note(func() { w.commits, w.givenBack, w.published = nil, nil, nil })
+	w.update(func() {
+		w.commits = nil
+		w.givenBack = nil
+		w.published = nil
+	})
 	offset, err := Send(ctx, w.broker, m)
 	if err != nil {
 		return err
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if earlier, had := w.had[m.ID]; had && earlier == offset {
+	if earlier, had := w.offsetByID[m.ID]; had && earlier == offset {
 		return errDropped
 	}
-	if w.partition, w.offset, w.had[m.ID] = m.Partition, offset, offset; w.next != nil {
+	w.partition, w.offset = m.Partition, offset
+	w.offsetByID[m.ID] = offset
+	if w.next != nil {
 		w.next[m.Partition] = offset + 1
 	}
 	return nil
@@ -186,7 +204,7 @@ func Send(ctx context.Context, b adapters.Broker, m adapters.Outgoing) (offset i
 	return b.Publish(ctx, m.Partition, m.Key, m.Body)
 }
 
-// End returns false while the loop has its message.
+// End returns what the loop has done with its message. It returns false while the loop still works on it.
 func (w *Worker) End() (End, bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -198,7 +216,7 @@ func (w *Worker) End() (End, bool) {
 			return End{Published: w.published, IsRejected: c.Detail != ""}, true
 		}
 	}
-	return End{Err: w.gone}, w.gone != nil
+	return End{Err: w.exitErr}, w.exitErr != nil
 }
 
 // Elsewhere is [adapters.Broker.Elsewhere].
