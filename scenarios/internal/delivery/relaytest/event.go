@@ -26,19 +26,19 @@ type event struct {
 	call   *instance.Call // that writes it; nil: the write has not begun
 
 	// The mutex of the execution guards the rest.
-	faults               []*fault
-	blocked              bool // its writer has waited for a stalled one
-	committedAt, sentAt  time.Time
-	sends                int
-	isUnseen             bool // the ack of its last publish was lost
-	isPublished, isAside bool // as of the last look
+	faults                    []*fault
+	blocked                   bool // its writer has waited for a stalled one
+	committedAt, sentAt       time.Time
+	sends                     int
+	isAckLost                 bool // the ack of its last publish was lost
+	isPublished, isDeadLetter bool // as of the last look
 }
 
 func (x *execution) newEvent(key string) *event {
-	id, sum := x.Sender.New(1).All[0].ID, fmt.Sprintf("%x", sha256.Sum256([]byte(key)))
+	id := x.Sender.New(1).All[0].ID
 	e := &event{key: key, names: append(envelope.Of([]byte(id)), envelope.OnWire(id)...)}
 	e.ID, e.Body = id, x.Loop.BodyOf(id)
-	e.Key = fmt.Sprintf("%s-%s-4%s-8%s-%s", sum[:8], sum[8:12], sum[13:16], sum[17:20], sum[20:32]) // the same partition in each run
+	e.Key = uuidOf(key)
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
 	x.events = append(x.events, e)
@@ -46,7 +46,14 @@ func (x *execution) newEvent(key string) *event {
 	return e
 }
 
-func (e *event) waits() bool { return !e.committedAt.IsZero() && !e.isPublished && !e.isAside }
+// uuidOf derives a UUID from a plan's key, so that an event goes to the same partition in each run.
+func uuidOf(key string) string {
+	sum := fmt.Sprintf("%x", sha256.Sum256([]byte(key)))
+	return fmt.Sprintf("%s-%s-4%s-8%s-%s", sum[:8], sum[8:12], sum[13:16], sum[17:20], sum[20:32])
+}
+
+// waits reports whether the event is committed, and neither published nor a dead letter. The caller holds x.Mu.
+func (e *event) waits() bool { return !e.committedAt.IsZero() && !e.isPublished && !e.isDeadLetter }
 
 // eventsIn returns the events that a message names. The caller holds x.Mu.
 func (x *execution) eventsIn(content []byte) []*event {
@@ -77,16 +84,18 @@ func (x *execution) look(ctx context.Context) {
 	}
 }
 
-// findDeadLetters accepts one only after a fault. Otherwise a relay that gives up on every event would pass.
+// findDeadLetters marks the events that the relay has given up. A dead letter counts only after a fault, or in a plan with
+// a clock step. Otherwise a relay that gives up on every event would pass.
 func (x *execution) findDeadLetters(ctx context.Context) {
 	for _, e := range rig.Locked(&x.Mu, func() []*event { return x.events }) {
-		if !rig.Locked(&x.Mu, func() bool { return e.waits() && (x.fired > 0 || x.takesLong()) }) {
+		if !rig.Locked(&x.Mu, func() bool { return e.waits() && (x.faultsFired > 0 || x.hasClockStep()) }) {
 			continue
 		}
 		dead, err := x.Lane.Data.DeadLetters(ctx, &observe.Messages{All: []adapters.Message{{ID: e.ID, Event: e.ID}}})
-		if x.Check("look for dead letters", err); len(dead) > 0 {
+		x.Check("look for dead letters", err)
+		if len(dead) > 0 {
 			x.Mu.Lock()
-			e.isAside = true
+			e.isDeadLetter = true
 			x.Add(model.DeliveryEvent{Message: e.number, What: model.MessageAside})
 			x.Mu.Unlock()
 		}
@@ -101,11 +110,13 @@ func (x *execution) notePublished() {
 	}
 	next := map[partition]int64{}
 	for _, p := range x.published {
-		in, events := partition{p.Topic, p.Partition}, x.eventsIn(contentOf(p))
+		in := partition{p.Topic, p.Partition}
+		events := x.eventsIn(contentOf(p))
 		for _, e := range events {
 			x.Add(model.DeliveryEvent{Message: e.number, What: model.EndsPublished, Partition: p.Partition, Offset: next[in], Detail: p.Topic})
 		}
-		if next[in]++; len(events) != 1 {
+		next[in]++
+		if len(events) != 1 {
 			continue // the id of a batch belongs to no event
 		}
 		for _, id := range idsOf(p) {
@@ -135,6 +146,9 @@ func idsOf(p adapters.Publication) (ids []string) {
 
 func isID(name string) bool {
 	name = strings.NewReplacer("-", "", "_", "", ".", "", ":", "", "uuid", "id").Replace(strings.ToLower(name))
-	return name == "id" || name == "ceid" || slices.ContainsFunc([]string{"messageid", "msgid", "eventid", "cloudeventsid", "idempotencykey", "deduplicationid"},
-		func(end string) bool { return strings.HasSuffix(name, end) })
+	if name == "id" || name == "ceid" {
+		return true
+	}
+	suffixes := []string{"messageid", "msgid", "eventid", "cloudeventsid", "idempotencykey", "deduplicationid"}
+	return slices.ContainsFunc(suffixes, func(suffix string) bool { return strings.HasSuffix(name, suffix) })
 }

@@ -25,24 +25,24 @@ type execution struct {
 	published []adapters.Publication // as of the last look
 
 	// Mu guards the rest.
-	events    []*event
-	held      int    // publishes that the kit holds
-	fired     int    // faults
-	healed    bool   // no fault happens any more
-	isDown    bool   // the broker refuses each publish
-	lastError string // of a relay
+	events         []*event
+	held           int    // publishes that the kit holds
+	faultsFired    int    // how many faults have happened
+	faultsDisabled bool   // no fault happens any more
+	isDown         bool   // the broker refuses each publish
+	lastError      string // of a relay
 }
 
 // partitions is more than one, so that a relay can break the order with a wrong key.
 const partitions = 3
 
 // PlayAlone implements [playscenes.Player]. Without shortcuts it takes a new database.
-func (s *suite) PlayAlone(ctx context.Context, one playscenes.Scene, allowed playscenes.Shortcuts) (*playscenes.Outcome, error) {
+func (s *suite) PlayAlone(ctx context.Context, scene playscenes.Scene, allowed playscenes.Shortcuts) (*playscenes.Outcome, error) {
 	lane, err := s.takeLane(ctx, allowed)
 	if err != nil {
 		return nil, err
 	}
-	run := s.NewRun(one.Plan, lane.Lane)
+	run := s.NewRun(scene.Plan, lane.Lane)
 	defer run.NotePlan()()
 	run.ReuseBackends(allowed)
 	x := &execution{suite: s, Run: run, Supervisor: rig.NewSupervisor[*process](run)}
@@ -60,7 +60,7 @@ func (s *suite) PlayAlone(ctx context.Context, one playscenes.Scene, allowed pla
 		return nil, err
 	}
 	missed := x.conclude()
-	return x.Judge(one, x.Recorded(one.Title, 0), missed, playscenes.AsLogged), nil
+	return x.Judge(scene, x.Recorded(scene.Title, 0), missed, playscenes.AsLogged), nil
 }
 
 func (x *execution) takeSteps(ctx context.Context) error {
@@ -80,7 +80,7 @@ func (x *execution) takeSteps(ctx context.Context) error {
 		case plan.CatchUpStep:
 			x.catchUp(ctx)
 		case plan.ClockStep:
-			x.wait(ctx, step.By)
+			x.takeClockStep(ctx, step.By)
 		}
 	}
 	x.Mu.Lock()
@@ -89,7 +89,7 @@ func (x *execution) takeSteps(ctx context.Context) error {
 	x.finishAll(ctx)
 	x.letRecover(ctx)
 	x.Mu.Lock()
-	x.healed = true
+	x.faultsDisabled = true
 	x.Mu.Unlock()
 	x.Check("close the programs", x.CloseAll(ctx))
 	x.look(ctx)
@@ -106,19 +106,22 @@ func (x *execution) conclude() (missed bool) {
 		x.Add(model.DeliveryEvent{What: model.KeepsOrder})
 	}
 	for _, e := range x.events {
-		missed = missed || e.blocked || slices.ContainsFunc(e.faults, func(f *fault) bool { return f.left > 0 })
+		hasUnfiredFault := slices.ContainsFunc(e.faults, func(f *fault) bool { return f.left > 0 })
+		if e.blocked || hasUnfiredFault {
+			missed = true
+		}
 		for _, f := range e.faults {
 			x.Aims = append(x.Aims, rig.Aim{Step: f.Step, Hit: f.hit, IsMissed: f.left > 0})
 		}
-		if !x.isKnown {
+		if !x.isLearned {
 			x.latency = max(x.latency, e.sentAt.Sub(e.committedAt))
 		}
 	}
 	return missed
 }
 
-// move notes that an event came further, or a fault happened. The caller holds x.Mu.
-func (x *execution) move() {
+// noteProgress notes that an event came further, or a fault happened. The caller holds x.Mu.
+func (x *execution) noteProgress() {
 	x.Move()
 	x.Returns = 0
 }

@@ -22,12 +22,12 @@ func (f *fault) losesAck() bool { return f.Fault == plan.AckLost || f.Point == p
 
 // fire counts a fault, and reports whether it still happens. The caller holds x.Mu.
 func (x *execution) fire(f *fault) bool {
-	if f.left == 0 || x.healed {
+	if f.left == 0 || x.faultsDisabled {
 		return false
 	}
 	f.left--
-	x.fired++
-	x.move()
+	x.faultsFired++
+	x.noteProgress()
 	return true
 }
 
@@ -49,7 +49,8 @@ func (x *execution) atPublish(ctx context.Context, p *process, content []byte) (
 		x.hold(ctx, p, e)
 	case f.losesAck():
 		return false, func() {
-			if x.Log(p.step(e, model.PublishUnseen)); f.Fault == plan.Crash {
+			x.Log(p.step(e, model.PublishUnseen))
+			if f.Fault == plan.Crash {
 				crash()
 			}
 		}
@@ -66,28 +67,34 @@ func (x *execution) atPublish(ctx context.Context, p *process, content []byte) (
 	return p.IsDead(), nil
 }
 
-// loggedSends is how often the log shows one event on its way. Beyond that the relay goes round in circles.
-const loggedSends = 8
+// maxLoggedSends is how often the log shows one event on its way. Beyond that the relay goes round in circles.
+const maxLoggedSends = 8
 
 // noteSent logs the events in a publish, and returns the fault that hits it; nil: none does.
 func (x *execution) noteSent(p *process, content []byte) (hit *event, due *fault) {
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
 	for _, e := range x.eventsIn(content) {
-		e.isUnseen = false
+		e.isAckLost = false
 		if p.after[e] == nil {
 			p.after[e] = &requestsAfter{names: rig.RequestNames{}}
 		}
-		if e.sends++; e.sends == 1 {
+		e.sends++
+		if e.sends == 1 {
 			e.sentAt = time.Now()
-			x.move()
+			x.noteProgress()
 		}
-		if e.sends <= loggedSends {
+		if e.sends <= maxLoggedSends {
 			x.Add(p.step(e, model.PublishSent))
 		}
 		for _, f := range e.faults {
-			if f.Request == 0 && due == nil && !x.isDown && x.fire(f) {
-				hit, due, e.isUnseen, x.isDown = e, f, f.losesAck(), f.Fault == plan.Outage
+			if due != nil || x.isDown {
+				break // a publish meets one fault at most
+			}
+			if f.Request == 0 && x.fire(f) {
+				hit, due = e, f
+				e.isAckLost = f.losesAck()
+				x.isDown = f.Fault == plan.Outage
 			}
 		}
 	}
@@ -100,10 +107,10 @@ func (x *execution) hold(ctx context.Context, p *process, e *event) {
 	x.held++
 	x.Add(p.step(e, model.PublishHeld))
 	x.Mu.Unlock()
-	x.Poll(ctx, func(w *timeout.Stopwatch) bool { return p.IsDead() || w.Quiet > x.turn() })
+	x.Poll(ctx, func(w *timeout.Stopwatch) bool { return p.IsDead() || w.Quiet > x.publishTimeout() })
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
 	x.held--
 	x.Add(p.step(e, model.Continues))
-	x.move()
+	x.noteProgress()
 }

@@ -24,13 +24,14 @@ func (s *suite) takeLane(ctx context.Context, allowed playscenes.Shortcuts) (l s
 		return l, nil
 	default:
 	}
-	if l.Lane, err = s.OpenLane(ctx); err == nil && len(s.Data) == 1 && s.Data[0].Reusable != nil {
+	l.Lane, err = s.OpenLane(ctx)
+	if err == nil && len(s.Data) == 1 && s.Data[0].Reusable != nil {
 		l.reset = s.Data[0].Reusable(ctx, l.Namespace)
 	}
 	return l, err
 }
 
-// giveBack removes a lane that cannot be reset.
+// giveBack resets a lane and keeps it for the next plan. It closes a lane that cannot be reset, or that is not needed.
 func (s *suite) giveBack(ctx context.Context, l spareLane) error {
 	if l.reset == nil || timeout.Call(ctx, l.reset) != nil {
 		return l.Close()

@@ -27,7 +27,7 @@ func (p *process) step(e *event, what model.DeliveryStep) model.DeliveryEvent {
 	return model.DeliveryEvent{Message: e.number, Worker: p.Env.Worker, What: what}
 }
 
-// open returns nil after an error.
+// open connects a new process to the servers and the broker. It returns nil after an error.
 func (x *execution) open(ctx context.Context, worker int) *process {
 	passAll := adapters.CommitHooks{Before: func(adapters.Commit) adapters.CommitAnswer { return adapters.PassCommit }, After: func(adapters.Commit) {}}
 	p := &process{Program: x.Connect(ctx, worker, passAll), after: map[*event]*requestsAfter{}, statements: map[string]bool{}}
@@ -46,18 +46,21 @@ func (x *execution) open(ctx context.Context, worker int) *process {
 
 func (x *execution) relayCount() int { return max(1, len(x.Plan.Zones)) }
 
-// relays returns all that have started, also the dead ones.
-func (x *execution) relays() (all []*process) {
+// relays returns the relays that have started, also the dead ones.
+func (x *execution) relays() (relays []*process) {
 	for _, p := range rig.Locked(&x.Mu, func() []*process { return x.All }) {
 		if p.Env.Worker <= x.relayCount() {
-			all = append(all, p)
+			relays = append(relays, p)
 		}
 	}
-	return all
+	return relays
 }
 
 func (x *execution) startRelays(ctx context.Context) {
-	for n := 1; !x.hasRelays && n <= x.relayCount(); n++ {
+	if x.hasRelays {
+		return
+	}
+	for n := 1; n <= x.relayCount(); n++ {
 		x.startRelay(ctx, n)
 	}
 	x.hasRelays = true
@@ -87,7 +90,8 @@ func (x *execution) logRequest(p *process, e instance.Event) {
 			x.SkipStatement(e.Stop)
 			return
 		}
-		if p.statements[e.Detail] = true; e.Stop.Reply.Failed {
+		p.statements[e.Detail] = true
+		if e.Stop.Reply.Failed {
 			x.lastError = e.Detail
 		}
 	}

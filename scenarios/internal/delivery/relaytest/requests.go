@@ -12,19 +12,19 @@ import (
 
 // This file breaks the requests that a relay sends to its database after a publish.
 
-// requestsAfter counts those of one process since it first published an event.
+// requestsAfter counts the requests of one process since it first published an event.
 type requestsAfter struct {
 	count int
 	names rig.RequestNames
 }
 
-// request is one that the first plan has shown.
+// request is a request that followed a publish in the first plan.
 type request struct {
 	name   plan.RequestName
 	errors []instance.ServerError
 }
 
-// learnedEvent is published by a relay that has ended its start.
+// learnedEvent is the event whose requests the first plan records. The relay has finished its start-up by then.
 const learnedEvent = 2
 
 // atRequest returns the fault for a request.
@@ -38,11 +38,15 @@ func (x *execution) atRequest(p *process, s *instance.Stop) (due plan.Fault) {
 		}
 		after.count++
 		name := after.names.Next(x.Run, s.Request)
-		if !x.isKnown && e.number == learnedEvent && !s.IsIncidental && len(x.requests) < brokenRequests {
+		isLearning := !x.isLearned && e.number == learnedEvent
+		if isLearning && !s.IsIncidental && len(x.requests) < brokenRequests {
 			x.requests = append(x.requests, request{name, s.ServerErrors()})
 		}
 		for _, f := range e.faults {
-			if due == plan.NoFault && f.isAt(name, after.count) && s.Allows(f.Fault) && x.fire(f) {
+			if due != plan.NoFault {
+				break // a request meets one fault at most
+			}
+			if f.isAt(name, after.count) && s.Allows(f.Fault) && x.fire(f) {
 				due, f.hit = f.Fault, name
 				s.Aim(&f.Step)
 			}
@@ -51,7 +55,7 @@ func (x *execution) atRequest(p *process, s *instance.Stop) (due plan.Fault) {
 	return due
 }
 
-// isAt lets a fault without a name wait for the next request that can have it.
+// isAt reports whether the fault aims at a request. A fault that has only a number also takes a later request.
 func (f *fault) isAt(name plan.RequestName, number int) bool {
 	if f.Sent.Kind != "" {
 		return f.Sent == name

@@ -22,8 +22,8 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// atOnce is how many plans run side by side. A relay waits more than it works, but a database has few connections.
-const atOnce = 6
+// parallelPlans is how many plans run side by side. A relay waits more than it works, but a database has few connections.
+const parallelPlans = 6
 
 // suite tests one relay. It implements [rig.Entry].
 type suite struct {
@@ -31,16 +31,16 @@ type suite struct {
 	spare chan spareLane
 
 	// What the first plan has shown.
-	isKnown  bool
-	latency  time.Duration // from a commit to its publish
-	requests []request     // that follow a publish
+	isLearned bool
+	latency   time.Duration // from a commit to its publish
+	requests  []request     // that follow a publish
 }
 
 // Run tests a relay: first the scenes, then random plans for a part of the budget. found receives the report of a violation before
 // its plan shrinks.
 func Run(ctx context.Context, h *adapters.Harness, c *config.Config, found func(checker.Report)) (checker.Report, error) {
-	s := &suite{Rig: rig.New(h, c, plan.Relay), spare: make(chan spareLane, atOnce)}
-	s.PlansAtOnce = atOnce
+	s := &suite{Rig: rig.New(h, c, plan.Relay), spare: make(chan spareLane, parallelPlans)}
+	s.PlansAtOnce = parallelPlans
 	report, err := s.Test(ctx, s, found)
 	for len(s.spare) > 0 {
 		err = errors.Join(err, (<-s.spare).Close())
@@ -62,13 +62,13 @@ func (s *suite) SetUp(context.Context) error {
 }
 
 // Learn implements [rig.Entry].
-func (s *suite) Learn(ctx context.Context, t *playscenes.Series) (*checker.Report, error) {
-	s.isKnown = true
-	failed, err := s.TryReuse(ctx, t)
+func (s *suite) Learn(ctx context.Context, series *playscenes.Series) (*checker.Report, error) {
+	s.isLearned = true
+	failed, err := s.TryReuse(ctx, series)
 	if failed == nil {
 		return nil, err
 	}
-	return new(t.Failure(failed)), err
+	return new(series.Failure(failed)), err
 }
 
 // Describe implements [rig.Entry].
@@ -77,17 +77,17 @@ func (s *suite) Describe(r *checker.Report) {
 		r.Facts = append(r.Facts, checker.OrderPerKey)
 	}
 	s.NotCheckedIf(r.Verdict == checker.Pass && r.Counts.Unavoidable == 0, "the id of a duplicate, because the broker held no event twice when the plans ended")
-	s.NotChecked("a slow writer or an outage of more than " + observe.Short(cmp.Or(s.Config.Loop.Outlasts, usualTrouble)) + " (option Outlasts)")
+	s.NotChecked("a slow writer or an outage of more than " + observe.Short(cmp.Or(s.Config.Loop.Outlasts, defaultFaultDuration)) + " (option Outlasts)")
 	s.NotChecked("a crash of the database or of the broker", "the orders of two processes' requests: no schedules were searched")
 }
 
 // Play implements [playscenes.Player]. No plan begins after a violation, because each may wait for the recovery time.
-func (s *suite) Play(ctx context.Context, all []playscenes.Scene) ([]playscenes.Outcome, error) {
+func (s *suite) Play(ctx context.Context, scenes []playscenes.Scene) ([]playscenes.Outcome, error) {
 	ctx = s.AmongOthers(ctx)
-	play := func(one playscenes.Scene) (*playscenes.Outcome, error) {
-		return s.PlayAlone(ctx, one, s.Allowed())
+	play := func(scene playscenes.Scene) (*playscenes.Outcome, error) {
+		return s.PlayAlone(ctx, scene, s.Allowed())
 	}
-	return playscenes.SideBySide(ctx, all, atOnce, play, (*playscenes.Outcome).Violated)
+	return playscenes.SideBySide(ctx, scenes, parallelPlans, play, (*playscenes.Outcome).Violated)
 }
 
 // PlayPatiently implements [playscenes.Player]. A plan has already waited for the recovery time.

@@ -25,14 +25,14 @@ const (
 
 // sceneOf gives all events one key, except stalled ones: a writer may lock its key.
 func sceneOf(title string, relays int, steps string) playscenes.Scene {
-	one := playscenes.Named(plan.Relay, relays, title, steps)
-	for _, step := range one.Plan.Steps {
+	scene := playscenes.Named(plan.Relay, relays, title, steps)
+	for _, step := range scene.Plan.Steps {
 		if step.Verb == plan.WriteStep && step.Fault == plan.Stall {
-			one.Plan.Keys[step.Key-1].Consumer = "another customer"
-			one = one.Unless("the writers wait for each other's lock", playscenes.Of(step.Key+1, model.WaitsForLock))
+			scene.Plan.Keys[step.Key-1].Consumer = "another customer"
+			scene = scene.Unless("the writers wait for each other's lock", playscenes.Of(step.Key+1, model.WaitsForLock))
 		}
 	}
-	return one
+	return scene
 }
 
 // FirstScenes implements [playscenes.Player].
@@ -42,7 +42,8 @@ func (s *suite) FirstScenes() []playscenes.Scene {
 
 // Scenes implements [playscenes.Player]. Most violations in the first batch need no recovery time.
 func (s *suite) Scenes() [][]playscenes.Scene {
-	of, crash := playscenes.Of, playscenes.Any(model.WorkerCrashed)
+	of := playscenes.Of
+	crash := playscenes.Any(model.WorkerCrashed)
 	commits := func(event int) playscenes.Moment { return of(event, model.EventCommitted) }
 	isHeld := func(event int) playscenes.Moment { return of(event, model.PublishHeld) }
 	goesOn := func(event int) playscenes.Moment { return of(event, model.Continues) }
@@ -84,7 +85,8 @@ func drawPlan(t *rapid.T) *plan.Plan {
 		p.Keys = append(p.Keys, model.Key{Consumer: fmt.Sprintf("customer-%d", rapid.IntRange(1, 2).Draw(t, "key")), ID: fmt.Sprintf("m%d", n+1)})
 		write := rapid.SampledFrom(writes).Draw(t, "write")
 		write.Verb, write.Key = plan.WriteStep, n+1
-		if p.Steps = append(p.Steps, write); write.Fault == plan.Stall {
+		p.Steps = append(p.Steps, write)
+		if write.Fault == plan.Stall {
 			stalled = append(stalled, write.Key)
 			continue
 		}
@@ -92,7 +94,8 @@ func drawPlan(t *rapid.T) *plan.Plan {
 			p.Steps = append(p.Steps, plan.Step{Verb: plan.CatchUpStep})
 		}
 		if len(stalled) > 0 {
-			at, fault := rapid.IntRange(0, len(stalled)-1).Draw(t, "writer"), rapid.SampledFrom([]plan.Fault{plan.NoFault, plan.NoFault, plan.ServerError}).Draw(t, "end")
+			at := rapid.IntRange(0, len(stalled)-1).Draw(t, "writer")
+			fault := rapid.SampledFrom([]plan.Fault{plan.NoFault, plan.NoFault, plan.ServerError}).Draw(t, "end")
 			p.Steps = append(p.Steps, plan.Step{Verb: plan.FinishStep, Key: stalled[at], Fault: fault})
 			stalled = slices.Delete(stalled, at, at+1)
 		}

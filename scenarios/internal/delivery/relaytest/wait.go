@@ -16,28 +16,31 @@ import (
 
 // These times decide only when the next step happens. A verdict depends on no time but the recovery time.
 const (
-	// firstWithin is how long a relay may take for the first event of a test, unless RecoversWithin allows more.
-	firstWithin = 7 * time.Second
-	// triesInVain is how often a relay may return before that event.
-	triesInVain = 3
-	// repeatsWithin is how long a plan waits for the duplicate after a lost ack, to compare its id. A lease delays it.
-	repeatsWithin = 5 * time.Second
-	leastTurn     = 300 * time.Millisecond
+	// firstEventTimeout is how long a relay may take for the first event of a test, unless RecoversWithin allows more.
+	firstEventTimeout = 7 * time.Second
+	// maxEarlyReturns is how often a relay may return before that event.
+	maxEarlyReturns = 3
+	// duplicateTimeout is how long a plan waits for the duplicate after a lost ack, to compare its id. A lease delays it.
+	duplicateTimeout  = 5 * time.Second
+	minPublishTimeout = 300 * time.Millisecond
 )
 
-// turn is the time in which a relay publishes what it can see. A right relay may wait for a stalled writer, and nothing shows that.
-func (x *execution) turn() time.Duration { return max(leastTurn, 2*x.latency) }
+// publishTimeout is how long a relay gets to publish the events that it can see. The kit cannot wait until they are published,
+// because a correct relay may hold them back for a stalled writer.
+func (x *execution) publishTimeout() time.Duration { return max(minPublishTimeout, 2*x.latency) }
 
-// await reports whether the broker got all committed events before giveUp. That runs under x.Mu, and learns whether nothing has moved
-// for the limit.
+// await reports whether the broker got all committed events before giveUp returned true. giveUp runs under x.Mu. Its
+// argument says that nothing has moved for the limit.
 func (x *execution) await(ctx context.Context, limit time.Duration, giveUp func(isLate bool) bool) (isDone bool) {
 	var lookAt time.Duration
 	x.Poll(ctx, func(w *timeout.Stopwatch) bool {
 		x.Mu.Lock()
-		isLate, isUnsent := giveUp(w.Quiet > limit), slices.ContainsFunc(x.events, func(e *event) bool { return e.waits() && e.sends == 0 })
+		isLate := giveUp(w.Quiet > limit)
+		isUnsent := slices.ContainsFunc(x.events, func(e *event) bool { return e.waits() && e.sends == 0 })
 		mayBeDone := !isUnsent && x.held == 0 && slices.ContainsFunc(x.events, (*event).waits)
 		x.Mu.Unlock()
-		if isLate || w.Total >= lookAt && (mayBeDone || w.Quiet > time.Second) {
+		isLookDue := w.Total >= lookAt && (mayBeDone || w.Quiet > time.Second)
+		if isLate || isLookDue {
 			x.look(ctx)
 			lookAt = w.Total + min(w.Quiet/2, time.Second)
 		}
@@ -52,11 +55,12 @@ func (x *execution) await(ctx context.Context, limit time.Duration, giveUp func(
 
 func (x *execution) catchUp(ctx context.Context) {
 	isFirst := !x.hasRelays
-	if x.startRelays(ctx); !x.isKnown {
+	x.startRelays(ctx)
+	if !x.isLearned {
 		x.awaitFirst(ctx)
 		return
 	}
-	limit := x.turn()
+	limit := x.publishTimeout()
 	if isFirst && !x.hasStalledWriter() {
 		limit += time.Second // to connect
 	}
@@ -65,8 +69,8 @@ func (x *execution) catchUp(ctx context.Context) {
 
 // awaitFirst says why a relay publishes nothing at all. That is a mistake in the test's set-up, and no violation.
 func (x *execution) awaitFirst(ctx context.Context) {
-	limit := max(firstWithin, x.Config.Loop.Recovery)
-	if x.await(ctx, limit, func(isLate bool) bool { return isLate || x.Returns >= triesInVain }) || x.Err(ctx) != nil {
+	limit := max(firstEventTimeout, x.Config.Loop.Recovery)
+	if x.await(ctx, limit, func(isLate bool) bool { return isLate || x.Returns >= maxEarlyReturns }) || x.Err(ctx) != nil {
 		return
 	}
 	why := "its messages do not hold the event's ID; keep e.ID in the body, the key or a header"
@@ -84,27 +88,29 @@ func (x *execution) awaitFirst(ctx context.Context) {
 func (x *execution) letRecover(ctx context.Context) {
 	x.startRelays(ctx)
 	giveUp := func(isLate bool) bool { return isLate && x.held == 0 }
-	for known := -1; x.await(ctx, x.Config.Recovery(), giveUp); x.write(ctx, x.newEvent("last"), plan.Step{}) {
-		fired := rig.Locked(&x.Mu, func() int { return x.fired })
-		if fired == known {
+	firedBeforeWrite := -1
+	for x.await(ctx, x.Config.Recovery(), giveUp) {
+		fired := rig.Locked(&x.Mu, func() int { return x.faultsFired })
+		if fired == firedBeforeWrite {
 			return
 		}
-		known = fired
+		firedBeforeWrite = fired
 		x.Poll(ctx, func(w *timeout.Stopwatch) bool {
-			return w.Quiet > min(repeatsWithin, x.Config.Recovery()) || !rig.Locked(&x.Mu, x.expectsDuplicate)
+			return w.Quiet > min(duplicateTimeout, x.Config.Recovery()) || !rig.Locked(&x.Mu, x.expectsDuplicate)
 		})
+		x.write(ctx, x.newEvent("last"), plan.Step{})
 	}
 	x.restart(ctx)
 }
 
 func (x *execution) expectsDuplicate() bool {
-	return slices.ContainsFunc(x.events, func(e *event) bool { return e.isUnseen })
+	return slices.ContainsFunc(x.events, func(e *event) bool { return e.isAckLost })
 }
 
-// restart tells a relay that has stopped from one that has lost an event.
+// restart kills the relays, so that new ones start. If those publish the waiting events, the relay was stuck. Otherwise it has lost them.
 func (x *execution) restart(ctx context.Context) {
 	x.Mu.Lock()
-	x.healed = true
+	x.faultsDisabled = true
 	for _, e := range x.events {
 		if e.waits() {
 			x.Add(model.DeliveryEvent{Message: e.number, What: model.LoopStalled, Detail: x.Config.Recovery().String()})
@@ -114,5 +120,5 @@ func (x *execution) restart(ctx context.Context) {
 	for _, p := range x.relays() {
 		p.Kill()
 	}
-	x.await(ctx, time.Second+x.turn(), func(isLate bool) bool { return isLate })
+	x.await(ctx, time.Second+x.publishTimeout(), func(isLate bool) bool { return isLate })
 }

@@ -20,7 +20,7 @@ type writer struct {
 	write adapters.Writer
 }
 
-// idleWriter returns nil after an error.
+// idleWriter returns a writer that has no call in progress, and opens one if necessary. It returns nil after an error.
 func (x *execution) idleWriter(ctx context.Context) *writer {
 	at := slices.IndexFunc(x.writers, func(w *writer) bool { return w.Call.IsOver() })
 	if at >= 0 && !x.writers[at].IsDead() {
@@ -37,10 +37,15 @@ func (x *execution) idleWriter(ctx context.Context) *writer {
 	x.All = append(x.All, p)
 	x.Mu.Unlock()
 	write, err := x.Loop.OpenWriter(p.env())
-	if x.Check("open the writer", err); err != nil {
+	x.Check("open the writer", err)
+	if err != nil {
 		return nil
 	}
-	x.writers = slices.Replace(x.writers, at, min(at+1, len(x.writers)), &writer{p, write})
+	if at < len(x.writers) {
+		x.writers[at] = &writer{p, write} // in place of a dead one
+	} else {
+		x.writers = append(x.writers, &writer{p, write})
+	}
 	return x.writers[at]
 }
 
@@ -48,13 +53,13 @@ func (x *execution) idleWriter(ctx context.Context) *writer {
 //
 // The event's commit is the first COMMIT after a write with its id, or that write itself if the writer has no transaction open.
 type writing struct {
-	of     *execution
-	by     *writer
-	event  *event
-	step   plan.Step
-	open   map[uint32]bool // the sessions with a transaction
-	named  bool
-	commit *instance.Stop // the latest attempt
+	execution    *execution
+	writer       *writer
+	event        *event
+	step         plan.Step
+	openSessions map[uint32]bool // the sessions with a transaction
+	hasWrittenID bool            // a statement had the event's id
+	commit       *instance.Stop  // the latest attempt
 }
 
 func (x *execution) write(ctx context.Context, e *event, step plan.Step) {
@@ -65,32 +70,41 @@ func (x *execution) write(ctx context.Context, e *event, step plan.Step) {
 	if by == nil {
 		return
 	}
-	w := &writing{of: x, by: by, event: e, step: step, open: map[uint32]bool{}}
+	w := &writing{execution: x, writer: by, event: e, step: step, openSessions: map[uint32]bool{}}
 	script := instance.Script{Decide: w.decide, Log: w.log, Returned: w.returned}
 	x.Mu.Lock()
-	x.Go(ctx, by.Program, w.logged(model.Delivered, e.key), script, func(ctx context.Context) error { return by.write(ctx, e.Event) })
+	x.Go(ctx, by.Program, w.deliveryEvent(model.Delivered, e.key), script, func(ctx context.Context) error { return by.write(ctx, e.Event) })
 	e.call = by.Call
 	x.Mu.Unlock()
 	x.settle(ctx, e)
 }
 
-func (w *writing) logged(what model.DeliveryStep, detail string) model.DeliveryEvent {
-	e := w.by.step(w.event, what)
+func (w *writing) deliveryEvent(what model.DeliveryStep, detail string) model.DeliveryEvent {
+	e := w.writer.step(w.event, what)
 	e.Delivery, e.Detail = 1, detail
 	return e
 }
 
+// decide gives the step's fault to the first attempt to commit the event.
 func (w *writing) decide(s *instance.Stop) plan.Fault {
-	w.of.Mu.Lock()
-	defer w.of.Mu.Unlock()
+	w.execution.Mu.Lock()
+	defer w.execution.Mu.Unlock()
 	r := s.Request
-	names := r.Role == proxy.Statement && slices.ContainsFunc(w.event.names, func(name []byte) bool { return r.Index(name) >= 0 })
-	w.named = w.named || names
-	if commits := w.named && r.Role == proxy.Commit || names && len(w.open) == 0; !commits || !w.event.committedAt.IsZero() {
+	hasID := r.Role == proxy.Statement && slices.ContainsFunc(w.event.names, func(name []byte) bool { return r.Index(name) >= 0 })
+	if hasID {
+		w.hasWrittenID = true
+	}
+	isExplicitCommit := w.hasWrittenID && r.Role == proxy.Commit
+	isAutocommit := hasID && len(w.openSessions) == 0
+	if !isExplicitCommit && !isAutocommit {
+		return plan.NoFault
+	}
+	if !w.event.committedAt.IsZero() {
 		return plan.NoFault
 	}
 	isRetry := w.commit != nil
-	if w.commit = s; isRetry || w.step.Point == plan.AfterCommit {
+	w.commit = s
+	if isRetry || w.step.Point == plan.AfterCommit {
 		return plan.NoFault
 	}
 	return w.step.Fault
@@ -98,48 +112,52 @@ func (w *writing) decide(s *instance.Stop) plan.Fault {
 
 func (w *writing) log(e instance.Event) {
 	if w.note(e) && w.step.Point == plan.AfterCommit {
-		w.of.Log(w.logged(model.WorkerCrashed, ""))
-		w.by.Kill()
+		w.execution.Log(w.deliveryEvent(model.WorkerCrashed, ""))
+		w.writer.Kill()
 	}
 }
 
 // note logs a request, and reports whether it has committed the event.
 func (w *writing) note(e instance.Event) bool {
-	x := w.of
+	x := w.execution
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
-	if x.AddStop(w.logged("", ""), e); e.What != model.Statement {
+	x.AddStop(w.deliveryEvent("", ""), e)
+	if e.What != model.Statement {
 		return false
 	}
 	reply := e.Stop.Reply
-	if w.open[e.Stop.Request.Session] = true; !reply.InTransaction {
-		delete(w.open, e.Stop.Request.Session)
+	if reply.InTransaction {
+		w.openSessions[e.Stop.Request.Session] = true
+	} else {
+		delete(w.openSessions, e.Stop.Request.Session)
 	}
+	succeeded := reply.Executed && !reply.Failed && reply.Summary != "ROLLBACK"
 	switch {
-	case e.Stop != w.commit || !reply.Executed || reply.Failed || reply.InTransaction || reply.Summary == "ROLLBACK":
+	case e.Stop != w.commit || !succeeded || reply.InTransaction:
 		return false
-	case reply.Lost && x.takesLong():
-		x.Add(w.logged(model.CommitUnknown, ""))
+	case reply.Lost && x.hasClockStep():
+		x.Add(w.deliveryEvent(model.CommitUnknown, ""))
 		return false
 	case reply.Lost:
 		x.Failure = x.Errorf("your writer did not wait for the reply to its commit, so the kit cannot tell whether the event exists; give it a longer timeout in the test")
 		return false
 	}
 	w.event.committedAt = time.Now()
-	x.Add(w.logged(model.EventCommitted, ""))
-	x.move()
+	x.Add(w.deliveryEvent(model.EventCommitted, ""))
+	x.noteProgress()
 	return true
 }
 
 func (w *writing) returned(err error) {
-	x := w.of
+	x := w.execution
 	if err != nil {
-		x.Log(w.logged(model.HandlerError, err.Error()))
+		x.Log(w.deliveryEvent(model.HandlerError, err.Error()))
 	} else {
-		x.Log(w.logged(model.Acknowledged, ""))
+		x.Log(w.deliveryEvent(model.Acknowledged, ""))
 	}
 	switch {
-	case x.isKnown:
+	case x.isLearned:
 	case err != nil:
 		x.Fail("your writer fails although nothing is broken, so check the set-up of the test: %w", err)
 	case rig.Locked(&x.Mu, func() bool { return w.event.committedAt.IsZero() }):
@@ -147,8 +165,8 @@ func (w *writing) returned(err error) {
 	}
 }
 
-// lockedAfter is when a writer is taken to wait for a stalled one, although the server knows no lock.
-const lockedAfter = 2 * time.Second
+// lockWaitTimeout is when a writer is taken to wait for a stalled one, although the server knows no lock.
+const lockWaitTimeout = 2 * time.Second
 
 // settle waits until a write has ended, is stalled, or waits for a stalled one.
 func (x *execution) settle(ctx context.Context, e *event) {
@@ -156,8 +174,11 @@ func (x *execution) settle(ctx context.Context, e *event) {
 		if e.call.State() == instance.Parked || e.call.IsOver() {
 			return true
 		}
-		if x.hasStalledWriter() && (w.Total > lockedAfter || e.call.WaitsForLock(ctx)) {
-			return rig.Locked(&x.Mu, func() bool { e.blocked = true; return true })
+		if x.hasStalledWriter() && (w.Total > lockWaitTimeout || e.call.WaitsForLock(ctx)) {
+			x.Mu.Lock()
+			e.blocked = true
+			x.Mu.Unlock()
+			return true
 		}
 		if w.Total > timeout.OfCall {
 			x.Fail("your writer did not return within %v", timeout.OfCall)
@@ -177,7 +198,7 @@ func (x *execution) finish(ctx context.Context, e *event, f plan.Fault) {
 	}
 }
 
-// finishAll needs several rounds if a writer stalls only after another one has released its lock.
+// finishAll lets all stalled writers go on. It needs several rounds if a writer stalls only after another one has released its lock.
 func (x *execution) finishAll(ctx context.Context) {
 	for x.Err(ctx) == nil && slices.ContainsFunc(x.writers, func(w *writer) bool { return !w.Call.IsOver() }) {
 		for _, e := range x.events {
