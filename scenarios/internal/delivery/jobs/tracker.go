@@ -149,7 +149,7 @@ func (t *Tracker) messageIn(r *proxy.Request) int {
 			return i + 1
 		}
 	}
-	if thing := t.messages.Thing; thing != "" && carries(thing) { // all events are about it
+	if thing := t.messages.Entity; thing != "" && carries(thing) { // all events are about it
 		return 1
 	}
 	return 0

@@ -44,7 +44,7 @@ func (s *suite) learnWatches(ctx context.Context) error {
 	}
 	err := s.AskOracle(s.cleanIn(s.First), func(o *observe.Oracle) error {
 		isPerMessage, err := o.IsPerMessage(ctx)
-		if s.watch.isTotal, o.OfMany = !isPerMessage, !isPerMessage; err != nil {
+		if s.watch.isTotal, o.JudgesTotal = !isPerMessage, !isPerMessage; err != nil {
 			return err
 		}
 		return o.Prepare(ctx, 1)

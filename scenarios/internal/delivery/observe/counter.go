@@ -82,10 +82,12 @@ func (c Counter) around(ctx context.Context, at instance.Stop, effect func(plan.
 
 // Statement implements [adapters.EffectCounter]. The name is in hex, so that it stays text in every SQL dialect.
 func (c Counter) Statement() string {
-	if c.Called.Store(true); c.Harness.EffectStatement == nil {
+	c.Called.Store(true)
+	if c.Harness.EffectStatement == nil {
 		return ""
 	}
-	return c.Harness.EffectStatement(c.Namespace, RowID(c.Event), strings.TrimSpace(fmt.Sprintf("delivery %d %x", c.Delivery, c.Names.Of(c.name))))
+	effectID := strings.TrimSpace(fmt.Sprintf("delivery %d %x", c.Delivery, c.Names.Of(c.name)))
+	return c.Harness.EffectStatement(c.Namespace, RowID(c.Event), effectID)
 }
 
 // RowID is how the kit's table of effects names an event. An id of the team may hold any character.

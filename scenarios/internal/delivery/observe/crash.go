@@ -19,19 +19,20 @@ const (
 	RowsLost
 )
 
-// Across runs crash, which kills the first server and starts it again, and compares the data. No worker may write meanwhile.
-func (d *Data) Across(ctx context.Context, crash func() error) (AfterCrash, error) {
-	intact, unread := d.remember(ctx)
+// CompareAcrossCrash runs crash, which kills the first server and starts it again, and compares the data. No worker may write meanwhile.
+func (d *Data) CompareAcrossCrash(ctx context.Context, crash func() error) (AfterCrash, error) {
+	isIntact, readErr := d.remember(ctx)
 	if err := crash(); err != nil {
 		return DataUnseen, err
 	}
-	if err := d.Reconnect(ctx); err != nil || unread != nil {
+	if err := d.Reconnect(ctx); err != nil || readErr != nil {
 		return DataUnseen, err
 	}
-	switch is, err := intact(ctx); {
+	intact, err := isIntact(ctx)
+	switch {
 	case err != nil:
 		return DataUnseen, nil
-	case is:
+	case intact:
 		return DataKept, nil
 	case d.harness.Data[0].Remember == nil:
 		return RowsLost, nil
@@ -40,10 +41,11 @@ func (d *Data) Across(ctx context.Context, crash func() error) (AfterCrash, erro
 }
 
 func (d *Data) remember(ctx context.Context) (intact func(context.Context) (bool, error), err error) {
-	switch all := d.harness.Data; {
-	case len(all) > 0 && all[0].Remember != nil:
-		return all[0].Remember(ctx, d.namespace)
-	case len(all) == 0 || all[0].Checksums == nil:
+	servers := d.harness.Data
+	switch {
+	case len(servers) > 0 && servers[0].Remember != nil:
+		return servers[0].Remember(ctx, d.namespace)
+	case len(servers) == 0 || servers[0].Checksums == nil:
 		return nil, errors.ErrUnsupported
 	}
 	before, err := d.fingerprint(ctx)
@@ -53,16 +55,16 @@ func (d *Data) remember(ctx context.Context) (intact func(context.Context) (bool
 	}, err
 }
 
-// fingerprint sums up the tables of the first server, with the kit's own one.
+// fingerprint returns a checksum for each table of the first server, and the row counts of the kit's table of effects.
 func (d *Data) fingerprint(ctx context.Context) (map[string]string, error) {
 	sums, err := d.harness.Data[0].Checksums(ctx, d.namespace)
 	if err != nil {
 		return nil, err
 	}
 	effects, err := Committed(ctx, d.harness, d.namespace)
-	all := maps.Collect(maps.All(sums))
+	fingerprint := maps.Collect(maps.All(sums))
 	for id, rows := range effects {
-		all["effects of "+id] = strconv.Itoa(len(rows))
+		fingerprint["effects of "+id] = strconv.Itoa(len(rows))
 	}
-	return all, err
+	return fingerprint, err
 }

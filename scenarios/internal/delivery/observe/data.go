@@ -46,7 +46,7 @@ func Open(ctx context.Context, h *adapters.Harness, namespace string, rules *age
 	return d, d.Reconnect(ctx)
 }
 
-// Reconnect is for after a crash of the server.
+// Reconnect opens the connections of the hooks anew. Call it after a crash of the server.
 func (d *Data) Reconnect(ctx context.Context) error {
 	d.Close()
 	alive, cancel := context.WithCancel(context.WithoutCancel(ctx))
@@ -94,7 +94,7 @@ func (d *Data) Restore(ctx context.Context) error {
 // Restores reports whether [Data.Restore] reaches all servers.
 func (d *Data) Restores() bool { return len(d.restores) > len(d.harness.MoreUpstreams) }
 
-// RememberKeys is for the servers without tables. Their data counts as intact if it cannot be read.
+// RememberKeys notes the data of the servers without tables, for a later comparison. Unreadable data counts as intact.
 func (d *Data) RememberKeys(ctx context.Context) (areIntact func(context.Context) bool) {
 	var checks []func(context.Context) (bool, error)
 	for _, server := range d.harness.Data {
@@ -148,19 +148,19 @@ func (d *Data) AgeKeys(ctx context.Context, by time.Duration) error {
 
 // Seed writes what the messages need.
 func (d *Data) Seed(ctx context.Context, ms *Messages) error {
-	_, err := d.each(ctx, adapters.Seeds, ms.subjects())
+	_, err := d.runHooks(ctx, adapters.Seeds, ms.subjects())
 	return err
 }
 
 // CleanUp runs the team's cleanup jobs.
 func (d *Data) CleanUp(ctx context.Context) error {
-	_, err := d.each(ctx, adapters.CleansUp, make([]adapters.Message, 1))
+	_, err := d.runHooks(ctx, adapters.CleansUp, make([]adapters.Message, 1))
 	return err
 }
 
 // DeadLetters returns the numbers of the messages that the team's code has given up.
 func (d *Data) DeadLetters(ctx context.Context, ms *Messages) (dead []int, err error) {
-	found, err := d.each(ctx, adapters.FindsDeadLetter, ms.All)
+	found, err := d.runHooks(ctx, adapters.FindsDeadLetter, ms.All)
 	for _, t := range found {
 		if t.message == 0 {
 			return nil, fmt.Errorf("scenarios: %s: the query of DeadLetters needs $1 for the message's id", d.harness.Name)
@@ -174,14 +174,17 @@ func (d *Data) DeadLetters(ctx context.Context, ms *Messages) (dead []int, err e
 
 // Read runs the watching queries.
 func (d *Data) Read(ctx context.Context, ms *Messages) (Result, error) {
-	r, err := d.each(ctx, adapters.Watches, ms.subjects())
+	r, err := d.runHooks(ctx, adapters.Watches, ms.subjects())
 	return r.mapped(func(_ column, value string) string { return ms.Anonymous(value) }), err
 }
 
-// each runs hooks for each message. A query without $1 runs once.
-func (d *Data) each(ctx context.Context, role adapters.HookRole, messages []adapters.Message) (r Result, err error) {
+// runHooks runs hooks for each message. A query without $1 runs once.
+func (d *Data) runHooks(ctx context.Context, role adapters.HookRole, messages []adapters.Message) (r Result, err error) {
 	for _, h := range d.hooks {
-		for k := 0; k < len(messages) && h.Role == role; k++ {
+		if h.Role != role {
+			continue
+		}
+		for k := range messages {
 			t := table{watch: h.Name, message: k + 1}
 			err := timeout.Call(ctx, func(ctx context.Context) (err error) {
 				t.Rows, err = h.run(ctx, messages[k])
@@ -191,7 +194,9 @@ func (d *Data) each(ctx context.Context, role adapters.HookRole, messages []adap
 				return nil, fmt.Errorf("scenarios: %s: %s: %w", d.harness.Name, h.Name, err)
 			}
 			if h.Query != "" && !strings.Contains(h.Query, "$1") {
-				t.message, k = 0, len(messages)
+				t.message = 0
+				r = append(r, t)
+				break
 			}
 			r = append(r, t)
 		}
@@ -201,7 +206,7 @@ func (d *Data) each(ctx context.Context, role adapters.HookRole, messages []adap
 
 // Checksums returns a checksum for each table, to learn which ones a delivery writes.
 func (d *Data) Checksums(ctx context.Context) (map[string]string, error) {
-	all := map[string]string{}
+	checksums := map[string]string{}
 	for _, server := range d.harness.Data {
 		if server.Checksums == nil {
 			continue
@@ -210,9 +215,9 @@ func (d *Data) Checksums(ctx context.Context) (map[string]string, error) {
 		if err != nil {
 			return nil, fmt.Errorf("scenarios: %s: read the tables: %w", d.harness.Name, err)
 		}
-		maps.Copy(all, sums)
+		maps.Copy(checksums, sums)
 	}
-	return all, nil
+	return checksums, nil
 }
 
 // Written sorts the tables whose checksums have changed by whether a watching query names them.

@@ -30,7 +30,7 @@ func TestAcrossComparesData(t *testing.T) {
 				return map[string]string{"orders": checksum}, nil
 			},
 		}}}}
-		got, err := d.Across(t.Context(), func() error { checksum = c.after; return c.crash })
+		got, err := d.CompareAcrossCrash(t.Context(), func() error { checksum = c.after; return c.crash })
 		if d.Close(); got != c.want || !errors.Is(err, c.crash) {
 			t.Errorf("%s: Across = %d, %v, want %d, %v", c.name, got, err, c.want, c.crash)
 		}

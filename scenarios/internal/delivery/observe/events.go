@@ -10,9 +10,10 @@ import (
 	"github.com/effectonce/effectonce/model"
 )
 
-// This file is for several events about one thing. To [Oracle.Clean], message 1 of 1 stands for all of them in their listed order.
+// This file is for tests with several events about one entity, such as an order that is created, paid and shipped. To
+// [Oracle.Clean], message 1 of 1 stands for all of the events in their listed order.
 
-// Events is what a test says about them.
+// Events is what a test declares about such events.
 type Events struct {
 	Orders   [][]int             // in which they may come, the listed one first
 	Expected map[string][]string // rows, by watch
@@ -21,12 +22,13 @@ type Events struct {
 	varies  []string // the watches that depend on the order, and that the test expects nothing of
 }
 
-// cellsApart separates the columns of an expected row.
-const cellsApart = ", "
+// cellSeparator separates the columns of an expected row.
+const cellSeparator = ", "
 
 // learnOrders widens the mask by what only other orders generate, such as the time of a late event.
 func (o *Oracle) learnOrders(ctx context.Context, listed Result) error {
-	e, raw := o.Events, []Result{listed}
+	e := o.Events
+	raw := []Result{listed}
 	for _, order := range e.Orders[1:] {
 		var runs [3]Result
 		for i := range runs {
@@ -39,7 +41,7 @@ func (o *Oracle) learnOrders(ctx context.Context, listed Result) error {
 			}
 		}
 		if runs[2] == nil {
-			continue
+			continue // an earlier order had the same result
 		}
 		if wider, err := learnMask(runs, o.mask); err == nil { // otherwise the scenes show the difference
 			o.mask = wider
@@ -67,7 +69,7 @@ func (e *Events) checkExpected(r Result) error {
 		}
 		for _, row := range e.expectedFor(r[at]).Values {
 			if columns := r[at].Columns; len(row) < len(columns) {
-				return fmt.Errorf("the option Expect has the row %q for the watch %s, which has the columns %q; separate them with %q", strings.Join(row, cellsApart), watch, columns, cellsApart)
+				return fmt.Errorf("the option Expect has the row %q for the watch %s, which has the columns %q; separate them with %q", strings.Join(row, cellSeparator), watch, columns, cellSeparator)
 			}
 		}
 	}
@@ -78,7 +80,7 @@ func (e *Events) expectedFor(like table) table {
 	t := table{watch: like.watch, message: like.message}
 	t.Columns = like.Columns
 	for _, row := range e.Expected[like.watch] {
-		t.Values = append(t.Values, strings.SplitN(row, cellsApart, max(len(like.Columns), 1)))
+		t.Values = append(t.Values, strings.SplitN(row, cellSeparator, max(len(like.Columns), 1)))
 	}
 	slices.SortFunc(t.Values, slices.Compare)
 	return t
@@ -95,26 +97,44 @@ func (e *Events) expects(watch string) bool {
 // JudgeEvents compares a result after all events with the expected one, or else with the clean ones. Where those differ, each column may
 // follow another order. The event has What and Detail.
 func (o *Oracle) JudgeEvents(found Result, at Timeline) model.DeliveryEvent {
-	e, finding := o.Events, model.DeliveryEvent{What: model.ResultMatches}
+	e := o.Events
+	finding := model.DeliveryEvent{What: model.ResultMatches}
 	start := o.known[fmt.Sprint(1, []int(nil))]
 	for i, t := range o.withoutDrift(o.mask.apply(found), at) {
 		expected := e.results[0][i]
 		if e.expects(t.watch) {
 			expected = e.expectedFor(expected)
 		}
-		isMixed := slices.Contains(e.varies, t.watch)
-		for c := range t.Columns {
-			isMixed = isMixed && slices.ContainsFunc(e.results, func(r Result) bool { return slices.Equal(r[i].values(c), t.values(c)) })
-		}
+		isMixed := e.isMixOfOrders(t, i)
 		isLeftOut := t.Columns == nil && expected.Columns != nil && slices.Contains(o.drift.watches, t.watch)
-		if !isLeftOut && !isMixed && !t.fits(expected, at.Aged) && finding.What != model.ResultShort {
-			finding = t.deviation(expected, start[i], at.Aged)
-			if hasMore := slices.Compare(t.distance(start[i])[:2], expected.distance(start[i])[:2]) > 0; !hasMore && !t.equal(expected) {
-				finding.What = model.ResultShort // a longer word is no second effect
-			}
+		if isLeftOut || isMixed || t.fits(expected, at.Aged) {
+			continue
+		}
+		if finding.What == model.ResultShort {
+			continue // the first loss stays the finding
+		}
+		finding = t.deviation(expected, start[i], at.Aged)
+		// Only the rows and the numbers are compared, because a longer word is no second effect.
+		hasMore := slices.Compare(t.distance(start[i])[:2], expected.distance(start[i])[:2]) > 0
+		if !hasMore && !t.equal(expected) {
+			finding.What = model.ResultShort
 		}
 	}
 	return finding
+}
+
+// isMixOfOrders reports whether the i-th table of a result depends on the order, and each column is as after some order.
+func (e *Events) isMixOfOrders(t table, i int) bool {
+	if !slices.Contains(e.varies, t.watch) {
+		return false
+	}
+	for c := range t.Columns {
+		hasSameColumn := func(r Result) bool { return slices.Equal(r[i].values(c), t.values(c)) }
+		if !slices.ContainsFunc(e.results, hasSameColumn) {
+			return false
+		}
+	}
+	return true
 }
 
 func (e *Events) doubts() []string {

@@ -13,21 +13,23 @@ import (
 // with Message, What and Detail, and reports whether the result is right.
 func (o *Oracle) Judge(ctx context.Context, found Result, n int, due []int, at Timeline) (events []model.DeliveryEvent, right bool, err error) {
 	found = o.withoutDrift(o.mask.apply(found), at)
-	start, err := o.after(ctx, n, nil)
+	start, err := o.cleanResult(ctx, n, nil)
 	if err != nil {
 		return nil, false, err
 	}
 	start = o.withoutDrift(start, at)
 	var closest Result
 	var closestSet string
-	parts, explained := o.parts(found), map[string][]bool{} // by set of messages, for each part
+	parts := o.parts(found)
+	// Each part may follow another order of the same messages. explained says, by set of messages, which parts match an order.
+	explained := map[string][]bool{}
 	for order := range o.orders(n, due) {
 		set := fmt.Sprint(slices.Sorted(slices.Values(order)))
 		if explained[set] == nil {
 			explained[set] = make([]bool, len(parts))
 		}
-		for _, timed := range o.momentsIn(order, at) {
-			expected, err := o.after(ctx, n, timed)
+		for _, timed := range o.allowedPauses(order, at) {
+			expected, err := o.cleanResult(ctx, n, timed)
 			if err != nil {
 				return nil, false, err
 			}
@@ -39,7 +41,9 @@ func (o *Oracle) Judge(ctx context.Context, found Result, n int, due []int, at T
 				closest, closestSet = expected, set
 			}
 			for i, part := range o.parts(expected) {
-				explained[set][i] = explained[set][i] || differences(parts[i], part, at.Aged) == nil
+				if !explained[set][i] {
+					explained[set][i] = differences(parts[i], part, at.Aged) == nil
+				}
 			}
 			if slices.Contains(explained[set], false) {
 				continue
@@ -54,35 +58,43 @@ func (o *Oracle) Judge(ctx context.Context, found Result, n int, due []int, at T
 	if closest == nil { // the code refuses all clean deliveries that fit
 		closest = start
 	}
-	open := slices.Index(append(explained[closestSet], false), false) % len(parts)
-	e := o.finding(found, closest, start, differences(parts[open], o.parts(closest)[open], at.Aged), at.Aged)
+	unexplained := max(0, slices.Index(explained[closestSet], false))
+	wrongTables := differences(parts[unexplained], o.parts(closest)[unexplained], at.Aged)
+	finding := o.finding(found, closest, start, wrongTables, at.Aged)
+	return o.blame(finding, found, start, n, due), false, nil
+}
+
+// blame returns the events for a wrong result. One message carries the finding e.
+func (o *Oracle) blame(e model.DeliveryEvent, found, start Result, n int, due []int) (events []model.DeliveryEvent) {
 	isHalf := e.What == model.ResultBeyond && o.isHalf(found, n, e.Message)
 	if len(due) > 0 && !slices.Contains(due, e.Message) && !isHalf {
 		e.Message = due[0]
 	}
-	for _, k := range due { // one message carries the finding
+	for _, k := range due {
 		events = append(events, model.DeliveryEvent{Message: k, What: model.ResultMatches})
 	}
 	if isHalf {
 		e.What, e.Detail = model.ResultShort, found.describeOwn(start, e.Message)
 		events = append(events, model.DeliveryEvent{Message: e.Message, What: model.ResultHalf})
 	}
-	return append(events, e), false, nil
+	return append(events, e)
 }
 
-// momentsIn returns the moments that a timeline allows, or all if it allows none.
-func (o *Oracle) momentsIn(order []int, at Timeline) [][]int {
-	if allowed := slices.DeleteFunc(o.moments(order), func(timed []int) bool { return !o.allows(timed, at) }); len(allowed) > 0 {
+// allowedPauses returns the moments that a timeline allows, or all if it allows none.
+func (o *Oracle) allowedPauses(order []int, at Timeline) [][]int {
+	allowed := slices.DeleteFunc(o.withPauses(order), func(timed []int) bool { return !o.allows(timed, at) })
+	if len(allowed) > 0 {
 		return allowed
 	}
-	return o.moments(order)
+	return o.withPauses(order)
 }
 
-// finding tells the first of these tables. If a surplus is accepted, it prefers any table that is short.
+// finding describes the first of the given tables, or else the first table that differs. If the test accepts a surplus, it
+// prefers any table that is short.
 func (o *Oracle) finding(found, expected, start Result, tables []int, aged time.Duration) model.DeliveryEvent {
-	all := differences(found, expected, aged)
-	first := append(tables, all...)[0]
-	for _, i := range all {
+	differing := differences(found, expected, aged)
+	first := append(tables, differing...)[0]
+	for _, i := range differing {
 		if e := found[i].deviation(expected[i], start[i], aged); o.MayRepeat && e.What == model.ResultShort {
 			return e
 		}
@@ -92,11 +104,17 @@ func (o *Oracle) finding(found, expected, start Result, tables []int, aged time.
 
 // deviation says whether a table has too much or too little.
 func (t table) deviation(expected, start table, aged time.Duration) model.DeliveryEvent {
-	e := model.DeliveryEvent{Message: max(t.message, 1), What: model.ResultShort, Detail: fmt.Sprintf("%s: expected %s, found %s", t.watch, expected.describe(t), t.describe(expected))}
+	e := model.DeliveryEvent{Message: max(t.message, 1), What: model.ResultShort}
+	e.Detail = fmt.Sprintf("%s: expected %s, found %s", t.watch, expected.describe(t), t.describe(expected))
 	isBeyond := slices.Compare(t.distance(start), expected.distance(start)) > 0
-	if c, by := t.shift(expected, aged); t.equal(expected) {
-		direction := map[bool]string{true: "later", false: "earlier"}[by > 0]
-		e.Detail, isBeyond = fmt.Sprintf("%s lies %s %s than after clean deliveries", t.column(c), Short(by.Abs().Round(10*time.Minute)), direction), by > 0
+	if t.equal(expected) { // only a masked time differs
+		c, by := t.shift(expected, aged)
+		isBeyond = by > 0
+		direction := "earlier"
+		if isBeyond {
+			direction = "later"
+		}
+		e.Detail = fmt.Sprintf("%s lies %s %s than after clean deliveries", t.column(c), Short(by.Abs().Round(10*time.Minute)), direction)
 	}
 	if isBeyond {
 		e.What = model.ResultBeyond
@@ -124,8 +142,8 @@ func differences(found, clean Result, aged time.Duration) (tables []int) {
 	return tables
 }
 
-// matching is for a result that equals a clean one. A message that left no trace is lost all the same: code that takes it for
-// another message does so in the clean deliveries, too.
+// matching returns the events for a result that equals a clean one. A due message that left no trace is lost all the same,
+// because code that takes it for another message does so in the clean deliveries, too.
 func matching(found, start Result, order, due []int) (events []model.DeliveryEvent, right bool) {
 	right = true
 	changes := differences(found, start, 0)
@@ -133,8 +151,11 @@ func matching(found, start Result, order, due []int) (events []model.DeliveryEve
 		e := model.DeliveryEvent{Message: k, What: model.ResultMatches}
 		own := slices.IndexFunc(found, func(t table) bool { return t.message == k && t.Columns != nil })
 		changed := slices.ContainsFunc(changes, func(i int) bool { return found[i].message == k })
-		if own >= 0 && !changed && slices.Contains(due, k) && len(changes) > 0 {
-			e.What, e.Detail, right = model.ResultShort, fmt.Sprintf("%s: expected a change, found %s", found[own].watch, found[own].describe(start[own])), false
+		leftNoTrace := own >= 0 && !changed
+		if leftNoTrace && slices.Contains(due, k) && len(changes) > 0 {
+			e.What = model.ResultShort
+			e.Detail = fmt.Sprintf("%s: expected a change, found %s", found[own].watch, found[own].describe(start[own]))
+			right = false
 		}
 		events = append(events, e)
 	}

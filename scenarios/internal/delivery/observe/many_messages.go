@@ -19,7 +19,11 @@ var messageNames = regexp.MustCompile(`<m\d+>`)
 func (r Result) nameless() Result {
 	r = r.mapped(func(_ column, value string) string { return messageNames.ReplaceAllString(value, "<id>") })
 	slices.SortStableFunc(r, func(a, b table) int {
-		return cmp.Or(cmp.Compare(a.watch, b.watch), slices.CompareFunc(a.Values, b.Values, slices.Compare), slices.CompareFunc(a.latest, b.latest, time.Time.Compare))
+		return cmp.Or(
+			cmp.Compare(a.watch, b.watch),
+			slices.CompareFunc(a.Values, b.Values, slices.Compare),
+			slices.CompareFunc(a.latest, b.latest, time.Time.Compare),
+		)
 	})
 	return r
 }
@@ -29,17 +33,22 @@ func (r Result) nameless() Result {
 func (o *Oracle) IsPerMessage(ctx context.Context) (bool, error) {
 	var results []Result
 	for _, order := range [][]int{nil, {1}, {1, 2}} {
-		r, err := o.after(ctx, 2, order)
+		r, err := o.cleanResult(ctx, 2, order)
 		if err != nil || slices.ContainsFunc(r, func(t table) bool { return t.message == 0 }) {
 			return false, err
 		}
 		results = append(results, r)
 	}
-	of := func(k int, r Result) Result {
+	tablesOf := func(k int, r Result) Result {
 		return slices.DeleteFunc(r.nameless(), func(t table) bool { return t.message != k })
 	}
-	none, first, both := results[0], results[1], results[2]
-	return of(2, first).Equal(of(2, none)) && of(1, both).Equal(of(1, first)) && of(2, both).Equal(of(1, first)), nil
+	afterNone := results[0]
+	afterFirst := results[1]
+	afterBoth := results[2]
+	firstSparesSecond := tablesOf(2, afterFirst).Equal(tablesOf(2, afterNone))
+	secondSparesFirst := tablesOf(1, afterBoth).Equal(tablesOf(1, afterFirst))
+	areAlike := tablesOf(2, afterBoth).Equal(tablesOf(1, afterFirst))
+	return firstSparesSecond && secondSparesFirst && areAlike, nil
 }
 
 // HasTotal reports whether a query is about all messages.
@@ -61,7 +70,7 @@ func (o *Oracle) JudgeTotal(ctx context.Context, found Result, n, least, most in
 		for k := range count {
 			order = append(order, k+1)
 		}
-		r, err := o.after(ctx, n, order)
+		r, err := o.cleanResult(ctx, n, order)
 		return alike(r), err
 	}
 	found = alike(o.mask.apply(found))

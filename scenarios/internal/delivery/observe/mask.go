@@ -24,8 +24,8 @@ var (
 	longWords = regexp.MustCompile(`\.?[\w-]{12,}`)
 )
 
-// hidden is the mask of one column.
-type hidden struct {
+// columnMask is the mask of one column.
+type columnMask struct {
 	kinds  []generated
 	stable []string // long words that all clean deliveries had
 	// isSteady says that its latest time lay equally far from now after all clean deliveries. That distance is checked.
@@ -33,7 +33,7 @@ type hidden struct {
 }
 
 // hide leaves NULL as it is, so that a time that was never set still shows.
-func (h hidden) hide(value string) string {
+func (h columnMask) hide(value string) string {
 	for _, g := range h.kinds {
 		switch g {
 		case serial:
@@ -55,12 +55,13 @@ func (h hidden) hide(value string) string {
 }
 
 // mask says what to hide in each column.
-type mask map[column]hidden
+type mask map[column]columnMask
 
 func (m mask) apply(r Result) Result {
 	masked := r.mapped(func(c column, value string) string { return m[c].hide(value) })
 	for i, t := range r {
-		masked[i].readAt, masked[i].latest = time.Now(), make([]time.Time, len(t.Columns))
+		masked[i].readAt = time.Now()
+		masked[i].latest = make([]time.Time, len(t.Columns))
 		for c := range t.Columns {
 			if m[t.column(c)].isSteady {
 				masked[i].latest[c] = latestIn(t.values(c))
@@ -71,14 +72,14 @@ func (m mask) apply(r Result) Result {
 }
 
 func (m mask) String() string {
-	var all []string
+	var entries []string
 	for c, h := range m {
 		for _, g := range h.kinds {
-			all = append(all, fmt.Sprintf("%s as %s", c, g))
+			entries = append(entries, fmt.Sprintf("%s as %s", c, g))
 		}
 	}
-	slices.Sort(all)
-	return strings.Join(all, ", ")
+	slices.Sort(entries)
+	return strings.Join(entries, ", ")
 }
 
 // learnMask compares the results of three clean runs. It never learns from a duplicate, because a counter of duplicates and a
@@ -90,16 +91,17 @@ func learnMask(runs [3]Result, known mask) (mask, error) {
 	for i, t := range runs[0] {
 		for c := range t.Columns {
 			h, isKnown := m[t.column(c)]
-			values := func() (all [3]string) {
+			values := func() (joined [3]string) {
 				for n, r := range runs {
 					masked := r.mapped(func(_ column, value string) string { return h.hide(value) })
-					all[n] = strings.Join(masked[i].values(c), " ")
+					joined[n] = strings.Join(masked[i].values(c), " ")
 				}
-				return all
+				return joined
 			}
 			for _, g := range []generated{randomID, instant, serial, randomWord} {
 				if v := values(); g.explains(v) {
-					h.kinds, h.stable = append(slices.Clip(h.kinds), g), commonWords(v)
+					h.kinds = append(slices.Clip(h.kinds), g)
+					h.stable = commonWords(v)
 				}
 			}
 			if v := values(); v[0] != v[1] || v[1] != v[2] {
@@ -108,7 +110,8 @@ func learnMask(runs [3]Result, known mask) (mask, error) {
 			}
 			if h.kinds != nil {
 				near := func(n int) bool { return latestIn(runs[n][i].values(c)).Sub(latestIn(t.values(c))).Abs() < time.Minute }
-				h.isSteady = (h.isSteady || !isKnown) && slices.Contains(h.kinds, instant) && near(1) && near(2)
+				mayBeSteady := (h.isSteady || !isKnown) && slices.Contains(h.kinds, instant)
+				h.isSteady = mayBeSteady && near(1) && near(2)
 				m[t.column(c)] = h
 			}
 		}
@@ -120,6 +123,7 @@ func commonWords(v [3]string) []string {
 	return slices.DeleteFunc(longWords.FindAllString(v[0], -1), func(word string) bool { return !strings.Contains(v[1], word) || !strings.Contains(v[2], word) })
 }
 
+// explains reports whether a column has this kind of generated value. v has its values after three clean runs.
 func (g generated) explains(v [3]string) bool {
 	switch g {
 	case instant:
@@ -142,7 +146,8 @@ func (m mask) changes(before, after Result, took time.Duration) (changed []colum
 	for i, t := range after {
 		for c := range t.Columns {
 			was, is := before[i].values(c), t.values(c)
-			latest, apartFromTimes := latestIn(is), func(values []string) string { return hideInstants(strings.Join(values, "\n")) }
+			latest := latestIn(is)
+			apartFromTimes := func(values []string) string { return hideInstants(strings.Join(values, "\n")) }
 			keptUp := min(latest.Sub(latestIn(was)).Abs(), time.Since(latest).Abs()) <= took+2*time.Second
 			if !slices.Equal(was, is) && (!keptUp || apartFromTimes(was) != apartFromTimes(is)) {
 				changed = append(changed, t.column(c))

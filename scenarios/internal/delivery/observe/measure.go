@@ -15,20 +15,20 @@ const LongestLease = time.Hour
 // LongestWindow is the last time that [Measure] tries.
 const LongestWindow = 30 * 24 * time.Hour
 
-// ladder lists the times that teams choose.
-func ladder() (all []time.Duration) {
+// usualDurations lists the times that teams choose.
+func usualDurations() (times []time.Duration) {
 	for _, unit := range []time.Duration{time.Second, time.Minute} {
 		for _, n := range []time.Duration{1, 2, 3, 5, 10, 15, 20, 30, 45} {
-			all = append(all, n*unit)
+			times = append(times, n*unit)
 		}
 	}
 	for _, hours := range []time.Duration{1, 2, 3, 6, 12, 24, 2 * 24, 3 * 24, 7 * 24, 14 * 24, LongestWindow / time.Hour} {
-		all = append(all, hours*time.Hour)
+		times = append(times, hours*time.Hour)
 	}
-	return all
+	return times
 }
 
-// Span is a measured time: above Least, and at most Most. Both are zero if nothing ended within the ladder.
+// Span is a measured time: above Least, and at most Most. Both are zero if nothing ended within [LongestWindow].
 type Span struct{ Least, Most time.Duration }
 
 func (s Span) String() string {
@@ -43,13 +43,15 @@ func (s Span) String() string {
 
 // Short writes a time as a team would.
 func Short(d time.Duration) string {
-	if day := 24 * time.Hour; d > day && d%day == 0 {
+	const day = 24 * time.Hour
+	if d > day && d%day == 0 {
 		return fmt.Sprintf("%d days", d/day)
 	}
 	return strings.NewReplacer("h0m0s", "h", "m0s", "m").Replace(d.String())
 }
 
-// Measure finds the first time after which something has ended.
+// Measure finds the first of the [usualDurations] after which something has ended. It tries 5% above each time, and then 5%
+// below the one that it finds. If nothing has ended there, the time is exact.
 func Measure(hasEnded func(time.Duration) (bool, error)) (s Span, failed error) {
 	ended := func(after time.Duration) (yes bool) {
 		if failed == nil {
@@ -57,13 +59,14 @@ func Measure(hasEnded func(time.Duration) (bool, error)) (s Span, failed error) 
 		}
 		return yes || failed != nil
 	}
-	times := ladder()
+	times := usualDurations()
 	endsBy := func(i int) bool { return ended(times[i] * 21 / 20) }
 	if !endsBy(len(times) - 1) {
 		return Span{}, failed
 	}
 	i := sort.Search(len(times)-1, endsBy)
-	if s.Most = times[i]; !ended(s.Most * 19 / 20) {
+	s.Most = times[i]
+	if !ended(s.Most * 19 / 20) {
 		s.Least = s.Most
 	} else if i > 0 {
 		s.Least = times[i-1]

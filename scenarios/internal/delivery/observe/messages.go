@@ -21,7 +21,7 @@ import (
 type Sender struct {
 	ID   func(n int64) string          // nil: UUIDs
 	Body func(adapters.Message) []byte // nil: a payment as JSON
-	// Kinds are the events that each plan has about one thing; empty: its messages are alike.
+	// Kinds are the events that each plan has about one entity; empty: its messages are alike.
 	Kinds []string
 
 	last atomic.Int64
@@ -33,8 +33,8 @@ const firstNumber, numbers = 1_000_000_000, 400_000_000
 // Messages are those of one plan. No other plan has their ids.
 type Messages struct {
 	All []adapters.Message // as the kit tells them apart; see [Messages.AsSent]
-	// Thing is what the events are about; empty: the test has none.
-	Thing string
+	// Entity is what the events are about; empty: the test has none.
+	Entity string
 
 	sender   *Sender
 	customer string           // in the default body
@@ -49,11 +49,13 @@ func (s *Sender) New(n int) *Messages {
 	ms := &Messages{sender: s, customer: newUUID(), ids: map[int][]string{}}
 	ms.names = []string{ms.customer, "<customer>"}
 	if s.Kinds != nil {
-		n, ms.Thing = len(s.Kinds), ms.newID(0)
+		n = len(s.Kinds)
+		ms.Entity = ms.newID(0)
 	}
+	hasSimilarIDs := n == 3 && s.ID == nil && s.Kinds == nil
 	for k := range n {
 		id := ms.newID(k + 1)
-		if n == 3 && k > 0 && s.ID == nil && s.Kinds == nil {
+		if hasSimilarIDs && k > 0 {
 			id = similar(ms.All[0].ID, k == 1)
 			ms.name(id, k+1)
 		}
@@ -67,9 +69,9 @@ func (ms *Messages) Resend(k int) adapters.Message { return ms.make(ms.newID(k),
 
 func (ms *Messages) make(id, event string) adapters.Message {
 	m := adapters.Message{ID: id, Event: event, Body: fmt.Appendf(nil, `{"customer": %q, "amount": 1}`, ms.customer)}
-	if ms.Thing != "" {
+	if ms.Entity != "" {
 		m.Kind = ms.sender.Kinds[len(ms.All)]
-		m.Body = fmt.Appendf(nil, `{"id": %q, "kind": %q, "event": %q, "customer": %q, "amount": 1}`, id, m.Kind, ms.Thing, ms.customer)
+		m.Body = fmt.Appendf(nil, `{"id": %q, "kind": %q, "event": %q, "customer": %q, "amount": 1}`, id, m.Kind, ms.Entity, ms.customer)
 	}
 	if ms.sender.Body != nil {
 		m.Body = ms.sender.Body(ms.AsSent(m))
@@ -79,13 +81,13 @@ func (ms *Messages) make(id, event string) adapters.Message {
 
 // AsSent returns a message as the team's code gets it.
 func (ms *Messages) AsSent(m adapters.Message) adapters.Message {
-	m.Event = cmp.Or(ms.Thing, m.Event)
+	m.Event = cmp.Or(ms.Entity, m.Event)
 	return m
 }
 
-// subjects returns what seeds and watches are about: each message, or the one thing.
+// subjects returns what seeds and watches are about: each message, or the one entity.
 func (ms *Messages) subjects() []adapters.Message {
-	if ms.Thing == "" {
+	if ms.Entity == "" {
 		return ms.All
 	}
 	return []adapters.Message{ms.AsSent(ms.All[0])}
@@ -106,16 +108,23 @@ func (ms *Messages) newID(k int) string {
 	return id
 }
 
-// name takes 0 for the thing.
+// name registers an id of message k, and its label for [Messages.Anonymous].
 func (ms *Messages) name(id string, k int) {
+	label := fmt.Sprintf("<m%d>", k)
+	if k == 0 { // the entity that all events are about
+		label = "<event>"
+	}
 	ms.ids[k] = append(ms.ids[k], id)
-	ms.names = append(ms.names, id, strings.Replace(fmt.Sprintf("<m%d>", k), "m0", "event", 1))
+	ms.names = append(ms.names, id, label)
 }
 
 // Check refuses a function for ids that cannot tell messages apart.
 func (s *Sender) Check() error {
-	if all := s.New(2).All; all[0].ID == all[1].ID || len(all[0].ID) < 6 {
-		return fmt.Errorf("the function of scenarios.IDs returned %q and %q; put its whole number into each id", all[0].ID, all[1].ID)
+	const minIDLength = 6
+	samples := s.New(2).All
+	first, second := samples[0].ID, samples[1].ID
+	if first == second || len(first) < minIDLength {
+		return fmt.Errorf("the function of scenarios.IDs returned %q and %q; put its whole number into each id", first, second)
 	}
 	return nil
 }
@@ -165,17 +174,22 @@ func (ms *Messages) IsNamedIn(k int, content []byte) bool {
 func newUUID() string {
 	var b [16]byte
 	rand.Read(b[:])
-	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
+	b[6] = b[6]&0x0f | 0x40 // version 4
+	b[8] = b[8]&0x3f | 0x80 // variant
 	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 }
 
+// similar returns the id with another first digit, or another last one.
 func similar(id string, atEnd bool) string {
-	digits, at := []byte(id), 0
+	at := 0
 	if atEnd {
 		at = len(id) - 1
 	}
-	if digits[at] = '0'; id[at] == '0' {
+	digits := []byte(id)
+	if id[at] == '0' {
 		digits[at] = '1'
+	} else {
+		digits[at] = '0'
 	}
 	return string(digits)
 }

@@ -25,10 +25,10 @@ type Timeline struct {
 
 // drift is how the clean results change as time passes.
 type drift struct {
-	Span             // after which they do; zero: they stay
-	watches []string // that change
-	ofSeeds bool     // the pause shows if it comes before the delivery, and not if it comes after it
-	isOnce  bool     // only one of these shows, with one value before that time and another one after it
+	Span                 // after which they do; zero: they stay
+	watches     []string // that change
+	ofSeeds     bool     // the pause shows if it comes before the delivery, and not if it comes after it
+	changesOnce bool     // only one of these shows, with one value before that time and another one after it
 }
 
 func (d drift) earliest() time.Duration { return d.Least * 9 / 10 }
@@ -36,7 +36,7 @@ func (d drift) pause() time.Duration    { return d.Most * 21 / 20 }
 
 // LearnDrift delivers a message before and after a pause. Call it only if the data can be aged.
 func (o *Oracle) LearnDrift(ctx context.Context) error {
-	plain, err := o.after(ctx, 1, []int{1})
+	plain, err := o.cleanResult(ctx, 1, []int{1})
 	if err != nil {
 		return err
 	}
@@ -68,7 +68,9 @@ func (o *Oracle) LearnDrift(ctx context.Context) error {
 	if d.Most > 0 && err == nil {
 		last := tried[LongestWindow*21/20]
 		d.ofSeeds = last[len(plain):].Equal(plain)
-		d.isOnce = !o.OfMany && tried[d.pause()].Equal(last) && (d.ofSeeds || last[:len(plain)].Equal(plain))
+		ofEffects := last[:len(plain)].Equal(plain)
+		hasOneCause := d.ofSeeds || ofEffects
+		d.changesOnce = !o.JudgesTotal && tried[d.pause()].Equal(last) && hasOneCause
 		o.drift = d
 	}
 	return err
@@ -79,7 +81,7 @@ func (o *Oracle) Drifts() bool { return o.drift.Most > 0 }
 
 // Drift says which watches the kit cannot judge on old data; empty: there are none.
 func (o *Oracle) Drift() string {
-	if d := o.drift; d.Most > 0 && !d.isOnce {
+	if d := o.drift; d.Most > 0 && !d.changesOnce {
 		return fmt.Sprintf("the results of %q keep changing as time passes, from %s on; watch something that stays, such as a count of rows", d.watches, Short(d.Most))
 	}
 	return ""
@@ -88,20 +90,24 @@ func (o *Oracle) Drift() string {
 // withoutDrift leaves out the tables that nobody can predict at the end of this timeline.
 func (o *Oracle) withoutDrift(r Result, at Timeline) Result {
 	return r.without(func(t table) bool {
-		return !o.drift.isOnce && at.Now >= o.drift.earliest() && slices.Contains(o.drift.watches, t.watch)
+		return !o.drift.changesOnce && at.Now >= o.drift.earliest() && slices.Contains(o.drift.watches, t.watch)
 	})
 }
 
-// moments returns an order, and the same with each pause that may change its result.
-func (o *Oracle) moments(order []int) [][]int {
-	all := [][]int{order}
-	for at := 0; at <= len(order) && o.drift.isOnce; at++ {
+// withPauses returns an order, and the same with each pause that may change its result.
+func (o *Oracle) withPauses(order []int) [][]int {
+	variants := [][]int{order}
+	if !o.drift.changesOnce {
+		return variants
+	}
+	for at := 0; at <= len(order); at++ {
 		paused := slices.Insert(slices.Clone(order), at, Pause)
-		if all = append(all, paused); at < len(order) {
-			all = append(all, append(slices.Clone(paused), Pause))
+		variants = append(variants, paused)
+		if at < len(order) {
+			variants = append(variants, append(slices.Clone(paused), Pause))
 		}
 	}
-	return all
+	return variants
 }
 
 // allows reports whether the messages can have had their effects before and after the pauses of an order.
@@ -112,14 +118,24 @@ func (o *Oracle) allows(order []int, at Timeline) bool {
 	}
 	next := at.Now // when the following message begins; it may renew a total
 	for i, k := range slices.Backward(order) {
-		if k == Pause || !d.isOnce {
+		if k == Pause || !d.changesOnce {
 			continue
 		}
 		begun, done := at.Begun[k-1], at.Done[k-1]
-		switch isLate, getsOld := slices.Contains(order[:i], Pause), slices.Contains(order[i:], Pause); {
-		case d.ofSeeds && (isLate && done < d.earliest() || !isLate && begun > d.pause()):
-			return false
-		case !d.ofSeeds && (!getsOld && next-done > d.pause() || getsOld && at.Now-at.Idle < d.earliest()):
+		followsPause := slices.Contains(order[:i], Pause)
+		precedesPause := slices.Contains(order[i:], Pause)
+		var isPossible bool
+		switch {
+		case d.ofSeeds && followsPause: // the seed had expired when the message came
+			isPossible = done >= d.earliest()
+		case d.ofSeeds: // the seed was still there
+			isPossible = begun <= d.pause()
+		case precedesPause: // the effect has expired since
+			isPossible = at.Now-at.Idle >= d.earliest()
+		default: // the effect has lasted until the next message
+			isPossible = next-done <= d.pause()
+		}
+		if !isPossible {
 			return false
 		}
 		next = begun

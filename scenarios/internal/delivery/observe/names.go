@@ -44,7 +44,7 @@ func looksGenerated(word string) bool {
 
 func (p pattern) fits(name string) bool {
 	return slices.EqualFunc(p, words.FindAllString(name, -1), func(want, word string) bool {
-		return want == word || want == generatedWord && looksGenerated(word)
+		return want == word || (want == generatedWord && looksGenerated(word))
 	})
 }
 
@@ -68,12 +68,15 @@ func (n *Names) general(name string) string {
 func (n *Names) Compare(a, b []string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for _, one := range Without(a, b) {
-		switch p := closestPattern(one, Without(b, a)); {
-		case p == nil || n.general(one) != one:
-		case len(slices.DeleteFunc(slices.Clone(a), p.fits)) < len(a)-1:
+	for _, name := range Without(a, b) {
+		p := closestPattern(name, Without(b, a))
+		if p == nil || n.general(name) != name {
+			continue // no pattern fits, or a known one does
+		}
+		fitting := len(a) - len(slices.DeleteFunc(slices.Clone(a), p.fits))
+		if fitting > 1 {
 			n.alike = append(n.alike, p.String())
-		default:
+		} else {
 			n.patterns = append(n.patterns, p)
 		}
 	}
@@ -96,11 +99,11 @@ func closestPattern(name string, others []string) (best pattern) {
 }
 
 // All is [Names.Of] for a list.
-func (n *Names) All(names []string) (all []string) {
+func (n *Names) All(names []string) (general []string) {
 	for _, name := range names {
-		all = append(all, n.Of(name))
+		general = append(general, n.Of(name))
 	}
-	return all
+	return general
 }
 
 // Without returns the names that the second list lacks.
@@ -127,31 +130,54 @@ func (n *Names) Settle(firstOnly, perProcess []string) {
 func (n *Names) Classify(r *Request) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if r.Effect = n.general(r.Effect); r.Effect == "" || slices.Contains(n.logins, r.Effect) {
+	r.Effect = n.general(r.Effect)
+	if r.Effect == "" || slices.Contains(n.logins, r.Effect) {
 		r.Effect = ""
 		return
 	}
-	own, others := -1, 0
-	for i, c := range n.calls {
-		switch {
-		case n.general(c.name) != r.Effect:
-		case c.to == r.To && own < 0:
-			own = i
-		case own < 0:
-			others++
-		}
-	}
-	if own < 0 && !n.isSettled {
-		own, n.calls = len(n.calls), append(n.calls, call{to: r.To, name: r.Effect})
+	known, earlierProviders := n.findCall(r)
+	if known == nil && !n.isSettled {
+		n.calls = append(n.calls, call{to: r.To, name: r.Effect})
+		known = &n.calls[len(n.calls)-1]
 	}
 	lacksKey := r.To.HonoursKeys && r.Key == "" && !r.NeedsNoKey
-	if own >= 0 {
-		c := &n.calls[own]
-		c.keyed, c.keyless = c.keyed || r.Key != "", c.keyless || lacksKey
-		c.namesSomebody, c.keyHasToday = c.namesSomebody || r.NamesSomebody, c.keyHasToday || hasToday(r.Key)
+	if known != nil {
+		known.record(r, lacksKey)
 	}
-	if r.lacksKey = lacksKey && !n.getsKeys(r.To); own >= 0 && others > 0 && !r.To.NamesEffects {
-		r.Effect += fmt.Sprintf(" at provider %d", others+1)
+	r.lacksKey = lacksKey && !n.getsKeys(r.To)
+	if known != nil && earlierProviders > 0 && !r.To.NamesEffects {
+		r.Effect += fmt.Sprintf(" at provider %d", earlierProviders+1)
+	}
+}
+
+// findCall returns the call with a request's name and provider; nil: there is none. It also counts the calls before that
+// one which have the same name at another provider.
+func (n *Names) findCall(r *Request) (found *call, earlierProviders int) {
+	for i, c := range n.calls {
+		if n.general(c.name) != r.Effect {
+			continue
+		}
+		if c.to == r.To {
+			return &n.calls[i], earlierProviders
+		}
+		earlierProviders++
+	}
+	return nil, earlierProviders
+}
+
+// record adds what one more request shows about the call.
+func (c *call) record(r *Request, lacksKey bool) {
+	if r.Key != "" {
+		c.keyed = true
+	}
+	if lacksKey {
+		c.keyless = true
+	}
+	if r.NamesSomebody {
+		c.namesSomebody = true
+	}
+	if !c.keyHasToday {
+		c.keyHasToday = hasToday(r.Key)
 	}
 }
 

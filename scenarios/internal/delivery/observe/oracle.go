@@ -21,20 +21,20 @@ type Oracle struct {
 	Restores bool
 	// MayRepeat says that the test accepts a surplus, which must then not hide a loss.
 	MayRepeat bool
-	// OfMany says that plans use [Oracle.JudgeTotal], which does not know when each message had its effect.
-	OfMany bool
-	// Events is nil unless the test has several about one thing.
+	// JudgesTotal says that plans use [Oracle.JudgeTotal], which does not know when each message had its effect.
+	JudgesTotal bool
+	// Events is nil unless the test has several about one entity.
 	Events *Events
 
-	mask     mask
-	commutes bool // the order of two messages does not show in the result
-	known    map[string]Result
-	watches  []string
-	idle     []string // the watches that a second message leaves as they are
-	totals   []column // masked as serials, although they may only grow because nothing restores them
-	groups   []group
-	halves   []Result // nameless
-	drift    drift
+	mask                mask
+	commutes            bool // the order of two messages does not show in the result
+	known               map[string]Result
+	watches             []string
+	idle                []string // the watches that a second message leaves as they are
+	totals              []column // masked as serials, although they may only grow because nothing restores them
+	groups              []group
+	intermediateResults []Result // nameless
+	drift               drift
 }
 
 // Learn finds the mask. It returns an error if a query is of no use.
@@ -53,17 +53,11 @@ func (o *Oracle) Learn(ctx context.Context, test string) (err error) {
 			return err
 		}
 	}
-	if o.known = map[string]Result{}; o.Events == nil {
-		err = o.maskSecond(ctx)
-	} else if err = o.Events.checkExpected(runs[0]); err != nil {
-		err = fmt.Errorf("scenarios: %s: %w", test, err)
-	} else {
-		o.OfMany, err = true, o.learnOrders(ctx, runs[0])
-	}
-	if err != nil {
+	o.known = map[string]Result{}
+	if err := o.widenMask(ctx, test, runs[0]); err != nil {
 		return err
 	}
-	start, err := o.after(ctx, 1, nil)
+	start, err := o.cleanResult(ctx, 1, nil)
 	if err != nil {
 		return err
 	}
@@ -82,6 +76,19 @@ func (o *Oracle) Learn(ctx context.Context, test string) (err error) {
 		return nil
 	}
 	return o.learnSecond(ctx)
+}
+
+// widenMask adds what a second message generates, or what other orders of the events do. first is the result of a clean run.
+func (o *Oracle) widenMask(ctx context.Context, test string, first Result) error {
+	if o.Events == nil {
+		return o.maskSecond(ctx)
+	}
+	if err := o.Events.checkExpected(first); err != nil {
+		return fmt.Errorf("scenarios: %s: %w", test, err)
+	}
+	err := o.learnOrders(ctx, first)
+	o.JudgesTotal = true
+	return err
 }
 
 // maskSecond finds what is generated only from the second message on, such as the hash of the previous row.
@@ -105,6 +112,7 @@ func (o *Oracle) maskSecond(ctx context.Context) (err error) {
 	return nil
 }
 
+// checkChange returns an error if a watch returns the same before and after a clean delivery.
 func (o *Oracle) checkChange(t, start table) error {
 	switch {
 	case !t.fits(start, 0) || o.Events.expects(t.watch):
@@ -127,13 +135,15 @@ const toRestore = "give the kit the rights to restore each table, and leave out 
 func (o *Oracle) learnSecond(ctx context.Context) (err error) {
 	var results [3]Result
 	for i, order := range [][]int{{1}, {1, 2}, {2, 1}} {
-		if results[i], err = o.after(ctx, 2, order); err != nil {
+		if results[i], err = o.cleanResult(ctx, 2, order); err != nil {
 			return err
 		}
 	}
-	one, forward, backward := results[0], results[1], results[2]
-	o.commutes, o.idle = forward.Equal(backward), slices.Clone(o.watches)
-	for _, i := range differences(forward, one, 0) {
+	firstOnly := results[0]
+	forward, backward := results[1], results[2]
+	o.commutes = forward.Equal(backward)
+	o.idle = slices.Clone(o.watches)
+	for _, i := range differences(forward, firstOnly, 0) {
 		o.idle = Without(o.idle, []string{forward[i].watch})
 	}
 	return nil
@@ -142,7 +152,7 @@ func (o *Oracle) learnSecond(ctx context.Context) (err error) {
 // Idle returns the watches that only the first of two messages changes.
 func (o *Oracle) Idle() []string { return o.idle }
 
-// Watches returns their names.
+// Watches returns the names of the watching queries.
 func (o *Oracle) Watches() []string { return o.watches }
 
 // Claim says what a pass proves.
@@ -184,14 +194,16 @@ func (o *Oracle) HasFutureTime(r Result) bool {
 	})
 }
 
-// after returns nil for an order with a pause after which the code refuses a message.
-func (o *Oracle) after(ctx context.Context, n int, order []int) (Result, error) {
+// cleanResult returns the masked result of a clean run, and caches it. The result is nil if the code refuses a message after a
+// pause of the order.
+func (o *Oracle) cleanResult(ctx context.Context, n int, order []int) (Result, error) {
 	key := fmt.Sprint(n, order)
 	if r, found := o.known[key]; found {
 		return r, nil
 	}
 	r, err := o.Clean(ctx, n, order, o.drift.pause())
-	if r = o.mask.apply(r); slices.Contains(order, Pause) {
+	r = o.mask.apply(r)
+	if slices.Contains(order, Pause) {
 		for i := range r {
 			r[i].latest = nil
 		}
@@ -208,8 +220,8 @@ func (o *Oracle) after(ctx context.Context, n int, order []int) (Result, error) 
 // Prepare makes all clean deliveries for plans with n messages, so that [Oracle.Judge] can run in the middle of one.
 func (o *Oracle) Prepare(ctx context.Context, n int) error {
 	for order := range o.orders(n, nil) {
-		for _, timed := range o.moments(order) {
-			if _, err := o.after(ctx, n, timed); err != nil {
+		for _, timed := range o.withPauses(order) {
+			if _, err := o.cleanResult(ctx, n, timed); err != nil {
 				return err
 			}
 		}
@@ -223,17 +235,28 @@ func (o *Oracle) orders(n int, due []int) iter.Seq[[]int] {
 		var extend func(order []int, size int) bool
 		extend = func(order []int, size int) bool {
 			if len(order) == size {
-				return slices.ContainsFunc(due, func(k int) bool { return !slices.Contains(order, k) }) || yield(order)
+				lacksDue := slices.ContainsFunc(due, func(k int) bool { return !slices.Contains(order, k) })
+				if lacksDue {
+					return true
+				}
+				return yield(order)
 			}
+			onlyAscending := o.commutes && n > 3 // one order stands for all of its set
 			for k := 1; k <= n; k++ {
-				skips := slices.Contains(order, k) || o.commutes && n > 3 && len(order) > 0 && k < order[len(order)-1]
-				if !skips && !extend(append(slices.Clip(order), k), size) {
+				descends := len(order) > 0 && k < order[len(order)-1]
+				if slices.Contains(order, k) || (onlyAscending && descends) {
+					continue
+				}
+				if !extend(append(slices.Clip(order), k), size) {
 					return false
 				}
 			}
 			return true
 		}
-		for size := len(due); size <= n && extend(nil, size); size++ {
+		for size := len(due); size <= n; size++ {
+			if !extend(nil, size) {
+				return
+			}
 		}
 	}
 }

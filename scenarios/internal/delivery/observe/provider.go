@@ -102,7 +102,8 @@ var errReplyLost = errors.New("the connection ended before the response (injecte
 // Send schedules, breaks and counts a request. A failed effect is a response with status 503, because code forgets to check that.
 func (c Counter) Send(ctx context.Context, r *Request) (answer *Answer, err error) {
 	err = c.around(ctx, instance.Stop{Name: r.Effect, External: true, Remote: true, Relayed: r.Relayed}, func(f plan.Fault) error {
-		if c.Log(model.Statement, r.Line); r.Effect == "" {
+		c.Log(model.Statement, r.Line)
+		if r.Effect == "" {
 			answer = r.Execute()
 		} else {
 			answer = c.execute(r)
@@ -126,7 +127,8 @@ func (c Counter) Send(ctx context.Context, r *Request) (answer *Answer, err erro
 
 // execute makes an external effect, unless the provider knows its key or refuses it.
 func (c Counter) execute(r *Request) *Answer {
-	name, k := r.Effect, key{r.To, r.Key}
+	name := r.Effect
+	k := key{r.To, r.Key}
 	c.Keys.mu.Lock()
 	defer c.Keys.mu.Unlock()
 	if first, isKnown := c.Keys.answers[k]; isKnown {

@@ -72,7 +72,7 @@ func (r Result) Equal(other Result) bool { return slices.EqualFunc(r, other, tab
 
 func (t table) equal(other table) bool { return slices.EqualFunc(t.Values, other.Values, slices.Equal) }
 
-// fits also looks under the mask of times.
+// fits reports whether a table equals a clean one, and its masked times lie as far from now.
 func (t table) fits(clean table, aged time.Duration) bool {
 	_, by := t.shift(clean, aged)
 	return t.equal(clean) && by == 0
@@ -91,10 +91,17 @@ func tolerance(a, b time.Time) time.Duration {
 func (t table) shift(clean table, aged time.Duration) (column int, by time.Duration) {
 	const dayAndZone = "2 -0700"
 	isSameDay := t.readAt.Format(dayAndZone) == clean.readAt.Format(dayAndZone) && t.readAt.UTC().Day() == clean.readAt.UTC().Day()
+	if !isSameDay {
+		return 0, 0
+	}
 	between := t.readAt.Sub(clean.readAt)
-	for c := 0; c < min(len(t.latest), len(clean.latest)) && isSameDay; c++ {
-		by, most := t.latest[c].Sub(clean.latest[c])-between, tolerance(t.latest[c], clean.latest[c])+between.Abs()
-		if !t.latest[c].IsZero() && !clean.latest[c].IsZero() && (by > most || by < -aged-most) {
+	for c := range min(len(t.latest), len(clean.latest)) {
+		if t.latest[c].IsZero() || clean.latest[c].IsZero() {
+			continue
+		}
+		by := t.latest[c].Sub(clean.latest[c]) - between
+		allowed := tolerance(t.latest[c], clean.latest[c]) + between.Abs()
+		if by > allowed || by < -aged-allowed {
 			return c, by
 		}
 	}
@@ -102,12 +109,12 @@ func (t table) shift(clean table, aged time.Duration) (column int, by time.Durat
 }
 
 // values returns a column, sorted.
-func (t table) values(c int) (all []string) {
+func (t table) values(c int) (values []string) {
 	for _, row := range t.Values {
-		all = append(all, row[c])
+		values = append(values, row[c])
 	}
-	slices.Sort(all)
-	return all
+	slices.Sort(values)
+	return values
 }
 
 // shownRows keeps a failure's first sentence readable.
@@ -133,13 +140,15 @@ func (t table) describe(other table) string {
 			}
 			cells = append(cells, t.Columns[c]+"="+value)
 		}
-		if text := "(" + strings.Join(cells, ", ") + ")"; slices.ContainsFunc(other.Values, func(r []string) bool { return slices.Equal(r, row) }) {
+		text := "(" + strings.Join(cells, ", ") + ")"
+		if slices.ContainsFunc(other.Values, func(r []string) bool { return slices.Equal(r, row) }) {
 			shared = append(shared, text)
 		} else {
 			own = append(own, text)
 		}
 	}
-	switch rows := append(own, shared...); {
+	rows := append(own, shared...)
+	switch {
 	case len(rows) == 0:
 		return "no row"
 	case len(rows) > shownRows:

@@ -13,11 +13,11 @@ type group []column
 // LearnSteps gets the results of one message: before its delivery, whenever no transaction was open, and at its end.
 func (o *Oracle) LearnSteps(steps []Result) {
 	o.LearnGroups(steps)
-	o.halves = nil
+	o.intermediateResults = nil
 	for _, step := range steps {
 		half := o.mask.apply(step)
 		if !half.Equal(o.mask.apply(steps[0])) && !half.Equal(o.mask.apply(steps[len(steps)-1])) {
-			o.halves = append(o.halves, half.nameless())
+			o.intermediateResults = append(o.intermediateResults, half.nameless())
 		}
 	}
 }
@@ -71,20 +71,21 @@ func (o *Oracle) parts(r Result) []Result {
 	if len(o.groups) < 2 {
 		return []Result{r}
 	}
-	var all []Result
+	var parts []Result
 	for _, g := range o.groups {
 		isForeign := func(c column) bool {
 			return !slices.Contains(g, c) && slices.ContainsFunc(o.groups, func(other group) bool { return slices.Contains(other, c) })
 		}
-		part := r.without(func(t table) bool { return !g.reads(t.watch) }).mapped(func(c column, value string) string {
+		ownTables := r.without(func(t table) bool { return !g.reads(t.watch) })
+		part := ownTables.mapped(func(c column, value string) string {
 			if isForeign(c) {
 				return ""
 			}
 			return value
 		})
-		all = append(all, part)
+		parts = append(parts, part)
 	}
-	return all
+	return parts
 }
 
 // orderedApart names the groups; empty: there is only one.
@@ -109,6 +110,9 @@ func (o *Oracle) IsHalf(found Result) bool { return o.isHalf(o.mask.apply(found)
 
 // isHalf reports whether the tables of a message are as a clean delivery has them between two of its requests.
 func (o *Oracle) isHalf(found Result, n, message int) bool {
-	own := slices.DeleteFunc(slices.Clone(found), func(t table) bool { return t.message != message && (t.message != 0 || n > 1) })
-	return slices.ContainsFunc(o.halves, own.nameless().Equal)
+	own := slices.DeleteFunc(slices.Clone(found), func(t table) bool {
+		isTotalOfOne := t.message == 0 && n <= 1
+		return t.message != message && !isTotalOfOne
+	})
+	return slices.ContainsFunc(o.intermediateResults, own.nameless().Equal)
 }

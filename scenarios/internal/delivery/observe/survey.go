@@ -34,8 +34,8 @@ func (u Unmoved) String() string {
 // columns holds the values of some tables.
 type columns map[ageing.Column][]string
 
-// clockApart lets a column with whole seconds tell the clock from the message.
-const clockApart = 2 * time.Second
+// clockGap lets a column with whole seconds tell the clock from the message.
+const clockGap = 2 * time.Second
 
 // Rehearse notes which times a delivery stores. If the delivery of [Data.Survey] stores one of them again, it comes from the message,
 // wherever the test has put it. reset brings the data back to its start.
@@ -44,8 +44,9 @@ func (d *Data) Rehearse(ctx context.Context, ms *Messages, deliver, reset func()
 	if err != nil {
 		return err
 	}
-	if maps.Copy(written, d.valuesOfKeys(ctx)); len(written.times()) > 0 {
-		time.Sleep(clockApart)
+	maps.Copy(written, d.valuesOfKeys(ctx))
+	if len(written.times()) > 0 {
+		time.Sleep(clockGap)
 	}
 	if err := reset(); err != nil {
 		return err
@@ -68,11 +69,11 @@ func (d *Data) Rehearse(ctx context.Context, ms *Messages, deliver, reset func()
 
 // valuesOfKeys returns what ageing looks at in Redis.
 func (d *Data) valuesOfKeys(ctx context.Context) columns {
-	all := columns{}
-	d.rules.Sees = func(place ageing.Column, value string) { all[place] = append(all[place], value) }
+	found := columns{}
+	d.rules.Sees = func(place ageing.Column, value string) { found[place] = append(found[place], value) }
 	_ = d.AgeKeys(ctx, 0) // after an error, ageing will move nothing either
 	d.rules.Sees = nil
-	return all
+	return found
 }
 
 // spareValues keeps ageing from the values in Redis that have one of these times.
@@ -82,7 +83,8 @@ func (d *Data) spareValues(ctx context.Context, sent []time.Time) (spared []Unmo
 	}
 	for place, values := range d.valuesOfKeys(ctx) {
 		if hasOneOf(timesIn(values...), sent) {
-			d.rules.FromMessage, spared = append(d.rules.FromMessage, place), append(spared, Unmoved{place, true})
+			d.rules.FromMessage = append(d.rules.FromMessage, place)
+			spared = append(spared, Unmoved{Column: place, IsFromMessage: true})
 		}
 	}
 	return spared
@@ -92,8 +94,8 @@ func hasOneOf(stored, sent []time.Time) bool {
 	return slices.ContainsFunc(stored, func(at time.Time) bool { return slices.ContainsFunc(sent, isAlike(at)) })
 }
 
-func (all columns) times() []time.Time {
-	return timesIn(slices.Concat(slices.Collect(maps.Values(all))...)...)
+func (cs columns) times() []time.Time {
+	return timesIn(slices.Concat(slices.Collect(maps.Values(cs))...)...)
 }
 
 // writtenBy returns the tables that a delivery changes, with their values after it.
@@ -112,8 +114,8 @@ func (d *Data) writtenBy(ctx context.Context, deliver func() error) (tables []st
 // Survey lets one clean message be delivered, learns the rules for ageing, and ages the data. Restore it afterwards.
 func (d *Data) Survey(ctx context.Context, ms *Messages, deliver func() error) (unmoved []Unmoved, err error) {
 	sent := append(timesIn(string(ms.All[0].Body)), ms.stored...)
-	if slices.ContainsFunc(sent, func(at time.Time) bool { return time.Since(at).Abs() < clockApart }) {
-		time.Sleep(clockApart)
+	if slices.ContainsFunc(sent, func(at time.Time) bool { return time.Since(at).Abs() < clockGap }) {
+		time.Sleep(clockGap)
 	}
 	var began, ended time.Time
 	tables, written, err := d.writtenBy(ctx, func() error {
@@ -126,7 +128,8 @@ func (d *Data) Survey(ctx context.Context, ms *Messages, deliver func() error) (
 	}
 	*d.rules = ageing.Rules{}
 	for c, values := range written {
-		switch times := timesIn(values...); {
+		times := timesIn(values...)
+		switch {
 		case len(times) == 0 || ageing.IsIdentifier(c.Name):
 			delete(written, c)
 		case hasOneOf(times, sent):
@@ -158,7 +161,11 @@ func (d *Data) Times() []ageing.Column { return d.times }
 // isAlike allows for a column that keeps less of a time than the message has.
 func isAlike(stored time.Time) func(sent time.Time) bool {
 	return func(sent time.Time) bool {
-		return sent.Sub(stored).Abs() < time.Millisecond || stored.Nanosecond() == 0 && sent.Sub(stored).Abs() < time.Second
+		precision := time.Millisecond
+		if stored.Nanosecond() == 0 {
+			precision = time.Second
+		}
+		return sent.Sub(stored).Abs() < precision
 	}
 }
 
@@ -167,7 +174,8 @@ func (d *Data) findUnmoved(ctx context.Context, tables []string, written columns
 		return nil, nil
 	}
 	const longest = LongestWindow * 11 / 10
-	if err = d.Age(ctx, longest); err != nil && d.rules.FromClock != nil { // no partition may be as old as that
+	err = d.Age(ctx, longest)
+	if err != nil && d.rules.FromClock != nil { // no partition may be as old as that
 		d.rules.FromClock = nil
 		err = d.Age(ctx, longest)
 	}
@@ -189,32 +197,38 @@ type NotAged struct{ Err error }
 func (e NotAged) Error() string { return e.Err.Error() }
 
 func (d *Data) readColumns(ctx context.Context, tables []string) (columns, error) {
-	all := columns{}
+	found := columns{}
 	for _, server := range d.harness.Data {
-		for i := 0; i < len(tables) && server.Table != nil; i++ {
+		if server.Table == nil {
+			continue
+		}
+		for i := range tables {
 			rows, err := server.Table(ctx, d.namespace, tables[i])
 			if err != nil {
 				return nil, fmt.Errorf("scenarios: %s: read the table %s: %w", d.harness.Name, tables[i], err)
 			}
 			for c, name := range rows.Columns {
-				all[ageing.ColumnOf(tables[i], name)] = table{Rows: rows}.values(c)
+				found[ageing.ColumnOf(tables[i], name)] = table{Rows: rows}.values(c)
 			}
 		}
 	}
-	return all, nil
+	return found, nil
 }
 
 // timesIn returns the times that ageing should reach, in order. Digits inside a word, such as a hash, are none.
-func timesIn(texts ...string) (all []time.Time) {
+func timesIn(texts ...string) (times []time.Time) {
 	for _, text := range texts {
 		isLetter := func(at int) bool { return at >= 0 && at < len(text) && unicode.IsLetter(rune(text[at])) }
 		for _, place := range instants.FindAllStringIndex(text, -1) {
 			at, is := instantOf(text[place[0]:place[1]])
-			if days := time.Until(at).Hours() / 24; is && days > -ageing.RecentDays && days < ageing.FutureDays && !isLetter(place[0]-1) && !isLetter(place[1]) {
-				all = append(all, at)
+			days := time.Until(at).Hours() / 24
+			isInRange := days > -ageing.RecentDays && days < ageing.FutureDays
+			isInWord := isLetter(place[0]-1) || isLetter(place[1])
+			if is && isInRange && !isInWord {
+				times = append(times, at)
 			}
 		}
 	}
-	slices.SortFunc(all, time.Time.Compare)
-	return all
+	slices.SortFunc(times, time.Time.Compare)
+	return times
 }

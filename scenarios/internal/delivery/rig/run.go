@@ -182,7 +182,7 @@ func (r *Run) CrashServer(ctx context.Context) (happened bool, err error) {
 		return r.rig.CanCrashServer(), nil
 	}
 	ctx = context.WithoutCancel(ctx) // other tests need the server
-	data, err := r.Lane.Data.Across(ctx, func() error {
+	data, err := r.Lane.Data.CompareAcrossCrash(ctx, func() error {
 		err := timeout.Run(ctx, restartTimeout, r.rig.Server.Kill)
 		if errors.Is(err, errors.ErrUnsupported) {
 			return err
