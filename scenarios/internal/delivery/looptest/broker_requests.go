@@ -14,43 +14,44 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// This file breaks the requests that a loop sends to its broker while it handles a message. Most of them follow only a
-// failure, so the scenes with failures find the places, and late scenes sweep over them.
+// This file breaks the requests that a loop sends to its broker while it handles a message, such as a publish to a dead
+// letter topic. A loop sends most of them only after a failure. So the scenes with failures record the requests, and
+// [suite.LateScenes] then breaks each of them.
 
-// requester is an [adapters.BrokerProxy] that shows those requests, apart from the commits of the plan's own messages.
-type requester interface {
+// requestInterceptor is an [adapters.BrokerProxy] that shows those requests, apart from the commits of the plan's own messages.
+type requestInterceptor interface {
 	// A name reads as "publish to orders-dead", and is the same in each plan.
 	OnRequest(decide func(name string, hasReply bool) (refuse, loseReply bool))
 }
 
-// brokerRequest is one of a plan.
+// brokerRequest is one request of a loop to its broker.
 type brokerRequest struct {
-	name     string
-	sent     plan.RequestName // counted from the last failure
-	hasReply bool
-	failures int  // before it
-	isDirect bool // no delivery has begun since the last of them
+	name           string
+	sent           plan.RequestName // counted from the last failure
+	hasReply       bool
+	failures       int  // before it
+	followsFailure bool // no delivery has begun since the last of them
 }
 
-// brokerRequests is the state of a plan. Its mutex guards it.
+// brokerRequests records the requests of one plan. The mutex of the execution guards it.
 type brokerRequests struct {
-	all      []brokerRequest
-	counts   map[string]int // by kind, since the last failure
-	failures int
-	isDirect bool
+	requests       []brokerRequest
+	counts         map[string]int // by kind, since the last failure
+	failures       int
+	followsFailure bool
 }
 
 func (b *brokerRequests) noteFailure() {
 	b.failures++
-	b.isDirect = true
+	b.followsFailure = true
 	clear(b.counts)
 }
 
 func (b *brokerRequests) add(name string, hasReply bool) brokerRequest {
 	kind := plan.KindOf(statement.Verb(name), name)
 	b.counts[kind]++
-	r := brokerRequest{name, plan.RequestName{Kind: kind, Nth: b.counts[kind]}, hasReply, b.failures, b.isDirect}
-	b.all = append(b.all, r)
+	r := brokerRequest{name, plan.RequestName{Kind: kind, Nth: b.counts[kind]}, hasReply, b.failures, b.followsFailure}
+	b.requests = append(b.requests, r)
 	return r
 }
 
@@ -58,6 +59,7 @@ func breaksBrokerRequest(s plan.Step) bool {
 	return s.Fault == plan.BrokerRefuses || s.Fault == plan.BrokerReplyLost
 }
 
+// atBrokerRequest records a request, and decides whether it fails.
 func (x *execution) atBrokerRequest(c *consumer, name string, hasReply bool) (refuse, loseReply bool) {
 	if c.Client.Received() == "" || c.IsDead() { // it still starts
 		return false, false
@@ -70,7 +72,8 @@ func (x *execution) atBrokerRequest(c *consumer, name string, hasReply bool) (re
 	r := x.toBroker.add(name, hasReply)
 	for _, m := range x.published() {
 		for _, f := range m.faults {
-			if breaksBrokerRequest(f.Step) && x.isArmed(f) && f.Sent == r.sent && r.failures >= f.Round {
+			isAimedHere := f.Sent == r.sent && r.failures >= f.Round
+			if breaksBrokerRequest(f.Step) && x.isArmed(f) && isAimedHere {
 				x.fire(f)
 				x.logBrokenRequest(c, m, f.Fault, name)
 				return f.Fault == plan.BrokerRefuses, f.Fault == plan.BrokerReplyLost
@@ -80,8 +83,10 @@ func (x *execution) atBrokerRequest(c *consumer, name string, hasReply bool) (re
 	return false, false
 }
 
-// logBrokenRequest needs x.Mu. A request after the effect may have been the mark that it is done, as in a key-value
-// bucket. Its failure excuses a repeat as that of a database does. That of an ack excuses nothing.
+// logBrokenRequest logs the fault. The caller holds x.Mu.
+//
+// A request after the effect may be the mark that the message is done, as in a key-value bucket. So its failure excuses a
+// duplicate, as a failure of the database does. A failed ack excuses nothing.
 func (x *execution) logBrokenRequest(c *consumer, m *message, f plan.Fault, name string) {
 	did, ofServer := "refuses the ", model.ServerError
 	if f == plan.BrokerReplyLost {
@@ -89,7 +94,10 @@ func (x *execution) logBrokenRequest(c *consumer, m *message, f plan.Fault, name
 	}
 	x.Add(model.DeliveryEvent{Message: m.number, Worker: c.Env.Worker, What: model.BrokerDisturbed, Detail: did + name})
 	isAck := slices.Contains([]string{"ACK", "COMMIT"}, statement.Verb(name))
-	hasApplied := slices.ContainsFunc(x.messages, func(m *message) bool { return len(m.applied) > 0 && c.latest[m] != nil && !c.latest[m].ended })
+	hasApplied := slices.ContainsFunc(x.messages, func(m *message) bool {
+		d := c.latest[m]
+		return len(m.applied) > 0 && d != nil && !d.ended
+	})
 	if hasApplied && !isAck {
 		x.Add(c.newest.event(ofServer, name))
 	}
@@ -120,7 +128,7 @@ type brokerStops struct {
 	byTitle map[string]brokerStop
 }
 
-// add keeps the way with the fewest failures.
+// add keeps the simplest way to each request: the one with the fewest failures, and then the one with the shortest steps.
 func (b *brokerStops) add(stop brokerStop) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -130,17 +138,18 @@ func (b *brokerStops) add(stop brokerStop) {
 	}
 }
 
-// learnBrokerStops needs x.Mu.
+// learnBrokerStops picks the requests of a finished plan that get scenes of their own. The caller holds x.Mu.
 func (x *execution) learnBrokerStops() {
 	s := x.suite
-	if !s.isKnown {
+	if !s.isLearned {
 		s.brokerStops.ofCleanWork = maps.Clone(x.toBroker.counts)
 	}
-	for _, r := range x.toBroker.all {
-		clean := s.brokerStops.ofCleanWork[r.sent.Kind]
-		isOfFirstMessage := !s.isKnown && (r.sent.Nth-1)*len(x.messages) < clean
-		isOfFailure := r.isDirect && r.sent.Nth <= countedRepeats // more come from a timer
-		if !isOfFirstMessage && !isOfFailure && (clean > 0 || r.sent.Nth > 1) {
+	for _, r := range x.toBroker.requests {
+		inFirstPlan := s.brokerStops.ofCleanWork[r.sent.Kind]
+		isOfFirstMessage := !s.isLearned && (r.sent.Nth-1)*len(x.messages) < inFirstPlan
+		isOfFailure := r.followsFailure && r.sent.Nth <= maxCountedRepeats // more come from a timer
+		isFirstOfNewKind := inFirstPlan == 0 && r.sent.Nth <= 1
+		if !isOfFirstMessage && !isOfFailure && !isFirstOfNewKind {
 			continue
 		}
 		if steps := x.stepsTo(r); steps != "" {
@@ -149,22 +158,26 @@ func (x *execution) learnBrokerStops() {
 	}
 }
 
-// stepsTo returns [playscenes.Sweep.Steps] for a request. It is empty if more has gone wrong than a handler.
+// stepsTo returns the [playscenes.Sweep.Steps] that lead to a request. They are empty unless the plan is a plain scene
+// with one consumer, whose only faults are failures of the handler.
 func (x *execution) stepsTo(r brokerRequest) string {
 	var lines []string
 	key := 1
 	for _, step := range x.Plan.Steps {
-		isCounted := step.Fault == plan.HandlerFailed || step.Fault == plan.Poisoned
+		failsHandler := step.Fault == plan.HandlerFailed || step.Fault == plan.Poisoned
 		switch {
 		case x.scene.Random || x.scene.NeedsOneFault || len(x.Plan.Zones) > 1:
 			return ""
 		case step.Verb == plan.PublishStep, step.Fault == plan.FailsUntilLimit:
-		case !isCounted:
+			// The step stays as it is.
+		case !failsHandler:
 			return ""
 		case r.failures == 0:
-			continue
+			continue // the request needs no failure
 		default:
-			key, step.Fault, step.Rounds = step.Key, plan.HandlerFailed, r.failures
+			key = step.Key
+			step.Fault = plan.HandlerFailed
+			step.Rounds = r.failures
 		}
 		lines = append(lines, step.Line())
 	}
@@ -172,7 +185,7 @@ func (x *execution) stepsTo(r brokerRequest) string {
 }
 
 // LateScenes implements [playscenes.Extender].
-func (s *suite) LateScenes() (all []playscenes.Scene) {
+func (s *suite) LateScenes() (scenes []playscenes.Scene) {
 	s.brokerStops.mu.Lock()
 	defer s.brokerStops.mu.Unlock()
 	newScene := func(title, steps string, _ plan.Fault) playscenes.Scene {
@@ -181,10 +194,10 @@ func (s *suite) LateScenes() (all []playscenes.Scene) {
 	for _, title := range slices.Sorted(maps.Keys(s.brokerStops.byTitle)) {
 		b := s.brokerStops.byTitle[title]
 		stop := playscenes.Stop{Name: title, Words: fmt.Sprintf("sent=%s round=%d", b.sent, b.failures), Need: playscenes.Wanted}
-		all = append(all, playscenes.Sweep{Steps: b.steps, New: newScene, Table: []playscenes.Row{
+		scenes = append(scenes, playscenes.Sweep{Steps: b.steps, New: newScene, Table: []playscenes.Row{
 			{Fault: plan.BrokerRefuses, Title: "the broker failed {stop}"},
 			{Fault: plan.BrokerReplyLost, Title: "the broker lost its reply to {stop}", Skip: !b.hasReply},
 		}}.Over([]playscenes.Stop{stop})...)
 	}
-	return all
+	return scenes
 }

@@ -1,7 +1,6 @@
 package looptest
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,27 +19,27 @@ const shortLease = 5 * time.Second
 
 // timing is what the kit knows about the loop's times.
 type timing struct {
-	takes  time.Duration // from the start of a consumer to its first effect
-	perTry int           // deliveries that the kit counts for one undisturbed message
-	ages   bool          // the kit can age the data, and restore it
-	lease  observe.Span  // zero: plans wait for claims in real time
+	firstMessageLatency  time.Duration // from the start of a consumer to its first effect
+	deliveriesPerAttempt int           // deliveries that the kit counts for one undisturbed message
+	canAge               bool          // the kit can age the data, and restore it
+	lease                observe.Span  // zero: plans wait for claims in real time
 }
 
 func (t *timing) hasLongLease() bool { return t.lease.Most > 0 }
 
-// refusesAfter is how long a loop has to be quiet before the kit believes that it does not work on its message.
-func (t *timing) refusesAfter() time.Duration { return 2*quietFor + t.takes }
+// refusalTimeout is how long a loop has to be quiet before the kit believes that it does not work on its message.
+func (t *timing) refusalTimeout() time.Duration { return 2*quietPeriod + t.firstMessageLatency }
 
-// sureLease is how long a claim lasts at least.
-func (s *suite) sureLease() time.Duration {
+// minLease is how long a claim lasts at least.
+func (s *suite) minLease() time.Duration {
 	if s.Config.LeaseIsKnown {
 		return s.Config.Lease
 	}
 	return max(s.lease.Least, s.Config.Lease)
 }
 
-// recovery need not outlast a lease that ends by ageing.
-func (s *suite) recovery() time.Duration {
+// recoveryTime is how long a message may wait. It leaves out a long lease, because plans end such a lease by ageing.
+func (s *suite) recoveryTime() time.Duration {
 	if s.hasLongLease() {
 		return s.Config.RecoveryWithoutLease()
 	}
@@ -56,7 +55,8 @@ func (s *suite) calibrate(ctx context.Context) error {
 		return err
 	}
 	err := s.tryAgeing(ctx)
-	if s.ages = err == nil; s.ages {
+	s.canAge = err == nil
+	if s.canAge {
 		if err := s.checkAgeing(ctx); err != nil {
 			return err
 		}
@@ -68,6 +68,7 @@ func (s *suite) calibrate(ctx context.Context) error {
 	return ctx.Err()
 }
 
+// tryAgeing returns an error if the data cannot be aged and restored.
 func (s *suite) tryAgeing(ctx context.Context) error {
 	data := s.First.Data
 	if s.watch == nil { // otherwise the lane is saved already
@@ -86,7 +87,7 @@ func (s *suite) checkAgeing(ctx context.Context) error {
 	if err := s.surveyTimes(ctx); err != nil {
 		return err
 	}
-	err := s.LearnDrift(ctx, s.cleanIn(s.First), 1)
+	err := s.LearnDrift(ctx, s.cleanRunsIn(s.First), 1)
 	if failed, is := errors.AsType[observe.NotAged](err); is {
 		s.Observe(fmt.Sprintf("data of a month ago cannot be made (%v)", failed))
 		err = nil
@@ -95,7 +96,7 @@ func (s *suite) checkAgeing(ctx context.Context) error {
 }
 
 func (s *suite) measureLease(ctx context.Context) error {
-	if s.holdsBack {
+	if s.buffersMessages {
 		return errors.New("the loop holds messages back")
 	}
 	probe, err := s.findClaim(ctx)
@@ -119,7 +120,10 @@ func (s *suite) findClaim(ctx context.Context) (rig.ClaimProbe, error) {
 	at := func(place string) rig.ClaimProbe {
 		return func(after time.Duration) (bool, *model.DeliveryLog, error) { return s.claimEnds(ctx, place, after) }
 	}
-	for request := 2; request <= s.requests && !s.stopsAtEffects.Load() && !s.namesTables.Load(); request++ {
+	for request := 2; request <= s.requests; request++ {
+		if s.stopsAtEffects.Load() || s.namesTables.Load() {
+			break // the kit can tell where the effect is
+		}
 		probe := at(fmt.Sprintf(" request=%d", request))
 		ends, err := probe.Ends(shortLease)
 		if _, isUnknown := errors.AsType[rig.Unmeasured](err); !ends && !isUnknown {
@@ -129,23 +133,28 @@ func (s *suite) findClaim(ctx context.Context) (rig.ClaimProbe, error) {
 	return at(before), nil
 }
 
+// claimEnds crashes a consumer at a place, ages the data, and reports whether a new consumer then handles the message.
 func (s *suite) claimEnds(ctx context.Context, place string, after time.Duration) (ends bool, l *model.DeliveryLog, err error) {
 	p := sceneOf("", 1, "publish k1; delivery-fault k1 fault=crash"+place).Plan
-	x := s.newExecution(p, mode{lane: s.First, begin: s.takeOffsets(p)})
+	x := s.newExecution(p, mode{lane: s.First, firstOffset: s.takeOffsets(p)})
 	if s.watchesTotal() {
 		if err := x.seedBatch(ctx, x.batchSize()); err != nil {
 			return false, nil, err
 		}
 	}
-	age := func(ctx context.Context) error { return x.pass(ctx, after) }
-	err = x.run(ctx, x.skip, x.startAll, x.waitForDeclaration, x.leaveClaim, age, x.meetClaim)
-	if err = cmp.Or(err, x.skipped); err != nil {
+	age := func(ctx context.Context) error { return x.passTime(ctx, after) }
+	err = x.run(ctx, x.skipOffsets, x.startAll, x.waitForDeclaration, x.leaveClaim, age, x.meetClaim)
+	if err != nil {
 		return false, nil, err
+	}
+	if x.ageingErr != nil {
+		return false, nil, x.ageingErr
 	}
 	l = x.Recorded("", 0)
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
-	if ends = x.messages[0].hasEffect(); !ends && !x.isRefused() {
+	ends = x.messages[0].hasEffect()
+	if !ends && !x.isRefused() {
 		err = rig.Unmeasured("the kit could not see how the loop waits for the message of a crashed consumer")
 	}
 	return ends, l, err
@@ -159,7 +168,7 @@ func (x *execution) leaveClaim(ctx context.Context) error {
 	if err := x.publishAll(ctx); err != nil {
 		return err
 	}
-	x.await(ctx, x.atLeast(firstWithin), func() bool { return len(x.Running()) == 0 || x.isDone() })
+	x.awaitRecovery(ctx, x.startTimeout(firstMessageTimeout), func() bool { return len(x.Running()) == 0 || x.isDone() })
 	x.killAll()
 	return x.closeAll(ctx)
 }
@@ -169,21 +178,22 @@ func (x *execution) meetClaim(ctx context.Context) error {
 	const tries = 4 // with the one that crashed
 	x.Mu.Lock()
 	m := x.messages[0]
-	x.Ending, x.healed = false, true
-	x.yields = x.batch == nil // in a total, only the commit shows an effect, and that may come late
-	clear(x.times)
-	clear(x.namelessSinceCommit)
+	x.Ending = false
+	x.faultsDisabled = true
+	x.endsWaitAtRefusal = x.batch == nil // in a total, only the commit shows an effect, and that may come late
+	clear(x.eventCounts)
+	clear(x.writesWithoutIDSinceCommit)
 	x.Mu.Unlock()
 	x.start(ctx, 1)
-	x.await(ctx, x.atLeast(firstWithin), func() bool {
-		return !x.waits(m) || len(m.workers) >= tries*x.suite.perTry || x.namelessTries() >= tries
+	x.awaitRecovery(ctx, x.startTimeout(firstMessageTimeout), func() bool {
+		return !x.waits(m) || len(m.workers) >= tries*x.suite.deliveriesPerAttempt || x.attemptsWithoutID() >= tries
 	})
 	return x.look(ctx)
 }
 
 // measureWindow only adds to the summary of a pass. The option RedeliveryWindow has a scene of its own.
 func (s *suite) measureWindow(ctx context.Context) error {
-	if !s.ages || s.Config.MayRepeat {
+	if !s.canAge || s.Config.MayRepeat {
 		return nil
 	}
 	probeOf := func(scene func(after time.Duration) playscenes.Scene) rig.WindowProbe {
@@ -195,10 +205,12 @@ func (s *suite) measureWindow(ctx context.Context) error {
 			return o, err
 		}
 	}
-	return s.TellWindow(s.MeasureWindow(probeOf(comesAgain), func(gap time.Duration) rig.WindowProbe {
+	probeOfSecondMessage := func(gap time.Duration) rig.WindowProbe {
 		return probeOf(func(after time.Duration) playscenes.Scene {
 			second := playscenes.Of(2, model.Published)
-			return sceneOf("", 1, fmt.Sprintf("publish k1; clock by=%v; publish k2; clock by=%v; publish k2", gap, after)).Showing(second, second.Later(after))
+			steps := fmt.Sprintf("publish k1; clock by=%v; publish k2; clock by=%v; publish k2", gap, after)
+			return sceneOf("", 1, steps).Showing(second, second.Later(after))
 		})
-	}))
+	}
+	return s.TellWindow(s.MeasureWindow(probeOf(lateDuplicateScene), probeOfSecondMessage))
 }

@@ -3,7 +3,6 @@ package looptest
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
@@ -13,17 +12,18 @@ import (
 
 // This file looks closely at one undisturbed message, to check what the comparison and the ageing assume. No other plan runs.
 
-// lookAtOne starts one consumer, and gives look a message that is not published yet.
-func (s *suite) lookAtOne(ctx context.Context, prepare func(*execution), look func(context.Context, *execution, *message) error) error {
+// inspectOneMessage starts one consumer, and gives look a message that is not published yet.
+func (s *suite) inspectOneMessage(ctx context.Context, prepare func(*execution), look func(context.Context, *execution, *message) error) error {
 	p := cleanPlan(1)
 	p.Keys[0].Consumer = "customer"
-	x := s.newExecution(p, mode{lane: s.First, begin: s.takeOffsets(p)})
-	if prepare(x); s.watchesTotal() {
+	x := s.newExecution(p, mode{lane: s.First, firstOffset: s.takeOffsets(p)})
+	prepare(x)
+	if s.watchesTotal() {
 		if err := x.seedBatch(ctx, 1); err != nil {
 			return err
 		}
 	}
-	return x.run(ctx, x.skip, x.startAll, x.waitForDeclaration, func(ctx context.Context) error { return look(ctx, x, x.messages[0]) })
+	return x.run(ctx, x.skipOffsets, x.startAll, x.waitForDeclaration, func(ctx context.Context) error { return look(ctx, x, x.messages[0]) })
 }
 
 // handle publishes a message, and waits until the loop is done with it.
@@ -31,12 +31,12 @@ func (x *execution) handle(ctx context.Context, m *message) error {
 	if err := x.publish(ctx, m, m.Outgoing, 0); err != nil {
 		return err
 	}
-	x.wait(ctx, x.atLeast(firstWithin), func() bool { return x.hasBegun() || x.isAllPassed() })
+	x.wait(ctx, x.startTimeout(firstMessageTimeout), func() bool { return x.hasBegun() || x.isAllPassed() })
 	x.Poll(ctx, func(w *timeout.Stopwatch) bool {
 		x.Mu.Lock()
 		defer x.Mu.Unlock()
-		isIdle := x.applying == 0 && !slices.ContainsFunc(x.Running(), (*consumer).InTransaction)
-		return isIdle && x.isAllPassed() && w.Quiet > commitsWithin/2 || w.Quiet > x.suite.refusesAfter()
+		isFinished := x.isIdle() && x.isAllPassed() && w.Quiet > commitTimeout/2
+		return isFinished || w.Quiet > x.suite.refusalTimeout()
 	})
 	x.awaitDeferred(ctx)
 	return x.Err(ctx)
@@ -44,18 +44,18 @@ func (x *execution) handle(ctx context.Context, m *message) error {
 
 // surveyTimes learns which times the loop writes, and which of them ageing does not move.
 func (s *suite) surveyTimes(ctx context.Context) error {
-	err := s.lookAtOne(ctx, func(*execution) {}, func(ctx context.Context, x *execution, m *message) error {
+	err := s.inspectOneMessage(ctx, func(*execution) {}, func(ctx context.Context, x *execution, m *message) error {
 		return x.SurveyTimes(ctx, m.batch, func() error { return errors.Join(x.handle(ctx, m), x.stop(ctx)) })
 	})
 	return errors.Join(err, s.First.Data.Restore(ctx))
 }
 
-// watchClosely shows the oracle the results between the requests of a message, and then those of a duplicate.
-func (s *suite) watchClosely(ctx context.Context) error {
+// watchBetweenRequests shows the oracle the results between the requests of a message, and then those of a duplicate.
+func (s *suite) watchBetweenRequests(ctx context.Context) error {
 	if s.watch == nil {
 		return nil
 	}
-	if s.holdsBack {
+	if s.buffersMessages {
 		s.NotChecked("what a duplicate changes outside the watches, because the loop holds messages back")
 		return nil
 	}
@@ -71,7 +71,8 @@ func (s *suite) watchClosely(ctx context.Context) error {
 		x.reading.Lock()
 		defer x.reading.Unlock()
 		now, err := x.Lane.Data.Read(ctx, m.batch)
-		if x.Check("read the watches between two requests", err); err == nil {
+		x.Check("read the watches between two requests", err)
+		if err == nil {
 			steps = append(steps, now)
 		}
 	}
@@ -82,7 +83,7 @@ func (s *suite) watchClosely(ctx context.Context) error {
 			}
 		}
 	}
-	return s.lookAtOne(ctx, betweenTransactions, func(ctx context.Context, x *execution, m *message) error {
+	return s.inspectOneMessage(ctx, betweenTransactions, func(ctx context.Context, x *execution, m *message) error {
 		read(x)
 		err := x.handle(ctx, m)
 		read(x)
@@ -92,7 +93,7 @@ func (s *suite) watchClosely(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		_ = s.AskOracle(s.cleanIn(x.Lane), func(o *observe.Oracle) error {
+		_ = s.AskOracle(s.cleanRunsIn(x.Lane), func(o *observe.Oracle) error {
 			o.LearnSteps(rig.Locked(&x.reading, func() []observe.Result { return steps }))
 			return nil
 		})

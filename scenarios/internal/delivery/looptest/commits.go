@@ -1,7 +1,6 @@
 package looptest
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -15,7 +14,8 @@ import (
 func (x *execution) hooksOf(ctx context.Context, c *consumer) adapters.CommitHooks {
 	return adapters.CommitHooks{
 		Before: func(commit adapters.Commit) adapters.CommitAnswer {
-			if due := x.dueBefore(c, commit); x.inject(ctx, due) == plan.Crash {
+			due := x.dueBefore(c, commit)
+			if x.inject(ctx, due) == plan.Crash {
 				x.crash(c, due[0].message)
 				return adapters.RefuseCommit
 			}
@@ -41,6 +41,7 @@ func (x *execution) dueBefore(c *consumer, commit adapters.Commit) (due []place)
 	return due
 }
 
+// answer decides whether a commit passes, is refused, or loses its reply.
 func (x *execution) answer(c *consumer, commit adapters.Commit) adapters.CommitAnswer {
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
@@ -49,10 +50,11 @@ func (x *execution) answer(c *consumer, commit adapters.Commit) adapters.CommitA
 			if f.answer == adapters.PassCommit || !x.isArmed(f) {
 				continue
 			}
-			if x.fire(f); f.answer == adapters.RefuseCommit {
+			x.fire(f)
+			if f.answer == adapters.RefuseCommit {
 				x.Add(c.eventOf(commit, m, model.RefusedCommit))
 			} else {
-				c.unseen[commit.Partition] = f
+				c.lostCommitReplies[commit.Partition] = f
 			}
 			return f.answer
 		}
@@ -60,16 +62,17 @@ func (x *execution) answer(c *consumer, commit adapters.Commit) adapters.CommitA
 	return adapters.PassCommit
 }
 
-// passedBy returns the messages of which a commit passes a copy. The caller holds x.Mu.
-func (x *execution) passedBy(commit adapters.Commit) (all []*message) {
+// passedBy returns the messages that have a copy which this commit is the first to cover. The caller holds x.Mu.
+func (x *execution) passedBy(commit adapters.Commit) (passed []*message) {
+	isNewlyCovered := func(at position) bool {
+		return at.partition == commit.Partition && commit.Has(at.offset) && !x.committed[at.partition].Has(at.offset)
+	}
 	for _, m := range x.messages {
-		if slices.ContainsFunc(m.copies, func(at copyAt) bool {
-			return at.partition == commit.Partition && commit.Has(at.offset) && !x.committed[at.partition].Has(at.offset)
-		}) {
-			all = append(all, m)
+		if slices.ContainsFunc(m.copies, isNewlyCovered) {
+			passed = append(passed, m)
 		}
 	}
-	return all
+	return passed
 }
 
 // commit notes an accepted commit. It returns the message at which the consumer crashes now; nil: it lives on.
@@ -77,9 +80,10 @@ func (x *execution) commit(c *consumer, commit adapters.Commit) (crashAt *messag
 	x.lockPublished()
 	defer x.Mu.Unlock()
 	what := model.OffsetCommitted
-	if f := c.unseen[commit.Partition]; f != nil {
-		delete(c.unseen, commit.Partition)
-		if what = model.UnseenCommit; f.Fault == plan.Crash {
+	if f := c.lostCommitReplies[commit.Partition]; f != nil {
+		delete(c.lostCommitReplies, commit.Partition)
+		what = model.UnseenCommit
+		if f.Fault == plan.Crash {
 			crashAt = x.messages[f.Key-1]
 		}
 	}
@@ -90,7 +94,9 @@ func (x *execution) commit(c *consumer, commit adapters.Commit) (crashAt *messag
 	x.committed[commit.Partition].Add(commit)
 	for _, m := range passed {
 		x.Add(c.eventOf(commit, m, what))
-		m.attempts.passedAt = cmp.Or(m.attempts.passedAt, time.Now())
+		if m.attempts.passedAt.IsZero() {
+			m.attempts.passedAt = time.Now()
+		}
 		if d := c.latest[m]; d != nil {
 			d.ended = true
 		}

@@ -19,25 +19,29 @@ import (
 // consumer is one instance of the team's loop.
 type consumer struct {
 	*rig.Program
-	wasRefused atomic.Bool // by a provider
+	wasRefused atomic.Bool // a provider has refused a request to its address
 
 	// The mutex of the execution guards the rest.
-	unseen     map[int]*fault   // by partition: the commit in progress loses its reply
-	requests   int              // to its database
-	names      rig.RequestNames // of those
+	lostCommitReplies map[int]*fault // by partition, the fault that makes the commit in progress lose its reply
+	outage            instance.Event // the last fault of its network
+
+	// Its requests to the database.
+	requests   int // their count
+	names      rig.RequestNames
 	latestName plan.RequestName
-	outage     instance.Event // the last fault of its network
-	newest     *delivery
-	latest     map[*message]*delivery
 	sessions   map[sessionID]*session
-	owners     map[*instance.Stop]*delivery
+
+	// Its deliveries.
+	newest *delivery                    // of any message
+	latest map[*message]*delivery       // of each message
+	owners map[*instance.Stop]*delivery // the delivery that each stop belongs to
 }
 
 const (
-	// endsWithin is how long a loop may take to end once its context has ended.
-	endsWithin = 5 * time.Second
-	// outageLasts is longer than the retries of a driver.
-	outageLasts = 500 * time.Millisecond
+	// shutdownTimeout is how long a loop may take to end once its context has ended.
+	shutdownTimeout = 5 * time.Second
+	// outageDuration is longer than the retries of a driver.
+	outageDuration = 500 * time.Millisecond
 )
 
 func (x *execution) startAll(ctx context.Context) error {
@@ -48,25 +52,35 @@ func (x *execution) startAll(ctx context.Context) error {
 }
 
 func (x *execution) startAnother(ctx context.Context) {
-	x.start(ctx, rig.Locked(&x.Mu, func() int { x.workers++; return x.workers }))
+	x.Mu.Lock()
+	x.workers++
+	worker := x.workers
+	x.Mu.Unlock()
+	x.start(ctx, worker)
 }
 
 // start starts a consumer. When it dies or its loop returns, another one follows.
 func (x *execution) start(ctx context.Context, worker int) {
-	c := &consumer{unseen: map[int]*fault{}, latest: map[*message]*delivery{}, sessions: map[sessionID]*session{}, owners: map[*instance.Stop]*delivery{}}
-	c.names = rig.RequestNames{}
-	if c.Program = x.Connect(ctx, worker, x.hooksOf(ctx, c)); c.Program == nil {
+	c := &consumer{
+		lostCommitReplies: map[int]*fault{},
+		names:             rig.RequestNames{},
+		sessions:          map[sessionID]*session{},
+		latest:            map[*message]*delivery{},
+		owners:            map[*instance.Stop]*delivery{},
+	}
+	c.Program = x.Connect(ctx, worker, x.hooksOf(ctx, c))
+	if c.Program == nil {
 		return
 	}
-	if client, is := c.Client.(requester); is {
+	if client, is := c.Client.(requestInterceptor); is {
 		client.OnRequest(func(name string, hasReply bool) (bool, bool) { return x.atBrokerRequest(c, name, hasReply) })
 	}
 	env := adapters.LoopEnv{Env: c.Env, Client: c.Client, Message: func(value []byte) adapters.Message { return x.receive(c, value) }}
-	env.Alive = observe.WithSink(env.Alive, x.lasts, func(ctx context.Context, r *observe.Request) (*observe.Answer, error) {
+	env.Alive = observe.WithSink(env.Alive, x.planCtx, func(ctx context.Context, r *observe.Request) (*observe.Answer, error) {
 		return x.toProvider(ctx, x.callerOf(c, r), r)
 	})
 	x.Supervise(ctx, c, rig.Service{Env: env, Restart: func() { x.start(ctx, worker) }, Script: instance.Script{
-		Lasts:    outageLasts,
+		Lasts:    outageDuration,
 		Decide:   func(s *instance.Stop) plan.Fault { return x.decide(ctx, c, s) },
 		Log:      func(e instance.Event) { x.logStop(c, e) },
 		Returned: func(err error) { x.returned(c, err) },
@@ -89,22 +103,22 @@ func (x *execution) killAll() {
 	}
 }
 
-// askAll asks the consumers to end, so that they commit what they have finished. It kills those that do not end in time.
-func (x *execution) askAll(ctx context.Context) {
+// shutDownAll asks the consumers to end, so that they commit what they have finished. It kills those that do not end in time.
+func (x *execution) shutDownAll(ctx context.Context) {
 	for _, c := range x.Dismiss(model.ContextEnded) {
 		c.Call.Cancel()
 	}
-	if !x.wait(ctx, endsWithin, func() bool { return len(x.Running()) == 0 }) {
-		x.Misused("your loop did not return within %v after its context had ended; pass the context to everything that waits, and close the client", endsWithin)
-		x.killUnwilling()
+	if !x.wait(ctx, shutdownTimeout, func() bool { return len(x.Running()) == 0 }) {
+		x.Misused("your loop did not return within %v after its context had ended; pass the context to everything that waits, and close the client", shutdownTimeout)
+		x.killOverdue()
 	}
 }
 
-// killUnwilling does what a supervisor does when the grace period is over.
-func (x *execution) killUnwilling() {
+// killOverdue kills the consumers that were asked to end and still run, as a supervisor does after the grace period.
+func (x *execution) killOverdue() {
 	for _, c := range rig.Locked(&x.Mu, x.Running) {
 		if rig.Locked(&x.Mu, func() bool { return c.Asked }) {
-			x.suite.NotChecked(fmt.Sprintf("the end of an orderly stop that took more than %v; the kit killed the consumer, as a supervisor does", endsWithin))
+			x.suite.NotChecked(fmt.Sprintf("the end of an orderly stop that took more than %v; the kit killed the consumer, as a supervisor does", shutdownTimeout))
 			x.Log(model.DeliveryEvent{Worker: c.Env.Worker, What: model.WorkerCrashed})
 			c.Kill()
 		}

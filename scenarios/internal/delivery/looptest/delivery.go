@@ -17,20 +17,20 @@ import (
 // delivery is a message in the hands of one consumer. It begins when the loop calls env.Message, or sends the message's id to a
 // server, whichever comes first.
 type delivery struct {
-	of          *execution
-	to          *consumer
-	message     *message
-	number      int
-	before      int // the requests of its consumer before it began
-	namesBefore rig.RequestNames
+	execution      *execution
+	consumer       *consumer
+	message        *message
+	number         int
+	requestsBefore int // the requests of its consumer before it began
+	namesBefore    rig.RequestNames
 
 	// The mutex of the execution guards the rest.
-	opener   string          // the request with which this loop begins a delivery; empty: it begins with env.Message
-	repeats  int             // of that request
-	claimed  bool            // by env.Message
-	effect   string          // the request that stands for its effect, see [suite.writesEffect]
-	ended    bool            // by a commit of its consumer
-	applying context.Context // of the effect in progress; nil: there is none
+	firstRequest string          // the request with which this loop begins a delivery; empty: it begins with env.Message
+	repeats      int             // of that request
+	isReceived   bool            // by env.Message
+	effect       string          // the request that stands for its effect, see [suite.writesEffect]
+	ended        bool            // by a commit of its consumer
+	applying     context.Context // of the effect in progress; nil: there is none
 }
 
 // repeatPause slows down a loop that repeats a message again and again without a pause of its own. Otherwise it would fill the log.
@@ -39,14 +39,14 @@ const repeatPause = 10 * time.Millisecond
 // deliver begins a delivery. The caller holds x.Mu.
 func (x *execution) deliver(c *consumer, m *message) *delivery {
 	m.workers = append(m.workers, c.Env.Worker)
-	d := &delivery{of: x, to: c, message: m, number: len(m.workers), before: c.requests, namesBefore: maps.Clone(c.names)}
+	d := &delivery{execution: x, consumer: c, message: m, number: len(m.workers), requestsBefore: c.requests, namesBefore: maps.Clone(c.names)}
 	if earlier := c.latest[m]; earlier != nil {
-		d.opener = earlier.opener
+		d.firstRequest = earlier.firstRequest
 	}
 	c.latest[m], c.newest = d, d
-	x.toBroker.isDirect = false
+	x.toBroker.followsFailure = false
 	x.Add(d.event(model.Delivered, ""))
-	if time.Since(c.outage.At) < outageLasts {
+	if time.Since(c.outage.At) < outageDuration {
 		x.Add(d.event(model.NetworkBroken, c.outage.Detail))
 	}
 	return d
@@ -57,24 +57,37 @@ func (x *execution) receive(c *consumer, value []byte) adapters.Message {
 	if c.IsDead() {
 		goexit.End()
 	}
-	d := x.claim(c, value)
+	d := x.deliveryOf(c, value)
 	if d == nil {
 		x.Misused("env.Message or env.Apply got %d bytes that belong to no message of this test; pass the value, key or header that holds the id", len(value))
 		return adapters.Message{Body: value}
 	}
-	if d.number > countedRepeats {
+	if d.number > maxCountedRepeats {
 		timeout.Pause(c.Env.Alive, repeatPause)
 	}
 	sent := d.message.Outgoing
-	if again := d.message.resent; again.ID != "" && (bytes.Contains(value, []byte(again.ID)) || !bytes.Equal(value, sent.Body) && bytes.Equal(value, again.Body)) {
-		sent = again
+	if d.message.isResentCopy(value) {
+		sent = d.message.resent
 	}
 	m := adapters.NewMessage(sent.ID, sent.Body, d.counter())
 	m.Event = d.message.ID
 	return m
 }
 
-func (x *execution) claim(c *consumer, value []byte) *delivery {
+// isResentCopy reports whether a value comes from the copy with the new id, and not from the original.
+func (m *message) isResentCopy(value []byte) bool {
+	if m.resent.ID == "" {
+		return false
+	}
+	if bytes.Contains(value, []byte(m.resent.ID)) {
+		return true
+	}
+	return !bytes.Equal(value, m.Body) && bytes.Equal(value, m.resent.Body)
+}
+
+// deliveryOf returns the delivery for a call of env.Message, and begins one unless a request has done so. It returns nil if
+// the value belongs to no message.
+func (x *execution) deliveryOf(c *consumer, value []byte) *delivery {
 	x.lockPublished()
 	defer x.Mu.Unlock()
 	m := x.find(value)
@@ -82,19 +95,20 @@ func (x *execution) claim(c *consumer, value []byte) *delivery {
 		return nil
 	}
 	d := c.latest[m]
-	if d == nil || d.claimed || d.ended {
+	if d == nil || d.isReceived || d.ended {
 		d = x.deliver(c, m)
 	}
-	d.claimed, m.attempts.last = true, time.Now()
+	d.isReceived = true
+	m.attempts.last = time.Now()
 	return d
 }
 
 func (d *delivery) event(what model.DeliveryStep, detail string) model.DeliveryEvent {
-	return model.DeliveryEvent{Message: d.message.number, Delivery: d.number, Worker: d.to.Env.Worker, What: what, Detail: detail}
+	return model.DeliveryEvent{Message: d.message.number, Delivery: d.number, Worker: d.consumer.Env.Worker, What: what, Detail: detail}
 }
 
 func (d *delivery) log(what model.DeliveryStep, detail string) {
-	x, m := d.of, d.message
+	x, m := d.execution, d.message
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
 	x.Add(d.event(what, detail))
@@ -104,7 +118,7 @@ func (d *delivery) log(what model.DeliveryStep, detail string) {
 	case model.EffectExpected:
 		m.owed = append(m.owed, detail)
 	case model.MessageAside:
-		m.aside = true
+		m.isPutAside = true
 	case model.EffectFails:
 		x.effectError = cmp.Or(x.effectError, detail)
 	}

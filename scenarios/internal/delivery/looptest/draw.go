@@ -49,7 +49,8 @@ func (s *suite) drawPlan(t *rapid.T) *plan.Plan {
 func evenly[T any](t *rapid.T, from []T) T {
 	n := 0
 	for _, bit := range rapid.SliceOfN(rapid.Bool(), 12, 12).Draw(t, "choice") {
-		if n *= 2; bit {
+		n *= 2
+		if bit {
 			n++
 		}
 	}
@@ -58,11 +59,12 @@ func evenly[T any](t *rapid.T, from []T) T {
 
 // families are the faults of random plans. Each family is drawn equally often. Request is the last one that a fault can hit.
 func (s *suite) families() [][]plan.Step {
-	each := func(like plan.Step, names ...plan.Fault) (all []plan.Step) {
-		for _, like.Fault = range names {
-			all = append(all, like)
+	each := func(template plan.Step, faults ...plan.Fault) (steps []plan.Step) {
+		for _, f := range faults {
+			template.Fault = f
+			steps = append(steps, template)
 		}
-		return all
+		return steps
 	}
 	atEffect := plan.Step{Point: plan.BeforeEffect}
 	failures := []plan.Step{{Fault: plan.HandlerFailed, Rounds: 1}, {Fault: plan.HandlerFailed, Rounds: 2}, {Fault: plan.HandlerFailed, Rounds: 3}, {Fault: plan.Poisoned}}
@@ -78,20 +80,23 @@ func (s *suite) families() [][]plan.Step {
 	if s.sendsHTTP.Load() {
 		failures = append(failures, each(atEffect, plan.EffectReplyLost)...)
 	}
-	ends := slices.Concat(each(atEffect, plan.Crash, plan.ContextCancelled), each(plan.Step{Point: plan.AfterEffect}, plan.Crash, plan.ContextCancelled),
-		each(plan.Step{Point: plan.AfterCommit}, plan.Crash))
+	ends := slices.Concat(
+		each(atEffect, plan.Crash, plan.ContextCancelled),
+		each(plan.Step{Point: plan.AfterEffect}, plan.Crash, plan.ContextCancelled),
+		each(plan.Step{Point: plan.AfterCommit}, plan.Crash),
+	)
 	ofBroker := each(atEffect, plan.InstanceJoins)
 	for _, f := range faultsOfBroker(s.Loop) {
 		ofBroker = append(ofBroker, plan.Step{Fault: plan.BrokerFault(string(f.Name))})
 	}
-	all := [][]plan.Step{failures, each(atEffect, plan.CrashOncePassed, plan.MessageArrives), ends, ofBroker, ofBroker}
+	families := [][]plan.Step{failures, each(atEffect, plan.CrashOncePassed, plan.MessageArrives), ends, ofBroker, ofBroker}
 	if s.requests == 0 {
-		return all
+		return families
 	}
 	atRequest := plan.Step{Request: s.requests}
 	ofServer := each(atRequest, append(plan.NetworkFaults(), plan.Outage)...)
 	if s.CanCrashServer() {
 		ofServer = append(ofServer, each(atRequest, plan.ServerKilled)...)
 	}
-	return append(all, ofServer, each(atRequest, append(plan.RequestFaults(), plan.ServerError, plan.Conflict, plan.Crash)...))
+	return append(families, ofServer, each(atRequest, append(plan.RequestFaults(), plan.ServerError, plan.Conflict, plan.Crash)...))
 }

@@ -19,80 +19,95 @@ import (
 // test's process, which a dead process cannot do.
 type counter struct {
 	observe.Counter
-	of   *delivery
-	name string
+	delivery *delivery
+	name     string
 }
 
 func (d *delivery) counter() counter {
-	x := d.of
-	return counter{of: d, Counter: observe.Counter{
-		Harness: x.suite.Harness, Namespace: x.Lane.Namespace, Event: d.message.ID, Delivery: d.number, Keys: &x.Keys, Names: &x.suite.Names, Called: &x.suite.Called, Log: d.log, At: d.at,
+	x := d.execution
+	return counter{delivery: d, Counter: observe.Counter{
+		Harness:   x.suite.Harness,
+		Namespace: x.Lane.Namespace,
+		Event:     d.message.ID,
+		Delivery:  d.number,
+		Keys:      &x.Keys,
+		Names:     &x.suite.Names,
+		Called:    &x.suite.Called,
+		Log:       d.log,
+		At:        d.at,
 	}}
 }
 
 // With implements [adapters.Message.Named] and [adapters.Message.WithKey].
 func (c counter) With(name, key string) adapters.EffectCounter {
-	name = c.of.message.batch.Nameless(name)
-	return counter{c.Counter.With(name, key).(observe.Counter), c.of, c.name + name}
+	name = c.delivery.message.batch.Nameless(name)
+	return counter{c.Counter.With(name, key).(observe.Counter), c.delivery, c.name + name}
 }
 
 // Apply implements [adapters.EffectCounter].
 func (c counter) Apply(ctx context.Context) error {
-	return c.unlessDead(c.of.around(ctx, func() error { return c.Counter.Apply(ctx) }))
+	return c.unlessDead(c.delivery.trackEffect(ctx, func() error { return c.Counter.Apply(ctx) }))
 }
 
 // ApplyTx implements [adapters.EffectCounter].
 func (c counter) ApplyTx(ctx context.Context, insert func(string) error) error {
-	return c.unlessDead(c.of.around(ctx, func() error { return c.Counter.ApplyTx(ctx, insert) }))
+	return c.unlessDead(c.delivery.trackEffect(ctx, func() error { return c.Counter.ApplyTx(ctx, insert) }))
 }
 
 // Statement implements [adapters.EffectCounter]. The proxy sees when the loop executes it.
 func (c counter) Statement() string {
-	statement, x := c.Counter.Statement(), c.of.of
-	x.suite.announces.Store(true)
+	x := c.delivery.execution
+	statement := c.Counter.Statement()
+	x.suite.announcesEffects.Store(true)
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
 	if statement != "" {
-		c.of.message.statements[statement] = c.of.event(model.EffectWritten, x.suite.Names.Of(c.name))
+		c.delivery.message.statements[statement] = c.delivery.event(model.EffectWritten, x.suite.Names.Of(c.name))
 	}
 	return statement
 }
 
+// unlessDead returns the error of an effect to a live consumer. It ends the goroutine of a dead one.
 func (c counter) unlessDead(err error) error {
-	if c.of.of.suite.announces.Store(true); c.of.to.IsDead() {
+	d := c.delivery
+	d.execution.suite.announcesEffects.Store(true)
+	if d.consumer.IsDead() {
 		goexit.End()
 	}
 	return err
 }
 
-// around notes that an effect is in progress, and why it fails.
-func (d *delivery) around(ctx context.Context, effect func() error) error {
-	x := d.of
-	x.suite.stopsAtEffects.CompareAndSwap(false, !x.suite.isKnown)
+// trackEffect notes that an effect is in progress, and why it fails.
+func (d *delivery) trackEffect(ctx context.Context, effect func() error) error {
+	x := d.execution
+	x.suite.stopsAtEffects.CompareAndSwap(false, !x.suite.isLearned)
 	x.Mu.Lock()
-	x.applying, d.applying = x.applying+1, ctx
+	x.effectsInProgress++
+	d.applying = ctx
 	x.Mu.Unlock()
 	defer func() {
 		x.Mu.Lock()
 		defer x.Mu.Unlock()
-		x.applying, d.applying = x.applying-1, nil
+		x.effectsInProgress--
+		d.applying = nil
 	}()
 	err := effect()
-	if err != nil && !errors.Is(err, instance.ErrEffectFailed) && !d.to.IsDead() {
+	if err != nil && !errors.Is(err, instance.ErrEffectFailed) && !d.consumer.IsDead() {
 		d.log(model.EffectFails, err.Error())
 	}
 	return err
 }
 
 func (d *delivery) at(ctx context.Context, s *instance.Stop) error {
-	s.Recovered = d.of.suite.Config.RecoversPanics && !s.Relayed
-	d.of.Mu.Lock()
-	d.to.owners[s] = d
-	d.of.Mu.Unlock()
-	return d.to.Call.At(ctx, s)
+	s.Recovered = d.execution.suite.Config.RecoversPanics && !s.Relayed
+	d.execution.Mu.Lock()
+	d.consumer.owners[s] = d
+	d.execution.Mu.Unlock()
+	return d.consumer.Call.At(ctx, s)
 }
 
-// callerOf returns who has sent a request to a consumer's address of the provider. Its successor may have read that in the database.
+// callerOf returns the consumer that has sent a request to the owner's address of the provider. If the owner is dead, a
+// successor may have read that address in the database.
 func (x *execution) callerOf(owner *consumer, r *observe.Request) *consumer {
 	if !owner.IsDead() || !r.Relayed {
 		return owner
@@ -130,7 +145,7 @@ func (x *execution) toProvider(ctx context.Context, c *consumer, r *observe.Requ
 			d.log(what, detail)
 		}
 	}
-	_ = senders[0].around(ctx, func() error {
+	_ = senders[0].trackEffect(ctx, func() error {
 		answer, err = counter.Send(ctx, r)
 		for _, d := range senders {
 			if r.WasDroppedFor(d.message.number) {
@@ -145,7 +160,8 @@ func (x *execution) toProvider(ctx context.Context, c *consumer, r *observe.Requ
 	return answer, err
 }
 
-func (x *execution) sendersOf(c *consumer, r *observe.Request) (all []*delivery) {
+// sendersOf returns a delivery for each message that a request names. It also sets r.Effect and r.Messages.
+func (x *execution) sendersOf(c *consumer, r *observe.Request) (senders []*delivery) {
 	x.lockPublished()
 	defer x.Mu.Unlock()
 	named := slices.DeleteFunc(slices.Clone(x.messages), func(m *message) bool { return len(m.copies) == 0 || !m.names.IsIn(r.Text) })
@@ -162,7 +178,7 @@ func (x *execution) sendersOf(c *consumer, r *observe.Request) (all []*delivery)
 		r.Messages = nil
 	}
 	for _, m := range named {
-		all = append(all, x.deliveryAt(c, m, r.Effect))
+		senders = append(senders, x.deliveryAt(c, m, r.Effect))
 	}
-	return all
+	return senders
 }

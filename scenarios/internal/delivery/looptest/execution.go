@@ -25,58 +25,70 @@ type execution struct {
 	*rig.Supervisor[*consumer]
 	suite      *suite
 	scene      playscenes.Scene // zero: the plan is not judged
-	lasts      context.Context  // until the plan ends
+	planCtx    context.Context  // ends with the plan
 	partitions int
 	mode
 	batch *observe.Messages // all messages, if the plan has its lane to itself; else nil
 
 	publishing sync.Mutex   // so that nothing happens to a message whose offset is unknown
 	server     sync.RWMutex // locked while the database's server is down
-	reading    sync.Mutex   // see [suite.watchClosely]
+	reading    sync.Mutex   // see [suite.watchBetweenRequests]
 	// beforeStop runs before the faults of each stop; nil: nothing does.
 	beforeStop func(*consumer, *instance.Stop)
 
-	// Mu guards the rest.
-	times  map[happening]int
-	worked time.Time // when the loop last sent a request for a message
-	// Writes that name no message, by [statement.Kind].
-	nameless, namelessSinceCommit map[string]int
-
-	messages  []*message
-	committed []adapters.Progress  // by partition, as far as the proxies know
-	reported  []adapters.Progress  // the same, as of the last look at the broker
-	elsewhere []adapters.Elsewhere // as of that look
-
-	toBroker     brokerRequests
-	needsReaders bool // it has taken a copy for put aside, before the suite knew who reads it
-	missedLimit  bool // see [execution.reachLimit]
-
-	workers  int
-	applying int // effects in progress
-	standing int // deliveries that the kit holds
-
-	fired    int  // faults
-	regroups bool // a fault may have cost a consumer its membership
-	relents  bool // counted failures end once the loop's back-off is long
-	healed   bool // no fault happens any more
-	stalled  bool // a message has waited for the recovery time
-
 	clock
+
+	// Mu guards the rest.
+	messages     []*message
+	workers      int // the highest number that a consumer has got
+	toBroker     brokerRequests
+	needsReaders bool // see [execution.isUnderWay]
+	loopActivity
+	brokerView
+	faultState
 	setUp
+}
+
+// loopActivity is what the loop is doing, as far as the waits of a plan need to know.
+type loopActivity struct {
+	eventCounts       map[eventKind]int
+	lastRequestAt     time.Time // when the loop last sent a request for a message
+	effectsInProgress int       // effects in progress
+	parked            int       // deliveries that the kit holds, and publishes beside them
+	stalled           bool      // a message has waited for the recovery time
+
+	// These count the writes that name no message, by [statement.Kind].
+	writesWithoutID, writesWithoutIDSinceCommit map[string]int
+}
+
+// brokerView is what the kit knows about the state of the plan's broker.
+type brokerView struct {
+	committed []adapters.Progress  // by partition, as far as the proxies know
+	reported  []adapters.Progress  // by partition, as of the last look at the broker
+	elsewhere []adapters.Elsewhere // the records in other topics, as of that look
+}
+
+// faultState is how far the faults of a plan have come.
+type faultState struct {
+	faultsFired         int  // how many faults have happened
+	mayRebalance        bool // a fault may have cost a consumer its membership
+	endsFaultsAtBackOff bool // counted failures end once the loop's back-off is long
+	faultsDisabled      bool // no fault happens any more
+	missedLimit         bool // see [execution.reachLimit]
 }
 
 // mode says how a plan runs.
 type mode struct {
-	lane    *rig.Lane
-	begin   int64 // the first offset of each partition
-	allowed playscenes.Shortcuts
-	// assumesLease is a lease that the kit has not measured. Such a plan has already waited for the recovery time once.
-	assumesLease  time.Duration
-	probesReaders bool
+	lane        *rig.Lane
+	firstOffset int64 // the first offset of each partition
+	allowed     playscenes.Shortcuts
+	// assumedLease is a lease that the kit has not measured. Such a plan has already waited for the recovery time once.
+	assumedLease  time.Duration
+	probesReaders bool // the plan is that of [suite.probeReaders]
 }
 
-// happening is a kind of event of one message.
-type happening struct {
+// eventKind is a kind of event of one message.
+type eventKind struct {
 	message int
 	what    model.DeliveryStep
 }
@@ -84,24 +96,45 @@ type happening struct {
 func (s *suite) newExecution(p *plan.Plan, m mode) *execution {
 	run := s.NewRun(p, m.lane)
 	run.ReuseBackends(m.allowed)
-	x := &execution{Run: run, Supervisor: rig.NewSupervisor[*consumer](run), suite: s, mode: m, partitions: 1, times: map[happening]int{}}
-	x.OnEvent, x.stalled = x.noteProgress, m.assumesLease > 0
-	x.errors, x.sent, x.allNames = map[int][]instance.ServerError{}, map[int]plan.RequestName{}, rig.RequestNames{}
-	x.toBroker.counts = map[string]int{}
-	x.nameless, x.namelessSinceCommit = map[string]int{}, map[string]int{}
+	x := &execution{
+		Run:        run,
+		Supervisor: rig.NewSupervisor[*consumer](run),
+		suite:      s,
+		mode:       m,
+		partitions: 1,
+		toBroker:   brokerRequests{counts: map[string]int{}},
+		loopActivity: loopActivity{
+			eventCounts:                map[eventKind]int{},
+			stalled:                    m.assumedLease > 0,
+			writesWithoutID:            map[string]int{},
+			writesWithoutIDSinceCommit: map[string]int{},
+		},
+		setUp: setUp{
+			serverErrors: map[int][]instance.ServerError{},
+			requestNames: map[int]plan.RequestName{},
+			allNames:     rig.RequestNames{},
+		},
+	}
+	x.OnEvent = x.noteProgress
 	for _, step := range p.Steps {
 		x.partitions = max(x.partitions, step.Partition+1)
 	}
-	x.committed, x.reported = make([]adapters.Progress, x.partitions), make([]adapters.Progress, x.partitions)
+	x.committed = make([]adapters.Progress, x.partitions)
+	x.reported = make([]adapters.Progress, x.partitions)
 	return x
 }
 
 // play runs a plan and judges it.
-func (s *suite) play(ctx context.Context, one playscenes.Scene, m mode) (*playscenes.Outcome, error) {
-	x := s.newExecution(one.Plan, m)
-	x.scene, x.relents = one, one.Beyond != ""
-	x.KeepsData = one.Control == playscenes.KeepsData
-	phases := append(x.opening(), x.reachLimit, x.letRecover, x.learnBroker, x.stop, x.resetOffsets, x.outlastClaims, x.readRest, x.takeClockSteps)
+func (s *suite) play(ctx context.Context, scene playscenes.Scene, m mode) (*playscenes.Outcome, error) {
+	x := s.newExecution(scene.Plan, m)
+	x.scene = scene
+	x.endsFaultsAtBackOff = scene.Beyond != ""
+	x.KeepsData = scene.Control == playscenes.KeepsData
+	phases := append(x.openingPhases(),
+		x.reachLimit, x.letRecover, x.learnBroker, x.stop, // the first consumers meet the faults
+		x.resetOffsets, x.expireClaims, x.readUnread, // a new one reads what they have left
+		x.takeClockSteps,
+	)
 	if s.watchesTotal() {
 		if err := x.seedBatch(ctx, x.batchSize()); err != nil {
 			return nil, err
@@ -111,33 +144,37 @@ func (s *suite) play(ctx context.Context, one playscenes.Scene, m mode) (*playsc
 	if err := x.run(goexit.While(ctx, x.Plan), phases...); err != nil {
 		return nil, err
 	}
-	o := x.conclude(one)
-	if isDoubled := o.Violated() && o.Report.Reasons[0].Invariant == model.AtMostOneEffect; isDoubled || !x.needsReaders {
+	o := x.conclude(scene)
+	isDoubled := o.Violated() && o.Report.Reasons[0].Invariant == model.AtMostOneEffect
+	if isDoubled || !x.needsReaders {
 		return o, nil
 	}
-	if some, err := s.probeReaders(ctx, m.lane); !some || err != nil {
+
+	// The plan took a copy in another topic for a dead letter. If the copy has a reader, it may be a retry, so the plan runs again.
+	hasReaders, err := s.probeReaders(ctx, m.lane)
+	if !hasReaders || err != nil {
 		return o, err
 	}
-	m.begin = s.takeOffsets(one.Plan)
-	return s.play(ctx, one, m)
+	m.firstOffset = s.takeOffsets(scene.Plan)
+	return s.play(ctx, scene, m)
 }
 
-// opening publishes first if it can, so that each run reads the same.
-func (x *execution) opening() []phase {
+// openingPhases returns the first phases of a plan. They publish before the consumers start if they can, so that each run reads the same.
+func (x *execution) openingPhases() []phase {
 	if x.hasStall() || x.suite.Loop.Declares {
-		return []phase{x.skip, x.startAll, x.waitForDeclaration, x.waitForAll, x.publishAll, x.waitForFirst}
+		return []phase{x.skipOffsets, x.startAll, x.waitForDeclaration, x.waitForAllToJoin, x.publishAll, x.waitForFirstMessage}
 	}
-	return []phase{x.skip, x.publishAll, x.startAll, x.waitForFirst}
+	return []phase{x.skipOffsets, x.publishAll, x.startAll, x.waitForFirstMessage}
 }
 
 func (x *execution) hasStall() bool {
 	return slices.ContainsFunc(x.Plan.Steps, func(s plan.Step) bool { return s.Fault == plan.Stall })
 }
 
-// waitForAll lets every consumer join before one stalls, because a rebalance would wait for that one.
-func (x *execution) waitForAll(ctx context.Context) error {
+// waitForAllToJoin lets every consumer join before one stalls, because a rebalance would wait for that one.
+func (x *execution) waitForAllToJoin(ctx context.Context) error {
 	if x.hasStall() {
-		x.wait(ctx, x.patience(), x.allConsume)
+		x.wait(ctx, x.recoveryTimeout(), x.allConsume)
 	}
 	return nil
 }
@@ -147,7 +184,7 @@ func (x *execution) run(ctx context.Context, phases ...phase) (err error) {
 	defer x.NotePlan()()
 	lasts, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()
-	x.lasts = lasts
+	x.planCtx = lasts
 	if err := x.makeMessages(ctx); err != nil {
 		return err
 	}
@@ -157,18 +194,22 @@ func (x *execution) run(ctx context.Context, phases ...phase) (err error) {
 	defer func() {
 		x.killAll()
 		err = errors.Join(err, x.closeAll(ctx), x.Broker.Close())
-		if x.Aged() > 0 || x.skipped != nil {
+		if x.Aged() > 0 || x.ageingErr != nil {
 			err = errors.Join(err, timeout.Call(context.WithoutCancel(ctx), x.Lane.Data.Restore)) // the rows of the schema have aged, too
 		}
 	}()
 	for _, next := range phases {
-		if err := cmp.Or(next(ctx), x.Err(ctx)); err != nil || rig.Locked(&x.Mu, x.isUseless) {
+		if err := cmp.Or(next(ctx), x.Err(ctx)); err != nil {
 			return err
+		}
+		if rig.Locked(&x.Mu, x.isUntestable) {
+			break
 		}
 	}
 	return nil
 }
 
+// phase is one stage in the run of a plan.
 type phase func(context.Context) error
 
 func (x *execution) makeMessages(ctx context.Context) error {
@@ -191,20 +232,20 @@ func (x *execution) makeMessages(ctx context.Context) error {
 	return nil
 }
 
-// skip lets the partitions begin at an offset that no other plan has.
-func (x *execution) skip(ctx context.Context) error {
+// skipOffsets lets the partitions begin at an offset that no other plan has.
+func (x *execution) skipOffsets(ctx context.Context) error {
 	b, can := x.Broker.(adapters.Skipper)
 	if !can || x.suite.Upstream == "" {
-		x.begin = 0
+		x.firstOffset = 0
 	}
-	if x.begin == 0 {
+	if x.firstOffset == 0 {
 		return nil
 	}
-	if err := b.SkipTo(ctx, x.begin); err != nil {
+	if err := b.SkipTo(ctx, x.firstOffset); err != nil {
 		return x.suite.Errorf("%w", err)
 	}
 	for p := range x.committed {
-		x.committed[p] = adapters.Progress{Next: x.begin}
+		x.committed[p] = adapters.Progress{Next: x.firstOffset}
 	}
 	return nil
 }
@@ -244,28 +285,30 @@ func (x *execution) lockPublished() {
 	x.Mu.Lock()
 }
 
-// countedRepeats is how often the same thing may happen to a message and count as progress. Beyond it the loop goes round in circles.
-const countedRepeats = 8
+// maxCountedRepeats is how often the same thing may happen to a message and count as progress. Beyond it the loop goes round in circles.
+const maxCountedRepeats = 8
 
 // noteProgress is [rig.Run.OnEvent].
 func (x *execution) noteProgress(e *model.DeliveryEvent) {
-	kind := happening{e.Message, e.What}
-	if x.times[kind]++; x.times[kind] > countedRepeats {
+	kind := eventKind{e.Message, e.What}
+	x.eventCounts[kind]++
+	if x.eventCounts[kind] > maxCountedRepeats {
 		return
 	}
 	switch e.What {
 	case model.Published, model.LoopReturned, model.Statement, model.CommittedBack:
+		// These are no progress.
 	case model.EffectApplied, model.KeyedEffect, model.EffectWritten, model.OffsetCommitted:
 		x.Returns = 0
-		clear(x.namelessSinceCommit)
+		clear(x.writesWithoutIDSinceCommit)
 		x.Move()
 	default:
 		x.Move()
 	}
 }
 
-func (x *execution) count(n *int, by int) {
+func (x *execution) addParked(delta int) {
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
-	*n += by
+	x.parked += delta
 }

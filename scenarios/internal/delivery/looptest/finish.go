@@ -14,46 +14,36 @@ import (
 )
 
 // conclude completes the log, and judges it.
-func (x *execution) conclude(one playscenes.Scene) *playscenes.Outcome {
-	s, happened := x.suite, x.completeLog()
-	l := x.Recorded(one.Title, s.sureLease())
-	o := x.Judge(one, l, !happened && !one.NeedsOneFault, playscenes.AsLogged)
-	o.Unfired = o.Unfired || !happened
+func (x *execution) conclude(scene playscenes.Scene) *playscenes.Outcome {
+	s := x.suite
+	happened := x.completeLog()
+	l := x.Recorded(scene.Title, s.minLease())
+	o := x.Judge(scene, l, !happened && !scene.NeedsOneFault, playscenes.AsLogged)
+	if !happened {
+		o.Unfired = true
+	}
 	o.Shortcuts &^= playscenes.Aged.If(x.stalledUnclaimed) // the loop had stopped before
 	// No plan asks a loop to outlast its lease.
 	o.Doubtful = !o.Violated() && !s.Config.MayRepeat && checker.ExcusedByDelay(l, x.Now()+l.Lease)
 	return o
 }
 
-// completeLog reports whether all steps of the plan have happened.
+// completeLog logs how each message has ended, and reports whether all steps of the plan have happened.
 func (x *execution) completeLog() (happened bool) {
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
 	s := x.suite
-	if !s.isKnown { // this is the first plan, in which nothing fails
-		s.outputs, s.requests, s.holdsBack = outputsIn(x.elsewhere, x.messages), x.requests, x.stalled
-		s.errors = x.errors
-		x.learnRequestNames()
-		x.learnReadersOfCleanWork()
-		x.Misuse = cmp.Or(x.Misuse, x.alwaysFails())
-		s.effects, s.perTry = x.commonEffects(), max(1, len(x.messages[0].workers))
-		s.repeats = x.messages[len(x.Plan.Keys)-1].repeats
-		s.nameless = map[string]int{}
-		for request, n := range x.nameless {
-			if n%len(x.messages) == 0 { // a job has a pace of its own
-				s.nameless[request] = n / len(x.messages)
-			}
-		}
-		if x.unnamedRequest != "" {
-			s.UnmetIf(true, "requests to the provider that name no message, such as "+x.unnamedRequest+`; put the id into an effect, and let Provider.Effect return "" for a login`)
-		}
+	if !s.isLearned {
+		x.learnFromFirstPlan()
 	}
 	x.learnBrokerStops()
-	happened = x.skipped == nil && !x.missedLimit
+	happened = x.ageingErr == nil && !x.missedLimit
 	for _, m := range x.messages {
 		x.noteEnd(m)
 		for _, f := range m.faults {
-			happened = s.noteFault(f) && happened
+			if !s.noteFault(f) {
+				happened = false
+			}
 			x.Aims = append(x.Aims, s.aimOf(f))
 		}
 	}
@@ -61,17 +51,44 @@ func (x *execution) completeLog() (happened bool) {
 	return happened
 }
 
+// learnFromFirstPlan tells the suite what the loop does when nothing fails. The caller holds x.Mu.
+func (x *execution) learnFromFirstPlan() {
+	s := x.suite
+	s.outputs = outputsIn(x.elsewhere, x.messages)
+	s.requests = x.requests
+	s.buffersMessages = x.stalled
+	s.serverErrors = x.serverErrors
+	x.learnRequestNames()
+	x.learnReadersOfCleanWork()
+	x.Misuse = cmp.Or(x.Misuse, x.alwaysFails())
+	s.effects = x.commonEffects()
+	s.deliveriesPerAttempt = max(1, len(x.messages[0].workers))
+	s.repeats = x.messages[len(x.Plan.Keys)-1].repeats
+	s.writesWithoutID = map[string]int{}
+	for request, n := range x.writesWithoutID {
+		if n%len(x.messages) == 0 { // otherwise it comes from a job, which has a pace of its own
+			s.writesWithoutID[request] = n / len(x.messages)
+		}
+	}
+	if x.unnamedRequest != "" {
+		s.UnmetIf(true, "requests to the provider that name no message, such as "+x.unnamedRequest+`; put the id into an effect, and let Provider.Effect return "" for a login`)
+	}
+}
+
 // commonEffects returns the names of the effects that all handled messages have had. The caller holds x.Mu.
 func (x *execution) commonEffects() []string {
-	s, all := x.suite, x.messages[:len(x.Plan.Keys)]
-	s.Names.Compare(all[max(len(all)-2, 0)].effects(), all[len(all)-1].effects()) // the first one may have a welcome mail
+	s := x.suite
+	planned := x.messages[:len(x.Plan.Keys)]
+	// The first message may have an extra effect, such as a welcome mail. So the last two are compared.
+	last := len(planned) - 1
+	s.Names.Compare(planned[max(last-1, 0)].effects(), planned[last].effects())
 	s.Names.Settle(nil, nil)
 	var seen []string
-	for _, m := range all {
+	for _, m := range planned {
 		seen = playscenes.AppendNew(seen, m.effects()...)
 	}
 	common := slices.Clone(seen)
-	for _, m := range all {
+	for _, m := range planned {
 		common = slices.DeleteFunc(common, func(name string) bool { return m.hasEffect() && !slices.Contains(m.effects(), name) })
 	}
 	s.Occasional = observe.Without(seen, common)
@@ -117,10 +134,15 @@ func (x *execution) noteEnd(m *message) {
 // noteFacts logs what a judge has to know of the test. The caller holds x.Mu.
 func (x *execution) noteFacts() {
 	s := x.suite
-	hasCommitted := slices.ContainsFunc(x.reported, func(p adapters.Progress) bool { return p.Next > x.begin || len(p.Single) > 0 })
+	hasCommitted := slices.ContainsFunc(x.reported, func(p adapters.Progress) bool { return p.Next > x.firstOffset || len(p.Single) > 0 })
 	facts := map[model.DeliveryStep]bool{
-		model.NeverCommits: !s.commits.Load() && !hasCommitted, model.AcksMessages: s.Loop.Acks, model.RenewsClaims: s.Config.RenewsClaims, model.MaySkip: s.skips,
-		model.MayRepeat: s.Config.MayRepeat, model.KeepsOrder: s.Config.KeepsOrder, model.StopsCleanly: s.Config.Loop.StopsCleanly,
+		model.NeverCommits: !s.commits.Load() && !hasCommitted,
+		model.AcksMessages: s.Loop.Acks,
+		model.RenewsClaims: s.Config.RenewsClaims,
+		model.MaySkip:      s.skipsPoison,
+		model.MayRepeat:    s.Config.MayRepeat,
+		model.KeepsOrder:   s.Config.KeepsOrder,
+		model.StopsCleanly: s.Config.Loop.StopsCleanly,
 	}
 	for _, fact := range slices.Sorted(maps.Keys(facts)) {
 		if facts[fact] {

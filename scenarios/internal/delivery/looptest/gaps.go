@@ -17,8 +17,8 @@ func (f *fault) name() string {
 	return string(f.Fault)
 }
 
-// cannotHave is for a fault that the broker refuses. The summary names the fault once, and not each of its scenes.
-func (x *execution) cannotHave(f *fault, why string) {
+// ruleOutFault is for a fault that the broker refuses. The summary names the fault once, and not each of its scenes.
+func (x *execution) ruleOutFault(f *fault, why string) {
 	x.suite.CannotTry(f.name(), why)
 	x.RuleOut(why)
 }
@@ -26,7 +26,8 @@ func (x *execution) cannotHave(f *fault, why string) {
 // noteFault reports whether a fault of a finished plan has happened.
 func (s *suite) noteFault(f *fault) (happened bool) {
 	reach := rig.Planned
-	if happened = f.fired && (f.hit == nil || f.hit()); happened {
+	happened = f.fired && (f.hit == nil || f.hit())
+	if happened {
 		reach = rig.Met
 	}
 	s.NoteFault(f.name(), reach)
@@ -36,32 +37,32 @@ func (s *suite) noteFault(f *fault) (happened bool) {
 // Describe implements [rig.Entry].
 func (s *suite) Describe(*checker.Report) {
 	c := s.Config
-	if !s.holdsBack {
-		s.Observe(fmt.Sprintf("recovery time %v: a loop that leaves a message waiting for longer is stuck (option RecoversWithin)", s.recovery()))
+	if !s.buffersMessages {
+		s.Observe(fmt.Sprintf("recovery time %v: a loop that leaves a message waiting for longer is stuck (option RecoversWithin)", s.recoveryTime()))
 	}
 	s.UnmetIf(s.Upstream != "" && s.requests == 0, "faults of the database, because the kit saw no request that belongs to a message")
 	s.UnmetIf(s.watch != nil && c.KeepsOrder, "the order of watched effects; InOrder sees only those through Apply, ApplyTx and the provider")
 	s.UnmetIf(s.watchesTotal() && c.MayRepeat, rig.CancelOut)
-	s.UnmetIf(observe.Has(s.Harness, adapters.CleansUp) && !s.ages, "the cleanup job, because the data cannot be aged")
-	s.UnmetIf(c.RedeliveryWindow > 0 && !s.ages, "the RedeliveryWindow, because the data cannot be aged")
+	s.UnmetIf(observe.Has(s.Harness, adapters.CleansUp) && !s.canAge, "the cleanup job, because the data cannot be aged")
+	s.UnmetIf(c.RedeliveryWindow > 0 && !s.canAge, "the RedeliveryWindow, because the data cannot be aged")
 	s.UnmetIf(c.RedeliveryWindow > 0 && s.Unmoved() != "", "the RedeliveryWindow, because "+s.Unmoved())
 	s.UnmetIf((c.RedeliveryWindow > 0 || s.hasLongLease()) && s.Drift() != "", "old data, because "+s.Drift())
 
-	s.NotCheckedIf(s.skips, "the effect of a message that failed more than once, because the loop skips such a message and keeps no dead letter")
-	s.NotCheckedIf(s.ReachOf(string(plan.Poisoned)) == rig.Met && !s.asides.Load() && !s.skips, "a dead letter: the loop put no message aside, although one failed again and again; "+
+	s.NotCheckedIf(s.skipsPoison, "the effect of a message that failed more than once, because the loop skips such a message and keeps no dead letter")
+	s.NotCheckedIf(s.ReachOf(string(plan.Poisoned)) == rig.Met && !s.makesDeadLetters.Load() && !s.skipsPoison, "a dead letter: the loop put no message aside, although one failed again and again; "+
 		"if it should, does the place for dead letters exist, and are the retries short in the test?")
-	s.NotCheckedIf(s.holdsBack, fmt.Sprintf("a loop that stops, because this one holds messages back for %v even when nothing fails (option RecoversWithin)", s.recovery()))
+	s.NotCheckedIf(s.buffersMessages, fmt.Sprintf("a loop that stops, because this one holds messages back for %v even when nothing fails (option RecoversWithin)", s.recoveryTime()))
 	s.NotCheckedIf(s.Upstream != "" && !s.CanCrashServer(), "a crash of the database, because the kit does not control its server")
-	s.NotCheckedIf(s.Upstream != "", fmt.Sprintf("an outage of more than %v, which may outlast the loop's own retries", outageLasts))
-	s.NotCheckedIf(s.watch != nil && s.watch.isBlind, "faults at exactly the message that a plan names, because the loop sends no id to its database")
+	s.NotCheckedIf(s.Upstream != "", fmt.Sprintf("an outage of more than %v, which may outlast the loop's own retries", outageDuration))
+	s.NotCheckedIf(s.watch != nil && s.watch.sendsNoIDs, "faults at exactly the message that a plan names, because the loop sends no id to its database")
 	s.NotCheckedIf(c.DeferredWork > 0, "faults in the deferred work itself; the test of a handler has them")
 	s.NotCheckedIf(s.sendsHTTP.Load(), rig.OtherAnswers)
-	s.NotCheckedIf(s.oneAtATime, "plans side by side, because the loop keeps offsets that do not tell the plans' topics apart; if they lack the topic's name and it reads several topics, it loses messages")
-	s.NotCheckedIf(!s.takesOver(), "schedules, because this broker gives no message to a second consumer while the first one has it")
-	s.NotCheckedIf(s.takesOver() && !s.hasSchedules(), "schedules, because the loop makes no request to a server of the test")
+	s.NotCheckedIf(s.sharesOffsets, "plans side by side, because the loop keeps offsets that do not tell the plans' topics apart; if they lack the topic's name and it reads several topics, it loses messages")
+	s.NotCheckedIf(!s.canTakeOver(), "schedules, because this broker gives no message to a second consumer while the first one has it")
+	s.NotCheckedIf(s.canTakeOver() && !s.hasSchedules(), "schedules, because the loop makes no request to a server of the test")
 	s.NotChecked(s.brokerNeverDoes...)
 	s.ListMissedFaults("the loop never came to that point")
 }
 
-// simplifier is an [adapters.Broker] that lacks something of a real one.
-type simplifier interface{ NeverDoes() []string }
+// simplifiedBroker is an [adapters.Broker] that lacks something of a real one.
+type simplifiedBroker interface{ NeverDoes() []string }

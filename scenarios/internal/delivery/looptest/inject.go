@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
@@ -16,11 +17,12 @@ import (
 
 // setHit says how to find out whether the fault changed anything.
 func (p place) setHit(hit func() bool) {
-	p.of.Mu.Lock()
-	defer p.of.Mu.Unlock()
+	p.execution.Mu.Lock()
+	defer p.execution.Mu.Unlock()
 	p.fault.hit = hit
 }
 
+// missed records that the fault changed nothing.
 func (p place) missed() plan.Fault {
 	p.setHit(func() bool { return false })
 	return plan.NoFault
@@ -28,17 +30,18 @@ func (p place) missed() plan.Fault {
 
 // injectInCall leaves the fault to package instance.
 func injectInCall(_ context.Context, p place) plan.Fault {
-	if f := p.fault.Fault; f == plan.Crash || p.stop != nil && p.of.CanInject(f, p.stop) {
+	f := p.fault.Fault
+	if f == plan.Crash || (p.stop != nil && p.execution.CanInject(f, p.stop)) {
 		p.stop.Aim(&p.fault.Step)
 		return f
 	}
-	p.of.suite.CannotTry(p.fault.name(), "it cannot happen at that point, or with this server")
+	p.execution.suite.CannotTry(p.fault.name(), "it cannot happen at that point, or with this server")
 	return p.missed()
 }
 
 func failHandler(ctx context.Context, p place) plan.Fault {
 	p.noteFailure()
-	if p.fault.lasts {
+	if p.fault.isPersistent {
 		timeout.Pause(ctx, repeatPause)
 	}
 	if p.stop == nil || p.stop.Request == nil {
@@ -48,7 +51,7 @@ func failHandler(ctx context.Context, p place) plan.Fault {
 }
 
 func (p place) noteFailure() {
-	x := p.of
+	x := p.execution
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
 	p.message.attempts.failures++
@@ -58,37 +61,40 @@ func (p place) noteFailure() {
 	}
 }
 
-// garble makes the body invalid in JSON, protobuf and Avro. It keeps the id, so that the kit finds the dead letter.
-func garble(m *message) {
-	m.Body, m.defect = append(bytes.Repeat([]byte{0xff}, binary.MaxVarintLen64+1), m.ID...), "its body cannot be decoded"
+// corruptBody makes the body invalid in JSON, protobuf and Avro. It keeps the id, so that the kit finds the dead letter.
+func corruptBody(m *message) {
+	overlongVarint := bytes.Repeat([]byte{0xff}, binary.MaxVarintLen64+1)
+	m.Body = append(overlongVarint, m.ID...)
+	m.defect = "its body cannot be decoded"
 }
 
 // shutDown asks the loop to end. An effect fails only if its own context ends with that.
 func shutDown(ctx context.Context, p place) plan.Fault {
 	p.log(model.ContextEnded, "")
-	p.of.Mu.Lock()
-	p.to.Asked = true
+	p.execution.Mu.Lock()
+	p.consumer.Asked = true
 	canEnd := p.applying != nil && p.applying.Done() != nil
-	p.of.Mu.Unlock()
-	if p.to.Call.Cancel(); canEnd {
-		return standUntilQuiet(ctx, p) // a client may pass the end on through a goroutine
+	p.execution.Mu.Unlock()
+	p.consumer.Call.Cancel()
+	if canEnd {
+		return parkUntilQuiet(ctx, p) // a client may pass the end on through a goroutine
 	}
 	return plan.NoFault
 }
 
 func endSession(ctx context.Context, p place) plan.Fault {
 	p.log(model.SessionOver, "")
-	p.of.Check("end the session", p.to.Client.Expire(ctx))
+	p.execution.Check("end the session", p.consumer.Client.Expire(ctx))
 	return plan.NoFault
 }
 
 func letAnotherJoin(ctx context.Context, p place) plan.Fault {
-	p.of.startAnother(ctx)
+	p.execution.startAnother(ctx)
 	return plan.NoFault
 }
 
 func (p place) partition() int {
-	return rig.Locked(&p.of.Mu, func() int { return p.message.copies[0].partition })
+	return rig.Locked(&p.execution.Mu, func() int { return p.message.copies[0].partition })
 }
 
 // disturb injects a fault that the broker states.
@@ -97,12 +103,12 @@ func disturb(f adapters.BrokerFault) func(context.Context, place) plan.Fault {
 		var hit func() bool
 		var err error
 		if f.Inject != nil {
-			hit, err = f.Inject(ctx, p.to.Client, p.partition())
+			hit, err = f.Inject(ctx, p.consumer.Client, p.partition())
 		} else {
-			err = p.of.Broker.Disturb(ctx, f.Name, p.partition())
+			err = p.execution.Broker.Disturb(ctx, f.Name, p.partition())
 		}
 		if errors.Is(err, adapters.ErrNotSupported) {
-			p.of.cannotHave(p.fault, "this broker cannot be broken in such a way")
+			p.execution.ruleOutFault(p.fault, "this broker cannot be broken in such a way")
 		}
 		if err != nil { // for example, because only one node is left
 			return p.missed()
@@ -113,15 +119,16 @@ func disturb(f adapters.BrokerFault) func(context.Context, place) plan.Fault {
 	}
 }
 
-// stand holds a delivery until it may go on, its consumer dies, or its context ends.
-func (p place) stand(ctx context.Context, mayGoOn func(*timeout.Stopwatch) bool) {
-	p.of.Poll(ctx, func(w *timeout.Stopwatch) bool {
-		return p.to.IsDead() || rig.Locked(&p.of.Mu, func() bool { return p.applying != nil && p.applying.Err() != nil }) || mayGoOn(w)
+// park holds a delivery until it may go on, its consumer dies, or its context ends.
+func (p place) park(ctx context.Context, mayGoOn func(*timeout.Stopwatch) bool) {
+	p.execution.Poll(ctx, func(w *timeout.Stopwatch) bool {
+		isCancelled := func() bool { return p.applying != nil && p.applying.Err() != nil }
+		return p.consumer.IsDead() || rig.Locked(&p.execution.Mu, isCancelled) || mayGoOn(w)
 	})
 }
 
-func standUntilQuiet(ctx context.Context, p place) plan.Fault {
-	p.stand(ctx, func(w *timeout.Stopwatch) bool { return w.Quiet > quietFor })
+func parkUntilQuiet(ctx context.Context, p place) plan.Fault {
+	p.park(ctx, func(w *timeout.Stopwatch) bool { return w.Quiet > quietPeriod })
 	return plan.NoFault
 }
 
@@ -129,12 +136,12 @@ func standUntilQuiet(ctx context.Context, p place) plan.Fault {
 // If nothing moves any more, the handler goes on.
 func crashOncePassed(ctx context.Context, p place) plan.Fault {
 	isPassed := false
-	p.stand(ctx, func(w *timeout.Stopwatch) bool {
-		isPassed = rig.Locked(&p.of.Mu, func() bool { return p.message.isBefore(p.of.committed) })
-		return isPassed || w.Quiet > quietFor
+	p.park(ctx, func(w *timeout.Stopwatch) bool {
+		isPassed = rig.Locked(&p.execution.Mu, func() bool { return p.message.isPassedIn(p.execution.committed) })
+		return isPassed || w.Quiet > quietPeriod
 	})
 	if isPassed {
-		p.of.crash(p.to, p.message)
+		p.execution.crash(p.consumer, p.message)
 	}
 	return plan.NoFault
 }
@@ -147,33 +154,33 @@ func (x *execution) crash(c *consumer, at *message) {
 // letAnotherArrive publishes one more message. A loop that commits what it has read, and not what it has handled, then passes it too
 // early.
 func letAnotherArrive(ctx context.Context, p place) plan.Fault {
-	x := p.of
-	slow := &fault{Step: plan.Step{Fault: plan.CrashOncePassed}, kind: x.suite.kinds[plan.CrashOncePassed], left: 1}
+	x := p.execution
+	slow := &fault{Step: plan.Step{Fault: plan.CrashOncePassed}, faultKind: x.suite.kinds[plan.CrashOncePassed], left: 1}
 	key, partition := string(p.message.Key), p.partition()
-	x.meanwhile(func() { x.publishNew(ctx, key, partition, slow) })
-	return standUntilQuiet(ctx, p)
+	x.publishInBackground(func() { x.publishNew(ctx, key, partition, slow) })
+	return parkUntilQuiet(ctx, p)
 }
 
 // letOthersOvertake holds a delivery while other consumers handle new messages, until they are done or wait for its locks.
 func letOthersOvertake(ctx context.Context, p place) plan.Fault {
-	x := p.of
-	x.meanwhile(func() {
+	x := p.execution
+	x.publishInBackground(func() {
 		x.publishNew(ctx, "other", p.fault.Partition)
 		if x.partitions == 1 { // the broker deals its messages out in turn
 			x.publishNew(ctx, "other", 0)
 		}
 	})
-	p.stand(ctx, func(w *timeout.Stopwatch) bool {
-		return w.Quiet > quietFor || slices.ContainsFunc(rig.Locked(&x.Mu, x.Running), func(c *consumer) bool { return c.Call.WaitsForLock(ctx) })
+	p.park(ctx, func(w *timeout.Stopwatch) bool {
+		return w.Quiet > quietPeriod || slices.ContainsFunc(rig.Locked(&x.Mu, x.Running), func(c *consumer) bool { return c.Call.WaitsForLock(ctx) })
 	})
 	return plan.NoFault
 }
 
-// meanwhile publishes beside a parked delivery, because a seed may wait for that delivery's locks. The plan goes on when both are done.
-func (x *execution) meanwhile(publish func()) {
-	x.count(&x.standing, 1)
+// publishInBackground publishes beside a parked delivery, because a seed may wait for that delivery's locks. The plan goes on when both are done.
+func (x *execution) publishInBackground(publish func()) {
+	x.addParked(1)
 	go func() {
-		defer x.count(&x.standing, -1)
+		defer x.addParked(-1)
 		publish()
 	}()
 }
@@ -181,28 +188,29 @@ func (x *execution) meanwhile(publish func()) {
 // letAnotherTakeOver lets two consumers hold the same message. The first one goes on when the other has finished the message, has
 // given it back, or waits for a lock of the server. Only a wait inside the process needs a timer.
 func letAnotherTakeOver(ctx context.Context, p place) plan.Fault {
-	x, m := p.of, p.message
+	x, m := p.execution, p.message
 	applied := rig.Locked(&x.Mu, func() int { return len(m.applied) })
 	endSession(ctx, p)
 	x.startAnother(ctx)
 	var other *consumer
-	repeatAt := commitsWithin
-	p.stand(ctx, func(w *timeout.Stopwatch) bool {
+	repeatAt := commitTimeout
+	p.park(ctx, func(w *timeout.Stopwatch) bool {
 		if other == nil {
-			other, w.Quiet = p.successor(), 0
-			switch { // the client of the first consumer may have got the message back
-			case other != nil || w.Total < repeatAt:
-			case x.suite.Loop.Acks:
-				repeatAt *= 2 // each time costs the message a delivery
-				x.redeliver(ctx)
-			default:
-				repeatAt += commitsWithin
-				x.Check("end the session again", p.to.Client.Expire(ctx))
+			other = p.successor()
+			w.Quiet = 0
+			if other == nil && w.Total >= repeatAt {
+				repeatAt = p.takeAwayAgain(ctx, repeatAt)
 			}
-			return w.Total > joinsWithin
+			return w.Total > receiveTimeout
 		}
-		isOver := rig.Locked(&x.Mu, func() bool { return len(m.applied) > applied || m.isBefore(x.committed) || len(m.workers) > p.number+1 })
-		return isOver || other.IsDead() || other.Call.WaitsForLock(ctx) || w.Quiet > x.Group.Patience
+		isFinished := rig.Locked(&x.Mu, func() bool {
+			wasGivenBack := len(m.workers) > p.number+1
+			return len(m.applied) > applied || m.isPassedIn(x.committed) || wasGivenBack
+		})
+		if isFinished || other.IsDead() {
+			return true
+		}
+		return other.Call.WaitsForLock(ctx) || w.Quiet > x.Group.Patience
 	})
 	if other == nil {
 		return p.missed()
@@ -210,10 +218,22 @@ func letAnotherTakeOver(ctx context.Context, p place) plan.Fault {
 	return plan.NoFault
 }
 
+// takeAwayAgain takes the message from its first consumer once more, because that one's client may have got it back. It
+// gets the time at which this was due, and returns the next.
+func (p place) takeAwayAgain(ctx context.Context, dueAt time.Duration) (nextAt time.Duration) {
+	x := p.execution
+	if x.suite.Loop.Acks {
+		x.redeliver(ctx)
+		return 2 * dueAt // each time costs the message a delivery
+	}
+	x.Check("end the session again", p.consumer.Client.Expire(ctx))
+	return dueAt + commitTimeout
+}
+
 // successor returns another consumer that has got a message; nil: there is none yet.
 func (p place) successor() *consumer {
-	for _, c := range rig.Locked(&p.of.Mu, p.of.Running) {
-		if c != p.to && c.Client.Received() != "" {
+	for _, c := range rig.Locked(&p.execution.Mu, p.execution.Running) {
+		if c != p.consumer && c.Client.Received() != "" {
 			return c
 		}
 	}
@@ -222,16 +242,17 @@ func (p place) successor() *consumer {
 
 // crashServer kills the loop's database and starts it again. Requests wait at the gate meanwhile.
 func crashServer(ctx context.Context, p place) plan.Fault {
-	x := p.of
+	x := p.execution
 	x.server.Lock()
 	defer x.server.Unlock()
-	if !x.suite.CanCrashServer() || p.to.IsDead() {
+	if !x.suite.CanCrashServer() || p.consumer.IsDead() {
 		return p.missed()
 	}
 	crash := p.event(model.ServerCrashed, "")
 	crash.At = x.Now()
 	happened, err := x.CrashServer(ctx)
-	if x.Check("crash the server", err); !happened {
+	x.Check("crash the server", err)
+	if !happened {
 		x.suite.CannotTry(p.fault.name(), "another test uses the server")
 		return p.missed()
 	}

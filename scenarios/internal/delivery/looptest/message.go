@@ -17,27 +17,27 @@ import (
 // message is one message of a plan. The mutex of the execution guards what changes.
 type message struct {
 	adapters.Outgoing
-	number  int
-	suite   *suite
-	batch   *observe.Messages // that it was made with
-	inBatch int               // from 1
-	resent  adapters.Outgoing // the same event under a new id, with the option ResendsEvents
-	names   envelope.Forms    // by which a text refers to it: its id, and whatever the team derives from the id
-	whole   envelope.Forms    // of its body
-	onWire  [][]byte          // its id as a driver may send it
-	defect  string            // why no loop can handle it; empty: it is good
-	faults  []*fault
-	madeAt  time.Duration // and seeded
-	idle    time.Duration // see [observe.Timeline.Idle]
+	number    int
+	suite     *suite
+	batch     *observe.Messages // that it was made with
+	inBatch   int               // from 1
+	resent    adapters.Outgoing // the same event under a new id, with the option ResendsEvents
+	names     envelope.Forms    // by which a text refers to it: its id, and whatever the team derives from the id
+	bodyForms envelope.Forms    // of its body
+	onWire    [][]byte          // its id as a driver may send it
+	defect    string            // why no loop can handle it; empty: it is good
+	faults    []*fault
+	madeAt    time.Duration // when it was made and seeded
+	idle      time.Duration // see [observe.Timeline.Idle]
 
 	statements map[string]model.DeliveryEvent // from Message.SQL, with the event for their execution
-	copies     []copyAt
+	copies     []position
 	attempts   attempts
-	workers    []int    // of its deliveries
-	repeats    int      // the most of one of them, see [delivery.repeats]
+	workers    []int    // the worker of each of its deliveries
+	repeats    int      // the highest of its deliveries, see [delivery.repeats]
 	applied    []string // the names of its effects outside the loop's database
 	owed       []string // see [observe.Request.WasDroppedFor]
-	aside      bool     // the loop has said so
+	isPutAside bool     // the loop has said that it is a dead letter
 	// As of the last [execution.look]:
 	stored    []observe.Row       // its committed effects
 	result    model.DeliveryEvent // of the watching queries; zero: unknown
@@ -45,8 +45,8 @@ type message struct {
 	isRetried bool                // it waits in another topic that the loop reads
 }
 
-// copyAt is where a copy of a message lies.
-type copyAt struct {
+// position is where a copy of a message lies.
+type position struct {
 	partition int
 	offset    int64
 }
@@ -69,8 +69,11 @@ func (x *execution) newMessage(key string, faults ...*fault) *message {
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
 	m := &message{suite: s, number: len(x.messages) + 1, batch: x.batch, faults: faults, statements: map[string]model.DeliveryEvent{}}
-	if m.inBatch = m.number; m.batch == nil {
-		m.batch, m.inBatch, m.madeAt = s.Sender.New(1), 1, x.At(time.Now())
+	m.inBatch = m.number
+	if m.batch == nil {
+		m.batch = s.Sender.New(1)
+		m.inBatch = 1
+		m.madeAt = x.At(time.Now())
 	} else if m.inBatch > len(m.batch.All) {
 		s.NotChecked("in some plans, that the loop goes on after the last fault, because all seeded messages were used up")
 		return nil
@@ -80,22 +83,23 @@ func (x *execution) newMessage(key string, faults ...*fault) *message {
 	}
 	m.Outgoing = outgoing(s.Loop, m.batch.All[m.inBatch-1], key)
 	for _, f := range faults {
-		if f.spoil != nil {
-			f.spoil(m)
+		if f.corrupt != nil {
+			f.corrupt(m)
 		}
 	}
-	m.whole, m.onWire = envelope.Of(m.Body), [][]byte{[]byte(observe.RowID(m.ID))}
-	m.answerTo(m.Outgoing)
+	m.bodyForms = envelope.Of(m.Body)
+	m.onWire = [][]byte{[]byte(observe.RowID(m.ID))}
+	m.recognizeBy(m.Outgoing)
 	if s.Config.ResendsEvents && m.number <= len(x.Plan.Keys) {
 		m.resent = outgoing(s.Loop, m.batch.Resend(m.inBatch), key)
-		m.answerTo(m.resent)
+		m.recognizeBy(m.resent)
 	}
 	x.messages = append(x.messages, m)
 	return m
 }
 
-// answerTo lets the kit recognise the message by a copy's id, and by its body if that hides the id.
-func (m *message) answerTo(sent adapters.Outgoing) {
+// recognizeBy lets the kit recognise the message by a copy's id, and by its body if that hides the id.
+func (m *message) recognizeBy(sent adapters.Outgoing) {
 	m.onWire = append(m.onWire, envelope.OnWire(sent.ID)...)
 	m.names = slices.Concat(m.names, envelope.Of([]byte(sent.ID)), envelope.OnWire(sent.ID))
 	if m.suite.bodyHasID && !m.names.IsIn(sent.Body) {
@@ -138,11 +142,11 @@ func (x *execution) publish(ctx context.Context, m *message, out adapters.Outgoi
 	}
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
-	if slices.Contains(m.copies, copyAt{partition, offset}) {
+	if slices.Contains(m.copies, position{partition, offset}) {
 		x.suite.NotChecked("a message that is published twice, because the broker drops the second copy")
 		return nil
 	}
-	m.copies = append(m.copies, copyAt{partition, offset})
+	m.copies = append(m.copies, position{partition, offset})
 	x.Add(model.DeliveryEvent{Message: m.number, What: model.Published, Partition: partition, Offset: offset, Detail: string(m.Key)})
 	if m.defect != "" {
 		x.Add(model.DeliveryEvent{Message: m.number, What: model.NeverWorks, Detail: m.defect})
@@ -153,9 +157,13 @@ func (x *execution) publish(ctx context.Context, m *message, out adapters.Outgoi
 	return nil
 }
 
-// mayRace reports whether a second partition would let two messages overlap. Otherwise it tries how the loop keeps them apart.
+// mayRace reports whether a second partition would let two messages overlap. If it would not, a plan may use one, to test
+// how the loop keeps the partitions apart.
 func (x *execution) mayRace() bool {
-	return x.suite.watchesTotal() || len(x.Plan.Zones) > 1 || slices.ContainsFunc(x.Plan.Steps, func(s plan.Step) bool { return x.suite.kinds[s.Fault].regroups })
+	if x.suite.watchesTotal() || len(x.Plan.Zones) > 1 {
+		return true
+	}
+	return slices.ContainsFunc(x.Plan.Steps, func(s plan.Step) bool { return x.suite.kinds[s.Fault].rebalances })
 }
 
 // find returns the message that a value belongs to; nil: there is none. The caller holds x.Mu.
@@ -170,9 +178,9 @@ func (x *execution) find(value []byte) *message {
 	return x.messages[at]
 }
 
-// isBefore reports whether every copy of the message is committed. A shorter plan may publish no copy.
-func (m *message) isBefore(committed []adapters.Progress) bool {
-	return !slices.ContainsFunc(m.copies, func(at copyAt) bool { return !committed[at.partition].Has(at.offset) })
+// isPassedIn reports whether every copy of the message is committed. A shorter plan may publish no copy.
+func (m *message) isPassedIn(committed []adapters.Progress) bool {
+	return !slices.ContainsFunc(m.copies, func(at position) bool { return !committed[at.partition].Has(at.offset) })
 }
 
 // effects returns the names of the effects that the loop has announced or sent, each once.
@@ -197,4 +205,4 @@ func (m *message) hasEffect() bool {
 }
 
 // isOpen reports whether the loop still owes the message its effect.
-func (m *message) isOpen() bool { return len(m.copies) > 0 && !m.hasEffect() && !m.aside }
+func (m *message) isOpen() bool { return len(m.copies) > 0 && !m.hasEffect() && !m.isPutAside }

@@ -14,36 +14,42 @@ import (
 // outputs are the topics that a loop writes to when nothing fails. The value says whether a topic gets each message as it was.
 type outputs map[string]bool
 
-// outputsIn finds them after a plan in which nothing failed.
+// outputsIn finds the outputs among the records of a plan in which nothing failed.
 func outputsIn(written []adapters.Elsewhere, messages []*message) outputs {
-	all := outputs{}
-	for _, w := range written {
-		all[w.Topic] = all[w.Topic] || slices.ContainsFunc(messages, func(m *message) bool { return m.isWholeIn(w) })
+	found := outputs{}
+	for _, record := range written {
+		hasWholeMessage := slices.ContainsFunc(messages, func(m *message) bool { return m.isWholeIn(record) })
+		found[record.Topic] = found[record.Topic] || hasWholeMessage
 	}
-	return all
+	return found
 }
 
-func (m *message) isNamedIn(w adapters.Elsewhere) bool {
-	return m.names.IsIn(w.Body) || m.names.IsIn(w.Labels)
+func (m *message) isNamedIn(record adapters.Elsewhere) bool {
+	return m.names.IsIn(record.Body) || m.names.IsIn(record.Labels)
 }
 
-func (m *message) isWholeIn(w adapters.Elsewhere) bool { return m.whole.IsIn(w.Body) && m.isNamedIn(w) }
+func (m *message) isWholeIn(record adapters.Elsewhere) bool {
+	return m.bodyForms.IsIn(record.Body) && m.isNamedIn(record)
+}
 
 // waitsIn reports whether a group will read the message in another topic.
-func (m *message) waitsIn(w adapters.Elsewhere) bool { return w.IsRead && !w.Passed && m.isNamedIn(w) }
+func (m *message) waitsIn(record adapters.Elsewhere) bool {
+	return record.IsRead && !record.Passed && m.isNamedIn(record)
+}
 
 // deadLetters returns the topics in which the loop has put a message aside, with the number of whole copies. A loop may report
 // each failure there with the id alone, so that is not counted.
 func (o outputs) deadLetters(m *message, written []adapters.Elsewhere) map[string]int {
 	copies := map[string]int{}
-	for _, w := range written {
-		getsMessages, isOutput := o[w.Topic]
+	for _, record := range written {
+		getsMessages, isOutput := o[record.Topic]
 		switch {
-		case w.IsRead || getsMessages:
-		case m.isWholeIn(w):
-			copies[w.Topic]++
-		case !isOutput && m.isNamedIn(w): // an output can name the message that it belongs to
-			copies[w.Topic] += 0
+		case record.IsRead || getsMessages:
+			// This is a retry, or a regular output.
+		case m.isWholeIn(record):
+			copies[record.Topic]++
+		case !isOutput && m.isNamedIn(record): // an output can name the message that it belongs to
+			copies[record.Topic] += 0 // lists the topic, and counts no copy
 		}
 	}
 	return copies
@@ -53,23 +59,32 @@ func (o outputs) deadLetters(m *message, written []adapters.Elsewhere) map[strin
 // found in them.
 func (o outputs) unclear(messages []*message, written []adapters.Elsewhere) []string {
 	isClear := map[string]bool{}
-	for _, w := range written {
-		_, isOutput := o[w.Topic]
-		isClear[w.Topic] = isClear[w.Topic] || isOutput || w.IsRead || slices.ContainsFunc(messages, func(m *message) bool { return m.isNamedIn(w) })
+	for _, record := range written {
+		_, isOutput := o[record.Topic]
+		if isClear[record.Topic] {
+			continue
+		}
+		isNamed := func(m *message) bool { return m.isNamedIn(record) }
+		isClear[record.Topic] = isOutput || record.IsRead || slices.ContainsFunc(messages, isNamed)
 	}
 	maps.DeleteFunc(isClear, func(_ string, is bool) bool { return is })
 	return slices.Sorted(maps.Keys(isClear))
 }
 
-// shortestShelfLife is too little for anyone to read a dead letter.
-const shortestShelfLife = time.Minute
+// minDeadLetterTTL is too little for anyone to read a dead letter.
+const minDeadLetterTTL = time.Minute
 
 // noteExpiry says how long the broker keeps a dead letter that has no reader. The caller holds x.Mu.
 func (x *execution) noteExpiry(m *message, topic string) {
-	for _, w := range x.elsewhere {
-		switch after := w.ExpiresAfter; {
-		case w.Topic != topic || w.IsRead || w.Reader != "" || after == 0 || !m.isNamedIn(w):
-		case after < shortestShelfLife:
+	for _, record := range x.elsewhere {
+		if record.Topic != topic || !m.isNamedIn(record) {
+			continue
+		}
+		after := record.ExpiresAfter
+		switch {
+		case record.IsRead || record.Reader != "" || after == 0:
+			// The dead letter has a reader, or never expires.
+		case after < minDeadLetterTTL:
 			x.suite.Undecided(fmt.Sprintf("the broker deletes a dead letter in %s after only %s, and then its message is lost. "+
 				"Does it keep the expiry of a retry?", topic, observe.Short(after)))
 		default:
@@ -80,9 +95,10 @@ func (x *execution) noteExpiry(m *message, topic string) {
 
 // noteOtherTopics notes in which other topics a message lies in the end. The caller holds x.Mu.
 func (x *execution) noteOtherTopics(m *message) {
-	found, isGone := x.suite.outputs.deadLetters(m, x.elsewhere), m.isOpen() && m.isBefore(x.reported)
-	if len(found) > 0 || m.aside {
-		x.suite.asides.Store(true)
+	found := x.suite.outputs.deadLetters(m, x.elsewhere)
+	isGone := m.isOpen() && m.isPassedIn(x.reported) // committed without its effect
+	if len(found) > 0 || m.isPutAside {
+		x.suite.makesDeadLetters.Store(true)
 	}
 	for _, topic := range slices.Sorted(maps.Keys(found)) {
 		if found[topic] >= model.ManyCopies {
@@ -96,9 +112,11 @@ func (x *execution) noteOtherTopics(m *message) {
 	if !isGone || len(found) > 0 || len(m.workers) == 0 {
 		return
 	}
-	for _, w := range slices.Backward(x.elsewhere) {
-		if _, isOutput := x.suite.outputs[w.Topic]; w.IsRead && !isOutput && !m.isRetried && m.isNamedIn(w) {
-			x.Add(model.DeliveryEvent{Message: m.number, What: model.EndsRetried, Detail: w.Topic})
+	for _, record := range slices.Backward(x.elsewhere) {
+		_, isOutput := x.suite.outputs[record.Topic]
+		isRetry := record.IsRead && !isOutput
+		if isRetry && !m.isRetried && m.isNamedIn(record) {
+			x.Add(model.DeliveryEvent{Message: m.number, What: model.EndsRetried, Detail: record.Topic})
 			break
 		}
 	}

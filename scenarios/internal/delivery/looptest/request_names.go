@@ -9,23 +9,25 @@ import (
 
 // latestName names the consumer's latest request among those since the delivery began. The caller holds x.Mu.
 func (d *delivery) latestName() plan.RequestName {
-	name := d.to.latestName
+	name := d.consumer.latestName
 	name.Nth -= d.namesBefore[name.Kind]
 	return name
 }
 
 // isAtRequest reports whether a fault names the consumer's latest request. The caller holds x.Mu.
 func (d *delivery) isAtRequest(f *fault) bool {
-	if d.of.suite.usualKinds[f.Sent.Kind] {
+	if d.execution.suite.usualKinds[f.Sent.Kind] {
 		return f.Sent == d.latestName()
 	}
-	return f.Request == d.to.requests-d.before
+	return f.Request == d.consumer.requests-d.requestsBefore
 }
 
-// learnRequestNames keeps the names whose kind each message of the first plan can have had. The caller holds x.Mu.
+// learnRequestNames records the requests of the first plan. A kind of request is usual if the plan had it at least as
+// often as it has messages. Faults find such a request by its name, and any other by its number. The caller holds x.Mu.
 func (x *execution) learnRequestNames() {
 	s := x.suite
-	s.sent, s.usualKinds = x.sent, map[string]bool{}
+	s.requestNames = x.requestNames
+	s.usualKinds = map[string]bool{}
 	for kind, times := range x.allNames {
 		s.usualKinds[kind] = times >= len(x.Plan.Keys)
 	}
@@ -33,10 +35,10 @@ func (x *execution) learnRequestNames() {
 
 // wordsOf returns what stands for the n-th request of a clean message in a step.
 func (s *suite) wordsOf(n int) string {
-	if !s.usualKinds[s.sent[n].Kind] {
+	if !s.usualKinds[s.requestNames[n].Kind] {
 		return fmt.Sprint("request=", n)
 	}
-	return fmt.Sprintf("request=%d sent=%s", n, s.sent[n])
+	return fmt.Sprintf("request=%d sent=%s", n, s.requestNames[n])
 }
 
 func (s *suite) aimOf(f *fault) rig.Aim {

@@ -32,58 +32,88 @@ func (x *execution) attribute(c *consumer, s *instance.Stop) []*delivery {
 	if !r.InTransaction || c.sessions[id] == nil {
 		c.sessions[id] = &session{}
 	}
-	open, owners := c.sessions[id], x.named(c, r)
-	if w := x.suite.watch; w != nil {
-		if w.isBlind && len(open.deliveries) == 0 && !s.IsPreamble() {
-			owners = x.presumed(c, r)
-		}
-		if w.isNamedIn(r) {
-			x.suite.namesTables.Store(true)
-		}
-	}
-	if len(owners) == 0 && c.newest == nil && x.suite.nameless[statement.Kind(r)] > 0 && x.partitions == 1 && len(x.Running()) == 1 {
-		owners = x.presumed(c, r) // its first request, such as a claim under a hashed key
-		x.namelessSinceCommit[statement.Kind(r)]++
-	}
+	open := c.sessions[id]
+
+	owners := x.ownersOf(c, s, open)
 	open.deliveries = append(open.deliveries, owners...)
 	if len(owners) == 0 {
 		owners = open.deliveries
 	}
 	if len(owners) == 0 && r.Role == proxy.Statement {
-		x.nameless[statement.Kind(r)]++
-		x.namelessSinceCommit[statement.Kind(r)]++
+		x.writesWithoutID[statement.Kind(r)]++
+		x.writesWithoutIDSinceCommit[statement.Kind(r)]++
 	}
 	if len(owners) == 0 && c.newest != nil {
 		owners = []*delivery{c.newest}
 	}
 	if len(open.deliveries) > 0 {
-		for _, at := range open.unnamed {
-			if e, m := &x.Events[at], owners[0].message; e.Message != m.number {
-				e.Message, e.Delivery = m.number, 0 // its delivery may have begun later
-			}
-		}
-		open.unnamed, x.worked = nil, time.Now()
+		x.attributeEarlierEvents(open, owners[0].message)
+		x.lastRequestAt = time.Now()
 	}
-	if s.Number > 0 {
-		c.requests++
-		c.latestName = c.names.Next(x.Run, r)
-		x.allNames[c.latestName.Kind]++
-	}
-	for _, d := range owners {
-		c.owners[s] = d
-		if d.message.number == faultedMessage && d.number == 1 {
-			x.requests = c.requests - d.before
-			if s.Number > 0 {
-				x.errors[x.requests], x.sent[x.requests] = s.ServerErrors(), d.latestName()
-			}
+	x.countRequest(c, s, owners)
+	return owners
+}
+
+// ownersOf returns the deliveries that a request names. If the loop is known to send such a request without an id, it
+// guesses. The caller holds x.Mu.
+func (x *execution) ownersOf(c *consumer, s *instance.Stop, open *session) []*delivery {
+	r := s.Request
+	owners := x.namedDeliveries(c, r)
+	if w := x.suite.watch; w != nil {
+		if w.sendsNoIDs && len(open.deliveries) == 0 && !s.IsPreamble() {
+			owners = x.guessDeliveries(c, r)
 		}
+		if w.isNamedIn(r) {
+			x.suite.namesTables.Store(true)
+		}
+	}
+	if len(owners) > 0 || c.newest != nil {
+		return owners
+	}
+	// A consumer's first request may be a claim under a hashed key. With one consumer and one partition, its message is clear.
+	isUsualWithoutID := x.suite.writesWithoutID[statement.Kind(r)] > 0
+	if isUsualWithoutID && x.partitions == 1 && len(x.Running()) == 1 {
+		owners = x.guessDeliveries(c, r)
+		x.writesWithoutIDSinceCommit[statement.Kind(r)]++
 	}
 	return owners
 }
 
-// named returns the deliveries of the messages whose ids a request carries, in the order of the request. The caller holds x.Mu.
-func (x *execution) named(c *consumer, r *proxy.Request) (all []*delivery) {
-	position := map[*delivery]int{}
+// attributeEarlierEvents gives the first events of a transaction to the message that it has named since. The caller holds x.Mu.
+func (x *execution) attributeEarlierEvents(open *session, m *message) {
+	for _, at := range open.unnamed {
+		e := &x.Events[at]
+		if e.Message != m.number {
+			e.Message = m.number
+			e.Delivery = 0 // its delivery may have begun later
+		}
+	}
+	open.unnamed = nil
+}
+
+// countRequest numbers and names a request, so that faults can aim at it. The caller holds x.Mu.
+func (x *execution) countRequest(c *consumer, s *instance.Stop, owners []*delivery) {
+	if s.Number > 0 {
+		c.requests++
+		c.latestName = c.names.Next(x.Run, s.Request)
+		x.allNames[c.latestName.Kind]++
+	}
+	for _, d := range owners {
+		c.owners[s] = d
+		if d.message.number != faultedMessage || d.number != 1 {
+			continue
+		}
+		x.requests = c.requests - d.requestsBefore
+		if s.Number > 0 {
+			x.serverErrors[x.requests] = s.ServerErrors()
+			x.requestNames[x.requests] = d.latestName()
+		}
+	}
+}
+
+// namedDeliveries returns the deliveries of the messages whose ids a request carries, in the order of the request. The caller holds x.Mu.
+func (x *execution) namedDeliveries(c *consumer, r *proxy.Request) (deliveries []*delivery) {
+	indexInRequest := map[*delivery]int{}
 	for _, m := range x.messages {
 		at := -1
 		for _, id := range m.onWire {
@@ -91,22 +121,23 @@ func (x *execution) named(c *consumer, r *proxy.Request) (all []*delivery) {
 		}
 		if at >= 0 && len(m.copies) > 0 {
 			d := x.deliveryAt(c, m, r.Text)
-			all, position[d] = append(all, d), at
+			deliveries = append(deliveries, d)
+			indexInRequest[d] = at
 		}
 	}
-	slices.SortFunc(all, func(a, b *delivery) int { return position[a] - position[b] })
-	for _, d := range all {
+	slices.SortFunc(deliveries, func(a, b *delivery) int { return indexInRequest[a] - indexInRequest[b] })
+	for _, d := range deliveries {
 		for statement, written := range d.message.statements {
 			if r.Index([]byte(statement)) >= 0 {
 				x.Add(written)
 			}
 		}
 	}
-	return all
+	return deliveries
 }
 
-// presumed is for a loop that sends no ids. It probably works on the first message that is not committed. The caller holds x.Mu.
-func (x *execution) presumed(c *consumer, r *proxy.Request) []*delivery {
+// guessDeliveries is for a loop that sends no ids. It probably works on the first message that is not committed. The caller holds x.Mu.
+func (x *execution) guessDeliveries(c *consumer, r *proxy.Request) []*delivery {
 	for _, e := range x.Events {
 		if e.What == model.Published && !x.committed[e.Partition].Has(e.Offset) && c.Client.Received() != "" {
 			return []*delivery{x.deliveryAt(c, x.messages[e.Message-1], r.Text)}
@@ -120,11 +151,14 @@ func (x *execution) presumed(c *consumer, r *proxy.Request) []*delivery {
 func (x *execution) deliveryAt(c *consumer, m *message, request string) *delivery {
 	m.attempts.noteRequest(request)
 	d := c.latest[m]
-	mayBeNew := d != nil && d.opener != "" && d.applying == nil
-	if d == nil || mayBeNew && (d.ended || d.opener == request && d.repeats >= x.suite.repeats) {
+	mayBeNew := d != nil && d.firstRequest != "" && d.applying == nil
+	repeatsOpener := mayBeNew && d.firstRequest == request
+	followsCommit := mayBeNew && d.ended
+	repeatsTooOften := repeatsOpener && d.repeats >= x.suite.repeats
+	if d == nil || followsCommit || repeatsTooOften {
 		d = x.deliver(c, m)
-		d.opener = request
-	} else if mayBeNew && d.opener == request {
+		d.firstRequest = request
+	} else if repeatsOpener {
 		d.repeats++
 		m.repeats = max(m.repeats, d.repeats)
 	}
@@ -143,7 +177,8 @@ func (x *execution) logStop(c *consumer, from instance.Event) {
 			from.What = model.LoopReturned
 		}
 	}
-	if (from.What == model.LostRequest || from.What == model.LostReply) && from.Stop.Reply.Broken == "" && c.Asked {
+	isLost := from.What == model.LostRequest || from.What == model.LostReply
+	if isLost && from.Stop.Reply.Broken == "" && c.Asked {
 		return // the loop has abandoned the request itself, which excuses nothing
 	}
 	if from.What == model.NetworkBroken {
@@ -153,7 +188,8 @@ func (x *execution) logStop(c *consumer, from instance.Event) {
 	if d := c.owners[from.Stop]; d != nil {
 		e = d.event("", "")
 	}
-	if r := from.Stop.Request; from.What == model.Statement {
+	if from.What == model.Statement {
+		r := from.Stop.Request
 		if open := c.sessions[sessionID{r.Server, r.Session}]; len(open.deliveries) == 0 {
 			open.unnamed = append(open.unnamed, len(x.Events))
 		}

@@ -28,13 +28,13 @@ const (
 
 // sceneOf makes a scene whose log has to show each of its faults.
 func sceneOf(title string, consumers int, steps string) playscenes.Scene {
-	one := playscenes.Named(plan.Loop, consumers, title, steps)
-	for _, step := range one.Plan.Steps {
-		if step.Verb == plan.DeliveryFaultStep && one.Situation == nil { // a further fault only leads to the first one
-			one.Situation = playscenes.Any(tracesOf(step)...).Times(max(1, step.Rounds))
+	scene := playscenes.Named(plan.Loop, consumers, title, steps)
+	for _, step := range scene.Plan.Steps {
+		if step.Verb == plan.DeliveryFaultStep && scene.Situation == nil { // a further fault only leads to the first one
+			scene.Situation = playscenes.Any(tracesOf(step)...).Times(max(1, step.Rounds))
 		}
 	}
-	return one
+	return scene
 }
 
 // sweep breaks the second of three messages.
@@ -85,8 +85,8 @@ func isPutAside() playscenes.Moment {
 
 const endsEarlier = "the loop puts a message aside after fewer failures"
 
-// atEffect is [playscenes.Required] if the first plan came to the effect of its second message.
-func (s *suite) atEffect() playscenes.Need { return playscenes.RequiredIf(s.findsEffect.Load()) }
+// needAtEffect is [playscenes.Required] if the first plan came to the effect of its second message.
+func (s *suite) needAtEffect() playscenes.Need { return playscenes.RequiredIf(s.reachesEffect.Load()) }
 
 // FirstScenes implements [playscenes.Player].
 func (s *suite) FirstScenes() []playscenes.Scene {
@@ -99,7 +99,7 @@ func failsForEver() playscenes.Scene {
 	return sceneOf("a message failed for ever", 1, atSecond+"fails-for-ever")
 }
 
-func comesAgain(after time.Duration) playscenes.Scene {
+func lateDuplicateScene(after time.Duration) playscenes.Scene {
 	return sceneOf("the message came again just before the end of the redelivery window", 1, fmt.Sprintf("publish k1; clock by=%v; publish k1", after)).
 		Showing(published(), published().Later(after))
 }
@@ -112,22 +112,30 @@ func (s *suite) Scenes() [][]playscenes.Scene {
 	}
 	slow := sceneOf("a message was slow", 1, atSecond+"crash-once-passed"+before)
 	slow.Narrower = new(playscenes.Scene{Title: "a message was slow, and its consumer crashed once " + passed}.Showing(stands(), crashes()))
+
 	thrice := sceneOf("the handler failed at a message three times", 1, atSecond+"handler-failed rounds=3").Unless(endsEarlier, fails(), isPutAside())
 	thrice.Narrower = new(playscenes.Scene{Title: "the handler failed at a message more than once"}.Showing(fails(), fails(), playscenes.Any(model.EndsRetried)))
-	batches := [][]playscenes.Scene{{
-		sceneOf("the handler failed at a message", 1, atSecond+"handler-failed rounds=1").Needing(s.atEffect()),
+	first := []playscenes.Scene{
+		sceneOf("the handler failed at a message", 1, atSecond+"handler-failed rounds=1").Needing(s.needAtEffect()),
 		thrice,
 		slow,
 		sceneOf("a message arrived while the handler was busy with another one", 1, "publish k1; delivery-fault k1 fault=message-arrives"+before).
 			Showing(stands(), playscenes.Of(2, model.Published)).Needing(playscenes.Wanted),
 		sceneOf(fmt.Sprintf("the same message was in the %s twice", cmp.Or(s.Loop.Words.Topic, "topic")), 1, "publish k1; publish k2; publish k1").Showing(published().Times(2)...),
-	}, slices.Concat(s.scenesOfConsumer(), s.scenesOfBroker(), playscenes.OnDemand(s.scenesOfOptions()...), s.scenesOfEffects(), s.scenesOfDatabase())}
-	if window := s.Config.RedeliveryWindow; window > 0 && s.ages {
-		batches[0] = append(batches[0], playscenes.OnDemand(comesAgain(observe.JustWithin(window)))...)
 	}
-	batches = append(batches, s.pairs())
+	second := slices.Concat(
+		s.scenesOfConsumer(),
+		s.scenesOfBroker(),
+		playscenes.OnDemand(s.scenesOfOptions()...),
+		s.scenesOfEffects(),
+		s.scenesOfDatabase(),
+	)
+	if window := s.Config.RedeliveryWindow; window > 0 && s.canAge {
+		first = append(first, playscenes.OnDemand(lateDuplicateScene(observe.JustWithin(window)))...)
+	}
+	batches := [][]playscenes.Scene{first, second, s.faultPairScenes()}
 	if s.deliveryLimit > 0 {
-		batches = append(batches, []playscenes.Scene{untilLimit()})
+		batches = append(batches, []playscenes.Scene{deliveryLimitScene()})
 	}
 	if s.CanCrashServer() {
 		batches = append(batches, []playscenes.Scene{sceneOf("the database crashed", 1, threeMessages+"; publish k1"+andSecond+"server-killed"+before)})
@@ -152,7 +160,7 @@ func (s *suite) scenesOfConsumer() []playscenes.Scene {
 	outlasts.Beyond = "If the loop may give such a message up, write a dead letter, or say so with the option SkipsPoison"
 	return []playscenes.Scene{
 		outlasts,
-		sceneOf("the consumer crashed right before the effect", 1, atSecond+"crash"+before).Needing(s.atEffect()),
+		sceneOf("the consumer crashed right before the effect", 1, atSecond+"crash"+before).Needing(s.needAtEffect()),
 		sceneOf("the consumer crashed right after the effect", 1, atSecond+"crash"+after).Needing(playscenes.Wanted),
 		sceneOf("the consumer crashed right after "+commit, 1, atSecond+"crash point=after-commit").Showing(playscenes.Any(model.UnseenCommit), crashes()),
 		sceneOf("one of two consumers crashed", 2, forTwo+"; delivery-fault k1 fault=crash"+before).Showing(starts(), starts(), crashes()),
@@ -181,50 +189,52 @@ func (s *suite) stepsTo(f adapters.BrokerFault) string {
 	return steps
 }
 
-// pairs break the broker while the loop deals with a failed message: one that works at its next try, and one that does not. A fault
+// faultPairScenes break the broker while the loop deals with a failed message: one that works at its next try, and one that does not. A fault
 // of a write has its pair in its own scene.
-func (s *suite) pairs() (all []playscenes.Scene) {
+func (s *suite) faultPairScenes() (scenes []playscenes.Scene) {
+	failures := []struct{ howOften, fault string }{{"once", "handler-failed rounds=1"}, {"again and again", "poisoned"}}
 	joins := adapters.BrokerFault{Name: adapters.Disturbance(plan.InstanceJoins)}
 	for _, f := range append(slices.Clip(faultsOfBroker(s.Loop)), joins) {
-		for _, failure := range [][2]string{{"once", "handler-failed rounds=1"}, {"again and again", "poisoned"}} {
-			if !f.HitsWrites {
-				title := fmt.Sprintf("a message failed %s beside the fault %q", failure[0], f.Name)
-				all = append(all, sceneOf(title, 1, s.stepsTo(f)+andSecond+failure[1]).Showing(fails()))
-			}
+		if f.HitsWrites {
+			continue
+		}
+		for _, failure := range failures {
+			title := fmt.Sprintf("a message failed %s beside the fault %q", failure.howOften, f.Name)
+			scenes = append(scenes, sceneOf(title, 1, s.stepsTo(f)+andSecond+failure.fault).Showing(fails()))
 		}
 	}
-	return all
+	return scenes
 }
 
-func (s *suite) scenesOfBroker() (all []playscenes.Scene) {
+func (s *suite) scenesOfBroker() (scenes []playscenes.Scene) {
 	for _, f := range faultsOfBroker(s.Loop) {
 		name, steps := plan.BrokerFault(string(f.Name)), s.stepsTo(f)
 		if f.HitsWrites {
 			steps += andSecond + "poisoned"
 		}
-		one := sceneOf(f.Title, 1, steps)
+		scene := sceneOf(f.Title, 1, steps)
 		if f.HitsWrites {
-			one = one.Unless("the loop makes no such write for a failed message", playscenes.Any(model.BrokerDisturbed), fails())
+			scene = scene.Unless("the loop makes no such write for a failed message", playscenes.Any(model.BrokerDisturbed), fails())
 		}
 		if name == plan.TakenOver || name == plan.OffsetsReset {
-			one.Situation = append(one.Situation, playscenes.Any(model.Delivered))
+			scene.Situation = append(scene.Situation, playscenes.Any(model.Delivered))
 		}
-		all = append(all, one.Needing(playscenes.Wanted))
+		scenes = append(scenes, scene.Needing(playscenes.Wanted))
 	}
-	return all
+	return scenes
 }
 
-func (s *suite) scenesOfOptions() (all []playscenes.Scene) {
+func (s *suite) scenesOfOptions() (scenes []playscenes.Scene) {
 	if s.Config.Loop.SkipsUndecodable {
-		all = append(all, sceneOf("a message could not be decoded", 1, atSecond+"undecodable"), sceneOf("a message had an empty body", 1, atSecond+"empty-body"))
+		scenes = append(scenes, sceneOf("a message could not be decoded", 1, atSecond+"undecodable"), sceneOf("a message had an empty body", 1, atSecond+"empty-body"))
 	}
 	if s.Config.ResendsEvents {
-		all = append(all, sceneOf("the event came again under a new id", 1, threeMessages+"; publish k1 nonce=1").Showing(published().Times(2)...))
+		scenes = append(scenes, sceneOf("the event came again under a new id", 1, threeMessages+"; publish k1 nonce=1").Showing(published().Times(2)...))
 	}
 	if s.Config.RecoversPanics {
-		all = append(all, sceneOf("the handler panicked", 1, atSecond+"panic"+before))
+		scenes = append(scenes, sceneOf("the handler panicked", 1, atSecond+"panic"+before))
 	}
-	return all
+	return scenes
 }
 
 // scenesOfEffects break each effect of a message. The other scenes break the first one.
@@ -236,7 +246,7 @@ func (s *suite) scenesOfEffects() []playscenes.Scene {
 			stops[n-1].Need = playscenes.Wanted
 		}
 	}
-	all := sweep(stops, []playscenes.Row{
+	scenes := sweep(stops, []playscenes.Row{
 		{Fault: plan.HandlerFailed, Title: "{stop} failed", At: playscenes.AfterFirst},
 		{Fault: plan.Crash, Title: "the consumer crashed before {stop}", At: playscenes.AfterFirst},
 		{Fault: plan.EffectReplyLost, Title: "the provider's reply to {stop} was lost", Skip: !s.sendsHTTP.Load()},
@@ -246,11 +256,11 @@ func (s *suite) scenesOfEffects() []playscenes.Scene {
 		for k := 1; k <= 3; k++ {
 			steps += fmt.Sprintf("; delivery-fault k%d fault=handler-failed%s round=%d", k, before, len(s.effects)+i+1)
 		}
-		one := sceneOf(fmt.Sprintf("the effect %q failed", name), 1, steps)
-		one.NeedsOneFault = true
-		all = append(all, one)
+		scene := sceneOf(fmt.Sprintf("the effect %q failed", name), 1, steps)
+		scene.NeedsOneFault = true
+		scenes = append(scenes, scene)
 	}
-	return all
+	return scenes
 }
 
 // scenesOfDatabase break each request that the loop made for one message in the first plan.
@@ -261,11 +271,11 @@ func (s *suite) scenesOfDatabase() []playscenes.Scene {
 	var stops []playscenes.Stop
 	for n := 1; n <= s.requests; n++ {
 		stops = append(stops, playscenes.Stop{
-			Name: fmt.Sprint("request ", n), Words: s.wordsOf(n), Number: n, Errors: s.errors[n],
-			Need: playscenes.RequiredIf(s.usualKinds[s.sent[n].Kind]),
+			Name: fmt.Sprint("request ", n), Words: s.wordsOf(n), Number: n, Errors: s.serverErrors[n],
+			Need: playscenes.RequiredIf(s.usualKinds[s.requestNames[n].Kind]),
 		})
 	}
-	all := sweep(stops, []playscenes.Row{
+	scenes := sweep(stops, []playscenes.Row{
 		{Fault: plan.RequestLost, Title: "{stop} to the database was lost"},
 		{Fault: plan.ReplyLost, Title: "the reply to {stop} of the database was lost"},
 		{Fault: plan.ServerError, Title: "the database failed {stop}"},
@@ -277,14 +287,15 @@ func (s *suite) scenesOfDatabase() []playscenes.Scene {
 		}, {
 			Fault: plan.TakenOver, Title: "{stop} to the database was late, and another consumer got the message",
 			Steps: "publish k1; publish k2; delivery-fault k2 {fault}", Shows: []playscenes.Moment{received()},
-			At: playscenes.AfterFirst, Skip: !s.takesOver(), Optional: true,
+			At: playscenes.AfterFirst, Skip: !s.canTakeOver(), Optional: true,
 		},
 	})
 	const restarts = "; delivery-fault k3 fault=crash point=after-commit" // a cache in the process would answer the duplicate
-	return append(all,
-		sceneOf("the database was unreachable when a duplicate came to a new consumer", 1, threeMessages+"; publish k2; delivery-fault k2 delivery=2 fault=outage request=1"+restarts),
-		sceneOf("the database failed a new consumer's first request for a duplicate", 1, threeMessages+"; publish k2; delivery-fault k2 delivery=2 fault=server-error request=1"+restarts),
+	const atDuplicate = threeMessages + "; publish k2; delivery-fault k2 delivery=2 fault="
+	return append(scenes,
+		sceneOf("the database was unreachable when a duplicate came to a new consumer", 1, atDuplicate+"outage request=1"+restarts),
+		sceneOf("the database failed a new consumer's first request for a duplicate", 1, atDuplicate+"server-error request=1"+restarts),
 		sceneOf("the database was unreachable", 1, atSecond+"outage request=1"),
-		sceneOf("the database was unreachable when a duplicate came", 1, threeMessages+"; publish k2; delivery-fault k2 delivery=2 fault=outage request=1"),
-		sceneOf("the database failed the first request for a duplicate", 1, threeMessages+"; publish k2; delivery-fault k2 delivery=2 fault=server-error request=1"))
+		sceneOf("the database was unreachable when a duplicate came", 1, atDuplicate+"outage request=1"),
+		sceneOf("the database failed the first request for a duplicate", 1, atDuplicate+"server-error request=1"))
 }

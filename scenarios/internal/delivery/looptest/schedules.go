@@ -46,18 +46,21 @@ func replaySchedules(ctx context.Context, h *adapters.Harness, c *config.Config,
 	return r, err != nil || r.Verdict != checker.Pass || c.Plan != "", err
 }
 
-func (s *suite) takesOver() bool {
+func (s *suite) canTakeOver() bool {
 	return slices.ContainsFunc(faultsOfBroker(s.Loop), func(f adapters.BrokerFault) bool { return f.Name == adapters.TakenOver })
 }
 
 // hasSchedules reports whether two consumers can have one message, and make requests for it.
-func (s *suite) hasSchedules() bool { return s.takesOver() && (s.Upstream != "" || s.sendsHTTP.Load()) }
+func (s *suite) hasSchedules() bool {
+	return s.canTakeOver() && (s.Upstream != "" || s.sendsHTTP.Load())
+}
 
 // search adds the schedules to a pass.
 func (s *suite) search(ctx context.Context, r checker.Report, found func(checker.Report)) (checker.Report, error) {
-	added, err := checker.Report{Verdict: checker.Pass, Search: &checker.Search{Workers: 2}}, error(nil)
+	added := checker.Report{Verdict: checker.Pass, Search: &checker.Search{Workers: 2}}
+	var err error
 	switch {
-	case s.holdsBack:
+	case s.buffersMessages:
 		added.Search.Why = "the loop holds messages back; give its batch a timer, or test its handler, too"
 	case !s.commits.Load():
 		added.Search.Why = "the loop commits nothing to its broker, so the kit cannot tell when a message is done; test its handler, too"
@@ -67,7 +70,9 @@ func (s *suite) search(ctx context.Context, r checker.Report, found func(checker
 	if added.Verdict != checker.Pass {
 		return added, err
 	}
-	r.Search, r.Gaps, r.Doubts = added.Search, playscenes.AppendNew(r.Gaps, added.Gaps...), playscenes.AppendNew(r.Doubts, added.Doubts...)
+	r.Search = added.Search
+	r.Gaps = playscenes.AppendNew(r.Gaps, added.Gaps...)
+	r.Doubts = playscenes.AppendNew(r.Doubts, added.Doubts...)
 	r.KeepEvidence(&added)
 	playscenes.KeepAccepted(&r, &added)
 	r.Counts.Add(added.Counts)
@@ -78,9 +83,9 @@ func (s *suite) search(ctx context.Context, r checker.Report, found func(checker
 
 func (s *suite) asHandler() *handlertest.Loop {
 	l := &handlertest.Loop{
-		Loop:    solo.Loop{Loop: s.Loop, Partitions: 1, StartsWithin: max(joinsWithin, 3*s.takes, s.Config.Loop.Recovery/4)},
-		Profile: s.Profile, Body: s.Sender.Body, Skips: s.skips, IsMoved: s.isMoved,
-		IsIn: func(sent adapters.Outgoing, value []byte) bool { return s.known(sent).names.IsIn(value) },
+		Loop:    solo.Loop{Loop: s.Loop, Partitions: 1, StartsWithin: max(receiveTimeout, 3*s.firstMessageLatency, s.Config.Loop.Recovery/4)},
+		Profile: s.Profile, Body: s.Sender.Body, Skips: s.skipsPoison, IsMoved: s.isMoved,
+		IsIn: func(sent adapters.Outgoing, value []byte) bool { return s.recognizable(sent).names.IsIn(value) },
 		Outgoing: func(m adapters.Message, partition int) adapters.Outgoing {
 			key := "customer"
 			if partition > 0 && s.watch == nil { // as in the scenes
@@ -97,19 +102,28 @@ func (s *suite) asHandler() *handlertest.Loop {
 	return l
 }
 
-// known returns a message of no plan, which the kit can recognise.
-func (s *suite) known(sent adapters.Outgoing) *message {
-	m := &message{suite: s, whole: envelope.Of(sent.Body)}
-	m.answerTo(sent)
+// recognizable returns a message of no plan, which the kit can recognise.
+func (s *suite) recognizable(sent adapters.Outgoing) *message {
+	m := &message{suite: s, bodyForms: envelope.Of(sent.Body)}
+	m.recognizeBy(sent)
 	return m
 }
 
-// isMoved takes all that an undisturbed message does not write for a retry or a dead letter.
+// isMoved reports whether the loop has moved a message to a retry topic or to the dead letters. Any write that an
+// undisturbed message does not cause counts as such a move.
 func (s *suite) isMoved(sent adapters.Outgoing, published [][]byte, written []adapters.Elsewhere) bool {
-	m, forwards := s.known(sent), slices.Contains(slices.Collect(maps.Values(s.outputs)), true)
-	return slices.ContainsFunc(published, func(content []byte) bool { return len(s.outputs) == 0 || !forwards && m.whole.IsIn(content) }) ||
-		slices.ContainsFunc(written, func(w adapters.Elsewhere) bool {
-			_, isOutput := s.outputs[w.Topic]
-			return !isOutput
-		})
+	m := s.recognizable(sent)
+	forwardsMessages := slices.Contains(slices.Collect(maps.Values(s.outputs)), true)
+	for _, content := range published {
+		if len(s.outputs) == 0 {
+			return true
+		}
+		if !forwardsMessages && m.bodyForms.IsIn(content) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(written, func(record adapters.Elsewhere) bool {
+		_, isOutput := s.outputs[record.Topic]
+		return !isOutput
+	})
 }

@@ -18,61 +18,69 @@ import (
 // This file finds out why a loop handles no message at all. That is a mistake in the test's set-up, and no violation.
 
 const (
-	// troubleAfter is how long a client may take to join the group.
-	troubleAfter = 5 * time.Second
-	// firstWithin is how long a loop in the group may take to handle its first message.
-	firstWithin = 10 * time.Second
-	// triesInVain is how often a loop may return before its first effect.
-	triesInVain = 3
+	// joinTimeout is how long a client may take to join the group.
+	joinTimeout = 5 * time.Second
+	// firstMessageTimeout is how long a loop in the group may take to handle its first message.
+	firstMessageTimeout = 10 * time.Second
+	// maxEarlyReturns is how often a loop may return before its first effect.
+	maxEarlyReturns = 3
 )
 
-// atLeast gives a slow loop more time for its start, if the test has the option RecoversWithin.
-func (x *execution) atLeast(d time.Duration) time.Duration {
+// startTimeout returns d, or the time of the option RecoversWithin if that is longer. A slow loop is slow to start, too.
+func (x *execution) startTimeout(d time.Duration) time.Duration {
 	return max(d, x.suite.Config.Loop.Recovery)
 }
 
-// setUp is what the first plan finds out about a loop.
+// setUp is what a plan records about the loop's requests and errors. The suite learns from that of the first plan.
 type setUp struct {
-	requests       int                            // to the database, for one message
-	errors         map[int][]instance.ServerError // of those requests, by their numbers
-	sent           map[int]plan.RequestName       // the same
-	allNames       rig.RequestNames               // of all consumers
-	unnamedRequest string                         // to the provider, without the id of a message
+	// The requests to the database for the first delivery of faultedMessage.
+	requests     int                            // their count
+	serverErrors map[int][]instance.ServerError // by request number, the errors that the server can answer with
+	requestNames map[int]plan.RequestName       // by request number
 
-	loopError, effectError string // the first of each
-	statementError         string // of the statement that failed most often; one that fails once may only find a cache cold
-	failures               map[string]int
-	mostFailures           int
+	allNames       rig.RequestNames // counts the requests of all consumers
+	unnamedRequest string           // a request to the provider that had no id of a message
+
+	loopError   string // the first one that a loop returned
+	effectError string // the first one of an effect
+	// statementError is of the statement that failed most often, because a single failure may only be a cold cache.
+	statementError string
+	failures       map[string]int // by statement
+	mostFailures   int
 }
 
 func (s *setUp) noteFailedStatement(statement, withReply string) {
 	if s.failures == nil {
 		s.failures = map[string]int{}
 	}
-	if s.failures[statement]++; s.failures[statement] > s.mostFailures {
-		s.statementError, s.mostFailures = withReply, s.failures[statement]
+	s.failures[statement]++
+	if s.failures[statement] > s.mostFailures {
+		s.statementError = withReply
+		s.mostFailures = s.failures[statement]
 	}
 }
 
 func (s *setUp) firstError() string { return cmp.Or(s.effectError, s.loopError, s.statementError) }
 
-// isUseless reports whether the loop cannot be tested. Only the first plan decides that. The caller holds x.Mu.
-func (x *execution) isUseless() bool { return x.Misuse != nil && !x.suite.isKnown }
+// isUntestable reports whether the loop cannot be tested. Only the first plan decides that. The caller holds x.Mu.
+func (x *execution) isUntestable() bool { return x.Misuse != nil && !x.suite.isLearned }
 
 // hasBegun reports whether the loop has done anything with a message. The caller holds x.Mu.
 func (x *execution) hasBegun() bool {
 	return slices.ContainsFunc(x.messages, func(m *message) bool { return len(m.workers) > 0 || m.hasEffect() })
 }
 
-// givesUp reports whether the loop returns again and again. The caller holds x.Mu.
-func (x *execution) givesUp() bool {
-	return x.times[happening{what: model.LoopReturned}] >= triesInVain
+// keepsReturning reports whether the loop returns again and again. The caller holds x.Mu.
+func (x *execution) keepsReturning() bool {
+	return x.eventCounts[eventKind{what: model.LoopReturned}] >= maxEarlyReturns
 }
 
 // alwaysFails returns an error if the loop has met one, and has made no effect. The caller holds x.Mu.
 func (x *execution) alwaysFails() error {
 	switch {
-	case slices.ContainsFunc(x.messages, (*message).hasEffect), x.firstError() == "" && x.unnamedRequest == "":
+	case slices.ContainsFunc(x.messages, (*message).hasEffect):
+		return nil
+	case x.firstError() == "" && x.unnamedRequest == "":
 		return nil
 	case x.firstError() == "":
 		return fmt.Errorf("the request %s to the provider names no message, so the kit cannot count it; "+
@@ -81,51 +89,83 @@ func (x *execution) alwaysFails() error {
 	return fmt.Errorf("your loop fails at every message although nothing is broken, so check the set-up of the test; the first error: %s", x.firstError())
 }
 
+// waitForDeclaration waits until a consumer has joined the group. A loop may declare its queue first, and a message
+// that is published before that would be dropped.
 func (x *execution) waitForDeclaration(ctx context.Context) error {
-	trouble := ""
+	problem := ""
 	x.Poll(ctx, func(w *timeout.Stopwatch) bool {
-		if trouble = x.trouble(); x.suite.isKnown {
-			return trouble == "" || w.Total > max(x.patience(), timeout.OfCall) // a busy server is no mistake of the loop
+		problem = x.joinProblem()
+		if problem == "" {
+			return true
 		}
-		return trouble == "" || w.Total > x.atLeast(troubleAfter) || rig.Locked(&x.Mu, x.givesUp)
+		if x.suite.isLearned {
+			return w.Total > max(x.recoveryTimeout(), timeout.OfCall) // a busy server is no mistake of the loop
+		}
+		return w.Total > x.startTimeout(joinTimeout) || rig.Locked(&x.Mu, x.keepsReturning)
 	})
-	if trouble != "" {
-		return x.suite.Errorf("your loop is not ready for messages: %s%s", trouble, x.withError())
+	if problem != "" {
+		return x.suite.Errorf("your loop is not ready for messages: %s%s", problem, x.errorSuffix())
 	}
 	return nil
 }
 
-// waitForFirst waits until the loop has received a message. In the first plan it waits for an effect, and says why there is none.
-func (x *execution) waitForFirst(ctx context.Context) error {
-	if x.suite.isKnown {
-		x.wait(ctx, joinsWithin, func() bool { return x.hasBegun() || x.isDone() })
+// waitForFirstMessage waits until the loop has received a message. In the first plan it waits for an effect, and says why there is none.
+func (x *execution) waitForFirstMessage(ctx context.Context) error {
+	s := x.suite
+	if s.isLearned {
+		x.wait(ctx, receiveTimeout, func() bool { return x.hasBegun() || x.isDone() })
 		return nil
 	}
-	works := func() bool {
-		return x.isUseless() || (x.hasBegun() || x.unnamedRequest != "") && slices.ContainsFunc(x.messages, func(m *message) bool { return !x.waits(m) })
+	waited, err := x.waitForFirstEffect(ctx)
+	if err != nil {
+		return err
 	}
-	var waited time.Duration
-	for ; waited < x.atLeast(firstWithin) && (waited < x.atLeast(troubleAfter) || x.trouble() == "") && ctx.Err() == nil; waited += quietFor {
-		x.wait(ctx, quietFor, func() bool { return works() || x.givesUp() })
-		if err := x.readEffects(ctx); err != nil {
-			return err
-		}
-		if rig.Locked(&x.Mu, works) || rig.Locked(&x.Mu, x.givesUp) {
-			break
-		}
-	}
-	x.suite.takes, x.suite.isSerial = x.Now(), x.suite.Upstream != "" && (x.suite.hasOneKey || x.hasSerialConsumer())
-	switch trouble, failure := x.trouble(), rig.Locked(&x.Mu, x.alwaysFails); {
-	case !rig.Locked(&x.Mu, func() bool { return x.hasBegun() || x.unnamedRequest != "" }):
-		x.explainSilence(trouble, rig.Locked(&x.Mu, x.givesUp), waited)
-	case trouble != "":
-		x.Misused("your loop handles messages, but %s", trouble)
-	case failure != nil && !rig.Locked(&x.Mu, works):
+	s.firstMessageLatency = x.Now()
+	usesDatabase := s.Upstream != ""
+	s.isSerial = usesDatabase && (s.hasOneKey || x.hasSerialConsumer())
+
+	problem := x.joinProblem()
+	failure := rig.Locked(&x.Mu, x.alwaysFails)
+	switch {
+	case !rig.Locked(&x.Mu, x.showsActivity):
+		x.explainSilence(problem, rig.Locked(&x.Mu, x.keepsReturning), waited)
+	case problem != "":
+		x.Misused("your loop handles messages, but %s", problem)
+	case failure != nil && !rig.Locked(&x.Mu, x.hasFirstResult):
 		x.Misused("%w", failure)
 	}
 	return nil
 }
 
+// waitForFirstEffect waits until the loop has finished a message, or is unlikely to finish one.
+func (x *execution) waitForFirstEffect(ctx context.Context) (waited time.Duration, err error) {
+	for ; waited < x.startTimeout(firstMessageTimeout) && ctx.Err() == nil; waited += quietPeriod {
+		if waited >= x.startTimeout(joinTimeout) && x.joinProblem() != "" {
+			break // no consumer has joined the group
+		}
+		x.wait(ctx, quietPeriod, func() bool { return x.hasFirstResult() || x.keepsReturning() })
+		if err := x.readEffects(ctx); err != nil {
+			return waited, err
+		}
+		if rig.Locked(&x.Mu, x.hasFirstResult) || rig.Locked(&x.Mu, x.keepsReturning) {
+			break
+		}
+	}
+	return waited, nil
+}
+
+// showsActivity reports whether the loop has begun a message or called the provider. The caller holds x.Mu.
+func (x *execution) showsActivity() bool { return x.hasBegun() || x.unnamedRequest != "" }
+
+// hasFirstResult reports whether the loop has finished a message, or has misused the kit. The caller holds x.Mu.
+func (x *execution) hasFirstResult() bool {
+	if x.isUntestable() {
+		return true
+	}
+	return x.showsActivity() && slices.ContainsFunc(x.messages, func(m *message) bool { return !x.waits(m) })
+}
+
+// hasSerialConsumer reports whether a consumer's settings make the broker hand out one message at a time.
 func (x *execution) hasSerialConsumer() bool {
 	return slices.ContainsFunc(rig.Locked(&x.Mu, x.Running), func(c *consumer) bool {
 		client, is := c.Client.(solo.Sharer)
@@ -133,24 +173,29 @@ func (x *execution) hasSerialConsumer() bool {
 	})
 }
 
-func (x *execution) explainSilence(trouble string, gaveUp bool, waited time.Duration) {
+// explainSilence reports the likeliest reason why the loop has begun no message.
+func (x *execution) explainSilence(joinProblem string, gaveUp bool, waited time.Duration) {
 	received := ""
 	for _, c := range rig.Locked(&x.Mu, func() []*consumer { return x.All }) {
 		received = cmp.Or(received, c.Client.Received())
 	}
+	gotMessage := received != "" && joinProblem == ""
 	switch {
-	case received != "" && trouble == "" && x.Group.IgnoresServers():
+	case gotMessage && x.Group.IgnoresServers():
 		x.Misused("%w", rig.ErrIgnoresServers)
-	case received != "" && trouble == "":
-		x.Misused("your loop has received %s, but never called env.Message or env.Apply%s", received, x.withError())
+	case gotMessage:
+		x.Misused("your loop has received %s, but never called env.Message or env.Apply%s", received, x.errorSuffix())
 	case gaveUp:
-		x.Misused("your loop returned %d times before it had received a message: %s%s", triesInVain, cmp.Or(trouble, "it has to run until its context ends"), x.withError())
+		x.Misused("your loop returned %d times before it had received a message: %s%s",
+			maxEarlyReturns, cmp.Or(joinProblem, "it has to run until its context ends"), x.errorSuffix())
 	default:
-		x.Misused("your loop has handled no message within %v: %s%s", waited.Round(time.Second), cmp.Or(trouble, "it has subscribed, but received no message"), x.withError())
+		x.Misused("your loop has handled no message within %v: %s%s",
+			waited.Round(time.Second), cmp.Or(joinProblem, "it has subscribed, but received no message"), x.errorSuffix())
 	}
 }
 
-func (x *execution) withError() string {
+// errorSuffix returns the loop's error as the end of a sentence; empty: it had none.
+func (x *execution) errorSuffix() string {
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
 	switch {
@@ -162,30 +207,32 @@ func (x *execution) withError() string {
 	return ""
 }
 
-// trouble says why the loop does not belong to the group of the test; empty: a consumer does.
-func (x *execution) trouble() (text string) {
+// joinProblem says why no consumer has joined the group of the test. It is empty if one has joined.
+func (x *execution) joinProblem() (first string) {
 	for _, c := range rig.Locked(&x.Mu, func() []*consumer { return x.All }) {
-		trouble := c.Client.Trouble()
-		if trouble == "" {
+		problem := c.Client.Trouble()
+		if problem == "" {
 			return ""
 		}
-		text = cmp.Or(text, trouble)
+		if first == "" {
+			first = problem
+		}
 	}
-	return text
+	return first
 }
 
-// learnBroker asks the broker of the first plan, while the loop still runs.
+// learnBroker records the traits of the broker. It asks in the first plan, while the loop still runs.
 func (x *execution) learnBroker(ctx context.Context) error {
 	s := x.suite
-	if s.isKnown {
+	if s.isLearned {
 		return nil
 	}
-	if b, is := x.Broker.(limiter); is {
+	if b, is := x.Broker.(deliveryLimiter); is {
 		s.deliveryLimit = b.DeliveryLimit(ctx)
 	}
-	if b, is := x.Broker.(simplifier); is {
+	if b, is := x.Broker.(simplifiedBroker); is {
 		s.brokerNeverDoes = b.NeverDoes()
 	}
-	s.resets = len(rig.Locked(&x.Mu, x.resetters)) > 0
+	s.choosesStartOffset = len(rig.Locked(&x.Mu, x.offsetChoosers)) > 0
 	return nil
 }

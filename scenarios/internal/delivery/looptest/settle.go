@@ -16,25 +16,27 @@ import (
 // letRecover lets the plan run until the loop has handled a message that was published after the last fault. Only a loop that returns
 // or crashes is started again.
 func (x *execution) letRecover(ctx context.Context) error {
-	x.yields = x.suite.hasLongLease()
-	defer func() { x.yields = false }()
+	x.endsWaitAtRefusal = x.suite.hasLongLease()
+	defer func() { x.endsWaitAtRefusal = false }()
 	for ctx.Err() == nil {
-		limit := x.patience()
-		x.wait(ctx, quietFor, x.isDone)
+		limit := x.recoveryTimeout()
+		x.wait(ctx, quietPeriod, x.isDone)
 		x.Mu.Lock()
-		faults, regroups := x.faultsSoFar(), x.regroups
-		x.regroups = false
+		faults, mayRebalance := x.faultsSoFar(), x.mayRebalance
+		x.mayRebalance = false
 		x.Mu.Unlock()
 		// A client fetches on until its next heartbeat, so a probe before that would say nothing.
-		if regroups && !x.await(ctx, limit, x.allConsume) {
-			limit = min(limit, joinsWithin)
+		if mayRebalance && !x.awaitRecovery(ctx, limit, x.allConsume) {
+			limit = min(limit, receiveTimeout)
 		}
-		if x.probe(ctx); !x.await(ctx, limit, x.isDone) {
+		x.probe(ctx)
+		if !x.awaitRecovery(ctx, limit, x.isDone) {
 			x.noteStall()
 			break
 		}
-		if x.wait(ctx, commitsWithin, x.isAllPassed); rig.Locked(&x.Mu, x.faultsSoFar) == faults {
-			break
+		x.wait(ctx, commitTimeout, x.isAllPassed)
+		if rig.Locked(&x.Mu, x.faultsSoFar) == faults {
+			break // no fault came after the probe
 		}
 	}
 	return nil
@@ -42,7 +44,7 @@ func (x *execution) letRecover(ctx context.Context) error {
 
 // faultsSoFar grows when a fault is injected, and when it meets traffic. The caller holds x.Mu.
 func (x *execution) faultsSoFar() int {
-	n := x.fired
+	n := x.faultsFired
 	for _, m := range x.messages {
 		for _, f := range m.faults {
 			if f.hit != nil && f.hit() {
@@ -53,20 +55,20 @@ func (x *execution) faultsSoFar() int {
 	return n
 }
 
-// recovery outlasts a client's own timeout, if the plan leaves one of its requests without an answer.
-func (x *execution) recovery() time.Duration {
+// recoveryTime outlasts a client's own timeout, if the plan leaves one of its requests without an answer.
+func (x *execution) recoveryTime() time.Duration {
 	if slices.ContainsFunc(x.Plan.Steps, breaksBrokerRequest) {
-		return max(x.suite.recovery(), new(config.Config).Recovery())
+		return max(x.suite.recoveryTime(), new(config.Config).Recovery())
 	}
-	return x.suite.recovery()
+	return x.suite.recoveryTime()
 }
 
-// patience is the recovery time, unless waiting for it would prove nothing more.
-func (x *execution) patience() time.Duration {
-	if x.stalled || x.suite.holdsBack {
-		return min(x.recovery(), joinsWithin)
+// recoveryTimeout is the recovery time, unless waiting for it would prove nothing more.
+func (x *execution) recoveryTimeout() time.Duration {
+	if x.stalled || x.suite.buffersMessages {
+		return min(x.recoveryTime(), receiveTimeout)
 	}
-	return x.recovery()
+	return x.recoveryTime()
 }
 
 // noteStall logs the first good message that has waited in vain, and what the broker sees of the consumers. A dead letter may wait
@@ -75,19 +77,20 @@ func (x *execution) noteStall() {
 	aged := x.Aged()
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
-	if x.yields && x.isRefused() {
+	if x.endsWaitAtRefusal && x.isRefused() {
 		x.suite.NotChecked("what the running loop does while a long lease refuses its message; the kit stopped it, aged the data and started it again")
 		return
 	}
 	at := slices.IndexFunc(x.messages, func(m *message) bool {
 		return x.waits(m) && m.defect == "" && len(x.suite.outputs.deadLetters(m, x.elsewhere)) == 0
 	})
-	isKnown := x.stalled || x.suite.holdsBack
-	if x.stalled = true; at < 0 || isKnown || !x.suite.isKnown {
+	isExpected := x.stalled || x.suite.buffersMessages
+	x.stalled = true
+	if at < 0 || isExpected || !x.suite.isLearned {
 		return
 	}
 	x.stalledUnclaimed = aged == 0 && !slices.ContainsFunc(x.messages, x.mayBeClaimed)
-	x.Add(model.DeliveryEvent{Message: at + 1, What: model.LoopStalled, Detail: x.recovery().String()})
+	x.Add(model.DeliveryEvent{Message: at + 1, What: model.LoopStalled, Detail: x.recoveryTime().String()})
 	for _, c := range x.Running() {
 		if client, is := c.Client.(adapters.Watcher); is {
 			x.Add(model.DeliveryEvent{Worker: c.Env.Worker, What: model.BrokerSaw, Detail: client.Seen()})
@@ -100,7 +103,10 @@ func (x *execution) awaitDeferred(ctx context.Context) {
 	isDone := func() bool {
 		return x.batch == nil && !slices.ContainsFunc(x.messages, func(m *message) bool { return m.isOpen() && m.defect == "" })
 	}
-	for limit := x.suite.Config.DeferredWork; limit > 0 && ctx.Err() == nil && !x.wait(ctx, commitsWithin, isDone); limit -= commitsWithin {
+	for left := x.suite.Config.DeferredWork; left > 0 && ctx.Err() == nil; left -= commitTimeout {
+		if x.wait(ctx, commitTimeout, isDone) {
+			return
+		}
 		x.Mu.Lock()
 		x.repair()
 		x.Mu.Unlock()
@@ -111,8 +117,8 @@ func (x *execution) awaitDeferred(ctx context.Context) {
 // awaitWorkAfterCommit is for a loop that commits first. In a plan without faults, chance would decide whether the end
 // of the test cuts its work short. The scenes with a fault show that loss each time.
 func (x *execution) awaitWorkAfterCommit(ctx context.Context) {
-	if rig.Locked(&x.Mu, func() bool { return x.fired == 0 && x.hasLost() }) {
-		x.wait(ctx, quietFor, func() bool { return !x.hasLost() })
+	if rig.Locked(&x.Mu, func() bool { return x.faultsFired == 0 && x.hasLost() }) {
+		x.wait(ctx, quietPeriod, func() bool { return !x.hasLost() })
 		x.Check("look at the messages", x.look(ctx))
 	}
 }
@@ -124,7 +130,7 @@ func (x *execution) stop(ctx context.Context) error {
 	if rig.Locked(&x.Mu, x.hasLost) {
 		x.killAll() // whoever still has the message in memory loses it
 	} else {
-		x.askAll(ctx)
+		x.shutDownAll(ctx)
 	}
 	return errors.Join(x.closeAll(ctx), x.lookEverywhere(ctx))
 }
@@ -136,18 +142,23 @@ func (x *execution) resetOffsets(ctx context.Context) error {
 	defer x.Mu.Unlock()
 	for _, m := range x.messages {
 		for _, f := range m.faults {
-			if f.Fault != plan.OffsetsReset || len(m.copies) == 0 || x.hasLost() || !x.isFinishedUpTo(m.copies[0]) {
+			if f.Fault != plan.OffsetsReset || len(m.copies) == 0 {
 				continue
 			}
 			at := m.copies[0]
-			switch err := x.Broker.Rewind(ctx, at.partition, at.offset); {
+			if x.hasLost() || !x.isFinishedUpTo(at) {
+				continue
+			}
+			err := x.Broker.Rewind(ctx, at.partition, at.offset)
+			switch {
 			case errors.Is(err, adapters.ErrNotSupported):
-				x.cannotHave(f, "with these settings the broker cannot repeat an acknowledged message")
+				x.ruleOutFault(f, "with these settings the broker cannot repeat an acknowledged message")
 			case err != nil:
 				return x.suite.Errorf("reset the offsets: %w", err)
 			default:
 				f.fired = true
-				x.committed[at.partition], x.reported[at.partition] = adapters.Progress{Next: at.offset}, adapters.Progress{Next: at.offset}
+				x.committed[at.partition] = adapters.Progress{Next: at.offset}
+				x.reported[at.partition] = adapters.Progress{Next: at.offset}
 				x.Add(model.DeliveryEvent{Message: m.number, What: model.OffsetsReset, Partition: at.partition, Offset: at.offset})
 			}
 		}
@@ -156,7 +167,7 @@ func (x *execution) resetOffsets(ctx context.Context) error {
 }
 
 // isFinishedUpTo reports whether the group would skip nothing if it began again at this place. The caller holds x.Mu.
-func (x *execution) isFinishedUpTo(at copyAt) bool {
+func (x *execution) isFinishedUpTo(at position) bool {
 	for _, m := range x.messages {
 		for _, c := range m.copies {
 			if c.partition == at.partition && c.offset <= at.offset && !x.reported[at.partition].Has(c.offset) {
@@ -167,28 +178,30 @@ func (x *execution) isFinishedUpTo(at copyAt) bool {
 	return true
 }
 
-// hasRest reports whether a new consumer would get a message. The caller holds x.Mu.
-func (x *execution) hasRest() bool {
-	return slices.ContainsFunc(x.messages, func(m *message) bool { return !m.isBefore(x.reported) || x.waits(m) })
+// hasUnread reports whether a new consumer would get a message. The caller holds x.Mu.
+func (x *execution) hasUnread() bool {
+	return slices.ContainsFunc(x.messages, func(m *message) bool { return !m.isPassedIn(x.reported) || x.waits(m) })
 }
 
-// readRest starts one more consumer, without faults, if something is left to read.
-func (x *execution) readRest(ctx context.Context) error {
+// readUnread starts one more consumer, without faults, if something is left to read.
+func (x *execution) readUnread(ctx context.Context) error {
 	x.Mu.Lock()
-	hasRest := x.hasRest()
-	x.healed, x.Ending, x.Returns = true, !hasRest, 0
-	clear(x.times)
+	hasRest := x.hasUnread()
+	x.faultsDisabled = true
+	x.Ending = !hasRest
+	x.Returns = 0
+	clear(x.eventCounts)
 	x.Mu.Unlock()
 	if !hasRest {
 		return nil
 	}
 	x.probe(ctx) // the loop comes to it after the messages that it has seen before
 	x.start(ctx, 1)
-	if !x.await(ctx, x.patience(), x.isDone) {
+	if !x.awaitRecovery(ctx, x.recoveryTimeout(), x.isDone) {
 		x.noteStall()
 	}
-	x.wait(ctx, commitsWithin, x.isAllPassed)
+	x.wait(ctx, commitTimeout, x.isAllPassed)
 	x.awaitDeferred(ctx)
-	x.askAll(ctx)
+	x.shutDownAll(ctx)
 	return errors.Join(x.closeAll(ctx), x.lookEverywhere(ctx))
 }

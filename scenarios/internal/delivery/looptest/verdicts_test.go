@@ -49,7 +49,7 @@ func played(t *testing.T, steps string, h handle, c config.Config) *playscenes.O
 	if err := s.SetUp(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	s.isKnown, s.repeats, s.outputs = true, 0, outputs{"paid": false}
+	s.isLearned, s.repeats, s.outputs = true, 0, outputs{"paid": false}
 	s.commits.Store(true)
 	s.stopsAtEffects.Store(true)
 	text := fmt.Sprintf("%s; tier loop; worker w1 zone=0; key k1 \"customer\" \"m1\"; key k2 \"customer\" \"m2\"; %s", plan.Header, steps)
@@ -237,7 +237,7 @@ func TestLastingFaultOutlastsSlowRestart(t *testing.T) {
 	closesSlowly := func(ctx context.Context, m adapters.Message, _ *memoryConsumer) error {
 		err := m.Apply(ctx)
 		if err != nil {
-			timeout.Pause(ctx, 3*quietFor)
+			timeout.Pause(ctx, 3*quietPeriod)
 		}
 		return err
 	}
