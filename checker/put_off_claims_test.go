@@ -84,3 +84,37 @@ end 3
 		}
 	}
 }
+
+// A store with a lock and a second look takes the lock, finds the result of a late owner, and unlocks. Meanwhile it refuses others.
+func TestRivalMayHoldLockUntilItFindsDone(t *testing.T) {
+	const history = `effectonce history 1
+store "by hand"
+scenario ""
+seed 0
+epoch 2024-03-01T12:00:00Z
+contract clock=server window=1s redelivery=500ms retention=by-itself no-record=yes accepts-missing=yes
+capabilities
+op 1 w2/2 begin "orders" "m-1" now=0s lease=250ms call=1 return=2 called-at=0s returned-at=1ms -> ok claimed
+op 2 w1/1 begin "orders" "m-1" now=0s lease=250ms call=3 return=%d called-at=500ms returned-at=510ms -> ok not-claimed
+op 3 w3/3 begin "orders" "m-1" now=0s lease=250ms call=4 return=5 called-at=501ms returned-at=502ms -> ok not-claimed
+op 4 w2/2 complete "orders" %q now=0s call=7 return=8 called-at=%s returned-at=520ms -> ok
+end 4
+`
+	for name, c := range map[string]struct {
+		rivalReturns           int
+		completed, completesAt string
+		want                   checker.Verdict
+	}{
+		"the rival has found DONE":     {9, "m-1", "503ms", checker.Pass},
+		"DONE comes after the rival":   {6, "m-1", "511ms", checker.Violated},
+		"another message is completed": {9, "m-2", "503ms", checker.Violated},
+	} {
+		h, err := model.Parse(fmt.Sprintf(history, c.rivalReturns, c.completed, c.completesAt))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if r := checker.Check(h); r.Verdict != c.want {
+			t.Errorf("%s: %s, want %s:\n%s", name, r.Verdict, c.want, r.Explain())
+		}
+	}
+}
