@@ -12,19 +12,19 @@ func (h *Host) AddAddress(forms [][]byte) {
 	h.addresses = append(h.addresses, forms...)
 }
 
-// HasReadAddressOf reports whether a server has told this instance such an address of another one.
+// HasReadAddressOf reports whether a server has sent this instance an address that only the other instance was given.
 func (i *Instance) HasReadAddressOf(other *Instance) bool {
 	_, has := i.readAddresses.Load(other.host)
 	return has
 }
 
-// ReadReply looks for the addresses of the other instances of the plan.
+// ReadReply searches a reply for the addresses of the other instances of the plan.
 func (g gate) ReadReply(reply []byte) {
 	group := g.group.Load()
 	if group == nil || g.host.allAddresses() == nil {
 		return
 	}
-	for _, c := range group.all() {
+	for _, c := range group.allCalls() {
 		owner := c.Instance.host
 		if slices.ContainsFunc(owner.allAddresses(), func(address []byte) bool { return bytes.Contains(reply, address) }) {
 			g.readAddresses.Store(owner, true)

@@ -22,7 +22,7 @@ type Script struct {
 	Decide func(*Stop) plan.Fault
 	// Stepwise parks the call at each stop whose order matters, until [Call.Continue].
 	Stepwise bool
-	// SkipsIncidental takes those requests for no step; see [Stop.IsIncidental].
+	// SkipsIncidental says that an incidental request is no step of its own; see [Stop.IsIncidental].
 	SkipsIncidental bool
 	// Scans says that the call reads its way through a Redis. How many reads that takes depends on other keys, so each of them
 	// belongs to the step before it, and stays out of the trace.
@@ -30,9 +30,9 @@ type Script struct {
 	// Concurrent says that several goroutines work in the call, as in a loop. Otherwise a request that arrives while the call is
 	// parked passes, because it is a heartbeat.
 	Concurrent bool
-	// Background makes the call stand for what the program does by itself, such as its jobs. The call is always at rest. It gets the
-	// requests that no other call can have sent, and those for which this function is true. isFree says that the other call waits
-	// for neither the kit nor a server. The function must not block, nor call the instance.
+	// Background makes the call stand for what the program does by itself, such as its jobs. [Group.Settle] never waits for such
+	// a call. It gets the requests that no other call can have sent, and those for which this function is true. isFree says that
+	// the other call waits for neither the kit nor a server. The function must not block, nor call the instance.
 	Background func(r *proxy.Request, origin Origin, isFree bool) bool
 	// Classify refines Concurrent. It must not block, nor call the instance.
 	Classify func(Arrival) Class
@@ -60,6 +60,7 @@ type Arrival struct {
 type Class int
 
 const (
+	// Unclear may be a part of the work or a heartbeat.
 	Unclear Class = iota
 	// Sibling belongs to the work, and is sent side by side with other requests. A stepwise call parks it, too.
 	Sibling
@@ -98,20 +99,22 @@ type Call struct {
 	isCutOff atomic.Bool
 
 	// Instance.mu guards the rest.
-	returned   bool
-	waits      State   // Blocked, Silent or Running
-	parked     []*Stop // the oldest first
-	sent       []*Stop // requests without a reply
-	trace      []*Stop // requests with a reply
-	requests   int
-	ticket     *plan.Fault // of a step that has not come to its statement yet
-	failAt     int         // the statement that the last step names
-	stepped    *Stop       // the request of that step
-	moved      time.Time   // when the kit last let it go on
-	background bool
-	replied    time.Time
-	unclear    bool
-	panicked   bool
+	returned bool
+	waits    State   // Blocked, Silent or Running
+	parked   []*Stop // the oldest first
+	sent     []*Stop // requests without a reply
+	trace    []*Stop // requests with a reply
+	requests int     // the last [Stop.Number]
+	// carriedFault is set while a step has only passed a preamble. The next request belongs to the same step, so it gets this
+	// fault and does not park. See [Stop.IsPreamble].
+	carriedFault *plan.Fault
+	failAt       int       // the statement that the last step names
+	stepped      *Stop     // the request of that step
+	moved        time.Time // when the kit last let it go on
+	background   bool      // see [Call.HasBackground]
+	replied      time.Time // when its last request ended
+	unclear      bool      // see [Call.HasUnclear]
+	panicked     bool      // the kit has injected a panic
 }
 
 // PanicError is the error of a call that panicked.
@@ -159,7 +162,8 @@ func (c *Call) run(ctx context.Context, do func(context.Context, *Call) error) (
 func isBelowRun() bool {
 	run := reflect.ValueOf((*Call).run).Pointer()
 	var stack [256]uintptr
-	return slices.ContainsFunc(stack[:runtime.Callers(0, stack[:])], func(pc uintptr) bool { return runtime.FuncForPC(pc-1).Entry() == run })
+	depth := runtime.Callers(0, stack[:])
+	return slices.ContainsFunc(stack[:depth], func(pc uintptr) bool { return runtime.FuncForPC(pc-1).Entry() == run })
 }
 
 func (c *Call) finish(err error) {
@@ -194,10 +198,12 @@ func (c *Call) State() State {
 		return Returned
 	case c.Instance.IsDead(), c.isCutOff.Load() && len(c.sent) == 0:
 		return Dead
-	case len(c.parked) > 0 && (len(c.sent) == 0 || !c.script.Stepwise || c.waits != Running):
-		return Parked
+	case len(c.parked) == 0:
+		return c.waits
+	case c.script.Stepwise && len(c.sent) > 0 && c.waits == Running:
+		return Running // one request is parked, but a sibling is still under way
 	}
-	return c.waits
+	return Parked
 }
 
 // IsOver reports whether the call has returned or is dead.
@@ -265,11 +271,11 @@ func (c *Call) AwaitBrokenRequests(ctx context.Context) {
 		return slices.ContainsFunc(c.sent, func(s *Stop) bool { return s.Fault == plan.ServerError || s.Fault == plan.Conflict })
 	}
 	for began := time.Now(); isOpen() && time.Since(began) < timeout.Grace && ctx.Err() == nil; {
-		timeout.Pause(ctx, lookEvery)
+		timeout.Pause(ctx, pollInterval)
 	}
 }
 
-// HasUnclear is [Call.HasBackground] without the requests that are known to be [Periodic].
+// HasUnclear is like [Call.HasBackground], but ignores the requests that are known to be [Periodic].
 func (c *Call) HasUnclear() bool {
 	c.Instance.mu.Lock()
 	defer c.Instance.mu.Unlock()

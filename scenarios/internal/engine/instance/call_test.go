@@ -126,7 +126,7 @@ func TestCallIsSilentOnlyBesideParkedCall(t *testing.T) {
 
 	alone := startWorker(t, &adapters.Harness{})
 	alone.group.Patience = 0
-	if c := alone.call(Script{}, stuck); alone.group.Settle(t.Context(), askAfter) || c.State() != Running {
+	if c := alone.call(Script{}, stuck); alone.group.Settle(t.Context(), lockQueryInterval) || c.State() != Running {
 		t.Errorf("a stuck call without a parked one has settled, in state %d", c.State())
 	}
 }

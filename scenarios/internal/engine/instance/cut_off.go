@@ -21,16 +21,16 @@ func (s *Stop) mayCutOff() bool {
 	c.Instance.mu.Lock()
 	defer c.Instance.mu.Unlock()
 	if slices.ContainsFunc(c.Instance.calls, func(other *Call) bool { return other != c && other.script.Background == nil }) {
-		return false // both have to die
+		return false // a crash has to end the other call, too
 	}
-	isOpen := map[int]bool{}
+	inTransaction := map[int]bool{}
 	for _, before := range c.trace {
 		if statement.IsSessionLock(before.Request.Text) {
 			return false
 		}
-		isOpen[before.Request.Connection] = before.Reply.InTransaction
+		inTransaction[before.Request.Connection] = before.Reply.InTransaction
 	}
-	for connection, open := range isOpen {
+	for connection, open := range inTransaction {
 		if open && connection != s.Request.Connection {
 			return false
 		}
@@ -39,7 +39,7 @@ func (s *Stop) mayCutOff() bool {
 	return len(c.parked) == 0 && !slices.ContainsFunc(c.sent, isAnother)
 }
 
-// cutOff returns what the proxy has to do with the request.
+// cutOff cuts the web process off. It returns what the proxy has to do with the request.
 func (s *Stop) cutOff() proxy.Kind {
 	s.Call.isCutOff.Store(true)
 	s.Call.Instance.cutOff.Store(s.Call)

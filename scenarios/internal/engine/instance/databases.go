@@ -11,10 +11,11 @@ import (
 // databases follows the logical databases that the code uses.
 type databases struct {
 	mu       sync.Mutex
-	byServer map[int]*onRedis
+	byServer map[int]*redisDatabases
 }
 
-type onRedis struct {
+// redisDatabases are the logical databases of one Redis that have got a request.
+type redisDatabases struct {
 	notice func(number int)
 	known  []int
 }
@@ -30,9 +31,10 @@ func OnDatabase(alive context.Context, addr string, notice func(number int)) {
 	i.databases.mu.Lock()
 	defer i.databases.mu.Unlock()
 	if i.databases.byServer == nil {
-		i.databases.byServer = map[int]*onRedis{}
+		i.databases.byServer = map[int]*redisDatabases{}
 	}
-	i.databases.byServer[1+slices.Index(i.Env.MoreAddrs, addr)] = &onRedis{notice: notice}
+	server := 1 + slices.Index(i.Env.MoreAddrs, addr) // 0, the main server, if addr is not among them
+	i.databases.byServer[server] = &redisDatabases{notice: notice}
 }
 
 func (i *Instance) noticeDatabase(r *proxy.Request) {

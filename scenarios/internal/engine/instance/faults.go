@@ -17,19 +17,19 @@ type fault struct {
 	wire   proxy.Kind
 	inject func(*Stop)
 	event  model.DeliveryStep // empty: the log shows only the consequences
-	parks  bool
+	parks  bool               // the call stays at the stop
 }
 
 func faults() []fault {
-	all := []fault{
+	rows := []fault{
 		{name: plan.Stall, told: "a worker stood still", available: anywhere, parks: true},
-		{name: plan.Crash, told: "a worker crashed", available: anywhere, event: model.WorkerCrashed, inject: func(s *Stop) { s.Call.Instance.Kill() }},
-		{name: plan.ContextCancelled, told: "the program shut down", available: isDirect, event: model.ContextEnded, inject: func(s *Stop) { s.Call.shutDown() }},
+		{name: plan.Crash, told: "a worker crashed", available: anywhere, event: model.WorkerCrashed, inject: crash},
+		{name: plan.ContextCancelled, told: "the program shut down", available: isDirect, event: model.ContextEnded, inject: shutDown},
 
 		{name: plan.EffectRequestLost, told: "the effect failed", available: beforeEffect, event: model.EffectFails},
 		{name: plan.HandlerFailed, told: "the handler failed", available: atPoint, event: model.EffectFails},
-		{name: plan.EffectReplyLost, told: "the provider's reply was lost", available: func(s *Stop) bool { return beforeEffect(s) && s.Remote }},
-		{name: plan.Panic, told: "the effect panicked", available: func(s *Stop) bool { return beforeEffect(s) && s.recoverable }, event: model.EffectPanics, inject: expectPanic},
+		{name: plan.EffectReplyLost, told: "the provider's reply was lost", available: beforeRemoteEffect},
+		{name: plan.Panic, told: "the effect panicked", available: canPanic, event: model.EffectPanics, inject: expectPanic},
 
 		{name: plan.RequestLost, told: "a request was lost", available: atRequest, wire: proxy.RequestLost, event: model.LostRequest},
 		{name: plan.HalfRequest, told: "half a request was lost", available: atRequest, wire: proxy.HalfRequest, event: model.LostRequest},
@@ -44,9 +44,9 @@ func faults() []fault {
 		{name: plan.CutOff, told: "a worker was cut off", available: hasServer, event: model.NetworkBroken, parks: true}, // the gate loses its other requests
 	}
 	for _, name := range plan.NetworkFaults() {
-		all = append(all, fault{name: name, told: "the network was bad (" + string(name) + ")", available: hasServer, event: model.NetworkBroken, inject: breakNetwork})
+		rows = append(rows, fault{name: name, told: "the network was bad (" + string(name) + ")", available: hasServer, event: model.NetworkBroken, inject: breakNetwork})
 	}
-	return all
+	return rows
 }
 
 var faultTable = faults()
@@ -79,9 +79,10 @@ func Tell(name plan.Fault) string {
 	return ""
 }
 
-// Traces returns the events of which a log has one if this fault has happened.
+// Traces returns the events that show this fault. If the fault has happened, the log has one of them.
 func Traces(name plan.Fault) []model.DeliveryStep {
-	switch row := rowOf(name); {
+	row := rowOf(name)
+	switch {
 	case row == nil:
 		return nil
 	case name == plan.Stall:
@@ -101,8 +102,8 @@ func (s *Stop) Allows(name plan.Fault) bool {
 	return row != nil && row.available(s)
 }
 
-// suffer injects a fault if it can happen here. It returns what the proxy has to do with the request.
-func (s *Stop) suffer(name plan.Fault) proxy.Kind {
+// injectFault injects a fault if it can happen here. It returns what the proxy has to do with the request.
+func (s *Stop) injectFault(name plan.Fault) proxy.Kind {
 	row := rowOf(name)
 	if row == nil || !row.available(s) {
 		return ""
@@ -133,6 +134,9 @@ func atPoint(s *Stop) bool      { return s.Request == nil }
 func beforeEffect(s *Stop) bool { return s.Point == plan.BeforeEffect }
 func hasServer(s *Stop) bool    { return s.Call.Instance.Proxy != nil }
 
+func beforeRemoteEffect(s *Stop) bool { return beforeEffect(s) && s.Remote }
+func canPanic(s *Stop) bool           { return beforeEffect(s) && s.recoverable }
+
 // isDirect is false where a cancellation would race with the provider's answer.
 func isDirect(s *Stop) bool { return !s.Relayed || beforeEffect(s) }
 
@@ -141,6 +145,9 @@ func canFail(s *Stop) bool {
 }
 
 func canConflict(s *Stop) bool { return canFail(s) && s.Request.Protocol != proxy.Redis }
+
+func crash(s *Stop)    { s.Call.Instance.Kill() }
+func shutDown(s *Stop) { s.Call.shutDown() }
 
 func expectPanic(s *Stop) {
 	s.Call.Instance.mu.Lock()
@@ -162,7 +169,8 @@ const (
 )
 
 func breakNetwork(s *Stop) {
-	i, f := s.Call.Instance, proxy.NetworkFault{Kind: proxy.Kind(s.Fault)}
+	i := s.Call.Instance
+	f := proxy.NetworkFault{Kind: proxy.Kind(s.Fault)}
 	switch f.Kind {
 	case proxy.Latency, proxy.SlowClose:
 		f.Latency = latency

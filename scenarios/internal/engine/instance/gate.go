@@ -48,14 +48,20 @@ func (g gate) Arrived(r *proxy.Request) {
 		r.Release("")
 		return
 	}
-	s := &Stop{Call: c, Request: r, Origin: origin, IsIncidental: statement.IsIncidental(r), transaction: g.begun[r.Connection], callers: callers}
+	s := &Stop{
+		Call:         c,
+		Request:      r,
+		Origin:       origin,
+		IsIncidental: statement.IsIncidental(r),
+		transaction:  g.begun[r.Connection],
+		callers:      callers,
+	}
 	g.requests[r] = s
 	class := c.classOf(r)
-	heartbeat := class == Periodic || len(c.parked) > 0 && !c.script.Concurrent && (class != Sibling || !c.script.Stepwise)
+	heartbeat := c.isHeartbeat(class)
 	cutOff := slices.ContainsFunc(c.parked, func(s *Stop) bool { return s.Fault == plan.CutOff })
 	if heartbeat {
-		c.background = c.background || r.Role != proxy.Rollback
-		c.unclear = c.unclear || r.Role != proxy.Rollback && class != Periodic
+		c.noteHeartbeat(r, class)
 	} else if r.Role != proxy.Prepare {
 		c.requests++
 		s.Number = c.requests
@@ -71,10 +77,33 @@ func (g gate) Arrived(r *proxy.Request) {
 	}
 }
 
-// followsWithin is more than code needs between two requests.
-const followsWithin = 5 * time.Millisecond
+// isHeartbeat reports whether a request of this class runs beside the call's work, so that it passes without a stop. The caller
+// holds mu.
+func (c *Call) isHeartbeat(class Class) bool {
+	if class == Periodic {
+		return true
+	}
+	if class == Sibling && c.script.Stepwise {
+		return false
+	}
+	return len(c.parked) > 0 && !c.script.Concurrent
+}
 
-// classOf needs mu.
+// noteHeartbeat records a heartbeat for [Call.HasBackground] and [Call.HasUnclear]. The caller holds mu.
+func (c *Call) noteHeartbeat(r *proxy.Request, class Class) {
+	if r.Role == proxy.Rollback {
+		return
+	}
+	c.background = true
+	if class != Periodic {
+		c.unclear = true
+	}
+}
+
+// maxRequestGap is longer than code needs between two requests. See [Arrival.Follows].
+const maxRequestGap = 5 * time.Millisecond
+
+// classOf asks the script for the class of a request. The caller holds mu.
 func (c *Call) classOf(r *proxy.Request) Class {
 	switch {
 	case c.script.Classify == nil:
@@ -82,7 +111,8 @@ func (c *Call) classOf(r *proxy.Request) Class {
 	case len(c.parked) > 0:
 		return c.script.Classify(Arrival{Request: r, WaitsAt: c.parked[0]})
 	}
-	return c.script.Classify(Arrival{Request: r, Follows: len(c.sent) == 0 && min(time.Since(c.replied), time.Since(c.moved)) < followsWithin})
+	follows := len(c.sent) == 0 && min(time.Since(c.replied), time.Since(c.moved)) < maxRequestGap
+	return c.script.Classify(Arrival{Request: r, Follows: follows})
 }
 
 // sender returns the call that made a request; nil: none runs. If calls share the instance, it is the owner of the transaction, or
@@ -106,7 +136,8 @@ func (g gate) sender(r *proxy.Request, origin Origin) (sender *Call) {
 	return sender
 }
 
-// JoinsPipelines spares the clients in the test's own process that delay, because they write a pipeline at once.
+// JoinsPipelines is true only for real processes. Joining costs a delay, and the clients in the test's own process write a
+// pipeline at once.
 func (g gate) JoinsPipelines() bool { return g.HasProcesses() }
 
 func (g gate) Waits(r *proxy.Request) {
@@ -128,14 +159,18 @@ func (g gate) Ended(r *proxy.Request, reply proxy.Reply) {
 		g.mu.Unlock()
 		return
 	}
-	c, isThis := s.Call, func(other *Stop) bool { return other == s }
+	c := s.Call
+	isThis := func(other *Stop) bool { return other == s }
 	delete(g.requests, r)
-	c.parked, c.sent = slices.DeleteFunc(c.parked, isThis), slices.DeleteFunc(c.sent, isThis)
-	s.Reply, c.waits, c.replied = reply, Running, time.Now()
+	c.parked = slices.DeleteFunc(c.parked, isThis)
+	c.sent = slices.DeleteFunc(c.sent, isThis)
+	s.Reply = reply
+	c.waits = Running
+	c.replied = time.Now()
 	if s.missedScript() {
-		c.ticket = new(plan.NoFault)
+		c.carriedFault = new(plan.NoFault)
 	} else if reply.Failed || reply.Lost {
-		c.ticket = nil
+		c.carriedFault = nil
 	}
 	retried := c.retries(s)
 	if s.Number > 0 && !s.continuesScan() {
@@ -153,9 +188,12 @@ func (g gate) Ended(r *proxy.Request, reply proxy.Reply) {
 	c.group.changed()
 }
 
-// retries reports whether a request has made up for the one before it, which the kit broke. The caller holds mu.
+// retries reports whether a request has successfully repeated the one before it, which the kit broke. The caller holds mu.
 func (c *Call) retries(s *Stop) bool {
-	if len(c.trace) == 0 || s.Number == 0 || s.Reply.Failed || s.Reply.Lost {
+	if len(c.trace) == 0 || s.Number == 0 {
+		return false
+	}
+	if s.Reply.Failed || s.Reply.Lost {
 		return false
 	}
 	before := c.trace[len(c.trace)-1]
@@ -168,7 +206,7 @@ func (s *Stop) logReply(at time.Time) {
 	head := s.head
 	s.Call.Instance.mu.Unlock()
 	switch {
-	case r.Role == proxy.Prepare && !reply.Failed:
+	case r.Role == proxy.Prepare && !reply.Failed: // the log leaves it out
 	case head != "":
 		s.logAt(at, model.Statement, "…"+strings.TrimPrefix(r.Text, head)+" → "+reply.Summary)
 	case reply.Summary == "":
@@ -180,7 +218,8 @@ func (s *Stop) logReply(at time.Time) {
 	if reply.Broken != "" { // the server frees the locks before the reply ends, so a rival may be ahead of it
 		brokenAt = at.Add(time.Microsecond)
 	}
-	switch row := rowOf(plan.Fault(reply.Broken)); {
+	row := rowOf(plan.Fault(reply.Broken))
+	switch {
 	case reply.Lost && reply.Executed:
 		s.logAt(brokenAt, model.LostReply, r.Name)
 	case reply.Lost:

@@ -17,8 +17,10 @@ type Group struct {
 	// Patience is a guess: a call is [Silent] if it has not come to rest for this time while another one is
 	// parked. That happens with a lock in the process, with polling, and with a server that does not tell its locks.
 	Patience time.Duration
-	// Guessed is how long Settle has waited for silent calls. Lost is the time in which the process got no processor meanwhile.
-	Guessed, Lost time.Duration
+	// Guessed is how long Settle has waited for silent calls.
+	Guessed time.Duration
+	// Lost is the time in which the process got no processor while Settle waited.
+	Lost time.Duration
 	// ForServer comes on top of Patience, for the time in which a server neither answers a request nor names a lock.
 	// WaitedForServer says that Settle has needed it.
 	ForServer       time.Duration
@@ -35,12 +37,13 @@ type Group struct {
 const (
 	// DefaultPatience is well above the 100 ms that an undisturbed call can take on a busy machine.
 	DefaultPatience = 250 * time.Millisecond
-	// askAfter is when a server that sends no notice is asked whether a request waits.
-	askAfter = 3 * time.Millisecond
-	// earlyAsks come at once, for a request that has waited before. A notice or a timer would take a millisecond.
-	earlyAsks = 2
-	// lookEvery is the pace of looking whether a server has ended a connection.
-	lookEvery = 100 * time.Microsecond
+	// lockQueryInterval is how often a server that sends no notice is asked whether a request waits for a lock.
+	lockQueryInterval = 3 * time.Millisecond
+	// maxEarlyQueries is how often the server is asked at once about a request that has waited before. A notice or a timer would
+	// take a millisecond.
+	maxEarlyQueries = 2
+	// pollInterval is for waits that end soon, such as for a server to close a connection.
+	pollInterval = 100 * time.Microsecond
 )
 
 // NewGroup returns a group without calls.
@@ -60,7 +63,7 @@ func (g *Group) Adopt(c *Call) {
 	g.add(c)
 }
 
-func (g *Group) all() []*Call {
+func (g *Group) allCalls() []*Call {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return slices.Clone(g.calls)
@@ -73,72 +76,101 @@ func (g *Group) changed() {
 	}
 }
 
-// Settle waits until no call is [Running], and until the servers have released the locks of broken connections. It reports false
-// if a call still runs after the limit. One goroutine calls it at a time.
+// Settle waits until the calls are at rest: none is [Running], and the servers have released the locks of broken connections.
+// It reports false if a call still runs after the limit. One goroutine calls it at a time.
 func (g *Group) Settle(ctx context.Context, limit time.Duration) bool {
-	waited, timer := timeout.NewStopwatch(), time.NewTimer(askAfter)
-	defer func() { timer.Stop(); g.Lost += waited.Lost }()
-	var looked, atServer time.Duration // of waited.Total
-	for ask, early := false, 0; ; waited.Tick(time.Time{}) {
-		var busy []*Call
-		parked, ending := false, false
-		for _, c := range g.all() {
-			state := c.State()
-			if state != Parked && state < Returned && c.script.Background == nil {
-				busy = append(busy, c)
-			}
-			parked, ending = parked || state < Returned && c.Stop() != nil, ending || c.Instance.isEnding()
-		}
+	waited := timeout.NewStopwatch()
+	timer := time.NewTimer(lockQueryInterval)
+	defer func() {
+		timer.Stop()
+		g.Lost += waited.Lost
+	}()
+	var lastCheck, atServer time.Duration // of waited.Total
+	askServer := false
+	earlyQueries := 0
+	for ; ; waited.Tick(time.Time{}) {
+		busy, parked, closing := g.survey()
 		if slices.ContainsFunc(busy, (*Call).awaitsServer) {
-			atServer = min(atServer+waited.Total-looked, g.ForServer)
+			atServer = min(atServer+waited.Total-lastCheck, g.ForServer)
 		}
-		looked = waited.Total
+		lastCheck = waited.Total
 		patience := g.Patience
 		if parked && waited.Total > patience && atServer > patience/2 { // and not for a call that polls
 			patience += atServer
 			g.WaitedForServer = true
 		}
+		mayWaitForLock := parked && !closing
 		switch {
-		case len(busy) == 0 && !ending:
+		case len(busy) == 0 && !closing:
 			return true
-		case parked && !ending && g.areBlocked(ctx, busy, ask):
+		case mayWaitForLock && g.areBlocked(ctx, busy, askServer):
 			return true
 		case parked && waited.Total > patience:
 			g.Guessed += waited.Total
-			for _, c := range busy {
-				c.Instance.mu.Lock()
-				c.waits = Silent
-				c.Instance.mu.Unlock()
-			}
+			markSilent(busy)
 			return true
 		case waited.Total > limit || ctx.Err() != nil:
 			return len(busy) == 0
 		}
-		if parked && !ending && early < earlyAsks && g.mayBeBlocked(busy) {
-			ask, early = true, early+1
+		if mayWaitForLock && earlyQueries < maxEarlyQueries && g.mayBeBlocked(busy) {
+			askServer = true
+			earlyQueries++
 			continue
 		}
-		if timer.Reset(askAfter); ending && waited.Total < askAfter {
-			timer.Reset(lookEvery)
+		interval := lockQueryInterval
+		if closing && waited.Total < lockQueryInterval {
+			interval = pollInterval
 		}
+		timer.Reset(interval)
 		select {
 		case <-g.wake:
-			ask = false
+			askServer = false
 		case <-timer.C:
-			ask = true
+			askServer = true
 		}
 	}
 }
 
-// awaitsServer reports whether the call waits for nothing but an answer, as far as anybody knows.
-func (c *Call) awaitsServer() bool {
-	s := c.pending(true)
-	return s != nil && c.State() != Blocked && s.Request.Protocol != proxy.UnknownProtocol && !statement.MayBlock(s.Request)
+// survey returns the calls that Settle waits for. parked says that some call is parked, and closing that a server still has to
+// notice the end of a connection.
+func (g *Group) survey() (busy []*Call, parked, closing bool) {
+	for _, c := range g.allCalls() {
+		state := c.State()
+		isAlive := state < Returned
+		if isAlive && state != Parked && c.script.Background == nil {
+			busy = append(busy, c)
+		}
+		if !parked && isAlive {
+			parked = c.Stop() != nil
+		}
+		if !closing {
+			closing = c.Instance.isClosing()
+		}
+	}
+	return busy, parked, closing
 }
 
+func markSilent(calls []*Call) {
+	for _, c := range calls {
+		c.Instance.mu.Lock()
+		c.waits = Silent
+		c.Instance.mu.Unlock()
+	}
+}
+
+// awaitsServer reports whether the call waits for a reply, and the kit knows no reason for a delay.
+func (c *Call) awaitsServer() bool {
+	s := c.pending(true)
+	if s == nil || c.State() == Blocked {
+		return false
+	}
+	return s.Request.Protocol != proxy.UnknownProtocol && !statement.MayBlock(s.Request)
+}
+
+// mayBeBlocked reports whether the only busy call has sent a request that has waited before, while another call may hold locks.
 func (g *Group) mayBeBlocked(busy []*Call) bool {
 	return len(busy) == 1 && g.hasWaited(busy[0].pending(true)) &&
-		slices.ContainsFunc(g.all(), func(c *Call) bool { return c != busy[0] && c.Instance.InTransaction() })
+		slices.ContainsFunc(g.allCalls(), func(c *Call) bool { return c != busy[0] && c.Instance.InTransaction() })
 }
 
 func (g *Group) hasWaited(s *Stop) (has bool) {
@@ -168,7 +200,9 @@ func (g *Group) areBlocked(ctx context.Context, busy []*Call, ask bool) bool {
 		if len(holders) == 0 {
 			return false
 		}
-		atRest = atRest || slices.ContainsFunc(holders, func(session uint32) bool { return !isWaiter(session) })
+		if slices.ContainsFunc(holders, func(session uint32) bool { return !isWaiter(session) }) {
+			atRest = true
+		}
 	}
 	return atRest && !slices.ContainsFunc(stops, func(s *Stop) bool { return !s.markBlocked() })
 }
@@ -189,30 +223,35 @@ func (g *Group) holders(ctx context.Context, s *Stop) []uint32 {
 	}
 	const unknown = 0
 	return slices.DeleteFunc(sessions, func(session uint32) bool {
-		return session != unknown && !slices.ContainsFunc(g.all(), func(c *Call) bool { return slices.Contains(c.Instance.Proxy.Sessions(), session) })
+		isOwner := func(c *Call) bool { return slices.Contains(c.Instance.Proxy.Sessions(), session) }
+		return session != unknown && !slices.ContainsFunc(g.allCalls(), isOwner)
 	})
 }
 
-// pending returns the request for whose reply the call waits. Without all, the server must have said so before.
-func (c *Call) pending(all bool) *Stop {
+// pending returns the request for whose reply the call waits. Without evenUnnoticed, it returns only a request that
+// the server has reported as waiting.
+func (c *Call) pending(evenUnnoticed bool) *Stop {
 	c.Instance.mu.Lock()
 	defer c.Instance.mu.Unlock()
-	if len(c.sent) > 0 && (all || c.sent[0].noticed) {
+	if len(c.sent) > 0 && (evenUnnoticed || c.sent[0].noticed) {
 		return c.sent[0]
 	}
 	return nil
 }
 
-// markBlocked reports false if the reply has come meanwhile.
+// markBlocked notes that the request waits for a lock. It reports false if the reply has come meanwhile.
 func (s *Stop) markBlocked() bool {
 	c := s.Call
 	c.Instance.mu.Lock()
-	waits, known := slices.Contains(c.sent, s), s.blocked
+	waits := slices.Contains(c.sent, s)
+	wasLogged := s.blocked
 	if waits {
-		c.waits, s.noticed, s.blocked = Blocked, true, true
+		c.waits = Blocked
+		s.noticed = true
+		s.blocked = true
 	}
 	c.Instance.mu.Unlock()
-	if waits && !known {
+	if waits && !wasLogged {
 		s.log(model.WaitsForLock, s.Request.Text)
 	}
 	if waits && c.group.Blocked != nil {

@@ -42,14 +42,14 @@ type Instance struct {
 	hasBackground atomic.Bool
 	cutOff        atomic.Pointer[Call]  // at whose request the web process was cut off
 	group         atomic.Pointer[Group] // of its latest call
-	readAddresses sync.Map              // the hosts that they belong to, in that group
+	readAddresses sync.Map              // the hosts of that group whose addresses it has read
 
 	mu       sync.Mutex // also guards the calls
 	calls    []*Call    // that have not returned
 	requests map[*proxy.Request]*Stop
 	begun    map[int]int // by connection: its requests outside a transaction, each of which may begin one
 	heal     func()      // ends a lasting fault; nil: there is none
-	brokenIn *Call       // where the last one began
+	brokenIn *Call       // where the last lasting fault began
 }
 
 // Start opens the proxy of a new instance. One proxy serves all servers, because a plan counts their requests together. With a
@@ -63,7 +63,8 @@ func Start(ctx context.Context, h *adapters.Harness, namespace string, worker in
 	if err != nil {
 		return nil, err
 	}
-	i.Proxy, i.Env.Addr = p, p.Addr()
+	i.Proxy = p
+	i.Env.Addr = p.Addr()
 	for _, upstream := range h.MoreUpstreams {
 		addr, err := p.AddServer(upstream)
 		if err != nil {
@@ -78,7 +79,8 @@ func Start(ctx context.Context, h *adapters.Harness, namespace string, worker in
 // Attach takes control of code that already runs behind a proxy, until [Instance.Detach].
 func Attach(ctx context.Context, h *adapters.Harness, namespace string, worker int, p *proxy.Proxy) *Instance {
 	i := newInstance(ctx, h, namespace, worker)
-	i.Proxy, i.attached = p, true
+	i.Proxy = p
+	i.attached = true
 	p.SetGate(gate{i})
 	return i
 }
@@ -90,18 +92,20 @@ func (i *Instance) Detach() {
 }
 
 func newInstance(ctx context.Context, h *adapters.Harness, namespace string, worker int) *Instance {
-	host, env := &Host{}, adapters.Env{Namespace: namespace, Worker: worker, Now: time.Now}
+	host := &Host{}
+	env := adapters.Env{Namespace: namespace, Worker: worker, Now: time.Now}
 	env.Alive, host.end = context.WithCancel(context.WithValue(context.WithoutCancel(ctx), hostKey{}, host))
 	return newLife(h, env, host)
 }
 
+// newLife makes an instance that replaces the current one of its host.
 func newLife(h *adapters.Harness, env adapters.Env, host *Host) *Instance {
 	i := &Instance{harness: h, Env: env, host: host, requests: map[*proxy.Request]*Stop{}, begun: map[int]int{}, databases: &databases{}}
 	i.callsites = callsite.Of(env.Alive)
 	i.life, i.end = context.WithCancel(env.Alive)
 	host.mu.Lock()
 	defer host.mu.Unlock()
-	host.tenant = i
+	host.instance = i
 	return i
 }
 
@@ -135,7 +139,8 @@ func (i *Instance) Kill() {
 // Close kills the instance, and waits until the server has ended its sessions: none of its transactions can commit later.
 func (i *Instance) Close(ctx context.Context) error {
 	i.Spare(false)
-	if i.Kill(); i.HasProcesses() { // they may have been spared before
+	i.Kill()
+	if i.HasProcesses() { // they may have been spared before
 		i.host.stop(true)
 		i.host.end()
 	}
@@ -177,7 +182,8 @@ func (i *Instance) healLater(c *Call, heal func()) {
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	i.heal, i.brokenIn = heal, c
+	i.heal = heal
+	i.brokenIn = c
 }
 
 // InTransaction reports whether the instance may hold row locks.
@@ -188,9 +194,12 @@ func (i *Instance) InTransaction() bool {
 	return i.Proxy != nil && i.Proxy.InTransaction()
 }
 
-// isEnding reports whether a server still has to notice that a connection is gone.
-func (i *Instance) isEnding() bool {
-	return i.IsDead() && i.life.Err() == nil || i.Proxy != nil && i.Proxy.Ending() > 0
+// isClosing reports whether a server still has to notice that a connection is gone.
+func (i *Instance) isClosing() bool {
+	if i.IsDead() && i.life.Err() == nil {
+		return true // Kill has not finished
+	}
+	return i.Proxy != nil && i.Proxy.Ending() > 0
 }
 
 func (i *Instance) running() []*Call {
@@ -201,7 +210,8 @@ func (i *Instance) running() []*Call {
 
 // blockers asks the server which sessions a request waits for.
 func (i *Instance) blockers(ctx context.Context, r *proxy.Request) ([]uint32, error) {
-	switch h := i.harness; {
+	h := i.harness
+	switch {
 	case r.Server < len(h.Data) && h.Data[r.Server].Blockers != nil:
 		return h.Data[r.Server].Blockers(ctx, i.Env.Namespace, r.Session)
 	case r.Server == 0 && h.Blocked != nil:

@@ -10,10 +10,11 @@ const (
 	UnknownOrigin Origin = iota
 	// Portless is a process that takes no requests, such as a job worker, or one of its descendants.
 	Portless
+	// NotPortless is any other process, such as the web process.
 	NotPortless
 )
 
-// originOf looks once for each connection.
+// originOf asks the portless processes whether the connection is theirs. It caches a definite answer for each connection.
 func (h *Host) originOf(r *proxy.Request) Origin {
 	if known, found := h.origins.Load(r.Connection); found {
 		return known.(Origin)

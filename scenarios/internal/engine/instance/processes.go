@@ -34,16 +34,16 @@ type Process interface {
 // Host has the processes of an instance. It can outlive that instance, see [Instance.Spare].
 type Host struct {
 	end      context.CancelFunc // of Env.Alive
-	hasAsked atomic.Bool        // a server
+	hasAsked atomic.Bool        // see [Instance.HasAsked]
 	standsBy atomic.Bool        // see [Instance.StandBy]
-	origins  sync.Map           // by connection
+	origins  sync.Map           // the [Origin] of each connection
 
 	mu           sync.Mutex
-	tenant       *Instance
+	instance     *Instance // the latest one of this host
 	processes    []Process
 	addresses    [][]byte
-	spares       bool
-	isTerminated bool
+	spares       bool // see [Instance.Spare]
+	isTerminated bool // the processes have got SIGTERM
 	isEnded      bool
 }
 
@@ -69,16 +69,16 @@ func (h *Host) Add(p Process) {
 func (h *Host) current() *Instance {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.tenant
+	return h.instance
 }
 
-func (h *Host) all() []Process {
+func (h *Host) allProcesses() []Process {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return slices.Clone(h.processes)
 }
 
-func (h *Host) portless() []Process { return slices.DeleteFunc(h.all(), Process.HasPort) }
+func (h *Host) portless() []Process { return slices.DeleteFunc(h.allProcesses(), Process.HasPort) }
 
 // Crashed ends the instance of a process that has died without the kit's SIGKILL.
 func (h *Host) Crashed() {
@@ -106,10 +106,13 @@ func (h *Host) Exited() {
 // stop kills the processes, unless they are spared.
 func (h *Host) stop(evenIfSpared bool) (hasStopped bool) {
 	h.mu.Lock()
-	h.isEnded = h.isEnded || evenIfSpared || !h.spares || h.isTerminated || len(h.processes) == 0
+	canSpare := h.spares && !h.isTerminated && len(h.processes) > 0
+	if evenIfSpared || !canSpare {
+		h.isEnded = true
+	}
 	hasStopped = h.isEnded
 	h.mu.Unlock()
-	for _, p := range h.all() {
+	for _, p := range h.allProcesses() {
 		if hasStopped {
 			p.Kill()
 		}
@@ -127,13 +130,13 @@ func (c *Call) shutDown() {
 	h.mu.Lock()
 	h.isTerminated = true
 	h.mu.Unlock()
-	for _, p := range h.all() {
+	for _, p := range h.allProcesses() {
 		p.Terminate()
 	}
 }
 
 // HasProcesses reports whether the code has started any.
-func (i *Instance) HasProcesses() bool { return len(i.host.all()) > 0 }
+func (i *Instance) HasProcesses() bool { return len(i.host.allProcesses()) > 0 }
 
 // HasPortless reports whether a process has no port, so that only its requests can show that it is ready.
 func (i *Instance) HasPortless() bool { return len(i.host.portless()) > 0 }
@@ -147,7 +150,7 @@ func (i *Instance) IsShuttingDown() bool {
 
 // AwaitProcesses returns when all of them are ready.
 func (i *Instance) AwaitProcesses(ctx context.Context) error {
-	for _, p := range i.host.all() {
+	for _, p := range i.host.allProcesses() {
 		if err := p.Ready(ctx); err != nil {
 			return err
 		}
@@ -174,13 +177,15 @@ var errNotSpared = errors.New("instance: a process has ended, or is still at wor
 // Revive returns a new instance for the spared processes of a dead one. Their connections have ended. After an error, close the old one.
 func (i *Instance) Revive(ctx context.Context, within time.Duration) (*Instance, error) {
 	isBusy := func(p Process) bool { return !p.IsIdle() }
-	for w := timeout.NewStopwatch(); slices.ContainsFunc(i.host.all(), isBusy); w.Tick(time.Time{}) {
-		if timeout.Pause(ctx, lookEvery); w.Total > within || i.Env.Alive.Err() != nil || ctx.Err() != nil {
+	for w := timeout.NewStopwatch(); slices.ContainsFunc(i.host.allProcesses(), isBusy); w.Tick(time.Time{}) {
+		timeout.Pause(ctx, pollInterval)
+		if w.Total > within || i.Env.Alive.Err() != nil || ctx.Err() != nil {
 			return nil, errNotSpared
 		}
 	}
 	next := newLife(i.harness, i.Env, i.host)
-	next.Proxy, next.databases = i.Proxy, i.databases
+	next.Proxy = i.Proxy
+	next.databases = i.databases
 	if i.Proxy != nil {
 		if err := timeout.Run(ctx, timeout.OfConnectionEnd, i.Proxy.Drain); err != nil {
 			return nil, err
@@ -193,17 +198,17 @@ func (i *Instance) Revive(ctx context.Context, within time.Duration) (*Instance,
 
 // HasProcesses is [Instance.HasProcesses] for any of its calls.
 func (g *Group) HasProcesses() bool {
-	return slices.ContainsFunc(g.all(), func(c *Call) bool { return c.Instance.HasProcesses() })
+	return slices.ContainsFunc(g.allCalls(), func(c *Call) bool { return c.Instance.HasProcesses() })
 }
 
 // Output has what the processes of the group's calls have printed.
 func (g *Group) Output() string {
 	var hosts []*Host
 	var texts []string
-	for _, c := range g.all() {
+	for _, c := range g.allCalls() {
 		if h := c.Instance.host; !slices.Contains(hosts, h) {
 			hosts = append(hosts, h)
-			for _, p := range h.all() {
+			for _, p := range h.allProcesses() {
 				texts = append(texts, p.Output())
 			}
 		}
@@ -213,7 +218,7 @@ func (g *Group) Output() string {
 
 // IgnoresServers reports whether the group has processes, and none of them has sent a request to its database.
 func (g *Group) IgnoresServers() bool {
-	calls := g.all()
+	calls := g.allCalls()
 	return len(calls) > 0 && !slices.ContainsFunc(calls, func(c *Call) bool {
 		return !c.Instance.HasProcesses() || c.Instance.Proxy == nil || c.Instance.host.hasAsked.Load()
 	})

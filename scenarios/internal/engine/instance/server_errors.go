@@ -14,8 +14,8 @@ type ServerError struct {
 	Name      string // of a later statement
 }
 
-// ServerErrors lists them for a request. Only its reply tells whether it begins a transaction.
-func (s *Stop) ServerErrors() (all []ServerError) {
+// ServerErrors lists the ways in which the server can fail a request. Only its reply tells whether it begins a transaction.
+func (s *Stop) ServerErrors() (errs []ServerError) {
 	r := s.Request
 	isTransaction := r.InTransaction || s.Reply.InTransaction || len(r.Failable) > 1
 	for i, name := range r.Failable {
@@ -23,16 +23,16 @@ func (s *Stop) ServerErrors() (all []ServerError) {
 		if i > 0 {
 			e.Statement, e.Name = i+1, name
 		}
-		all = append(all, e)
+		errs = append(errs, e)
 		if isTransaction && r.Protocol != proxy.Redis {
 			e.Fault = plan.Conflict
-			all = append(all, e)
+			errs = append(errs, e)
 		}
 	}
-	return all
+	return errs
 }
 
-// Where follows the name of the request in a title.
+// Where returns the text that follows the request's name in a title.
 func (e ServerError) Where() string {
 	if e.Statement == 0 {
 		return ""
@@ -40,7 +40,7 @@ func (e ServerError) Where() string {
 	return fmt.Sprintf(" at its statement %d (%s)", e.Statement, e.Name)
 }
 
-// Words follow those of the request in a step.
+// Words returns the text that follows the request's words in a step.
 func (e ServerError) Words() string {
 	if e.Statement == 0 {
 		return ""

@@ -16,7 +16,8 @@ func (c *Call) Take(ctx context.Context, step *plan.Step) {
 		return
 	}
 	c.Instance.mu.Lock()
-	c.failAt, c.stepped = step.Statement, nil
+	c.failAt = step.Statement
+	c.stepped = nil
 	c.Instance.mu.Unlock()
 	if step.Commands == 0 || step.Fault != plan.NoFault || !stop.split(ctx, step.Commands) {
 		stop.Resume(step.Fault)

@@ -14,7 +14,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// Stop is a place where the kit has a call in its hands: at a request, or at a point such as an effect.
+// Stop is a place where the kit can park or break a call: at a request, or at a point such as an effect.
 type Stop struct {
 	Call *Call
 
@@ -69,7 +69,9 @@ func (c *Call) At(ctx context.Context, s *Stop) error {
 	if c.isDead() {
 		return ErrCrashed
 	}
-	s.Call, s.resumed, s.recoverable = c, make(chan struct{}), s.Recovered || isBelowRun()
+	s.Call = c
+	s.resumed = make(chan struct{})
+	s.recoverable = s.Recovered || isBelowRun()
 	if c.Instance.callsites != nil && !s.Relayed {
 		s.callers = c.Instance.callsites.Here()
 	}
@@ -102,27 +104,29 @@ func (c *Call) At(ctx context.Context, s *Stop) error {
 
 // arrive asks the script what happens here.
 func (s *Stop) arrive() {
-	c, f := s.Call, plan.NoFault
+	c := s.Call
+	f := plan.NoFault
 	if c.script.Decide != nil {
 		f = c.script.Decide(s)
 	}
 	if row := rowOf(f); row != nil && row.parks && row.available(s) {
 		s.stalled = true
-		s.log(s.standing(), "")
-		s.suffer(f)
+		s.log(s.stallEvent(), "")
+		s.injectFault(f)
 	}
 	c.Instance.mu.Lock()
 	parks := s.stalled
 	if f == plan.NoFault && s.hasOrder() {
-		ticket := c.ticket
-		c.ticket = nil
-		if ticket != nil && s.Request != nil {
-			f = *ticket
+		carried := c.carriedFault
+		c.carriedFault = nil
+		if carried != nil && s.Request != nil {
+			f = *carried
 		} else {
 			parks = c.script.Stepwise
 		}
 	}
-	if c.waits = Running; parks {
+	c.waits = Running
+	if parks {
 		c.parked = append(c.parked, s)
 	}
 	if parks && c.script.Stepwise { // the order of their arrival is chance
@@ -159,8 +163,12 @@ func (s *Stop) hasOrder() bool {
 
 func (s *Stop) isSkipped() bool { return s.IsIncidental && s.Call.script.SkipsIncidental }
 
+// continuesScan reports whether a request is a later read of a scan; see [Script.Scans].
 func (s *Stop) continuesScan() bool {
-	return s.Call.script.Scans && s.Number > 1 && s.Request.Protocol == proxy.Redis && s.Request.Role == proxy.Read
+	if !s.Call.script.Scans || s.Number <= 1 {
+		return false
+	}
+	return s.Request.Protocol == proxy.Redis && s.Request.Role == proxy.Read
 }
 
 // IsPreamble reports whether a request only prepares the next one. One step takes both, so that a new connection has the same
@@ -170,7 +178,10 @@ func (s *Stop) IsPreamble() bool {
 	if r == nil || r.Protocol == proxy.Redis {
 		return s.missedScript()
 	}
-	return r.Role == proxy.Begin || r.Role == proxy.Prepare || statement.Verb(r.Text) == "SET" || s.isSkipped()
+	if r.Role == proxy.Begin || r.Role == proxy.Prepare {
+		return true
+	}
+	return statement.Verb(r.Text) == "SET" || s.isSkipped()
 }
 
 // missedScript reports whether Redis did not know a script yet. The driver then sends its text.
@@ -178,7 +189,8 @@ func (s *Stop) missedScript() bool {
 	return !s.Reply.Lost && strings.Contains(s.Reply.Summary, "NOSCRIPT")
 }
 
-func (s *Stop) standing() model.DeliveryStep {
+// stallEvent returns the event that shows a stall at this stop.
+func (s *Stop) stallEvent() model.DeliveryStep {
 	switch {
 	case s.Request != nil:
 		return model.LateRequest
@@ -214,7 +226,8 @@ func (s *Stop) unpark() (wasParked bool) {
 	defer c.Instance.mu.Unlock()
 	at := slices.Index(c.parked, s)
 	if at >= 0 {
-		c.parked, c.moved = slices.Delete(c.parked, at, at+1), time.Now()
+		c.parked = slices.Delete(c.parked, at, at+1)
+		c.moved = time.Now()
 	}
 	return at >= 0
 }
@@ -223,29 +236,33 @@ func (s *Stop) unpark() (wasParked bool) {
 func (s *Stop) leave(f plan.Fault) {
 	c := s.Call
 	c.Instance.mu.Lock()
-	if s.IsPreamble() && !s.isSkipped() && c.script.Stepwise && f != plan.Crash {
-		ticket := f
-		c.ticket, f = &ticket, plan.NoFault
+	stepGoesOn := s.IsPreamble() && !s.isSkipped() && c.script.Stepwise
+	if stepGoesOn && f != plan.Crash { // the fault is meant for the request after the preamble
+		carried := f
+		c.carriedFault = &carried
+		f = plan.NoFault
 	}
 	failAt := 0
 	if s.Request != nil && c.stepped == nil && !s.IsPreamble() {
 		c.stepped, failAt = s, c.failAt
 	}
 	if _, open := c.Instance.requests[s.Request]; open {
-		c.sent, s.sentAt = append(c.sent, s), time.Now()
+		c.sent = append(c.sent, s)
+		s.sentAt = time.Now()
 	}
 	c.Instance.mu.Unlock()
 	if failAt > 0 {
 		s.Request.FailAt(failAt)
 	}
-	kind := s.suffer(f)
+	kind := s.injectFault(f)
 	switch {
 	case s.Request == nil:
 		close(s.resumed)
 	case c.Instance.IsDead():
 		s.Request.Release(proxy.RequestLost)
 	default:
-		if s.Request.Release(kind); c.group.hasWaited(s) {
+		s.Request.Release(kind)
+		if c.group.hasWaited(s) {
 			c.group.changed()
 		}
 	}
