@@ -34,7 +34,8 @@ func (s *Schedule) addLaterErrors(c Choices) {
 	s.failing = nil
 }
 
-// atStatement keeps the class, because that only counts if the call gives up and publishes nothing.
+// atStatement returns the branch with its fault at statement n. The class stays the same, because it only
+// counts if the call gives up and publishes nothing.
 func (b branch) atStatement(n int) branch {
 	b.moves = slices.Clone(b.moves)
 	b.moves[len(b.moves)-1].Statement = n

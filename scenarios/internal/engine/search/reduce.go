@@ -28,16 +28,16 @@ type Reducer struct {
 
 // past sums up what one call has done.
 type past struct {
-	requests  int    // of its trace
-	own       uint64 // its requests and replies
-	placed    uint64 // the same, each with the number of publishing steps before it
-	published uint64 // placed, as it was after the last publishing step of any call
-	leftMore  bool   // it has published since its fault, or with the broken request
+	requests            int    // of its trace
+	own                 uint64 // its requests and replies
+	placed              uint64 // the same, each with the number of publishing steps before it
+	published           uint64 // placed, as it was after the last publishing step of any call
+	publishedSinceFault bool   // by the broken request or a later one
 }
 
-// likeness has the keys of a branch; zero: it is like no other.
+// likeness has the hashes by which the reduction compares branches; zero: the branch is like no other.
 type likeness struct {
-	state uint64
+	state uint64 // all that both calls have done, and the next move
 	site  uint64 // of its fault, in the code
 	class uint64 // state, without what the broken call has done since the last publishing step
 }
@@ -58,28 +58,35 @@ func publishes(r *proxy.Request, reply proxy.Reply) bool {
 
 // MayHaveWritten is false for a request that has surely changed nothing.
 func MayHaveWritten(s *instance.Stop) bool {
-	return s.Request.Role == proxy.Statement && s.Reply.Executed && !s.Reply.Failed && !statement.ChangedNoRow(s.Request.Text, s.Reply.Summary)
+	if s.Request.Role != proxy.Statement || !s.Reply.Executed || s.Reply.Failed {
+		return false
+	}
+	return !statement.ChangedNoRow(s.Request.Text, s.Reply.Summary)
 }
 
 // observe adds the requests that have ended. The call that moved comes first, because it may have unblocked the other.
 func (s *Schedule) observe(c Choices) {
 	for n := range c.Calls {
 		i := (max(s.last, 0) + n) % len(c.Calls)
-		p, trace := &s.pasts[i], c.Calls[i].Trace()
+		p := &s.pasts[i]
+		trace := c.Calls[i].Trace()
 		for _, stop := range trace[p.requests:] {
-			if r, reply := stop.Request, stop.Reply; !stop.IsPreamble() {
-				s.did(i, c.Reducer.Anonymous(r.Text), fmt.Sprint(reply), publishes(r, reply))
+			r, reply := stop.Request, stop.Reply
+			if !stop.IsPreamble() {
+				s.record(i, c.Reducer.Anonymous(r.Text), fmt.Sprint(reply), publishes(r, reply))
 			}
 		}
 		p.requests = len(trace)
 	}
 }
 
-func (s *Schedule) did(call int, request, reply string, publishes bool) {
+// record adds a step to the past of a call.
+func (s *Schedule) record(call int, request, reply string, publishes bool) {
 	p := &s.pasts[call]
-	p.own, p.placed = hash(p.own, request, reply), hash(p.placed, request, reply, s.published)
+	p.own = hash(p.own, request, reply)
+	p.placed = hash(p.placed, request, reply, s.published)
 	if publishes {
-		p.leftMore = true
+		p.publishedSinceFault = true
 		s.publish()
 	}
 }
@@ -98,13 +105,13 @@ func (s *Schedule) observeMove(c Choices, m Move) {
 		return
 	}
 	if m.Commands > 0 {
-		s.did(m.Call, "split", strconv.Itoa(m.Commands), true)
+		s.record(m.Call, "split", strconv.Itoa(m.Commands), true)
 	}
 	if m.Fault != plan.NoFault {
-		s.pasts[m.Call].leftMore = false
+		s.pasts[m.Call].publishedSinceFault = false
 	}
 	if stop := c.Calls[m.Call].Stop(); stop != nil && stop.Request == nil {
-		s.did(m.Call, stop.Name, string(m.Fault), m.Fault != plan.Crash)
+		s.record(m.Call, stop.Name, string(m.Fault), m.Fault != plan.Crash)
 	}
 }
 
@@ -120,7 +127,8 @@ func (s *Schedule) like(c Choices, m Move, stays bool) (l likeness) {
 	rest := hash(s.Start, s.round, m, after.left, after.last, s.published, other.placed, c.Calls[0].State(), c.Calls[1].State())
 	l.state = hash(rest, own.placed)
 	if m.Fault != plan.NoFault && after.left.faults == 0 {
-		l.site, l.class = hash(s.Start, m, own.own), hash(rest, own.published)
+		l.site = hash(s.Start, m, own.own)
+		l.class = hash(rest, own.published)
 	}
 	return l
 }
@@ -128,20 +136,23 @@ func (s *Schedule) like(c Choices, m Move, stays bool) (l likeness) {
 // end notes whether the call gave up after the branch's fault. It is not enough that two faults lead to the same writes, because
 // their values can differ.
 func (s *Schedule) end(c Choices) {
-	if s.site != 0 {
-		i := s.moves[len(s.moves)-1].Call
-		s.gaveUp = c.Calls[i].IsOver() && !s.pasts[i].leftMore && !c.Reducer.Acknowledged(i) && !c.Calls[i].Instance.InTransaction()
+	if s.site == 0 {
+		return
 	}
+	i := s.moves[len(s.moves)-1].Call
+	endedQuietly := c.Calls[i].IsOver() && !s.pasts[i].publishedSinceFault
+	s.gaveUp = endedQuietly && !c.Reducer.Acknowledged(i) && !c.Calls[i].Instance.InTransaction()
 }
 
 // known is what a pass has played.
 type known struct {
 	states, classes map[uint64]bool
-	givesUp         map[uint64]bool // by site: each time so far
+	givesUp         map[uint64]bool // by site: the call has given up each time so far
 }
 
+// covers reports whether a branch is like one that has run.
 func (k *known) covers(b branch) bool {
-	return k.states[b.state] || k.givesUp[b.site] && k.classes[b.class]
+	return k.states[b.state] || (k.givesUp[b.site] && k.classes[b.class])
 }
 
 func (k *known) add(s *Schedule) {
@@ -149,10 +160,15 @@ func (k *known) add(s *Schedule) {
 		return
 	}
 	if k.states == nil {
-		*k = known{map[uint64]bool{}, map[uint64]bool{}, map[uint64]bool{}}
+		*k = known{states: map[uint64]bool{}, classes: map[uint64]bool{}, givesUp: map[uint64]bool{}}
 	}
 	k.states[s.state] = true
-	if before, seen := k.givesUp[s.site]; s.site != 0 {
-		k.classes[s.class], k.givesUp[s.site] = k.classes[s.class] || s.gaveUp, s.gaveUp && (before || !seen)
+	if s.site == 0 {
+		return
 	}
+	if s.gaveUp {
+		k.classes[s.class] = true
+	}
+	alwaysGaveUp, seen := k.givesUp[s.site]
+	k.givesUp[s.site] = s.gaveUp && (alwaysGaveUp || !seen)
 }

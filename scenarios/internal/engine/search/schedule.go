@@ -6,6 +6,7 @@ import (
 
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -44,8 +45,8 @@ type branch struct {
 	start int
 	moves []Move
 	seen  uint64 // what the calls had done before the last move
-	tries int
-	round int // of its start state, see [pass.beginAgain]
+	tries int    // how often it has run
+	round int    // of its start state, see [pass.beginAgain]
 	likeness
 }
 
@@ -54,22 +55,22 @@ type Schedule struct {
 	Start int // the index of the start state
 
 	branch
-	left     bound
-	taken    []Move
-	last     int // the call that moved last; -1: none
-	branches []branch
-	failing  []branch // see [Schedule.noteErrors]
-	limited  bool     // the bound forbade a preemption
-	spared   bool     // the bound forbade a fault
-	again    bool     // the executor wants another try
-	strayed  string   // why the run is not the schedule that was asked for
+	left           bound // the preemptions and faults that remain
+	taken          []Move
+	last           int // the call that moved last; -1: none
+	branches       []branch
+	failing        []branch // see [Schedule.noteErrors]
+	limited        bool     // the bound forbade a preemption
+	faultForbidden bool     // the bound forbade a fault
+	again          bool     // the executor wants another try
+	strayed        string   // why the run is not the schedule that was asked for
 
 	pasts     [2]past
 	published int  // steps so far
 	gaveUp    bool // see [Schedule.end]
 }
 
-// Why a run strays.
+// A run strays if it is not the schedule that was asked for. These are the reasons.
 const (
 	differs    = "the code made other requests when a schedule ran again"
 	isSilent   = "a worker waited for something that the server did not report, such as a lock in the process"
@@ -77,13 +78,14 @@ const (
 	endless    = "a worker kept making requests"
 )
 
-// mostMoves ends a schedule of code that never stops. The report names that.
-const mostMoves = 2000
+// maxMoves ends a schedule of code that never stops. The report names that.
+const maxMoves = 2000
 
 // Next returns the move to make. If there is none, the executor lets all calls run to their end.
 func (s *Schedule) Next(c Choices) (Move, bool) {
 	depth := len(s.taken)
-	if s.strayed = whyIrregular(c, depth); s.strayed != "" {
+	s.strayed = whyIrregular(c, depth)
+	if s.strayed != "" {
 		return Move{}, false
 	}
 	if c.Reducer != nil {
@@ -95,14 +97,15 @@ func (s *Schedule) Next(c Choices) (Move, bool) {
 	if depth < len(s.moves) {
 		offered := s.moves[depth]
 		offered.Statement = 0
-		if !slices.Contains(moves, offered) || depth == len(s.moves)-1 && seen != s.seen {
+		isLast := depth == len(s.moves)-1
+		if !slices.Contains(moves, offered) || (isLast && seen != s.seen) {
 			s.strayed = differs
 			return Move{}, false
 		}
-		if depth == len(s.moves)-1 {
+		if isLast {
 			s.noteErrors(c, s.moves[depth], moves, seen, stays)
 		}
-		return s.make(c, s.moves[depth], stays), true
+		return s.choose(c, s.moves[depth], stays), true
 	}
 	if len(moves) == 0 {
 		s.end(c)
@@ -112,14 +115,15 @@ func (s *Schedule) Next(c Choices) (Move, bool) {
 		s.branches = append(s.branches, s.branchTo(c, other, seen, stays))
 	}
 	s.noteErrors(c, moves[0], moves, seen, stays)
-	return s.make(c, moves[0], stays), true
+	return s.choose(c, moves[0], stays), true
 }
 
 func (s *Schedule) branchTo(c Choices, m Move, seen uint64, stays bool) branch {
 	return branch{start: s.Start, round: s.round, moves: append(slices.Clone(s.taken), m), seen: seen, likeness: s.like(c, m, stays)}
 }
 
-func (s *Schedule) make(c Choices, m Move, stays bool) Move {
+// choose is take with the bookkeeping of the reduction.
+func (s *Schedule) choose(c Choices, m Move, stays bool) Move {
 	if c.Reducer != nil {
 		s.observeMove(c, m)
 	}
@@ -128,13 +132,14 @@ func (s *Schedule) make(c Choices, m Move, stays bool) Move {
 
 // PlayAgain asks for another try of this schedule, and reports whether it gets one. Otherwise this one counts.
 func (s *Schedule) PlayAgain() bool {
-	s.again = s.tries+1 < tries
+	s.again = s.tries+1 < maxTries
 	return s.again
 }
 
 // IsRepeated reports whether an earlier try did not count.
 func (s *Schedule) IsRepeated() bool { return s.tries > 0 }
 
+// take appends a move, and charges it to the bound.
 func (s *Schedule) take(m Move, stays bool) Move {
 	s.taken = append(s.taken, m)
 	if m.EndsLease || m.Fault != plan.NoFault {
@@ -152,7 +157,8 @@ func (s *Schedule) take(m Move, stays bool) Move {
 	return m
 }
 
-// possible lists the moves within the bound; the first one costs nothing. stays says that the last call could go on.
+// possible lists the moves within the bound; the first one costs nothing. stays says that the last call could go on,
+// so that a move of the other one is a preemption.
 func (s *Schedule) possible(c Choices) (moves []Move, stays bool) {
 	stops := make([]*instance.Stop, len(c.Calls))
 	for i, call := range c.Calls {
@@ -160,14 +166,20 @@ func (s *Schedule) possible(c Choices) (moves []Move, stays bool) {
 			stops[i] = call.Stop()
 		}
 	}
-	s.spared = s.spared || s.left.faults == 0 && (len(c.Faults) > 0 || c.LeaseCanEnd)
+	offersFaults := len(c.Faults) > 0 || c.LeaseCanEnd
+	if offersFaults && s.left.faults == 0 {
+		s.faultForbidden = true
+	}
 	stays = s.last >= 0 && stops[s.last] != nil
-	// A branch is followed all the same. It may come from a new connection, whose first request only prepared the lookup.
-	looksUp := stays && len(s.taken) >= len(s.moves) && c.Reducer != nil && stops[s.last].Request != nil && c.Reducer.IsLookup(stops[s.last].Request)
+	looksUp := stays && s.skipsPreemptionAt(c, stops[s.last])
 	for n := range stops {
 		i := (max(s.last, 0) + n) % len(stops)
 		switch {
-		case stops[i] == nil, c.Alike && s.last < 0 && len(moves) > 0, looksUp && i != s.last, s.hasJustSplit(i):
+		case stops[i] == nil:
+			continue
+		case c.Alike && s.last < 0 && len(moves) > 0: // the first call begins
+			continue
+		case looksUp && i != s.last, s.hasJustSplit(i):
 			continue
 		case stays && i != s.last && s.left.preemptions == 0:
 			s.limited = true
@@ -181,16 +193,27 @@ func (s *Schedule) possible(c Choices) (moves []Move, stays bool) {
 			}
 		}
 	}
-	if len(moves) > 0 && c.LeaseCanEnd && s.left.faults > 0 && s.last >= 0 {
+	underWay := s.last >= 0 && len(moves) > 0
+	if underWay && c.LeaseCanEnd && s.left.faults > 0 {
 		moves = append(moves, Move{EndsLease: true})
 	}
 	return moves, stays
 }
 
+// skipsPreemptionAt reports whether a stop is a lookup, before which the reduction allows no preemption.
+func (s *Schedule) skipsPreemptionAt(c Choices, stop *instance.Stop) bool {
+	if len(s.taken) < len(s.moves) {
+		// A branch is followed all the same. It may come from a new connection, whose first request only prepared the lookup.
+		return false
+	}
+	return c.Reducer != nil && stop.Request != nil && c.Reducer.IsLookup(stop.Request)
+}
+
+// whyIrregular returns why the calls cannot be enumerated; empty: they can.
 func whyIrregular(c Choices, depth int) string {
 	calls := c.Calls
 	switch {
-	case depth >= mostMoves:
+	case depth >= maxMoves:
 		return endless
 	case slices.ContainsFunc(calls, (*instance.Call).HasUnclear):
 		return background
@@ -203,18 +226,18 @@ func whyIrregular(c Choices, depth int) string {
 // Polls reports whether a call has had the same reply to its last request again and again. One repeat is a double check or a retry.
 func Polls(c *instance.Call, usual int) bool {
 	trace := c.Trace()
-	return len(trace) > 0 && !c.Instance.InTransaction() && times(trace, trace[len(trace)-1]) > max(usual, 1)+1
+	return len(trace) > 0 && !c.Instance.InTransaction() && countRepeats(trace, trace[len(trace)-1]) > max(usual, 1)+1
 }
 
 // Repeats returns [Choices.Repeats] for the trace of an undisturbed call.
 func Repeats(trace []*instance.Stop) (most int) {
 	for _, s := range trace {
-		most = max(most, times(trace, s))
+		most = max(most, countRepeats(trace, s))
 	}
 	return most
 }
 
-func times(trace []*instance.Stop, like *instance.Stop) (n int) {
+func countRepeats(trace []*instance.Stop, like *instance.Stop) (n int) {
 	for _, s := range trace {
 		if s.Request.Text == like.Request.Text && s.Reply.Summary == like.Reply.Summary {
 			n++
@@ -231,9 +254,12 @@ func fingerprint(calls []*instance.Call) (h uint64) {
 			continue
 		}
 		for _, s := range c.Trace() {
-			if verb, _, _ := strings.Cut(s.Request.Text, " "); !s.IsPreamble() && s.Request.Role != proxy.Rollback {
-				h = plan.HashText(h, strings.Replace(strings.ToUpper(verb), "EVALSHA", "EVAL", 1))
+			if s.IsPreamble() || s.Request.Role == proxy.Rollback {
+				continue
 			}
+			// A driver sends a script as EVALSHA or as EVAL, depending on whether Redis knows it.
+			verb := strings.Replace(statement.Verb(s.Request.Text), "EVALSHA", "EVAL", 1)
+			h = plan.HashText(h, verb)
 		}
 	}
 	return h

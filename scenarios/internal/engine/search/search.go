@@ -14,12 +14,11 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // Search is the search of one test.
 type Search struct {
-	Starts int // how many start states there are
+	Starts int // how many start states there are: states of the data from which the calls begin
 	// Play reaches the schedule's start state, begins the calls, makes the moves that [Schedule.Next] returns, and judges the
 	// outcome. If it returns an error, the search ends; [ErrFound] is for a violation.
 	Play   func(context.Context, *Schedule) error
@@ -49,7 +48,7 @@ type Search struct {
 	Shard, Shards int
 
 	interleaved    bool          // in some schedule both calls have moved
-	excludedBefore time.Duration // the search began
+	excludedBefore time.Duration // what Excluded returned when the search began
 }
 
 func (s *Search) excluded() time.Duration {
@@ -59,10 +58,10 @@ func (s *Search) excluded() time.Duration {
 	return s.Excluded()
 }
 
-// now is the clock of the least bounds.
+// now is a clock that stands still during excluded time.
 func (s *Search) now() time.Time { return time.Now().Add(s.excludedBefore - s.excluded()) }
 
-// isLate reports whether the time of the pass is over. A wider bound gets no more time, because no test needs it.
+// isLate reports whether the time of the pass is over. A wider bound is optional, so excluded time does not extend it.
 func (p *pass) isLate() bool {
 	if p.preemptions == 1 || p.faults == 0 {
 		return p.now().After(p.until)
@@ -73,65 +72,66 @@ func (p *pass) isLate() bool {
 // ErrFound ends a search at a violation.
 var ErrFound = errors.New("search: a schedule failed")
 
+// bound limits a schedule. A preemption is a move of one call while the call that moved last could go on.
 type bound struct{ preemptions, faults int }
 
 // bounds begin without a fault, because that finds the simplest counterexample at a tenth of the cost.
 func bounds() []bound { return []bound{{1, 0}, {1, 1}, {2, 1}, {3, 1}, {3, 2}, {4, 2}, {5, 3}} }
 
 const (
-	// tries is how often a schedule may stray. A busy machine can end a real lease or delay a reply.
-	tries = 3
-	// mostRounds is how often a search that insists begins one start state.
-	mostRounds = 8
-	// mostStrayed schedules of one bound show that the code cannot be enumerated, if they are a tenth of it.
-	mostStrayed = 4
-	// fewSchedules take seconds.
+	// maxTries is how often a schedule may stray. A busy machine can end a real lease or delay a reply.
+	maxTries = 3
+	// maxRounds is how often a search that insists begins one start state.
+	maxRounds = 8
+	// maxStrayed schedules of one bound show that the code cannot be enumerated, if they are a tenth of it.
+	maxStrayed = 4
+	// fewSchedules is a number of schedules that take only seconds.
 	fewSchedules = 1000
 
+	scheduleFailed = "a schedule failed"
 	timeIsOver     = "the time budget ended"
 	notInterleaved = "the kit never had a request of each worker to put in order"
 )
 
 // Run searches until the time is over. The result counts also with an error.
 func (s *Search) Run(ctx context.Context) (*checker.Search, error) {
-	result, started := &checker.Search{Workers: 2, Starts: s.Starts}, time.Now()
+	result := &checker.Search{Workers: 2, Starts: s.Starts}
+	started := time.Now()
 	s.excludedBefore = s.excluded()
 	var last *pass
 	starts := make([]explored, s.Starts)
 	for _, b := range bounds() {
-		if b == (bound{1, 1}) && s.Races > 0 && (last != nil || s.Later != nil) {
+		isLeast := b == bound{preemptions: 1, faults: 1} // see [Search.Least]
+		hasRaces := isLeast && s.Races > 0
+		if hasRaces && (last != nil || s.Later != nil) {
 			if err := s.race(ctx, result, slices.Clone(starts)); err != nil {
 				return result, err
 			}
 		}
-		p := &pass{Search: s, bound: b, until: started.Add(s.Wider), starts: starts}
-		if b.preemptions == 1 {
-			p.until = started.Add(max(s.Least, s.Wider))
-		}
-		if b.faults == 0 {
-			p.until = started.Add(max(s.First, s.Least, s.Wider))
-		}
-		if b == (bound{1, 1}) && slices.Contains(s.Later, true) {
+		p := &pass{Search: s, bound: b, until: started.Add(s.timeFor(b)), starts: starts}
+		if isLeast && slices.Contains(s.Later, true) {
 			if goesOn, err := p.runMain(ctx, result, started.Add(s.Main)); !goesOn {
 				return result, err
 			}
 		}
 		var err error
-		if last != nil && !last.limited && last.faults == b.faults && s.Shards <= 1 {
-			p.played, p.skipped = last.played, last.skipped // more preemptions allow no other schedule
+		if last != nil && last.exhausts(b) {
+			p.played, p.skipped = last.played, last.skipped
 		} else {
 			err = p.run(ctx)
 		}
-		reached := &checker.SearchBound{Preemptions: b.preemptions, Faults: b.faults, Schedules: p.played, Skipped: p.skipped}
-		if err == nil && p.why == "" && !s.interleaved && s.Starts > 0 {
+		reached := p.reached()
+		isComplete := err == nil && p.why == ""
+		if isComplete && !s.interleaved && s.Starts > 0 {
 			result.Why = notInterleaved
 			return result, nil
 		}
-		if err == nil && p.why == "" {
-			result.Completed, last = reached, p
+		if isComplete {
+			result.Completed = reached
+			last = p
 			continue
 		}
-		result.Unfinished, result.Why = reached, cmp.Or(p.why, "a schedule failed")
+		result.Unfinished, result.Why = reached, cmp.Or(p.why, scheduleFailed)
 		if err != nil || len(p.open) > 0 || b.faults > 0 {
 			return result, err
 		}
@@ -140,28 +140,52 @@ func (s *Search) Run(ctx context.Context) (*checker.Search, error) {
 	return result, nil
 }
 
+// timeFor returns how long after the start of the search a bound has to end.
+func (s *Search) timeFor(b bound) time.Duration {
+	switch {
+	case b.faults == 0:
+		return max(s.First, s.Least, s.Wider)
+	case b.preemptions == 1:
+		return max(s.Least, s.Wider)
+	}
+	return s.Wider
+}
+
+// exhausts reports whether a wider bound would play the same schedules, because it only adds preemptions and the pass lacked none.
+func (p *pass) exhausts(wider bound) bool {
+	return !p.limited && p.faults == wider.faults && p.Shards <= 1
+}
+
+func (p *pass) reached() *checker.SearchBound {
+	return &checker.SearchBound{Preemptions: p.preemptions, Faults: p.faults, Schedules: p.played, Skipped: p.skipped}
+}
+
 // runMain plays the main start states, and leaves the others to the next run of the pass.
 func (p *pass) runMain(ctx context.Context, result *checker.Search, until time.Time) (goesOn bool, err error) {
-	usual, main := p.until, 0
-	if p.leftOut = slices.Clone(p.Later); until.After(usual) {
+	usual := p.until
+	main := 0
+	p.leftOut = slices.Clone(p.Later)
+	if until.After(usual) {
 		p.until = until
 	}
 	err = p.run(ctx)
 	for start, isLater := range p.Later {
-		if p.leftOut[start] = !isLater; !isLater {
+		p.leftOut[start] = !isLater
+		if !isLater {
 			main++
 		}
 	}
-	reached := &checker.SearchBound{Preemptions: p.preemptions, Faults: p.faults, Schedules: p.played, Skipped: p.skipped}
+	reached := p.reached()
 	if p.played > fewSchedules {
 		p.until = usual
 	}
 	switch {
 	case err != nil || len(p.open) > 0:
-		result.Unfinished, result.Why = reached, cmp.Or(p.why, "a schedule failed")
+		result.Unfinished, result.Why = reached, cmp.Or(p.why, scheduleFailed)
 		return false, err
 	case p.why == "" && p.interleaved:
-		result.Main, result.MainStarts = reached, main
+		result.Main = reached
+		result.MainStarts = main
 	}
 	return true, nil
 }
@@ -186,137 +210,6 @@ func Gap(s *checker.Search) string {
 		return fmt.Sprintf("all schedules with 1 preemption and a second fault, from the other %d start states that a fault has left, because %s", s.Starts-s.MainStarts, s.Why)
 	}
 	return "all schedules with 1 preemption and 1 fault, because " + s.Why + "; drawn plans stand in for the rest"
-}
-
-// explored is what the latest pass knows of a start state.
-type explored struct {
-	schedules, skipped int
-	round              int
-	whole              bool // no bound forbade a move, so that a wider one has the same schedules
-}
-
-// pass plays all schedules within one bound.
-type pass struct {
-	*Search
-	bound
-	until   time.Time
-	starts  []explored
-	leftOut []bool // by start state; nil: none is
-	known   known
-
-	open                     [][]branch // a stack for each start state. They take turns, so that a pass that is cut short has seen them all.
-	played, skipped, strayed int
-	limited                  bool
-	why                      string // the pass is incomplete
-}
-
-// run takes the results in the order in which the schedules began, so that the same violation is the first one in every run.
-func (p *pass) run(ctx context.Context) (failed error) {
-	type playing struct {
-		*Schedule
-		ended chan error
-	}
-	for start, before := range p.starts {
-		if p.leftOut != nil && p.leftOut[start] {
-			continue
-		}
-		if before.whole {
-			p.played, p.skipped = p.played+before.schedules, p.skipped+before.skipped
-			continue
-		}
-		p.starts[start] = explored{whole: true}
-		p.push(branch{start: start})
-	}
-	for running := []playing{}; ; running = running[1:] {
-		for len(running) < max(p.AtOnce, 1) && len(p.open) > 0 && failed == nil && p.mayGoOn(ctx) {
-			b := p.pop()
-			if p.known.covers(b) {
-				p.skipped++
-				p.starts[b.start].skipped++
-				continue
-			}
-			s := playing{&Schedule{Start: b.start, branch: b, left: p.bound, last: -1}, make(chan error, 1)}
-			running = append(running, s)
-			go func() { s.ended <- p.Play(ctx, s.Schedule) }()
-		}
-		if len(running) == 0 {
-			return failed
-		}
-		failed = cmp.Or(failed, <-running[0].ended)
-		p.note(running[0].Schedule)
-	}
-}
-
-func (p *pass) mayGoOn(ctx context.Context) bool {
-	if ctx.Err() != nil || p.isLate() {
-		p.why = cmp.Or(p.why, timeIsOver)
-		return false
-	}
-	return p.strayed < max(mostStrayed, p.played/10)
-}
-
-// note counts a schedule and queues its branches. Every shard plays the first schedule of a start state, to learn its branches.
-func (p *pass) note(s *Schedule) {
-	if s.round != p.starts[s.Start].round {
-		return
-	}
-	if len(s.taken) < len(s.moves) {
-		s.strayed = cmp.Or(s.strayed, differs)
-	}
-	p.interleaved = p.interleaved || slices.ContainsFunc(s.taken, func(m Move) bool { return !m.EndsLease && m.Call != s.taken[0].Call })
-	isRoot := len(s.moves) == 0
-	switch s.tries++; {
-	case s.again, s.strayed != "" && s.tries < tries:
-		p.push(s.branch)
-		return
-	case s.strayed != "" && p.Insists && p.why == "" && s.round+1 < mostRounds:
-		p.beginAgain(s.Start)
-		return
-	case s.strayed != "":
-		p.strayed, p.why = p.strayed+1, s.strayed
-	case !isRoot || p.Shard <= 1:
-		p.known.add(s)
-		p.played++
-		p.starts[s.Start].schedules++
-	}
-	if s.limited || s.spared || s.strayed != "" {
-		p.starts[s.Start].whole = false
-	}
-	p.limited = p.limited || s.limited
-	for _, b := range slices.Backward(s.branches) {
-		if !isRoot || p.owns(b) {
-			p.push(b)
-		}
-	}
-}
-
-// beginAgain forgets the schedules of a start state, also those that still run.
-func (p *pass) beginAgain(start int) {
-	known := p.starts[start]
-	p.played, p.skipped = p.played-known.schedules, p.skipped-known.skipped
-	p.starts[start] = explored{whole: true, round: known.round + 1}
-	p.open = slices.DeleteFunc(p.open, func(stack []branch) bool { return stack[0].start == start })
-	p.push(branch{start: start, round: known.round + 1})
-}
-
-func (p *pass) owns(b branch) bool {
-	return p.Shards <= 1 || plan.HashText(uint64(b.start), fmt.Sprint(b.moves))%uint64(p.Shards) == uint64(p.Shard-1)
-}
-
-func (p *pass) push(b branch) {
-	at := slices.IndexFunc(p.open, func(stack []branch) bool { return stack[0].start == b.start })
-	if at < 0 {
-		at, p.open = len(p.open), append(p.open, nil)
-	}
-	p.open[at] = append(p.open[at], b)
-}
-
-func (p *pass) pop() branch {
-	stack := p.open[0]
-	if p.open = p.open[1:]; len(stack) > 1 {
-		p.open = append(p.open, stack[:len(stack)-1])
-	}
-	return stack[len(stack)-1]
 }
 
 // Strayed reports whether a search has missed its least bound because schedules did not repeat.

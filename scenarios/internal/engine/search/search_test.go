@@ -127,8 +127,8 @@ func TestScheduleCountsAfterItsLastTry(t *testing.T) {
 		defer schedule.PlayAgain()
 		return play(ctx, schedule)
 	}
-	if played := within(t, s, bound{0, 0}); played != 2 || orders["000111"] != tries {
-		t.Errorf("%d schedules, want 2 with %d runs each: %v", played, tries, orders)
+	if played := within(t, s, bound{0, 0}); played != 2 || orders["000111"] != maxTries {
+		t.Errorf("%d schedules, want 2 with %d runs each: %v", played, maxTries, orders)
 	}
 }
 
