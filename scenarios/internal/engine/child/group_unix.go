@@ -41,7 +41,8 @@ kill -s KILL 0`
 func startInGroup(cmd *exec.Cmd) (_ *group, err error) {
 	g := &group{mark: markCommand(cmd)}
 	g.leader = exec.Command("/bin/sh", "-c", guard, "guard", string(g.mark))
-	g.leader.Env, g.leader.SysProcAttr = []string{}, &syscall.SysProcAttr{Setpgid: true}
+	g.leader.Env = []string{}
+	g.leader.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if g.input, err = g.leader.StdinPipe(); err != nil {
 		return nil, err
 	}
@@ -75,5 +76,6 @@ func (g *group) kill() {
 // endedBySIGTERM also knows the status with which a shell or a runtime reports SIGTERM.
 func endedBySIGTERM(s *os.ProcessState) bool {
 	status, _ := s.Sys().(syscall.WaitStatus)
-	return status.Signaled() && status.Signal() == syscall.SIGTERM || s.ExitCode() == 128+int(syscall.SIGTERM)
+	diedOfSignal := status.Signaled() && status.Signal() == syscall.SIGTERM
+	return diedOfSignal || s.ExitCode() == 128+int(syscall.SIGTERM)
 }

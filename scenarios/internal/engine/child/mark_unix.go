@@ -65,7 +65,8 @@ func (m mark) killAll() (err error) {
 		for _, entry := range entries {
 			pid, notProcess := strconv.Atoi(entry.Name())
 			if notProcess == nil && !signalled[pid] && m.isOn(pid) {
-				signalled[pid], foundNew = true, true
+				signalled[pid] = true
+				foundNew = true
 				err = errors.Join(err, m.kill(pid))
 			}
 		}

@@ -31,10 +31,10 @@ type Command struct {
 func inherited() []string { return []string{"PATH", "HOME", "TMPDIR", "LANG", "LC_ALL", "TZ"} }
 
 const (
-	// shutsDownWithin is below the time that the executors give a program after its context has ended.
-	shutsDownWithin = 4 * time.Second
-	// diesWithin is how long the kit waits to see whether a signal or a broken connection was the end of a process.
-	diesWithin = 50 * time.Millisecond
+	// shutdownTimeout is below the time that the executors give a program after its context has ended.
+	shutdownTimeout = 4 * time.Second
+	// deathTimeout is how long the kit waits to see whether a signal or a broken connection was the end of a process.
+	deathTimeout = 50 * time.Millisecond
 )
 
 // Process implements [instance.Process].
@@ -81,7 +81,8 @@ func (p *Process) start(c Command) (*exec.Cmd, error) {
 		return nil, errors.New("its Args are empty")
 	}
 	cmd := exec.Command(c.Args[0], c.Args[1:]...)
-	cmd.Dir, cmd.Env = c.Dir, []string{}
+	cmd.Dir = c.Dir
+	cmd.Env = []string{}
 	for _, name := range inherited() {
 		if value, isSet := os.LookupEnv(name); isSet {
 			cmd.Env = append(cmd.Env, name+"="+value)
@@ -125,9 +126,9 @@ func (p *Process) wait(cmd *exec.Cmd, endsBySIGTERM, endsInstance bool) {
 			"If that is its orderly end, set Command.EndsBySIGTERM")
 		p.worker.Crashed()
 	case wasAsked && !bySIGTERM && !cmd.ProcessState.Exited():
-		p.witness.Hides("an orderly shutdown, because the process takes more than " + shutsDownWithin.String() + " for it; the kit took that for a crash")
+		p.witness.Hides("an orderly shutdown, because the process takes more than " + shutdownTimeout.String() + " for it; the kit took that for a crash")
 		p.worker.Crashed()
-	case !endsInstance:
+	case !endsInstance: // the exit is left to the caller of Start
 	case wasAsked && (err == nil || bySIGTERM):
 		p.worker.Exited()
 	default:
@@ -177,7 +178,7 @@ func (p *Process) Terminate() {
 		}
 		p.isTerminated.Store(true)
 		p.group.terminate()
-		time.AfterFunc(shutsDownWithin, p.group.kill) // as a supervisor does
+		time.AfterFunc(shutdownTimeout, p.group.kill) // as a supervisor does
 		p.awaitDeath()
 	})
 }
@@ -194,13 +195,14 @@ func (p *Process) awaitDeath() {
 func (p *Process) awaitSettled() {
 	select {
 	case <-p.settled:
-	case <-time.After(diesWithin):
+	case <-time.After(deathTimeout):
 	}
 }
 
 // Kill implements [instance.Process].
 func (p *Process) Kill() {
-	if p.isKilled.Store(true); p.group != nil {
+	p.isKilled.Store(true)
+	if p.group != nil {
 		p.group.kill()
 	}
 	<-p.gone

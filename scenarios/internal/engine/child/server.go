@@ -84,11 +84,12 @@ func (s *Server) await(alive context.Context, r Readiness) error {
 		if err := s.Process.Ready(ctx); err != nil {
 			return err
 		}
-		switch lacks := s.probe(ctx, r.Path); {
-		case lacks == "":
+		problem := s.probe(ctx, r.Path)
+		switch {
+		case problem == "":
 			return nil
 		case ctx.Err() == nil || why == "":
-			why = lacks
+			why = problem
 		default:
 			s.witness.Prints(s.Excerpt, true)
 			if err := s.Process.Ready(ctx); err != nil {
@@ -100,7 +101,7 @@ func (s *Server) await(alive context.Context, r Readiness) error {
 }
 
 // probe says what keeps the server from being ready; empty: nothing does.
-func (s *Server) probe(ctx context.Context, path string) (lacks string) {
+func (s *Server) probe(ctx context.Context, path string) (problem string) {
 	conn := s.dial(ctx)
 	if conn == nil {
 		return "it does not listen on the port that the test gave it, " + s.port
@@ -120,9 +121,11 @@ func (s *Server) probe(ctx context.Context, path string) (lacks string) {
 	if err != nil {
 		return err.Error()
 	}
-	if a := s.send(request); a.err != nil {
+	a := s.send(request)
+	if a.err != nil {
 		return fmt.Sprintf("GET %s: %v", path, a.err)
-	} else if a.StatusCode/100 != 2 {
+	}
+	if a.StatusCode/100 != 2 {
 		return fmt.Sprintf("GET %s has the status %d", path, a.StatusCode)
 	}
 	return ""
@@ -154,16 +157,20 @@ type answer struct {
 	err  error
 }
 
-// mostBody is more than a sender reads of a response.
-const mostBody = 64 << 10
+// maxBodyBytes is more than a sender reads of a response.
+const maxBodyBytes = 64 << 10
 
 func (s *Server) send(r *http.Request) (a answer) {
-	if a.Response, a.err = s.requests.RoundTrip(r); a.err == nil {
-		defer a.Body.Close()
-		if a.body, a.err = io.ReadAll(io.LimitReader(a.Body, mostBody)); a.err == nil {
-			_, a.err = io.Copy(io.Discard, a.Body)
-		}
+	a.Response, a.err = s.requests.RoundTrip(r)
+	if a.err != nil {
+		return a
 	}
+	defer a.Body.Close()
+	a.body, a.err = io.ReadAll(io.LimitReader(a.Body, maxBodyBytes))
+	if a.err != nil {
+		return a
+	}
+	_, a.err = io.Copy(io.Discard, a.Body)
 	return a
 }
 
@@ -175,7 +182,10 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	out := r.Clone(context.WithoutCancel(r.Context()))
-	if out.RequestURI, out.URL.Scheme, out.URL.Host = "", "http", s.addr; out.Host == "example.com" { // which httptest makes up
+	out.RequestURI = ""
+	out.URL.Scheme = "http"
+	out.URL.Host = s.addr
+	if out.Host == "example.com" { // which httptest makes up
 		out.Host = ""
 	}
 	answered := make(chan answer, 1)

@@ -52,7 +52,10 @@ func findSocket(table string, from, to int) string {
 	localPort, remotePort := fmt.Sprintf(":%04X", from), fmt.Sprintf(":%04X", to)
 	for lines := bufio.NewScanner(file); lines.Scan(); {
 		row := strings.Fields(lines.Text())
-		if len(row) > inode && strings.HasSuffix(row[local], localPort) && strings.HasSuffix(row[remote], remotePort) && row[inode] != "0" {
+		if len(row) <= inode || row[inode] == "0" {
+			continue
+		}
+		if strings.HasSuffix(row[local], localPort) && strings.HasSuffix(row[remote], remotePort) {
 			return "socket:[" + row[inode] + "]"
 		}
 	}

@@ -43,7 +43,7 @@ func (t *tail) open() (w *os.File, err error) {
 
 // close reports whether a process still holds the pipe open.
 func (t *tail) close() (isHeld bool) {
-	_ = t.pipe.SetReadDeadline(time.Now().Add(shutsDownWithin)) // fails if the copy has ended
+	_ = t.pipe.SetReadDeadline(time.Now().Add(shutdownTimeout)) // fails if the copy has ended
 	<-t.copied
 	return t.err != nil
 }
@@ -51,8 +51,10 @@ func (t *tail) close() (isHeld bool) {
 func (t *tail) Write(p []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.text = append(t.text, p...); len(t.text) > keptBytes {
-		t.text, t.isCut = append(t.text[:0], t.text[len(t.text)-keptBytes:]...), true
+	t.text = append(t.text, p...)
+	if len(t.text) > keptBytes {
+		t.text = append(t.text[:0], t.text[len(t.text)-keptBytes:]...)
+		t.isCut = true
 	}
 	return len(p), nil
 }
