@@ -19,14 +19,15 @@ import (
 type Witness struct {
 	end context.CancelFunc
 
-	mu           sync.Mutex
-	harm, doubt  string
-	lacks        []string
-	servers      []string
-	hidden       []string
-	otherwiseTry func()
-	printed      func() string
-	isTelling    bool
+	mu         sync.Mutex
+	spoiled    string // the first reason of [Witness.Spoil]
+	doubt      string // the first reason of [Witness.Doubt]
+	lacks      []string
+	servers    []string
+	hidden     []string
+	otherSetup func()        // see [Witness.Offer]
+	printed    func() string // see [Witness.Prints]
+	isTelling  bool
 
 	hasLeft atomic.Bool
 }
@@ -45,7 +46,7 @@ func Of(ctx context.Context) *Witness {
 func (w *Witness) Spoil(reason string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.harm = cmp.Or(w.harm, reason)
+	w.spoiled = cmp.Or(w.spoiled, reason)
 	w.end()
 }
 
@@ -94,11 +95,11 @@ func On(version string, prepare func(ctx context.Context, namespace string) erro
 func (w *Witness) Offer(change func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.otherwiseTry = change
+	w.otherSetup = change
 }
 
-// Prints names a process whose output may explain an error of the run. The latest one counts, but a telling one is replaced only by
-// another such one.
+// Prints names a process whose output may explain an error of the run. isTelling says that it probably does, for example
+// because the process has failed. The latest process counts, but only a telling one replaces a telling one.
 func (w *Witness) Prints(output func() string, isTelling bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -113,13 +114,16 @@ type Test = func(context.Context) (checker.Report, error)
 // Run runs a test. If spoiled is not empty, it says why the report and the error do not count.
 func Run(ctx context.Context, test Test) (r checker.Report, spoiled string, err error) {
 	w, r, err := watch(ctx, test)
-	if err != nil && r.Verdict != checker.Violated && w.harm == "" && w.otherwiseTry != nil && ctx.Err() == nil {
-		w.otherwiseTry()
-		if second, again, failed := watch(ctx, test); failed == nil || second.harm != "" || again.Verdict == checker.Violated {
-			w, r, err = second, again, failed
+	endedWithError := err != nil && r.Verdict != checker.Violated && w.spoiled == ""
+	if endedWithError && w.otherSetup != nil && ctx.Err() == nil {
+		w.otherSetup()
+		second, secondReport, secondErr := watch(ctx, test)
+		if secondErr == nil || second.spoiled != "" || secondReport.Verdict == checker.Violated {
+			w = second
+			r, err = secondReport, secondErr
 		}
 	}
-	if w.harm == "" && w.doubt != "" && r.Verdict == checker.Violated {
+	if w.spoiled == "" && w.doubt != "" && r.Verdict == checker.Violated {
 		return r, r.Reasons[0].Sentence + " But " + w.doubt, err
 	}
 	if err != nil && w.doubt != "" && !slices.Contains(w.lacks, w.doubt) {
@@ -128,13 +132,15 @@ func Run(ctx context.Context, test Test) (r checker.Report, spoiled string, err 
 	if err != nil && w.printed != nil && r.Verdict != checker.Violated {
 		err = fmt.Errorf("%w\n%s", err, w.printed())
 	}
-	if r.Gaps = append(r.Gaps, w.hidden...); w.servers != nil {
+	r.Gaps = append(r.Gaps, w.hidden...)
+	if w.servers != nil {
 		r.Observed = append(r.Observed, "ran on: "+strings.Join(w.servers, "; "))
 	}
-	if r.Doubts = append(r.Doubts, w.lacks...); w.lacks != nil && r.Scope != nil {
+	r.Doubts = append(r.Doubts, w.lacks...)
+	if w.lacks != nil && r.Scope != nil {
 		r.Assess()
 	}
-	return r, w.harm, err
+	return r, w.spoiled, err
 }
 
 // watch returns what the witness knew at the end of the test. Code that does not return may still tell the real one more.
@@ -145,5 +151,14 @@ func watch(ctx context.Context, test Test) (*Witness, checker.Report, error) {
 	r, err := test(ctx)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return &Witness{harm: w.harm, doubt: w.doubt, lacks: w.lacks, servers: w.servers, hidden: w.hidden, otherwiseTry: w.otherwiseTry, printed: w.printed}, r, err
+	snapshot := &Witness{
+		spoiled:    w.spoiled,
+		doubt:      w.doubt,
+		lacks:      w.lacks,
+		servers:    w.servers,
+		hidden:     w.hidden,
+		otherSetup: w.otherSetup,
+		printed:    w.printed,
+	}
+	return snapshot, r, err
 }
