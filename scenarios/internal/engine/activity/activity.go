@@ -14,16 +14,16 @@ import (
 type Meter struct {
 	began time.Time
 
-	mu       sync.Mutex
-	phase    string
-	played   int // of the phase's scenes
-	scenes   int
-	waits    []*wait // the oldest first
-	runs     int
-	starts   int
-	starting int           // workers that are not ready yet
-	since    time.Time     // starting is above zero
-	startsIn time.Duration // before that
+	mu        sync.Mutex
+	phase     string
+	played    int // of the phase's scenes
+	scenes    int
+	waits     []*wait // the oldest first
+	runs      int
+	starts    int
+	starting  int           // workers that are not ready yet
+	since     time.Time     // when starting rose above zero
+	startTime time.Duration // how long the run had waited for processes before since
 }
 
 type wait struct {
@@ -54,7 +54,9 @@ func (m *Meter) Enter(phase string) { m.EnterScenes(phase, 0) }
 func (m *Meter) EnterScenes(phase string, scenes int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.phase, m.played, m.scenes = phase, 0, scenes
+	m.phase = phase
+	m.played = 0
+	m.scenes = scenes
 }
 
 // CountScene counts a scene of the phase. Those that run again after the last one do not count.
@@ -113,7 +115,7 @@ func (m *Meter) AwaitStart() (done func()) {
 		defer m.mu.Unlock()
 		m.starting--
 		if m.starting == 0 {
-			m.startsIn += time.Since(m.since)
+			m.startTime += time.Since(m.since)
 		}
 	}
 }
@@ -123,9 +125,9 @@ func (m *Meter) StartTime() time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.starting > 0 {
-		return m.startsIn + time.Since(m.since)
+		return m.startTime + time.Since(m.since)
 	}
-	return m.startsIn
+	return m.startTime
 }
 
 // String has the time, the phase, the counts, and the oldest wait.

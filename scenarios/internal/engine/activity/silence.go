@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// longestSilence is above the pace of the lines that the tiers of a store print, so that those come first.
+// longestSilence is longer than the interval of a store tier's own progress lines, so that those come first.
 const longestSilence = 9500 * time.Millisecond
 
 // BreakSilence says how far the run is whenever nothing else was said for a while. The run's other lines have to go through

@@ -15,28 +15,28 @@ type Sent struct {
 type Requests map[int]Sent
 
 // Add notes a request, unless it has no callers.
-func (all *Requests) Add(index int, s Sent) {
+func (r *Requests) Add(index int, s Sent) {
 	if len(s.Callers) == 0 {
 		return
 	}
-	if *all == nil {
-		*all = Requests{}
+	if *r == nil {
+		*r = Requests{}
 	}
-	(*all)[index] = s
+	(*r)[index] = s
 }
 
 // Lines returns one line for each request. That is the innermost one, unless a helper sends different requests from there. Then
 // it is the first line that tells them apart.
-func (all Requests) Lines() map[int]string {
-	var kinds []Sent
-	for _, one := range all {
-		if !slices.ContainsFunc(kinds, one.equals) {
-			kinds = append(kinds, one)
+func (r Requests) Lines() map[int]string {
+	var distinct []Sent
+	for _, sent := range r {
+		if !slices.ContainsFunc(distinct, sent.equals) {
+			distinct = append(distinct, sent)
 		}
 	}
 	lines := map[int]string{}
-	for i, one := range all {
-		lines[i] = one.Callers[one.helpers(kinds)]
+	for i, sent := range r {
+		lines[i] = sent.Callers[sent.sharedCallers(distinct)]
 	}
 	return lines
 }
@@ -45,8 +45,8 @@ func (s Sent) equals(other Sent) bool {
 	return s.Text == other.Text && slices.Equal(s.Callers, other.Callers)
 }
 
-// helpers counts the inner callers that a request shares with a different one.
-func (s Sent) helpers(others []Sent) (most int) {
+// sharedCallers counts the inner callers that a request shares with a different one.
+func (s Sent) sharedCallers(others []Sent) (most int) {
 	for _, other := range others {
 		shared := 0
 		for shared < min(len(s.Callers), len(other.Callers)) && s.Callers[shared] == other.Callers[shared] {

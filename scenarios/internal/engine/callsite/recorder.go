@@ -75,8 +75,8 @@ func (r *Recorder) Callers(client, server int) Callers {
 // Here returns the user's lines on the stack of this goroutine.
 func (r *Recorder) Here() Callers { return r.ownLines(currentStack()) }
 
-// deepest is more frames than a driver and an ORM have together.
-const deepest = 128
+// maxFrames is more frames than a driver and an ORM have together.
+const maxFrames = 128
 
 // connection keeps the methods of its socket, with which drivers check whether it is alive.
 type connection struct {
@@ -90,6 +90,6 @@ func (c *connection) Write(b []byte) (int, error) {
 }
 
 func currentStack() []uintptr {
-	stack := make([]uintptr, deepest)
+	stack := make([]uintptr, maxFrames)
 	return stack[:runtime.Callers(1, stack)]
 }

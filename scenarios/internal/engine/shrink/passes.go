@@ -57,7 +57,8 @@ func SimplifySteps(changes ...func(*plan.Step)) Pass {
 		s.sweep(ctx, func() int { return len(s.Plan.Steps) * len(changes) }, func(n int) *plan.Plan {
 			at := n / len(changes)
 			simpler := s.Plan.Steps[at]
-			if changes[n%len(changes)](&simpler); simpler == s.Plan.Steps[at] {
+			changes[n%len(changes)](&simpler)
+			if simpler == s.Plan.Steps[at] {
 				return nil
 			}
 			return plan.With(s.Plan, slices.Replace(slices.Clone(s.Plan.Steps), at, at+1, simpler))

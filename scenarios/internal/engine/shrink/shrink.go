@@ -76,7 +76,8 @@ func (s *Shrinker) sweep(ctx context.Context, count func() int, variant func(n i
 		var numbers []int
 		for ; next < count() && len(candidates) < max(1, s.AtOnce); next++ {
 			if p := variant(next); p != nil {
-				candidates, numbers = append(candidates, p), append(numbers, next)
+				candidates = append(candidates, p)
+				numbers = append(numbers, next)
 			}
 		}
 		if i := s.keepFirst(ctx, candidates); i >= 0 {

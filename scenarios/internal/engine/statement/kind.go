@@ -15,7 +15,8 @@ func Verb(text string) string {
 	return strings.ToUpper(verb)
 }
 
-// Kind is the same for all messages. The text of a Redis command has its key, and a script has two names.
+// Kind identifies a request in a way that is the same for all messages. For Redis that is the command without its key, or the
+// script, which may come by EVAL or by EVALSHA.
 func Kind(r *proxy.Request) string {
 	if r.Protocol != proxy.Redis {
 		return r.Text
@@ -28,7 +29,7 @@ func Kind(r *proxy.Request) string {
 	return command
 }
 
-// Name is short enough for a title.
+// Name returns a name of the request that is short enough for a title.
 func Name(r *proxy.Request) string {
 	return strings.NewReplacer("query: ", "", "execute: ", "").Replace(r.Name)
 }
@@ -68,7 +69,7 @@ var (
 // connection.
 func IsIncidental(r *proxy.Request) bool {
 	verb := Verb(r.Text)
-	if r.Protocol == proxy.Redis || verb != "SELECT" && verb != "SHOW" {
+	if r.Protocol == proxy.Redis || (verb != "SELECT" && verb != "SHOW") {
 		return false
 	}
 	text := strings.TrimRight(strings.ToLower(r.Text), "; ")

@@ -18,10 +18,10 @@ func ControlsTransaction(text string) bool {
 	return slices.Contains([]string{"BEGIN", "START", "COMMIT", "ROLLBACK"}, Verb(text))
 }
 
-// MayCommit is true for a procedure, too.
+// MayCommit reports whether a statement can commit. A procedure can, too.
 func MayCommit(text string) bool { return commits.MatchString(text) }
 
-// MayRollBack takes a request or its reply.
+// MayRollBack reports whether the text of a request or of its reply names a rollback.
 func MayRollBack(text string) bool { return rollsBack.MatchString(text) }
 
 // NamesBackend reports whether a statement names what a reused Postgres backend keeps: its pid, or a custom setting.

@@ -18,8 +18,8 @@ type pause struct {
 	length time.Duration
 }
 
-// pausesKept is longer than a plan takes, with the runs that confirm it.
-const pausesKept = 30 * time.Minute
+// pauseRetention is longer than a plan takes, with the runs that confirm it.
+const pauseRetention = 30 * time.Minute
 
 // Watch measures until stop is called.
 func (p *Pauses) Watch() (stop func()) {
@@ -31,7 +31,8 @@ func (p *Pauses) Watch() (stop func()) {
 				return
 			case <-time.After(CheckEvery):
 			}
-			if w.Tick(time.Time{}); w.Lost > 0 {
+			w.Tick(time.Time{})
+			if w.Lost > 0 {
 				p.Note(time.Now(), w.Lost)
 			}
 		}
@@ -45,7 +46,8 @@ func (p *Pauses) Note(ended time.Time, length time.Duration) {
 	defer p.mu.Unlock()
 	p.lost += length
 	p.seen = append(p.seen, pause{ended, length})
-	p.seen = p.seen[slices.IndexFunc(p.seen, func(old pause) bool { return ended.Sub(old.ended) < pausesKept }):]
+	firstKept := slices.IndexFunc(p.seen, func(old pause) bool { return ended.Sub(old.ended) < pauseRetention })
+	p.seen = p.seen[firstKept:]
 }
 
 // Lost is the sum of all pauses so far.
@@ -59,9 +61,9 @@ func (p *Pauses) Lost() time.Duration {
 func (p *Pauses) Between(from, to time.Time) (sum time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, one := range p.seen {
-		if one.ended.After(from) && one.ended.Add(-one.length).Before(to) {
-			sum += one.length
+	for _, seen := range p.seen {
+		if seen.ended.After(from) && seen.ended.Add(-seen.length).Before(to) {
+			sum += seen.length
 		}
 	}
 	return sum

@@ -31,7 +31,7 @@ func TestOverlappingPausesCountInFull(t *testing.T) {
 
 func TestOldPausesAreForgotten(t *testing.T) {
 	first := time.Unix(100, 0)
-	for age, want := range map[time.Duration]time.Duration{pausesKept - time.Second: 3 * time.Second, pausesKept: 2 * time.Second} {
+	for age, want := range map[time.Duration]time.Duration{pauseRetention - time.Second: 3 * time.Second, pauseRetention: 2 * time.Second} {
 		var p Pauses
 		p.Note(first, time.Second)
 		p.Note(first.Add(age), 2*time.Second)
