@@ -67,6 +67,7 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 			m = m.with(playscenes.ParallelNamespaces)
 		}
 		playing.RLock()
+		m = m.withIf(playscenes.AnyOffset, s.Allowed().Has(playscenes.AnyOffset)) // such a look may have forbidden it
 		o, err := s.playSchedule(ctx, races[schedule.Start], schedule, faults, m)
 		playing.RUnlock()
 		if err != nil {

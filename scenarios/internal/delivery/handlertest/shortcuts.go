@@ -52,7 +52,7 @@ func (s *suite) whyNotAged() string {
 	if !s.Allowed().Has(playscenes.Aged) {
 		return "a plan failed with aged data and passed in real time"
 	}
-	if failure := s.ageingFailure.Load(); failure != nil {
+	if failure := s.ageingFailure.Load(); failure != nil && s.times.whyNotAgeable == "" {
 		return *failure
 	}
 	return s.times.whyNotAgeable

@@ -23,7 +23,8 @@ func (s *Series) confirm(ctx context.Context, first *Outcome, beside []Scene) (*
 	defer activity.Of(ctx).Wait("a violation is confirmed or refuted")()
 	c := &confirmation{series: s, first: first, beside: beside}
 	counts, err := c.run(ctx)
-	if err != nil && first.IsProof() { // a search that ends with an error can still pass
+	// A search that ends with an error can still pass, so the violation has to leave a doubt.
+	if err != nil && (first.IsProof() || ctx.Err() != nil) {
 		s.withdraw(first, "The test ended before the kit could look at that again")
 	}
 	return counts, err
@@ -162,11 +163,29 @@ func (c *confirmation) playAllScenes(ctx context.Context) (result, error) {
 		if err != nil {
 			return notRun, err
 		}
+		if err := c.series.playLeftOut(ctx, outcomes); err != nil {
+			return notRun, err
+		}
 		if ended, err := c.confirmEach(ctx, outcomes); ended == failed || err != nil {
 			return ended, err
 		}
 	}
 	return passed, nil
+}
+
+// playLeftOut plays the scenes that the player has left out after a violation, because that one may be taken back.
+func (s *Series) playLeftOut(ctx context.Context, outcomes []Outcome) error {
+	for i := range outcomes {
+		if !outcomes[i].isLeftOut() {
+			continue
+		}
+		played, err := s.PlayAlone(ctx, outcomes[i].Scene, NoShortcuts)
+		if err != nil {
+			return err
+		}
+		outcomes[i] = *played
+	}
+	return nil
 }
 
 // playSideBySide is the last run of plans side by side: from here on, they run one at a time.

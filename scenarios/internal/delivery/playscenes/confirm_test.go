@@ -154,6 +154,33 @@ func TestTimeoutInALaneNeedsAllScenesAgain(t *testing.T) {
 	}
 }
 
+// leavingOut leaves out each scene that it should play side by side.
+type leavingOut struct{ slowedDown }
+
+func (*leavingOut) Play(_ context.Context, scenes []Scene) ([]Outcome, error) {
+	return []Outcome{{Scene: scenes[0]}}, nil
+}
+
+func TestLeftOutSceneIsNoControlRun(t *testing.T) {
+	s := &Series{Player: &leavingOut{slowedDown{bugIn: "second"}}, Config: &config.Config{}, Optional: ^NoShortcuts}
+	s.Begin()
+	stuck := violating(model.EveryMessageEnds)
+	stuck.Shortcuts = ParallelNamespaces
+	if failure, err := s.Confirm(t.Context(), &stuck); failure == nil || err != nil {
+		t.Errorf("%+v, %v; want the bug of the second scene", failure, err)
+	}
+}
+
+func TestTimeoutLeavesADoubtIfTheTestEnds(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	s := &Series{Player: outOfTime{}, Config: &config.Config{}}
+	s.Begin()
+	if _, err := s.judgeSchedule(ctx, new(violating(model.EveryMessageEnds))); err == nil || len(s.pass().Doubts) != 1 {
+		t.Errorf("%v, with the doubts %q", err, s.pass().Doubts)
+	}
+}
+
 // worsening is stuck in its first round, and doubles an effect in the next one.
 type worsening struct{ fickle }
 

@@ -43,10 +43,13 @@ func Check(try func(withPool bool) Trial) Result {
 			return Unknown
 		case !trial.Reused || n == 1: // the first run may also create tables and fill caches
 			continue
-		case trial.Course == "" || try(false).Course == trial.Course:
+		case trial.Course == "":
 			return Works
 		}
-		return Differs
+		if onNew := try(false); onNew.Failed || onNew.Course != trial.Course {
+			return Differs
+		}
+		return Works
 	}
 	return NeverReused
 }
