@@ -2,8 +2,8 @@ package proxy
 
 import "time"
 
-// failRequest returns what makes the server raise the error of the fault, or nil if the held request cannot fail. The
-// caller holds p.mu.
+// failRequest returns the bytes to send in place of the held request, so that the server answers with the error of the fault. It
+// returns nil if the request goes on as it is: it cannot fail, or the fault waits for the next request. The caller holds p.mu.
 func (c *connection) failRequest(now time.Time) []byte {
 	a := c.fault
 	if c.held.onlyBegins { // a BEGIN cannot fail, so the next request gets the error
@@ -21,7 +21,8 @@ func (c *connection) failRequest(now time.Time) []byte {
 	return failure.Bytes
 }
 
-// forwardPart notes that the server runs other statements of a request with an error. The caller holds p.mu.
+// forwardPart is for a request with several statements. It notes that the server runs some of them, although one gets the error.
+// The caller holds p.mu.
 func (a *ArmedFault) forwardPart() {
 	a.state.Forwarded = ForwardedPart
 	a.state.ForwardedAt = a.state.FiredAt
@@ -36,7 +37,8 @@ func (a *ArmedFault) missError() {
 	a.state.FiredAt = time.Time{}
 }
 
-// attachPostponed aims the error that a BEGIN has passed on at the held request. The caller holds p.mu.
+// attachPostponed is for a fault that met a lone BEGIN, which cannot fail. It aims that fault at the request that is held now. The
+// caller holds p.mu.
 func (c *connection) attachPostponed() {
 	a := c.postponed
 	c.postponed = nil

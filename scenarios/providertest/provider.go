@@ -32,9 +32,11 @@ type Provider struct {
 	// the name is the method and the path without ids, and GET, HEAD and OPTIONS have no effect.
 	Effect func(*http.Request) string
 	// Key returns the idempotency key of a request, if the service honours one. A request with a known key gets the first response
-	// again and has no effect. An effect under two keys is DOUBLED, even after a crash. So is each repeat, if your code sends no key at all.
-	// If two requests share a key, and their URLs or bodies name different messages, the second effect is LOST.
-	// Your code may share the key of an effect that later messages do not ask for when nothing fails.
+	// again and has no effect. With Key, these rules hold:
+	//   - An effect under two keys is DOUBLED, even after a crash.
+	//   - If your code sends no key at all, each repeat of an effect is DOUBLED.
+	//   - If two requests share a key, and their URLs or bodies name different messages, the second effect is LOST.
+	//   - Messages may share the key of an effect that only the first of them asks for when nothing fails, such as a welcome mail.
 	Key func(*http.Request) string
 	// Keyless reports that the service honours no key for this request, although it does for others.
 	Keyless func(*http.Request) bool
@@ -76,14 +78,14 @@ func (p *service) read(r *http.Request) (*observe.Request, error) {
 		To:         &p.observed,
 		NeedsNoKey: p.Keyless != nil && p.Keyless(fresh()),
 		Line:       r.Method + " " + r.URL.Path,
-		Text:       fmt.Appendf(nil, "%s %v %s", r.URL, r.Header, body),
-		Content:    fmt.Appendf(nil, "%s %s", r.URL.RequestURI(), unzipped(body)),
+		Text:       fmt.Appendf(nil, "%s %v %s", r.URL, r.Header, body),           // may name the message in a header
+		Content:    fmt.Appendf(nil, "%s %s", r.URL.RequestURI(), unzipped(body)), // is the same for equal requests
 		Execute:    func() *observe.Answer { return p.answer(fresh()) },
 	}
 	if p.Effect != nil {
 		request.Effect = p.Effect(fresh())
 	} else if r.Method != http.MethodGet && r.Method != http.MethodHead && r.Method != http.MethodOptions {
-		request.Effect = request.Line
+		request.Effect = request.Line // the test replaces the ids in it, because only it knows them
 	}
 	if p.Key != nil && !request.NeedsNoKey {
 		request.Key = p.Key(fresh())

@@ -9,8 +9,10 @@ import (
 
 // This file finds out how a consume loop lost a message: which commit passed it, and how far its handling was.
 
-// HowLost tells which commit has passed a lost message, and what its consumer was doing with it. A commit is named by what it passes,
-// because Kafka's tools show the next offset.
+// A commit passes a message if the group resumes behind that message. The event EndsPassed has the offset of such a message.
+
+// HowLost tells which commit has passed a lost message, and what its consumer was doing with it. Kafka commits the offset of the next
+// message, so "committed offset 3" would be ambiguous. The sentence says "committed past offset 2" instead.
 func (j *Loop) HowLost(m *messagelog.Message) (sentence string, found Advice) {
 	own, _ := m.Last(model.EndsPassed)
 	commit, isPassed := m.Passing(own.Partition, own.Offset)
@@ -53,11 +55,11 @@ func (j *Loop) HowAcked(m *messagelog.Message) (sentence string, found Advice) {
 	default:
 		sentence = fmt.Sprintf("message %d was %s before its work was done%s", own.Offset, verb, then)
 	}
-	return sentence, j.adviseOnCommit(m, ack, true)
+	const isOwn = true // the ack of another message has returned above
+	return sentence, j.adviseOnCommit(m, ack, isOwn)
 }
 
-// isSkipped reports whether the loop had enough time to handle a message that it had committed. Only the end of the test
-// stopped its consumer.
+// isSkipped reports whether the loop has committed a message and never begun it, although its consumer ran until the test ended.
 func isSkipped(m *messagelog.Message, l *model.DeliveryLog, commit model.DeliveryEvent) bool {
 	for _, e := range l.Events {
 		if e.At >= commit.At && e.Worker == commit.Worker && (e.What == model.WorkerCrashed || e.What == model.ContextEnded) {
@@ -70,7 +72,8 @@ func isSkipped(m *messagelog.Message, l *model.DeliveryLog, commit model.Deliver
 // fateAfter says what ended the handling of a message after a commit had passed it.
 func fateAfter(m *messagelog.Message, l *model.DeliveryLog, commit model.DeliveryEvent) string {
 	for _, e := range l.Events {
-		if e.At < commit.At || !e.What.OfWorker() && e.Message != m.Number {
+		concernsMessage := e.Message == m.Number || e.What.OfWorker() // such as a crash
+		if e.At < commit.At || !concernsMessage {
 			continue
 		}
 		switch {
@@ -94,7 +97,8 @@ func WasPassedBeforeWork(m *messagelog.Message) bool {
 	return isPassed && m.ProgressAt(commit) == messagelog.Unread && m.Has(model.Delivered)
 }
 
-// HowCopyEnded blames no single step, because the log lacks the acknowledgements of copies.
+// HowCopyEnded tells of a message that the loop has published again as a retry, and whose last such copy ended without the effect. It
+// blames no single step, because the log lacks the acknowledgements of copies.
 func (j *Loop) HowCopyEnded(m *messagelog.Message) (string, Advice) {
 	retried, _ := m.Last(model.EndsRetried)
 	return fmt.Sprintf("%s went through the %s %q, and its last copy ended without the effect", j.Name(m), j.Topic, retried.Detail),

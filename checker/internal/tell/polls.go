@@ -9,8 +9,9 @@ import (
 	"github.com/effectonce/effectonce/model"
 )
 
-// foldPolls folds the requests that a delivery repeats with the same reply while other deliveries go on. The fold takes the place of
-// the last poll. [foldRetries] handles rounds without other events between them.
+// foldPolls shortens the story of a delivery that waits: it repeats the same reads with the same replies, while other deliveries go on.
+// The first round of those reads stays, and one line replaces all later rounds. If no other event lies between the rounds,
+// [foldRetries] shortens them instead.
 func foldPolls(story []messagelog.Step) (folded []messagelog.Step) {
 	isFolded := map[int]bool{}
 	folds := map[int]messagelog.Step{} // by the index of the last poll
@@ -20,13 +21,14 @@ func foldPolls(story []messagelog.Step) (folded []messagelog.Step) {
 			own = append(own, story[i])
 		}
 		for len(own) > 0 {
-			length, again := longestRepeat(own)
+			length, again := longestRepeat(own) // 1 and 0 if nothing repeats
 			end := length * (1 + again)
 			last := indexes[end-1]
 			hasOthersBetween := slices.ContainsFunc(story[indexes[0]:last], func(e messagelog.Step) bool {
 				return e.What != model.TimePasses && messagelog.DeliveryOfEvent(&e) != messagelog.DeliveryOfEvent(&own[0])
 			})
-			if again > 0 && hasOthersBetween && !slices.ContainsFunc(own[:length], isNoPoll) {
+			onlyReads := !slices.ContainsFunc(own[:length], isWork)
+			if again > 0 && hasOthersBetween && onlyReads {
 				for _, i := range indexes[length:end] {
 					isFolded[i] = true
 				}
@@ -58,8 +60,10 @@ func indexesByDelivery(story []messagelog.Step) map[messagelog.DeliveryID][]int 
 	return indexes
 }
 
-func isNoPoll(e messagelog.Step) bool { return !e.IsRequest() || e.IsChange() }
+// isWork reports whether a step is anything but a read.
+func isWork(e messagelog.Step) bool { return !e.IsRequest() || e.IsChange() }
 
+// foldOfPolls returns the line for further rounds. Each has length steps.
 func foldOfPolls(last *messagelog.Step, length, again int) messagelog.Step {
 	at := model.DeliveryEvent{At: last.At, Message: last.Message, Delivery: last.Delivery, Worker: last.Worker}
 	text := fmt.Sprintf("has polled %d more %s until now, with the same reply", again, wording.Plural(again, "time"))

@@ -9,8 +9,9 @@ import (
 	"unicode/utf8"
 )
 
-// Shortcut lets a database save work in a schedule. The database may restore rows in another order, and may skip the ageing
-// of a saved time that no statement reads. The kit confirms a violation without the shortcut.
+// Shortcut lets a database save work in the search, which restores and ages the data thousands of times. The database may restore rows
+// in another order. It may also leave a time column of the initial data as it is, if no statement reads that column. The kit confirms
+// a violation without the shortcut.
 type Shortcut struct {
 	isTaken atomic.Bool
 
@@ -78,7 +79,7 @@ func (s *Shortcut) Reads(c Column) bool {
 		s.read[c] = s.isNamed(c)
 		return s.read[c]
 	}
-	// An earlier false has to stay until Missed has seen it.
+	// The answer may change to true, but the cache keeps false. Missed finds the skipped columns by that.
 	hasNewStatements := s.checked != len(s.statements)
 	return wasRead || (hasNewStatements && s.isNamed(c))
 }

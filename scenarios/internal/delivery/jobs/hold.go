@@ -17,7 +17,8 @@ import (
 
 // holdBack delays a request while the data is aged, or while it would take the claim away from the plan.
 func (w *Worker) holdBack(r *proxy.Request) {
-	t, p, i := w.tracker, w.profile, w.process.instance
+	t, p := w.tracker, w.profile
+	i := w.process.instance
 	isPoll := p.mayBePoll(statement.Kind(r)) && r.Role != proxy.Begin && r.Role != proxy.Rollback
 	waitsForJob := statement.MayBlock(r) && !rig.Locked(&p.mu, func() bool { return p.isPrivatePop(r) })
 	// A blocking claim before the first delivery would be at the server before its fault is armed.

@@ -74,7 +74,7 @@ func (p *Profile) sortPolls(t *Tracker) {
 	recurring := p.pollIntervals()
 	arePortless := len(recurring) > 0
 	for kind := range recurring {
-		if p.pollOf(kind).mayBeOfServer.Load() {
+		if p.pollOf(kind).mayBeOfWebProcess.Load() {
 			arePortless = false
 		}
 	}

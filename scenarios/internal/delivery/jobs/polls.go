@@ -20,9 +20,9 @@ type poll struct {
 	writes   bool // although there is no job
 	isSole   bool // only one of two workers sends it, such as their leader
 
-	isOnlyAtStart atomic.Bool // or too rare to have come again
-	mayBeOfServer atomic.Bool // the process that has the port may have sent it
-	texts         kindSet
+	isOnlyAtStart     atomic.Bool // it did not come again while the kit watched, so it may belong to the start of a worker
+	mayBeOfWebProcess atomic.Bool // the web process may have sent it, and not a separate job worker
+	texts             kindSet
 }
 
 // pollOf returns nil if no idle worker sends this kind of request.
@@ -48,8 +48,8 @@ func (p *Profile) eachPoll(yield func(string, *poll) bool) {
 	}
 }
 
-// isPoll reports whether an idle worker sends this request. If it sends that kind only when it starts, the whole text has to match:
-// Celery answers its peers with an LPUSH, and a handler enqueues with one.
+// isPoll reports whether an idle worker sends this request. A kind that comes only at the start may also be a request of the handler,
+// so there the whole text has to match. For example, a starting Celery worker sends an LPUSH, and the handler enqueues with one.
 func (p *Profile) isPoll(r *proxy.Request) bool {
 	known := p.pollOf(statement.Kind(r))
 	if known == nil {
@@ -64,8 +64,9 @@ func (p *Profile) learnRequest(at *instance.Stop, worker int) {
 	known := p.addPoll(statement.Kind(r), statement.MayBlock(r))
 	known.texts.add(r.Text)
 	if at.Origin != instance.Portless {
-		known.mayBeOfServer.Store(true)
+		known.mayBeOfWebProcess.Store(true)
 	}
+	// All workers wait at a queue. A key at which only one worker waits is its private mailbox.
 	for _, key := range statement.PoppedKeys(r) {
 		first, isKnown := p.firstPopper[key]
 		if !isKnown {
@@ -78,7 +79,7 @@ func (p *Profile) learnRequest(at *instance.Stop, worker int) {
 
 // learnReply notes the reply to an idle worker. previous is when that worker last sent the same kind. The caller holds mu.
 func (p *Profile) learnReply(seen exchange, previous time.Time, writes bool) {
-	p.idle[seen] = true
+	p.idle[seen] = true // from now on, this request with this reply is a poll
 	known := p.addPoll(seen.kind, false)
 	known.latest = time.Now()
 	known.writes = known.writes || writes
@@ -92,7 +93,7 @@ func (p *Profile) pollIntervals() map[string]time.Duration {
 	intervals := map[string]time.Duration{}
 	for kind, known := range p.eachPoll {
 		if known.blocks {
-			intervals[kind] = instance.DefaultPatience
+			intervals[kind] = instance.DefaultPatience // it has no pause, but the worker needs a moment to send the next one
 		} else if known.interval > 0 {
 			intervals[kind] = known.interval
 		}
@@ -128,7 +129,8 @@ func (p *Profile) isPrivatePop(r *proxy.Request) bool {
 	return !slices.ContainsFunc(keys, func(key string) bool { return p.queues[key] })
 }
 
-// pollsRarely reports whether the claim comes so rarely that the kit waits for it only after a delivery that has written.
+// pollsRarely reports whether a wait for the next claim is slow. The kit then skips that wait after a delivery without a write, which
+// cannot have stored a job.
 func (p *Profile) pollsRarely() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -147,7 +149,8 @@ func (p *Profile) hasCommonPoll() bool {
 	return false
 }
 
-// asksForJobs reports whether a request is the claim. While the claim is unknown, any poll counts.
+// asksForJobs reports whether a request shows that a worker is ready. That is a pop at a queue if the workers have one, and otherwise
+// the claim. While the kit knows neither, any poll counts.
 func (p *Profile) asksForJobs(r *proxy.Request) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -19,7 +19,8 @@ const loggedRepeats = 3
 
 // noteReply notes a request that has ended, and reports whether it is the progress of a job.
 func (w *Worker) noteReply(at *instance.Stop, hasDelivery, isBesideDelivery bool) (isProgress bool) {
-	t, p, r := w.tracker, w.profile, at.Request
+	t, p := w.tracker, w.profile
+	r := at.Request
 	kind := statement.Kind(r)
 	arrived := w.pending[at]
 	delete(w.pending, at)
@@ -28,7 +29,8 @@ func (w *Worker) noteReply(at *instance.Stop, hasDelivery, isBesideDelivery bool
 	isPoll := w.isPollReply(at)
 	isControl := r.Role == proxy.Begin || r.Role == proxy.Rollback || r.Role == proxy.Commit
 	isWork := !isControl && !isPoll
-	isOfJob := hasDelivery && (isWork || w.inJob[r.Connection] || at.Fault != plan.NoFault)
+	looksLikeJob := isWork || w.inJob[r.Connection] || at.Fault != plan.NoFault
+	isOfJob := hasDelivery && looksLikeJob
 	w.inJob[r.Connection] = isOfJob && at.Reply.InTransaction
 	if !isOfJob {
 		w.lastPoll[kind] = arrived

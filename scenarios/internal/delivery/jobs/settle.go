@@ -119,7 +119,8 @@ func (w *wait) endLeases(ctx context.Context) {
 	}
 	for i, by := range steps {
 		followsSweeper := i == 1 && w.profile.sweepsAtStart && w.progress == Done // which may have set a back-off
-		looksForRepeat := mayRunAgain && w.err == nil && (i == 0 || followsSweeper)
+		mayEndLease := i == 0 || followsSweeper
+		looksForRepeat := mayRunAgain && w.err == nil && mayEndLease
 		if !w.isLate() && !looksForRepeat {
 			continue
 		}

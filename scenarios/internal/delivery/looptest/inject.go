@@ -15,6 +15,9 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
+// This file has one function for each fault of a loop; faults.go has their table. Each gets the [place] at which the fault meets a
+// delivery. It either breaks something itself and returns NoFault, or returns the fault that package instance injects at that stop.
+
 // setHit says how to find out whether the fault changed anything.
 func (p place) setHit(hit func() bool) {
 	p.execution.Mu.Lock()
@@ -32,13 +35,14 @@ func (p place) missed() plan.Fault {
 func injectInCall(_ context.Context, p place) plan.Fault {
 	f := p.fault.Fault
 	if f == plan.Crash || (p.stop != nil && p.execution.CanInject(f, p.stop)) {
-		p.stop.Aim(&p.fault.Step)
+		p.stop.Aim(&p.fault.Step) // a crash needs no stop, and Aim accepts nil
 		return f
 	}
 	p.execution.suite.CannotTry(p.fault.name(), "it cannot happen at that point, or with this server")
 	return p.missed()
 }
 
+// failHandler fails the effect. An effect that is a request to the database fails with an error of the server.
 func failHandler(ctx context.Context, p place) plan.Fault {
 	p.noteFailure()
 	if p.fault.isPersistent {
@@ -56,7 +60,7 @@ func (p place) noteFailure() {
 	defer x.Mu.Unlock()
 	p.message.attempts.failures++
 	x.toBroker.noteFailure()
-	if p.fault.Fault == plan.FailsUntilLimit { // however often it happens
+	if p.fault.Fault == plan.FailsUntilLimit { // each failure brings the delivery limit closer, so the plan is not stuck
 		x.Move()
 	}
 }
@@ -73,7 +77,7 @@ func shutDown(ctx context.Context, p place) plan.Fault {
 	p.log(model.ContextEnded, "")
 	p.execution.Mu.Lock()
 	p.consumer.Asked = true
-	canEnd := p.applying != nil && p.applying.Done() != nil
+	canEnd := p.applying != nil && p.applying.Done() != nil // an effect is in progress, and its context can be cancelled
 	p.execution.Mu.Unlock()
 	p.consumer.Call.Cancel()
 	if canEnd {
@@ -97,7 +101,7 @@ func (p place) partition() int {
 	return rig.Locked(&p.execution.Mu, func() int { return p.message.copies[0].partition })
 }
 
-// disturb injects a fault that the broker states.
+// disturb injects a fault of the broker itself, such as the loss of a node. Each kind of broker lists its own.
 func disturb(f adapters.BrokerFault) func(context.Context, place) plan.Fault {
 	return func(ctx context.Context, p place) plan.Fault {
 		var hit func() bool
@@ -155,9 +159,10 @@ func (x *execution) crash(c *consumer, at *message) {
 // early.
 func letAnotherArrive(ctx context.Context, p place) plan.Fault {
 	x := p.execution
-	slow := &fault{Step: plan.Step{Fault: plan.CrashOncePassed}, faultKind: x.suite.kinds[plan.CrashOncePassed], left: 1}
+	const once = 1
+	crash := &fault{Step: plan.Step{Fault: plan.CrashOncePassed}, faultKind: x.suite.kinds[plan.CrashOncePassed], left: once}
 	key, partition := string(p.message.Key), p.partition()
-	x.publishInBackground(func() { x.publishNew(ctx, key, partition, slow) })
+	x.publishInBackground(func() { x.publishNew(ctx, key, partition, crash) })
 	return parkUntilQuiet(ctx, p)
 }
 
@@ -166,7 +171,7 @@ func letOthersOvertake(ctx context.Context, p place) plan.Fault {
 	x := p.execution
 	x.publishInBackground(func() {
 		x.publishNew(ctx, "other", p.fault.Partition)
-		if x.partitions == 1 { // the broker deals its messages out in turn
+		if x.partitions == 1 { // such a broker serves its consumers in turn, so the first message may go to the held one
 			x.publishNew(ctx, "other", 0)
 		}
 	})
@@ -176,7 +181,8 @@ func letOthersOvertake(ctx context.Context, p place) plan.Fault {
 	return plan.NoFault
 }
 
-// publishInBackground publishes beside a parked delivery, because a seed may wait for that delivery's locks. The plan goes on when both are done.
+// publishInBackground publishes beside a parked delivery. A new message first gets its rows from Database.Seed, and that may wait for
+// the locks of the delivery. The goroutine counts as parked, so the plan goes on only when both are done.
 func (x *execution) publishInBackground(publish func()) {
 	x.addParked(1)
 	go func() {
@@ -197,14 +203,15 @@ func letAnotherTakeOver(ctx context.Context, p place) plan.Fault {
 	p.park(ctx, func(w *timeout.Stopwatch) bool {
 		if other == nil {
 			other = p.successor()
-			w.Quiet = 0
+			w.Quiet = 0 // the silence that ends the wait counts from the other consumer's arrival
 			if other == nil && w.Total >= repeatAt {
 				repeatAt = p.takeAwayAgain(ctx, repeatAt)
 			}
 			return w.Total > receiveTimeout
 		}
 		isFinished := rig.Locked(&x.Mu, func() bool {
-			wasGivenBack := len(m.workers) > p.number+1
+			takeover := p.number + 1 // the delivery after this one
+			wasGivenBack := len(m.workers) > takeover
 			return len(m.applied) > applied || m.isPassedIn(x.committed) || wasGivenBack
 		})
 		if isFinished || other.IsDead() {
@@ -218,13 +225,13 @@ func letAnotherTakeOver(ctx context.Context, p place) plan.Fault {
 	return plan.NoFault
 }
 
-// takeAwayAgain takes the message from its first consumer once more, because that one's client may have got it back. It
-// gets the time at which this was due, and returns the next.
+// takeAwayAgain takes the message from its first consumer once more, because that one's client may have got it back. Both
+// times count from the beginning of the takeover: this try was due at dueAt, and the next one is due at nextAt.
 func (p place) takeAwayAgain(ctx context.Context, dueAt time.Duration) (nextAt time.Duration) {
 	x := p.execution
 	if x.suite.Loop.Acks {
 		x.redeliver(ctx)
-		return 2 * dueAt // each time costs the message a delivery
+		return 2 * dueAt // a growing pause, because each try uses up a delivery of the message
 	}
 	x.Check("end the session again", p.consumer.Client.Expire(ctx))
 	return dueAt + commitTimeout

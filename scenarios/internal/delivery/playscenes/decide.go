@@ -32,7 +32,7 @@ func next(e evidence) step {
 		return play(withWarmWorkers)
 	}
 
-	if s, isBlamed := blameShortcuts(e); isBlamed { // Does it come and go with a shortcut?
+	if s, hasStep := blameShortcuts(e); hasStep { // Does it come and go with a shortcut?
 		return s
 	}
 
@@ -61,8 +61,9 @@ func next(e evidence) step {
 	return inconclusive(timedOutOnce)
 }
 
-// blameShortcuts looks for the fewest shortcuts with which the plan keeps failing. It returns false if no shortcut is the cause.
-func blameShortcuts(e evidence) (_ step, isBlamed bool) {
+// blameShortcuts looks for the fewest shortcuts with which the plan keeps failing. Its step is the next control run, or the blame.
+// It has none if no shortcut is the cause.
+func blameShortcuts(e evidence) (_ step, hasStep bool) {
 	suspects := e.suspects()
 	known := suspects & e.examined
 	switch {

@@ -41,7 +41,8 @@ type rerun struct {
 type rerunKind int
 
 const (
-	// alone repeats the plan on new workers, with no other plan beside it, and without shortcuts.
+	// alone repeats the plan on new workers, with no other plan beside it, and without shortcuts. It still ages a pause that
+	// is too long to wait for.
 	alone rerunKind = iota + 1
 	// patiently repeats a plan that has timed out alone, and gives it all the time that the test allows.
 	patiently

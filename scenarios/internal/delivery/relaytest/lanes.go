@@ -8,13 +8,14 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
 
-// spareLane serves one plan after the other, because a new database takes many times as long as a reset.
-type spareLane struct {
+// reusableLane is a namespace that serves one plan after the other, because a new database takes many times as long as a reset.
+type reusableLane struct {
 	*rig.Lane
 	reset func(context.Context) error // nil: it serves once
 }
 
-func (s *suite) takeLane(ctx context.Context, allowed playscenes.Shortcuts) (l spareLane, err error) {
+// takeLane returns a new lane for a run without shortcuts. Any other run gets a used one, if that is free.
+func (s *suite) takeLane(ctx context.Context, allowed playscenes.Shortcuts) (l reusableLane, err error) {
 	if allowed == playscenes.NoShortcuts {
 		l.Lane, err = s.OpenLane(ctx)
 		return l, err
@@ -25,14 +26,17 @@ func (s *suite) takeLane(ctx context.Context, allowed playscenes.Shortcuts) (l s
 	default:
 	}
 	l.Lane, err = s.OpenLane(ctx)
-	if err == nil && len(s.Data) == 1 && s.Data[0].Reusable != nil {
-		l.reset = s.Data[0].Reusable(ctx, l.Namespace)
+	if err != nil || len(s.Data) != 1 { // reset covers one database
+		return l, err
 	}
-	return l, err
+	if saveForReuse := s.Data[0].Reusable; saveForReuse != nil {
+		l.reset = saveForReuse(ctx, l.Namespace)
+	}
+	return l, nil
 }
 
 // giveBack resets a lane and keeps it for the next plan. It closes a lane that cannot be reset, or that is not needed.
-func (s *suite) giveBack(ctx context.Context, l spareLane) error {
+func (s *suite) giveBack(ctx context.Context, l reusableLane) error {
 	if l.reset == nil || timeout.Call(ctx, l.reset) != nil {
 		return l.Close()
 	}

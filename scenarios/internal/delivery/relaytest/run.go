@@ -28,7 +28,7 @@ const parallelPlans = 6
 // suite tests one relay. It implements [rig.Entry].
 type suite struct {
 	*rig.Rig
-	spare chan spareLane
+	spare chan reusableLane
 
 	// What the first plan has shown.
 	isLearned bool
@@ -39,7 +39,7 @@ type suite struct {
 // Run tests a relay: first the scenes, then random plans for a part of the budget. found receives the report of a violation before
 // its plan shrinks.
 func Run(ctx context.Context, h *adapters.Harness, c *config.Config, found func(checker.Report)) (checker.Report, error) {
-	s := &suite{Rig: rig.New(h, c, plan.Relay), spare: make(chan spareLane, parallelPlans)}
+	s := &suite{Rig: rig.New(h, c, plan.Relay), spare: make(chan reusableLane, parallelPlans)}
 	s.PlansAtOnce = parallelPlans
 	report, err := s.Test(ctx, s, found)
 	for len(s.spare) > 0 {

@@ -12,17 +12,17 @@ import (
 
 // Recorder has the connections of the workers that were opened with one context.
 type Recorder struct {
-	connections sync.Map // by their ports
-	files       sync.Map // by the name that the runtime knows
-	layout      func() layout
+	connections sync.Map      // by their ports
+	files       sync.Map      // caches the name under which a failure shows each source file
+	layout      func() layout // tells the user's files from those of libraries
 }
 
 type ports struct{ client, server int }
 
 type recorderKey struct{}
 
-// Record returns a context whose workers note their callers. That takes a stack trace for each request, so only a run that
-// may be shown asks for it.
+// Record returns a context whose workers note their callers. That takes a stack trace for each request, so only the replay of a
+// failed plan asks for it, whose steps the user reads.
 func Record(ctx context.Context) context.Context {
 	return With(ctx, &Recorder{layout: sync.OnceValue(findLayout)})
 }
@@ -78,7 +78,8 @@ func (r *Recorder) Here() Callers { return r.ownLines(currentStack()) }
 // maxFrames is more frames than a driver and an ORM have together.
 const maxFrames = 128
 
-// connection keeps the methods of its socket, with which drivers check whether it is alive.
+// connection notes who writes to it. It embeds the TCP connection, and not net.Conn, because drivers use the socket to check whether
+// it is alive.
 type connection struct {
 	*net.TCPConn
 	stack atomic.Pointer[[]uintptr] // of the last write
