@@ -66,7 +66,7 @@ type Report struct {
 	NotReached []string `json:"not_reached,omitempty"`
 	// RuledOut names those of them that this code cannot have, each with its reason.
 	RuledOut []string `json:"ruled_out,omitempty"`
-	// Doubts make the pass of a handler, a loop or a relay partial: a demand of the test that could not be checked, or a violation
+	// Doubts make a pass partial: a demand of the test that could not be checked, or a violation
 	// that something else than the code may have caused.
 	Doubts []string `json:"doubts,omitempty"`
 	// Withdrawn has the steps of violations that were seen and do not count. Doubts, Gaps, Observed or Limit say why.

@@ -31,6 +31,7 @@ type Campaign struct {
 
 	found   target.Capabilities
 	gaps    []string        // see [checker.Report.Gaps]
+	doubts  []string        // see [checker.Report.Doubts]
 	grows   string          // see [checker.Scope.Grows]
 	program *worker.Program // of worker processes; nil: workers are goroutines
 	expired []model.Waiver  // waivers that no longer count

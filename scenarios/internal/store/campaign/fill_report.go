@@ -44,6 +44,7 @@ func (g *Campaign) report(t *Totals) checker.Report {
 	}
 	r.Capabilities, r.Missing = g.Target.OptionalInterfaces(&g.found)
 	r.Gaps = slices.Concat(g.gaps, t.gaps)
+	r.Doubts = append(r.Doubts, g.doubts...)
 	r.Search = t.search
 	r.Observed = t.observed
 	if t.search != nil && search.Gap(t.search) != "" {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
@@ -23,10 +24,11 @@ import (
 // observeRiskyCalls sets the harmless calls of the target.
 func (g *Campaign) observeRiskyCalls(ctx context.Context) error {
 	g.Target.Harmless, g.Target.RepliesForRecord = nil, nil
+	g.doubts = nil
 	var harmless []model.HarmlessCall
 	replies := map[model.Kind][]string{}
 	for _, risky := range handwritten.ObservedRisks(g.Planner.Profile) {
-		seen, err := g.playAlone(ctx, risky.Plan)
+		seen, err := g.playInTime(ctx, risky)
 		if err != nil {
 			return err
 		}
@@ -35,6 +37,24 @@ func (g *Campaign) observeRiskyCalls(ctx context.Context) error {
 	}
 	g.Target.Harmless, g.Target.RepliesForRecord = harmless, replies
 	return nil
+}
+
+// observationTries is how often the risky calls run while a slow machine spoils them.
+const observationTries = 10
+
+// playInTime repeats the risky calls until the machine is fast enough for them. A spoiled call keeps its excuse, which can hide a race.
+// So the pass is partial if no try is in time.
+func (g *Campaign) playInTime(ctx context.Context, risky handwritten.RiskyCalls) (seen playedSteps, err error) {
+	for range observationTries {
+		seen, err = g.playAlone(ctx, risky.Plan)
+		wasTooSlow := func(r handwritten.RiskyCall) bool { return seen.wasTooSlow(r, risky.Plan) }
+		if err != nil || !slices.ContainsFunc(risky.Calls, wasTooSlow) {
+			return seen, err
+		}
+	}
+	g.doubts = []string{"the calls of a late worker took too long to show what the accepted risk has to excuse, so it may hide a race; " +
+		"the machine is busy, or the store's lease or TTL is too short for its calls"}
+	return seen, nil
 }
 
 // playedSteps has the calls of a plan by their step. A step that made no call has none.
@@ -129,11 +149,41 @@ func (s playedSteps) isAsIntended(r handwritten.RiskyCall) bool {
 	if !proof.Granted() || call.Fault != 0 {
 		return false
 	}
-	if r.Finds != model.FoundSuccessor {
-		return true
+	return !s.outlastedLease(r)
+}
+
+// outlastedLease reports whether the claim of a successor may have expired before the call could find it.
+func (s playedSteps) outlastedLease(r handwritten.RiskyCall) bool {
+	call, takeover := s.calls[r.Step], s.calls[r.Proof]
+	if r.Finds != model.FoundSuccessor || call == nil || takeover == nil {
+		return false
 	}
-	certainLease := proof.Lease - s.contract.ClockError - s.contract.Precision
-	return returnedAt(call).Sub(calledAt(proof)) < certainLease
+	return takeover.Granted() && returnedAt(call).Sub(calledAt(takeover)) >= s.certainly(takeover.Lease)
+}
+
+// wasTooSlow reports whether a faster run could show more about a call. No run can if the plan's own pauses, or the error of the
+// store's clock, take most of a lease or of the window.
+func (s playedSteps) wasTooSlow(r handwritten.RiskyCall, p *plan.Plan) bool {
+	if s.outlastedLease(r) {
+		lease := s.calls[r.Proof].Lease
+		return s.certainly(lease) > lease/2
+	}
+	call, asks := s.calls[r.Step], s.calls[r.Asks]
+	if call == nil || asks == nil || !asks.Granted() {
+		return false
+	}
+	// That grant looks like a dropped completion, but the store may only have forgotten its DONE by then.
+	var planned time.Duration
+	for _, step := range p.Steps[r.Step:r.Asks] {
+		planned += step.By
+	}
+	window := s.certainly(s.contract.Window)
+	return planned < window/2 && returnedAt(asks).Sub(calledAt(call)) >= window
+}
+
+// certainly returns how much of a lease or a window is sure to last.
+func (s playedSteps) certainly(d time.Duration) time.Duration {
+	return d - s.contract.ClockError - s.contract.Precision
 }
 
 func (s playedSteps) didNoHarm(r handwritten.RiskyCall) bool {
