@@ -106,20 +106,22 @@ func (b *riskBuilder) lateCompletions(completion model.Kind) {
 		released
 		forgotten
 		sameAge // as forgotten; see [RiskyCall.Proof]
+		warmUp
 	)
-	b.useMessages(5)
+	b.useMessages(warmUp)
 	if b.Releases && !b.Contract.ReleasesByKey { // no worker completes after its release by key
 		claim := b.claim(1, released)
 		b.call(1, model.Release)
 		b.risk(completion, model.FoundReleased, claim)
 	}
-	for _, key := range []int{takenOver, forgotten} {
+	for _, key := range []int{warmUp, takenOver, forgotten} {
 		b.claim(1, key)
 	}
 	claim := b.claim(1, expired)
 	b.endLease()
 	b.endLease()
 	b.risk(completion, model.FoundExpired, claim)
+	b.claim(2, warmUp) // a first takeover connects and prepares its statements, which can take most of a short lease
 	takeover := b.claim(2, takenOver)
 	b.risk(completion, model.FoundSuccessor, takeover)
 	for _, key := range []int{forgotten, sameAge} {
