@@ -1,6 +1,10 @@
 package kafka
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
 
 func TestMovedLeaderRepeatsNoMessage(t *testing.T) {
 	b := withMessages(t, 3)
@@ -39,14 +43,22 @@ func TestConsumerFollowsMovedCoordinator(t *testing.T) {
 	}
 }
 
+// franz-go asks any node or seed that it knows for the new coordinator, and fails a commit if two in a row are gone.
+// So the only seed is the controller, which stays, and the client learns of each removal before it commits.
 func TestConsumerSurvivesRemovedNodes(t *testing.T) {
 	b := withMessages(t, 1)
-	client := newClient(t, connect(t, b, Options{}))
+	c := connect(t, b, Options{})
+	controller := c.listeners[b.nodes[nodesAtStart-1]].Addr().String()
+	client := newClient(t, c, kgo.SeedBrokers(controller))
 	read(t, client, 1)
 	for i := 1; i < nodesAtStart; i++ {
 		if err := b.RemoveNode(topic, 0); err != nil {
 			t.Fatal(err)
 		}
+		eventually(t, "the client forgets the node", func() bool {
+			client.ForceMetadataRefresh()
+			return len(client.DiscoveredBrokers()) == nodesAtStart-i
+		})
 		publish(t, b, i, i+1)
 		if err := client.CommitRecords(limited(t), read(t, client, 1)...); err != nil {
 			t.Error(err)
