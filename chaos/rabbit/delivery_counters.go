@@ -84,7 +84,7 @@ func (s *Space) getWithoutAck(ctx context.Context, queue string) (amqp.Table, er
 		return nil, err
 	}
 	defer ch.Close()
-	const pollInterval = 10 * time.Millisecond
+	const pollInterval = 10 * time.Millisecond // basic.get does not wait for a message
 	for ctx.Err() == nil {
 		delivery, found, err := ch.Get(queue, false /* autoAck */)
 		if found || err != nil {

@@ -21,7 +21,7 @@ import (
 const (
 	ledgerName        = "effectonce-ledger" // also of the exchange that leads there, which ends with the queue
 	lockName          = "effectonce-ledger-lock"
-	lockRetryInterval = 20 * time.Millisecond
+	lockRetryInterval = 20 * time.Millisecond // AMQP cannot wait for an exclusive queue
 	// lockTimeout is above the time after which the server drops a holder that sends no heartbeats.
 	lockTimeout = 2 * replyTimeout
 )

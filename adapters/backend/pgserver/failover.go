@@ -24,6 +24,7 @@ const (
 	Synchronous
 )
 
+// replicationPollInterval is for states of a standby that Postgres does not announce.
 const replicationPollInterval = 5 * time.Millisecond
 
 // Pair is a primary with a streaming standby, both private processes. Pass it to postgres.Harness in place of a server, and the

@@ -160,7 +160,7 @@ const (
 
 // readMessage returns a message of the login with its header. Unlike pgproto3 it never reads ahead.
 func readMessage(r io.Reader, typeSize int) ([]byte, error) {
-	const maxSize = 1 << 16
+	const maxSize = 1 << 16 // Postgres itself refuses a longer token
 	header := make([]byte, typeSize+lengthSize)
 	if _, err := io.ReadFull(r, header); err != nil {
 		return nil, err
