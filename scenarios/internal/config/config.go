@@ -51,6 +51,8 @@ type Config struct {
 
 	Accepted     []model.Acceptance
 	StopsAtFirst bool // the run ends at its first finding; for the kit's own tests
+	// ShrinkLimit replaces the share of the budget in which a store's plan shrinks; for the kit's own tests.
+	ShrinkLimit time.Duration
 
 	Out     string // the folder for reports; absolute after [Config.Locate]
 	Plan    string // one plan to run instead of random ones: its text, or its file

@@ -1,6 +1,7 @@
 package campaign
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,7 +28,7 @@ func (g *Campaign) shrinker(b *sandbox.Sandbox) *diagnose.Shrinker {
 		},
 		PlainRace:         func() *plan.Plan { return handwritten.TwoClaimsAtOnce(g.Planner.Profile) },
 		NamespacesAreSlow: g.Target.Upstream != "",
-		Until:             time.Now().Add(shrinkBudgets * g.Config.Budget),
+		Until:             time.Now().Add(cmp.Or(g.Config.ShrinkLimit, shrinkBudgets*g.Config.Budget)),
 	}
 	if g.Target.RealTime() {
 		s.ShortWhile = g.Planner.Profile.ShortWhile()
