@@ -39,8 +39,8 @@ type DeliveryEvent struct {
 	Writes Writes
 	// Status is the HTTP status with which a webhook has answered, at [Acknowledged] and [HandlerError]; 0: there is none.
 	Status int
-	// Source is the line of the user's code that has sent a request, or whose effect has failed, such as "billing/charge.go:17";
-	// empty: it is unknown. The path begins at the root of the repository.
+	// Source is the line of the user's code that has sent a request, made an effect or written a status, such as
+	// "billing/charge.go:17"; empty: it is unknown. The path begins at the root of the repository.
 	Source string
 }
 

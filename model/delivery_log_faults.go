@@ -9,6 +9,9 @@ const (
 	RenewsClaims DeliveryStep = "renews-claims"  // the team says that a live worker keeps its claim
 	SharesMemory DeliveryStep = "shares-memory"  // all workers run in one process, so what a panic leaves in memory outlives its worker
 	InLoop       DeliveryStep = "in-loop"        // each worker is a consume loop with a broker to itself; a delivery may hold several tries
+
+	// StatusWritten says that a webhook wrote its HTTP status, which Detail has. The log has it only if a request followed.
+	StatusWritten DeliveryStep = "status-written"
 )
 
 // The steps of deferred work, and of several events about one thing.
@@ -54,7 +57,7 @@ const ProviderUnavailable = "status 503 from the provider"
 
 func laterSteps() []DeliveryStep {
 	return []DeliveryStep{
-		Statement, WaitsForLock, TimePasses, WindowOver, RenewsClaims, SharesMemory, InLoop, JobBegins, JobOverdue, OfKind,
+		Statement, WaitsForLock, TimePasses, WindowOver, RenewsClaims, SharesMemory, InLoop, StatusWritten, JobBegins, JobOverdue, OfKind,
 		ServerError, Retried, NetworkBroken, EffectPanics, ServerCrashed, ServerLostData, ServerDataUnseen,
 		EffectExpected, KeyedEffect, KeyMissing, EffectReplayed, CallRefused, ResultMatches, ResultShort, ResultHalf, ResultBeyond,
 	}

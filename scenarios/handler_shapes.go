@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/handlertest"
@@ -19,9 +18,7 @@ func Webhook(h http.Handler, request func(Message) *http.Request) Handler {
 // WebhookUntil is [Webhook] for a sender that tries again until it gets another answer, such as the body "success".
 func WebhookUntil(h http.Handler, request func(Message) *http.Request, acknowledges func(status int, body string) bool) Handler {
 	return func(ctx context.Context, m Message) error {
-		w := httptest.NewRecorder()
-		h.ServeHTTP(w, request(m).WithContext(ctx))
-		handlertest.Answered(ctx, w.Code)
+		w := handlertest.Serve(h, request(m).WithContext(ctx))
 		if !acknowledges(w.Code, w.Body.String()) {
 			return fmt.Errorf("status %d: %s", w.Code, strings.TrimSpace(w.Body.String()))
 		}

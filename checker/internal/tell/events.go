@@ -20,7 +20,7 @@ func Events(l *model.DeliveryLog) []messagelog.Step {
 	committed, changes := map[delivery]bool{}, map[delivery]bool{}
 	for _, e := range l.Events {
 		committed[delivery{e.Message, e.Delivery}] = committed[delivery{e.Message, e.Delivery}] || e.What == model.CommittedEffect
-		if e.What != model.OfKind && e.What != model.Acknowledged && e.What != model.Statement && e.What != model.ResultMatches && (e.What != model.Delivered || e.Detail != model.AsCheck) {
+		if e.What != model.OfKind && e.What != model.Acknowledged && e.What != model.Statement && e.What != model.ResultMatches && e.What != model.StatusWritten && (e.What != model.Delivered || e.Detail != model.AsCheck) {
 			changes[delivery{e.Message, e.Delivery}] = true
 		}
 	}
@@ -41,6 +41,7 @@ func Events(l *model.DeliveryLog) []messagelog.Step {
 		}
 	}
 	tellTransactions(told)
+	tellIdleJobs(told)
 	if nameConnections(told); l.OfRelay() {
 		tellRelay(told)
 	} else if l.OfLoop() {
@@ -60,6 +61,24 @@ func Events(l *model.DeliveryLog) []messagelog.Step {
 		}
 	}
 	return told
+}
+
+// tellIdleJobs rewords the jobs that have only sent requests without a result. The log takes each unusual request of a worker for a
+// job, also one that sets up its queue.
+func tellIdleJobs(told []messagelog.Step) {
+	hasWorked := map[messagelog.DeliveryID]bool{}
+	for i := range told {
+		e := &told[i]
+		isIdle := e.What == model.JobBegins || (e.IsRequest() && (e.FoundNothing() || e.ControlsTransaction()))
+		if !isIdle {
+			hasWorked[messagelog.DeliveryOfEvent(e)] = true
+		}
+	}
+	for i := range told {
+		if e := &told[i]; e.What == model.JobBegins && !hasWorked[messagelog.DeliveryOfEvent(e)] {
+			e.Text = "in the background"
+		}
+	}
 }
 
 // tellOffsets names the messages of a loop by their offsets, and marks each commit that lost one.
@@ -140,6 +159,7 @@ func wordsOf(l *model.DeliveryLog) map[model.DeliveryStep]string {
 		model.JobBegins:      "in the background, a job for the message",
 		model.WaitsForLock:   "waits for a lock",
 		model.TimePasses:     "time passes",
+		model.StatusWritten:  "writes the status",
 		model.WindowOver:     "the dedup window is over",
 		model.ServerError:    "the server fails the request",
 		model.Retried:        "the retry worked",

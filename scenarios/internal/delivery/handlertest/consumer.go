@@ -57,13 +57,11 @@ func Must[T any](v T, err error) T {
 }
 
 // takeConsumer returns an idle consumer, or starts one. A loop's messages begin at an offset, unless that is zero. follow is called
-// with a new consumer before its code runs, and with an idle one if it has a job worker.
+// with the consumer, and with a new one before its code runs.
 func (s *suite) takeConsumer(ctx context.Context, l *rig.Lane, pool *proxy.SessionPool, offset int64, follow func(*consumer)) (*consumer, error) {
 	if offset == 0 {
 		if c := s.takeIdle(l, pool); c != nil {
-			if s.defersWork {
-				follow(c)
-			}
+			follow(c)
 			return c, nil
 		}
 	}

@@ -200,11 +200,11 @@ func (d *delivery) counter(p part) observe.Counter {
 		Called:    &s.Called,
 		At:        d.at,
 		Message:   p.message,
-		Log: func(what model.DeliveryStep, detail string) {
-			if worker := d.job(); worker != nil && what != model.EffectWritten { // the row names the delivery
-				worker.Counter(p.message).Log(what, detail)
+		Log: func(e instance.Event) {
+			if worker := d.job(); worker != nil && e.What != model.EffectWritten { // the row names the delivery
+				worker.Counter(p.message).Log(e)
 			} else {
-				x.log(d, p, what, detail)
+				x.logSeen(d, p, e)
 			}
 		},
 	}

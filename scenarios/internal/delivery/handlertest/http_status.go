@@ -2,28 +2,84 @@ package handlertest
 
 import (
 	"context"
+	"net/http"
+	"net/http/httptest"
 	"slices"
+	"strconv"
 	"sync/atomic"
+	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/callsite"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 )
+
+// Serve calls the handler of a webhook. If the request has the context of a delivery, the log gets the response's status.
+func Serve(h http.Handler, r *http.Request) *httptest.ResponseRecorder {
+	recorder := httptest.NewRecorder()
+	status, isDelivery := r.Context().Value(statusKey{}).(*httpStatus)
+	if !isDelivery {
+		h.ServeHTTP(recorder, r)
+		return recorder
+	}
+	w := &statusWriter{ResponseRecorder: recorder, worker: status.worker, outerCallers: len(status.worker.CallersHere())}
+	h.ServeHTTP(w, r)
+	status.code.Store(int32(recorder.Code))
+	status.firstWrite.Store(w.firstWrite.Load())
+	return recorder
+}
 
 type statusKey struct{}
 
-// Answered notes the HTTP status with which the code under test has answered the delivery of this context.
-func Answered(ctx context.Context, status int) {
-	if noted, found := ctx.Value(statusKey{}).(*atomic.Int32); found {
-		noted.Store(int32(status))
-	}
+// httpStatus is the status with which a webhook has answered one delivery.
+type httpStatus struct {
+	worker     *instance.Instance
+	code       atomic.Int32                   // 0: the handler is no webhook
+	firstWrite atomic.Pointer[instance.Event] // nil: the webhook wrote nothing
+}
+
+// statusWriter notes the first write to a response, because that fixes the status.
+type statusWriter struct {
+	*httptest.ResponseRecorder
+	worker       *instance.Instance
+	outerCallers int // the user's lines that have called the webhook
+	firstWrite   atomic.Pointer[instance.Event]
+}
+
+func (w *statusWriter) noteWrite() {
+	callers := w.worker.CallersHere()
+	inWebhook := callers[:max(0, len(callers)-w.outerCallers)]
+	w.firstWrite.CompareAndSwap(nil, &instance.Event{At: time.Now(), What: model.StatusWritten, Sent: callsite.Sent{Callers: inWebhook}})
+}
+
+func (w *statusWriter) WriteHeader(code int) {
+	w.noteWrite()
+	w.ResponseRecorder.WriteHeader(code)
+}
+
+func (w *statusWriter) Write(b []byte) (int, error) {
+	w.noteWrite()
+	return w.ResponseRecorder.Write(b)
+}
+
+func (w *statusWriter) WriteString(s string) (int, error) {
+	w.noteWrite()
+	return w.ResponseRecorder.WriteString(s)
+}
+
+func (w *statusWriter) Flush() {
+	w.noteWrite()
+	w.ResponseRecorder.Flush()
 }
 
 // withStatus returns the context for the handler. It also wraps returned, so that the logged event gets the HTTP status.
 func (d *delivery) withStatus(ctx context.Context, returned func(error)) (context.Context, func(error)) {
-	status := new(atomic.Int32)
+	status := &httpStatus{worker: d.consumer.Instance}
 	return context.WithValue(ctx, statusKey{}, status), func(err error) {
 		returned(err)
-		if noted := int(status.Load()); noted != 0 {
-			d.logStatus(noted)
+		if code := int(status.code.Load()); code != 0 {
+			d.logStatus(code)
+			d.logEarlyStatus(code, status.firstWrite.Load())
 		}
 	}
 }
@@ -42,5 +98,23 @@ func (d *delivery) logStatus(status int) {
 			x.Events[i].Status = status
 			return
 		}
+	}
+}
+
+// logEarlyStatus shows when the status was written, if the delivery sent a request after that.
+func (d *delivery) logEarlyStatus(status int, written *instance.Event) {
+	if written == nil {
+		return
+	}
+	x, p := d.execution, d.parts[0]
+	x.Mu.Lock()
+	defer x.Mu.Unlock()
+	isLaterRequest := func(e model.DeliveryEvent) bool {
+		isOfDelivery := e.Message == p.message && e.Delivery == p.number
+		return isOfDelivery && e.What == model.Statement && e.At > x.At(written.At)
+	}
+	if slices.ContainsFunc(x.Events, isLaterRequest) {
+		written.Detail = strconv.Itoa(status)
+		x.AddStop(model.DeliveryEvent{Message: p.message, Delivery: p.number, Worker: d.step.Worker}, *written)
 	}
 }

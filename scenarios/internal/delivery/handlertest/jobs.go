@@ -58,7 +58,9 @@ func (e executionOfJobs) StartWorkers(ctx context.Context, n int) error {
 func (e executionOfJobs) LogForAll(what model.DeliveryStep, detail string) {
 	e.x.logForAll(what, detail)
 }
-func (e executionOfJobs) LogCrash(i *instance.Instance) { e.x.logCrashOfDeliveries(i) }
+func (e executionOfJobs) LogCrash(i *instance.Instance, place string) {
+	e.x.logCrashOfDeliveries(i, place)
+}
 
 func (e executionOfJobs) LetTimePass(ctx context.Context, d time.Duration) error {
 	return e.x.letTimePass(ctx, d)

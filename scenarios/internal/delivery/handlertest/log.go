@@ -117,7 +117,7 @@ func (d *delivery) logStop(e instance.Event) {
 	case e.What == model.WorkerCrashed && e.Stop.SparedJobs:
 		d.hasReturned.Store(true) // further calls to a provider are those of jobs
 	case e.What == model.WorkerCrashed:
-		d.execution.logCrash(d.consumer)
+		d.execution.logCrashAt(d.consumer, e.Detail)
 		return
 	case e.What == model.LostReply && d.isLastRequest(e.Stop):
 		e.What = model.LostLastReply
@@ -148,15 +148,18 @@ func (d *delivery) isLastRequest(s *instance.Stop) bool {
 }
 
 // logCrash notes a crash for each delivery and each job that runs in a consumer.
-func (x *execution) logCrash(c *consumer) {
-	c.jobs.NoteFault(instance.Event{At: time.Now(), What: model.WorkerCrashed})
-	x.logCrashOfDeliveries(c.Instance)
+func (x *execution) logCrash(c *consumer) { x.logCrashAt(c, "") }
+
+// logCrashAt also names the place, such as "before COMMIT".
+func (x *execution) logCrashAt(c *consumer, place string) {
+	c.jobs.NoteFault(instance.Event{At: time.Now(), What: model.WorkerCrashed, Detail: place})
+	x.logCrashOfDeliveries(c.Instance, place)
 }
 
-func (x *execution) logCrashOfDeliveries(i *instance.Instance) {
+func (x *execution) logCrashOfDeliveries(i *instance.Instance, place string) {
 	for _, d := range x.begunDeliveries() {
 		if d.consumer.Instance == i && !d.hasReturned.Load() {
-			d.log(model.WorkerCrashed, "")
+			d.log(model.WorkerCrashed, place)
 		}
 	}
 }

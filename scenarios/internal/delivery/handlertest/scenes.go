@@ -1,9 +1,9 @@
 package handlertest
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
@@ -87,11 +87,6 @@ func (s *suite) Tell(p *plan.Plan) playscenes.Scene {
 			parts = append(parts, part)
 		}
 	}
-	title := "messages came one after the other"
-	if len(parts) == 1 {
-		title = parts[0]
-	} else if last := len(parts) - 1; last > 0 {
-		title = strings.Join(parts[:last], ", ") + " and " + parts[last]
-	}
+	title := cmp.Or(playscenes.JoinTitle(parts), "messages came one after the other")
 	return playscenes.Scene{Title: title, Plan: p, Random: true}
 }

@@ -28,7 +28,7 @@ type suite struct {
 	loop     *Loop                // nil: the code is a handler
 	found    func(checker.Report) // see [subject]
 
-	// What the kit has learned about the code.
+	// The next fields are what the kit has learned about the code.
 	clean                profile
 	times                calibration
 	jobs                 *jobs.Profile

@@ -44,7 +44,7 @@ type Execution interface {
 	// LogForAll logs an event of the whole plan.
 	LogForAll(what model.DeliveryStep, detail string)
 	// LogCrash logs a crash for each delivery that runs in an instance.
-	LogCrash(*instance.Instance)
+	LogCrash(i *instance.Instance, place string)
 }
 
 // Delivery is one call of the handler. Its step may have a fault for a job.

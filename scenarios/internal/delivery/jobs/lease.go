@@ -87,7 +87,7 @@ func (p *Profile) findSweepAtStart(ctx context.Context, undone crashedJob) (cras
 	}
 
 	p.lease = afterStart.aged
-	p.rig.SayWaiting(p.sweeperTimeout(), "a sweeper takes up the job of a crashed worker")
+	p.sayWaiting("the job of a crashed worker stayed undone until another worker started.")
 	byTimer, err := p.crashJob(ctx, afterStart.stop, p.sweeperTimeout())
 	switch {
 	case byTimer.isDone:

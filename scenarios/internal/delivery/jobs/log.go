@@ -26,7 +26,7 @@ func (w *Worker) logEvent(e instance.Event) {
 	isBesideDelivery := len(t.runningDeliveries()) > 0
 	if e.What == model.WorkerCrashed {
 		w.process.NoteFault(e)
-		t.execution.LogCrash(e.Stop.Call.Instance)
+		t.execution.LogCrash(e.Stop.Call.Instance, e.Detail)
 		return
 	}
 
@@ -155,11 +155,11 @@ func (w *Worker) Counter(message int) observe.Counter {
 		Names:     &p.rig.Names,
 		Called:    &p.rig.Called,
 		At:        w.call.At,
-		Log: func(what model.DeliveryStep, detail string) {
+		Log: func(e instance.Event) {
 			p.mu.Lock()
 			defer p.mu.Unlock()
 			w.noteMove()
-			w.log(message, instance.Event{At: time.Now(), What: what, Detail: detail})
+			w.log(message, e)
 		},
 	}
 }

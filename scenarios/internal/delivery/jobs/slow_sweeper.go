@@ -50,10 +50,20 @@ func (p *Profile) AwaitSlowSweeper(overdue *playscenes.Outcome, replay func(pati
 
 func (p *Profile) announceWait(overdue *playscenes.Outcome) {
 	r := p.rig
-	r.SayWaiting(p.sweeperTimeout(), "a job is done that has met a fault")
+	seen := overdue.Report.Reasons[0]
+	p.sayWaiting(fmt.Sprintf("%s, unless a sweeper does the job. %s", seen.Wrong, seen.Sentence))
 	mayBeDeadLetter := !observe.Has(r.Harness, adapters.FindsDeadLetter) && !overdue.Log.Has(model.WorkerCrashed)
 	if r.Config.Progress != nil && mayBeDeadLetter {
 		r.Config.Progress(r.Name + `: if a job may end in a state such as "failed", name that state with DeadLetters, ` +
 			"and the kit does not wait for it")
 	}
+}
+
+// sayWaiting tells the user what the kit has seen, and that it now waits for a sweeper.
+func (p *Profile) sayWaiting(seen string) {
+	r := p.rig
+	if r.Config.Progress != nil {
+		r.Config.Progress(r.Name + ": so far: " + seen)
+	}
+	r.SayWaiting(p.sweeperTimeout(), "a sweeper takes up the job")
 }

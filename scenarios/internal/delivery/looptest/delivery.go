@@ -11,6 +11,7 @@ import (
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
 
@@ -108,11 +109,16 @@ func (d *delivery) event(what model.DeliveryStep, detail string) model.DeliveryE
 }
 
 func (d *delivery) log(what model.DeliveryStep, detail string) {
-	x, m := d.execution, d.message
+	d.logSeen(instance.Event{What: what, Detail: detail})
+}
+
+func (d *delivery) logSeen(e instance.Event) {
+	x, m, detail := d.execution, d.message, e.Detail
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
-	x.Add(d.event(what, detail))
-	switch what {
+	e.At = time.Now() // under the lock, so that the event follows all that the log has
+	x.AddStop(d.event("", ""), e)
+	switch e.What {
 	case model.EffectApplied, model.KeyedEffect:
 		m.applied = append(m.applied, detail)
 	case model.EffectExpected:

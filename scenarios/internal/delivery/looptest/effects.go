@@ -33,7 +33,7 @@ func (d *delivery) counter() counter {
 		Keys:      &x.Keys,
 		Names:     &x.suite.Names,
 		Called:    &x.suite.Called,
-		Log:       d.log,
+		Log:       d.logSeen,
 		At:        d.at,
 	}}
 }
@@ -140,9 +140,9 @@ func (x *execution) toProvider(ctx context.Context, c *consumer, r *observe.Requ
 	}
 	x.suite.sendsHTTP.Store(true)
 	counter := senders[0].counter()
-	counter.Log = func(what model.DeliveryStep, detail string) {
+	counter.Log = func(e instance.Event) {
 		for _, d := range senders {
-			d.log(what, detail)
+			d.logSeen(e)
 		}
 	}
 	_ = senders[0].trackEffect(ctx, func() error {

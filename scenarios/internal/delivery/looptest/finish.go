@@ -18,7 +18,7 @@ func (x *execution) conclude(scene playscenes.Scene) *playscenes.Outcome {
 	s := x.suite
 	happened := x.completeLog()
 	l := x.Recorded(scene.Title, s.minLease())
-	o := x.Judge(scene, l, !happened && !scene.NeedsOneFault, playscenes.AsLogged)
+	o := x.Judge(scene, l, !happened && !scene.NeedsOneFault, playscenes.TitleOf(l))
 	if !happened {
 		o.Unfired = true
 	}

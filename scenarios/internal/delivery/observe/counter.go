@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/callsite"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -25,11 +27,16 @@ type Counter struct {
 	Names            *Names       // of the test
 	Called           *atomic.Bool // set by each call
 
-	Log func(what model.DeliveryStep, detail string)
+	Log func(instance.Event)
 	// At gives the executor the point before and after each effect, usually for [instance.Call.At].
 	At func(context.Context, *instance.Stop) error
 
 	name, key string
+	call      callsite.Sent // that makes the effect in progress
+}
+
+func (c Counter) log(what model.DeliveryStep, detail string) {
+	c.Log(instance.Event{At: time.Now(), What: what, Detail: detail, Sent: c.call})
 }
 
 // With implements [adapters.Message.Named] and [adapters.Message.WithKey].
@@ -41,7 +48,8 @@ func (c Counter) With(name, key string) adapters.EffectCounter {
 // Apply implements [adapters.EffectCounter].
 func (c Counter) Apply(ctx context.Context) error {
 	name := c.Names.Of(c.name)
-	return c.around(ctx, instance.Stop{Name: name, External: true}, func(plan.Fault) error {
+	return c.around(ctx, instance.Stop{Name: name, External: true}, func(before *instance.Stop) error {
+		c.call = before.Sent()
 		c.execute(&Request{Effect: name, Key: c.key, Execute: func() *Answer { return &Answer{} }})
 		return nil
 	})
@@ -54,17 +62,17 @@ func (c Counter) ApplyTx(ctx context.Context, insert func(string) error) error {
 		return errors.New("scenarios: ApplyTx: this harness has no database, so no transaction can hold the effect; use Apply")
 	}
 	name := c.Names.Of(c.name)
-	return c.around(ctx, instance.Stop{Name: name}, func(plan.Fault) error {
+	return c.around(ctx, instance.Stop{Name: name}, func(*instance.Stop) error {
 		err := insert(statement)
 		if err == nil {
-			c.Log(model.EffectWritten, name)
+			c.log(model.EffectWritten, name)
 		}
 		return err
 	})
 }
 
-// around makes an effect between its two points. The effect learns the fault of the first one.
-func (c Counter) around(ctx context.Context, at instance.Stop, effect func(plan.Fault) error) error {
+// around makes an effect between its two points. The effect gets the first one, which has its fault and its callers.
+func (c Counter) around(ctx context.Context, at instance.Stop, effect func(before *instance.Stop) error) error {
 	c.Called.Store(true)
 	if err := ctx.Err(); err != nil {
 		return err
@@ -74,7 +82,7 @@ func (c Counter) around(ctx context.Context, at instance.Stop, effect func(plan.
 	if err := c.At(ctx, &before); err != nil {
 		return err
 	}
-	if err := effect(before.Fault); err != nil {
+	if err := effect(&before); err != nil {
 		return err
 	}
 	return c.At(ctx, &after)
@@ -101,7 +109,7 @@ func RowID(event string) string {
 // PutAside implements [adapters.EffectCounter].
 func (c Counter) PutAside() {
 	c.Called.Store(true)
-	c.Log(model.MessageAside, "")
+	c.log(model.MessageAside, "")
 }
 
 // Row is an effect that a delivery has committed through [Counter.Statement].

@@ -20,9 +20,9 @@ func newCounter(f plan.Fault) (Counter, *steps) {
 	log := new(steps)
 	return Counter{
 		Harness: &adapters.Harness{}, Keys: &Keys{}, Names: &Names{}, Called: new(atomic.Bool),
-		Log: func(what model.DeliveryStep, _ string) {
-			if what != model.Statement {
-				*log = append(*log, what)
+		Log: func(e instance.Event) {
+			if e.What != model.Statement {
+				*log = append(*log, e.What)
 			}
 		},
 		At: func(_ context.Context, s *instance.Stop) error {

@@ -101,17 +101,18 @@ var errReplyLost = errors.New("the connection ended before the response (injecte
 
 // Send schedules, breaks and counts a request. A failed effect is a response with status 503, because code forgets to check that.
 func (c Counter) Send(ctx context.Context, r *Request) (answer *Answer, err error) {
-	err = c.around(ctx, instance.Stop{Name: r.Effect, External: true, Remote: true, Relayed: r.Relayed}, func(f plan.Fault) error {
-		c.Log(model.Statement, r.Line)
+	err = c.around(ctx, instance.Stop{Name: r.Effect, External: true, Remote: true, Relayed: r.Relayed}, func(before *instance.Stop) error {
+		c.call = before.Sent()
+		c.log(model.Statement, r.Line)
 		if r.Effect == "" {
 			answer = r.Execute()
 		} else {
 			answer = c.execute(r)
 		}
 		if r.WasDroppedFor(c.Message) {
-			c.Log(model.EffectExpected, r.Effect)
+			c.log(model.EffectExpected, r.Effect)
 		}
-		if f == plan.EffectReplyLost {
+		if before.Fault == plan.EffectReplyLost {
 			return errReplyLost
 		}
 		return nil
@@ -120,7 +121,7 @@ func (c Counter) Send(ctx context.Context, r *Request) (answer *Answer, err erro
 	case errors.Is(err, instance.ErrEffectFailed):
 		return &Answer{Status: http.StatusServiceUnavailable, Header: http.Header{}, Body: []byte(err.Error())}, nil
 	case errors.Is(err, errReplyLost), err == nil && r.Relayed && ctx.Err() != nil:
-		c.Log(model.LostReply, r.Line)
+		c.log(model.LostReply, r.Line)
 	}
 	return answer, err
 }
@@ -132,25 +133,25 @@ func (c Counter) execute(r *Request) *Answer {
 	c.Keys.mu.Lock()
 	defer c.Keys.mu.Unlock()
 	if first, isKnown := c.Keys.answers[k]; isKnown {
-		c.Log(model.EffectReplayed, name)
+		c.log(model.EffectReplayed, name)
 		r.answeredAs = first.messages
 		return first.answer
 	}
 	answer := r.Execute()
 	switch {
 	case answer.Status >= http.StatusMultipleChoices:
-		c.Log(model.EffectFails, name)
+		c.log(model.EffectFails, name)
 	case r.Key == "":
 		if r.lacksKey {
-			c.Log(model.KeyMissing, name)
+			c.log(model.KeyMissing, name)
 		}
-		c.Log(model.EffectApplied, name)
+		c.log(model.EffectApplied, name)
 	default:
 		if c.Keys.answers == nil {
 			c.Keys.answers = map[key]firstUse{}
 		}
 		c.Keys.answers[k] = firstUse{answer, r.Messages}
-		c.Log(model.KeyedEffect, name)
+		c.log(model.KeyedEffect, name)
 	}
 	return answer
 }

@@ -241,7 +241,7 @@ end 3
 		if err != nil {
 			t.Fatal(err)
 		}
-		o := Judge(Named("handler", 1, l.Scene, "w1 deliver k1"), l, time.Now(), false, AsLogged)
+		o := Judge(Named("handler", 1, l.Scene, "w1 deliver k1"), l, time.Now(), false, TitleOf(l))
 		o.Crash = c.data
 		err = (&Series{Player: controlled{fails: c.controlFails}}).controlCrash(t.Context(), o)
 		if r := o.Report; err != nil || r.Verdict != c.want || len(r.Gaps) != c.gaps || len(r.Doubts) != c.doubts {
@@ -271,7 +271,7 @@ end 7
 		if err != nil {
 			t.Fatal(err)
 		}
-		o := Judge(Named("handler", 1, l.Scene, "w1 deliver k1"), l, time.Now(), false, AsLogged)
+		o := Judge(Named("handler", 1, l.Scene, "w1 deliver k1"), l, time.Now(), false, TitleOf(l))
 		o.Crash = data
 		err = (&Series{Player: controlled{}}).controlCrash(t.Context(), o)
 		if r := o.Report; err != nil || r.Verdict != checker.Pass || len(r.Doubts) != doubts {

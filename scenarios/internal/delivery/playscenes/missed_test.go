@@ -34,7 +34,7 @@ func (p *lateToFire) PlayAlone(_ context.Context, one Scene, _ Shortcuts) (*Outc
 	for _, step := range steps {
 		l.Events = append(l.Events, model.DeliveryEvent{Message: 1, Delivery: 1, Worker: 1, What: step})
 	}
-	return Judge(one, l, time.Now(), false, AsLogged), nil
+	return Judge(one, l, time.Now(), false, TitleOf(l)), nil
 }
 
 func TestMissedSceneNeedsAReasonOrAnotherRun(t *testing.T) {

@@ -106,9 +106,6 @@ func Judge(scene Scene, l *model.DeliveryLog, began time.Time, missed bool, actu
 	return o
 }
 
-// AsLogged completes "When …" for a plan that did not go as its title says.
-const AsLogged = "the steps below happened"
-
 func (o *Outcome) passed() bool { return o.Report.Verdict == checker.Pass }
 
 // Violated reports whether the outcome is wrong.

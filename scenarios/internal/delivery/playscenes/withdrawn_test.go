@@ -20,7 +20,7 @@ func loss(beyond string, facts ...model.DeliveryStep) *Outcome {
 	}
 	one := Named("handler", 1, l.Scene, "w1 deliver k1")
 	one.Beyond = beyond
-	return Judge(one, l, time.Now(), false, AsLogged)
+	return Judge(one, l, time.Now(), false, TitleOf(l))
 }
 
 func TestWithdrawnLossKeepsItsSteps(t *testing.T) {

@@ -60,7 +60,8 @@ func (s *suite) PlayAlone(ctx context.Context, scene playscenes.Scene, allowed p
 		return nil, err
 	}
 	missed := x.conclude()
-	return x.Judge(scene, x.Recorded(scene.Title, 0), missed, playscenes.AsLogged), nil
+	l := x.Recorded(scene.Title, 0)
+	return x.Judge(scene, l, missed, playscenes.TitleOf(l)), nil
 }
 
 func (x *execution) takeSteps(ctx context.Context) error {

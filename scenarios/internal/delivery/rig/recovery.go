@@ -42,7 +42,7 @@ const noticeableWait = 5 * time.Second
 // SayWaiting tells the user why nothing seems to happen. until completes "waiting until …".
 func (r *Rig) SayWaiting(limit time.Duration, until string) {
 	if r.Config.Progress != nil && limit > noticeableWait {
-		r.Config.Progress(fmt.Sprintf("%s: waiting up to %v until %s (option RecoversWithin)", r.Name, limit, until))
+		r.Config.Progress(fmt.Sprintf("%s: waiting up to %v until %s; a shorter RecoversWithin shortens this wait", r.Name, limit, until))
 	}
 }
 

@@ -22,7 +22,7 @@ func TestOnlyTwoPlansWaitInVain(t *testing.T) {
 	if beside.AwaitsRecovery(ctx, 2*quiet, limit, "it goes on"); beside.Err(ctx) != nil {
 		t.Errorf("no plan has failed yet, but a wait ended with %v", beside.Err(ctx))
 	}
-	if want := []string{"shop: waiting up to 40s until it goes on (option RecoversWithin)"}; !slices.Equal(told, want) {
+	if want := []string{"shop: waiting up to 40s until it goes on; a shorter RecoversWithin shortens this wait"}; !slices.Equal(told, want) {
 		t.Errorf("told %q, want %q", told, want)
 	}
 

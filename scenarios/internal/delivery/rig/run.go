@@ -121,14 +121,20 @@ func (r *Run) AddStop(e model.DeliveryEvent, seen instance.Event) {
 			r.rig.AgeingShortcut.Add(seen.Stop.Request.Text)
 		}
 	}
-	stepsWithSource := []model.DeliveryStep{model.Statement, model.WaitsForLock, model.EffectFails, model.EffectPanics}
-	if seen.Stop != nil && slices.Contains(stepsWithSource, seen.What) {
-		r.sent.Add(len(r.Events), seen.Stop.Sent())
-	}
+	r.sent.Add(len(r.Events), sentBy(seen))
 	if seen.What == model.EffectFails && seen.Stop != nil && slices.Contains(r.rig.Occasional, seen.Stop.Name) {
 		r.failures = append(r.failures, failure{seen.Stop.Name, e.Message, len(r.Events)})
 	}
 	r.Add(e)
+}
+
+// sentBy returns the lines of code that the log shows for an event.
+func sentBy(e instance.Event) callsite.Sent {
+	stepsWithSource := []model.DeliveryStep{model.Statement, model.WaitsForLock, model.LateRequest, model.EffectFails, model.EffectPanics}
+	if e.Stop != nil && slices.Contains(stepsWithSource, e.What) {
+		return e.Stop.Sent()
+	}
+	return e.Sent
 }
 
 // SkipStatement is for a request that stays out of the log. If it ends a transaction of the log, the last statement of that says so.

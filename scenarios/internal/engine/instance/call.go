@@ -11,6 +11,7 @@ import (
 
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/callsite"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -74,6 +75,8 @@ type Event struct {
 	What   model.DeliveryStep
 	Detail string
 	Stop   *Stop
+	// Sent is for an event without a stop, such as the request to a provider. It has the lines of code that caused the event.
+	Sent callsite.Sent
 }
 
 // State is what a call does.

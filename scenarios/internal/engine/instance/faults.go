@@ -116,6 +116,8 @@ func (s *Stop) injectFault(name plan.Fault) proxy.Kind {
 	case row.wire != "" || row.event == "": // the reply shows whether it fired
 	case row.event == model.NetworkBroken:
 		s.log(row.event, string(name))
+	case row.event == model.WorkerCrashed && s.Request != nil:
+		s.log(row.event, "before "+s.requestName())
 	default:
 		s.log(row.event, s.Name)
 	}

@@ -219,3 +219,11 @@ func (i *Instance) blockers(ctx context.Context, r *proxy.Request) ([]uint32, er
 	}
 	return nil, errors.ErrUnsupported
 }
+
+// CallersHere returns the user's lines on the stack of this goroutine, if the run records them.
+func (i *Instance) CallersHere() callsite.Callers {
+	if i.callsites == nil {
+		return nil
+	}
+	return i.callsites.Here()
+}

@@ -72,8 +72,8 @@ func (c *Call) At(ctx context.Context, s *Stop) error {
 	s.Call = c
 	s.resumed = make(chan struct{})
 	s.recoverable = s.Recovered || isBelowRun()
-	if c.Instance.callsites != nil && !s.Relayed {
-		s.callers = c.Instance.callsites.Here()
+	if !s.Relayed {
+		s.callers = c.Instance.CallersHere()
 	}
 	var abandoned <-chan struct{}
 	if s.Remote {
@@ -111,7 +111,7 @@ func (s *Stop) arrive() {
 	}
 	if row := rowOf(f); row != nil && row.parks && row.available(s) {
 		s.stalled = true
-		s.log(s.stallEvent(), "")
+		s.log(s.stallEvent(), s.requestName())
 		s.injectFault(f)
 	}
 	c.Instance.mu.Lock()
@@ -151,6 +151,14 @@ func (s *Stop) text() string {
 		return s.Name
 	}
 	return s.Request.Text
+}
+
+// requestName is empty for a point. The log shows a request only with its reply, so the event that holds it back has to name it.
+func (s *Stop) requestName() string {
+	if s.Request == nil {
+		return ""
+	}
+	return statement.Name(s.Request)
 }
 
 // hasOrder reports whether another worker could tell when this happens. A rollback publishes nothing.
