@@ -9,7 +9,30 @@ import (
 	"github.com/effectonce/effectonce/model"
 )
 
-const maxShownAlso = 4 // of the other situations
+// maxShownAlso limits the other situations, unless they have more different verdicts.
+const maxShownAlso = 4
+
+// shownAlso picks the other situations for the text. Each different verdict comes before any repeat of one, because it may have
+// another cause.
+func (r *Report) shownAlso() []string {
+	seen := map[string]bool{r.Reasons[0].Wrong: true}
+	var different, repeats []string
+	for _, text := range r.Also {
+		verdict, situation, found := strings.Cut(text, " when ")
+		if found {
+			verdict = strings.ToUpper(verdict)
+			text = verdict + " when " + situation
+		}
+		if seen[verdict] {
+			repeats = append(repeats, text)
+		} else {
+			different = append(different, text)
+		}
+		seen[verdict] = true
+	}
+	room := max(0, maxShownAlso-len(different))
+	return append(different, repeats[:min(room, len(repeats))]...)
+}
 
 // explainDeliveries tells what happened to each violated message, as a picture with one column for each worker.
 func (r *Report) explainDeliveries() string {
@@ -36,7 +59,7 @@ func (r *Report) explainDeliveries() string {
 		}
 		fmt.Fprintf(&b, "  (violated invariant: %s)\n", reason.Invariant)
 	}
-	if shown := r.Also[:min(len(r.Also), maxShownAlso)]; len(shown) > 0 {
+	if shown := r.shownAlso(); len(shown) > 0 {
 		such := ""
 		if len(shown) < len(r.Also) {
 			such = ", such as"

@@ -8,7 +8,6 @@ import (
 
 	"github.com/effectonce/effectonce/checker/internal/advise"
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
-	"github.com/effectonce/effectonce/checker/internal/tell"
 	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
 )
@@ -118,7 +117,7 @@ func (f *finding) reason() Reason {
 	sentence, a := f.explain()
 	return Reason{
 		Invariant: f.invariant, Statement: f.invariant.Statement(), MessageID: wording.MessageName(f.of.Number), Wrong: f.wrong,
-		Sentence: "When " + f.log.Scene + ", " + sentence + ".", Shows: a.Facts, Advice: a.Remedy,
+		Sentence: "When " + f.log.Scene + ", " + sentence + ".", Shows: a.Facts, Advice: a.Remedy, Source: a.Line,
 	}
 }
 
@@ -138,9 +137,6 @@ func (r *Report) fail(f *finding, operation int) {
 	}
 	reason := f.reason()
 	reason.WrongOperation = operation
-	if slices.ContainsFunc(f.log.Events, func(e model.DeliveryEvent) bool { return e.Source != "" }) {
-		reason.Source = tell.LineToLookAt(f.log, reason.toTell())
-	}
 	r.Verdict, r.History, r.Reasons = Violated, f.log.Print(), []Reason{reason}
 }
 

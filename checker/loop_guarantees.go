@@ -150,7 +150,7 @@ func (j *loopJudge) explainLoss(m *messagelog.Message) (sentence string, found a
 	} else if missing != "" { // nothing failed, so the log does not show how far the work was
 		sentence = fmt.Sprintf("%s counts as done, but %s", j.Name(m), missing)
 		if !advise.WasPassedBeforeWork(m) {
-			found = advise.Advice{}
+			found = j.OnUnfinished(m)
 		}
 		if both := messagelog.Racing(j.Messages); len(both) > 0 {
 			sentence = "two consumers handled different messages at once, and " + missing
@@ -158,7 +158,7 @@ func (j *loopJudge) explainLoss(m *messagelog.Message) (sentence string, found a
 		}
 	}
 	if slices.ContainsFunc(m.Expected, func(effect string) bool { return advise.WasOnlyReplayed(m, effect) }) {
-		found = advise.OnSharedKey()
+		found = advise.OnSharedKey(m)
 	}
 	return sentence, found
 }

@@ -10,14 +10,14 @@ import (
 	"github.com/effectonce/effectonce/model"
 )
 
-// logOfLines makes the log of one message. A line has a worker, which is also the delivery, and an event. Each statement gets the
+// logOfLines makes the log of one message. A line has a worker, which is also the delivery, and an event. Each step of the code gets the
 // number of its line as its source.
 func logOfLines(t *testing.T, lines []string) *model.DeliveryLog {
 	t.Helper()
 	text := "effectonce deliveries 1\nhandler \"h\"\nscene \"it happened\"\nadvice \"\"\nseed 1\nlease 1s\n"
 	for i, line := range lines {
 		worker, event, _ := strings.Cut(strings.TrimLeft(line, ">! "), " ")
-		if strings.HasPrefix(event, "statement") {
+		if strings.HasPrefix(event, "statement") || strings.HasPrefix(event, "status") || strings.HasPrefix(event, "effect-with-key") {
 			event = strings.Replace(event, `"`, fmt.Sprintf(`source="shop/a b.go:%d" "`, i), 1)
 		}
 		text += fmt.Sprintf("%dms m1 delivery=%s w%s %s\n", i, worker, worker, event)
@@ -29,7 +29,7 @@ func logOfLines(t *testing.T, lines []string) *model.DeliveryLog {
 	return l
 }
 
-// Each statement that must be marked begins with >, and the one to look at first with !.
+// Each statement that must be marked begins with >, and the guilty one with !. Without that, the failure must name no line.
 func TestEvidenceIsMarked(t *testing.T) {
 	for name, log := range map[string]string{
 		"race past a check": `1 delivered
@@ -47,12 +47,12 @@ func TestEvidenceIsMarked(t *testing.T) {
 			2 acknowledged
 			2 result-beyond "charges: expected (count=1), found (count=2)"`,
 		"no check, but a lookup without rows": `1 delivered
-			> 1 statement "SELECT * FROM payments → 1 row"
+			1 statement "SELECT * FROM payments → 1 row"
 			1 statement "SELECT * FROM images → 0 rows"
-			> 1 statement writes=kept "UPDATE payments SET paid = $1 → UPDATE 1"
+			! 1 statement writes=kept "UPDATE payments SET paid = $1 → UPDATE 1"
 			1 acknowledged
 			2 delivered
-			! 2 statement "SELECT * FROM payments → 1 row"
+			2 statement "SELECT * FROM payments → 1 row"
 			2 statement "SELECT * FROM images → 0 rows"
 			> 2 statement writes=kept "UPDATE payments SET paid = $1 → UPDATE 1"
 			2 acknowledged
@@ -69,20 +69,69 @@ func TestEvidenceIsMarked(t *testing.T) {
 			1 worker-crashed
 			2 delivered
 			2 statement "GET settings → a value"
-			> 2 statement "GET done:<m1> → a value"
+			2 statement "GET done:<m1> → a value"
 			2 acknowledged`,
 		"commit after the response": `1 delivered
 			1 statement transaction=1 "SELECT name FROM customers → 1 row"
-			! 1 statement transaction=1 "INSERT INTO charges VALUES ($1) → INSERT 0 1"
+			1 statement transaction=1 "INSERT INTO charges VALUES ($1) → INSERT 0 1"
 			1 acknowledged
 			1 worker-crashed`,
+		"status before the commit": `1 delivered
+			1 statement transaction=1 "INSERT INTO charges VALUES ($1) → INSERT 0 1"
+			! 1 status-written "201"
+			> 1 statement transaction=1 writes=rolled-back "COMMIT → no reply"
+			1 request-lost "COMMIT"
+			1 acknowledged status=201`,
+		"webhook that may lose the error in any layer": `1 delivered
+			> 1 statement "INSERT INTO charges VALUES ($1) → no reply"
+			1 request-lost "INSERT"
+			1 acknowledged status=200`,
+		"new key in each attempt": `1 delivered
+			1 statement "SELECT refund FROM purchases → 1 row"
+			1 effect-with-key "POST /refunds"
+			1 worker-crashed
+			2 delivered
+			2 statement "SELECT refund FROM purchases → 1 row"
+			! 2 effect-with-key "POST /refunds"
+			2 statement writes=kept "UPDATE purchases SET refund = $1 → UPDATE 1"
+			2 acknowledged`,
+		"refused insert that is only logged": `1 delivered
+			2 delivered
+			1 statement "SELECT count(*) FROM seen → 1 row: 0"
+			2 statement "SELECT count(*) FROM seen → 1 row: 0"
+			> 1 statement writes=kept "INSERT INTO seen VALUES ($1) → INSERT 0 1"
+			! 2 statement "INSERT INTO seen VALUES ($1) → error 23505"
+			> 1 statement writes=kept "INSERT INTO comments VALUES ($1) → INSERT 0 1"
+			> 2 statement writes=kept "INSERT INTO comments VALUES ($1) → INSERT 0 1"
+			1 acknowledged
+			2 acknowledged
+			2 result-beyond "comments: expected (count=1), found (count=2)"`,
+		"unlock before the mark": `1 delivered
+			1 statement "SET lock:<m1> ? NX → OK"
+			1 statement "GET done:<m1> → nil"
+			1 effect
+			! 1 statement "DEL lock:<m1> → 1"
+			2 delivered
+			2 statement "SET lock:<m1> ? NX → OK"
+			2 statement "GET done:<m1> → nil"
+			1 statement "SET done:<m1> ? → OK"
+			1 acknowledged
+			2 effect
+			2 acknowledged`,
+		"claim that a second request may have misread": `1 delivered
+			> 1 statement writes=kept "INSERT INTO claims VALUES ($1) ON CONFLICT DO NOTHING → INSERT 0 1"
+			1 worker-crashed
+			2 delivered
+			> 2 statement "INSERT INTO claims VALUES ($1) ON CONFLICT DO NOTHING → INSERT 0 0"
+			2 statement "SELECT state FROM claims → 1 row"
+			2 acknowledged`,
 		"lock that stays": `1 delivered
-			1 statement "SELECT pg_try_advisory_lock($1) → 1 row: true"
+			! 1 statement "SELECT pg_try_advisory_lock($1) → 1 row: true"
 			1 effect
 			1 acknowledged
 			2 delivered
 			2 statement "SELECT name FROM customers → 1 row"
-			! 2 statement "SELECT pg_try_advisory_lock($1) → 1 row: false"
+			> 2 statement "SELECT pg_try_advisory_lock($1) → 1 row: false"
 			2 error "busy"
 			2 given-up`,
 	} {
@@ -103,7 +152,8 @@ func TestEvidenceIsMarked(t *testing.T) {
 				got = append(got, strings.Fields(line)[4])
 			}
 		}
-		if !slices.Equal(got, want) || !strings.Contains(r.Explain(), "Look at "+first+"\n") {
+		hasLine := strings.Contains(r.Explain(), "Look at "+first+"\n")
+		if !slices.Equal(got, want) || r.Reasons[0].Source != first || hasLine != (first != "") {
 			t.Errorf("%s: want marks at %q, and to look at %s\n%s", name, want, first, r.Explain())
 		}
 	}

@@ -92,3 +92,24 @@ func TestJobIsNamedOnlyAfterItsOwnMessage(t *testing.T) {
 		}
 	}
 }
+
+func TestEachVerdictIsShownBeforeARepeat(t *testing.T) {
+	r := checker.JudgeDeliveries(logOfLines(t, []string{"1 delivered", "1 acknowledged"}))
+	r.Also = []string{"lost when a", "lost when b", "lost when c", "lost when d", "doubled when e", "doubled when f", "never ends when g"}
+	const want = "such as:\n  DOUBLED when e\n  NEVER ENDS when g\n  LOST when a\n  LOST when b\n"
+	if text := r.Explain(); !strings.HasSuffix(text, want) {
+		t.Errorf("want %q at the end of:\n%s", want, text)
+	}
+}
+
+func TestSetUpOfAQueueIsNoJob(t *testing.T) {
+	for statement, want := range map[string]bool{
+		`"XGROUP CREATE jobs workers → error BUSYGROUP"`: false,
+		`"LPOP jobs → a value"`:                          true,
+	} {
+		r := checker.JudgeDeliveries(logOfLines(t, []string{"1 delivered", "1 acknowledged", "2 job-begins", "2 statement " + statement}))
+		if text := r.Explain(); strings.Contains(text, "a job for the message") != want {
+			t.Errorf("is %s a job? want %v:\n%s", statement, want, text)
+		}
+	}
+}

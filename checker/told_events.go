@@ -59,7 +59,7 @@ func toldEvents(steps []messagelog.Step) []ToldEvent {
 }
 
 func (r *Reason) toTell() *tell.Violation {
-	return &tell.Violation{Invariant: r.Invariant, MessageID: r.MessageID, Shows: r.Shows, Advice: r.Advice}
+	return &tell.Violation{Invariant: r.Invariant, MessageID: r.MessageID, Shows: r.Shows, Advice: r.Advice, Source: r.Source}
 }
 
 func (r *Reason) toTabulate() *tell.Operations {

@@ -12,10 +12,13 @@ import (
 )
 
 // This file has what the rules share. A rule gives a remedy only if the log rules out every cause that the remedy
-// would not fix.
+// would not fix. It names a line of code only if the cause lies there, because a wrong hint costs more than none.
 
 // Advice is what the steps of a failure show, and the remedy that follows from that. Each may be empty.
-type Advice struct{ Facts, Remedy string }
+type Advice struct {
+	Facts, Remedy string
+	Line          string // of the user's code that is at fault
+}
 
 // Shows returns advice that has only facts.
 func Shows(format string, args ...any) Advice { return Advice{Facts: fmt.Sprintf(format, args...)} }
@@ -24,11 +27,21 @@ func Shows(format string, args ...any) Advice { return Advice{Facts: fmt.Sprintf
 func Remedy(text string) Advice { return Advice{Remedy: text} }
 
 // So adds the remedy that follows from the facts.
-func (a Advice) So(remedy string) Advice { return Advice{a.Facts, remedy} }
+func (a Advice) So(remedy string) Advice {
+	a.Remedy = remedy
+	return a
+}
+
+// At blames the line of a step. The zero step has none.
+func (a Advice) At(guilty messagelog.Step) Advice {
+	a.Line = guilty.Source
+	return a
+}
 
 // And adds a fact.
 func (a Advice) And(fact string) Advice {
-	return Advice{strings.TrimSpace(a.Facts + " " + fact), a.Remedy}
+	a.Facts = strings.TrimSpace(a.Facts + " " + fact)
+	return a
 }
 
 // Trace is a delivery with its told events.
@@ -140,7 +153,7 @@ func isOneOf[T comparable](value T, options ...T) bool { return slices.Contains(
 func strayAdvice(e messagelog.Step) Advice {
 	return Shows("%s went over another connection than the transaction, so it was kept although the transaction did not commit.",
 		e.QuotedRequest()).
-		So("Send that statement through the transaction, and not through the pool.")
+		So("Send that statement through the transaction, and not through the pool.").At(e)
 }
 
 func groupBy[T any, K comparable](items []T, keyOf func(T) K) map[K][]T {

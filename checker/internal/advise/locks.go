@@ -16,7 +16,7 @@ func adviseOnUnlockedRow(a, b Trace) Advice {
 		return Advice{}
 	}
 	return Shows("Both workers read the same row with %s, and then updated it.", read.QuotedRequest()).
-		So("Lock that row: read it with SELECT … FOR UPDATE, in the transaction that makes the effect.")
+		So("Lock that row: read it with SELECT … FOR UPDATE, in the transaction that makes the effect.").At(read)
 }
 
 // decidingRead returns the first read of a table that the delivery updates later, if it found one row. An earlier request that

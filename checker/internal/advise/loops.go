@@ -147,6 +147,9 @@ func (j *Loop) returnsAfter(commit model.DeliveryEvent) bool {
 // adviseOnCommit says why a commit or an ack has passed a message without its effect.
 func (j *Loop) adviseOnCommit(m *messagelog.Message, commit model.DeliveryEvent, isOwn bool) Advice {
 	now := m.ProgressAt(commit)
+	if found := j.OnUnfinished(m); found != (Advice{}) {
+		return found
+	}
 	switch {
 	case now == messagelog.HadFail && j.Acks && commit.Detail == "": // the log does not show a redelivery that the loop skips
 		return Remedy("Acknowledge a message only after an attempt has succeeded, also a redelivered one. " + j.AfterFailure)

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
-	"github.com/effectonce/effectonce/checker/internal/tell"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -26,11 +25,13 @@ func OnLoss(m *messagelog.Message, l *model.DeliveryLog, acknowledged *messagelo
 	isOnlyDelivery := len(traces) == 1
 	switch {
 	case WasOnlyReplayed(m, missing):
-		return OnSharedKey()
+		return OnSharedKey(m)
 	case slices.ContainsFunc(traces, func(t Trace) bool { return t.IsJob }):
-		return cmp.Or(adviseOnOwnMark(traces), adviseOnQueueKeys(l, traces), adviseOnLostJob(traces))
+		return cmp.Or(adviseOnOwnMark(traces), adviseOnLostJob(traces).And(adviseOnQueueKeys(l, traces).Facts))
 	case metOwnRecord && m.Kind == "":
 		return ofOwnRecord
+	case failed && by.wroteStatusBefore(fault.At):
+		return adviseOnEarlyStatus(by)
 	case failed:
 		return adviseOnIgnoredError(by, fault)
 	case m.Kind != "": // the delivery need not be the one that lacks its effect
@@ -64,7 +65,7 @@ func (t Trace) overlapsAny(others []Trace) bool {
 // isBrokenPoll reports whether a job has only waited at its queue when the connection ended.
 func (t Trace) isBrokenPoll() bool {
 	requests := t.Requests()
-	isWork := func(e messagelog.Step) bool { return !tell.IsBrokenWait(&e) }
+	isWork := func(e messagelog.Step) bool { return !e.IsBrokenWait() }
 	return t.IsJob && len(requests) > 0 && !slices.ContainsFunc(requests, isWork)
 }
 
@@ -88,26 +89,14 @@ func WasOnlyReplayed(m *messagelog.Message, name string) bool {
 }
 
 // OnSharedKey is for an effect that the provider ignored, because another message had used its key.
-func OnSharedKey() Advice {
-	return Shows("The provider knew the idempotency key from another request.").
-		So("Give each effect of each message its own key.")
-}
-
-func adviseOnIgnoredError(by Trace, fault model.DeliveryEvent) Advice {
-	later := by.Changes(fault.At, by.Returned+1)
-	switch {
-	case by.triedAgain(fault.At):
-		return Shows("The delivery met an error, tried again, and returned nil without the effect.")
-	case fault.What == model.EffectPanics:
-		return Shows("The handler recovered from the panic, and returned nil.").So("Turn the panic into an error.")
-	case later != nil:
-		return Shows("The delivery met an error, sent %s, and returned nil without the effect.", later[0].QuotedRequest()).
-			So("Return the error, so that the message comes again. If you keep it as a dead letter, tell the kit with m.PutAside or DeadLetters.")
-	case strings.HasSuffix(strings.ToUpper(fault.Detail), "COMMIT"):
-		return Shows("The COMMIT failed, and the handler returned nil.").So("Return the error of Commit.")
+func OnSharedKey(m *messagelog.Message) Advice {
+	found := Shows("The provider knew the idempotency key from another request.").So("Give each effect of each message its own key.")
+	for _, t := range Traces(m) {
+		if replayed := t.where(is(model.EffectReplayed)); replayed != nil {
+			return found.At(last(replayed))
+		}
 	}
-	return Shows("The delivery met an error, and returned nil without the effect.").
-		So("Return the error, so that the message comes again.")
+	return found
 }
 
 // adviseOnRetry is for a delivery whose last broken request was sent again.
@@ -120,7 +109,7 @@ func adviseOnRetry(by Trace) Advice {
 		first, again := requests[i-1], requests[i]
 		if first.HasSameRequest(again) && first.IsChange() && again.FoundNothing() {
 			return Shows("%s was sent again after its reply was lost, so it met its own write.", first.QuotedRequest()).
-				So("Take a message for a duplicate only if its work is finished. While there is only a claim, return an error.")
+				So("Take a message for a duplicate only if its work is finished. While there is only a claim, return an error.").At(again)
 		}
 	}
 	return Advice{}
@@ -145,7 +134,8 @@ func adviseOnSkip(m *messagelog.Message, traces []Trace, by Trace) Advice {
 	switch {
 	case by.overlapsAny(others) && m.IsOfHandler():
 		return Shows("One worker acknowledged the message while another one had not finished it.").
-			So("While another worker has the message, return an error and not nil: nobody gets it again if that worker fails.")
+			So("While another worker has the message, return an error and not nil: nobody gets it again if that worker fails.").
+			At(by.lastRefusedWrite())
 	case failures > 1:
 		return Shows("The message was acknowledged after %d failed attempts. "+
 			"If it then becomes a dead letter, tell the kit with m.PutAside or DeadLetters.", failures)
@@ -163,34 +153,41 @@ func adviseOnSkipAfterFailure(first, next Trace) Advice {
 		return Shows("The second delivery sent no request, so what made it skip the work is in the worker's memory.").
 			So("Remember a message in memory only after its effect is committed.")
 	case first.commitAfterError() != nil:
-		return Shows("After the error, the first delivery committed its transaction.").So("Roll back after each error and panic.")
+		return Shows("After the error, the first delivery committed its transaction.").So("Roll back after each error and panic.").
+			At(first.commitAfterError()[0])
 	case first.implicitCommit() != nil:
 		return Shows("%s committed the transaction before its work was done.", first.implicitCommit()[0].QuotedRequest()).
-			So("Keep that statement out of the transaction.")
+			So("Keep that statement out of the transaction.").At(first.implicitCommit()[0])
 	case first.Has(model.EffectPanics) && first.Changes(0, failedAt) != nil && first.Changes(failedAt, messagelog.Never) != nil:
-		return Shows("After the panic, the delivery sent %s.", first.Changes(failedAt, messagelog.Never)[0].QuotedRequest()).
-			So("Mark a message as done only after its effect. A deferred function sees a nil error during a panic.")
+		mark := first.Changes(failedAt, messagelog.Never)[0]
+		return Shows("After the panic, the delivery sent %s.", mark.QuotedRequest()).
+			So("Mark a message as done only after its effect. A deferred function sees a nil error during a panic.").At(mark)
 	case first.changedData():
-		return Shows("The failed delivery had sent %s, and the next one skipped the work.", first.likelyDedupMark(next).QuotedRequest()).
-			So(remedyMarked)
+		return adviseOnMarkOfFailure(first, next)
 	case first.Requests() == nil && next.Requests() == nil:
 		return Shows("The delivery after the failed one skipped the work.").So(remedyMarked)
 	}
 	return Advice{}
 }
 
-// likelyDedupMark returns the change that has most likely made another delivery skip the work. That is the last change before the
-// failure, preferably to a table that the other delivery names. Changes after the failure may be mere clean-up.
-func (t Trace) likelyDedupMark(other Trace) *messagelog.Step {
-	changes := t.Changes(0, messagelog.Never)
-	beforeFailure := len(t.Changes(0, t.failedAt()))
-	candidates := changes[:max(1, beforeFailure)]
-	for _, change := range slices.Backward(candidates) {
-		if other.mentionsTableOf(change) {
-			return &change
+// adviseOnMarkOfFailure names the write of a failed delivery that the next one has met.
+func adviseOnMarkOfFailure(first, next Trace) Advice {
+	changes := first.Changes(0, messagelog.Never)
+	beforeFailure := len(first.Changes(0, first.failedAt()))
+	candidates := changes[:max(1, beforeFailure)] // later changes may be mere clean-up
+	requests := next.work()
+	for _, mark := range slices.Backward(candidates) {
+		meetings := slices.DeleteFunc(slices.Clone(requests), func(e messagelog.Step) bool { return !e.Touches(mark) })
+		if len(meetings) == 0 {
+			continue
 		}
+		found := Shows("The failed delivery had sent %s, and the next one skipped the work.", mark.QuotedRequest()).So(remedyMarked)
+		if len(meetings) > 1 {
+			return found // the write may be a right claim, which a second request has misread
+		}
+		return found.At(mark)
 	}
-	return &candidates[len(candidates)-1]
+	return Shows("The delivery after the failed one skipped the work.").So(remedyMarked)
 }
 
 // commitAfterError returns the end of a transaction that had a write before the delivery's failure, and was committed after it.
@@ -235,7 +232,8 @@ func adviseOnOtherMessage(m *messagelog.Message, l *model.DeliveryLog, by Trace)
 		return Advice{}
 	}
 	return Shows("Nothing was broken, and the first delivery of this message changed nothing. Another message had come before it.").
-		So("Recognise a duplicate by its whole id: two orders with the same content are two orders.")
+		So("Recognise a duplicate by its whole id: two orders with the same content are two orders.").
+		At(by.firstToTouch(changesOfOthers(m, l)))
 }
 
 // adviseOnTwoMessages is for two messages that were both acknowledged, although the data lacks the effect of one.
@@ -252,98 +250,21 @@ func adviseOnTwoMessages(both ...Trace) Advice {
 		if refused == nil {
 			continue
 		}
-		last := refused[len(refused)-1]
-		if t.Changes(last.At, messagelog.Never) == nil {
-			return Shows("%s failed because of another message, and its message was acknowledged.", last.QuotedRequest()).
-				So("A conflict is a reason to try again, and no duplicate.")
+		conflict := last(refused)
+		if t.Changes(conflict.At, messagelog.Never) == nil {
+			return Shows("%s failed because of another message, and its message was acknowledged.", conflict.QuotedRequest()).
+				So("A conflict is a reason to try again, and no duplicate.").At(conflict)
 		}
 	}
 	for _, t := range both {
 		missed := t.where((*messagelog.Step).IsNoOpWrite)
 		if missed != nil {
-			return Shows("Two messages were handled at once, and %s changed nothing for one of them.", missed[0].QuotedRequest())
+			return Shows("Two messages were handled at once, and %s changed nothing for one of them.", missed[0].QuotedRequest()).At(missed[0])
 		}
 		if !t.changedData() {
 			return Advice{}
 		}
 	}
 	return Shows("Two messages changed the data at once, and both were acknowledged.").
-		So("Change the value in one statement, or lock it before you read it.")
-}
-
-// HintOfDeadLetters is for a job that has met an error and has survived it. It ends with a space, unless it is empty.
-func HintOfDeadLetters(m *messagelog.Message) string {
-	for _, t := range Traces(m) {
-		_, failed := t.failure()
-		survivedError := failed && !t.Has(model.WorkerCrashed)
-		if t.IsJob && survivedError && !slices.ContainsFunc(t.Requests(), isPop) {
-			return `If a job may end in a state such as "failed", name that state with DeadLetters. `
-		}
-	}
-	return ""
-}
-
-func isPop(e messagelog.Step) bool { return e.Removes() }
-
-// adviseOnOwnMark is for a job that has met what an earlier try had written for its message, and has not tried again.
-func adviseOnOwnMark(traces []Trace) Advice {
-	var marks, refusals []messagelog.Step
-	for _, t := range traces {
-		for _, e := range t.Requests() {
-			isMark := strings.HasPrefix(e.Verb(), "SET") && strings.Contains(e.Request(), "<m")
-			if !t.IsJob || !isMark {
-				continue
-			}
-			switch {
-			case e.IsChange():
-				marks = append(marks, e)
-			case slices.ContainsFunc(marks, e.HasSameRequest):
-				refusals = append(refusals, e)
-			}
-		}
-	}
-	if len(refusals) != 1 {
-		return Advice{}
-	}
-	return Shows("The job ran again, and %s met what an earlier try had left.", refusals[0].QuotedRequest()).So(remedyMarked)
-}
-
-// adviseOnQueueKeys is for a test that accepts [model.QueueLosesJob], and whose job was lost at a request to other keys.
-func adviseOnQueueKeys(l *model.DeliveryLog, traces []Trace) Advice {
-	var named []string
-	for _, risk := range messagelog.AcceptedIn(l) {
-		_, keys := risk.Split()
-		named = append(named, keys...)
-	}
-	if named == nil {
-		return Advice{}
-	}
-	for _, t := range traces {
-		fault, failed := t.failure()
-		if !t.IsJob || !failed || fault.What == model.EffectFails {
-			continue
-		}
-		sent := t.where(func(e *messagelog.Step) bool { return e.IsRequest() && e.At <= fault.At })
-		if sent == nil {
-			continue
-		}
-		hit := sent[len(sent)-1]
-		if !hit.IsSQL() && !hit.NamesKey(named) {
-			return Shows("The fault hit %s. If the queue's library sends that request, add its keys to QueueLosesJob.", hit.QuotedRequest())
-		}
-	}
-	return Advice{}
-}
-
-func adviseOnLostJob(traces []Trace) Advice {
-	for _, t := range slices.Backward(traces) {
-		fault, failed := t.failure()
-		if !t.IsJob || !failed {
-			continue
-		}
-		if later := t.Changes(fault.At, messagelog.Never); later != nil {
-			return Shows("After its error, the job sent %s.", later[0].QuotedRequest())
-		}
-	}
-	return Advice{}
+		So("Change the value in one statement, or lock it before you read it.").At(overwritingWrite(both))
 }

@@ -79,7 +79,7 @@ func fateAfter(m *messagelog.Message, l *model.DeliveryLog, commit model.Deliver
 		switch {
 		case e.Detail == model.EndOfTest:
 			return ", and then the consumer was stopped"
-		case e.What == model.EffectFails || e.What == model.HandlerError:
+		case isOneOf(e.What, model.EffectFails, model.HandlerError, model.ServerError, model.LostRequest):
 			return ", and then it failed"
 		case e.What == model.WorkerCrashed:
 			return ", and then the consumer crashed"

@@ -17,13 +17,17 @@ func OnRefusal(m *messagelog.Message, l *model.DeliveryLog) Advice {
 	first, last := traces[0], traces[len(traces)-1]
 	if unlock, found := unlockElsewhere(first); found {
 		return Shows("%s went over another connection than its lock.", unlock.QuotedRequest()).
-			So("Lock and unlock on one connection, or take a lock of the transaction.")
+			So("Lock and unlock on one connection, or take a lock of the transaction.").At(unlock)
+	}
+	if lock, found := unreleasedLock(first, last); found {
+		return Shows("The first delivery did not release the lock of %s, which refuses the last one.", lock.QuotedRequest()).
+			So("Release the lock on each path, or take a lock of the transaction.").At(lock)
 	}
 	endless, isEndless := endlessKey(first, last)
 	switch {
 	case slices.ContainsFunc(traces, func(t Trace) bool { return t.Acknowledged }):
 		return Shows("An earlier delivery was acknowledged.").
-			So("Return nil for a message that is done. If your consumer acknowledges this error, return nil for it in the test.")
+			So("Return nil for a message that is done. If your consumer acknowledges this error, return nil for it in the test.").At(last.lastRefusedWrite())
 	case first.Requests() != nil && last.Requests() == nil && first.Has(model.EffectPanics):
 		return Shows("Since the panic, the handler refuses the message without a request, so the cause is in its memory.").
 			So("Release such state with defer.")
@@ -31,7 +35,7 @@ func OnRefusal(m *messagelog.Message, l *model.DeliveryLog) Advice {
 		return Shows("The handler refuses the message without a request, so the cause is in its process.")
 	case isEndless:
 		return Shows("%s set a key without an expiry, which refuses each later delivery.", endless.QuotedRequest()).
-			So("Give the key its expiry in the command that sets it.")
+			So("Give the key its expiry in the command that sets it.").At(endless)
 	case m.Disturbed && !l.Has(model.ServerCrashed):
 		return Shows("The kit waited for several leases of %v (scenarios.HandlerLease).", l.Lease)
 	}
@@ -42,17 +46,33 @@ func OnRefusal(m *messagelog.Message, l *model.DeliveryLog) Advice {
 func unlockElsewhere(t Trace) (messagelog.Step, bool) {
 	holder := 0
 	for _, e := range t.Requests() {
-		text := strings.ToLower(e.Request())
 		switch {
-		case strings.Contains(text, "advisory_lock(") || strings.Contains(text, "get_lock("):
+		case locksSession(&e):
 			holder = e.Connection
-		case strings.Contains(text, "advisory_unlock(") || strings.Contains(text, "release_lock("):
+		case unlocksSession(&e):
 			if holder > 0 && e.Connection != holder && t.isClean() {
 				return e, true
 			}
 		}
 	}
 	return messagelog.Step{}, false
+}
+
+// unreleasedLock finds an advisory lock that the first delivery has kept, and that was the last request of the last one.
+func unreleasedLock(holder, refused Trace) (messagelog.Step, bool) {
+	lock, attempt := first(holder.where(locksSession)), last(refused.work())
+	isKept := isStep(lock) && !lock.FoundNothing() && holder.where(unlocksSession) == nil && !holder.Has(model.WorkerCrashed)
+	return lock, isKept && attempt.HasSameRequest(lock) && attempt.FoundNothing()
+}
+
+func locksSession(e *messagelog.Step) bool {
+	text := strings.ToLower(e.Request())
+	return strings.Contains(text, "advisory_lock(") || strings.Contains(text, "get_lock(")
+}
+
+func unlocksSession(e *messagelog.Step) bool {
+	text := strings.ToLower(e.Request())
+	return strings.Contains(text, "advisory_unlock(") || strings.Contains(text, "release_lock(")
 }
 
 // endlessKey returns the last change of the first delivery. It reports whether that change set a Redis key without an expiry, and

@@ -53,6 +53,16 @@ func (j Relay) polls(table string) bool {
 	return j.isPolled[table]
 }
 
+// pollFor returns the request with which the relays look for these rows, if there is only one.
+func (j Relay) pollFor(rows []messagelog.Step) messagelog.Step {
+	return only(j.relayTrace().where(func(e *messagelog.Step) bool { return e.Verb() == "SELECT" && e.TouchesAny(rows) && !e.IsChange() }))
+}
+
+// onlyChangeOf returns the write with which the relays take these rows out of the outbox, if there is only one.
+func (j Relay) onlyChangeOf(rows []messagelog.Step) messagelog.Step {
+	return only(j.relayTrace().where(func(e *messagelog.Step) bool { return e.IsChange() && e.TouchesAny(rows) }))
+}
+
 // OnPhantom is for an event that was published, although its transaction never committed.
 func (j Relay) OnPhantom(e *messagelog.OutboxEvent) Advice {
 	stray, isStray := j.writerTrace(e).strayWrite()
@@ -63,7 +73,7 @@ func (j Relay) OnPhantom(e *messagelog.OutboxEvent) Advice {
 		return strayAdvice(stray)
 	case j.hasOutboxWrite(e):
 		return Shows("%s was kept, and the business change was not.", j.outboxWrites(e)[0].QuotedRequest()).
-			So("Write the outbox row in the transaction of the business change.")
+			So("Write the outbox row in the transaction of the business change.").At(j.outboxWrites(e)[0])
 	}
 	return Advice{}
 }
@@ -108,22 +118,23 @@ func (j Relay) OnMissing(e *messagelog.OutboxEvent) Advice {
 	switch {
 	case j.IsPassed(e):
 		return Shows("A later row became visible first and was published, and the relay never sent this one.").
-			So("A cursor on a sequence or a timestamp passes such a row. Mark each row, or read only below the oldest open transaction.")
+			So("A cursor on a sequence or a timestamp passes such a row. Mark each row, or read only below the oldest open transaction.").
+			At(j.pollFor(rows))
 	case writersSend && !hasOutbox:
 		return Shows("Only the writers publish, and they write no table that the relay reads.").So(remedyOutbox)
 	case writersSend && len(rows) == 1 && !e.IsSentByRelay():
 		return Shows("%s was kept, its writer did not get the event to the broker, and the relay never sent it.", rows[0].QuotedRequest()).
-			So("Let the relay take each row that is not published, also one whose writer stopped right after its commit.")
+			So("Let the relay take each row that is not published, also one whose writer stopped right after its commit.").At(j.pollFor(rows))
 	case rows == nil && writerCrashed && slices.ContainsFunc(j.Events, j.hasOutboxWrite):
 		return Shows("The writer crashed after its commit, and had no row in the relay's table yet.").
 			So("Write the outbox row in the transaction of the business change.")
 	case e.Has(model.PublishRefused) && e.IsSentByRelay() && !crashed:
 		return Shows("The broker refused the event, and no later attempt delivered it.").
 			So("Retry without a limit, and take a row out of the outbox only after the broker has acknowledged its message. " +
-				"Tell the kit of a deliberate limit with DeadLetters.")
+				"Tell the kit of a deliberate limit with DeadLetters.").At(j.onlyChangeOf(rows))
 	case relayCrashed && j.relayTrace().changedData():
 		return Shows("The relay crashed at the event, and no later attempt delivered it.").
-			So("Mark or delete a row only after the broker has acknowledged its message. Let a claim expire.")
+			So("Mark or delete a row only after the broker has acknowledged its message. Let a claim expire.").At(j.onlyChangeOf(rows))
 	case e.Has(model.PublishSent):
 		return Shows("The event was sent, but the broker did not keep it.")
 	}

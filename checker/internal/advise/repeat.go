@@ -1,12 +1,10 @@
 package advise
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
-	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -31,10 +29,10 @@ type repetition struct {
 func OnRepeat(m *messagelog.Message, l *model.DeliveryLog, r messagelog.Repeat) Advice {
 	switch {
 	case r.Second.Keyed:
-		return Shows("The provider got the effect under two idempotency keys.").So("Derive the key from the message alone.")
+		return Shows("The provider got the effect under two idempotency keys.").So("Derive the key from the message alone.").At(callOf(l, r.Second))
 	case r.First.LacksKey:
 		return Shows("The provider honours idempotency keys, and got none.").
-			So("Send one that is derived from the message alone. If this request cannot have one, say so with Provider.Keyless.")
+			So("Send one that is derived from the message alone. If this request cannot have one, say so with Provider.Keyless.").At(callOf(l, r.First))
 	}
 	traces := Traces(m)
 	a := TraceOf(traces, m.Deliveries[r.First.Of])
@@ -56,6 +54,9 @@ func OnResult(m *messagelog.Message, l *model.DeliveryLog) Advice {
 		return Advice{}
 	}
 	a, b := writers[0], writers[len(writers)-1]
+	if a.IsJob && last(changedTwice(b, a)).At < last(changedTwice(a, b)).At { // a job may begin with a claim that it loses
+		a, b = b, a
+	}
 	r := repetition{log: l, message: m, traces: traces, a: a, b: b, twice: changedTwice(a, b)}
 	if len(r.twice) == 0 {
 		return r.adviseOnChangeOfDuplicate()
@@ -129,7 +130,7 @@ func (r repetition) advise() Advice {
 	}
 	if r.isCutByShutdown() {
 		return Shows("The context ended, and nothing was written after the first effect.").
-			So("Write the dedup record with context.WithoutCancel.")
+			So("Write the dedup record with context.WithoutCancel.").At(first(r.b.Changes(r.second.At, messagelog.Never)))
 	}
 	if !r.a.isClean() {
 		return r.adviseOnFailureAfterEffect()
@@ -147,7 +148,7 @@ func adviseOnErrorBefore(t Trace, effectAt time.Duration) (found Advice, explain
 		isSentAgain := slices.ContainsFunc(t.steps, func(again messagelog.Step) bool { return again.At > e.At && again.HasSameRequest(e) })
 		if changedData && !isSentAgain && t.triedAgain(e.At) {
 			return Shows("%s was rolled back, and the retry left it out.", e.QuotedRequest()).
-				So("Repeat the whole transaction in each attempt."), true
+				So("Repeat the whole transaction in each attempt.").At(e), true
 		}
 	}
 	fault, failed := t.failure()
@@ -164,19 +165,55 @@ func adviseOnErrorBefore(t Trace, effectAt time.Duration) (found Advice, explain
 	if sqlAfterFault != nil {
 		return Advice{}, false // a retry may have made up for the error
 	}
-	return Shows("A delivery met an error, and did the work all the same.").So(remedyFailsOpen), true
+	return Shows("A delivery met an error, and did the work all the same.").So(remedyFailsOpen).At(t.stepHitBy(fault)), true
 }
 
 func (r repetition) adviseOnJob() Advice {
-	if !r.first.Transaction || r.a.Delivery == r.b.Delivery {
+	if r.a.Delivery == r.b.Delivery {
+		return Advice{}
+	}
+	if claim, isShared := r.sharedClaimOfJobs(); isShared {
+		return Shows("%s succeeded for both workers, although no time had passed and nothing had failed.", claim.QuotedRequest()).
+			So("Repeat the condition in the statement that takes the job, and check that it changed something.").At(claim)
+	}
+	if !r.first.Transaction {
 		return Advice{}
 	}
 	failedAt := r.a.failedAt()
 	failedBetween := r.first.At <= failedAt && failedAt <= r.b.Begun
-	if failedBetween && r.a.Changes(failedAt, messagelog.Never) == nil {
-		return Shows("A job ended after its effect, and the next run made the effect again.").So(remedyOneTransaction)
+	endedThere := failedBetween && r.a.Changes(failedAt, messagelog.Never) == nil
+	mark := r.writeOutsideEffect()
+	missedMark := isStep(mark) && last(r.twice).At <= failedAt && failedAt < mark.At
+	if endedThere || missedMark {
+		return Shows("A job ended after its effect, and the next run made the effect again.").So(remedyOneTransaction).At(mark)
 	}
 	return Advice{}
+}
+
+// sharedClaimOfJobs returns the update with which two workers have taken the only stored job.
+func (r repetition) sharedClaimOfJobs() (claim messagelog.Step, isShared bool) {
+	isUndisturbed := r.a.isClean() && r.b.isClean() && !r.log.Has(model.TimePasses)
+	if !isUndisturbed || !r.a.IsJob || !r.b.IsJob || r.a.Worker == r.b.Worker {
+		return claim, false
+	}
+	storing := slices.DeleteFunc(slices.Clone(r.traces), func(t Trace) bool { return t.IsJob || !t.changedData() })
+	if len(storing) != 1 {
+		return claim, false // each worker may have had a job of its own
+	}
+	claim = first(r.b.Changes(0, r.second.At))
+	isAtQueue := claim.Verb() == "UPDATE" && claim.TouchesAny(storing[0].Changes(0, messagelog.Never))
+	return claim, isAtQueue && slices.ContainsFunc(r.twice, claim.HasSameRequest)
+}
+
+// writeOutsideEffect returns the write that belongs into the effect's transaction: the last one that the second delivery has made
+// after it.
+func (r repetition) writeOutsideEffect() messagelog.Step {
+	isRepeated := func(e *messagelog.Step) bool { return e.IsChange() && slices.ContainsFunc(r.twice, e.HasSameRequest) }
+	effect := last(r.b.where(isRepeated))
+	return last(r.b.where(func(e *messagelog.Step) bool {
+		isInSameTransaction := e.Transaction > 0 && e.Transaction == effect.Transaction
+		return e.IsChange() && e.At > effect.At && !isInSameTransaction
+	}))
 }
 
 func (r repetition) adviseOnOneDelivery() Advice {
@@ -223,7 +260,8 @@ func (r repetition) adviseOnFailureAfterEffect() Advice {
 	case !r.first.Transaction:
 		return Advice{}
 	case !r.log.Has(model.TimePasses) || len(r.b.Changes(0, messagelog.Never)) > len(a.Changes(0, messagelog.Never)):
-		return Shows("The first delivery ended after its effect was kept, and nothing stopped the next one.").So(remedyOneTransaction)
+		return Shows("The first delivery ended after its effect was kept, and nothing stopped the next one.").
+			So(remedyOneTransaction).At(r.writeOutsideEffect())
 	}
 	return Advice{}
 }
@@ -242,8 +280,9 @@ func (r repetition) adviseOnCleanDuplicate() Advice {
 	case !b.isClean() || r.log.Has(model.ServerCrashed):
 		return Advice{}
 	case between >= 0 && !r.traces[between].Acknowledged:
-		return Shows("After the message was done, another delivery sent %s.", r.traces[between].Changes(a.Returned, b.Begun)[0].QuotedRequest()).
-			So("Release or overwrite a claim only if it is still yours.")
+		stale := r.traces[between].Changes(a.Returned, b.Begun)[0]
+		return Shows("After the message was done, another delivery sent %s.", stale.QuotedRequest()).
+			So("Release or overwrite a claim only if it is still yours.").At(stale)
 	case len(r.traces) > 2 && r.traces[0].Delivery != a.Delivery:
 		return Advice{}
 	case !haveSameRequestsAndReplies(a, b):
@@ -253,30 +292,52 @@ func (r repetition) adviseOnCleanDuplicate() Advice {
 	case hasWaited:
 		delay := (b.Begun - a.Returned).Round(100 * time.Millisecond)
 		return Shows("The duplicate came %v later, and went the way of a new message.", delay).
-			So("Remember a message that is done for as long as your broker may repeat it.")
+			So("Remember a message that is done for as long as your broker may repeat it.").At(r.expiringMark())
 	case isExternalInLoop && r.log.Has(model.ContextEnded) && a.changedData():
 		return Advice{}
 	}
-	return adviseOnUndetectedDuplicate(b)
+	return r.adviseOnUndetectedDuplicate()
+}
+
+// expiringMark returns the write that gave the dedup record its TTL. Only Redis has such writes.
+func (r repetition) expiringMark() messagelog.Step {
+	return last(r.a.where(func(e *messagelog.Step) bool {
+		setsTTL := e.HasAnyWord("EX", "PX", "EXAT", "PXAT", "SETEX", "PSETEX", "EXPIRE", "PEXPIRE")
+		isRemoved := slices.ContainsFunc(r.a.Changes(e.At+1, messagelog.Never), e.Touches) // such as a lock
+		return e.IsChange() && !e.IsSQL() && setsTTL && !isRemoved
+	}))
 }
 
 // adviseOnUndetectedDuplicate is for a duplicate that sent the same requests as the first delivery, and got the same replies.
-func adviseOnUndetectedDuplicate(duplicate Trace) Advice {
+func (r repetition) adviseOnUndetectedDuplicate() Advice {
+	duplicate := r.b
 	guards := duplicate.where(func(e *messagelog.Step) bool {
 		return e.IsChange() && e.HasAnyWord("NOTHING", "IGNORE", "NX", "SETNX")
 	})
 	if guards != nil {
 		return Shows("%s succeeded for the duplicate, too.", guards[0].QuotedRequest()).
-			So("Let it meet a unique key that is the same in each delivery of a message.")
+			So("Let it meet a unique key that is the same in each delivery of a message.").At(guards[0])
 	}
+	written := duplicate.Changes(0, messagelog.Never)
 	checks := duplicate.where(func(e *messagelog.Step) bool {
-		return e.IsRequest() && (e.FoundNothing() || e.HasAnyWord("CONFLICT", "DUPLICATE"))
+		return e.IsRequest() && e.TouchesAny(written) && (e.FoundNothing() || e.HasAnyWord("CONFLICT", "DUPLICATE"))
 	})
 	if checks != nil { // the code may have a dedup record, and the log does not show its flaw
 		return Shows("The duplicate went the way of a new message: %s got the same reply.", checks[0].QuotedRequest())
 	}
 	return Shows("The duplicate went the way of a new message.").
-		So("Remember each message by its id, at a place that all workers share, and skip a duplicate.")
+		So("Remember each message by its id, at a place that all workers share, and skip a duplicate.").At(r.repeatedEffect())
+}
+
+// repeatedEffect returns the step that made the effect again, if the log shows which one that is.
+func (r repetition) repeatedEffect() messagelog.Step {
+	if !r.second.Transaction {
+		return callOf(r.log, r.second)
+	}
+	if len(r.twice) != 1 {
+		return messagelog.Step{}
+	}
+	return r.twice[0]
 }
 
 // deletion returns the requests with which a delivery may have removed its own record before the second effect.
@@ -304,79 +365,7 @@ func (r repetition) adviseOnChangeOfDuplicate() Advice {
 	if len(changes) != 1 || refused == nil {
 		return Advice{}
 	}
-	lastRefused := refused[len(refused)-1]
+	lastRefused := last(refused)
 	return Shows("%s changed nothing for the duplicate, but %s was kept.", lastRefused.QuotedRequest(), changes[0].QuotedRequest()).
-		So("Check for a duplicate before each write, in the same transaction.")
-}
-
-// adviseOnOverlap is for two deliveries that ran at the same time.
-func (r repetition) adviseOnOverlap() Advice {
-	l := r.log
-	owner, rival := r.a, r.b
-	if owner.Number > rival.Number {
-		owner, rival = rival, owner
-	}
-	lastEffectAt := max(r.first.At, r.second.At)
-	pause := slices.IndexFunc(l.Events, func(e model.DeliveryEvent) bool {
-		return e.What == model.TimePasses && e.At >= owner.Begun && e.At <= lastEffectAt
-	})
-	hasWaited := pause >= 0
-
-	// A delivery may hold a claim if it changed something before its rival began, or before time passed.
-	claimedBy := rival.Begun
-	if hasWaited {
-		claimedBy = l.Events[pause].At
-		if owner.Changes(0, claimedBy) == nil && rival.Changes(0, claimedBy) != nil {
-			owner, rival = rival, owner
-		}
-	}
-	hasClaim := owner.Changes(0, claimedBy) != nil || owner.Requests() == nil
-	hasLostClaim := func() bool {
-		return (hasWaited && r.message.LostClaim(owner.Delivery, lastEffectAt, l.Lease)) || owner.CutOff <= rival.Begun
-	}
-	third := slices.IndexFunc(r.traces, func(t Trace) bool {
-		isOther := t.Delivery != owner.Delivery && t.Delivery != rival.Delivery
-		return isOther && t.Overlaps(owner.Delivery) && t.Returned <= max(owner.Begun, rival.Begun)
-	})
-
-	switch {
-	case hasClaim && r.message.Renews && lastEffectAt > owner.LeaseEnd(l.Lease):
-		return Shows("The claim ended while its worker was alive.").So("Renew it for as long as the work runs.")
-	case hasClaim && r.second.Transaction && hasLostClaim():
-		return Shows("A worker committed after its lease was over, and another one had taken the message.").
-			So("Check in the transaction of the effect that the claim is still yours.")
-	case third >= 0 && r.traces[third].Changes(owner.Begun, rival.Begun) != nil && hasClaim:
-		change := r.traces[third].Changes(owner.Begun, rival.Begun)[0]
-		return Shows("While one worker had the message, a failed delivery sent %s.", change.QuotedRequest()).
-			So("Release or overwrite a claim only if it is still yours.")
-	case third >= 0 || !owner.isClean() || !rival.isClean():
-		return Advice{}
-	case hasWaited && hasClaim:
-		return Shows("Both workers were at work after %s had passed. The test assumes a lease of %v (scenarios.HandlerLease).",
-			wording.Escaped(l.Events[pause].Detail), l.Lease)
-	case rival.Events[0].Detail == model.InSameProcess && hasClaim:
-		return Shows("Both deliveries ran through one handler, and the claim of the first did not stop the second.").
-			So("Claim the message in one atomic step, under an owner name that each delivery has to itself.")
-	case owner.Delivery != r.traces[0].Delivery && r.traces[0].changedData():
-		return Shows("Both workers took the message over from an earlier one.").
-			So("Repeat the condition in the statement that takes the claim, set the new deadline there, and check that it changed something.")
-	}
-	return r.adviseOnRacingChecks(owner, rival)
-}
-
-// adviseOnRacingChecks is for two overlapping deliveries that met no fault and no expired claim.
-func (r repetition) adviseOnRacingChecks(a, b Trace) Advice {
-	both := Shows("Both workers passed the dedup check.")
-	isSQL := b.Requests() == nil || slices.ContainsFunc(b.Requests(), func(e messagelog.Step) bool { return e.IsSQL() })
-	switch {
-	case !r.second.Transaction:
-		return both.So("Claim the message before the work, in one atomic step. If you take a lock, ask and mark inside it.")
-	case r.deletion(a) != nil || r.deletion(b) != nil:
-		return both
-	case isSQL:
-		insertsFirst := both.So("Insert the record first, in the effect's transaction, and stop if that inserts nothing: " +
-			"a unique key makes the second worker wait.")
-		return cmp.Or(adviseOnUnlockedRow(a, b), insertsFirst)
-	}
-	return both.So("Check and write in one atomic step: a script, or a transaction that watches the key before it reads it.")
+		So("Check for a duplicate before each write, in the same transaction.").At(changes[0])
 }

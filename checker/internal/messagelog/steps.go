@@ -1,6 +1,7 @@
 package messagelog
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -115,12 +116,55 @@ func (e *Step) HasSameRequest(other Step) bool { return e.Request() == other.Req
 // QuotedRequest returns the start of the request in quotes. That is enough to find it among the printed steps.
 func (e *Step) QuotedRequest() string {
 	const width = 56
-	lines := wording.Wrap(wording.Printable(e.Request()), width)
-	if len(lines) > 1 {
-		lines = []string{lines[0], "…"}
+	request := wording.Printable(e.Request())
+	lines := wording.Wrap(request, width)
+	switch {
+	case len(lines) <= 1:
+		return `"` + strings.Join(lines, "") + `"`
+	case !strings.Contains(lines[0], " "): // a long key follows the verb
+		return fmt.Sprintf(`"%.*s…"`, width, request)
 	}
-	return `"` + strings.Join(lines, " ") + `"`
+	return `"` + lines[0] + ` …"`
 }
+
+// ControlsTransaction reports whether a request only begins or ends a transaction.
+func (e *Step) ControlsTransaction() bool {
+	return isOneOf(e.Verb(), "BEGIN", "START", "COMMIT", "ROLLBACK", "MULTI", "EXEC") &&
+		!strings.Contains(strings.TrimSuffix(e.Request(), ";"), ";")
+}
+
+// Touches reports whether a request names the table or a key of a write.
+func (e *Step) Touches(write Step) bool {
+	if write.IsSQL() {
+		return write.Table() != "" && e.HasWord(write.Table())
+	}
+	theirs := write.redisKeys()
+	return slices.ContainsFunc(e.redisKeys(), func(key string) bool { return slices.Contains(theirs, key) })
+}
+
+// TouchesAny is [Step.Touches] for several writes.
+func (e *Step) TouchesAny(writes []Step) bool { return slices.ContainsFunc(writes, e.Touches) }
+
+func (e *Step) redisKeys() (keys []string) {
+	for command := range strings.SplitSeq(e.Request(), "; ") {
+		_, words := RedisCommand(command)
+		keys = append(keys, slices.DeleteFunc(words, IsOptionOrValue)...)
+	}
+	return keys
+}
+
+// IsOptionOrValue reports whether a word of a Redis command is no key. A word that begins with a digit is a TTL or a count.
+func IsOptionOrValue(word string) bool {
+	isNumber := word != "" && '0' <= word[0] && word[0] <= '9'
+	return isNumber || isOneOf(word, "?", "NX", "XX", "GET", "EX", "PX", "COUNT", "LIMIT", "WITHSCORES")
+}
+
+// IsBrokenWait reports whether a blocking command of Redis has ended without an answer.
+func (e *Step) IsBrokenWait() bool {
+	return e.Reply() == "no reply" && blocksRedis.MatchString(e.Request())
+}
+
+var blocksRedis = regexp.MustCompile(`^(B[LRZ]M?(POP|MOVE)|XREAD.* BLOCK )`)
 
 func DeliveryOfEvent(e *Step) DeliveryID { return DeliveryID{e.Message, e.Delivery} }
 

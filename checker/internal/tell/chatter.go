@@ -59,7 +59,7 @@ func findChatter(story []messagelog.Step, reason *Violation) []bool {
 	mayFold := func(i int) bool {
 		e := &story[i]
 		hasFailed := strings.Contains(e.Reply(), "error") || strings.Contains(e.Reply(), "no reply") || e.IsAborted()
-		if !e.IsRequest() || isDisturbed[i] || hasFailed {
+		if !e.IsRequest() || isDisturbed[i] || hasFailed || reason.pointsAt(e) {
 			return false
 		}
 		return !rules.namesMessage.MatchString(e.Detail) && !strings.Contains(adviceText, e.QuotedRequest())
@@ -71,7 +71,7 @@ func findChatter(story []messagelog.Step, reason *Violation) []bool {
 		switch {
 		case !mayFold(i):
 			hasWork[e.Transaction] = true
-		case controlsTransaction(e):
+		case e.ControlsTransaction():
 			continue // the rest of its transaction decides
 		case rules.isChatter(e):
 			isChatter[i] = true
@@ -86,12 +86,6 @@ func findChatter(story []messagelog.Step, reason *Violation) []bool {
 		}
 	}
 	return isChatter
-}
-
-// controlsTransaction reports whether a request only begins or ends a transaction.
-func controlsTransaction(e *messagelog.Step) bool {
-	return isOneOf(e.Verb(), "BEGIN", "START", "COMMIT", "ROLLBACK", "MULTI", "EXEC") &&
-		!strings.Contains(strings.TrimSuffix(e.Request(), ";"), ";")
 }
 
 // findDisturbed marks the statements of a delivery on both sides of a fault or a lock wait. The log has some faults
@@ -170,7 +164,7 @@ func (r *chatterRules) note(e *messagelog.Step) {
 		onlyReads := messagelog.ReadsRedis.MatchString(verb)
 		testsMember := len(commands) == 1 && isOneOf(verb, "SADD", "SREM", "ZREM")
 		countsAsRead := !r.overwrites.MatchString(verb) || testsMember || seesOldValue(keys)
-		for _, key := range slices.DeleteFunc(keys, isOptionOrValue) {
+		for _, key := range slices.DeleteFunc(keys, messagelog.IsOptionOrValue) {
 			if countsAsRead {
 				r.isRead[key] = true
 			}
@@ -184,10 +178,6 @@ func (r *chatterRules) note(e *messagelog.Step) {
 // seesOldValue reports whether the options of a Redis write make its reply depend on the key's old value.
 func seesOldValue(words []string) bool {
 	return slices.Contains(words, "NX") || slices.Contains(words, "GET")
-}
-
-func isOptionOrValue(word string) bool {
-	return isOneOf(word, "?", "NX", "XX", "GET", "EX", "PX", "COUNT", "LIMIT", "WITHSCORES")
 }
 
 // isSurelySQL tells the SET of SQL from that of Redis, which has a masked value right after its key.

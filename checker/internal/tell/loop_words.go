@@ -31,7 +31,7 @@ func TermsOf(l *model.DeliveryLog) Terms {
 			"End the loop at the error, retry the message, or move it to a dead-letter topic before the next one. " +
 			"A retry must not take the failed attempt for a finished one.",
 		TooEarly:  "Commit only what the handler has finished. Auto-commit comes too early, and so does a commit of the newest message that was read.",
-		WithLater: "A commit covers all smaller offsets of its partition. Commit only up to the smallest offset that is still being handled.",
+		WithLater: "A commit covers all smaller offsets of its partition, so commit in order. Commit only up to the smallest offset that is still being handled.",
 		TooHigh:   "Commit the offset of the next message, and no higher one. Some clients add one by themselves.",
 	}
 	return Terms{BrokerWords: l.Words(neutral), Offset: "offset", Commit: "commit", CommitOffset: "commit its offset"}

@@ -16,7 +16,11 @@ type Violation struct {
 	Invariant     model.InvariantID
 	MessageID     string
 	Shows, Advice string
+	Source        string
 }
+
+// pointsAt reports whether a step comes from the line that the violation blames.
+func (v *Violation) pointsAt(e *messagelog.Step) bool { return v.Source != "" && e.Source == v.Source }
 
 // Story returns the events that show why a message has a violation, each with a text. Equal retries are folded into one event,
 // which has Folds.
@@ -24,11 +28,6 @@ func Story(l *model.DeliveryLog, reason *Violation) []messagelog.Step {
 	story := storyOf(l, reason)
 	markEvidence(story, l, reason)
 	return shorten(story)
-}
-
-// LineToLookAt returns the line of the user's code that a violation points to. It is empty if the log shows none.
-func LineToLookAt(l *model.DeliveryLog, reason *Violation) string {
-	return markEvidence(storyOf(l, reason), l, reason)
 }
 
 func storyOf(l *model.DeliveryLog, reason *Violation) []messagelog.Step {
@@ -45,37 +44,15 @@ func shorten(story []messagelog.Step) []messagelog.Step {
 
 // eventsOf returns the events that a reader needs to follow one message.
 func eventsOf(l *model.DeliveryLog, message string) []messagelog.Step {
-	if l.OfRelay() {
+	switch {
+	case l.OfRelay():
 		return relayStory(l, message)
+	case l.OfLoop():
+		return loopStory(l, message)
 	}
-	told := Events(l)
-	isLoop := l.OfLoop()
-	passed := slices.IndexFunc(told, func(e messagelog.Step) bool { return e.IsWrong && wording.MessageName(e.Message) == message })
-	var commit model.DeliveryEvent // the one that has lost the message
-	if passed >= 0 {
-		commit = told[passed].DeliveryEvent
-	}
+	// A handler's plan keeps only the messages that matter.
 	isRacing := messagelog.Racing(messagelog.Read(l))
-	isStalled := l.Has(model.LoopStalled)
-	hasOrderlyStop := l.Has(model.StopsCleanly) && l.Has(model.ContextEnded)
-
-	isNeeded := func(e *messagelog.Step) bool {
-		isAtCommit := passed >= 0 && commit.Offset == e.Offset && commit.Partition == e.Partition
-		switch {
-		case e.Delivery > 0 && isRacing[e.Message]:
-			return true
-		case hasOrderlyStop && e.What == model.OffsetCommitted:
-			return true // the last commit before the stop may be too low
-		case !isLoop:
-			return !e.IsCheck // a handler's plan keeps only the messages that matter
-		case e.What == model.Delivered && isAtCommit:
-			return true // the message whose commit has passed this one
-		case isStalled && (e.What.IsFault() || e.What == model.NeverWorks):
-			return true // a loop can stop at another message than the one that waits
-		}
-		return !e.IsCheck && (wording.MessageName(e.Message) == message || e.What.OfWorker())
-	}
-	return slices.DeleteFunc(told, func(e messagelog.Step) bool { return !isNeeded(&e) })
+	return slices.DeleteFunc(Events(l), func(e messagelog.Step) bool { return e.IsCheck && !isRacing[e.Message] })
 }
 
 // joinPauses makes one pause of several in a row.

@@ -1,0 +1,56 @@
+package advise
+
+import (
+	"strings"
+	"time"
+
+	"github.com/effectonce/effectonce/checker/internal/messagelog"
+	"github.com/effectonce/effectonce/model"
+)
+
+// This file is for a delivery that met an error, and was acknowledged without its effect.
+
+func adviseOnIgnoredError(by Trace, fault model.DeliveryEvent) Advice {
+	later := by.Changes(fault.At, by.Returned+1)
+	failed := by.stepHitBy(fault)
+	isCommit := strings.HasSuffix(strings.ToUpper(fault.Detail), "COMMIT")
+	acknowledgement, _ := by.Last(model.Acknowledged)
+	isWebhook := acknowledgement.Status > 0
+	if isWebhook { // the error may be lost at its call, or where errors become responses
+		failed = messagelog.Step{}
+	}
+	switch {
+	case by.triedAgain(fault.At):
+		return Shows("The delivery met an error, tried again, and returned nil without the effect.")
+	case fault.What == model.EffectPanics:
+		return Shows("The handler recovered from the panic, and returned nil.").So("Turn the panic into an error.")
+	case later != nil:
+		return Shows("The delivery met an error, sent %s, and returned nil without the effect.", later[0].QuotedRequest()).
+			So("Return the error, so that the message comes again. If you keep it as a dead letter, tell the kit with m.PutAside or DeadLetters.").
+			At(failed)
+	case isWebhook:
+		return Shows("The delivery met an error, and answered %d without the effect.", acknowledgement.Status).
+			So("Return the error to the sender: answer only after the commit, and with a status that makes it try again.")
+	case isCommit:
+		return Shows("The COMMIT failed, and the handler returned nil.").So("Return the error of Commit.").At(failed)
+	}
+	return Shows("The delivery met an error, and returned nil without the effect.").
+		So("Return the error, so that the message comes again.").At(failed)
+}
+
+// wroteStatusBefore reports whether a webhook had written its status by then.
+func (t Trace) wroteStatusBefore(at time.Duration) bool {
+	written, found := t.Last(model.StatusWritten)
+	return found && written.At <= at
+}
+
+func adviseOnEarlyStatus(by Trace) Advice {
+	written := last(by.where(is(model.StatusWritten)))
+	unfinished := "its work was done"
+	isCommit := func(e *messagelog.Step) bool { return e.At >= written.At && e.Verb() == "COMMIT" }
+	if by.where(isCommit) != nil {
+		unfinished = "the commit"
+	}
+	return Shows("The status %s was written before %s, so the error could not change it.", written.Detail, unfinished).
+		So("Write the status only after the commit.").At(written)
+}

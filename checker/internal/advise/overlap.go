@@ -1,0 +1,134 @@
+package advise
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/checker/internal/messagelog"
+	"github.com/effectonce/effectonce/checker/internal/wording"
+	"github.com/effectonce/effectonce/model"
+)
+
+// This file says why two deliveries that ran at the same time both made the effect.
+
+// adviseOnOverlap is for two deliveries that ran at the same time.
+func (r repetition) adviseOnOverlap() Advice {
+	l := r.log
+	owner, rival := r.a, r.b
+	if owner.Number > rival.Number {
+		owner, rival = rival, owner
+	}
+	lastEffectAt := max(r.first.At, r.second.At)
+	pause := slices.IndexFunc(l.Events, func(e model.DeliveryEvent) bool {
+		return e.What == model.TimePasses && e.At >= owner.Begun && e.At <= lastEffectAt
+	})
+	hasWaited := pause >= 0
+
+	// A delivery may hold a claim if it changed something before its rival began, or before time passed.
+	claimedBy := rival.Begun
+	if hasWaited {
+		claimedBy = l.Events[pause].At
+		if owner.Changes(0, claimedBy) == nil && rival.Changes(0, claimedBy) != nil {
+			owner, rival = rival, owner
+		}
+	}
+	hasClaim := owner.Changes(0, claimedBy) != nil || owner.Requests() == nil
+	hasLostClaim := func() bool {
+		return (hasWaited && r.message.LostClaim(owner.Delivery, lastEffectAt, l.Lease)) || owner.CutOff <= rival.Begun
+	}
+	third := slices.IndexFunc(r.traces, func(t Trace) bool {
+		isOther := t.Delivery != owner.Delivery && t.Delivery != rival.Delivery
+		return isOther && t.Overlaps(owner.Delivery) && t.Returned <= max(owner.Begun, rival.Begun)
+	})
+
+	switch {
+	case hasClaim && r.message.Renews && lastEffectAt > owner.LeaseEnd(l.Lease):
+		return Shows("The claim ended while its worker was alive.").So("Renew it for as long as the work runs.")
+	case hasClaim && r.second.Transaction && hasLostClaim():
+		return Shows("A worker committed after its lease was over, and another one had taken the message.").
+			So("Check in the transaction of the effect that the claim is still yours.").At(owner.unfencedMark(claimedBy))
+	case third >= 0 && r.traces[third].Changes(owner.Begun, rival.Begun) != nil && hasClaim:
+		change := r.traces[third].Changes(owner.Begun, rival.Begun)[0]
+		return Shows("While one worker had the message, a failed delivery sent %s.", change.QuotedRequest()).
+			So("Release or overwrite a claim only if it is still yours.").At(change)
+	case third >= 0 || !owner.isClean() || !rival.isClean():
+		return Advice{}
+	case hasWaited && hasClaim:
+		return Shows("Both workers were at work after %s had passed. The test assumes a lease of %v (scenarios.HandlerLease).",
+			wording.Escaped(l.Events[pause].Detail), l.Lease)
+	case rival.Events[0].Detail == model.InSameProcess && hasClaim:
+		return Shows("Both deliveries ran through one handler, and the claim of the first did not stop the second.").
+			So("Claim the message in one atomic step, under an owner name that each delivery has to itself.")
+	case owner.Delivery != r.traces[0].Delivery && r.traces[0].changedData():
+		return Shows("Both workers took the message over from an earlier one.").
+			So("Repeat the condition in the statement that takes the claim, set the new deadline there, and check that it changed something.").
+			At(r.takeover())
+	}
+	return r.adviseOnRacingChecks(owner, rival)
+}
+
+// unfencedMark returns the write with which a worker finished its claim after it had lost it. The claim was taken before claimedBy.
+func (t Trace) unfencedMark(claimedBy time.Duration) messagelog.Step {
+	claim := last(t.Changes(0, claimedBy))
+	return last(t.where(func(e *messagelog.Step) bool {
+		return e.IsChange() && e.Transaction > 0 && e.At >= claimedBy && e.Touches(claim)
+	}))
+}
+
+// takeover returns the write that both workers made before their effects, and that the message's first delivery did not need.
+func (r repetition) takeover() messagelog.Step {
+	ofFirstDelivery := r.traces[0].Changes(0, messagelog.Never)
+	for _, write := range r.b.Changes(0, r.second.At) {
+		isOfBoth := slices.ContainsFunc(r.twice, write.HasSameRequest)
+		if isOfBoth && write.TouchesAny(ofFirstDelivery) && !slices.ContainsFunc(ofFirstDelivery, write.HasSameRequest) {
+			return write
+		}
+	}
+	return messagelog.Step{}
+}
+
+// adviseOnRacingChecks is for two overlapping deliveries that met no fault and no expired claim.
+func (r repetition) adviseOnRacingChecks(a, b Trace) Advice {
+	both := r.howBothPassed()
+	isSQL := b.Requests() == nil || slices.ContainsFunc(b.Requests(), func(e messagelog.Step) bool { return e.IsSQL() })
+	switch {
+	case !r.second.Transaction:
+		return both.So("Claim the message before the work, in one atomic step. If you take a lock, ask and mark inside it.")
+	case r.deletion(a) != nil || r.deletion(b) != nil:
+		return both.At(messagelog.Step{})
+	case isSQL:
+		insertsFirst := both.So("Insert the record first, in the effect's transaction, and stop if that inserts nothing: " +
+			"a unique key makes the second worker wait.")
+		return cmp.Or(adviseOnUnlockedRow(a, b), insertsFirst)
+	}
+	return both.So("Check and write in one atomic step: a script, or a transaction that watches the key before it reads it.")
+}
+
+// howBothPassed names the request that should have stopped the delivery with the second effect.
+func (r repetition) howBothPassed() Advice {
+	both := Shows("Both workers passed the dedup check.")
+	writes := slices.Concat(r.a.Changes(0, messagelog.Never), r.b.Changes(0, messagelog.Never))
+	beforeEffect := func(holds func(*messagelog.Step) bool) messagelog.Step {
+		return last(r.b.where(func(e *messagelog.Step) bool {
+			return e.IsRequest() && e.At < r.second.At && e.TouchesAny(writes) && holds(e)
+		}))
+	}
+	refused := beforeEffect((*messagelog.Step).IsNoOpWrite)
+	lock := beforeEffect(func(e *messagelog.Step) bool { return e.IsChange() && !r.second.Transaction })
+	check := beforeEffect(func(e *messagelog.Step) bool { return !e.IsChange() && e.Table() == "" && e.FoundNothing() })
+	release := first(r.a.where(func(e *messagelog.Step) bool {
+		return e.IsChange() && r.first.At < e.At && e.At < lock.At && e.Touches(lock)
+	}))
+	switch {
+	case isStep(refused):
+		return both.And(refused.QuotedRequest() + " changed nothing for one of them, which went on all the same.").At(refused)
+	case isStep(check) && isStep(release) && lock.At < check.At:
+		return both.And("One had sent " + release.QuotedRequest() + " before the other one could see that it was done.").At(release)
+	case isStep(check) && isStep(lock) && lock.At < check.At:
+		return both // the check came under a lock that both have held
+	case isStep(check):
+		return both.And(check.QuotedRequest() + " found nothing, and the other worker's write came after it.").At(check)
+	}
+	return both
+}

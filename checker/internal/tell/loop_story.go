@@ -1,0 +1,63 @@
+package tell
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/effectonce/effectonce/checker/internal/messagelog"
+	"github.com/effectonce/effectonce/checker/internal/wording"
+	"github.com/effectonce/effectonce/model"
+)
+
+// loopStory returns the events of a loop's message, of its consumers, and of the other messages that matter for it.
+func loopStory(l *model.DeliveryLog, message string) []messagelog.Step {
+	told, all := Events(l), messagelog.Read(l)
+	isOwn := func(e *messagelog.Step) bool { return wording.MessageName(e.Message) == message }
+	matters := messagesThatMatter(told, all, message)
+	hasOrderlyStop := l.Has(model.StopsCleanly) && l.Has(model.ContextEnded)
+
+	var story []messagelog.Step
+	for _, e := range told {
+		switch {
+		case isOwn(&e), e.What.OfWorker():
+		case hasOrderlyStop && e.What == model.OffsetCommitted: // the last commit before the stop may be too low
+		case matters[e.Message] && (e.Delivery > 0 || e.What.IsFault() || e.What == model.NeverWorks):
+			nameMessage(&e, all[e.Message-1], TermsOf(l))
+		default:
+			continue
+		}
+		if !e.IsCheck {
+			story = append(story, e)
+		}
+	}
+	return story
+}
+
+// messagesThatMatter returns the numbers of the messages that have met a fault, have raced, or whose commit has passed this message.
+func messagesThatMatter(told []messagelog.Step, all []*messagelog.Message, message string) map[int]bool {
+	matters := map[int]bool{}
+	for number := range messagelog.Racing(all) {
+		matters[number] = true
+	}
+	passed := slices.IndexFunc(told, func(e messagelog.Step) bool { return e.IsWrong && wording.MessageName(e.Message) == message })
+	for _, e := range told {
+		isAtCommit := passed >= 0 && e.What == model.Published && e.Partition == told[passed].Partition && e.Offset == told[passed].Offset
+		isFault := (e.What.IsFault() || e.What == model.NeverWorks) && e.Detail != model.EndOfTest
+		if e.Message > 0 && (isAtCommit || isFault) {
+			matters[e.Message] = true
+		}
+	}
+	return matters
+}
+
+// nameMessage says to which other message a step belongs, unless its text has an offset. A read gets no name, because the log
+// gives a request without an id to the consumer's newest message.
+func nameMessage(e *messagelog.Step, m *messagelog.Message, terms Terms) {
+	if e.IsRequest() && !e.IsChange() {
+		return
+	}
+	published, found := m.First(model.Published)
+	if found && e.Text != "" && e.What != model.Delivered && !e.What.HasOffset() {
+		e.Text = fmt.Sprintf("for %s %d: %s", terms.Offset, published.Offset, e.Text)
+	}
+}

@@ -1,0 +1,45 @@
+package checker_test
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestLoopFailureShowsItsCause(t *testing.T) {
+	const (
+		published = `m1 delivery=0 w0 published 0/2 "c"; m2 delivery=0 w0 published 0/3 "c"; m0 delivery=0 w1 loop-started; `
+		slow      = `m1 delivery=1 w1 delivered; m1 delivery=1 w1 request-late "INSERT INTO views"; `
+		quick     = `m2 delivery=1 w1 delivered; m2 delivery=1 w1 statement writes=kept source="a.go:7" "INSERT INTO views VALUES ($1) → INSERT 0 1"; `
+		commit    = `m1 delivery=0 w1 offset-committed 0/3; m2 delivery=0 w1 offset-committed 0/3; `
+		joins     = `m0 delivery=0 w2 loop-started; `
+		cancelled = `m1 delivery=1 w1 effect-fails "context canceled"; `
+		lost      = `m1 delivery=0 w0 ends-passed 0/2; m1 delivery=0 w0 result-short "views: none"; m2 delivery=0 w0 result-matches`
+
+		overtook, inOrder = "offset 3 overtook offset 2", "commit in order"
+		revoked           = "When a partition is revoked"
+	)
+	for _, c := range []struct {
+		name, steps string
+		says, never []string
+	}{
+		{"pool", slow + quick + commit, []string{overtook, inOrder, "a.go:7", "for offset 3: INSERT INTO views"}, []string{"Look at"}},
+		{"one after the other", loopReads + `m1 delivery=1 w1 statement "SELECT FROM seen → 1 row"; ` + quick + commit, nil, []string{overtook}},
+		{"mark after a revoke", loopReads + joins + cancelled + commit, []string{revoked}, nil},
+		{"failure before a rebalance", loopReads + cancelled + joins + commit, []string{"End the loop at the error"}, []string{revoked}},
+		{"injected failure after a rebalance", loopReads + joins + loopFails + commit, []string{"End the loop at the error"}, []string{revoked}},
+		{"both consumers from the start", joins + loopReads + cancelled + commit, nil, []string{revoked}},
+	} {
+		r := judgedLoop(t, published+c.steps+lost)
+		text := strings.Join(strings.Fields(r.Explain()), " ")
+		for _, want := range c.says {
+			if !strings.Contains(text, want) {
+				t.Errorf("%s: the failure lacks %q:\n%s", c.name, want, r.Explain())
+			}
+		}
+		for _, unwanted := range c.never {
+			if strings.Contains(text, unwanted) {
+				t.Errorf("%s: the failure says %q:\n%s", c.name, unwanted, r.Explain())
+			}
+		}
+	}
+}
