@@ -27,6 +27,7 @@ func TestLoopFailureShowsItsCause(t *testing.T) {
 		{"mark after a revoke", loopReads + joins + cancelled + commit, []string{revoked}, nil},
 		{"failure before a rebalance", loopReads + cancelled + joins + commit, []string{"End the loop at the error"}, []string{revoked}},
 		{"injected failure after a rebalance", loopReads + joins + loopFails + commit, []string{"End the loop at the error"}, []string{revoked}},
+		{"commit after a shutdown", `m2 delivery=1 w1 delivered; m2 delivery=1 w1 context-ended; ` + commit, []string{"also when the loop returns"}, nil},
 		{"both consumers from the start", joins + loopReads + cancelled + commit, nil, []string{revoked}},
 	} {
 		r := judgedLoop(t, published+c.steps+lost)

@@ -17,7 +17,7 @@ func logOfLines(t *testing.T, lines []string) *model.DeliveryLog {
 	text := "effectonce deliveries 1\nhandler \"h\"\nscene \"it happened\"\nadvice \"\"\nseed 1\nlease 1s\n"
 	for i, line := range lines {
 		worker, event, _ := strings.Cut(strings.TrimLeft(line, ">! "), " ")
-		if strings.HasPrefix(event, "statement") || strings.HasPrefix(event, "status") || strings.HasPrefix(event, "effect-with-key") {
+		if strings.HasPrefix(event, "statement") || strings.HasPrefix(event, "status") || strings.HasPrefix(event, "effect-") {
 			event = strings.Replace(event, `"`, fmt.Sprintf(`source="shop/a b.go:%d" "`, i), 1)
 		}
 		text += fmt.Sprintf("%dms m1 delivery=%s w%s %s\n", i, worker, worker, event)
@@ -125,6 +125,32 @@ func TestEvidenceIsMarked(t *testing.T) {
 			> 2 statement "INSERT INTO claims VALUES ($1) ON CONFLICT DO NOTHING → INSERT 0 0"
 			2 statement "SELECT state FROM claims → 1 row"
 			2 acknowledged`,
+		"transaction beside its watch": `1 delivered
+			1 statement connection=1 "WATCH done:<m1> → OK"
+			1 statement connection=1 "EXISTS done:<m1> → 0"
+			2 delivered
+			2 statement connection=3 "WATCH done:<m1> → OK"
+			2 statement connection=3 "EXISTS done:<m1> → 0"
+			> 2 statement connection=4 "MULTI; INCR points; SET done:<m1> ?; EXEC → OK, QUEUED, QUEUED, 1, OK"
+			2 acknowledged
+			! 1 statement connection=2 "MULTI; INCR points; SET done:<m1> ?; EXEC → OK, QUEUED, QUEUED, 1, OK"
+			1 acknowledged
+			1 result-beyond "points: expected (value=1), found (value=2)"`,
+		"open transaction that is no claim": `1 delivered
+			> 1 statement transaction=1 "INSERT INTO orders SELECT $1 WHERE NOT EXISTS (SELECT FROM orders) → INSERT 0 1"
+			1 time-passes "2s"
+			2 delivered
+			2 waits-for-lock "INSERT"
+			1 statement transaction=1 writes=kept "commit → COMMIT"
+			1 acknowledged
+			! 2 statement transaction=2 "INSERT INTO orders SELECT $1 WHERE NOT EXISTS (SELECT FROM orders) → INSERT 0 1"
+			2 statement transaction=2 writes=kept "commit → COMMIT"
+			2 acknowledged
+			2 result-beyond "orders: expected (count=1), found (count=2)"`,
+		"status of a provider": `1 delivered
+			! 1 effect-fails "POST /pages"
+			1 statement writes=kept "INSERT INTO pages VALUES ($1) → INSERT 0 1"
+			1 acknowledged`,
 		"lock that stays": `1 delivered
 			! 1 statement "SELECT pg_try_advisory_lock($1) → 1 row: true"
 			1 effect

@@ -24,6 +24,10 @@ func adviseOnIgnoredError(by Trace, fault model.DeliveryEvent) Advice {
 		return Shows("The delivery met an error, tried again, and returned nil without the effect.")
 	case fault.What == model.EffectPanics:
 		return Shows("The handler recovered from the panic, and returned nil.").So("Turn the panic into an error.")
+	case fault.What == model.EffectFails && messagelog.HTTPRequest.MatchString(fault.Detail):
+		return Shows("The provider answered with an error status, and the message was acknowledged.").
+			So("Return the error, so that the message comes again. An HTTP client reports a status such as 503 in the response, and not as an error.").
+			At(failed)
 	case later != nil:
 		return Shows("The delivery met an error, sent %s, and returned nil without the effect.", later[0].QuotedRequest()).
 			So("Return the error, so that the message comes again. If you keep it as a dead letter, tell the kit with m.PutAside or DeadLetters.").

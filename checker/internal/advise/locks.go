@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
+	"github.com/effectonce/effectonce/model"
 )
 
 // adviseOnUnlockedRow is for two deliveries at once that decide by a row which exists, and then update it.
@@ -50,4 +51,28 @@ func (t Trace) hasDedupRecord() bool {
 func readsOneUnlockedRow(e *messagelog.Step) bool {
 	isOneRow := e.Reply() == "1 row" || strings.HasPrefix(e.Reply(), "1 row: ")
 	return e.Verb() == "SELECT" && isOneRow && !e.HasAnyWord("FOR", "LOCK", "EXISTS", "COUNT", "SUM", "MAX", "MIN")
+}
+
+// transactionBesideWatch returns a transaction of Redis that followed a WATCH on another connection.
+func (t Trace) transactionBesideWatch() (messagelog.Step, bool) {
+	watcher := 0
+	for _, e := range t.Requests() {
+		switch {
+		case e.Verb() == "WATCH":
+			watcher = e.Connection
+		case e.Verb() == "MULTI" && watcher > 0:
+			return e, e.Connection != watcher
+		}
+	}
+	return messagelog.Step{}, false
+}
+
+// writeAfterWait returns the write that the delivery made right after it had waited for a lock, or the zero step.
+func (t Trace) writeAfterWait() messagelog.Step {
+	wait, hasWaited := t.Last(model.WaitsForLock)
+	resumed := first(t.where(func(e *messagelog.Step) bool { return e.IsRequest() && e.At >= wait.At }))
+	if !hasWaited || !resumed.IsChange() {
+		return messagelog.Step{}
+	}
+	return resumed
 }

@@ -144,6 +144,18 @@ func (j *Loop) returnsAfter(commit model.DeliveryEvent) bool {
 	return false
 }
 
+// wasAskedToEnd reports whether the context of a consumer had ended before its commit.
+func (j *Loop) wasAskedToEnd(commit model.DeliveryEvent) (asked bool) {
+	for _, e := range j.Log.Events {
+		if e.Worker == commit.Worker && e.At <= commit.At && isOneOf(e.What, model.ContextEnded, model.LoopStarted) {
+			asked = e.What == model.ContextEnded
+		}
+	}
+	return asked
+}
+
+const remedyAtReturn = "Commit only the messages that have succeeded, also when the loop returns."
+
 // adviseOnCommit says why a commit or an ack has passed a message without its effect.
 func (j *Loop) adviseOnCommit(m *messagelog.Message, commit model.DeliveryEvent, isOwn bool) Advice {
 	now := m.ProgressAt(commit)
@@ -155,7 +167,7 @@ func (j *Loop) adviseOnCommit(m *messagelog.Message, commit model.DeliveryEvent,
 		return Remedy("Acknowledge a message only after an attempt has succeeded, also a redelivered one. " + j.AfterFailure)
 	case now == messagelog.HadFail && !j.Acks && j.returnsAfter(commit):
 		return Shows("The loop made that commit after the failure, and then returned.").
-			So("Commit only the messages that have succeeded, also when the loop returns.")
+			So(remedyAtReturn)
 	case now == messagelog.HadFail:
 		return Remedy(j.AfterFailure)
 	case now == messagelog.Written:
@@ -170,6 +182,8 @@ func (j *Loop) adviseOnCommit(m *messagelog.Message, commit model.DeliveryEvent,
 		return Remedy(j.TooEarly)
 	case wasCutShort(m, j.Log, commit):
 		return Remedy(j.WithLater)
+	case now == messagelog.Unread && !j.Acks && j.wasAskedToEnd(commit):
+		return Shows("The loop made that commit after its context had ended.").So(remedyAtReturn)
 	case now == messagelog.Unread || len(m.Deliveries) == 0:
 		return Shows("The log has no request and no call of the kit for this message.")
 	}

@@ -45,7 +45,11 @@ func (j *Loop) HowAcked(m *messagelog.Message) (sentence string, found Advice) {
 	if ack.Detail != "" {
 		verb = "ended by " + ack.Detail
 	}
-	switch now := m.ProgressAt(ack); {
+	now := m.ProgressAt(ack)
+	if now == messagelog.HadFail {
+		then = "" // its handling was over
+	}
+	switch {
 	case ack.Offset != own.Offset:
 		return fmt.Sprintf("message %d was %s, and message %d with it, which %s%s", ack.Offset, verb, own.Offset, now.Words(), then), Remedy(j.WithLater)
 	case now == messagelog.HadFail:

@@ -25,15 +25,15 @@ func (r repetition) adviseOnOverlap() Advice {
 	})
 	hasWaited := pause >= 0
 
-	// A delivery may hold a claim if it changed something before its rival began, or before time passed.
+	// A delivery may hold a claim if others could see a change of it before its rival began, or before time passed.
 	claimedBy := rival.Begun
 	if hasWaited {
 		claimedBy = l.Events[pause].At
-		if owner.Changes(0, claimedBy) == nil && rival.Changes(0, claimedBy) != nil {
+		if !owner.hasCommittedBy(claimedBy) && rival.hasCommittedBy(claimedBy) {
 			owner, rival = rival, owner
 		}
 	}
-	hasClaim := owner.Changes(0, claimedBy) != nil || owner.Requests() == nil
+	hasClaim := owner.hasCommittedBy(claimedBy) || owner.Requests() == nil
 	hasLostClaim := func() bool {
 		return (hasWaited && r.message.LostClaim(owner.Delivery, lastEffectAt, l.Lease)) || owner.CutOff <= rival.Begun
 	}
@@ -68,6 +68,14 @@ func (r repetition) adviseOnOverlap() Advice {
 	return r.adviseOnRacingChecks(owner, rival)
 }
 
+// hasCommittedBy reports whether a change of the delivery was visible by then.
+func (t Trace) hasCommittedBy(at time.Duration) bool {
+	return slices.ContainsFunc(t.Changes(0, at), func(write messagelog.Step) bool {
+		endsLater := func(e *messagelog.Step) bool { return e.Transaction == write.Transaction && e.At >= at }
+		return write.Transaction == 0 || t.where(endsLater) == nil
+	})
+}
+
 // unfencedMark returns the write with which a worker finished its claim after it had lost it. The claim was taken before claimedBy.
 func (t Trace) unfencedMark(claimedBy time.Duration) messagelog.Step {
 	claim := last(t.Changes(0, claimedBy))
@@ -92,7 +100,11 @@ func (r repetition) takeover() messagelog.Step {
 func (r repetition) adviseOnRacingChecks(a, b Trace) Advice {
 	both := r.howBothPassed()
 	isSQL := b.Requests() == nil || slices.ContainsFunc(b.Requests(), func(e messagelog.Step) bool { return e.IsSQL() })
+	unwatched, isUnwatched := a.transactionBesideWatch()
 	switch {
+	case isUnwatched:
+		return Shows("%s went over another connection than WATCH, so the watch guarded nothing.", unwatched.QuotedRequest()).
+			So("Send MULTI and EXEC through the connection that watches the key, and not through the pool.").At(unwatched)
 	case !r.second.Transaction:
 		return both.So("Claim the message before the work, in one atomic step. If you take a lock, ask and mark inside it.")
 	case r.deletion(a) != nil || r.deletion(b) != nil:
@@ -120,7 +132,10 @@ func (r repetition) howBothPassed() Advice {
 	release := first(r.a.where(func(e *messagelog.Step) bool {
 		return e.IsChange() && r.first.At < e.At && e.At < lock.At && e.Touches(lock)
 	}))
+	waited := r.b.writeAfterWait()
 	switch {
+	case isStep(waited) && slices.ContainsFunc(r.twice, waited.HasSameRequest) && waited.HasWord("EXISTS"):
+		return both.And(waited.QuotedRequest() + " waited for a lock, and then checked the data as it was before the wait.").At(waited)
 	case isStep(refused):
 		return both.And(refused.QuotedRequest() + " changed nothing for one of them, which went on all the same.").At(refused)
 	case isStep(check) && isStep(release) && lock.At < check.At:

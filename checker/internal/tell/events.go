@@ -126,6 +126,8 @@ func tell(e *model.DeliveryEvent, words map[model.DeliveryStep]string) string {
 	case text == "" || e.Detail == "" || e.What == model.Published:
 	case e.What == model.OffsetCommitted && strings.HasSuffix(text, "acknowledged"):
 		text = strings.TrimSuffix(text, "acknowledged") + "ended by " + wording.Short(wording.Escaped(e.Detail))
+	case e.What == model.EffectFails && messagelog.HTTPRequest.MatchString(e.Detail):
+		text = "the provider answers with an error status: " + wording.Short(wording.Escaped(e.Detail))
 	case e.What == model.Delivered:
 		text += " " + e.Detail
 	default:
@@ -162,7 +164,7 @@ func wordsOf(l *model.DeliveryLog) map[model.DeliveryStep]string {
 		model.StatusWritten:  "writes the status",
 		model.WindowOver:     "the dedup window is over",
 		model.ServerError:    "the server fails the request",
-		model.Retried:        "the retry worked",
+		model.Retried:        "the request was sent again, and got a reply",
 		model.NetworkBroken:  "its network breaks",
 		model.EffectPanics:   "the effect panics",
 		model.ServerCrashed:  "THE SERVER CRASHES",
