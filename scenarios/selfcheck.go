@@ -8,12 +8,13 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
+	"github.com/effectonce/effectonce/scenarios/internal/output/report"
 	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
 	"github.com/effectonce/effectonce/scenarios/internal/selfcheck"
 	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
 )
 
-// SelfCheck shows whether [Test] would find a bug in your store. It spoils the store on purpose, in about twenty ways: it
+// SelfCheck shows whether [Test] would find a bug in your store. It spoils the store on purpose, in up to 26 ways: it
 // accepts a stale claim, forgets DONE, ends a lease one unit too early, loses an effect, and so on. The test fails if the
 // kit does not notice one of them, although the store's interfaces could show it. With -v it prints a table.
 //
@@ -62,7 +63,8 @@ func SelfCheck(t *testing.T, h Harness, opts ...Option) {
 	})
 	switch {
 	case spoiled != "":
-		t.Fatal(secrets.Hide(spoiled))
+		inconclusive := checker.Report{Verdict: checker.Inconclusive, Limit: spoiled}
+		t.Fatal(secrets.Hide(spoiled) + "\n" + report.Remedies(&inconclusive, remediesPage, ""))
 	case err != nil:
 		t.Fatal(secrets.Mask(err))
 	case len(result.Missed()) > 0:

@@ -16,6 +16,7 @@ import (
 
 // Test tests the handler, consume loop, outbox relay or store that a harness opens. If the code violates an invariant, the test
 // fails with a small plan that can be replayed. It also fails if too little happened to decide, and says so in its first line.
+// A partial or inconclusive result ends with its remedy.
 //
 // Run it with -race.
 func Test(t *testing.T, h Harness, opts ...Option) {
@@ -64,9 +65,9 @@ func Test(t *testing.T, h Harness, opts ...Option) {
 		t.Error(err)
 	}
 	if r.Verdict != checker.Pass {
-		t.Fatal(report.Failure(&r, c, kept))
+		t.Fatal(report.Failure(&r, c, kept) + report.Remedies(&r, remediesPage, ""))
 	}
-	summary := report.Summary(&r)
+	summary := report.Summary(&r) + report.Remedies(&r, remediesPage, "  ")
 	if c.OnTerminal && !testing.Verbose() {
 		liveLine(t)(summary)
 		return

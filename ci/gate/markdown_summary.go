@@ -34,6 +34,9 @@ func (r *result) markdown() string {
 		}
 		return codeLines(lines)
 	}))
+	if slices.ContainsFunc(r.rows, needsRemedy) {
+		b.WriteString("\nWith `go test -v`, each partial or inconclusive test prints what to do. `scenarios/manual/remedies.md` in the kit has the same remedies.\n")
+	}
 	section(&b, "Situations that no plan reached", r.each(func(w *row) []string {
 		if w.report.Verdict == checker.Violated {
 			return nil // the run stopped at the violation
@@ -148,6 +151,11 @@ func (w *row) failure(b *strings.Builder) {
 		fmt.Fprintf(b, "\nThe plans that ran last, one on each line. To run one again, set `EFFECTONCE_PLAN` to it:\n\n%s", codeBlock(strings.Join(w.running, "\n")))
 	}
 	w.listRepeats(b)
+}
+
+func needsRemedy(w row) bool {
+	isOpen := w.report.Verdict == checker.Inconclusive || w.report.Verdict == checker.Undecided
+	return isOpen || len(w.report.Shortfalls) > 0
 }
 
 // runAgain shows the report's command. It shows the plan instead if the command is too long for the summary, or if it names a file on
