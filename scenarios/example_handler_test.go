@@ -3,7 +3,6 @@ package scenarios_test
 import (
 	"context"
 	"sync"
-	"testing"
 
 	"github.com/effectonce/effectonce/scenarios"
 )
@@ -11,7 +10,7 @@ import (
 // This handler needs no server. It holds a lock while it checks, works and marks, so a duplicate has no effect. The same call
 // tests a loop, a relay or a store; the packages below this one have examples.
 func ExampleTest() {
-	var t *testing.T // the argument of your test
+	t := testOfExample // in your code, the argument of the test
 
 	var mu sync.Mutex
 	done := map[string]bool{}

@@ -9,19 +9,19 @@ import (
 	"github.com/effectonce/effectonce/scenarios"
 )
 
-// Explore checks a store in a program that is not a test.
+// Explore checks a store in a program that is not a test. The options keep this example quick.
 func ExampleExplore() {
 	harness := scenarios.Harness{
 		Name: "shop",
 		Open: scenarios.Shared(func() model.Store { return memory.New(memory.Options{}).Open() }),
 	}
-	report, err := scenarios.Explore(context.Background(), harness, scenarios.Plans(500), scenarios.Without(scenarios.Chaos))
+	report, err := scenarios.Explore(context.Background(), harness, scenarios.Only(scenarios.Stepped), scenarios.Plans(300))
 	if err != nil {
 		fmt.Println(err)
 		return
 	}
-	fmt.Println(report.Verdict, report.Counts.Plans, "plans")
-	fmt.Print(report.Explain())
+	fmt.Print(report.Explain()) // for a violation, this prints the steps
+	// Output: pass
 }
 
 // DeliveryExperiment shows how many duplicates lost acknowledgements cause, with and without your store.
@@ -30,12 +30,13 @@ func ExampleDeliveryExperiment() {
 		Name: "shop",
 		Open: scenarios.Shared(func() model.Store { return memory.New(memory.Options{}).Open() }),
 	}
-	experiment, err := scenarios.DeliveryExperiment(context.Background(), harness, scenarios.Messages(20_000))
+	experiment, err := scenarios.DeliveryExperiment(context.Background(), harness, scenarios.Messages(200))
 	if err != nil {
 		fmt.Println(err)
 		return
 	}
-	fmt.Println(experiment.String())
+	fmt.Println("unexpected results:", len(experiment.Wrong())) // experiment.String() has the table of all results
+	// Output: unexpected results: 0
 }
 
 // Judge checks a recorded history. Any program can record one, in any language. Here two workers own the same message,

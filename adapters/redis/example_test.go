@@ -41,9 +41,16 @@ func Example() {
 
 // New takes a client of your own, here one for a cluster. The client must not retry.
 func ExampleNew() {
+	server, err := miniredis.Run() // use the nodes of your cluster instead
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	defer server.Close()
+
 	ctx := context.Background()
 	client := goredis.NewClusterClient(&goredis.ClusterOptions{
-		Addrs:                 []string{"redis-1:6379", "redis-2:6379", "redis-3:6379"},
+		Addrs:                 []string{server.Addr()},
 		MaxRetries:            -1,
 		ContextTimeoutEnabled: true,
 	})
@@ -59,4 +66,5 @@ func ExampleNew() {
 	}
 	claim, claimed, err := store.Begin(ctx, "billing", "m-1", time.Now(), 30*time.Second)
 	fmt.Println(claimed, claim.State, err)
+	// Output: true PROCESSING <nil>
 }

@@ -2,7 +2,6 @@ package kafkatest_test
 
 import (
 	"context"
-	"testing"
 
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/kafkatest"
@@ -12,7 +11,7 @@ import (
 // The loop commits after the work. Without an inbox it may repeat an effect, so the test says AtLeastOnce. LoopWith adds a
 // database.
 func Example() {
-	var t *testing.T // the argument of your test
+	t := testOfExample // in your code, the argument of the test
 
 	scenarios.Test(t, kafkatest.Loop(t, func(ctx context.Context, env kafkatest.Env) error {
 		client, err := kgo.NewClient(kgo.SeedBrokers(env.Brokers...), kgo.ConsumeTopics(env.Topic), kgo.ConsumerGroup(env.Group),

@@ -3,7 +3,6 @@ package mariadbtest_test
 import (
 	"context"
 	"database/sql"
-	"testing"
 
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/mariadbtest"
@@ -11,7 +10,7 @@ import (
 
 // The unique key of the order refuses a duplicate. Watch tells the kit where the effect is.
 func Example() {
-	var t *testing.T // the argument of your test
+	t := testOfExample // in your code, the argument of the test
 
 	scenarios.MustRun(t)
 	const schema = `CREATE TABLE orders (n serial, event_id varchar(64) UNIQUE)`

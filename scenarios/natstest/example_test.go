@@ -2,7 +2,6 @@ package natstest_test
 
 import (
 	"context"
-	"testing"
 
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/natstest"
@@ -13,7 +12,7 @@ import (
 // The loop acknowledges after the work. Without an inbox it may repeat an effect, so the test says AtLeastOnce. LoopWith adds a
 // database.
 func Example() {
-	var t *testing.T // the argument of your test
+	t := testOfExample // in your code, the argument of the test
 
 	scenarios.Test(t, natstest.Loop(t, func(ctx context.Context, env natstest.Env) error {
 		conn, err := nats.Connect(env.URL)

@@ -2,7 +2,6 @@ package pgtest_test
 
 import (
 	"context"
-	"testing"
 
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
@@ -12,7 +11,7 @@ import (
 
 // The handler writes the inbox row and the order in one transaction. Watch tells the kit where the effect is.
 func Example() {
-	var t *testing.T // the argument of your test
+	t := testOfExample // in your code, the argument of the test
 
 	scenarios.MustRun(t)
 	const schema = `CREATE TABLE inbox (id text PRIMARY KEY); CREATE TABLE orders (n serial, event_id text)`

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"testing"
 
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/providertest"
@@ -12,7 +11,7 @@ import (
 
 // The provider honours idempotency keys, and the handler sends the message's id as one. Use [scenarios.Both] to add a database.
 func Example() {
-	var t *testing.T // the argument of your test
+	t := testOfExample // in your code, the argument of the test
 
 	payments := providertest.New(providertest.Provider{Key: func(r *http.Request) string { return r.Header.Get("Idempotency-Key") }})
 	scenarios.Test(t, payments.Handler(func(provider providertest.Endpoint) scenarios.Handler {

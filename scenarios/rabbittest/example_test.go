@@ -2,7 +2,6 @@ package rabbittest_test
 
 import (
 	"context"
-	"testing"
 
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/rabbittest"
@@ -12,7 +11,7 @@ import (
 // The loop declares its queue, and acknowledges after the work. Without an inbox it may repeat an effect, so the test says
 // AtLeastOnce. LoopWith adds a database.
 func Example() {
-	var t *testing.T // the argument of your test
+	t := testOfExample // in your code, the argument of the test
 
 	scenarios.MustRun(t)
 	scenarios.Test(t, rabbittest.Loop(t, func(ctx context.Context, env rabbittest.Env) error {

@@ -2,7 +2,6 @@ package redistest_test
 
 import (
 	"context"
-	"testing"
 
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/redistest"
@@ -11,7 +10,7 @@ import (
 
 // One script marks the message and counts the order. On Redis, the query of a watch is a command.
 func Example() {
-	var t *testing.T // the argument of your test
+	t := testOfExample // in your code, the argument of the test
 
 	scenarios.MustRun(t)
 	const once = `if redis.call("SET", KEYS[1], 1, "NX", "EX", 86400) then redis.call("INCR", KEYS[2]) end return 1`

@@ -1,0 +1,16 @@
+package natstest_test
+
+import (
+	"testing"
+
+	"github.com/effectonce/effectonce/ci/testlevel"
+)
+
+// testOfExample is the test in which the Example runs. Go passes no test to an Example, and the kit needs one.
+var testOfExample *testing.T
+
+func TestExample(t *testing.T) {
+	testlevel.CI(t, "it plays a whole test of a loop")
+	testOfExample = t
+	Example()
+}

@@ -1,0 +1,23 @@
+package processtest_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/effectonce/effectonce/ci/testlevel"
+	"github.com/effectonce/effectonce/scenarios/pgtest"
+)
+
+// testOfExample is the test in which the Example runs. Go passes no test to an Example, and the kit needs one.
+var testOfExample *testing.T
+
+func TestExample(t *testing.T) {
+	testlevel.Long(t, "it starts and kills real processes many times")
+	pgtest.Database[string](t, "") // skips this test without a server; the Example would fail
+	if program := python(t, "flask, psycopg2"); filepath.IsAbs(program) {
+		t.Setenv("PATH", filepath.Dir(program)+string(os.PathListSeparator)+os.Getenv("PATH"))
+	}
+	testOfExample = t
+	Example()
+}

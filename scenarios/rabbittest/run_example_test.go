@@ -1,0 +1,18 @@
+package rabbittest_test
+
+import (
+	"testing"
+
+	"github.com/effectonce/effectonce/ci/testlevel"
+	"github.com/effectonce/effectonce/scenarios/rabbittest"
+)
+
+// testOfExample is the test in which the Example runs. Go passes no test to an Example, and the kit needs one.
+var testOfExample *testing.T
+
+func TestExample(t *testing.T) {
+	testlevel.Long(t, "it plays a whole test on a real server")
+	rabbittest.ServerURL(t) // skips this test without a server; the Example would fail
+	testOfExample = t
+	Example()
+}
