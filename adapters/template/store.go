@@ -1,12 +1,11 @@
 // Package template is a small message-dedup store with its complete test. Copy it to start testing your own store:
 //
 //  1. Copy this folder into your module, and change the package name in both files. Your module must require
-//     github.com/effectonce/effectonce; the README shows how.
+//     github.com/effectonce/effectonce; scenarios/manual/install.md in that repository shows how.
 //  2. Run go mod tidy, and then go test -race . in the folder. The test passes.
 //  3. Break the store: make the edit that is marked "TO SEE IT FAIL" below, and run the test again. It prints a short
 //     history with the wrong answer, and a command to replay it. Undo the edit.
-//  4. Replace this file with your own store. Then adapt store_test.go: open your store in Open, translate your record
-//     in record, and state the facts about your store in Contract.
+//  4. Replace this file with your own store. Then name its functions in store_test.go.
 //
 // The store here is correct, but it keeps everything in memory and loses it when the process ends. For a memory store
 // to use in production, see adapters/memory.
@@ -19,8 +18,7 @@ import (
 	"time"
 )
 
-// Row is this store's own record of one message. The kit never sees it, because the function record in store_test.go
-// translates it.
+// Row is this store's own record of one message.
 type Row struct {
 	Status  Status
 	Tries   int       // how often the message was claimed

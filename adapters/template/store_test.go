@@ -1,34 +1,40 @@
 package template
 
 import (
+	"context"
 	"testing"
 
-	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 )
 
 // TestStore is the whole test. The kit makes up the messages, the workers and the faults.
+//
+// If your store has a server, replace InMemory with the method Store of a database from pgtest, mariadbtest or redistest.
+// scenarios/manual/store.md in the kit's repository shows how.
 func TestStore(t *testing.T) {
-	scenarios.Test(t, scenarios.Harness{
-		// Name is the store's name in reports.
-		Name: "template",
-		// Contract states facts about your store. The zero value is the strictest contract. For example, if your
-		// database keeps times in microseconds, set Precision: time.Microsecond.
-		//
-		// Complete names the message, but not the claim. So a worker that was stuck for longer than its lease can still
-		// complete a message that another worker has taken over. State here why your store accepts that, or refuse it:
-		// give your store a method CompleteClaim, see model.Fencer.
-		Contract: model.Contract{CompletesByKey: "our handlers stop long before their lease ends"},
-		// Open makes the store for one worker. Shared gives all workers the same store, which is right for a store in
-		// memory. If your store has a server, connect to env.Addr here; scenarios/manual/store-reference.md says how.
-		Open: scenarios.Shared(func() model.Store { return adapters.From(New(), record) }),
-	}, scenarios.Complete()) // do all the work that a store needs, however busy the machine is
+	scenarios.Test(t, scenarios.InMemory(open), scenarios.Complete())
 }
 
-// record translates a row into the kit's record. If your store does not keep a field, leave it out here, and set
-// NoAttempts or NoTimes in the Contract.
-func record(r Row) model.Record {
-	state := map[Status]model.State{Unknown: model.Absent, InWork: model.Processing, Done: model.Done}[r.Status]
-	return model.Record{State: state, Attempts: r.Tries, LeaseUntil: r.Until, UpdatedAt: r.Changed}
+// open makes an empty store, and names its functions. ByClaim fits, because Begin returns a row. If your Begin returns only a
+// bool, use ByKey.
+func open() scenarios.Store {
+	store := New()
+	return scenarios.ByClaim[Row]{
+		Begin: func(ctx context.Context, c scenarios.Call) (Row, bool, error) {
+			return store.Begin(ctx, c.Consumer(), c.ID(), c.Now(), c.Lease())
+		},
+		// Done says why Begin has refused a message: the message is done, or another worker holds it.
+		Done: func(refused Row) bool { return refused.Status == Done },
+
+		// This store completes a message without looking at the claim. So a worker that has outlived its lease can complete a
+		// message that another worker has taken over, and the contract has to say why that is fine. If your store checks a
+		// token, set Complete in place of these two fields.
+		CompleteByKey: func(ctx context.Context, c scenarios.Call) error {
+			return store.Complete(ctx, c.Consumer(), c.ID(), c.Now())
+		},
+		Contract: scenarios.Contract{CompletesByKey: "our handlers stop long before their lease ends"},
+
+		// If your records expire by themselves, set TTL instead. If they stay, set Forever.
+		Prune: store.Prune,
+	}
 }

@@ -19,7 +19,7 @@ func TestCopiedTemplate(t *testing.T) {
 	s := copyTemplate(t)
 	if out, err := s.run("go test -count=1 -v ."); err != nil {
 		t.Fatalf("%v\n%s", err, out)
-	} else if !strings.Contains(out, "template: pass, ") {
+	} else if !strings.Contains(out, "TestStore: pass, complete") {
 		t.Errorf("the summary does not say that the template passed:\n%s", out)
 	}
 	store := readFile(t, filepath.Join(s.dir, "store.go"))
