@@ -4,7 +4,8 @@
 //   - A message handler is a [Handler], and gets a [Message]. A [Database] gives each worker its connections, and watches the
 //     effects.
 //   - A consume loop or an outbox relay is a [Loop]. The packages kafkatest, natstest and rabbittest below scenarios make one.
-//   - A dedup store is a [Store]: a [ByKey], a [ByClaim] or an [Inbox]. Pass it to [Database.Store] or [InMemory].
+//   - A dedup store is a [Store]: a [ByKey], a [ByClaim], a [Marker] or an [Inbox]. Pass it to [Database.Store] or
+//     [InMemory].
 //
 // Each of them ends up in a [Harness], which scenarios.Test takes. Fill one in yourself for what these cannot do.
 //

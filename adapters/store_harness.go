@@ -144,7 +144,7 @@ func functionsOf(open func() Store) (_ *functions, err error) {
 	}()
 	s := open()
 	if s == nil {
-		return nil, errors.New("the function that opens the store returned nil; return a ByKey, a ByClaim or an Inbox")
+		return nil, errors.New("the function that opens the store returned nil; return a ByKey, a ByClaim, a Marker or an Inbox")
 	}
 	f, err := s.functions()
 	if err != nil {

@@ -235,8 +235,8 @@ type Counts struct {
 	ConcurrentKeys int `json:"keys_by_porcupine"`
 	// Overlaps counts the pairs of calls on one key that were open at the same time. See also [Lockstep].
 	Overlaps int `json:"overlapped_pairs"`
-	// ByKey counts the calls of Complete by a worker that did not own the claim. The store accepted ByKeyAccepted of
-	// them.
+	// CompletedByOthers counts the calls of Complete by a worker that did not own the claim. The store accepted
+	// AcceptedFromOthers of them.
 	CompletedByOthers  int `json:"completions_by_key_of_others"`
 	AcceptedFromOthers int `json:"completions_by_key_of_others_accepted"`
 	// LateRedeliveries counts the redeliveries of handled messages after their dedup window. LateRepeated of them repeated

@@ -1,24 +1,35 @@
-// Package scenarios tests idempotent consumers: does a message that arrives twice have its effect exactly once? It takes a
-// message handler, a consume loop, an outbox relay or a dedup store.
+// Package scenarios tests idempotent consumers: does a message that arrives twice have its effect exactly once?
 //
-// Most teams test their handler. Package pgtest, redistest or mariadbtest brings the server:
+// Call [Test] with a message handler, a consume loop, an outbox relay or a dedup store. Most teams test their handler:
 //
 //	func TestOrders(t *testing.T) {
 //		scenarios.MustRun(t)
 //		db := pgtest.Database[*sql.DB](t, schema).Watch("orders", "SELECT count(*) FROM orders WHERE event_id = $1")
-//		scenarios.Test(t, db.Handler(func(db *sql.DB) scenarios.Handler { … }))
+//		scenarios.Test(t, db.Handler(func(db *sql.DB) scenarios.Handler { … }), scenarios.Complete())
 //	}
 //
-// Packages kafkatest, natstest and rabbittest run a loop or a relay, and providertest stands for an HTTP provider.
-// With processtest each worker is a real process.
-// For a dedup store, name its functions in a [Store].
+// # The names that you need
 //
-// [Test] fails with the steps that show what went wrong, and with a command that repeats them. [SelfCheck] shows that it would
-// find a bug in your code: it spoils the code on purpose, and fails if nobody notices. Settings come as options or from the
-// environment, see [Settings].
+//   - In each test: [Test], [MustRun] and [Complete]. [Accept] states a risk that you can live with.
+//   - For a handler: [Handler], [Message], and a [Database] from package pgtest, mariadbtest or redistest. [Webhook] adapts an
+//     http.Handler. [Both] joins two servers, and [InProcess] needs none.
+//   - For a store: [ByKey], [ByClaim], [Marker] or [Inbox], whose functions get a [Call]. Pass the store to the method Store of a
+//     Database, to [InMemory], or to [InMemoryWithFakeClock].
+//   - For a loop or a relay: package kafkatest, natstest or rabbittest.
 //
-// Test also writes the failing plan to testdata/effectonce in the folder of your package. Each later run of the test begins with
-// the plans there. In CI, and with EFFECTONCE_KEEP=0, it writes none.
+// Package providertest stands for an HTTP provider. With package processtest, each worker is a real process. Each further [Option]
+// describes your service or sizes the run, and [Settings] lists the environment variables.
+//
+// Most constants and many types in the index are deprecated names of earlier releases. A new test needs none of them.
+//
+// # When a test fails
+//
+// Test prints the steps that show what went wrong, and a command that repeats them. It also writes the failing plan to
+// testdata/effectonce in the folder of your package, and each later run begins with the plans there. In CI, and with
+// EFFECTONCE_KEEP=0, it writes none.
+//
+// To see whether a passing test would notice a bug, call [SelfCheck]. It plants known bugs in your code, and fails if one stays
+// unnoticed.
 //
 // The package imports rapid, which registers flags of its own (-rapid.*) in the test binary. They have no effect here.
 package scenarios

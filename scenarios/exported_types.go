@@ -85,8 +85,8 @@ type Marker = adapters.Marker
 // fields are documented at [adapters.Inbox].
 type Inbox = adapters.Inbox
 
-// Call has the arguments for one function of a [Store]. Its methods Key, Consumer, ID, Now, Lease, Apply, ApplyTx and SQL are
-// documented at [adapters.Call].
+// Call has the arguments for one function of a [Store]. Its methods Key, Consumer, ID, Now, Lease, Fingerprint, Result,
+// Replay, Apply, ApplyTx and SQL are documented at [adapters.Call].
 type Call = adapters.Call
 
 // Contract states facts about a store, such as its clock and its precision. The zero value is the strictest. Its fields are
@@ -108,7 +108,7 @@ func InProcess(open func() Handler) Harness {
 }
 
 // InMemory makes a [Harness] for a store in the test's process. open makes a new, empty store, and names its functions in a
-// [ByKey], a [ByClaim] or an [Inbox]. See [adapters.InMemory].
+// [ByKey], a [ByClaim], a [Marker] or an [Inbox]. See [adapters.InMemory].
 func InMemory(open func() Store) Harness { return adapters.InMemory(open) }
 
 // InMemoryWithFakeClock is [InMemory] for a store that reads time.Now. Each store lives in a testing/synctest bubble, where hours
