@@ -1,0 +1,73 @@
+package outside_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/effectonce/effectonce/ci/testlevel"
+)
+
+// The page says that its test needs the accepted risk.
+func TestMiddlewarePage(t *testing.T) {
+	testlevel.CI(t, "it compiles and runs listings in another module")
+	files := shownFiles(t, manual+"middleware.md")
+	for _, name := range []string{"middleware.go", "responses.go"} {
+		files[name] = readFile(t, "testdata/userstore/"+name)
+	}
+	s := newModule(t, files)
+	s.useServersOfCaller()
+	s.mustPassOrSkip("go test -count=1 -v .", "TestMiddleware: pass, ")
+
+	s.edit("middleware_test.go", `, scenarios.Accept(scenarios.LateWorker, "requests time out after 10 s, and the lease is 30 s")`, "")
+	s.expect("go test -count=1 .", 1, "DOUBLED: ", "scenarios.Accept(scenarios.LateWorker, ")
+}
+
+func TestRedisStreamPage(t *testing.T) {
+	testlevel.Long(t, "it plays the scenes of a job in another module, twice")
+	s := newModule(t, shownFiles(t, manual+"redis-streams.md"))
+	s.useServersOfCaller()
+	const test = "EFFECTONCE_ONLY=handwritten go test -count=1 -v ."
+	s.mustPassOrSkip(test, "TestStream: pass, ")
+
+	s.edit("stream_test.go", "Block: -1", "NoAck: true, Block: -1")
+	s.expect(test, 1, "LOST: ")
+}
+
+// The page says what a plain race test finds and misses. TestReadmeStore shows that the kit fails the same store.
+func TestComparisonPage(t *testing.T) {
+	testlevel.CI(t, "it compiles and runs listings in another module")
+	s := newModule(t, shownFiles(t, manual+"comparison.md"))
+	s.expect("go test -count=1 -v .", 0, "--- PASS: TestRace")
+
+	const (
+		inOneStep  = `!r.SetNX(ctx, key, "PROCESSING", time.Minute).Val()`
+		inTwoSteps = `r.Exists(ctx, key).Val() == 1 || r.Set(ctx, key, "PROCESSING", time.Minute).Err() != nil`
+	)
+	s.edit("race_test.go", inOneStep, inTwoSteps)
+	s.expect("go test -count=1 .", 1, "--- FAIL: TestRace", " effects")
+}
+
+// The remedy comes from a page of the kit, which the user's test binary has to carry with it.
+func TestResultPrintsItsRemedy(t *testing.T) {
+	testlevel.CI(t, "it compiles and runs listings in another module")
+	s := newReadmeModule(t, "memory.go", "memory_test.go")
+	const (
+		test   = "EFFECTONCE_ONLY=stepped EFFECTONCE_PLANS=300 go test -count=1 -v ."
+		remedy = `what to do about "did not run": Run the test with scenarios.Complete()`
+	)
+	s.expect(test, 1, "INCONCLUSIVE", remedy)
+	s.expect("EFFECTONCE_COMPLETE=0 "+test, 0, "TestMemory: pass, partial", remedy)
+}
+
+// mustPassOrSkip runs the test of a listing. It skips this test if the listing finds no server.
+func (s *userModule) mustPassOrSkip(command, want string) {
+	s.t.Helper()
+	out, err := s.run(command)
+	if strings.Contains(out, "the test was skipped") {
+		s.t.Skip(out)
+	}
+	if err != nil || !strings.Contains(out, want) {
+		s.t.Fatalf("%s: %v, want %q in\n%s", command, err, want, out)
+	}
+	s.t.Log(out)
+}
