@@ -27,7 +27,7 @@ import (
 // pages returns all Markdown files that are written for readers.
 func pages(t *testing.T) (all []string) {
 	t.Helper()
-	for _, pattern := range []string{"README.md", "[a-z]*/*.md", "[a-z]*/*/*.md", "adapters/examples/*/*.md"} {
+	for _, pattern := range []string{"README.md", ".github/*.md", "[a-z]*/*.md", "[a-z]*/*/*.md", "adapters/examples/*/*.md"} {
 		found, err := fs.Glob(os.DirFS(root), pattern)
 		if err != nil || found == nil {
 			t.Fatalf("no page matches %s: %v", pattern, err)
