@@ -12,10 +12,10 @@ const packagesPage = "scenarios/README.md"
 
 func TestEachPublicPackageIsListed(t *testing.T) {
 	page := readText(t, packagesPage)
-	listed := rows(page, "package")
+	forUsers := rows(page, "package")
 	otherFolders := rows(page, "folder")
 	public := publicPackages(t)
-	for _, name := range listed {
+	for _, name := range forUsers {
 		if !slices.Contains(public, name) {
 			t.Errorf("%s lists %s, which no user can import", packagesPage, name)
 		}
@@ -27,18 +27,18 @@ func TestEachPublicPackageIsListed(t *testing.T) {
 	}
 	for _, name := range public {
 		isInOtherFolder := slices.ContainsFunc(otherFolders, func(folder string) bool { return matches(folder+"/...", name) })
-		if !slices.Contains(listed, name) && !isInOtherFolder {
+		if !slices.Contains(forUsers, name) && !isInOtherFolder {
 			t.Errorf("users can import %s; add it to %s, or move it below a folder named internal", name, packagesPage)
 		}
 	}
 }
 
 func TestListingsImportOnlyListedPackages(t *testing.T) {
-	listed := rows(readText(t, packagesPage), "package")
+	forUsers := rows(readText(t, packagesPage), "package")
 	importOfKit := regexp.MustCompile(`(?m)^\t"` + regexp.QuoteMeta(module) + `/(.+)"$`)
 	for _, file := range append(pages(t), "adapters/template/store_test.go") {
 		for _, imported := range importOfKit.FindAllStringSubmatch(readText(t, file), -1) {
-			if !slices.Contains(listed, imported[1]) {
+			if !slices.Contains(forUsers, imported[1]) {
 				t.Errorf("%s imports %s, which %s does not list", file, imported[1], packagesPage)
 			}
 		}
