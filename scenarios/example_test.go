@@ -11,9 +11,17 @@ import (
 
 // Explore checks a store in a program that is not a test. The options keep this example quick.
 func ExampleExplore() {
+	spaces := scenarios.PerNamespace(func() *memory.Space { return memory.New(memory.Options{}) })
 	harness := scenarios.Harness{
 		Name: "shop",
-		Open: scenarios.Shared(func() model.Store { return memory.New(memory.Options{}).Open() }),
+		Open: func(_ context.Context, env scenarios.Env) (model.Store, error) {
+			return spaces.Get(env.Namespace).Open(), nil
+		},
+		Effects: func(_ context.Context, namespace string) ([]model.Applied, error) {
+			return spaces.Get(namespace).Effects(), nil
+		},
+		Drop:     spaces.Drop,
+		Contract: memory.Contract(),
 	}
 	report, err := scenarios.Explore(context.Background(), harness, scenarios.Only(scenarios.Stepped), scenarios.Plans(300))
 	if err != nil {
@@ -26,9 +34,17 @@ func ExampleExplore() {
 
 // DeliveryExperiment shows how many duplicates lost acknowledgements cause, with and without your store.
 func ExampleDeliveryExperiment() {
+	spaces := scenarios.PerNamespace(func() *memory.Space { return memory.New(memory.Options{}) })
 	harness := scenarios.Harness{
 		Name: "shop",
-		Open: scenarios.Shared(func() model.Store { return memory.New(memory.Options{}).Open() }),
+		Open: func(_ context.Context, env scenarios.Env) (model.Store, error) {
+			return spaces.Get(env.Namespace).Open(), nil
+		},
+		Effects: func(_ context.Context, namespace string) ([]model.Applied, error) {
+			return spaces.Get(namespace).Effects(), nil
+		},
+		Drop:     spaces.Drop,
+		Contract: memory.Contract(),
 	}
 	experiment, err := scenarios.DeliveryExperiment(context.Background(), harness, scenarios.Messages(200))
 	if err != nil {
