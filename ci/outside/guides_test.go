@@ -69,5 +69,4 @@ func (s *userModule) mustPassOrSkip(command, want string) {
 	if err != nil || !strings.Contains(out, want) {
 		s.t.Fatalf("%s: %v, want %q in\n%s", command, err, want, out)
 	}
-	s.t.Log(out)
 }

@@ -28,12 +28,15 @@ func Idempotent(store Responses, next http.Handler) http.Handler {
 		next.ServeHTTP(response, r)
 
 		ctx := context.WithoutCancel(r.Context()) // a shutdown must not cancel the record of work that is done
-		if response.Code == http.StatusOK {
-			_ = store.Save(ctx, key, response.Body.Bytes()) // the work is done, so the client must not try again
-		} else {
-			_ = store.Unlock(ctx, key) // after an error, the lease frees the key
+		if response.Code != http.StatusOK {
+			_ = store.Unlock(ctx, key) // if this fails, the lease frees the key
+			w.WriteHeader(response.Code)
+			return
 		}
-		w.WriteHeader(response.Code)
+		if err := store.Save(ctx, key, response.Body.Bytes()); err != nil {
+			w.WriteHeader(http.StatusServiceUnavailable) // a 200 would promise that a repeat has no effect
+			return
+		}
 		_, _ = w.Write(response.Body.Bytes())
 	})
 }
