@@ -19,12 +19,12 @@ func faults() []adapters.BrokerFault {
 
 func words() model.BrokerWords {
 	return model.BrokerWords{
-		Topic:        "stream",
-		SessionOver:  "AckWait runs out",
+		Topic:       "stream",
+		SessionOver: "AckWait runs out",
 		AfterFailure: "Ack and Term both end a message for good. After an error, call Nak, and the message comes again. " +
 			"A callback of Subscribe or QueueSubscribe acknowledges when it returns, unless it has the option ManualAck.",
-		TooEarly:     "Acknowledge after the work. With AckNone, the server takes a message for done when it sends it: use AckExplicit.",
-		WithLater:    "With AckAll, an ack also ends all earlier messages. Use AckExplicit.",
+		TooEarly:  "Acknowledge after the work. With AckNone, the server takes a message for done when it sends it: use AckExplicit.",
+		WithLater: "With AckAll, an ack also ends all earlier messages. Use AckExplicit.",
 		GivenUp: "After MaxDeliver deliveries a message never comes again. " +
 			"Keep the advisories $JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES.> in a stream, " +
 			"and the message in its own until a copy is stored. " +
