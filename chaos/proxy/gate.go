@@ -93,6 +93,15 @@ type Request struct {
 // Index returns the position of a value in the request as the client sent it, or -1. The values themselves stay hidden.
 func (r *Request) Index(value []byte) int { return bytes.Index(r.raw, value) }
 
+// TextWithTTLs is Text with the TTLs of Redis commands, for a reader. Text masks them because it identifies a request, and a
+// TTL may differ in each run.
+func (r *Request) TextWithTTLs() string {
+	if r.Protocol != Redis {
+		return r.Text
+	}
+	return cmp.Or(wire.DescribeWithTTLs(r.raw), r.Text)
+}
+
 // Ports returns the TCP ports of the request's connection: that of the client, and the one that it has dialled.
 func (r *Request) Ports() (client, proxy int) {
 	conn := r.connection.client

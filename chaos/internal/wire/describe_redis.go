@@ -55,7 +55,42 @@ func redisWords(b []byte) (words []string) {
 
 // text returns the command with its keys and option words, and masks its values. A script appears as the beginning of
 // its hash.
-func (c redisCommand) text() string {
+func (c redisCommand) text() string { return strings.Join(c.maskedWords(), " ") }
+
+// DescribeWithTTLs is [Protocol.Describe] for Redis, but it shows each TTL.
+func DescribeWithTTLs(b []byte) string {
+	var texts []string
+	for _, c := range redisCommands(b) {
+		if !c.executes {
+			continue
+		}
+		words := c.maskedWords()
+		for i, argument := range c.arguments {
+			if c.isTTL(i) {
+				words[i+1] = argument
+			}
+		}
+		texts = append(texts, strings.Join(words, " "))
+	}
+	return oneLine(strings.Join(texts, "; "))
+}
+
+// isTTL reports whether argument i is a number that says when the key expires.
+func (c redisCommand) isTTL(i int) bool {
+	if _, err := strconv.ParseInt(c.arguments[i], 10, 64); err != nil || i == 0 {
+		return false
+	}
+	switch c.name {
+	case "SET", "GETEX":
+		option := strings.ToUpper(c.arguments[i-1])
+		return i > 1 && c.isOption(i-1) && slices.Contains([]string{"EX", "PX", "EXAT", "PXAT"}, option)
+	case "SETEX", "PSETEX", "EXPIRE", "PEXPIRE", "EXPIREAT", "PEXPIREAT", "HEXPIRE", "HPEXPIRE":
+		return i == 1
+	}
+	return false
+}
+
+func (c redisCommand) maskedWords() []string {
 	words := []string{c.name}
 	for i, argument := range c.arguments {
 		switch {
@@ -64,6 +99,7 @@ func (c redisCommand) text() string {
 		case i == 0 && strings.HasPrefix(c.name, "EVAL"):
 			argument = fmt.Sprintf("%.4x", sha1.Sum([]byte(argument)))
 		case c.isKey(i): // stays as it is
+		case c.name == "XREADGROUP" && argument == ">": // asks for new entries, and any other id for pending ones
 		case c.isOption(i):
 			argument = strings.ToUpper(argument)
 		default:
@@ -71,7 +107,7 @@ func (c redisCommand) text() string {
 		}
 		words = append(words, argument)
 	}
-	return strings.Join(words, " ")
+	return words
 }
 
 // isKey reports whether argument i is a key, or stands before the keys: a subcommand, a function, the number of keys.

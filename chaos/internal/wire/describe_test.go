@@ -31,7 +31,7 @@ var described = []struct {
 	{Redis, cmd("evalsha", "e0e1f9fabfc9d4800c877a703b823ac0578ff8db", "0", "secret"), "statement: EVALSHA e0e1f9fa 0 ?"},
 	{Redis, cmd("blmpop", "1", "2", "a", "b", "left", "count", "5"), "statement: BLMPOP ? ? a b ? ? ?"},
 	{Redis, cmd("zmpop", "1", "a", "min"), "statement: ZMPOP ? a ?"},
-	{Redis, cmd("xreadgroup", "group", "g", "me", "noack", "streams", "a", "b", ">", "0"), "statement: XREADGROUP group ? ? NOACK STREAMS a b ? ?"},
+	{Redis, cmd("xreadgroup", "group", "g", "me", "noack", "streams", "a", "b", ">", "0"), "statement: XREADGROUP group ? ? NOACK STREAMS a b > ?"},
 	{Redis, cmd("config", "set", "requirepass", "secret"), "statement: CONFIG set ? ?"},
 	{Redis, "WATCH a b\r\n" + cmd("get", "a"), "read: WATCH a b; GET a"},
 }
@@ -41,6 +41,21 @@ func TestDescriptionsHaveRolesAndNoValues(t *testing.T) {
 		text, role := c.protocol.Describe(Batch{Bytes: []byte(c.sent), SQL: []SQL{{Text: c.sent}}})
 		if got := fmt.Sprint(role, ": ", text); got != c.want {
 			t.Errorf("%s %q: got %q, want %q", c.protocol, c.sent, got, c.want)
+		}
+	}
+}
+
+func TestOnlyTTLsAreUnmasked(t *testing.T) {
+	for sent, want := range map[string]string{
+		cmd("set", "k", "1234", "px", "250", "nx"):           "SET k ? PX 250 NX",
+		cmd("set", "k", "ex", "1234"):                        "SET k ? ?",
+		cmd("set", "k", "v", "ex", "secret"):                 "SET k ? EX ?",
+		cmd("set", "k", "v", "ifeq", "1234"):                 "SET k ? IFEQ ?",
+		cmd("setex", "k", "30", "1234"):                      "SETEX k 30 ?",
+		cmd("incrby", "k", "1234") + cmd("expire", "k", "9"): "INCRBY k ?; EXPIRE k 9",
+	} {
+		if got := DescribeWithTTLs([]byte(sent)); got != want {
+			t.Errorf("%q: got %q, want %q", sent, got, want)
 		}
 	}
 }
