@@ -292,10 +292,16 @@ func (f *Flood) ask(w Watched) {
 // forgotOlder reports whether the older messages are gone too, as after a flush. It samples the whole past, because a cache that
 // admits no new entry while it is full still has the oldest ones.
 func (f *Flood) forgotOlder(than int) bool {
+	if than < flushWitnesses+2 {
+		return false // the past is too short for that many different witnesses
+	}
 	for i := 1; i <= flushWitnesses; i++ {
 		recent := than - 2*chainDistance - i
 		spread := than * i / (flushWitnesses + 2)
 		for _, number := range []int{recent, spread} {
+			if number < 1 {
+				continue // the store has never had that message
+			}
 			if answer, err := f.Handle(number, Complete); answer != Granted || err != nil {
 				return false
 			}
