@@ -144,7 +144,7 @@ func inWords(h *model.History, p model.Possible) state {
 			return fmt.Sprintf("#%d", s.Claim)
 		}),
 		Attempts: field(func(s model.KeyState) string {
-			if s.Attempts == 0 {
+			if s.Attempts == 0 || h.Contract.WithDefaults().NoAttempts {
 				return ""
 			}
 			return strconv.Itoa(s.Attempts)
