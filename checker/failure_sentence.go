@@ -20,6 +20,9 @@ func (j *Judge) describe(h *model.History, rules *model.Rules, id model.Invarian
 	if found.invented {
 		return describeInvented(h, found)
 	}
+	if found.ignoredFault {
+		return j.describeIgnoredFault(found)
+	}
 	if found.cause != found.event {
 		return j.describeCause(h, rules, id, found)
 	}
@@ -67,6 +70,7 @@ func (j *Judge) describeCause(h *model.History, rules *model.Rules, id model.Inv
 // whyWrongBefore returns why a call is wrong whose mistake only a later answer shows.
 func (j *Judge) whyWrongBefore(rules *model.Rules, id model.InvariantID, at *violation) string {
 	e := at.event
+	isTakeover := e.Granted() && at.mayHaveBeen(model.Processing)
 	switch {
 	case e.EffectFailed && id == model.AtMostOneEffect:
 		return "it kept the write of the failed handler"
@@ -86,6 +90,10 @@ func (j *Judge) whyWrongBefore(rules *model.Rules, id model.InvariantID, at *vio
 		return "it reopened a message that was not DEAD"
 	case e.Kind == model.Release && (id == model.StaleClaimRefused || id == model.StaleClaimRefusedAfterForgetting):
 		return "its claim was stale, and it changed the record"
+	case id == model.TakeoverAfterExpiry:
+		return "its claim outlasted its lease"
+	case id == model.NoEarlySteal && !isTakeover:
+		return "its claim did not last for its lease"
 	}
 	if why := j.whyWrong(rules, id, at, nil, nil); why != "" {
 		return why
@@ -133,6 +141,8 @@ func answerInWords(h *model.History, e *model.Event) string {
 		store = "The inbox"
 	}
 	a := &e.Answer
+	plain := *e.Operation // the table has its faults
+	plain.Fault, plain.Unreachable = 0, 0
 	switch {
 	case e.Return == 0:
 		return fmt.Sprintf("%s did not answer %s", store, call(e))
@@ -144,14 +154,18 @@ func answerInWords(h *model.History, e *model.Event) string {
 		return fmt.Sprintf("%s granted %s as attempt %d", store, call(e), a.Attempts)
 	case e.Granted():
 		return fmt.Sprintf("%s granted %s", store, call(e))
+	case e.Kind.Claims() && h.Contract.WithDefaults().NoTimes && a.State == model.Absent:
+		return fmt.Sprintf("%s refused %s", store, call(e))
+	case e.Kind == model.Prune && h.Contract.NoCount:
+		return fmt.Sprintf("%s ran %s", store, call(e))
 	case e.Kind.Claims():
 		return fmt.Sprintf("%s refused %s and reported %s", store, call(e), cmp.Or(wording.Short(wording.Escaped(string(a.State))), "no record"))
 	case e.Kind == model.Deliver || e.Kind == model.ApplyOnce:
-		return fmt.Sprintf("%s reported %s as %s", store, call(e), tell.Answered(h, e.Operation))
+		return fmt.Sprintf("%s reported %s as %s", store, call(e), tell.Answered(h, &plain))
 	case e.Kind == model.Complete || e.Kind == model.Replay || e.Kind.Fenced():
 		return fmt.Sprintf("%s accepted %s", store, call(e))
 	}
-	return fmt.Sprintf("%s answered %s with %s", store, call(e), tell.Answered(h, e.Operation))
+	return fmt.Sprintf("%s answered %s with %s", store, call(e), tell.Answered(h, &plain))
 }
 
 // recordBefore lists the states that the record can have been in before the operation. It is empty if there was no
@@ -185,154 +199,6 @@ func rightClaim(rules *model.Rules, found *violation) *model.KeyState {
 		}
 	}
 	return nil
-}
-
-// whyWrong returns why an answer violates an invariant. The text stands at the arrow and also follows "but" in the
-// sentence. It is empty if only the record's state can say it.
-//
-// Some answers are right in themselves and only show that an earlier call violated the invariant. They have a text of
-// their own.
-func (j *Judge) whyWrong(rules *model.Rules, id model.InvariantID, found *violation, shown []int, other *model.Key) string {
-	if broken, why := brokenDesign(rules, found); broken == id {
-		return why
-	}
-	e := found.event
-	claimed := e.Granted()
-	wasHeld := slices.ContainsFunc(found.before, func(s model.KeyState) bool { return s.State == model.Processing })
-	accepted := e.Kind.Fenced() && e.Answer.Outcome == model.OK
-	prunedLater := func(id int) bool { return id > e.ID && removedRecords(&j.events[id-1]) }
-	either := func(itself bool, wrong, shows string) string {
-		if itself {
-			return wrong
-		}
-		return shows
-	}
-	switch {
-	case hidesFailure(e):
-		return "its effect had failed, and the error is missing"
-	case found.lostEffect() && slices.ContainsFunc(shown, prunedLater):
-		return "its effect was missing at the end"
-	case found.count != "":
-		return found.count
-	}
-	switch id {
-	case model.StaleClaimRefused:
-		if claimed && slices.ContainsFunc(found.before, func(s model.KeyState) bool { return s.Token == e.Answer.Token }) {
-			return "its token belongs to an earlier claim"
-		}
-		switch {
-		case accepted && e.Presented == 0:
-			return "it presented no claim"
-		case accepted && e.Rows == 0:
-			return "its claim was stale, and no effect was written"
-		}
-		return either(accepted, "its claim was stale", "a stale claim has changed the record")
-	case model.StaleClaimRefusedAfterForgetting:
-		if accepted && e.Rows == 0 {
-			return "its record was forgotten, and no effect was written"
-		}
-		return either(accepted, "its claim belongs to a record that was forgotten", "a claim on a forgotten record has changed the new one")
-	case model.SurvivesRestart:
-		return either(e.Crashed && e.Rows == 0, "a server crash lost the effect", "a server crash lost the record")
-	case model.AttemptsCountClaims:
-		next := slices.ContainsFunc(found.before, func(s model.KeyState) bool { return e.Answer.Attempts == s.Attempts+1 })
-		return either(claimed && next, "the message had no attempts left (MaxAttempts)", "the number of attempts is wrong")
-	case model.TakeoverAfterExpiry:
-		if e.Kind == model.Deliver {
-			return "no other delivery was running"
-		}
-		if !claimed && (rules.NoLease || rules.ReleasesAtOnce && slices.ContainsFunc(found.before, func(s model.KeyState) bool { return s.Released })) {
-			return "the earlier claim was released"
-		}
-		return either(e.Kind.Claims() && !claimed, "the earlier lease was over", "the lease is longer than requested")
-	case model.NoEarlySteal:
-		return either(claimed && wasHeld, "the earlier lease was still running", "the lease is shorter than requested")
-	case model.AtMostOneEffect:
-		return repeatedEffect(e)
-	case model.NoLostEffect:
-		return "the effect was not written"
-	case model.ForgottenAfterWindow:
-		if e.Kind != model.Prune && rules.Retention == model.ByItself {
-			return "the dedup window was over"
-		}
-		return either(e.Kind == model.Prune, "it had to remove an old DONE record", "a prune should have removed the record")
-	case model.RememberedInWindow:
-		return either(e.Answer.State == model.Done, "the dedup window starts at the completion", "the store forgot the record too early")
-	case model.PruneOnlyOldDone:
-		return either(e.Kind == model.Prune, "prune may remove only old DONE records", "a prune wrongly removed the record")
-	case model.ExclusiveClaim:
-		if claimed && len(found.before) > 0 && found.before[0].State == model.Done {
-			return "another worker claimed and completed the message meanwhile"
-		}
-		return either(claimed, "another claim was live", "the store had granted two claims at once")
-	case model.DoneStaysDone:
-		return changedDone(found)
-	case model.KeysIndependent:
-		return "the answer belongs to another key, " + wording.ShortKey(*other)
-	}
-	return j.wrongAnswer(rules, found)
-}
-
-func repeatedEffect(e *model.Event) string {
-	switch {
-	case e.Rows > 1:
-		return fmt.Sprintf("the effect was written %d times", e.Rows)
-	case e.Rows == 1 && e.Answer.Outcome == model.NotApplied:
-		return "the effect was written anyway"
-	case e.Rows == 1:
-		return "the message already had its effect"
-	}
-	return "an earlier call wrote the effect twice"
-}
-
-// changedDone returns why an answer is wrong for a message that was already DONE or DEAD.
-func changedDone(found *violation) string {
-	e := found.event
-	was := func(is func(model.KeyState) bool) bool { return slices.ContainsFunc(found.before, is) }
-	switch {
-	case e.Granted() && was(func(s model.KeyState) bool { return s.State == model.Dead }):
-		return "the message was already DEAD"
-	case !e.Granted() && e.Answer.State == model.Done && was(func(s model.KeyState) bool { return s.HasResult }):
-		return "the result differs from the stored one"
-	}
-	return "the message was already DONE"
-}
-
-// wrongAnswer returns why an answer is wrong that violates no specific invariant.
-func (j *Judge) wrongAnswer(rules *model.Rules, found *violation) string {
-	e := found.event
-	completed := func(s model.KeyState) bool { return s.State == model.Done && s.Claim == e.Presented }
-	current := func(s model.KeyState) bool { return s.State == model.Processing && s.Claim == e.Presented }
-	switch {
-	case e.Answer.Refusal == model.Fenced && slices.ContainsFunc(found.before, completed):
-		return "a claim may repeat its own completion"
-	case e.Answer.Refusal == model.Fenced && slices.ContainsFunc(found.before, current):
-		return "its claim was the current one"
-	case e.Answer.Outcome != model.OK:
-		return "no fault explains the error"
-	case !slices.Contains([]model.State{model.Absent, model.Processing, model.Done, model.Dead}, e.Answer.State):
-		return fmt.Sprintf("%q is not a valid state (%s, %s, %s)", e.Answer.State, model.Processing, model.Done, model.Dead)
-	case e.Fault != 0 && j.sequential.faults[e.Fault-1].Name == model.ContextCancelled:
-		return "its context had ended, and the error is missing"
-	case e.Fault != 0 && e.Kind != model.Deliver && losesReply(j.sequential.faults[e.Fault-1].Name) && fitsSecondRun(rules, found):
-		if !e.Answer.Yes && e.Answer.Attempts == 0 && e.Answer.UpdatedAt == model.NoInstant {
-			return "its reply was lost: a retry met its own write, or an error was answered as a duplicate"
-		}
-		return "its reply was lost, and only a second call could answer so"
-	}
-	return ""
-}
-
-// losesReply reports whether the server may have executed a request that this fault broke.
-func losesReply(fault string) bool {
-	return fault == "reply-lost" || fault == "half-reply" || fault == "connection-cut"
-}
-
-// fitsSecondRun reports whether the answer would be right if the same call had run once before, unanswered.
-func fitsSecondRun(rules *model.Rules, found *violation) bool {
-	second := *found.event
-	second.Rows = min(second.Rows, 0) // the first run wrote the effect
-	return len(found.before.Next(rules, withoutAnswer(found.event)).Next(rules, &second)) > 0
 }
 
 // withoutAnswer returns the call as if its answer was lost, so that any is possible.

@@ -16,8 +16,8 @@ type Statement struct {
 	Text      string `json:"text"`
 	// Source is the line of the user's code that has sent it, as in [Reason].
 	Source string `json:"source,omitempty"`
-	// IsEvidence says that the verdict rests on this statement: the wrong call or its rival in a race has sent it. Statements that
-	// only begin or end a transaction are left out.
+	// IsEvidence says that the verdict rests on this statement: the wrong call has sent it. Statements that only begin or end a
+	// transaction are left out.
 	IsEvidence bool `json:"evidence,omitempty"`
 }
 
@@ -26,6 +26,27 @@ const (
 	maxStatementsShown = 40
 	shownOfStatement   = 100
 )
+
+// longestInRow is the longest statement that fits beside its call.
+const longestInRow = 60
+
+// statementsForRows returns each call's statement with its line. It returns nil if the statements need a list of their own,
+// because one is long, a call has several, or the server got them in another order.
+func (r *Reason) statementsForRows() map[int]string {
+	if len(r.Statements) == 0 {
+		return nil
+	}
+	rows := map[int]string{}
+	previous := 0
+	for _, s := range r.Statements {
+		if s.Operation <= previous || len(s.Text) > longestInRow {
+			return nil
+		}
+		previous = s.Operation
+		rows[s.Operation] = strings.TrimSpace(wording.ShortSource(s.Source) + "  " + strings.Map(printableRune, s.Text))
+	}
+	return rows
+}
 
 func (r *Reason) writeStatements(b *strings.Builder) {
 	if len(r.Statements) == 0 {
@@ -50,9 +71,6 @@ func (r *Reason) writeStatements(b *strings.Builder) {
 			mark = wording.EvidenceMark
 		}
 		fmt.Fprintf(b, "%-3s#%d  w%d  %-*s%s\n", mark, s.Operation, s.Worker, sourceWidth, wording.ShortSource(s.Source), text)
-	}
-	if r.Source != "" {
-		fmt.Fprintf(b, "\n  Look at %s\n", wording.Printable(r.Source))
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/effectonce/effectonce/checker/internal/tell"
 	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
 )
@@ -11,7 +12,7 @@ import (
 // Explain describes the result for the person who has to fix the store. For a violation it prints the invariant, the
 // message, a sentence, and the relevant operations with an arrow at the wrong one. Text from messages and stores is
 // escaped.
-func (r *Report) Explain() string { return r.explainVerdict() + r.explainFindings() }
+func (r *Report) Explain() string { return r.explainFindings(r.explainVerdict()) }
 
 func (r *Report) explainVerdict() string {
 	switch r.Verdict {
@@ -33,8 +34,7 @@ func (r *Report) explainVerdict() string {
 		}
 		r.Reasons[i].writeSentence(&b)
 		if err == nil {
-			r.Reasons[i].toTabulate().Write(&b, h)
-			r.Reasons[i].writeStatements(&b)
+			r.Reasons[i].writeSteps(&b, h)
 		}
 	}
 	if err != nil { // another program wrote the report
@@ -49,4 +49,24 @@ func (r *Reason) writeSentence(b *strings.Builder) {
 		fmt.Fprintf(b, "  consumer \"%s\", message \"%s\"\n", wording.Short(r.Consumer), wording.Short(r.MessageID))
 	}
 	fmt.Fprintf(b, "  %s\n", r.Sentence)
+}
+
+// writeSteps writes the calls, their statements, and the line to look at.
+func (r *Reason) writeSteps(b *strings.Builder, h *model.History) {
+	table := tell.Operations{
+		Operations:     r.Operations,
+		WrongOperation: r.wrongOperation(),
+		Wrong:          r.Wrong,
+		ShownBy:        r.ShownBy,
+		Fields:         r.Fields,
+		Sentence:       r.Sentence,
+		Statements:     r.statementsForRows(),
+	}
+	table.Write(b, h)
+	if table.Statements == nil {
+		r.writeStatements(b)
+	}
+	if r.Source != "" {
+		fmt.Fprintf(b, "\n  Look at %s\n", wording.Printable(r.Source))
+	}
 }

@@ -54,6 +54,9 @@ func (j *Judge) reason(h *model.History, rules *model.Rules, found *violation) *
 	r.Sentence, r.Wrong = j.describe(h, rules, id, found, r.Operations, other)
 	if found.cause == found.event {
 		r.Right = rightAnswer(h, rules, found)
+		if did := j.ignoredFault(found.event); did != "" && r.Wrong != missingErrorOfContext {
+			r.Sentence += fmt.Sprintf(" %s %s (fault %d).", methodOf(found.event.Kind), did, found.event.Fault)
+		}
 	}
 	if rules.Retention == model.UntilPruned && (LeadsToTwoOwners(id) || id == model.AtMostOneEffect) {
 		r.Effects = repeatedEffects(j.events, found.key)
@@ -92,6 +95,9 @@ func (j *Judge) invariantAndCause(rules *model.Rules, found *violation) (model.I
 	}
 	if id == model.AtMostOneEffect {
 		j.findKeptWrite(found)
+	}
+	if other == nil && (found.cause == found.event || found.cause.Fault != 0) {
+		j.findIgnoredFault(rules, found)
 	}
 	return id, other
 }

@@ -82,6 +82,8 @@ type violation struct {
 
 	otherEffect bool // the answers are right, but the ledger has another effect
 	invented    bool // the cause is an answer that did not come from the server
+	// ignoredFault says that the cause has returned no error for a request that failed.
+	ignoredFault bool
 }
 
 // Judge judges a history. It panics if the history is invalid. Call [model.History.Validate] first if another program

@@ -40,6 +40,9 @@ func likelyRisks(h *model.History) (risks []possibleFact) {
 		})
 	}
 	fixOfLate := "Let Complete return an error if it has not written DONE."
+	if claimsBesideCompletion(h) {
+		fixOfLate += " Let a takeover spare a DONE record, in the statement that writes the claim."
+	}
 	late := "a worker that goes on after its lease has ended"
 	if hasReleaseByKey(h) {
 		fixOfLate = "Let Release name its claim."
@@ -61,6 +64,17 @@ func isOfRiskyRelease(h *model.History) bool {
 
 func hasReleaseByKey(h *model.History) bool {
 	return h.Contract.ReleasesByKey && slices.ContainsFunc(h.Operations, func(o model.Operation) bool { return o.Kind == model.Release })
+}
+
+// claimsBesideCompletion reports whether a claim is granted while a completion runs. The answers are the same if the completion
+// changes nothing, and if the claim overwrites its DONE.
+func claimsBesideCompletion(h *model.History) bool {
+	return slices.ContainsFunc(h.Operations, func(claim model.Operation) bool {
+		return claim.Granted() && slices.ContainsFunc(h.Operations, func(o model.Operation) bool {
+			overlaps := o.Call < claim.Return && claim.Call < o.Return
+			return completes(o.Kind) && o.Key == claim.Key && overlaps
+		})
+	})
 }
 
 // releasesWhatItCompletes reports whether a claim is released and completed at the same time. The answers are the same if the
@@ -126,7 +140,7 @@ func whatRiskyCallDid(e *model.Event) string {
 	if e.Kind == model.Release {
 		return "it names no owner, and removed a record that was not its claim"
 	}
-	return "it returned nil and left no DONE record"
+	return "the message did not stay DONE"
 }
 
 // excused returns the messages of a passed history whose answers need an accepted risk, each with those risks.

@@ -132,11 +132,32 @@ func factsOfRetention(h *model.History) []contractFact {
 		field: "NoCount",
 		set:   func(c *model.Contract) { c.NoCount = true },
 	}, {
-		fits:  !expires && pruned == 0,
+		fits:  !expires && pruned == 0 && forgetsDone(h),
 		means: "a TTL removes the DONE records instead of Prune",
 		field: "Retention to model.ByItself",
 		set:   func(c *model.Contract) { c.Retention = model.ByItself },
 	}}
+}
+
+// forgetsDone reports whether an answer shows that a DONE record has gone. Without that, a TTL would only excuse a Prune that
+// removes nothing.
+func forgetsDone(h *model.History) bool {
+	isDone := map[model.Key]bool{}
+	for i := range h.Operations {
+		o := &h.Operations[i]
+		if o.Answer.Outcome != model.OK {
+			continue
+		}
+		isAppliedAgain := (o.Kind == model.ApplyOnce && o.Answer.Yes) || (o.Kind == model.Deliver && o.Answer.DeliveryResult == model.ResultApplied)
+		isNotFound := o.Kind == model.Lookup && !o.Answer.Yes
+		if isDone[o.Key] && (o.Granted() || isAppliedAgain || isNotFound) {
+			return true
+		}
+		if completes(o.Kind) || (o.Granted() && h.Contract.ClaimIsMark) {
+			isDone[o.Key] = true
+		}
+	}
+	return false
 }
 
 // factsOfLimits are about the store's batch size, attempts and precision.

@@ -39,6 +39,8 @@ capabilities
 			"If the store does not count attempts, set Contract.NoAttempts. If Release has no delay, set Contract.ReleasesAtOnce."},
 		"DEAD is pruned": {begun + `op 2 w1/1 bury "c" "m" claim=#1 now=1s reason="" call=3 return=4 -> ok` + "\n" + `op 3 w1/1 prune before=2s call=5 return=6 -> ok count=1` + "\n",
 			"If the store also removes old records that are released, DEAD or abandoned, set Contract.PurgesFailed."},
+		"an old DONE record stays": {begun + complete + `op 3 w1/1 prune before=2s call=5 return=6 -> ok count=0` + "\n" +
+			`op 4 w1/1 begin "c" "m" now=40s lease=30s call=7 return=8 -> ok not-claimed state="DONE" attempts=1 updated-at=1s` + "\n", ""},
 		"a live claim is pruned": {begun + `op 2 w1/1 prune before=2s call=3 return=4 -> ok count=1` + "\n", ""},
 		"DEAD at a takeover": {begun + `op 2 w1/1 begin "c" "m" now=30s lease=30s call=3 return=4 -> ok not-claimed state="DEAD" attempts=1` + "\n",
 			"If a message is DEAD after 1 attempt, set Contract.MaxAttempts."},

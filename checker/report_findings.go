@@ -2,6 +2,7 @@ package checker
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/effectonce/effectonce/model"
@@ -33,14 +34,22 @@ type AcceptedRisk struct {
 
 func (a AcceptedRisk) String() string { return fmt.Sprintf("%s: %s (%q)", a.Risk, a.Seen, a.Reason) }
 
-func (r *Report) explainFindings() string {
+// endsWithLookAt matches a text whose steps a blank line has ended already.
+var endsWithLookAt = regexp.MustCompile(`\n\n  Look at .*\n$`)
+
+// explainFindings appends the findings to the text of the report's own failure.
+func (r *Report) explainFindings(verdict string) string {
 	var b strings.Builder
+	b.WriteString(verdict)
 	for _, f := range r.Findings {
 		if f.Steps != "" {
 			b.WriteString("\n" + f.Steps)
 		}
 		if f.Needs != "" {
-			fmt.Fprintf(&b, "\n  %s\n", f.Needs)
+			if r.OfHandler() || !endsWithLookAt.MatchString(b.String()) {
+				b.WriteByte('\n')
+			}
+			fmt.Fprintf(&b, "  %s\n", f.Needs)
 		}
 		if f.Fix != "" {
 			fmt.Fprintf(&b, "  Fix: %s\n", f.Fix)

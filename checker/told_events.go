@@ -61,7 +61,3 @@ func toldEvents(steps []messagelog.Step) []ToldEvent {
 func (r *Reason) toTell() *tell.Violation {
 	return &tell.Violation{Invariant: r.Invariant, MessageID: r.MessageID, Shows: r.Shows, Advice: r.Advice, Source: r.Source}
 }
-
-func (r *Reason) toTabulate() *tell.Operations {
-	return &tell.Operations{Operations: r.Operations, WrongOperation: r.wrongOperation(), Wrong: r.Wrong, ShownBy: r.ShownBy, Fields: r.Fields}
-}

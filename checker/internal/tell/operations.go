@@ -4,67 +4,95 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
+	"time"
 
 	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
 )
 
-// Operations is what the table of a store's failure shows. The fields are those of checker.Reason.
+// Operations is what the table of a store's failure shows. Most fields are those of checker.Reason.
 type Operations struct {
 	Operations     []int
 	WrongOperation int
 	Wrong          string
 	ShownBy        int
 	Fields         []string
+	Sentence       string
+	// Statements has a text for the row of an operation, by its number. It is nil if the statements have a list of their own.
+	Statements map[int]string
 }
 
-// Write writes one line for each operation, with an arrow at the wrong one.
+// Write writes one line for each operation, with an arrow at the wrong one. A fault stands above the first call that it hit.
 func (r *Operations) Write(b *strings.Builder, h *model.History) {
-	var shown []*model.Operation
-	for _, id := range r.Operations {
-		if id >= 1 && id <= len(h.Operations) {
-			shown = append(shown, &h.Operations[id-1])
-		}
-	}
-	t := operationTable{h: h, keys: severalKeys(shown), moments: anyOverlap(shown), results: slices.Contains(r.Fields, "result")}
+	shown := r.shown(h)
 	b.WriteByte('\n')
-	var table strings.Builder
-	lines := tabwriter.NewWriter(&table, 0, 0, 2, ' ', 0)
-	faults := map[int]bool{}
-	for _, o := range shown {
-		for _, id := range []int{o.Fault, o.Unreachable} {
-			if id > 0 && !faults[id] {
-				faults[id] = true
-				fmt.Fprint(lines, t.fault(&h.Faults[id-1]))
+	var faults []int
+	for i, row := range r.rows(h, shown) {
+		for _, id := range []int{shown[i].Fault, shown[i].Unreachable} {
+			if id > 0 && !slices.Contains(faults, id) {
+				faults = append(faults, id)
+				b.WriteString(faultLine(&h.Faults[id-1]))
 			}
 		}
-		arrow := ""
-		switch o.ID {
-		case r.WrongOperation:
-			arrow = "\t<- " + r.Wrong
-		case r.ShownBy:
-			arrow = "\t<- shows it"
-		}
-		worker := fmt.Sprintf("w%d", o.Worker)
-		if o.Kind == model.ServerCrash {
-			worker = ""
-		}
-		fmt.Fprintf(lines, "   #%d\t%s\t%s\t%s\t%s%s\n", o.ID, worker, t.call(o), Answered(h, o), t.time(o), arrow)
-	}
-	lines.Flush()
-	for line := range strings.Lines(table.String()) {
-		b.WriteString(strings.TrimRight(line, " \n") + "\n")
+		b.WriteString(strings.TrimRight(row, " \n") + "\n")
 	}
 	if found := r.effects(h, shown); found != "" {
 		fmt.Fprintf(b, "   effects found: %s\n", found)
 	}
-	if t.moments {
-		b.WriteString("   [a b]: called at moment a and returned at moment b; open until c: it could take effect until moment c\n")
+}
+
+var namedOperation = regexp.MustCompile(`[ (]#(\d+)`)
+
+// shown returns the listed operations, and each one that the sentence or another row names.
+func (r *Operations) shown(h *model.History) (shown []*model.Operation) {
+	ids := slices.Clone(r.Operations)
+	for _, named := range namedOperation.FindAllStringSubmatch(r.Sentence, -1) {
+		id, _ := strconv.Atoi(named[1]) // too many digits give a number that no operation has
+		ids = append(ids, id)
 	}
+	ids = slices.DeleteFunc(ids, func(id int) bool { return id < 1 || id > len(h.Operations) })
+	for _, id := range ids {
+		if claim := h.Operations[id-1].Claim; claim > 0 {
+			ids = append(ids, claim)
+		}
+	}
+	slices.Sort(ids)
+	for _, id := range slices.Compact(ids) {
+		shown = append(shown, &h.Operations[id-1])
+	}
+	return shown
+}
+
+// rows returns a line for each operation, in aligned columns.
+func (r *Operations) rows(h *model.History, shown []*model.Operation) []string {
+	t := r.newTable(h, shown)
+	var table strings.Builder
+	columns := tabwriter.NewWriter(&table, 0, 0, 2, ' ', 0)
+	for i, o := range shown {
+		worker := fmt.Sprintf("w%d", o.Worker)
+		if o.Kind == model.ServerCrash {
+			worker = ""
+		}
+		when := strings.TrimPrefix(t.time(o)+overlaps(o, shown[i+1:]), ", ")
+		cells := []string{fmt.Sprintf("   #%d", o.ID), worker, t.call(o), t.answer(o), when}
+		if r.Statements != nil {
+			cells = append(cells, r.Statements[o.ID])
+		}
+		switch o.ID {
+		case r.WrongOperation:
+			cells = append(cells, "<- "+r.Wrong)
+		case r.ShownBy:
+			cells = append(cells, "<- shows it")
+		}
+		fmt.Fprintln(columns, strings.Join(cells, "\t"))
+	}
+	columns.Flush()
+	return slices.Collect(strings.Lines(table.String()))
 }
 
 // effects lists the effects in the ledger that belong to the shown operations, with the calls that wrote them.
@@ -90,12 +118,28 @@ func (r *Operations) effects(h *model.History, shown []*model.Operation) string 
 	return strings.Join(found, ", ")
 }
 
-// operationTable says which columns the listed operations need.
+// operationTable says which fields the listed operations need.
 type operationTable struct {
-	h       *model.History
-	keys    bool // show keys, because there are several
-	moments bool // show the moments of call and return, because operations overlap
-	results bool // show what each completion stored, because an answer has the wrong result
+	h        *model.History
+	contract model.Contract // with its defaults
+	keys     bool           // there are several
+	results  bool           // what each completion stored, because an answer has the wrong result
+	tokens   bool
+	reasons  bool // of releases and burials
+}
+
+func (r *Operations) newTable(h *model.History, shown []*model.Operation) *operationTable {
+	c := h.Contract.WithDefaults()
+	// A store that is plugged in by its functions returns no record. The kit makes its tokens up, and passes it no reason.
+	hasRecords := !c.NoTimes || !c.NoAttempts
+	return &operationTable{
+		h:        h,
+		contract: c,
+		keys:     severalKeys(shown),
+		results:  slices.Contains(r.Fields, "result"),
+		tokens:   hasRecords || strings.Contains(r.Wrong, "token"),
+		reasons:  hasRecords,
+	}
 }
 
 func severalKeys(shown []*model.Operation) bool {
@@ -108,32 +152,44 @@ func severalKeys(shown []*model.Operation) bool {
 	})
 }
 
-func anyOverlap(shown []*model.Operation) bool {
-	last := int64(0)
-	for _, o := range shown {
-		if o.Call <= last {
-			return true
-		}
-		event := model.Event{Operation: o}
-		last = max(last, cmp.Or(event.End(), math.MaxInt64)) // an operation without an end may take effect at any time
+// overlaps names the later calls that began while this one could still take effect.
+func overlaps(o *model.Operation, later []*model.Operation) string {
+	end := cmp.Or(o.End(), math.MaxInt64) // an operation without an end may take effect at any time
+	count := 0
+	for count < len(later) && later[count].Call <= end {
+		count++
 	}
-	return false
+	if count == 0 {
+		return ""
+	}
+	verb := "overlaps"
+	if !o.Known() {
+		verb = "still open at"
+	}
+	first, last := later[0].ID, later[count-1].ID
+	switch count {
+	case 1:
+		return fmt.Sprintf(", %s #%d", verb, first)
+	case 2:
+		return fmt.Sprintf(", %s #%d and #%d", verb, first, last)
+	}
+	return fmt.Sprintf(", %s #%d to #%d", verb, first, last)
 }
 
-func (t *operationTable) fault(f *model.Fault) string {
-	workers, until := "every worker", "on"
+func faultLine(f *model.Fault) string {
+	workers := "every worker"
 	if f.Worker > 0 {
 		workers = fmt.Sprintf("w%d", f.Worker)
-	}
-	if f.To != 0 {
-		until = fmt.Sprintf("to %d", f.To)
 	}
 	text := wording.Plain(wording.Quote(f.Name)) + ", " + workers
 	if f.Detail != "" {
 		text += ": " + wording.Short(wording.Escaped(f.Detail))
 	}
-	return fmt.Sprintf("   \t\tfault %d: %s\t\tfrom moment %d %s\n", f.ID, text, f.From, until)
+	return fmt.Sprintf("       fault %d: %s\n", f.ID, text)
 }
+
+// shownOfResult is how many bytes of each end of a long result a row has.
+const shownOfResult = 16
 
 func (t *operationTable) call(o *model.Operation) string {
 	var b strings.Builder
@@ -147,14 +203,14 @@ func (t *operationTable) call(o *model.Operation) string {
 	if o.Claim > 0 {
 		fmt.Fprintf(&b, " claim=#%d", o.Claim)
 	}
-	if o.Lease != 0 && !t.h.Contract.ClaimIsMark {
+	if o.Lease != 0 && !t.contract.ClaimIsMark && !t.contract.NoLease {
 		fmt.Fprintf(&b, " lease=%v", o.Lease)
 	}
 	if o.Kind == model.Prune {
-		fmt.Fprintf(&b, " before=%v", t.h.Offset(o.Before))
+		fmt.Fprintf(&b, " before=%v", t.offset(o.Before))
 	}
-	if o.Kind == model.Release {
-		fmt.Fprintf(&b, " visible-at=%v", t.h.Offset(o.VisibleAt))
+	if o.Kind == model.Release && !t.contract.ReleasesAtOnce {
+		fmt.Fprintf(&b, " visible-at=%v", t.offset(o.VisibleAt))
 	}
 	if o.Guard != "" {
 		b.WriteString(" guard=" + wording.Plain(wording.Quote(string(o.Guard))))
@@ -165,45 +221,60 @@ func (t *operationTable) call(o *model.Operation) string {
 	if o.Effect.ID != "" && o.Effect.Amount <= 0 { // some stores take it for no effect
 		fmt.Fprintf(&b, " amount=%d", o.Effect.Amount)
 	}
-	if o.Kind == model.Release || o.Kind == model.Bury {
+	if t.reasons && (o.Kind == model.Release || o.Kind == model.Bury) {
 		b.WriteString(" reason=" + wording.Plain(wording.Quote(o.Reason)))
 	}
 	if o.Payload > 1 {
 		b.WriteString(" payload=other")
 	}
 	if o.Kind == model.CompleteResult || o.HasResult && t.results {
-		b.WriteString(" result=" + wording.Plain(wording.Quote(o.Result)))
+		b.WriteString(" result=" + wording.Plain(wording.Quote(wording.ShortTo(o.Result, shownOfResult))))
 	}
 	return b.String()
 }
 
-// time returns when the operation happened, by the clock that decides about leases. If operations overlap, it adds the
-// moments of call and return.
+func (t *operationTable) answer(o *model.Operation) string {
+	told := *o
+	told.FoundRecord = false // a note for the judge
+	told.Answer.Result = wording.ShortTo(o.Answer.Result, shownOfResult)
+	if o.Answer.Refusal == model.Failed && o.Answer.Error != "" {
+		told.Answer.Refusal = model.NoError // the error says that
+	}
+	if !t.tokens {
+		told.Answer.Token = ""
+	}
+	told.Answer.LeaseUntil = t.rounded(o.Answer.LeaseUntil)
+	told.Answer.UpdatedAt = t.rounded(o.Answer.UpdatedAt)
+	return Answered(t.h, &told)
+}
+
+// time returns when the operation happened, by the clock that decides about leases. It adds the end of a call that took long.
 func (t *operationTable) time(o *model.Operation) string {
-	var parts []string
-	switch {
-	case o.CalledAt != model.NoInstant && o.ReturnedAt != model.NoInstant:
-		parts = append(parts, fmt.Sprintf("[%v %v]", t.h.Offset(o.CalledAt), t.h.Offset(o.ReturnedAt)))
-	case o.CalledAt != model.NoInstant:
-		parts = append(parts, fmt.Sprintf("[%v -]", t.h.Offset(o.CalledAt)))
-	case o.Now != model.NoInstant:
-		parts = append(parts, "at "+t.h.Offset(o.Now).String())
+	called := cmp.Or(o.CalledAt, o.Now)
+	if called == model.NoInstant {
+		return ""
 	}
-	if t.moments {
-		returned, until := "-", ""
-		if o.Return != 0 {
-			returned = strconv.FormatInt(o.Return, 10)
-		}
-		switch {
-		case o.Known():
-		case o.Closed != 0:
-			until = fmt.Sprintf(", open until %d", o.Closed)
-		default:
-			until = ", still open"
-		}
-		parts = append(parts, fmt.Sprintf("[%d %s]%s", o.Call, returned, until))
+	text := "at " + t.offset(called).String()
+	if o.ReturnedAt != model.NoInstant && o.ReturnedAt.Sub(called) > model.DefaultClockError {
+		text += "…" + t.offset(o.ReturnedAt).String()
 	}
-	return strings.Join(parts, " ")
+	return text
+}
+
+func (t *operationTable) offset(i model.Instant) time.Duration { return t.h.Offset(t.rounded(i)) }
+
+// rounded drops the digits that are chance on the server's clock. On the caller's clock the plan has chosen each instant, and
+// one nanosecond can be the point of it.
+func (t *operationTable) rounded(i model.Instant) model.Instant {
+	offset := t.h.Offset(i)
+	isNearEpoch := t.h.Epoch.Add(offset) == i
+	if t.contract.Clock != model.ServerClock || i == model.NoInstant || !isNearEpoch {
+		return i
+	}
+	if offset.Abs() < 10*time.Second {
+		return t.h.Epoch.Add(offset.Round(time.Millisecond))
+	}
+	return t.h.Epoch.Add(offset.Round(100 * time.Millisecond))
 }
 
 // Answered returns the answer as the history prints it, without the parts that need not be said.

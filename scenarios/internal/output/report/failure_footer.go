@@ -19,7 +19,10 @@ func Failure(r *checker.Report, c *config.Config, kept string) string {
 	if r.OfHandler() {
 		fmt.Fprintf(&b, "\n%s %s, seed %d", r.Scenario, r.Store, r.Seed)
 	} else {
-		fmt.Fprintf(&b, "\nstore %s, tier %s, seed %d, %d plans before it", r.Store, r.Scenario, r.Seed, max(0, r.Counts.Plans-1))
+		if r.AfterFindings == "" { // otherwise that sentence begins the footer
+			b.WriteByte('\n')
+		}
+		fmt.Fprintf(&b, "store %s, tier %s, seed %d, %d plans before it", r.Store, r.Scenario, r.Seed, max(0, r.Counts.Plans-1))
 	}
 	if r.Replay != "" {
 		fmt.Fprintf(&b, "; the plan failed %s times when run again", r.Replay)
