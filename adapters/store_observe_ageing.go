@@ -146,7 +146,33 @@ func (o *observer) checkAgedTTL(ctx context.Context) error {
 	if o.ttl == 0 || !o.claimAndComplete(ctx, c) {
 		return nil
 	}
-	return o.ageUntilGranted(ctx, c, "a DONE record", o.ttl-time.Minute, max(4*o.ttl, farthestAgeing))
+	err := o.ageUntilGranted(ctx, c, "a DONE record", o.ttl-time.Minute, max(4*o.ttl, farthestAgeing))
+	needsAgeing := o.lease > longestRealLease
+	if err != nil && needsAgeing && o.completionDropsTTL(ctx) {
+		return nil // the ageing is not to blame, and the plans show the bug
+	}
+	return err
+}
+
+// completionDropsTTL reports whether a message has a key that never expires once it is DONE, and none before. No background
+// job finds such keys without a scan, so it is a bug.
+func (o *observer) completionDropsTTL(ctx context.Context) bool {
+	if o.size == nil || o.prune != nil || o.isOneCall() {
+		return false
+	}
+	atStart, startErr := o.size()
+	c := o.newCall()
+	claim, granted, _, _ := o.callBegin(ctx, c)
+	claimed, claimedErr := o.size()
+	if !granted || o.finish(ctx, c, claim) != nil {
+		return false
+	}
+	done, doneErr := o.size()
+	if errors.Join(startErr, claimedErr, doneErr) != nil {
+		return false
+	}
+	const lasting = "keys without a TTL" // what the Size of a Redis calls their number
+	return claimed[lasting] == atStart[lasting] && done[lasting] > claimed[lasting]
 }
 
 // ageUntilGranted ages the data step by step, and returns an error if Begin refuses the message after each step. It also calls

@@ -62,6 +62,16 @@ func NameWithTable(r *proxy.Request) string {
 	return Name(r)
 }
 
+// WrittenTable returns the table that an SQL statement writes, without its schema. It is empty if that is not known.
+func WrittenTable(text string) string {
+	found := writtenTable.FindStringSubmatch(text)
+	if found == nil {
+		return ""
+	}
+	name := found[1][strings.LastIndexAny(found[1], " .")+1:]
+	return strings.Trim(name, `"`)
+}
+
 // ChangedNoRow trusts the server's count only for a plain statement, because it leaves out the rows of a WITH.
 func ChangedNoRow(text, reply string) bool {
 	return !strings.HasPrefix(Verb(text), "WITH") && slices.Contains([]string{"INSERT 0 0", "UPDATE 0", "DELETE 0"}, reply)

@@ -12,6 +12,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
 	"github.com/effectonce/effectonce/scenarios/internal/store/probe"
+	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
 )
 
@@ -78,13 +79,14 @@ func (g *Campaign) orWarmUpPrune(ctx context.Context, s *diagnose.Shrinker, f *d
 }
 
 // harnessHint names a mistake of the harness that would give the same history. It is empty if there is none.
-func (g *Campaign) harnessHint(h *model.History, r *checker.Reason) string {
+func (g *Campaign) harnessHint(result *run.Result, r *checker.Reason) string {
+	h := result.History
 	shown := shownOperations(h, r)
 	switch {
 	case g.outside.separate && slices.ContainsFunc(shown, func(o model.Operation) bool { return o.Handle != shown[0].Handle }):
 		return "Two workers do not see each other's records. If this is so only in the test, let Open return one store for each Env.Namespace, as scenarios.Shared does."
-	case g.hasNoClaim(shown):
-		return "The store has no claim: it asks first and marks after the work, so each duplicate that comes during the work has its effect, too."
+	case g.hasNoClaim(shown) && !diagnose.WroteClaim(result):
+		return "The store has no claim that keeps a second worker away, so each duplicate that comes during the work has its effect, too."
 	case g.found.NeedsClaim && r.Invariant == model.SurvivesRestart:
 		return "An UNLOGGED table or a commit without a flush does that. If you accept it, set Contract.LosesOnCrash."
 	case g.found.NeedsClaim && r.Invariant == model.NoEarlySteal && follows(model.Extend, shown, r):

@@ -107,7 +107,7 @@ func (g *Campaign) reportFailure(t *Totals, f *diagnose.Failure) checker.Report 
 		r.Reasons[0].Sentence += " " + cause
 	}
 	if len(r.Reasons) > 0 {
-		if hint := g.harnessHint(f.Result.History, &r.Reasons[0]); hint != "" {
+		if hint := g.harnessHint(f.Result, &r.Reasons[0]); hint != "" {
 			r.Reasons[0].Sentence += " " + hint
 		}
 	}

@@ -45,7 +45,7 @@ func (g *Campaign) Replay(ctx context.Context) (checker.Report, error) {
 		moreFailed, moreRuns := g.shrinker(b).Replay(ctx, f)
 		failed = 1 + moreFailed
 		runs += moreRuns
-		addStatements(f, &report)
+		g.addStatements(ctx, b, f, &report, failed == runs)
 	}
 	report.Replay = timesFailed(failed, runs)
 	return report, b.Close(context.WithoutCancel(ctx))

@@ -147,7 +147,10 @@ func (g *Campaign) diagnoseViolation(ctx context.Context, b *sandbox.Sandbox, t 
 	}
 	f = g.traced(ctx, b, f)
 	found.report = g.reportFailure(t, f)
-	addStatements(f, &found.report)
+	g.addStatements(ctx, b, f, &found.report, failed == runs)
+	if found.Fix == fixOfNoClaim && diagnose.WroteClaim(f.Result) {
+		found.Fix = ""
+	}
 	found.report.Replay = timesFailed(failed, runs)
 	return found
 }

@@ -1,8 +1,8 @@
 package campaign
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/effectonce/effectonce/checker"
@@ -11,6 +11,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
+	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
 )
@@ -36,59 +37,73 @@ func (g *Campaign) traced(ctx context.Context, b *sandbox.Sandbox, f *diagnose.F
 	return f
 }
 
-// addStatements gives each reason the requests of its operations, and the line of the user's code to look at first.
-func addStatements(f *diagnose.Failure, r *checker.Report) {
+// addStatements gives each reason the requests of its operations, and names the call and the line that left the record wrong.
+// isSteady says that the plan has failed in each run, so that one pass of a changed plan means something.
+func (g *Campaign) addStatements(ctx context.Context, b *sandbox.Sandbox, f *diagnose.Failure, r *checker.Report, isSteady bool) {
+	all := g.statementsOf(ctx, b, f)
+	passesWithout := func(operations []int) bool { return isSteady && g.passesWithout(ctx, b, f, operations) }
 	for i := range r.Reasons {
 		reason := &r.Reasons[i]
-		suspects := findRace(f, reason)
-		isRace := suspects != nil
-		if isRace {
-			reason.Sentence += fmt.Sprintf(" The requests of #%d and #%d were interleaved, so the bug can be in either call.", suspects[0], suspects[1])
-		} else {
-			suspects = []int{reason.WrongOperation}
+		shown := slices.DeleteFunc(slices.Clone(all), func(s run.Statement) bool { return !slices.Contains(reason.Operations, s.Operation) })
+		culprit := diagnose.FindCulprit(f.Result.History, reason, shown, passesWithout)
+		for _, s := range shown {
+			s.Text = secrets.Hide(s.Text)
+			isOfWrongCall := s.Operation == cmp.Or(culprit.Operation, reason.WrongOperation)
+			s.IsEvidence = isOfWrongCall && s.What == model.Statement && !s.IsControl
+			reason.Statements = append(reason.Statements, s.Statement)
 		}
-		for _, s := range f.Result.Statements(suspects...) {
-			if slices.Contains(reason.Operations, s.Operation) {
-				s.Text = secrets.Hide(s.Text)
-				reason.Statements = append(reason.Statements, s)
-			}
-			if !s.IsEvidence || s.Source == "" {
-				continue
-			}
-			// The first statement is the one to look at. In a race it is the last one, because that has ignored the other call.
-			if isRace || reason.Source == "" {
-				reason.Source = s.Source
-			}
-		}
+		blame(reason, culprit)
 	}
+	r.FillDeprecated()
 }
 
-// findRace returns the last two interleaved calls up to the wrong answer, or nil. The answers do not tell which of them lacks its guard.
-func findRace(f *diagnose.Failure, r *checker.Reason) []int {
-	if f.Plan.Tier != plan.Stepped {
-		return nil
+func blame(r *checker.Reason, c diagnose.Culprit) {
+	r.Source = c.Source
+	if c.Sentence != "" {
+		r.Sentence += " " + c.Sentence
 	}
-	if r.ShownBy != 0 && !slices.ContainsFunc(r.Operations, racesWith(f, r.WrongOperation)) {
-		return nil
+	if c.Arrow == "" {
+		return
 	}
-	for _, id := range slices.Backward(r.Operations) {
-		if id > r.WrongOperation {
-			continue
-		}
-		if at := slices.IndexFunc(r.Operations, racesWith(f, id)); at >= 0 {
-			rival := r.Operations[at]
-			return []int{min(id, rival), max(id, rival)}
-		}
-	}
-	return nil
+	r.ShownBy = r.WrongOperation
+	r.WrongOperation = c.Operation
+	r.Wrong = c.Arrow
+	r.Right = "" // it belongs to the answer that only shows the bug
 }
 
-func racesWith(f *diagnose.Failure, id int) func(other int) bool {
-	calls := f.Result.History.Operations
-	return func(other int) bool {
-		a, b := &calls[id-1], &calls[other-1]
-		return a.Worker != b.Worker && b.Call < a.Return && a.Call < b.Return
+// statementsOf returns the statements of a failure, each with its line. A small plan may use a helper for only one statement, so
+// plain deliveries run too, and show which lines are helpers.
+func (g *Campaign) statementsOf(ctx context.Context, b *sandbox.Sandbox, f *diagnose.Failure) []run.Statement {
+	own := f.Result.Statements()
+	if !slices.ContainsFunc(own, func(s run.Statement) bool { return s.Source != "" }) {
+		return own
 	}
+	plain, err := runTraced(ctx, b, handwritten.FirstDeliveries(g.Planner.Profile))
+	if err != nil {
+		return own
+	}
+	return f.Result.Statements(plain.Statements()...)
+}
+
+// passesWithout runs a stepped plan without some of its calls. Their numbers are in ascending order.
+func (g *Campaign) passesWithout(ctx context.Context, b *sandbox.Sandbox, f *diagnose.Failure, operations []int) bool {
+	if f.Plan.Tier != plan.Stepped || f.Judgement.Reason.Invariant == model.EveryCallReturns {
+		return false
+	}
+	steps := slices.Clone(f.Plan.Steps)
+	for _, id := range slices.Backward(operations) {
+		at := f.Result.Steps[id-1]
+		if at < 0 || at >= len(steps) {
+			return false
+		}
+		steps = slices.Delete(steps, at, at+1)
+	}
+	b.Discard()
+	r, err := RunPlan(ctx, b, plan.With(f.Plan, steps))
+	if err != nil || len(r.History.Operations) != len(f.Result.History.Operations)-len(operations) {
+		return false // if a further call has dropped out, that one may be the cause
+	}
+	return new(checker.Judge).Judge(r.History).Verdict == checker.Pass
 }
 
 func runTraced(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan) (*run.Result, error) {

@@ -20,7 +20,7 @@ type Log struct {
 	moment  int64
 	tries   int // of lockInCall
 
-	statements []statement
+	statements []loggedStatement
 	numbers    instance.Numbers
 }
 

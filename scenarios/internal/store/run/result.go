@@ -20,7 +20,7 @@ type Result struct {
 	Steps       []int // by operation: its step of the plan, or -1
 	ClockWasSet bool  // somebody set the machine's clock during a run that depends on it
 	Traffic     plan.Traffic
-	Statements  func(suspects ...int) []checker.Statement // see [Execution.Traced]; only a failure needs their words
+	Statements  func(ofOtherRun ...Statement) []Statement // see [Execution.Traced]; only a failure needs their words
 	Chaos       ChaosResult
 	Flood       flood.Result
 	Ageing      Ageing

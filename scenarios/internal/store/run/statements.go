@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/callsite"
@@ -13,60 +14,135 @@ import (
 	request "github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 )
 
-// statement is an event at a request of a call.
-type statement struct {
-	model.DeliveryEvent        // Delivery is the number of the call
-	text                string // describes an event that is no statement
-	at                  time.Time
-	sent                callsite.Sent
+// Statement is a line of a failure's statements, with what the proxy knows about its request.
+type Statement struct {
+	checker.Statement
+	What           model.DeliveryStep
+	Request, Reply string // empty unless What is model.Statement
+	Table          string // that an SQL statement writes; it may be unknown
+	IsRedis        bool
+	IsControl      bool // it only begins or ends a transaction
+	IsWrite        bool // it may change data
+	IsBroken       bool // a fault has hit it
+	FoundNothing   bool // or has changed nothing
+
+	sent callsite.Sent
+}
+
+// loggedStatement is an event at a request of a call.
+type loggedStatement struct {
+	Statement
+	event model.DeliveryEvent // Delivery is the number of the call
+	at    time.Time
+}
+
+// eventTexts has the events that a failure lists between the statements.
+var eventTexts = map[model.DeliveryStep]string{
+	model.WaitsForLock:  "(waits for a lock)",
+	model.LostRequest:   "(the request is lost)",
+	model.LostReply:     "(the reply is lost)",
+	model.WorkerCrashed: "(crashes)",
 }
 
 // statementsOf returns a function that notes the requests of a call.
 func (l *Log) statementsOf(o model.Operation) func(instance.Event) {
 	return func(e instance.Event) {
-		text := ""
-		switch e.What {
-		case model.Statement:
-		case model.WaitsForLock:
-			text = "(waits for a lock)"
-		case model.LostRequest:
-			text = "(the request is lost)"
-		case model.LostReply:
-			text = "(the reply is lost)"
-		case model.WorkerCrashed:
-			text = "(crashes)"
-		default:
+		if e.What != model.Statement && eventTexts[e.What] == "" {
 			return
 		}
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		detail := strings.ReplaceAll(e.Detail, e.Stop.Call.Instance.Env.Namespace, "<namespace>")
-		logged := model.DeliveryEvent{Message: 1, Delivery: o.ID, Worker: o.Worker, What: e.What, Detail: detail}
+		s := loggedStatement{at: e.At}
+		s.What, s.Text = e.What, eventTexts[e.What]
+		s.event = model.DeliveryEvent{Message: 1, Delivery: o.ID, Worker: o.Worker, What: e.What}
+		detail := e.Detail
 		if e.What == model.Statement {
-			l.numbers.Describe(&logged, e.Stop)
+			detail = withTTLs(detail, e.Stop.Request)
+			s.describe(&o, detail, e.Stop)
+			l.numbers.Describe(&s.event, e.Stop)
 		}
-		l.statements = append(l.statements, statement{logged, text, e.At, e.Stop.Sent()})
+		s.event.Detail = strings.ReplaceAll(detail, e.Stop.Call.Instance.Env.Namespace, "<namespace>")
+		l.statements = append(l.statements, s)
 	}
 }
 
-func (l *Log) sortedStatements(suspects ...int) (statements []checker.Statement) {
+// withTTLs shows the TTLs in the detail of a statement. If a pipeline was split, the detail has only its first commands, or "…"
+// and its last ones.
+func withTTLs(detail string, r *proxy.Request) string {
+	if r.Protocol != proxy.Redis {
+		return detail
+	}
+	masked, _, _ := strings.Cut(detail, " → ")
+	all := strings.Split(r.TextWithTTLs(), "; ")
+	commands := strings.Split(masked, "; ")
+	switch {
+	case len(commands) > len(all):
+		return detail
+	case commands[0] == "…":
+		copy(commands[1:], all[len(all)-len(commands)+1:])
+	default:
+		copy(commands, all)
+	}
+	return strings.Join(commands, "; ") + detail[len(masked):]
+}
+
+func (s *Statement) describe(o *model.Operation, detail string, stop *instance.Stop) {
+	r := stop.Request
+	s.Request, s.Reply, _ = strings.Cut(detail, " → ")
+	s.IsRedis = r.Protocol == proxy.Redis
+	s.IsControl = r.Role == proxy.Begin || r.Role == proxy.Commit || r.Role == proxy.Rollback
+	s.IsBroken = stop.Reply.Broken != "" || stop.Reply.Lost
+	s.FoundNothing = request.FoundNothing(s.Reply) || request.ChangedNoRow(s.Request, s.Reply)
+	s.sent = stop.Sent()
+	if s.IsRedis {
+		s.IsWrite = r.Role == proxy.Statement
+		// One script may serve all calls, and then only the call tells its requests apart.
+		s.sent.Text = MethodOf(o.Kind) + " " + strings.ReplaceAll(r.Text, o.Key.ID, "")
+		return
+	}
+	s.Table = request.WrittenTable(r.Text)
+	s.IsWrite = s.Table != "" || slices.Contains([]string{"INSERT", "UPDATE", "DELETE", "REPLACE", "MERGE"}, request.Verb(r.Text))
+}
+
+// MethodOf names the function of the store that a call of this kind runs.
+func MethodOf(kind model.Kind) string {
+	switch kind {
+	case model.BeginAs:
+		return "Begin"
+	case model.CompleteClaim, model.CommitEffect, model.CompleteResult:
+		return "Complete"
+	case model.ApplyOnce:
+		return "ApplyOnce"
+	}
+	return strings.ToUpper(string(kind[:1])) + string(kind[1:])
+}
+
+// sortedStatements returns the statements in the server's order. Those of another run help to tell a line that sends one
+// statement from a helper that sends many.
+func (l *Log) sortedStatements(ofOtherRun ...Statement) (statements []Statement) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	slices.SortStableFunc(l.statements, func(a, b statement) int { return a.at.Compare(b.at) })
+	slices.SortStableFunc(l.statements, func(a, b loggedStatement) int { return a.at.Compare(b.at) })
+	hasTransaction := slices.ContainsFunc(l.statements, func(s loggedStatement) bool {
+		return s.event.Transaction > 0 || request.Verb(s.Request) == "WATCH"
+	})
 	var requests model.DeliveryLog
 	var sent callsite.Requests
 	for i, s := range l.statements {
-		requests.Events = append(requests.Events, s.DeliveryEvent)
-		if s.What == model.Statement {
-			sent.Add(i, s.sent)
-		}
+		requests.Events = append(requests.Events, s.event)
+		sent.Add(i, s.sent)
+	}
+	for i, s := range ofOtherRun {
+		sent.Add(len(l.statements)+i, s.sent)
 	}
 	lines := sent.Lines()
 	for i, e := range checker.TellDeliveries(&requests) {
-		statements = append(statements, checker.Statement{
-			Operation: e.Delivery, Worker: e.Worker, Text: cmp.Or(l.statements[i].text, e.Line()), Source: lines[i],
-			IsEvidence: slices.Contains(suspects, e.Delivery) && e.What == model.Statement && !request.ControlsTransaction(e.Detail),
-		})
+		if !hasTransaction {
+			e.Via = "" // it does not matter which connection of the pool has sent it
+		}
+		s := l.statements[i].Statement
+		s.Statement = checker.Statement{Operation: e.Delivery, Worker: e.Worker, Text: cmp.Or(s.Text, e.Line()), Source: lines[i]}
+		statements = append(statements, s)
 	}
 	return statements
 }

@@ -1,0 +1,263 @@
+package diagnose
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/store/run"
+)
+
+// A wrong answer often only shows that an earlier call has left the record wrong, and the history alone rarely says which one.
+// The statements and a control run may. A wrong hint costs more than none, so each rule here names a call only if the steps
+// leave no other.
+
+// Culprit is the call that has left the record wrong.
+type Culprit struct {
+	Operation int    // 0: the steps do not tell
+	Source    string // the line of its guilty statement; it may be unknown
+	Sentence  string // what the statements or the control run have shown; it may be empty
+	Arrow     string // if set, the arrow moves to the culprit, with these words
+}
+
+// inquiry is the search for the culprit of one reason.
+type inquiry struct {
+	history    *model.History
+	reason     *checker.Reason
+	statements statements
+	wrong      *model.Operation   // the call that the checker has named
+	earlier    []*model.Operation // the other shown calls that began before the wrong one returned
+	// passesWithout reports whether the plan passes without some calls.
+	passesWithout func(operations []int) bool
+}
+
+// FindCulprit returns the culprit of a reason. shown are the statements of the reason's operations, in the server's order.
+func FindCulprit(h *model.History, r *checker.Reason, shown []run.Statement, passesWithout func(operations []int) bool) Culprit {
+	if r.WrongOperation == 0 {
+		return Culprit{}
+	}
+	q := &inquiry{history: h, reason: r, statements: shown, passesWithout: passesWithout}
+	q.wrong = q.call(r.WrongOperation)
+	for _, id := range r.Operations {
+		o := q.call(id)
+		if o != q.wrong && (q.wrong.Return == 0 || o.Call < q.wrong.Return) {
+			q.earlier = append(q.earlier, o)
+		}
+	}
+	rules := []func() (Culprit, bool){q.overtakenCall, q.callOfChecker, q.bystander, q.idleWrite, q.lastWriter, q.onlyMethod}
+	for _, rule := range rules {
+		if culprit, decides := rule(); decides {
+			return culprit
+		}
+	}
+	return Culprit{}
+}
+
+func (q *inquiry) call(id int) *model.Operation { return &q.history.Operations[id-1] }
+
+// race is a call with a rival's write between two of its statements.
+type race struct{ overtaken, rival int }
+
+// overtakenCall blames the call that went on with what it had seen before a rival's write.
+func (q *inquiry) overtakenCall() (Culprit, bool) {
+	races := q.races()
+	if races == nil {
+		return q.lockWait()
+	}
+	last := races[len(races)-1]
+	overtaken := q.call(last.overtaken)
+	isOtherMethod := func(r race) bool { return run.MethodOf(q.call(r.overtaken).Kind) != run.MethodOf(overtaken.Kind) }
+	// A release or a prune that the checker has named may be wrong by itself, whichever call it has met.
+	hasOtherSuspect := q.wrong != overtaken && (q.wrong.Kind == model.Release || q.wrong.Kind == model.Prune)
+	if slices.ContainsFunc(races, isOtherMethod) || hasOtherSuspect {
+		return eitherCall(last.overtaken, last.rival), true
+	}
+	own := q.statements.of(overtaken.ID).work()
+	guilty := own[len(own)-1]
+	if writes := q.writesOfRecord(own); len(writes) > 0 {
+		guilty = writes[len(writes)-1]
+	}
+	sentence := fmt.Sprintf("%s: #%d wrote between two requests of %s #%d.",
+		interleaved(last.overtaken, last.rival), last.rival, overtaken.Kind, overtaken.ID)
+	return Culprit{Operation: overtaken.ID, Source: guilty.Source, Sentence: sentence}, true
+}
+
+// races lists each call that was overtaken, in the order in which they went on.
+func (q *inquiry) races() (races []race) {
+	work := q.statements.work()
+	for i, s := range work {
+		first := slices.IndexFunc(work, func(own run.Statement) bool { return own.Operation == s.Operation })
+		for _, between := range work[first:i] {
+			r := race{overtaken: s.Operation, rival: between.Operation}
+			if between.IsWrite && r.rival != r.overtaken && !slices.Contains(races, r) {
+				races = append(races, r)
+			}
+		}
+	}
+	return races
+}
+
+// lockWait names no culprit if a statement has waited for the lock of another method. Either of them may lack a condition.
+func (q *inquiry) lockWait() (Culprit, bool) {
+	for i, s := range q.statements {
+		if s.What != model.WaitsForLock {
+			continue
+		}
+		for _, holder := range q.statements[i:] {
+			isSameMethod := run.MethodOf(q.call(holder.Operation).Kind) == run.MethodOf(q.call(s.Operation).Kind)
+			if holder.Operation != s.Operation {
+				return eitherCall(s.Operation, holder.Operation), !isSameMethod
+			}
+		}
+	}
+	return Culprit{}, false
+}
+
+func eitherCall(a, b int) Culprit {
+	return Culprit{Sentence: interleaved(a, b) + ", so the bug can be in either call."}
+}
+
+func interleaved(a, b int) string {
+	return fmt.Sprintf("The requests of #%d and #%d were interleaved", min(a, b), max(a, b))
+}
+
+// callOfChecker keeps the call that the checker has named, if that is more than a witness: the checker has traced a later answer
+// back to it, it has mishandled a failed statement, or it has made a change that the contract forbids.
+func (q *inquiry) callOfChecker() (Culprit, bool) {
+	o := q.wrong
+	own := q.statements.of(o.ID)
+	culprit := Culprit{Operation: o.ID}
+	if failed := own.where(func(s run.Statement) bool { return s.IsBroken }); len(failed) > 0 {
+		culprit.Source = failed[0].Source
+		return culprit, true
+	}
+	isChange := o.Kind.Fenced() || o.Kind == model.Complete || o.Kind == model.Prune
+	isForbiddenChange := isChange && o.Answer.Outcome == model.OK && q.reason.Invariant != model.KeysIndependent
+	if q.reason.ShownBy == 0 && !isForbiddenChange {
+		return Culprit{}, false
+	}
+	// A prune on Redis finds its records in an index. If it misses one, the call that keeps the index may be wrong.
+	mayTrustIndex := o.Kind == model.Prune && len(own) > 0 && own[0].IsRedis
+	if mayTrustIndex && q.reason.Invariant == model.ForgottenAfterWindow {
+		return culprit, true
+	}
+	culprit.Source = q.lineOfChange(own)
+	return culprit, true
+}
+
+// bystander blames the calls of one kind that should change nothing, if the plan passes without them.
+func (q *inquiry) bystander() (Culprit, bool) {
+	idle := map[model.Kind][]int{}
+	for i, o := range q.earlier {
+		shouldBeIdle := q.shouldChangeNothing(o, q.earlier[:i])
+		// If the outcome of a call is open, the plan may need a bystander only because its answer settles that.
+		if o.Return > q.wrong.Call || (!shouldBeIdle && !o.Known()) {
+			return Culprit{}, false
+		}
+		if shouldBeIdle {
+			idle[o.Kind] = append(idle[o.Kind], o.ID)
+		}
+	}
+	for _, kind := range slices.Sorted(maps.Keys(idle)) {
+		ids := idle[kind]
+		if !q.passesWithout(ids) {
+			continue
+		}
+		var names []string
+		for _, id := range ids {
+			names = append(names, fmt.Sprintf("#%d", id))
+		}
+		calls := fmt.Sprintf("%s %s", kind, strings.Join(names, " and "))
+		own := q.statements.where(func(s run.Statement) bool { return slices.Contains(ids, s.Operation) })
+		return Culprit{
+			Operation: ids[0],
+			Source:    q.lineOfChange(own),
+			Sentence:  "The plan passes without " + calls + ", which should change nothing.",
+			Arrow:     "the plan passes without " + calls,
+		}, true
+	}
+	return Culprit{}, false
+}
+
+func (q *inquiry) shouldChangeNothing(o *model.Operation, before []*model.Operation) bool {
+	switch {
+	case o.Kind == model.Prune:
+		return q.wrong.Granted()
+	case o.Key != q.wrong.Key:
+		return false
+	case o.Kind == model.Release && slices.ContainsFunc(before, isAcceptedCompletion):
+		return q.wrong.Granted()
+	}
+	return onlyReads(o) || o.Answer.Outcome == model.NotApplied
+}
+
+// onlyReads reports whether a call is a lookup or a refused claim.
+func onlyReads(o *model.Operation) bool {
+	return o.Kind == model.Lookup || (o.Kind.Claims() && o.Known() && !o.Granted())
+}
+
+func isAcceptedCompletion(o *model.Operation) bool {
+	return run.MethodOf(o.Kind) == "Complete" && o.Answer.Outcome == model.OK
+}
+
+// idleWrite blames the call before the wrong answer if it had to change the record, and the server says that it has not.
+func (q *inquiry) idleWrite() (Culprit, bool) {
+	if len(q.earlier) == 0 || !q.wrong.Kind.Claims() {
+		return Culprit{}, false
+	}
+	last := len(q.earlier) - 1
+	o := q.earlier[last]
+	hadToFree := o.Kind == model.Release && !q.wrong.Granted()
+	hadToHold := (o.Kind == model.Extend || isAcceptedCompletion(o)) && q.wrong.Granted()
+	wasDone := slices.ContainsFunc(q.earlier[:last], isAcceptedCompletion)
+	hadToChange := (hadToFree || hadToHold) && !wasDone
+	if !hadToChange || o.Key != q.wrong.Key || o.Answer.Outcome != model.OK {
+		return Culprit{}, false
+	}
+	writes := q.writesOfRecord(q.statements.of(o.ID))
+	if len(writes) == 0 || slices.ContainsFunc(writes, mayHaveChanged) {
+		return Culprit{}, false
+	}
+	return Culprit{
+		Operation: o.ID,
+		Source:    writes.onlyLine(),
+		Sentence:  fmt.Sprintf("%s returned nil although its statement changed nothing (#%d).", run.MethodOf(o.Kind), o.ID),
+		Arrow:     "its statement changed nothing",
+	}, true
+}
+
+// onlyMethod blames the method that all calls have run. The line is known if they leave no choice between statements.
+func (q *inquiry) onlyMethod() (Culprit, bool) {
+	all := q.statements.of(q.wrong.ID)
+	for _, o := range q.earlier {
+		if run.MethodOf(o.Kind) != run.MethodOf(q.wrong.Kind) {
+			return Culprit{}, false
+		}
+		all = append(all, q.statements.of(o.ID)...)
+	}
+	writes := q.writesOfRecord(all)
+	if !q.wrong.Answer.Yes && q.wrong.Kind != model.Deliver {
+		// The code may have refused after a read. A write has decided that only if it can take a claim over.
+		isTakeover := func(s run.Statement) bool { return q.reason.Invariant == model.TakeoverAfterExpiry && canReplace(s) }
+		writes = writes.where(isTakeover)
+	}
+	return Culprit{Operation: q.wrong.ID, Source: cmp.Or(all.work().onlyLine(), writes.onlyLine())}, true
+}
+
+// lineOfChange returns the line with which a call has changed the record. It is empty if there are several candidates.
+func (q *inquiry) lineOfChange(own statements) string {
+	return cmp.Or(own.work().onlyLine(), q.writesOfRecord(own).onlyLine())
+}
+
+// writesOfRecord leaves out the writes to other tables than those of the claims, such as the effect.
+func (q *inquiry) writesOfRecord(some statements) statements {
+	ofClaims := q.statements.where(func(s run.Statement) bool { return q.call(s.Operation).Kind.Claims() })
+	return some.work().where(func(s run.Statement) bool {
+		hasTable := func(claim run.Statement) bool { return strings.Contains(claim.Request, s.Table) }
+		return s.IsWrite && (len(ofClaims) == 0 || slices.ContainsFunc(ofClaims, hasTable))
+	})
+}

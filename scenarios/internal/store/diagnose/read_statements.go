@@ -1,0 +1,65 @@
+package diagnose
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/store/run"
+)
+
+// statements are in the server's order.
+type statements []run.Statement
+
+func (all statements) where(holds func(run.Statement) bool) statements {
+	return slices.DeleteFunc(slices.Clone(all), func(s run.Statement) bool { return !holds(s) })
+}
+
+func (all statements) of(operation int) statements {
+	return all.where(func(s run.Statement) bool { return s.Operation == operation })
+}
+
+// work returns the requests that deal with the store's records.
+func (all statements) work() statements {
+	return all.where(func(s run.Statement) bool {
+		isEffect := strings.Contains(s.Request, "effectonce.effects") || strings.Contains(s.Request, "effectonce_effects") // of ApplyTx
+		return s.What == model.Statement && !s.IsControl && !isEffect && !missedScript(s)
+	})
+}
+
+// onlyLine returns the line that has sent all statements. It is empty if there are several lines.
+func (all statements) onlyLine() string {
+	if len(all) == 0 || slices.ContainsFunc(all, func(s run.Statement) bool { return s.Source != all[0].Source }) {
+		return ""
+	}
+	return all[0].Source
+}
+
+// missedScript reports whether Redis did not know a script yet. The driver then sends its text.
+func missedScript(s run.Statement) bool { return strings.Contains(s.Reply, "NOSCRIPT") }
+
+func isScript(s run.Statement) bool {
+	return s.IsRedis && (strings.Contains(s.Request, "EVAL") || strings.Contains(s.Request, "FCALL"))
+}
+
+// mayHaveChanged is true for each script and each WITH, because their replies do not count the changes.
+func mayHaveChanged(s run.Statement) bool {
+	returnsOldValue := s.IsRedis && (hasWord(s, "GET") || hasWord(s, "GETSET"))
+	countsNewMembers := s.IsRedis && (hasWord(s, "HSET") || hasWord(s, "ZADD"))
+	isOpaque := isScript(s) || hasWord(s, "WITH") || returnsOldValue || countsNewMembers
+	return s.IsWrite && (isOpaque || !s.FoundNothing)
+}
+
+// canReplace reports whether a write can change a record that exists.
+func canReplace(s run.Statement) bool { return isScript(s) || hasWord(s, "UPDATE") }
+
+func hasWord(s run.Statement, word string) bool {
+	isWord := func(w string) bool { return strings.EqualFold(strings.Trim(w, "(;"), word) }
+	return slices.ContainsFunc(strings.Fields(s.Request), isWord)
+}
+
+// WroteClaim reports whether the statements show that the first call has written something.
+func WroteClaim(r *run.Result) bool {
+	isPlainWrite := func(s run.Statement) bool { return mayHaveChanged(s) && !isScript(s) }
+	return slices.ContainsFunc(statements(r.Statements()).of(1), isPlainWrite)
+}
