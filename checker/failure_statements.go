@@ -43,7 +43,7 @@ func (r *Reason) statementsForRows() map[int]string {
 			return nil
 		}
 		previous = s.Operation
-		rows[s.Operation] = strings.TrimSpace(wording.ShortSource(s.Source) + "  " + strings.Map(printableRune, s.Text))
+		rows[s.Operation] = s.withSource(sourceWidth(r.Statements))
 	}
 	return rows
 }
@@ -58,20 +58,29 @@ func (r *Reason) writeStatements(b *strings.Builder) {
 		fmt.Fprintf(b, "   ... %d earlier ones are on the page\n", earlier)
 	}
 	shown := r.Statements[earlier:]
-	sourceWidth := 0
+	width := sourceWidth(shown)
 	for _, s := range shown {
-		if s.Source != "" {
-			sourceWidth = max(sourceWidth, utf8.RuneCountInString(wording.ShortSource(s.Source))+2)
-		}
-	}
-	for _, s := range shown {
-		text := strings.Map(printableRune, wording.ShortTo(s.Text, shownOfStatement))
 		mark := ""
 		if s.IsEvidence {
 			mark = wording.EvidenceMark
 		}
-		fmt.Fprintf(b, "%-3s#%d  w%d  %-*s%s\n", mark, s.Operation, s.Worker, sourceWidth, wording.ShortSource(s.Source), text)
+		fmt.Fprintf(b, "%-3s#%d  w%d  %s\n", mark, s.Operation, s.Worker, s.withSource(width))
 	}
+}
+
+// sourceWidth is the width of the column that has the lines of code.
+func sourceWidth(statements []Statement) (width int) {
+	for _, s := range statements {
+		if s.Source != "" {
+			width = max(width, utf8.RuneCountInString(wording.ShortSource(s.Source))+2)
+		}
+	}
+	return width
+}
+
+func (s Statement) withSource(width int) string {
+	text := strings.Map(printableRune, wording.ShortTo(s.Text, shownOfStatement))
+	return fmt.Sprintf("%-*s%s", width, wording.ShortSource(s.Source), text)
 }
 
 func printableRune(r rune) rune {

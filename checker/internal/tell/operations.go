@@ -188,8 +188,10 @@ func faultLine(f *model.Fault) string {
 	return fmt.Sprintf("       fault %d: %s\n", f.ID, text)
 }
 
-// shownOfResult is how many bytes of each end of a long result a row has.
-const shownOfResult = 16
+const (
+	longestUsualResult = 1 << 10
+	shownOfResult      = 16 // bytes of each end of a long one
+)
 
 func (t *operationTable) call(o *model.Operation) string {
 	var b strings.Builder
@@ -227,7 +229,8 @@ func (t *operationTable) call(o *model.Operation) string {
 	if o.Payload > 1 {
 		b.WriteString(" payload=other")
 	}
-	if o.Kind == model.CompleteResult || o.HasResult && t.results {
+	isUnusual := o.Result == "" || len(o.Result) > longestUsualResult // such a result may be why the plan fails
+	if o.Kind == model.CompleteResult || (o.HasResult && (t.results || isUnusual)) {
 		b.WriteString(" result=" + wording.Plain(wording.Quote(wording.ShortTo(o.Result, shownOfResult))))
 	}
 	return b.String()
@@ -255,7 +258,8 @@ func (t *operationTable) time(o *model.Operation) string {
 		return ""
 	}
 	text := "at " + t.offset(called).String()
-	if o.ReturnedAt != model.NoInstant && o.ReturnedAt.Sub(called) > model.DefaultClockError {
+	tookLong := o.ReturnedAt != model.NoInstant && o.ReturnedAt.Sub(called) > model.DefaultClockError
+	if tookLong && t.offset(o.ReturnedAt) != t.offset(called) {
 		text += "…" + t.offset(o.ReturnedAt).String()
 	}
 	return text

@@ -72,13 +72,13 @@ func blame(r *checker.Reason, c diagnose.Culprit) {
 }
 
 // statementsOf returns the statements of a failure, each with its line. A small plan may use a helper for only one statement, so
-// plain deliveries run too, and show which lines are helpers.
+// the plain calls run too, and show which lines are helpers.
 func (g *Campaign) statementsOf(ctx context.Context, b *sandbox.Sandbox, f *diagnose.Failure) []run.Statement {
 	own := f.Result.Statements()
 	if !slices.ContainsFunc(own, func(s run.Statement) bool { return s.Source != "" }) {
 		return own
 	}
-	plain, err := runTraced(ctx, b, handwritten.FirstDeliveries(g.Planner.Profile))
+	plain, err := runTraced(ctx, b, handwritten.PlainCalls(g.Planner.Profile))
 	if err != nil {
 		return own
 	}

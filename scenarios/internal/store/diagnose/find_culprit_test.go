@@ -51,6 +51,7 @@ func redisStatements(lines []string) (all []run.Statement) {
 		s.Source = words[1]
 		s.Request, s.Reply, _ = strings.Cut(words[2], " → ")
 		s.IsWrite = !strings.HasPrefix(s.Request, "GET")
+		s.Reply, s.IsBroken = strings.CutSuffix(s.Reply, " (lost)")
 		s.FoundNothing = s.Reply == "nil" || s.Reply == "0"
 		all = append(all, s)
 	}
@@ -81,6 +82,12 @@ func TestCulpritIsGuiltyOrUnknown(t *testing.T) {
 			statements: []string{"1 " + claims, "2 done.go SET k ? → OK", "3 claim.go SET k ? EX 30 NX → nil"},
 			line:       "done.go",
 			because:    "Complete left the record without a TTL (#2).",
+		},
+		"TTL in a second request": {
+			calls:      []timedCall{{grantedClaim, 1}, {refusedClaim, 100}},
+			statements: []string{"1 claim.go SETNX k ? → 1 (lost)", "2 claim.go SETNX k ? → 0"},
+			line:       "claim.go",
+			because:    "Begin left the record without a TTL (#1).",
 		},
 		"completion writes nothing": {
 			calls:      claimedAgain,

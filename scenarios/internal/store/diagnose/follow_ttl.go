@@ -30,7 +30,7 @@ func (q *inquiry) lastWriter() (Culprit, bool) {
 	}
 	writes := q.statements.where(func(s run.Statement) bool {
 		isEarlier := q.call(s.Operation).Call < q.wrong.Call
-		return isEarlier && mayHaveChanged(s) && !s.IsBroken && hasWord(s, key)
+		return isEarlier && mayHaveChanged(s) && wasExecuted(s) && hasWord(s, key)
 	})
 	if len(writes) == 0 {
 		return Culprit{}, false

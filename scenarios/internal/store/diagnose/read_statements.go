@@ -42,6 +42,11 @@ func isScript(s run.Statement) bool {
 	return s.IsRedis && (strings.Contains(s.Request, "EVAL") || strings.Contains(s.Request, "FCALL"))
 }
 
+// wasExecuted is also true if the client has not got the server's reply.
+func wasExecuted(s run.Statement) bool {
+	return s.Reply != "no reply" && !strings.HasPrefix(s.Reply, "error ")
+}
+
 // mayHaveChanged is true for each script and each WITH, because their replies do not count the changes.
 func mayHaveChanged(s run.Statement) bool {
 	returnsOldValue := s.IsRedis && (hasWord(s, "GET") || hasWord(s, "GETSET"))

@@ -92,6 +92,7 @@ func (r *Shrinker) Shrink(ctx context.Context, f *Failure) *Failure {
 	}
 	r.waitLonger(ctx) // once more, because a wait may have been dropped
 	r.showConsequence(ctx)
+	r.askAfterIdlePrune(ctx)
 	return r.WithOtherMessages(ctx, r.best)
 }
 

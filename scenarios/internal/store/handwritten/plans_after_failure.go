@@ -86,3 +86,21 @@ func TwoClaimsAtOnce(p target.Profile) *plan.Plan {
 		b.claimAtOnce(1)
 	})
 }
+
+// PlainCalls claims, releases, completes and prunes without any fault, as far as the store has these calls.
+func PlainCalls(p target.Profile) *plan.Plan {
+	return afterFailure(p, plan.Stepped, func(b *planBuilder) {
+		b.longLease = true
+		if b.Releases {
+			b.begin(1)
+			b.call(1, model.Release)
+			b.useMessages(2)
+			b.key = 2
+		}
+		b.begin(1)
+		b.finish(1)
+		if b.Prunes {
+			b.call(1, model.Prune)
+		}
+	})
+}
