@@ -151,7 +151,11 @@ func (r *Shrinker) nearbyKeysOnly() *plan.Plan {
 // askHowKeysEnded adds a claim of each key at the end. A small plan can leave two invariants open as the reason, for
 // example whether a prune removed too little or the record had vanished before; one more claim decides that.
 func (r *Shrinker) askHowKeysEnded(ctx context.Context) bool {
-	f := r.Fails(ctx, withClaimOfEachKey(r.best.Plan))
+	steps := slices.Clone(r.best.Plan.Steps)
+	for k := range r.best.Plan.Keys {
+		steps = append(steps, plan.Step{Worker: 1, Verb: model.Begin, Key: k + 1, Lease: time.Hour})
+	}
+	f := r.Fails(ctx, plan.With(r.best.Plan, steps))
 	if f == nil || f.Judgement.Reason.Invariant == r.best.Judgement.Reason.Invariant {
 		return false
 	}
@@ -160,25 +164,24 @@ func (r *Shrinker) askHowKeysEnded(ctx context.Context) bool {
 	return true
 }
 
-// askAfterIdlePrune adds those claims if the plan ends in a Prune that reports no record. That Prune may only lack a count, and the
+// askAfterIdlePrune adds a claim if the wrong call is a Prune that reports no record. That Prune may only lack a count, and the
 // failure would say so. A refused claim shows that the record is still there.
 func (r *Shrinker) askAfterIdlePrune(ctx context.Context) {
-	reason, h := r.best.Judgement.Reason, r.best.Result.History
-	last := &h.Operations[len(h.Operations)-1]
-	isIdlePrune := last.Kind == model.Prune && last.Answer.Count == 0
-	// The claims of many keys would make a small plan long again.
-	if !isIdlePrune || reason.Invariant != model.ForgottenAfterWindow || len(r.best.Plan.Keys) > 1 {
+	reason := r.best.Judgement.Reason
+	if reason.Invariant != model.ForgottenAfterWindow || reason.ShownBy != 0 || len(reason.Operations) == 0 {
 		return
 	}
-	if f := r.Fails(ctx, withClaimOfEachKey(r.best.Plan)); f != nil && f.Judgement.Reason.Invariant == reason.Invariant {
+	wrong := &r.best.Result.History.Operations[reason.WrongOperation-1]
+	if wrong.Kind != model.Prune || wrong.Answer.Count > 0 {
+		return
+	}
+	at := r.best.Result.Steps[reason.Operations[0]-1] // a Prune names no message, but the first shown call does
+	if at < 0 || r.best.Plan.Steps[at].Key == 0 {
+		return
+	}
+	claim := plan.Step{Worker: 1, Verb: model.Begin, Key: r.best.Plan.Steps[at].Key, Lease: time.Hour}
+	f := r.Fails(ctx, plan.With(r.best.Plan, append(slices.Clone(r.best.Plan.Steps), claim)))
+	if f != nil && f.Judgement.Reason.Invariant == reason.Invariant {
 		r.keep(f)
 	}
-}
-
-func withClaimOfEachKey(p *plan.Plan) *plan.Plan {
-	steps := slices.Clone(p.Steps)
-	for k := range p.Keys {
-		steps = append(steps, plan.Step{Worker: 1, Verb: model.Begin, Key: k + 1, Lease: time.Hour})
-	}
-	return plan.With(p, steps)
 }
