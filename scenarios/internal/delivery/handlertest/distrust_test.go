@@ -30,7 +30,7 @@ func TestOnlyShownCauseExplainsViolation(t *testing.T) {
 		"doubled with a shared client":     {invariant: model.AtMostOneEffect, shares: true},
 		"stuck once, with restored rows":   {invariant: model.EveryMessageEnds, byRows: true, doubt: "control runs"},
 		"doubled once, with restored rows": {invariant: model.AtMostOneEffect, byRows: true, doubt: "control runs"},
-		"doubled once, and with aged data": {invariant: model.AtMostOneEffect, aged: true, doubt: "once with aged data"},
+		"doubled once, and with aged data": {invariant: model.AtMostOneEffect, aged: true, doubt: "happened with aged data"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -137,7 +137,7 @@ const (
 	sharedConnections = "But the workers use each other's connections, so the crash of one hits all; " +
 		"keep them in the function that opens the handler, and not in a variable of the package"
 	jobOverdueOnce    = "That did not happen again. Does the job depend on chance, or need more time than DeferredWork now and then?"
-	onceWithAgedData  = "That happened once with aged data, and not again, so the kit went on in real time"
+	onceWithAgedData  = "That happened with aged data, and not in the runs without shortcuts"
 	onceWithShortcuts = "The kit had taken shortcuts, but control runs did not show them to be the cause. " +
 		"Does the code depend on chance, or on something that it keeps from earlier messages?"
 	onlyWithUsedWorkers = "But that did not happen again with new workers and new data. " +
