@@ -149,6 +149,10 @@ func (s playedSteps) isAsIntended(r handwritten.RiskyCall) bool {
 	if !proof.Granted() || call.Fault != 0 {
 		return false
 	}
+	if r.IsUnclaimed {
+		// A worker that remembers its claims may skip this call, and would not skip a late one. Only a written DONE shows anything.
+		return call.Answer.Outcome == model.OK && s.didNoHarm(r)
+	}
 	return !s.outlastedLease(r)
 }
 

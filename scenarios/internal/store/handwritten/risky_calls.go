@@ -24,6 +24,8 @@ type RiskyCall struct {
 	Proof int
 	// Asks is a Begin after the end of every lease. It is refused only if the message is DONE.
 	Asks int
+	// IsUnclaimed says that no Begin came before the call. Its Proof is any grant.
+	IsUnclaimed bool
 }
 
 // ObservedRisks returns the plans for the risks that the test accepts.
@@ -129,18 +131,32 @@ func (b *riskBuilder) lateCompletions(completion model.Kind) {
 		b.finish(2)
 	}
 	b.ask()
-	if b.forgetAll() {
+	switch {
+	case b.forgetAll():
 		proof := b.claim(2, sameAge)
 		b.key = forgotten
 		b.risk(completion, model.FoundNothing, proof)
 		b.ask()
-	} else if b.Releases && !b.HasServer {
+	case b.Releases && !b.HasServer:
 		b.afterSuccessorsRelease(completion)
+	case completion == model.Complete && b.Contract.AcceptsMissing:
+		b.withoutClaim(claim)
 	}
 }
 
-// afterSuccessorsRelease is the only way to an absent record in a store that never forgets. A release in memory deletes the record.
-// A server needs no such step, because its replies show what a completion has found.
+// withoutClaim completes a message that has never had a record. A store that never forgets has no other absent record, and the
+// reply to a blind write, such as a SET or an upsert, does not show what it has found.
+func (b *riskBuilder) withoutClaim(anyGrant int) {
+	key := len(b.p.Keys) + 1
+	b.useMessages(key)
+	b.key = key
+	b.risk(model.Complete, model.FoundNothing, anyGrant)
+	b.last().Claim = plan.NoClaim
+	b.calls[len(b.calls)-1].IsUnclaimed = true
+	b.ask()
+}
+
+// afterSuccessorsRelease is a way to an absent record in a store that never forgets, because a release in memory deletes the record.
 func (b *riskBuilder) afterSuccessorsRelease(completion model.Kind) {
 	key := len(b.p.Keys) + 1
 	b.useMessages(key)

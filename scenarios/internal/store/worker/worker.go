@@ -113,7 +113,8 @@ func (w *Worker) Prepare(s *plan.Step, h *Handle, o *model.Operation) bool {
 		if h.CommitsByKey && s.Effect != 0 {
 			o.Effect = w.effect(o, s)
 		}
-		return h.Store != nil && !h.Lacks(model.Complete) && (claimed || !h.NeedsClaim)
+		asksForNoClaim := s.Claim == plan.NoClaim && h.target.Contract.AcceptsMissing // such a store has accepted that in its set-up
+		return h.Store != nil && !h.Lacks(model.Complete) && (claimed || !h.NeedsClaim || asksForNoClaim)
 	case model.CompleteClaim:
 		return h.Fencer != nil && w.present(s, h, o)
 	case model.CommitEffect:
