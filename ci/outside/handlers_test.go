@@ -99,13 +99,13 @@ func (r result) check(t *testing.T, want, all string) {
 	case got != want || (r.action == "pass") != (want == ""):
 		t.Errorf("%s, found %q, want %q:\n%s", r.action, got, want, r.output)
 	case sentStatement.MatchString(r.output) && !ownLine.MatchString(r.output):
-		t.Errorf("the failure points at no line of the team:\n%s", r.output)
+		t.Errorf("the marked steps have no line of the team:\n%s", r.output)
 	}
 }
 
 var (
 	sentStatement = regexp.MustCompile(`(?m)^ *>.*→`)
-	ownLine       = regexp.MustCompile(`Look at \w+\.go:\d+`)
+	ownLine       = regexp.MustCompile(`(?m)^ *>.* \w+\.go:\d+`)
 )
 
 // resultsOf reads the output of go test -json.
