@@ -86,6 +86,7 @@ func TestJobIsNamedOnlyAfterItsOwnMessage(t *testing.T) {
 	} {
 		told := checker.TellDeliveries(&model.DeliveryLog{Events: []model.DeliveryEvent{
 			{What: model.Delivered, Message: 1, Delivery: 1, Worker: 1}, second, {What: model.JobBegins, Message: 1, Delivery: 1001, Worker: 1},
+			{What: model.EffectApplied, Message: 1, Delivery: 1001, Worker: 1},
 		}})
 		if told[2].Text != want {
 			t.Errorf("%q, want %q", told[2].Text, want)

@@ -1,9 +1,6 @@
 package model
 
-import (
-	"fmt"
-	"time"
-)
+import "fmt"
 
 // KeyState is one state that the contract allows a record to be in between two operations. Equal states have the
 // same future, so it must stay comparable.
@@ -60,9 +57,16 @@ func (s KeyState) Describe(h *History) string {
 		if s.byConsumer {
 			return s.describeConsumed("")
 		}
-		return s.describeClaim(h)
+		if s.Claim == 0 {
+			return fmt.Sprintf("PROCESSING, replayed, attempts %d, claimable at once", s.Attempts)
+		}
+		text := fmt.Sprintf("PROCESSING, claimed by #%d, attempts %d, lease until %s", s.Claim, s.Attempts, s.lease.describe(h))
+		if s.Released {
+			text += ", released"
+		}
+		return text
 	case Done:
-		text := "DONE at " + s.updated.describeRoughly(h)
+		text := "DONE at " + s.updated.describe(h)
 		if s.Claim > 0 {
 			text += fmt.Sprintf(" by the claim of #%d", s.Claim)
 		}
@@ -75,33 +79,12 @@ func (s KeyState) Describe(h *History) string {
 	}
 }
 
-// describeClaim leaves out the fields that the store lacks.
-func (s KeyState) describeClaim(h *History) string {
-	c := h.Contract.WithDefaults()
-	attempts := ""
-	if !c.NoAttempts {
-		attempts = fmt.Sprintf(", attempts %d", s.Attempts)
-	}
-	if s.Claim == 0 {
-		return "PROCESSING, replayed" + attempts + ", claimable at once"
-	}
-	text := fmt.Sprintf("PROCESSING, claimed by #%d%s", s.Claim, attempts)
-	isFree := s.Released && c.ReleasesAtOnce
-	if !c.NoLease && !isFree {
-		text += ", lease until " + s.lease.describeRoughly(h)
-	}
-	if s.Released {
-		text += ", released"
-	}
-	return text
-}
-
 // LeaseUntil returns when the claim can be taken over, in the words of Describe. It is empty without a claim.
 func (s KeyState) LeaseUntil(h *History) string {
 	if s.State != Processing || s.Claim == 0 || s.byConsumer {
 		return ""
 	}
-	return s.lease.describeRoughly(h)
+	return s.lease.describe(h)
 }
 
 // DoneAt returns when the message was completed, in the words of Describe. It is empty unless the message is DONE.
@@ -109,7 +92,7 @@ func (s KeyState) DoneAt(h *History) string {
 	if s.State != Done {
 		return ""
 	}
-	return s.updated.describeRoughly(h)
+	return s.updated.describe(h)
 }
 
 // describe returns the span in words, as offsets from the history's epoch.
@@ -125,29 +108,6 @@ func (s span) describe(h *History) string {
 		return h.Offset(s.from).String()
 	}
 	return fmt.Sprintf("%v…%v", h.Offset(s.from), h.Offset(s.to))
-}
-
-// describeRoughly is describe for a sentence. The ends of a short span come from the error of the clock, so they mean nothing.
-func (s span) describeRoughly(h *History) string {
-	isShort := s.from != s.to && s.to.Sub(s.from) <= 4*DefaultClockError
-	if isShort {
-		middle := s.from.Add(s.to.Sub(s.from) / 2)
-		return "about " + h.Offset(h.rounded(middle)).String()
-	}
-	return span{h.rounded(s.from), h.rounded(s.to)}.describe(h)
-}
-
-// rounded keeps the milliseconds of a short plan, and the tenths of a second of a long one. On the caller's clock the plan has
-// chosen each instant, so it stays.
-func (h *History) rounded(i Instant) Instant {
-	if h.Contract.Clock != ServerClock || i == NoInstant || i == firstInstant || i == lastInstant {
-		return i
-	}
-	offset := h.Offset(i)
-	if offset.Abs() < 10*time.Second {
-		return h.Epoch.Add(offset.Round(time.Millisecond))
-	}
-	return h.Epoch.Add(offset.Round(100 * time.Millisecond))
 }
 
 func (s KeyState) describeConsumed(text string) string {
