@@ -41,7 +41,7 @@ func (j *Judge) describe(h *model.History, rules *model.Rules, id model.Invarian
 	case id == model.AtMostOneEffect || id == model.NoLostEffect || found.event.Kind == model.Deliver:
 		return answer + ", but " + arrow + ".", arrow // the table lists the effects, which matter more than the record
 	case right != nil && id != model.StaleClaimRefused:
-		return answer + ", but " + arrow + ". The record should now be " + right.Describe(h) + ".", arrow
+		return answer + ", but " + arrow + ". The record should now be " + right.Summary(h) + ".", arrow
 	case record != "" && !strings.HasSuffix(arrow, record): // "already DEAD" needs no second DEAD
 		return answer + ", but " + arrow + ". Before that, the record was " + record + ".", arrow
 	}
@@ -176,7 +176,7 @@ func recordBefore(h *model.History, found *violation) string {
 	}
 	var states []string
 	for _, s := range found.before {
-		if d := s.Describe(h); !slices.Contains(states, d) {
+		if d := s.Summary(h); !slices.Contains(states, d) {
 			states = append(states, d)
 		}
 	}
