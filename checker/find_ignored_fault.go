@@ -37,7 +37,8 @@ func (j *Judge) findIgnoredFault(rules *model.Rules, found *violation) {
 // other calls, and for one with an effect, whose text is about the ledger.
 func (j *Judge) ignoredFault(e *model.Event) string {
 	hasSucceeded := e.Known() && e.Answer.Outcome == model.OK
-	if e.Fault == 0 || !hasSucceeded || !e.Kind.Keyed() || e.Effect.ID != "" {
+	isAboutRecord := e.Kind.Keyed() && e.Effect.ID == ""
+	if e.Fault == 0 || !hasSucceeded || !isAboutRecord {
 		return ""
 	}
 	why := whyNotExecuted(&j.sequential.faults[e.Fault-1])

@@ -56,7 +56,8 @@ func (s span) describeRoughly(h *History) string {
 // rounded keeps the milliseconds of a short plan, and the tenths of a second of a long one. On the caller's clock the plan has
 // chosen each instant, so it stays.
 func (h *History) rounded(i Instant) Instant {
-	if h.Contract.Clock != ServerClock || i == NoInstant || i == firstInstant || i == lastInstant {
+	isOpenEnd := i == firstInstant || i == lastInstant
+	if h.Contract.Clock != ServerClock || i == NoInstant || isOpenEnd {
 		return i
 	}
 	offset := h.Offset(i)

@@ -80,7 +80,8 @@ func (t Trace) hasCommittedBy(at time.Duration) bool {
 func (t Trace) unfencedMark(claimedBy time.Duration) messagelog.Step {
 	claim := last(t.Changes(0, claimedBy))
 	return last(t.where(func(e *messagelog.Step) bool {
-		return e.IsChange() && e.Transaction > 0 && e.At >= claimedBy && e.Touches(claim)
+		isInTransaction := e.IsChange() && e.Transaction > 0
+		return isInTransaction && e.At >= claimedBy && e.Touches(claim)
 	}))
 }
 
@@ -123,14 +124,16 @@ func (r repetition) howBothPassed() Advice {
 	writes := slices.Concat(r.a.Changes(0, messagelog.Never), r.b.Changes(0, messagelog.Never))
 	beforeEffect := func(holds func(*messagelog.Step) bool) messagelog.Step {
 		return last(r.b.where(func(e *messagelog.Step) bool {
-			return e.IsRequest() && e.At < r.second.At && e.TouchesAny(writes) && holds(e)
+			isEarlierRequest := e.IsRequest() && e.At < r.second.At
+			return isEarlierRequest && e.TouchesAny(writes) && holds(e)
 		}))
 	}
 	refused := beforeEffect((*messagelog.Step).IsNoOpWrite)
 	lock := beforeEffect(func(e *messagelog.Step) bool { return e.IsChange() && !r.second.Transaction })
 	check := beforeEffect(func(e *messagelog.Step) bool { return !e.IsChange() && e.Table() == "" && e.FoundNothing() })
 	release := first(r.a.where(func(e *messagelog.Step) bool {
-		return e.IsChange() && r.first.At < e.At && e.At < lock.At && e.Touches(lock)
+		isBetween := r.first.At < e.At && e.At < lock.At
+		return e.IsChange() && isBetween && e.Touches(lock)
 	}))
 	waited := r.b.writeAfterWait()
 	switch {

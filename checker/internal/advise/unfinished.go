@@ -111,7 +111,8 @@ func (j *Loop) rebalanceBefore(m *messagelog.Message, commit model.DeliveryEvent
 		}
 		isJoin := !isOwn && e.What == model.LoopStarted
 		isExpiry := isOwn && e.What == model.SessionOver
-		if isAtWork && e.At >= published.At && (isJoin || isExpiry) {
+		mayHaveMessage := isAtWork && e.At >= published.At
+		if mayHaveMessage && (isJoin || isExpiry) {
 			rebalance, found = e, true
 		}
 	}

@@ -21,7 +21,7 @@ func loopStory(l *model.DeliveryLog, message string) []messagelog.Step {
 		switch {
 		case isOwn(&e), e.What.OfWorker():
 		case hasOrderlyStop && e.What == model.OffsetCommitted: // the last commit before the stop may be too low
-		case matters[e.Message] && (e.Delivery > 0 || e.What.IsFault() || e.What == model.NeverWorks):
+		case matters[e.Message] && (e.Delivery > 0 || isBreakage(&e)):
 			nameMessage(&e, all[e.Message-1], TermsOf(l))
 		default:
 			continue
@@ -41,13 +41,21 @@ func messagesThatMatter(told []messagelog.Step, all []*messagelog.Message, messa
 	}
 	passed := slices.IndexFunc(told, func(e messagelog.Step) bool { return e.IsWrong && wording.MessageName(e.Message) == message })
 	for _, e := range told {
-		isAtCommit := passed >= 0 && e.What == model.Published && e.Partition == told[passed].Partition && e.Offset == told[passed].Offset
-		isFault := (e.What.IsFault() || e.What == model.NeverWorks) && e.Detail != model.EndOfTest
-		if e.Message > 0 && (isAtCommit || isFault) {
+		isAtCommit := passed >= 0 && isPublishedAt(&e, &told[passed])
+		if e.Message > 0 && (isAtCommit || isBreakage(&e)) {
 			matters[e.Message] = true
 		}
 	}
 	return matters
+}
+
+func isPublishedAt(e, commit *messagelog.Step) bool {
+	return e.What == model.Published && e.Partition == commit.Partition && e.Offset == commit.Offset
+}
+
+// isBreakage reports whether the plan has broken a delivery or a message.
+func isBreakage(e *messagelog.Step) bool {
+	return (e.What.IsFault() || e.What == model.NeverWorks) && e.Detail != model.EndOfTest
 }
 
 // nameMessage says to which other message a step belongs, unless its text has an offset. A read gets no name, because the log
@@ -57,7 +65,8 @@ func nameMessage(e *messagelog.Step, m *messagelog.Message, terms Terms) {
 		return
 	}
 	published, found := m.First(model.Published)
-	if found && e.Text != "" && e.What != model.Delivered && !e.What.HasOffset() {
+	showsOffset := e.What == model.Delivered || e.What.HasOffset()
+	if found && e.Text != "" && !showsOffset {
 		e.Text = fmt.Sprintf("for %s %d: %s", terms.Offset, published.Offset, e.Text)
 	}
 }

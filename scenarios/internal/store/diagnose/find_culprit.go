@@ -197,7 +197,8 @@ func (q *inquiry) shouldChangeNothing(o *model.Operation, before []*model.Operat
 
 // onlyReads reports whether a call is a lookup or a refused claim.
 func onlyReads(o *model.Operation) bool {
-	return o.Kind == model.Lookup || (o.Kind.Claims() && o.Known() && !o.Granted())
+	isRefusedClaim := o.Kind.Claims() && o.Known() && !o.Granted()
+	return o.Kind == model.Lookup || isRefusedClaim
 }
 
 func isAcceptedCompletion(o *model.Operation) bool {

@@ -18,7 +18,8 @@ import (
 func (q *inquiry) lastWriter() (Culprit, bool) {
 	asked := q.statements.of(q.wrong.ID).work()
 	hasCrash := slices.ContainsFunc(q.earlier, func(o *model.Operation) bool { return o.Kind == model.ServerCrash })
-	if len(asked) == 0 || !asked[0].IsRedis || hasCrash || !q.wrong.Kind.Claims() {
+	isOnRedis := len(asked) > 0 && asked[0].IsRedis
+	if !isOnRedis || hasCrash || !q.wrong.Kind.Claims() {
 		return Culprit{}, false
 	}
 	if isScript(asked[0]) {
@@ -30,7 +31,8 @@ func (q *inquiry) lastWriter() (Culprit, bool) {
 	}
 	writes := q.statements.where(func(s run.Statement) bool {
 		isEarlier := q.call(s.Operation).Call < q.wrong.Call
-		return isEarlier && mayHaveChanged(s) && wasExecuted(s) && hasWord(s, key)
+		isWrite := mayHaveChanged(s) && wasExecuted(s)
+		return isEarlier && isWrite && hasWord(s, key)
 	})
 	if len(writes) == 0 {
 		return Culprit{}, false
@@ -68,7 +70,8 @@ func (q *inquiry) lastCompletion() (Culprit, bool) {
 	c := q.history.Contract
 	isOfWindow := q.reason.Invariant == model.RememberedInWindow || q.reason.Invariant == model.ForgottenAfterWindow
 	writers := slices.DeleteFunc(slices.Clone(q.earlier), onlyReads)
-	if !isOfWindow || !c.LeaseIsRecord || c.Retention != model.ByItself || len(writers) == 0 {
+	expiresByTTL := c.LeaseIsRecord && c.Retention == model.ByItself
+	if !isOfWindow || !expiresByTTL || len(writers) == 0 {
 		return Culprit{}, false
 	}
 	last := writers[len(writers)-1]
