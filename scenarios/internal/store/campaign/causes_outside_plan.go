@@ -95,7 +95,7 @@ func (g *Campaign) harnessHint(result *run.Result, r *checker.Reason) string {
 		return "Harness.Effects found no effect at all, even for new messages without a fault: either none is written, or it reads another place."
 	case g.ignoresClock() && needsClock(r.Invariant, shown):
 		return "The consumer never read Env.Now, so the plan's time did not pass for it."
-	case g.found.NeedsClaim && r.Invariant == model.TakeoverAfterExpiry && g.mayHaveReaper(h):
+	case g.found.NeedsClaim && r.Invariant == model.TakeoverAfterExpiry && g.mayHaveReaper(h, shown):
 		return "If a reaper frees expired claims, set Contract.ClockError above its interval."
 	case (r.Invariant == model.RememberedInWindow || r.Invariant == model.DoneStaysDone) && follows(model.Release, shown, r):
 		return "Release must leave a DONE record alone: workers also release in a defer, and after a completion that returned an error but took effect."
@@ -138,9 +138,13 @@ func grantsTwiceInARow(shown []model.Operation) bool {
 }
 
 // mayHaveReaper reports whether a history in real time passes if leases may end a little later, as they do if a reaper frees them.
-func (g *Campaign) mayHaveReaper(h *model.History) bool {
+func (g *Campaign) mayHaveReaper(h *model.History, shown []model.Operation) bool {
 	if !g.Target.RealTime() || h.Contract.ClockError != 0 {
 		return false
+	}
+	refusals := slices.DeleteFunc(slices.Clone(shown), func(o model.Operation) bool { return !o.Kind.Claims() || o.Granted() })
+	if len(refusals) > 1 {
+		return false // the earlier refusal may have prolonged the lease
 	}
 	late := *h
 	late.Contract.ClockError = 4 * model.DefaultClockError
