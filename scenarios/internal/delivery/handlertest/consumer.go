@@ -1,11 +1,8 @@
 package handlertest
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"runtime/debug"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -17,7 +14,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/solo"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
 
 // consumer is one instance of the team's program: its handler, with connections of its own.
@@ -72,16 +68,11 @@ func (s *suite) takeConsumer(ctx context.Context, l *rig.Lane, pool *proxy.Sessi
 	}
 	began := time.Now()
 	c, err := s.launch(ctx, l, pool, offset, follow)
-	if err != nil || s.loop != nil {
-		return c, err
-	}
-	launched := time.Since(began)
-	if err := s.awaitReady(ctx, c); err != nil {
+	if err != nil {
 		return nil, err
 	}
-	if c.HasProcesses() {
-		s.noteStart(time.Since(began))
-		s.workers.standby.noteStart(c, launched, time.Since(began))
+	if err := s.program.awaitReady(ctx, c, began); err != nil {
+		return nil, err
 	}
 	return c, nil
 }
@@ -134,44 +125,10 @@ func (s *suite) launch(ctx context.Context, l *rig.Lane, pool *proxy.SessionPool
 		return c.processOwner.Load().callerOf(r).send(ctx, r)
 	})
 	follow(c)
-	if s.loop != nil {
-		if err := s.startLoop(ctx, c, env, offset); err != nil {
-			return nil, errors.Join(err, c.Close(ctx))
-		}
-		return c, nil
-	}
-	err = timeout.Call(ctx, func(ctx context.Context) (err error) {
-		defer func() {
-			switch p := recover().(type) {
-			case nil:
-			case OpenError:
-				err = p.error
-			default: // as an error, its text is masked
-				err = fmt.Errorf("panic: %v\n%s", p, debug.Stack())
-			}
-		}()
-		c.handle, err = s.OpenHandler(ctx, env)
-		if err == nil && c.handle == nil {
-			err = errors.New("the harness returned neither a handler nor an error")
-		}
-		return err
-	})
-	if err != nil {
-		return nil, s.failToOpen(ctx, c, cmp.Or(c.AwaitProcesses(ctx), err))
+	if err := s.program.open(ctx, c, env, offset); err != nil {
+		return nil, errors.Join(err, c.Close(ctx))
 	}
 	return c, nil
-}
-
-// awaitReady closes a consumer whose processes do not get ready.
-func (s *suite) awaitReady(ctx context.Context, c *consumer) error {
-	if err := c.AwaitProcesses(ctx); err != nil {
-		return s.failToOpen(ctx, c, err)
-	}
-	return nil
-}
-
-func (s *suite) failToOpen(ctx context.Context, c *consumer, why error) error {
-	return errors.Join(s.Errorf("open the handler: %w", why), c.Close(ctx))
 }
 
 // Close also ends the addresses of the consumer's providers.

@@ -32,16 +32,16 @@ func (s *suite) noteFault(f plan.Fault, fired, retried bool) {
 
 // Describe implements [rig.Entry].
 func (s *suite) Describe(r *checker.Report) {
-	if r.Verdict != checker.Violated {
-		r.KeepEvidence(&s.clean.seenEarly)
-	}
-	if s.loop != nil {
-		s.describeLoop()
-		return
-	}
+	s.keepEarlyEvidence(r)
 	s.describeHandler()
 	s.NotCheckedIf(s.isStory, "events about two things at once, and outages and panics at each request; a test without Events has them")
 	s.jobs.Describe()
+}
+
+func (s *suite) keepEarlyEvidence(r *checker.Report) {
+	if r.Verdict != checker.Violated {
+		r.KeepEvidence(&s.clean.seenEarly)
+	}
 }
 
 func (s *suite) describeHandler() {

@@ -86,14 +86,9 @@ func (x *execution) deliver(ctx context.Context, steps []plan.Step, why string) 
 	begun := make(chan struct{})
 	defer close(begun)
 	ctx = context.WithValue(ctx, batchKey{}, &d.batch)
-	d.Call = x.Group.Go(ctx, c.Instance, script, func(ctx context.Context, call *instance.Call) error {
+	d.Call = x.Group.Go(ctx, c.Instance, script, func(ctx context.Context, _ *instance.Call) error {
 		<-begun // d.Call is set, and the plan knows the delivery
-		if c.loop != nil {
-			return d.consume(ctx)
-		}
-		err := c.handle(ctx, messages[0])
-		_ = call.At(ctx, &instance.Stop{Point: plan.AfterComplete}) // the stop after a watched effect that was the last request
-		return err
+		return x.suite.program.deliver(ctx, d, messages[0])
 	})
 	x.Mu.Lock()
 	defer x.Mu.Unlock()

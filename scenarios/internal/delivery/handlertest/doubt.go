@@ -14,9 +14,6 @@ import (
 // PlayPatiently implements [playscenes.Player]. A message that seems stuck may only need more time: for a lease that is longer than
 // the kit believes, or because the machine is busy.
 func (s *suite) PlayPatiently(ctx context.Context, stuck *playscenes.Outcome) (*playscenes.Outcome, error) {
-	if s.loop != nil {
-		return nil, s.loop.endsSearch(stuck)
-	}
 	if stuck.Log.Has(model.JobOverdue) {
 		return s.jobs.AwaitSlowSweeper(stuck, func(patience time.Duration) (*playscenes.Outcome, error) {
 			m := faithfully()

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -13,12 +12,10 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/envelope"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/solo"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
 
 // This file searches the schedules of a consume loop. Its scenes have passed on a shared broker, so only a lost or a doubled effect
@@ -122,75 +119,6 @@ func whyNotSearched(ctx context.Context, r *checker.Report, err error) string {
 	return r.Limit
 }
 
-// scenesOfLoop returns the failures after the end of a lease. They lie beyond the least bound of the search, and the plans on a
-// shared broker never age the claim of a live worker.
-func (s *suite) scenesOfLoop() [][]playscenes.Scene {
-	if s.Claimless || s.Upstream == "" {
-		return nil
-	}
-	scenes := s.lateFailures()
-	for i := range scenes {
-		scenes[i].Random, scenes[i].Otherwise = true, nil // the pass does not list them
-	}
-	return [][]playscenes.Scene{scenes}
-}
-
-// probeLoop finds out whether the loop commits at once, and whether its requests depend on the offset.
-func (s *suite) probeLoop(ctx context.Context) error {
-	if s.loop == nil {
-		return nil
-	}
-	const rounds = 3
-	l := s.loop
-	m := faithfully()
-	roundsWithOffset := 0
-	shortestLag := time.Hour
-	l.isKnown.Store(false)
-	for range rounds {
-		err := s.execute(ctx, planOf("w1 deliver k1; w1 deliver k2"), m, func(_ context.Context, x *execution) error {
-			d := x.lastDelivery() // if the loop commits on a timer, the second message has waited for a whole period
-			if d.parts[0].message == 1 || !d.acknowledged(d.parts[0]) {
-				shortestLag = time.Hour
-				return nil
-			}
-			shortestLag = min(shortestLag, d.lag)
-			l.sharesPartition = d.consumer.loop.SharesPartition()
-			l.lag.Store(max(l.lag.Load(), int64(min(d.lag, maxCommitLag))))
-			if d.sendsOffset() {
-				roundsWithOffset++
-			}
-			return nil
-		})
-		if err != nil {
-			return err
-		}
-		if shortestLag > 2*maxCommitLag {
-			break
-		}
-	}
-	if shortestLag > maxCommitLag {
-		return unsearchable(fmt.Sprintf("the loop does not commit a message within %v of its work; commit at once in the test, or test its handler, too", maxCommitLag))
-	}
-	if roundsWithOffset == rounds {
-		l.usesOffsets.Store(true)
-	}
-	l.isKnown.Store(true)
-	return s.restore(ctx, s.First)
-}
-
-// sendsOffset reports whether a request has the offset of the delivery's message, or the next one.
-func (d *delivery) sendsOffset() bool {
-	offset, has := d.execution.offsets[d.parts[0].sent.ID]
-	for _, stop := range d.Trace() {
-		for _, form := range append(envelope.OnWire(strconv.FormatInt(offset, 10)), envelope.OnWire(strconv.FormatInt(offset+1, 10))...) {
-			if has && stop.Request.Index(form) >= 0 {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 // overlaps reports whether the real broker can give two consumers two messages at once. Messages about one event have one key,
 // and so one partition. It is true for a handler, where l is nil.
 func (l *Loop) overlaps(ofOneEvent bool) bool {
@@ -206,20 +134,4 @@ func (l *Loop) endsSearch(o *playscenes.Outcome) error {
 		return nil
 	}
 	return unsearchable(fmt.Sprintf("a message did not end when %s, while each consumer had a broker to itself", o.Log.Scene))
-}
-
-// describeLoop lists what the search leaves out.
-func (s *suite) describeLoop() {
-	l := s.loop
-	l.gaps = s.gapsOfSearch()
-	add := func(holds bool, gap string) {
-		if holds {
-			l.gaps = append(l.gaps, gap)
-		}
-	}
-	add(true, "schedules of two messages inside one consumer, as in a pool of workers")
-	add(!l.overlaps(false) && l.Acks, "schedules with two messages, because the consumer's settings let only one instance have messages at a time")
-	add(!l.overlaps(false) && !l.Acks, "schedules with two messages, because those of this test have one key, and so one partition (option Key)")
-	add(l.hasMoved.Load(), "in schedules, the loss of a message that the loop has moved to a retry or a dead letter")
-	add(l.hasSlept.Load(), fmt.Sprintf("in schedules, what the loop does after a pause of more than %v; the kit crashed it there", s.silenceTimeout(true).Round(timeout.CheckEvery)))
 }

@@ -23,12 +23,6 @@ import (
 // mostMessages bounds what the broker of a consumer holds.
 const mostMessages = 200
 
-// startLoop is the way to open a consumer that is a loop.
-func (s *suite) startLoop(ctx context.Context, c *consumer, env adapters.Env, offset int64) (err error) {
-	c.loop, err = s.loop.Start(ctx, adapters.LoopEnv{Env: env, Message: c.receive}, offset)
-	return err
-}
-
 // receive is env.Message.
 func (c *consumer) receive(value []byte) adapters.Message {
 	if c.IsDead() {

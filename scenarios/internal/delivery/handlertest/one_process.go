@@ -20,15 +20,34 @@ const lockPatience = 20 * time.Millisecond
 var errKeepsFirstPool = errors.New("a second worker sent its requests through the connections of the first one, so your code opens them only once, as with sync.Once. " +
 	"They end when the kit crashes that worker; open them again in each call of the function that opens the handler")
 
-// findSharedConnections opens a second worker, and looks through whose connections each one sends.
+// findSharedConnections finds out whether all workers are one process.
 func (s *suite) findSharedConnections(ctx context.Context) error {
+	borrowers, err := s.findBorrowers(ctx)
+	if err != nil {
+		return err
+	}
+	if borrowers.second && !borrowers.first {
+		return s.Errorf("%w", errKeepsFirstPool)
+	}
+	s.workers.isOneProcess = borrowers.first || s.Config.OneInstance
+	if s.workers.isOneProcess && !s.Config.OneInstance {
+		s.Undecided("the workers share their connections, so the kit tested your code as one process, in which a lock in memory can hide a race. " +
+			"Keep the connections in the function that opens the handler, or say with the option OneInstance that your service has one instance")
+	}
+	return nil
+}
+
+// borrowers says which of two workers has sent its requests through the connections of the other one.
+type borrowers struct{ first, second bool }
+
+// findBorrowers opens two workers, and looks through whose connections each one sends.
+func (s *suite) findBorrowers(ctx context.Context) (borrowers, error) {
 	if s.Upstream == "" {
-		s.workers.isOneProcess = s.Config.OneInstance
-		return nil
+		return borrowers{}, nil
 	}
 	m := s.withIdleWorkers().forPurpose(probingConnections)
 	p := planOf("w1 deliver k1; w2 deliver k2")
-	var borrows [2]bool // by worker: it has sent its requests through the connections of the other one
+	var borrows [2]bool // by worker
 	err := s.execute(ctx, plan.With(p, nil), m, func(ctx context.Context, x *execution) error {
 		for i := range p.Steps {
 			c, err := x.consumer(ctx, &p.Steps[i])
@@ -50,22 +69,10 @@ func (s *suite) findSharedConnections(ctx context.Context) error {
 		}
 		return nil
 	})
-	isShared := borrows[0] || borrows[1]
-	if isShared {
+	if borrows[0] || borrows[1] {
 		err = errors.Join(err, s.closeIdle(ctx, s.First))
 	}
-	if err == nil && s.loop != nil && isShared {
-		return unsearchable("the consumers use each other's connections; keep them in the function of the loop, and not in a variable of the package")
-	}
-	if err == nil && borrows[1] && !borrows[0] {
-		return s.Errorf("%w", errKeepsFirstPool)
-	}
-	s.workers.isOneProcess = borrows[0] || s.Config.OneInstance
-	if s.workers.isOneProcess && !s.Config.OneInstance {
-		s.Undecided("the workers share their connections, so the kit tested your code as one process, in which a lock in memory can hide a race. " +
-			"Keep the connections in the function that opens the handler, or say with the option OneInstance that your service has one instance")
-	}
-	return errors.Join(err, s.restore(ctx, s.First))
+	return borrowers{first: borrows[0], second: borrows[1]}, errors.Join(err, s.restore(ctx, s.First))
 }
 
 // awaitPreviousInstance waits for the deliveries of the previous instance, because they would reach the server through the connections of

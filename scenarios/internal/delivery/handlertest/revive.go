@@ -27,9 +27,6 @@ const (
 // startsSlowly reports whether it pays to save starts. Nothing shows how long a job worker takes before its first plan.
 func (s *suite) startsSlowly() bool {
 	took := time.Duration(s.workers.shortestStart.Load())
-	if s.loop != nil {
-		return false
-	}
 	return took > quickStart || (took > 0 && s.defersWork)
 }
 

@@ -55,13 +55,20 @@ type subject struct {
 // test runs on reused Postgres backends, and once more on new ones if the handler can tell them apart.
 func (sub subject) test(ctx context.Context) (checker.Report, error) {
 	s := sub.newSuite()
-	report, err := s.Test(ctx, s, sub.found)
+	report, err := s.Test(ctx, sub.entryOf(s), sub.found)
 	if report.Verdict == checker.Violated || ctx.Err() != nil || !s.mayHaveFailedByReuse(err) {
 		return report, err
 	}
 	s = sub.newSuite()
 	s.useNewBackends("the test failed on reused ones")
-	return s.Test(ctx, s, sub.found)
+	return s.Test(ctx, sub.entryOf(s), sub.found)
+}
+
+func (sub subject) entryOf(s *suite) rig.Entry {
+	if sub.loop != nil {
+		return s.asLoop(sub.loop)
+	}
+	return s
 }
 
 func (sub subject) newSuite() *suite {
@@ -83,7 +90,8 @@ func (sub subject) newSuite() *suite {
 		s.InsteadOfPlans = func(series *playscenes.Series) (checker.Report, error) { return sub.insteadOfPlans(s, series) }
 	}
 	s.jobs = jobs.NewProfile(s.Rig, testOfJobs{s})
-	s.setWorkload(sub.loop)
+	s.program = handlerProgram{s}
+	s.setWorkload()
 	if statement := h.EffectStatement; statement != nil {
 		h.EffectStatement = func(namespace, messageID, effectID string) string {
 			s.habits.writesRows.Store(true)
@@ -95,6 +103,22 @@ func (sub subject) newSuite() *suite {
 
 // SetUp implements [rig.Entry].
 func (s *suite) SetUp(ctx context.Context) error {
+	if err := s.setUpFirstLane(ctx); err != nil {
+		return err
+	}
+	if s.defersWork && s.Upstream != "" {
+		s.workers.canKeepJobWorkers = s.workers.shortestStart.Load() > 0 && s.First.Data.Restores()
+	}
+	if err := s.jobs.LearnPolls(ctx); err != nil {
+		return err
+	}
+	if err := s.findSharedConnections(ctx); err != nil {
+		return err
+	}
+	return s.setUpWatches(ctx)
+}
+
+func (s *suite) setUpFirstLane(ctx context.Context) error {
 	if err := s.KeepLanes(ctx, consumersAtOnce, s.setUpLane); err != nil {
 		return err
 	}
@@ -102,17 +126,13 @@ func (s *suite) SetUp(ctx context.Context) error {
 		return s.Errorf("the option Expect needs a watch; see Database.Watch")
 	}
 	s.backends.postponesReuse = s.startsSlowly()
-	if err := s.probeLoop(ctx); err != nil {
-		return err
-	}
-	if s.defersWork && s.Upstream != "" {
-		s.workers.canKeepJobWorkers = s.workers.shortestStart.Load() > 0 && s.loop == nil && s.First.Data.Restores()
-	}
-	if err := s.jobs.LearnPolls(ctx); err != nil {
-		return err
-	}
-	if err := s.findSharedConnections(ctx); err != nil || !s.Watches() {
-		return err
+	return nil
+}
+
+// setUpWatches learns what clean deliveries do to the watched data.
+func (s *suite) setUpWatches(ctx context.Context) error {
+	if !s.Watches() {
+		return nil
 	}
 	if err := s.tryShortcuts(ctx); err != nil {
 		return err
@@ -155,9 +175,5 @@ func (s *suite) Learn(ctx context.Context, series *playscenes.Series) (*checker.
 	}
 	s.backends.isSetUp = true
 	series.InProcess = s.sendsNoRequests()
-	if s.loop != nil {
-		s.loop.isSearched = true
-		series.OtherTier = plan.Loop
-	}
 	return nil, nil
 }

@@ -45,9 +45,6 @@ func (s *suite) FirstScenes() []playscenes.Scene { return []playscenes.Scene{s.w
 
 // Scenes implements [playscenes.Player].
 func (s *suite) Scenes() [][]playscenes.Scene {
-	if s.loop != nil {
-		return s.scenesOfLoop()
-	}
 	batches := s.workload.scenes()
 	if s.defersWork {
 		batches = slices.Insert(batches, 1, s.earlyJobs(), s.jobs.Scenes())

@@ -25,6 +25,7 @@ type suite struct {
 	*rig.Rig
 	traits
 	workload workload
+	program  program
 	loop     *Loop                // nil: the code is a handler
 	found    func(checker.Report) // see [subject]
 
@@ -50,6 +51,7 @@ type habits struct {
 	writesRows      atomic.Bool // the handler has asked for the statement of an effect
 	namesRequests   atomic.Bool // a provider has got an effect
 	sharesAddresses atomic.Bool // a worker has called the provider at the address of another one
+	hasViolated     atomic.Bool // a plan has failed, even if that was taken back
 	hasIncidental   atomic.Bool // see [instance.Stop.IsIncidental]
 }
 
@@ -57,7 +59,7 @@ type habits struct {
 type consumerPool struct {
 	standby       standby
 	opened        atomic.Int64 // consumers so far
-	shortestStart atomic.Int64 // the shortest time that a process took to get ready; 0: the workers are no processes
+	shortestStart atomic.Int64 // the shortest time that a process took to get ready; 0: the workers are no processes, or are loops
 
 	isOneProcess      bool // the workers share their connections, or the test says that there is one
 	canKeepJobWorkers bool // see [suite.tryKeepingWorkers]

@@ -14,7 +14,7 @@ import (
 // processes or jobs. Other handlers are measured in a moment.
 func (s *suite) playUsualScenes(ctx context.Context, series *playscenes.Series) (*checker.Report, error) {
 	isMeasuredQuickly := !s.defersWork && s.workers.shortestStart.Load() == 0
-	if s.found == nil || s.loop != nil || isMeasuredQuickly {
+	if s.found == nil || isMeasuredQuickly {
 		return nil, nil
 	}
 	batches := s.Scenes()

@@ -62,20 +62,13 @@ type traits struct {
 	fetches bool
 }
 
-// setWorkload takes nil for a handler.
-func (s *suite) setWorkload(loop *Loop) {
+func (s *suite) setWorkload() {
 	s.isStory = len(s.Config.Events) > 0
 	s.defersWork = s.Config.DeferredWork > 0
-	s.fetches = s.defersWork || loop != nil
+	s.fetches = s.defersWork
 
 	s.workload = messageWorkload{s}
 	if s.isStory {
 		s.workload = &eventWorkload{messageWorkload: messageWorkload{s}}
-	}
-	if loop != nil {
-		s.loop = loop
-		s.Profile = loop.Profile
-		s.Sender.Body = loop.Body
-		loop.isSearched = false
 	}
 }
