@@ -22,10 +22,12 @@ func Serve(h http.Handler, r *http.Request) *httptest.ResponseRecorder {
 		h.ServeHTTP(recorder, r)
 		return recorder
 	}
-	w := &statusWriter{ResponseRecorder: recorder, worker: status.worker, outerCallers: len(status.worker.CallersHere())}
+	var w http.ResponseWriter = recorder
+	if status.notesFirstWrite {
+		w = &statusWriter{ResponseRecorder: recorder, status: status, outerCallers: len(status.worker.CallersHere())}
+	}
 	h.ServeHTTP(w, r)
 	status.code.Store(int32(recorder.Code))
-	status.firstWrite.Store(w.firstWrite.Load())
 	return recorder
 }
 
@@ -33,23 +35,24 @@ type statusKey struct{}
 
 // httpStatus is the status with which a webhook has answered one delivery.
 type httpStatus struct {
-	worker     *instance.Instance
-	code       atomic.Int32                   // 0: the handler is no webhook
-	firstWrite atomic.Pointer[instance.Event] // nil: the webhook wrote nothing
+	worker *instance.Instance
+	// notesFirstWrite is for the text of a failure. A test that passes keeps the plain recorder, because it may assert that type.
+	notesFirstWrite bool
+	code            atomic.Int32                   // 0: the handler is no webhook
+	firstWrite      atomic.Pointer[instance.Event] // nil: the webhook wrote nothing, or that is not noted
 }
 
 // statusWriter notes the first write to a response, because that fixes the status.
 type statusWriter struct {
 	*httptest.ResponseRecorder
-	worker       *instance.Instance
+	status       *httpStatus
 	outerCallers int // the user's lines that have called the webhook
-	firstWrite   atomic.Pointer[instance.Event]
 }
 
 func (w *statusWriter) noteWrite() {
-	callers := w.worker.CallersHere()
+	callers := w.status.worker.CallersHere()
 	inWebhook := callers[:max(0, len(callers)-w.outerCallers)]
-	w.firstWrite.CompareAndSwap(nil, &instance.Event{At: time.Now(), What: model.StatusWritten, Sent: callsite.Sent{Callers: inWebhook}})
+	w.status.firstWrite.CompareAndSwap(nil, &instance.Event{At: time.Now(), What: model.StatusWritten, Sent: callsite.Sent{Callers: inWebhook}})
 }
 
 func (w *statusWriter) WriteHeader(code int) {
@@ -74,7 +77,9 @@ func (w *statusWriter) Flush() {
 
 // withStatus returns the context for the handler. It also wraps returned, so that the logged event gets the HTTP status.
 func (d *delivery) withStatus(ctx context.Context, returned func(error)) (context.Context, func(error)) {
-	status := &httpStatus{worker: d.consumer.Instance}
+	s := d.execution.suite
+	isReplay := s.Config.Plan != ""
+	status := &httpStatus{worker: d.consumer.Instance, notesFirstWrite: isReplay || s.habits.hasViolated.Load()}
 	return context.WithValue(ctx, statusKey{}, status), func(err error) {
 		returned(err)
 		if code := int(status.code.Load()); code != 0 {

@@ -116,7 +116,9 @@ func (x *execution) judge(ctx context.Context, scene playscenes.Scene) (*playsce
 	x.noteRequests()
 	allFired := x.noteFiredFaults()
 	o := x.Judge(scene, l, !allFired || x.hasSkippedStep, happened)
-	if !o.Violated() {
+	if o.Violated() {
+		x.suite.habits.hasViolated.Store(true)
+	} else {
 		x.checkFirstOnlyEffects(happened)
 	}
 	if x.omittedPause != "" && !scene.Random {

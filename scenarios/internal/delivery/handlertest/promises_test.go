@@ -41,6 +41,24 @@ func TestPassOfWebhookSaysThatResponsesAreNotCompared(t *testing.T) {
 	}
 }
 
+func TestWebhookOfPassWritesToRecorder(t *testing.T) {
+	harness := scenarios.InProcess(func() scenarios.Handler {
+		return func(ctx context.Context, m scenarios.Message) error {
+			endpoint := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if _, isRecorder := w.(*httptest.ResponseRecorder); !isRecorder {
+					t.Errorf("the webhook got a %T", w)
+				}
+				if err := m.Apply(r.Context()); err != nil {
+					w.WriteHeader(http.StatusInternalServerError)
+				}
+			})
+			request := func(scenarios.Message) *http.Request { return httptest.NewRequest(http.MethodPost, "/", nil) }
+			return scenarios.Webhook(endpoint, request)(ctx, m)
+		}
+	})
+	testharness.WantNoViolation(t, harness, scenarios.AtLeastOnce(), scenarios.Only(scenarios.Handwritten))
+}
+
 func TestFullDiskOfMockHidesNoLoss(t *testing.T) {
 	var seen sync.Map
 	marksFirst := scenarios.InProcess(func() scenarios.Handler {
