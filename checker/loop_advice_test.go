@@ -11,12 +11,15 @@ func TestLoopFailureShowsItsCause(t *testing.T) {
 		slow      = `m1 delivery=1 w1 delivered; m1 delivery=1 w1 request-late "INSERT INTO views"; `
 		quick     = `m2 delivery=1 w1 delivered; m2 delivery=1 w1 statement writes=kept source="a.go:7" "INSERT INTO views VALUES ($1) → INSERT 0 1"; `
 		commit    = `m1 delivery=0 w1 offset-committed 0/3; m2 delivery=0 w1 offset-committed 0/3; `
+		fails     = `m1 delivery=1 w1 delivered; m1 delivery=1 w1 effect-fails "boom"; `
+		returns   = `m0 delivery=0 w1 loop-returned "boom"; `
 		joins     = `m0 delivery=0 w2 loop-started; `
 		cancelled = `m1 delivery=1 w1 effect-fails "context canceled"; `
 		lost      = `m1 delivery=0 w0 ends-passed 0/2; m1 delivery=0 w0 result-short "views: none"; m2 delivery=0 w0 result-matches`
 
 		overtook, inOrder = "offset 3 overtook offset 2", "commit in order"
 		revoked           = "When a partition is revoked"
+		endLoop           = "End the loop at the error"
 	)
 	for _, c := range []struct {
 		name, steps string
@@ -24,9 +27,15 @@ func TestLoopFailureShowsItsCause(t *testing.T) {
 	}{
 		{"pool", slow + quick + commit, []string{overtook, inOrder, "a.go:7", "for offset 3: INSERT INTO views"}, []string{"Look at"}},
 		{"one after the other", loopReads + `m1 delivery=1 w1 statement "SELECT FROM seen → 1 row"; ` + quick + commit, nil, []string{overtook}},
+		{"pool that begins the later message first", quick + fails + commit, []string{overtook, inOrder}, []string{endLoop}},
+		{"pool that commits before it begins the message", quick + commit + fails, []string{overtook, inOrder}, nil},
+		{"commit of what was read", commit + quick + fails, []string{"Auto-commit comes too early"}, []string{overtook}},
+		{"pool that ends at the error", fails + quick + commit + returns, []string{"returned an error, but", inOrder}, []string{endLoop, overtook}},
+		{"loop that goes on after the error", fails + quick + commit, []string{endLoop}, []string{inOrder}},
+		{"shutdown long after the error", fails + quick + commit + `m0 delivery=0 w1 context-ended; ` + returns, []string{endLoop}, []string{inOrder}},
 		{"mark after a revoke", loopReads + joins + cancelled + commit, []string{revoked}, nil},
-		{"failure before a rebalance", loopReads + cancelled + joins + commit, []string{"End the loop at the error"}, []string{revoked}},
-		{"injected failure after a rebalance", loopReads + joins + loopFails + commit, []string{"End the loop at the error"}, []string{revoked}},
+		{"failure before a rebalance", loopReads + cancelled + joins + commit, []string{endLoop}, []string{revoked}},
+		{"injected failure after a rebalance", loopReads + joins + loopFails + commit, []string{endLoop}, []string{revoked}},
 		{"commit after a shutdown", `m2 delivery=1 w1 delivered; m2 delivery=1 w1 context-ended; ` + commit, []string{"also when the loop returns"}, nil},
 		{"both consumers from the start", joins + loopReads + cancelled + commit, nil, []string{revoked}},
 	} {

@@ -159,17 +159,12 @@ const remedyAtReturn = "Commit only the messages that have succeeded, also when 
 // adviseOnCommit says why a commit or an ack has passed a message without its effect.
 func (j *Loop) adviseOnCommit(m *messagelog.Message, commit model.DeliveryEvent, isOwn bool) Advice {
 	now := m.ProgressAt(commit)
-	if found := j.OnUnfinished(m); found != (Advice{}) {
+	if found := cmp.Or(j.OnUnfinished(m), j.adviseOnPool(m, commit)); found != (Advice{}) {
 		return found
 	}
 	switch {
-	case now == messagelog.HadFail && j.Acks && commit.Detail == "": // the log does not show a redelivery that the loop skips
-		return Remedy("Acknowledge a message only after an attempt has succeeded, also a redelivered one. " + j.AfterFailure)
-	case now == messagelog.HadFail && !j.Acks && j.returnsAfter(commit):
-		return Shows("The loop made that commit after the failure, and then returned.").
-			So(remedyAtReturn)
 	case now == messagelog.HadFail:
-		return Remedy(j.AfterFailure)
+		return j.adviseOnCommitAfterFailure(commit)
 	case now == messagelog.Written:
 		return Shows("The effect was written, but its transaction had not committed.").
 			So("Commit the transaction first. If it fails, all of its messages have to be handled again.")
@@ -189,6 +184,16 @@ func (j *Loop) adviseOnCommit(m *messagelog.Message, commit model.DeliveryEvent,
 	}
 	traces := Traces(m)
 	return adviseOnRetry(traces[len(traces)-1])
+}
+
+func (j *Loop) adviseOnCommitAfterFailure(commit model.DeliveryEvent) Advice {
+	switch {
+	case j.Acks && commit.Detail == "": // the log does not show a redelivery that the loop skips
+		return Remedy("Acknowledge a message only after an attempt has succeeded, also a redelivered one. " + j.AfterFailure)
+	case !j.Acks && j.returnsAfter(commit):
+		return Shows("The loop made that commit after the failure, and then returned.").So(remedyAtReturn)
+	}
+	return Remedy(j.AfterFailure)
 }
 
 // OnRace is for different messages that two consumers handled at once.

@@ -113,7 +113,8 @@ func (d *delivery) log(what model.DeliveryStep, detail string) {
 }
 
 func (d *delivery) logSeen(e instance.Event) {
-	x, m, detail := d.execution, d.message, e.Detail
+	x, m := d.execution, d.message
+	detail := e.Detail
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
 	e.At = time.Now() // under the lock, so that the event follows all that the log has

@@ -165,6 +165,14 @@ func (x *execution) deliveryAt(c *consumer, m *message, request string) *deliver
 	return d
 }
 
+// messageOf returns the message that a request was attributed to, or nil. The caller holds x.Mu.
+func (c *consumer) messageOf(s *instance.Stop) *message {
+	if d := c.owners[s]; d != nil {
+		return d.message
+	}
+	return nil
+}
+
 // logStop writes an event of package instance into the log.
 func (x *execution) logStop(c *consumer, from instance.Event) {
 	x.Mu.Lock()
@@ -180,6 +188,9 @@ func (x *execution) logStop(c *consumer, from instance.Event) {
 	isLost := from.What == model.LostRequest || from.What == model.LostReply
 	if isLost && from.Stop.Reply.Broken == "" && c.Asked {
 		return // the loop has abandoned the request itself, which excuses nothing
+	}
+	if from.What == model.Retried && c.messageOf(from.Stop) != c.messageOf(from.Stop.Repeats) {
+		return // the loop has gone on with the same statement for another message
 	}
 	if from.What == model.NetworkBroken {
 		c.outage = from

@@ -112,9 +112,11 @@ func (s *Series) count(o *Outcome) {
 	counts := o.Report.Counts
 	counts.Plans, counts.Distinct = 0, 0
 	for _, e := range o.Log.Events {
-		if e.What == model.Retried {
+		switch {
+		case e.Message == 0:
+		case e.What == model.Retried:
 			counts.Faults--
-		} else if e.What.IsFault() && e.Message > 0 {
+		case e.What.IsFault():
 			counts.Faults++
 		}
 	}

@@ -172,7 +172,7 @@ func (g gate) Ended(r *proxy.Request, reply proxy.Reply) {
 	} else if reply.Failed || reply.Lost {
 		c.carriedFault = nil
 	}
-	retried := c.retries(s)
+	s.Repeats = c.retriedBy(s)
 	if s.Number > 0 && !s.continuesScan() {
 		c.trace = append(c.trace, s)
 	}
@@ -182,22 +182,25 @@ func (g gate) Ended(r *proxy.Request, reply proxy.Reply) {
 	}
 	g.mu.Unlock()
 	s.logReply(at)
-	if retried {
+	if s.Repeats != nil {
 		s.log(model.Retried, "")
 	}
 	c.group.changed()
 }
 
-// retries reports whether a request has successfully repeated the one before it, which the kit broke. The caller holds mu.
-func (c *Call) retries(s *Stop) bool {
+// retriedBy returns the request before s, if the kit broke that one and s has successfully repeated it. The caller holds mu.
+func (c *Call) retriedBy(s *Stop) *Stop {
 	if len(c.trace) == 0 || s.Number == 0 {
-		return false
+		return nil
 	}
 	if s.Reply.Failed || s.Reply.Lost {
-		return false
+		return nil
 	}
 	before := c.trace[len(c.trace)-1]
-	return before.Reply.Broken != "" && before.Request.Text == s.Request.Text
+	if before.Reply.Broken == "" || before.Request.Text != s.Request.Text {
+		return nil
+	}
+	return before
 }
 
 func (s *Stop) logReply(at time.Time) {

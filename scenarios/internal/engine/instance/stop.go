@@ -22,6 +22,8 @@ type Stop struct {
 	Request *proxy.Request
 	Number  int
 	Reply   proxy.Reply
+	// Repeats is the broken request that had the same text as this successful one, right before it. Their arguments may differ.
+	Repeats *Stop
 	// IsIncidental says that no worker can change the reply. A new connection may send it, and a used one not.
 	IsIncidental bool
 	Origin       Origin

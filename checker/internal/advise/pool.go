@@ -1,0 +1,91 @@
+package advise
+
+import (
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/checker/internal/messagelog"
+	"github.com/effectonce/effectonce/model"
+)
+
+// This file is for a message that had failed, or had not begun, when the commit of a later one passed it. The usual causes are a loop
+// that goes on after an error, and a commit before the work. But a pool of workers may do neither, and still commit out of order.
+
+const remedyInOrder = "A commit covers all smaller offsets of its partition, so commit in order. Commit only up to the smallest offset that has not succeeded yet."
+
+// adviseOnPool returns no advice unless the log speaks against the usual causes.
+func (j *Loop) adviseOnPool(lost *messagelog.Message, commit model.DeliveryEvent) Advice {
+	later := j.messageAt(commit)
+	if j.Acks || later == nil || later == lost {
+		return Advice{}
+	}
+	progress := lost.ProgressAt(commit)
+	if progress != messagelog.HadFail && progress != messagelog.Unread {
+		return Advice{}
+	}
+	run := j.runAround(commit)
+	if !run.hasWorkedOn(later, commit.At) {
+		return Advice{}
+	}
+	mayComeAgain := hasCopies(lost) || hasCopies(later) || j.Log.Has(model.OffsetsReset)
+	if run.beginsFirst(later, lost) && !mayComeAgain {
+		return Shows("The consumer began the messages out of order, and %s overtook %s.", j.Name(later), j.Name(lost)).So(remedyInOrder)
+	}
+	if progress == messagelog.HadFail && run.endsWithError() {
+		return Shows("The loop returned an error, but it had handled and committed %s by then.", j.Name(later)).So(remedyInOrder)
+	}
+	return Advice{}
+}
+
+// loopRun has the events of one consumer, from a start of its loop to the end.
+type loopRun []model.DeliveryEvent
+
+func (j *Loop) runAround(commit model.DeliveryEvent) (run loopRun) {
+	for _, e := range j.Log.Events {
+		if e.Worker != commit.Worker {
+			continue
+		}
+		if e.What == model.LoopStarted {
+			if e.At > commit.At {
+				break
+			}
+			run = nil
+		}
+		run = append(run, e)
+	}
+	return run
+}
+
+// beginsFirst reports whether the run has received both messages, and a before b.
+func (run loopRun) beginsFirst(a, b *messagelog.Message) bool {
+	receiptOf := func(m *messagelog.Message) int {
+		return slices.IndexFunc(run, func(e model.DeliveryEvent) bool { return e.What == model.Delivered && e.Message == m.Number })
+	}
+	return receiptOf(a) >= 0 && receiptOf(a) < receiptOf(b)
+}
+
+func (run loopRun) hasWorkedOn(m *messagelog.Message, by time.Duration) bool {
+	return slices.ContainsFunc(run, func(e model.DeliveryEvent) bool {
+		isWork := isOneOf(e.What, model.Statement, model.EffectApplied, model.KeyedEffect, model.EffectWritten)
+		return isWork && e.Message == m.Number && e.At <= by
+	})
+}
+
+// endsWithError is false for a loop that was asked to end, because it then returns the error of its context.
+func (run loopRun) endsWithError() bool {
+	for _, e := range run {
+		switch e.What {
+		case model.ContextEnded, model.WorkerCrashed:
+			return false
+		case model.LoopReturned:
+			return e.Detail != "" && e.Detail != model.EndOfTest
+		}
+	}
+	return false
+}
+
+func hasCopies(m *messagelog.Message) bool {
+	first, _ := m.First(model.Published)
+	last, _ := m.Last(model.Published)
+	return first != last
+}
