@@ -182,13 +182,18 @@ func (j *Judge) wrongAnswer(rules *model.Rules, found *violation) string {
 		return fmt.Sprintf("%q is not a valid state (%s, %s, %s)", e.Answer.State, model.Processing, model.Done, model.Dead)
 	case e.Fault != 0 && j.sequential.faults[e.Fault-1].Name == model.ContextCancelled:
 		return missingErrorOfContext
-	case e.Fault != 0 && e.Kind != model.Deliver && losesReply(j.sequential.faults[e.Fault-1].Name) && fitsSecondRun(rules, found):
+	case j.lostReplyOf(e) && fitsSecondRun(rules, found):
 		if !e.Answer.Yes && e.Answer.Attempts == 0 && e.Answer.UpdatedAt == model.NoInstant {
 			return "its reply was lost: a retry met its own write, or an error was answered as a duplicate"
 		}
 		return "its reply was lost, and only a second call could answer so"
 	}
 	return ""
+}
+
+// lostReplyOf reports whether the reply to a store's call was lost. A whole delivery has several calls.
+func (j *Judge) lostReplyOf(e *model.Event) bool {
+	return e.Fault != 0 && e.Kind != model.Deliver && losesReply(j.sequential.faults[e.Fault-1].Name)
 }
 
 // losesReply reports whether the server may have executed a request that this fault broke.

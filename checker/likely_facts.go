@@ -139,6 +139,19 @@ func factsOfRetention(h *model.History) []contractFact {
 	}}
 }
 
+// treatsAsNew reports whether an answer is that for a message without a DONE record.
+func treatsAsNew(o *model.Operation) bool {
+	switch {
+	case o.Granted():
+		return true
+	case o.Kind == model.ApplyOnce:
+		return o.Answer.Yes
+	case o.Kind == model.Deliver:
+		return o.Answer.DeliveryResult == model.ResultApplied
+	}
+	return o.Kind == model.Lookup && !o.Answer.Yes
+}
+
 // forgetsDone reports whether an answer shows that a DONE record has gone. Without that, a TTL would only excuse a Prune that
 // removes nothing.
 func forgetsDone(h *model.History) bool {
@@ -148,9 +161,7 @@ func forgetsDone(h *model.History) bool {
 		if o.Answer.Outcome != model.OK {
 			continue
 		}
-		isAppliedAgain := (o.Kind == model.ApplyOnce && o.Answer.Yes) || (o.Kind == model.Deliver && o.Answer.DeliveryResult == model.ResultApplied)
-		isNotFound := o.Kind == model.Lookup && !o.Answer.Yes
-		if isDone[o.Key] && (o.Granted() || isAppliedAgain || isNotFound) {
+		if isDone[o.Key] && treatsAsNew(o) {
 			return true
 		}
 		if completes(o.Kind) || (o.Granted() && h.Contract.ClaimIsMark) {

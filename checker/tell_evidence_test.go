@@ -29,138 +29,140 @@ func logOfLines(t *testing.T, lines []string) *model.DeliveryLog {
 	return l
 }
 
-// Each statement that must be marked begins with >, and the guilty one with !. Without that, the failure must name no line.
+// In markedLogs, each statement that must be marked begins with >, and the guilty one with !. Without that, the failure must name no line.
+var markedLogs = map[string]string{
+	"race past a check": `1 delivered
+		1 statement "SELECT name FROM customers → 1 row"
+		> 1 statement "SELECT FROM inbox → 0 rows"
+		2 delivered
+		2 statement "SELECT name FROM customers → 1 row"
+		! 2 statement "SELECT FROM inbox → 0 rows"
+		> 1 statement writes=kept "INSERT INTO charges VALUES ($1) → INSERT 0 1"
+		1 statement writes=kept "UPDATE stats SET n = n + ? → UPDATE 1"
+		1 statement writes=kept "INSERT INTO inbox VALUES ($1) → INSERT 0 1"
+		1 acknowledged
+		> 2 statement writes=kept "INSERT INTO charges VALUES ($1) → INSERT 0 1"
+		2 statement writes=kept "UPDATE stats SET n = n + ? → UPDATE 1"
+		2 acknowledged
+		2 result-beyond "charges: expected (count=1), found (count=2)"`,
+	"no check, but a lookup without rows": `1 delivered
+		1 statement "SELECT * FROM payments → 1 row"
+		1 statement "SELECT * FROM images → 0 rows"
+		! 1 statement writes=kept "UPDATE payments SET paid = $1 → UPDATE 1"
+		1 acknowledged
+		2 delivered
+		2 statement "SELECT * FROM payments → 1 row"
+		2 statement "SELECT * FROM images → 0 rows"
+		> 2 statement writes=kept "UPDATE payments SET paid = $1 → UPDATE 1"
+		2 acknowledged
+		2 result-beyond "raised: expected (paid=1), found (paid=2)"`,
+	"ignored error of the commit": `1 delivered
+		1 statement transaction=1 "begin → BEGIN"
+		1 statement transaction=1 "INSERT INTO charges VALUES ($1) → INSERT 0 1"
+		! 1 statement transaction=1 writes=rolled-back "commit → no reply"
+		1 request-lost "COMMIT"
+		1 acknowledged`,
+	"mark before the work": `1 delivered
+		1 statement "INCR seen → 1"
+		! 1 statement "SET done:<m1> ? EX ? → OK"
+		1 worker-crashed
+		2 delivered
+		2 statement "GET settings → a value"
+		2 statement "GET done:<m1> → a value"
+		2 acknowledged`,
+	"commit after the response": `1 delivered
+		1 statement transaction=1 "SELECT name FROM customers → 1 row"
+		1 statement transaction=1 "INSERT INTO charges VALUES ($1) → INSERT 0 1"
+		1 acknowledged
+		1 worker-crashed`,
+	"status before the commit": `1 delivered
+		1 statement transaction=1 "INSERT INTO charges VALUES ($1) → INSERT 0 1"
+		! 1 status-written "201"
+		> 1 statement transaction=1 writes=rolled-back "COMMIT → no reply"
+		1 request-lost "COMMIT"
+		1 acknowledged status=201`,
+	"webhook that may lose the error in any layer": `1 delivered
+		> 1 statement "INSERT INTO charges VALUES ($1) → no reply"
+		1 request-lost "INSERT"
+		1 acknowledged status=200`,
+	"new key in each attempt": `1 delivered
+		1 statement "SELECT refund FROM purchases → 1 row"
+		1 effect-with-key "POST /refunds"
+		1 worker-crashed
+		2 delivered
+		2 statement "SELECT refund FROM purchases → 1 row"
+		! 2 effect-with-key "POST /refunds"
+		2 statement writes=kept "UPDATE purchases SET refund = $1 → UPDATE 1"
+		2 acknowledged`,
+	"refused insert that is only logged": `1 delivered
+		2 delivered
+		1 statement "SELECT count(*) FROM seen → 1 row: 0"
+		2 statement "SELECT count(*) FROM seen → 1 row: 0"
+		> 1 statement writes=kept "INSERT INTO seen VALUES ($1) → INSERT 0 1"
+		! 2 statement "INSERT INTO seen VALUES ($1) → error 23505"
+		> 1 statement writes=kept "INSERT INTO comments VALUES ($1) → INSERT 0 1"
+		> 2 statement writes=kept "INSERT INTO comments VALUES ($1) → INSERT 0 1"
+		1 acknowledged
+		2 acknowledged
+		2 result-beyond "comments: expected (count=1), found (count=2)"`,
+	"unlock before the mark": `1 delivered
+		1 statement "SET lock:<m1> ? NX → OK"
+		1 statement "GET done:<m1> → nil"
+		1 effect
+		! 1 statement "DEL lock:<m1> → 1"
+		2 delivered
+		2 statement "SET lock:<m1> ? NX → OK"
+		2 statement "GET done:<m1> → nil"
+		1 statement "SET done:<m1> ? → OK"
+		1 acknowledged
+		2 effect
+		2 acknowledged`,
+	"claim that a second request may have misread": `1 delivered
+		> 1 statement writes=kept "INSERT INTO claims VALUES ($1) ON CONFLICT DO NOTHING → INSERT 0 1"
+		1 worker-crashed
+		2 delivered
+		> 2 statement "INSERT INTO claims VALUES ($1) ON CONFLICT DO NOTHING → INSERT 0 0"
+		2 statement "SELECT state FROM claims → 1 row"
+		2 acknowledged`,
+	"transaction beside its watch": `1 delivered
+		1 statement connection=1 "WATCH done:<m1> → OK"
+		1 statement connection=1 "EXISTS done:<m1> → 0"
+		2 delivered
+		2 statement connection=3 "WATCH done:<m1> → OK"
+		2 statement connection=3 "EXISTS done:<m1> → 0"
+		> 2 statement connection=4 "MULTI; INCR points; SET done:<m1> ?; EXEC → OK, QUEUED, QUEUED, 1, OK"
+		2 acknowledged
+		! 1 statement connection=2 "MULTI; INCR points; SET done:<m1> ?; EXEC → OK, QUEUED, QUEUED, 1, OK"
+		1 acknowledged
+		1 result-beyond "points: expected (value=1), found (value=2)"`,
+	"open transaction that is no claim": `1 delivered
+		> 1 statement transaction=1 "INSERT INTO orders SELECT $1 WHERE NOT EXISTS (SELECT FROM orders) → INSERT 0 1"
+		1 time-passes "2s"
+		2 delivered
+		2 waits-for-lock "INSERT"
+		1 statement transaction=1 writes=kept "commit → COMMIT"
+		1 acknowledged
+		! 2 statement transaction=2 "INSERT INTO orders SELECT $1 WHERE NOT EXISTS (SELECT FROM orders) → INSERT 0 1"
+		2 statement transaction=2 writes=kept "commit → COMMIT"
+		2 acknowledged
+		2 result-beyond "orders: expected (count=1), found (count=2)"`,
+	"status of a provider": `1 delivered
+		! 1 effect-fails "POST /pages"
+		1 statement writes=kept "INSERT INTO pages VALUES ($1) → INSERT 0 1"
+		1 acknowledged`,
+	"lock that stays": `1 delivered
+		! 1 statement "SELECT pg_try_advisory_lock($1) → 1 row: true"
+		1 effect
+		1 acknowledged
+		2 delivered
+		2 statement "SELECT name FROM customers → 1 row"
+		> 2 statement "SELECT pg_try_advisory_lock($1) → 1 row: false"
+		2 error "busy"
+		2 given-up`,
+}
+
 func TestEvidenceIsMarked(t *testing.T) {
-	for name, log := range map[string]string{
-		"race past a check": `1 delivered
-			1 statement "SELECT name FROM customers → 1 row"
-			> 1 statement "SELECT FROM inbox → 0 rows"
-			2 delivered
-			2 statement "SELECT name FROM customers → 1 row"
-			! 2 statement "SELECT FROM inbox → 0 rows"
-			> 1 statement writes=kept "INSERT INTO charges VALUES ($1) → INSERT 0 1"
-			1 statement writes=kept "UPDATE stats SET n = n + ? → UPDATE 1"
-			1 statement writes=kept "INSERT INTO inbox VALUES ($1) → INSERT 0 1"
-			1 acknowledged
-			> 2 statement writes=kept "INSERT INTO charges VALUES ($1) → INSERT 0 1"
-			2 statement writes=kept "UPDATE stats SET n = n + ? → UPDATE 1"
-			2 acknowledged
-			2 result-beyond "charges: expected (count=1), found (count=2)"`,
-		"no check, but a lookup without rows": `1 delivered
-			1 statement "SELECT * FROM payments → 1 row"
-			1 statement "SELECT * FROM images → 0 rows"
-			! 1 statement writes=kept "UPDATE payments SET paid = $1 → UPDATE 1"
-			1 acknowledged
-			2 delivered
-			2 statement "SELECT * FROM payments → 1 row"
-			2 statement "SELECT * FROM images → 0 rows"
-			> 2 statement writes=kept "UPDATE payments SET paid = $1 → UPDATE 1"
-			2 acknowledged
-			2 result-beyond "raised: expected (paid=1), found (paid=2)"`,
-		"ignored error of the commit": `1 delivered
-			1 statement transaction=1 "begin → BEGIN"
-			1 statement transaction=1 "INSERT INTO charges VALUES ($1) → INSERT 0 1"
-			! 1 statement transaction=1 writes=rolled-back "commit → no reply"
-			1 request-lost "COMMIT"
-			1 acknowledged`,
-		"mark before the work": `1 delivered
-			1 statement "INCR seen → 1"
-			! 1 statement "SET done:<m1> ? EX ? → OK"
-			1 worker-crashed
-			2 delivered
-			2 statement "GET settings → a value"
-			2 statement "GET done:<m1> → a value"
-			2 acknowledged`,
-		"commit after the response": `1 delivered
-			1 statement transaction=1 "SELECT name FROM customers → 1 row"
-			1 statement transaction=1 "INSERT INTO charges VALUES ($1) → INSERT 0 1"
-			1 acknowledged
-			1 worker-crashed`,
-		"status before the commit": `1 delivered
-			1 statement transaction=1 "INSERT INTO charges VALUES ($1) → INSERT 0 1"
-			! 1 status-written "201"
-			> 1 statement transaction=1 writes=rolled-back "COMMIT → no reply"
-			1 request-lost "COMMIT"
-			1 acknowledged status=201`,
-		"webhook that may lose the error in any layer": `1 delivered
-			> 1 statement "INSERT INTO charges VALUES ($1) → no reply"
-			1 request-lost "INSERT"
-			1 acknowledged status=200`,
-		"new key in each attempt": `1 delivered
-			1 statement "SELECT refund FROM purchases → 1 row"
-			1 effect-with-key "POST /refunds"
-			1 worker-crashed
-			2 delivered
-			2 statement "SELECT refund FROM purchases → 1 row"
-			! 2 effect-with-key "POST /refunds"
-			2 statement writes=kept "UPDATE purchases SET refund = $1 → UPDATE 1"
-			2 acknowledged`,
-		"refused insert that is only logged": `1 delivered
-			2 delivered
-			1 statement "SELECT count(*) FROM seen → 1 row: 0"
-			2 statement "SELECT count(*) FROM seen → 1 row: 0"
-			> 1 statement writes=kept "INSERT INTO seen VALUES ($1) → INSERT 0 1"
-			! 2 statement "INSERT INTO seen VALUES ($1) → error 23505"
-			> 1 statement writes=kept "INSERT INTO comments VALUES ($1) → INSERT 0 1"
-			> 2 statement writes=kept "INSERT INTO comments VALUES ($1) → INSERT 0 1"
-			1 acknowledged
-			2 acknowledged
-			2 result-beyond "comments: expected (count=1), found (count=2)"`,
-		"unlock before the mark": `1 delivered
-			1 statement "SET lock:<m1> ? NX → OK"
-			1 statement "GET done:<m1> → nil"
-			1 effect
-			! 1 statement "DEL lock:<m1> → 1"
-			2 delivered
-			2 statement "SET lock:<m1> ? NX → OK"
-			2 statement "GET done:<m1> → nil"
-			1 statement "SET done:<m1> ? → OK"
-			1 acknowledged
-			2 effect
-			2 acknowledged`,
-		"claim that a second request may have misread": `1 delivered
-			> 1 statement writes=kept "INSERT INTO claims VALUES ($1) ON CONFLICT DO NOTHING → INSERT 0 1"
-			1 worker-crashed
-			2 delivered
-			> 2 statement "INSERT INTO claims VALUES ($1) ON CONFLICT DO NOTHING → INSERT 0 0"
-			2 statement "SELECT state FROM claims → 1 row"
-			2 acknowledged`,
-		"transaction beside its watch": `1 delivered
-			1 statement connection=1 "WATCH done:<m1> → OK"
-			1 statement connection=1 "EXISTS done:<m1> → 0"
-			2 delivered
-			2 statement connection=3 "WATCH done:<m1> → OK"
-			2 statement connection=3 "EXISTS done:<m1> → 0"
-			> 2 statement connection=4 "MULTI; INCR points; SET done:<m1> ?; EXEC → OK, QUEUED, QUEUED, 1, OK"
-			2 acknowledged
-			! 1 statement connection=2 "MULTI; INCR points; SET done:<m1> ?; EXEC → OK, QUEUED, QUEUED, 1, OK"
-			1 acknowledged
-			1 result-beyond "points: expected (value=1), found (value=2)"`,
-		"open transaction that is no claim": `1 delivered
-			> 1 statement transaction=1 "INSERT INTO orders SELECT $1 WHERE NOT EXISTS (SELECT FROM orders) → INSERT 0 1"
-			1 time-passes "2s"
-			2 delivered
-			2 waits-for-lock "INSERT"
-			1 statement transaction=1 writes=kept "commit → COMMIT"
-			1 acknowledged
-			! 2 statement transaction=2 "INSERT INTO orders SELECT $1 WHERE NOT EXISTS (SELECT FROM orders) → INSERT 0 1"
-			2 statement transaction=2 writes=kept "commit → COMMIT"
-			2 acknowledged
-			2 result-beyond "orders: expected (count=1), found (count=2)"`,
-		"status of a provider": `1 delivered
-			! 1 effect-fails "POST /pages"
-			1 statement writes=kept "INSERT INTO pages VALUES ($1) → INSERT 0 1"
-			1 acknowledged`,
-		"lock that stays": `1 delivered
-			! 1 statement "SELECT pg_try_advisory_lock($1) → 1 row: true"
-			1 effect
-			1 acknowledged
-			2 delivered
-			2 statement "SELECT name FROM customers → 1 row"
-			> 2 statement "SELECT pg_try_advisory_lock($1) → 1 row: false"
-			2 error "busy"
-			2 given-up`,
-	} {
+	for name, log := range markedLogs {
 		lines := strings.Split(strings.ReplaceAll(log, "\t", ""), "\n")
 		var want, got []string
 		first := ""

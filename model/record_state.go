@@ -66,17 +66,21 @@ func (s KeyState) Describe(h *History) string {
 		}
 		return text
 	case Done:
-		text := "DONE at " + s.updated.describe(h)
-		if s.Claim > 0 {
-			text += fmt.Sprintf(" by the claim of #%d", s.Claim)
-		}
-		if s.byConsumer {
-			return s.describeConsumed(text)
-		}
-		return text
+		return s.describeDone(s.updated.describe(h))
 	default:
 		return string(s.State)
 	}
+}
+
+func (s KeyState) describeDone(at string) string {
+	text := "DONE at " + at
+	if s.Claim > 0 {
+		text += fmt.Sprintf(" by the claim of #%d", s.Claim)
+	}
+	if s.byConsumer {
+		return s.describeConsumed(text)
+	}
+	return text
 }
 
 // LeaseUntil returns when the claim can be taken over, in the words of Describe. It is empty without a claim.

@@ -10,17 +10,10 @@ func (s KeyState) Summary(h *History) string {
 	switch {
 	case s.State == Processing && !s.byConsumer:
 		return s.summarizeClaim(h)
-	case s.State != Done:
-		return s.Describe(h)
+	case s.State == Done:
+		return s.describeDone(s.updated.describeRoughly(h))
 	}
-	text := "DONE at " + s.updated.describeRoughly(h)
-	if s.Claim > 0 {
-		text += fmt.Sprintf(" by the claim of #%d", s.Claim)
-	}
-	if s.byConsumer {
-		return s.describeConsumed(text)
-	}
-	return text
+	return s.Describe(h)
 }
 
 func (s KeyState) summarizeClaim(h *History) string {

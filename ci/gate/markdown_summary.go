@@ -28,62 +28,75 @@ func (r *result) markdown() string {
 	if r.baseline != nil {
 		r.baseline.markdown(&b)
 	}
-	section(&b, "What a complete pass still needs", r.each(func(w *row) (lines []string) {
-		for _, s := range w.report.Shortfalls {
-			lines = append(lines, s.What)
-		}
-		return codeLines(lines)
-	}))
+	section(&b, "What a complete pass still needs", r.each((*row).shortfallLines))
 	if slices.ContainsFunc(r.rows, needsRemedy) {
 		b.WriteString("\nWith `go test -v`, each partial or inconclusive test prints what to do. `scenarios/manual/remedies.md` in the kit has the same remedies.\n")
 	}
-	section(&b, "Situations that no plan reached", r.each(func(w *row) []string {
-		if w.report.Verdict == checker.Violated {
-			return nil // the run stopped at the violation
-		}
-		return codeLines(w.report.MissedSituations)
-	}))
-	section(&b, "Accepted risks", r.each(func(w *row) (lines []string) {
-		for _, a := range w.report.Accepted {
-			lines = append(lines, a.String())
-		}
-		return codeLines(lines)
-	}))
-	section(&b, "Waivers", r.each(func(w *row) (lines []string) {
-		for _, v := range w.waivers {
-			until := "without an end date"
-			if !v.Until.IsZero() {
-				until = "until " + v.Until.UTC().Format("2006-01-02 15:04 MST")
-			}
-			lines = append(lines, fmt.Sprintf("%s, %s: %s", inlineCode(string(v.Invariant)), until, inlineCode(v.Reason)))
-		}
-		return lines
-	}))
-	section(&b, "Invariants that were not checked", r.each(func(w *row) (lines []string) {
-		var whys []string
-		same := map[string][]string{}
-		for _, c := range w.uncheckedInvariants() {
-			if same[c.Why] == nil {
-				whys = append(whys, c.Why)
-			}
-			same[c.Why] = append(same[c.Why], string(c.Invariant))
-		}
-		for _, why := range whys {
-			lines = append(lines, inlineCodes(same[why])+": "+inlineCode(why))
-		}
-		return lines
-	}))
+	section(&b, "Situations that no plan reached", r.each((*row).missedSituationLines))
+	section(&b, "Accepted risks", r.each((*row).acceptedRiskLines))
+	section(&b, "Waivers", r.each((*row).waiverLines))
+	section(&b, "Invariants that were not checked", r.each((*row).uncheckedInvariantLines))
 	section(&b, "Gaps: what else was not checked", r.each(func(w *row) []string { return codeLines(w.gaps()) }))
 	section(&b, "Enumerated and observed", r.each(func(w *row) []string { return codeLines(w.scope()) }))
-	section(&b, "Lost or repeated effects without a guarantee", r.each(func(w *row) (lines []string) {
-		for _, c := range w.report.Matrix {
-			if !c.Guaranteed && (c.Lost > 0 || c.Extra > 0) {
-				lines = append(lines, fmt.Sprintf("%s under %s: %s", inlineCode(c.EffectMode), inlineCode(c.FaultClass), inlineCode(c.Verdict())))
-			}
-		}
-		return lines
-	}))
+	section(&b, "Lost or repeated effects without a guarantee", r.each((*row).unguaranteedEffectLines))
 	return b.String()
+}
+
+func (w *row) shortfallLines() (lines []string) {
+	for _, s := range w.report.Shortfalls {
+		lines = append(lines, s.What)
+	}
+	return codeLines(lines)
+}
+
+func (w *row) missedSituationLines() []string {
+	if w.report.Verdict == checker.Violated {
+		return nil // the run stopped at the violation
+	}
+	return codeLines(w.report.MissedSituations)
+}
+
+func (w *row) acceptedRiskLines() (lines []string) {
+	for _, a := range w.report.Accepted {
+		lines = append(lines, a.String())
+	}
+	return codeLines(lines)
+}
+
+func (w *row) waiverLines() (lines []string) {
+	for _, v := range w.waivers {
+		until := "without an end date"
+		if !v.Until.IsZero() {
+			until = "until " + v.Until.UTC().Format("2006-01-02 15:04 MST")
+		}
+		lines = append(lines, fmt.Sprintf("%s, %s: %s", inlineCode(string(v.Invariant)), until, inlineCode(v.Reason)))
+	}
+	return lines
+}
+
+// uncheckedInvariantLines has one line for each reason.
+func (w *row) uncheckedInvariantLines() (lines []string) {
+	var whys []string
+	same := map[string][]string{}
+	for _, c := range w.uncheckedInvariants() {
+		if same[c.Why] == nil {
+			whys = append(whys, c.Why)
+		}
+		same[c.Why] = append(same[c.Why], string(c.Invariant))
+	}
+	for _, why := range whys {
+		lines = append(lines, inlineCodes(same[why])+": "+inlineCode(why))
+	}
+	return lines
+}
+
+func (w *row) unguaranteedEffectLines() (lines []string) {
+	for _, c := range w.report.Matrix {
+		if !c.Guaranteed && (c.Lost > 0 || c.Extra > 0) {
+			lines = append(lines, fmt.Sprintf("%s under %s: %s", inlineCode(c.EffectMode), inlineCode(c.FaultClass), inlineCode(c.Verdict())))
+		}
+	}
+	return lines
 }
 
 func (r *result) countOutcomes() string {

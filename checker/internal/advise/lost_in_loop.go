@@ -66,7 +66,8 @@ func (j *Loop) HowAcked(m *messagelog.Message) (sentence string, found Advice) {
 // isSkipped reports whether the loop has committed a message and never begun it, although its consumer ran until the test ended.
 func isSkipped(m *messagelog.Message, l *model.DeliveryLog, commit model.DeliveryEvent) bool {
 	for _, e := range l.Events {
-		if e.At >= commit.At && e.Worker == commit.Worker && (e.What == model.WorkerCrashed || e.What == model.ContextEnded) {
+		endsWorker := e.What == model.WorkerCrashed || e.What == model.ContextEnded
+		if endsWorker && e.Worker == commit.Worker && e.At >= commit.At {
 			return e.Detail == model.EndOfTest && !m.Has(model.Delivered)
 		}
 	}

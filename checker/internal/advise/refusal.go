@@ -61,8 +61,12 @@ func unlockElsewhere(t Trace) (messagelog.Step, bool) {
 // unreleasedLock finds an advisory lock that the first delivery has kept, and that was the last request of the last one.
 func unreleasedLock(holder, refused Trace) (messagelog.Step, bool) {
 	lock, attempt := first(holder.where(locksSession)), last(refused.work())
-	isKept := isStep(lock) && !lock.FoundNothing() && holder.where(unlocksSession) == nil && !holder.Has(model.WorkerCrashed)
-	return lock, isKept && attempt.HasSameRequest(lock) && attempt.FoundNothing()
+	isTaken := isStep(lock) && !lock.FoundNothing()
+	isFreed := holder.where(unlocksSession) != nil || holder.Has(model.WorkerCrashed)
+	if !isTaken || isFreed {
+		return lock, false
+	}
+	return lock, attempt.HasSameRequest(lock) && attempt.FoundNothing()
 }
 
 func locksSession(e *messagelog.Step) bool {

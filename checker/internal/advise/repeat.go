@@ -193,7 +193,8 @@ func (r repetition) adviseOnJob() Advice {
 // sharedClaimOfJobs returns the update with which two workers have taken the only stored job.
 func (r repetition) sharedClaimOfJobs() (claim messagelog.Step, isShared bool) {
 	isUndisturbed := r.a.isClean() && r.b.isClean() && !r.log.Has(model.TimePasses)
-	if !isUndisturbed || !r.a.IsJob || !r.b.IsJob || r.a.Worker == r.b.Worker {
+	areJobsOfTwoWorkers := r.a.IsJob && r.b.IsJob && r.a.Worker != r.b.Worker
+	if !isUndisturbed || !areJobsOfTwoWorkers {
 		return claim, false
 	}
 	storing := slices.DeleteFunc(slices.Clone(r.traces), func(t Trace) bool { return t.IsJob || !t.changedData() })
@@ -304,7 +305,8 @@ func (r repetition) expiringMark() messagelog.Step {
 	return last(r.a.where(func(e *messagelog.Step) bool {
 		setsTTL := e.HasAnyWord("EX", "PX", "EXAT", "PXAT", "SETEX", "PSETEX", "EXPIRE", "PEXPIRE")
 		isRemoved := slices.ContainsFunc(r.a.Changes(e.At+1, messagelog.Never), e.Touches) // such as a lock
-		return e.IsChange() && !e.IsSQL() && setsTTL && !isRemoved
+		changesRedis := e.IsChange() && !e.IsSQL()
+		return changesRedis && setsTTL && !isRemoved
 	}))
 }
 
@@ -320,7 +322,8 @@ func (r repetition) adviseOnUndetectedDuplicate() Advice {
 	}
 	written := duplicate.Changes(0, messagelog.Never)
 	checks := duplicate.where(func(e *messagelog.Step) bool {
-		return e.IsRequest() && e.TouchesAny(written) && (e.FoundNothing() || e.HasAnyWord("CONFLICT", "DUPLICATE"))
+		mayBeCheck := e.FoundNothing() || e.HasAnyWord("CONFLICT", "DUPLICATE")
+		return e.IsRequest() && e.TouchesAny(written) && mayBeCheck
 	})
 	if checks != nil { // the code may have a dedup record, and the log does not show its flaw
 		return Shows("The duplicate went the way of a new message: %s got the same reply.", checks[0].QuotedRequest())

@@ -63,11 +63,13 @@ func (m *Message) Passing(partition int, offset int64) (first model.DeliveryEven
 		if e.Partition != partition {
 			continue
 		}
-		switch {
-		case e.What == model.OffsetsReset:
+		switch e.What {
+		case model.OffsetsReset:
 			found = false
-		case (e.What == model.OffsetCommitted || e.What == model.UnseenCommit) && e.Offset >= offset && !found:
-			first, found = e, true
+		case model.OffsetCommitted, model.UnseenCommit:
+			if !found && e.Offset >= offset {
+				first, found = e, true
+			}
 		}
 	}
 	return first, found

@@ -59,7 +59,8 @@ func findChatter(story []messagelog.Step, reason *Violation) []bool {
 	mayFold := func(i int) bool {
 		e := &story[i]
 		hasFailed := strings.Contains(e.Reply(), "error") || strings.Contains(e.Reply(), "no reply") || e.IsAborted()
-		if !e.IsRequest() || isDisturbed[i] || hasFailed || reason.pointsAt(e) {
+		matters := isDisturbed[i] || hasFailed || reason.pointsAt(e)
+		if !e.IsRequest() || matters {
 			return false
 		}
 		return !rules.namesMessage.MatchString(e.Detail) && !strings.Contains(adviceText, e.QuotedRequest())

@@ -57,7 +57,8 @@ func drawDeliveries(b *strings.Builder, events []messagelog.Step, who string) {
 	}
 	b.WriteString(strings.TrimRight(head, " ") + "\n")
 	for i, e := range events {
-		if n := len(events); n > maxShownEvents && i >= maxShownEvents/2 && i < n-maxShownEvents/2 && !mustBeShown(&e) {
+		isInMiddle := i >= maxShownEvents/2 && i < len(events)-maxShownEvents/2
+		if isInMiddle && !mustBeShown(&e) {
 			if i == maxShownEvents/2 || mustBeShown(&events[i-1]) {
 				fmt.Fprintf(b, "%*s(the page has the steps in between)\n", timeWidth, "…   ")
 			}
@@ -111,7 +112,8 @@ func drawEvent(b *strings.Builder, e *messagelog.Step, indent int) {
 	if e.At >= time.Minute {
 		at = e.At.Round(time.Second).String() + "   "
 	}
-	if e.Text = wording.ShortTo(e.Text, longestStatement/2); e.Folds > 0 {
+	e.Text = wording.ShortTo(e.Text, longestStatement/2)
+	if e.Folds > 0 {
 		e.Text = "… " + e.Text
 	}
 	const glue = "\x00" // keeps the remark on one line; no text has it

@@ -15,52 +15,93 @@ import (
 
 // Events says in a few words what each event of a log is. An event without a text says nothing that a reader needs.
 func Events(l *model.DeliveryLog) []messagelog.Step {
+	told := tellEach(l)
+	if l.Has(model.JobBegins) {
+		dropRepeatedFaults(told)
+	}
+	tellTransactions(told)
+	tellIdleJobs(told)
+	nameConnections(told)
+	switch {
+	case l.OfRelay():
+		tellRelay(told)
+	case l.OfLoop():
+		tellOffsets(l, told)
+	default:
+		nameMessages(l, told)
+	}
+	return told
+}
+
+// tellEach words each event by itself.
+func tellEach(l *model.DeliveryLog) []messagelog.Step {
 	type delivery struct{ message, number int }
-	words, told := wordsOf(l), make([]messagelog.Step, len(l.Events))
-	committed, changes := map[delivery]bool{}, map[delivery]bool{}
+	hasCommitted := map[delivery]bool{}
+	isMoreThanCheck := map[delivery]bool{}
 	for _, e := range l.Events {
-		committed[delivery{e.Message, e.Delivery}] = committed[delivery{e.Message, e.Delivery}] || e.What == model.CommittedEffect
-		if e.What != model.OfKind && e.What != model.Acknowledged && e.What != model.Statement && e.What != model.ResultMatches && e.What != model.StatusWritten && (e.What != model.Delivered || e.Detail != model.AsCheck) {
-			changes[delivery{e.Message, e.Delivery}] = true
+		of := delivery{e.Message, e.Delivery}
+		if e.What == model.CommittedEffect {
+			hasCommitted[of] = true
+		}
+		if !fitsCheck(&e) {
+			isMoreThanCheck[of] = true
 		}
 	}
+	words := wordsOf(l)
+	told := make([]messagelog.Step, len(l.Events))
 	for i, e := range l.Events {
 		of := delivery{e.Message, e.Delivery}
-		told[i] = messagelog.Step{
-			DeliveryEvent: e, Text: tell(&e, words), IsCheck: !changes[of],
-			IsEffect: e.What == model.EffectApplied || e.What == model.KeyedEffect || e.What == model.EffectWritten && committed[of],
-		}
+		isKeptWrite := e.What == model.EffectWritten && hasCommitted[of]
+		isEffect := e.What == model.EffectApplied || e.What == model.KeyedEffect || isKeptWrite
+		told[i] = messagelog.Step{DeliveryEvent: e, Text: tell(&e, words), IsCheck: !isMoreThanCheck[of], IsEffect: isEffect}
 		if e.Status > 0 {
 			tellStatus(&told[i])
 		}
 	}
-	hasJobs, hasKinds := l.Has(model.JobBegins), l.Has(model.OfKind)
-	for i := 1; i < len(told) && hasJobs; i++ { // a fault of a worker is logged for its delivery and for each of its jobs
-		if e, before := &told[i], &told[i-1]; e.What.IsFault() && e.What == before.What && e.Worker == before.Worker && e.Detail == before.Detail {
+	return told
+}
+
+// fitsCheck reports whether an event is usual in the duplicate with which the kit checks a finished message.
+func fitsCheck(e *model.DeliveryEvent) bool {
+	switch e.What {
+	case model.OfKind, model.Acknowledged, model.Statement, model.ResultMatches, model.StatusWritten:
+		return true
+	}
+	return e.What == model.Delivered && e.Detail == model.AsCheck
+}
+
+// dropRepeatedFaults tells a worker's fault once. The log has it for the worker's delivery, and for each of its jobs.
+func dropRepeatedFaults(told []messagelog.Step) {
+	for i := 1; i < len(told); i++ {
+		e, before := &told[i], &told[i-1]
+		isSame := e.What == before.What && e.Worker == before.Worker && e.Detail == before.Detail
+		if isSame && e.What.IsFault() {
 			e.Text = ""
 		}
 	}
-	tellTransactions(told)
-	tellIdleJobs(told)
-	if nameConnections(told); l.OfRelay() {
-		tellRelay(told)
-	} else if l.OfLoop() {
-		tellOffsets(l, told)
-	} else if all := messagelog.Read(l); len(all) > 1 || hasKinds {
-		for i := range told {
-			if e := &told[i]; e.What == model.Delivered || e.What == model.JobBegins {
-				name := "message " + wording.MessageName(e.Message)
-				if kind := all[e.Message-1].Kind; kind != "" {
-					name = strconv.Quote(kind)
-				}
-				if e.What == model.JobBegins && hasKinds { // its requests may only name the thing that all events share
-					name = "one of the events"
-				}
-				e.Text = strings.Replace(e.Text, "the message", name, 1)
-			}
-		}
+}
+
+// nameMessages says which message a handler or a job receives, if there are several.
+func nameMessages(l *model.DeliveryLog, told []messagelog.Step) {
+	all := messagelog.Read(l)
+	hasKinds := l.Has(model.OfKind)
+	if len(all) <= 1 && !hasKinds {
+		return
 	}
-	return told
+	for i := range told {
+		e := &told[i]
+		if e.What != model.Delivered && e.What != model.JobBegins {
+			continue
+		}
+		name := "message " + wording.MessageName(e.Message)
+		if kind := all[e.Message-1].Kind; kind != "" {
+			name = strconv.Quote(kind)
+		}
+		if e.What == model.JobBegins && hasKinds { // its requests may only name the thing that all events share
+			name = "one of the events"
+		}
+		e.Text = strings.Replace(e.Text, "the message", name, 1)
+	}
 }
 
 // tellIdleJobs rewords the jobs that have only sent requests without a result. The log takes each unusual request of a worker for a
@@ -69,8 +110,8 @@ func tellIdleJobs(told []messagelog.Step) {
 	hasWorked := map[messagelog.DeliveryID]bool{}
 	for i := range told {
 		e := &told[i]
-		isIdle := e.What == model.JobBegins || (e.IsRequest() && (e.FoundNothing() || e.ControlsTransaction()))
-		if !isIdle {
+		isIdleRequest := e.IsRequest() && (e.FoundNothing() || e.ControlsTransaction())
+		if e.What != model.JobBegins && !isIdleRequest {
 			hasWorked[messagelog.DeliveryOfEvent(e)] = true
 		}
 	}
@@ -92,14 +133,16 @@ func tellOffsets(l *model.DeliveryLog, told []messagelog.Step) {
 		last, _ := m.Last(model.Published)
 		passed, isPassed := m.Last(model.EndsPassed)
 		commit, found := m.Passing(passed.Partition, passed.Offset)
+		isLost := isPassed && found && !m.Aside
 		for _, i := range lines[m.Number] {
 			e := &told[i]
 			switch {
 			case e.What == model.Delivered && first == last: // else nobody knows which copy it is
 				e.Partition, e.Offset = first.Partition, first.Offset
 				e.Text = fmt.Sprintf("receives %s %d", call.Offset, first.Offset)
-			case isPassed && found && !m.Aside && e.DeliveryEvent == commit:
-				if e.IsWrong = true; m.Result != nil && m.ProgressAt(commit) == messagelog.AtWork {
+			case isLost && e.DeliveryEvent == commit:
+				e.IsWrong = true
+				if m.Result != nil && m.ProgressAt(commit) == messagelog.AtWork {
 					continue // the log does not show when watched work is done
 				}
 				if did := m.ProgressAt(commit).Words(); commit.Offset == passed.Offset {
@@ -173,8 +216,10 @@ func wordsOf(l *model.DeliveryLog) map[model.DeliveryStep]string {
 		model.CallRefused:    "the provider refuses a call that seems to be its own",
 		model.EffectReplayed: "the provider knows the key",
 	}
-	if maps.Copy(words, loopWords(l)); l.Has(model.InLoop) {
-		words[model.Acknowledged], words[model.HandlerError] = "acknowledges the message", "leaves the message"
+	maps.Copy(words, loopWords(l))
+	if l.Has(model.InLoop) {
+		words[model.Acknowledged] = "acknowledges the message"
+		words[model.HandlerError] = "leaves the message"
 	}
 	return words
 }

@@ -230,7 +230,8 @@ func (t *operationTable) call(o *model.Operation) string {
 		b.WriteString(" payload=other")
 	}
 	isUnusual := o.Result == "" || len(o.Result) > longestUsualResult // such a result may be why the plan fails
-	if o.Kind == model.CompleteResult || (o.HasResult && (t.results || isUnusual)) {
+	isWorthShowing := o.HasResult && (t.results || isUnusual)
+	if o.Kind == model.CompleteResult || isWorthShowing {
 		b.WriteString(" result=" + wording.Plain(wording.Quote(wording.ShortTo(o.Result, shownOfResult))))
 	}
 	return b.String()

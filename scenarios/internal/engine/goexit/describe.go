@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// maxFrames bounds the stack that is read.
+// maxFrames is more than a test, a web framework and its middleware have together. Of a deeper stack, the text names an inner caller.
 const maxFrames = 200
 
 // describe says which function has called runtime.Goexit. It is empty if none has, or if that was [End]. The stack still shows the function,

@@ -58,65 +58,69 @@ func redisStatements(lines []string) (all []run.Statement) {
 	return all
 }
 
+const claims = "claim.go SET k ? EX 30 NX → OK"
+
+var claimedAgain = []timedCall{{grantedClaim, 1}, {completion, 2}, {grantedClaim, 100}}
+
+var culprits = map[string]struct {
+	calls         []timedCall
+	statements    []string
+	needed        int // the plan passes without this call
+	line, because string
+}{
+	"short TTL": {
+		calls:      claimedAgain,
+		statements: []string{"1 " + claims, "2 done.go SET k ? PX 86400 → OK", "3 " + claims},
+		line:       "done.go",
+		because:    "Complete gave the record a TTL of 1m26.4s (#2).",
+	},
+	"right TTL, and the key is gone": {
+		calls:      claimedAgain,
+		statements: []string{"1 " + claims, "2 done.go SET k ? EX 86400 → OK", "3 " + claims},
+	},
+	"no TTL": {
+		calls:      []timedCall{{grantedClaim, 1}, {completion, 2}, {refusedClaim, 400_000}},
+		statements: []string{"1 " + claims, "2 done.go SET k ? → OK", "3 claim.go SET k ? EX 30 NX → nil"},
+		line:       "done.go",
+		because:    "Complete left the record without a TTL (#2).",
+	},
+	"TTL in a second request": {
+		calls:      []timedCall{{grantedClaim, 1}, {refusedClaim, 100}},
+		statements: []string{"1 claim.go SETNX k ? → 1 (lost)", "2 claim.go SETNX k ? → 0"},
+		line:       "claim.go",
+		because:    "Begin left the record without a TTL (#1).",
+	},
+	"completion writes nothing": {
+		calls:      claimedAgain,
+		statements: []string{"1 " + claims, "2 done.go SET k ? EX 86400 NX → nil", "3 " + claims},
+		line:       "done.go",
+		because:    "Complete returned nil although its statement changed nothing (#2).",
+	},
+	"scripts hide who is wrong": {
+		calls:      claimedAgain,
+		statements: []string{"1 claim.go EVALSHA a 1 k → 1", "2 done.go EVALSHA b 1 k → 0", "3 claim.go EVALSHA a 1 k → 1"},
+	},
+	"code compares the deadline": {
+		calls:      []timedCall{{grantedClaim, 1}, {refusedClaim, 100}},
+		statements: []string{"1 claim.go SETNX k ? → 1", "2 claim.go SETNX k ? → 0", "2 read.go GET k → a value"},
+	},
+	"refusal prolongs the lease": {
+		calls:      []timedCall{{grantedClaim, 1}, {refusedClaim, 20}, {refusedClaim, 40}},
+		statements: []string{"1 claim.go EVALSHA a 1 k → 1", "2 claim.go EVALSHA a 1 k → 0", "3 claim.go EVALSHA a 1 k → 0"},
+		needed:     2,
+		line:       "claim.go",
+		because:    "The plan passes without begin #2, which should change nothing.",
+	},
+	"claim overwrites DONE": {
+		calls:      claimedAgain,
+		statements: []string{"1 " + claims, "3 read.go GET k → a value", "2 done.go SET k ? → OK", "3 takeover.go SET k ? → OK"},
+		line:       "takeover.go",
+		because:    "The requests of #2 and #3 were interleaved: #2 wrote between two requests of begin #3.",
+	},
+}
+
 func TestCulpritIsGuiltyOrUnknown(t *testing.T) {
-	const claims = "claim.go SET k ? EX 30 NX → OK"
-	claimedAgain := []timedCall{{grantedClaim, 1}, {completion, 2}, {grantedClaim, 100}}
-	for name, c := range map[string]struct {
-		calls         []timedCall
-		statements    []string
-		needed        int // the plan passes without this call
-		line, because string
-	}{
-		"short TTL": {
-			calls:      claimedAgain,
-			statements: []string{"1 " + claims, "2 done.go SET k ? PX 86400 → OK", "3 " + claims},
-			line:       "done.go",
-			because:    "Complete gave the record a TTL of 1m26.4s (#2).",
-		},
-		"right TTL, and the key is gone": {
-			calls:      claimedAgain,
-			statements: []string{"1 " + claims, "2 done.go SET k ? EX 86400 → OK", "3 " + claims},
-		},
-		"no TTL": {
-			calls:      []timedCall{{grantedClaim, 1}, {completion, 2}, {refusedClaim, 400_000}},
-			statements: []string{"1 " + claims, "2 done.go SET k ? → OK", "3 claim.go SET k ? EX 30 NX → nil"},
-			line:       "done.go",
-			because:    "Complete left the record without a TTL (#2).",
-		},
-		"TTL in a second request": {
-			calls:      []timedCall{{grantedClaim, 1}, {refusedClaim, 100}},
-			statements: []string{"1 claim.go SETNX k ? → 1 (lost)", "2 claim.go SETNX k ? → 0"},
-			line:       "claim.go",
-			because:    "Begin left the record without a TTL (#1).",
-		},
-		"completion writes nothing": {
-			calls:      claimedAgain,
-			statements: []string{"1 " + claims, "2 done.go SET k ? EX 86400 NX → nil", "3 " + claims},
-			line:       "done.go",
-			because:    "Complete returned nil although its statement changed nothing (#2).",
-		},
-		"scripts hide who is wrong": {
-			calls:      claimedAgain,
-			statements: []string{"1 claim.go EVALSHA a 1 k → 1", "2 done.go EVALSHA b 1 k → 0", "3 claim.go EVALSHA a 1 k → 1"},
-		},
-		"code compares the deadline": {
-			calls:      []timedCall{{grantedClaim, 1}, {refusedClaim, 100}},
-			statements: []string{"1 claim.go SETNX k ? → 1", "2 claim.go SETNX k ? → 0", "2 read.go GET k → a value"},
-		},
-		"refusal prolongs the lease": {
-			calls:      []timedCall{{grantedClaim, 1}, {refusedClaim, 20}, {refusedClaim, 40}},
-			statements: []string{"1 claim.go EVALSHA a 1 k → 1", "2 claim.go EVALSHA a 1 k → 0", "3 claim.go EVALSHA a 1 k → 0"},
-			needed:     2,
-			line:       "claim.go",
-			because:    "The plan passes without begin #2, which should change nothing.",
-		},
-		"claim overwrites DONE": {
-			calls:      claimedAgain,
-			statements: []string{"1 " + claims, "3 read.go GET k → a value", "2 done.go SET k ? → OK", "3 takeover.go SET k ? → OK"},
-			line:       "takeover.go",
-			because:    "The requests of #2 and #3 were interleaved: #2 wrote between two requests of begin #3.",
-		},
-	} {
+	for name, c := range culprits {
 		t.Run(name, func(t *testing.T) {
 			h := historyOf(t, c.calls)
 			r := checker.Check(h)

@@ -22,8 +22,11 @@ func (all statements) of(operation int) statements {
 // work returns the requests that deal with the store's records.
 func (all statements) work() statements {
 	return all.where(func(s run.Statement) bool {
+		if s.What != model.Statement || s.IsControl {
+			return false
+		}
 		isEffect := strings.Contains(s.Request, "effectonce.effects") || strings.Contains(s.Request, "effectonce_effects") // of ApplyTx
-		return s.What == model.Statement && !s.IsControl && !isEffect && !missedScript(s)
+		return !isEffect && !missedScript(s)
 	})
 }
 
@@ -51,7 +54,8 @@ func wasExecuted(s run.Statement) bool {
 func mayHaveChanged(s run.Statement) bool {
 	returnsOldValue := s.IsRedis && (hasWord(s, "GET") || hasWord(s, "GETSET"))
 	countsNewMembers := s.IsRedis && (hasWord(s, "HSET") || hasWord(s, "ZADD"))
-	isOpaque := isScript(s) || hasWord(s, "WITH") || returnsOldValue || countsNewMembers
+	hidesStatements := isScript(s) || hasWord(s, "WITH")
+	isOpaque := hidesStatements || returnsOldValue || countsNewMembers
 	return s.IsWrite && (isOpaque || !s.FoundNothing)
 }
 
