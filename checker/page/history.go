@@ -31,12 +31,15 @@ func ofHistory(h *model.History, reasons []checker.Reason) *timeline {
 			ID: e.ID, Worker: e.Worker, Kind: string(e.Kind), Call: e.Call, Return: e.Return, At: timeOf(h, e.Operation), Claim: e.Claim, Effects: max(e.Rows, 0),
 			Text: quoted.ReplaceAllStringFunc(h.PrintOperation(e.Operation), requote),
 		}
+		if c.At != nil {
+			c.ShownAt = new(int64(shownTime(h, time.Duration(*c.At))))
+		}
 		c.Answer, c.Outcome = answer(h, e.Operation)
 		if e.Unseen {
 			c.Answer += ", reply lost"
 		}
 		if e.Granted() && e.Answer.LeaseUntil != model.NoInstant {
-			c.Until = int64(h.Offset(e.Answer.LeaseUntil))
+			c.Until = int64(shownTime(h, h.Offset(e.Answer.LeaseUntil)))
 		}
 		if e.Kind.Keyed() {
 			if numbers[e.Key] == 0 {
@@ -149,8 +152,8 @@ func inWords(h *model.History, p model.Possible) state {
 			}
 			return strconv.Itoa(s.Attempts)
 		}),
-		Lease: field(func(s model.KeyState) string { return s.LeaseUntil(h) }),
-		Done:  field(func(s model.KeyState) string { return s.DoneAt(h) }),
+		Lease: field(func(s model.KeyState) string { return shownSpan(h, s.LeaseUntil(h)) }),
+		Done:  field(func(s model.KeyState) string { return shownSpan(h, s.DoneAt(h)) }),
 	}
 }
 

@@ -362,7 +362,7 @@ func legendOf(steps []checker.ToldEvent) (legend []string) {
 	}
 	add("A red bar marks a statement that the verdict rests on.", func(e checker.ToldEvent) bool { return e.IsEvidence })
 	add("c1, c2: a worker's connections.", func(e checker.ToldEvent) bool { return strings.HasPrefix(e.Via, "c") })
-	add("tx1: a transaction. Its bracket is green if it committed, and dashed if it rolled back.", func(e checker.ToldEvent) bool {
+	add("tx1: a transaction. Its bracket is solid if it committed, and dashed if it rolled back.", func(e checker.ToldEvent) bool {
 		return e.Transaction > 0
 	})
 	add("The kit injects each fault.", func(e checker.ToldEvent) bool { return e.What.IsFault() && e.Detail != model.EndOfTest })

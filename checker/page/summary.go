@@ -63,7 +63,8 @@ func number(n int) string {
 func shortfalls(r *checker.Report) (s section) {
 	var all []string
 	for _, lacking := range r.Shortfalls {
-		if all = append(all, lacking.What); lacking.Tier != "" && r.Shard == "" {
+		all = append(all, lacking.What)
+		if lacking.Tier != "" && r.Shard == "" {
 			s.Note = "scenarios.Complete() or EFFECTONCE_COMPLETE=1 takes the time for the plans that are missing."
 		}
 	}
@@ -72,8 +73,13 @@ func shortfalls(r *checker.Report) (s section) {
 			all = append(all, doubt)
 		}
 	}
+	if len(all) == 0 {
+		return section{}
+	}
+	s.Title = "What a complete pass still needs"
+	s.Note = strings.TrimSpace(s.Note + " The test's output has the remedies, as has scenarios/manual/remedies.md in the kit.")
 	for _, text := range all {
-		s.Title, s.Rows = "What a complete pass still needs", append(s.Rows, []cell{{Text: text}})
+		s.Rows = append(s.Rows, []cell{{Text: text}})
 	}
 	return s
 }

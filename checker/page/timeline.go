@@ -31,7 +31,8 @@ type call struct {
 	Message int    `json:"message,omitempty"` // from 1; 0: the call concerns all messages
 	Call    int64  `json:"call"`              // moments
 	Return  int64  `json:"return,omitempty"`  // 0: never
-	At      *int64 `json:"at,omitempty"`      // a time, if it is known
+	At      *int64 `json:"-"`                 // a time, if it is known
+	ShownAt *int64 `json:"at,omitempty"`      // the same on the page; a trace keeps the exact one
 	Answer  string `json:"answer"`
 	Outcome string `json:"outcome,omitempty"` // refused, unknown, or empty
 	Until   int64  `json:"until,omitempty"`   // the end of the lease that the call got

@@ -1,0 +1,31 @@
+package page
+
+import (
+	"regexp"
+	"time"
+
+	"github.com/effectonce/effectonce/model"
+)
+
+// On the server's clock, the digits below a millisecond are chance. On the caller's clock the plan has chosen each instant, and one
+// nanosecond can be the point of it. The details of a call are its line in the history, so they stay exact on both clocks.
+
+func shownTime(h *model.History, exact time.Duration) time.Duration {
+	if h.Contract.Clock != model.ServerClock {
+		return exact
+	}
+	return exact.Round(time.Millisecond)
+}
+
+var printedDuration = regexp.MustCompile(`([\d.]+(h|ms|m|µs|ns|s))+`)
+
+// shownSpan takes a text such as "1.2004s…1.3s" or "2s or later".
+func shownSpan(h *model.History, text string) string {
+	return printedDuration.ReplaceAllStringFunc(text, func(exact string) string {
+		d, err := time.ParseDuration(exact)
+		if err != nil {
+			return exact
+		}
+		return shownTime(h, d).String()
+	})
+}
