@@ -18,7 +18,7 @@ import (
 // fails with a small plan that can be replayed. It also fails if too little happened to decide, and says so in its first line.
 // A partial or inconclusive result ends with its remedy.
 //
-// Run it with -race.
+// Add -race to go test to find data races in your code, too. The verdict does not need it.
 func Test(t *testing.T, h Harness, opts ...Option) {
 	t.Helper()
 	h.Name = cmp.Or(h.Name, t.Name())
