@@ -1,7 +1,7 @@
 package page
 
 import (
-	"regexp"
+	"strings"
 	"time"
 
 	"github.com/effectonce/effectonce/model"
@@ -17,15 +17,13 @@ func shownTime(h *model.History, exact time.Duration) time.Duration {
 	return exact.Round(time.Millisecond)
 }
 
-var printedDuration = regexp.MustCompile(`([\d.]+(h|ms|m|µs|ns|s))+`)
-
 // shownSpan takes a text such as "1.2004s…1.3s" or "2s or later".
 func shownSpan(h *model.History, text string) string {
-	return printedDuration.ReplaceAllStringFunc(text, func(exact string) string {
-		d, err := time.ParseDuration(exact)
-		if err != nil {
-			return exact
+	isSeparator := func(r rune) bool { return r == ' ' || r == '…' }
+	for _, word := range strings.FieldsFunc(text, isSeparator) {
+		if exact, err := time.ParseDuration(word); err == nil {
+			text = strings.Replace(text, word, shownTime(h, exact).String(), 1)
 		}
-		return shownTime(h, d).String()
-	})
+	}
+	return text
 }
