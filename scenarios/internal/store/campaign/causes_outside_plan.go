@@ -151,10 +151,13 @@ func (g *Campaign) mayHaveReaper(h *model.History, shown []model.Operation) bool
 	return checker.Check(&late).Verdict == checker.Pass
 }
 
-// follows reports whether the wrong answer is a grant that comes right after a call of this kind.
+// follows reports whether the wrong answer is a grant that comes right after a call of this kind for the same message.
 func follows(kind model.Kind, shown []model.Operation, r *checker.Reason) bool {
 	at := slices.IndexFunc(shown, func(o model.Operation) bool { return o.ID == max(r.WrongOperation, r.ShownBy) })
-	return at > 0 && shown[at].Granted() && shown[at-1].Kind == kind
+	if at <= 0 || !shown[at].Granted() {
+		return false
+	}
+	return shown[at-1].Kind == kind && shown[at-1].Key == shown[at].Key
 }
 
 // ignoresClock reports whether a consumer should take its time from Env.Now, and has never read it.

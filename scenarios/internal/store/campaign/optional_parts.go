@@ -13,7 +13,7 @@ import (
 func optionalParts(c model.Contract) []target.Optional {
 	var parts []target.Optional
 	if c.AcceptsKey == nil || c.AcceptsKey("orders", "m1") == nil {
-		parts = append(parts, target.Optional{Name: "an unusual key", In: hasUnusualKey()})
+		parts = append(parts, target.Optional{Name: "an unusual key or a second consumer", In: hasUnusualKey()})
 	}
 	parts = append(parts,
 		target.Optional{Name: "an unusual result", In: has(hasUnusualResult)},

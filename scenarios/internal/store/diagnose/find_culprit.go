@@ -48,7 +48,7 @@ func FindCulprit(h *model.History, r *checker.Reason, shown []run.Statement, pas
 			q.earlier = append(q.earlier, o)
 		}
 	}
-	rules := []func() (Culprit, bool){q.overtakenCall, q.callOfChecker, q.bystander, q.idleWrite, q.lastWriter, q.onlyMethod}
+	rules := []func() (Culprit, bool){q.overtakenCall, q.callOfChecker, q.bystander, q.callForNeighbour, q.idleWrite, q.lastWriter, q.onlyMethod}
 	for _, rule := range rules {
 		if culprit, decides := rule(); decides {
 			return culprit
@@ -183,6 +183,38 @@ func (q *inquiry) bystander() (Culprit, bool) {
 	return Culprit{}, false
 }
 
+// callForNeighbour blames the only completion or release of another message, if the plan passes without it. That call has then
+// changed a record that is not its own.
+func (q *inquiry) callForNeighbour() (Culprit, bool) {
+	var ends []*model.Operation
+	for _, o := range q.earlier {
+		if o.Return > q.wrong.Call || !o.Known() {
+			return Culprit{}, false
+		}
+		isForNeighbour := o.Kind.Keyed() && o.Key != q.wrong.Key
+		if isForNeighbour && (o.Kind == model.Release || isAcceptedCompletion(o)) {
+			ends = append(ends, o)
+		}
+	}
+	if len(ends) != 1 || !q.wrong.Granted() {
+		return Culprit{}, false
+	}
+	end := ends[0]
+	if !q.passesWithout([]int{end.ID}) {
+		return Culprit{}, false
+	}
+	neighbour := "message"
+	if end.Key.ID == q.wrong.Key.ID {
+		neighbour = "consumer"
+	}
+	return Culprit{
+		Operation: end.ID,
+		Source:    q.lineOfChange(q.statements.of(end.ID)),
+		Sentence:  fmt.Sprintf("The plan passes without %s #%d, which is for another %s.", end.Kind, end.ID, neighbour),
+		Arrow:     "the plan passes without this call for another " + neighbour,
+	}, true
+}
+
 func (q *inquiry) shouldChangeNothing(o *model.Operation, before []*model.Operation) bool {
 	switch {
 	case o.Kind == model.Prune:
@@ -246,7 +278,21 @@ func (q *inquiry) onlyMethod() (Culprit, bool) {
 		isTakeover := func(s run.Statement) bool { return q.reason.Invariant == model.TakeoverAfterExpiry && canReplace(s) }
 		writes = writes.where(isTakeover)
 	}
-	return Culprit{Operation: q.wrong.ID, Source: cmp.Or(all.work().onlyLine(), writes.onlyLine())}, true
+	return Culprit{Operation: q.wrong.ID, Source: cmp.Or(all.work().onlyLine(), writes.onlyLine(), q.lineOfBothGrants())}, true
+}
+
+// lineOfBothGrants is for a claim that was taken over too early. Either its own write has set a wrong time, or the write of the
+// takeover has a wrong condition. It returns "" unless one line has sent both.
+func (q *inquiry) lineOfBothGrants() string {
+	if q.reason.Invariant != model.NoEarlySteal || len(q.earlier) == 0 {
+		return ""
+	}
+	stolen := q.earlier[len(q.earlier)-1]
+	if !stolen.Granted() {
+		return ""
+	}
+	both := slices.Concat(q.statements.of(stolen.ID), q.statements.of(q.wrong.ID))
+	return q.writesOfRecord(both).where(mayHaveChanged).onlyLine()
 }
 
 // lineOfChange returns the line with which a call has changed the record. It is empty if there are several candidates.

@@ -17,6 +17,8 @@ import (
 const (
 	grantedClaim = `begin "o" "m" lease=30s %[1]s -> ok claimed`
 	refusedClaim = `begin "o" "m" lease=30s %[1]s -> ok not-claimed`
+	claimOfOther = `begin "p" "m" lease=30s %[1]s -> ok claimed`
+	endOfOther   = `complete "p" "m" %[1]s -> ok`
 	completion   = `complete "o" "m" %[1]s -> ok`
 )
 
@@ -111,6 +113,22 @@ var culprits = map[string]struct {
 		line:       "claim.go",
 		because:    "The plan passes without begin #2, which should change nothing.",
 	},
+	"completion hits another consumer": {
+		calls:      []timedCall{{grantedClaim, 1}, {claimOfOther, 2}, {endOfOther, 3}, {grantedClaim, 4}},
+		statements: []string{"1 " + claims, "2 " + claims, "3 done.go EVALSHA b 1 k → 2", "4 " + claims},
+		needed:     3,
+		line:       "done.go",
+		because:    "The plan passes without complete #3, which is for another consumer.",
+	},
+	"takeover keeps the old time": {
+		calls:      []timedCall{{grantedClaim, 1}, {grantedClaim, 100}, {grantedClaim, 101}},
+		statements: []string{"1 claim.go SETNX k ? → 1", "2 claim.go SETNX k ? → 0", "2 takeover.go EVALSHA a 1 k → 1", "3 claim.go SETNX k ? → 0", "3 takeover.go EVALSHA a 1 k → 1"},
+		line:       "takeover.go",
+	},
+	"first claim or takeover": {
+		calls:      []timedCall{{grantedClaim, 1}, {grantedClaim, 2}},
+		statements: []string{"1 claim.go EVALSHA a 1 k → 1", "2 takeover.go EVALSHA b 1 k → 1"},
+	},
 	"claim overwrites DONE": {
 		calls:      claimedAgain,
 		statements: []string{"1 " + claims, "3 read.go GET k → a value", "2 done.go SET k ? → OK", "3 takeover.go SET k ? → OK"},
@@ -126,6 +144,9 @@ func TestCulpritIsGuiltyOrUnknown(t *testing.T) {
 			r := checker.Check(h)
 			if r.Verdict != checker.Violated {
 				t.Fatalf("the history is %s", r.Verdict)
+			}
+			if c.needed > 0 && !slices.Contains(r.Reasons[0].Operations, c.needed) { // a run adds the calls for other messages
+				r.Reasons[0].Operations = []int{1, 2, 3, 4}
 			}
 			passesWithout := func(operations []int) bool { return slices.Contains(operations, c.needed) }
 			got := diagnose.FindCulprit(h, &r.Reasons[0], redisStatements(c.statements), passesWithout)
