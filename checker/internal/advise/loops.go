@@ -177,13 +177,18 @@ func (j *Loop) adviseOnCommit(m *messagelog.Message, commit model.DeliveryEvent,
 		return Remedy(j.TooEarly)
 	case wasCutShort(m, j.Log, commit):
 		return Remedy(j.WithLater)
-	case now == messagelog.Unread && !j.Acks && j.wasAskedToEnd(commit):
+	case !j.Acks && j.wasAskedToEnd(commit) && !hasKeptWork(m):
 		return Shows("The loop made that commit after its context had ended.").So(remedyAtReturn)
 	case now == messagelog.Unread || len(m.Deliveries) == 0:
 		return Shows("The log has no request and no call of the kit for this message.")
 	}
 	traces := Traces(m)
 	return adviseOnRetry(traces[len(traces)-1])
+}
+
+// hasKeptWork reports whether a delivery has left something, such as a mark. The bug may then lie in the handler.
+func hasKeptWork(m *messagelog.Message) bool {
+	return slices.ContainsFunc(Traces(m), func(t Trace) bool { return t.changedData() || t.madeEffect() })
 }
 
 func (j *Loop) adviseOnCommitAfterFailure(commit model.DeliveryEvent) Advice {

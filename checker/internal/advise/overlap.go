@@ -106,6 +106,8 @@ func (r repetition) adviseOnRacingChecks(a, b Trace) Advice {
 	case isUnwatched:
 		return Shows("%s went over another connection than WATCH, so the watch guarded nothing.", unwatched.QuotedRequest()).
 			So("Send MULTI and EXEC through the connection that watches the key, and not through the pool.").At(unwatched)
+	case both.Remedy != "":
+		return both
 	case !r.second.Transaction:
 		return both.So("Claim the message before the work, in one atomic step. If you take a lock, ask and mark inside it.")
 	case r.deletion(a) != nil || r.deletion(b) != nil:
@@ -118,7 +120,7 @@ func (r repetition) adviseOnRacingChecks(a, b Trace) Advice {
 	return both.So("Check and write in one atomic step: a script, or a transaction that watches the key before it reads it.")
 }
 
-// howBothPassed names the request that should have stopped the delivery with the second effect.
+// howBothPassed names the request that should have stopped the delivery with the second effect. It has a remedy only for an early unlock.
 func (r repetition) howBothPassed() Advice {
 	both := Shows("Both workers passed the dedup check.")
 	writes := slices.Concat(r.a.Changes(0, messagelog.Never), r.b.Changes(0, messagelog.Never))
@@ -142,7 +144,11 @@ func (r repetition) howBothPassed() Advice {
 	case isStep(refused):
 		return both.And(refused.QuotedRequest() + " changed nothing for one of them, which went on all the same.").At(refused)
 	case isStep(check) && isStep(release) && lock.At < check.At:
-		return both.And("One had sent " + release.QuotedRequest() + " before the other one could see that it was done.").At(release)
+		early := both.And("One had sent " + release.QuotedRequest() + " before the other one could see that it was done.").At(release)
+		if r.a.Changes(release.At+1, messagelog.Never) == nil { // no mark came later, so it may lie under another key
+			return early
+		}
+		return early.So("Mark the message as done before you release its lock.")
 	case isStep(check) && isStep(lock) && lock.At < check.At:
 		return both // the check came under a lock that both have held
 	case isStep(check):

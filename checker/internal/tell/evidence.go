@@ -20,7 +20,8 @@ func markEvidence(story []messagelog.Step, l *model.DeliveryLog, reason *Violati
 		e := &story[i]
 		isQuoted := e.IsRequest() && strings.Contains(reason.Shows, e.QuotedRequest())
 		isRepeated := isChangeFor(e, reason.MessageID) && slices.ContainsFunc(repeated, e.HasSameRequest)
-		e.IsEvidence = isQuoted || isRepeated || reason.pointsAt(e)
+		isBlamed := e.IsWrong || reason.pointsAt(e)
+		e.IsEvidence = isQuoted || isRepeated || isBlamed
 	}
 	for _, e := range brokenSteps(story) {
 		e.IsEvidence = true

@@ -61,7 +61,8 @@ func isBreakage(e *messagelog.Step) bool {
 // nameMessage says to which other message a step belongs, unless its text has an offset. A read gets no name, because the log
 // gives a request without an id to the consumer's newest message.
 func nameMessage(e *messagelog.Step, m *messagelog.Message, terms Terms) {
-	if e.IsRequest() && !e.IsChange() {
+	isWrite := e.IsChange() || e.Table() != "" // it may have failed, or been rolled back
+	if e.IsRequest() && !isWrite {
 		return
 	}
 	published, found := m.First(model.Published)
