@@ -13,7 +13,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -51,13 +50,6 @@ func (s *suite) withClaim(f plan.Fault, then string) *plan.Plan {
 	return planOf(afterEvents(s.firstKeys(claim.key-1), steps, claim.key))
 }
 
-// observeNoLease reports that the handler has no lease. With deferred work it stays silent, because the job's lease is what matters.
-func (s *suite) observeNoLease() {
-	if !s.defersWork {
-		s.Observe("lease: none, a crashed worker's message can be handled at once")
-	}
-}
-
 // outage returns how long an outage lasts: longer than drivers retry by default. It ends earlier if the handler returns.
 func (t *calibration) outage() time.Duration { return max(min(t.lease*3/2, shortWait), time.Second) }
 
@@ -75,7 +67,7 @@ func (s *suite) calibrate(ctx context.Context) (limit string, err error) {
 	}
 	couldAge := s.ages()
 	stepsWithAgeing := []func(context.Context) error{
-		s.learnDrift, s.tryMessageOnOldData, s.learnWindow, s.measureLease,
+		s.learnDrift, s.workload.learnOldData, s.measureLease,
 		s.findLeaseInKeys, s.tryAgeingLive, s.findTimeToken, s.jobs.MeasureLease,
 	}
 	for _, step := range stepsWithAgeing {
@@ -129,18 +121,12 @@ func (s *suite) surveyTimes(ctx context.Context) error {
 			}
 			_, err := x.compare(ctx) // which waits for deferred work
 			x.awaitRollbacks(ctx)
-			if err == nil && x.holdsLocks() && !s.defersWork {
-				x.usedConsumers[0].Kill()
-				x.Group.Settle(ctx, timeout.Grace)
+			if err == nil {
+				s.work.endLeakedTransaction(ctx, x)
 			}
 			return err
 		}
-		if s.isStory { // a handler often orders events by their own times
-			if err := x.Lane.Data.Rehearse(ctx, x.messages, deliver, func() error { return x.reset(ctx) }); err != nil {
-				return err
-			}
-		}
-		return x.SurveyTimes(ctx, x.messages, deliver)
+		return s.workload.surveyTimes(ctx, x, deliver)
 	})
 	return errors.Join(err, s.restore(ctx, s.First))
 }
@@ -177,15 +163,17 @@ func (s *suite) learnClaim(ctx context.Context) error {
 	return s.workload.findClaim(ctx)
 }
 
-// findClaim finds out whether a crashed worker leaves a claim.
-func (s messageWorkload) findClaim(ctx context.Context) (err error) {
+func (s messageWorkload) findClaim(ctx context.Context) error { return s.probeClaim(ctx) }
+
+// probeClaim finds out whether a worker that crashes at the [claimPlace] leaves a claim.
+func (s *suite) probeClaim(ctx context.Context) (err error) {
 	s.Claimless, err = s.claimProbe(ctx, probing).Ends(0)
 	if why, is := errors.AsType[rig.Unmeasured](err); is {
 		s.NotChecked("the length of the lease, because " + string(why))
 		return nil
 	}
 	if s.Claimless {
-		s.observeNoLease()
+		s.work.observeNoLease()
 	}
 	return err
 }
@@ -227,11 +215,15 @@ func (s *suite) findLeaseInKeys(ctx context.Context) error {
 	return err
 }
 
-// tryMessageOnOldData finds out whether a second message may come after a long time. Its seed may have expired by then, for example.
-func (s *suite) tryMessageOnOldData(ctx context.Context) error {
-	if s.isStory { // no plan has a second story
-		return nil
+func (s messageWorkload) learnOldData(ctx context.Context) error {
+	if err := s.tryMessageOnOldData(ctx); err != nil || !s.ages() {
+		return err
 	}
+	return s.learnWindow(ctx, s.lateDuplicate, s.measureWindow)
+}
+
+// tryMessageOnOldData finds out whether a second message may come after a long time. Its seed may have expired by then, for example.
+func (s messageWorkload) tryMessageOnOldData(ctx context.Context) error {
 	p := planOf(fmt.Sprintf("w1 deliver k1; clock by=%v; w2 deliver k2", max(s.Config.RedeliveryWindow, observe.LongestWindow*21/20)))
 	return s.execute(ctx, p, s.quickly(), func(ctx context.Context, x *execution) error {
 		right, err := x.compare(ctx)
@@ -243,14 +235,17 @@ func (s *suite) tryMessageOnOldData(ctx context.Context) error {
 	})
 }
 
-func (s *suite) windowProbe(ctx context.Context, m mode) rig.WindowProbe {
+// lateScene makes a scene in which a duplicate comes some time after its message was done.
+type lateScene func(title string, after time.Duration) playscenes.Scene
+
+func (s *suite) windowProbe(ctx context.Context, late lateScene, m mode) rig.WindowProbe {
 	return func(after time.Duration) (*playscenes.Outcome, error) {
-		return s.play(ctx, s.workload.lateDuplicate("", after), m)
+		return s.play(ctx, late("", after), m)
 	}
 }
 
 func (s messageWorkload) measureWindow(ctx context.Context) (observe.Span, error) {
-	return s.MeasureWindow(s.windowProbe(ctx, s.quickly()), func(gap time.Duration) rig.WindowProbe {
+	return s.MeasureWindow(s.windowProbe(ctx, s.lateDuplicate, s.quickly()), func(gap time.Duration) rig.WindowProbe {
 		return func(after time.Duration) (*playscenes.Outcome, error) {
 			m := s.quickly().forPurpose(measuringWindow)
 			steps := fmt.Sprintf("w1 deliver k1; clock by=%v; w1 deliver k2; clock by=%v; w1 deliver k2", gap, after)
@@ -260,14 +255,14 @@ func (s messageWorkload) measureWindow(ctx context.Context) (observe.Span, error
 	})
 }
 
-func (s *suite) learnWindow(ctx context.Context) error {
+func (s *suite) learnWindow(ctx context.Context, late lateScene, measure func(context.Context) (observe.Span, error)) error {
 	if s.Config.MayRepeat {
 		return nil
 	}
-	found, err := s.workload.measureWindow(ctx)
+	found, err := measure(ctx)
 	if err == nil && found.Most == time.Second {
 		var forgetsInRealTime bool
-		if forgetsInRealTime, err = s.windowProbe(ctx, faithfully()).Forgets(found.Most * 21 / 20); err == nil && !forgetsInRealTime {
+		if forgetsInRealTime, err = s.windowProbe(ctx, late, faithfully()).Forgets(found.Most * 21 / 20); err == nil && !forgetsInRealTime {
 			s.times.whyNotAgeable = "the handler forgets a message after an aged second, but not after a real one"
 			return nil
 		}

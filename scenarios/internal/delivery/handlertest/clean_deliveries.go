@@ -14,16 +14,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// prepareOracle makes the clean deliveries for plans with so many messages. It runs before the plan, because they need the data
-// to themselves.
-func (s *suite) prepareOracle(ctx context.Context, messages int) error {
-	if !s.Watches() || s.isStory || slices.Contains(s.clean.prepared, messages) {
-		return nil
-	}
-	s.clean.prepared = append(s.clean.prepared, messages)
-	return s.AskOracle(s.deliverCleanly, func(o *observe.Oracle) error { return o.Prepare(ctx, messages) })
-}
-
 // timeline says when the messages can have had their effects.
 func (x *execution) timeline() observe.Timeline {
 	timeline := observe.Timeline{Now: x.Now(), Aged: x.Aged()}
@@ -35,10 +25,8 @@ func (x *execution) timeline() observe.Timeline {
 	}
 	for k := 1; k <= len(x.deliveryCounts); k++ {
 		timeline.Begun = append(timeline.Begun, first(k, model.Delivered))
-		timeline.Done = append(timeline.Done, min(first(k, model.Acknowledged)+x.suite.Config.DeferredWork, timeline.Now))
-		if x.suite.defersWork && !x.Plan.IsFaultless() { // its job may have waited for a lease
-			timeline.Done[k-1] = timeline.Now
-		}
+		ended := x.suite.work.endedBy(x, first(k, model.Acknowledged))
+		timeline.Done = append(timeline.Done, min(ended, timeline.Now))
 	}
 	return timeline
 }
@@ -65,11 +53,8 @@ func planOfClean(messages int) *plan.Plan {
 
 func (x *execution) deliverCleanly(ctx context.Context, order []int, pause time.Duration) (observe.Result, error) {
 	s := x.suite
-	if s.defersWork && s.workers.shortestStart.Load() > 0 { // start first, so that the start does not count as the time of a job
-		if err := x.startWorkers(ctx, 1); err != nil {
-			return nil, err
-		}
-		x.jobs.AwaitFirstPolls(ctx)
+	if err := s.work.beginClean(ctx, x); err != nil {
+		return nil, err
 	}
 	x.jobs.TeachOracle()
 	result, err := s.workload.cleanResult(ctx, x, len(x.Plan.Keys), order, pause)

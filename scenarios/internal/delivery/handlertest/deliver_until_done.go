@@ -146,11 +146,7 @@ func (x *execution) settle(ctx context.Context) error {
 
 // redeliverAsCheck delivers each finished message once more, and compares the data again.
 func (x *execution) redeliverAsCheck(ctx context.Context) error {
-	again := x.suite.firstKeys(len(x.deliveryCounts))
-	if x.suite.isStory { // oldest last, because a newer event would repair what an older one undoes
-		slices.Reverse(again)
-	}
-	for _, k := range again {
+	for _, k := range x.suite.workload.orderOfCheck(len(x.deliveryCounts)) {
 		if !x.hasStuckDelivery && x.seemsDone(k) {
 			if err := x.deliverUntilDone(ctx, k, model.AsCheck); err != nil {
 				return err
@@ -164,7 +160,7 @@ func (x *execution) redeliverAsCheck(ctx context.Context) error {
 // seemsDone reports whether a message has probably had its effect. Only the end of the plan tells this for sure.
 func (x *execution) seemsDone(key int) bool {
 	s := x.suite
-	logMayLackEffect := s.clean.effectRequest != "" || s.Watches() || s.isStory
+	logMayLackEffect := s.clean.effectRequest != "" || s.Watches() || !s.input.eachHasEffect
 	trustsAck := logMayLackEffect && !x.happened(key, model.MessageAside)
 	if !x.happened(key, model.Acknowledged) {
 		return false

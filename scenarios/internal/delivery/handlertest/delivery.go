@@ -50,7 +50,7 @@ type part struct {
 
 // deliver begins a delivery of one step, or of the steps of a batch. why is empty or [model.AsCheck].
 func (x *execution) deliver(ctx context.Context, steps []plan.Step, why string) (*delivery, error) {
-	c, err := x.consumerAtOffset(ctx, &steps[0])
+	c, err := x.suite.broker.consumerFor(ctx, x, &steps[0])
 	if err != nil {
 		return nil, err
 	}
@@ -224,7 +224,7 @@ func (d *delivery) at(ctx context.Context, stop *instance.Stop) error {
 	switch {
 	case d.job() != nil && stop.External:
 		return d.job().At(ctx, stop)
-	case x.suite.defersWork && over, x.suite.defersWork && stop.Remote && d.consumer.IsDead():
+	case x.suite.work.mayOutliveDelivery(d, stop):
 		return nil
 	case over && stop.Point == plan.BeforeEffect:
 		err := errors.New("your handler makes the effect after it has returned; it has to wait for its effect, because a worker can crash after the message is acknowledged. If it stores a job that does the work later, use the option scenarios.DeferredWork")

@@ -14,7 +14,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -23,7 +22,7 @@ import (
 
 // eventWorkload has what clean deliveries show of the events.
 type eventWorkload struct {
-	messageWorkload
+	*suite
 	ofEvent []profileOfEvent
 	// The number of events that have an effect, by its name, in the clean orders with the fewest and the most.
 	fewest, most map[string]int
@@ -38,8 +37,31 @@ func (s *eventWorkload) learnWatches(ctx context.Context) error {
 	return s.LearnWatches(ctx, s.deliverCleanly, s.orders()...)
 }
 
+// surveyTimes rehearses the story first, because a handler often orders events by their own times.
+func (*eventWorkload) surveyTimes(ctx context.Context, x *execution, deliver func() error) error {
+	reset := func() error { return x.reset(ctx) }
+	if err := x.Lane.Data.Rehearse(ctx, x.messages, deliver, reset); err != nil {
+		return err
+	}
+	return x.SurveyTimes(ctx, x.messages, deliver)
+}
+
+// prepareOracle has nothing to do, because each plan has the events that the oracle has learned with the watches.
+func (*eventWorkload) prepareOracle(context.Context, int) error { return nil }
+
+// orderOfCheck has the oldest event last, because a newer one would repair what an older one undoes.
+func (s *eventWorkload) orderOfCheck(n int) []int {
+	order := s.firstKeys(n)
+	slices.Reverse(order)
+	return order
+}
+
+func (s *eventWorkload) learnOldData(ctx context.Context) error {
+	return s.learnWindow(ctx, s.lateDuplicate, s.measureWindow)
+}
+
 func (s *eventWorkload) measureWindow(ctx context.Context) (observe.Span, error) {
-	probe := s.windowProbe(ctx, s.quickly())
+	probe := s.windowProbe(ctx, s.lateDuplicate, s.quickly())
 	return s.MeasureWindow(probe, func(time.Duration) rig.WindowProbe { return probe })
 }
 
@@ -103,8 +125,8 @@ func (s *eventWorkload) orders() [][]int {
 
 // comesTooEarly reports whether the sender would still wait for an earlier event.
 func (x *execution) comesTooEarly(s *plan.Step) bool {
-	return x.suite.isStory && x.suite.Config.KeepsOrder &&
-		slices.ContainsFunc(x.suite.firstKeys(s.Key-1), func(k int) bool { return !x.happened(k, model.Acknowledged) })
+	isOpen := func(k int) bool { return !x.happened(k, model.Acknowledged) }
+	return x.suite.input.isOrdered && slices.ContainsFunc(x.suite.firstKeys(s.Key-1), isOpen)
 }
 
 // cleanResult delivers the events in an order. If n is 1, message 1 stands for all events. An event that the handler refuses
@@ -120,13 +142,13 @@ func (s *eventWorkload) cleanResult(ctx context.Context, x *execution, n int, or
 		} else {
 			err = x.extend(ctx, plan.Step{Worker: 1, Verb: model.Deliver, Key: k})
 		}
-		if err = cmp.Or(err, x.awaitCleanJob(ctx)); err != nil {
+		if err = cmp.Or(err, s.work.awaitCleanEvent(ctx, x)); err != nil {
 			return nil, err
 		}
 	}
 	for _, k := range events {
 		if len(order) > 0 && !x.happened(k, model.Acknowledged) {
-			if err := cmp.Or(x.deliverUntilDone(ctx, k, ""), x.awaitCleanJob(ctx)); err != nil {
+			if err := cmp.Or(x.deliverUntilDone(ctx, k, ""), s.work.awaitCleanEvent(ctx, x)); err != nil {
 				return nil, err
 			}
 			if !x.happened(k, model.Acknowledged) {
@@ -135,20 +157,6 @@ func (s *eventWorkload) cleanResult(ctx context.Context, x *execution, n int, or
 		}
 	}
 	return x.Lane.Data.Read(ctx, x.messages)
-}
-
-// awaitCleanJob gives the job of an event all of its time, until the kit knows how long jobs take.
-func (x *execution) awaitCleanJob(ctx context.Context) error {
-	s, began := x.suite, time.Now()
-	if !s.defersWork {
-		return nil
-	}
-	if s.clean.changes < len(x.deliveryCounts) {
-		s.clean.changes++
-		timeout.Pause(ctx, s.Config.DeferredWork)
-		s.jobs.Takes = max(s.jobs.Takes, x.jobs.LastActivity().Sub(began))
-	}
-	return x.jobs.Rest(ctx)
 }
 
 func (s *eventWorkload) learn(ctx context.Context) error {
@@ -320,12 +328,12 @@ func (s *eventWorkload) findClaim(ctx context.Context) error {
 		for _, at := range e.places() {
 			s.times.claim = claimPlace{k + 1, at}
 			if ends, err := s.claimProbe(ctx, probing).Ends(0); err != nil || !ends {
-				return s.messageWorkload.findClaim(ctx)
+				return s.probeClaim(ctx)
 			}
 		}
 	}
 	s.Claimless = true
-	s.observeNoLease()
+	s.work.observeNoLease()
 	return nil
 }
 

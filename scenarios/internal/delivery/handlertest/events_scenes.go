@@ -18,7 +18,15 @@ import (
 
 // This file has the plans for several events. Each plan ends with the events that it leaves open, in the listed order.
 
-func (s *suite) kind(key int) string { return fmt.Sprintf("%q", s.Config.Events[key-1]) }
+func (s *eventWorkload) kind(key int) string { return fmt.Sprintf("%q", s.Config.Events[key-1]) }
+
+func (s *eventWorkload) nameOfPair(first, second int) string {
+	return s.kind(first) + " and " + s.kind(second)
+}
+
+// earlyJobs and stalls have no plans, because those need messages that are independent of each other.
+func (*eventWorkload) earlyJobs() []playscenes.Scene { return nil }
+func (*eventWorkload) stalls() []*plan.Plan          { return nil }
 
 func (*eventWorkload) firstScene() playscenes.Scene {
 	return newScene("the events came as listed", "w1 deliver k1")
@@ -60,8 +68,7 @@ func (s *eventWorkload) reordered() (scenes []playscenes.Scene) {
 
 // lateDuplicate leaves the last event to the check at the end of the plan, because it may renew the record that stops the others.
 func (s *eventWorkload) lateDuplicate(title string, late time.Duration) playscenes.Scene {
-	again := s.firstKeys(len(s.Config.Events) - 1)
-	slices.Reverse(again) // oldest last, because a newer event would repair what an older one undoes
+	again := s.orderOfCheck(len(s.Config.Events) - 1)
 	steps := fmt.Sprintf("%s; clock by=%v; %s", s.story(""), late, inOrder(again...))
 	return newScene(title, steps).Showing(playscenes.Any(model.TimePasses), playscenes.Any(model.Delivered))
 }

@@ -52,7 +52,7 @@ func (s *suite) newExecution(p *plan.Plan, l *rig.Lane, m mode) *execution {
 		Run:            s.NewRun(p, l),
 		suite:          s,
 		mode:           m,
-		offsetPlan:     s.place(p, m, s.stateOf(l)),
+		offsetPlan:     s.broker.place(p, m, s.stateOf(l)),
 		messages:       messages,
 		resent:         map[int]adapters.Message{},
 		consumers:      make([]*consumer, len(p.Zones)),

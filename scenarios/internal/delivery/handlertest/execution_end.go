@@ -26,7 +26,7 @@ func (x *execution) end(ctx context.Context) error {
 	var killed []*consumer
 	for _, c := range x.usedConsumers {
 		x.markIfBroken(ctx, c)
-		if x.canKeep(c) && x.leavesIdle(ctx, c) {
+		if x.canKeep(c) && x.suite.work.leavesIdle(ctx, x, c) {
 			x.suite.keepIdle(c)
 		} else {
 			c.Kill()
@@ -60,7 +60,7 @@ func (x *execution) markIfBroken(ctx context.Context, c *consumer) {
 		c.mustExit.Store(true)
 	}
 	lostConnection := c.lostConnection.Swap(false)
-	if lostConnection && !x.isKeptAfterLostConnection(c) {
+	if lostConnection && !x.suite.work.survivesLostConnection(c) {
 		c.isBroken.Store(true)
 	}
 }
@@ -74,12 +74,4 @@ func (x *execution) canKeep(c *consumer) bool {
 		return false
 	}
 	return x.offsets == nil // a running consumer cannot move its broker to the offsets of another plan
-}
-
-// leavesIdle reports whether a consumer will do nothing until the next plan. For a job worker, it arranges that.
-func (x *execution) leavesIdle(ctx context.Context, c *consumer) bool {
-	if x.suite.defersWork {
-		return x.suite.keepsJobWorkers() && x.jobs.HoldForNextPlan(ctx, c.jobs)
-	}
-	return !c.InTransaction()
 }

@@ -41,7 +41,7 @@ func (x *execution) prepareWorkers(ctx context.Context) error {
 			}
 		}
 	}
-	if err := x.adoptKept(ctx); err != nil {
+	if err := x.suite.work.adoptIdle(ctx, x); err != nil {
 		return err
 	}
 	x.jobs.AwaitHeldRequests(ctx)

@@ -28,7 +28,7 @@ func (s *suite) findHeartbeat(ctx context.Context) error {
 // findLeakedHeartbeat looks for a worker that keeps sending after a failed delivery, and not after a clean one.
 func (s *suite) findLeakedHeartbeat(ctx context.Context) error {
 	hasClaim := s.Upstream != "" && !s.Claimless
-	if !hasClaim || s.fetches || !s.ages() {
+	if !hasClaim || s.workers.fetch || !s.ages() {
 		return nil
 	}
 	for _, p := range s.failuresWithClaim() {

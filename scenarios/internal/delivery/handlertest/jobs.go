@@ -2,7 +2,6 @@ package handlertest
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/effectonce/effectonce/model"
@@ -115,16 +114,6 @@ func (x *execution) startWorkers(ctx context.Context, n int) error {
 	return nil
 }
 
-// followJobs is for a consumer that may work before its first delivery.
-func (x *execution) followJobs(ctx context.Context, c *consumer, worker int) {
-	if !x.suite.defersWork {
-		return
-	}
-	x.jobConsumers.Store(c.jobs, c)
-	x.jobs.Follow(ctx, c.jobs, worker, x.suite.times.outage())
-	c.execution.Store(x)
-}
-
 // consumersOf returns the consumers to which the processes of some job workers belong.
 func (x *execution) consumersOf(processes []*jobs.Process) (consumers []*consumer) {
 	for _, process := range processes {
@@ -156,17 +145,4 @@ func (x *execution) learnFromSnapshots() error {
 		o.LearnGroups(states)
 		return nil
 	})
-}
-
-// earlyJobs hold a request of the handler, so that its job may run before the handler has written all that the job needs.
-func (s *suite) earlyJobs() (scenes []playscenes.Scene) {
-	if s.isStory {
-		return nil
-	}
-	for i := 1; i < len(s.clean.requests); i++ {
-		title := fmt.Sprintf("the workers looked for jobs while the request %q was late", s.nameOfRequest(i))
-		steps := fmt.Sprintf("w1 deliver k1 held=%d%s; clock by=1ms; w1 continue", i+1, s.wordsOf(s.clean.requests[i]))
-		scenes = append(scenes, newScene(title, steps).Showing(stands(1), goesOn(1)))
-	}
-	return scenes
 }

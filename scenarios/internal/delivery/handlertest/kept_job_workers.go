@@ -3,12 +3,16 @@ package handlertest
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/jobs"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -71,11 +75,52 @@ func (s *suite) leaveJobWorkers(ctx context.Context, m mode) error {
 	})
 }
 
-// prepareJobWorkers runs before the data is restored for a plan.
-func (x *execution) prepareJobWorkers(ctx context.Context) error {
-	if !x.suite.defersWork {
-		return nil
+// negligibleStart is zero, because nothing shows how long a job worker takes before its first plan.
+func (deferredWork) negligibleStart() time.Duration { return 0 }
+
+// keepsToItsPlan is false, because a job worker takes each job of its queue.
+func (deferredWork) keepsToItsPlan() bool { return false }
+
+// releaseFirst ends the worker, because it would take the jobs of a plan.
+func (s deferredWork) releaseFirst(ctx context.Context, c *consumer) error {
+	if c.HasProcesses() { // one without a port may still create its tables
+		timeout.Pause(ctx, s.jobs.IdleTime())
 	}
+	if err := c.Close(ctx); err != nil {
+		return err
+	}
+	jobs.OutlastStart(ctx, c.lane.Data)
+	return nil
+}
+
+// tryRestore leaves that to [suite.tryKeepingWorkers], which needs to know when a job is done.
+func (deferredWork) tryRestore(context.Context) error { return nil }
+
+// follow watches a consumer from its start, because it may work before its first delivery.
+func (s deferredWork) follow(ctx context.Context, x *execution, c *consumer, worker int) {
+	x.jobConsumers.Store(c.jobs, c)
+	x.jobs.Follow(ctx, c.jobs, worker, s.times.outage())
+	c.execution.Store(x)
+}
+
+// survivesLostConnection keeps a consumer whose job worker is another process, which has noticed nothing. The handler may still
+// have that connection in its pool, as a revived one may.
+func (s deferredWork) survivesLostConnection(c *consumer) bool {
+	if !c.isRevived {
+		c.isRevived = s.jobs.RunApart() && s.keepsJobWorkers()
+	}
+	return c.isRevived
+}
+
+// leavesIdle holds the requests of the job worker until the next plan.
+func (s deferredWork) leavesIdle(ctx context.Context, x *execution, c *consumer) bool {
+	if x.purpose == probingConnections { // nobody knows yet when a job is done
+		return false
+	}
+	return s.keepsJobWorkers() && x.jobs.HoldForNextPlan(ctx, c.jobs)
+}
+
+func (deferredWork) prepare(ctx context.Context, x *execution) error {
 	err := x.closeSurplus(ctx)
 	if x.purpose == searching {
 		err = errors.Join(err, x.warmUpRacers(ctx))
@@ -143,10 +188,9 @@ func (x *execution) workersAtFirst() int {
 	return max(len(indexes), 1)
 }
 
-// adoptKept lets the idle workers that [execution.closeSurplus] has left work on the jobs of a schedule, although it has no step for them.
-func (x *execution) adoptKept(ctx context.Context) error {
-	s := x.suite
-	if !s.defersWork || x.purpose != searching {
+// adoptIdle lets the idle workers that [execution.closeSurplus] has left work on the jobs of a schedule, although it has no step for them.
+func (s deferredWork) adoptIdle(ctx context.Context, x *execution) error {
+	if x.purpose != searching {
 		return nil
 	}
 	hasIdle := func() bool { return slices.ContainsFunc(s.workers.idle, x.canTake) }
@@ -166,10 +210,7 @@ func (x *execution) warmUpRacers(ctx context.Context) error {
 	if !s.jobs.WaitAtQueue() || !s.keepsJobWorkers() {
 		return nil
 	}
-	steps := "w1 deliver k1; w2 deliver k2; w3 deliver k3"
-	if s.isStory && len(s.Config.Events) < mostRacers {
-		steps = "w1 deliver k1; w2 deliver k2; w3 deliver k2"
-	}
+	steps := fmt.Sprintf("w1 deliver k1; w2 deliver k2; w3 deliver k%d", min(mostRacers, s.input.mostMessages))
 	for try := 0; try < tries && !x.hasWarmRacers(); try++ {
 		warmUp := s.newExecution(planOf(steps), x.Lane, x.mode)
 		err := x.Lane.Data.Seed(ctx, warmUp.messages)

@@ -9,10 +9,8 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/jobs"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -46,27 +44,15 @@ func (s *suite) setUpLane(ctx context.Context, l *rig.Lane) error {
 	if err != nil {
 		return err
 	}
-	if !s.defersWork {
-		s.keepIdle(c)
-		return l.Data.Save(ctx)
-	}
-	if c.HasProcesses() { // one without a port may still create its tables
-		timeout.Pause(ctx, s.jobs.IdleTime())
-	}
-	if err := c.Close(ctx); err != nil { // it would take the jobs of a plan
+	if err := s.work.releaseFirst(ctx, c); err != nil {
 		return err
 	}
-	jobs.OutlastStart(ctx, l.Data)
 	return l.Data.Save(ctx)
 }
 
 // lanesOfSchedules returns more than one if a schedule leaves the processors idle.
 func (s *suite) lanesOfSchedules(ctx context.Context) (int, error) {
-	if s.defersWork && !s.jobs.AreWaitedFor() {
-		return 1, nil
-	}
-	const noticeableWork = 10 * time.Millisecond
-	if s.clean.workTime < noticeableWork && !s.clean.duplicateSleeps && !s.fetches {
+	if !s.work.leavesProcessorsIdle() {
 		return 1, nil
 	}
 	return s.openLanes(ctx)
@@ -100,7 +86,7 @@ func (s *suite) playInLanes(ctx context.Context, scenes []playscenes.Scene) ([]p
 		return nil, nil
 	}
 	for _, scene := range scenes {
-		if err := s.prepareOracle(ctx, len(scene.Plan.Keys)); err != nil {
+		if err := s.workload.prepareOracle(ctx, len(scene.Plan.Keys)); err != nil {
 			return nil, err
 		}
 	}
@@ -126,7 +112,7 @@ func (s *suite) SpreadRandom(ctx context.Context) (int, error) {
 		return 1, nil
 	}
 	for messages := 1; messages <= mostDrawnMessages; messages++ {
-		if err := s.prepareOracle(ctx, messages); err != nil {
+		if err := s.workload.prepareOracle(ctx, messages); err != nil {
 			return 1, err
 		}
 	}
@@ -197,7 +183,7 @@ func (s *suite) countPlan(l *rig.Lane, m mode) (restores bool) {
 	case played > restoreAfter:
 		return true
 	}
-	return s.Watches() || m.needsNewWorkers() || s.fetches
+	return s.Watches() || m.needsNewWorkers() || s.workers.fetch
 }
 
 func crashesServer(s plan.Step) bool { return s.Verb == plan.ServerCrashStep }

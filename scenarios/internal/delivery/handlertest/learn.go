@@ -59,7 +59,7 @@ func (s *suite) tryShortcuts(ctx context.Context) error {
 	if _, err := s.tryReuse(ctx); err != nil {
 		return err
 	}
-	return s.tryRestore(ctx)
+	return s.work.tryRestore(ctx)
 }
 
 // learnCleanWork finds out what deliveries and their jobs do if nothing goes wrong.
@@ -148,7 +148,7 @@ func (s *suite) findSharedLock(ctx context.Context, steps string) error {
 		_, isIdle := second.progress()
 		isSilent := second.State() == instance.Silent && isIdle
 		wasRefused := isSilent && len(second.Trace()) > 0 && search.Repeats(second.Trace()) <= max(s.clean.repeats, 1)
-		maySleep := wasRefused && !s.Config.OneInstance && s.loop == nil
+		maySleep := wasRefused && !s.Config.OneInstance && !s.program.isCrashedWhenSilent()
 		if maySleep && x.awaitWakeUp(ctx, []*delivery{second}) {
 			s.clean.sharesLock, s.clean.duplicateSleeps = false, true
 		}

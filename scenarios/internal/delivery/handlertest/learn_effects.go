@@ -19,7 +19,7 @@ func (s *suite) learnEffects(ctx context.Context) error {
 		return err
 	}
 	twoMessages := newScene("two messages came one after the other", "w1 deliver k1; w1 deliver k2")
-	if err := s.prepareOracle(ctx, len(twoMessages.Plan.Keys)); err != nil {
+	if err := s.workload.prepareOracle(ctx, len(twoMessages.Plan.Keys)); err != nil {
 		return err
 	}
 	var first, second []string

@@ -88,8 +88,8 @@ func (x *execution) logDelivery(d *delivery, p part, why string) {
 	if p.sent.Kind != "" {
 		x.log(d, p, model.OfKind, p.sent.Kind)
 	}
-	if x.suite.loop != nil {
-		x.log(d, p, model.InLoop, "")
+	for _, fact := range x.suite.program.facts() {
+		x.log(d, p, fact, "")
 	}
 	if x.suite.Config.MayRepeat {
 		x.log(d, p, model.MayRepeat, "")

@@ -120,17 +120,19 @@ func whyNotSearched(ctx context.Context, r *checker.Report, err error) string {
 }
 
 // overlaps reports whether the real broker can give two consumers two messages at once. Messages about one event have one key,
-// and so one partition. It is true for a handler, where l is nil.
+// and so one partition.
 func (l *Loop) overlaps(ofOneEvent bool) bool {
-	if l == nil || l.sharesPartition {
+	if l.sharesPartition {
 		return true
 	}
 	return l.Partitions > 1 && !ofOneEvent
 }
 
+func (l *Loop) marksRedelivery() bool { return l.Acks }
+
 // endsSearch returns an error for a message that did not end. A real broker may end it, for example by taking a partition away.
 func (l *Loop) endsSearch(o *playscenes.Outcome) error {
-	if l == nil || !o.Violated() || o.IsProof() {
+	if !o.Violated() || o.IsProof() {
 		return nil
 	}
 	return unsearchable(fmt.Sprintf("a message did not end when %s, while each consumer had a broker to itself", o.Log.Scene))

@@ -244,15 +244,3 @@ func (x *execution) failures(message int) int {
 	}
 	return n
 }
-
-// waitsForItsTurn reports whether the real broker would hold a message back, because it has handed out another one.
-func (x *execution) waitsForItsTurn(s *plan.Step) bool {
-	return slices.ContainsFunc(x.begunDeliveries(), func(d *delivery) bool {
-		k := d.parts[0].message
-		isOther := k != s.Key || d.step.Nonce != s.Nonce
-		if !isOther || x.suite.loop.overlaps(k == s.Key) {
-			return false
-		}
-		return !d.IsOver() || !x.happened(k, model.Acknowledged)
-	})
-}

@@ -15,21 +15,20 @@ import (
 type offsetPlan struct {
 	offsets map[string]int64 // by id; nil: any offset will do
 	free    []int64          // the next offset, by partition
+
+	takesAnyOffset bool // the messages have offsets, and the plan takes the shortcut
 }
 
 // firstOffset has three digits, so that a request can be searched for it.
 const firstOffset = 300
 
 // place reserves offsets for the messages of a plan, unless any offset will do.
-func (s *suite) place(p *plan.Plan, m mode, in *lane) offsetPlan {
-	if s.loop == nil {
-		return offsetPlan{}
-	}
-	if !m.needsNewWorkers() && m.may(playscenes.AnyOffset) && !s.loop.usesOffsets.Load() {
-		return offsetPlan{}
+func (l *Loop) place(p *plan.Plan, m mode, in *lane) offsetPlan {
+	if !m.needsNewWorkers() && m.may(playscenes.AnyOffset) && !l.usesOffsets.Load() {
+		return offsetPlan{takesAnyOffset: true}
 	}
 	reserved := int64(4 * (len(p.Keys) + len(p.Zones) + redeliveries))
-	free := make([]int64, s.loop.Partitions)
+	free := make([]int64, l.Partitions)
 	first := firstOffset + in.offsets.Add(reserved) - reserved
 	for i := range free {
 		free[i] = first
@@ -53,17 +52,17 @@ func (x *execution) offsetOf(s *plan.Step) (partition int, offset int64) {
 	return partition, x.offsets[id]
 }
 
-// consumerAtOffset returns a consumer whose broker can take the step's message at its offset. If the running one cannot, it is replaced.
-func (x *execution) consumerAtOffset(ctx context.Context, s *plan.Step) (*consumer, error) {
+// consumerFor returns a consumer whose broker can take the step's message at its offset. If the running one cannot, it is replaced.
+func (l *Loop) consumerFor(ctx context.Context, x *execution, s *plan.Step) (*consumer, error) {
 	c, err := x.consumer(ctx, s)
-	if err != nil || c.loop == nil {
+	if err != nil {
 		return c, err
 	}
 	partition, offset := x.offsetOf(s)
 	next, isKnown := c.loop.Next(partition)
 	had := c.loop.HasID(x.sentBy(s).ID)
 	switch {
-	case c.loop.ExitError() != nil, had && x.suite.loop.dropsCopies.Load(): // it cannot get the message at any offset
+	case c.loop.ExitError() != nil, had && l.dropsCopies.Load(): // it cannot get the message at any offset
 	case offset == 0 || !isKnown || next == offset:
 		return c, nil
 	case had && next >= x.free[partition]: // a producer may send a copy, which gets a later offset

@@ -20,7 +20,8 @@ type loopSuite struct{ *suite }
 func (s *suite) asLoop(l *Loop) loopSuite {
 	s.loop = l
 	s.program = loopProgram{l}
-	s.fetches = true
+	s.broker = l
+	s.workers.fetch = true
 	s.Profile = l.Profile
 	s.Sender.Body = l.Body
 	s.found = nil // the loop's own test has played the usual scenes

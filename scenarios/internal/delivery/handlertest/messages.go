@@ -19,6 +19,27 @@ func (s messageWorkload) learnWatches(ctx context.Context) error {
 	return s.LearnWatches(ctx, s.deliverCleanly)
 }
 
+func (messageWorkload) surveyTimes(ctx context.Context, x *execution, deliver func() error) error {
+	return x.SurveyTimes(ctx, x.messages, deliver)
+}
+
+func (s messageWorkload) prepareOracle(ctx context.Context, messages int) error {
+	if !s.Watches() || slices.Contains(s.clean.prepared, messages) {
+		return nil
+	}
+	s.clean.prepared = append(s.clean.prepared, messages)
+	return s.AskOracle(s.deliverCleanly, func(o *observe.Oracle) error { return o.Prepare(ctx, messages) })
+}
+
+func (s messageWorkload) orderOfCheck(n int) []int { return s.firstKeys(n) }
+
+func (messageWorkload) nameOfPair(first, second int) string {
+	if first == second {
+		return "the message"
+	}
+	return "two messages"
+}
+
 func (s messageWorkload) usualRequests(int) []request { return s.clean.requests }
 
 func (s messageWorkload) isOwnEffect(name string) bool {

@@ -253,3 +253,12 @@ func (s messageWorkload) serverCrashes() []playscenes.Scene {
 		fmt.Sprintf("w1 deliver k1; w2 deliver k2 fault=stall point=after-effect; %s; w2 continue", plan.ServerCrashStep)).
 		Showing(playscenes.In(1, model.Acknowledged), playscenes.Of(2, instance.Traces(plan.Stall)...), playscenes.Any(model.ServerCrashed))}
 }
+
+func (s messageWorkload) earlyJobs() (scenes []playscenes.Scene) {
+	for i := 1; i < len(s.clean.requests); i++ {
+		title := fmt.Sprintf("the workers looked for jobs while the request %q was late", s.nameOfRequest(i))
+		steps := fmt.Sprintf("w1 deliver k1 held=%d%s; clock by=1ms; w1 continue", i+1, s.wordsOf(s.clean.requests[i]))
+		scenes = append(scenes, newScene(title, steps).Showing(stands(1), goesOn(1)))
+	}
+	return scenes
+}

@@ -54,7 +54,7 @@ func (s *suite) findBorrowers(ctx context.Context) (borrowers, error) {
 			if err != nil {
 				return err
 			}
-			c.isBroken.Store(!s.startsSlowly() || s.defersWork) // nobody knows yet when a job is done
+			c.isBroken.Store(!s.startsSlowly())
 		}
 		for i := range borrows {
 			own, other := x.consumers[i].Proxy, x.consumers[1-i].Proxy
@@ -64,7 +64,8 @@ func (s *suite) findBorrowers(ctx context.Context) (borrowers, error) {
 			}
 			borrows[i] = own.Requests() == ownBefore && other.Requests() > otherBefore && x.happened(i+1, model.Acknowledged)
 		}
-		if x.Group.IgnoresServers() && len(x.dueMessages()) > 0 && !s.isStory { // a refusal may have another cause, and an event no effect
+		hasEffect := len(x.dueMessages()) > 0 && s.input.eachHasEffect // a refusal may have another cause
+		if x.Group.IgnoresServers() && hasEffect {
 			return s.Errorf("%w", rig.ErrIgnoresServers)
 		}
 		return nil

@@ -7,7 +7,6 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/jobs"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
@@ -17,19 +16,7 @@ import (
 
 // compare logs whether the watched data shows the effect of each acknowledged message once. Deferred work gets its time first.
 func (x *execution) compare(ctx context.Context) (right bool, err error) {
-	var events []model.DeliveryEvent
-	err = x.awaitJobs(ctx, func() (jobs.Progress, error) {
-		var err error
-		events, right, err = x.watched(ctx)
-		isShort := func(e model.DeliveryEvent) bool { return e.What == model.ResultShort }
-		if !right && !slices.ContainsFunc(events, isShort) { // waiting cannot mend that
-			return jobs.Surplus, err
-		}
-		if err == nil && right && x.suite.defersWork {
-			right, err = x.suite.workload.hasEffects(ctx, x)
-		}
-		return jobs.DoneIf(right), err
-	})
+	events, right, err := x.suite.work.result(ctx, x)
 	for _, e := range events {
 		x.logFor(e.Message, e.What, e.Detail)
 	}

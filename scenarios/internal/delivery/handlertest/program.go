@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -22,6 +23,13 @@ type program interface {
 	awaitReady(ctx context.Context, c *consumer, launchBegan time.Time) error
 	// deliver returns nil if the code has acknowledged the message.
 	deliver(context.Context, *delivery, adapters.Message) error
+
+	// facts are logged for each message, so that the judge knows what kind of code has handled it.
+	facts() []model.DeliveryStep
+	// worksSlowly reports whether clean deliveries have spent much time without a request.
+	worksSlowly() bool
+	// isCrashedWhenSilent reports whether the kit ends a delivery after a long silence. That would look like the end of a sleep.
+	isCrashedWhenSilent() bool
 }
 
 type handlerProgram struct{ *suite }
@@ -69,6 +77,10 @@ func (handlerProgram) deliver(ctx context.Context, d *delivery, m adapters.Messa
 	return err
 }
 
+func (handlerProgram) facts() []model.DeliveryStep { return nil }
+func (s handlerProgram) worksSlowly() bool         { return s.clean.workTime >= slowDelivery }
+func (handlerProgram) isCrashedWhenSilent() bool   { return false }
+
 type loopProgram struct{ *Loop }
 
 func (l loopProgram) open(ctx context.Context, c *consumer, env adapters.Env, offset int64) (err error) {
@@ -83,3 +95,11 @@ func (loopProgram) awaitReady(context.Context, *consumer, time.Time) error { ret
 func (loopProgram) deliver(ctx context.Context, d *delivery, _ adapters.Message) error {
 	return d.consume(ctx)
 }
+
+func (loopProgram) facts() []model.DeliveryStep { return []model.DeliveryStep{model.InLoop} }
+
+// worksSlowly is false, because the silence of a loop may be a wait for its broker.
+func (loopProgram) worksSlowly() bool { return false }
+
+// isCrashedWhenSilent is true; see [delivery.awaitEnd].
+func (loopProgram) isCrashedWhenSilent() bool { return true }

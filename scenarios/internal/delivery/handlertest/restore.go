@@ -35,10 +35,10 @@ func (x *execution) holdsLocks() bool {
 	return slices.ContainsFunc(x.usedConsumers, (*consumer).InTransaction)
 }
 
-// tryRestore finds out whether a worker survives a restore. One worker handles a message before a restore, and a second
-// message after it. If the second changes less, the worker has kept something of the old data.
-func (s *suite) tryRestore(ctx context.Context) error {
-	if !s.First.Data.Restores() || s.defersWork {
+// tryRestore has one worker handle a message before a restore, and a second message after it. If the second changes less, the
+// worker has kept something of the old data.
+func (s immediateWork) tryRestore(ctx context.Context) error {
+	if !s.First.Data.Restores() {
 		return nil
 	}
 	var changes [2]int // 0: the delivery failed

@@ -66,9 +66,9 @@ func (s *suite) tryReuse(ctx context.Context) (_ reuse.Result, err error) {
 	return result, errors.Join(err, s.First.Data.Restore(ctx))
 }
 
-// tryPostponedReuse leaves job workers alone, because they are kept with their connections.
+// tryPostponedReuse tries the shortcut for processes that start slowly.
 func (s *suite) tryPostponedReuse(ctx context.Context) error {
-	if !s.backends.postponesReuse || s.defersWork {
+	if !s.backends.postponesReuse {
 		return nil
 	}
 	if !s.UsesPostgres() || s.MayNoticeReuse() {

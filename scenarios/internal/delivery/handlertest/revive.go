@@ -24,10 +24,9 @@ const (
 	maxWarmUps = 16
 )
 
-// startsSlowly reports whether it pays to save starts. Nothing shows how long a job worker takes before its first plan.
+// startsSlowly reports whether it pays to save starts.
 func (s *suite) startsSlowly() bool {
-	took := time.Duration(s.workers.shortestStart.Load())
-	return took > quickStart || (took > 0 && s.defersWork)
+	return time.Duration(s.workers.shortestStart.Load()) > s.work.negligibleStart()
 }
 
 // sparesIn reports whether a plan takes the shortcut. A scene that ends a worker does so for real.
@@ -43,7 +42,7 @@ func (s *suite) sparesProcesses() bool {
 	if time.Duration(s.workers.shortestStart.Load()) <= quickStart || !s.Allowed().Has(playscenes.SparedProcess) {
 		return false
 	}
-	return !s.fetches && !s.workers.isOneProcess && !s.clean.remembersData
+	return !s.workers.fetch && !s.workers.isOneProcess && !s.clean.remembersData
 }
 
 // noteStart keeps the shortest time that processes have taken to get ready.
@@ -82,15 +81,6 @@ func (s *suite) revive(ctx context.Context, old *consumer) *consumer {
 	}
 	c.Kill()
 	return nil
-}
-
-// isKeptAfterLostConnection reports whether a later plan gets a consumer whose handler has lost a connection. Its job worker is another
-// process, which has noticed nothing. The handler may still have that connection in its pool, as a revived one may.
-func (x *execution) isKeptAfterLostConnection(c *consumer) bool {
-	if !c.isRevived {
-		c.isRevived = x.suite.jobs.RunApart() && x.suite.keepsJobWorkers()
-	}
-	return c.isRevived && x.suite.defersWork
 }
 
 // metStaleConnection reports whether a revived process has failed without a cause in the plan. Such a process is not spared again.

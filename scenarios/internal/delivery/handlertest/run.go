@@ -91,7 +91,9 @@ func (sub subject) newSuite() *suite {
 	}
 	s.jobs = jobs.NewProfile(s.Rig, testOfJobs{s})
 	s.program = handlerProgram{s}
+	s.broker = anyBroker{}
 	s.setWorkload()
+	s.setWork()
 	if statement := h.EffectStatement; statement != nil {
 		h.EffectStatement = func(namespace, messageID, effectID string) string {
 			s.habits.writesRows.Store(true)
@@ -106,9 +108,7 @@ func (s *suite) SetUp(ctx context.Context) error {
 	if err := s.setUpFirstLane(ctx); err != nil {
 		return err
 	}
-	if s.defersWork && s.Upstream != "" {
-		s.workers.canKeepJobWorkers = s.workers.shortestStart.Load() > 0 && s.First.Data.Restores()
-	}
+	s.workers.canKeepJobWorkers = s.jobs.CanKeepWorkers() && s.First.Data.Restores()
 	if err := s.jobs.LearnPolls(ctx); err != nil {
 		return err
 	}
@@ -160,7 +160,7 @@ func (s *suite) Learn(ctx context.Context, series *playscenes.Series) (*checker.
 		return nil, err
 	}
 	series.Optional = ^playscenes.NoShortcuts
-	if failed, err := s.playUsualScenes(ctx, series); failed != nil || err != nil {
+	if failed, err := s.work.playUsualScenes(ctx, series); failed != nil || err != nil {
 		return failed, err
 	}
 	activity.Of(ctx).Enter("trying whether the data can be aged")

@@ -44,13 +44,7 @@ func planOf(steps string) *plan.Plan { return newScene("", steps).Plan }
 func (s *suite) FirstScenes() []playscenes.Scene { return []playscenes.Scene{s.workload.firstScene()} }
 
 // Scenes implements [playscenes.Player].
-func (s *suite) Scenes() [][]playscenes.Scene {
-	batches := s.workload.scenes()
-	if s.defersWork {
-		batches = slices.Insert(batches, 1, s.earlyJobs(), s.jobs.Scenes())
-	}
-	return batches
-}
+func (s *suite) Scenes() [][]playscenes.Scene { return s.work.scenes(s.workload.scenes()) }
 
 // Tell implements [playscenes.Searcher].
 func (s *suite) Tell(p *plan.Plan) playscenes.Scene {
@@ -61,14 +55,10 @@ func (s *suite) Tell(p *plan.Plan) playscenes.Scene {
 		switch {
 		case step.Point == plan.InJob && part != "":
 			part += " in a job"
-		case step.Stepwise && racing > 0 && s.isStory:
-			part = fmt.Sprintf("two workers received %s and %s at once", s.kind(racing), s.kind(step.Key))
 		case step.Stepwise && racing == 0:
 			racing = step.Key
-		case step.Stepwise && step.Key == racing:
-			part = "two workers received the message at once"
 		case step.Stepwise:
-			part = "two workers received two messages at once"
+			part = fmt.Sprintf("two workers received %s at once", s.workload.nameOfPair(racing, step.Key))
 		case step.Held > 0:
 			part = "a request was late"
 		case step.Verb == plan.ClockStep && step.By > s.times.lease && s.Claimless:

@@ -25,6 +25,8 @@ type race struct {
 	isResentEvent bool
 	// isLater says that its start state is none of the main ones.
 	isLater bool
+	// effectIsDueAtAck says that a message must have had its effect as soon as one racer acknowledges it.
+	effectIsDueAtAck bool
 }
 
 func (s *suite) sendsNoRequests() bool { return s.Upstream == "" && !s.clean.sendsHTTP }
@@ -34,13 +36,13 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 	if s.sendsNoRequests() {
 		return nil, nil
 	}
-	if err := s.tryPostponedReuse(ctx); err != nil {
+	if err := s.work.prepareSearch(ctx); err != nil {
 		return nil, err
 	}
 	if err := s.findUnchangedTables(ctx); err != nil {
 		return nil, err
 	}
-	races, err := s.workload.races(ctx)
+	races, err := s.work.races(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -73,7 +75,7 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 		if err != nil {
 			return err
 		}
-		if err := s.loop.endsSearch(o); err != nil {
+		if err := s.broker.endsSearch(o); err != nil {
 			if schedule.PlayAgain() {
 				return nil
 			}
@@ -86,7 +88,7 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 		return judged(o)
 	}
 	return &search.Search{
-		Starts: len(races), Later: later, AtOnce: atOnce, InRealTime: !m.isAlone(), Insists: s.fetches, Slow: s.hasSlowSchedules(), Play: play,
+		Starts: len(races), Later: later, AtOnce: atOnce, InRealTime: !m.isAlone(), Insists: s.workers.fetch, Slow: s.work.hasSlowSchedules(), Play: play,
 	}, nil
 }
 
@@ -96,15 +98,6 @@ func (s *suite) faultsOfSearch() []plan.Fault {
 		faults = append(faults, plan.Conflict)
 	}
 	return faults
-}
-
-// hasSlowSchedules reports whether a schedule has to wait for new backends, for jobs, or for the start of a process.
-func (s *suite) hasSlowSchedules() bool {
-	needsNewBackends := !s.reusesBackends() && !s.startsSlowly()
-	if needsNewBackends || s.defersWork {
-		return true
-	}
-	return s.workers.shortestStart.Load() > int64(quickStart) && !s.sparesProcesses()
 }
 
 func (s *suite) playSchedule(ctx context.Context, r race, schedule *search.Schedule, faults []plan.Fault, m mode) (o *playscenes.Outcome, err error) {
@@ -144,8 +137,7 @@ func (x *execution) follow(ctx context.Context, r race, schedule *search.Schedul
 	for _, d := range racers {
 		choices.Calls = append(choices.Calls, d.Call)
 	}
-	choices.Reducer = x.reducerFor(racers)
-	effectIsDueAtAck := !r.isResentEvent && !s.defersWork && !s.isStory
+	choices.Reducer = s.work.reducerFor(x, racers)
 	acks := 0
 	for {
 		x.jobs.GoFirst(ctx)
@@ -165,7 +157,7 @@ func (x *execution) follow(ctx context.Context, r race, schedule *search.Schedul
 			return err
 		}
 		acksNow := len(x.dueMessages())
-		if acksNow <= acks || !effectIsDueAtAck {
+		if acksNow <= acks || !r.effectIsDueAtAck {
 			continue
 		}
 		acks = acksNow
@@ -175,20 +167,6 @@ func (x *execution) follow(ctx context.Context, r race, schedule *search.Schedul
 			}
 		}
 	}
-}
-
-// reducerFor returns what lets the search skip equivalent schedules. It returns nil if the racers can affect each other in
-// other ways than by their own requests.
-func (x *execution) reducerFor(racers []*delivery) *search.Reducer {
-	s := x.suite
-	if racers[0].consumer == racers[1].consumer || s.defersWork || s.goroutines.hasPeriodic.Load() {
-		return nil
-	}
-	if compared := s.Config.Compared; compared != nil && !compared.Reduces {
-		return nil
-	}
-	isAcknowledged := func(i int) bool { return slices.ContainsFunc(racers[i].parts, racers[i].acknowledged) }
-	return &search.Reducer{Anonymous: x.messages.Anonymous, IsLookup: s.lookups.has, Acknowledged: isAcknowledged}
 }
 
 // canEndLease reports whether the next move of a schedule may age a lease away.
@@ -225,11 +203,11 @@ func (s messageWorkload) races(ctx context.Context) (races []race, err error) {
 	starts, err := s.startStates(ctx)
 	const first, second = "w1 deliver k1 run=stepwise", "; w2 deliver k%d run=stepwise"
 	keys := []int{1} // of the second racer
-	if s.loop.overlaps(false) {
+	if s.broker.overlaps(false) {
 		keys = append(keys, 2)
 	}
 	for _, key := range keys {
-		marksRedelivery := key == 1 && s.loop != nil && s.loop.Acks // then the two deliveries differ
+		marksRedelivery := key == 1 && s.broker.marksRedelivery() // then the two deliveries differ
 		races = append(races, race{plan: planOf(fmt.Sprintf(first+second, key)), alike: !marksRedelivery})
 		for _, start := range starts {
 			races = append(races, race{plan: planOf(fmt.Sprintf("%s; w2 deliver k1 run=stepwise; w3 deliver k%d run=stepwise", start, key)), alike: key == 1})
@@ -240,7 +218,7 @@ func (s messageWorkload) races(ctx context.Context) (races []race, err error) {
 			races = append(races, race{plan: planOf(fmt.Sprintf(first+second+" process=shared", key))})
 		}
 	}
-	if s.Config.ResendsEvents && s.loop.overlaps(true) {
+	if s.Config.ResendsEvents && s.broker.overlaps(true) {
 		races = append(races, race{plan: planOf(first + "; w2 deliver k1 nonce=1 run=stepwise"), alike: true, isResentEvent: true})
 	}
 	if s.clean.takesBatches {

@@ -66,7 +66,7 @@ func (x *execution) noteIgnoredEffects() {
 func (x *execution) messageOf(c *consumer, r *observe.Request) int {
 	s := x.suite
 	mentioned := x.messages.Find(r.Text)
-	if r.Key == "" || s.fetches {
+	if r.Key == "" || s.workers.fetch {
 		return mentioned
 	}
 	isHandled := func(message int) bool {

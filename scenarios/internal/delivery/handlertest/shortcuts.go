@@ -78,7 +78,7 @@ func (x *execution) shortcutsTaken(l *model.DeliveryLog) playscenes.Shortcuts {
 	taken |= playscenes.ReusedWorkers.If(hasUsedState && !x.needsNewWorkers())
 	taken |= playscenes.SparedProcess.If(x.tookStandby)
 	taken |= playscenes.KeptJobWorkers.If(x.jobs.HasKeptWorker())
-	taken |= playscenes.AnyOffset.If(x.suite.loop != nil && x.offsets == nil)
+	taken |= playscenes.AnyOffset.If(x.takesAnyOffset)
 	taken |= playscenes.SkippedTimers.If(x.skippedTimers)
 	taken |= playscenes.AgedUnderWorker.If(x.agedUnderWorker)
 	return taken

@@ -57,8 +57,7 @@ func (x *execution) mayBeAsleep() (silent []*delivery) {
 		if !isRacerOrStarting || d.State() != instance.Silent || !isIdle {
 			continue
 		}
-		// A loop is crashed after a long silence, which would look like the end of a sleep.
-		if s.loop == nil || d.hasLeftUsualPath() {
+		if !s.program.isCrashedWhenSilent() || d.hasLeftUsualPath() {
 			silent = append(silent, d)
 		}
 	}

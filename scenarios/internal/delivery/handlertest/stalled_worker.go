@@ -10,6 +10,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // Ageing ends the lease of a stalled worker, but runs none of its timers. So that worker may go on in a plan, although it would have
@@ -28,22 +29,29 @@ func (s *suite) HoldEverywhere(ctx context.Context) (survives bool, err error) {
 	return s.placesWithoutTimeout != nil, err
 }
 
-// findPlacesWithoutTimeout stalls one worker at each request and before the effect, each with a message of its own. It returns the places at
-// which the worker did not give up.
-func (s *suite) findPlacesWithoutTimeout(ctx context.Context) (survived []string, err error) {
+// stalls has one worker stand at each request and before the effect, each with a message of its own.
+func (s messageWorkload) stalls() (plans []*plan.Plan) {
 	places := []string{"fault=stall point=before-effect"}
 	for request := 2; request <= len(s.clean.requests); request++ { // before the first one there is no claim
 		places = append(places, fmt.Sprintf("held=%d", request))
-	}
-	if s.isStory || s.Claimless { // no plan has as many messages, or only a job was stalled
-		return nil, nil
 	}
 	for chunk := range slices.Chunk(places, consumersAtOnce) {
 		var steps []string
 		for i, place := range chunk {
 			steps = append(steps, fmt.Sprintf("w%d deliver k%[1]d %s", i+1, place))
 		}
-		err := s.execute(ctx, planOf(strings.Join(steps, "; ")), faithfully(), func(ctx context.Context, x *execution) error {
+		plans = append(plans, planOf(strings.Join(steps, "; ")))
+	}
+	return plans
+}
+
+// findPlacesWithoutTimeout returns the places at which a stalled worker did not give up.
+func (s *suite) findPlacesWithoutTimeout(ctx context.Context) (survived []string, err error) {
+	if s.Claimless { // only a job was stalled
+		return nil, nil
+	}
+	for _, p := range s.workload.stalls() {
+		err := s.execute(ctx, p, faithfully(), func(ctx context.Context, x *execution) error {
 			stalled := x.stalled(s.times.lease * 2)
 			before := x.placesOf(stalled)
 			x.hold(ctx, stalled, min(s.times.minLease, s.Config.RecoveryWithoutLease()))

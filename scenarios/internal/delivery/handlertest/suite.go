@@ -23,10 +23,12 @@ import (
 // suite tests one handler in one namespace. It implements [rig.Entry].
 type suite struct {
 	*rig.Rig
-	traits
-	workload workload
 	program  program
-	loop     *Loop                // nil: the code is a handler
+	workload workload
+	input    input
+	work     work
+	broker   broker
+	loop     *Loop                // only for the files of loops; nil: the code is a handler
 	found    func(checker.Report) // see [subject]
 
 	// The next fields are what the kit has learned about the code.
@@ -61,6 +63,10 @@ type consumerPool struct {
 	opened        atomic.Int64 // consumers so far
 	shortestStart atomic.Int64 // the shortest time that a process took to get ready; 0: the workers are no processes, or are loops
 
+	// fetch says that the workers fetch their work, as loops and job workers do. Plans then wait much, need clean data, and may
+	// take another course when they are repeated.
+	fetch bool
+
 	isOneProcess      bool // the workers share their connections, or the test says that there is one
 	canKeepJobWorkers bool // see [suite.tryKeepingWorkers]
 	spreadsRandom     bool // see [suite.SpreadRandom]
@@ -80,7 +86,7 @@ const (
 
 // isSerial reports whether every plan has to run alone.
 func (s *suite) isSerial() bool {
-	if s.Watches() || s.workers.isOneProcess || s.defersWork {
+	if s.Watches() || s.workers.isOneProcess || !s.work.keepsToItsPlan() {
 		return true
 	}
 	return s.ages() && s.times.lease > config.HandlerLease
@@ -91,8 +97,7 @@ func (s *suite) isQuick() bool {
 	if s.isSerial() {
 		return true
 	}
-	hasFastWork := s.clean.workTime < slowDelivery || s.loop != nil
-	if !hasFastWork || s.Upstream == "" {
+	if s.program.worksSlowly() || s.Upstream == "" {
 		return false
 	}
 	return s.ages() || s.Claimless
@@ -137,13 +142,13 @@ func (s *suite) execute(ctx context.Context, p *plan.Plan, m mode, then func(con
 	x := s.newExecution(p, l, m)
 	forgetPlan := x.NotePlan()
 	defer forgetPlan()
-	err = errors.Join(err, x.prepareJobWorkers(ctx))
+	err = errors.Join(err, s.work.prepare(ctx, x))
 	if restores && m.control != playscenes.WarmsWorkers {
 		s.stateOf(l).played.Store(0)
 		err = errors.Join(err, s.restore(ctx, l))
 	}
-	if len(p.Keys) > len(s.Config.Events) && s.isStory {
-		return s.Errorf("the plan has %d messages, and the test lists %d events", len(p.Keys), len(s.Config.Events))
+	if len(p.Keys) > s.input.mostMessages {
+		return s.Errorf("the plan has %d messages, and the test lists %d events", len(p.Keys), s.input.mostMessages)
 	}
 	defer func() {
 		err = errors.Join(err, x.end(ctx))
@@ -170,7 +175,7 @@ const slowServerTimeout = 2 * time.Second
 // play runs and judges a plan. A scene waits for a slow server, because it would miss its situation otherwise. But a request may also
 // wait there for the stalled worker, as in a stored function that polls. So such a scene runs once more without that wait.
 func (s *suite) play(ctx context.Context, scene playscenes.Scene, m mode) (*playscenes.Outcome, error) {
-	if err := s.prepareOracle(ctx, len(scene.Plan.Keys)); err != nil {
+	if err := s.workload.prepareOracle(ctx, len(scene.Plan.Keys)); err != nil {
 		return nil, err
 	}
 	patient := m

@@ -10,29 +10,39 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// playUsualScenes looks for the usual bugs before the lease and the window are measured, because that takes minutes with real
-// processes or jobs. Other handlers are measured in a moment.
-func (s *suite) playUsualScenes(ctx context.Context, series *playscenes.Series) (*checker.Report, error) {
-	isMeasuredQuickly := !s.defersWork && s.workers.shortestStart.Load() == 0
+// Measuring the lease and the window takes minutes with real processes or jobs, so this file looks for the usual bugs before that.
+
+func (s immediateWork) playUsualScenes(ctx context.Context, series *playscenes.Series) (*checker.Report, error) {
+	isMeasuredQuickly := s.workers.shortestStart.Load() == 0
 	if s.found == nil || isMeasuredQuickly {
 		return nil, nil
 	}
 	batches := s.Scenes()
-	first := slices.DeleteFunc(batches[0], letsTimePass)
-	slices.SortStableFunc(first, func(a, b playscenes.Scene) int { // each number of messages needs its own clean runs
-		return cmp.Compare(len(a.Plan.Keys), len(b.Plan.Keys))
-	})
-	if failed, err := series.PlayEarly(ctx, first, s.found); failed != nil || err != nil {
+	if failed, err := s.playRepeats(ctx, series, batches[0]); failed != nil || err != nil {
 		return failed, err
-	}
-	if s.defersWork { // a crashed job has a lease, or waits for a sweeper
-		return nil, nil
 	}
 	if err := s.learnClaim(ctx); err != nil || !s.Claimless {
 		return nil, err
 	}
 	isUnusual := func(scene playscenes.Scene) bool { return !breaksOnlyEffect(scene.Plan) }
 	return series.PlayEarly(ctx, slices.DeleteFunc(slices.Concat(batches[1:]...), isUnusual), s.found)
+}
+
+// playUsualScenes breaks nothing, because a crashed job has a lease, or waits for a sweeper.
+func (s deferredWork) playUsualScenes(ctx context.Context, series *playscenes.Series) (*checker.Report, error) {
+	if s.found == nil {
+		return nil, nil
+	}
+	return s.playRepeats(ctx, series, s.Scenes()[0])
+}
+
+// playRepeats takes the scenes that only repeat messages, and plays those in which no time passes.
+func (s *suite) playRepeats(ctx context.Context, series *playscenes.Series, scenes []playscenes.Scene) (*checker.Report, error) {
+	scenes = slices.DeleteFunc(scenes, letsTimePass)
+	slices.SortStableFunc(scenes, func(a, b playscenes.Scene) int { // each number of messages needs its own clean runs
+		return cmp.Compare(len(a.Plan.Keys), len(b.Plan.Keys))
+	})
+	return series.PlayEarly(ctx, scenes, s.found)
 }
 
 func letsTimePass(scene playscenes.Scene) bool {

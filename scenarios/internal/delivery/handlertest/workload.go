@@ -2,6 +2,7 @@ package handlertest
 
 import (
 	"context"
+	"math"
 	"time"
 
 	"pgregory.net/rapid"
@@ -24,51 +25,58 @@ type learner interface {
 	learnWatches(context.Context) error
 	// learn fills in the [profile].
 	learn(context.Context) error
+	// surveyTimes looks for times in the data while deliver runs the story.
+	surveyTimes(ctx context.Context, x *execution, deliver func() error) error
 	findClaim(context.Context) error
-	measureWindow(context.Context) (observe.Span, error)
+	// learnOldData finds out what the code does after a long time, and so measures the dedup window.
+	learnOldData(context.Context) error
 }
 
 // planner is the source of plans.
 type planner interface {
 	firstScene() playscenes.Scene
 	scenes() [][]playscenes.Scene
-	lateDuplicate(title string, after time.Duration) playscenes.Scene
+	// earlyJobs hold a request of the handler, so that its job may run before the handler has written all that the job needs.
+	earlyJobs() []playscenes.Scene
+	// stalls returns plans that together stall a worker at each place where it has a claim.
+	stalls() []*plan.Plan
 	races(context.Context) ([]race, error)
+	// nameOfPair names the messages of two racers.
+	nameOfPair(first, second int) string
 	// drawStart returns the workers, the messages and the first steps of a random plan.
 	drawStart(*rapid.T) *plan.Plan
 }
 
 // observer follows one plan.
 type observer interface {
+	// prepareOracle makes the clean deliveries for plans with so many messages. It runs before the plan, because they need the
+	// data to themselves.
+	prepareOracle(ctx context.Context, messages int) error
 	// cleanResult is [rig.Clean] in a plan without steps.
 	cleanResult(ctx context.Context, x *execution, n int, order []int, pause time.Duration) (observe.Result, error)
 	// result compares the data with that of clean deliveries.
 	result(context.Context, *execution) (events []model.DeliveryEvent, right bool, err error)
 	// hasEffects reports whether each due message has had the effects that a clean delivery announces.
 	hasEffects(context.Context, *execution) (bool, error)
+	// orderOfCheck is the order in which n finished messages come once more.
+	orderOfCheck(n int) []int
 	usualRequests(message int) []request
 	// isOwnEffect reports whether several messages have this effect, each for itself.
 	isOwnEffect(name string) bool
 }
 
-// traits say what the executor may assume. The zero value is for a handler of independent messages.
-type traits struct {
-	// isStory says that each plan has the same events, and that only their common result counts.
-	isStory bool
-	// defersWork says that a worker may write at any time, so no plan can simply hand it on to another one.
-	defersWork bool
-	// fetches says that workers fetch their work. Plans then wait much, need clean data, and may take another course
-	// when they are repeated.
-	fetches bool
+// input is what a plan may assume about the messages of a workload.
+type input struct {
+	mostMessages  int  // in one plan
+	isOrdered     bool // the sender holds a message back until those before it are acknowledged
+	eachHasEffect bool // otherwise only the common result of all messages counts
 }
 
 func (s *suite) setWorkload() {
-	s.isStory = len(s.Config.Events) > 0
-	s.defersWork = s.Config.DeferredWork > 0
-	s.fetches = s.defersWork
-
 	s.workload = messageWorkload{s}
-	if s.isStory {
-		s.workload = &eventWorkload{messageWorkload: messageWorkload{s}}
+	s.input = input{mostMessages: math.MaxInt, eachHasEffect: true}
+	if events := s.Config.Events; len(events) > 0 {
+		s.workload = &eventWorkload{suite: s}
+		s.input = input{mostMessages: len(events), isOrdered: s.Config.KeepsOrder}
 	}
 }

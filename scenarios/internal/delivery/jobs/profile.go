@@ -138,6 +138,11 @@ func (p *Profile) AreWaitedFor() bool {
 	return p.hasJobs() && max(p.pollIntervals()[p.claim], p.Takes) > longWait
 }
 
+// CanKeepWorkers reports whether the job workers are real processes, whose requests the kit can hold between two plans.
+func (p *Profile) CanKeepWorkers() bool {
+	return p.hasJobs() && p.test.StartsProcesses() && p.rig.Upstream != ""
+}
+
 // RunApart reports whether the jobs run in another process than the handler.
 func (p *Profile) RunApart() bool { return p.runApart.Load() }
 
