@@ -11,16 +11,16 @@ import (
 
 // broker says how messages can reach the code. A [Loop] has the limits of its real broker, and a handler has [anyBroker].
 type broker interface {
-	// overlaps reports whether two consumers can have two messages at once.
-	overlaps(ofOneEvent bool) bool
+	// overlaps reports whether two consumers can have two messages at once. Messages with the same key share a partition.
+	overlaps(haveSameKey bool) bool
 	// marksRedelivery reports whether the code can tell a redelivery from the first delivery.
 	marksRedelivery() bool
-	// place says where the messages of a plan lie.
+	// place reserves partitions and offsets for the messages of a plan.
 	place(p *plan.Plan, m mode, in *lane) offsetPlan
 	// consumerFor returns a running consumer that can get the message of a step.
 	consumerFor(context.Context, *execution, *plan.Step) (*consumer, error)
-	// endsSearch returns an error for a violation that the kit's stand-in for the broker may have caused.
-	endsSearch(*playscenes.Outcome) error
+	// whySearchEnds returns an error for a violation that the kit's stand-in for the broker may have caused.
+	whySearchEnds(*playscenes.Outcome) error
 }
 
 // anyBroker may hand any message to any worker, at any time.
@@ -29,7 +29,7 @@ type anyBroker struct{}
 func (anyBroker) overlaps(bool) bool                       { return true }
 func (anyBroker) marksRedelivery() bool                    { return false }
 func (anyBroker) place(*plan.Plan, mode, *lane) offsetPlan { return offsetPlan{} }
-func (anyBroker) endsSearch(*playscenes.Outcome) error     { return nil }
+func (anyBroker) whySearchEnds(*playscenes.Outcome) error  { return nil }
 
 func (anyBroker) consumerFor(ctx context.Context, x *execution, step *plan.Step) (*consumer, error) {
 	return x.consumer(ctx, step)

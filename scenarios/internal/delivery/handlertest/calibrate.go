@@ -126,7 +126,7 @@ func (s *suite) surveyTimes(ctx context.Context) error {
 			}
 			return err
 		}
-		return s.workload.surveyTimes(ctx, x, deliver)
+		return s.workload.surveyStory(ctx, x, deliver)
 	})
 	return errors.Join(err, s.restore(ctx, s.First))
 }
@@ -173,7 +173,7 @@ func (s *suite) probeClaim(ctx context.Context) (err error) {
 		return nil
 	}
 	if s.Claimless {
-		s.work.observeNoLease()
+		s.work.reportNoLease()
 	}
 	return err
 }

@@ -31,8 +31,8 @@ type consumer struct {
 
 	jobs         *jobs.Process
 	processOwner *atomic.Pointer[consumer] // owns the real processes: this consumer, or the one that was revived from it
-	isRevived    bool
-	isWarm       atomic.Bool // it has had no fault since [execution.warmUpRacers]
+	isRevived    bool                      // its process has outlived a lost connection, which may still be in its pool
+	isWarm       atomic.Bool               // it has had no fault since [execution.warmUpRacers]
 
 	closeAddresses func()      // closes its addresses of the providers
 	wasRefused     atomic.Bool // a call to a provider came after its death

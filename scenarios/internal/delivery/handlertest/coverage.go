@@ -70,7 +70,7 @@ func (s *suite) describeHandler() {
 		s.UnmetIf(c.MayRepeat && o.HasTotal(), rig.CancelOut)
 		return nil
 	})
-	s.NotCheckedIf(s.workers.shortestStart.Load() > 0, "more requests at once than the pool of a process has connections")
+	s.NotCheckedIf(s.startsProcesses(), "more requests at once than the pool of a process has connections")
 	s.NotCheckedIf(s.Upstream != "", "a fault at a request that only a new worker makes, such as a lazy load")
 	s.NotChecked(s.gapsOfSearch()...)
 }

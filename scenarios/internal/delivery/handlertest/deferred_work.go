@@ -17,12 +17,12 @@ import (
 // Their [handover] is in kept_job_workers.go.
 type deferredWork struct{ *suite }
 
-func (s deferredWork) result(ctx context.Context, x *execution) (events []model.DeliveryEvent, right bool, err error) {
+func (s deferredWork) awaitResult(ctx context.Context, x *execution) (events []model.DeliveryEvent, right bool, err error) {
 	err = x.awaitJobs(ctx, func() (jobs.Progress, error) {
 		var err error
 		events, right, err = x.watched(ctx)
 		isShort := func(e model.DeliveryEvent) bool { return e.What == model.ResultShort }
-		if !right && !slices.ContainsFunc(events, isShort) { // waiting cannot mend that
+		if !right && !slices.ContainsFunc(events, isShort) { // waiting adds effects, and cannot remove a surplus
 			return jobs.Surplus, err
 		}
 		if err == nil && right {
@@ -41,12 +41,13 @@ func (s deferredWork) endedBy(x *execution, acknowledged time.Duration) time.Dur
 }
 
 func (deferredWork) mayOutliveDelivery(d *delivery, stop *instance.Stop) bool {
-	return d.hasReturned.Load() || (stop.Remote && d.consumer.IsDead())
+	isCallOfCrashedWorker := stop.Remote && d.consumer.IsDead() // it may come from a job, and the delivery will not return
+	return d.hasReturned.Load() || isCallOfCrashedWorker
 }
 
 // beginClean starts a real process first, so that its start does not count as the time of a job.
 func (s deferredWork) beginClean(ctx context.Context, x *execution) error {
-	if s.workers.shortestStart.Load() == 0 {
+	if !s.startsProcesses() {
 		return nil
 	}
 	if err := x.startWorkers(ctx, 1); err != nil {
@@ -59,8 +60,8 @@ func (s deferredWork) beginClean(ctx context.Context, x *execution) error {
 // awaitCleanEvent gives the job of an event all of its time, until the kit knows how long jobs take.
 func (s deferredWork) awaitCleanEvent(ctx context.Context, x *execution) error {
 	began := time.Now()
-	if s.clean.changes < len(x.deliveryCounts) {
-		s.clean.changes++
+	if s.clean.timedEvents < len(x.deliveryCounts) {
+		s.clean.timedEvents++
 		timeout.Pause(ctx, s.Config.DeferredWork)
 		s.jobs.Takes = max(s.jobs.Takes, x.jobs.LastActivity().Sub(began))
 	}
@@ -70,13 +71,13 @@ func (s deferredWork) awaitCleanEvent(ctx context.Context, x *execution) error {
 // endLeakedTransaction ends none, because an open transaction may be that of a poll.
 func (deferredWork) endLeakedTransaction(context.Context, *execution) {}
 
-// scenes puts those about jobs right after the repeats.
+// scenes puts those about jobs right after the first batch.
 func (s deferredWork) scenes(batches [][]playscenes.Scene) [][]playscenes.Scene {
 	return slices.Insert(batches, 1, s.workload.earlyJobs(), s.jobs.Scenes())
 }
 
-// observeNoLease stays silent, because the job's lease is what matters.
-func (deferredWork) observeNoLease() {}
+// reportNoLease stays silent, because the job's lease is what matters.
+func (deferredWork) reportNoLease() {}
 
 // prepareSearch tries no reused backends, because job workers are kept with their connections.
 func (deferredWork) prepareSearch(context.Context) error { return nil }

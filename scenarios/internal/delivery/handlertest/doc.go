@@ -4,13 +4,14 @@
 // A test first learns from clean deliveries what the handler does, and measures its lease. Then come three sources of plans, which
 // one executor runs: scenes, the search of schedules, and plans that rapid draws.
 //
-// The executor does not ask what kind of code it has. Four interfaces hold the differences, and a test chooses each one once:
+// Four interfaces hold what differs between the kinds of code, and a test chooses a type for each of them once:
 //   - [program]: a handler, or a consume loop.
-//   - [broker]: any broker, or the one of that loop.
+//   - [broker]: messages arrive without limits, or as the real broker of that loop allows.
 //   - [workload]: independent messages, or events about one thing.
 //   - [work]: done in the delivery, or later in a job.
 //
-// The package uses these terms. Package playscenes explains scene, stop and shortcut, and [rig.Lane] explains lane.
+// The package uses these terms. Package playscenes explains scene, stop, shortcut and control run, [rig.Lane] explains lane,
+// and the glossary of the manual has claim, lease and dedup window.
 //   - A worker is w1, w2 or w3 in a plan. A [consumer] is the running instance that plays a worker, until it crashes.
 //   - A clean delivery is one without faults. The oracle compares the watched data of a plan with that of clean deliveries.
 //   - A story is the shortest complete input: one message, or all events of a test with Events in their listed order.

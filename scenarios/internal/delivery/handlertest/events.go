@@ -37,8 +37,8 @@ func (s *eventWorkload) learnWatches(ctx context.Context) error {
 	return s.LearnWatches(ctx, s.deliverCleanly, s.orders()...)
 }
 
-// surveyTimes rehearses the story first, because a handler often orders events by their own times.
-func (*eventWorkload) surveyTimes(ctx context.Context, x *execution, deliver func() error) error {
+// surveyStory rehearses the story first, because a handler often orders events by their own times.
+func (*eventWorkload) surveyStory(ctx context.Context, x *execution, deliver func() error) error {
 	reset := func() error { return x.reset(ctx) }
 	if err := x.Lane.Data.Rehearse(ctx, x.messages, deliver, reset); err != nil {
 		return err
@@ -333,7 +333,7 @@ func (s *eventWorkload) findClaim(ctx context.Context) error {
 		}
 	}
 	s.Claimless = true
-	s.work.observeNoLease()
+	s.work.reportNoLease()
 	return nil
 }
 

@@ -31,7 +31,7 @@ func (x *execution) mustStart(step *plan.Step) bool {
 // locksBlockStart reports whether a stalled worker has locks for which the migrations of a new process could wait.
 func (x *execution) locksBlockStart() bool {
 	isStalled := slices.ContainsFunc(x.running(), func(d *delivery) bool { return d.Stop() != nil }) || x.jobs.HasStalledJob()
-	return x.suite.workers.shortestStart.Load() > 0 && isStalled && x.holdsLocks()
+	return x.suite.startsProcesses() && isStalled && x.holdsLocks()
 }
 
 // consumer returns the running consumer for a delivery. After a crash it is a new one.
@@ -60,7 +60,7 @@ func (x *execution) consumer(ctx context.Context, step *plan.Step) (*consumer, e
 
 // start gives the plan one more consumer.
 func (x *execution) start(ctx context.Context, worker int, offset int64) (*consumer, error) {
-	c, err := x.acquire(ctx, offset, func(c *consumer) { x.suite.work.follow(ctx, x, c, worker) })
+	c, err := x.acquire(ctx, offset, func(c *consumer) { x.suite.work.watchJobs(ctx, x, c, worker) })
 	if err != nil {
 		return nil, err
 	}

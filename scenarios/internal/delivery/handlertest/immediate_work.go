@@ -12,10 +12,11 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
 
-// immediateWork is the [work] of code that has done all of it when a delivery returns. Its workers do nothing between deliveries.
+// immediateWork is the [work] of code that has done all of it when a delivery returns. Its workers make no effect between
+// deliveries. Two more methods are in restore.go and usual_scenes.go.
 type immediateWork struct{ *suite }
 
-func (immediateWork) result(ctx context.Context, x *execution) ([]model.DeliveryEvent, bool, error) {
+func (immediateWork) awaitResult(ctx context.Context, x *execution) ([]model.DeliveryEvent, bool, error) {
 	return x.watched(ctx)
 }
 
@@ -42,24 +43,24 @@ func (s immediateWork) releaseFirst(_ context.Context, c *consumer) error {
 	return nil
 }
 
-func (immediateWork) prepare(context.Context, *execution) error          { return nil }
-func (immediateWork) follow(context.Context, *execution, *consumer, int) {}
-func (immediateWork) adoptIdle(context.Context, *execution) error        { return nil }
-func (immediateWork) survivesLostConnection(*consumer) bool              { return false }
+func (immediateWork) prepare(context.Context, *execution) error             { return nil }
+func (immediateWork) watchJobs(context.Context, *execution, *consumer, int) {}
+func (immediateWork) adoptIdle(context.Context, *execution) error           { return nil }
+func (immediateWork) survivesLostConnection(*consumer) bool                 { return false }
 
-func (immediateWork) leavesIdle(_ context.Context, _ *execution, c *consumer) bool {
+func (immediateWork) park(_ context.Context, _ *execution, c *consumer) bool {
 	return !c.InTransaction()
 }
 
 func (immediateWork) scenes(batches [][]playscenes.Scene) [][]playscenes.Scene { return batches }
 
-func (s immediateWork) observeNoLease() {
+func (s immediateWork) reportNoLease() {
 	s.Observe("lease: none, a crashed worker's message can be handled at once")
 }
 
 func (s immediateWork) prepareSearch(ctx context.Context) error { return s.tryPostponedReuse(ctx) }
 
-// races looks for an effect at each acknowledgement, where one message stands for one effect.
+// races marks those in which an acknowledged message must already have had its effect.
 func (s immediateWork) races(ctx context.Context) ([]race, error) {
 	races, err := s.workload.races(ctx)
 	for i := range races {
@@ -70,7 +71,8 @@ func (s immediateWork) races(ctx context.Context) ([]race, error) {
 
 func (s immediateWork) leavesProcessorsIdle() bool {
 	const noticeableWork = 10 * time.Millisecond
-	return s.clean.workTime >= noticeableWork || s.clean.duplicateSleeps || s.workers.fetch
+	waitsForBroker := s.workers.fetch
+	return s.clean.workTime >= noticeableWork || s.clean.duplicateSleeps || waitsForBroker
 }
 
 // hasSlowSchedules reports whether a schedule has to wait for new backends, or for the start of a process.

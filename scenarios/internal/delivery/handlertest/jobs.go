@@ -20,7 +20,7 @@ type testOfJobs struct{ s *suite }
 func (t testOfJobs) Story(firstWords string) string { return t.s.story(firstWords) }
 func (t testOfJobs) IsOwnEffect(name string) bool   { return t.s.workload.isOwnEffect(name) }
 func (t testOfJobs) WhyNotAged() string             { return t.s.whyNotAged() }
-func (t testOfJobs) StartsProcesses() bool          { return t.s.workers.shortestStart.Load() > 0 }
+func (t testOfJobs) StartsProcesses() bool          { return t.s.startsProcesses() }
 func (t testOfJobs) IsOneProcess() bool             { return t.s.workers.isOneProcess }
 
 func (t testOfJobs) Probe(ctx context.Context, p *plan.Plan, j jobs.Mode, look func(context.Context, *jobs.Tracker) error) error {

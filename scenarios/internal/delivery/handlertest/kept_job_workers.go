@@ -16,10 +16,11 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// A job worker that is a real process takes seconds to start. This file hands such workers on from plan to plan.
+// This file is the [handover] of job workers. One that runs in the test's process ends with its plan. A real process takes seconds
+// to start, so the next plan may get it.
 
-// mostRacers is the number of workers in a schedule with a start state.
-const mostRacers = 3
+// mostWorkersInSchedule counts the two racers, and the worker that has made their start state.
+const mostWorkersInSchedule = 3
 
 func (s *suite) keepsJobWorkers() bool {
 	return s.workers.canKeepJobWorkers && !s.workers.isOneProcess && s.Allowed().Has(playscenes.KeptJobWorkers)
@@ -42,7 +43,8 @@ func (s *suite) tryKeepingWorkers(ctx context.Context) error {
 	return nil
 }
 
-// tryKeepingForOracle is [observe.Oracle.TryUsedWorker]. The oracle would learn wrong results from a worker that keeps the id of a row.
+// tryKeepingForOracle is [observe.Oracle.TryUsedWorker]. The oracle would learn wrong results from a worker that remembers
+// the id of a row from before a restore.
 func (s *suite) tryKeepingForOracle(ctx context.Context, isUsual func(observe.Result) bool) error {
 	if !s.keepsJobWorkers() {
 		return nil
@@ -75,7 +77,7 @@ func (s *suite) leaveJobWorkers(ctx context.Context, m mode) error {
 	})
 }
 
-// negligibleStart is zero, because nothing shows how long a job worker takes before its first plan.
+// negligibleStart is zero, because the kit cannot see when a job worker is ready, so each start may be slow.
 func (deferredWork) negligibleStart() time.Duration { return 0 }
 
 // keepsToItsPlan is false, because a job worker takes each job of its queue.
@@ -83,7 +85,7 @@ func (deferredWork) keepsToItsPlan() bool { return false }
 
 // releaseFirst ends the worker, because it would take the jobs of a plan.
 func (s deferredWork) releaseFirst(ctx context.Context, c *consumer) error {
-	if c.HasProcesses() { // one without a port may still create its tables
+	if c.HasProcesses() { // a process without a port counts as ready at once, and may still be creating its tables
 		timeout.Pause(ctx, s.jobs.IdleTime())
 	}
 	if err := c.Close(ctx); err != nil {
@@ -96,8 +98,8 @@ func (s deferredWork) releaseFirst(ctx context.Context, c *consumer) error {
 // tryRestore leaves that to [suite.tryKeepingWorkers], which needs to know when a job is done.
 func (deferredWork) tryRestore(context.Context) error { return nil }
 
-// follow watches a consumer from its start, because it may work before its first delivery.
-func (s deferredWork) follow(ctx context.Context, x *execution, c *consumer, worker int) {
+// watchJobs follows a consumer from its start, because it may work before its first delivery.
+func (s deferredWork) watchJobs(ctx context.Context, x *execution, c *consumer, worker int) {
 	x.jobConsumers.Store(c.jobs, c)
 	x.jobs.Follow(ctx, c.jobs, worker, s.times.outage())
 	c.execution.Store(x)
@@ -112,8 +114,8 @@ func (s deferredWork) survivesLostConnection(c *consumer) bool {
 	return c.isRevived
 }
 
-// leavesIdle holds the requests of the job worker until the next plan.
-func (s deferredWork) leavesIdle(ctx context.Context, x *execution, c *consumer) bool {
+// park holds the requests of the job worker until the next plan.
+func (s deferredWork) park(ctx context.Context, x *execution, c *consumer) bool {
 	if x.purpose == probingConnections { // nobody knows yet when a job is done
 		return false
 	}
@@ -165,7 +167,7 @@ func (x *execution) roomForKeptWorkers() int {
 	case !x.suite.keepsJobWorkers() || !x.may(playscenes.KeptJobWorkers) || x.jobs.BreaksClaim():
 		return 0
 	case x.purpose == searching: // schedules with two and with three workers alternate
-		return max(x.workersAtFirst(), mostRacers)
+		return max(x.workersAtFirst(), mostWorkersInSchedule)
 	}
 	return x.workersAtFirst()
 }
@@ -188,7 +190,7 @@ func (x *execution) workersAtFirst() int {
 	return max(len(indexes), 1)
 }
 
-// adoptIdle lets the idle workers that [execution.closeSurplus] has left work on the jobs of a schedule, although it has no step for them.
+// adoptIdle adds the remaining idle workers to a schedule, so that the kit sees the jobs that they take.
 func (s deferredWork) adoptIdle(ctx context.Context, x *execution) error {
 	if x.purpose != searching {
 		return nil
@@ -210,7 +212,7 @@ func (x *execution) warmUpRacers(ctx context.Context) error {
 	if !s.jobs.WaitAtQueue() || !s.keepsJobWorkers() {
 		return nil
 	}
-	steps := fmt.Sprintf("w1 deliver k1; w2 deliver k2; w3 deliver k%d", min(mostRacers, s.input.mostMessages))
+	steps := fmt.Sprintf("w1 deliver k1; w2 deliver k2; w3 deliver k%d", min(mostWorkersInSchedule, s.input.mostMessages))
 	for try := 0; try < tries && !x.hasWarmRacers(); try++ {
 		warmUp := s.newExecution(planOf(steps), x.Lane, x.mode)
 		err := x.Lane.Data.Seed(ctx, warmUp.messages)
@@ -237,7 +239,7 @@ func (x *execution) hasWarmRacers() bool {
 			warm++
 		}
 	}
-	return warm >= mostRacers
+	return warm >= mostWorkersInSchedule
 }
 
 func (x *execution) finishCleanJobs(ctx context.Context) error {

@@ -39,6 +39,7 @@ type profile struct {
 	deliveryTime     time.Duration // of the fastest clean delivery
 	workTime         time.Duration // the part of it in which the handler works or sleeps without a request
 	changes          int           // how often the watched data changes from the acknowledgement on
+	timedEvents      int           // events whose job has got all of its time; see [deferredWork.awaitCleanEvent]
 	prepared         []int         // numbers of messages for which the oracle is ready
 
 	seenEarly checker.Report // has the steps of clean deliveries that went wrong

@@ -121,17 +121,17 @@ func whyNotSearched(ctx context.Context, r *checker.Report, err error) string {
 
 // overlaps reports whether the real broker can give two consumers two messages at once. Messages about one event have one key,
 // and so one partition.
-func (l *Loop) overlaps(ofOneEvent bool) bool {
+func (l *Loop) overlaps(haveSameKey bool) bool {
 	if l.sharesPartition {
 		return true
 	}
-	return l.Partitions > 1 && !ofOneEvent
+	return l.Partitions > 1 && !haveSameKey
 }
 
 func (l *Loop) marksRedelivery() bool { return l.Acks }
 
-// endsSearch returns an error for a message that did not end. A real broker may end it, for example by taking a partition away.
-func (l *Loop) endsSearch(o *playscenes.Outcome) error {
+// whySearchEnds returns an error for a message that did not end. A real broker may end it, for example by taking a partition away.
+func (l *Loop) whySearchEnds(o *playscenes.Outcome) error {
 	if !o.Violated() || o.IsProof() {
 		return nil
 	}

@@ -63,7 +63,7 @@ func (s loopSuite) Learn(ctx context.Context, series *playscenes.Series) (*check
 
 // PlayPatiently plays nothing, because a message that does not end may come from the brokers of package solo.
 func (s loopSuite) PlayPatiently(_ context.Context, stuck *playscenes.Outcome) (*playscenes.Outcome, error) {
-	return nil, s.loop.endsSearch(stuck)
+	return nil, s.loop.whySearchEnds(stuck)
 }
 
 // Scenes returns the failures after the end of a lease. They lie beyond the least bound of the search, and the plans on a

@@ -19,7 +19,7 @@ func (s messageWorkload) learnWatches(ctx context.Context) error {
 	return s.LearnWatches(ctx, s.deliverCleanly)
 }
 
-func (messageWorkload) surveyTimes(ctx context.Context, x *execution, deliver func() error) error {
+func (messageWorkload) surveyStory(ctx context.Context, x *execution, deliver func() error) error {
 	return x.SurveyTimes(ctx, x.messages, deliver)
 }
 

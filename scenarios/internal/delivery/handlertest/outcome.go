@@ -16,7 +16,7 @@ import (
 
 // compare logs whether the watched data shows the effect of each acknowledged message once. Deferred work gets its time first.
 func (x *execution) compare(ctx context.Context) (right bool, err error) {
-	events, right, err := x.suite.work.result(ctx, x)
+	events, right, err := x.suite.work.awaitResult(ctx, x)
 	for _, e := range events {
 		x.logFor(e.Message, e.What, e.Detail)
 	}

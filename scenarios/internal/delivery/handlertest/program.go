@@ -26,9 +26,10 @@ type program interface {
 
 	// facts are logged for each message, so that the judge knows what kind of code has handled it.
 	facts() []model.DeliveryStep
-	// worksSlowly reports whether clean deliveries have spent much time without a request.
+	// worksSlowly reports whether the code is known to spend much of a clean delivery without a request.
 	worksSlowly() bool
-	// isCrashedWhenSilent reports whether the kit ends a delivery after a long silence. That would look like the end of a sleep.
+	// isCrashedWhenSilent reports whether the kit ends a delivery after a long silence. Such a crash must not be mistaken
+	// for a worker that wakes up.
 	isCrashedWhenSilent() bool
 }
 

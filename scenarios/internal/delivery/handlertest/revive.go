@@ -24,6 +24,9 @@ const (
 	maxWarmUps = 16
 )
 
+// startsProcesses reports whether the workers are real processes.
+func (s *suite) startsProcesses() bool { return s.workers.shortestStart.Load() > 0 }
+
 // startsSlowly reports whether it pays to save starts.
 func (s *suite) startsSlowly() bool {
 	return time.Duration(s.workers.shortestStart.Load()) > s.work.negligibleStart()

@@ -75,7 +75,7 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 		if err != nil {
 			return err
 		}
-		if err := s.broker.endsSearch(o); err != nil {
+		if err := s.broker.whySearchEnds(o); err != nil {
 			if schedule.PlayAgain() {
 				return nil
 			}

@@ -13,12 +13,12 @@ import (
 // Measuring the lease and the window takes minutes with real processes or jobs, so this file looks for the usual bugs before that.
 
 func (s immediateWork) playUsualScenes(ctx context.Context, series *playscenes.Series) (*checker.Report, error) {
-	isMeasuredQuickly := s.workers.shortestStart.Load() == 0
+	isMeasuredQuickly := !s.startsProcesses()
 	if s.found == nil || isMeasuredQuickly {
 		return nil, nil
 	}
 	batches := s.Scenes()
-	if failed, err := s.playRepeats(ctx, series, batches[0]); failed != nil || err != nil {
+	if failed, err := s.playFirstBatch(ctx, series, batches[0]); failed != nil || err != nil {
 		return failed, err
 	}
 	if err := s.learnClaim(ctx); err != nil || !s.Claimless {
@@ -33,11 +33,11 @@ func (s deferredWork) playUsualScenes(ctx context.Context, series *playscenes.Se
 	if s.found == nil {
 		return nil, nil
 	}
-	return s.playRepeats(ctx, series, s.Scenes()[0])
+	return s.playFirstBatch(ctx, series, s.Scenes()[0])
 }
 
-// playRepeats takes the scenes that only repeat messages, and plays those in which no time passes.
-func (s *suite) playRepeats(ctx context.Context, series *playscenes.Series, scenes []playscenes.Scene) (*checker.Report, error) {
+// playFirstBatch takes the scenes that only repeat or reorder messages, and plays those in which no time passes.
+func (s *suite) playFirstBatch(ctx context.Context, series *playscenes.Series, scenes []playscenes.Scene) (*checker.Report, error) {
 	scenes = slices.DeleteFunc(scenes, letsTimePass)
 	slices.SortStableFunc(scenes, func(a, b playscenes.Scene) int { // each number of messages needs its own clean runs
 		return cmp.Compare(len(a.Plan.Keys), len(b.Plan.Keys))

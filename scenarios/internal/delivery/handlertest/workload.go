@@ -17,16 +17,18 @@ import (
 type workload interface {
 	learner
 	planner
-	observer
+	referee
 }
 
 // learner gets to know the code, in this order.
 type learner interface {
+	// learnWatches teaches the oracle what clean deliveries do to the watched data.
 	learnWatches(context.Context) error
 	// learn fills in the [profile].
 	learn(context.Context) error
-	// surveyTimes looks for times in the data while deliver runs the story.
-	surveyTimes(ctx context.Context, x *execution, deliver func() error) error
+	// surveyStory looks for times in the data while deliver runs the story.
+	surveyStory(ctx context.Context, x *execution, deliver func() error) error
+	// findClaim finds out whether a crashed worker leaves a claim, and where it has one.
 	findClaim(context.Context) error
 	// learnOldData finds out what the code does after a long time, and so measures the dedup window.
 	learnOldData(context.Context) error
@@ -35,10 +37,12 @@ type learner interface {
 // planner is the source of plans.
 type planner interface {
 	firstScene() playscenes.Scene
+	// scenes returns three batches: repeats and other orders, faults, and crashes of the server.
 	scenes() [][]playscenes.Scene
-	// earlyJobs hold a request of the handler, so that its job may run before the handler has written all that the job needs.
+	// earlyJobs returns scenes that hold a request of the handler, so that its job may run before the handler has written all
+	// that the job needs. Events have none.
 	earlyJobs() []playscenes.Scene
-	// stalls returns plans that together stall a worker at each place where it has a claim.
+	// stalls returns plans that together stall a worker at each place where it has a claim. Events have none.
 	stalls() []*plan.Plan
 	races(context.Context) ([]race, error)
 	// nameOfPair names the messages of two racers.
@@ -47,12 +51,12 @@ type planner interface {
 	drawStart(*rapid.T) *plan.Plan
 }
 
-// observer follows one plan.
-type observer interface {
+// referee knows what the result of a plan has to be.
+type referee interface {
 	// prepareOracle makes the clean deliveries for plans with so many messages. It runs before the plan, because they need the
 	// data to themselves.
 	prepareOracle(ctx context.Context, messages int) error
-	// cleanResult is [rig.Clean] in a plan without steps.
+	// cleanResult delivers messages in an order without faults, and returns the watched data; see [rig.Clean].
 	cleanResult(ctx context.Context, x *execution, n int, order []int, pause time.Duration) (observe.Result, error)
 	// result compares the data with that of clean deliveries.
 	result(context.Context, *execution) (events []model.DeliveryEvent, right bool, err error)
@@ -60,8 +64,9 @@ type observer interface {
 	hasEffects(context.Context, *execution) (bool, error)
 	// orderOfCheck is the order in which n finished messages come once more.
 	orderOfCheck(n int) []int
+	// usualRequests are those of a clean delivery of the message.
 	usualRequests(message int) []request
-	// isOwnEffect reports whether several messages have this effect, each for itself.
+	// isOwnEffect reports whether an effect of this name is expected for each message, and not once for all.
 	isOwnEffect(name string) bool
 }
 
