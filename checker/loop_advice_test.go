@@ -14,7 +14,8 @@ func TestLoopFailureShowsItsCause(t *testing.T) {
 		fails      = `m1 delivery=1 w1 delivered; m1 delivery=1 w1 effect-fails "boom"; `
 		returns    = `m0 delivery=0 w1 loop-returned "boom"; `
 		failsOther = `m2 delivery=1 w1 delivered; m2 delivery=1 w1 statement "INSERT INTO views VALUES ($1) → error 53100"; `
-		joins      = `m0 delivery=0 w2 loop-started; `
+		crashes    = `m1 delivery=0 w1 worker-crashed; `
+		joins      = `m0 delivery=0 w2 loop-started; m0 delivery=0 w1 rebalance; `
 		cancelled  = `m1 delivery=1 w1 effect-fails "context canceled"; `
 		lost       = `m1 delivery=0 w0 ends-passed 0/2; m1 delivery=0 w0 result-short "views: none"; m2 delivery=0 w0 result-matches`
 
@@ -35,17 +36,19 @@ func TestLoopFailureShowsItsCause(t *testing.T) {
 		{"pool that begins the later message first", quick + fails + commit, []string{overtook, inOrder}, []string{endLoop}},
 		{"pool that commits before it begins the message", quick + commit + fails, []string{overtook, inOrder}, nil},
 		{"commit of what was read", commit + quick + fails, []string{"Auto-commit comes too early"}, []string{overtook}},
+		{"commit of a message that nobody began", slow + commit + crashes, []string{"only what the handler has finished"}, []string{inOrder}},
 		{"pool that ends at the error", fails + quick + commit + returns, []string{"returned an error, but", inOrder}, []string{endLoop, overtook}},
 		{"loop that goes on after the error", fails + quick + commit, []string{endLoop}, []string{inOrder}},
 		{"shutdown long after the error", fails + quick + commit + `m0 delivery=0 w1 context-ended; ` + returns, []string{endLoop}, []string{inOrder}},
 		{"failed write of another message", slow + failsOther + commit, []string{"for offset 3: INSERT INTO views"}, nil},
-		{"mark after a revoke", loopReads + joins + cancelled + commit, []string{revoked}, nil},
+		{"mark after a revoke", loopReads + joins + cancelled + commit, []string{revoked, "learns of a rebalance"}, nil},
+		{"start of which the consumer knows nothing yet", loopReads + `m0 delivery=0 w2 loop-started; ` + cancelled + commit, nil, []string{revoked}},
 		{"failure before a rebalance", loopReads + cancelled + joins + commit, []string{endLoop}, []string{revoked}},
 		{"injected failure after a rebalance", loopReads + joins + loopFails + commit, []string{endLoop}, []string{revoked}},
 		{"commit after a shutdown", `m2 delivery=1 w1 delivered; m2 delivery=1 w1 context-ended; ` + commit, []string{"also when the loop returns"}, nil},
 		{"mark of a message that a shutdown has cut short", loopReads + stopsInTransaction + commit, []string{"after its context had ended"}, nil},
 		{"shutdown after a claim", loopReads + stopsAfterClaim + commit, nil, []string{"after its context had ended"}},
-		{"both consumers from the start", joins + loopReads + cancelled + commit, nil, []string{revoked}},
+		{"rebalance before any work", joins + loopReads + cancelled + commit, nil, []string{revoked}},
 	} {
 		r := judgedLoop(t, published+c.steps+lost)
 		text := strings.Join(strings.Fields(r.Explain()), " ")

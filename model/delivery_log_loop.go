@@ -13,6 +13,7 @@ const (
 	CommittedBack   DeliveryStep = "committed-back"   // a commit has moved the group back to Offset
 	OffsetsReset    DeliveryStep = "offsets-reset"    // the group begins again at Offset
 	SessionOver     DeliveryStep = "session-over"     // the broker takes the worker for dead
+	Rebalance       DeliveryStep = "rebalance"        // the broker tells the worker to join its group again
 	LoopStarted     DeliveryStep = "loop-started"
 	LoopReturned    DeliveryStep = "loop-returned" // by itself, or because its context has ended
 	BrokerDisturbed DeliveryStep = "broker-disturbed"
@@ -50,7 +51,7 @@ func loopSteps() []DeliveryStep {
 	return []DeliveryStep{
 		Published, OffsetCommitted, RefusedCommit, UnseenCommit, CommittedEarly, CommittedBack, OffsetsReset, SessionOver, LoopStarted, LoopReturned,
 		BrokerDisturbed, EndsPassed, EndsWaiting, EndsElsewhere, EndsRepeated, EndsRetried, EndsUnclear, EndsDropped, NeverCommits, MayRepeat,
-		AcksMessages, KeepsOrder, LoopPanicked, NeverWorks, LoopStalled, BrokerSaw, StopsCleanly, MaySkip, WordsOfBroker,
+		AcksMessages, KeepsOrder, LoopPanicked, NeverWorks, LoopStalled, BrokerSaw, StopsCleanly, MaySkip, WordsOfBroker, Rebalance,
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -36,6 +37,9 @@ func (c *Connection) Activity(group, topic string) Activity {
 	return a
 }
 
+// OnRebalance calls a function just before the reply to a heartbeat tells the consumer to join its group again.
+func (c *Connection) OnRebalance(notify func()) { c.onRebalance.Store(&notify) }
+
 func (l *link) findCoordinator(q *request, message *kmsg.FindCoordinatorRequest) ([]byte, error) {
 	if err := q.decode(); err != nil {
 		return nil, err
@@ -61,13 +65,25 @@ func (l *link) membership(q *request) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	endsAssignment := l.noteMembership(q.message, response)
+	if notify := l.onRebalance.Load(); endsAssignment && notify != nil {
+		(*notify)()
+	}
+	return reply, nil
+}
+
+// noteMembership reports whether a heartbeat has just told a member that its assignment is over.
+func (l *link) noteMembership(request kmsg.Request, response kmsg.Response) (endsAssignment bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	switch r := q.message.(type) {
+	switch r := request.(type) {
 	case *kmsg.SyncGroupRequest:
 		l.seen.assigned[member{r.Group, r.MemberID}] = response.(*kmsg.SyncGroupResponse).ErrorCode == 0
 	case *kmsg.HeartbeatRequest:
-		l.seen.assigned[member{r.Group, r.MemberID}] = response.(*kmsg.HeartbeatResponse).ErrorCode == 0
+		sender := member{r.Group, r.MemberID}
+		code := response.(*kmsg.HeartbeatResponse).ErrorCode
+		endsAssignment = l.seen.assigned[sender] && demandsJoin(code)
+		l.seen.assigned[sender] = code == 0
 		l.seen.heartbeats[r.Group] = time.Now()
 	case *kmsg.LeaveGroupRequest:
 		delete(l.seen.assigned, member{r.Group, r.MemberID}) // up to version 2
@@ -75,5 +91,10 @@ func (l *link) membership(q *request) ([]byte, error) {
 			delete(l.seen.assigned, member{r.Group, m.MemberID})
 		}
 	}
-	return reply, nil
+	return endsAssignment
+}
+
+// demandsJoin is false for an error after which a member keeps its partitions, such as that of a coordinator which has moved.
+func demandsJoin(code int16) bool {
+	return code == kerr.RebalanceInProgress.Code || code == kerr.IllegalGeneration.Code || code == kerr.UnknownMemberID.Code
 }

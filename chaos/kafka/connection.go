@@ -64,6 +64,7 @@ type Connection struct {
 	syncs    atomic.Int32 // without a reply
 
 	firstFetches sync.Map // offsets, by topicPartition
+	onRebalance  atomic.Pointer[func()]
 	onRequest    atomic.Pointer[func(name string, hasReply bool) (refuse, loseReply bool)]
 
 	partitionFault atomic.Pointer[partitionFault]

@@ -91,6 +91,9 @@ func (c *client) OnRequest(decide func(name string, hasReply bool) (refuse, lose
 	})
 }
 
+// OnRebalance tells the log when the consumer learns that it may lose its partitions.
+func (c *client) OnRebalance(notify func()) { c.connection.OnRebalance(notify) }
+
 // NeverDoes lists what a pass has not checked.
 func (b *broker) NeverDoes() []string {
 	return []string{"gaps in offsets, aborted records and a start at the newest offset, because no plan on Kafka has them"}

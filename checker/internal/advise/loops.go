@@ -159,7 +159,7 @@ const remedyAtReturn = "Commit only the messages that have succeeded, also when 
 // adviseOnCommit says why a commit or an ack has passed a message without its effect.
 func (j *Loop) adviseOnCommit(m *messagelog.Message, commit model.DeliveryEvent, isOwn bool) Advice {
 	now := m.ProgressAt(commit)
-	if found := cmp.Or(j.OnUnfinished(m), j.adviseOnPool(m, commit)); found != (Advice{}) {
+	if found := j.OnUnfinished(m); found != (Advice{}) {
 		return found
 	}
 	switch {
@@ -173,7 +173,7 @@ func (j *Loop) adviseOnCommit(m *messagelog.Message, commit model.DeliveryEvent,
 		return adviseOnSkip(m, before, before[len(before)-1])
 	case now == messagelog.Unread && j.Log.Has(model.CommittedEarly):
 		return Remedy(j.TooHigh)
-	case wasCutShort(m, j.Log, commit) && (isOwn || now == messagelog.Unread):
+	case wasCutShort(m, j.Log, commit) && (isOwn || now == messagelog.Unread || j.commitsUnread(commit)):
 		return Remedy(j.TooEarly)
 	case wasCutShort(m, j.Log, commit):
 		return Remedy(j.WithLater)
@@ -184,6 +184,12 @@ func (j *Loop) adviseOnCommit(m *messagelog.Message, commit model.DeliveryEvent,
 	}
 	traces := Traces(m)
 	return adviseOnRetry(traces[len(traces)-1])
+}
+
+// commitsUnread reports whether a commit names a message that nobody had begun. No order of commits would mend that.
+func (j *Loop) commitsUnread(commit model.DeliveryEvent) bool {
+	named := j.messageAt(commit)
+	return named != nil && named.ProgressAt(commit) == messagelog.Unread
 }
 
 // hasKeptWork reports whether a delivery has left something, such as a mark. The bug may then lie in the handler.

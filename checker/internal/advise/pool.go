@@ -8,18 +8,19 @@ import (
 	"github.com/effectonce/effectonce/model"
 )
 
-// This file is for a message that had failed, or had not begun, when the commit of a later one passed it. The usual causes are a loop
-// that goes on after an error, and a commit before the work. But a pool of workers may do neither, and still commit out of order.
-
-const remedyInOrder = "A commit covers all smaller offsets of its partition, so commit in order. Commit only up to the smallest offset that has not succeeded yet."
+// This file is for a message that was unfinished when the commit of a later one passed it. The usual causes are a loop that goes on
+// after an error, and a commit before the work. But a pool of workers may do neither, and still commit out of order.
 
 // adviseOnPool returns no advice unless the log speaks against the usual causes.
 func (j *Loop) adviseOnPool(lost *messagelog.Message, commit model.DeliveryEvent) Advice {
 	later := j.messageAt(commit)
-	if j.Acks || later == nil || later == lost {
+	if later == nil || later == lost {
 		return Advice{}
 	}
 	progress := lost.ProgressAt(commit)
+	if progress == messagelog.AtWork && wereHandledAtOnce(lost, later, commit) {
+		return Shows("The consumer handled both at once, and %s overtook %s.", j.Name(later), j.Name(lost)).So(j.WithLater)
+	}
 	if progress != messagelog.HadFail && progress != messagelog.Unread {
 		return Advice{}
 	}
@@ -27,14 +28,53 @@ func (j *Loop) adviseOnPool(lost *messagelog.Message, commit model.DeliveryEvent
 	if !run.hasWorkedOn(later, commit.At) {
 		return Advice{}
 	}
-	mayComeAgain := hasCopies(lost) || hasCopies(later) || j.Log.Has(model.OffsetsReset)
+	mayComeAgain := lost.HasCopies() || later.HasCopies() || j.Log.Has(model.OffsetsReset)
 	if run.beginsFirst(later, lost) && !mayComeAgain {
-		return Shows("The consumer began the messages out of order, and %s overtook %s.", j.Name(later), j.Name(lost)).So(remedyInOrder)
+		return Shows("The consumer began the messages out of order, and %s overtook %s.", j.Name(later), j.Name(lost)).So(j.WithLater)
 	}
 	if progress == messagelog.HadFail && run.endsWithError() {
-		return Shows("The loop returned an error, but it had handled and committed %s by then.", j.Name(later)).So(remedyInOrder)
+		return Shows("The loop returned an error, but it had handled and committed %s by then.", j.Name(later)).So(j.WithLater)
 	}
 	return Advice{}
+}
+
+// wereHandledAtOnce reports whether the committing consumer did the work of the quick message while the slow one was unfinished.
+func wereHandledAtOnce(slow, quick *messagelog.Message, commit model.DeliveryEvent) bool {
+	slowWork, isSlowBegun := lastTraceBefore(slow, commit)
+	quickWork, isQuickBegun := lastTraceBefore(quick, commit)
+	return isSlowBegun && isQuickBegun && slowWork.isBusyBeside(quickWork, commit)
+}
+
+// messageAt returns the message with the offset of a commit, or nil.
+func (j *Loop) messageAt(commit model.DeliveryEvent) *messagelog.Message {
+	isThere := func(e model.DeliveryEvent) bool {
+		return e.What == model.Published && e.Partition == commit.Partition && e.Offset == commit.Offset
+	}
+	for _, m := range j.Messages {
+		if slices.ContainsFunc(m.OfLoop, isThere) {
+			return m
+		}
+	}
+	return nil
+}
+
+// lastTraceBefore returns the delivery of a message that the committing consumer had begun last.
+func lastTraceBefore(m *messagelog.Message, commit model.DeliveryEvent) (_ Trace, found bool) {
+	for _, t := range slices.Backward(Traces(m)) {
+		if t.Worker == commit.Worker && t.Begun <= commit.At {
+			return t, true
+		}
+	}
+	return Trace{}, false
+}
+
+// isBusyBeside reports whether a delivery was unfinished at the commit, although another one had done its work meanwhile.
+func (t Trace) isBusyBeside(other Trace, commit model.DeliveryEvent) bool {
+	hasWorked := other.Changes(0, commit.At) != nil || other.madeEffect()
+	pause, hasPaused := t.Last(model.StandsBefore, model.LateRequest, model.Continues)
+	isPaused := hasPaused && pause.What != model.Continues
+	goesOn := t.where(func(e *messagelog.Step) bool { return e.IsRequest() && e.At > commit.At }) != nil
+	return hasWorked && (isPaused || goesOn)
 }
 
 // loopRun has the events of one consumer, from a start of its loop to the end.
@@ -82,10 +122,4 @@ func (run loopRun) endsWithError() bool {
 		}
 	}
 	return false
-}
-
-func hasCopies(m *messagelog.Message) bool {
-	first, _ := m.First(model.Published)
-	last, _ := m.Last(model.Published)
-	return first != last
 }

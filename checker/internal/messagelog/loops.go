@@ -130,3 +130,31 @@ func endAtLastWork(all []*Message) {
 		}
 	}
 }
+
+// HasCopies reports whether the message was published more than once.
+func (m *Message) HasCopies() bool {
+	first, _ := m.First(model.Published)
+	last, _ := m.Last(model.Published)
+	return first != last
+}
+
+// RebalanceBefore returns the last rebalance of which the committing consumer has learned while it may have had the message.
+// A consumer that has not begun any work since its start has nothing to give up.
+func (m *Message) RebalanceBefore(l *model.DeliveryLog, commit model.DeliveryEvent) (rebalance model.DeliveryEvent, found bool) {
+	published, _ := m.First(model.Published)
+	isAtWork := false
+	for _, e := range l.Events {
+		if e.Worker != commit.Worker || e.At > commit.At {
+			continue
+		}
+		switch {
+		case e.What == model.LoopStarted:
+			isAtWork, found = false, false
+		case e.What == model.Delivered, e.What == model.Statement && e.Message > 0:
+			isAtWork = true
+		case e.What == model.Rebalance && isAtWork && e.At >= published.At:
+			rebalance, found = e, true
+		}
+	}
+	return rebalance, found
+}

@@ -130,14 +130,13 @@ func tellOffsets(l *model.DeliveryLog, told []messagelog.Step) {
 	}
 	for _, m := range messagelog.Read(l) {
 		first, _ := m.First(model.Published)
-		last, _ := m.Last(model.Published)
 		passed, isPassed := m.Last(model.EndsPassed)
 		commit, found := m.Passing(passed.Partition, passed.Offset)
 		isLost := isPassed && found && !m.Aside
 		for _, i := range lines[m.Number] {
 			e := &told[i]
 			switch {
-			case e.What == model.Delivered && first == last: // else nobody knows which copy it is
+			case e.What == model.Delivered && !m.HasCopies(): // else nobody knows which copy it is
 				e.Partition, e.Offset = first.Partition, first.Offset
 				e.Text = fmt.Sprintf("receives %s %d", call.Offset, first.Offset)
 			case isLost && e.DeliveryEvent == commit:

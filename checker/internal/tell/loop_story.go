@@ -15,11 +15,13 @@ func loopStory(l *model.DeliveryLog, message string) []messagelog.Step {
 	isOwn := func(e *messagelog.Step) bool { return wording.MessageName(e.Message) == message }
 	matters := messagesThatMatter(told, all, message)
 	hasOrderlyStop := l.Has(model.StopsCleanly) && l.Has(model.ContextEnded)
+	rebalance := rebalanceThatMatters(l, all, message)
 
 	var story []messagelog.Step
 	for _, e := range told {
 		switch {
 		case isOwn(&e), e.What.OfWorker():
+		case e.DeliveryEvent == rebalance:
 		case hasOrderlyStop && e.What == model.OffsetCommitted: // the last commit before the stop may be too low
 		case matters[e.Message] && (e.Delivery > 0 || isBreakage(&e)):
 			nameMessage(&e, all[e.Message-1], TermsOf(l))
@@ -47,6 +49,21 @@ func messagesThatMatter(told []messagelog.Step, all []*messagelog.Message, messa
 		}
 	}
 	return matters
+}
+
+// rebalanceThatMatters returns the one that came before the commit which lost the message, or else the zero event.
+func rebalanceThatMatters(l *model.DeliveryLog, all []*messagelog.Message, message string) model.DeliveryEvent {
+	for _, m := range all {
+		passed, isPassed := m.Last(model.EndsPassed)
+		commit, isCommitted := m.Passing(passed.Partition, passed.Offset)
+		if wording.MessageName(m.Number) != message || !isPassed || !isCommitted {
+			continue
+		}
+		if rebalance, found := m.RebalanceBefore(l, commit); found {
+			return rebalance
+		}
+	}
+	return model.DeliveryEvent{}
 }
 
 func isPublishedAt(e, commit *messagelog.Step) bool {

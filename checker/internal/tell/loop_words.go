@@ -31,7 +31,7 @@ func TermsOf(l *model.DeliveryLog) Terms {
 			"End the loop at the error, retry the message, or move it to a dead-letter topic before the next one. " +
 			"A retry must not take the failed attempt for a finished one.",
 		TooEarly:  "Commit only what the handler has finished. Auto-commit comes too early, and so does a commit of the newest message that was read.",
-		WithLater: "A commit covers all smaller offsets of its partition, so commit in order. Commit only up to the smallest offset that is still being handled.",
+		WithLater: "A commit covers all smaller offsets of its partition, so commit in order. Commit only up to the smallest offset that has not succeeded yet.",
 		TooHigh:   "Commit the offset of the next message, and no higher one. Some clients add one by themselves.",
 	}
 	return Terms{BrokerWords: l.Words(neutral), Offset: "offset", Commit: "commit", CommitOffset: "commit its offset"}
@@ -49,6 +49,7 @@ func loopWords(l *model.DeliveryLog) map[model.DeliveryStep]string {
 		model.CommittedBack:   "commits offset %d: the group moves BACK",
 		model.OffsetsReset:    "the group begins again at offset %d",
 		model.SessionOver:     t.SessionOver,
+		model.Rebalance:       "learns of a rebalance",
 		model.LoopStarted:     "the loop starts",
 		model.LoopReturned:    "the loop returns",
 		model.LoopPanicked:    "THE PANIC ENDS THE LOOP",

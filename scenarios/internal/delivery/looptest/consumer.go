@@ -59,6 +59,11 @@ func (x *execution) startAnother(ctx context.Context) {
 	x.start(ctx, worker)
 }
 
+// groupMember is a client whose broker shares partitions out among the consumers.
+type groupMember interface {
+	OnRebalance(notify func())
+}
+
 // start starts a consumer. When it dies or its loop returns, another one follows.
 func (x *execution) start(ctx context.Context, worker int) {
 	c := &consumer{
@@ -74,6 +79,9 @@ func (x *execution) start(ctx context.Context, worker int) {
 	}
 	if client, is := c.Client.(requestInterceptor); is {
 		client.OnRequest(func(name string, hasReply bool) (bool, bool) { return x.atBrokerRequest(c, name, hasReply) })
+	}
+	if client, is := c.Client.(groupMember); is {
+		client.OnRebalance(func() { x.Log(model.DeliveryEvent{Worker: worker, What: model.Rebalance}) })
 	}
 	env := adapters.LoopEnv{Env: c.Env, Client: c.Client, Message: func(value []byte) adapters.Message { return x.receive(c, value) }}
 	env.Alive = observe.WithSink(env.Alive, x.planCtx, func(ctx context.Context, r *observe.Request) (*observe.Answer, error) {

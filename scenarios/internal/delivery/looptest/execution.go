@@ -296,7 +296,7 @@ func (x *execution) noteProgress(e *model.DeliveryEvent) {
 		return
 	}
 	switch e.What {
-	case model.Published, model.LoopReturned, model.Statement, model.CommittedBack:
+	case model.Published, model.LoopReturned, model.Statement, model.CommittedBack, model.Rebalance:
 		// These are no progress.
 	case model.EffectApplied, model.KeyedEffect, model.EffectWritten, model.OffsetCommitted:
 		x.Returns = 0
