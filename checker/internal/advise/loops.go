@@ -162,6 +162,7 @@ func (j *Loop) adviseOnCommit(m *messagelog.Message, commit model.DeliveryEvent,
 	if found := j.OnUnfinished(m); found != (Advice{}) {
 		return found
 	}
+	comesBeforeWork := isOwn || now == messagelog.Unread || j.commitsUnread(commit)
 	switch {
 	case now == messagelog.HadFail:
 		return j.adviseOnCommitAfterFailure(commit)
@@ -173,7 +174,7 @@ func (j *Loop) adviseOnCommit(m *messagelog.Message, commit model.DeliveryEvent,
 		return adviseOnSkip(m, before, before[len(before)-1])
 	case now == messagelog.Unread && j.Log.Has(model.CommittedEarly):
 		return Remedy(j.TooHigh)
-	case wasCutShort(m, j.Log, commit) && (isOwn || now == messagelog.Unread || j.commitsUnread(commit)):
+	case wasCutShort(m, j.Log, commit) && comesBeforeWork:
 		return Remedy(j.TooEarly)
 	case wasCutShort(m, j.Log, commit):
 		return Remedy(j.WithLater)
