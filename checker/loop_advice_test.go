@@ -48,7 +48,8 @@ func TestLoopFailureShowsItsCause(t *testing.T) {
 		{"commit after a shutdown", `m2 delivery=1 w1 delivered; m2 delivery=1 w1 context-ended; ` + commit, []string{"also when the loop returns"}, nil},
 		{"mark of a message that a shutdown has cut short", loopReads + stopsInTransaction + commit, []string{"after its context had ended"}, nil},
 		{"shutdown after a claim", loopReads + stopsAfterClaim + commit, nil, []string{"after its context had ended"}},
-		{"rebalance before any work", joins + loopReads + cancelled + commit, nil, []string{revoked}},
+		{"revoke before the first request", joins + commit, []string{revoked, "learns of a rebalance"}, nil},
+		{"work after the rebalance", joins + quick + loopReads + cancelled + commit, nil, []string{revoked}},
 	} {
 		r := judgedLoop(t, published+c.steps+lost)
 		text := strings.Join(strings.Fields(r.Explain()), " ")

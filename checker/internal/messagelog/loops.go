@@ -138,22 +138,25 @@ func (m *Message) HasCopies() bool {
 	return first != last
 }
 
+
 // RebalanceBefore returns the last rebalance of which the committing consumer has learned while it may have had the message.
-// A consumer that has not begun any work since its start has nothing to give up.
+// A consumer that has since begun another message and done its work is past that rebalance.
 func (m *Message) RebalanceBefore(l *model.DeliveryLog, commit model.DeliveryEvent) (rebalance model.DeliveryEvent, found bool) {
 	published, _ := m.First(model.Published)
-	isAtWork := false
+	begunSince := map[int]bool{} // by message
 	for _, e := range l.Events {
 		if e.Worker != commit.Worker || e.At > commit.At {
 			continue
 		}
+		isWork := e.What == model.EffectApplied || e.What == model.KeyedEffect || e.Writes == model.Kept
 		switch {
-		case e.What == model.LoopStarted:
-			isAtWork, found = false, false
-		case e.What == model.Delivered, e.What == model.Statement && e.Message > 0:
-			isAtWork = true
-		case e.What == model.Rebalance && isAtWork && e.At >= published.At:
+		case e.What == model.Rebalance && e.At >= published.At:
 			rebalance, found = e, true
+			clear(begunSince)
+		case e.What == model.Delivered && e.Message != m.Number:
+			begunSince[e.Message] = true
+		case e.What == model.LoopStarted, isWork && begunSince[e.Message]:
+			found = false
 		}
 	}
 	return rebalance, found
