@@ -22,7 +22,8 @@ func TestMistakesInTheSetUp(t *testing.T) {
 	testlevel.Long(t, "it starts and kills real processes many times")
 	t.Setenv("PRODUCTION_DSN", "postgres://prod")
 	deaf, unhealthy := self("deaf"), self("right")
-	deaf.ReadyWithin, unhealthy.ReadyWithin, unhealthy.Ready = time.Second, time.Second, "/health"
+	// The errors of these two quote what the process has done, so the limit has to outlast its start on a busy machine.
+	deaf.ReadyWithin, unhealthy.ReadyWithin, unhealthy.Ready = 10*time.Second, 10*time.Second, "/health"
 	for name, c := range map[string]struct {
 		command processtest.Command
 		says    []string
@@ -31,7 +32,7 @@ func TestMistakesInTheSetUp(t *testing.T) {
 		"empty":        {processtest.Command{}, []string{"Args are empty"}},
 		"bad variable": {self("right", "hunter2-secret"), []string{"Env[2] is not NAME=value"}},
 		"exits":        {self("exits", "STRIPE_API_KEY=hunter2-secret"), []string{"has ended: exit status 1", "…\na long line", "cannot use", "PATH="}},
-		"deaf":         {deaf, []string{"not ready within 1s", "does not listen", "listening somewhere else"}},
+		"deaf":         {deaf, []string{"not ready within 10s", "does not listen", "listening somewhere else"}},
 		"unhealthy":    {unhealthy, []string{"GET /health has the status 404"}},
 		"no database":  {self("ignores the database"), []string{"sent no request to the test's database"}},
 		"dies":         {self("dies"), []string{"its process has ended", "index out of range"}},
