@@ -138,7 +138,6 @@ func (m *Message) HasCopies() bool {
 	return first != last
 }
 
-
 // RebalanceBefore returns the last rebalance of which the committing consumer has learned while it may have had the message.
 // A consumer that has since begun another message and done its work is past that rebalance.
 func (m *Message) RebalanceBefore(l *model.DeliveryLog, commit model.DeliveryEvent) (rebalance model.DeliveryEvent, found bool) {
