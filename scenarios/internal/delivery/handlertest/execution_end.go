@@ -26,7 +26,7 @@ func (x *execution) end(ctx context.Context) error {
 	var killed []*consumer
 	for _, c := range x.usedConsumers {
 		x.markIfBroken(ctx, c)
-		if x.canKeep(c) && x.suite.work.park(ctx, x, c) {
+		if x.canKeep(c) && x.suite.work.idleUntilNextPlan(ctx, x, c) {
 			x.suite.keepIdle(c)
 		} else {
 			c.Kill()

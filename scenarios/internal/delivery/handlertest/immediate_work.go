@@ -48,7 +48,7 @@ func (immediateWork) watchJobs(context.Context, *execution, *consumer, int) {}
 func (immediateWork) adoptIdle(context.Context, *execution) error           { return nil }
 func (immediateWork) survivesLostConnection(*consumer) bool                 { return false }
 
-func (immediateWork) park(_ context.Context, _ *execution, c *consumer) bool {
+func (immediateWork) idleUntilNextPlan(_ context.Context, _ *execution, c *consumer) bool {
 	return !c.InTransaction()
 }
 

@@ -114,8 +114,8 @@ func (s deferredWork) survivesLostConnection(c *consumer) bool {
 	return c.isRevived
 }
 
-// park holds the requests of the job worker until the next plan.
-func (s deferredWork) park(ctx context.Context, x *execution, c *consumer) bool {
+// idleUntilNextPlan holds the requests of the job worker until the next plan.
+func (s deferredWork) idleUntilNextPlan(ctx context.Context, x *execution, c *consumer) bool {
 	if x.purpose == probingConnections { // nobody knows yet when a job is done
 		return false
 	}

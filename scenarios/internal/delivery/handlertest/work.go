@@ -53,8 +53,8 @@ type handover interface {
 	adoptIdle(context.Context, *execution) error
 	// survivesLostConnection reports whether a later plan may get a consumer whose handler has lost a connection.
 	survivesLostConnection(*consumer) bool
-	// park keeps a consumer from doing anything until the next plan. It returns false if that is impossible.
-	park(context.Context, *execution, *consumer) bool
+	// idleUntilNextPlan keeps a consumer from doing anything until the next plan. It returns false if that is impossible.
+	idleUntilNextPlan(context.Context, *execution, *consumer) bool
 }
 
 // exploration adapts the scenes and the search of schedules.
