@@ -23,6 +23,9 @@ type broker interface {
 	whySearchEnds(*playscenes.Outcome) error
 }
 
+// The arguments of [broker.overlaps].
+const sameKey, otherKeys = true, false
+
 // anyBroker may hand any message to any worker, at any time.
 type anyBroker struct{}
 

@@ -122,7 +122,7 @@ func (s *suite) surveyTimes(ctx context.Context) error {
 			_, err := x.compare(ctx) // which waits for deferred work
 			x.awaitRollbacks(ctx)
 			if err == nil {
-				s.work.endLeakedTransaction(ctx, x)
+				x.endLeakedTransaction(ctx)
 			}
 			return err
 		}
@@ -173,9 +173,16 @@ func (s *suite) probeClaim(ctx context.Context) (err error) {
 		return nil
 	}
 	if s.Claimless {
-		s.work.reportNoLease()
+		s.reportNoLease()
 	}
 	return err
+}
+
+// reportNoLease is silent for job workers, because the lease of their jobs is what matters.
+func (s *suite) reportNoLease() {
+	if !s.workers.doJobs {
+		s.Observe("lease: none, a crashed worker's message can be handled at once")
+	}
 }
 
 func (s *suite) measureLease(ctx context.Context) error {
@@ -228,7 +235,7 @@ func (s messageWorkload) tryMessageOnOldData(ctx context.Context) error {
 	return s.execute(ctx, p, s.quickly(), func(ctx context.Context, x *execution) error {
 		right, err := x.compare(ctx)
 		if right && err == nil {
-			right, err = x.suite.workload.hasEffects(ctx, x)
+			right, err = x.hasEffects(ctx)
 		}
 		s.times.worksOnOldData = right && x.happened(2, model.Acknowledged)
 		return err

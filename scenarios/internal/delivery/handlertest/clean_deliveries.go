@@ -53,10 +53,9 @@ func planOfClean(messages int) *plan.Plan {
 
 func (x *execution) deliverCleanly(ctx context.Context, order []int, pause time.Duration) (observe.Result, error) {
 	s := x.suite
-	if err := s.work.beginClean(ctx, x); err != nil {
+	if err := x.jobs.BeginClean(ctx); err != nil {
 		return nil, err
 	}
-	x.jobs.TeachOracle()
 	result, err := s.workload.cleanResult(ctx, x, len(x.Plan.Keys), order, pause)
 	x.jobs.NoteResults()
 	return result, err
@@ -95,7 +94,7 @@ func (x *execution) deliverOnce(ctx context.Context, key int, before observe.Res
 			return after, nil
 		}
 		if !isFirst && changes >= s.clean.changes {
-			jobsAreDone := s.Config.DeferredWork == 0 || jobsWereAtRest || time.Since(began) > 2*s.jobs.Takes
+			jobsAreDone := !s.workers.doJobs || jobsWereAtRest || time.Since(began) > 2*s.jobs.Takes
 			if jobsAreDone {
 				return after, nil
 			}

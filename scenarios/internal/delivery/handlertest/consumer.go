@@ -25,7 +25,7 @@ type consumer struct {
 	pool           *proxy.SessionPool        // nil: its server sessions are new
 	execution      atomic.Pointer[execution] // its latest plan; nil: it has had none
 	isBroken       atomic.Bool               // it is unfit for later plans, unless [suite.revive] succeeds
-	lostConnection atomic.Bool               // in a delivery; see [deferredWork.survivesLostConnection]
+	lostConnection atomic.Bool               // in a delivery; see [suite.survivesLostConnection]
 	mustExit       atomic.Bool               // it is killed when its delivery returns, and never revived
 	errorsInARow   atomic.Int64              // of its handler, also in earlier plans
 

@@ -9,28 +9,34 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/jobs"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
 
 // deferredWork is the [work] of code whose handler only stores a job. Its workers may take a job and write at any time.
-// Their [handover] is in kept_job_workers.go.
+// One more method is in usual_scenes.go.
 type deferredWork struct{ *suite }
 
-func (s deferredWork) awaitResult(ctx context.Context, x *execution) (events []model.DeliveryEvent, right bool, err error) {
+func (deferredWork) awaitResult(ctx context.Context, x *execution) (events []model.DeliveryEvent, right bool, err error) {
+	var progress jobs.Progress
 	err = x.awaitJobs(ctx, func() (jobs.Progress, error) {
-		var err error
-		events, right, err = x.watched(ctx)
-		isShort := func(e model.DeliveryEvent) bool { return e.What == model.ResultShort }
-		if !right && !slices.ContainsFunc(events, isShort) { // waiting adds effects, and cannot remove a surplus
-			return jobs.Surplus, err
-		}
-		if err == nil && right {
-			right, err = s.workload.hasEffects(ctx, x)
-		}
-		return jobs.DoneIf(right), err
+		var lookErr error
+		progress, events, lookErr = x.progressOfJobs(ctx)
+		return progress, lookErr
 	})
-	return events, right, err
+	return events, progress == jobs.Done, err
+}
+
+// progressOfJobs compares the data with that of clean deliveries, at this moment.
+func (x *execution) progressOfJobs(ctx context.Context) (jobs.Progress, []model.DeliveryEvent, error) {
+	events, right, err := x.watched(ctx)
+	isShort := func(e model.DeliveryEvent) bool { return e.What == model.ResultShort }
+	if !right && !slices.ContainsFunc(events, isShort) { // waiting adds effects, and cannot remove a surplus
+		return jobs.Surplus, events, err
+	}
+	if err == nil && right {
+		right, err = x.hasEffects(ctx)
+	}
+	return jobs.DoneIf(right), events, err
 }
 
 func (s deferredWork) endedBy(x *execution, acknowledged time.Duration) time.Duration {
@@ -45,49 +51,42 @@ func (deferredWork) mayOutliveDelivery(d *delivery, stop *instance.Stop) bool {
 	return d.hasReturned.Load() || isCallOfCrashedWorker
 }
 
-// beginClean starts a real process first, so that its start does not count as the time of a job.
-func (s deferredWork) beginClean(ctx context.Context, x *execution) error {
-	if !s.startsProcesses() {
-		return nil
+// releaseFirst ends the worker, because it would take the jobs of a plan.
+func (s deferredWork) releaseFirst(ctx context.Context, c *consumer) error {
+	if c.HasProcesses() { // a process without a port counts as ready at once, and may still be creating its tables
+		timeout.Pause(ctx, s.jobs.IdleTime())
 	}
-	if err := x.startWorkers(ctx, 1); err != nil {
+	if err := c.Close(ctx); err != nil {
 		return err
 	}
-	x.jobs.AwaitFirstPolls(ctx)
+	jobs.OutlastStart(ctx, c.lane.Data)
 	return nil
 }
 
-// awaitCleanEvent gives the job of an event all of its time, until the kit knows how long jobs take.
-func (s deferredWork) awaitCleanEvent(ctx context.Context, x *execution) error {
-	began := time.Now()
-	if s.clean.timedEvents < len(x.deliveryCounts) {
-		s.clean.timedEvents++
-		timeout.Pause(ctx, s.Config.DeferredWork)
-		s.jobs.Takes = max(s.jobs.Takes, x.jobs.LastActivity().Sub(began))
+// join follows a consumer from its start, because it may work before its first delivery.
+func (s deferredWork) join(ctx context.Context, x *execution, c *consumer, worker int) {
+	x.jobConsumers.Store(c.jobs, c)
+	x.jobs.Follow(ctx, c.jobs, worker, s.times.outage())
+	c.execution.Store(x)
+}
+
+// idleUntilNextPlan holds the requests of the job worker until the next plan.
+func (s deferredWork) idleUntilNextPlan(ctx context.Context, x *execution, c *consumer) bool {
+	if x.purpose == probingConnections { // nobody knows yet when a job is done
+		return false
 	}
-	return x.jobs.Rest(ctx)
+	return s.keepsJobWorkers() && x.jobs.HoldForNextPlan(ctx, c.jobs)
 }
 
-// endLeakedTransaction ends none, because an open transaction may be that of a poll.
-func (deferredWork) endLeakedTransaction(context.Context, *execution) {}
-
-// scenes puts those about jobs right after the first batch.
-func (s deferredWork) scenes(batches [][]playscenes.Scene) [][]playscenes.Scene {
-	return slices.Insert(batches, 1, s.workload.earlyJobs(), s.jobs.Scenes())
+// batchesOf puts the scenes about jobs before those that break the handler.
+func (s deferredWork) batchesOf(set sceneSet) [][]playscenes.Scene {
+	return [][]playscenes.Scene{set.repeats, set.earlyJobs, s.jobs.Scenes(), set.faults, set.serverCrashes}
 }
-
-// reportNoLease stays silent, because the job's lease is what matters.
-func (deferredWork) reportNoLease() {}
 
 // prepareSearch tries no reused backends, because job workers are kept with their connections.
 func (deferredWork) prepareSearch(context.Context) error { return nil }
 
-func (s deferredWork) races(ctx context.Context) ([]race, error) { return s.workload.races(ctx) }
-
-func (s deferredWork) leavesProcessorsIdle() bool { return s.jobs.AreWaitedFor() }
-
-// hasSlowSchedules is true, because each schedule waits for its jobs.
-func (deferredWork) hasSlowSchedules() bool { return true }
-
-// reducerFor returns nil, because a job changes the data between the requests of the racers.
-func (deferredWork) reducerFor(*execution, []*delivery) *search.Reducer { return nil }
+// searchTraits calls each schedule slow, because it waits for its jobs.
+func (s deferredWork) searchTraits() searchTraits {
+	return searchTraits{leavesProcessorsIdle: s.jobs.AreWaitedFor(), isSlow: true}
+}

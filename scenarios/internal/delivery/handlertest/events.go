@@ -33,10 +33,6 @@ type profileOfEvent struct {
 	effectStops, usualEffects int
 }
 
-func (s *eventWorkload) learnWatches(ctx context.Context) error {
-	return s.LearnWatches(ctx, s.deliverCleanly, s.orders()...)
-}
-
 // surveyStory rehearses the story first, because a handler often orders events by their own times.
 func (*eventWorkload) surveyStory(ctx context.Context, x *execution, deliver func() error) error {
 	reset := func() error { return x.reset(ctx) }
@@ -72,11 +68,6 @@ func (s *eventWorkload) usualRequests(message int) []request {
 	return s.ofEvent[message-1].requests
 }
 
-func (s *eventWorkload) isOwnEffect(name string) bool { return s.most[name] > 1 }
-
-// hasEffects leaves the counting to [eventWorkload.result].
-func (*eventWorkload) hasEffects(context.Context, *execution) (bool, error) { return true, nil }
-
 // story returns the steps that deliver one message, or all events in their order. first is appended to the first step.
 func (s *suite) story(first string) string {
 	return strings.Replace(inOrder(s.firstKeys(max(len(s.Config.Events), 1))...), "k1", "k1"+first, 1)
@@ -104,8 +95,8 @@ func afterEvents(done []int, format string, key int) string {
 	return strings.TrimPrefix(inOrder(done...)+"; "+steps, "; ")
 }
 
-// orders returns each order in which the events may come, the listed one first.
-func (s *eventWorkload) orders() [][]int {
+// ordersOfEvents returns each order in which the events may come, the listed one first.
+func (s *suite) ordersOfEvents() [][]int {
 	n := len(s.Config.Events)
 	if s.Config.KeepsOrder {
 		return [][]int{s.firstKeys(n)}
@@ -142,13 +133,13 @@ func (s *eventWorkload) cleanResult(ctx context.Context, x *execution, n int, or
 		} else {
 			err = x.extend(ctx, plan.Step{Worker: 1, Verb: model.Deliver, Key: k})
 		}
-		if err = cmp.Or(err, s.work.awaitCleanEvent(ctx, x)); err != nil {
+		if err = cmp.Or(err, x.jobs.AwaitCleanEvent(ctx)); err != nil {
 			return nil, err
 		}
 	}
 	for _, k := range events {
 		if len(order) > 0 && !x.happened(k, model.Acknowledged) {
-			if err := cmp.Or(x.deliverUntilDone(ctx, k, ""), s.work.awaitCleanEvent(ctx, x)); err != nil {
+			if err := cmp.Or(x.deliverUntilDone(ctx, k, ""), x.jobs.AwaitCleanEvent(ctx)); err != nil {
 				return nil, err
 			}
 			if !x.happened(k, model.Acknowledged) {
@@ -217,7 +208,7 @@ func (s *eventWorkload) learn(ctx context.Context) error {
 func (s *eventWorkload) countCleanEffects(ctx context.Context) error {
 	var countsByOrder []map[string]int
 	var replays []string
-	for _, order := range s.orders() {
+	for _, order := range s.input.orders {
 		err := s.execute(ctx, plan.With(planOf(s.story("")), nil), s.quickly(), func(ctx context.Context, x *execution) error {
 			_, err := s.cleanResult(ctx, x, len(order), order, 0)
 			names, readErr := x.effectsOfEvents(ctx)
@@ -249,6 +240,9 @@ func (s *eventWorkload) countCleanEffects(ctx context.Context) error {
 	}
 	s.fewest, s.most = fewest, most
 	for name, n := range most {
+		if n > 1 {
+			s.clean.ownEffects = append(s.clean.ownEffects, name)
+		}
 		if n == 1 && !slices.Contains(replays, name) {
 			s.clean.sharedEffects = append(s.clean.sharedEffects, name)
 		}
@@ -333,7 +327,7 @@ func (s *eventWorkload) findClaim(ctx context.Context) error {
 		}
 	}
 	s.Claimless = true
-	s.work.reportNoLease()
+	s.reportNoLease()
 	return nil
 }
 

@@ -24,15 +24,11 @@ func (s *eventWorkload) nameOfPair(first, second int) string {
 	return s.kind(first) + " and " + s.kind(second)
 }
 
-// earlyJobs and stalls have no plans, because those need messages that are independent of each other.
-func (*eventWorkload) earlyJobs() []playscenes.Scene { return nil }
-func (*eventWorkload) stalls() []*plan.Plan          { return nil }
+// stalls has no plans, because those need messages that are independent of each other.
+func (*eventWorkload) stalls() []*plan.Plan { return nil }
 
-func (*eventWorkload) firstScene() playscenes.Scene {
-	return newScene("the events came as listed", "w1 deliver k1")
-}
-
-func (s *eventWorkload) scenes() [][]playscenes.Scene {
+// scenes has no early jobs, for the same reason.
+func (s *eventWorkload) scenes() sceneSet {
 	var broken []playscenes.Scene
 	for k := range s.ofEvent {
 		broken = append(broken, s.faultsOfEvent(k+1)...)
@@ -45,12 +41,12 @@ func (s *eventWorkload) scenes() [][]playscenes.Scene {
 	if s.CanCrashServer() {
 		crashes = append(crashes, newScene("the server crashed after the first event", "w1 deliver k1; "+string(plan.ServerCrashStep)).Showing(playscenes.Any(model.ServerCrashed)))
 	}
-	return [][]playscenes.Scene{s.reordered(), broken, crashes}
+	return sceneSet{repeats: s.reordered(), faults: broken, serverCrashes: crashes}
 }
 
 // reordered returns a scene for each other order, and for each duplicate after each later event.
 func (s *eventWorkload) reordered() (scenes []playscenes.Scene) {
-	for _, order := range s.orders()[1:] {
+	for _, order := range s.input.orders[1:] {
 		var kinds []string
 		for _, k := range order {
 			kinds = append(kinds, s.kind(k))

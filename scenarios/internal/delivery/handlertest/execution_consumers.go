@@ -60,7 +60,7 @@ func (x *execution) consumer(ctx context.Context, step *plan.Step) (*consumer, e
 
 // start gives the plan one more consumer.
 func (x *execution) start(ctx context.Context, worker int, offset int64) (*consumer, error) {
-	c, err := x.acquire(ctx, offset, func(c *consumer) { x.suite.work.watchJobs(ctx, x, c, worker) })
+	c, err := x.acquire(ctx, offset, func(c *consumer) { x.suite.work.join(ctx, x, c, worker) })
 	if err != nil {
 		return nil, err
 	}

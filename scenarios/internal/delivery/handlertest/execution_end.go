@@ -60,7 +60,10 @@ func (x *execution) markIfBroken(ctx context.Context, c *consumer) {
 		c.mustExit.Store(true)
 	}
 	lostConnection := c.lostConnection.Swap(false)
-	if lostConnection && !x.suite.work.survivesLostConnection(c) {
+	switch {
+	case lostConnection && x.suite.survivesLostConnection():
+		c.isRevived = true // its pool may still have that connection
+	case lostConnection:
 		c.isBroken.Store(true)
 	}
 }

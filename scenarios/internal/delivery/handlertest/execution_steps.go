@@ -41,7 +41,7 @@ func (x *execution) prepareWorkers(ctx context.Context) error {
 			}
 		}
 	}
-	if err := x.suite.work.adoptIdle(ctx, x); err != nil {
+	if err := x.adoptKeptWorkers(ctx); err != nil {
 		return err
 	}
 	x.jobs.AwaitHeldRequests(ctx)

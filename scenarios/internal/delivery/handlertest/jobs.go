@@ -2,6 +2,7 @@ package handlertest
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/effectonce/effectonce/model"
@@ -18,7 +19,7 @@ import (
 type testOfJobs struct{ s *suite }
 
 func (t testOfJobs) Story(firstWords string) string { return t.s.story(firstWords) }
-func (t testOfJobs) IsOwnEffect(name string) bool   { return t.s.workload.isOwnEffect(name) }
+func (t testOfJobs) IsOwnEffect(name string) bool   { return slices.Contains(t.s.clean.ownEffects, name) }
 func (t testOfJobs) WhyNotAged() string             { return t.s.whyNotAged() }
 func (t testOfJobs) StartsProcesses() bool          { return t.s.startsProcesses() }
 func (t testOfJobs) IsOneProcess() bool             { return t.s.workers.isOneProcess }

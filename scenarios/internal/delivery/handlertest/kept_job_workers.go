@@ -5,19 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/jobs"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// This file is the [handover] of job workers. One that runs in the test's process ends with its plan. A real process takes seconds
-// to start, so the next plan may get it.
+// This file is the shortcut [playscenes.KeptJobWorkers]. A job worker that runs in the test's process ends with its plan. A real
+// process takes seconds to start, so the next plan may get it.
 
 // mostWorkersInSchedule counts the two racers, and the worker that has made their start state.
 const mostWorkersInSchedule = 3
@@ -32,7 +29,7 @@ func (s *suite) tryKeepingWorkers(ctx context.Context) error {
 		return nil
 	}
 	for range 2 { // the second plan gets the worker of the first one
-		o, err := s.play(ctx, s.workload.firstScene(), s.quickly())
+		o, err := s.play(ctx, s.firstScene(), s.quickly())
 		if err != nil {
 			return err
 		}
@@ -55,7 +52,10 @@ func (s *suite) tryKeepingForOracle(ctx context.Context, isUsual func(observe.Re
 		works = err == nil && isUsual(result)
 		return err
 	})
-	if works || (err != nil && !errors.Is(err, observe.ErrRefused)) {
+	if works {
+		return err
+	}
+	if err != nil && !errors.Is(err, observe.ErrRefused) { // the kit has failed, and not the worker
 		return err
 	}
 	return s.keepNoWorkers(ctx)
@@ -67,8 +67,8 @@ func (s *suite) keepNoWorkers(ctx context.Context) error {
 	return s.closeIdle(ctx, s.First)
 }
 
-// leaveJobWorkers plays a clean plan, so that a control run finds workers that have been kept.
-func (s *suite) leaveJobWorkers(ctx context.Context, m mode) error {
+// createKeptWorkers plays a clean plan, so that a control run finds workers that have been kept.
+func (s *suite) createKeptWorkers(ctx context.Context, m mode) error {
 	m = m.onNewWorkers()
 	m.keepsNewWorkers = true
 	return s.execute(ctx, planOf(s.story("")+"; w2 deliver k1"), m, func(ctx context.Context, x *execution) error {
@@ -77,52 +77,16 @@ func (s *suite) leaveJobWorkers(ctx context.Context, m mode) error {
 	})
 }
 
-// negligibleStart is zero, because the kit cannot see when a job worker is ready, so each start may be slow.
-func (deferredWork) negligibleStart() time.Duration { return 0 }
+// survivesLostConnection reports whether a later plan may get a consumer whose handler has lost a connection. A job worker in
+// another process has noticed nothing, and is worth keeping.
+func (s *suite) survivesLostConnection() bool { return s.keepsJobWorkers() && s.jobs.RunApart() }
 
-// keepsToItsPlan is false, because a job worker takes each job of its queue.
-func (deferredWork) keepsToItsPlan() bool { return false }
-
-// releaseFirst ends the worker, because it would take the jobs of a plan.
-func (s deferredWork) releaseFirst(ctx context.Context, c *consumer) error {
-	if c.HasProcesses() { // a process without a port counts as ready at once, and may still be creating its tables
-		timeout.Pause(ctx, s.jobs.IdleTime())
+// prepareKeptWorkers deals with the idle job workers before the data is restored for a plan. Some may be idle
+// even if the shortcut has been forbidden since.
+func (x *execution) prepareKeptWorkers(ctx context.Context) error {
+	if !x.suite.workers.canKeepJobWorkers {
+		return nil
 	}
-	if err := c.Close(ctx); err != nil {
-		return err
-	}
-	jobs.OutlastStart(ctx, c.lane.Data)
-	return nil
-}
-
-// tryRestore leaves that to [suite.tryKeepingWorkers], which needs to know when a job is done.
-func (deferredWork) tryRestore(context.Context) error { return nil }
-
-// watchJobs follows a consumer from its start, because it may work before its first delivery.
-func (s deferredWork) watchJobs(ctx context.Context, x *execution, c *consumer, worker int) {
-	x.jobConsumers.Store(c.jobs, c)
-	x.jobs.Follow(ctx, c.jobs, worker, s.times.outage())
-	c.execution.Store(x)
-}
-
-// survivesLostConnection keeps a consumer whose job worker is another process, which has noticed nothing. The handler may still
-// have that connection in its pool, as a revived one may.
-func (s deferredWork) survivesLostConnection(c *consumer) bool {
-	if !c.isRevived {
-		c.isRevived = s.jobs.RunApart() && s.keepsJobWorkers()
-	}
-	return c.isRevived
-}
-
-// idleUntilNextPlan holds the requests of the job worker until the next plan.
-func (s deferredWork) idleUntilNextPlan(ctx context.Context, x *execution, c *consumer) bool {
-	if x.purpose == probingConnections { // nobody knows yet when a job is done
-		return false
-	}
-	return s.keepsJobWorkers() && x.jobs.HoldForNextPlan(ctx, c.jobs)
-}
-
-func (deferredWork) prepare(ctx context.Context, x *execution) error {
 	err := x.closeSurplus(ctx)
 	if x.purpose == searching {
 		err = errors.Join(err, x.warmUpRacers(ctx))
@@ -167,13 +131,13 @@ func (x *execution) roomForKeptWorkers() int {
 	case !x.suite.keepsJobWorkers() || !x.may(playscenes.KeptJobWorkers) || x.jobs.BreaksClaim():
 		return 0
 	case x.purpose == searching: // schedules with two and with three workers alternate
-		return max(x.workersAtFirst(), mostWorkersInSchedule)
+		return max(x.initialWorkerCount(), mostWorkersInSchedule)
 	}
-	return x.workersAtFirst()
+	return x.initialWorkerCount()
 }
 
-// workersAtFirst counts those that [execution.takeSteps] starts. A plan without steps gets them later, and has at least one.
-func (x *execution) workersAtFirst() int {
+// initialWorkerCount counts the workers that [execution.takeSteps] starts. A plan without steps gets them later, and has at least one.
+func (x *execution) initialWorkerCount() int {
 	if x.purpose == probingConnections {
 		return len(x.consumers)
 	}
@@ -190,9 +154,10 @@ func (x *execution) workersAtFirst() int {
 	return max(len(indexes), 1)
 }
 
-// adoptIdle adds the remaining idle workers to a schedule, so that the kit sees the jobs that they take.
-func (s deferredWork) adoptIdle(ctx context.Context, x *execution) error {
-	if x.purpose != searching {
+// adoptKeptWorkers adds the remaining idle job workers to a schedule, so that the kit sees the jobs that they take.
+func (x *execution) adoptKeptWorkers(ctx context.Context) error {
+	s := x.suite
+	if !s.workers.canKeepJobWorkers || x.purpose != searching {
 		return nil
 	}
 	hasIdle := func() bool { return slices.ContainsFunc(s.workers.idle, x.canTake) }

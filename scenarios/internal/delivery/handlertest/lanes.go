@@ -52,7 +52,7 @@ func (s *suite) setUpLane(ctx context.Context, l *rig.Lane) error {
 
 // lanesOfSchedules returns more than one if a schedule leaves the processors idle.
 func (s *suite) lanesOfSchedules(ctx context.Context) (int, error) {
-	if !s.work.leavesProcessorsIdle() {
+	if !s.work.searchTraits().leavesProcessorsIdle {
 		return 1, nil
 	}
 	return s.openLanes(ctx)

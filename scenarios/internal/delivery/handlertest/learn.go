@@ -23,6 +23,7 @@ type profile struct {
 	requests         []request
 	repeats          int      // see [search.Choices]
 	effectNames      []string // that each message has, beside the watched ones
+	ownEffects       []string // that are expected for each of several messages, and not once for all
 	firstOnlyEffects []string // effects that only a customer's first message has
 	sharedEffects    []string // that one message may have for the others, so that they may share a key
 	logins           []string // requests to a provider that only a new worker makes
@@ -39,7 +40,6 @@ type profile struct {
 	deliveryTime     time.Duration // of the fastest clean delivery
 	workTime         time.Duration // the part of it in which the handler works or sleeps without a request
 	changes          int           // how often the watched data changes from the acknowledgement on
-	timedEvents      int           // events whose job has got all of its time; see [deferredWork.awaitCleanEvent]
 	prepared         []int         // numbers of messages for which the oracle is ready
 
 	seenEarly checker.Report // has the steps of clean deliveries that went wrong
@@ -60,7 +60,7 @@ func (s *suite) tryShortcuts(ctx context.Context) error {
 	if _, err := s.tryReuse(ctx); err != nil {
 		return err
 	}
-	return s.work.tryRestore(ctx)
+	return s.tryRestore(ctx)
 }
 
 // learnCleanWork finds out what deliveries and their jobs do if nothing goes wrong.

@@ -40,6 +40,7 @@ func (s *suite) learnEffects(ctx context.Context) error {
 	}
 	occasional := slices.Concat(observe.Without(first, second), observe.Without(second, first))
 	s.clean.effectNames = observe.Without(first, occasional)
+	s.clean.ownEffects = s.clean.effectNames
 	s.SecondHasEffect = len(second) > 0
 	if len(occasional) == 0 {
 		return nil
@@ -103,7 +104,7 @@ func (s *suite) learnNames(ctx context.Context) error {
 	for i := range runs {
 		err := s.execute(ctx, p, m, func(ctx context.Context, x *execution) error {
 			if err := x.awaitJobs(ctx, func() (jobs.Progress, error) {
-				isDone, err := x.suite.workload.hasEffects(ctx, x)
+				isDone, err := x.hasEffects(ctx)
 				return jobs.DoneIf(isDone), err
 			}); err != nil {
 				return err

@@ -12,12 +12,8 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// messageWorkload is independent messages. Each has had its effect when it is acknowledged.
+// messageWorkload is independent messages. Each has an effect of its own.
 type messageWorkload struct{ *suite }
-
-func (s messageWorkload) learnWatches(ctx context.Context) error {
-	return s.LearnWatches(ctx, s.deliverCleanly)
-}
 
 func (messageWorkload) surveyStory(ctx context.Context, x *execution, deliver func() error) error {
 	return x.SurveyTimes(ctx, x.messages, deliver)
@@ -42,10 +38,6 @@ func (messageWorkload) nameOfPair(first, second int) string {
 
 func (s messageWorkload) usualRequests(int) []request { return s.clean.requests }
 
-func (s messageWorkload) isOwnEffect(name string) bool {
-	return slices.Contains(s.clean.effectNames, name)
-}
-
 // mostDrawnMessages is the size of the largest start.
 const mostDrawnMessages = 2
 
@@ -56,14 +48,27 @@ func (messageWorkload) drawStart(t *rapid.T) *plan.Plan {
 
 func (messageWorkload) cleanResult(ctx context.Context, x *execution, _ int, order []int, pause time.Duration) (observe.Result, error) {
 	result, err := x.Lane.Data.Read(ctx, x.messages)
-	for i := 0; i < len(order) && err == nil; i++ {
-		if order[i] != observe.Pause {
-			result, err = x.deliverOnce(ctx, order[i], result)
-		} else if err = x.letTimePass(ctx, pause); err == nil {
-			result, err = x.Lane.Data.Read(ctx, x.messages)
+	if err != nil {
+		return nil, err
+	}
+	for _, key := range order {
+		if key == observe.Pause {
+			result, err = x.readAfterPause(ctx, pause)
+		} else {
+			result, err = x.deliverOnce(ctx, key, result)
+		}
+		if err != nil {
+			return nil, err
 		}
 	}
-	return result, err
+	return result, nil
+}
+
+func (x *execution) readAfterPause(ctx context.Context, pause time.Duration) (observe.Result, error) {
+	if err := x.letTimePass(ctx, pause); err != nil {
+		return nil, err
+	}
+	return x.Lane.Data.Read(ctx, x.messages)
 }
 
 func (s messageWorkload) result(ctx context.Context, x *execution) (events []model.DeliveryEvent, right bool, err error) {
@@ -79,15 +84,4 @@ func (s messageWorkload) result(ctx context.Context, x *execution) (events []mod
 		return err
 	})
 	return events, right, err
-}
-
-func (s messageWorkload) hasEffects(ctx context.Context, x *execution) (bool, error) {
-	rows, err := x.committed(ctx)
-	least := len(s.clean.effectNames)
-	if !s.Watches() {
-		least = max(least, 1)
-	}
-	return !slices.ContainsFunc(x.dueMessages(), func(k int) bool {
-		return len(x.find(k, model.EffectApplied, model.KeyedEffect))+len(rows[observe.RowID(x.messages.All[k-1].Event)]) < least
-	}), err
 }

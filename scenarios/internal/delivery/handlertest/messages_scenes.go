@@ -14,11 +14,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-func (messageWorkload) firstScene() playscenes.Scene {
-	return newScene("nothing went wrong", "w1 deliver k1")
-}
-
-func (s messageWorkload) scenes() [][]playscenes.Scene {
+func (s messageWorkload) scenes() sceneSet {
 	var exact, racy []playscenes.Scene // a shutdown races with the driver, so another scene shows the same bug better
 	for _, scene := range slices.Concat(s.atEffects(), s.pauses(), s.atRequests(), s.batches(), playscenes.OnDemand(s.optional()...)) {
 		if scene.Plan.Steps[0].Fault == plan.ContextCancelled {
@@ -27,7 +23,12 @@ func (s messageWorkload) scenes() [][]playscenes.Scene {
 			exact = append(exact, scene)
 		}
 	}
-	return [][]playscenes.Scene{s.repeated(), append(exact, racy...), s.serverCrashes()}
+	return sceneSet{
+		repeats:       s.repeated(),
+		earlyJobs:     s.earlyJobs(),
+		faults:        append(exact, racy...),
+		serverCrashes: s.serverCrashes(),
+	}
 }
 
 // The first steps of many scenes.

@@ -47,6 +47,26 @@ func (x *execution) watched(ctx context.Context) (events []model.DeliveryEvent, 
 	return x.suite.workload.result(ctx, x)
 }
 
+// hasEffects reports whether each due message has had the effects that a clean delivery announces. If only the common result of
+// the messages counts, [workload.result] counts their effects.
+func (x *execution) hasEffects(ctx context.Context) (bool, error) {
+	s := x.suite
+	if !s.input.eachHasEffect {
+		return true, nil
+	}
+	rows, err := x.committed(ctx)
+	least := len(s.clean.effectNames)
+	if !s.Watches() {
+		least = max(least, 1)
+	}
+	lacksEffect := func(k int) bool {
+		announced := x.find(k, model.EffectApplied, model.KeyedEffect)
+		written := rows[observe.RowID(x.messages.All[k-1].Event)]
+		return len(announced)+len(written) < least
+	}
+	return !slices.ContainsFunc(x.dueMessages(), lacksEffect), err
+}
+
 // committed reads the kit's table of effects, unless the handler has never asked for a statement.
 func (x *execution) committed(ctx context.Context) (map[string][]observe.Row, error) {
 	if !x.suite.habits.writesRows.Load() {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
 
 // This file restores the data between plans. A worker outlives that, unless it keeps something of the data in its memory.
@@ -35,13 +36,23 @@ func (x *execution) holdsLocks() bool {
 	return slices.ContainsFunc(x.usedConsumers, (*consumer).InTransaction)
 }
 
+// endLeakedTransaction kills the only worker of a plan if it still holds locks after its work. It spares a job worker, whose open
+// transaction may be that of a poll.
+func (x *execution) endLeakedTransaction(ctx context.Context) {
+	if x.holdsLocks() && !x.suite.workers.doJobs {
+		x.usedConsumers[0].Kill()
+		x.Group.Settle(ctx, timeout.Grace)
+	}
+}
+
 // tryRestore has one worker handle a message before a restore, and a second message after it. If the second changes less, the
-// worker has kept something of the old data.
-func (s immediateWork) tryRestore(ctx context.Context) error {
-	if !s.First.Data.Restores() {
+// worker has kept something of the old data. Job workers have [suite.tryKeepingWorkers] instead, which waits for their jobs.
+func (s *suite) tryRestore(ctx context.Context) error {
+	if !s.First.Data.Restores() || s.workers.doJobs {
 		return nil
 	}
-	var changes [2]int // 0: the delivery failed
+	const failed = -1 // less than any number of changes
+	changes := [2]int{failed, failed}
 	for i := range changes {
 		err := s.execute(ctx, planOf("w1 deliver k1"), s.quickly(), func(ctx context.Context, x *execution) error {
 			found, err := s.First.Data.Read(ctx, x.messages)
@@ -52,7 +63,7 @@ func (s immediateWork) tryRestore(ctx context.Context) error {
 				return err
 			}
 			start, err := s.First.Data.Read(ctx, x.messages)
-			changes[i] = 1 + found.Changes(start)
+			changes[i] = found.Changes(start)
 			return err
 		})
 		if err != nil {

@@ -29,7 +29,7 @@ func (s *suite) startsProcesses() bool { return s.workers.shortestStart.Load() >
 
 // startsSlowly reports whether it pays to save starts.
 func (s *suite) startsSlowly() bool {
-	return time.Duration(s.workers.shortestStart.Load()) > s.work.negligibleStart()
+	return time.Duration(s.workers.shortestStart.Load()) > s.workers.negligibleStart
 }
 
 // sparesIn reports whether a plan takes the shortcut. A scene that ends a worker does so for real.

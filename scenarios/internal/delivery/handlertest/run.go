@@ -143,7 +143,7 @@ func (s *suite) setUpWatches(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
-	return s.workload.learnWatches(ctx)
+	return s.LearnWatches(ctx, s.deliverCleanly, s.input.orders...)
 }
 
 // Learn implements [rig.Entry].

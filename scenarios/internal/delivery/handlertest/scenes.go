@@ -14,6 +14,15 @@ import (
 // Scenes are what the search of schedules does not reach: real time, more messages or faults than its bound, and code that it cannot
 // enumerate. They list no order of requests.
 
+// sceneSet has the scenes of a workload, by what happens in them.
+type sceneSet struct {
+	repeats []playscenes.Scene // messages come again, at once or in another order, and no worker fails
+	// earlyJobs hold a request of the handler, so that its job may run before the handler has written all that the job needs.
+	earlyJobs     []playscenes.Scene
+	faults        []playscenes.Scene
+	serverCrashes []playscenes.Scene
+}
+
 func newScene(title, steps string) playscenes.Scene {
 	return playscenes.ForHandler(title, steps)
 }
@@ -26,7 +35,7 @@ func (s *suite) stopOf(r request, i int, name string) playscenes.Stop {
 	}
 }
 
-// effectStops returns the stops of n effects. Some clean delivery has come to the first seen of them, and every one to the first usual.
+// effectStops returns the stops of n effects. Each clean delivery has had the stops up to usual, and some have had those up to seen.
 func effectStops(n, seen, usual int) (stops []playscenes.Stop) {
 	for i := 1; i <= n; i++ {
 		stop := playscenes.Stop{Name: fmt.Sprint("effect ", i), Words: fmt.Sprint("request=", i), Number: i, IsEffect: true}
@@ -41,10 +50,12 @@ func effectStops(n, seen, usual int) (stops []playscenes.Stop) {
 func planOf(steps string) *plan.Plan { return newScene("", steps).Plan }
 
 // FirstScenes implements [playscenes.Player].
-func (s *suite) FirstScenes() []playscenes.Scene { return []playscenes.Scene{s.workload.firstScene()} }
+func (s *suite) FirstScenes() []playscenes.Scene { return []playscenes.Scene{s.firstScene()} }
+
+func (s *suite) firstScene() playscenes.Scene { return newScene(s.input.cleanTitle, "w1 deliver k1") }
 
 // Scenes implements [playscenes.Player].
-func (s *suite) Scenes() [][]playscenes.Scene { return s.work.scenes(s.workload.scenes()) }
+func (s *suite) Scenes() [][]playscenes.Scene { return s.work.batchesOf(s.workload.scenes()) }
 
 // Tell implements [playscenes.Searcher].
 func (s *suite) Tell(p *plan.Plan) playscenes.Scene {

@@ -2,17 +2,12 @@ package handlertest
 
 import (
 	"context"
-	"fmt"
 	"slices"
-	"strings"
 	"sync"
 
-	"github.com/effectonce/effectonce/chaos/proxy"
-	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -23,10 +18,30 @@ type race struct {
 	// isResentEvent says that the racers have one event under two message ids. They race without faults, because the log has one
 	// acknowledgement for both.
 	isResentEvent bool
-	// isLater says that its start state is none of the main ones.
+	// isLater says that its start state is unusual, and is searched after the others.
 	isLater bool
-	// effectIsDueAtAck says that a message must have had its effect as soon as one racer acknowledges it.
-	effectIsDueAtAck bool
+}
+
+// searchTraits are what the search may assume about the code.
+type searchTraits struct {
+	// onlyRacersWrite says that no job changes the data between the requests of the racers, or after them.
+	onlyRacersWrite      bool
+	leavesProcessorsIdle bool // a schedule mostly waits, so that several lanes pay
+	isSlow               bool // see [search.Search.Slow]
+}
+
+// scheduler plays the schedules of one search.
+type scheduler struct {
+	*suite
+	races  []race
+	faults []plan.Fault
+	mode   mode
+	atOnce int // schedules
+	traits searchTraits
+	judged func(*playscenes.Outcome) error
+
+	// playing is locked while a suspicious schedule gets a second look, because that look may forbid a shortcut.
+	playing sync.RWMutex
 }
 
 func (s *suite) sendsNoRequests() bool { return s.Upstream == "" && !s.clean.sendsHTTP }
@@ -42,7 +57,7 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 	if err := s.findUnchangedTables(ctx); err != nil {
 		return nil, err
 	}
-	races, err := s.work.races(ctx)
+	races, err := s.workload.races(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -54,7 +69,6 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 			return nil, err
 		}
 	}
-	faults := s.faultsOfSearch()
 	var later []bool
 	for _, r := range races {
 		later = append(later, r.isLater)
@@ -62,33 +76,23 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 			r.plan.Steps[i].SkipsIncidental = step.Stepwise && s.habits.hasIncidental.Load()
 		}
 	}
-	var playing sync.RWMutex // a second look at a schedule may change what the suite believes
-	play := func(ctx context.Context, schedule *search.Schedule) error {
-		m := m.withIf(playscenes.SparedProcess, s.sparesProcesses())
-		if m.isAlone() && atOnce > 1 && !schedule.IsRepeated() { // a repeated one may have strayed because of another lane
-			m = m.with(playscenes.ParallelNamespaces)
-		}
-		playing.RLock()
-		m = m.withIf(playscenes.AnyOffset, s.Allowed().Has(playscenes.AnyOffset)) // such a look may have forbidden it
-		o, err := s.playSchedule(ctx, races[schedule.Start], schedule, faults, m)
-		playing.RUnlock()
-		if err != nil {
-			return err
-		}
-		if err := s.broker.whySearchEnds(o); err != nil {
-			if schedule.PlayAgain() {
-				return nil
-			}
-			return err
-		}
-		if o.Violated() || o.Doubtful {
-			playing.Lock()
-			defer playing.Unlock()
-		}
-		return judged(o)
+	player := &scheduler{
+		suite:  s,
+		races:  races,
+		faults: s.faultsOfSearch(),
+		mode:   m,
+		atOnce: atOnce,
+		traits: s.work.searchTraits(),
+		judged: judged,
 	}
 	return &search.Search{
-		Starts: len(races), Later: later, AtOnce: atOnce, InRealTime: !m.isAlone(), Insists: s.workers.fetch, Slow: s.work.hasSlowSchedules(), Play: play,
+		Starts:     len(races),
+		Later:      later,
+		AtOnce:     atOnce,
+		InRealTime: !m.isAlone(),
+		Insists:    s.workers.fetch,
+		Slow:       player.traits.isSlow,
+		Play:       player.playAndReport,
 	}, nil
 }
 
@@ -100,49 +104,85 @@ func (s *suite) faultsOfSearch() []plan.Fault {
 	return faults
 }
 
-func (s *suite) playSchedule(ctx context.Context, r race, schedule *search.Schedule, faults []plan.Fault, m mode) (o *playscenes.Outcome, err error) {
+// playAndReport is [search.Search.Play].
+func (s *scheduler) playAndReport(ctx context.Context, schedule *search.Schedule) error {
+	s.playing.RLock()
+	o, err := s.playSchedule(ctx, schedule)
+	s.playing.RUnlock()
+	if err != nil {
+		return err
+	}
+	if err := s.broker.whySearchEnds(o); err != nil {
+		if schedule.PlayAgain() {
+			return nil
+		}
+		return err
+	}
+	if o.Violated() || o.Doubtful {
+		s.playing.Lock()
+		defer s.playing.Unlock()
+	}
+	return s.judged(o)
+}
+
+// modeOfSchedule leaves out the shortcuts that have been forbidden since the search began.
+func (s *scheduler) modeOfSchedule(schedule *search.Schedule) mode {
+	m := s.mode.withIf(playscenes.SparedProcess, s.sparesProcesses())
+	m = m.withIf(playscenes.AnyOffset, s.Allowed().Has(playscenes.AnyOffset))
+	if m.isAlone() && s.atOnce > 1 && !schedule.IsRepeated() { // a repeated one may have strayed because of another lane
+		m = m.with(playscenes.ParallelNamespaces)
+	}
+	return m
+}
+
+// playSchedule asks for the schedule once more if the kit has learned something meanwhile that changes its course.
+func (s *scheduler) playSchedule(ctx context.Context, schedule *search.Schedule) (o *playscenes.Outcome, err error) {
+	r := s.races[schedule.Start]
+	m := s.modeOfSchedule(schedule)
 	byRows := m.isAlone() && s.Allowed().Has(playscenes.RestoredRows)
-	learned := s.goroutines.learned.Load()
-	metStale := false
 	if byRows {
 		ctx = ageing.WithShortcut(ctx, &s.AgeingShortcut)
 	}
-	defer func() {
-		if err != nil {
-			return
-		}
-		if s.AgeingShortcut.Missed() {
-			s.goroutines.learned.Add(1) // the schedules beside this one have missed it, too
-		}
-		o.Shortcuts |= playscenes.RestoredRows.If(byRows && s.AgeingShortcut.WasTaken())
-		if s.goroutines.learned.Load() != learned || metStale {
-			schedule.PlayAgain()
-		}
-	}()
+	lessonsBefore := s.goroutines.learned.Load()
+	metStale := false
 	err = s.execute(ctx, plan.With(r.plan, r.plan.Steps), m, func(ctx context.Context, x *execution) (err error) {
-		if err = x.follow(ctx, r, schedule, faults); err == nil {
+		if err = s.follow(ctx, x, schedule); err == nil {
 			o, err = x.judge(ctx, s.Tell(x.Plan))
 		}
 		metStale = x.hadStaleConnection
 		return err
 	})
-	return o, err
+	if err != nil {
+		return nil, err
+	}
+
+	if s.AgeingShortcut.Missed() {
+		s.goroutines.learned.Add(1) // the schedules beside this one have missed it, too
+	}
+	o.Shortcuts |= playscenes.RestoredRows.If(byRows && s.AgeingShortcut.WasTaken())
+	if s.goroutines.learned.Load() != lessonsBefore || metStale {
+		schedule.PlayAgain()
+	}
+	return o, nil
 }
 
 // follow makes the moves of a schedule, and writes them into the plan.
-func (x *execution) follow(ctx context.Context, r race, schedule *search.Schedule, faults []plan.Fault) error {
-	s := x.suite
+func (s *scheduler) follow(ctx context.Context, x *execution, schedule *search.Schedule) error {
+	r := s.races[schedule.Start]
 	racers := slices.DeleteFunc(x.begunDeliveries(), func(d *delivery) bool { return !d.step.Stepwise })
 	choices := search.Choices{Alike: r.alike, LocksInMemory: s.Config.OneInstance, Repeats: s.clean.repeats * len(racers[0].parts)}
 	for _, d := range racers {
 		choices.Calls = append(choices.Calls, d.Call)
 	}
-	choices.Reducer = s.work.reducerFor(x, racers)
+	if s.traits.onlyRacersWrite {
+		choices.Reducer = x.reducerFor(racers)
+	}
+	effectIsDueAtAck := s.traits.onlyRacersWrite && s.input.eachHasEffect && !r.isResentEvent
 	acks := 0
 	for {
 		x.jobs.GoFirst(ctx)
 		if !r.isResentEvent {
-			choices.Faults = faults
+			choices.Faults = s.faults
 			choices.LeaseCanEnd = x.canEndLease()
 		}
 		move, more := schedule.Next(choices)
@@ -157,16 +197,30 @@ func (x *execution) follow(ctx context.Context, r race, schedule *search.Schedul
 			return err
 		}
 		acksNow := len(x.dueMessages())
-		if acksNow <= acks || !r.effectIsDueAtAck {
+		if acksNow <= acks || !effectIsDueAtAck {
 			continue
 		}
 		acks = acksNow
-		if x.isRepairable() {
+		if x.rivalCouldHideLoss() {
 			if err := x.crashIfAckedEarly(ctx); err != nil {
 				return err
 			}
 		}
 	}
+}
+
+// reducerFor returns what lets the search skip equivalent schedules. It returns nil if the racers can affect each other in other
+// ways than by their own requests.
+func (x *execution) reducerFor(racers []*delivery) *search.Reducer {
+	s := x.suite
+	if racers[0].consumer == racers[1].consumer || s.goroutines.hasPeriodic.Load() {
+		return nil
+	}
+	if compared := s.Config.Compared; compared != nil && !compared.Reduces {
+		return nil
+	}
+	isAcknowledged := func(i int) bool { return slices.ContainsFunc(racers[i].parts, racers[i].acknowledged) }
+	return &search.Reducer{Anonymous: x.messages.Anonymous, IsLookup: s.lookups.has, Acknowledged: isAcknowledged}
 }
 
 // canEndLease reports whether the next move of a schedule may age a lease away.
@@ -179,8 +233,8 @@ func (x *execution) canEndLease() bool {
 	return workerMaySurvive && x.canAge()
 }
 
-// isRepairable reports whether a running delivery has a message that is already acknowledged.
-func (x *execution) isRepairable() bool {
+// rivalCouldHideLoss reports whether a running delivery has a message that is already acknowledged.
+func (x *execution) rivalCouldHideLoss() bool {
 	return slices.ContainsFunc(x.running(), func(d *delivery) bool { return slices.ContainsFunc(x.dueMessages(), d.delivers) })
 }
 
@@ -188,7 +242,7 @@ func (x *execution) isRepairable() bool {
 func (x *execution) crashIfAckedEarly(ctx context.Context) error {
 	_, hasEffect, err := x.watched(ctx)
 	if hasEffect && err == nil {
-		hasEffect, err = x.suite.workload.hasEffects(ctx, x)
+		hasEffect, err = x.hasEffects(ctx)
 	}
 	for _, d := range x.running() {
 		if !hasEffect && err == nil {
@@ -196,92 +250,4 @@ func (x *execution) crashIfAckedEarly(ctx context.Context) error {
 		}
 	}
 	return err
-}
-
-// races lists each pair of deliveries from each start state.
-func (s messageWorkload) races(ctx context.Context) (races []race, err error) {
-	starts, err := s.startStates(ctx)
-	const first, second = "w1 deliver k1 run=stepwise", "; w2 deliver k%d run=stepwise"
-	keys := []int{1} // of the second racer
-	if s.broker.overlaps(false) {
-		keys = append(keys, 2)
-	}
-	for _, key := range keys {
-		marksRedelivery := key == 1 && s.broker.marksRedelivery() // then the two deliveries differ
-		races = append(races, race{plan: planOf(fmt.Sprintf(first+second, key)), alike: !marksRedelivery})
-		for _, start := range starts {
-			races = append(races, race{plan: planOf(fmt.Sprintf("%s; w2 deliver k1 run=stepwise; w3 deliver k%d run=stepwise", start, key)), alike: key == 1})
-			r := &races[len(races)-1]
-			r.isLater = r.plan.Steps[0].Fault != plan.NoFault && (key == 2 || r.plan.Steps[0].Point == "")
-		}
-		if s.Config.SharedHandler {
-			races = append(races, race{plan: planOf(fmt.Sprintf(first+second+" process=shared", key))})
-		}
-	}
-	if s.Config.ResendsEvents && s.broker.overlaps(true) {
-		races = append(races, race{plan: planOf(first + "; w2 deliver k1 nonce=1 run=stepwise"), alike: true, isResentEvent: true})
-	}
-	if s.clean.takesBatches {
-		races = append(races, race{plan: planOf("w1 deliver k1 batch=1 run=stepwise; w1 deliver k2 batch=1; w2 deliver k2 run=stepwise")})
-	}
-	return races, err
-}
-
-// startStates returns the steps to each distinct state that one delivery can leave, apart from that of a new message.
-func (s messageWorkload) startStates(ctx context.Context) (starts []string, err error) {
-	ways := []string{"w1 deliver k1", effectFails, "w1 deliver k1 fault=crash point=before-effect"}
-	for k, r := range s.clean.requests {
-		ways = append(ways, fmt.Sprintf("w1 deliver k1 fault=crash request=%d%s", k+1, s.wordsOf(r)))
-	}
-	known := map[string]bool{"": true}
-	m := s.quickly().withIf(playscenes.SparedProcess, s.sparesProcesses()) // as in the schedules
-	m.sparesJobWorker = true
-	if s.jobs.WaitAtQueue() {
-		m.purpose = searching
-	}
-	for _, steps := range ways {
-		err := s.execute(ctx, planOf(steps), m, func(_ context.Context, x *execution) error {
-			d := x.begunDeliveries()[0]
-			state := d.leftBehind()
-			hasCrashed := d.consumer.IsDead() || d.consumer.IsCutOff()
-			leftWritesAtCrash := hasCrashed && state != ""
-			if leftWritesAtCrash && (!s.Claimless || s.ages()) {
-				state += "aged"
-				steps = fmt.Sprintf("%s; clock by=%v", steps, s.times.lease*3/2)
-			}
-			if !known[state] {
-				known[state] = true
-				starts = append(starts, steps)
-			}
-			return nil
-		})
-		if err != nil {
-			return nil, err
-		}
-	}
-	return starts, nil
-}
-
-// leftBehind lists the writes of a delivery that its servers have kept.
-func (d *delivery) leftBehind() string {
-	var kept []string
-	open := map[uint32][]string{} // by session
-	for _, stop := range d.Trace() {
-		r, reply := stop.Request, stop.Reply
-		worked := reply.Executed && !reply.Failed && !reply.Lost
-		isWrite := worked && r.Role == proxy.Statement && !statement.IsSessionLock(r.Text)
-		if isWrite && !stop.IsIncidental {
-			open[r.Session] = append(open[r.Session], d.execution.withoutIDs(r.Text))
-		}
-		if !reply.InTransaction {
-			if worked && r.Role != proxy.Rollback {
-				kept = append(kept, open[r.Session]...)
-			}
-			delete(open, r.Session)
-		}
-	}
-	if d.did(model.Acknowledged) {
-		kept = append(kept, "done")
-	}
-	return strings.Join(kept, "\n")
 }

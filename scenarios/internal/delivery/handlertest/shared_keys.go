@@ -80,7 +80,7 @@ func (x *execution) messageOf(c *consumer, r *observe.Request) int {
 	if at := slices.IndexFunc(r.Messages, isHandled); at >= 0 {
 		return r.Messages[at]
 	}
-	if s.workload.isOwnEffect(r.Effect) { // it does the work of the other message
+	if slices.Contains(s.clean.ownEffects, r.Effect) { // it does the work of the other message
 		return mentioned
 	}
 	return 0

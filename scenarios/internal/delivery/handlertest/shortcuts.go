@@ -28,7 +28,7 @@ func (s *suite) PlayAlone(ctx context.Context, scene playscenes.Scene, allowed p
 		m = m.with(playscenes.KeptJobWorkers)
 	}
 	if m.may(playscenes.KeptJobWorkers) && !m.needsNewWorkers() {
-		if err := s.leaveJobWorkers(ctx, m); err != nil {
+		if err := s.createKeptWorkers(ctx, m); err != nil {
 			return nil, err
 		}
 	}

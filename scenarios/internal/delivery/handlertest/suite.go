@@ -66,6 +66,10 @@ type consumerPool struct {
 	// fetch says that the workers fetch their work, as loops and job workers do. Plans then wait much, need clean data, and may
 	// take another course when they are repeated.
 	fetch bool
+	// doJobs says that the workers are active between deliveries: they take the jobs of any plan in their lane.
+	doJobs bool
+	// negligibleStart is the time up to which the start of a process is too quick to be worth avoiding.
+	negligibleStart time.Duration
 
 	isOneProcess      bool // the workers share their connections, or the test says that there is one
 	canKeepJobWorkers bool // see [suite.tryKeepingWorkers]
@@ -86,7 +90,7 @@ const (
 
 // isSerial reports whether every plan has to run alone.
 func (s *suite) isSerial() bool {
-	if s.Watches() || s.workers.isOneProcess || !s.work.keepsToItsPlan() {
+	if s.Watches() || s.workers.isOneProcess || s.workers.doJobs {
 		return true
 	}
 	return s.ages() && s.times.lease > config.HandlerLease
@@ -142,7 +146,7 @@ func (s *suite) execute(ctx context.Context, p *plan.Plan, m mode, then func(con
 	x := s.newExecution(p, l, m)
 	forgetPlan := x.NotePlan()
 	defer forgetPlan()
-	err = errors.Join(err, s.work.prepare(ctx, x))
+	err = errors.Join(err, x.prepareKeptWorkers(ctx))
 	if restores && m.control != playscenes.WarmsWorkers {
 		s.stateOf(l).played.Store(0)
 		err = errors.Join(err, s.restore(ctx, l))

@@ -14,30 +14,33 @@ import (
 
 func (s immediateWork) playUsualScenes(ctx context.Context, series *playscenes.Series) (*checker.Report, error) {
 	isMeasuredQuickly := !s.startsProcesses()
-	if s.found == nil || isMeasuredQuickly {
+	if !s.isWholeHandlerTest() || isMeasuredQuickly {
 		return nil, nil
 	}
-	batches := s.Scenes()
-	if failed, err := s.playFirstBatch(ctx, series, batches[0]); failed != nil || err != nil {
+	set := s.workload.scenes()
+	if failed, err := s.playRepeats(ctx, series, set.repeats); failed != nil || err != nil {
 		return failed, err
 	}
 	if err := s.learnClaim(ctx); err != nil || !s.Claimless {
 		return nil, err
 	}
 	isUnusual := func(scene playscenes.Scene) bool { return !breaksOnlyEffect(scene.Plan) }
-	return series.PlayEarly(ctx, slices.DeleteFunc(slices.Concat(batches[1:]...), isUnusual), s.found)
+	return series.PlayEarly(ctx, slices.DeleteFunc(slices.Concat(set.faults, set.serverCrashes), isUnusual), s.found)
 }
 
 // playUsualScenes breaks nothing, because a crashed job has a lease, or waits for a sweeper.
 func (s deferredWork) playUsualScenes(ctx context.Context, series *playscenes.Series) (*checker.Report, error) {
-	if s.found == nil {
+	if !s.isWholeHandlerTest() {
 		return nil, nil
 	}
-	return s.playFirstBatch(ctx, series, s.Scenes()[0])
+	return s.playRepeats(ctx, series, s.workload.scenes().repeats)
 }
 
-// playFirstBatch takes the scenes that only repeat or reorder messages, and plays those in which no time passes.
-func (s *suite) playFirstBatch(ctx context.Context, series *playscenes.Series, scenes []playscenes.Scene) (*checker.Report, error) {
+// isWholeHandlerTest is false for a loop, whose own test has played the usual scenes, and for a look at a spoiled handler.
+func (s *suite) isWholeHandlerTest() bool { return s.found != nil }
+
+// playRepeats plays those of [sceneSet.repeats] in which no time passes.
+func (s *suite) playRepeats(ctx context.Context, series *playscenes.Series, scenes []playscenes.Scene) (*checker.Report, error) {
 	scenes = slices.DeleteFunc(scenes, letsTimePass)
 	slices.SortStableFunc(scenes, func(a, b playscenes.Scene) int { // each number of messages needs its own clean runs
 		return cmp.Compare(len(a.Plan.Keys), len(b.Plan.Keys))

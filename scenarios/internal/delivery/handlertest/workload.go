@@ -9,7 +9,6 @@ import (
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -20,10 +19,8 @@ type workload interface {
 	referee
 }
 
-// learner gets to know the code, in this order.
+// learner gets to know the code. Its method learn comes first.
 type learner interface {
-	// learnWatches teaches the oracle what clean deliveries do to the watched data.
-	learnWatches(context.Context) error
 	// learn fills in the [profile].
 	learn(context.Context) error
 	// surveyStory looks for times in the data while deliver runs the story.
@@ -36,12 +33,7 @@ type learner interface {
 
 // planner is the source of plans.
 type planner interface {
-	firstScene() playscenes.Scene
-	// scenes returns three batches: repeats and other orders, faults, and crashes of the server.
-	scenes() [][]playscenes.Scene
-	// earlyJobs returns scenes that hold a request of the handler, so that its job may run before the handler has written all
-	// that the job needs. Events have none.
-	earlyJobs() []playscenes.Scene
+	scenes() sceneSet
 	// stalls returns plans that together stall a worker at each place where it has a claim. Events have none.
 	stalls() []*plan.Plan
 	races(context.Context) ([]race, error)
@@ -56,32 +48,37 @@ type referee interface {
 	// prepareOracle makes the clean deliveries for plans with so many messages. It runs before the plan, because they need the
 	// data to themselves.
 	prepareOracle(ctx context.Context, messages int) error
-	// cleanResult delivers messages in an order without faults, and returns the watched data; see [rig.Clean].
+	// cleanResult delivers messages in an order without faults, and returns the watched data. The plan has n
+	// messages; see [rig.Clean].
 	cleanResult(ctx context.Context, x *execution, n int, order []int, pause time.Duration) (observe.Result, error)
 	// result compares the data with that of clean deliveries.
 	result(context.Context, *execution) (events []model.DeliveryEvent, right bool, err error)
-	// hasEffects reports whether each due message has had the effects that a clean delivery announces.
-	hasEffects(context.Context, *execution) (bool, error)
 	// orderOfCheck is the order in which n finished messages come once more.
 	orderOfCheck(n int) []int
 	// usualRequests are those of a clean delivery of the message.
 	usualRequests(message int) []request
-	// isOwnEffect reports whether an effect of this name is expected for each message, and not once for all.
-	isOwnEffect(name string) bool
 }
 
-// input is what a plan may assume about the messages of a workload.
+// input is what the kit knows of a workload before it has run any code.
 type input struct {
 	mostMessages  int  // in one plan
 	isOrdered     bool // the sender holds a message back until those before it are acknowledged
 	eachHasEffect bool // otherwise only the common result of all messages counts
+
+	orders     [][]int // in which the events may come, the listed one first; nil: the messages are independent
+	cleanTitle string  // of the scene without faults
 }
 
 func (s *suite) setWorkload() {
 	s.workload = messageWorkload{s}
-	s.input = input{mostMessages: math.MaxInt, eachHasEffect: true}
+	s.input = input{mostMessages: math.MaxInt, eachHasEffect: true, cleanTitle: "nothing went wrong"}
 	if events := s.Config.Events; len(events) > 0 {
 		s.workload = &eventWorkload{suite: s}
-		s.input = input{mostMessages: len(events), isOrdered: s.Config.KeepsOrder}
+		s.input = input{
+			mostMessages: len(events),
+			isOrdered:    s.Config.KeepsOrder,
+			orders:       s.ordersOfEvents(),
+			cleanTitle:   "the events came as listed",
+		}
 	}
 }

@@ -51,6 +51,7 @@ type Profile struct {
 	// sweepsAtStart says that a worker sweeps when it starts, and later too rarely to wait for it in each plan.
 	sweepsAtStart   bool
 	effectsDiffered bool // between two clean jobs
+	timedEvents     int  // whose job has got all of its time; see [Tracker.AwaitCleanEvent]
 }
 
 // NewProfile returns a profile that knows nothing yet.

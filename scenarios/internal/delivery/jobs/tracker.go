@@ -61,12 +61,6 @@ func (t *Tracker) BreaksClaim() bool { return t.breaksClaim }
 // HasKeptWorker reports whether the plan has a job worker that an earlier plan has used.
 func (t *Tracker) HasKeptWorker() bool { return t.hasKeptWorker }
 
-// TeachOracle says that the oracle takes the result of this plan for the right one.
-func (t *Tracker) TeachOracle() { t.teachesOracle.Store(true) }
-
-// NoteResults says that the results of all jobs are there, so that only the claim is worth a wait.
-func (t *Tracker) NoteResults() { t.hasResults = true }
-
 // NoteDelivery is for a delivery that is about to begin.
 func (t *Tracker) NoteDelivery() {
 	t.closeJobsInLog()
