@@ -16,6 +16,7 @@ func loopStory(l *model.DeliveryLog, message string) []messagelog.Step {
 	matters := messagesThatMatter(told, all, message)
 	hasOrderlyStop := l.Has(model.StopsCleanly) && l.Has(model.ContextEnded)
 	rebalance := rebalanceThatMatters(l, all, message)
+	terms := TermsOf(l)
 
 	var story []messagelog.Step
 	for _, e := range told {
@@ -24,7 +25,7 @@ func loopStory(l *model.DeliveryLog, message string) []messagelog.Step {
 		case e.DeliveryEvent == rebalance:
 		case hasOrderlyStop && e.What == model.OffsetCommitted: // the last commit before the stop may be too low
 		case matters[e.Message] && (e.Delivery > 0 || isBreakage(&e)):
-			nameMessage(&e, all[e.Message-1], TermsOf(l))
+			nameMessage(&e, all[e.Message-1], terms)
 		default:
 			continue
 		}
