@@ -153,6 +153,25 @@ func TestGuestReturnsAfterRestart(t *testing.T) {
 	}
 }
 
+func TestGuestLeavesNothingAfterBrokenConnection(t *testing.T) {
+	t.Parallel()
+	own := startServer(t, Postgres, Options{Force: KindProcess, Settings: []string{"max_connections=10"}})
+	guest, err := Postgres(t.Context(), Options{PostgresDSN: own.DSN()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const endSession = `SELECT pg_terminate_backend(pid)::text FROM pg_locks WHERE locktype = 'advisory' AND granted`
+	if ended, err := query(t, own, endSession); err != nil || ended != "true" {
+		t.Fatalf("the session with the lock has not ended: %s, %v", ended, err)
+	}
+	if err := guest.Close(); err != nil {
+		t.Error(err)
+	}
+	if left, err := query(t, own, `SELECT count(*)::text FROM pg_namespace WHERE nspname LIKE 'effectonce%'`); err != nil || left != "0" {
+		t.Errorf("%s schemas are left, %v", left, err)
+	}
+}
+
 // A connection pooler tells its clients an invented process number. It may give each transaction another session, so that a
 // lock proves nothing.
 func TestNothingIsRemovedBehindPooler(t *testing.T) {

@@ -97,12 +97,22 @@ func (g *postgresGuest) keepLock(ctx context.Context, conn *pgx.Conn) {
 	}
 }
 
-// removeMarker ignores errors: if the connection is broken, the next run removes the marker.
+// removeMarker connects once more if the connection is broken. Leaving breaks it, too, if it interrupts [takeLock]. If the server
+// does not answer, the next run removes the marker.
 func (g *postgresGuest) removeMarker(conn *pgx.Conn) {
 	ctx, cancel := context.WithTimeout(context.Background(), server.LeaveLimit)
 	defer cancel()
-	_, _ = conn.Exec(ctx, "DROP SCHEMA IF EXISTS "+g.marker)
-	_ = conn.Close(ctx)
+	dropAndClose := func(conn *pgx.Conn) error {
+		_, err := conn.Exec(ctx, "DROP SCHEMA IF EXISTS "+g.marker)
+		_ = conn.Close(ctx)
+		return err
+	}
+	if dropAndClose(conn) == nil {
+		return
+	}
+	if again, err := pgx.ConnectConfig(ctx, g.config); err == nil {
+		_ = dropAndClose(again)
+	}
 }
 
 func (g *postgresGuest) leave() error {
