@@ -75,6 +75,7 @@ type stop struct {
 	name          string // for the title of a scene
 	isEffect      bool
 	inTransaction bool
+	foundNothing  bool                   // by its reply
 	errors        []instance.ServerError // with which a server can fail it
 	isPrompt      bool                   // no request of this kind has missed the job before
 	after         time.Duration          // the stop before it

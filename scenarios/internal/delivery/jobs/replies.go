@@ -52,6 +52,7 @@ func (w *Worker) noteReply(at *instance.Stop, hasDelivery, isBesideDelivery bool
 			name:          statement.NameWithTable(r),
 			errors:        at.ServerErrors(),
 			inTransaction: r.InTransaction && r.Protocol != proxy.Redis,
+			foundNothing:  statement.FoundNothing(at.Reply.Summary),
 			isPrompt:      statement.MayBlock(r) || w.lastPoll[kind].Before(t.lastActivity),
 		})
 	}

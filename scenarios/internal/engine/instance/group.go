@@ -90,7 +90,8 @@ func (g *Group) Settle(ctx context.Context, limit time.Duration) bool {
 	earlyQueries := 0
 	for ; ; waited.Tick(time.Time{}) {
 		busy, parked, closing := g.survey()
-		if slices.ContainsFunc(busy, (*Call).awaitsServer) {
+		awaitsServer := slices.ContainsFunc(busy, (*Call).awaitsServer)
+		if awaitsServer {
 			atServer = min(atServer+waited.Total-lastCheck, g.ForServer)
 		}
 		lastCheck = waited.Total
@@ -100,12 +101,14 @@ func (g *Group) Settle(ctx context.Context, limit time.Duration) bool {
 			g.WaitedForServer = true
 		}
 		mayWaitForLock := parked && !closing
+		// A request that was sent late has not been at the server for long, and its reply may still be worth the wait.
+		awaitsReply := awaitsServer && atServer < g.ForServer
 		switch {
 		case len(busy) == 0 && !closing:
 			return true
 		case mayWaitForLock && g.areBlocked(ctx, busy, askServer):
 			return true
-		case parked && waited.Total > patience:
+		case parked && waited.Total > patience && !awaitsReply:
 			g.Guessed += waited.Total
 			markSilent(busy)
 			return true
