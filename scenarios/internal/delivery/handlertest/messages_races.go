@@ -71,7 +71,8 @@ func (s messageWorkload) startStates(ctx context.Context) (starts []string, err 
 			state := d.leftBehind()
 			hasCrashed := d.consumer.IsDead() || d.consumer.IsCutOff()
 			leftWritesAtCrash := hasCrashed && state != ""
-			// A crash may have left a claim, so the racers start after its lease. Without a claim, that is only worth an ageing.
+			// A crash may have left a claim, so the racers start after its lease. A handler without claims gets
+			// that pause only if ageing makes it instant.
 			if leftWritesAtCrash && (!s.Claimless || s.ages()) {
 				state += "aged"
 				steps = fmt.Sprintf("%s; clock by=%v", steps, s.times.lease*3/2)

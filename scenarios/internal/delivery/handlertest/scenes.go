@@ -35,12 +35,12 @@ func (s *suite) stopOf(r request, i int, name string) playscenes.Stop {
 	}
 }
 
-// effectStops returns the stops of n effects. Each clean delivery has had the stops up to usual, and some have had those up to seen.
-func effectStops(n, seen, usual int) (stops []playscenes.Stop) {
+// effectStops returns the stops of n effects. The first ones have occurred in all clean runs, and further ones in some.
+func effectStops(n, inSomeRuns, inAllRuns int) (stops []playscenes.Stop) {
 	for i := 1; i <= n; i++ {
 		stop := playscenes.Stop{Name: fmt.Sprint("effect ", i), Words: fmt.Sprint("request=", i), Number: i, IsEffect: true}
-		if i <= seen {
-			stop.Need = playscenes.RequiredIf(i <= usual)
+		if i <= inSomeRuns {
+			stop.Need = playscenes.RequiredIf(i <= inAllRuns)
 		}
 		stops = append(stops, stop)
 	}

@@ -176,8 +176,8 @@ func (s *suite) execute(ctx context.Context, p *plan.Plan, m mode, then func(con
 // slowServerTimeout is what an answer may take on a busy machine.
 const slowServerTimeout = 2 * time.Second
 
-// play runs and judges a plan. A scene waits for a slow server, because it would miss its situation otherwise. But a request may also
-// wait there for the stalled worker, as in a stored function that polls. So such a scene runs once more without that wait.
+// play runs and judges a plan. A scene waits for a slow server or job, because it would miss its situation otherwise. But either may
+// also wait for the stalled worker, as in a stored function that polls. So such a scene runs once more without that wait.
 func (s *suite) play(ctx context.Context, scene playscenes.Scene, m mode) (*playscenes.Outcome, error) {
 	if err := s.workload.prepareOracle(ctx, len(scene.Plan.Keys)); err != nil {
 		return nil, err

@@ -36,7 +36,8 @@ func (s deferredWork) playUsualScenes(ctx context.Context, series *playscenes.Se
 	return s.playRepeats(ctx, series, s.workload.scenes().repeats)
 }
 
-// isWholeHandlerTest is false for a loop, whose own test has played the usual scenes, and for a look at a spoiled handler.
+// isWholeHandlerTest is false for a loop, whose own test has played the usual scenes, and for runs that only inspect
+// the handler or try a planted bug.
 func (s *suite) isWholeHandlerTest() bool { return s.found != nil }
 
 // playRepeats plays those of [sceneSet.repeats] in which no time passes.

@@ -25,7 +25,8 @@ type work interface {
 
 	// releaseFirst takes the consumer that has set up a lane, before the data of that lane is saved.
 	releaseFirst(context.Context, *consumer) error
-	// join is called before the code of a consumer can run in a plan. The [standby] skips it, and job workers have none.
+	// join is called before the code of a consumer can run in a plan. It is not called for the [standby]. That is safe,
+	// because a test with jobs has none.
 	join(ctx context.Context, x *execution, c *consumer, worker int)
 	// idleUntilNextPlan keeps a consumer from doing anything until the next plan. It returns false if that is impossible.
 	idleUntilNextPlan(context.Context, *execution, *consumer) bool

@@ -159,5 +159,6 @@ func (t *Tracker) Sweep(ctx context.Context) error {
 			t.AwaitFirstPolls(ctx)
 		}
 	}
+	t.awaitSlowJob(ctx)
 	return t.Rest(ctx)
 }

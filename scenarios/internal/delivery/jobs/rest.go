@@ -62,14 +62,9 @@ func (t *Tracker) AreAtRest() bool {
 		return false
 	}
 	hasBrokenJob := t.hasBrokenJob()
-	// A pause beside a delivery that stands still is the job's chance to overtake it. That must not depend on the machine's load.
-	mayOvertake := t.mayNeedSweep && len(t.runningDeliveries()) > 0 && !hasBrokenJob && !t.HasStalledJob()
 
 	t.profile.mu.Lock()
 	defer t.profile.mu.Unlock()
-	if mayOvertake && t.owesNextStop() {
-		return false
-	}
 	quiet := time.Since(t.lastActivity)
 	for kind, interval := range t.awaitedPolls() {
 		if t.isPollOwed(free, kind, quiet < 2*interval+instance.DefaultPatience) {
@@ -138,28 +133,6 @@ func (t *Tracker) isMidway() bool {
 		return false
 	}
 	return passed < perJob*len(t.messages.All) && passed%perJob > 0
-}
-
-// owesNextStop reports whether the first job of the plan has begun as a clean job does, and has not come to the next stop of such a
-// job. If it has sent that request, it may wait for a lock.
-func (t *Tracker) owesNextStop() bool {
-	p := t.profile
-	passed := len(t.passed)
-	if passed == 0 || passed >= p.stopsPerJob {
-		return false
-	}
-	isAlike := func(a, b stop) bool { return a.kind == b.kind && a.foundNothing == b.foundNothing }
-	if !slices.EqualFunc(t.passed, p.stops[:passed], isAlike) { // it may have given up
-		return false
-	}
-	for _, w := range t.workers {
-		for at := range w.pending {
-			if statement.Kind(at.Request) == p.stops[passed].kind {
-				return false
-			}
-		}
-	}
-	return true
 }
 
 func (w *Worker) mayBeBusy() bool {

@@ -22,7 +22,7 @@ type Group struct {
 	// Lost is the time in which the process got no processor while Settle waited.
 	Lost time.Duration
 	// ForServer comes on top of Patience, for the time in which a server neither answers a request nor names a lock.
-	// WaitedForServer says that Settle has needed it.
+	// A slow background job gets it, too. WaitedForServer says that one of them has needed it.
 	ForServer       time.Duration
 	WaitedForServer bool
 
@@ -86,6 +86,7 @@ func (g *Group) Settle(ctx context.Context, limit time.Duration) bool {
 		g.Lost += waited.Lost
 	}()
 	var lastCheck, atServer time.Duration // of waited.Total
+	isServerSlow := false
 	askServer := false
 	earlyQueries := 0
 	for ; ; waited.Tick(time.Time{}) {
@@ -96,19 +97,21 @@ func (g *Group) Settle(ctx context.Context, limit time.Duration) bool {
 		}
 		lastCheck = waited.Total
 		patience := g.Patience
-		if parked && waited.Total > patience && atServer > patience/2 { // and not for a call that polls
+		if parked && waited.Total > patience && !isServerSlow {
+			// A call that polls spends little of its time at the server. So does one whose slow request has only just left.
+			isServerSlow = atServer > patience/2 || (awaitsServer && g.ForServer > 0)
+		}
+		if parked && isServerSlow {
 			patience += atServer
 			g.WaitedForServer = true
 		}
 		mayWaitForLock := parked && !closing
-		// A request that was sent late has not been at the server for long, and its reply may still be worth the wait.
-		awaitsReply := awaitsServer && atServer < g.ForServer
 		switch {
 		case len(busy) == 0 && !closing:
 			return true
 		case mayWaitForLock && g.areBlocked(ctx, busy, askServer):
 			return true
-		case parked && waited.Total > patience && !awaitsReply:
+		case parked && waited.Total > patience:
 			g.Guessed += waited.Total
 			markSilent(busy)
 			return true
