@@ -98,7 +98,8 @@ func (g *Group) Settle(ctx context.Context, limit time.Duration) bool {
 		lastCheck = waited.Total
 		patience := g.Patience
 		if parked && waited.Total > patience && !isServerSlow {
-			// A call that polls spends little of its time at the server. So does one whose slow request has only just left.
+			// A call that polls spends little of its time at the server, and gets no more. A slow request may have only just
+			// left, so one that is still unanswered counts, too.
 			isServerSlow = atServer > patience/2 || (awaitsServer && g.ForServer > 0)
 		}
 		if parked && isServerSlow {
