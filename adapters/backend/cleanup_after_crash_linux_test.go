@@ -29,6 +29,8 @@ type ending struct {
 	args  []string
 	do    func(pid int) error
 	start func(*exec.Cmd) error
+
+	removesFolders bool // before the program ends
 }
 
 func TestNothingIsLeftAfterExit(t *testing.T) {
@@ -57,6 +59,17 @@ func TestNothingIsLeftAfterExit(t *testing.T) {
 			checkNothingIsLeft(t, end)
 		})
 	}
+}
+
+// A test may give its child a t.TempDir as TMPDIR. That folder can be gone before the cleanup has looked for the servers.
+func TestNothingIsLeftIfFolderWasRemoved(t *testing.T) {
+	requireInstalled(t, Postgres, RealRedis)
+	checkNothingIsLeft(t, ending{
+		how:            "SIGKILL",
+		do:             func(pid int) error { return syscall.Kill(pid, syscall.SIGKILL) },
+		start:          (*exec.Cmd).Start,
+		removesFolders: true,
+	})
 }
 
 // Docker takes CAP_SYS_PTRACE from root in a container. Such a root may kill another user's process, but cannot see its
@@ -118,6 +131,11 @@ func checkNothingIsLeft(t *testing.T, end ending) {
 			t.Fatalf("the child printed %q, %v", line, err)
 		}
 		seen = append(seen, more...)
+	}
+	if end.removesFolders {
+		for _, s := range seen {
+			check(t, os.RemoveAll(s.Folder))
+		}
 	}
 	if end.do != nil {
 		if err := end.do(cmd.Process.Pid); err != nil {

@@ -17,7 +17,7 @@ func TestServersAreControlledAsOnMacOS(t *testing.T) {
 		t.Skip("install the Debian package lsof")
 	}
 	t.Parallel()
-	cmd := exec.Command(os.Args[0], "-test.run=^Test(KilledPostgres|PausedPostgres|KilledRedis|InterruptedInitdb)")
+	cmd := exec.Command(os.Args[0], "-test.run=^Test(KilledPostgres|PausedPostgres|KilledRedis|InterruptedInitdb|NothingIsLeftIfFolder)")
 	cmd.Env = append(os.Environ(), "TEST_EFFECTONCE_WITHOUT_PROC=1")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)

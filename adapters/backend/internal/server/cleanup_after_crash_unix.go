@@ -46,12 +46,30 @@ const envWithoutProc = "TEST_EFFECTONCE_WITHOUT_PROC"
 // hasProc reports whether /proc describes the processes. Otherwise lsof, ps and ipcs do.
 func hasProc() bool { return runtime.GOOS == "linux" && os.Getenv(envWithoutProc) == "" }
 
-// findProcessesScript finds the server's processes.
+// findProcessesScript finds the server's processes. If somebody has removed the folder, the system still shows its random name as
+// their working directory. Any other name could match a stranger's process, so the script refuses it.
 const findProcessesScript = `
 dir=$1 data=$1/data proc=$2
+has_random_name() {
+	printf '%s\n' "${dir##*/}" | grep -q -E '^effectonce-[a-z]+-[A-Z2-7]{26,}$'
+}
+list_working_directories() {
+	if $proc; then
+		ls -ld /proc/[0-9]*/cwd | sed -n 's,^[^/]*/proc/\([0-9]*\)/cwd -> ,\1 ,p'
+	else
+		lsof -n -P -d cwd -F pn | awk '/^p/ { pid = substr($0, 2) } /^n/ { print pid, substr($0, 2) }'
+	fi
+}
 find_in() {
 	pids=
-	if $proc; then
+	if [ ! -d "$dir" ]; then
+		has_random_name || return 1
+		listed=$(list_working_directories)
+		for folder do
+			name=/${dir##*/}${folder#"$dir"}
+			for p in $(printf '%s\n' "$listed" | grep -E "$name( [(]deleted[)])?\$" | cut -d ' ' -f 1); do pids="$pids $p"; done
+		done
+	elif $proc; then
 		for p in /proc/[0-9]*; do
 			for folder do
 				if [ "$p/cwd" -ef "$folder" ]; then pids="$pids ${p#/proc/}"; fi
@@ -73,7 +91,8 @@ find_processes() { find_in "$dir" "$data"; }
 //
 // It first asks Postgres to stop at once (SIGQUIT), because only Postgres itself removes its System V shared memory
 // segment. Each kill leaks one, and the machine has room for 4,096. The children of an interrupted initdb are left alone at
-// first for the same reason: they end by themselves. After two seconds every process that is left is killed.
+// first for the same reason: they end by themselves. If the folder is gone, no file names the postmaster, so each process gets
+// the request. After two seconds every process that is left is killed.
 //
 // Then the script removes a leaked segment by key and id, if the machine has ipcrm. A Server.Kill may have leaked it, too.
 //
@@ -95,7 +114,7 @@ fi
 if find_in "$dir"; then kill -KILL $pids; fi
 if find_processes; then
 	for pid in $pids; do
-		if [ "$pid" = "$postmaster" ]; then kill -QUIT "$pid"; fi
+		if [ "$pid" = "$postmaster" ] || [ ! -d "$dir" ]; then kill -QUIT "$pid"; fi
 	done
 	kill -CONT $pids
 	if $proc; then n=0; else n=90; fi # lsof is slow

@@ -63,7 +63,10 @@ func NewProcess(name string, users ...string) (*Process, error) {
 	if err != nil {
 		return nil, err
 	}
-	parent := os.TempDir()
+	parent, err := filepath.Abs(os.TempDir()) // the server and its cleanup have other working directories
+	if err != nil {
+		return nil, err
+	}
 	if cred != nil {
 		parent = AccessibleFolder(parent, "/tmp", "/var/tmp")
 	}
@@ -258,9 +261,10 @@ func (p *Process) closeLocked() error {
 		return nil
 	}
 	p.closed = true
+	cleanupErr := p.cleanup.finish()
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	err := errors.Join(p.cleanup.finish(), p.killAll(ctx), os.RemoveAll(p.Dir))
+	err := errors.Join(cleanupErr, p.killAll(ctx), os.RemoveAll(p.Dir))
 	if err != nil {
 		return fmt.Errorf("backend: %s: close: %w", p.name, err)
 	}
