@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -19,11 +18,17 @@ import (
 const (
 	borrowedPrefix = "effectonce:borrowed:"
 
+	// findLast sets last to the highest number that the user may select. INFO would tell it, but a managed Redis may forbid that.
+	findLast = `
+local last = 0
+while last < 255 and not redis.pcall('SELECT', last + 1).err do last = last + 1 end`
+
+	lastDatabaseScript = findLast + `
+return last`
+
 	// borrowScript gets the name of the mark and the output of CLIENT LIST, which shows the selected databases. It
 	// prefers high numbers, because programs prefer low ones.
-	borrowScript = `
-local last = 0
-while last < 255 and not redis.pcall('SELECT', last + 1).err do last = last + 1 end
+	borrowScript = findLast + `
 for db = last, 1, -1 do
 	redis.call('SELECT', db)
 	if redis.call('DBSIZE') == 0 and not string.find(ARGV[2], ' db=' .. db .. ' ', 1, true) then
@@ -137,20 +142,26 @@ func (b *Borrowed) Return(ctx context.Context) error {
 
 // returnDatabases cleans the databases that a killed process has borrowed, and returns the number of deleted keys.
 func returnDatabases(ctx context.Context, home *redis.Client, owner string) (removed int, err error) {
-	graceSeconds := 3 * server.RenewEvery.Seconds()
-	for line := range strings.Lines(home.Info(ctx, "keyspace").Val()) {
-		number := 0
-		if _, err := fmt.Sscanf(line, "db%d:", &number); err != nil || number == 0 {
-			continue // the line names no database, or database 0, which is never borrowed
-		}
-		c := clientFor(home, number)
-		marks := c.Scan(ctx, 0, borrowedPrefix+owner+"*", scanCount).Iterator()
-		for marks.Next(ctx) {
-			n, cleanupErr := c.Eval(ctx, cleanupScript, []string{marks.Val()}, graceSeconds).Int()
-			removed += n
-			err = errors.Join(err, cleanupErr)
-		}
-		err = errors.Join(err, c.Close())
+	last, err := home.Eval(ctx, lastDatabaseScript, nil).Int()
+	if _, refused := errors.AsType[redis.Error](err); refused {
+		return 0, nil // the server has refused borrowScript, too
+	}
+	for number := 1; number <= last && err == nil; number++ {
+		var n int
+		n, err = returnDatabase(ctx, clientFor(home, number), owner)
+		removed += n
 	}
 	return removed, err
+}
+
+// returnDatabase cleans one database if it has a mark of the owner, and closes the client.
+func returnDatabase(ctx context.Context, c *redis.Client, owner string) (removed int, err error) {
+	graceSeconds := 3 * server.RenewEvery.Seconds()
+	marks := c.Scan(ctx, 0, borrowedPrefix+owner+"*", scanCount).Iterator()
+	for marks.Next(ctx) {
+		n, cleanupErr := c.Eval(ctx, cleanupScript, []string{marks.Val()}, graceSeconds).Int()
+		removed += n
+		err = errors.Join(err, cleanupErr)
+	}
+	return removed, errors.Join(err, marks.Err(), c.Close())
 }

@@ -28,6 +28,9 @@ func TestKeysOfKilledRunGoAndLaterKeysStay(t *testing.T) {
 	b.Eval(ctx, "redis.call('SET', KEYS[1], cmsgpack.pack(redis.call('TIME')[1] - 3600, {'done'}))", []string{b.Mark})
 	b.MSet(ctx, "done", 1, "later", "text", "later number", 1)
 	b.Do(ctx, "RESTORE", "claim", 0, b.Dump(ctx, "later").Val(), "IDLETIME", 3700)
+	if err := b.Do(ctx, "ACL", "SETUSER", "default", "-info").Err(); err != nil { // as a managed Redis may do
+		t.Fatal(err)
+	}
 	removed, err := returnDatabases(ctx, b.Client, owner)
 	if left := b.Keys(ctx, "*").Val(); err != nil || removed != 2 || !slices.Equal(slices.Sorted(slices.Values(left)), []string{"later", "later number"}) {
 		t.Errorf("removed %d, left %v, %v", removed, left, err)
