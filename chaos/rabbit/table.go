@@ -68,6 +68,11 @@ const (
 	int16Kind = 's'
 	int32Kind = 'I'
 	int64Kind = 'l'
+
+	uint8Kind      = 'B'
+	uint16Kind     = 'u'
+	uint32Kind     = 'i'
+	otherInt64Kind = 'L' // RabbitMQ reads it with a sign, too
 )
 
 func (d *decoder) table(named bool) (t table) {
@@ -99,15 +104,15 @@ func widthOf(kind byte) uint64 {
 	switch kind {
 	case 'V': // void
 		return 0
-	case boolKind, int8Kind, 'B': // uint8
+	case boolKind, int8Kind, uint8Kind:
 		return 1
-	case int16Kind, 'u': // uint16
+	case int16Kind, uint16Kind:
 		return 2
-	case int32Kind, 'i', 'f': // uint32, float32
+	case int32Kind, uint32Kind, 'f': // float32
 		return 4
 	case 'D': // decimal
 		return 5
-	case int64Kind, 'L', 'd', 'T': // another 64-bit integer, float64, timestamp
+	case int64Kind, otherInt64Kind, 'd', 'T': // float64, timestamp
 		return 8
 	}
 	return math.MaxUint64

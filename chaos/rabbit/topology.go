@@ -293,7 +293,9 @@ func (t table) scalars() amqp.Table {
 			values[f.name] = string(f.value)
 		case boolKind:
 			values[f.name] = number != 0
-		case int8Kind, int16Kind, int32Kind, int64Kind:
+		case uint8Kind, uint16Kind, uint32Kind:
+			values[f.name] = int64(number)
+		case int8Kind, int16Kind, int32Kind, int64Kind, otherInt64Kind:
 			unusedBits := 64 - 8*width
 			values[f.name] = int64(number) << unusedBits >> unusedBits // extends the sign
 		default:
