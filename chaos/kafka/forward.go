@@ -45,9 +45,8 @@ func (c *Connection) addressFor(node string) (*net.TCPAddr, error) {
 
 func (c *Connection) accept(l net.Listener, node string) {
 	for {
-		client, err := l.Accept()
+		client, err := shortage.Accept(l)
 		if err != nil {
-			shortage.Note(err)
 			return // Cut closed the listener
 		}
 		c.mu.Lock()

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/effectonce/effectonce/chaos/shortage"
 )
 
 // Kafka deletes nothing when a connection ends, so a killed process leaves its topics and groups behind. Therefore each
@@ -50,7 +52,7 @@ func (s *space) listenOnSocket() {
 	}
 	s.running.Go(func() {
 		for {
-			conn, err := socket.Accept()
+			conn, err := shortage.Accept(socket)
 			if err != nil {
 				return
 			}

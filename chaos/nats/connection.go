@@ -100,9 +100,8 @@ func (c *Connection) Received() uint64 {
 
 func (c *Connection) accept() {
 	for {
-		client, err := c.listener.Accept()
+		client, err := shortage.Accept(c.listener)
 		if err != nil {
-			shortage.Note(err)
 			return // closed
 		}
 		upstream, err := net.Dial("tcp", c.server.server.Addr().String())

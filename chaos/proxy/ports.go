@@ -44,9 +44,8 @@ func (p *Proxy) AddServer(upstream string) (addr string, err error) {
 func (p *Proxy) accept(at *port) {
 	defer p.running.Done()
 	for {
-		client, err := at.listener.Accept()
+		client, err := shortage.Accept(at.listener)
 		if err != nil {
-			shortage.Note(err)
 			return // the listener was closed
 		}
 		p.running.Add(1)

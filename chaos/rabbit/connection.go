@@ -89,9 +89,8 @@ func (s *Space) Connect(o Options) (*Connection, error) {
 
 func (c *Connection) accept() {
 	for {
-		client, err := c.listener.Accept()
+		client, err := shortage.Accept(c.listener)
 		if err != nil {
-			shortage.Note(err)
 			return // Cut has closed the listener
 		}
 		c.running.Go(func() { c.serve(client) })

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/adapters/namespaces"
+	"github.com/effectonce/effectonce/chaos/shortage"
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
 )
 
@@ -39,7 +40,7 @@ func (d *databases) allowTriggers(ctx context.Context, db *database) (login, err
 	onQuery := func(c *connection, query string) error { return d.runScript(alive, c, db.login.account, query) }
 	go func() {
 		for {
-			client, err := listener.Accept()
+			client, err := shortage.Accept(listener)
 			if err != nil {
 				return
 			}

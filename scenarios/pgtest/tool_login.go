@@ -12,6 +12,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/effectonce/effectonce/chaos/shortage"
 )
 
 // listen starts the proxy for a migration tool, and returns the configuration that leads through it. The server checks the login.
@@ -23,7 +25,7 @@ func (g *guard) listen() (*pgx.ConnConfig, error) {
 	context.AfterFunc(g.alive, func() { _ = listener.Close() })
 	go func() {
 		for {
-			client, err := listener.Accept()
+			client, err := shortage.Accept(listener)
 			if err != nil {
 				return
 			}

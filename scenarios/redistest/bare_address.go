@@ -28,9 +28,8 @@ func listenBare(alive context.Context, o *redis.Options, collisions *keyCollisio
 	context.AfterFunc(alive, func() { _ = l.Close() })
 	go func() {
 		for {
-			client, err := l.Accept()
+			client, err := shortage.Accept(l)
 			if err != nil {
-				shortage.Note(err)
 				return
 			}
 			go relay(alive, client, o, collisions)

@@ -39,9 +39,8 @@ func (s *Server) openTunnel() error {
 	var running sync.WaitGroup
 	running.Go(func() {
 		for {
-			client, err := listener.Accept()
+			client, err := shortage.Accept(listener)
 			if err != nil {
-				shortage.Note(err)
 				return
 			}
 			running.Go(func() { s.tunnel.serve(alive, client, upstream) })

@@ -82,9 +82,8 @@ func Open(ctx context.Context, server *redis.Options) (_ *Guard, err error) {
 
 func (g *Guard) accept(ctx context.Context) {
 	for {
-		client, err := g.listener.Accept()
+		client, err := shortage.Accept(g.listener)
 		if err != nil {
-			shortage.Note(err)
 			return
 		}
 		g.serving.Go(func() { g.serve(ctx, client) })
