@@ -150,7 +150,19 @@ func isOutOfConnections(text string) bool {
 // Check judges one history and returns the report.
 func Check(h *model.History) Report {
 	var j Judge
-	return j.Report(h, j.Judge(h))
+	r := j.Report(h, j.Judge(h))
+	if h.Contract.Clock == model.ServerClock && slices.ContainsFunc(h.Operations, lacksServerTime) {
+		r.Gaps = append(r.Gaps, "when a lease or the dedup window ends, because the contract has clock=server and a call lacks called-at or returned-at")
+	}
+	return r
+}
+
+// lacksServerTime reports whether a successful call for a message has no bounds on the server's clock.
+func lacksServerTime(o model.Operation) bool {
+	if !o.Kind.Keyed() || o.Answer.Outcome != model.OK {
+		return false
+	}
+	return o.CalledAt == model.NoInstant || o.ReturnedAt == model.NoInstant
 }
 
 // group sorts the events by key. A Prune or a server crash belongs to every key that was called before it ended.
