@@ -64,7 +64,7 @@ func (s *suite) newExecution(p *plan.Plan, l *rig.Lane, m mode) *execution {
 	}
 	x.KeepsData = m.control == playscenes.KeepsData
 	x.Group.Blocked = &s.blocked
-	x.Group.ForServer = m.serverTimeout
+	x.Group.ExtraWait = m.extraWait
 	if s.Config.OneInstance && isSchedule(p) {
 		x.Group.Patience = lockPatience
 	}

@@ -14,9 +14,9 @@ type mode struct {
 	purpose    purpose
 	jobPurpose jobs.Purpose
 
-	realTimeUpTo  time.Duration // a shorter pause passes in real time, even if the data could be aged
-	patience      time.Duration // for a refused message or an overdue job, beyond the usual few leases
-	serverTimeout time.Duration // see instance.Group.ForServer
+	realTimeUpTo time.Duration // a shorter pause passes in real time, even if the data could be aged
+	patience     time.Duration // for a refused message or an overdue job, beyond the usual few leases
+	extraWait    time.Duration // see instance.Group.ExtraWait
 
 	takesStandby    bool // a new worker may have started before the plan
 	sparesJobWorker bool // a crash only cuts the web process off, and its job worker goes on

@@ -173,8 +173,8 @@ func (s *suite) execute(ctx context.Context, p *plan.Plan, m mode, then func(con
 	return x.finishCleanJobs(ctx)
 }
 
-// slowServerTimeout is what an answer may take on a busy machine.
-const slowServerTimeout = 2 * time.Second
+// busyMachineDelay is how long a busy machine may hold up a server or a job.
+const busyMachineDelay = 2 * time.Second
 
 // play runs and judges a plan. A scene waits for a slow server or job, because it would miss its situation otherwise. But either may
 // also wait for the stalled worker, as in a stored function that polls. So such a scene runs once more without that wait.
@@ -184,7 +184,7 @@ func (s *suite) play(ctx context.Context, scene playscenes.Scene, m mode) (*play
 	}
 	patient := m
 	if !scene.Random {
-		patient.serverTimeout = slowServerTimeout
+		patient.extraWait = busyMachineDelay
 	}
 	o, hasWaited, err := s.playOnce(ctx, scene, patient)
 	if err == nil && hasWaited && !o.Violated() {
@@ -193,21 +193,21 @@ func (s *suite) play(ctx context.Context, scene playscenes.Scene, m mode) (*play
 	return o, err
 }
 
-func (s *suite) playOnce(ctx context.Context, scene playscenes.Scene, m mode) (o *playscenes.Outcome, waitedForServer bool, err error) {
+func (s *suite) playOnce(ctx context.Context, scene playscenes.Scene, m mode) (o *playscenes.Outcome, neededExtraWait bool, err error) {
 	isRevived := false
 	err = s.execute(ctx, scene.Plan, m, func(ctx context.Context, x *execution) (err error) {
 		o, err = x.judge(ctx, scene)
-		waitedForServer = x.Group.WaitedForServer
+		neededExtraWait = x.Group.NeededExtraWait
 		isRevived = slices.ContainsFunc(x.begunDeliveries(), func(d *delivery) bool { return d.consumer.isRevived })
 		return err
 	})
 	if err != nil || !isRevived || scene.Random {
-		return o, waitedForServer, err
+		return o, neededExtraWait, err
 	}
 	if o.Unfired && !o.Violated() && m.isAlone() { // the pool of the revived process may have had a broken connection left
 		return s.playOnce(ctx, scene, m.onNewWorkers())
 	}
-	return o, waitedForServer, err
+	return o, neededExtraWait, err
 }
 
 // Play implements [playscenes.Player]. The plans that run alone come first. After a slow violation the rest of them is left

@@ -159,6 +159,5 @@ func (t *Tracker) Sweep(ctx context.Context) error {
 			t.AwaitFirstPolls(ctx)
 		}
 	}
-	t.awaitSlowJob(ctx)
-	return t.Rest(ctx)
+	return t.restAfterPause(ctx)
 }

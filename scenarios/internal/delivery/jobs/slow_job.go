@@ -11,24 +11,40 @@ import (
 // A pause beside a delivery that stands still is a job's chance to overtake its handler. On a busy machine, a worker that has taken
 // the job may then be silent for so long that it looks idle.
 
-// awaitSlowJob gives such a job the time that a scene allows for a slow server. The job may also have given up, and the held request
+// restAfterPause is [Tracker.Rest] with more time for such a job. If the job is still silent after that, it may be a right one that
+// waits for its handler. So the pass stays complete, and lists what it has not seen.
+func (t *Tracker) restAfterPause(ctx context.Context) error {
+	if !t.expectsOvertaking() {
+		return t.Rest(ctx)
+	}
+	t.awaitSlowJob(ctx)
+	if err := t.Rest(ctx); err != nil {
+		return err
+	}
+	t.profile.rig.NotCheckedIf(t.owesNextStop(), "a slow job that overtakes its handler: a job had begun and stayed silent, so a scene let the handler go on")
+	return nil
+}
+
+// expectsOvertaking reports whether a scene holds a delivery, and no fault hinders its job.
+func (t *Tracker) expectsOvertaking() bool {
+	if t.run.Group.ExtraWait == 0 || len(t.runningDeliveries()) == 0 {
+		return false
+	}
+	return !t.hasBrokenJob() && !t.HasStalledJob()
+}
+
+// awaitSlowJob gives a job the time that a scene allows for a slow server. The job may also have given up, and the held request
 // may time out meanwhile. So a scene that has needed this wait runs once more without it.
 func (t *Tracker) awaitSlowJob(ctx context.Context) {
 	group := t.run.Group
-	if group.ForServer == 0 || len(t.runningDeliveries()) == 0 {
-		return
-	}
-	if t.hasBrokenJob() || t.HasStalledJob() {
-		return
-	}
 	t.run.Poll(ctx, func(clock *timeout.Stopwatch) bool {
 		if t.AreAtRest() {
 			if !t.owesNextStop() {
 				return true
 			}
-			group.WaitedForServer = true
+			group.NeededExtraWait = true
 		}
-		return clock.Total > batchedMarkDelay+group.ForServer
+		return clock.Total > batchedMarkDelay+group.ExtraWait
 	})
 }
 

@@ -21,10 +21,10 @@ type Group struct {
 	Guessed time.Duration
 	// Lost is the time in which the process got no processor while Settle waited.
 	Lost time.Duration
-	// ForServer comes on top of Patience, for the time in which a server neither answers a request nor names a lock.
-	// A slow background job gets it, too. WaitedForServer says that one of them has needed it.
-	ForServer       time.Duration
-	WaitedForServer bool
+	// ExtraWait comes on top of Patience, for the time in which a server neither answers a request nor names a lock.
+	// A slow background job gets it, too. NeededExtraWait says that one of them has needed it.
+	ExtraWait       time.Duration
+	NeededExtraWait bool
 
 	// Blocked has the texts of requests that have waited for a lock, also in earlier plans; nil: none is kept.
 	Blocked *sync.Map
@@ -93,18 +93,18 @@ func (g *Group) Settle(ctx context.Context, limit time.Duration) bool {
 		busy, parked, closing := g.survey()
 		awaitsServer := slices.ContainsFunc(busy, (*Call).awaitsServer)
 		if awaitsServer {
-			atServer = min(atServer+waited.Total-lastCheck, g.ForServer)
+			atServer = min(atServer+waited.Total-lastCheck, g.ExtraWait)
 		}
 		lastCheck = waited.Total
 		patience := g.Patience
 		if parked && waited.Total > patience && !isServerSlow {
 			// A call that polls spends little of its time at the server, and gets no more. A slow request may have only just
 			// left, so one that is still unanswered counts, too.
-			isServerSlow = atServer > patience/2 || (awaitsServer && g.ForServer > 0)
+			isServerSlow = atServer > patience/2 || (awaitsServer && g.ExtraWait > 0)
 		}
 		if parked && isServerSlow {
 			patience += atServer
-			g.WaitedForServer = true
+			g.NeededExtraWait = true
 		}
 		mayWaitForLock := parked && !closing
 		switch {
