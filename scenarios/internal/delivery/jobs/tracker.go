@@ -43,6 +43,7 @@ type Tracker struct {
 	hasLooked        bool // whether the jobs are done
 	areDone          bool // at the last look, and no delivery has begun since
 	hasResults       bool // see [Tracker.NoteResults]
+	hadShortWait     bool // see [Tracker.HadShortWait]
 	hasKeptWorker    bool
 }
 

@@ -42,6 +42,9 @@ func (c *confirmation) run(ctx context.Context) (*Outcome, error) {
 		if step.doubt != "" {
 			s.withdraw(c.first, step.doubt)
 		}
+		if step.doubt == jobOverdueOnce {
+			s.noteShortWait(c.first, c.first.doubtAbout(step.doubt))
+		}
 		if step.ending != 0 {
 			return c.conclude(ctx, step, e.count(alone))
 		}
