@@ -25,8 +25,8 @@
 // # When a test fails
 //
 // Test prints the steps that show what went wrong, and a command that repeats them. It also writes the failing plan to
-// testdata/effectonce in the folder of your package, and each later run begins with the plans there. In CI, and with
-// EFFECTONCE_KEEP=0, it writes none.
+// testdata/effectonce in the folder of your package, and each later run begins with the plans there. It writes none in CI, with
+// EFFECTONCE_KEEP=0, for a known limit that the test can state, or if the plan did not fail again.
 //
 // To see whether a passing test would notice a bug, call [SelfCheck]. It plants known bugs in your code, and fails if one stays
 // unnoticed.

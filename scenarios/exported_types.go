@@ -108,7 +108,7 @@ func InProcess(open func() Handler) Harness {
 }
 
 // InMemory makes a [Harness] for a store in the test's process. open makes a new, empty store, and names its functions in a
-// [ByKey], a [ByClaim], a [Marker] or an [Inbox]. See [adapters.InMemory].
+// [ByKey], a [ByClaim], a [Marker] or an [Inbox]. The example of each of these types calls InMemory. See also [adapters.InMemory].
 func InMemory(open func() Store) Harness { return adapters.InMemory(open) }
 
 // InMemoryWithFakeClock is [InMemory] for a store that reads time.Now. Each store lives in a testing/synctest bubble, where hours
