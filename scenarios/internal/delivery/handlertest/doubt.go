@@ -24,12 +24,6 @@ func (s *suite) PlayPatiently(ctx context.Context, stuck *playscenes.Outcome) (*
 	return s.awaitRefusedMessage(ctx, stuck)
 }
 
-// WaitLongerForJobs implements [playscenes.JobTimer].
-func (s *suite) WaitLongerForJobs() { s.jobs.WaitLonger() }
-
-// HasSeenLateJob implements [playscenes.JobTimer].
-func (s *suite) HasSeenLateJob() bool { return s.jobs.WereSeenLate() }
-
 // awaitRefusedMessage decides about a message that the handler has refused until the kit gave up.
 func (s *suite) awaitRefusedMessage(ctx context.Context, stuck *playscenes.Outcome) (*playscenes.Outcome, error) {
 	isUndisturbed := stuck.Scene.Plan.IsUndisturbed()

@@ -41,6 +41,7 @@ func (m mode) ofJobs() jobs.Mode {
 		Patience:       m.patience,
 		NewWorkers:     m.needsNewWorkers(),
 		HoldsStalled:   m.control == playscenes.HoldsStalled,
+		WaitsLong:      m.control == playscenes.WaitsLong,
 		IsBesideOthers: m.may(playscenes.ParallelNamespaces),
 	}
 }

@@ -132,7 +132,7 @@ func (x *execution) judge(ctx context.Context, scene playscenes.Scene) (*playsce
 		o.Report.Doubts = append(o.Report.Doubts, "a scene lacked "+x.omittedPause)
 	}
 	o.Shortcuts |= x.shortcutsTaken(l)
-	o.HadShortWait = x.jobs.HadShortWait()
+	o.JobWait = x.jobs.JobWait()
 	if x.mayBeSpoiledBySlowness(o, l) {
 		o.MarkDoubtful()
 	}

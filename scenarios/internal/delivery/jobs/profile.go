@@ -28,8 +28,6 @@ type Profile struct {
 
 	outlastsCutOff atomic.Bool // a web process has kept trying after it was cut off from its servers
 	areSlow        atomic.Bool // after a fault, a job has needed more time than DeferredWork
-	mayBeSlow      atomic.Bool // see [Profile.WaitLonger]
-	wereSeenLate   atomic.Bool // see [Profile.WereSeenLate]
 	areUnaged      atomic.Bool // a job has stayed undone, and ageing cannot show that it always will
 	maySitIdle     atomic.Bool // a new worker has not asked for jobs
 

@@ -63,7 +63,7 @@ func (t *Tracker) Settle(ctx context.Context, look func() (Progress, error)) (ov
 	t.areDone = w.progress == Done
 	if w.isLate() {
 		overdue = t.tellWait(limit)
-		t.hadShortWait = t.hasBrokenJob() && limit < t.profile.sweeperTimeout()
+		t.noteOverdue(limit)
 	}
 	return overdue, w.err
 }
@@ -160,7 +160,7 @@ func (w *wait) endBackOffs(ctx context.Context) {
 func (w *wait) waitInRealTime(ctx context.Context) (limit time.Duration) {
 	p := w.profile
 	limit = p.deferredWork()
-	awaitsSweeper := w.isLate() && (w.isPatient() || p.maySweepSlowly())
+	awaitsSweeper := w.isLate() && (w.isPatient() || w.mode.WaitsLong || p.areSlow.Load())
 	if awaitsSweeper {
 		limit = p.sweeperTimeout()
 	}
@@ -175,8 +175,8 @@ func (w *wait) waitInRealTime(ctx context.Context) (limit time.Duration) {
 
 	pollsBegan := time.Now()
 	w.pollWhileRetrying(ctx, limit, awaitsSweeper)
-	if awaitsSweeper && w.progress == Done {
-		w.noteLateness(time.Since(pollsBegan))
+	if w.mode.WaitsLong && w.progress == Done {
+		w.noteDoneAfter(time.Since(pollsBegan))
 	}
 	if w.run.Plan.IsUndisturbed() && w.progress == Done && !w.mode.IsBesideOthers {
 		p.Takes = max(p.Takes, time.Since(w.began))

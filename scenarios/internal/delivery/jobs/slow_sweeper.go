@@ -19,29 +19,29 @@ func (p *Profile) sweeperTimeout() time.Duration {
 	return max(overAMinute, p.deferredWork())
 }
 
-// WaitLonger gives the jobs of all later plans as long as a slow sweeper takes.
-func (p *Profile) WaitLonger() { p.mayBeSlow.Store(true) }
+// JobWait says how the wait for a job that had met a fault has ended.
+func (t *Tracker) JobWait() playscenes.JobWait { return t.jobWait }
 
-func (p *Profile) maySweepSlowly() bool { return p.areSlow.Load() || p.mayBeSlow.Load() }
-
-// WereSeenLate reports whether a job that had met a fault was done only after DeferredWork.
-func (p *Profile) WereSeenLate() bool { return p.wereSeenLate.Load() }
-
-// noteLateness takes the real time for which a plan has waited until its job was done.
-func (t *Tracker) noteLateness(waited time.Duration) {
-	p := t.profile
-	if t.hasBrokenJob() && waited > p.deferredWork() {
-		p.wereSeenLate.Store(true)
-		p.observeSlowness()
+// noteOverdue takes the real time that the plan has given its jobs.
+func (t *Tracker) noteOverdue(limit time.Duration) {
+	if t.hasBrokenJob() && limit < t.profile.sweeperTimeout() {
+		t.jobWait = playscenes.JobCutShort
 	}
 }
 
-func (p *Profile) observeSlowness() {
-	p.rig.Observe(fmt.Sprintf("after a fault a job took more than %s, so the kit waited longer", observe.Short(p.deferredWork())))
+// noteDoneAfter takes the real time that the plan's jobs have needed.
+func (t *Tracker) noteDoneAfter(waited time.Duration) {
+	if t.hasBrokenJob() && waited > t.profile.deferredWork() {
+		t.jobWait = playscenes.JobLate
+		t.profile.noteSlowJobs()
+	}
 }
 
-// HadShortWait reports whether a job that had met a fault was called overdue without the time for a slow sweeper.
-func (t *Tracker) HadShortWait() bool { return t.hadShortWait }
+// noteSlowJobs gives the jobs of all later plans as long as a slow sweeper takes.
+func (p *Profile) noteSlowJobs() {
+	p.areSlow.Store(true)
+	p.rig.Observe(fmt.Sprintf("after a fault a job took more than %s, so the kit waited longer", observe.Short(p.deferredWork())))
+}
 
 // AwaitSlowSweeper gives an overdue job as long as a slow sweeper takes, and returns the outcome that counts. replay runs the plan
 // again with that patience.
@@ -56,8 +56,7 @@ func (p *Profile) AwaitSlowSweeper(overdue *playscenes.Outcome, replay func(pati
 		}
 	}
 	if !patient.Violated() {
-		p.areSlow.Store(true)
-		p.observeSlowness()
+		p.noteSlowJobs()
 		return patient, nil
 	}
 

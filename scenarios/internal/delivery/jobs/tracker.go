@@ -9,6 +9,7 @@ import (
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/envelope"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
@@ -43,8 +44,8 @@ type Tracker struct {
 	hasLooked        bool // whether the jobs are done
 	areDone          bool // at the last look, and no delivery has begun since
 	hasResults       bool // see [Tracker.NoteResults]
-	hadShortWait     bool // see [Tracker.HadShortWait]
 	hasKeptWorker    bool
+	jobWait          playscenes.JobWait
 }
 
 // Track begins to follow the jobs of a run.

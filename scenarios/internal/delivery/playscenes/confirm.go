@@ -42,9 +42,6 @@ func (c *confirmation) run(ctx context.Context) (*Outcome, error) {
 		if step.doubt != "" {
 			s.withdraw(c.first, step.doubt)
 		}
-		if step.doubt == jobOverdueOnce {
-			s.noteShortWait(c.first, c.first.doubtAbout(step.doubt))
-		}
 		if step.ending != 0 {
 			return c.conclude(ctx, step, e.count(alone))
 		}
@@ -81,6 +78,8 @@ func (c *confirmation) play(ctx context.Context, r rerun) (result, error) {
 		return c.playAlone(ctx)
 	case patiently:
 		return c.playPatiently(ctx)
+	case withLongWait:
+		return c.playWithLongWait(ctx, r.allowed)
 	case withWarmWorkers:
 		fails, err := s.failsUnder(ctx, WarmsWorkers, c.first, ReusedWorkers)
 		return failedIf(fails), err

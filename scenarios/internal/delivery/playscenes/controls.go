@@ -25,6 +25,8 @@ const (
 	HoldsStalled
 	// WarmsWorkers gives the plan job workers that have handled a message, and restores no data under them.
 	WarmsWorkers
+	// WaitsLong gives a job that has met a fault as long as a slow sweeper takes.
+	WaitsLong
 )
 
 // failsUnder makes a control run of a failed plan, and reports whether it fails, too.

@@ -26,6 +26,10 @@ func next(e evidence) step {
 		return step{ending: replayCounts}
 	case e.count(alone) == 0, e.isProved && e.count(alone) < replays:
 		return play(alone)
+	case e.has(withLongWait, wasLate): // the first run has only given up too early
+		return step{ending: goOn}
+	case e.hadShortWait && !e.isProved && e.count(withLongWait) == 0:
+		return step{rerun: rerun{kind: withLongWait, allowed: e.suspects()}}
 	case e.has(withWarmWorkers, failed): // production has such workers, so keeping them is not to blame
 		return unconfirmed(onlyWithWarmWorkers)
 	case e.taken.Has(KeptJobWorkers) && e.count(withWarmWorkers) < controlRuns:

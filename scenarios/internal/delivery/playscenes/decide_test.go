@@ -11,6 +11,8 @@ func possibleResults(kind rerunKind) []result {
 	switch kind {
 	case alone, sideBySide:
 		return []result{passed, failed, timedOut}
+	case withLongWait:
+		return []result{passed, failed, wasLate, broken}
 	case withSuspects, withFewerSuspects:
 		return []result{passed, failed, broken}
 	}
@@ -32,6 +34,7 @@ func allViolations() []violation {
 	double(func(v *violation) { v.isProved = true })
 	double(func(v *violation) { v.needsHeartbeat = true })
 	double(func(v *violation) { v.hasOverdueJob = true })
+	double(func(v *violation) { v.hadShortWait = v.hasOverdueJob })
 	double(func(v *violation) { v.longPause = time.Second })
 	double(func(v *violation) { v.examined = v.taken &^ (ReusedWorkers | Aged) })
 	double(func(v *violation) { v.optional = ReusedBackends }) // as in a loop or a relay
@@ -83,6 +86,7 @@ func (c conclusion) hasControlRun() bool {
 	excuses := []bool{
 		c.repeatsWithShortcuts(),
 		c.has(patiently, passed),
+		c.has(withLongWait, wasLate),
 		c.has(sideBySide, timedOut),
 		c.has(allScenes, passed) && !c.hasOverdueJob,
 		c.examined.Has(c.taken),

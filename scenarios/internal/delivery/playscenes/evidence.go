@@ -21,6 +21,8 @@ type violation struct {
 	// needsHeartbeat says that the code renews its claims. On a slow machine a heartbeat comes late, and right code doubles an effect.
 	needsHeartbeat bool
 	hasOverdueJob  bool
+	// hadShortWait says that the overdue job had met a fault, and got only the time of a clean job.
+	hadShortWait bool
 	// longPause is the time for which the test's process got no processor, if that can explain a timeout. Otherwise it is zero.
 	longPause time.Duration
 
@@ -33,7 +35,7 @@ type violation struct {
 // rerun is a further run, with its result.
 type rerun struct {
 	kind    rerunKind
-	allowed Shortcuts // for withSuspects and withFewerSuspects
+	allowed Shortcuts // for withLongWait, withSuspects and withFewerSuspects
 	result  result
 }
 
@@ -46,6 +48,8 @@ const (
 	alone rerunKind = iota + 1
 	// patiently repeats a plan that has timed out alone, and gives it all the time that the test allows.
 	patiently
+	// withLongWait repeats a plan whose job was overdue once, to see whether chance makes that job late.
+	withLongWait
 	// withWarmWorkers gives the plan job workers that have handled a message, and takes no other shortcut.
 	withWarmWorkers
 	// withSuspects takes the shortcuts of the failed run again. It fails only if it shows the same violation.
@@ -70,6 +74,8 @@ const (
 	failed
 	// timedOut says that a message did not end in time. For a rerun of several plans, the plan has then passed alone.
 	timedOut
+	// wasLate says that the plan has passed, and would have timed out with the wait of the first run.
+	wasLate
 	// broken says that the kit could not make a control run.
 	broken
 )
@@ -80,6 +86,7 @@ func (s *Series) evidenceOf(o *Outcome) evidence {
 		isProved:       o.IsProof(),
 		needsHeartbeat: o.Log.Has(model.RenewsClaims),
 		hasOverdueJob:  o.Log.Has(model.JobOverdue),
+		hadShortWait:   o.JobWait == JobCutShort,
 		taken:          o.Shortcuts,
 		optional:       s.Optional,
 		examined:       s.examined,

@@ -1,31 +1,41 @@
 package playscenes
 
-import "slices"
+import "context"
 
-// After a fault, a first run waits for a job only as long as a clean job may take. But a right queue may look for retries at longer,
-// random intervals. A job that was overdue once is then no sign of a rare loss. Later plans show which of the two it is.
+// A first run waits for a failed job only as long as a clean job may take. But a right queue may look for retries at longer, random
+// intervals. Its plans then time out by chance, and look like those of a queue with a rare loss.
 
-// JobTimer is a [Player] with background jobs.
-type JobTimer interface {
-	// WaitLongerForJobs lets each later plan give a job all the time that the test allows.
-	WaitLongerForJobs()
-	// HasSeenLateJob reports whether a job that had met a fault was done, and only after the short wait would have ended.
-	HasSeenLateJob() bool
-}
+// JobWait says how the wait for a job that had met a fault has ended.
+type JobWait int
 
-// noteShortWait is for a violation that has left a doubt.
-func (s *Series) noteShortWait(o *Outcome, doubt string) {
-	if player, hasJobs := s.Player.(JobTimer); hasJobs && o.HadShortWait {
-		player.WaitLongerForJobs()
-		s.shortWaitDoubts = append(s.shortWaitDoubts, doubt)
+const (
+	// JobUnremarkable is for each other plan, such as one without jobs.
+	JobUnremarkable JobWait = iota
+	// JobCutShort says that the job was called overdue without the time for a slow sweeper.
+	JobCutShort
+	// JobLate says that the job was done, but only after the short wait would have ended.
+	JobLate
+)
+
+// longWaitRuns are enough to see a late job nine times in ten, if the plan has one in every fifth run.
+const longWaitRuns = 11
+
+// playWithLongWait repeats the plan until its job is seen to be late, or is lost although it had all the time that the test allows.
+func (c *confirmation) playWithLongWait(ctx context.Context, allowed Shortcuts) (result, error) {
+	scene := c.first.Scene
+	scene.Control = WaitsLong
+	for range longWaitRuns {
+		control, err := c.series.PlayAlone(ctx, scene, allowed)
+		if err != nil {
+			return broken, ctx.Err() // a shortcut may be the cause
+		}
+		c.series.keepWithdrawn(control)
+		if !control.passed() {
+			return failed, nil
+		}
+		if control.JobWait == JobLate {
+			return wasLate, nil
+		}
 	}
-}
-
-// openDoubts leaves out the doubts from a short wait, if the code has shown that it needs a longer one.
-func (s *Series) openDoubts() []string {
-	player, hasJobs := s.Player.(JobTimer)
-	if !hasJobs || !player.HasSeenLateJob() {
-		return s.report.Doubts
-	}
-	return slices.DeleteFunc(slices.Clone(s.report.Doubts), func(doubt string) bool { return slices.Contains(s.shortWaitDoubts, doubt) })
+	return passed, nil
 }

@@ -28,8 +28,8 @@ type Outcome struct {
 	ByNumber *plan.Plan
 	// Shortcuts are those that the run has taken.
 	Shortcuts Shortcuts
-	// HadShortWait says that a job which had met a fault was called overdue before the time for a sweeper was over.
-	HadShortWait bool
+	// JobWait says how the wait for a job that had met a fault has ended.
+	JobWait JobWait
 	// Forgot says that a late duplicate went the way of a new message, although the watches show no second effect.
 	Forgot bool
 	// Unmoved tells of times that the code has read, and that ageing does not move; empty: there are none.
@@ -85,9 +85,6 @@ func AppendFact(l *model.DeliveryLog, what model.DeliveryStep, detail string) {
 }
 
 func (o *Outcome) violationSentence() string { return o.Report.Reasons[0].Sentence }
-
-// doubtAbout tells the violation, and why it does not count.
-func (o *Outcome) doubtAbout(why string) string { return o.violationSentence() + " " + why }
 
 // Judge judges the log of a plan that has just ended. If the log does not show the scene's situation, it gets actualTitle.
 func Judge(scene Scene, l *model.DeliveryLog, began time.Time, missed bool, actualTitle string) *Outcome {

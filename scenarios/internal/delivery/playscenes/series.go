@@ -113,7 +113,6 @@ type Series struct {
 	excused           []string          // the titles of the scenes with an excused violation
 	ruledOut          map[string]string // by title, see [Outcome.RuledOut]
 	unfired           []Scene           // their fault did not fire, so they have to run again
-	shortWaitDoubts   []string          // see [Series.openDoubts]
 	furtherViolations []string          // of the same batch, as text
 	plans             map[string]bool   // as text, to count the distinct ones
 	early             *Outcome          // see [Series.PlayEarly]; it did not recur

@@ -87,10 +87,10 @@ func (s *Series) doubt(why string) { s.report.Doubts = AppendNew(s.report.Doubts
 
 // withdraw makes a pass partial because of a violation that the kit could not confirm.
 func (s *Series) withdraw(o *Outcome, why string) {
-	s.doubt(o.doubtAbout(why))
+	s.doubt(o.violationSentence() + " " + why)
 	s.report.KeepEvidence(&o.Report)
 	if !o.Shortcuts.Has(SkippedTimers) {
-		s.flaky.Doubts = AppendNew(s.flaky.Doubts, o.doubtAbout(why))
+		s.flaky.Doubts = AppendNew(s.flaky.Doubts, o.violationSentence()+" "+why)
 		s.flaky.KeepEvidence(&o.Report)
 	}
 }
@@ -144,7 +144,6 @@ func (s *Series) keepWithdrawn(o *Outcome) {
 
 func (s *Series) pass() checker.Report {
 	r := s.report
-	r.Doubts = s.openDoubts()
 	if r.Search != nil && search.Gap(r.Search) != "" {
 		r.Gaps = append(r.Gaps, search.Gap(r.Search))
 	}
