@@ -67,7 +67,7 @@ type Mode struct {
 	NewWorkers bool
 	// HoldsStalled gives a stalled job real time before its lease is aged.
 	HoldsStalled bool
-	// WaitsLong gives a job that has met a fault as long as a slow sweeper takes. Unlike Patience, it changes nothing else.
+	// WaitsLong gives a job that has met a fault as long as a slow sweeper takes. Unlike Patience, it leaves the steps of ageing as they are.
 	WaitsLong bool
 	// IsBesideOthers says that plans in other lanes take processor time, so this one measures no time.
 	IsBesideOthers bool

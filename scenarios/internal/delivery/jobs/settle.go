@@ -63,7 +63,6 @@ func (t *Tracker) Settle(ctx context.Context, look func() (Progress, error)) (ov
 	t.areDone = w.progress == Done
 	if w.isLate() {
 		overdue = t.tellWait(limit)
-		t.noteOverdue(limit)
 	}
 	return overdue, w.err
 }
@@ -160,7 +159,8 @@ func (w *wait) endBackOffs(ctx context.Context) {
 func (w *wait) waitInRealTime(ctx context.Context) (limit time.Duration) {
 	p := w.profile
 	limit = p.deferredWork()
-	awaitsSweeper := w.isLate() && (w.isPatient() || w.mode.WaitsLong || p.areSlow.Load())
+	areJobsSlow := p.areSlow.Load() || p.retryLate.Load()
+	awaitsSweeper := w.isLate() && (w.isPatient() || w.mode.WaitsLong || areJobsSlow)
 	if awaitsSweeper {
 		limit = p.sweeperTimeout()
 	}
@@ -173,11 +173,12 @@ func (w *wait) waitInRealTime(ctx context.Context) (limit time.Duration) {
 		return limit
 	}
 
+	if awaitsSweeper && w.mode.WaitsLong {
+		p.announceLongWait()
+	}
 	pollsBegan := time.Now()
 	w.pollWhileRetrying(ctx, limit, awaitsSweeper)
-	if w.mode.WaitsLong && w.progress == Done {
-		w.noteDoneAfter(time.Since(pollsBegan))
-	}
+	w.noteWait(time.Since(pollsBegan), limit)
 	if w.run.Plan.IsUndisturbed() && w.progress == Done && !w.mode.IsBesideOthers {
 		p.Takes = max(p.Takes, time.Since(w.began))
 	}

@@ -19,28 +19,28 @@ func (p *Profile) sweeperTimeout() time.Duration {
 	return max(overAMinute, p.deferredWork())
 }
 
-// JobWait says how the wait for a job that had met a fault has ended.
+// JobWait is how the plan has waited for a job that had met a fault.
 func (t *Tracker) JobWait() playscenes.JobWait { return t.jobWait }
 
-// noteOverdue takes the real time that the plan has given its jobs.
-func (t *Tracker) noteOverdue(limit time.Duration) {
-	if t.hasBrokenJob() && limit < t.profile.sweeperTimeout() {
-		t.jobWait = playscenes.JobCutShort
+// noteWait records a wait in real time that has just ended. If it shows that retries can be late, all later plans wait longer.
+func (w *wait) noteWait(lasted, limit time.Duration) {
+	if !w.hasBrokenJob() {
+		return
+	}
+	p := w.profile
+	w.jobWait = playscenes.JobWait{Lasted: lasted, WasCutShort: w.isLate() && limit < p.sweeperTimeout()}
+	if w.mode.WaitsLong && w.progress == Done && lasted > p.deferredWork() {
+		p.retryLate.Store(true)
+		p.observeLongerWait()
 	}
 }
 
-// noteDoneAfter takes the real time that the plan's jobs have needed.
-func (t *Tracker) noteDoneAfter(waited time.Duration) {
-	if t.hasBrokenJob() && waited > t.profile.deferredWork() {
-		t.jobWait = playscenes.JobLate
-		t.profile.noteSlowJobs()
-	}
-}
-
-// noteSlowJobs gives the jobs of all later plans as long as a slow sweeper takes.
-func (p *Profile) noteSlowJobs() {
-	p.areSlow.Store(true)
+func (p *Profile) observeLongerWait() {
 	p.rig.Observe(fmt.Sprintf("after a fault a job took more than %s, so the kit waited longer", observe.Short(p.deferredWork())))
+}
+
+func (p *Profile) announceLongWait() {
+	p.rig.SayWaiting(p.sweeperTimeout(), "a sweeper takes up the job")
 }
 
 // AwaitSlowSweeper gives an overdue job as long as a slow sweeper takes, and returns the outcome that counts. replay runs the plan
@@ -56,7 +56,8 @@ func (p *Profile) AwaitSlowSweeper(overdue *playscenes.Outcome, replay func(pati
 		}
 	}
 	if !patient.Violated() {
-		p.noteSlowJobs()
+		p.areSlow.Store(true)
+		p.observeLongerWait()
 		return patient, nil
 	}
 
@@ -88,5 +89,5 @@ func (p *Profile) sayWaiting(seen string) {
 	if r.Config.Progress != nil {
 		r.Config.Progress(r.Name + ": so far: " + seen)
 	}
-	r.SayWaiting(p.sweeperTimeout(), "a sweeper takes up the job")
+	p.announceLongWait()
 }

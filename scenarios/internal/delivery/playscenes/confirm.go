@@ -79,7 +79,7 @@ func (c *confirmation) play(ctx context.Context, r rerun) (result, error) {
 	case patiently:
 		return c.playPatiently(ctx)
 	case withLongWait:
-		return c.playWithLongWait(ctx, r.allowed)
+		return c.playWithLongWait(ctx)
 	case withWarmWorkers:
 		fails, err := s.failsUnder(ctx, WarmsWorkers, c.first, ReusedWorkers)
 		return failedIf(fails), err

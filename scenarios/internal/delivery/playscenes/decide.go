@@ -20,7 +20,7 @@ func next(e evidence) step {
 	switch { // Does it happen again, alone and without shortcuts?
 	case e.endsWith(alone, timedOut):
 		return play(patiently)
-	case e.has(alone, failed), e.has(patiently, failed):
+	case e.has(alone, failed), e.has(patiently, failed), e.has(withLongWait, failed):
 		return step{ending: replayCounts}
 	case e.has(patiently, passed) && !e.isProved: // it only needed more time
 		return step{ending: replayCounts}
@@ -29,7 +29,9 @@ func next(e evidence) step {
 	case e.has(withLongWait, wasLate): // the first run has only given up too early
 		return step{ending: goOn}
 	case e.hadShortWait && !e.isProved && e.count(withLongWait) == 0:
-		return step{rerun: rerun{kind: withLongWait, allowed: e.suspects()}}
+		return play(withLongWait)
+	case e.has(withLongWait, timedOut):
+		return withdraw(jobOverdueAgain)
 	case e.has(withWarmWorkers, failed): // production has such workers, so keeping them is not to blame
 		return unconfirmed(onlyWithWarmWorkers)
 	case e.taken.Has(KeptJobWorkers) && e.count(withWarmWorkers) < controlRuns:
@@ -141,6 +143,7 @@ const (
 	sharedConnections = "But the workers use each other's connections, so the crash of one hits all; " +
 		"keep them in the function that opens the handler, and not in a variable of the package"
 	jobOverdueOnce    = "That did not happen again. Does the job depend on chance, or need more time than DeferredWork now and then?"
+	jobOverdueAgain   = "A rerun passed, but another one failed even with a longer wait. Does the job depend on chance?"
 	onceWithAgedData  = "That happened with aged data, and not in the runs without shortcuts"
 	onceWithShortcuts = "The kit had taken shortcuts, but control runs did not show them to be the cause. " +
 		"Does the code depend on chance, or on something that it keeps from earlier messages?"

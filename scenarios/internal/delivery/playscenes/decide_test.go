@@ -12,7 +12,7 @@ func possibleResults(kind rerunKind) []result {
 	case alone, sideBySide:
 		return []result{passed, failed, timedOut}
 	case withLongWait:
-		return []result{passed, failed, wasLate, broken}
+		return []result{passed, failed, timedOut, wasLate}
 	case withSuspects, withFewerSuspects:
 		return []result{passed, failed, broken}
 	}
@@ -98,7 +98,7 @@ func TestAllEvidenceHasASoundConclusion(t *testing.T) {
 	endings := map[ending]int{}
 	check := func(c conclusion) {
 		endings[c.ending]++
-		hasFailedAlone := c.has(alone, failed) || c.has(patiently, failed)
+		hasFailedAlone := c.has(alone, failed) || c.has(patiently, failed) || c.has(withLongWait, failed)
 		canBlameKit := c.restsOnTime() || c.took(ReusedWorkers|Aged|SpeedOnly)
 		switch {
 		case c.count(alone) == 0:
@@ -109,6 +109,8 @@ func TestAllEvidenceHasASoundConclusion(t *testing.T) {
 			t.Fatalf("the code is accused, although the kit or the machine may be at fault: %+v", c)
 		case c.allowsCompletePass() && !c.hasControlRun():
 			t.Fatalf("the pass is complete without a control run: %+v", c)
+		case c.allowsCompletePass() && c.has(withLongWait, timedOut):
+			t.Fatalf("a job is excused, although it was missing without shortcuts and with all the time: %+v", c)
 		case c.allowsCompletePass() && c.isProved && !c.repeatsWithShortcuts():
 			t.Fatalf("proved harm is excused, although no shortcut has caused it again: %+v", c)
 		case c.cause.Has(ReusedWorkers), c.cause&^c.taken != NoShortcuts:

@@ -35,7 +35,7 @@ type violation struct {
 // rerun is a further run, with its result.
 type rerun struct {
 	kind    rerunKind
-	allowed Shortcuts // for withLongWait, withSuspects and withFewerSuspects
+	allowed Shortcuts // for withSuspects and withFewerSuspects
 	result  result
 }
 
@@ -48,7 +48,7 @@ const (
 	alone rerunKind = iota + 1
 	// patiently repeats a plan that has timed out alone, and gives it all the time that the test allows.
 	patiently
-	// withLongWait repeats a plan whose job was overdue once, to see whether chance makes that job late.
+	// withLongWait repeats a plan whose job was overdue once, to see whether chance makes that job late. It takes no shortcut.
 	withLongWait
 	// withWarmWorkers gives the plan job workers that have handled a message, and takes no other shortcut.
 	withWarmWorkers
@@ -74,7 +74,7 @@ const (
 	failed
 	// timedOut says that a message did not end in time. For a rerun of several plans, the plan has then passed alone.
 	timedOut
-	// wasLate says that the plan has passed, and would have timed out with the wait of the first run.
+	// wasLate says that the plan has passed, and its job has needed more time than the first run gave it.
 	wasLate
 	// broken says that the kit could not make a control run.
 	broken
@@ -86,7 +86,7 @@ func (s *Series) evidenceOf(o *Outcome) evidence {
 		isProved:       o.IsProof(),
 		needsHeartbeat: o.Log.Has(model.RenewsClaims),
 		hasOverdueJob:  o.Log.Has(model.JobOverdue),
-		hadShortWait:   o.JobWait == JobCutShort,
+		hadShortWait:   o.JobWait.WasCutShort,
 		taken:          o.Shortcuts,
 		optional:       s.Optional,
 		examined:       s.examined,

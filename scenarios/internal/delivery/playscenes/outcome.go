@@ -28,13 +28,12 @@ type Outcome struct {
 	ByNumber *plan.Plan
 	// Shortcuts are those that the run has taken.
 	Shortcuts Shortcuts
-	// JobWait says how the wait for a job that had met a fault has ended.
-	JobWait JobWait
 	// Forgot says that a late duplicate went the way of a new message, although the watches show no second effect.
 	Forgot bool
 	// Unmoved tells of times that the code has read, and that ageing does not move; empty: there are none.
 	Unmoved string
 	Crash   observe.AfterCrash
+	JobWait JobWait
 
 	excused       bool // its report says why a violation does not count
 	isUnconfirmed bool // a lost or doubled effect did not recur, maybe because it needs an order that only the search can force
