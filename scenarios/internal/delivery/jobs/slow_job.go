@@ -17,11 +17,13 @@ func (t *Tracker) restAfterPause(ctx context.Context) error {
 	if !t.expectsOvertaking() {
 		return t.Rest(ctx)
 	}
-	t.awaitSlowJob(ctx)
+	wasSilent := t.awaitSlowJob(ctx)
 	if err := t.Rest(ctx); err != nil {
 		return err
 	}
-	t.profile.rig.NotCheckedIf(t.owesNextStop(), "a slow job that overtakes its handler: a job had begun and stayed silent, so a scene let the handler go on")
+	hasHandlerReturned := len(t.runningDeliveries()) == 0 // its held request has timed out
+	staysBehind := t.owesNextStop() || (wasSilent && hasHandlerReturned)
+	t.profile.rig.NotCheckedIf(staysBehind, "a slow job that overtakes its handler: in a scene, a job had begun and stayed silent until the handler went on")
 	return nil
 }
 
@@ -34,10 +36,14 @@ func (t *Tracker) expectsOvertaking() bool {
 }
 
 // awaitSlowJob gives a job the time that a scene allows for a slow server. The job may also have given up, and the held request
-// may time out meanwhile. So a scene that has needed this wait runs once more without it.
-func (t *Tracker) awaitSlowJob(ctx context.Context) {
+// may time out meanwhile. So a scene that has needed this wait runs once more without it. wasSilent is from the last look at which
+// the handler had not returned.
+func (t *Tracker) awaitSlowJob(ctx context.Context) (wasSilent bool) {
 	group := t.run.Group
 	t.run.Poll(ctx, func(clock *timeout.Stopwatch) bool {
+		if len(t.runningDeliveries()) > 0 {
+			wasSilent = t.owesNextStop()
+		}
 		if t.AreAtRest() {
 			if !t.owesNextStop() {
 				return true
@@ -46,6 +52,7 @@ func (t *Tracker) awaitSlowJob(ctx context.Context) {
 		}
 		return clock.Total > batchedMarkDelay+group.ExtraWait
 	})
+	return wasSilent
 }
 
 // owesNextStop reports whether the first job of the plan has begun as a clean job does, and has not come to the next stop of such a
