@@ -160,7 +160,8 @@ func (w *wait) waitInRealTime(ctx context.Context) (limit time.Duration) {
 	p := w.profile
 	limit = p.deferredWork()
 	areJobsSlow := p.areSlow.Load() || p.retryLate.Load()
-	awaitsSweeper := w.isLate() && (w.isPatient() || w.mode.WaitsLong || areJobsSlow)
+	waitsLong := w.isPatient() || w.mode.WaitsLong || areJobsSlow
+	awaitsSweeper := w.isLate() && waitsLong
 	if awaitsSweeper {
 		limit = p.sweeperTimeout()
 	}
