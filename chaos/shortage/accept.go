@@ -5,6 +5,7 @@ import (
 	"time"
 )
 
+// acceptRetryInterval is a timer, because the system gives no notice when a shortage ends. Closing the listener ends the retries.
 const acceptRetryInterval = 10 * time.Millisecond
 
 // Accept waits for a connection. During a shortage it notes that, and tries again. A listener that nobody serves any more would make
