@@ -40,7 +40,7 @@ func (r *Report) Outcome() string {
 		text = "the watched results equalled those of clean single deliveries"
 	}
 	text += r.exceptWithdrawn()
-	if slices.ContainsFunc(r.Accepted, func(a AcceptedRisk) bool { return a.Steps != "" }) {
+	if neededRisk(r) {
 		text += " unless an accepted risk came true"
 	}
 	if r.Effects.None > 0 {

@@ -71,7 +71,7 @@ func importRules() []importRule {
 		{"checker/internal/advise", own("model", "checker/internal/wording", "checker/internal/messagelog", "checker/internal/tell")},
 		{"checker", append(own("model", "checker/internal/..."), "github.com/anishathalye/porcupine")},
 		{"checker/inputfile", own("model/textfile")},
-		{"checker/page", own("checker", "model")},
+		{"checker/page", own("checker", "checker/internal/wording", "model")},
 		{"chaos", own("chaos/broker", "chaos/proxy")},
 		{"chaos/broker", own("model")},
 		{"chaos/internal/pgpool", own("chaos/internal/wire")},

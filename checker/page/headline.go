@@ -141,9 +141,6 @@ func why(r *checker.Report) []sentence {
 		if r.Limit != "" {
 			all = append(all, plain(visible(r.Limit)))
 		}
-		if _, but, found := strings.Cut(r.Outcome(), ", "); found && r.Verdict == checker.Pass && r.OfHandler() {
-			all = append(all, plain(capital(but)+"."))
-		}
 		return append(all, plain(amounts(r)))
 	}
 	isLog := model.IsDeliveryLog(r.History)

@@ -79,7 +79,7 @@ func TestPageNamesCommandAndOtherFailures(t *testing.T) {
 
 func TestPageOfPassOfHandler(t *testing.T) {
 	html := rendered(t, &checker.Report{Scenario: "handler", Verdict: checker.Pass, Counts: checker.Counts{Plans: 63, Unavoidable: 2}})
-	for _, want := range []string{`<strong class="good">PASS</strong>`, "Each message had its effect exactly once.", "Apart from 2 repeated effects", "63 plans: "} {
+	for _, want := range []string{`<strong class="good">PASS</strong>`, "Each message had its effect exactly once.", "exactly once, apart from 2 repeated effects", "63 plans, "} {
 		if !strings.Contains(html, want) {
 			t.Errorf("the page lacks %q", want)
 		}

@@ -28,6 +28,7 @@ type view struct {
 	Violated, Passed bool
 	Tag, Name        string // the invariant or the verdict; the store and its test
 	Headline         []part
+	EffectCount      []string
 	Why              []sentence
 	RunAgain, Plan   string
 	Text             string // for a bug report, for printers, and for browsers without scripts
@@ -50,6 +51,7 @@ func HTML(r *checker.Report) ([]byte, error) {
 	}
 	v := view{Failure: f, Violated: r.Verdict == checker.Violated, Passed: r.Verdict == checker.Pass, IsHandler: r.OfHandler(), Tag: tagOf(r), Name: nameOf(r), RunAgain: r.RunAgain, Plan: r.Plan}
 	v.Headline, v.Why = headline(r, t, f), why(r)
+	v.EffectCount = r.EffectCount()
 	if unreadable != nil {
 		v.Why = append(v.Why, sentence{Parts: []part{{Text: unreadable.Error()}}})
 	}

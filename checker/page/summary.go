@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/internal/wording"
 )
 
 // section is one table about what a run tried.
@@ -31,14 +32,24 @@ func summary(r *checker.Report) []section {
 	return slices.DeleteFunc(append(all, tried(r)...), func(s section) bool { return s.Title == "" })
 }
 
-// amounts says in a sentence how much happened.
+// amounts says in a sentence how much happened. For a store it covers all tiers, unlike the effect count.
 func amounts(r *checker.Report) string {
 	c := &r.Counts
-	text := fmt.Sprintf("%s: %s of %s, with %s", count(c.Plans, "plan", "plans"), count(c.Operations, "delivery", "deliveries"), count(c.Keys, "message", "messages"), count(c.Faults, "fault", "faults"))
-	if !r.OfHandler() {
-		text = fmt.Sprintf("%s for %s, with %s, %s by workers that had lost their claim, %s and %s",
-			count(c.Operations, "call", "calls"), count(c.Keys, "message", "messages"), count(c.Takeovers, "takeover", "takeovers"),
-			count(c.Stale, "call", "calls"), count(c.Unseen, "lost reply", "lost replies"), count(c.Faults, "fault", "faults"))
+	plans := count(c.Plans, "plan", "plans")
+	faults := count(c.Faults, "fault", "faults")
+	var text string
+	switch {
+	case !r.OfHandler():
+		text = fmt.Sprintf("All tiers together: %s, with %s, %s by workers that had lost their claim, and %s",
+			count(c.Operations, "call", "calls"), count(c.Takeovers, "takeover", "takeovers"),
+			count(c.Stale, "call", "calls"), count(c.Unseen, "lost reply", "lost replies"))
+		if c.ChaosFaults == 0 || r.Verdict != checker.Pass { // otherwise the effect count has the faults
+			text += ", under " + faults
+		}
+	case r.Verdict == checker.Pass: // the effect count has the deliveries
+		text = fmt.Sprintf("%s, with %s", plans, faults)
+	default:
+		text = fmt.Sprintf("%s: %s of %s, with %s", plans, count(c.Operations, "delivery", "deliveries"), count(c.Keys, "message", "messages"), faults)
 	}
 	return fmt.Sprintf("%s. Seed %d.", text, r.Seed)
 }
@@ -47,16 +58,7 @@ func count(n int, one, many string) string {
 	if n == 1 {
 		return "1 " + one
 	}
-	return number(n) + " " + many
-}
-
-// number separates thousands.
-func number(n int) string {
-	digits := strconv.Itoa(n)
-	for at := len(digits) - 3; at > 0; at -= 3 {
-		digits = digits[:at] + "," + digits[at:]
-	}
-	return digits
+	return wording.Grouped(n) + " " + many
 }
 
 // shortfalls says what a partial pass lacks.
@@ -231,7 +233,7 @@ func coverage(r *checker.Report) section {
 func toxics(r *checker.Report) (s section) {
 	for _, name := range slices.Sorted(maps.Keys(r.Toxics)) {
 		s.Title = "Requests that each network fault hit in flight"
-		s.Rows = append(s.Rows, []cell{{Text: name}, {Text: number(r.Toxics[name]), Class: "number"}})
+		s.Rows = append(s.Rows, []cell{{Text: name}, {Text: wording.Grouped(r.Toxics[name]), Class: "number"}})
 	}
 	return s
 }
@@ -258,7 +260,7 @@ func situations(r *checker.Report) section {
 	}
 	bounds := slices.SortedStableFunc(slices.Values(r.Bounds), func(a, b checker.Bound) int { return cmp.Compare(a.Plans, b.Plans) })
 	for _, b := range bounds {
-		s.Rows = append(s.Rows, []cell{{Text: b.What}, {Text: number(b.Plans), Class: "number"}, {Text: fmt.Sprintf("%.2g\u00a0%%", 100*b.Below), Class: "number"}})
+		s.Rows = append(s.Rows, []cell{{Text: b.What}, {Text: wording.Grouped(b.Plans), Class: "number"}, {Text: fmt.Sprintf("%.2g\u00a0%%", 100*b.Below), Class: "number"}})
 	}
 	return s
 }

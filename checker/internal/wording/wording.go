@@ -113,3 +113,14 @@ func Printable(text string) string {
 		return ' '
 	}, text)
 }
+
+// Counted writes a number with its regular noun, such as "1 plan" or "1,200 plans".
+func Counted(n int, noun string) string { return Grouped(n) + " " + Plural(n, noun) }
+
+// Grouped writes 11870 as 11,870.
+func Grouped(n int) string {
+	if n < 1000 {
+		return strconv.Itoa(n)
+	}
+	return fmt.Sprintf("%s,%03d", Grouped(n/1000), n%1000)
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/output/report"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // The file is a report of TestPostgres in package scenarios, cut down to the fields that a summary reads.
@@ -136,6 +137,14 @@ func TestSummaryClaimsOnlyWhatWasCounted(t *testing.T) {
 			"messages that needed an accepted risk are not counted", "held or DONE\n",
 		},
 		{
+			"a release that counted no deliveries", committed(checker.MatrixCell{Messages: 10, Once: 10}),
+			"the chaos tier delivered 10 messages\n", "0 times",
+		},
+		{
+			"a release without a list of waivers", func(r *checker.Report) { r.Unchecked[0].Why = "waived: one worker" },
+			"held or DONE, except under a waiver", "survived",
+		},
+		{
 			"no chaos tier", func(r *checker.Report) { r.Matrix = nil },
 			"only the chaos tier counts effects", "exactly once",
 		},
@@ -148,6 +157,24 @@ func TestSummaryClaimsOnlyWhatWasCounted(t *testing.T) {
 		c.change(&r)
 		if text := report.Summary(&r); !strings.Contains(text, c.want) || strings.Contains(text, c.untrue) {
 			t.Errorf("%s: want %q and no %q in\n%s", c.name, c.want, c.untrue, text)
+		}
+	}
+}
+
+// Package checker cannot import package plan, so it spells these names itself.
+func TestEffectCountKnowsNamesOfPlans(t *testing.T) {
+	for _, mode := range []plan.EffectMode{plan.Committed, plan.InInbox, plan.ByConsumer} {
+		r := passByKey()
+		r.Matrix = checker.Matrix{{EffectMode: string(mode), FaultClass: string(plan.ClassNetwork), Faults: 1, Messages: 200, Once: 200}}
+		const want = "each committed effect happened exactly once: 200 of 200; 200 of 200 under toxiproxy"
+		if text := report.Summary(&r); !strings.Contains(text, want) {
+			t.Errorf("%s: want %q in\n%s", mode, want, text)
+		}
+	}
+	for _, class := range []plan.FaultClass{plan.ClassServerCrash, plan.ClassServerRestart, plan.ClassFailover} {
+		r := checker.Report{Facts: []string{"loses-on-crash=yes"}, Scope: &checker.Scope{FaultClasses: []string{string(class)}}}
+		if !r.ExcusesHarm() {
+			t.Errorf("%s cannot lose data", class)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
@@ -14,7 +15,7 @@ func Summary(r *checker.Report) string {
 	lines := slices.Concat(
 		[]string{headline(r)},
 		whyPartial(r),
-		effectCount(r),
+		r.EffectCount(),
 		survived(r),
 		untestedFaults(r),
 		caveats(r),
@@ -37,7 +38,8 @@ func headline(r *checker.Report) string {
 		words = append(words, fmt.Sprint("accepted risks: ", n))
 	}
 	words = append(words, counted(r.Counts.Plans, "plan"))
-	if addUp(r.Matrix).Messages == 0 { // otherwise the effect count has the faults
+	ranChaos := slices.ContainsFunc(r.Matrix, func(c checker.MatrixCell) bool { return c.Messages > 0 })
+	if !ranChaos { // otherwise the effect count has the faults
 		words = append(words, counted(r.Counts.Faults, "fault"))
 	}
 	parts := []string{r.Store + ": " + strings.Join(words, ", ")}
@@ -97,7 +99,8 @@ func allowed(r *checker.Report) (lines []string) {
 	for _, w := range r.Waivers {
 		lines = append(lines, fmt.Sprintf("waived %s (%q), which allows %s", w.Invariant, w.Reason, w.Invariant.Harm()))
 	}
-	if r.Counts.AcceptedFromOthers > 0 && hasFact(r, "completes-by-key") {
+	completesByKey := slices.ContainsFunc(r.Facts, func(fact string) bool { return strings.HasPrefix(fact, "completes-by-key=") })
+	if r.Counts.AcceptedFromOthers > 0 && completesByKey {
 		lines = append(lines, fmt.Sprintf("CompletesByKey allowed a late worker to complete its successor's message, in %d of %d tries",
 			r.Counts.AcceptedFromOthers, r.Counts.CompletedByOthers))
 	}
@@ -110,4 +113,20 @@ func pointToPage(r *checker.Report) string {
 		return pageContent + ": " + fileURL(path)
 	}
 	return pageContent + "; EFFECTONCE_OUT=folder writes it"
+}
+
+// counted writes a number with its noun, such as "1 plan" or "1,200 plans".
+func counted(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return grouped(n) + " " + noun + "s"
+}
+
+// grouped writes 11870 as 11,870.
+func grouped(n int) string {
+	if n < 1000 {
+		return strconv.Itoa(n)
+	}
+	return fmt.Sprintf("%s,%03d", grouped(n/1000), n%1000)
 }

@@ -19,7 +19,7 @@ func survived(r *checker.Report) []string {
 	switch {
 	case faults == nil:
 		return nil
-	case sawHarm(r):
+	case r.ExcusesHarm():
 		return []string{"tried: " + strings.Join(faults, ", ")}
 	}
 	return []string{"survived: " + strings.Join(faults, ", ")}

@@ -25,7 +25,7 @@ func warning(r *checker.Report) string {
 		if strings.HasPrefix(text, "a restart before the first commit") {
 			return "not checked: " + text
 		}
-		if strings.HasPrefix(text, observedCap) {
+		if strings.HasPrefix(text, "cap: the store forgot") {
 			return text
 		}
 	}
