@@ -31,5 +31,6 @@
 // To see whether a passing test would notice a bug, call [SelfCheck]. It plants known bugs in your code, and fails if one stays
 // unnoticed.
 //
-// The package imports rapid, which registers flags of its own (-rapid.*) in the test binary. They have no effect here.
+// The package imports rapid, which registers flags of its own (-rapid.*) in the test binary. -rapid.seed gives the seed
+// if neither [Seed] nor EFFECTONCE_SEED does. The other flags apply only to your own properties.
 package scenarios

@@ -11,7 +11,7 @@ import (
 // whatever the test says.
 type Option = config.Option
 
-// Seed fixes the random plans. Without it, each run uses a new seed and prints it.
+// Seed fixes the random plans. Without it, a run takes -rapid.seed, or else a new seed, and prints it.
 func Seed(seed uint64) Option {
 	return func(c *config.Config) { c.Seed, c.HasSeed = seed, true }
 }

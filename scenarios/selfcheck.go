@@ -40,6 +40,7 @@ func SelfCheck(t *testing.T, h Harness, opts ...Option) {
 		t.Logf("%s: no SelfCheck, because the settings ask for one plan or one history", h.Name)
 		return
 	}
+	noteRapidChecks(t, h.Name)
 	for _, note := range c.IdleOptions(tierOf(&h)) {
 		t.Logf("%s: %s", h.Name, note)
 	}

@@ -41,6 +41,7 @@ func Test(t *testing.T, h Harness, opts ...Option) {
 			liveLine(t)(h.Name + ": " + line)
 		}
 	}
+	noteRapidChecks(t, h.Name)
 	logDeadRuns(t, c)
 	if err := report.Begin(c, h.Name, t.Name(), artifactDir(t)); err != nil {
 		t.Fatal(err)
@@ -73,6 +74,14 @@ func Test(t *testing.T, h Harness, opts ...Option) {
 		return
 	}
 	t.Log(summary)
+}
+
+// noteRapidChecks prints that rapid's number of checks does not size this test. The kit leaves that number to the user's own
+// properties, whose checks cost far less than a plan.
+func noteRapidChecks(t *testing.T, name string) {
+	if config.HasRapidChecks() {
+		liveLine(t)(name + ": -rapid.checks does not apply to this test; set EFFECTONCE_PLANS, EFFECTONCE_BUDGET or EFFECTONCE_DURATION")
+	}
 }
 
 // logDeadRuns logs which earlier runs of this test died. Nobody reads the log of a test that passes without -v, so the next

@@ -102,6 +102,7 @@ func New(options []Option, short bool) (*Config, error) {
 			s.Set(c, value)
 		}
 	}
+	c.takeRapidSeed()
 	c.refuseUnknown(os.Environ())
 	c.checkTiers()
 	c.checkShard()

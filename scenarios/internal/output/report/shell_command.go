@@ -78,7 +78,7 @@ func variablesOfRun() string {
 func ownFlags() []string {
 	var names []string
 	flag.Visit(func(f *flag.Flag) {
-		if !strings.HasPrefix(f.Name, "test.") {
+		if !strings.HasPrefix(f.Name, "test.") && !strings.HasPrefix(f.Name, "rapid.") {
 			names = append(names, "-"+f.Name)
 		}
 	})
