@@ -178,6 +178,7 @@ func importRules() []importRule {
 		{"scenarios/internal/fixture/correct/...", own("model", "adapters")},
 		{"scenarios/internal/fixture/testharness", own("model", "checker", "ci/testlevel", "adapters", "adapters/namespaces", "adapters/memory", "scenarios", "scenarios/internal/config", "adapters/broken")},
 		{"scenarios/internal/fixture/testservers", append(own("model", "adapters/..."), pgx)},
+		{"scenarios/internal/fixture/examples", own("scenarios/internal/config")},
 		{"scenarios/internal/fixture/observed", nil},
 		{"scenarios/internal/fixture/frameworks", nil},
 		{"scenarios/internal/fixture/handlers", nil},

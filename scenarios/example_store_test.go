@@ -8,11 +8,14 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/examples"
 )
 
 // This store claims a message by its key alone. It cannot refuse a worker that comes back after its lease, so the test has to
 // accept that risk.
 func ExampleByKey() {
+	defer examples.IgnoreSettings()() // leave this line out of your code
+
 	const window = 24 * time.Hour
 	harness := scenarios.InMemory(func() scenarios.Store {
 		var mu sync.Mutex
@@ -46,6 +49,8 @@ func ExampleByKey() {
 
 // Each claim of this store has a new token, so Complete can refuse a worker whose message was taken over.
 func ExampleByClaim() {
+	defer examples.IgnoreSettings()() // leave this line out of your code
+
 	type record struct {
 		token      int
 		leaseUntil time.Time
@@ -88,6 +93,8 @@ func ExampleByClaim() {
 // One call checks and marks the message, and the work follows. A crash between the two loses the message, so the test has to
 // accept that risk.
 func ExampleMarker() {
+	defer examples.IgnoreSettings()() // leave this line out of your code
+
 	harness := scenarios.InMemory(func() scenarios.Store {
 		var marks sync.Map
 		return scenarios.Marker{
@@ -109,6 +116,8 @@ func ExampleMarker() {
 // An inbox records the message together with its effect. Here a mutex joins the two. On a database, a transaction does that, and
 // Once calls c.ApplyTx.
 func ExampleInbox() {
+	defer examples.IgnoreSettings()() // leave this line out of your code
+
 	harness := scenarios.InMemory(func() scenarios.Store {
 		var mu sync.Mutex
 		done := map[string]bool{}

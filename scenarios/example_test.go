@@ -7,10 +7,13 @@ import (
 	"github.com/effectonce/effectonce/adapters/memory"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/examples"
 )
 
 // Explore checks a store in a program that is not a test. The options keep this example quick.
 func ExampleExplore() {
+	defer examples.IgnoreSettings()() // leave this line out of your code
+
 	spaces := scenarios.PerNamespace(func() *memory.Space { return memory.New(memory.Options{}) })
 	harness := scenarios.Harness{
 		Name: "shop",
@@ -34,6 +37,8 @@ func ExampleExplore() {
 
 // DeliveryExperiment shows how many duplicates lost acknowledgements cause, with and without your store.
 func ExampleDeliveryExperiment() {
+	defer examples.IgnoreSettings()() // leave this line out of your code
+
 	spaces := scenarios.PerNamespace(func() *memory.Space { return memory.New(memory.Options{}) })
 	harness := scenarios.Harness{
 		Name: "shop",

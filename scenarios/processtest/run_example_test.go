@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/ci/testlevel"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/examples"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
 )
 
@@ -14,6 +15,7 @@ var testOfExample *testing.T
 
 func TestExample(t *testing.T) {
 	testlevel.Long(t, "it starts and kills real processes many times")
+	t.Cleanup(examples.IgnoreSettings())
 	pgtest.Database[string](t, "") // skips this test without a server; the Example would fail
 	if program := python(t, "flask, psycopg2"); filepath.IsAbs(program) {
 		t.Setenv("PATH", filepath.Dir(program)+string(os.PathListSeparator)+os.Getenv("PATH"))

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/ci/testlevel"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/examples"
 	"github.com/effectonce/effectonce/scenarios/redistest"
 )
 
@@ -12,6 +13,7 @@ var testOfExample *testing.T
 
 func TestExample(t *testing.T) {
 	testlevel.CI(t, "it plays a whole test on a real server")
+	t.Cleanup(examples.IgnoreSettings())
 	redistest.Database(t) // skips this test without a server; the Example would fail
 	testOfExample = t
 	Example()
