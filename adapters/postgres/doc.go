@@ -65,6 +65,25 @@
 //
 // All other exec modes work, even the simple protocol. The package never retries a call or a statement.
 //
+// # Behind a pooler
+//
+// [Open] and [OpenInbox] detect a pooler such as pgbouncer, and switch to pgx's mode cache_describe. It needs no
+// prepared statements, and encodes the arguments of your statements as a direct connection does. For a pool of your
+// own, put default_query_exec_mode=cache_describe into the DSN.
+//
+// If the DSN names exec or simple_protocol, that mode stays. Then pass JSON as a string, because pgx sends each []byte
+// as bytea: a jsonb column refuses it, and a text column stores its hex digits.
+//
+// # Failover
+//
+// The pool replaces lost connections by itself. Put target_session_attrs=read-write into the DSN, so that it never
+// connects to a standby.
+//
+// A failover loses the commits that the standby had not received, and a lost claim's token may be given again. A
+// synchronous standby leaves one gap. If a call's context ends while its commit waits for the standby, the call fails,
+// but the commit can become visible on the primary. The next delivery is then a duplicate, and is acknowledged. If the
+// primary fails before the standby has caught up, that message is lost together with its effect.
+//
 // # Concurrency
 //
 // Each call sets READ COMMITTED for its own transaction, whatever the session's default is. Under a stricter level

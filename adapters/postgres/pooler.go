@@ -8,25 +8,31 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
+// defaultDescriptionCache is pgx's default for description_cache_capacity.
+const defaultDescriptionCache = 512
+
 // adaptToPooler makes a pool work behind a pooler such as pgbouncer. There each transaction may get another session, which
-// lacks the prepared statements. So the pool switches to a mode without them once it has detected a pooler. Call it after
+// lacks the prepared statements. So the pool switches to cache_describe once it has detected a pooler. Call it after
 // lookInsteadOfPing.
+//
+// The mode also applies to the user's statements in CommitTx and ApplyTx, so it must encode arguments as pgx's default does.
+// The mode exec does not: it guesses a parameter's type from the Go value, and writes a []byte as hex into a text column.
 func adaptToPooler(config *pgxpool.Config) {
 	mode := config.ConnConfig.DefaultQueryExecMode
 	if mode == pgx.QueryExecModeExec || mode == pgx.QueryExecModeSimpleProtocol {
-		return // these modes keep no prepared statements
+		return // the user has chosen a mode that keeps no prepared statements
 	}
 	var direct, pooled atomic.Bool // what a new connection has found
 	afterConnect := config.AfterConnect
 	prepareConn := config.PrepareConn
 	config.BeforeConnect = func(_ context.Context, c *pgx.ConnConfig) error {
 		if pooled.Load() {
-			c.DefaultQueryExecMode = pgx.QueryExecModeExec
+			useCacheDescribe(c)
 		}
 		return nil
 	}
 	config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
-		if !direct.Load() && conn.Config().DefaultQueryExecMode != pgx.QueryExecModeExec {
+		if !direct.Load() && !usesCacheDescribe(conn.Config()) {
 			found, err := isBehindPooler(ctx, conn)
 			if err != nil {
 				return err
@@ -48,6 +54,18 @@ func adaptToPooler(config *pgxpool.Config) {
 		}
 		return prepareConn(ctx, conn)
 	}
+}
+
+// useCacheDescribe also turns on the cache that the mode needs, because a DSN for a pooler often turns pgx's caches off.
+func useCacheDescribe(c *pgx.ConnConfig) {
+	c.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
+	if c.DescriptionCacheCapacity <= 0 {
+		c.DescriptionCacheCapacity = defaultDescriptionCache
+	}
+}
+
+func usesCacheDescribe(c *pgx.ConnConfig) bool {
+	return c.DefaultQueryExecMode == pgx.QueryExecModeCacheDescribe && c.DescriptionCacheCapacity > 0
 }
 
 // isBehindPooler compares the session's process id with the one from the login. A pooler invents the latter.
