@@ -6,6 +6,8 @@
 //   - [DeliveryLog]: the same for a handler, a loop or a relay.
 //   - [Step] and [Possible]: the answers that a correct store may give.
 //
+// Read reference.go first. It has the transitions of a correct store on one screen.
+//
 // The package imports only the standard library and does no I/O, so any store, checker or recorder can use it.
 // Its functions keep no state and are safe for concurrent use.
 package model
