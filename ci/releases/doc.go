@@ -10,5 +10,8 @@
 // The folder fdc246f7 also has only what that release added. The histories of the store "by hand" and the logs of the handler "h"
 // are made up in its tests, and then judged and printed by its code. It changed no table, Redis key or field of an experiment.
 //
+// The same holds for the folder 57d6024a, whose histories.txt and logs.txt have made-up inputs. Its folder skips is the part of
+// an EFFECTONCE_OUT below the import path, because the gate relates a skip file to the runs beside it.
+//
 // Never write these files anew. Add a folder for the next release instead.
 package releases

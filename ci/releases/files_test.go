@@ -32,6 +32,16 @@ func stored(t *testing.T, name string) string {
 	return string(text)
 }
 
+// storedEntries splits the file of each release at its empty lines.
+func storedEntries(t *testing.T, name string, releases ...string) (entries []string) {
+	t.Helper()
+	for _, release := range releases {
+		text := strings.TrimSpace(stored(t, release+"/"+name))
+		entries = append(entries, strings.Split(text, "\n\n")...)
+	}
+	return entries
+}
+
 // decoded reads a JSON file, and checks that T has kept each of its values.
 func decoded[T any](t *testing.T, name string) (value T) {
 	t.Helper()
@@ -86,6 +96,7 @@ func TestStoredFailuresFailAgain(t *testing.T) {
 		})
 	}
 	both := []string{"plan.txt", "kept-plan.txt"}
+	lateWorker := []scenarios.Option{scenarios.Accept(scenarios.LateWorker, "handlers time out first")}
 	for _, c := range []struct {
 		run     string
 		plans   []string
@@ -105,6 +116,9 @@ func TestStoredFailuresFailAgain(t *testing.T) {
 		{"fdc246f7/batch", []string{"plan.txt"}, readsFirstResult, nil},
 		{"fdc246f7/pipeline", []string{"plan.txt"}, claimsInPipeline, nil},
 		{"fdc246f7/findings", []string{"plan.txt"}, releasesByKey, nil},
+		{"57d6024a/status", []string{"plan.txt"}, answersFirst, nil},
+		{"57d6024a/deadline", both, grantsAfterTimeout, lateWorker},
+		{"57d6024a/effect", []string{"plan.txt"}, completesTwice, lateWorker},
 	} {
 		t.Run(c.run, func(t *testing.T) {
 			then := decoded[checker.Report](t, c.run+"/report.json")
@@ -138,8 +152,7 @@ func verdictLine(r checker.Report) string {
 
 // The line before each log has the verdict and the invariants that its release found.
 func TestStoredLogsKeepTheirVerdicts(t *testing.T) {
-	logs := stored(t, "d8dfd00/logs.txt") + "\n" + stored(t, "b2cd4b3/logs.txt") + "\n" + stored(t, "fdc246f7/logs.txt")
-	for entry := range strings.SplitSeq(strings.TrimSpace(logs), "\n\n") {
+	for _, entry := range storedEntries(t, "logs.txt", "d8dfd00", "b2cd4b3", "fdc246f7", "57d6024a") {
 		then, text, _ := strings.Cut(entry+"\n", "\n")
 		log, err := model.ParseDeliveryLog(text)
 		must(t, err)
@@ -151,8 +164,7 @@ func TestStoredLogsKeepTheirVerdicts(t *testing.T) {
 
 // Each verdict depends on a word that its release added to the history.
 func TestStoredHistoriesKeepTheirVerdicts(t *testing.T) {
-	histories := stored(t, "b2cd4b3/histories.txt") + "\n" + stored(t, "fdc246f7/histories.txt")
-	for entry := range strings.SplitSeq(strings.TrimSpace(histories), "\n\n") {
+	for _, entry := range storedEntries(t, "histories.txt", "b2cd4b3", "fdc246f7", "57d6024a") {
 		then, text, _ := strings.Cut(entry+"\n", "\n")
 		history, err := model.Parse(text)
 		must(t, err)
@@ -167,6 +179,7 @@ func TestStoredReportsKeepTheirCompleteness(t *testing.T) {
 	for _, run := range []string{
 		"b2cd4b3/complete", "b2cd4b3/partial", "b2cd4b3/process", "b2cd4b3/rare-fields",
 		"fdc246f7/accepted", "fdc246f7/claims", "fdc246f7/queue", "fdc246f7/withdrawn",
+		"57d6024a/partial", "57d6024a/skips/TestBoth/20261231-082229-mr3jixp3",
 	} {
 		then := decoded[checker.Report](t, run+"/report.json")
 		now := then
@@ -231,6 +244,16 @@ func TestGateReadsStoredRuns(t *testing.T) {
 		"-policy fdc246f7/gate.policy fdc246f7/queue":                  "accepts the risk QueueLosesJob",
 		"-baseline fdc246f7/accepted -fail-if-worse fdc246f7/accepted": "Nothing got worse",
 		"fdc246f7": "8 reports read; 4 pass, 4 violated. Exit code 1.",
+
+		// TestBoth wrote its report before it was skipped, so that report counts.
+		"-complete -require TestBoth 57d6024a/skips":                 "Exit code 0.",
+		"-policy 57d6024a/gate.policy 57d6024a/skips":                "Exit code 2.",
+		"-forbid-skips 57d6024a/skips":                               "shard 2/8 was skipped",
+		"57d6024a/skips":                                             "EFFECTONCE_POSTGRES_DSN is not set",
+		"-complete 57d6024a/partial":                                 "is a partial pass, but",
+		"-baseline 57d6024a/partial -fail-if-worse 57d6024a/partial": "Nothing got worse",
+		"-policy 57d6024a/gate.policy 57d6024a/partial":              "1 report read; 1 pass. Exit code 0.",
+		"57d6024a": "5 reports read; 2 pass, 3 violated",
 	} {
 		cmd := exec.CommandContext(t.Context(), gate, strings.Fields(args)...)
 		cmd.Dir = "testdata"

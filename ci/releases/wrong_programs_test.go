@@ -3,6 +3,8 @@ package releases_test
 import (
 	"context"
 	"errors"
+	"net/http"
+	"net/http/httptest"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -21,7 +23,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/redistest"
 )
 
-// The stored failures of d8dfd00, b2cd4b3 and fdc246f7 are those of these programs.
+// The stored failures of d8dfd00 and of each later release are those of these programs.
 
 const ordersTable = `CREATE TABLE orders (id text)`
 
@@ -218,6 +220,62 @@ func releasesByKey(*testing.T) scenarios.Harness {
 				defer mu.Unlock()
 				delete(ends, c.Key())
 				return nil
+			},
+		}
+	})
+}
+
+// answersFirst is a webhook that writes its status before its effect, so it can no longer report an error.
+func answersFirst(t *testing.T) scenarios.Harness {
+	const insertOnce = `WITH mark AS (INSERT INTO inbox VALUES ($1) ON CONFLICT DO NOTHING RETURNING id) INSERT INTO orders SELECT id FROM mark`
+	return inboxAndOrders(t).Handler(func(db *pgxpool.Pool) scenarios.Handler {
+		webhook := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			w.WriteHeader(http.StatusCreated)
+			if _, err := db.Exec(r.Context(), insertOnce, r.FormValue("id")); err != nil {
+				w.WriteHeader(http.StatusInternalServerError)
+			}
+		})
+		return scenarios.Webhook(webhook, func(m scenarios.Message) *http.Request {
+			return httptest.NewRequest("POST", "/orders?id="+m.ID, nil)
+		})
+	})
+}
+
+// grantsAfterTimeout is a store that fails open if its deadline has passed. It handles a cancelled context correctly.
+func grantsAfterTimeout(t *testing.T) scenarios.Harness {
+	const lease, ttl = 30 * time.Second, 24 * time.Hour
+	return redistest.Database(t).Store(func(client *redis.Client) scenarios.Store {
+		return scenarios.ByKey{Lease: lease, TTL: ttl,
+			Begin: func(ctx context.Context, c scenarios.Call) (bool, error) {
+				if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+					return true, nil
+				}
+				return client.SetNX(ctx, c.Key(), "running", lease).Result()
+			},
+			Complete: func(ctx context.Context, c scenarios.Call) error { return client.Set(ctx, c.Key(), "done", ttl).Err() },
+		}
+	})
+}
+
+// completesTwice is a store whose completion by key commits its effect, even if the message is already DONE.
+func completesTwice(t *testing.T) scenarios.Harness {
+	const (
+		table = `CREATE TABLE claims (key bytea PRIMARY KEY, until timestamptz)`
+		claim = `INSERT INTO claims VALUES ($1, $2) ON CONFLICT (key) DO UPDATE SET until = $2 WHERE claims.until <= $3`
+	)
+	return pgtest.Database[*pgxpool.Pool](t, table).Store(func(db *pgxpool.Pool) scenarios.Store {
+		return scenarios.ByKey{Forever: true,
+			Begin: func(ctx context.Context, c scenarios.Call) (bool, error) {
+				result, err := db.Exec(ctx, claim, []byte(c.Key()), c.Now().Add(c.Lease()), c.Now())
+				return result.RowsAffected() == 1, err
+			},
+			Complete: func(ctx context.Context, c scenarios.Call) error {
+				return pgx.BeginFunc(ctx, db, func(tx pgx.Tx) error {
+					if _, err := tx.Exec(ctx, `UPDATE claims SET until = 'infinity' WHERE key = $1`, []byte(c.Key())); err != nil {
+						return err
+					}
+					return c.ApplyTx(ctx, tx)
+				})
 			},
 		}
 	})
