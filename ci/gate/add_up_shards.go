@@ -17,6 +17,7 @@ func merge(shards []input) input {
 	r.Counts, r.Effects, r.HandWritten, r.MissedSituations = checker.Counts{}, checker.Effects{}, nil, nil
 	r.Seconds, r.Toxics, r.Observed, r.RandomPlans = 0, nil, nil, map[string]int{}
 	r.NotReached, r.RuledOut, r.Doubts, r.Withdrawn = nil, nil, nil, nil
+	r.Accepted = nil
 	distinct := map[uint64]bool{}
 	for i := range shards {
 		one := &shards[i].report
@@ -48,6 +49,7 @@ func merge(shards []input) input {
 		r.KeepEvidence(&checker.Report{Withdrawn: one.Withdrawn})
 		r.Gaps = appendNew(r.Gaps, one.Gaps...)
 		r.Observed = appendNew(r.Observed, one.Observed...)
+		addAccepted(r, one.Accepted)
 		addUnchecked(r, one.Unchecked)
 		addMatrix(r, one.Matrix)
 	}
@@ -93,6 +95,19 @@ func addVerdicts(r *checker.Report, shards []input) (failed []input) {
 		}
 	}
 	return failed
+}
+
+// addAccepted prefers a shard in which the risk came true, because the effect count must then name that exception.
+func addAccepted(r *checker.Report, more []checker.AcceptedRisk) {
+	for _, risk := range more {
+		at := slices.IndexFunc(r.Accepted, func(known checker.AcceptedRisk) bool { return known.Risk == risk.Risk })
+		switch {
+		case at < 0:
+			r.Accepted = append(r.Accepted, risk)
+		case r.Accepted[at].Steps == "" && risk.Steps != "":
+			r.Accepted[at] = risk
+		}
+	}
 }
 
 func addUnchecked(r *checker.Report, more []checker.UncheckedInvariant) {

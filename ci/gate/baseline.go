@@ -165,17 +165,16 @@ func (c *comparison) outcome() outcome {
 	return pass
 }
 
-// markdown writes the section of the summary.
-func (c *comparison) markdown(b *strings.Builder) {
+func (c *comparison) addTo(s *summary) {
 	switch {
 	case c.err != nil:
-		section(b, "No comparison with the baseline", codeLines([]string{c.err.Error()}))
+		s.section("No comparison with the baseline", codeLines([]string{c.err.Error()}))
 	case len(c.worse) == 0:
-		fmt.Fprintf(b, "\nNothing got worse since the baseline %s.\n", inlineCode(c.with))
+		fmt.Fprintf(&s.overview, "\nNothing got worse since the baseline %s.\n", inlineCode(c.with))
 	default:
-		section(b, "Worse than the baseline", codeLines(c.worse))
+		s.section("Worse than the baseline", codeLines(c.worse))
 	}
 	if len(c.leftOut) > 0 {
-		section(b, "Not compared with the baseline", codeLines(c.leftOut))
+		s.section("Not compared with the baseline", codeLines(c.leftOut))
 	}
 }

@@ -1,8 +1,9 @@
 // Command gate decides in CI whether a change may be merged. It reads the reports of a test run, checks them against
 // the rules given as flags, and writes a Markdown summary for the pull request:
 //
-//	EFFECTONCE_OUT=$PWD/runs go test -race -count=1 ./...
-//	go tool gate -forbid-skips -require shop,postgres -min-plans 200 -o "$GITHUB_STEP_SUMMARY" runs
+//	runs=$(mktemp -d)
+//	EFFECTONCE_OUT=$runs go test -race -count=1 ./...
+//	go tool gate -forbid-skips -require shop,postgres -min-plans 200 -o "$GITHUB_STEP_SUMMARY" "$runs"
 //
 // A file in the repository can hold the rules (-policy). The reports of several machines that share a campaign are added up, if
 // each of them had its own EFFECTONCE_SHARD.
@@ -10,6 +11,8 @@
 // Flags come before the folders. The gate reads every report below them, so use a new folder for each run of the tests: a
 // report of an earlier run still counts. Files that contradict each other are unusable, and a history that proves a
 // violation is one, whatever the report beside it says.
+//
+// The summary begins with each test's verdict and effect count. The details are folded, and left out on a terminal.
 //
 // The summary names each test that the kit saw skip. Such a test satisfies neither -require nor a baseline, even if the folder
 // has an earlier report of it. Apart from that, a skip changes the exit code only under -forbid-skips.
@@ -73,8 +76,13 @@ func run(args []string, stdout, stderr io.Writer) outcome {
 		result.annotate(stderr)      // stdout may go to a file
 		result.annotateSkips(stderr) // after the violations, because GitHub shows only ten errors
 	}
-	text := fitSummary(result.markdown(), maxSummary)
-	if _, err := io.WriteString(stdout, text); err != nil {
+	summary := result.summary()
+	text := fitSummary(summary.markdown(), maxSummary)
+	printed := text
+	if isTerminal(stdout) {
+		printed = summary.forTerminal()
+	}
+	if _, err := io.WriteString(stdout, printed); err != nil {
 		fmt.Fprintf(stderr, "gate: write summary: %v\n", err)
 		result.outcome = worse(result.outcome, unusable)
 	}
@@ -83,6 +91,16 @@ func run(args []string, stdout, stderr io.Writer) outcome {
 		result.outcome = worse(result.outcome, unusable)
 	}
 	return result.outcome
+}
+
+// isTerminal is false in CI, where a runner may record its log through a terminal.
+func isTerminal(w io.Writer) bool {
+	file, isFile := w.(*os.File)
+	if !isFile || os.Getenv("CI") != "" {
+		return false
+	}
+	info, err := file.Stat()
+	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }
 
 func complain(stderr io.Writer, err error) {

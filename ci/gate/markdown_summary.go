@@ -9,25 +9,39 @@ import (
 	"github.com/effectonce/effectonce/model"
 )
 
-// markdown returns the summary: the verdict, a table of all reports, and a section for each kind of problem.
-func (r *result) markdown() string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "# effectonce: %s\n\n%s\n", r.outcome, r.countOutcomes())
+// summary begins with each test's verdict and with the reasons for the exit code. The rest is folded.
+func (r *result) summary() *summary {
+	s := &summary{}
+	fmt.Fprintf(&s.overview, "# effectonce: %s\n\n%s\n", r.outcome, r.countOutcomes())
 	shown := foldFailures(r.rows)
-	if len(shown) > 0 {
-		b.WriteString("\n")
-		table(&b, shown)
-	}
-	section(&b, "Missing or unreadable reports", codeLines(r.unusable))
-	section(&b, "Skipped tests", r.skips.markdown())
+	s.list("Tests", verdicts(shown), maxVerdictLines)
+	s.section("Missing or unreadable reports", codeLines(r.unusable))
+	s.section("Skipped tests", r.skips.markdown())
 	objections := r.each(func(w *row) []string { return codeLines(w.objections) })
-	section(&b, "Rules that are not met", slices.Concat(codeLines(r.expired), codeLines(r.forbiddenSkips), objections))
-	for i := range shown {
-		shown[i].failure(&b)
-	}
+	s.section("Rules that are not met", slices.Concat(codeLines(r.expired), codeLines(r.forbiddenSkips), objections))
+	onPromises := r.each(func(w *row) []string { return w.remarks })
+	s.section("Remarks", slices.Concat(r.each(r.remarkOnOldFailure), onPromises))
 	if r.baseline != nil {
-		r.baseline.markdown(&b)
+		r.baseline.addTo(s)
 	}
+
+	var failures strings.Builder
+	for i := range shown {
+		shown[i].failure(&failures)
+	}
+	s.fold("The failures, and how to run them again", failures.String())
+	s.fold("What ran, and what was not checked", r.coverage(shown))
+	return s
+}
+
+// coverage has a table of the reports, and a section for each kind of limit.
+func (r *result) coverage(shown []row) string {
+	if len(shown) == 0 {
+		return ""
+	}
+	var b strings.Builder
+	b.WriteString("\n")
+	table(&b, shown)
 	section(&b, "What a complete pass still needs", r.each((*row).shortfallLines))
 	if slices.ContainsFunc(r.rows, needsRemedy) {
 		b.WriteString("\nWith `go test -v`, each partial or inconclusive test prints what to do. `scenarios/manual/remedies.md` in the kit has the same remedies.\n")
@@ -242,10 +256,7 @@ func section(b *strings.Builder, title string, lines []string) {
 	if len(lines) == 0 {
 		return
 	}
-	fmt.Fprintf(b, "\n## %s\n\n", title)
-	for _, line := range lines {
-		b.WriteString("- " + line + "\n")
-	}
+	fmt.Fprintf(b, "\n## %s\n%s", title, bullets(lines))
 }
 
 func inlineCodes(all []string) string {

@@ -19,27 +19,13 @@ func columns() []column {
 	return []column{
 		{"name", "---", false, func(w *row) string { return inlineCode(w.report.Store) }},
 		{"test", "---", false, (*row).test},
-		{"verdict", "---", false, func(w *row) string {
-			if w.outcome == pass && w.isOutdated {
-				return "pass, **skipped since**"
-			}
-			if w.outcome == pass && w.report.Completeness != "" {
-				return pass.String() + ", " + string(w.report.Completeness)
-			} else if w.outcome == pass {
-				return pass.String()
-			}
-			return "**" + w.outcome.String() + "**"
-		}},
+		{"verdict", "---", false, (*row).verdict},
 		{"plans (distinct)", "--:", false, func(w *row) string {
 			return fmt.Sprintf("%d (%d)", w.report.Counts.Plans, w.report.Counts.Distinct)
 		}},
 		{"operations", "--:", true, func(w *row) string { return strconv.Itoa(w.report.Counts.Operations) }},
 		{"takeovers", "--:", true, func(w *row) string { return strconv.Itoa(w.report.Counts.Takeovers) }},
 		{"faults", "--:", false, func(w *row) string { return strconv.Itoa(w.faults()) }},
-		{"effects 0 / 1 / 2+", "--:", true, func(w *row) string {
-			e := w.report.Effects
-			return fmt.Sprintf("%d / %d / %d", e.None, e.Once, e.More)
-		}},
 		{"not checked", "---", false, (*row).notCheckedCell},
 		{"waivers", "---", true, func(w *row) string {
 			var names []string

@@ -98,6 +98,7 @@ type row struct {
 	waivers    []checker.Waiver
 	outcome    outcome
 	objections []string // the rules that it breaks
+	remarks    []string // in Markdown; see [policy.remarksOnPromises]
 	shards     int      // see [input.shards]
 	failed     []row    // see [input.failed]
 	repeats    []row    // see [foldFailures]
@@ -175,6 +176,7 @@ func (r *result) adviceFor(store string) string {
 func (p *policy) row(in input) row {
 	r := row{path: in.path, report: in.report, running: in.running, waivers: waivers(&in.report), outcome: outcomeOf(in.report.Verdict), shards: in.shards}
 	r.isOutdated = in.isOutdated
+	r.remarks = p.remarksOnPromises(&in.report)
 	r.report.Assess() // from its counts, whatever it says of itself
 	for _, shard := range in.failed {
 		r.failed = append(r.failed, row{path: shard.path, report: shard.report, running: shard.running})

@@ -72,6 +72,9 @@ func (w *row) listRepeats(b *strings.Builder) {
 // faults counts the injected faults. The report of a handler, a loop or a relay leaves out the faults of a failed plan, so those
 // are counted in its log.
 func (w *row) faults() int {
+	if w.report.Verdict == checker.Pass && w.report.Counts.ChaosFaults > 0 {
+		return w.report.Counts.ChaosFaults // as in the effect count
+	}
 	n := w.report.Counts.Faults
 	if w.shards == 0 {
 		return n + uncountedFaults(&w.report)

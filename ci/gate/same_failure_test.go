@@ -37,7 +37,7 @@ end 8
 
 func summaryOf(inputs ...input) string {
 	judged := (&policy{}).judge(inputs, skips{})
-	return judged.markdown()
+	return judged.summary().markdown()
 }
 
 func TestTableCountsFaultsOfViolation(t *testing.T) {
@@ -59,8 +59,9 @@ func TestFailureIsShownOnceForAllSeeds(t *testing.T) {
 	}
 	text := summaryOf(inputs...)
 	for part, want := range map[string]int{
-		"5 reports read; 5 violated.": 1, "**violated**": 1, "## Violated": 1, "| 1, 2, 3 and 2 more |": 1,
-		"- `runs/5/report.json`, seed 5\n": 1, "it rained": 1, "it snowed": 1,
+		"5 reports read; 5 violated.": 1, "**violated** in 5 runs": 1, "| **violated** |": 1, "## Violated": 1, "| 1, 2, 3 and 2 more |": 1,
+		"- `runs/5/report.json`, seed 5\n": 1, "it snowed": 1,
+		"it rained": 2, // in the overview, and above the steps
 	} {
 		if n := strings.Count(text, part); n != want {
 			t.Errorf("%q %d times, want %d:\n%s", part, n, want, text)
@@ -78,7 +79,7 @@ func TestOtherFailureHasItsOwnRow(t *testing.T) {
 		other := doubled(t, "it rained", 2)
 		change(&other.report)
 		text := summaryOf(doubled(t, "it rained", 1), other)
-		if strings.Count(text, "**violated**") != 2 || strings.Count(text, "## Violated") != 2 {
+		if strings.Count(text, "| **violated** |") != 2 || strings.Count(text, "## Violated") != 2 {
 			t.Errorf("with another %s:\n%s", name, text)
 		}
 	}

@@ -7,28 +7,33 @@ const maxSummary = 1<<20 - 1
 
 const cutNotice = "\n**The summary is cut here, because GitHub shows at most 1 MiB.** The reports have the rest.\n"
 
-// fitSummary cuts a summary after the last line that fits, and ends the code block that the cut would leave open.
+// fitSummary cuts a summary after the last line that fits. It ends the code block and the fold that the cut would leave open.
 func fitSummary(text string, most int) string {
 	if len(text) <= most {
 		return text
 	}
-	fence, end, size := "", 0, 0
+	var closeBlock, closeFold string // empty: none is open
+	var ending string
+	size := 0
 	for line := range strings.Lines(text) {
-		next := fence
 		ticks := line[:len(line)-len(strings.TrimLeft(line, "`"))]
 		switch {
-		case fence == "" && len(ticks) >= 3:
-			next = ticks + "\n"
-		case line == fence:
-			next = ""
+		case line == closeBlock:
+			closeBlock = ""
+		case closeBlock != "": // a line of code is no markup
+		case len(ticks) >= 3:
+			closeBlock = ticks + "\n"
+		case line == foldStart:
+			closeFold = "\n" + foldEnd
+		case line == foldEnd:
+			closeFold = ""
 		}
-		if size += len(line); size+len(next)+len(cutNotice) > most {
+		nextEnding := closeBlock + closeFold + cutNotice
+		if size+len(line)+len(nextEnding) > most {
 			break
 		}
-		fence, end = next, size
+		size += len(line)
+		ending = nextEnding
 	}
-	if end == 0 {
-		return ""
-	}
-	return text[:end] + fence + cutNotice
+	return text[:size] + ending
 }
