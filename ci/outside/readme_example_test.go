@@ -30,20 +30,21 @@ func TestReadmeHandlers(t *testing.T) {
 	s := newReadmeModule(t, append(files, "orders_test.go")...)
 	s.useServersOfCaller()
 	readme := readFile(t, "../../README.md") + readFile(t, manual+"loop.md") + readFile(t, manual+"handler.md")
-	gate := regexp.MustCompile("(?s)\n```sh\n(EFFECTONCE_OUT=.*?)\n```\n").FindStringSubmatch(readme)
-	if gate == nil {
-		t.Fatal("the README does not show how to run the gate")
-	}
-	out, err := s.run("set -e; export GOFLAGS=\"$GOFLAGS -v\"\n" + gate[1])
+	gate := shownCommands(t, readme, "runs=")
+	out, err := s.run("set -e; export GOFLAGS=\"$GOFLAGS -v\"\n" + gate + "\ncp -R \"$runs\" copied")
 	if strings.Contains(out, "--- SKIP: ") {
 		t.Skip(out)
 	}
 	if err != nil || !strings.Contains(out, "3 reports read; 3 pass.") {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	if pages, err := filepath.Glob(filepath.Join(s.dir, "runs", "*", "*", "*", "*", "report.html")); err != nil || len(pages) != len(files) {
-		t.Errorf("below runs are the pages %q, %v; want one for each pass", pages, err)
+	if pages, err := filepath.Glob(filepath.Join(s.dir, "copied", "*", "*", "*", "*", "report.html")); err != nil || len(pages) != len(files) {
+		t.Errorf("the run has left the pages %q, %v; want one for each pass", pages, err)
 	}
+	s.write("broken_test.go", "func broken(")
+	s.expect(gate, 2, `"TestOrders" has no report`) // the pass above must not count again
+	s.mustBuild("rm broken_test.go")
+
 	edits := regexp.MustCompile("To see it fail, write `(.+?)` instead of `(.+?)`").FindAllStringSubmatch(readme, -1)
 	if len(edits) != len(files) {
 		t.Fatalf("the README proposes %d edits, want one for each test", len(edits))
@@ -70,7 +71,12 @@ func TestReadmeStore(t *testing.T) {
 	testlevel.CI(t, "it compiles and runs listings in another module")
 	s := newReadmeModule(t, "lock_test.go")
 	s.useServersOfCaller()
-	out, err := s.run("EFFECTONCE_SEED=1 go test -count=1 .")
+	command := regexp.MustCompile("(?s)// lock_test.go\n.*?run `(.+?)`").FindStringSubmatch(readFile(t, "../../README.md"))
+	if command == nil {
+		t.Fatal("the README does not say how to run the store's test")
+	}
+	// As for a user, go test must not complete go.mod by itself.
+	out, err := s.run(`export EFFECTONCE_SEED=1 GOFLAGS="$GOFLAGS -mod=readonly"; ` + command[1])
 	if strings.Contains(out, "the test was skipped") {
 		t.Skip(out)
 	}

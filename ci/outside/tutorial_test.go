@@ -1,7 +1,6 @@
 package outside_test
 
 import (
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -35,8 +34,7 @@ func TestTutorial(t *testing.T) {
 	s.expect(printed(failure, "run again:"), 0, "TestCharge: pass")
 	s.expect(testFix, 0, strings.TrimSpace(outputs[1]))
 	s.expect(showPlan, 0, "effectonce plan 1")
-	s.expect("set -e\n"+gate, 0, "1 pass")
-	readFile(t, filepath.Join(s.dir, "runs", "TestCharge", "report.html"))
+	s.expect("set -e\n"+gate+`test -s "$runs/TestCharge/report.html"`, 0, "1 pass")
 }
 
 // blocks returns the fenced blocks of one language. Their number is fixed, so that no new one goes untested.
