@@ -39,6 +39,25 @@ func startPair(t *testing.T, r pgserver.Replication) *pgserver.Pair {
 	return pair
 }
 
+func TestStoreFollowsFailover(t *testing.T) {
+	testlevel.Long(t, "it starts a primary and a standby")
+	ctx := t.Context()
+	pair := startPair(t, pgserver.Synchronous)
+	store, err := postgres.Open(ctx, pair.DSN(), postgres.OpenOptions{})
+	must(t, err)
+	defer store.Close()
+	must(t, store.Migrate(ctx))
+	must(t, store.Warm(ctx)) // fills the pool with connections to the old primary
+	claim, _, err := store.Begin(ctx, "orders", "m", t0, time.Hour)
+	must(t, err)
+
+	_, err = pair.Failover(ctx)
+	must(t, err)
+	if err := store.CompleteClaim(ctx, "orders", "m", claim, t0); err != nil {
+		t.Errorf("the first call after the failover: %v", err)
+	}
+}
+
 func TestFailoverToSynchronousStandbyLosesNothing(t *testing.T) {
 	testlevel.Long(t, "it starts a primary and a standby")
 	r := exploreFailover(t, startPair(t, pgserver.Synchronous), false)

@@ -75,7 +75,7 @@ func (s *Store) Complete(ctx context.Context, consumer, messageID string, now ti
 		return err
 	}
 	p, key := s.recordKey(consumer, messageID)
-	reply, err := s.run(ctx, s.scripts.complete, []string{key, p.done}, at)
+	reply, err := s.markDone(ctx, s.scripts.complete, key, p.done, at)
 	return replyError(op, reply, err)
 }
 
@@ -88,7 +88,7 @@ func (s *Store) CompleteClaim(ctx context.Context, consumer, messageID string, c
 		return err
 	}
 	p, key := s.recordKey(consumer, messageID)
-	reply, err := s.run(ctx, s.scripts.completeClaim, []string{key, p.done, p.ledger}, at, claim.Token, "")
+	reply, err := s.markDone(ctx, s.scripts.completeClaim, key, p.done, at, claim.Token, "")
 	return replyError(op, reply, err)
 }
 
@@ -102,7 +102,7 @@ func (s *Store) CommitEffect(ctx context.Context, consumer, messageID string, cl
 	}
 	p, key := s.recordKey(consumer, messageID)
 	row := effectRow(consumer, messageID, effect)
-	reply, err := s.run(ctx, s.scripts.completeClaim, []string{key, p.done, p.ledger}, at, claim.Token, row)
+	reply, err := s.scripts.completeClaim.RunCompletion(ctx, s.client, []string{key, p.done, p.ledger}, at, claim.Token, row)
 	return replyError(op, reply, err)
 }
 
@@ -114,12 +114,12 @@ func (s *Store) CompleteResult(ctx context.Context, consumer, messageID string, 
 	if err != nil {
 		return err
 	}
-	args := []string{at, claim.Token, ""}
+	args := []string{claim.Token, ""}
 	if result != nil {
 		args = append(args, string(result))
 	}
 	p, key := s.recordKey(consumer, messageID)
-	reply, err := s.run(ctx, s.scripts.completeClaim, []string{key, p.done, p.ledger}, args...)
+	reply, err := s.markDone(ctx, s.scripts.completeClaim, key, p.done, at, args...)
 	return replyError(op, reply, err)
 }
 
@@ -163,6 +163,7 @@ func (s *Store) Prune(ctx context.Context, before time.Time) (int, error) {
 	}
 	partitions, err := s.withOldRecords(ctx, cutOff(before))
 	if err != nil {
+		reloadSlotsAfter(ctx, s.client, err)
 		return 0, failed(op, err)
 	}
 	removed := 0

@@ -20,8 +20,8 @@ import (
 // with [Prefix] and its client has the namespace as its name.
 
 // NewClient returns a client with the settings that a dedup store needs: no retries, deadlines of contexts honoured,
-// and the namespace as the client name. The caller must close it. NewClient does not connect yet, and ignores
-// Options.Partitions.
+// and the namespace as the client name, if the server allows CLIENT SETNAME. The caller must close it. NewClient does
+// not connect yet, and ignores Options.Partitions.
 func NewClient(url string, o Options) (*goredis.Client, error) {
 	settings, err := settingsFor(url, o)
 	if err != nil {
@@ -133,6 +133,7 @@ func Send(ctx context.Context, client goredis.UniversalClient, firstKey int8, wo
 		err = context.Cause(attempts)
 	}
 	if err != nil {
+		reloadSlotsAfter(ctx, client, err)
 		return nil, err
 	}
 	return cmd.Val(), nil
@@ -177,7 +178,10 @@ func settingsFor(url string, o Options) (*goredis.Options, error) {
 	}
 	settings.MaxRetries = -1
 	settings.ContextTimeoutEnabled = true
-	settings.ClientName = o.Namespace
+	settings.ClientName = "" // the driver would give up each connection whose name is refused
+	if o.Namespace != "" {
+		settings.OnConnect = nameIfAllowed(o.Namespace)
+	}
 	if o.PoolSize > 0 {
 		settings.PoolSize = o.PoolSize
 	}
@@ -196,4 +200,17 @@ func settingsFor(url string, o Options) (*goredis.Options, error) {
 	settings.Protocol = 2
 	settings.DisableIdentity = true
 	return settings, nil
+}
+
+// nameIfAllowed names each new connection. Managed servers and proxies often block CLIENT, and only [Settled] needs the
+// name. A refusal that can hit any command, such as BUSY, stays an error, because Settled would miss that connection.
+func nameIfAllowed(name string) func(context.Context, *goredis.Conn) error {
+	return func(ctx context.Context, conn *goredis.Conn) error {
+		err := conn.ClientSetName(ctx, name).Err()
+		isBlocked := isReply(err) && !neverSent(err)
+		if isBlocked {
+			return nil
+		}
+		return err
+	}
 }

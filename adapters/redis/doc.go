@@ -1,6 +1,6 @@
-// Package redis is a message-dedup store on Redis. Every call on a message is one script or command, so it is atomic.
-// The store never retries, and it takes all times from the callers. It runs on Redis 7 and later, on a single server or
-// a cluster, and on miniredis.
+// Package redis is a message-dedup store on Redis. Every change of a record is one script, so it is atomic. The store
+// never repeats a command that may have run, and it takes all times from the callers. It runs on Redis 7 and later, on a
+// single server or a cluster, and on miniredis.
 //
 // # Keys
 //
@@ -40,6 +40,22 @@
 // The token of a claim is counter × partitions + partition, as a decimal uint64. Tokens of a message always increase,
 // even after Prune, and after a restart that keeps the data. No two claims of a namespace have the same token. So you
 // can use it as a fencing token in other systems.
+//
+// A failover breaks both rules if the replica has missed claims, because its counter is then behind. Two owners of a
+// message can get the same token, and each can complete or release the other's claim.
+//
+// # Resharding and failover of a cluster
+//
+// While the slot of a partition moves:
+//
+//   - Complete, CompleteClaim and CompleteResult work. If such a call finds the message DONE, the record may be pruned as
+//     late as if that call had completed it.
+//   - CommitEffect may have to wait for the end of the move, because it writes three keys in one step.
+//   - Begin, Replay and Prune can fail with TRYAGAIN. Call them again later.
+//
+// If a master is unreachable, completions wait for its replica, and other calls fail. A completion waits until
+// its context ends, or 5 s without a deadline. So set FinishWithin of package consume above the time of a failover,
+// which is cluster-node-timeout and a few seconds. A completion that was sent and gets no reply still fails.
 //
 // # Time
 //

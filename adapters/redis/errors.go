@@ -58,13 +58,28 @@ func isPoolFull(err error) bool {
 	return strings.Contains(text, "redis: connection pool timeout") || strings.Contains(text, "redis: connection pool exhausted")
 }
 
-func neverSent(err error) bool {
+// isReply reports whether the error is an answer of the server.
+func isReply(err error) bool {
+	_, found := errors.AsType[goredis.Error](err)
+	return found
+}
+
+// isUnreachable reports whether the driver could not connect, or knew that the node had failed.
+func isUnreachable(err error) bool {
 	var dialed *dialError // from a client made by Open
 	if errors.As(err, &dialed) {
 		return true
 	}
 	var netErr *net.OpError // from a client given to New
 	if errors.As(err, &netErr) && netErr.Op == "dial" {
+		return true
+	}
+	// Older versions of go-redis lack ErrClusterTopologyUnhealthy.
+	return err != nil && strings.Contains(err.Error(), "redis: cluster topology contains a node that is not online")
+}
+
+func neverSent(err error) bool {
+	if isUnreachable(err) {
 		return true
 	}
 	// The connection pool returns these before it sends the command.

@@ -143,7 +143,8 @@ func Control(ctx context.Context, addr string) error {
 // Settled has two limits:
 //   - It cannot see requests that are still on the network. If the server is on another machine, close the Stores or
 //     cut their proxies first.
-//   - It needs CLIENT LIST of a single server. It does not work for a cluster, and returns an error on miniredis.
+//   - It needs CLIENT SETNAME and CLIENT LIST of a single server. It does not work for a cluster, and returns an error
+//     on miniredis.
 //
 // How it works: Settled polls CLIENT LIST until the server has no unfinished request of the namespace. Redis runs each
 // command at once when it has read it, so a request is either finished or still unread.
@@ -155,13 +156,13 @@ func Control(ctx context.Context, addr string) error {
 //     part shows up in the query buffer. So the connection is settled if the buffer is empty in three consecutive
 //     replies.
 //
-// The driver sets the client name before it sends the first request, so no connection is missed.
+// A Store sets the client name before it sends the first request, so no connection is missed.
 func Settled(ctx context.Context, url, namespace string) error {
 	return control(url, "settled", namespace, func(client *goredis.Client) error {
 		tick := time.NewTicker(settlePause)
 		defer tick.Stop()
 		for quiet := 0; quiet < quietRounds; {
-			list, err := client.ClientList(ctx).Result()
+			list, err := listClients(ctx, client)
 			switch {
 			case err == nil:
 				open, served := connections(list, namespace)
@@ -186,6 +187,16 @@ func Settled(ctx context.Context, url, namespace string) error {
 	})
 }
 
+// listClients fails if the server refuses client names, because the Stores' connections then have none. Its own name is
+// not a valid namespace, so Settled does not count it.
+func listClients(ctx context.Context, client *goredis.Client) (string, error) {
+	pipe := client.Pipeline()
+	pipe.ClientSetName(ctx, "effectonce-control{}")
+	list := pipe.ClientList(ctx)
+	_, err := pipe.Exec(ctx)
+	return list.Val(), err
+}
+
 // connections counts the connections with this client name, and those among them without an unfinished command.
 func connections(list, name string) (open, served int) {
 	for line := range strings.Lines(list) {
@@ -207,7 +218,7 @@ func connections(list, name string) (open, served int) {
 	return open, served
 }
 
-// control runs do with a client of its own. Its client name is not a valid namespace, so Settled does not count it.
+// control runs do with a client of its own.
 func control(url, op, namespace string, do func(*goredis.Client) error) error {
 	if err := checkNamespace(namespace); err != nil {
 		return fmt.Errorf("redis: %s: %w", op, err)
@@ -216,7 +227,6 @@ func control(url, op, namespace string, do func(*goredis.Client) error) error {
 	if err != nil {
 		return fmt.Errorf("redis: %s: %w", op, err)
 	}
-	settings.ClientName = "effectonce-control{}"
 	redisoptions.SmallBuffers(settings) // each plan opens a few such clients
 	client := goredis.NewClient(settings)
 	err = do(client)

@@ -82,7 +82,8 @@ func New(client goredis.UniversalClient, o Options) (*Store, error) {
 // A call ends at the deadline of its context. If a context is cancelled before, a call that already waits for its reply
 // ends only at the read timeout: after 5 s, unless the URL sets another one.
 //
-// The client name is the namespace, because [Settled] finds the connections by it.
+// The client name is the namespace, because [Settled] finds the connections by it. If the server blocks CLIENT, the
+// Store works without a name.
 func Open(ctx context.Context, url string, o Options) (*Store, error) {
 	settings, err := settingsFor(url, o)
 	if err != nil {

@@ -14,7 +14,8 @@
 //	r:<token>:<reason>   released, expires when the message can be claimed again
 //
 // <len> is the length of the next part in bytes. Without it, two different pairs of consumer and message ID could give
-// the same key. Every call is one command or one script on one key, so it works on a cluster.
+// the same key. Every call is one command or one script on one key, so it works on a cluster, even while that
+// reshards. During a failover of the cluster a completion waits for the new master; see [redis.Script.RunCompletion].
 //
 // # Bugs that this store avoids
 //

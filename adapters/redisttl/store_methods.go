@@ -55,7 +55,7 @@ func (s *Store) Complete(ctx context.Context, consumer, messageID string, now ti
 	}
 	key := s.key(consumer, messageID)
 	token := s.claims.token(key)
-	reply, err := s.scripts.complete.Run(ctx, s.client, []string{key}, token, s.window)
+	reply, err := s.scripts.complete.RunCompletion(ctx, s.client, []string{key}, token, s.window)
 	if err == nil {
 		s.claims.forget(key, token)
 	}
@@ -73,7 +73,7 @@ func (s *Store) CompleteClaim(ctx context.Context, consumer, messageID string, c
 		return err
 	}
 	key := s.key(consumer, messageID)
-	reply, err := s.scripts.complete.Run(ctx, s.client, []string{key}, claim.Token, s.window)
+	reply, err := s.scripts.complete.RunCompletion(ctx, s.client, []string{key}, claim.Token, s.window)
 	if err == nil {
 		s.claims.forget(key, claim.Token)
 	}

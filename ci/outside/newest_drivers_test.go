@@ -22,8 +22,9 @@ func newestDrivers() []string {
 // needNewDriver lists the kit's own tests that skip a case or take another path on the oldest drivers.
 func needNewDriver() map[string]string {
 	return map[string]string{
-		"adapters/postgres":                    "TestCommitTx|TestFailedCommitTx|TestFailedApplyTx",
-		"adapters/redis":                       "TestLostReplyIsNotRetried",
+		"adapters/postgres":                    "TestCommitTx|TestFailedCommitTx|TestFailedApplyTx|TestStoreFollowsFailover",
+		"adapters/redis":                       "TestLostReplyIsNotRetried|WhileSlotMoves|ClusterFailover|WithoutClientCommand|TestClientName",
+		"adapters/backend":                     "BehindPgbouncer",
 		"chaos/proxy":                          "TestMariaDBOffersOnlyWhatProxyReads",
 		"scenarios/internal/fixture/encrypted": "TestPostgresKeepsTLS/.*(binding|certificate)",
 		"scenarios/internal/fixture/loops":     "TestLoopGetsUsedBackendsOnlyIfItCannotTell/require_auth",
