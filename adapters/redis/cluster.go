@@ -38,7 +38,7 @@ func (s *Store) markDone(ctx context.Context, script Script, record, index, now 
 	args = append([]string{now}, args...)
 	return retryWhileClusterChanges(ctx, s.client, func() (any, error) {
 		reply, err := s.run(ctx, script, []string{record, index}, args...)
-		if !goredis.HasErrorPrefix(err, "TRYAGAIN ") {
+		if !isSlotMoving(err) {
 			return reply, err
 		}
 		if _, err := s.send(ctx, 1, "zadd", index, "gt", now, record); err != nil {
@@ -69,14 +69,19 @@ func retryWhileClusterChanges(ctx context.Context, client goredis.UniversalClien
 	}
 }
 
+// isSlotMoving includes ASK, which the driver returns when it has used up its redirects.
+func isSlotMoving(err error) bool {
+	return goredis.HasErrorPrefix(err, "TRYAGAIN ") || goredis.HasErrorPrefix(err, "ASK ")
+}
+
 // isClusterChanging reports whether a command did not run, for a reason that ends with a resharding or a failover.
 func isClusterChanging(err error) bool {
 	if err == nil {
 		return false
 	}
-	prefixes := []string{"TRYAGAIN ", "MOVED ", "ASK ", "CLUSTERDOWN ", "LOADING ", "READONLY "}
+	prefixes := []string{"MOVED ", "CLUSTERDOWN ", "LOADING ", "READONLY "}
 	hasPrefix := func(prefix string) bool { return goredis.HasErrorPrefix(err, prefix) }
-	return isUnreachable(err) || slices.ContainsFunc(prefixes, hasPrefix)
+	return isSlotMoving(err) || isUnreachable(err) || slices.ContainsFunc(prefixes, hasPrefix)
 }
 
 // reloadSlotsAfter has a cluster client reload its map of slots, if the error of a command suggests a failover. A dead

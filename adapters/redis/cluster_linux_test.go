@@ -148,6 +148,24 @@ func TestCompletionWhileSlotMoves(t *testing.T) {
 	}
 }
 
+// An older go-redis answers TRYAGAIN by starting over. So MaxRedirects decides whether its last error is that or ASK.
+func TestAnyMaxRedirectsWorksWhileSlotMoves(t *testing.T) {
+	testlevel.CI(t, "it starts a cluster")
+	c := startCluster(t)
+	for _, maxRedirects := range []int{1, 2, 3, 4} {
+		c.maxRedirects = maxRedirects
+		s := c.newStore(t, 1)
+		id := rand.Text()
+		record := claim(t, s, id, time.Now())
+		move := c.beginMigration(t, id)
+		move.advance(t, progress{record: true})
+		if err := s.CompleteClaim(t.Context(), consumer, id, record, time.Now()); err != nil {
+			t.Errorf("MaxRedirects %d: %v", maxRedirects, err)
+		}
+		move.finish(t)
+	}
+}
+
 // While a slot moves, a completion writes to the index before its claim is checked.
 func TestStaleOwnerIsHarmlessWhileSlotMoves(t *testing.T) {
 	testlevel.CI(t, "it starts a cluster")

@@ -51,7 +51,7 @@
 //   - Complete, CompleteClaim and CompleteResult work. If such a call finds the message DONE, the record may be pruned as
 //     late as if that call had completed it.
 //   - CommitEffect may have to wait for the end of the move, because it writes three keys in one step.
-//   - Begin, Replay and Prune can fail with TRYAGAIN. Call them again later.
+//   - Begin, Replay and Prune can fail with TRYAGAIN or ASK. Call them again later.
 //
 // If a master is unreachable, completions wait for its replica, and other calls fail. A completion waits until
 // its context ends, or 5 s without a deadline. So set FinishWithin of package consume above the time of a failover,

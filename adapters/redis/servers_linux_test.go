@@ -93,9 +93,10 @@ func (n *node) awaitReply(t *testing.T, want string, command ...any) {
 
 // cluster is a private Redis cluster.
 type cluster struct {
-	masters    []*node
-	password   string
-	namespaces int // how many were made
+	masters      []*node
+	password     string
+	namespaces   int // how many were made
+	maxRedirects int // of new clients; zero is the driver's default
 }
 
 func startCluster(t *testing.T) *cluster {
@@ -136,7 +137,7 @@ func (c *cluster) addReplica(t *testing.T, of *node) *node {
 
 // connect returns the client of a new worker.
 func (c *cluster) connect(t *testing.T) *goredis.ClusterClient {
-	options := &goredis.ClusterOptions{Password: c.password, MaxRetries: -1, ContextTimeoutEnabled: true}
+	options := &goredis.ClusterOptions{Password: c.password, MaxRetries: -1, MaxRedirects: c.maxRedirects, ContextTimeoutEnabled: true}
 	for _, master := range c.masters {
 		options.Addrs = append(options.Addrs, master.Options().Addr)
 	}
