@@ -27,7 +27,7 @@ func check(t *testing.T, err error) {
 func startPgbouncer(t *testing.T, s *Server) (dsn string) {
 	bin := server.FindProgram(Options{}, "pgbouncer")
 	if bin == "" {
-		t.Skip("install the Debian package pgbouncer")
+		t.Skip("install the Debian package pgbouncer, and run go test with -count=1")
 	}
 	p, err := server.NewProcess("pgbouncer", "postgres")
 	check(t, err)

@@ -14,7 +14,7 @@ import (
 func TestServersAreControlledAsOnMacOS(t *testing.T) {
 	testlevel.Long(t, "it starts, kills or waits for several servers")
 	if server.FindProgram(Options{}, "lsof") == "" {
-		t.Skip("install the Debian package lsof")
+		t.Skip("install the Debian package lsof, and run go test with -count=1")
 	}
 	t.Parallel()
 	cmd := exec.Command(os.Args[0], "-test.run=^Test(KilledPostgres|PausedPostgres|KilledRedis|InterruptedInitdb|NothingIsLeftIfFolder)")
@@ -27,7 +27,7 @@ func TestServersAreControlledAsOnMacOS(t *testing.T) {
 func TestNewestHomebrewFormulaIsFound(t *testing.T) {
 	installed := server.FindProgram(Options{}, "redis-server")
 	if installed == "" {
-		t.Skip("install the Debian package redis-server")
+		t.Skip("install the Debian package redis-server, and run go test with -count=1")
 	}
 	prefix := t.TempDir()
 	for _, formula := range []string{"redis@6.2", "redis@10"} {

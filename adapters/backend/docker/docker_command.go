@@ -28,6 +28,7 @@ import (
 	"github.com/testcontainers/testcontainers-go/log"
 
 	"github.com/effectonce/effectonce/adapters/backend/internal/dockerprotocol"
+	servers "github.com/effectonce/effectonce/adapters/backend/internal/server"
 )
 
 // commandTimeout bounds one command. It is long because a Postgres that was killed replays its log before it answers.
@@ -37,7 +38,7 @@ func main() {
 	os.Exit(command(os.Args[1:], configure()))
 }
 
-func command(args []string, prefix mirror) int {
+func command(args []string, prefix servers.Mirror) int {
 	var err error
 	if label := os.Getenv(cleanupVariable); label != "" {
 		err = cleanUp(label, os.Stdin)
@@ -52,7 +53,7 @@ func command(args []string, prefix mirror) int {
 }
 
 // configure changes global settings of testcontainers, which reads them only once.
-func configure() mirror {
+func configure() servers.Mirror {
 	// Ryuk, the reaper of testcontainers, needs an image of its own and cleans up late. The cleanup process replaces it.
 	os.Setenv("TESTCONTAINERS_RYUK_DISABLED", "true")
 	log.SetDefault(log.NewNoopLogger())
@@ -66,7 +67,7 @@ type arguments struct {
 	images []string
 	former []string
 	server string
-	mirror mirror
+	mirror servers.Mirror
 }
 
 func parseArguments(args []string) (arguments, error) {
@@ -90,7 +91,7 @@ func parseArguments(args []string) (arguments, error) {
 }
 
 // run starts the server and executes commands until the input ends.
-func run(args []string, prefix mirror, commands io.Reader, answers io.Writer) error {
+func run(args []string, prefix servers.Mirror, commands io.Reader, answers io.Writer) error {
 	a, err := parseArguments(args)
 	if err != nil {
 		return err

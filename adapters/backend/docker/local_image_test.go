@@ -23,11 +23,15 @@ func localEngine(t *testing.T) (e *engine, label string) {
 	t.Helper()
 	e, err := findEngine(t.Context())
 	if err != nil {
-		t.Skip("no Docker engine: ", err)
+		t.Skip("start Docker, and run go test with -count=1: ", err)
 	}
 	t.Cleanup(func() { e.provider.Close() })
-	if _, err := e.firstImage(t.Context(), []string{localImage}); err != nil {
-		t.Skip(err, ": run bash ci/image/build to make "+localImage)
+	found, err := e.Has(t.Context(), localImage)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !found {
+		t.Skip("run bash ci/image/build to make " + localImage + ", and then go test with -count=1")
 	}
 	w, err := startCleanupProcess(e)
 	if err != nil {

@@ -30,7 +30,7 @@ func deriveImage(t *testing.T, command, script string) string {
 func needInstalledRedis(t *testing.T) {
 	t.Helper()
 	if _, err := exec.LookPath("redis-server"); err != nil {
-		t.Skip("install redis-server: ", err)
+		t.Skip("install redis-server, and run go test with -count=1: ", err)
 	}
 }
 

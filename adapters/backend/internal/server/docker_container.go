@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -73,7 +74,8 @@ func containerFailure(err error) string {
 }
 
 // startInContainer starts a server in a new container.
-func startInContainer(ctx context.Context, o Options, name string) (*Server, error) {
+func (by Opener) startInContainer(ctx context.Context, o Options) (*Server, error) {
+	name := by.Name
 	if err := checkFileDescriptors(); err != nil {
 		return nil, err
 	}
@@ -81,26 +83,31 @@ func startInContainer(ctx context.Context, o Options, name string) (*Server, err
 	if err != nil {
 		return nil, Missing(o, name, "containers need the go command, which compiles the Docker client, and it is not in PATH")
 	}
-	steps := showProgress(name, "compiling testcontainers")
+	steps := showProgress(name, "looking for an image")
 	defer steps.stop()
-	images, former, variable := o.images(name)
 	kit, err := kitFolder(ctx)
 	if err != nil {
 		return nil, &containerError{name, err}
 	}
-	args := []string{"run", "-mod=readonly", "-modfile=", dockerCommand, "-images", strings.Join(images, ",")}
-	if former != "" {
-		args = append(args, "-former", former)
+	search, err := prepareImage(ctx, o, name, kit, steps)
+	if err != nil {
+		return nil, err
 	}
-	if mayPull(o, kit) {
-		args = append(args, "-pull")
+	var dsnSuffix string
+	if by.DSNSuffix != nil {
+		dsnSuffix, err = by.DSNSuffix()
+		if err != nil {
+			return nil, &containerError{name, err}
+		}
 	}
+	steps.beginQuietly("compiling testcontainers")
+	args := append([]string{"run", "-mod=readonly", "-modfile=", dockerCommand}, search.flags()...)
 	if o.Fsync {
 		args = append(args, "-fsync")
 	}
 	cmd := exec.Command(goTool, append(args, name)...)
 	cmd.Dir = kit
-	cmd.Env = append(cmd.Environ(), "GOWORK=off")
+	cmd.Env = append(slices.DeleteFunc(cmd.Environ(), isPostgresVariable), "GOWORK=off")
 	c, err := startDockerCommand(name, cmd, steps)
 	if err != nil {
 		return nil, &containerError{name, err}
@@ -112,9 +119,37 @@ func startInContainer(ctx context.Context, o Options, name string) (*Server, err
 	case line.NoEngine != "":
 		return nil, errors.Join(Missing(o, name, "no Docker engine ("+line.NoEngine+"): "+engineRemedy), c.close())
 	case line.NoImage != "":
-		return nil, errors.Join(Missing(o, name, line.NoImage+"\n"+imageRemedy+variable), c.close())
+		return nil, errors.Join(missingImage(o, name, line.NoImage), c.close())
 	}
+	line.DSN += dsnSuffix
 	return c.server(line), nil
+}
+
+// isPostgresVariable matches the variables that would change how the child connects to its new Postgres.
+func isPostgresVariable(entry string) bool { return strings.HasPrefix(entry, "PG") }
+
+// prepareImage returns the search that is left for the child. If the docker command can choose and pull the image, that
+// is the only one to look for.
+func prepareImage(ctx context.Context, o Options, name, kit string, steps *progress) (ImageSearch, error) {
+	search := o.images(name)
+	search.MayPull = mayPull(o, kit)
+	settings := readProperties()
+	if !cliMatchesTestcontainers(ctx, settings) {
+		return search, nil
+	}
+	search.Mirror = settings.mirror()
+	image, whyMissing, err := search.Choose(ctx, dockerCLI{steps}, warn)
+	if err != nil {
+		return ImageSearch{}, &containerError{name, err}
+	}
+	if whyMissing != "" {
+		return ImageSearch{}, missingImage(o, name, whyMissing)
+	}
+	return ImageSearch{Images: []string{image}}, nil
+}
+
+func missingImage(o Options, name, cause string) error {
+	return Missing(o, name, cause+"\n"+imageRemedy+imageDefaultsOf(name).variable)
 }
 
 func startDockerCommand(name string, cmd *exec.Cmd, steps *progress) (*containerServer, error) {

@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"time"
 )
@@ -41,16 +40,7 @@ func engineHosts() []string {
 	if folder := os.Getenv("XDG_RUNTIME_DIR"); folder != "" {
 		hosts = append(hosts, "unix://"+filepath.Join(folder, "docker.sock"))
 	}
-	home, err := os.UserHomeDir()
-	if err != nil {
-		return hosts
-	}
-	properties, _ := os.ReadFile(filepath.Join(home, ".testcontainers.properties")) // the file is optional
-	hostProperty := regexp.MustCompile(`(?m)^\s*(tc|docker)\.host[ \t]*[=:][ \t]*(\S+)`)
-	for _, match := range hostProperty.FindAllStringSubmatch(string(properties), -1) {
-		hosts = append(hosts, strings.ReplaceAll(match[2], `\`, "")) // Java writes tcp\://
-	}
-	return hosts
+	return append(hosts, readProperties().hosts()...)
 }
 
 func acceptsConnection(ctx context.Context, host string) bool {

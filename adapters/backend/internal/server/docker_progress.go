@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	firstProgressDelay = 3 * time.Second // with a warm build cache, the first step is over by then
+	firstProgressDelay = 3 * time.Second // with a warm build cache, compiling is over by then
 	progressInterval   = 10 * time.Second
 )
 
@@ -48,6 +48,15 @@ func (p *progress) begin(step string) {
 	p.step = step
 	p.detail = ""
 	p.showLocked()
+}
+
+// beginQuietly shows the next step only if it lasts.
+func (p *progress) beginQuietly(step string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.step = step
+	p.detail = ""
+	p.timer.Reset(firstProgressDelay)
 }
 
 // advance keeps the detail for the next line.

@@ -22,14 +22,17 @@ func imageDefaultsOf(name string) imageDefaults {
 	return imageDefaults{pinned: "postgres:17", variable: EnvPostgresImage}
 }
 
-// images lists the images that can run a server, the preferred one first. An image that the user has named has no
-// fallback. For former and variable, see [imageDefaults].
-func (o Options) images(name string) (images []string, former, variable string) {
-	defaults := imageDefaultsOf(name)
+// images returns the images that can run a server. An image that the user has named has no fallback.
+func (o Options) images(name string) ImageSearch {
 	if named := o.namedImage(name); named != "" {
-		return []string{named}, "", defaults.variable
+		return ImageSearch{Images: []string{named}}
 	}
-	return []string{defaults.pinned, localImage}, defaults.former, defaults.variable
+	defaults := imageDefaultsOf(name)
+	search := ImageSearch{Images: []string{defaults.pinned, localImage}}
+	if defaults.former != "" {
+		search.Former = []string{defaults.former}
+	}
+	return search
 }
 
 // namedImage returns the image that the user has named for a server, or "".

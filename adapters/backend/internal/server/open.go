@@ -18,6 +18,8 @@ type Opener struct {
 	Start func(context.Context, Options) (*Server, error)
 	// Settings are added to those of a private process.
 	Settings []string
+	// DSNSuffix returns more parameters for the DSN of a container. It may be nil.
+	DSNSuffix func() (string, error)
 }
 
 // Open returns the server that the options choose: an existing one, else a container of the named image, else an installed
@@ -90,7 +92,7 @@ func (by Opener) startProcess(ctx context.Context, o Options) (*Server, error) {
 }
 
 func (by Opener) openForcedContainer(ctx context.Context, o Options) (*Server, error) {
-	s, err := startInContainer(ctx, o, by.Name)
+	s, err := by.startInContainer(ctx, o)
 	if errors.Is(err, ErrAbsent) {
 		warn(err.Error())
 	}
@@ -101,7 +103,7 @@ func (by Opener) openForcedContainer(ctx context.Context, o Options) (*Server, e
 func (by Opener) openNamedImage(ctx context.Context, o Options) (*Server, error) {
 	cause := "no Docker engine answers"
 	if hasEngine(ctx, o) {
-		s, err := startInContainer(ctx, o, by.Name)
+		s, err := by.startInContainer(ctx, o)
 		if err == nil || ctx.Err() != nil {
 			return s, err
 		}
@@ -124,7 +126,7 @@ func (by Opener) openInstalled(ctx context.Context, o Options) (*Server, error) 
 	if !hasEngine(ctx, o) {
 		return nil, Missing(o, by.Name, absent.Remedy+", or start Docker")
 	}
-	s, err = startInContainer(ctx, o, by.Name)
+	s, err = by.startInContainer(ctx, o)
 	if err != nil {
 		return nil, by.noContainer(o, containerFailure(err), absent)
 	}

@@ -43,7 +43,7 @@ func TestWithoutDockerEveryWayOutIsNamed(t *testing.T) {
 	withoutDocker(t)
 	missing := func(_ context.Context, o Options) (*Server, error) { return nil, Missing(o, NameRedis, "install it") }
 	_, err := Opener{Name: NameRedis, Start: missing}.Open(t.Context(), Options{})
-	if !errors.Is(err, ErrAbsent) || !strings.HasSuffix(err.Error(), "install it, or start Docker") {
+	if !errors.Is(err, ErrAbsent) || !strings.Contains(err.Error(), "install it, or start Docker\nThen run go test with -count=1") {
 		t.Error(err)
 	}
 }

@@ -135,12 +135,15 @@ type Absent struct {
 	Remedy   string
 }
 
+// cacheAdvice ends the text of each skip, because Go's test cache does not see a new server.
+const cacheAdvice = "\nThen run go test with -count=1, because Go may have cached this result."
+
 // Error names the server and the remedy.
 func (a *Absent) Error() string {
 	if a.Required {
 		return fmt.Sprintf("backend: no %s, but %s requires it: %s", a.Server, EnvRequire, a.Remedy)
 	}
-	return fmt.Sprintf("backend: no %s: %s", a.Server, a.Remedy)
+	return fmt.Sprintf("backend: no %s: %s%s", a.Server, a.Remedy, cacheAdvice)
 }
 
 // Is makes errors.Is(err, ErrAbsent) true.

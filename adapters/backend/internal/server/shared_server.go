@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync"
 	"time"
 
@@ -111,7 +112,7 @@ func (s *Shared) Need(t TB) *Server {
 	var absent *Absent
 	switch {
 	case errors.As(err, &absent) && !absent.Required:
-		recordSkip(t, err.Error())
+		recordSkip(t, strings.TrimSuffix(err.Error(), cacheAdvice))
 		t.Skip(err)
 	case err != nil:
 		t.Fatal(err)
