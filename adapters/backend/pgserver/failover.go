@@ -58,12 +58,14 @@ func StartPair(ctx context.Context, o Options, r Replication) (*Pair, error) {
 		return nil, errors.Join(err, primary.Close())
 	}
 	dsnAt := func(hosts string) string { return strings.Replace(primary.DSN(), primary.Addr, hosts, 1) }
+	both := dsnAt(primary.Addr + "," + standby.Addr)
+	both = strings.Replace(both, "&target_session_attrs=any", "", 1) // see environmentOverrides
 	p := &Pair{
 		replication: r,
 		primary:     primary,
 		standby:     standby,
 		urls:        map[*server.Server]string{primary: primary.DSN(), standby: dsnAt(standby.Addr)},
-		dsn:         dsnAt(primary.Addr+","+standby.Addr) + "&target_session_attrs=primary",
+		dsn:         both + "&target_session_attrs=primary",
 	}
 	if err := p.Restore(ctx); err != nil {
 		return nil, errors.Join(err, p.Close())

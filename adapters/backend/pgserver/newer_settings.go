@@ -15,6 +15,7 @@ const (
 	requireAuth        newerSetting = "RequireAuth"
 	minProtocolVersion newerSetting = "MinProtocolVersion"
 	maxProtocolVersion newerSetting = "MaxProtocolVersion"
+	certificateMode    newerSetting = "SSLCertMode"
 	certificateLoaders newerSetting = "clientCertificateLoaders"
 )
 

@@ -14,7 +14,11 @@ type Options = server.Options
 // Open returns a Postgres server. The error is a backend.Absent if none is available, and another one if the server does not
 // work.
 func Open(ctx context.Context, o Options) (*server.Server, error) {
-	return server.Opener{Name: server.NamePostgres, Connect: connect, Start: start}.Open(ctx, o)
+	return newOpener().Open(ctx, o)
+}
+
+func newOpener(settings ...string) server.Opener {
+	return server.Opener{Name: server.NamePostgres, Connect: connect, Start: start, Settings: settings, DSNSuffix: environmentOverrides}
 }
 
 // Share returns one server for many tests. The first test that needs it starts it, with the options of the environment.
@@ -23,5 +27,5 @@ func Share() *server.Shared { return server.Share(Open) }
 // Pool returns the servers of package pgtest. A private one runs without autovacuum, which would take locks and change query plans
 // in the middle of a test.
 func Pool() *server.Pool {
-	return server.NewPool(server.Opener{Name: server.NamePostgres, Connect: connect, Start: start, Settings: []string{"autovacuum=off"}}.Open)
+	return server.NewPool(newOpener("autovacuum=off").Open)
 }

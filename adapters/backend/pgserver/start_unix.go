@@ -34,19 +34,23 @@ func start(ctx context.Context, o server.Options) (*server.Server, error) {
 	if bin == "" {
 		return nil, server.Missing(o, server.NamePostgres, postgresRemedy)
 	}
+	overrides, err := environmentOverrides()
+	if err != nil {
+		return nil, fmt.Errorf("backend: postgres: %w", err)
+	}
 	p, err := server.NewProcess(server.NamePostgres, "postgres")
 	if err != nil {
 		return nil, fmt.Errorf("backend: postgres: %w", err)
 	}
 	p.StopSignal = syscall.SIGINT // fast shutdown; SIGTERM would wait until the clients disconnect
-	if err := startPostgres(ctx, p, bin, o.Fsync, settings); err != nil {
+	if err := startPostgres(ctx, p, bin, o.Fsync, settings, overrides); err != nil {
 		return nil, errors.Join(fmt.Errorf("backend: postgres: start: %w", err), p.Close())
 	}
 	fsync := "fsync off"
 	if o.Fsync {
 		fsync = "fsync on"
 	}
-	url := postgresURL(p.Port, p.Password)
+	url := postgresURL(p.Port, p.Password) + overrides
 	return p.Server(url, fmt.Sprintf("%s, a private process on 127.0.0.1:%d (%s, %s%s)", p.Version, p.Port, bin, fsync, server.FormatSettings(settings)), starvePostgres(url)), nil
 }
 
@@ -54,7 +58,7 @@ func postgresURL(port int, password string) string {
 	return fmt.Sprintf("postgres://postgres:%s@127.0.0.1:%d/postgres?sslmode=disable", password, port)
 }
 
-func startPostgres(ctx context.Context, p *server.Process, bin string, fsync bool, settings []server.Setting) error {
+func startPostgres(ctx context.Context, p *server.Process, bin string, fsync bool, settings []server.Setting, overrides string) error {
 	data := filepath.Join(p.Dir, "data")
 	secret, err := p.WriteSecret("password", p.Password+"\n")
 	if err != nil {
@@ -85,7 +89,7 @@ func startPostgres(ctx context.Context, p *server.Process, bin string, fsync boo
 		return argv
 	}
 	p.Ready = func(ctx context.Context, port, _ int) error {
-		conn, err := pgx.Connect(ctx, postgresURL(port, p.Password))
+		conn, err := pgx.Connect(ctx, postgresURL(port, p.Password)+overrides)
 		if err != nil {
 			return err
 		}
