@@ -2,6 +2,7 @@ package scenarios_test
 
 import (
 	"flag"
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -21,5 +22,12 @@ func TestMain(m *testing.M) {
 			os.Setenv("EFFECTONCE_"+name, *value)
 		}
 	}
-	os.Exit(m.Run())
+	code := m.Run()
+	if machineFellShort.Load() {
+		if err := keepOutOfTestCache(); err != nil {
+			fmt.Fprintln(os.Stderr, "keep the result out of Go's test cache:", err)
+			code = 1
+		}
+	}
+	os.Exit(code)
 }

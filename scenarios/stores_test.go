@@ -12,13 +12,15 @@ import (
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testservers"
+	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
 )
 
-// The tests of this folder check the stores of this repository in the same way as a test of your own store. A harness
-// says how to open the store, how to read its effects, and how to reach and break its server.
+// These tests are the README's main command. They use the kit's internal helpers, and fill in each harness by hand: how to
+// open the store, how to read its effects, and how to reach and break its server. A test of your own store needs much less;
+// see manual/store.md.
 //
-// Each test starts a server of its own, because the plans kill and pause it. If there is no such server, the test is
-// skipped.
+// Each test starts a server of its own, because the plans kill and pause it: an installed one, or else a container. Without
+// either, TestPostgres is skipped, and TestRedis takes miniredis.
 
 // complete demands all of the least work, except with -short. The budget is for random plans beyond it, and EFFECTONCE_BUDGET
 // overrides it.
@@ -30,19 +32,30 @@ func complete(more ...scenarios.Option) []scenarios.Option {
 	return append(more, scenarios.Complete())
 }
 
-// TestMemory runs alone, because its calls race in lockstep on two cores.
+// TestMemory runs alone, because its calls race in lockstep on two cores. On one core its pass is partial.
 func TestMemory(t *testing.T) {
-	scenarios.Test(t, memoryHarness(), complete(onTerminal)...)
+	options := complete(onTerminal)
+	if !worker.HasTwoCores() {
+		machineFellShort.Store(true)
+		options = []scenarios.Option{onTerminal}
+	}
+	scenarios.Test(t, memoryHarness(), options...)
 }
 
 func TestRedis(t *testing.T) {
+	servers := testservers.ForMainCommand(shown{t})
 	t.Parallel()
-	scenarios.Test(t, redisHarness(testservers.StartRedis(shown{t})), complete(onTerminal)...)
+	s := servers.StartRedis()
+	noteSubstitute(t, s, backend.EnvRedisImage)
+	scenarios.Test(t, redisHarness(s), complete(onTerminal)...)
 }
 
 func TestPostgres(t *testing.T) {
+	servers := testservers.ForMainCommand(shown{t})
 	t.Parallel()
-	scenarios.Test(t, postgresHarness(t, testservers.StartPostgres(shown{t})), complete(onTerminal)...)
+	s := servers.StartPostgres()
+	noteSubstitute(t, s, backend.EnvPostgresImage)
+	scenarios.Test(t, postgresHarness(t, s), complete(onTerminal)...)
 }
 
 func memoryHarness() scenarios.Harness {

@@ -2,6 +2,7 @@ package scenarios_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/effectonce/effectonce/scenarios"
@@ -14,13 +15,15 @@ import (
 // onTerminal is the option that shows a store's progress and its result.
 func onTerminal(c *config.Config) { c.OnTerminal = true }
 
-// shown is a test that tells the terminal why it is skipped.
+// shown is a test that tells the terminal why it is skipped. The skip also stays out of Go's test cache.
 type shown struct{ *testing.T }
 
 func (t shown) Skip(reason ...any) {
 	t.Helper()
+	machineFellShort.Store(true)
 	if !testing.Verbose() {
-		scenarios.LiveLine(t.T)(fmt.Sprintf("%s: SKIPPED: %s\n", t.Name(), fmt.Sprint(reason...)))
+		cause, _, _ := strings.Cut(fmt.Sprint(reason...), "\n") // if a container has failed, a warning has shown the rest
+		scenarios.LiveLine(t.T)(fmt.Sprintf("%s: SKIPPED: %s\n", t.Name(), cause))
 	}
 	t.T.Skip(reason...)
 }
