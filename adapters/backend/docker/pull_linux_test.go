@@ -100,7 +100,7 @@ func TestUserGetsPulledImage(t *testing.T) {
 
 func TestFailedPullIsShownWithItsCauseFirst(t *testing.T) {
 	testlevel.Long(t, "it needs Docker and the local image")
-	r := startRegistry(t)
+	r := startEmptyRegistry(t)
 	t.Setenv(backend.EnvPull, "missing")
 	for tag, force := range map[string]backend.Kind{"-a": "", "-b": backend.KindDocker} {
 		image := r.image() + tag
@@ -115,7 +115,6 @@ func TestFailedPullIsShownWithItsCauseFirst(t *testing.T) {
 	}
 }
 
-// The test names an image of Docker Hub, so it pulls only after it has seen that the kit applies the prefix.
 func TestMirrorPrefixIsApplied(t *testing.T) {
 	testlevel.Long(t, "it runs servers in containers")
 	for source, setPrefix := range map[string]func(t *testing.T, prefix string){
@@ -134,10 +133,10 @@ func TestMirrorPrefixIsApplied(t *testing.T) {
 			if err == nil || !strings.Contains(err.Error(), r.host+"/effectonce/absent") {
 				t.Fatalf("got %v; want the name with the prefix", err)
 			}
+			confineEngine(t, r.host)
+			t.Setenv(prefixVariable, "") // confineEngine has set it
+			setPrefix(t, r.host+"/")
 			t.Setenv(backend.EnvPull, "missing")
-			if exec.Command("docker", "image", "inspect", "redis:8.0").Run() == nil {
-				dockerOutput(t, "pull", r.image()) // the kit would take the local one, and pull nothing
-			}
 			for _, image := range []string{"redis:8.0", r.image()} {
 				description, _, err := openRedis(t, backend.Options{RedisImage: image})
 				if err != nil || !strings.Contains(description, " of "+r.image()) {
