@@ -21,6 +21,7 @@ import (
 // storeCheck gives each saboteur the plans that the user's own test runs.
 type storeCheck struct {
 	test  *campaign.Campaign
+	ran   *campaign.Totals // of the random plans on the store as it is; nil: the test has none
 	tiers []plan.Tier
 	// passes checks the store as it is. The slow tiers run only if a saboteur gets that far.
 	passes map[plan.Tier]func() error
@@ -63,15 +64,15 @@ func newStoreCheck(ctx context.Context, t target.Target, settings config.Config)
 	c := &storeCheck{test: g, tiers: slices.Concat(fast, slow), passes: map[plan.Tier]func() error{}}
 	for _, tier := range slow {
 		c.passes[tier] = sync.OnceValue(func() error {
-			totals, err := g.Again(ctx, g.Target, tier)
+			totals, err := g.Again(ctx, c.ran, g.Target, tier)
 			return cmp.Or(err, c.failureOf(ctx, totals))
 		})
 	}
 	if settings.Only = fast; len(fast) == 0 {
 		return c, nil
 	}
-	totals, err := g.Run(ctx)
-	return c, cmp.Or(err, c.failureOf(ctx, totals))
+	c.ran, err = g.Run(ctx)
+	return c, cmp.Or(err, c.failureOf(ctx, c.ran))
 }
 
 func (c *storeCheck) failureOf(ctx context.Context, unspoiled *campaign.Totals) error {
@@ -113,7 +114,7 @@ func (c *storeCheck) catch(ctx context.Context, s *saboteur, t target.Target, ro
 				return err
 			}
 		}
-		totals, err := c.test.Again(ctx, s.spoilTarget(t, c.test.Planner.Profile), tier)
+		totals, err := c.test.Again(ctx, c.ran, s.spoilTarget(t, c.test.Planner.Profile), tier)
 		if err != nil {
 			return fmt.Errorf("scenarios: SelfCheck: a store that %s: %w", s.name, err)
 		}

@@ -13,14 +13,10 @@ import (
 func (t *tally) noteExcused(h *model.History, j *checker.Judgement) {
 	for _, risks := range j.Excused {
 		for _, risk := range risks {
-			t.keepWitness(risk, h)
+			if known := t.witnesses[risk]; known == nil || len(h.Operations) < len(known.Operations) {
+				t.witnesses[risk] = h
+			}
 		}
-	}
-}
-
-func (t *tally) keepWitness(risk model.Risk, h *model.History) {
-	if known := t.witnesses[risk]; known == nil || len(h.Operations) < len(known.Operations) {
-		t.witnesses[risk] = h
 	}
 }
 

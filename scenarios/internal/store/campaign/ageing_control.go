@@ -95,7 +95,7 @@ func (g *Campaign) failsWithRealWait(ctx context.Context, p *plan.Plan, awaited 
 	defer b.Close(context.WithoutCancel(ctx)) // the caller's sandbox meets the same errors
 	b.Target.Awaited = awaited
 	for range runs {
-		if f := g.shrinker(b).Fails(ctx, p); f != nil && ctx.Err() == nil {
+		if g.shrinker(b).Fails(ctx, p) != nil {
 			return true
 		}
 	}
@@ -113,7 +113,7 @@ func (g *Campaign) inDoubt(t *Totals, f diagnose.Failure, doubt string) finding 
 // reportWithoutAgeing repeats the run in real time, which needs a store with a short lease. If its TTL is long, the pass is partial.
 func (g *Campaign) reportWithoutAgeing(ctx context.Context, doubt string) (checker.Report, error) {
 	again := g.with(g.Target.WithoutAgeing())
-	again.gaps = append(again.gaps, "ageing, because "+doubt)
+	again.gaps = append(slices.Clip(again.gaps), "ageing, because "+doubt)
 	total, err := again.Run(ctx)
 	if err != nil {
 		return checker.Report{}, err

@@ -29,12 +29,13 @@ type outside struct {
 // and its error says more than an invariant.
 func (g *Campaign) checkSetUp(ctx context.Context, b *sandbox.Sandbox) error {
 	b.Discard()
-	r, err := RunPlan(ctx, b, handwritten.FirstDeliveries(g.Planner.Profile))
-	if err != nil || ctx.Err() != nil {
+	played, err := g.play(ctx, b, handwritten.FirstDeliveries(g.Planner.Profile), playOptions{})
+	if err != nil {
 		return nil // the result of the run stands
 	}
-	calls := r.History.Operations
-	g.outside.noEffects = r.History.LedgerRead > 0 && len(r.History.Effects) == 0
+	h := played.Result.History
+	calls := h.Operations
+	g.outside.noEffects = h.LedgerRead > 0 && len(h.Effects) == 0
 	for _, first := range calls {
 		sameKindWorks := func(o model.Operation) bool { return o.Kind == first.Kind && !hasFailed(o) }
 		if !slices.ContainsFunc(calls, sameKindWorks) {
@@ -74,7 +75,6 @@ func (g *Campaign) orWarmUpPrune(ctx context.Context, s *diagnose.Shrinker, f *d
 	if pruned == nil || s.Fails(ctx, plan.With(withPrune, otherSteps)) != nil {
 		return f
 	}
-	pruned.Number, pruned.Result.History.Seed = f.Number, g.Config.Seed
 	return pruned
 }
 

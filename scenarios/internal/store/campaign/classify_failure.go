@@ -16,8 +16,8 @@ func (g *Campaign) classify(f *diagnose.Failure) (found finding) {
 	switch {
 	case g.Config.StopsAtFirst:
 		return found
-	case f.Result.Chaos.Blocked:
-		found.Finding = g.blockedFinding()
+	case f.Blocked:
+		found.Finding = g.blockedFinding(f)
 		found.nextTarget = new(g.Target.Accepting(assumedRisk(model.CrashBlocksMessage)))
 		return found
 	case reason == nil:

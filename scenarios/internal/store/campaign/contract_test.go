@@ -28,7 +28,7 @@ func TestWaiverEndsAtItsDate(t *testing.T) {
 	}
 	h.Contract.Waivers[0].Until = time.Date(2020, time.March, 1, 0, 0, 0, 0, time.UTC)
 	r = testharness.Explore(t, h, scenarios.Seed(1))
-	if r.Verdict != checker.Violated || len(r.Waivers) != 0 || !strings.Contains(fmt.Sprint(r.Unchecked), "its waiver ended on 2020-03-01") {
+	if r.Verdict != checker.Violated || len(r.Waivers) != 0 || !strings.Contains(fmt.Sprint(r.Observed), "its waiver ended on 2020-03-01") || strings.Contains(fmt.Sprint(r.Unchecked), "waiver") {
 		t.Fatalf("expired: %s, not promised %v, waivers %v", r.Verdict, r.Unchecked, r.Waivers)
 	}
 }

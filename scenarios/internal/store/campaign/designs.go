@@ -3,6 +3,7 @@ package campaign
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/effectonce/effectonce/checker"
 )
@@ -42,6 +43,9 @@ func (g *Campaign) addDesigns(r *checker.Report, t *Totals) {
 	}
 	if p.IgnoresEffect {
 		lines = append(lines, "ignored: the effect that the completion by key makes with Call.Apply, because no transaction joins it to DONE")
+	}
+	for _, w := range g.expired {
+		lines = append(lines, fmt.Sprintf("%s is checked again: its waiver ended on %s", w.Invariant, w.Until.Format(time.DateOnly)))
 	}
 	lines = append(lines, t.tally.payloads.lines()...)
 	r.Observed = append(lines, r.Observed...)

@@ -18,7 +18,7 @@ func (g *Campaign) explainGrowth(ctx context.Context) error {
 		return nil
 	}
 	life := handwritten.LifeOfMessage(g.Planner.Profile)
-	seen, err := g.playAlone(ctx, life.Plan)
+	seen, err := g.traceAlone(ctx, life.Plan)
 	if err != nil {
 		return err
 	}

@@ -2,7 +2,7 @@ package campaign
 
 import (
 	"context"
-	"time"
+	"slices"
 
 	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
 )
@@ -10,8 +10,9 @@ import (
 // SearchAlone runs the pair search without the plans before it, so that a test sees what the search finds by itself.
 func (g *Campaign) SearchAlone(ctx context.Context) (*Totals, error) {
 	total := newTotals()
-	g.until = time.Now().Add(handwrittenLimit)
-	return total, g.searchPairs(ctx, total)
+	round, _ := g.phases()
+	round = slices.DeleteFunc(round, func(p phase) bool { return !slices.Contains([]phaseName{pairs, overtakings, lockWaits}, p.name) })
+	return total, g.runRound(ctx, round, total)
 }
 
 // NewSandbox is for tests that run one plan.

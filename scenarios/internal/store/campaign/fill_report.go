@@ -44,7 +44,7 @@ func (g *Campaign) report(t *Totals) checker.Report {
 	}
 	r.Capabilities, r.Missing = g.Target.OptionalInterfaces(&g.found)
 	r.Gaps = slices.Concat(g.gaps, t.gaps)
-	r.Doubts = append(r.Doubts, g.doubts...)
+	r.Doubts = t.doubts
 	r.Search = t.search
 	r.Observed = t.observed
 	if t.search != nil && search.Gap(t.search) != "" {
@@ -96,7 +96,7 @@ func (g *Campaign) reportFailure(t *Totals, f *diagnose.Failure) checker.Report 
 	r.History = f.Result.History.Print()
 	r.Plan = f.Plan.Print()
 	r.Scenario = string(f.Plan.Tier)
-	r.Kept = t.kept.Path
+	r.Kept = t.kept().Path
 	r.Assess()
 	for i := range r.Reasons {
 		if hint := judge.MissingFacts(f.Result.History, &r.Reasons[i]); hint != "" {

@@ -18,10 +18,10 @@ import (
 // Plans run on reused Postgres backends, which differ from new ones in a few ways (see proxy.SessionPool). So only a
 // violation on new backends is reported as one.
 
-// worksOnReusedSessions is false if a new worker's first call fails only on the backend of a crashed worker, as with require_auth.
-func (g *Campaign) worksOnReusedSessions(ctx context.Context) bool {
+// tryReusedSessions finds out whether a new worker's first call fails only on the backend of a crashed worker, as with require_auth.
+func (g *Campaign) tryReusedSessions(ctx context.Context) {
 	if g.Target.Upstream == "" {
-		return true
+		return
 	}
 	b := g.newSandbox()
 	b.ReusesSessions = true
@@ -35,11 +35,10 @@ func (g *Campaign) worksOnReusedSessions(ctx context.Context) bool {
 		open = replaceFirst
 		return reuse.Trial{Failed: err != nil, Reused: b.ReusedSessions()}
 	})
-	if result != reuse.Differs {
-		return true
+	if result == reuse.Differs {
+		g.needsFreshSessions = true
+		g.gaps = append(g.gaps, "reused Postgres backends: a call failed there, so each worker got new ones")
 	}
-	g.gaps = append(g.gaps, "reused Postgres backends: a call failed there, so each worker got new ones")
-	return false
 }
 
 // replaceFirst crashes the first worker, and opens another one in its place.
@@ -48,19 +47,6 @@ func replaceFirst(ctx context.Context, b *sandbox.Sandbox) (*worker.Handle, erro
 		return nil, err
 	}
 	return b.OpenCold(ctx, b.Observer())
-}
-
-func (g *Campaign) runFromStart(ctx context.Context, reuseSessions bool) (*Totals, error) {
-	clear(g.plans)
-	clear(g.chaosPlans)
-	g.extraPlans = map[plan.FaultClass]int{}
-	g.reusesSessions = reuseSessions
-	defer func() { g.reusesSessions = false }()
-	total := newTotals()
-	if err := g.observeRiskyCalls(ctx); err != nil {
-		return total, err
-	}
-	return total, g.runAll(ctx, total)
 }
 
 // confirmOnFreshSessions returns the totals that count. If the failed plan passes on new backends, the whole run is
@@ -77,9 +63,14 @@ func (g *Campaign) confirmOnFreshSessions(ctx context.Context, total *Totals) (*
 		return total, nil
 	}
 	if err == nil {
-		total, err = g.runFromStart(ctx, false)
+		total, err = g.runPhases(ctx, false)
 	}
-	if err == nil && (total.failure != nil || g.blamesReuse(ctx, f)) {
+	if err == nil && total.failure != nil {
+		return total, nil
+	}
+	if err == nil && g.blamesReuse(ctx) {
+		total.addGap("reused Postgres backends: a plan violated " + string(f.Judgement.Reason.Invariant) +
+			" there and passes on new ones, so the run was repeated on new ones")
 		return total, nil
 	}
 	f.Judgement.Limit = "a plan violated " + string(f.Judgement.Reason.Invariant) + " on reused Postgres backends, and has not failed " +
@@ -101,13 +92,9 @@ func (g *Campaign) failAgain(ctx context.Context, f *diagnose.Failure) (_ *diagn
 	}
 	for ; runs > 0 && time.Now().Before(until); runs-- {
 		b.Discard()
-		r, j, err := runAndJudge(ctx, b, f.Plan, f.Plan.OneLine, &checker.Judge{ByKey: f.Plan.Tier == plan.Chaos})
-		if err != nil {
-			return nil, err
-		}
-		if j.Verdict == checker.Violated {
-			r.History.Seed = g.Config.Seed
-			return &diagnose.Failure{Number: f.Number, Plan: f.Plan, Result: r, Judgement: j}, nil
+		again, err := g.play(ctx, b, f.Plan, playOptions{})
+		if err != nil || again.Violated() {
+			return again, err
 		}
 	}
 	return nil, nil
@@ -115,14 +102,12 @@ func (g *Campaign) failAgain(ctx context.Context, f *diagnose.Failure) (_ *diagn
 
 // blamesReuse reports whether the store cannot work on reused backends, after the run has passed on new ones. A rare bug could
 // also cause that difference. So a stepped plan has to fail in each of several runs on reused backends.
-func (g *Campaign) blamesReuse(ctx context.Context, f *diagnose.Failure) bool {
+func (g *Campaign) blamesReuse(ctx context.Context) bool {
 	for range replaysStepped {
-		again, _ := g.runFromStart(ctx, true)
+		again, _ := g.runPhases(ctx, true)
 		if other := again.failure; other == nil || other.Plan.Tier != plan.Stepped || other.Judgement.Verdict != checker.Violated {
 			return false
 		}
 	}
-	g.gaps = append(g.gaps, "reused Postgres backends: a plan violated "+string(f.Judgement.Reason.Invariant)+
-		" there and passes on new ones, so the run was repeated on new ones")
 	return true
 }

@@ -29,13 +29,13 @@ const furtherSteps = 12
 //
 // Each search runs under a contract that allows what is known already. Only stepped plans on the caller's clock can be
 // joined, because the clock has to go back between them.
-func (g *Campaign) withFurtherCauses(ctx context.Context, first *diagnose.Failure) *diagnose.Failure {
+func (g *Campaign) withFurtherCauses(ctx context.Context, t *Totals, first *diagnose.Failure) *diagnose.Failure {
 	if first.Plan.Tier != plan.Stepped || g.Target.Contract.Clock != model.CallerClock || !g.Config.HasTier(plan.Stepped) {
 		return first
 	}
 	causes := []*diagnose.Failure{first}
 	until := time.Now().Add(g.Config.Budget / furtherBudgets)
-	next := max(0, g.plans[plan.Stepped]-1) // the plans before it have passed
+	next := max(0, t.drawn.random[plan.Stepped]-1) // the plans before it have passed
 	for last := next + furtherPlans; len(causes) < checker.MaxReasons; {
 		reasons := make([]checker.Reason, len(causes))
 		for i, f := range causes {
@@ -100,26 +100,22 @@ func (g *Campaign) sameCause(known, f *diagnose.Failure) bool {
 
 // nextCause runs random plans until one fails again in a fresh namespace, and makes it small.
 func (g *Campaign) nextCause(ctx context.Context, b *sandbox.Sandbox, next *int, last int, until time.Time) (*diagnose.Failure, error) {
-	judge := &checker.Judge{}
 	for *next < last && time.Now().Before(until) && ctx.Err() == nil {
-		number := *next
+		played, err := g.playDrawn(ctx, b, plan.Stepped, *next)
 		*next++
-		name := plan.Drawn{Tier: plan.Stepped, Seed: g.Config.Seed, Number: number}
-		p := g.Planner.Draw(g.Config.Seed, plan.Stepped, number)
-		r, j, err := runAndJudge(ctx, b, p, name.String, judge)
 		if err != nil {
 			return nil, err
 		}
-		if j.Verdict != checker.Violated || j.Reason.Invariant == model.EveryCallReturns {
+		if !played.Violated() || played.Judgement.Reason.Invariant == model.EveryCallReturns {
 			continue
 		}
 		s := g.shrinker(b)
 		s.Until = time.Now().Add(g.Config.Budget / furtherBudgets)
-		if again := s.Fails(ctx, p); again != nil {
-			r.History.Seed = g.Config.Seed
-			if f := s.Shrink(ctx, &diagnose.Failure{Number: number, Plan: p, Result: r, Judgement: j}); len(f.Plan.Steps) <= furtherSteps {
-				return f, nil
-			}
+		if s.Fails(ctx, played.Plan) == nil {
+			continue
+		}
+		if f := s.Shrink(ctx, played); len(f.Plan.Steps) <= furtherSteps {
+			return f, nil
 		}
 	}
 	return nil, ctx.Err()
@@ -127,7 +123,6 @@ func (g *Campaign) nextCause(ctx context.Context, b *sandbox.Sandbox, next *int,
 
 // joinCauses makes one plan that shows each cause, the one with the worst consequence first; nil: it does not show them all.
 func (g *Campaign) joinCauses(ctx context.Context, causes []*diagnose.Failure) *diagnose.Failure {
-	number := causes[0].Number
 	slices.SortStableFunc(causes, byConsequence)
 	var plans []*plan.Plan
 	for _, f := range causes {
@@ -141,15 +136,12 @@ func (g *Campaign) joinCauses(ctx context.Context, causes []*diagnose.Failure) *
 		}
 		at += len(causes[i].Plan.Keys)
 	}
-	b := g.newSandbox()
-	r, err := RunPlan(ctx, b, joined)
-	if err = errors.Join(err, b.Close(context.WithoutCancel(ctx))); err != nil {
+	f, err := g.playAlone(ctx, joined, playOptions{together: together})
+	if err != nil || !f.Violated() {
 		return nil
 	}
-	r.History.Seed = g.Config.Seed
 	judge := checker.Judge{Together: together}
-	f := &diagnose.Failure{Number: number, Plan: joined, Result: r, Judgement: r.Judge(&judge), Together: together}
-	if f.Judgement.Verdict != checker.Violated || len(judge.Report(r.History, f.Judgement).Reasons) != len(causes) {
+	if len(judge.Report(f.Result.History, f.Judgement).Reasons) != len(causes) {
 		return nil
 	}
 	return f

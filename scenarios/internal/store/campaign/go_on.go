@@ -13,7 +13,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
-	"github.com/effectonce/effectonce/scenarios/internal/store/generate"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 
@@ -74,8 +73,10 @@ func (g *Campaign) reportFindings(ctx context.Context, t *Totals) (checker.Repor
 	if g.Found != nil && first.report.Verdict == checker.Violated {
 		g.Found(findings.Report([]finding{first}, ""))
 	}
-	found, ending := findings.GoOn(ctx, &laterRuns{first: g, timeLeft: g.onDemandLonger(g.budget())}, first)
-	r := findings.Report(found, secrets.Hide(ending+unlistedLines(g.assumed, found)))
+	limits := g.timing()
+	later := &laterRuns{first: g, timeLeft: limits.unlessComplete(limits.budget)}
+	found, ending := findings.GoOn(ctx, later, first)
+	r := findings.Report(found, secrets.Hide(ending+unlistedLines(later.assumed, found)))
 	r.Facts, r.Accepted = first.report.Facts, first.report.Accepted // what the test states, and not what the run has assumed
 	return r, nil
 }
@@ -95,12 +96,13 @@ func unlistedLines(assumed []string, found []finding) string {
 type laterRuns struct {
 	first    *Campaign
 	timeLeft time.Duration
+	assumed  []string // the lines of findings, under which the runs have gone on
 }
 
 func (l *laterRuns) RunPast(ctx context.Context, latest finding, soFar []finding) (next finding, ending string) {
 	g := l.first
 	g.announce(latest)
-	g.assumed = append(g.assumed, latest.Lines...)
+	l.assumed = append(l.assumed, latest.Lines...)
 	again := g.with(*latest.nextTarget)
 	again.progress.violations.Store(int64(len(soFar)))
 
@@ -180,13 +182,7 @@ func (g *Campaign) with(t target.Target) *Campaign {
 	if slices.ContainsFunc(t.LeftOut, func(part target.Optional) bool { return part.InAllChaos }) {
 		settings.Without = append(slices.Clip(settings.Without), plan.Chaos)
 	}
-	profile := target.NewProfile(t, g.found)
-	profile.CallsInTime = g.Planner.Profile.CallsInTime
-	return &Campaign{
-		Target: t, Config: &settings, Server: g.Server, Planner: generate.NewPlanner(profile), found: g.found, program: g.program,
-		gaps: slices.Clip(g.gaps), callTime: g.callTime, openTime: g.openTime,
-		started: time.Now(), plans: map[plan.Tier]int{}, chaosPlans: map[bool]int{},
-	}
+	return newCampaign(g.facts, t, &settings)
 }
 
 func (g *Campaign) apartFromThat(work string) string {

@@ -22,11 +22,13 @@ type lockWait struct {
 }
 
 // measureLease reports how much lease is left after such a wait. One of the store's own calls has to hold the lock.
-func (s *pairSearch) measureLease(ctx context.Context) error {
+func (s *pairSearch) measureLease(ctx context.Context, _ time.Time) error {
+	b := <-s.pool
+	defer func() { s.pool <- b }()
 	why := ""
 	for _, pair := range handwritten.LockHolders(s.Planner.Profile) {
 		wait := lockWait{Pair: pair}
-		r, err := s.lead(ctx, pair.Before, wait.lead)
+		r, err := s.lead(ctx, b, pair.Before, wait.lead)
 		if err != nil || !wait.onSQL {
 			return err
 		}

@@ -3,7 +3,6 @@ package campaign
 import (
 	"context"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
@@ -61,14 +60,6 @@ func (g *Campaign) handwrittenNames() []string {
 	return g.named
 }
 
-// timeCap is the time for a part of the least work, beyond the budget. Plans in real time mostly wait, so they get it only on demand.
-func (g *Campaign) timeCap() time.Duration {
-	if g.Target.RealTime() && !g.Config.Complete {
-		return 0
-	}
-	return g.Config.Work().Cap
-}
-
 // planKind names the random plans that help against a shortfall.
 type planKind struct {
 	tier  plan.Tier
@@ -94,17 +85,11 @@ func plansFor(missing int) int {
 	return missing + missing/10 + 1
 }
 
-// topUp draws plans until the least work is done, or until g.until. Only the first shard does that.
-func (g *Campaign) topUp(ctx context.Context, total *Totals) error {
-	if g.Target.LeftOut != nil {
-		return nil // the least work needs the parts that are left out
-	}
+// topUp draws plans until the least work is done.
+func (g *Campaign) topUp(ctx context.Context, total *Totals, until time.Time) error {
 	missingBefore := map[planKind]int{}
 	idleTurns := map[planKind]int{}
-	for g.Config.Shard.IsFirst() && !g.isSlow() && total.failure == nil {
-		if ctx.Err() != nil || !time.Now().Before(g.until) {
-			break
-		}
+	for !g.isSlow() && time.Now().Before(until) {
 		lacking := g.lacking(total)
 		for kind, missing := range lacking {
 			if missing == missingBefore[kind] {
@@ -120,7 +105,7 @@ func (g *Campaign) topUp(ctx context.Context, total *Totals) error {
 		if len(lacking) == 0 {
 			return nil
 		}
-		if err := g.drawMore(ctx, total, lacking); err != nil {
+		if err := g.drawMore(ctx, total, lacking, until); err != nil {
 			return err
 		}
 	}
@@ -140,10 +125,10 @@ func (g *Campaign) lacking(total *Totals) map[planKind]int {
 }
 
 // drawMore is one turn. Plans that break the server run last, one at a time.
-func (g *Campaign) drawMore(ctx context.Context, total *Totals, lacking map[planKind]int) error {
+func (g *Campaign) drawMore(ctx context.Context, total *Totals, lacking map[planKind]int, until time.Time) error {
 	for _, tier := range []plan.Tier{plan.Stepped, plan.Concurrent} {
-		if missing := lacking[planKind{tier: tier}]; missing > 0 && total.failure == nil {
-			if err := g.runRandomPlans(ctx, tier, g.sandboxesFor(tier), 0, plansFor(missing), total); err != nil {
+		if missing := lacking[planKind{tier: tier}]; missing > 0 {
+			if err := g.runRandomPlans(ctx, total, tier, upTo(plansFor(missing), 0, until)); err != nil {
 				return err
 			}
 		}
@@ -155,15 +140,15 @@ func (g *Campaign) drawMore(ctx context.Context, total *Totals, lacking map[plan
 			continue
 		}
 		if class.OfServer() {
-			serial = append(serial, g.nextChaosPlans(class, missing)...)
+			serial = append(serial, g.nextChaosPlans(total, class, missing)...)
 		} else {
-			parallel = append(parallel, g.nextChaosPlans(class, missing)...)
+			parallel = append(parallel, g.nextChaosPlans(total, class, missing)...)
 		}
 	}
-	if err := g.runChaosPlans(ctx, total, parallel, g.sandboxesFor(plan.Chaos)); err != nil {
+	if err := g.runChaosPlans(ctx, total, parallel, g.sandboxesFor(plan.Chaos), until); err != nil {
 		return err
 	}
-	return g.runChaosPlans(ctx, total, serial, 1)
+	return g.runChaosPlans(ctx, total, serial, 1, until)
 }
 
 type chaosPlan struct {
@@ -176,7 +161,7 @@ const firstExtraPlan = 150_000
 
 // nextChaosPlans returns load plans if the class has some, and the store has a server or runs in real time. Other stores get
 // ordinary plans, because plans are cheap there and each effect mode needs its messages.
-func (g *Campaign) nextChaosPlans(class plan.FaultClass, missing int) (plans []chaosPlan) {
+func (g *Campaign) nextChaosPlans(total *Totals, class plan.FaultClass, missing int) (plans []chaosPlan) {
 	first, n := firstExtraPlan, missing
 	if p := g.Planner.Profile; slices.Contains(generate.LoadedClasses(), class) && (p.HasServer || p.RealTime) {
 		first = generate.FirstLoadPlan
@@ -186,26 +171,16 @@ func (g *Campaign) nextChaosPlans(class plan.FaultClass, missing int) (plans []c
 		}
 	}
 	for range n {
-		plans = append(plans, chaosPlan{class, first + g.extraPlans[class]})
-		g.extraPlans[class]++
+		plans = append(plans, chaosPlan{class, first + total.drawn.extra[class]})
+		total.drawn.extra[class]++
 	}
 	return plans
 }
 
-func (g *Campaign) runChaosPlans(ctx context.Context, total *Totals, plans []chaosPlan, sandboxes int) error {
-	if total.failure != nil {
-		return nil
-	}
-	var taken atomic.Int64
-	return g.inSandboxes(ctx, min(sandboxes, len(plans)), total, func(b *sandbox.Sandbox, own *Totals) error {
-		judge := &checker.Judge{ByKey: true}
-		for n := int(taken.Add(1)); n <= len(plans) && time.Now().Before(g.until); n = int(taken.Add(1)) {
-			next := plans[n-1]
-			if err := g.runChaosPlan(ctx, b, own, judge, next.class, next.number); err != nil || own.failure != nil {
-				taken.Store(int64(len(plans))) // stops the other sandboxes
-				return err
-			}
-		}
-		return nil
+func (g *Campaign) runChaosPlans(ctx context.Context, total *Totals, plans []chaosPlan, sandboxes int, until time.Time) error {
+	_, err := g.inSandboxes(ctx, sandboxes, jobs{
+		has: upTo(len(plans), 0, until),
+		do:  func(b *sandbox.Sandbox, i int) error { return g.runChaosPlan(ctx, b, total, plans[i]) },
 	})
+	return err
 }

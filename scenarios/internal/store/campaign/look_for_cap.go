@@ -2,66 +2,50 @@ package campaign
 
 import (
 	"context"
-	"errors"
+	"time"
 
-	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
-	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 
-// floodShare divides the budget. The search for an unstated cap gets the result as extra time.
-const floodShare = 4
-
-// If the user has sized a run by plans, that search gets floodPerPlan messages for each plan, and for at least minFloodPlans.
+// If the user has sized a run by plans, the search for an unstated cap gets floodPerPlan messages for each plan, and for at least minFloodPlans.
 const (
 	floodPerPlan  = 200
 	minFloodPlans = 100
 )
 
 // lookForCap floods the store with new messages, to see after how many it forgets one.
-func (g *Campaign) lookForCap(ctx context.Context, total *Totals) (err error) {
+func (g *Campaign) lookForCap(ctx context.Context, total *Totals, until time.Time) error {
 	p := handwritten.Flood(g.Planner.Profile)
-	if p == nil || g.spoiled || total.failure != nil {
+	if p == nil {
 		return nil
 	}
-	flood := &p.Steps[0]
-	if g.Config.Plans > 0 && !g.Config.Complete && g.Target.Contract.Cap == 0 {
-		flood.Messages = min(flood.Messages, floodPerPlan*max(g.Config.Plans, minFloodPlans))
+	var options playOptions
+	if g.Target.Contract.Cap == 0 { // a stated cap is tried in full
+		options.floodTime = max(time.Until(until), time.Nanosecond)
+		if g.Config.Plans > 0 && !g.Config.Complete {
+			p.Steps[0].Messages = min(p.Steps[0].Messages, floodPerPlan*max(g.Config.Plans, minFloodPlans))
+		}
 	}
-	b := g.newSandbox()
-	defer func() { err = errors.Join(err, b.Close(context.WithoutCancel(ctx))) }()
-	b.PlanFile.Note(p.OneLine)
-	x, err := run.New(ctx, b, p)
+	played, err := g.playAlone(ctx, p, options)
 	if err != nil {
 		return err
 	}
-	if g.Target.Contract.Cap == 0 {
-		x.FloodTime = g.onDemandLonger(g.budget() / floodShare)
+	if !played.Passed() {
+		return failedPlan{played}
 	}
-	r, err := x.Stepped(ctx)
-	if err == nil {
-		err = context.Cause(ctx)
+	seen := played.Result.Flood
+	if seen.Witness != nil { // the flood has found a cap, so it has a measurement to report
+		total.observed = append(total.observed, seen.Gap())
+	} else {
+		total.addGap(secrets.Hide(seen.Gap()))
 	}
-	if err != nil {
-		return err
-	}
-	r.History.Seed = g.Config.Seed
-	j := r.Judge(new(checker.Judge))
-	switch {
-	case j.Verdict != checker.Pass:
-		total.failure = &diagnose.Failure{Plan: p, Result: r, Judgement: j}
-	case r.Flood.Witness != nil: // the flood has found a cap, so it has a measurement to report
-		total.observed = append(total.observed, r.Flood.Gap())
-	default:
-		total.gaps = append(total.gaps, secrets.Hide(r.Flood.Gap()))
-	}
-	hasCap := g.Target.Contract.Cap > 0 || r.Flood.Witness != nil
-	if hasCap && r.Flood.Untried != "" {
-		total.gaps = append(total.gaps, r.Flood.Untried)
+	hasCap := g.Target.Contract.Cap > 0 || seen.Witness != nil
+	if hasCap && seen.Untried != "" {
+		total.addGap(seen.Untried)
 	}
 	return nil
 }

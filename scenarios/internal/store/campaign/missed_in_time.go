@@ -41,7 +41,7 @@ func (g *Campaign) missedClasses(t *Totals) []string {
 // tooLittle says what did not happen in the time, and which budget would suffice; empty: nothing is missing.
 func (g *Campaign) tooLittle(t *Totals) string {
 	var parts []string
-	m, budget := t.missed, g.budget()
+	m, budget := t.missed, g.timing().budget
 	if len(m.plans) > 0 {
 		parts = append(parts, "these hand-written plans did not end: "+target.QuoteAll(m.plans))
 	}

@@ -2,14 +2,12 @@ package campaign
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -18,17 +16,16 @@ import (
 )
 
 // An accepted risk excuses only the harm that this store also does without a race. So the run first makes each risky call alone,
-// and each later history lists the calls that were harmless. Nothing is judged here. If a call goes wrong, its excuse stays, and
+// and each later history lists the calls that were harmless. No verdict counts here. If a call goes wrong, its excuse stays, and
 // the later plans report the failure.
 
 // observeRiskyCalls sets the harmless calls of the target.
-func (g *Campaign) observeRiskyCalls(ctx context.Context) error {
+func (g *Campaign) observeRiskyCalls(ctx context.Context, total *Totals, _ time.Time) error {
 	g.Target.Harmless, g.Target.RepliesForRecord = nil, nil
-	g.doubts = nil
 	var harmless []model.HarmlessCall
 	replies := map[model.Kind][]string{}
 	for _, risky := range handwritten.ObservedRisks(g.Planner.Profile) {
-		seen, err := g.playInTime(ctx, risky)
+		seen, err := g.playInTime(ctx, total, risky)
 		if err != nil {
 			return err
 		}
@@ -44,15 +41,15 @@ const observationTries = 10
 
 // playInTime repeats the risky calls until the machine is fast enough for them. A spoiled call keeps its excuse, which can hide a race.
 // So the pass is partial if no try is in time.
-func (g *Campaign) playInTime(ctx context.Context, risky handwritten.RiskyCalls) (seen playedSteps, err error) {
+func (g *Campaign) playInTime(ctx context.Context, total *Totals, risky handwritten.RiskyCalls) (seen playedSteps, err error) {
 	for range observationTries {
-		seen, err = g.playAlone(ctx, risky.Plan)
+		seen, err = g.traceAlone(ctx, risky.Plan)
 		wasTooSlow := func(r handwritten.RiskyCall) bool { return seen.wasTooSlow(r, risky.Plan) }
 		if err != nil || !slices.ContainsFunc(risky.Calls, wasTooSlow) {
 			return seen, err
 		}
 	}
-	g.doubts = []string{"the calls of a late worker took too long to show what the accepted risk has to excuse, so it may hide a race; " +
+	total.doubts = []string{"the calls of a late worker took too long to show what the accepted risk has to excuse, so it may hide a race; " +
 		"the machine is busy, or the store's lease or TTL is too short for its calls"}
 	return seen, nil
 }
@@ -64,18 +61,10 @@ type playedSteps struct {
 	requests map[int][]*instance.Stop // nil: the store has no server
 }
 
-// playAlone runs a plan in a sandbox of its own, and traces each call. The result is empty if a call hung or the ageing failed.
-func (g *Campaign) playAlone(ctx context.Context, p *plan.Plan) (seen playedSteps, err error) {
-	b := g.newSandbox()
-	defer func() { err = errors.Join(err, b.Close(context.WithoutCancel(ctx))) }()
-	b.PlanFile.Note(p.OneLine)
-	x, err := run.New(ctx, b, plan.With(p, nil))
-	if err != nil {
-		return seen, err
-	}
-	x.Traced = true
+// traceAlone runs a plan in a sandbox of its own, and traces each call. The result is empty if a call hung or the ageing failed.
+func (g *Campaign) traceAlone(ctx context.Context, p *plan.Plan) (seen playedSteps, err error) {
 	requests := map[int][]*instance.Stop{}
-	r, err := x.Lead(goexit.While(ctx, p), func(x *run.Execution, take func(...plan.Step) bool) {
+	trace := func(x *run.Execution, take func(...plan.Step) bool) {
 		for i, step := range p.Steps {
 			taken := take(step)
 			if !taken || !step.IsCall() || x.Calls() == nil {
@@ -85,10 +74,12 @@ func (g *Campaign) playAlone(ctx context.Context, p *plan.Plan) (seen playedStep
 				requests[i] = call.Trace()
 			}
 		}
-	})
-	if err != nil || x.Hung() || r.Ageing.Err != nil {
+	}
+	played, err := g.playAlone(ctx, p, playOptions{traced: true, leader: trace, leadsAll: true})
+	if err != nil || played.Result.Hung || played.Result.Ageing.Err != nil {
 		return seen, err
 	}
+	r := played.Result
 	seen = playedSteps{g.Planner.Profile.Contract, map[int]*model.Operation{}, requests}
 	for i, step := range r.Steps {
 		seen.calls[step] = &r.History.Operations[i]

@@ -9,20 +9,11 @@ type otherPayloads struct {
 	gotResponse bool // a duplicate got the response that a late completion by key had stored for the other payload
 }
 
-func (o *otherPayloads) add(more otherPayloads) {
-	if more.tookOver {
-		o.tookOver = true
-	}
-	if more.gotResponse {
-		o.gotResponse = true
-	}
-}
-
-func (o otherPayloads) lines() (lines []string) {
-	if o.tookOver {
+func (seen *otherPayloads) lines() (lines []string) {
+	if seen.tookOver {
 		lines = append(lines, "payloads: the store lets another payload take over an abandoned claim")
 	}
-	if o.gotResponse {
+	if seen.gotResponse {
 		lines = append(lines, "payloads: a duplicate got the response of another payload, because a late completion does not check the fingerprint")
 	}
 	return lines
@@ -34,7 +25,7 @@ type keptResult struct {
 	result string
 }
 
-func otherPayloadsIn(h *model.History) (seen otherPayloads) {
+func (seen *otherPayloads) note(h *model.History) {
 	latest := map[model.Key]*model.Operation{} // the last call that may have changed the record
 	storedFor := map[keptResult]int{}          // the payload
 	for i := range h.Operations {
@@ -58,5 +49,4 @@ func otherPayloadsIn(h *model.History) (seen otherPayloads) {
 		}
 		latest[o.Key] = o
 	}
-	return seen
 }

@@ -1,20 +1,16 @@
 package campaign
 
 import (
-	"cmp"
 	"context"
 	"slices"
-	"sync/atomic"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
+	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
 )
 
 // This file plays the overtakings on a server. It first steps through each call alone, to find the gaps between its requests. Then
@@ -32,8 +28,10 @@ type overtaking struct {
 }
 
 // overtakeCalls plays the shortest sequences first, so that the first violation is the simplest one.
-func (s *pairSearch) overtakeCalls(ctx context.Context) error {
-	until := time.Now().Add(s.onDemandLonger(firstSearchLimit))
+func (s *pairSearch) overtakeCalls(ctx context.Context, until time.Time) error {
+	if s.total.search.Completed == nil {
+		return nil // the requests of a call cannot be put in order, or the time is over
+	}
 	var probes []overtaking
 	for _, o := range handwritten.Overtakings(s.Planner.Profile) {
 		if s.mayHaveGap(o.Call().Verb) {
@@ -59,42 +57,31 @@ func (s *pairSearch) mayHaveGap(call model.Kind) bool {
 }
 
 // playFunc plays one race, and returns the races that follow from it.
-type playFunc func(context.Context, overtaking) ([]overtaking, error)
+type playFunc func(context.Context, *sandbox.Sandbox, overtaking) ([]overtaking, error)
 
-// playEach returns the races that follow from these ones. If several races fail, it returns the error of the earliest.
+// playEach returns the races that follow from these ones.
 func (s *pairSearch) playEach(ctx context.Context, races []overtaking, until time.Time, play playFunc) (next []overtaking, played int, err error) {
 	following := make([][]overtaking, len(races))
-	failures := make([]error, len(races))
-	var hasFailed atomic.Bool
-	var group errgroup.Group
-	group.SetLimit(s.atOnce)
-	for i := 0; i < len(races) && !hasFailed.Load(); i++ {
-		if ctx.Err() != nil || time.Now().After(until) {
-			s.total.overtakings.Why = timeIsOver
-			break
-		}
-		played++
-		group.Go(func() error {
-			failures[i] = goexit.Wait(ctx, func() (err error) {
-				following[i], err = play(ctx, races[i])
-				return err
-			})
-			if failures[i] != nil {
-				hasFailed.Store(true)
-			}
-			return nil
-		})
+	played, err = s.pool.run(ctx, jobs{
+		has: upTo(len(races), 0, until),
+		do: func(b *sandbox.Sandbox, i int) (err error) {
+			following[i], err = play(ctx, b, races[i])
+			return err
+		},
+	})
+	wasCutShort := played < len(races) || err != nil
+	if wasCutShort && failureIn(err) == nil {
+		s.total.overtakings.Why = timeIsOver
 	}
-	_ = group.Wait() // the errors are in failures
-	return slices.Concat(following...), played, cmp.Or(failures...)
+	return slices.Concat(following...), played, err
 }
 
 // findGaps returns a race for each gap of the call and each first call of the rival. A pipeline has gaps between its commands.
-func (s *pairSearch) findGaps(ctx context.Context, o overtaking) (races []overtaking, err error) {
+func (s *pairSearch) findGaps(ctx context.Context, b *sandbox.Sandbox, o overtaking) (races []overtaking, err error) {
 	worker := o.Call().Worker
 	next := plan.Step{Worker: worker, Verb: plan.NextStep}
 	var gaps [][]plan.Step
-	_, err = s.lead(ctx, o.Before, func(x *run.Execution, take func(...plan.Step) bool) {
+	_, err = s.lead(ctx, b, o.Before, func(x *run.Execution, take func(...plan.Step) bool) {
 		call := x.Calls()[worker-1]
 		isParked := func() bool { return call != nil && call.Stop() != nil && !run.Polls(call) }
 		var taken []plan.Step
@@ -114,7 +101,7 @@ func (s *pairSearch) findGaps(ctx context.Context, o overtaking) (races []overta
 	})
 	if len(gaps) > maxGaps {
 		gaps = gaps[:maxGaps]
-		s.addGap("a rival's whole delivery late in a call with very many requests")
+		s.total.addGap("a rival's whole delivery late in a call with very many requests")
 	}
 	for _, gap := range gaps {
 		for _, rival := range o.Rivals {
@@ -125,10 +112,10 @@ func (s *pairSearch) findGaps(ctx context.Context, o overtaking) (races []overta
 }
 
 // overtake plays one race, and returns those with one more call of the rival.
-func (s *pairSearch) overtake(ctx context.Context, o overtaking) (longer []overtaking, err error) {
+func (s *pairSearch) overtake(ctx context.Context, b *sandbox.Sandbox, o overtaking) (longer []overtaking, err error) {
 	worker := o.Call().Worker
 	gotThrough := false
-	_, err = s.lead(ctx, o.Before, func(x *run.Execution, take func(...plan.Step) bool) {
+	_, err = s.lead(ctx, b, o.Before, func(x *run.Execution, take func(...plan.Step) bool) {
 		call := x.Calls()[worker-1]
 		if !take(o.toGap...) || call == nil {
 			return

@@ -16,10 +16,15 @@ type progress struct {
 	store                                string
 	started                              time.Time
 	plans, faults, takeovers, violations atomic.Int64
-	races                                atomic.Int64 // schedules of the search, or overlaps in lockstep
+	races                                atomic.Int64           // schedules of the search, or overlaps in lockstep
+	phase                                atomic.Pointer[string] // nil: no phase is running
 }
 
 const progressInterval = 9 * time.Second
+
+func (p *progress) enter(name phaseName, left int) {
+	p.phase.Store(new(fmt.Sprintf("now: %s, phases left: %d", name, left)))
+}
 
 func (p *progress) count(j *checker.Judgement) {
 	p.plans.Add(1)
@@ -39,6 +44,9 @@ func (p *progress) line(total time.Duration) string {
 		elapsed, p.plans.Load(), p.faults.Load(), p.takeovers.Load(), p.violations.Load())
 	if total == 0 {
 		line += fmt.Sprintf(", %d races", p.races.Load())
+	}
+	if phase := p.phase.Load(); phase != nil {
+		line += "; " + *phase
 	}
 	return line
 }

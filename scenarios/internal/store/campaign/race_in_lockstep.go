@@ -3,12 +3,10 @@ package campaign
 import (
 	"context"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
@@ -36,15 +34,17 @@ const (
 // maxRunsWithoutOverlap is how many runs in a row may have no overlap at all. A busy machine has one within a few.
 const maxRunsWithoutOverlap = 200
 
+// racesInProcess reports whether the run has the lockstep.
+func (g *Campaign) racesInProcess() bool {
+	if g.Target.Upstream != "" || g.spoiled {
+		return false
+	}
+	return g.Config.HasTier(plan.Concurrent) && g.Config.Shard.IsFirst()
+}
+
 // raceInLockstep looks for races in a store in the test's process: first in the pairs, then in the overtakings. Each of the two
 // parts gets as much time as there is from now to until.
 func (g *Campaign) raceInLockstep(ctx context.Context, total *Totals, until time.Time) error {
-	if g.Target.Upstream != "" || g.spoiled {
-		return nil
-	}
-	if !g.Config.HasTier(plan.Concurrent) || !g.Config.Shard.IsFirst() {
-		return nil
-	}
 	if (g.waits() || g.isSlow()) && !g.Config.Complete { // one run of a pair would take longer than the budget
 		return nil
 	}
@@ -54,7 +54,7 @@ func (g *Campaign) raceInLockstep(ctx context.Context, total *Totals, until time
 		total.gaps = append(total.gaps, plans.Gap)
 	}
 	err := g.racePairs(ctx, total, plans.Pairs, until)
-	if err != nil || total.failure != nil || total.lockstep.Why != "" {
+	if err != nil || total.lockstep.Why != "" {
 		return err
 	}
 	races := overtakingRaces(plans.Overtakings)
@@ -75,19 +75,20 @@ func (g *Campaign) racePairs(ctx context.Context, total *Totals, plans []*plan.P
 	why := timeIsOver
 	defer func() { total.lockstep = lockstepOf(pairs, why) }()
 	err = g.raceOnce(ctx, total, pairs, time.Now().Add(plan.FarFuture))
-	switch {
-	case err != nil || len(pairs) == 0:
+	if len(pairs) == 0 {
 		return err
-	case total.failure == nil && overlapsOf(pairs) == 0 && !worker.HasTwoCores():
+	}
+	if err == nil && overlapsOf(pairs) == 0 && !worker.HasTwoCores() {
 		why = oneCore
 		return nil
-	case total.failure == nil:
+	}
+	if err == nil {
 		why, err = g.raceInTurns(ctx, total, pairs, until)
 	}
-	if total.failure != nil {
-		g.preferPlainRace(ctx, pairs[0], total)
+	if failure := failureIn(err); failure != nil {
+		return failedPlan{g.preferPlainRace(ctx, total, pairs[0], failure)}
 	}
-	if err != nil || total.failure != nil || why != "" {
+	if err != nil || why != "" {
 		return err
 	}
 	pairs[0].wanted = firstPairOverlaps
@@ -144,7 +145,7 @@ func (g *Campaign) raceInTurns(ctx context.Context, total *Totals, races []*race
 			return timeIsOver, nil
 		}
 		before := overlapsOf(open)
-		if err := g.raceOnce(ctx, total, open, until); err != nil || total.failure != nil {
+		if err := g.raceOnce(ctx, total, open, until); err != nil {
 			return timeIsOver, err
 		}
 		runsWithoutOverlap += len(open)
@@ -168,16 +169,11 @@ func (g *Campaign) raceOnce(ctx context.Context, total *Totals, races []*race, u
 	if g.Target.RealTime() {
 		sandboxes = min(g.sandboxesFor(plan.Concurrent), len(races))
 	}
-	var taken atomic.Int64
-	return g.inSandboxes(ctx, sandboxes, total, func(b *sandbox.Sandbox, own *Totals) error {
-		for n := int(taken.Add(1)); n <= len(races) && time.Now().Before(until); n = int(taken.Add(1)) {
-			if err := g.runRace(ctx, b, races[n-1], own); err != nil || own.failure != nil {
-				taken.Store(int64(len(races))) // stops the other sandboxes
-				return err
-			}
-		}
-		return nil
+	_, err := g.inSandboxes(ctx, sandboxes, jobs{
+		has: upTo(len(races), 0, until),
+		do:  func(b *sandbox.Sandbox, i int) error { return g.runRace(ctx, b, total, races[i]) },
 	})
+	return err
 }
 
 // It takes many races to hit a gap of nanoseconds. The search for a plainer failure has a timeout, too, because the run has its
@@ -189,62 +185,51 @@ const (
 
 // preferPlainRace tries to replace a failure by a race between two claims of a new message. A Begin that reads first and writes
 // afterwards undoes whichever call hits its gap, but two owners show the mistake best.
-func (g *Campaign) preferPlainRace(ctx context.Context, plain *race, total *Totals) {
-	first := total.failure
+func (g *Campaign) preferPlainRace(ctx context.Context, total *Totals, plain *race, first *diagnose.Failure) *diagnose.Failure {
 	if first.Plan == plain.plans[0] || !slices.ContainsFunc(first.Plan.Race(), func(s plan.Step) bool { return s.Verb.Claims() }) {
-		return
+		return first
 	}
-	total.failure = nil
 	plain.wanted = plainRaceOverlaps
-	_, _ = g.raceInTurns(ctx, total, []*race{plain}, time.Now().Add(plainRaceTimeout)) // the first failure counts, whatever happens here
-	if total.failure == nil || total.failure.Judgement.Verdict != checker.Violated {
-		total.failure = first
+	_, err := g.raceInTurns(ctx, total, []*race{plain}, time.Now().Add(plainRaceTimeout))
+	if plainer := failureIn(err); plainer != nil && plainer.Violated() {
+		return plainer
 	}
+	return first
 }
 
 // orInLockstep replaces a random plan that has hit a race by luck. Such a plan hardly shrinks, because each cut makes the race rarer.
 func (g *Campaign) orInLockstep(ctx context.Context, lucky *diagnose.Failure) *diagnose.Failure {
-	if lucky.Plan.Tier != plan.Concurrent || lucky.Plan.HasLockstep() {
+	if lucky.Plan.Tier != plan.Concurrent || lucky.Plan.HasLockstep() || !g.racesInProcess() {
 		return lucky
 	}
-	raced := newTotals()
-	err := g.raceInLockstep(ctx, raced, time.Now().Add(plainRaceTimeout))
-	if err != nil || raced.failure == nil || raced.failure.Judgement.Verdict != checker.Violated {
+	raced := failureIn(g.raceInLockstep(ctx, newTotals(), time.Now().Add(plainRaceTimeout)))
+	if raced == nil || !raced.Violated() {
 		return lucky
 	}
-	if id := raced.failure.Judgement.Reason.Invariant; id != lucky.Judgement.Reason.Invariant && id != model.ExclusiveClaim {
+	if id := raced.Judgement.Reason.Invariant; id != lucky.Judgement.Reason.Invariant && id != model.ExclusiveClaim {
 		return lucky
 	}
-	return raced.failure
+	return raced
 }
 
 // spareMessages allow for calls that do not overlap. A run with few messages would spend its time on the start.
 const spareMessages = 16
 
-func (g *Campaign) runRace(ctx context.Context, b *sandbox.Sandbox, r *race, own *Totals) error {
+func (g *Campaign) runRace(ctx context.Context, b *sandbox.Sandbox, total *Totals, r *race) error {
 	b.Discard()
-	b.PlanFile.Note(r.plans[0].OneLine)
 	messages := r.wanted - r.overlaps + min(spareMessages, r.wanted/8)
-	result, j, err := judgeUntilClockIsSteady(&checker.Judge{}, func() (*run.Result, error) {
-		result, err := run.InLockstep(goexit.While(ctx, r.plans[0]), b, r.plans, messages)
-		if err == nil {
-			err = context.Cause(ctx)
-		}
-		return result, err
-	}, b.Discard)
+	played, err := g.play(ctx, b, r.plans[0], playOptions{inTurn: r.plans[1:], messages: messages})
 	if err != nil {
 		return err
 	}
-	result.History.Seed = g.Config.Seed
+	result := played.Result
 	r.idle = !result.Raced && r.overlaps == 0
 	r.overlaps += result.Overlaps
 	g.progress.races.Add(int64(result.Overlaps))
-	j.Counts.Plans = 0 // the report counts races apart from plans
-	own.tally.Counts.Add(j.Counts)
-	own.tally.Effects.Add(j.Effects)
-	own.tally.noteExcused(result.History, &j)
-	if j.Verdict != checker.Pass {
-		own.failure = &diagnose.Failure{Plan: r.planOf(result, j.Reason), Result: result, Judgement: j}
+	total.count((*tally).AddRace, played)
+	if !played.Passed() {
+		played.Plan = r.planOf(result, played.Judgement.Reason)
+		return failedPlan{played}
 	}
 	// The messages have taken the plans in turn. The next run goes on where this one has stopped.
 	turns := len(result.Messages) % len(r.plans)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -20,7 +21,8 @@ func (g *Campaign) Replay(ctx context.Context) (checker.Report, error) {
 	if err != nil {
 		return checker.Report{}, err
 	}
-	if err := g.observeRiskyCalls(ctx); err != nil {
+	total := newTotals()
+	if err := g.observeRiskyCalls(ctx, total, time.Time{}); err != nil {
 		return checker.Report{}, err
 	}
 	b := g.newSandbox()
@@ -39,8 +41,12 @@ func (g *Campaign) Replay(ctx context.Context) (checker.Report, error) {
 			f.Judgement.Limit = doubt
 		}
 	}
-	report := g.reportOnePlan(p, f)
+	report := g.reportOnePlan(total, f)
 	failed := 0
+	if f.Blocked {
+		failed = 1
+		report.Findings = []checker.Finding{g.blockedFinding(f)}
+	}
 	if f.Judgement.Verdict == checker.Violated {
 		moreFailed, moreRuns := g.shrinker(b).Replay(ctx, f)
 		failed = 1 + moreFailed
@@ -60,11 +66,10 @@ func (g *Campaign) planNamed(text string) (*plan.Plan, error) {
 }
 
 // reportOnePlan reports the last run of a replay. One plan does not have to reach everything, so the report omits the coverage.
-func (g *Campaign) reportOnePlan(p *plan.Plan, f *diagnose.Failure) checker.Report {
-	t := newTotals()
-	t.tally.AddRandom(p, f.Result.History, &f.Judgement)
-	if p.Tier == plan.Chaos {
-		t.tally.AddToMatrix(p, f.Result, &f.Judgement)
+func (g *Campaign) reportOnePlan(t *Totals, f *diagnose.Failure) checker.Report {
+	t.tally.AddRandom(f)
+	if f.Plan.Tier == plan.Chaos {
+		t.tally.AddToMatrix(f.Plan, f.Result, &f.Judgement)
 	}
 	report := g.reportFailure(t, f)
 	report.MissedSituations = nil

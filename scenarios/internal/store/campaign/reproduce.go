@@ -13,18 +13,17 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
-	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
 )
 
 // shrinker makes failing plans of this campaign small, in the given sandbox.
 func (g *Campaign) shrinker(b *sandbox.Sandbox) *diagnose.Shrinker {
 	s := &diagnose.Shrinker{
-		Run: func(ctx context.Context, p *plan.Plan, fresh bool) (*run.Result, error) {
+		Play: func(ctx context.Context, p *plan.Plan, fresh bool) (*diagnose.Played, error) {
 			if fresh {
 				b.Discard()
 			}
-			return RunPlan(ctx, b, p)
+			return g.play(ctx, b, p, playOptions{})
 		},
 		PlainRace:         func() *plan.Plan { return handwritten.TwoClaimsAtOnce(g.Planner.Profile) },
 		NamespacesAreSlow: g.Target.Upstream != "",
@@ -63,7 +62,6 @@ func (g *Campaign) reproduce(ctx context.Context, b *sandbox.Sandbox, f *diagnos
 			n = min(n, len(earlierPlans))
 			joined := plan.Join(append(slices.Clone(earlierPlans[len(earlierPlans)-n:]), f.Plan))
 			if again := s.Fails(ctx, joined); again != nil {
-				again.Number = f.Number
 				return again, true
 			}
 			if n == len(earlierPlans) {
@@ -116,7 +114,7 @@ func (g *Campaign) diagnoseViolation(ctx context.Context, b *sandbox.Sandbox, t 
 		found.report.Replay = timesFailed(s.Replay(ctx, f))
 		return found
 	}
-	if t.kept.IsSmall() {
+	if t.kept().IsSmall() {
 		f = s.WithOtherMessages(ctx, f)
 	} else {
 		f = g.orInLockstep(ctx, f)
@@ -128,8 +126,8 @@ func (g *Campaign) diagnoseViolation(ctx context.Context, b *sandbox.Sandbox, t 
 		return g.inDoubt(t, *f, doubt)
 	}
 	found = g.classify(f)
-	if found.nextTarget == nil && !t.kept.IsSmall() {
-		f = g.withFurtherCauses(ctx, f)
+	if found.nextTarget == nil && !t.kept().IsSmall() {
+		f = g.withFurtherCauses(ctx, t, f)
 	}
 	if ctx.Err() != nil {
 		found.report = g.reportFailure(t, f)
@@ -187,22 +185,19 @@ func (g *Campaign) repeat(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan)
 		times = replaysStepped
 	}
 	for runs < times {
-		if runs > 0 {
-			if !time.Now().Before(until) || ctx.Err() != nil {
-				break
-			}
-			b.Discard()
+		played, err := g.play(ctx, b, p, playOptions{checkTwice: runs == 0})
+		if err != nil && ctx.Err() != nil && last != nil {
+			break // the earlier runs count
 		}
-		r, err := RunPlan(ctx, b, p)
 		if err != nil {
 			return nil, runs, err
 		}
 		runs++
-		judge := &checker.Judge{CheckTwice: runs == 1, ByKey: p.Tier == plan.Chaos}
-		last = &diagnose.Failure{Plan: p, Result: r, Judgement: r.Judge(judge)}
-		if last.Judgement.Verdict != checker.Pass {
+		last = played
+		if !last.Passed() || !time.Now().Before(until) {
 			break
 		}
+		b.Discard()
 	}
 	return last, runs, nil
 }

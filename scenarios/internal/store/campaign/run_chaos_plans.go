@@ -4,14 +4,9 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"sync/atomic"
 	"time"
 
-	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
-	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
-	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
 )
 
@@ -34,13 +29,8 @@ func (g *Campaign) checkClasses() error {
 	return fmt.Errorf("scenarios: %s: no fault class of the option Classes can be tried: %s", g.Target.Name, strings.Join(why, "; "))
 }
 
-// runChaos runs at least one plan of each fault class, and more while there is time. Plans that break the server run one
-// at a time, because every sandbox uses the same server.
-func (g *Campaign) runChaos(ctx context.Context, total *Totals, budget time.Duration) error {
-	if !g.Config.HasTier(plan.Chaos) {
-		return nil
-	}
-	var ofServer, others []plan.FaultClass
+// chaosClasses returns the fault classes of this run, and how many plans each of the others gets.
+func (g *Campaign) chaosClasses() (ofServer, others []plan.FaultClass, each int) {
 	for _, c := range g.Planner.Profile.FaultClasses() {
 		switch {
 		case !g.Config.HasClass(c):
@@ -50,106 +40,50 @@ func (g *Campaign) runChaos(ctx context.Context, total *Totals, budget time.Dura
 			others = append(others, c)
 		}
 	}
-	sandboxes, plans := g.size(plan.Chaos)
-	each := max(1, plans/max(1, len(others)))
-	until := time.Now().Add(budget)
-	if err := g.runClasses(ctx, total, others, false, sandboxes, each, until); err != nil || total.failure != nil {
-		return err
-	}
-	return g.runClasses(ctx, total, ofServer, true, 1, max(1, each/serverShare), until.Add(budget/2))
+	_, plans := g.size(plan.Chaos)
+	return ofServer, others, max(1, plans/max(1, len(others)))
 }
 
-// runClasses runs so many plans of each class, as far as the time allows, and at least one.
-func (g *Campaign) runClasses(ctx context.Context, total *Totals, classes []plan.FaultClass, ofServer bool, sandboxes, each int, until time.Time) error {
-	queue := newClassQueue(classes, g.chaosPlans[ofServer], each, until)
-	err := g.runQueue(ctx, total, queue, min(sandboxes, len(classes)))
-	g.chaosPlans[ofServer] = min(int(queue.next.Load()), queue.end)
+func (g *Campaign) runChaos(ctx context.Context, total *Totals, until time.Time) error {
+	_, classes, each := g.chaosClasses()
+	sandboxes, _ := g.size(plan.Chaos)
+	started, err := g.inSandboxes(ctx, min(sandboxes, len(classes)), g.classesInTurn(ctx, total, classes, total.drawn.chaos, each, until))
+	total.drawn.chaos += started
 	return err
 }
 
-func (g *Campaign) runQueue(ctx context.Context, total *Totals, queue *classQueue, sandboxes int) error {
-	return g.inSandboxes(ctx, min(sandboxes, queue.end-queue.first), total, func(b *sandbox.Sandbox, own *Totals) error {
-		judge := &checker.Judge{ByKey: true}
-		for ctx.Err() == nil {
-			class, i, more := queue.take()
-			if !more {
-				return nil
-			}
-			if err := g.runChaosPlan(ctx, b, own, judge, class, g.Config.Shard.PlanNumber(i)); err != nil || own.failure != nil {
-				queue.stop.Store(true)
-				return err
-			}
-		}
-		return ctx.Err()
-	})
-}
-
-func (g *Campaign) runChaosPlan(ctx context.Context, b *sandbox.Sandbox, own *Totals, judge *checker.Judge, class plan.FaultClass, i int) error {
-	name := plan.Drawn{Tier: plan.Chaos, Class: class, Seed: g.Config.Seed, Number: i}
-	p := g.Planner.ChaosPlan(g.Config.Seed, class, i)
-	r, j, err := runAndJudge(ctx, b, p, name.String, judge)
-	if err != nil {
-		return err
-	}
-	r.History.Seed = g.Config.Seed
-	g.progress.count(&j)
-	g.checkGuarantees(r, p, &j)
-	own.tally.AddChaos(p, r, &j)
-	if j.Verdict != checker.Pass {
-		b.Discard()
-		own.failure = &diagnose.Failure{Number: i, Plan: p, Result: r, Judgement: j}
-	}
-	return nil
-}
-
-// checkGuarantees makes a pass undecided if a message did not have exactly the one effect that its mode guarantees. No
-// answer was wrong then, so a person has to look at it.
-func (g *Campaign) checkGuarantees(r *run.Result, p *plan.Plan, j *checker.Judgement) {
-	if j.Verdict != checker.Pass || r.IsKnown {
-		return
-	}
-	for i, k := range p.Keys {
-		mode, e := p.Chaos.EffectModes[i], j.ByKey[k]
-		if g.Planner.Profile.GuaranteesOnce(mode, p.Chaos.Class) && !r.Chaos.Dead[i+1] && (e.Once+e.More == 0 || e.More > 0) {
-			j.Verdict = checker.Undecided
-			j.Limit = fmt.Sprintf("effect mode %q guarantees one effect, but message %v has %d, although every answer is explained", mode, k, e.Once+e.More+e.Extra)
-			if e.More == 0 && g.Planner.Profile.BlocksForEver() && !g.Target.Contract.Accepts(model.CrashBlocksMessage) {
-				r.Chaos.Blocked = true
-				j.Verdict = checker.Inconclusive
-				j.Limit = fmt.Sprintf("message %v never had its effect: with Contract.NoLease, no worker can take over a claim whose worker has crashed or missed the reply", k)
-				if g.Target.Contract.ClaimIsMark {
-					j.Limit = fmt.Sprintf("message %v never had its effect: it was marked, and then its worker crashed, failed or missed the reply", k)
-				}
-			}
-			return
-		}
-	}
+// runServerChaos runs one plan at a time, because every sandbox uses the same server.
+func (g *Campaign) runServerChaos(ctx context.Context, total *Totals, until time.Time) error {
+	classes, _, each := g.chaosClasses()
+	started, err := g.inSandboxes(ctx, 1, g.classesInTurn(ctx, total, classes, total.drawn.serverChaos, max(1, each/serverShare), until))
+	total.drawn.serverChaos += started
+	return err
 }
 
 // minPlans keeps a run with a single class from looking like a replay: a gate takes one plan for a forgotten setting.
 const minPlans = 2
 
-// classQueue hands out plans of the classes in turn.
-type classQueue struct {
-	classes    []plan.FaultClass
-	first, end int
-	until      time.Time
-	next       atomic.Int64
-	stop       atomic.Bool
-}
-
-func newClassQueue(classes []plan.FaultClass, first, each int, until time.Time) *classQueue {
-	q := &classQueue{classes: classes, first: first, end: first + each*len(classes), until: until}
-	q.next.Store(int64(first))
-	return q
-}
-
-// take returns the class of the next plan, and the plan's number within the class.
-func (q *classQueue) take() (class plan.FaultClass, number int, more bool) {
-	i := int(q.next.Add(1)) - 1
-	required := i-q.first < max(len(q.classes), minPlans) // even if the time is over
-	if q.stop.Load() || i >= q.end || !required && time.Now().After(q.until) {
-		return "", 0, false
+// classesInTurn has so many plans of each class, as far as the time allows, and at least one. It goes on after the drawn ones.
+func (g *Campaign) classesInTurn(ctx context.Context, total *Totals, classes []plan.FaultClass, drawn, each int, until time.Time) jobs {
+	return jobs{
+		has: upTo(each*len(classes), max(len(classes), minPlans), until),
+		do: func(b *sandbox.Sandbox, job int) error {
+			i := drawn + job
+			return g.runChaosPlan(ctx, b, total, chaosPlan{classes[i%len(classes)], g.Config.Shard.PlanNumber(i / len(classes))})
+		},
 	}
-	return q.classes[i%len(q.classes)], i / len(q.classes), true
+}
+
+func (g *Campaign) runChaosPlan(ctx context.Context, b *sandbox.Sandbox, total *Totals, c chaosPlan) error {
+	name := plan.Drawn{Tier: plan.Chaos, Class: c.class, Seed: g.Config.Seed, Number: c.number}
+	played, err := g.play(ctx, b, g.Planner.ChaosPlan(g.Config.Seed, c.class, c.number), playOptions{drawn: &name})
+	if err != nil {
+		return err
+	}
+	g.progress.count(&played.Judgement)
+	total.count((*tally).AddChaos, played)
+	if !played.Passed() {
+		return failedPlan{played}
+	}
+	return nil
 }

@@ -5,35 +5,20 @@ import (
 	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
-	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
 	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
 )
 
-// runHandwritten runs the hand-written plans and the search. Plans of a tier that is left out are left out, too.
-func (g *Campaign) runHandwritten(ctx context.Context, total *Totals) error {
-	if g.Config.HasTier(plan.Handwritten) {
-		total.gaps = append(total.gaps, handwritten.Gaps(g.Planner.Profile)...)
-		err := g.runAllCases(ctx, slices.DeleteFunc(handwritten.All(g.Planner.Profile), func(c handwritten.Case) bool {
-			return slices.Contains(g.Config.Without, c.Plan.Tier)
-		}), total)
-		if err != nil || total.failure != nil && total.failure.Plan.Tier != plan.Concurrent { // a schedule shows a race without luck
-			return err
-		}
-		if err := g.lookForCap(ctx, total); err != nil {
-			return err
-		}
-		if total.failure != nil && total.failure.Result.Flood.IsWrong {
-			return nil
-		}
-	}
-	return g.searchPairs(ctx, total)
+// runHandwritten leaves out the plans of a tier that the test leaves out.
+func (g *Campaign) runHandwritten(ctx context.Context, total *Totals, until time.Time) error {
+	total.gaps = append(total.gaps, handwritten.Gaps(g.Planner.Profile)...)
+	isLeftOut := func(c handwritten.Case) bool { return slices.Contains(g.Config.Without, c.Plan.Tier) }
+	return g.runAllCases(ctx, total, slices.DeleteFunc(handwritten.All(g.Planner.Profile), isLeftOut), until)
 }
 
 // runAllCases runs the cases as far as the time allows. Those that break the server run last, one at a time.
-func (g *Campaign) runAllCases(ctx context.Context, cases []handwritten.Case, total *Totals) error {
+func (g *Campaign) runAllCases(ctx context.Context, total *Totals, cases []handwritten.Case, until time.Time) error {
 	var parallel, alone []handwritten.Case
 	for _, c := range cases {
 		if c.BreaksServer {
@@ -43,72 +28,61 @@ func (g *Campaign) runAllCases(ctx context.Context, cases []handwritten.Case, to
 		}
 	}
 	sandboxes, _ := g.size(plan.Stepped)
-	if err := g.runCases(ctx, parallel, sandboxes, total); err != nil || total.failure != nil {
+	if err := g.runCases(ctx, total, parallel, sandboxes, until); err != nil {
 		return err
 	}
-	return g.runCases(ctx, alone, 1, total)
+	return g.runCases(ctx, total, alone, 1, until)
 }
 
-func (g *Campaign) runCases(ctx context.Context, cases []handwritten.Case, sandboxes int, total *Totals) error {
+// runCases notes which cases have passed, and which ones the time did not suffice for.
+func (g *Campaign) runCases(ctx context.Context, total *Totals, cases []handwritten.Case, sandboxes int, until time.Time) error {
 	queue, sandboxes := handwritten.NewQueue(cases), min(sandboxes, len(cases))
-	err := g.inSandboxes(ctx, sandboxes, total, func(b *sandbox.Sandbox, own *Totals) error {
-		judge := &checker.Judge{}
-		for own.failure == nil && ctx.Err() == nil && time.Now().Before(g.until) {
-			i, c, more := queue.Take()
-			if !more {
-				return nil
-			}
-			if err := g.runCase(ctx, b, own, judge, queue, i, c); err != nil {
-				return err
-			}
-		}
-		return ctx.Err()
-	})
-	if total.failure == nil && total.notReproduced != nil {
-		total.failure, err = total.notReproduced, nil
-	}
+	err := g.runQueue(ctx, total, queue, sandboxes, until)
 	passed, open := queue.Names()
 	total.handwritten = append(total.handwritten, passed...)
 	total.gaps = append(total.gaps, queue.Gaps()...)
 	total.laterPlaces = append(total.laterPlaces, queue.Places()...)
-	if total.failure == nil && len(open) > 0 {
+	if failureIn(err) == nil && len(open) > 0 {
 		total.missed.plans = append(total.missed.plans, open...)
-		total.missed.need(queue.Needed(sandboxes, g.callTime), slowBudgets*handwrittenEnd)
+		total.missed.need(queue.Needed(sandboxes, g.callTime), slowBudgets*slowFixedFraction)
 	}
 	return err
 }
 
-func (g *Campaign) runCase(ctx context.Context, b *sandbox.Sandbox, own *Totals, judge *checker.Judge, queue *handwritten.Queue, i int, c handwritten.Case) error {
+func (g *Campaign) runQueue(ctx context.Context, total *Totals, queue *handwritten.Queue, sandboxes int, until time.Time) error {
+	_, err := g.inSandboxes(ctx, sandboxes, jobs{
+		has: func(i int) bool {
+			_, exists := queue.Case(i)
+			return exists && time.Now().Before(until)
+		},
+		do: func(b *sandbox.Sandbox, i int) error { return g.runCase(ctx, b, total, queue, i) },
+	})
+	return total.orNotReproduced(err)
+}
+
+func (g *Campaign) runCase(ctx context.Context, b *sandbox.Sandbox, total *Totals, queue *handwritten.Queue, i int) error {
 	started := time.Now()
-	judge.ByKey = c.Plan.Tier == plan.Chaos
-	judge.CheckTwice = len(c.Plan.Keys) <= mostKeysCheckedTwice
+	c, _ := queue.Case(i)
 	if c.Afresh || g.Target.FakeClock != nil { // a new fake clock is about to cross midnight
 		b.Discard()
 	}
-	r, j, err := runAndJudge(ctx, b, c.Plan, c.Plan.OneLine, judge)
+	played, err := g.play(ctx, b, c.Plan, playOptions{checkTwice: len(c.Plan.Keys) <= mostKeysCheckedTwice})
 	if err != nil {
-		queue.Stop()
 		return err
 	}
-	r.History.Seed = g.Config.Seed
-	g.progress.count(&j)
-	own.tally.AddHandwritten(r.History, &j)
-	if j.Verdict != checker.Pass {
-		f := &diagnose.Failure{Number: i, Plan: c.Plan, Result: r, Judgement: j}
-		if g.metPause(f) { // a later plan may force what chance has shown
-			own.notReproduced = f
-			b.Discard()
-			return nil
-		}
-		queue.Stop()
-		own.failure = f
-		if len(b.Passed()) > 0 && !g.spoiled {
-			own.failure, _ = g.reproduce(ctx, b, f)
-		}
+	g.progress.count(&played.Judgement)
+	total.count((*tally).AddHandwritten, played)
+	switch {
+	case played.Passed():
+		b.AddPassed(c.Plan)
+		queue.Pass(i, played.Result.Traffic, time.Since(started))
+		return nil
+	case g.metPause(played): // a later plan may force what chance has shown
+		total.notReproduced.CompareAndSwap(nil, played)
 		b.Discard()
 		return nil
+	case len(b.Passed()) > 0 && !g.spoiled:
+		played, _ = g.reproduce(ctx, b, played)
 	}
-	b.AddPassed(c.Plan)
-	queue.Pass(i, r.Traffic, time.Since(started))
-	return nil
+	return failedPlan{played}
 }

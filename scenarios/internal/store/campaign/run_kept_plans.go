@@ -10,42 +10,42 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
 )
 
-// Plans of concurrent workers may fail only now and then. So they run again, up to so often, for this fraction of the budget.
-const (
-	keptRuns  = 100
-	keptShare = 20
-)
+// keptRuns is how often a kept plan of concurrent workers runs again, because it may fail only now and then.
+const keptRuns = 100
 
-// runKept runs the plans that earlier runs of this test have kept. They are the same for all shards.
-func (g *Campaign) runKept(ctx context.Context, total *Totals) error {
-	if !g.Config.Shard.IsFirst() {
-		return nil
-	}
-	kept, err := keptplan.Read(g.Config.Test)
+// runKept runs the plans that earlier runs of this test have kept.
+func (g *Campaign) runKept(ctx context.Context, total *Totals, until time.Time) (err error) {
+	total.keptFiles, err = keptplan.Read(g.Config.Test)
 	if err != nil {
 		return err
 	}
-	var cases, repeated []handwritten.Case
-	for i := range kept {
-		p := kept[i].Plan
-		if line, why := g.Planner.Profile.Misfit(p); line != "" {
-			return kept[i].Misplaced(line, why)
-		}
-		c := handwritten.Case{Name: kept[i].Path, Plan: p, BreaksServer: p.BreaksServer(), Afresh: true}
-		if cases = append(cases, c); p.Tier != plan.Stepped && !c.BreaksServer {
-			repeated = append(repeated, c)
+	for _, kept := range total.keptFiles {
+		if line, why := g.Planner.Profile.Misfit(kept.Plan); line != "" {
+			return kept.Misplaced(line, why)
 		}
 	}
-	err = g.runAllCases(ctx, cases, total)
-	if err == nil && total.failure == nil && len(repeated) > 0 {
-		again := newTotals() // without the names of plans that the time did not suffice for
-		sandboxes, _ := g.size(plan.Concurrent)
-		g.until = time.Now().Add(g.budget() / keptShare)
-		err = g.runCases(ctx, slices.Repeat(repeated, keptRuns), sandboxes, again)
-		total.add(again)
+	return g.runAllCases(ctx, total, casesOf(total.keptFiles), until)
+}
+
+func (g *Campaign) repeatKeptRaces(ctx context.Context, total *Totals, until time.Time) error {
+	races := slices.DeleteFunc(casesOf(total.keptFiles), func(c handwritten.Case) bool { return c.Plan.Tier == plan.Stepped || c.BreaksServer })
+	sandboxes, _ := g.size(plan.Concurrent)
+	return g.runQueue(ctx, total, handwritten.NewQueue(slices.Repeat(races, keptRuns)), sandboxes, until)
+}
+
+func casesOf(files []keptplan.File) (cases []handwritten.Case) {
+	for _, kept := range files {
+		cases = append(cases, handwritten.Case{Name: kept.Path, Plan: kept.Plan, BreaksServer: kept.Plan.BreaksServer(), Afresh: true})
 	}
-	if f := total.failure; f != nil {
-		total.kept = kept[slices.IndexFunc(kept, func(k keptplan.File) bool { return k.Plan == f.Plan })]
+	return cases
+}
+
+// kept returns the file of the failure. It is zero if the failure is new.
+func (t *Totals) kept() *keptplan.File {
+	for _, kept := range t.keptFiles {
+		if t.failure != nil && kept.Plan == t.failure.Plan {
+			return &kept
+		}
 	}
-	return err
+	return &keptplan.File{}
 }

@@ -11,22 +11,13 @@ import (
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
-	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/generate"
 	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
-)
-
-// The search without faults has a fixed size, like the hand-written plans. The other bounds get a share of the budget on top.
-const (
-	firstSearchLimit = time.Minute
-	searchBudgets    = 2 // for one preemption and one fault
-	widerSearchShare = 5
 )
 
 // firstSchedule is above the number of every other plan.
@@ -40,54 +31,43 @@ type pairSearch struct {
 	// other, and the fault sweep has tried their faults.
 	isMultiStatement []atomic.Bool
 	repeats          int // see [search.Choices]
-	idleSandboxes    chan *sandbox.Sandbox
 	atOnce           int
 	lastNumber       atomic.Int64
+	pool             pool // of the phase that runs
+	total            *Totals
 
 	mu     sync.Mutex
-	total  *Totals
 	hasGap map[model.Kind]bool // for each kind of call that the search has seen: it has sent more than one statement
 }
 
-// failedSchedule is the error that ends a search.
-type failedSchedule struct{ *diagnose.Failure }
-
-func (failedSchedule) Error() string { return search.ErrFound.Error() }
-
-// searchPairs belongs to the hand-written tier, because it is the same in every run. Each shard has a part of it.
-func (g *Campaign) searchPairs(ctx context.Context, total *Totals) (err error) {
-	if g.Target.Upstream == "" || !slices.Contains(g.Config.ChosenTiers(), plan.Handwritten) || slices.Contains(g.Config.Without, plan.Stepped) {
-		return nil
-	}
+func newPairSearch(g *Campaign) *pairSearch {
 	sandboxes, _ := g.size(plan.Stepped)
-	s := &pairSearch{
-		Campaign: g, total: total, atOnce: sandboxes,
-		idleSandboxes: make(chan *sandbox.Sandbox, sandboxes), hasGap: map[model.Kind]bool{},
-	}
-	for range sandboxes {
-		b := g.newSandbox()
-		s.idleSandboxes <- b
-		defer func() { err = errors.Join(err, b.Close(context.WithoutCancel(ctx))) }()
-	}
-	err = s.run(ctx)
-	if failed, ok := errors.AsType[failedSchedule](err); ok {
-		total.failure = failed.Failure
-	}
-	if total.failure != nil {
-		return nil
-	}
-	return err
+	return &pairSearch{Campaign: g, atOnce: sandboxes, hasGap: map[model.Kind]bool{}}
 }
 
-func (s *pairSearch) run(ctx context.Context) error {
+// searchesOnServer counts the search to the hand-written tier, because it is the same in every run. Each shard has a part of it.
+func (g *Campaign) searchesOnServer() bool {
+	isChosen := slices.Contains(g.Config.ChosenTiers(), plan.Handwritten) && !slices.Contains(g.Config.Without, plan.Stepped)
+	return isChosen && g.Target.Upstream != ""
+}
+
+// inPool gives a phase of the search its sandboxes.
+func (s *pairSearch) inPool(run func(ctx context.Context, until time.Time) error) phaseFunc {
+	return func(ctx context.Context, total *Totals, until time.Time) error {
+		s.total = total
+		s.pool = s.newPool(s.atOnce)
+		err := run(ctx, until)
+		return errors.Join(err, s.pool.close(ctx))
+	}
+}
+
+func (s *pairSearch) searchPairs(ctx context.Context, until time.Time) error {
 	s.total.search = &checker.Search{Workers: 2, Why: timeIsOver}
 	commits, err := s.learnDelivery(ctx)
 	if err != nil {
 		return err
 	}
-	pairs := handwritten.Pairs(s.Planner.Profile, commits)
-	until := time.Now().Add(min(time.Until(s.until), s.onDemandLonger(firstSearchLimit)))
-	err = s.searchWithRetries(ctx, pairs, until)
+	err = s.searchWithRetries(ctx, handwritten.Pairs(s.Planner.Profile, commits), until)
 	if err != nil || !s.Config.Shard.IsFirst() {
 		return err
 	}
@@ -98,12 +78,7 @@ func (s *pairSearch) run(ctx context.Context) error {
 			break
 		}
 	}
-	if s.total.search.Completed != nil { // else the requests of a call cannot be put in order, or the time is over
-		if err := s.overtakeCalls(ctx); err != nil {
-			return err
-		}
-	}
-	return s.measureLease(ctx)
+	return nil
 }
 
 // searchWithRetries repeats an incomplete search: first with one schedule at a time, and then without the pairs that prune.
@@ -145,16 +120,8 @@ func (s *pairSearch) searchAll(ctx context.Context, pairs []handwritten.Pair, un
 		}
 	}
 	s.isMultiStatement = make([]atomic.Bool, len(s.pairs))
-	bounded := search.Search{
-		Starts: len(s.pairs), Play: s.play, AtOnce: s.atOnce, Insists: s.Config.Complete,
-		First: time.Until(until),
-		Races: s.onDemandLonger(s.budget()),
-		Least: max(searchBudgets*s.budget(), s.timeCap(), s.Config.Duration/3),
-		Wider: max(s.budget(), s.Config.Duration/2) / widerSearchShare,
-	}
-	if s.Config.Plans > 0 && s.Config.Duration == 0 { // the budget is then only a limit
-		bounded.Wider = 0
-	}
+	bounded := search.Search{Starts: len(s.pairs), Play: s.playSchedule, AtOnce: s.atOnce, Insists: s.Config.Complete, First: time.Until(until)}
+	s.timing().limitSearch(&bounded)
 	s.total.search, err = bounded.Run(ctx)
 	s.total.search.Starts = len(pairs)
 	return err
@@ -165,7 +132,9 @@ func (s *pairSearch) learnDelivery(ctx context.Context) (commits []int, err erro
 	if s.Planner.Profile.OneCall == "" {
 		return nil, nil
 	}
-	_, err = s.lead(ctx, handwritten.OneDelivery(s.Planner.Profile), func(x *run.Execution, take func(...plan.Step) bool) {
+	b := <-s.pool
+	defer func() { s.pool <- b }()
+	_, err = s.lead(ctx, b, handwritten.OneDelivery(s.Planner.Profile), func(x *run.Execution, take func(...plan.Step) bool) {
 		call := x.Calls()[0]
 		for steps := 1; take(plan.Step{Worker: 1, Verb: plan.NextStep}) && call.Stop() != nil; steps++ {
 			trace := call.Trace()
@@ -179,10 +148,12 @@ func (s *pairSearch) learnDelivery(ctx context.Context) (commits []int, err erro
 	return commits, err
 }
 
-func (s *pairSearch) play(ctx context.Context, schedule *search.Schedule) error {
+func (s *pairSearch) playSchedule(ctx context.Context, schedule *search.Schedule) error {
+	b := <-s.pool
+	defer func() { s.pool <- b }()
 	pair := s.pairs[schedule.Start]
 	var plannedWait time.Duration
-	r, err := s.lead(ctx, pair.Before, func(x *run.Execution, take func(...plan.Step) bool) {
+	r, err := s.lead(ctx, b, pair.Before, func(x *run.Execution, take func(...plan.Step) bool) {
 		s.followSchedule(schedule, pair, x, take)
 		take(pair.After...)
 		for _, step := range x.Plan.Steps {
@@ -192,7 +163,7 @@ func (s *pairSearch) play(ctx context.Context, schedule *search.Schedule) error 
 		}
 	})
 	if err == nil && s.outlastedLease(r.History, plannedWait) && !schedule.PlayAgain() {
-		s.addGap("some schedules took longer than the store's lease, so a claim may have ended before the plan wanted it; a longer Lease helps")
+		s.total.addGap("some schedules took longer than the store's lease, so a claim may have ended before the plan wanted it; a longer Lease helps")
 	}
 	return err
 }
@@ -242,14 +213,6 @@ func (s *pairSearch) outlastedLease(h *model.History, plannedWait time.Duration)
 	return elapsed-plannedWait > p.FixedLease-p.Contract.ClockError
 }
 
-func (s *pairSearch) addGap(gap string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !slices.Contains(s.total.gaps, gap) {
-		s.total.gaps = append(s.total.gaps, gap)
-	}
-}
-
 func (s *pairSearch) choices(start int, calls []*instance.Call) search.Choices {
 	c := search.Choices{Calls: calls, Alike: s.pairs[start].Alike, Repeats: s.repeats}
 	if slices.ContainsFunc(calls, hasSeveralStatements) {
@@ -286,53 +249,32 @@ func hasSeveralStatements(c *instance.Call) bool {
 	return stop.Request != nil && len(stop.Request.Failable) > 1
 }
 
-// lead runs a plan and the steps that a leader adds to it, and judges the history. The error of a violation has the whole plan.
-func (s *pairSearch) lead(ctx context.Context, start *plan.Plan, leader run.Leader) (*run.Result, error) {
-	b := <-s.idleSandboxes
-	defer func() { s.idleSandboxes <- b }()
+// lead plays a plan and the steps that a leader adds to it, with messages of its own.
+func (s *pairSearch) lead(ctx context.Context, b *sandbox.Sandbox, start *plan.Plan, leader run.Leader) (*run.Result, error) {
 	p := plan.With(start, start.Steps)
-	number := int(s.lastNumber.Add(1))
 	p.Keys = slices.Clone(p.Keys)
-	generate.InsertPlanNumber(p, firstSchedule+number)
-	b.PlanFile.Note(p.OneLine)
-	x, err := run.New(ctx, b, p)
+	generate.InsertPlanNumber(p, firstSchedule+int(s.lastNumber.Add(1)))
+	played, err := s.play(ctx, b, p, playOptions{leader: leader})
 	if err != nil {
 		return nil, err
 	}
-	r, err := x.Lead(goexit.While(ctx, p), leader)
-	if err == nil {
-		err = context.Cause(ctx)
-	}
-	if err != nil {
-		return nil, err
-	}
-	r.History.Seed = s.Config.Seed
-	j := r.Judge(&checker.Judge{})
-	s.count(r.History, j)
+	s.noteLockWaits(played.Result.History)
+	s.total.count((*tally).AddRace, played)
 	s.progress.races.Add(1)
-	if r.IsKnown {
+	if !played.Passed() {
 		b.Discard()
+		return nil, failedPlan{played}
 	}
-	if j.Verdict != checker.Pass {
-		b.Discard()
-		return nil, failedSchedule{&diagnose.Failure{Number: number, Plan: plan.With(p, x.Plan.Steps), Result: r, Judgement: j}}
-	}
-	return r, nil
+	return played.Result, nil
 }
 
 const lockWaitsGuessed = "Blocked is not set: the search guessed from time which requests wait for a lock, so it may have missed orders"
 
-func (s *pairSearch) count(h *model.History, j checker.Judgement) {
+func (s *pairSearch) noteLockWaits(h *model.History) {
 	if slices.ContainsFunc(h.Situations, func(c model.SituationCount) bool { return c.Name == run.GuessedLockWait }) {
-		s.addGap(lockWaitsGuessed)
+		s.total.addGap(lockWaitsGuessed)
 	}
 	if slices.ContainsFunc(h.Situations, func(c model.SituationCount) bool { return c.Name == run.AgedAfterTransaction }) {
-		s.addGap("a lease or a TTL that ends while a transaction holds locks, because locked data cannot age")
+		s.total.addGap("a lease or a TTL that ends while a transaction holds locks, because locked data cannot age")
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	j.Counts.Plans = 0 // the report counts schedules apart from plans
-	s.total.tally.Counts.Add(j.Counts)
-	s.total.tally.Effects.Add(j.Effects)
-	s.total.tally.noteExcused(h, &j)
 }

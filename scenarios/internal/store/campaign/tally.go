@@ -7,6 +7,7 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 )
 
@@ -37,22 +38,23 @@ func newTally() tally {
 }
 
 // AddRandom counts a random plan.
-func (t *tally) AddRandom(p *plan.Plan, h *model.History, j *checker.Judgement) {
-	t.distinct[p.Hash()] = p.Tier
-	t.reached[j.Situations]++
-	for _, m := range h.Situations {
+func (t *tally) AddRandom(played *diagnose.Played) {
+	t.distinct[played.Plan.Hash()] = played.Plan.Tier
+	t.reached[played.Judgement.Situations]++
+	for _, m := range played.Result.History.Situations {
 		t.reachedByRun[m.Name]++
 	}
-	t.AddHandwritten(h, j)
+	t.AddHandwritten(played)
 }
 
 // AddHandwritten counts a hand-written plan. Its situations do not count, because their bounds are about random plans and a
 // hand-written plan always reaches the same ones.
-func (t *tally) AddHandwritten(h *model.History, j *checker.Judgement) {
+func (t *tally) AddHandwritten(played *diagnose.Played) {
+	h, j := played.Result.History, &played.Judgement
 	t.Counts.Add(j.Counts)
 	t.Effects.Add(j.Effects)
 	t.noteFailedEffect(h)
-	t.payloads.add(otherPayloadsIn(h))
+	t.payloads.note(h)
 	t.noteExcused(h, j)
 	for _, p := range j.FaultPlaces {
 		t.FaultsMet[p]++
@@ -65,7 +67,8 @@ func (t *tally) AddHandwritten(h *model.History, j *checker.Judgement) {
 }
 
 // AddChaos counts a plan of the chaos tier.
-func (t *tally) AddChaos(p *plan.Plan, r *run.Result, j *checker.Judgement) {
+func (t *tally) AddChaos(played *diagnose.Played) {
+	p, r, j := played.Plan, played.Result, &played.Judgement
 	t.distinct[p.Hash()] = p.Tier
 	t.Counts.Add(j.Counts)
 	t.noteFailedEffect(r.History)
@@ -73,23 +76,13 @@ func (t *tally) AddChaos(p *plan.Plan, r *run.Result, j *checker.Judgement) {
 	t.AddToMatrix(p, r, j)
 }
 
-// Add adds another tally of the same run.
-func (t *tally) Add(u *tally) {
-	maps.Copy(t.distinct, u.distinct)
-	t.Counts.Add(u.Counts)
-	t.Effects.Add(u.Effects)
-	t.effectFailed = t.effectFailed || u.effectFailed
-	t.payloads.add(u.payloads)
-	addAll(t.reached, u.reached)
-	addAll(t.reachedByRun, u.reachedByRun)
-	addAll(t.toxicHits, u.toxicHits)
-	addAll(t.FaultsMet, u.FaultsMet)
-	for risk, h := range u.witnesses {
-		t.keepWitness(risk, h)
-	}
-	for at, c := range u.matrix {
-		t.cell(at).Add(*c)
-	}
+// AddRace counts a schedule, or a run in lockstep.
+func (t *tally) AddRace(played *diagnose.Played) {
+	j := played.Judgement
+	j.Counts.Plans = 0 // the report counts races apart from plans
+	t.Counts.Add(j.Counts)
+	t.Effects.Add(j.Effects)
+	t.noteExcused(played.Result.History, &j)
 }
 
 func addAll[K comparable](to, from map[K]int) {

@@ -3,47 +3,17 @@ package campaign
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/store/probe"
 )
 
-// A store whose calls take long could need hours for the hand-written plans. So all of its run ends within twice the budget,
-// and each part has to end at a share of that time.
-const (
-	slowBudgets    = 2
-	handwrittenEnd = 0.45
-	steppedEnd     = 0.6
-	concurrentEnd  = 0.7
-	chaosEnd       = 0.8 // the rest is for closing the store
-)
-
 var errSlowStore = errors.New("campaign: the time of a slow store is over")
 
-func (g *Campaign) budget() time.Duration { return g.Config.Work().Budget }
-
-// endIfSlow is when a part of the run has to end if the store is slow.
-func (g *Campaign) endIfSlow(share float64) time.Time {
-	all := slowBudgets * g.budget()
-	if g.Config.Duration > 0 {
-		if all = g.Config.Duration; share > handwrittenEnd { // the tiers take turns until the end
-			share = 1
-		}
-	}
-	return g.started.Add(time.Duration(share * float64(all)))
-}
-
-// sooner returns the end of a part, which is earlier if the store is slow.
-func (g *Campaign) sooner(end time.Time, share float64) time.Time {
-	if slowEnd := g.endIfSlow(share); g.isSlow() && slowEnd.Before(end) {
-		return slowEnd
-	}
-	return end
-}
-
-func (g *Campaign) slowTimeIsOver(share float64) bool {
-	return g.isSlow() && time.Now().After(g.endIfSlow(share))
+func (g *Campaign) slowTimeIsOver(p phaseName) bool {
+	return g.isSlow() && time.Since(g.started) > g.timing().endIfSlow(p)
 }
 
 const (
@@ -64,12 +34,15 @@ func (g *Campaign) watchSlowness() {
 	}
 }
 
-// within runs a part of the run. If the store is slow, it stops even in the middle of a plan.
-func (g *Campaign) within(ctx context.Context, share float64, part func(context.Context) error) error {
+// stoppingSlowStore runs a phase. If the store is slow, it stops even in the middle of a plan.
+func (g *Campaign) stoppingSlowStore(ctx context.Context, p phaseName, run func(context.Context) error) error {
 	limited, cancel := context.WithCancelCause(ctx)
-	watched := make(chan struct{})
-	go func() {
-		defer close(watched)
+	if g.slowTimeIsOver(p) {
+		cancel(errSlowStore) // the phase only notes what it has missed
+	}
+	end := g.started.Add(g.timing().endIfSlow(p))
+	var watcher sync.WaitGroup
+	watcher.Go(func() {
 		tick := time.NewTicker(watchSlowEvery)
 		defer tick.Stop()
 		for {
@@ -78,23 +51,21 @@ func (g *Campaign) within(ctx context.Context, share float64, part func(context.
 				return
 			case <-tick.C:
 			}
-			if g.watchSlowness(); g.slowTimeIsOver(share) {
+			g.watchSlowness()
+			if g.isSlow() && time.Now().After(end) {
 				cancel(errSlowStore)
-				return
 			}
 		}
-	}()
-	err := part(limited)
-	if ctx.Err() == nil && errors.Is(context.Cause(limited), errSlowStore) {
-		err = nil // the next part has time of its own
-	}
+	})
+	err := run(limited)
+	wasStopped := ctx.Err() == nil && errors.Is(context.Cause(limited), errSlowStore)
 	cancel(nil)
-	<-watched
+	watcher.Wait()
+	if wasStopped && failureIn(err) == nil {
+		return nil // the next phase has time of its own
+	}
 	return err
 }
-
-// isTimeOver reports whether go test's timeout is about to end the process.
-func isTimeOver(ctx context.Context) bool { return errors.Is(ctx.Err(), context.DeadlineExceeded) }
 
 // Limits for measuring calls before the first plan. The fastest call counts, because a busy machine delays the others.
 const (
@@ -123,7 +94,7 @@ func (g *Campaign) measureCalls(ctx context.Context) (err error) {
 		}
 	}
 	if !g.Config.Complete {
-		g.Planner.Profile.CallsInTime = max(1, int(g.budget()/2/g.callTime))
+		g.callsInTime = max(1, int(g.timing().budget/2/g.callTime))
 	}
 	return nil
 }

@@ -1,28 +1,45 @@
 package campaign
 
 import (
+	"slices"
+	"sync"
+	"sync/atomic"
+
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/output/keptplan"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 )
 
 // Totals is the result of a run, before it is reported.
 type Totals struct {
+	mu            sync.Mutex // for the jobs of a pool
 	tally         tally
+	drawn         drawn
 	laterPlaces   []checker.FaultPlace // of the fault sweep, at later requests than the first
 	handwritten   []string             // names of the hand-written plans that passed
 	gaps          []string             // see [checker.Report.Gaps]
+	doubts        []string             // see [checker.Report.Doubts]
 	search        *checker.Search      // nil: none ran
 	lockstep      *checker.Lockstep    // nil: no calls raced in lockstep
 	overtakings   *checker.Overtakings // nil: none was begun
 	observed      []string
 	missed        missed
 	failure       *diagnose.Failure
-	notReproduced *diagnose.Failure // it failed once, and not when it ran again
-	kept          keptplan.File     // of the failure; zero: it is new
+	notReproduced atomic.Pointer[diagnose.Failure] // it failed once, and not when it ran again
+	keptFiles     []keptplan.File
 }
 
-func newTotals() *Totals { return &Totals{tally: newTally()} }
+// drawn counts the random plans so far, so that a later phase goes on with new ones.
+type drawn struct {
+	random             map[plan.Tier]int
+	chaos, serverChaos int
+	extra              map[plan.FaultClass]int // of the chaos tier, for the least work
+}
+
+func newTotals() *Totals {
+	return &Totals{tally: newTally(), drawn: drawn{random: map[plan.Tier]int{}, extra: map[plan.FaultClass]int{}}}
+}
 
 // Failure returns the first plan that did not pass; nil: every plan passed.
 func (t *Totals) Failure() *diagnose.Failure { return t.failure }
@@ -30,18 +47,29 @@ func (t *Totals) Failure() *diagnose.Failure { return t.failure }
 // Plans returns how many plans ran.
 func (t *Totals) Plans() int { return t.tally.Counts.Plans }
 
-func (t *Totals) add(u *Totals) {
-	t.tally.Add(&u.tally)
-	t.failure = earlier(t.failure, u.failure)
-	t.notReproduced = earlier(t.notReproduced, u.notReproduced)
+func (t *Totals) count(add func(*tally, *diagnose.Played), played *diagnose.Played) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	add(&t.tally, played)
 }
 
-func earlier(a, b *diagnose.Failure) *diagnose.Failure {
-	if a == nil {
-		return b
+func (t *Totals) addGap(gap string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !slices.Contains(t.gaps, gap) {
+		t.gaps = append(t.gaps, gap)
 	}
-	if b != nil && b.Number < a.Number {
-		return b
+}
+
+// orNotReproduced ends a phase with the failure that did not repeat, unless the phase has found a better one.
+func (t *Totals) orNotReproduced(err error) error {
+	if once := t.notReproduced.Load(); once != nil && failureIn(err) == nil {
+		return failedPlan{once}
 	}
-	return a
+	return err
+}
+
+// failedByLuck is false for a kept plan, because its user wants to see that very plan.
+func (t *Totals) failedByLuck() bool {
+	return t.failure != nil && t.failure.Plan.Tier == plan.Concurrent && t.kept().Path == ""
 }

@@ -25,13 +25,12 @@ func (g *Campaign) traced(ctx context.Context, b *sandbox.Sandbox, f *diagnose.F
 		return f
 	}
 	for range controlRuns {
-		r, err := runTraced(ctx, b, f.Plan)
+		again, err := g.playTraced(ctx, b, f.Plan, f.Together)
 		if err != nil {
 			break
 		}
-		r.History.Seed = f.Result.History.Seed
-		if j := r.Judge(&checker.Judge{Together: f.Together}); j.Verdict == checker.Violated && j.Reason.Invariant == id {
-			return &diagnose.Failure{Number: f.Number, Plan: f.Plan, Result: r, Judgement: j, Together: f.Together}
+		if again.Violated() && again.Judgement.Reason.Invariant == id {
+			return again
 		}
 	}
 	return f
@@ -78,11 +77,11 @@ func (g *Campaign) statementsOf(ctx context.Context, b *sandbox.Sandbox, f *diag
 	if !slices.ContainsFunc(own, func(s run.Statement) bool { return s.Source != "" }) {
 		return own
 	}
-	plain, err := runTraced(ctx, b, handwritten.PlainCalls(g.Planner.Profile))
+	plain, err := g.playTraced(ctx, b, handwritten.PlainCalls(g.Planner.Profile), nil)
 	if err != nil {
 		return own
 	}
-	return f.Result.Statements(plain.Statements()...)
+	return f.Result.Statements(plain.Result.Statements()...)
 }
 
 // passesWithout runs a stepped plan without some of its calls. Their numbers are in ascending order.
@@ -99,20 +98,14 @@ func (g *Campaign) passesWithout(ctx context.Context, b *sandbox.Sandbox, f *dia
 		steps = slices.Delete(steps, at, at+1)
 	}
 	b.Discard()
-	r, err := RunPlan(ctx, b, plan.With(f.Plan, steps))
-	if err != nil || len(r.History.Operations) != len(f.Result.History.Operations)-len(operations) {
+	shorter, err := g.play(ctx, b, plan.With(f.Plan, steps), playOptions{})
+	if err != nil || len(shorter.Result.History.Operations) != len(f.Result.History.Operations)-len(operations) {
 		return false // if a further call has dropped out, that one may be the cause
 	}
-	return new(checker.Judge).Judge(r.History).Verdict == checker.Pass
+	return shorter.Passed() && !shorter.Result.IsKnown
 }
 
-func runTraced(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan) (*run.Result, error) {
+func (g *Campaign) playTraced(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan, together []model.Key) (*diagnose.Played, error) {
 	b.Discard()
-	ctx = callsite.Record(ctx)
-	x, err := run.New(ctx, b, p)
-	if err != nil {
-		return nil, err
-	}
-	x.Traced = true
-	return x.Stepped(ctx)
+	return g.play(callsite.Record(ctx), b, p, playOptions{traced: true, together: together})
 }

@@ -2,7 +2,6 @@ package campaign
 
 import (
 	"slices"
-	"time"
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
@@ -35,9 +34,6 @@ func (g *Campaign) uncheckedInvariants(measured checker.Counts) []checker.Unchec
 	}
 	for _, w := range g.Target.Contract.Waivers {
 		add(w.Invariant, "waived: "+w.Reason)
-	}
-	for _, w := range g.expired {
-		add(w.Invariant, "checked again: its waiver ended on "+w.Until.Format(time.DateOnly))
 	}
 	return cells
 }

@@ -15,23 +15,33 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 )
 
-// Failure is a plan that did not pass.
-type Failure struct {
-	Number    int
+// Played is one run of a plan, with its verdict.
+type Played struct {
 	Plan      *plan.Plan
 	Result    *run.Result
 	Judgement checker.Judgement
 	// Together are the messages of the plan if it fails only because of the calls for all of them.
 	Together []model.Key
+	// Blocked says that each answer was right, but the claim of a crashed worker has kept a message from its effect.
+	Blocked bool
 }
+
+// Passed is false for each other verdict, also for a doubt.
+func (p *Played) Passed() bool { return p.Judgement.Verdict == checker.Pass }
+
+// Violated reports whether the plan has a Reason.
+func (p *Played) Violated() bool { return p.Judgement.Verdict == checker.Violated }
+
+// Failure is a plan that did not pass.
+type Failure = Played
 
 // Shrinker makes failing plans small.
 //
 // It keeps a smaller plan if that fails for the same reason, or for a wider one with fewer steps: a failure that does
 // not need a prune was not caused by the prune.
 type Shrinker struct {
-	// Run runs a plan. fresh asks for a namespace that no plan has used.
-	Run func(ctx context.Context, p *plan.Plan, fresh bool) (*run.Result, error)
+	// Play runs and judges a plan. fresh asks for a namespace that no plan has used.
+	Play func(ctx context.Context, p *plan.Plan, fresh bool) (*Played, error)
 	// PlainRace returns a concurrent plan that has nothing but the commonest race; nil: unused.
 	PlainRace func() *plan.Plan
 	// NamespacesAreSlow makes the shrinker try a plan in the used namespace first, because most candidates pass.
@@ -103,7 +113,6 @@ func (r *Shrinker) simplify(ctx context.Context) {
 
 // keep makes a failure the best one.
 func (r *Shrinker) keep(f *Failure) {
-	f.Number = r.best.Number
 	r.best, r.small.Plan = f, f.Plan
 }
 
@@ -175,21 +184,14 @@ func (r *Shrinker) Fails(ctx context.Context, p *plan.Plan) *Failure {
 
 func (r *Shrinker) failsOnce(ctx context.Context, p *plan.Plan, fresh bool) *Failure {
 	started := time.Now()
-	result, err := r.Run(ctx, p, fresh || r.used)
+	played, err := r.Play(ctx, p, fresh || r.used)
 	r.used = false
 	took := time.Since(started)
-	if err != nil {
-		return nil
-	}
-	if r.best != nil {
-		result.History.Seed = r.best.Result.History.Seed
-	}
-	j := result.Judge(&checker.Judge{})
-	if j.Verdict != checker.Violated {
+	if err != nil || !played.Violated() {
 		return nil
 	}
 	r.used, r.slow = true, took > slowRun // a long plan on a busy machine says nothing about the short one after it
-	return &Failure{Plan: p, Result: result, Judgement: j}
+	return played
 }
 
 // Replay says how often the plan fails for its reason when it runs again.

@@ -39,6 +39,13 @@ func runWithoutStore(_ context.Context, p *plan.Plan, _ bool) (*run.Result, erro
 	return r, nil
 }
 
+func judging(runPlan func(context.Context, *plan.Plan, bool) (*run.Result, error)) func(context.Context, *plan.Plan, bool) (*Played, error) {
+	return func(ctx context.Context, p *plan.Plan, fresh bool) (*Played, error) {
+		r, err := runPlan(ctx, p, fresh)
+		return &Played{Plan: p, Result: r, Judgement: r.Judge(&checker.Judge{})}, err
+	}
+}
+
 func fail(t *testing.T, text string) *Failure {
 	t.Helper()
 	p, err := plan.Parse(text)
@@ -50,7 +57,7 @@ func fail(t *testing.T, text string) *Failure {
 	if j.Verdict != checker.Violated {
 		t.Fatalf("the plan does not fail: %s", j.Verdict)
 	}
-	return &Failure{Number: 7, Plan: p, Result: r, Judgement: j}
+	return &Failure{Plan: p, Result: r, Judgement: j}
 }
 
 const longPlan = `effectonce plan 1
@@ -74,15 +81,15 @@ end 11
 `
 
 func TestShrinkLeavesOnlyTheStepsThatFail(t *testing.T) {
-	s := &Shrinker{Run: runWithoutStore, Until: time.Now().Add(time.Minute)}
+	s := &Shrinker{Play: judging(runWithoutStore), Until: time.Now().Add(time.Minute)}
 	small := s.Shrink(t.Context(), fail(t, longPlan))
 	const want = "worker w1 zone=0\nkey k1 \"orders\" \"m1\"\nw1 begin k1 lease="
 	text := small.Plan.Print()
 	if len(small.Plan.Steps) != 2 || !strings.Contains(text, want) {
 		t.Errorf("want two claims of one message by one worker, got\n%s", text)
 	}
-	if small.Number != 7 || small.Judgement.Verdict != checker.Violated {
-		t.Errorf("plan %d, %s", small.Number, small.Judgement.Verdict)
+	if small.Judgement.Verdict != checker.Violated {
+		t.Errorf("the small plan has the verdict %s", small.Judgement.Verdict)
 	}
 	if failed, runs := s.Replay(t.Context(), small); failed != runs || runs != replays {
 		t.Errorf("the small plan failed %d of %d times", failed, runs)
@@ -91,10 +98,10 @@ func TestShrinkLeavesOnlyTheStepsThatFail(t *testing.T) {
 
 func TestShrinkEndsWhenItsTimeIsOver(t *testing.T) {
 	runs := 0
-	s := &Shrinker{Until: time.Now().Add(-time.Second), Run: func(ctx context.Context, p *plan.Plan, fresh bool) (*run.Result, error) {
+	s := &Shrinker{Until: time.Now().Add(-time.Second), Play: judging(func(ctx context.Context, p *plan.Plan, fresh bool) (*run.Result, error) {
 		runs++
 		return runWithoutStore(ctx, p, fresh)
-	}}
+	})}
 	f := fail(t, longPlan)
 	if small := s.Shrink(t.Context(), f); len(small.Plan.Steps) != len(f.Plan.Steps) || runs > 2 { // two runs make the reason more exact
 		t.Errorf("%d steps left of %d after %d runs, want none tried", len(small.Plan.Steps), len(f.Plan.Steps), runs)
@@ -104,12 +111,12 @@ func TestShrinkEndsWhenItsTimeIsOver(t *testing.T) {
 // A plan that violated something leaves a namespace that the next candidate must not use.
 func TestViolationAsksForFreshNamespace(t *testing.T) {
 	violated, reused := false, false
-	s := &Shrinker{NamespacesAreSlow: true, Until: time.Now().Add(time.Minute), Run: func(ctx context.Context, p *plan.Plan, fresh bool) (*run.Result, error) {
+	s := &Shrinker{NamespacesAreSlow: true, Until: time.Now().Add(time.Minute), Play: judging(func(ctx context.Context, p *plan.Plan, fresh bool) (*run.Result, error) {
 		reused = reused || violated && !fresh
 		r, err := runWithoutStore(ctx, p, fresh)
 		violated = r.Judge(&checker.Judge{}).Verdict == checker.Violated
 		return r, err
-	}}
+	})}
 	s.Shrink(t.Context(), fail(t, longPlan))
 	if reused {
 		t.Error("a candidate ran in a namespace that had seen a violation")
@@ -140,7 +147,7 @@ func never(*plan.Plan) bool { return false }
 // A plan that waits until the very end of a lease would fail only now and then.
 func TestShrunkPlanDoesNotWaitUntilTheVeryEndOfLease(t *testing.T) {
 	const lease, shortWhile = 150 * time.Millisecond, 90 * time.Millisecond
-	s := &Shrinker{ShortWhile: shortWhile, Until: time.Now().Add(time.Minute), Run: withLease(lease, never)}
+	s := &Shrinker{ShortWhile: shortWhile, Until: time.Now().Add(time.Minute), Play: judging(withLease(lease, never))}
 	small := s.Shrink(t.Context(), fail(t, `effectonce plan 1
 worker w1 zone=0
 key k1 "orders" "m1"
@@ -163,7 +170,7 @@ func TestShrunkPlanKeepsWaitThatSlowCallsReplace(t *testing.T) {
 		runs[p.Print()]++
 		return runs[p.Print()] == 1
 	}
-	s := &Shrinker{ShortWhile: lease, Until: time.Now().Add(time.Minute), Run: withLease(lease, firstRunIsSlow)}
+	s := &Shrinker{ShortWhile: lease, Until: time.Now().Add(time.Minute), Play: judging(withLease(lease, firstRunIsSlow))}
 	small := s.Shrink(t.Context(), fail(t, `effectonce plan 1
 worker w1 zone=0
 key k1 "orders" "m1"
@@ -188,7 +195,7 @@ w1 begin k1 lease=1s
 end 2
 `)
 	f.Result, _ = withLease(lease, func(*plan.Plan) bool { return true })(t.Context(), f.Plan, true)
-	s := &Shrinker{ShortWhile: lease, Until: time.Now().Add(time.Minute), Run: withLease(lease, never)}
+	s := &Shrinker{ShortWhile: lease, Until: time.Now().Add(time.Minute), Play: judging(withLease(lease, never))}
 	small := s.Shrink(t.Context(), f)
 	if failed, runs := s.Replay(t.Context(), small); failed != runs {
 		t.Errorf("failed again %d of %d times:\n%s", failed, runs, small.Plan.Print())

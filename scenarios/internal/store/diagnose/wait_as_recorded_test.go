@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
@@ -65,9 +64,9 @@ func TestFillerBecomesWaitOnlyIfItStoodForTime(t *testing.T) {
 		"a small cache":             {claimsAgain, func(_ time.Duration, later int) bool { return later >= capacity }, capacity + 2, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := &Shrinker{ShortWhile: 150 * time.Millisecond, Until: time.Now().Add(time.Minute), Run: onRealClock(c.gone)}
-			r, _ := s.Run(t.Context(), c.plan, true)
-			small := s.Shrink(t.Context(), &Failure{Plan: c.plan, Result: r, Judgement: r.Judge(&checker.Judge{})})
+			s := &Shrinker{ShortWhile: 150 * time.Millisecond, Until: time.Now().Add(time.Minute), Play: judging(onRealClock(c.gone))}
+			first, _ := s.Play(t.Context(), c.plan, true)
+			small := s.Shrink(t.Context(), first)
 			failed, runs := s.Replay(t.Context(), small)
 			if len(small.Plan.Steps) != c.steps || waits(small.Plan) > 0 != c.waits || failed != runs {
 				t.Errorf("%d steps that wait %v, want %d steps; failed again %d of %d times", len(small.Plan.Steps), waits(small.Plan), c.steps, failed, runs)

@@ -10,11 +10,10 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/store/generate"
 )
 
-// Queue hands each case out once. A case that passed may add a follow-up case.
+// Queue is a list of cases that grows. A case that passed may add a follow-up case.
 type Queue struct {
 	mu     sync.Mutex
 	cases  []Case
-	taken  int
 	passed map[int]bool
 	spent  time.Duration // by the plans that passed
 	steps  int           // of these plans
@@ -23,22 +22,14 @@ type Queue struct {
 // NewQueue returns a queue of cases.
 func NewQueue(cases []Case) *Queue { return &Queue{cases: cases, passed: map[int]bool{}} }
 
-// Take returns the next case and its number.
-func (q *Queue) Take() (number int, c Case, more bool) {
+// Case returns false if no case has that number yet.
+func (q *Queue) Case(number int) (c Case, exists bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.taken == len(q.cases) {
-		return 0, Case{}, false
+	if number >= len(q.cases) {
+		return Case{}, false
 	}
-	q.taken++
-	return q.taken - 1, q.cases[q.taken-1], true
-}
-
-// Stop hands out no more plans.
-func (q *Queue) Stop() {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.taken = len(q.cases)
+	return q.cases[number], true
 }
 
 // firstFollowUp is above the number of every other hand-written plan.

@@ -17,8 +17,10 @@ import (
 // Result is what came of one run.
 type Result struct {
 	History     *model.History
-	Steps       []int // by operation: its step of the plan, or -1
-	ClockWasSet bool  // somebody set the machine's clock during a run that depends on it
+	Steps       []int       // by operation: its step of the plan, or -1
+	ClockWasSet bool        // somebody set the machine's clock during a run that depends on it
+	Hung        bool        // a worker was given up
+	Taken       []plan.Step // the steps of the plan, with those of its [Leader]
 	Traffic     plan.Traffic
 	Statements  func(ofOtherRun ...Statement) []Statement // see [Execution.Traced]; only a failure needs their words
 	Chaos       ChaosResult
@@ -43,7 +45,6 @@ type ChaosResult struct {
 	ToxicHits   map[string]int     // see [checker.Report.Toxics]
 	Outstanding int                // deliveries that were still due at the end
 	Dead        map[int]bool       // by key: messages that ended as dead letters
-	Blocked     bool               // a claim without a lease has kept a message from its effect
 	Reversed    int                // duplicate effects that were taken back
 }
 
@@ -52,6 +53,8 @@ func (x *Execution) Finish(ctx context.Context) (*Result, error) {
 	r := &Result{Traffic: x.Traffic, Statements: x.Log.sortedStatements, ClockWasSet: x.Clock.WasSet(x.Sandbox.Target.Contract.WithDefaults().ClockError)}
 	r.ReusedSessions = x.Sandbox.ReusedSessions()
 	r.Ageing, r.Flood = x.ageing, x.flood
+	r.Hung = x.hung
+	r.Taken = x.Plan.Steps
 	r.leftOut = x.Sandbox.Target.LeftOut
 	if x.hung {
 		x.Sandbox.Abandon()

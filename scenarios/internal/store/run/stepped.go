@@ -12,15 +12,13 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
 )
 
-// Stepped runs a plan one operation at a time.
-func (x *Execution) Stepped(ctx context.Context) (*Result, error) { return x.Lead(ctx, nil) }
-
 // Leader continues a plan while it runs, depending on [Execution.Calls]. take adds steps to the plan and takes them; false: the run
 // is over.
 type Leader func(x *Execution, take func(...plan.Step) bool)
 
-// Lead is Stepped, followed by the steps of a leader.
-func (x *Execution) Lead(ctx context.Context, leader Leader) (*Result, error) {
+// Stepped runs a plan one operation at a time.
+// The steps of the leader follow, unless it is nil.
+func (x *Execution) Stepped(ctx context.Context, leader Leader) (*Result, error) {
 	x.Plan = plan.With(x.Plan, slices.Clip(x.Plan.Steps))
 	x.Traffic = make(plan.Traffic, len(x.Plan.Steps))
 	x.Sandbox.WarmOnly(x.callsBrokenFirst)

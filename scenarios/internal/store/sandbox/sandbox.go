@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/output/runfolder"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -23,6 +24,8 @@ type Sandbox struct {
 	PlanFile *runfolder.PlanFile
 	// ReusesSessions lets the connections of one namespace reuse Postgres backends.
 	ReusesSessions bool
+	// Judge keeps its buffers from plan to plan.
+	Judge checker.Judge
 
 	namespace namespace
 	pool      *proxy.SessionPool // of the namespace, which is usually a start-up parameter; nil: none

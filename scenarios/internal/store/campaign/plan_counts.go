@@ -3,9 +3,7 @@ package campaign
 import (
 	"cmp"
 	"runtime"
-	"time"
 
-	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -16,25 +14,6 @@ const (
 	concurrentShare = 5       // one concurrent plan for so many stepped ones
 	shortShare      = 2       // -short divides budget and plans by this
 	unlimitedPlans  = 1 << 40 // the time bounds a long run
-)
-
-// How much time the parts of a run get.
-const (
-	// The hand-written plans have a time of their own, because there is a fixed number of them.
-	// On a busy machine they take many times as long as usual.
-	handwrittenBudgets = 120
-	handwrittenLimit   = 12 * config.DefaultBudget
-
-	steppedShare  = 2 // of the budget, where the concurrent tier has 1
-	chaosShare    = 4 // the chaos tier gets this fraction of the budget on top
-	shrinkBudgets = 2 // for making a failing plan small
-
-	turnOfLongRun = 20 * time.Second
-
-	// A run that misses a required situation goes on for at least minExtensions budgets and for extensionLimit. On a slow
-	// machine its time would be wasted otherwise.
-	minExtensions  = 2
-	extensionLimit = 3 * config.DefaultBudget
 )
 
 // How many sandboxes run at once.
@@ -80,7 +59,7 @@ func (g *Campaign) size(tier plan.Tier) (sandboxes, plans int) {
 	}
 	plans = cmp.Or(g.Config.Work().Plans, plans)
 	if g.Config.Duration > 0 {
-		return min(sandboxes, unlimitedPlans), unlimitedPlans
+		return sandboxes, unlimitedPlans
 	}
 	if tier == plan.Concurrent || tier == plan.Chaos && len(g.Config.ChosenTiers()) > 1 {
 		plans = max(1, plans/concurrentShare)

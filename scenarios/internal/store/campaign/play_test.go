@@ -6,6 +6,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 )
 
@@ -28,7 +29,11 @@ func TestRunIsRepeatedAfterClockChange(t *testing.T) {
 		"clock was set in each of the three runs": {[]*run.Result{violated(true), violated(true), violated(true)}, checker.Undecided},
 	} {
 		runs, fresh := 0, 0
-		_, j, err := judgeUntilClockIsSteady(&checker.Judge{}, func() (*run.Result, error) { runs++; return c.results[runs-1], nil }, func() { fresh++ })
+		played, err := untilClockIsSteady(maxClockTries, func() { fresh++ }, func() (*diagnose.Played, error) {
+			runs++
+			return &diagnose.Played{Result: c.results[runs-1], Judgement: c.results[runs-1].Judge(&checker.Judge{})}, nil
+		})
+		j := played.Judgement
 		if err != nil || j.Verdict != c.want || runs != len(c.results) || fresh != runs-1 {
 			t.Errorf("%s: %s after %d runs and %d new namespaces, %v; want %s after %d runs", name, j.Verdict, runs, fresh, err, c.want, len(c.results))
 		}

@@ -1,0 +1,82 @@
+package campaign
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/store/probe"
+	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
+	"github.com/effectonce/effectonce/scenarios/internal/store/target"
+	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
+)
+
+// facts is what the probes have learned before the first plan. Each campaign of a test gets a copy.
+type facts struct {
+	Server *sandbox.Server
+
+	found              target.Capabilities
+	gaps               []string        // see [checker.Report.Gaps]
+	grows              string          // see [checker.Scope.Grows]
+	expired            []model.Waiver  // waivers that no longer count
+	program            *worker.Program // of worker processes; nil: workers are goroutines
+	needsFreshSessions bool            // a call has failed on a reused Postgres backend
+
+	callTime    time.Duration // what the fastest first call took
+	openTime    time.Duration // what the first connection took
+	callsInTime int           // see [target.Profile.CallsInTime]
+}
+
+// learnFacts probes the store. It also returns the target without its expired waivers, and with the ageing that works.
+func learnFacts(ctx context.Context, t target.Target, c *config.Config) (facts, target.Target, error) {
+	if err := t.Validate(); err != nil {
+		return facts{}, t, err
+	}
+	f := facts{Server: &sandbox.Server{Run: uint64(rand.Uint32())}}
+	t, f.expired = withoutExpiredWaivers(t, time.Now())
+	probed, err := probe.Store(ctx, t, f.Server, c)
+	if err != nil {
+		return facts{}, t, err
+	}
+	f.found, f.gaps = probed.Capabilities, probed.Gaps
+	t.Ages, t.AgesLeases = f.found.Ages, f.found.AgesLeases
+	if err := t.ValidateWaits(); err != nil {
+		return facts{}, t, fmt.Errorf("scenarios: %s: %w", t.Name, err)
+	}
+	if c.Workers == config.Processes {
+		f.program = &worker.Program{Store: t.Name, Args: c.WorkerArgs, Env: t.Process.Env, Facts: t.Facts(&f.found), Found: f.found}
+	}
+
+	// The other probes need plans and sandboxes, so they have a campaign of their own.
+	probing := newCampaign(f, t, c)
+	if err := probing.checkClasses(); err != nil {
+		return facts{}, t, err
+	}
+	if err := probing.explainGrowth(ctx); err != nil {
+		return facts{}, t, err
+	}
+	if err := probing.measureCalls(ctx); err != nil {
+		return facts{}, t, err
+	}
+	probing.tryReusedSessions(ctx)
+	return probing.facts, t, nil
+}
+
+// withoutExpiredWaivers removes the waivers whose date has passed.
+func withoutExpiredWaivers(t target.Target, now time.Time) (target.Target, []model.Waiver) {
+	valid := *t.Harness
+	valid.Contract.Waivers = nil
+	var expired []model.Waiver
+	for _, w := range t.Contract.Waivers {
+		if w.Until.IsZero() || now.Before(w.Until) {
+			valid.Contract.Waivers = append(valid.Contract.Waivers, w)
+		} else {
+			expired = append(expired, w)
+		}
+	}
+	t.Harness = &valid
+	return t, expired
+}

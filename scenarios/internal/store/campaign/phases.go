@@ -1,0 +1,133 @@
+package campaign
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+)
+
+// phase is one part of a store's test. It ends when its work is done, when a plan fails, or at its limit in time_limits.go.
+type phase struct {
+	name    phaseName
+	applies bool
+	run     phaseFunc
+}
+
+// phaseFunc starts no plan after until. It returns a failedPlan if a plan does not pass.
+type phaseFunc func(ctx context.Context, total *Totals, until time.Time) error
+
+type phaseName string
+
+// The comments say how much work a phase has if its time suffices. plan_counts.go has the numbers of random plans.
+const (
+	blockedClaim     phaseName = "a blocked message"  // one plan
+	riskyCalls       phaseName = "the accepted risks" // one plan for each risk
+	keptPlans        phaseName = "kept plans"         // each plan in testdata
+	keptRaces        phaseName = "kept races"         // keptRuns runs of each kept plan that needs luck
+	handwrittenPlans phaseName = "hand-written plans" // each of them
+	flood            phaseName = "the flood"          // new messages, until the store forgets one
+	pairs            phaseName = "the pair search"    // each order of the requests of two calls, up to a bound
+	overtakings      phaseName = "overtakings"        // a rival's delivery in each gap of each call
+	lockWaits        phaseName = "a lock wait"        // one measurement
+	stepped          phaseName = "stepped plans"      // Plans random plans
+	concurrent       phaseName = "concurrent plans"   // a fifth as many
+	chaos            phaseName = "chaos"              // a fifth as many, and one for each class even if the time is over
+	serverChaos      phaseName = "server faults"      // the same for the classes that break the server, with fewer plans
+	lockstep         phaseName = "the lockstep"       // each pair and overtaking, until it has overlapped often enough
+	topUp            phaseName = "the least work"     // random plans, until the pass is complete or they stop helping
+)
+
+// phases is a store's whole test, in order. The first round runs once, and the further one while needsFurtherRound says so.
+func (g *Campaign) phases() (firstRound, furtherRound []phase) {
+	c := g.Config
+	isFirstShard := c.Shard.IsFirst() // it plays what is the same in every run
+	search := newPairSearch(g)
+
+	fixed := []phase{
+		{blockedClaim, g.failsForBlockedMessage(), g.findBlockedMessage},
+		{riskyCalls, true, g.observeRiskyCalls},
+		{keptPlans, isFirstShard, g.runKept},
+		{keptRaces, isFirstShard, g.repeatKeptRaces},
+		{handwrittenPlans, c.HasTier(plan.Handwritten), g.runHandwritten},
+		{flood, c.HasTier(plan.Handwritten) && !g.spoiled, g.lookForCap},
+		{pairs, g.searchesOnServer(), search.inPool(search.searchPairs)},
+		{overtakings, g.searchesOnServer() && isFirstShard, search.inPool(search.overtakeCalls)},
+		{lockWaits, g.searchesOnServer() && isFirstShard, search.inPool(search.measureLease)},
+	}
+	random := []phase{
+		{stepped, c.HasTier(plan.Stepped), g.runRandom(plan.Stepped)},
+		{concurrent, c.HasTier(plan.Concurrent), g.runRandom(plan.Concurrent)},
+	}
+	faults := []phase{
+		{chaos, c.HasTier(plan.Chaos), g.runChaos},
+		{serverChaos, c.HasTier(plan.Chaos), g.runServerChaos},
+	}
+	leastWork := []phase{
+		{lockstep, g.racesInProcess(), g.raceInLockstep},
+		{topUp, isFirstShard && g.Target.LeftOut == nil, g.topUp}, // the least work needs the parts that are left out
+	}
+
+	if c.Duration > 0 {
+		return slices.Concat(fixed, leastWork), slices.Concat(random, faults)
+	}
+	return slices.Concat(fixed, random, faults, leastWork), random
+}
+
+// runPhases runs the rounds until a plan fails, or no further round is needed.
+func (g *Campaign) runPhases(ctx context.Context, reuseSessions bool) (*Totals, error) {
+	g.reusesSessions = reuseSessions
+	defer func() { g.reusesSessions = false }()
+	total := newTotals()
+	firstRound, furtherRound := g.phases()
+
+	err := g.runRound(ctx, firstRound, total)
+	firstRoundEnded := time.Now()
+	for rounds := 0; err == nil && g.needsFurtherRound(total, rounds, time.Since(firstRoundEnded)); rounds++ {
+		err = g.runRound(ctx, furtherRound, total)
+	}
+	if total.failure != nil {
+		return total, nil // a violation counts even if the run was cut short
+	}
+	return total, err
+}
+
+// needsFurtherRound gets the number and the time of the further rounds so far.
+func (g *Campaign) needsFurtherRound(total *Totals, rounds int, took time.Duration) bool {
+	switch {
+	case total.failure != nil:
+		return false
+	case g.Config.Duration > 0:
+		return time.Since(g.progress.started) < g.Config.Duration
+	case g.Config.Plans > 0, g.slowTimeIsOver(concurrent):
+		return false
+	case rounds >= minFurtherRounds && took > furtherRoundsTimeout:
+		return false
+	}
+	return len(g.missedSituations(total)) > 0
+}
+
+func (g *Campaign) runRound(ctx context.Context, round []phase, total *Totals) error {
+	round = slices.DeleteFunc(slices.Clone(round), func(p phase) bool { return !p.applies })
+	defer g.progress.phase.Store(nil)
+	spent := timeSpent{beforeRound: time.Since(g.progress.started), inRound: map[phaseName]time.Duration{}}
+	for i, p := range round {
+		// A concurrent plan fails by luck. The search still runs then, because a schedule shows the same race each time.
+		replacesLuck := total.failedByLuck() && (p.name == pairs || p.name == overtakings)
+		if total.failure != nil && !replacesLuck {
+			continue
+		}
+		g.progress.enter(p.name, len(round)-i-1)
+		started := time.Now()
+		until := started.Add(g.timing().limitOf(p.name, spent))
+		err := g.stoppingSlowStore(ctx, p.name, func(ctx context.Context) error { return p.run(ctx, total, until) })
+		spent.inRound[p.name] = time.Since(started)
+		if failure := failureIn(err); failure != nil {
+			total.failure = failure
+		} else if err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}

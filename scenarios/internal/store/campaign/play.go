@@ -1,0 +1,143 @@
+package campaign
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/chaostier"
+	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
+	"github.com/effectonce/effectonce/scenarios/internal/store/run"
+	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
+)
+
+// playOptions says how a plan is played. The zero value plays it as it is written.
+type playOptions struct {
+	drawn      *plan.Drawn   // names a random plan in the sandbox's plan file, which is quicker than printing it
+	checkTwice bool          // see [checker.Judge.CheckTwice]
+	together   []model.Key   // see [checker.Judge.Together]
+	traced     bool          // see [run.Execution.Traced]
+	floodTime  time.Duration // see [run.Execution.FloodTime]
+	leader     run.Leader    // adds steps after those of the plan
+	leadsAll   bool          // the leader also takes the plan's own steps
+	inTurn     []*plan.Plan  // in lockstep: further plans, which the messages take in turn
+	messages   int           // in lockstep; 0: as many as a run can have
+}
+
+// play runs a plan, and gives its whole verdict. Each phase, the shrinker and a replay call it, so a printed plan fails again in the
+// same way. An error comes from the kit or the harness, never from an answer of the store.
+func (g *Campaign) play(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan, o playOptions) (*diagnose.Played, error) {
+	tries := maxClockTries
+	if o.leader != nil {
+		tries = 1 // a leader cannot begin again
+	}
+	return untilClockIsSteady(tries, b.Discard, func() (*diagnose.Played, error) {
+		if err := context.Cause(ctx); err != nil {
+			return nil, err
+		}
+		r, err := execute(ctx, b, p, o)
+		if err := cmp.Or(err, context.Cause(ctx)); err != nil {
+			return nil, err // a plan that was cut short says nothing
+		}
+		r.History.Seed = g.Config.Seed
+		b.Judge.ByKey = p.Tier == plan.Chaos
+		b.Judge.CheckTwice = o.checkTwice
+		b.Judge.Together = o.together
+		played := &diagnose.Played{Plan: p, Result: r, Judgement: r.Judge(&b.Judge), Together: o.together}
+		if o.leader != nil {
+			played.Plan = plan.With(p, r.Taken)
+		}
+		switch {
+		case r.IsKnown:
+			b.Discard()
+		case played.Passed() && p.Tier == plan.Chaos:
+			g.checkGuarantees(played)
+		case played.Passed():
+			g.checkRedelivery(played)
+		}
+		return played, nil
+	})
+}
+
+const maxClockTries = 3
+
+// untilClockIsSteady repeats a failed plan if the machine's clock was set meanwhile, which happens to virtual machines. The
+// verdict would say nothing about the store.
+func untilClockIsSteady(tries int, startAfresh func(), play func() (*diagnose.Played, error)) (*diagnose.Played, error) {
+	for try := 1; ; try++ {
+		played, err := play()
+		if err != nil || try == tries {
+			return played, err
+		}
+		if played.Passed() || !played.Result.ClockWasSet {
+			return played, nil
+		}
+		startAfresh()
+	}
+}
+
+// playAlone plays a plan in a sandbox of its own.
+func (g *Campaign) playAlone(ctx context.Context, p *plan.Plan, o playOptions) (*diagnose.Played, error) {
+	b := g.newSandbox()
+	played, err := g.play(ctx, b, p, o)
+	return played, errors.Join(err, b.Close(context.WithoutCancel(ctx)))
+}
+
+// RunPlan runs a plan without judging it.
+func RunPlan(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan) (*run.Result, error) {
+	return execute(ctx, b, p, playOptions{})
+}
+
+func execute(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan, o playOptions) (*run.Result, error) {
+	if o.drawn != nil {
+		b.PlanFile.Note(o.drawn.String)
+	} else {
+		b.PlanFile.Note(p.OneLine)
+	}
+	ctx = goexit.While(ctx, p)
+	if p.HasLockstep() {
+		return run.InLockstep(ctx, b, append([]*plan.Plan{p}, o.inTurn...), cmp.Or(o.messages, run.MessagesInLockstep))
+	}
+	if o.leadsAll {
+		p = plan.With(p, nil)
+	}
+	x, err := run.New(ctx, b, p)
+	if err != nil {
+		return nil, err
+	}
+	x.Traced = o.traced
+	x.FloodTime = o.floodTime
+	switch p.Tier {
+	case plan.Concurrent:
+		return x.Concurrent(ctx)
+	case plan.Chaos:
+		return chaostier.Run(ctx, x)
+	}
+	return x.Stepped(ctx, o.leader)
+}
+
+// checkGuarantees takes a pass back if a message did not have exactly the one effect that its mode guarantees. No answer was wrong
+// then, so a person has to look at it.
+func (g *Campaign) checkGuarantees(played *diagnose.Played) {
+	profile, p, j := g.Planner.Profile, played.Plan, &played.Judgement
+	for i, k := range p.Keys {
+		mode, e := p.Chaos.EffectModes[i], j.ByKey[k]
+		isOnce := e.Once > 0 && e.More == 0
+		if isOnce || played.Result.Chaos.Dead[i+1] || !profile.GuaranteesOnce(mode, p.Chaos.Class) {
+			continue
+		}
+		if e.More == 0 && profile.BlocksForEver() && !profile.Contract.Accepts(model.CrashBlocksMessage) {
+			g.markBlocked(played, fmt.Sprint("message ", k))
+			return
+		}
+		j.Verdict = checker.Undecided
+		j.Limit = fmt.Sprintf("effect mode %q guarantees one effect, but message %v has %d, although every answer is explained", mode, k, e.Once+e.More+e.Extra)
+		return
+	}
+}
