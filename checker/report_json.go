@@ -69,6 +69,8 @@ type Report struct {
 	// Doubts make a pass partial: a demand of the test that could not be checked, or a violation
 	// that something else than the code may have caused.
 	Doubts []string `json:"doubts,omitempty"`
+	// Notes gives some sentences of a running test their kind.
+	Notes []Note `json:"-"`
 	// Withdrawn has the steps of violations that were seen and do not count. Doubts, Gaps, Observed or Limit say why.
 	Withdrawn []Withdrawn `json:"withdrawn,omitempty"`
 	// Reached counts the plans that reached each situation. MissedSituations lists the required situations that no plan reached.

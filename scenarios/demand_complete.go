@@ -3,14 +3,29 @@ package scenarios
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
+// noteCause names the reason outside the run for which work is missing.
+func noteCause(ctx context.Context, c *config.Config, r *checker.Report) {
+	if !slices.ContainsFunc(r.Shortfalls, func(s checker.Shortfall) bool { return s.Kind == checker.WorkMissing }) {
+		return
+	}
+	switch {
+	case errors.Is(ctx.Err(), context.DeadlineExceeded):
+		note.Add(r, note.Cause, note.Add(r, note.Deadline, "the run ended at its deadline, so raise go test's -timeout"))
+	case c.CutsWork():
+		note.Add(r, note.Cause, "Only, Without or Classes cut the work")
+	}
+}
+
 // demandComplete makes a partial pass inconclusive if the test asks for that.
-func demandComplete(ctx context.Context, c *config.Config, r *checker.Report) {
+func demandComplete(c *config.Config, r *checker.Report) {
 	if !c.Complete || r.Completeness != checker.Partial {
 		return
 	}
@@ -27,16 +42,17 @@ func demandComplete(ctx context.Context, c *config.Config, r *checker.Report) {
 	if r.OfHandler() && r.Limit != "" { // it explains a scene that did not pass
 		parts = append(parts, r.Limit)
 	}
+	cause := note.Texts(r, note.Cause)
 	for _, s := range r.Shortfalls {
-		parts = append(parts, s.What)
+		if s.Kind != checker.WorkMissing || cause == nil { // the cause stands for all of the missing work
+			parts = append(parts, s.What)
+		}
 	}
-	switch {
-	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		parts = append(parts, "the run ended at its deadline, so raise go test's -timeout")
-	case len(c.Only)+len(c.Without)+len(c.Classes) > 0:
-		parts = append(parts, "Only, Without or Classes cut the work; EFFECTONCE_COMPLETE=0 lifts the demand")
+	parts = append(parts, cause...)
+	if c.CutsWork() {
+		parts = append(parts, "EFFECTONCE_COMPLETE=0 lifts the demand")
 	}
 	r.Verdict = checker.Inconclusive
 	r.OnlyMissed = false
-	r.Limit = "the test demands a complete pass, but " + strings.Join(parts, "; ")
+	r.Limit = note.Add(r, note.Demanded, "the test demands a complete pass, but "+strings.Join(parts, "; "))
 }

@@ -98,7 +98,8 @@ func verify(ctx context.Context, t target.Target, c *config.Config) (checker.Rep
 	}
 	err = addProgress(ctx, meter, &r, err)
 	hideSecrets(&r)
-	demandComplete(ctx, c, &r)
+	noteCause(ctx, c, &r)
+	demandComplete(c, &r)
 	return r, textfile.Shorten(secrets.Mask(err))
 }
 
@@ -122,6 +123,9 @@ func hideSecrets(r *checker.Report) {
 		for i := range sentences {
 			sentences[i] = secrets.Hide(sentences[i])
 		}
+	}
+	for i := range r.Notes {
+		r.Notes[i].Text = secrets.Hide(r.Notes[i].Text)
 	}
 	for i := range r.Shortfalls {
 		r.Shortfalls[i].What = secrets.Hide(r.Shortfalls[i].What)

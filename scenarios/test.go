@@ -16,7 +16,7 @@ import (
 
 // Test tests the handler, consume loop, outbox relay or store that a harness opens. If the code violates an invariant, the test
 // fails with a small plan that can be replayed. It also fails if too little happened to decide, and says so in its first line.
-// A partial or inconclusive result ends with its remedy.
+// A partial or inconclusive result begins with its cause, and says what to do.
 //
 // Add -race to go test to find data races in your code, too. The verdict does not need it.
 func Test(t *testing.T, h Harness, opts ...Option) {
@@ -66,9 +66,9 @@ func Test(t *testing.T, h Harness, opts ...Option) {
 		t.Error(err)
 	}
 	if r.Verdict != checker.Pass {
-		t.Fatal(report.Failure(&r, c, kept) + report.Remedies(&r, remediesPage, ""))
+		t.Fatal(report.Failure(&r, c, kept) + report.Remedies(&r, c, ""))
 	}
-	summary := report.Summary(&r) + report.Remedies(&r, remediesPage, "  ")
+	summary := report.Summary(&r) + report.Remedies(&r, c, "  ")
 	if c.OnTerminal && !testing.Verbose() {
 		liveLine(t)(summary)
 		return

@@ -95,7 +95,7 @@ func TestPageOfPartialPassHasEverything(t *testing.T) {
 		Search: &checker.Search{Workers: 2, Starts: 4, Completed: &checker.SearchBound{Preemptions: 1, Faults: 1, Schedules: 134}},
 	}
 	page := html.UnescapeString(rendered(t, r))
-	others := []string{"The pass is partial.", "too few plans", "scenarios.Complete()", "remedies.md", "7 distinct random plans", r.Search.String()}
+	others := []string{"The pass is partial.", "too few plans", "scenarios.Complete()", "prints what to do", "7 distinct random plans", r.Search.String()}
 	for _, want := range slices.Concat(r.HandWritten, r.NotReached, r.Observed, r.Gaps, r.Doubts, others) {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page lacks %q", want)

@@ -79,7 +79,7 @@ func shortfalls(r *checker.Report) (s section) {
 		return section{}
 	}
 	s.Title = "What a complete pass still needs"
-	s.Note = strings.TrimSpace(s.Note + " The test's output has the remedies, as has scenarios/manual/remedies.md in the kit.")
+	s.Note = strings.TrimSpace(s.Note + " With go test -v, the test prints what to do.")
 	for _, text := range all {
 		s.Rows = append(s.Rows, []cell{{Text: text}})
 	}

@@ -47,16 +47,12 @@ func TestComparisonPage(t *testing.T) {
 	s.expect("go test -count=1 .", 1, "--- FAIL: TestRace", " effects")
 }
 
-// The remedy comes from a page of the kit, which the user's test binary has to carry with it.
 func TestResultPrintsItsRemedy(t *testing.T) {
 	testlevel.CI(t, "it compiles and runs listings in another module")
 	s := newReadmeModule(t, "memory.go", "memory_test.go")
-	const (
-		test   = "EFFECTONCE_ONLY=stepped EFFECTONCE_PLANS=300 go test -count=1 -v ."
-		remedy = `what to do about "did not run": Run the test with scenarios.Complete()`
-	)
-	s.expect(test, 1, "INCONCLUSIVE", remedy)
-	s.expect("EFFECTONCE_COMPLETE=0 "+test, 0, "TestMemory: pass, partial", remedy)
+	const test = "EFFECTONCE_ONLY=stepped EFFECTONCE_PLANS=300 go test -count=1 -v ."
+	s.expect(test, 1, "INCONCLUSIVE", "what to do: Run the test without Only")
+	s.expect("EFFECTONCE_COMPLETE=0 "+test, 0, "TestMemory: pass, partial", "what to do: Run the test with scenarios.Complete()")
 }
 
 // mustPassOrSkip runs the test of a listing. It skips this test if the listing finds no server.

@@ -142,8 +142,11 @@ func (c *Config) IdleOptions(entry plan.Tier) (notes []string) {
 	return notes
 }
 
+// UnsetOption is an option that the test lacks, and what it would check.
+type UnsetOption struct{ Name, Checks string }
+
 // Unasked lists what the options that are not set would have checked. claimless says that the code under test stores no claim.
-func (c *Config) Unasked(entry plan.Tier, claimless bool) (gaps []string) {
+func (c *Config) Unasked(entry plan.Tier, claimless bool) (gaps []UnsetOption) {
 	for _, o := range c.options() {
 		if o.isSet || !slices.Contains(o.of, entry) {
 			continue
@@ -152,7 +155,7 @@ func (c *Config) Unasked(entry plan.Tier, claimless bool) (gaps []string) {
 			continue // code without a claim needs no heartbeat
 		}
 		if o.gap != "" && !o.gapIsMoot {
-			gaps = append(gaps, fmt.Sprintf("%s (option %s)", o.gap, o.name))
+			gaps = append(gaps, UnsetOption{o.name, o.gap})
 		}
 	}
 	return gaps

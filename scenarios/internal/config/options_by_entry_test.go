@@ -48,7 +48,7 @@ func TestOptionsThatAreNotSetAreListed(t *testing.T) {
 		{Config{}, relay, false, []string{"InOrder"}},
 	} {
 		got := c.config.Unasked(c.entry, c.claimless)
-		if !slices.EqualFunc(got, c.want, func(gap, name string) bool { return strings.HasSuffix(gap, "(option "+name+")") }) {
+		if !slices.EqualFunc(got, c.want, func(option UnsetOption, name string) bool { return option.Name == name }) {
 			t.Errorf("%s: %q, want %q", entryNames(c.entry), got, c.want)
 		}
 	}

@@ -50,3 +50,6 @@ func (c *Config) setComplete(value string) {
 		c.fail(fmt.Errorf("EFFECTONCE_COMPLETE is %q; it must be 0 or 1", value))
 	}
 }
+
+// CutsWork reports whether the test chooses tiers or fault classes.
+func (c *Config) CutsWork() bool { return len(c.Only)+len(c.Without)+len(c.Classes) > 0 }

@@ -62,7 +62,7 @@ func (g *Guard) tellRun(w *interference.Witness, place string, n note) {
 		w.Spoil(fmt.Sprintf("The kit refused %s, because it would change more of the existing Redis than the test's keys. "+
 			"Leave it out in the test, or let the test start a Redis of its own", n.about))
 	case failed:
-		w.Spoil(fmt.Sprintf("The kit cannot protect the keys in %s: %s", place, n.about))
+		w.Spoil(fmt.Sprintf("The kit cannot protect the keys in %s: %s. Let the test start a Redis of its own", place, n.about))
 	case shared:
 		w.Doubt(fmt.Sprintf("another test has written the key %q in %s, too. %s", n.about, place, rerunAdvice))
 	case moved:

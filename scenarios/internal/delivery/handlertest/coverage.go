@@ -9,6 +9,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -54,7 +55,7 @@ func (s *suite) describeHandler() {
 	c := s.Config
 	cameTo := func(f plan.Fault) rig.Reach { return s.ReachOf(string(f)) }
 	s.NotCheckedIf(s.Upstream == "", "the handler runs in the test process without a server, so no request was lost")
-	s.NotCheckedIf(s.Upstream != "" && !s.coverage.crashed.Load(), "a crash of the server, because the test has no private server to itself")
+	s.UntestedIf(s.Upstream != "" && !s.coverage.crashed.Load(), "a crash of the server, because the test has no private server to itself")
 	s.NotCheckedIf(s.Upstream != "", fmt.Sprintf("an outage of more than %v, which may outlast the handler's own retries", s.times.outage()))
 	s.NotCheckedIf(s.clean.sendsHTTP, rig.OtherAnswers)
 	s.NotCheckedIf(s.workers.isOneProcess, "two instances of the service at once, as during a deployment")
@@ -64,10 +65,10 @@ func (s *suite) describeHandler() {
 	s.NotCheckedIf(cameTo(plan.ReplyLost) == rig.Hidden, "an error for a lost reply, because the driver sent each request again")
 	s.NotCheckedIf(cameTo(plan.EffectRequestLost) == rig.Planned, "what happens when "+instance.Tell(plan.EffectRequestLost)+", because no delivery came to it")
 	s.NotCheckedIf(c.RedeliveryWindow > s.longestPause() && !s.ages(), "the RedeliveryWindow, because the data cannot be aged")
-	s.UnmetIf(c.RedeliveryWindow > shortWait && s.ages() && s.Unmoved() != "", "the RedeliveryWindow, because "+s.Unmoved())
-	s.UnmetIf(s.Drift() != "", "old data, because "+s.Drift())
+	s.UnmetIf(c.RedeliveryWindow > shortWait && s.ages() && s.Unmoved() != "", note.OwnRemedy, "the RedeliveryWindow, because "+s.Unmoved())
+	s.UnmetIf(s.Drift() != "", note.WatchDrifts, "old data, because "+s.Drift())
 	_ = s.AskOracle(s.deliverCleanly, func(o *observe.Oracle) error {
-		s.UnmetIf(c.MayRepeat && o.HasTotal(), rig.CancelOut)
+		s.UnmetIf(c.MayRepeat && o.HasTotal(), note.OwnRemedy, rig.CancelOut)
 		return nil
 	})
 	s.NotCheckedIf(s.startsProcesses(), "more requests at once than the pool of a process has connections")

@@ -39,7 +39,8 @@ func (s *eventWorkload) scenes() sceneSet {
 	broken = append(broken, s.lateDuplicate("the events came again later than a lease after they were done", 3*s.times.lease/2))
 	var crashes []playscenes.Scene
 	if s.CanCrashServer() {
-		crashes = append(crashes, newScene("the server crashed after the first event", "w1 deliver k1; "+string(plan.ServerCrashStep)).Showing(playscenes.Any(model.ServerCrashed)))
+		crashes = append(crashes, newScene("the server crashed after the first event", "w1 deliver k1; "+string(plan.ServerCrashStep)).
+			Tagged(playscenes.ServerCrash).Showing(playscenes.Any(model.ServerCrashed)))
 	}
 	return sceneSet{repeats: s.reordered(), faults: broken, serverCrashes: crashes}
 }
@@ -83,6 +84,7 @@ func (s *eventWorkload) faultsOfEvent(key int) []playscenes.Scene {
 		return playscenes.Row{Fault: f, Title: title, Then: later, Skip: later == "" || s.Config.KeepsOrder}
 	}
 	stall := alone(plan.Stall)
+	stall.Tag = playscenes.Stalls
 	if !s.Claimless {
 		stall.Title += " for longer than its lease"
 		stall.Then = fmt.Sprintf("; clock by=%v", 3*s.times.lease/2)

@@ -12,6 +12,7 @@ import (
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/callsite"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
 // Serve calls the handler of a webhook. If the request has the context of a delivery, the log gets the response's status.
@@ -94,7 +95,7 @@ const responsesGap = "the responses, which are not compared. If a duplicate must
 
 func (d *delivery) logStatus(status int) {
 	x, p := d.execution, d.parts[0]
-	x.suite.NotChecked(responsesGap)
+	x.suite.NotChecked(x.suite.Note(note.Untested, responsesGap))
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
 	for i, e := range slices.Backward(x.Events) {

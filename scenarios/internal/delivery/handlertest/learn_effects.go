@@ -9,6 +9,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/jobs"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
 // learnEffects finds the effects that each message must have.
@@ -28,7 +29,7 @@ func (s *suite) learnEffects(ctx context.Context) error {
 		isProved := err == nil && o.IsProof()
 		if isProved && (o.Report.Reasons[0].Invariant == model.AtMostOneEffect || o.Log.Has(model.ResultShort)) {
 			s.clean.seenEarly.KeepEvidence(&o.Report)
-			s.Undecided(o.Report.Reasons[0].Sentence + " The scenes did not show that again. Does the code depend on chance?")
+			s.Undecided(s.Note(note.Unconfirmed, o.Report.Reasons[0].Sentence+" The scenes did not show that again. Does the code depend on chance?"))
 		}
 		first, second = x.effectNames(1), x.effectNames(2)
 		s.clean.usualEffects = min(s.clean.usualEffects, x.begunDeliveries()[0].effectsSoFar()) // a login is no effect any more

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/solo"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
 )
 
@@ -75,14 +77,16 @@ func RunLoop(ctx context.Context, h *adapters.Harness, c *config.Config, l *Loop
 	}
 
 	added := checker.Report{Verdict: checker.Pass, Search: r.Search, Counts: r.Counts, Effects: r.Effects, Doubts: r.Doubts, Gaps: l.gaps}
+	// The summary shows the gaps of the loop's own plans, so only the kinds of the search's doubts count.
+	added.Notes = slices.DeleteFunc(r.Notes, func(n checker.Note) bool { return note.Remedy(n.Kind) == "" && n.Kind != checker.WorkMissing })
 	added.Withdrawn, added.Accepted = r.Withdrawn, r.Accepted
 	added.Counts.Plans, added.Counts.Distinct = 0, 0
-	if why := whyNotSearched(ctx, &r, err); why != "" {
+	if kind, why := whyNotSearched(ctx, &r, err); why != "" {
 		if c.Plan != "" {
 			return checker.Report{}, fmt.Errorf("scenarios: %s: the plan cannot run, because %s", h.Name, why)
 		}
 		added.Search = cmp.Or(r.Search, &checker.Search{Workers: 2})
-		added.Search.Why = why
+		added.Search.Why = note.Add(&added, kind, why)
 	}
 	if r.Search == nil {
 		return added, closeErr
@@ -93,7 +97,7 @@ func RunLoop(ctx context.Context, h *adapters.Harness, c *config.Config, l *Loop
 	}
 	endedWithError := err != nil && ctx.Err() == nil
 	if endedWithError && (r.Search.Main != nil || gap == "") {
-		added.Doubts = append(added.Doubts, "the search ended beyond its least bound, because "+r.Search.Why)
+		added.Doubts = append(added.Doubts, note.Add(&added, note.LoopNotSearched, "the search ended beyond its least bound, because "+r.Search.Why))
 	}
 	return added, closeErr
 }
@@ -103,20 +107,22 @@ type unsearchable string
 
 func (u unsearchable) Error() string { return string(u) }
 
-func whyNotSearched(ctx context.Context, r *checker.Report, err error) string {
+func whyNotSearched(ctx context.Context, r *checker.Report, err error) (note.Kind, string) {
 	const alone = "each consumer had a broker to itself, and then "
 	why, isKnown := errors.AsType[unsearchable](err)
 	switch {
 	case ctx.Err() != nil:
-		return "the time of the test ended"
+		return checker.WorkMissing, "the time of the test ended"
+	case why == errSharedByConsumers:
+		return note.OwnRemedy, string(why)
 	case isKnown:
-		return string(why)
+		return note.LoopNotSearched, string(why)
 	case err != nil:
-		return fmt.Sprintf("%sthe test failed (%v)", alone, err)
+		return note.LoopNotSearched, fmt.Sprintf("%sthe test failed (%v)", alone, err)
 	case len(r.Reasons) > 0:
-		return fmt.Sprintf("%sa message was %s although nothing was broken", alone, r.Reasons[0].Wrong)
+		return note.LoopNotSearched, fmt.Sprintf("%sa message was %s although nothing was broken", alone, r.Reasons[0].Wrong)
 	}
-	return r.Limit
+	return note.OwnRemedy, r.Limit
 }
 
 // overlaps reports whether the real broker can give two consumers two messages at once. Messages about one event have one key,

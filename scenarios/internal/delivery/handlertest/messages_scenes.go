@@ -41,10 +41,11 @@ const (
 // repeated are the scenes that only repeat a message. They take no time and find most mistakes.
 func (s messageWorkload) repeated() []playscenes.Scene {
 	return []playscenes.Scene{
-		newScene("the message came twice, one after the other", "w1 deliver k1; w2 deliver k1").Showing(playscenes.In(1, model.Acknowledged), begins(2)),
+		newScene("the message came twice, one after the other", "w1 deliver k1; w2 deliver k1").
+			Tagged(playscenes.Duplicates).Showing(playscenes.In(1, model.Acknowledged), begins(2)),
 		newScene("two messages had the same content", "w1 deliver k1; w2 deliver k2"),
 		newScene("three messages had similar ids", "w1 deliver k1; w2 deliver k2; w1 deliver k3"),
-		newScene("two workers received the message at once", stalls+"; w2 deliver k1; w1 continue").
+		newScene("two workers received the message at once", stalls+"; w2 deliver k1; w1 continue").Tagged(playscenes.Races).
 			Showing(stands(1), s.rivals(), goesOn(1)).Needing(s.effects()[0].Need),
 	}
 }
@@ -86,9 +87,12 @@ func (s messageWorkload) atEffects() []playscenes.Scene {
 		{Fault: plan.EffectReplyLost, Point: before, Title: "the provider's response to {stop} was lost", Skip: !s.clean.sendsHTTP},
 	}}.Over(stops)
 	return append(scenes,
-		newScene("the effect failed six times", strings.Repeat(effectFails+"; ", 5)+effectFails).Showing(fails(0).Times(6)...),
-		newScene("a worker crashed while another one received the message", stalls+"; w2 deliver k1; w1 crash").Showing(s.rivals(), playscenes.In(1, model.WorkerCrashed)),
+		newScene("the effect failed six times", strings.Repeat(effectFails+"; ", 5)+effectFails).
+			Tagged(playscenes.FailedEffects).Showing(fails(0).Times(6)...),
+		newScene("a worker crashed while another one received the message", stalls+"; w2 deliver k1; w1 crash").
+			Tagged(playscenes.Crashes).Showing(s.rivals(), playscenes.In(1, model.WorkerCrashed)),
 		newScene("a worker crashed right after it had acknowledged the message", "w1 deliver k1 fault=crash point=after-complete").
+			Tagged(playscenes.Crashes).
 			Showing(playscenes.In(1, model.Acknowledged), playscenes.In(1, model.WorkerCrashed)))
 }
 
@@ -123,8 +127,10 @@ func (s messageWorkload) pauses() []playscenes.Scene {
 	}
 	scenes := []playscenes.Scene{
 		early.Needing(min(playscenes.Wanted, s.effects()[0].Need)),
-		newScene("a worker stood still for longer than its lease, right before the effect", takesOver(stalls, pause)).Showing(outlasts...),
-		newScene("a worker stood still for longer than its lease, right after the effect", takesOver("w1 deliver k1 fault=stall point=after-effect", pause)).Showing(outlasts...),
+		newScene("a worker stood still for longer than its lease, right before the effect", takesOver(stalls, pause)).
+			Tagged(playscenes.Stalls).Showing(outlasts...),
+		newScene("a worker stood still for longer than its lease, right after the effect", takesOver("w1 deliver k1 fault=stall point=after-effect", pause)).
+			Tagged(playscenes.Stalls).Showing(outlasts...),
 		comesAgain("the message came again later than a lease after it was done", pause),
 	}
 	scenes = append(scenes, s.lateFailures()...)
@@ -206,7 +212,8 @@ func (s messageWorkload) atRequests() []playscenes.Scene {
 		{Fault: plan.Outage, Title: "an outage began at {stop}"},
 	}}.Over(stops)
 	if len(scenes) > 0 {
-		scenes = append(scenes, newScene("the message came twice, the second time during an outage", "w1 deliver k1; w2 deliver k1 fault=outage request=1").Showing(playscenes.In(2, model.NetworkBroken)))
+		scenes = append(scenes, newScene("the message came twice, the second time during an outage", "w1 deliver k1; w2 deliver k1 fault=outage request=1").
+			Tagged(playscenes.Duplicates).Showing(playscenes.In(2, model.NetworkBroken)))
 	}
 	return scenes
 }
@@ -252,6 +259,7 @@ func (s messageWorkload) serverCrashes() []playscenes.Scene {
 	}
 	return []playscenes.Scene{newScene("the server crashed, with one message done and one at work",
 		fmt.Sprintf("w1 deliver k1; w2 deliver k2 fault=stall point=after-effect; %s; w2 continue", plan.ServerCrashStep)).
+		Tagged(playscenes.ServerCrash).
 		Showing(playscenes.In(1, model.Acknowledged), playscenes.Of(2, instance.Traces(plan.Stall)...), playscenes.Any(model.ServerCrashed))}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -123,6 +124,7 @@ func (p *Profile) stallsOfJob() []playscenes.Row {
 		Skip:  p.hasEvents(),
 	}, {
 		Fault: plan.Stall,
+		Tag:   playscenes.Stalls,
 		Title: "a job stood still for longer than its lease, at {stop}",
 		Then:  thenLeaseEnds,
 		Shows: []playscenes.Moment{timePasses, goesOn},
@@ -216,7 +218,7 @@ func (p *Profile) Describe() {
 		r.Observe(fmt.Sprintf("requests and effects of a job: %d", p.stopsPerJob))
 		r.NotChecked("a second fault in a job, and other orders of two jobs than those with one at a standstill")
 	default:
-		r.UnmetIf(r.Upstream != "", "faults in the deferred work, because it saw no request or effect that each job has")
+		r.UnmetIf(r.Upstream != "", note.OtherClient, "faults in the deferred work, because it saw no request or effect that each job has")
 		r.NotCheckedIf(r.Upstream == "", "faults in the deferred work, because it makes no request")
 	}
 }

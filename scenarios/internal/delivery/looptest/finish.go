@@ -11,6 +11,7 @@ import (
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
 // conclude completes the log, and judges it.
@@ -71,7 +72,7 @@ func (x *execution) learnFromFirstPlan() {
 		}
 	}
 	if x.unnamedRequest != "" {
-		s.UnmetIf(true, "requests to the provider that name no message, such as "+x.unnamedRequest+`; put the id into an effect, and let Provider.Effect return "" for a login`)
+		s.UnmetIf(true, note.OwnRemedy, "requests to the provider that name no message, such as "+x.unnamedRequest+`; put the id into an effect, and let Provider.Effect return "" for a login`)
 	}
 }
 

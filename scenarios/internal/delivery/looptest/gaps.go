@@ -7,6 +7,7 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -40,19 +41,21 @@ func (s *suite) Describe(*checker.Report) {
 	if !s.buffersMessages {
 		s.Observe(fmt.Sprintf("recovery time %v: a loop that leaves a message waiting for longer is stuck (option RecoversWithin)", s.recoveryTime()))
 	}
-	s.UnmetIf(s.Upstream != "" && s.requests == 0, "faults of the database, because the kit saw no request that belongs to a message")
-	s.UnmetIf(s.watch != nil && c.KeepsOrder, "the order of watched effects; InOrder sees only those through Apply, ApplyTx and the provider")
-	s.UnmetIf(s.watchesTotal() && c.MayRepeat, rig.CancelOut)
-	s.UnmetIf(observe.Has(s.Harness, adapters.CleansUp) && !s.canAge, "the cleanup job, because the data cannot be aged")
-	s.UnmetIf(c.RedeliveryWindow > 0 && !s.canAge, "the RedeliveryWindow, because the data cannot be aged")
-	s.UnmetIf(c.RedeliveryWindow > 0 && s.Unmoved() != "", "the RedeliveryWindow, because "+s.Unmoved())
-	s.UnmetIf((c.RedeliveryWindow > 0 || s.hasLongLease()) && s.Drift() != "", "old data, because "+s.Drift())
+	s.UnmetIf(s.Upstream != "" && s.requests == 0, note.OtherClient, "faults of the database, because the kit saw no request that belongs to a message")
+	s.UnmetIf(s.watch != nil && c.KeepsOrder, note.WatchWithoutOrder, "the order of watched effects; InOrder sees only those through Apply, ApplyTx and the provider")
+	s.UnmetIf(s.watchesTotal() && c.MayRepeat, note.OwnRemedy, rig.CancelOut)
+	s.UnmetIf(observe.Has(s.Harness, adapters.CleansUp) && !s.canAge, note.NoAgeing, "the cleanup job, because the data cannot be aged")
+	s.UnmetIf(c.RedeliveryWindow > 0 && !s.canAge, note.NoAgeing, "the RedeliveryWindow, because the data cannot be aged")
+	s.UnmetIf(c.RedeliveryWindow > 0 && s.Unmoved() != "", note.OwnRemedy, "the RedeliveryWindow, because "+s.Unmoved())
+	s.UnmetIf((c.RedeliveryWindow > 0 || s.hasLongLease()) && s.Drift() != "", note.WatchDrifts, "old data, because "+s.Drift())
 
 	s.NotCheckedIf(s.skipsPoison, "the effect of a message that failed more than once, because the loop skips such a message and keeps no dead letter")
 	s.NotCheckedIf(s.ReachOf(string(plan.Poisoned)) == rig.Met && !s.makesDeadLetters.Load() && !s.skipsPoison, "a dead letter: the loop put no message aside, although one failed again and again; "+
 		"if it should, does the place for dead letters exist, and are the retries short in the test?")
-	s.NotCheckedIf(s.buffersMessages, fmt.Sprintf("a loop that stops, because this one holds messages back for %v even when nothing fails (option RecoversWithin)", s.recoveryTime()))
-	s.NotCheckedIf(s.Upstream != "" && !s.CanCrashServer(), "a crash of the database, because the kit does not control its server")
+	if s.buffersMessages {
+		s.NotAsked("RecoversWithin", fmt.Sprintf("a loop that stops, because this one holds messages back for %v even when nothing fails", s.recoveryTime()))
+	}
+	s.UntestedIf(s.Upstream != "" && !s.CanCrashServer(), "a crash of the database, because the kit does not control its server")
 	s.NotCheckedIf(s.Upstream != "", fmt.Sprintf("an outage of more than %v, which may outlast the loop's own retries", outageDuration))
 	s.NotCheckedIf(s.watch != nil && s.watch.sendsNoIDs, "faults at exactly the message that a plan names, because the loop sends no id to its database")
 	s.NotCheckedIf(c.DeferredWork > 0, "faults in the deferred work itself; the test of a handler has them")

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
 // offsetChooser is the [adapters.BrokerProxy] of a client that chooses by itself where a group without a commit begins.
@@ -39,6 +40,7 @@ func (s *suite) reportNewestOffset(ctx context.Context, r *checker.Report) {
 		s.NotChecked(fmt.Sprintf("where the loop begins in a group without a commit (%v)", err))
 	case skips:
 		r.Gaps = slices.Insert(r.Gaps, 0, startsAtNewest)
+		note.Add(r, note.Warning, "not checked: "+startsAtNewest)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
 // outputs are the topics that a loop writes to when nothing fails. The value says whether a topic gets each message as it was.
@@ -85,8 +86,9 @@ func (x *execution) noteExpiry(m *message, topic string) {
 		case record.IsRead || record.Reader != "" || after == 0:
 			// The dead letter has a reader, or never expires.
 		case after < minDeadLetterTTL:
-			x.suite.Undecided(fmt.Sprintf("the broker deletes a dead letter in %s after only %s, and then its message is lost. "+
-				"Does it keep the expiry of a retry?", topic, observe.Short(after)))
+			doubt := fmt.Sprintf("the broker deletes a dead letter in %s after only %s, and then its message is lost. "+
+				"Does it keep the expiry of a retry?", topic, observe.Short(after))
+			x.suite.Undecided(x.suite.Note(note.DeadLetterExpires, doubt))
 		default:
 			x.suite.Observe(fmt.Sprintf("the broker deletes a dead letter in %s after %s", topic, observe.Short(after)))
 		}

@@ -110,18 +110,21 @@ func (s *suite) Scenes() [][]playscenes.Scene {
 	if s.Loop.Acks {
 		passed = "it was acknowledged"
 	}
-	slow := sceneOf("a message was slow", 1, atSecond+"crash-once-passed"+before)
+	slow := sceneOf("a message was slow", 1, atSecond+"crash-once-passed"+before).Tagged(playscenes.Stalls)
 	slow.Narrower = new(playscenes.Scene{Title: "a message was slow, and its consumer crashed once " + passed}.Showing(stands(), crashes()))
 
-	thrice := sceneOf("the handler failed at a message three times", 1, atSecond+"handler-failed rounds=3").Unless(endsEarlier, fails(), isPutAside())
+	thrice := sceneOf("the handler failed at a message three times", 1, atSecond+"handler-failed rounds=3").
+		Tagged(playscenes.FailedEffects).Unless(endsEarlier, fails(), isPutAside())
 	thrice.Narrower = new(playscenes.Scene{Title: "the handler failed at a message more than once"}.Showing(fails(), fails(), playscenes.Any(model.EndsRetried)))
 	first := []playscenes.Scene{
-		sceneOf("the handler failed at a message", 1, atSecond+"handler-failed rounds=1").Needing(s.needAtEffect()),
+		sceneOf("the handler failed at a message", 1, atSecond+"handler-failed rounds=1").
+			Tagged(playscenes.FailedEffects).Needing(s.needAtEffect()),
 		thrice,
 		slow,
 		sceneOf("a message arrived while the handler was busy with another one", 1, "publish k1; delivery-fault k1 fault=message-arrives"+before).
 			Showing(stands(), playscenes.Of(2, model.Published)).Needing(playscenes.Wanted),
-		sceneOf(fmt.Sprintf("the same message was in the %s twice", cmp.Or(s.Loop.Words.Topic, "topic")), 1, "publish k1; publish k2; publish k1").Showing(published().Times(2)...),
+		sceneOf(fmt.Sprintf("the same message was in the %s twice", cmp.Or(s.Loop.Words.Topic, "topic")), 1, "publish k1; publish k2; publish k1").
+			Tagged(playscenes.Duplicates).Showing(published().Times(2)...),
 	}
 	second := slices.Concat(
 		s.scenesOfConsumer(),
@@ -138,7 +141,8 @@ func (s *suite) Scenes() [][]playscenes.Scene {
 		batches = append(batches, []playscenes.Scene{deliveryLimitScene()})
 	}
 	if s.CanCrashServer() {
-		batches = append(batches, []playscenes.Scene{sceneOf("the database crashed", 1, threeMessages+"; publish k1"+andSecond+"server-killed"+before)})
+		batches = append(batches, []playscenes.Scene{sceneOf("the database crashed", 1, threeMessages+"; publish k1"+andSecond+"server-killed"+before).
+			Tagged(playscenes.ServerCrash)})
 	}
 	return batches
 }
@@ -156,18 +160,21 @@ func (s *suite) scenesOfConsumer() []playscenes.Scene {
 	if s.Loop.Acks {
 		forTwo, commit = threeMessages+"; publish k4", "an ack"
 	}
-	outlasts := sceneOf("the handler failed at a message up to six times", 1, atSecond+"handler-failed rounds=6").Showing(fails())
+	outlasts := sceneOf("the handler failed at a message up to six times", 1, atSecond+"handler-failed rounds=6").
+		Tagged(playscenes.FailedEffects).Showing(fails())
 	outlasts.Beyond = "If the loop may give such a message up, write a dead letter, or say so with the option SkipsPoison"
 	return []playscenes.Scene{
 		outlasts,
-		sceneOf("the consumer crashed right before the effect", 1, atSecond+"crash"+before).Needing(s.needAtEffect()),
-		sceneOf("the consumer crashed right after the effect", 1, atSecond+"crash"+after).Needing(playscenes.Wanted),
-		sceneOf("the consumer crashed right after "+commit, 1, atSecond+"crash point=after-commit").Showing(playscenes.Any(model.UnseenCommit), crashes()),
+		sceneOf("the consumer crashed right before the effect", 1, atSecond+"crash"+before).Tagged(playscenes.Crashes).Needing(s.needAtEffect()),
+		sceneOf("the consumer crashed right after the effect", 1, atSecond+"crash"+after).Tagged(playscenes.Crashes).Needing(playscenes.Wanted),
+		sceneOf("the consumer crashed right after "+commit, 1, atSecond+"crash point=after-commit").
+			Tagged(playscenes.Crashes).Showing(playscenes.Any(model.UnseenCommit), crashes()),
 		sceneOf("one of two consumers crashed", 2, forTwo+"; delivery-fault k1 fault=crash"+before).Showing(starts(), starts(), crashes()),
-		sceneOf("the consumer was asked to end while it handled a message", 1, atSecond+"context-cancelled"+before),
-		sceneOf("the consumer was asked to end right after the effect", 1, atSecond+"context-cancelled"+after),
+		sceneOf("the consumer was asked to end while it handled a message", 1, atSecond+"context-cancelled"+before).Tagged(playscenes.Shutdowns),
+		sceneOf("the consumer was asked to end right after the effect", 1, atSecond+"context-cancelled"+after).Tagged(playscenes.Shutdowns),
 		sceneOf("one more consumer joined", 1, forTwo+andSecond+"instance-joins"+before).Showing(received(), starts()),
-		sceneOf("the handler failed at a message again and again", 1, atSecond+"poisoned").Showing(fails().Times(2)...).
+		sceneOf("the handler failed at a message again and again", 1, atSecond+"poisoned").
+			Tagged(playscenes.FailedEffects).Showing(fails().Times(2)...).
 			Needing(playscenes.Wanted).Unless(endsEarlier, fails(), isPutAside()),
 	}
 }
@@ -212,7 +219,7 @@ func (s *suite) scenesOfBroker() (scenes []playscenes.Scene) {
 		if f.HitsWrites {
 			steps += andSecond + "poisoned"
 		}
-		scene := sceneOf(f.Title, 1, steps)
+		scene := sceneOf(f.Title, 1, steps).Tagged(playscenes.TagOf(name))
 		if f.HitsWrites {
 			scene = scene.Unless("the loop makes no such write for a failed message", playscenes.Any(model.BrokerDisturbed), fails())
 		}
@@ -281,7 +288,7 @@ func (s *suite) scenesOfDatabase() []playscenes.Scene {
 		{Fault: plan.ServerError, Title: "the database failed {stop}"},
 		{Fault: plan.Crash, Title: "the consumer crashed before {stop} to the database", At: playscenes.AfterFirst},
 		{
-			Fault: plan.Stall, Title: "a consumer stood still before {stop}, while another one handled other messages",
+			Fault: plan.Stall, Tag: playscenes.Stalls, Title: "a consumer stood still before {stop}, while another one handled other messages",
 			Steps: fmt.Sprint("publish k1; delivery-fault k1 {fault} partition=", s.partitions()-1),
 			At:    playscenes.AfterFirst, Skip: !s.watchesTotal(), Optional: true,
 		}, {
@@ -293,9 +300,11 @@ func (s *suite) scenesOfDatabase() []playscenes.Scene {
 	const restarts = "; delivery-fault k3 fault=crash point=after-commit" // a cache in the process would answer the duplicate
 	const atDuplicate = threeMessages + "; publish k2; delivery-fault k2 delivery=2 fault="
 	return append(scenes,
-		sceneOf("the database was unreachable when a duplicate came to a new consumer", 1, atDuplicate+"outage request=1"+restarts),
-		sceneOf("the database failed a new consumer's first request for a duplicate", 1, atDuplicate+"server-error request=1"+restarts),
-		sceneOf("the database was unreachable", 1, atSecond+"outage request=1"),
-		sceneOf("the database was unreachable when a duplicate came", 1, atDuplicate+"outage request=1"),
-		sceneOf("the database failed the first request for a duplicate", 1, atDuplicate+"server-error request=1"))
+		sceneOf("the database was unreachable when a duplicate came to a new consumer", 1, atDuplicate+"outage request=1"+restarts).
+			Tagged(playscenes.Outages),
+		sceneOf("the database failed a new consumer's first request for a duplicate", 1, atDuplicate+"server-error request=1"+restarts).
+			Tagged(playscenes.ServerErrors),
+		sceneOf("the database was unreachable", 1, atSecond+"outage request=1").Tagged(playscenes.Outages),
+		sceneOf("the database was unreachable when a duplicate came", 1, atDuplicate+"outage request=1").Tagged(playscenes.Outages),
+		sceneOf("the database failed the first request for a duplicate", 1, atDuplicate+"server-error request=1").Tagged(playscenes.ServerErrors))
 }

@@ -73,6 +73,7 @@ func (s *suite) search(ctx context.Context, r checker.Report, found func(checker
 	r.Search = added.Search
 	r.Gaps = playscenes.AppendNew(r.Gaps, added.Gaps...)
 	r.Doubts = playscenes.AppendNew(r.Doubts, added.Doubts...)
+	r.Notes = slices.Concat(r.Notes, added.Notes)
 	r.KeepEvidence(&added)
 	playscenes.KeepAccepted(&r, &added)
 	r.Counts.Add(added.Counts)

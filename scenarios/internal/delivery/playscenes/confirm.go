@@ -6,6 +6,7 @@ import (
 
 	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/callsite"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
 // confirmation makes the reruns that [next] asks for.
@@ -25,7 +26,7 @@ func (s *Series) confirm(ctx context.Context, first *Outcome, beside []Scene) (*
 	counts, err := c.run(ctx)
 	// A search that ends with an error can still pass, so the violation has to leave a doubt.
 	if err != nil && (first.IsProof() || ctx.Err() != nil) {
-		s.withdraw(first, "The test ended before the kit could look at that again")
+		s.withdraw(first, note.Deadline, "The test ended before the kit could look at that again")
 	}
 	return counts, err
 }
@@ -40,7 +41,7 @@ func (c *confirmation) run(ctx context.Context) (*Outcome, error) {
 			s.forbid(c.first, step.forbidden)
 		}
 		if step.doubt != "" {
-			s.withdraw(c.first, step.doubt)
+			s.withdraw(c.first, step.kind, step.doubt)
 		}
 		if step.ending != 0 {
 			return c.conclude(ctx, step, e.count(alone))

@@ -3,6 +3,8 @@ package playscenes
 import (
 	"fmt"
 	"time"
+
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
 // Shortcuts and a busy machine can make right code fail, so a violation counts once it happens again without them. But a rare bug
@@ -31,7 +33,7 @@ func next(e evidence) step {
 	case e.hadShortWait && !e.isProved && e.count(withLongWait) == 0:
 		return play(withLongWait)
 	case e.has(withLongWait, timedOut):
-		return withdraw(jobOverdueAgain)
+		return withdraw(note.Unconfirmed, jobOverdueAgain)
 	case e.has(withWarmWorkers, failed): // production has such workers, so keeping them is not to blame
 		return unconfirmed(onlyWithWarmWorkers)
 	case e.taken.Has(KeptJobWorkers) && e.count(withWarmWorkers) < controlRuns:
@@ -48,13 +50,13 @@ func next(e evidence) step {
 	case !e.isProved && e.count(withTwoWorkers) == 0:
 		return play(withTwoWorkers)
 	case e.has(withTwoWorkers, failed):
-		return withdraw(sharedConnections)
+		return withdraw(note.OwnRemedy, sharedConnections)
 	case e.hasOverdueJob:
-		return withdraw(jobOverdueOnce).without(SpeedOnly)
+		return withdraw(note.OwnRemedy, jobOverdueOnce).without(SpeedOnly)
 	case e.took(Aged):
-		return withdraw(onceWithAgedData).without(SpeedOnly | Aged)
+		return withdraw(note.OnlyOnAgedData, onceWithAgedData).without(SpeedOnly | Aged)
 	case e.took(SpeedOnly):
-		return withdraw(onceWithShortcuts).without(SpeedOnly)
+		return withdraw(note.Unconfirmed, onceWithShortcuts).without(SpeedOnly)
 	case !e.restsOnTime() && e.took(ReusedWorkers):
 		return unconfirmed(onlyWithUsedWorkers)
 	case !e.restsOnTime(): // the log proves the harm, and nothing but the code can have caused it
@@ -62,7 +64,7 @@ func next(e evidence) step {
 	case e.taken.Has(Parallel):
 		return controlParallel(e)
 	case e.longPause > 0:
-		return withdraw(machineWasBusy(e.longPause))
+		return withdraw(note.BusyMachine, machineWasBusy(e.longPause))
 	}
 	return inconclusive(timedOutOnce)
 }
@@ -128,10 +130,11 @@ func controlParallel(e evidence) step {
 	case e.has(sideBySide, failed):
 		s.ending = otherPlanCounts
 	default:
-		return withdraw(onlyBesideOthers)
+		return withdraw(note.Unconfirmed, onlyBesideOthers)
 	}
 	if e.isProved {
 		s.doubt = onlyBesideOthers
+		s.kind = note.Unconfirmed
 	}
 	return s
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
 // This file decides about a scene whose log does not show its situation.
@@ -62,6 +63,7 @@ func (s *Series) recordScene(o *Outcome) {
 	s.unfired = slices.DeleteFunc(s.unfired, o.Scene.hasTitleOf)
 	if !o.Missed && !o.Doubtful {
 		r.HandWritten = append(r.HandWritten, title)
+		s.survived[o.Scene.Tag] = true
 		r.NotReached = slices.DeleteFunc(r.NotReached, func(missed string) bool { return missed == title })
 		return
 	}
@@ -94,7 +96,7 @@ func (s *Series) playUnfired(ctx context.Context) (*Outcome, error) {
 			}
 		}
 		if scene.need == Required && slices.ContainsFunc(s.unfired, scene.hasTitleOf) {
-			s.doubt(fmt.Sprintf("no run came into the scene %q, although clean messages come to that place. "+
+			s.doubt(note.UnsteadyRequests, fmt.Sprintf("no run came into the scene %q, although clean messages come to that place. "+
 				"Does the code depend on chance, or on something that it keeps from earlier messages?", scene.Title))
 		}
 	}
@@ -127,7 +129,8 @@ func (s *Series) listMissed(r *checker.Report) {
 			r.Gaps = append(r.Gaps, fmt.Sprintf("the scene %q, because no run of it came into that situation", title))
 		}
 		if slices.Contains(s.demanded, title) {
-			r.Doubts = append(r.Doubts, fmt.Sprintf("an option asks for the scene %q, which was not reached", title))
+			doubt := fmt.Sprintf("an option asks for the scene %q, which was not reached", title)
+			r.Doubts = append(r.Doubts, note.Add(r, note.SceneNotReached, doubt))
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -44,7 +45,7 @@ func (s *Series) playRandom(ctx context.Context) (*Outcome, error) {
 		}
 	}
 	if drawn.number < s.plansAsked() {
-		s.doubt(fmt.Sprintf("only %d of the %d plans that the test asks for ran, because the time ended", drawn.number, s.plansAsked()))
+		s.doubt(note.ShortBudget, fmt.Sprintf("only %d of the %d plans that the test asks for ran, because the time ended", drawn.number, s.plansAsked()))
 	}
 	return nil, nil
 }
@@ -153,7 +154,7 @@ func (s *Series) playUntilViolation(ctx context.Context, d *drawing) (*Outcome, 
 	}
 	if ctx.Err() != nil { // the time of the test is over, and what it has shown so far counts
 		if at := slices.IndexFunc(pending, func(o Outcome) bool { return o.Violated() && !o.IsProof() }); at >= 0 {
-			s.withdraw(&pending[at], "The time of the test ended before the kit could look at that again")
+			s.withdraw(&pending[at], note.Deadline, "The time of the test ended before the kit could look at that again")
 		}
 		pending = slices.DeleteFunc(pending, func(o Outcome) bool { return !o.IsProof() })
 	} else if err != nil {

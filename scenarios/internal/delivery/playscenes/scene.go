@@ -13,6 +13,7 @@ import (
 // Scene is a plan by name. Its title completes the sentence "When …, the message was acknowledged, but …".
 type Scene struct {
 	Title  string
+	Tag    Tag // empty: a pass does not name it
 	Plan   *plan.Plan
 	Random bool // the plan is random, so its title says little
 

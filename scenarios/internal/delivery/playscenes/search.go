@@ -7,9 +7,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -68,6 +70,7 @@ func (s *Series) playSchedules(ctx context.Context) (failed *Outcome, err error)
 	schedules.Excluded = activity.Of(ctx).StartTime
 	began := time.Now()
 	s.report.Search, err = schedules.Run(ctx)
+	s.report.Notes = slices.Concat(s.report.Notes, search.Notes())
 	s.searchTime += time.Since(began)
 	switch {
 	case failed != nil:
@@ -75,7 +78,7 @@ func (s *Series) playSchedules(ctx context.Context) (failed *Outcome, err error)
 	case errors.Is(err, errSearchAgain):
 		return s.playSchedules(ctx)
 	case ctx.Err() != nil: // the time of the test is over, and what it has shown so far counts
-		s.report.Search.Why = "the time of the test ended"
+		s.report.Search.Why = note.Add(&s.report, checker.WorkMissing, "the time of the test ended")
 		return nil, nil
 	}
 	return nil, err
@@ -110,7 +113,7 @@ func (s *Series) settleDoubt(ctx context.Context, o *Outcome) (*Outcome, error) 
 		return s.playDoubtful(ctx, []Outcome{*o})
 	}
 	if o.Doubtful {
-		s.doubt("in some schedules the kit held a worker for longer than its lease without meaning to, so that a repeat was forgiven")
+		s.doubt(note.BusyMachine, "in some schedules the kit held a worker for longer than its lease without meaning to, so that a repeat was forgiven")
 	}
 	return nil, nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/shrink"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -85,7 +86,7 @@ func (s *Series) Replay(ctx context.Context) (checker.Report, error) {
 	}
 	r := s.pass()
 	r.Replay = fmt.Sprintf("0 of %d", times)
-	r.Completeness, r.Shortfalls = checker.Partial, []checker.Shortfall{{What: "only the plan of EFFECTONCE_PLAN ran"}}
+	r.Completeness, r.Shortfalls = checker.Partial, []checker.Shortfall{{What: "only the plan of EFFECTONCE_PLAN ran", Kind: note.OnePlan}}
 	return r, nil
 }
 

@@ -1,5 +1,7 @@
 package playscenes
 
+import "github.com/effectonce/effectonce/scenarios/internal/engine/note"
+
 // step is what [next] asks for. It has either a rerun or an ending. Its other fields apply first.
 type step struct {
 	rerun  rerun
@@ -8,6 +10,7 @@ type step struct {
 	forbidden Shortcuts // the test goes on without them
 	cause     Shortcuts // control runs have traced the violation to them
 	doubt     string    // makes a pass partial
+	kind      note.Kind // of that doubt
 	limit     string    // says why the test is inconclusive
 }
 
@@ -33,7 +36,7 @@ func play(kind rerunKind) step { return step{rerun: rerun{kind: kind}} }
 
 func blame(cause Shortcuts) step { return step{ending: goOn, cause: cause, forbidden: cause} }
 
-func withdraw(doubt string) step { return step{ending: goOn, doubt: doubt} }
+func withdraw(kind note.Kind, doubt string) step { return step{ending: goOn, doubt: doubt, kind: kind} }
 
 func inconclusive(limit string) step { return step{ending: endsInconclusive, limit: limit} }
 

@@ -24,6 +24,7 @@ type Row struct {
 	Fault    plan.Fault
 	Point    plan.Point
 	Title    string          // with {stop} for the name of the stop
+	Tag      Tag             // in place of the fault's own
 	Steps    string          // in place of those of the sweep
 	Then     string          // further steps
 	Shows    []Moment        // after the fault
@@ -88,6 +89,7 @@ func (s Sweep) cell(row Row, place Stop) Scene {
 		scene = scene.Needing(place.Need)
 	}
 	scene.Situation = append(scene.Situation, row.Shows...)
+	scene.Tag = cmp.Or(row.Tag, TagOf(row.Fault))
 	scene.Demanded = row.Demanded
 	return scene
 }

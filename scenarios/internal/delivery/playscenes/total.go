@@ -9,6 +9,7 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -16,6 +17,7 @@ import (
 // Begin starts to count.
 func (s *Series) Begin() {
 	s.plans = map[string]bool{}
+	s.survived = map[Tag]bool{}
 	s.ruledOut, s.unfired = map[string]string{}, nil
 	s.report = checker.Report{
 		Schema: checker.Schema, Store: s.Name, Scenario: string(s.Tier), Seed: s.Config.Seed, Verdict: checker.Pass, Reached: map[string]int{},
@@ -33,6 +35,7 @@ func (s *Series) beginAgain() {
 	s.searchTime, s.doubtful = 0, 0
 	s.report.Observed = observed
 	s.report.Doubts = slices.Clone(s.flaky.Doubts)
+	s.report.Notes = slices.Clone(s.flaky.Notes)
 	s.report.KeepEvidence(&s.flaky)
 }
 
@@ -83,14 +86,17 @@ func AppendNew(list []string, texts ...string) []string {
 }
 
 // doubt makes a pass partial.
-func (s *Series) doubt(why string) { s.report.Doubts = AppendNew(s.report.Doubts, why) }
+func (s *Series) doubt(kind note.Kind, why string) {
+	s.report.Doubts = AppendNew(s.report.Doubts, note.Add(&s.report, kind, why))
+}
 
 // withdraw makes a pass partial because of a violation that the kit could not confirm.
-func (s *Series) withdraw(o *Outcome, why string) {
-	s.doubt(o.violationSentence() + " " + why)
+func (s *Series) withdraw(o *Outcome, kind note.Kind, why string) {
+	doubt := o.violationSentence() + " " + why
+	s.doubt(kind, doubt)
 	s.report.KeepEvidence(&o.Report)
 	if !o.Shortcuts.Has(SkippedTimers) {
-		s.flaky.Doubts = AppendNew(s.flaky.Doubts, o.violationSentence()+" "+why)
+		s.flaky.Doubts = AppendNew(s.flaky.Doubts, note.Add(&s.flaky, kind, doubt))
 		s.flaky.KeepEvidence(&o.Report)
 	}
 }
@@ -148,6 +154,7 @@ func (s *Series) pass() checker.Report {
 		r.Gaps = append(r.Gaps, search.Gap(r.Search))
 	}
 	s.listMissed(&r)
+	s.listSurvived(&r)
 	if s.skippedRandom {
 		r.Gaps = append(r.Gaps, fmt.Sprintf("no random plans ran, because they would wait until %s; set Plans or Duration to run some", s.waitReason))
 	}

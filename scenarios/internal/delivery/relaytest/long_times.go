@@ -35,6 +35,7 @@ func (s *suite) longScenes() []playscenes.Scene {
 		sceneOf("a writer took "+lasts+" to commit", 1, fmt.Sprintf("%swrite k2 fault=stall; write k3; catch-up; clock by=%v; finish k2", running, d)).
 			Showing(playscenes.Of(2, model.LateRequest), passes, playscenes.Of(2, model.EventCommitted)),
 		sceneOf("the broker refused all publishes for "+lasts, 1, fmt.Sprintf("%sdelivery-fault k2 fault=outage; write k2; write k3; clock by=%v", running, d)).
+			Tagged(playscenes.BrokerFaults).
 			Showing(playscenes.Of(2, model.PublishRefused), passes),
 	}
 	for i := range scenes {

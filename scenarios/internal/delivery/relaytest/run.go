@@ -19,6 +19,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -77,8 +78,9 @@ func (s *suite) Describe(r *checker.Report) {
 		r.Facts = append(r.Facts, checker.OrderPerKey)
 	}
 	s.NotCheckedIf(r.Verdict == checker.Pass && r.Counts.Unavoidable == 0, "the id of a duplicate, because the broker held no event twice when the plans ended")
-	s.NotChecked("a slow writer or an outage of more than " + observe.Short(cmp.Or(s.Config.Loop.Outlasts, defaultFaultDuration)) + " (option Outlasts)")
-	s.NotChecked("a crash of the database or of the broker", "the orders of two processes' requests: no schedules were searched")
+	s.NotAsked("Outlasts", "a slow writer or an outage of more than "+observe.Short(cmp.Or(s.Config.Loop.Outlasts, defaultFaultDuration)))
+	s.NotChecked(s.Note(note.Untested, "a crash of the database or of the broker"))
+	s.NotChecked("the orders of two processes' requests: no schedules were searched")
 }
 
 // Play implements [playscenes.Player]. No plan begins after a violation, because each may wait for the recovery time.

@@ -8,12 +8,14 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
 // Gaps collects what a test has measured, and what its pass does not prove.
 type Gaps struct {
 	mu                     sync.Mutex
 	observed, gaps, doubts []string
+	notes                  []checker.Note
 	faults                 map[string]fault // by name
 }
 
@@ -48,15 +50,41 @@ func (g *Gaps) NotCheckedIf(holds bool, gap string) {
 	}
 }
 
-// UnmetIf lists a demand of the test that could not be checked. That makes a pass partial.
-func (g *Gaps) UnmetIf(holds bool, demand string) {
+// Note gives a sentence its kind, and returns the sentence. Call it only for a sentence that the report gets.
+func (g *Gaps) Note(kind note.Kind, text string) string {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if n := note.New(kind, text); !slices.Contains(g.notes, n) {
+		g.notes = append(g.notes, n)
+	}
+	return text
+}
+
+// UntestedIf is [Gaps.NotCheckedIf] for a gap that the summary of a pass shows.
+func (g *Gaps) UntestedIf(holds bool, gap string) {
 	if holds {
-		g.NotChecked(demand)
-		g.add(&g.doubts, "the kit could not check "+demand)
+		g.NotChecked(g.Note(note.Untested, gap))
 	}
 }
 
-// Undecided lists something that may be a bug or intended. That makes a pass partial, so each text names the way out.
+// NotAsked lists what an option would check.
+func (g *Gaps) NotAsked(option, checks string) {
+	g.NotChecked(checks + " (option " + option + ")")
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.notes = append(g.notes, checker.Note{Kind: note.OptionUnset, Text: checks, About: option})
+}
+
+// UnmetIf lists a demand of the test that could not be checked. That makes a pass partial.
+func (g *Gaps) UnmetIf(holds bool, kind note.Kind, demand string) {
+	if holds {
+		g.NotChecked(demand)
+		g.add(&g.doubts, g.Note(kind, "the kit could not check "+demand))
+	}
+}
+
+// Undecided lists something that may be a bug or intended. That makes a pass partial, so each text names the way out,
+// or has a kind with a remedy.
 func (g *Gaps) Undecided(doubts ...string) { g.add(&g.doubts, doubts...) }
 
 func (g *Gaps) add(to *[]string, texts ...string) {
@@ -101,6 +129,7 @@ func (g *Gaps) ListMissedFaults(usually string) {
 func (g *Gaps) addTo(r *checker.Report) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	r.Notes = slices.Concat(r.Notes, g.notes)
 	r.Observed = append(r.Observed, g.observed...)
 	r.Gaps = playscenes.AppendNew(r.Gaps, g.gaps...)
 	r.Doubts = playscenes.AppendNew(r.Doubts, g.doubts...)

@@ -10,6 +10,7 @@ import (
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
 // This file measures the lease and the dedup window by ageing the data. A probe counts only if its log shows its situation.
@@ -122,7 +123,9 @@ func (r *Rig) measureWindow(probe WindowProbe, later func(time.Duration) WindowP
 	forgets, err := later(found.Least * 9 / 10).Forgets(found.Least / 2)
 	switch {
 	case forgets:
-		r.Undecided(fmt.Sprintf("a first message was remembered for %s, but a later one for less than half of that. Do the records share one expiry, such as the TTL of a set? Then a message can be forgotten at once", found))
+		doubt := fmt.Sprintf("a first message was remembered for %s, but a later one for less than half of that. "+
+			"Do the records share one expiry, such as the TTL of a set? Then a message can be forgotten at once", found)
+		r.Undecided(r.Note(note.SharedExpiry, doubt))
 		found.Least = 0
 	case err != nil && !errors.As(err, new(Unmeasured)):
 		return found, err

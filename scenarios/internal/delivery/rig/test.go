@@ -103,7 +103,9 @@ func (r *Rig) describe(report *checker.Report) {
 		report.Facts = append(report.Facts, checker.RepeatsAccepted)
 	}
 	r.Undecided(r.Names.Doubts(r.Sender.New(1).All[0])...)
-	r.NotChecked(r.Config.Unasked(r.tier, r.Claimless)...)
+	for _, option := range r.Config.Unasked(r.tier, r.Claimless) {
+		r.NotAsked(option.Name, option.Checks)
+	}
 	r.Gaps.addTo(report)
 	if report.Scope != nil {
 		report.Assess()

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
 // Search is the search of one test.
@@ -199,6 +200,18 @@ func (s *Search) race(ctx context.Context, result *checker.Search, starts []expl
 	}
 	result.WhyNotFaultless = p.why
 	return err
+}
+
+// Notes has the kind of each reason that a search can give for its end.
+func Notes() []checker.Note {
+	return []checker.Note{
+		note.New(checker.WorkMissing, timeIsOver),
+		note.New(note.OtherClient, notInterleaved),
+		note.New(note.UnsteadyRequests, differs),
+		note.New(note.LockInProcess, isSilent),
+		note.New(note.BackgroundWork, background),
+		note.New(note.BackgroundWork, endless),
+	}
 }
 
 // Gap says what a report has to list as not checked; empty: the search has completed one preemption and one fault.

@@ -1,76 +1,48 @@
 package report
 
 import (
-	"fmt"
-	"path"
-	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
-const (
-	manualFolder = "scenarios/manual"
-	// The rows below this heading only send the reader on to another row.
-	headingOfPointers = "\n## Messages that only introduce a reason\n"
-)
-
-// Remedies has a line for each remedy that applies to a partial, inconclusive or undecided result. Each line begins with indent.
-// page is the text of remedies.md in the manual.
-func Remedies(r *checker.Report, page, indent string) string {
-	if r.Verdict == checker.Violated {
+// Remedies has a line for each remedy of a partial result that its sentences do not name themselves. Each line begins with indent.
+func Remedies(r *checker.Report, c *config.Config, indent string) string {
+	// Any other run has ended early, so its shortfalls are only a consequence.
+	if r.Verdict != checker.Pass && note.Texts(r, note.Demanded) == nil {
 		return ""
 	}
-	// An inconclusive run has ended early, so its shortfalls are a consequence. If they are the cause, Limit names them.
-	messages := r.Limit
-	if r.Verdict == checker.Pass {
-		messages = ""
-		for _, shortfall := range r.Shortfalls {
-			messages += shortfall.What + "\n"
+	var lines []string
+	for _, s := range r.Shortfalls {
+		remedy := note.Remedy(s.Kind)
+		if s.Kind == checker.WorkMissing {
+			remedy = remedyForMissingWork(r, c)
+		}
+		if line := indent + "what to do: " + remedy + "\n"; remedy != "" && !slices.Contains(lines, line) {
+			lines = append(lines, line)
 		}
 	}
-	var b strings.Builder
-	for _, row := range parseRemedies(page) {
-		if quote := row.quoteIn(messages); quote != "" {
-			fmt.Fprintf(&b, "%swhat to do about \"%s\": %s\n", indent, quote, plainText(row.advice))
-		}
-	}
-	return b.String()
+	return strings.Join(lines, "")
 }
 
-// remedy is one row of the page.
-type remedy struct {
-	quotes []string // a few words of each message that the row is for
-	advice string   // in Markdown
-}
-
-// quoteIn returns the first quote that the messages contain, or "".
-func (r remedy) quoteIn(messages string) string {
-	for _, quote := range r.quotes {
-		if strings.Contains(messages, quote) {
-			return quote
-		}
+// remedyForMissingWork names only the settings that this test lacks.
+func remedyForMissingWork(r *checker.Report, c *config.Config) string {
+	const complete = "with scenarios.Complete(), which takes the time that the work needs"
+	const whole = "without Only, Without and Classes"
+	switch {
+	case note.Texts(r, note.Deadline) != nil:
+		return "" // the cause names it
+	case c.Shard.Of > 0:
+		return "Let the gate add up all shards."
+	case !c.Complete && c.CutsWork():
+		return "Run the test " + complete + ", and " + whole + "."
+	case !c.Complete:
+		return "Run the test " + complete + "."
+	case c.CutsWork():
+		return "Run the test " + whole + "."
 	}
-	return ""
-}
-
-// parseRemedies reads rows such as "| `one quote`, `another quote` | The advice. |".
-func parseRemedies(page string) (rows []remedy) {
-	page = strings.ReplaceAll(page, "\r\n", "\n") // git may check the page out with such line ends
-	page, _, _ = strings.Cut(page, headingOfPointers)
-	row := regexp.MustCompile("(?m)^\\| `(.+)` \\| (.+) \\|$")
-	for _, cells := range row.FindAllStringSubmatch(page, -1) {
-		rows = append(rows, remedy{quotes: strings.Split(cells[1], "`, `"), advice: cells[2]})
-	}
-	return rows
-}
-
-// plainText removes the Markdown from an advice. The target of each link follows at the end, as a path in the kit's repository.
-func plainText(advice string) string {
-	link := regexp.MustCompile(`\[([^\]]+)\]\(([^)]+)\)`)
-	text := link.ReplaceAllString(advice, "$1")
-	for _, parts := range link.FindAllStringSubmatch(advice, -1) {
-		text += " See " + path.Join(manualFolder, parts[2])
-	}
-	return strings.ReplaceAll(text, "`", "")
+	return "More time would not help. Look in report.html for the calls or keys that your code refuses."
 }

@@ -1,66 +1,73 @@
 package report_test
 
 import (
-	"os"
-	"regexp"
+	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/output/report"
 )
 
-func TestRemedies(t *testing.T) {
-	const page = `# Remedies
-
-| the message says | what to do |
-|---|---|
-| 'did not run', 'ran too little' | Use 'Complete()'. |
-| 'cannot be aged' | Read about [ageing](limits.md#ageing). |
-
-## Messages that only introduce a reason
-
-| 'demands a complete pass' | Look up the reason. |
-`
-	const (
-		useComplete = "  what to do about \"did not run\": Use Complete().\n"
-		readLimits  = "  what to do about \"cannot be aged\": Read about ageing. See scenarios/manual/limits.md#ageing\n"
-	)
-	shortfalls := []checker.Shortfall{{What: "2 scenes did not run"}, {What: "the search ran too little"}, {What: "the data cannot be aged"}}
+func TestRemedyIsOneThatTheTestLacks(t *testing.T) {
+	onlyStepped := []scenarios.Option{scenarios.Only(scenarios.Stepped), scenarios.Plans(300), scenarios.Seed(1)}
 	for name, c := range map[string]struct {
-		report checker.Report
-		want   string
+		options      []scenarios.Option
+		cause, wants string
 	}{
-		"complete":     {checker.Report{Verdict: checker.Pass}, ""},
-		"partial":      {checker.Report{Verdict: checker.Pass, Shortfalls: shortfalls}, useComplete + readLimits},
-		"inconclusive": {checker.Report{Verdict: checker.Inconclusive, Limit: "the data cannot be aged", Shortfalls: shortfalls}, readLimits},
-		"demanded":     {checker.Report{Verdict: checker.Inconclusive, Limit: "the test demands a complete pass, but 2 scenes did not run"}, useComplete},
-		"violated":     {checker.Report{Verdict: checker.Violated, Limit: "the data cannot be aged"}, ""},
+		"partial": {
+			onlyStepped,
+			"partial: Only, Without or Classes cut the work; ",
+			"what to do: Run the test with scenarios.Complete(), which takes the time that the work needs, and without Only, Without and Classes.\n",
+		},
+		"demanded": {
+			append(onlyStepped, scenarios.Complete()),
+			"the test demands a complete pass, but Only, Without or Classes cut the work",
+			"what to do: Run the test without Only, Without and Classes.\n",
+		},
 	} {
-		for _, lineEnd := range []string{"\n", "\r\n"} {
-			markdown := strings.NewReplacer("'", "`", "\n", lineEnd).Replace(page)
-			if got := report.Remedies(&c.report, markdown, "  "); got != c.want {
-				t.Errorf("%s: got\n%s\nwant\n%s", name, got, c.want)
-			}
+		r := testharness.Explore(t, testharness.Memory(), c.options...)
+		if text := report.Summary(&r) + r.Limit; !strings.Contains(text, c.cause) {
+			t.Errorf("%s: want %q in\n%s", name, c.cause, text)
+		}
+		if got := report.Remedies(&r, scenarios.Must(config.New(c.options, false)), ""); got != c.wants {
+			t.Errorf("%s: got %q, want %q", name, got, c.wants)
 		}
 	}
 }
 
-func TestEachQuoteOfManualPrintsRemedy(t *testing.T) {
-	stored, err := os.ReadFile("../../../manual/remedies.md")
-	testharness.Must(t, err)
-	page := string(stored)
-	withRemedy, _, found := strings.Cut(page, "## Messages that only introduce a reason")
-	if !found {
-		t.Fatal("the page lacks the heading at which its remedies end")
-	}
-	for _, firstCell := range regexp.MustCompile(`(?m)^\| [^|]+`).FindAllString(withRemedy, -1) {
-		for _, quote := range regexp.MustCompile("`(.+?)`").FindAllStringSubmatch(firstCell, -1) {
-			text := report.Remedies(&checker.Report{Verdict: checker.Inconclusive, Limit: quote[1]}, page, "")
-			if !strings.Contains(text, quote[1]) || strings.Contains(text, "](") {
-				t.Errorf("the message %q prints %q", quote[1], text)
-			}
+func TestDeadlineIsTheOnlyCause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		h := testharness.Memory()
+		h.Prepare = func(context.Context, string) error {
+			time.Sleep(3 * time.Second)
+			return nil
 		}
+		r, err := scenarios.Explore(ctx, h, scenarios.Complete())
+		const want = "the test demands a complete pass, but the run ended at its deadline, so raise go test's -timeout"
+		if remedies := report.Remedies(&r, &config.Config{Complete: true}, ""); err != nil || r.Limit != want || remedies != "" {
+			t.Errorf("%v\n%s\n%s", err, r.Limit, remedies)
+		}
+	})
+}
+
+func TestRemedyFollowsKindAndNotWords(t *testing.T) {
+	r := checker.Report{Verdict: checker.Pass, Scenario: "relay", Scope: &checker.Scope{}, RandomPlans: map[string]int{"concurrent": 20}}
+	r.Doubts = []string{`the effect "did not run" names its own remedy`, note.Add(&r, note.SharedExpiry, "in any words")}
+	r.Assess()
+	if got := report.Remedies(&r, &config.Config{}, "  "); got != "  what to do: Give each record its own TTL.\n" {
+		t.Error(got)
+	}
+	r.Verdict = checker.Inconclusive
+	if got := report.Remedies(&r, &config.Config{}, ""); got != "" {
+		t.Errorf("a run that has ended early gets the remedy of a shortfall: %s", got)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
 // Summary is the text of a passed test, for a reviewer. The page has the bounds of the search, the measurements and all gaps.
@@ -61,32 +62,26 @@ func whyPartial(r *checker.Report) []string {
 	if len(r.Shortfalls) == 0 {
 		return nil
 	}
-	shown := slices.IndexFunc(r.Shortfalls, func(s checker.Shortfall) bool { return !needsTime(s) })
+	line := "partial: "
+	shown := slices.IndexFunc(r.Shortfalls, func(s checker.Shortfall) bool { return s.Kind != checker.WorkMissing })
 	if shown < 0 {
 		shown = 0
+		for _, cause := range note.Texts(r, note.Cause) {
+			line += cause + "; "
+		}
 	}
-	line := "partial: " + searchBound.ReplaceAllString(r.Shortfalls[shown].What, "")
+	line += searchBound.ReplaceAllString(r.Shortfalls[shown].What, "")
 	if more := len(r.Shortfalls) - 1; more > 0 {
 		line += fmt.Sprintf("; the page has %d more", more)
 	}
 	return []string{line}
 }
 
-// needsTime reports whether more random plans would remove the shortfall.
-func needsTime(s checker.Shortfall) bool { return s.Tier != "" }
-
 // caveats are the observations and gaps that narrow what a pass seems to prove.
-func caveats(r *checker.Report) (lines []string) {
-	for _, line := range r.Observed {
-		topic, _, _ := strings.Cut(line, ": ")
-		if !r.OfHandler() && slices.Contains([]string{"time", "ignored", "payloads"}, topic) {
-			lines = append(lines, line)
-		}
-	}
-	for _, gap := range r.Gaps {
-		if strings.HasPrefix(gap, "the responses,") || strings.HasPrefix(gap, "the size of ") {
-			lines = append(lines, "not checked: "+gap)
-		}
+func caveats(r *checker.Report) []string {
+	lines := note.Texts(r, note.Caveat)
+	for _, gap := range note.Texts(r, note.Untested) {
+		lines = append(lines, "not checked: "+gap)
 	}
 	return lines
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/output/report"
 )
@@ -17,12 +18,16 @@ import (
 func passOfInbox() checker.Report {
 	return checker.Report{
 		Store: "shop", Scenario: "handler", Verdict: checker.Pass, Completeness: checker.Complete, Seed: 7,
-		Counts:      checker.Counts{Plans: 79, Faults: 267, Keys: 412, Operations: 1020},
-		HandWritten: []string{"the message came twice, one after the other", "a worker crashed right after the effect", `the reply to "COMMIT" was lost`},
-		NotReached:  []string{"two workers received the message at once"},
-		Search:      &checker.Search{Workers: 2, Starts: 4, Completed: &checker.SearchBound{Preemptions: 1, Faults: 1}},
-		Observed:    []string{"watched: orders"},
-		Gaps:        []string{"a long outage", "a panic (option RecoversPanics)", "a late duplicate (option RedeliveryWindow)"},
+		Counts:     checker.Counts{Plans: 79, Faults: 267, Keys: 412, Operations: 1020},
+		NotReached: []string{"two workers received the message at once"},
+		Search:     &checker.Search{Workers: 2, Starts: 4, Completed: &checker.SearchBound{Preemptions: 1, Faults: 1}},
+		Observed:   []string{"watched: orders"},
+		Gaps:       []string{"a long outage", "a panic (option RecoversPanics)", "a late duplicate (option RedeliveryWindow)"},
+		Notes: []checker.Note{
+			note.New(note.Survived, "duplicates"), note.New(note.Survived, "crashes"), note.New(note.Survived, "lost replies"),
+			{Kind: note.OptionUnset, Text: "a panic", About: "RecoversPanics"},
+			{Kind: note.OptionUnset, Text: "a late duplicate", About: "RedeliveryWindow"},
+		},
 	}
 }
 
@@ -46,14 +51,14 @@ func TestSummaryDoesNotGrowWithGaps(t *testing.T) {
 		r.Scenario, r.Completeness, r.Counts.Takeovers = scenario, checker.Partial, 1
 		for i := range 30 {
 			r.Gaps = append(r.Gaps, fmt.Sprint("gap ", i))
-			r.Shortfalls = append(r.Shortfalls, checker.Shortfall{What: "too few plans", Tier: "concurrent"})
+			r.Shortfalls = append(r.Shortfalls, checker.Shortfall{What: "too few plans", Kind: checker.WorkMissing, Tier: "concurrent"})
 		}
 		r.Shortfalls = append(r.Shortfalls, checker.Shortfall{What: "a doubt\nof two lines"})
 		for _, risk := range model.Risks() {
 			r.Accepted = append(r.Accepted, checker.AcceptedRisk{Acceptance: model.Acceptance{Risk: risk}, Seen: "it came true"})
 		}
 		text := report.Summary(&r)
-		wanted := []string{"shop: pass, partial, ", "partial: a doubt", "the page has 30 more", "tried: ", "scenarios.Complete()", "EFFECTONCE_OUT"}
+		wanted := []string{"shop: pass, partial, ", "partial: a doubt", "the page has 30 more", "tried: ", "EFFECTONCE_OUT"}
 		for _, a := range r.Accepted {
 			wanted = append(wanted, a.String())
 		}
@@ -97,7 +102,7 @@ func TestPassWithHarmHasOnlyTried(t *testing.T) {
 func TestHandlerSummaryNamesMissingServerCrash(t *testing.T) {
 	const gap = "a crash of the server, because the test has no private server to itself"
 	r := passOfInbox()
-	r.Gaps = append(r.Gaps, gap)
+	r.Gaps = append(r.Gaps, note.Add(&r, note.Untested, gap))
 	if text := report.Summary(&r); !strings.Contains(text, "\n  not checked: "+gap+"\n") {
 		t.Error(text)
 	}

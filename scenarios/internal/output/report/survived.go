@@ -1,11 +1,11 @@
 package report
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -14,7 +14,7 @@ import (
 func survived(r *checker.Report) []string {
 	faults := faultsOfStore(r)
 	if r.OfHandler() {
-		faults = faultsInScenes(r.HandWritten)
+		faults = note.Texts(r, note.Survived)
 	}
 	switch {
 	case faults == nil:
@@ -23,31 +23,6 @@ func survived(r *checker.Report) []string {
 		return []string{"tried: " + strings.Join(faults, ", ")}
 	}
 	return []string{"survived: " + strings.Join(faults, ", ")}
-}
-
-// faultsInScenes finds the kinds of fault by the titles of the scenes. That is enough, because a report lists a scene only if
-// its log has shown the situation.
-func faultsInScenes(titles []string) (names []string) {
-	for _, fault := range []struct{ name, pattern string }{
-		{"duplicates", `^the message came twice|^the same message was in the`},
-		{"races", `^two workers received|another (one|consumer) got the message`},
-		{"crashes", `^(a worker|the consumer|the relay) crashed`},
-		{"shutdowns", `^the program shut down|was asked to end`},
-		{"stalls", `^a (worker|consumer|job) stood still|^(a message|one of two relays) was slow`},
-		{"failed effects", `^the (effect|handler) failed`},
-		{"lost requests", `^the request .+ was lost$| to the database was lost$`},
-		{"lost replies", `^the (reply to .+|ack of a publish) was lost$`},
-		{"server errors", `^the (server|database) failed`},
-		{"outages", `^an outage began|^the database was unreachable`},
-		{"broker faults", `^a commit was refused|^an ack was lost|^the broker (refused|failed)`},
-		{"late commits", `^two writers committed out of order`},
-		{"a server crash", `^the (server|database) crashed`},
-	} {
-		if slices.ContainsFunc(titles, regexp.MustCompile(fault.pattern).MatchString) {
-			names = append(names, fault.name)
-		}
-	}
-	return names
 }
 
 // faultsOfStore finds the kinds of fault in the report of a store. It leaves out the class of handler errors, because that class
@@ -97,10 +72,7 @@ func namedClasses() []namedClass {
 
 // untestedFaults names the faults that the test could not cause on its server. The pass is complete without them.
 func untestedFaults(r *checker.Report) []string {
-	if r.OfHandler() {
-		return untestedCrash(r.Gaps)
-	}
-	if r.Scope == nil {
+	if r.OfHandler() || r.Scope == nil {
 		return nil
 	}
 	var names []string
@@ -117,15 +89,4 @@ func untestedFaults(r *checker.Report) []string {
 		return []string{"not tested, because the kit sees no server: " + strings.Join(names, ", ")}
 	}
 	return []string{"not tested on this server: " + strings.Join(names, ", ")}
-}
-
-// crashGap is how the report of a handler, a loop or a relay says that its server never crashed.
-var crashGap = regexp.MustCompile(`^a crash of the (server|database)\b`)
-
-func untestedCrash(gaps []string) []string {
-	at := slices.IndexFunc(gaps, crashGap.MatchString)
-	if at < 0 {
-		return nil
-	}
-	return []string{"not checked: " + gaps[at]}
 }

@@ -3,52 +3,33 @@ package report
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
-// worthAdding names one thing to do next. Harm that the kit has measured comes first, then missing work, then a further check.
+// worthAdding names one thing to do next. Harm that the kit has measured comes first. A further check has to wait
+// until no work is missing.
 func worthAdding(r *checker.Report) []string {
-	line := cmp.Or(warning(r), missingTime(r), missingOption(r), missingCapability(r))
-	if line == "" {
+	if warnings := note.Texts(r, note.Warning); warnings != nil {
+		return warnings[:1]
+	}
+	lacksPlans := r.Shard == "" && slices.ContainsFunc(r.Shortfalls, func(s checker.Shortfall) bool { return s.Tier != "" })
+	line := cmp.Or(missingOption(r), missingCapability(r))
+	if line == "" || lacksPlans {
 		return nil
 	}
 	return []string{line}
 }
 
-// warning finds a loop that starts at the newest offset, or a store with a cap that the test does not state.
-func warning(r *checker.Report) string {
-	for _, text := range slices.Concat(r.Gaps, r.Observed) {
-		if strings.HasPrefix(text, "a restart before the first commit") {
-			return "not checked: " + text
-		}
-		if strings.HasPrefix(text, "cap: the store forgot") {
-			return text
-		}
-	}
-	return ""
-}
-
-func missingTime(r *checker.Report) string {
-	if r.Shard != "" || !slices.ContainsFunc(r.Shortfalls, needsTime) {
-		return ""
-	}
-	return "worth adding: scenarios.Complete(), which takes the time for all tiers and classes that the test has chosen"
-}
-
-// byOption finds a gap that an option closes.
-var byOption = regexp.MustCompile(`^(.+) \(option (\w+)\)$`)
-
 func missingOption(r *checker.Report) string {
 	var options []string
 	checks := map[string]string{}
-	for _, gap := range r.Gaps {
-		if found := byOption.FindStringSubmatch(gap); found != nil {
-			options = append(options, found[2])
-			checks[found[2]] = found[1]
+	for _, n := range r.Notes {
+		if n.Kind == note.OptionUnset {
+			options = append(options, n.About)
+			checks[n.About] = n.Text
 		}
 	}
 	option := pickPreferred(options, "SkipsPoison", "RedeliveryWindow", "SharedHandler", "InOrder")

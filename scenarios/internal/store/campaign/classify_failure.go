@@ -55,14 +55,13 @@ func (g *Campaign) classify(f *diagnose.Failure) (found finding) {
 	return found
 }
 
-const fixOfNoClaim = "Let Begin write a claim in the request that checks for one, as SET NX or INSERT ON CONFLICT does."
-
 // withoutClaim is the finding for a store that writes no claim. The run goes on with one worker at a time.
 func (g *Campaign) withoutClaim(id model.InvariantID) (found finding) {
 	found.Invariant = id
 	found.call = model.Begin
 	found.Needs = "This needs only a duplicate that comes while the first worker is at work."
-	found.Fix = fixOfNoClaim
+	found.Fix = "Let Begin write a claim in the request that checks for one, as SET NX or INSERT ON CONFLICT does."
+	found.suspect = suspectNoClaim
 	found.nextTarget = new(g.Target)
 	found.nextTarget.LeftOut = append(slices.Clip(g.Target.LeftOut), secondWorker())
 	return found

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
 // addDesigns reports what the run has learned from the functions of a store, because no fact or interface shows it. It also
@@ -33,20 +34,22 @@ func (g *Campaign) addDesigns(r *checker.Report, t *Totals) {
 			"window: a message is remembered for %v less the time since its first claim, and that end may take a live claim", p.Contract.Window))
 	}
 	if p.Ages {
-		lines = append(lines, "time: the kit aged the server's data instead of waiting. It moved no time in the name of a key, so it would miss a day in the key")
+		lines = append(lines, note.Add(r, note.Caveat, "time: the kit aged the server's data instead of waiting. It moved no time in the name of a key, so it would miss a day in the key"))
 	}
 	if g.Target.FakeClock != nil {
-		lines = append(lines, "time: the store ran on a fake clock, which crossed midnight in UTC")
+		lines = append(lines, note.Add(r, note.Caveat, "time: the store ran on a fake clock, which crossed midnight in UTC"))
 	}
 	if p.CommitsByKey {
 		lines = append(lines, "effects by key: each plan outside the chaos tier has counted the effects that the completion commits")
 	}
 	if p.IgnoresEffect {
-		lines = append(lines, "ignored: the effect that the completion by key makes with Call.Apply, because no transaction joins it to DONE")
+		lines = append(lines, note.Add(r, note.Caveat, "ignored: the effect that the completion by key makes with Call.Apply, because no transaction joins it to DONE"))
 	}
 	for _, w := range g.expired {
-		lines = append(lines, fmt.Sprintf("%s is checked again: its waiver ended on %s", w.Invariant, w.Until.Format(time.DateOnly)))
+		lines = append(lines, note.Add(r, note.Caveat, fmt.Sprintf("%s is checked again: its waiver ended on %s", w.Invariant, w.Until.Format(time.DateOnly))))
 	}
-	lines = append(lines, t.tally.payloads.lines()...)
+	for _, line := range t.tally.payloads.lines() {
+		lines = append(lines, note.Add(r, note.Caveat, line))
+	}
 	r.Observed = append(lines, r.Observed...)
 }

@@ -25,7 +25,7 @@ func (g *Campaign) explainGrowth(ctx context.Context) error {
 	var growing []string
 	for _, name := range g.found.Grows {
 		if seen.isBusinessTable(name, life) {
-			g.gaps = append(g.gaps, fmt.Sprintf("the size of %q: no claim, duplicate or Prune names it, so it counts as business data", name))
+			g.addUntested(fmt.Sprintf("the size of %q: no claim, duplicate or Prune names it, so it counts as business data", name))
 		} else {
 			growing = append(growing, name)
 		}
@@ -34,7 +34,7 @@ func (g *Campaign) explainGrowth(ctx context.Context) error {
 		return nil
 	}
 	if seen.skipsPrune(life) {
-		g.gaps = append(g.gaps, fmt.Sprintf("the size of %q: Prune sent no request, as a cleaner does that limits its own rate", growing))
+		g.addUntested(fmt.Sprintf("the size of %q: Prune sent no request, as a cleaner does that limits its own rate", growing))
 		return nil
 	}
 	g.grows = fmt.Sprintf("%q", growing)

@@ -3,6 +3,7 @@ package campaign
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
 )
@@ -12,6 +13,11 @@ func (g *Campaign) SearchAlone(ctx context.Context) (*Totals, error) {
 	total := newTotals()
 	round, _ := g.phases()
 	round = slices.DeleteFunc(round, func(p phase) bool { return !slices.Contains([]phaseName{pairs, overtakings, lockWaits}, p.name) })
+	for i, p := range round { // a small budget must not cut the first bound
+		round[i].run = func(ctx context.Context, total *Totals, _ time.Time) error {
+			return p.run(ctx, total, time.Now().Add(searchTimeout))
+		}
+	}
 	return total, g.runRound(ctx, round, total)
 }
 

@@ -6,8 +6,10 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/store/probe"
 	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
@@ -20,6 +22,7 @@ type facts struct {
 
 	found              target.Capabilities
 	gaps               []string        // see [checker.Report.Gaps]
+	notes              []checker.Note  // the kinds of those gaps
 	grows              string          // see [checker.Scope.Grows]
 	expired            []model.Waiver  // waivers that no longer count
 	program            *worker.Program // of worker processes; nil: workers are goroutines
@@ -79,4 +82,9 @@ func withoutExpiredWaivers(t target.Target, now time.Time) (target.Target, []mod
 	}
 	t.Harness = &valid
 	return t, expired
+}
+
+func (f *facts) addUntested(gap string) {
+	f.gaps = append(f.gaps, gap)
+	f.notes = append(f.notes, note.New(note.Untested, gap))
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
@@ -45,6 +46,8 @@ func (g *Campaign) report(t *Totals) checker.Report {
 	r.Capabilities, r.Missing = g.Target.OptionalInterfaces(&g.found)
 	r.Gaps = slices.Concat(g.gaps, t.gaps)
 	r.Doubts = t.doubts
+	r.Notes = slices.Concat(g.notes, t.notes, search.Notes())
+	note.Add(&r, checker.WorkMissing, timeIsOver)
 	r.Search = t.search
 	r.Observed = t.observed
 	if t.search != nil && search.Gap(t.search) != "" {

@@ -47,6 +47,7 @@ const (
 	suspectAgeing               // the kit has aged the data
 	suspectCap                  // the store remembers only so many messages
 	suspectOptionalCall         // the failure follows a call that the run can leave out
+	suspectNoClaim              // the store asks, works, and then marks
 )
 
 // Report shrinks a failing plan, goes on past it, and reports.

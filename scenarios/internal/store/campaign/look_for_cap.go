@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
@@ -40,6 +41,7 @@ func (g *Campaign) lookForCap(ctx context.Context, total *Totals, until time.Tim
 	seen := played.Result.Flood
 	if seen.Witness != nil { // the flood has found a cap, so it has a measurement to report
 		total.observed = append(total.observed, seen.Gap())
+		total.notes = append(total.notes, note.New(note.Warning, seen.Gap()))
 	} else {
 		total.addGap(secrets.Hide(seen.Gap()))
 	}

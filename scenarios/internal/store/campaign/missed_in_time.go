@@ -58,7 +58,7 @@ func (g *Campaign) tooLittle(t *Totals) string {
 	}
 	text := "too little happened: " + strings.Join(parts, "; ")
 	if m.byTest {
-		text += "; the run ended because of go test's -timeout"
+		return "the run ended because of go test's -timeout, so raise that; " + text
 	}
 	if timeout.MachineIsBusy() && !g.Config.IdleMachine && g.Config.Plans == 0 {
 		return text + "; this machine is busy with other work: run the test again when it is idle, or with a larger EFFECTONCE_BUDGET"

@@ -9,6 +9,7 @@ import (
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
@@ -51,6 +52,7 @@ func (g *Campaign) playInTime(ctx context.Context, total *Totals, risky handwrit
 	}
 	total.doubts = []string{"the calls of a late worker took too long to show what the accepted risk has to excuse, so it may hide a race; " +
 		"the machine is busy, or the store's lease or TTL is too short for its calls"}
+	total.notes = append(total.notes, note.New(note.BusyMachine, total.doubts[0]))
 	return seen, nil
 }
 

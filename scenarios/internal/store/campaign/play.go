@@ -137,7 +137,8 @@ func (g *Campaign) checkGuarantees(played *diagnose.Played) {
 			return
 		}
 		j.Verdict = checker.Undecided
-		j.Limit = fmt.Sprintf("effect mode %q guarantees one effect, but message %v has %d, although every answer is explained", mode, k, e.Once+e.More+e.Extra)
+		j.Limit = fmt.Sprintf("effect mode %q guarantees one effect, but message %v has %d, although every answer is explained; "+
+			"the kit's checks contradict each other, so please report this with the history", mode, k, e.Once+e.More+e.Extra)
 		return
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 )
@@ -78,7 +79,7 @@ func (g *Campaign) reportOnePlan(t *Totals, f *diagnose.Failure) checker.Report 
 	report.Matrix = slices.DeleteFunc(report.Matrix, func(c checker.MatrixCell) bool { return c.Plans == 0 })
 	if report.Completeness != "" {
 		report.Scope = nil
-		report.Shortfalls = []checker.Shortfall{{What: "only the plan of EFFECTONCE_PLAN ran"}}
+		report.Shortfalls = []checker.Shortfall{{What: "only the plan of EFFECTONCE_PLAN ran", Kind: note.OnePlan}}
 	}
 	return report
 }

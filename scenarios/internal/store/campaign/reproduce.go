@@ -146,7 +146,7 @@ func (g *Campaign) diagnoseViolation(ctx context.Context, b *sandbox.Sandbox, t 
 	f = g.traced(ctx, b, f)
 	found.report = g.reportFailure(t, f)
 	g.addStatements(ctx, b, f, &found.report, failed == runs)
-	if found.Fix == fixOfNoClaim && diagnose.WroteClaim(f.Result) {
+	if found.suspect == suspectNoClaim && diagnose.WroteClaim(f.Result) {
 		found.Fix = ""
 	}
 	found.report.Replay = timesFailed(failed, runs)

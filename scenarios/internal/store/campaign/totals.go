@@ -20,6 +20,7 @@ type Totals struct {
 	handwritten   []string             // names of the hand-written plans that passed
 	gaps          []string             // see [checker.Report.Gaps]
 	doubts        []string             // see [checker.Report.Doubts]
+	notes         []checker.Note
 	search        *checker.Search      // nil: none ran
 	lockstep      *checker.Lockstep    // nil: no calls raced in lockstep
 	overtakings   *checker.Overtakings // nil: none was begun

@@ -124,11 +124,13 @@ func (r *Result) Judge(by *checker.Judge) checker.Judgement {
 	}
 	if j.Verdict == checker.Pass && r.Ageing.Err != nil {
 		j.Verdict = checker.Inconclusive
-		j.Limit = fmt.Sprintf("the kit could not age the data, as if the store had left a transaction open: %s. %s", secrets.Hide(r.Ageing.Err.Error()), target.InRealTimeInstead)
+		j.Limit = fmt.Sprintf("the kit could not age the data, as if the store had left a transaction open: %s. "+
+			"End each transaction before the call returns. %s", secrets.Hide(r.Ageing.Err.Error()), target.InRealTimeInstead)
 	}
 	if j.Verdict == checker.Pass && r.Chaos.Outstanding > 0 {
 		j.Verdict = checker.Undecided
-		j.Limit = fmt.Sprintf("%d deliveries were still due after every fault was repaired", r.Chaos.Outstanding)
+		j.Limit = fmt.Sprintf("%d deliveries were still due after every fault was repaired; "+
+			"look in the history for a message that the store keeps refusing", r.Chaos.Outstanding)
 	}
 	return j
 }

@@ -1,0 +1,92 @@
+// Package note has the kinds of a test's sentences, and their remedies. Most doubts name their own remedy, and need no kind.
+package note
+
+import (
+	"slices"
+
+	"github.com/effectonce/effectonce/checker"
+)
+
+// Kind is given where a sentence is made.
+type Kind = checker.NoteKind
+
+// These kinds say where the result of a test shows a sentence.
+const (
+	Cause       Kind = "cause"        // why work is missing; the result begins with it
+	Demanded    Kind = "demanded"     // the run is inconclusive only because it demands a complete pass
+	Survived    Kind = "survived"     // the tag of a scene that has passed
+	Untested    Kind = "untested"     // a gap that narrows what a pass seems to prove
+	Caveat      Kind = "caveat"       // an observation that does so
+	Warning     Kind = "warning"      // harm that the kit has measured
+	OptionUnset Kind = "option unset" // what an option would check
+)
+
+// OwnRemedy is the kind of a doubt that says what to do.
+const OwnRemedy Kind = ""
+
+// These kinds make a pass partial. [Remedy] says what to do about each.
+const (
+	Deadline          Kind = "deadline"
+	ShortBudget       Kind = "short budget"
+	BusyMachine       Kind = "busy machine"
+	OnePlan           Kind = "one plan"
+	UnsteadyRequests  Kind = "unsteady requests"
+	LockInProcess     Kind = "lock in the process"
+	BackgroundWork    Kind = "background work"
+	OtherClient       Kind = "other client"
+	Unconfirmed       Kind = "unconfirmed"
+	OnlyOnAgedData    Kind = "only on aged data"
+	NoAgeing          Kind = "no ageing"
+	WatchDrifts       Kind = "watch drifts"
+	WatchWithoutOrder Kind = "watch without order"
+	SceneNotReached   Kind = "scene not reached"
+	SharedExpiry      Kind = "shared expiry"
+	DeadLetterExpires Kind = "dead letter expires"
+	LoopNotSearched   Kind = "loop not searched"
+)
+
+// Remedy is empty for any other kind. The remedy of [checker.WorkMissing] depends on the test's settings, so package report has it.
+func Remedy(kind Kind) string {
+	return map[Kind]string{
+		Deadline:    "Raise go test -timeout.",
+		ShortBudget: "Raise Budget.",
+		BusyMachine: "Run fewer tests at once, for example with go test -p 1.",
+		OnePlan:     "Unset EFFECTONCE_PLAN to run the whole test.",
+		UnsteadyRequests: "Turn off caches and random choices in the test, so that equal deliveries send equal requests. " +
+			"On MariaDB, a deadlock can have another victim each time: insert the dedup record before any read that locks.",
+		LockInProcess:  "Give each worker its own locks, as separate processes would have.",
+		BackgroundWork: "Let the background work run less often in the test. If it is a sweeper, pass it to Cleanup or Prune instead.",
+		OtherClient:    "Let each worker, loop and job use the client that the kit passes to it.",
+		Unconfirmed: "Read the steps in report.html, because this may be a rare bug. Then take random choices out of the test, " +
+			"and state that outlives a message, such as a global cache or lock.",
+		OnlyOnAgedData:    "Use scenarios.Lease as your lease, so that it passes in real time.",
+		NoAgeing:          `report.html says why the data cannot be aged, after "leases ended in real time".`,
+		WatchDrifts:       "Watch something that does not change with time, such as a count of rows.",
+		WatchWithoutOrder: "Announce the effect with Apply or ApplyTx, and move the watches to a second test without InOrder.",
+		SceneNotReached:   "Remove the option if your code cannot get into that situation.",
+		SharedExpiry:      "Give each record its own TTL.",
+		DeadLetterExpires: "Remove the Expiration of a retry from the copy that you park, and keep dead letters for at least a minute.",
+		LoopNotSearched:   "Let the loop commit each message at once in the test, or test its handler, too.",
+	}[kind]
+}
+
+// New returns a sentence with its kind.
+func New(kind Kind, text string) checker.Note { return checker.Note{Kind: kind, Text: text} }
+
+// Add gives a sentence of a report its kind, and returns the sentence.
+func Add(r *checker.Report, kind Kind, text string) string {
+	if n := New(kind, text); !slices.Contains(r.Notes, n) {
+		r.Notes = append(slices.Clip(r.Notes), n) // copies of the report share the array
+	}
+	return text
+}
+
+// Texts returns the sentences of one kind.
+func Texts(r *checker.Report, kind Kind) (texts []string) {
+	for _, n := range r.Notes {
+		if n.Kind == kind {
+			texts = append(texts, n.Text)
+		}
+	}
+	return texts
+}
