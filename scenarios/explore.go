@@ -137,14 +137,21 @@ func keepViolation(ctx context.Context, t target.Target, c *config.Config) (chec
 	var found atomic.Pointer[checker.Report]
 	witness := interference.Of(ctx)
 	machine := interference.Machine{Started: time.Now(), UsesSockets: t.Upstream != "" || t.Loop != nil}
+	first := &firstFailure{show: c.ShowFailure}
+	defer first.end()
 	r, err := goexit.Guard(ctx, func(ctx context.Context) (checker.Report, error) {
 		return runPlans(ctx, t, c, func(r checker.Report) {
 			if witness.BlamesMachine(machine, &r, nil) {
 				return
 			}
 			hideSecrets(&r)
-			_ = report.Write(&r, c) // the last report shows the error, too
-			found.Store(&r)
+			if !witness.HasDoubt() {
+				first.offer(&r)
+			}
+			if r.Verdict == checker.Violated {
+				_ = report.Write(&r, c) // the last report shows the error, too
+				found.Store(&r)
+			}
 		})
 	})
 	if violation := found.Load(); violation != nil && r.Verdict != checker.Violated {
@@ -158,7 +165,7 @@ func keepViolation(ctx context.Context, t target.Target, c *config.Config) (chec
 	return r, err
 }
 
-// runPlans tells found of a violation before the plan shrinks.
+// runPlans tells found of a violation before the plan shrinks, and of each finding past which the run goes on.
 func runPlans(ctx context.Context, t target.Target, c *config.Config, found func(checker.Report)) (r checker.Report, err error) {
 	if err := t.Validate(); err != nil {
 		return checker.Report{}, err

@@ -21,9 +21,14 @@ func liveLine(t *testing.T) func(string) {
 		if out, err := os.Stdout.Stat(); err == nil && out.Mode()&os.ModeCharDevice != 0 {
 			return // the terminal has it
 		}
-		if terminal, err := os.OpenFile("/dev/tty", os.O_WRONLY, 0); err == nil {
-			fmt.Fprintln(terminal, line)
-			terminal.Close()
-		}
+		toTerminal(line)
+	}
+}
+
+// toTerminal does nothing if the test has no terminal, as in CI.
+func toTerminal(text string) {
+	if terminal, err := os.OpenFile("/dev/tty", os.O_WRONLY, 0); err == nil {
+		fmt.Fprintln(terminal, text)
+		terminal.Close()
 	}
 }

@@ -18,6 +18,9 @@ import (
 // fails with a small plan that can be replayed. It also fails if too little happened to decide, and says so in its first line.
 // A partial or inconclusive result begins with its cause, and says what to do.
 //
+// After a failure the test may go on to look for further bugs. A terminal shows the first one meanwhile, and go test -failfast ends
+// the test there.
+//
 // Add -race to go test to find data races in your code, too. The verdict does not need it.
 func Test(t *testing.T, h Harness, opts ...Option) {
 	t.Helper()
@@ -33,6 +36,8 @@ func Test(t *testing.T, h Harness, opts ...Option) {
 		t.Fatal(err)
 	}
 	c.Test = t.Name()
+	c.ShowFailure = toTerminal
+	c.FailFast = hasTestFlag("failfast")
 	if c.Progress == nil {
 		c.Progress, c.Verbose = liveLine(t), testing.Verbose() || c.OnTerminal
 	}
@@ -111,8 +116,13 @@ func beforeDeadline(t *testing.T) (context.Context, context.CancelFunc) {
 // artifactDir is the parent for the folder of a failed run. It is empty without go test's -artifacts: then the folder is
 // a temporary one, and outlives the test.
 func artifactDir(t *testing.T) string {
-	if f := flag.Lookup("test.artifacts"); f != nil && f.Value.String() == "true" {
+	if hasTestFlag("artifacts") {
 		return t.ArtifactDir()
 	}
 	return ""
+}
+
+func hasTestFlag(name string) bool {
+	f := flag.Lookup("test." + name)
+	return f != nil && f.Value.String() == "true"
 }

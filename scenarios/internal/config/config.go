@@ -43,6 +43,9 @@ type Config struct {
 	Verbose   bool         // the test tells its progress, however short its budget is
 	// OnTerminal shows progress and the result while the test runs, also without go test -v. It is for the kit's main command.
 	OnTerminal bool
+	// ShowFailure gets the text of the first failure if the test goes on after it; nil: unused.
+	ShowFailure func(string)
+	FailFast    bool // go test has -failfast, so the test ends at its first finding
 
 	Only    []plan.Tier // empty: all
 	Without []plan.Tier

@@ -54,6 +54,9 @@ func RunPastRisks(ctx context.Context, c *config.Config, found func(checker.Repo
 		return r, nil
 	}
 	later := &laterRuns{test: test, assuming: *c, found: found, first: r}
+	if c.FailFast {
+		return later.report([]finding{first}, findings.FailedFast), nil
+	}
 	later.assuming.Duration = 0
 	return later.report(findings.GoOn(ctx, later, first)), nil
 }

@@ -14,6 +14,9 @@ import (
 // most bounds the findings of one test, because each costs a whole run.
 const most = 5
 
+// FailedFast ends the report of a test that does not go on.
+const FailedFast = "The run stopped there because of -failfast, so the code may have further bugs."
+
 // Finding is a failure of a test. Each kind of test has its own type for it.
 type Finding interface {
 	// Parts returns what the failure needs, and its report.

@@ -57,6 +57,13 @@ func (w *Witness) Doubt(reason string) {
 	w.doubt = cmp.Or(w.doubt, reason)
 }
 
+// HasDoubt reports whether a violation would be taken back.
+func (w *Witness) HasDoubt() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.doubt != "" || w.spoiled != ""
+}
+
 // Lacks names something that the test's set-up is without. A pass is partial, and a violation inconclusive.
 func (w *Witness) Lacks(reason string) {
 	w.Doubt(reason)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/findings"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
@@ -50,7 +51,7 @@ func (g *Campaign) markBlocked(played *diagnose.Played, message string) {
 }
 
 // findBlockedMessage lets the campaign assume the risk if a redelivery after a crash is refused.
-func (g *Campaign) findBlockedMessage(ctx context.Context, _ *Totals, _ time.Time) error {
+func (g *Campaign) findBlockedMessage(ctx context.Context, total *Totals, _ time.Time) error {
 	b := g.newSandbox()
 	b.ReusesSessions = false // no later run confirms this finding
 	played, err := g.play(ctx, b, handwritten.RedeliveryAfterCrash(g.Planner.Profile), playOptions{})
@@ -58,9 +59,17 @@ func (g *Campaign) findBlockedMessage(ctx context.Context, _ *Totals, _ time.Tim
 	if err != nil || !played.Blocked {
 		return err // a wrong answer is left to the later plans, which report it
 	}
+	if g.Config.FailFast {
+		return failedPlan{played}
+	}
+	if g.Found != nil {
+		first := finding{Finding: g.blockedFinding(played), report: g.reportFailure(total, played)}
+		g.Found(findings.Report([]finding{first}, ""))
+	}
 	g.blocked = played
 	g.Target = g.Target.Accepting(assumedRisk(model.CrashBlocksMessage))
 	g.Planner.Profile.Contract.Accepted = g.Target.Contract.Accepted
+	g.named = nil // the hand-written plans depend on the accepted risks
 	g.say("the run goes on after this finding: " + played.Judgement.Limit)
 	return nil
 }

@@ -21,7 +21,7 @@ type Campaign struct {
 	Target  target.Target
 	Config  *config.Config
 	Planner *generate.Planner
-	// Found receives the report of a violation before the plan shrinks, which takes a while; nil: unused.
+	// Found receives the report of a violation before its plan shrinks, and that of a finding before the run goes on; nil: unused.
 	Found func(checker.Report)
 
 	spoiled        bool              // see Again

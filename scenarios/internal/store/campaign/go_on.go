@@ -71,7 +71,10 @@ func (g *Campaign) reportFindings(ctx context.Context, t *Totals) (checker.Repor
 		first.report.AfterFindings = "The run stopped there, so the store may have further bugs."
 		return first.report, nil
 	}
-	if g.Found != nil && first.report.Verdict == checker.Violated {
+	if g.Config.FailFast {
+		return findings.Report([]finding{first}, findings.FailedFast), nil
+	}
+	if g.Found != nil {
 		g.Found(findings.Report([]finding{first}, ""))
 	}
 	limits := g.timing()

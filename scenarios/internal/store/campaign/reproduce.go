@@ -126,7 +126,7 @@ func (g *Campaign) diagnoseViolation(ctx context.Context, b *sandbox.Sandbox, t 
 		return g.inDoubt(t, *f, doubt)
 	}
 	found = g.classify(f)
-	if found.nextTarget == nil && !t.kept().IsSmall() {
+	if found.nextTarget == nil && !t.kept().IsSmall() && !g.Config.FailFast {
 		f = g.withFurtherCauses(ctx, t, f)
 	}
 	if ctx.Err() != nil {
