@@ -60,8 +60,6 @@ func allowedVariables() map[string]string {
 		"checker.endsWithLookAt":                            "a compiled pattern",
 		"scenarios/internal/store/run.eventTexts":           table,
 		"checker/internal/messagelog.changesNothing":        "a compiled pattern",
-		"scenarios/internal/engine/statement.commits":       "a compiled pattern",
-		"scenarios/internal/engine/statement.rollsBack":     "a compiled pattern",
 		"scenarios/internal/output/report.byOption":         "a compiled pattern",
 		"scenarios/internal/output/report.searchBound":      "a compiled pattern",
 		"checker/page.capitals":                             "a compiled pattern",

@@ -8,7 +8,8 @@ import (
 // sqlOperations splits SQL into its statements. It drops comments and masks literals.
 func (p Protocol) sqlOperations(sql string) (operations []operation) {
 	var text strings.Builder
-	var tokens []string // in upper case
+	const usualTokens = 256
+	tokens := make([]string, 0, usualTokens) // in upper case
 	var start, read int
 	endStatement := func() {
 		if len(tokens) > 0 {

@@ -4,14 +4,11 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 )
 
-var (
-	commits       = regexp.MustCompile(`(?i)(^|;)\s*(COMMIT|END|CALL|DO)\b`)
-	rollsBack     = regexp.MustCompile(`(?i)(^|[;,])\s*(ROLLBACK|ABORT)\b`)
-	keptByBackend = regexp.MustCompile(`(?i)\b(set_config|current_setting|pg_backend_pid|pg_stat_activity)\b|` +
-		`(^|; )SET (LOCAL |SESSION )?"?\w+\.`)
-)
+var keptByBackend = regexp.MustCompile(`(?i)\b(set_config|current_setting|pg_backend_pid|pg_stat_activity)\b|` +
+	`(^|; )SET (LOCAL |SESSION )?"?\w+\.`)
 
 // ControlsTransaction reports whether a statement begins or ends one.
 func ControlsTransaction(text string) bool {
@@ -19,10 +16,30 @@ func ControlsTransaction(text string) bool {
 }
 
 // MayCommit reports whether a statement can commit. A procedure can, too.
-func MayCommit(text string) bool { return commits.MatchString(text) }
+func MayCommit(text string) bool { return hasVerb(text, ";", "COMMIT", "END", "CALL", "DO") }
 
 // MayRollBack reports whether the text of a request or of its reply names a rollback.
-func MayRollBack(text string) bool { return rollsBack.MatchString(text) }
+func MayRollBack(text string) bool { return hasVerb(text, ";,", "ROLLBACK", "ABORT") }
+
+// hasVerb reports whether one of the verbs is the first word of the text, or the first one after a separator. It runs for each
+// request of a search, where a regular expression would be slow.
+func hasVerb(text, separators string, verbs ...string) bool {
+	endsWord := func(r rune) bool { return r != '_' && !unicode.IsLetter(r) && !unicode.IsDigit(r) }
+	for {
+		word := strings.TrimSpace(text)
+		if end := strings.IndexFunc(word, endsWord); end >= 0 {
+			word = word[:end]
+		}
+		if slices.ContainsFunc(verbs, func(verb string) bool { return strings.EqualFold(verb, word) }) {
+			return true
+		}
+		separator := strings.IndexAny(text, separators)
+		if separator < 0 {
+			return false
+		}
+		text = text[separator+1:]
+	}
+}
 
 // NamesBackend reports whether a statement names what a reused Postgres backend keeps: its pid, or a custom setting.
 func NamesBackend(text string) bool { return keptByBackend.MatchString(text) }

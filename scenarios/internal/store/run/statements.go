@@ -27,6 +27,7 @@ type Statement struct {
 	FoundNothing   bool // or has changed nothing
 
 	sent callsite.Sent
+	sql  string
 }
 
 // loggedStatement is an event at a request of a call.
@@ -100,8 +101,16 @@ func (s *Statement) describe(o *model.Operation, detail string, stop *instance.S
 		s.sent.Text = MethodOf(o.Kind) + " " + strings.ReplaceAll(r.Text, o.Key.ID, "")
 		return
 	}
-	s.Table = request.WrittenTable(r.Text)
-	s.IsWrite = s.Table != "" || slices.Contains([]string{"INSERT", "UPDATE", "DELETE", "REPLACE", "MERGE"}, request.Verb(r.Text))
+	s.sql = r.Text
+}
+
+// findWrite reads the SQL. That is slow, and only the statements of a failure need it.
+func (s *Statement) findWrite() {
+	if s.sql == "" {
+		return
+	}
+	s.Table = request.WrittenTable(s.sql)
+	s.IsWrite = s.Table != "" || slices.Contains([]string{"INSERT", "UPDATE", "DELETE", "REPLACE", "MERGE"}, request.Verb(s.sql))
 }
 
 // MethodOf names the function of the store that a call of this kind runs.
@@ -141,6 +150,7 @@ func (l *Log) sortedStatements(ofOtherRun ...Statement) (statements []Statement)
 			e.Via = "" // it does not matter which connection of the pool has sent it
 		}
 		s := l.statements[i].Statement
+		s.findWrite()
 		s.Statement = checker.Statement{Operation: e.Delivery, Worker: e.Worker, Text: cmp.Or(s.Text, e.Line()), Source: lines[i]}
 		statements = append(statements, s)
 	}
