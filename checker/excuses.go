@@ -78,7 +78,8 @@ func excusesOfRun() []excuse {
 			"{seen} But it handled the message after {detail}, so its lease is longer than the test assumes; " +
 				"use scenarios.Lease for it in the test, or tell the kit with the option scenarios.HandlerLease"},
 		{model.EndedInRerun, nil, restsOnWait, inconclusive,
-			"{seen} But the same plan passed after that, so this machine may be too busy for a deadline in the handler"},
+			"{seen} But the same plan passed after that, so this machine may be too busy for a deadline in the handler; " +
+				"run fewer tests at once, for example with go test -p 1"},
 	}
 }
 

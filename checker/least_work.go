@@ -158,7 +158,7 @@ func (r *Report) sawDataShrink() []Shortfall {
 		return nil
 	}
 	return newShortfall("the server keeps an entry in %s for each message that the store has forgotten, so that grows for ever. "+
-		"If a job of yours removes them, call it in Prune", r.Scope.Grows)
+		"Delete those entries in Prune, or give them a TTL. If a job of yours removes them, call it in Prune", r.Scope.Grows)
 }
 
 func (r *Report) playedHandWritten() []Shortfall {

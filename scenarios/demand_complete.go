@@ -19,7 +19,7 @@ func noteCause(ctx context.Context, c *config.Config, r *checker.Report) {
 	switch {
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
 		note.Add(r, note.Cause, note.Add(r, note.Deadline, "the run ended at its deadline, so raise go test's -timeout"))
-	case c.CutsWork():
+	case c.CutsWork() && c.Complete: // otherwise the budget can be the cause, too
 		note.Add(r, note.Cause, "Only, Without or Classes cut the work")
 	}
 }

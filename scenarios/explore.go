@@ -138,7 +138,7 @@ func keepViolation(ctx context.Context, t target.Target, c *config.Config) (chec
 	witness := interference.Of(ctx)
 	machine := interference.Machine{Started: time.Now(), UsesSockets: t.Upstream != "" || t.Loop != nil}
 	first := &firstFailure{show: c.ShowFailure}
-	defer first.end()
+	defer first.dropUnshrunk()
 	r, err := goexit.Guard(ctx, func(ctx context.Context) (checker.Report, error) {
 		return runPlans(ctx, t, c, func(r checker.Report) {
 			if witness.BlamesMachine(machine, &r, nil) {

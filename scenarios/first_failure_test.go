@@ -16,7 +16,7 @@ func TestFailureShowsOnlyIfShrinkingIsSlow(t *testing.T) {
 			first.offer(&checker.Report{Scenario: "loop", Verdict: checker.Inconclusive})
 			first.offer(&checker.Report{Scenario: "loop", Verdict: checker.Inconclusive})
 			time.Sleep(shrinking)
-			first.end()
+			first.dropUnshrunk()
 			time.Sleep(2 * slowShrinking)
 			if len(shown) != want {
 				t.Errorf("after %v of shrinking the failure was shown %d times, want %d", shrinking, len(shown), want)

@@ -64,6 +64,10 @@ func SelfCheck(t *testing.T, h Harness, opts ...Option) {
 	switch {
 	case spoiled != "":
 		t.Fatal(secrets.Hide(spoiled))
+	case err != nil:
+		t.Fatal(secrets.Mask(err))
+	case len(result.Missed()) > 0:
+		t.Fatal(result)
 	}
 	t.Log(result)
 }

@@ -52,7 +52,7 @@ func next(e evidence) step {
 	case e.has(withTwoWorkers, failed):
 		return withdraw(note.OwnRemedy, sharedConnections)
 	case e.hasOverdueJob:
-		return withdraw(note.OwnRemedy, jobOverdueOnce).without(SpeedOnly)
+		return withdraw(note.ShortWait, jobOverdueOnce).without(SpeedOnly)
 	case e.took(Aged):
 		return withdraw(note.OnlyOnAgedData, onceWithAgedData).without(SpeedOnly | Aged)
 	case e.took(SpeedOnly):
@@ -142,6 +142,7 @@ func controlParallel(e evidence) step {
 // These texts follow the sentence that tells the violation.
 const (
 	onlyWithWarmWorkers = "That happened again with workers that had handled a message before, but not again with new workers. " +
+		"Read its steps, because this may be a rare bug. " +
 		"Does it need a fast job, or something that a worker keeps from earlier messages?"
 	sharedConnections = "But the workers use each other's connections, so the crash of one hits all; " +
 		"keep them in the function that opens the handler, and not in a variable of the package"

@@ -70,7 +70,7 @@ func (s *Series) playSchedules(ctx context.Context) (failed *Outcome, err error)
 	schedules.Excluded = activity.Of(ctx).StartTime
 	began := time.Now()
 	s.report.Search, err = schedules.Run(ctx)
-	s.report.Notes = slices.Concat(s.report.Notes, search.Notes())
+	s.report.Notes = slices.Concat(s.report.Notes, search.Notes(s.report.Search))
 	s.searchTime += time.Since(began)
 	switch {
 	case failed != nil:

@@ -28,6 +28,7 @@ const OwnRemedy Kind = ""
 const (
 	Deadline          Kind = "deadline"
 	ShortBudget       Kind = "short budget"
+	ShortWait         Kind = "short wait"
 	BusyMachine       Kind = "busy machine"
 	OnePlan           Kind = "one plan"
 	UnsteadyRequests  Kind = "unsteady requests"
@@ -50,6 +51,7 @@ func Remedy(kind Kind) string {
 	return map[Kind]string{
 		Deadline:    "Raise go test -timeout.",
 		ShortBudget: "Raise Budget.",
+		ShortWait:   "Set DeferredWork to the longest time that a job needs.",
 		BusyMachine: "Run fewer tests at once, for example with go test -p 1.",
 		OnePlan:     "Unset EFFECTONCE_PLAN to run the whole test.",
 		UnsteadyRequests: "Turn off caches and random choices in the test, so that equal deliveries send equal requests. " +

@@ -202,9 +202,12 @@ func (s *Search) race(ctx context.Context, result *checker.Search, starts []expl
 	return err
 }
 
-// Notes has the kind of each reason that a search can give for its end.
-func Notes() []checker.Note {
-	return []checker.Note{
+// Notes has the kind of each reason that a search has given for its end.
+func Notes(s *checker.Search) []checker.Note {
+	if s == nil {
+		return nil
+	}
+	reasons := []checker.Note{
 		note.New(checker.WorkMissing, timeIsOver),
 		note.New(note.OtherClient, notInterleaved),
 		note.New(note.UnsteadyRequests, differs),
@@ -212,6 +215,7 @@ func Notes() []checker.Note {
 		note.New(note.BackgroundWork, background),
 		note.New(note.BackgroundWork, endless),
 	}
+	return slices.DeleteFunc(reasons, func(n checker.Note) bool { return n.Text != s.Why && n.Text != s.WhyNotFaultless })
 }
 
 // Gap says what a report has to list as not checked; empty: the search has completed one preemption and one fault.

@@ -11,12 +11,8 @@ import (
 
 // Remedies has a line for each remedy of a partial result that its sentences do not name themselves. Each line begins with indent.
 func Remedies(r *checker.Report, c *config.Config, indent string) string {
-	// Any other run has ended early, so its shortfalls are only a consequence.
-	if r.Verdict != checker.Pass && note.Texts(r, note.Demanded) == nil {
-		return ""
-	}
 	var lines []string
-	for _, s := range r.Shortfalls {
+	for _, s := range shownShortfalls(r) {
 		remedy := note.Remedy(s.Kind)
 		if s.Kind == checker.WorkMissing {
 			remedy = remedyForMissingWork(r, c)
@@ -26,6 +22,17 @@ func Remedies(r *checker.Report, c *config.Config, indent string) string {
 		}
 	}
 	return strings.Join(lines, "")
+}
+
+// shownShortfalls returns those that the text of the result has.
+func shownShortfalls(r *checker.Report) []checker.Shortfall {
+	switch {
+	case note.Texts(r, note.Demanded) != nil:
+		return r.Shortfalls
+	case r.Verdict == checker.Pass && len(r.Shortfalls) > 0:
+		return []checker.Shortfall{mainShortfall(r)}
+	}
+	return nil // the run has ended early, so its shortfalls are only a consequence
 }
 
 // remedyForMissingWork names only the settings that this test lacks.

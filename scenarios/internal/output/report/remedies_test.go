@@ -23,7 +23,7 @@ func TestRemedyIsOneThatTheTestLacks(t *testing.T) {
 	}{
 		"partial": {
 			onlyStepped,
-			"partial: Only, Without or Classes cut the work; ",
+			"hand-written plans did not run",
 			"what to do: Run the test with scenarios.Complete(), which takes the time that the work needs, and without Only, Without and Classes.\n",
 		},
 		"demanded": {
@@ -61,7 +61,7 @@ func TestDeadlineIsTheOnlyCause(t *testing.T) {
 
 func TestRemedyFollowsKindAndNotWords(t *testing.T) {
 	r := checker.Report{Verdict: checker.Pass, Scenario: "relay", Scope: &checker.Scope{}, RandomPlans: map[string]int{"concurrent": 20}}
-	r.Doubts = []string{`the effect "did not run" names its own remedy`, note.Add(&r, note.SharedExpiry, "in any words")}
+	r.Doubts = []string{note.Add(&r, note.SharedExpiry, `the effect "did not run"`), note.Add(&r, note.BusyMachine, "only on the page")}
 	r.Assess()
 	if got := report.Remedies(&r, &config.Config{}, "  "); got != "  what to do: Give each record its own TTL.\n" {
 		t.Error(got)

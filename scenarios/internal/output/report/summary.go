@@ -57,24 +57,23 @@ func headline(r *checker.Report) string {
 // searchBound is how a shortfall names a bound of the search.
 var searchBound = regexp.MustCompile(` \d+ preemptions?, \d+ faults?`)
 
-// whyPartial names one reason why the pass is partial. It prefers a shortfall that a longer run would still have.
+// whyPartial names one reason why the pass is partial.
 func whyPartial(r *checker.Report) []string {
 	if len(r.Shortfalls) == 0 {
 		return nil
 	}
-	line := "partial: "
-	shown := slices.IndexFunc(r.Shortfalls, func(s checker.Shortfall) bool { return s.Kind != checker.WorkMissing })
-	if shown < 0 {
-		shown = 0
-		for _, cause := range note.Texts(r, note.Cause) {
-			line += cause + "; "
-		}
-	}
-	line += searchBound.ReplaceAllString(r.Shortfalls[shown].What, "")
+	reasons := append(note.Texts(r, note.Cause), searchBound.ReplaceAllString(mainShortfall(r).What, ""))
+	line := "partial: " + strings.Join(reasons, "; ")
 	if more := len(r.Shortfalls) - 1; more > 0 {
 		line += fmt.Sprintf("; the page has %d more", more)
 	}
 	return []string{line}
+}
+
+// mainShortfall prefers one that a longer run would still have.
+func mainShortfall(r *checker.Report) checker.Shortfall {
+	lasting := slices.IndexFunc(r.Shortfalls, func(s checker.Shortfall) bool { return s.Kind != checker.WorkMissing })
+	return r.Shortfalls[max(lasting, 0)]
 }
 
 // caveats are the observations and gaps that narrow what a pass seems to prove.

@@ -113,6 +113,7 @@ func (g *Campaign) inDoubt(t *Totals, f diagnose.Failure, doubt string) finding 
 // reportWithoutAgeing repeats the run in real time, which needs a store with a short lease. If its TTL is long, the pass is partial.
 func (g *Campaign) reportWithoutAgeing(ctx context.Context, doubt string) (checker.Report, error) {
 	again := g.with(g.Target.WithoutAgeing())
+	again.Found = g.Found
 	again.gaps = append(slices.Clip(again.gaps), "ageing, because "+doubt)
 	total, err := again.Run(ctx)
 	if err != nil {

@@ -25,6 +25,9 @@ func (g *Campaign) failsForBlockedMessage() bool {
 	if p.Contract.Accepts(model.CrashBlocksMessage) || c.StopsAtFirst || g.spoiled {
 		return false
 	}
+	if c.Plan != "" { // a replay may lack the variables of the run that has printed its plan
+		return p.BlocksForEver() || p.FixedLease >= p.Contract.Window
+	}
 	if p.BlocksForEver() {
 		return c.HasTier(plan.Chaos) && c.HasClass(plan.ClassWorkerCrash)
 	}

@@ -46,8 +46,12 @@ func (g *Campaign) report(t *Totals) checker.Report {
 	r.Capabilities, r.Missing = g.Target.OptionalInterfaces(&g.found)
 	r.Gaps = slices.Concat(g.gaps, t.gaps)
 	r.Doubts = t.doubts
-	r.Notes = slices.Concat(g.notes, t.notes, search.Notes())
-	note.Add(&r, checker.WorkMissing, timeIsOver)
+	r.Notes = slices.Concat(g.notes, t.notes, search.Notes(t.search))
+	pairsLackedTime := t.lockstep != nil && t.lockstep.Why == timeIsOver
+	overtakingsLackedTime := t.overtakings != nil && t.overtakings.Why == timeIsOver
+	if pairsLackedTime || overtakingsLackedTime {
+		note.Add(&r, checker.WorkMissing, timeIsOver)
+	}
 	r.Search = t.search
 	r.Observed = t.observed
 	if t.search != nil && search.Gap(t.search) != "" {

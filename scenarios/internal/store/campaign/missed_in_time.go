@@ -61,7 +61,11 @@ func (g *Campaign) tooLittle(t *Totals) string {
 		return "the run ended because of go test's -timeout, so raise that; " + text
 	}
 	if timeout.MachineIsBusy() && !g.Config.IdleMachine && g.Config.Plans == 0 {
-		return text + "; this machine is busy with other work: run the test again when it is idle, or with a larger EFFECTONCE_BUDGET"
+		setting := "EFFECTONCE_BUDGET"
+		if g.Config.Duration > 0 {
+			setting = "EFFECTONCE_DURATION"
+		}
+		return text + "; this machine is busy with other work: run the test again when it is idle, or with a larger " + setting
 	}
 	return text + "; " + g.sufficient(m.budget)
 }

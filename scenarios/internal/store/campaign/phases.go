@@ -15,7 +15,7 @@ type phase struct {
 	run     phaseFunc
 }
 
-// phaseFunc starts no plan after until. It returns a failedPlan if a plan does not pass.
+// phaseFunc ends at until, apart from the few plans that a phase always runs. It returns a failedPlan if a plan does not pass.
 type phaseFunc func(ctx context.Context, total *Totals, until time.Time) error
 
 type phaseName string
@@ -36,7 +36,7 @@ const (
 	chaos            phaseName = "chaos"              // a fifth as many, and one for each class even if the time is over
 	serverChaos      phaseName = "server faults"      // the same for the classes that break the server, with fewer plans
 	lockstep         phaseName = "the lockstep"       // each pair and overtaking, until it has overlapped often enough
-	topUp            phaseName = "the least work"     // random plans, until the pass is complete or they stop helping
+	topUp            phaseName = "the top-up"         // random plans, until the pass is complete or they stop helping
 )
 
 // phases is a store's whole test, in order. The first round runs once, and the further one while needsFurtherRound says so.

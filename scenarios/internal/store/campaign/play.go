@@ -125,7 +125,8 @@ func execute(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan, o playOption
 // checkGuarantees takes a pass back if a message did not have exactly the one effect that its mode guarantees. No answer was wrong
 // then, so a person has to look at it.
 func (g *Campaign) checkGuarantees(played *diagnose.Played) {
-	profile, p, j := g.Planner.Profile, played.Plan, &played.Judgement
+	profile := g.Planner.Profile
+	p, j := played.Plan, &played.Judgement
 	for i, k := range p.Keys {
 		mode, e := p.Chaos.EffectModes[i], j.ByKey[k]
 		isOnce := e.Once > 0 && e.More == 0

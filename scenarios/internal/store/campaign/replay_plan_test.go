@@ -5,9 +5,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 )
 
@@ -44,4 +46,30 @@ func TestInconclusivePlanFailsAgain(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Only a run that demands a complete pass fails for such a lease. That demand can come from a variable, which the replay lacks.
+func TestLeaseOfWholeWindowFailsAgain(t *testing.T) {
+	h := scenarios.InMemory(func() scenarios.Store {
+		var mu sync.Mutex
+		ends := map[string]time.Time{}
+		const ttl = 24 * time.Hour
+		return scenarios.ByKey{Lease: ttl, TTL: ttl,
+			Begin: func(_ context.Context, c scenarios.Call) (bool, error) {
+				mu.Lock()
+				defer mu.Unlock()
+				if c.Now().Before(ends[c.Key()]) {
+					return false, nil
+				}
+				ends[c.Key()] = c.Now().Add(ttl)
+				return true, nil
+			},
+			Complete: func(context.Context, scenarios.Call) error { return nil },
+		}
+	})
+	r, err := testharness.Run(t, h, scenarios.Complete(), func(c *config.Config) { c.FailFast = true })
+	if err != nil || r.Verdict != checker.Inconclusive {
+		t.Fatalf("%v\n%s", err, r.Explain())
+	}
+	testharness.WantSameFailure(t, h, &r)
 }

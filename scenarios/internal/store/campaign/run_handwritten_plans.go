@@ -78,7 +78,7 @@ func (g *Campaign) runCase(ctx context.Context, b *sandbox.Sandbox, total *Total
 		queue.Pass(i, played.Result.Traffic, time.Since(started))
 		return nil
 	case g.metPause(played): // a later plan may force what chance has shown
-		total.notReproduced.CompareAndSwap(nil, played)
+		total.failedOnce(i, played)
 		b.Discard()
 		return nil
 	case len(b.Passed()) > 0 && !g.spoiled:

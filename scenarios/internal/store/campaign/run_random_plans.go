@@ -58,7 +58,7 @@ func (g *Campaign) runRandomPlan(ctx context.Context, b *sandbox.Sandbox, total 
 	}
 	failure, reproduced := g.reproduce(ctx, b, played)
 	if !reproduced {
-		total.notReproduced.CompareAndSwap(nil, failure)
+		total.failedOnce(number, failure)
 		return nil
 	}
 	return failedPlan{failure}

@@ -68,7 +68,8 @@ func (t *tally) AddHandwritten(played *diagnose.Played) {
 
 // AddChaos counts a plan of the chaos tier.
 func (t *tally) AddChaos(played *diagnose.Played) {
-	p, r, j := played.Plan, played.Result, &played.Judgement
+	p := played.Plan
+	r, j := played.Result, &played.Judgement
 	t.distinct[p.Hash()] = p.Tier
 	t.Counts.Add(j.Counts)
 	t.noteFailedEffect(r.History)

@@ -103,7 +103,7 @@ func (t timing) limitOf(p phaseName, spent timeSpent) time.Duration {
 		return forChaos
 	case serverChaos:
 		return forChaos*3/2 - spent.on(chaos)
-	case lockstep, topUp:
+	case lockstep, topUp: // the lockstep gets it twice: for its pairs, and for its overtakings
 		return t.limitOfLeastWork(p, spent)
 	}
 	return config.Uncapped // the other phases have only a few plans

@@ -1,9 +1,9 @@
 package campaign
 
 import (
+	"maps"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/output/keptplan"
@@ -27,7 +27,7 @@ type Totals struct {
 	observed      []string
 	missed        missed
 	failure       *diagnose.Failure
-	notReproduced atomic.Pointer[diagnose.Failure] // it failed once, and not when it ran again
+	notReproduced map[int]*diagnose.Failure // by number: these plans failed once, and not when they ran again
 	keptFiles     []keptplan.File
 }
 
@@ -39,7 +39,11 @@ type drawn struct {
 }
 
 func newTotals() *Totals {
-	return &Totals{tally: newTally(), drawn: drawn{random: map[plan.Tier]int{}, extra: map[plan.FaultClass]int{}}}
+	return &Totals{
+		tally:         newTally(),
+		drawn:         drawn{random: map[plan.Tier]int{}, extra: map[plan.FaultClass]int{}},
+		notReproduced: map[int]*diagnose.Failure{},
+	}
 }
 
 // Failure returns the first plan that did not pass; nil: every plan passed.
@@ -62,12 +66,20 @@ func (t *Totals) addGap(gap string) {
 	}
 }
 
-// orNotReproduced ends a phase with the failure that did not repeat, unless the phase has found a better one.
+// failedOnce keeps a failure that did not repeat, while the phase looks for a better one.
+func (t *Totals) failedOnce(number int, f *diagnose.Failure) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.notReproduced[number] = f
+}
+
+// orNotReproduced ends a phase that has found no better one with the earliest such failure.
 func (t *Totals) orNotReproduced(err error) error {
-	if once := t.notReproduced.Load(); once != nil && failureIn(err) == nil {
-		return failedPlan{once}
+	if len(t.notReproduced) == 0 || failureIn(err) != nil {
+		return err
 	}
-	return err
+	earliest := slices.Min(slices.Collect(maps.Keys(t.notReproduced)))
+	return failedPlan{t.notReproduced[earliest]}
 }
 
 // failedByLuck is false for a kept plan, because its user wants to see that very plan.
