@@ -44,7 +44,7 @@ func (r *result) coverage(shown []row) string {
 	table(&b, shown)
 	section(&b, "What a complete pass still needs", r.each((*row).shortfallLines))
 	if slices.ContainsFunc(r.rows, needsRemedy) {
-		b.WriteString("\nWith `go test -v`, each partial or inconclusive test prints what to do. `scenarios/manual/remedies.md` in the kit has the same remedies.\n")
+		b.WriteString("\nWith `go test -v`, each partial or inconclusive test prints what to do.\n")
 	}
 	section(&b, "Situations that no plan reached", r.each((*row).missedSituationLines))
 	section(&b, "Accepted risks", r.each((*row).acceptedRiskLines))
