@@ -47,8 +47,7 @@ type Scope struct {
 
 // Shortfall is a part of the least work that a run has not done.
 type Shortfall struct {
-	What string   `json:"what"`
-	Kind NoteKind `json:"-"`
+	What string `json:"what"`
 	// Tier and FaultClass say which random plans would help, if any. Missing is how many plans, messages or hits are lacking.
 	Tier       string `json:"tier,omitempty"`
 	FaultClass string `json:"class,omitempty"`
@@ -105,11 +104,7 @@ func (r *Report) Assess() {
 }
 
 func newShortfall(format string, args ...any) []Shortfall {
-	return shortfallOf("", format, args...)
-}
-
-func shortfallOf(kind NoteKind, format string, args ...any) []Shortfall {
-	return []Shortfall{{What: fmt.Sprintf(format, args...), Kind: kind}}
+	return []Shortfall{{What: fmt.Sprintf(format, args...)}}
 }
 
 // decidedLateOwners requires that the test says whether a late owner may complete a message. That is unnecessary if the store
@@ -165,9 +160,9 @@ func (r *Report) playedHandWritten() []Shortfall {
 	open := slices.DeleteFunc(slices.Clone(r.Scope.HandWritten), func(name string) bool { return slices.Contains(r.HandWritten, name) })
 	switch {
 	case len(open) > 0:
-		return shortfallOf(WorkMissing, "%d of %d hand-written plans did not run, such as %q", len(open), len(r.Scope.HandWritten), open[0])
+		return r.shortfallOf(WorkMissing, "%d of %d hand-written plans did not run, such as %q", len(open), len(r.Scope.HandWritten), open[0])
 	case r.Scope.Shortened:
-		return shortfallOf(WorkMissing, "the hand-written plans with many messages were shortened, because the store is slow")
+		return r.shortfallOf(WorkMissing, "the hand-written plans with many messages were shortened, because the store is slow")
 	}
 	return nil
 }
@@ -176,15 +171,15 @@ func (r *Report) searched(search string, least SearchBound) []Shortfall {
 	s := r.Search
 	switch {
 	case s == nil:
-		return shortfallOf(WorkMissing, "%s did not run", search)
+		return r.shortfallOf(WorkMissing, "%s did not run", search)
 	case s.wasSkipped():
-		return shortfallOf(r.kindOf(s.Why), "schedules not searched, because %s", s.Why)
+		return r.shortfallOf(r.kindOf(s.Why), "schedules not searched, because %s", s.Why)
 	case !s.Completed.covers(least) && !s.Main.covers(least) && !s.Faultless.covers(least):
 		why := s.Why
 		if least.Faults == 0 && s.WhyNotFaultless != "" {
 			why = s.WhyNotFaultless
 		}
-		return shortfallOf(r.kindOf(why), "%s did not complete %s, because %s", search, least.limits(), why)
+		return r.shortfallOf(r.kindOf(why), "%s did not complete %s, because %s", search, least.limits(), why)
 	}
 	return nil
 }
@@ -193,9 +188,9 @@ func (r *Report) overlapped(least int) []Shortfall {
 	l := r.Lockstep
 	switch {
 	case l == nil:
-		return shortfallOf(WorkMissing, "no pair of calls raced in lockstep")
+		return r.shortfallOf(WorkMissing, "no pair of calls raced in lockstep")
 	case l.Least < least:
-		return shortfallOf(r.kindOf(l.Why), "a pair of calls overlapped only %d of %d times inside the store, because %s", l.Least, least, l.Why)
+		return r.shortfallOf(r.kindOf(l.Why), "a pair of calls overlapped only %d of %d times inside the store, because %s", l.Least, least, l.Why)
 	}
 	return nil
 }
@@ -206,7 +201,7 @@ func (r *Report) ranRandomPlans(tier string, least int) []Shortfall {
 		return nil
 	}
 	what := fmt.Sprintf("only %d of %d distinct random plans of the %s tier ran", ran, least, tier)
-	return []Shortfall{{What: what, Kind: WorkMissing, Tier: tier, Missing: least - ran}}
+	return []Shortfall{{What: what, Tier: tier, Missing: least - ran}}
 }
 
 // reachedSituations has one shortfall for each tier.
@@ -224,7 +219,7 @@ func (r *Report) reachedSituations() (shortfalls []Shortfall) {
 		if len(names) > 1 {
 			what += fmt.Sprintf(" and %d more situations", len(names)-1)
 		}
-		shortfalls = append(shortfalls, Shortfall{What: what, Kind: WorkMissing, Tier: tier, Missing: len(names)})
+		shortfalls = append(shortfalls, Shortfall{What: what, Tier: tier, Missing: len(names)})
 	}
 	return shortfalls
 }
@@ -240,7 +235,7 @@ func (r *Report) met(class string) bool {
 func (r *Report) metFaults() (shortfalls []Shortfall) {
 	for _, class := range r.Scope.FaultClasses {
 		if !r.met(class) {
-			shortfalls = append(shortfalls, Shortfall{What: "no fault of the class " + class + " happened", Kind: WorkMissing, Tier: "chaos", FaultClass: class, Missing: 1})
+			shortfalls = append(shortfalls, Shortfall{What: "no fault of the class " + class + " happened", Tier: "chaos", FaultClass: class, Missing: 1})
 		}
 	}
 	return shortfalls
@@ -263,7 +258,7 @@ func (r *Report) keptGuarantees(loaded []string, everyCell bool) (shortfalls []S
 		}
 		if c.Once < EnoughMessages {
 			what := fmt.Sprintf("only %d of %d messages had their effect under the class %s", c.Once, EnoughMessages, class)
-			shortfalls = append(shortfalls, Shortfall{What: what, Kind: WorkMissing, Tier: "chaos", FaultClass: class, Missing: EnoughMessages - c.Once})
+			shortfalls = append(shortfalls, Shortfall{What: what, Tier: "chaos", FaultClass: class, Missing: EnoughMessages - c.Once})
 		}
 	}
 	return shortfalls
@@ -275,5 +270,5 @@ func (r *Report) hitByToxics() []Shortfall {
 		return nil
 	}
 	what := fmt.Sprintf("these network faults hit no request: %v", idle)
-	return []Shortfall{{What: what, Kind: WorkMissing, Tier: "chaos", FaultClass: "network", Missing: len(idle)}}
+	return []Shortfall{{What: what, Tier: "chaos", FaultClass: "network", Missing: len(idle)}}
 }

@@ -20,7 +20,7 @@ func leastWorkOfScenes(r *Report) [][]Shortfall {
 
 func (r *Report) leftNoDoubt() (shortfalls []Shortfall) {
 	for _, doubt := range r.Doubts {
-		shortfalls = append(shortfalls, Shortfall{What: doubt, Kind: r.kindOf(doubt)})
+		shortfalls = append(shortfalls, Shortfall{What: doubt})
 	}
 	return shortfalls
 }
@@ -34,5 +34,5 @@ func (r *Report) playedScenes() []Shortfall {
 	if len(open) == 0 {
 		return nil
 	}
-	return shortfallOf(WorkMissing, "%d of %d scenes did not run, such as %q", len(open), len(r.Scope.HandWritten), open[0])
+	return r.shortfallOf(WorkMissing, "%d of %d scenes did not run, such as %q", len(open), len(r.Scope.HandWritten), open[0])
 }

@@ -1,5 +1,7 @@
 package checker
 
+import "slices"
+
 // Note is a sentence of a running test with its kind. The kit chooses by the kind what to print, and which remedy. report.json has
 // only the sentences, in fields such as [Report.Doubts].
 type Note struct {
@@ -15,6 +17,23 @@ type NoteKind string
 
 // WorkMissing is the kind of a shortfall that more time, or more tiers, would remove.
 const WorkMissing NoteKind = "work missing"
+
+// KindOf returns the kind of one of the report's shortfalls.
+func (r *Report) KindOf(s Shortfall) NoteKind {
+	if s.Tier != "" {
+		return WorkMissing
+	}
+	return r.kindOf(s.What)
+}
+
+// shortfallOf keeps the kind out of the Shortfall, so that a stored one equals that of its run.
+func (r *Report) shortfallOf(kind NoteKind, format string, args ...any) []Shortfall {
+	shortfalls := newShortfall(format, args...)
+	if n := (Note{Kind: kind, Text: shortfalls[0].What}); !slices.Contains(r.Notes, n) {
+		r.Notes = append(slices.Clip(r.Notes), n)
+	}
+	return shortfalls
+}
 
 // kindOf returns the kind that a sentence of the report got where it was made.
 func (r *Report) kindOf(sentence string) NoteKind {

@@ -29,5 +29,5 @@ func (r *Report) racedOvertakings() []Shortfall {
 	if r.Overtakings == nil || r.Overtakings.Why == "" {
 		return nil
 	}
-	return shortfallOf(r.kindOf(r.Overtakings.Why), "some races with a rival's whole delivery did not run, because %s", r.Overtakings.Why)
+	return r.shortfallOf(r.kindOf(r.Overtakings.Why), "some races with a rival's whole delivery did not run, because %s", r.Overtakings.Why)
 }

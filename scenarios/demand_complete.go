@@ -13,7 +13,7 @@ import (
 
 // noteCause names the reason outside the run for which work is missing.
 func noteCause(ctx context.Context, c *config.Config, r *checker.Report) {
-	if !slices.ContainsFunc(r.Shortfalls, func(s checker.Shortfall) bool { return s.Kind == checker.WorkMissing }) {
+	if !slices.ContainsFunc(r.Shortfalls, func(s checker.Shortfall) bool { return r.KindOf(s) == checker.WorkMissing }) {
 		return
 	}
 	switch {
@@ -44,7 +44,7 @@ func demandComplete(c *config.Config, r *checker.Report) {
 	}
 	cause := note.Texts(r, note.Cause)
 	for _, s := range r.Shortfalls {
-		if s.Kind != checker.WorkMissing || cause == nil { // the cause stands for all of the missing work
+		if r.KindOf(s) != checker.WorkMissing || cause == nil { // the cause stands for all of the missing work
 			parts = append(parts, s.What)
 		}
 	}

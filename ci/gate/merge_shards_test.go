@@ -94,6 +94,9 @@ func TestAllShardsEqualOneRun(t *testing.T) {
 				t.Errorf("%s: %s; %+v and %+v", one.Verdict, one.Limit, one.Counts, all.Counts)
 			}
 			for field := range reflect.TypeFor[checker.Report]().Fields() {
+				if field.Name == "Notes" { // no file has them
+					continue
+				}
 				a, b := reflect.ValueOf(one).FieldByIndex(field.Index).Interface(), reflect.ValueOf(all).FieldByIndex(field.Index).Interface()
 				if !slices.Contains(c.without, field.Name) && !reflect.DeepEqual(a, b) {
 					t.Errorf("%s: one run has\n%+v\nand the sum of all shards\n%+v", field.Name, a, b)

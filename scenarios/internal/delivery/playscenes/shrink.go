@@ -86,7 +86,7 @@ func (s *Series) Replay(ctx context.Context) (checker.Report, error) {
 	}
 	r := s.pass()
 	r.Replay = fmt.Sprintf("0 of %d", times)
-	r.Completeness, r.Shortfalls = checker.Partial, []checker.Shortfall{{What: "only the plan of EFFECTONCE_PLAN ran", Kind: note.OnePlan}}
+	r.Completeness, r.Shortfalls = checker.Partial, []checker.Shortfall{{What: note.Add(&r, note.OnePlan, "only the plan of EFFECTONCE_PLAN ran")}}
 	return r, nil
 }
 

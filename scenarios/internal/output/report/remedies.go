@@ -13,8 +13,8 @@ import (
 func Remedies(r *checker.Report, c *config.Config, indent string) string {
 	var lines []string
 	for _, s := range shownShortfalls(r) {
-		remedy := note.Remedy(s.Kind)
-		if s.Kind == checker.WorkMissing {
+		remedy := note.Remedy(r.KindOf(s))
+		if r.KindOf(s) == checker.WorkMissing {
 			remedy = remedyForMissingWork(r, c)
 		}
 		if line := indent + "what to do: " + remedy + "\n"; remedy != "" && !slices.Contains(lines, line) {

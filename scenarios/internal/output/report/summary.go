@@ -72,7 +72,7 @@ func whyPartial(r *checker.Report) []string {
 
 // mainShortfall prefers one that a longer run would still have.
 func mainShortfall(r *checker.Report) checker.Shortfall {
-	lasting := slices.IndexFunc(r.Shortfalls, func(s checker.Shortfall) bool { return s.Kind != checker.WorkMissing })
+	lasting := slices.IndexFunc(r.Shortfalls, func(s checker.Shortfall) bool { return r.KindOf(s) != checker.WorkMissing })
 	return r.Shortfalls[max(lasting, 0)]
 }
 

@@ -51,7 +51,7 @@ func TestSummaryDoesNotGrowWithGaps(t *testing.T) {
 		r.Scenario, r.Completeness, r.Counts.Takeovers = scenario, checker.Partial, 1
 		for i := range 30 {
 			r.Gaps = append(r.Gaps, fmt.Sprint("gap ", i))
-			r.Shortfalls = append(r.Shortfalls, checker.Shortfall{What: "too few plans", Kind: checker.WorkMissing, Tier: "concurrent"})
+			r.Shortfalls = append(r.Shortfalls, checker.Shortfall{What: "too few plans", Tier: "concurrent"})
 		}
 		r.Shortfalls = append(r.Shortfalls, checker.Shortfall{What: "a doubt\nof two lines"})
 		for _, risk := range model.Risks() {

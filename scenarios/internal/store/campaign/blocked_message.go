@@ -138,6 +138,7 @@ func (g *Campaign) withBlockedMessage(r checker.Report, t *Totals) checker.Repor
 		r.OnlyMissed = false
 		r.Limit = g.blocked.Judgement.Limit
 		r.Plan = found.Plan
+		r.Scenario = string(g.blocked.Plan.Tier)
 	} else {
 		found.Steps = "INCONCLUSIVE (not a violation): " + g.blocked.Judgement.Limit + "\n\n" + found.Steps
 		if r.Findings == nil {

@@ -79,7 +79,7 @@ func (g *Campaign) reportOnePlan(t *Totals, f *diagnose.Failure) checker.Report 
 	report.Matrix = slices.DeleteFunc(report.Matrix, func(c checker.MatrixCell) bool { return c.Plans == 0 })
 	if report.Completeness != "" {
 		report.Scope = nil
-		report.Shortfalls = []checker.Shortfall{{What: "only the plan of EFFECTONCE_PLAN ran", Kind: note.OnePlan}}
+		report.Shortfalls = []checker.Shortfall{{What: note.Add(&report, note.OnePlan, "only the plan of EFFECTONCE_PLAN ran")}}
 	}
 	return report
 }
