@@ -20,13 +20,14 @@ import (
 // with [Prefix] and its client has the namespace as its name.
 
 // NewClient returns a client with the settings that a dedup store needs: no retries, deadlines of contexts honoured,
-// and the namespace as the client name, if the server allows CLIENT SETNAME. The caller must close it. NewClient does
-// not connect yet, and ignores Options.Partitions.
+// and the namespace as the client name. The caller must close it. NewClient does not connect yet, and ignores
+// Options.Partitions. If the server blocks CLIENT, use [Open], or clear ClientName in the client's options before its first command.
 func NewClient(url string, o Options) (*goredis.Client, error) {
 	settings, err := settingsFor(url, o)
 	if err != nil {
 		return nil, fmt.Errorf("redis: client: %w", err)
 	}
+	settings.ClientName = o.Namespace
 	return goredis.NewClient(settings), nil
 }
 

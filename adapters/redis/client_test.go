@@ -20,8 +20,8 @@ func TestNewClientSettings(t *testing.T) {
 	if err := CheckClient(client); err != nil {
 		t.Error(err)
 	}
-	if o := client.Options(); o.PoolSize != 3 || !o.ContextTimeoutEnabled {
-		t.Errorf("pool of %d, context honoured %v", o.PoolSize, o.ContextTimeoutEnabled)
+	if o := client.Options(); o.ClientName != "n" || o.PoolSize != 3 || !o.ContextTimeoutEnabled {
+		t.Errorf("name %q, pool of %d, context honoured %v", o.ClientName, o.PoolSize, o.ContextTimeoutEnabled)
 	}
 	if _, err := NewClient("redis://host?max_retries=2", Options{Namespace: "n"}); !errors.Is(err, ErrRetries) {
 		t.Errorf("%v, want ErrRetries", err)

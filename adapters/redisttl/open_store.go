@@ -95,6 +95,7 @@ func Open(ctx context.Context, url string, o Options) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("redisttl: open: %w", err)
 	}
+	client.Options().ClientName = "" // its OnConnect sets the name, too, and allows for a server that blocks CLIENT
 	s, err := New(client, o)
 	if err == nil {
 		s.owned = true
