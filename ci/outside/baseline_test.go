@@ -22,7 +22,9 @@ func TestBaselineOfEachReleaseStaysGreen(t *testing.T) {
 			s, _ := p.checkOut(t)
 			s.mustBuild("cp go.mod old.mod && cp go.sum old.sum")
 			s.mustBuild("go mod edit -replace 'github.com/effectonce/effectonce=" + treeOf(t, p.release) + "' old.mod")
-			s.mustBuild(defaults + "EFFECTONCE_OUT=$PWD/before" + test + "-mod=mod -modfile=old.mod .")
+			// Behind a replace, the kit sees the version that go.mod requires only under -trimpath.
+			s.mustBuild("go mod edit -require github.com/effectonce/effectonce@v0.0.0-" + p.release + " old.mod")
+			s.mustBuild(defaults + "EFFECTONCE_OUT=$PWD/before" + test + "-trimpath -mod=mod -modfile=old.mod .")
 			s.mustBuild(defaults + "EFFECTONCE_OUT=$PWD/after" + test + ".")
 			s.expect("go tool gate -baseline before -fail-if-worse after", 0, "because another version of the kit ran")
 		})

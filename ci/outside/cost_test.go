@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,12 +21,13 @@ func BenchmarkListings(b *testing.B) {
 		b.Fatal(err)
 	}
 	for _, p := range []program{
-		{name: "stores", listings: "dedup", files: []string{"ci/outside/testdata/userstore/*.go"}},
+		{name: "stores", listings: "dedup", files: []string{"ci/outside/testdata/userstore/*.go"}, wrong: "TestLock"},
 		{name: "handlers", listings: "orders"},
 		{name: "relay", module: "ci/outside/testdata/outbox"},
 	} {
 		b.Run(p.name, func(b *testing.B) {
 			files, tests := p.filesIn(b, tree)
+			tests = slices.DeleteFunc(tests, func(test string) bool { return test == "TestStream" }) // a job worker takes many minutes
 			before, after := buildAgainst(b, tree, files), buildAgainst(b, today, files)
 			for _, test := range tests {
 				b.Run(test+"/"+release, func(b *testing.B) { measureTest(b, before, test) })

@@ -78,6 +78,19 @@ func programs() []program {
 		tutorial("fdc246f7"),
 		storeDesigns("fdc246f7"),
 		serviceInPython("fdc246f7", "scenarios/manual/process.md"),
+
+		// The tests in its four modules are those of fdc246f7. The sample has its new listings.
+		{release: "57d6024a", name: "readme", listings: "orders", plans: 8, sample: []string{"TestOrders"}, gate: true},
+		{release: "57d6024a", name: "stores", listings: "dedup", files: stores, wrong: "TestLock", plans: 100, sample: []string{"TestOwnClock"},
+			commands: []string{
+				"go tool gate -complete -forbid-skips -require TestOwnClock runs",
+				"EFFECTONCE_OUT=wrong go test -count=1 -run '^TestLock$' . | grep 'violated invariant StaleClaimRefused'",
+			}},
+		{release: "57d6024a", name: "guides", listings: "dedup", files: stores, wrong: "TestLock", plans: 4, sample: []string{"TestMiddleware", "TestStream"},
+			settings: []string{"EFFECTONCE_ONLY=handwritten"}},
+		{release: "57d6024a", name: "template", files: template, plans: 100},
+		tutorial("57d6024a"),
+		serviceInPython("57d6024a", "scenarios/manual/process.md"),
 	}
 }
 
