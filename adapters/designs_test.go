@@ -85,6 +85,7 @@ func TestCaps(t *testing.T) {
 }
 
 func TestSmallFlushIsOfferedNothing(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a store")
 	r := exploreAccepting(t, seenSet{limit: 200, drops: 201}.harness(), model.Risks()...)
 	if r.Verdict != checker.Violated || slices.ContainsFunc(r.Findings, func(f checker.Finding) bool { return f.Lines != nil }) {
 		t.Error(r.Explain())
@@ -124,6 +125,7 @@ func keepingResults(encode func(result string) (string, error)) adapters.Harness
 }
 
 func TestResultsThatStoreCannotTake(t *testing.T) {
+	testlevel.CI(t, "it runs whole tests of stores")
 	for name, c := range map[string]struct {
 		encode func(string) (string, error)
 		want   checker.Verdict
@@ -170,6 +172,7 @@ func TestHalfOfDesignIsRefused(t *testing.T) {
 }
 
 func TestStoreWithoutClaimIsToldSo(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a store")
 	r := exploreAccepting(t, seatsWith(func(s *seats, f *seatFunctions) {
 		f.Begin = s.takeAfter(func(_, _ time.Time) bool { return true })
 	}), model.Risks()...)
@@ -179,6 +182,7 @@ func TestStoreWithoutClaimIsToldSo(t *testing.T) {
 }
 
 func TestLeaseOfWrongLengthIsNoOtherClock(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a store")
 	r := exploreAccepting(t, seatsWith(func(s *seats, f *seatFunctions) {
 		f.Lease = time.Minute
 		f.Begin = s.takeAfter(func(now, end time.Time) bool { return now.Sub(end) > 24*time.Hour })

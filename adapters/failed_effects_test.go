@@ -12,6 +12,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 )
@@ -135,6 +136,7 @@ func exploreHandlerFaults(t *testing.T, h adapters.Harness) checker.Report {
 }
 
 func TestMishandledFailureIsLostEffect(t *testing.T) {
+	testlevel.CI(t, "it runs whole tests of stores")
 	const kept, hidden = "counted as handled although its effect failed", "its effect had failed, and the error is missing"
 	for name, c := range map[string]struct {
 		says    string
@@ -189,6 +191,7 @@ func TestMishandledFailureIsLostEffect(t *testing.T) {
 }
 
 func TestHandledFailurePasses(t *testing.T) {
+	testlevel.CI(t, "it runs whole tests of stores")
 	for name, harness := range map[string]func() adapters.Harness{
 		"the mark follows the effect": inboxWith(func(m *mark, _ time.Time, handle func() error) (bool, error) { return m.after(handle()) }),
 		"retries without end": inboxWith(func(m *mark, _ time.Time, handle func() error) (bool, error) {
@@ -217,6 +220,7 @@ func TestHandledFailurePasses(t *testing.T) {
 }
 
 func TestInfallibleEffectIsNotChecked(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a store")
 	for why, harness := range map[string]func() adapters.Harness{
 		"reported success": inboxWith(func(m *mark, _ time.Time, handle func() error) (bool, error) {
 			_ = handle()

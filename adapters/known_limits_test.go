@@ -13,6 +13,7 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/page"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 )
@@ -110,6 +111,7 @@ func listed(r checker.Report) (names []string) {
 }
 
 func TestOneRunListsBugsAndLimits(t *testing.T) {
+	testlevel.CI(t, "it runs whole tests of stores")
 	const byKey, nothingElse = "LateWorker ReleaseAfterComplete", "Apart from that, the run found nothing"
 	for name, c := range map[string]struct {
 		harness    adapters.Harness
@@ -139,6 +141,7 @@ func TestOneRunListsBugsAndLimits(t *testing.T) {
 }
 
 func TestStatedLimitsPass(t *testing.T) {
+	testlevel.CI(t, "it runs whole tests of stores")
 	byKey := []model.Risk{model.LateWorker, model.ReleaseAfterComplete}
 	for name, c := range map[string]struct {
 		harness adapters.Harness
@@ -170,6 +173,7 @@ func TestStatedLimitsPass(t *testing.T) {
 }
 
 func TestRisksHideNoBug(t *testing.T) {
+	testlevel.CI(t, "it runs whole tests of stores")
 	deleteAny := func(s *seats, c adapters.Call) error {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -223,6 +227,7 @@ func TestRisksHideNoBug(t *testing.T) {
 }
 
 func TestEachRiskExcusesOnlyItself(t *testing.T) {
+	testlevel.CI(t, "it runs whole tests of stores")
 	for accepted, other := range map[model.Risk]string{model.LateWorker: "ReleaseAfterComplete", model.ReleaseAfterComplete: "LateWorker"} {
 		if r := exploreAccepting(t, setAndDelete{}.harness(), accepted); !slices.Equal(listed(r), []string{other}) {
 			t.Errorf("with %s, want a finding for %s:\n%s", accepted, other, r.Explain())
@@ -244,6 +249,7 @@ func TestAcceptRefusesBadInput(t *testing.T) {
 }
 
 func TestRightChoicesAreNotAccused(t *testing.T) {
+	testlevel.CI(t, "it runs whole tests of stores")
 	refusing := func(isBad func(adapters.Call) bool) func(*seats, *seatFunctions) {
 		return func(s *seats, f *seatFunctions) {
 			f.Begin = func(ctx context.Context, c adapters.Call) (*seat, bool, error) {

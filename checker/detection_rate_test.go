@@ -6,12 +6,14 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 )
 
 // This test measures how many wrong answers the checker finds, so that the rate cannot drop unnoticed. Not all changed
 // answers are wrong: a refusal often fits several states of the record.
 func TestWrongAnswersAreFound(t *testing.T) {
+	testlevel.CI(t, "it judges many random histories")
 	for _, m := range mutations {
 		t.Run(m.name, func(t *testing.T) {
 			var judge checker.Judge

@@ -10,11 +10,13 @@ import (
 	"unicode"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 )
 
 // A Judge reuses its buffers. The result for one history must not depend on the histories before it.
 func TestReusedJudgeGivesSameResult(t *testing.T) {
+	testlevel.CI(t, "it judges many random histories")
 	var histories []*model.History
 	var want []checker.Report
 	for _, g := range goldens(t) {

@@ -19,6 +19,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters/backend"
 	"github.com/effectonce/effectonce/adapters/memory"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/kafkatest"
@@ -115,6 +116,7 @@ func TestScriptRunsReadmeCommands(t *testing.T) {
 
 // "…" stands for lines that the page leaves out.
 func TestManualShowsDemo(t *testing.T) {
+	testlevel.CI(t, "it builds and runs a program")
 	const demoCommand = "go run ./scenarios/demo"
 	page := readText(t, "scenarios/manual/how-it-works.md")
 	if !strings.Contains(page, "\n    "+demoCommand+"\n") {

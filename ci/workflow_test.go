@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/adapters/backend"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 )
 
@@ -125,6 +126,7 @@ func TestWorkflowKeepsReports(t *testing.T) {
 }
 
 func TestGateCommandsUseKnownFlags(t *testing.T) {
+	testlevel.CI(t, "it builds the gate")
 	for name, least := range map[string]int{workflow: 1, ".ci/run": 1, "ci/gate/main.go": 1, "README.md": 1, "scenarios/manual/ci.md": 1,
 		"ci/campaign/github-pull-request.yml": 1, "ci/campaign/github.yml": 1, "ci/campaign/gitlab.yml": 1, "ci/campaign/README.md": 2} {
 		lines := regexp.MustCompile(`(?m)^.*(/|go tool )gate -.*$`).FindAllString(readText(t, name), -1)

@@ -130,6 +130,7 @@ func TestNextRunRemovesWhatKilledRunLeft(t *testing.T) {
 
 // After the server was restarted, a run takes its lock again.
 func TestGuestReturnsAfterRestart(t *testing.T) {
+	testlevel.CI(t, "it has to start a server")
 	t.Parallel()
 	own := startServer(t, Postgres, Options{Force: KindProcess, Settings: []string{"max_connections=10"}})
 	guest, err := Postgres(t.Context(), Options{PostgresDSN: own.DSN()})
@@ -154,6 +155,7 @@ func TestGuestReturnsAfterRestart(t *testing.T) {
 }
 
 func TestGuestLeavesNothingAfterBrokenConnection(t *testing.T) {
+	testlevel.CI(t, "it has to start a server")
 	t.Parallel()
 	own := startServer(t, Postgres, Options{Force: KindProcess, Settings: []string{"max_connections=10"}})
 	guest, err := Postgres(t.Context(), Options{PostgresDSN: own.DSN()})
@@ -175,6 +177,7 @@ func TestGuestLeavesNothingAfterBrokenConnection(t *testing.T) {
 // A connection pooler tells its clients an invented process number. It may give each transaction another session, so that a
 // lock proves nothing.
 func TestNothingIsRemovedBehindPooler(t *testing.T) {
+	testlevel.CI(t, "it has to start a server")
 	t.Parallel()
 	own := startServer(t, Postgres, Options{Force: KindProcess, Settings: []string{"max_connections=10"}})
 	if _, err := query(t, own, "CREATE SCHEMA effectonce_aaaaaaaaaaaa_marker_x"); err == nil || !strings.Contains(err.Error(), "no rows") {

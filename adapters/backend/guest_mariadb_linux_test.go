@@ -102,6 +102,7 @@ func TestNextRunRemovesWhatKilledRunLeftOnMariaDB(t *testing.T) {
 }
 
 func TestMariaDBGuestReturnsAfterRestart(t *testing.T) {
+	testlevel.CI(t, "it has to start a server")
 	t.Parallel()
 	own := startServer(t, MariaDB, Options{Force: KindProcess})
 	guest, err := MariaDB(t.Context(), Options{MariaDBDSN: own.DSN()})

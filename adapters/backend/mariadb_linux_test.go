@@ -62,6 +62,7 @@ func TestPrivateMariaDBHasDocumentedSettings(t *testing.T) {
 }
 
 func TestKilledMariaDBKeepsAcknowledgedWrites(t *testing.T) {
+	testlevel.CI(t, "it has to start a server")
 	t.Parallel()
 	s := startServer(t, MariaDB, Options{Force: KindProcess})
 	ctx, db := openMariaDB(t, s)
@@ -89,6 +90,7 @@ func TestKilledMariaDBKeepsAcknowledgedWrites(t *testing.T) {
 }
 
 func TestPrivateMariaDBAsksForPassword(t *testing.T) {
+	testlevel.CI(t, "it has to start a server")
 	t.Parallel()
 	s := startServer(t, MariaDB, Options{Force: KindProcess})
 	ctx, _ := openMariaDB(t, s)
@@ -112,6 +114,7 @@ func TestPrivateMariaDBAsksForPassword(t *testing.T) {
 }
 
 func TestStarvedMariaDBRefusesConnectionsUntilRelease(t *testing.T) {
+	testlevel.CI(t, "it has to start a server")
 	t.Parallel()
 	s := startServer(t, MariaDB, Options{Force: KindProcess, Settings: []string{"max_connections=12"}})
 	ctx, warm := openMariaDB(t, s)

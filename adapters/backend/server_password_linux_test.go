@@ -13,10 +13,12 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/effectonce/effectonce/adapters/backend/internal/server"
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 // Every user of this machine can reach the port, and list the arguments of all processes.
 func TestPrivateServersAskForPassword(t *testing.T) {
+	testlevel.CI(t, "it has to start a server")
 	t.Parallel()
 	pg := startServer(t, Postgres, Options{Force: KindProcess, Settings: []string{"max_connections=10"}})
 	for _, login := range []string{"postgres@%s/postgres?", "postgres:wrong@%s/template1?", "postgres@%s/postgres?replication=database&"} {

@@ -78,6 +78,7 @@ func wantPruned(t *testing.T, s store, before time.Time, want int) {
 
 // All keys of a script must be on one node. Only a cluster with several nodes can show a mistake here.
 func TestCluster(t *testing.T) {
+	testlevel.CI(t, "it has to start a server")
 	const records = 300
 	s := startCluster(t).newStore(t, 0)
 	now := time.Now()

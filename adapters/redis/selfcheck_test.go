@@ -4,11 +4,13 @@ import (
 	"context"
 	"testing"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 )
 
 func TestSelfCheck(t *testing.T) {
+	testlevel.CI(t, "it runs a whole self-check")
 	s := realRedis.Need(t)
 	scenarios.SelfCheck(t, scenarios.Harness{
 		Name: "redis", Contract: Contract(), Upstream: s.Addr, Control: Control,

@@ -10,6 +10,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters/backend"
 	"github.com/effectonce/effectonce/adapters/memory"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 )
@@ -103,6 +104,7 @@ func must(t *testing.T, err error) {
 }
 
 func TestGateNamesSkippedTest(t *testing.T) {
+	testlevel.CI(t, "it builds the gate")
 	gate := buildGate(t)
 	const (
 		ofPackage = " of github.com/effectonce/effectonce/adapters/testrun`: "
@@ -125,6 +127,7 @@ func TestGateNamesSkippedTest(t *testing.T) {
 }
 
 func TestLatestOfSkipAndRunCounts(t *testing.T) {
+	testlevel.CI(t, "it builds the gate")
 	gate := buildGate(t)
 	t.Chdir(t.TempDir())
 	const strict = "-forbid-skips -require TestOfUser -min-plans 0 runs"
@@ -144,6 +147,7 @@ func TestLatestOfSkipAndRunCounts(t *testing.T) {
 
 // One test may check a store in memory, and then find no server for the next one.
 func TestReportBeforeSkipInOneRunCounts(t *testing.T) {
+	testlevel.CI(t, "it builds the gate")
 	gate := buildGate(t)
 	t.Chdir(t.TempDir())
 	runUserTest(t, "Test missing", "SKIP")
@@ -155,6 +159,7 @@ func TestReportBeforeSkipInOneRunCounts(t *testing.T) {
 }
 
 func TestShardKeepsSkipOfAnother(t *testing.T) {
+	testlevel.CI(t, "it builds the gate")
 	gate := buildGate(t)
 	t.Chdir(t.TempDir())
 	runUserTest(t, "missing", "SKIP", "EFFECTONCE_SHARD=1/3")

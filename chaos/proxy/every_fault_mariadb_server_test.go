@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/go-sql-driver/mysql"
+
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 // mariaDBTrials opens a new client for each trial. It reads the result through observer, which does not use the proxy.
@@ -57,6 +59,7 @@ func (x *mariaDBTrials) wrote() (n int) {
 }
 
 func TestEveryFaultOnMariaDB(t *testing.T) {
+	testlevel.CI(t, "it injects faults on a real server")
 	s := sharedMariaDB.Need(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
 	defer cancel()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters/backend"
 	"github.com/effectonce/effectonce/chaos/proxy"
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 // redisTrials opens a new client for each trial. It reads the result through observer, which does not use the proxy.
@@ -164,6 +165,7 @@ func (x *postgresTrials) wrote() (n int) {
 }
 
 func TestEveryFaultOnPostgres(t *testing.T) {
+	testlevel.CI(t, "it injects faults on a real server")
 	s := sharedPostgres.Need(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
 	defer cancel()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters/backend"
 	"github.com/effectonce/effectonce/chaos/proxy"
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 // writesUnder maps network faults to how often a write is applied although its caller gave up: 0, 1, or -1 for either.
@@ -112,6 +113,7 @@ func TestNetworkFaultsOnPostgres(t *testing.T) {
 // The network is down while the test takes all connections of the server. After Heal, the worker always meets the server's
 // own refusal, because it could not be faster.
 func TestServerWithoutFreeConnectionsRefusesTheWorker(t *testing.T) {
+	testlevel.CI(t, "it injects faults on a real server")
 	for name, get := range map[string]func(context.Context, backend.Options) (*backend.Server, error){
 		backend.NamePostgres: func(ctx context.Context, o backend.Options) (*backend.Server, error) {
 			o.Force, o.Settings = backend.KindProcess, []string{"max_connections=20"}

@@ -32,6 +32,7 @@ func TestRedeliveryMatchesRealOne(t *testing.T) {
 }
 
 func TestCopiesOfRedeliveryAreNew(t *testing.T) {
+	testlevel.CI(t, "it has to start a server")
 	inSpace(t, func(c *Connection, ch *amqp.Channel) {
 		c.Redelivers(true)
 		must(t, declare(ch, "dead", nil), declare(ch, "retry", nil))

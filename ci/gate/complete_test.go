@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 )
 
@@ -34,6 +35,7 @@ func TestRuleDemandsCompletePass(t *testing.T) {
 }
 
 func TestShardsTogetherAreComplete(t *testing.T) {
+	testlevel.CI(t, "it runs whole tests of stores")
 	if min(runtime.GOMAXPROCS(0), runtime.NumCPU()) < 2 {
 		t.Skip("a pass in memory is partial on one core")
 	}

@@ -222,6 +222,7 @@ func buildGate(t *testing.T) string {
 }
 
 func TestGateReadsStoredRuns(t *testing.T) {
+	testlevel.CI(t, "it builds the gate")
 	decoded[checker.Report](t, "2a45bca/pass/shard1/report.json")
 	decoded[checker.Report](t, "d8dfd00/pass/shard1/report.json")
 	gate := buildGate(t)

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 )
 
@@ -31,6 +32,7 @@ func exploreInto(t *testing.T, out, name, folder string, seed uint64) {
 }
 
 func TestLatestRunIsAtItsOldPath(t *testing.T) {
+	testlevel.CI(t, "it builds the gate")
 	t.Setenv("EFFECTONCE_SEED", "") // it would override the seeds that tell the runs apart
 	out := t.TempDir()
 	exploreInto(t, out, "my store", "my_store", 1)

@@ -125,6 +125,7 @@ func TestCopiesAreFollowedToTheirEnd(t *testing.T) {
 func atNewest() kgo.Opt { return kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()) }
 
 func TestPassNamesWhatKafkaNeverDid(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a loop")
 	t.Parallel()
 	for _, options := range [][]kgo.Opt{nil, {atNewest()}} {
 		r := testharness.Explore(t, kafkatest.Loop(t, func(ctx context.Context, env kafkatest.Env) error {
@@ -140,6 +141,7 @@ func TestPassNamesWhatKafkaNeverDid(t *testing.T) {
 }
 
 func TestCommitOfTransactionCanFail(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a loop")
 	t.Parallel()
 	var fenced atomic.Bool
 	expect(t, "pass", kafkatest.Loop(t, func(ctx context.Context, env kafkatest.Env) error {

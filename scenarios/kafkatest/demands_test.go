@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/kafkatest"
 )
@@ -71,6 +72,7 @@ func recovering(t *testing.T, onPanic error) scenarios.Harness {
 }
 
 func TestOptionsDemandMore(t *testing.T) {
+	testlevel.CI(t, "it runs whole tests of loops")
 	t.Parallel()
 	plain := decoding(t, stopAtError)
 	finishing := handling(t, func(ctx context.Context, env kafkatest.Env, c *kgo.Client, r *kgo.Record) error {

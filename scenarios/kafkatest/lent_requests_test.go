@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/effectonce/effectonce/chaos/kafka"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 )
 
@@ -57,6 +58,7 @@ func (g guest) wantRecords(t *testing.T, topic string, want int) {
 }
 
 func TestGuestSeesOnlyItsOwn(t *testing.T) {
+	testlevel.CI(t, "it has to start a server")
 	t.Parallel()
 	for name, versions := range map[string]*kversion.Versions{"topic ids": kversion.Stable(), "names": kversion.V2_1_0()} {
 		t.Run(name, func(t *testing.T) {
@@ -79,6 +81,7 @@ func TestGuestSeesOnlyItsOwn(t *testing.T) {
 }
 
 func TestGuestFencesNobody(t *testing.T) {
+	testlevel.CI(t, "it has to start a server")
 	t.Parallel()
 	l := lendCluster(t)
 	options := []kgo.Opt{kgo.ConsumerGroup("billing"), kgo.InstanceID("pod-0"), kgo.TransactionalID("billing-0"), kgo.DefaultProduceTopic("payments.dlq")}

@@ -98,6 +98,7 @@ func TestLoopThatGoesOnAfterAnErrorLosesMessage(t *testing.T) {
 }
 
 func TestLoopThatSkipsAfterFiveTriesIsPartial(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a loop")
 	t.Parallel()
 	h := kafkatest.Loop(t, func(ctx context.Context, env kafkatest.Env) error {
 		return consumeWith(ctx, env, func(ctx context.Context, value []byte) error {
@@ -183,6 +184,7 @@ func TestUselessLoopIsRefused(t *testing.T) {
 
 // Two consumers hold the same message at once. Without the lock, both ask before one of them has marked it.
 func TestSecondConsumerOfSameMessage(t *testing.T) {
+	testlevel.CI(t, "it plays plans against a broker")
 	t.Setenv("EFFECTONCE_PLAN", `effectonce plan 1; tier loop; worker w1 zone=0; key k1 "customer" "m1"; publish k1; delivery-fault k1 fault=taken-over point=before-effect; end 2`)
 	for want, lock := range map[string]sync.Locker{"DOUBLED": noLock{}, "pass": &sync.Mutex{}} {
 		var done sync.Map // of all instances

@@ -148,6 +148,7 @@ func posting(t *testing.T, key func(payment) string, checked int, paths ...strin
 func stableKey(p payment) string { return p.ID }
 
 func TestLoopsThatCallProvider(t *testing.T) {
+	testlevel.CI(t, "it runs whole tests of loops")
 	t.Parallel()
 	freshKey := func(payment) string { return time.Now().String() }
 	for want, h := range map[string]scenarios.Harness{

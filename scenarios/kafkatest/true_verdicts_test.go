@@ -79,6 +79,7 @@ func TestNewGroupProtocolIsNamed(t *testing.T) {
 }
 
 func TestOrderOfEffectsBySQL(t *testing.T) {
+	testlevel.CI(t, "it runs whole tests of loops")
 	t.Parallel()
 	for want, arrange := range map[string]func([]string){"pass": func([]string) {}, "OUT OF ORDER": slices.Reverse[[]string]} {
 		h := kafkatest.LoopWith(t, pgtest.Database[*sql.DB](t, inboxSchema), func(ctx context.Context, env kafkatest.Env, db *sql.DB) error {
@@ -105,6 +106,7 @@ func TestOrderOfEffectsBySQL(t *testing.T) {
 }
 
 func TestSlowLoopWithoutDedupIsDoubled(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a loop")
 	t.Parallel()
 	expect(t, "DOUBLED", kafkatest.Loop(t, func(ctx context.Context, env kafkatest.Env) error {
 		return consumeWith(ctx, env, func(ctx context.Context, value []byte) error {

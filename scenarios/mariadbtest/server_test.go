@@ -103,6 +103,7 @@ func needPrivate(t *testing.T) {
 }
 
 func TestPrivateServerAllowsNamedDatabases(t *testing.T) {
+	testlevel.CI(t, "it sets up several databases")
 	needPrivate(t)
 	const audit = "; CREATE DATABASE audit; CREATE TABLE audit.log (id text); CREATE TRIGGER logs AFTER INSERT ON Shop.inbox FOR EACH ROW INSERT INTO audit.log VALUES (NEW.id)"
 	for _, c := range [][2]string{
@@ -132,6 +133,7 @@ func TestNamespacesDoNotShareNamedDatabase(t *testing.T) {
 }
 
 func TestPrivateServerAllowsChangesAndForgetsThem(t *testing.T) {
+	testlevel.CI(t, "it sets up several databases")
 	needPrivate(t)
 	const state = "SELECT concat(@@max_allowed_packet = 1048576, (SELECT count(*) FROM mysql.global_priv WHERE user = 'app'))"
 	t.Run("a setting", func(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/natstest"
 )
@@ -59,6 +60,7 @@ func withBucket(ctx context.Context, env natstest.Env, isNew func(error) (bool, 
 }
 
 func TestRequestsToBucketFail(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a loop")
 	t.Parallel()
 	for want, isNew := range map[string]func(error) (bool, error){
 		"LOST: When the broker failed the request DIRECT.GET": func(err error) (bool, error) {

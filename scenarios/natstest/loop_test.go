@@ -194,6 +194,7 @@ func TestUselessLoopIsRefused(t *testing.T) {
 
 // Message 1 has failed and waits for AckWait when message 2 is done. A reset to message 2 would skip it for good.
 func TestResetSkipsNoUnfinishedMessage(t *testing.T) {
+	testlevel.CI(t, "it waits in real time")
 	t.Setenv("EFFECTONCE_PLAN", `effectonce plan 1; tier loop; worker w1 zone=0; key k1 "c" "m1"; key k2 "c" "m2"; publish k1; publish k2; `+
 		`delivery-fault k2 fault=offsets-reset; delivery-fault k1 fault=handler-failed rounds=1; end 4`)
 	h := natstest.Loop(t, func(ctx context.Context, env natstest.Env) error {

@@ -101,6 +101,7 @@ func TestPoisonThatComesForEver(t *testing.T) {
 
 // Without the lock, both consumers ask before one of them has marked the message.
 func TestSecondConsumerOfSameMessage(t *testing.T) {
+	testlevel.CI(t, "it plays plans against a broker")
 	t.Setenv("EFFECTONCE_PLAN", `effectonce plan 1; tier loop; worker w1 zone=0; key k1 "c" "m1"; publish k1; delivery-fault k1 fault=taken-over; end 2`)
 	for locks, want := range map[bool]checker.Verdict{true: checker.Pass, false: checker.Violated} {
 		var lock sync.Mutex

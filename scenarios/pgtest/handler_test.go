@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
@@ -44,6 +45,7 @@ func TestRecordInTheSameTransactionPasses(t *testing.T) {
 }
 
 func TestRecordInAnotherTransactionLosesMessage(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a handler")
 	h := pgtest.Handler(t, schema, func(db *pgxpool.Pool) scenarios.Handler {
 		return func(ctx context.Context, m scenarios.Message) error {
 			return pgx.BeginFunc(ctx, db, func(tx pgx.Tx) error {
@@ -86,6 +88,7 @@ func TestRecordAfterTheEffectDoublesIt(t *testing.T) {
 }
 
 func TestUnusableInputIsRefused(t *testing.T) {
+	testlevel.CI(t, "it sets up several databases")
 	handler := func(use func(context.Context, *pgxpool.Pool, scenarios.Message) error) scenarios.Harness {
 		return pgtest.Handler(t, schema, func(db *pgxpool.Pool) scenarios.Handler {
 			return func(ctx context.Context, m scenarios.Message) error { return use(ctx, db, m) }

@@ -224,6 +224,7 @@ func (s team) startAtGate(route string) *exec.Cmd {
 const atGate = "(SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'DO%gate%' AND state = 'active') = "
 
 func TestMigrationsDoNotWaitForEachOther(t *testing.T) {
+	testlevel.CI(t, "it sets up several databases")
 	s := startTeam(t)
 	all := []*exec.Cmd{s.startAtGate("file"), s.startAtGate("file"), s.startAtGate("query"), s.startAtGate("prepared")}
 	s.waitFor(atGate + "4")
@@ -287,6 +288,7 @@ func TestOtherClientMayChangeRoles(t *testing.T) {
 }
 
 func TestPrivateServerAllowsChangesAndForgetsThem(t *testing.T) {
+	testlevel.CI(t, "it sets up several databases")
 	if os.Getenv(backend.EnvPostgresDSN) != "" {
 		t.Skip("this needs a private server")
 	}

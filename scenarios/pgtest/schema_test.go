@@ -15,6 +15,7 @@ import (
 )
 
 func TestSchemaFilesAsTeamsHaveThem(t *testing.T) {
+	testlevel.CI(t, "it sets up several databases")
 	for _, name := range []string{"bom", "concurrently", "goose", "pg_dump", "role", "role"} {
 		text, err := os.ReadFile("testdata/schema-" + name + ".sql")
 		testharness.Must(t, err)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
@@ -13,6 +14,7 @@ import (
 )
 
 func TestOnlyStoresOwnDataGrowsForEver(t *testing.T) {
+	testlevel.CI(t, "it runs whole tests of stores")
 	db := pgtest.Database[*pgxpool.Pool](t, leasesTable+`; CREATE TABLE written (what text)`)
 	for name, c := range map[string]struct {
 		isRead     bool // by a duplicate

@@ -104,6 +104,7 @@ func mariadbArgs(program string, a scenarios.Address, statements string) []strin
 }
 
 func TestMariaDBClientTakesTheAddress(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a handler")
 	program := installed(t, "mariadb")
 	mustWrite(t, mariadbtest.Database[scenarios.Address](t, createNumbers), readNumbers, func(a scenarios.Address) *exec.Cmd {
 		cmd := exec.Command(program, mariadbArgs(program, a, insertSeven)[1:]...)
@@ -113,6 +114,7 @@ func TestMariaDBClientTakesTheAddress(t *testing.T) {
 }
 
 func TestRedisClientTakesTheAddress(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a handler")
 	program := python(t, "redis")
 	mustWrite(t, redistest.Address(t), "GET number", func(a scenarios.Address) *exec.Cmd {
 		return exec.Command(program, "-c", "import sys, redis; redis.Redis.from_url(sys.argv[1]).set('number', 7)", a.URL())

@@ -81,6 +81,7 @@ func TestMigrationHidesThePassword(t *testing.T) {
 
 // The child would write its file half a second after the end of the context.
 func TestSlowMigrationIsKilledWithItsChild(t *testing.T) {
+	t.Parallel()
 	file := filepath.Join(t.TempDir(), "survived")
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()

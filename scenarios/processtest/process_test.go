@@ -65,6 +65,7 @@ func mustSay(t *testing.T, err error, phrases ...string) {
 }
 
 func TestConsumerThatExits(t *testing.T) {
+	testlevel.CI(t, "it has to start RabbitMQ")
 	_, err := testharness.Run(t, rabbittest.LoopWith(t, orders(t), func(ctx context.Context, _ rabbittest.Env, dsn string) error {
 		return processtest.Run(ctx, self("exits", "DATABASE_URL="+dsn))
 	}))

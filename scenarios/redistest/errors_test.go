@@ -7,6 +7,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/redistest"
@@ -19,6 +20,7 @@ func wantInScenes(t *testing.T, h scenarios.Harness, titles, outcome string, opt
 }
 
 func TestOnlyTransientErrorsAreInjected(t *testing.T) {
+	testlevel.CI(t, "it injects faults on a real server")
 	d := redistest.Database(t).Watch("order", "HGET order:$1 state")
 	for dropsAt, outcome := range map[string]string{"unknown command": "pass", "OOM": "LOST"} {
 		h := d.Handler(func(rdb *redis.Client) scenarios.Handler {
@@ -35,6 +37,7 @@ func TestOnlyTransientErrorsAreInjected(t *testing.T) {
 }
 
 func TestServerCrashLosesScripts(t *testing.T) {
+	testlevel.CI(t, "it injects faults on a real server")
 	script := redis.NewScript(`if redis.call('SET', KEYS[1], 'yes', 'NX') then redis.call('INCR', KEYS[2]) end return 0`)
 	d := redistest.Database(t).Watch("count", "GET count:$1")
 	if d.Server.Kill == nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/effectonce/effectonce/adapters/backend"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testservers"
 	"github.com/effectonce/effectonce/scenarios/redistest"
@@ -87,6 +88,7 @@ func runUntilKilled(t *testing.T, rdb *redis.Client) {
 }
 
 func TestKilledRunLosesKeysThatOthersUse(t *testing.T) {
+	testlevel.CI(t, "it runs tests in child processes")
 	if testservers.IsGuest() {
 		_, rdb := testharness.Connect(t, redistest.Database(t))
 		if os.Getenv(killedVariable) != "" {

@@ -15,6 +15,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/effectonce/effectonce/adapters/backend"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testservers"
 	"github.com/effectonce/effectonce/scenarios/redistest"
@@ -214,6 +215,7 @@ func TestUserWithoutScriptsHarmsNothing(t *testing.T) {
 }
 
 func TestNextRunRemovesOnlyKeysOfKilledRun(t *testing.T) {
+	testlevel.CI(t, "it runs tests in child processes")
 	const stays = "TEST_STAYS"
 	if testservers.IsGuest() {
 		_, rdb := testharness.Connect(t, redistest.Database(t))

@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/redistest"
@@ -71,6 +72,7 @@ func settled(ctx context.Context, rdb *redis.Client) bool {
 }
 
 func TestKeyOfAnotherProgramChangesNoVerdict(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a handler")
 	if !lend(t) {
 		return
 	}
@@ -109,6 +111,7 @@ func readsSetting(ctx context.Context, rdb *redis.Client, _ scenarios.Message) e
 }
 
 func TestHandlerThatNeedsRealKeyGetsDatabaseOfURL(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a handler")
 	if lend(t) {
 		wantVerdict(t, redistest.Handler(t, mails(readsSetting)), checker.Pass, "")
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/redistest"
@@ -34,15 +35,20 @@ func checkOwnDatabase(t *testing.T) {
 	}
 }
 
-func TestOwnDatabaseIsAged(t *testing.T) { checkOwnDatabase(t) }
+func TestOwnDatabaseIsAged(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a handler")
+	checkOwnDatabase(t)
+}
 
 func TestOwnDatabaseIsAgedOnLentServer(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a handler")
 	if lend(t) {
 		checkOwnDatabase(t)
 	}
 }
 
 func TestDatabaseOfAnotherNamespaceIsNotAged(t *testing.T) {
+	testlevel.CI(t, "it ages data on a real server")
 	d := redistest.URL(t)
 	_, url := testharness.Connect(t, d)
 	neighbour := open(t, url)
@@ -56,6 +62,7 @@ func TestDatabaseOfAnotherNamespaceIsNotAged(t *testing.T) {
 
 // The handler has its lock and its mark under the same key, in two databases.
 func TestBareAddressAccusesNoSecondDatabase(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a handler")
 	twice := func(connect func(to, number string) *redis.Client) func(string) scenarios.Handler {
 		return func(to string) scenarios.Handler {
 			locks, marks := connect(to, "1"), connect(to, "2")

@@ -9,6 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/redistest"
@@ -32,6 +33,7 @@ func looksAndClaims(pipeline func(*redis.Client) redis.Pipeliner) func(*redis.Cl
 }
 
 func TestSecondClaimInsidePipeline(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a store")
 	t.Parallel()
 	db, only := redistest.Database(t), scenarios.Only(scenarios.Handwritten)
 	r := testharness.Explore(t, db.Store(looksAndClaims((*redis.Client).Pipeline)), only)

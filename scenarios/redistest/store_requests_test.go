@@ -72,6 +72,7 @@ func TestLateWorkerExcusesOnlyCompletionThatFoundNothing(t *testing.T) {
 }
 
 func TestEachCommandOfPipelineFailsAlone(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a store")
 	t.Parallel()
 	pipelining := func(readsEachReply bool) scenarios.Harness {
 		return redistest.Database(t).Store(func(rdb *redis.Client) scenarios.Store {

@@ -52,6 +52,7 @@ func TestRetriedClaimRefusesItsOwner(t *testing.T) {
 
 // The server has fewer databases than the run has namespaces.
 func TestStoreOnExistingRedis(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a store")
 	if lend(t, "databases=4") {
 		testharness.WantNoViolation(t, redistest.Database(t).Store(marks(1)), scenarios.Only(scenarios.Stepped), scenarios.Plans(32))
 	}
@@ -107,6 +108,7 @@ func ignoringNil(err error) error {
 }
 
 func TestIndexThatIsNeverCleanedMakesPassPartial(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a store")
 	t.Parallel()
 	db := redistest.Database(t)
 	for cleans, want := range map[bool]string{false: `["done"]`, true: ""} {

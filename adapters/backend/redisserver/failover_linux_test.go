@@ -11,6 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/effectonce/effectonce/adapters/backend/internal/server"
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 func startPair(t *testing.T, o server.Options) *Pair {
@@ -41,6 +42,7 @@ func connectTo(t *testing.T, s *server.Server) *redis.Client {
 }
 
 func TestFailoverLosesOnlyWritesAfterLag(t *testing.T) {
+	testlevel.CI(t, "it has to start a server")
 	t.Parallel()
 	p := startPair(t, server.Options{})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -103,6 +105,7 @@ func TestFailoverLosesOnlyWritesAfterLag(t *testing.T) {
 
 // After Restore the replica has all data, whichever fault came before.
 func TestRestoreRepairsPairAfterAnyFault(t *testing.T) {
+	testlevel.CI(t, "it has to start a server")
 	t.Parallel()
 	p := startPair(t, server.Options{Settings: []string{"appendonly=yes"}})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/experiment"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
@@ -20,6 +21,7 @@ import (
 )
 
 func TestDeliveryExperiment(t *testing.T) {
+	testlevel.CI(t, "it delivers thousands of messages")
 	t.Run("memory", func(t *testing.T) { runExperiment(t, testharness.Memory(), 1000) })
 	t.Run("redis", func(t *testing.T) { runExperiment(t, servers.Redis(t), 400) })
 	t.Run("postgres", func(t *testing.T) { runExperiment(t, servers.Postgres(t), 200) })
@@ -97,6 +99,7 @@ func TestSameSeedGivesSameFigures(t *testing.T) {
 
 // The store forgets DONE, so that a redelivery repeats the effect. The checker and the counts both show it.
 func TestDeliveryExperimentFindsBrokenStore(t *testing.T) {
+	testlevel.CI(t, "it delivers thousands of messages")
 	t.Setenv("EFFECTONCE_OUT", "") // it would override the option
 	dir := t.TempDir()
 	e, err := scenarios.DeliveryExperiment(t.Context(), testharness.Broken(broken.DoneForgotten), scenarios.Messages(60), scenarios.Seed(1), scenarios.Out(dir))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/adapters/broken"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
@@ -25,6 +26,7 @@ func run(t *testing.T, h adapters.Harness) (*selfcheck.Result, error) {
 // A precision of 60 days excuses every lease that ends at the wrong time. The store passes, and only the self-check
 // tells.
 func TestContractThatExcusesLeasesIsFound(t *testing.T) {
+	testlevel.CI(t, "it runs a whole self-check")
 	const day = 24 * time.Hour
 	h := testharness.Memory()
 	h.Contract.Precision, h.Contract.Window = 60*day, 3_000*day
@@ -50,6 +52,7 @@ func TestBrokenStoreIsToldFirst(t *testing.T) {
 }
 
 func TestWaivedInvariantIsNotMissed(t *testing.T) {
+	testlevel.CI(t, "it runs a whole self-check")
 	h := testharness.Memory()
 	h.Contract.Waivers = []model.Waiver{{Invariant: model.BalanceKept, Reason: "amounts are rounded"}}
 	r, err := run(t, h)

@@ -63,6 +63,7 @@ func wantFailedStart(t *testing.T, open openFunc, timeout time.Duration, cause s
 }
 
 func TestStartWithoutSharedMemoryNamesIt(t *testing.T) {
+	t.Parallel()
 	if inOwnNamespaces(t, "echo 1 >/proc/sys/kernel/shmmni; ipcmk -M 1") {
 		wantFailedStart(t, backend.Postgres, time.Minute, "free shared memory")
 	}
@@ -82,6 +83,7 @@ func TestStartWithoutDiskNamesIt(t *testing.T) {
 }
 
 func TestStartWithoutPortNamesIt(t *testing.T) {
+	t.Parallel()
 	const reserveAll = "cd /proc/sys/net/ipv4; echo 40000 40001 >ip_local_port_range; echo 40000-40001 >ip_local_reserved_ports; cd -"
 	if inOwnNamespaces(t, reserveAll) {
 		wantFailedStart(t, backend.RealRedis, 2*time.Second, "free port")

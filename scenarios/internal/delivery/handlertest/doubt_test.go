@@ -11,11 +11,13 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 )
 
 // A handler whose claims last longer than the kit assumes is right. A message only seems to be stuck.
 func TestLongLeaseIsNotStuck(t *testing.T) {
+	testlevel.CI(t, "it waits in real time")
 	t.Parallel()
 	const lease = time.Second
 	shared := &memory{done: map[string]time.Time{}}
@@ -116,6 +118,7 @@ func TestHandlerThatNeverWorksIsASetUpError(t *testing.T) {
 
 // Work that outlasts the lease must not excuse every repeat.
 func TestSlowHandlerDoesNotPass(t *testing.T) {
+	testlevel.CI(t, "it waits in real time")
 	t.Parallel()
 	slowly := func(ctx context.Context, m adapters.Message) error {
 		time.Sleep(120 * time.Millisecond)

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
@@ -59,6 +60,7 @@ func check(t testing.TB, err error) {
 
 // The second worker waits for the lock of the first one, which crashes at its COMMIT.
 func TestScheduleReplaysTheSame(t *testing.T) {
+	testlevel.CI(t, "it searches schedules on a real server")
 	t.Parallel()
 	check(t, handlertest.WithPlayer(t.Context(), inbox(t, false), func(p handlertest.Player) {
 		runs := map[string]int{}

@@ -13,6 +13,7 @@ import (
 // A worker waits for the lock of another one. When that one crashes, the first worker gets the lock and stands still, just as
 // the plan gives it the next delivery.
 func TestWorkerHandlesOneMessageAtATime(t *testing.T) {
+	t.Parallel()
 	lock, done := make(chan struct{}, 1), map[string]bool{}
 	handle := func(ctx context.Context, m adapters.Message) error {
 		select {

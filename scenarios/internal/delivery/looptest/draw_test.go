@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
@@ -81,6 +82,7 @@ func TestEachSceneNamesItsSituation(t *testing.T) {
 }
 
 func TestScenesBreakEveryRequest(t *testing.T) {
+	testlevel.CI(t, "it compares each scene with all others")
 	s, last := suiteWithDatabase(t, &adapters.Loop{}, 15), 0
 	for _, one := range slices.Concat(s.Scenes()...) {
 		if found := playscenes.SceneOf(s, one.Plan); found.Title != one.Title {

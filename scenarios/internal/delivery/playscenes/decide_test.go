@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 // possibleResults returns each way in which a rerun can end.
@@ -95,6 +97,7 @@ func (c conclusion) hasControlRun() bool {
 }
 
 func TestAllEvidenceHasASoundConclusion(t *testing.T) {
+	testlevel.CI(t, "it tries each combination of evidence")
 	endings := map[ending]int{}
 	check := func(c conclusion) {
 		endings[c.ending]++

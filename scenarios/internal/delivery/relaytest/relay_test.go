@@ -141,6 +141,7 @@ func TestSettings(t *testing.T) {
 }
 
 func TestFaultFindsItsRequestAndStatement(t *testing.T) {
+	testlevel.CI(t, "it plays plans against a broker")
 	t.Parallel()
 	const scene = "the database failed request 1 at its statement 2 (DELETE) after a publish"
 	r := testharness.Explore(t, onKafka(t, outbox{variant: marksInBatch}), testharness.OnlyScenes("statement"))
@@ -150,6 +151,7 @@ func TestFaultFindsItsRequestAndStatement(t *testing.T) {
 }
 
 func TestRunningPlanIsOnDisk(t *testing.T) {
+	testlevel.CI(t, "it plays plans against a broker")
 	t.Parallel()
 	testharness.WantRunningPlan(t, onKafka(t, outbox{}))
 }

@@ -9,12 +9,14 @@ import (
 
 	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 )
 
 // Package kafkatest has the same test for a consume loop.
 func TestFailingPlanIsKept(t *testing.T) {
+	testlevel.CI(t, "it runs tests in child processes")
 	for _, c := range []struct{ kind, only, file, showed string }{
 		{"store", "", "DoneStaysDone-", "# violated invariant DoneStaysDone: "},
 		{"store", "concurrent", "DoneStaysDone-", "# violated invariant DoneStaysDone: "},
@@ -101,6 +103,7 @@ func TestLongKeptPlanShrinks(t *testing.T) {
 
 // The plans have the same message, and leave it claimed.
 func TestKeptPlansDoNotDisturbEachOther(t *testing.T) {
+	testlevel.CI(t, "it runs tests in child processes")
 	dir := t.TempDir()
 	for lease := range 20 {
 		text := fmt.Sprintf(`effectonce plan 1; worker w1 zone=0; key k1 "orders" "m1"; w1 begin k1 lease=%dh0m0s; end 1`, lease+1)
@@ -140,6 +143,7 @@ func TestUselessKeptPlanIsRefused(t *testing.T) {
 
 // The folder cannot be made, not even by root, because a file has its name.
 func TestFolderThatCannotBeWritten(t *testing.T) {
+	testlevel.CI(t, "it runs tests in child processes")
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "testdata"), nil, 0o644); err != nil {
 		t.Fatal(err)
@@ -155,6 +159,7 @@ func TestFolderThatCannotBeWritten(t *testing.T) {
 
 // The kit's own tests explore broken stores, too.
 func TestOnlyTestKeepsPlans(t *testing.T) {
+	testlevel.CI(t, "it runs a whole self-check")
 	dir := t.TempDir()
 	t.Chdir(dir)
 	t.Setenv("CI", "")

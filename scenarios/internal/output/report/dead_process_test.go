@@ -13,6 +13,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters/memory"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 )
@@ -49,6 +50,7 @@ func endings() map[string]func() {
 const endOfProcess = "END_OF_PROCESS"
 
 func TestDeadProcessLeavesItsPlan(t *testing.T) {
+	testlevel.CI(t, "it runs tests in child processes")
 	if end, isChild := os.LookupEnv(endOfProcess); isChild {
 		scenarios.Test(t, scenarios.Harness{Name: "deadly", Open: scenarios.Shared(func() model.Store {
 			return deadly{memory.New(memory.Options{}).Open(), endings()[end]}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -60,6 +61,7 @@ func TestShellsKeepPlan(t *testing.T) {
 
 // go test alone exits with 0 if no test ran. The command and the script must not.
 func TestOnlyPassExitsWithZero(t *testing.T) {
+	testlevel.CI(t, "it starts many shells")
 	const pass, ok = "    shop_test.go:9: shop: pass, 1 plans\n", "ok  \texample.com/shop\t0.1s\n"
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "go"), []byte("#!/bin/sh\nprintf %s \"$OUTPUT\"\n"), 0o755); err != nil {

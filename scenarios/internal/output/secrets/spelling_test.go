@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
 )
 
@@ -30,6 +31,7 @@ print("\x1b[31m" + sys.argv[1] + "\x1b[0m")
 `
 
 func TestSpellingsOfAnotherLanguageAreFound(t *testing.T) {
+	testlevel.CI(t, "it starts Python for each password")
 	python, err := exec.LookPath("python3")
 	if err != nil {
 		t.Skip(err)

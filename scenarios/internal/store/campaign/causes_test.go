@@ -10,6 +10,7 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/adapters/memory"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
@@ -88,6 +89,7 @@ func lying(bugs ...string) adapters.Harness {
 
 // Each failure names the cause, and shows what it leads to.
 func TestFailureNamesItsCause(t *testing.T) {
+	testlevel.CI(t, "it runs whole tests of stores")
 	for _, c := range []struct {
 		bugs    []string
 		reasons []model.InvariantID

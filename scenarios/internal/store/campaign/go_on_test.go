@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/output/report"
@@ -58,6 +59,7 @@ func locking(lease, done time.Duration) scenarios.ByKey {
 }
 
 func TestRunSaysThatItHasStopped(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a store")
 	r := handwrittenOnly(t, func() scenarios.Store { return locking(mapLease, time.Hour) }, goesOn)
 	wantTexts(t, r.Explain(), "RememberedInWindow", "The run stopped")
 }
@@ -75,6 +77,7 @@ func TestRunPrintsEachAssumedLine(t *testing.T) {
 }
 
 func TestStoreWithoutClaimIsToldSo(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a store")
 	for lasts, findings := range map[time.Duration]int{mapTTL: 1, time.Hour: 2} {
 		r := handwrittenOnly(t, func() scenarios.Store {
 			s := newTimedKeys()
@@ -131,6 +134,7 @@ func TestMarkerIsTestedOnlyOnce(t *testing.T) {
 }
 
 func TestPassSaysThatEffectByKeyWasIgnored(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a store")
 	r := handwrittenOnly(t, func() scenarios.Store {
 		s := locking(mapLease, mapTTL)
 		mark := s.Complete

@@ -46,6 +46,7 @@ func TestOptionThatCutsWorkMakesPassPartial(t *testing.T) {
 }
 
 func TestDeadlineEndsDemandWithReport(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a store")
 	ctx, end := context.WithCancelCause(t.Context())
 	h, opened := slotsHarness(""), 0
 	h.Prepare = func(context.Context, string) error {
@@ -71,6 +72,7 @@ func (deadlineByCause) Value(any) any { return nil }
 
 // Most drawn faults of the class handler cannot reach a consumer, because it has only one call.
 func TestRareFaultIsDrawnUntilItHappens(t *testing.T) {
+	testlevel.CI(t, "it runs whole tests of stores")
 	for seed := range uint64(40) {
 		r := testharness.Explore(t, testharness.BrokenConsumer(broken.None), scenarios.Seed(seed), scenarios.Complete(), scenarios.Plans(1),
 			scenarios.Only(scenarios.Chaos), scenarios.Classes(scenarios.ClassHandler))

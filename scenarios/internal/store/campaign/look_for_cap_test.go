@@ -64,6 +64,7 @@ func cacheOf(flaw string, size, stated int) func() scenarios.Store {
 }
 
 func TestFloodReusesItsKeys(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a store")
 	for _, flaw := range []string{"", expiredKeepsPlace, duplicateTakesPlace} {
 		for _, stated := range []int{3000, 2000} {
 			r := handwrittenOnly(t, cacheOf(flaw, 3000, stated), testharness.EveryRisk)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters/memory"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
@@ -39,6 +40,7 @@ func (s pausingStore) Prune(ctx context.Context, before time.Time) (int, error) 
 }
 
 func TestViolationAfterPauseYieldsToOneThatRepeats(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a store")
 	for want, keyOf := range map[model.InvariantID]func(string) string{
 		model.DoneStaysDone:   strings.Clone,
 		model.KeysIndependent: strings.ToLower,

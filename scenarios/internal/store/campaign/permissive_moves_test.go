@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
@@ -27,6 +28,7 @@ func goesOn(c *config.Config) { c.StopsAtFirst = false }
 // Each of these stores tries to hide behind an answer that the model allows a right store. The races behind a risk are among the
 // composed stores.
 func TestPermissiveMoveHidesNoWrongStore(t *testing.T) {
+	testlevel.CI(t, "it runs whole tests of stores")
 	for flaw, want := range map[string]model.InvariantID{
 		writesNoDone:        model.RememberedInWindow,   // a DONE message may be called busy during its lease
 		markOutlivesResult:  model.DoneStaysDone,        // a cache may call it DONE after its TTL

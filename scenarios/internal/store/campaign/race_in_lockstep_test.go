@@ -11,6 +11,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
@@ -106,6 +107,7 @@ func needTwoCores(t *testing.T) {
 }
 
 func TestRaceInMemoryIsFoundInLockstep(t *testing.T) {
+	testlevel.CI(t, "it runs whole tests of stores")
 	needTwoCores(t)
 	for _, unguarded := range []string{"first claim", "takeover"} {
 		h := slotsHarness(unguarded)
@@ -142,6 +144,7 @@ func TestPlanInLockstepReplays(t *testing.T) {
 }
 
 func TestOneCoreMakesPassPartial(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a store")
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	r := testharness.Explore(t, slotsHarness(""), scenarios.Complete(), scenarios.Plans(100))
 	if r.Verdict != checker.Inconclusive || len(r.Shortfalls) != 1 || !strings.Contains(r.Limit, "needs two cores") {

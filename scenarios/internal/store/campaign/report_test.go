@@ -14,12 +14,14 @@ import (
 
 	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 )
 
 func TestReportNamesHandwrittenPlans(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a store")
 	r := testharness.Explore(t, testharness.Memory(), scenarios.Seed(1), scenarios.Plans(20))
 	for _, want := range []string{
 		"a duplicate delivery is handled once", "six consumers at once handle a message once",

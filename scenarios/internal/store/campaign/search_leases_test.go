@@ -12,6 +12,7 @@ import (
 	goredis "github.com/redis/go-redis/v9"
 
 	"github.com/effectonce/effectonce/adapters/broken"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
@@ -76,6 +77,7 @@ func redisConsumers(t *testing.T) storesOn {
 
 // One race needs the end of a real lease between two requests, the other one a fault and a preemption.
 func TestSearchEndsLeasesAndBreaksRequests(t *testing.T) {
+	testlevel.CI(t, "it searches schedules on a real server")
 	consumer := redisConsumers(t)
 	for seed := range *seeds {
 		for flaw, step := range map[broken.Flaw]string{checksThenCommits: "clock by=", failsOpen: "step fault="} {

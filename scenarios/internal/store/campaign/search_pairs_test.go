@@ -102,6 +102,7 @@ func TestSearchFindsEachRace(t *testing.T) {
 }
 
 func TestScheduleReplaysAlike(t *testing.T) {
+	testlevel.CI(t, "it searches schedules on a real server")
 	onEachServer(t, func(t *testing.T, store storesOn) {
 		p, err := plan.Parse(plan.Header + `; worker w1 zone=0; worker w2 zone=0; key k1 "orders" "m1"; w1 begin k1 lease=30s; clock by=30s; ` +
 			`w1 complete-claim k1 run=stepwise; w2 begin k1 lease=30s run=stepwise; w1 step; w2 step; w2 step; w1 step; end 8`)
@@ -132,6 +133,7 @@ func TestScheduleReplaysAlike(t *testing.T) {
 }
 
 func TestSearchGuessesLockWaitsWithoutBlocked(t *testing.T) {
+	testlevel.CI(t, "it searches schedules on a real server")
 	store := onPostgres(t)
 	for flaw, want := range map[broken.Flaw]checker.Verdict{broken.None: checker.Pass, onserver.RacyTakeover: checker.Violated} {
 		h := wrapped(store(flaw), onlyRequired)
@@ -155,6 +157,7 @@ func (s lockedInProcess) Begin(ctx context.Context, consumer, id string, now tim
 }
 
 func TestLockInProcessIsGapAndNoViolation(t *testing.T) {
+	testlevel.CI(t, "it searches schedules on a real server")
 	var mu sync.Mutex
 	h := wrapped(onRedis(t)(broken.None), func(s model.Store) model.Store { return lockedInProcess{s, &mu} })
 	twoClaims := config.Config{Budget: briefly, Shard: config.Shard{Number: 1, Of: 100}, Only: []plan.Tier{plan.Stepped}} // the first pair alone
@@ -164,6 +167,7 @@ func TestLockInProcessIsGapAndNoViolation(t *testing.T) {
 }
 
 func TestShardsSplitSearch(t *testing.T) {
+	testlevel.CI(t, "it searches schedules on a real server")
 	h := wrapped(onRedis(t)(broken.None), onlyRequired)
 	schedules := func(shard config.Shard) int {
 		return searchAlone(t, h, config.Config{Budget: time.Nanosecond, Shard: shard, Only: []plan.Tier{plan.Stepped}}).Search.Completed.Schedules
@@ -175,6 +179,7 @@ func TestShardsSplitSearch(t *testing.T) {
 }
 
 func TestLeaseLeftAfterLockWaitIsMeasured(t *testing.T) {
+	testlevel.CI(t, "it searches schedules on a real server")
 	store := onPostgres(t)
 	for flaw, want := range map[broken.Flaw]string{onserver.TimeBeforeLock: ": 0s of 150ms left", onserver.TimeAfterLock: ": 150ms of 150ms left"} {
 		h := wrapped(store(flaw), onlyRequired)

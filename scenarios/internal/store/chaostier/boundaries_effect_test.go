@@ -8,6 +8,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
@@ -16,6 +17,7 @@ import (
 // The worker sends a text message, but DONE is not written, because the worker crashes or the request is lost. The
 // redelivery sends it again, unless the provider remembers idempotency keys or the receiving record only moves forward.
 func TestLostCompletionRepeatsExternalEffect(t *testing.T) {
+	testlevel.CI(t, "it injects faults on a real server")
 	plan := chaosPlan{class: "worker-crash", rounds: 12, effects: []string{"unguarded", "idempotency-key", "forward-only", "committed"}}
 	each := func(fault string) string {
 		var lines []string

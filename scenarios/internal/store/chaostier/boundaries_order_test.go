@@ -10,6 +10,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
@@ -75,6 +76,7 @@ func postgresConsumer(t testing.TB, flaw broken.Flaw) scenarios.Harness {
 
 // The first request of the second transaction is lost. With one transaction, the loss of any request is harmless.
 func TestTwoPostgresTransactionsLoseOrRepeat(t *testing.T) {
+	testlevel.CI(t, "it injects faults on a real server")
 	again := []string{"clock by=24h0m0s", "w2 deliver k1 amount=1"}
 	lost := func(request string) string {
 		return steppedPlan(1, slices.Concat([]string{"w1 deliver k1 amount=1 fault=request-lost request=" + request}, again)...)

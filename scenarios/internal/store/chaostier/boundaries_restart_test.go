@@ -13,6 +13,7 @@ import (
 	"github.com/effectonce/effectonce/adapters/memory"
 	"github.com/effectonce/effectonce/adapters/redis"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
@@ -89,6 +90,7 @@ func TestForgetfulStoreRepeatsAfterRestart(t *testing.T) {
 
 // The acknowledgement is lost, and the server is killed before the redelivery.
 func TestRedisWithoutPersistenceForgetsAtCrash(t *testing.T) {
+	testlevel.CI(t, "it injects faults on a real server")
 	plan := func(class string, faults ...string) string {
 		c := chaosPlan{class: class, effects: []string{"unguarded", "unique-key"}}
 		return c.with(append([]string{"delivery-fault k1 delivery=1 fault=ack-lost", "delivery-fault k2 delivery=1 fault=ack-lost"}, faults...)...)
@@ -109,6 +111,7 @@ func TestRedisWithoutPersistenceForgetsAtCrash(t *testing.T) {
 }
 
 func TestRedisWithoutPersistenceForgetsAtStop(t *testing.T) {
+	testlevel.CI(t, "it injects faults on a real server")
 	stopped := chaosPlan{class: "server-restart", effects: []string{"unguarded", "unique-key"}}.with(
 		"delivery-fault k1 delivery=1 fault=ack-lost", "delivery-fault k2 delivery=1 fault=ack-lost", "environment-fault fault=server-stopped round=3 rounds=1")
 	h := redisWithoutPersistence(t)

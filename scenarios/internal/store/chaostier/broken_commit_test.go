@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
@@ -12,6 +13,7 @@ import (
 // The client sees the same error in all four cases. The proxy knows whether the server executed the COMMIT, and the history
 // says so.
 func TestHistoryShowsOutcomeOfBrokenCommit(t *testing.T) {
+	testlevel.CI(t, "it injects faults on a real server")
 	for _, c := range []struct {
 		fault, detail string
 		found         int

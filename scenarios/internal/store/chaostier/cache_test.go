@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 )
@@ -55,6 +56,7 @@ func (c *cachingConsumer) Close() error {
 // After a crash of the server, an answer from the cache does not prove that the connection works. The next message may
 // still find it dead, and this is no violation.
 func TestCachedAnswerIsNoProofOfRecovery(t *testing.T) {
+	testlevel.CI(t, "it injects faults on a real server")
 	h, s := servers.Postgres(t), servers.NeedPostgres(t)
 	ledger := func(namespace string) string { return pgx.Identifier{namespace, "dedup_ledger"}.Sanitize() }
 	prepare := h.Prepare

@@ -8,6 +8,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters/memory"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
@@ -76,6 +77,7 @@ func (s background) Prune(ctx context.Context, before time.Time) (int, error) {
 }
 
 func TestCancelledCallMayExecuteLater(t *testing.T) {
+	testlevel.CI(t, "it runs whole tests of stores")
 	type space struct {
 		*memory.Space
 		late lateCalls

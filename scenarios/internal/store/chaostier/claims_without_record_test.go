@@ -8,11 +8,13 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 )
 
 // The slow call leaves the plan's time far behind the store's clock, so the next rounds take no real time.
 func TestSlowCallEndsNoClaimEarly(t *testing.T) {
+	testlevel.CI(t, "it waits in real time")
 	h := scenarios.InMemory(func() scenarios.Store {
 		var mu sync.Mutex
 		var slow sync.Once

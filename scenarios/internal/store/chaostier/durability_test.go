@@ -19,6 +19,7 @@ import (
 
 // No transaction spans Redis and Postgres. Only a unique key in the business table prevents a second effect.
 func TestRedisWithEffectsInPostgres(t *testing.T) {
+	testlevel.CI(t, "it injects faults on a real server")
 	h, p := servers.Redis(t), servers.NeedPostgres(t)
 	admin := testservers.PostgresAdmin(t, p)
 	prepare, drop, effects := h.Prepare, h.Drop, h.Effects
@@ -44,6 +45,7 @@ func TestRedisWithEffectsInPostgres(t *testing.T) {
 // The replica lags when it becomes the primary, and has lost acknowledged records. The contract allows it, and the matrix
 // counts the duplicates.
 func TestRedisFailoverToLaggingReplica(t *testing.T) {
+	testlevel.CI(t, "it injects faults on a real server")
 	pair, err := backend.RedisPair(t.Context(), backend.Options{})
 	if errors.Is(err, backend.ErrAbsent) {
 		t.Skip(err)

@@ -8,6 +8,7 @@ import (
 	"github.com/effectonce/effectonce/adapters/consume"
 	"github.com/effectonce/effectonce/adapters/redis"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
@@ -46,6 +47,7 @@ func (c batchConsumer) Close() error { return c.store.Close() }
 
 // Redis answers for a moment after it is told to stop, so only the calls of a later round meet the fault for certain.
 func TestEachRestartMeetsACall(t *testing.T) {
+	testlevel.CI(t, "it injects faults on a real server")
 	h := servers.Redis(t)
 	if h.Server.Stop == nil {
 		t.Skip("this server cannot be stopped")

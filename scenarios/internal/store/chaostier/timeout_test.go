@@ -57,6 +57,7 @@ func (h *shortTimeout) Prune(ctx context.Context, before time.Time) (int, error)
 func (h *shortTimeout) Close() { _ = h.store.(interface{ Close() error }).Close() }
 
 func TestStoreTimeoutIsNoViolation(t *testing.T) {
+	testlevel.CI(t, "it injects faults on a real server")
 	const shorterThanCall, short = 50 * time.Microsecond, 15 * time.Millisecond
 	for _, c := range []struct {
 		after   time.Duration

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
@@ -30,6 +31,7 @@ func (u *slowStart) Prune(ctx context.Context, before time.Time) (int, error) {
 func (u *slowStart) Close() { _ = u.Store.(interface{ Close() error }).Close() }
 
 func TestFailedWarmUpIsNoViolation(t *testing.T) {
+	testlevel.CI(t, "it injects faults on a real server")
 	h := servers.Redis(t)
 	open := h.Open
 	h.Name, h.Process = "redis with a slow start", nil

@@ -149,6 +149,7 @@ func TestCallMayWait(t *testing.T) {
 }
 
 func TestErrorsPrintTheChange(t *testing.T) {
+	testlevel.CI(t, "it runs whole tests of stores")
 	const change = "replace scenarios.InMemory( with scenarios.InMemoryWithFakeClock(t,"
 	testharness.WantRefused(t, scenarios.InMemory(withJanitor), change)
 	marker := scenarios.InMemory(func() scenarios.Store {

@@ -18,6 +18,7 @@ var shortBudget = scenarios.Budget(time.Second)
 
 // TestRedisTTL waits in real time, because the clock of the Redis server ends a lease.
 func TestRedisTTL(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a store")
 	t.Parallel()
 	scenarios.Test(t, redisTTLHarness(testservers.StartRedis(t), 7*24*time.Hour, 24*time.Hour), shortBudget)
 }

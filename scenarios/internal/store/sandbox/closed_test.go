@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/adapters/memory"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
@@ -22,6 +23,7 @@ func (c closable) Close() { c.close() }
 // A crash leaves the worker's handle open. It is closed after its namespace was dropped, because the connections of crashed
 // workers would add up in a long run.
 func TestCrashedHandlesAreClosedAfterDrop(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a store")
 	spaces := scenarios.PerNamespace(func() *memory.Space { return memory.New(memory.Options{}) })
 	var mu sync.Mutex
 	opened, closed, afterDrop, dropped := 0, 0, 0, map[string]bool{}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters/memory"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -185,6 +186,7 @@ func TestKilledWorkerProcessLeavesCallOpen(t *testing.T) {
 }
 
 func TestHungWorkerProcessIsKilled(t *testing.T) {
+	testlevel.CI(t, "it waits in real time")
 	if testing.Short() {
 		t.Skip("-short: this test waits 6 s until the call counts as hung")
 	}
