@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/database/address"
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
 	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
 )
@@ -165,7 +166,7 @@ func (d *databases) disconnect() {
 }
 
 func newPool(ctx context.Context, config *pgx.ConnConfig) (*pgxpool.Pool, error) {
-	c, err := pgxpool.ParseConfig("")
+	c, err := pgxpool.ParseConfig("sslmode=disable sslrootcert=''") // so that pgx reads no file that a PG* variable names
 	if err != nil {
 		return nil, fmt.Errorf("pgtest: %w", err)
 	}
@@ -216,6 +217,13 @@ func dsnOf(c *pgx.ConnConfig) string {
 	query := url.Values{"sslmode": {"disable"}}
 	for name, value := range c.RuntimeParams {
 		query.Set(name, value)
+	}
+	_, parameters, _ := strings.Cut(c.ConnString(), "?")
+	for parameter := range strings.SplitSeq(parameters, "&") {
+		if address.IsOverride(parameter) {
+			name, value, _ := strings.Cut(parameter, "=")
+			query.Set(name, value)
+		}
 	}
 	u := url.URL{
 		Scheme: "postgres", User: url.UserPassword(c.User, c.Password), Host: net.JoinHostPort(c.Host, strconv.Itoa(int(c.Port))),

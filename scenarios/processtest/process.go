@@ -51,6 +51,8 @@ const defaultReadyTimeout = 20 * time.Second
 
 func (c Command) child() child.Command {
 	secrets.KnowArguments(c.Args)
+	c.Args = withoutOverrides(c.Args)
+	c.Env = withoutOverrides(c.Env)
 	return child.Command{Args: c.Args, Env: c.environment(), Dir: c.Dir, EndsBySIGTERM: c.EndsBySIGTERM}
 }
 

@@ -29,6 +29,8 @@ func OfMigration(ctx context.Context) (a scenarios.Address, found bool) {
 // ReportSettings lists the session settings of the server's DSN as not checked, because a worker with an address runs
 // without them.
 func ReportSettings(ctx context.Context, settings map[string]string) {
+	settings = maps.Clone(settings)
+	maps.DeleteFunc(settings, func(name, value string) bool { return IsOverride(name + "=" + value) })
 	if len(settings) == 0 {
 		return
 	}
