@@ -50,7 +50,7 @@ type node struct {
 // startNode takes a random loopback address, so that its ports are free. Each setting is a line of redis.conf.
 func startNode(t *testing.T, password string, settings ...string) *node {
 	if _, err := exec.LookPath("redis-server"); err != nil {
-		t.Skip("install the Debian package redis-server")
+		t.Skip("install the Debian package redis-server; then add -count=1")
 	}
 	ip := fmt.Sprintf("127.%d.%d.%d", 1+mathrand.IntN(254), mathrand.IntN(256), 1+mathrand.IntN(254))
 	config := []string{

@@ -48,7 +48,7 @@ func startShop(t *testing.T, settings ...string) (*backend.Server, *sql.DB) {
 func TestRealDumpIsApplied(t *testing.T) {
 	testlevel.CI(t, "it sets up several databases")
 	if _, err := exec.LookPath("mariadb-dump"); err != nil {
-		t.Skip("install the Debian package mariadb-client")
+		t.Skip("install the Debian package mariadb-client; then add -count=1")
 	}
 	s, _ := startShop(t)
 	config, err := mysql.ParseDSN(s.DSN())

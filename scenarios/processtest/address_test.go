@@ -19,7 +19,7 @@ func installed(t *testing.T, program string) string {
 	t.Helper()
 	path, err := exec.LookPath(program)
 	if err != nil {
-		t.Skip("install " + program)
+		t.Skip("install " + program + ", and add -count=1")
 	}
 	return path
 }
@@ -84,7 +84,7 @@ func TestPostgresClientsTakeTheAddress(t *testing.T) {
 		"JDBC": func(t *testing.T, a scenarios.Address) *exec.Cmd {
 			const driver = "/usr/share/java/postgresql.jar"
 			if _, err := os.Stat(driver); err != nil {
-				t.Skip("install libpostgresql-jdbc-java")
+				t.Skip("install libpostgresql-jdbc-java; then add -count=1")
 			}
 			installed(t, "javac") // java needs the compiler to run a source file
 			cmd := exec.Command(installed(t, "java"), "-cp", driver, "testdata/Insert.java")

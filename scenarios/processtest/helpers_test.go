@@ -52,7 +52,7 @@ func python(t testing.TB, modules string) string {
 			return program
 		}
 	}
-	t.Skip("no python3 has " + modules + "; .ci/run installs them")
+	t.Skip("no python3 has " + modules + "; .ci/run installs them; then add -count=1")
 	return ""
 }
 

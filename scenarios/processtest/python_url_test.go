@@ -28,7 +28,7 @@ func TestPythonDriversReadTheURL(t *testing.T) {
 	testlevel.Long(t, "it starts and kills real processes many times")
 	const python = "/usr/bin/python3"
 	if exec.Command(python, "-c", "import asyncpg, psycopg2, sqlalchemy").Run() != nil {
-		t.Skip("install python3-sqlalchemy, python3-asyncpg and python3-psycopg2")
+		t.Skip("install python3-sqlalchemy, python3-asyncpg and python3-psycopg2; then add -count=1")
 	}
 	_, dsn := testharness.Connect(t, pgtest.Database[string](t, ""))
 	c := Command{Args: []string{python, "-c", connectWithEachDriver}, Env: []string{"DATABASE_URL=" + dsn}}.child()

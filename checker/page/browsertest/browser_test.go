@@ -43,7 +43,7 @@ func startBrowser(t *testing.T) context.Context {
 		}
 	}
 	if path == "" {
-		t.Skip("Chromium is not installed; on Debian: apt-get install chromium")
+		t.Skip("Chromium is not installed; on Debian: apt-get install chromium; then add -count=1")
 	}
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.UserDataDir(t.TempDir()), chromedp.WSURLReadTimeout(patience))
 	if os.Geteuid() == 0 {

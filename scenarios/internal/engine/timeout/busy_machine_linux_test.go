@@ -9,7 +9,7 @@ import (
 // A process that loops is runnable, also while it waits for a processor.
 func TestRunnableIsCountedWithoutProc(t *testing.T) {
 	if _, err := exec.LookPath("ps"); err != nil {
-		t.Skip("install ps: ", err)
+		t.Skip("install ps, and add -count=1: ", err)
 	}
 	const loops = 2
 	for range loops {

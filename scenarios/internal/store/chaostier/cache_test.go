@@ -83,7 +83,7 @@ func TestCachedAnswerIsNoProofOfRecovery(t *testing.T) {
 		}, insert: "insert into " + ledger(env.Namespace) + " (effect_id, account, amount, consumer, message_id) values ($1, $2, $3, $4, $5) on conflict do nothing"}, nil
 	}
 	if h.Server.Kill == nil {
-		t.Skip("this test kills the server, and this Postgres is not its own; unset EFFECTONCE_POSTGRES_DSN, or install Postgres")
+		t.Skip("this test kills the server, and this Postgres is not its own; unset EFFECTONCE_POSTGRES_DSN, or install Postgres; then add -count=1")
 	}
 	c := chaosPlan{class: "server-crash", effects: []string{"own", "own"}, partitions: 1}
 	p := runPlan(t, h, c.with("delivery-fault k1 delivery=1 fault=ack-lost", "environment-fault fault=server-killed round=2 rounds=1"))

@@ -61,7 +61,7 @@ func TestMatrixShowsGuaranteesAndDuplicates(t *testing.T) {
 func TestServerFaultsReachWorkers(t *testing.T) {
 	h := servers.Redis(t)
 	if h.Server.Kill == nil {
-		t.Skip("this test kills the server, and this Redis is not its own; unset EFFECTONCE_REDIS_URL, or install redis-server")
+		t.Skip("this test kills the server, and this Redis is not its own; unset EFFECTONCE_REDIS_URL, or install redis-server; then add -count=1")
 	}
 	classes := []scenarios.FaultClass{scenarios.ClassServerCrash, scenarios.ClassServerPause, scenarios.ClassServerRestart, scenarios.ClassConnections}
 	r := testharness.Explore(t, h, scenarios.Only(scenarios.Chaos), scenarios.Classes(classes...), scenarios.Plans(1))

@@ -71,7 +71,7 @@ func TestStoreTimeoutIsNoViolation(t *testing.T) {
 		t.Run(fmt.Sprintf("%v, %s", c.after, c.tier), func(t *testing.T) {
 			h := servers.Redis(t)
 			if s := servers.NeedRedis(t); s.Kind == backend.KindMiniredis {
-				t.Skip("miniredis answers before the timeout; install redis-server")
+				t.Skip("miniredis answers before the timeout; install redis-server; then add -count=1")
 			}
 			open, calls := h.Open, &atomic.Int64{}
 			h.Name = "redis with a short timeout"

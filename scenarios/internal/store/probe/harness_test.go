@@ -101,7 +101,7 @@ func TestFieldThatIsNotSetIsAGap(t *testing.T) {
 	}
 	whole := servers.Redis(t)
 	if whole.Settled == nil {
-		t.Skip("miniredis has no Settled, so only a real Redis sets every field; install redis-server")
+		t.Skip("miniredis has no Settled, so only a real Redis sets every field; install redis-server; then add -count=1")
 	}
 	if gaps, err := probed(t, whole); err != nil || gaps != "" {
 		t.Errorf("everything is set: error %v, gaps %q", err, gaps)
