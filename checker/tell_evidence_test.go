@@ -81,8 +81,24 @@ var markedLogs = map[string]string{
 		> 1 statement transaction=1 writes=rolled-back "COMMIT → no reply"
 		1 request-lost "COMMIT"
 		1 acknowledged status=201`,
-	"webhook that may lose the error in any layer": `1 delivered
-		> 1 statement "INSERT INTO charges VALUES ($1) → no reply"
+	"unguarded counters": `1 delivered
+		! 1 statement "INCRBY points ? → 5"
+		> 1 statement "MULTI; HINCRBY totals ? ?; EXEC → OK, QUEUED, 1"
+		1 acknowledged
+		2 delivered
+		> 2 statement "INCRBY points ? → 10"
+		> 2 statement "MULTI; HINCRBY totals ? ?; EXEC → OK, QUEUED, 2"
+		2 acknowledged
+		2 result-beyond "points: expected (value=5), found (value=10)"`,
+	"counter in one transaction with a guard that refuses": `1 delivered
+		> 1 statement "MULTI; SETNX done:<m1> ?; INCR points; EXEC → OK, QUEUED, QUEUED, 1, 1"
+		1 acknowledged
+		2 delivered
+		> 2 statement "MULTI; SETNX done:<m1> ?; INCR points; EXEC → OK, QUEUED, QUEUED, 0, 2"
+		2 acknowledged
+		2 result-beyond "points: expected (value=1), found (value=2)"`,
+	"webhook that drops an error": `1 delivered
+		! 1 statement "INSERT INTO charges VALUES ($1) → no reply"
 		1 request-lost "INSERT"
 		1 acknowledged status=200`,
 	"new key in each attempt": `1 delivered

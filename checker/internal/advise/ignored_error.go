@@ -16,9 +16,6 @@ func adviseOnIgnoredError(by Trace, fault model.DeliveryEvent) Advice {
 	isCommit := strings.HasSuffix(strings.ToUpper(fault.Detail), "COMMIT")
 	acknowledgement, _ := by.Last(model.Acknowledged)
 	isWebhook := acknowledgement.Status > 0
-	if isWebhook { // the error may be lost at its call, or where errors become responses
-		failed = messagelog.Step{}
-	}
 	switch {
 	case by.triedAgain(fault.At):
 		return Shows("The delivery met an error, tried again, and returned nil without the effect.")
@@ -32,9 +29,10 @@ func adviseOnIgnoredError(by Trace, fault model.DeliveryEvent) Advice {
 		return Shows("The delivery met an error, sent %s, and returned nil without the effect.", later[0].QuotedRequest()).
 			So("Return the error, so that the message comes again. If you keep it as a dead letter, tell the kit with m.PutAside or DeadLetters.").
 			At(failed)
-	case isWebhook:
+	case isWebhook: // the error may be lost at its call, or where errors become responses
 		return Shows("The delivery met an error, and answered %d without the effect.", acknowledgement.Status).
-			So("Return the error to the sender: answer only after the commit, and with a status that makes it try again.")
+			So("Return the error to the sender: answer only after the commit, and with a status that makes it try again. " +
+				"Follow the error from its request up to the response.").At(failed)
 	case isCommit:
 		return Shows("The COMMIT failed, and the handler returned nil.").So("Return the error of Commit.").At(failed)
 	}

@@ -2,6 +2,7 @@ package advise
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
@@ -215,7 +216,8 @@ func (r repetition) writeOutsideEffect() messagelog.Step {
 	effect := last(r.b.where(isRepeated))
 	return last(r.b.where(func(e *messagelog.Step) bool {
 		isInSameTransaction := e.Transaction > 0 && e.Transaction == effect.Transaction
-		return e.IsChange() && e.At > effect.At && !isInSameTransaction && !r.b.Unlocks(e)
+		isLaterChange := e.IsChange() && e.At > effect.At
+		return isLaterChange && !isInSameTransaction && !r.b.Unlocks(e)
 	}))
 }
 
@@ -342,10 +344,11 @@ func (r repetition) repeatedEffect() messagelog.Step {
 	if !r.second.Transaction {
 		return callOf(r.log, r.second)
 	}
-	if len(r.twice) != 1 {
+	mayBeRecord := func(e messagelog.Step) bool { return !onlyCounts(e) }
+	if len(r.twice) > 1 && slices.ContainsFunc(r.twice, mayBeRecord) {
 		return messagelog.Step{}
 	}
-	return r.twice[0]
+	return first(r.twice)
 }
 
 // deletion returns the requests with which a delivery may have removed its own record before the second effect.
@@ -355,9 +358,30 @@ func (r repetition) deletion(t Trace) []messagelog.Step {
 	})
 }
 
-// haveSameRequestsAndReplies reports whether two deliveries sent the same requests, and got the same replies.
+// haveSameRequestsAndReplies reports whether two deliveries sent the same requests, and got the same replies. A counter answers with
+// its new value, which says nothing about the message.
 func haveSameRequestsAndReplies(a, b Trace) bool {
-	return slices.EqualFunc(a.Requests(), b.Requests(), func(x, y messagelog.Step) bool { return x.Detail == y.Detail })
+	return slices.EqualFunc(a.Requests(), b.Requests(), func(x, y messagelog.Step) bool {
+		bothCount := x.HasSameRequest(y) && onlyCounts(x) && onlyCounts(y)
+		return bothCount || x.Detail == y.Detail
+	})
+}
+
+// onlyCounts reports whether a request changes counters or appends to lists, and has no command that could refuse a duplicate.
+func onlyCounts(e messagelog.Step) (counts bool) {
+	if e.IsSQL() {
+		return e.IsChange() && e.Verb() == "UPDATE" && e.HasWord("RETURNING")
+	}
+	for command := range strings.SplitSeq(e.Request(), "; ") {
+		switch verb, _ := messagelog.RedisCommand(command); verb {
+		case "INCR", "INCRBY", "INCRBYFLOAT", "DECR", "DECRBY", "HINCRBY", "HINCRBYFLOAT", "ZINCRBY", "LPUSH", "RPUSH":
+			counts = true
+		case "MULTI", "EXEC", "EXPIRE", "PEXPIRE":
+		default:
+			return false
+		}
+	}
+	return counts
 }
 
 // adviseOnChangeOfDuplicate is for a duplicate that left out some of the work.
