@@ -64,7 +64,7 @@ func TestLostMessageIsExplained(t *testing.T) {
 func TestCommitThatLostMessageIsMarked(t *testing.T) {
 	r := judgedLoop(t, twoMessages+`m1 delivery=1 w1 delivered; m1 delivery=1 w1 effect-fails; `+secondIsOK+passesFirst+endsPassed+`; m0 delivery=0 w1 worker-crashed "end of the test"`)
 	text := strings.Join(strings.Fields(r.Explain()), " ")
-	for _, want := range []string{"receives offset 2", "receives offset 3", "commits past offset 3: this passes offset 2, which had failed"} {
+	for _, want := range []string{"begins its work on offset 2", "begins its work on offset 3", "commits past offset 3: this passes offset 2, which had failed"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %q in:\n%s", want, r.Explain())
 		}

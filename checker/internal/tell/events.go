@@ -138,7 +138,9 @@ func tellOffsets(l *model.DeliveryLog, told []messagelog.Step) {
 			switch {
 			case e.What == model.Delivered && !m.HasCopies(): // else nobody knows which copy it is
 				e.Partition, e.Offset = first.Partition, first.Offset
-				e.Text = fmt.Sprintf("receives %s %d", call.Offset, first.Offset)
+				e.Text = fmt.Sprintf("begins its work on %s %d", call.Offset, first.Offset) // the kit does not see it arrive
+			case e.What == model.Delivered:
+				e.Text = "begins its work on the message"
 			case isLost && e.DeliveryEvent == commit:
 				e.IsWrong = true
 				if m.Result != nil && m.ProgressAt(commit) == messagelog.AtWork {

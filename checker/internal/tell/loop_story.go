@@ -54,7 +54,8 @@ func eachCommitOnce(told []messagelog.Step, isOwn func(*messagelog.Step) bool) (
 func isSameCommit(a, b *messagelog.Step) bool {
 	isCommit := a.What == model.OffsetCommitted || a.What == model.UnseenCommit
 	isSamePlace := a.Partition == b.Partition && a.Offset == b.Offset
-	return isCommit && isSamePlace && a.What == b.What && a.Worker == b.Worker
+	isSameAct := a.What == b.What && a.Worker == b.Worker
+	return isCommit && isSamePlace && isSameAct
 }
 
 // messagesThatMatter returns the numbers of the messages that have met a fault, have raced, or whose commit has passed this message.
