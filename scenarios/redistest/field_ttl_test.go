@@ -25,3 +25,27 @@ func TestFieldTTLsDoNotDependOnVersionNumber(t *testing.T) {
 		}
 	}
 }
+
+// An older server lacks TTLs of members, so the script gets the documented reply from Lua there.
+func TestEndOfMemberIsAnUnmovedTime(t *testing.T) {
+	ctx := t.Context()
+	_, rdb := testharness.Connect(t, Database(t))
+	testharness.Must(t, rdb.SAdd(ctx, "seen", "m1").Err())
+	entriesAfter := func(setUp string) string {
+		names, err := rdb.Eval(ctx, "local keys = KEYS\n"+setUp+namesScript, []string{"seen"}).StringSlice()
+		testharness.Must(t, err)
+		return names[1]
+	}
+	if got := entriesAfter(""); got != "m1" {
+		t.Errorf("a member without a TTL is listed as %q", got)
+	}
+
+	end := time.Now().Add(time.Hour).UnixMilli()
+	setUp := ""
+	if rdb.Do(ctx, "SPEXPIREAT", "seen", end, "MEMBERS", 1, "m1").Err() != nil {
+		setUp = fmt.Sprintf("local redis = setmetatable({pcall = function() return {%d} end}, {__index = redis})", end)
+	}
+	if got, want := entriesAfter(setUp), fmt.Sprint("m1 ", end); got != want {
+		t.Errorf("a member with a TTL is listed as %q, want %q", got, want)
+	}
+}

@@ -89,11 +89,20 @@ for _, key in ipairs(keys) do
 	end
 end
 return out`
-	// namesScript returns the name of each key, with the entries whose times ageing does not move.
+	// namesScript returns the name of each key, with the entries whose times ageing does not move. From Redis 8.12 on, a
+	// member of a set can expire, and its end is such a time.
 	namesScript = prelude + `
+local function withEnds(set, members)
+	for i = 1, #members do
+		local ends = redis.pcall('SPEXPIRETIME', set, 'MEMBERS', 1, members[i])
+		if ends.err then break end
+		if ends[1] > 0 then members[i] = members[i] .. string.format(' %d', ends[1]) end
+	end
+	return members
+end
 for _, key in ipairs(keys) do
 	local kind, entries = redis.call('TYPE', key).ok, {}
-	if kind == 'set' then entries = redis.call('SMEMBERS', key)
+	if kind == 'set' then entries = withEnds(key, redis.call('SMEMBERS', key))
 	elseif kind == 'list' then entries = redis.call('LRANGE', key, 0, -1) end
 	add(key, table.concat(entries, ' '))
 end
