@@ -181,7 +181,11 @@ func (r *Report) searched(search string, least SearchBound) []Shortfall {
 		if least.Faults == 0 && s.WhyNotFaultless != "" {
 			why = s.WhyNotFaultless
 		}
-		return r.shortfallOf(r.kindOf(why), "%s did not complete %s, because %s", search, least.limits(), why)
+		return r.shortfallFrom(Note{
+			Kind:  r.kindOf(why),
+			Text:  fmt.Sprintf("%s did not complete %s, because %s", search, least.limits(), why),
+			Brief: fmt.Sprintf("%s did not complete, because %s", search, why),
+		})
 	}
 	return nil
 }

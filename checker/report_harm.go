@@ -42,11 +42,13 @@ func mayHaveLostData(r *Report) bool {
 	return slices.ContainsFunc(endsServer, func(class string) bool { return slices.Contains(r.Scope.FaultClasses, class) })
 }
 
-// observedCap begins the observation that a store has a cap which the test does not state.
-const observedCap = "cap: the store forgot"
-
+// sawCap reports whether the store has a cap which the test does not state.
 func sawCap(r *Report) bool {
-	return slices.ContainsFunc(r.Observed, func(text string) bool { return strings.HasPrefix(text, observedCap) })
+	if slices.ContainsFunc(r.Notes, func(n Note) bool { return n.About == "Cap" }) {
+		return true
+	}
+	// A stored report has only the sentence.
+	return slices.ContainsFunc(r.Observed, func(text string) bool { return strings.HasPrefix(text, "cap: the store forgot") })
 }
 
 // hasFact reports whether the store's contract sets the fact, to any value.

@@ -1,6 +1,9 @@
 package checker
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+)
 
 // Note is a sentence of a running test with its kind. The kit chooses by the kind what to print, and which remedy. report.json has
 // only the sentences, in fields such as [Report.Doubts].
@@ -9,6 +12,8 @@ type Note struct {
 	Text string
 	// About names the option that the sentence is about, if any.
 	About string
+	// Brief is the sentence for the summary of a pass; empty: Text.
+	Brief string
 	_     struct{}
 }
 
@@ -26,13 +31,16 @@ func (r *Report) KindOf(s Shortfall) NoteKind {
 	return r.kindOf(s.What)
 }
 
-// shortfallOf keeps the kind out of the Shortfall, so that a stored one equals that of its run.
 func (r *Report) shortfallOf(kind NoteKind, format string, args ...any) []Shortfall {
-	shortfalls := newShortfall(format, args...)
-	if n := (Note{Kind: kind, Text: shortfalls[0].What}); !slices.Contains(r.Notes, n) {
+	return r.shortfallFrom(Note{Kind: kind, Text: fmt.Sprintf(format, args...)})
+}
+
+// shortfallFrom keeps the note out of the Shortfall, so that a stored one equals that of its run.
+func (r *Report) shortfallFrom(n Note) []Shortfall {
+	if !slices.Contains(r.Notes, n) {
 		r.Notes = append(slices.Clip(r.Notes), n)
 	}
-	return shortfalls
+	return []Shortfall{{What: n.Text}}
 }
 
 // kindOf returns the kind that a sentence of the report got where it was made.

@@ -61,7 +61,6 @@ func allowedVariables() map[string]string {
 		"checker/internal/messagelog.changesNothing":          "a compiled pattern",
 		"scenarios/internal/database/sqlite.commentOrLiteral": "a compiled pattern",
 		"scenarios/internal/delivery/playscenes.rowsOfReply":  "a compiled pattern",
-		"scenarios/internal/output/report.searchBound":        "a compiled pattern",
 		"checker/page.capitals":                               "a compiled pattern",
 		"checker/page.cutOut":                                 "a compiled pattern",
 		"checker/internal/messagelog.HTTPRequest":             "a compiled pattern",

@@ -126,6 +126,7 @@ func hideSecrets(r *checker.Report) {
 	}
 	for i := range r.Notes {
 		r.Notes[i].Text = secrets.Hide(r.Notes[i].Text)
+		r.Notes[i].Brief = secrets.Hide(r.Notes[i].Brief)
 	}
 	for i := range r.Shortfalls {
 		r.Shortfalls[i].What = secrets.Hide(r.Shortfalls[i].What)

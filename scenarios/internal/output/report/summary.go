@@ -2,7 +2,6 @@ package report
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -55,16 +54,13 @@ func headline(r *checker.Report) string {
 	return fmt.Sprintf("%s; seed %d", strings.Join(parts, "; "), r.Seed)
 }
 
-// searchBound is how a shortfall names a bound of the search.
-var searchBound = regexp.MustCompile(` \d+ preemptions?, \d+ faults?`)
-
 // whyPartial names one reason why the pass is partial.
 func whyPartial(r *checker.Report) []string {
 	if len(r.Shortfalls) == 0 {
 		return nil
 	}
 	reasons := slices.Concat(note.Texts(r, note.Probed), note.Texts(r, note.Cause))
-	reasons = append(reasons, searchBound.ReplaceAllString(mainShortfall(r).What, ""))
+	reasons = append(reasons, briefly(r, mainShortfall(r)))
 	line := "partial: " + strings.Join(reasons, "; ")
 	if more := len(r.Shortfalls) - 1; more > 0 {
 		line += fmt.Sprintf("; the page has %d more", more)
@@ -76,6 +72,15 @@ func whyPartial(r *checker.Report) []string {
 func mainShortfall(r *checker.Report) checker.Shortfall {
 	lasting := slices.IndexFunc(r.Shortfalls, func(s checker.Shortfall) bool { return r.KindOf(s) != checker.WorkMissing })
 	return r.Shortfalls[max(lasting, 0)]
+}
+
+func briefly(r *checker.Report, s checker.Shortfall) string {
+	for _, n := range r.Notes {
+		if n.Text == s.What && n.Brief != "" {
+			return n.Brief
+		}
+	}
+	return s.What
 }
 
 func reading(r *checker.Report) []string {

@@ -45,7 +45,8 @@ func faultsOfStore(r *checker.Report) (names []string) {
 			hasRun := c.NotTried == "" && c.Messages > 0
 			return c.FaultClass == string(fault.class) && hasRun && c.Faults > 0
 		}
-		if fault.class == plan.ClassRequest && r.Scope != nil && (r.Scope.InProcess || r.Scope.OnFile) {
+		hasNoNetwork := r.Scope != nil && (r.Scope.InProcess || r.Scope.OnFile)
+		if fault.class == plan.ClassRequest && hasNoNetwork {
 			fault.name = "answers that a worker missed"
 		}
 		if slices.ContainsFunc(r.Matrix, isHit) {

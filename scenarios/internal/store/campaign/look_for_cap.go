@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
@@ -41,7 +42,7 @@ func (g *Campaign) lookForCap(ctx context.Context, total *Totals, until time.Tim
 	seen := played.Result.Flood
 	if seen.Witness != nil { // the flood has found a cap, so it has a measurement to report
 		total.observed = append(total.observed, seen.Gap())
-		total.notes = append(total.notes, note.New(note.Warning, seen.Gap()))
+		total.notes = append(total.notes, checker.Note{Kind: note.Warning, Text: seen.Gap(), About: "Cap"})
 	} else {
 		total.addGap(secrets.Hide(seen.Gap()))
 	}
