@@ -90,7 +90,7 @@ func measureRow(ctx context.Context, g *campaign.Campaign, s rowSettings, number
 	}
 	b := &sandbox.Sandbox{Target: t, Server: g.Server}
 	r, err := campaign.RunPlan(ctx, b, plan)
-	if err = errors.Join(err, b.Close(context.WithoutCancel(ctx))); err != nil {
+	if err = errors.Join(err, b.Close(ctx)); err != nil {
 		return Row{}, err
 	}
 	contract, took := g.Planner.Profile.Contract, max(tick*time.Duration(plan.Chaos.Rounds), time.Since(began))

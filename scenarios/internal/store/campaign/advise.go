@@ -31,8 +31,7 @@ func (g *Campaign) needsPart(ctx context.Context, b *sandbox.Sandbox, f *diagnos
 	if f.Plan.Tier != plan.Stepped {
 		return false
 	}
-	b.Discard()
-	control, err := g.play(ctx, b, withoutPart(f, part), playOptions{})
+	control, err := g.play(ctx, b, withoutPart(f, part), playOptions{fresh: true})
 	return err == nil && control.Passed() && !control.Result.IsKnown
 }
 

@@ -92,7 +92,7 @@ func (g *Campaign) failsOnlyWithAgeing(ctx context.Context, p *plan.Plan, awaite
 // failsWithRealWait reports whether one of the runs has a violation. awaited is the part of each clock step that passes in real time.
 func (g *Campaign) failsWithRealWait(ctx context.Context, p *plan.Plan, awaited time.Duration, runs int) bool {
 	b := g.newSandbox()
-	defer b.Close(context.WithoutCancel(ctx)) // the caller's sandbox meets the same errors
+	defer b.Close(ctx) // the caller's sandbox meets the same errors
 	b.Target.Awaited = awaited
 	for range runs {
 		if g.shrinker(b).Fails(ctx, p) != nil {

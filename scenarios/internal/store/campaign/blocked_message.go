@@ -58,7 +58,7 @@ func (g *Campaign) findBlockedMessage(ctx context.Context, total *Totals, _ time
 	b := g.newSandbox()
 	b.ReusesSessions = false // no later run confirms this finding
 	played, err := g.play(ctx, b, handwritten.RedeliveryAfterCrash(g.Planner.Profile), playOptions{})
-	err = errors.Join(err, b.Close(context.WithoutCancel(ctx)))
+	err = errors.Join(err, b.Close(ctx))
 	if err != nil || !played.Blocked {
 		return err // a wrong answer is left to the later plans, which report it
 	}

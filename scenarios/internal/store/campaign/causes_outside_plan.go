@@ -28,8 +28,7 @@ type outside struct {
 // checkSetUp handles new messages without any fault. If one kind of call fails for all of them, the store cannot work here,
 // and its error says more than an invariant.
 func (g *Campaign) checkSetUp(ctx context.Context, b *sandbox.Sandbox) error {
-	b.Discard()
-	played, err := g.play(ctx, b, handwritten.FirstDeliveries(g.Planner.Profile), playOptions{})
+	played, err := g.play(ctx, b, handwritten.FirstDeliveries(g.Planner.Profile), playOptions{fresh: true})
 	if err != nil {
 		return nil // the result of the run stands
 	}
@@ -53,7 +52,7 @@ func hasFailed(o model.Operation) bool {
 
 // lookOutside prepares harnessHint. It returns an error if the failure comes from the set-up.
 func (g *Campaign) lookOutside(ctx context.Context, b *sandbox.Sandbox, f *diagnose.Failure) error {
-	if f.Judgement.Verdict != checker.Violated || f.Judgement.Reason.Invariant == model.EveryCallReturns {
+	if !f.Violated() || f.Judgement.Reason.Invariant == model.EveryCallReturns {
 		return nil
 	}
 	g.outside.separate = probe.WorkersAreSeparate(ctx, b)
@@ -114,7 +113,10 @@ func shownOperations(h *model.History, r *checker.Reason) (shown []model.Operati
 func (g *Campaign) hasNoClaim(shown []model.Operation) bool {
 	shouldClaim := g.found.NeedsClaim && !g.Target.Contract.ClaimIsMark
 	mayBeReentrant := g.Planner.Profile.BindsClaims // the probe has seen its claim
-	return shouldClaim && !mayBeReentrant && !g.outside.separate && grantsTwiceInARow(shown)
+	if mayBeReentrant || g.outside.separate {
+		return false
+	}
+	return shouldClaim && grantsTwiceInARow(shown)
 }
 
 // grantsTwiceInARow reports whether a new message was granted to two calls that neither raced nor waited.

@@ -51,7 +51,8 @@ func (g *Campaign) addDesigns(r *checker.Report, t *Totals) {
 	if p.Plug != nil && p.Plug.JobIsIdle() {
 		r.Gaps = append(r.Gaps, note.Add(r, note.Untested, idleJob(p)))
 	}
-	if p.Plug != nil && p.Plug.WhyNotAged() != "" && p.WindowIsTooLong() && p.Contract.Retention == model.ByItself {
+	needsAgeing := p.WindowIsTooLong() && p.Contract.Retention == model.ByItself
+	if needsAgeing && p.Plug != nil && p.Plug.WhyNotAged() != "" {
 		note.Add(r, note.Probed, p.Plug.WhyNotAged())
 	}
 	if p.CommitsByKey {

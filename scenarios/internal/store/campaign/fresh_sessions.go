@@ -23,7 +23,7 @@ func (g *Campaign) tryReusedSessions(ctx context.Context) {
 	}
 	b := g.newSandbox()
 	b.ReusesSessions = true
-	defer b.Close(context.WithoutCancel(ctx)) // the plans meet the same errors
+	defer b.Close(ctx) // the plans meet the same errors
 	open := probe.OpenFirst
 	result := reuse.Check(func(bool) reuse.Trial {
 		_, err := open(ctx, b)
@@ -51,7 +51,7 @@ func replaceFirst(ctx context.Context, b *sandbox.Sandbox) (*worker.Handle, erro
 // repeated on them, because the violation may need earlier plans or a rare order.
 func (g *Campaign) confirmOnFreshSessions(ctx context.Context, total *Totals) (*Totals, error) {
 	f := total.failure
-	violatedOnReused := f != nil && f.Judgement.Verdict == checker.Violated && f.Result.ReusedSessions
+	violatedOnReused := f != nil && f.Violated() && f.Result.ReusedSessions
 	if !violatedOnReused || g.spoiled {
 		return total, nil
 	}
@@ -87,7 +87,7 @@ func (g *Campaign) confirmOnFreshSessions(ctx context.Context, total *Totals) (*
 func (g *Campaign) failAgain(ctx context.Context, f *diagnose.Failure) (*diagnose.Failure, error) {
 	b := g.newSandbox()
 	last, _, err := g.repeat(ctx, b, f.Plan, replaysOf(f.Plan), confirmTimeout)
-	err = errors.Join(err, b.Close(context.WithoutCancel(ctx)))
+	err = errors.Join(err, b.Close(ctx))
 	if last == nil || !last.Violated() {
 		return nil, err
 	}
@@ -99,7 +99,7 @@ func (g *Campaign) failAgain(ctx context.Context, f *diagnose.Failure) (*diagnos
 func (g *Campaign) blamesReuse(ctx context.Context) bool {
 	for range replaysStepped {
 		again, _ := g.runPhases(ctx, true)
-		if other := again.failure; other == nil || other.Plan.Tier != plan.Stepped || other.Judgement.Verdict != checker.Violated {
+		if other := again.failure; other == nil || other.Plan.Tier != plan.Stepped || !other.Violated() {
 			return false
 		}
 	}

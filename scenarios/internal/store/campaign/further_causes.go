@@ -48,7 +48,7 @@ func (g *Campaign) withFurtherCauses(ctx context.Context, t *Totals, first *diag
 		for err == nil && f != nil && slices.ContainsFunc(causes, func(known *diagnose.Failure) bool { return g.sameCause(known, f) }) {
 			f, err = g.nextCause(ctx, b, &next, last, until)
 		}
-		if err = errors.Join(err, b.Close(context.WithoutCancel(ctx))); err != nil || f == nil {
+		if err = errors.Join(err, b.Close(ctx)); err != nil || f == nil {
 			break // the first failure counts, whatever happens here
 		}
 		causes = append(causes, f)

@@ -100,7 +100,8 @@ func completes(k model.Kind) bool {
 func completesStaleClaim(calls []*model.Operation) bool {
 	return slices.ContainsFunc(calls, func(o *model.Operation) bool {
 		isSuccessor := func(next *model.Operation) bool {
-			return next.Granted() && o.Claim < next.ID && next.ID < o.ID && next.Return < o.Return
+			isBetween := o.Claim < next.ID && next.ID < o.ID
+			return next.Granted() && isBetween && next.Return < o.Return
 		}
 		return completes(o.Kind) && o.Claim > 0 && slices.ContainsFunc(calls, isSuccessor)
 	})

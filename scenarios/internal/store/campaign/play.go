@@ -20,6 +20,7 @@ import (
 // playOptions says how a plan is played. The zero value plays it as it is written.
 type playOptions struct {
 	drawn      *plan.Drawn   // names a random plan in the sandbox's plan file, which is quicker than printing it
+	fresh      bool          // in a namespace that no plan has used
 	checkTwice bool          // see [checker.Judge.CheckTwice]
 	together   []model.Key   // see [checker.Judge.Together]
 	traced     bool          // see [run.Execution.Traced]
@@ -33,6 +34,9 @@ type playOptions struct {
 // play runs a plan, and gives its whole verdict. Each phase, the shrinker and a replay call it, so a printed plan fails again in the
 // same way. An error comes from the kit or the harness, never from an answer of the store.
 func (g *Campaign) play(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan, o playOptions) (*diagnose.Played, error) {
+	if o.fresh {
+		b.Discard()
+	}
 	tries := maxClockTries
 	if o.leader != nil {
 		tries = 1 // a leader cannot begin again
@@ -86,7 +90,7 @@ func untilClockIsSteady(tries int, startAfresh func(), play func() (*diagnose.Pl
 func (g *Campaign) playAlone(ctx context.Context, p *plan.Plan, o playOptions) (*diagnose.Played, error) {
 	b := g.newSandbox()
 	played, err := g.play(ctx, b, p, o)
-	return played, errors.Join(err, b.Close(context.WithoutCancel(ctx)))
+	return played, errors.Join(err, b.Close(ctx))
 }
 
 // RunPlan runs a plan without judging it.

@@ -90,7 +90,7 @@ func (p pool) run(ctx context.Context, work jobs) (started int, err error) {
 }
 
 func (p pool) close(ctx context.Context) error {
-	return p.inEach(ctx, func(b *sandbox.Sandbox) error { return b.Close(context.WithoutCancel(ctx)) })
+	return p.inEach(ctx, func(b *sandbox.Sandbox) error { return b.Close(ctx) })
 }
 
 // inEach calls a function for all sandboxes at once, and returns the first error.

@@ -209,9 +209,8 @@ func (g *Campaign) orInLockstep(ctx context.Context, lucky *diagnose.Failure) *d
 const spareMessages = 16
 
 func (g *Campaign) runRace(ctx context.Context, b *sandbox.Sandbox, total *Totals, r *race) error {
-	b.Discard()
 	messages := r.wanted - r.overlaps + min(spareMessages, r.wanted/8)
-	played, err := g.play(ctx, b, r.plans[0], playOptions{inTurn: r.plans[1:], messages: messages})
+	played, err := g.play(ctx, b, r.plans[0], playOptions{fresh: true, inTurn: r.plans[1:], messages: messages})
 	if err != nil {
 		return err
 	}

@@ -33,9 +33,9 @@ func (g *Campaign) Replay(ctx context.Context) (checker.Report, error) {
 		err = g.lookOutside(ctx, b, f)
 	}
 	if err != nil {
-		return checker.Report{}, errors.Join(err, b.Close(context.WithoutCancel(ctx)))
+		return checker.Report{}, errors.Join(err, b.Close(ctx))
 	}
-	if f.Judgement.Verdict == checker.Violated {
+	if f.Violated() {
 		f = g.traced(ctx, b, g.shrinker(b).WithOtherMessages(ctx, f))
 		if doubt := g.doubtAboutAgeing(ctx, f); doubt != "" {
 			f = f.InDoubt(doubt)
@@ -47,7 +47,7 @@ func (g *Campaign) Replay(ctx context.Context) (checker.Report, error) {
 		failed = 1
 		report.Findings = []checker.Finding{g.blockedFinding(f)}
 	}
-	if f.Judgement.Verdict == checker.Violated {
+	if f.Violated() {
 		moreFailed, moreRuns := g.shrinker(b).Replay(ctx, f)
 		failed = 1 + moreFailed
 		runs += moreRuns
@@ -57,7 +57,7 @@ func (g *Campaign) Replay(ctx context.Context) (checker.Report, error) {
 		}
 	}
 	report.Replay = timesFailed(failed, runs)
-	return report, b.Close(context.WithoutCancel(ctx))
+	return report, b.Close(ctx)
 }
 
 // planNamed returns the plan that a text names. The text is a printed plan, or says how to draw one.

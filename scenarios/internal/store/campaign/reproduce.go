@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
@@ -20,10 +19,7 @@ import (
 func (g *Campaign) shrinker(b *sandbox.Sandbox) *diagnose.Shrinker {
 	s := &diagnose.Shrinker{
 		Play: func(ctx context.Context, p *plan.Plan, fresh bool) (*diagnose.Played, error) {
-			if fresh {
-				b.Discard()
-			}
-			return g.play(ctx, b, p, playOptions{})
+			return g.play(ctx, b, p, playOptions{fresh: fresh})
 		},
 		PlainRace:         func() *plan.Plan { return handwritten.TwoClaimsAtOnce(g.Planner.Profile) },
 		NamespacesAreSlow: g.Target.Upstream != "",
@@ -50,7 +46,7 @@ func (g *Campaign) metPause(f *diagnose.Failure) bool {
 func (g *Campaign) reproduce(ctx context.Context, b *sandbox.Sandbox, f *diagnose.Failure) (*diagnose.Failure, bool) {
 	earlierPlans := b.Passed()
 	b.Discard()
-	if f.Judgement.Verdict != checker.Violated || f.Judgement.Reason.Invariant == model.EveryCallReturns || f.Plan.Tier != plan.Stepped {
+	if !f.Violated() || f.Judgement.Reason.Invariant == model.EveryCallReturns || f.Plan.Tier != plan.Stepped {
 		return f, true // a concurrent plan may pass the next time, but its failure still counts
 	}
 	s := g.shrinker(b)
@@ -78,7 +74,7 @@ func (g *Campaign) diagnose(ctx context.Context, t *Totals) (found finding, err 
 	defer g.progress.report(ctx, g.Config, 0)()
 	b := g.newSandbox()
 	f := t.failure
-	defer func() { err = errors.Join(err, b.Close(context.WithoutCancel(ctx))) }()
+	defer func() { err = errors.Join(err, b.Close(ctx)) }()
 	switch {
 	case f != nil:
 		err = g.lookOutside(ctx, b, f)
@@ -91,9 +87,9 @@ func (g *Campaign) diagnose(ctx context.Context, t *Totals) (found finding, err 
 		return finding{}, err
 	case f == nil:
 		return finding{report: g.report(t)}, nil
-	case f.Judgement.Verdict != checker.Violated && f.Result.Ageing.Err != nil:
+	case !f.Violated() && f.Result.Ageing.Err != nil:
 		return g.inDoubt(t, *f, f.Judgement.Limit), nil
-	case f.Judgement.Verdict != checker.Violated:
+	case !f.Violated():
 		found = g.classify(f)
 		found.report = g.reportFailure(t, f)
 		return found, nil
@@ -164,9 +160,8 @@ func (g *Campaign) timesFailing(ctx context.Context, b *sandbox.Sandbox, s *diag
 	if failed > 0 || f.Plan.Tier == plan.Stepped {
 		return failed, runs
 	}
-	b.Discard()
 	last, more, err := g.repeat(ctx, b, f.Plan, cmp.Or(g.Config.Plans, replaysOf(f.Plan)), g.Config.Budget)
-	if err == nil && last.Judgement.Verdict == checker.Violated {
+	if err == nil && last.Violated() {
 		failed++
 	}
 	return failed, runs + more
@@ -191,7 +186,7 @@ func replaysOf(p *plan.Plan) int {
 func (g *Campaign) repeat(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan, times int, timeout time.Duration) (last *diagnose.Failure, runs int, err error) {
 	until := time.Now().Add(timeout)
 	for runs < times {
-		played, err := g.play(ctx, b, p, playOptions{checkTwice: runs == 0})
+		played, err := g.play(ctx, b, p, playOptions{fresh: true, checkTwice: runs == 0})
 		if err != nil && ctx.Err() != nil && last != nil {
 			break // the earlier runs count
 		}
@@ -203,7 +198,6 @@ func (g *Campaign) repeat(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan,
 		if !last.Passed() || !time.Now().Before(until) {
 			break
 		}
-		b.Discard()
 	}
 	return last, runs, nil
 }

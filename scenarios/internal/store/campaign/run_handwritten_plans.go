@@ -63,10 +63,8 @@ func (g *Campaign) runQueue(ctx context.Context, total *Totals, queue *handwritt
 func (g *Campaign) runCase(ctx context.Context, b *sandbox.Sandbox, total *Totals, queue *handwritten.Queue, i int) error {
 	started := time.Now()
 	c, _ := queue.Case(i)
-	if c.Afresh || g.Target.FakeClock != nil { // a new fake clock is about to cross midnight
-		b.Discard()
-	}
-	played, err := g.play(ctx, b, c.Plan, playOptions{checkTwice: len(c.Plan.Keys) <= mostKeysCheckedTwice})
+	fresh := c.Afresh || g.Target.FakeClock != nil // a new fake clock is about to cross midnight
+	played, err := g.play(ctx, b, c.Plan, playOptions{fresh: fresh, checkTwice: len(c.Plan.Keys) <= mostKeysCheckedTwice})
 	if err != nil {
 		return err
 	}

@@ -76,7 +76,7 @@ const (
 // measureCalls finds out how long a call takes. If the store is slow, no plan may make more calls than half a budget allows.
 func (g *Campaign) measureCalls(ctx context.Context) (err error) {
 	b := g.newSandbox()
-	defer func() { err = errors.Join(err, b.Close(context.WithoutCancel(ctx))) }()
+	defer func() { err = errors.Join(err, b.Close(ctx)) }()
 	begun := time.Now()
 	if _, err := probe.OpenFirst(ctx, b); err != nil {
 		return err

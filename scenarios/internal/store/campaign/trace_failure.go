@@ -97,8 +97,7 @@ func (g *Campaign) passesWithout(ctx context.Context, b *sandbox.Sandbox, f *dia
 		}
 		steps = slices.Delete(steps, at, at+1)
 	}
-	b.Discard()
-	shorter, err := g.play(ctx, b, plan.With(f.Plan, steps), playOptions{})
+	shorter, err := g.play(ctx, b, plan.With(f.Plan, steps), playOptions{fresh: true})
 	if err != nil || len(shorter.Result.History.Operations) != len(f.Result.History.Operations)-len(operations) {
 		return false // if a further call has dropped out, that one may be the cause
 	}
@@ -106,6 +105,5 @@ func (g *Campaign) passesWithout(ctx context.Context, b *sandbox.Sandbox, f *dia
 }
 
 func (g *Campaign) playTraced(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan, together []model.Key) (*diagnose.Played, error) {
-	b.Discard()
-	return g.play(callsite.Record(ctx), b, p, playOptions{traced: true, together: together})
+	return g.play(callsite.Record(ctx), b, p, playOptions{fresh: true, traced: true, together: together})
 }

@@ -73,7 +73,9 @@ func faultSweep(p target.Profile) []Case {
 	var all []Case
 	for _, call := range sweptCalls(p) {
 		all = append(all, sweepCase(p, call, append(firstFaults(p, call.operation), serverErrors(p, call, 1)...), (*planBuilder).sweepCall))
-		if call.expired = true; call.state == model.Processing && call.operation.Claims() && p.HasRequests() && !p.Contract.NoLease {
+		meetsClaim := call.state == model.Processing && call.operation.Claims()
+		if meetsClaim && p.HasRequests() && !p.Contract.NoLease {
+			call.expired = true
 			all = append(all, sweepCase(p, call, []requestFault{{}}, (*planBuilder).sweepCall))
 		}
 	}
@@ -101,7 +103,8 @@ func sweepCase(p target.Profile, call sweptCall, faults []requestFault, sweep fu
 				return nil
 			}
 			next := sweepCase(p, call, later[:min(len(later), maxLaterFaults)], sweep)
-			if next.FollowUp = nil; !call.expired {
+			next.FollowUp = nil
+			if !call.expired {
 				next.Places = laterPlaces(p, call, traffic.Requests)
 			}
 			if len(later) > maxLaterFaults {
@@ -130,7 +133,8 @@ func firstFaults(p target.Profile, operation model.Kind) []requestFault {
 			all = append(all, requestFault{fault: f})
 			continue
 		}
-		if all = append(all, requestFault{fault: f, request: 1}); f == faultsOfLaterRequest(p)[0] {
+		all = append(all, requestFault{fault: f, request: 1})
+		if f == faultsOfLaterRequest(p)[0] {
 			all = append(all, requestFault{}) // tells the number of requests
 		}
 	}
@@ -176,7 +180,11 @@ func serverErrors(p target.Profile, call sweptCall, request int) []requestFault 
 	if p.OnFile && (hasToRefuse || !isClaim) { // any writer locks the whole file
 		return []requestFault{{fault: plan.Conflict, request: request}}
 	}
-	if p.OnFile || !p.HasServer || !isClaim && (call.state != model.Processing || !usesClaim(call.operation)) {
+	if p.OnFile || !p.HasServer {
+		return nil
+	}
+	usesOpenClaim := call.state == model.Processing && usesClaim(call.operation)
+	if !isClaim && !usesOpenClaim {
 		return nil
 	}
 	all := []requestFault{{fault: plan.ServerError, request: request}}
@@ -231,7 +239,8 @@ func (b *planBuilder) sweepCall(call sweptCall, faults []requestFault) {
 // mayHideLoss reports whether a repeated call would hide that the store answered "ok" to a lost request. The first request
 // is lost in two ways, and the call is repeated after one of them.
 func (f requestFault) mayHideLoss() bool {
-	return f.fault == plan.HalfRequest || f.fault == plan.RequestLost && f.request > 1 || f.fault.IsError()
+	losesLaterRequest := f.fault == plan.RequestLost && f.request > 1
+	return f.fault == plan.HalfRequest || losesLaterRequest || f.fault.IsError()
 }
 
 // prepareState brings the message into the state in which the call is made.

@@ -23,7 +23,7 @@ func checkNamespaces(ctx context.Context, here *sandbox.Sandbox, first *worker.H
 		return nil
 	}
 	there := &sandbox.Sandbox{Target: t, Server: here.Server}
-	defer there.Close(context.WithoutCancel(ctx))
+	defer there.Close(ctx)
 	second, err := OpenFirst(ctx, there)
 	if err != nil {
 		return err

@@ -34,7 +34,7 @@ func Store(ctx context.Context, t target.Target, server *sandbox.Server, c *conf
 		return found, err
 	}
 	here := &sandbox.Sandbox{Target: t, Server: server}
-	defer func() { err = errors.Join(err, here.Close(context.WithoutCancel(ctx))) }()
+	defer func() { err = errors.Join(err, here.Close(ctx)) }()
 	first, err := OpenFirst(ctx, here)
 	if err != nil {
 		return found, err

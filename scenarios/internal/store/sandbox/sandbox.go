@@ -86,10 +86,10 @@ func (b *Sandbox) Abandon() {
 	b.handles.open, b.proxies, b.namespace = nil, nil, namespace{discarded: true}
 }
 
-// Close drops the namespace and closes everything.
+// Close drops the namespace and closes everything, also if ctx has ended.
 func (b *Sandbox) Close(ctx context.Context) error {
 	defer b.PlanFile.Release()
-	return errors.Join(b.closeNamespace(ctx), b.endSpareProcesses(), b.closeProxies())
+	return errors.Join(b.closeNamespace(context.WithoutCancel(ctx)), b.endSpareProcesses(), b.closeProxies())
 }
 
 // WithUnusedIDs gives the plan's messages ids that no other run has used, if the store's namespaces share their records.
