@@ -87,7 +87,8 @@ func (o *observer) chooseAgeing(ctx context.Context) error {
 	var places []string
 	movesAll := func(string) bool { return true }
 	listsPlaces := func(place string) bool {
-		if !slices.Contains(places, place) && len(places) < mostSparedPlaces {
+		isNew := place != binaryValue && !slices.Contains(places, place)
+		if isNew && len(places) < mostSparedPlaces {
 			places = append(places, place)
 		}
 		return true
@@ -112,24 +113,53 @@ func (o *observer) chooseAgeing(ctx context.Context) error {
 	if err != nil && places != nil {
 		err = check(movesAll, farthestAgeing)
 	}
-	if err == nil && o.checkAgedLease(ctx, 0) != nil && o.claimEndsInRealTime(ctx) {
-		return errors.New("a claim ends with its lease in real time, but not if its data is aged, as if its time had a binary form")
+	if err != nil || o.checkAgedLease(ctx, 0) == nil {
+		return err
 	}
-	return err
+	return o.checkLateClaim(ctx)
 }
 
 // longestAwaitedLease is what the kit waits for, once, before it calls a claim late.
 const longestAwaitedLease = time.Minute
 
-// claimEndsInRealTime tells a late claim from one whose time ageing misses, and that only the TTL of its key has ended.
-func (o *observer) claimEndsInRealTime(ctx context.Context) bool {
-	if o.lease <= longestRealLease || o.lease > longestAwaitedLease {
-		return false
+// checkLateClaim returns an error if ageing may have missed the time of a claim, so that only the TTL of its key has ended it.
+func (o *observer) checkLateClaim(ctx context.Context) error {
+	if o.lease <= longestRealLease {
+		return nil
 	}
 	c := o.newCall()
+	binaryBefore := o.countBinaryValues()
 	_, _, _, _ = o.callBegin(ctx, c)
+	if o.lease > longestAwaitedLease {
+		if o.countBinaryValues() > binaryBefore {
+			return errors.New("an aged claim outlasted its lease (a bug, unless its time is in the binary value that Begin writes)")
+		}
+		return nil
+	}
 	time.Sleep(o.lease + time.Second + o.facts.Precision)
-	return o.isGranted(ctx, c, time.Now())
+	if o.isGranted(ctx, c, time.Now()) {
+		return errors.New("a claim ends with its lease in real time, but not if its data is aged, as if its time had a binary form")
+	}
+	return nil
+}
+
+// binaryValue is a place of [StoreServer.AgeTexts].
+const binaryValue = ""
+
+func (o *observer) countBinaryValues() (n int) {
+	if !o.canAgeTexts {
+		return 0
+	}
+	chosen := o.movesText
+	defer func() { o.movesText = chosen }()
+	o.movesText = func(place string) bool {
+		if place == binaryValue {
+			n++
+		}
+		return false
+	}
+	_ = o.age(0) // checkAgeing has seen it work
+	return n
 }
 
 // checkAgeing lets a claim or a record end late by so much.

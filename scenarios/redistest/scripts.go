@@ -85,7 +85,7 @@ for _, key in ipairs(keys) do
 	for i = 1, #fields, 2 do
 		local value = fields[i + 1]
 		if kind == 'zset' and string.find(value, 'e+', 1, true) then value = string.format('%.0f', value) end
-		if string.find(value, '%d%d%d%d') then add(kind, key, fields[i], value) end
+		if string.find(value, '%d%d%d%d') or string.find(value, '[^ -~]') then add(kind, key, fields[i], value) end
 	end
 end
 return out`

@@ -2,6 +2,7 @@ package redistest_test
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"strconv"
 	"strings"
@@ -35,6 +36,37 @@ func TestHiddenDeadlineIsNoLateClaim(t *testing.T) {
 	}
 	testharness.WantRefused(t, withLease(stated), "ends with its lease in real time")
 	if r := testharness.Explore(t, withLease(time.Hour)); r.Verdict != checker.Violated {
+		t.Errorf("a late claim is not found:\n%s", r.Explain())
+	}
+}
+
+// The kit does not wait for so long a lease. Only the claim's own binary value is an excuse, and not that of a DONE record.
+func TestBinaryDeadlineOfLongLeaseIsNoLateClaim(t *testing.T) {
+	testlevel.CI(t, "it runs tests of two stores")
+	const lease, window = 5 * time.Minute, 24 * time.Hour
+	const done = "\x00\xff\x00\x00\x00\x00\x00\x00" // a deadline that never comes
+	withBegin := func(begin func(ctx context.Context, r *redis.Client, key string) (bool, error)) scenarios.Harness {
+		return redistest.Database(t).Store(func(r *redis.Client) scenarios.Store {
+			return scenarios.ByKey{Lease: lease, TTL: window,
+				Begin:    func(ctx context.Context, c scenarios.Call) (bool, error) { return begin(ctx, r, c.Key()) },
+				Complete: func(ctx context.Context, c scenarios.Call) error { return r.Set(ctx, c.Key(), done, window).Err() },
+			}
+		})
+	}
+	right := withBegin(func(ctx context.Context, r *redis.Client, key string) (bool, error) {
+		const claim = `local held = redis.call('GET', KEYS[1])
+			if held and struct.unpack('>I8', held) > tonumber(ARGV[1]) then return 0 end
+			redis.call('SETEX', KEYS[1], 86400, ARGV[2])
+			return 1`
+		deadline := binary.BigEndian.AppendUint64(nil, uint64(time.Now().Add(lease).UnixMilli()))
+		return r.Eval(ctx, claim, []string{key}, time.Now().UnixMilli(), deadline).Bool()
+	})
+	testharness.WantRefused(t, right, "the binary value that Begin writes")
+
+	late := withBegin(func(ctx context.Context, r *redis.Client, key string) (bool, error) {
+		return r.SetNX(ctx, key, "PROCESSING", window).Result()
+	})
+	if r := testharness.Explore(t, late, scenarios.Budget(time.Second)); r.Verdict != checker.Violated {
 		t.Errorf("a late claim is not found:\n%s", r.Explain())
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 	"time"
+	"unicode/utf8"
 )
 
 // MayHoldTime is a pattern for SQL. It matches each text in which [Places] can find a time.
@@ -25,8 +26,12 @@ func NewPlaces() Places {
 }
 
 // Age moves the recent times of a text back by whole seconds. A place consists of the name of the column, the field of JSON, and the
-// time's number in that field. Identifiers stay, and the text keeps its length.
+// time's number in that field. Identifiers stay, and the text keeps its length. A binary value may hide a further time,
+// so moves also gets the empty place for it.
 func (p Places) Age(column, text string, by time.Duration, moves func(place string) bool) string {
+	if isBinary(text) {
+		moves("")
+	}
 	field := column
 	number := 0
 	return p.parts.ReplaceAllStringFunc(text, func(part string) string {
@@ -45,6 +50,10 @@ func (p Places) Age(column, text string, by time.Duration, moves func(place stri
 		}
 		return aged
 	})
+}
+
+func isBinary(text string) bool {
+	return !utf8.ValidString(text) || strings.ContainsFunc(text, func(r rune) bool { return r < '\t' })
 }
 
 // ageDateOrEpoch gets a date without its fraction and zone, which whole seconds do not change.
