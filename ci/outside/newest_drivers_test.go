@@ -26,6 +26,7 @@ func needNewDriver() map[string]string {
 		"adapters/redis":                       "TestLostReplyIsNotRetried|WhileSlotMoves|ClusterFailover|WithoutClientCommand|TestClientName",
 		"adapters/backend":                     "BehindPgbouncer",
 		"chaos/proxy":                          "TestMariaDBOffersOnlyWhatProxyReads",
+		"scenarios/internal/database/sqlite":   "TestTicketReachesItsSession",
 		"scenarios/internal/fixture/encrypted": "TestPostgresKeepsTLS/.*(binding|certificate)",
 		"scenarios/internal/fixture/loops":     "TestLoopGetsUsedBackendsOnlyIfItCannotTell/require_auth",
 		"scenarios/internal/store/chaostier":   "TestStoreThatCannotLogInToReusedBackendGetsNewOnes",

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
@@ -139,7 +140,7 @@ func (s *Steps) serve(conn net.Conn) {
 	l := found.(*line)
 	defer l.close()
 	server.Send(&pgproto3.AuthenticationOk{})
-	server.Send(&pgproto3.BackendKeyData{ProcessID: l.id})
+	server.Send(keyDataOf(l.id))
 	for {
 		ready := &pgproto3.ReadyForQuery{TxStatus: 'I'}
 		if l.isInTransaction() {
@@ -161,6 +162,15 @@ func (s *Steps) serve(conn net.Conn) {
 			return // the worker has crashed, and taken the step back
 		}
 	}
+}
+
+// keyDataOf decodes the message, because it needs a secret, whose type differs between versions of pgx.
+func keyDataOf(session uint32) *pgproto3.BackendKeyData {
+	var idAndSecret [8]byte
+	binary.BigEndian.PutUint32(idAndSecret[:], session)
+	data := &pgproto3.BackendKeyData{}
+	_ = data.Decode(idAndSecret[:]) // it only checks the length
+	return data
 }
 
 // answer runs a step or fails it, and tells the proxy what came of it.
