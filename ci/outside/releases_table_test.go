@@ -124,10 +124,17 @@ func tutorial(release string) program {
 
 // storeDesigns has a Marker with a cap, accepted risks and effects that fail. No listing has them all, so they come from the
 // release's own tests. The other tests in these files are left out, because they check sentences, which may change.
+//
+// The Marker's Release leaves its slot behind, so a poison message evicts DONE ones. That is a corrected result of ci/UPGRADING.md.
+// Its test has to fail for that reason, and to pass after the fix.
 func storeDesigns(release string) program {
 	const tests = "TestMarkerNeedsItsRisk|TestEachRiskExcusesOnlyItself|TestRisksHideNoBug|TestHandledFailurePasses"
+	const freeSlot = `if at := places[c.Key()] - dropped - 1; at >= 0 { ` +
+		`order = slices.Delete(order, at, at+1); for _, later := range order[at:] { places[later]-- } }`
 	files := []string{"adapters/store_functions_test.go", "adapters/designs_test.go", "adapters/known_limits_test.go", "adapters/failed_effects_test.go"}
 	return program{release: release, name: "designs", folders: files, plans: 300, commands: []string{
+		"! go test -count=1 -run '^TestMarkerNeedsItsRisk$' ./adapters >marker.txt && grep 'as a poison message is' marker.txt",
+		"sed -i.old 's/delete(places, c.Key())/" + freeSlot + "; &/' adapters/designs_test.go",
 		"go test -count=1 -run '^(" + tests + ")$' ./adapters",
 	}}
 }
