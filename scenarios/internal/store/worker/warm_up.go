@@ -118,6 +118,9 @@ func (h *Handle) warmUpStore(ctx context.Context, id string, now time.Time, need
 		return claimed
 	}
 	key, r := begin("by key")
+	if h.target.Contract.ClaimIsMark { // like an inbox, it may have no further request that gets past the ping
+		begin("by key")
+	}
 	if needed(model.Complete) && !h.Lacks(model.Complete) && (!h.NeedsClaim || toComplete(key) == key) {
 		_ = h.Store.Complete(ctx, warmUpConsumer, toComplete(key), now)
 	}
