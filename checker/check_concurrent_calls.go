@@ -52,6 +52,7 @@ type partialOrder struct {
 	before *partialOrder
 	length int
 	needed int   // how many of the operations are not optional
+	lost   int   // how many are calls of unknown outcome
 	called int64 // the latest call among the operations
 }
 
@@ -63,6 +64,7 @@ type orderSearch struct {
 	needed  int
 	longest *partialOrder
 	buffer  []model.KeyState
+	bound   *lostCallBound // nil: none
 
 	suspect   *model.Event
 	refusedAt int // the number of needed operations in the orders that refusedIn comes from
@@ -127,8 +129,14 @@ func (s *orderSearch) step(now *partialOrder, in *placedOperation) (bool, any) {
 		return false, now
 	}
 	next := &partialOrder{states: states, last: in, before: now, length: now.length + 1, needed: now.needed, called: max(now.called, in.Call)}
+	next.lost = now.lost
 	if !in.optional {
 		next.needed++
+	} else if in.times == 0 {
+		next.lost++
+	}
+	if s.bound != nil && !s.bound.admits(next) {
+		return false, now
 	}
 	for i := range states { // a sum, because the order of the states does not matter
 		next.hash += maphash.Comparable(s.seed, states[i])
@@ -220,9 +228,6 @@ func (j *Judge) checkConcurrent(rules *model.Rules, g *keyGroup, out *Judgement)
 		j.sequential.replay(rules, g.key, s.longest.operations(), out)
 		return nil, ""
 	case porcupine.Unknown:
-		if j.fitsWithoutLostCalls(rules, g, out) {
-			return nil, ""
-		}
 		countEffects(g, out)
 		if found := j.findTwoGrants(rules, g); found != nil {
 			return found, ""
@@ -233,25 +238,16 @@ func (j *Judge) checkConcurrent(rules *model.Rules, g *keyGroup, out *Judgement)
 	return j.firstUnexplained(rules, g), ""
 }
 
-// fitsWithoutLostCalls tries the orders in which no call of unknown outcome has happened. The search tries those last, and a dozen
-// such calls have too many orders before them.
-func (j *Judge) fitsWithoutLostCalls(rules *model.Rules, g *keyGroup, out *Judgement) bool {
-	certain := slices.DeleteFunc(slices.Clone(g.events), optional)
-	if len(certain) == len(g.events) {
-		return false
-	}
-	s := orderSearch{rules: rules}
-	if result, _ := j.search(&s, g.key, certain); result != porcupine.Ok {
-		return false
-	}
-	j.sequential.replay(rules, g.key, s.longest.operations(), out)
-	return true
-}
-
 func (j *Judge) search(s *orderSearch, key model.Key, events []*model.Event) (porcupine.CheckResult, string) {
 	timeout := j.budget.next()
 	began := time.Now()
-	result := s.run(events, timeout)
+	result := porcupine.Unknown
+	if slices.ContainsFunc(events, optional) {
+		result = s.runWithFewestLostCalls(events, timeout)
+	}
+	if result == porcupine.Unknown {
+		result = s.run(events, timeout)
+	}
 	j.budget.left -= time.Since(began)
 	if result != porcupine.Unknown {
 		return result, ""
