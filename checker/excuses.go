@@ -121,7 +121,7 @@ func (r *Report) excuses(table []excuse, facts *messagelog.Facts, found *finding
 			r.Limit = e.tell(found, detail, r.Scenario)
 		}
 		if r.Withdrawn == nil {
-			r.Withdrawn = []Withdrawn{{Reason: found.reason(), History: found.log.Print()}}
+			r.Withdrawn = []Withdrawn{{Reason: found.reason(), History: found.log.Print(), IsSettled: e.result == notChecked}}
 		}
 		return true
 	}

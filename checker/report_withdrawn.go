@@ -13,6 +13,8 @@ type Withdrawn struct {
 	Reason  Reason `json:"reason"`
 	Plan    string `json:"plan,omitempty"`
 	History string `json:"history"`
+	// IsSettled says that the kit has found the cause, so the violation leaves no doubt. report.json lacks it.
+	IsSettled bool `json:"-"`
 }
 
 // Explain draws the steps. It gives no remedy, because the code may be right.
@@ -44,6 +46,10 @@ func (r *Report) keep(w *Withdrawn) {
 	for i := range r.Withdrawn {
 		known := &r.Withdrawn[i].Reason
 		if known.Sentence == w.Reason.Sentence {
+			if r.Withdrawn[i].IsSettled && !w.IsSettled {
+				r.Withdrawn = slices.Clone(r.Withdrawn) // copies of the report share the array
+				r.Withdrawn[i] = *w
+			}
 			return
 		}
 		if known.Invariant == w.Reason.Invariant {

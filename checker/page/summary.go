@@ -18,7 +18,6 @@ type section struct {
 	Text        string // keeps its lines
 	Head        []string
 	Rows        [][]cell
-	Scenes      []string // the titles behind the cells, folded
 	Steps       []string // pictures as text
 	Aside       bool     // beside the other sections, if there is room
 }

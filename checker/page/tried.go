@@ -3,98 +3,36 @@ package page
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
 )
 
-// kindsOfScenes sort the scenes of a handler or a loop by words in their titles. The first match counts.
-func kindsOfScenes() [][2]string {
-	return [][2]string{
-		{"No fault", `^nothing (went wrong|had failed)$`},
-		{"Kept plans", `^testdata`},
-		{"Jobs", `^[^"]*\bjobs?\b`},
-		{"Events", `^the events came| at (request|effect) \d+ .*of "`},
-		{"Duplicates", `twice|at once$|same content|similar ids|came again|reset`},
-		{"Crashes and shutdowns", `crashed|shut down|asked to end`},
-		{"Pauses", `stood still|lease|session|slow|busy|out of order|waited for the relay`},
-		{"Failures", `(effect|handler|message that)( \d+)? (failed|panicked)|provider|database|for ever|decoded|empty body|writer failed|after a publish was lost`},
-		{"Broker", ``},
-	}
-}
-
-// faultsOfRequests is what can happen to a request. The title of the scene has its name.
-func faultsOfRequests() [][2]string {
-	return [][2]string{
-		{"request lost", `^(?:the request )?(".+"|request \d+)(?: to the database)? was lost$`},
-		{"reply lost", `^the reply to (".+"|request \d+)(?: of the database)? was lost$`},
-		{"server error", `^the (?:server|database) failed (".+"|request \d+)$`},
-		{"conflict", `^a serialization failure hit (".+")$`},
-		{"outage", `^an outage began at (".+")$`},
-		{"request late", `(?:the first one's request |^)(".+"|request \d+)(?: was late$| to the database was late)`},
-		{"late, then a crash", `^the request (".+") was late, and the worker .+ crashed$`},
-	}
-}
-
-// tried lists the scenes that a handler or a loop has passed, in groups.
-func tried(r *checker.Report) []section {
+// tried lists the scenes that a handler or a loop has passed, by their tags. A stored report has no tags, so it gets one list.
+func tried(r *checker.Report) (all []section) {
 	if !r.OfHandler() {
 		return nil
 	}
-	kinds, requests := kindsOfScenes(), section{Title: "Lost and late requests"}
-	all := make([]section, len(kinds))
-	for _, scene := range r.HandWritten {
-		if requests.addRequest(scene) {
-			requests.Scenes = append(requests.Scenes, scene)
+	byTag := map[checker.NoteKind][][]cell{}
+	untagged := section{}
+	for _, title := range r.HandWritten {
+		row := []cell{{Text: title}}
+		if i := slices.IndexFunc(r.Notes, func(n checker.Note) bool { return n.Text == title }); i >= 0 {
+			tag := r.Notes[i].Kind
+			byTag[tag] = append(byTag[tag], row)
 			continue
 		}
-		i := slices.IndexFunc(kinds, func(kind [2]string) bool { return regexp.MustCompile(kind[1]).MatchString(scene) })
-		all[i].Title, all[i].Rows = kinds[i][0], append(all[i].Rows, []cell{{Text: scene}})
+		untagged.Title = "Scenes that passed"
+		untagged.Rows = append(untagged.Rows, row)
 	}
-	if requests.Rows == nil {
-		return all
+	for _, tag := range slices.Sorted(maps.Keys(byTag)) {
+		all = append(all, section{Title: "Scenes with " + string(tag), Rows: byTag[tag]})
 	}
-	requests.dropEmptyColumns()
-	return append(all, requests)
-}
-
-// addRequest notes what happened to a request, in the row with its name. It reports whether the scene is about one.
-func (s *section) addRequest(scene string) bool {
-	faults := faultsOfRequests()
-	for column, fault := range faults {
-		found := regexp.MustCompile(fault[1]).FindStringSubmatch(scene)
-		if found == nil {
-			continue
-		}
-		name := strings.Trim(found[1], `"`)
-		row := slices.IndexFunc(s.Rows, func(row []cell) bool { return row[0].Text == name })
-		if row < 0 {
-			row = len(s.Rows)
-			cells, head := []cell{{Text: name}}, []string{""}
-			for _, f := range faults {
-				cells, head = append(cells, cell{Text: "–", Class: "mute"}), append(head, f[0])
-			}
-			s.Rows, s.Head = append(s.Rows, cells), head
-		}
-		s.Rows[row][column+1] = cell{Text: "passed", Class: "good"}
-		return true
+	if all != nil && untagged.Rows != nil {
+		untagged.Title = "Other scenes"
 	}
-	return false
-}
-
-// dropEmptyColumns leaves out the faults that no request had.
-func (s *section) dropEmptyColumns() {
-	for column := len(s.Head) - 1; column > 0; column-- {
-		if slices.ContainsFunc(s.Rows, func(row []cell) bool { return row[column].Class == "good" }) {
-			continue
-		}
-		s.Head = slices.Delete(s.Head, column, column+1)
-		for i, row := range s.Rows {
-			s.Rows[i] = slices.Delete(row, column, column+1)
-		}
-	}
+	return append(all, untagged)
 }
 
 // searched states the bound of the search, and what the kit has watched and measured.

@@ -63,7 +63,7 @@ func (s *Series) recordScene(o *Outcome) {
 	s.unfired = slices.DeleteFunc(s.unfired, o.Scene.hasTitleOf)
 	if !o.Missed && !o.Doubtful {
 		r.HandWritten = append(r.HandWritten, title)
-		s.survived[o.Scene.Tag] = true
+		o.Scene.noteTag(r)
 		r.NotReached = slices.DeleteFunc(r.NotReached, func(missed string) bool { return missed == title })
 		return
 	}

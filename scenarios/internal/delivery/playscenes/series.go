@@ -100,16 +100,15 @@ type Series struct {
 	Pauses timeout.Pauses
 
 	report            checker.Report
-	passedEarly       []string       // the titles of scenes
-	flaky             checker.Report // has the violations that did not recur
-	longestWait       time.Duration  // how long one plan may wait; see [Series.WaitsFor]
-	waitReason        string         // what it waits for
-	searchTime        time.Duration  // by the search of schedules
-	skippedRandom     bool           // random plans were left out, because each would take too long
-	forbidden         Shortcuts      // after a plan had failed with them
-	examined          Shortcuts      // see [violation]
-	doubtful          int            // the number of random plans with [Outcome.Doubtful]
-	survived          map[Tag]bool
+	passedEarly       []string          // the titles of scenes
+	flaky             checker.Report    // has the violations that did not recur
+	longestWait       time.Duration     // how long one plan may wait; see [Series.WaitsFor]
+	waitReason        string            // what it waits for
+	searchTime        time.Duration     // by the search of schedules
+	skippedRandom     bool              // random plans were left out, because each would take too long
+	forbidden         Shortcuts         // after a plan had failed with them
+	examined          Shortcuts         // see [violation]
+	doubtful          int               // the number of random plans with [Outcome.Doubtful]
 	demanded          []string          // the titles of the scenes that options ask for
 	excused           []string          // the titles of the scenes with an excused violation
 	ruledOut          map[string]string // by title, see [Outcome.RuledOut]

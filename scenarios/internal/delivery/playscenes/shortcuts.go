@@ -83,7 +83,7 @@ func (s *Series) forbid(o *Outcome, shortcuts Shortcuts) {
 	if shortcuts.Has(Aged) && o.Shortcuts.Has(AgedUnderWorker) {
 		shortcuts = shortcuts&^Aged | AgedUnderWorker
 	}
-	s.report.KeepEvidence(&o.Report)
+	s.keepSettled(o)
 	shortcuts &^= s.forbidden
 	if shortcuts == NoShortcuts {
 		return

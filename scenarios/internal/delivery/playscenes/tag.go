@@ -51,12 +51,19 @@ func TagOf(f plan.Fault) Tag {
 	}[f]
 }
 
-func (s *Series) listSurvived(r *checker.Report) {
+// noteTag makes the tag of a scene that has passed the kind of its title. The page groups the scenes by it.
+func (s Scene) noteTag(r *checker.Report) {
+	if s.Tag != "" {
+		note.Add(r, note.Kind(s.Tag), s.Title)
+	}
+}
+
+func listSurvived(r *checker.Report) {
 	for _, tag := range []Tag{
 		Duplicates, Races, Crashes, Shutdowns, Stalls, FailedEffects, LostRequests, LostReplies, ServerErrors, Outages,
 		BrokerFaults, LateCommits, ServerCrash,
 	} {
-		if s.survived[tag] {
+		if note.Texts(r, note.Kind(tag)) != nil {
 			note.Add(r, note.Survived, string(tag))
 		}
 	}

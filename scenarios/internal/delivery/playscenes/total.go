@@ -17,7 +17,6 @@ import (
 // Begin starts to count.
 func (s *Series) Begin() {
 	s.plans = map[string]bool{}
-	s.survived = map[Tag]bool{}
 	s.ruledOut, s.unfired = map[string]string{}, nil
 	s.report = checker.Report{
 		Schema: checker.Schema, Store: s.Name, Scenario: string(s.Tier), Seed: s.Config.Seed, Verdict: checker.Pass, Reached: map[string]int{},
@@ -141,6 +140,16 @@ func (s *Series) keepDoubts(o *Outcome) {
 	s.report.Doubts = AppendNew(s.report.Doubts, o.Report.Doubts...)
 }
 
+// keepSettled keeps the steps of a violation that a shortcut has caused.
+func (s *Series) keepSettled(o *Outcome) {
+	var seen checker.Report
+	seen.KeepEvidence(&o.Report)
+	for i := range seen.Withdrawn {
+		seen.Withdrawn[i].IsSettled = true
+	}
+	s.report.KeepEvidence(&seen)
+}
+
 // keepWithdrawn is for a rerun that does not count as a plan. A violation in it must not vanish.
 func (s *Series) keepWithdrawn(o *Outcome) {
 	if len(o.Report.Withdrawn) > 0 {
@@ -154,7 +163,7 @@ func (s *Series) pass() checker.Report {
 		r.Gaps = append(r.Gaps, search.Gap(r.Search))
 	}
 	s.listMissed(&r)
-	s.listSurvived(&r)
+	listSurvived(&r)
 	if s.skippedRandom {
 		r.Gaps = append(r.Gaps, fmt.Sprintf("no random plans ran, because they would wait until %s; set Plans or Duration to run some", s.waitReason))
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/effectonce/effectonce/checker/page"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
 // loss is a message that was acknowledged without its effect.
@@ -36,7 +37,10 @@ func TestWithdrawnLossKeepsItsSteps(t *testing.T) {
 		s.Add(o)
 		r := s.pass()
 		if len(r.Withdrawn) != 1 || r.Withdrawn[0].Plan == "" {
-			t.Errorf("%s: withdrawn: %+v", name, r.Withdrawn)
+			t.Fatalf("%s: withdrawn: %+v", name, r.Withdrawn)
+		}
+		if want := name == "lossy server"; r.Withdrawn[0].IsSettled != want {
+			t.Errorf("%s: want IsSettled %t", name, want)
 		}
 		for _, r.Scenario = range []string{"handler", "loop", "relay"} {
 			if said := r.Outcome(); strings.Contains(said, "each") && (name != "lossy server" || !strings.Contains(said, "except")) {
@@ -46,6 +50,21 @@ func TestWithdrawnLossKeepsItsSteps(t *testing.T) {
 				t.Errorf("%s: the page lacks the steps: %v", name, err)
 			}
 		}
+	}
+}
+
+func TestSettledViolationCanComeBackAsADoubt(t *testing.T) {
+	s := &Series{Config: &config.Config{}}
+	s.Begin()
+	s.forbid(loss(""), NoShortcuts)
+	settled := s.pass()
+	s.withdraw(loss(""), note.Unconfirmed, "It did not happen again.")
+	s.forbid(loss(""), NoShortcuts)
+	if !settled.Withdrawn[0].IsSettled {
+		t.Error("the violation of a shortcut is in doubt")
+	}
+	if s.pass().Withdrawn[0].IsSettled {
+		t.Error("the unconfirmed violation is settled")
 	}
 }
 

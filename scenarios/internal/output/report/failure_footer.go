@@ -53,11 +53,14 @@ func Failure(r *checker.Report, c *config.Config, kept string) string {
 	return b.String()
 }
 
-// stepsInDoubt draws the first withdrawn violation that a doubt or the limit tells of. The page has all of them.
+// stepsInDoubt draws the first withdrawn violation that has left a doubt. The page has all of them.
 func stepsInDoubt(r *checker.Report) string {
-	doubts := strings.Join(r.Doubts, "\n") + r.Limit
+	isInDoubt := len(r.Doubts) > 0 || r.Limit != ""
+	if r.Verdict == checker.Violated || !isInDoubt {
+		return ""
+	}
 	for i := range r.Withdrawn {
-		if w := &r.Withdrawn[i]; r.Verdict != checker.Violated && strings.Contains(doubts, w.Reason.Sentence) {
+		if w := &r.Withdrawn[i]; !w.IsSettled {
 			return "\n" + w.Explain()
 		}
 	}

@@ -115,7 +115,7 @@ func TestPassInDoubtKeepsItsPage(t *testing.T) {
 		c, parent := &config.Config{Test: t.Name()}, t.TempDir()
 		testharness.Must(t, report.Begin(c, "shop", t.Name(), parent))
 		r := passOfInbox()
-		r.Doubts, r.Withdrawn = []string{doubt}, []checker.Withdrawn{{Reason: checker.Reason{Sentence: seen}}}
+		r.Doubts, r.Withdrawn = []string{doubt}, []checker.Withdrawn{{Reason: checker.Reason{Sentence: seen}, IsSettled: !isKept}}
 		testharness.Must(t, report.End(&r, "shop", nil, c, true))
 		page, _ := os.ReadFile(filepath.Join(c.Folder.Path, "report.html"))
 		if strings.Contains(string(page), "Seen, but not held") != isKept || strings.Contains(report.Summary(&r), "file://") != isKept {
