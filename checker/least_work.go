@@ -139,6 +139,9 @@ func (r *Report) awaitedTTL() []Shortfall {
 		return newShortfall(unseen+", or replace scenarios.InMemory( with scenarios.InMemoryWithFakeClock(t, "+
 			"and there use Close, never t.Cleanup or t.Context()", r.Scope.TTLAbove)
 	}
+	if !r.Scope.InProcess && !r.Scope.NamesFunctions {
+		return newShortfall(unseen+", or plug it in with Database.Store, which ages its data", r.Scope.TTLAbove)
+	}
 	return newShortfall(unseen, r.Scope.TTLAbove)
 }
 

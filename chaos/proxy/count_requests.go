@@ -223,6 +223,7 @@ func (c *connection) forward(clientLeft bool) (out []byte, last bool) {
 		return c.release()
 	}
 	c.counted, c.served, c.unhit = true, true, true
+	c.breakNetwork()
 	if gated {
 		c.arrive()
 		return nil, false

@@ -140,9 +140,12 @@ func (p *Proxy) allConnections() []*connection {
 	return slices.Collect(maps.Keys(p.connections))
 }
 
-// breakNetwork puts a connection under a network fault until the connection ends. The caller holds p.mu.
-func (c *connection) breakNetwork(n *BrokenNetwork) {
-	c.network = n
+// breakNetwork puts a connection under the active network fault, if any, until the connection ends. The caller holds p.mu.
+func (c *connection) breakNetwork() {
+	if c.proxy.network == nil || c.network != nil || c.killed {
+		return
+	}
+	c.network = c.proxy.network
 	close(c.networkBroken)
 }
 

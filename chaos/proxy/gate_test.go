@@ -225,6 +225,21 @@ func TestHitsCountOnlyRequests(t *testing.T) {
 	}
 }
 
+func TestNetworkBreaksAtRequest(t *testing.T) {
+	s := sharedRedis.Need(t)
+	p := newProxy(t, s.Addr)
+	network, err := p.BreakNetworkAtRequest(proxy.NetworkFault{Kind: proxy.Reset})
+	noError(t, err)
+	client := openRedis(t, s, p.Addr())
+	noError(t, client.Ping(t.Context()).Err())
+	if state := network.State(); state.Fired() > 0 {
+		t.Errorf("before a request: %v", state)
+	}
+	if err := client.Exists(t.Context(), "k").Err(); err == nil || network.Hits() == 0 {
+		t.Errorf("the request got the error %v, and %d hits", err, network.Hits())
+	}
+}
+
 func TestHitsCountPrepare(t *testing.T) {
 	s := sharedPostgres.Need(t)
 	p := newProxy(t, s.Addr)

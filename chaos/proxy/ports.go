@@ -93,8 +93,8 @@ func (p *Proxy) connect(at *port, client *net.TCPConn) {
 	p.accepted++
 	c.number = p.accepted
 	p.connections[c] = struct{}{}
-	if p.network != nil {
-		c.breakNetwork(p.network)
+	if p.network != nil && !p.network.awaitsRequest {
+		c.breakNetwork()
 	}
 	p.mu.Unlock()
 	c.start(first)

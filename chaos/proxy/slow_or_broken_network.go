@@ -116,6 +116,8 @@ type BrokenNetwork struct {
 	healed bool
 	hits   int
 	state  NetworkState
+
+	awaitsRequest bool // see [Proxy.BreakNetworkAtRequest]
 }
 
 // NetworkState counts what a network fault has changed so far.
@@ -140,6 +142,16 @@ func (s NetworkState) String() string {
 // BreakNetwork makes the network of a proxy bad until Heal, for current and for new connections. Only one network fault
 // can be active at a time.
 func (p *Proxy) BreakNetwork(f NetworkFault) (*BrokenNetwork, error) {
+	return p.breakNetwork(f, false)
+}
+
+// BreakNetworkAtRequest is like BreakNetwork, but each connection stays good until its next request. So the fault also hits the
+// requests of a client that always begins with a login, a ping or a setting. Down begins at once.
+func (p *Proxy) BreakNetworkAtRequest(f NetworkFault) (*BrokenNetwork, error) {
+	return p.breakNetwork(f, f.Kind != Down)
+}
+
+func (p *Proxy) breakNetwork(f NetworkFault, awaitsRequest bool) (*BrokenNetwork, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	err := f.validate()
@@ -153,7 +165,7 @@ func (p *Proxy) BreakNetwork(f NetworkFault) (*BrokenNetwork, error) {
 	if err != nil {
 		return nil, fmt.Errorf("proxy %s: break the network: %w", p.name, err)
 	}
-	n := &BrokenNetwork{proxy: p, fault: f, state: NetworkState{Kind: f.Kind}}
+	n := &BrokenNetwork{proxy: p, fault: f, state: NetworkState{Kind: f.Kind}, awaitsRequest: awaitsRequest}
 	p.network = n
 	if f.Kind == Down {
 		for c := range p.connections {
@@ -162,9 +174,9 @@ func (p *Proxy) BreakNetwork(f NetworkFault) (*BrokenNetwork, error) {
 		n.state.Ends = p.disconnect()
 		return n, nil
 	}
-	for c := range p.connections {
-		if c.network == nil && !c.killed {
-			c.breakNetwork(n)
+	if !awaitsRequest {
+		for c := range p.connections {
+			c.breakNetwork()
 		}
 	}
 	return n, nil

@@ -79,6 +79,7 @@ type Step struct {
 	Fault        Fault
 	// Request is the request of the call at which the fault fires, from 1. For CrashWithin without a server it counts
 	// how often the store asks whether its worker is alive.
+	// A fault of the network that has a Request waits for the next request of each connection.
 	Request int
 	// Commands is how many pipelined commands the server receives before BatchCut ends the connection. Zero means one.
 	// A NextStep without a fault sends only so many, and the next one sends the rest.

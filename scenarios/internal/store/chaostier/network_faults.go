@@ -29,7 +29,11 @@ func (c *chaosRun) breakNetwork(f *environmentFault) error {
 		if p == nil || f.step.Worker != 0 && f.step.Worker != h.worker.Number {
 			continue
 		}
-		if one, err := p.BreakNetwork(d); err == nil { // a proxy has one network fault at a time
+		begin := p.BreakNetwork
+		if f.step.Request > 0 {
+			begin = p.BreakNetworkAtRequest
+		}
+		if one, err := begin(d); err == nil { // a proxy has one network fault at a time
 			broken = append(broken, one)
 			cutOff[h.worker.Number] = p
 		}

@@ -61,13 +61,18 @@ func (d *planDrawer) loadPlan(class plan.FaultClass, number int) *plan.Plan {
 	return p
 }
 
+// toxicsInTurn draws the toxics of one load plan. If each call of a store begins with a login, a ping or a setting, a black hole
+// swallows only that. So in every second series of plans, the toxics wait for a request.
 func (d *planDrawer) toxicsInTurn(first int) {
+	series := (first - FirstLoadPlan) / LoadPlans
 	toxics := plan.NetworkFaults()
 	for i := range LoadMessages / loadWorkers / 2 {
 		toxic := toxics[(first+i)%len(toxics)]
 		s := plan.Step{Verb: plan.EnvironmentFaultStep, Fault: toxic, Round: 1 + i*toxicPeriod, Rounds: 1}
 		if toxic == "down" { // the first call only finds its connection dead, and the second one dials
 			s.Rounds = 2
+		} else if series%2 == 1 {
+			s.Request = 1
 		}
 		d.add(s)
 		if i > 0 || toxic != "slow-close" {
