@@ -113,10 +113,28 @@ func (o *observer) chooseAgeing(ctx context.Context) error {
 	if err != nil && places != nil {
 		err = check(movesAll, farthestAgeing)
 	}
-	if err != nil || o.checkAgedLease(ctx, 0) == nil {
+	if err != nil {
 		return err
 	}
-	return o.checkLateClaim(ctx)
+	if o.checkAgedLease(ctx, 0) != nil {
+		return o.checkLateClaim(ctx)
+	}
+	return o.checkLateRecord(ctx)
+}
+
+// checkLateRecord returns an error if ageing may have missed the time of a DONE record, so that only the TTL of its key has ended it.
+func (o *observer) checkLateRecord(ctx context.Context) error {
+	isWaived := slices.ContainsFunc(o.facts.Waivers, func(w model.Waiver) bool { return w.Invariant == model.ForgottenAfterWindow })
+	mayEndLate := isWaived || o.prune != nil // a job need not remove each expired record
+	if o.ttl == 0 || mayEndLate {
+		return nil
+	}
+	binaryBefore := o.countBinaryValues()
+	o.claimAndComplete(ctx, o.newCall())
+	if o.countBinaryValues() > binaryBefore && o.checkAgedTTL(ctx, 0) != nil {
+		return errors.New("an aged DONE record outlasted its TTL (a bug, unless its time is in its binary value)")
+	}
+	return nil
 }
 
 // longestAwaitedLease is what the kit waits for, once, before it calls a claim late.

@@ -14,7 +14,7 @@ import (
 // value is ready to use.
 type Judge struct {
 	// Timeout limits the search for an order of overlapping operations on one key; 0 means 5s. One history gets a few
-	// times as much. A key that takes longer is undecided.
+	// times as much, and a key with calls of unknown outcome gets two searches. A key that takes longer is undecided.
 	Timeout time.Duration
 	// CheckTwice makes the Judge check keys without overlapping operations twice: in one pass, and with the porcupine
 	// library. If the results differ, the history is undecided.

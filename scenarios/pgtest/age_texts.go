@@ -26,7 +26,7 @@ func (db *database) ageTexts(ctx context.Context, tables []table) error {
 			read := fmt.Sprintf("SELECT array_agg(DISTINCT %s) FROM ONLY %s t WHERE %[1]s ~ $1", asText, t.Name)
 			write := fmt.Sprintf("UPDATE ONLY %s t SET %s = %s FROM unnest($1::text[], $2::text[]) v(stored, aged) WHERE %s = v.stored",
 				t.Name, c.Name, fromText, asText)
-			reads.Queue(read, ageing.MayHoldTime).QueryRow(func(row pgx.Row) error {
+			reads.Queue(read, ageing.MayHoldTime+"|"+ageing.EscapedByte).QueryRow(func(row pgx.Row) error {
 				var stored, aged []string
 				err := row.Scan(&stored)
 				for _, text := range stored {

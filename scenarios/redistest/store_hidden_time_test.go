@@ -71,6 +71,35 @@ func TestBinaryDeadlineOfLongLeaseIsNoLateClaim(t *testing.T) {
 	}
 }
 
+// Both stores keep a key for a week. The right one forgets it after a day, by a deadline that ageing cannot move.
+func TestBinaryDeadlineIsNoLateRecord(t *testing.T) {
+	testlevel.CI(t, "it runs tests of two stores")
+	const window, kept = 24 * time.Hour, 7 * 24 * time.Hour
+	explore := func(mark func(ctx context.Context, r *redis.Client, key string) (bool, error)) checker.Report {
+		h := redistest.Database(t).Store(func(r *redis.Client) scenarios.Store {
+			return scenarios.Marker{TTL: window, Mark: func(ctx context.Context, c scenarios.Call) (bool, error) { return mark(ctx, r, c.Key()) }}
+		})
+		return testharness.Explore(t, h, scenarios.Only(scenarios.Handwritten), scenarios.Accept(scenarios.CrashBlocksMessage, "it is a marker"))
+	}
+	right := explore(func(ctx context.Context, r *redis.Client, key string) (bool, error) {
+		const mark = `local seen = redis.call('GET', KEYS[1])
+			if seen and struct.unpack('>I8', seen) > tonumber(ARGV[1]) then return 0 end
+			redis.call('SETEX', KEYS[1], ARGV[3], ARGV[2])
+			return 1`
+		deadline := binary.BigEndian.AppendUint64(nil, uint64(time.Now().Add(window).UnixMilli()))
+		return r.Eval(ctx, mark, []string{key}, time.Now().UnixMilli(), deadline, kept.Seconds()).Bool()
+	})
+	if right.Verdict == checker.Violated || !strings.Contains(strings.Join(right.Gaps, "\n"), "its binary value") {
+		t.Errorf("gaps: %q\n%s", right.Gaps, right.Explain())
+	}
+	late := explore(func(ctx context.Context, r *redis.Client, key string) (bool, error) {
+		return r.SetNX(ctx, key, "seen", kept).Result()
+	})
+	if late.Verdict != checker.Violated {
+		t.Errorf("a late record is not found:\n%s", late.Explain())
+	}
+}
+
 func TestJobMayLoseConflict(t *testing.T) {
 	testlevel.CI(t, "it searches the races of two stores")
 	const window = 24 * time.Hour

@@ -9,11 +9,14 @@ import (
 	"unicode/utf8"
 )
 
-// MayHoldTime is a pattern for SQL. It matches each text in which [Places] can find a time.
-const MayHoldTime = `[0-9]{10}|[0-9]{2}:[0-9]{2}:[0-9]{2}`
+// MayHoldTime is a pattern for SQL. It matches each text in which [Places] can find a time, and each binary value.
+const MayHoldTime = `[0-9]{10}|[0-9]{2}:[0-9]{2}:[0-9]{2}|[^ -~]`
+
+// EscapedByte is a pattern for how Postgres writes a zero or a high byte of a binary value as text.
+const EscapedByte = `\\[023][0-7][0-7]`
 
 // Places ages the texts of a store. Unlike [Text], it names the place of each time, so that a token can stay.
-type Places struct{ parts *regexp.Regexp }
+type Places struct{ parts, escapedByte *regexp.Regexp }
 
 // NewPlaces returns a Places.
 func NewPlaces() Places {
@@ -22,14 +25,17 @@ func NewPlaces() Places {
 		dateAndTime  = `\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d`
 		numberOrWord = `\d+\.\d+|[[:alnum:]]+` // digits inside a word are no time
 	)
-	return Places{regexp.MustCompile(fieldOfJSON + "|" + dateAndTime + "|" + numberOrWord)}
+	return Places{
+		parts:       regexp.MustCompile(fieldOfJSON + "|" + dateAndTime + "|" + numberOrWord),
+		escapedByte: regexp.MustCompile(EscapedByte),
+	}
 }
 
 // Age moves the recent times of a text back by whole seconds. A place consists of the name of the column, the field of JSON, and the
 // time's number in that field. Identifiers stay, and the text keeps its length. A binary value may hide a further time,
 // so moves also gets the empty place for it.
 func (p Places) Age(column, text string, by time.Duration, moves func(place string) bool) string {
-	if isBinary(text) {
+	if isBinary(text) || p.escapedByte.MatchString(text) {
 		moves("")
 	}
 	field := column

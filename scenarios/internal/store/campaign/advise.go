@@ -167,7 +167,7 @@ func (g *Campaign) orHiddenTime() string {
 	if p := g.Planner.Profile; !p.AgesLeases || p.FixedLease <= time.Minute {
 		return ""
 	}
-	return " The kit aged the data instead of waiting, and cannot move an encoded time, as in base64. If you have one, test with a lease of at most 5s."
+	return " The kit aged the data instead of waiting, and cannot move a time in binary or in base64. If you have one, test with a lease of at most 5s."
 }
 
 // orTokenPerRecord offers that fact if it explains the history. It accepts a harm, so no run assumes it.

@@ -36,7 +36,8 @@ func (g *Campaign) addDesigns(r *checker.Report, t *Totals) {
 			"window: a message is remembered for %v less the time since its first claim, and that end may take a live claim", p.Contract.Window))
 	}
 	if p.Ages {
-		lines = append(lines, note.Add(r, note.Caveat, "time: the kit aged the server's data instead of waiting. It moved no time in the name of a key, so it would miss a day in the key"))
+		lines = append(lines, note.Add(r, note.Caveat, "time: the kit aged the server's data instead of waiting. "+
+			"It moved no time in the name of a key, so it would miss a day in the key. It would also miss too early a deadline in a token or an encoded value"))
 	}
 	if g.Target.FakeClock != nil {
 		lines = append(lines, note.Add(r, note.Caveat, "time: the store ran on a fake clock, which crossed midnight in UTC"))
