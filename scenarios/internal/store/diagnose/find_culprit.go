@@ -83,6 +83,9 @@ func (q *inquiry) overtakenCall() (Culprit, bool) {
 	}
 	if late := q.writesOfRecord(q.afterRival(last)); len(late) > 0 {
 		guilty = late[0]
+		if isGuardedInsert(guilty) { // its condition is wrong, or it takes a lock and a later write is blind
+			guilty.Source = late.onlyLine()
+		}
 	}
 	sentence := fmt.Sprintf("%s: #%d wrote between two requests of %s #%d.",
 		interleaved(last.overtaken, last.rival), last.rival, overtaken.Kind, overtaken.ID)

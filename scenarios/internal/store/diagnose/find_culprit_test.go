@@ -129,6 +129,15 @@ var culprits = map[string]struct {
 		calls:      []timedCall{{grantedClaim, 1}, {grantedClaim, 2}},
 		statements: []string{"1 claim.go EVALSHA a 1 k → 1", "2 takeover.go EVALSHA b 1 k → 1"},
 	},
+	"a lock in SQL, or a wrong condition": {
+		calls: claimedAgain,
+		statements: []string{
+			"1 " + claims, "3 read.go GET k → a value", "2 done.go SET k ? → OK",
+			"3 lock.go INSERT INTO kv VALUES ($1) ON CONFLICT (k) DO UPDATE SET v = $2 WHERE expires < now() → INSERT 0 1",
+			"3 takeover.go UPDATE kv SET v = $2 WHERE k = $1 → UPDATE 1",
+		},
+		because: "The requests of #2 and #3 were interleaved: #2 wrote between two requests of begin #3.",
+	},
 	"claim overwrites DONE": {
 		calls:      claimedAgain,
 		statements: []string{"1 " + claims, "3 read.go GET k → a value", "2 done.go SET k ? → OK", "3 takeover.go SET k ? → OK"},

@@ -62,6 +62,12 @@ func mayHaveChanged(s run.Statement) bool {
 // canReplace reports whether a write can change a record that exists.
 func canReplace(s run.Statement) bool { return isScript(s) || hasWord(s, "UPDATE") }
 
+// isGuardedInsert reports whether a statement is SQL's form of SET NX. It may also replace an expired row.
+func isGuardedInsert(s run.Statement) bool {
+	hasCondition := hasWord(s, "NOTHING") || hasWord(s, "IGNORE") || hasWord(s, "WHERE")
+	return hasWord(s, "INSERT") && hasCondition
+}
+
 func hasWord(s run.Statement, word string) bool {
 	isWord := func(w string) bool { return strings.EqualFold(strings.Trim(w, "(;"), word) }
 	return slices.ContainsFunc(strings.Fields(s.Request), isWord)
