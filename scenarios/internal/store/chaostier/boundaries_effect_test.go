@@ -3,6 +3,7 @@ package chaostier_test
 import (
 	"context"
 	"fmt"
+	"sync"
 	"testing"
 	"time"
 
@@ -51,6 +52,7 @@ func TestLostCompletionRepeatsExternalEffect(t *testing.T) {
 // deliveries that found a record "sending".
 func twoDatabases(flaw broken.Flaw) (h scenarios.Harness, doubts *int) {
 	books, doubts := scenarios.PerNamespace(func() *broken.TwoDatabases { return broken.NewTwoDatabases(flaw) }), new(int)
+	var mu sync.Mutex // the kit drops several namespaces at once
 	return scenarios.Harness{
 		Name: "two databases " + string(flaw),
 		OpenConsumer: func(_ context.Context, env scenarios.Env) (scenarios.Consumer, error) {
@@ -60,6 +62,8 @@ func twoDatabases(flaw broken.Flaw) (h scenarios.Harness, doubts *int) {
 			return books.Get(namespace).Effects(), nil
 		},
 		Drop: func(ctx context.Context, namespace string) error {
+			mu.Lock()
+			defer mu.Unlock()
 			*doubts += books.Get(namespace).Doubts()
 			return books.Drop(ctx, namespace)
 		},
