@@ -75,7 +75,7 @@ func (g *Campaign) runCase(ctx context.Context, b *sandbox.Sandbox, total *Total
 		b.AddPassed(c.Plan)
 		queue.Pass(i, played.Result.Traffic, time.Since(started))
 		return nil
-	case g.metPause(played): // a later plan may force what chance has shown
+	case g.metPause(played), g.needsLuckOnAgedData(ctx, played): // a later plan may force what chance has shown
 		total.failedOnce(i, played)
 		b.Discard()
 		return nil
