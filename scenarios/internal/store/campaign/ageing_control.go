@@ -49,7 +49,8 @@ func (g *Campaign) doubtAboutAgeing(ctx context.Context, f *diagnose.Failure) st
 // needsLuckOnAgedData reports whether a stepped plan fails only now and then. Its control runs may pass by chance, and so blame
 // the ageing for a bug of the store.
 func (g *Campaign) needsLuckOnAgedData(ctx context.Context, f *diagnose.Failure) bool {
-	if !f.Violated() || f.Plan.Tier != plan.Stepped || g.spoiled || !g.Planner.Profile.Ages {
+	isSteppedViolation := f.Violated() && f.Plan.Tier == plan.Stepped
+	if !isSteppedViolation || g.spoiled || !g.Planner.Profile.Ages {
 		return false
 	}
 	if f.Judgement.Reason.Invariant == model.EveryCallReturns || !followsAgeing(f) { // each run of a hung call takes its timeout
