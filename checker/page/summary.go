@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
@@ -187,11 +186,6 @@ func notChecked(r *checker.Report) section {
 	}
 	for _, text := range r.RuledOut {
 		s.Rows = append(s.Rows, []cell{{Text: text}})
-	}
-	for _, scene := range r.NotReached {
-		if !slices.ContainsFunc(slices.Concat(r.Gaps, r.RuledOut), func(gap string) bool { return strings.Contains(gap, strconv.Quote(scene)) }) {
-			s.Rows = append(s.Rows, []cell{{Text: fmt.Sprintf("the scene %q, which was not reached", scene)}})
-		}
 	}
 	for _, gap := range r.Gaps {
 		if r.OfHandler() {

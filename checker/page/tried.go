@@ -32,7 +32,15 @@ func tried(r *checker.Report) (all []section) {
 	if all != nil && untagged.Rows != nil {
 		untagged.Title = "Other scenes"
 	}
-	return append(all, untagged)
+	return append(all, untagged, notReached(r))
+}
+
+func notReached(r *checker.Report) (s section) {
+	for _, title := range r.NotReached {
+		s.Title = "Scenes that were not reached"
+		s.Rows = append(s.Rows, []cell{{Text: title}})
+	}
+	return s
 }
 
 // searched states the bound of the search, and what the kit has watched and measured.
