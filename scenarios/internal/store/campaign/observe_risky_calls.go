@@ -38,13 +38,10 @@ func (g *Campaign) observeRiskyCalls(ctx context.Context, total *Totals, _ time.
 	return nil
 }
 
-// observationTries is how often the risky calls run while a slow machine spoils them.
-const observationTries = 10
-
 // playInTime repeats the risky calls until the machine is fast enough for them. A spoiled call keeps its excuse, which can hide a race.
 // So the pass is partial if no try is in time.
 func (g *Campaign) playInTime(ctx context.Context, total *Totals, risky handwritten.RiskyCalls) (seen playedSteps, err error) {
-	for range observationTries {
+	for range triesInTime {
 		seen, err = g.traceAlone(ctx, risky.Plan)
 		wasTooSlow := func(r handwritten.RiskyCall) bool { return seen.wasTooSlow(r, risky.Plan) }
 		if err != nil || !slices.ContainsFunc(risky.Calls, wasTooSlow) {

@@ -81,7 +81,8 @@ func (s *pairSearch) findGaps(ctx context.Context, b *sandbox.Sandbox, o overtak
 	worker := o.Call().Worker
 	next := plan.Step{Worker: worker, Verb: plan.NextStep}
 	var gaps [][]plan.Step
-	_, err = s.lead(ctx, b, o.Before, func(x *run.Execution, take func(...plan.Step) bool) {
+	err = s.leadInTime(ctx, b, o.Before, func(x *run.Execution, take func(...plan.Step) bool) {
+		gaps = nil
 		call := x.Calls()[worker-1]
 		isParked := func() bool { return call != nil && call.Stop() != nil && !run.Polls(call) }
 		var taken []plan.Step
@@ -114,8 +115,9 @@ func (s *pairSearch) findGaps(ctx context.Context, b *sandbox.Sandbox, o overtak
 // overtake plays one race, and returns those with one more call of the rival.
 func (s *pairSearch) overtake(ctx context.Context, b *sandbox.Sandbox, o overtaking) (longer []overtaking, err error) {
 	worker := o.Call().Worker
-	gotThrough := false
-	_, err = s.lead(ctx, b, o.Before, func(x *run.Execution, take func(...plan.Step) bool) {
+	var gotThrough bool
+	err = s.leadInTime(ctx, b, o.Before, func(x *run.Execution, take func(...plan.Step) bool) {
+		gotThrough = false
 		call := x.Calls()[worker-1]
 		if !take(o.toGap...) || call == nil {
 			return

@@ -33,7 +33,8 @@ type pairSearch struct {
 	repeats          int // see [search.Choices]
 	atOnce           int
 	lastNumber       atomic.Int64
-	pool             pool // of the phase that runs
+	isAlwaysHeldUp   atomic.Bool // see leadInTime
+	pool             pool        // of the phase that runs
 	total            *Totals
 
 	mu     sync.Mutex
@@ -152,18 +153,12 @@ func (s *pairSearch) playSchedule(ctx context.Context, schedule *search.Schedule
 	b := <-s.pool
 	defer func() { s.pool <- b }()
 	pair := s.pairs[schedule.Start]
-	var plannedWait time.Duration
 	r, err := s.lead(ctx, b, pair.Before, func(x *run.Execution, take func(...plan.Step) bool) {
 		s.followSchedule(schedule, pair, x, take)
 		take(pair.After...)
-		for _, step := range x.Plan.Steps {
-			if step.Verb == plan.ClockStep {
-				plannedWait += step.By
-			}
-		}
 	})
-	if err == nil && s.outlastedLease(r.History, plannedWait) && !schedule.PlayAgain() {
-		s.total.addGap("some schedules took longer than the store's lease, so a claim may have ended before the plan wanted it; a longer Lease helps")
+	if err == nil && s.outlastedRecord(r) && !schedule.PlayAgain() {
+		s.total.addGap(slowSchedules)
 	}
 	return err
 }
@@ -197,20 +192,6 @@ func (s *pairSearch) followSchedule(schedule *search.Schedule, pair handwritten.
 			return
 		}
 	}
-}
-
-// outlastedLease reports whether a fixed lease can have ended outside the planned waits. A history with a fault does not count,
-// because a fault may take any time.
-func (s *pairSearch) outlastedLease(h *model.History, plannedWait time.Duration) bool {
-	p, ops := s.Planner.Profile, h.Operations
-	if !p.RealTime || p.FixedLease == 0 {
-		return false
-	}
-	if len(h.Faults) > 0 || len(ops) == 0 {
-		return false
-	}
-	elapsed := ops[len(ops)-1].ReturnedAt.Sub(ops[0].CalledAt)
-	return elapsed-plannedWait > p.FixedLease-p.Contract.ClockError
 }
 
 func (s *pairSearch) choices(start int, calls []*instance.Call) search.Choices {

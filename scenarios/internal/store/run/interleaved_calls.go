@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
@@ -25,6 +26,8 @@ type interleaving struct {
 	open    []*gatedCall
 	latest  []*instance.Call // by worker
 	moved   time.Time        // when the latest wait for the calls began
+
+	metSilence atomic.Bool // a call was [instance.Silent]
 }
 
 // gatedCall is a call whose requests pass through an instance.
@@ -157,6 +160,7 @@ func (x *Execution) settleGated(ctx context.Context) error {
 	}
 	for atRest := false; !atRest; {
 		atRest = x.gated.group.Settle(ctx, time.Second)
+		x.gated.metSilence.Store(x.gated.group.Guessed > 0)
 		if x.Log.anyGivenUp() {
 			return ErrGivenUp
 		}

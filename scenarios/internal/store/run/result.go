@@ -32,6 +32,8 @@ type Result struct {
 	Messages []model.Key // of such a plan
 	// ReusedSessions says that a connection in this namespace got a Postgres backend that had served another one.
 	ReusedSessions bool
+	// GaveUpWaiting says that a call has timed out, or was silent for so long that the paused calls had to go on.
+	GaveUpWaiting bool
 	// IsKnown says that [Result.Judge] has let a violation pass, because it follows a part that the run leaves out.
 	IsKnown bool
 	leftOut []target.Optional
@@ -79,6 +81,7 @@ func (x *Execution) Finish(ctx context.Context) (*Result, error) {
 			}
 		}
 	})
+	r.GaveUpWaiting = timedOut(r.History.Operations) || x.gated.metSilence.Load()
 	return r, nil
 }
 

@@ -1,0 +1,93 @@
+package campaign
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/run"
+	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
+)
+
+// A busy machine can turn a race into a harmless one: a lease ends too early, or a slow rival seems to wait for the paused call.
+// Often only one race shows a bug, so such a run does not count.
+
+// triesInTime is how often a plan runs while a busy machine spoils it.
+const triesInTime = 10
+
+const (
+	slowSchedules   = "some schedules took longer than the store's lease, so a claim may have ended before the plan wanted it; a longer Lease helps"
+	slowOvertakings = "some overtakings in their planned order: a call was too slow in each try, because the store waits or the machine is busy"
+)
+
+// leadInTime repeats a race until nothing holds it up. If no try is in time, the store may wait by design, as a Begin that blocks
+// does. The pass says so, and later races run only once.
+func (s *pairSearch) leadInTime(ctx context.Context, b *sandbox.Sandbox, start *plan.Plan, leader run.Leader) error {
+	for range triesInTime {
+		r, err := s.lead(ctx, b, start, leader)
+		if err != nil {
+			return err
+		}
+		wasHeldUp := r.GaveUpWaiting || s.outlastedRecord(r)
+		if !wasHeldUp || s.isAlwaysHeldUp.Load() {
+			return nil
+		}
+	}
+	s.isAlwaysHeldUp.Store(true)
+	s.total.addGap(slowOvertakings)
+	return nil
+}
+
+// outlastedRecord reports whether a lease or a window can have ended before the plan wanted it. A history with a fault does not
+// count, because a fault may take any time.
+func (s *pairSearch) outlastedRecord(r *run.Result) bool {
+	p := s.Planner.Profile
+	if !p.RealTime || len(r.History.Faults) > 0 {
+		return false
+	}
+	calls := timedCalls(r)
+	for i, earlier := range calls {
+		for _, lifetime := range []time.Duration{cmp.Or(p.FixedLease, earlier.lease), p.Contract.Window} {
+			certain := lifetime - p.Contract.ClockError
+			cameTooLate := func(later timedCall) bool {
+				wantsRecord := later.planned-earlier.planned < certain/2
+				return wantsRecord && later.ended-earlier.began > certain
+			}
+			if slices.ContainsFunc(calls[i+1:], cameTooLate) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// timedCall has its times from the start of the run.
+type timedCall struct {
+	planned      time.Duration // the sum of the plan's waits before the call
+	began, ended time.Duration
+	lease        time.Duration
+}
+
+func timedCalls(r *run.Result) (calls []timedCall) {
+	operations := r.History.Operations
+	for i, at := range r.Steps {
+		if at < 0 {
+			continue // no step has asked for this operation
+		}
+		o := &operations[i]
+		start := calledAt(&operations[0])
+		call := timedCall{began: calledAt(o).Sub(start), ended: returnedAt(o).Sub(start), lease: o.Lease}
+		if r.Taken[at].Stepwise {
+			call.ended = call.began // it may span a planned wait, and the next call shows if it was slow
+		}
+		for _, step := range r.Taken[:at] {
+			if step.Verb == plan.ClockStep {
+				call.planned += step.By
+			}
+		}
+		calls = append(calls, call)
+	}
+	return calls
+}
