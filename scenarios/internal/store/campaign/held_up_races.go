@@ -14,8 +14,12 @@ import (
 // A busy machine can turn a race into a harmless one: a lease ends too early, or a slow rival seems to wait for the paused call.
 // Often only one race shows a bug, so such a run does not count.
 
-// triesInTime is how often a plan runs while a busy machine spoils it.
-const triesInTime = 10
+const (
+	// triesInTime is how often a plan runs while a busy machine spoils it.
+	triesInTime = 10
+	// triesIfStoreWaits bounds the cost for a store that spoils many races by itself.
+	triesIfStoreWaits = 3
+)
 
 const (
 	slowSchedules   = "some schedules took longer than the store's lease, so a claim may have ended before the plan wanted it; a longer Lease helps"
@@ -23,28 +27,32 @@ const (
 )
 
 // leadInTime repeats a race until nothing holds it up. If no try is in time, the store may wait by design, as a Begin that blocks
-// does. The pass says so, and later races run only once.
+// does. Such a store can be right, so its pass stays complete and names the gap.
 func (s *pairSearch) leadInTime(ctx context.Context, b *sandbox.Sandbox, start *plan.Plan, leader run.Leader) error {
-	for range triesInTime {
+	tries := triesInTime
+	if s.mayWaitByDesign.Load() {
+		tries = triesIfStoreWaits
+	}
+	for range tries {
 		r, err := s.lead(ctx, b, start, leader)
 		if err != nil {
 			return err
 		}
-		wasHeldUp := r.GaveUpWaiting || s.outlastedRecord(r)
-		if !wasHeldUp || s.isAlwaysHeldUp.Load() {
+		if !r.GaveUpWaiting && !s.outlastedRecord(r) {
 			return nil
 		}
 	}
-	s.isAlwaysHeldUp.Store(true)
+	s.mayWaitByDesign.Store(true)
 	s.total.addGap(slowOvertakings)
 	return nil
 }
 
-// outlastedRecord reports whether a lease or a window can have ended before the plan wanted it. A history with a fault does not
+// outlastedRecord reports whether a lease or a window can have ended before the plan wanted it. A plan with a fault does not
 // count, because a fault may take any time.
 func (s *pairSearch) outlastedRecord(r *run.Result) bool {
 	p := s.Planner.Profile
-	if !p.RealTime || len(r.History.Faults) > 0 {
+	hasFault := slices.ContainsFunc(r.Taken, func(step plan.Step) bool { return step.Fault != plan.NoFault })
+	if !p.RealTime || hasFault {
 		return false
 	}
 	calls := timedCalls(r)
@@ -52,7 +60,7 @@ func (s *pairSearch) outlastedRecord(r *run.Result) bool {
 		for _, lifetime := range []time.Duration{cmp.Or(p.FixedLease, earlier.lease), p.Contract.Window} {
 			certain := lifetime - p.Contract.ClockError
 			cameTooLate := func(later timedCall) bool {
-				wantsRecord := later.planned-earlier.planned < certain/2
+				wantsRecord := later.planned-earlier.planned < certain*3/4 // a plan that waits longer aims at the very end
 				return wantsRecord && later.ended-earlier.began > certain
 			}
 			if slices.ContainsFunc(calls[i+1:], cameTooLate) {

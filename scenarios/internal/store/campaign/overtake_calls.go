@@ -115,9 +115,8 @@ func (s *pairSearch) findGaps(ctx context.Context, b *sandbox.Sandbox, o overtak
 // overtake plays one race, and returns those with one more call of the rival.
 func (s *pairSearch) overtake(ctx context.Context, b *sandbox.Sandbox, o overtaking) (longer []overtaking, err error) {
 	worker := o.Call().Worker
-	var gotThrough bool
+	gotThrough := false // in any try
 	err = s.leadInTime(ctx, b, o.Before, func(x *run.Execution, take func(...plan.Step) bool) {
-		gotThrough = false
 		call := x.Calls()[worker-1]
 		if !take(o.toGap...) || call == nil {
 			return
@@ -128,9 +127,10 @@ func (s *pairSearch) overtake(ctx context.Context, b *sandbox.Sandbox, o overtak
 		}
 		last := x.LatestCall(o.rival.Calls[0].Worker)
 		wasRefused := last.Kind.Claims() && !last.Granted()
-		gotThrough = gap != nil && call.Stop() == gap && !wasRefused
+		hasOvertaken := gap != nil && call.Stop() == gap && !wasRefused
 		take(plan.Step{Worker: worker, Verb: plan.ContinueStep})
-		if gotThrough {
+		if hasOvertaken {
+			gotThrough = true
 			take(o.rival.Finish...)
 		}
 		take(o.rival.After...)

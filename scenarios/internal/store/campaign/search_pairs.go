@@ -33,7 +33,7 @@ type pairSearch struct {
 	repeats          int // see [search.Choices]
 	atOnce           int
 	lastNumber       atomic.Int64
-	isAlwaysHeldUp   atomic.Bool // see leadInTime
+	mayWaitByDesign  atomic.Bool // see leadInTime
 	pool             pool        // of the phase that runs
 	total            *Totals
 
