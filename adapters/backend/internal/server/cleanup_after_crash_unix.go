@@ -103,14 +103,18 @@ while read -r _; do :; done
 
 pause() { sleep 0.02 2>/dev/null || sleep 1; }
 
-postmaster= key= id= n=0
-if [ -r "$data/postmaster.pid" ]; then
+read_pid_file() {
+	[ -r "$data/postmaster.pid" ] || return 0
+	n=0
 	while read -r line; do
 		n=$((n + 1))
 		if [ $n = 1 ]; then postmaster=$line; fi
 		if [ $n = 7 ]; then key=${line%% *} id=${line##* }; fi
 	done < "$data/postmaster.pid"
-fi
+}
+
+postmaster= key= id=
+read_pid_file
 if find_in "$dir"; then kill -KILL $pids; fi
 if find_processes; then
 	for pid in $pids; do
@@ -125,6 +129,7 @@ while [ $n -lt 500 ] && [ $empty -lt 2 ]; do
 	n=$((n + 1))
 	if find_processes; then empty=0; kill -KILL $pids; pause; else empty=$((empty + 1)); fi
 done
+read_pid_file # a child of initdb may have made its segment between the search and the kill
 if [ -n "$id" ] && ! $proc; then
 	if ipcs -m | grep -w "$id" | grep -qi "$(printf 0x%08x "$key")"; then ipcrm -m "$id" >&2; fi
 elif [ -n "$id" ] && [ -r "$data/postmaster.pid" ]; then
