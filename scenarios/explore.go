@@ -213,10 +213,10 @@ func runStore(ctx context.Context, t target.Target, c *config.Config, found func
 	if err != nil {
 		return checker.Report{}, err
 	}
-	g.Found = found
 	if c.Plan != "" {
 		return g.Replay(ctx)
 	}
+	g.Found = found
 	activity.Of(ctx).Enter("playing the plans")
 	totals, err := g.Run(ctx)
 	if err != nil {

@@ -13,10 +13,9 @@ import (
 
 // Gaps collects what a test has measured, and what its pass does not prove.
 type Gaps struct {
-	mu                     sync.Mutex
-	observed, gaps, doubts []string
-	notes                  []checker.Note
-	faults                 map[string]fault // by name
+	mu     sync.Mutex
+	soFar  checker.Report
+	faults map[string]fault // by name
 }
 
 // OtherAnswers is a gap of each test with a provider.
@@ -38,10 +37,10 @@ type fault struct {
 }
 
 // Observe adds a line to the summary.
-func (g *Gaps) Observe(fact string) { g.add(&g.observed, fact) }
+func (g *Gaps) Observe(fact string) { g.add(&g.soFar.Observed, fact) }
 
 // NotChecked lists something that the code or its server cannot have, or that nobody asked for.
-func (g *Gaps) NotChecked(gaps ...string) { g.add(&g.gaps, gaps...) }
+func (g *Gaps) NotChecked(gaps ...string) { g.add(&g.soFar.Gaps, gaps...) }
 
 // NotCheckedIf is [Gaps.NotChecked] with a condition.
 func (g *Gaps) NotCheckedIf(holds bool, gap string) {
@@ -54,10 +53,7 @@ func (g *Gaps) NotCheckedIf(holds bool, gap string) {
 func (g *Gaps) Note(kind note.Kind, text string) string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if n := note.New(kind, text); !slices.Contains(g.notes, n) {
-		g.notes = append(g.notes, n)
-	}
-	return text
+	return note.Add(&g.soFar, kind, text)
 }
 
 // UntestedIf is [Gaps.NotCheckedIf] for a gap that the summary of a pass shows.
@@ -72,20 +68,20 @@ func (g *Gaps) NotAsked(option, checks string) {
 	g.NotChecked(checks + " (option " + option + ")")
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.notes = append(g.notes, checker.Note{Kind: note.OptionUnset, Text: checks, About: option})
+	g.soFar.Notes = append(g.soFar.Notes, checker.Note{Kind: note.OptionUnset, Text: checks, About: option})
 }
 
 // UnmetIf lists a demand of the test that could not be checked. That makes a pass partial.
 func (g *Gaps) UnmetIf(holds bool, kind note.Kind, demand string) {
 	if holds {
 		g.NotChecked(demand)
-		g.add(&g.doubts, g.Note(kind, "the kit could not check "+demand))
+		g.add(&g.soFar.Doubts, g.Note(kind, "the kit could not check "+demand))
 	}
 }
 
 // Undecided lists something that may be a bug or intended. That makes a pass partial, so each text names the way out,
 // or has a kind with a remedy.
-func (g *Gaps) Undecided(doubts ...string) { g.add(&g.doubts, doubts...) }
+func (g *Gaps) Undecided(doubts ...string) { g.add(&g.soFar.Doubts, doubts...) }
 
 func (g *Gaps) add(to *[]string, texts ...string) {
 	g.mu.Lock()
@@ -121,7 +117,7 @@ func (g *Gaps) ListMissedFaults(usually string) {
 	defer g.mu.Unlock()
 	for _, name := range slices.Sorted(maps.Keys(g.faults)) {
 		if f := g.faults[name]; f.reach == Planned {
-			g.gaps = append(g.gaps, name+": "+cmp.Or(f.whyNot, usually))
+			g.soFar.Gaps = append(g.soFar.Gaps, name+": "+cmp.Or(f.whyNot, usually))
 		}
 	}
 }
@@ -129,8 +125,8 @@ func (g *Gaps) ListMissedFaults(usually string) {
 func (g *Gaps) addTo(r *checker.Report) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	r.Notes = slices.Concat(r.Notes, g.notes)
-	r.Observed = append(r.Observed, g.observed...)
-	r.Gaps = playscenes.AppendNew(r.Gaps, g.gaps...)
-	r.Doubts = playscenes.AppendNew(r.Doubts, g.doubts...)
+	r.Notes = slices.Concat(r.Notes, g.soFar.Notes)
+	r.Observed = append(r.Observed, g.soFar.Observed...)
+	r.Gaps = playscenes.AppendNew(r.Gaps, g.soFar.Gaps...)
+	r.Doubts = playscenes.AppendNew(r.Doubts, g.soFar.Doubts...)
 }

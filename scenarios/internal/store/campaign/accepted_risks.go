@@ -10,7 +10,7 @@ import (
 )
 
 // noteExcused keeps a witness for each accepted risk: the shortest history that passes only because of that risk.
-func (t *tally) noteExcused(h *model.History, j *checker.Judgement) {
+func (t *Totals) noteExcused(h *model.History, j *checker.Judgement) {
 	for _, risks := range j.Excused {
 		for _, risk := range risks {
 			if known := t.witnesses[risk]; known == nil || len(h.Operations) < len(known.Operations) {
@@ -24,7 +24,7 @@ func (t *tally) noteExcused(h *model.History, j *checker.Judgement) {
 func (g *Campaign) acceptedRisks(t *Totals) (risks []checker.AcceptedRisk) {
 	for _, a := range g.Target.Contract.Accepted {
 		risk := checker.AcceptedRisk{Acceptance: a, Seen: g.seenWithoutWitness(a.Risk, t)}
-		if h := t.tally.witnesses[a.Risk]; h != nil {
+		if h := t.witnesses[a.Risk]; h != nil {
 			// The witness is judged again without the risk, so that the checker explains the harm.
 			isThisRisk := func(other model.Acceptance) bool { return other == a }
 			strict := *h
@@ -59,10 +59,10 @@ func (g *Campaign) seenWithoutWitness(risk model.Risk, t *Totals) string {
 		return "after a crash or a fault, a message is blocked for ever"
 	case risk == model.CrashBlocksMessage && p.FixedLease >= p.Contract.Window:
 		return fmt.Sprintf("after a crash or a fault, a message is blocked for %v", p.FixedLease)
-	case risk == model.LateWorker && g.completesByKey() && t.tally.Counts.AcceptedFromOthers > 0:
+	case risk == model.LateWorker && g.completesByKey() && t.soFar.Counts.AcceptedFromOthers > 0:
 		return "a late worker can complete the message of its successor"
 	}
-	ranAllHandwritten := len(t.handwritten) > 0 && len(t.missed.plans) == 0
+	ranAllHandwritten := len(t.soFar.HandWritten) > 0 && len(t.missed.plans) == 0
 	if t.failure != nil || !ranAllHandwritten || !g.Config.HasTier(plan.Stepped) {
 		return "no plan that ran has needed it"
 	}

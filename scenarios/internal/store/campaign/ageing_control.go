@@ -46,24 +46,6 @@ func (g *Campaign) doubtAboutAgeing(ctx context.Context, f *diagnose.Failure) st
 	return fmt.Sprintf("a plan violated %s after the kit had aged the data, but %s. %s", id, why, target.InRealTimeInstead)
 }
 
-// needsLuckOnAgedData reports whether a stepped plan fails only now and then. Its control runs may pass by chance, and so blame
-// the ageing for a bug of the store.
-func (g *Campaign) needsLuckOnAgedData(ctx context.Context, f *diagnose.Failure) bool {
-	isSteppedViolation := f.Violated() && f.Plan.Tier == plan.Stepped
-	if !isSteppedViolation || g.spoiled || !g.Planner.Profile.Ages {
-		return false
-	}
-	if f.Judgement.Reason.Invariant == model.EveryCallReturns || !followsAgeing(f) { // each run of a hung call takes its timeout
-		return false
-	}
-	for range controlRuns {
-		if !g.failsWithRealWait(ctx, f.Plan, 0, 1) {
-			return true
-		}
-	}
-	return false
-}
-
 // followsAgeing reports whether the data aged between the calls that show a violation.
 func followsAgeing(f *diagnose.Failure) bool {
 	r, calls := f.Judgement.Reason, f.Result.History.Operations
@@ -118,11 +100,6 @@ func (g *Campaign) failsWithRealWait(ctx context.Context, p *plan.Plan, awaited 
 		}
 	}
 	return false
-}
-
-// inDoubt reports a failure as inconclusive.
-func (g *Campaign) inDoubt(t *Totals, f diagnose.Failure, doubt string) finding {
-	return finding{report: g.reportFailure(t, f.InDoubt(doubt)), suspect: suspectAgeing}
 }
 
 // reportWithoutAgeing repeats the run in real time, which needs a store with a short lease. If its TTL is long, the pass is partial.

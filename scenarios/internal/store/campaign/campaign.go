@@ -24,43 +24,32 @@ type Campaign struct {
 	// Found receives the report of a violation before its plan shrinks, and that of a finding before the run goes on; nil: unused.
 	Found func(checker.Report)
 
-	spoiled        bool              // see Again
-	reusesSessions bool              // see confirmOnFreshSessions
-	outside        outside           // known once a plan has failed
-	blocked        *diagnose.Failure // nil: the campaign has not assumed that a crash blocks a message
-	named          []string          // see handwrittenNames
+	spoiled         bool              // see Again
+	reusesSessions  bool              // see confirmOnFreshSessions
+	outside         outside           // known once a plan has failed
+	blocked         *diagnose.Failure // nil: the campaign has not assumed that a crash blocks a message
+	named           []string          // see handwrittenNames
+	earlierFindings int               // of the test's earlier campaigns
 
-	started   time.Time
-	slowTicks atomic.Int64 // for how long the store has been slow
-	progress  progress
-}
-
-// New opens the store once, finds out what it can do, and returns an error if it cannot be verified.
-func New(ctx context.Context, t target.Target, c *config.Config) (*Campaign, error) {
-	started := time.Now()
-	c.ChooseSeed()
-	learned, t, err := learnFacts(ctx, t.Accepting(c.Accepted...), c)
-	if err != nil {
-		return nil, err
-	}
-	g := newCampaign(learned, t, c)
-	g.started = started // the time of a slow store includes its probes
-	return g, nil
+	started    time.Time
+	runStarted time.Time    // after the probes
+	slowTicks  atomic.Int64 // for how long the store has been slow
 }
 
 func newCampaign(f facts, t target.Target, c *config.Config) *Campaign {
 	profile := target.NewProfile(t, f.found)
 	profile.CallsInTime = f.callsInTime
-	return &Campaign{facts: f, Target: t, Config: c, Planner: generate.NewPlanner(profile), started: time.Now()}
+	return &Campaign{facts: f, Target: t, Config: c, Planner: generate.NewPlanner(profile), started: time.Now(), runStarted: time.Now()}
 }
 
 // Run goes through the phases, and confirms a failure. If go test's timeout ends it, the result so far counts.
 func (g *Campaign) Run(ctx context.Context) (*Totals, error) {
-	g.progress.store, g.progress.started = g.Target.Name, time.Now()
-	defer g.progress.report(ctx, g.Config, g.Config.LongRun())()
 	total, err := g.runPhases(ctx, !g.needsFreshSessions)
 	if err == nil {
 		total, err = g.confirmOnFreshSessions(ctx, total)
+	}
+	if duration := g.Config.LongRun(); duration > 0 {
+		g.say(g.progressLine(total, duration))
 	}
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		total.missed.byTest = true

@@ -65,7 +65,7 @@ func (g *Campaign) addDesigns(r *checker.Report, t *Totals) {
 	for _, w := range g.expired {
 		lines = append(lines, note.Add(r, note.Caveat, fmt.Sprintf("%s is checked again: its waiver ended on %s", w.Invariant, w.Until.Format(time.DateOnly))))
 	}
-	for _, line := range t.tally.payloads.lines() {
+	for _, line := range t.payloads.lines() {
 		lines = append(lines, note.Add(r, note.Caveat, line))
 	}
 	r.Observed = append(lines, r.Observed...)

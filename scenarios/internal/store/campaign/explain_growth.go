@@ -22,13 +22,9 @@ func (g *Campaign) explainGrowth(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var growing []string
-	for _, name := range g.found.Grows {
-		if seen.isBusinessTable(name, life) {
-			g.addUntested(fmt.Sprintf("the size of %q: no claim, duplicate or Prune names it, so it counts as business data", name))
-		} else {
-			growing = append(growing, name)
-		}
+	business, growing := partition(g.found.Grows, func(name string) bool { return seen.isBusinessTable(name, life) })
+	for _, name := range business {
+		g.addUntested(fmt.Sprintf("the size of %q: no claim, duplicate or Prune names it, so it counts as business data", name))
 	}
 	if len(growing) == 0 {
 		return nil

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
 )
 
@@ -23,3 +25,8 @@ func (g *Campaign) SearchAlone(ctx context.Context) (*Totals, error) {
 
 // NewSandbox is for tests that run one plan.
 func (g *Campaign) NewSandbox() *sandbox.Sandbox { return g.newSandbox() }
+
+// Play plays a plan in the namespace that the sandbox has open.
+func (g *Campaign) Play(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan) (*diagnose.Played, error) {
+	return g.play(ctx, b, p, playOptions{})
+}

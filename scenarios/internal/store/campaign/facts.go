@@ -33,22 +33,25 @@ type facts struct {
 	callsInTime int           // see [target.Profile.CallsInTime]
 }
 
-// learnFacts probes the store. It also returns the target without its expired waivers, and with the ageing that works.
-func learnFacts(ctx context.Context, t target.Target, c *config.Config) (facts, target.Target, error) {
+// New opens the store once, finds out what it can do, and returns an error if it cannot be verified.
+func New(ctx context.Context, t target.Target, c *config.Config) (*Campaign, error) {
+	started := time.Now()
+	c.ChooseSeed()
+	t = t.Accepting(c.Accepted...)
 	if err := t.Validate(); err != nil {
-		return facts{}, t, err
+		return nil, err
 	}
 	f := facts{Server: &sandbox.Server{Run: uint64(rand.Uint32())}}
 	t, f.expired = withoutExpiredWaivers(t, time.Now())
 	probed, err := probe.Store(ctx, t, f.Server, c)
 	if err != nil {
-		return facts{}, t, err
+		return nil, err
 	}
 	f.found, f.gaps = probed.Capabilities, probed.Gaps
 	t.Ages, t.AgesLeases = f.found.Ages, f.found.AgesLeases
 	t.AgesOneByOne = f.found.IsOnAnyServer
 	if err := t.ValidateWaits(); err != nil {
-		return facts{}, t, fmt.Errorf("scenarios: %s: %w", t.Name, err)
+		return nil, fmt.Errorf("scenarios: %s: %w", t.Name, err)
 	}
 	if c.Workers == config.Processes {
 		f.program = &worker.Program{Store: t.Name, Args: c.WorkerArgs, Env: t.Process.Env, Facts: t.Facts(&f.found), Found: f.found}
@@ -57,30 +60,25 @@ func learnFacts(ctx context.Context, t target.Target, c *config.Config) (facts, 
 	// The other probes need plans and sandboxes, so they have a campaign of their own.
 	probing := newCampaign(f, t, c)
 	if err := probing.checkClasses(); err != nil {
-		return facts{}, t, err
+		return nil, err
 	}
 	if err := probing.explainGrowth(ctx); err != nil {
-		return facts{}, t, err
+		return nil, err
 	}
 	if err := probing.measureCalls(ctx); err != nil {
-		return facts{}, t, err
+		return nil, err
 	}
 	probing.tryReusedSessions(ctx)
-	return probing.facts, t, nil
+	g := newCampaign(probing.facts, t, c)
+	g.started = started // the time of a slow store includes its probes
+	return g, nil
 }
 
 // withoutExpiredWaivers removes the waivers whose date has passed.
 func withoutExpiredWaivers(t target.Target, now time.Time) (target.Target, []model.Waiver) {
+	expired, current := partition(t.Contract.Waivers, func(w model.Waiver) bool { return !w.Until.IsZero() && !now.Before(w.Until) })
 	valid := *t.Harness
-	valid.Contract.Waivers = nil
-	var expired []model.Waiver
-	for _, w := range t.Contract.Waivers {
-		if w.Until.IsZero() || now.Before(w.Until) {
-			valid.Contract.Waivers = append(valid.Contract.Waivers, w)
-		} else {
-			expired = append(expired, w)
-		}
-	}
+	valid.Contract.Waivers = current
 	t.Harness = &valid
 	return t, expired
 }
@@ -88,4 +86,10 @@ func withoutExpiredWaivers(t target.Target, now time.Time) (target.Target, []mod
 func (f *facts) addUntested(gap string) {
 	f.gaps = append(f.gaps, gap)
 	f.notes = append(f.notes, note.New(note.Untested, gap))
+}
+
+// completesByKey reports whether the store cannot refuse an owner that comes back after another worker has taken its
+// message over, because a completion names no claim.
+func (g *Campaign) completesByKey() bool {
+	return g.Target.HasLateOwners(&g.found) && g.Target.CompletesByClaim(&g.found) == ""
 }

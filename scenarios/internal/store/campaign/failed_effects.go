@@ -4,22 +4,13 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 
-func (t *tally) noteFailedEffect(h *model.History) {
-	for i := range h.Operations {
-		if h.Operations[i].EffectFailed {
-			t.effectFailed = true
-		}
-	}
-}
-
 // withdrawFailedEffects takes back what a report says about failing effects, if none has failed.
-func (g *Campaign) withdrawFailedEffects(r *checker.Report, t *tally) {
+func (g *Campaign) withdrawFailedEffects(r *checker.Report, t *Totals) {
 	p := g.Planner.Profile
 	why := t.whyNoEffectFailed(p)
 	if why == "" {
@@ -44,7 +35,7 @@ func without(names []string, name string) []string {
 
 // whyNoEffectFailed says why no history shows an effect that has failed inside a call. It is empty if one does, or if no call of
 // the store makes an effect.
-func (t *tally) whyNoEffectFailed(p target.Profile) string {
+func (t *Totals) whyNoEffectFailed(p target.Profile) string {
 	switch {
 	case t.effectFailed || !p.MakesEffects():
 		return ""

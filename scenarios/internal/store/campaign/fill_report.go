@@ -1,6 +1,7 @@
 package campaign
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/effectonce/effectonce/checker"
@@ -29,8 +30,7 @@ func (g *Campaign) requiredSituations() []string {
 }
 
 func (g *Campaign) missedSituations(t *Totals) []string {
-	reached := t.tally.PlansBySituation()
-	return slices.DeleteFunc(g.requiredSituations(), func(name string) bool { return reached[name] > 0 })
+	return slices.DeleteFunc(g.requiredSituations(), func(name string) bool { return t.soFar.Reached[name] > 0 })
 }
 
 // aliveNeverAsked says what was not tried with an in-process consumer.
@@ -42,62 +42,64 @@ const clientWaits = "a call waited for its context, as it does if the client kee
 
 // report is the report of a run in which every plan passed.
 func (g *Campaign) report(t *Totals) checker.Report {
-	t.tally.Counts.Distinct = t.tally.Distinct()
-	r := checker.Report{
-		Schema: checker.Schema, Store: g.Target.Name, Scenario: "default", Seed: g.Config.Seed, Verdict: checker.Pass,
-		Counts: t.tally.Counts, Effects: t.tally.Effects, Reached: t.tally.PlansBySituation(), Facts: g.Target.Contract.Facts(),
-	}
+	r := t.soFar
+	r.Schema = checker.Schema
+	r.Store, r.Scenario = g.Target.Name, "default"
+	r.Seed = g.Config.Seed
+	r.Verdict = checker.Pass
+	r.Facts = g.Target.Contract.Facts()
+	r.Reached, r.RandomPlans = maps.Clone(r.Reached), maps.Clone(r.RandomPlans) // the run may go on
+	r.Counts.Distinct = len(t.distinct)
 	r.Capabilities, r.Missing = g.Target.OptionalInterfaces(&g.found)
-	r.Gaps = slices.Concat(g.gaps, t.gaps)
+	r.Gaps = slices.Concat(g.gaps, r.Gaps)
 	if g.Server.OpensAlone.Load() {
 		r.Gaps = append(r.Gaps, "a worker that starts while the kit holds a call, because the store did not open then")
 	}
-	r.Doubts = t.doubts
 	if g.Server.ClientWaits.Load() {
 		r.Doubts = append(slices.Clip(r.Doubts), clientWaits)
 	}
-	r.Notes = slices.Concat(g.notes, t.notes, search.Notes(t.search))
-	pairsLackedTime := t.lockstep != nil && t.lockstep.Why == timeIsOver
-	overtakingsLackedTime := t.overtakings != nil && t.overtakings.Why == timeIsOver
+	r.Notes = slices.Concat(g.notes, r.Notes, search.Notes(r.Search))
+	pairsLackedTime := r.Lockstep != nil && r.Lockstep.Why == timeIsOver
+	overtakingsLackedTime := r.Overtakings != nil && r.Overtakings.Why == timeIsOver
 	if pairsLackedTime || overtakingsLackedTime {
 		note.Add(&r, checker.WorkMissing, timeIsOver)
 	}
-	r.Search = t.search
 	r.Reading = g.reading()
-	r.Observed = t.observed
-	if t.search != nil && search.Gap(t.search) != "" {
-		r.Gaps = append(r.Gaps, search.Gap(t.search))
+	if r.Search != nil && search.Gap(r.Search) != "" {
+		r.Gaps = append(r.Gaps, search.Gap(r.Search))
 	}
 	g.addDesigns(&r, t)
-	r.Overtakings = t.overtakings
 	r.Scope = g.scope()
-	r.Lockstep = t.lockstep
-	r.RandomPlans = t.tally.DistinctByTier()
 	if g.Target.OpenConsumer != nil && g.Target.Upstream == "" && !g.Server.Asked.Alive.Load() {
 		r.Gaps = append(r.Gaps, aliveNeverAsked)
 	}
-	r.Unchecked = g.uncheckedInvariants(t.tally.Counts)
+	r.Unchecked = g.uncheckedInvariants(r.Counts)
 	r.Waivers = checker.WaiversOf(g.Target.Contract)
-	r.HandWritten = t.handwritten
 	r.MissedSituations = g.missedSituations(t)
 	if g.Config.HasTier(plan.Handwritten) || g.Config.HasTier(plan.Stepped) { // the other tiers do not aim at single calls
-		r.Coverage = handwritten.FaultCoverage(g.Planner.Profile, t.laterPlaces, t.tally.FaultsMet)
+		r.Coverage = handwritten.FaultCoverage(g.Planner.Profile, t.laterPlaces, t.faultsMet)
 	}
 	if g.Config.HasTier(plan.Chaos) {
-		r.Matrix = t.tally.Matrix(g.Planner.Profile, g.Config.HasClass)
-		r.Toxics = t.tally.toxics()
+		r.Matrix = t.matrix(g.Planner.Profile, g.Config.HasClass)
 	}
-	g.withdrawFailedEffects(&r, &t.tally)
+	g.withdrawFailedEffects(&r, t)
 	r.Accepted = g.acceptedRisks(t)
-	r.Bounds = t.tally.Bounds(g.requiredSituations())
+	for _, name := range g.requiredSituations() {
+		if n := r.Reached[name]; n > 0 { // the same plan may have been drawn twice, which is no more evidence
+			r.Bounds = append(r.Bounds, checker.BoundOf(name, min(n, r.Counts.Distinct)))
+		}
+	}
 	if limit := g.tooLittle(t); limit != "" {
 		r.Verdict, r.Limit = checker.Inconclusive, limit
 		r.OnlyMissed = len(t.missed.plans)+len(g.missedClasses(t)) == 0
-	} else if t.tally.Counts.Plans == 0 && t.tally.Counts.Operations == 0 {
+	} else if r.Counts.Plans == 0 && r.Counts.Operations == 0 {
 		r.Verdict, r.Limit = checker.Inconclusive, "no plan ran in the time; raise Budget (EFFECTONCE_BUDGET)"
 	}
-	if g.Config.Shard.Of > 0 {
-		t.tally.FillShard(&r)
+	if g.Config.Shard.Of > 0 { // the gate adds up all shards
+		r.PlanHashes = slices.Sorted(maps.Keys(t.distinct))
+		if r.Coverage != nil {
+			r.Coverage.Hit = slices.SortedFunc(maps.Keys(t.faultsMet), checker.FaultPlace.Compare)
+		}
 	}
 	r.Assess()
 	return r
@@ -117,17 +119,17 @@ func (g *Campaign) reportFailure(t *Totals, f *diagnose.Failure) checker.Report 
 	r.Kept = t.kept().Path
 	r.Assess()
 	for i := range r.Reasons {
-		if hint := judge.MissingFacts(f.Result.History, &r.Reasons[i]); hint != "" {
-			r.Reasons[i].Sentence += " " + hint
-		}
-	}
-	if cause := f.Result.Flood.Cause(); cause != "" && len(r.Reasons) > 0 {
-		r.Reasons[0].Sentence += " " + cause
+		addHint(&r.Reasons[i], judge.MissingFacts(f.Result.History, &r.Reasons[i]))
 	}
 	if len(r.Reasons) > 0 {
-		if hint := g.harnessHint(f.Result, &r.Reasons[0]); hint != "" {
-			r.Reasons[0].Sentence += " " + hint
-		}
+		addHint(&r.Reasons[0], f.Result.Flood.Cause())
+		addHint(&r.Reasons[0], g.harnessHint(f.Result, &r.Reasons[0]))
 	}
 	return r
+}
+
+func addHint(r *checker.Reason, hint string) {
+	if hint != "" {
+		r.Sentence += " " + hint
+	}
 }

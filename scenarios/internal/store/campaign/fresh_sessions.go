@@ -2,12 +2,10 @@ package campaign
 
 import (
 	"context"
-	"errors"
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/reuse"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
-	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/probe"
 	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
 	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
@@ -55,9 +53,9 @@ func (g *Campaign) confirmOnFreshSessions(ctx context.Context, total *Totals) (*
 	if !violatedOnReused || g.spoiled {
 		return total, nil
 	}
-	confirmed, err := g.failAgain(ctx, f)
-	if confirmed != nil {
-		total.failure = confirmed
+	again, replays, err := g.repeat(ctx, f.Plan, 0, confirmTimeout)
+	if replays.Failed > 0 {
+		total.failure = again
 		return total, nil
 	}
 	if err == nil {
@@ -67,7 +65,7 @@ func (g *Campaign) confirmOnFreshSessions(ctx context.Context, total *Totals) (*
 		return total, nil
 	}
 	if err == nil && g.blamesReuse(ctx) {
-		total.addGap("reused Postgres backends: a plan violated " + string(f.Judgement.Reason.Invariant) +
+		total.addGaps("reused Postgres backends: a plan violated " + string(f.Judgement.Reason.Invariant) +
 			" there and passes on new ones, so the run was repeated on new ones")
 		return total, nil
 	}
@@ -75,23 +73,10 @@ func (g *Campaign) confirmOnFreshSessions(ctx context.Context, total *Totals) (*
 		total.failure = f.InDoubt(doubt)
 		return total, err
 	}
-	f.Judgement.Limit = "a plan violated " + string(f.Judgement.Reason.Invariant) + " on reused Postgres backends, and has not failed " +
-		"on new ones; it may be a rare race: read its history, and replay it with a large EFFECTONCE_PLANS"
-	f.Judgement.Verdict = checker.Undecided
-	f.Judgement.Reason = nil
-	total.failure = f
+	total.failure = f.InDoubt("a plan violated " + string(f.Judgement.Reason.Invariant) + " on reused Postgres backends, and has not failed " +
+		"on new ones; it may be a rare race: read its history, and replay it with a large EFFECTONCE_PLANS")
+	total.failure.Judgement.Verdict = checker.Undecided
 	return total, err
-}
-
-// failAgain returns nil if the plan violates nothing on new backends.
-func (g *Campaign) failAgain(ctx context.Context, f *diagnose.Failure) (*diagnose.Failure, error) {
-	b := g.newSandbox()
-	last, _, err := g.repeat(ctx, b, f.Plan, replaysOf(f.Plan), confirmTimeout)
-	err = errors.Join(err, b.Close(ctx))
-	if last == nil || !last.Violated() {
-		return nil, err
-	}
-	return last, err
 }
 
 // blamesReuse reports whether the store cannot work on reused backends, after the run has passed on new ones. A rare bug could

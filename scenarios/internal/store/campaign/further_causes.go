@@ -32,7 +32,7 @@ func (g *Campaign) withFurtherCauses(ctx context.Context, t *Totals, first *diag
 	}
 	causes := []*diagnose.Failure{first}
 	until := time.Now().Add(g.Config.Budget / furtherBudgets)
-	next := max(0, t.drawn.random[plan.Stepped]-1) // the plans before it have passed
+	next := max(0, t.drawn[planKind{tier: plan.Stepped}]-1) // the plans before it have passed
 	for last := next + furtherPlans; len(causes) < checker.MaxReasons; {
 		reasons := make([]checker.Reason, len(causes))
 		for i, f := range causes {
@@ -44,10 +44,7 @@ func (g *Campaign) withFurtherCauses(ctx context.Context, t *Totals, first *diag
 		}
 		b := g.newSandbox()
 		b.Target = g.Target.Under(contract)
-		f, err := g.nextCause(ctx, b, &next, last, until)
-		for err == nil && f != nil && slices.ContainsFunc(causes, func(known *diagnose.Failure) bool { return g.sameCause(known, f) }) {
-			f, err = g.nextCause(ctx, b, &next, last, until)
-		}
+		f, err := g.nextCause(ctx, b, causes, &next, last, until)
 		if err = errors.Join(err, b.Close(ctx)); err != nil || f == nil {
 			break // the first failure counts, whatever happens here
 		}
@@ -94,14 +91,14 @@ func (g *Campaign) sameCause(known, f *diagnose.Failure) bool {
 }
 
 // nextCause runs random plans until one fails again in a fresh namespace, and makes it small.
-func (g *Campaign) nextCause(ctx context.Context, b *sandbox.Sandbox, next *int, last int, until time.Time) (*diagnose.Failure, error) {
+func (g *Campaign) nextCause(ctx context.Context, b *sandbox.Sandbox, causes []*diagnose.Failure, next *int, last int, until time.Time) (*diagnose.Failure, error) {
 	for *next < last && time.Now().Before(until) && ctx.Err() == nil {
-		played, err := g.playDrawn(ctx, b, plan.Stepped, *next)
+		played, err := g.playDrawn(ctx, b, plan.Drawn{Tier: plan.Stepped, Number: *next})
 		*next++
 		if err != nil {
 			return nil, err
 		}
-		if !played.Violated() || played.Judgement.Reason.Invariant == model.EveryCallReturns {
+		if !played.CanRepeat() {
 			continue
 		}
 		s := g.shrinker(b)
@@ -109,7 +106,9 @@ func (g *Campaign) nextCause(ctx context.Context, b *sandbox.Sandbox, next *int,
 		if s.Fails(ctx, played.Plan) == nil {
 			continue
 		}
-		if f := s.Shrink(ctx, played); len(f.Plan.Steps) <= furtherSteps {
+		f := s.Shrink(ctx, played)
+		hasSameCause := func(known *diagnose.Failure) bool { return g.sameCause(known, f) }
+		if len(f.Plan.Steps) <= furtherSteps && !slices.ContainsFunc(causes, hasSameCause) {
 			return f, nil
 		}
 	}

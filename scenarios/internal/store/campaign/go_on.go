@@ -27,6 +27,7 @@ type finding struct {
 	nextTarget *target.Target  // with which the run can go on; nil: it cannot
 	part       target.Optional // that the run leaves out from now on; zero: none
 	suspect    suspect
+	replays    diagnose.Replays // of the small plan
 }
 
 // Parts implements [findings.Finding].
@@ -53,10 +54,7 @@ const (
 // Report shrinks a failing plan, goes on past it, and reports.
 func (g *Campaign) Report(ctx context.Context, t *Totals) (checker.Report, error) {
 	r, err := g.reportFindings(ctx, t)
-	if err != nil {
-		return r, err
-	}
-	return g.withBlockedMessage(r, t), nil
+	return g.withBlockedMessage(r, t), err
 }
 
 func (g *Campaign) reportFindings(ctx context.Context, t *Totals) (checker.Report, error) {
@@ -111,7 +109,7 @@ func (l *laterRuns) RunPast(ctx context.Context, latest finding, soFar []finding
 	g.announce(latest)
 	l.assumed = append(l.assumed, latest.Lines...)
 	again := g.with(*latest.nextTarget)
-	again.progress.violations.Store(int64(len(soFar)))
+	again.earlierFindings = len(soFar)
 
 	started := time.Now()
 	limited, cancel := context.WithTimeout(ctx, l.timeLeft)

@@ -1,6 +1,8 @@
 package campaign
 
 import (
+	"cmp"
+
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
@@ -13,24 +15,25 @@ type cellID struct {
 	class plan.FaultClass
 }
 
-func (t *tally) cell(at cellID) *checker.MatrixCell {
-	c := t.matrix[at]
-	if c == nil {
-		c = &checker.MatrixCell{EffectMode: string(at.mode), FaultClass: string(at.class)}
-		t.matrix[at] = c
+// addToMatrix counts what became of the messages, by effect mode.
+func (t *Totals) addToMatrix(p *plan.Plan, r *run.Result, j *checker.Judgement) {
+	if len(r.Chaos.ToxicHits) > 0 {
+		hits := map[string]int{}
+		for _, toxic := range plan.NetworkFaults() { // the report also lists those that hit nothing
+			hits[string(toxic)] = t.soFar.Toxics[string(toxic)] + r.Chaos.ToxicHits[string(toxic)]
+		}
+		t.soFar.Toxics = hits
 	}
-	return c
-}
-
-// AddToMatrix counts what became of the messages, by effect mode.
-func (t *tally) AddToMatrix(p *plan.Plan, r *run.Result, j *checker.Judgement) {
-	addAll(t.toxicHits, r.Chaos.ToxicHits)
-	t.Counts.ChaosFaults += firedFaults(r.Chaos.Fired)
+	t.soFar.Counts.ChaosFaults += firedFaults(r.Chaos.Fired)
 	delivered := countDeliveries(r.History)
 	counted := map[plan.EffectMode]bool{}
 	for i, k := range p.Keys {
 		mode := p.Chaos.EffectModes[i]
-		c := t.cell(cellID{mode, p.Chaos.Class})
+		at := cellID{mode, p.Chaos.Class}
+		if t.cells[at] == nil {
+			t.cells[at] = &checker.MatrixCell{}
+		}
+		c := t.cells[at]
 		if !counted[mode] {
 			counted[mode] = true
 			c.Plans++
@@ -63,21 +66,9 @@ func (t *tally) AddToMatrix(p *plan.Plan, r *run.Result, j *checker.Judgement) {
 	}
 }
 
-// toxics also lists those that hit nothing. It is nil if the network was never broken.
-func (t *tally) toxics() map[string]int {
-	if len(t.toxicHits) == 0 {
-		return nil
-	}
-	hits := map[string]int{}
-	for _, f := range plan.NetworkFaults() {
-		hits[string(f)] = t.toxicHits[string(f)]
-	}
-	return hits
-}
-
-// HasTried reports whether a plan of the fault class ran.
-func (t *tally) HasTried(class plan.FaultClass) bool {
-	for at := range t.matrix {
+// hasTried reports whether a plan of the fault class ran.
+func (t *Totals) hasTried(class plan.FaultClass) bool {
+	for at := range t.cells {
 		if at.class == class {
 			return true
 		}
@@ -85,18 +76,16 @@ func (t *tally) HasTried(class plan.FaultClass) bool {
 	return false
 }
 
-// Matrix lists all cells of the wanted classes, including those that could not be tried, with the reason.
-func (t *tally) Matrix(profile target.Profile, wanted func(plan.FaultClass) bool) checker.Matrix {
+// matrix lists all cells of the wanted classes, including those that could not be tried, with the reason.
+func (t *Totals) matrix(profile target.Profile, wanted func(plan.FaultClass) bool) checker.Matrix {
 	var m checker.Matrix
 	for _, class := range plan.FaultClasses() {
 		if !wanted(class) {
 			continue
 		}
 		for _, mode := range profile.EffectModes() {
-			c := checker.MatrixCell{EffectMode: string(mode), FaultClass: string(class)}
-			if tried := t.matrix[cellID{mode, class}]; tried != nil {
-				c = *tried
-			}
+			c := *cmp.Or(t.cells[cellID{mode, class}], &checker.MatrixCell{})
+			c.EffectMode, c.FaultClass = string(mode), string(class)
 			c.NotTried = profile.WhyNotTried(class)
 			if c.NotTried == "" && c.Plans == 0 {
 				c.NotTried = "no time"

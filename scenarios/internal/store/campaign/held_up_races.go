@@ -8,7 +8,6 @@ import (
 
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
-	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
 )
 
 // A busy machine can turn a race into a harmless one: a lease ends too early, or a slow rival seems to wait for the paused call.
@@ -28,13 +27,13 @@ const (
 
 // leadInTime repeats a race until nothing holds it up. If no try is in time, the store may wait by design, as a Begin that blocks
 // does. Such a store can be right, so its pass stays complete and names the gap.
-func (s *pairSearch) leadInTime(ctx context.Context, b *sandbox.Sandbox, start *plan.Plan, leader run.Leader) error {
+func (s *pairSearch) leadInTime(ctx context.Context, start *plan.Plan, leader run.Leader) error {
 	tries := triesInTime
 	if s.mayWaitByDesign.Load() {
 		tries = triesIfStoreWaits
 	}
 	for range tries {
-		r, err := s.lead(ctx, b, start, leader)
+		r, err := s.lead(ctx, start, leader)
 		if err != nil {
 			return err
 		}
@@ -43,7 +42,7 @@ func (s *pairSearch) leadInTime(ctx context.Context, b *sandbox.Sandbox, start *
 		}
 	}
 	s.mayWaitByDesign.Store(true)
-	s.total.addGap(slowOvertakings)
+	s.total.addGaps(slowOvertakings)
 	return nil
 }
 

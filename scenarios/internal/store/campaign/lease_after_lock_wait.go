@@ -23,12 +23,10 @@ type lockWait struct {
 
 // measureLease reports how much lease is left after such a wait. One of the store's own calls has to hold the lock.
 func (s *pairSearch) measureLease(ctx context.Context, _ time.Time) error {
-	b := <-s.pool
-	defer func() { s.pool <- b }()
 	why := ""
 	for _, pair := range handwritten.LockHolders(s.Planner.Profile) {
 		wait := lockWait{Pair: pair}
-		r, err := s.lead(ctx, b, pair.Before, wait.lead)
+		r, err := s.lead(ctx, pair.Before, wait.lead)
 		if err != nil || !wait.onSQL {
 			return err
 		}
@@ -37,15 +35,15 @@ func (s *pairSearch) measureLease(ctx context.Context, _ time.Time) error {
 		case wait.released == model.NoInstant || !claim.Granted():
 			why = "no call of the store keeps a takeover waiting between two of its requests"
 		case claim.Answer.LeaseUntil == model.NoInstant:
-			s.total.gaps = append(s.total.gaps, leaseAfterWait+"the store returns no times")
+			s.total.addGaps(leaseAfterWait + "the store returns no times")
 			return nil
 		default:
-			s.total.observed = append(s.total.observed, wait.describe(&claim, s.Planner.Profile.ServerClock))
+			s.total.soFar.Observed = append(s.total.soFar.Observed, wait.describe(&claim, s.Planner.Profile.ServerClock))
 			return nil
 		}
 	}
 	if why != "" && s.Planner.Profile.ServerClock {
-		s.total.gaps = append(s.total.gaps, leaseAfterWait+why)
+		s.total.addGaps(leaseAfterWait + why)
 	}
 	return nil
 }

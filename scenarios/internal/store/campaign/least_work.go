@@ -11,7 +11,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/store/generate"
 	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
-	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
 )
 
 // A complete pass needs a minimum of plans, faults and situations: the least work. [checker.Report.Assess] has its table, and lists
@@ -134,54 +133,38 @@ func (g *Campaign) drawMore(ctx context.Context, total *Totals, lacking map[plan
 			}
 		}
 	}
-	var parallel, serial []chaosPlan
-	for _, class := range plan.FaultClasses() {
-		missing := lacking[planKind{plan.Chaos, class}]
-		if missing <= 0 {
-			continue
-		}
-		if class.OfServer() {
-			serial = append(serial, g.nextChaosPlans(total, class, missing)...)
-		} else {
-			parallel = append(parallel, g.nextChaosPlans(total, class, missing)...)
-		}
-	}
-	if err := g.runChaosPlans(ctx, total, parallel, g.sandboxesFor(plan.Chaos), until); err != nil {
+	ofServer, others := partition(g.nextChaosPlans(total, lacking), func(d plan.Drawn) bool { return d.Class.OfServer() })
+	runAll := func(plans []plan.Drawn, sandboxes int) error {
+		_, err := g.runDrawn(ctx, total, sandboxes, upTo(len(plans), 0, until), func(job int) plan.Drawn { return plans[job] })
 		return err
 	}
-	return g.runChaosPlans(ctx, total, serial, 1, until)
-}
-
-type chaosPlan struct {
-	class  plan.FaultClass
-	number int
+	if err := runAll(others, g.sandboxesFor(plan.Chaos)); err != nil {
+		return err
+	}
+	return runAll(ofServer, 1)
 }
 
 // firstExtraPlan is above the numbers of the load plans.
 const firstExtraPlan = 150_000
 
-// nextChaosPlans returns load plans if the class has some, and the store has a server or runs in real time. Other stores get
+// nextChaosPlans returns load plans if a class has some, and the store has a server or runs in real time. Other stores get
 // ordinary plans, because plans are cheap there and each effect mode needs its messages.
-func (g *Campaign) nextChaosPlans(total *Totals, class plan.FaultClass, missing int) (plans []chaosPlan) {
-	first, n := firstExtraPlan, missing
-	if p := g.Planner.Profile; slices.Contains(generate.LoadedClasses(), class) && (p.HasServer || p.RealTime) {
-		first = generate.FirstLoadPlan
-		n = 1 + missing/generate.LoadMessages
-		if class == plan.ClassNetwork {
-			n = generate.LoadPlans
+func (g *Campaign) nextChaosPlans(total *Totals, lacking map[planKind]int) (plans []plan.Drawn) {
+	plansAreSlow := g.Planner.Profile.HasServer || g.Planner.Profile.RealTime
+	for _, class := range plan.FaultClasses() {
+		kind := planKind{plan.Chaos, class}
+		first, n := firstExtraPlan, lacking[kind]
+		if n > 0 && plansAreSlow && slices.Contains(generate.LoadedClasses(), class) {
+			first = generate.FirstLoadPlan
+			n = 1 + lacking[kind]/generate.LoadMessages
+			if class == plan.ClassNetwork {
+				n = generate.LoadPlans
+			}
+		}
+		for range n {
+			plans = append(plans, plan.Drawn{Tier: plan.Chaos, Class: class, Number: first + total.drawn[kind]})
+			total.drawn[kind]++
 		}
 	}
-	for range n {
-		plans = append(plans, chaosPlan{class, first + total.drawn.extra[class]})
-		total.drawn.extra[class]++
-	}
 	return plans
-}
-
-func (g *Campaign) runChaosPlans(ctx context.Context, total *Totals, plans []chaosPlan, sandboxes int, until time.Time) error {
-	_, err := g.inSandboxes(ctx, sandboxes, jobs{
-		has: upTo(len(plans), 0, until),
-		do:  func(b *sandbox.Sandbox, i int) error { return g.runChaosPlan(ctx, b, total, plans[i]) },
-	})
-	return err
 }

@@ -41,18 +41,17 @@ func (g *Campaign) lookForCap(ctx context.Context, total *Totals, until time.Tim
 	}
 	seen := played.Result.Flood
 	if seen.Witness != nil { // the flood has found a cap, so it has a measurement to report
-		total.observed = append(total.observed, seen.Gap())
-		total.notes = append(total.notes, checker.Note{Kind: note.Warning, Text: seen.Gap(), About: "Cap"})
+		total.soFar.Observed = append(total.soFar.Observed, seen.Gap())
+		total.soFar.Notes = append(total.soFar.Notes, checker.Note{Kind: note.Warning, Text: seen.Gap(), About: "Cap"})
 	} else {
-		total.addGap(secrets.Hide(seen.Gap()))
+		total.addGaps(secrets.Hide(seen.Gap()))
 	}
 	if seen.LongClaim != "" {
-		total.observed = append(total.observed, seen.LongClaim)
-		total.notes = append(total.notes, note.New(note.Caveat, seen.LongClaim))
+		total.soFar.Observed = append(total.soFar.Observed, note.Add(&total.soFar, note.Caveat, seen.LongClaim))
 	}
 	hasCap := g.Target.Contract.Cap > 0 || seen.Witness != nil
-	if hasCap && seen.Untried != "" {
-		total.addGap(seen.Untried)
+	if hasCap {
+		total.addGaps(seen.Untried)
 	}
 	return nil
 }

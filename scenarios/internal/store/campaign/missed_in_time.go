@@ -2,38 +2,28 @@ package campaign
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
-	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 
-// missed is what the time did not suffice for, and the budget that would suffice.
+// missed is what the time did not suffice for.
 type missed struct {
-	plans  []string // names of hand-written plans
-	budget time.Duration
-	byTest bool // go test's own timeout ended the run
+	plans  []string      // names of hand-written plans
+	time   time.Duration // that the hand-written plans need
+	byTest bool          // go test's own timeout ended the run
 }
 
 // margin is added to an estimate, because some plans take longer than others.
 const margin = 1.5
 
-func (m *missed) need(d time.Duration, shareOfBudget float64) {
-	m.budget = max(m.budget, time.Duration(margin*float64(d)/shareOfBudget))
-}
-
 // missedClasses lists the fault classes of which no plan ran.
-func (g *Campaign) missedClasses(t *Totals) []string {
-	var names []string
-	if !g.Config.HasTier(plan.Chaos) {
-		return nil
-	}
-	for _, c := range g.Planner.Profile.FaultClasses() {
-		if g.Config.HasClass(c) && !t.tally.HasTried(c) {
-			names = append(names, string(c))
-		}
+func (g *Campaign) missedClasses(t *Totals) (names []string) {
+	for _, c := range slices.DeleteFunc(g.chaosClasses(), t.hasTried) {
+		names = append(names, string(c))
 	}
 	return names
 }
@@ -42,16 +32,17 @@ func (g *Campaign) missedClasses(t *Totals) []string {
 func (g *Campaign) tooLittle(t *Totals) string {
 	var parts []string
 	m, budget := t.missed, g.timing().budget
+	needed := time.Duration(margin * float64(m.time) / (slowBudgets * slowFixedFraction))
 	if len(m.plans) > 0 {
 		parts = append(parts, "these hand-written plans did not end: "+target.QuoteAll(m.plans))
 	}
 	if situations := g.missedSituations(t); len(situations) > 0 {
 		parts = append(parts, "no plan reached "+target.QuoteAll(situations))
-		m.budget = max(m.budget, 2*budget)
+		needed = max(needed, 2*budget)
 	}
 	if classes := g.missedClasses(t); len(classes) > 0 {
 		parts = append(parts, "no plan tried the faults "+target.QuoteAll(classes))
-		m.budget = max(m.budget, 2*budget)
+		needed = max(needed, 2*budget)
 	}
 	if len(parts) == 0 {
 		return ""
@@ -67,7 +58,7 @@ func (g *Campaign) tooLittle(t *Totals) string {
 		}
 		return text + "; this machine is busy with other work: run the test again when it is idle, or with a larger " + setting
 	}
-	return text + "; " + g.sufficient(m.budget)
+	return text + "; " + g.sufficient(needed)
 }
 
 // sufficient names the setting that would give the run enough time.

@@ -1,6 +1,7 @@
 package campaign
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -48,9 +49,9 @@ func (g *Campaign) playInTime(ctx context.Context, total *Totals, risky handwrit
 			return seen, err
 		}
 	}
-	total.doubts = []string{"the calls of a late worker took too long to show what the accepted risk has to excuse, so it may hide a race; " +
-		"the machine is busy, or the store's lease or TTL is too short for its calls"}
-	total.notes = append(total.notes, note.New(note.BusyMachine, total.doubts[0]))
+	const doubt = "the calls of a late worker took too long to show what the accepted risk has to excuse, so it may hide a race; " +
+		"the machine is busy, or the store's lease or TTL is too short for its calls"
+	total.soFar.Doubts = []string{note.Add(&total.soFar, note.BusyMachine, doubt)}
 	return seen, nil
 }
 
@@ -204,16 +205,6 @@ func updatesRow(s *instance.Stop) bool {
 }
 
 // calledAt and returnedAt return the server's time if its clock decides, and otherwise the caller's.
-func calledAt(o *model.Operation) model.Instant {
-	if o.CalledAt == model.NoInstant {
-		return o.Now
-	}
-	return o.CalledAt
-}
+func calledAt(o *model.Operation) model.Instant { return cmp.Or(o.CalledAt, o.Now) }
 
-func returnedAt(o *model.Operation) model.Instant {
-	if o.ReturnedAt == model.NoInstant {
-		return o.Now
-	}
-	return o.ReturnedAt
-}
+func returnedAt(o *model.Operation) model.Instant { return cmp.Or(o.ReturnedAt, o.Now) }

@@ -112,21 +112,17 @@ func afterLease(isRelevant func(model.Kind) bool) func([]*model.Operation) bool 
 	return func(calls []*model.Operation) bool {
 		leaseEnds := map[int]model.Instant{} // by worker
 		for _, o := range calls {
-			called, returned := o.Now, o.Now
-			if o.CalledAt != model.NoInstant {
-				called, returned = o.CalledAt, o.ReturnedAt
-			}
 			for worker, end := range leaseEnds {
 				if completes(o.Kind) && worker != o.Worker {
 					continue
 				}
-				if isRelevant(o.Kind) && returned >= end {
+				if isRelevant(o.Kind) && returnedAt(o) >= end {
 					return true
 				}
 			}
 			switch {
 			case o.Granted(), o.Kind.Claims() && !o.Known():
-				leaseEnds[o.Worker] = called.Add(o.Lease)
+				leaseEnds[o.Worker] = calledAt(o).Add(o.Lease)
 			case completes(o.Kind) && o.Answer.Outcome == model.OK:
 				delete(leaseEnds, o.Worker)
 			}

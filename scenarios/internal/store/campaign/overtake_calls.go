@@ -10,7 +10,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
-	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
 )
 
 // This file plays the overtakings on a server. It first steps through each call alone, to find the gaps between its requests. Then
@@ -29,7 +28,7 @@ type overtaking struct {
 
 // overtakeCalls plays the shortest sequences first, so that the first violation is the simplest one.
 func (s *pairSearch) overtakeCalls(ctx context.Context, until time.Time) error {
-	if s.total.search.Completed == nil {
+	if s.total.soFar.Search.Completed == nil {
 		return nil // the requests of a call cannot be put in order, or the time is over
 	}
 	var probes []overtaking
@@ -38,50 +37,45 @@ func (s *pairSearch) overtakeCalls(ctx context.Context, until time.Time) error {
 			probes = append(probes, overtaking{Overtaking: &o})
 		}
 	}
-	s.total.overtakings = &checker.Overtakings{}
+	s.total.soFar.Overtakings = &checker.Overtakings{}
 	races, _, err := s.playEach(ctx, probes, until, s.findGaps)
 	for err == nil && len(races) > 0 {
 		var played int
 		races, played, err = s.playEach(ctx, races, until, s.overtake)
-		s.total.overtakings.Races += played
+		s.total.soFar.Overtakings.Races += played
 	}
 	return err
 }
 
 // mayHaveGap is false if the call has sent only one statement in every pair. A shard cannot tell, because it has not seen all pairs.
 func (s *pairSearch) mayHaveGap(call model.Kind) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
 	hasGap, wasSeen := s.hasGap[call]
 	return hasGap || !wasSeen || s.Config.Shard.Of > 1
 }
 
 // playFunc plays one race, and returns the races that follow from it.
-type playFunc func(context.Context, *sandbox.Sandbox, overtaking) ([]overtaking, error)
+type playFunc func(context.Context, overtaking) ([]overtaking, error)
 
 // playEach returns the races that follow from these ones.
 func (s *pairSearch) playEach(ctx context.Context, races []overtaking, until time.Time, play playFunc) (next []overtaking, played int, err error) {
 	following := make([][]overtaking, len(races))
-	played, err = s.pool.run(ctx, jobs{
-		has: upTo(len(races), 0, until),
-		do: func(b *sandbox.Sandbox, i int) (err error) {
-			following[i], err = play(ctx, b, races[i])
-			return err
-		},
+	played, err = runJobs(ctx, s.atOnce, upTo(len(races), 0, until), func(i int) (err error) {
+		following[i], err = play(ctx, races[i])
+		return err
 	})
 	wasCutShort := played < len(races) || err != nil
 	if wasCutShort && failureIn(err) == nil {
-		s.total.overtakings.Why = timeIsOver
+		s.total.soFar.Overtakings.Why = timeIsOver
 	}
 	return slices.Concat(following...), played, err
 }
 
 // findGaps returns a race for each gap of the call and each first call of the rival. A pipeline has gaps between its commands.
-func (s *pairSearch) findGaps(ctx context.Context, b *sandbox.Sandbox, o overtaking) (races []overtaking, err error) {
+func (s *pairSearch) findGaps(ctx context.Context, o overtaking) (races []overtaking, err error) {
 	worker := o.Call().Worker
 	next := plan.Step{Worker: worker, Verb: plan.NextStep}
 	var gaps [][]plan.Step
-	err = s.leadInTime(ctx, b, o.Before, func(x *run.Execution, take func(...plan.Step) bool) {
+	err = s.leadInTime(ctx, o.Before, func(x *run.Execution, take func(...plan.Step) bool) {
 		gaps = nil
 		call := x.Calls()[worker-1]
 		isParked := func() bool { return call != nil && call.Stop() != nil && !run.Polls(call) }
@@ -102,7 +96,7 @@ func (s *pairSearch) findGaps(ctx context.Context, b *sandbox.Sandbox, o overtak
 	})
 	if len(gaps) > maxGaps {
 		gaps = gaps[:maxGaps]
-		s.total.addGap("a rival's whole delivery late in a call with very many requests")
+		s.total.addGaps("a rival's whole delivery late in a call with very many requests")
 	}
 	for _, gap := range gaps {
 		for _, rival := range o.Rivals {
@@ -113,10 +107,10 @@ func (s *pairSearch) findGaps(ctx context.Context, b *sandbox.Sandbox, o overtak
 }
 
 // overtake plays one race, and returns those with one more call of the rival.
-func (s *pairSearch) overtake(ctx context.Context, b *sandbox.Sandbox, o overtaking) (longer []overtaking, err error) {
+func (s *pairSearch) overtake(ctx context.Context, o overtaking) (longer []overtaking, err error) {
 	worker := o.Call().Worker
 	gotThrough := false // in any try
-	err = s.leadInTime(ctx, b, o.Before, func(x *run.Execution, take func(...plan.Step) bool) {
+	err = s.leadInTime(ctx, o.Before, func(x *run.Execution, take func(...plan.Step) bool) {
 		call := x.Calls()[worker-1]
 		if !take(o.toGap...) || call == nil {
 			return

@@ -2,9 +2,11 @@ package campaign
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
+	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -43,7 +45,7 @@ const (
 func (g *Campaign) phases() (firstRound, furtherRound []phase) {
 	c := g.Config
 	isFirstShard := c.Shard.IsFirst() // it plays what is the same in every run
-	search := newPairSearch(g)
+	search := &pairSearch{Campaign: g, atOnce: g.plansAtOnce(plan.Stepped), hasGap: map[model.Kind]bool{}}
 
 	fixed := []phase{
 		{blockedClaim, g.failsForBlockedMessage(), g.findBlockedMessage},
@@ -61,8 +63,8 @@ func (g *Campaign) phases() (firstRound, furtherRound []phase) {
 		{concurrent, c.HasTier(plan.Concurrent), g.runRandom(plan.Concurrent)},
 	}
 	faults := []phase{
-		{chaos, c.HasTier(plan.Chaos), g.runChaos},
-		{serverChaos, c.HasTier(plan.Chaos), g.runServerChaos},
+		{chaos, c.HasTier(plan.Chaos), g.runChaos(chaos)},
+		{serverChaos, c.HasTier(plan.Chaos), g.runChaos(serverChaos)},
 	}
 	leastWork := []phase{
 		{lockstep, g.racesInProcess(), g.raceInLockstep},
@@ -80,6 +82,7 @@ func (g *Campaign) runPhases(ctx context.Context, reuseSessions bool) (*Totals, 
 	g.reusesSessions = reuseSessions
 	defer func() { g.reusesSessions = false }()
 	total := newTotals()
+	defer g.showProgress(ctx, total, g.Config.LongRun())()
 	firstRound, furtherRound := g.phases()
 
 	err := g.runRound(ctx, firstRound, total)
@@ -99,7 +102,7 @@ func (g *Campaign) needsFurtherRound(total *Totals, rounds int, took time.Durati
 	case total.failure != nil:
 		return false
 	case g.Config.Duration > 0:
-		return time.Since(g.progress.started) < g.Config.Duration
+		return time.Since(g.runStarted) < g.Config.Duration
 	case g.Config.Plans > 0, g.slowTimeIsOver(concurrent):
 		return false
 	case rounds >= minFurtherRounds && took > furtherRoundsTimeout:
@@ -110,15 +113,15 @@ func (g *Campaign) needsFurtherRound(total *Totals, rounds int, took time.Durati
 
 func (g *Campaign) runRound(ctx context.Context, round []phase, total *Totals) error {
 	round = slices.DeleteFunc(slices.Clone(round), func(p phase) bool { return !p.applies })
-	defer g.progress.phase.Store(nil)
-	spent := timeSpent{beforeRound: time.Since(g.progress.started), inRound: map[phaseName]time.Duration{}}
+	defer total.showPhase("")
+	spent := timeSpent{beforeRound: time.Since(g.runStarted), inRound: map[phaseName]time.Duration{}}
 	for i, p := range round {
 		// A concurrent plan fails by luck. The search still runs then, because a schedule shows the same race each time.
 		replacesLuck := total.failedByLuck() && (p.name == pairs || p.name == overtakings)
 		if total.failure != nil && !replacesLuck {
 			continue
 		}
-		g.progress.enter(p.name, len(round)-i-1)
+		total.showPhase(fmt.Sprintf("; now: %s, phases left: %d", p.name, len(round)-i-1))
 		started := time.Now()
 		until := started.Add(g.timing().limitOf(p.name, spent))
 		err := g.stoppingSlowStore(ctx, p.name, func(ctx context.Context) error { return p.run(ctx, total, until) })

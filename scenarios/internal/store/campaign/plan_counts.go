@@ -51,15 +51,18 @@ func (g *Campaign) sandboxesFor(tier plan.Tier) int {
 	return sandboxes
 }
 
-// size is how many sandboxes and plans a tier gets.
-func (g *Campaign) size(tier plan.Tier) (sandboxes, plans int) {
-	sandboxes, plans = g.sandboxesFor(tier), plansInProcess
+// plansAtOnce is sandboxesFor, unless the tier has fewer plans.
+func (g *Campaign) plansAtOnce(tier plan.Tier) int { return min(g.sandboxesFor(tier), g.plansOf(tier)) }
+
+// plansOf is how many plans a tier gets.
+func (g *Campaign) plansOf(tier plan.Tier) int {
+	plans := plansInProcess
 	if g.Planner.Profile.HasRequests() {
 		plans = plansOnServer
 	}
 	plans = cmp.Or(g.Config.Work().Plans, plans)
 	if g.Config.Duration > 0 {
-		return sandboxes, unlimitedPlans
+		return unlimitedPlans
 	}
 	if tier == plan.Concurrent || tier == plan.Chaos && len(g.Config.ChosenTiers()) > 1 {
 		plans = max(1, plans/concurrentShare)
@@ -67,13 +70,12 @@ func (g *Campaign) size(tier plan.Tier) (sandboxes, plans int) {
 	if g.Config.Short {
 		plans = max(1, plans/shortShare)
 	}
-	return min(sandboxes, plans), plans
+	return plans
 }
 
 // SpoiledAtOnce is how many spoiled campaigns can run at once, with as many sandboxes as this campaign has.
 func (g *Campaign) SpoiledAtOnce() int {
-	sandboxes, _ := g.size(plan.Stepped)
-	return min(sandboxes, spoiledAtOnce)
+	return min(g.plansAtOnce(plan.Stepped), spoiledAtOnce)
 }
 
 // OneAtATime reports whether plans must not run side by side: their namespaces share the records or the clock.

@@ -41,7 +41,7 @@ func (g *Campaign) play(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan, o
 	if o.leader != nil {
 		tries = 1 // a leader cannot begin again
 	}
-	return untilClockIsSteady(tries, b.Discard, func() (*diagnose.Played, error) {
+	return untilClockIsSteady(tries, func() (*diagnose.Played, error) {
 		if err := context.Cause(ctx); err != nil {
 			return nil, err
 		}
@@ -58,11 +58,11 @@ func (g *Campaign) play(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan, o
 			played.Plan = plan.With(p, r.Taken)
 		}
 		switch {
-		case r.IsKnown:
-			b.Discard()
-		case played.Passed() && p.Tier == plan.Chaos:
+		case r.IsKnown || !played.Passed():
+			b.Discard() // no later plan may meet a wrong record
+		case p.Tier == plan.Chaos:
 			g.checkGuarantees(played)
-		case played.Passed():
+		default:
 			g.checkRedelivery(played)
 		}
 		return played, nil
@@ -73,7 +73,7 @@ const maxClockTries = 3
 
 // untilClockIsSteady repeats a failed plan if the machine's clock was set meanwhile, which happens to virtual machines. The
 // verdict would say nothing about the store.
-func untilClockIsSteady(tries int, startAfresh func(), play func() (*diagnose.Played, error)) (*diagnose.Played, error) {
+func untilClockIsSteady(tries int, play func() (*diagnose.Played, error)) (*diagnose.Played, error) {
 	for try := 1; ; try++ {
 		played, err := play()
 		if err != nil || try == tries {
@@ -82,7 +82,6 @@ func untilClockIsSteady(tries int, startAfresh func(), play func() (*diagnose.Pl
 		if played.Passed() || !played.Result.ClockWasSet {
 			return played, nil
 		}
-		startAfresh()
 	}
 }
 

@@ -28,14 +28,14 @@ func TestRunIsRepeatedAfterClockChange(t *testing.T) {
 		"clock was set, then violated":            {[]*run.Result{violated(true), violated(false)}, checker.Violated},
 		"clock was set in each of the three runs": {[]*run.Result{violated(true), violated(true), violated(true)}, checker.Undecided},
 	} {
-		runs, fresh := 0, 0
-		played, err := untilClockIsSteady(maxClockTries, func() { fresh++ }, func() (*diagnose.Played, error) {
+		runs := 0
+		played, err := untilClockIsSteady(maxClockTries, func() (*diagnose.Played, error) {
 			runs++
 			return &diagnose.Played{Result: c.results[runs-1], Judgement: c.results[runs-1].Judge(&checker.Judge{})}, nil
 		})
 		j := played.Judgement
-		if err != nil || j.Verdict != c.want || runs != len(c.results) || fresh != runs-1 {
-			t.Errorf("%s: %s after %d runs and %d new namespaces, %v; want %s after %d runs", name, j.Verdict, runs, fresh, err, c.want, len(c.results))
+		if err != nil || j.Verdict != c.want || runs != len(c.results) {
+			t.Errorf("%s: %s after %d runs, %v; want %s after %d runs", name, j.Verdict, runs, err, c.want, len(c.results))
 		}
 	}
 }

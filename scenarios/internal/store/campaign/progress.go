@@ -3,73 +3,57 @@ package campaign
 import (
 	"context"
 	"fmt"
-	"sync/atomic"
 	"time"
 
-	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
 )
 
-// progress counts what a run has done so far.
+// progress is what the progress line has beside the counts of the report.
 type progress struct {
-	store                                string
-	started                              time.Time
-	plans, faults, takeovers, violations atomic.Int64
-	races                                atomic.Int64           // schedules of the search, or overlaps in lockstep
-	phase                                atomic.Pointer[string] // nil: no phase is running
+	violations int
+	races      int    // schedules of the search, or overlaps in lockstep
+	phase      string // empty: none is running
 }
 
 const progressInterval = 9 * time.Second
 
-func (p *progress) enter(name phaseName, left int) {
-	p.phase.Store(new(fmt.Sprintf("now: %s, phases left: %d", name, left)))
+func (t *Totals) showPhase(text string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.progress.phase = text
 }
 
-func (p *progress) count(j *checker.Judgement) {
-	p.plans.Add(1)
-	p.faults.Add(int64(j.Counts.Faults))
-	p.takeovers.Add(int64(j.Counts.Takeovers))
-	if j.Verdict == checker.Violated {
-		p.violations.Add(1)
-	}
+// showProgress prints the progress of a long or verbose run until stop is called. duration is that of a long run, or 0.
+func (g *Campaign) showProgress(ctx context.Context, t *Totals, duration time.Duration) (stop func()) {
+	return every(ctx, progressInterval, func() {
+		if duration > 0 || g.Config.Verbose {
+			g.say(g.progressLine(t, duration))
+		}
+	})
 }
 
-func (p *progress) line(total time.Duration) string {
-	elapsed := time.Since(p.started).Round(time.Second).String()
-	if total > 0 {
-		elapsed += " of " + total.String()
+func (g *Campaign) progressLine(t *Totals, duration time.Duration) string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	elapsed := time.Since(g.runStarted).Round(time.Second)
+	c, violations := t.soFar.Counts, g.earlierFindings+t.progress.violations
+	counts := fmt.Sprintf("%d plans, %d faults, %d takeovers, %d violations", c.Plans, c.Faults, c.Takeovers, violations)
+	if duration > 0 {
+		return fmt.Sprintf("%v of %v: %s%s", elapsed, duration, counts, t.progress.phase)
 	}
-	line := fmt.Sprintf("%s: %s: %d plans, %d faults, %d takeovers, %d violations", p.store,
-		elapsed, p.plans.Load(), p.faults.Load(), p.takeovers.Load(), p.violations.Load())
-	if total == 0 {
-		line += fmt.Sprintf(", %d races", p.races.Load())
-	}
-	if phase := p.phase.Load(); phase != nil {
-		line += "; " + *phase
-	}
-	return line
+	return fmt.Sprintf("%v: %s, %d races%s", elapsed, counts, t.progress.races, t.progress.phase)
 }
 
-// report prints the progress of a long or verbose run until stop is called. total is the duration of a long run, or 0.
-func (p *progress) report(ctx context.Context, c *config.Config, total time.Duration) (stop func()) {
-	say := c.Progress
-	isWanted := total != 0 || c.Verbose
-	if !isWanted || say == nil {
-		return func() {}
-	}
+// every calls do at an interval. No call runs after stop has returned.
+func every(ctx context.Context, interval time.Duration, do func()) (stop func()) {
 	over, stopped := make(chan struct{}), make(chan struct{})
 	go goexit.Run(ctx, func() error {
-		tick := time.NewTicker(progressInterval)
-		defer tick.Stop()
+		tick := time.Tick(interval)
 		for {
 			select {
-			case <-tick.C:
-				say(p.line(total))
+			case <-tick:
+				do()
 			case <-over:
-				if total > 0 {
-					say(p.line(total))
-				}
 				return nil
 			}
 		}

@@ -50,50 +50,44 @@ func (g *Campaign) raceInLockstep(ctx context.Context, total *Totals, until time
 	}
 	plans := handwritten.InLockstep(g.Planner.Profile)
 	timePerPart := time.Until(until)
-	if plans.Gap != "" {
-		total.gaps = append(total.gaps, plans.Gap)
+	total.addGaps(plans.Gap)
+	var pairs []*race
+	for _, p := range plans.Pairs {
+		pairs = append(pairs, &race{plans: []*plan.Plan{p}, wanted: checker.EnoughOverlaps})
 	}
-	err := g.racePairs(ctx, total, plans.Pairs, until)
-	if err != nil || total.lockstep.Why != "" {
+	why, err := g.racePairs(ctx, total, pairs, until)
+	total.soFar.Lockstep = lockstepOf(pairs, why)
+	if err != nil || total.soFar.Lockstep.Why != "" {
 		return err
 	}
 	races := overtakingRaces(plans.Overtakings)
-	why, err := g.raceInTurns(ctx, total, races, time.Now().Add(timePerPart))
-	total.overtakings = &checker.Overtakings{Why: why}
+	why, err = g.raceInTurns(ctx, total, races, time.Now().Add(timePerPart))
+	total.soFar.Overtakings = &checker.Overtakings{Why: why}
 	for _, r := range races {
-		total.overtakings.Races += min(len(r.plans), r.overlaps)
+		total.soFar.Overtakings.Races += min(len(r.plans), r.overlaps)
 	}
 	return err
 }
 
 // racePairs runs each pair at least once, even if the time is over.
-func (g *Campaign) racePairs(ctx context.Context, total *Totals, plans []*plan.Plan, until time.Time) (err error) {
-	var pairs []*race
-	for _, p := range plans {
-		pairs = append(pairs, &race{plans: []*plan.Plan{p}, wanted: checker.EnoughOverlaps})
-	}
-	why := timeIsOver
-	defer func() { total.lockstep = lockstepOf(pairs, why) }()
+func (g *Campaign) racePairs(ctx context.Context, total *Totals, pairs []*race, until time.Time) (why string, err error) {
 	err = g.raceOnce(ctx, total, pairs, time.Now().Add(plan.FarFuture))
-	if len(pairs) == 0 {
-		return err
-	}
-	if err == nil && overlapsOf(pairs) == 0 && !worker.HasTwoCores() {
+	switch {
+	case err != nil, len(pairs) == 0:
+		why = timeIsOver
+	case overlapsOf(pairs) == 0 && !worker.HasTwoCores():
 		why = oneCore
-		return nil
-	}
-	if err == nil {
+	default:
 		why, err = g.raceInTurns(ctx, total, pairs, until)
 	}
 	if failure := failureIn(err); failure != nil {
-		return failedPlan{g.preferPlainRace(ctx, total, pairs[0], failure)}
+		return why, failedPlan{g.preferPlainRace(ctx, total, pairs[0], failure)}
 	}
-	if err != nil || why != "" {
-		return err
+	if why == "" {
+		pairs[0].wanted = firstPairOverlaps
+		_, err = g.raceInTurns(ctx, total, pairs[:1], time.Now().Add(firstPairTimeout))
 	}
-	pairs[0].wanted = firstPairOverlaps
-	_, err = g.raceInTurns(ctx, total, pairs[:1], time.Now().Add(firstPairTimeout))
-	return err
+	return why, err
 }
 
 // The first pair is two claims of a new message. It gets more overlaps, because it needs no wait, and because its gap may be as
@@ -166,9 +160,8 @@ func (g *Campaign) raceOnce(ctx context.Context, total *Totals, races []*race, u
 	if g.Target.RealTime() {
 		sandboxes = min(g.sandboxesFor(plan.Concurrent), len(races))
 	}
-	_, err := g.inSandboxes(ctx, sandboxes, jobs{
-		has: upTo(len(races), 0, until),
-		do:  func(b *sandbox.Sandbox, i int) error { return g.runRace(ctx, b, total, races[i]) },
+	_, err := g.inSandboxes(ctx, sandboxes, upTo(len(races), 0, until), func(b *sandbox.Sandbox, i int) error {
+		return g.runRace(ctx, b, total, races[i])
 	})
 	return err
 }
@@ -217,8 +210,7 @@ func (g *Campaign) runRace(ctx context.Context, b *sandbox.Sandbox, total *Total
 	result := played.Result
 	r.idle = !result.Raced && r.overlaps == 0
 	r.overlaps += result.Overlaps
-	g.progress.races.Add(int64(result.Overlaps))
-	total.count((*tally).AddRace, played)
+	total.addRaces(played, result.Overlaps)
 	if !played.Passed() {
 		played.Plan = r.planOf(result, played.Judgement.Reason)
 		return failedPlan{played}

@@ -1,7 +1,6 @@
 package campaign
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -10,7 +9,6 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
-	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 )
 
 // Replay runs the one plan that the settings name, and says how often it fails.
@@ -27,37 +25,19 @@ func (g *Campaign) Replay(ctx context.Context) (checker.Report, error) {
 	if err := g.observeRiskyCalls(ctx, total, time.Time{}); err != nil {
 		return checker.Report{}, err
 	}
-	b := g.newSandbox()
-	f, runs, err := g.repeat(ctx, b, p, cmp.Or(g.Config.Plans, replaysOf(p)), g.Config.Budget)
-	if err == nil {
-		err = g.lookOutside(ctx, b, f)
+	played, replays, err := g.repeat(ctx, p, g.Config.Plans, g.Config.Budget)
+	if played == nil {
+		return checker.Report{}, err
 	}
-	if err != nil {
-		return checker.Report{}, errors.Join(err, b.Close(ctx))
+	total.addPlan(played, replayedPlan)
+	total.failure = played // diagnose also reports one that has passed
+	found, diagnosing := g.diagnose(ctx, total)
+	if played.Blocked {
+		replays.Failed++
+		found.report.Findings = []checker.Finding{g.blockedFinding(played)}
 	}
-	if f.Violated() {
-		f = g.traced(ctx, b, g.shrinker(b).WithOtherMessages(ctx, f))
-		if doubt := g.doubtAboutAgeing(ctx, f); doubt != "" {
-			f = f.InDoubt(doubt)
-		}
-	}
-	report := g.reportOnePlan(total, f)
-	failed := 0
-	if f.Blocked {
-		failed = 1
-		report.Findings = []checker.Finding{g.blockedFinding(f)}
-	}
-	if f.Violated() {
-		moreFailed, moreRuns := g.shrinker(b).Replay(ctx, f)
-		failed = 1 + moreFailed
-		runs += moreRuns
-		g.addStatements(ctx, b, f, &report, failed == runs)
-		if doubt := doubtAboutError(f); moreFailed == 0 && doubt != "" {
-			report = g.reportOnePlan(newTotals(), f.InDoubt(doubt))
-		}
-	}
-	report.Replay = timesFailed(failed, runs)
-	return report, b.Close(ctx)
+	found.report.Replay = replays.Plus(found.replays).String()
+	return withoutCoverage(found.report), errors.Join(err, diagnosing)
 }
 
 // planNamed returns the plan that a text names. The text is a printed plan, or says how to draw one.
@@ -68,13 +48,8 @@ func (g *Campaign) planNamed(text string) (*plan.Plan, error) {
 	return plan.Parse(text)
 }
 
-// reportOnePlan reports the last run of a replay. One plan does not have to reach everything, so the report omits the coverage.
-func (g *Campaign) reportOnePlan(t *Totals, f *diagnose.Failure) checker.Report {
-	t.tally.AddRandom(f)
-	if f.Plan.Tier == plan.Chaos {
-		t.tally.AddToMatrix(f.Plan, f.Result, &f.Judgement)
-	}
-	report := g.reportFailure(t, f)
+// withoutCoverage is for the report of one plan, which does not have to reach everything.
+func withoutCoverage(report checker.Report) checker.Report {
 	report.MissedSituations = nil
 	report.Bounds = nil
 	report.Coverage = nil

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -31,54 +30,47 @@ func (g *Campaign) shrinker(b *sandbox.Sandbox) *diagnose.Shrinker {
 	return s
 }
 
-// metPause reports whether the machine has held up a call of a violation, for long enough to end a real lease. No step can
-// repeat that, so the plan would not shrink.
-func (g *Campaign) metPause(f *diagnose.Failure) bool {
-	if !g.Target.RealTime() || g.spoiled || f.Plan.Tier != plan.Stepped {
-		return false
+// confirm returns nil for a pass. A stepped violation ends its phase only if it comes again in a fresh namespace. Otherwise chance or a
+// pause of the machine has caused it, and a later plan may force the same bug.
+func (g *Campaign) confirm(ctx context.Context, b *sandbox.Sandbox, played *diagnose.Played) error {
+	if played.Passed() {
+		b.AddPassed(played.Plan)
+		return nil
 	}
-	return f.HasCallSlowerThan(g.Planner.Profile.ShortWhile() + 2*g.callTime)
-}
-
-// reproduce runs a failed stepped plan again in a fresh namespace. If it passes there, earlier plans may have left state
-// behind, so they are replayed together with it as one plan. It returns false if nothing fails again; the failure then
-// counts only if no better one is found.
-func (g *Campaign) reproduce(ctx context.Context, b *sandbox.Sandbox, f *diagnose.Failure) (*diagnose.Failure, bool) {
+	if !played.CanRepeat() || g.spoiled {
+		return failedPlan{played}
+	}
 	earlierPlans := b.Passed()
-	b.Discard()
-	if !f.Violated() || f.Judgement.Reason.Invariant == model.EveryCallReturns || f.Plan.Tier != plan.Stepped {
-		return f, true // a concurrent plan may pass the next time, but its failure still counts
-	}
 	s := g.shrinker(b)
-	if s.Fails(ctx, f.Plan) != nil {
-		return f, true
+	runs := 1
+	if followsAgeing(played) { // the control runs of a lucky failure would blame the ageing
+		runs = controlRuns
 	}
-	if len(earlierPlans) > 0 && g.Target.Contract.Clock == model.CallerClock {
-		for n := 1; ; n *= 4 {
-			n = min(n, len(earlierPlans))
-			joined := plan.Join(append(slices.Clone(earlierPlans[len(earlierPlans)-n:]), f.Plan))
-			if again := s.Fails(ctx, joined); again != nil {
-				return again, true
-			}
-			if n == len(earlierPlans) {
-				break
-			}
+	if s.ReplayTimes(ctx, played, runs).AllFailed() {
+		return failedPlan{played}
+	}
+	// Earlier plans may have left state behind. To join them, the clock has to go back.
+	for n := 0; n < len(earlierPlans) && g.Target.Contract.Clock == model.CallerClock; {
+		n = min(max(1, 4*n), len(earlierPlans))
+		joined := plan.Join(append(slices.Clone(earlierPlans[len(earlierPlans)-n:]), played.Plan))
+		if again := s.Fails(ctx, joined); again != nil {
+			return failedPlan{again}
 		}
 	}
 	b.Discard()
-	return f, false
+	return unconfirmed{failedPlan{played}}
 }
 
 // diagnose shrinks a failing plan and reports.
 func (g *Campaign) diagnose(ctx context.Context, t *Totals) (found finding, err error) {
-	defer g.progress.report(ctx, g.Config, 0)()
+	defer g.showProgress(ctx, t, 0)()
 	b := g.newSandbox()
 	f := t.failure
 	defer func() { err = errors.Join(err, b.Close(ctx)) }()
 	switch {
 	case f != nil:
 		err = g.lookOutside(ctx, b, f)
-	case t.tally.Counts.Unknown > 0 && t.tally.Counts.Claims+t.tally.Effects.Once == 0:
+	case t.soFar.Counts.Unknown > 0 && t.soFar.Counts.Claims+t.soFar.Effects.Once == 0:
 		// A timeout is no violation, so all plans pass even if no call succeeds.
 		err = g.checkSetUp(ctx, b)
 	}
@@ -88,7 +80,7 @@ func (g *Campaign) diagnose(ctx context.Context, t *Totals) (found finding, err 
 	case f == nil:
 		return finding{report: g.report(t)}, nil
 	case !f.Violated() && f.Result.Ageing.Err != nil:
-		return g.inDoubt(t, *f, f.Judgement.Limit), nil
+		return finding{report: g.reportFailure(t, f.InDoubt(f.Judgement.Limit)), suspect: suspectAgeing}, nil
 	case !f.Violated():
 		found = g.classify(f)
 		found.report = g.reportFailure(t, f)
@@ -108,10 +100,12 @@ func (g *Campaign) diagnoseViolation(ctx context.Context, b *sandbox.Sandbox, t 
 		found = g.classify(f)
 		found.report = g.reportFailure(t, f)
 		found.Fix = fixOfFullStore
-		found.report.Replay = timesFailed(s.Replay(ctx, f))
+		found.replays = s.Replay(ctx, f)
+		found.report.Replay = found.replays.String()
 		return found
 	}
-	if t.kept().IsSmall() {
+	keepsPlan := t.kept().IsSmall() || g.Config.Plan != ""
+	if keepsPlan {
 		f = s.WithOtherMessages(ctx, f)
 	} else {
 		f = g.orInLockstep(ctx, f)
@@ -120,54 +114,49 @@ func (g *Campaign) diagnoseViolation(ctx context.Context, b *sandbox.Sandbox, t 
 		}
 	}
 	if doubt := g.doubtAboutAgeing(ctx, f); doubt != "" {
-		return g.inDoubt(t, *f, doubt)
+		return finding{report: g.reportFailure(t, f.InDoubt(doubt)), suspect: suspectAgeing}
 	}
 	found = g.classify(f)
-	if found.nextTarget == nil && !t.kept().IsSmall() && !g.Config.FailFast {
+	if found.nextTarget == nil && !keepsPlan && !g.Config.FailFast {
 		f = g.withFurtherCauses(ctx, t, f)
 	}
 	if ctx.Err() != nil {
 		found.report = g.reportFailure(t, f)
 		return found
 	}
-	failed, runs := g.timesFailing(ctx, b, s, f)
+	replays := g.timesFailing(ctx, s, f)
 	// A small plan that never fails again would confirm any fix. The original plan is more useful then, if it does fail again.
-	if failed == 0 && f.Plan != t.failure.Plan && f.Judgement.Reason.Invariant == t.failure.Judgement.Reason.Invariant {
-		originalFailed, originalRuns := g.timesFailing(ctx, b, s, t.failure)
-		if originalFailed > 0 {
+	if replays.Failed == 0 && f.Plan != t.failure.Plan && f.Judgement.Reason.Invariant == t.failure.Judgement.Reason.Invariant {
+		if original := g.timesFailing(ctx, s, t.failure); original.Failed > 0 {
 			f = t.failure
-			failed, runs = originalFailed, originalRuns
+			replays = original
 			found = g.classify(f)
 		}
 	}
-	if doubt := doubtAboutError(f); failed == 0 && doubt != "" {
-		return finding{report: g.reportFailure(t, f.InDoubt(doubt))}
+	if doubt := doubtAboutError(f); replays.Failed == 0 && doubt != "" {
+		return finding{report: g.reportFailure(t, f.InDoubt(doubt)), replays: replays}
 	}
-	g.advise(ctx, b, f, &found, failed == runs)
+	g.advise(ctx, b, f, &found, replays.AllFailed())
 	f = g.traced(ctx, b, f)
 	found.report = g.reportFailure(t, f)
-	g.addStatements(ctx, b, f, &found.report, failed == runs)
+	g.addStatements(ctx, b, f, &found.report, replays.AllFailed())
 	if found.suspect == suspectNoClaim && diagnose.WroteClaim(f.Result) {
 		found.Fix = g.fixOfInvariant(f)
 	}
-	found.report.Replay = timesFailed(failed, runs)
+	found.replays = replays
+	found.report.Replay = replays.String()
 	return found
 }
 
 // timesFailing runs a failed plan again. If a few runs of a race pass, it goes on for as long as the printed command would.
-func (g *Campaign) timesFailing(ctx context.Context, b *sandbox.Sandbox, s *diagnose.Shrinker, f *diagnose.Failure) (failed, runs int) {
-	failed, runs = s.Replay(ctx, f)
-	if failed > 0 || f.Plan.Tier == plan.Stepped {
-		return failed, runs
+func (g *Campaign) timesFailing(ctx context.Context, s *diagnose.Shrinker, f *diagnose.Failure) diagnose.Replays {
+	replays := s.Replay(ctx, f)
+	if replays.Failed > 0 || f.Plan.Tier == plan.Stepped {
+		return replays
 	}
-	last, more, err := g.repeat(ctx, b, f.Plan, cmp.Or(g.Config.Plans, replaysOf(f.Plan)), g.Config.Budget)
-	if err == nil && last.Violated() {
-		failed++
-	}
-	return failed, runs + more
+	_, more, _ := g.repeat(ctx, f.Plan, g.Config.Plans, g.Config.Budget) // the failure stands, whatever happens here
+	return replays.Plus(more)
 }
-
-func timesFailed(failed, runs int) string { return fmt.Sprintf("%d of %d", failed, runs) }
 
 // How often a plan that passes runs again. Concurrent workers may violate an invariant only now and then.
 const (
@@ -175,29 +164,28 @@ const (
 	replaysConcurrent = 100
 )
 
-func replaysOf(p *plan.Plan) int {
+// repeat runs a plan until it fails, or until the timeout. times limits the runs; 0: the usual number for its tier.
+func (g *Campaign) repeat(ctx context.Context, p *plan.Plan, times int, timeout time.Duration) (last *diagnose.Played, r diagnose.Replays, err error) {
+	b := g.newSandbox()
+	defer func() { err = errors.Join(err, b.Close(ctx)) }()
+	usual := replaysConcurrent
 	if p.Tier == plan.Stepped {
-		return replaysStepped
+		usual = replaysStepped
 	}
-	return replaysConcurrent
-}
-
-// repeat runs a plan so many times, or until it fails, or until the timeout.
-func (g *Campaign) repeat(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan, times int, timeout time.Duration) (last *diagnose.Failure, runs int, err error) {
-	until := time.Now().Add(timeout)
-	for runs < times {
-		played, err := g.play(ctx, b, p, playOptions{fresh: true, checkTwice: runs == 0})
+	has := upTo(cmp.Or(times, usual), 1, time.Now().Add(timeout))
+	for has(r.Runs) && (last == nil || last.Passed()) {
+		played, err := g.play(ctx, b, p, playOptions{fresh: true, checkTwice: r.Runs == 0})
 		if err != nil && ctx.Err() != nil && last != nil {
 			break // the earlier runs count
 		}
 		if err != nil {
-			return nil, runs, err
+			return nil, r, err
 		}
-		runs++
+		r.Runs++
 		last = played
-		if !last.Passed() || !time.Now().Before(until) {
-			break
-		}
 	}
-	return last, runs, nil
+	if last.Violated() {
+		r.Failed++
+	}
+	return last, r, nil
 }

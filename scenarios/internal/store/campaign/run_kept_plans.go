@@ -29,8 +29,7 @@ func (g *Campaign) runKept(ctx context.Context, total *Totals, until time.Time) 
 
 func (g *Campaign) repeatKeptRaces(ctx context.Context, total *Totals, until time.Time) error {
 	races := slices.DeleteFunc(casesOf(total.keptFiles), func(c handwritten.Case) bool { return c.Plan.Tier == plan.Stepped || c.BreaksServer })
-	sandboxes, _ := g.size(plan.Concurrent)
-	return g.runQueue(ctx, total, handwritten.NewQueue(slices.Repeat(races, keptRuns)), sandboxes, until)
+	return g.runQueue(ctx, total, handwritten.NewQueue(slices.Repeat(races, keptRuns)), g.plansAtOnce(plan.Concurrent), until)
 }
 
 func casesOf(files []keptplan.File) (cases []handwritten.Case) {

@@ -12,8 +12,7 @@ import (
 // runRandom returns the phase of one tier's random plans.
 func (g *Campaign) runRandom(tier plan.Tier) phaseFunc {
 	return func(ctx context.Context, total *Totals, until time.Time) error {
-		_, plans := g.size(tier)
-		return g.runRandomPlans(ctx, total, tier, upTo(plans, g.leastRandomPlans(total, tier), until))
+		return g.runRandomPlans(ctx, total, tier, upTo(g.plansOf(tier), g.leastRandomPlans(total, tier), until))
 	}
 }
 
@@ -30,41 +29,32 @@ func (g *Campaign) leastRandomPlans(total *Totals, tier plan.Tier) int {
 
 // runRandomPlans runs the next plans of a tier.
 func (g *Campaign) runRandomPlans(ctx context.Context, total *Totals, tier plan.Tier, has func(job int) bool) error {
-	first := total.drawn.random[tier]
-	started, err := g.inSandboxes(ctx, g.sandboxesFor(tier), jobs{
-		has: has,
-		do: func(b *sandbox.Sandbox, job int) error {
-			return g.runRandomPlan(ctx, b, total, tier, g.Config.Shard.PlanNumber(first+job))
-		},
+	kind := planKind{tier: tier}
+	started, err := g.runDrawn(ctx, total, g.sandboxesFor(tier), has, func(job int) plan.Drawn {
+		return plan.Drawn{Tier: tier, Number: g.Config.Shard.PlanNumber(total.drawn[kind] + job)}
 	})
-	total.drawn.random[tier] += started
-	return total.orNotReproduced(err)
+	total.drawn[kind] += started
+	return err
 }
 
-// runRandomPlan ends the phase if the plan does not pass, and fails again by itself.
-func (g *Campaign) runRandomPlan(ctx context.Context, b *sandbox.Sandbox, total *Totals, tier plan.Tier, number int) error {
-	played, err := g.playDrawn(ctx, b, tier, number)
+// runDrawn runs random plans of any tier, and returns how many it has started.
+func (g *Campaign) runDrawn(ctx context.Context, total *Totals, sandboxes int, has func(job int) bool, planOf func(job int) plan.Drawn) (int, error) {
+	return g.inSandboxes(ctx, sandboxes, has, func(b *sandbox.Sandbox, job int) error {
+		played, err := g.playDrawn(ctx, b, planOf(job))
+		if err != nil {
+			return err
+		}
+		total.addPlan(played, drawnPlan)
+		return g.confirm(ctx, b, played)
+	})
+}
+
+// playDrawn draws the plan with the seed of the test.
+func (g *Campaign) playDrawn(ctx context.Context, b *sandbox.Sandbox, d plan.Drawn) (*diagnose.Played, error) {
+	d.Seed = g.Config.Seed
+	p, err := g.Planner.DrawAgain(d)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	g.progress.count(&played.Judgement)
-	total.count((*tally).AddRandom, played)
-	if played.Passed() {
-		b.AddPassed(played.Plan)
-		return nil
-	}
-	if g.spoiled {
-		return failedPlan{played}
-	}
-	failure, reproduced := g.reproduce(ctx, b, played)
-	if !reproduced {
-		total.failedOnce(number, failure)
-		return nil
-	}
-	return failedPlan{failure}
-}
-
-func (g *Campaign) playDrawn(ctx context.Context, b *sandbox.Sandbox, tier plan.Tier, number int) (*diagnose.Played, error) {
-	name := plan.Drawn{Tier: tier, Seed: g.Config.Seed, Number: number}
-	return g.play(ctx, b, g.Planner.Draw(g.Config.Seed, tier, number), playOptions{drawn: &name, checkTwice: number%porcupineEvery == 0})
+	return g.play(ctx, b, p, playOptions{drawn: &d, checkTwice: d.Tier != plan.Chaos && d.Number%porcupineEvery == 0})
 }

@@ -17,7 +17,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/store/generate"
 	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
-	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
 )
 
 // firstSchedule is above the number of every other plan.
@@ -26,24 +25,19 @@ const firstSchedule = 2_000_000
 // pairSearch enumerates the orders of the requests of two calls on one record.
 type pairSearch struct {
 	*Campaign
-	pairs []handwritten.Pair
+	pairs           []handwritten.Pair
+	repeats         int // see [search.Choices]
+	atOnce          int
+	lastNumber      atomic.Int64
+	mayWaitByDesign atomic.Bool // see leadInTime
+	pool            pool        // of the phase that runs
+	total           *Totals
+
+	mu     sync.Mutex          // for the schedules of the pair search
+	hasGap map[model.Kind]bool // for each kind of call that the search has seen: it has sent more than one statement
 	// isMultiStatement says for each pair that a call has sent more than one statement. Otherwise the calls can only follow each
 	// other, and the fault sweep has tried their faults.
-	isMultiStatement []atomic.Bool
-	repeats          int // see [search.Choices]
-	atOnce           int
-	lastNumber       atomic.Int64
-	mayWaitByDesign  atomic.Bool // see leadInTime
-	pool             pool        // of the phase that runs
-	total            *Totals
-
-	mu     sync.Mutex
-	hasGap map[model.Kind]bool // for each kind of call that the search has seen: it has sent more than one statement
-}
-
-func newPairSearch(g *Campaign) *pairSearch {
-	sandboxes, _ := g.size(plan.Stepped)
-	return &pairSearch{Campaign: g, atOnce: sandboxes, hasGap: map[model.Kind]bool{}}
+	isMultiStatement []bool
 }
 
 // searchesOnServer counts the search to the hand-written tier, because it is the same in every run. Each shard has a part of it.
@@ -63,7 +57,7 @@ func (s *pairSearch) inPool(run func(ctx context.Context, until time.Time) error
 }
 
 func (s *pairSearch) searchPairs(ctx context.Context, until time.Time) error {
-	s.total.search = &checker.Search{Workers: 2, Why: timeIsOver}
+	s.total.soFar.Search = &checker.Search{Workers: 2, Why: timeIsOver}
 	commits, err := s.learnDelivery(ctx)
 	if err != nil {
 		return err
@@ -72,12 +66,9 @@ func (s *pairSearch) searchPairs(ctx context.Context, until time.Time) error {
 	if err != nil || !s.Config.Shard.IsFirst() {
 		return err
 	}
-	for i := range s.isMultiStatement {
-		if !s.isMultiStatement[i].Load() && s.total.search.Completed != nil {
-			s.total.observed = append(s.total.observed,
-				"pairs of calls with one request each have no faults in the search, because the fault sweep has them")
-			break
-		}
+	if s.total.soFar.Search.Completed != nil && slices.Contains(s.isMultiStatement, false) {
+		s.total.soFar.Observed = append(s.total.soFar.Observed,
+			"pairs of calls with one request each have no faults in the search, because the fault sweep has them")
 	}
 	return nil
 }
@@ -88,13 +79,13 @@ func (s *pairSearch) searchWithRetries(ctx context.Context, pairs []handwritten.
 		return err
 	}
 	mayRetrySerially := s.Config.Complete && !s.Target.RealTime() && s.atOnce > 1
-	if mayRetrySerially && search.Strayed(s.total.search) {
+	if mayRetrySerially && search.Strayed(s.total.soFar.Search) {
 		s.atOnce = 1 // namespaces may share a lock, as they do with MySQL's GET_LOCK
 		if err := s.searchAll(ctx, pairs, until); err != nil {
 			return err
 		}
 	}
-	if s.total.search.Completed != nil {
+	if s.total.soFar.Search.Completed != nil {
 		return nil
 	}
 	hasTime := ctx.Err() == nil && time.Now().Before(until)
@@ -102,7 +93,7 @@ func (s *pairSearch) searchWithRetries(ctx context.Context, pairs []handwritten.
 		return nil
 	}
 	// The requests of a Prune may depend on all other records. That must not end the search of the other calls.
-	s.total.gaps = append(s.total.gaps, "all schedules with a Prune: "+s.total.search.Why)
+	s.total.addGaps("all schedules with a Prune: " + s.total.soFar.Search.Why)
 	return s.searchAll(ctx, slices.DeleteFunc(pairs, prunes), until)
 }
 
@@ -120,11 +111,11 @@ func (s *pairSearch) searchAll(ctx context.Context, pairs []handwritten.Pair, un
 			s.pairs = append(s.pairs, pair)
 		}
 	}
-	s.isMultiStatement = make([]atomic.Bool, len(s.pairs))
+	s.isMultiStatement = make([]bool, len(s.pairs))
 	bounded := search.Search{Starts: len(s.pairs), Play: s.playSchedule, AtOnce: s.atOnce, Insists: s.Config.Complete, First: time.Until(until)}
 	s.timing().limitSearch(&bounded)
-	s.total.search, err = bounded.Run(ctx)
-	s.total.search.Starts = len(pairs)
+	s.total.soFar.Search, err = bounded.Run(ctx)
+	s.total.soFar.Search.Starts = len(pairs)
 	return err
 }
 
@@ -133,9 +124,7 @@ func (s *pairSearch) learnDelivery(ctx context.Context) (commits []int, err erro
 	if s.Planner.Profile.OneCall == "" {
 		return nil, nil
 	}
-	b := <-s.pool
-	defer func() { s.pool <- b }()
-	_, err = s.lead(ctx, b, handwritten.OneDelivery(s.Planner.Profile), func(x *run.Execution, take func(...plan.Step) bool) {
+	_, err = s.lead(ctx, handwritten.OneDelivery(s.Planner.Profile), func(x *run.Execution, take func(...plan.Step) bool) {
 		call := x.Calls()[0]
 		for steps := 1; take(plan.Step{Worker: 1, Verb: plan.NextStep}) && call.Stop() != nil; steps++ {
 			trace := call.Trace()
@@ -150,15 +139,13 @@ func (s *pairSearch) learnDelivery(ctx context.Context) (commits []int, err erro
 }
 
 func (s *pairSearch) playSchedule(ctx context.Context, schedule *search.Schedule) error {
-	b := <-s.pool
-	defer func() { s.pool <- b }()
 	pair := s.pairs[schedule.Start]
-	r, err := s.lead(ctx, b, pair.Before, func(x *run.Execution, take func(...plan.Step) bool) {
+	r, err := s.lead(ctx, pair.Before, func(x *run.Execution, take func(...plan.Step) bool) {
 		s.followSchedule(schedule, pair, x, take)
 		take(pair.After...)
 	})
 	if err == nil && s.outlastedRecord(r) && !schedule.PlayAgain() {
-		s.total.addGap(slowSchedules)
+		s.total.addGaps(slowSchedules)
 	}
 	return err
 }
@@ -177,8 +164,7 @@ func (s *pairSearch) followSchedule(schedule *search.Schedule, pair handwritten.
 			pair.Then = nil
 			continue
 		}
-		s.noteGaps(x)
-		move, more := schedule.Next(s.choices(schedule.Start, x.Calls()))
+		move, more := schedule.Next(s.choices(schedule.Start, x))
 		if !more {
 			return
 		}
@@ -194,13 +180,18 @@ func (s *pairSearch) followSchedule(schedule *search.Schedule, pair handwritten.
 	}
 }
 
-func (s *pairSearch) choices(start int, calls []*instance.Call) search.Choices {
-	c := search.Choices{Calls: calls, Alike: s.pairs[start].Alike, Repeats: s.repeats}
-	if slices.ContainsFunc(calls, hasSeveralStatements) {
-		s.isMultiStatement[start].Store(true)
+// choices also notes which calls have sent several statements.
+func (s *pairSearch) choices(start int, x *run.Execution) search.Choices {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i, call := range x.Calls() {
+		kind, hasGap := x.LatestCall(i+1).Kind, hasSeveralStatements(call)
+		s.hasGap[kind] = s.hasGap[kind] || hasGap // false is stored too, to note that the call was seen
+		s.isMultiStatement[start] = s.isMultiStatement[start] || hasGap
 	}
+	c := search.Choices{Calls: x.Calls(), Alike: s.pairs[start].Alike, Repeats: s.repeats}
 	switch {
-	case !s.isMultiStatement[start].Load():
+	case !s.isMultiStatement[start]:
 	case s.Planner.Profile.OnFile:
 		c.Faults = []plan.Fault{plan.ServerError, plan.Crash}
 	default:
@@ -210,17 +201,6 @@ func (s *pairSearch) choices(start int, calls []*instance.Call) search.Choices {
 		}
 	}
 	return c
-}
-
-func (s *pairSearch) noteGaps(x *run.Execution) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for i, call := range x.Calls() {
-		kind := x.LatestCall(i + 1).Kind
-		if !s.hasGap[kind] {
-			s.hasGap[kind] = hasSeveralStatements(call) // false is stored too, to note that the call was seen
-		}
-	}
 }
 
 func hasSeveralStatements(c *instance.Call) bool {
@@ -235,19 +215,19 @@ func hasSeveralStatements(c *instance.Call) bool {
 }
 
 // lead plays a plan and the steps that a leader adds to it, with messages of its own.
-func (s *pairSearch) lead(ctx context.Context, b *sandbox.Sandbox, start *plan.Plan, leader run.Leader) (*run.Result, error) {
+func (s *pairSearch) lead(ctx context.Context, start *plan.Plan, leader run.Leader) (*run.Result, error) {
 	p := plan.With(start, start.Steps)
 	p.Keys = slices.Clone(p.Keys)
 	generate.InsertPlanNumber(p, firstSchedule+int(s.lastNumber.Add(1)))
+	b := <-s.pool
+	defer func() { s.pool <- b }()
 	played, err := s.play(ctx, b, p, playOptions{leader: leader})
 	if err != nil {
 		return nil, err
 	}
 	s.noteLockWaits(played.Result.History)
-	s.total.count((*tally).AddRace, played)
-	s.progress.races.Add(1)
+	s.total.addRaces(played, 1)
 	if !played.Passed() {
-		b.Discard()
 		return nil, failedPlan{played}
 	}
 	return played.Result, nil
@@ -257,9 +237,9 @@ const lockWaitsGuessed = "Blocked is not set: the search guessed from time which
 
 func (s *pairSearch) noteLockWaits(h *model.History) {
 	if slices.ContainsFunc(h.Situations, func(c model.SituationCount) bool { return c.Name == run.GuessedLockWait }) {
-		s.total.addGap(lockWaitsGuessed)
+		s.total.addGaps(lockWaitsGuessed)
 	}
 	if slices.ContainsFunc(h.Situations, func(c model.SituationCount) bool { return c.Name == run.AgedAfterTransaction }) {
-		s.total.addGap("a lease or a TTL that ends while a transaction holds locks, because locked data cannot age")
+		s.total.addGaps("a lease or a TTL that ends while a transaction holds locks, because locked data cannot age")
 	}
 }

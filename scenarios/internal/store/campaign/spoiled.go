@@ -23,7 +23,7 @@ func (g *Campaign) Again(ctx context.Context, finished *Totals, t target.Target,
 		return again.Run(ctx)
 	}
 	total := newTotals()
-	err := again.runRandomPlans(ctx, total, tier, func(job int) bool { return job < finished.drawn.random[tier] })
+	err := again.runRandomPlans(ctx, total, tier, func(job int) bool { return job < finished.drawn[planKind{tier: tier}] })
 	total.failure = failureIn(err)
 	if total.failure != nil {
 		return total, nil

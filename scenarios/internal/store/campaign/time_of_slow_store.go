@@ -3,7 +3,6 @@ package campaign
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
@@ -37,30 +36,20 @@ func (g *Campaign) watchSlowness() {
 // stoppingSlowStore runs a phase. If the store is slow, it stops even in the middle of a plan.
 func (g *Campaign) stoppingSlowStore(ctx context.Context, p phaseName, run func(context.Context) error) error {
 	limited, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	end := g.started.Add(g.timing().endIfSlow(p))
 	if g.slowTimeIsOver(p) {
 		cancel(errSlowStore) // the phase only notes what it has missed
 	}
-	end := g.started.Add(g.timing().endIfSlow(p))
-	var watcher sync.WaitGroup
-	watcher.Go(func() {
-		tick := time.NewTicker(watchSlowEvery)
-		defer tick.Stop()
-		for {
-			select {
-			case <-limited.Done():
-				return
-			case <-tick.C:
-			}
-			g.watchSlowness()
-			if g.isSlow() && time.Now().After(end) {
-				cancel(errSlowStore)
-			}
+	stopWatching := every(ctx, watchSlowEvery, func() {
+		g.watchSlowness()
+		if g.isSlow() && time.Now().After(end) {
+			cancel(errSlowStore)
 		}
 	})
+	defer stopWatching()
 	err := run(limited)
 	wasStopped := ctx.Err() == nil && errors.Is(context.Cause(limited), errSlowStore)
-	cancel(nil)
-	watcher.Wait()
 	if wasStopped && failureIn(err) == nil {
 		return nil // the next phase has time of its own
 	}

@@ -1,48 +1,49 @@
 package campaign
 
 import (
-	"maps"
 	"slices"
 	"sync"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/output/keptplan"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
+	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 )
 
 // Totals is the result of a run, before it is reported.
 type Totals struct {
-	mu            sync.Mutex // for the jobs of a pool
-	tally         tally
-	drawn         drawn
-	laterPlaces   []checker.FaultPlace // of the fault sweep, at later requests than the first
-	handwritten   []string             // names of the hand-written plans that passed
-	gaps          []string             // see [checker.Report.Gaps]
-	doubts        []string             // see [checker.Report.Doubts]
-	notes         []checker.Note
-	search        *checker.Search      // nil: none ran
-	lockstep      *checker.Lockstep    // nil: no calls raced in lockstep
-	overtakings   *checker.Overtakings // nil: none was begun
-	observed      []string
-	missed        missed
-	failure       *diagnose.Failure
-	notReproduced map[int]*diagnose.Failure // by number: these plans failed once, and not when they ran again
-	keptFiles     []keptplan.File
-}
+	mu    sync.Mutex     // for the jobs of a pool, and the progress line
+	soFar checker.Report // the phases write their counts, gaps and notes here
 
-// drawn counts the random plans so far, so that a later phase goes on with new ones.
-type drawn struct {
-	random             map[plan.Tier]int
-	chaos, serverChaos int
-	extra              map[plan.FaultClass]int // of the chaos tier, for the least work
+	failure   *diagnose.Failure
+	keptFiles []keptplan.File
+	missed    missed
+	progress  progress
+
+	// These count the random plans so far, so that a later phase goes on with new ones.
+	drawn      map[planKind]int // of the chaos tier, only those of the top-up
+	drawnChaos map[phaseName]int
+
+	distinct     map[uint64]bool // hashes of the random plans
+	faultsMet    map[checker.FaultPlace]int
+	laterPlaces  []checker.FaultPlace // of the fault sweep, at later requests than the first
+	cells        map[cellID]*checker.MatrixCell
+	witnesses    map[model.Risk]*model.History
+	effectFailed bool // inside a call
+	payloads     otherPayloads
 }
 
 func newTotals() *Totals {
 	return &Totals{
-		tally:         newTally(),
-		drawn:         drawn{random: map[plan.Tier]int{}, extra: map[plan.FaultClass]int{}},
-		notReproduced: map[int]*diagnose.Failure{},
+		soFar:      checker.Report{Reached: map[string]int{}, RandomPlans: map[string]int{}},
+		drawn:      map[planKind]int{},
+		drawnChaos: map[phaseName]int{},
+		distinct:   map[uint64]bool{},
+		faultsMet:  map[checker.FaultPlace]int{},
+		cells:      map[cellID]*checker.MatrixCell{},
+		witnesses:  map[model.Risk]*model.History{},
 	}
 }
 
@@ -50,36 +51,85 @@ func newTotals() *Totals {
 func (t *Totals) Failure() *diagnose.Failure { return t.failure }
 
 // Plans returns how many plans ran.
-func (t *Totals) Plans() int { return t.tally.Counts.Plans }
+func (t *Totals) Plans() int { return t.soFar.Counts.Plans }
 
-func (t *Totals) count(add func(*tally, *diagnose.Played), played *diagnose.Played) {
+// origin says where a plan comes from, which decides what it counts for.
+type origin int
+
+const (
+	writtenPlan origin = iota
+	drawnPlan
+	replayedPlan
+)
+
+func (t *Totals) addPlan(played *diagnose.Played, from origin) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	add(&t.tally, played)
-}
-
-func (t *Totals) addGap(gap string) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if !slices.Contains(t.gaps, gap) {
-		t.gaps = append(t.gaps, gap)
+	h, j := played.Result.History, &played.Judgement
+	t.soFar.Counts.Add(j.Counts)
+	t.effectFailed = t.effectFailed || slices.ContainsFunc(h.Operations, func(o model.Operation) bool { return o.EffectFailed })
+	t.noteExcused(h, j)
+	if played.Violated() {
+		t.progress.violations++
+	}
+	if from != writtenPlan {
+		t.addRandom(played)
+	}
+	if from == drawnPlan && played.Plan.Tier == plan.Chaos {
+		return // the matrix has its effects and faults
+	}
+	t.soFar.Effects.Add(j.Effects)
+	t.payloads.note(h)
+	for _, place := range j.FaultPlaces {
+		t.faultsMet[place]++
+	}
+	situations := j.Situations.Names()
+	for _, s := range h.Situations {
+		situations = append(situations, s.Name)
+		if s.Name == run.Overlapped {
+			t.soFar.Counts.Overlaps += s.Count
+		}
+	}
+	if from == writtenPlan {
+		return // it always reaches the same situations, and their bounds are about random plans
+	}
+	for _, name := range situations {
+		t.soFar.Reached[name]++
 	}
 }
 
-// failedOnce keeps a failure that did not repeat, while the phase looks for a better one.
-func (t *Totals) failedOnce(number int, f *diagnose.Failure) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.notReproduced[number] = f
+func (t *Totals) addRandom(played *diagnose.Played) {
+	p := played.Plan
+	if hash := p.Hash(); !t.distinct[hash] {
+		t.distinct[hash] = true
+		t.soFar.RandomPlans[string(p.Tier)]++
+	}
+	if p.Tier == plan.Chaos {
+		t.addToMatrix(p, played.Result, &played.Judgement)
+	}
 }
 
-// orNotReproduced ends a phase that has found no better one with the earliest such failure.
-func (t *Totals) orNotReproduced(err error) error {
-	if len(t.notReproduced) == 0 || failureIn(err) != nil {
-		return err
+// addRaces counts a schedule, or the overlaps of a run in lockstep.
+func (t *Totals) addRaces(played *diagnose.Played, races int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	j := played.Judgement
+	j.Counts.Plans = 0 // the report counts races apart from plans
+	t.soFar.Counts.Add(j.Counts)
+	t.soFar.Effects.Add(j.Effects)
+	t.noteExcused(played.Result.History, &j)
+	t.progress.races += races
+}
+
+// addGaps leaves out an empty gap, and one that is listed already.
+func (t *Totals) addGaps(gaps ...string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, gap := range gaps {
+		if gap != "" && !slices.Contains(t.soFar.Gaps, gap) {
+			t.soFar.Gaps = append(t.soFar.Gaps, gap)
+		}
 	}
-	earliest := slices.Min(slices.Collect(maps.Keys(t.notReproduced)))
-	return failedPlan{t.notReproduced[earliest]}
 }
 
 // failedByLuck is false for a kept plan, because its user wants to see that very plan.

@@ -20,8 +20,7 @@ import (
 // reason. Otherwise only the requests of the interleaved calls are known.
 func (g *Campaign) traced(ctx context.Context, b *sandbox.Sandbox, f *diagnose.Failure) *diagnose.Failure {
 	id := f.Judgement.Reason.Invariant
-	canTrace := g.Target.Upstream != "" && f.Plan.Tier == plan.Stepped
-	if !canTrace || id == model.EveryCallReturns || f.Plan.BreaksServer() {
+	if g.Target.Upstream == "" || !f.CanRepeat() || f.Plan.BreaksServer() {
 		return f
 	}
 	for range controlRuns {
@@ -58,9 +57,7 @@ func (g *Campaign) addStatements(ctx context.Context, b *sandbox.Sandbox, f *dia
 
 func blame(r *checker.Reason, c diagnose.Culprit) {
 	r.Source = c.Source
-	if c.Sentence != "" {
-		r.Sentence += " " + c.Sentence
-	}
+	addHint(r, c.Sentence)
 	if c.Arrow == "" {
 		return
 	}
@@ -86,7 +83,7 @@ func (g *Campaign) statementsOf(ctx context.Context, b *sandbox.Sandbox, f *diag
 
 // passesWithout runs a stepped plan without some of its calls. Their numbers are in ascending order.
 func (g *Campaign) passesWithout(ctx context.Context, b *sandbox.Sandbox, f *diagnose.Failure, operations []int) bool {
-	if f.Plan.Tier != plan.Stepped || f.Judgement.Reason.Invariant == model.EveryCallReturns {
+	if !f.CanRepeat() {
 		return false
 	}
 	steps := slices.Clone(f.Plan.Steps)

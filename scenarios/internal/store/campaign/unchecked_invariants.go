@@ -61,3 +61,15 @@ func (g *Campaign) uncheckedByContract() []uncheckedIf {
 		{g.Target.Upstream != "" && g.Target.Control == nil, model.EveryCallReturns, "without Control no time bound is checked"},
 	}
 }
+
+// uncheckedLateOwner says how the store treated completions by other workers than the owner.
+func (g *Campaign) uncheckedLateOwner(measured checker.Counts) checker.UncheckedInvariant {
+	u := checker.UncheckedInvariant{
+		Invariant: model.StaleClaimRefused, Why: g.found.WithoutInterface("Fencer"),
+		Broken: measured.AcceptedFromOthers, Of: measured.CompletedByOthers,
+	}
+	if why := g.Target.Contract.CompletesByKey; why != "" {
+		u.Why = "completes by key: " + why
+	}
+	return u
+}

@@ -199,7 +199,7 @@ func (r *Shrinker) WithOtherMessages(ctx context.Context, f *Failure) *Failure {
 	if r.canWaitAsRecorded() && r.Fails(ctx, r.withAmpleWaits(func(s plan.Step) bool { return s.Key == 0 || s.Key == key })) != nil {
 		return f
 	}
-	if failed, runs := r.Replay(ctx, f); failed < runs {
+	if !r.Replay(ctx, f).AllFailed() {
 		return f // the plan without the others may have passed by chance
 	}
 	with, seen := *f, map[model.Key]bool{}

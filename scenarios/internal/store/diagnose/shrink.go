@@ -32,6 +32,11 @@ func (p *Played) Passed() bool { return p.Judgement.Verdict == checker.Pass }
 // Violated reports whether the plan has a Reason.
 func (p *Played) Violated() bool { return p.Judgement.Verdict == checker.Violated }
 
+// CanRepeat reports whether a violation needs neither the luck of a race, nor the timeout of a hung call.
+func (p *Played) CanRepeat() bool {
+	return p.Violated() && p.Plan.Tier == plan.Stepped && p.Judgement.Reason.Invariant != model.EveryCallReturns
+}
+
 // InDoubt returns the same run as inconclusive.
 func (p Played) InDoubt(why string) *Played {
 	p.Judgement.Verdict = checker.Inconclusive
@@ -62,7 +67,6 @@ type Shrinker struct {
 	small shrink.Shrinker // its plan is that of best
 	runs  int
 	best  *Failure
-	used  bool // the open namespace has seen a violation
 	// flaky says that the plan fails by luck, because it needs real concurrency. A candidate has to fail in most runs then.
 	flaky       bool
 	slow        bool // the failing plan takes seconds, so that there is time for only a few
@@ -192,28 +196,43 @@ func (r *Shrinker) Fails(ctx context.Context, p *plan.Plan) *Failure {
 
 func (r *Shrinker) failsOnce(ctx context.Context, p *plan.Plan, fresh bool) *Failure {
 	started := time.Now()
-	played, err := r.Play(ctx, p, fresh || r.used)
-	r.used = false
-	took := time.Since(started)
+	played, err := r.Play(ctx, p, fresh)
 	if err != nil || !played.Violated() {
 		return nil
 	}
-	r.used, r.slow = true, took > slowRun // a long plan on a busy machine says nothing about the short one after it
+	r.slow = time.Since(started) > slowRun // a long plan on a busy machine says nothing about the short one after it
 	return played
 }
 
+// Replays counts the further runs of a plan.
+type Replays struct{ Failed, Runs int }
+
+// AllFailed says that one pass of a changed plan would mean something.
+func (r Replays) AllFailed() bool { return r.Failed == r.Runs }
+
+// Plus returns the sum.
+func (r Replays) Plus(more Replays) Replays {
+	return Replays{r.Failed + more.Failed, r.Runs + more.Runs}
+}
+
+func (r Replays) String() string { return fmt.Sprintf("%d of %d", r.Failed, r.Runs) }
+
 // Replay says how often the plan fails for its reason when it runs again.
-func (r *Shrinker) Replay(ctx context.Context, f *Failure) (failed, runs int) {
-	runs = replays
+func (r *Shrinker) Replay(ctx context.Context, f *Failure) Replays {
 	if f.Judgement.Reason.Invariant == model.EveryCallReturns || r.slow {
-		runs = 1
+		return r.ReplayTimes(ctx, f, 1)
 	}
-	r.flaky = false // each run counts
+	return r.ReplayTimes(ctx, f, replays)
+}
+
+// ReplayTimes is Replay with a given number of runs.
+func (r *Shrinker) ReplayTimes(ctx context.Context, f *Failure, runs int) Replays {
+	failed := 0
 	for range runs {
-		again := r.Fails(ctx, f.Plan)
+		again := r.failsOnce(ctx, f.Plan, true)
 		if again != nil && again.Judgement.Reason.Invariant == f.Judgement.Reason.Invariant {
 			failed++
 		}
 	}
-	return failed, runs
+	return Replays{failed, runs}
 }

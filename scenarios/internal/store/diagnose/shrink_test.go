@@ -91,8 +91,8 @@ func TestShrinkLeavesOnlyTheStepsThatFail(t *testing.T) {
 	if small.Judgement.Verdict != checker.Violated {
 		t.Errorf("the small plan has the verdict %s", small.Judgement.Verdict)
 	}
-	if failed, runs := s.Replay(t.Context(), small); failed != runs || runs != replays {
-		t.Errorf("the small plan failed %d of %d times", failed, runs)
+	if again := s.Replay(t.Context(), small); !again.AllFailed() || again.Runs != replays {
+		t.Errorf("the small plan failed %v times", again)
 	}
 }
 
@@ -105,21 +105,6 @@ func TestShrinkEndsWhenItsTimeIsOver(t *testing.T) {
 	f := fail(t, longPlan)
 	if small := s.Shrink(t.Context(), f); len(small.Plan.Steps) != len(f.Plan.Steps) || runs > 2 { // two runs make the reason more exact
 		t.Errorf("%d steps left of %d after %d runs, want none tried", len(small.Plan.Steps), len(f.Plan.Steps), runs)
-	}
-}
-
-// A plan that violated something leaves a namespace that the next candidate must not use.
-func TestViolationAsksForFreshNamespace(t *testing.T) {
-	violated, reused := false, false
-	s := &Shrinker{NamespacesAreSlow: true, Until: time.Now().Add(time.Minute), Play: judging(func(ctx context.Context, p *plan.Plan, fresh bool) (*run.Result, error) {
-		reused = reused || violated && !fresh
-		r, err := runWithoutStore(ctx, p, fresh)
-		violated = r.Judge(&checker.Judge{}).Verdict == checker.Violated
-		return r, err
-	})}
-	s.Shrink(t.Context(), fail(t, longPlan))
-	if reused {
-		t.Error("a candidate ran in a namespace that had seen a violation")
 	}
 }
 
@@ -197,7 +182,7 @@ end 2
 	f.Result, _ = withLease(lease, func(*plan.Plan) bool { return true })(t.Context(), f.Plan, true)
 	s := &Shrinker{ShortWhile: lease, Until: time.Now().Add(time.Minute), Play: judging(withLease(lease, never))}
 	small := s.Shrink(t.Context(), f)
-	if failed, runs := s.Replay(t.Context(), small); failed != runs {
-		t.Errorf("failed again %d of %d times:\n%s", failed, runs, small.Plan.Print())
+	if again := s.Replay(t.Context(), small); !again.AllFailed() {
+		t.Errorf("failed again %v times:\n%s", again, small.Plan.Print())
 	}
 }

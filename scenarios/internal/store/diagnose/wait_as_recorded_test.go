@@ -67,9 +67,9 @@ func TestFillerBecomesWaitOnlyIfItStoodForTime(t *testing.T) {
 			s := &Shrinker{ShortWhile: 150 * time.Millisecond, Until: time.Now().Add(time.Minute), Play: judging(onRealClock(c.gone))}
 			first, _ := s.Play(t.Context(), c.plan, true)
 			small := s.Shrink(t.Context(), first)
-			failed, runs := s.Replay(t.Context(), small)
-			if len(small.Plan.Steps) != c.steps || waits(small.Plan) > 0 != c.waits || failed != runs {
-				t.Errorf("%d steps that wait %v, want %d steps; failed again %d of %d times", len(small.Plan.Steps), waits(small.Plan), c.steps, failed, runs)
+			again := s.Replay(t.Context(), small)
+			if len(small.Plan.Steps) != c.steps || waits(small.Plan) > 0 != c.waits || !again.AllFailed() {
+				t.Errorf("%d steps that wait %v, want %d steps; failed again %v times", len(small.Plan.Steps), waits(small.Plan), c.steps, again)
 			}
 		})
 	}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -66,24 +65,4 @@ func (r *Shrinker) withFastCalls(ctx context.Context, f *Failure) *Failure {
 		f = r.failsOnce(ctx, f.Plan, true)
 	}
 	return f
-}
-
-// HasCallSlowerThan reports whether a call for the violated message took longer and returned, although the plan holds and breaks none
-// of that message's calls.
-func (f *Failure) HasCallSlowerThan(limit time.Duration) (has bool) {
-	reason, calls := f.Judgement.Reason, f.Result.History.Operations
-	if reason == nil || reason.Invariant == model.EveryCallReturns {
-		return false
-	}
-	for i, at := range f.Result.Steps {
-		o := &calls[i]
-		if at < 0 || o.Key != calls[reason.WrongOperation-1].Key {
-			continue
-		}
-		if step := f.Plan.Steps[at]; step.Stepwise || step.Held > 0 || step.Fault != plan.NoFault {
-			return false
-		}
-		has = has || o.ReturnedAt != model.NoInstant && o.ReturnedAt.Sub(o.CalledAt) > limit
-	}
-	return has
 }
