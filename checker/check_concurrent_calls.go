@@ -241,6 +241,13 @@ func (j *Judge) checkConcurrent(rules *model.Rules, g *keyGroup, out *Judgement)
 func (j *Judge) search(s *orderSearch, key model.Key, events []*model.Event) (porcupine.CheckResult, string) {
 	timeout := j.budget.next()
 	began := time.Now()
+	if j.timeLeft != nil {
+		if *j.timeLeft <= 0 {
+			return porcupine.Unknown, "the checker's time is over"
+		}
+		timeout = min(timeout, *j.timeLeft)
+		defer func() { *j.timeLeft -= time.Since(began) }()
+	}
 	result := porcupine.Unknown
 	if slices.ContainsFunc(events, optional) {
 		result = s.runWithFewestLostCalls(events, timeout)

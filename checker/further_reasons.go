@@ -10,11 +10,18 @@ import (
 // MaxReasons limits how many causes a report lists.
 const MaxReasons = 3
 
+// furtherShare divides Judge.Timeout for all searches of further reasons together. Their weaker contracts allow many more orders of
+// overlapping calls, and the first reason should not wait for that.
+const furtherShare = 5
+
 // furtherReasons looks for violations that the first reason does not explain, and returns all reasons, the one with the
 // worst consequence first. After a wrong record, later answers about the same message look wrong, too. So only another
 // message can show another cause then.
 func (j *Judge) furtherReasons(h *model.History, first *Reason) []Reason {
 	all := []Reason{*first}
+	timeLeft := newTimeBudget(j.Timeout).key / furtherShare
+	j.timeLeft = &timeLeft
+	defer func() { j.timeLeft = nil }()
 	for len(all) < MaxReasons {
 		contract, ok := Beyond(h.Contract, all...)
 		if !ok {
@@ -23,6 +30,9 @@ func (j *Judge) furtherReasons(h *model.History, first *Reason) []Reason {
 		again := *h
 		again.Contract = contract
 		next := j.Judge(&again).Reason
+		if timeLeft <= 0 {
+			break // an unfinished search could name the wrong invariant
+		}
 		if next == nil || slices.ContainsFunc(all, func(r Reason) bool { return r.explains(next) }) {
 			break
 		}

@@ -15,6 +15,7 @@ import (
 type Judge struct {
 	// Timeout limits the search for an order of overlapping operations on one key; 0 means 5s. One history gets a few
 	// times as much, and a key with calls of unknown outcome gets two searches. A key that takes longer is undecided.
+	// A report lists further reasons only if their searches take less than a fifth of it.
 	Timeout time.Duration
 	// CheckTwice makes the Judge check keys without overlapping operations twice: in one pass, and with the porcupine
 	// library. If the results differ, the history is undecided.
@@ -35,6 +36,7 @@ type Judge struct {
 
 	sequential sequentialCheck
 	budget     timeBudget
+	timeLeft   *time.Duration // for all searches together; nil: only budget limits them
 }
 
 // Judgement is the result for one history. [Judge.Report] turns it into a report.
