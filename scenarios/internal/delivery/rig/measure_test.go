@@ -39,7 +39,7 @@ func TestLeaseIsToldOnlyWithItsWitness(t *testing.T) {
 			return after > 5*time.Minute, &model.DeliveryLog{Events: []model.DeliveryEvent{{What: c.first}, {What: model.TimePasses, At: c.passes(after)}}}, nil
 		}, time.Second)
 		_, isUnknown := errors.AsType[Unmeasured](err)
-		if got := strings.Join(r.observed, "; "); got != c.want || isUnknown != (c.want == "") {
+		if got := strings.Join(r.soFar.Observed, "; "); got != c.want || isUnknown != (c.want == "") {
 			t.Errorf("%s: %q, %v; want %q", name, got, err, c.want)
 		}
 	}
