@@ -41,8 +41,8 @@
 //
 // # A private Postgres
 //
-// Each private Postgres needs one System V segment, and macOS has 32. A package with parallel tests starts up to GOMAXPROCS
-// servers, so lower -p or -parallel there.
+// Each private Postgres needs one System V segment, and macOS has 32. A package starts a server for each test that runs at
+// once, so lower -p or -parallel there.
 //
 // If your shell sets PGOPTIONS, PGTZ, PGSERVICE or another variable that pgx reads, the DSN of a Postgres that the kit starts
 // gets parameters that undo it. An existing server keeps those settings.

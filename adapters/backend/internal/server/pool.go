@@ -3,9 +3,11 @@ package server
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"runtime"
 	"slices"
+	"strconv"
 	"sync"
 
 	"github.com/effectonce/effectonce/adapters"
@@ -91,11 +93,7 @@ func (p *Pool) choose(t Test) *member {
 	return idlest
 }
 
-// minPoolLimit is the number of servers that a pool may start even on a machine with fewer cores.
-const minPoolLimit = 4
-
-// canGrow reports whether the pool may start another server. The limit follows GOMAXPROCS, because go test runs that
-// many parallel tests by default.
+// canGrow reports whether the pool may start another server.
 func (p *Pool) canGrow() bool {
 	first, err := p.members[0].shared.Get()
 	if err != nil {
@@ -103,7 +101,25 @@ func (p *Pool) canGrow() bool {
 	}
 	defer p.members[0].shared.release()
 	isPrivate := first.Kill != nil
-	return isPrivate && len(p.members) < max(minPoolLimit, runtime.GOMAXPROCS(0))
+	return isPrivate && len(p.members) < poolLimit()
+}
+
+const (
+	// minPoolLimit is the number of servers that a pool may start even on a machine with fewer cores.
+	minPoolLimit = 4
+	// maxLimitByFlag keeps a large -parallel, chosen for light tests, from starting more servers than a small machine can hold.
+	maxLimitByFlag = 16
+)
+
+// poolLimit allows a server for each test that go test runs at once, because a shared server gets no faults.
+func poolLimit() int {
+	limit := max(minPoolLimit, runtime.GOMAXPROCS(0))
+	parallel := flag.Lookup("test.parallel")
+	if parallel == nil {
+		return limit
+	}
+	testsAtOnce, _ := strconv.Atoi(parallel.Value.String()) // the flag is an int
+	return max(limit, min(testsAtOnce, maxLimitByFlag))
 }
 
 // Taken is a server of a [Pool].

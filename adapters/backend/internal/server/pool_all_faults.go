@@ -17,7 +17,9 @@ func (t *Taken) AllFaults(ended func()) (faults adapters.Server, gaps []string) 
 		return faults, nil
 	}
 	if !t.reserve() {
-		return faults, []string{"faults of the server: more tests hold a database than there are servers; call t.Parallel before Database"}
+		const gap = "faults of the server: more tests hold a database than there are servers; " +
+			"call t.Parallel before Database, or lower -parallel"
+		return faults, []string{gap}
 	}
 	faults.Restart = t.restart
 	faults.Kill = t.wrapFault(t.Kill, ended)
