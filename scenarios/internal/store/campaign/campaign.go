@@ -31,9 +31,10 @@ type Campaign struct {
 	named           []string          // see handwrittenNames
 	earlierFindings int               // of the test's earlier campaigns
 
-	started    time.Time
-	runStarted time.Time    // after the probes
-	slowTicks  atomic.Int64 // for how long the store has been slow
+	started      time.Time
+	runStarted   time.Time    // after the probes
+	slowTicks    atomic.Int64 // for how long the store has been slow
+	staysStarved atomic.Bool  // see awaitProcessor
 }
 
 func newCampaign(f facts, t target.Target, c *config.Config) *Campaign {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 )
@@ -23,6 +25,7 @@ const (
 const (
 	slowSchedules   = "some schedules took longer than the store's lease, so a claim may have ended before the plan wanted it; a longer Lease helps"
 	slowOvertakings = "some overtakings in their planned order: a call was too slow in each try, because the store waits or the machine is busy"
+	starvedRaces    = "the test got too little CPU to play some races in time, so their bugs may be hidden"
 )
 
 // leadInTime repeats a race until nothing holds it up. If no try is in time, the store may wait by design, as a Begin that blocks
@@ -40,16 +43,36 @@ func (s *pairSearch) leadInTime(ctx context.Context, start *plan.Plan, leader ru
 		if !r.GaveUpWaiting && !s.outlastedRecord(r) {
 			return nil
 		}
+		s.awaitProcessor(ctx)
 	}
 	s.mayWaitByDesign.Store(true)
-	s.total.addGaps(slowOvertakings)
+	s.noteRaceNeverInTime(slowOvertakings)
 	return nil
+}
+
+// awaitProcessor follows a try that was held up, because a starved process would spoil the next try, too. After one wait in vain,
+// the campaign goes on without waiting.
+func (g *Campaign) awaitProcessor(ctx context.Context) {
+	if g.staysStarved.Load() {
+		return
+	}
+	if !timeout.AwaitProcessor(ctx, g.timing().limitOfStarvation()) {
+		g.staysStarved.Store(true)
+	}
+}
+
+// noteRaceNeverInTime names the gap. In a starved process the store only seems to wait by design, so the pass is partial there.
+func (s *pairSearch) noteRaceNeverInTime(gap string) {
+	s.total.addGaps(gap)
+	if s.staysStarved.Load() {
+		s.total.addDoubt(note.BusyMachine, starvedRaces)
+	}
 }
 
 // outlastedRecord reports whether a lease or a window can have ended before the plan wanted it. A plan with a fault does not
 // count, because a fault may take any time.
-func (s *pairSearch) outlastedRecord(r *run.Result) bool {
-	p := s.Planner.Profile
+func (g *Campaign) outlastedRecord(r *run.Result) bool {
+	p := g.Planner.Profile
 	hasFault := slices.ContainsFunc(r.Taken, func(step plan.Step) bool { return step.Fault != plan.NoFault })
 	if !p.RealTime || hasFault {
 		return false

@@ -21,23 +21,35 @@ import (
 // busyMachine holds up the one race that shows a missing second look: a rival completes and unlocks while a Begin is under way.
 type busyMachine struct {
 	before string // the event that comes late
-	delay  time.Duration
+	holdUp func()
 	times  int // how often each order of events is held up
 
-	mu     sync.Mutex
-	events map[string]string // so far, by key
-	heldUp map[string]int    // by the events before
+	mu        sync.Mutex
+	lastEvent time.Time
+	events    map[string]string // so far, by key
+	heldUp    map[string]int    // by the events before
+}
+
+func newBusyMachine(before string, times int, holdUp func()) *busyMachine {
+	return &busyMachine{before: before, holdUp: holdUp, times: times, events: map[string]string{}, heldUp: map[string]int{}}
+}
+
+func (m *busyMachine) sinceLastEvent() time.Duration {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return time.Since(m.lastEvent)
 }
 
 func (m *busyMachine) reach(key, event string) {
 	if m.holdsUp(key, event) {
-		time.Sleep(m.delay)
+		m.holdUp()
 	}
 }
 
 func (m *busyMachine) holdsUp(key, event string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.lastEvent = time.Now()
 	soFar := m.events[key]
 	m.events[key] += event + " "
 	untilRival, _, hasRival := strings.Cut(m.events[key], "complete unlock")
@@ -110,7 +122,7 @@ func TestBusyMachineHidesNoOvertaking(t *testing.T) {
 		for _, isRight := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s, right=%t", c.name, isRight), func(t *testing.T) {
 				t.Parallel()
-				machine := &busyMachine{before: c.before, delay: time.Second, times: c.times, events: map[string]string{}, heldUp: map[string]int{}}
+				machine := newBusyMachine(c.before, c.times, func() { time.Sleep(time.Second) })
 				store := lockAndResult{lease: c.lease, ttl: c.ttl, looksTwice: isRight, machine: machine}
 				r := testharness.Explore(t, redistest.Database(t).Store(store.open), testharness.EveryRisk,
 					scenarios.Only(scenarios.Handwritten), scenarios.Without(scenarios.Concurrent), scenarios.Complete(), scenarios.Budget(time.Second))

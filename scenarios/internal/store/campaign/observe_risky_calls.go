@@ -48,10 +48,11 @@ func (g *Campaign) playInTime(ctx context.Context, total *Totals, risky handwrit
 		if err != nil || !slices.ContainsFunc(risky.Calls, wasTooSlow) {
 			return seen, err
 		}
+		g.awaitProcessor(ctx)
 	}
 	const doubt = "the calls of a late worker took too long to show what the accepted risk has to excuse, so it may hide a race; " +
 		"the machine is busy, or the store's lease or TTL is too short for its calls"
-	total.soFar.Doubts = []string{note.Add(&total.soFar, note.BusyMachine, doubt)}
+	total.addDoubt(note.BusyMachine, doubt)
 	return seen, nil
 }
 

@@ -164,15 +164,17 @@ const (
 	replaysConcurrent = 100
 )
 
-// repeat runs a plan until it fails, or until the timeout. times limits the runs; 0: the usual number for its tier.
-func (g *Campaign) repeat(ctx context.Context, p *plan.Plan, times int, timeout time.Duration) (last *diagnose.Played, r diagnose.Replays, err error) {
+// repeat runs a plan until it fails, or until its time is over. times limits the runs; 0: the usual number for its tier.
+func (g *Campaign) repeat(ctx context.Context, p *plan.Plan, times int, limit time.Duration) (last *diagnose.Played, r diagnose.Replays, err error) {
 	b := g.newSandbox()
 	defer func() { err = errors.Join(err, b.Close(ctx)) }()
 	usual := replaysConcurrent
 	if p.Tier == plan.Stepped {
 		usual = replaysStepped
 	}
-	has := upTo(cmp.Or(times, usual), 1, time.Now().Add(timeout))
+	most := cmp.Or(times, usual)
+	until := time.Now().Add(limit)
+	has := upTo(most, 1, until)
 	for has(r.Runs) && (last == nil || last.Passed()) {
 		played, err := g.play(ctx, b, p, playOptions{fresh: true, checkTwice: r.Runs == 0})
 		if err != nil && ctx.Err() != nil && last != nil {
@@ -183,6 +185,11 @@ func (g *Campaign) repeat(ctx context.Context, p *plan.Plan, times int, timeout 
 		}
 		r.Runs++
 		last = played
+		wasHeldUp := played.Passed() && p.Tier == plan.Stepped && g.outlastedRecord(played.Result)
+		if wasHeldUp && r.Runs < replaysStepped {
+			g.awaitProcessor(ctx)
+			has = upTo(most, r.Runs+1, until) // such a pass would confirm any fix, so one more run follows
+		}
 	}
 	if last.Violated() {
 		r.Failed++

@@ -144,10 +144,14 @@ func (s *pairSearch) playSchedule(ctx context.Context, schedule *search.Schedule
 		s.followSchedule(schedule, pair, x, take)
 		take(pair.After...)
 	})
-	if err == nil && s.outlastedRecord(r) && !schedule.PlayAgain() {
-		s.total.addGaps(slowSchedules)
+	if err != nil || !s.outlastedRecord(r) {
+		return err
 	}
-	return err
+	s.awaitProcessor(ctx)
+	if !schedule.PlayAgain() {
+		s.noteRaceNeverInTime(slowSchedules)
+	}
+	return nil
 }
 
 // followSchedule makes the moves of a schedule, until it has none left or the run is over.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/output/keptplan"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
@@ -129,6 +130,15 @@ func (t *Totals) addGaps(gaps ...string) {
 		if gap != "" && !slices.Contains(t.soFar.Gaps, gap) {
 			t.soFar.Gaps = append(t.soFar.Gaps, gap)
 		}
+	}
+}
+
+// addDoubt makes a pass partial.
+func (t *Totals) addDoubt(kind note.Kind, doubt string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !slices.Contains(t.soFar.Doubts, doubt) {
+		t.soFar.Doubts = append(t.soFar.Doubts, note.Add(&t.soFar, kind, doubt))
 	}
 }
 

@@ -94,11 +94,19 @@ func (g *Campaign) passesWithout(ctx context.Context, b *sandbox.Sandbox, f *dia
 		}
 		steps = slices.Delete(steps, at, at+1)
 	}
-	shorter, err := g.play(ctx, b, plan.With(f.Plan, steps), playOptions{fresh: true})
-	if err != nil || len(shorter.Result.History.Operations) != len(f.Result.History.Operations)-len(operations) {
-		return false // if a further call has dropped out, that one may be the cause
+	for range controlRuns {
+		shorter, err := g.play(ctx, b, plan.With(f.Plan, steps), playOptions{fresh: true})
+		if err != nil || len(shorter.Result.History.Operations) != len(f.Result.History.Operations)-len(operations) {
+			return false // if a further call has dropped out, that one may be the cause
+		}
+		if !shorter.Passed() || shorter.Result.IsKnown {
+			return false
+		}
+		if !g.outlastedRecord(shorter.Result) {
+			return true
+		}
 	}
-	return shorter.Passed() && !shorter.Result.IsKnown
+	return false // slow calls can make any plan pass
 }
 
 func (g *Campaign) playTraced(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan, together []model.Key) (*diagnose.Played, error) {

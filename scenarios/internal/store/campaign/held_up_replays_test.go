@@ -1,0 +1,76 @@
+package campaign_test
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
+	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
+)
+
+// forgetsWithLease is a store whose DONE ends with the lease. If isSlow says so, the grant that shows this in the plan askedTwice
+// returns only after the dedup window, when it would be right.
+func forgetsWithLease(isSlow func(refusals int) bool) scenarios.Harness {
+	const lease, ttl = 500 * time.Millisecond, 2 * time.Second
+	return scenarios.InMemory(func() scenarios.Store {
+		var mu sync.Mutex
+		ends := map[string]time.Time{}
+		refusals := map[string]int{}
+		return scenarios.ByKey{Lease: lease, TTL: ttl,
+			Begin: func(_ context.Context, c scenarios.Call) (bool, error) {
+				mu.Lock()
+				defer mu.Unlock()
+				key := c.Key()
+				end, wasClaimed := ends[key]
+				if time.Now().Before(end) {
+					refusals[key]++
+					return false, nil
+				}
+				if wasClaimed && strings.Contains(key, "asked-twice") && isSlow(refusals[key]) {
+					time.Sleep(ttl)
+				}
+				ends[key] = time.Now().Add(lease)
+				return true, nil
+			},
+			Complete: func(context.Context, scenarios.Call) error { return nil },
+		}
+	})
+}
+
+const askedTwice = `effectonce plan 1
+worker w1 zone=0
+worker w2 zone=0
+key k1 "orders" "asked-twice"
+w1 begin k1 lease=500ms
+w1 complete k1
+w2 begin k1 lease=500ms
+clock by=600ms
+w2 begin k1 lease=500ms
+end 5
+`
+
+func TestSlowControlRunBlamesNoBystander(t *testing.T) {
+	testlevel.Long(t, "it waits for slow calls")
+	t.Parallel()
+	r := testharness.Replay(t, forgetsWithLease(func(refusals int) bool { return refusals == 0 }), askedTwice)
+	if r.Verdict != checker.Violated || strings.Contains(r.Explain(), "passes without") {
+		t.Errorf("want a violation that spares the refused Begin, got %s", r.Explain())
+	}
+}
+
+func TestSlowReplayRunsAgain(t *testing.T) {
+	testlevel.Long(t, "it waits for slow calls")
+	t.Parallel()
+	var runs atomic.Int64
+	h := forgetsWithLease(func(int) bool { return runs.Add(1) == 1 })
+	r := testharness.Replay(t, h, askedTwice, scenarios.Budget(time.Second), scenarios.Complete())
+	if r.Verdict != checker.Violated {
+		t.Errorf("want a violation, got %s", r.Explain())
+	}
+}
