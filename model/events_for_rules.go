@@ -192,41 +192,6 @@ func setContended(events []Event) {
 	}
 }
 
-func setContendedClaims(events []Event) {
-	for i := range events {
-		if e := &events[i]; !e.Alone && e.isBareRefusal() && (e.Answer.State != Done || e.Marks) && e.Answer.State != Dead {
-			e.refusedBesidePrune = slices.ContainsFunc(events, func(rival Event) bool {
-				return rival.Kind == Prune && rival.Call <= e.Return && e.Call <= rival.end()
-			})
-			e.Contended = slices.ContainsFunc(events, func(rival Event) bool {
-				overlaps := rival.Call <= e.Return && (rival.Return == 0 || e.Call <= max(rival.Return, rival.Closed))
-				if !e.saysBusy() { // it may mean DONE, so only a claim that the store has undone excuses it
-					isRival := overlaps && rival.Key == e.Key && rival.ID != e.ID
-					return isRival && rival.mayHaveUndoneClaim(events)
-				}
-				return overlaps && rival.ID != e.ID && (rival.Kind == Prune || rival.Key == e.Key && rival.Kind != External)
-			})
-		}
-	}
-}
-
-// mayHaveUndoneClaim reports whether a call may have held the claim for a moment, although its caller did not get it. A store gives its
-// lock back after an error, or if its second look finds the message DONE.
-func (e *Event) mayHaveUndoneClaim(events []Event) bool {
-	if !e.Kind.Claims() {
-		return false
-	}
-	if e.Answer.Outcome != OK {
-		return e.Fault != 0
-	}
-	return !e.Answer.Yes && slices.ContainsFunc(events, func(other Event) bool {
-		isCompletion := other.Kind.completes() || other.Kind == CommitEffect
-		mayHaveWorked := other.Answer.Outcome == OK || other.Fault != 0
-		overlaps := other.Call <= e.Return && e.Call <= other.end()
-		return other.Key == e.Key && isCompletion && mayHaveWorked && overlaps
-	})
-}
-
 func (h *History) setLeftovers(events []Event) {
 	type leftovers struct {
 		lockedUntil, completedAt Instant
