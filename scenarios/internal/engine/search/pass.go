@@ -14,7 +14,13 @@ import (
 type explored struct {
 	schedules, skipped int
 	round              int  // how often the start state has begun again
-	whole              bool // no bound forbade a move, so that a wider one has the same schedules
+	hasAllOrders       bool // the bound forbade no preemption
+	hasAllFaults       bool // the bound forbade no fault
+}
+
+// exhausts reports whether a wider bound would play the same schedules from this start state.
+func (e explored) exhausts(wider bound) bool {
+	return e.hasAllOrders && (e.hasAllFaults || wider.faults == 0)
 }
 
 // pass plays all schedules within one bound.
@@ -42,12 +48,12 @@ func (p *pass) run(ctx context.Context) (failed error) {
 		if p.leftOut != nil && p.leftOut[start] {
 			continue
 		}
-		if before.whole {
+		if before.exhausts(p.bound) {
 			p.played += before.schedules
 			p.skipped += before.skipped
 			continue
 		}
-		p.starts[start] = explored{whole: true}
+		p.starts[start] = explored{hasAllOrders: true, hasAllFaults: true}
 		p.push(branch{start: start})
 	}
 	for running := []playing{}; ; running = running[1:] {
@@ -113,8 +119,11 @@ func (p *pass) note(s *Schedule) {
 		p.played++
 		p.starts[s.Start].schedules++
 	}
-	if s.limited || s.faultForbidden || s.strayed != "" {
-		p.starts[s.Start].whole = false
+	if s.limited || s.strayed != "" {
+		p.starts[s.Start].hasAllOrders = false
+	}
+	if s.faultForbidden {
+		p.starts[s.Start].hasAllFaults = false
 	}
 	if s.limited {
 		p.limited = true
@@ -131,7 +140,7 @@ func (p *pass) beginAgain(start int) {
 	known := p.starts[start]
 	p.played -= known.schedules
 	p.skipped -= known.skipped
-	p.starts[start] = explored{whole: true, round: known.round + 1}
+	p.starts[start] = explored{hasAllOrders: true, hasAllFaults: true, round: known.round + 1}
 	p.open = slices.DeleteFunc(p.open, func(stack []branch) bool { return stack[0].start == start })
 	p.push(branch{start: start, round: known.round + 1})
 }

@@ -138,3 +138,20 @@ func TestSearchWithoutMovesOfBothCallsCompletesNoBound(t *testing.T) {
 		t.Errorf("%v, %v", result, err)
 	}
 }
+
+// With one step each, two workers have two orders, and no preemption is possible. With three steps a second one adds eight orders.
+func TestRacesSkipOnlyStartStatesWithAllOrders(t *testing.T) {
+	for steps, want := range map[int]struct{ schedules, runs int }{1: {2, 2}, 3: {14, 6 + 14}} {
+		orders := map[string]int{}
+		s := twoWorkers(func() int { return steps }, orders)
+		s.First, s.Races, s.Least = time.Minute, time.Minute, 0 // no time for a fault
+		result, err := s.Run(t.Context())
+		runs := 0
+		for _, n := range orders {
+			runs += n
+		}
+		if err != nil || result.Faultless.Schedules != want.schedules || len(orders) != want.schedules || runs != want.runs {
+			t.Errorf("%d steps: %v, %v; want %+v, got %v", steps, result, err, want, orders)
+		}
+	}
+}
