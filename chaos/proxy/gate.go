@@ -80,6 +80,7 @@ type Request struct {
 	Failable []string
 
 	raw        []byte
+	isBatched  bool // the client has sent further requests in the same write
 	connection *connection
 	gate       Gate
 	decision   chan forwarding // has room for the head of a split pipeline and the one decision
@@ -92,6 +93,12 @@ type Request struct {
 
 // Index returns the position of a value in the request as the client sent it, or -1. The values themselves stay hidden.
 func (r *Request) Index(value []byte) int { return bytes.Index(r.raw, value) }
+
+// IsImplicitTransaction reports whether Postgres runs the whole request in one transaction of its own, unless a statement begins or
+// ends one. A pipeline with several Syncs has several transactions.
+func (r *Request) IsImplicitTransaction() bool {
+	return r.Protocol == Postgres && !r.InTransaction && !r.isBatched
+}
 
 // TextWithTTLs is Text with the TTLs of Redis commands, for a reader. Text masks them because it identifies a request, and a
 // TTL may differ in each run.
@@ -178,6 +185,7 @@ func (c *connection) arrive() {
 		Role:          role,
 		InTransaction: c.held.InTransaction,
 		raw:           bytes.Clone(c.held.Bytes),
+		isBatched:     c.held.Last > 0,
 		connection:    c,
 		gate:          c.proxy.gate,
 		decision:      make(chan forwarding, 2),

@@ -310,3 +310,26 @@ func TestPrepareReachesGateUncounted(t *testing.T) {
 		t.Errorf("%d requests, want 3; the armed one is %v", p.Requests(), armed.State().Outcome())
 	}
 }
+
+func TestPipelineWithTwoSyncsIsNoImplicitTransaction(t *testing.T) {
+	s := sharedPostgres.Need(t)
+	p := newProxy(t, s.Addr)
+	c := openPostgres(t, s, p.Addr())
+	g := setGate(p)
+	for _, syncsBetween := range []bool{false, true} {
+		g.aim("SELECT", hold)
+		pipeline := c.PgConn().StartPipeline(t.Context())
+		pipeline.SendQueryParams("SELECT 1", nil, nil, nil, nil)
+		if syncsBetween {
+			pipeline.SendPipelineSync()
+		}
+		pipeline.SendQueryParams("SELECT 2", nil, nil, nil, nil)
+		noError(t, pipeline.Sync())
+		r := receive(t, g.held)
+		if r.IsImplicitTransaction() == syncsBetween {
+			t.Errorf("a Sync between the statements: %v; one transaction: %v", syncsBetween, r.IsImplicitTransaction())
+		}
+		r.Release("")
+		noError(t, pipeline.Close())
+	}
+}

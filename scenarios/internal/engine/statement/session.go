@@ -49,6 +49,11 @@ func HasVisibleLock(text string) bool {
 	return containsAny(strings.ToLower(text), "_advisory_", "_lock(", "skip locked")
 }
 
+// TakesSessionLock reports whether a request on Postgres takes a lock that a rollback does not free.
+func TakesSessionLock(text string) bool {
+	return strings.Contains(strings.ToLower(text), "_advisory_lock")
+}
+
 // IsSessionLock reports whether a statement only takes or frees a lock that ends with its connection.
 func IsSessionLock(text string) bool {
 	return Verb(text) == "SELECT" && containsAny(strings.ToLower(text), "_advisory_", " get_lock(", " release_lock(")

@@ -30,3 +30,6 @@ func (g *Campaign) NewSandbox() *sandbox.Sandbox { return g.newSandbox() }
 func (g *Campaign) Play(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan) (*diagnose.Played, error) {
 	return g.play(ctx, b, p, playOptions{})
 }
+
+// AtomicCallsOnce is the line of a report whose search has taken that shortcut.
+const AtomicCallsOnce = atomicCallsOnce

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
@@ -19,16 +20,17 @@ import (
 
 // playOptions says how a plan is played. The zero value plays it as it is written.
 type playOptions struct {
-	drawn      *plan.Drawn   // names a random plan in the sandbox's plan file, which is quicker than printing it
-	fresh      bool          // in a namespace that no plan has used
-	checkTwice bool          // see [checker.Judge.CheckTwice]
-	together   []model.Key   // see [checker.Judge.Together]
-	traced     bool          // see [run.Execution.Traced]
-	floodTime  time.Duration // see [run.Execution.FloodTime]
-	leader     run.Leader    // adds steps after those of the plan
-	leadsAll   bool          // the leader also takes the plan's own steps
-	inTurn     []*plan.Plan  // in lockstep: further plans, which the messages take in turn
-	messages   int           // in lockstep; 0: as many as a run can have
+	drawn       *plan.Drawn   // names a random plan in the sandbox's plan file, which is quicker than printing it
+	fresh       bool          // in a namespace that no plan has used
+	checkTwice  bool          // see [checker.Judge.CheckTwice]
+	together    []model.Key   // see [checker.Judge.Together]
+	traced      bool          // see [run.Execution.Traced]
+	floodTime   time.Duration // see [run.Execution.FloodTime]
+	leader      run.Leader    // adds steps after those of the plan
+	addsNoPrune bool          // the leader adds no Prune
+	leadsAll    bool          // the leader also takes the plan's own steps
+	inTurn      []*plan.Plan  // in lockstep: further plans, which the messages take in turn
+	messages    int           // in lockstep; 0: as many as a run can have
 }
 
 // play runs a plan, and gives its whole verdict. Each phase, the shrinker and a replay call it, so a printed plan fails again in the
@@ -107,6 +109,9 @@ func execute(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan, o playOption
 	if p.HasLockstep() {
 		return run.InLockstep(ctx, b, append([]*plan.Plan{p}, o.inTurn...), cmp.Or(o.messages, run.MessagesInLockstep))
 	}
+	if !mayPrune(p, o) {
+		b.SkipCleanUp()
+	}
 	if o.leadsAll {
 		p = plan.With(p, nil)
 	}
@@ -123,6 +128,16 @@ func execute(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan, o playOption
 		return chaostier.Run(ctx, x)
 	}
 	return x.Stepped(ctx, o.leader)
+}
+
+// mayPrune is true for each plan of the chaos tier, because its steps do not list its calls.
+func mayPrune(p *plan.Plan, o playOptions) bool {
+	leaderMayPrune := o.leader != nil && !o.addsNoPrune
+	return p.Tier == plan.Chaos || leaderMayPrune || hasPrune(p.Steps)
+}
+
+func hasPrune(steps []plan.Step) bool {
+	return slices.ContainsFunc(steps, func(s plan.Step) bool { return s.Verb == model.Prune })
 }
 
 // checkGuarantees takes a pass back if a message did not have exactly the one effect that its mode guarantees. No answer was wrong

@@ -35,9 +35,10 @@ type pairSearch struct {
 
 	mu     sync.Mutex          // for the schedules of the pair search
 	hasGap map[model.Kind]bool // for each kind of call that the search has seen: it has sent more than one statement
-	// isMultiStatement says for each pair that a call has sent more than one statement. Otherwise the calls can only follow each
-	// other, and the fault sweep has tried their faults.
-	isMultiStatement []bool
+	// needsFaults says for each pair that a call has sent more than one statement. Otherwise the calls can only follow each other,
+	// and the fault sweep has tried their faults. The shortcut leaves out further pairs.
+	needsFaults []bool
+	shortcut    atomicShortcut
 }
 
 // searchesOnServer counts the search to the hand-written tier, because it is the same in every run. Each shard has a part of it.
@@ -62,11 +63,16 @@ func (s *pairSearch) searchPairs(ctx context.Context, until time.Time) error {
 	if err != nil {
 		return err
 	}
+	s.shortcut = atomicShortcut{isAllowed: s.Config.Shard.Of <= 1} // another shard may have the first pair
 	err = s.searchWithRetries(ctx, handwritten.Pairs(s.Planner.Profile, commits), until)
 	if err != nil || !s.Config.Shard.IsFirst() {
 		return err
 	}
-	if s.total.soFar.Search.Completed != nil && slices.Contains(s.isMultiStatement, false) {
+	switch {
+	case s.total.soFar.Search.Completed == nil:
+	case s.shortcut.wasTaken:
+		s.total.soFar.Observed = append(s.total.soFar.Observed, atomicCallsOnce)
+	case slices.Contains(s.needsFaults, false):
 		s.total.soFar.Observed = append(s.total.soFar.Observed,
 			"pairs of calls with one request each have no faults in the search, because the fault sweep has them")
 	}
@@ -97,9 +103,7 @@ func (s *pairSearch) searchWithRetries(ctx context.Context, pairs []handwritten.
 	return s.searchAll(ctx, slices.DeleteFunc(pairs, prunes), until)
 }
 
-func prunes(p handwritten.Pair) bool {
-	return slices.ContainsFunc(p.Before.Steps, func(s plan.Step) bool { return s.Verb == model.Prune })
-}
+func prunes(p handwritten.Pair) bool { return hasPrune(p.Before.Steps) }
 
 // searchAll searches this shard's part of the pairs. until is the deadline for the schedules without faults.
 func (s *pairSearch) searchAll(ctx context.Context, pairs []handwritten.Pair, until time.Time) (err error) {
@@ -111,12 +115,16 @@ func (s *pairSearch) searchAll(ctx context.Context, pairs []handwritten.Pair, un
 			s.pairs = append(s.pairs, pair)
 		}
 	}
-	s.isMultiStatement = make([]bool, len(s.pairs))
+	s.needsFaults = make([]bool, len(s.pairs))
 	bounded := search.Search{Starts: len(s.pairs), Play: s.playSchedule, AtOnce: s.atOnce, Insists: s.Config.Complete, First: time.Until(until)}
 	s.timing().limitSearch(&bounded)
 	s.total.soFar.Search, err = bounded.Run(ctx)
 	s.total.soFar.Search.Starts = len(pairs)
-	return err
+	if err != nil || !s.shortcut.hasFailed() {
+		return err
+	}
+	s.shortcut = atomicShortcut{}
+	return s.searchAll(ctx, pairs, until)
 }
 
 // learnDelivery steps through one delivery to an inbox or a consumer. It returns the commits for [handwritten.Pairs].
@@ -140,10 +148,12 @@ func (s *pairSearch) learnDelivery(ctx context.Context) (commits []int, err erro
 
 func (s *pairSearch) playSchedule(ctx context.Context, schedule *search.Schedule) error {
 	pair := s.pairs[schedule.Start]
-	r, err := s.lead(ctx, pair.Before, func(x *run.Execution, take func(...plan.Step) bool) {
+	leader := func(x *run.Execution, take func(...plan.Step) bool) {
 		s.followSchedule(schedule, pair, x, take)
 		take(pair.After...)
-	})
+	}
+	addsPrune := hasPrune(slices.Concat(pair.LeaseEnd, pair.Then, pair.After))
+	r, err := s.leadWith(ctx, pair.Before, playOptions{leader: leader, addsNoPrune: !addsPrune})
 	if err != nil || !s.outlastedRecord(r) {
 		return err
 	}
@@ -191,11 +201,13 @@ func (s *pairSearch) choices(start int, x *run.Execution) search.Choices {
 	for i, call := range x.Calls() {
 		kind, hasGap := x.LatestCall(i+1).Kind, hasSeveralStatements(call)
 		s.hasGap[kind] = s.hasGap[kind] || hasGap // false is stored too, to note that the call was seen
-		s.isMultiStatement[start] = s.isMultiStatement[start] || hasGap
+		if hasGap && !s.shortcut.skipsFaultsOf(call, s.pairs[start].IsRepeated[i]) {
+			s.needsFaults[start] = true
+		}
 	}
 	c := search.Choices{Calls: x.Calls(), Alike: s.pairs[start].Alike, Repeats: s.repeats}
 	switch {
-	case !s.isMultiStatement[start]:
+	case !s.needsFaults[start]:
 	case s.Planner.Profile.OnFile:
 		c.Faults = []plan.Fault{plan.ServerError, plan.Crash}
 	default:
@@ -220,12 +232,16 @@ func hasSeveralStatements(c *instance.Call) bool {
 
 // lead plays a plan and the steps that a leader adds to it, with messages of its own.
 func (s *pairSearch) lead(ctx context.Context, start *plan.Plan, leader run.Leader) (*run.Result, error) {
+	return s.leadWith(ctx, start, playOptions{leader: leader})
+}
+
+func (s *pairSearch) leadWith(ctx context.Context, start *plan.Plan, o playOptions) (*run.Result, error) {
 	p := plan.With(start, start.Steps)
 	p.Keys = slices.Clone(p.Keys)
 	generate.InsertPlanNumber(p, firstSchedule+int(s.lastNumber.Add(1)))
 	b := <-s.pool
 	defer func() { s.pool <- b }()
-	played, err := s.play(ctx, b, p, playOptions{leader: leader})
+	played, err := s.play(ctx, b, p, o)
 	if err != nil {
 		return nil, err
 	}

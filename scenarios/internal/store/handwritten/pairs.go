@@ -23,6 +23,8 @@ type Pair struct {
 	// Until then, worker 2 has a call on another message as a placeholder.
 	LeaseEnd []plan.Step
 	Alike    bool // both workers do the same
+	// IsRepeated says for each worker that it makes the same call in an earlier pair of this state.
+	IsRepeated [2]bool
 }
 
 // Pairs lists the starts of the search, the commonest races first. commits are the numbers of steps after which a delivery to an
@@ -33,8 +35,14 @@ func Pairs(p target.Profile, commits []int) (pairs []Pair) {
 		states = deliveryStates(p, commits)
 	}
 	for _, s := range states {
+		var earlier []callPair
 		for _, calls := range s.callPairs(&p) {
-			pairs = append(pairs, s.pair(p, calls))
+			pair := s.pair(p, calls)
+			pair.IsRepeated = calls.repeats(earlier)
+			pairs = append(pairs, pair)
+			if !calls.prunes() { // the search may have to leave out the pairs that prune
+				earlier = append(earlier, calls)
+			}
 		}
 	}
 	return pairs
@@ -42,6 +50,19 @@ func Pairs(p target.Profile, commits []int) (pairs []Pair) {
 
 // callPair is a call of worker 1 and one of worker 2. then is a further call of worker 2, or empty.
 type callPair struct{ first, second, then model.Kind }
+
+func (c callPair) prunes() bool { return c.first == model.Prune || c.second == model.Prune }
+
+// repeats returns [Pair.IsRepeated]. A pair with a third call is the only one of its kind.
+func (c callPair) repeats(earlier []callPair) [2]bool {
+	if c.then != "" {
+		return [2]bool{}
+	}
+	return [2]bool{
+		slices.ContainsFunc(earlier, func(e callPair) bool { return e.first == c.first }),
+		slices.ContainsFunc(earlier, func(e callPair) bool { return e.second == c.second }),
+	}
+}
 
 // callPairs pairs each call that changes the record with each call of the other worker. Two calls that change nothing cannot race.
 func (s *startState) callPairs(p *target.Profile) (pairs []callPair) {

@@ -65,6 +65,16 @@ func (b *Sandbox) Open(ctx context.Context, w *worker.Worker) (*worker.Handle, e
 	return h, err
 }
 
+// anyHandle returns an open handle, or else it opens the first worker's.
+func (b *Sandbox) anyHandle(ctx context.Context) (*worker.Handle, error) {
+	for _, h := range b.handles.open {
+		if h != nil {
+			return h, nil
+		}
+	}
+	return b.Open(ctx, b.Observer())
+}
+
 // OpenCold opens a handle without a warm-up.
 func (b *Sandbox) OpenCold(ctx context.Context, w *worker.Worker) (*worker.Handle, error) {
 	if ctx.Err() != nil { // Open may take long, and may ignore the context

@@ -89,12 +89,14 @@ func (b *Sandbox) closeNamespace(ctx context.Context) error {
 }
 
 // pruneAll removes every DONE record. It reports false if the namespace cannot be used again.
-func (b *Sandbox) pruneAll(ctx context.Context) bool {
-	for _, h := range b.handles.open {
-		if h != nil && h.Pruner != nil {
-			clock := b.NewClock()
-			return h.PruneAll(ctx, clock.Epoch)
-		}
+func (b *Sandbox) pruneAll(ctx context.Context) (isClean bool, err error) {
+	h, err := b.anyHandle(ctx)
+	if err != nil {
+		return false, err
 	}
-	return true
+	if h.Pruner == nil {
+		return true, nil
+	}
+	clock := b.NewClock()
+	return h.PruneAll(ctx, clock.Epoch), nil
 }

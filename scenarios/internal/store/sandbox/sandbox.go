@@ -27,19 +27,28 @@ type Sandbox struct {
 	// Judge keeps its buffers from plan to plan.
 	Judge checker.Judge
 
-	namespace namespace
-	pool      *proxy.SessionPool // of the namespace, which is usually a start-up parameter; nil: none
-	handles   handles
-	proxies   []*proxy.Proxy // by worker, kept between namespaces unless they have a pool; nil: the worker has not connected yet
-	external  external
+	skipsCleanUp bool // for the next plan only
+	namespace    namespace
+	pool         *proxy.SessionPool // of the namespace, which is usually a start-up parameter; nil: none
+	handles      handles
+	proxies      []*proxy.Proxy // by worker, kept between namespaces unless they have a pool; nil: the worker has not connected yet
+	external     external
 }
 
 // Discard makes the next plan run in a new namespace, because this one holds something that the plan must not meet.
 func (b *Sandbox) Discard() { b.namespace.discarded = true }
 
-// Prepare makes the sandbox ready for a plan. It reuses the namespace if it can: it prunes what the last plan left
+// SkipCleanUp says that the next plan makes no Prune, so the DONE records of earlier plans may stay. They are pruned all the same if
+// an ageing would rewrite each of them, or if no Drop would ever remove them.
+func (b *Sandbox) SkipCleanUp() {
+	b.skipsCleanUp = !b.Target.Ages && !b.Target.Contract.SharedNamespace
+}
+
+// Prepare makes the sandbox ready for a plan. It reuses the namespace if it can: it prunes what earlier plans left
 // DONE, so that the next plan can count what its own Prune removes.
 func (b *Sandbox) Prepare(ctx context.Context, tier plan.Tier) error {
+	skipsCleanUp := b.skipsCleanUp
+	b.skipsCleanUp = false
 	b.useProcesses(b.Program != nil && (tier == plan.Concurrent || tier == plan.Chaos))
 	b.handles.toBreak = nil
 	if b.namespace.usable() {
@@ -48,12 +57,12 @@ func (b *Sandbox) Prepare(ctx context.Context, tier plan.Tier) error {
 			if err := b.CloseHandles(ctx); err != nil {
 				return err
 			}
-			if _, err := b.Open(ctx, b.Observer()); err != nil { // some handle has to prune
-				return err
-			}
 		}
-		if b.pruneAll(ctx) {
+		if skipsCleanUp {
 			return nil
+		}
+		if isClean, err := b.pruneAll(ctx); isClean || err != nil {
+			return err
 		}
 	}
 	if err := b.closeNamespace(ctx); err != nil {
