@@ -92,7 +92,11 @@ func postgresHarness(t testing.TB, s *backend.Server) scenarios.Harness {
 	h := postgres.Harness(t, s, "")
 	h.Name, h.Contract = "postgres", postgres.Contract()
 	h.Open = func(ctx context.Context, env scenarios.Env) (model.Store, error) {
-		return postgres.OpenWorker(ctx, s.DSN(), env.Namespace, env.Addr)
+		return postgres.Open(ctx, s.DSN(), postgres.OpenOptions{
+			Options: postgres.Options{Schema: env.Namespace}, Addr: env.Addr, ApplicationName: env.Namespace,
+			// The first two workers reconnect after each of a thousand faults. Further workers run with the default.
+			PrepareOnFirstUse: env.Worker <= 2,
+		})
 	}
 	return h
 }

@@ -39,7 +39,10 @@ type OpenOptions struct {
 	//
 	// CommitTx holds a connection until it returns. With heartbeats, allow one connection for each concurrent handler.
 	Conns int
-	_     struct{}
+	// PrepareOnFirstUse lets a connection prepare each statement when it first needs it. That suits short-lived connections, because
+	// preparing all of them takes a round trip each.
+	PrepareOnFirstUse bool
+	_                 struct{}
 }
 
 // Open makes a store with a pool of its own, which Close ends. The first call connects, unless the DSN sets a minimum
@@ -78,12 +81,14 @@ func (h *handle) open(ctx context.Context, dsn string, opts OpenOptions, texts [
 	}
 	sizePool(config, dsn, opts.Conns)
 	lookInsteadOfPing(config)
-	config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
-		err := prepare(ctx, conn, texts)
-		if unmigrated(err) {
-			return nil // the calls report it
+	if !opts.PrepareOnFirstUse {
+		config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
+			err := prepare(ctx, conn, texts)
+			if unmigrated(err) {
+				return nil // the calls report it
+			}
+			return err
 		}
-		return err
 	}
 	adaptToPooler(config)
 	h.owned, h.opts, h.texts = true, opts.Options.withDefaults(), texts

@@ -63,3 +63,24 @@ func TestInboxRoundTrips(t *testing.T) {
 		}
 	}
 }
+
+func TestPrepareOnFirstUseParsesOnlyWhatCallsNeed(t *testing.T) {
+	f := newFixture(t)
+	parsedBy := func(onFirstUse bool) (firstCall, secondCall int) {
+		proxy := newProxy(t, testDSN(t))
+		options := postgres.OpenOptions{Options: postgres.Options{Schema: f.namespace}, Addr: proxy.addr(), PrepareOnFirstUse: onFirstUse}
+		s, err := postgres.Open(f.ctx, testDSN(t), options)
+		must(t, err)
+		defer s.Close()
+		_, _, err = s.Lookup(f.ctx, "c", "m")
+		must(t, err)
+		firstCall = proxy.count('P')
+		_, _, err = s.Lookup(f.ctx, "c", "m")
+		must(t, err)
+		return firstCall, proxy.count('P') - firstCall
+	}
+	all, _ := parsedBy(false)
+	if first, second := parsedBy(true); first > all/4 || second != 0 {
+		t.Errorf("the first call parsed %d statements, and the second one %d; by default a connection parses %d", first, second, all)
+	}
+}
