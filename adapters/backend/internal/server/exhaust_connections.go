@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"sync"
 	"time"
 )
@@ -68,7 +69,8 @@ const starvePoll = 2 * time.Millisecond
 type heldConnections struct {
 	connect ConnectFunc
 	isFull  func(error) bool // reports whether the server refused a connection because it has too many
-	held    []CloseFunc      // owned by the goroutine until done is closed
+	mu      sync.Mutex       // for adding to held
+	held    []CloseFunc      // complete once done is closed
 	stop    context.CancelFunc
 	done    chan struct{}
 }
@@ -112,6 +114,7 @@ const takeAttempts = 10
 
 // takeAll opens connections until the server refuses with "too many connections".
 func (h *heldConnections) takeAll(ctx context.Context) (err error) {
+	h.takeOnEachCore(ctx)
 	poll := time.NewTicker(starvePoll)
 	defer poll.Stop()
 	for range takeAttempts {
@@ -127,6 +130,16 @@ func (h *heldConnections) takeAll(ctx context.Context) (err error) {
 	return err
 }
 
+// takeOnEachCore opens most connections, because each login keeps one core busy for several milliseconds. Its errors prove nothing:
+// the server may refuse one goroutine while the connection of another one is failing.
+func (h *heldConnections) takeOnEachCore(ctx context.Context) {
+	var takers sync.WaitGroup
+	for range runtime.GOMAXPROCS(0) {
+		takers.Go(func() { _ = h.takeUntilRefused(ctx) })
+	}
+	takers.Wait()
+}
+
 // takeUntilRefused opens connections until one fails, and returns that error.
 func (h *heldConnections) takeUntilRefused(ctx context.Context) error {
 	for {
@@ -134,7 +147,9 @@ func (h *heldConnections) takeUntilRefused(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		h.mu.Lock()
 		h.held = append(h.held, disconnect)
+		h.mu.Unlock()
 	}
 }
 
