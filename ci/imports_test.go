@@ -190,6 +190,8 @@ func importRules() []importRule {
 		{"scenarios/internal/fixture/programs", nil},
 		{"scenarios/internal/fixture/containers", nil},
 		{"scenarios/internal/fixture/shipped", nil},
+		{"scenarios/internal/fixture/skips", nil},
+		{"scenarios/internal/fixture/workerprocess", nil},
 		{"scenarios/internal/fixture/encrypted", nil},
 		{"ci/...", own("checker/inputfile", "model", "model/textfile", "checker", "ci/...")},
 	}

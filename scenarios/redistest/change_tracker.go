@@ -32,7 +32,7 @@ func (k keys) trackChanges(ctx context.Context, saved []string) *changeTracker {
 	if k.isGuarded || len(saved) < savedWidth*minKeysToTrack {
 		return nil
 	}
-	t := &changeTracker{client: newTrackingClient(k.Options()), names: map[string]bool{}}
+	t := &changeTracker{client: newTrackingClient(k.Client.Options()), names: map[string]bool{}}
 	t.invalidations = t.client.Subscribe(ctx, "__redis__:invalidate")
 	values, err := k.onKeys(ctx, expireScript, 0).StringSlice()
 	for entry := range slices.Chunk(values, timedWidth) {

@@ -17,7 +17,7 @@ import (
 
 // keys are those of a test in one logical database.
 type keys struct {
-	*redis.Client
+	Client *redis.Client // not embedded, because its methods would take seconds to compile for each type
 	isGuarded bool
 	mark      string // see [redisserver.Borrowed]; empty: the database is not borrowed, or behind a guard
 
@@ -28,12 +28,12 @@ type keys struct {
 // onKeys runs a script that finds the test's keys in its variable keys.
 func (k keys) onKeys(ctx context.Context, script string, arguments ...any) *redis.Cmd {
 	if k.isGuarded {
-		return k.Eval(ctx, guardedKeys+script, nil, arguments...)
+		return k.Client.Eval(ctx, guardedKeys+script, nil, arguments...)
 	}
 	if k.isNarrowed {
-		return k.Eval(ctx, someKeys+script, append([]string{k.mark}, k.only...), arguments...)
+		return k.Client.Eval(ctx, someKeys+script, append([]string{k.mark}, k.only...), arguments...)
 	}
-	return k.Eval(ctx, allKeys+script, []string{k.mark}, arguments...)
+	return k.Client.Eval(ctx, allKeys+script, []string{k.mark}, arguments...)
 }
 
 func (k keys) save(ctx context.Context) ([]string, error) {
@@ -90,7 +90,7 @@ func (k keys) age(ctx context.Context, times ageing.Text, by time.Duration) erro
 		}
 	}
 	if changes != nil {
-		err = k.Eval(ctx, rewriteScript, nil, changes).Err()
+		err = k.Client.Eval(ctx, rewriteScript, nil, changes).Err()
 	}
 	return failed("age the data", err)
 }
@@ -155,7 +155,7 @@ func (k keys) remember(ctx context.Context) (intact func(context.Context) (bool,
 	saved, err := k.onKeys(ctx, saveScript).StringSlice()
 	return func(ctx context.Context) (bool, error) {
 		for entry := range slices.Chunk(saved, savedWidth) {
-			value, err := k.Dump(ctx, entry[savedKey]).Result()
+			value, err := k.Client.Dump(ctx, entry[savedKey]).Result()
 			if err != nil && err != redis.Nil {
 				return false, failed("read the data", err)
 			}

@@ -94,7 +94,7 @@ func (d *databases) create(ctx context.Context, name string) error {
 	db.tenant = tenant{
 		registry:     tenants,
 		addr:         d.addr,
-		number:       db.Options().DB,
+		number:       db.Client.Options().DB,
 		maySelectAny: d.forStore,
 		others:       map[int]*otherDatabase{},
 	}
@@ -162,7 +162,7 @@ func (d *databases) find(name string) (db *database, neighbours int) {
 		return nil, 0
 	}
 	for _, other := range d.byName {
-		if other != db && other.Options().DB == db.Options().DB {
+		if other != db && other.Client.Options().DB == db.Client.Options().DB {
 			neighbours++
 		}
 	}
@@ -193,7 +193,7 @@ func (d *databases) drop(ctx context.Context, name string) error {
 func (d *databases) optionsOf(name, addr string) *redis.Options {
 	o, _ := redis.ParseURL(d.url) // newDatabases has read it
 	if db, _ := d.find(name); db != nil {
-		o.DB = db.Options().DB
+		o.DB = db.Client.Options().DB
 	}
 	o.Addr = addr
 	return o

@@ -51,7 +51,7 @@ func (t *tenant) unregister() (err error) {
 	defer t.registry.Unlock()
 	t.registry.tenants = slices.DeleteFunc(t.registry.tenants, func(listed *tenant) bool { return listed == t })
 	for _, o := range t.others {
-		err = errors.Join(err, o.Close())
+		err = errors.Join(err, o.Client.Close())
 	}
 	t.others = nil
 	return err

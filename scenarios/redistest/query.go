@@ -25,7 +25,7 @@ func (d *databases) query(ctx context.Context, name, query, id string) (adapters
 	}
 	if neighbours > 0 && !strings.Contains(query, "$1") {
 		interference.Of(ctx).Doubt(fmt.Sprintf("several plans had to share database %d of the Redis, and so the result of %q. "+
-			"Watch a key with $1 in its name", db.Options().DB, query))
+			"Watch a key with $1 in its name", db.Client.Options().DB, query))
 	}
 	client := db.inUse().Client
 	if err := d.checkReadOnly(ctx, client, words[0]); err != nil {

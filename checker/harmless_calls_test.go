@@ -1,4 +1,4 @@
-package model_test
+package checker_test
 
 import (
 	"fmt"
