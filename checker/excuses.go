@@ -115,7 +115,7 @@ func (r *Report) excuses(table []excuse, facts *messagelog.Facts, found *finding
 		case e.result == notChecked && r.Gaps == nil:
 			r.Gaps = []string{e.tell(found, detail, r.Scenario)}
 		case e.result == partialPass && r.Doubts == nil:
-			r.Doubts = []string{e.tell(found, detail, r.Scenario)}
+			r.setDoubt(NoteKind(e.fact), e.tell(found, detail, r.Scenario))
 		case e.result == inconclusive:
 			r.Verdict = Inconclusive
 			r.Limit = e.tell(found, detail, r.Scenario)

@@ -62,7 +62,7 @@ func judgeDeliveries(l *model.DeliveryLog, accepted []model.Risk) Report {
 		case found == nil && m.IsOnlySlow(l):
 			r.Limit = fmt.Sprintf("an effect happened twice while the work took longer than the lease of %v; use a longer lease, and tell the kit with scenarios.HandlerLease", l.Lease)
 		case found == nil && (l.OfLoop() || m.InLoop) && m.Aside && m.Half && m.Result != nil:
-			r.Doubts = []string{fmt.Sprintf("When %s, a message was put aside with half of its effect: %s. Write all parts in one transaction, or undo the first part before the message becomes a dead letter", l.Scene, m.Result.Detail)}
+			r.setDoubt(NoteKind(model.MessageAside), fmt.Sprintf("When %s, a message was put aside with half of its effect: %s. Write all parts in one transaction, or undo the first part before the message becomes a dead letter", l.Scene, m.Result.Detail))
 		case found == nil:
 		case isUnclear:
 			r.Limit = loop.unclearPlace(unclear.Detail)

@@ -17,7 +17,7 @@ type Note struct {
 	_     struct{}
 }
 
-// NoteKind is empty for a sentence that names its own remedy. Only the value WorkMissing is promised to stay.
+// NoteKind tells sentences apart, whatever their words are. It may be empty. Only the value WorkMissing is promised to stay.
 type NoteKind string
 
 // WorkMissing is the kind of a shortfall that more time, or more tiers, would remove.
@@ -41,6 +41,12 @@ func (r *Report) shortfallFrom(n Note) []Shortfall {
 		r.Notes = append(slices.Clip(r.Notes), n)
 	}
 	return []Shortfall{{What: n.Text}}
+}
+
+// setDoubt is for the report of one log, which has at most one doubt.
+func (r *Report) setDoubt(kind NoteKind, doubt string) {
+	r.Doubts = []string{doubt}
+	r.Notes = append(slices.Clip(r.Notes), Note{Kind: kind, Text: doubt})
 }
 
 // kindOf returns the kind that a sentence of the report got where it was made.

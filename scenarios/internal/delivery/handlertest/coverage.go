@@ -65,10 +65,10 @@ func (s *suite) describeHandler() {
 	s.NotCheckedIf(cameTo(plan.ReplyLost) == rig.Hidden, "an error for a lost reply, because the driver sent each request again")
 	s.NotCheckedIf(cameTo(plan.EffectRequestLost) == rig.Planned, "what happens when "+instance.Tell(plan.EffectRequestLost)+", because no delivery came to it")
 	s.NotCheckedIf(c.RedeliveryWindow > s.longestPause() && !s.ages(), "the RedeliveryWindow, because the data cannot be aged")
-	s.UnmetIf(c.RedeliveryWindow > shortWait && s.ages() && s.Unmoved() != "", note.OwnRemedy, "the RedeliveryWindow, because "+s.Unmoved())
+	s.UnmetIf(c.RedeliveryWindow > shortWait && s.ages() && s.Unmoved() != "", note.TimeNotAged, "the RedeliveryWindow, because "+s.Unmoved())
 	s.UnmetIf(s.Drift() != "", note.WatchDrifts, "old data, because "+s.Drift())
 	_ = s.AskOracle(s.deliverCleanly, func(o *observe.Oracle) error {
-		s.UnmetIf(c.MayRepeat && o.HasTotal(), note.OwnRemedy, rig.CancelOut)
+		s.UnmetIf(c.MayRepeat && o.HasTotal(), note.RepeatsCancelOut, rig.CancelOut)
 		return nil
 	})
 	s.NotCheckedIf(s.startsProcesses(), "more requests at once than the pool of a process has connections")

@@ -13,6 +13,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -234,7 +235,7 @@ func (s *eventWorkload) countCleanEffects(ctx context.Context) error {
 				fewest[name] = min(fewest[name], other[name])
 			}
 			if fewest[name] < n {
-				s.Undecided(fmt.Sprintf("how often the effect %q happens depends on the order of the events. If they cannot overtake each other, use the option InOrder", name))
+				s.Undecided(note.OrderMatters, fmt.Sprintf("how often the effect %q happens depends on the order of the events. If they cannot overtake each other, use the option InOrder", name))
 			}
 		}
 	}

@@ -29,7 +29,7 @@ func (s *suite) learnEffects(ctx context.Context) error {
 		isProved := err == nil && o.IsProof()
 		if isProved && (o.Report.Reasons[0].Invariant == model.AtMostOneEffect || o.Log.Has(model.ResultShort)) {
 			s.clean.seenEarly.KeepEvidence(&o.Report)
-			s.Undecided(s.Note(note.Unconfirmed, o.Report.Reasons[0].Sentence+" The scenes did not show that again. Does the code depend on chance?"))
+			s.Undecided(note.Unconfirmed, o.Report.Reasons[0].Sentence+" The scenes did not show that again. Does the code depend on chance?")
 		}
 		first, second = x.effectNames(1), x.effectNames(2)
 		s.clean.usualEffects = min(s.clean.usualEffects, x.begunDeliveries()[0].effectsSoFar()) // a login is no effect any more
@@ -82,7 +82,7 @@ func (x *execution) checkFirstOnlyEffects(title string) {
 			continue
 		}
 		if _, isTold := x.suite.coverage.doubted.LoadOrStore(name+what, true); !isTold {
-			x.suite.Undecided(fmt.Sprintf(`When %s, the effect %q %s, although a customer's clean messages have it once. If that is harmless, let Provider.Effect return "" for it`, title, name, what))
+			x.suite.Undecided(note.FirstOnlyEffect, fmt.Sprintf(`When %s, the effect %q %s, although a customer's clean messages have it once. If that is harmless, let Provider.Effect return "" for it`, title, name, what))
 		}
 	}
 }

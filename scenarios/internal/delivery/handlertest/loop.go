@@ -78,7 +78,10 @@ func RunLoop(ctx context.Context, h *adapters.Harness, c *config.Config, l *Loop
 
 	added := checker.Report{Verdict: checker.Pass, Search: r.Search, Counts: r.Counts, Effects: r.Effects, Doubts: r.Doubts, Gaps: l.gaps}
 	// The summary shows the gaps of the loop's own plans, so only the kinds of the search's doubts count.
-	added.Notes = slices.DeleteFunc(r.Notes, func(n checker.Note) bool { return note.Remedy(n.Kind) == "" && n.Kind != checker.WorkMissing })
+	added.Notes = slices.DeleteFunc(r.Notes, func(n checker.Note) bool {
+		explainsShortfall := note.Remedy(n.Kind) != "" || n.Kind == checker.WorkMissing
+		return !explainsShortfall && !slices.Contains(r.Doubts, n.Text)
+	})
 	added.Withdrawn, added.Accepted = r.Withdrawn, r.Accepted
 	added.Counts.Plans, added.Counts.Distinct = 0, 0
 	if kind, why := whyNotSearched(ctx, &r, err); why != "" {
@@ -97,7 +100,7 @@ func RunLoop(ctx context.Context, h *adapters.Harness, c *config.Config, l *Loop
 	}
 	endedWithError := err != nil && ctx.Err() == nil
 	if endedWithError && (r.Search.Main != nil || gap == "") {
-		added.Doubts = append(added.Doubts, note.Add(&added, note.LoopNotSearched, "the search ended beyond its least bound, because "+r.Search.Why))
+		note.Doubt(&added, note.LoopNotSearched, "the search ended beyond its least bound, because "+r.Search.Why)
 	}
 	return added, closeErr
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -31,7 +32,7 @@ func (s *suite) findSharedConnections(ctx context.Context) error {
 	}
 	s.workers.isOneProcess = borrowers.first || s.Config.OneInstance
 	if s.workers.isOneProcess && !s.Config.OneInstance {
-		s.Undecided("the workers share their connections, so the kit tested your code as one process, in which a lock in memory can hide a race. " +
+		s.Undecided(note.SharedConnections, "the workers share their connections, so the kit tested your code as one process, in which a lock in memory can hide a race. "+
 			"Keep the connections in the function that opens the handler, or say with the option OneInstance that your service has one instance")
 	}
 	return nil

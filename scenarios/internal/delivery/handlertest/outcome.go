@@ -11,6 +11,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -129,7 +130,7 @@ func (x *execution) judge(ctx context.Context, scene playscenes.Scene) (*playsce
 		x.checkFirstOnlyEffects(happened)
 	}
 	if x.omittedPause != "" && !scene.Random {
-		o.Report.Doubts = append(o.Report.Doubts, "a scene lacked "+x.omittedPause)
+		note.Doubt(&o.Report, note.OmittedPause, "a scene lacked "+x.omittedPause)
 	}
 	o.Shortcuts |= x.shortcutsTaken(l)
 	o.JobWait = x.jobs.JobWait()

@@ -7,6 +7,7 @@ import (
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
 // This file learns from clean deliveries what it means if the provider knows a key already.
@@ -45,7 +46,7 @@ func (x *execution) learnSharedEffects(laterOnly []string) {
 			s.clean.sharedEffects = append(s.clean.sharedEffects, name)
 		case next != "" && slices.Contains(observe.Without(laterOnly, first), next):
 			s.clean.sharedEffects = append(s.clean.sharedEffects, name)
-			s.Undecided(fmt.Sprintf("the provider ignored %q of a second message, because it knew the key, and the code "+
+			s.Undecided(note.SharedKey, fmt.Sprintf("the provider ignored %q of a second message, because it knew the key, and the code "+
 				"went on with %q. If that takes its place, give both one name with Provider.Effect. "+
 				"Otherwise the effect is lost, and each message needs its own key", name, next))
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -94,7 +95,7 @@ func (p *Profile) findSweepAtStart(ctx context.Context, undone crashedJob) (cras
 		p.rig.Observe("a slow sweeper took up the job of a crashed worker; " +
 			"the kit waited for it once, and then started another worker in its place")
 	case err == nil && p.rig.Config.Loop.Recovery == 0: // there is a sweeper, and the test does not say how often it runs
-		p.rig.Undecided(fmt.Sprintf("the job of a crashed worker stayed undone for %s, until another worker started. "+
+		p.rig.Undecided(note.SlowSweeper, fmt.Sprintf("the job of a crashed worker stayed undone for %s, until another worker started. "+
 			"It is lost if you only sweep at the start; "+
 			"say with RecoversWithin how often you sweep, or give the sweeper to the database with Cleanup", observe.Short(p.sweeperTimeout())))
 	default:

@@ -74,7 +74,7 @@ func (x *execution) learnFromFirstPlan() {
 		}
 	}
 	if x.unnamedRequest != "" {
-		s.UnmetIf(true, note.OwnRemedy, "requests to the provider that name no message, such as "+x.unnamedRequest+`; put the id into an effect, and let Provider.Effect return "" for a login`)
+		s.UnmetIf(true, note.UnnamedRequest, "requests to the provider that name no message, such as "+x.unnamedRequest+`; put the id into an effect, and let Provider.Effect return "" for a login`)
 	}
 }
 

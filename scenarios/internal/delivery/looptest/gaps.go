@@ -43,10 +43,10 @@ func (s *suite) Describe(*checker.Report) {
 	}
 	s.UnmetIf(s.Upstream != "" && s.requests == 0, note.OtherClient, "faults of the database, because the kit saw no request that belongs to a message")
 	s.UnmetIf(s.watch != nil && c.KeepsOrder, note.WatchWithoutOrder, "the order of watched effects; InOrder sees only those through Apply, ApplyTx and the provider")
-	s.UnmetIf(s.watchesTotal() && c.MayRepeat, note.OwnRemedy, rig.CancelOut)
+	s.UnmetIf(s.watchesTotal() && c.MayRepeat, note.RepeatsCancelOut, rig.CancelOut)
 	s.UnmetIf(observe.Has(s.Harness, adapters.CleansUp) && !s.canAge, note.NoAgeing, "the cleanup job, because the data cannot be aged")
 	s.UnmetIf(c.RedeliveryWindow > 0 && !s.canAge, note.NoAgeing, "the RedeliveryWindow, because the data cannot be aged")
-	s.UnmetIf(c.RedeliveryWindow > 0 && s.Unmoved() != "", note.OwnRemedy, "the RedeliveryWindow, because "+s.Unmoved())
+	s.UnmetIf(c.RedeliveryWindow > 0 && s.Unmoved() != "", note.TimeNotAged, "the RedeliveryWindow, because "+s.Unmoved())
 	s.UnmetIf((c.RedeliveryWindow > 0 || s.hasLongLease()) && s.Drift() != "", note.WatchDrifts, "old data, because "+s.Drift())
 
 	s.NotCheckedIf(s.skipsPoison, "the effect of a message that failed more than once, because the loop skips such a message and keeps no dead letter")

@@ -88,7 +88,7 @@ func (x *execution) noteExpiry(m *message, topic string) {
 		case after < minDeadLetterTTL:
 			doubt := fmt.Sprintf("the broker deletes a dead letter in %s after only %s, and then its message is lost. "+
 				"Does it keep the expiry of a retry?", topic, observe.Short(after))
-			x.suite.Undecided(x.suite.Note(note.DeadLetterExpires, doubt))
+			x.suite.Undecided(note.DeadLetterExpires, doubt)
 		default:
 			x.suite.Observe(fmt.Sprintf("the broker deletes a dead letter in %s after %s", topic, observe.Short(after)))
 		}

@@ -7,7 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
 // This file is for tests with several events about one entity, such as an order that is created, paid and shipped. To
@@ -137,9 +139,10 @@ func (e *Events) isMixOfOrders(t table, i int) bool {
 	return true
 }
 
-func (e *Events) doubts() []string {
+func (e *Events) doubts() []checker.Note {
 	if e == nil || e.varies == nil {
 		return nil
 	}
-	return []string{fmt.Sprintf("the results of %q depend on the order of the events. Say with Expect which one is right, or with InOrder that the events cannot overtake each other", e.varies)}
+	doubt := fmt.Sprintf("the results of %q depend on the order of the events. Say with Expect which one is right, or with InOrder that the events cannot overtake each other", e.varies)
+	return []checker.Note{note.New(note.OrderMatters, doubt)}
 }

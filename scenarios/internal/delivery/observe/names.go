@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
 // Names gives an effect the same name in each message. It learns from clean deliveries, and says what they have left open.
@@ -194,21 +196,25 @@ func (n *Names) getsKeys(p *Provider) bool {
 }
 
 // Doubts lists what the test has to classify before its pass is complete. sample is a message of the test.
-func (n *Names) Doubts(sample adapters.Message) (all []string) {
+func (n *Names) Doubts(sample adapters.Message) (all []checker.Note) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, name := range n.logins {
-		all = append(all, fmt.Sprintf(`only a first message makes the request %q, so the kit took it for a login, and not for an effect. If that is right, let Provider.Effect return "" for it`, name))
+		doubt := fmt.Sprintf(`only a first message makes the request %q, so the kit took it for a login, and not for an effect. If that is right, let Provider.Effect return "" for it`, name)
+		all = append(all, note.New(note.Login, doubt))
 	}
 	for _, name := range n.alike {
-		all = append(all, fmt.Sprintf("a message has several effects like %q, so the kit cannot tell whether one is lost or doubled; name each with Provider.Effect or m.Named", name))
+		doubt := fmt.Sprintf("a message has several effects like %q, so the kit cannot tell whether one is lost or doubled; name each with Provider.Effect or m.Named", name)
+		all = append(all, note.New(note.AlikeEffects, doubt))
 	}
 	for _, c := range n.calls {
 		if c.keyHasToday && !hasToday(sample.ID+" "+string(sample.Body)) {
-			all = append(all, fmt.Sprintf("the idempotency key of %q has a time that is not in the message, so a later repeat may get another key; derive it from the message alone", n.general(c.name)))
+			doubt := fmt.Sprintf("the idempotency key of %q has a time that is not in the message, so a later repeat may get another key; derive it from the message alone", n.general(c.name))
+			all = append(all, note.New(note.TimeInKey, doubt))
 		}
 		if name := n.general(c.name); c.keyless && n.getsKeys(c.to) && !slices.Contains(n.logins, name) {
-			all = append(all, fmt.Sprintf("the effect %q has no idempotency key, although its provider gets others, and the kit forgave its repeats. Send a key, or say with Provider.Keyless that there is none", name))
+			doubt := fmt.Sprintf("the effect %q has no idempotency key, although its provider gets others, and the kit forgave its repeats. Send a key, or say with Provider.Keyless that there is none", name)
+			all = append(all, note.New(note.MissingKey, doubt))
 		}
 	}
 	return all

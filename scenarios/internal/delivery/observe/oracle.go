@@ -8,6 +8,9 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
 // Oracle knows what the watching queries return after clean deliveries. One goroutine uses it at a time.
@@ -168,9 +171,10 @@ func (o *Oracle) Claim() string {
 }
 
 // Doubts lists what the mask may hide.
-func (o *Oracle) Doubts() (all []string) {
+func (o *Oracle) Doubts() (all []checker.Note) {
 	for _, c := range o.totals {
-		all = append(all, fmt.Sprintf("the kit cannot restore the data, so %s may be a total, which its mask hides; watch each message with $1, or %s", c, toRestore))
+		doubt := fmt.Sprintf("the kit cannot restore the data, so %s may be a total, which its mask hides; watch each message with $1, or %s", c, toRestore)
+		all = append(all, note.New(note.HiddenTotal, doubt))
 	}
 	return append(all, o.Events.doubts()...)
 }

@@ -50,7 +50,7 @@ func next(e evidence) step {
 	case !e.isProved && e.count(withTwoWorkers) == 0:
 		return play(withTwoWorkers)
 	case e.has(withTwoWorkers, failed):
-		return withdraw(note.OwnRemedy, sharedConnections)
+		return withdraw(note.SharedConnections, sharedConnections)
 	case e.hasOverdueJob:
 		return withdraw(note.ShortWait, jobOverdueOnce).without(SpeedOnly)
 	case e.took(Aged):

@@ -130,7 +130,7 @@ func (s *Series) listMissed(r *checker.Report) {
 		}
 		if slices.Contains(s.demanded, title) {
 			doubt := fmt.Sprintf("an option asks for the scene %q, which was not reached", title)
-			r.Doubts = append(r.Doubts, note.Add(r, note.SceneNotReached, doubt))
+			note.Doubt(r, note.SceneNotReached, doubt)
 		}
 	}
 }

@@ -86,7 +86,7 @@ func AppendNew(list []string, texts ...string) []string {
 
 // doubt makes a pass partial.
 func (s *Series) doubt(kind note.Kind, why string) {
-	s.report.Doubts = AppendNew(s.report.Doubts, note.Add(&s.report, kind, why))
+	note.Doubt(&s.report, kind, why)
 }
 
 // withdraw makes a pass partial because of a violation that the kit could not confirm.
@@ -95,7 +95,7 @@ func (s *Series) withdraw(o *Outcome, kind note.Kind, why string) {
 	s.doubt(kind, doubt)
 	s.report.KeepEvidence(&o.Report)
 	if !o.Shortcuts.Has(SkippedTimers) {
-		s.flaky.Doubts = AppendNew(s.flaky.Doubts, note.Add(&s.flaky, kind, doubt))
+		note.Doubt(&s.flaky, kind, doubt)
 		s.flaky.KeepEvidence(&o.Report)
 	}
 }
@@ -137,7 +137,9 @@ func (s *Series) keepDoubts(o *Outcome) {
 		s.report.KeepEvidence(&o.Report)
 	}
 	s.report.Gaps = AppendNew(s.report.Gaps, o.Report.Gaps...)
-	s.report.Doubts = AppendNew(s.report.Doubts, o.Report.Doubts...)
+	for _, doubt := range o.Report.Doubts {
+		note.Doubt(&s.report, note.KindOf(&o.Report, doubt), doubt)
+	}
 }
 
 // keepSettled keeps the steps of a violation that a shortcut has caused.

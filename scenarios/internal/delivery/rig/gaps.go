@@ -75,13 +75,17 @@ func (g *Gaps) NotAsked(option, checks string) {
 func (g *Gaps) UnmetIf(holds bool, kind note.Kind, demand string) {
 	if holds {
 		g.NotChecked(demand)
-		g.add(&g.soFar.Doubts, g.Note(kind, "the kit could not check "+demand))
+		g.Undecided(kind, "the kit could not check "+demand)
 	}
 }
 
 // Undecided lists something that may be a bug or intended. That makes a pass partial, so each text names the way out,
 // or has a kind with a remedy.
-func (g *Gaps) Undecided(doubts ...string) { g.add(&g.soFar.Doubts, doubts...) }
+func (g *Gaps) Undecided(kind note.Kind, doubt string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	note.Doubt(&g.soFar, kind, doubt)
+}
 
 func (g *Gaps) add(to *[]string, texts ...string) {
 	g.mu.Lock()

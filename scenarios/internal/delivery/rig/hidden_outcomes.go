@@ -6,6 +6,7 @@ import (
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 )
 
@@ -34,7 +35,7 @@ func (r *Run) doubtDroppedEffects() {
 		isGivenUp := has(model.MessageAside, model.EndsElsewhere, model.EndsUnclear, model.NeverWorks, model.MaySkip)
 		isFinished := has(model.Acknowledged, model.OffsetCommitted) && !isGivenUp
 		if isFinished && !hadEffect && !slices.ContainsFunc(r.Events[f.line:], happens) {
-			r.rig.Undecided(fmt.Sprintf(`the effect %q failed, and its message ended without it. Not each message has that effect, so the kit cannot tell whether it was lost. `+
+			r.rig.Undecided(note.DroppedEffect, fmt.Sprintf(`the effect %q failed, and its message ended without it. Not each message has that effect, so the kit cannot tell whether it was lost. `+
 				`If it may be dropped, let Provider.Effect return "" for it`, f.name))
 		}
 	}
@@ -69,7 +70,7 @@ func (r *Run) noticeForgetting(o *playscenes.Outcome) {
 	}
 	_, o.Forgot = compareDuplicates(r.Events)
 	if o.Forgot && o.Scene.Demanded {
-		r.rig.Undecided("within the RedeliveryWindow, a duplicate made the requests of a new message and got the same replies. The watched time had passed by then, " +
+		r.rig.Undecided(note.WatchedTimePassed, "within the RedeliveryWindow, a duplicate made the requests of a new message and got the same replies. The watched time had passed by then, "+
 			"so it cannot show a second effect; watch something that stays, such as a count of rows")
 	}
 }

@@ -125,7 +125,7 @@ func (r *Rig) measureWindow(probe WindowProbe, later func(time.Duration) WindowP
 	case forgets:
 		doubt := fmt.Sprintf("a first message was remembered for %s, but a later one for less than half of that. "+
 			"Do the records share one expiry, such as the TTL of a set? Then a message can be forgotten at once", found)
-		r.Undecided(r.Note(note.SharedExpiry, doubt))
+		r.Undecided(note.SharedExpiry, doubt)
 		found.Least = 0
 	case err != nil && !errors.As(err, new(Unmeasured)):
 		return found, err
@@ -152,7 +152,7 @@ func (r *Rig) TellWindow(found observe.Span, err error) error {
 	case found.Most > 0:
 		r.Observe("dedup window: " + found.String())
 		if found.Most < time.Minute && r.Config.RedeliveryWindow == 0 {
-			r.Undecided(fmt.Sprintf("a message is remembered for only %s, and a broker can repeat it later. Is the unit right? If that is enough, declare it with RedeliveryWindow", found))
+			r.Undecided(note.ShortWindow, fmt.Sprintf("a message is remembered for only %s, and a broker can repeat it later. Is the unit right? If that is enough, declare it with RedeliveryWindow", found))
 		}
 	default:
 		r.Observe("dedup window: more than 30 days")

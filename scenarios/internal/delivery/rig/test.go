@@ -102,7 +102,9 @@ func (r *Rig) describe(report *checker.Report) {
 	if r.Config.MayRepeat && r.tier != plan.Relay {
 		report.Facts = append(report.Facts, checker.RepeatsAccepted)
 	}
-	r.Undecided(r.Names.Doubts(r.Sender.New(1).All[0])...)
+	for _, doubt := range r.Names.Doubts(r.Sender.New(1).All[0]) {
+		r.Undecided(doubt.Kind, doubt.Text)
+	}
 	for _, option := range r.Config.Unasked(r.tier, r.Claimless) {
 		r.NotAsked(option.Name, option.Checks)
 	}

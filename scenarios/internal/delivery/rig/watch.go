@@ -14,6 +14,7 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
 // Clean is [observe.Oracle.Clean], in a lane in which no other plan runs.
@@ -132,7 +133,9 @@ func (r *Run) WatchDuplicate(ctx context.Context, ms *observe.Messages, deliverA
 	defer r.rig.asking.Unlock()
 	r.rig.renewsUnseen.Store(cameAgain && !asNew && r.rig.oracle.HasFutureTime(after))
 	doubts, limit := r.rig.oracle.Duplicate(before, after, r.Now())
-	r.rig.Undecided(doubts...)
+	for _, doubt := range doubts {
+		r.rig.Undecided(note.MaskedChange, doubt)
+	}
 	r.rig.limit = limit
 	return nil
 }
@@ -141,9 +144,11 @@ func (r *Run) WatchDuplicate(ctx context.Context, ms *observe.Messages, deliverA
 func (r *Rig) describeWatches(report *checker.Report) {
 	report.Facts = append(report.Facts, checker.ResultsWatched)
 	report.Observed = append(report.Observed, r.oracle.Claim())
-	r.Undecided(r.oracle.Doubts()...)
+	for _, doubt := range r.oracle.Doubts() {
+		r.Undecided(doubt.Kind, doubt.Text)
+	}
 	if idle := observe.Without(r.oracle.Idle(), r.Config.OnlyFirstChanges); len(idle) > 0 && !r.SecondHasEffect {
-		r.Undecided(fmt.Sprintf("a second message with a new id leaves %q unchanged. Either your code takes it for a duplicate, as with a key from its content, "+
+		r.Undecided(note.AlikeMessages, fmt.Sprintf("a second message with a new id leaves %q unchanged. Either your code takes it for a duplicate, as with a key from its content, "+
 			"or the test's messages are alike: put m.Event into what tells them apart. If that is intended, use the option OnlyFirstChanges", idle))
 	}
 	if r.limit != "" {

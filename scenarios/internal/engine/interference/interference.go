@@ -156,7 +156,9 @@ func Run(ctx context.Context, test Test) (r checker.Report, spoiled string, err 
 	if w.servers != nil {
 		r.Observed = append(r.Observed, "ran on: "+strings.Join(w.servers, "; "))
 	}
-	r.Doubts = append(r.Doubts, w.lacks...)
+	for _, lack := range w.lacks {
+		note.Doubt(&r, note.IncompleteSetUp, lack)
+	}
 	if w.lacks != nil && r.Scope != nil {
 		r.Assess()
 	}

@@ -1,4 +1,5 @@
-// Package note has the kinds of a test's sentences, and their remedies. Most doubts name their own remedy, and need no kind.
+// Package note has the kinds of a test's sentences, and their remedies. Each doubt has a kind, so that code and tests can tell
+// doubts apart whatever their words are.
 package note
 
 import (
@@ -22,8 +23,33 @@ const (
 	OptionUnset Kind = "option unset" // what an option would check
 )
 
-// OwnRemedy is the kind of a doubt that says what to do.
+// OwnRemedy is the kind of a reason that says what to do, and is no doubt.
 const OwnRemedy Kind = ""
+
+// These kinds make a pass partial, and their sentences say what to do. A doubt of the judge has the fact in its log as its kind.
+const (
+	AlikeEffects      Kind = "alike effects"
+	AlikeMessages     Kind = "alike messages"
+	ClientWaits       Kind = "client waits"
+	DroppedEffect     Kind = "dropped effect"
+	FirstOnlyEffect   Kind = "first-only effect"
+	HiddenTotal       Kind = "hidden total"
+	IncompleteSetUp   Kind = "incomplete set-up"
+	Login             Kind = "login"
+	MaskedChange      Kind = "masked change"
+	MissingKey        Kind = "missing key"
+	OmittedPause      Kind = "omitted pause"
+	OrderMatters      Kind = "order matters"
+	RepeatsCancelOut  Kind = "repeats cancel out"
+	SharedConnections Kind = "shared connections"
+	SharedKey         Kind = "shared key"
+	ShortWindow       Kind = "short window"
+	SlowSweeper       Kind = "slow sweeper"
+	TimeInKey         Kind = "time in a key"
+	TimeNotAged       Kind = "time not aged"
+	UnnamedRequest    Kind = "unnamed request"
+	WatchedTimePassed Kind = "watched time passed"
+)
 
 // These kinds make a pass partial. [Remedy] says what to do about each.
 const (
@@ -83,6 +109,17 @@ func Add(r *checker.Report, kind Kind, text string) string {
 	}
 	return text
 }
+
+// Doubt adds a doubt to a report, unless the report has it already.
+func Doubt(r *checker.Report, kind Kind, text string) {
+	Add(r, kind, text)
+	if !slices.Contains(r.Doubts, text) {
+		r.Doubts = append(slices.Clip(r.Doubts), text)
+	}
+}
+
+// KindOf returns the kind of a report's sentence. It is empty if the sentence has none.
+func KindOf(r *checker.Report, text string) Kind { return r.KindOf(checker.Shortfall{What: text}) }
 
 // Texts returns the sentences of one kind.
 func Texts(r *checker.Report, kind Kind) (texts []string) {

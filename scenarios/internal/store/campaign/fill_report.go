@@ -56,7 +56,7 @@ func (g *Campaign) report(t *Totals) checker.Report {
 		r.Gaps = append(r.Gaps, "a worker that starts while the kit holds a call, because the store did not open then")
 	}
 	if g.Server.ClientWaits.Load() {
-		r.Doubts = append(slices.Clip(r.Doubts), clientWaits)
+		note.Doubt(&r, note.ClientWaits, clientWaits)
 	}
 	r.Notes = slices.Concat(g.notes, r.Notes, search.Notes(r.Search))
 	pairsLackedTime := r.Lockstep != nil && r.Lockstep.Why == timeIsOver

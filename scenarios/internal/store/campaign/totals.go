@@ -137,9 +137,7 @@ func (t *Totals) addGaps(gaps ...string) {
 func (t *Totals) addDoubt(kind note.Kind, doubt string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !slices.Contains(t.soFar.Doubts, doubt) {
-		t.soFar.Doubts = append(t.soFar.Doubts, note.Add(&t.soFar, kind, doubt))
-	}
+	note.Doubt(&t.soFar, kind, doubt)
 }
 
 // failedByLuck is false for a kept plan, because its user wants to see that very plan.
