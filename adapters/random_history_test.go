@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"strconv"
 	"testing"
 	"time"
@@ -180,7 +181,10 @@ func (j *judged) run(calls int) error {
 }
 
 func (j *judged) runAll(t *testing.T, histories int) {
-	seed := rand.Uint64()
+	seed, err := strconv.ParseUint(os.Getenv("EFFECTONCE_SEED"), 10, 64)
+	if err != nil {
+		seed = rand.Uint64()
+	}
 	t.Logf("seed %d", seed)
 	j.rand = rand.New(rand.NewPCG(seed, 0))
 	for i := range histories {
