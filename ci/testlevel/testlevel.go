@@ -1,6 +1,6 @@
 // Package testlevel sorts the tests of the kit's own repository into three levels. It is of no use in other modules.
 //
-// Plain go test runs the tests that call neither [CI] nor [Long]. The variable TEST_EFFECTONCE_LEVEL raises the level to ci or
+// Plain go test runs the tests that call none of [CI], [Alone] and [Long]. The variable TEST_EFFECTONCE_LEVEL raises the level to ci or
 // long. Without the variable, -run takes the highest level, so a test that you name is never skipped.
 package testlevel
 
@@ -40,6 +40,13 @@ func Long(t TB, reason string) {
 	if !IsLong(t) {
 		t.Skip(reason + "; .ci/run -long runs it, and so does " + levelVariable + "=long")
 	}
+}
+
+// Alone is [CI] for a test that needs punctual timers, or that occupies all cores. .ci/run runs it with nothing beside it. The script
+// finds such a test by its text, so call Alone in the test's own function, and do not call t.Parallel there. A slow test calls [Long], too.
+func Alone(t TB, reason string) {
+	t.Helper()
+	CI(t, reason)
 }
 
 // IsLong is for a test that runs at each level, and takes a larger sample at the highest one.

@@ -64,6 +64,7 @@ func TestRecordExpiresInsideBegin(t *testing.T) {
 
 func TestShortLeaseIsAwaitedAndLongTTLAged(t *testing.T) {
 	testlevel.Long(t, "it runs whole tests on Redis")
+	testlevel.Alone(t, "its leases end in real time")
 	r := testharness.WantNoViolation(t, setThenGet{lease: 250 * time.Millisecond}.harness(t), scenarios.Only(scenarios.Handwritten))
 	if !r.Scope.RealTime || !slices.Contains(r.HandWritten, "the TTL defines the window") {
 		t.Errorf("scope %+v, plans %q", r.Scope, r.HandWritten)
@@ -80,6 +81,7 @@ func TestCacheKeepsStoreInRealTime(t *testing.T) {
 
 func TestFailedAgeingFallsBackToRealTime(t *testing.T) {
 	testlevel.Long(t, "it runs whole tests on Redis")
+	testlevel.Alone(t, "its leases end in real time")
 	h := setThenGet{lease: 250 * time.Millisecond}.harness(t)
 	h.Data = slices.Clone(h.Data)
 	h.Data[0].Age = func(context.Context, string, time.Duration) error { return errors.New("a lock is held") }

@@ -21,6 +21,7 @@ import (
 // The deadline is hexadecimal, so only the TTL of the key ends an aged claim. A claim that really lasts so long looks the same.
 func TestHiddenDeadlineIsNoLateClaim(t *testing.T) {
 	testlevel.Long(t, "it waits for a lease")
+	testlevel.Alone(t, "its leases end in real time")
 	const stated = 6 * time.Second
 	withLease := func(lease time.Duration) scenarios.Harness {
 		in := func(d time.Duration) string { return "x" + strconv.FormatInt(time.Now().Add(d).UnixMilli(), 16) }

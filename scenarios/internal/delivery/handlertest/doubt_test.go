@@ -17,8 +17,7 @@ import (
 
 // A handler whose claims last longer than the kit assumes is right. A message only seems to be stuck.
 func TestLongLeaseIsNotStuck(t *testing.T) {
-	testlevel.CI(t, "it waits in real time")
-	t.Parallel()
+	testlevel.Alone(t, "its leases end in real time")
 	const lease = time.Second
 	shared := &memory{done: map[string]time.Time{}}
 	h := &adapters.Harness{Name: "h", OpenHandler: func(context.Context, adapters.Env) (adapters.Handler, error) {
@@ -118,8 +117,7 @@ func TestHandlerThatNeverWorksIsASetUpError(t *testing.T) {
 
 // Work that outlasts the lease must not excuse every repeat.
 func TestSlowHandlerDoesNotPass(t *testing.T) {
-	testlevel.CI(t, "it waits in real time")
-	t.Parallel()
+	testlevel.Alone(t, "its leases end in real time")
 	slowly := func(ctx context.Context, m adapters.Message) error {
 		time.Sleep(120 * time.Millisecond)
 		return m.Apply(ctx)

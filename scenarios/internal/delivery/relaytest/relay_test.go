@@ -99,7 +99,7 @@ func TestBacklogFillsBatch(t *testing.T) {
 // The relay marks one event without publishing it, and no plan can show that again.
 func TestRareLossIsNoPass(t *testing.T) {
 	testlevel.Long(t, "it plays many scenes on a broker and a database")
-	t.Parallel()
+	testlevel.Alone(t, "a pause of the machine changes its result")
 	dropper.left.Store(8) // after those of the first plan
 	r, err := testharness.Run(t, onNATS(t, outbox{variant: dropsOne}), scenarios.RecoversWithin(2*time.Second), scenarios.Only(scenarios.Handwritten))
 	told := strings.Join(append(r.Doubts, r.Limit), "\n") // a pause of this process makes it a doubt

@@ -46,7 +46,7 @@ func TestGrowthIsKnownAfterFinding(t *testing.T) {
 
 func TestGrowthIsKnownWithoutAgeing(t *testing.T) {
 	testlevel.Long(t, "it waits for leases in real time")
-	t.Parallel()
+	testlevel.Alone(t, "its leases end in real time")
 	h := lockWithIndex(t, 2*time.Second, 6*time.Second, false)
 	h.Data = slices.Clone(h.Data)
 	h.Data[0].Age = func(context.Context, string, time.Duration) error { return errors.New("a lock is held") }

@@ -108,6 +108,7 @@ func (s lockAndResult) open(client *redis.Client) scenarios.Store {
 
 func TestBusyMachineHidesNoOvertaking(t *testing.T) {
 	testlevel.Long(t, "it waits for slow calls")
+	testlevel.Alone(t, "its leases end in real time")
 	const fewTimes, always = 4, 1_000_000
 	for _, c := range []struct {
 		name       string

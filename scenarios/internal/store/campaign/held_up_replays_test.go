@@ -57,7 +57,7 @@ end 5
 
 func TestSlowControlRunBlamesNoBystander(t *testing.T) {
 	testlevel.Long(t, "it waits for slow calls")
-	t.Parallel()
+	testlevel.Alone(t, "its leases end in real time")
 	r := testharness.Replay(t, forgetsWithLease(func(refusals int) bool { return refusals == 0 }), askedTwice)
 	if r.Verdict != checker.Violated || strings.Contains(r.Explain(), "passes without") {
 		t.Errorf("want a violation that spares the refused Begin, got %s", r.Explain())
@@ -66,7 +66,7 @@ func TestSlowControlRunBlamesNoBystander(t *testing.T) {
 
 func TestSlowReplayRunsAgain(t *testing.T) {
 	testlevel.Long(t, "it waits for slow calls")
-	t.Parallel()
+	testlevel.Alone(t, "its leases end in real time")
 	var runs atomic.Int64
 	h := forgetsWithLease(func(int) bool { return runs.Add(1) == 1 })
 	r := testharness.Replay(t, h, askedTwice, scenarios.Budget(time.Second), scenarios.Complete())

@@ -53,6 +53,7 @@ func stallingTakeovers(stalls int) func() scenarios.Store {
 
 func TestSlowObservationOfRiskIsRepeatedOrDoubted(t *testing.T) {
 	testlevel.Long(t, "it waits for leases in real time")
+	testlevel.Alone(t, "its leases end in real time")
 	for stalls, wantsDoubt := range map[int]bool{4: false, 40: true} {
 		t.Run("", func(t *testing.T) {
 			t.Parallel()

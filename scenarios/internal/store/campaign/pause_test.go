@@ -40,7 +40,7 @@ func (s pausingStore) Prune(ctx context.Context, before time.Time) (int, error) 
 }
 
 func TestViolationAfterPauseYieldsToOneThatRepeats(t *testing.T) {
-	testlevel.CI(t, "it runs a whole test of a store")
+	testlevel.Alone(t, "it needs punctual timers")
 	for want, keyOf := range map[model.InvariantID]func(string) string{
 		model.DoneStaysDone:   strings.Clone,
 		model.KeysIndependent: strings.ToLower,

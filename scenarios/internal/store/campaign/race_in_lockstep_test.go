@@ -107,7 +107,7 @@ func needTwoCores(t *testing.T) {
 }
 
 func TestRaceInMemoryIsFoundInLockstep(t *testing.T) {
-	testlevel.CI(t, "it runs whole tests of stores")
+	testlevel.Alone(t, "its races need two idle cores")
 	needTwoCores(t)
 	for _, unguarded := range []string{"first claim", "takeover"} {
 		h := slotsHarness(unguarded)
@@ -120,6 +120,7 @@ func TestRaceInMemoryIsFoundInLockstep(t *testing.T) {
 }
 
 func TestRaceOfRandomPlanIsShownInLockstep(t *testing.T) {
+	testlevel.Alone(t, "its races need two idle cores")
 	needTwoCores(t)
 	h := slotsHarness("")
 	h.Open = scenarios.Shared(func() model.Store {
@@ -132,6 +133,7 @@ func TestRaceOfRandomPlanIsShownInLockstep(t *testing.T) {
 }
 
 func TestPlanInLockstepReplays(t *testing.T) {
+	testlevel.Alone(t, "its races need two idle cores")
 	needTwoCores(t)
 	t.Setenv("EFFECTONCE_PLAN", `effectonce plan 1; tier concurrent; worker w1 zone=0; worker w2 zone=0; key k1 "orders" "m1"; `+
 		`w1 begin k1 lease=30s pace=lockstep; w2 begin k1 lease=30s pace=lockstep; end 2`)

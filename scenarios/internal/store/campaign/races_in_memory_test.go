@@ -85,6 +85,7 @@ func removingTakeover() scenarios.Store {
 
 func TestTakeoverThatRemovesClaimKeepsItsExcuse(t *testing.T) {
 	testlevel.Long(t, "it does the least work of a store")
+	testlevel.Alone(t, "its races need two idle cores")
 	testharness.WantNoViolation(t, scenarios.InMemory(removingTakeover), testharness.EveryRisk, scenarios.Complete(), scenarios.Budget(time.Second))
 }
 
@@ -105,6 +106,7 @@ func blindRenewal() scenarios.Store {
 
 func TestRaceForOldRecordIsFound(t *testing.T) {
 	testlevel.Long(t, "it does the least work of a store")
+	testlevel.Alone(t, "its races need two idle cores")
 	for name, open := range map[string]func() scenarios.Store{"a takeover": blindTakeover, "after the TTL": blindRenewal} {
 		r := testharness.Explore(t, scenarios.InMemory(open), testharness.EveryRisk, scenarios.Complete(), scenarios.Budget(time.Second))
 		if r.Verdict != checker.Violated {

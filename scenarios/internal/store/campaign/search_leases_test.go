@@ -77,7 +77,7 @@ func redisConsumers(t *testing.T) storesOn {
 
 // One race needs the end of a real lease between two requests, the other one a fault and a preemption.
 func TestSearchEndsLeasesAndBreaksRequests(t *testing.T) {
-	testlevel.CI(t, "it searches schedules on a real server")
+	testlevel.Alone(t, "its leases end in real time")
 	consumer := redisConsumers(t)
 	for seed := range *seeds {
 		for flaw, step := range map[broken.Flaw]string{checksThenCommits: "clock by=", failsOpen: "step fault="} {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters/memory"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
@@ -70,6 +71,7 @@ func slowMemory(open, wait func()) scenarios.Harness {
 func idleMachine(c *config.Config) { c.IdleMachine = true }
 
 func TestSlowStoreEndsWithinTwiceTheBudget(t *testing.T) {
+	testlevel.Alone(t, "it needs punctual timers")
 	const budget = 3 * time.Second
 	never := func() {}
 	always := func(d time.Duration) func() { return func() { time.Sleep(d) } }
@@ -105,6 +107,7 @@ func TestSlowStoreEndsWithinTwiceTheBudget(t *testing.T) {
 
 // The budget that an inconclusive run names must suffice.
 func TestNamedBudgetSuffices(t *testing.T) {
+	testlevel.Alone(t, "it needs punctual timers")
 	synctest.Test(t, func(t *testing.T) {
 		h := slowMemory(func() {}, func() { time.Sleep(30 * time.Millisecond) })
 		short := testharness.Explore(t, h, scenarios.Budget(2*time.Second), idleMachine)

@@ -45,7 +45,8 @@ func exploreStarved(t *testing.T, isRight bool, options ...scenarios.Option) che
 }
 
 func TestStarvationHidesNoRace(t *testing.T) {
-	testlevel.Long(t, "it keeps all cores busy")
+	testlevel.Long(t, "it runs a whole test of a store")
+	testlevel.Alone(t, "it keeps all cores busy")
 	r := exploreStarved(t, false, scenarios.Complete(), scenarios.Only(scenarios.Handwritten), scenarios.Without(scenarios.Concurrent))
 	if r.Verdict != checker.Violated {
 		t.Errorf("want a violation, got %s, with the gaps %q", r.Verdict, r.Gaps)
@@ -53,7 +54,8 @@ func TestStarvationHidesNoRace(t *testing.T) {
 }
 
 func TestRightStoreIsCompleteAfterStarvation(t *testing.T) {
-	testlevel.Long(t, "it keeps all cores busy")
+	testlevel.Long(t, "it runs a whole test of a store")
+	testlevel.Alone(t, "it keeps all cores busy")
 	r := exploreStarved(t, true, scenarios.Complete())
 	if r.Verdict != checker.Pass || r.Completeness != checker.Complete {
 		t.Errorf("want a complete pass, got %s", r.Explain())
@@ -61,7 +63,8 @@ func TestRightStoreIsCompleteAfterStarvation(t *testing.T) {
 }
 
 func TestLastingStarvationIsDoubt(t *testing.T) {
-	testlevel.Long(t, "it keeps all cores busy")
+	testlevel.Long(t, "it runs a whole test of a store")
+	testlevel.Alone(t, "it keeps all cores busy")
 	r := exploreStarved(t, true, scenarios.Only(scenarios.Handwritten), scenarios.Without(scenarios.Concurrent))
 	if !strings.Contains(strings.Join(r.Doubts, "\n"), "too little CPU") {
 		t.Errorf("the doubts are %q, after %s", r.Doubts, r.Explain())

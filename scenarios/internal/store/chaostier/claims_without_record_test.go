@@ -14,7 +14,7 @@ import (
 
 // The slow call leaves the plan's time far behind the store's clock, so the next rounds take no real time.
 func TestSlowCallEndsNoClaimEarly(t *testing.T) {
-	testlevel.CI(t, "it waits in real time")
+	testlevel.Alone(t, "its leases end in real time")
 	h := scenarios.InMemory(func() scenarios.Store {
 		var mu sync.Mutex
 		var slow sync.Once
