@@ -21,7 +21,7 @@ func BenchmarkListings(b *testing.B) {
 		b.Fatal(err)
 	}
 	for _, p := range []program{
-		{name: "stores", listings: "dedup", files: []string{"ci/outside/testdata/userstore/*.go"}, wrong: "TestLock"},
+		{name: "stores", listings: "dedup", files: []string{storesOfManual}, wrong: "TestLock"},
 		{name: "handlers", listings: "orders"},
 		{name: "relay", module: "ci/outside/testdata/outbox"},
 	} {

@@ -17,6 +17,9 @@ type program struct {
 	commands []string // and these; the reports are in the folder runs
 }
 
+// storesOfManual matches the files of package dedup since 357ec4e1. It leaves out emails_test.go, which is of package orders.
+const storesOfManual = "ci/outside/testdata/userstore/[^e]*.go"
+
 // programs has a sample that meets each entry and each server of each release.
 func programs() []program {
 	const (
@@ -91,6 +94,21 @@ func programs() []program {
 		{release: "57d6024a", name: "template", files: template, plans: 100},
 		tutorial("57d6024a"),
 		serviceInPython("57d6024a", "scenarios/manual/process.md"),
+
+		// Its template and the tests in its four modules are those of 57d6024a. The sample has what it added.
+		{release: "357ec4e1", name: "readme", listings: "orders", plans: 8, sample: []string{"TestOrders"}, gate: true,
+			settings: []string{"runs=runs"}}, // the README keeps the folder in that variable
+		{release: "357ec4e1", name: "stores", listings: "dedup", files: []string{storesOfManual}, wrong: "TestLock", plans: 100, sample: []string{"TestLease"},
+			commands: []string{"go tool gate -forbid-skips -require TestLease runs"}},
+		{release: "357ec4e1", name: "guides", listings: "dedup", files: []string{storesOfManual}, wrong: "TestLock", plans: 4, sample: []string{"TestMiddleware"},
+			settings: []string{"EFFECTONCE_ONLY=handwritten"},
+			commands: []string{"go tool gate -forbid-risk CrashRepeatsEffect runs | grep 'accepts the risk CrashRepeatsEffect'"}},
+		{release: "357ec4e1", name: "libpq", files: []string{data + "libpq/*.go"}, plans: 4, sample: []string{},
+			settings: []string{"EFFECTONCE_ONLY=handwritten", "EFFECTONCE_COMPLETE=0"},
+			commands: []string{"go mod edit -require github.com/lib/pq@v1.10.9", "go test -count=1 -run '^Test(Right|Store)OnLibpq$' ."}},
+		{release: "357ec4e1", name: "backends", module: "ci/backends", plans: 100, sample: []string{"TestSQLiteHasOnlyFaultsOfFile"}},
+		tutorial("357ec4e1"),
+		serviceInPython("357ec4e1", "scenarios/manual/process.md"),
 	}
 }
 

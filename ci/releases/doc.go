@@ -13,5 +13,8 @@
 // The same holds for the folder 57d6024a, whose histories.txt and logs.txt have made-up inputs. Its folder skips is the part of
 // an EFFECTONCE_OUT below the import path, because the gate relates a skip file to the runs beside it.
 //
+// The folder 357ec4e1 has only what that release added, too. The runs file and busy are on SQLite, so busy is judged again but not
+// replayed. The line risk-accepted in logs.txt was added to the log of a real run. The release changed no table or Redis key.
+//
 // Never write these files anew. Add a folder for the next release instead.
 package releases

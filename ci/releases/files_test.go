@@ -119,6 +119,8 @@ func TestStoredFailuresFailAgain(t *testing.T) {
 		{"57d6024a/status", []string{"plan.txt"}, answersFirst, nil},
 		{"57d6024a/deadline", both, grantsAfterTimeout, lateWorker},
 		{"57d6024a/effect", []string{"plan.txt"}, completesTwice, lateWorker},
+		{"357ec4e1/job", both, prunesLiveClaims, lateWorker},
+		{"357ec4e1/busy", nil, nil, nil},
 	} {
 		t.Run(c.run, func(t *testing.T) {
 			then := decoded[checker.Report](t, c.run+"/report.json")
@@ -152,7 +154,7 @@ func verdictLine(r checker.Report) string {
 
 // The line before each log has the verdict and the invariants that its release found.
 func TestStoredLogsKeepTheirVerdicts(t *testing.T) {
-	for _, entry := range storedEntries(t, "logs.txt", "d8dfd00", "b2cd4b3", "fdc246f7", "57d6024a") {
+	for _, entry := range storedEntries(t, "logs.txt", "d8dfd00", "b2cd4b3", "fdc246f7", "57d6024a", "357ec4e1") {
 		then, text, _ := strings.Cut(entry+"\n", "\n")
 		log, err := model.ParseDeliveryLog(text)
 		must(t, err)
@@ -164,7 +166,7 @@ func TestStoredLogsKeepTheirVerdicts(t *testing.T) {
 
 // Each verdict depends on a word that its release added to the history.
 func TestStoredHistoriesKeepTheirVerdicts(t *testing.T) {
-	for _, entry := range storedEntries(t, "histories.txt", "b2cd4b3", "fdc246f7", "57d6024a") {
+	for _, entry := range storedEntries(t, "histories.txt", "b2cd4b3", "fdc246f7", "57d6024a", "357ec4e1") {
 		then, text, _ := strings.Cut(entry+"\n", "\n")
 		history, err := model.Parse(text)
 		must(t, err)
@@ -180,6 +182,7 @@ func TestStoredReportsKeepTheirCompleteness(t *testing.T) {
 		"b2cd4b3/complete", "b2cd4b3/partial", "b2cd4b3/process", "b2cd4b3/rare-fields",
 		"fdc246f7/accepted", "fdc246f7/claims", "fdc246f7/queue", "fdc246f7/withdrawn",
 		"57d6024a/partial", "57d6024a/skips/TestBoth/20261231-082229-mr3jixp3",
+		"357ec4e1/file", "357ec4e1/repeat",
 	} {
 		then := decoded[checker.Report](t, run+"/report.json")
 		now := then
@@ -255,6 +258,11 @@ func TestGateReadsStoredRuns(t *testing.T) {
 		"-baseline 57d6024a/partial -fail-if-worse 57d6024a/partial": "Nothing got worse",
 		"-policy 57d6024a/gate.policy 57d6024a/partial":              "1 report read; 1 pass. Exit code 0.",
 		"57d6024a": "5 reports read; 2 pass, 3 violated",
+
+		"-policy 357ec4e1/gate.policy 357ec4e1/file":           "1 report read; 1 pass. Exit code 0.",
+		"-policy 357ec4e1/gate.policy 357ec4e1/repeat":         "accepts the risk CrashRepeatsEffect, but",
+		"-baseline 357ec4e1/file -fail-if-worse 357ec4e1/file": "Nothing got worse",
+		"357ec4e1": "4 reports read; 2 pass, 2 violated",
 	} {
 		cmd := exec.CommandContext(t.Context(), gate, strings.Fields(args)...)
 		cmd.Dir = "testdata"

@@ -3,6 +3,7 @@ package releases_test
 import (
 	"context"
 	"errors"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"sync"
@@ -276,6 +277,39 @@ func completesTwice(t *testing.T) scenarios.Harness {
 					}
 					return c.ApplyTx(ctx, tx)
 				})
+			},
+		}
+	})
+}
+
+// prunesLiveClaims is a store whose records end only in its clean-up job. That job also removes claims whose lease still runs.
+func prunesLiveClaims(*testing.T) scenarios.Harness {
+	return scenarios.InMemory(func() scenarios.Store {
+		var mu sync.Mutex
+		leaseEnds, doneAt := map[string]time.Time{}, map[string]time.Time{}
+		return scenarios.ByKey{TTL: time.Hour, Lease: time.Minute,
+			Begin: func(_ context.Context, c scenarios.Call) (bool, error) {
+				mu.Lock()
+				defer mu.Unlock()
+				if _, isDone := doneAt[c.Key()]; isDone || c.Now().Before(leaseEnds[c.Key()]) {
+					return false, nil
+				}
+				leaseEnds[c.Key()] = c.Now().Add(c.Lease())
+				return true, nil
+			},
+			Complete: func(_ context.Context, c scenarios.Call) error {
+				mu.Lock()
+				defer mu.Unlock()
+				doneAt[c.Key()] = c.Now()
+				return nil
+			},
+			Prune: func(_ context.Context, before time.Time) (int, error) {
+				mu.Lock()
+				defer mu.Unlock()
+				all := len(doneAt)
+				maps.DeleteFunc(doneAt, func(_ string, at time.Time) bool { return at.Before(before) })
+				clear(leaseEnds)
+				return all - len(doneAt), nil
 			},
 		}
 	})
