@@ -110,7 +110,7 @@ func TestScriptRunsReadmeCommands(t *testing.T) {
 		t.Fatalf("the README has the commands %q, want the main command and that for all tests", commands)
 	}
 	for _, command := range commands {
-		if !strings.Contains(readText(t, ".ci/run"), " "+command[1]+"\n") {
+		if !strings.Contains(readText(t, ".ci/tests"), " "+command[1]+"\n") {
 			t.Errorf("%s: .ci/run does not run this command", command[1])
 		}
 	}

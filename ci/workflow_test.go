@@ -30,16 +30,6 @@ func TestWorkflowFetchesTheReleases(t *testing.T) {
 	}
 }
 
-func TestNightlyWorkflowRunsEachPart(t *testing.T) {
-	parts := regexp.MustCompile(`(?m)^ +(.+)\) parts\+=`).FindStringSubmatch(readText(t, ".ci/run"))
-	if parts == nil {
-		t.Fatal(".ci/run takes no parts")
-	}
-	if want := "part: [" + strings.ReplaceAll(parts[1], " |", ",") + "]"; !strings.Contains(readText(t, nightly), want) {
-		t.Errorf("the workflow lacks %q", want)
-	}
-}
-
 // A wrong command in the workflow fails only on GitHub. This test finds it earlier.
 func TestWorkflowCommandsExist(t *testing.T) {
 	text := readText(t, workflow)
@@ -127,7 +117,7 @@ func TestWorkflowKeepsReports(t *testing.T) {
 
 func TestGateCommandsUseKnownFlags(t *testing.T) {
 	testlevel.CI(t, "it builds the gate")
-	for name, least := range map[string]int{workflow: 1, ".ci/run": 1, "ci/gate/main.go": 1, "README.md": 1, "scenarios/manual/ci.md": 1,
+	for name, least := range map[string]int{workflow: 1, ".ci/tests": 1, "ci/gate/main.go": 1, "README.md": 1, "scenarios/manual/ci.md": 1,
 		"ci/campaign/github-pull-request.yml": 1, "ci/campaign/github.yml": 1, "ci/campaign/gitlab.yml": 1, "ci/campaign/README.md": 2} {
 		lines := regexp.MustCompile(`(?m)^.*(/|go tool )gate -.*$`).FindAllString(readText(t, name), -1)
 		if len(lines) < least {

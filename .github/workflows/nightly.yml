@@ -1,4 +1,5 @@
-# Runs all tests of this repository, also the slow ones. Each part has its own machine.
+# Runs the slow tests of this repository. Each part has its own machine. The parts with right and wrong programs run once more on a
+# fresh seed, where only an untrue verdict fails.
 name: nightly
 
 on:
@@ -10,13 +11,18 @@ permissions:
   contents: read
 
 jobs:
-  everything:
-    runs-on: ubuntu-latest
-    timeout-minutes: 190 # the script ends itself after 180
+  part:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60 # the script ends itself after 50
     strategy:
       fail-fast: false
       matrix:
-        part: [stores, consumers, users]
+        part: [stores, spellings, engine, servers, handlers, loops, processes, users, containers]
+        seed: [1, fresh]
+        exclude:
+          - { seed: fresh, part: servers }
+          - { seed: fresh, part: users }
+          - { seed: fresh, part: containers }
     steps:
       - uses: actions/checkout@v7
         with:
@@ -25,5 +31,5 @@ jobs:
         with:
           go-version-file: go.mod
       # As root, the script installs what is missing, builds the server image, and tests the servers' change of user.
-      - name: all checks
-        run: sudo -E env "PATH=$PATH" bash .ci/run -strict -long ${{ matrix.part }}
+      - name: checks
+        run: sudo -E env "PATH=$PATH" bash .ci/run -strict -long -seed=${{ matrix.seed }} ${{ matrix.part }}

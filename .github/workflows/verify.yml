@@ -11,7 +11,7 @@ permissions:
 
 jobs:
   verify:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 20
     env:
       EFFECTONCE_OUT: ${{ github.workspace }}/runs
@@ -38,7 +38,7 @@ jobs:
           if-no-files-found: warn
 
   containers:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 20
     env:
       EFFECTONCE_BACKEND: docker
@@ -56,8 +56,8 @@ jobs:
         run: go test ./scenarios -short -race -count=1 -run '^Test(Redis|Postgres)$'
 
   checks:
-    runs-on: ubuntu-latest
-    timeout-minutes: 60
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60 # the script ends itself after 50
     steps:
       - uses: actions/checkout@v7
         with:
