@@ -12,6 +12,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 )
@@ -89,6 +90,7 @@ func onFirstDuplicate(forgets bool, err error) func(adapters.Call) (bool, error)
 }
 
 func TestReadings(t *testing.T) {
+	testlevel.CI(t, "it runs tests of many stores")
 	tooShort := func(given time.Time) time.Time { return given.Add(time.Hour) }
 	byRealClock := func(time.Time) time.Time { return time.Now().Add(-day) }
 	errTimeout := errors.New("connect: the timeout has expired")

@@ -262,11 +262,20 @@ func rootOf(e ast.Expr) string {
 	}
 }
 
-// sources parses every Go file of the module.
+// sources returns every Go file of the module. The tests share them, so a test must not change one.
 func sources(t *testing.T) []source {
 	t.Helper()
-	var all []source
-	err := filepath.WalkDir(root, func(name string, d fs.DirEntry, err error) error {
+	all, err := parsedSources()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return all
+}
+
+var parsedSources = sync.OnceValues(parseSources)
+
+func parseSources() (all []source, err error) {
+	err = filepath.WalkDir(root, func(name string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
@@ -286,8 +295,5 @@ func sources(t *testing.T) []source {
 		all = append(all, source{filepath.ToSlash(relative), strings.HasSuffix(name, "_test.go"), syntax})
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return all
+	return all, err
 }

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -180,7 +181,7 @@ func importRules() []importRule {
 		{"scenarios/internal/fixture/composed/plainloop", nil}, // it checks the kit, so it must use no part of it
 		{"scenarios/internal/fixture/correct/...", own("model", "adapters")},
 		{"scenarios/internal/fixture/spellings", nil},
-		{"scenarios/internal/fixture/testharness", own("model", "checker", "scenarios/internal/engine/note", "adapters", "adapters/namespaces", "adapters/memory", "scenarios", "scenarios/internal/config", "adapters/broken")},
+		{"scenarios/internal/fixture/testharness", own("model", "checker", "ci/testlevel", "scenarios/internal/engine/note", "adapters", "adapters/namespaces", "adapters/memory", "scenarios", "scenarios/internal/config", "adapters/broken")},
 		{"scenarios/internal/fixture/testservers", append(own("model", "adapters/..."), pgx)},
 		{"scenarios/internal/fixture/examples", own("scenarios/internal/config")},
 		{"scenarios/internal/fixture/observed", nil},

@@ -65,6 +65,7 @@ func verdict(t *testing.T, h scenarios.Harness, options ...scenarios.Option) str
 
 // The loop commits each message, so every fault of the scenes has to happen, except a failed write: it makes none.
 func TestLoopThatEndsAtAnErrorPasses(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a loop")
 	t.Parallel()
 	r, err := testharness.Run(t, kafkatest.Loop(t, func(ctx context.Context, env kafkatest.Env) error {
 		return consume(ctx, env, func(err error) error { return err })

@@ -47,6 +47,9 @@ func TestHandlersOnMariaDB(t *testing.T) {
 		"record outside the transaction": {"LOST", func(db *sql.DB) func(*sql.Tx) execer { return func(*sql.Tx) execer { return db } }},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if c.want == "pass" {
+				testlevel.CI(t, "it runs a whole test of a handler")
+			}
 			h := mariadbtest.Handler(t, schema, func(db *sql.DB) scenarios.Handler {
 				return func(ctx context.Context, m scenarios.Message) error { return once(ctx, db, m, c.inserter(db)) }
 			})

@@ -93,6 +93,7 @@ func verdict(t *testing.T, h scenarios.Harness, options ...scenarios.Option) str
 
 // The default AckWait is 30 s. The test must not wait for it.
 func TestLoopThatNaksPasses(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a loop")
 	t.Parallel()
 	h := natstest.Loop(t, func(ctx context.Context, env natstest.Env) error {
 		if err := createStream(ctx, env); err != nil {

@@ -73,6 +73,7 @@ func TestRightLoops(t *testing.T) {
 		"Quorum":           {arguments: amqp.Table{"x-queue-type": "quorum", "x-delivery-limit": 2, "x-dead-letter-exchange": "dlx"}, more: deadLetters("#")},
 	} {
 		t.Run(name, func(t *testing.T) {
+			testlevel.CI(t, "it runs a whole test of a loop")
 			if name != "Requeues" {
 				testlevel.Long(t, "it waits for RabbitMQ in many scenes")
 			}

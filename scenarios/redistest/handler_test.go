@@ -8,6 +8,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/redistest"
@@ -68,6 +69,9 @@ func TestHandlersOnRedis(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if c.want == "pass" {
+				testlevel.CI(t, "it runs a whole test of a handler")
+			}
 			t.Parallel()
 			if got := testharness.HandlerVerdict(t, redistest.Handler(t, c.open)); got != c.want {
 				t.Errorf("%s, want %s", got, c.want)

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/output/report"
@@ -60,6 +61,7 @@ func TestWebhookOfPassWritesToRecorder(t *testing.T) {
 }
 
 func TestFullDiskOfMockHidesNoLoss(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a handler")
 	var seen sync.Map
 	marksFirst := scenarios.InProcess(func() scenarios.Handler {
 		return func(ctx context.Context, m scenarios.Message) error {

@@ -36,6 +36,9 @@ func (all cases) run(t *testing.T, quick ...string) {
 			if !slices.Contains(quick, name) {
 				testlevel.Long(t, "it plays many scenes on a broker and a database")
 			}
+			if strings.HasPrefix(c.want, "pass") {
+				testlevel.CI(t, "it runs a whole test of a relay")
+			}
 			t.Parallel()
 			var options []scenarios.Option
 			if strings.HasPrefix(c.want, "MISSING") || strings.HasPrefix(c.want, "LOST") || strings.HasPrefix(c.want, "STUCK") {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 )
 
@@ -85,6 +86,7 @@ func TestProcessOutsideGroupIsKilled(t *testing.T) {
 }
 
 func TestSurvivorIsReported(t *testing.T) {
+	testlevel.CI(t, "it waits for a process that never ends")
 	for script, survives := range map[string]bool{"setsid -f cat": false, "prlimit --locks=1: setsid -f cat": true} {
 		r, _, err := interference.Run(t.Context(), func(ctx context.Context) (checker.Report, error) {
 			p := &Process{witness: interference.Of(ctx), output: &tail{}}

@@ -22,6 +22,7 @@ func inProcesses(opts ...scenarios.Option) []scenarios.Option {
 
 func TestCorrectStoresPassWithWorkerProcesses(t *testing.T) {
 	testlevel.Long(t, "it runs many chaos plans, and waits for timeouts or restarts")
+	testlevel.Alone(t, "its leases end in real time")
 	for name, open := range map[string]func(testing.TB) scenarios.Harness{
 		"redis": servers.Redis, "postgres": servers.Postgres,
 		"consumer":               func(t testing.TB) scenarios.Harness { return postgresConsumer(t, broken.None) }, // it takes batches, and reads Env.Now

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters/redis"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
@@ -40,6 +41,7 @@ func openRedis(t *testing.T) (open func(ctx context.Context, namespace, addr str
 }
 
 func TestStoreThatMissesEnvAddrIsRefused(t *testing.T) {
+	testlevel.CI(t, "it waits for requests that never come")
 	open := openRedis(t)
 	shared := func(key func(scenarios.Env) string) openStore {
 		var mu sync.Mutex
