@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 )
 
@@ -125,7 +124,7 @@ func importRules() []importRule {
 		{"scenarios/internal/engine/instance", engine("callsite", "statement", "adapters", "chaos/proxy", "goexit", "timeout", "plan")},
 		{"scenarios/internal/engine/child", append(engine("instance", "interference", "activity", "secrets", "timeout"), "golang.org/x/sys/unix")},
 		{"scenarios/internal/engine/search", engine("note", "statement", "checker", "chaos/proxy", "plan", "instance")},
-		{"scenarios/internal/delivery/observe", engine("callsite", "statement", "adapters", "envelope", "scenarios/internal/database/ageing", "timeout", "plan", "instance")},
+		{"scenarios/internal/delivery/observe", engine("note", "checker", "callsite", "statement", "adapters", "envelope", "scenarios/internal/database/ageing", "timeout", "plan", "instance")},
 		{"scenarios/internal/output/keptplan", engine("checker/inputfile", "adapters/testrun", "secrets", "plan")},
 		{"scenarios/internal/store/target", engine("adapters", "plan")},
 		{"scenarios/internal/store/generate", append(engine("plan", "target"), "pgregory.net/rapid")},

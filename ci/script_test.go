@@ -12,8 +12,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-
-	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 // inScript runs commands with the functions and lists of .ci/tests, and returns what they print.
