@@ -28,6 +28,7 @@ type pairSearch struct {
 	pairs           []handwritten.Pair
 	repeats         int // see [search.Choices]
 	atOnce          int
+	skipsAtomic     bool // see [pairFaults]
 	lastNumber      atomic.Int64
 	mayWaitByDesign atomic.Bool // see leadInTime
 	pool            pool        // of the phase that runs
@@ -35,10 +36,7 @@ type pairSearch struct {
 
 	mu     sync.Mutex          // for the schedules of the pair search
 	hasGap map[model.Kind]bool // for each kind of call that the search has seen: it has sent more than one statement
-	// needsFaults says for each pair that a call has sent more than one statement. Otherwise the calls can only follow each other,
-	// and the fault sweep has tried their faults. The shortcut leaves out further pairs.
-	needsFaults []bool
-	shortcut    atomicShortcut
+	faults *pairFaults         // of the latest search
 }
 
 // searchesOnServer counts the search to the hand-written tier, because it is the same in every run. Each shard has a part of it.
@@ -63,18 +61,13 @@ func (s *pairSearch) searchPairs(ctx context.Context, until time.Time) error {
 	if err != nil {
 		return err
 	}
-	s.shortcut = atomicShortcut{isAllowed: s.Config.Shard.Of <= 1} // another shard may have the first pair
+	s.skipsAtomic = s.Config.Shard.Of <= 1 // another shard may have the first pair
 	err = s.searchWithRetries(ctx, handwritten.Pairs(s.Planner.Profile, commits), until)
 	if err != nil || !s.Config.Shard.IsFirst() {
 		return err
 	}
-	switch {
-	case s.total.soFar.Search.Completed == nil:
-	case s.shortcut.wasTaken:
-		s.total.soFar.Observed = append(s.total.soFar.Observed, atomicCallsOnce)
-	case slices.Contains(s.needsFaults, false):
-		s.total.soFar.Observed = append(s.total.soFar.Observed,
-			"pairs of calls with one request each have no faults in the search, because the fault sweep has them")
+	if s.total.soFar.Search.Completed != nil {
+		s.total.soFar.Observed = append(s.total.soFar.Observed, s.faults.leftOut()...)
 	}
 	return nil
 }
@@ -115,15 +108,15 @@ func (s *pairSearch) searchAll(ctx context.Context, pairs []handwritten.Pair, un
 			s.pairs = append(s.pairs, pair)
 		}
 	}
-	s.needsFaults = make([]bool, len(s.pairs))
+	s.faults = newPairFaults(len(s.pairs), s.skipsAtomic)
 	bounded := search.Search{Starts: len(s.pairs), Play: s.playSchedule, AtOnce: s.atOnce, Insists: s.Config.Complete, First: time.Until(until)}
 	s.timing().limitSearch(&bounded)
 	s.total.soFar.Search, err = bounded.Run(ctx)
 	s.total.soFar.Search.Starts = len(pairs)
-	if err != nil || !s.shortcut.hasFailed() {
+	if err != nil || !s.faults.missedRetry() {
 		return err
 	}
-	s.shortcut = atomicShortcut{}
+	s.skipsAtomic = false
 	return s.searchAll(ctx, pairs, until)
 }
 
@@ -201,13 +194,13 @@ func (s *pairSearch) choices(start int, x *run.Execution) search.Choices {
 	for i, call := range x.Calls() {
 		kind, hasGap := x.LatestCall(i+1).Kind, hasSeveralStatements(call)
 		s.hasGap[kind] = s.hasGap[kind] || hasGap // false is stored too, to note that the call was seen
-		if hasGap && !s.shortcut.skipsFaultsOf(call, s.pairs[start].IsRepeated[i]) {
-			s.needsFaults[start] = true
+		if hasGap {
+			s.faults.observe(start, kind, call, s.pairs[start].IsRepeated[i])
 		}
 	}
 	c := search.Choices{Calls: x.Calls(), Alike: s.pairs[start].Alike, Repeats: s.repeats}
 	switch {
-	case !s.needsFaults[start]:
+	case !s.faults.pairs[start].areNeeded:
 	case s.Planner.Profile.OnFile:
 		c.Faults = []plan.Fault{plan.ServerError, plan.Crash}
 	default:
