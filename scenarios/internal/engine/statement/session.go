@@ -49,9 +49,10 @@ func HasVisibleLock(text string) bool {
 	return containsAny(strings.ToLower(text), "_advisory_", "_lock(", "skip locked")
 }
 
-// TakesSessionLock reports whether a request on Postgres takes a lock that a rollback does not free.
-func TakesSessionLock(text string) bool {
-	return strings.Contains(strings.ToLower(text), "_advisory_lock")
+// OutlastsRollback reports whether a request on Postgres names a change that a rollback does not undo: it takes or frees a lock of its
+// session, or it sets a sequence.
+func OutlastsRollback(text string) bool {
+	return containsAny(strings.ToLower(text), "_advisory_lock", "_advisory_unlock", "setval(")
 }
 
 // IsSessionLock reports whether a statement only takes or frees a lock that ends with its connection.

@@ -3,6 +3,7 @@ package campaign
 import (
 	"slices"
 
+	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
@@ -11,12 +12,12 @@ import (
 
 // The search gives a pair of calls faults only where other plans lack them:
 //
-//   - A call with one statement needs none. A rival can only come before or after it, and the fault sweep has its faults.
+//   - Two calls with one statement each need none. They can only follow each other, and the fault sweep has their faults.
 //   - A call is atomic if it has one request, and Postgres runs all of its statements or none. A fault leaves no new state, but the
-//     sweep does not fail each statement. So the call gets its faults in the first pair of each state.
-//   - Any other call gets them in each pair.
+//     sweep does not fail each statement. So two atomic calls need no faults if earlier pairs of this state have both of them.
+//   - Each other pair needs them.
 //
-// An atomic call may retry or fall back after a fault, and a rival can overtake those requests. The first pair shows that, and the
+// An atomic call may retry or fall back after a fault, and a rival can overtake those requests. Its first pair shows that, and the
 // search then begins again without this shortcut.
 
 // pairFaults decides which pairs get faults. It learns that from the schedules without one, which run first.
@@ -27,33 +28,65 @@ type pairFaults struct {
 }
 
 type faultsOfPair struct {
-	areNeeded bool
-	atomic    []model.Kind // the calls that have their faults in an earlier pair
+	areNeeded          bool
+	hasSingleStatement bool
+	atomic             [2]model.Kind // for each worker: its call, if that is atomic and has its faults in an earlier pair
+}
+
+func (of *faultsOfPair) hasAtomic() bool { return of.atomic != [2]model.Kind{} }
+
+// parkedCall is a call of a pair between two moves.
+type parkedCall struct {
+	*instance.Call
+	kind       model.Kind
+	isRepeated bool // an earlier pair of this state has it, too
 }
 
 func newPairFaults(pairs int, skipsAtomic bool) *pairFaults {
 	return &pairFaults{skipsAtomic: skipsAtomic, pairs: make([]faultsOfPair, pairs), retries: map[model.Kind]bool{}}
 }
 
-// observe takes a parked call that has several statements so far. isRepeated says that an earlier pair of this state has it, too.
-func (f *pairFaults) observe(pair int, kind model.Kind, call *instance.Call, isRepeated bool) {
-	of, earlier := &f.pairs[pair], call.Trace()
-	if slices.ContainsFunc(earlier, func(s *instance.Stop) bool { return s.Fault != plan.NoFault && isAtomic(s) }) {
-		f.retries[kind] = true
+// observe never takes a need back, because schedules with a fault may already wait for their turn.
+func (f *pairFaults) observe(pair int, calls [2]parkedCall) {
+	of := &f.pairs[pair]
+	for i, call := range calls {
+		earlier, first := call.Trace(), firstRequestOf(call.Call)
+		switch {
+		case len(earlier) > 0 && call.Stop() != nil:
+			of.areNeeded = true
+			if slices.ContainsFunc(earlier, func(s *instance.Stop) bool { return s.Fault != plan.NoFault && isAtomic(s.Request) }) {
+				f.retries[call.kind] = true
+			}
+		case first == nil:
+		case len(first.Failable) <= 1:
+			of.hasSingleStatement = true
+		case f.skipsAtomic && call.isRepeated && isAtomic(first):
+			of.atomic[i] = call.kind
+		default:
+			of.areNeeded = true
+		}
 	}
-	hasOneAtomicRequest := len(earlier) == 0 && isAtomic(call.Stop())
-	switch {
-	case !f.skipsAtomic || !isRepeated || !hasOneAtomicRequest:
+	if of.hasSingleStatement && of.hasAtomic() { // no earlier pair may have shown what the single statement does after a fault
 		of.areNeeded = true
-	case !slices.Contains(of.atomic, kind):
-		of.atomic = append(of.atomic, kind)
 	}
 }
 
-// missedRetry reports whether a pair had no faults, although one of its calls goes on after a fault.
+// firstRequestOf is nil while the call only prepares its statements.
+func firstRequestOf(call *instance.Call) *proxy.Request {
+	if earlier := call.Trace(); len(earlier) > 0 {
+		return earlier[0].Request
+	}
+	stop := call.Stop()
+	if stop == nil || stop.Request == nil || stop.Request.Role == proxy.Prepare {
+		return nil
+	}
+	return stop.Request
+}
+
+// missedRetry reports whether a pair has no faults, although one of its calls goes on after a fault.
 func (f *pairFaults) missedRetry() bool {
 	return slices.ContainsFunc(f.pairs, func(of faultsOfPair) bool {
-		return !of.areNeeded && slices.ContainsFunc(of.atomic, func(kind model.Kind) bool { return f.retries[kind] })
+		return !of.areNeeded && (f.retries[of.atomic[0]] || f.retries[of.atomic[1]])
 	})
 }
 
@@ -66,7 +99,7 @@ const (
 func (f *pairFaults) leftOut() (lines []string) {
 	for _, of := range f.pairs {
 		line := singleStatements
-		if of.atomic != nil {
+		if of.hasAtomic() {
 			line = atomicCallsOnce
 		}
 		if !of.areNeeded && !slices.Contains(lines, line) {
@@ -76,10 +109,9 @@ func (f *pairFaults) leftOut() (lines []string) {
 	return lines
 }
 
-func isAtomic(stop *instance.Stop) bool {
-	if stop == nil || stop.Request == nil || !stop.Request.IsImplicitTransaction() {
+func isAtomic(r *proxy.Request) bool {
+	if !r.IsImplicitTransaction() {
 		return false
 	}
-	text := stop.Request.Text
-	return !statement.MayCommit(text) && !statement.MayRollBack(text) && !statement.TakesSessionLock(text)
+	return !statement.MayCommit(r.Text) && !statement.MayRollBack(r.Text) && !statement.OutlastsRollback(r.Text)
 }

@@ -27,6 +27,8 @@ var errNotOwner = errors.New("the claim is not current")
 type pipelineStore struct {
 	pool     *pgxpool.Pool
 	preamble []string
+	// releasesInOneStatement leaves out the preamble of Release.
+	releasesInOneStatement bool
 	// retryRelease is called after an error of Release; nil: Release returns that error.
 	retryRelease func(ctx context.Context, s pipelineStore, c scenarios.Call, token int64) error
 }
@@ -69,6 +71,9 @@ func (s pipelineStore) complete(ctx context.Context, c scenarios.Call, token int
 }
 
 func (s pipelineStore) release(ctx context.Context, c scenarios.Call, token int64) error {
+	if s.releasesInOneStatement {
+		s.preamble = nil
+	}
 	err := releaseAtomically(ctx, s, c, token)
 	if err == nil || errors.Is(err, errNotOwner) || s.retryRelease == nil {
 		return err
@@ -97,6 +102,20 @@ func readAndDecrement(ctx context.Context, s pipelineStore, c scenarios.Call, to
 	return err
 }
 
+// readAndDelete removes the claim of a successor that comes between its two requests.
+func readAndDelete(ctx context.Context, s pipelineStore, c scenarios.Call, token int64) error {
+	const read = `SELECT token FROM claims WHERE key = $1 AND token = $2 AND holders = 1`
+	err := s.pool.QueryRow(ctx, read, c.Key(), token).Scan(&token)
+	if errors.Is(err, pgx.ErrNoRows) {
+		return errNotOwner
+	}
+	if err != nil {
+		return err
+	}
+	_, err = s.send(ctx, `DELETE FROM claims WHERE key = $1 AND NOT is_done`, c.Key())
+	return err
+}
+
 func TestOnlyAtomicCallsSkipRepeatedFaults(t *testing.T) {
 	testlevel.Long(t, "it searches all races of several stores")
 	harmless := []string{`SELECT now()`}
@@ -110,6 +129,9 @@ func TestOnlyAtomicCallsSkipRepeatedFaults(t *testing.T) {
 		"a session lock":      {pipelineStore{preamble: []string{`SELECT pg_advisory_lock_shared(1)`}}, checker.Pass, false},
 		"a retry":             {pipelineStore{preamble: harmless, retryRelease: releaseAtomically}, checker.Pass, false},
 		"a race in the retry": {pipelineStore{preamble: harmless, retryRelease: readAndDecrement}, checker.Violated, false},
+		"a race in the retry of one statement": {
+			pipelineStore{preamble: harmless, releasesInOneStatement: true, retryRelease: readAndDelete}, checker.Violated, false,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := pgtest.Database[*pgxpool.Pool](t, claimsTable).Store(func(pool *pgxpool.Pool) scenarios.Store {

@@ -113,7 +113,7 @@ func (s *pairSearch) searchAll(ctx context.Context, pairs []handwritten.Pair, un
 	s.timing().limitSearch(&bounded)
 	s.total.soFar.Search, err = bounded.Run(ctx)
 	s.total.soFar.Search.Starts = len(pairs)
-	if err != nil || !s.faults.missedRetry() {
+	if !errors.Is(err, errMissedRetry) {
 		return err
 	}
 	s.skipsAtomic = false
@@ -147,14 +147,29 @@ func (s *pairSearch) playSchedule(ctx context.Context, schedule *search.Schedule
 	}
 	addsPrune := hasPrune(slices.Concat(pair.LeaseEnd, pair.Then, pair.After))
 	r, err := s.leadWith(ctx, pair.Before, playOptions{leader: leader, addsNoPrune: !addsPrune})
-	if err != nil || !s.outlastedRecord(r) {
+	if err != nil {
 		return err
+	}
+	if s.hasMissedRetry() {
+		return errMissedRetry
+	}
+	if !s.outlastedRecord(r) {
+		return nil
 	}
 	s.awaitProcessor(ctx)
 	if !schedule.PlayAgain() {
 		s.noteRaceNeverInTime(slowSchedules)
 	}
 	return nil
+}
+
+// errMissedRetry ends a search at once, so that little of it has to run again.
+var errMissedRetry = errors.New("campaign: an atomic call goes on after its fault")
+
+func (s *pairSearch) hasMissedRetry() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.faults.missedRetry()
 }
 
 // followSchedule makes the moves of a schedule, until it has none left or the run is over.
@@ -191,13 +206,13 @@ func (s *pairSearch) followSchedule(schedule *search.Schedule, pair handwritten.
 func (s *pairSearch) choices(start int, x *run.Execution) search.Choices {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	var calls [2]parkedCall
 	for i, call := range x.Calls() {
 		kind, hasGap := x.LatestCall(i+1).Kind, hasSeveralStatements(call)
 		s.hasGap[kind] = s.hasGap[kind] || hasGap // false is stored too, to note that the call was seen
-		if hasGap {
-			s.faults.observe(start, kind, call, s.pairs[start].IsRepeated[i])
-		}
+		calls[i] = parkedCall{Call: call, kind: kind, isRepeated: s.pairs[start].IsRepeated[i]}
 	}
+	s.faults.observe(start, calls)
 	c := search.Choices{Calls: x.Calls(), Alike: s.pairs[start].Alike, Repeats: s.repeats}
 	switch {
 	case !s.faults.pairs[start].areNeeded:
