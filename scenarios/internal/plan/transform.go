@@ -21,8 +21,13 @@ func With(p *Plan, steps []Step) *Plan {
 }
 
 // Join makes one plan of several that ran one after the other in one namespace. Between two plans it resets the clocks
-// and prunes, as the kit does.
+// and prunes.
 func Join(plans []*Plan) *Plan {
+	return JoinPruningBefore(plans, func(*Plan) bool { return true })
+}
+
+// JoinPruningBefore is [Join], but the DONE records stay unless the next plan needs a clean-up.
+func JoinPruningBefore(plans []*Plan, needsCleanUp func(next *Plan) bool) *Plan {
 	all := &Plan{Tier: Stepped}
 	for i, p := range plans {
 		keys := len(all.Keys)
@@ -36,8 +41,11 @@ func Join(plans []*Plan) *Plan {
 			}
 			all.Steps = append(all.Steps, s)
 		}
-		if i+1 < len(plans) {
-			all.Steps = append(all.Steps, p.resetClocks()...)
+		if i+1 == len(plans) {
+			break
+		}
+		all.Steps = append(all.Steps, p.resetClocks()...)
+		if needsCleanUp(plans[i+1]) {
 			all.Steps = append(all.Steps, Step{Worker: 1, Verb: model.Prune, By: FarFuture})
 		}
 	}

@@ -33,3 +33,11 @@ func (g *Campaign) Play(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan) (
 
 // AtomicCallsOnce is the line of a report whose search has taken that shortcut.
 const AtomicCallsOnce = atomicCallsOnce
+
+// Confirm returns the plan that a failure would be reported with; nil: the plan has passed.
+func (g *Campaign) Confirm(ctx context.Context, b *sandbox.Sandbox, played *diagnose.Played) *plan.Plan {
+	if failure := failureIn(g.confirm(ctx, b, played)); failure != nil {
+		return failure.Plan
+	}
+	return nil
+}

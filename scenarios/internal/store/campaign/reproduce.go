@@ -50,9 +50,10 @@ func (g *Campaign) confirm(ctx context.Context, b *sandbox.Sandbox, played *diag
 		return failedPlan{played}
 	}
 	// Earlier plans may have left state behind. To join them, the clock has to go back.
+	hadCleanUp := func(p *plan.Plan) bool { return !b.MaySkipCleanUp() || hasPrune(p.Steps) }
 	for n := 0; n < len(earlierPlans) && g.Target.Contract.Clock == model.CallerClock; {
 		n = min(max(1, 4*n), len(earlierPlans))
-		joined := plan.Join(append(slices.Clone(earlierPlans[len(earlierPlans)-n:]), played.Plan))
+		joined := plan.JoinPruningBefore(append(slices.Clone(earlierPlans[len(earlierPlans)-n:]), played.Plan), hadCleanUp)
 		if again := s.Fails(ctx, joined); again != nil {
 			return failedPlan{again}
 		}

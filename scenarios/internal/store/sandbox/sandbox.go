@@ -38,10 +38,14 @@ type Sandbox struct {
 // Discard makes the next plan run in a new namespace, because this one holds something that the plan must not meet.
 func (b *Sandbox) Discard() { b.namespace.discarded = true }
 
-// SkipCleanUp says that the next plan makes no Prune, so the DONE records of earlier plans may stay. They are pruned all the same if
-// an ageing would rewrite each of them, or if no Drop would ever remove them.
-func (b *Sandbox) SkipCleanUp() {
-	b.skipsCleanUp = !b.Target.Ages && !b.Target.Contract.SharedNamespace
+// SkipCleanUp says that the next plan makes no Prune, so the DONE records of earlier plans may stay.
+func (b *Sandbox) SkipCleanUp() { b.skipsCleanUp = b.MaySkipCleanUp() }
+
+// MaySkipCleanUp reports whether old DONE records matter only to a Prune. An ageing would rewrite each of them, a store with a TTL may
+// sweep them in any call, and no Drop removes them from a shared namespace.
+func (b *Sandbox) MaySkipCleanUp() bool {
+	c := &b.Target.Contract
+	return c.Retention == model.UntilPruned && !b.Target.Ages && !c.SharedNamespace
 }
 
 // Prepare makes the sandbox ready for a plan. It reuses the namespace if it can: it prunes what earlier plans left
