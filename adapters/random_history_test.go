@@ -190,7 +190,7 @@ func (j *judged) runAll(t *testing.T, histories int) {
 	for i := range histories {
 		j.message = fmt.Sprint("m-", i)
 		if err := j.run(60); err != nil {
-			t.Fatalf("history %d of seed %d: %v", i, seed, err)
+			t.Fatalf("untrue verdict: history %d of seed %d: %v", i, seed, err)
 		}
 	}
 }

@@ -89,18 +89,21 @@ func TestWorkflowsNameFixedImage(t *testing.T) {
 }
 
 func TestFreshSeedFailsOnlyForUntrueVerdict(t *testing.T) {
-	const assertion = "--- FAIL: TestHandlers (1.00s)\n    handlers_test.go:9: "
+	const begin, end = "--- FAIL: TestHandlers (1.00s)\n    handlers_test.go:9: ", "\nFAIL\nFAIL\thandlers\t1.0s\nFAIL\n"
 	for name, c := range map[string]struct {
 		seed, exitCode int
 		log, want      string
 	}{
-		"another sentence":      {7, 1, assertion + "want LOST", "tolerated"},
-		"on the fixed seed":     {1, 1, assertion + "want LOST", "fails"},
-		"an untrue verdict":     {7, 1, assertion + untrueMark(t) + "a wrong program", "fails"},
-		"a panic":               {7, 1, assertion + "want LOST\npanic: nil map", "fails"},
-		"a data race":           {7, 1, assertion + "\nWARNING: DATA RACE", "fails"},
-		"a build error":         {7, 1, "FAIL\thandlers [build failed]", "fails"},
-		"the end of the script": {7, 124, assertion + "want LOST", "fails"},
+		"another sentence":      {7, 1, begin + "want LOST" + end, "tolerated"},
+		"on the fixed seed":     {1, 1, begin + "want LOST" + end, "fails"},
+		"an untrue verdict":     {7, 1, begin + untrueMark(t) + "a wrong program" + end, "fails"},
+		"a red scenarios.Test":  {7, 1, begin + "DOUBLED\n        look at it:  file:///report.html" + end, "fails"},
+		"a false property":      {7, 1, begin + "[rapid] failed after 3 tests" + end, "fails"},
+		"a panic":               {7, 1, begin + "want LOST\npanic: nil map" + end, "fails"},
+		"a data race":           {7, 1, begin + "\nWARNING: DATA RACE" + end, "fails"},
+		"an early exit":         {7, 1, begin + "want LOST\nFAIL\thandlers\t1.0s\nFAIL\n", "fails"},
+		"a build error":         {7, 1, "FAIL\thandlers [build failed]\nFAIL\n", "fails"},
+		"the end of the script": {7, 124, begin + "want LOST" + end, "fails"},
 	} {
 		log := filepath.Join(t.TempDir(), "log")
 		if err := os.WriteFile(log, []byte(c.log), 0o644); err != nil {

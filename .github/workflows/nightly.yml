@@ -20,7 +20,6 @@ jobs:
         part: [stores, spellings, engine, servers, handlers, loops, processes, users, containers]
         seed: [1, fresh]
         exclude:
-          - { seed: fresh, part: servers }
           - { seed: fresh, part: users }
           - { seed: fresh, part: containers }
     steps:
