@@ -57,8 +57,8 @@
 // Statements are prepared. So the first use of a statement on a connection costs one more round trip, which parses it
 // and executes nothing. How to avoid that:
 //
-//   - A handle made by [Open] prepares its statements when it connects. It also looks at the socket to detect a dead
-//     connection, instead of pinging. So each call is exactly one round trip.
+//   - A handle made by [Open] prepares its statements when it connects, unless PrepareOnFirstUse is set. It also
+//     looks at the socket to detect a dead connection, instead of pinging. So each call is exactly one round trip.
 //   - Over a caller's pool, [Store.Warm] prepares the statements on the idle connections. On the others pgx's statement
 //     cache (QueryExecModeCacheStatement, its default) does it at the first call. The pool pings a connection that was
 //     idle for a second.

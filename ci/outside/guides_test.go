@@ -9,7 +9,7 @@ import (
 
 // The page says that its test needs the accepted risk.
 func TestMiddlewarePage(t *testing.T) {
-	testlevel.CI(t, "it compiles and runs listings in another module")
+	testlevel.Long(t, "it compiles and runs listings in another module")
 	files := shownFiles(t, manual+"middleware.md")
 	for _, name := range []string{"middleware.go", "responses.go"} {
 		files[name] = readFile(t, "testdata/userstore/"+name)

@@ -9,7 +9,7 @@ import (
 )
 
 func TestFolderOfTeamWithoutGo(t *testing.T) {
-	testlevel.CI(t, "it compiles and runs listings in another module")
+	testlevel.Long(t, "it compiles and runs listings in another module")
 	if exec.Command("/usr/bin/python3", "-c", "import flask, psycopg2").Run() != nil {
 		t.Skip("/usr/bin/python3 lacks flask or psycopg2; .ci/run installs them; then add -count=1")
 	}

@@ -127,7 +127,7 @@ func listingAfter(t *testing.T, page, words string) string {
 
 // One module has all stores and patterns, because it takes long to link a test.
 func TestStoresAndPatterns(t *testing.T) {
-	testlevel.CI(t, "it compiles and runs listings in another module")
+	testlevel.Long(t, "it compiles and runs listings in another module")
 	s := newReadmeModule(t, "dedup.go", "dedup_test.go", "memory.go", "memory_test.go", "clock_test.go", "postgres.go", "postgres_test.go",
 		"inbox.go", "inbox_test.go", "responses.go", "responses_test.go", "locks.go", "lease_test.go", "charge_test.go", "outbox_test.go")
 	s.useServersOfCaller()

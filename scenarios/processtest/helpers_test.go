@@ -27,7 +27,7 @@ func pair(t *testing.T, harness func(t *testing.T, bug string) scenarios.Harness
 		}
 	})
 	t.Run("right", func(t *testing.T) {
-		testlevel.CI(t, "it starts and kills real processes many times")
+		testlevel.Long(t, "it starts and kills real processes many times")
 		r, err := testharness.Run(t, harness(t, "BUG="))
 		t.Logf("%s %v %+v\n%s", r.Outcome(), r.Shortfalls, r.Search, strings.Join(append(r.Observed, r.Gaps...), "\n"))
 		if err != nil || r.Verdict != checker.Pass || len(r.Doubts) > 0 {

@@ -17,7 +17,7 @@ import (
 
 // keys are those of a test in one logical database.
 type keys struct {
-	Client *redis.Client // not embedded, because its methods would take seconds to compile for each type
+	Client    *redis.Client // not embedded, because its methods would take seconds to compile for each type
 	isGuarded bool
 	mark      string // see [redisserver.Borrowed]; empty: the database is not borrowed, or behind a guard
 

@@ -36,9 +36,6 @@ func (all cases) run(t *testing.T, quick ...string) {
 			if !slices.Contains(quick, name) {
 				testlevel.Long(t, "it plays many scenes on a broker and a database")
 			}
-			if strings.HasPrefix(c.want, "pass") {
-				testlevel.CI(t, "it runs a whole test of a relay")
-			}
 			t.Parallel()
 			var options []scenarios.Option
 			if strings.HasPrefix(c.want, "MISSING") || strings.HasPrefix(c.want, "LOST") || strings.HasPrefix(c.want, "STUCK") {
@@ -71,6 +68,7 @@ func TestWrongRelays(t *testing.T) {
 }
 
 func TestRightRelays(t *testing.T) {
+	testlevel.CI(t, "it runs whole tests of relays")
 	const all = "pass … in order per key … two writers committed out of order; a writer crashed right after its commit; the broker refused a publish;"
 	cases{
 		"KafkaPostgres":    {onKafka, outbox{}, all},
