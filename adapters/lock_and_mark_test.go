@@ -68,6 +68,7 @@ func (s *lockAndMark) complete(_ context.Context, c adapters.Call) error {
 // A store may put a claim off while a lock lasts. Each flaw here tries to hide behind that.
 func TestLockMayOutlastTheCompletion(t *testing.T) {
 	testlevel.Long(t, "it runs whole tests of many stores")
+	testlevel.Alone(t, "some of its leases end in real time")
 	for flaw, want := range map[string]model.InvariantID{
 		"":                               "",
 		"only the lock remembers":        model.RememberedInWindow,

@@ -72,6 +72,7 @@ func TestShortLeaseIsAwaitedAndLongTTLAged(t *testing.T) {
 }
 
 func TestCacheKeepsStoreInRealTime(t *testing.T) {
+	testlevel.Alone(t, "its leases end in real time")
 	testharness.WantRefused(t, setThenGet{lease: 30 * time.Second, cachesDone: true}.harness(t), "cannot age its data: a DONE record did not end")
 	r := testharness.WantNoViolation(t, setThenGet{lease: 250 * time.Millisecond, cachesDone: true}.harness(t), scenarios.Only(scenarios.Stepped), scenarios.Plans(10))
 	if r.Scope.TTLAbove == "" {

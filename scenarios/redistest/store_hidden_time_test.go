@@ -74,7 +74,7 @@ func TestBinaryDeadlineOfLongLeaseIsNoLateClaim(t *testing.T) {
 
 // Both stores keep a key for a week. The right one forgets it after a day, by a deadline that ageing cannot move.
 func TestBinaryDeadlineIsNoLateRecord(t *testing.T) {
-	testlevel.CI(t, "it runs tests of two stores")
+	testlevel.Alone(t, "its leases end in real time")
 	const window, kept = 24 * time.Hour, 7 * 24 * time.Hour
 	explore := func(mark func(ctx context.Context, r *redis.Client, key string) (bool, error)) checker.Report {
 		h := redistest.Database(t).Store(func(r *redis.Client) scenarios.Store {

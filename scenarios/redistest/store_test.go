@@ -46,13 +46,13 @@ func TestStoreOnRedis(t *testing.T) {
 }
 
 func TestRetriedClaimRefusesItsOwner(t *testing.T) {
-	t.Parallel()
+	testlevel.Alone(t, "its leases end in real time")
 	testharness.WantViolation(t, redistest.Database(t).Retries(3).Store(marks(1)), model.TypedAnswers)
 }
 
 // The server has fewer databases than the run has namespaces.
 func TestStoreOnExistingRedis(t *testing.T) {
-	testlevel.CI(t, "it runs a whole test of a store")
+	testlevel.Alone(t, "its leases end in real time")
 	if lend(t, "databases=4") {
 		testharness.WantNoViolation(t, redistest.Database(t).Store(marks(1)), scenarios.Only(scenarios.Stepped), scenarios.Plans(32))
 	}
@@ -108,8 +108,7 @@ func ignoringNil(err error) error {
 }
 
 func TestIndexThatIsNeverCleanedMakesPassPartial(t *testing.T) {
-	testlevel.CI(t, "it runs a whole test of a store")
-	t.Parallel()
+	testlevel.Alone(t, "its leases end in real time")
 	db := redistest.Database(t)
 	for cleans, want := range map[bool]string{false: `["done"]`, true: ""} {
 		r := testharness.WantNoViolation(t, db.Store(func(rdb *redis.Client) scenarios.Store {
