@@ -13,7 +13,6 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/effectonce/effectonce/adapters/backend/rabbitserver"
-	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
 var server = rabbitserver.Share()
@@ -63,7 +62,6 @@ func next(t *testing.T, ch *amqp.Channel, queue string) amqp.Delivery {
 }
 
 func TestOnlyOwnNamesAreTouched(t *testing.T) {
-	testlevel.CI(t, "it has to start RabbitMQ")
 	url, name := server.Need(t).DSN(), "effectonce-"+rand.Text()
 	direct := channelAt(t, url)
 	must(t, declare(direct, name, nil), direct.QueueBind(name, name, "amq.topic", false, nil), direct.Publish("", name, false, false, amqp.Publishing{}))
@@ -88,7 +86,6 @@ func TestOnlyOwnNamesAreTouched(t *testing.T) {
 }
 
 func TestNameWithoutRoomForPrefixIsRefused(t *testing.T) {
-	testlevel.CI(t, "it has to start RabbitMQ")
 	inSpace(t, func(c *Connection, ch *amqp.Channel) {
 		must(t, declare(ch, strings.Repeat("q", 217), nil))
 		_, err := c.space.Messages(t.Context())
