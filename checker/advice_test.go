@@ -65,10 +65,12 @@ func recordedLog(t *testing.T, name string) *model.DeliveryLog {
 	return l
 }
 
+func hasSpecialRemedy(r checker.Reason) bool { return !strings.HasPrefix(r.Advice, "In general, ") }
+
 func TestAdviceFitsItsLog(t *testing.T) {
 	for name, want := range recordedAdvice() {
 		r := checker.JudgeDeliveries(recordedLog(t, name))
-		if got := r.Reasons[0]; !strings.Contains(got.Shows, want[0]) || !strings.Contains(got.Advice, want[1]) || want[1] == "" && got.Advice != "" {
+		if got := r.Reasons[0]; !strings.Contains(got.Shows, want[0]) || !strings.Contains(got.Advice, want[1]) || want[1] == "" && hasSpecialRemedy(got) {
 			t.Errorf("%s: want %q\n%s", name, want, r.Explain())
 		}
 	}
@@ -87,7 +89,7 @@ func TestOlderLogGetsNoClaimAboutWrites(t *testing.T) {
 		l.Events[i].Transaction, l.Events[i].Writes = 0, ""
 	}
 	r := checker.JudgeDeliveries(l)
-	if text := r.Explain(); r.Reasons[0].Advice != "" || strings.Contains(text, "[kept") || !strings.Contains(text, "c2: INSERT") {
+	if text := r.Explain(); hasSpecialRemedy(r.Reasons[0]) || strings.Contains(text, "[kept") || !strings.Contains(text, "c2: INSERT") {
 		t.Error(text)
 	}
 }
@@ -146,7 +148,7 @@ func TestCommitBeforeWatchedWorkGetsItsRemedy(t *testing.T) {
 	const lacks = `m1 delivery=0 w0 result-short "orders"; ` + endsPassed
 	for events, hasRemedy := range map[string]bool{loopCommits + loopReads: true, loopReads + loopCommits: false} {
 		r := judgedLoop(t, loopPublished+events+lacks)
-		if got := r.Reasons[0].Advice != ""; got != hasRemedy {
+		if got := hasSpecialRemedy(r.Reasons[0]); got != hasRemedy {
 			t.Errorf("want a remedy: %t\n%s", hasRemedy, r.Explain())
 		}
 	}

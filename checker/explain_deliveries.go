@@ -54,7 +54,9 @@ func (r *Report) explainDeliveries() string {
 		if reason.Advice != "" {
 			fmt.Fprintf(&b, "  Fix: %s\n", strings.Join(wording.Wrap(reason.Advice, tell.AdviceWidth), "\n       "))
 		}
-		if reason.Source != "" {
+		if reason.SourceIsGeneral {
+			fmt.Fprintf(&b, "  Look at %s first; the bug may lie elsewhere\n", wording.Printable(reason.Source))
+		} else if reason.Source != "" {
 			fmt.Fprintf(&b, "  Look at %s\n", wording.Printable(reason.Source))
 		}
 		fmt.Fprintf(&b, "  (violated invariant: %s)\n", reason.Invariant)

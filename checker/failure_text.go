@@ -12,7 +12,12 @@ import (
 // Explain describes the result for the person who has to fix the store. For a violation it prints the invariant, the
 // message, a sentence, and the relevant operations with an arrow at the wrong one. Text from messages and stores is
 // escaped.
-func (r *Report) Explain() string { return r.explainFindings(r.explainVerdict()) }
+func (r *Report) Explain() string {
+	if r.Table != nil && r.Verdict != Pass {
+		return r.explainTable(r.explainVerdict())
+	}
+	return r.explainFindings(r.explainVerdict())
+}
 
 func (r *Report) explainVerdict() string {
 	switch r.Verdict {

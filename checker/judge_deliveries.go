@@ -96,7 +96,7 @@ func (r *Report) count(l *model.DeliveryLog, m *messagelog.Message) {
 	r.Counts.Operations += len(m.Deliveries)
 	r.Counts.Unavoidable += forgiven
 	switch {
-	case m.RepeatIsExcused || m.MayBeLost: // it proves nothing
+	case m.RepeatIsExcused, m.MayBeLost, m.MayBeStuck, m.AcceptedPairs != nil, isRefusedForKey(m): // it proves nothing
 	case !m.HadEffect() && (m.Kind == "" || m.Result != nil):
 		r.Effects.None++
 	case wrong == 0:
@@ -109,7 +109,7 @@ func (r *Report) count(l *model.DeliveryLog, m *messagelog.Message) {
 
 // violated returns the reason why the outcome of a message is wrong; nil: it is right.
 func violated(m *messagelog.Message, l *model.DeliveryLog) *finding {
-	return cmp.Or(atMostOneEffect(m, l), noLostEffect(m, l), everyCallReturns(m, l), everyMessageEnds(m, l))
+	return cmp.Or(atMostOneEffect(m, l), noLostEffect(m, l), everyCallReturns(m, l), everyMessageEnds(m, l), resultIsThatOfWork(m, l))
 }
 
 // finding is a violation whose text is not written yet. Writing it reads the whole log, so that happens only for the
@@ -124,9 +124,15 @@ type finding struct {
 
 func (f *finding) reason() Reason {
 	sentence, a := f.explain()
+	if f.of.HasUnusualKey {
+		a = advise.OnUnusualKey(a)
+	}
+	isBlamed := a.Line != ""
+	a = a.Complete(f.log, f.of, f.invariant)
 	return Reason{
 		Invariant: f.invariant, Statement: f.invariant.Statement(), MessageID: wording.MessageName(f.of.Number), Wrong: f.wrong,
 		Sentence: "When " + f.log.Scene + ", " + sentence + ".", Shows: a.Facts, Advice: a.Remedy, Source: a.Line,
+		SourceIsGeneral: a.Line != "" && !isBlamed,
 	}
 }
 
@@ -256,7 +262,7 @@ func everyCallReturns(m *messagelog.Message, l *model.DeliveryLog) *finding {
 
 func everyMessageEnds(m *messagelog.Message, l *model.DeliveryLog) *finding {
 	switch {
-	case !m.GivenUp:
+	case !m.GivenUp, m.MayBeStuck, isRefusedForKey(m):
 		return nil
 	case m.Half:
 		return violates(m, l, model.EveryMessageEnds, "STUCK",
@@ -270,6 +276,11 @@ func everyMessageEnds(m *messagelog.Message, l *model.DeliveryLog) *finding {
 	return suffers(m, l, model.EveryMessageEnds, "STUCK", func() (string, advise.Advice) {
 		return fmt.Sprintf("no worker has the message any more, but the handler still returns %q, and the effect never happened", wording.Short(m.LastError)), advise.OnRefusal(m, l)
 	})
+}
+
+// isRefusedForKey reports whether a wrapper has refused a key that it need not hold.
+func isRefusedForKey(m *messagelog.Message) bool {
+	return m.HasUnusualKey && m.GivenUp && !m.HadEffect()
 }
 
 // wrongDelivery returns the number of the delivery that shows the violation: it repeated the effect, or it was acknowledged

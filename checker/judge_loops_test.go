@@ -54,7 +54,7 @@ func TestLostMessageIsExplained(t *testing.T) {
 		{twoMessages + `m1 delivery=0 w0 committed-early 0/2; ` + secondIsOK + endsPassed, "the loop had committed past offset 2 before it was even published"},
 	} {
 		r := judgedLoop(t, c.events)
-		if len(r.Reasons) == 0 || r.Reasons[0].Wrong != "LOST" || r.Reasons[0].Sentence != "When it rained, "+c.want+"." || (r.Reasons[0].Advice == "") != strings.Contains(c.events, "end of the test") {
+		if len(r.Reasons) == 0 || r.Reasons[0].Wrong != "LOST" || r.Reasons[0].Sentence != "When it rained, "+c.want+"." || hasSpecialRemedy(r.Reasons[0]) == strings.Contains(c.events, "end of the test") {
 			t.Errorf("want %q:\n%s", c.want, r.Explain())
 		}
 	}

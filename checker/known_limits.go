@@ -89,7 +89,16 @@ func releasesWhatItCompletes(h *model.History) bool {
 }
 
 func lineToAccept(risk model.Risk) string {
-	return fmt.Sprintf(`scenarios.Accept(scenarios.%s, "why that is so")`, risk)
+	name := string(risk)
+	if harm, causes := risk.Cell(); harm != "" {
+		var arguments []string
+		for _, cause := range causes {
+			arguments = append(arguments, "scenarios."+string(cause))
+		}
+		harmName, _, _ := strings.Cut(name, "After")
+		name = fmt.Sprintf("%s.After(%s)", harmName, strings.Join(arguments, ", "))
+	}
+	return fmt.Sprintf(`scenarios.Accept(scenarios.%s, "why that is so")`, name)
 }
 
 func assuming(c model.Contract, risks ...model.Risk) model.Contract {

@@ -94,6 +94,9 @@ func leastWork(r *Report) [][]Shortfall {
 func (r *Report) Assess() {
 	r.Completeness = ""
 	r.Shortfalls = nil
+	if len(r.Doubts) > 0 {
+		r.Table = r.Table.InDoubt()
+	}
 	if r.Scope == nil || r.Verdict == Violated || r.Verdict == Undecided {
 		return
 	}

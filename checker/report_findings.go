@@ -29,7 +29,9 @@ type AcceptedRisk struct {
 	// Seen says what happened, or that nothing did. Steps show one such case.
 	Seen  string `json:"seen"`
 	Steps string `json:"steps,omitempty"`
-	_     struct{}
+	// Harm is that of this case. It is empty in the report of a store.
+	Harm model.Harm `json:"harm,omitempty"`
+	_    struct{}
 }
 
 func (a AcceptedRisk) String() string { return fmt.Sprintf("%s: %s (%q)", a.Risk, a.Seen, a.Reason) }

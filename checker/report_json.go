@@ -38,6 +38,8 @@ type Report struct {
 	// says what the rest of that run showed, and what it left out.
 	Findings      []Finding `json:"findings,omitempty"`
 	AfterFindings string    `json:"after_findings,omitempty"`
+	// Table says what became of the effect after each cause. Only the run of a handler, a loop or a relay has one.
+	Table Table `json:"table,omitempty"`
 	// Accepted lists the risks that the test accepts.
 	Accepted []AcceptedRisk `json:"accepted,omitempty"`
 	// Completeness and Shortfalls are what [Report.Assess] makes of Scope and of the counts below.
@@ -114,7 +116,7 @@ type Report struct {
 	History string `json:"history,omitempty"`
 	// Output is the end of what the real processes of the failing plan have printed.
 	Output string `json:"output,omitempty"`
-	// Also lists further situations in which a handler failed. They may have the same cause.
+	// Also lists further situations in which a handler failed. Only a report without a Table has it.
 	Also []string `json:"also,omitempty"`
 	// RunAgain is the shell command that runs the plan again.
 	RunAgain string `json:"run_again,omitempty"`
@@ -188,11 +190,13 @@ type Reason struct {
 	Statements []Statement `json:"statements,omitempty"`
 	// Shows states facts of a delivery log that point to the cause, and the limits of the verdict. It may be empty.
 	Shows string `json:"shows,omitempty"`
-	// Advice is a remedy. It is empty if the log leaves other causes open, and for stores.
+	// Advice is a remedy. It begins with "In general" if the log leaves the cause open. It is empty for stores.
 	Advice string `json:"advice,omitempty"`
 	// Source is the line of the user's code to look at first, such as "billing/charge.go:17". It has sent a statement that the
 	// verdict rests on. The path begins at the root of the repository. It may be empty.
 	Source string `json:"source,omitempty"`
+	// SourceIsGeneral says that the outcome was decided at that line, and that the bug may lie elsewhere.
+	SourceIsGeneral bool `json:"source_is_general,omitempty"`
 
 	// Deprecated: Use WrongOperation.
 	Guilty int `json:"-"`

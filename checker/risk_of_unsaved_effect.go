@@ -12,9 +12,11 @@ import (
 
 // This file says which repeats [model.CrashRepeatsEffect] excuses.
 
-// isOfMiddleware reports whether the kit offers that risk. Other handlers can usually have an inbox.
-func isOfMiddleware(l *model.DeliveryLog) bool {
-	return slices.ContainsFunc(l.Events, func(e model.DeliveryEvent) bool { return e.Status > 0 })
+// mayLackInbox reports whether the kit offers that risk: the code is a middleware or a wrapper around work in a transaction.
+// Other handlers can usually have an inbox.
+func mayLackInbox(l *model.DeliveryLog) bool {
+	wrapsTransaction := l.Has(model.WrapperReturned) && l.Has(model.CommittedEffect)
+	return wrapsTransaction || slices.ContainsFunc(l.Events, func(e model.DeliveryEvent) bool { return e.Status > 0 })
 }
 
 // risksOfUnsavedEffects returns the accepted risks that excuse all repeats of a message, or nil.

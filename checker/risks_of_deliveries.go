@@ -33,7 +33,15 @@ func newRiskJudge(l *model.DeliveryLog, messages []*messagelog.Message, risks []
 }
 
 // excuse returns the risks that together excuse a finding, or nil. It marks the message, which then passes that guarantee.
+// A named risk is narrower than a cell, so it comes first.
 func (j *riskJudge) excuse(f *finding) []model.Risk {
+	if needed := j.excuseByNamedRisks(f); needed != nil {
+		return needed
+	}
+	return j.excuseByCells(f)
+}
+
+func (j *riskJudge) excuseByNamedRisks(f *finding) []model.Risk {
 	m := f.of
 	isOpenRepeat := f.invariant == model.AtMostOneEffect && !m.RepeatIsExcused
 	isOpenLoss := f.wrong == "LOST" && !m.MayBeLost && !m.Aside
@@ -126,7 +134,10 @@ func (r *Report) noteAccepted(risk model.Risk, f *finding) {
 		return
 	}
 	seen := "a job can be lost after its queue has removed it"
+	cellHarm, _ := risk.Cell()
 	switch {
+	case cellHarm != "":
+		seen = "a plan has needed it"
 	case risk == model.CrashRepeatsEffect:
 		seen = "an effect repeats if its worker does not get to save the record"
 	case risk == model.LateWorker && slices.Contains(messagelog.AcceptedIn(f.log), model.CrashRepeatsEffect):
@@ -136,7 +147,7 @@ func (r *Report) noteAccepted(risk model.Risk, f *finding) {
 	}
 	reason := f.reason()
 	steps := fmt.Sprintf("%s: %s\n\n%s", reason.Wrong, wording.Printable(reason.Sentence), tell.DrawStory(f.log, reason.toTell()))
-	r.Accepted = append(r.Accepted, AcceptedRisk{Acceptance: model.Acceptance{Risk: risk}, Seen: seen, Steps: steps})
+	r.Accepted = append(r.Accepted, AcceptedRisk{Acceptance: model.Acceptance{Risk: risk}, Seen: seen, Harm: f.harm(), Steps: steps})
 }
 
 // KnownRisk looks for a risk with which a violated delivery log passes, and returns the finding that offers it. The risk is empty if
@@ -150,14 +161,14 @@ func KnownRisk(l *model.DeliveryLog) (Finding, model.Risk) {
 	if !slices.Contains(accepted, model.LateWorker) && explains(model.LateWorker) {
 		return Finding{
 			Needs: "This needs a worker that goes on after its lease has ended.",
-			Fix:   "Let each write after the claim check that the claim is still yours. If your workers always stop in time, accept the risk:",
+			Fix:   "Let each write after the claim check that the claim is still yours. If your workers always stop in time, accept the risk.",
 			Lines: []string{lineToAccept(model.LateWorker)},
 		}, model.LateWorker
 	}
-	if isOfMiddleware(l) && !slices.Contains(accepted, model.CrashRepeatsEffect) && explains(model.CrashRepeatsEffect, model.LateWorker) {
+	if mayLackInbox(l) && !slices.Contains(accepted, model.CrashRepeatsEffect) && explains(model.CrashRepeatsEffect, model.LateWorker) {
 		found := Finding{
 			Needs: "This needs a worker that fails or stalls before it has saved its record.",
-			Fix:   "Store the key with the effect, under a unique index, or send it to the provider. If you can live with that repeat, accept the risk:",
+			Fix:   "Store the key with the effect, under a unique index, or send it to the provider. If you can live with that repeat, accept the risk.",
 			Lines: []string{lineToAccept(model.CrashRepeatsEffect)},
 		}
 		if !explains(model.CrashRepeatsEffect) {
@@ -170,7 +181,7 @@ func KnownRisk(l *model.DeliveryLog) (Finding, model.Risk) {
 		if !slices.Contains(accepted, risk) && explains(risk) {
 			return Finding{
 				Needs: "This needs a crash or a fault after the queue has removed the job.",
-				Fix:   "Use a queue that keeps a job until it is done, or sweep for work that was never done. If a job may be lost then, accept the risk:",
+				Fix:   "Use a queue that keeps a job until it is done, or sweep for work that was never done. If a job may be lost then, accept the risk.",
 				Lines: []string{lineToAccept(risk)},
 			}, risk
 		}

@@ -10,6 +10,11 @@ const (
 	SharesMemory DeliveryStep = "shares-memory"  // all workers run in one process, so what a panic leaves in memory outlives its worker
 	InLoop       DeliveryStep = "in-loop"        // each worker is a consume loop with a broker to itself; a delivery may hold several tries
 
+	// SurvivesPanics says that a panic in the effect does not end the worker.
+	SurvivesPanics DeliveryStep = "survives-panics"
+	// WorkRefused follows a fault at the request that writes the effect.
+	WorkRefused DeliveryStep = "work-refused"
+
 	// StatusWritten says that a webhook wrote its HTTP status, which Detail has. The log has it only if a request followed.
 	StatusWritten DeliveryStep = "status-written"
 )
@@ -60,6 +65,7 @@ func laterSteps() []DeliveryStep {
 		Statement, WaitsForLock, TimePasses, WindowOver, RenewsClaims, SharesMemory, InLoop, StatusWritten, JobBegins, JobOverdue, OfKind,
 		ServerError, Retried, NetworkBroken, EffectPanics, ServerCrashed, ServerLostData, ServerDataUnseen,
 		EffectExpected, KeyedEffect, KeyMissing, EffectReplayed, CallRefused, ResultMatches, ResultShort, ResultHalf, ResultBeyond,
+		SurvivesPanics, WorkRefused, WrapperReturned, UnusualKey,
 	}
 }
 

@@ -25,7 +25,7 @@ func limitSteps() []DeliveryStep {
 // kit waited longer.
 func (l *DeliveryLog) CanProve(id InvariantID) bool {
 	switch id {
-	case AtMostOneEffect, KeyOrderKept, NoPhantomEvent, EventIDKept:
+	case AtMostOneEffect, KeyOrderKept, NoPhantomEvent, EventIDKept, DoneStaysDone:
 		return true
 	case NoLostEffect:
 		// Without an acknowledgement, a lost message looks like one that still waits.

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Risk is a real harm in a situation that a team may rule out, or live with. The list is closed, because a wide excuse would hide
-// bugs.
+// Risk is a real harm in a situation that a team may rule out, or live with. It is one of the constants, [QueueLosesJob], or a cell
+// from [Harm.After]. Each is narrow, because a wide excuse would hide bugs.
 type Risk string
 
 // The risks.
@@ -31,7 +31,7 @@ const (
 )
 
 // Risks lists all risks of stores. A handler or a loop can accept [LateWorker] and [QueueLosesJob], and a handler also
-// [CrashRepeatsEffect].
+// [CrashRepeatsEffect] and cells.
 func Risks() []Risk { return []Risk{LateWorker, ReleaseAfterComplete, CrashBlocksMessage} }
 
 // Acceptance says why a team accepts a risk.

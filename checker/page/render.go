@@ -56,7 +56,7 @@ func HTML(r *checker.Report) ([]byte, error) {
 		v.Why = append(v.Why, sentence{Parts: []part{{Text: unreadable.Error()}}})
 	}
 	if v.Violated {
-		v.Text, v.Sections = r.Explain(), slices.Concat(statementTables(r), furtherFindings(r), acceptedRisks(r))
+		v.Text, v.Sections = r.Explain(), slices.Concat(harmByCause(r), statementTables(r), furtherFindings(r), acceptedRisks(r))
 		if r.Reading != "" {
 			v.Text += "\n" + r.Reading + "\n"
 		}
@@ -64,7 +64,7 @@ func HTML(r *checker.Report) ([]byte, error) {
 			v.Text += "\nrun again: " + r.RunAgain + "\n"
 		}
 	} else {
-		v.Sections = slices.Concat(furtherFindings(r), acceptedRisks(r), summary(r))
+		v.Sections = slices.Concat(harmByCause(r), furtherFindings(r), acceptedRisks(r), summary(r))
 	}
 	if t != nil {
 		data, err := json.Marshal(t) // escapes <, > and &, so that no text can end the element

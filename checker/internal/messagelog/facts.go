@@ -15,6 +15,7 @@ type Facts struct {
 	SeveralWorkers bool
 	FirstOutage    time.Duration   // never if there was none
 	Returns        []time.Duration // when a loop returned, in order
+	Pauses         []time.Duration // when each pause ended
 
 	Log *model.DeliveryLog
 	// Steps is nil until the first advice needs it.
@@ -47,6 +48,8 @@ func (f *Facts) note(e *model.DeliveryEvent) {
 	switch e.What {
 	case model.NetworkBroken, model.ServerCrashed:
 		f.FirstOutage = min(f.FirstOutage, e.At)
+	case model.TimePasses:
+		f.Pauses = append(f.Pauses, e.At)
 	case model.LoopReturned:
 		f.Returns = append(f.Returns, e.At)
 	}

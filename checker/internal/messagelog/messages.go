@@ -24,6 +24,8 @@ type Delivery struct {
 	CutOff       time.Duration // when it lost its server, and so maybe its claim; never if it did not
 	Events       []model.DeliveryEvent
 
+	mayHaveDeadConnection bool // see [deadConnections]
+
 	shared               *workerFaults
 	sharedFrom, sharedTo int // the part of shared.broken during which it was open
 }
@@ -93,7 +95,11 @@ type Message struct {
 	HasJob     bool
 	Facts      *Facts
 
-	RepeatIsExcused, MayBeLost bool // an accepted risk has excused its repeat, or its loss
+	HasUnusualKey bool // see [model.UnusualKey]
+
+	RepeatIsExcused, MayBeLost bool     // an accepted risk has excused its repeat, or its loss
+	MayBeStuck                 bool     // an accepted cell has excused that it never ends
+	AcceptedPairs              []Repeat // of effects; an accepted cell has excused each
 
 	// While the log is read:
 	latest      *Delivery // the latest delivery that is not a job
@@ -130,6 +136,7 @@ func Read(l *model.DeliveryLog) []*Message {
 		written:      map[effectID]Effect{},
 		lacksKey:     map[effectID]bool{},
 		disconnected: map[int]bool{},
+		dead:         deadConnections{mayHave: map[int]bool{}},
 	}
 	for line, e := range l.Events {
 		r.read(&e, line)
@@ -153,6 +160,7 @@ type logReader struct {
 	lacksKey   map[effectID]bool
 	// disconnected has the workers whose network broke. That ends their connections, which only a later delivery may notice.
 	disconnected map[int]bool
+	dead         deadConnections
 }
 
 // effectID is a named effect of one delivery.
@@ -163,6 +171,7 @@ type effectID struct {
 
 // read applies one event. The event's message may keep the pointer.
 func (r *logReader) read(e *model.DeliveryEvent, line int) {
+	r.dead.note(e)
 	switch e.What {
 	case model.CallRefused:
 		return // nothing was done
@@ -190,6 +199,7 @@ func (r *logReader) read(e *model.DeliveryEvent, line int) {
 		r.deliveries++
 		d := m.begin(e, r.deliveries)
 		r.shared.begin(d, m.Number)
+		d.mayHaveDeadConnection = r.dead.mayBeIn(e.Worker)
 		if !r.isLoop && r.disconnected[e.Worker] {
 			m.Disturbed = true
 		}
@@ -220,8 +230,11 @@ func (r *logReader) noteInDelivery(m *Message, d *Delivery, e *model.DeliveryEve
 	}
 	id := effectID{e.Message, e.Delivery, e.Detail}
 	switch e.What {
-	case model.Acknowledged, model.HandlerError:
-		m.finish(d, e.At, e.What == model.Acknowledged)
+	case model.Acknowledged:
+		m.finish(d, e.At, true)
+		r.dead.noteAcknowledged(d)
+	case model.HandlerError:
+		m.finish(d, e.At, false)
 	case model.KeyMissing:
 		r.lacksKey[id] = true
 	case model.EffectApplied, model.KeyedEffect:
@@ -288,6 +301,8 @@ func (m *Message) note(e *model.DeliveryEvent) {
 		m.Overdue = e.Detail
 	case model.InLoop:
 		m.InLoop = true
+	case model.UnusualKey:
+		m.HasUnusualKey = true
 	case model.ResultHalf:
 		m.Half = true
 	case model.WindowOver:

@@ -20,25 +20,53 @@ func (r Repeat) IsInTransaction() bool { return r.First.Transaction || r.Second.
 // IsPreventableByKey reports whether the provider honours idempotency keys. The same key would have prevented the repeat.
 func (r Repeat) IsPreventableByKey() bool { return r.First.Keyed || r.Second.Keyed || r.First.LacksKey }
 
-// Repeats returns the repeated effects that the handler could have prevented, and counts the others.
+// Repeats returns the repeated effects that the handler could have prevented, and counts the others. It leaves out the pairs
+// that the test accepts.
 func (m *Message) Repeats(lease time.Duration) (wrong []Repeat, unavoidable int) {
 	byName := map[string][]Effect{}
 	for _, second := range m.Effects {
 		earlier := byName[second.Name]
 		byName[second.Name] = append(earlier, second)
-		known := slices.IndexFunc(earlier, func(first Effect) bool { return !m.isUnavoidable(first, second, lease) })
+		known := slices.IndexFunc(earlier, func(first Effect) bool { return m.isWrong(Repeat{first, second}, lease) })
+		isAccepted := slices.ContainsFunc(m.AcceptedPairs, func(r Repeat) bool { return r.Second == second })
 		if known >= 0 {
 			wrong = append(wrong, Repeat{earlier[known], second})
-		} else if len(earlier) > 0 {
+		} else if len(earlier) > 0 && !isAccepted {
 			unavoidable++
 		}
 	}
 	return wrong, unavoidable
 }
 
+// WrongPairs returns each pair of effects that has no excuse. [Message.Repeats] has only the first pair of each repeat.
+func (m *Message) WrongPairs(lease time.Duration) (wrong []Repeat) {
+	for k, second := range m.Effects {
+		for _, first := range m.Effects[:k] {
+			if first.Name == second.Name && m.isWrong(Repeat{first, second}, lease) {
+				wrong = append(wrong, Repeat{first, second})
+			}
+		}
+	}
+	return wrong
+}
+
+func (m *Message) isWrong(r Repeat, lease time.Duration) bool {
+	return !m.isUnavoidable(r.First, r.Second, lease) && !slices.Contains(m.AcceptedPairs, r)
+}
+
 // isUnavoidable reports whether a correct handler may make the second effect after the first.
 func (m *Message) isUnavoidable(first, second Effect, lease time.Duration) bool {
-	r := Repeat{first, second}
+	return m.isUnavoidableIf(m.Deliveries[second.Of].afterAck, Repeat{first, second}, lease)
+}
+
+// IsWrongOnlyAfterAck reports whether a repeat would be unavoidable if no delivery had acknowledged the message before it.
+func (m *Message) IsWrongOnlyAfterAck(r Repeat, lease time.Duration) bool {
+	const afterAck = false
+	return m.isUnavoidableIf(afterAck, r, lease)
+}
+
+func (m *Message) isUnavoidableIf(afterAck bool, r Repeat, lease time.Duration) bool {
+	first, second := r.First, r.Second
 	a, b := m.Deliveries[first.Of], m.Deliveries[second.Of]
 	switch {
 	case a != b && max(second.At, b.Begun) >= m.Forgotten:
@@ -48,7 +76,7 @@ func (m *Message) isUnavoidable(first, second Effect, lease time.Duration) bool 
 	case a.IsJob || b.IsJob: // one worker may run a job several times, and its lease is not the handler's
 		secondWasCutOff := b.Begun < first.At && b.CutOff <= second.At
 		return a.brokenBetween(first.At, second.At) || a.CutOff <= second.At || secondWasCutOff
-	case b.afterAck:
+	case afterAck:
 		return false
 	case a == b && (m.IsOfHandler() || a.RepeatsNoStatement(first.At, second.At)):
 		return a.missedResponse(first.At, second.At)

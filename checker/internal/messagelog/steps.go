@@ -83,6 +83,11 @@ func (e *Step) FoundNothing() bool {
 	return isOneOf(reply, "nil", "0") || e.IsAborted() || changesNothing.MatchString(reply)
 }
 
+// HasFailed reports whether the server has answered one of the request's statements with an error.
+func (e *Step) HasFailed() bool {
+	return strings.HasPrefix(e.Reply(), "error ") || strings.Contains(e.Reply(), ", error ")
+}
+
 // IsNoOpWrite reports whether a request is an SQL write that has changed no row.
 func (e *Step) IsNoOpWrite() bool {
 	return e.IsRequest() && e.Table() != "" && e.FoundNothing()
@@ -132,9 +137,11 @@ func (e *Step) QuotedRequest() string {
 
 // ControlsTransaction reports whether a request only begins or ends a transaction.
 func (e *Step) ControlsTransaction() bool {
-	return isOneOf(e.Verb(), "BEGIN", "START", "COMMIT", "ROLLBACK", "MULTI", "EXEC") &&
-		!strings.Contains(strings.TrimSuffix(e.Request(), ";"), ";")
+	return isOneOf(e.Verb(), "BEGIN", "START", "COMMIT", "ROLLBACK", "MULTI", "EXEC") && e.IsSingle()
 }
+
+// IsSingle reports whether a request has one statement or command.
+func (e *Step) IsSingle() bool { return !strings.Contains(strings.TrimSuffix(e.Request(), ";"), ";") }
 
 // Touches reports whether a request names the table or a key of a write.
 func (e *Step) Touches(write Step) bool {
@@ -178,8 +185,9 @@ func RedisCommand(command string) (verb string, words []string) {
 }
 
 var (
-	writesRows     = regexp.MustCompile(`(?i)(?:^|[;()])\s*(?:INSERT|UPDATE|DELETE|REPLACE|MERGE|COPY)\s+(?:(?:IGNORE|INTO|FROM|ONLY)\s+)*([^\s(;]+)`)
-	changesNothing = regexp.MustCompile(`^((INSERT 0|UPDATE|DELETE|MERGE) 0$|OK, 0 rows|0 rows|1 row: (false|0)$|error |no reply)`)
+	writesRows          = regexp.MustCompile(`(?i)(?:^|[;()])\s*(?:INSERT|UPDATE|DELETE|REPLACE|MERGE|COPY)\s+(?:(?:IGNORE|INTO|FROM|ONLY)\s+)*([^\s(;]+)`)
+	selectsFromFunction = regexp.MustCompile(`(?i)\bFROM\s+[\w."]+\s*\(`)
+	changesNothing      = regexp.MustCompile(`^((INSERT 0|UPDATE|DELETE|MERGE) 0$|OK, 0 rows|0 rows|1 row: (false|0)$|error |no reply)`)
 )
 
 // requestAndReply splits the detail of a statement.

@@ -67,7 +67,14 @@ func fitsCheck(e *model.DeliveryEvent) bool {
 	case model.OfKind, model.Acknowledged, model.Statement, model.ResultMatches, model.StatusWritten:
 		return true
 	}
+	if isResultOfWork(e) {
+		return true
+	}
 	return e.What == model.Delivered && e.Detail == model.AsCheck
+}
+
+func isResultOfWork(e *model.DeliveryEvent) bool {
+	return e.What == model.WrapperReturned && strings.HasPrefix(e.Detail, model.ResultOfDelivery)
 }
 
 // dropRepeatedFaults tells a worker's fault once. The log has it for the worker's delivery, and for each of its jobs.
@@ -167,6 +174,8 @@ func tell(e *model.DeliveryEvent, words map[model.DeliveryStep]string) string {
 	switch {
 	case e.What == model.Statement:
 		return wording.Printable(e.Detail)
+	case isResultOfWork(e):
+		return ""
 	case text == "" || e.Detail == "" || e.What == model.Published:
 	case e.What == model.OffsetCommitted && strings.HasSuffix(text, "acknowledged"):
 		text = strings.TrimSuffix(text, "acknowledged") + "ended by " + wording.Short(wording.Escaped(e.Detail))
@@ -202,20 +211,21 @@ func wordsOf(l *model.DeliveryLog) map[model.DeliveryStep]string {
 		model.DeliveryIsStuck: "does not return",
 		model.GivenUp:         "<- the kit delivers it no more",
 
-		model.JobBegins:      "in the background, a job for the message",
-		model.WaitsForLock:   "waits for a lock",
-		model.TimePasses:     "time passes",
-		model.StatusWritten:  "writes the status",
-		model.WindowOver:     "the dedup window is over",
-		model.ServerError:    "the server fails the request",
-		model.Retried:        "the request was sent again, and got a reply",
-		model.NetworkBroken:  "its network breaks",
-		model.EffectPanics:   "the effect panics",
-		model.ServerCrashed:  "THE SERVER CRASHES",
-		model.ServerLostData: "the server has lost data",
-		model.KeyedEffect:    "THE EFFECT HAPPENS under a new key",
-		model.CallRefused:    "the provider refuses a call that seems to be its own",
-		model.EffectReplayed: "the provider knows the key",
+		model.JobBegins:       "in the background, a job for the message",
+		model.WaitsForLock:    "waits for a lock",
+		model.TimePasses:      "time passes",
+		model.StatusWritten:   "writes the status",
+		model.WrapperReturned: "its result",
+		model.WindowOver:      "the dedup window is over",
+		model.ServerError:     "the server fails the request",
+		model.Retried:         "the request was sent again, and got a reply",
+		model.NetworkBroken:   "its network breaks",
+		model.EffectPanics:    "the effect panics",
+		model.ServerCrashed:   "THE SERVER CRASHES",
+		model.ServerLostData:  "the server has lost data",
+		model.KeyedEffect:     "THE EFFECT HAPPENS under a new key",
+		model.CallRefused:     "the provider refuses a call that seems to be its own",
+		model.EffectReplayed:  "the provider knows the key",
 	}
 	maps.Copy(words, loopWords(l))
 	if l.Has(model.InLoop) {

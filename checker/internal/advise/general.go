@@ -1,0 +1,89 @@
+package advise
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/effectonce/effectonce/checker/internal/messagelog"
+	"github.com/effectonce/effectonce/checker/internal/tell"
+	"github.com/effectonce/effectonce/model"
+)
+
+// This file has the advice for a finding that no special rule explains. It follows from the finding's cell alone.
+
+// Complete fills in the remedy and the line that the special rules have left empty.
+func (a Advice) Complete(l *model.DeliveryLog, m *messagelog.Message, violated model.InvariantID) Advice {
+	if a.Remedy == "" {
+		a.Remedy = "In general, " + generalRemedy(l, violated) // so that the reader does not take it for a diagnosis
+	}
+	if a.Line == "" {
+		a.Line = decidingLine(l, m, violated)
+	}
+	return a
+}
+
+func generalRemedy(l *model.DeliveryLog, violated model.InvariantID) string {
+	causes := messagelog.CausesIn(l)
+	switch {
+	case violated == model.KeyOrderKept:
+		return "finish each message of a key before you begin the next one, also after an error."
+	case violated == model.EveryCallReturns:
+		return "pass the context to everything that waits."
+	case l.OfRelay():
+		return "publish only committed rows, mark a row only after the broker has confirmed it, and try again after each error."
+	case violated == model.AtMostOneEffect:
+		return remedyOfRepeat(causes)
+	case violated == model.NoLostEffect && l.OfLoop():
+		return "commit or acknowledge a message only after its effect, and try it again after each error."
+	case violated == model.NoLostEffect:
+		return remedyOfLoss(causes)
+	case causes.Include(model.CrashedWorker):
+		return "give each claim a lease, after which another worker takes the message over."
+	}
+	return "release the claim after each failure, and give it a lease in case that fails, too. Acknowledge a message that is done."
+}
+
+func remedyOfRepeat(causes messagelog.Causes) string {
+	switch {
+	case causes.Include(model.ExpiredLease):
+		return "let each write after the claim check that the claim is still yours."
+	case causes.Include(model.Race):
+		return "check and claim the message in one atomic step, such as an INSERT under a unique index or SET NX."
+	case causes.Include(model.StoreError):
+		return "return an error if the store cannot say whether the message is new, and save the record in one transaction with the effect."
+	case causes.Include(model.Shutdown):
+		return "save the record in one transaction with the effect, or else with context.WithoutCancel."
+	case len(causes) > 0:
+		return "save the record in one transaction with the effect, or give the effect an idempotency key."
+	}
+	return "record each message under its own id, and keep that record for as long as the message can come again."
+}
+
+func remedyOfLoss(causes messagelog.Causes) string {
+	switch {
+	case slices.Equal(causes, messagelog.Causes{model.Race}):
+		return "change shared data in one statement or under a lock, and acknowledge a duplicate only when the work is done."
+	case len(causes) > 0:
+		return "mark and acknowledge a message only after its effect, and return each error."
+	}
+	return "acknowledge a message only after its effect, and skip it only if its whole id is marked as done."
+}
+
+// decidingLine returns the line of the step on which the verdict rests. For a repeat, that is the check before the last effect.
+// Otherwise it is the message's last step, after which the code acknowledged or refused it.
+func decidingLine(l *model.DeliveryLog, m *messagelog.Message, violated model.InvariantID) string {
+	steps := slices.DeleteFunc(tell.Events(l), func(e messagelog.Step) bool { return e.Source == "" || e.ControlsTransaction() })
+	own := slices.DeleteFunc(slices.Clone(steps), func(e messagelog.Step) bool { return e.Message != m.Number || e.IsCheck })
+	wrong, _ := m.Repeats(l.Lease)
+	if violated != model.AtMostOneEffect || len(wrong) == 0 {
+		return cmp.Or(last(own).Source, last(steps).Source)
+	}
+	again := slices.DeleteFunc(slices.Clone(own), func(e messagelog.Step) bool { return e.Delivery != wrong[0].Second.Of })
+	return cmp.Or(first(again).Source, last(own).Source)
+}
+
+// OnUnusualKey replaces the remedy for a message whose key some stores confuse with another one.
+func OnUnusualKey(a Advice) Advice {
+	return a.So("Store each key byte for byte, in a column with a binary collation, or refuse it with an error before the work. " +
+		"If your callers never send such keys, state their format with scenarios.IDs.")
+}

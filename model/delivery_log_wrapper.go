@@ -1,0 +1,13 @@
+package model
+
+// The steps that only the log of a wrapper has.
+const (
+	// WrapperReturned comes before the acknowledgement of its delivery. Its Detail is [ResultOfDelivery] and a number, or says
+	// what else the wrapper has returned.
+	WrapperReturned DeliveryStep = "result-returned"
+	// UnusualKey says that some stores confuse the message's key with another one. The wrapper may refuse such a key.
+	UnusualKey DeliveryStep = "unusual-key"
+)
+
+// ResultOfDelivery begins the detail of a result that the work of the same message has made.
+const ResultOfDelivery = "that of delivery "
