@@ -16,6 +16,27 @@ const (
 	CrashRepeatsEffect   = model.CrashRepeatsEffect   // a handler fails between its effect and its record
 )
 
+// The harms of the table with which a test ends. The method After makes a cell of it, which the test of a handler can [Accept]:
+//
+//	scenarios.Accept(scenarios.Doubled.After(scenarios.StoreError), "we fail open")
+//
+// [model.Harm.After] says exactly what a cell excuses.
+const (
+	Doubled = model.Doubled
+	Lost    = model.Lost
+	Stuck   = model.Stuck
+)
+
+// The causes of a cell. A race counts only together with another cause.
+const (
+	FailedWork    = model.FailedWork
+	Shutdown      = model.Shutdown
+	CrashedWorker = model.CrashedWorker
+	StoreError    = model.StoreError
+	ExpiredLease  = model.ExpiredLease
+	Race          = model.Race
+)
+
 // QueueLosesJob is the risk of a queue in Redis that removes a job before it is done, as RQ, Celery and Sidekiq do. keys are those of the
 // queue, and a star stands for any text. [model.QueueLosesJob] says exactly what it excuses.
 //

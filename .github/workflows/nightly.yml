@@ -17,7 +17,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [stores, spellings, engine, servers, handlers, loops, processes, users, containers]
+        part: [stores, spellings, engine, servers, handlers, wrappers, loops, processes, users, containers]
         seed: [1, fresh]
         exclude:
           - { seed: fresh, part: users }

@@ -31,8 +31,8 @@ func TestPassNamesTheFaultsOfItsScenes(t *testing.T) {
 		}
 	})
 	for scenes, want := range map[string]string{
-		".":          "survived: duplicates, races, crashes, shutdowns, stalls, failed effects, lost requests, lost replies, server errors, outages",
-		"^the reply": "survived: lost replies\n",
+		".":          "   lost requests, lost replies, server errors, outages",
+		"^the reply": "a worker crashes              not tried   its scenes did not run\n  the store fails               partial ",
 	} {
 		r, err := scenarios.Explore(t.Context(), h, testharness.OnlyScenes(scenes))
 		if summary := report.Summary(&r); err != nil || !strings.Contains(summary, want) {

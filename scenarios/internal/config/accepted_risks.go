@@ -17,11 +17,14 @@ func (c *Config) checkAccepted(entry plan.Tier) error {
 	for i, a := range c.Accepted {
 		_, keys := a.Risk.Split()
 		isQueueRisk := a.Risk == model.QueueLosesJob(keys...)
-		isHandlerRisk := a.Risk == model.CrashRepeatsEffect && entry == plan.Handler
+		harm, causes := a.Risk.Cell()
+		isHandlerRisk := (a.Risk == model.CrashRepeatsEffect || harm != "") && entry == plan.Handler
 		switch {
 		case a.Risk != model.LateWorker && !isQueueRisk && !isHandlerRisk:
-			return fmt.Errorf("%s cannot accept the risk %.80q; its risks are LateWorker and QueueLosesJob, and for a handler CrashRepeatsEffect",
-				entryNames(entry), a.Risk)
+			return fmt.Errorf("%s cannot accept the risk %.80q; its risks are LateWorker and QueueLosesJob, and for a handler CrashRepeatsEffect and cells "+
+				"such as Lost.After(CrashedWorker)", entryNames(entry), a.Risk)
+		case harm != "" && (len(causes) == 0 || causes[0] == model.Race):
+			return fmt.Errorf("the risk %s needs a fault among its causes, because duplicates and races are what the code is for", a.Risk)
 		case isQueueRisk && (keys == nil || slices.ContainsFunc(keys, namesNoKey)):
 			return fmt.Errorf(`the risk %s needs the keys of the queue, such as "rq:queue:default" or "rq:*"`, a.Risk)
 		case isQueueRisk && c.DeferredWork == 0:
@@ -38,6 +41,16 @@ func (c *Config) checkAccepted(entry plan.Tier) error {
 // AllowsSurplus reports whether watched data may show an effect twice.
 func (c *Config) AllowsSurplus() bool {
 	return c.MayRepeat || model.Contract{Accepted: c.Accepted}.Accepts(model.CrashRepeatsEffect)
+}
+
+// AcceptedCell returns an accepted cell with this harm, if there is one.
+func (c *Config) AcceptedCell(harm model.Harm) model.Risk {
+	for _, a := range c.Accepted {
+		if accepted, _ := a.Risk.Cell(); accepted == harm {
+			return a.Risk
+		}
+	}
+	return ""
 }
 
 // namesNoKey reports whether a pattern is empty or has only wildcards. A pattern for all keys would excuse a fault at any request.

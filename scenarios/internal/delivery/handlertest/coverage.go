@@ -35,6 +35,7 @@ func (s *suite) noteFault(f plan.Fault, fired, retried bool) {
 func (s *suite) Describe(r *checker.Report) {
 	s.keepEarlyEvidence(r)
 	s.describeHandler()
+	s.describeWrapper()
 	s.NotCheckedIf(len(s.Config.Events) > 0, "events about two things at once, and outages and panics at each request; a test without Events has them")
 	s.jobs.Describe()
 }

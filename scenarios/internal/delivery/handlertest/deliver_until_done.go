@@ -210,6 +210,9 @@ func (x *execution) nextWorker(key int, first bool) int {
 // redeliveryPauses returns the pauses between the deliveries of a message that the handler refuses.
 func (x *execution) redeliveryPauses() []time.Duration {
 	s := x.suite
+	if x.hasUnusualKeys { // the wrapper may refuse them for good, and nothing has failed that a pause could mend
+		return nil
+	}
 	wait := s.pastLease()
 	if x.Plan.IsUndisturbed() { // no worker had a claim
 		wait = min(wait, config.HandlerLease)

@@ -28,6 +28,7 @@ type delivery struct {
 	consumer          *consumer
 	batch             batch
 	hasReturned       atomic.Bool
+	isOfWrapper       atomic.Bool
 	gaveUp            bool          // the kit has ended its context, because it took too long
 	arrivals          sync.Map      // see [delivery.keepsSending]
 	effectStopsPassed atomic.Int64  // how many stops before and after effects it has passed
@@ -86,6 +87,7 @@ func (x *execution) deliver(ctx context.Context, steps []plan.Step, why string) 
 	begun := make(chan struct{})
 	defer close(begun)
 	ctx = context.WithValue(ctx, batchKey{}, &d.batch)
+	ctx = context.WithValue(ctx, deliveryKey{}, d)
 	d.Call = x.Group.Go(ctx, c.Instance, script, func(ctx context.Context, _ *instance.Call) error {
 		<-begun // d.Call is set, and the plan knows the delivery
 		return x.suite.program.deliver(ctx, d, messages[0])

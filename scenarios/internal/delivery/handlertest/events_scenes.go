@@ -55,7 +55,8 @@ func (s *eventWorkload) reordered() (scenes []playscenes.Scene) {
 		scenes = append(scenes, newScene("the events came in the order "+strings.Join(kinds, ", "), inOrder(order...)))
 	}
 	for last := 1; last <= len(s.Config.Events); last++ {
-		scenes = append(scenes, newScene(s.kind(last)+" came twice", afterEvents(s.firstKeys(last), "w2 deliver k#", last)))
+		scenes = append(scenes, newScene(s.kind(last)+" came twice", afterEvents(s.firstKeys(last), "w2 deliver k#", last)).
+			Tagged(playscenes.Duplicates))
 		for k := 1; k < last; k++ {
 			scenes = append(scenes, newScene(fmt.Sprintf("%s came again after %s", s.kind(k), s.kind(last)), afterEvents(s.firstKeys(last), "w2 deliver k#", k)))
 		}

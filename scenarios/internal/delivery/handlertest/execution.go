@@ -29,6 +29,7 @@ type execution struct {
 	usedConsumers  []*consumer              // every consumer of the plan, including the crashed ones
 	deliveryCounts []int                    // deliveries so far, by message
 
+	hasUnusualKeys       bool          // see [model.UnusualKey]
 	hasStuckDelivery     bool          // a delivery has not returned, even after its context ended
 	hasSkippedStep       bool          // a step could not be taken
 	omittedPause         string        // describes a pause that the kit left out; empty: there is none
@@ -48,7 +49,10 @@ type execution struct {
 
 func (s *suite) newExecution(p *plan.Plan, l *rig.Lane, m mode) *execution {
 	messages := s.Sender.New(len(p.Keys))
+	patterns := s.idPatterns(p)
+	messages.UseIDs(patterns)
 	x := &execution{
+		hasUnusualKeys: patterns != nil,
 		Run:            s.NewRun(p, l),
 		suite:          s,
 		mode:           m,

@@ -42,6 +42,8 @@ type profile struct {
 	changes          int           // how often the watched data changes from the acknowledgement on
 	prepared         []int         // numbers of messages for which the oracle is ready
 
+	wrapperTraits
+
 	seenEarly checker.Report // has the steps of clean deliveries that went wrong
 }
 
@@ -93,6 +95,7 @@ func (s messageWorkload) learn(ctx context.Context) error {
 			d.mu.Lock()
 			defer d.mu.Unlock()
 			s.clean.takesBatches = d.hasReturned.Load() && d.batch.taken
+			s.clean.isWrapper = d.isOfWrapper.Load()
 			s.clean.effectStops = d.effects
 			s.clean.sendsHTTP = d.calledProvider
 			return nil
@@ -110,6 +113,9 @@ func (s messageWorkload) learn(ctx context.Context) error {
 	markOccasional(s.clean.requests, traces[0], traces[1])
 	s.clean.needsWarmUp = len(traces[0]) != len(traces[2]) && !s.isSerial()
 	if err := s.findEffectRequest(ctx); err != nil {
+		return err
+	}
+	if err := s.learnResults(ctx); err != nil {
 		return err
 	}
 	if err := s.watchDuplicate(ctx); err != nil {
@@ -181,6 +187,9 @@ func (s *suite) warmUp(ctx context.Context, c *consumer) *delivery {
 	return x.lastDelivery()
 }
 
+// tablesOfKit are the names under which a statement mentions the table of announced effects.
+var tablesOfKit = []string{"effectonce", "effectonce_effects"}
+
 // findEffectRequest finds the request of an effect that has no points of its own. It takes a delivery step by step until the effect
 // shows. The last write to a watched table is the effect then, or else the last write of all.
 func (s *suite) findEffectRequest(ctx context.Context) error {
@@ -211,7 +220,7 @@ func (s *suite) findEffectRequest(ctx context.Context) error {
 		return err
 	})
 	if !s.Watches() {
-		tables = []string{"effectonce", "effectonce_effects"}
+		tables = tablesOfKit
 	}
 	watched := slices.DeleteFunc(slices.Clone(writes), func(text string) bool {
 		return !slices.ContainsFunc(tables, func(table string) bool { return statement.Mentions(text, table) })

@@ -8,6 +8,7 @@ import (
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -91,6 +92,9 @@ func (x *execution) logDelivery(d *delivery, p part, why string) {
 	for _, fact := range x.suite.program.facts() {
 		x.log(d, p, fact, "")
 	}
+	if x.hasUnusualKeys {
+		x.log(d, p, model.UnusualKey, "")
+	}
 	if x.suite.Config.MayRepeat {
 		x.log(d, p, model.MayRepeat, "")
 	}
@@ -130,7 +134,21 @@ func (d *delivery) logStop(e instance.Event) {
 	}
 	for _, p := range parts {
 		d.execution.logSeen(d, p, e)
+		if d.breaksEffectRequest(e) {
+			d.execution.logSeen(d, p, instance.Event{At: e.At, What: model.WorkRefused})
+		}
 	}
+}
+
+// breaksEffectRequest reports whether an event is a fault at the request that writes a watched effect, or that of ApplyTx.
+func (d *delivery) breaksEffectRequest(e instance.Event) bool {
+	faults := []model.DeliveryStep{model.ServerError, model.LostRequest, model.LostReply, model.LostLastReply, model.NetworkBroken}
+	if !slices.Contains(faults, e.What) || e.Stop == nil || e.Stop.Request == nil {
+		return false
+	}
+	x, text := d.execution, e.Stop.Request.Text
+	writesKitsTable := slices.ContainsFunc(tablesOfKit, func(table string) bool { return statement.Mentions(text, table) })
+	return writesKitsTable || x.withoutIDs(text) == x.suite.clean.effectRequest
 }
 
 // isLastRequest reports whether the server has done all that the delivery would ask of it.

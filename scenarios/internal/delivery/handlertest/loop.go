@@ -83,6 +83,7 @@ func RunLoop(ctx context.Context, h *adapters.Harness, c *config.Config, l *Loop
 		return !explainsShortfall && !slices.Contains(r.Doubts, n.Text)
 	})
 	added.Withdrawn, added.Accepted = r.Withdrawn, r.Accepted
+	added.Table = r.Table
 	added.Counts.Plans, added.Counts.Distinct = 0, 0
 	if kind, why := whyNotSearched(ctx, &r, err); why != "" {
 		if c.Plan != "" {

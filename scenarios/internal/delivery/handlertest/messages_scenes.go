@@ -24,7 +24,7 @@ func (s messageWorkload) scenes() sceneSet {
 		}
 	}
 	return sceneSet{
-		repeats:       s.repeated(),
+		repeats:       append(s.repeated(), s.similarKeys()...),
 		earlyJobs:     s.earlyJobs(),
 		faults:        append(exact, racy...),
 		serverCrashes: s.serverCrashes(),
@@ -91,6 +91,8 @@ func (s messageWorkload) atEffects() []playscenes.Scene {
 			Tagged(playscenes.FailedEffects).Showing(fails(0).Times(6)...),
 		newScene("a worker crashed while another one received the message", stalls+"; w2 deliver k1; w1 crash").
 			Tagged(playscenes.Crashes).Showing(s.rivals(), playscenes.In(1, model.WorkerCrashed)),
+		newScene("the effect failed after another worker had received the message", stalls+"; w2 deliver k1; w1 continue fault=effect-request-lost").
+			Showing(s.rivals(), fails(1)),
 		newScene("a worker crashed right after it had acknowledged the message", "w1 deliver k1 fault=crash point=after-complete").
 			Tagged(playscenes.Crashes).
 			Showing(playscenes.In(1, model.Acknowledged), playscenes.In(1, model.WorkerCrashed)))
@@ -224,7 +226,7 @@ func (s messageWorkload) atRequests() []playscenes.Scene {
 	}}.Over(stops)
 	if len(scenes) > 0 {
 		scenes = append(scenes, newScene("the message came twice, the second time during an outage", "w1 deliver k1; w2 deliver k1 fault=outage request=1").
-			Tagged(playscenes.Duplicates).Showing(playscenes.In(2, model.NetworkBroken)))
+			Tagged(playscenes.Outages).Showing(playscenes.In(2, model.NetworkBroken)))
 	}
 	return scenes
 }

@@ -95,6 +95,9 @@ func (x *execution) finish(ctx context.Context, title string) (*model.DeliveryLo
 	if s.Upstream == "" && !s.Config.RecoversPanics && x.happened(0, model.EffectPanics) {
 		x.logForAll(model.SharesMemory, "")
 	}
+	if s.Config.RecoversPanics && x.happened(0, model.EffectPanics) {
+		x.logForAll(model.SurvivesPanics, "")
+	}
 	if x.happened(0, model.WindowOver) {
 		x.logForAll(model.ResultsShared, "")
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/jobs"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
@@ -85,6 +86,7 @@ func (sub subject) newSuite() *suite {
 			affordablePause: longestWait,
 		},
 	}
+	s.TestsHandler = sub.loop == nil && sub.found != nil
 	s.PlansAtOnce = consumersAtOnce / 2
 	if sub.insteadOfPlans != nil {
 		s.InsteadOfPlans = func(series *playscenes.Series) (checker.Report, error) { return sub.insteadOfPlans(s, series) }
@@ -124,6 +126,10 @@ func (s *suite) setUpFirstLane(ctx context.Context) error {
 	}
 	if s.Config.Expected != nil && !s.Watches() {
 		return s.Errorf("the option Expect needs a watch; see Database.Watch")
+	}
+	if cell := s.Config.AcceptedCell(model.Doubled); cell != "" && s.Watches() {
+		return s.Errorf("a test with watches cannot accept %s, because watched data does not show which delivery has repeated the effect. "+
+			"Announce the effect with m.Apply or m.ApplyTx instead, or accept CrashRepeatsEffect", cell)
 	}
 	s.backends.postponesReuse = s.startsSlowly()
 	return nil

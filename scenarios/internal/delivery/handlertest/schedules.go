@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
@@ -178,6 +179,9 @@ func (s *scheduler) follow(ctx context.Context, x *execution, schedule *search.S
 		choices.Reducer = x.reducerFor(racers)
 	}
 	effectIsDueAtAck := s.traits.onlyRacersWrite && s.input.eachHasEffect && !r.isResentEvent
+	if slices.ContainsFunc(s.Config.Accepted, excusesLossAfterCrash) { // the crash that shows an early ack would only excuse it
+		effectIsDueAtAck = false
+	}
 	acks := 0
 	for {
 		x.jobs.GoFirst(ctx)
@@ -207,6 +211,10 @@ func (s *scheduler) follow(ctx context.Context, x *execution, schedule *search.S
 			}
 		}
 	}
+}
+
+func excusesLossAfterCrash(a model.Acceptance) bool {
+	return a.Risk == model.Lost.After(model.CrashedWorker) || a.Risk == model.Lost.After(model.CrashedWorker, model.Race)
 }
 
 // reducerFor returns what lets the search skip equivalent schedules. It returns nil if the racers can affect each other in other

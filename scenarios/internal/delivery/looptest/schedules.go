@@ -67,9 +67,11 @@ func (s *suite) search(ctx context.Context, r checker.Report, found func(checker
 	default:
 		added, err = handlertest.RunLoop(ctx, s.Harness, s.Config, s.asHandler(), found)
 	}
+	added.Table = r.Table.Add(added.Table...)
 	if added.Verdict != checker.Pass {
 		return added, err
 	}
+	r.Table = added.Table
 	r.Search = added.Search
 	r.Gaps = playscenes.AppendNew(r.Gaps, added.Gaps...)
 	r.Doubts = playscenes.AppendNew(r.Doubts, added.Doubts...)

@@ -64,6 +64,21 @@ func (s *Sender) New(n int) *Messages {
 	return ms
 }
 
+// IDPlaceholder stands for a new UUID in a pattern of [Messages.UseIDs].
+const IDPlaceholder = "{id}"
+
+// UseIDs gives the first messages ids that share one UUID. Each message keeps its own event, by which the kit counts its effects.
+func (ms *Messages) UseIDs(patterns []string) {
+	if patterns == nil {
+		return
+	}
+	shared := newUUID()
+	ms.names = append(ms.names, shared, "<id>")
+	for k, pattern := range patterns {
+		ms.All[k].ID = strings.ReplaceAll(pattern, IDPlaceholder, shared)
+	}
+}
+
 // Resend returns a message with a new id for the event of message k, from 1. Call it before the plan runs.
 func (ms *Messages) Resend(k int) adapters.Message { return ms.make(ms.newID(k), ms.All[k-1].Event) }
 

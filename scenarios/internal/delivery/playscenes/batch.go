@@ -3,7 +3,6 @@ package playscenes
 import (
 	"cmp"
 	"context"
-	"strings"
 )
 
 // Confirm returns what remains of a violation once its plan has run again. It returns nil if the test goes on.
@@ -12,7 +11,7 @@ func (s *Series) Confirm(ctx context.Context, o *Outcome) (*Outcome, error) {
 }
 
 // firstConfirmed counts the outcomes of plans that ran side by side. It returns the first violation that also happens alone,
-// and lists the later ones by their titles. If no violation happens again, it returns the first one that still counts.
+// and keeps the later ones for the table. If no violation happens again, it returns the first one that still counts.
 func (s *Series) firstConfirmed(ctx context.Context, outcomes []Outcome) (*Outcome, error) {
 	var confirmed, seenOnce *Outcome
 	for _, o := range leftOutLast(outcomes) {
@@ -31,7 +30,7 @@ func (s *Series) firstConfirmed(ctx context.Context, outcomes []Outcome) (*Outco
 			continue
 		}
 		if confirmed != nil {
-			s.furtherViolations = AppendNew(s.furtherViolations, strings.ToLower(o.Report.Reasons[0].Wrong)+" when "+o.Scene.Title)
+			s.furtherViolations = append(s.furtherViolations, o)
 			continue
 		}
 

@@ -61,6 +61,11 @@ func (s *Series) recordScene(o *Outcome) {
 		return
 	}
 	s.unfired = slices.DeleteFunc(s.unfired, o.Scene.hasTitleOf)
+	s.tally.addScenes(o.Scene)
+	if o.hiddenVerdict != "" {
+		s.tally.hidden[title] = o.hiddenVerdict
+		return
+	}
 	if !o.Missed && !o.Doubtful {
 		r.HandWritten = append(r.HandWritten, title)
 		o.Scene.noteTag(r)

@@ -34,11 +34,15 @@ type Outcome struct {
 	Unmoved string
 	Crash   observe.AfterCrash
 	JobWait JobWait
+	// OfProcesses says that the workers were real processes.
+	OfProcesses bool
 
-	excused       bool // its report says why a violation does not count
-	isUnconfirmed bool // a lost or doubled effect did not recur, maybe because it needs an order that only the search can force
-	runsAlone     int  // how many runs alone it took to fail again; 0: it did not
-	began, ended  time.Time
+	excused          bool // its report says why a violation does not count
+	isUnconfirmed    bool // a lost or doubled effect did not recur, maybe because it needs an order that only the search can force
+	runsAlone        int  // how many runs alone it took to fail again; 0: it did not
+	hasAskedForLines bool // see [callsite.Record]
+	began, ended     time.Time
+	hiddenVerdict    string // see [Series.hideIfKnown]
 }
 
 // IsProof reports whether the log shows a violation that no further waiting could undo. Any other violation is a timeout.

@@ -18,10 +18,11 @@ func (s *Series) PlayAlone(ctx context.Context, scene Scene, allowed Shortcuts) 
 	if err != nil {
 		return nil, err
 	}
+	o.hasAskedForLines = allowed == NoShortcuts
 	if o.needsNumbers() {
 		return s.PlayAlone(ctx, scene.With(o.ByNumber), allowed)
 	}
-	return o, s.controlCrash(ctx, o)
+	return o, s.lookAgainAt(ctx, o)
 }
 
 // Play is [Series.PlayAlone] for plans side by side.
@@ -30,7 +31,7 @@ func (s *Series) Play(ctx context.Context, scenes []Scene) ([]Outcome, error) {
 	for i := 0; i < len(outcomes) && err == nil; i++ {
 		o := &outcomes[i]
 		if !o.needsNumbers() {
-			err = s.controlCrash(ctx, o)
+			err = s.lookAgainAt(ctx, o)
 			continue
 		}
 		var again []Outcome
@@ -38,6 +39,12 @@ func (s *Series) Play(ctx context.Context, scenes []Scene) ([]Outcome, error) {
 		copy(outcomes[i:], again)
 	}
 	return outcomes, err
+}
+
+// lookAgainAt takes a violation back if it is known already, or if a crashed server has caused it.
+func (s *Series) lookAgainAt(ctx context.Context, o *Outcome) error {
+	s.hideIfKnown(o)
+	return s.controlCrash(ctx, o)
 }
 
 // needsNumbers reports whether the plan names a request that the code has not sent. It then runs again, and aims at the

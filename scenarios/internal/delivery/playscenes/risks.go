@@ -12,48 +12,24 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// After a finding that a risk explains, the test begins again as if it had accepted that risk.
+// Some tests cannot go on past a finding: those of loops, those of a queue that loses jobs, and those that have failed before the
+// kit had measured the code. If a risk explains the finding, such a test begins again as if it had accepted that risk.
 
 // Test runs a whole test. found receives the report of a violation before its plan shrinks.
 type Test func(c *config.Config, found func(checker.Report)) (checker.Report, error)
-
-// finding is a failure with its report. It implements [findings.Finding].
-type finding struct {
-	checker.Finding
-	report checker.Report
-	risk   model.Risk // that explains it; empty: none does
-}
-
-func findingOf(r checker.Report) finding {
-	f := finding{report: r}
-	if l, err := model.ParseDeliveryLog(r.History); err == nil {
-		f.Finding, f.risk = checker.KnownRisk(l)
-	}
-	f.Invariant = r.Reasons[0].Invariant
-	return f
-}
-
-func (f finding) Parts() (checker.Finding, checker.Report) { return f.Finding, f.report }
-
-func (f finding) WhyLast() string {
-	if f.risk != "" {
-		return ""
-	}
-	return "The run stopped at the first violation above, because no risk explains it."
-}
 
 // RunPastRisks runs a test, and goes on past each finding that a risk explains.
 func RunPastRisks(ctx context.Context, c *config.Config, found func(checker.Report), test Test) (checker.Report, error) {
 	r, err := test(c, found)
 	r.Accepted = acceptedRisks(c, &r)
-	if err != nil || r.Verdict != checker.Violated {
+	if err != nil || r.Verdict != checker.Violated || r.Findings != nil {
 		return r, err
 	}
 	first := findingOf(r)
 	if first.risk == "" || c.StopsAtFirst || c.Plan != "" {
 		return r, nil
 	}
-	later := &laterRuns{test: test, assuming: *c, found: found, first: r}
+	later := &laterRuns{test: test, assuming: *c, found: found, first: r, table: r.Table}
 	if c.FailFast {
 		return later.report([]finding{first}, findings.FailedFast), nil
 	}
@@ -67,6 +43,7 @@ type laterRuns struct {
 	assuming config.Config // has the risks that explain the findings so far
 	found    func(checker.Report)
 	first    checker.Report
+	table    checker.Table // of all runs so far
 }
 
 func (l *laterRuns) RunPast(ctx context.Context, latest finding, soFar []finding) (next finding, ending string) {
@@ -76,11 +53,30 @@ func (l *laterRuns) RunPast(ctx context.Context, latest finding, soFar []finding
 	}
 	assumed := model.Acceptance{Risk: latest.risk, Reason: "assumed after an earlier finding"}
 	l.assuming.Accepted = append(slices.Clip(l.assuming.Accepted), assumed)
+	l.assuming.StopsAtFirst = true
 	r, err := l.test(&l.assuming, func(r checker.Report) { l.found(l.report(l.Add(soFar, findingOf(r)), "")) })
+	l.addRows(r.Table)
 	if r.Verdict != checker.Violated {
 		return finding{}, describeEnding(ctx, &r, err)
 	}
 	return findingOf(r), ""
+}
+
+// addRows prefers the rows of the later run, which has come further. An assumed risk excuses nothing there.
+func (l *laterRuns) addRows(later checker.Table) {
+	later = slices.Clone(later)
+	for i, row := range later {
+		isStated := slices.ContainsFunc(l.first.Accepted, func(a checker.AcceptedRisk) bool { return a.Risk == row.Accepted.Risk })
+		if !isStated {
+			later[i].Accepted = model.Acceptance{}
+		}
+		isSame := func(known checker.Row) bool { return known.When == row.When && known.Result == row.Result }
+		if at := slices.IndexFunc(l.table, isSame); at >= 0 && row.Source == "" {
+			later[i].Source = l.table[at].Source
+		}
+	}
+	harms := slices.DeleteFunc(slices.Clone(l.table), func(row checker.Row) bool { return !row.HasHarm() })
+	l.table = later.Add(harms...)
 }
 
 func (*laterRuns) Add(soFar []finding, next finding) []finding {
@@ -89,6 +85,7 @@ func (*laterRuns) Add(soFar []finding, next finding) []finding {
 
 func (l *laterRuns) report(found []finding, ending string) checker.Report {
 	r := findings.Report(found, ending)
+	r.Table = l.table
 	r.Accepted = l.first.Accepted // what the test states, and not what the run has assumed
 	return r
 }

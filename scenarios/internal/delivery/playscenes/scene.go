@@ -64,7 +64,10 @@ func SceneOf(player Player, p *plan.Plan) Scene {
 		if known == nil || !slices.EqualFunc(known.Plan.Steps, p.Steps, isSameStep) {
 			return false
 		}
-		return p.Tier == plan.Handler || plan.With(known.Plan, p.Steps).Print() == p.Print()
+		if p.Tier == plan.Handler { // the scenes with similar keys have the same steps
+			return known.Tag != SimilarKeys || slices.Equal(known.Plan.Keys, p.Keys)
+		}
+		return plan.With(known.Plan, p.Steps).Print() == p.Print()
 	}
 	for _, known := range slices.Concat(append(player.Scenes(), player.FirstScenes(), lastScenesOf(player))...) {
 		if matches(&known) {

@@ -90,6 +90,7 @@ func (s *Series) judgeSchedule(ctx context.Context, o *Outcome) (*Outcome, error
 		s.Config.Compared.Outcome(o.Log, len(deliveries))
 		return nil, nil
 	}
+	s.hideIfKnown(o)
 	if !o.Violated() {
 		s.count(o)
 		return s.settleDoubt(ctx, o)

@@ -16,6 +16,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -96,6 +97,8 @@ type Series struct {
 	OtherTier plan.Tier
 	// Called says that the code under test has called the kit at an effect at least once.
 	Called *atomic.Bool
+	// OfHandler says that this is the whole test of a handler. It goes on after a finding, and its table has each row.
+	OfHandler bool
 	// Pauses are those of the test's process. The caller watches them.
 	Pauses timeout.Pauses
 
@@ -113,14 +116,27 @@ type Series struct {
 	excused           []string          // the titles of the scenes with an excused violation
 	ruledOut          map[string]string // by title, see [Outcome.RuledOut]
 	unfired           []Scene           // their fault did not fire, so they have to run again
-	furtherViolations []string          // of the same batch, as text
+	furtherViolations []*Outcome        // of the same batch as a confirmed one
 	plans             map[string]bool   // as text, to count the distinct ones
 	early             *Outcome          // see [Series.PlayEarly]; it did not recur
 	lastDrawn         []Scene           // may have run beside a failed one
+
+	tally      tally
+	isGoingOn  bool       // after the first finding
+	findingsMu sync.Mutex // plans side by side read findings, and add to it
+	findings   []finding
 }
 
-// Run plays all plans up to the first violation that counts, and reports it. found receives that report before its plan shrinks.
+// Run plays all plans, and reports what they have shown. found receives the report of the first violation before its plan shrinks.
 func (s *Series) Run(ctx context.Context, found func(checker.Report)) (checker.Report, error) {
+	r, err := s.runToFirstFinding(ctx, found)
+	if err != nil || r.Verdict != checker.Violated {
+		return r, err
+	}
+	return s.goOn(ctx, r, found), nil
+}
+
+func (s *Series) runToFirstFinding(ctx context.Context, found func(checker.Report)) (checker.Report, error) {
 	failure, err := s.findFailure(ctx)
 	if failure == nil && err == nil {
 		failure, err = s.playLastScenes(ctx)
@@ -221,6 +237,7 @@ func (s *Series) chosenScenes() ([][]Scene, error) {
 	}
 	for i := range batches {
 		batches[i] = slices.DeleteFunc(batches[i], s.hasPassedEarly)
+		batches[i] = slices.DeleteFunc(batches[i], s.hasResult)
 	}
 	return s.withKept(batches)
 }
@@ -233,7 +250,8 @@ func (s *Series) playLateScenes(ctx context.Context) (*Outcome, error) {
 	if !extends || !s.Config.HasTier(plan.Handwritten) {
 		return nil, nil
 	}
-	late := s.chosen(player.LateScenes())
+	late := slices.DeleteFunc(s.chosen(player.LateScenes()), s.hasResult)
+	s.tally.addScenes(late...)
 	for _, scene := range late {
 		s.report.Scope.HandWritten = AppendNew(s.report.Scope.HandWritten, scene.Title)
 	}

@@ -6,8 +6,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// Tag is the kind of fault that a scene is about. A pass says that the code has survived it, once the log of such a scene has shown
-// its situation.
+// Tag is the kind of fault that a scene is about. It decides to which row of the table the scene belongs.
 type Tag string
 
 // The tags, in the words of a pass.
@@ -24,6 +23,7 @@ const (
 	Outages       Tag = "outages"
 	BrokerFaults  Tag = "broker faults"
 	LateCommits   Tag = "late commits"
+	SimilarKeys   Tag = "similar keys"
 	ServerCrash   Tag = "a server crash"
 )
 
@@ -55,16 +55,5 @@ func TagOf(f plan.Fault) Tag {
 func (s Scene) noteTag(r *checker.Report) {
 	if s.Tag != "" {
 		note.Add(r, note.Kind(s.Tag), s.Title)
-	}
-}
-
-func listSurvived(r *checker.Report) {
-	for _, tag := range []Tag{
-		Duplicates, Races, Crashes, Shutdowns, Stalls, FailedEffects, LostRequests, LostReplies, ServerErrors, Outages,
-		BrokerFaults, LateCommits, ServerCrash,
-	} {
-		if note.Texts(r, note.Kind(tag)) != nil {
-			note.Add(r, note.Survived, string(tag))
-		}
 	}
 }

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/page"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -28,8 +28,10 @@ func TestPassGoesByTags(t *testing.T) {
 	s.Add(&missed)
 
 	r := s.pass()
-	if got := note.Texts(&r, note.Survived); !slices.Equal(got, []string{"duplicates", "crashes"}) {
-		t.Errorf("survived: %q", got)
+	s.AddTable(&r)
+	want := []string{"the message comes again", "a worker crashes"}
+	if !slices.EqualFunc(r.Table, want, func(row checker.Row, when string) bool { return row.When == when && row.Result == checker.RowOnce }) {
+		t.Errorf("want only the rows %q:\n%s", want, strings.Join(r.Table.Lines(), "\n"))
 	}
 	html, err := page.HTML(&r)
 	if err != nil {

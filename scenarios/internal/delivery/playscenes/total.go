@@ -17,6 +17,7 @@ import (
 // Begin starts to count.
 func (s *Series) Begin() {
 	s.plans = map[string]bool{}
+	s.tally = tally{hidden: map[string]string{}, repeats: map[model.Cause]int{}}
 	s.ruledOut, s.unfired = map[string]string{}, nil
 	s.report = checker.Report{
 		Schema: checker.Schema, Store: s.Name, Scenario: string(s.Tier), Seed: s.Config.Seed, Verdict: checker.Pass, Reached: map[string]int{},
@@ -91,6 +92,10 @@ func (s *Series) doubt(kind note.Kind, why string) {
 
 // withdraw makes a pass partial because of a violation that the kit could not confirm.
 func (s *Series) withdraw(o *Outcome, kind note.Kind, why string) {
+	if s.isGoingOn { // the test has failed anyway, so the doubt concerns only one row
+		s.addUnconfirmed(o)
+		return
+	}
 	doubt := o.violationSentence() + " " + why
 	s.doubt(kind, doubt)
 	s.report.KeepEvidence(&o.Report)
@@ -105,6 +110,7 @@ func (s *Series) scope() *checker.Scope {
 	scope := &checker.Scope{InProcess: s.InProcess}
 	for _, scene := range slices.Concat(s.Scenes()...) {
 		scope.HandWritten = AppendNew(scope.HandWritten, scene.Title)
+		s.tally.addScenes(scene)
 		if scene.Demanded {
 			s.demanded = AppendNew(s.demanded, scene.Title)
 		}
@@ -128,6 +134,7 @@ func (s *Series) count(o *Outcome) {
 	s.report.Counts.Add(counts)
 	s.report.Effects.Add(o.Report.Effects)
 	KeepAccepted(&s.report, &o.Report)
+	s.tally.count(o)
 	s.keepDoubts(o)
 }
 
@@ -165,7 +172,6 @@ func (s *Series) pass() checker.Report {
 		r.Gaps = append(r.Gaps, search.Gap(r.Search))
 	}
 	s.listMissed(&r)
-	listSurvived(&r)
 	if s.skippedRandom {
 		r.Gaps = append(r.Gaps, fmt.Sprintf("no random plans ran, because they would wait until %s; set Plans or Duration to run some", s.waitReason))
 	}
@@ -188,7 +194,6 @@ func (s *Series) Failure(o *Outcome) checker.Report {
 	r := o.Report
 	r.Counts.Plans = s.report.Counts.Plans
 	r.Counts.Distinct = len(s.plans)
-	r.Also = s.furtherViolations
 	r.Kept = o.Scene.KeptIn
 	if o.Violated() && o.Shortcuts.Has(SkippedTimers) && s.Config.Plan == "" {
 		r.Reasons = slices.Clone(r.Reasons)
@@ -196,5 +201,17 @@ func (s *Series) Failure(o *Outcome) checker.Report {
 			"It cannot see a longer timeout: if your handler has one, raise RecoversWithin.",
 			r.Reasons[0].Shows, observe.Short(s.Config.RecoveryWithoutLease())))
 	}
+	if o.Violated() && o.hidesLines() {
+		r.Reasons = slices.Clone(r.Reasons)
+		r.Reasons[0].Shows = strings.TrimSpace(r.Reasons[0].Shows + " " + linesAreHidden)
+	}
 	return r
+}
+
+const linesAreHidden = "No request has a line of your code. The kit sees lines only on the clients that it opens, so a pool from a DSN hides them."
+
+// hidesLines reports whether the kit has asked for the callers of the requests, and got none. It never sees those of a process.
+func (o *Outcome) hidesLines() bool {
+	hasLine := func(e model.DeliveryEvent) bool { return e.What == model.Statement && e.Source != "" }
+	return o.hasAskedForLines && !o.OfProcesses && o.Log.Has(model.Statement) && !slices.ContainsFunc(o.Log.Events, hasLine)
 }

@@ -28,6 +28,13 @@ func (o *Outcome) inconclusive(limit string) *Outcome {
 	return o
 }
 
+// hide lets the run go on past a violation that its table has already. The plan counts for nothing.
+func (o *Outcome) hide(verdict string) {
+	o.Report = checker.Report{Verdict: checker.Pass, Plan: o.Report.Plan}
+	o.hiddenVerdict = verdict
+	o.Missed = false
+}
+
 // MarkDoubtful is for a run without a violation that a slow machine has spoiled. Further runs decide about its plan.
 func (o *Outcome) MarkDoubtful() {
 	if !o.Violated() {

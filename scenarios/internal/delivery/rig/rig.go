@@ -33,6 +33,8 @@ type Rig struct {
 	PlansAtOnce int
 	// InsteadOfPlans replaces the plans of a test that only wants to know the code, or to play its scenes. It is nil for a whole test.
 	InsteadOfPlans func(*playscenes.Series) (checker.Report, error)
+	// TestsHandler is [playscenes.Series.OfHandler].
+	TestsHandler bool
 	// Claimless says that a crashed worker leaves no claim.
 	Claimless bool
 	// SecondHasEffect says that a customer's second clean message has an announced effect, or one at a provider.

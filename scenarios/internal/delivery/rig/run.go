@@ -244,7 +244,8 @@ func (r *Run) Judge(scene playscenes.Scene, l *model.DeliveryLog, missed bool, a
 	if r.Group.IgnoresServers() {
 		o.Misuse = ErrIgnoresServers
 	}
-	if r.Group.HasProcesses() {
+	o.OfProcesses = r.Group.HasProcesses()
+	if o.OfProcesses {
 		r.rig.hasProcesses.Store(true)
 	}
 	if o.Violated() {

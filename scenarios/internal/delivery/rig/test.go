@@ -37,6 +37,12 @@ func (r *Rig) Test(ctx context.Context, e Entry, found func(checker.Report)) (re
 		return checker.Report{}, err
 	}
 	defer series.Pauses.Watch()()
+	defer func() {
+		isWholeTest := found != nil && r.Config.Plan == ""
+		if isWholeTest && report.Verdict != "" {
+			series.AddTable(&report)
+		}
+	}()
 
 	// Measure. If the scene in which nothing goes wrong fails, no other plan would show more.
 	failure, err := series.First(ctx, e.FirstScenes()[0])
@@ -77,6 +83,7 @@ func (r *Rig) setUp(ctx context.Context, e Entry) (*playscenes.Series, error) {
 		return nil, err
 	}
 	series := &playscenes.Series{Player: e, Config: r.Config, Name: r.Name, Tier: r.tier, AtOnce: r.PlansAtOnce, Called: &r.Called}
+	series.OfHandler = r.TestsHandler
 	r.pauses.Store(&series.Pauses)
 	series.Begin()
 	return series, nil

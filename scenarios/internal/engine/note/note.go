@@ -16,7 +16,6 @@ const (
 	Cause       Kind = "cause"        // why work is missing; the result begins with it
 	Probed      Kind = "probed"       // what a probe has seen, if that makes the pass partial; the result begins with it
 	Demanded    Kind = "demanded"     // the run is inconclusive only because it demands a complete pass
-	Survived    Kind = "survived"     // the tag of a scene that has passed
 	Untested    Kind = "untested"     // a gap that narrows what a pass seems to prove
 	Caveat      Kind = "caveat"       // an observation that does so
 	Warning     Kind = "warning"      // harm that the kit has measured

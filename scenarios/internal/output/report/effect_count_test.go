@@ -124,7 +124,7 @@ func TestSummaryClaimsOnlyWhatWasCounted(t *testing.T) {
 				*r = passOfInbox()
 				r.Facts, r.Counts.Unavoidable = []string{checker.RepeatsAccepted}, 109
 			},
-			"at least once, with 109 repeated effects, which the test accepts\n  tried: ", "exactly once",
+			"at least once, with 109 repeated effects, which the test accepts\n", "exactly once",
 		},
 		{
 			"a waiver", func(r *checker.Report) {

@@ -16,7 +16,7 @@ func Keep(r *checker.Report, c *config.Config) string {
 		return keptLine(r.Kept + " (an earlier run has kept this plan; if the mistake was in the test, delete the file)")
 	case r.Verdict != checker.Violated || r.Plan == "":
 		return ""
-	case len(r.Findings) > 0 && r.Findings[0].Lines != nil:
+	case len(r.Findings) > 0 && r.Findings[0].Lines != nil && !offersCell(r):
 		return keptLine("no, because the test can state this limit")
 	case neverFailedAgain(r):
 		return keptLine("no, because the plan did not fail again")
@@ -31,5 +31,8 @@ func Keep(r *checker.Report, c *config.Config) string {
 	r.Kept = path
 	return keptLine(path + " (each run of the test now begins with this plan; if the mistake was in the test, delete the file)")
 }
+
+// offersCell reports whether the failure's line is a cell. Most bugs have one, too, so their plans are worth keeping.
+func offersCell(r *checker.Report) bool { return r.OfHandler() && r.Findings[0].Needs == "" }
 
 func keptLine(text string) string { return "kept:        " + text + "\n" }

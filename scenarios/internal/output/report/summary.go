@@ -16,6 +16,7 @@ func Summary(r *checker.Report) string {
 		[]string{headline(r)},
 		whyPartial(r),
 		r.EffectCount(),
+		r.Table.Lines(),
 		survived(r),
 		untestedFaults(r),
 		reading(r),
@@ -99,10 +100,13 @@ func caveats(r *checker.Report) []string {
 	return lines
 }
 
-// allowed has a line for each accepted risk and each waiver, and one for late workers that the contract allows.
+// allowed has a line for each accepted risk that the table lacks, for each waiver, and one for late workers that the contract allows.
 func allowed(r *checker.Report) (lines []string) {
 	for _, risk := range r.Accepted {
-		lines = append(lines, "accepted "+risk.String())
+		isInTable := slices.ContainsFunc(r.Table, func(row checker.Row) bool { return row.Accepted.Risk == risk.Risk })
+		if !isInTable {
+			lines = append(lines, "accepted "+risk.String())
+		}
 	}
 	for _, w := range r.Waivers {
 		lines = append(lines, fmt.Sprintf("waived %s (%q), which allows %s", w.Invariant, w.Reason, w.Invariant.Harm()))

@@ -24,7 +24,6 @@ func passOfInbox() checker.Report {
 		Observed:   []string{"watched: orders"},
 		Gaps:       []string{"a long outage", "a panic (option RecoversPanics)", "a late duplicate (option RedeliveryWindow)"},
 		Notes: []checker.Note{
-			note.New(note.Survived, "duplicates"), note.New(note.Survived, "crashes"), note.New(note.Survived, "lost replies"),
 			{Kind: note.OptionUnset, Text: "a panic", About: "RecoversPanics"},
 			{Kind: note.OptionUnset, Text: "a late duplicate", About: "RedeliveryWindow"},
 		},
@@ -34,12 +33,18 @@ func passOfInbox() checker.Report {
 func TestSummaryOfCompletePass(t *testing.T) {
 	const want = `shop: pass, complete, 79 plans, 267 faults; seed 7
   412 messages were delivered 1,020 times: each message had its effect exactly once
-  survived: duplicates, crashes, lost replies
+  when                      the effect happens
+  the message comes again   once
+  the store fails           once   lost replies
   worth adding, if it applies: the option RedeliveryWindow, to check a late duplicate
   the page lists what ran and what was not checked: file:///runs/report.html
 `
 	r := passOfInbox()
 	r.Files = []string{"/runs/report.html"}
+	r.Table = checker.Table{
+		{When: "the message comes again", Result: checker.RowOnce},
+		{When: "the store fails", Result: checker.RowOnce, Faults: []string{"lost replies"}},
+	}
 	if got := report.Summary(&r); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
@@ -58,7 +63,7 @@ func TestSummaryDoesNotGrowWithGaps(t *testing.T) {
 			r.Accepted = append(r.Accepted, checker.AcceptedRisk{Acceptance: model.Acceptance{Risk: risk}, Seen: "it came true"})
 		}
 		text := report.Summary(&r)
-		wanted := []string{"shop: pass, partial, ", "partial: a doubt", "the page has 30 more", "tried: ", "EFFECTONCE_OUT"}
+		wanted := []string{"shop: pass, partial, ", "partial: a doubt", "the page has 30 more", "EFFECTONCE_OUT"}
 		for _, a := range r.Accepted {
 			wanted = append(wanted, a.String())
 		}
@@ -92,8 +97,9 @@ func TestPassWithHarmHasOnlyTried(t *testing.T) {
 		"waived":    func(r *checker.Report) { r.Waivers = make([]checker.Waiver, 1) },
 	} {
 		r := passOfInbox()
+		r.Scenario, r.Counts.Takeovers = "stepped", 1
 		harm(&r)
-		if text := report.Summary(&r); strings.Contains(text, "survived") || !strings.Contains(text, "tried: duplicates") {
+		if text := report.Summary(&r); strings.Contains(text, "survived") || !strings.Contains(text, "tried: races, takeovers") {
 			t.Errorf("%s:\n%s", name, text)
 		}
 	}

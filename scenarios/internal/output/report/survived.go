@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
@@ -13,10 +12,10 @@ import (
 // survived names the kinds of fault that occurred in the run. If a plan went wrong and the test passed all the same, any of them
 // may have been the cause, so they count only as tried.
 func survived(r *checker.Report) []string {
-	faults := faultsOfStore(r)
 	if r.OfHandler() {
-		faults = note.Texts(r, note.Survived)
+		return nil // its table has them
 	}
+	faults := faultsOfStore(r)
 	switch {
 	case faults == nil:
 		return nil

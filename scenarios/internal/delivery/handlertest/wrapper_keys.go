@@ -1,0 +1,75 @@
+package handlertest
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+)
+
+// The caller of a wrapper chooses its keys, so a wrapper meets keys that stores confuse. They are printable and have at most 255
+// bytes, as an Idempotency-Key header does.
+
+// keyGroup is different keys that some stores take for one. Each of them follows a UUID.
+type keyGroup struct {
+	name, title string
+	endings     []string
+}
+
+func keyGroups() []keyGroup {
+	const uuidLength = 36
+	ofLength := func(length int) []string {
+		padding := strings.Repeat("x", length-uuidLength-1)
+		return []string{padding + "a", padding + "b"}
+	}
+	return []keyGroup{
+		{"case", "two keys differed only in case", []string{"-a", "-A"}},
+		{"space", "two keys differed only in a space at the end", []string{"-a", "-a "}},
+		{"accent", "two keys differed only in an accent", []string{"-e", "-\u00e9", "-\u00e8"}},
+		{"wildcard", "a key had a wildcard that matches another key", []string{"-a", "-_", "-%", "-*"}},
+		{"separator", "two keys differed only after a separator", []string{":1", ":2", "/1", "/2", "#1", "#2"}},
+		{"length-60", "two keys differed only in their 60th character", ofLength(60)},
+		{"length-120", "two keys differed only in their 120th character", ofLength(120)},
+		{"length-255", "two keys differed only in their 255th character", ofLength(255)},
+	}
+}
+
+// similarKeys returns no scene if the test states the format of its keys, or if its watches may depend on that format.
+func (s messageWorkload) similarKeys() (scenes []playscenes.Scene) {
+	if !s.clean.isWrapper || s.Config.MessageID != nil || s.Watches() {
+		return nil
+	}
+	for _, group := range keyGroups() {
+		var steps []string
+		for worker := 1; worker <= 2; worker++ {
+			for k := range group.endings {
+				steps = append(steps, fmt.Sprintf("w%d deliver k%d", worker, k+1))
+			}
+		}
+		scene := newScene(group.title, strings.Join(steps, "; ")).Tagged(playscenes.SimilarKeys).
+			Showing(playscenes.Any(model.Acknowledged)).Unless("the wrapper refuses such keys", playscenes.Any(model.GivenUp))
+		for k, ending := range group.endings {
+			scene.Plan.Keys[k].Consumer = group.name
+			scene.Plan.Keys[k].ID = observe.IDPlaceholder + ending
+		}
+		scenes = append(scenes, scene)
+	}
+	return scenes
+}
+
+// idPatterns returns the keys of such a scene, and nil for any other plan. A test may have stated its format since it kept the plan.
+func (s *suite) idPatterns(p *plan.Plan) (patterns []string) {
+	if s.Config.MessageID != nil {
+		return nil
+	}
+	for _, key := range p.Keys {
+		if !strings.Contains(key.ID, observe.IDPlaceholder) {
+			return nil
+		}
+		patterns = append(patterns, key.ID)
+	}
+	return patterns
+}
