@@ -18,6 +18,7 @@ func merge(shards []input) input {
 	r.Seconds, r.Toxics, r.Observed, r.RandomPlans = 0, nil, nil, map[string]int{}
 	r.NotReached, r.RuledOut, r.Doubts, r.Withdrawn = nil, nil, nil, nil
 	r.Accepted = nil
+	r.Table = nil
 	distinct := map[uint64]bool{}
 	for i := range shards {
 		one := &shards[i].report
@@ -50,6 +51,7 @@ func merge(shards []input) input {
 		r.Gaps = appendNew(r.Gaps, one.Gaps...)
 		r.Observed = appendNew(r.Observed, one.Observed...)
 		addAccepted(r, one.Accepted)
+		r.Table = r.Table.Add(one.Table...)
 		addUnchecked(r, one.Unchecked)
 		addMatrix(r, one.Matrix)
 	}

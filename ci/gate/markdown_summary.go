@@ -29,9 +29,22 @@ func (r *result) summary() *summary {
 	for i := range shown {
 		shown[i].failure(&failures)
 	}
+	s.fold("Harm by cause", tablesOfHarm(shown))
 	s.fold("The failures, and how to run them again", failures.String())
 	s.fold("What ran, and what was not checked", r.coverage(shown))
 	return s
+}
+
+// tablesOfHarm has the table with which each test has ended.
+func tablesOfHarm(shown []row) string {
+	var b strings.Builder
+	for i := range shown {
+		lines := shown[i].report.Table.Lines()
+		if lines != nil {
+			fmt.Fprintf(&b, "\n### %s\n\n%s", shown[i].name(), codeBlock(strings.Join(lines, "\n")))
+		}
+	}
+	return b.String()
 }
 
 // coverage has a table of the reports, and a section for each kind of limit.

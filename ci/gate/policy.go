@@ -69,8 +69,9 @@ func (p *policy) validate() error {
 	ofQueue, _ := model.QueueLosesJob().Split()
 	risks := append(model.Risks(), model.CrashRepeatsEffect, model.Risk(ofQueue))
 	for _, name := range p.forbidden {
-		if !slices.Contains(risks, model.Risk(name)) {
-			return fmt.Errorf("unknown risk %.80q; the risks are %v", name, risks)
+		_, causes := model.Risk(name).Cell()
+		if !slices.Contains(risks, model.Risk(name)) && len(causes) == 0 {
+			return fmt.Errorf("unknown risk %.80q; the risks are %v, and cells such as %s", name, risks, model.Doubled.After(model.StoreError))
 		}
 	}
 	if p.minPlans < 0 {
@@ -192,8 +193,11 @@ func (p *policy) row(in input) row {
 		}
 	}
 	for _, a := range r.report.Accepted {
-		if name, _ := a.Risk.Split(); slices.Contains(p.forbidden, name) {
+		if name := p.ruleAgainst(a.Risk); name != "" {
 			object(violated, "accepts the risk %s, but %s forbids it", a.Risk, p.source("forbid-risk", name))
+		}
+		if weakened := invariantWeakenedBy(a.Risk); slices.Contains(p.promised, weakened) {
+			object(violated, "accepts the risk %s, but %s requires %s", a.Risk, p.source("promised", weakened), weakened)
 		}
 	}
 	for _, c := range r.report.Unchecked {

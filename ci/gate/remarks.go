@@ -73,6 +73,8 @@ func (p *policy) remarksOnPromises(r *checker.Report) (remarks []string) {
 		}
 		var reason string
 		switch {
+		case slices.ContainsFunc(r.Accepted, func(a checker.AcceptedRisk) bool { return invariantWeakenedBy(a.Risk) == name }):
+			continue // the rule has failed the report
 		case r.OfHandler() && slices.Contains(r.Checked(), invariant.ID):
 			reason = "the rule is for stores. This test checks the invariant without it"
 		case r.OfHandler():
