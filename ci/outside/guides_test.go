@@ -1,6 +1,7 @@
 package outside_test
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -65,4 +66,26 @@ func (s *userModule) mustPassOrSkip(command, want string) {
 	if err != nil || !strings.Contains(out, want) {
 		s.t.Fatalf("%s: %v, want %q in\n%s", command, err, want, out)
 	}
+}
+
+// The page says what its test prints without the options, and that it fails without the release.
+func TestWrapperPage(t *testing.T) {
+	testlevel.Long(t, "it compiles and runs a listing in another module")
+	files := shownFiles(t, manual+"wrapper.md")
+	s := newModule(t, files)
+	s.useServersOfCaller()
+	s.mustPassOrSkip("go test -count=1 -v .", "TestDo: pass, ")
+
+	listing := files["wrapper_test.go"]
+	options := regexp.MustCompile(`(?m)^\t\t(scenarios\.Accept\(.*\), )".*\n`)
+	var printed []string
+	for _, option := range options.FindAllStringSubmatch(listing, -1) {
+		printed = append(printed, option[1])
+	}
+	s.write("wrapper_test.go", options.ReplaceAllString(listing, ""))
+	s.expect("go test -count=1 .", 1, printed...)
+
+	s.write("wrapper_test.go", listing)
+	s.edit("wrapper_test.go", "rdb.Del(context.WithoutCancel(ctx), key)", "")
+	s.expect("go test -count=1 -failfast .", 1, "LOST: When the effect failed at first")
 }
