@@ -51,6 +51,7 @@ func allowedVariables() map[string]string {
 		"scenarios/internal/engine/statement.readsSchema":     "a compiled pattern",
 		"scenarios/internal/engine/instance.faultTable":       table,
 		"checker/internal/messagelog.writesRows":              "a compiled pattern",
+		"checker/internal/messagelog.selectsFromFunction":     "a compiled pattern",
 		"checker/internal/messagelog.ReadsRedis":              "a compiled pattern",
 		"checker/internal/messagelog.removesElements":         "a compiled pattern",
 		"checker/internal/messagelog.mayRemoveElements":       "a compiled pattern",

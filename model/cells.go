@@ -35,7 +35,9 @@ func Causes() []Cause {
 	return []Cause{FailedWork, Shutdown, CrashedWorker, StoreError, ExpiredLease, Race}
 }
 
-var harmNames = map[Harm]string{Doubled: "Doubled", Lost: "Lost", Stuck: "Stuck"}
+func harmNames() map[Harm]string {
+	return map[Harm]string{Doubled: "Doubled", Lost: "Lost", Stuck: "Stuck"}
+}
 
 // After returns a cell as a risk, such as LostAfterFailedWorkAndRace. It excuses the harm if a single delivery has met all
 // of the causes:
@@ -52,12 +54,12 @@ func (h Harm) After(causes ...Cause) Risk {
 	for _, cause := range slices.Compact(slices.SortedFunc(slices.Values(causes), byOrder)) {
 		names = append(names, string(cause))
 	}
-	return Risk(harmNames[h] + "After" + strings.Join(names, "And"))
+	return Risk(harmNames()[h] + "After" + strings.Join(names, "And"))
 }
 
 // Cell returns the arguments of [Harm.After]. The harm is empty if the risk is no cell.
 func (r Risk) Cell() (Harm, []Cause) {
-	for harm, name := range harmNames {
+	for harm, name := range harmNames() {
 		if !strings.HasPrefix(string(r), name+"After") {
 			continue
 		}

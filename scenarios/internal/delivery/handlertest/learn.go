@@ -188,7 +188,7 @@ func (s *suite) warmUp(ctx context.Context, c *consumer) *delivery {
 }
 
 // tablesOfKit are the names under which a statement mentions the table of announced effects.
-var tablesOfKit = []string{"effectonce", "effectonce_effects"}
+func tablesOfKit() []string { return []string{"effectonce", "effectonce_effects"} }
 
 // findEffectRequest finds the request of an effect that has no points of its own. It takes a delivery step by step until the effect
 // shows. The last write to a watched table is the effect then, or else the last write of all.
@@ -220,7 +220,7 @@ func (s *suite) findEffectRequest(ctx context.Context) error {
 		return err
 	})
 	if !s.Watches() {
-		tables = tablesOfKit
+		tables = tablesOfKit()
 	}
 	watched := slices.DeleteFunc(slices.Clone(writes), func(text string) bool {
 		return !slices.ContainsFunc(tables, func(table string) bool { return statement.Mentions(text, table) })

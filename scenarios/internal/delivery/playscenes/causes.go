@@ -20,19 +20,21 @@ const (
 	redelivery   model.Cause = "Redelivery"
 )
 
-var wordsOfCause = map[model.Cause]string{
-	redelivery:          "the message comes again",
-	model.Race:          "two workers race",
-	model.FailedWork:    "the work fails",
-	model.Shutdown:      "the service shuts down",
-	model.CrashedWorker: "a worker crashes",
-	model.StoreError:    "the store fails",
-	model.ExpiredLease:  "a worker outlasts its lease",
-	brokerFault:         "the broker fails",
-	lateCommit:          "a writer commits late",
-	unusualKey:          "two keys look alike",
-	delay:               "the message comes again later",
-	otherMessage:        "another message comes",
+func wordsOf(cause model.Cause) string {
+	return map[model.Cause]string{
+		redelivery:          "the message comes again",
+		model.Race:          "two workers race",
+		model.FailedWork:    "the work fails",
+		model.Shutdown:      "the service shuts down",
+		model.CrashedWorker: "a worker crashes",
+		model.StoreError:    "the store fails",
+		model.ExpiredLease:  "a worker outlasts its lease",
+		brokerFault:         "the broker fails",
+		lateCommit:          "a writer commits late",
+		unusualKey:          "two keys look alike",
+		delay:               "the message comes again later",
+		otherMessage:        "another message comes",
+	}[cause]
 }
 
 // when names a row.
@@ -46,7 +48,7 @@ func when(causes []model.Cause) string {
 	}
 	var words []string
 	for _, cause := range causes {
-		words = append(words, wordsOfCause[cause])
+		words = append(words, wordsOf(cause))
 	}
 	return strings.Join(words, " and ")
 }

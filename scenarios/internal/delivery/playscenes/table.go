@@ -175,7 +175,7 @@ func (s *Series) countScenes(tags []Tag) (c sceneCount) {
 // resultOf says whether a cause was tried without harm.
 func (s *Series) resultOf(row causeRow, r *checker.Report) checker.Row {
 	c := s.countScenes(row.tags)
-	result := checker.Row{When: wordsOfCause[row.cause], Result: checker.RowPartial}
+	result := checker.Row{When: wordsOf(row.cause), Result: checker.RowPartial}
 	search := s.report.Search
 	isSearched := search != nil && (search.Faultless != nil || (search.Completed != nil && search.Completed.Preemptions >= 2))
 	needsSearch := search != nil || (s.OfHandler && !s.InProcess)
