@@ -121,10 +121,11 @@ type Series struct {
 	early             *Outcome          // see [Series.PlayEarly]; it did not recur
 	lastDrawn         []Scene           // may have run beside a failed one
 
-	tally      tally
-	isGoingOn  bool       // after the first finding
-	findingsMu sync.Mutex // plans side by side read findings, and add to it
-	findings   []finding
+	tally       tally
+	isGoingOn   bool       // after the first finding
+	hasSearched bool       // so a run that goes on has only random plans left
+	findingsMu  sync.Mutex // plans side by side read findings, and add to it
+	findings    []finding
 }
 
 // Run plays all plans, and reports what they have shown. found receives the report of the first violation before its plan shrinks.
@@ -159,8 +160,11 @@ func (s *Series) findFailure(ctx context.Context) (*Outcome, error) {
 	if failure != nil {
 		return s.forceBySearch(ctx, failure), nil
 	}
-	if failure, err = s.playSchedules(ctx); failure != nil || err != nil {
-		return failure, err
+	if !s.hasSearched {
+		if failure, err = s.playSchedules(ctx); failure != nil || err != nil {
+			return failure, err
+		}
+		s.hasSearched = true
 	}
 	return s.playRandom(ctx)
 }

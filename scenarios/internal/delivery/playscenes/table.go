@@ -87,9 +87,11 @@ func (s *Series) AddTable(r *checker.Report) {
 		}
 	}
 	for _, o := range s.furtherViolations {
+		verdict := o.Report.Reasons[0].Wrong
 		if s.isNew(o) {
 			s.addUnconfirmed(o)
 		}
+		s.tally.hidden[o.Scene.Title] = verdict
 	}
 
 	var table checker.Table
@@ -186,7 +188,7 @@ func (s *Series) resultOf(row causeRow, r *checker.Report) checker.Row {
 		result.Result = checker.RowNotTried
 		result.Why = s.whyNotTried(row.cause, c, r)
 	case c.open > 0:
-		result.Why = fmt.Sprintf("%d of %d scenes did not run", c.open, c.all())
+		result.Why = fmt.Sprintf("%d of %d scenes have no result", c.open, c.all())
 	case s.report.Scope == nil && r.Verdict != checker.Pass:
 		result.Why = "the run ended early"
 	case c.missed > 0:

@@ -32,6 +32,7 @@ func (s *Series) beginAgain() {
 	s.furtherViolations = nil
 	s.excused = nil
 	s.passedEarly = nil
+	s.hasSearched = false
 	s.searchTime, s.doubtful = 0, 0
 	s.report.Observed = observed
 	s.report.Doubts = slices.Clone(s.flaky.Doubts)
