@@ -23,10 +23,14 @@ func (s *Series) goOn(ctx context.Context, first checker.Report, found func(chec
 		return s.reportOfFindings(findings.FailedFast)
 	}
 	found(s.reportOfFindings(""))
+	budget := s.Config.Work().Budget
+	if s.Config.Progress != nil {
+		s.Config.Progress(fmt.Sprintf("%s: the run goes on for at most %v, to fill its table", s.Name, budget))
+	}
 
 	s.isGoingOn = true
 	s.early = nil
-	ctx, cancel := context.WithTimeout(ctx, s.Config.Work().Budget)
+	ctx, cancel := context.WithTimeout(ctx, budget)
 	defer cancel()
 	return s.reportOfFindings(s.findFurther(ctx))
 }
