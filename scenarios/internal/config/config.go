@@ -54,6 +54,9 @@ type Config struct {
 
 	Accepted     []model.Acceptance
 	StopsAtFirst bool // the run ends at its first finding; for the kit's own tests
+	// LeavesTableOpen lets a handler's test go on only past a named risk. Then the time cannot decide which finding comes first in
+	// the kit's own tests.
+	LeavesTableOpen bool
 	// ShrinkLimit replaces the share of the budget in which a store's plan shrinks; for the kit's own tests.
 	ShrinkLimit time.Duration
 

@@ -15,7 +15,9 @@ import (
 func (s *Series) goOn(ctx context.Context, first checker.Report, found func(checker.Report)) checker.Report {
 	f := s.findingOf(first)
 	_, keysOfQueue := f.risk.Split()
-	if !s.OfHandler || s.Config.StopsAtFirst || keysOfQueue != nil { // the kit measures a queue that may lose jobs in another way
+	hasNamedRisk := f.risk != "" && !f.isCell()
+	stopsHere := s.Config.StopsAtFirst || (s.Config.LeavesTableOpen && !hasNamedRisk)
+	if !s.OfHandler || stopsHere || keysOfQueue != nil { // the kit measures a queue that may lose jobs in another way
 		return first
 	}
 	s.addFinding(f)
