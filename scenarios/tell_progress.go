@@ -24,7 +24,8 @@ func tellProgress(meter *activity.Meter, h *Harness, c *config.Config) (stop fun
 // announcing prints a finding of a verbose run as soon as it is confirmed, because shrinking and repeating it can take minutes.
 func announcing(name string, c *config.Config, found func(checker.Report)) func(checker.Report) {
 	return func(r checker.Report) {
-		if c.Verbose && c.Progress != nil && len(r.Reasons) > 0 && r.Findings == nil {
+		isNewViolation := len(r.Reasons) > 0 && r.Findings == nil // a report with findings repeats one that was printed
+		if c.Verbose && c.Progress != nil && isNewViolation {
 			c.Progress(fmt.Sprintf("%s: found %s: %s", name, r.Reasons[0].Wrong, r.Reasons[0].Sentence))
 		}
 		found(r)

@@ -38,8 +38,11 @@ func cellsOf(risk model.Risk) []model.Risk {
 func overlap(a, b model.Risk) bool {
 	harm, causes := a.Cell()
 	otherHarm, otherCauses := b.Cell()
+	if harm == "" || harm != otherHarm {
+		return false
+	}
 	both := harm.After(slices.Concat(causes, otherCauses)...)
-	return harm != "" && harm == otherHarm && (both == a || both == b)
+	return both == a || both == b
 }
 
 // invariantWeakenedBy returns the invariant whose violation a cell excuses. It is empty for any other risk.

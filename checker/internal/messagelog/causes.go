@@ -192,11 +192,13 @@ func (e *Step) MayWrite() bool {
 	isAnswered := e.Reply() != "no reply"
 	if e.IsSQL() {
 		changedNothing := isAnswered && e.IsNoOpWrite()
-		onlyReads := e.Verb() == "SELECT" && e.HasWord("FROM") && !e.HasWord("FOR") && !selectsFromFunction.MatchString(e.Request())
+		selectsFromTable := e.Verb() == "SELECT" && e.HasWord("FROM") && !selectsFromFunction.MatchString(e.Request())
+		onlyReads := selectsFromTable && !e.HasWord("FOR")
 		return !isSingle || (!changedNothing && !onlyReads)
 	}
 	isConditional := strings.HasSuffix(e.Verb(), "NX") || e.HasWord("NX")
-	if isSingle && isConditional && isAnswered && e.FoundNothing() {
+	wasRefused := isConditional && isAnswered && e.FoundNothing()
+	if isSingle && wasRefused {
 		return false
 	}
 	return slices.ContainsFunc(strings.Split(e.Request(), "; "), func(command string) bool {

@@ -63,8 +63,11 @@ func (s *Series) addFinding(f finding) {
 	s.findingsMu.Lock()
 	defer s.findingsMu.Unlock()
 	isReplaced := func(known finding) bool {
-		isSameKind := known.Invariant == f.Invariant && known.isCell() == f.isCell() && (known.isCell() || known.risk == f.risk)
-		return isSameKind && includes(known.causes, f.causes) && (f.isConfirmed || !known.isConfirmed)
+		if known.isConfirmed && !f.isConfirmed {
+			return false
+		}
+		hasSameKindOfExcuse := known.risk == f.risk || (known.isCell() && f.isCell())
+		return known.Invariant == f.Invariant && hasSameKindOfExcuse && includes(known.causes, f.causes)
 	}
 	s.findings = append(slices.DeleteFunc(slices.Clone(s.findings), isReplaced), f)
 }

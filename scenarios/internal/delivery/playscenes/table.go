@@ -179,7 +179,6 @@ func (s *Series) resultOf(row causeRow, r *checker.Report) checker.Row {
 	c := s.countScenes(row.tags)
 	result := checker.Row{When: wordsOf(row.cause), Result: checker.RowPartial}
 	search := s.report.Search
-	isSearched := search != nil && (search.Faultless != nil || (search.Completed != nil && search.Completed.Preemptions >= 2))
 	needsSearch := search != nil || (s.OfHandler && !s.InProcess)
 	switch {
 	case c.hidden > 0:
@@ -193,7 +192,7 @@ func (s *Series) resultOf(row causeRow, r *checker.Report) checker.Row {
 		result.Why = "the run ended early"
 	case c.missed > 0:
 		result.Why = fmt.Sprintf("%d of %d scenes proved nothing", c.missed, c.all())
-	case row.cause == model.Race && needsSearch && !isSearched:
+	case row.cause == model.Race && needsSearch && !hasSearchedRaces(search):
 		result.Why = "the search of schedules did not finish"
 	default:
 		result.Result = checker.RowOnce
@@ -206,6 +205,14 @@ func (s *Series) resultOf(row causeRow, r *checker.Report) checker.Row {
 		}
 	}
 	return result
+}
+
+// hasSearchedRaces reports whether a search has completed two preemptions. It may be nil.
+func hasSearchedRaces(search *checker.Search) bool {
+	if search == nil {
+		return false
+	}
+	return search.Faultless != nil || (search.Completed != nil && search.Completed.Preemptions >= 2)
 }
 
 func (s *Series) whyNotTried(cause model.Cause, c sceneCount, r *checker.Report) string {

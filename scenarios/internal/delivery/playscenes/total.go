@@ -213,6 +213,9 @@ const linesAreHidden = "No request has a line of your code. The kit sees lines o
 
 // hidesLines reports whether the kit has asked for the callers of the requests, and got none. It never sees those of a process.
 func (o *Outcome) hidesLines() bool {
+	if !o.hasAskedForLines || o.OfProcesses {
+		return false
+	}
 	hasLine := func(e model.DeliveryEvent) bool { return e.What == model.Statement && e.Source != "" }
-	return o.hasAskedForLines && !o.OfProcesses && o.Log.Has(model.Statement) && !slices.ContainsFunc(o.Log.Events, hasLine)
+	return o.Log.Has(model.Statement) && !slices.ContainsFunc(o.Log.Events, hasLine)
 }
