@@ -65,12 +65,13 @@ func (w *Worker) yields(r *proxy.Request) bool {
 	})
 }
 
-// awaitAnswer delays the crash of a job until the handler in the same instance has answered. Otherwise chance would decide whether
-// the message comes again, and stores a second job.
+// awaitAnswer delays a crash or an outage in a job until the handler in the same instance has answered. Otherwise chance would
+// decide whether the message comes again, and stores a second job.
 func (w *Worker) awaitAnswer(at *instance.Stop, armed []Delivery) {
 	for _, d := range armed {
 		step, handler := d.PlanStep(), d.HandlerCall()
-		if step.Fault != plan.Crash || handler.Instance != w.process.instance {
+		hitsWholeInstance := step.Fault == plan.Crash || step.Fault == plan.Outage
+		if !hitsWholeInstance || handler.Instance != w.process.instance {
 			continue
 		}
 		if !rig.Locked(&w.profile.mu, func() bool { return w.isAt(at, step.Request) }) {
