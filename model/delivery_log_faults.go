@@ -14,6 +14,8 @@ const (
 	SurvivesPanics DeliveryStep = "survives-panics"
 	// WorkRefused follows a fault at the request that writes the effect.
 	WorkRefused DeliveryStep = "work-refused"
+	// ReconnectOverdue says that the worker has had the time and the deliveries to replace the connections that a fault has ended.
+	ReconnectOverdue DeliveryStep = "reconnect-overdue"
 
 	// StatusWritten says that a webhook wrote its HTTP status, which Detail has. The log has it only if a request followed.
 	StatusWritten DeliveryStep = "status-written"
@@ -65,7 +67,7 @@ func laterSteps() []DeliveryStep {
 		Statement, WaitsForLock, TimePasses, WindowOver, RenewsClaims, SharesMemory, InLoop, StatusWritten, JobBegins, JobOverdue, OfKind,
 		ServerError, Retried, NetworkBroken, EffectPanics, ServerCrashed, ServerLostData, ServerDataUnseen,
 		EffectExpected, KeyedEffect, KeyMissing, EffectReplayed, CallRefused, ResultMatches, ResultShort, ResultHalf, ResultBeyond,
-		SurvivesPanics, WorkRefused, WrapperReturned, UnusualKey,
+		SurvivesPanics, WorkRefused, ReconnectOverdue, WrapperReturned, UnusualKey,
 	}
 }
 

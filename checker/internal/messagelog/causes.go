@@ -221,7 +221,7 @@ func (c *deadConnections) note(e *model.DeliveryEvent) {
 		c.serverCrashed = true
 	case model.NetworkBroken:
 		c.mayHave[e.Worker] = true
-	case model.WorkerCrashed:
+	case model.WorkerCrashed, model.ReconnectOverdue:
 		c.mayHave[e.Worker] = false
 	}
 }

@@ -27,6 +27,7 @@ type calibration struct {
 	knowsClaim    bool          // the next two fields are measured
 	claim         claimPlace    // where a worker holds its claim
 	pollsForClaim bool          // the handler waits for the end of a claim instead of returning an error
+	waitsLong     bool          // that wait has outlasted a probe
 
 	whyNotAgeable        string        // empty: ageing is trusted
 	isAgeableUnderWorker bool          // also under a worker that is at work
@@ -65,6 +66,10 @@ func (s *suite) calibrate(ctx context.Context) (limit string, err error) {
 	if err := s.learnClaim(ctx); err != nil {
 		return "", err
 	}
+	if s.times.waitsLong {
+		s.adviseShorter("a duplicate waits while another worker has the message, and plans have hundreds of such duplicates",
+			"a wait of some milliseconds")
+	}
 	couldAge := s.ages()
 	stepsWithAgeing := []func(context.Context) error{
 		s.learnDrift, s.workload.learnOldData, s.measureLease,
@@ -77,6 +82,10 @@ func (s *suite) calibrate(ctx context.Context) (limit string, err error) {
 		if err := step(ctx); err != nil {
 			return "", err
 		}
+	}
+	if s.Config.RenewsClaims && s.times.lease > shortWait {
+		s.adviseShorter(fmt.Sprintf("a lease of %s renews itself, so the kit has to await it in real time", observe.Short(s.times.lease)),
+			"the lease scenarios.Lease")
 	}
 	s.goroutines.knowsUsual.Store(true)
 	if err := s.findHeartbeat(ctx); err != nil {
@@ -104,6 +113,13 @@ func (s *suite) calibrate(ctx context.Context) (limit string, err error) {
 		s.times.affordablePause = max(s.times.affordablePause, 2*s.times.lease)
 	}
 	return "", nil
+}
+
+// adviseShorter says at once which time of the code makes its test slow or partial.
+func (s *suite) adviseShorter(why, shorter string) {
+	if s.TestsHandler && s.Config.Progress != nil {
+		s.Config.Progress(fmt.Sprintf("%s: %s; give your code %s in the test", s.Name, why, shorter))
+	}
 }
 
 // surveyTimes finds the times that a delivery writes and ageing does not move.
@@ -144,6 +160,9 @@ func (s *suite) claimProbe(ctx context.Context, p purpose) rig.ClaimProbe {
 			work := slices.DeleteFunc(second.Trace(), func(stop *instance.Stop) bool { return stop.IsIncidental })
 			if len(work) > len(s.clean.requests)+2 || !second.IsOver() {
 				s.times.pollsForClaim = true
+			}
+			if after == 0 && !second.IsOver() {
+				s.times.waitsLong = true
 			}
 			// A polling handler succeeds in the end even if it has met a claim.
 			ends = second.did(model.Acknowledged) && (after > 0 || !s.times.pollsForClaim)

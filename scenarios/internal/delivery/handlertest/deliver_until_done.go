@@ -151,6 +151,9 @@ func (x *execution) redeliverAsCheck(ctx context.Context) error {
 			if err := x.deliverUntilDone(ctx, k, model.AsCheck); err != nil {
 				return err
 			}
+			if err := x.checkThatRepeatsEnd(ctx, k); err != nil {
+				return err
+			}
 		}
 	}
 	_, err := x.compare(ctx)

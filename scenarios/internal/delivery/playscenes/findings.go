@@ -6,6 +6,7 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/findings"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
 )
 
 // A run has one finding for each cell of its table. This file tells a new finding from another case of a known one.
@@ -67,7 +68,7 @@ func (s *Series) addFinding(f finding) {
 			return false
 		}
 		hasSameKindOfExcuse := known.risk == f.risk || (known.isCell() && f.isCell())
-		return known.Invariant == f.Invariant && hasSameKindOfExcuse && includes(known.causes, f.causes)
+		return known.Invariant == f.Invariant && hasSameKindOfExcuse && rows.Includes(known.causes, f.causes)
 	}
 	s.findings = append(slices.DeleteFunc(slices.Clone(s.findings), isReplaced), f)
 }
@@ -98,7 +99,7 @@ func (s *Series) isNew(o *Outcome) bool {
 	}
 	met := slices.Concat(allCausesIn(o.Log))
 	return !slices.ContainsFunc(known, func(f finding) bool {
-		return f.risk == "" && f.Invariant == o.Report.Reasons[0].Invariant && includes(met, f.causes)
+		return f.risk == "" && f.Invariant == o.Report.Reasons[0].Invariant && rows.Includes(met, f.causes)
 	})
 }
 

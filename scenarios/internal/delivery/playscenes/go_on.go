@@ -7,6 +7,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/findings"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
 )
 
 // After its first finding, the test of a handler goes on for one more budget, to fill the other rows of its table.
@@ -93,7 +94,7 @@ func (s *Series) sharesFaultWithUnconfirmed(o *Outcome) bool {
 	faults, _ := allCausesIn(o.Log)
 	return slices.ContainsFunc(s.knownFindings(), func(f finding) bool {
 		isSameViolation := !f.isConfirmed && f.Invariant == o.Report.Reasons[0].Invariant
-		return isSameViolation && includes(faults, f.causes)
+		return isSameViolation && rows.Includes(faults, f.causes)
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -20,16 +21,16 @@ type causeRow struct {
 
 func causeRows() []causeRow {
 	return []causeRow{
-		{redelivery, []Tag{Duplicates}},
+		{rows.Redelivery, []Tag{Duplicates}},
 		{model.Race, []Tag{Races}},
 		{model.FailedWork, []Tag{FailedEffects}},
 		{model.Shutdown, []Tag{Shutdowns}},
 		{model.CrashedWorker, []Tag{Crashes}},
 		{model.StoreError, []Tag{LostRequests, LostReplies, ServerErrors, Outages, ServerCrash}},
 		{model.ExpiredLease, []Tag{Stalls}},
-		{brokerFault, []Tag{BrokerFaults}},
-		{lateCommit, []Tag{LateCommits}},
-		{unusualKey, []Tag{SimilarKeys}},
+		{rows.BrokerFault, []Tag{BrokerFaults}},
+		{rows.LateCommit, []Tag{LateCommits}},
+		{rows.UnusualKey, []Tag{SimilarKeys}},
 	}
 }
 
@@ -50,7 +51,7 @@ type excusedHarm struct {
 
 // covers reports whether the other one only has further causes.
 func (e excusedHarm) covers(other excusedHarm) bool {
-	return e.risk == other.risk && e.harm == other.harm && includes(other.causes, e.causes)
+	return e.risk == other.risk && e.harm == other.harm && rows.Includes(other.causes, e.causes)
 }
 
 func (t *tally) addScenes(scenes ...Scene) {
@@ -97,7 +98,7 @@ func (s *Series) AddTable(r *checker.Report) {
 	var table checker.Table
 	for _, row := range causeRows() {
 		result := s.resultOf(row, r)
-		isAlwaysShown := s.OfHandler && (row.cause == redelivery || slices.Contains(model.Causes(), row.cause))
+		isAlwaysShown := s.OfHandler && (row.cause == rows.Redelivery || slices.Contains(model.Causes(), row.cause))
 		if result.Result != checker.RowNotTried || isAlwaysShown {
 			table = append(table, result)
 		}
@@ -112,13 +113,13 @@ func (s *Series) withHarms(table checker.Table) checker.Table {
 	for _, f := range s.findings {
 		if f.isConfirmed {
 			reason := f.report.Reasons[0]
-			table = table.Add(checker.Row{When: when(f.causes), Result: reason.Wrong, Source: reason.Source})
+			table = table.Add(checker.Row{When: rows.When(f.causes...), Result: reason.Wrong, Source: reason.Source})
 		}
 	}
 	for _, e := range s.tally.excused {
 		at := slices.IndexFunc(s.Config.Accepted, func(a model.Acceptance) bool { return a.Risk == e.risk })
 		if at >= 0 {
-			table = table.Add(checker.Row{When: when(e.causes), Result: string(e.harm), Accepted: s.Config.Accepted[at]})
+			table = table.Add(checker.Row{When: rows.When(e.causes...), Result: string(e.harm), Accepted: s.Config.Accepted[at]})
 		}
 	}
 	for _, f := range s.findings {
@@ -131,7 +132,7 @@ func (s *Series) withHarms(table checker.Table) checker.Table {
 
 // withUnconfirmed makes the row of a finding partial. If that row has a harm, the finding gets a further one.
 func withUnconfirmed(table checker.Table, f finding) checker.Table {
-	row := checker.Row{When: when(f.causes), Result: checker.RowPartial, Why: f.report.Reasons[0].Wrong + " in one run, not confirmed"}
+	row := checker.Row{When: rows.When(f.causes...), Result: checker.RowPartial, Why: f.report.Reasons[0].Wrong + " in one run, not confirmed"}
 	at := slices.IndexFunc(table, func(known checker.Row) bool { return known.When == row.When })
 	switch {
 	case at < 0:
@@ -177,7 +178,7 @@ func (s *Series) countScenes(tags []Tag) (c sceneCount) {
 // resultOf says whether a cause was tried without harm.
 func (s *Series) resultOf(row causeRow, r *checker.Report) checker.Row {
 	c := s.countScenes(row.tags)
-	result := checker.Row{When: wordsOf(row.cause), Result: checker.RowPartial}
+	result := checker.Row{When: rows.When(row.cause), Result: checker.RowPartial}
 	search := s.report.Search
 	needsSearch := search != nil || (s.OfHandler && !s.InProcess)
 	switch {

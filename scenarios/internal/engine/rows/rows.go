@@ -1,0 +1,65 @@
+// Package rows names the rows of the table of harm by cause, in the same words for each kind of test.
+package rows
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/effectonce/effectonce/model"
+)
+
+// These causes have rows, but no cell that a test could accept.
+const (
+	BrokerFault  model.Cause = "BrokerFault"
+	LateCommit   model.Cause = "LateCommit"
+	UnusualKey   model.Cause = "UnusualKey"
+	Delay        model.Cause = "Delay"
+	OtherMessage model.Cause = "OtherMessage"
+	Redelivery   model.Cause = "Redelivery"
+
+	// Only a store's test makes these calls itself.
+	DeferredRelease model.Cause = "DeferredRelease"
+	CleanUp         model.Cause = "CleanUp"
+	WrongClock      model.Cause = "WrongClock"
+)
+
+func wordsOf(cause model.Cause) string {
+	return map[model.Cause]string{
+		Redelivery:          "the message comes again",
+		model.Race:          "two workers race",
+		model.FailedWork:    "the work fails",
+		model.Shutdown:      "the service shuts down",
+		model.CrashedWorker: "a worker crashes",
+		model.StoreError:    "the store fails",
+		model.ExpiredLease:  "a worker outlasts its lease",
+		BrokerFault:         "the broker fails",
+		LateCommit:          "a writer commits late",
+		UnusualKey:          "two keys look alike",
+		Delay:               "the message comes again later",
+		OtherMessage:        "another message comes",
+		DeferredRelease:     "a worker releases after DONE",
+		CleanUp:             "the clean-up runs",
+		WrongClock:          "a clock is wrong",
+	}[cause]
+}
+
+// When names a row.
+func When(causes ...model.Cause) string {
+	last := len(causes) - 1
+	switch {
+	case last < 0:
+		return "nothing goes wrong"
+	case last > 0 && causes[last] == model.Race:
+		return When(causes[:last]...) + " in a race"
+	}
+	var words []string
+	for _, cause := range causes {
+		words = append(words, wordsOf(cause))
+	}
+	return strings.Join(words, " and ")
+}
+
+// Includes reports whether all has each of some.
+func Includes(all, some []model.Cause) bool {
+	return !slices.ContainsFunc(some, func(c model.Cause) bool { return !slices.Contains(all, c) })
+}
