@@ -8,44 +8,60 @@ import (
 	"github.com/effectonce/effectonce/model"
 )
 
-// validate returns an error that names the field to change.
+// orWrapper ends the refusal of a store that may fit none of the four types.
+const orWrapper = ". Or test the function that calls the store and does the work, with scenarios.Idempotent"
+
+// validate returns an error that names each field to change.
 func (f *functions) validate() error {
-	fieldError := func(format string, a ...any) error { return fmt.Errorf(string(f.kind)+"."+format, a...) }
+	var errs []error
+	refuse := func(format string, a ...any) { errs = append(errs, fmt.Errorf(string(f.kind)+"."+format, a...)) }
 	c := f.contract
-	switch {
-	case f.begin == nil:
-		return errors.New(f.beginName() + " is not set")
-	case !f.isOneCall() && f.complete == nil && f.completeByKey == nil:
-		return fieldError("Complete is not set. If one call records the message together with its effect, use Inbox; " +
-			"if one call checks and marks it, use Marker; otherwise test the store in its handler")
-	case f.ttl < 0:
-		return fieldError("TTL is negative: %v", f.ttl)
-	case f.errMismatch != nil && (errors.Is(f.errBusy, f.errMismatch) || errors.Is(f.errDone, f.errMismatch)):
-		return fieldError("ErrMismatch also matches ErrBusy or ErrDone; let Begin return an error of its own for another payload")
-	case c.ClaimIsMark && f.kind != kindMarker:
-		return fieldError("Contract.ClaimIsMark is set; use Marker instead")
-	case f.lease < 0:
-		return fieldError("Lease is negative: %v", f.lease)
-	case f.prune == nil && f.ttl == 0 && !f.forever:
-		return fieldError("Prune, TTL and Forever are all unset: say with one of them when the store forgets a DONE message")
-	case f.forever && (f.prune != nil || f.ttl > 0):
-		return fieldError("Forever is set beside Prune or TTL; keep the one that is true")
-	case f.ttl > 0 && c.Window != 0 && c.Window != f.ttl:
-		return fieldError("TTL is %v, but Contract.Window is %v; leave Window out", f.ttl, c.Window)
-	case f.ttl > 0 && c.Redelivery >= f.ttl:
-		return fieldError("TTL is %v, so a message that the broker redelivers after %v (Contract.Redelivery) has its effect again", f.ttl, c.Redelivery)
-	case f.ttl == 0 && c.Retention == model.ByItself:
-		return fieldError("TTL is not set, but Contract.Retention is ByItself; set TTL instead")
-	case c.MaxAttempts > 0:
-		return fieldError("Contract.MaxAttempts is set, but these functions cannot say that a message is DEAD: " +
+	if f.begin == nil {
+		errs = append(errs, errors.New(f.beginName()+" is not set"))
+	}
+	if !f.isOneCall() && f.complete == nil && f.completeByKey == nil {
+		refuse("Complete is not set. If one call records the message together with its effect, use Inbox; " +
+			"if one call checks and marks it, use Marker" + orWrapper)
+	}
+	if f.ttl < 0 {
+		refuse("TTL is negative: %v", f.ttl)
+	}
+	if f.errMismatch != nil && (errors.Is(f.errBusy, f.errMismatch) || errors.Is(f.errDone, f.errMismatch)) {
+		refuse("ErrMismatch also matches ErrBusy or ErrDone; let Begin return an error of its own for another payload")
+	}
+	if c.ClaimIsMark && f.kind != kindMarker {
+		refuse("Contract.ClaimIsMark is set; use Marker instead")
+	}
+	if f.lease < 0 {
+		refuse("Lease is negative: %v", f.lease)
+	}
+	if f.prune == nil && f.ttl == 0 && !f.forever {
+		refuse("Prune, TTL and Forever are all unset: say with one of them when the store forgets a DONE message")
+	}
+	if f.forever && (f.prune != nil || f.ttl > 0) {
+		refuse("Forever is set beside Prune or TTL; keep the one that is true")
+	}
+	if f.ttl > 0 && c.Window != 0 && c.Window != f.ttl {
+		refuse("TTL is %v, but Contract.Window is %v; leave Window out", f.ttl, c.Window)
+	}
+	if f.ttl > 0 && c.Redelivery >= f.ttl {
+		refuse("TTL is %v, so a message that the broker redelivers after %v (Contract.Redelivery) has its effect again", f.ttl, c.Redelivery)
+	}
+	if f.ttl == 0 && c.Retention == model.ByItself {
+		refuse("TTL is not set, but Contract.Retention is ByItself; set TTL instead")
+	}
+	if c.MaxAttempts > 0 {
+		refuse("Contract.MaxAttempts is set, but these functions cannot say that a message is DEAD: " +
 			"give the store under test no limit, or fill in a Harness")
-	case f.lease > 0 && c.NoLease:
-		return fieldError("Lease is set beside Contract.NoLease; keep the one that is true")
-	case f.complete != nil && c.CompletesByKey != "":
-		return fieldError("Complete gets the claim, so it must refuse a late owner, but Contract.CompletesByKey says that it cannot. " +
+	}
+	if f.lease > 0 && c.NoLease {
+		refuse("Lease is set beside Contract.NoLease; keep the one that is true")
+	}
+	if f.complete != nil && c.CompletesByKey != "" {
+		refuse("Complete gets the claim, so it must refuse a late owner, but Contract.CompletesByKey says that it cannot. " +
 			"If it ignores the claim, set CompleteByKey instead")
 	}
-	return nil
+	return errors.Join(errs...)
 }
 
 // The limits for a store whose times pass in real time. A plan must be able to tell a call before the end of a lease or

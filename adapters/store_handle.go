@@ -84,6 +84,11 @@ func (h *handle) BindsClaims() bool { return h.bindsClaims }
 // JobIsIdle reports whether Prune goes by a clock that the plans cannot move.
 func (h *handle) JobIsIdle() bool { return h.jobIsIdle }
 
+// StoredKeys is [model.Contract.AcceptsKey] for a store that fails open. It is nil if that changes nothing.
+func (h *handle) StoredKeys() (accepts func(consumer, id string) error, gap string) {
+	return h.storesKey, h.unstorableKeys
+}
+
 // IsOnAnyServer reports whether the store comes from [OnServer].
 func (h *handle) IsOnAnyServer() bool { return h.isOnAnyServer }
 

@@ -55,7 +55,7 @@ func (d Database[DB]) Store(open func(DB) Store) Harness {
 	case open == nil:
 		err = errors.New("Database.Store needs a function that opens the store")
 	case len(d.Upstreams) > 1, d.Connect == nil, len(d.Upstreams) == 0 && d.ForStore == nil:
-		err = errors.New("Database.Store needs a database on one server; test a store on two servers in its handler")
+		err = errors.New("Database.Store needs a database on one server; test a store on two servers in its handler, or with scenarios.Idempotent")
 	case len(d.hooks) > 0:
 		err = errors.New("Database.Store judges the store's answers, so leave out Watch, Seed and their like")
 	case d.retries < 0:

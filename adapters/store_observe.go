@@ -3,6 +3,7 @@ package adapters
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"time"
@@ -29,6 +30,9 @@ type observed struct {
 	whyNotAged  string // what the check of ageing has seen; empty: it has passed, or was not needed
 	bindsClaims bool   // only the store that made a claim can use it
 	jobIsIdle   bool   // Prune goes by the real clock, which the plans cannot move
+
+	storesKey      func(consumer, id string) error // see [handle.StoredKeys]
+	unstorableKeys string
 }
 
 // effectPlacement says where a completion by key makes the effect.
@@ -72,6 +76,10 @@ func (o *observer) observe(ctx context.Context) error {
 	}
 	sign, err := o.observeLifecycle(ctx)
 	if err != nil {
+		needsRealTime := sign != "" && o.age == nil && !o.hasFakeClock
+		if needsRealTime { // the next run would end with that refusal
+			err = errors.Join(err, o.withRemedy(o.validateRealTime(sign)))
+		}
 		return err
 	}
 	if err := o.chooseClock(ctx, sign); err != nil {

@@ -12,7 +12,7 @@ func (o *observer) checkFingerprintUse(used *usedArguments) error {
 	reads := used.fingerprint.Load()
 	switch {
 	case o.isOneCall() && (reads || used.result.Load()):
-		return fmt.Errorf("%s uses Call.Fingerprint or Call.Result, which only ByClaim and ByKey check; pass a constant instead", o.beginName())
+		return fmt.Errorf("%s uses Call.Fingerprint or Call.Result, which only ByClaim and ByKey check; pass a constant instead"+orWrapper, o.beginName())
 	case reads && o.errMismatch == nil:
 		return fmt.Errorf("%s passes Call.Fingerprint to the store: set %s.ErrMismatch to its error for another payload", o.beginName(), o.kind)
 	case !reads && o.errMismatch != nil:

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -60,32 +62,69 @@ func (o *observer) observeShortestID(ctx context.Context) {
 // observeKeys finds the keys for which the store returns an error, and leaves them out of the plans. Such an error is no
 // violation, because the caller sees it. It would not see that the store takes two keys for one.
 func (o *observer) observeKeys(ctx context.Context) {
+	accepts, refused := o.findKeys(func(c Call) bool {
+		_, _, _, err := o.callBegin(ctx, c)
+		return err != nil
+	})
+	if refused != nil {
+		o.facts.AcceptsKey = accepts
+		o.gaps = append(o.gaps, "keys for which "+o.beginName()+" returns an error: those with "+strings.Join(refused, ", "))
+	}
+
+	// A store that fails open hides that error.
+	isUnstorable := func(c Call) bool { return o.writesNoRecord(ctx, c) }
+	if o.size == nil || o.kind == kindInbox || isUnstorable(o.newCall()) {
+		return
+	}
+	stores, unstorable := o.findKeys(isUnstorable)
+	if !slices.Equal(unstorable, refused) {
+		o.storesKey = stores
+		o.unstorableKeys = "keys for which " + o.beginName() + " writes no record, so that each duplicate gets through: those with " +
+			strings.Join(unstorable, ", ")
+	}
+}
+
+// writesNoRecord reports whether Begin fails for a new message, or keeps granting it while the data stays as it is.
+func (o *observer) writesNoRecord(ctx context.Context, c Call) bool {
+	claim, granted, _, err := o.callBegin(ctx, c)
+	if err != nil {
+		return true
+	}
+	if granted {
+		_ = o.finish(ctx, c, claim) // Begin may wait while the message is held
+	}
+	if !o.isGranted(ctx, c, c.now) {
+		return false
+	}
+	before, beforeErr := o.size()
+	isGranted := o.isGranted(ctx, c, c.now)
+	after, afterErr := o.size()
+	return isGranted && errors.Join(beforeErr, afterErr) == nil && maps.Equal(before, after)
+}
+
+// findKeys tries each kind of odd key. It names the kinds that fail, and returns a function that refuses them.
+func (o *observer) findKeys(fails func(Call) bool) (accepts func(consumer, id string) error, names []string) {
 	var refused []oddText
-	var names []string
 	for _, odd := range oddTexts() {
 		c := o.newCall()
 		c.consumer += odd.example + "x"
 		c.id += odd.example + "x"
-		if _, _, _, err := o.callBegin(ctx, c); err != nil {
+		if fails(c) {
 			refused = append(refused, odd)
 			names = append(names, odd.name)
 		}
 	}
-	maxConsumer, keyWithMaxConsumer := o.longestAccepted(ctx, func(c *Call) *string { return &c.consumer })
-	maxID, keyWithMaxID := o.longestAccepted(ctx, func(c *Call) *string { return &c.id })
+	maxConsumer, keyWithMaxConsumer := o.longestAccepted(fails, func(c *Call) *string { return &c.consumer })
+	maxID, keyWithMaxID := o.longestAccepted(fails, func(c *Call) *string { return &c.id })
 	if maxID < longestKey {
 		names = append(names, fmt.Sprintf("an id above %d bytes", maxID))
 	}
 	if maxConsumer < longestKey {
 		names = append(names, fmt.Sprintf("a consumer above %d bytes", maxConsumer))
 	}
-	if names == nil {
-		return
-	}
-	o.gaps = append(o.gaps, "keys for which "+o.beginName()+" returns an error: those with "+strings.Join(names, ", "))
 	maxKey := max(keyWithMaxConsumer, keyWithMaxID)
 	prefix, padding := o.prefix, o.padding
-	o.facts.AcceptsKey = func(consumerName, messageID string) error {
+	accepts = func(consumerName, messageID string) error {
 		c := Call{consumer: prefix + consumerName, id: padding + messageID}
 		if len(c.consumer) > maxConsumer || len(c.id) > maxID || len(c.Key()) > maxKey {
 			return errors.New("the key is too long")
@@ -97,15 +136,16 @@ func (o *observer) observeKeys(ctx context.Context) {
 		}
 		return nil
 	}
+	return accepts, names
 }
 
 // longestAccepted returns how long one part of a key may be, and how long the whole key is then.
-func (o *observer) longestAccepted(ctx context.Context, part func(*Call) *string) (partLength, keyLength int) {
+func (o *observer) longestAccepted(fails func(Call) bool, part func(*Call) *string) (partLength, keyLength int) {
 	refuses := func(length int) bool {
 		c := o.newCall()
 		text := part(&c)
 		*text += strings.Repeat("x", max(length-len(*text), 0))
-		if _, _, _, err := o.callBegin(ctx, c); err != nil {
+		if fails(c) {
 			return true
 		}
 		keyLength = max(keyLength, len(c.Key()))

@@ -2,6 +2,7 @@ package adapters
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -57,35 +58,32 @@ func (o *observer) runLifecycle(ctx context.Context, c Call) (sign otherClockSig
 		c.now = afterLease
 		c.effect.effects = effect
 	}
-	claim, err := o.beginNew(ctx, c, effect)
+	claim, err := o.beginNew(ctx, c)
 	if err != nil {
 		return "", err
 	}
+	refusals := o.checkArguments(c.used, effect)
 	if !o.isOneCall() {
-		if err := o.beginHeld(ctx, c); err != nil {
-			return "", err
-		}
-		if err := o.checkLease(c.used); err != nil {
-			return "", err
+		refusals = errors.Join(refusals, o.beginHeld(ctx, c), o.checkLease(c.used))
+		if errors.Is(refusals, errWaits) {
+			return "", refusals // each further call would wait, too
 		}
 		c.now = afterLease
 		var completed bool
 		sign, completed = o.takeOverAndComplete(ctx, &c, claim)
 		if !completed {
-			return sign, nil // the plans report that
+			return sign, refusals // the plans report the completion
 		}
 	}
-	if err := o.beginDone(ctx, c); err != nil {
-		return "", err
-	}
-	if sign != "" {
-		return sign, nil
+	refusals = errors.Join(refusals, o.beginDone(ctx, c))
+	if refusals != nil || sign != "" {
+		return sign, refusals
 	}
 	return o.observeForgetting(ctx, c, started), nil
 }
 
 // beginNew makes the first call about a message, and returns the claim.
-func (o *observer) beginNew(ctx context.Context, c Call, effect *offeredEffect) (claim any, err error) {
+func (o *observer) beginNew(ctx context.Context, c Call) (claim any, err error) {
 	claim, granted, _, err := o.callBegin(ctx, c)
 	if err != nil {
 		return nil, fmt.Errorf("%s failed for a new message: %w", o.beginName(), err)
@@ -93,7 +91,7 @@ func (o *observer) beginNew(ctx context.Context, c Call, effect *offeredEffect) 
 	if !granted {
 		return nil, fmt.Errorf("%s refused a new message: it must return true if the caller is the first", o.beginName())
 	}
-	return claim, o.checkArguments(c.used, effect)
+	return claim, nil
 }
 
 // checkArguments returns an error if the first call has left out something without which a correct store would fail.
@@ -102,7 +100,7 @@ func (o *observer) checkArguments(used *usedArguments, effect *offeredEffect) er
 	case !used.id.Load() || !used.consumer.Load():
 		return fmt.Errorf("%s must pass Call.Key to the store, or both Call.Consumer and Call.ID", o.beginName())
 	case o.kind == kindInbox && !effect.taken.Load():
-		return fmt.Errorf("%s made no effect: call Call.ApplyTx in its transaction, or Call.Apply in memory", o.beginName())
+		return fmt.Errorf("%s made no effect: call Call.ApplyTx in its transaction, or Call.Apply in memory"+orWrapper, o.beginName())
 	case used.result.Load() && !o.isOneCall():
 		return fmt.Errorf("%s uses Call.Result, which exists only in Complete", o.beginName())
 	}
@@ -128,6 +126,8 @@ const (
 	longestHeldWait = time.Second
 )
 
+var errWaits = errors.New("waits")
+
 // beginHeld calls Begin while the message is claimed. It returns an error if plans cannot work with the answer.
 func (o *observer) beginHeld(outer context.Context, c Call) error {
 	ctx, cancel := context.WithTimeout(outer, heldTimeout)
@@ -139,11 +139,11 @@ func (o *observer) beginHeld(outer context.Context, c Call) error {
 	wasSlow := ctx.Err() == nil && time.Since(started) > longestHeldWait
 	switch {
 	case wasSlow && o.hasLongRealLease(c) && o.waitsAgain(outer):
-		return fmt.Errorf("%s waits for seconds while another worker holds the message, and plans have thousands of such calls: "+
-			"give the store under test a wait of some milliseconds, or none", o.beginName())
+		return fmt.Errorf("%s %w for seconds while another worker holds the message, and plans have thousands of such calls: "+
+			"give the store under test a wait of some milliseconds, or none"+orWrapper, o.beginName(), errWaits)
 	case ctx.Err() != nil:
-		return fmt.Errorf("%s waits while another worker holds the message. If a claim is a lock or an open transaction, put the claim, "+
-			"Call.ApplyTx and the completion into one Inbox.Once", o.beginName())
+		return fmt.Errorf("%s %w while another worker holds the message. If a claim is a lock or an open transaction, put the claim, "+
+			"Call.ApplyTx and the completion into one Inbox.Once"+orWrapper, o.beginName(), errWaits)
 	case err != nil:
 		return fmt.Errorf("%s failed for a message that another worker holds; if that is its answer, set ErrBusy to this error, "+
 			"and otherwise fix the store: %w", o.beginName(), err)
@@ -206,12 +206,9 @@ func (o *observer) takeOver(ctx context.Context, c *Call) (claim any, granted bo
 func (o *observer) beginDone(ctx context.Context, c Call) error {
 	_, _, state, err := o.callBegin(ctx, c)
 	if err != nil {
-		return fmt.Errorf("%s failed for a message that is DONE; if that is its answer, set ErrDone: %w", o.beginName(), err)
+		err = fmt.Errorf("%s failed for a message that is DONE; if that is its answer, set ErrDone: %w", o.beginName(), err)
 	}
-	if err := o.checkFingerprintUse(c.used); err != nil {
-		return err
-	}
-	return o.checkResultUse(c.used, state == model.Done)
+	return errors.Join(err, o.checkFingerprintUse(c.used), o.checkResultUse(c.used, state == model.Done))
 }
 
 // observeForgetting gets a message that was completed at c.now, which is an hour ahead of every other clock.

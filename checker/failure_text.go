@@ -13,7 +13,7 @@ import (
 // message, a sentence, and the relevant operations with an arrow at the wrong one. Text from messages and stores is
 // escaped.
 func (r *Report) Explain() string {
-	if r.Table != nil && r.Verdict != Pass {
+	if r.Table != nil && r.Verdict != Pass && r.OfHandler() {
 		return r.explainTable(r.explainVerdict())
 	}
 	return r.explainFindings(r.explainVerdict())
@@ -49,6 +49,9 @@ func (r *Report) explainVerdict() string {
 }
 
 func (r *Reason) writeSentence(b *strings.Builder) {
+	if r.Headline != "" {
+		fmt.Fprintln(b, wording.Printable(r.Headline))
+	}
 	fmt.Fprintf(b, "violated invariant %s: %s\n", r.Invariant, r.Statement)
 	if r.MessageID != "" || r.Consumer != "" {
 		fmt.Fprintf(b, "  consumer \"%s\", message \"%s\"\n", wording.Short(r.Consumer), wording.Short(r.MessageID))

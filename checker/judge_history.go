@@ -132,7 +132,7 @@ func (j *Judge) Judge(h *model.History) Judgement {
 
 // reasonBesideAnswers returns what is wrong with a history whose answers are right, or nil.
 func reasonBesideAnswers(h *model.History, rules *model.Rules, events []model.Event) *Reason {
-	if r := cmp.Or(wrongEffect(h, rules, events), repeatedExternalEffect(rules, events)); r != nil {
+	if r := cmp.Or(wrongEffect(h, rules, events), repeatedExternalEffect(rules, events), blockedMessage(rules, events)); r != nil {
 		return r
 	}
 	if hung := hungCall(rules, events); hung != nil {

@@ -50,8 +50,11 @@ func likelyRisks(h *model.History) (risks []possibleFact) {
 		late += ", or after its claim was released"
 		fixOfLate += " Let Release spare a DONE record, in the statement that removes the claim."
 	}
-	add(model.ReleaseAfterComplete, "a worker that releases what it has tried to complete, as a defer does",
-		"Let a release spare a DONE record. If your workers never release after Complete")
+	mayBeRaceOfToken := !h.Contract.ReleasesByKey && releasesWhatItCompletes(h) // which the risk does not excuse
+	if !mayBeRaceOfToken {
+		add(model.ReleaseAfterComplete, "a worker that releases what it has tried to complete, as a defer does",
+			"Let a release spare a DONE record. If your workers never release after Complete")
+	}
 	add(model.LateWorker, late, fixOfLate+" If your workers always stop in time")
 	return risks
 }

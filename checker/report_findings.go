@@ -18,7 +18,7 @@ type Finding struct {
 	// Steps and Plan are the failure's text and its plan. The first finding has neither, because it is the report's own failure.
 	Steps string `json:"steps,omitempty"`
 	Plan  string `json:"plan,omitempty"`
-	// Invariant is empty if every answer was right, and a message was blocked all the same.
+	// Invariant is empty for a blocked message in the report of an earlier release.
 	Invariant model.InvariantID `json:"invariant,omitempty"`
 	_         struct{}
 }
@@ -45,7 +45,7 @@ func (r *Report) explainFindings(verdict string) string {
 	b.WriteString(verdict)
 	for _, f := range r.Findings {
 		if f.Steps != "" {
-			b.WriteString("\n" + f.Steps)
+			b.WriteString("\n" + r.shownSteps(f))
 		}
 		hasAdvice := f.Needs != "" || (f.Fix != "" && !r.OfHandler())
 		if hasAdvice && (r.OfHandler() || !endsWithLookAt.MatchString(b.String())) {
@@ -61,8 +61,20 @@ func (r *Report) explainFindings(verdict string) string {
 			fmt.Fprintf(&b, "      %s\n", line)
 		}
 	}
+	if r.Table != nil && r.Verdict != Pass {
+		fmt.Fprintf(&b, "\n%s\n", strings.Join(r.Table.Lines(), "\n"))
+	}
 	if r.AfterFindings != "" {
 		fmt.Fprintf(&b, "\n%s\n", r.AfterFindings)
 	}
 	return b.String()
+}
+
+// shownSteps cuts a further finding down to its sentences if the report has a table. The page has its calls.
+func (r *Report) shownSteps(f Finding) string {
+	sentences, _, hasCalls := strings.Cut(f.Steps, "\n\n")
+	if r.Table == nil || !hasCalls {
+		return f.Steps
+	}
+	return sentences + "\n"
 }

@@ -38,7 +38,7 @@ type Report struct {
 	// says what the rest of that run showed, and what it left out.
 	Findings      []Finding `json:"findings,omitempty"`
 	AfterFindings string    `json:"after_findings,omitempty"`
-	// Table says what became of the effect after each cause. Only the run of a handler, a loop or a relay has one.
+	// Table says what became of the effect after each cause. The report of a single history has none.
 	Table Table `json:"table,omitempty"`
 	// Accepted lists the risks that the test accepts.
 	Accepted []AcceptedRisk `json:"accepted,omitempty"`
@@ -166,6 +166,8 @@ func (j *Judge) Report(h *model.History, of Judgement) Report {
 type Reason struct {
 	Invariant model.InvariantID `json:"invariant"`
 	Statement string            `json:"statement"`
+	// Headline begins the failure of a store's test with the harm and its cause, as in "LOST: When a worker crashes, …".
+	Headline string `json:"headline,omitempty"`
 	// Consumer and MessageID are escaped as in the history, but without quotes, because a key can hold any bytes. Both
 	// are empty for a wrong prune count, which concerns all keys.
 	Consumer  string `json:"consumer"`

@@ -1,6 +1,7 @@
 package checker
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -95,6 +96,7 @@ func (t Table) add(row Row) Table {
 			known.Repeats += row.Repeats
 			return t
 		case known.Result == row.Result && known.Accepted.Risk == row.Accepted.Risk:
+			known.Source = cmp.Or(known.Source, row.Source)
 			return t
 		default:
 			place = i + 1

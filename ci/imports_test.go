@@ -189,6 +189,7 @@ func importRules() []importRule {
 		{"scenarios/internal/fixture/frameworks", nil},
 		{"scenarios/internal/fixture/handlers", nil},
 		{"scenarios/internal/fixture/wrappers", nil},
+		{"scenarios/internal/fixture/tables", nil},
 		{"scenarios/internal/fixture/loops", nil},
 		{"scenarios/internal/fixture/programs", nil},
 		{"scenarios/internal/fixture/containers", nil},

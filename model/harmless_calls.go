@@ -9,7 +9,7 @@ import (
 // because the excuse would hide a race that leaves the same record. A call that is not listed keeps its excuse.
 //
 //   - A late completion is harmless if it writes DONE or returns an error, and does not read the record in a request of its own.
-//   - A release by key is harmless if it leaves DONE alone, on the same condition.
+//   - A release by key is harmless if it leaves DONE alone, on the same condition. One with a token may read the record, too.
 //
 // An expired claim can vanish unseen. So a completion that is not harmless without a record keeps its excuse, unless
 // [Operation.FoundRecord] is set.

@@ -192,6 +192,9 @@ type Operation struct {
 	Applied bool
 	// FoundRecord is true if the server's replies show that a completion has found a record. See [HarmlessCall].
 	FoundRecord bool
+	// Blocked marks the last delivery of a message that has had no effect. It was refused because of a claim that lasts for the
+	// whole dedup window, and whose worker has gone. That is a violation unless the contract accepts [CrashBlocksMessage].
+	Blocked bool
 	// EffectFailed is true if the effect returned an error to the store, see [Effect.Err].
 	EffectFailed bool
 	// Hung is true if the call hung: it had not returned in time, although control operations went on.

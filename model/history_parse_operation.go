@@ -176,6 +176,7 @@ func (p *parser) answers(sh shape, o *Operation) map[string]func(string) error {
 		"fault":      integer(&o.Fault),
 
 		"effect-failed": flagTo(&o.EffectFailed),
+		"blocked":       flagTo(&o.Blocked),
 		"found-record":  flagTo(&o.FoundRecord),
 		"unreachable":   integer(&o.Unreachable),
 	}

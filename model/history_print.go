@@ -173,6 +173,7 @@ func (p *printer) answer(sh shape, o *Operation) {
 	p.field(a.Error != "", "error", quote(a.Error))
 	p.flag(o.Unseen, UnseenAnswer)
 	p.flag(o.Applied, "applied")
+	p.flag(o.Blocked, "blocked")
 	p.flag(o.FoundRecord, "found-record")
 	p.flag(o.Hung, "hung")
 	p.flag(o.EffectFailed, "effect-failed")

@@ -70,7 +70,7 @@ var invariants = []Invariant{
 	{AtMostOneEffect, "a message's effect is applied at most once within its dedup window", effectKinds()},
 	{NoLostEffect, "every DONE message has had its effect", effectKinds()},
 	{BalanceKept, "an account's balance is the sum of its messages, each counted once", effectKinds()},
-	{EveryMessageEnds, "a handler acknowledges each message in the end, once nothing is broken any more", nil}, // of handlers and loops only
+	{EveryMessageEnds, "a handler acknowledges each message in the end, once nothing is broken any more", nil}, // of handlers, loops, and claims that never end
 	{KeyOrderKept, "the effects of messages with the same key happen in the order of the messages", nil},       // of loops and relays only
 	{NoPhantomEvent, "an event is published only if its transaction has committed", nil},                       // of relays only
 	{EventIDKept, "each publish of an event carries the same id", nil},                                         // of relays only

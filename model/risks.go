@@ -15,8 +15,9 @@ const (
 	// the driver repeats it, and its completion may return nil and change nothing. A late call that names its claim must still
 	// have no effect. In a handler or a loop, its write may let a third worker repeat an effect outside the database.
 	LateWorker Risk = "LateWorker"
-	// ReleaseAfterComplete is a worker that releases what it has tried to complete, as a defer does. A release by key may then
-	// remove DONE.
+	// ReleaseAfterComplete is a worker that releases what it has tried to complete, as a defer does. A release by key, or with
+	// the token of that claim, may then remove DONE. A stale token may not, and no release may remove a DONE that was committed
+	// with its effect.
 	ReleaseAfterComplete Risk = "ReleaseAfterComplete"
 	// CrashBlocksMessage is for a claim that lasts for the whole dedup window, or for ever. A message is then blocked after its
 	// worker has crashed, or its call has met a fault. It excuses nothing in a store with a shorter lease.
@@ -30,8 +31,11 @@ const (
 	CrashRepeatsEffect Risk = "CrashRepeatsEffect"
 )
 
-// Risks lists all risks of stores. A handler or a loop can accept [LateWorker] and [QueueLosesJob], and a handler also
+// Risks lists the named risks of stores. A handler or a loop can accept [LateWorker] and [QueueLosesJob], and a handler also
 // [CrashRepeatsEffect] and cells.
+//
+// A store that fails open can accept one cell, Doubled.After(StoreError). The rules stay the same for it: if a call meets a fault
+// and reports success, its history has an unknown outcome, and the caller gets no claim.
 func Risks() []Risk { return []Risk{LateWorker, ReleaseAfterComplete, CrashBlocksMessage} }
 
 // Acceptance says why a team accepts a risk.
@@ -49,8 +53,9 @@ func (c Contract) validateAccepted() error {
 	for i, a := range c.Accepted {
 		earlier := Contract{Accepted: c.Accepted[:i]}
 		switch {
-		case !slices.Contains(Risks(), a.Risk):
-			return fmt.Errorf("model: contract: %q is no risk that can be accepted; the risks are %v", a.Risk, Risks())
+		case !slices.Contains(Risks(), a.Risk) && a.Risk != Doubled.After(StoreError):
+			return fmt.Errorf("model: contract: %q is no risk that can be accepted; the risks are %v, and the cell Doubled.After(StoreError). "+
+				"For another cell, test the store with its caller in scenarios.Idempotent", a.Risk, Risks())
 		case !saysSomething(a.Reason):
 			return fmt.Errorf("model: contract: the risk %s is accepted without a reason", a.Risk)
 		case earlier.Accepts(a.Risk):

@@ -89,6 +89,9 @@ func (m *moves) finish(s, next KeyState, must bool) {
 func (s KeyState) done(m *moves, claim int) KeyState {
 	s.State, s.lease, s.updated, s.Claim, s.Released, s.Nonce = Done, span{}, m.when, claim, false, ""
 	s.committed = m.e.Kind == CommitEffect && (m.ReleasesByKey || len(m.Accepted) > 0)
+	if m.e.Effect.ID != "" && !m.ReleasesByKey && m.Accepts(ReleaseAfterComplete) { // a completion by key can commit one, too
+		s.committed = true
+	}
 	if s.created != (span{}) {
 		s.updated = s.updated.hull(s.created)
 	}

@@ -1,5 +1,7 @@
 package model
 
+import "cmp"
+
 // This file has the moves of calls that name no owner, and the moves that an accepted risk adds. An accepted risk changes nothing
 // for the other calls on the message.
 
@@ -15,6 +17,10 @@ func (m *moves) riskyMoves(s KeyState) {
 		if s.State != Done || !m.e.sparesDone() {
 			m.removeByKey(s, answered)
 		}
+	case kind == Release:
+		if m.Accepts(ReleaseAfterComplete) && m.mayRemoveOwnDone(s) {
+			m.giveBack(s, answered)
+		}
 	case kind == Complete && failedByFault && m.e.held != nil: // its clean-up may be a release by key
 		if s.State == Processing && s.Claim == m.e.held.Grants {
 			m.giveBack(s, true)
@@ -25,6 +31,16 @@ func (m *moves) riskyMoves(s KeyState) {
 			m.stay(true, s)
 		}
 	}
+}
+
+// mayRemoveOwnDone reports whether a release presents the claim that has made the message DONE. A store that spares DONE without a
+// race has to spare it in a race, too.
+func (m *moves) mayRemoveOwnDone(s KeyState) bool {
+	if s.State != Done || s.committed || !m.e.triedToComplete {
+		return false
+	}
+	completedClaim := cmp.Or(s.Claim, s.lock) // a completion by key names none
+	return completedClaim == m.e.Presented && !m.e.isHarmless(FoundDone)
 }
 
 // mayBeLate reports whether the caller's lease may be over, or its claim has ended in another way. Only time and excused calls can

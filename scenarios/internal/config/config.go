@@ -54,7 +54,7 @@ type Config struct {
 
 	Accepted     []model.Acceptance
 	StopsAtFirst bool // the run ends at its first finding; for the kit's own tests
-	// LeavesTableOpen lets a handler's test go on only past a named risk. Then the time cannot decide which finding comes first in
+	// LeavesTableOpen lets a test go on only past a named risk or part. Then the time cannot decide which finding comes first in
 	// the kit's own tests.
 	LeavesTableOpen bool
 	// ShrinkLimit replaces the share of the budget in which a store's plan shrinks; for the kit's own tests.

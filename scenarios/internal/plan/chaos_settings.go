@@ -53,6 +53,24 @@ const (
 // crash at given rates. Each message has the amount 1, so that the balance counts effects.
 const ClassAtRates FaultClass = "at-rates"
 
+// Faults names the faults of a class for people. It is empty for a class that the table of harm by cause does not name.
+func (c FaultClass) Faults() string {
+	return map[FaultClass]string{
+		ClassBroker:        "redeliveries",
+		ClassHandler:       "failed work",
+		ClassWorkerCrash:   "worker crashes",
+		ClassStalledWorker: "stalls",
+		ClassRequest:       "lost requests or replies",
+		ClassClock:         "wrong clocks",
+		ClassNetwork:       "bad networks",
+		ClassServerCrash:   "server crashes",
+		ClassServerPause:   "server pauses",
+		ClassServerRestart: "server restarts",
+		ClassConnections:   "connection limits",
+		ClassFailover:      "failovers",
+	}[c]
+}
+
 // FaultClasses lists the rows of the guarantee matrix.
 func FaultClasses() []FaultClass {
 	return []FaultClass{ClassNone, ClassBroker, ClassWorkerCrash, ClassStalledWorker, ClassRequest, ClassHandler, ClassEffect, ClassClock,

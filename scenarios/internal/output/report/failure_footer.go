@@ -31,7 +31,7 @@ func Failure(r *checker.Report, c *config.Config, kept string) string {
 	if r.Reading != "" {
 		b.WriteString(r.Reading + "\n")
 	}
-	if len(r.Reasons) > 0 && !r.OfHandler() {
+	if len(r.Reasons) > 0 && !r.OfHandler() && r.Reasons[0].Headline == "" {
 		fmt.Fprintf(&b, "it risks:    %s\n", r.Reasons[0].Invariant.Harm())
 	}
 	if neverFailedAgain(r) {

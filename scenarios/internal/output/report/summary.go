@@ -17,7 +17,6 @@ func Summary(r *checker.Report) string {
 		whyPartial(r),
 		r.EffectCount(),
 		r.Table.Lines(),
-		survived(r),
 		untestedFaults(r),
 		reading(r),
 		caveats(r),

@@ -1,12 +1,14 @@
 package campaign
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 
 // noteExcused keeps a witness for each accepted risk: the shortest history that passes only because of that risk.
@@ -35,6 +37,11 @@ func (g *Campaign) acceptedRisks(t *Totals) (risks []checker.AcceptedRisk) {
 				risk.Steps = r.Explain()
 			}
 		}
+		witness := cmp.Or(t.fallbacks[model.StoreError], t.fallbacks[model.Shutdown])
+		if a.Risk == target.FailingOpen && witness.steps != "" {
+			risk.Seen = "a call reports success although its request has failed"
+			risk.Steps = witness.steps
+		}
 		risks = append(risks, risk)
 	}
 	return risks
@@ -59,6 +66,8 @@ func (g *Campaign) seenWithoutWitness(risk model.Risk, t *Totals) string {
 		return "after a crash or a fault, a message is blocked for ever"
 	case risk == model.CrashBlocksMessage && p.FixedLease >= p.Contract.Window:
 		return fmt.Sprintf("after a crash or a fault, a message is blocked for %v", p.FixedLease)
+	case risk == target.FailingOpen && g.found.StoresKey != nil:
+		return "a key that the server refuses gets through each time"
 	case risk == model.LateWorker && g.completesByKey() && t.soFar.Counts.AcceptedFromOthers > 0:
 		return "a late worker can complete the message of its successor"
 	}

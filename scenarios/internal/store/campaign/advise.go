@@ -32,7 +32,7 @@ func (g *Campaign) needsPart(ctx context.Context, b *sandbox.Sandbox, f *diagnos
 		return false
 	}
 	control, err := g.play(ctx, b, withoutPart(f, part), playOptions{fresh: true})
-	return err == nil && control.Passed() && !control.Result.IsKnown
+	return err == nil && control.Passed() && control.Result.Known == nil
 }
 
 func withoutPart(f *diagnose.Failure, part target.Optional) *plan.Plan {
@@ -59,6 +59,8 @@ func withoutPart(f *diagnose.Failure, part target.Optional) *plan.Plan {
 }
 
 const (
+	fixOfSwallowedError = "Return the error of each request that fails. An error says neither that a message is new, nor that it is DONE."
+
 	fixOfFullStore = "Let a full store evict only its oldest records, and give each message one place in that order. " +
 		"A release, an expiry and a duplicate must leave no second place behind."
 
@@ -91,7 +93,7 @@ func (g *Campaign) fixOfCall(f *diagnose.Failure) string {
 	case isStale:
 		return ""
 	case hasFault(wrong) && wrong.Answer.Outcome == model.OK:
-		return "Return the error of each request that fails. An error says neither that a message is new, nor that it is DONE."
+		return fixOfSwallowedError
 	case witness.Answer.Yes && has(func(o model.Operation) bool { return o.Kind == model.Prune }):
 		return "Let Prune spare live claims and young DONE records. Check the state and the age in the step that deletes, " +
 			"and renew that age with each claim and completion." + g.orPrecision()
@@ -144,7 +146,7 @@ func (g *Campaign) fixOfOldRecord() string {
 	p := g.Planner.Profile
 	switch {
 	case p.HasJob():
-		return "Let a claim replace an expired record. If records end only in Prune, leave Contract.Retention out, " +
+		return "Let a claim replace an expired record, or let Prune remove it. If records end only in Prune, leave Contract.Retention out, " +
 			"and give TTL the age at which Prune removes them."
 	case p.Contract.Retention == model.ByItself:
 		return "Write each record together with its expiry, and check the unit. The test's TTL or Window has to be the store's."

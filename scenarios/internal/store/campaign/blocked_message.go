@@ -3,7 +3,6 @@ package campaign
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -26,12 +25,17 @@ func (g *Campaign) failsForBlockedMessage() bool {
 		return false
 	}
 	if c.Plan != "" { // a replay may lack the variables of the run that has printed its plan
-		return p.BlocksForEver() || p.FixedLease >= p.Contract.Window
+		return g.claimFillsWindow()
 	}
 	if p.BlocksForEver() {
 		return c.HasTier(plan.Chaos) && c.HasClass(plan.ClassWorkerCrash)
 	}
 	return p.FixedLease >= p.Contract.Window && c.Complete && c.Shard.Of == 0
+}
+
+func (g *Campaign) claimFillsWindow() bool {
+	p := g.Planner.Profile
+	return p.BlocksForEver() || p.FixedLease >= p.Contract.Window
 }
 
 // checkRedelivery takes the pass of that one plan back if the store has refused the redelivery.
@@ -41,16 +45,51 @@ func (g *Campaign) checkRedelivery(played *diagnose.Played) {
 		return
 	}
 	claim, redelivery := &calls[0], &calls[1]
-	wasRefused := claim.Granted() && redelivery.Answer.Outcome == model.OK && !redelivery.Granted()
+	wasRefused := claim.Granted() && isRefusal(redelivery)
 	if wasRefused && played.Plan.Print() == handwritten.RedeliveryAfterCrash(g.Planner.Profile).Print() {
-		g.markBlocked(played, "a message")
+		g.markBlocked(played, claim.Key)
 	}
 }
 
-func (g *Campaign) markBlocked(played *diagnose.Played, message string) {
-	played.Blocked = true
-	played.Judgement.Verdict = checker.Inconclusive
-	played.Judgement.Limit = g.whyBlocked(message)
+// markBlocked fails a plan in which a message was refused until the end, and has had no effect. It reports whether there is such a
+// refusal.
+func (g *Campaign) markBlocked(played *diagnose.Played, message model.Key) bool {
+	calls := played.Result.History.Operations
+	for i := len(calls) - 1; i >= 0 && !played.Blocked; i-- {
+		if calls[i].Key == message && isRefusal(&calls[i]) {
+			calls[i].Blocked = true
+			played.Blocked = true
+			played.Judgement = (&checker.Judge{ByKey: true}).Judge(played.Result.History)
+		}
+	}
+	return played.Blocked
+}
+
+func isRefusal(o *model.Operation) bool {
+	return o.Kind.Claims() && o.Answer.Outcome == model.OK && !o.Answer.Yes
+}
+
+// harmOfBlocking is a loss for a mark, because its refusal says that the message is DONE.
+func (g *Campaign) harmOfBlocking() model.Harm {
+	if g.Target.Contract.ClaimIsMark {
+		return model.Lost
+	}
+	return model.Stuck
+}
+
+// observeBlocking finds the causes after which a redelivery is refused, for the table. The later plans judge the answers.
+func (g *Campaign) observeBlocking(ctx context.Context, total *Totals, _ time.Time) error {
+	b := g.newSandbox()
+	for _, unfinished := range handwritten.UnfinishedMessages(g.Planner.Profile) {
+		played, err := g.play(ctx, b, unfinished.Plan, playOptions{})
+		if err != nil {
+			return errors.Join(err, b.Close(ctx))
+		}
+		if slices.ContainsFunc(played.Result.History.Operations, func(o model.Operation) bool { return isRefusal(&o) }) {
+			total.blockedAfter = append(total.blockedAfter, unfinished.Causes)
+		}
+	}
+	return b.Close(ctx)
 }
 
 // findBlockedMessage lets the campaign assume the risk if a redelivery after a crash is refused.
@@ -73,7 +112,7 @@ func (g *Campaign) findBlockedMessage(ctx context.Context, total *Totals, _ time
 	g.Target = g.Target.Accepting(assumedRisk(model.CrashBlocksMessage))
 	g.Planner.Profile.Contract.Accepted = g.Target.Contract.Accepted
 	g.named = nil // the hand-written plans depend on the accepted risks
-	g.say("the run goes on after this finding: " + played.Judgement.Limit)
+	g.say("the run goes on after this finding: " + played.Judgement.Reason.Sentence)
 	return nil
 }
 
@@ -81,45 +120,17 @@ func assumedRisk(risk model.Risk) model.Acceptance {
 	return model.Acceptance{Risk: risk, Reason: "assumed after an earlier finding"}
 }
 
-func (g *Campaign) whyBlocked(message string) string {
-	p := g.Planner.Profile
-	switch {
-	case p.Contract.ClaimIsMark:
-		return message + " never had its effect: it was marked, and then its worker crashed, failed or missed the reply"
-	case p.BlocksForEver():
-		return message + " never had its effect: with Contract.NoLease, no worker can take over a claim whose worker has crashed or missed the reply"
-	}
-	return fmt.Sprintf("after a crash, the message is blocked for %v: "+
-		"no worker can take over a message within the dedup window, because the lease is as long", formatHours(p.FixedLease))
-}
-
-// formatHours writes 24h0m0s as 24h.
-func formatHours(d time.Duration) string {
-	if d >= time.Hour && d%time.Hour == 0 {
-		return fmt.Sprintf("%dh", d/time.Hour)
-	}
-	return d.String()
-}
-
 func (g *Campaign) blockedFinding(f *diagnose.Failure) checker.Finding {
 	fix := "Give claims a lease, or record the message together with its effect."
 	if !g.Planner.Profile.BlocksForEver() {
 		fix = "Give a claim a shorter time than a DONE record, a little more than the longest work."
 	}
-	found := checker.Finding{
-		Needs: "This needs a worker that crashes or fails after its claim.",
-		Fix:   fix + " If a message may be lost then, accept the risk:",
-		Lines: []string{`scenarios.Accept(scenarios.CrashBlocksMessage, "why that is so")`},
+	return checker.Finding{
+		Invariant: f.Judgement.Reason.Invariant,
+		Needs:     "This needs a worker that crashes or fails after its claim.",
+		Fix:       fix + " If a message may be lost then, accept the risk:",
+		Lines:     []string{`scenarios.Accept(scenarios.CrashBlocksMessage, "why that is so")`},
 	}
-	if f.Plan.Tier == plan.Stepped {
-		calls := f.Result.History.Operations
-		delay := calledAt(&calls[1]).Sub(calledAt(&calls[0])).Round(time.Second)
-		found.Plan = f.Plan.Print()
-		found.Steps = fmt.Sprintf("   #1  w1  begin    claimed\n"+
-			"       w1  crashes\n"+
-			"   #2  w2  begin    not-claimed  %v later  <- no worker has the message\n", formatHours(delay))
-	}
-	return found
 }
 
 // withBlockedMessage adds the blocked message to the report. The run has only assumed that risk, so it is not listed as accepted.
@@ -128,25 +139,24 @@ func (g *Campaign) withBlockedMessage(r checker.Report, t *Totals) checker.Repor
 		return r
 	}
 	found := g.blockedFinding(g.blocked)
-	isAssumed := func(a checker.AcceptedRisk) bool { return a.Risk == model.CrashBlocksMessage }
-	r.Accepted = slices.DeleteFunc(slices.Clone(r.Accepted), isAssumed)
-	if t.failure == nil {
-		r.AfterFindings = g.apartFromThat(g.workDone(t))
-	}
-	if r.Plan == "" { // no other plan has failed
-		r.Verdict = checker.Inconclusive
-		r.OnlyMissed = false
-		r.Limit = g.blocked.Judgement.Limit
-		r.Plan = found.Plan
-		r.Scenario = string(g.blocked.Plan.Tier)
-	} else {
-		found.Steps = "INCONCLUSIVE (not a violation): " + g.blocked.Judgement.Limit + "\n\n" + found.Steps
+	blocked := g.reportFailure(t, g.blocked)
+	if r.Verdict == checker.Violated {
+		found.Steps, found.Plan = blocked.Explain(), blocked.Plan
 		if r.Findings == nil {
 			r.Findings = []checker.Finding{{}} // the report's own failure
 		}
+	} else {
+		blocked.Table = r.Table
+		blocked.AfterFindings = g.apartFromThat(g.workDone(t))
+		if r.Plan != "" {
+			blocked.AfterFindings = "The run could not go on: " + r.Limit
+		}
+		r = blocked
 	}
 	r.Findings = append(r.Findings, found)
+	r.Table = r.Table.Add(rowOf(g.blocked, g.blocked.Judgement.Reason))
+	isAssumed := func(a checker.AcceptedRisk) bool { return a.Risk == model.CrashBlocksMessage }
+	r.Accepted = slices.DeleteFunc(slices.Clone(r.Accepted), isAssumed)
 	r.Scope.LeaseFillsWindow = true
-	r.Assess()
 	return r
 }

@@ -55,6 +55,9 @@ func (g *Campaign) lookOutside(ctx context.Context, b *sandbox.Sandbox, f *diagn
 	if !f.Violated() || f.Judgement.Reason.Invariant == model.EveryCallReturns {
 		return nil
 	}
+	if err := g.refuseRenewingClaim(ctx); err != nil {
+		return err
+	}
 	g.outside.separate = probe.WorkersAreSeparate(ctx, b)
 	if f.Judgement.Reason.Invariant == model.NoLostEffect || slices.ContainsFunc(f.Result.History.Operations, hasFailed) {
 		return g.checkSetUp(ctx, b)

@@ -6,7 +6,9 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
+	"github.com/effectonce/effectonce/scenarios/internal/store/harm"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 
@@ -58,5 +60,33 @@ func (g *Campaign) withoutClaim(id model.InvariantID) (found finding) {
 	found.suspect = suspectNoClaim
 	found.nextTarget = new(g.Target)
 	found.nextTarget.LeftOut = append(slices.Clip(g.Target.LeftOut), secondWorker())
+	return found
+}
+
+// pastRow lets the run go on after a finding that needs no optional part, so that it can fill the other rows of the table. It leaves
+// out each failure with the causes of that finding. If those are in every plan, the run ends.
+func (g *Campaign) pastRow(found finding) finding {
+	f := found.failure
+	if g.Config.StopsAtFirst || g.Config.LeavesTableOpen || found.nextTarget != nil {
+		return found
+	}
+	if f == nil || !f.Violated() || found.suspect == suspectCap {
+		return found
+	}
+	h, reason := f.Result.History, f.Judgement.Reason
+	causes := harm.Row(h, reason, nil)
+	isEverywhere := len(causes) == 0 || causes[0] == rows.Redelivery
+	if isEverywhere || reason.Invariant == model.EveryCallReturns {
+		return found
+	}
+	leftOut := append(slices.Clip(g.Target.LeftOut), target.Optional{
+		Name: "a moment in which " + rows.When(causes...),
+		In:   func(calls []*model.Operation) bool { return rows.Includes(harm.AllCauses(h.Contract, calls), causes) },
+	})
+	if target.FirstBefore(leftOut, h, cmp.Or(reason.ShownBy, reason.WrongOperation)) == nil {
+		return found // the calls on its own message do not show those causes
+	}
+	found.nextTarget = new(g.Target)
+	found.nextTarget.LeftOut = leftOut
 	return found
 }

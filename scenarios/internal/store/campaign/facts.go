@@ -21,12 +21,13 @@ type facts struct {
 	Server *sandbox.Server
 
 	found              target.Capabilities
-	gaps               []string        // see [checker.Report.Gaps]
-	notes              []checker.Note  // the kinds of those gaps
-	grows              string          // see [checker.Scope.Grows]
-	expired            []model.Waiver  // waivers that no longer count
-	program            *worker.Program // of worker processes; nil: workers are goroutines
-	needsFreshSessions bool            // a call has failed on a reused Postgres backend
+	gaps               []string           // see [checker.Report.Gaps]
+	notes              []checker.Note     // the kinds of those gaps
+	grows              string             // see [checker.Scope.Grows]
+	stated             []model.Acceptance // the risks of the test, without those that a run has assumed
+	expired            []model.Waiver     // waivers that no longer count
+	program            *worker.Program    // of worker processes; nil: workers are goroutines
+	needsFreshSessions bool               // a call has failed on a reused Postgres backend
 
 	callTime    time.Duration // what the fastest first call took
 	openTime    time.Duration // what the first connection took
@@ -41,7 +42,11 @@ func New(ctx context.Context, t target.Target, c *config.Config) (*Campaign, err
 	if err := t.Validate(); err != nil {
 		return nil, err
 	}
-	f := facts{Server: &sandbox.Server{Run: uint64(rand.Uint32())}}
+	if t.FailsOpen() && t.OneCall() != "" {
+		return nil, fmt.Errorf("scenarios: %s: a store that makes the effect in its one call cannot accept %s; "+
+			"test it with its fallback in scenarios.Idempotent", t.Name, target.FailingOpen)
+	}
+	f := facts{Server: &sandbox.Server{Run: uint64(rand.Uint32())}, stated: t.Contract.Accepted}
 	t, f.expired = withoutExpiredWaivers(t, time.Now())
 	probed, err := probe.Store(ctx, t, f.Server, c)
 	if err != nil {

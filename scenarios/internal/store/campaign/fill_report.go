@@ -119,6 +119,12 @@ func (g *Campaign) reportFailure(t *Totals, f *diagnose.Failure) checker.Report 
 	r.Kept = t.kept().Path
 	r.Assess()
 	for i := range r.Reasons {
+		r.Reasons[i].Headline = headline(rowOf(f, &r.Reasons[i]))
+	}
+	if f.Blocked {
+		return r // each answer was right, so no fact is missing
+	}
+	for i := range r.Reasons {
 		addHint(&r.Reasons[i], judge.MissingFacts(f.Result.History, &r.Reasons[i]))
 	}
 	if len(r.Reasons) > 0 {

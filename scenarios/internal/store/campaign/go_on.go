@@ -23,9 +23,10 @@ import (
 type finding struct {
 	checker.Finding
 	report     checker.Report
-	call       model.Kind      // that violated the invariant
-	nextTarget *target.Target  // with which the run can go on; nil: it cannot
-	part       target.Optional // that the run leaves out from now on; zero: none
+	failure    *diagnose.Failure // that the report shows; nil: no plan has failed for certain
+	call       model.Kind        // that violated the invariant
+	nextTarget *target.Target    // with which the run can go on; nil: it cannot
+	part       target.Optional   // that the run leaves out from now on; zero: none
 	suspect    suspect
 	replays    diagnose.Replays // of the small plan
 }
@@ -62,28 +63,40 @@ func (g *Campaign) reportFindings(ctx context.Context, t *Totals) (checker.Repor
 	if err == nil && first.suspect == suspectAgeing && g.Target.WithoutAgeing().ValidateWaits() == nil {
 		return g.reportWithoutAgeing(ctx, first.report.Limit)
 	}
-	if err != nil || t.failure == nil {
+	if err != nil {
 		return first.report, err
 	}
+	later := &laterRuns{first: g, table: g.table(t), found: first.rows()}
+	r := first.report
+	if t.failure != nil {
+		r = later.report(ctx, g.pastRow(first))
+	}
+	r.Table = later.table.Add(later.found...)
+	return r, nil
+}
+
+// report goes on after the first finding if it can.
+func (l *laterRuns) report(ctx context.Context, first finding) checker.Report {
+	g := l.first
 	if first.nextTarget == nil {
 		first.report.AfterFindings = "The run stopped there, so the store may have further bugs."
 		if first.Fix != "" {
 			first.report.Findings = []checker.Finding{first.Finding}
 		}
-		return first.report, nil
+		return first.report
 	}
 	if g.Config.FailFast {
-		return findings.Report([]finding{first}, findings.FailedFast), nil
+		return findings.Report([]finding{first}, findings.FailedFast)
 	}
 	if g.Found != nil {
 		g.Found(findings.Report([]finding{first}, ""))
 	}
 	limits := g.timing()
-	later := &laterRuns{first: g, timeLeft: limits.unlessComplete(limits.budget)}
-	found, ending := findings.GoOn(ctx, later, first)
-	r := findings.Report(found, secrets.Hide(ending+unlistedLines(later.assumed, found)))
+	l.timeLeft = limits.unlessComplete(limits.budget)
+	found, ending := findings.GoOn(ctx, l, first)
+	r := findings.Report(found, secrets.Hide(ending+unlistedLines(l.assumed, found)))
 	r.Facts, r.Accepted = first.report.Facts, first.report.Accepted // what the test states, and not what the run has assumed
-	return r, nil
+	return r
 }
 
 // unlistedLines names what the run has assumed for a finding that turned out to have the cause of another one.
@@ -102,6 +115,9 @@ type laterRuns struct {
 	first    *Campaign
 	timeLeft time.Duration
 	assumed  []string // the lines of findings, under which the runs have gone on
+
+	table checker.Table // of the latest run
+	found checker.Table // the rows of all findings
 }
 
 func (l *laterRuns) RunPast(ctx context.Context, latest finding, soFar []finding) (next finding, ending string) {
@@ -116,6 +132,7 @@ func (l *laterRuns) RunPast(ctx context.Context, latest finding, soFar []finding
 	t, err := again.Run(limited)
 	cancel()
 	l.timeLeft -= time.Since(started)
+	l.table = again.table(t).Add(slices.DeleteFunc(l.table, func(row checker.Row) bool { return !row.HasHarm() })...)
 	switch {
 	case t.failure == nil && ctx.Err() != nil:
 		return next, again.apartFromThat("before the test's deadline.")
@@ -134,7 +151,8 @@ func (l *laterRuns) RunPast(ctx context.Context, latest finding, soFar []finding
 	case next.report.Verdict == checker.Violated && !g.violatesOwnContract(t.failure):
 		return next, "The run could not go on, because other answers of the store contradict the facts above. Do not state them."
 	}
-	return next, ""
+	l.found = append(l.found, next.rows()...)
+	return again.pastRow(next), ""
 }
 
 // violatesOwnContract judges a later failure by what the test states, because an assumed fact can also forbid answers.

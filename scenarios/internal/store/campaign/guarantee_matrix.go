@@ -26,6 +26,7 @@ func (t *Totals) addToMatrix(p *plan.Plan, r *run.Result, j *checker.Judgement) 
 	}
 	t.soFar.Counts.ChaosFaults += firedFaults(r.Chaos.Fired)
 	delivered := countDeliveries(r.History)
+	mayHaveFailedOpen := unjudgedMessages(r)
 	counted := map[plan.EffectMode]bool{}
 	for i, k := range p.Keys {
 		mode := p.Chaos.EffectModes[i]
@@ -40,7 +41,7 @@ func (t *Totals) addToMatrix(p *plan.Plan, r *run.Result, j *checker.Judgement) 
 			c.Faults += r.Chaos.OfClass[0]
 		}
 		c.Faults += r.Chaos.OfClass[i+1]
-		if _, excused := j.Excused[k]; excused {
+		if _, excused := j.Excused[k]; excused || mayHaveFailedOpen[k] {
 			continue
 		}
 		e := j.ByKey[k]

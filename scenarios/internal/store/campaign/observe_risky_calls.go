@@ -187,10 +187,11 @@ func (s playedSteps) certainly(d time.Duration) time.Duration {
 }
 
 func (s playedSteps) didNoHarm(r handwritten.RiskyCall) bool {
-	if slices.ContainsFunc(s.requests[r.Step], isRead) {
+	call, asks := s.calls[r.Step], s.calls[r.Asks]
+	releasesByToken := call.Kind == model.Release && !s.contract.ReleasesByKey
+	if !releasesByToken && slices.ContainsFunc(s.requests[r.Step], isRead) {
 		return false // its check and its write can see different records
 	}
-	call, asks := s.calls[r.Step], s.calls[r.Asks]
 	if call.Kind != model.Release && call.Answer.Outcome != model.OK {
 		return true // the worker learns that it was late
 	}

@@ -25,6 +25,7 @@ type phaseName string
 // The comments say how much work a phase has if its time suffices. plan_counts.go has the numbers of random plans.
 const (
 	blockedClaim     phaseName = "a blocked message"  // one plan
+	blockingCauses   phaseName = "blocking causes"    // one plan for each cause
 	riskyCalls       phaseName = "the accepted risks" // one plan for each risk
 	keptPlans        phaseName = "kept plans"         // each plan in testdata
 	keptRaces        phaseName = "kept races"         // keptRuns runs of each kept plan that needs luck
@@ -49,6 +50,7 @@ func (g *Campaign) phases() (firstRound, furtherRound []phase) {
 
 	fixed := []phase{
 		{blockedClaim, g.failsForBlockedMessage(), g.findBlockedMessage},
+		{blockingCauses, g.claimFillsWindow() && !g.spoiled, g.observeBlocking},
 		{riskyCalls, true, g.observeRiskyCalls},
 		{keptPlans, isFirstShard, g.runKept},
 		{keptRaces, isFirstShard, g.repeatKeptRaces},

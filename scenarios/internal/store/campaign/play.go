@@ -60,7 +60,7 @@ func (g *Campaign) play(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan, o
 			played.Plan = plan.With(p, r.Taken)
 		}
 		switch {
-		case r.IsKnown || !played.Passed():
+		case r.Known != nil || !played.Passed():
 			b.Discard() // no later plan may meet a wrong record
 		case p.Tier == plan.Chaos:
 			g.checkGuarantees(played)
@@ -151,8 +151,8 @@ func (g *Campaign) checkGuarantees(played *diagnose.Played) {
 		if isOnce || played.Result.Chaos.Dead[i+1] || !profile.GuaranteesOnce(mode, p.Chaos.Class) {
 			continue
 		}
-		if e.More == 0 && profile.BlocksForEver() && !profile.Contract.Accepts(model.CrashBlocksMessage) {
-			g.markBlocked(played, fmt.Sprint("message ", k))
+		mayBeBlocked := e.More == 0 && profile.BlocksForEver() && !profile.Contract.Accepts(model.CrashBlocksMessage)
+		if mayBeBlocked && g.markBlocked(played, k) {
 			return
 		}
 		j.Verdict = checker.Undecided

@@ -1,6 +1,7 @@
 package campaign
 
 import (
+	"fmt"
 	"strings"
 	"time"
 
@@ -66,4 +67,12 @@ func (g *Campaign) readOwner() string {
 		return "a claim belongs to its token"
 	}
 	return "Complete names no owner"
+}
+
+// formatHours writes 24h0m0s as 24h.
+func formatHours(d time.Duration) string {
+	if d >= time.Hour && d%time.Hour == 0 {
+		return fmt.Sprintf("%dh", d/time.Hour)
+	}
+	return d.String()
 }

@@ -33,7 +33,6 @@ func (g *Campaign) Replay(ctx context.Context) (checker.Report, error) {
 	total.failure = played // diagnose also reports one that has passed
 	found, diagnosing := g.diagnose(ctx, total)
 	if played.Blocked {
-		replays.Failed++
 		found.report.Findings = []checker.Finding{g.blockedFinding(played)}
 	}
 	found.report.Replay = replays.Plus(found.replays).String()

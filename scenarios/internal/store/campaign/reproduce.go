@@ -82,9 +82,9 @@ func (g *Campaign) diagnose(ctx context.Context, t *Totals) (found finding, err 
 		return finding{report: g.report(t)}, nil
 	case !f.Violated() && f.Result.Ageing.Err != nil:
 		return finding{report: g.reportFailure(t, f.InDoubt(f.Judgement.Limit)), suspect: suspectAgeing}, nil
-	case !f.Violated():
+	case !f.Violated() || f.Blocked: // only certain plans look for a blocked message, so a smaller one would pass
 		found = g.classify(f)
-		found.report = g.reportFailure(t, f)
+		found.failure, found.report = f, g.reportFailure(t, f)
 		return found, nil
 	}
 	return g.diagnoseViolation(ctx, b, t), nil
@@ -99,7 +99,7 @@ func (g *Campaign) diagnoseViolation(ctx context.Context, b *sandbox.Sandbox, t 
 	s := g.shrinker(b)
 	if f.Result.Flood.IsWrong { // its plan is one step
 		found = g.classify(f)
-		found.report = g.reportFailure(t, f)
+		found.failure, found.report = f, g.reportFailure(t, f)
 		found.Fix = fixOfFullStore
 		found.replays = s.Replay(ctx, f)
 		found.report.Replay = found.replays.String()
@@ -122,7 +122,7 @@ func (g *Campaign) diagnoseViolation(ctx context.Context, b *sandbox.Sandbox, t 
 		f = g.withFurtherCauses(ctx, t, f)
 	}
 	if ctx.Err() != nil {
-		found.report = g.reportFailure(t, f)
+		found.failure, found.report = f, g.reportFailure(t, f)
 		return found
 	}
 	replays := g.timesFailing(ctx, s, f)
@@ -137,9 +137,10 @@ func (g *Campaign) diagnoseViolation(ctx context.Context, b *sandbox.Sandbox, t 
 	if doubt := doubtAboutError(f); replays.Failed == 0 && doubt != "" {
 		return finding{report: g.reportFailure(t, f.InDoubt(doubt)), replays: replays}
 	}
+	g.offerFailingOpen(ctx, f, &found)
 	g.advise(ctx, b, f, &found, replays.AllFailed())
 	f = g.traced(ctx, b, f)
-	found.report = g.reportFailure(t, f)
+	found.failure, found.report = f, g.reportFailure(t, f)
 	g.addStatements(ctx, b, f, &found.report, replays.AllFailed())
 	if found.suspect == suspectNoClaim && diagnose.WroteClaim(f.Result) {
 		found.Fix = g.fixOfInvariant(f)

@@ -154,7 +154,7 @@ func (t timing) endIfSlow(p phaseName) time.Duration {
 	whole := cmp.Or(t.duration, slowBudgets*t.budget)
 	var fraction float64
 	switch p {
-	case blockedClaim, riskyCalls: // the verdicts of later plans depend on them
+	case blockedClaim, blockingCauses, riskyCalls: // the verdicts of later plans depend on them
 		return config.Uncapped
 	case keptPlans, keptRaces, handwrittenPlans, flood, pairs, overtakings, lockWaits:
 		return time.Duration(slowFixedFraction * float64(whole))

@@ -10,6 +10,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/output/keptplan"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
+	"github.com/effectonce/effectonce/scenarios/internal/store/harm"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 )
 
@@ -32,7 +33,11 @@ type Totals struct {
 	laterPlaces  []checker.FaultPlace // of the fault sweep, at later requests than the first
 	cells        map[cellID]*checker.MatrixCell
 	witnesses    map[model.Risk]*model.History
-	effectFailed bool // inside a call
+	fallbacks    map[model.Cause]fallbackWitness
+	blockedAfter [][]model.Cause      // see observeBlocking
+	hidden       map[model.Cause]bool // of the violations that an earlier finding may explain
+	effectFailed bool                 // inside a call
+	contextEnded bool                 // before a call
 	payloads     otherPayloads
 }
 
@@ -45,6 +50,8 @@ func newTotals() *Totals {
 		faultsMet:  map[checker.FaultPlace]int{},
 		cells:      map[cellID]*checker.MatrixCell{},
 		witnesses:  map[model.Risk]*model.History{},
+		fallbacks:  map[model.Cause]fallbackWitness{},
+		hidden:     map[model.Cause]bool{},
 	}
 }
 
@@ -69,7 +76,8 @@ func (t *Totals) addPlan(played *diagnose.Played, from origin) {
 	h, j := played.Result.History, &played.Judgement
 	t.soFar.Counts.Add(j.Counts)
 	t.effectFailed = t.effectFailed || slices.ContainsFunc(h.Operations, func(o model.Operation) bool { return o.EffectFailed })
-	t.noteExcused(h, j)
+	t.contextEnded = t.contextEnded || slices.ContainsFunc(h.Faults, func(f model.Fault) bool { return f.Name == model.ContextCancelled })
+	t.noteHarm(played)
 	if played.Violated() {
 		t.progress.violations++
 	}
@@ -118,8 +126,26 @@ func (t *Totals) addRaces(played *diagnose.Played, races int) {
 	j.Counts.Plans = 0 // the report counts races apart from plans
 	t.soFar.Counts.Add(j.Counts)
 	t.soFar.Effects.Add(j.Effects)
-	t.noteExcused(played.Result.History, &j)
+	t.noteHarm(played)
 	t.progress.races += races
+}
+
+// noteHarm keeps what went wrong in a plan that has passed all the same.
+func (t *Totals) noteHarm(played *diagnose.Played) {
+	r := played.Result
+	t.noteExcused(r.History, &played.Judgement)
+	switch {
+	case r.Known != nil:
+		causes := harm.Row(r.History, r.Known, nil)
+		if slices.Contains(causes, model.Race) { // the row of each other cause is about that cause alone
+			causes = []model.Cause{model.Race}
+		}
+		for _, cause := range causes {
+			t.hidden[cause] = true
+		}
+	case played.Passed() && r.Unjudged != nil:
+		t.noteFallbacks(r)
+	}
 }
 
 // addGaps leaves out an empty gap, and one that is listed already.

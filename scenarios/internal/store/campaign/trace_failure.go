@@ -99,7 +99,7 @@ func (g *Campaign) passesWithout(ctx context.Context, b *sandbox.Sandbox, f *dia
 		if err != nil || len(shorter.Result.History.Operations) != len(f.Result.History.Operations)-len(operations) {
 			return false // if a further call has dropped out, that one may be the cause
 		}
-		if !shorter.Passed() || shorter.Result.IsKnown {
+		if !shorter.Passed() || shorter.Result.Known != nil {
 			return false
 		}
 		if !g.outlastedRecord(shorter.Result) {

@@ -120,6 +120,9 @@ func (l *loop) handleClaimed(ctx context.Context, d *delivery) {
 	begun, known := l.call(ctx, d, plan.BeforeBegin, plan.Step{Verb: model.Begin, Lease: l.chaos.settings.Lease})
 	switch a := &begun.Answer; {
 	case !known:
+		if !l.consumer.crashed && l.chaos.run.MayBeReconnecting(l.consumer.worker.Number) { // only a refusal shows that it is over
+			l.chaos.call(ctx, l.consumer, plan.Step{Worker: l.consumer.worker.Number, Verb: model.Begin, Key: d.key, Lease: l.chaos.settings.Lease})
+		}
 		l.chaos.setClaimed(d.key, true)
 		return // the broker delivers it again
 	case !a.Yes && (a.State == model.Done || a.State == model.Absent && l.chaos.mustBeDone(d.key, asked)):
@@ -175,6 +178,9 @@ func (l *loop) handleClaimed(ctx context.Context, d *delivery) {
 func (l *loop) unlocks(d *delivery) bool {
 	sandbox := l.chaos.run.Sandbox
 	namesClaim := sandbox.Handle(l.consumer.worker.Number).Releaser != nil && !sandbox.Target.Contract.ReleasesByKey
+	if sandbox.Target.Contract.Accepts(model.ReleaseAfterComplete) {
+		return false
+	}
 	return namesClaim && d.key%2 == 1 && l.chaos.settings.Class != plan.ClassAtRates
 }
 
@@ -220,7 +226,7 @@ func (l *loop) afterFailure(ctx context.Context, d *delivery, begun *model.Opera
 		if _, buried := l.call(ctx, d, plan.AfterEffect, plan.Step{Verb: model.Bury}); buried {
 			l.deadLetter(d)
 		}
-	case h.Releaser != nil && d.number%2 == 1:
+	case h.Releaser != nil && (d.number%2 == 1 || l.chaos.run.Sandbox.Target.Contract.NoLease):
 		if _, released := l.call(ctx, d, plan.AfterEffect, plan.Step{Verb: model.Release, By: settings.Tick}); released {
 			l.chaos.broker.Nack(d.Receipt, l.chaos.run.Now()+settings.Tick)
 		}

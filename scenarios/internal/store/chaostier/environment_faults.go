@@ -50,6 +50,7 @@ func (c *chaosRun) injectFaults(ctx context.Context) (wait func() error, err err
 			continue
 		}
 		f.breaksCalls = true
+		c.run.BeginOutage()
 		c.active.Add(1)                       // from now on, because a call in progress may meet it
 		if s.Fault == plan.ServerFailedOver { // the replica must miss the round's first write, too
 			if err := c.breakServer(ctx, f); err != nil {
@@ -166,6 +167,7 @@ func (c *chaosRun) repair(ctx context.Context, due func(*environmentFault) bool)
 		}
 		f.to, f.repairedAt = c.run.Log.Next(), time.Now()
 		if f.breaksCalls {
+			c.run.EndOutage()
 			c.repairedAt.Store(f.repairedAt.UnixNano())
 		}
 	}

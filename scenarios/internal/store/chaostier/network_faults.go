@@ -15,6 +15,7 @@ const (
 // breakNetwork makes the network bad for one worker, or for all.
 func (c *chaosRun) breakNetwork(f *environmentFault) error {
 	f.breaksCalls = true
+	c.run.BeginOutage()
 	d := proxy.NetworkFault{Kind: proxy.Kind(f.step.Fault)}
 	switch d.Kind {
 	case proxy.Latency, proxy.SlowClose:

@@ -147,6 +147,7 @@ func (c *chaosRun) drainConnections(ctx context.Context) bool {
 	}
 	f := &environmentFault{step: plan.Step{Fault: connectionsEnded}, breaksCalls: true, from: c.run.Log.Next()}
 	c.environment = append(c.environment, f)
+	c.run.BeginOutage()
 	ending, cancel := context.WithTimeout(ctx, timeout.OfConnectionEnd)
 	defer cancel()
 	var err error

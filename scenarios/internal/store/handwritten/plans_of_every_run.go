@@ -85,6 +85,9 @@ func Gaps(p target.Profile) []string {
 	return gaps
 }
 
+// ConfusableIDs names the plans with keys that look alike.
+const ConfusableIDs = "confusable message ids stay apart, and Prune removes them all"
+
 func singlePlans(p target.Profile) []Case {
 	var all []Case
 	add := func(name string, workers int, steps func(*planBuilder)) *Case {
@@ -114,7 +117,7 @@ func singlePlans(p target.Profile) []Case {
 		add("a key with another payload is refused, and changes nothing", 2, (*planBuilder).otherPayloads)
 	}
 	for _, groups := range confusableGroups(p) {
-		add("confusable message ids stay apart, and Prune removes them all", 2, func(b *planBuilder) { b.confusableMessages(groups) })
+		add(ConfusableIDs, 2, func(b *planBuilder) { b.confusableMessages(groups) })
 	}
 	if p.OneCall == "" && !p.Contract.NoLease {
 		add("a handler that fails twice is tried a third time", 1, (*planBuilder).twoFailures)

@@ -44,7 +44,7 @@ func ObservedRisks(p target.Profile) (plans []RiskyCalls) {
 		generate.InsertPlanNumber(built, len(plans))
 		plans = append(plans, RiskyCalls{built, r.calls})
 	}
-	if p.Releases && c.ReleasesByKey {
+	if p.Releases && (c.ReleasesByKey || c.Accepts(model.ReleaseAfterComplete)) {
 		add((*riskBuilder).releasesAfterDone)
 	}
 	for _, completion := range []model.Kind{model.Complete, model.CompleteClaim, model.CompleteResult} {

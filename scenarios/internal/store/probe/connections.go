@@ -41,7 +41,7 @@ func checkConnections(ctx context.Context, b *sandbox.Sandbox) (gaps []string, e
 		}
 		if keptBefore = c.keepsTransaction && (i == 0 || keptBefore); keptBefore && i > 0 {
 			return nil, fmt.Errorf("scenarios: %s: Begin leaves a transaction open, so a claim ends with its connection and not with a lease: "+
-				"put the claim, Call.ApplyTx and the completion into one Inbox.Once", b.Target.Name)
+				"put the claim, Call.ApplyTx and the completion into one Inbox.Once, or test their caller with scenarios.Idempotent", b.Target.Name)
 		}
 		if err := c.refused(); err != nil {
 			return nil, fmt.Errorf("scenarios: %s: %w", b.Target.Name, err)

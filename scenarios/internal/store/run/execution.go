@@ -39,6 +39,7 @@ type Execution struct {
 	time        atomic.Int64 // the plan's, in ns since the epoch
 	ageing      Ageing
 	flood       flood.Result
+	fallbacks   fallbacks
 	handles     int             // opened so far
 	reconnected []bool          // by worker: a fault ended its connection, so that the new one needs a warm-up
 	barriers    []*barrier      // by worker: for its next call

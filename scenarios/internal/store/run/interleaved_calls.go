@@ -206,6 +206,7 @@ func (x *Execution) recordIfOver(ctx context.Context, c *gatedCall) error {
 	} else {
 		c.ops, c.failed = c.answers, c.err
 		c.fired.over = quiet && !timedOut(c.ops)
+		c.leftRequest = slices.ContainsFunc(trace, func(stop *instance.Stop) bool { return stop.Reply.Lost })
 		c.keptWaiting = x.keptWaiting(trace)
 		c.ops[0].FoundRecord = x.foundRecord(&c.ops[0], trace)
 	}

@@ -37,6 +37,7 @@ type call struct {
 	fired       fired
 	gated       bool // the plan has put its requests in order
 	keptWaiting bool
+	leftRequest bool // the call has returned while the kit held its request
 }
 
 // Call has a worker make one call and records it: one operation, or one for each message of a batch. at is the first step's
@@ -96,8 +97,12 @@ func (x *Execution) end(ctx context.Context, c *call) (Called, error) {
 	if what := c.armed.settle(ctx); what.fired {
 		c.fired, x.reconnected[w.Number-1] = what, true
 	}
+	isOffline := x.Sandbox.Target.Upstream != "" && c.before == after
+	if x.Sandbox.Target.FailsOpen() {
+		x.setFallbackAside(c, took, isOffline)
+	}
 	x.nameFaults(c, took)
-	x.Log.write(ops, c.started.Add(took), anyUnknown(ops) && x.isOver(ctx, s, ops, c.fired, took), x.Sandbox.Target.Upstream != "" && c.before == after)
+	x.Log.write(ops, c.started.Add(took), anyUnknown(ops) && x.isOver(ctx, s, ops, c.fired, took), isOffline)
 	if !x.unseen(s) {
 		w.Learn(s, &ops[0])
 	}

@@ -34,9 +34,11 @@ type Result struct {
 	ReusedSessions bool
 	// GaveUpWaiting says that a call has timed out, or was silent for so long that the paused calls had to go on.
 	GaveUpWaiting bool
-	// IsKnown says that [Result.Judge] has let a violation pass, because it follows a part that the run leaves out.
-	IsKnown bool
-	leftOut []target.Optional
+	// Known is a violation that [Result.Judge] has let pass, because it follows a part that the run leaves out.
+	Known *checker.Reason
+	// Unjudged has the answers that may have come from the store's fallback, by the number of their operation.
+	Unjudged map[int]model.Answer
+	leftOut  []target.Optional
 }
 
 // ChaosResult is what a run of the chaos tier adds.
@@ -56,6 +58,7 @@ func (x *Execution) Finish(ctx context.Context) (*Result, error) {
 	r.ReusedSessions = x.Sandbox.ReusedSessions()
 	r.Ageing, r.Flood = x.ageing, x.flood
 	r.Hung = x.hung
+	r.Unjudged = x.unjudgedAnswers()
 	r.Taken = x.Plan.Steps
 	r.leftOut = x.Sandbox.Target.LeftOut
 	if x.hung {
@@ -117,7 +120,7 @@ func (x *Execution) readEffects(ctx context.Context) error {
 func (r *Result) Judge(by *checker.Judge) checker.Judgement {
 	j := by.Judge(r.History)
 	if j.Verdict == checker.Violated && !r.Flood.IsWrong && target.FirstBefore(r.leftOut, r.History, cmp.Or(j.Reason.ShownBy, j.Reason.WrongOperation)) != nil {
-		r.IsKnown = true
+		r.Known = j.Reason
 		j.Verdict, j.Reason = checker.Pass, nil
 		return j
 	}

@@ -38,6 +38,10 @@ func (p Profile) GuaranteesOnce(mode plan.EffectMode, class plan.FaultClass) boo
 	if p.BlocksForEver() && p.Contract.Accepts(model.CrashBlocksMessage) && !slices.Contains(sparesCalls, class) {
 		return false
 	}
+	breaksStore := class.OfServer() || slices.Contains([]plan.FaultClass{plan.ClassRequest, plan.ClassNetwork, plan.ClassAll}, class)
+	if breaksStore && p.Contract.Accepts(FailingOpen) {
+		return false
+	}
 	switch mode {
 	case plan.Committed, plan.InInbox, plan.ByConsumer:
 		return !p.Contract.LosesOnCrash || class != plan.ClassServerCrash && class != plan.ClassServerRestart && class != plan.ClassFailover

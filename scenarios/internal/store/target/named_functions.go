@@ -32,6 +32,9 @@ type Plugged struct {
 	Replays, Fingerprints bool
 	// CommitsByKey says that Complete commits an effect. IgnoresEffect says that it makes one outside of a transaction.
 	CommitsByKey, IgnoresEffect bool
+	// StoresKey is nil unless Begin grants some keys without a record. It refuses those, and UnstorableKeys describes them.
+	StoresKey      func(consumer, id string) error
+	UnstorableKeys string
 	// UnusualResults are those that the store takes.
 	UnusualResults []plan.ResultValue
 	Plug           Plug
@@ -47,6 +50,7 @@ type Plug interface {
 	WhyNotAged() string
 	BindsClaims() bool
 	JobIsIdle() bool
+	StoredKeys() (accepts func(consumer, id string) error, gap string)
 	IsOnAnyServer() bool
 	SkippedPrune() string
 	Designs() (results, fingerprints bool)
@@ -106,6 +110,7 @@ func (c *Capabilities) keepNamedFunctions(handle any) {
 	c.BindsClaims = named.BindsClaims()
 	c.IsOnAnyServer = named.IsOnAnyServer()
 	c.Plug = named
+	c.StoresKey, c.UnstorableKeys = named.StoredKeys()
 	c.Ages, c.AgesLeases = named.Ages()
 	c.Replays, c.Fingerprints = named.Designs()
 	c.CommitsByKey, c.IgnoresEffect = named.EffectByKey()

@@ -44,6 +44,12 @@ func (t Target) Accepting(risks ...model.Acceptance) Target {
 	return t.Under(c)
 }
 
+// FailingOpen is the cell of a store that reports success if its server fails.
+const FailingOpen model.Risk = "DoubledAfterStoreError"
+
+// FailsOpen reports whether the test accepts [FailingOpen].
+func (t Target) FailsOpen() bool { return t.Contract.Accepts(FailingOpen) }
+
 // WithoutAgeing returns the target for plans that wait.
 func (t Target) WithoutAgeing() Target {
 	t.Ages, t.AgesLeases = false, false

@@ -1,0 +1,123 @@
+package campaign
+
+import (
+	"context"
+	"slices"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
+	"github.com/effectonce/effectonce/scenarios/internal/store/harm"
+	"github.com/effectonce/effectonce/scenarios/internal/store/run"
+	"github.com/effectonce/effectonce/scenarios/internal/store/target"
+)
+
+// This file offers the cell of a store that fails open, and finds out what that cell has excused. Package run has its rule.
+
+// offerFailingOpen replaces a finding if the cell explains it.
+func (g *Campaign) offerFailingOpen(ctx context.Context, f *diagnose.Failure, found *finding) {
+	canAccept := g.Target.OneCall() == "" && !g.Target.FailsOpen()
+	keepsOtherOffer := found.Lines != nil && f.Plan.Tier != plan.Stepped // only a control run could prefer the cell
+	if !canAccept || keepsOtherOffer || g.Config.StopsAtFirst {
+		return
+	}
+	h, reason := f.Result.History, f.Judgement.Reason
+	if harm.Of(h, reason) != model.Doubled {
+		return
+	}
+	accepting := g.with(g.Target.Accepting(assumedRisk(target.FailingOpen)))
+	if !accepting.excusesFallback(ctx, f) {
+		return
+	}
+	*found = finding{call: found.call, nextTarget: &accepting.Target}
+	found.Finding = checker.Finding{
+		Invariant: reason.Invariant,
+		Needs:     "This needs a call whose request fails.",
+		Fix:       fixOfSwallowedError + " If your store fails open on purpose, accept that:",
+		Lines:     []string{`scenarios.Accept(scenarios.Doubled.After(scenarios.StoreError), "why that is so")`},
+	}
+}
+
+// excusesFallback is for a campaign that accepts the cell. A plan that needs luck has no control run, so the rest of the test decides.
+func (g *Campaign) excusesFallback(ctx context.Context, f *diagnose.Failure) bool {
+	shown := shownOperations(f.Result.History, f.Judgement.Reason)
+	acceptsKey := g.Target.Contract.AcceptsKey
+	hasUnstorableKey := func(o model.Operation) bool { return o.Granted() && acceptsKey(o.Key.Consumer, o.Key.ID) != nil }
+	if g.found.StoresKey != nil && slices.ContainsFunc(shown, hasUnstorableKey) {
+		return true
+	}
+	if !slices.ContainsFunc(shown, func(o model.Operation) bool { return hasFault(&o) && run.MayBeFallback(&o) }) {
+		return false
+	}
+	if f.Plan.Tier != plan.Stepped {
+		return true
+	}
+	control, err := g.playAlone(ctx, f.Plan, playOptions{})
+	return err == nil && control.Passed() && control.Result.Known == nil
+}
+
+// withoutUnstorableKeys leaves out the keys for which the server returns an error, if the store hides that error on purpose.
+func withoutUnstorableKeys(f facts, t target.Target) (facts, target.Target) {
+	if !t.FailsOpen() || f.found.StoresKey == nil {
+		return f, t
+	}
+	if !slices.Contains(f.gaps, f.found.UnstorableKeys) {
+		f.gaps, f.notes = slices.Clip(f.gaps), slices.Clip(f.notes)
+		f.addUntested(f.found.UnstorableKeys)
+	}
+	contract := t.Contract
+	contract.AcceptsKey = f.found.StoresKey
+	return f, t.Under(contract)
+}
+
+// fallbackWitness is a history with the answers of a fallback, which the model forbids.
+type fallbackWitness struct {
+	harm  model.Harm
+	steps string
+}
+
+// noteFallbacks judges the answers that were set aside, until each cause has shown a repeat.
+func (t *Totals) noteFallbacks(r *run.Result) {
+	for _, cause := range causesOfFallback() {
+		if t.fallbacks[cause].harm == model.Doubled {
+			continue
+		}
+		answered := withAnswersAfter(cause, r)
+		if answered == nil {
+			continue
+		}
+		if report := checker.Check(answered); report.Verdict == checker.Violated {
+			report.Reasons = report.Reasons[:1]
+			t.fallbacks[cause] = fallbackWitness{harm.Of(answered, &report.Reasons[0]), report.Explain()}
+		}
+	}
+}
+
+// causesOfFallback has the shutdown, because the driver fails a request whose context has ended.
+func causesOfFallback() []model.Cause { return []model.Cause{model.StoreError, model.Shutdown} }
+
+// withAnswersAfter puts the answers after one cause back into the history. It returns nil if there are none.
+func withAnswersAfter(cause model.Cause, r *run.Result) (answered *model.History) {
+	for id, answer := range r.Unjudged {
+		if harm.CauseOfFault(r.History, &r.History.Operations[id-1]) != cause {
+			continue
+		}
+		if answered == nil {
+			answered = new(*r.History)
+			answered.Operations = slices.Clone(answered.Operations)
+		}
+		answered.Operations[id-1].Answer = answer
+		answered.Operations[id-1].Closed = 0
+	}
+	return answered
+}
+
+// unjudgedMessages may have had a further effect in production, so the effect count leaves them out.
+func unjudgedMessages(r *run.Result) map[model.Key]bool {
+	messages := map[model.Key]bool{}
+	for id := range r.Unjudged {
+		messages[r.History.Operations[id-1].Key] = true
+	}
+	return messages
+}

@@ -1,0 +1,211 @@
+package campaign
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
+	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
+	"github.com/effectonce/effectonce/scenarios/internal/store/harm"
+	"github.com/effectonce/effectonce/scenarios/internal/store/target"
+)
+
+// This file makes the table of harm by cause. The hand-written plans have each cause, and the chaos tier counts the effects under its
+// faults. A row says "once" only after both.
+
+// causeRow is a row of the table, with the classes of its faults.
+type causeRow struct {
+	cause   model.Cause
+	classes []plan.FaultClass
+}
+
+func causeRows() []causeRow {
+	return []causeRow{
+		{rows.Redelivery, []plan.FaultClass{plan.ClassBroker}},
+		{model.Race, nil},
+		{model.FailedWork, []plan.FaultClass{plan.ClassHandler}},
+		{model.Shutdown, nil},
+		{model.CrashedWorker, []plan.FaultClass{plan.ClassWorkerCrash}},
+		{model.StoreError, []plan.FaultClass{
+			plan.ClassRequest, plan.ClassNetwork, plan.ClassServerCrash, plan.ClassServerPause, plan.ClassServerRestart,
+			plan.ClassConnections, plan.ClassFailover,
+		}},
+		{model.ExpiredLease, []plan.FaultClass{plan.ClassStalledWorker, plan.ClassClock}},
+		{rows.UnusualKey, nil},
+	}
+}
+
+// table says what a run has tried, and what it has excused. The rows of the findings come on top of it.
+func (g *Campaign) table(t *Totals) (table checker.Table) {
+	if g.Config.Shard.IsFirst() { // the others lack the hand-written plans
+		r := g.report(t)
+		for _, row := range causeRows() {
+			table = append(table, g.resultOf(row, t, &r))
+		}
+		if len(r.Doubts) > 0 {
+			table = table.InDoubt()
+		}
+	}
+	return table.Add(g.excusedRows(t)...)
+}
+
+func (g *Campaign) resultOf(row causeRow, t *Totals, r *checker.Report) checker.Row {
+	result := checker.Row{When: rows.When(row.cause), Result: checker.RowNotTried, Why: g.whyNotTried(row.cause, t, r)}
+	if result.Why != "" {
+		return result
+	}
+	result.Why = cmp.Or(g.missingWork(row, t, r), limitOfPromise(row.cause, g.Target.Contract, r.Scope))
+	if result.Why != "" {
+		result.Result = checker.RowPartial
+		return result
+	}
+
+	result.Result = checker.RowOnce
+	for _, class := range row.classes {
+		sum := addUpClass(r.Matrix, class)
+		result.Repeats += sum.Unavoidable
+		if len(row.classes) > 1 && sum.Faults > 0 {
+			result.Faults = append(result.Faults, nameOfClass(class, r.Scope))
+		}
+	}
+	return result
+}
+
+func (g *Campaign) whyNotTried(cause model.Cause, t *Totals, r *checker.Report) string {
+	p := g.Planner.Profile
+	switch {
+	case r.Counts.Plans == 0:
+		return "no plan ran"
+	case cause == model.ExpiredLease && p.Contract.NoLease:
+		return "the store has no lease"
+	case cause == model.FailedWork && p.OneCall != "" && !t.effectFailed:
+		return "no effect has failed"
+	case cause == model.Shutdown && !t.contextEnded:
+		return "no call had a context that had ended"
+	case cause == rows.UnusualKey && !slices.Contains(r.Scope.HandWritten, handwritten.ConfusableIDs):
+		return "the store refuses such keys"
+	}
+	return ""
+}
+
+// missingWork is empty if all plans of a row have run and passed.
+func (g *Campaign) missingWork(row causeRow, t *Totals, r *checker.Report) string {
+	isOpen := func(name string) bool { return !slices.Contains(r.HandWritten, name) }
+	switch {
+	case t.failure != nil:
+		return "the run ended early"
+	case t.hidden[row.cause]:
+		return "some of its plans failed, maybe for a reason in another row"
+	case slices.ContainsFunc(r.Scope.HandWritten, isOpen):
+		return "some hand-written plans did not run"
+	case row.cause == model.Race && !hasRacedAll(r):
+		return "the search of races did not finish"
+	}
+	for _, class := range row.classes {
+		if g.Planner.Profile.WhyNotTried(class) == "" && addUpClass(r.Matrix, class).Faults == 0 {
+			return "its hand-written plans passed, but no effects were counted under " + nameOfClass(class, r.Scope)
+		}
+	}
+	return ""
+}
+
+func hasRacedAll(r *checker.Report) bool {
+	if r.Overtakings != nil && r.Overtakings.Why != "" {
+		return false
+	}
+	if r.Scope.InProcess {
+		return r.Lockstep != nil && r.Lockstep.Least >= checker.EnoughOverlaps
+	}
+	return r.Search != nil && r.Search.Completed != nil && r.Search.Completed.Preemptions > 0
+}
+
+// limitOfPromise says why the plans of a row may have passed although a message came to harm.
+func limitOfPromise(cause model.Cause, c model.Contract, s *checker.Scope) string {
+	var waived []string
+	for _, w := range c.Waivers {
+		waived = append(waived, string(w.Invariant))
+	}
+	switch {
+	case waived != nil:
+		return "the test waives " + strings.Join(waived, ", ")
+	case cause == rows.Redelivery && s.TTLAbove != "":
+		return "no plan has reached the end of the TTL"
+	case cause == model.StoreError && c.LosesOnCrash:
+		return "LosesOnCrash lets a crash of the server undo calls"
+	}
+	return ""
+}
+
+func addUpClass(m checker.Matrix, class plan.FaultClass) (sum checker.MatrixCell) {
+	for _, cell := range m {
+		if cell.FaultClass == string(class) {
+			sum.Add(cell)
+		}
+	}
+	return sum
+}
+
+func nameOfClass(class plan.FaultClass, s *checker.Scope) string {
+	switch {
+	case class == plan.ClassRequest && s.OnFile:
+		return "failed statements, answers that a worker missed"
+	case class == plan.ClassRequest && s.InProcess:
+		return "answers that a worker missed"
+	}
+	return class.Faults()
+}
+
+// excusedRows has the harms that plans have shown under a risk.
+func (g *Campaign) excusedRows(t *Totals) (excused []checker.Row) {
+	add := func(risk model.Risk, h model.Harm, causes ...model.Cause) {
+		row := checker.Row{When: rows.When(causes...), Result: string(h)}
+		at := slices.IndexFunc(g.stated, func(a model.Acceptance) bool { return a.Risk == risk })
+		switch {
+		case at >= 0:
+			row.Accepted = g.stated[at]
+		case !g.Target.Contract.Accepts(risk): // nor has the run assumed it after a finding
+			row.Result = checker.RowPartial
+			row.Why = "the claim then blocks the message for the whole dedup window"
+		}
+		excused = append(excused, row)
+	}
+	if t.witnesses[model.LateWorker] != nil {
+		add(model.LateWorker, model.Doubled, model.ExpiredLease)
+	}
+	if t.witnesses[model.ReleaseAfterComplete] != nil {
+		add(model.ReleaseAfterComplete, model.Doubled, rows.DeferredRelease)
+	}
+	for _, causes := range t.blockedAfter {
+		add(model.CrashBlocksMessage, g.harmOfBlocking(), causes...)
+	}
+	for _, cause := range causesOfFallback() {
+		if witness, isSeen := t.fallbacks[cause]; isSeen {
+			add(target.FailingOpen, witness.harm, cause)
+		}
+	}
+	return excused
+}
+
+// rowOf returns the row of one reason of a failure.
+func rowOf(f *diagnose.Failure, reason *checker.Reason) checker.Row {
+	h := f.Result.History
+	return checker.Row{When: rows.When(harm.Row(h, reason, f.Plan)...), Result: string(harm.Of(h, reason)), Source: reason.Source}
+}
+
+func headline(row checker.Row) string {
+	return fmt.Sprintf("%s: When %s, %s.", row.Result, row.When, harm.Outcome(model.Harm(row.Result)))
+}
+
+// rows is empty for a finding that is no violation.
+func (f finding) rows() (table checker.Table) {
+	for i := range f.report.Reasons {
+		table = append(table, rowOf(f.failure, &f.report.Reasons[i]))
+	}
+	return table
+}

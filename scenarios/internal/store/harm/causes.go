@@ -1,0 +1,178 @@
+package harm
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+)
+
+// A store's test has no handler, so the calls stand for what its worker would have met: a release for work that has failed, and a
+// claim that is never used for a crash.
+
+// Row returns the causes of a violation's row. small is its shrunk plan, or nil.
+func Row(h *model.History, r *checker.Reason, small *plan.Plan) []model.Cause {
+	if r.Invariant == model.KeysIndependent {
+		return []model.Cause{rows.UnusualKey}
+	}
+	var calls []*model.Operation
+	met := causeSet{}
+	for _, id := range r.Operations {
+		o := &h.Operations[id-1]
+		calls = append(calls, o)
+		met[CauseOfFault(h, o)] = true
+	}
+	if small != nil && small.Tier == plan.Stepped {
+		met.addSteps(small.Steps)
+	}
+	met.addCalls(h.Contract, calls)
+	if met[model.ExpiredLease] { // a lease matters only beside another worker, whatever the late call is
+		delete(met, model.Race)
+		delete(met, model.FailedWork)
+	}
+	if causes := met.inOrder(); causes != nil {
+		return causes
+	}
+	others := circumstances(h.Contract, calls)
+	return others[:min(1, len(others))]
+}
+
+// AllCauses returns what calls without a fault have met.
+func AllCauses(c model.Contract, calls []*model.Operation) []model.Cause {
+	met := causeSet{}
+	met.addCalls(c, calls)
+	return append(met.inOrder(), circumstances(c, calls)...)
+}
+
+// CauseOfFault is empty for a call without a fault.
+func CauseOfFault(h *model.History, o *model.Operation) model.Cause {
+	var fault plan.Fault
+	if id := cmp.Or(o.Fault, o.Unreachable); id != 0 {
+		fault = plan.Fault(h.Faults[id-1].Name)
+	}
+	switch {
+	case fault.CrashesWorker():
+		return model.CrashedWorker
+	case fault == plan.ContextCancelled:
+		return model.Shutdown
+	case fault.OfHandler(), o.EffectFailed:
+		return model.FailedWork
+	case fault != plan.NoFault, o.Unseen, o.Kind == model.ServerCrash:
+		return model.StoreError
+	}
+	return ""
+}
+
+type causeSet map[model.Cause]bool
+
+func (met causeSet) inOrder() (causes []model.Cause) {
+	for _, cause := range append([]model.Cause{rows.DeferredRelease, rows.CleanUp, rows.WrongClock}, model.Causes()...) {
+		if met[cause] {
+			causes = append(causes, cause)
+		}
+	}
+	return causes
+}
+
+// addSteps adds what a history lacks.
+func (met causeSet) addSteps(steps []plan.Step) {
+	for _, step := range steps {
+		switch step.Verb {
+		case plan.CrashStep:
+			met[model.CrashedWorker] = true
+		case plan.SkewStep:
+			met[rows.WrongClock] = true
+		}
+	}
+}
+
+func (met causeSet) addCalls(c model.Contract, calls []*model.Operation) {
+	for i, o := range calls {
+		if o.Kind == model.Prune {
+			met[rows.CleanUp] = true
+		}
+		later := calls[i+1:]
+		if len(later) > 0 && later[0].Call < o.Return {
+			met[model.Race] = true
+		}
+		if o.Granted() {
+			met.addClaim(c, o, later)
+		}
+	}
+}
+
+// addClaim follows one claim through the later calls.
+func (met causeSet) addClaim(c model.Contract, claim *model.Operation, later []*model.Operation) {
+	leaseEnd := calledAt(claim).Add(claim.Lease)
+	var isCompleted, isGivenUp, hasExpired bool
+	for _, o := range later {
+		isOpen := !isCompleted && !isGivenUp
+		if isOpen && !c.NoLease && cmp.Or(o.ReturnedAt, o.Now) >= leaseEnd {
+			hasExpired = true
+		}
+		givesUp := o.Kind == model.Release || o.Kind == model.Bury
+		switch {
+		case !usesClaim(o, claim):
+		case hasExpired:
+			met[model.ExpiredLease] = true
+			return
+		case o.Kind == model.Extend:
+			leaseEnd = calledAt(o).Add(o.Lease)
+		case givesUp && isCompleted:
+			met[rows.DeferredRelease] = true
+		case givesUp:
+			met[model.FailedWork] = true
+			isGivenUp = true
+		default:
+			isCompleted = true
+		}
+	}
+	isAbandoned := hasExpired && claim.Fault == 0 && !claim.Unseen
+	if isAbandoned && !met[model.ExpiredLease] {
+		met[model.CrashedWorker] = true
+	}
+}
+
+func usesClaim(o, claim *model.Operation) bool {
+	if o.Kind == model.Complete {
+		return o.Key == claim.Key && o.Worker == claim.Worker
+	}
+	return o.Kind.Fenced() && o.Claim == claim.ID
+}
+
+// circumstances name the row of a violation that needs no fault, the rarest one first.
+func circumstances(c model.Contract, calls []*model.Operation) (causes []model.Cause) {
+	asking := slices.DeleteFunc(slices.Clone(calls), func(o *model.Operation) bool { return !asksForMessage(o) })
+	if len(asking) < 2 {
+		return nil
+	}
+	first, last := asking[0], asking[len(asking)-1]
+	if slices.ContainsFunc(asking, func(o *model.Operation) bool { return o.Key != first.Key || o.Others > 0 }) {
+		causes = append(causes, rows.OtherMessage)
+	}
+	if !c.ClaimIsMark && isHeldAt(asking[1], first, calls) {
+		causes = append(causes, model.Race)
+	}
+	if calledAt(last).Sub(calledAt(first)) >= noticeableDelay {
+		causes = append(causes, rows.Delay)
+	}
+	return append(causes, rows.Redelivery)
+}
+
+// noticeableDelay is longer than calls take that follow each other at once.
+const noticeableDelay = 200 * time.Millisecond
+
+// isHeldAt reports whether a duplicate comes before the worker of a claim has finished.
+func isHeldAt(duplicate, claim *model.Operation, calls []*model.Operation) bool {
+	finishes := func(o *model.Operation) bool {
+		return usesClaim(o, claim) && o.Kind != model.Extend && o.ID < duplicate.ID
+	}
+	return claim.Granted() && !slices.ContainsFunc(calls, finishes)
+}
+
+// calledAt returns the server's time if its clock decides, and otherwise the caller's.
+func calledAt(o *model.Operation) model.Instant { return cmp.Or(o.CalledAt, o.Now) }

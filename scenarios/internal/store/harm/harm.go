@@ -1,0 +1,94 @@
+// Package harm says what a store's violation means for a message, and which causes it needs. It decides no verdict.
+package harm
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+)
+
+// These violations neither double, lose nor block a message by themselves.
+const (
+	keptTooLong model.Harm = "KEPT TOO LONG"
+	wrongResult model.Harm = "WRONG RESULT"
+	wrongAnswer model.Harm = "WRONG ANSWER"
+)
+
+// Of returns what a caller suffers who trusts the store's answers. One invariant can cause several harms, so the answer that has
+// shown the violation decides where it can.
+func Of(h *model.History, r *checker.Reason) model.Harm {
+	switch r.Invariant {
+	case model.AtMostOneEffect:
+		return model.Doubled
+	case model.NoLostEffect, model.BalanceKept:
+		return model.Lost
+	case model.EveryCallReturns, model.EveryMessageEnds:
+		return model.Stuck
+	case model.ForgottenAfterWindow:
+		return keptTooLong
+	case model.AttemptsCountClaims:
+		return wrongAnswer
+	}
+
+	witness := &h.Operations[cmp.Or(r.ShownBy, r.WrongOperation)-1]
+	hasRightState := r.Fields != nil && !slices.Contains(r.Fields, "state")
+	switch {
+	case hasRightState && slices.Contains(r.Fields, "result"):
+		return wrongResult
+	case isRefusal(witness) && !hasRightState:
+		return ofRefusal(witness, r.Invariant)
+	case r.Invariant == model.TakeoverAfterExpiry:
+		return model.Stuck
+	case checker.LeadsToTwoOwners(r.Invariant):
+		return model.Doubled
+	case witness.Granted() && r.Fields == nil:
+		return model.Doubled
+	}
+	return wrongAnswer
+}
+
+func asksForMessage(o *model.Operation) bool {
+	return o.Kind.Claims() || o.Kind == model.ApplyOnce || o.Kind == model.Deliver
+}
+
+func isRefusal(o *model.Operation) bool {
+	if !asksForMessage(o) || o.Answer.Outcome != model.OK {
+		return false
+	}
+	if o.Kind == model.Deliver {
+		return o.Answer.DeliveryResult != model.ResultApplied
+	}
+	return !o.Answer.Yes
+}
+
+// ofRefusal takes a refusal without a state for "done", as most callers do.
+func ofRefusal(o *model.Operation, violated model.InvariantID) model.Harm {
+	saysBusy := o.Answer.State == model.Processing || (o.Kind == model.Deliver && o.Answer.DeliveryResult == model.ResultInFlight)
+	switch {
+	case checker.LeadsToTwoOwners(violated): // the refusal only shows that the record has changed
+		return model.Doubled
+	case o.Answer.State == model.Mismatch:
+		return wrongAnswer
+	case o.Answer.State == model.Done:
+		return model.Lost
+	case violated == model.TakeoverAfterExpiry:
+		return model.Stuck
+	case saysBusy: // the message comes again
+		return wrongAnswer
+	}
+	return model.Lost
+}
+
+// Outcome completes "When a worker crashes, …".
+func Outcome(h model.Harm) string {
+	return map[model.Harm]string{
+		model.Doubled: "the effect can happen twice",
+		model.Lost:    "the message can be dropped without its effect",
+		model.Stuck:   "no worker gets on with the message",
+		keptTooLong:   "the store still has a record that should have ended",
+		wrongResult:   "a duplicate gets another result than the stored one",
+		wrongAnswer:   "the store misleads its caller",
+	}[h]
+}
