@@ -243,8 +243,8 @@ func TestClaimWithoutEndGetsNoPass(t *testing.T) {
 			Complete: func(_ context.Context, c adapters.Call) error { seen.Store(c.Key(), true); return nil },
 		}
 	}))
-	if r.Verdict != checker.Inconclusive || !strings.Contains(r.Limit, "no worker can take over") {
-		t.Errorf("%s, want inconclusive for a stuck message:\n%s", r.Verdict, r.Explain())
+	if r.Verdict != checker.Violated || !strings.Contains(r.Explain(), "no worker can take over") {
+		t.Errorf("%s, want a violation for a stuck message:\n%s", r.Verdict, r.Explain())
 	}
 }
 

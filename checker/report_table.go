@@ -28,7 +28,7 @@ type Row struct {
 	Repeats int `json:"repeats,omitempty"`
 	// Source is the line to look at; see [Reason].
 	Source string `json:"source,omitempty"`
-	// Accepted is the risk or the cell that excuses the harm. It is zero if the harm fails the test.
+	// Accepted is the risk or the cell that excuses the harm. It is zero if the harm fails the test, or keeps its pass partial.
 	Accepted model.Acceptance `json:"accepted,omitzero"`
 	_        struct{}
 }

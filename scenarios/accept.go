@@ -20,7 +20,7 @@ const (
 //
 //	scenarios.Accept(scenarios.Doubled.After(scenarios.StoreError), "we fail open")
 //
-// [model.Harm.After] says exactly what a cell excuses.
+// [model.Harm.After] says exactly what a cell excuses. The test of a store can accept only this one; see [model.Risks].
 const (
 	Doubled = model.Doubled
 	Lost    = model.Lost

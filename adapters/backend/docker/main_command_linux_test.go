@@ -63,7 +63,7 @@ func TestMainCommandPullsItsServers(t *testing.T) {
 	expectText(t, out, "pulling "+r.host+"/postgres:17", "pulling "+r.image(), " postgres: pass, complete", " redis: pass, complete")
 	survivors := 0
 	for line := range strings.Lines(out) {
-		if strings.Contains(line, "survived:") && strings.Contains(line, "server crashes, server pauses") {
+		if strings.Contains(line, "the store fails") && strings.Contains(line, "server crashes, server pauses") {
 			survivors++
 		}
 	}

@@ -99,7 +99,7 @@ func TestSummaryClaimsOnlyWhatWasCounted(t *testing.T) {
 				r.Facts, r.Unchecked = []string{"loses-on-crash=yes"}, nil
 				r.Scope.FaultClasses = append(r.Scope.FaultClasses, "server-crash")
 			},
-			"held or DONE, except under LosesOnCrash", "survived",
+			"held or DONE, except under LosesOnCrash", "held or DONE\n",
 		},
 		{
 			"a server that loses data, and never crashed", func(r *checker.Report) { r.Facts = []string{"loses-on-crash=yes"} },
@@ -109,7 +109,7 @@ func TestSummaryClaimsOnlyWhatWasCounted(t *testing.T) {
 			"a cap that the test does not state", func(r *checker.Report) {
 				r.Observed, r.Unchecked = []string{"cap: the store forgot a message inside its window, after 19021 others"}, nil
 			},
-			"held or DONE, except under the pressure of a full cache", "survived",
+			"held or DONE, except under the pressure of a full cache", "held or DONE\n",
 		},
 		{
 			"a risk that no plan needed", func(r *checker.Report) { r.Accepted = make([]checker.AcceptedRisk, 1) },
@@ -142,7 +142,7 @@ func TestSummaryClaimsOnlyWhatWasCounted(t *testing.T) {
 		},
 		{
 			"a release without a list of waivers", func(r *checker.Report) { r.Unchecked[0].Why = "waived: one worker" },
-			"held or DONE, except under a waiver", "survived",
+			"held or DONE, except under a waiver", "held or DONE\n",
 		},
 		{
 			"no chaos tier", func(r *checker.Report) { r.Matrix = nil },

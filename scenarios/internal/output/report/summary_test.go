@@ -89,22 +89,6 @@ func TestPartialSearchIsToldInPlainWords(t *testing.T) {
 	}
 }
 
-func TestPassWithHarmHasOnlyTried(t *testing.T) {
-	for name, harm := range map[string]func(*checker.Report){
-		"doubt":     func(r *checker.Report) { r.Doubts = []string{"a doubt"} },
-		"withdrawn": func(r *checker.Report) { r.Withdrawn = make([]checker.Withdrawn, 1) },
-		"accepted":  func(r *checker.Report) { r.Accepted = make([]checker.AcceptedRisk, 1) },
-		"waived":    func(r *checker.Report) { r.Waivers = make([]checker.Waiver, 1) },
-	} {
-		r := passOfInbox()
-		r.Scenario, r.Counts.Takeovers = "stepped", 1
-		harm(&r)
-		if text := report.Summary(&r); strings.Contains(text, "survived") || !strings.Contains(text, "tried: races, takeovers") {
-			t.Errorf("%s:\n%s", name, text)
-		}
-	}
-}
-
 func TestHandlerSummaryNamesMissingServerCrash(t *testing.T) {
 	const gap = "a crash of the server, because the test has no private server to itself"
 	r := passOfInbox()

@@ -101,7 +101,7 @@ func TestLockOfWholeWindowHasStepsAndFix(t *testing.T) {
 	}
 	r := testharness.Explore(t, h, append(options, scenarios.Complete())...)
 	text := r.Explain()
-	wantTexts(t, text, "INCONCLUSIVE", "after a crash, the message is blocked for 24h", "w1  crashes", "12h later")
+	wantTexts(t, text, "STUCK: When a worker crashes", "After a crash, the message is blocked for 24h", "at 12h")
 	if strings.Index(text, "Give a claim a shorter time") > strings.Index(text, "scenarios.CrashBlocksMessage") || len(r.Accepted) > 0 {
 		t.Errorf("want the fix before the risk, and no accepted one:\n%s", text)
 	}
@@ -122,7 +122,7 @@ func TestMarkerIsTestedOnlyOnce(t *testing.T) {
 	}
 	_, once := marks(mapTTL, scenarios.Accept(scenarios.CrashBlocksMessage, "at most once"))
 	r, calls := marks(mapTTL)
-	wantTexts(t, r.Explain(), "INCONCLUSIVE", "it was marked", "w1  crashes", "scenarios.CrashBlocksMessage", "Apart from that, the run found nothing")
+	wantTexts(t, r.Explain(), "LOST: When a worker crashes", "it was marked", "scenarios.CrashBlocksMessage", "Apart from that, the run found nothing")
 	if calls > once+once/10 {
 		t.Errorf("%d calls, and %d with the risk accepted", calls, once)
 	}

@@ -24,7 +24,7 @@ func marker() scenarios.Harness {
 	})
 }
 
-func TestInconclusivePlanFailsAgain(t *testing.T) {
+func TestBlockedMessageFailsAgain(t *testing.T) {
 	for tier, option := range map[string]scenarios.Option{
 		"stepped": scenarios.Only(scenarios.Chaos),
 		"chaos":   scenarios.Classes(scenarios.ClassHandler), // without crashes of workers, only a random plan loses a message
@@ -32,7 +32,7 @@ func TestInconclusivePlanFailsAgain(t *testing.T) {
 		t.Run(tier, func(t *testing.T) {
 			options := []scenarios.Option{option, scenarios.Without(scenarios.Handwritten, scenarios.Concurrent), scenarios.Plans(50), scenarios.Seed(1)}
 			r, err := testharness.Run(t, marker(), options...)
-			if err != nil || r.Verdict != checker.Inconclusive || strings.Contains(r.Plan, "tier chaos") != (tier == "chaos") {
+			if err != nil || r.Verdict != checker.Violated || strings.Contains(r.Plan, "tier chaos") != (tier == "chaos") {
 				t.Fatalf("%v\n%s\n%s", err, r.Explain(), r.Plan)
 			}
 			again := testharness.Replay(t, marker(), r.Plan, options...)
@@ -68,7 +68,7 @@ func TestLeaseOfWholeWindowFailsAgain(t *testing.T) {
 		}
 	})
 	r, err := testharness.Run(t, h, scenarios.Complete(), func(c *config.Config) { c.FailFast = true })
-	if err != nil || r.Verdict != checker.Inconclusive {
+	if err != nil || r.Verdict != checker.Violated {
 		t.Fatalf("%v\n%s", err, r.Explain())
 	}
 	testharness.WantSameFailure(t, h, &r)

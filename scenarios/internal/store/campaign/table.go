@@ -60,13 +60,14 @@ func (g *Campaign) resultOf(row causeRow, t *Totals, r *checker.Report) checker.
 	if result.Why != "" {
 		return result
 	}
-	result.Why = cmp.Or(g.missingWork(row, t, r), limitOfPromise(row.cause, g.Target.Contract, r.Scope))
+	result.Result = checker.RowOnce
+	result.Why = cmp.Or(g.missingWork(row, t, r), limitOfPromise(row.cause, g.Target.Contract, r))
 	if result.Why != "" {
 		result.Result = checker.RowPartial
+	}
+	if t.failure != nil || t.hidden[row.cause] { // any of its faults may have done harm
 		return result
 	}
-
-	result.Result = checker.RowOnce
 	for _, class := range row.classes {
 		sum := addUpClass(r.Matrix, class)
 		result.Repeats += sum.Unavoidable
@@ -126,7 +127,7 @@ func hasRacedAll(r *checker.Report) bool {
 }
 
 // limitOfPromise says why the plans of a row may have passed although a message came to harm.
-func limitOfPromise(cause model.Cause, c model.Contract, s *checker.Scope) string {
+func limitOfPromise(cause model.Cause, c model.Contract, r *checker.Report) string {
 	var waived []string
 	for _, w := range c.Waivers {
 		waived = append(waived, string(w.Invariant))
@@ -134,7 +135,9 @@ func limitOfPromise(cause model.Cause, c model.Contract, s *checker.Scope) strin
 	switch {
 	case waived != nil:
 		return "the test waives " + strings.Join(waived, ", ")
-	case cause == rows.Redelivery && s.TTLAbove != "":
+	case cause == rows.Redelivery && slices.ContainsFunc(r.Notes, func(n checker.Note) bool { return n.About == "Cap" }):
+		return "a full store forgets it, and the test states no Cap"
+	case cause == rows.Redelivery && r.Scope.TTLAbove != "":
 		return "no plan has reached the end of the TTL"
 	case cause == model.StoreError && c.LosesOnCrash:
 		return "LosesOnCrash lets a crash of the server undo calls"
@@ -170,8 +173,7 @@ func (g *Campaign) excusedRows(t *Totals) (excused []checker.Row) {
 		case at >= 0:
 			row.Accepted = g.stated[at]
 		case !g.Target.Contract.Accepts(risk): // nor has the run assumed it after a finding
-			row.Result = checker.RowPartial
-			row.Why = "the claim then blocks the message for the whole dedup window"
+			row.Why = "not accepted, so a pass is partial"
 		}
 		excused = append(excused, row)
 	}
