@@ -84,6 +84,9 @@ func (h *handle) BindsClaims() bool { return h.bindsClaims }
 // JobIsIdle reports whether Prune goes by a clock that the plans cannot move.
 func (h *handle) JobIsIdle() bool { return h.jobIsIdle }
 
+// JobKeepsRecords reports whether an expired record has outlasted Prune.
+func (h *handle) JobKeepsRecords() bool { return h.jobKeepsRecords }
+
 // StoredKeys is [model.Contract.AcceptsKey] for a store that fails open. It is nil if that changes nothing.
 func (h *handle) StoredKeys() (accepts func(consumer, id string) error, gap string) {
 	return h.storesKey, h.unstorableKeys

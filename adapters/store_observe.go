@@ -27,9 +27,10 @@ type observed struct {
 	padding        string   // in front of each id
 	infallible     string   // why plans cannot let the effect fail
 
-	whyNotAged  string // what the check of ageing has seen; empty: it has passed, or was not needed
-	bindsClaims bool   // only the store that made a claim can use it
-	jobIsIdle   bool   // Prune goes by the real clock, which the plans cannot move
+	whyNotAged      string // what the check of ageing has seen; empty: it has passed, or was not needed
+	bindsClaims     bool   // only the store that made a claim can use it
+	jobIsIdle       bool   // Prune goes by the real clock, which the plans cannot move
+	jobKeepsRecords bool   // an expired record has outlasted Prune
 
 	storesKey      func(consumer, id string) error // see [handle.StoredKeys]
 	unstorableKeys string

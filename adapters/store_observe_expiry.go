@@ -69,6 +69,7 @@ func (o *observer) observeJob(ctx context.Context) {
 	if o.facts.Clock == model.ServerClock {
 		ends = o.endingByOwnClock(ctx)
 	}
+	o.jobKeepsRecords = ends == neverEnds && o.facts.Clock == model.ServerClock
 	if ends == endsInPrune {
 		o.facts.ExpiresInPrune = true
 		o.gaps = append(o.gaps, "that Prune removes each expired record: it may work in batches, so only the first calls checked that")

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -70,36 +68,38 @@ func (o *observer) observeKeys(ctx context.Context) {
 		o.facts.AcceptsKey = accepts
 		o.gaps = append(o.gaps, "keys for which "+o.beginName()+" returns an error: those with "+strings.Join(refused, ", "))
 	}
-
-	// A store that fails open hides that error.
-	isUnstorable := func(c Call) bool { return o.writesNoRecord(ctx, c) }
-	if o.size == nil || o.kind == kindInbox || isUnstorable(o.newCall()) {
-		return
-	}
-	stores, unstorable := o.findKeys(isUnstorable)
-	if !slices.Equal(unstorable, refused) {
-		o.storesKey = stores
-		o.unstorableKeys = "keys for which " + o.beginName() + " writes no record, so that each duplicate gets through: those with " +
-			strings.Join(unstorable, ", ")
-	}
+	o.observeUnstorableKeys(ctx, accepts)
 }
 
-// writesNoRecord reports whether Begin fails for a new message, or keeps granting it while the data stays as it is.
-func (o *observer) writesNoRecord(ctx context.Context, c Call) bool {
-	claim, granted, _, err := o.callBegin(ctx, c)
-	if err != nil {
-		return true
+// longestUsualKey fits into an index of each SQL server.
+const longestUsualKey = 190
+
+// observeUnstorableKeys is for a store that fails open, and so hides the server's error for a key. The kit cannot see that error
+// here, so it considers only keys that a usual column refuses. If any other key gets through twice, the plans report that.
+func (o *observer) observeUnstorableKeys(ctx context.Context, accepts func(consumer, id string) error) {
+	if o.ledger.statement == nil || o.kind == kindInbox || o.getsThroughTwice(ctx, o.newCall()) {
+		return
 	}
-	if granted {
-		_ = o.finish(ctx, c, claim) // Begin may wait while the message is held
+	stores, names := o.findKeys(func(c Call) bool {
+		key := c.consumer + c.id
+		mayBeRefused := len(key) > longestUsualKey || strings.Contains(key, "\x00") || !utf8.ValidString(key)
+		return mayBeRefused && o.getsThroughTwice(ctx, c)
+	})
+	if names == nil {
+		return
 	}
-	if !o.isGranted(ctx, c, c.now) {
+	o.storesKey = func(consumer, id string) error { return errors.Join(accepts(consumer, id), stores(consumer, id)) }
+	o.unstorableKeys = "keys that " + o.beginName() + " grants each time, as if the server refused them: those with " + strings.Join(names, ", ")
+}
+
+// getsThroughTwice tries to complete the message in between, because Begin may wait while it is held.
+func (o *observer) getsThroughTwice(ctx context.Context, c Call) bool {
+	claim, granted, _, _ := o.callBegin(ctx, c)
+	if !granted {
 		return false
 	}
-	before, beforeErr := o.size()
-	isGranted := o.isGranted(ctx, c, c.now)
-	after, afterErr := o.size()
-	return isGranted && errors.Join(beforeErr, afterErr) == nil && maps.Equal(before, after)
+	_ = o.finish(ctx, c, claim)
+	return o.isGranted(ctx, c, c.now) && o.isGranted(ctx, c, c.now)
 }
 
 // findKeys tries each kind of odd key. It names the kinds that fail, and returns a function that refuses them.

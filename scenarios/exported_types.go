@@ -113,7 +113,7 @@ type Spaces[S any] = adapters.Spaces[S]
 const Lease = config.HandlerLease
 
 // InProcess makes a [Harness] for a handler without a server. open makes the handler of one worker, and is called again after
-// that worker has crashed.
+// that worker has crashed. So make a store that the workers share outside of open.
 func InProcess(open func() Handler) Harness {
 	return Harness{OpenHandler: func(context.Context, Env) (Handler, error) { return open(), nil }}
 }

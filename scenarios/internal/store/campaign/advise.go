@@ -23,7 +23,7 @@ func (g *Campaign) advise(ctx context.Context, b *sandbox.Sandbox, f *diagnose.F
 	if found.part.In != nil && isSteady && g.needsPart(ctx, b, f, found.part) {
 		found.Needs = "The smallest plan that the run found for this has " + found.part.Name + "."
 	}
-	found.Fix = cmp.Or(g.fixOfCall(f), g.fixOfInvariant(f))
+	found.Fix = cmp.Or(fixAfterFallback(f), g.fixOfCall(f), g.fixOfInvariant(f))
 }
 
 // needsPart reports whether a control without the part passes. The shrinker may have lacked the time to try that.

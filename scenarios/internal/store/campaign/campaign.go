@@ -38,7 +38,7 @@ type Campaign struct {
 }
 
 func newCampaign(f facts, t target.Target, c *config.Config) *Campaign {
-	f, t = withoutUnstorableKeys(f, t)
+	t = withoutUnstorableKeys(t, &f.found)
 	profile := target.NewProfile(t, f.found)
 	profile.CallsInTime = f.callsInTime
 	return &Campaign{facts: f, Target: t, Config: c, Planner: generate.NewPlanner(profile), started: time.Now(), runStarted: time.Now()}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/harm"
@@ -57,18 +58,34 @@ func (g *Campaign) excusesFallback(ctx context.Context, f *diagnose.Failure) boo
 	return err == nil && control.Passed() && control.Result.Known == nil
 }
 
-// withoutUnstorableKeys leaves out the keys for which the server returns an error, if the store hides that error on purpose.
-func withoutUnstorableKeys(f facts, t target.Target) (facts, target.Target) {
-	if !t.FailsOpen() || f.found.StoresKey == nil {
-		return f, t
+// fixAfterFallback says why the accepted cell does not excuse a repeat that follows a fallback. It is empty for other failures.
+func fixAfterFallback(f *diagnose.Failure) string {
+	if f.Result.Unjudged == nil || harm.Of(f.Result.History, f.Judgement.Reason) != model.Doubled {
+		return ""
 	}
-	if !slices.Contains(f.gaps, f.found.UnstorableKeys) {
-		f.gaps, f.notes = slices.Clip(f.gaps), slices.Clip(f.notes)
-		f.addUntested(f.found.UnstorableKeys)
+	return "Let a call whose request has failed leave the records of others alone, and let the next call ask the server again: " +
+		"the accepted cell excuses only the answer of the failed call. If a circuit breaker skips the server, turn it off in the test."
+}
+
+// withoutUnstorableKeys leaves out the keys for which the server returns an error, if the store hides that error on purpose.
+func withoutUnstorableKeys(t target.Target, found *target.Capabilities) target.Target {
+	if !t.FailsOpen() || found.StoresKey == nil {
+		return t
 	}
 	contract := t.Contract
-	contract.AcceptsKey = f.found.StoresKey
-	return f, t.Under(contract)
+	contract.AcceptsKey = found.StoresKey
+	return t.Under(contract)
+}
+
+// addGapsOfFallback says what the accepted cell keeps the plans from trying.
+func (g *Campaign) addGapsOfFallback(r *checker.Report) {
+	if !g.Target.FailsOpen() {
+		return
+	}
+	r.Gaps = append(r.Gaps, note.Add(r, note.Untested, "what a worker does after its fallback has granted the message; scenarios.Idempotent tests that"))
+	if g.found.StoresKey != nil {
+		r.Gaps = append(r.Gaps, note.Add(r, note.Untested, g.found.UnstorableKeys))
+	}
 }
 
 // fallbackWitness is a history with the answers of a fallback, which the model forbids.

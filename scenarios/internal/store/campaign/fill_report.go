@@ -69,6 +69,7 @@ func (g *Campaign) report(t *Totals) checker.Report {
 		r.Gaps = append(r.Gaps, search.Gap(r.Search))
 	}
 	g.addDesigns(&r, t)
+	g.addGapsOfFallback(&r)
 	r.Scope = g.scope()
 	if g.Target.OpenConsumer != nil && g.Target.Upstream == "" && !g.Server.Asked.Alive.Load() {
 		r.Gaps = append(r.Gaps, aliveNeverAsked)

@@ -19,6 +19,10 @@ func Row(h *model.History, r *checker.Reason, small *plan.Plan) []model.Cause {
 	if r.Invariant == model.KeysIndependent {
 		return []model.Cause{rows.UnusualKey}
 	}
+	breaksStore := func(step plan.Step) bool { return step.Fault.OfServer() || step.Fault.OfNetwork() }
+	if small != nil && slices.ContainsFunc(small.Steps, breaksStore) { // it may have hit only the calls for other messages
+		return []model.Cause{model.StoreError}
+	}
 	var calls []*model.Operation
 	met := causeSet{}
 	for _, id := range r.Operations {

@@ -103,13 +103,19 @@ func (x *Execution) setFallbackAside(c *call, took time.Duration, isOffline bool
 		f.failures[o.Worker]++
 		f.reconnected[o.Worker] = isAnswered && !isFallback && !isOffline
 	}
-	if isFallback {
-		f.setAside(o, hasTimedOut || (mayHaveTimedOut && metOutage))
+	if !isFallback {
+		return
+	}
+	f.setAside(o)
+	switch {
+	case hasTimedOut, mayHaveTimedOut && metOutage: // its request may still be on its way
+		o.Answer.Refusal = model.TimedOut
+	case isOffline && !mayHaveTimedOut && !c.fired.fired:
+		o.Answer.Outcome = model.NotApplied
 	}
 }
 
-// setAside is told whether the request may still be on its way.
-func (f *fallbacks) setAside(o *model.Operation, mayBePending bool) {
+func (f *fallbacks) setAside(o *model.Operation) {
 	if f.answers == nil {
 		f.answers = map[int]model.Answer{}
 		f.granted = map[handleAndKey]bool{}
@@ -119,9 +125,6 @@ func (f *fallbacks) setAside(o *model.Operation, mayBePending bool) {
 		f.granted[handleAndKey{o.Handle, o.Key}] = true
 	}
 	o.Answer = model.Answer{Outcome: model.Unknown, Refusal: model.Failed, Error: "none, but the store may have failed open"}
-	if mayBePending {
-		o.Answer.Refusal = model.TimedOut
-	}
 }
 
 // unjudgedAnswers ends the run's list. It gives each of those calls a fault, because an unknown outcome without one is a violation.

@@ -50,6 +50,7 @@ type Plug interface {
 	WhyNotAged() string
 	BindsClaims() bool
 	JobIsIdle() bool
+	JobKeepsRecords() bool
 	StoredKeys() (accepts func(consumer, id string) error, gap string)
 	IsOnAnyServer() bool
 	SkippedPrune() string
