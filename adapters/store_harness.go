@@ -313,6 +313,9 @@ func (b *harnessBuilder) newObserver(ctx context.Context, namespace string, f *f
 	if b.server.Size != nil {
 		o.size = func() (map[string]int, error) { return b.server.Size(ctx, namespace) }
 	}
+	if len(b.Data) == 1 && b.Data[0].Checksums != nil && b.Data[0].Table != nil {
+		o.values = func() (map[string]int, error) { return countValues(ctx, b.Data[0], namespace) }
+	}
 	if len(b.Data) == 1 && b.Data[0].Age != nil {
 		o.canAgeTexts = b.server.AgeTexts != nil
 		o.age = func(by time.Duration) error {

@@ -52,6 +52,7 @@ type observer struct {
 	ledger   *ledger
 	prefix   string
 	size     func() (map[string]int, error) // nil: the kit cannot read the store's data
+	values   func() (map[string]int, error) // see countValues; nil: the server has no tables
 	age      func(by time.Duration) error   // nil: it cannot make them older
 	reopen   func() (*functions, error)     // returns another worker's store
 	messages int                            // numbers the ids

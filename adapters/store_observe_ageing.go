@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -283,7 +282,7 @@ func (o *observer) checkAgedTTL(ctx context.Context, late time.Duration) (err er
 		return nil // the ageing is not to blame, and the plans show the bug
 	}
 	if needsAgeing && late > 0 && o.jobSparesAgedRow(ctx) {
-		return nil // the same
+		return nil // the plans show that bug, too
 	}
 	if o.prune != nil {
 		return errors.New("a DONE record did not end when it was made months older and Prune ran " +
@@ -292,52 +291,21 @@ func (o *observer) checkAgedTTL(ctx context.Context, late time.Duration) (err er
 	return fmt.Errorf("%w; if a job deletes expired records, set Prune to that job", didNotEnd("a DONE record"))
 }
 
-// jobSparesAgedRow reports whether only a bug explains a DONE record that never ends. The store follows its aged data, because its
-// claims end on time, and DONE is in the row of the claim. No job is missing, because the test has one. A new worker runs that
-// job and asks, because its memory is empty.
-func (o *observer) jobSparesAgedRow(ctx context.Context) bool {
-	if o.size == nil || o.prune == nil || o.isInMemory {
-		return false
-	}
-	if o.ttl > farthestAgeing || o.checkAgedLease(ctx, 0) != nil {
-		return false
-	}
-	c := o.newCall()
-	atStart, claimed, done, ok := o.sizesDuring(ctx, c)
-	isOneRow := ok && !maps.Equal(atStart, claimed) && maps.Equal(claimed, done)
-	if !isOneRow || o.age(farthestAgeing) != nil {
-		return false
-	}
-	other, err := o.reopen()
-	if err != nil {
-		return false
-	}
-	defer other.closeStore()
-	_, pruneErr := other.prune(ctx, time.Now().Add(farthestAgeing)) // this cut-off also reaches a time that ageing has missed
-	_, granted, _, beginErr := other.callBegin(ctx, c)
-	return !granted && errors.Join(pruneErr, beginErr) == nil
-}
-
-// sizesDuring handles a message, and measures the data before each of its two calls and after them.
-func (o *observer) sizesDuring(ctx context.Context, c Call) (atStart, claimed, done map[string]int, ok bool) {
-	atStart, startErr := o.size()
-	claim, granted, _, _ := o.callBegin(ctx, c)
-	claimed, claimedErr := o.size()
-	if !granted || o.finish(ctx, c, claim) != nil {
-		return nil, nil, nil, false
-	}
-	done, doneErr := o.size()
-	return atStart, claimed, done, errors.Join(startErr, claimedErr, doneErr) == nil
-}
-
 // completionDropsTTL reports whether a message has a key that never expires once it is DONE, and none before. No background
 // job finds such keys without a scan, so it is a bug.
 func (o *observer) completionDropsTTL(ctx context.Context) bool {
 	if o.size == nil || o.prune != nil || o.isOneCall() {
 		return false
 	}
-	atStart, claimed, done, ok := o.sizesDuring(ctx, o.newCall())
-	if !ok {
+	atStart, startErr := o.size()
+	c := o.newCall()
+	claim, granted, _, _ := o.callBegin(ctx, c)
+	claimed, claimedErr := o.size()
+	if !granted || o.finish(ctx, c, claim) != nil {
+		return false
+	}
+	done, doneErr := o.size()
+	if errors.Join(startErr, claimedErr, doneErr) != nil {
 		return false
 	}
 	const lasting = "keys without a TTL" // what the Size of a Redis calls their number

@@ -88,5 +88,6 @@ func (g *Campaign) pastRow(found finding) finding {
 	}
 	found.nextTarget = new(g.Target)
 	found.nextTarget.LeftOut = leftOut
+	found.leavesRowOut = true
 	return found
 }

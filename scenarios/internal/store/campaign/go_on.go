@@ -29,6 +29,8 @@ type finding struct {
 	part       target.Optional   // that the run leaves out from now on; zero: none
 	suspect    suspect
 	replays    diagnose.Replays // of the small plan
+
+	leavesRowOut bool // see pastRow
 }
 
 // Parts implements [findings.Finding].
@@ -127,6 +129,9 @@ func (l *laterRuns) RunPast(ctx context.Context, latest finding, soFar []finding
 	again := g.with(*latest.nextTarget)
 	again.earlierFindings = len(soFar)
 
+	if latest.leavesRowOut { // no line would make such a store pass, so Complete has nothing to wait for
+		l.timeLeft = min(l.timeLeft, g.timing().budget)
+	}
 	started := time.Now()
 	limited, cancel := context.WithTimeout(ctx, l.timeLeft)
 	t, err := again.Run(limited)
@@ -136,6 +141,8 @@ func (l *laterRuns) RunPast(ctx context.Context, latest finding, soFar []finding
 	switch {
 	case t.failure == nil && ctx.Err() != nil:
 		return next, again.apartFromThat("before the test's deadline.")
+	case t.failure == nil && t.missed.byTest && (g.Config.Complete || latest.leavesRowOut):
+		return next, again.apartFromThat("within one more budget." + undecidedRisks(again.report(t).Scope))
 	case t.failure == nil && t.missed.byTest:
 		return next, again.apartFromThat("before its time was over. scenarios.Complete() lifts the budget." + undecidedRisks(again.report(t).Scope))
 	case t.failure == nil && err == nil:
