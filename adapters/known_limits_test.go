@@ -122,10 +122,10 @@ func TestOneRunListsBugsAndLimits(t *testing.T) {
 		"a lease of one window":   {setAndDelete{lease: time.Hour}.harness(), byKey, "scenarios.CrashBlocksMessage"},
 		"no lease":                {seatsWith(withoutLease), "CrashBlocksMessage", nothingElse},
 		"an idle late completion": {seatsWith(ignoresLateCompletion), "LateWorker", nothingElse},
-		"a bug behind the limits": {setAndDelete{keepsLease: true}.harness(), "RememberedInWindow " + byKey, "stopped"},
+		"a bug behind the limits": {setAndDelete{keepsLease: true}.harness(), "RememberedInWindow " + byKey, "the message comes again later"},
 		"a choice on no list":     {setAndDelete{foldsCase: true}.harness(), "KeysIndependent " + byKey, "follows an unusual key"},
 		"a bug behind that choice": {
-			setAndDelete{foldsCase: true, keepsLease: true}.harness(), "KeysIndependent RememberedInWindow " + byKey, "stopped",
+			setAndDelete{foldsCase: true, keepsLease: true}.harness(), "KeysIndependent RememberedInWindow " + byKey, "the message comes again later",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

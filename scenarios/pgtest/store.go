@@ -50,6 +50,12 @@ func forStore[DB any](t testing.TB, db *adapters.Database[DB], d *databases, ser
 		Age: func(ctx context.Context, namespace string, by time.Duration) error {
 			return d.age(ctx, s.nameOf(namespace), by)
 		},
+		Checksums: func(ctx context.Context, namespace string) (map[string]string, error) {
+			return d.checksums(ctx, s.nameOf(namespace))
+		},
+		Table: func(ctx context.Context, namespace, name string) (adapters.Rows, error) {
+			return d.table(ctx, s.nameOf(namespace), name)
+		},
 	}}
 	return adapters.StoreServer{
 		Control: d.ping,
