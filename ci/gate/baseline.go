@@ -25,6 +25,7 @@ type comparison struct {
 }
 
 // compare compares the reports that passed with those in a folder. A failed run stops early, so its counts say nothing.
+// But its test must not vanish.
 func compare(dir string, now []input, skipped skips) *comparison {
 	c := &comparison{with: dir}
 	before := map[sameTest]*checker.Report{}
@@ -33,8 +34,8 @@ func compare(dir string, now []input, skipped skips) *comparison {
 		in := &earlier[i]
 		if in.err != nil {
 			c.err = cmp.Or(c.err, fmt.Errorf("%s: %w", in.path, in.err))
-		} else if in.report.Verdict == checker.Pass {
-			before[testOf(&in.report)] = &in.report // folders are read in the order of time, so the last run counts
+		} else if in.report.Verdict == checker.Pass || before[testOf(&in.report)] == nil {
+			before[testOf(&in.report)] = &in.report // folders are read in the order of time, so the last pass counts
 		}
 	}
 	for i := range now {
@@ -47,7 +48,7 @@ func compare(dir string, now []input, skipped skips) *comparison {
 			of.importPath = "" // older reports name no package
 		}
 		if old := before[of]; old != nil && now[i].err == nil {
-			if r.Verdict == checker.Pass {
+			if old.Verdict == checker.Pass && r.Verdict == checker.Pass {
 				c.add(testOf(r), old, r)
 			}
 			delete(before, of)

@@ -50,6 +50,17 @@ func TestBaselineShowsWhatGotWorse(t *testing.T) {
 	}
 }
 
+func TestDeletedFailingTestIsWorse(t *testing.T) {
+	failed := broken(t, "shop")
+	failed.Test = passed("shop").Test
+	before := writeReports(t, passed("bank"), failed)
+	for want, now := range map[int]string{4: writeReports(t, passed("bank")), 0: writeReports(t, passed("bank"), passed("shop"))} {
+		if code, stdout, _ := gate(t, now, "-baseline", before, "-fail-if-worse", "."); code != want {
+			t.Errorf("exit code %d, want %d:\n%s", code, want, stdout)
+		}
+	}
+}
+
 // The first run of a campaign has nothing to compare with.
 func TestMissingBaselineFailsOnlyIfAsked(t *testing.T) {
 	dir := writeReports(t, passed("shop"))
