@@ -35,6 +35,9 @@ func cliMatchesTestcontainers(ctx context.Context, p properties) bool {
 	if err != nil {
 		return false
 	}
+	if strings.TrimSpace(string(host)) == "" {
+		return false // Podman under this name has no contexts. Its command refuses short names, which its socket accepts
+	}
 	if strings.HasPrefix(string(host), "ssh://") {
 		return false // testcontainers goes on to the default sockets
 	}
