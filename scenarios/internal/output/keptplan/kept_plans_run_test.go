@@ -18,8 +18,8 @@ import (
 func TestFailingPlanIsKept(t *testing.T) {
 	testlevel.CI(t, "it runs tests in child processes")
 	for _, c := range []struct{ kind, only, file, showed string }{
-		{"store", "", "DoneStaysDone-", "# violated invariant DoneStaysDone: "},
-		{"store", "concurrent", "DoneStaysDone-", "# violated invariant DoneStaysDone: "},
+		{"store", "", "DoneStaysDone-", "# DOUBLED: When "},
+		{"store", "concurrent", "DoneStaysDone-", "# DOUBLED: When "},
 		{"handler", "", "AtMostOneEffect-", "# DOUBLED: When the message came twice, "},
 		{"handler", "concurrent", "AtMostOneEffect-", "# DOUBLED: When "},
 	} {
