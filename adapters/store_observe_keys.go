@@ -99,7 +99,10 @@ func (o *observer) getsThroughTwice(ctx context.Context, c Call) bool {
 		return false
 	}
 	_ = o.finish(ctx, c, claim)
-	return o.isGranted(ctx, c, c.now) && o.isGranted(ctx, c, c.now)
+	if !o.isGranted(ctx, c, c.now) {
+		return false
+	}
+	return o.isGranted(ctx, c, c.now) // a store that has only lost its DONE holds a claim now
 }
 
 // findKeys tries each kind of odd key. It names the kinds that fail, and returns a function that refuses them.
