@@ -134,7 +134,12 @@ type NamespaceFunc = func(ctx context.Context, namespace string) error
 
 // Prepare wraps the function that creates a namespace. It waits while another namespace has the server down.
 func (t *Taken) Prepare(create NamespaceFunc) NamespaceFunc {
-	return func(ctx context.Context, namespace string) error {
+	return func(ctx context.Context, namespace string) (err error) {
+		defer func() {
+			if err != nil { // no Drop may follow, and later tests would never have the server to themselves
+				t.member.forget(namespace)
+			}
+		}()
 		t.member.mu.Lock()
 		t.member.namespaces[namespace] = true
 		down := t.member.down
@@ -153,12 +158,15 @@ func (t *Taken) Prepare(create NamespaceFunc) NamespaceFunc {
 // Drop wraps the function that drops a namespace. It restarts a server that was left down, because the next test needs it.
 func (t *Taken) Drop(drop NamespaceFunc) NamespaceFunc {
 	return func(ctx context.Context, namespace string) error {
-		err := errors.Join(t.restart(ctx), drop(ctx, namespace))
-		t.member.mu.Lock()
-		defer t.member.mu.Unlock()
-		delete(t.member.namespaces, namespace)
-		return err
+		defer t.member.forget(namespace)
+		return errors.Join(t.restart(ctx), drop(ctx, namespace))
 	}
+}
+
+func (m *member) forget(namespace string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	delete(m.namespaces, namespace)
 }
 
 // Faults returns Kill and Restart, if the server is private. Kill returns [errors.ErrUnsupported] while the server has several
