@@ -17,10 +17,11 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [stores, spellings, engine, servers, handlers, wrappers, loops, processes, users, containers]
+        part: [stores, spellings, engine, servers, handlers, wrappers, loops, processes, users, releases, containers]
         seed: [1, fresh]
         exclude:
           - { seed: fresh, part: users }
+          - { seed: fresh, part: releases }
           - { seed: fresh, part: containers }
     steps:
       - uses: actions/checkout@v7
