@@ -36,6 +36,27 @@ end 1
 	}
 }
 
+func TestLimitOfServerHidesNoViolation(t *testing.T) {
+	h, err := model.Parse(`effectonce history 1
+store "by hand"
+scenario ""
+seed 0
+epoch 2024-03-01T12:00:00Z
+contract
+capabilities
+op 1 w1/1 begin "orders" "m-1" now=0s lease=30s call=1 return=2 -> unknown refusal=failed error="Too many connections"
+op 2 w2/2 begin "orders" "m-2" now=0s lease=30s call=3 return=4 -> unknown refusal=failed error="syntax error"
+end 2
+`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := checker.Check(h)
+	if r.Verdict != checker.Violated || len(r.Reasons) != 1 || r.Reasons[0].WrongOperation != 2 {
+		t.Errorf("want a violation at the second call only: %s", r.Explain())
+	}
+}
+
 func TestRepeatIsNamedOnlyIfItExplainsAnswer(t *testing.T) {
 	for _, c := range []struct {
 		fault string

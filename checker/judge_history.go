@@ -108,8 +108,6 @@ func (j *Judge) Judge(h *model.History) Judgement {
 	out.count(h, events, len(j.groups))
 	defer func() { j.events = nil }()
 	switch {
-	case found != nil && isOutOfConnections(found.event.Answer.Error):
-		out.Verdict, out.Limit = Undecided, "the server accepted no more connections; raise its limit, unless your store leaks them"
 	case found != nil:
 		out.Verdict = Violated
 		out.Reason = j.reason(h, rules, found)
@@ -140,6 +138,8 @@ func reasonBesideAnswers(h *model.History, rules *model.Rules, events []model.Ev
 	}
 	return nil
 }
+
+const outOfConnections = "the server accepted no more connections; raise its limit, unless your store leaks them"
 
 // isOutOfConnections reports whether the server refused a connection because it has too many. Other programs may hold them, so this
 // says nothing about the store.
@@ -231,9 +231,15 @@ func overlap(a, b *model.Event) bool { return end(a) >= b.Call && end(b) >= a.Ca
 // explain returns the first violation. If a key could not be decided, limit says why.
 func (j *Judge) explain(rules *model.Rules, out *Judgement) (found *violation, limit string) {
 	counts := newPruneCounts(j.prunes)
+	isCountUnknown := false
 	for i := range j.groups {
 		g := &j.groups[i]
 		f, undecided := j.explainKey(rules, g, counts, out)
+		if f != nil && isOutOfConnections(f.event.Answer.Error) {
+			f = nil
+			undecided = outOfConnections
+			isCountUnknown = true // the rest of this key was not followed
+		}
 		if undecided != "" && limit == "" {
 			limit = undecided
 		}
@@ -241,7 +247,14 @@ func (j *Judge) explain(rules *model.Rules, out *Judgement) (found *violation, l
 			found = earlier(found, f)
 		}
 	}
-	return earlier(found, counts.wrongCount(rules, j.prunes)), limit
+	ofPrune := counts.wrongCount(rules, j.prunes)
+	if ofPrune != nil && isOutOfConnections(ofPrune.event.Answer.Error) {
+		return found, outOfConnections
+	}
+	if isCountUnknown {
+		return found, limit
+	}
+	return earlier(found, ofPrune), limit
 }
 
 func earlier(f, g *violation) *violation {
