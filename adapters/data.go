@@ -35,5 +35,11 @@ type Data struct {
 	// Table returns the rows of a table that Checksums names, and none for another name. On a server without tables, the
 	// empty name returns the stored texts in which Age moves no time.
 	Table func(ctx context.Context, namespace, name string) (Rows, error)
-	_     struct{}
+	// SetTimeZone gives new sessions a zone such as "+09:00", as the server's default would. The empty offset undoes that. It
+	// returns [errors.ErrUnsupported] if the DSN or the schema names a zone.
+	SetTimeZone func(ctx context.Context, namespace, offset string) error
+	// Unacknowledged returns the entries that a consumer group has read and not acknowledged, by stream and group. Each number
+	// says how often one entry was delivered.
+	Unacknowledged func(ctx context.Context, namespace string) (map[string][]int, error)
+	_              struct{}
 }

@@ -17,7 +17,7 @@ import (
 //     abandoned claims, and which keys Begin refuses. The report has these facts.
 //   - Workers retry, and release in a defer. So the kit also presents a claim after it was completed, released or taken over.
 //     That must not undo DONE, or end the claim of another worker. A release that names no owner is a worker's last call
-//     by key, and the test can accept its risks.
+//     by key, and the test can accept its risks. If a lock allows only one Unlock, test its caller with scenarios.Idempotent.
 //   - Extend runs beside the owner's other calls. It is a violation if that makes the owner's Complete fail.
 //   - On a server, the kit completes 16 messages and lets the store forget them. If a table or a key without a TTL has kept
 //     them all, the pass is partial.

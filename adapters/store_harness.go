@@ -25,7 +25,7 @@ type StoreServer struct {
 	Shared func(namespace string) bool
 	// Size counts the rows of each table, or the entries of each key that does not expire. It is optional.
 	Size func(ctx context.Context, namespace string) (map[string]int, error)
-	// AgeTexts is [Data.Age] for a store on which that fails. It asks moves about each place in a text or in JSON that holds a
+	// AgeTexts is [Data.Age] for a store with times in its texts. It asks moves about each place in a text or in JSON that holds a
 	// time. It is optional.
 	// If a TTL can end a binary value, moves gets the empty place for it, and the value stays.
 	AgeTexts func(ctx context.Context, namespace string, by time.Duration, moves func(place string) bool) error

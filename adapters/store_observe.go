@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/effectonce/effectonce/model"
@@ -58,6 +59,7 @@ type observer struct {
 	messages int                            // numbers the ids
 
 	endingByCallNow ending
+	firstClaim      sync.Once
 
 	canAgeTexts bool
 	movesText   func(place string) bool // see [StoreServer.AgeTexts]; nil: the usual ageing applies
@@ -198,6 +200,7 @@ func (o *observer) claimAndObserveCompletion(ctx context.Context, c Call) bool {
 // observeCompletion reports whether the owner could complete its message. It also notes whether the completion makes the
 // effect, accepts a message without a record, and refuses a repeat.
 func (o *observer) observeCompletion(ctx context.Context, c Call, claim any) bool {
+	o.firstClaim.Do(func() { warnOfSecondUnlock(claim) })
 	if o.completeByKey != nil {
 		missing := o.newCall()
 		missing.now = c.now

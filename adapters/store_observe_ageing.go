@@ -77,41 +77,25 @@ func (o *observer) passTime(d time.Duration) {
 	}
 }
 
-// mostSparedPlaces bounds the search for a token, because a hash may have a field for each message.
-const mostSparedPlaces = 8
-
-// chooseAgeing looks for a way to age the data with which claims and records end on time. It tries the usual one, then all times in
-// texts, and then all but one of those, which may be a token. If none is on time, a late end will do, because the plans show such a
-// bug better.
+// chooseAgeing looks for a way to age the data with which claims and records end on time. If there is none, a late end will do,
+// because the plans show such a bug better.
 func (o *observer) chooseAgeing(ctx context.Context) error {
-	var places []string
-	movesAll := func(string) bool { return true }
-	listsPlaces := func(place string) bool {
-		isNew := place != binaryValue && !slices.Contains(places, place)
-		if isNew && len(places) < mostSparedPlaces {
-			places = append(places, place)
+	texts := o.surveyTexts(ctx)
+	for _, way := range texts.waysToAge() {
+		o.movesText = way.moves
+		if o.checkAgeing(ctx, 0) != nil || o.textsChangeAnswers(ctx) {
+			continue
 		}
-		return true
-	}
-	check := func(movesText func(string) bool, late time.Duration) error {
-		o.movesText = movesText
-		return o.checkAgeing(ctx, late)
-	}
-	if check(nil, 0) == nil {
+		if way.spared != "" {
+			o.gaps = append(o.gaps, fmt.Sprintf("the end of a time in %s, because moving it changes a key, a token or a result", way.spared))
+		}
 		return nil
 	}
-	if o.canAgeTexts && check(listsPlaces, 0) == nil {
-		o.movesText = movesAll
-		return nil
-	}
-	for _, spared := range places {
-		if check(func(place string) bool { return place != spared }, 0) == nil {
-			return nil
-		}
-	}
-	err := check(nil, farthestAgeing)
-	if err != nil && places != nil {
-		err = check(movesAll, farthestAgeing)
+	o.movesText = nil
+	err := o.checkAgeing(ctx, farthestAgeing)
+	if err != nil && texts.places != nil {
+		o.movesText = texts.moves
+		err = o.checkAgeing(ctx, farthestAgeing)
 	}
 	if err != nil {
 		return err
@@ -161,25 +145,6 @@ func (o *observer) checkLateClaim(ctx context.Context) error {
 	return nil
 }
 
-// binaryValue is a place of [StoreServer.AgeTexts].
-const binaryValue = ""
-
-func (o *observer) countBinaryValues() (n int) {
-	if !o.canAgeTexts {
-		return 0
-	}
-	chosen := o.movesText
-	defer func() { o.movesText = chosen }()
-	o.movesText = func(place string) bool {
-		if place == binaryValue {
-			n++
-		}
-		return false
-	}
-	_ = o.age(0) // checkAgeing has seen it work
-	return n
-}
-
 // checkAgeing lets a claim or a record end late by so much.
 func (o *observer) checkAgeing(ctx context.Context, late time.Duration) error {
 	if err := o.checkAgedOwner(ctx); err != nil {
@@ -197,7 +162,7 @@ func (o *observer) checkAgeing(ctx context.Context, late time.Duration) error {
 // checkAgedOwner returns an error if ageing takes a live claim from its owner. A call that also fails without ageing is left
 // to the plans.
 func (o *observer) checkAgedOwner(ctx context.Context) error {
-	if o.isOneCall() || o.newCall().lease <= time.Second+o.facts.Precision {
+	if o.isOneCall() || o.hasShortToken() {
 		return o.age(0) // no claim outlives an ageing by a second, so only check that ageing works
 	}
 	for _, kind := range []model.Kind{model.Complete, model.Release, model.Extend} {

@@ -39,6 +39,7 @@ type database struct {
 	closeProxy func()
 	reader     *sql.DB // for the queries of the test; its sessions cannot write
 	login      login
+	zone       atomic.Pointer[string]        // see setTimeZone
 	tables     atomic.Pointer[[]table]       // as of the last save
 	tracker    atomic.Pointer[changeTracker] // since then
 }
@@ -235,7 +236,7 @@ func (d *databases) configOf(name, addr string) (*mysql.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	config := db.login.Clone()
+	config := db.loginInZone()
 	config.Net, config.Addr = "tcp", addr
 	config.TLSConfig, config.TLS = "", nil // TLS begins behind the proxy
 	return config, nil

@@ -17,7 +17,7 @@ func (d *databases) write(ctx context.Context, name, text, id string) error {
 	if err != nil {
 		return err
 	}
-	session, err := openDB(db.login.Config)
+	session, err := openDB(db.loginInZone())
 	if err != nil {
 		return err
 	}

@@ -64,3 +64,27 @@ func readTables(ctx context.Context, pool *pgxpool.Pool) ([]table, error) {
 	}
 	return tables, err
 }
+
+// sumOfTables changes if a table or a column is added. Objects below that oid belong to the server.
+const sumOfTables = `SELECT coalesce(sum(oid::bigint * relnatts), 0)::bigint FROM pg_class
+	WHERE oid >= 16384 AND relkind = 'r' AND relpersistence <> 't'`
+
+// noticeNewColumns refreshes db.tables, because a store may create its tables in any call.
+func (d *databases) noticeNewColumns(ctx context.Context, name string) error {
+	db, err := d.open(ctx, name)
+	if err != nil {
+		return err
+	}
+	var sum int64
+	err = db.QueryRow(ctx, sumOfTables).Scan(&sum)
+	if err != nil || sum == db.sumOfTables.Load() {
+		return err
+	}
+	tables, err := readTables(ctx, db.Pool)
+	if err != nil {
+		return err
+	}
+	db.tables.Store(&tables)
+	db.sumOfTables.Store(sum)
+	return nil
+}

@@ -39,7 +39,9 @@ type database struct {
 	restores atomic.Int64
 	log      atomic.Pointer[undoLog] // of the last save; nil: there is none
 
-	suspendsPublications atomic.Bool // see writeDespitePublications
+	suspendsPublications atomic.Bool  // see writeDespitePublications
+	sumOfTables          atomic.Int64 // see noticeNewColumns
+	hasZoneOfKit         atomic.Bool  // see setTimeZone
 }
 
 // The table of effects lies in a schema of its own, beside the handler's tables. Every role may write to it.

@@ -48,7 +48,13 @@ func forStore[DB any](t testing.TB, db *adapters.Database[DB], d *databases, ser
 			return d.blockers(ctx, s.nameOf(namespace), session)
 		},
 		Age: func(ctx context.Context, namespace string, by time.Duration) error {
+			if err := d.noticeNewColumns(ctx, s.nameOf(namespace)); err != nil {
+				return failed("age the data", err)
+			}
 			return d.age(ctx, s.nameOf(namespace), by)
+		},
+		SetTimeZone: func(ctx context.Context, namespace, offset string) error {
+			return d.setTimeZone(ctx, s.nameOf(namespace), offset)
 		},
 		Checksums: func(ctx context.Context, namespace string) (map[string]string, error) {
 			return d.checksums(ctx, s.nameOf(namespace))

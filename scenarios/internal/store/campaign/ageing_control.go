@@ -106,6 +106,7 @@ func (g *Campaign) failsWithRealWait(ctx context.Context, p *plan.Plan, awaited 
 func (g *Campaign) reportWithoutAgeing(ctx context.Context, doubt string) (checker.Report, error) {
 	again := g.with(g.Target.WithoutAgeing())
 	again.Found = g.Found
+	again.Config.Duration = g.Config.Duration // the report has only the plans of this run
 	again.gaps = append(slices.Clip(again.gaps), "ageing, because "+doubt)
 	total, err := again.Run(ctx)
 	if err != nil {

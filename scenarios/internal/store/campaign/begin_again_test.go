@@ -8,11 +8,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/redistest"
-	"github.com/redis/go-redis/v9"
 )
 
 // lockWithIndex is a lock on Redis, with an index that nothing cleans.
@@ -53,5 +54,18 @@ func TestGrowthIsKnownWithoutAgeing(t *testing.T) {
 	r := testharness.Explore(t, h, scenarios.Only(scenarios.Stepped), scenarios.Plans(16), scenarios.Seed(1))
 	if !r.Scope.RealTime || r.Scope.Grows == "" {
 		t.Errorf("in real time: %t, growing: %q", r.Scope.RealTime, r.Scope.Grows)
+	}
+}
+
+func TestLongRunKeepsDurationWithoutAgeing(t *testing.T) {
+	testlevel.Long(t, "it waits for leases in real time")
+	const duration = 40 * time.Second
+	h := lockWithIndex(t, 2*time.Second, 6*time.Second, false)
+	h.Data = slices.Clone(h.Data)
+	h.Data[0].Age = func(context.Context, string, time.Duration) error { return errors.New("a lock is held") }
+	started := time.Now()
+	r := testharness.Explore(t, h, scenarios.Only(scenarios.Stepped), scenarios.Plans(1), scenarios.Duration(duration))
+	if !r.Scope.RealTime || time.Since(started) < duration {
+		t.Errorf("in real time: %t, for %v", r.Scope.RealTime, time.Since(started))
 	}
 }

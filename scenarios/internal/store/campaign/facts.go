@@ -18,7 +18,8 @@ import (
 
 // facts is what the probes have learned before the first plan. Each campaign of a test gets a copy.
 type facts struct {
-	Server *sandbox.Server
+	Server  *sandbox.Server
+	inCalls *controlsInCalls
 
 	found              target.Capabilities
 	gaps               []string           // see [checker.Report.Gaps]
@@ -46,7 +47,7 @@ func New(ctx context.Context, t target.Target, c *config.Config) (*Campaign, err
 		return nil, fmt.Errorf("scenarios: %s: a store that makes the effect in its one call cannot accept %s; "+
 			"test it with its fallback in scenarios.Idempotent", t.Name, target.FailingOpen)
 	}
-	f := facts{Server: &sandbox.Server{Run: uint64(rand.Uint32())}, stated: t.Contract.Accepted}
+	f := facts{Server: &sandbox.Server{Run: uint64(rand.Uint32())}, inCalls: new(controlsInCalls), stated: t.Contract.Accepted}
 	t, f.expired = withoutExpiredWaivers(t, time.Now())
 	probed, err := probe.Store(ctx, t, f.Server, c)
 	if err != nil {

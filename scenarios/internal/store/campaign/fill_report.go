@@ -55,6 +55,9 @@ func (g *Campaign) report(t *Totals) checker.Report {
 	if g.Server.OpensAlone.Load() {
 		r.Gaps = append(r.Gaps, "a worker that starts while the kit holds a call, because the store did not open then")
 	}
+	if g.inCalls.hasDropped.Load() {
+		r.Gaps = append(r.Gaps, usesEarlierTime)
+	}
 	if g.Server.ClientWaits.Load() {
 		note.Doubt(&r, note.ClientWaits, clientWaits)
 	}

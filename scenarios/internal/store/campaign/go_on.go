@@ -138,10 +138,11 @@ func (l *laterRuns) RunPast(ctx context.Context, latest finding, soFar []finding
 	cancel()
 	l.timeLeft -= time.Since(started)
 	l.table = again.table(t).Add(slices.DeleteFunc(l.table, func(row checker.Row) bool { return !row.HasHarm() })...)
+	liftsNoBudget := g.Config.Complete || latest.leavesRowOut
 	switch {
 	case t.failure == nil && ctx.Err() != nil:
 		return next, again.apartFromThat("before the test's deadline.")
-	case t.failure == nil && t.missed.byTest && (g.Config.Complete || latest.leavesRowOut):
+	case t.failure == nil && t.missed.byTest && liftsNoBudget:
 		return next, again.apartFromThat("within one more budget." + undecidedRisks(again.report(t).Scope))
 	case t.failure == nil && t.missed.byTest:
 		return next, again.apartFromThat("before its time was over. scenarios.Complete() lifts the budget." + undecidedRisks(again.report(t).Scope))

@@ -34,6 +34,7 @@ const (
 	pairs            phaseName = "the pair search"    // each order of the requests of two calls, up to a bound
 	overtakings      phaseName = "overtakings"        // a rival's delivery in each gap of each call
 	lockWaits        phaseName = "a lock wait"        // one measurement
+	timeZones        phaseName = "time zones"         // two plans in each of two zones
 	stepped          phaseName = "stepped plans"      // Plans random plans
 	concurrent       phaseName = "concurrent plans"   // a fifth as many
 	chaos            phaseName = "chaos"              // a fifth as many, and one for each class even if the time is over
@@ -59,6 +60,7 @@ func (g *Campaign) phases() (firstRound, furtherRound []phase) {
 		{pairs, g.searchesOnServer(), search.inPool(search.searchPairs)},
 		{overtakings, g.searchesOnServer() && isFirstShard, search.inPool(search.overtakeCalls)},
 		{lockWaits, g.searchesOnServer() && isFirstShard, search.inPool(search.measureLease)},
+		{timeZones, g.triesZones() && isFirstShard, g.tryZones},
 	}
 	random := []phase{
 		{stepped, c.HasTier(plan.Stepped), g.runRandom(plan.Stepped)},

@@ -20,17 +20,19 @@ import (
 
 // playOptions says how a plan is played. The zero value plays it as it is written.
 type playOptions struct {
-	drawn       *plan.Drawn   // names a random plan in the sandbox's plan file, which is quicker than printing it
-	fresh       bool          // in a namespace that no plan has used
-	checkTwice  bool          // see [checker.Judge.CheckTwice]
-	together    []model.Key   // see [checker.Judge.Together]
-	traced      bool          // see [run.Execution.Traced]
-	floodTime   time.Duration // see [run.Execution.FloodTime]
-	leader      run.Leader    // adds steps after those of the plan
-	addsNoPrune bool          // the leader adds no Prune
-	leadsAll    bool          // the leader also takes the plan's own steps
-	inTurn      []*plan.Plan  // in lockstep: further plans, which the messages take in turn
-	messages    int           // in lockstep; 0: as many as a run can have
+	drawn        *plan.Drawn   // names a random plan in the sandbox's plan file, which is quicker than printing it
+	fresh        bool          // in a namespace that no plan has used
+	checkTwice   bool          // see [checker.Judge.CheckTwice]
+	together     []model.Key   // see [checker.Judge.Together]
+	traced       bool          // see [run.Execution.Traced]
+	isControl    bool          // of agesUnlikeClock, which is not asked again
+	waitsInCalls bool          // see [run.Execution.WaitsInCalls]
+	floodTime    time.Duration // see [run.Execution.FloodTime]
+	leader       run.Leader    // adds steps after those of the plan
+	addsNoPrune  bool          // the leader adds no Prune
+	leadsAll     bool          // the leader also takes the plan's own steps
+	inTurn       []*plan.Plan  // in lockstep: further plans, which the messages take in turn
+	messages     int           // in lockstep; 0: as many as a run can have
 }
 
 // play runs a plan, and gives its whole verdict. Each phase, the shrinker and a replay call it, so a printed plan fails again in the
@@ -60,6 +62,9 @@ func (g *Campaign) play(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan, o
 			played.Plan = plan.With(p, r.Taken)
 		}
 		switch {
+		case !o.isControl && g.agesUnlikeClock(ctx, played):
+			played.Judgement = checker.Judgement{Verdict: checker.Pass} // which counts for nothing
+			b.Discard()
 		case r.Known != nil || !played.Passed():
 			b.Discard() // no later plan may meet a wrong record
 		case p.Tier == plan.Chaos:
@@ -120,6 +125,7 @@ func execute(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan, o playOption
 		return nil, err
 	}
 	x.Traced = o.traced
+	x.WaitsInCalls = o.waitsInCalls
 	x.FloodTime = o.floodTime
 	switch p.Tier {
 	case plan.Concurrent:

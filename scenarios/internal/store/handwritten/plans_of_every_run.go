@@ -2,6 +2,7 @@ package handwritten
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
@@ -88,6 +89,23 @@ func Gaps(p target.Profile) []string {
 // ConfusableIDs names the plans with keys that look alike.
 const ConfusableIDs = "confusable message ids stay apart, and Prune removes them all"
 
+const (
+	leaseEnds       = "a crash holds the message until its lease ends"
+	pruneEndsWindow = "prune defines the window"
+	ttlEndsWindow   = "the TTL defines the window"
+)
+
+// AboutTime returns the plans of [All] that ask for a message before and after the end of its lease and of its window.
+func AboutTime(p target.Profile) (plans []*plan.Plan) {
+	for i, c := range singlePlans(p) {
+		if slices.Contains([]string{leaseEnds, pruneEndsWindow, ttlEndsWindow}, c.Name) {
+			generate.InsertPlanNumber(c.Plan, i)
+			plans = append(plans, c.Plan)
+		}
+	}
+	return plans
+}
+
 func singlePlans(p target.Profile) []Case {
 	var all []Case
 	add := func(name string, workers int, steps func(*planBuilder)) *Case {
@@ -121,7 +139,7 @@ func singlePlans(p target.Profile) []Case {
 	}
 	if p.OneCall == "" && !p.Contract.NoLease {
 		add("a handler that fails twice is tried a third time", 1, (*planBuilder).twoFailures)
-		add("a crash holds the message until its lease ends", 3, (*planBuilder).workerCrash)
+		add(leaseEnds, 3, (*planBuilder).workerCrash)
 	}
 	if p.OneCall == "" && p.Contract.LeaseIsRecord {
 		add("a late completion is refused or kept", 2, (*planBuilder).vanishedClaim)
@@ -145,10 +163,10 @@ func singlePlans(p target.Profile) []Case {
 		add("a worker's wrong clock does not change its lease", 3, (*planBuilder).skewedClocks)
 	}
 	if p.Prunes && p.Contract.Retention == model.UntilPruned {
-		add("prune defines the window", 2, (*planBuilder).pruneAroundWindow)
+		add(pruneEndsWindow, 2, (*planBuilder).pruneAroundWindow)
 	}
 	if p.OneCall != model.Deliver && p.Contract.Retention == model.ByItself && !p.WindowIsTooLong() {
-		add("the TTL defines the window", 2, (*planBuilder).expiryAroundWindow)
+		add(ttlEndsWindow, 2, (*planBuilder).expiryAroundWindow)
 	}
 	if p.HasJob() && p.RacesPrune() && !p.Contract.NoLease {
 		add("the clean-up job spares live claims and young records", 2, (*planBuilder).jobBesideClaims)

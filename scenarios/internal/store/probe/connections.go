@@ -32,6 +32,7 @@ func checkConnections(ctx context.Context, b *sandbox.Sandbox) (gaps []string, e
 			return nil, err
 		}
 		c := &connection{target: b.Target, name: b.Namespace(), worker: i + 1, proxy: b.Proxy(i + 1), used: map[string]bool{}, patience: lateWrite}
+		c.isPlugged = h.Plug != nil
 		c.useAll(ctx, h)
 		if len(c.used) == 0 && len(c.answered) > 0 {
 			c.patience = lastChance
@@ -47,7 +48,7 @@ func checkConnections(ctx context.Context, b *sandbox.Sandbox) (gaps []string, e
 			return nil, fmt.Errorf("scenarios: %s: %w", b.Target.Name, err)
 		}
 		if past := c.past(); i == 0 && len(past) > 0 {
-			gaps = append(gaps, fmt.Sprintf("Env.Addr: %s sent no request to it, so no fault could hit one", strings.Join(past, ", ")))
+			gaps = append(gaps, fmt.Sprintf("%s: %s sent no request to it, so no fault could hit one", c.entrance(), strings.Join(past, ", ")))
 		}
 	}
 	return gaps, nil
@@ -69,6 +70,7 @@ type connection struct {
 	patience time.Duration   // how long a call may still send late what it has answered
 	failed   error           // the last error of the store
 
+	isPlugged        bool // its test has a db or an addr, and no Env
 	keepsTransaction bool // a store with its own functions has returned from Begin inside one
 }
 
@@ -193,13 +195,24 @@ func (c *connection) message() model.Key {
 	return newMessage(c.target.Contract, c.worker*100+c.messages, c.name)
 }
 
+// entrance names the way to a worker's proxy, as its test knows it.
+func (c *connection) entrance() string {
+	if c.isPlugged {
+		return "the client or address that the kit has passed to it"
+	}
+	return "Env.Addr"
+}
+
 // refused returns why the plans could not break the store's requests.
 func (c *connection) refused() error {
 	switch {
 	case len(c.answered) == 0 && c.failed != nil && c.proxy.Requests() == 0:
-		return fmt.Errorf("no request of the store came to Env.Addr, and its calls fail: %w", errors.Join(c.proxy.ConnectError(), c.failed))
+		return fmt.Errorf("no request of the store came to %s, and its calls fail: %w", c.entrance(), errors.Join(c.proxy.ConnectError(), c.failed))
 	case len(c.answered) == 0 || len(c.past()) < len(c.answered):
 		return nil
+	case c.isPlugged:
+		return fmt.Errorf("the store of worker %d answered %s, but sent nothing to %s: make a new store from that argument each time. "+
+			"A store in this process needs scenarios.InMemory instead", c.worker, strings.Join(c.answered, ", "), c.entrance())
 	case c.worker > 1:
 		return errors.New("a second worker sent nothing to its own Env.Addr: Open must give each handle its own connections to env.Addr, not those of another worker")
 	}

@@ -37,6 +37,10 @@ func checkNamespaces(ctx context.Context, here *sandbox.Sandbox, first *worker.H
 		if first.NeedsClaim && t.Upstream == "" {
 			return fmt.Errorf("scenarios: %s: two stores of InMemory share their records: make a new, empty store inside its function", t.Name)
 		}
+		if first.NeedsClaim {
+			return fmt.Errorf("scenarios: %s: the stores of two plans share their records: "+
+				"make a new store each time, from the client or address that the kit has passed to it", t.Name)
+		}
 		return fmt.Errorf("scenarios: %s: a record of namespace %q is visible in %q: use Env.Namespace in Open, or set Contract.SharedNamespace",
 			t.Name, here.Namespace(), there.Namespace())
 	}

@@ -26,6 +26,8 @@ type Execution struct {
 	Traffic plan.Traffic
 	// Traced makes a stepped run note the statements of every call, and not only of interleaved ones.
 	Traced bool
+	// WaitsInCalls lets real time pass instead of ageing the data, while a call is between two of its requests.
+	WaitsInCalls bool
 	// FloodTime ends a flood; 0: only its count does.
 	FloodTime time.Duration
 

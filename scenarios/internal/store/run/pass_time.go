@@ -15,10 +15,18 @@ import (
 
 // Ageing says how a run has made the server's data older. Data ages by whole seconds, because a column may keep no fraction.
 type Ageing struct {
-	Moments []int64 // of the history, at which the data aged
-	Err     error   // of an ageing; no further ageing follows it
+	Moments []int64      // of the history, at which the data aged
+	Err     error        // of an ageing; no further ageing follows it
+	InCalls []PausedCall // the calls that were between two of their requests while time passed
 
 	owed time.Duration // the plan's time that has not passed for the data yet
+}
+
+// PausedCall is a call that a clock step has interrupted.
+type PausedCall struct {
+	Operation       int      // its number in the history
+	Step, ClockStep int      // indices in the plan
+	Replies         []string // that it had got by then
 }
 
 // AgedAfterTransaction is the situation of a call that had to finish before the data could age.
@@ -82,6 +90,12 @@ func (x *Execution) age(ctx context.Context, by time.Duration) error {
 	if err := x.finishBeforeAgeing(ctx); err != nil {
 		return err
 	}
+	paused := x.pausedCalls()
+	if paused != nil && x.WaitsInCalls {
+		x.ageing.InCalls = append(x.ageing.InCalls, paused...)
+		timeout.Pause(ctx, by)
+		return ctx.Err()
+	}
 	err := x.Sandbox.Age(ctx, by)
 	if err != nil && slices.ContainsFunc(x.gated.open, inTransaction) {
 		// A transaction that seemed only to read may hold locks. With ReadsLock, the next try finishes it first.
@@ -89,11 +103,27 @@ func (x *Execution) age(ctx context.Context, by time.Duration) error {
 		return x.age(ctx, by)
 	}
 	x.ageing.Err = err
+	x.ageing.InCalls = append(x.ageing.InCalls, paused...)
 	x.ageing.Moments = append(x.ageing.Moments, x.Log.Next())
 	if err == nil {
 		x.Clock.AddAge(by)
 	}
 	return ctx.Err()
+}
+
+func (x *Execution) pausedCalls() (paused []PausedCall) {
+	for _, c := range x.gated.open {
+		call := PausedCall{Operation: c.ops[0].ID, Step: c.at, ClockStep: x.current}
+		for _, stop := range c.Trace() {
+			if stop != c.Stop() {
+				call.Replies = append(call.Replies, stop.Reply.Summary)
+			}
+		}
+		if call.Replies != nil {
+			paused = append(paused, call)
+		}
+	}
+	return paused
 }
 
 // finishBeforeAgeing ends the calls whose locks would block the ageing, and each Prune, whose cut-off would not age.

@@ -1,0 +1,143 @@
+package campaign
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sort"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
+	"github.com/effectonce/effectonce/scenarios/internal/store/run"
+	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
+)
+
+// A call may read its clock once, and use that time in two requests. If the data ages between them, the second request finds a record
+// expired that the first one has found alive. No real clock does that. A store that stalls between its check and its write fails in
+// the same place, and only real time tells the two apart.
+
+// controlsInCalls remembers which kinds of violation real time does not show, because each control takes seconds.
+type controlsInCalls struct {
+	results    sync.Map // of func() bool, by kindOfViolation
+	hasDropped atomic.Bool
+}
+
+const usesEarlierTime = "some orders in which a record ends inside a call: the call uses a time that it has read earlier, " +
+	"so they fail on aged data. The first of each kind has passed in real time"
+
+// agesUnlikeClock reports whether a plan has failed only because the data aged inside a call.
+func (g *Campaign) agesUnlikeClock(ctx context.Context, f *diagnose.Played) bool {
+	if !f.Violated() || f.Result.Ageing.InCalls == nil || !f.CanRepeat() {
+		return false
+	}
+	kind := kindOfViolation(f)
+	control, _ := g.inCalls.results.LoadOrStore(kind, sync.OnceValue(func() bool { return g.passesInRealTime(ctx, f) }))
+	passes := control.(func() bool)()
+	if passes {
+		g.inCalls.hasDropped.Store(true)
+	} else if ctx.Err() != nil { // the control was cut short
+		g.inCalls.results.Delete(kind)
+	}
+	return passes
+}
+
+// kindOfViolation names the wrong answer, where time has passed, and whether another worker got the message meanwhile.
+func kindOfViolation(f *diagnose.Failure) string {
+	reason, calls := f.Judgement.Reason, f.Result.History.Operations
+	wrong := &calls[reason.WrongOperation-1]
+	var gaps []string
+	for _, paused := range f.Result.Ageing.InCalls {
+		call := &calls[paused.Operation-1]
+		if call.Key != wrong.Key {
+			continue
+		}
+		wasOvertaken := slices.ContainsFunc(calls[paused.Operation:], func(rival model.Operation) bool {
+			return rival.Key == call.Key && rival.Granted() && rival.Call < call.Return
+		})
+		gaps = append(gaps, fmt.Sprint(call.Kind, len(paused.Replies), wasOvertaken))
+	}
+	slices.Sort(gaps)
+	return fmt.Sprint(reason.Invariant, wrong.Kind, slices.Compact(gaps))
+}
+
+// passesInRealTime shortens the time inside the calls until the kit can wait for it. It returns false if that is impossible.
+func (g *Campaign) passesInRealTime(ctx context.Context, f *diagnose.Failure) bool {
+	c := realTimeControl{Campaign: g, sandbox: g.newSandbox(), invariant: f.Judgement.Reason.Invariant}
+	defer c.sandbox.Close(ctx) // the caller's sandbox meets the same errors
+	aged := c.withShortWaits(ctx, f.Plan)
+	if aged == nil || aged.Result.Ageing.InCalls == nil {
+		return false
+	}
+	sameReplies := func(a, b run.PausedCall) bool { return slices.Equal(a.Replies, b.Replies) }
+	for range controlRuns {
+		awaited, err := g.play(ctx, c.sandbox, aged.Plan, playOptions{fresh: true, isControl: true, waitsInCalls: true})
+		if err != nil || !awaited.Passed() {
+			return false
+		}
+		// On a busy machine, the record may have ended before the call began.
+		if slices.EqualFunc(aged.Result.Ageing.InCalls, awaited.Result.Ageing.InCalls, sameReplies) {
+			return c.fails(ctx, aged.Plan) != nil // otherwise chance decides, and one pass says nothing
+		}
+	}
+	return false
+}
+
+type realTimeControl struct {
+	*Campaign
+	sandbox   *sandbox.Sandbox
+	invariant model.InvariantID
+}
+
+// fails returns nil unless the plan violates the same invariant on aged data.
+func (c realTimeControl) fails(ctx context.Context, p *plan.Plan) *diagnose.Failure {
+	played, err := c.play(ctx, c.sandbox, p, playOptions{fresh: true, isControl: true})
+	if err != nil || !played.Violated() || played.Judgement.Reason.Invariant != c.invariant {
+		return nil
+	}
+	return played
+}
+
+// longestWaitInCall reaches from a record that is certainly alive to one that has certainly ended.
+func (c realTimeControl) longestWaitInCall() time.Duration {
+	return 3 * c.Planner.Profile.ClockMargin()
+}
+
+// withShortWaits returns a run that fails alike, with only short clock steps inside its calls; nil: there is none.
+func (c realTimeControl) withShortWaits(ctx context.Context, p *plan.Plan) *diagnose.Failure {
+	for range len(p.Steps) { // each round shortens one step
+		f := c.fails(ctx, p)
+		if f == nil {
+			return nil
+		}
+		paused := f.Result.Ageing.InCalls
+		long := slices.IndexFunc(paused, func(call run.PausedCall) bool { return p.Steps[call.ClockStep].By > c.longestWaitInCall() })
+		if long < 0 {
+			return f
+		}
+		p = c.shorten(ctx, p, paused[long])
+	}
+	return nil
+}
+
+// shorten lets the call begin as late as the violation allows.
+func (c realTimeControl) shorten(ctx context.Context, p *plan.Plan, call run.PausedCall) *plan.Plan {
+	whole := p.Steps[call.ClockStep].By
+	split := func(before, inside time.Duration) *plan.Plan {
+		steps := slices.Clone(p.Steps)
+		steps[call.ClockStep].By = inside
+		return plan.With(p, slices.Insert(steps, call.Step, plan.Step{Verb: plan.ClockStep, By: before}))
+	}
+	if outside := split(whole, 0); c.fails(ctx, outside) != nil {
+		return outside
+	}
+	tooLate := sort.Search(int(whole/time.Second), func(seconds int) bool {
+		before := time.Duration(seconds) * time.Second
+		return c.fails(ctx, split(before, whole-before)) == nil
+	})
+	before := time.Duration(tooLate)*time.Second - c.Planner.Profile.ClockMargin()
+	return split(max(before, 0), c.longestWaitInCall())
+}
