@@ -109,7 +109,8 @@ func (r *Report) count(l *model.DeliveryLog, m *messagelog.Message) {
 
 // violated returns the reason why the outcome of a message is wrong; nil: it is right.
 func violated(m *messagelog.Message, l *model.DeliveryLog) *finding {
-	return cmp.Or(atMostOneEffect(m, l), noLostEffect(m, l), everyCallReturns(m, l), everyMessageEnds(m, l), resultIsThatOfWork(m, l))
+	return cmp.Or(atMostOneEffect(m, l), noLostEffect(m, l), everyCallReturns(m, l), everyMessageEnds(m, l), resultIsThatOfWork(m, l),
+		finishedIsAcknowledged(m, l))
 }
 
 // finding is a violation whose text is not written yet. Writing it reads the whole log, so that happens only for the
@@ -276,6 +277,16 @@ func everyMessageEnds(m *messagelog.Message, l *model.DeliveryLog) *finding {
 	return suffers(m, l, model.EveryMessageEnds, "STUCK", func() (string, advise.Advice) {
 		return fmt.Sprintf("no worker has the message any more, but the handler still returns %q, and the effect never happened", wording.Short(m.LastError)), advise.OnRefusal(m, l)
 	})
+}
+
+// finishedIsAcknowledged is for a broker that holds each message until its own acknowledgement comes.
+func finishedIsAcknowledged(m *messagelog.Message, l *model.DeliveryLog) *finding {
+	if m.Unacknowledged == "" || m.MayBeStuck {
+		return nil
+	}
+	return violates(m, l, model.EveryMessageEnds, "NEVER ENDS", "the work was done, but "+m.Unacknowledged,
+		advise.Shows("The broker keeps such messages for ever. They come again, or block new ones once they fill its limit.").
+			So("Acknowledge each message whose work is done, also a duplicate that you skip."))
 }
 
 // isRefusedForKey reports whether a wrapper has refused a key that it need not hold.

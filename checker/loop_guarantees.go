@@ -16,8 +16,12 @@ func (j *loopJudge) guarantees() []func(*messagelog.Message) *finding {
 	return []func(*messagelog.Message) *finding{
 		j.effectIsNotRepeated, j.orderlyStopRepeatsNothing, j.deadLetterIsWrittenOnce, j.workIsAcknowledged, j.onlyFailuresArePutAside,
 		j.acknowledgedHasEffect, j.brokerGivesNothingUp, j.uncommittedHasEffect, j.loopSurvivesPanic, j.loopGoesOn, j.badMessageEnds,
-		j.restartHandlesTheRest,
+		j.restartHandlesTheRest, j.finishedIsAcknowledged,
 	}
+}
+
+func (j *loopJudge) finishedIsAcknowledged(m *messagelog.Message) *finding {
+	return finishedIsAcknowledged(m, j.Log)
 }
 
 func (j *loopJudge) effectIsNotRepeated(m *messagelog.Message) *finding {

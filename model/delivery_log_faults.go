@@ -23,9 +23,11 @@ const (
 
 // The steps of deferred work, and of several events about one thing.
 const (
-	JobBegins  DeliveryStep = "job-begins"  // like [Delivered], for all that one worker does for a message in the background
-	JobOverdue DeliveryStep = "job-overdue" // the work was not done after a fault; Detail says how long the kit has waited
-	OfKind     DeliveryStep = "of-kind"     // the message is the event that Detail names, and may have no effect
+	JobBegins DeliveryStep = "job-begins" // like [Delivered], for all that one worker does for a message in the background
+	// Unacknowledged says that the work of a message is done, and that its broker still holds it. Detail says where, and after what.
+	Unacknowledged DeliveryStep = "unacknowledged"
+	JobOverdue     DeliveryStep = "job-overdue" // the work was not done after a fault; Detail says how long the kit has waited
+	OfKind         DeliveryStep = "of-kind"     // the message is the event that Detail names, and may have no effect
 )
 
 // Further faults that the kit injects.
@@ -67,7 +69,7 @@ func laterSteps() []DeliveryStep {
 		Statement, WaitsForLock, TimePasses, WindowOver, RenewsClaims, SharesMemory, InLoop, StatusWritten, JobBegins, JobOverdue, OfKind,
 		ServerError, Retried, NetworkBroken, EffectPanics, ServerCrashed, ServerLostData, ServerDataUnseen,
 		EffectExpected, KeyedEffect, KeyMissing, EffectReplayed, CallRefused, ResultMatches, ResultShort, ResultHalf, ResultBeyond,
-		SurvivesPanics, WorkRefused, ReconnectOverdue, WrapperReturned, UnusualKey,
+		SurvivesPanics, WorkRefused, ReconnectOverdue, WrapperReturned, UnusualKey, Unacknowledged,
 	}
 }
 

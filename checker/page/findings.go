@@ -134,6 +134,8 @@ func (n *narrator) ends(own []checker.ToldEvent) (findings []finding) {
 			f.Expected = "done only after its effect"
 		case model.EndsWaiting, model.EndsDropped:
 			f.Expected = "handled or put aside"
+		case model.Unacknowledged:
+			f.Expected = "acknowledged"
 		case model.EndsRepeated:
 			f.Expected = "put aside once"
 		case model.EndsElsewhere:

@@ -127,7 +127,7 @@ func newDatabase[DB any](t testing.TB, connect connector[DB]) scenarios.Database
 	})
 	return scenarios.Database[DB]{
 		Upstreams: []string{d.addr}, Prepare: interference.On(s.Version, s.Prepare(d.create)), Drop: s.Drop(d.drop),
-		Data:   []adapters.Data{{Age: d.age, Save: d.save, Remember: d.remember, Query: d.query, Table: d.table}},
+		Data:   []adapters.Data{{Age: d.age, Save: d.save, Remember: d.remember, Query: d.query, Table: d.table, Unacknowledged: d.unacknowledged}},
 		Server: s.Faults(func() {}), // go-redis notices a closed connection
 		Connect: func(alive context.Context, namespace string, addrs []string) (DB, error) {
 			instance.OnDatabase(alive, addrs[0], func(number int) { d.noteSelect(alive, namespace, number) })

@@ -95,7 +95,8 @@ type Message struct {
 	HasJob     bool
 	Facts      *Facts
 
-	HasUnusualKey bool // see [model.UnusualKey]
+	Unacknowledged string // see [model.Unacknowledged]
+	HasUnusualKey  bool   // see [model.UnusualKey]
 
 	RepeatIsExcused, MayBeLost bool     // an accepted risk has excused its repeat, or its loss
 	MayBeStuck                 bool     // an accepted cell has excused that it never ends
@@ -299,6 +300,8 @@ func (m *Message) note(e *model.DeliveryEvent) {
 		m.Kind = e.Detail
 	case model.JobOverdue:
 		m.Overdue = e.Detail
+	case model.Unacknowledged:
+		m.Unacknowledged = e.Detail
 	case model.InLoop:
 		m.InLoop = true
 	case model.UnusualKey:

@@ -212,6 +212,7 @@ func wordsOf(l *model.DeliveryLog) map[model.DeliveryStep]string {
 		model.GivenUp:         "<- the kit delivers it no more",
 
 		model.JobBegins:        "in the background, a job for the message",
+		model.Unacknowledged:   "no acknowledgement",
 		model.WaitsForLock:     "waits for a lock",
 		model.TimePasses:       "time passes",
 		model.ReconnectOverdue: "has not used its store again after",

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
@@ -23,6 +24,7 @@ type calibration struct {
 	lease         time.Duration // a claim has ended by then
 	minLease      time.Duration // a claim lasts at least so long
 	window        time.Duration // after it a message may have its effect again; 0: never
+	lateScene     lateScene     // with which the kit has measured that
 	hasHeartbeat  bool          // a worker that stands still sends requests
 	knowsClaim    bool          // the next two fields are measured
 	claim         claimPlace    // where a worker holds its claim
@@ -152,7 +154,19 @@ func (s *suite) learnDrift(ctx context.Context) error {
 }
 
 func (s *suite) claimProbe(ctx context.Context, p purpose) rig.ClaimProbe {
-	m := s.quickly().forPurpose(p)
+	return s.claimProbeIn(ctx, s.quickly().forPurpose(p))
+}
+
+// ExtendPass implements [rig.PassExtender].
+func (s *suite) ExtendPass(ctx context.Context, r *checker.Report) error {
+	if s.TestsHandler && s.ages() {
+		var onNewSessions mode
+		s.TryZones(ctx, r, s.claimProbeIn(ctx, onNewSessions.forPurpose(probing)), s.windowProbe(ctx, s.times.lateScene, onNewSessions))
+	}
+	return nil
+}
+
+func (s *suite) claimProbeIn(ctx context.Context, m mode) rig.ClaimProbe {
 	return func(after time.Duration) (ends bool, l *model.DeliveryLog, err error) {
 		crash := s.withClaim(plan.Crash, fmt.Sprintf("; clock by=%v; w2 deliver k#", after))
 		err = s.execute(ctx, crash, m, func(_ context.Context, x *execution) error {
@@ -285,6 +299,7 @@ func (s *suite) learnWindow(ctx context.Context, late lateScene, measure func(co
 	if s.Config.MayRepeat {
 		return nil
 	}
+	s.times.lateScene = late
 	found, err := measure(ctx)
 	if err == nil && found.Most == time.Second {
 		var forgetsInRealTime bool

@@ -37,7 +37,7 @@ func (s *suite) Describe(r *checker.Report) {
 	s.describeHandler()
 	s.describeWrapper()
 	s.NotCheckedIf(len(s.Config.Events) > 0, "events about two things at once, and outages and panics at each request; a test without Events has them")
-	s.jobs.Describe()
+	s.jobs.Describe(s.clean.worksAtOnce)
 }
 
 func (s *suite) keepEarlyEvidence(r *checker.Report) {

@@ -3,13 +3,18 @@ package handlertest
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/jobs"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -135,6 +140,51 @@ func (x *execution) awaitJobs(ctx context.Context, look func() (jobs.Progress, e
 		x.logFor(due[0], model.JobOverdue, overdue)
 	}
 	return err
+}
+
+// awaitAcks compares the data again if the entries of a stream have needed more time.
+func (x *execution) awaitAcks(ctx context.Context) error {
+	hasWaited, err := x.jobs.AwaitAcks(ctx)
+	if hasWaited && err == nil {
+		_, err = x.compare(ctx)
+	}
+	return err
+}
+
+// findWorkAtOnce is for a test whose clean messages show no job. Either the background work only recovers from faults, or it
+// uses a client that the kit cannot see. In the first case, the delivery itself has written each watched table.
+func (s *suite) findWorkAtOnce(ctx context.Context) error {
+	if !s.workers.doJobs || s.jobs.StopsPerJob() > 0 {
+		return nil
+	}
+	return s.execute(ctx, plan.With(planOf("w1 deliver k1"), nil), s.quickly(), func(ctx context.Context, x *execution) error {
+		tables, err := x.WatchedTables(ctx, func() error {
+			if err := x.extend(ctx, plan.Step{Worker: 1, Verb: model.Deliver, Key: 1}); err != nil {
+				return err
+			}
+			_, err := x.compare(ctx)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		d := x.lastDelivery()
+		writes := slices.DeleteFunc(d.Trace(), func(stop *instance.Stop) bool { return !search.MayHaveWritten(stop) })
+		isWrittenElsewhere := func(table string) bool {
+			return !slices.ContainsFunc(writes, func(stop *instance.Stop) bool { return statement.Mentions(stop.Request.Text, table) })
+		}
+		hasOwnEffect := tables != nil || d.effectsSoFar() > 0 || slices.ContainsFunc(writes, x.namesWatchedKey)
+		s.clean.worksAtOnce = hasOwnEffect && !slices.ContainsFunc(tables, isWrittenElsewhere)
+		return nil
+	})
+}
+
+// namesWatchedKey reports whether a request to Redis has the key that a watching command reads for the first message.
+func (x *execution) namesWatchedKey(stop *instance.Stop) bool {
+	return stop.Request.Protocol == proxy.Redis && slices.ContainsFunc(x.suite.Hooks, func(h adapters.Hook) bool {
+		words := strings.Fields(strings.ReplaceAll(h.Query, "$1", x.messages.All[0].Event))
+		return h.Role == adapters.Watches && len(words) > 1 && stop.Request.Index([]byte("\n"+words[1]+"\r")) >= 0
+	})
 }
 
 // learnFromSnapshots tells the oracle which watched columns a job changes together.

@@ -33,6 +33,7 @@ type profile struct {
 	sendsHTTP        bool
 	namesEffects     bool // an announced effect has a name
 	takesBatches     bool
+	worksAtOnce      bool          // although the test has jobs; see [suite.findWorkAtOnce]
 	sharesLock       bool          // all workers take one lock in the test process
 	duplicateSleeps  bool          // a duplicate sleeps while another worker has the message
 	remembersData    bool          // a worker keeps something of the data, such as the id of a row, so a restore would break it
@@ -113,6 +114,9 @@ func (s messageWorkload) learn(ctx context.Context) error {
 	markOccasional(s.clean.requests, traces[0], traces[1])
 	s.clean.needsWarmUp = len(traces[0]) != len(traces[2]) && !s.isSerial()
 	if err := s.findEffectRequest(ctx); err != nil {
+		return err
+	}
+	if err := s.findWorkAtOnce(ctx); err != nil {
 		return err
 	}
 	if err := s.learnResults(ctx); err != nil {

@@ -116,6 +116,9 @@ func (x *execution) judge(ctx context.Context, scene playscenes.Scene) (*playsce
 	if err := x.settle(ctx); err != nil {
 		return nil, err
 	}
+	if err := x.awaitAcks(ctx); err != nil {
+		return nil, err
+	}
 	l, err := x.finish(ctx, scene.Title)
 	if err != nil {
 		return nil, err

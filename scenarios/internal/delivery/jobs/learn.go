@@ -116,6 +116,7 @@ func (p *Profile) watchCleanJobs(ctx context.Context, m Mode) (seen cleanJobs, e
 		if err != nil {
 			return err
 		}
+		t.learnAcks(ctx)
 		if err := t.execution.Extend(ctx, plan.Step{Worker: 1, Verb: model.Deliver, Key: 1}); err != nil {
 			return err
 		}

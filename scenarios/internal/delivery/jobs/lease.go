@@ -32,6 +32,7 @@ func (p *Profile) MeasureLease(ctx context.Context) error {
 		return nil
 	}
 	activity.Of(ctx).Enter("measuring the lease of a job")
+	p.groups.areJudged = true
 	const forward, backward = 1, -1
 	job, err := p.findLease(ctx, afterClaim, forward)
 	if err == nil && job.isAccepted { // such a queue may record the job after it has popped it, and then run it twice

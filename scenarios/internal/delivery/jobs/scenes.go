@@ -33,6 +33,7 @@ func (p *Profile) Scenes() []playscenes.Scene {
 	afterClaim := ofJob[min(1, len(ofJob)):]
 	ofDuplicate := slices.DeleteFunc(places[p.stopsPerJob:], p.mayBeAtPoll)
 	return slices.Concat(
+		p.scenesOfAcks(),
 		p.backlog(),
 		sweep(ofJob, p.faultsOfJob()),
 		p.failuresInBacklog(ofJob),
@@ -209,14 +210,18 @@ func (p *Profile) withBacklog(title, meanwhile string) playscenes.Scene {
 	return scene.Showing(playscenes.Of(2, model.Acknowledged), playscenes.Any(model.Continues))
 }
 
-// Describe notes what the scenes of jobs leave out.
-func (p *Profile) Describe() {
+// Describe notes what the scenes of jobs leave out. worksAtOnce says that a clean delivery leaves nothing to a job.
+func (p *Profile) Describe(worksAtOnce bool) {
 	r := p.rig
+	r.UntestedIf(p.hasLateAcks(), "that each entry of the stream is acknowledged, because a clean one stayed pending, as in a batch")
+	r.UntestedIf(len(p.groups.acksLate) > 0 && !p.ages(), "that the entries of the stream are acknowledged, because the kit cannot age them")
 	switch {
 	case !p.hasJobs():
 	case p.stopsPerJob > 0:
 		r.Observe(fmt.Sprintf("requests and effects of a job: %d", p.stopsPerJob))
 		r.NotChecked("a second fault in a job, and other orders of two jobs than those with one at a standstill")
+	case worksAtOnce && p.hasSeenWorker():
+		r.UntestedIf(true, "a fault in the background work, which runs only after a delivery has met a first fault")
 	default:
 		r.UnmetIf(r.Upstream != "", note.OtherClient, "faults in the deferred work, because it saw no request or effect that each job has")
 		r.NotCheckedIf(r.Upstream == "", "faults in the deferred work, because it makes no request")

@@ -19,10 +19,11 @@ const shortLease = 5 * time.Second
 
 // timing is what the kit knows about the loop's times.
 type timing struct {
-	firstMessageLatency  time.Duration // from the start of a consumer to its first effect
-	deliveriesPerAttempt int           // deliveries that the kit counts for one undisturbed message
-	canAge               bool          // the kit can age the data, and restore it
-	lease                observe.Span  // zero: plans wait for claims in real time
+	firstMessageLatency  time.Duration  // from the start of a consumer to its first effect
+	deliveriesPerAttempt int            // deliveries that the kit counts for one undisturbed message
+	canAge               bool           // the kit can age the data, and restore it
+	lease                observe.Span   // zero: plans wait for claims in real time
+	claimProbe           rig.ClaimProbe // that has measured this lease
 }
 
 func (t *timing) hasLongLease() bool { return t.lease.Most > 0 }
@@ -110,6 +111,7 @@ func (s *suite) measureLease(ctx context.Context) error {
 	}
 	if isAllowed && found.Most > shortLease {
 		s.lease = found
+		s.claimProbe = probe
 	}
 	return err
 }

@@ -133,7 +133,7 @@ func (s *suite) play(ctx context.Context, scene playscenes.Scene, m mode) (*play
 	phases := append(x.openingPhases(),
 		x.reachLimit, x.letRecover, x.learnBroker, x.stop, // the first consumers meet the faults
 		x.resetOffsets, x.expireClaims, x.readUnread, // a new one reads what they have left
-		x.takeClockSteps,
+		x.takeClockSteps, x.awaitSkippedAcks,
 	)
 	if s.watchesTotal() {
 		if err := x.seedBatch(ctx, x.batchSize()); err != nil {

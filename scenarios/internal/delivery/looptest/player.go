@@ -75,8 +75,9 @@ func (s *suite) PlayPatiently(ctx context.Context, stuck *playscenes.Outcome) (*
 	if stuck.Shortcuts.Has(playscenes.Aged) && lacksEffect {
 		return stuck.AddFact(model.LeaseAged, "a long time"), nil
 	}
-	if !stuck.Log.Has(model.EndsWaiting) {
-		return stuck, nil // a restart has helped, so no lease held the message
+	mayBeClaimed := stuck.Log.Has(model.Unacknowledged) && !stuck.Scene.Plan.IsFaultless()
+	if !stuck.Log.Has(model.EndsWaiting) && !mayBeClaimed {
+		return stuck, nil // no lease has held the message
 	}
 	knowsLease := s.hasLongLease() || s.Config.LeaseIsKnown
 	if !s.canAge || knowsLease {

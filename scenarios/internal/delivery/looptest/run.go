@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"runtime"
+	"time"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
@@ -48,7 +49,14 @@ func Run(ctx context.Context, h *adapters.Harness, c *config.Config, found func(
 func (s *suite) ExtendPass(ctx context.Context, r *checker.Report) error {
 	r.Scope.HasSchedules = s.hasSchedules()
 	s.reportNewestOffset(ctx, r)
-	return s.measureWindow(ctx)
+	if err := s.measureWindow(ctx); err != nil {
+		return err
+	}
+	s.TryZones(ctx, r, s.claimProbe, func(after time.Duration) (*playscenes.Outcome, error) {
+		scene := lateDuplicateScene(after)
+		return s.play(ctx, scene, mode{lane: s.First, firstOffset: s.takeOffsets(scene.Plan)})
+	})
+	return nil
 }
 
 // Scenes plays the scenes only.

@@ -1,6 +1,7 @@
 package playscenes
 
 import (
+	"slices"
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
@@ -52,7 +53,7 @@ func (o *Outcome) IsProof() bool {
 
 // HasWaited reports whether the plan has a violation, and took the recovery time for it.
 func (o *Outcome) HasWaited() bool {
-	return o.Violated() && (o.Log.Has(model.LoopStalled) || o.Log.Has(model.JobOverdue))
+	return o.Violated() && slices.ContainsFunc([]model.DeliveryStep{model.LoopStalled, model.JobOverdue, model.Unacknowledged}, o.Log.Has)
 }
 
 // isLeftOut reports whether [Player.Play] has not run the plan to its end.

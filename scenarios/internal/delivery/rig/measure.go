@@ -26,6 +26,7 @@ type (
 // Profile has the times that are measured. A second rig for the same code begins with a copy.
 type Profile struct {
 	lease, window *observe.Span // nil: not measured
+	shortLease    time.Duration // a claim has ended by then, so the kit did not measure it
 }
 
 // Unmeasured says why a time is unknown. Other errors of a measurement are those of its probe.
@@ -58,6 +59,7 @@ func (r *Rig) MeasureLease(probe ClaimProbe, short time.Duration) (observe.Span,
 		case err != nil:
 			return observe.Span{}, err
 		case isShort:
+			r.Profile.shortLease = short
 			r.Observe("lease: " + observe.Span{Most: short}.String())
 			return observe.Span{}, nil
 		}

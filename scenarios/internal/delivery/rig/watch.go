@@ -144,6 +144,9 @@ func (r *Run) WatchDuplicate(ctx context.Context, ms *observe.Messages, deliverA
 func (r *Rig) describeWatches(report *checker.Report) {
 	report.Facts = append(report.Facts, checker.ResultsWatched)
 	report.Observed = append(report.Observed, r.oracle.Claim())
+	hasRowForEach := observe.Has(r.Harness, adapters.Seeds) && !r.oracle.HasTotal() && len(r.Config.Events) == 0
+	r.UntestedIf(hasRowForEach, "two messages about one row, such as an account: no two messages shared a watched row. "+
+		"To try that, let all messages name one account, and watch it without $1")
 	for _, doubt := range r.oracle.Doubts() {
 		r.Undecided(doubt.Kind, doubt.Text)
 	}
