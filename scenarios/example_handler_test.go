@@ -2,16 +2,14 @@ package scenarios_test
 
 import (
 	"context"
+	"fmt"
 	"sync"
 
 	"github.com/effectonce/effectonce/scenarios"
 )
 
-// This handler needs no server. It holds a lock while it checks, works and marks, so a duplicate has no effect. The same call
-// tests a loop, a relay or a store; the packages below this one have examples.
-func ExampleTest() {
-	t := testOfExample // in your code, the argument of the test
-
+// This handler needs no server. It holds a lock while it checks, works and marks, so a duplicate has no effect.
+func ExampleInProcess() {
 	var mu sync.Mutex
 	done := map[string]bool{}
 	handle := func(ctx context.Context, m scenarios.Message) error {
@@ -26,5 +24,10 @@ func ExampleTest() {
 		done[m.ID] = true
 		return nil
 	}
-	scenarios.Test(t, scenarios.InProcess(func() scenarios.Handler { return handle }), scenarios.OneInstance())
+	harness := scenarios.InProcess(func() scenarios.Handler { return handle })
+
+	// In a test, write scenarios.Test(t, harness, scenarios.OneInstance()). The other option keeps this example quick.
+	report, err := scenarios.Explore(context.Background(), harness, scenarios.OneInstance(), scenarios.Only(scenarios.Handwritten))
+	fmt.Println(report.Verdict, err)
+	// Output: pass <nil>
 }

@@ -8,14 +8,11 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/scenarios"
-	"github.com/effectonce/effectonce/scenarios/internal/fixture/examples"
 )
 
 // This store claims a message by its key alone. It cannot refuse a worker that comes back after its lease, so the test has to
 // accept that risk.
 func ExampleByKey() {
-	defer examples.IgnoreSettings()() // leave this line out of your code
-
 	const window = 24 * time.Hour
 	harness := scenarios.InMemory(func() scenarios.Store {
 		var mu sync.Mutex
@@ -41,16 +38,15 @@ func ExampleByKey() {
 	})
 	risk := scenarios.Accept(scenarios.LateWorker, "handlers time out long before their lease ends")
 
-	// In a test, write scenarios.Test(t, harness, risk, scenarios.Complete()). The other options keep this example quick.
-	report, err := scenarios.Explore(context.Background(), harness, risk, scenarios.Only(scenarios.Stepped), scenarios.Plans(300))
+	// In a test, write scenarios.Test(t, harness, risk, scenarios.Complete()). The other options make this example quick and repeatable.
+	report, err := scenarios.Explore(context.Background(), harness, risk,
+		scenarios.Only(scenarios.Stepped), scenarios.Plans(300), scenarios.Seed(1))
 	fmt.Println(report.Verdict, err)
 	// Output: pass <nil>
 }
 
 // Each claim of this store has a new token, so Complete can refuse a worker whose message was taken over.
 func ExampleByClaim() {
-	defer examples.IgnoreSettings()() // leave this line out of your code
-
 	type record struct {
 		token      int
 		leaseUntil time.Time
@@ -84,8 +80,9 @@ func ExampleByClaim() {
 		}
 	})
 
-	// In a test, write scenarios.Test(t, harness, scenarios.Complete()). The other options keep this example quick.
-	report, err := scenarios.Explore(context.Background(), harness, scenarios.Only(scenarios.Stepped), scenarios.Plans(300))
+	// In a test, write scenarios.Test(t, harness, scenarios.Complete()). The other options make this example quick and repeatable.
+	report, err := scenarios.Explore(context.Background(), harness,
+		scenarios.Only(scenarios.Stepped), scenarios.Plans(300), scenarios.Seed(1))
 	fmt.Println(report.Verdict, err)
 	// Output: pass <nil>
 }
@@ -93,8 +90,6 @@ func ExampleByClaim() {
 // One call checks and marks the message, and the work follows. A crash between the two loses the message, so the test has to
 // accept that risk.
 func ExampleMarker() {
-	defer examples.IgnoreSettings()() // leave this line out of your code
-
 	harness := scenarios.InMemory(func() scenarios.Store {
 		var marks sync.Map
 		return scenarios.Marker{
@@ -107,8 +102,9 @@ func ExampleMarker() {
 	})
 	risk := scenarios.Accept(scenarios.CrashBlocksMessage, "a lost notification is better than a second one")
 
-	// In a test, write scenarios.Test(t, harness, risk, scenarios.Complete()). The other options keep this example quick.
-	report, err := scenarios.Explore(context.Background(), harness, risk, scenarios.Only(scenarios.Stepped), scenarios.Plans(300))
+	// In a test, write scenarios.Test(t, harness, risk, scenarios.Complete()). The other options make this example quick and repeatable.
+	report, err := scenarios.Explore(context.Background(), harness, risk,
+		scenarios.Only(scenarios.Stepped), scenarios.Plans(300), scenarios.Seed(1))
 	fmt.Println(report.Verdict, err)
 	// Output: pass <nil>
 }
@@ -116,8 +112,6 @@ func ExampleMarker() {
 // An inbox records the message together with its effect. Here a mutex joins the two. On a database, a transaction does that, and
 // Once calls c.ApplyTx.
 func ExampleInbox() {
-	defer examples.IgnoreSettings()() // leave this line out of your code
-
 	harness := scenarios.InMemory(func() scenarios.Store {
 		var mu sync.Mutex
 		done := map[string]bool{}
@@ -138,8 +132,9 @@ func ExampleInbox() {
 		}
 	})
 
-	// In a test, write scenarios.Test(t, harness, scenarios.Complete()). The other options keep this example quick.
-	report, err := scenarios.Explore(context.Background(), harness, scenarios.Only(scenarios.Stepped), scenarios.Plans(300))
+	// In a test, write scenarios.Test(t, harness, scenarios.Complete()). The other options make this example quick and repeatable.
+	report, err := scenarios.Explore(context.Background(), harness,
+		scenarios.Only(scenarios.Stepped), scenarios.Plans(300), scenarios.Seed(1))
 	fmt.Println(report.Verdict, err)
 	// Output: pass <nil>
 }

@@ -7,13 +7,10 @@ import (
 	"github.com/effectonce/effectonce/adapters/memory"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
-	"github.com/effectonce/effectonce/scenarios/internal/fixture/examples"
 )
 
-// Explore checks a store in a program that is not a test. The options keep this example quick.
+// Explore checks a store in a program that is not a test. The options make this example quick and repeatable.
 func ExampleExplore() {
-	defer examples.IgnoreSettings()() // leave this line out of your code
-
 	spaces := scenarios.PerNamespace(func() *memory.Space { return memory.New(memory.Options{}) })
 	harness := scenarios.Harness{
 		Name: "shop",
@@ -26,7 +23,8 @@ func ExampleExplore() {
 		Drop:     spaces.Drop,
 		Contract: memory.Contract(),
 	}
-	report, err := scenarios.Explore(context.Background(), harness, scenarios.Only(scenarios.Stepped), scenarios.Plans(300))
+	report, err := scenarios.Explore(context.Background(), harness,
+		scenarios.Only(scenarios.Stepped), scenarios.Plans(300), scenarios.Seed(1))
 	if err != nil {
 		fmt.Println(err)
 		return
@@ -37,8 +35,6 @@ func ExampleExplore() {
 
 // DeliveryExperiment shows how many duplicates lost acknowledgements cause, with and without your store.
 func ExampleDeliveryExperiment() {
-	defer examples.IgnoreSettings()() // leave this line out of your code
-
 	spaces := scenarios.PerNamespace(func() *memory.Space { return memory.New(memory.Options{}) })
 	harness := scenarios.Harness{
 		Name: "shop",
@@ -51,7 +47,7 @@ func ExampleDeliveryExperiment() {
 		Drop:     spaces.Drop,
 		Contract: memory.Contract(),
 	}
-	experiment, err := scenarios.DeliveryExperiment(context.Background(), harness, scenarios.Messages(200))
+	experiment, err := scenarios.DeliveryExperiment(context.Background(), harness, scenarios.Messages(200), scenarios.Seed(1))
 	if err != nil {
 		fmt.Println(err)
 		return

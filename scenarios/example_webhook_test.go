@@ -7,15 +7,12 @@ import (
 	"net/http/httptest"
 
 	"github.com/effectonce/effectonce/scenarios"
-	"github.com/effectonce/effectonce/scenarios/internal/fixture/examples"
 	"github.com/effectonce/effectonce/scenarios/providertest"
 )
 
 // The app receives a payment as a webhook, and asks a mail provider to send the receipt. The provider honours idempotency keys,
 // so a repeated webhook sends no second receipt.
 func ExampleWebhook() {
-	defer examples.IgnoreSettings()() // leave this line out of your code
-
 	newApp := func(mailURL string) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) {
 			payment := r.FormValue("payment")

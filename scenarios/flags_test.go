@@ -22,6 +22,10 @@ func TestMain(m *testing.M) {
 			os.Setenv("EFFECTONCE_"+name, *value)
 		}
 	}
+	if err := skipExamplesUnderSettings(); err != nil {
+		fmt.Fprintln(os.Stderr, "skip the Examples:", err)
+		os.Exit(1)
+	}
 	code := m.Run()
 	if machineFellShort.Load() {
 		if err := keepOutOfTestCache(); err != nil {
