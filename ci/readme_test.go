@@ -48,6 +48,20 @@ func TestContentsNameEachPage(t *testing.T) {
 	}
 }
 
+func TestEachGuideShowsWholeTest(t *testing.T) {
+	guides, _ := betweenWords(readText(t, "scenarios/manual/README.md"), "## Write a test", "\n## ")
+	links := regexp.MustCompile(`\]\((.+?)\)`).FindAllStringSubmatch(guides, -1)
+	if len(links) == 0 {
+		t.Fatal("the contents list no guide")
+	}
+	wholeTest := regexp.MustCompile("```go\n// \\w+_test.go\npackage ")
+	for _, link := range links {
+		if !wholeTest.MatchString(readText(t, "scenarios/manual/"+link[1])) {
+			t.Errorf("%s shows no whole test file", link[1])
+		}
+	}
+}
+
 func TestSettingsAreListed(t *testing.T) {
 	page := readText(t, "scenarios/manual/settings.md")
 	want := []string{backend.EnvBackend, backend.EnvRequire, backend.EnvPostgresDSN, backend.EnvRedisURL, backend.EnvMariaDBDSN, backend.EnvPostgresImage, backend.EnvRedisImage, backend.EnvMariaDBImage, backend.EnvPull, backend.EnvRabbitMQURL, backend.EnvRabbitMQImage, kafkatest.EnvBrokers, "EFFECTONCE_REDIS_DATABASE"}

@@ -8,7 +8,7 @@ import (
 // Risk is a harm that a test can [Accept].
 type Risk = model.Risk
 
-// The risks. Package model says exactly what each one excuses.
+// The risks. Package model says exactly what each one allows.
 const (
 	LateWorker           = model.LateWorker           // a worker goes on after its lease
 	ReleaseAfterComplete = model.ReleaseAfterComplete // a worker releases what it has tried to complete
@@ -16,18 +16,18 @@ const (
 	CrashRepeatsEffect   = model.CrashRepeatsEffect   // a handler fails between its effect and its record
 )
 
-// The harms of the table with which a test ends. The method After makes a cell of it, which the test of a handler can [Accept]:
+// The harms of the table with which a test ends. The method After adds a cause, and returns a risk that the test of a handler can [Accept]:
 //
 //	scenarios.Accept(scenarios.Doubled.After(scenarios.StoreError), "we fail open")
 //
-// [model.Harm.After] says exactly what a cell excuses. The test of a store can accept only this one; see [model.Risks].
+// [model.Harm.After] says exactly what such a risk allows. The test of a store can accept only this one; see [model.Risks].
 const (
 	Doubled = model.Doubled
 	Lost    = model.Lost
 	Stuck   = model.Stuck
 )
 
-// The causes of a cell. A race counts only together with another cause.
+// The causes of a harm. A race counts only together with another cause.
 const (
 	FailedWork    = model.FailedWork
 	Shutdown      = model.Shutdown
@@ -38,17 +38,22 @@ const (
 )
 
 // QueueLosesJob is the risk of a queue in Redis that removes a job before it is done, as RQ, Celery and Sidekiq do. keys are those of the
-// queue, and a star stands for any text. [model.QueueLosesJob] says exactly what it excuses.
+// queue, and a star stands for any text. [model.QueueLosesJob] says exactly what it allows.
 //
 // If your queue pops jobs inside a Lua script or a transaction, the failure does not print the option, because either may put
 // the job into a safe place. Write the option yourself.
+//
+// Name the keys of the queue and of its bookkeeping: "rq:*" for RQ, "celery" and "unacked*" for Celery, "queue:*" and "queues"
+// for Sidekiq. RQ also needs [LateWorker], because it requeues a failed job even if another worker has finished it.
+//
+// With this risk, the kit misses code of your own that drops a job while its worker has no network.
 func QueueLosesJob(keys ...string) Risk { return model.QueueLosesJob(keys...) }
 
 // Accept states a known limit of a store, a handler or a loop, and why the team can live with it. A failure prints this line if
 // the risk explains it. The plans for the risk still run, and the pass says what they showed. Everything else is judged as always.
 //
-// No risk excuses the removal of a DONE that ByClaim.Complete has committed together with its effect. A message that a risk has
-// excused does not count towards a complete pass.
+// No risk allows the removal of a DONE that ByClaim.Complete has committed together with its effect. A message that needed an
+// accepted risk counts neither as "exactly once" nor towards a complete pass.
 //
 // Under LateWorker, a late Complete may return nil and write nothing. That looks like a DONE that a race has overwritten, so
 // the kit misses such a race in these cases:
@@ -63,6 +68,17 @@ func QueueLosesJob(keys ...string) Risk { return model.QueueLosesJob(keys...) }
 // Under either LateWorker or ReleaseAfterComplete, a release by key may remove DONE. If your release leaves DONE alone without
 // a race, the kit still finds a DONE that a race loses. It misses that loss if the release reads the record in a separate
 // request, or overlaps a Complete.
+//
+// Under CrashRepeatsEffect, the kit misses a save that uses the request's context, and so fails at a shutdown.
+//
+// A risk such as Lost.After(FailedWork, Race) applies only if one delivery has met all of its causes; see [model.Harm.After]:
+//   - For a repeat, that delivery has made one of the two effects. A repeat within one delivery always fails the test.
+//   - For a lost or stuck message, that delivery has written to the store, or may have. So code that takes an error for a
+//     duplicate still fails.
+//   - In a test with watches, a cause that one message has met also allows the loss of another message in the same plan.
+//   - Once the fault is over, the repeats have to end. A worker gets five seconds to replace its dead connections.
+//
+// A pass names each such risk that no plan has needed.
 func Accept(risk Risk, reason string) Option {
 	return func(c *config.Config) { c.Accepted = append(c.Accepted, model.Acceptance{Risk: risk, Reason: reason}) }
 }

@@ -73,6 +73,25 @@ type BatchConsumer = adapters.BatchConsumer
 
 // Store names the functions of a dedup store. It is a [ByClaim], a [ByKey], a [Marker] or an [Inbox]. [adapters.Store] says what the kit
 // tries with it.
+//
+// These bugs pass, because each looks like an answer that is right for some store:
+//   - Two racing workers both get "busy".
+//   - Begin wrongly refuses a message just before another worker completes it.
+//   - A TTL is up to three times too long.
+//   - The lease is used up while Begin waits for a lock.
+//   - Complete fails, and removes its own DONE or claim.
+//   - Another payload takes over an abandoned claim, and then gets the late worker's response.
+//   - The store changes an empty, null or binary response.
+//   - With Cap, a live claim is evicted after more than 1,000 others. The pass says if it saw that.
+//   - With Cap, a takeover keeps the first claim's place in the order of eviction.
+//
+// The test can also miss:
+//   - in a large cache, a key that is evicted too early after it has come again
+//   - a clean-up job that leaves some expired records behind
+//   - endless growth of a table that only Complete uses, because it counts as business data
+//   - a race between two calls of one owner, if a claim belongs to the replica that made it
+//   - the renewals of a lock whose lease the kit ages; test such a lock with [Idempotent]
+//   - a mishandled error of the effect, if the store drops it, panics, backs off, executes Call.SQL, or completes by key
 type Store = adapters.Store
 
 // ByClaim is a [Store] whose Begin returns a claim of type C, such as a token. Set Begin, Complete, and one of Prune, TTL and
@@ -120,12 +139,17 @@ func InProcess(open func() Handler) Harness {
 
 // InMemory makes a [Harness] for a store in the test's process. open makes a new, empty store, and names its functions in a
 // [ByKey], a [ByClaim], a [Marker] or an [Inbox]. The example of each of these types calls InMemory. See also [adapters.InMemory].
+//
+// The test can miss a race that needs a window of a few nanoseconds. It does not see what a clean-up job on the real clock
+// removes.
 func InMemory(open func() Store) Harness { return adapters.InMemory(open) }
 
 // AnyServer is a TCP server that the kit does not know. See [adapters.AnyServer].
 type AnyServer = adapters.AnyServer
 
 // OnServer makes a [Harness] for a store on any TCP server. open connects one worker to addr. See also [adapters.OnServer].
+//
+// The kit breaks only the network of such a server, so it misses a store that mishandles the server's error replies.
 func OnServer(s AnyServer, open func(addr string) Store) Harness { return adapters.OnServer(s, open) }
 
 // InMemoryWithFakeClock is [InMemory] for a store that reads time.Now. Each store lives in a testing/synctest bubble, where hours
@@ -138,6 +162,8 @@ func OnServer(s AnyServer, open func(addr string) Store) Harness { return adapte
 // A janitor goroutine need not stop. Give it an interval of a minute, because one that ticks each second makes the test slow.
 // The clock cannot move while the store waits for I/O or sleeps under a lock, and the test then ends with an error. If the
 // lease is above 5 s and the TTL above 10 s, they may be wrong by a second; set Contract.Precision for a stricter check.
+//
+// The test misses a race between a call and a janitor or a background write.
 func InMemoryWithFakeClock(t *testing.T, open func() Store) Harness {
 	t.Context().Done() // a context makes its channel at the first use, which must not be in a bubble
 	return adapters.InMemoryOn(func() adapters.FakeClock { return fakeclock.Start(t) }, open)

@@ -28,12 +28,15 @@ func OnlyFirstChanges(watches ...string) Option {
 // Events lists several events about one thing, such as "created", "paid" and "refunded", or a checkout call and its webhook. Each has an
 // ID of its own, its name in [Message].Kind, and the thing's id in Event. The kit repeats, reorders, overlaps and breaks them, and judges
 // the result after all of them. With [InOrder], each comes only after those before it were acknowledged, and duplicates come at any time.
+//
+// Events takes 2 to 5 names, or up to 9 with InOrder. Your handler must accept the events in the listed order. If an event has a
+// timestamp, it must be the same in each delivery. So create it in the function of [Body], which runs once for each event.
 func Events(kinds ...string) Option {
 	return func(c *config.Config) { c.Events = append([]string{}, kinds...) }
 }
 
 // Expect gives the rows that a watch must return after all [Events], in any order. ", " separates the columns of a row. Without it the
-// kit expects what clean deliveries leave, and the pass is partial if that depends on their order.
+// kit expects what deliveries without faults leave, and the pass is partial if that depends on their order.
 func Expect(watch string, rows ...string) Option {
 	return func(c *config.Config) {
 		if c.Expected == nil {
@@ -49,17 +52,31 @@ func Expect(watch string, rows ...string) Option {
 // After a fault, the kit ages the data by about 75 minutes, so the lease of a job must be shorter. If your queue elects a
 // leader, the leader's lease must end within 70 seconds. An external effect may repeat if a fault follows it, or if the job
 // outlasts its lease.
+//
+// The test can miss:
+//   - a job that overtakes its handler, if the job is slow to begin or silent for three seconds
+//   - a job that is lost only once, if a rerun shows that its retry can be late
+//   - a wrong order of a Redis stream's entries, or a MAXLEN that drops unread ones
+//   - a bug that needs a full batch of a loop, because a loop with this option gets no backlog
 func DeferredWork(within time.Duration) Option {
 	return func(c *config.Config) { c.SetTime("DeferredWork", within, &c.DeferredWork) }
 }
 
 // RedeliveryWindow is how long your broker or sender may repeat a message. A handler or loop that forgets a message earlier is
 // DOUBLED. The kit ages the test's data instead of waiting.
+//
+// Your code may take a timestamp from the message's body, and store it in a text column or in the name of a key. Ageing does not
+// move that timestamp. If your dedup window counts from it, the kit misses that the window is too short.
 func RedeliveryWindow(d time.Duration) Option {
 	return func(c *config.Config) { c.SetTime("RedeliveryWindow", d, &c.RedeliveryWindow) }
 }
 
-// RenewsClaims says that a live worker renews its claim. Work that takes longer than the lease then excuses no repeated effect.
+// RenewsClaims says that a live worker renews its claim. A repeated effect then fails the test even if the work took longer
+// than the lease.
+//
+// Heartbeats need real time, so give your code a short lease:
+//   - The kit delays a heartbeat only if the lease is [Lease], or at most 5 s with this option.
+//   - It finds a heartbeat that outlives its failed delivery only if the lease is at most 5 s, or 40 s with this option.
 func RenewsClaims() Option { return func(c *config.Config) { c.RenewsClaims = true } }
 
 // RecoversPanics says that your program survives a panic in the effect, as net/http does. The same process must then handle the

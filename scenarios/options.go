@@ -24,7 +24,7 @@ func Seed(seed uint64) Option {
 //
 // Without this option, a test may go on for some minutes to become [Complete].
 //
-// A store spends the budget on random plans. By default, each part of the least work may also take up to three minutes. The
+// A store spends the budget on random plans. By default, each required part of the run may also take up to three minutes. The
 // store does not get that extra time if you set Budget, Plans, Duration, -short or a shard. A very slow store stops within two
 // budgets. If too little has happened by then, the run is inconclusive, and names the budget that it needs.
 //
@@ -37,11 +37,28 @@ func Seed(seed uint64) Option {
 // has background jobs, if each crash needs a new process, or on Postgres without reused backends.
 func Budget(d time.Duration) Option { return func(c *config.Config) { c.SetBudget("Budget", d) } }
 
-// Complete demands a complete pass. The run then does all of the least work, so a busy machine
+// Complete demands a complete pass. The run then tries all that the kit requires, so a busy machine
 // checks what an idle one does. Only the deadline of go test or of the context ends it early. A partial pass is inconclusive.
 //
 // A shard and the replay of one plan stay green, because they do only a part of the work. The gate judges the sum of the
 // shards.
+//
+// Even a complete pass can miss a bug that shows only once:
+//   - The bug shows during the first calls or deliveries, with which the kit measures your code.
+//   - The plan passes when it runs again, and ageing or a reused connection can explain its failure. report.html keeps the steps.
+//
+// A plan can also fail to reach its situation, for example if a busy machine holds it up until a real lease ends. If that plan is
+// a store's race on a server and has no fault, it waits for CPU and runs again. The pass says if no try was in time.
+//
+// The search skips interleavings that seem to equal one that it has run. So it can miss:
+//   - a bug in the order of sequence numbers, in a write behind a view or trigger, or in a table without transactions
+//   - state that a failed worker keeps in memory
+//   - another order of the parallel requests of one delivery
+//   - a race with a migration, a heartbeat or a poll
+//   - a race that needs two Redis pipelines to be split, or one split and a fault
+//   - in a large database, a bug that depends on the order of rows, on MariaDB's TRUNCATE, or on a time that only Cleanup or
+//     WatchFunc reads
+//   - code that fails without a custom Postgres setting which only a trigger makes
 func Complete() Option { return func(c *config.Config) { c.Complete = true } }
 
 // Duration runs plans of all tiers again and again for this time, for example in a nightly job. It replaces Budget and
@@ -58,6 +75,8 @@ func Plans(n int) Option { return func(c *config.Config) { c.SetPlans("Plans", n
 
 // HandlerLease tells how long the claims of a handler or a loop last. Without this option the kit measures a lease of up to an
 // hour by ageing the data. If that fails, it waits up to 40 seconds before it calls a message stuck.
+//
+// If the lease is above 5 s, the kit misses what a running loop does until the lease ends, such as using up its retries.
 func HandlerLease(d time.Duration) Option { return func(c *config.Config) { c.SetHandlerLease(d) } }
 
 // AtLeastOnce says that the effects of a handler or a consume loop may happen twice, for example because they are idempotent. The kit

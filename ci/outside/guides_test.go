@@ -57,7 +57,7 @@ func TestResultPrintsItsRemedy(t *testing.T) {
 }
 
 // mustPassOrSkip runs the test of a listing. It skips this test if the listing finds no server.
-func (s *userModule) mustPassOrSkip(command, want string) {
+func (s *userModule) mustPassOrSkip(command, want string) (output string) {
 	s.t.Helper()
 	out, err := s.run(command)
 	if strings.Contains(out, "the test was skipped") {
@@ -66,26 +66,44 @@ func (s *userModule) mustPassOrSkip(command, want string) {
 	if err != nil || !strings.Contains(out, want) {
 		s.t.Fatalf("%s: %v, want %q in\n%s", command, err, want, out)
 	}
+	return out
 }
 
-// The page says what its test prints without the options, and that it fails without the release.
+// The page says what its test prints without the options, and that it fails without the release. The README shows
+// the test without the options, and table.md shows its table.
 func TestWrapperPage(t *testing.T) {
 	testlevel.Long(t, "it compiles and runs a listing in another module")
 	files := shownFiles(t, manual+"wrapper.md")
 	s := newModule(t, files)
 	s.useServersOfCaller()
-	s.mustPassOrSkip("go test -count=1 -v .", "TestDo: pass, ")
+	out := s.mustPassOrSkip("EFFECTONCE_SEED=1 EFFECTONCE_COMPLETE=1 go test -count=1 -v .", "TestDo: pass, ")
+	wantExcerpt(t, out, blocks(t, readFile(t, manual+"table.md"), "text", 1)[0])
 
 	listing := files["wrapper_test.go"]
 	options := regexp.MustCompile(`(?m)^\t\t(scenarios\.Accept\(.*\), )".*\n`)
-	var printed []string
+	printed := []string{"LOST", "DOUBLED"}
 	for _, option := range options.FindAllStringSubmatch(listing, -1) {
 		printed = append(printed, option[1])
 	}
-	s.write("wrapper_test.go", options.ReplaceAllString(listing, ""))
+	wrapper, _, _ := strings.Cut(listing, "func TestDo(")
+	s.write("wrapper_test.go", wrapper+listingAfter(t, readFile(t, "../../README.md"), "## Test a wrapper"))
 	s.expect("go test -count=1 .", 1, printed...)
 
 	s.write("wrapper_test.go", listing)
 	s.edit("wrapper_test.go", "rdb.Del(context.WithoutCancel(ctx), key)", "")
 	s.expect("go test -count=1 -failfast .", 1, "LOST: When the effect failed at first")
+}
+
+// One module has the three listings, because it takes long to link a test.
+func TestEventsJobsAndRabbitMQPages(t *testing.T) {
+	testlevel.Long(t, "it compiles and runs listings in another module")
+	s := newReadmeModule(t, "orders.go", "orders_test.go", "events_test.go", "jobs_test.go", "rabbit_test.go")
+	s.useServersOfCaller()
+	s.mustBuild("go test -c -o pages.test .")
+	for _, test := range []string{"TestEvents", "TestJobs", "TestRabbit"} {
+		t.Run(test, func(t *testing.T) {
+			s := &userModule{t: t, dir: s.dir, env: s.env}
+			t.Log(s.mustPassOrSkip("EFFECTONCE_ONLY=handwritten ./pages.test -test.v -test.run "+test, test+": pass, "))
+		})
+	}
 }

@@ -185,7 +185,7 @@ func (s *userModule) publishKit() string {
 // addTests adds the pages' tests of a handler and of a store.
 func (s *userModule) addTests() {
 	s.t.Helper()
-	shown := shownFiles(s.t, "../../README.md", manual+"store.md")
+	shown := shownFiles(s.t, manual+"handler.md", manual+"store.md")
 	s.write("orders.go", shown["orders.go"])
 	s.write("orders_test.go", shown["orders_test.go"])
 	s.write("dedup/dedup_test.go", shown["dedup_test.go"])
@@ -220,7 +220,7 @@ func shownCommands(t *testing.T, page, begin string) string {
 	return begin + commands
 }
 
-// withoutServer checks that the README's test skips without Postgres, unless the listing or a setting requires one.
+// withoutServer checks that the handler's test skips without Postgres, unless the listing or a setting requires one.
 func (s *userModule) withoutServer() {
 	s.t.Helper()
 	const missing = "EFFECTONCE_BACKEND=dsn EFFECTONCE_POSTGRES_DSN= "
