@@ -1,13 +1,14 @@
 package server
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"time"
 )
@@ -57,35 +58,32 @@ func (dockerCLI) Has(ctx context.Context, image string) (bool, error) {
 
 // Pull implements [ImageStore].
 func (d dockerCLI) Pull(ctx context.Context, image string) error {
+	return d.pull(ctx, image, registryTimeout)
+}
+
+func (d dockerCLI) pull(ctx context.Context, image string, answerTimeout time.Duration) error {
 	d.steps.begin("pulling " + image)
 	ctx, cancel := context.WithTimeout(ctx, compileTimeout)
 	defer cancel()
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
-	silence := time.AfterFunc(registryTimeout, func() {
-		giveUp(fmt.Errorf("the registry did not answer within %v", registryTimeout))
+	silence := time.AfterFunc(answerTimeout, func() {
+		giveUp(fmt.Errorf("the registry did not answer within %v", answerTimeout))
 	})
 	defer silence.Stop()
 
+	advance := func(line string) {
+		if showsAnswer(line) {
+			silence.Stop()
+			d.steps.advance(line)
+		}
+	}
 	var stderr strings.Builder
 	cmd := exec.CommandContext(ctx, "docker", "pull", "--", image)
-	cmd.Stderr = &stderr
-	cmd.WaitDelay = time.Second // a credential helper can outlive the command, and keep stderr open
-	stdout, err := cmd.StdoutPipe()
-	if err != nil {
-		return err
-	}
-	if err := cmd.Start(); err != nil {
-		return err
-	}
-	for lines := bufio.NewScanner(stdout); lines.Scan(); {
-		if strings.HasPrefix(lines.Text(), "Using default tag") {
-			continue // the command prints that before it asks the engine
-		}
-		silence.Stop()
-		d.steps.advance(lines.Text())
-	}
-	err = cmd.Wait()
+	cmd.Stdout = &lineWriter{each: advance}
+	cmd.Stderr = io.MultiWriter(&stderr, &lineWriter{each: advance}) // Podman shows its progress there
+	cmd.WaitDelay = time.Second                                      // a credential helper can outlive the command, and keep stderr open
+	err := cmd.Run()
 	if err == nil || errors.Is(err, exec.ErrWaitDelay) {
 		return nil
 	}
@@ -93,4 +91,27 @@ func (d dockerCLI) Pull(ctx context.Context, image string) error {
 		return context.Cause(ctx)
 	}
 	return errors.New(cmp.Or(strings.TrimSpace(stderr.String()), err.Error()))
+}
+
+// showsAnswer is false for the lines that Docker and Podman print before a registry has answered.
+func showsAnswer(line string) bool {
+	early := []string{"Using default tag", "Emulate Docker CLI", "Resolved ", "Resolving ", "Trying to pull", "WARN", "time="}
+	return line != "" && !slices.ContainsFunc(early, func(prefix string) bool { return strings.HasPrefix(line, prefix) })
+}
+
+type lineWriter struct {
+	each func(line string)
+	rest string
+}
+
+func (w *lineWriter) Write(p []byte) (int, error) {
+	w.rest += string(p)
+	for {
+		end := strings.IndexAny(w.rest, "\r\n")
+		if end < 0 {
+			return len(p), nil
+		}
+		w.each(w.rest[:end])
+		w.rest = w.rest[end+1:]
+	}
 }
