@@ -75,7 +75,35 @@ func (t *batchTx) Begin(ctx context.Context) (pgx.Tx, error) {
 	if err != nil {
 		return nil, err
 	}
-	return tx.Begin(ctx)
+	return savepoint{tx}.Begin(ctx)
+}
+
+// savepoint is a transaction inside a [batchTx].
+type savepoint struct{ pgx.Tx }
+
+func (s savepoint) Begin(ctx context.Context) (pgx.Tx, error) {
+	inner, err := s.Tx.Begin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return savepoint{inner}, nil
+}
+
+func (s savepoint) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
+	tag, err := s.Tx.Exec(ctx, sql, args...)
+	if err != nil {
+		evictStatement(ctx, s, sql, args)
+	}
+	return tag, err
+}
+
+// evictStatement removes a failed statement from pgx's caches, because the type of a column may have changed. Before v5.8, only a
+// failed Query does that. This one sends nothing, because its context has ended.
+func evictStatement(ctx context.Context, tx pgx.Tx, sql string, args []any) {
+	ended, cancel := context.WithCancel(ctx)
+	cancel()
+	rows, _ := tx.Query(ended, sql, args...)
+	rows.Close()
 }
 
 // LargeObjects panics if the connection is lost, because pgx offers no way to return the error.
@@ -95,7 +123,11 @@ func (t *batchTx) Exec(ctx context.Context, sql string, args ...any) (pgconn.Com
 	if t.ended {
 		return pgconn.CommandTag{}, pgx.ErrTxClosed
 	}
-	return t.conn.Exec(ctx, sql, args...)
+	tag, err := t.conn.Exec(ctx, sql, args...)
+	if err != nil {
+		evictStatement(ctx, t, sql, args)
+	}
+	return tag, err
 }
 
 func (t *batchTx) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {

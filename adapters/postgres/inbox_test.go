@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -318,5 +319,38 @@ func TestConcurrentInboxPrunesCountEachMarkOnce(t *testing.T) {
 	must(t, errors.Join(errs...))
 	if removed.Load() != old {
 		t.Fatalf("three concurrent prunes report %d removals in total, want %d", removed.Load(), old)
+	}
+}
+
+func TestInboxRecoversFromChangedColumnType(t *testing.T) {
+	f := newInboxFixture(t, postgres.Options{})
+	orders := pgx.Identifier{f.namespace, "orders"}.Sanitize()
+	var sessions []uint32
+	insert := func(tx pgx.Tx) error {
+		sessions = append(sessions, tx.Conn().PgConn().PID())
+		_, err := tx.Exec(f.ctx, "insert into "+orders+" values (@body)", pgx.NamedArgs{"body": "{}"})
+		return err
+	}
+	inSavepoint := func(tx pgx.Tx) error { return pgx.BeginFunc(f.ctx, tx, insert) }
+	for _, mode := range []pgx.QueryExecMode{pgx.QueryExecModeCacheStatement, pgx.QueryExecModeCacheDescribe} {
+		for name, work := range map[string]func(pgx.Tx) error{"direct": insert, "savepoint": inSavepoint} {
+			sessions = nil
+			inbox := f.with(t, nil, mode)
+			deliver := func(id string) error {
+				_, err := inbox.ApplyTx(f.ctx, name+mode.String(), id, at(1), work)
+				return err
+			}
+			f.exec(t, "create table "+orders+" (body text)")
+			must(t, deliver("before"))
+			f.exec(t, "alter table "+orders+" alter body type jsonb using body::jsonb")
+			_ = deliver("after") // it meets the old description
+			if err := deliver("after"); err != nil {
+				t.Errorf("%v, %s: the redelivery failed: %v", mode, name, err)
+			}
+			if len(slices.Compact(sessions)) != 1 {
+				t.Errorf("%v, %s: the failure has cost a connection", mode, name)
+			}
+			f.exec(t, "drop table "+orders)
+		}
 	}
 }
