@@ -11,6 +11,8 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	natsgo "github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/effectonce/effectonce/chaos/shortage"
 )
 
 const (
@@ -51,7 +53,7 @@ func Start() (_ *Server, err error) {
 	if s.folder, err = os.MkdirTemp("", "effectonce-nats-*"); err != nil {
 		return nil, fmt.Errorf("nats: start: %w", err)
 	}
-	s.remove = removeAtExit(s.folder)
+	s.remove = shortage.RemoveAtExit(s.folder)
 	defer func() {
 		if err != nil {
 			err = errors.Join(fmt.Errorf("nats: start: %w", err), s.Close())
