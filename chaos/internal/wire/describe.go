@@ -38,7 +38,7 @@ type SQL struct {
 	sent progress // up to the end of the message
 }
 
-// OnlyBegins reports whether the batch does nothing but begin an SQL transaction.
+// OnlyBegins reports whether the batch does nothing but begin an SQL transaction, in a way that cannot fail.
 func (p Protocol) OnlyBegins(b Batch) bool {
 	if len(b.SQL) != 1 {
 		return false
@@ -47,7 +47,10 @@ func (p Protocol) OnlyBegins(b Batch) bool {
 		return false
 	}
 	operations := p.operations(b)
-	return len(operations) == 1 && operations[0].begins
+	if len(operations) != 1 {
+		return false
+	}
+	return operations[0].begins && operations[0].alwaysSucceeds()
 }
 
 // operation is one SQL statement or Redis command.

@@ -1,5 +1,7 @@
 package wire
 
+import "strings"
+
 // The server itself has to raise an injected error. After a forged one its transaction would live on, and a COMMIT
 // would succeed where a real error makes it fail.
 
@@ -54,7 +56,11 @@ func (p Protocol) failPoints(b Batch, aborted bool) (points []failPoint) {
 
 // alwaysSucceeds reports whether the operation begins a transaction, or gives up a transaction or a lock.
 func (o operation) alwaysSucceeds() bool {
-	return o.begins || o.role == Rollback || o.unlocks
+	if o.begins { // a BEGIN of SQLite can take the file's lock
+		mode := strings.ToUpper(o.text)
+		return !strings.Contains(mode, "IMMEDIATE") && !strings.Contains(mode, "EXCLUSIVE")
+	}
+	return o.role == Rollback || o.unlocks
 }
 
 func (p Protocol) namesOf(points []failPoint) (names []string) {
