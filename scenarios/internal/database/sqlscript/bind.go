@@ -15,10 +15,10 @@ func Bind(d Dialect, query string, next func() string) (string, error) {
 	copied := 0
 	for _, t := range statement.Tokens {
 		switch {
-		case t.Is("$1"), d == MySQL && t.Is("?"):
+		case t.Is("$1"), d != Postgres && t.Is("?|?1"):
 			bound.WriteString(statement.Text[copied:t.Offset] + next())
 			copied = t.Offset + len(t.Text)
-		case t.Is("$2|'$1'"):
+		case t.Is("$2|?2|'$1'"):
 			return "", errors.New("the query's only parameter is $1, the message's id, without quotes")
 		}
 	}

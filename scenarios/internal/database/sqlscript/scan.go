@@ -22,6 +22,8 @@ func (s *splitter) scan() (int, kind) {
 		return 1, blank
 	case s.atLineComment():
 		return s.restOfLine(), blank
+	case s.dialect == SQLite:
+		return s.scanSQLite()
 	case mysql && (s.at("/*!") || s.at("/*M!")):
 		_, version, _ := strings.Cut(s.rest, "!")
 		if strings.HasPrefix(version, "999999") { // a dump's command for the client
@@ -42,6 +44,27 @@ func (s *splitter) scan() (int, kind) {
 		return s.quoted(1, true), token
 	case !mysql && c == '$':
 		return s.dollarQuoted(), token
+	}
+	return max(s.word(), 1), token
+}
+
+func (s *splitter) scanSQLite() (int, kind) {
+	if s.at("/*") {
+		if n := s.comment(); n >= 0 {
+			return n, blank
+		}
+		return len(s.rest), blank // the end of the text closes a comment
+	}
+	switch s.rest[0] {
+	case '\'', '"', '`':
+		return s.quoted(0, false), token
+	case '[':
+		if end := strings.IndexByte(s.rest, ']'); end >= 0 {
+			return end + 1, token
+		}
+		return -1, token
+	case '?':
+		return len(s.rest) - len(strings.TrimLeft(s.rest[1:], "0123456789")), token
 	}
 	return max(s.word(), 1), token
 }

@@ -12,6 +12,7 @@ type Dialect int
 const (
 	Postgres Dialect = iota
 	MySQL
+	SQLite
 )
 
 // Split returns the statements of the files. Without DELIMITER, the body of a MySQL routine comes in pieces.
@@ -149,17 +150,31 @@ func (s *splitter) takeRows() string {
 	return s.take(n + len(end))[1 : n+1]
 }
 
-// nesting returns 1 if t opens a construct of Postgres inside which a semicolon does not end the statement, and -1 if t closes one.
+// nesting returns 1 if t opens a construct inside which a semicolon does not end the statement, and -1 if t closes one.
 func (s *splitter) nesting(before []Token, t Token, depth int) int {
-	if s.dialect != Postgres || before == nil || !before[0].Is("CREATE") {
+	if s.dialect == MySQL || before == nil || !before[0].Is("CREATE") {
 		return 0
 	}
 	previous := before[len(before)-1]
+	if s.dialect == SQLite {
+		return triggerNesting(previous, t)
+	}
 	isKeyword := depth > 0 && !previous.Is(".|AS")
 	switch {
 	case t.Is("("), t.Is("ATOMIC") && previous.Is("BEGIN"), t.Is("CASE") && isKeyword:
 		return 1
 	case t.Is(")"), t.Is("END") && isKeyword:
+		return -1
+	}
+	return 0
+}
+
+// triggerNesting follows sqlite3_complete: only "; END" ends a trigger.
+func triggerNesting(previous, t Token) int {
+	switch {
+	case t.Is("TRIGGER") && previous.Is("CREATE|TEMP|TEMPORARY"):
+		return 1
+	case t.Is("END") && previous.Is(";"):
 		return -1
 	}
 	return 0
