@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -27,6 +28,8 @@ type Witness struct {
 	servers    []string
 	hidden     []string
 	untested   []string
+	caveats    []string
+	counts     map[string]int
 	otherSetup func()        // see [Witness.Offer]
 	printed    func() string // see [Witness.Prints]
 	isTelling  bool
@@ -85,6 +88,19 @@ func (w *Witness) Hides(bug string) { w.add(&w.hidden, bug) }
 
 // Untested is [Witness.Hides] for a gap that the printed summary of a pass shows, too.
 func (w *Witness) Untested(gap string) { w.add(&w.untested, gap) }
+
+// Caveat adds a line to the printed summary of a pass.
+func (w *Witness) Caveat(line string) { w.add(&w.caveats, line) }
+
+// Count is [Witness.Caveat] for a line that ends with the number of these calls.
+func (w *Witness) Count(line string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.counts == nil {
+		w.counts = map[string]int{}
+	}
+	w.counts[line]++
+}
 
 // LeavesNamespace says that the code keeps data at a place of its own choice, which all namespaces of the test would share.
 func (w *Witness) LeavesNamespace() { w.hasLeft.Store(true) }
@@ -153,6 +169,9 @@ func Run(ctx context.Context, test Test) (r checker.Report, spoiled string, err 
 	for _, gap := range w.untested {
 		r.Gaps = append(r.Gaps, note.Add(&r, note.Untested, gap))
 	}
+	for _, line := range w.caveats {
+		r.Observed = append(r.Observed, note.Add(&r, note.Caveat, line))
+	}
 	if w.servers != nil {
 		r.Observed = append(r.Observed, "ran on: "+strings.Join(w.servers, "; "))
 	}
@@ -180,8 +199,12 @@ func watch(ctx context.Context, test Test) (*Witness, checker.Report, error) {
 		servers:    w.servers,
 		hidden:     w.hidden,
 		untested:   w.untested,
+		caveats:    slices.Clone(w.caveats),
 		otherSetup: w.otherSetup,
 		printed:    w.printed,
+	}
+	for _, line := range slices.Sorted(maps.Keys(w.counts)) {
+		snapshot.caveats = append(snapshot.caveats, fmt.Sprintf("%s: %d", line, w.counts[line]))
 	}
 	return snapshot, r, err
 }
