@@ -8,5 +8,6 @@ type Traffic []CallTraffic
 type CallTraffic struct {
 	Requests    int
 	Cuts        int // places between two commands of one request
+	Commits     int // on a file, after which the driver can still return the error of the context
 	AliveChecks int // reads of Env.Alive by a store without a server
 }

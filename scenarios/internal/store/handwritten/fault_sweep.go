@@ -152,6 +152,9 @@ func laterFaults(p target.Profile, call plan.CallTraffic) []requestFault {
 	for r := 1; r <= call.AliveChecks; r++ {
 		all = append(all, requestFault{fault: plan.CrashWithin, request: r})
 	}
+	for commit := 1; commit <= call.Commits; commit++ {
+		all = append(all, requestFault{fault: plan.ReplyLost, request: commit})
+	}
 	for r := 2; r <= call.Requests; r++ {
 		for _, f := range faultsOfLaterRequest(p) {
 			all = append(all, requestFault{fault: f, request: r})

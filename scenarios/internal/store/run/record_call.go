@@ -55,6 +55,9 @@ func (x *Execution) Call(ctx context.Context, w *worker.Worker, steps []plan.Ste
 	}
 	callCtx, cancel := x.contextOf(ctx, &steps[0], c.handle)
 	defer cancel()
+	if c.armed != nil {
+		c.armed.cancel = cancel
+	}
 	x.barriers[w.Number-1].wait()
 	x.barriers[w.Number-1] = nil
 	c.failed = w.Call(callCtx, steps, c.handle, c.ops)
@@ -216,6 +219,9 @@ func (x *Execution) unseen(s *plan.Step) bool {
 	switch s.Fault {
 	case plan.Unseen, plan.CrashAfter, plan.CrashWithin:
 		return true
+	}
+	if x.failsAfterCommit(s) {
+		return false
 	}
 	return s.Fault.AtRequest() && x.Sandbox.Target.Upstream == "" && !x.failsInFile(s)
 }

@@ -18,6 +18,28 @@ type armed struct {
 	before int // requests that the worker had made
 
 	inFile func() (hasFired bool) // disarms a fault that needs no proxy; nil: it has one
+	detail string                 // of that fault
+	cancel context.CancelFunc     // ends the context of the call
+}
+
+// committer is an [adapters.File] whose driver can commit a statement, and still return the error of its context. That is the lost
+// reply of a file, and its step counts only those commits.
+type committer interface {
+	Commits() int
+	CancelAtCommit(n int, cancel context.CancelFunc) (disarm func() (hasFired bool))
+}
+
+// committer returns nil outside the stepped tier, because a commit belongs to a call only if that runs alone.
+func (x *Execution) committer() committer {
+	if x.Sandbox.Target.File == nil || x.Plan.Tier != plan.Stepped {
+		return nil
+	}
+	file, _ := x.Sandbox.Target.File(x.Sandbox.Namespace()).(committer)
+	return file
+}
+
+func (x *Execution) failsAfterCommit(s *plan.Step) bool {
+	return s.Fault == plan.ReplyLost && x.committer() != nil
 }
 
 // fired is what the proxy knows after a call with a fault.
@@ -31,6 +53,11 @@ type fired struct {
 
 // arm prepares the fault that a step asks for.
 func (x *Execution) arm(s *plan.Step) (*armed, error) {
+	if x.failsAfterCommit(s) {
+		a := &armed{detail: "the context ended during a commit, and the driver returned its error", cancel: func() {}}
+		a.inFile = x.committer().CancelAtCommit(max(s.Request, 1), func() { a.cancel() })
+		return a, nil
+	}
 	if x.failsInFile(s) {
 		return &armed{inFile: x.Sandbox.Target.File(x.Sandbox.Namespace()).Fail(max(s.Request, 1), s.Fault == plan.Conflict)}, nil
 	}
@@ -59,7 +86,7 @@ func (a *armed) settle(ctx context.Context) fired {
 		return fired{}
 	}
 	if a.inFile != nil {
-		return fired{fired: a.inFile()}
+		return fired{fired: a.inFile(), detail: a.detail}
 	}
 	state := a.fault.Disarm()
 	if !state.Fired {
@@ -85,9 +112,12 @@ func (a *armed) settle(ctx context.Context) fired {
 }
 
 // traffic counts a worker's requests so far.
-type traffic struct{ requests, cuts, aliveChecks int }
+type traffic struct{ requests, cuts, aliveChecks, commits int }
 
 func (x *Execution) traffic(w *worker.Worker, h *worker.Handle) (t traffic) {
+	if file := x.committer(); file != nil && x.Traffic != nil {
+		t.commits = file.Commits()
+	}
 	if p := x.Sandbox.Proxy(w.Number); p != nil {
 		t.requests, t.cuts = p.Requests(), p.Cuts()
 	} else if file := x.Sandbox.Target.File; file != nil && x.Traffic != nil {
@@ -102,6 +132,7 @@ func (x *Execution) traffic(w *worker.Worker, h *worker.Handle) (t traffic) {
 func (x *Execution) learnTraffic(at int, before, after traffic) {
 	if x.Traffic != nil {
 		x.Traffic[at] = plan.CallTraffic{Requests: after.requests - before.requests, Cuts: after.cuts - before.cuts, AliveChecks: after.aliveChecks - before.aliveChecks}
+		x.Traffic[at].Commits = after.commits - before.commits
 	}
 }
 

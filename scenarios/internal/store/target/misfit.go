@@ -34,7 +34,7 @@ func (p Profile) Misfit(of *plan.Plan) (line, why string) {
 		switch {
 		case s.IsCall() && s.Verb != model.External && !slices.Contains(p.Operations, s.Verb):
 			return s.Line(), "the store has no such operation"
-		case p.OnFile && s.Fault.AtRequest() && !s.Fault.IsError():
+		case p.OnFile && s.Fault.AtRequest() && !s.Fault.IsError() && s.Fault != plan.ReplyLost:
 			return s.Line(), "a file has no network"
 		case s.OtherPayload && !p.Fingerprints:
 			return s.Line(), "the store keeps no fingerprint"
