@@ -41,5 +41,7 @@ type Data struct {
 	// Unacknowledged returns the entries that a consumer group has read and not acknowledged, by stream and group. Each number
 	// says how often one entry was delivered.
 	Unacknowledged func(ctx context.Context, namespace string) (map[string][]int, error)
-	_              struct{}
+	// IsFile says that the database has no network, and one lock for all writers. The package sqlitetest sets it.
+	IsFile bool
+	_      struct{}
 }

@@ -56,8 +56,10 @@ func (s *suite) describeHandler() {
 	c := s.Config
 	cameTo := func(f plan.Fault) rig.Reach { return s.ReachOf(string(f)) }
 	s.NotCheckedIf(s.Upstream == "", "the handler runs in the test process without a server, so no request was lost")
-	s.UntestedIf(s.Upstream != "" && !s.coverage.crashed.Load(), "a crash of the server, because the test has no private server to itself")
-	s.NotCheckedIf(s.Upstream != "", fmt.Sprintf("an outage of more than %v, which may outlast the handler's own retries", s.times.outage()))
+	hasServer := s.Upstream != "" && !s.hasOnlyFile()
+	s.UntestedIf(instance.UsesFile(s.Harness), "on a file: a power cut, an outage, and rows that stay open and keep their lock")
+	s.UntestedIf(hasServer && !s.coverage.crashed.Load(), "a crash of the server, because the test has no private server to itself")
+	s.NotCheckedIf(hasServer, fmt.Sprintf("an outage of more than %v, which may outlast the handler's own retries", s.times.outage()))
 	s.NotCheckedIf(s.clean.sendsHTTP, rig.OtherAnswers)
 	s.NotCheckedIf(s.workers.isOneProcess, "two instances of the service at once, as during a deployment")
 	s.NotCheckedIf(s.clean.sharesLock && !c.OneInstance, "races between processes, and a panic, because all workers seem to share a lock in the test process; create it in the function that opens the handler")

@@ -11,6 +11,7 @@ import (
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -161,6 +162,9 @@ func (s *suite) enter(ctx context.Context, p *plan.Plan, m mode) (l *rig.Lane, r
 	slots := min(len(p.Zones), consumersAtOnce)
 	restores = s.countPlan(s.First, m)
 	if m.isAlone() || restores {
+		slots = consumersAtOnce
+	}
+	if instance.UsesFile(s.Harness) { // a parked transaction would block the plans beside it
 		slots = consumersAtOnce
 	}
 	l, leave, err = s.Enter(ctx, rig.Need{Slots: slots})

@@ -217,6 +217,9 @@ func (s messageWorkload) atRequests() []playscenes.Scene {
 	for i, r := range s.clean.requests {
 		stops = append(stops, s.stopOf(r, i, strconv.Quote(s.nameOfRequest(i))))
 	}
+	if s.hasOnlyFile() {
+		return atStatements(stops)
+	}
 	scenes := playscenes.Sweep{Steps: "w1 deliver k1 {fault}", New: playscenes.TracedIn(1, 1), Table: []playscenes.Row{
 		{Fault: plan.RequestLost, Title: "the request {stop} was lost"},
 		{Fault: plan.ReplyLost, Title: "the reply to {stop} was lost"},
@@ -229,6 +232,17 @@ func (s messageWorkload) atRequests() []playscenes.Scene {
 			Tagged(playscenes.Outages).Showing(playscenes.In(2, model.NetworkBroken)))
 	}
 	return scenes
+}
+
+func (s *suite) hasOnlyFile() bool { return instance.UsesFile(s.Harness) && len(s.MoreUpstreams) == 0 }
+
+// atStatements has a shutdown in place of a lost reply, because a driver may commit and still return the error of its context.
+func atStatements(stops []playscenes.Stop) []playscenes.Scene {
+	return playscenes.Sweep{Steps: "w1 deliver k1 {fault}", New: playscenes.TracedIn(1, 1), Table: []playscenes.Row{
+		{Fault: plan.ServerError, Title: "the disk was full at {stop}"},
+		{Fault: plan.Conflict, Title: "the file was locked or full at {stop}"},
+		{Fault: plan.ContextCancelled, Title: "the program shut down during {stop}"},
+	}}.Over(stops)
 }
 
 func (s messageWorkload) batches() []playscenes.Scene {

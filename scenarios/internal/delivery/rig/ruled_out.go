@@ -22,6 +22,8 @@ func (r *Run) CanInject(f plan.Fault, at *instance.Stop) bool {
 		r.RuleOut("that would race with the provider's response")
 	case f == plan.EffectReplyLost:
 		r.RuleOut("that effect is no request to a provider")
+	case instance.UsesFile(r.rig.Harness):
+		r.RuleOut("a file has no network")
 	}
 	return can
 }

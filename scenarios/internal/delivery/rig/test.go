@@ -8,6 +8,7 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -75,6 +76,12 @@ func (r *Rig) Test(ctx context.Context, e Entry, found func(checker.Report)) (re
 func (r *Rig) setUp(ctx context.Context, e Entry) (*playscenes.Series, error) {
 	if err := errors.Join(r.Config.CheckScenesRun(r.tier), r.Sender.Check()); err != nil {
 		return nil, r.Errorf("%w", err)
+	}
+	if instance.UsesFile(r.Harness) {
+		if r.Loop != nil {
+			return nil, r.Errorf("sqlitetest takes no loop and no relay: test the handler with Database.Handler")
+		}
+		r.Forbid(playscenes.ReusedBackends)
 	}
 	r.Config.ChooseSeed()
 	r.meter = activity.Of(ctx)

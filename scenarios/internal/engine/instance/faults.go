@@ -1,8 +1,10 @@
 package instance
 
 import (
+	"slices"
 	"time"
 
+	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -31,20 +33,20 @@ func faults() []fault {
 		{name: plan.EffectReplyLost, told: "the provider's reply was lost", available: beforeRemoteEffect},
 		{name: plan.Panic, told: "the effect panicked", available: canPanic, event: model.EffectPanics, inject: expectPanic},
 
-		{name: plan.RequestLost, told: "a request was lost", available: atRequest, wire: proxy.RequestLost, event: model.LostRequest},
-		{name: plan.HalfRequest, told: "half a request was lost", available: atRequest, wire: proxy.HalfRequest, event: model.LostRequest},
-		{name: plan.BatchCut, told: "a pipeline was cut", available: atRequest, wire: proxy.BatchCut, event: model.LostRequest},
-		{name: plan.ReplyLost, told: "a reply was lost", available: atRequest, wire: proxy.ReplyLost, event: model.LostReply},
-		{name: plan.HalfReply, told: "half a reply was lost", available: atRequest, wire: proxy.HalfReply, event: model.LostReply},
-		{name: plan.ConnectionCut, told: "a connection was cut", available: atRequest, wire: proxy.ConnectionCut, event: model.LostReply},
+		{name: plan.RequestLost, told: "a request was lost", available: overNetwork, wire: proxy.RequestLost, event: model.LostRequest},
+		{name: plan.HalfRequest, told: "half a request was lost", available: overNetwork, wire: proxy.HalfRequest, event: model.LostRequest},
+		{name: plan.BatchCut, told: "a pipeline was cut", available: overNetwork, wire: proxy.BatchCut, event: model.LostRequest},
+		{name: plan.ReplyLost, told: "a reply was lost", available: overNetwork, wire: proxy.ReplyLost, event: model.LostReply},
+		{name: plan.HalfReply, told: "half a reply was lost", available: overNetwork, wire: proxy.HalfReply, event: model.LostReply},
+		{name: plan.ConnectionCut, told: "a connection was cut", available: overNetwork, wire: proxy.ConnectionCut, event: model.LostReply},
 		{name: plan.ServerError, told: "the server returned an error", available: canFail, wire: proxy.ServerError, event: model.ServerError},
 		{name: plan.Conflict, told: "a transaction met a conflict", available: canConflict, wire: proxy.Conflict, event: model.ServerError},
 
-		{name: plan.Outage, told: "the server was unreachable", available: hasServer, event: model.NetworkBroken, inject: refuse},
+		{name: plan.Outage, told: "the server was unreachable", available: hasNetwork, event: model.NetworkBroken, inject: refuse},
 		{name: plan.CutOff, told: "a worker was cut off", available: hasServer, event: model.NetworkBroken, parks: true}, // the gate loses its other requests
 	}
 	for _, name := range plan.NetworkFaults() {
-		rows = append(rows, fault{name: name, told: "the network was bad (" + string(name) + ")", available: hasServer, event: model.NetworkBroken, inject: breakNetwork})
+		rows = append(rows, fault{name: name, told: "the network was bad (" + string(name) + ")", available: hasNetwork, event: model.NetworkBroken, inject: breakNetwork})
 	}
 	return rows
 }
@@ -135,6 +137,22 @@ func atRequest(s *Stop) bool    { return s.Request != nil }
 func atPoint(s *Stop) bool      { return s.Request == nil }
 func beforeEffect(s *Stop) bool { return s.Point == plan.BeforeEffect }
 func hasServer(s *Stop) bool    { return s.Call.Instance.Proxy != nil }
+
+// UsesFile reports whether one of the databases is a file.
+func UsesFile(h *adapters.Harness) bool {
+	return h != nil && slices.ContainsFunc(h.Data, func(d adapters.Data) bool { return d.IsFile })
+}
+
+// isOnFile is for a request.
+func (s *Stop) isOnFile() bool {
+	h := s.Call.Instance.harness
+	return UsesFile(h) && s.Request.Server < len(h.Data) && h.Data[s.Request.Server].IsFile
+}
+
+func overNetwork(s *Stop) bool { return atRequest(s) && !s.isOnFile() }
+
+// hasNetwork is false beside a file, because a lasting fault hits all connections of the proxy.
+func hasNetwork(s *Stop) bool { return hasServer(s) && !UsesFile(s.Call.Instance.harness) }
 
 func beforeRemoteEffect(s *Stop) bool { return beforeEffect(s) && s.Remote }
 func canPanic(s *Stop) bool           { return beforeEffect(s) && s.recoverable }

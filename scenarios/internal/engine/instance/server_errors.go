@@ -18,13 +18,14 @@ type ServerError struct {
 func (s *Stop) ServerErrors() (errs []ServerError) {
 	r := s.Request
 	isTransaction := r.InTransaction || s.Reply.InTransaction || len(r.Failable) > 1
+	canConflict := isTransaction || s.isOnFile() // any writer locks the whole file
 	for i, name := range r.Failable {
 		e := ServerError{Fault: plan.ServerError}
 		if i > 0 {
 			e.Statement, e.Name = i+1, name
 		}
 		errs = append(errs, e)
-		if isTransaction && r.Protocol != proxy.Redis {
+		if canConflict && r.Protocol != proxy.Redis {
 			e.Fault = plan.Conflict
 			errs = append(errs, e)
 		}
