@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -47,6 +48,9 @@ func (all *files) age(ctx context.Context, namespace string, by time.Duration) e
 
 // agedValue returns an SQL expression.
 func (f *file) agedValue(ctx context.Context, table, column string, by time.Duration) (string, error) {
+	if slices.Contains(ageing.RulesOf(ctx).FromMessage, ageing.ColumnOf(table, column)) {
+		return column, nil
+	}
 	ofText, err := f.agedText(ctx, table, column, by)
 	const aged = `CASE
 		WHEN typeof(%[1]s) IN ('text', 'blob') THEN %[2]s
