@@ -162,8 +162,8 @@ func importRules() []importRule {
 		{"scenarios/internal/database/address", engine("interference", "scenarios")},
 		{"scenarios/internal/database/sqlscript", engine("model/textfile", "interference", "secrets")},
 		{"scenarios/internal/database/redisguard", append(engine("chaos/shortage", "adapters/namespaces", "interference"), goRedis)},
-		{"scenarios/internal/database/sqlite", append(engine("chaos/shortage", "callsite"), pgx)},
-		{"scenarios/sqlitetest", engine("callsite", "adapters", "scenarios/internal/database/...")}, // the user's test imports the driver
+		{"scenarios/internal/database/sqlite", append(engine("chaos/shortage", "callsite", "scenarios/internal/database/sqlscript"), pgx)},
+		{"scenarios/sqlitetest", engine("chaos/shortage", "callsite", "interference", "adapters", "scenarios/internal/database/...")}, // the user's test imports the driver
 		{"scenarios/pgtest", append(engine("chaos/shortage", "callsite", "interference", "secrets", "adapters", "adapters/namespaces", "scenarios/internal/database/...", "adapters/backend/pgserver", "model", "scenarios"), pgx)},
 		{"scenarios/kafkatest", engine("solo", "interference", "adapters", "chaos/kafka", "model", "scenarios")},
 		{"scenarios/natstest", append(engine("solo", "interference", "adapters", "chaos/nats", "model", "scenarios"), nats)},

@@ -1,13 +1,16 @@
-// Package sqlitetest tests a dedup store or an inbox on SQLite, on real files and with your own driver:
+// Package sqlitetest tests a dedup store, an inbox, a wrapper or a handler on SQLite, on real files and with your own driver:
 //
 //	scenarios.Test(t, sqlitetest.Database(t, "sqlite3", "app.db?_journal_mode=WAL", schema).Store(func(db *sql.DB) scenarios.Store {
 //		…
 //	}))
 //
 // The kit puts the statements of two workers in each order, fails statements and commits with SQLITE_FULL and SQLITE_BUSY, crashes
-// workers, and ages the data. A file has no network, so no statement takes effect without its answer.
+// workers, and ages the data. A file has no network, so no request is lost.
 //
-// The store has to use the pool that it gets. The kit waits for locks in place of SQLite's busy handler, for as long as your
+// Drivers differ, so the kit first tries yours on a scratch file: how it runs a script, whether an error comes from Query or from
+// the rows, and which lock its BeginTx takes. If it can commit a statement and still return the context's error, plans have that, too.
+//
+// Your code has to use the pool that it gets. The kit waits for locks in place of SQLite's busy handler, for as long as your
 // busy_timeout says. It reads the rows of a query at once, and sql.Conn.Raw does not reach the driver's connection.
 package sqlitetest
 
@@ -15,6 +18,7 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"fmt"
 	"net"
 	"testing"
 
@@ -29,7 +33,10 @@ import (
 //
 // driver is the name under which your test has registered it, such as "sqlite3" or "sqlite". dsn is that of production. The kit keeps
 // its parameters, and never opens its path: each plan gets a new file in a temporary folder. schema runs in each of them. It may be
-// empty if the store makes its own tables.
+// empty if the store makes its own tables. Its Down sections are skipped. Its pragmas for a connection, such as foreign_keys = ON, reach
+// each worker, unless the DSN sets them.
+//
+// The result takes a Store, a Handler or a Service, with seeds and watches. It takes no loop and no relay.
 func Database(t testing.TB, driver, dsn, schema string) adapters.Database[*sql.DB] {
 	t.Helper()
 	all := newFiles(t, driver, dsn, schema)
@@ -41,17 +48,23 @@ func Database(t testing.TB, driver, dsn, schema string) adapters.Database[*sql.D
 	server := all.server()
 	server.Control = func(context.Context, string) error { return nil } // no server can be slow
 	server.Settled = all.settled
-	d := all.database(server, func(alive context.Context, f *file, proxy string) *sql.DB {
+	connect := func(alive context.Context, f *file, proxy string) *sql.DB {
 		db := f.OpenWithSteps(steps, callsite.Of(alive).Watch(new(net.Dialer).DialContext), proxy)
 		context.AfterFunc(alive, func() { _ = db.Close() })
 		return db
-	})
+	}
+	d := all.database(server, connect)
+	d.Connect = func(alive context.Context, namespace string, addrs []string) (*sql.DB, error) {
+		return connect(alive, all.Get(namespace), addrs[0]), nil
+	}
 	d.Upstreams = []string{steps.Addr()}
 	return d
 }
 
 // OneProcess is [Database] for a service that never runs twice, not even during a deployment. All workers share one store and one
 // pool, so the store may lock in memory. Their calls race in lockstep, and a failure shows no statements.
+//
+// It is only for a store. For a handler, use [Database] with scenarios.OneInstance.
 func OneProcess(t testing.TB, driver, dsn, schema string) adapters.Database[*sql.DB] {
 	t.Helper()
 	all := newFiles(t, driver, dsn, schema)
@@ -65,17 +78,24 @@ func (all *files) database(server adapters.StoreServer, connect func(alive conte
 		Prepare: all.create,
 		Drop:    all.remove,
 		Effects: all.effects,
-		EffectStatement: func(_, _, number string) string {
-			return "INSERT INTO " + effectsTable + " VALUES ('" + number + "')"
+		EffectStatement: func(_, messageID, effectID string) string {
+			return fmt.Sprintf("INSERT INTO %s VALUES ('%s', '%s')", effectsTable, messageID, effectID)
 		},
 		Data: []adapters.Data{{
-			Age: all.age,
+			IsFile:    true,
+			Age:       all.age,
+			Save:      all.save,
+			Query:     all.query,
+			Write:     all.write,
+			Respell:   respell,
+			Checksums: all.checksums,
+			Table:     all.table,
 			Blockers: func(_ context.Context, namespace string, session uint32) ([]uint32, error) {
 				return all.Get(namespace).Blockers(session), nil
 			},
 		}},
 		Connect: func(context.Context, string, []string) (*sql.DB, error) {
-			return nil, errors.New("sqlitetest is for stores: use Database.Store, and test a handler as an Inbox")
+			return nil, errors.New("sqlitetest.OneProcess is for stores: test a handler with sqlitetest.Database and scenarios.OneInstance")
 		},
 		ForStore: func(d *adapters.Database[*sql.DB], retries int) (adapters.StoreServer, error) {
 			d.Connect = func(alive context.Context, namespace string, addrs []string) (*sql.DB, error) {

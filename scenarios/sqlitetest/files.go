@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
-	"database/sql/driver"
 	"errors"
 	"fmt"
 	"net/url"
@@ -15,9 +14,12 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/chaos/shortage"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlite"
+	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlstore"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 )
 
 const effectsTable = "effectonce_effects"
@@ -25,28 +27,32 @@ const effectsTable = "effectonce_effects"
 // files has one file for each namespace of a test.
 type files struct {
 	*adapters.Spaces[*file]
-	driver driver.Driver
-	faults sqlite.Faults
+	driver *sqlite.Driver
 
-	folder, parameters, schema string
+	folder, parameters string
+	schema             []sqlscript.Statement
+	pragmas            []string // of the schema, for each connection
+	leftOut            []string // settings of the DSN or the schema
 }
 
 type file struct {
 	*sqlite.File
 	own    *sql.DB // the kit's
-	shared *sql.DB // of OneProcess
+	shared *sql.DB // of OneProcess, and for seeds
+	reader *sql.DB // for the queries of a test
 	layout layout
 }
 
 // newFiles ends the test at once if it cannot work.
 func newFiles(t testing.TB, driverName, dsn, schema string) *files {
 	t.Helper()
-	all := &files{Spaces: adapters.PerNamespace(func() *file { return new(file) }), schema: schema}
+	all := &files{Spaces: adapters.PerNamespace(func() *file { return new(file) })}
 	var err error
 	all.folder, err = os.MkdirTemp("", "effectonce-sqlite-") // the name of t.TempDir can hold characters that a DSN cannot
 	if err == nil {
 		t.Cleanup(func() { _ = os.RemoveAll(all.folder) })
-		err = all.setUp(t.Context(), driverName, dsn)
+		t.Cleanup(shortage.RemoveAtExit(all.folder))
+		err = all.setUp(t.Context(), driverName, dsn, schema)
 	}
 	if err != nil {
 		t.Fatal("sqlitetest: ", err)
@@ -54,12 +60,12 @@ func newFiles(t testing.TB, driverName, dsn, schema string) *files {
 	return all
 }
 
-func (all *files) setUp(ctx context.Context, driverName, dsn string) (err error) {
+func (all *files) setUp(ctx context.Context, driverName, dsn, schema string) (err error) {
 	if !slices.Contains(sql.Drivers(), driverName) {
 		return fmt.Errorf(`no driver is registered as %q: import _ "github.com/mattn/go-sqlite3" for "sqlite3", `+
 			`or _ "modernc.org/sqlite" for "sqlite"`, driverName)
 	}
-	if all.parameters, err = parametersOf(dsn); err != nil {
+	if err := all.readDSN(dsn); err != nil {
 		return err
 	}
 	unused, err := sql.Open(driverName, all.dsnOf("."))
@@ -67,26 +73,40 @@ func (all *files) setUp(ctx context.Context, driverName, dsn string) (err error)
 		return err
 	}
 	defer unused.Close()
-	all.driver = unused.Driver()
-	if all.faults, err = sqlite.ProvokeFaults(all.driver, all.dsnOf(".")); err != nil {
+	all.driver, err = sqlite.Learn(unused.Driver(), all.dsnOf("."))
+	if err != nil {
 		return fmt.Errorf("driver %q: %w", driverName, err)
 	}
-	return errors.Join(all.create(ctx, "trial"), all.remove(ctx, "trial"))
+	return all.readSchema(ctx, schema)
 }
 
-// parametersOf leaves out a shared cache, which separate processes cannot have, a mode that would not create the file, and a lock
+// readDSN leaves out a shared cache, which separate processes cannot have, a mode that would not create the file, and a lock
 // that would keep the kit out.
-func parametersOf(dsn string) (string, error) {
+func (all *files) readDSN(dsn string) error {
 	path, query, _ := strings.Cut(dsn, "?")
 	parameters := strings.Split(query, "&")
 	if strings.HasSuffix(path, ":memory:") || slices.Contains(parameters, "mode=memory") || slices.Contains(parameters, "vfs=memdb") {
-		return "", errors.New(`the DSN names a database in memory, which a crash would empty: pass that of a file, such as "app.db"`)
+		return errors.New(`the DSN names a database in memory, which a crash would empty: pass that of a file, such as "app.db"`)
 	}
 	if query == "" && strings.Contains(path, "=") {
-		return "", errors.New(`the parameters of the DSN have to follow a "?", as in "app.db?_txlock=immediate"`)
+		return errors.New(`the parameters of the DSN have to follow a "?", as in "app.db?_txlock=immediate"`)
 	}
-	isLeftOut := func(p string) bool { return p == "cache=shared" || p == "mode=rw" || strings.Contains(p, "locking") }
-	return strings.Join(slices.DeleteFunc(parameters, isLeftOut), "&"), nil
+	var kept []string
+	for _, p := range parameters {
+		switch {
+		case p == "cache=shared", isExclusiveLocking(p):
+			all.leftOut = append(all.leftOut, p)
+		case p != "mode=rw":
+			kept = append(kept, p)
+		}
+	}
+	all.parameters = strings.Join(kept, "&")
+	return nil
+}
+
+func isExclusiveLocking(setting string) bool {
+	setting = strings.ToLower(setting)
+	return strings.Contains(setting, "locking") && strings.Contains(setting, "exclusive")
 }
 
 func (all *files) dsnOf(namespace string) string {
@@ -96,23 +116,46 @@ func (all *files) dsnOf(namespace string) string {
 
 func (all *files) create(ctx context.Context, namespace string) error {
 	f := all.Get(namespace)
-	f.File = sqlite.NewFile(all.driver, all.dsnOf(namespace), all.faults)
+	f.File = sqlite.NewFile(all.driver, all.dsnOf(namespace))
 	f.shared = f.Open()
-	f.own = f.Open()
+	f.reader = f.OpenForKit(waitForLocks, "PRAGMA query_only = ON")
+	f.own = f.OpenForKit(waitForLocks)
 	f.own.SetMaxOpenConns(1)
 	if err := os.Mkdir(filepath.Join(all.folder, namespace), 0o700); err != nil {
 		return err
 	}
-	if _, err := f.own.ExecContext(ctx, all.schema+"\n;CREATE TABLE "+effectsTable+" (number TEXT)"); err != nil {
-		return fmt.Errorf("the schema fails: %w", err)
+	if err := all.applySchema(ctx, f.own); err != nil {
+		return err
 	}
-	_, err := f.own.ExecContext(ctx, "PRAGMA busy_timeout = 5000; PRAGMA ignore_check_constraints = ON")
+	f.Pragmas = all.pragmas
+	all.tell(interference.Of(ctx), f)
+	_, err := f.own.ExecContext(ctx, kitSettings+"CREATE TABLE "+effectsTable+" (message_id TEXT, effect_id TEXT)")
 	return err
+}
+
+const (
+	waitForLocks = "PRAGMA busy_timeout = 5000"
+	// kitSettings override those of the schema. The kit waits in place of SQLite, and it ages and restores one table at a time.
+	kitSettings = "PRAGMA busy_timeout = 0; PRAGMA synchronous = OFF; PRAGMA ignore_check_constraints = ON; PRAGMA foreign_keys = OFF;"
+)
+
+// tell gives a pass its lines about the file.
+func (all *files) tell(run *interference.Witness, f *file) {
+	for _, setting := range all.leftOut {
+		run.Untested(setting + ", which the kit has left out, because each of its connections needs locks of its own")
+	}
+	if all.pragmas != nil {
+		run.Caveat("each connection got the schema's " + strings.Join(all.pragmas, ", ") +
+			"; production needs that in the DSN, because a schema reaches only one connection")
+	}
+	f.OnLocked = func(cause string) {
+		run.Count(`"database is locked" without a fault, because ` + cause + ". Such errors")
+	}
 }
 
 func (all *files) remove(ctx context.Context, namespace string) error {
 	f := all.Get(namespace)
-	return errors.Join(f.Close(), f.own.Close(), f.shared.Close(), all.Drop(ctx, namespace), os.RemoveAll(filepath.Join(all.folder, namespace)))
+	return errors.Join(f.Close(), f.own.Close(), f.shared.Close(), f.reader.Close(), all.Drop(ctx, namespace), os.RemoveAll(filepath.Join(all.folder, namespace)))
 }
 
 func (all *files) settled(ctx context.Context, namespace string) error {
@@ -123,9 +166,9 @@ func (all *files) settled(ctx context.Context, namespace string) error {
 }
 
 func (all *files) effects(ctx context.Context, namespace string) (effects []model.Applied, err error) {
-	rows, err := readRows(ctx, all.Get(namespace).own, "SELECT number FROM "+effectsTable)
+	rows, err := readRows(ctx, all.Get(namespace).own, "SELECT message_id, effect_id FROM "+effectsTable)
 	for _, row := range rows {
-		effects = append(effects, model.Applied{Effect: model.Effect{ID: row[0]}})
+		effects = append(effects, model.Applied{MessageID: row[0], Effect: model.Effect{ID: row[1]}})
 	}
 	return effects, err
 }
@@ -142,22 +185,33 @@ func (all *files) countRows(ctx context.Context, namespace string) (map[string]i
 	return sqlstore.CountRows(slices.Concat(tables...), func(query string, n *int) error { return db.QueryRowContext(ctx, query).Scan(n) })
 }
 
-// readRows is for a query without NULL.
-func readRows(ctx context.Context, db *sql.DB, query string) (all [][]string, err error) {
-	rows, err := db.QueryContext(ctx, query)
+func readRows(ctx context.Context, db *sql.DB, query string) ([][]string, error) {
+	table, err := readTable(ctx, db, query)
+	return table.Values, err
+}
+
+func readTable(ctx context.Context, db *sql.DB, query string, args ...any) (table adapters.Rows, err error) {
+	rows, err := db.QueryContext(ctx, query, args...)
 	if err != nil {
-		return nil, err
+		return table, err
 	}
 	defer rows.Close()
-	columns, err := rows.Columns()
-	for err == nil && rows.Next() {
-		row := make([]string, len(columns))
-		var cells []any
-		for i := range row {
-			cells = append(cells, &row[i])
-		}
-		err = rows.Scan(cells...)
-		all = append(all, row)
+	table.Columns, err = rows.Columns()
+	cells := make([]sql.NullString, len(table.Columns))
+	var pointers []any
+	for i := range cells {
+		pointers = append(pointers, &cells[i])
 	}
-	return all, cmp.Or(err, rows.Err())
+	for err == nil && rows.Next() {
+		err = rows.Scan(pointers...)
+		var row []string
+		for _, cell := range cells {
+			if !cell.Valid {
+				cell.String = "NULL"
+			}
+			row = append(row, cell.String)
+		}
+		table.Values = append(table.Values, row)
+	}
+	return table, cmp.Or(err, rows.Err())
 }

@@ -2,45 +2,16 @@ package sqlite
 
 import (
 	"context"
-	"database/sql/driver"
-	"errors"
-	"fmt"
-	"math"
 )
-
-// Faults are the errors that the kit injects. They come from the driver itself, because a store may look at their types and codes.
-type Faults struct{ full, busy error }
-
-// ProvokeFaults fills and locks a scratch file.
-func ProvokeFaults(d driver.Driver, dsn string) (Faults, error) {
-	f := NewFile(d, dsn, Faults{})
-	defer f.Close()
-	holder, err := f.open()
-	if err != nil {
-		return Faults{}, err
-	}
-	rival, err := f.open()
-	if err != nil {
-		return Faults{}, err
-	}
-	var faults Faults
-	err = errors.Join(holder.exec("CREATE TABLE scratch (filling)"), holder.exec("PRAGMA max_page_count = 1"))
-	faults.full = holder.exec("INSERT INTO scratch VALUES (zeroblob(1000000))")
-	err = errors.Join(err, holder.exec("BEGIN IMMEDIATE"))
-	faults.busy = rival.exec("BEGIN IMMEDIATE")
-	if err == nil && (faults.full == nil || !isBusy(faults.busy)) {
-		err = fmt.Errorf("the driver does not act as SQLite on a file: a full file gave %v, and a locked one %v", faults.full, faults.busy)
-	}
-	return faults, err
-}
 
 // fail returns SQLITE_BUSY in place of a statement, if that is wanted and possible, and otherwise SQLITE_FULL. As in SQLite, a write to a
 // full file rolls the whole transaction back.
 func (s *session) fail(st statement, busy bool) error {
 	run := st.run
+	st.isInjected = true
 	st.run = func(own ownConn) error {
 		if busy && s.needsLock(st) {
-			return s.file.faults.busy
+			return s.file.driver.busy
 		}
 		if st.writes() && s.exec("BEGIN") == nil { // a write on its own fails at its commit, after the rows of its RETURNING
 			_ = run(own)
@@ -48,20 +19,23 @@ func (s *session) fail(st statement, busy bool) error {
 		if st.writes() || st.mayCommit() {
 			_ = s.exec("ROLLBACK") // there may be no transaction
 		}
-		return s.file.faults.full
+		return s.file.driver.full
 	}
-	_, err := s.try(st, math.MaxInt64)
+	_, err := s.try(st, 0)
 	return err
 }
 
-// needsLock reports whether another process could block a statement. Once a transaction has written, only readers can block its COMMIT,
-// and only without WAL.
+// needsLock reports whether another process could block a statement. Once a transaction has the lock for writing, only readers can
+// block its COMMIT, and only without WAL.
 func (s *session) needsLock(st statement) bool {
-	if !st.mayCommit() {
-		return !s.hasWritten
+	switch {
+	case st.mayCommit():
+		mode, err := s.own.query(context.Background(), request{text: "SELECT 1 FROM pragma_journal_mode WHERE journal_mode <> 'wal'"})
+		return s.holds == writeLock && err == nil && len(mode.values) > 0
+	case st.isPlain(), st.verb == "BEGIN", st.verb == "SAVEPOINT":
+		return s.holds < st.locks
 	}
-	mode, err := query(context.Background(), s.own, "SELECT 1 FROM pragma_journal_mode WHERE journal_mode <> 'wal'", nil)
-	return s.hasWritten && err == nil && len(mode.values) > 0
+	return s.holds < writeLock
 }
 
 // armedFault waits for a statement of a session without steps.
@@ -111,4 +85,41 @@ func (f *File) countStatement() (fired *armedFault) {
 	}
 	f.armed.isFired = true
 	return f.armed
+}
+
+type armedCommit struct {
+	commit   int
+	cancel   context.CancelFunc
+	hasFired bool
+}
+
+// Commits counts those after which the driver would have returned the error of an ended context.
+func (f *File) Commits() int {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.commits
+}
+
+// CancelAtCommit aims at the n-th of those commits from now on.
+func (f *File) CancelAtCommit(n int, cancel context.CancelFunc) (disarm func() (hasFired bool)) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	armed := &armedCommit{commit: f.commits + n, cancel: cancel}
+	f.armedCommit = armed
+	return func() bool {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.armedCommit = nil
+		return armed.hasFired
+	}
+}
+
+func (f *File) countCommit() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.commits++
+	if armed := f.armedCommit; armed != nil && armed.commit == f.commits {
+		armed.hasFired = true
+		armed.cancel()
+	}
 }

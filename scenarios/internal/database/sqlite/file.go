@@ -5,30 +5,38 @@
 package sqlite
 
 import (
-	"database/sql/driver"
+	"context"
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 )
 
 // File is one database with all connections to it.
 type File struct {
-	driver driver.Driver
+	// Pragmas run in each new connection. Set them and OnLocked before a worker connects.
+	Pragmas []string
+	// OnLocked gets the cause of each SQLITE_BUSY that a worker's statement has got without a wait and without a fault.
+	OnLocked func(cause string)
+
+	driver *Driver
 	dsn    string
-	faults Faults
+	parsed sync.Map // of statement, by its text
 
 	mu       sync.Mutex // held during each statement
 	sessions map[uint32]*session
 	unlocked chan struct{} // closed and replaced when a lock may have become free
 
-	statements int // of sessions without steps
-	armed      *armedFault
+	statements  int // of sessions without steps
+	armed       *armedFault
+	commits     int // see [File.Commits]
+	armedCommit *armedCommit
 }
 
 // NewFile opens nothing yet.
-func NewFile(d driver.Driver, dsn string, faults Faults) *File {
-	return &File{driver: d, dsn: dsn, faults: faults, sessions: map[uint32]*session{}, unlocked: make(chan struct{})}
+func NewFile(d *Driver, dsn string) *File {
+	return &File{driver: d, dsn: dsn, OnLocked: func(string) {}, sessions: map[uint32]*session{}, unlocked: make(chan struct{})}
 }
 
 // Blockers returns the sessions for whose lock this one waits.
@@ -56,6 +64,23 @@ func (f *File) transactions() (ids []uint32) {
 		}
 	}
 	return ids
+}
+
+// queryPastWriter reads the committed rows while a parked writer keeps readers out, as it can without WAL. The file needs no lock for
+// that, because no statement runs meanwhile, and a small transaction keeps its pages in memory. Without a writer, it returns busy.
+// The caller holds mu.
+func (f *File) queryPastWriter(r request, busy error) (*rows, error) {
+	isWriter := func(id uint32) bool { return f.sessions[id].holds >= writeLock }
+	if !slices.ContainsFunc(f.transactions(), isWriter) {
+		return nil, busy
+	}
+	path, parameters, _ := strings.Cut(f.dsn, "?")
+	opened, err := f.driver.Open(path + "?immutable=1&" + parameters)
+	if err != nil {
+		return nil, busy
+	}
+	defer opened.Close()
+	return ownConn{opened.(txConn)}.query(context.Background(), r)
 }
 
 // wakeWaiters lets each waiting statement try again. The caller holds mu.

@@ -5,12 +5,20 @@ import (
 	"database/sql"
 	"database/sql/driver"
 	"errors"
+	"slices"
+	"strings"
 
 	"github.com/effectonce/effectonce/scenarios/internal/engine/callsite"
 )
 
 // Open returns a pool whose statements run at once.
 func (f *File) Open() *sql.DB { return sql.OpenDB(connector{file: f}) }
+
+// OpenForKit is [File.Open] without faults. A script runs as a whole, so no worker meets the locks of its transaction. The pragmas
+// follow those of the file.
+func (f *File) OpenForKit(pragmas ...string) *sql.DB {
+	return sql.OpenDB(connector{file: f, isOfKit: true, pragmas: pragmas})
+}
 
 // OpenWithSteps returns a pool whose statements pass a worker's proxy.
 func (f *File) OpenWithSteps(steps *Steps, dial callsite.Dial, proxy string) *sql.DB {
@@ -22,17 +30,27 @@ type connector struct {
 	steps *Steps // nil: the pool has none
 	dial  callsite.Dial
 	proxy string
+
+	isOfKit bool
+	pragmas []string
 }
 
-func (k connector) Driver() driver.Driver { return k.file.driver }
+func (k connector) Driver() driver.Driver { return k.file.driver.Driver }
 
 func (k connector) Connect(ctx context.Context) (driver.Conn, error) {
 	s, err := k.file.open()
 	if err != nil {
 		return nil, err
 	}
-	c := &conn{session: s}
-	c.checker, _ = s.own.(driver.NamedValueChecker)
+	for _, pragma := range slices.Concat(k.file.Pragmas, k.pragmas) {
+		st := parse(pragma)
+		st.run = func(ownConn) error { return s.exec(pragma) }
+		if err := s.run(ctx, st); err != nil {
+			return nil, errors.Join(err, s.close())
+		}
+	}
+	c := &conn{session: s, isOfKit: k.isOfKit}
+	c.checker, _ = s.own.txConn.(driver.NamedValueChecker)
 	if k.steps == nil {
 		return c, nil
 	}
@@ -47,14 +65,35 @@ type conn struct {
 	*session
 	line    *line                    // nil: its statements are no steps
 	checker driver.NamedValueChecker // the driver's; it may be nil
+	isOfKit bool
 }
 
-func (c *conn) do(ctx context.Context, st statement) error {
-	st.verb = verbOf(st.text)
-	if c.line == nil {
-		return c.runUnlessArmed(ctx, st)
+func (c *conn) do(ctx context.Context, st statement) (err error) {
+	st.outlivesCtx = c.mayCommitAndFail(ctx, st)
+	switch {
+	case c.isOfKit:
+		err = c.run(ctx, st)
+	case c.line == nil:
+		err = c.runUnlessArmed(ctx, st)
+	default:
+		err = c.line.take(ctx, st)
 	}
-	return c.line.take(ctx, st)
+	if err != nil || !st.outlivesCtx {
+		return err
+	}
+	c.file.countCommit()
+	return ctx.Err()
+}
+
+func (c *conn) mayCommitAndFail(ctx context.Context, st statement) bool {
+	canStillEnd := ctx.Done() != nil && ctx.Err() == nil
+	if !c.file.driver.commitsAndFails || !canStillEnd {
+		return false
+	}
+	if st.writes() {
+		return !c.isInTransaction()
+	}
+	return st.mayCommit()
 }
 
 func (c *conn) Close() error {
@@ -64,9 +103,9 @@ func (c *conn) Close() error {
 	return c.close()
 }
 
-// IsValid and ResetSession let database/sql keep a connection after a cancelled transaction.
+// IsValid and ResetSession let database/sql keep a connection after a cancelled transaction. A crash ends it.
 func (c *conn) IsValid() bool                      { return true }
-func (c *conn) ResetSession(context.Context) error { return nil }
+func (c *conn) ResetSession(context.Context) error { return c.look(func(ownConn) error { return nil }) }
 
 func (c *conn) CheckNamedValue(v *driver.NamedValue) error {
 	if c.checker == nil {
@@ -75,10 +114,23 @@ func (c *conn) CheckNamedValue(v *driver.NamedValue) error {
 	return c.checker.CheckNamedValue(v)
 }
 
-func (c *conn) ExecContext(ctx context.Context, text string, args []driver.NamedValue) (result driver.Result, _ error) {
-	st := statement{text: text, rows: new(int64)}
+func (c *conn) ExecContext(ctx context.Context, text string, args []driver.NamedValue) (driver.Result, error) {
+	return c.execRequest(ctx, request{text: text, args: args})
+}
+
+func (c *conn) execRequest(ctx context.Context, r request) (driver.Result, error) {
+	st, r, err := c.runUpToLast(ctx, r, false)
+	if err != nil {
+		return nil, err
+	}
+	return c.change(ctx, st, func(own ownConn) (driver.Result, error) { return own.exec(context.Background(), r) })
+}
+
+func (c *conn) change(ctx context.Context, st statement, exec func(ownConn) (driver.Result, error)) (result driver.Result, _ error) {
+	st.rows = new(int64)
 	st.run = func(own ownConn) (err error) {
-		if result, err = exec(ctx, own, text, args); err == nil && result != nil {
+		result, err = exec(own)
+		if err == nil && result != nil {
 			*st.rows, _ = result.RowsAffected()
 		}
 		return err
@@ -88,28 +140,94 @@ func (c *conn) ExecContext(ctx context.Context, text string, args []driver.Named
 }
 
 func (c *conn) QueryContext(ctx context.Context, text string, args []driver.NamedValue) (driver.Rows, error) {
-	var found *rows
-	st := statement{text: text, rows: new(int64)}
+	return c.queryRequest(ctx, request{text: text, args: args})
+}
+
+func (c *conn) queryRequest(ctx context.Context, r request) (driver.Rows, error) {
+	st, r, err := c.runUpToLast(ctx, r, true)
+	if err != nil {
+		return nil, err
+	}
+	if unstarted := c.unstartedRows(ctx, st, r); unstarted != nil {
+		return unstarted, nil
+	}
+	found, err := c.read(ctx, st, r)
+	if err != nil {
+		return nil, err
+	}
+	return found, nil
+}
+
+// unstartedRows returns nil if the driver runs the statement in Query, or fails there.
+func (c *conn) unstartedRows(ctx context.Context, st statement, r request) (unstarted *rows) {
+	if !c.file.driver.startsInNext || !st.isPlain() {
+		return nil
+	}
+	err := c.look(func(own ownConn) (err error) {
+		unstarted, err = own.queryWith(context.Background(), r, readNothing)
+		return err
+	})
+	if err != nil {
+		return nil
+	}
+	unstarted.start = func() *rows {
+		found, err := c.read(ctx, st, r)
+		if err != nil {
+			return &rows{errAtEnd: err}
+		}
+		return found
+	}
+	return unstarted
+}
+
+// read leaves an error in the rows if the driver does so.
+func (c *conn) read(ctx context.Context, st statement, r request) (found *rows, _ error) {
+	st.rows = new(int64)
 	st.run = func(own ownConn) (err error) {
-		if found, err = query(ctx, own, text, args); err == nil {
+		r.text = c.withUserPragmas(st, r.text)
+		found, err = own.query(context.Background(), r)
+		if c.isOfKit && isBusy(err) {
+			found, err = c.file.queryPastWriter(r, err)
+		}
+		if found != nil {
 			*st.rows = int64(len(found.values))
 		}
 		return err
 	}
 	err := c.do(ctx, st)
-	if found == nil || errors.Is(err, errCrashed) {
+	switch {
+	case err == nil:
+		return found, nil
+	case errors.Is(err, errCrashed), errors.Is(err, ctx.Err()):
 		return nil, err
+	case found != nil && len(found.values) > 0:
+		found.errAtEnd = err
+		if st.writes() {
+			found.errAtClose = err
+		}
+		return found, nil
+	case !c.file.driver.failsInNext:
+		return nil, err
+	case found != nil, errors.Is(err, c.file.driver.busy), errors.Is(err, c.file.driver.full):
+		return &rows{errAtEnd: err}, nil
 	}
-	found.errAtEnd = err
-	return found, nil
+	return nil, err
 }
 
 // BeginTx leaves the BEGIN to the driver, because its DSN may ask for an immediate one.
 func (c *conn) BeginTx(ctx context.Context, options driver.TxOptions) (driver.Tx, error) {
-	return c, c.do(ctx, statement{text: "BEGIN", run: func(own ownConn) error {
-		_, err := own.BeginTx(context.Background(), options)
+	st := statement{text: "BEGIN", verb: "BEGIN", locks: c.file.driver.beginLocks[options]}
+	switch st.locks {
+	case writeLock:
+		st.text += " IMMEDIATE"
+	case exclusiveLock:
+		st.text += " EXCLUSIVE"
+	}
+	st.run = func(own ownConn) (err error) {
+		c.tx, err = own.BeginTx(context.Background(), options)
 		return err
-	}})
+	}
+	return c, c.do(ctx, st)
 }
 
 func (c *conn) Begin() (driver.Tx, error) { return c.BeginTx(context.Background(), driver.TxOptions{}) }
@@ -119,11 +237,24 @@ func (c *conn) Commit() error   { return c.end("COMMIT") }
 func (c *conn) Rollback() error { return c.end("ROLLBACK") }
 
 func (c *conn) end(text string) error {
-	return c.do(context.Background(), statement{text: text, endsTx: true, run: func(ownConn) error { return c.exec(text) }})
+	return c.do(context.Background(), statement{text: text, verb: text, endsTx: true, run: func(ownConn) error { return c.exec(text) }})
 }
 
 // Prepare keeps only the text. An open statement of the driver would keep the locks of a crashed worker.
-func (c *conn) Prepare(text string) (driver.Stmt, error) { return prepared{conn: c, text: text}, nil }
+func (c *conn) Prepare(text string) (driver.Stmt, error) {
+	stmt := prepared{conn: c, text: text}
+	if strings.Contains(strings.ToUpper(text), "PRAGMA") {
+		return stmt, nil // a pragma can take effect when SQLite prepares it
+	}
+	err := c.look(func(own ownConn) error {
+		_, err := own.countInputs(text)
+		return err
+	})
+	if err != nil && !isBusy(err) { // the statement waits for that lock when it runs
+		return nil, err
+	}
+	return stmt, nil
+}
 
 type prepared struct {
 	driver.Stmt // nil: database/sql calls only the methods with a context
@@ -135,9 +266,9 @@ func (p prepared) Close() error  { return nil }
 func (p prepared) NumInput() int { return -1 }
 
 func (p prepared) ExecContext(ctx context.Context, args []driver.NamedValue) (driver.Result, error) {
-	return p.conn.ExecContext(ctx, p.text, args)
+	return p.conn.execRequest(ctx, request{text: p.text, args: args, isPrepared: true})
 }
 
 func (p prepared) QueryContext(ctx context.Context, args []driver.NamedValue) (driver.Rows, error) {
-	return p.conn.QueryContext(ctx, p.text, args)
+	return p.conn.queryRequest(ctx, request{text: p.text, args: args, isPrepared: true})
 }

@@ -6,66 +6,23 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"regexp"
-	"slices"
 	"strings"
 	"time"
 )
 
-// ownConn is what the kit needs of the driver's own connection.
-type ownConn interface {
-	driver.Conn
-	driver.ConnBeginTx
-	driver.ExecerContext
-	driver.QueryerContext
-}
-
 // session is one connection of the driver. The file's lock guards its fields.
 type session struct {
-	file *File
-	id   uint32
-	own  ownConn // nil: the session is closed
+	file   *File
+	id     uint32
+	own    ownConn
+	isOpen bool
 
-	// busyTimeout is the user's. SQLite gets none, because nobody could see its sleep.
-	busyTimeout   time.Duration
-	waitsFor      chan struct{} // the file's channel, while a statement waits
+	pragmas       map[string]int64 // see [busyTimeout]
+	waitsFor      chan struct{}    // the file's channel, while a statement waits
+	tx            driver.Tx        // of the last BeginTx
 	inTransaction bool
-	hasSnapshot   bool // the transaction has had a statement
-	hasWritten    bool // so the transaction holds the lock for writing
+	holds         lock
 }
-
-// statement is SQL with the function that runs it on the driver's connection.
-type statement struct {
-	text   string
-	verb   string // see [verbOf]
-	run    func(ownConn) error
-	rows   *int64 // that it has read or changed; nil: it begins or ends a transaction
-	endsTx bool   // it is the Commit or Rollback of a sql.Tx
-}
-
-var commentOrLiteral = regexp.MustCompile(`(?s)--[^\n]*|/\*.*?\*/|'[^']*'`)
-
-// verbOf returns the first word in upper case. It is empty for a script of several statements.
-func verbOf(text string) string {
-	if strings.Contains(text, "--") || strings.ContainsAny(text, "/;") {
-		text = commentOrLiteral.ReplaceAllString(text, " ")
-	}
-	text = strings.TrimRight(text, "; \t\r\n")
-	words := strings.Fields(text)
-	if len(words) == 0 || strings.Contains(text, ";") {
-		return ""
-	}
-	return strings.ToUpper(words[0])
-}
-
-func (s statement) writes() bool {
-	return slices.Contains([]string{"INSERT", "REPLACE", "UPDATE", "DELETE"}, s.verb)
-}
-
-func (s statement) commits() bool { return s.verb == "COMMIT" || s.verb == "END" }
-
-// mayCommit allows for a savepoint that has begun the transaction.
-func (s statement) mayCommit() bool { return s.commits() || s.verb == "RELEASE" }
 
 func (f *File) open() (*session, error) {
 	f.mu.Lock()
@@ -74,18 +31,18 @@ func (f *File) open() (*session, error) {
 	if err != nil {
 		return nil, err
 	}
-	own, ok := opened.(ownConn)
+	own, ok := opened.(txConn)
 	if !ok {
-		return nil, errors.Join(fmt.Errorf("the driver's connection %T lacks BeginTx, ExecContext or QueryContext; use mattn's or modernc's in the test", opened), opened.Close())
+		return nil, errors.Join(fmt.Errorf("the driver's connection %T lacks BeginTx", opened), opened.Close())
 	}
-	s := &session{file: f, own: own}
+	s := &session{file: f, own: ownConn{own}, isOpen: true, pragmas: map[string]int64{}}
 	for s.id == 0 || f.sessions[s.id] != nil {
 		s.id = rand.Uint32()
 	}
-	if err := s.takeBusyTimeout(); err != nil {
+	if err := s.takePragma(busyTimeout); err != nil {
 		return nil, errors.Join(err, own.Close())
 	}
-	s.skipFlushes()
+	_ = s.takePragma(synchronous) // on a locked file, this session is only slower
 	f.sessions[s.id] = s
 	return s, nil
 }
@@ -99,34 +56,32 @@ func (f *File) openBesideTransactions() (driver.Conn, error) {
 	return f.driver.Open(f.dsn)
 }
 
-func (s *session) takeBusyTimeout() error {
-	found, err := query(context.Background(), s.own, "PRAGMA busy_timeout", nil)
-	if err != nil {
-		return err
-	}
-	for _, row := range found.values {
-		if milliseconds, _ := row[0].(int64); milliseconds > 0 {
-			s.busyTimeout = time.Duration(milliseconds) * time.Millisecond
-		}
-	}
-	return s.exec("PRAGMA busy_timeout = 0")
+func (s *session) exec(text string) error {
+	_, err := s.own.exec(context.Background(), request{text: text})
+	return err
 }
 
-// skipFlushes only saves time, so its error does not matter. No plan cuts the machine's power.
-func (s *session) skipFlushes() { _ = s.exec("PRAGMA synchronous = OFF") }
-
-func (s *session) exec(text string) error {
-	_, err := exec(context.Background(), s.own, text, nil)
-	return err
+// look is for a call of the driver that runs no statement.
+func (s *session) look(call func(ownConn) error) error {
+	s.file.mu.Lock()
+	defer s.file.mu.Unlock()
+	if !s.isOpen {
+		return driver.ErrBadConn
+	}
+	return call(s.own)
 }
 
 // retryInterval is for a lock that no statement holds, such as that of a connection which is being opened.
 const retryInterval = 10 * time.Millisecond
 
-// run waits for a lock wherever SQLite's busy handler would.
+// run waits for a lock wherever SQLite's busy handler would. The driver gets no context, because a statement never waits inside it,
+// and to watch a context costs it a goroutine.
 func (s *session) run(ctx context.Context, st statement) error {
 	started := time.Now()
 	for {
+		if ctx.Err() != nil && !st.outlivesCtx {
+			st.run = func(ownConn) error { return ctx.Err() }
+		}
 		unlocked, err := s.try(st, time.Since(started))
 		if unlocked == nil {
 			return err
@@ -135,8 +90,8 @@ func (s *session) run(ctx context.Context, st statement) error {
 		case <-unlocked:
 		case <-time.After(retryInterval):
 		case <-ctx.Done():
-			st.run = func(ownConn) error { return ctx.Err() }
 		}
+		st.outlivesCtx = false
 	}
 }
 
@@ -145,22 +100,27 @@ func (s *session) try(st statement, waited time.Duration) (unlocked chan struct{
 	s.file.mu.Lock()
 	defer s.file.mu.Unlock()
 	s.waitsFor = nil
-	if s.own == nil {
+	if !s.isOpen {
 		return nil, driver.ErrBadConn
 	}
 	err = st.run(s.own)
-	// SQLite refuses at once to turn a reading transaction into a writing one, because two of those could wait for each other.
-	mayWait := !s.hasSnapshot || st.mayCommit()
-	if isBusy(err) && mayWait && waited < s.busyTimeout {
-		s.waitsFor = s.file.unlocked
-		return s.waitsFor, nil
+	if isBusy(err) && !st.isInjected {
+		timeout := time.Duration(s.pragmas[busyTimeout]) * time.Millisecond
+		switch {
+		case s.holds == readLock && !st.mayCommit(): // SQLite refuses at once, because two such transactions could wait for each other
+			s.file.OnLocked("a transaction reads and then writes; _txlock=immediate in the DSN, or BEGIN IMMEDIATE, lets it wait")
+		case timeout == 0:
+			s.file.OnLocked("the connection has no busy_timeout; set one in the DSN")
+		case waited < timeout:
+			s.waitsFor = s.file.unlocked
+			return s.waitsFor, nil
+		}
 	}
-	if err != nil && st.endsTx {
-		_ = s.exec("ROLLBACK") // as the drivers do, because database/sql takes the transaction for ended
+	if st.endsTx {
+		_ = s.tx.Rollback() // ends a transaction whose COMMIT has failed, and lets the driver undo the settings of its BeginTx
 	}
-	if err == nil && strings.Contains(strings.ToUpper(st.text), "PRAGMA") {
-		s.skipFlushes()
-		err = s.takeBusyTimeout()
+	if err == nil {
+		err = s.takePragmasOf(st)
 	}
 	s.followTransaction(st, err)
 	return nil, err
@@ -172,14 +132,15 @@ func isBusy(err error) bool { return err != nil && strings.Contains(err.Error(),
 // followTransaction asks SQLite unless the statement cannot have begun or ended one. A BEGIN fails only inside a transaction.
 func (s *session) followTransaction(st statement, err error) {
 	wasOpen := s.inTransaction
-	isPlain := st.writes() || st.verb == "SELECT" || st.verb == "WITH"
-	if !isPlain || (err != nil && wasOpen) {
+	if !st.isPlain() || (err != nil && wasOpen) {
 		s.inTransaction = s.exec("BEGIN") != nil || s.exec("ROLLBACK") != nil
 	}
-	hasRead := isPlain && !isBusy(err)
-	hasWritten := st.writes() && err == nil
-	s.hasSnapshot = s.inTransaction && (s.hasSnapshot || hasRead)
-	s.hasWritten = s.inTransaction && (s.hasWritten || hasWritten)
+	switch {
+	case !s.inTransaction:
+		s.holds = noLock
+	case !isBusy(err) && !st.isInjected: // a write that violates a constraint keeps its lock, too
+		s.holds = max(s.holds, st.locks)
+	}
 	if wasOpen && !s.inTransaction {
 		s.file.wakeWaiters()
 	}
@@ -195,11 +156,11 @@ func (s *session) isInTransaction() bool {
 func (s *session) close() error {
 	s.file.mu.Lock()
 	defer s.file.mu.Unlock()
-	if s.own == nil {
+	if !s.isOpen {
 		return nil
 	}
 	err := s.own.Close()
-	s.own = nil
+	s.isOpen = false
 	delete(s.file.sessions, s.id)
 	s.file.wakeWaiters()
 	return err

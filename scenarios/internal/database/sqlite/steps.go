@@ -43,8 +43,8 @@ func ListenForSteps() (*Steps, error) {
 	return steps, nil
 }
 
-// newRespeller turns a statement into its ticket. A script is one step, so it loses its semicolons. ?1 becomes $1, because the proxy
-// would mask that number.
+// newRespeller turns a statement into its ticket. It loses its semicolons, such as those of a trigger, because it is one step. ?1
+// becomes $1, because the proxy would mask that number.
 func newRespeller() *strings.Replacer {
 	pairs := []string{";", ",", "\x00", ""}
 	for _, digit := range "123456789" {

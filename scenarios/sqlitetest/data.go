@@ -1,0 +1,143 @@
+package sqlitetest
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
+)
+
+// respell writes each ? as $1. A query that it cannot read stays as it is, because running it reports the error.
+func respell(query string) string {
+	if bound, _, err := bind(query, ""); err == nil {
+		return bound
+	}
+	return query
+}
+
+// bind returns no argument for a statement without a parameter, because a driver may refuse that.
+func bind(statement, id string) (bound string, args []any, err error) {
+	bound, err = sqlscript.Bind(sqlscript.SQLite, statement, func() string {
+		args = []any{id}
+		return "$1"
+	})
+	return bound, args, err
+}
+
+func (all *files) query(ctx context.Context, namespace, query, id string) (adapters.Rows, error) {
+	bound, args, err := bind(query, id)
+	if err != nil {
+		return adapters.Rows{}, err
+	}
+	rows, err := readTable(ctx, all.Get(namespace).reader, bound, args...)
+	for _, row := range rows.Values {
+		for i, value := range row {
+			if !utf8.ValidString(value) {
+				row[i] = fmt.Sprintf("0x%x", value)
+			}
+		}
+	}
+	return rows, err
+}
+
+func (all *files) write(ctx context.Context, namespace, text, id string) error {
+	statements, err := sqlscript.SplitSeed(sqlscript.SQLite, text)
+	if err != nil {
+		return err
+	}
+	tx, err := all.Get(namespace).shared.BeginTx(ctx, nil)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = tx.Rollback() }() // fails after the commit
+	for _, s := range statements {
+		bound, args, err := bind(s.Text, id)
+		if err != nil {
+			return err
+		}
+		if _, err := tx.ExecContext(ctx, bound, args...); err != nil {
+			return err
+		}
+	}
+	return tx.Commit()
+}
+
+func quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
+
+func (f *file) tableNames(ctx context.Context) ([]string, error) {
+	rows, err := readRows(ctx, f.own, "SELECT name FROM sqlite_master t WHERE "+isOwnTable)
+	return slices.Concat(rows...), err
+}
+
+func (all *files) table(ctx context.Context, namespace, name string) (adapters.Rows, error) {
+	f := all.Get(namespace)
+	names, err := f.tableNames(ctx)
+	if !slices.Contains(names, name) {
+		return adapters.Rows{}, err
+	}
+	return readTable(ctx, f.own, "SELECT * FROM "+quote(name))
+}
+
+func (all *files) checksums(ctx context.Context, namespace string) (map[string]string, error) {
+	f := all.Get(namespace)
+	names, err := f.tableNames(ctx)
+	sums := map[string]string{}
+	for _, name := range names {
+		inserts, err := f.dump(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		slices.Sort(inserts)
+		sums[name] = fmt.Sprintf("%x", sha256.Sum256([]byte(strings.Join(inserts, ""))))
+	}
+	return sums, err
+}
+
+// dump returns an INSERT for each row. SQLite spells the values, because a driver would change the form of a time.
+func (f *file) dump(ctx context.Context, table string) (inserts []string, err error) {
+	columns, err := readTable(ctx, f.own, "SELECT name FROM pragma_table_info(?)", table)
+	if err != nil {
+		return nil, err
+	}
+	const literal = `iif(typeof(%s) = 'text', 'CAST(x''' || hex(%[1]s) || ''' AS TEXT)', quote(%[1]s))` // quote ends a text at a NUL
+	var literals []string
+	for _, column := range slices.Concat(columns.Values...) {
+		literals = append(literals, fmt.Sprintf(literal, quote(column)))
+	}
+	rows, err := readRows(ctx, f.own, "SELECT "+strings.Join(literals, ", ")+" FROM "+quote(table))
+	for _, row := range rows {
+		inserts = append(inserts, "INSERT INTO "+quote(table)+" VALUES ("+strings.Join(row, ", ")+");")
+	}
+	return inserts, err
+}
+
+func (all *files) save(ctx context.Context, namespace string) (restore func(context.Context) error, err error) {
+	f := all.Get(namespace)
+	names, err := f.tableNames(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var refill strings.Builder
+	for _, name := range append(names, effectsTable) {
+		inserts, err := f.dump(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		refill.WriteString("DELETE FROM " + quote(name) + ";" + strings.Join(inserts, ""))
+	}
+	return func(ctx context.Context) error {
+		if err := f.readLayout(ctx); err != nil {
+			return err
+		}
+		_, err := f.own.ExecContext(ctx, "BEGIN EXCLUSIVE;"+f.layout.dropTriggers+refill.String()+f.layout.createTriggers+"COMMIT")
+		if err != nil {
+			_, _ = f.own.ExecContext(context.WithoutCancel(ctx), "ROLLBACK")
+		}
+		return err
+	}, nil
+}
