@@ -100,6 +100,9 @@ func TestSQLiteRefusesBadInput(t *testing.T) {
 	for _, c := range []struct{ driver, dsn, schema, want string }{
 		{"sqlite4", "app.db", "", `no driver is registered as "sqlite4"`},
 		{"sqlite3", "app.db", "CREATE TABEL inbox (key)", `the schema fails: near "TABEL"`},
+		{"sqlite3", "app.db", "CREATE TABLE a (n);\n\nCREATE TABLE b (\nn,\n);", "schema:5: )"},
+		{"sqlite", "app.db", "\nCREATE TABLE a (n", "schema:2: CREATE TABLE a"},
+		{"sqlite", "app.db", "\nCREATE TABLE 'a (n)", "schema:2: the quote"},
 		{"sqlite3", ":memory:", "", "a database in memory"},
 		{"sqlite", "file:app?mode=memory&cache=shared", "", "a database in memory"},
 		{"sqlite3", "_txlock=immediate", "", `have to follow a "?"`},
