@@ -127,6 +127,11 @@ func (c *connection) useAll(ctx context.Context, h *worker.Handle) {
 			return err
 		})
 		return
+	case c.target.Contract.ClaimIsMark: // it may have no other call
+		c.call(ctx, "Begin", func(ctx context.Context) error {
+			_, _, err := h.Store.Begin(ctx, k.Consumer, k.ID, now, leaseOf(c.target.Contract))
+			return err
+		})
 	}
 	type claimed = func(ctx context.Context, k model.Key, r model.Record) error
 	for _, m := range []struct {
