@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"database/sql"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -137,4 +138,23 @@ func runOnce(ctx context.Context, db *sql.DB, f flaw, key string, work scenarios
 		return cmp.Or(err, errLost)
 	}
 	return tx.Commit()
+}
+
+// The handler takes the error of a context for a rollback. A trigger makes the effect, so one statement commits all.
+func TestHandlerMeetsCommitWithError(t *testing.T) {
+	needsLongLevel(t)
+	const schema = inboxSchema + `; CREATE TABLE orders (id TEXT);
+		CREATE TRIGGER place AFTER INSERT ON inbox BEGIN INSERT INTO orders VALUES (new.key); END`
+	open := func(db *sql.DB) scenarios.Handler {
+		return func(ctx context.Context, m scenarios.Message) error {
+			_, err := db.ExecContext(ctx, "INSERT OR IGNORE INTO inbox (key) VALUES (?)", m.ID)
+			if errors.Is(err, context.Canceled) {
+				_, _ = db.Exec("DELETE FROM inbox WHERE key = ?", m.ID)
+			}
+			return err
+		}
+	}
+	for s, want := range map[setting]checker.Verdict{mattn(): checker.Pass, modernc(): checker.Violated} {
+		wantOfWrittenPlans(t, s.database(t, schema).Watch("orders", "SELECT count(*) FROM orders WHERE id = ?").Handler(open), want)
+	}
 }

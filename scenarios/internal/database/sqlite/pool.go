@@ -6,7 +6,6 @@ import (
 	"database/sql/driver"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/effectonce/effectonce/scenarios/internal/engine/callsite"
 )
@@ -160,7 +159,10 @@ func (c *conn) queryRequest(ctx context.Context, r request) (driver.Rows, error)
 
 // unstartedRows returns nil if the driver runs the statement in Query, or fails there.
 func (c *conn) unstartedRows(ctx context.Context, st statement, r request) (unstarted *rows) {
-	if !c.file.driver.startsInNext || !st.isPlain() {
+	if c.isOfKit {
+		return nil
+	}
+	if !c.file.driver.startsInNext || st.hasPragma() {
 		return nil
 	}
 	err := c.look(func(own ownConn) (err error) {
@@ -243,8 +245,8 @@ func (c *conn) end(text string) error {
 // Prepare keeps only the text. An open statement of the driver would keep the locks of a crashed worker.
 func (c *conn) Prepare(text string) (driver.Stmt, error) {
 	stmt := prepared{conn: c, text: text}
-	if strings.Contains(strings.ToUpper(text), "PRAGMA") {
-		return stmt, nil // a pragma can take effect when SQLite prepares it
+	if c.file.parseOnce(text).hasPragma() {
+		return stmt, nil
 	}
 	err := c.look(func(own ownConn) error {
 		_, err := own.countInputs(text)

@@ -30,6 +30,11 @@ func PragmaOf(s sqlscript.Statement) (name string, hasValue bool) {
 	return strings.ToLower(s.At(at).Name()), len(s.Tokens) > at+1
 }
 
+// hasPragma reports whether the statement can take effect as soon as SQLite prepares it.
+func (s statement) hasPragma() bool {
+	return slices.ContainsFunc(s.parts, func(part sqlscript.Statement) bool { return part.At(0).Is("PRAGMA") })
+}
+
 // takePragma moves a value from SQLite to the session.
 func (s *session) takePragma(name string) error {
 	found, err := s.own.query(context.Background(), request{text: "PRAGMA " + name})
