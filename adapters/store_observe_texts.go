@@ -36,15 +36,20 @@ func (t timesInTexts) waysToAge() []wayToAge {
 		return []wayToAge{usual}
 	}
 	ways := []wayToAge{{moves: t.moves}}
-	for _, spared := range t.places[:min(len(t.places), mostSparedPlaces)] {
+	places := t.places[:min(len(t.places), mostSparedPlaces)]
+	for _, spared := range places {
 		column, _, _ := strings.Cut(spared, " ")
 		ways = append(ways, wayToAge{spared: column, moves: func(place string) bool { return place != spared && t.moves(place) }})
 	}
-	if !t.areMissed { // the usual way is the quickest
-		return slices.Insert(ways, 0, usual)
+	if t.areMissed {
+		ways = append(ways, wayToAge{spared: "a text"})
+	} else {
+		ways = slices.Insert(ways, 0, usual) // it is the quickest
 	}
-	usual.spared = "a text"
-	return append(ways, usual)
+	for _, only := range places { // a token may have several times
+		ways = append(ways, wayToAge{spared: "a text", moves: func(place string) bool { return place == only }})
+	}
+	return ways
 }
 
 // surveyTexts leaves two records in each state, and lists the places of their times.

@@ -26,8 +26,8 @@ type controlsInCalls struct {
 	hasDropped atomic.Bool
 }
 
-const usesEarlierTime = "some orders in which a record ends inside a call: the call uses a time that it has read earlier, " +
-	"so they fail on aged data. The first of each kind has passed in real time"
+const usesEarlierTime = "some orders in which a record ends inside a call, because they fail only on aged data, " +
+	"as they do if the call uses one time in two requests. The first of each kind has passed in real time"
 
 // agesUnlikeClock reports whether a plan has failed only because the data aged inside a call.
 func (g *Campaign) agesUnlikeClock(ctx context.Context, f *diagnose.Played) bool {
@@ -68,28 +68,59 @@ func kindOfViolation(f *diagnose.Failure) string {
 func (g *Campaign) passesInRealTime(ctx context.Context, f *diagnose.Failure) bool {
 	c := realTimeControl{Campaign: g, sandbox: g.newSandbox(), invariant: f.Judgement.Reason.Invariant}
 	defer c.sandbox.Close(ctx) // the caller's sandbox meets the same errors
-	aged := c.withShortWaits(ctx, f.Plan)
+	var aged *diagnose.Failure
+	for _, c.lead = range []time.Duration{time.Second, 3 * time.Second} { // the shorter wait is within the timeout of most clients
+		aged = c.withShortWaits(ctx, f.Plan)
+		if aged != nil {
+			break
+		}
+	}
 	if aged == nil || aged.Result.Ageing.InCalls == nil {
 		return false
 	}
-	sameReplies := func(a, b run.PausedCall) bool { return slices.Equal(a.Replies, b.Replies) }
 	for range controlRuns {
 		awaited, err := g.play(ctx, c.sandbox, aged.Plan, playOptions{fresh: true, isControl: true, waitsInCalls: true})
 		if err != nil || !awaited.Passed() {
 			return false
 		}
-		// On a busy machine, the record may have ended before the call began.
-		if slices.EqualFunc(aged.Result.Ageing.InCalls, awaited.Result.Ageing.InCalls, sameReplies) {
+		if hasSameOrder(aged, awaited) {
 			return c.fails(ctx, aged.Plan) != nil // otherwise chance decides, and one pass says nothing
 		}
 	}
 	return false
 }
 
+// hasSameOrder reports whether real time has led into the situation of the violation. On a busy machine the record may end before
+// the call begins, and a client may time out while the kit holds its request.
+func hasSameOrder(aged, awaited *diagnose.Played) bool {
+	sameReplies := func(a, b run.PausedCall) bool { return slices.Equal(a.Replies, b.Replies) }
+	if !slices.EqualFunc(aged.Result.Ageing.InCalls, awaited.Result.Ageing.InCalls, sameReplies) {
+		return false
+	}
+	if awaited.Result.GaveUpWaiting && !aged.Result.GaveUpWaiting {
+		return false
+	}
+	return slices.Equal(grantsInsideCalls(aged.Result), grantsInsideCalls(awaited.Result))
+}
+
+// grantsInsideCalls returns the operations that got a message while a paused call was open.
+func grantsInsideCalls(r *run.Result) (granted []int) {
+	calls := r.History.Operations
+	for _, paused := range r.Ageing.InCalls {
+		for _, rival := range calls[paused.Operation:] {
+			if rival.Granted() && rival.Return < calls[paused.Operation-1].Return {
+				granted = append(granted, rival.ID)
+			}
+		}
+	}
+	return granted
+}
+
 type realTimeControl struct {
 	*Campaign
 	sandbox   *sandbox.Sandbox
 	invariant model.InvariantID
+	lead      time.Duration // by which the call begins before its record ends
 }
 
 // fails returns nil unless the plan violates the same invariant on aged data.
@@ -101,10 +132,7 @@ func (c realTimeControl) fails(ctx context.Context, p *plan.Plan) *diagnose.Fail
 	return played
 }
 
-// longestWaitInCall reaches from a record that is certainly alive to one that has certainly ended.
-func (c realTimeControl) longestWaitInCall() time.Duration {
-	return 3 * c.Planner.Profile.ClockMargin()
-}
+func (c realTimeControl) longestWaitInCall() time.Duration { return 2 * c.lead }
 
 // withShortWaits returns a run that fails alike, with only short clock steps inside its calls; nil: there is none.
 func (c realTimeControl) withShortWaits(ctx context.Context, p *plan.Plan) *diagnose.Failure {
@@ -138,6 +166,6 @@ func (c realTimeControl) shorten(ctx context.Context, p *plan.Plan, call run.Pau
 		before := time.Duration(seconds) * time.Second
 		return c.fails(ctx, split(before, whole-before)) == nil
 	})
-	before := time.Duration(tooLate)*time.Second - c.Planner.Profile.ClockMargin()
+	before := time.Duration(tooLate)*time.Second - c.lead
 	return split(max(before, 0), c.longestWaitInCall())
 }

@@ -34,7 +34,7 @@ const (
 	pairs            phaseName = "the pair search"    // each order of the requests of two calls, up to a bound
 	overtakings      phaseName = "overtakings"        // a rival's delivery in each gap of each call
 	lockWaits        phaseName = "a lock wait"        // one measurement
-	timeZones        phaseName = "time zones"         // two plans in each of two zones
+	timeZones        phaseName = "time zones"         // a few plans in each of two zones
 	stepped          phaseName = "stepped plans"      // Plans random plans
 	concurrent       phaseName = "concurrent plans"   // a fifth as many
 	chaos            phaseName = "chaos"              // a fifth as many, and one for each class even if the time is over

@@ -2,7 +2,6 @@ package handwritten
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
@@ -94,17 +93,6 @@ const (
 	pruneEndsWindow = "prune defines the window"
 	ttlEndsWindow   = "the TTL defines the window"
 )
-
-// AboutTime returns the plans of [All] that ask for a message before and after the end of its lease and of its window.
-func AboutTime(p target.Profile) (plans []*plan.Plan) {
-	for i, c := range singlePlans(p) {
-		if slices.Contains([]string{leaseEnds, pruneEndsWindow, ttlEndsWindow}, c.Name) {
-			generate.InsertPlanNumber(c.Plan, i)
-			plans = append(plans, c.Plan)
-		}
-	}
-	return plans
-}
 
 func singlePlans(p target.Profile) []Case {
 	var all []Case

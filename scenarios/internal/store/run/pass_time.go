@@ -92,8 +92,8 @@ func (x *Execution) age(ctx context.Context, by time.Duration) error {
 	}
 	paused := x.pausedCalls()
 	if paused != nil && x.WaitsInCalls {
-		x.ageing.InCalls = append(x.ageing.InCalls, paused...)
 		timeout.Pause(ctx, by)
+		x.ageing.InCalls = append(x.ageing.InCalls, x.pausedCalls()...) // a client may have given its request up meanwhile
 		return ctx.Err()
 	}
 	err := x.Sandbox.Age(ctx, by)
@@ -119,7 +119,7 @@ func (x *Execution) pausedCalls() (paused []PausedCall) {
 				call.Replies = append(call.Replies, stop.Reply.Summary)
 			}
 		}
-		if call.Replies != nil {
+		if call.Replies != nil && c.State() == instance.Parked {
 			paused = append(paused, call)
 		}
 	}
