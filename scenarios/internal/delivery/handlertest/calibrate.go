@@ -161,7 +161,9 @@ func (s *suite) claimProbe(ctx context.Context, p purpose) rig.ClaimProbe {
 func (s *suite) ExtendPass(ctx context.Context, r *checker.Report) error {
 	if s.TestsHandler && s.ages() {
 		var onNewSessions mode
-		s.TryZones(ctx, r, s.claimProbeIn(ctx, onNewSessions.forPurpose(probing)), s.windowProbe(ctx, s.times.lateScene, onNewSessions))
+		claim := s.claimProbeIn(ctx, onNewSessions.forPurpose(probing))
+		window := s.windowProbe(ctx, s.times.lateScene, onNewSessions)
+		s.TryZones(ctx, r, claim, window, s.jobs.AskForLease(ctx)...)
 	}
 	return nil
 }

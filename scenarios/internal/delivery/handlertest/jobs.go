@@ -31,6 +31,9 @@ func (t testOfJobs) IsOneProcess() bool             { return t.s.workers.isOnePr
 
 func (t testOfJobs) Probe(ctx context.Context, p *plan.Plan, j jobs.Mode, look func(context.Context, *jobs.Tracker) error) error {
 	m := t.s.quickly().withIf(playscenes.ReusedWorkers, !j.NewWorkers)
+	if j.NewSessions {
+		m = mode{}
+	}
 	m.jobPurpose = j.Purpose
 	m.patience = j.Patience
 	m.keepsNewWorkers = j.NewWorkers

@@ -112,7 +112,9 @@ func effectCalled(name string) string {
 func (w *Worker) isAt(at *instance.Stop, number int) bool {
 	p, t := w.profile, w.tracker
 	expected, passed := p.stops, t.passed
-	if number > len(expected) && t.passedBeforePause > 0 {
+	if len(expected) == 0 { // see [Profile.learnRecovery]
+		expected = p.takeover
+	} else if number > len(expected) && t.passedBeforePause > 0 {
 		number -= len(expected)
 		expected, passed = p.takeover, passed[t.passedBeforePause:]
 	}

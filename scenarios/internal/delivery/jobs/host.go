@@ -65,6 +65,8 @@ type Mode struct {
 	Patience time.Duration
 	// NewWorkers keeps the plan from taking the workers of an earlier one.
 	NewWorkers bool
+	// NewSessions keeps the plan from taking or leaving any worker or backend, because the server's settings have changed.
+	NewSessions bool
 	// HoldsStalled gives a stalled job real time before its lease is aged.
 	HoldsStalled bool
 	// WaitsLong gives a job that has met a fault as long as a slow sweeper takes. Unlike Patience, it leaves the steps of ageing as they are.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -33,6 +34,9 @@ func (p *Profile) MeasureLease(ctx context.Context) error {
 	}
 	activity.Of(ctx).Enter("measuring the lease of a job")
 	p.groups.areJudged = true
+	if len(p.stops) == 0 {
+		return p.learnRecovery(ctx)
+	}
 	const forward, backward = 1, -1
 	job, err := p.findLease(ctx, afterClaim, forward)
 	if err == nil && job.isAccepted { // such a queue may record the job after it has popped it, and then run it twice
@@ -45,6 +49,7 @@ func (p *Profile) MeasureLease(ctx context.Context) error {
 		return err
 	}
 	p.lease = job.aged
+	p.firstWithLease = job.stop
 	p.rig.Observe("lease of a job: at most " + observe.Short(job.aged))
 	return p.learnTakeover(ctx, job.stop)
 }
@@ -62,9 +67,30 @@ func (p *Profile) findLease(ctx context.Context, from, direction int) (job crash
 }
 
 func (p *Profile) crashJob(ctx context.Context, stop int, patience time.Duration) (crashedJob, error) {
+	return p.crashJobIn(ctx, stop, Mode{Purpose: MeasuringLease, Patience: patience})
+}
+
+// AskForLease returns the question whether the lease of a job is still the measured one, if a job has a lease.
+func (p *Profile) AskForLease(ctx context.Context) []rig.TimeQuestion {
+	if p.lease == 0 {
+		return nil
+	}
+	return []rig.TimeQuestion{func() (wrong string, err error) {
+		job, err := p.crashJobIn(ctx, p.firstWithLease, Mode{Purpose: MeasuringLease, NewSessions: true})
+		switch {
+		case !job.isDone:
+			wrong = "the lease of a job ends late"
+		case job.aged == 0 && p.lease > shortLease: // a short one may end in real time
+			wrong = "the lease of a job ends early"
+		}
+		return wrong, err
+	}}
+}
+
+func (p *Profile) crashJobIn(ctx context.Context, stop int, m Mode) (crashedJob, error) {
 	job := crashedJob{stop: stop}
 	crash := planOf(p.test.Story(faultAt(plan.Crash, stop)))
-	err := p.test.Probe(ctx, crash, Mode{Purpose: MeasuringLease, Patience: patience}, func(ctx context.Context, t *Tracker) (err error) {
+	err := p.test.Probe(ctx, crash, m, func(ctx context.Context, t *Tracker) (err error) {
 		job.isDone, err = t.execution.Compare(ctx)
 		job.aged = t.run.Aged()
 		job.isAccepted = !job.isDone && t.run.NeedsRisk()
@@ -114,14 +140,18 @@ func (p *Profile) learnTakeover(ctx context.Context, firstWithLease int) error {
 	return p.test.Probe(ctx, planOf(p.takeoverSteps("")), Mode{}, func(_ context.Context, t *Tracker) error {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.takeover = nil
-		for _, s := range t.passed[t.passedBeforePause:] {
-			if countOf(p.takeover, s.kind) == 0 {
-				p.takeover = append(p.takeover, s)
-			}
-		}
+		p.takeover = eachKindOnce(t.passed[t.passedBeforePause:])
 		return nil
 	})
+}
+
+func eachKindOnce(stops []stop) (first []stop) {
+	for _, s := range stops {
+		if countOf(first, s.kind) == 0 {
+			first = append(first, s)
+		}
+	}
+	return first
 }
 
 // takeoverSteps crash a job that has its lease, deliver the message again, and end the lease. That delivery ends with moreWords.

@@ -47,9 +47,11 @@ type Profile struct {
 	claim string
 
 	// Only the goroutine of the test writes the rest.
-	groups    streamGroups
-	crashStop int           // the stop at which a job crashes before a takeover
-	lease     time.Duration // after which the job of a crashed worker is done; 0: at once, or never
+	groups         streamGroups
+	recovery       string        // the steps after which a sweep finishes a delivery; empty: none does
+	firstWithLease int           // the stop at which the kit has measured the lease
+	crashStop      int           // the stop at which a job crashes before a takeover
+	lease          time.Duration // after which the job of a crashed worker is done; 0: at once, or never
 	// sweepsAtStart says that a worker sweeps when it starts, and later too rarely to wait for it in each plan.
 	sweepsAtStart   bool
 	effectsDiffered bool // between two clean jobs
@@ -154,15 +156,4 @@ func (p *Profile) RunApart() bool { return p.runApart.Load() }
 // WaitAtQueue reports whether that other process blocks at a queue, so that it takes each job at once.
 func (p *Profile) WaitAtQueue() bool {
 	return p.RunApart() && rig.Locked(&p.mu, func() bool { return len(p.queues) > 0 })
-}
-
-// hasSeenWorker reports whether the background work has sent a request through the client of the kit.
-func (p *Profile) hasSeenWorker() bool {
-	for range p.eachPoll {
-		return true
-	}
-	for range p.jobKinds.kinds.Range {
-		return true
-	}
-	return false
 }

@@ -25,6 +25,9 @@ func (p *Profile) StopsPerJob() int { return p.stopsPerJob }
 
 // Scenes break each stop of a job beside a second worker. Those with a stall come last, because their violations take long to confirm.
 func (p *Profile) Scenes() []playscenes.Scene {
+	if p.recovery != "" {
+		return p.scenesOfRecovery()
+	}
 	sweep := func(stops []playscenes.Stop, table []playscenes.Row) []playscenes.Scene {
 		return playscenes.Sweep{Steps: p.test.Story(" {fault}"), New: playscenes.TracedIn(0, 0), Table: table}.Over(stops)
 	}
@@ -220,8 +223,12 @@ func (p *Profile) Describe(worksAtOnce bool) {
 	case p.stopsPerJob > 0:
 		r.Observe(fmt.Sprintf("requests and effects of a job: %d", p.stopsPerJob))
 		r.NotChecked("a second fault in a job, and other orders of two jobs than those with one at a standstill")
-	case worksAtOnce && p.hasSeenWorker():
-		r.UntestedIf(true, "a fault in the background work, which runs only after a delivery has met a first fault")
+	case worksAtOnce && p.recovery != "":
+		r.Observe(fmt.Sprintf("requests and effects of the sweep for a crashed delivery: %d", len(p.takeover)))
+		r.NotChecked("other faults of that sweep than a stall and an error of the server")
+	case worksAtOnce:
+		r.Undecided(note.SlowSweeper, "the handler works at once, and no sweep took up the work of a crashed delivery within DeferredWork. "+
+			"Let the sweep run that often in the test, on the client of the kit. If there is no sweep, remove DeferredWork")
 	default:
 		r.UnmetIf(r.Upstream != "", note.OtherClient, "faults in the deferred work, because it saw no request or effect that each job has")
 		r.NotCheckedIf(r.Upstream == "", "faults in the deferred work, because it makes no request")

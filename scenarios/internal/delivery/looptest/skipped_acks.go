@@ -47,6 +47,8 @@ func (x *execution) awaitSkippedAcks(ctx context.Context) error {
 	defer x.Mu.Unlock()
 	if slices.ContainsFunc(x.messages[earlier:], x.isCommitted) {
 		x.noteUnacknowledged(skipped)
+	} else if !areAcknowledged {
+		x.suite.UntestedIf(true, "that each finished message is acknowledged: one stayed open, but so did the message after it, as in a batch")
 	}
 	return nil
 }

@@ -10,21 +10,17 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// timeQuestion asks whether a lease or a window has ended after some time.
-type timeQuestion struct {
-	of       string
-	ask      func(after time.Duration) (bool, error)
-	after    time.Duration
-	hasEnded bool // the answer in the zone of the plans
-}
+// TimeQuestion says how a lease or a window differs from the measured one, or nothing.
+type TimeQuestion func() (wrong string, err error)
 
 // TryZones asks for the measured lease and window again, east and west of UTC. The probes have to open new sessions in the first lane.
-func (r *Rig) TryZones(ctx context.Context, report *checker.Report, claim ClaimProbe, window WindowProbe) {
+func (r *Rig) TryZones(ctx context.Context, report *checker.Report, claim ClaimProbe, window WindowProbe, more ...TimeQuestion) {
 	if !zones.CanSet(r.Harness) || !r.Config.HasTier(plan.Handwritten) {
 		return
 	}
-	questions := r.timeQuestions(claim, window)
+	questions := append(r.timeQuestions(claim, window), more...)
 	if questions == nil {
+		r.NotChecked("sessions in other time zones, because the kit has measured no end of a lease or of the window")
 		return
 	}
 	r.meter.Enter("trying other time zones")
@@ -38,12 +34,18 @@ func (r *Rig) TryZones(ctx context.Context, report *checker.Report, claim ClaimP
 }
 
 // timeQuestions keep some distance from the measured ends, because a zone moves those by hours.
-func (r *Rig) timeQuestions(claim ClaimProbe, window WindowProbe) (questions []timeQuestion) {
+func (r *Rig) timeQuestions(claim ClaimProbe, window WindowProbe) (questions []TimeQuestion) {
 	const distance = time.Hour
-	add := func(of string, ask func(time.Duration) (bool, error), least, most time.Duration) {
-		questions = append(questions,
-			timeQuestion{of, ask, max(least-distance, 0), false},
-			timeQuestion{of, ask, most + distance, true})
+	add := func(what string, hasEnded func(time.Duration) (bool, error), least, most time.Duration) {
+		questions = append(questions, func() (string, error) {
+			if isEarly, err := hasEnded(max(least-distance, 0)); isEarly || err != nil {
+				return what + " ends early", err
+			}
+			if isInTime, err := hasEnded(most + distance); isInTime || err != nil {
+				return "", err
+			}
+			return what + " ends late", nil
+		})
 	}
 	if span := r.Profile.window; span != nil && span.Most > 0 {
 		add("the dedup window", func(after time.Duration) (bool, error) { return window.Forgets(max(after, time.Millisecond)) }, span.Least, span.Most)
@@ -58,16 +60,10 @@ func (r *Rig) timeQuestions(claim ClaimProbe, window WindowProbe) (questions []t
 	return questions
 }
 
-func firstWrongAnswer(questions []timeQuestion) (string, error) {
-	for _, q := range questions {
-		hasEnded, err := q.ask(q.after)
-		switch {
-		case err != nil:
-			return "", err
-		case hasEnded && !q.hasEnded:
-			return q.of + " ends early", nil
-		case !hasEnded && q.hasEnded:
-			return q.of + " ends late", nil
+func firstWrongAnswer(questions []TimeQuestion) (string, error) {
+	for _, ask := range questions {
+		if wrong, err := ask(); wrong != "" || err != nil {
+			return wrong, err
 		}
 	}
 	return "", nil
