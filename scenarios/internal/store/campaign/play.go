@@ -63,7 +63,7 @@ func (g *Campaign) play(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan, o
 		}
 		switch {
 		case !o.isControl && g.agesUnlikeClock(ctx, played):
-			played.Judgement = checker.Judgement{Verdict: checker.Pass} // which counts for nothing
+			played.Judgement = checker.Judgement{Verdict: checker.Pass, Counts: checker.Counts{Plans: 1}} // its calls prove nothing
 			b.Discard()
 		case r.Known != nil || !played.Passed():
 			b.Discard() // no later plan may meet a wrong record
