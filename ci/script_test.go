@@ -56,8 +56,17 @@ func TestPageDescribesEachPart(t *testing.T) {
 
 func TestEachPackageHasPart(t *testing.T) {
 	used := strings.Fields(inScript(t, `for package in $(tested_packages); do part_of "$package"; done | sort -u`))
+	used = append(used, "releases") // it has some tests of ci/outside
+	slices.Sort(used)
 	if parts := slices.Sorted(slices.Values(allParts(t))); !slices.Equal(used, parts) {
 		t.Errorf("the packages have the parts %q, want %q", used, parts)
+	}
+}
+
+func TestPartOfReleasesHasItsTests(t *testing.T) {
+	const count = `grep -h -o '^func Test\w*' ci/outside/*_test.go | cut -c6- | grep -c -E "$tests_of_releases"`
+	if found := strings.TrimSpace(inScript(t, count)); found != "2" {
+		t.Errorf("tests_of_releases matches %s tests, want the programs and the baselines", found)
 	}
 }
 
