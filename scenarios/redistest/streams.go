@@ -8,16 +8,18 @@ import (
 	"strings"
 )
 
-// pendingScript returns each consumer group, and how often each of its pending entries was delivered. An entry that is deleted from
-// its stream cannot come again.
+// pendingScript returns each consumer group, and a number for each entry that it has read: how often the entry was delivered, or 0
+// if it is acknowledged. An entry that is deleted from its stream cannot come again.
 const pendingScript = prelude + `
 for _, key in ipairs(keys) do
 	for _, group in ipairs(redis.call('TYPE', key).ok == 'stream' and redis.call('XINFO', 'GROUPS', key) or {}) do
+		local name, lastRead = group[2], group[8]
 		local deliveries = {}
-		for _, pending in ipairs(redis.call('XPENDING', key, group[2], '-', '+', 100000)) do
-			if #redis.call('XRANGE', key, pending[1], pending[1]) > 0 then deliveries[#deliveries + 1] = pending[4] end
+		for _, entry in ipairs(redis.call('XRANGE', key, '-', lastRead)) do
+			local pending = redis.call('XPENDING', key, name, entry[1], entry[1], 1)[1]
+			deliveries[#deliveries + 1] = pending and pending[4] or 0
 		end
-		add(key .. ' ' .. group[2], table.concat(deliveries, ' '))
+		add(key .. ' ' .. name, table.concat(deliveries, ' '))
 	end
 end
 return out`

@@ -13,9 +13,10 @@ import (
 )
 
 // A consumer group of a Redis stream keeps each entry until it is acknowledged. A group that acknowledges a clean job at once owes
-// that to each finished job. Any other group may collect a batch first.
+// that to each finished job. Any other group may collect a batch of any size first, so only a later acknowledgement shows that it has
+// skipped an entry.
 
-// largestBatch is how many entries a group may keep open.
+// largestBatch is how many entries in a row one consumer may keep open, while another one acknowledges a later entry.
 const largestBatch = 128
 
 // streamGroups is what clean jobs have shown.
@@ -41,8 +42,8 @@ func (t *Tracker) unacknowledged(ctx context.Context) map[string][]int {
 // learnAcks is called a while after a clean job.
 func (t *Tracker) learnAcks(ctx context.Context) {
 	acksLate := t.profile.groups.acksLate
-	for group, pending := range t.unacknowledged(ctx) {
-		acksLate[group] = acksLate[group] || len(pending) > 0
+	for group, entries := range t.unacknowledged(ctx) {
+		acksLate[group] = acksLate[group] || countPending(entries) > 0
 	}
 }
 
@@ -71,25 +72,65 @@ func (p *Profile) scenesOfAcks() []playscenes.Scene {
 func (t *Tracker) owedAcks(ctx context.Context) string {
 	all := t.unacknowledged(ctx)
 	for _, group := range slices.Sorted(maps.Keys(all)) {
-		pending := all[group]
+		entries := slices.Clone(all[group])
 		if !t.run.Plan.IsFaultless() { // a fault may have taken the first delivery, and the test may accept that no second one comes
-			pending = slices.DeleteFunc(pending, func(deliveries int) bool { return deliveries < 2 })
+			entries = slices.DeleteFunc(entries, func(deliveries int) bool { return deliveries == 1 })
 		}
-		allowed := 0
+		owes := countPending(entries) > 0
 		if isLate, isKnown := t.profile.groups.acksLate[group]; isLate || !isKnown {
-			allowed = largestBatch
+			owes = mostSkipped(entries) > largestBatch
 		}
-		if len(pending) > allowed {
-			return fmt.Sprintf("XPENDING %s still counted %d", group, len(all[group]))
+		if owes {
+			return fmt.Sprintf("XPENDING %s still counted %d", group, countPending(all[group]))
 		}
 	}
 	return ""
+}
+
+func countPending(entries []int) (pending int) {
+	for _, deliveries := range entries {
+		if deliveries > 0 {
+			pending++
+		}
+	}
+	return pending
+}
+
+// mostSkipped returns the longest row of pending entries that an acknowledged one follows.
+func mostSkipped(entries []int) (most int) {
+	inRow := 0
+	for _, deliveries := range entries {
+		if deliveries > 0 {
+			inRow++
+			continue
+		}
+		most = max(most, inRow)
+		inRow = 0
+	}
+	return most
+}
+
+// awaitBatch gives a timer the time to acknowledge a large batch.
+func (t *Tracker) awaitBatch(ctx context.Context) {
+	isLarge := func(entries []int) bool { return countPending(entries) > largestBatch }
+	w := &wait{Tracker: t, began: time.Now(), hasFault: true}
+	w.look = func() (Progress, error) {
+		groups := slices.Collect(maps.Values(t.unacknowledged(ctx)))
+		return DoneIf(!slices.ContainsFunc(groups, isLarge)), nil
+	}
+	w.lookAfter(nil)
+	if w.progress != Done {
+		w.poll(ctx, 2*batchedMarkDelay, false)
+	}
 }
 
 // AwaitAcks is for a plan whose jobs are done. It logs the entries that stay pending. If it has waited, a job may have run again.
 func (t *Tracker) AwaitAcks(ctx context.Context) (hasWaited bool, err error) {
 	if !t.profile.judgesAcks() || !t.areDone {
 		return false, nil
+	}
+	if t.profile.hasLateAcks() {
+		t.awaitBatch(ctx)
 	}
 	var owed string
 	w := &wait{Tracker: t, began: time.Now(), hasFault: true}
