@@ -47,8 +47,9 @@ func Budget(d time.Duration) Option { return func(c *config.Config) { c.SetBudge
 //   - The bug shows during the first calls or deliveries, with which the kit measures your code.
 //   - The plan passes when it runs again, and ageing or a reused connection can explain its failure. report.html keeps the steps.
 //
-// A plan can also fail to reach its situation, for example if a busy machine holds it up until a real lease ends. If that plan is
-// a store's race on a server and has no fault, it waits for CPU and runs again. The pass says if no try was in time.
+// A busy machine can hold a plan up until a real lease ends too early. The kit then tries the plan up to ten times, and waits up to
+// two minutes for a processor. If no try is in time, the pass is partial, unless the store itself waits or is that slow. Of a
+// store's plans, only replays and the races on a server get these tries, and only if they have no fault.
 //
 // The search skips interleavings that seem to equal one that it has run. So it can miss:
 //   - a bug in the order of sequence numbers, in a write behind a view or trigger, or in a table without transactions

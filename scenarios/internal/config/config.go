@@ -90,7 +90,7 @@ type Config struct {
 
 	Messages int // of each row of the delivery experiment; 0: the default
 
-	IdleMachine bool // is assumed, whatever else runs on it; for tests in virtual time
+	IsBusy func() bool // replaces the meter of the machine's load; for tests in virtual time
 
 	errs error
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
+
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
@@ -38,7 +40,7 @@ func (s *suite) awaitRefusedMessage(ctx context.Context, stuck *playscenes.Outco
 	}
 
 	patient := stuck
-	if mayBeFromAgeing || leaseMayBeLonger || refusesSlowly(stuck.Log) {
+	if mayBeFromAgeing || leaseMayBeLonger || intime.RefusesSlowly(stuck.Log) {
 		m := faithfully()
 		m.realTimeUpTo = 2 * longestWait
 		if !isUndisturbed {
@@ -92,23 +94,6 @@ func (s *suite) SharesConnections(ctx context.Context) (shares bool) {
 		return nil
 	})
 	return shares && err == nil
-}
-
-// refusesSlowly reports whether the handler took long for its last error. It may have a deadline that a busy machine misses.
-func refusesSlowly(l *model.DeliveryLog) bool {
-	var refused *model.DeliveryEvent
-	for _, e := range slices.Backward(l.Events) {
-		if refused == nil && e.What == model.HandlerError {
-			refused = &e
-		}
-		if refused == nil || e.What != model.Delivered {
-			continue
-		}
-		if e.Message == refused.Message && e.Delivery == refused.Delivery {
-			return refused.At-e.At >= slowDelivery
-		}
-	}
-	return false
 }
 
 // longestRefusal is the longest time for which the handler refused a message that it handled after that.

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
+
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/ci/testlevel"
@@ -63,7 +65,7 @@ func TestMissedDeadlineIsNotStuck(t *testing.T) {
 		refused[m.ID] = true
 		mu.Unlock()
 		if isLate {
-			time.Sleep(2 * slowDelivery) // what a deadline does
+			time.Sleep(2 * intime.SlowDelivery) // what a deadline does
 			return context.DeadlineExceeded
 		}
 		return nil

@@ -34,7 +34,6 @@ type execution struct {
 	hasSkippedStep       bool          // a step could not be taken
 	omittedPause         string        // describes a pause that the kit left out; empty: there is none
 	plannedPause         time.Duration // the sum of the clock steps
-	unplannedDelay       time.Duration // by which the steps took longer than their pauses and their work
 	hasLeakedTransaction bool          // a transaction has outlived its delivery
 	skippedTimers        bool          // the lease of a stalled worker was aged away; see [playscenes.SkippedTimers]
 	hadStaleConnection   bool          // see [execution.metStaleConnection]

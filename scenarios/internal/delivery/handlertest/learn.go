@@ -56,9 +56,6 @@ type request struct {
 	isOccasional      bool // another clean delivery lacked it
 }
 
-// slowDelivery is longer than a delivery takes that only talks to its servers.
-const slowDelivery = 50 * time.Millisecond
-
 func (s *suite) tryShortcuts(ctx context.Context) error {
 	if _, err := s.tryReuse(ctx); err != nil {
 		return err

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
+
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
@@ -109,10 +111,7 @@ func (x *execution) finish(ctx context.Context, title string) (*model.DeliveryLo
 
 // judge delivers each message until it is done, and judges the plan.
 func (x *execution) judge(ctx context.Context, scene playscenes.Scene) (*playscenes.Outcome, error) {
-	x.unplannedDelay = x.Now() - x.plannedPause - x.Group.Guessed - time.Duration(len(x.begunDeliveries()))*x.suite.clean.deliveryTime
-	if x.happened(0, model.NetworkBroken, model.ServerCrashed, model.LostRequest) {
-		x.unplannedDelay = 0 // the driver has waited
-	}
+	unplanned := x.unplannedDelay()
 	if err := x.settle(ctx); err != nil {
 		return nil, err
 	}
@@ -140,7 +139,10 @@ func (x *execution) judge(ctx context.Context, scene playscenes.Scene) (*playsce
 	}
 	o.Shortcuts |= x.shortcutsTaken(l)
 	o.JobWait = x.jobs.JobWait()
-	if x.mayBeSpoiledBySlowness(o, l) {
+	timing := intime.Deliveries{Log: l, Took: x.Now(), Paused: x.plannedPause, Blocked: x.Group.Guessed, Unplanned: unplanned}
+	hasUnavoidableRepeat := o.Report.Counts.Unavoidable > 0 && !x.suite.Config.MayRepeat
+	isLate := hasUnavoidableRepeat && timing.OutlastLease()
+	if isLate || o.Report.Verdict == checker.Inconclusive {
 		o.MarkDoubtful()
 	}
 	if x.Group.Guessed > 0 {
@@ -153,25 +155,14 @@ func (x *execution) judge(ctx context.Context, scene playscenes.Scene) (*playsce
 	return o, nil
 }
 
-// mayBeSpoiledBySlowness reports whether a faster machine might have shown a violation.
-func (x *execution) mayBeSpoiledBySlowness(o *playscenes.Outcome, l *model.DeliveryLog) bool {
-	if o.Report.Verdict == checker.Inconclusive {
-		return true
+// unplannedDelay is by how much the steps took longer than their pauses and their work.
+func (x *execution) unplannedDelay() time.Duration {
+	driverHasWaited := x.happened(0, model.NetworkBroken, model.ServerCrashed, model.LostRequest)
+	if driverHasWaited || x.suite.times.pollsForClaim {
+		return 0
 	}
-	hasForgivenRepeat := !o.Violated() && o.Report.Counts.Unavoidable > 0 && !x.suite.Config.MayRepeat
-	return hasForgivenRepeat && x.isExcusedBySlowness(l)
-}
-
-// isExcusedBySlowness reports whether a repeat was forgiven for the end of a lease that the plan did not ask for. After a pause the
-// rest of the lease is short, so it is enough that the next delivery began in time.
-func (x *execution) isExcusedBySlowness(l *model.DeliveryLog) bool {
-	if x.plannedPause > l.Lease { // a second lease may have ended while the machine was busy
-		return !x.suite.times.pollsForClaim && x.unplannedDelay > l.Lease*3/4 && checker.ExcusedByDelay(l, x.unplannedDelay)
-	}
-	if began := x.find(0, model.Delivered); x.plannedPause > 0 && len(began) > 1 && began[1].At-began[0].At < l.Lease*9/10 {
-		return false
-	}
-	return x.plannedPause+x.Group.Guessed <= l.Lease*3/4 && checker.ExcusedByDelay(l, x.Now())
+	work := time.Duration(len(x.begunDeliveries())) * x.suite.clean.deliveryTime
+	return x.Now() - x.plannedPause - x.Group.Guessed - work
 }
 
 // noteFiredFaults notes which of the plan's faults the handler has met, and reports whether all of them fired.

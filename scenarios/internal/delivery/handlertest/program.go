@@ -8,6 +8,8 @@ import (
 	"runtime/debug"
 	"time"
 
+	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
+
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
@@ -79,7 +81,7 @@ func (handlerProgram) deliver(ctx context.Context, d *delivery, m adapters.Messa
 }
 
 func (handlerProgram) facts() []model.DeliveryStep { return nil }
-func (s handlerProgram) worksSlowly() bool         { return s.clean.workTime >= slowDelivery }
+func (s handlerProgram) worksSlowly() bool         { return s.clean.workTime >= intime.SlowDelivery }
 func (handlerProgram) isCrashedWhenSilent() bool   { return false }
 
 type loopProgram struct{ *Loop }

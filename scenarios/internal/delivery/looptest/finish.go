@@ -7,8 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
+
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
@@ -24,9 +25,10 @@ func (x *execution) conclude(scene playscenes.Scene) *playscenes.Outcome {
 	if !happened {
 		o.Unfired = true
 	}
-	o.Shortcuts &^= playscenes.Aged.If(x.stalledUnclaimed) // the loop had stopped before
-	// No plan asks a loop to outlast its lease.
-	o.Doubtful = !o.Violated() && !s.Config.MayRepeat && checker.ExcusedByDelay(l, x.Now()+l.Lease)
+	o.Shortcuts &^= playscenes.Aged.If(x.stalledUnclaimed)       // the loop had stopped before
+	timing := intime.Deliveries{Log: l, Took: x.Now() + l.Lease} // no plan asks a loop to outlast its lease
+	mayHideRepeat := !o.Violated() && !s.Config.MayRepeat
+	o.Doubtful = mayHideRepeat && timing.OutlastLease()
 	return o
 }
 

@@ -108,6 +108,9 @@ func (c *confirmation) playAlone(ctx context.Context) (_ result, err error) {
 		return notRun, err
 	}
 	c.series.keepWithdrawn(c.replay)
+	if c.replay.Doubtful {
+		c.series.withdraw(c.first, note.BusyMachine, rerunsWereLate)
+	}
 	if c.replay.Violated() && !c.replay.IsProof() {
 		return timedOut, nil
 	}

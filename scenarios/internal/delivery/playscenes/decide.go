@@ -146,6 +146,7 @@ const (
 		"Does it need a fast job, or something that a worker keeps from earlier messages?"
 	sharedConnections = "But the workers use each other's connections, so the crash of one hits all; " +
 		"keep them in the function that opens the handler, and not in a variable of the package"
+	rerunsWereLate    = "Its reruns took longer than the lease, so they could not refute that"
 	jobOverdueOnce    = "That did not happen again. Does the job depend on chance, or need more time than DeferredWork now and then?"
 	jobOverdueAgain   = "A rerun passed, but another one failed even with a longer wait. Does the job depend on chance?"
 	onceWithAgedData  = "That happened with aged data, and not in the runs without shortcuts"

@@ -93,9 +93,7 @@ func (s *Series) evidenceOf(o *Outcome) evidence {
 	}
 	recovery := s.Config.Recovery()
 	shortestTimer := min(cmp.Or(o.Log.Lease, recovery), recovery)
-	if pause := s.Pauses.Between(o.began, o.ended); pause >= shortestTimer/4 {
-		v.longPause = pause
-	}
+	v.longPause = s.Pauses.Explaining(o.began, o.ended, shortestTimer)
 	return evidence{violation: v}
 }
 

@@ -4,13 +4,26 @@ import (
 	"context"
 	"slices"
 
+	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
+
 	"github.com/effectonce/effectonce/scenarios/internal/engine/callsite"
 )
 
 // Each run of the player passes through this file.
 
-// PlayAlone is [Player.PlayAlone], with the further runs that its outcome needs.
-func (s *Series) PlayAlone(ctx context.Context, scene Scene, allowed Shortcuts) (*Outcome, error) {
+// PlayAlone is [Player.PlayAlone], with the further runs that its outcome needs. The outcome is doubtful only if no try was in time.
+func (s *Series) PlayAlone(ctx context.Context, scene Scene, allowed Shortcuts) (o *Outcome, err error) {
+	_, err = s.Repeater.Repeat(ctx, func() (intime.Try, error) {
+		if o != nil {
+			s.keepWithdrawn(o)
+		}
+		o, err = s.playOnce(ctx, scene, allowed)
+		return intime.Try{IsLate: err == nil && o.Doubtful}, err
+	})
+	return o, err
+}
+
+func (s *Series) playOnce(ctx context.Context, scene Scene, allowed Shortcuts) (*Outcome, error) {
 	if allowed == NoShortcuts { // such a run confirms a violation, and the failure shows it
 		ctx = callsite.Record(ctx)
 	}
@@ -20,7 +33,7 @@ func (s *Series) PlayAlone(ctx context.Context, scene Scene, allowed Shortcuts) 
 	}
 	o.hasAskedForLines = allowed == NoShortcuts
 	if o.needsNumbers() {
-		return s.PlayAlone(ctx, scene.With(o.ByNumber), allowed)
+		return s.playOnce(ctx, scene.With(o.ByNumber), allowed)
 	}
 	return o, s.lookAgainAt(ctx, o)
 }

@@ -108,17 +108,6 @@ func (s *Series) judgeSchedule(ctx context.Context, o *Outcome) (*Outcome, error
 	return nil, nil
 }
 
-// settleDoubt is for a schedule that may have passed only because the machine was slow. It takes time to play it again.
-func (s *Series) settleDoubt(ctx context.Context, o *Outcome) (*Outcome, error) {
-	if o.Doubtful && s.Config.Complete {
-		return s.playDoubtful(ctx, []Outcome{*o})
-	}
-	if o.Doubtful {
-		s.doubt(note.BusyMachine, "in some schedules the kit held a worker for longer than its lease without meaning to, so that a repeat was forgiven")
-	}
-	return nil, nil
-}
-
 // searchTimes returns the time for the least bound of the search, and for the wider ones. The least bound rarely needs a whole
 // budget, but gets several, so that a busy machine finds the same bugs. Schedules that wait in real time get one, because they
 // would use them all. A larger budget never gets less time.

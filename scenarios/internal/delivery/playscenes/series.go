@@ -20,12 +20,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
+
 	"golang.org/x/sync/errgroup"
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -100,7 +101,9 @@ type Series struct {
 	// OfHandler says that this is the whole test of a handler. It goes on after a finding, and its table has each row.
 	OfHandler bool
 	// Pauses are those of the test's process. The caller watches them.
-	Pauses timeout.Pauses
+	Pauses intime.Pauses
+	// Repeater gives further tries to a plan that runs alone.
+	Repeater intime.Repeater
 
 	report            checker.Report
 	passedEarly       []string          // the titles of scenes

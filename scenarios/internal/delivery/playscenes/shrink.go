@@ -78,6 +78,9 @@ func (s *Series) Replay(ctx context.Context) (checker.Report, error) {
 			return checker.Report{}, err
 		}
 		s.Add(o)
+		if o.Doubtful { // such a pass would confirm any fix
+			return s.Failure(o.neverInTime()), nil
+		}
 		if o.Violated() {
 			r := s.Failure(o)
 			r.Replay = fmt.Sprintf("1 of %d", n)
@@ -101,6 +104,9 @@ func (s *Series) timesFailed(ctx context.Context, o *Outcome) (string, error) {
 		again, err := s.PlayAlone(ctx, o.Scene, NoShortcuts)
 		if err != nil {
 			return "", err
+		}
+		if again.Doubtful {
+			break
 		}
 		if again.Violated() {
 			failed++

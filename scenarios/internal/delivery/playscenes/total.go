@@ -60,7 +60,8 @@ const longPlan = 5 * time.Second
 
 // Add counts what a plan has shown.
 func (s *Series) Add(o *Outcome) {
-	if o.Scene.Random && !s.plans[o.Report.Plan] {
+	isNewRandomPlan := o.Scene.Random && !s.plans[o.Report.Plan]
+	if isNewRandomPlan && !o.Doubtful {
 		s.report.RandomPlans[string(plan.Concurrent)]++
 	}
 	s.plans[o.Report.Plan] = true
@@ -177,7 +178,7 @@ func (s *Series) pass() checker.Report {
 		r.Gaps = append(r.Gaps, fmt.Sprintf("no random plans ran, because they would wait until %s; set Plans or Duration to run some", s.waitReason))
 	}
 	if s.doubtful > 0 {
-		r.Gaps = append(r.Gaps, fmt.Sprintf("%d drawn plans, in which the kit held a worker for longer than its lease without meaning to, so that a repeat was forgiven", s.doubtful))
+		r.Gaps = append(r.Gaps, fmt.Sprintf("%d random plans in their planned order: they took longer than the lease, so a second effect in them proves nothing", s.doubtful))
 	}
 	if s.Config.Shard.Of > 0 {
 		for text := range s.plans {

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
+
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
@@ -17,7 +19,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -53,7 +54,7 @@ type Rig struct {
 	rules   ageing.Rules // for the data of all lanes
 	unmoved []observe.Unmoved
 
-	pauses       atomic.Pointer[timeout.Pauses] // nil during the set-up
+	pauses       atomic.Pointer[intime.Pauses] // nil during the set-up
 	hasProcesses atomic.Bool
 	recovery     recovery
 

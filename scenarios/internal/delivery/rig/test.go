@@ -91,6 +91,8 @@ func (r *Rig) setUp(ctx context.Context, e Entry) (*playscenes.Series, error) {
 	}
 	series := &playscenes.Series{Player: e, Config: r.Config, Name: r.Name, Tier: r.tier, AtOnce: r.PlansAtOnce, Called: &r.Called}
 	series.OfHandler = r.TestsHandler
+	series.Repeater.Patience = r.Config.ProcessorTimeout()
+	series.Repeater.IsBusy = r.Config.MachineIsBusy
 	r.pauses.Store(&series.Pauses)
 	series.Begin()
 	return series, nil

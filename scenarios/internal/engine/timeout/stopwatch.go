@@ -20,7 +20,7 @@ func NewStopwatch() *Stopwatch { return &Stopwatch{at: time.Now()} }
 // Tick is called every [CheckEvery]. moved is when a message came further for the last time.
 func (w *Stopwatch) Tick(moved time.Time) { w.TickAfter(CheckEvery, 0, moved) }
 
-// TickAfter is Tick for a caller that has slept for longer. It has missed the short pauses of the process, so [Pauses] has to say how
+// TickAfter is Tick for a caller that has slept for longer. It has missed the short pauses of the process, so the caller has to say how
 // much was lost meanwhile.
 func (w *Stopwatch) TickAfter(slept, lost time.Duration, moved time.Time) {
 	now := time.Now()

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
+
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
@@ -31,17 +33,20 @@ type Campaign struct {
 	named           []string          // see handwrittenNames
 	earlierFindings int               // of the test's earlier campaigns
 
-	started      time.Time
-	runStarted   time.Time    // after the probes
-	slowTicks    atomic.Int64 // for how long the store has been slow
-	staysStarved atomic.Bool  // see awaitProcessor
+	started    time.Time
+	runStarted time.Time    // after the probes
+	slowTicks  atomic.Int64 // for how long the store has been slow
+	repeater   intime.Repeater
 }
 
 func newCampaign(f facts, t target.Target, c *config.Config) *Campaign {
 	t = withoutUnstorableKeys(t, &f.found)
 	profile := target.NewProfile(t, f.found)
 	profile.CallsInTime = f.callsInTime
-	return &Campaign{facts: f, Target: t, Config: c, Planner: generate.NewPlanner(profile), started: time.Now(), runStarted: time.Now()}
+	g := &Campaign{facts: f, Target: t, Config: c, Planner: generate.NewPlanner(profile), started: time.Now(), runStarted: time.Now()}
+	g.repeater.Patience = c.ProcessorTimeout()
+	g.repeater.IsBusy = c.MachineIsBusy
+	return g
 }
 
 // Run goes through the phases, and confirms a failure. If go test's timeout ends it, the result so far counts.

@@ -6,8 +6,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
+	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
+	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
+
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 )
@@ -16,57 +20,69 @@ import (
 // Often only one race shows a bug, so such a run does not count.
 
 const (
-	// triesInTime is how often a plan runs while a busy machine spoils it.
-	triesInTime = 10
-	// triesIfStoreWaits bounds the cost for a store that spoils many races by itself.
-	triesIfStoreWaits = 3
-)
-
-const (
 	slowSchedules   = "some schedules took longer than the store's lease, so a claim may have ended before the plan wanted it; a longer Lease helps"
 	slowOvertakings = "some overtakings in their planned order: a call was too slow in each try, because the store waits or the machine is busy"
-	starvedRaces    = "the test got too little CPU to play some races in time, so their bugs may be hidden"
+	slowReplay      = "the plan in its order: in each try a lease or the dedup window ended too early, because a call waited for that long"
+	lateReplay      = "in each try the calls took so long that a lease or the dedup window ended too early, so the plan cannot show a fix; " +
+		"give the store longer times in the test, or run it while the machine is less busy"
+	starvedRaces = "the test got too little CPU to play some races in time, so their bugs may be hidden"
 )
 
-// leadInTime repeats a race until nothing holds it up. If no try is in time, the store may wait by design, as a Begin that blocks
-// does. Such a store can be right, so its pass stays complete and names the gap.
-func (s *pairSearch) leadInTime(ctx context.Context, start *plan.Plan, leader run.Leader) error {
-	tries := triesInTime
-	if s.mayWaitByDesign.Load() {
-		tries = triesIfStoreWaits
-	}
-	for range tries {
+// leadInTime repeats a race until nothing holds it up. If no try is in time, the pass names this gap. A store that waits by design,
+// as a Begin that blocks does, can be right. So only a busy machine makes the pass partial.
+func (s *pairSearch) leadInTime(ctx context.Context, start *plan.Plan, gap string, leader run.Leader) error {
+	result, err := s.repeater.Repeat(ctx, func() (intime.Try, error) {
 		r, err := s.lead(ctx, start, leader)
 		if err != nil {
-			return err
+			return intime.Try{}, err
 		}
-		if !r.GaveUpWaiting && !s.outlastedRecord(r) {
-			return nil
-		}
-		s.awaitProcessor(ctx)
+		return intime.Try{IsLate: r.GaveUpWaiting || s.outlastedRecord(r), Steps: r.StepTimes}, nil
+	})
+	if result != intime.InTime {
+		s.total.addGaps(gap)
 	}
-	s.mayWaitByDesign.Store(true)
-	s.noteRaceNeverInTime(slowOvertakings)
-	return nil
-}
-
-// awaitProcessor follows a try that was held up, because a starved process would spoil the next try, too. After one wait in vain,
-// the campaign goes on without waiting.
-func (g *Campaign) awaitProcessor(ctx context.Context) {
-	if g.staysStarved.Load() {
-		return
-	}
-	if !timeout.AwaitProcessor(ctx, g.timing().limitOfStarvation()) {
-		g.staysStarved.Store(true)
-	}
-}
-
-// noteRaceNeverInTime names the gap. In a starved process the store only seems to wait by design, so the pass is partial there.
-func (s *pairSearch) noteRaceNeverInTime(gap string) {
-	s.total.addGaps(gap)
-	if s.staysStarved.Load() {
+	if result == intime.BusyMachine {
 		s.total.addDoubt(note.BusyMachine, starvedRaces)
 	}
+	return err
+}
+
+// replayInTime plays a plan whose pass would acquit the store, or one of its calls.
+func (g *Campaign) replayInTime(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan, o playOptions) (played *diagnose.Played, result intime.Result, err error) {
+	result, err = g.repeater.Repeat(ctx, func() (intime.Try, error) {
+		played, err = g.play(ctx, b, p, o)
+		if err != nil {
+			return intime.Try{}, err
+		}
+		return intime.Try{IsLate: g.passedLate(played), Steps: played.Result.StepTimes}, nil
+	})
+	return played, result, err
+}
+
+func (g *Campaign) passedLate(played *diagnose.Played) bool {
+	needsOrder := played.Passed() && played.Plan.Tier == plan.Stepped
+	return needsOrder && g.outlastedRecord(played.Result)
+}
+
+// hadRivals reports whether a call met the open call or claim of another worker. Only then can a right store have to wait.
+func hadRivals(h *model.History) bool {
+	holders := map[model.Key]int{}
+	for i := range h.Operations {
+		o := &h.Operations[i]
+		if i > 0 && h.Operations[i-1].Return > o.Call {
+			return true
+		}
+		if holder, isHeld := holders[o.Key]; isHeld && holder != o.Handle {
+			return true
+		}
+		switch {
+		case o.Granted():
+			holders[o.Key] = o.Handle
+		case o.Kind == model.Release, o.Kind == model.Complete, o.Kind == model.CompleteClaim, o.Kind == model.CompleteResult:
+			delete(holders, o.Key)
+		}
+	}
+	return false
 }
 
 // outlastedRecord reports whether a lease or a window can have ended before the plan wanted it. A plan with a fault does not
@@ -77,30 +93,10 @@ func (g *Campaign) outlastedRecord(r *run.Result) bool {
 	if !p.RealTime || hasFault {
 		return false
 	}
-	calls := timedCalls(r)
-	for i, earlier := range calls {
-		for _, lifetime := range []time.Duration{cmp.Or(p.FixedLease, earlier.lease), p.Contract.Window} {
-			certain := lifetime - p.Contract.ClockError
-			cameTooLate := func(later timedCall) bool {
-				wantsRecord := later.planned-earlier.planned < certain*3/4 // a plan that waits longer aims at the very end
-				return wantsRecord && later.ended-earlier.began > certain
-			}
-			if slices.ContainsFunc(calls[i+1:], cameTooLate) {
-				return true
-			}
-		}
-	}
-	return false
+	return timedCalls(r, p.FixedLease).OutlastRecord(p.Contract.Window, p.Contract.ClockError)
 }
 
-// timedCall has its times from the start of the run.
-type timedCall struct {
-	planned      time.Duration // the sum of the plan's waits before the call
-	began, ended time.Duration
-	lease        time.Duration
-}
-
-func timedCalls(r *run.Result) (calls []timedCall) {
+func timedCalls(r *run.Result, fixedLease time.Duration) (calls intime.Calls) {
 	operations := r.History.Operations
 	for i, at := range r.Steps {
 		if at < 0 {
@@ -108,13 +104,13 @@ func timedCalls(r *run.Result) (calls []timedCall) {
 		}
 		o := &operations[i]
 		start := calledAt(&operations[0])
-		call := timedCall{began: calledAt(o).Sub(start), ended: returnedAt(o).Sub(start), lease: o.Lease}
+		call := intime.Call{Began: calledAt(o).Sub(start), Ended: returnedAt(o).Sub(start), Lease: cmp.Or(fixedLease, o.Lease)}
 		if r.Taken[at].Stepwise {
-			call.ended = call.began // it may span a planned wait, and the next call shows if it was slow
+			call.Ended = call.Began // it may span a planned wait, and the next call shows if it was slow
 		}
 		for _, step := range r.Taken[:at] {
 			if step.Verb == plan.ClockStep {
-				call.planned += step.By
+				call.Planned += step.By
 			}
 		}
 		calls = append(calls, call)

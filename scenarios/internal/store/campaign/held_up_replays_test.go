@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
@@ -73,4 +74,13 @@ func TestSlowReplayRunsAgain(t *testing.T) {
 	if r.Verdict != checker.Violated {
 		t.Errorf("want a violation, got %s", r.Explain())
 	}
+}
+
+func TestReplayThatIsNeverInTimeConfirmsNoFix(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := testharness.Replay(t, forgetsWithLease(func(int) bool { return true }), askedTwice, idleMachine)
+		if r.Verdict != checker.Inconclusive || !strings.Contains(r.Limit, "cannot show a fix") {
+			t.Errorf("want no verdict, got %s", r.Explain())
+		}
+	})
 }

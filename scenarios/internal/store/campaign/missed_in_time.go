@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 
@@ -51,7 +50,7 @@ func (g *Campaign) tooLittle(t *Totals) string {
 	if m.byTest {
 		return "the run ended because of go test's -timeout, so raise that; " + text
 	}
-	if timeout.MachineIsBusy() && !g.Config.IdleMachine && g.Config.Plans == 0 {
+	if g.Config.MachineIsBusy() && g.Config.Plans == 0 {
 		setting := "EFFECTONCE_BUDGET"
 		if g.Config.Duration > 0 {
 			setting = "EFFECTONCE_DURATION"

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
+
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
@@ -42,13 +44,13 @@ func (g *Campaign) observeRiskyCalls(ctx context.Context, total *Totals, _ time.
 // playInTime repeats the risky calls until the machine is fast enough for them. A spoiled call keeps its excuse, which can hide a race.
 // So the pass is partial if no try is in time.
 func (g *Campaign) playInTime(ctx context.Context, total *Totals, risky handwritten.RiskyCalls) (seen playedSteps, err error) {
-	for range triesInTime {
+	result, err := g.repeater.Repeat(ctx, func() (intime.Try, error) {
 		seen, err = g.traceAlone(ctx, risky.Plan)
 		wasTooSlow := func(r handwritten.RiskyCall) bool { return seen.wasTooSlow(r, risky.Plan) }
-		if err != nil || !slices.ContainsFunc(risky.Calls, wasTooSlow) {
-			return seen, err
-		}
-		g.awaitProcessor(ctx)
+		return intime.Try{IsLate: slices.ContainsFunc(risky.Calls, wasTooSlow)}, err
+	})
+	if result == intime.InTime {
+		return seen, err
 	}
 	const doubt = "the calls of a late worker took too long to show what the accepted risk has to excuse, so it may hide a race; " +
 		"the machine is busy, or the store's lease or TTL is too short for its calls"

@@ -75,7 +75,7 @@ func (s *pairSearch) findGaps(ctx context.Context, o overtaking) (races []overta
 	worker := o.Call().Worker
 	next := plan.Step{Worker: worker, Verb: plan.NextStep}
 	var gaps [][]plan.Step
-	err = s.leadInTime(ctx, o.Before, func(x *run.Execution, take func(...plan.Step) bool) {
+	err = s.leadInTime(ctx, o.Before, slowOvertakings, func(x *run.Execution, take func(...plan.Step) bool) {
 		gaps = nil
 		call := x.Calls()[worker-1]
 		isParked := func() bool { return call != nil && call.Stop() != nil && !run.Polls(call) }
@@ -110,7 +110,7 @@ func (s *pairSearch) findGaps(ctx context.Context, o overtaking) (races []overta
 func (s *pairSearch) overtake(ctx context.Context, o overtaking) (longer []overtaking, err error) {
 	worker := o.Call().Worker
 	gotThrough := false // in any try
-	err = s.leadInTime(ctx, o.Before, func(x *run.Execution, take func(...plan.Step) bool) {
+	err = s.leadInTime(ctx, o.Before, slowOvertakings, func(x *run.Execution, take func(...plan.Step) bool) {
 		call := x.Calls()[worker-1]
 		if !take(o.toGap...) || call == nil {
 			return

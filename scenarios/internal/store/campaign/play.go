@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
+
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
@@ -41,11 +43,7 @@ func (g *Campaign) play(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan, o
 	if o.fresh {
 		b.Discard()
 	}
-	tries := maxClockTries
-	if o.leader != nil {
-		tries = 1 // a leader cannot begin again
-	}
-	return untilClockIsSteady(tries, func() (*diagnose.Played, error) {
+	playOnce := func() (*diagnose.Played, error) {
 		if err := context.Cause(ctx); err != nil {
 			return nil, err
 		}
@@ -73,23 +71,22 @@ func (g *Campaign) play(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan, o
 			g.checkRedelivery(played)
 		}
 		return played, nil
-	})
+	}
+	if o.leader != nil {
+		return playOnce() // a leader cannot begin again
+	}
+	return untilClockIsSteady(ctx, playOnce)
 }
-
-const maxClockTries = 3
 
 // untilClockIsSteady repeats a failed plan if the machine's clock was set meanwhile, which happens to virtual machines. The
 // verdict would say nothing about the store.
-func untilClockIsSteady(tries int, play func() (*diagnose.Played, error)) (*diagnose.Played, error) {
-	for try := 1; ; try++ {
-		played, err := play()
-		if err != nil || try == tries {
-			return played, err
-		}
-		if played.Passed() || !played.Result.ClockWasSet {
-			return played, nil
-		}
-	}
+func untilClockIsSteady(ctx context.Context, play func() (*diagnose.Played, error)) (played *diagnose.Played, err error) {
+	_, err = new(intime.Repeater).Repeat(ctx, func() (intime.Try, error) {
+		played, err = play()
+		hasFailed := err == nil && !played.Passed()
+		return intime.Try{IsLate: hasFailed && played.Result.ClockWasSet}, err
+	})
+	return played, err
 }
 
 // playAlone plays a plan in a sandbox of its own.

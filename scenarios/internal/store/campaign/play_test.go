@@ -1,6 +1,7 @@
 package campaign
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -23,13 +24,13 @@ func TestRunIsRepeatedAfterClockChange(t *testing.T) {
 		results []*run.Result
 		want    checker.Verdict
 	}{
-		"violated, steady clock":                  {[]*run.Result{violated(false)}, checker.Violated},
-		"clock was set, then passed":              {[]*run.Result{violated(true), passed}, checker.Pass},
-		"clock was set, then violated":            {[]*run.Result{violated(true), violated(false)}, checker.Violated},
-		"clock was set in each of the three runs": {[]*run.Result{violated(true), violated(true), violated(true)}, checker.Undecided},
+		"violated, steady clock":       {[]*run.Result{violated(false)}, checker.Violated},
+		"clock was set, then passed":   {[]*run.Result{violated(true), passed}, checker.Pass},
+		"clock was set, then violated": {[]*run.Result{violated(true), violated(false)}, checker.Violated},
+		"clock was set in each run":    {slices.Repeat([]*run.Result{violated(true)}, 10), checker.Undecided},
 	} {
 		runs := 0
-		played, err := untilClockIsSteady(maxClockTries, func() (*diagnose.Played, error) {
+		played, err := untilClockIsSteady(t.Context(), func() (*diagnose.Played, error) {
 			runs++
 			return &diagnose.Played{Result: c.results[runs-1], Judgement: c.results[runs-1].Judge(&checker.Judge{})}, nil
 		})

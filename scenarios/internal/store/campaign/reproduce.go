@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
+
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
@@ -174,24 +176,24 @@ func (g *Campaign) repeat(ctx context.Context, p *plan.Plan, times int, limit ti
 	if p.Tier == plan.Stepped {
 		usual = replaysStepped
 	}
-	most := cmp.Or(times, usual)
-	until := time.Now().Add(limit)
-	has := upTo(most, 1, until)
+	has := upTo(cmp.Or(times, usual), 1, time.Now().Add(limit))
 	for has(r.Runs) && (last == nil || last.Passed()) {
-		played, err := g.play(ctx, b, p, playOptions{fresh: true, checkTwice: r.Runs == 0})
+		played, result, err := g.replayInTime(ctx, b, p, playOptions{fresh: true, checkTwice: r.Runs == 0})
 		if err != nil && ctx.Err() != nil && last != nil {
 			break // the earlier runs count
 		}
 		if err != nil {
 			return nil, r, err
 		}
+		if result == intime.CodeWaits && hadRivals(played.Result.History) { // a fix may make the rival wait
+			r.Runs++
+			return played, r, nil
+		}
+		if result != intime.InTime { // such a pass would confirm any fix
+			return cmp.Or(last, played.InDoubt(lateReplay)), r, nil
+		}
 		r.Runs++
 		last = played
-		wasHeldUp := played.Passed() && p.Tier == plan.Stepped && g.outlastedRecord(played.Result)
-		if wasHeldUp && r.Runs < replaysStepped {
-			g.awaitProcessor(ctx)
-			has = upTo(most, r.Runs+1, until) // such a pass would confirm any fix, so one more run follows
-		}
 	}
 	if last.Violated() {
 		r.Failed++

@@ -25,14 +25,13 @@ const firstSchedule = 2_000_000
 // pairSearch enumerates the orders of the requests of two calls on one record.
 type pairSearch struct {
 	*Campaign
-	pairs           []handwritten.Pair
-	repeats         int // see [search.Choices]
-	atOnce          int
-	skipsAtomic     bool // see [pairFaults]
-	lastNumber      atomic.Int64
-	mayWaitByDesign atomic.Bool // see leadInTime
-	pool            pool        // of the phase that runs
-	total           *Totals
+	pairs       []handwritten.Pair
+	repeats     int // see [search.Choices]
+	atOnce      int
+	skipsAtomic bool // see [pairFaults]
+	lastNumber  atomic.Int64
+	pool        pool // of the phase that runs
+	total       *Totals
 
 	mu     sync.Mutex          // for the schedules of the pair search
 	hasGap map[model.Kind]bool // for each kind of call that the search has seen: it has sent more than one statement
@@ -156,11 +155,15 @@ func (s *pairSearch) playSchedule(ctx context.Context, schedule *search.Schedule
 	if !s.outlastedRecord(r) {
 		return nil
 	}
-	s.awaitProcessor(ctx)
-	if !schedule.PlayAgain() {
-		s.noteRaceNeverInTime(slowSchedules)
+	if !schedule.PlayAgain() { // the search needs a run in time to branch from
+		s.total.addGaps(slowSchedules)
 	}
-	return nil
+	if !schedule.IsRepeated() || s.repeater.IsIdle() {
+		return nil
+	}
+	// The search has few tries and cannot wait for a processor, so the same moves also run as a fixed race.
+	moves := r.Taken[len(pair.Before.Steps):]
+	return s.leadInTime(ctx, pair.Before, slowSchedules, func(_ *run.Execution, take func(...plan.Step) bool) { take(moves...) })
 }
 
 // errMissedRetry ends a search at once, so that little of it has to run again.

@@ -68,7 +68,7 @@ func slowMemory(open, wait func()) scenarios.Harness {
 }
 
 // idleMachine makes a test independent of what else runs on the machine.
-func idleMachine(c *config.Config) { c.IdleMachine = true }
+func idleMachine(c *config.Config) { c.IsBusy = func() bool { return false } }
 
 func TestSlowStoreEndsWithinTwiceTheBudget(t *testing.T) {
 	testlevel.Alone(t, "it needs punctual timers")

@@ -171,9 +171,6 @@ func (t timing) endIfSlow(p phaseName) time.Duration {
 	return time.Duration(fraction * float64(whole))
 }
 
-// limitOfStarvation is how long a plan in real time waits until other work leaves the process a processor.
-func (t timing) limitOfStarvation() time.Duration { return t.unlessComplete(t.budget) }
-
 func (t timing) unlessComplete(limit time.Duration) time.Duration {
 	if t.complete {
 		return config.Uncapped

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/store/probe"
 )
 
@@ -26,7 +25,7 @@ const (
 func (g *Campaign) isSlow() bool { return !g.Config.Complete && g.slowTicks.Load() >= slowTicks }
 
 func (g *Campaign) watchSlowness() {
-	if g.Server.IsSlow() && (g.Config.IdleMachine || !timeout.MachineIsBusy()) {
+	if g.Server.IsSlow() && !g.Config.MachineIsBusy() {
 		g.slowTicks.Add(1)
 	} else {
 		g.slowTicks.Store(0)

@@ -5,6 +5,8 @@ import (
 	"context"
 	"slices"
 
+	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
+
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/callsite"
@@ -94,19 +96,14 @@ func (g *Campaign) passesWithout(ctx context.Context, b *sandbox.Sandbox, f *dia
 		}
 		steps = slices.Delete(steps, at, at+1)
 	}
-	for range controlRuns {
-		shorter, err := g.play(ctx, b, plan.With(f.Plan, steps), playOptions{fresh: true})
-		if err != nil || len(shorter.Result.History.Operations) != len(f.Result.History.Operations)-len(operations) {
-			return false // if a further call has dropped out, that one may be the cause
-		}
-		if !shorter.Passed() || shorter.Result.Known != nil {
-			return false
-		}
-		if !g.outlastedRecord(shorter.Result) {
-			return true
-		}
+	shorter, result, err := g.replayInTime(ctx, b, plan.With(f.Plan, steps), playOptions{fresh: true})
+	if err != nil || result != intime.InTime {
+		return false // slow calls can make any plan pass
 	}
-	return false // slow calls can make any plan pass
+	if len(shorter.Result.History.Operations) != len(f.Result.History.Operations)-len(operations) {
+		return false // if a further call has dropped out, that one may be the cause
+	}
+	return shorter.Passed() && shorter.Result.Known == nil
 }
 
 func (g *Campaign) playTraced(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan, together []model.Key) (*diagnose.Played, error) {

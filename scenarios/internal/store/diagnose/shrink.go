@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
+
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/shrink"
@@ -64,9 +66,10 @@ type Shrinker struct {
 	ShortWhile time.Duration
 	Until      time.Time
 
-	small shrink.Shrinker // its plan is that of best
-	runs  int
-	best  *Failure
+	small    shrink.Shrinker // its plan is that of best
+	runs     int
+	repeater intime.Repeater
+	best     *Failure
 	// flaky says that the plan fails by luck, because it needs real concurrency. A candidate has to fail in most runs then.
 	flaky       bool
 	slow        bool // the failing plan takes seconds, so that there is time for only a few
@@ -138,10 +141,11 @@ func (r *Shrinker) keepIfAsGood(ctx context.Context, p *plan.Plan) bool {
 	if !r.mayFail(ctx, p) {
 		return false
 	}
-	f := r.Fails(ctx, p)
+	fails := r.Fails
 	if waits(p) < waits(r.best.Plan) {
-		f = r.withFastCalls(ctx, f)
+		fails = r.failsInTime
 	}
+	f := fails(ctx, p)
 	if f == nil || !r.asGood(f) {
 		return false
 	}

@@ -5,11 +5,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
+
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
-
-// maxSlowRuns is how often a plan may have slow calls before it is given up.
-const maxSlowRuns = 3
 
 // waitLonger moves calls away from the instant at which a lease ends. In real time it is luck on which side of it they are,
 // and a candidate that fails by luck misleads the search.
@@ -36,17 +35,6 @@ func (r *Shrinker) waitLonger(ctx context.Context) {
 	}
 }
 
-// callsWereSlow reports whether the calls passed so much time that they can replace a wait. That happens on a busy machine, and
-// only in real time.
-func (r *Shrinker) callsWereSlow(f *Failure) bool {
-	if r.ShortWhile == 0 {
-		return false
-	}
-	h := f.Result.History
-	last := &h.Operations[len(h.Operations)-1]
-	return h.Offset(max(last.CalledAt, last.ReturnedAt))-waits(f.Plan) >= r.ShortWhile
-}
-
 func waits(p *plan.Plan) (sum time.Duration) {
 	for _, s := range p.Steps {
 		if s.Verb == plan.ClockStep {
@@ -56,13 +44,20 @@ func waits(p *plan.Plan) (sum time.Duration) {
 	return sum
 }
 
-// withFastCalls repeats a failed plan until it fails with fast calls. Otherwise a plan could lose a wait that it needs.
-func (r *Shrinker) withFastCalls(ctx context.Context, f *Failure) *Failure {
-	for runs := 1; f != nil && r.callsWereSlow(f); runs++ {
-		if runs == maxSlowRuns {
-			return nil
+// failsInTime is [Shrinker.Fails] for a plan that has lost a wait. In real time, slow calls could stand in for that wait.
+func (r *Shrinker) failsInTime(ctx context.Context, p *plan.Plan) (f *Failure) {
+	result, _ := r.repeater.Repeat(ctx, func() (intime.Try, error) {
+		f = r.Fails(ctx, p)
+		if f == nil || r.ShortWhile == 0 {
+			return intime.Try{}, nil
 		}
-		f = r.failsOnce(ctx, f.Plan, true)
+		h := f.Result.History
+		last := &h.Operations[len(h.Operations)-1]
+		call := intime.Call{Planned: waits(p), Ended: h.Offset(max(last.CalledAt, last.ReturnedAt))}
+		return intime.Try{IsLate: call.ReplacesWait(r.ShortWhile)}, nil
+	})
+	if result != intime.InTime {
+		return nil
 	}
 	return f
 }

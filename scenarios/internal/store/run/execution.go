@@ -47,6 +47,7 @@ type Execution struct {
 	barriers    []*barrier      // by worker: for its next call
 	meeting     *worker.Meeting // concurrent tier: of the calls in lockstep
 	hung        bool            // a worker was given up
+	stepTimes   []time.Duration // see [Result]
 	current     int             // stepped tier: the step that runs
 	next        int             // stepped tier: the step after it
 	gated       interleaving    // stepped tier

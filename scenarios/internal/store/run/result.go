@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
@@ -34,6 +35,8 @@ type Result struct {
 	ReusedSessions bool
 	// GaveUpWaiting says that a call has timed out, or was silent for so long that the paused calls had to go on.
 	GaveUpWaiting bool
+	// StepTimes are the real times of the steps in which the store was at work, without opening it. Only a stepped run has them.
+	StepTimes []time.Duration
 	// Known is a violation that [Result.Judge] has let pass, because it follows a part that the run leaves out.
 	Known *checker.Reason
 	// Unjudged has the answers that may have come from the store's fallback, by the number of their operation.
@@ -65,6 +68,9 @@ func (x *Execution) Finish(ctx context.Context) (*Result, error) {
 		x.Sandbox.Abandon()
 	} else if err := x.readEffects(ctx); err != nil {
 		return nil, err
+	}
+	if !x.hung {
+		r.StepTimes = x.stepTimes
 	}
 	if x.Plan.Tier != plan.Stepped {
 		x.countOverlaps()

@@ -21,6 +21,7 @@ type Leader func(x *Execution, take func(...plan.Step) bool)
 func (x *Execution) Stepped(ctx context.Context, leader Leader) (*Result, error) {
 	x.Plan = plan.With(x.Plan, slices.Clip(x.Plan.Steps))
 	x.Traffic = make(plan.Traffic, len(x.Plan.Steps))
+	x.stepTimes = make([]time.Duration, 0, len(x.Plan.Steps))
 	x.Sandbox.WarmOnly(x.callsBrokenFirst)
 	finished := make(chan error, 1)
 	go goexit.Run(ctx, func() error {
@@ -103,6 +104,10 @@ func (x *Execution) takeStep(ctx context.Context) error {
 	n := x.Plan.BatchSize(at)
 	x.current, x.next = at, at+n
 	s := &x.Plan.Steps[at]
+	began := time.Now()
+	if s.Verb != plan.ClockStep && s.Verb != plan.CrashStep {
+		defer func() { x.stepTimes = append(x.stepTimes, time.Since(began)) }()
+	}
 	if err := x.finishBefore(ctx, s); err != nil {
 		return err
 	}
@@ -116,9 +121,11 @@ func (x *Execution) takeStep(ctx context.Context) error {
 	if s.Verb == model.External {
 		return x.externalStep(ctx, w, s, at)
 	}
+	beforeOpening := time.Now()
 	if err := x.openFor(ctx, s); err != nil {
 		return err
 	}
+	began = began.Add(time.Since(beforeOpening))
 	if x.isGated(s) && s.Fault != plan.CrashBefore {
 		return x.startGated(ctx, w, x.Plan.Steps[at:at+n], at)
 	}

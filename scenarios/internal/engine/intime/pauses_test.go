@@ -1,9 +1,11 @@
-package timeout
+package intime
 
 import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
 
 func TestOverlappingPausesCountInFull(t *testing.T) {
@@ -47,7 +49,7 @@ func TestPunctualProcessHasNoPauses(t *testing.T) {
 		var p Pauses
 		start := time.Now()
 		defer p.Watch()()
-		time.Sleep(100 * CheckEvery)
+		time.Sleep(100 * timeout.CheckEvery)
 		if got := p.Between(start, time.Now()); got != 0 {
 			t.Errorf("paused for %v, want 0", got)
 		}

@@ -1,4 +1,4 @@
-package timeout
+package intime
 
 import (
 	"os/exec"

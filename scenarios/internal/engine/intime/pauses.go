@@ -1,9 +1,11 @@
-package timeout
+package intime
 
 import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
 
 // Pauses notes when this process wanted to run and got no processor.
@@ -25,11 +27,11 @@ const pauseRetention = 30 * time.Minute
 func (p *Pauses) Watch() (stop func()) {
 	stopped := make(chan struct{})
 	go func() {
-		for w := NewStopwatch(); ; w.Lost = 0 {
+		for w := timeout.NewStopwatch(); ; w.Lost = 0 {
 			select {
 			case <-stopped:
 				return
-			case <-time.After(CheckEvery):
+			case <-time.After(timeout.CheckEvery):
 			}
 			w.Tick(time.Time{})
 			if w.Lost > 0 {
@@ -67,4 +69,12 @@ func (p *Pauses) Between(from, to time.Time) (sum time.Duration) {
 		}
 	}
 	return sum
+}
+
+// Explaining returns the pauses of a run if they can have made a timer of this length late, and otherwise zero.
+func (p *Pauses) Explaining(from, to time.Time, timer time.Duration) time.Duration {
+	if pause := p.Between(from, to); pause >= timer/4 {
+		return pause
+	}
+	return 0
 }
