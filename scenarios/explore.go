@@ -23,9 +23,9 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
 	"github.com/effectonce/effectonce/scenarios/internal/experiment"
 	"github.com/effectonce/effectonce/scenarios/internal/output/report"
-	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/campaign"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
@@ -206,7 +206,7 @@ func testOf(ctx context.Context, h *Harness) playscenes.Test {
 }
 
 func runStore(ctx context.Context, t target.Target, c *config.Config, found func(checker.Report)) (checker.Report, error) {
-	if err := c.PrepareWorkers(t, testing.Testing()); err != nil {
+	if err := campaign.PrepareWorkers(c, t, testing.Testing()); err != nil {
 		return checker.Report{}, err
 	}
 	g, err := campaign.New(ctx, t, c)

@@ -12,7 +12,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters/namespaces"
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
-	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
 )
 
 // A MySQL session reaches every database that its user has rights on. So on an existing server the schema, the handler and the kit's

@@ -13,7 +13,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/database/address"
+	"github.com/effectonce/effectonce/scenarios/internal/address"
 )
 
 // databases creates a database for each namespace.

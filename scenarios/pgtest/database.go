@@ -15,9 +15,9 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/database/address"
+	"github.com/effectonce/effectonce/scenarios/internal/address"
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
-	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
 )
 
 // databases creates a database for each namespace, so that the team's schema can name its own schemas and extensions.

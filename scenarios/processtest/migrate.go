@@ -11,8 +11,8 @@ import (
 	"unicode"
 
 	"github.com/effectonce/effectonce/scenarios"
-	"github.com/effectonce/effectonce/scenarios/internal/database/address"
-	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
+	"github.com/effectonce/effectonce/scenarios/internal/address"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
 )
 
 // Migrate makes a command the migration of pgtest.Migrated or mariadbtest.Migrated:

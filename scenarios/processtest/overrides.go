@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/effectonce/effectonce/scenarios/internal/database/address"
+	"github.com/effectonce/effectonce/scenarios/internal/address"
 )
 
 // withoutOverrides removes the parameters of [address.IsOverride] from the kit's Postgres URLs in arguments or variables.

@@ -37,7 +37,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/scenarios/internal/engine/child"
-	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
 )
 
 // Command starts one process. No shell reads it.

@@ -21,7 +21,7 @@ import (
 
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
-	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
 )
 
 // Provider says how the service behaves. Every field is optional, and each function can read the request's body.

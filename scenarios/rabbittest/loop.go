@@ -39,7 +39,7 @@ import (
 	"github.com/effectonce/effectonce/chaos/rabbit"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
-	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
 )
 
 // server serves all tests of the process. It ends with the process, even if that is killed.

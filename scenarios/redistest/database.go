@@ -16,7 +16,7 @@ import (
 	"github.com/effectonce/effectonce/adapters/backend/redisserver"
 	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
 	"github.com/effectonce/effectonce/scenarios/internal/database/redisguard"
-	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
 )
 
 // envDatabase chooses the logical database on an existing server.

@@ -14,7 +14,7 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker/inputfile"
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/output/runfolder"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/runfolder"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 

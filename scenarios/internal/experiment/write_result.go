@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/effectonce/effectonce/scenarios/internal/config"
-	"github.com/effectonce/effectonce/scenarios/internal/output/runfolder"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/runfolder"
 )
 
 // write writes the result, the chart, and the plan and history of each wrong row into a folder of their own.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/model/textfile"
-	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
 )
 
 // Statement is one statement without its delimiter, or one backslash command of psql.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
 )
 
 // forLog returns the events as they enter a log: in order, and without secrets. It makes a copy, because code that does not return

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
 )
 
 func TestMaskingKeepsWhatJudgesRead(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
 )
 
 // maxFiles bounds what a test keeps. A bug that shows itself only now and then could add a plan in each run.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/scenarios/internal/config"
-	"github.com/effectonce/effectonce/scenarios/internal/output/runfolder"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/runfolder"
 )
 
 // DeadRuns says which earlier runs of a test died, and how to run their plans again. The caller then says whether a person

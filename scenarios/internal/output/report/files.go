@@ -14,7 +14,7 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/page"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
-	"github.com/effectonce/effectonce/scenarios/internal/output/runfolder"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/runfolder"
 )
 
 // The files of a run.

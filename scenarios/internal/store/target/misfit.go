@@ -31,10 +31,11 @@ func (p Profile) Misfit(of *plan.Plan) (line, why string) {
 		if s.Verb == plan.ClockStep {
 			now += s.By
 		}
+		needsNetwork := s.Fault.AtRequest() && !s.Fault.IsError() && s.Fault != plan.ReplyLost
 		switch {
 		case s.IsCall() && s.Verb != model.External && !slices.Contains(p.Operations, s.Verb):
 			return s.Line(), "the store has no such operation"
-		case p.OnFile && s.Fault.AtRequest() && !s.Fault.IsError() && s.Fault != plan.ReplyLost:
+		case p.OnFile && needsNetwork:
 			return s.Line(), "a file has no network"
 		case s.OtherPayload && !p.Fingerprints:
 			return s.Line(), "the store keeps no fingerprint"

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
 )
 
 func TestNoPartOfPasswordIsShown(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"github.com/effectonce/effectonce/scenarios/internal/output/runfolder"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/runfolder"
 )
 
 // namesOfTests are names that a person may give to a subtest. No two may share a folder, not even on a file system that

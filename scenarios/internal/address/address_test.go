@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/scenarios/internal/database/address"
+	"github.com/effectonce/effectonce/scenarios/internal/address"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/ci/testlevel"
-	"github.com/effectonce/effectonce/scenarios/internal/output/secrets"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
 )
 
 // printSpellings prints its argument in each escape, and in each pair of them.
