@@ -7,4 +7,6 @@
 // The checker reads only the history, so a program in any language can record one. It raises no false alarms: it
 // reports a violation only after every possible explanation has failed. It can miss bugs, because it judges only what
 // the history shows. [Counts] says how much that was.
+//
+// The types of this package are aliases. Packages [report] and [stores] document their fields and methods.
 package checker

@@ -10,7 +10,7 @@ import (
 // cannot be read.
 //
 // A history does not say which keys the store refuses. So a key that was never accepted counts as one that it cannot hold,
-// and [Report.Gaps] names it.
+// and [report.Report.Gaps] names it.
 func JudgeText(text string) (Report, error) {
 	if model.IsDeliveryLog(text) {
 		l, err := model.ParseDeliveryLog(text)

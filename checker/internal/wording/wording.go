@@ -124,3 +124,27 @@ func Grouped(n int) string {
 	}
 	return fmt.Sprintf("%s,%03d", Grouped(n/1000), n%1000)
 }
+
+// AppendNew appends a text unless the list has it already.
+func AppendNew(all []string, s string) []string {
+	for _, known := range all {
+		if known == s {
+			return all
+		}
+	}
+	return append(all, s)
+}
+
+// LineToAccept returns the Go code with which a test accepts a risk.
+func LineToAccept(risk model.Risk) string {
+	name := string(risk)
+	if harm, causes := risk.Cell(); harm != "" {
+		var arguments []string
+		for _, cause := range causes {
+			arguments = append(arguments, "scenarios."+string(cause))
+		}
+		harmName, _, _ := strings.Cut(name, "After")
+		name = fmt.Sprintf("%s.After(%s)", harmName, strings.Join(arguments, ", "))
+	}
+	return fmt.Sprintf(`scenarios.Accept(scenarios.%s, "why that is so")`, name)
+}

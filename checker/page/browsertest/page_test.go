@@ -268,7 +268,7 @@ func prints(t *testing.T, ctx context.Context) {
 
 // allHistories opens the page of each golden history of the checker.
 func allHistories(t *testing.T, ctx context.Context) {
-	files, err := filepath.Glob(filepath.Join("..", "..", "testdata", "*.txt"))
+	files, err := filepath.Glob(filepath.Join("..", "..", "stores", "testdata", "*.txt"))
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no histories: %v", err)
 	}

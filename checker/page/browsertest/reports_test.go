@@ -15,7 +15,7 @@ import (
 // golden judges one of the checker's golden histories.
 func golden(t *testing.T, name string) *checker.Report {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join("..", "..", "testdata", name+".txt"))
+	text, err := os.ReadFile(filepath.Join("..", "..", "stores", "testdata", name+".txt"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,0 +1,216 @@
+package deliveries
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/checker/internal/advise"
+	"github.com/effectonce/effectonce/checker/internal/messagelog"
+	"github.com/effectonce/effectonce/checker/internal/wording"
+	"github.com/effectonce/effectonce/checker/report"
+	"github.com/effectonce/effectonce/model"
+)
+
+// This file says which findings of a handler an accepted cell excuses. [model.Harm.After] has the rules.
+
+// harm is empty for a finding that no cell covers, such as a handler that hangs.
+func (f *finding) harm() model.Harm {
+	switch f.invariant {
+	case model.AtMostOneEffect:
+		return model.Doubled
+	case model.NoLostEffect:
+		return model.Lost
+	case model.EveryMessageEnds:
+		return model.Stuck
+	}
+	return ""
+}
+
+// excuseByCells returns the cells that excuse a finding or some of its repeats, and marks the message.
+func (j *riskJudge) excuseByCells(f *finding) []model.Risk {
+	m := f.of
+	lostRows := m.Facts.Details[model.ServerLostData] != "" // no cell covers a database that forgets
+	if !m.IsOfHandler() || lostRows {
+		return nil
+	}
+	var needed []model.Risk
+	for _, risk := range j.risks {
+		harm, causes := risk.Cell()
+		switch {
+		case harm == "" || harm != f.harm():
+		case harm == model.Doubled:
+			if j.acceptRepeats(m, causes) {
+				needed = append(needed, risk)
+			}
+		case harm == model.Lost && j.explainsLoss(m, causes):
+			m.MayBeLost = true
+			return []model.Risk{risk}
+		case harm == model.Stuck && j.hasLeftTrace(m, causes, nil):
+			m.MayBeStuck = true
+			return []model.Risk{risk}
+		}
+	}
+	return needed
+}
+
+// acceptRepeats marks each pair of effects that the causes explain, and reports whether there was one. A test with watches
+// cannot accept such a cell, because its data does not show which delivery has repeated.
+func (j *riskJudge) acceptRepeats(m *messagelog.Message, causes []model.Cause) (hasAccepted bool) {
+	if m.Result != nil {
+		return false
+	}
+	for _, r := range m.WrongPairs(j.log.Lease) {
+		if j.explainsRepeat(m, r, causes) {
+			m.AcceptedPairs = append(m.AcceptedPairs, r)
+			hasAccepted = true
+		}
+	}
+	return hasAccepted
+}
+
+func (j *riskJudge) explainsRepeat(m *messagelog.Message, r messagelog.Repeat, causes []model.Cause) bool {
+	first, second := m.Deliveries[r.First.Of], m.Deliveries[r.Second.Of]
+	hasMet := func(d *messagelog.Delivery) bool { return m.CausesOf(d).Include(causes...) }
+	switch {
+	case first == second:
+		return false
+	case hasMet(first), hasMet(second):
+		return true
+	case slices.Equal(causes, []model.Cause{model.CrashedWorker}) && j.crashMayHaveErasedRecord(m, r):
+		return true
+	case m.IsWrongOnlyAfterAck(r, j.log.Lease): // a delivery that fails open acknowledges the message without a record
+		isCleanAck := func(d *messagelog.Delivery) bool { return d.Acknowledged && d.Returned <= second.Begun && !hasMet(d) }
+		return !slices.ContainsFunc(m.InOrder(), isCleanAck)
+	case !slices.Contains(causes, model.ExpiredLease):
+		return false
+	}
+	traces := advise.Traces(m)
+	a, b := advise.TraceOf(traces, first), advise.TraceOf(traces, second)
+	return slices.ContainsFunc(traces, func(late advise.Trace) bool {
+		return hasMet(late.Delivery) && causesRepeat(late, r, a, b, j.log.Lease)
+	})
+}
+
+// crashMayHaveErasedRecord is for records in the memory of a process. They end with it, whichever message it was handling.
+func (j *riskJudge) crashMayHaveErasedRecord(m *messagelog.Message, r messagelog.Repeat) bool {
+	second := advise.TraceOf(advise.Traces(m), m.Deliveries[r.Second.Of])
+	isBetween := func(crash time.Duration) bool { return r.First.At <= crash && crash <= second.Begun }
+	return !asksStoreBefore(second, r.Second) && slices.ContainsFunc(m.Facts.Crashes(), isBetween)
+}
+
+func asksStoreBefore(t advise.Trace, effect messagelog.Effect) bool {
+	requests := slices.DeleteFunc(t.Requests(), func(e messagelog.Step) bool { return e.ControlsTransaction() || e.At > effect.At })
+	if effect.Transaction { // the effect is a request, too; if the handler has sent it itself, the log does not say which one
+		return len(requests) != 1
+	}
+	return len(requests) > 0
+}
+
+func (j *riskJudge) explainsLoss(blamed *messagelog.Message, causes []model.Cause) bool {
+	if blamed.Aside {
+		return false
+	}
+	if blamed.Result == nil {
+		acknowledged, _ := acknowledgedTooEarly(blamed)
+		return j.hasLeftTrace(blamed, causes, acknowledged)
+	}
+	// One message carries the wrong result of all, so each of them may be the lost one.
+	return slices.ContainsFunc(j.messages, func(m *messagelog.Message) bool { return j.hasLeftTrace(m, causes, firstAcknowledged(m)) })
+}
+
+func firstAcknowledged(m *messagelog.Message) (first *messagelog.Delivery) {
+	for _, d := range m.InOrder() {
+		if d.Acknowledged && (first == nil || d.Returned < first.Returned) {
+			first = d
+		}
+	}
+	return first
+}
+
+// hasLeftTrace reports whether one delivery has met all causes, and may have left something in the store before a delivery was
+// acknowledged. acknowledged is nil if any time counts.
+func (j *riskJudge) hasLeftTrace(m *messagelog.Message, causes []model.Cause, acknowledged *messagelog.Delivery) bool {
+	traces := advise.Traces(m)
+	return slices.ContainsFunc(traces, func(t advise.Trace) bool {
+		if !m.CausesOf(t.Delivery).Include(causes...) {
+			return false
+		}
+		if acknowledged == nil || t.IsJob { // a job begins after its acknowledgement
+			return mayHaveWritten(t, nil) || metRecordInMemory(traces[len(traces)-1], t)
+		}
+		return mayHaveWritten(t, acknowledged) || metRecordInMemory(advise.TraceOf(traces, acknowledged), t)
+	})
+}
+
+// metRecordInMemory reports whether a delivery has ended without a request, so that the writer's record may be in memory. If both
+// are the same delivery, it may also have failed to connect.
+func metRecordInMemory(reader, writer advise.Trace) bool {
+	failedToConnect := reader.Delivery == writer.Delivery && reader.MayHaveFailedToConnect()
+	return reader.Requests() == nil && writer.Begun <= reader.Returned && !failedToConnect
+}
+
+// mayHaveWritten asks for a write before an acknowledgement, unless that is nil.
+func mayHaveWritten(t advise.Trace, acknowledged *messagelog.Delivery) bool {
+	return slices.ContainsFunc(t.Requests(), func(e messagelog.Step) bool {
+		switch {
+		case !e.MayWrite() || neverArrived(t, e):
+			return false
+		case acknowledged == nil:
+			return e.Fate != model.RolledBack
+		case e.At > acknowledged.Returned:
+			return false
+		case t.Delivery == acknowledged && e.HasFailed(): // it has taken that error for a duplicate, whatever else its pipeline wrote
+			return false
+		}
+		return e.Fate != model.RolledBack || t.Overlaps(acknowledged) // the write's lock may have turned the other one away
+	})
+}
+
+func neverArrived(t advise.Trace, request messagelog.Step) bool {
+	return request.Reply() == "no reply" && slices.ContainsFunc(t.Events, func(fault model.DeliveryEvent) bool {
+		return fault.What == model.LostRequest && t.StepHitBy(fault).DeliveryEvent == request.DeliveryEvent
+	})
+}
+
+// KnownCell is [KnownRisk] for cells. It looks for the narrowest one that excuses the violation of a log.
+func KnownCell(l *model.DeliveryLog) (report.Finding, model.Risk) {
+	accepted := messagelog.AcceptedIn(l)
+	before := judgeDeliveries(l, accepted)
+	if before.Verdict != report.Violated {
+		return report.Finding{}, ""
+	}
+	reason := before.Reasons[0]
+	harm := (&finding{invariant: reason.Invariant}).harm()
+	if harm == "" {
+		return report.Finding{}, ""
+	}
+	isSame := func(other report.Reason) bool {
+		return other.Invariant == reason.Invariant && other.MessageID == reason.MessageID
+	}
+	for _, causes := range cellsWithin(messagelog.CausesIn(l)) {
+		cell := harm.After(causes...)
+		after := judgeDeliveries(l, append(slices.Clip(accepted), cell))
+		if !slices.ContainsFunc(after.Reasons, isSame) {
+			return report.Finding{Lines: []string{wording.LineToAccept(cell)}}, cell
+		}
+	}
+	return report.Finding{}, ""
+}
+
+// cellsWithin lists the subsets of some causes that a test can accept, the largest first. An expired lease matters only if another
+// worker comes meanwhile, so a race would add nothing to it.
+func cellsWithin(causes []model.Cause) [][]model.Cause {
+	subsets := [][]model.Cause{nil}
+	for _, cause := range causes {
+		for _, subset := range subsets {
+			subsets = append(subsets, append(slices.Clip(subset), cause))
+		}
+	}
+	subsets = slices.DeleteFunc(subsets, func(subset []model.Cause) bool {
+		hasNeedlessRace := slices.Contains(subset, model.Race) && (len(subset) == 1 || slices.Contains(subset, model.ExpiredLease))
+		return len(subset) == 0 || hasNeedlessRace
+	})
+	slices.SortStableFunc(subsets, func(a, b []model.Cause) int { return cmp.Compare(len(b), len(a)) })
+	return subsets
+}

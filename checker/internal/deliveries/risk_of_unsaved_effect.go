@@ -1,0 +1,170 @@
+package deliveries
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/effectonce/effectonce/checker/internal/advise"
+	"github.com/effectonce/effectonce/checker/internal/messagelog"
+	"github.com/effectonce/effectonce/model"
+)
+
+// This file says which repeats [model.CrashRepeatsEffect] excuses.
+
+// mayLackInbox reports whether the kit offers that risk: the code is a middleware or a wrapper around work in a transaction.
+// Other handlers can usually have an inbox.
+func mayLackInbox(l *model.DeliveryLog) bool {
+	wrapsTransaction := l.Has(model.WrapperReturned) && l.Has(model.CommittedEffect)
+	return wrapsTransaction || slices.ContainsFunc(l.Events, func(e model.DeliveryEvent) bool { return e.Status > 0 })
+}
+
+// risksOfUnsavedEffects returns the accepted risks that excuse all repeats of a message, or nil.
+func (j *riskJudge) risksOfUnsavedEffects(blamed *messagelog.Message) (needed []model.Risk) {
+	suspects := []*messagelog.Message{blamed}
+	if blamed.HasSurplus() { // one message carries the surplus of all
+		suspects = j.messages
+	}
+	isLate := false
+	for _, m := range suspects {
+		traces := advise.Traces(m)
+		repeats, _ := m.Repeats(j.log.Lease)
+		if blamed.HasSurplus() {
+			repeats = append(repeats, repeatedWrites(traces)...)
+		}
+		for _, r := range repeats {
+			a := advise.TraceOf(traces, m.Deliveries[r.First.Of])
+			b := advise.TraceOf(traces, m.Deliveries[r.Second.Of])
+			couldBeAtomic := r.IsInTransaction() && !slices.ContainsFunc(a.Requests(), isOfRedis)
+			switch {
+			case couldBeAtomic, r.IsPreventableByKey(), a.IsJob, b.IsJob:
+				return nil
+			case followsUnsavedEffect(r, a, b):
+			case slices.Contains(j.risks, model.LateWorker) && followsStall(m, r, traces, j.log.Lease):
+				isLate = true
+			default:
+				return nil
+			}
+			needed = []model.Risk{model.CrashRepeatsEffect}
+		}
+	}
+	if isLate {
+		return append(needed, model.LateWorker)
+	}
+	return needed
+}
+
+func isOfRedis(request messagelog.Step) bool { return !request.IsSQL() }
+
+// repeatedWrites pairs each effect in the watched data with each later one. The first SQL write of a delivery stands for its
+// effect, and so does a write that it sends again after a lost reply.
+func repeatedWrites(traces []advise.Trace) (repeats []messagelog.Repeat) {
+	var effects []messagelog.Effect
+	logs := writesOfDuplicates(traces)
+	for _, t := range traces {
+		writes := without(sqlWrites(t), logs)
+		for i, write := range writes {
+			isRetry := slices.ContainsFunc(writes[:i], write.HasSameRequest) && lostSQLReply(t, writes[i-1].At, write.At)
+			if i == 0 || isRetry {
+				effects = append(effects, messagelog.Effect{At: write.At, Of: write.Delivery, Transaction: true})
+			}
+		}
+	}
+	slices.SortFunc(effects, func(a, b messagelog.Effect) int { return cmp.Compare(a.At, b.At) })
+	for i, first := range effects {
+		for _, second := range effects[i+1:] {
+			repeats = append(repeats, messagelog.Repeat{First: first, Second: second})
+		}
+	}
+	return repeats
+}
+
+// sqlWrites leaves out what comes before the dedup check.
+func sqlWrites(t advise.Trace) []messagelog.Step {
+	requests := t.Requests()
+	check := slices.IndexFunc(requests, isOfRedis)
+	if check < 0 {
+		return nil
+	}
+	return slices.DeleteFunc(t.Changes(requests[check].At, messagelog.Never), isOfRedis)
+}
+
+func without(writes, others []messagelog.Step) []messagelog.Step {
+	return slices.DeleteFunc(writes, func(write messagelog.Step) bool { return slices.ContainsFunc(others, write.HasSameRequest) })
+}
+
+// writesOfDuplicates returns what a delivery writes even if it skips the work, such as a log of requests. Such a delivery has met no
+// fault, and has left out a write that two others have made.
+func writesOfDuplicates(traces []advise.Trace) (logs []messagelog.Step) {
+	for _, t := range traces {
+		own := sqlWrites(t)
+		workers := slices.DeleteFunc(slices.Clone(traces), func(other advise.Trace) bool { return len(without(sqlWrites(other), own)) == 0 })
+		metFault := slices.ContainsFunc(t.Events, func(e model.DeliveryEvent) bool { return e.What.IsFault() })
+		if len(workers) > 1 && !metFault {
+			logs = append(logs, own...)
+		}
+	}
+	return logs
+}
+
+func lostSQLReply(t advise.Trace, from, to time.Duration) bool {
+	return slices.ContainsFunc(t.Events, func(e model.DeliveryEvent) bool {
+		isBetween := from <= e.At && e.At <= to
+		return e.What == model.LostReply && isBetween && !isOfRedis(t.StepHitBy(e))
+	})
+}
+
+// followsUnsavedEffect gets the deliveries of the two effects. The request of a dead worker may arrive after that of its successor.
+func followsUnsavedEffect(r messagelog.Repeat, a, b advise.Trace) bool {
+	if a.Delivery == b.Delivery {
+		return r.IsInTransaction() && lostSQLReply(a, r.First.At, r.Second.At)
+	}
+	if crash, hasCrashed := b.Last(model.WorkerCrashed); hasCrashed && crash.At <= r.First.At {
+		return true
+	}
+	savedAt := recordSavedAt(a, r.First.At, writesOfRecord(b, r.Second.At))
+	until := min(savedAt, r.Second.At)
+	return a.CutOff <= until || slices.ContainsFunc(a.Events, func(e model.DeliveryEvent) bool {
+		switch e.What {
+		case model.WorkerCrashed, model.ContextEnded: // the effect's request may have been on its way
+			return e.At <= until
+		case model.LostRequest, model.LostReply, model.LostLastReply, model.ServerError, model.EffectFails, model.EffectPanics:
+			sentAt := cmp.Or(a.StepHitBy(e).At, e.At)
+			return r.First.At <= e.At && sentAt <= until
+		}
+		return false
+	})
+}
+
+// writesOfRecord returns the writes after the effect to what the delivery had looked at before it, apart from an unlock.
+func writesOfRecord(t advise.Trace, effectAt time.Duration) []messagelog.Step {
+	return slices.DeleteFunc(t.Changes(effectAt+1, messagelog.Never), func(write messagelog.Step) bool {
+		wasChecked := slices.ContainsFunc(t.Requests(), func(e messagelog.Step) bool { return e.At < effectAt && e.Touches(write) })
+		return !wasChecked || t.Unlocks(&write)
+	})
+}
+
+// recordSavedAt returns when a delivery had made all writes of a record, or never.
+func recordSavedAt(t advise.Trace, effectAt time.Duration, record []messagelog.Step) time.Duration {
+	for _, write := range t.Changes(effectAt+1, messagelog.Never) {
+		if len(record) == 0 || !write.HasSameRequest(record[0]) {
+			continue
+		}
+		record = record[1:]
+		if len(record) == 0 {
+			return write.At
+		}
+	}
+	return messagelog.Never
+}
+
+// followsStall reports whether a lease had ended under one of the two deliveries, or a late worker had freed its claim.
+func followsStall(m *messagelog.Message, r messagelog.Repeat, traces []advise.Trace, lease time.Duration) bool {
+	a := advise.TraceOf(traces, m.Deliveries[r.First.Of])
+	b := advise.TraceOf(traces, m.Deliveries[r.Second.Of])
+	if a.Delivery == b.Delivery {
+		return false
+	}
+	return m.LostClaim(a.Delivery, r.Second.At, lease) || m.LostClaim(b.Delivery, r.First.At, lease) ||
+		slices.ContainsFunc(traces, func(late advise.Trace) bool { return causesRepeat(late, r, a, b, lease) })
+}

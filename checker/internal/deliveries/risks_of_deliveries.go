@@ -1,0 +1,192 @@
+package deliveries
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/effectonce/effectonce/checker/internal/advise"
+	"github.com/effectonce/effectonce/checker/internal/messagelog"
+	"github.com/effectonce/effectonce/checker/internal/tell"
+	"github.com/effectonce/effectonce/checker/internal/wording"
+	"github.com/effectonce/effectonce/checker/report"
+	"github.com/effectonce/effectonce/model"
+)
+
+// This file says which violations of a handler, a job or a loop an accepted risk excuses.
+
+// riskJudge decides which findings of one log the accepted risks excuse.
+type riskJudge struct {
+	log       *model.DeliveryLog
+	messages  []*messagelog.Message
+	risks     []model.Risk
+	dropsJobs map[model.Risk]bool
+}
+
+func newRiskJudge(l *model.DeliveryLog, messages []*messagelog.Message, risks []model.Risk) *riskJudge {
+	j := &riskJudge{l, messages, risks, map[model.Risk]bool{}}
+	for _, risk := range risks {
+		_, keys := risk.Split()
+		j.dropsJobs[risk] = keys != nil && mayDropJob(l, keys)
+	}
+	return j
+}
+
+// excuse returns the risks that together excuse a finding, or nil. It marks the message, which then passes that guarantee.
+// A named risk is narrower than a cell, so it comes first.
+func (j *riskJudge) excuse(f *finding) []model.Risk {
+	if needed := j.excuseByNamedRisks(f); needed != nil {
+		return needed
+	}
+	return j.excuseByCells(f)
+}
+
+func (j *riskJudge) excuseByNamedRisks(f *finding) []model.Risk {
+	m := f.of
+	isOpenRepeat := f.invariant == model.AtMostOneEffect && !m.RepeatIsExcused
+	isOpenLoss := f.wrong == "LOST" && !m.MayBeLost && !m.Aside
+	for _, risk := range j.risks {
+		switch {
+		case risk == model.LateWorker && isOpenRepeat && repeatsFollowLateWorker(m, j.log):
+			m.RepeatIsExcused = true
+			return []model.Risk{risk}
+		case j.dropsJobs[risk] && isOpenLoss:
+			m.MayBeLost = true
+			return []model.Risk{risk}
+		}
+	}
+	if !isOpenRepeat || !slices.Contains(j.risks, model.CrashRepeatsEffect) {
+		return nil
+	}
+	needed := j.risksOfUnsavedEffects(m)
+	m.RepeatIsExcused = needed != nil
+	return needed
+}
+
+// repeatsFollowLateWorker reports whether a late worker explains each wrong repeat. A repeat in the user's database has no such excuse,
+// and neither has one that an idempotency key would have prevented.
+func repeatsFollowLateWorker(m *messagelog.Message, l *model.DeliveryLog) bool {
+	wrong, _ := m.Repeats(l.Lease)
+	if len(wrong) == 0 || m.Renews || m.HasSurplus() {
+		return false
+	}
+	traces := advise.Traces(m)
+	for _, r := range wrong {
+		if r.IsInTransaction() || r.IsPreventableByKey() {
+			return false
+		}
+		a := advise.TraceOf(traces, m.Deliveries[r.First.Of])
+		b := advise.TraceOf(traces, m.Deliveries[r.Second.Of])
+		if !slices.ContainsFunc(traces, func(late advise.Trace) bool { return causesRepeat(late, r, a, b, l.Lease) }) {
+			return false
+		}
+	}
+	return true
+}
+
+// causesRepeat reports whether this delivery, as a late worker, has freed the claim of a or b for the other one. a and b made the
+// two effects of r.
+func causesRepeat(t advise.Trace, r messagelog.Repeat, a, b advise.Trace, lease time.Duration) bool {
+	if a.Delivery == b.Delivery { // one worker has run the job twice
+		return a.IsJob && overwritesClaimOf(t, a, r.Second.At, lease)
+	}
+	if t.Delivery != b.Delivery && overwritesClaimOf(t, a, tookMessageAt(b, r.Second.At), lease) {
+		return true
+	}
+	return t.Delivery != a.Delivery && overwritesClaimOf(t, b, tookMessageAt(a, r.First.At), lease)
+}
+
+// tookMessageAt returns when the delivery took the message for its effect, or zero if it sent no request. That is its first request.
+// A job may begin with a sweep, so there the last pop before the effect counts.
+func tookMessageAt(t advise.Trace, effectAt time.Duration) (at time.Duration) {
+	for i, e := range t.Requests() {
+		switch {
+		case i == 0:
+			at = e.At
+		case !t.IsJob || e.At > effectAt:
+			continue
+		case strings.HasSuffix(e.Verb(), "POP") && e.IsChange():
+			at = e.At
+		}
+	}
+	return at
+}
+
+// overwritesClaimOf reports whether the delivery changed the data after its lease, between its successor's claim and takenAgain. At
+// takenAgain a third worker took the message. If that worker came before the change, it only raced for the takeover.
+func overwritesClaimOf(t advise.Trace, successor advise.Trace, takenAgain, lease time.Duration) bool {
+	own := t.Changes(0, messagelog.Never)
+	claims := successor.Changes(0, messagelog.Never)
+	if t.Delivery == successor.Delivery || len(own) == 0 || len(claims) == 0 {
+		return false
+	}
+	takeover := claims[0].At
+	end := t.LeaseEnd(lease)
+	if t.IsJob { // its lease is not the handler's
+		end = t.CutOff
+	}
+	return own[0].At < takeover && end <= takeover && t.Changes(takeover, takenAgain) != nil
+}
+
+// noteAccepted keeps the steps of the first finding that a risk has excused.
+func (r *judgement) noteAccepted(risk model.Risk, f *finding) {
+	if slices.ContainsFunc(r.Accepted, func(a report.AcceptedRisk) bool { return a.Risk == risk }) {
+		return
+	}
+	seen := "a job can be lost after its queue has removed it"
+	cellHarm, _ := risk.Cell()
+	switch {
+	case cellHarm != "":
+		seen = "a plan has needed it"
+	case risk == model.CrashRepeatsEffect:
+		seen = "an effect repeats if its worker does not get to save the record"
+	case risk == model.LateWorker && slices.Contains(messagelog.AcceptedIn(f.log), model.CrashRepeatsEffect):
+		seen = "an effect can repeat if a worker goes on after its lease"
+	case risk == model.LateWorker:
+		seen = "a late worker can free the message of its successor, so that an effect repeats"
+	}
+	reason := f.reason()
+	violation := &tell.Violation{Invariant: reason.Invariant, MessageID: reason.MessageID, Shows: reason.Shows, Advice: reason.Advice, Source: reason.Source}
+	steps := fmt.Sprintf("%s: %s\n\n%s", reason.Wrong, wording.Printable(reason.Sentence), tell.DrawStory(f.log, violation))
+	r.Accepted = append(r.Accepted, report.AcceptedRisk{Acceptance: model.Acceptance{Risk: risk}, Seen: seen, Harm: f.harm(), Steps: steps})
+}
+
+// KnownRisk looks for a risk with which a violated delivery log passes, and returns the finding that offers it. The risk is empty if
+// none explains the log.
+func KnownRisk(l *model.DeliveryLog) (report.Finding, model.Risk) {
+	accepted := messagelog.AcceptedIn(l)
+	explains := func(risk model.Risk, with ...model.Risk) bool {
+		r := judgeDeliveries(l, append(slices.Concat(accepted, with), risk))
+		return r.Verdict == report.Pass && slices.ContainsFunc(r.Accepted, func(a report.AcceptedRisk) bool { return a.Risk == risk })
+	}
+	if !slices.Contains(accepted, model.LateWorker) && explains(model.LateWorker) {
+		return report.Finding{
+			Needs: "This needs a worker that goes on after its lease has ended.",
+			Fix:   "Let each write after the claim check that the claim is still yours. If your workers always stop in time, accept the risk.",
+			Lines: []string{wording.LineToAccept(model.LateWorker)},
+		}, model.LateWorker
+	}
+	if mayLackInbox(l) && !slices.Contains(accepted, model.CrashRepeatsEffect) && explains(model.CrashRepeatsEffect, model.LateWorker) {
+		found := report.Finding{
+			Needs: "This needs a worker that fails or stalls before it has saved its record.",
+			Fix:   "Store the key with the effect, under a unique index, or send it to the provider. If you can live with that repeat, accept the risk.",
+			Lines: []string{wording.LineToAccept(model.CrashRepeatsEffect)},
+		}
+		if !explains(model.CrashRepeatsEffect) {
+			found.Lines = append(found.Lines, wording.LineToAccept(model.LateWorker))
+		}
+		return found, model.CrashRepeatsEffect
+	}
+	for _, key := range poppedKeys(l) {
+		risk := model.QueueLosesJob(key)
+		if !slices.Contains(accepted, risk) && explains(risk) {
+			return report.Finding{
+				Needs: "This needs a crash or a fault after the queue has removed the job.",
+				Fix:   "Use a queue that keeps a job until it is done, or sweep for work that was never done. If a job may be lost then, accept the risk.",
+				Lines: []string{wording.LineToAccept(risk)},
+			}, risk
+		}
+	}
+	return report.Finding{}, ""
+}

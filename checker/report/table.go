@@ -1,0 +1,162 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/effectonce/effectonce/checker/internal/wording"
+	"github.com/effectonce/effectonce/model"
+)
+
+// Table says for each cause what became of the effect. The terminal, the page and the gate all show it.
+type Table []Row
+
+// Row is one line of a [Table]. A cause with several harms has a row for each.
+type Row struct {
+	// When names the causes, as in "a worker crashes".
+	When string `json:"when"`
+	// Result is one of the constants below, or the word of a verdict, such as LOST.
+	Result string `json:"result"`
+	// Why explains a result that is partial, or a cause that was not tried.
+	Why string `json:"why,omitempty"`
+	// Faults names the kinds of fault that did no harm, if the cause has several.
+	Faults []string `json:"faults,omitempty"`
+	// Repeats counts the effects that happened again although the code was right.
+	Repeats int `json:"repeats,omitempty"`
+	// Source is the line to look at; see [Reason].
+	Source string `json:"source,omitempty"`
+	// Accepted is the risk or the cell that excuses the harm. It is zero if the harm fails the test, or keeps its pass partial.
+	Accepted model.Acceptance `json:"accepted,omitzero"`
+	_        struct{}
+}
+
+// The results of a [Row] without a harm.
+const (
+	RowOnce        = "once"          // all scenes of the cause ran, and their faults fired
+	RowAtLeastOnce = "at least once" // the same, in a test that allows repeats
+	RowPartial     = "partial"
+	RowNotTried    = "not tried"
+)
+
+// HasHarm reports whether the result is the word of a verdict.
+func (r Row) HasHarm() bool {
+	return !slices.Contains([]string{RowOnce, RowAtLeastOnce, RowPartial, RowNotTried}, r.Result)
+}
+
+// Remark is what a row says beside its result.
+func (r Row) Remark() string {
+	var parts []string
+	if r.Repeats > 0 && r.Result == RowOnce {
+		parts = append(parts, "apart from "+wording.Counted(r.Repeats, "repeat")+" that no code can prevent")
+	}
+	if harm, _ := r.Accepted.Risk.Cell(); harm != "" {
+		parts = append(parts, fmt.Sprintf("accepted: %q", r.Accepted.Reason))
+	} else if r.Accepted.Risk != "" {
+		parts = append(parts, fmt.Sprintf("accepted as %s: %q", r.Accepted.Risk, r.Accepted.Reason))
+	}
+	parts = append(parts, r.Source, r.Why, strings.Join(r.Faults, ", "))
+	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), "; ")
+}
+
+// Add returns the table with further rows, such as those of another shard. Of two rows for one cause, the more telling one stays:
+// a harm, then "partial", then "once", then "not tried". Different harms both stay.
+func (t Table) Add(rows ...Row) Table {
+	t = slices.Clone(t)
+	for _, row := range rows {
+		t = t.add(row)
+	}
+	return t
+}
+
+func (r Row) weight() int {
+	switch r.Result {
+	case RowNotTried:
+		return 0
+	case RowOnce, RowAtLeastOnce:
+		return 1
+	case RowPartial:
+		return 2
+	}
+	return 3
+}
+
+func (t Table) add(row Row) Table {
+	place := len(t)
+	for i := range t {
+		known := &t[i]
+		switch {
+		case known.When != row.When:
+		case row.weight() > known.weight():
+			*known = row
+			return t
+		case !row.HasHarm():
+			known.Repeats += row.Repeats
+			return t
+		case known.Result == row.Result && known.Accepted.Risk == row.Accepted.Risk:
+			known.Source = cmp.Or(known.Source, row.Source)
+			return t
+		default:
+			place = i + 1
+		}
+	}
+	return slices.Insert(t, place, row)
+}
+
+// Lines returns the table as text, with its heading. It is empty for a report of a release that had no table.
+func (t Table) Lines() (lines []string) {
+	if len(t) == 0 {
+		return nil
+	}
+	whenWidth, resultWidth := 0, 0
+	for _, row := range t {
+		whenWidth = max(whenWidth, utf8.RuneCountInString(row.When))
+		resultWidth = max(resultWidth, utf8.RuneCountInString(row.Result))
+	}
+	lines = []string{fmt.Sprintf("%-*s   the effect happens", whenWidth, "when")}
+	for _, row := range t {
+		line := fmt.Sprintf("%-*s   %-*s   %s", whenWidth, row.When, resultWidth, row.Result, row.Remark())
+		lines = append(lines, wording.Printable(strings.TrimSpace(line)))
+	}
+	return lines
+}
+
+// InDoubt returns the table of a run with a doubt, in which no row can promise anything.
+func (t Table) InDoubt() Table {
+	t = slices.Clone(t)
+	for i, row := range t {
+		if row.Result == RowOnce || row.Result == RowAtLeastOnce {
+			t[i].Result = RowPartial
+			t[i].Why = "its scenes passed, but the run has a doubt"
+		}
+	}
+	return t
+}
+
+// explainTable ends the text of a failure that has a table. Only the page has the steps of the further findings.
+func (r *Report) explainTable(verdict string) string {
+	var b strings.Builder
+	b.WriteString(verdict)
+	if len(r.Findings) > 0 && r.Findings[0].Needs != "" {
+		fmt.Fprintf(&b, "\n  %s\n  Fix: %s\n", r.Findings[0].Needs, r.Findings[0].Fix)
+	}
+	fmt.Fprintf(&b, "\n%s\n", strings.Join(r.Table.Lines(), "\n"))
+
+	var options []string
+	for _, f := range r.Findings {
+		for _, line := range f.Lines {
+			if !slices.Contains(options, line) {
+				options = append(options, line)
+			}
+		}
+	}
+	if options != nil {
+		fmt.Fprintf(&b, "\nIf your design gives that up on purpose, add to scenarios.Test:\n    %s,\n", strings.Join(options, ",\n    "))
+	}
+	if r.AfterFindings != "" {
+		fmt.Fprintf(&b, "\n%s\n", r.AfterFindings)
+	}
+	return b.String()
+}

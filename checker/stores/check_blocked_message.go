@@ -1,0 +1,33 @@
+package stores
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/effectonce/effectonce/checker/report"
+	"github.com/effectonce/effectonce/model"
+)
+
+// blockedMessage returns the first message that no worker could get within its dedup window; see [model.Operation.Blocked].
+func blockedMessage(rules *model.Rules, events []model.Event) *report.Reason {
+	at := slices.IndexFunc(events, func(e model.Event) bool { return e.Blocked })
+	if at < 0 || rules.Accepts(model.CrashBlocksMessage) {
+		return nil
+	}
+	found := &violation{key: events[at].Key, event: &events[at]}
+	r := newReason(model.EveryMessageEnds, found)
+	switch {
+	case rules.ClaimIsMark:
+		r = newReason(model.NoLostEffect, found)
+		r.Sentence = "The message never had its effect: it was marked, and then its worker crashed, failed or missed the reply."
+	case rules.NoLease:
+		r.Sentence = "The message never had its effect: " +
+			"with Contract.NoLease, no worker can take over a claim whose worker has crashed or missed the reply."
+	default:
+		r.Sentence = fmt.Sprintf("After a crash, the message is blocked for %v: "+
+			"no worker can take over a message within the dedup window, because the lease is as long.", found.event.Lease)
+	}
+	r.Wrong = "no worker has the message"
+	r.Operations = relevantOperations(events, found, nil)
+	return r
+}

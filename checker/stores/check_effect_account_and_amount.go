@@ -1,0 +1,47 @@
+package stores
+
+import (
+	"fmt"
+
+	"github.com/effectonce/effectonce/checker/report"
+	"github.com/effectonce/effectonce/model"
+)
+
+// wrongEffect returns the first effect in the ledger that differs from the one that was committed: another account,
+// amount or message, or an ID that no call used. The number of effects per message is checked elsewhere, with the
+// calls.
+func wrongEffect(h *model.History, rules *model.Rules, events []model.Event) *report.Reason {
+	if rules.Excuses(model.BalanceKept) || len(h.Effects) == 0 {
+		return nil
+	}
+	calls := make(map[string]*model.Event, len(h.Effects))
+	last := map[model.Key]*model.Event{}
+	for i := range events {
+		e := &events[i]
+		if e.Effect.ID != "" {
+			calls[e.Effect.ID], last[e.Key] = e, e
+		}
+	}
+	for _, row := range h.Effects {
+		e := calls[row.Effect.ID]
+		switch {
+		case e != nil && e.Key == row.Key && e.Effect == row.Effect:
+			continue
+		case e == nil && last[row.Key] == nil:
+			continue // the ledger also holds messages of other histories in the same namespace
+		case e == nil:
+			return effectReason(last[row.Key], events, fmt.Sprintf("The ledger contains the effect %q, but no call committed it.", row.Effect.ID))
+		}
+		return effectReason(e, events, fmt.Sprintf("Operation #%d committed the effect %q with amount %d on account %q, but the ledger has amount %d on account %q for %v.",
+			e.ID, e.Effect.ID, e.Effect.Amount, e.Effect.Account, row.Effect.Amount, row.Effect.Account, row.Key))
+	}
+	return nil
+}
+
+func effectReason(e *model.Event, events []model.Event, sentence string) *report.Reason {
+	found := &violation{key: e.Key, event: e}
+	r := newReason(model.BalanceKept, found)
+	r.Sentence, r.Wrong = sentence, "the ledger has another effect"
+	r.Operations = relevantOperations(events, found, nil)
+	return r
+}

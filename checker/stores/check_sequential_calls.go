@@ -1,0 +1,123 @@
+package stores
+
+import (
+	"slices"
+
+	"github.com/effectonce/effectonce/checker/report"
+	"github.com/effectonce/effectonce/model"
+)
+
+// sequentialCheck checks keys whose operations did not overlap. Such operations have only one order, so one pass over
+// them decides. It also counts the situations, effects and fault places of a history that is explained.
+type sequentialCheck struct {
+	now, next model.Possible
+	pruned    []prunedRecord
+	late      lateRedeliveries
+	faults    []model.Fault
+	overlaps  bool // the order is one of several that explain the answers
+}
+
+// check returns the first operation of a key that the rules do not explain, or nil.
+func (s *sequentialCheck) check(rules *model.Rules, g *keyGroup, counts *pruneCounts, out *Judgement) *violation {
+	s.now, s.pruned, s.late = append(s.now[:0], model.KeyState{}), s.pruned[:0], lateRedeliveries{}
+	effects := effectCounter{key: g.key}
+	for _, e := range g.events {
+		s.next = s.now.NextInto(s.next, rules, e)
+		if len(s.next) == 0 {
+			countEffects(g, out)
+			counts.addUncertain(g)
+			return &violation{key: g.key, event: e, moment: answeredAt(e), before: slices.Clone(s.now)}
+		}
+		if e.Kind == model.Prune {
+			s.addPruned(rules, e)
+		}
+		s.advance(rules, e, &effects, out)
+	}
+	effects.end(out)
+	counts.add(s.pruned)
+	return nil
+}
+
+// replay follows an order that the concurrent check has found, only to count what it shows.
+func (s *sequentialCheck) replay(rules *model.Rules, key model.Key, order []*placedOperation, out *Judgement) {
+	s.overlaps = true
+	defer func() { s.overlaps = false }()
+	s.now, s.late = append(s.now[:0], model.KeyState{}), lateRedeliveries{}
+	effects := effectCounter{key: key}
+	for _, in := range order {
+		if in.times > 0 {
+			effects.noteDoubt(rules, s.now, in.Event)
+			s.now = s.now.NextOptional(rules, in.Event)
+			continue
+		}
+		s.next = s.now.NextInto(s.next, rules, in.Event)
+		s.advance(rules, in.Event, &effects, out)
+	}
+	effects.end(out)
+}
+
+// advance counts what an operation showed and moves on to the states after it.
+func (s *sequentialCheck) advance(rules *model.Rules, e *model.Event, effects *effectCounter, out *Judgement) {
+	reached := rules.Reached(stateBefore(rules, s.now, e), e)
+	if s.overlaps || len(s.now) > 1 { // maybe the worker that completed was the owner
+		reached &^= model.CompletedByOther | model.CompletedByOtherAccepted
+	}
+	out.addSituations(reached)
+	out.addFaultPlace(e, stateForCoverage(s.now, e), s.faults)
+	effects.noteDoubt(rules, s.now, e)
+	effects.add(e, s.next[0], out)
+	s.late.add(e, s.next[0].State, rules.Window, out)
+	s.now, s.next = s.next, s.now
+}
+
+// stateBefore returns the first of the possible states that explains the operation's answer.
+func stateBefore(rules *model.Rules, now model.Possible, e *model.Event) model.KeyState {
+	if len(now) > 1 {
+		var buffer [4]model.KeyState
+		for _, s := range now {
+			if len(rules.Step(buffer[:0], s, e)) > 0 {
+				return s
+			}
+		}
+	}
+	return now[0]
+}
+
+func (out *Judgement) addSituations(m model.Situations) {
+	if m == 0 {
+		return
+	}
+	out.Situations |= m
+	if m&model.TakenOver != 0 {
+		out.Counts.Takeovers++
+	}
+	if m&(model.StalePresented|model.ForgottenClaimPresented) != 0 {
+		out.Counts.Stale++
+	}
+	if m&model.CompletedByOther != 0 {
+		out.Counts.CompletedByOthers++
+	}
+	if m&model.CompletedByOtherAccepted != 0 {
+		out.Counts.AcceptedFromOthers++
+	}
+}
+
+// stateForCoverage returns the record's state before an operation. If an earlier delivery may be unfinished, the state
+// is PROCESSING, because it is unknown whether the consumer has started on the message.
+func stateForCoverage(before model.Possible, e *model.Event) model.State {
+	processing := func(s model.KeyState) bool { return s.State == model.Processing }
+	if e.Kind == model.Deliver && slices.ContainsFunc(before, processing) {
+		return model.Processing
+	}
+	return before[0].State
+}
+
+func (out *Judgement) addFaultPlace(e *model.Event, before model.State, faults []model.Fault) {
+	switch {
+	case e.Fault > 0:
+		f := &faults[e.Fault-1]
+		out.FaultPlaces = append(out.FaultPlaces, report.FaultPlace{Operation: e.Kind, State: before, Fault: f.Name, Request: f.Request})
+	case e.Unseen:
+		out.FaultPlaces = append(out.FaultPlaces, report.FaultPlace{Operation: e.Kind, State: before, Fault: model.UnseenAnswer})
+	}
+}

@@ -1,0 +1,19 @@
+package stores
+
+import "github.com/effectonce/effectonce/model"
+
+// AllReasons lists the invariants that can be the reason of a violation.
+var AllReasons = invariantsToTry
+
+// HasTwoGrants runs only the check that follows a timeout of porcupine.
+func HasTwoGrants(h *model.History) bool {
+	j := Judge{budget: newTimeBudget(0)}
+	j.sequential.faults = h.Faults
+	j.group(h.Events())
+	for i := range j.groups {
+		if j.findTwoGrants(model.NewRules(h.Contract), &j.groups[i]) != nil {
+			return true
+		}
+	}
+	return false
+}

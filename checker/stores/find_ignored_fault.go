@@ -1,0 +1,90 @@
+package stores
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/effectonce/effectonce/model"
+)
+
+// findIgnoredFault looks for an earlier call that returned no error although the server did not execute its request. It is the
+// cause if the other answers fit together once it may have changed nothing.
+func (j *Judge) findIgnoredFault(rules *model.Rules, found *violation) {
+	at := slices.IndexFunc(j.groups, func(g keyGroup) bool { return g.key == found.key })
+	if found.count != "" || at < 0 {
+		return
+	}
+	g := j.groups[at]
+	g.events = eventsUntil(g.events, found.moment)
+	for i, e := range slices.Backward(g.events) {
+		if e.ID == found.event.ID || j.ignoredFault(e) == "" {
+			continue
+		}
+		tried := g
+		tried.events = slices.Clone(g.events)
+		tried.events[i] = withoutAnswer(e)
+		if j.hasOrder(rules, tried) {
+			found.cause = &j.events[e.ID-1]
+			found.wrong = nil
+			found.ignoredFault = true
+			return
+		}
+	}
+}
+
+// ignoredFault completes "It …" for a call that has succeeded although the server did not execute its request. It is empty for
+// other calls, and for one with an effect, whose text is about the ledger.
+func (j *Judge) ignoredFault(e *model.Event) string {
+	hasSucceeded := e.Known() && e.Answer.Outcome == model.OK
+	isAboutRecord := e.Kind.Keyed() && e.Effect.ID == ""
+	if e.Fault == 0 || !hasSucceeded || !isAboutRecord {
+		return ""
+	}
+	why := whyNotExecuted(&j.sequential.faults[e.Fault-1])
+	switch {
+	case why == "":
+		return ""
+	case e.Kind == model.Complete, e.Kind.Fenced() && e.Kind != model.Extend:
+		return "returned nil although " + why
+	}
+	return "returned no error although " + why
+}
+
+// whyNotExecuted says how a fault has kept a request from the server. It is empty if the server may have executed the request.
+func whyNotExecuted(f *model.Fault) string {
+	request := "its request"
+	if f.Request > 1 {
+		request = "one of its requests"
+	}
+	switch f.Name {
+	case "request-lost", "half-request":
+		return request + " was lost"
+	case "server-error", "conflict":
+		return request + " got an error"
+	case model.ContextCancelled:
+		return "its context had ended"
+	}
+	return ""
+}
+
+// describeIgnoredFault is describe for a call that findIgnoredFault has found.
+func (j *Judge) describeIgnoredFault(found *violation) (sentence, arrow string) {
+	e := found.cause
+	did := j.ignoredFault(e)
+	sentence = fmt.Sprintf("%s %s (#%d, fault %d). The answer to %s shows this.", methodOf(e.Kind), did, e.ID, e.Fault, call(found.event))
+	return sentence, "it " + did
+}
+
+// methodOf names a call as the store's code does.
+func methodOf(kind model.Kind) string {
+	switch {
+	case kind.Claims():
+		return "Begin"
+	case isOneOf(kind, model.CompleteClaim, model.CompleteResult):
+		return "Complete"
+	case kind == model.ApplyOnce:
+		return "ApplyOnce"
+	}
+	return strings.ToUpper(string(kind[:1])) + string(kind[1:])
+}

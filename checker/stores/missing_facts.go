@@ -1,0 +1,81 @@
+package stores
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/effectonce/effectonce/checker/internal/wording"
+	"github.com/effectonce/effectonce/checker/report"
+	"github.com/effectonce/effectonce/model"
+)
+
+// MissingFacts names the fields of the contract that the answers about the reason's message need. It is empty unless the
+// whole history passes with the facts that it lacks. A correct store that differs from the strictest contract fails until
+// its author sets them. [ContractHint] names the facts about time.
+func (j *Judge) MissingFacts(h *model.History, r *report.Reason) string {
+	if r.WrongOperation == 0 {
+		return ""
+	}
+	missing := j.factsToPass(h)
+	var hints []string
+	for i, f := range missing {
+		if !f.ofTime && j.violates(withFacts(h, slices.Delete(slices.Clone(missing), i, i+1)), r) {
+			hints = append(hints, f.hint)
+		}
+	}
+	return strings.Join(hints, " ")
+}
+
+// factsToPass returns the fewest facts with which a history passes, or nil if there are none. Every hint that names a fact
+// comes from here. A fact can also forbid answers, so each set is judged by itself.
+func (j *Judge) factsToPass(h *model.History) []possibleFact {
+	return j.fewestToPass(h, likelyFacts(h))
+}
+
+func (j *Judge) fewestToPass(h *model.History, likely []possibleFact) []possibleFact {
+	sets := [][]possibleFact{nil}
+	for _, f := range likely {
+		for _, set := range sets {
+			sets = append(sets, append(slices.Clip(set), f))
+		}
+	}
+	slices.SortStableFunc(sets, func(a, b []possibleFact) int { return len(a) - len(b) })
+	budget := newTimeBudget(j.Timeout) // for all sets together
+	for _, set := range sets {
+		j.budget = budget
+		if j.passes(withFacts(h, set)) {
+			return set
+		}
+		budget = j.budget
+	}
+	return nil
+}
+
+func withFacts(h *model.History, facts []possibleFact) *model.History {
+	with := *h
+	for _, f := range facts {
+		f.set(&with)
+	}
+	return &with
+}
+
+// passes is [Judge.Judge] without the search for a reason.
+func (j *Judge) passes(h *model.History) bool {
+	rules, events := model.NewRules(h.Contract), h.Events()
+	j.sequential.faults = h.Faults
+	j.group(events)
+	found, limit := j.explain(rules, &Judgement{})
+	return found == nil && limit == "" && reasonBesideAnswers(h, rules, events) == nil
+}
+
+// violates reports whether the answers about the message of a reason are wrong.
+func (j *Judge) violates(h *model.History, r *report.Reason) bool {
+	j.budget = newTimeBudget(j.Timeout)
+	if j.passes(h) {
+		return false
+	}
+	// A wrong count of a Prune belongs to no message, so it counts for each.
+	return !slices.ContainsFunc(j.groups, func(g keyGroup) bool { return g.violated }) || slices.ContainsFunc(j.groups, func(g keyGroup) bool {
+		return g.violated && wording.Escaped(g.key.Consumer) == r.Consumer && wording.Escaped(g.key.ID) == r.MessageID
+	})
+}
