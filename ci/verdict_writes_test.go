@@ -20,7 +20,7 @@ func TestExecutorsWriteNoVerdict(t *testing.T) {
 			case file.name == delivery+"playscenes/verdict.go":
 				allowed++
 			default:
-				t.Errorf("%s writes a %s; log a fact, and give it a row in checker/excuses.go", file.name, field)
+				t.Errorf("%s writes a %s; log a fact, and give it a row in checker/internal/deliveries/excuses.go", file.name, field)
 			}
 		}
 	}
