@@ -13,7 +13,7 @@ const (
 	InTime Result = iota
 	// CodeWaits says that each try stood still at the same step, as a Begin that blocks does. No machine would change that.
 	CodeWaits
-	// CodeIsSlow says that a try was late although the machine had a processor for it.
+	// CodeIsSlow says that several tries were late although the machine had a processor for them.
 	CodeIsSlow
 	// BusyMachine says that an idle machine might play the plan in time.
 	BusyMachine
@@ -25,18 +25,24 @@ type lateTry struct {
 }
 
 func causeOf(tries []lateTry) Result {
-	switch {
-	case standsAtOneStep(tries):
+	if standsAtSameSteps(tries) {
 		return CodeWaits
-	case slices.ContainsFunc(tries, func(t lateTry) bool { return t.hadProcessor }):
+	}
+	withProcessor := 0
+	for _, t := range tries {
+		if t.hadProcessor {
+			withProcessor++
+		}
+	}
+	if withProcessor > len(tries)/3 { // a changing load can hide from a few looks
 		return CodeIsSlow
 	}
 	return BusyMachine
 }
 
-// standsAtOneStep compares the fastest time of each step. Load delays all steps, or other ones in each try. A wait of the code is
+// standsAtSameSteps compares the fastest time of each step. Load delays all steps, or other ones in each try. A wait of the code is
 // always at the same step, is far longer than a usual step, and takes much of the run.
-func standsAtOneStep(tries []lateTry) bool {
+func standsAtSameSteps(tries []lateTry) bool {
 	fastest := slices.Clone(tries[0].steps)
 	fastestRun := sum(fastest)
 	for _, t := range tries[1:] {
@@ -51,8 +57,8 @@ func standsAtOneStep(tries []lateTry) bool {
 	}
 	slices.Sort(fastest)
 	usual := fastest[(len(fastest)-1)/2]
-	longest := fastest[len(fastest)-1]
-	return longest > 8*usual && longest > fastestRun/4
+	waits := slices.DeleteFunc(fastest, func(step time.Duration) bool { return step <= 4*usual })
+	return sum(waits) > fastestRun/3
 }
 
 func sum(times []time.Duration) (total time.Duration) {

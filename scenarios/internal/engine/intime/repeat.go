@@ -61,7 +61,8 @@ func (r *Repeater) Repeat(ctx context.Context, play func() (Try, error)) (Result
 }
 
 func (r *Repeater) triesFor(cause Result) int {
-	if r.isKnown[cause].Load() {
+	waitMayHelp := cause == BusyMachine && !r.waitedInVain.Load()
+	if r.isKnown[cause].Load() && !waitMayHelp {
 		return leastTries
 	}
 	return mostTries

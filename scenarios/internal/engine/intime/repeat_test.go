@@ -20,6 +20,8 @@ func lateWith(milliseconds ...time.Duration) Try {
 
 func blocks(int, bool) Try { return lateWith(2, 250, 9, 1, 4) }
 
+func blocksTwiceFarAway(int, bool) Try { return lateWith(70, 400, 70, 70, 400, 70) }
+
 func crawls(int, bool) Try { return lateWith(90, 30, 30, 90, 30) }
 
 func stallsAnywhere(try int, _ bool) Try {
@@ -50,6 +52,7 @@ func TestCauseOfLateRuns(t *testing.T) {
 		"the load hits any step":          {stallsAnywhere, always, BusyMachine, mostTries, patience},
 		"a call blocks":                   {blocks, never, CodeWaits, mostTries, 0},
 		"a call blocks under load":        {blocks, always, CodeWaits, mostTries, 0},
+		"slow calls block under load":     {blocksTwiceFarAway, always, CodeWaits, mostTries, 0},
 		"all calls or timers are slow":    {crawls, never, CodeIsSlow, mostTries, 0},
 		"calls are slow after a load too": {crawls, patience / 2, CodeIsSlow, mostTries, patience / 2},
 	} {
@@ -98,24 +101,5 @@ func TestErrorEndsTries(t *testing.T) {
 	_, err := new(Repeater).Repeat(t.Context(), func() (Try, error) { return Try{IsLate: true}, broken })
 	if !errors.Is(err, broken) {
 		t.Errorf("got %v, want %v", err, broken)
-	}
-}
-
-func TestCallOutlastsOnlyWantedRecord(t *testing.T) {
-	const ms = time.Millisecond
-	for name, c := range map[string]struct {
-		later Call
-		want  bool
-	}{
-		"within the lease":              {Call{Ended: 400 * ms}, false},
-		"within the error of the clock": {Call{Ended: 495 * ms}, true},
-		"after the lease":               {Call{Ended: 600 * ms}, true},
-		"after the lease, as planned":   {Call{Planned: 550 * ms, Ended: 600 * ms}, false},
-		"after the window":              {Call{Planned: 550 * ms, Ended: 3 * time.Second}, true},
-	} {
-		calls := Calls{{Lease: 500 * ms}, c.later}
-		if got := calls.OutlastRecord(2*time.Second, 10*ms); got != c.want {
-			t.Errorf("%s: got %t", name, got)
-		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"time"
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
@@ -64,27 +63,6 @@ func (g *Campaign) passedLate(played *diagnose.Played) bool {
 	return needsOrder && g.outlastedRecord(played.Result)
 }
 
-// hadRivals reports whether a call met the open call or claim of another worker. Only then can a right store have to wait.
-func hadRivals(h *model.History) bool {
-	holders := map[model.Key]int{}
-	for i := range h.Operations {
-		o := &h.Operations[i]
-		if i > 0 && h.Operations[i-1].Return > o.Call {
-			return true
-		}
-		if holder, isHeld := holders[o.Key]; isHeld && holder != o.Handle {
-			return true
-		}
-		switch {
-		case o.Granted():
-			holders[o.Key] = o.Handle
-		case o.Kind == model.Release, o.Kind == model.Complete, o.Kind == model.CompleteClaim, o.Kind == model.CompleteResult:
-			delete(holders, o.Key)
-		}
-	}
-	return false
-}
-
 // outlastedRecord reports whether a lease or a window can have ended before the plan wanted it. A plan with a fault does not
 // count, because a fault may take any time.
 func (g *Campaign) outlastedRecord(r *run.Result) bool {
@@ -93,10 +71,10 @@ func (g *Campaign) outlastedRecord(r *run.Result) bool {
 	if !p.RealTime || hasFault {
 		return false
 	}
-	return timedCalls(r, p.FixedLease).OutlastRecord(p.Contract.Window, p.Contract.ClockError)
+	return g.timedCalls(r).OutlastRecord(p.Contract.Window, p.Contract.ClockError)
 }
 
-func timedCalls(r *run.Result, fixedLease time.Duration) (calls intime.Calls) {
+func (g *Campaign) timedCalls(r *run.Result) (calls intime.Calls) {
 	operations := r.History.Operations
 	for i, at := range r.Steps {
 		if at < 0 {
@@ -104,7 +82,12 @@ func timedCalls(r *run.Result, fixedLease time.Duration) (calls intime.Calls) {
 		}
 		o := &operations[i]
 		start := calledAt(&operations[0])
-		call := intime.Call{Began: calledAt(o).Sub(start), Ended: returnedAt(o).Sub(start), Lease: cmp.Or(fixedLease, o.Lease)}
+		call := intime.Call{Began: calledAt(o).Sub(start), Ended: returnedAt(o).Sub(start), Key: o.Key, Worker: o.Worker}
+		call.Overlaps = i > 0 && operations[i-1].Return > o.Call
+		if mayGetLease(o) {
+			call.Lease = cmp.Or(g.Planner.Profile.FixedLease, o.Lease)
+		}
+		call.EndsClaim = endsClaim(o) && !r.Taken[at].Stepwise
 		if r.Taken[at].Stepwise {
 			call.Ended = call.Began // it may span a planned wait, and the next call shows if it was slow
 		}
@@ -116,4 +99,15 @@ func timedCalls(r *run.Result, fixedLease time.Duration) (calls intime.Calls) {
 		calls = append(calls, call)
 	}
 	return calls
+}
+
+func endsClaim(o *model.Operation) bool {
+	return slices.Contains([]model.Kind{model.Complete, model.CompleteClaim, model.CompleteResult, model.Release}, o.Kind)
+}
+
+func mayGetLease(o *model.Operation) bool {
+	if o.Kind.Claims() {
+		return o.Granted()
+	}
+	return !endsClaim(o)
 }

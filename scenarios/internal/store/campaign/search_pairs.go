@@ -157,6 +157,7 @@ func (s *pairSearch) playSchedule(ctx context.Context, schedule *search.Schedule
 	}
 	if !schedule.PlayAgain() { // the search needs a run in time to branch from
 		s.total.addGaps(slowSchedules)
+		return nil
 	}
 	if !schedule.IsRepeated() || s.repeater.IsIdle() {
 		return nil

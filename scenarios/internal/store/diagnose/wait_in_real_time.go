@@ -47,7 +47,10 @@ func waits(p *plan.Plan) (sum time.Duration) {
 // failsInTime is [Shrinker.Fails] for a plan that has lost a wait. In real time, slow calls could stand in for that wait.
 func (r *Shrinker) failsInTime(ctx context.Context, p *plan.Plan) (f *Failure) {
 	result, _ := r.repeater.Repeat(ctx, func() (intime.Try, error) {
-		f = r.Fails(ctx, p)
+		f = nil
+		if time.Now().Before(r.Until) {
+			f = r.Fails(ctx, p)
+		}
 		if f == nil || r.ShortWhile == 0 {
 			return intime.Try{}, nil
 		}

@@ -67,7 +67,12 @@ func (x *Execution) takeAll(ctx context.Context, leader Leader) (err error) {
 		})
 	}
 	if err == nil {
+		began := time.Now()
+		hasOpenCalls := len(x.gated.open) > 0
 		err = x.finishBefore(ctx, nil)
+		if hasOpenCalls {
+			x.stepTimes = append(x.stepTimes, time.Since(began))
+		}
 	}
 	if err != nil && !errors.Is(err, ErrGivenUp) {
 		x.abandonGated()
