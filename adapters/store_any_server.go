@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/effectonce/effectonce/adapters/internal/storefuncs"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -46,16 +47,16 @@ func OnServer(s AnyServer, open func(addr string) Store) Harness {
 		Harness: Harness{Upstream: s.Addr, Drop: messages.Drop},
 		server:  StoreServer{Shared: func(string) bool { return true }, Gaps: []string{"the kit has left its keys on the server"}},
 	}
-	b.open = func(env Env) (*functions, error) {
+	b.open = func(env Env) (*storefuncs.Functions, error) {
 		f, err := functionsOf(func() Store { return open(env.Addr) })
 		if err != nil {
 			return nil, err
 		}
-		f.isOnAnyServer = true
-		if f.prune != nil && !s.IsOwn {
-			f.prune = nil
-			f.forever = f.ttl == 0
-			f.skipsPrune = true
+		f.IsOnAnyServer = true
+		if f.Prune != nil && !s.IsOwn {
+			f.Prune = nil
+			f.Forever = f.TTL == 0
+			f.SkipsPrune = true
 		}
 		if s.Age != nil {
 			messages.Get(env.Namespace).watch(f)
@@ -70,15 +71,13 @@ func OnServer(s AnyServer, open func(addr string) Store) Harness {
 	return b.harness()
 }
 
-const skippedPrune = "Prune, because it would remove the records of others, too; AnyServer.IsOwn allows it"
-
 // askedMessages are those of one namespace that may have a record.
 type askedMessages struct{ keys sync.Map }
 
-func (m *askedMessages) watch(f *functions) {
-	begin := f.begin
-	f.begin = func(ctx context.Context, c Call) (any, bool, error) {
-		m.keys.Store(model.Key{Consumer: c.consumer, ID: c.id}, true)
+func (m *askedMessages) watch(f *storefuncs.Functions) {
+	begin := f.Begin
+	f.Begin = func(ctx context.Context, c storefuncs.Call) (any, bool, error) {
+		m.keys.Store(model.Key{Consumer: c.Consumer, ID: c.ID}, true)
 		return begin(ctx, c)
 	}
 }
@@ -89,7 +88,8 @@ func (m *askedMessages) age(ctx context.Context, s AnyServer, by time.Duration) 
 	}
 	for found := range m.keys.Range {
 		key := found.(model.Key)
-		if err := s.Age(ctx, Call{consumer: key.Consumer, id: key.ID, now: time.Now()}, by); err != nil {
+		c := storefuncs.Call{Consumer: key.Consumer, ID: key.ID, Now: time.Now()}
+		if err := s.Age(ctx, Call{c}, by); err != nil {
 			return fmt.Errorf("AnyServer.Age: %w", err)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/effectonce/effectonce/adapters/internal/storefuncs"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -47,7 +48,7 @@ import (
 // must fail, because its caller would go on working. The count of a Prune must be true, because a cleaner that works in batches
 // stops by it. So must a reported attempt, token or end of a lease, because callers give up, fence and wait by them.
 type Store interface {
-	functions() (*functions, error)
+	functions() (*storefuncs.Functions, error)
 }
 
 // ByClaim is a store whose Begin returns a claim of type C, such as a token, a row or a status. The kit hands that claim to the
@@ -134,6 +135,27 @@ type Inbox struct {
 	// Once records the message, and calls [Call.ApplyTx] in the same transaction. In memory it calls [Call.Apply]. For a duplicate
 	// it returns false, or ErrDone.
 	Once    func(ctx context.Context, c Call) (applied bool, err error)
+	ErrDone error
+
+	Prune   func(ctx context.Context, before time.Time) (int, error)
+	TTL     time.Duration
+	Forever bool
+	Cap     int
+
+	Close    func()
+	Contract model.Contract
+	_        struct{}
+}
+
+// Marker is a store whose single call checks and marks a message, as SET NX does. The work follows the mark, so a crash loses the
+// message: the test has to accept the risk CrashBlocksMessage. The other fields are those of [ByClaim].
+//
+// Set Mark, and one of Prune, TTL and Forever.
+type Marker struct {
+	// Mark returns true to the first caller alone. For a duplicate it returns false, or ErrDone.
+	Mark func(ctx context.Context, c Call) (isNew bool, err error)
+	// Release removes the mark after the work has failed.
+	Release func(ctx context.Context, c Call) error
 	ErrDone error
 
 	Prune   func(ctx context.Context, before time.Time) (int, error)

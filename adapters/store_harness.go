@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"runtime/debug"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/effectonce/effectonce/adapters/internal/storefuncs"
+	"github.com/effectonce/effectonce/adapters/internal/storehandle"
+	"github.com/effectonce/effectonce/adapters/internal/storeprobe"
 	"github.com/effectonce/effectonce/adapters/namespaces"
 	"github.com/effectonce/effectonce/model"
 )
@@ -80,7 +82,7 @@ func (d Database[DB]) Store(open func(DB) Store) Harness {
 		statement: d.EffectStatement,
 		rows:      d.Effects,
 		server:    server,
-		open: func(env Env) (*functions, error) {
+		open: func(env Env) (*storefuncs.Functions, error) {
 			db, err := d.open(env)
 			if err != nil {
 				return nil, err
@@ -105,7 +107,7 @@ func InMemory(open func() Store) Harness {
 
 // inMemory has one store for each namespace. Without clocks, the stores live in real time.
 func inMemory(open func() Store, clocks *Spaces[FakeClock]) Harness {
-	b := &harnessBuilder{open: func(Env) (*functions, error) { return functionsOf(open) }}
+	b := &harnessBuilder{open: func(Env) (*storefuncs.Functions, error) { return functionsOf(open) }}
 	if clocks != nil {
 		b.FakeClock = clocks.Get
 		b.Drop = clocks.Drop
@@ -116,11 +118,11 @@ func inMemory(open func() Store, clocks *Spaces[FakeClock]) Harness {
 
 // shareStores gives all workers of a namespace one store, which ends with that namespace.
 func (b *harnessBuilder) shareStores() {
-	type openOnce = func() (*functions, error)
+	type openOnce = func() (*storefuncs.Functions, error)
 	var stores sync.Map // of openOnce, by namespace
 	open := b.open
-	b.open = func(env Env) (*functions, error) {
-		openOnClock := func() (f *functions, err error) {
+	b.open = func(env Env) (*storefuncs.Functions, error) {
+		openOnClock := func() (f *storefuncs.Functions, err error) {
 			onClock(context.Background(), b.clockOf(env.Namespace), func(context.Context) { f, err = open(env) })
 			return f, err
 		}
@@ -128,13 +130,13 @@ func (b *harnessBuilder) shareStores() {
 		return once.(openOnce)()
 	}
 	closeStore := func(ctx context.Context, namespace string) error {
-		var f *functions
+		var f *storefuncs.Functions
 		if once, opened := stores.LoadAndDelete(namespace); opened {
 			f, _ = once.(openOnce)() // Open has returned the error
 		}
 		clock := b.clockOf(namespace)
 		if f != nil {
-			onClock(ctx, clock, func(context.Context) { f.closeStore() })
+			onClock(ctx, clock, func(context.Context) { f.CloseStore() })
 		}
 		if clock != nil {
 			clock.Stop(f)
@@ -150,7 +152,7 @@ func unusable(err error) Harness {
 }
 
 // functionsOf opens a store. It turns a panic into an error, because scenarios.Must reports errors by panicking.
-func functionsOf(open func() Store) (_ *functions, err error) {
+func functionsOf(open func() Store) (_ *storefuncs.Functions, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("the function that opens the store panicked: %v", p)
@@ -162,7 +164,7 @@ func functionsOf(open func() Store) (_ *functions, err error) {
 	}
 	f, err := s.functions()
 	if err != nil {
-		f.closeStore()
+		f.CloseStore()
 		return nil, err
 	}
 	return f, nil
@@ -171,7 +173,7 @@ func functionsOf(open func() Store) (_ *functions, err error) {
 // harnessBuilder completes a harness for the functions of a store. Its fields come from [Database] and [StoreServer].
 type harnessBuilder struct {
 	Harness
-	open      func(Env) (*functions, error)
+	open      func(Env) (*storefuncs.Functions, error)
 	statement func(namespace, messageID, effectID string) string
 	rows      func(ctx context.Context, namespace string) ([]model.Applied, error)
 	server    StoreServer
@@ -182,55 +184,46 @@ func (b *harnessBuilder) harness() Harness {
 	if err != nil {
 		return unusable(err)
 	}
-	states := PerNamespace(func() *namespaceState { return new(namespaceState) })
+	states := PerNamespace(func() *storehandle.NamespaceState { return new(storehandle.NamespaceState) })
 	h := b.Harness
-	h.Contract = o.facts
-	if o.movesText != nil {
+	h.Contract = o.Facts
+	if o.MovesText != nil {
 		h.Data = slices.Clone(h.Data)
 		h.Data[0].Age = func(ctx context.Context, namespace string, by time.Duration) error {
-			return b.server.AgeTexts(ctx, namespace, by, o.movesText)
+			return b.server.AgeTexts(ctx, namespace, by, o.MovesText)
 		}
 	}
 	h.Drop = each(b.Drop, states.Drop)
 	h.Prepare = each(b.Prepare, func(_ context.Context, namespace string) error {
-		states.Get(namespace).ledger.statement = b.statementIn(namespace)
+		states.Get(namespace).Ledger.Statement = b.statementIn(namespace)
 		return nil
 	})
-	open := func(env Env) (storeOrInbox, error) {
+	open := func(env Env) (storehandle.StoreOrInbox, error) {
 		f, err := b.open(env)
-		opened := &handle{
-			functions: f,
-			observed:  &o.observed,
-			state:     states.Get(env.Namespace),
-			prefix:    b.prefixIn(env.Namespace),
-			shared:    b.isInMemory(),
+		w := storehandle.Worker{
+			State:  states.Get(env.Namespace),
+			Prefix: b.prefixIn(env.Namespace),
+			Shared: b.isInMemory(),
+			Clock:  b.clockOf(env.Namespace),
 		}
-		if clock := b.clockOf(env.Namespace); clock != nil {
-			return clockedHandle{opened, clock}, err
-		}
-		return opened, err
+		return storehandle.New(f, o, w), err
 	}
-	if o.kind == kindInbox {
+	if o.IsInbox {
 		h.OpenInbox = func(_ context.Context, env Env) (model.Inbox, error) { return nilOnError[model.Inbox](open(env)) }
 	} else {
 		h.Open = func(_ context.Context, env Env) (model.Store, error) { return nilOnError[model.Store](open(env)) }
 	}
-	if o.kind == kindInbox || o.commits || o.byKeyEffect == effectInTransaction {
+	if o.IsInbox || o.Commits || o.ByKeyEffect == storeprobe.EffectInTransaction {
 		h.Effects = func(ctx context.Context, namespace string) (rows []model.Applied, err error) {
 			if b.rows != nil {
 				if rows, err = b.rows(ctx, namespace); err != nil {
 					return nil, err
 				}
 			}
-			return states.Get(namespace).ledger.effects(rows)
+			return states.Get(namespace).Ledger.Effects(rows)
 		}
 	}
 	return h
-}
-
-type storeOrInbox interface {
-	model.Store
-	model.Inbox
 }
 
 func (b *harnessBuilder) isInMemory() bool { return b.Upstream == "" }
@@ -264,12 +257,9 @@ func (b *harnessBuilder) prefixIn(namespace string) string {
 	return ""
 }
 
-// observeTimeout allows for a migration on a busy machine.
-const observeTimeout = 2 * time.Minute
-
 // observe opens the store in a namespace of its own, without a proxy.
-func (b *harnessBuilder) observe() (_ *observer, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), observeTimeout)
+func (b *harnessBuilder) observe() (_ *storeprobe.Observed, err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), storeprobe.ObserveTimeout)
 	namespace := namespaces.New(uint64(rand.Uint32()), 0)
 	defer func() {
 		cancel()
@@ -277,7 +267,7 @@ func (b *harnessBuilder) observe() (_ *observer, err error) {
 		if err != nil && clock != nil && clock.IsStuck() {
 			return // Drop would have to close the store on that clock
 		}
-		dropCtx, cancelDrop := context.WithTimeout(context.Background(), observeTimeout)
+		dropCtx, cancelDrop := context.WithTimeout(context.Background(), storeprobe.ObserveTimeout)
 		defer cancelDrop()
 		dropErr := each(b.Drop)(dropCtx, namespace)
 		if err == nil {
@@ -287,72 +277,62 @@ func (b *harnessBuilder) observe() (_ *observer, err error) {
 	if err := each(b.Prepare)(ctx, namespace); err != nil {
 		return nil, err
 	}
-	open := func() (*functions, error) { return b.open(Env{Alive: ctx, Namespace: namespace, Addr: b.Upstream}) }
+	open := func() (*storefuncs.Functions, error) {
+		return b.open(Env{Alive: ctx, Namespace: namespace, Addr: b.Upstream})
+	}
 	f, err := open()
 	if err != nil {
 		return nil, err
 	}
-	o := b.newObserver(ctx, namespace, f, open)
 	if !b.isInMemory() { // Drop closes a store in memory
-		defer f.closeStore()
+		defer f.CloseStore()
 	}
-	if clock := b.clockOf(namespace); clock != nil {
-		return o, o.observeOn(ctx, clock)
-	}
-	return o, guarded(ctx, o.observe)
+	return storeprobe.Observe(ctx, b.subject(ctx, namespace, f, open))
 }
 
-func (b *harnessBuilder) newObserver(ctx context.Context, namespace string, f *functions, reopen func() (*functions, error)) *observer {
-	o := &observer{
-		functions:  f,
-		ledger:     &ledger{statement: b.statementIn(namespace)},
-		prefix:     b.prefixIn(namespace),
-		reopen:     reopen,
-		isInMemory: b.isInMemory(),
+func (b *harnessBuilder) subject(ctx context.Context, namespace string, f *storefuncs.Functions, reopen func() (*storefuncs.Functions, error)) storeprobe.Subject {
+	s := storeprobe.Subject{
+		Functions:  f,
+		Reopen:     reopen,
+		Prefix:     b.prefixIn(namespace),
+		IsInMemory: b.isInMemory(),
+		Clock:      b.clockOf(namespace),
+		Statement:  b.statementIn(namespace),
+		Precision:  b.server.Precision,
+		Gaps:       b.server.Gaps,
 	}
 	if b.server.Size != nil {
-		o.size = func() (map[string]int, error) { return b.server.Size(ctx, namespace) }
+		s.Size = func() (map[string]int, error) { return b.server.Size(ctx, namespace) }
 	}
 	if len(b.Data) == 1 && b.Data[0].Checksums != nil && b.Data[0].Table != nil {
-		o.values = func() (map[string]int, error) { return countValues(ctx, b.Data[0], namespace) }
+		s.Values = func() (map[string]int, error) { return countValues(ctx, b.Data[0], namespace) }
 	}
 	if len(b.Data) == 1 && b.Data[0].Age != nil {
-		o.canAgeTexts = b.server.AgeTexts != nil
-		o.age = func(by time.Duration) error {
-			if o.movesText != nil {
-				return b.server.AgeTexts(ctx, namespace, by, o.movesText)
-			}
-			return b.Data[0].Age(ctx, namespace, by)
+		s.Age = func(by time.Duration) error { return b.Data[0].Age(ctx, namespace, by) }
+	}
+	if b.server.AgeTexts != nil {
+		s.AgeTexts = func(by time.Duration, moves func(place string) bool) error {
+			return b.server.AgeTexts(ctx, namespace, by, moves)
 		}
 	}
-	o.gaps = slices.Clip(b.server.Gaps)
-	o.facts = f.statedContract(b.server.Precision)
-	if o.prefix != "" && f.prune != nil { // Prune also sees the keys of other namespaces
-		o.facts.SharedNamespace = true
-	}
-	return o
+	return s
 }
 
-// guarded runs calls of the store. It returns an error if they panic, hang, or end their goroutine.
-func guarded(ctx context.Context, calls func(context.Context) error) error {
-	done := make(chan error, 1)
-	go func() {
-		err := errors.New("a function of the store ended its goroutine, as t.Fatal does; return an error instead")
-		defer func() {
-			if p := recover(); p != nil {
-				err = fmt.Errorf("the store panicked in its first calls: %v\n%s", p, debug.Stack())
-			}
-			done <- err
-		}()
-		err = calls(ctx)
-	}()
-	select {
-	case err := <-done:
-		if err != nil {
-			return err
-		}
-		return ctx.Err()
-	case <-ctx.Done():
-		return fmt.Errorf("one of the store's first calls has not returned after %v", observeTimeout)
+// countValues says how often each value occurs in the tables of a namespace.
+func countValues(ctx context.Context, data Data, namespace string) (map[string]int, error) {
+	tables, err := data.Checksums(ctx, namespace)
+	if err != nil {
+		return nil, err
 	}
+	counts := map[string]int{}
+	for name := range tables {
+		rows, err := data.Table(ctx, namespace, name)
+		if err != nil {
+			return nil, err
+		}
+		for _, value := range slices.Concat(rows.Values...) {
+			counts[value]++
+		}
+	}
+	return counts, nil
 }

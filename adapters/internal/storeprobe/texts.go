@@ -1,4 +1,4 @@
-package adapters
+package storeprobe
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/effectonce/effectonce/adapters/internal/storefuncs"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -15,7 +16,7 @@ import (
 
 // timesInTexts is what a few messages show about the texts of a store.
 type timesInTexts struct {
-	places    []string // see [StoreServer.AgeTexts]
+	places    []string // see StoreServer.AgeTexts
 	moves     func(place string) bool
 	areMissed bool // the usual ageing may leave some of them as they are
 }
@@ -89,22 +90,22 @@ func (o *observer) writeEachState(ctx context.Context) {
 	done := o.newCall()
 	o.claimAndComplete(ctx, done)
 	o.isGranted(ctx, done, time.Now()) // a duplicate may leave its time
-	if !o.isOneCall() {
+	if !o.IsOneCall() {
 		held := o.newCall()
-		claim, granted, _, _ := o.callBegin(ctx, held)
-		if granted && o.extend != nil {
-			_ = o.extend(ctx, held, claim)
+		claim, granted, _, _ := o.CallBegin(ctx, held)
+		if granted && o.Extend != nil {
+			_ = o.Extend(ctx, held, claim)
 		}
 	}
-	if o.release != nil {
+	if o.Release != nil {
 		released := o.newCall()
-		if claim, granted, _, _ := o.callBegin(ctx, released); granted {
-			_ = o.release(ctx, released, claim, time.Minute)
+		if claim, granted, _, _ := o.CallBegin(ctx, released); granted {
+			_ = o.Release(ctx, released, claim, time.Minute)
 		}
 	}
 }
 
-// binaryValue is a place of [StoreServer.AgeTexts].
+// binaryValue is a place of StoreServer.AgeTexts.
 const binaryValue = ""
 
 // countTimes moves all times, and returns the number of different values in each place.
@@ -139,7 +140,7 @@ func (o *observer) textsChangeAnswers(ctx context.Context) bool {
 		defer func() { o.movesText = chosen }()
 		return works(ctx)
 	}
-	mayEndInSecond := 0 < o.ttl && o.ttl <= longestRealTTL
+	mayEndInSecond := 0 < o.TTL && o.TTL <= longestRealTTL
 	if !mayEndInSecond && needsTexts(o.keepsAnswer) {
 		return true
 	}
@@ -156,10 +157,10 @@ func (o *observer) keepsAnswer(ctx context.Context) bool {
 	c := o.newCall()
 	o.claimAndComplete(ctx, c)
 	ask := func() answer {
-		c.now = time.Now()
-		c.replayed = new(replayed)
-		_, granted, state, err := o.callBegin(ctx, c)
-		return answer{granted, err != nil, state, string(c.replayed.result)}
+		c.Now = time.Now()
+		c.Replayed = new(storefuncs.Replayed)
+		_, granted, state, err := o.CallBegin(ctx, c)
+		return answer{granted, err != nil, state, string(c.Replayed.Result)}
 	}
 	before := ask()
 	return o.age(time.Second) == nil && ask() == before
@@ -167,7 +168,7 @@ func (o *observer) keepsAnswer(ctx context.Context) bool {
 
 // hasShortToken reports whether a claim ends too soon for [observer.checkAgedOwner].
 func (o *observer) hasShortToken() bool {
-	return !o.isOneCall() && o.leaseNear(time.Minute) <= time.Second+o.facts.Precision
+	return !o.IsOneCall() && o.leaseNear(time.Minute) <= time.Second+o.Facts.Precision
 }
 
 func (o *observer) keepsOwner(ctx context.Context) bool {
@@ -178,8 +179,8 @@ func (o *observer) keepsOwner(ctx context.Context) bool {
 // completesAfterRealSecond tells a token that has changed from a lease that has ended.
 func (o *observer) completesAfterRealSecond(ctx context.Context) bool {
 	c := o.newCall()
-	claim, granted, _, _ := o.callBegin(ctx, c)
+	claim, granted, _, _ := o.CallBegin(ctx, c)
 	time.Sleep(time.Second)
-	c.now = time.Now()
-	return granted && o.finish(ctx, c, claim) == nil && !o.isGranted(ctx, c, c.now)
+	c.Now = time.Now()
+	return granted && o.Finish(ctx, c, claim) == nil && !o.isGranted(ctx, c, c.Now)
 }

@@ -1,4 +1,4 @@
-package adapters
+package storehandle
 
 import (
 	"bytes"
@@ -10,12 +10,14 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/effectonce/effectonce/adapters/internal/storefuncs"
+	"github.com/effectonce/effectonce/adapters/internal/storeprobe"
 	"github.com/effectonce/effectonce/model"
 )
 
-// namespaceState is what the workers of one namespace share.
-type namespaceState struct {
-	ledger    ledger
+// NamespaceState is what the workers of one namespace share.
+type NamespaceState struct {
+	Ledger    storefuncs.Ledger
 	claims    sync.Map // of heldClaim, by token; a claim has any type, but a model.Record only carries a token
 	lastToken atomic.Int64
 	calls     sync.Map // of *atomic.Int64, by key; counts the calls for distinctTime
@@ -23,13 +25,13 @@ type namespaceState struct {
 
 // distinctTime adds a microsecond for each earlier call on a message. A plan's clock stands still between calls and a real one does
 // not, so a store may use the time as its token. The sum stays well within the precision that is judged.
-func (s *namespaceState) distinctTime(key model.Key, now time.Time) time.Time {
+func (s *NamespaceState) distinctTime(key model.Key, now time.Time) time.Time {
 	calls, known := s.calls.Load(key)
 	if !known {
 		calls, _ = s.calls.LoadOrStore(key, new(atomic.Int64))
 	}
 	earlier := time.Duration(calls.(*atomic.Int64).Add(1) - 1)
-	return now.Add(min(earlier*time.Microsecond, usualPrecision/4))
+	return now.Add(min(earlier*time.Microsecond, storefuncs.UsualPrecision/4))
 }
 
 type heldClaim struct {
@@ -38,144 +40,146 @@ type heldClaim struct {
 }
 
 // keep returns the token under which a claim is found again.
-func (s *namespaceState) keep(c heldClaim) string {
+func (s *NamespaceState) keep(c heldClaim) string {
 	token := "c" + strconv.FormatInt(s.lastToken.Add(1), 10)
 	s.claims.Store(token, c)
 	return token
 }
 
-// handle is one worker's [Store] behind the interfaces of the model. PluggedFunctions tells the kit which of them to call.
+// handle is one worker's store behind the interfaces of the model. PluggedFunctions tells the kit which of them to call.
 type handle struct {
-	*functions
-	*observed
-	state  *namespaceState
-	prefix string // of each consumer
-	shared bool   // with the other workers, so that Close leaves it open
+	functions *storefuncs.Functions
+	observed  *storeprobe.Observed
+	state     *NamespaceState
+	prefix    string // of each consumer
+	shared    bool   // with the other workers, so that Close leaves it open
 }
 
 // PluggedFunctions returns the operations that the store has, its fixed lease, what a pass does not check, and what
 // keeps growing.
 func (h *handle) PluggedFunctions() (has []model.Kind, lease time.Duration, gaps, grows []string) {
 	available := map[model.Kind]bool{
-		model.Complete:      h.completeByKey != nil,
-		model.CompleteClaim: h.complete != nil,
-		model.CommitEffect:  h.commits,
-		model.Release:       h.release != nil,
-		model.Extend:        h.extend != nil,
-		model.Prune:         h.prune != nil,
+		model.Complete:      h.functions.CompleteByKey != nil,
+		model.CompleteClaim: h.functions.Complete != nil,
+		model.CommitEffect:  h.observed.Commits,
+		model.Release:       h.functions.Release != nil,
+		model.Extend:        h.functions.Extend != nil,
+		model.Prune:         h.functions.Prune != nil,
 	}
 	for kind, isAvailable := range available {
 		if isAvailable {
 			has = append(has, kind)
 		}
 	}
-	return has, h.lease, h.gaps, h.grows
+	return has, h.functions.Lease, h.observed.Gaps, h.observed.Grows
 }
 
 // Ages reports whether plans make the data older instead of waiting, and whether that also ends the leases.
-func (h *handle) Ages() (data, leases bool) { return h.ages, h.agesLeases }
+func (h *handle) Ages() (data, leases bool) { return h.observed.Ages, h.observed.AgesLeases }
 
 // WhyNotAged says what the check of ageing has seen, if it has failed.
-func (h *handle) WhyNotAged() string { return h.whyNotAged }
+func (h *handle) WhyNotAged() string { return h.observed.WhyNotAged }
 
 // BindsClaims reports whether only the store that made a claim can use it.
-func (h *handle) BindsClaims() bool { return h.bindsClaims }
+func (h *handle) BindsClaims() bool { return h.observed.BindsClaims }
 
 // JobIsIdle reports whether Prune goes by a clock that the plans cannot move.
-func (h *handle) JobIsIdle() bool { return h.jobIsIdle }
+func (h *handle) JobIsIdle() bool { return h.observed.JobIsIdle }
 
 // JobKeepsRecords reports whether an expired record has outlasted Prune.
-func (h *handle) JobKeepsRecords() bool { return h.jobKeepsRecords }
+func (h *handle) JobKeepsRecords() bool { return h.observed.JobKeepsRecords }
 
 // StoredKeys is [model.Contract.AcceptsKey] for a store that fails open. It is nil if that changes nothing.
 func (h *handle) StoredKeys() (accepts func(consumer, id string) error, gap string) {
-	return h.storesKey, h.unstorableKeys
+	return h.observed.StoresKey, h.observed.UnstorableKeys
 }
 
-// IsOnAnyServer reports whether the store comes from [OnServer].
-func (h *handle) IsOnAnyServer() bool { return h.isOnAnyServer }
+// IsOnAnyServer reports whether the store comes from adapters.OnServer.
+func (h *handle) IsOnAnyServer() bool { return h.functions.IsOnAnyServer }
 
 // SkippedPrune says why the kit does not call the store's Prune. It is empty if it does, or there is none.
 func (h *handle) SkippedPrune() string {
-	if !h.skipsPrune {
+	if !h.functions.SkipsPrune {
 		return ""
 	}
-	return skippedPrune
+	return storefuncs.SkippedPrune
 }
 
 // Infallible says why plans cannot let the effect fail. It is empty if they can.
-func (h *handle) Infallible() string { return h.infallible }
+func (h *handle) Infallible() string { return h.observed.Infallible }
 
 // Designs reports whether the store keeps results, and fingerprints.
-func (h *handle) Designs() (results, fingerprints bool) { return h.keepsResults, h.errMismatch != nil }
+func (h *handle) Designs() (results, fingerprints bool) {
+	return h.observed.KeepsResults, h.functions.ErrMismatch != nil
+}
 
 // EffectByKey reports whether a completion by key commits the effect, or makes it where the kit cannot judge it.
 func (h *handle) EffectByKey() (commits, isIgnored bool) {
-	return h.byKeyEffect == effectInTransaction, h.byKeyEffect == effectOutsideTransaction
+	return h.observed.ByKeyEffect == storeprobe.EffectInTransaction, h.observed.ByKeyEffect == storeprobe.EffectOutsideTransaction
 }
 
 // CommitByKey is Complete with an effect, which cannot fail.
 func (h *handle) CommitByKey(ctx context.Context, consumer, id string, now time.Time, e model.Effect) error {
 	c := h.newCall(ctx, consumer, id, now)
 	applied := model.Applied{Consumer: consumer, MessageID: id, Effect: e}
-	c.effect.effects = &offeredEffect{ledger: &h.state.ledger, effect: applied}
-	return h.completeByKey(ctx, c)
+	c.Effect = &storefuncs.OfferedEffect{Ledger: &h.state.Ledger, Effect: applied}
+	return h.functions.CompleteByKey(ctx, c)
 }
 
 type extraArgumentsKey struct{}
 
 // Carrying returns the context for a call with these arguments.
 func (h *handle) Carrying(ctx context.Context, otherPayload bool, result []byte) context.Context {
-	return context.WithValue(ctx, extraArgumentsKey{}, extraArguments{otherPayload: otherPayload, result: result})
+	return context.WithValue(ctx, extraArgumentsKey{}, storefuncs.ExtraArguments{OtherPayload: otherPayload, Result: result})
 }
 
 // Handle claims a message. Then it completes it with the result, releases it, or leaves it claimed. It returns the answer of the
 // claim. It keeps no claim in the namespace's state, because a flood calls it a million times.
 func (h *handle) Handle(ctx context.Context, key model.Key, now time.Time, lease time.Duration, result []byte, then model.Kind) (model.Record, bool, error) {
-	c := Call{consumer: h.prefix + key.Consumer, id: h.padding + key.ID, now: now, lease: lease, effect: Message{effects: noEffect{}}}
-	c.result = result
+	c := storefuncs.Call{Consumer: h.prefix + key.Consumer, ID: h.observed.Padding + key.ID, Now: now, Lease: lease, Effect: storefuncs.NoEffect{}}
+	c.Result = result
 	claim, r, granted, err := h.claim(ctx, c)
 	switch {
 	case !granted:
 		return r, false, err
 	case then == model.Release:
-		return r, true, h.release(ctx, c, claim, 0)
+		return r, true, h.functions.Release(ctx, c, claim, 0)
 	case then == model.Complete:
-		return r, true, h.finish(ctx, c, claim)
+		return r, true, h.functions.Finish(ctx, c, claim)
 	}
 	return r, true, nil
 }
 
 // timeMayBeToken reports whether the store returns claims, goes by Call.Now, and is judged with enough slack for distinctTime.
 func (h *handle) timeMayBeToken() bool {
-	return h.kind == kindByClaim && h.facts.Clock == model.CallerClock && h.facts.ClockError >= usualPrecision
+	return h.functions.Kind == storefuncs.KindByClaim && h.observed.Facts.Clock == model.CallerClock && h.observed.Facts.ClockError >= storefuncs.UsualPrecision
 }
 
-func (h *handle) newCall(ctx context.Context, consumer, id string, now time.Time) Call {
-	if h.passesRealTime {
+func (h *handle) newCall(ctx context.Context, consumer, id string, now time.Time) storefuncs.Call {
+	if h.observed.PassesRealTime {
 		now = time.Now()
 	} else if h.timeMayBeToken() {
 		now = h.state.distinctTime(model.Key{Consumer: consumer, ID: id}, now)
 	}
-	c := Call{consumer: h.prefix + consumer, id: h.padding + id, now: now, lease: h.lease, effect: Message{effects: noEffect{}}}
-	c.extraArguments, _ = ctx.Value(extraArgumentsKey{}).(extraArguments)
+	c := storefuncs.Call{Consumer: h.prefix + consumer, ID: h.observed.Padding + id, Now: now, Lease: h.functions.Lease, Effect: storefuncs.NoEffect{}}
+	c.ExtraArguments, _ = ctx.Value(extraArgumentsKey{}).(storefuncs.ExtraArguments)
 	return c
 }
 
-func (h *handle) withEffect(ctx context.Context, c Call, consumer string, e model.Effect) Call {
-	applied := model.Applied{Consumer: consumer, MessageID: c.id[len(h.padding):], Effect: e}
-	effect := &offeredEffect{ledger: &h.state.ledger, effect: applied}
-	if h.infallible == "" {
-		effect.failure = func() error { return e.Err(ctx) }
+func (h *handle) withEffect(ctx context.Context, c storefuncs.Call, consumer string, e model.Effect) storefuncs.Call {
+	applied := model.Applied{Consumer: consumer, MessageID: c.ID[len(h.observed.Padding):], Effect: e}
+	effect := &storefuncs.OfferedEffect{Ledger: &h.state.Ledger, Effect: applied}
+	if h.observed.Infallible == "" {
+		effect.Failure = func() error { return e.Err(ctx) }
 	}
-	c.effect.effects = effect
+	c.Effect = effect
 	return c
 }
 
 // withHeldClaim calls do with the claim that the store's Begin returned for this message. If there is none, it returns
 // [model.ErrFenced] and leaves the store alone.
 func (h *handle) withHeldClaim(consumer, id string, r model.Record, do func(claim any) error) error {
-	if h.kind != kindByClaim {
+	if h.functions.Kind != storefuncs.KindByClaim {
 		return do(nil)
 	}
 	found, _ := h.state.claims.Load(r.Token)
@@ -188,41 +192,41 @@ func (h *handle) withHeldClaim(consumer, id string, r model.Record, do func(clai
 
 func (h *handle) Begin(ctx context.Context, consumer, id string, now time.Time, lease time.Duration) (model.Record, bool, error) {
 	c := h.newCall(ctx, consumer, id, now)
-	if c.lease == 0 {
-		c.lease = lease
+	if c.Lease == 0 {
+		c.Lease = lease
 	}
 	claim, r, granted, err := h.claim(ctx, c)
-	if granted && h.kind == kindByClaim {
+	if granted && h.functions.Kind == storefuncs.KindByClaim {
 		key := model.Key{Consumer: consumer, ID: id}
 		r.Token = h.state.keep(heldClaim{key: key, claim: claim})
 	}
 	return r, granted, err
 }
 
-func (h *handle) claim(ctx context.Context, c Call) (any, model.Record, bool, error) {
-	if h.keepsResults {
-		c.replayed = new(replayed)
+func (h *handle) claim(ctx context.Context, c storefuncs.Call) (any, model.Record, bool, error) {
+	if h.observed.KeepsResults {
+		c.Replayed = new(storefuncs.Replayed)
 	}
-	claim, granted, state, err := h.callBegin(ctx, c)
+	claim, granted, state, err := h.functions.CallBegin(ctx, c)
 	r := model.Record{State: state}
-	if h.keepsResults && !granted && err == nil {
-		r = h.refusal(state, c.replayed)
+	if h.observed.KeepsResults && !granted && err == nil {
+		r = h.refusal(state, c.Replayed)
 	}
 	return claim, r, granted, err
 }
 
 // refusal returns the record for a refused Begin of a store that keeps results. If the store does not say why it refused,
 // a call of Call.Replay means DONE. A JSON result is compacted, because its spaces may differ.
-func (h *handle) refusal(state model.State, found *replayed) model.Record {
+func (h *handle) refusal(state model.State, found *storefuncs.Replayed) model.Record {
 	switch {
-	case state == model.Absent && found.isSet:
+	case state == model.Absent && found.IsSet:
 		state = model.Done
 	case state == model.Absent, state == model.Processing:
 		return model.Record{State: model.Processing}
 	}
 	var compact bytes.Buffer
-	if json.Compact(&compact, found.result) != nil {
-		return model.Record{State: state, Result: found.result}
+	if json.Compact(&compact, found.Result) != nil {
+		return model.Record{State: state, Result: found.Result}
 	}
 	return model.Record{State: state, Result: compact.Bytes()}
 }
@@ -230,17 +234,17 @@ func (h *handle) refusal(state model.State, found *replayed) model.Record {
 func (h *handle) ApplyOnce(ctx context.Context, consumer, id string, now time.Time, e model.Effect) (bool, error) {
 	c := h.newCall(ctx, consumer, id, now)
 	c = h.withEffect(ctx, c, consumer, e)
-	_, applied, _, err := h.callBegin(ctx, c)
+	_, applied, _, err := h.functions.CallBegin(ctx, c)
 	return applied, err
 }
 
 func (h *handle) Complete(ctx context.Context, consumer, id string, now time.Time) error {
-	return h.completeByKey(ctx, h.newCall(ctx, consumer, id, now))
+	return h.functions.CompleteByKey(ctx, h.newCall(ctx, consumer, id, now))
 }
 
 func (h *handle) CompleteClaim(ctx context.Context, consumer, id string, r model.Record, now time.Time) error {
 	return h.withHeldClaim(consumer, id, r, func(claim any) error {
-		return h.complete(ctx, h.newCall(ctx, consumer, id, now), claim)
+		return h.functions.Complete(ctx, h.newCall(ctx, consumer, id, now), claim)
 	})
 }
 
@@ -248,31 +252,31 @@ func (h *handle) CommitEffect(ctx context.Context, consumer, id string, r model.
 	return h.withHeldClaim(consumer, id, r, func(claim any) error {
 		c := h.newCall(ctx, consumer, id, now)
 		c = h.withEffect(ctx, c, consumer, e)
-		return h.complete(ctx, c, claim)
+		return h.functions.Complete(ctx, c, claim)
 	})
 }
 
 func (h *handle) Release(ctx context.Context, consumer, id string, r model.Record, now, visibleAt time.Time, _ string) error {
 	return h.withHeldClaim(consumer, id, r, func(claim any) error {
 		delay := max(visibleAt.Sub(now), 0)
-		return h.release(ctx, h.newCall(ctx, consumer, id, now), claim, delay)
+		return h.functions.Release(ctx, h.newCall(ctx, consumer, id, now), claim, delay)
 	})
 }
 
 func (h *handle) Extend(ctx context.Context, consumer, id string, r model.Record, now time.Time, lease time.Duration) (model.Record, error) {
 	c := h.newCall(ctx, consumer, id, now)
-	if c.lease == 0 {
-		c.lease = lease
+	if c.Lease == 0 {
+		c.Lease = lease
 	}
-	return model.Record{}, h.withHeldClaim(consumer, id, r, func(claim any) error { return h.extend(ctx, c, claim) })
+	return model.Record{}, h.withHeldClaim(consumer, id, r, func(claim any) error { return h.functions.Extend(ctx, c, claim) })
 }
 
 func (h *handle) Prune(ctx context.Context, before time.Time) (int, error) {
-	return h.prune(ctx, before)
+	return h.functions.Prune(ctx, before)
 }
 
 func (h *handle) Close() {
 	if !h.shared {
-		h.closeStore()
+		h.functions.CloseStore()
 	}
 }

@@ -1,4 +1,4 @@
-package adapters
+package storeprobe
 
 import (
 	"context"
@@ -9,6 +9,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/effectonce/effectonce/adapters/internal/storefuncs"
 )
 
 // longestKey is longer than every key of a plan, in bytes.
@@ -44,13 +46,13 @@ func oddTexts() []oddText {
 func (o *observer) observeShortestID(ctx context.Context) {
 	for _, length := range []int{0, 8, 16, 32, 64} {
 		c := o.newCall()
-		c.id = strings.Repeat("x", length) + "m1"
-		claim, granted, _, err := o.callBegin(ctx, c)
+		c.ID = strings.Repeat("x", length) + "m1"
+		claim, granted, _, err := o.CallBegin(ctx, c)
 		if err != nil {
 			continue
 		}
-		o.padding = strings.Repeat("x", length)
-		if granted && !o.isOneCall() {
+		o.Padding = strings.Repeat("x", length)
+		if granted && !o.IsOneCall() {
 			o.observeCompletion(ctx, c, claim)
 		}
 		return
@@ -60,13 +62,13 @@ func (o *observer) observeShortestID(ctx context.Context) {
 // observeKeys finds the keys for which the store returns an error, and leaves them out of the plans. Such an error is no
 // violation, because the caller sees it. It would not see that the store takes two keys for one.
 func (o *observer) observeKeys(ctx context.Context) {
-	accepts, refused := o.findKeys(func(c Call) bool {
-		_, _, _, err := o.callBegin(ctx, c)
+	accepts, refused := o.findKeys(func(c storefuncs.Call) bool {
+		_, _, _, err := o.CallBegin(ctx, c)
 		return err != nil
 	})
 	if refused != nil {
-		o.facts.AcceptsKey = accepts
-		o.gaps = append(o.gaps, "keys for which "+o.beginName()+" returns an error: those with "+strings.Join(refused, ", "))
+		o.Facts.AcceptsKey = accepts
+		o.Gaps = append(o.Gaps, "keys for which "+o.BeginName()+" returns an error: those with "+strings.Join(refused, ", "))
 	}
 	o.observeUnstorableKeys(ctx, accepts)
 }
@@ -77,48 +79,48 @@ const longestUsualKey = 190
 // observeUnstorableKeys is for a store that fails open, and so hides the server's error for a key. The kit cannot see that error
 // here, so it considers only keys that a usual column refuses. If any other key gets through twice, the plans report that.
 func (o *observer) observeUnstorableKeys(ctx context.Context, accepts func(consumer, id string) error) {
-	if o.ledger.statement == nil || o.kind == kindInbox || o.getsThroughTwice(ctx, o.newCall()) {
+	if o.ledger.Statement == nil || o.Kind == storefuncs.KindInbox || o.getsThroughTwice(ctx, o.newCall()) {
 		return
 	}
-	stores, names := o.findKeys(func(c Call) bool {
-		key := c.consumer + c.id
+	stores, names := o.findKeys(func(c storefuncs.Call) bool {
+		key := c.Consumer + c.ID
 		mayBeRefused := len(key) > longestUsualKey || strings.Contains(key, "\x00") || !utf8.ValidString(key)
 		return mayBeRefused && o.getsThroughTwice(ctx, c)
 	})
 	if names == nil {
 		return
 	}
-	o.storesKey = func(consumer, id string) error { return errors.Join(accepts(consumer, id), stores(consumer, id)) }
-	o.unstorableKeys = "keys that " + o.beginName() + " grants each time, as if the server refused them: those with " + strings.Join(names, ", ")
+	o.StoresKey = func(consumer, id string) error { return errors.Join(accepts(consumer, id), stores(consumer, id)) }
+	o.UnstorableKeys = "keys that " + o.BeginName() + " grants each time, as if the server refused them: those with " + strings.Join(names, ", ")
 }
 
 // getsThroughTwice tries to complete the message in between, because Begin may wait while it is held.
-func (o *observer) getsThroughTwice(ctx context.Context, c Call) bool {
-	claim, granted, _, _ := o.callBegin(ctx, c)
+func (o *observer) getsThroughTwice(ctx context.Context, c storefuncs.Call) bool {
+	claim, granted, _, _ := o.CallBegin(ctx, c)
 	if !granted {
 		return false
 	}
-	_ = o.finish(ctx, c, claim)
-	if !o.isGranted(ctx, c, c.now) {
+	_ = o.Finish(ctx, c, claim)
+	if !o.isGranted(ctx, c, c.Now) {
 		return false
 	}
-	return o.isGranted(ctx, c, c.now) // a store that has only lost its DONE holds a claim now
+	return o.isGranted(ctx, c, c.Now) // a store that has only lost its DONE holds a claim now
 }
 
 // findKeys tries each kind of odd key. It names the kinds that fail, and returns a function that refuses them.
-func (o *observer) findKeys(fails func(Call) bool) (accepts func(consumer, id string) error, names []string) {
+func (o *observer) findKeys(fails func(storefuncs.Call) bool) (accepts func(consumer, id string) error, names []string) {
 	var refused []oddText
 	for _, odd := range oddTexts() {
 		c := o.newCall()
-		c.consumer += odd.example + "x"
-		c.id += odd.example + "x"
+		c.Consumer += odd.example + "x"
+		c.ID += odd.example + "x"
 		if fails(c) {
 			refused = append(refused, odd)
 			names = append(names, odd.name)
 		}
 	}
-	maxConsumer, keyWithMaxConsumer := o.longestAccepted(fails, func(c *Call) *string { return &c.consumer })
-	maxID, keyWithMaxID := o.longestAccepted(fails, func(c *Call) *string { return &c.id })
+	maxConsumer, keyWithMaxConsumer := o.longestAccepted(fails, func(c *storefuncs.Call) *string { return &c.Consumer })
+	maxID, keyWithMaxID := o.longestAccepted(fails, func(c *storefuncs.Call) *string { return &c.ID })
 	if maxID < longestKey {
 		names = append(names, fmt.Sprintf("an id above %d bytes", maxID))
 	}
@@ -126,10 +128,10 @@ func (o *observer) findKeys(fails func(Call) bool) (accepts func(consumer, id st
 		names = append(names, fmt.Sprintf("a consumer above %d bytes", maxConsumer))
 	}
 	maxKey := max(keyWithMaxConsumer, keyWithMaxID)
-	prefix, padding := o.prefix, o.padding
+	prefix, padding := o.prefix, o.Padding
 	accepts = func(consumerName, messageID string) error {
-		c := Call{consumer: prefix + consumerName, id: padding + messageID}
-		if len(c.consumer) > maxConsumer || len(c.id) > maxID || len(c.Key()) > maxKey {
+		c := storefuncs.Call{Consumer: prefix + consumerName, ID: padding + messageID}
+		if len(c.Consumer) > maxConsumer || len(c.ID) > maxID || len(c.Key()) > maxKey {
 			return errors.New("the key is too long")
 		}
 		for _, odd := range refused {
@@ -143,7 +145,7 @@ func (o *observer) findKeys(fails func(Call) bool) (accepts func(consumer, id st
 }
 
 // longestAccepted returns how long one part of a key may be, and how long the whole key is then.
-func (o *observer) longestAccepted(fails func(Call) bool, part func(*Call) *string) (partLength, keyLength int) {
+func (o *observer) longestAccepted(fails func(storefuncs.Call) bool, part func(*storefuncs.Call) *string) (partLength, keyLength int) {
 	refuses := func(length int) bool {
 		c := o.newCall()
 		text := part(&c)

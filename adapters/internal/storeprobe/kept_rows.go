@@ -1,11 +1,12 @@
-package adapters
+package storeprobe
 
 import (
 	"context"
 	"errors"
 	"regexp"
-	"slices"
 	"time"
+
+	"github.com/effectonce/effectonce/adapters/internal/storefuncs"
 )
 
 // If a DONE row outlasts its ageing, either the store has a bug, or the kit has missed its time. This file tells the two apart.
@@ -14,10 +15,10 @@ import (
 // claims end on time, and each time of the record has moved. No job is missing, because the test has one. A new worker runs that
 // job and asks, because its memory is empty.
 func (o *observer) jobSparesAgedRow(ctx context.Context) bool {
-	if o.values == nil || o.prune == nil {
+	if o.values == nil || o.Prune == nil {
 		return false
 	}
-	if o.ttl > farthestAgeing || o.checkAgedLease(ctx, 0) != nil {
+	if o.TTL > farthestAgeing || o.checkAgedLease(ctx, 0) != nil {
 		return false
 	}
 	c := o.newCall()
@@ -28,14 +29,14 @@ func (o *observer) jobSparesAgedRow(ctx context.Context) bool {
 	if err != nil {
 		return false
 	}
-	defer other.closeStore()
-	_, pruneErr := other.prune(ctx, time.Now().Add(farthestAgeing)) // this cut-off also reaches a time that ageing has missed
-	_, granted, _, beginErr := other.callBegin(ctx, c)
+	defer other.CloseStore()
+	_, pruneErr := other.Prune(ctx, time.Now().Add(farthestAgeing)) // this cut-off also reaches a time that ageing has missed
+	_, granted, _, beginErr := other.CallBegin(ctx, c)
 	return !granted && errors.Join(pruneErr, beginErr) == nil
 }
 
 // agesEachTime handles a message and ages it by months. It reports whether each new value that may be a time has changed.
-func (o *observer) agesEachTime(ctx context.Context, c Call) bool {
+func (o *observer) agesEachTime(ctx context.Context, c storefuncs.Call) bool {
 	before, beforeErr := o.values()
 	isDone := o.claimAndComplete(ctx, c)
 	written, writtenErr := o.values()
@@ -51,23 +52,4 @@ func (o *observer) agesEachTime(ctx context.Context, c Call) bool {
 		}
 	}
 	return true
-}
-
-// countValues says how often each value occurs in the tables of a namespace.
-func countValues(ctx context.Context, data Data, namespace string) (map[string]int, error) {
-	tables, err := data.Checksums(ctx, namespace)
-	if err != nil {
-		return nil, err
-	}
-	counts := map[string]int{}
-	for name := range tables {
-		rows, err := data.Table(ctx, namespace, name)
-		if err != nil {
-			return nil, err
-		}
-		for _, value := range slices.Concat(rows.Values...) {
-			counts[value]++
-		}
-	}
-	return counts, nil
 }

@@ -1,4 +1,4 @@
-package adapters
+package storeprobe
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/effectonce/effectonce/adapters/internal/storefuncs"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -22,31 +23,31 @@ func (o *observer) chooseTime(ctx context.Context, sign otherClockSign) error {
 	if o.hasFakeClock {
 		return o.chooseFakeTime(ctx)
 	}
-	if o.lease == 0 { // a fixed lease is too short for whole seconds, or so long that the data ages by them
+	if o.Lease == 0 { // a fixed lease is too short for whole seconds, or so long that the data ages by them
 		o.observePrecision(ctx)
 	}
 	// Plans for a store that keeps whole seconds take minutes even with the shortest times, and ageing loses it no precision.
-	keepsWholeSeconds := o.facts.Precision >= time.Second
-	slowLease := o.lease > longestRealLease || keepsWholeSeconds
-	if o.age != nil && (slowLease || o.ttl > longestRealTTL) {
+	keepsWholeSeconds := o.Facts.Precision >= time.Second
+	slowLease := o.Lease > longestRealLease || keepsWholeSeconds
+	if o.age != nil && (slowLease || o.TTL > longestRealTTL) {
 		err := o.chooseAgeing(ctx)
-		o.ages = err == nil
+		o.Ages = err == nil
 		if err != nil {
-			o.whyNotAged = err.Error()
+			o.WhyNotAged = err.Error()
 			sign += otherClockSign(", and the kit cannot age its data: " + err.Error())
-			o.gaps = append(o.gaps, "aged data, because "+err.Error())
+			o.Gaps = append(o.Gaps, "aged data, because "+err.Error())
 		}
 	}
-	if o.ages {
-		o.gaps = append(o.gaps, "times outside the server's values, as in a worker's memory or a key's name, which ageing does not move")
+	if o.Ages {
+		o.Gaps = append(o.Gaps, "times outside the server's values, as in a worker's memory or a key's name, which ageing does not move")
 	}
-	hasNoLease := o.facts.NoLease || (o.hasNoClaim && o.lease == 0)
-	o.agesLeases = o.ages && (slowLease || hasNoLease)
-	if !o.agesLeases {
+	hasNoLease := o.Facts.NoLease || (o.hasNoClaim && o.Lease == 0)
+	o.AgesLeases = o.Ages && (slowLease || hasNoLease)
+	if !o.AgesLeases {
 		return o.withRemedy(o.validateRealTime(sign))
 	}
-	o.facts.Precision = max(o.facts.Precision, time.Second)
-	o.gaps = append(o.gaps, "an error of up to two seconds in a lease, a release or a TTL, because data ages by whole seconds")
+	o.Facts.Precision = max(o.Facts.Precision, time.Second)
+	o.Gaps = append(o.Gaps, "an error of up to two seconds in a lease, a release or a TTL, because data ages by whole seconds")
 	return nil
 }
 
@@ -55,10 +56,10 @@ func (o *observer) withRemedy(err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case o.isOnAnyServer && o.age == nil:
+	case o.IsOnAnyServer && o.age == nil:
 		return fmt.Errorf("%w.\nOr keep its times, and set AnyServer.Age", err)
-	case o.skipsPrune:
-		return fmt.Errorf("%w.\nThe kit has not called %s", err, skippedPrune)
+	case o.SkipsPrune:
+		return fmt.Errorf("%w.\nThe kit has not called %s", err, storefuncs.SkippedPrune)
 	case o.isInMemory && o.age == nil:
 		return fmt.Errorf("%w.\nIf the store reads time.Now, keep its times, and replace scenarios.InMemory( with scenarios.InMemoryWithFakeClock(t,"+
 			"\nThere, end the store in its field Close, and never use t.Cleanup or t.Context()", err)
@@ -68,7 +69,7 @@ func (o *observer) withRemedy(err error) error {
 
 // passTime lets at least d pass on the server.
 func (o *observer) passTime(d time.Duration) {
-	if !o.ages {
+	if !o.Ages {
 		time.Sleep(d)
 		return
 	}
@@ -87,7 +88,7 @@ func (o *observer) chooseAgeing(ctx context.Context) error {
 			continue
 		}
 		if way.spared != "" {
-			o.gaps = append(o.gaps, fmt.Sprintf("the end of a time in %s, because moving it changes a key, a token or a result", way.spared))
+			o.Gaps = append(o.Gaps, fmt.Sprintf("the end of a time in %s, because moving it changes a key, a token or a result", way.spared))
 		}
 		return nil
 	}
@@ -108,9 +109,9 @@ func (o *observer) chooseAgeing(ctx context.Context) error {
 
 // checkLateRecord returns an error if ageing may have missed the time of a DONE record, so that only the TTL of its key has ended it.
 func (o *observer) checkLateRecord(ctx context.Context) error {
-	isWaived := slices.ContainsFunc(o.facts.Waivers, func(w model.Waiver) bool { return w.Invariant == model.ForgottenAfterWindow })
-	mayEndLate := isWaived || o.prune != nil // a job need not remove each expired record
-	if o.ttl == 0 || mayEndLate {
+	isWaived := slices.ContainsFunc(o.Facts.Waivers, func(w model.Waiver) bool { return w.Invariant == model.ForgottenAfterWindow })
+	mayEndLate := isWaived || o.Prune != nil // a job need not remove each expired record
+	if o.TTL == 0 || mayEndLate {
 		return nil
 	}
 	binaryBefore := o.countBinaryValues()
@@ -126,19 +127,19 @@ const longestAwaitedLease = time.Minute
 
 // checkLateClaim returns an error if ageing may have missed the time of a claim, so that only the TTL of its key has ended it.
 func (o *observer) checkLateClaim(ctx context.Context) error {
-	if o.lease <= longestRealLease {
+	if o.Lease <= longestRealLease {
 		return nil
 	}
 	c := o.newCall()
 	binaryBefore := o.countBinaryValues()
-	_, _, _, _ = o.callBegin(ctx, c)
-	if o.lease > longestAwaitedLease {
+	_, _, _, _ = o.CallBegin(ctx, c)
+	if o.Lease > longestAwaitedLease {
 		if o.countBinaryValues() > binaryBefore {
 			return errors.New("an aged claim outlasted its lease (a bug, unless its time is in the binary value that Begin writes)")
 		}
 		return nil
 	}
-	time.Sleep(o.lease + time.Second + o.facts.Precision)
+	time.Sleep(o.Lease + time.Second + o.Facts.Precision)
 	if o.isGranted(ctx, c, time.Now()) {
 		return errors.New("a claim ends with its lease in real time, but not if its data is aged, as if its time had a binary form")
 	}
@@ -153,7 +154,7 @@ func (o *observer) checkAgeing(ctx context.Context, late time.Duration) error {
 	if err := o.checkAgedLease(ctx, late); err != nil {
 		return err
 	}
-	if o.ttl > 0 {
+	if o.TTL > 0 {
 		return o.checkAgedTTL(ctx, late)
 	}
 	return o.checkAgedPrune(ctx)
@@ -162,7 +163,7 @@ func (o *observer) checkAgeing(ctx context.Context, late time.Duration) error {
 // checkAgedOwner returns an error if ageing takes a live claim from its owner. A call that also fails without ageing is left
 // to the plans.
 func (o *observer) checkAgedOwner(ctx context.Context) error {
-	if o.isOneCall() || o.hasShortToken() {
+	if o.IsOneCall() || o.hasShortToken() {
 		return o.age(0) // no claim outlives an ageing by a second, so only check that ageing works
 	}
 	for _, kind := range []model.Kind{model.Complete, model.Release, model.Extend} {
@@ -185,7 +186,7 @@ func (o *observer) checkAgedOwner(ctx context.Context) error {
 // a completion or a release, because a call that misses its record may return nil.
 func (o *observer) worksAfter(ctx context.Context, kind model.Kind, by time.Duration) (works bool, err error) {
 	c := o.newCall()
-	claim, granted, _, _ := o.callBegin(ctx, c)
+	claim, granted, _, _ := o.CallBegin(ctx, c)
 	if by > 0 {
 		err = o.age(by)
 	}
@@ -193,36 +194,36 @@ func (o *observer) worksAfter(ctx context.Context, kind model.Kind, by time.Dura
 	case err != nil || !granted:
 		return true, err
 	case kind == model.Extend:
-		return o.extend == nil || o.extend(ctx, c, claim) == nil, nil
-	case kind == model.Release && o.release == nil:
+		return o.Extend == nil || o.Extend(ctx, c, claim) == nil, nil
+	case kind == model.Release && o.Release == nil:
 		return true, nil
 	case kind == model.Release:
-		works = o.release(ctx, c, claim, 0) == nil
+		works = o.Release(ctx, c, claim, 0) == nil
 		err = o.age(time.Second)
 	default:
-		works = o.finish(ctx, c, claim) == nil
-		err = o.age(c.lease.Truncate(time.Second) + 2*time.Second)
+		works = o.Finish(ctx, c, claim) == nil
+		err = o.age(c.Lease.Truncate(time.Second) + 2*time.Second)
 	}
-	c.now = time.Now()
-	_, granted, state, _ := o.callBegin(ctx, c)
+	c.Now = time.Now()
+	_, granted, state, _ := o.CallBegin(ctx, c)
 	if kind == model.Release {
 		return works && granted, err
 	}
 	looksDone := !granted && state != model.Processing
-	mayBeForgotten := 0 < o.ttl && o.ttl <= 2*c.lease // the ageing past the lease may have ended the TTL, too
+	mayBeForgotten := 0 < o.TTL && o.TTL <= 2*c.Lease // the ageing past the lease may have ended the TTL, too
 	return works && (looksDone || mayBeForgotten), err
 }
 
 // checkAgedLease returns an error if ageing does not end a claim.
 func (o *observer) checkAgedLease(ctx context.Context, late time.Duration) error {
-	if o.facts.NoLease {
+	if o.Facts.NoLease {
 		return nil
 	}
 	c := o.newCall()
-	_, _, _, _ = o.callBegin(ctx, c)
-	_, _, stateOfHeld, _ := o.callBegin(ctx, c) // a worker's cache, which does not age, has the record from now on
-	margin := 3*time.Second + o.facts.Precision + o.facts.ClockError
-	for _, by := range []time.Duration{c.lease + margin, min(late, time.Hour), late} {
+	_, _, _, _ = o.CallBegin(ctx, c)
+	_, _, stateOfHeld, _ := o.CallBegin(ctx, c) // a worker's cache, which does not age, has the record from now on
+	margin := 3*time.Second + o.Facts.Precision + o.Facts.ClockError
+	for _, by := range []time.Duration{c.Lease + margin, min(late, time.Hour), late} {
 		if err := o.age(by.Truncate(time.Second)); err != nil {
 			return err
 		}
@@ -242,14 +243,14 @@ func (o *observer) checkAgedTTL(ctx context.Context, late time.Duration) (err er
 	if o.observeEnding(ctx, pass, o.stepsTo(o.longAfter()+late)...) != neverEnds || err != nil {
 		return err
 	}
-	needsAgeing := o.lease > longestRealLease
+	needsAgeing := o.Lease > longestRealLease
 	if needsAgeing && o.completionDropsTTL(ctx) {
 		return nil // the ageing is not to blame, and the plans show the bug
 	}
 	if needsAgeing && late > 0 && o.jobSparesAgedRow(ctx) {
 		return nil // the plans show that bug, too
 	}
-	if o.prune != nil {
+	if o.Prune != nil {
 		return errors.New("a DONE record did not end when it was made months older and Prune ran " +
 			"(a bug, unless it ends by a time in memory, or after more than 100 days)")
 	}
@@ -259,14 +260,14 @@ func (o *observer) checkAgedTTL(ctx context.Context, late time.Duration) (err er
 // completionDropsTTL reports whether a message has a key that never expires once it is DONE, and none before. No background
 // job finds such keys without a scan, so it is a bug.
 func (o *observer) completionDropsTTL(ctx context.Context) bool {
-	if o.size == nil || o.prune != nil || o.isOneCall() {
+	if o.size == nil || o.Prune != nil || o.IsOneCall() {
 		return false
 	}
 	atStart, startErr := o.size()
 	c := o.newCall()
-	claim, granted, _, _ := o.callBegin(ctx, c)
+	claim, granted, _, _ := o.CallBegin(ctx, c)
 	claimed, claimedErr := o.size()
-	if !granted || o.finish(ctx, c, claim) != nil {
+	if !granted || o.Finish(ctx, c, claim) != nil {
 		return false
 	}
 	done, doneErr := o.size()
@@ -285,16 +286,16 @@ func didNotEnd(what string) error {
 // checkAgedPrune returns an error if Prune still goes by the time at which an aged record was written.
 func (o *observer) checkAgedPrune(ctx context.Context) error {
 	c := o.newCall()
-	if o.prune == nil || !o.claimAndComplete(ctx, c) {
+	if o.Prune == nil || !o.claimAndComplete(ctx, c) {
 		return nil
 	}
-	window := cmp.Or(o.facts.Window, model.DefaultWindow).Truncate(time.Second)
+	window := cmp.Or(o.Facts.Window, model.DefaultWindow).Truncate(time.Second)
 	if err := errors.Join(o.age(window), o.age(time.Hour)); err != nil {
 		return err
 	}
 	isPrunedAt := func(cutOff time.Time) bool {
 		o.drain(ctx, cutOff)
-		return o.isGranted(ctx, c, c.now)
+		return o.isGranted(ctx, c, c.Now)
 	}
 	if isPrunedAt(time.Now().Add(-window - time.Hour/2)) {
 		return nil

@@ -1,4 +1,4 @@
-package adapters
+package storeprobe
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/effectonce/effectonce/adapters/internal/storefuncs"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -26,7 +27,7 @@ const (
 // observeFailure lets one effect fail. It is the last observation, because a wrong store may keep a lock afterwards.
 func (o *observer) observeFailure(ctx context.Context) {
 	c := o.newCall()
-	c.lease = o.leaseNear(shortestRealTime)
+	c.Lease = o.leaseNear(shortestRealTime)
 	ctx, cancel := context.WithTimeout(ctx, heldTimeout)
 	defer cancel()
 	var why string
@@ -35,29 +36,29 @@ func (o *observer) observeFailure(ctx context.Context) {
 		return nil
 	})
 	if err == nil {
-		o.infallible = why
+		o.Infallible = why
 		return
 	}
 	// The store has panicked or hangs. It may still hold a lock, for which its Close would wait.
-	o.close = nil
+	o.Close = nil
 	if ctx.Err() == nil {
-		o.infallible = panicsAtError
+		o.Infallible = panicsAtError
 	}
 }
 
 // whyEffectCannotFail returns "" if plans can judge what the store does after a failure, whether that is right or wrong.
-func (o *observer) whyEffectCannotFail(ctx context.Context, c Call) string {
+func (o *observer) whyEffectCannotFail(ctx context.Context, c storefuncs.Call) string {
 	var tries atomic.Int64
-	effect := &offeredEffect{ledger: o.ledger, failure: func() error {
+	effect := &storefuncs.OfferedEffect{Ledger: o.ledger, Failure: func() error {
 		try := tries.Add(1)
-		if try > maxFailedTries || (try > 1 && time.Since(c.now) > maxFailureDuration) {
+		if try > maxFailedTries || (try > 1 && time.Since(c.Now) > maxFailureDuration) {
 			return nil
 		}
 		return errors.New("the handler failed, as planned; if your callback cannot fail, let the test drop this error")
 	}}
 	succeeded := o.processWithEffect(ctx, c, effect)
 	switch {
-	case tries.Load() == 0 && effect.taken.Load():
+	case tries.Load() == 0 && effect.Taken.Load():
 		return onlyStatement
 	case tries.Load() == 1 && succeeded:
 		return dropsError
@@ -68,47 +69,47 @@ func (o *observer) whyEffectCannotFail(ctx context.Context, c Call) string {
 }
 
 // processWithEffect takes a new message through the store, and reports whether the store calls that a success.
-func (o *observer) processWithEffect(ctx context.Context, c Call, effect *offeredEffect) bool {
+func (o *observer) processWithEffect(ctx context.Context, c storefuncs.Call, effect *storefuncs.OfferedEffect) bool {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // as in a plan; database/sql ends a transaction with its context
-	c.effect.effects = effect
-	claim, granted, _, _ := o.callBegin(ctx, c)
+	c.Effect = effect
+	claim, granted, _, _ := o.CallBegin(ctx, c)
 	if !granted {
 		return false
 	}
-	return o.kind == kindInbox || o.complete(ctx, c, claim) == nil
+	return o.Kind == storefuncs.KindInbox || o.Complete(ctx, c, claim) == nil
 }
 
 // isHeldBack reports whether a failed message is refused after its lease, and taken again before the broker gives up.
-func (o *observer) isHeldBack(ctx context.Context, c Call) bool {
-	facts := o.facts.WithDefaults()
+func (o *observer) isHeldBack(ctx context.Context, c storefuncs.Call) bool {
+	facts := o.Facts.WithDefaults()
 	failedAt := time.Now()
-	inRealTime := facts.Clock == model.ServerClock || !c.used.now.Load()
+	inRealTime := facts.Clock == model.ServerClock || !c.Used.Now.Load()
 	// beginAfter calls Begin once so much time has passed since the failure.
 	beginAfter := func(wait time.Duration) (granted, done bool) {
-		c.now = failedAt.Add(wait)
+		c.Now = failedAt.Add(wait)
 		if inRealTime {
-			left := time.Until(c.now)
+			left := time.Until(c.Now)
 			o.passTime(left)
-			if o.ages { // the data has moved into the past, and the failure with it
+			if o.Ages { // the data has moved into the past, and the failure with it
 				failedAt = failedAt.Add(-max(left, 0))
 			}
-			c.now = time.Now()
+			c.Now = time.Now()
 		}
-		_, granted, _, err := o.callBegin(ctx, c)
-		forgotten := c.now.Sub(failedAt) >= facts.Window
-		done = o.kind == kindInbox && !granted && err == nil
+		_, granted, _, err := o.CallBegin(ctx, c)
+		forgotten := c.Now.Sub(failedAt) >= facts.Window
+		done = o.Kind == storefuncs.KindInbox && !granted && err == nil
 		return granted && !forgotten, done
 	}
 	granted, done := beginAfter(0)
-	if !granted && o.kind != kindInbox && !facts.NoLease {
-		granted, done = beginAfter(time.Since(failedAt) + c.lease + facts.Precision + facts.ClockError)
+	if !granted && o.Kind != storefuncs.KindInbox && !facts.NoLease {
+		granted, done = beginAfter(time.Since(failedAt) + c.Lease + facts.Precision + facts.ClockError)
 	}
 	if granted || done {
 		return false
 	}
 	longestWait := facts.Redelivery
-	if inRealTime && !o.ages && !o.hasFakeClock {
+	if inRealTime && !o.Ages && !o.hasFakeClock {
 		longestWait = min(longestWait, longestRealLease)
 	}
 	granted, _ = beginAfter(longestWait)

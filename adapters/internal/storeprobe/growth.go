@@ -1,4 +1,4 @@
-package adapters
+package storeprobe
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/effectonce/effectonce/adapters/internal/storefuncs"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -23,18 +24,18 @@ const (
 // observeSize looks for growth if it can, and notes what remains unchecked.
 func (o *observer) observeSize(ctx context.Context) {
 	switch {
-	case o.forever && o.facts.Cap == 0 && !o.skipsPrune:
-		o.gaps = append(o.gaps, "Forever: a store that keeps each DONE message grows without limit")
+	case o.Forever && o.Facts.Cap == 0 && !o.SkipsPrune:
+		o.Gaps = append(o.Gaps, "Forever: a store that keeps each DONE message grows without limit")
 	case !o.canObserveGrowth() || o.observeGrowth(ctx) != nil:
-		o.gaps = append(o.gaps, "the store's size: data that no answer shows, such as an index of all keys, may grow for ever")
+		o.Gaps = append(o.Gaps, "the store's size: data that no answer shows, such as an index of all keys, may grow for ever")
 	default:
-		o.gaps = append(o.gaps, "the store's size after failures, and inside a value or a key with a TTL")
+		o.Gaps = append(o.Gaps, "the store's size after failures, and inside a value or a key with a TTL")
 	}
 }
 
 // canObserveGrowth reports whether the kit can measure the store's data, and can wait until the store forgets a message.
 func (o *observer) canObserveGrowth() bool {
-	if o.size == nil || o.forever || o.jobIsIdle {
+	if o.size == nil || o.Forever || o.JobIsIdle {
 		return false
 	}
 	return o.reachesTTL()
@@ -44,14 +45,14 @@ func (o *observer) canObserveGrowth() bool {
 // That is no violation, because a job that the test does not know may remove them.
 func (o *observer) observeGrowth(ctx context.Context) error {
 	started := time.Now()
-	lease := o.newCall().lease
-	now := o.nowAfter(started, 2*(lease+time.Hour)+4*o.ttl)
+	lease := o.newCall().Lease
+	now := o.nowAfter(started, 2*(lease+time.Hour)+4*o.TTL)
 	growing, err := o.fill(ctx, now)
 	if err != nil {
 		return err
 	}
 	for round := 0; round < growthRounds && len(growing) > 0; round++ {
-		now = o.passFrom(now, o.ttl/2)
+		now = o.passFrom(now, o.TTL/2)
 		if err := o.pruneAndRemeasure(ctx, now, growing); err != nil {
 			return err
 		}
@@ -61,7 +62,7 @@ func (o *observer) observeGrowth(ctx context.Context) error {
 			return err
 		}
 	}
-	o.grows = slices.Sorted(maps.Keys(growing))
+	o.Grows = slices.Sorted(maps.Keys(growing))
 	return nil
 }
 
@@ -81,8 +82,8 @@ func (o *observer) fill(ctx context.Context, now time.Time) (map[string]int, err
 
 // pruneAndRemeasure prunes, and handles one more message. It updates sizes, and removes each table or key that has not grown.
 func (o *observer) pruneAndRemeasure(ctx context.Context, now time.Time, sizes map[string]int) error {
-	if o.prune != nil {
-		_, _ = o.prune(ctx, now.Add(time.Minute))
+	if o.Prune != nil {
+		_, _ = o.Prune(ctx, now.Add(time.Minute))
 	}
 	o.handleNew(ctx, now)
 	after, err := o.size()
@@ -106,11 +107,11 @@ func (o *observer) awaitCleaner(ctx context.Context, now time.Time, sizes map[st
 		return err
 	}
 	if !o.isInMemory { // otherwise it is the same store
-		defer fresh.closeStore()
+		defer fresh.CloseStore()
 	}
-	original := o.functions
-	o.functions = fresh
-	defer func() { o.functions = original }()
+	original := o.Functions
+	o.Functions = fresh
+	defer func() { o.Functions = original }()
 	for round := 0; round < cleanerRounds && len(sizes) > 0; round++ {
 		if err := o.pruneAndRemeasure(ctx, now, sizes); err != nil {
 			return err
@@ -122,7 +123,7 @@ func (o *observer) awaitCleaner(ctx context.Context, now time.Time, sizes map[st
 
 // passFrom lets time pass by the clock that decides, and returns the time for the next calls.
 func (o *observer) passFrom(now time.Time, d time.Duration) time.Time {
-	if o.facts.Clock == model.ServerClock {
+	if o.Facts.Clock == model.ServerClock {
 		o.passTime(d)
 	}
 	return o.nowAfter(now, d)
@@ -130,15 +131,15 @@ func (o *observer) passFrom(now time.Time, d time.Duration) time.Time {
 
 // nowAfter skips ahead only if the store goes by Call.Now.
 func (o *observer) nowAfter(now time.Time, d time.Duration) time.Time {
-	if o.facts.Clock == model.ServerClock {
+	if o.Facts.Clock == model.ServerClock {
 		return time.Now()
 	}
 	return now.Add(d)
 }
 
 // handleNew claims and completes a new message.
-func (o *observer) handleNew(ctx context.Context, now time.Time) (_ Call, isDone bool) {
+func (o *observer) handleNew(ctx context.Context, now time.Time) (_ storefuncs.Call, isDone bool) {
 	c := o.newCall()
-	c.now = now
+	c.Now = now
 	return c, o.claimAndComplete(ctx, c)
 }

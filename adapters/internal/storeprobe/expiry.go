@@ -1,9 +1,10 @@
-package adapters
+package storeprobe
 
 import (
 	"context"
 	"time"
 
+	"github.com/effectonce/effectonce/adapters/internal/storefuncs"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -20,20 +21,20 @@ const (
 )
 
 // longAfter is later than the latest end of a record that [model.Contract.ExpiresLate] allows.
-func (o *observer) longAfter() time.Duration { return 4 * o.ttl }
+func (o *observer) longAfter() time.Duration { return 4 * o.TTL }
 
 // observeEnding completes some messages, and asks for one after each step in time. If all are refused, it asks once more after the
 // job. Each question has its own message, because a duplicate may renew a record. pass returns the time after a step.
 func (o *observer) observeEnding(ctx context.Context, pass func(time.Duration) time.Time, steps ...time.Duration) ending {
 	now := pass(0)
-	var messages []Call
+	var messages []storefuncs.Call
 	var stateOfDone model.State
 	for range len(steps) + 1 {
 		c, isDone := o.handleNew(ctx, now)
 		if !isDone {
 			return endsByItself // the plans report the failed call
 		}
-		_, _, stateOfDone, _ = o.callBegin(ctx, c) // a worker's cache, which does not age, has the record from now on
+		_, _, stateOfDone, _ = o.CallBegin(ctx, c) // a worker's cache, which does not age, has the record from now on
 		messages = append(messages, c)
 	}
 	for i, step := range steps {
@@ -42,10 +43,10 @@ func (o *observer) observeEnding(ctx context.Context, pass func(time.Duration) t
 			return endsByItself
 		}
 	}
-	if o.prune == nil {
+	if o.Prune == nil {
 		return neverEnds
 	}
-	o.drain(ctx, now.Add(-o.ttl))
+	o.drain(ctx, now.Add(-o.TTL))
 	if o.isGranted(ctx, messages[len(steps)], now) {
 		return endsInPrune
 	}
@@ -53,26 +54,26 @@ func (o *observer) observeEnding(ctx context.Context, pass func(time.Duration) t
 }
 
 // answersOtherwise reports whether time has had an effect on a message that was refused. The plans judge the new answer.
-func (o *observer) answersOtherwise(ctx context.Context, c Call, now time.Time, before model.State) bool {
-	c.now = now
-	_, granted, state, err := o.callBegin(ctx, c)
+func (o *observer) answersOtherwise(ctx context.Context, c storefuncs.Call, now time.Time, before model.State) bool {
+	c.Now = now
+	_, granted, state, err := o.CallBegin(ctx, c)
 	noLongerDone := before == model.Done && state != model.Done
 	return granted || err != nil || noLongerDone
 }
 
 // observeJob finds out whether records end only in Prune. A test forbids that with Retention: ByItself.
 func (o *observer) observeJob(ctx context.Context) {
-	if o.ttl == 0 || o.contract.Retention == model.ByItself || !o.reachesTTL() {
+	if o.TTL == 0 || o.Contract.Retention == model.ByItself || !o.reachesTTL() {
 		return
 	}
 	ends := o.endingByCallNow // a second probe would turn that clock back, which stops a queue of records or a timed sweep
-	if o.facts.Clock == model.ServerClock {
+	if o.Facts.Clock == model.ServerClock {
 		ends = o.endingByOwnClock(ctx)
 	}
-	o.jobKeepsRecords = ends == neverEnds && o.facts.Clock == model.ServerClock
+	o.JobKeepsRecords = ends == neverEnds && o.Facts.Clock == model.ServerClock
 	if ends == endsInPrune {
-		o.facts.ExpiresInPrune = true
-		o.gaps = append(o.gaps, "that Prune removes each expired record: it may work in batches, so only the first calls checked that")
+		o.Facts.ExpiresInPrune = true
+		o.Gaps = append(o.Gaps, "that Prune removes each expired record: it may work in batches, so only the first calls checked that")
 	}
 }
 
@@ -82,21 +83,21 @@ func (o *observer) endingByOwnClock(ctx context.Context) ending {
 		return time.Now()
 	}
 	if !o.skipsTime() {
-		return o.observeEnding(ctx, pass, o.ttl+shortestRealTime, 2*o.ttl)
+		return o.observeEnding(ctx, pass, o.TTL+shortestRealTime, 2*o.TTL)
 	}
 	return o.observeEnding(ctx, pass, o.stepsTo(o.longAfter())...)
 }
 
 // stepsTo stops once before the end of the TTL, as the plans do, because ageing does not move a time that has become too old.
 func (o *observer) stepsTo(age time.Duration) []time.Duration {
-	beforeEnd := max(o.ttl-time.Minute, 0)
+	beforeEnd := max(o.TTL-time.Minute, 0)
 	return []time.Duration{beforeEnd, age - beforeEnd}
 }
 
 // jobHasOwnClock is for a store whose other calls go by Call.Now. It reports whether Prune removes a record that is young by
 // Call.Now and by the cut-off, but old by the real clock.
 func (o *observer) jobHasOwnClock(ctx context.Context) bool {
-	if o.ttl == 0 || o.prune == nil {
+	if o.TTL == 0 || o.Prune == nil {
 		return false
 	}
 	past := time.Now().Add(-o.longAfter())

@@ -1,4 +1,4 @@
-package adapters
+package storeprobe
 
 import (
 	"context"
@@ -25,50 +25,50 @@ func (e hasEnded) isRounded() bool     { return e.isRoundedDown() || e.isRounded
 // observePrecision finds out whether the store keeps whole seconds, unless the test states a Precision. A store that takes any
 // lease has to state it, because it would cut a short one to nothing.
 func (o *observer) observePrecision(ctx context.Context) {
-	mayHaveShortLease := !o.facts.NoLease && o.facts.MinLease <= longestRealLease
-	hasShortWindow := 0 < o.facts.Window && o.facts.Window <= longestRealTTL
-	if o.contract.Precision != 0 || mayHaveShortLease || hasShortWindow {
+	mayHaveShortLease := !o.Facts.NoLease && o.Facts.MinLease <= longestRealLease
+	hasShortWindow := 0 < o.Facts.Window && o.Facts.Window <= longestRealTTL
+	if o.Contract.Precision != 0 || mayHaveShortLease || hasShortWindow {
 		return
 	}
 	if o.roundsCutOff(ctx) || o.roundsCallNow(ctx) {
-		o.facts.Precision = time.Second
-		o.gaps = append(o.gaps, "an error of up to a second in a lease or a window, because the store keeps whole seconds; Contract.Precision demands a finer unit")
+		o.Facts.Precision = time.Second
+		o.Gaps = append(o.Gaps, "an error of up to a second in a lease or a window, because the store keeps whole seconds; Contract.Precision demands a finer unit")
 	}
 }
 
 func (o *observer) roundsCallNow(ctx context.Context) bool {
-	if o.facts.Clock != model.CallerClock {
+	if o.Facts.Clock != model.CallerClock {
 		return false
 	}
 	var claimEnded hasEnded = func(offset time.Duration) bool {
 		c := o.newCall()
 		start := o.offWholeSecond()
-		return o.isGranted(ctx, c, start) && o.isGranted(ctx, c, start.Add(c.lease+offset))
+		return o.isGranted(ctx, c, start) && o.isGranted(ctx, c, start.Add(c.Lease+offset))
 	}
 	var doneEnded hasEnded = func(offset time.Duration) bool {
 		c, isDone := o.handleNew(ctx, o.offWholeSecond())
-		return isDone && o.isGranted(ctx, c, c.now.Add(o.ttl+offset))
+		return isDone && o.isGranted(ctx, c, c.Now.Add(o.TTL+offset))
 	}
-	if !o.facts.NoLease && claimEnded.isRounded() {
+	if !o.Facts.NoLease && claimEnded.isRounded() {
 		return true
 	}
-	return o.ttl > 0 && doneEnded.isRoundedDown() // a TTL may run late anyway
+	return o.TTL > 0 && doneEnded.isRoundedDown() // a TTL may run late anyway
 }
 
 func (o *observer) roundsCutOff(ctx context.Context) bool {
-	if o.prune == nil {
+	if o.Prune == nil {
 		return false
 	}
 	var isPruned hasEnded = func(offset time.Duration) bool {
 		c, isDone := o.handleNew(ctx, o.offWholeSecond())
-		completed := c.now
+		completed := c.Now
 		if offset > 0 {
-			completed = o.nowAfter(c.now, 0) // the store may have read its own clock at the end of a slow call
+			completed = o.nowAfter(c.Now, 0) // the store may have read its own clock at the end of a slow call
 		}
 		o.drain(ctx, completed.Add(offset))
-		return isDone && o.isGranted(ctx, c, c.now)
+		return isDone && o.isGranted(ctx, c, c.Now)
 	}
-	if o.ttl > 0 {
+	if o.TTL > 0 {
 		return isPruned.isRoundedDown()
 	}
 	return isPruned.isRounded()
@@ -77,7 +77,7 @@ func (o *observer) roundsCutOff(ctx context.Context) bool {
 // offWholeSecond returns the time for a probe. On the store's own clock, it waits for that time.
 func (o *observer) offWholeSecond() time.Time {
 	next := time.Now().Round(2 * quarterSecond).Add(quarterSecond)
-	if o.facts.Clock == model.CallerClock {
+	if o.Facts.Clock == model.CallerClock {
 		return next
 	}
 	time.Sleep(time.Until(next))

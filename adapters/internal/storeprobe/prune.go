@@ -1,9 +1,10 @@
-package adapters
+package storeprobe
 
 import (
 	"context"
 	"time"
 
+	"github.com/effectonce/effectonce/adapters/internal/storefuncs"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -23,7 +24,7 @@ const pruneRuns = 8
 // drain repeats Prune, and adds up its counts. It does not stop at zero, because a Prune may return no count.
 func (o *observer) drain(ctx context.Context, cutOff time.Time) (removed int) {
 	for range pruneRuns {
-		n, _ := o.prune(ctx, cutOff)
+		n, _ := o.Prune(ctx, cutOff)
 		removed += n
 	}
 	return removed
@@ -35,36 +36,36 @@ func (o *observer) observeCount(ctx context.Context) {
 	if !o.claimAndObserveCompletion(ctx, c) {
 		return
 	}
-	if o.drain(ctx, c.now.Add(time.Minute)) == 0 && o.isGranted(ctx, c, c.now) {
-		o.facts.NoCount = true
+	if o.drain(ctx, c.Now.Add(time.Minute)) == 0 && o.isGranted(ctx, c, c.Now) {
+		o.Facts.NoCount = true
 	}
 }
 
 // observePurge finds out whether Prune also removes a claim that was abandoned or released before the cut-off.
 func (o *observer) observePurge(ctx context.Context) {
-	if o.kind == kindInbox || o.facts.PurgesFailed || o.facts.NoCount {
+	if o.Kind == storefuncs.KindInbox || o.Facts.PurgesFailed || o.Facts.NoCount {
 		return
 	}
 	abandoned := o.newExpiringCall()
 	released := o.newExpiringCall()
-	_, _, _, _ = o.callBegin(ctx, abandoned)
-	claim, granted, _, _ := o.callBegin(ctx, released)
-	if granted && o.release != nil {
-		_ = o.release(ctx, released, claim, 0)
+	_, _, _, _ = o.CallBegin(ctx, abandoned)
+	claim, granted, _, _ := o.CallBegin(ctx, released)
+	if granted && o.Release != nil {
+		_ = o.Release(ctx, released, claim, 0)
 	}
-	if o.facts.Clock == model.ServerClock && (abandoned.lease <= longestRealLease || o.skipsTime()) {
-		o.passTime(abandoned.lease + o.facts.Precision + shortestRealTime/2)
+	if o.Facts.Clock == model.ServerClock && (abandoned.Lease <= longestRealLease || o.skipsTime()) {
+		o.passTime(abandoned.Lease + o.Facts.Precision + shortestRealTime/2)
 	}
-	removed, _ := o.prune(ctx, time.Now())
-	o.facts.PurgesFailed = removed > 0
+	removed, _ := o.Prune(ctx, time.Now())
+	o.Facts.PurgesFailed = removed > 0
 }
 
 // newExpiringCall returns a call with a short lease. If the store goes by Call.Now, that lease has ended an hour ago.
-func (o *observer) newExpiringCall() Call {
+func (o *observer) newExpiringCall() storefuncs.Call {
 	c := o.newCall()
-	c.lease = o.leaseNear(shortestRealTime)
-	if o.facts.Clock != model.ServerClock {
-		c.now = c.now.Add(-c.lease - time.Hour)
+	c.Lease = o.leaseNear(shortestRealTime)
+	if o.Facts.Clock != model.ServerClock {
+		c.Now = c.Now.Add(-c.Lease - time.Hour)
 	}
 	return c
 }
