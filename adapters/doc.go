@@ -10,6 +10,6 @@
 // Each of them ends up in a [Harness], which scenarios.Test takes. Fill one in yourself for what these cannot do.
 //
 // The folders below this package hold stores that are ready to use (memory, redis, redisttl, postgres), a consumer loop
-// (consume), and a store with its test to copy (template). This package imports only the model and the standard
+// (consume), and a store with its test to copy (template). Outside the kit, this package imports only the standard
 // library, so it adds no driver to your module.
 package adapters
