@@ -44,7 +44,7 @@ func listingsOfGoFile(t *testing.T, file source) (listings []string) {
 		return listings
 	}
 	text := readText(t, file.name)
-	if strings.HasPrefix(file.name, "adapters/template/") {
+	if strings.HasPrefix(file.name, "adapters/template/") || strings.HasSuffix(file.name, "test/example_test.go") {
 		return append(listings, text)
 	}
 	return append(listings, regexp.MustCompile(`(?ms)^func Example.*?^}$`).FindAllString(text, -1)...)

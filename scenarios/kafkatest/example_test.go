@@ -2,17 +2,21 @@ package kafkatest_test
 
 import (
 	"context"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/kafkatest"
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // The loop commits after the work. Without an inbox it may repeat an effect, so the test says AtLeastOnce. LoopWith adds a
 // database.
 func Example() {
-	t := testOfExample // in your code, the argument of the test
+	// Paste this file, and rename testConsumeLoop to TestConsumeLoop, so that go test runs it.
+}
 
+func testConsumeLoop(t *testing.T) {
 	scenarios.Test(t, kafkatest.Loop(t, func(ctx context.Context, env kafkatest.Env) error {
 		client, err := kgo.NewClient(kgo.SeedBrokers(env.Brokers...), kgo.ConsumeTopics(env.Topic), kgo.ConsumerGroup(env.Group),
 			kgo.DisableAutoCommit())

@@ -7,12 +7,9 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/examples"
 )
 
-// testOfExample is the test in which the Example runs. Go passes no test to an Example, and the kit needs one.
-var testOfExample *testing.T
-
+// Go's documentation shows the whole file of an Example only if that file has no Test function.
 func TestExample(t *testing.T) {
 	testlevel.Long(t, "it plays a whole test of a loop")
 	t.Cleanup(examples.IgnoreSettings())
-	testOfExample = t
-	Example()
+	testConsumeLoop(t)
 }

@@ -3,6 +3,7 @@ package mariadbtest_test
 import (
 	"context"
 	"database/sql"
+	"testing"
 
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/mariadbtest"
@@ -10,8 +11,10 @@ import (
 
 // The unique key of the order refuses a duplicate. Watch tells the kit where the effect is.
 func Example() {
-	t := testOfExample // in your code, the argument of the test
+	// Paste this file, and rename testOrderHandler to TestOrderHandler, so that go test runs it.
+}
 
+func testOrderHandler(t *testing.T) {
 	scenarios.MustRun(t)
 	const schema = `CREATE TABLE orders (n serial, event_id varchar(64) UNIQUE)`
 	db := mariadbtest.Database[*sql.DB](t, schema).Watch("orders", `SELECT count(*) FROM orders WHERE event_id = $1`)

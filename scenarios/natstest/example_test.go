@@ -2,18 +2,22 @@ package natstest_test
 
 import (
 	"context"
+	"testing"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/natstest"
-	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
 )
 
 // The loop acknowledges after the work. Without an inbox it may repeat an effect, so the test says AtLeastOnce. LoopWith adds a
 // database.
 func Example() {
-	t := testOfExample // in your code, the argument of the test
+	// Paste this file, and rename testConsumeLoop to TestConsumeLoop, so that go test runs it.
+}
 
+func testConsumeLoop(t *testing.T) {
 	scenarios.Test(t, natstest.Loop(t, func(ctx context.Context, env natstest.Env) error {
 		conn, err := nats.Connect(env.URL)
 		if err != nil {

@@ -2,17 +2,21 @@ package pgtest_test
 
 import (
 	"context"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 )
 
 // The handler writes the inbox row and the order in one transaction. Watch tells the kit where the effect is.
 func Example() {
-	t := testOfExample // in your code, the argument of the test
+	// Paste this file, and rename testOrderHandler to TestOrderHandler, so that go test runs it.
+}
 
+func testOrderHandler(t *testing.T) {
 	scenarios.MustRun(t)
 	const schema = `CREATE TABLE inbox (id text PRIMARY KEY); CREATE TABLE orders (n serial, event_id text)`
 	db := pgtest.Database[*pgxpool.Pool](t, schema).Watch("orders", `SELECT count(*) FROM orders WHERE event_id = $1`)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/http/httptest"
+	"testing"
 
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
@@ -12,8 +13,10 @@ import (
 
 // Each worker is a Flask server with its own port and DSN. The kit delivers a message as a webhook.
 func Example() {
-	t := testOfExample // in your code, the argument of the test
+	// Paste this file, and rename testOrderService to TestOrderService, so that go test runs it.
+}
 
+func testOrderService(t *testing.T) {
 	scenarios.MustRun(t)
 	const schema = `CREATE TABLE inbox (id text PRIMARY KEY); CREATE TABLE orders (n serial, event_id text)`
 	db := pgtest.Database[string](t, schema).Watch("orders", `SELECT count(*) FROM orders WHERE event_id = $1`)

@@ -10,9 +10,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/pgtest"
 )
 
-// testOfExample is the test in which the Example runs. Go passes no test to an Example, and the kit needs one.
-var testOfExample *testing.T
-
+// Go's documentation shows the whole file of an Example only if that file has no Test function.
 func TestExample(t *testing.T) {
 	testlevel.Long(t, "it starts and kills real processes many times")
 	t.Cleanup(examples.IgnoreSettings())
@@ -20,6 +18,5 @@ func TestExample(t *testing.T) {
 	if program := python(t, "flask, psycopg2"); filepath.IsAbs(program) {
 		t.Setenv("PATH", filepath.Dir(program)+string(os.PathListSeparator)+os.Getenv("PATH"))
 	}
-	testOfExample = t
-	Example()
+	testOrderService(t)
 }

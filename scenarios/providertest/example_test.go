@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"testing"
 
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/providertest"
@@ -11,8 +12,10 @@ import (
 
 // The provider honours idempotency keys, and the handler sends the message's id as one. Use [scenarios.Both] to add a database.
 func Example() {
-	t := testOfExample // in your code, the argument of the test
+	// Paste this file, and rename testPaymentHandler to TestPaymentHandler, so that go test runs it.
+}
 
+func testPaymentHandler(t *testing.T) {
 	payments := providertest.New(providertest.Provider{Key: func(r *http.Request) string { return r.Header.Get("Idempotency-Key") }})
 	scenarios.Test(t, payments.Handler(func(provider providertest.Endpoint) scenarios.Handler {
 		client := &http.Client{Transport: provider.Transport}

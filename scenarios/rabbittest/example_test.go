@@ -2,17 +2,21 @@ package rabbittest_test
 
 import (
 	"context"
+	"testing"
+
+	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/rabbittest"
-	amqp "github.com/rabbitmq/amqp091-go"
 )
 
 // The loop declares its queue, and acknowledges after the work. Without an inbox it may repeat an effect, so the test says
 // AtLeastOnce. LoopWith adds a database.
 func Example() {
-	t := testOfExample // in your code, the argument of the test
+	// Paste this file, and rename testConsumeLoop to TestConsumeLoop, so that go test runs it.
+}
 
+func testConsumeLoop(t *testing.T) {
 	scenarios.MustRun(t)
 	scenarios.Test(t, rabbittest.Loop(t, func(ctx context.Context, env rabbittest.Env) error {
 		conn, err := amqp.Dial(env.URL)

@@ -8,13 +8,10 @@ import (
 	"github.com/effectonce/effectonce/scenarios/rabbittest"
 )
 
-// testOfExample is the test in which the Example runs. Go passes no test to an Example, and the kit needs one.
-var testOfExample *testing.T
-
+// Go's documentation shows the whole file of an Example only if that file has no Test function.
 func TestExample(t *testing.T) {
 	testlevel.Long(t, "it plays a whole test on a real server")
 	t.Cleanup(examples.IgnoreSettings())
 	rabbittest.ServerURL(t) // skips this test without a server; the Example would fail
-	testOfExample = t
-	Example()
+	testConsumeLoop(t)
 }

@@ -2,16 +2,20 @@ package redistest_test
 
 import (
 	"context"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
 
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/redistest"
-	"github.com/redis/go-redis/v9"
 )
 
 // One script marks the message and counts the order. On Redis, the query of a watch is a command.
 func Example() {
-	t := testOfExample // in your code, the argument of the test
+	// Paste this file, and rename testOrderHandler to TestOrderHandler, so that go test runs it.
+}
 
+func testOrderHandler(t *testing.T) {
 	scenarios.MustRun(t)
 	const once = `if redis.call("SET", KEYS[1], 1, "NX", "EX", 86400) then redis.call("INCR", KEYS[2]) end return 1`
 	db := redistest.Database(t).Watch("orders", "GET orders")
