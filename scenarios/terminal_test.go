@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/effectonce/effectonce/adapters/backend"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 )
@@ -25,5 +26,18 @@ func (t shown) Skip(reason ...any) {
 		cause, _, _ := strings.Cut(fmt.Sprint(reason...), "\n") // if a container has failed, a warning has shown the rest
 		scenarios.LiveLine(t.T)(fmt.Sprintf("%s: SKIPPED: %s\n", t.Name(), cause))
 	}
-	t.T.Skip(reason...)
+	t.T.Skip(withoutCacheAdvice(fmt.Sprint(reason...)))
+}
+
+// withoutCacheAdvice removes the last line of a [backend.Absent], which is true only for the tests of other packages.
+func withoutCacheAdvice(reason string) string {
+	reason, _, _ = strings.Cut(reason, "\nThen run go test with -count=1")
+	return reason
+}
+
+func TestSkipOfMainCommandHasNoCacheAdvice(t *testing.T) {
+	absent := &backend.Absent{Server: backend.NamePostgres, Remedy: "install it,\nor start Docker"}
+	if got := withoutCacheAdvice(absent.Error()); !strings.HasSuffix(got, absent.Remedy) {
+		t.Errorf("the skip does not end with its remedy: %q", got)
+	}
 }
