@@ -153,7 +153,7 @@ func (c Contract) Validate() error {
 	case c.PruneAtMost < 0:
 		return fmt.Errorf("model: contract: PruneAtMost %d is negative", c.PruneAtMost)
 	case c.CompletesByKey != "" && !saysSomething(c.CompletesByKey):
-		return fmt.Errorf("model: contract: CompletesByKey is %q; it must say why a late owner may complete", c.CompletesByKey)
+		return fmt.Errorf("model: contract: CompletesByKey is %q; it must say why a late worker may complete", c.CompletesByKey)
 	}
 	for i, w := range c.Waivers {
 		if !w.Invariant.known() {

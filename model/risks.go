@@ -54,8 +54,8 @@ func (c Contract) validateAccepted() error {
 		earlier := Contract{Accepted: c.Accepted[:i]}
 		switch {
 		case !slices.Contains(Risks(), a.Risk) && a.Risk != Doubled.After(StoreError):
-			return fmt.Errorf("model: contract: %q is no risk that can be accepted; the risks are %v, and the cell Doubled.After(StoreError). "+
-				"For another cell, test the store with its caller in scenarios.Idempotent", a.Risk, Risks())
+			return fmt.Errorf("model: contract: %q is no risk that can be accepted; the risks are %v, and Doubled.After(StoreError). "+
+				"For another harm or cause, test the store with its caller in scenarios.Idempotent", a.Risk, Risks())
 		case !saysSomething(a.Reason):
 			return fmt.Errorf("model: contract: the risk %s is accepted without a reason", a.Risk)
 		case earlier.Accepts(a.Risk):

@@ -138,7 +138,7 @@ func expectsReply(message kmsg.Request) bool {
 
 // recordRefusal returns the error for a refused request, and keeps it for Topics and Close.
 func (c *boundaryConn) recordRefusal(q *request, why error) error {
-	err := fmt.Errorf("kafka: your code has sent the request %s, which is refused on a lent cluster because %w; leave it out of the test, or use the broker in the test's process",
+	err := fmt.Errorf("kafka: your code has sent the request %s, which is refused on an existing cluster because %w; leave it out of the test, or use the broker in the test's process",
 		kmsg.NameForKey(q.message.Key()), why)
 	c.fail(err)
 	return err

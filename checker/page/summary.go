@@ -156,7 +156,7 @@ func faultsOf(class string) string {
 
 // notChecked lists what the run did not try or check, by the reason.
 func notChecked(r *checker.Report) section {
-	s := section{Title: "Not tried, not checked"}
+	s := section{Title: "Not tried"}
 	var reasons []string
 	names := map[string][]string{}
 	add := func(why, name string) {

@@ -50,10 +50,10 @@ func searched(r *checker.Report) (s section) {
 		add("search: " + r.Search.String())
 	}
 	if r.Lockstep != nil {
-		add("lockstep: " + r.Lockstep.String())
+		add("forced races: " + r.Lockstep.String())
 	}
 	if r.Overtakings != nil {
-		add("overtakings: " + r.Overtakings.String())
+		add("a whole delivery inside another worker's call: " + r.Overtakings.String())
 	}
 	for _, tier := range slices.Sorted(maps.Keys(r.RandomPlans)) {
 		add(fmt.Sprintf("%s in the %s tier", count(r.RandomPlans[tier], "distinct random plan", "distinct random plans"), tier))

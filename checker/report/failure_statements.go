@@ -55,7 +55,7 @@ func (r *Reason) writeStatements(b *strings.Builder) {
 	b.WriteString("\n   statements, in the server's order:\n")
 	earlier := max(0, len(r.Statements)-maxStatementsShown)
 	if earlier > 0 {
-		fmt.Fprintf(b, "   ... %d earlier ones are on the page\n", earlier)
+		fmt.Fprintf(b, "   ... %d earlier ones are in report.html\n", earlier)
 	}
 	shown := r.Statements[earlier:]
 	width := sourceWidth(shown)

@@ -69,7 +69,7 @@ func leastWork(r *Report) [][]Shortfall {
 		steppedPlans, concurrentPlans = 100, 20
 	}
 	loaded := []string{"network", "request", "worker-crash", "window"}
-	races := r.searched("the pair search", SearchBound{Preemptions: 1, Faults: 1})
+	races := r.searched("the search of interleavings", SearchBound{Preemptions: 1, Faults: 1})
 	if s.InProcess {
 		races = r.overlapped(EnoughOverlaps)
 	}
@@ -128,7 +128,7 @@ func (r *Report) decidedLateOwners() []Shortfall {
 	if tries > 0 {
 		seen = fmt.Sprintf(" (%d of %d tries)", accepted, tries)
 	}
-	return newShortfall("a late owner can complete a message that another worker has taken over, because Complete names no claim%s: "+
+	return newShortfall("a late worker can complete a message that another worker has taken over, because Complete names no claim%s: "+
 		"let the completion check the claim (%s), or state in Contract.CompletesByKey why this is right for your store, or add %s",
 		seen, fenced, wording.LineToAccept(model.LateWorker))
 }
@@ -201,7 +201,7 @@ func (r *Report) overlapped(least int) []Shortfall {
 	l := r.Lockstep
 	switch {
 	case l == nil:
-		return r.shortfallOf(WorkMissing, "no pair of calls raced in lockstep")
+		return r.shortfallOf(WorkMissing, "no forced race of two calls ran")
 	case l.Least < least:
 		return r.shortfallOf(r.kindOf(l.Why), "a pair of calls overlapped only %d of %d times inside the store, because %s", l.Least, least, l.Why)
 	}

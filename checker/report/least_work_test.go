@@ -49,7 +49,7 @@ func removals(r *checker.Report) []removal {
 		{"a TTL of at most 10s", func(r *checker.Report) { r.Scope.TTLAbove = "10s" }},
 		{"the lease is as long", func(r *checker.Report) { r.Scope.LeaseFillsWindow = true }},
 		{"an entry in owners", func(r *checker.Report) { r.Scope.Grows = "owners" }},
-		{"late owner", func(r *checker.Report) { r.Scope.LateOwnersOpen = true }},
+		{"late worker", func(r *checker.Report) { r.Scope.LateOwnersOpen = true }},
 		{"299 of 300", func(r *checker.Report) { r.RandomPlans["stepped"]-- }},
 		{"59 of 60", func(r *checker.Report) { r.RandomPlans["concurrent"]-- }},
 	}

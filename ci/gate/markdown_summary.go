@@ -63,7 +63,7 @@ func (r *result) coverage(shown []row) string {
 	section(&b, "Accepted risks", r.each((*row).acceptedRiskLines))
 	section(&b, "Waivers", r.each((*row).waiverLines))
 	section(&b, "Invariants that were not checked", r.each((*row).uncheckedInvariantLines))
-	section(&b, "Gaps: what else was not checked", r.each(func(w *row) []string { return codeLines(w.gaps()) }))
+	section(&b, "What was not tried", r.each(func(w *row) []string { return codeLines(w.gaps()) }))
 	section(&b, "Enumerated and observed", r.each(func(w *row) []string { return codeLines(w.scope()) }))
 	section(&b, "Lost or repeated effects without a guarantee", r.each((*row).unguaranteedEffectLines))
 	return b.String()

@@ -31,7 +31,7 @@ func (w *row) gaps() []string {
 	if slices.Contains(r.Facts, checker.RepeatsAccepted) {
 		gaps = append(gaps, "duplicates: the test accepts them")
 	} else if r.Counts.Unavoidable > 0 {
-		gaps = append(gaps, fmt.Sprintf("repeated effects that were forgiven as unavoidable: %d", r.Counts.Unavoidable))
+		gaps = append(gaps, fmt.Sprintf("repeated effects that no code can prevent: %d", r.Counts.Unavoidable))
 	}
 	return gaps
 }
@@ -43,7 +43,7 @@ func (w *row) notCheckedCell() string {
 		names = append(names, string(u.Invariant))
 	}
 	if n := len(w.gaps()); n > 0 {
-		names = append(names, fmt.Sprintf("gaps: %d", n))
+		names = append(names, fmt.Sprintf("not tried: %d", n))
 	}
 	return inlineCodes(names)
 }

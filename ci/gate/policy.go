@@ -71,7 +71,7 @@ func (p *policy) validate() error {
 	for _, name := range p.forbidden {
 		_, causes := model.Risk(name).Cell()
 		if !slices.Contains(risks, model.Risk(name)) && len(causes) == 0 {
-			return fmt.Errorf("unknown risk %.80q; the risks are %v, and cells such as %s", name, risks, model.Doubled.After(model.StoreError))
+			return fmt.Errorf("unknown risk %.80q; the risks are %v, and harms with a cause, such as %s", name, risks, model.Doubled.After(model.StoreError))
 		}
 	}
 	if p.minPlans < 0 {

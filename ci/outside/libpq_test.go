@@ -28,8 +28,8 @@ func checkLibpq(t *testing.T, version string) {
 		{"TestStoreOnLibpq", "pass", "invariants held", 0},
 		{"TestWrongOnLibpq", "fail", "Look at orders_test.go:53", 0},
 		{"TestWrongOnPgx", "pass", "server errors", 0},
-		{"TestWrongOnDefault", "pass", "  not checked: your code on lib/pq", 1},
-		{"TestPortableStoreOnDefault", "pass", "  not checked: your code on lib/pq", 1},
+		{"TestWrongOnDefault", "pass", "  not tried: your code on lib/pq", 1},
+		{"TestPortableStoreOnDefault", "pass", "  not tried: your code on lib/pq", 1},
 		{"TestStoreOnDefault", "fail", "SQLSTATE 23505", 1},
 		{"TestTwoDrivers", "fail", "names no driver yet", 0},
 	} {

@@ -66,7 +66,7 @@ func TestLoopWithFixedNamesOnLentCluster(t *testing.T) {
 	}{
 		"without options": {deadLetter, nil, 2 * time.Second, `error … it has joined the group "billing" … the option kafkatest.Group`},
 		"dead letter":     {deadLetter, named, time.Minute, "pass"},
-		"refused request": {grants, named, time.Minute, "error … CreateACLs, which is refused on a lent cluster"},
+		"refused request": {grants, named, time.Minute, "error … CreateACLs, which is refused on an existing cluster"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := lendToKit(t)

@@ -83,7 +83,7 @@ func TestLoopThatEndsAtAnErrorPasses(t *testing.T) {
 	// That fault waits for the consumer's next fetch, and this one may end before.
 	r.Gaps = slices.DeleteFunc(r.Gaps, func(gap string) bool { return strings.Contains(gap, `beside the fault \"partition-fails`) })
 	if !slices.EqualFunc(r.Gaps, want, strings.Contains) {
-		t.Errorf("not checked: %q, want only %q", r.Gaps, want)
+		t.Errorf("not tried: %q, want only %q", r.Gaps, want)
 	}
 }
 
@@ -238,7 +238,7 @@ func TestRealCluster(t *testing.T) {
 		t.Fatalf("%v\n%s", err, r.Explain())
 	}
 	if gaps := strings.Join(r.Gaps, "\n"); !strings.Contains(gaps, "leader-moved: this broker cannot be broken in such a way") {
-		t.Errorf("not checked: %s", gaps)
+		t.Errorf("not tried: %s", gaps)
 	}
 	client, err := kgo.NewClient(kgo.SeedBrokers(cluster.ListenAddrs()...))
 	if err != nil {

@@ -32,7 +32,7 @@ func newLibpqNotice(t testing.TB) *libpqNotice {
 	t.Cleanup(func() {
 		t.Helper()
 		if n.isDue.Load() && t.Failed() {
-			t.Log("pgtest: not checked:", libpqNotChecked)
+			t.Log("pgtest: not tried:", libpqNotChecked)
 		}
 	})
 	return n

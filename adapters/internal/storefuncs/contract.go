@@ -58,7 +58,7 @@ func (f *Functions) Validate() error {
 		refuse("Lease is set beside Contract.NoLease; keep the one that is true")
 	}
 	if f.Complete != nil && c.CompletesByKey != "" {
-		refuse("Complete gets the claim, so it must refuse a late owner, but Contract.CompletesByKey says that it cannot. " +
+		refuse("Complete gets the claim, so it must refuse a late worker, but Contract.CompletesByKey says that it cannot. " +
 			"If it ignores the claim, set CompleteByKey instead")
 	}
 	return errors.Join(errs...)

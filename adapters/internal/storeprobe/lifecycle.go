@@ -17,9 +17,9 @@ import (
 type otherClockSign string
 
 const (
-	claimStays  otherClockSign = "a claim was not taken over when Call.Now was an hour past its lease (a bug, if the store goes by that time)"
-	doneStays   otherClockSign = "a DONE message was still refused when Call.Now was four TTLs later (a bug, if the store goes by that time)"
-	prunesYoung otherClockSign = "Prune removed a message that was completed after the cut-off by Call.Now (a bug, if the store goes by that time)"
+	claimStays  otherClockSign = "a claim was not taken over when Call.Now was an hour past its lease (a bug, if the store uses that time)"
+	doneStays   otherClockSign = "a DONE message was still refused when Call.Now was four TTLs later (a bug, if the store uses that time)"
+	prunesYoung otherClockSign = "Prune removed a message that was completed after the cut-off by Call.Now (a bug, if the store uses that time)"
 	ignoresNow  otherClockSign = "the store does not use Call.Now"
 	tooSlow     otherClockSign = "the first calls were too slow to show which clock decides"
 )

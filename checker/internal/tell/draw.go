@@ -60,7 +60,7 @@ func drawDeliveries(b *strings.Builder, events []messagelog.Step, who string) {
 		isInMiddle := i >= maxShownEvents/2 && i < len(events)-maxShownEvents/2
 		if isInMiddle && !mustBeShown(&e) {
 			if i == maxShownEvents/2 || mustBeShown(&events[i-1]) {
-				fmt.Fprintf(b, "%*s(the page has the steps in between)\n", timeWidth, "…   ")
+				fmt.Fprintf(b, "%*s(report.html has the steps in between)\n", timeWidth, "…   ")
 			}
 			continue
 		}

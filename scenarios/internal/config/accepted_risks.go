@@ -21,7 +21,7 @@ func (c *Config) checkAccepted(entry plan.Tier) error {
 		isHandlerRisk := (a.Risk == model.CrashRepeatsEffect || harm != "") && entry == plan.Handler
 		switch {
 		case a.Risk != model.LateWorker && !isQueueRisk && !isHandlerRisk:
-			return fmt.Errorf("%s cannot accept the risk %.80q; its risks are LateWorker and QueueLosesJob, and for a handler CrashRepeatsEffect and cells "+
+			return fmt.Errorf("%s cannot accept the risk %.80q; its risks are LateWorker and QueueLosesJob, and for a handler CrashRepeatsEffect and harms with a cause, "+
 				"such as Lost.After(CrashedWorker)", entryNames(entry), a.Risk)
 		case harm != "" && (len(causes) == 0 || causes[0] == model.Race):
 			return fmt.Errorf("the risk %s needs a fault among its causes, because duplicates and races are what the code is for", a.Risk)

@@ -89,7 +89,7 @@ func (s *suite) gapsOfSearch() (gaps []string) {
 	agesOnlyAtRest := s.ages() && !s.agesUnderWorker()
 	mustWaitForLease := !s.ages() && !s.Claimless && s.Upstream != ""
 	if agesOnlyAtRest || mustWaitForLease {
-		gaps = append(gaps, "a lease that ends inside an enumerated schedule; scenes and drawn plans let it end in real time")
+		gaps = append(gaps, "a lease that ends inside an enumerated schedule; scenes and random plans let it end in real time")
 	}
 	return gaps
 }

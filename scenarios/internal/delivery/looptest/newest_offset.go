@@ -40,7 +40,7 @@ func (s *suite) reportNewestOffset(ctx context.Context, r *checker.Report) {
 		s.NotChecked(fmt.Sprintf("where the loop begins in a group without a commit (%v)", err))
 	case skips:
 		r.Gaps = slices.Insert(r.Gaps, 0, startsAtNewest)
-		note.Add(r, note.Warning, "not checked: "+startsAtNewest)
+		note.Add(r, note.Warning, "not tried: "+startsAtNewest)
 	}
 }
 

@@ -100,7 +100,7 @@ func describeEnding(ctx context.Context, r *checker.Report, err error) string {
 	case r.Verdict != checker.Pass:
 		return "The run could not go on: " + r.Limit
 	case r.Completeness == checker.Complete:
-		return nothing + "in all of the least work."
+		return nothing + "in all that a complete pass requires."
 	}
 	text := fmt.Sprintf("%sin %d plans. Its pass would be partial:", nothing, r.Counts.Plans)
 	for _, s := range r.Shortfalls {

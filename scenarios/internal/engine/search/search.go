@@ -226,7 +226,7 @@ func Gap(s *checker.Search) string {
 	if s.Main != nil {
 		return fmt.Sprintf("all schedules with 1 preemption and a second fault, from the other %d start states that a fault has left, because %s", s.Starts-s.MainStarts, s.Why)
 	}
-	return "all schedules with 1 preemption and 1 fault, because " + s.Why + "; drawn plans stand in for the rest"
+	return "all schedules with 1 preemption and 1 fault, because " + s.Why + "; random plans stand in for the rest"
 }
 
 // Strayed reports whether a search has missed its least bound because schedules did not repeat.

@@ -48,10 +48,10 @@ func TestSummaryOfStoreWithoutCommittedEffect(t *testing.T) {
   within the dedup window, the store never granted a message that was held or DONE
   each external effect that its receiver deduplicates happened exactly once: 1,017 of 1,017; 217 of 217 under toxiproxy's network faults
   9 unguarded external effects had 3 repeats, which no store could prevent: a worker failed or stalled between its effect and DONE
-  not tested on this server: server crashes, server restarts, failovers
+  not tried on this server: server crashes, server restarts, failovers
   CompletesByKey allowed a late worker to complete its successor's message, in 3 of 4 tries
   worth adding, if your store can do it: ByClaim with the field Complete, which gets the claim and can refuse a late worker
-  the page lists what ran and what was not checked; EFFECTONCE_OUT=folder writes it
+  report.html lists what ran and what was not tried; EFFECTONCE_OUT=folder writes it
 `
 	r := passByKey()
 	if got := report.Summary(&r); got != want {

@@ -63,7 +63,7 @@ func whyPartial(r *checker.Report) []string {
 	reasons = append(reasons, briefly(r, mainShortfall(r)))
 	line := "partial: " + strings.Join(reasons, "; ")
 	if more := len(r.Shortfalls) - 1; more > 0 {
-		line += fmt.Sprintf("; the page has %d more", more)
+		line += fmt.Sprintf("; report.html has %d more", more)
 	}
 	return []string{line}
 }
@@ -94,7 +94,7 @@ func reading(r *checker.Report) []string {
 func caveats(r *checker.Report) []string {
 	lines := note.Texts(r, note.Caveat)
 	for _, gap := range note.Texts(r, note.Untested) {
-		lines = append(lines, "not checked: "+gap)
+		lines = append(lines, "not tried: "+gap)
 	}
 	return lines
 }
@@ -119,7 +119,7 @@ func allowed(r *checker.Report) (lines []string) {
 }
 
 func pointToPage(r *checker.Report) string {
-	const pageContent = "the page lists what ran and what was not checked"
+	const pageContent = "report.html lists what ran and what was not tried"
 	if path := fileOf(r, pageFile); path != "" {
 		return pageContent + ": " + fileURL(path)
 	}

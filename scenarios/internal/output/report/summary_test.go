@@ -37,7 +37,7 @@ func TestSummaryOfCompletePass(t *testing.T) {
   the message comes again   once
   the store fails           once   lost replies
   worth adding, if it applies: the option RedeliveryWindow, to check a late duplicate
-  the page lists what ran and what was not checked: file:///runs/report.html
+  report.html lists what ran and what was not tried: file:///runs/report.html
 `
 	r := passOfInbox()
 	r.Files = []string{"/runs/report.html"}
@@ -63,7 +63,7 @@ func TestSummaryDoesNotGrowWithGaps(t *testing.T) {
 			r.Accepted = append(r.Accepted, checker.AcceptedRisk{Acceptance: model.Acceptance{Risk: risk}, Seen: "it came true"})
 		}
 		text := report.Summary(&r)
-		wanted := []string{"shop: pass, partial, ", "partial: a doubt", "the page has 30 more", "EFFECTONCE_OUT"}
+		wanted := []string{"shop: pass, partial, ", "partial: a doubt", "report.html has 30 more", "EFFECTONCE_OUT"}
 		for _, a := range r.Accepted {
 			wanted = append(wanted, a.String())
 		}
@@ -93,7 +93,7 @@ func TestHandlerSummaryNamesMissingServerCrash(t *testing.T) {
 	const gap = "a crash of the server, because the test has no private server to itself"
 	r := passOfInbox()
 	r.Gaps = append(r.Gaps, note.Add(&r, note.Untested, gap))
-	if text := report.Summary(&r); !strings.Contains(text, "\n  not checked: "+gap+"\n") {
+	if text := report.Summary(&r); !strings.Contains(text, "\n  not tried: "+gap+"\n") {
 		t.Error(text)
 	}
 }

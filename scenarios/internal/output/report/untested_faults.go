@@ -24,11 +24,11 @@ func untestedFaults(r *checker.Report) []string {
 	case names == nil:
 		return nil
 	case r.Scope.OnFile && r.Scope.InProcess:
-		return []string{"not tested: a second process on the file, a crash inside a call, a power cut"}
+		return []string{"not tried: a second process on the file, a crash inside a call, a power cut"}
 	case r.Scope.OnFile:
-		return []string{"not tested on a file: a power cut"}
+		return []string{"not tried on a file: a power cut"}
 	case r.Scope.InProcess:
-		return []string{"not tested, because the kit sees no server: broken statements or requests, " + strings.Join(names, ", ")}
+		return []string{"not tried, because the kit sees no server: broken statements or requests, " + strings.Join(names, ", ")}
 	}
-	return []string{"not tested on this server: " + strings.Join(names, ", ")}
+	return []string{"not tried on this server: " + strings.Join(names, ", ")}
 }

@@ -72,7 +72,7 @@ func (g *Campaign) addDesigns(r *checker.Report, t *Totals) {
 }
 
 func idleJob(p target.Profile) string {
-	const gap = "what Prune removes, because it goes by the real clock, and the other calls by Call.Now"
+	const gap = "what Prune removes, because it uses the real clock, and the other calls use Call.Now"
 	if p.HasRequests() {
 		return gap + "; let Prune use its cut-off"
 	}

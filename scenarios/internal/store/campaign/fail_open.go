@@ -64,7 +64,7 @@ func fixAfterFallback(f *diagnose.Failure) string {
 		return ""
 	}
 	return "Let a call whose request has failed leave the records of others alone, and let the next call ask the server again: " +
-		"the accepted cell excuses only the answer of the failed call. If a circuit breaker skips the server, turn it off in the test."
+		"the accepted risk allows only the answer of the failed call. If a circuit breaker skips the server, turn it off in the test."
 }
 
 // withoutUnstorableKeys leaves out the keys for which the server returns an error, if the store hides that error on purpose.

@@ -234,7 +234,7 @@ func (g *Campaign) workDone(t *Totals) string {
 	case g.Target.LeftOut != nil:
 		return fmt.Sprintf("in %d plans.", r.Counts.Plans) + undecidedRisks(r.Scope)
 	case len(r.Shortfalls) == 0:
-		return "in all of the least work."
+		return "in all that a complete pass requires."
 	}
 	text := fmt.Sprintf("in %d plans. Its pass would be partial:", r.Counts.Plans)
 	for i, s := range r.Shortfalls {

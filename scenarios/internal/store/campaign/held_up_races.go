@@ -20,7 +20,7 @@ import (
 
 const (
 	slowSchedules   = "some schedules took longer than the store's lease, so a claim may have ended before the plan wanted it; a longer Lease helps"
-	slowOvertakings = "some overtakings in their planned order: a call was too slow in each try, because the store waits or the machine is busy"
+	slowOvertakings = "some races in their planned order: a call was too slow in each try, because the store waits or the machine is busy"
 	slowReplay      = "the plan in its order: in each try a lease or the dedup window ended too early, because a call waited for that long"
 	lateReplay      = "in each try the calls took so long that a lease or the dedup window ended too early, so the plan cannot show a fix; " +
 		"give the store longer times in the test, or run it while the machine is less busy"

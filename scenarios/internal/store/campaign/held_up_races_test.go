@@ -129,7 +129,7 @@ func TestBusyMachineHidesNoOvertaking(t *testing.T) {
 					scenarios.Only(scenarios.Handwritten), scenarios.Without(scenarios.Concurrent), scenarios.Complete(), scenarios.Budget(time.Second))
 
 				isViolated := r.Verdict == checker.Violated
-				namesGap := strings.Contains(strings.Join(r.Gaps, "\n"), "some overtakings")
+				namesGap := strings.Contains(strings.Join(r.Gaps, "\n"), "some races")
 				switch {
 				case isRight && isViolated:
 					t.Errorf("a right store is accused: %s", r.Explain())

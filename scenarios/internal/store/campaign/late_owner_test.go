@@ -51,7 +51,7 @@ func TestStoreWithoutLateOwnersNeedsNoDecision(t *testing.T) {
 		Open: scenarios.Shared(func() model.Store { return finalClaims{memory.New(memory.Options{}).Open()} })}
 	for _, h := range []scenarios.Harness{ownClaims, final} {
 		r := testharness.Explore(t, h, scenarios.Seed(1), scenarios.Plans(500), scenarios.Only(scenarios.Stepped))
-		if r.Verdict != checker.Pass || strings.Contains(r.Shortfalls[0].What, "late owner") {
+		if r.Verdict != checker.Pass || strings.Contains(r.Shortfalls[0].What, "late worker") {
 			t.Errorf("%s: %s %s", h.Name, r.Verdict, r.Explain())
 		}
 	}

@@ -52,7 +52,7 @@ func (g *Campaign) playInTime(ctx context.Context, total *Totals, risky handwrit
 	if result == intime.InTime {
 		return seen, err
 	}
-	const doubt = "the calls of a late worker took too long to show what the accepted risk has to excuse, so it may hide a race; " +
+	const doubt = "the calls of a late worker took too long to show what the accepted risk has to allow, so it may hide a race; " +
 		"the machine is busy, or the store's lease or TTL is too short for its calls"
 	total.addDoubt(note.BusyMachine, doubt)
 	return seen, nil

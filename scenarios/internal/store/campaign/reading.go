@@ -16,20 +16,20 @@ func (g *Campaign) reading() string {
 	if p.OneCall == model.Deliver {
 		return ""
 	}
-	return "the kit has read this store so: " + strings.Join([]string{readClock(p), readRetention(p), g.readOwner()}, "; ")
+	return "assumed design: " + strings.Join([]string{readClock(p), readRetention(p), g.readOwner()}, "; ")
 }
 
 func readClock(p target.Profile) string {
 	c := p.Contract
 	neverForgets := !p.Prunes && c.Retention == model.UntilPruned
-	clock := "it goes by the caller's time"
+	clock := "the caller supplies the time"
 	switch {
 	case c.NoLease && neverForgets:
-		return "it needs no clock"
+		return "the store needs no clock"
 	case p.ServerClock && p.HasServer && !p.OnFile:
-		clock = "it goes by its own or the server's clock"
+		clock = "the store reads its own or the server's clock"
 	case p.ServerClock:
-		clock = "it goes by its own clock"
+		clock = "the store reads its own clock"
 	}
 	if c.Precision == time.Second {
 		clock += ", to the second"
@@ -42,15 +42,15 @@ func readRetention(p target.Profile) string {
 	window := formatHours(c.Window)
 	switch {
 	case c.ExpiresInPrune:
-		return "a record ends only when Prune runs, after " + window
+		return "a record is deleted only when Prune runs, after " + window
 	case c.Retention == model.ByItself:
-		return "a record has to end by itself after " + window
+		return "a record has to expire after " + window
 	case p.Prunes:
-		return "a record ends when it is older than the cut-off of a Prune"
+		return "Prune deletes old records"
 	case c.Cap > 0:
-		return "a record ends only when the store is full"
+		return "a record is evicted only when the store is full"
 	}
-	return "a record never ends"
+	return "a record is kept for ever"
 }
 
 func (g *Campaign) readOwner() string {
@@ -58,13 +58,13 @@ func (g *Campaign) readOwner() string {
 	hasToken := g.Target.CompletesByClaim(&g.found) != ""
 	switch {
 	case p.OneCall != "" || p.Contract.ClaimIsMark:
-		return "it has no claims"
+		return "the store has no claims"
 	case p.BindsClaims && hasToken:
-		return "a claim belongs to its token, on the replica that made it"
+		return "each claim has a fencing token, valid on the replica that made it"
 	case p.BindsClaims:
 		return "a claim belongs to the replica that made it"
 	case hasToken:
-		return "a claim belongs to its token"
+		return "each claim has a fencing token"
 	}
 	return "Complete names no owner"
 }

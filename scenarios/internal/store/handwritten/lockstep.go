@@ -24,7 +24,7 @@ func InLockstep(p target.Profile) (l Lockstep) {
 		if !p.RealTime || !q.PrunesOldRecord() {
 			return false
 		}
-		l.Gap = "a Prune in lockstep with another call, because each race would wait until its record is old"
+		l.Gap = "a forced race of a Prune with another call, because each race would wait until its record is old"
 		return true
 	}
 	for _, pair := range Pairs(p, nil) {

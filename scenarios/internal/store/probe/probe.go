@@ -115,10 +115,10 @@ func checkCapabilities(t target.Target, c *target.Capabilities, required []strin
 		return fmt.Errorf("scenarios: %s: Contract.Cap and ClaimIsMark are checked only in a store of InMemory or Database.Store", t.Name)
 	}
 	if by := t.CompletesByClaim(c); t.Contract.CompletesByKey != "" && by != "" {
-		return fmt.Errorf("scenarios: %s: Contract.CompletesByKey says that the store cannot refuse a late owner, but the store implements %s, which does; remove one of them", t.Name, by)
+		return fmt.Errorf("scenarios: %s: Contract.CompletesByKey says that the store cannot refuse a late worker, but the store implements %s, which does; remove one of them", t.Name, by)
 	}
 	if waived, all := t.WaivedInvariants(c); 2*waived >= all {
-		return fmt.Errorf("scenarios: %s: Contract.Waivers excuse %d of the %d invariants that this store can be checked for, so a pass would say little; waive only what the store breaks", t.Name, waived, all)
+		return fmt.Errorf("scenarios: %s: Contract.Waivers name %d of the %d invariants that this store can be checked for, so a pass would say little; waive only what the store breaks", t.Name, waived, all)
 	}
 	found, missing := t.OptionalInterfaces(c)
 	for _, want := range required {

@@ -29,7 +29,7 @@ const lockTriesInLockstep = 20_000
 // InLockstep runs plans with calls in lockstep, for up to so many messages. See [plan.Spread].
 func InLockstep(ctx context.Context, b *sandbox.Sandbox, plans []*plan.Plan, messages int) (*Result, error) {
 	if b.Target.Upstream != "" {
-		return nil, fmt.Errorf("scenarios: %s: the plan has calls in lockstep, which is for a store in the test's process", b.Target.Name)
+		return nil, fmt.Errorf("scenarios: %s: the plan has pace=lockstep, which is for a store in the test's process", b.Target.Name)
 	}
 	messages = min(messages, MessagesInLockstep)
 	if slices.ContainsFunc(plans[0].Race(), func(s plan.Step) bool { return s.Verb == model.Prune }) {
