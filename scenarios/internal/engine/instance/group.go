@@ -28,6 +28,8 @@ type Group struct {
 
 	// Blocked has the texts of requests that have waited for a lock, also in earlier plans; nil: none is kept.
 	Blocked *sync.Map
+	// WaitedInCode says that a call beside a parked one has sent nothing for most of the patience, as behind a mutex.
+	WaitedInCode bool
 
 	wake  chan struct{}
 	mu    sync.Mutex
@@ -87,12 +89,14 @@ func (g *Group) Settle(ctx context.Context, limit time.Duration) bool {
 	}()
 	var lastCheck, atServer time.Duration // of waited.Total
 	isServerSlow := false
+	var lastAtServer time.Duration
 	askServer := false
 	earlyQueries := 0
 	for ; ; waited.Tick(time.Time{}) {
 		busy, parked, closing := g.survey()
 		awaitsServer := slices.ContainsFunc(busy, (*Call).awaitsServer)
 		if awaitsServer {
+			lastAtServer = waited.Total
 			atServer = min(atServer+waited.Total-lastCheck, g.ExtraWait)
 		}
 		lastCheck = waited.Total
@@ -114,6 +118,7 @@ func (g *Group) Settle(ctx context.Context, limit time.Duration) bool {
 			return true
 		case parked && waited.Total > patience:
 			g.Guessed += waited.Total
+			g.WaitedInCode = g.WaitedInCode || lastAtServer < patience/2
 			markSilent(busy)
 			return true
 		case waited.Total > limit || ctx.Err() != nil:

@@ -20,12 +20,13 @@ const (
 )
 
 type lateTry struct {
-	steps        []time.Duration
+	Try
 	hadProcessor bool // the machine was idle before and after it
 }
 
 func causeOf(tries []lateTry) Result {
-	if standsAtSameSteps(tries) {
+	ranThrough := func(t lateTry) bool { return !t.WaitedInCode }
+	if !slices.ContainsFunc(tries, ranThrough) || standsAtSameSteps(tries) {
 		return CodeWaits
 	}
 	withProcessor := 0
@@ -43,14 +44,14 @@ func causeOf(tries []lateTry) Result {
 // standsAtSameSteps compares the fastest time of each step. Load delays all steps, or other ones in each try. A wait of the code is
 // always at the same step, is far longer than a usual step, and takes much of the run.
 func standsAtSameSteps(tries []lateTry) bool {
-	fastest := slices.Clone(tries[0].steps)
+	fastest := slices.Clone(tries[0].Steps)
 	fastestRun := sum(fastest)
 	for _, t := range tries[1:] {
-		fastest = fastest[:min(len(fastest), len(t.steps))]
+		fastest = fastest[:min(len(fastest), len(t.Steps))]
 		for i := range fastest {
-			fastest[i] = min(fastest[i], t.steps[i])
+			fastest[i] = min(fastest[i], t.Steps[i])
 		}
-		fastestRun = min(fastestRun, sum(t.steps))
+		fastestRun = min(fastestRun, sum(t.Steps))
 	}
 	if len(fastest) == 0 {
 		return false

@@ -16,6 +16,8 @@ type Try struct {
 	IsLate bool
 	// Steps are the times that the code took for each step of the plan; nil: they are unknown.
 	Steps []time.Duration
+	// WaitedInCode says that a call stood still beside a paused one, although it had a processor and no open request.
+	WaitedInCode bool
 }
 
 const (
@@ -47,7 +49,7 @@ func (r *Repeater) Repeat(ctx context.Context, play func() (Try, error)) (Result
 			return InTime, err
 		}
 		isIdle := r.IsIdle()
-		late = append(late, lateTry{steps: try.Steps, hadProcessor: wasIdle && isIdle})
+		late = append(late, lateTry{Try: try, hadProcessor: wasIdle && isIdle})
 		cause := causeOf(late)
 		if len(late) >= r.triesFor(cause) {
 			r.isKnown[cause].Store(true)

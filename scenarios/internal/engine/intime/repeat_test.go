@@ -22,6 +22,12 @@ func blocks(int, bool) Try { return lateWith(2, 250, 9, 1, 4) }
 
 func blocksTwiceFarAway(int, bool) Try { return lateWith(70, 400, 70, 70, 400, 70) }
 
+func waitsForMutex(int, bool) Try {
+	t := lateWith(20, 250, 250, 290)
+	t.WaitedInCode = true
+	return t
+}
+
 func crawls(int, bool) Try { return lateWith(90, 30, 30, 90, 30) }
 
 func stallsAnywhere(try int, _ bool) Try {
@@ -53,6 +59,7 @@ func TestCauseOfLateRuns(t *testing.T) {
 		"a call blocks":                   {blocks, never, CodeWaits, mostTries, 0},
 		"a call blocks under load":        {blocks, always, CodeWaits, mostTries, 0},
 		"slow calls block under load":     {blocksTwiceFarAway, always, CodeWaits, mostTries, 0},
+		"a mutex blocks most steps":       {waitsForMutex, always, CodeWaits, mostTries, 0},
 		"all calls or timers are slow":    {crawls, never, CodeIsSlow, mostTries, 0},
 		"calls are slow after a load too": {crawls, patience / 2, CodeIsSlow, mostTries, patience / 2},
 	} {

@@ -21,7 +21,7 @@ import (
 const (
 	slowSchedules   = "some schedules took longer than the store's lease, so a claim may have ended before the plan wanted it; a longer Lease helps"
 	slowOvertakings = "some races in their planned order: a call was too slow in each try, because the store waits or the machine is busy"
-	slowReplay      = "the plan in its order: in each try a lease or the dedup window ended too early, because a call waited for that long"
+	slowReplay      = "the plan in its order: in each try a call waited until a lease had ended, so only the whole test can show a fix"
 	lateReplay      = "in each try the calls took so long that a lease or the dedup window ended too early, so the plan cannot show a fix; " +
 		"give the store longer times in the test, or run it while the machine is less busy"
 	starvedRaces = "the test got too little CPU to play some races in time, so their bugs may be hidden"
@@ -35,7 +35,7 @@ func (s *pairSearch) leadInTime(ctx context.Context, start *plan.Plan, gap strin
 		if err != nil {
 			return intime.Try{}, err
 		}
-		return intime.Try{IsLate: r.GaveUpWaiting || s.outlastedRecord(r), Steps: r.StepTimes}, nil
+		return tryOf(r, r.GaveUpWaiting || s.outlastedRecord(r)), nil
 	})
 	if result != intime.InTime {
 		s.total.addGaps(gap)
@@ -53,9 +53,13 @@ func (g *Campaign) replayInTime(ctx context.Context, b *sandbox.Sandbox, p *plan
 		if err != nil {
 			return intime.Try{}, err
 		}
-		return intime.Try{IsLate: g.passedLate(played), Steps: played.Result.StepTimes}, nil
+		return tryOf(played.Result, g.passedLate(played)), nil
 	})
 	return played, result, err
+}
+
+func tryOf(r *run.Result, isLate bool) intime.Try {
+	return intime.Try{IsLate: isLate, Steps: r.StepTimes, WaitedInCode: r.WaitedInCode}
 }
 
 func (g *Campaign) passedLate(played *diagnose.Played) bool {

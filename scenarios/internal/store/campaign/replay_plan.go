@@ -30,15 +30,14 @@ func (g *Campaign) Replay(ctx context.Context) (checker.Report, error) {
 		return checker.Report{}, err
 	}
 	total.addPlan(played, replayedPlan)
-	if g.passedLate(played) {
-		total.addGaps(slowReplay)
-	}
 	total.failure = played // diagnose also reports one that has passed
 	found, diagnosing := g.diagnose(ctx, total)
 	if played.Blocked {
 		found.report.Findings = []checker.Finding{g.blockedFinding(played)}
 	}
-	if replays.Runs > 0 {
+	if g.passedLate(played) {
+		found.report.Gaps = append(found.report.Gaps, note.Add(&found.report, note.Untested, slowReplay))
+	} else if replays.Runs > 0 {
 		found.report.Replay = replays.Plus(found.replays).String()
 	}
 	return withoutCoverage(found.report), errors.Join(err, diagnosing)

@@ -37,6 +37,8 @@ type Result struct {
 	GaveUpWaiting bool
 	// StepTimes are the real times of the steps in which the store was at work, without opening it. Only a stepped run has them.
 	StepTimes []time.Duration
+	// WaitedInCode is that of the group of interleaved calls.
+	WaitedInCode bool
 	// Known is a violation that [Result.Judge] has let pass, because it follows a part that the run leaves out.
 	Known *checker.Reason
 	// Unjudged has the answers that may have come from the store's fallback, by the number of their operation.
@@ -71,6 +73,7 @@ func (x *Execution) Finish(ctx context.Context) (*Result, error) {
 	}
 	if !x.hung {
 		r.StepTimes = x.stepTimes
+		r.WaitedInCode = x.gated.group != nil && x.gated.group.WaitedInCode
 	}
 	if x.Plan.Tier != plan.Stepped {
 		x.countOverlaps()
