@@ -70,7 +70,7 @@ func removals(r *checker.Report) []removal {
 		}
 	}
 	if r.Scope.InProcess {
-		return append(all, removal{"lockstep", func(r *checker.Report) { r.Lockstep = nil }}, removal{"399 of 400", func(r *checker.Report) { r.Lockstep.Least-- }})
+		return append(all, removal{"no forced race", func(r *checker.Report) { r.Lockstep = nil }}, removal{"399 of 400", func(r *checker.Report) { r.Lockstep.Least-- }})
 	}
 	return append(all, removal{"did not run", func(r *checker.Report) { r.Search = nil }},
 		removal{"1 preemption, 1 fault", func(r *checker.Report) { r.Search.Completed = nil }},

@@ -109,7 +109,7 @@ func unlistedLines(assumed []string, found []finding) string {
 	if len(assumed) == 0 {
 		return ""
 	}
-	return "\nOn its way, the run has assumed these lines, which did not explain the failure:\n      " + strings.Join(assumed, "\n      ")
+	return "\nThe test would still fail if you added only these lines:\n      " + strings.Join(assumed, "\n      ")
 }
 
 // laterRuns implements [findings.Test]. Together they get one more budget.

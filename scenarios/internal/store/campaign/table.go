@@ -110,7 +110,7 @@ func (g *Campaign) missingWork(row causeRow, t *Totals, r *checker.Report) strin
 	}
 	for _, class := range row.classes {
 		if g.Planner.Profile.WhyNotTried(class) == "" && addUpClass(r.Matrix, class).Faults == 0 {
-			return "its hand-written plans passed, but no effects were counted under " + nameOfClass(class, r.Scope)
+			return "its hand-written plans passed, but the run did not get to count effects under " + nameOfClass(class, r.Scope)
 		}
 	}
 	return ""
