@@ -76,7 +76,7 @@ func TestSummaryShowsAllThatWasNotChecked(t *testing.T) {
 	r.Matrix = checker.Matrix{{EffectMode: "committed", FaultClass: "network", NotTried: "no time"}}
 	r.Coverage, r.Counts.Unavoidable = &checker.Coverage{Places: 10, Covered: 7}, 5
 	code, stdout, _ := gate(t, writeReports(t, r), ".")
-	for _, want := range []string{"| `not tried: 4` |", r.Gaps[0], "class network: no time", "3 of 10 places", "unavoidable: 5"} {
+	for _, want := range []string{"| `not tried: 4` |", r.Gaps[0], "class network: no time", "3 of 10 places", "no code can prevent: 5"} {
 		if code != 0 || !strings.Contains(stdout, want) {
 			t.Errorf("exit code %d, want 0 and %q:\n%s", code, want, stdout)
 		}

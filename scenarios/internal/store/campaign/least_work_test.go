@@ -31,7 +31,7 @@ func TestDemandOutlastsEveryTimeLimit(t *testing.T) {
 func TestOptionThatCutsWorkMakesPassPartial(t *testing.T) {
 	testlevel.Long(t, "it searches all races, or does all of the least work")
 	for want, cut := range map[string]scenarios.Option{
-		"hand-written plans did not run": scenarios.Without(scenarios.Handwritten), "no pair of calls raced": scenarios.Without(scenarios.Concurrent),
+		"hand-written plans did not run": scenarios.Without(scenarios.Handwritten), "no forced race": scenarios.Without(scenarios.Concurrent),
 		"no fault of the class window": scenarios.Classes(scenarios.ClassBroker), "of 60 distinct random plans": scenarios.Plans(200),
 	} {
 		r := testharness.Explore(t, slotsHarness(""), cut, scenarios.Seed(1))

@@ -55,7 +55,7 @@ func TestWaiversForMostInvariantsAreRefused(t *testing.T) {
 	for _, i := range model.Invariants() {
 		all = append(all, i.ID)
 	}
-	if _, err := probed(t, waive(all...)); err == nil || !strings.Contains(err.Error(), "Waivers excuse 17 of the 17") {
+	if _, err := probed(t, waive(all...)); err == nil || !strings.Contains(err.Error(), "Waivers name 17 of the 17") {
 		t.Errorf("all invariants waived: %v", err)
 	}
 	if _, err := probed(t, waive(model.DoneStaysDone, model.ForgottenAfterWindow, model.AttemptsCountClaims)); err != nil {
