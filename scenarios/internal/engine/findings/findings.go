@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/effectonce/effectonce/checker"
 )
@@ -69,7 +70,10 @@ func Report[F Finding](found []F, ending string) checker.Report {
 
 func rank(f Finding) int {
 	finding, report := f.Parts()
+	neverFailedAgain := strings.HasPrefix(report.Replay, "0 of ")
 	switch {
+	case report.OfHandler() && neverFailedAgain: // only a rerun has the lines of code, and only the first plan is kept
+		return 2
 	case finding.Lines == nil: // no line of the test would accept it
 		return 0
 	case report.Verdict == checker.Violated:
