@@ -44,7 +44,7 @@ func reportInvariants(t *testing.T, r *checker.Report) {
 			}
 			for i := range r.Withdrawn {
 				if seen := &r.Withdrawn[i].Reason; seen.Invariant == id && len(r.Doubts) > 0 {
-					t.Skip("in doubt: " + seen.Sentence)
+					t.Skip("partial: " + seen.Sentence)
 				}
 			}
 		})

@@ -149,8 +149,8 @@ const (
 	rerunsWereLate    = "Its reruns took longer than the lease, so they could not refute that"
 	jobOverdueOnce    = "That did not happen again. Does the job depend on chance, or need more time than DeferredWork now and then?"
 	jobOverdueAgain   = "A rerun passed, but another one failed even with a longer wait. Does the job depend on chance?"
-	onceWithAgedData  = "That happened with aged data, and not in the runs without shortcuts"
-	onceWithShortcuts = "The kit had taken shortcuts, but control runs did not show them to be the cause. " +
+	onceWithAgedData  = "That happened with aged data, and not when the plan ran again by itself, on new workers"
+	onceWithShortcuts = "The kit had sped that run up, for example by reusing workers, but control runs did not show that to be the cause. " +
 		"Does the code depend on chance, or on something that it keeps from earlier messages?"
 	onlyWithUsedWorkers = "But that did not happen again with new workers and new data. " +
 		"Does the handler depend on chance, or on something that it keeps from earlier messages? If so, fix that in the test"

@@ -89,6 +89,6 @@ func (s *Series) forbid(o *Outcome, shortcuts Shortcuts) {
 		return
 	}
 	s.forbidden |= shortcuts
-	s.report.Observed = append(s.report.Observed, "the kit went on without "+shortcuts.String()+", after a plan had failed with that shortcut")
+	s.report.Observed = append(s.report.Observed, "the kit went on without "+shortcuts.String()+", after a plan had failed with that optimisation")
 	s.Forbid(shortcuts)
 }
