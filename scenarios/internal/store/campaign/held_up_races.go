@@ -35,7 +35,7 @@ func (s *pairSearch) leadInTime(ctx context.Context, start *plan.Plan, gap strin
 		if err != nil {
 			return intime.Try{}, err
 		}
-		return tryOf(r, r.GaveUpWaiting || s.outlastedRecord(r)), nil
+		return tryOf(r, r.GaveUpWaiting || s.isLateRace(r)), nil
 	})
 	if result != intime.InTime {
 		s.total.addGaps(gap)
@@ -67,12 +67,25 @@ func (g *Campaign) passedLate(played *diagnose.Played) bool {
 	return needsOrder && g.outlastedRecord(played.Result)
 }
 
-// outlastedRecord reports whether a lease or a window can have ended before the plan wanted it. A plan with a fault does not
-// count, because a fault may take any time.
+// isLateRace spares a race with a fault, because a store that backs off would make the search repeat each of them.
+func (s *pairSearch) isLateRace(r *run.Result) bool { return !tookFault(r) && s.outlastedRecord(r) }
+
+// mayHaveWaited reports whether a right store can have made each try late: it may wait for a rival, or back off after a fault.
+func (g *Campaign) mayHaveWaited(r *run.Result, cause intime.Result) bool {
+	if tookFault(r) {
+		return cause != intime.InTime
+	}
+	return cause == intime.CodeWaits && g.timedCalls(r).MayHaveBlocked()
+}
+
+func tookFault(r *run.Result) bool {
+	return slices.ContainsFunc(r.Taken, func(step plan.Step) bool { return step.Fault != plan.NoFault })
+}
+
+// outlastedRecord reports whether a lease or a window can have ended before the plan wanted it.
 func (g *Campaign) outlastedRecord(r *run.Result) bool {
 	p := g.Planner.Profile
-	hasFault := slices.ContainsFunc(r.Taken, func(step plan.Step) bool { return step.Fault != plan.NoFault })
-	if !p.RealTime || hasFault {
+	if !p.RealTime {
 		return false
 	}
 	return g.timedCalls(r).OutlastRecord(p.Contract.Window, p.Contract.ClockError)

@@ -84,3 +84,29 @@ func TestReplayThatIsNeverInTimeConfirmsNoFix(t *testing.T) {
 		}
 	})
 }
+
+var askedAfterCrash = strings.Replace(askedTwice, "w1 complete k1", "w1 complete k1 fault=crash-after", 1)
+
+// A right store may back off after a fault for longer than its lease, so such a replay stays green.
+func TestLateReplayWithFaultConfirmsNoFix(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := testharness.Replay(t, forgetsWithLease(func(int) bool { return true }), askedAfterCrash, idleMachine)
+		if r.Verdict != checker.Pass || r.Replay != "" {
+			t.Errorf("want a pass that counts no runs, got %s and %q", r.Verdict, r.Replay)
+		}
+		if !strings.Contains(strings.Join(r.Gaps, "\n"), "only the whole test can show a fix") {
+			t.Errorf("the pass does not say that the plan was not tried: %q", r.Gaps)
+		}
+	})
+}
+
+func TestLateReplayWithFaultRunsAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var runs atomic.Int64
+		h := forgetsWithLease(func(int) bool { return runs.Add(1) == 1 })
+		r := testharness.Replay(t, h, askedAfterCrash, idleMachine, scenarios.Budget(time.Second))
+		if r.Verdict != checker.Violated {
+			t.Errorf("want a violation, got %s", r.Explain())
+		}
+	})
+}

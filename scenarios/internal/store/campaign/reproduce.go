@@ -185,7 +185,7 @@ func (g *Campaign) repeat(ctx context.Context, p *plan.Plan, times int, limit ti
 		if err != nil {
 			return nil, r, err
 		}
-		if result == intime.CodeWaits && g.timedCalls(played.Result).MayHaveBlocked() { // a fix may make the rival wait
+		if g.mayHaveWaited(played.Result, result) {
 			r.Runs++
 			return played, r, nil
 		}

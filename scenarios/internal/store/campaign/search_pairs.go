@@ -152,7 +152,7 @@ func (s *pairSearch) playSchedule(ctx context.Context, schedule *search.Schedule
 	if s.hasMissedRetry() {
 		return errMissedRetry
 	}
-	if !s.outlastedRecord(r) {
+	if !s.isLateRace(r) {
 		return nil
 	}
 	if !schedule.PlayAgain() { // the search needs a run in time to branch from
