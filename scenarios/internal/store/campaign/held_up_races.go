@@ -67,8 +67,14 @@ func (g *Campaign) passedLate(played *diagnose.Played) bool {
 	return needsOrder && g.outlastedRecord(played.Result)
 }
 
-// isLateRace spares a race with a fault, because a store that backs off would make the search repeat each of them.
-func (s *pairSearch) isLateRace(r *run.Result) bool { return !tookFault(r) && s.outlastedRecord(r) }
+// isLateRace spares a race with a fault while the machine is idle. The delay is then the store's own back-off, and the search would
+// repeat each such race in vain.
+func (s *pairSearch) isLateRace(r *run.Result) bool {
+	if !s.outlastedRecord(r) {
+		return false
+	}
+	return !tookFault(r) || !s.repeater.IsIdle()
+}
 
 // mayHaveWaited reports whether a right store can have made each try late: it may wait for a rival, or back off after a fault.
 func (g *Campaign) mayHaveWaited(r *run.Result, cause intime.Result) bool {
