@@ -30,7 +30,7 @@ const (
 	keptPlans        phaseName = "kept plans"                  // each plan in testdata
 	keptRaces        phaseName = "kept races"                  // keptRuns runs of each kept plan that needs luck
 	handwrittenPlans phaseName = "hand-written plans"          // each of them
-	flood            phaseName = "the flood"                   // new messages, until the store forgets one
+	flood            phaseName = "the check for evictions"     // new messages, until the store forgets one
 	pairs            phaseName = "the search of interleavings" // each order of the requests of two calls, up to a bound
 	overtakings      phaseName = "deliveries inside a call"    // a rival's delivery in each gap of each call
 	lockWaits        phaseName = "a lock wait"                 // one measurement
