@@ -6,11 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
-
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
 )
 
 // PlayPatiently implements [playscenes.Player]. A message that seems stuck may only need more time: for a lease that is longer than

@@ -9,12 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
-
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
 )
 
 // A handler whose claims last longer than the kit assumes is right. A message only seems to be stuck.

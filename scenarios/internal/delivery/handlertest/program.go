@@ -8,11 +8,10 @@ import (
 	"runtime/debug"
 	"time"
 
-	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
-
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )

@@ -7,12 +7,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
-
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 

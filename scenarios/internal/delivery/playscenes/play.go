@@ -4,9 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
-
 	"github.com/effectonce/effectonce/scenarios/internal/engine/callsite"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
 )
 
 // Each run of the player passes through this file.

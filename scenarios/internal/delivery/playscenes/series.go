@@ -21,7 +21,6 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
-
 	"golang.org/x/sync/errgroup"
 
 	"github.com/effectonce/effectonce/checker"

@@ -7,12 +7,11 @@ import (
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
-	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
-	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
-
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
+	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
 )
 
 // A busy machine can turn a race into a harmless one: a lease ends too early, or a slow rival seems to wait for the paused call.

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
-
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
