@@ -30,7 +30,6 @@ func (g *Campaign) doubtAboutAgeing(ctx context.Context, f *diagnose.Failure) st
 	}
 	id := f.Judgement.Reason.Invariant
 	awaited := target.WholeSeconds(g.Planner.Profile.Contract.ClockError + 1)
-	barelyAged := withClockStepsAtMost(time.Second, f.Plan)
 	missedExpiry := id == model.TakeoverAfterExpiry || id == model.ForgottenAfterWindow
 	var why string
 	switch {
@@ -38,7 +37,7 @@ func (g *Campaign) doubtAboutAgeing(ctx context.Context, f *diagnose.Failure) st
 		why = "a call may have written back a time that it had read before the ageing"
 	case len(f.Result.Ageing.Moments) <= maxAwaitedSteps && !g.failsWithRealWait(ctx, f.Plan, awaited, controlRuns):
 		why = fmt.Sprintf("it has not failed again with %v of each step in real time", awaited)
-	case f.Plan.Tier == plan.Stepped && g.failsOnlyWithAgeing(ctx, barelyAged, awaited):
+	case f.Plan.Tier == plan.Stepped && g.failsOnlyWithAgeing(ctx, f.Plan, awaited):
 		why = "the store answers otherwise after a second of ageing than after a real one"
 	default:
 		return ""
@@ -84,9 +83,23 @@ func withClockStepsAtMost(longest time.Duration, p *plan.Plan) *plan.Plan {
 	return plan.With(p, steps)
 }
 
-// failsOnlyWithAgeing reports whether a plan fails if the data ages, and passes if the kit waits instead.
+// failsOnlyWithAgeing reports whether a plan fails if the data ages by a second, and passes if the kit waits instead.
 func (g *Campaign) failsOnlyWithAgeing(ctx context.Context, p *plan.Plan, awaited time.Duration) bool {
-	return g.failsWithRealWait(ctx, p, 0, 1) && !g.failsWithRealWait(ctx, p, awaited, controlRuns)
+	barelyAged := withClockStepsAtMost(time.Second, p)
+	if !g.failsWithRealWait(ctx, barelyAged, 0, 1) {
+		return false
+	}
+	if g.failsWithRealWait(ctx, barelyAged, awaited, controlRuns) {
+		return false
+	}
+	for range controlRuns - 1 {
+		if !g.failsWithRealWait(ctx, barelyAged, 0, 1) {
+			// The first failure may have been a race, which a wait hides. A rewritten record does its harm after a wait, too.
+			agedAndAwaited := withClockStepsAtMost(awaited+time.Second, p)
+			return g.failsWithRealWait(ctx, agedAndAwaited, awaited, controlRuns)
+		}
+	}
+	return true
 }
 
 // failsWithRealWait reports whether one of the runs has a violation. awaited is the part of each clock step that passes in real time.
