@@ -11,7 +11,8 @@ import (
 // TimeZone runs each session on Postgres or MariaDB in the zone of your production server. The zone is an offset such as "+09:00",
 // or a name such as "Asia/Tokyo", which stands for its offset of today.
 //
-// Without it, the kit tries the lease and the dedup window east and west of UTC. If they differ there, the pass says so.
+// Without it, a private server runs in UTC, and the kit also tries the lease and the dedup window in sessions at +09:00 and -08:00.
+// They differ there if you compare a time without a zone with now(). The test still passes, and says that it holds only in UTC.
 func (d Database[DB]) TimeZone(zone string) Database[DB] {
 	if !d.prepareInZone(zone) {
 		d.Prepare = func(context.Context, string) error {

@@ -127,8 +127,12 @@ type Contract = model.Contract
 type Spaces[S any] = adapters.Spaces[S]
 
 // Lease is a short lease for a handler under test. Most handlers can keep their own, because the kit ages their data. Use this
-// one if a claim cannot be aged, for example because it is in memory: plans then wait in real time until it ends. See also
-// [HandlerLease].
+// one if a claim cannot be aged: plans then wait in real time until it ends. See also [HandlerLease].
+//
+// Ageing cannot end a claim in these cases:
+//   - The claim's time is in memory, or in a text or JSON column. Only the test of a store ages such columns.
+//   - The claim's token is a time.
+//   - Your effect runs in a transaction, and your code reads a stored time. Tables cannot age under an open transaction.
 const Lease = config.HandlerLease
 
 // InProcess makes a [Harness] for a handler without a server. open makes the handler of one worker, and is called again after

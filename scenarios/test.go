@@ -22,6 +22,12 @@ import (
 // the test there.
 //
 // Add -race to go test to find data races in your code, too. The verdict does not need it.
+//
+// With go test -json, each checked invariant is a subtest, such as TestOrders/NoLostEffect, and the test has these attributes:
+//   - effectonce.verdict: pass, violated, undecided or inconclusive
+//   - effectonce.coverage: complete or partial
+//   - effectonce.invariant: the invariants that the first finding violates
+//   - effectonce.seed and effectonce.plans
 func Test(t *testing.T, h Harness, opts ...Option) {
 	t.Helper()
 	h.Name = cmp.Or(h.Name, t.Name())

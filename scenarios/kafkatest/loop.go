@@ -21,6 +21,11 @@
 //     elections.
 //   - Each plan deletes its topics and groups; transactional ids stay until they expire. The next test removes what a killed
 //     run left. For a test on another machine, a run that stands still for 15 s counts as killed.
+//
+// # Limits
+//
+//   - No plan has gaps between offsets, aborted records, or a start at the newest offset.
+//   - If your heartbeat is slower than 6 s, the kit misses unfinished work when a partition is revoked.
 package kafkatest
 
 import (

@@ -12,6 +12,12 @@
 //
 // Your code has to use the pool that it gets. The kit waits for locks in place of SQLite's busy handler, for as long as your
 // busy_timeout says. It reads the rows of a query at once, and sql.Conn.Raw does not reach the driver's connection.
+//
+// The kit skips the Down section of a schema. A pragma in the schema reaches each worker, but production needs it in the DSN.
+//
+// # Limits
+//
+// The kit misses rows that stay open and keep their lock. With [OneProcess], it misses what the store does at a restart.
 package sqlitetest
 
 import (

@@ -39,6 +39,13 @@ type Pair struct {
 }
 
 // StartPair starts a primary and a standby that has all of its data. The error is a backend.Absent if Postgres is not installed.
+//
+//	pair, err := pgserver.StartPair(ctx, pgserver.Options{}, pgserver.Asynchronous)
+//	// check err, and close the pair at the end
+//	h := postgres.Harness(t, pair, tables)
+//	h.ExternalSystem = nil // external effects must outlive the primary
+//
+// With [Asynchronous], the kit shows a lost DONE and a repeated external effect. With [Synchronous], each guaranteed effect happens once.
 func StartPair(ctx context.Context, o Options, r Replication) (*Pair, error) {
 	if err := server.Validate(o); err != nil {
 		return nil, err
