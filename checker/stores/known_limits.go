@@ -138,7 +138,7 @@ func (j *Judge) brokenByRelease(release *model.Event) model.InvariantID {
 
 func whatRiskyCallDid(e *model.Event) string {
 	if e.Kind == model.Release {
-		return "it names no owner, and removed a record that was not its claim"
+		return "it takes no fencing token, and removed a record that was not its claim"
 	}
 	return "the message did not stay DONE"
 }

@@ -67,7 +67,7 @@ func start(ctx context.Context, o server.Options, password string) (*server.Serv
 	}
 	kept := "no persistence: a restart loses all data"
 	if keepsData(settings) {
-		kept = "persistence as configured"
+		kept = "writes its data to disk"
 	}
 	url := redisURL(server.Loopback(p.Port), p.Password)
 	return p.Server(url, fmt.Sprintf("%s, a private process on 127.0.0.1:%d (%s, %s%s)", p.Version, p.Port, bin, kept, server.FormatSettings(settings)), starveRedis(url)), nil

@@ -136,7 +136,7 @@ func (m *Meter) String() string {
 	defer m.mu.Unlock()
 	parts := []string{time.Since(m.began).Round(time.Second).String(), m.phase}
 	if m.scenes > 0 {
-		parts = append(parts, fmt.Sprintf("%d of %d more played", m.played, m.scenes))
+		parts = append(parts, fmt.Sprintf("%d of %d done in this batch", m.played, m.scenes))
 	}
 	if m.runs > 0 {
 		parts = append(parts, fmt.Sprint("runs: ", m.runs))

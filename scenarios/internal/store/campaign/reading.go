@@ -66,7 +66,7 @@ func (g *Campaign) readOwner() string {
 	case hasToken:
 		return "each claim has a fencing token"
 	}
-	return "Complete names no owner"
+	return "Complete takes no fencing token"
 }
 
 // formatHours writes 24h0m0s as 24h.

@@ -61,7 +61,7 @@ func Gaps(p target.Profile) []string {
 		gaps = append(gaps, "a worker that releases after the dedup window: it would remove the next mark")
 	}
 	if p.Releases && p.Contract.ReleasesByKey {
-		gaps = append(gaps, "a worker that repeats its release: Release names no owner, so it would end the next worker's claim")
+		gaps = append(gaps, "a worker that repeats its release: Release takes no fencing token, so it would end the next worker's claim")
 	}
 	if p.AgesLeases && 0 < p.FixedLease && p.FixedLease < 3*p.ClockMargin() {
 		gaps = append(gaps, "what a Begin leaves if the old record ends inside it: that needs a lease of at least "+(3*p.ClockMargin()).String())
