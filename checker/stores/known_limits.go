@@ -46,7 +46,7 @@ func likelyRisks(h *model.History) (risks []possibleFact) {
 	}
 	late := "a worker that goes on after its lease has ended"
 	if hasReleaseByKey(h) {
-		fixOfLate = "Let Release name its claim."
+		fixOfLate = "Give each claim a fencing token, and let Release check it."
 	} else if releasesWhatItCompletes(h) {
 		late += ", or after its claim was released"
 		fixOfLate += " Let Release spare a DONE record, in the statement that removes the claim."
