@@ -27,7 +27,11 @@ type crashedJob struct {
 // afterClaim is the first stop at which a job can hold anything.
 const afterClaim = 2
 
-// MeasureLease crashes a job as soon as it has a lease. If no worker finishes that job, the scenes will show it.
+const unknownLease = "a job that outlasts its lease, because no sweeper took up a crashed job right after the kit had aged the data; " +
+	"let your sweeper run more often in the test, or give it to the database with Cleanup"
+
+// MeasureLease crashes a job as soon as it has a lease. If no worker finishes that job, the scenes will show whether it is lost
+// or only waits for a slow timer. No scene can end its lease then.
 func (p *Profile) MeasureLease(ctx context.Context) error {
 	if !p.hasJobs() {
 		return nil
@@ -45,8 +49,12 @@ func (p *Profile) MeasureLease(ctx context.Context) error {
 	if err == nil && !job.isDone {
 		job, err = p.findSweepAtStart(ctx, job)
 	}
-	if err != nil || !job.isDone || job.aged == 0 {
+	if err != nil {
 		return err
+	}
+	p.rig.UntestedIf(!job.isDone && !job.isAccepted, unknownLease)
+	if !job.isDone || job.aged == 0 {
+		return nil
 	}
 	p.lease = job.aged
 	p.firstWithLease = job.stop

@@ -146,12 +146,13 @@ func (w *wait) ageingSteps() []time.Duration {
 }
 
 // endBackOffs goes on while each ageing makes a worker do something, because a sweeper may have set a back-off after the last step.
+// A measurement waits for no timer afterwards, so it also starts a sweeper each time.
 func (w *wait) endBackOffs(ctx context.Context) {
 	for range mostBackOffs {
 		if !w.isLate() || !w.profile.ages() || !w.hasMoved() {
 			return
 		}
-		w.age(ctx, firstBackOff, false)
+		w.age(ctx, firstBackOff, w.measuresLease())
 	}
 }
 
