@@ -77,6 +77,7 @@ type wait struct {
 	progress    Progress // at the last look
 	err         error    // the first one
 	stopsBefore int      // that the jobs had passed before the latest ageing
+	stopsUnaged int      // and before the first one
 }
 
 // lookAfter takes the error of what has just happened, and looks unless there is one.
@@ -94,8 +95,14 @@ func (w *wait) isPatient() bool { return w.mode.Patience > 0 }
 
 func (w *wait) measuresLease() bool { return w.mode.Purpose == MeasuringLease }
 
-// hasMoved reports whether a job has done anything since the latest ageing.
-func (w *wait) hasMoved() bool { return w.stopsSoFar() > w.stopsBefore }
+// hasMoved reports whether a job has done anything since the latest ageing. A measurement counts from the first ageing, because a
+// pause of the machine can make one step look idle, and no second run would correct that.
+func (w *wait) hasMoved() bool {
+	if w.measuresLease() {
+		return w.stopsSoFar() > w.stopsUnaged
+	}
+	return w.stopsSoFar() > w.stopsBefore
+}
 
 // age lets time pass, and looks again. With startsSweeper, a worker starts after that if the queue only sweeps at its start.
 func (w *wait) age(ctx context.Context, by time.Duration, startsSweeper bool) {
@@ -113,6 +120,7 @@ func (w *wait) endLeases(ctx context.Context) {
 		w.hasAgedBrokenJob = true
 	}
 	w.stopsBefore = w.stopsSoFar()
+	w.stopsUnaged = w.stopsBefore
 	steps := w.ageingSteps()
 	if len(steps) > 0 && w.isPatient() && !w.measuresLease() {
 		w.poll(ctx, w.profile.deferredWork(), false) // a job may wait in real time, and give up on old data
