@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
@@ -52,7 +53,11 @@ func (p *Profile) MeasureLease(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.rig.UntestedIf(!job.isDone && !job.isAccepted, unknownLease)
+	isUnknown := !job.isDone && !job.isAccepted
+	p.rig.UntestedIf(isUnknown, unknownLease)
+	if isUnknown {
+		p.rig.LeaveOpen(model.ExpiredLease, "tried for the handler, but not for its job")
+	}
 	if !job.isDone || job.aged == 0 {
 		return nil
 	}

@@ -24,6 +24,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -99,6 +100,8 @@ type Series struct {
 	Called *atomic.Bool
 	// OfHandler says that this is the whole test of a handler. It goes on after a finding, and its table has each row.
 	OfHandler bool
+	// OpenCauses are those that lack some of their scenes, each with the remark for its row of the table.
+	OpenCauses map[model.Cause]string
 	// Pauses are those of the test's process. The caller watches them.
 	Pauses intime.Pauses
 	// Repeater gives further tries to a plan that runs alone.

@@ -195,6 +195,8 @@ func (s *Series) resultOf(row causeRow, r *checker.Report) checker.Row {
 		result.Why = fmt.Sprintf("%d of %d scenes proved nothing", c.missed, c.all())
 	case row.cause == model.Race && needsSearch && !hasSearchedRaces(search):
 		result.Why = "the search of schedules did not finish"
+	case s.OpenCauses[row.cause] != "":
+		result.Why = s.OpenCauses[row.cause]
 	default:
 		result.Result = checker.RowOnce
 		result.Repeats = s.tally.repeats[row.cause]

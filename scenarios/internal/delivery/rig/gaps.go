@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
@@ -16,6 +17,8 @@ type Gaps struct {
 	mu     sync.Mutex
 	soFar  checker.Report
 	faults map[string]fault // by name
+	// openCauses is [playscenes.Series.OpenCauses].
+	openCauses map[model.Cause]string
 }
 
 // OtherAnswers is a gap of each test with a provider.
@@ -61,6 +64,16 @@ func (g *Gaps) UntestedIf(holds bool, gap string) {
 	if holds {
 		g.NotChecked(g.Note(note.Untested, gap))
 	}
+}
+
+// LeaveOpen keeps the table from saying "once" for a cause, because the kit could not make some of its scenes.
+func (g *Gaps) LeaveOpen(cause model.Cause, why string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.openCauses == nil {
+		g.openCauses = map[model.Cause]string{}
+	}
+	g.openCauses[cause] = why
 }
 
 // NotAsked lists what an option would check.
