@@ -68,6 +68,15 @@ func whyNotExecuted(f *model.Fault) string {
 	return ""
 }
 
+// isOfLostCompletion reports whether a completion returned nil although the server did not execute its request. Its claim then
+// expires, which looks like a dedup window that counts from the claim.
+func isOfLostCompletion(h *model.History) bool {
+	return slices.ContainsFunc(h.Operations, func(o model.Operation) bool {
+		hasCompleted := isOneOf(o.Kind, model.Complete, model.CompleteClaim, model.CompleteResult) && o.Answer.Outcome == model.OK
+		return hasCompleted && o.Fault != 0 && whyNotExecuted(&h.Faults[o.Fault-1]) != ""
+	})
+}
+
 // describeIgnoredFault is describe for a call that findIgnoredFault has found.
 func (j *Judge) describeIgnoredFault(found *violation) (sentence, arrow string) {
 	e := found.cause

@@ -110,7 +110,7 @@ func factsOfRetention(h *model.History) []contractFact {
 	leftRecord := c.NoAttempts && has(func(o model.Operation) bool { return o.Kind == model.ApplyOnce && o.Answer.Outcome != model.OK })
 	hidesWindowStart := (c.NoTimes && claims) || leftRecord
 	mayRemoveByOwnClock := (prunes && c.ClockError > 0) || expires
-	mayCountFromClaim := hidesWindowStart && mayRemoveByOwnClock
+	mayCountFromClaim := hidesWindowStart && mayRemoveByOwnClock && !isOfLostCompletion(h)
 	return []contractFact{{
 		fits:  !c.LeaseIsRecord && claims && expires,
 		means: "the record of a claim expires with its lease",

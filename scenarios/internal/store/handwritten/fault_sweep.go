@@ -2,6 +2,8 @@ package handwritten
 
 import (
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -222,6 +224,8 @@ func (b *planBuilder) sweepCall(call sweptCall, faults []requestFault) {
 	for i, f := range faults {
 		b.key = i + 1
 		b.prepareState(call)
+		work := b.workBefore(call, f)
+		b.moveClock(work)
 		b.call(1, call.operation)
 		b.breakLastCall(f)
 		if b.noteUndisturbed(f) {
@@ -235,8 +239,19 @@ func (b *planBuilder) sweepCall(call sweptCall, faults []requestFault) {
 		case f.fault == plan.Conflict && b.OnFile && b.OneCall != "": // SQLITE_BUSY leaves the transaction open on its connection
 			b.call(1, call.operation)
 		}
-		b.takeOver()
+		b.takeOver(b.lease() - work)
 	}
+}
+
+// workBefore is how much of the lease passes before a broken call. A lost completion shows only when the lease is over and the dedup
+// window is not. If both are about equally long, the window has to begin later for that.
+func (b *planBuilder) workBefore(call sweptCall, f requestFault) time.Duration {
+	completes := slices.Contains([]model.Kind{model.Complete, model.CompleteClaim, model.CompleteResult}, call.operation)
+	mayLoseDone := completes && call.state == model.Processing && f.mayHideLoss()
+	if !mayLoseDone || b.Contract.NoLease {
+		return 0
+	}
+	return max(0, b.lease()-b.Contract.Window/2)
 }
 
 // mayHideLoss reports whether a repeated call would hide that the store answered "ok" to a lost request. The first request
@@ -301,9 +316,9 @@ func (b *planBuilder) noteUndisturbed(f requestFault) bool {
 }
 
 // takeOver lets another worker try to claim the message before and after the end of the lease, and complete it.
-func (b *planBuilder) takeOver() {
+func (b *planBuilder) takeOver(restOfLease time.Duration) {
 	b.begin(2)
-	b.endLease()
+	b.moveClock(restOfLease + b.ClockMargin())
 	b.begin(2)
 	b.finish(2)
 	if b.CommitsByKey { // it may go on from what the broken call has left, and no claim keeps it from doing that twice
@@ -326,7 +341,7 @@ func (b *planBuilder) sweepBatch(_ sweptCall, faults []requestFault) {
 		}
 		for k := range size {
 			b.key = size*i + k + 1
-			b.takeOver()
+			b.takeOver(b.lease())
 		}
 	}
 }
