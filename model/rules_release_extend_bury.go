@@ -20,6 +20,7 @@ func (m *moves) ownerCall(s KeyState) {
 	}
 	switch {
 	case s.State == Processing && mine:
+		m.loseRelease(s)
 		for _, next := range m.afterOwnerCall(s) {
 			m.finish(s, next, m.live(s))                         // an owner that released its claim may be refused
 			if m.e.Kind == Extend && m.NoTimes && m.noAnswer() { // the lost reply may have held a new token
@@ -55,6 +56,20 @@ func (m *moves) mayIgnore(s KeyState, mine bool) bool {
 		return s.State == Done || s.State == Dead
 	}
 	return false
+}
+
+// loseRelease is for a best-effort Release, which returns nil although a fault has broken its request. The message then waits for
+// the end of the lease at most, just as after an error.
+func (m *moves) loseRelease(s KeyState) {
+	isBrokenRelease := m.e.Kind == Release && m.e.Fault != 0
+	if !isBrokenRelease || m.e.Answer.Outcome != OK {
+		return
+	}
+	m.stay(true, s)
+
+	arrivesLate := m.afterOwnerCall(s)[0]
+	arrivesLate.lease.to = max(arrivesLate.lease.to, s.lease.to)
+	m.move(true, arrivesLate)
 }
 
 // overwritten returns what a stale Release or Bury makes of a DONE or DEAD record if the store does not check the claim.
