@@ -29,8 +29,23 @@ func (c *chaosRun) explainFailures() {
 				f.periodIn(h)
 			}
 		}
+		c.explainReleases(h, notes)
 		c.noteUnreachable(h)
 	})
+}
+
+// explainReleases gives a release the network fault that it may have met, because a best-effort release reports no error.
+func (c *chaosRun) explainReleases(h *model.History, notes []run.Note) {
+	for i := range h.Operations {
+		o := &h.Operations[i]
+		if o.Kind != model.Release || o.Fault != 0 {
+			continue
+		}
+		f := c.causeOf(h.Operations, notes, i)
+		if f != nil && f.fired {
+			o.Fault = f.periodIn(h)
+		}
+	}
 }
 
 // countServerFaults counts the faults of the server that a call has met. Every later call meets a crash or a failover.
@@ -103,6 +118,7 @@ func mayStillFail(ops []model.Operation, notes []run.Note, at int, f *environmen
 		switch {
 		case failed(before):
 			failures++
+		case before.Kind == model.Release: // its nil does not show that the server has answered
 		case !notes[i].Offline:
 			return false
 		}
