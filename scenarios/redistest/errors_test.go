@@ -64,3 +64,17 @@ func TestServerCrashLosesScripts(t *testing.T) {
 		wantInScenes(t, h, "the server crashed", outcome, scenarios.HandlerLease(scenarios.Lease))
 	}
 }
+
+func TestLeftOutCrashIsNotBlamedOnServer(t *testing.T) {
+	testlevel.CI(t, "it injects faults on a real server")
+	d := redistest.Database(t).Watch("order", "HGET order:$1 state")
+	if d.Server.Kill == nil {
+		t.Skip("a crash needs a private server")
+	}
+	h := d.Handler(func(rdb *redis.Client) scenarios.Handler {
+		return func(ctx context.Context, m scenarios.Message) error {
+			return rdb.HSet(ctx, "order:"+m.ID, "state", "paid").Err()
+		}
+	})
+	wantInScenes(t, h, "the server failed", "pass … a crash of the server, because its scene did not run")
+}

@@ -17,6 +17,7 @@ import (
 type coverage struct {
 	guessed          atomic.Int64 // plans in which a timer decided that a worker waits
 	crashed          atomic.Bool  // the server
+	sharedServer     atomic.Bool  // other tests have kept a plan from crashing it
 	retriesConflicts atomic.Bool
 	doubted          sync.Map // the doubts that [execution.checkFirstOnlyEffects] has raised
 }
@@ -58,7 +59,7 @@ func (s *suite) describeHandler() {
 	s.NotCheckedIf(s.Upstream == "", "the handler runs in the test process without a server, so no request was lost")
 	hasServer := s.Upstream != "" && !s.hasOnlyFile()
 	s.UntestedIf(instance.UsesFile(s.Harness), "on a file: a power cut, an outage, and rows that stay open and keep their lock")
-	s.UntestedIf(hasServer && !s.coverage.crashed.Load(), "a crash of the server, because the test has no private server to itself")
+	s.UntestedIf(hasServer && !s.coverage.crashed.Load(), "a crash of the server, because "+s.whyNoServerCrash())
 	s.NotCheckedIf(hasServer, fmt.Sprintf("an outage of more than %v, which may outlast the handler's own retries", s.times.outage()))
 	s.NotCheckedIf(s.clean.sendsHTTP, rig.OtherAnswers)
 	s.NotCheckedIf(s.workers.isOneProcess, "two instances of the service at once, as during a deployment")

@@ -29,6 +29,7 @@ func (x *execution) crashServer(ctx context.Context) error {
 		x.logForAllAt(began, model.ServerCrashed, "")
 	} else {
 		x.hasSkippedStep = true
+		s.coverage.sharedServer.Store(true)
 	}
 	if happened && !x.KeepsData {
 		s.coverage.crashed.Store(true)
@@ -59,4 +60,11 @@ func (x *execution) blockRequests(ctx context.Context) (unblock func()) {
 			c.Proxy.Refuse(c.IsDead())
 		}
 	}
+}
+
+func (s *suite) whyNoServerCrash() string {
+	if s.CanCrashServer() && !s.coverage.sharedServer.Load() {
+		return "its scene did not run"
+	}
+	return "the test has no private server to itself"
 }
