@@ -1,7 +1,6 @@
 package chaostier
 
 import (
-	"math"
 	"time"
 
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -21,7 +20,8 @@ func (c *chaosRun) claimsAreOver() {
 }
 
 // setClaimed notes whether a worker may hold a message from now on. A call may fail on a dead connection long after the last fault,
-// when claimsAreOver has run already. So the note expires by itself, after the lease.
+// when claimsAreOver has run already. So the note expires by itself, after the lease. If the store's claims never end, the
+// broker gives the message up then.
 func (c *chaosRun) setClaimed(key int, claimed bool) {
 	var until time.Duration
 	now := c.run.Now()
@@ -29,10 +29,7 @@ func (c *chaosRun) setClaimed(key int, claimed bool) {
 		now = max(now, c.run.Clock.Elapsed())
 	}
 	contract := c.run.Sandbox.Target.Contract.WithDefaults()
-	switch {
-	case claimed && contract.NoLease:
-		until = math.MaxInt64
-	case claimed:
+	if claimed {
 		until = now + 2*c.settings.Lease + contract.ClockError + contract.Precision
 	}
 	c.mu.Lock()
