@@ -80,6 +80,7 @@ type BatchConsumer = adapters.BatchConsumer
 //   - A TTL is up to three times too long.
 //   - The lease is used up while Begin waits for a lock.
 //   - Complete fails, and removes its own DONE or claim.
+//   - Complete hides an error, and the claim that it leaves ends when DONE would have ended.
 //   - Another payload takes over an abandoned claim, and then gets the late worker's response.
 //   - The store changes an empty, null or binary response.
 //   - With Cap, a live claim is evicted after more than 1,000 others. The pass says if it saw that.

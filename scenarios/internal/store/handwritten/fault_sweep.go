@@ -26,6 +26,12 @@ type sweptCall struct {
 	expired   bool // the lease is over, so a claim takes another path through the store
 }
 
+// writesDone reports whether the call completes a claim, and has no effect that would show its loss.
+func (c sweptCall) writesDone() bool {
+	completions := []model.Kind{model.Complete, model.CompleteClaim, model.CompleteResult}
+	return c.state == model.Processing && slices.Contains(completions, c.operation)
+}
+
 // sweptCalls lists the operations with each state that their record can have.
 func sweptCalls(p target.Profile) []sweptCall {
 	states := []model.State{model.Absent, model.Processing, model.Done}
@@ -74,7 +80,11 @@ func sweptFaults(p target.Profile) []plan.Fault {
 func faultSweep(p target.Profile) []Case {
 	var all []Case
 	for _, call := range sweptCalls(p) {
-		all = append(all, sweepCase(p, call, append(firstFaults(p, call.operation), serverErrors(p, call, 1)...), (*planBuilder).sweepCall))
+		faults := append(firstFaults(p, call.operation), serverErrors(p, call, 1)...)
+		if call.writesDone() { // a retry heals each other fault, so the store may swallow only this one
+			faults = append(faults, requestFault{fault: plan.ContextCancelled})
+		}
+		all = append(all, sweepCase(p, call, faults, (*planBuilder).sweepCall))
 		meetsClaim := call.state == model.Processing && call.operation.Claims()
 		if meetsClaim && p.HasRequests() && !p.Contract.NoLease {
 			call.expired = true
@@ -243,22 +253,25 @@ func (b *planBuilder) sweepCall(call sweptCall, faults []requestFault) {
 	}
 }
 
-// workBefore is how much of the lease passes before a broken call. A lost completion shows only when the lease is over and the dedup
-// window is not. If both are about equally long, the window has to begin later for that.
+// workBefore is how much of the lease passes before a broken call.
 func (b *planBuilder) workBefore(call sweptCall, f requestFault) time.Duration {
-	completes := slices.Contains([]model.Kind{model.Complete, model.CompleteClaim, model.CompleteResult}, call.operation)
-	mayLoseDone := completes && call.state == model.Processing && f.mayHideLoss()
-	if !mayLoseDone || b.Contract.NoLease {
+	hasLease := call.state == model.Processing && !b.Contract.NoLease
+	switch {
+	case !hasLease || !f.mayHideLoss():
 		return 0
+	case call.writesDone(): // its loss shows only when the lease is over and the dedup window is not
+		return max(0, b.lease()-b.Contract.Window/2)
+	case call.operation == model.Release: // its fallback may renew the lease
+		return b.lease() / 2
 	}
-	return max(0, b.lease()-b.Contract.Window/2)
+	return 0
 }
 
 // mayHideLoss reports whether a repeated call would hide that the store answered "ok" to a lost request. The first request
 // is lost in two ways, and the call is repeated after one of them.
 func (f requestFault) mayHideLoss() bool {
 	losesLaterRequest := f.fault == plan.RequestLost && f.request > 1
-	return f.fault == plan.HalfRequest || losesLaterRequest || f.fault.IsError()
+	return f.fault == plan.HalfRequest || f.fault == plan.ContextCancelled || losesLaterRequest || f.fault.IsError()
 }
 
 // prepareState brings the message into the state in which the call is made.
@@ -292,6 +305,10 @@ func (b *planBuilder) prepareState(call sweptCall) {
 // breakLastCall adds a fault to the last call.
 func (b *planBuilder) breakLastCall(f requestFault) {
 	call := b.last()
+	if f.fault == plan.ContextCancelled {
+		call.Cancelled = true
+		return
+	}
 	if !f.fault.IsError() || b.OnFile {
 		call.Fault, call.Request, call.Commands = f.fault, f.request, f.commands
 		return
