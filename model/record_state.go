@@ -27,6 +27,8 @@ type KeyState struct {
 	// if tokenKnown is set.
 	Token      string
 	tokenKnown bool
+	// awaitsRelease says that the owner's release has met a fault, and may not have reached the server yet.
+	awaitsRelease bool
 	// Released is set once the owner released the claim. The store may accept or refuse the owner's further calls.
 	Released      bool
 	wasForgotten  bool // there was a record, and it was removed

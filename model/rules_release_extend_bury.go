@@ -51,7 +51,8 @@ func (m *moves) ownerCall(s KeyState) {
 func (m *moves) mayIgnore(s KeyState, mine bool) bool {
 	switch m.e.Kind {
 	case Release:
-		return s.State != Processing || !mine || !m.live(s)
+		mayBeHeld := m.live(s) || s.awaitsRelease
+		return s.State != Processing || !mine || !mayBeHeld
 	case Bury:
 		return s.State == Done || s.State == Dead
 	}
@@ -69,6 +70,7 @@ func (m *moves) loseRelease(s KeyState) {
 
 	arrivesLate := m.afterOwnerCall(s)[0]
 	arrivesLate.lease.to = max(arrivesLate.lease.to, s.lease.to)
+	arrivesLate.awaitsRelease = true
 	m.move(true, arrivesLate)
 }
 
@@ -87,6 +89,7 @@ func (m *moves) afterOwnerCall(s KeyState) []KeyState {
 	switch m.e.Kind {
 	case Release: // the store may accept or refuse the owner's further calls, so it may also have changed the token
 		s.lease, s.Released, s.tokenKnown = m.visibleFrom(m.e, m.when), true, false
+		s.awaitsRelease = false
 		if m.ReleasesAtOnce && m.NoAttempts && m.MaxAttempts == 0 { // the record holds nothing that the next claim needs
 			return []KeyState{s, s.forgotten()}
 		}

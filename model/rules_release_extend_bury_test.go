@@ -22,6 +22,8 @@ func TestRelease(t *testing.T) {
 		{name: "until after the old end", given: own, then: release(1, 5*sec, 90*sec).ok(), want: can(releasedBy(1, 1, "1m30s"))},
 		{name: "nil despite a fault: done, lost or late", given: own, then: release(1, 5*sec, 2*sec).ok().faulty(),
 			want: can(now, claimedBy(1, 1, 30*sec), releasedBy(1, 1, "30s or earlier"))},
+		{name: "again after a fault: not ignored", given: calls(begin(0).claimed(1), release(1, 5*sec, 2*sec).ok().faulty()),
+			then: release(1, 5*sec, 2*sec).ok(), want: can(now)},
 		{name: "late: ok", given: own, then: release(1, 31*sec, 40*sec).ok(), want: can(releasedBy(1, 1, "40s"), claimedBy(1, 1, 30*sec))},
 		{name: "late: ErrFenced", given: own, then: release(1, 31*sec, 40*sec).fenced(), want: can(claimedBy(1, 1, 30*sec))},
 		{name: "again: ok", given: soon, then: release(1, 6*sec, 10*sec).ok(), want: can(waiting)},
