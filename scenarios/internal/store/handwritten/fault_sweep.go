@@ -271,7 +271,8 @@ func (b *planBuilder) workBefore(call sweptCall, f requestFault) time.Duration {
 // is lost in two ways, and the call is repeated after one of them.
 func (f requestFault) mayHideLoss() bool {
 	losesLaterRequest := f.fault == plan.RequestLost && f.request > 1
-	return f.fault == plan.HalfRequest || f.fault == plan.ContextCancelled || losesLaterRequest || f.fault.IsError()
+	isNotExecuted := f.fault == plan.HalfRequest || f.fault == plan.ContextCancelled
+	return isNotExecuted || losesLaterRequest || f.fault.IsError()
 }
 
 // prepareState brings the message into the state in which the call is made.
