@@ -35,6 +35,16 @@ func (f finding) isCell() bool {
 	return harm != ""
 }
 
+// hasExcuseFor reports whether the finding's line also accepts another one, or both have no line.
+func (f finding) hasExcuseFor(other finding) bool {
+	if !f.isCell() || !other.isCell() {
+		return f.risk == other.risk
+	}
+	_, causes := f.risk.Cell()
+	_, otherCauses := other.risk.Cell()
+	return rows.Includes(otherCauses, causes)
+}
+
 // findingOf takes the report of a confirmed violation. It offers a named risk if one explains it.
 func findingOf(r checker.Report) finding {
 	f := finding{report: r, isConfirmed: true}
@@ -55,7 +65,7 @@ func (s *Series) findingOf(r checker.Report) finding {
 	}
 	f.Finding, f.risk = checker.KnownCell(l)
 	f.Invariant = r.Reasons[0].Invariant
-	f.causes = rowOf(l, f.risk)
+	f.causes = rowOf(l, "") // a cell has the causes of one delivery, and the harm may need those of another one, too
 	return f
 }
 
@@ -67,8 +77,7 @@ func (s *Series) addFinding(f finding) {
 		if known.isConfirmed && !f.isConfirmed {
 			return false
 		}
-		hasSameKindOfExcuse := known.risk == f.risk || (known.isCell() && f.isCell())
-		return known.Invariant == f.Invariant && hasSameKindOfExcuse && rows.Includes(known.causes, f.causes)
+		return known.Invariant == f.Invariant && f.hasExcuseFor(known) && rows.Includes(known.causes, f.causes)
 	}
 	s.findings = append(slices.DeleteFunc(slices.Clone(s.findings), isReplaced), f)
 }
