@@ -16,6 +16,9 @@ const (
 	// have no effect. In a handler or a loop, its write may let a third worker repeat an effect outside the database. So may a
 	// release that the driver sends again after a lost reply.
 	LateWorker Risk = "LateWorker"
+	// SilentLateComplete is the part of [LateWorker] that a store with tokens may need: a completion after the lease returns nil, and
+	// changes nothing. No late call may harm the record of another worker.
+	SilentLateComplete Risk = "SilentLateComplete"
 	// ReleaseAfterComplete is a worker that releases what it has tried to complete, as a defer does. A release by key, or with
 	// the token of that claim, may then remove DONE. A stale token may not, and no release may remove a DONE that was committed
 	// with its effect.
@@ -33,8 +36,8 @@ const (
 	CrashRepeatsEffect Risk = "CrashRepeatsEffect"
 )
 
-// Risks lists the named risks of stores. A handler or a loop can accept [LateWorker] and [QueueLosesJob], and a handler also
-// [CrashRepeatsEffect] and cells.
+// Risks lists the named risks of stores, apart from [SilentLateComplete], which one of them includes. A handler or a loop can accept
+// [LateWorker] and [QueueLosesJob], and a handler also [CrashRepeatsEffect] and cells.
 //
 // A store that fails open can accept one cell, Doubled.After(StoreError). The rules stay the same for it: if a call meets a fault
 // and reports success, its history has an unknown outcome, and the caller gets no claim.
@@ -52,12 +55,13 @@ func (c Contract) Accepts(risk Risk) bool {
 }
 
 func (c Contract) validateAccepted() error {
+	named := append(Risks(), SilentLateComplete)
 	for i, a := range c.Accepted {
 		earlier := Contract{Accepted: c.Accepted[:i]}
 		switch {
-		case !slices.Contains(Risks(), a.Risk) && a.Risk != Doubled.After(StoreError):
+		case !slices.Contains(named, a.Risk) && a.Risk != Doubled.After(StoreError):
 			return fmt.Errorf("model: contract: %q is no risk that can be accepted; the risks are %v, and Doubled.After(StoreError). "+
-				"For another harm or cause, test the store with its caller in scenarios.Idempotent", a.Risk, Risks())
+				"For another harm or cause, test the store with its caller in scenarios.Idempotent", a.Risk, named)
 		case !saysSomething(a.Reason):
 			return fmt.Errorf("model: contract: the risk %s is accepted without a reason", a.Risk)
 		case earlier.Accepts(a.Risk):

@@ -7,7 +7,7 @@ func (m *moves) begin(s KeyState) {
 	if m.putOff(s) || m.stillCached() {
 		m.next = append(m.next, s)
 	}
-	if m.outlastedOwnClaim() {
+	if m.e.Fault != 0 && m.e.saysBusy() { // its caller tries again, as it would after an error
 		m.next = append(m.next, s)
 	}
 	if m.refuseOtherPayload(s) {
@@ -53,13 +53,6 @@ func (m *moves) putOff(s KeyState) bool {
 		return !m.NoLease && m.passed(call, s.lease) == unclear || expires(s.claimed) || m.windowEnded(s, call) == unclear
 	}
 	return s.State == Done && expires(s.updated)
-}
-
-// outlastedOwnClaim reports whether a broken Begin says "busy" after so long that its own first try may have expired. Its retry has
-// then lost against a record that it could no longer read.
-func (m *moves) outlastedOwnClaim() bool {
-	took := m.e.ReturnedAt.Sub(m.e.CalledAt)
-	return m.Clock == ServerClock && m.e.Fault != 0 && m.e.saysBusy() && !m.NoLease && took >= m.e.Lease-m.ClockError
 }
 
 // stillCached reports whether a worker may call a message DONE although its TTL has ended for another worker. It was handled, so

@@ -27,7 +27,8 @@ func (m *moves) riskyMoves(s KeyState) {
 		}
 		m.removeByKey(s, true)
 	case answered && kind.completes():
-		if m.Accepts(LateWorker) && m.mayBeLate(s) && m.mayDropCompletion(s) {
+		isAccepted := m.Accepts(LateWorker) || m.Accepts(SilentLateComplete)
+		if isAccepted && m.mayBeLate(s) && m.mayDropCompletion(s) {
 			m.stay(true, s)
 		}
 	}

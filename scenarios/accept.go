@@ -11,6 +11,7 @@ type Risk = model.Risk
 // The risks. Package model says exactly what each one allows.
 const (
 	LateWorker           = model.LateWorker           // a worker goes on after its lease
+	SilentLateComplete   = model.SilentLateComplete   // only its Complete returns nil, and changes nothing
 	ReleaseAfterComplete = model.ReleaseAfterComplete // a worker releases what it has tried to complete
 	CrashBlocksMessage   = model.CrashBlocksMessage   // a claim lasts for the whole dedup window, or for ever
 	CrashRepeatsEffect   = model.CrashRepeatsEffect   // a handler fails between its effect and its record
@@ -55,8 +56,8 @@ func QueueLosesJob(keys ...string) Risk { return model.QueueLosesJob(keys...) }
 // No risk allows the removal of a DONE that ByClaim.Complete has committed together with its effect. A message that needed an
 // accepted risk counts neither as "exactly once" nor towards a complete pass.
 //
-// Under LateWorker, a late Complete may return nil and write nothing. That looks like a DONE that a race has overwritten, so
-// the kit misses such a race in these cases:
+// Under LateWorker or SilentLateComplete, a late Complete may return nil and write nothing. That looks like a DONE that a race has
+// overwritten, so the kit misses such a race in these cases:
 //   - Complete reads the record in a separate request.
 //   - A fault came before the race.
 //   - The store is in memory, and its Complete does nothing if the record is missing. On a server, the replies show whether the
@@ -76,7 +77,7 @@ func QueueLosesJob(keys ...string) Risk { return model.QueueLosesJob(keys...) }
 // A risk such as Lost.After(FailedWork, Race) applies only if one delivery has met all of its causes; see [model.Harm.After]:
 //   - For a repeat, that delivery has made one of the two effects. A repeat within one delivery always fails the test.
 //   - For a lost or stuck message, that delivery has written to the store, or may have. So code that takes an error for a
-//     duplicate still fails.
+//     duplicate still fails. With watches or jobs, it passes if it has written anything else before, such as a counter.
 //   - In a test with watches, a cause that one message has met also allows the loss of another message in the same plan.
 //   - Once the fault is over, the repeats have to end. A worker gets five seconds to replace its dead connections.
 //

@@ -10,6 +10,9 @@ import (
 
 // Finding is one failure of a run that goes on past its failures.
 type Finding struct {
+	// When and Result are those of the finding's [Row]. They are empty in the report of an earlier release.
+	When   string `json:"when,omitempty"`
+	Result string `json:"result,omitempty"`
 	// Needs says in which situation the failure happens. Fix is the remedy, if one is known.
 	Needs string `json:"needs,omitempty"`
 	Fix   string `json:"fix,omitempty"`
@@ -63,6 +66,7 @@ func (r *Report) explainFindings(verdict string) string {
 	}
 	if r.Table != nil && r.Verdict != Pass {
 		fmt.Fprintf(&b, "\n%s\n", strings.Join(r.Table.Lines(), "\n"))
+		b.WriteString(r.rowsWithoutWayOut())
 	}
 	if r.AfterFindings != "" {
 		fmt.Fprintf(&b, "\n%s\n", r.AfterFindings)

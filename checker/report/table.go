@@ -161,8 +161,29 @@ func (r *Report) explainTable(verdict string) string {
 	if options != nil {
 		fmt.Fprintf(&b, "\nIf your design gives that up on purpose, add to scenarios.Test:\n    %s,\n", strings.Join(options, ",\n    "))
 	}
+	b.WriteString(r.rowsWithoutWayOut())
 	if r.AfterFindings != "" {
 		fmt.Fprintf(&b, "\n%s\n", r.AfterFindings)
 	}
 	return b.String()
+}
+
+// rowsWithoutWayOut names the findings that no line accepts.
+func (r *Report) rowsWithoutWayOut() string {
+	var harms []string
+	hasRepeat := false
+	for _, f := range r.Findings {
+		if f.When != "" && f.Result != RowPartial && f.Lines == nil {
+			harms = wording.AppendNew(harms, f.Result+" when "+f.When)
+			hasRepeat = hasRepeat || f.Result == string(model.Doubled)
+		}
+	}
+	if harms == nil {
+		return ""
+	}
+	text := "\nNo line accepts these, so they need a fix:\n    " + strings.Join(harms, "\n    ") + "\n"
+	if hasRepeat && r.OfHandler() {
+		text += "If your effect may repeat anyway, state scenarios.AtLeastOnce(). That gives up each check for a second effect.\n"
+	}
+	return text
 }

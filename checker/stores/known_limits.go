@@ -56,8 +56,16 @@ func likelyRisks(h *model.History) (risks []possibleFact) {
 		add(model.ReleaseAfterComplete, "a worker that releases what it has tried to complete, as a defer does",
 			"Let a release spare a DONE record. If your workers never release after Complete")
 	}
+	if namesEachClaim(h) && !h.Contract.Accepts(model.LateWorker) {
+		add(model.SilentLateComplete, late, fixOfLate+" If your workers always stop in time")
+	}
 	add(model.LateWorker, late, fixOfLate+" If your workers always stop in time")
 	return risks
+}
+
+// namesEachClaim is false for a store that needs all of LateWorker anyway, because its calls go by key.
+func namesEachClaim(h *model.History) bool {
+	return !h.Contract.ReleasesByKey && !slices.ContainsFunc(h.Operations, func(o model.Operation) bool { return o.Kind == model.Complete })
 }
 
 // isOfRiskyRelease reports whether a release by key explains the history. A record that such a release has removed looks as if it

@@ -67,7 +67,7 @@ func (p *policy) validate() error {
 		}
 	}
 	ofQueue, _ := model.QueueLosesJob().Split()
-	risks := append(model.Risks(), model.CrashRepeatsEffect, model.Risk(ofQueue))
+	risks := append(model.Risks(), model.SilentLateComplete, model.CrashRepeatsEffect, model.Risk(ofQueue))
 	for _, name := range p.forbidden {
 		_, causes := model.Risk(name).Cell()
 		if !slices.Contains(risks, model.Risk(name)) && len(causes) == 0 {

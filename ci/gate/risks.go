@@ -11,7 +11,8 @@ func (p *policy) ruleAgainst(risk model.Risk) string {
 	name, _ := risk.Split()
 	for _, forbidden := range p.forbidden {
 		overlapsRisk := func(cell model.Risk) bool { return overlap(cell, risk) }
-		if forbidden == name || slices.ContainsFunc(cellsOf(model.Risk(forbidden)), overlapsRisk) {
+		includesRisk := risk == model.SilentLateComplete && model.Risk(forbidden) == model.LateWorker
+		if forbidden == name || includesRisk || slices.ContainsFunc(cellsOf(model.Risk(forbidden)), overlapsRisk) {
 			return forbidden
 		}
 	}
@@ -22,7 +23,7 @@ func (p *policy) ruleAgainst(risk model.Risk) string {
 func cellsOf(risk model.Risk) []model.Risk {
 	ofQueue, _ := model.QueueLosesJob().Split()
 	switch risk {
-	case model.LateWorker:
+	case model.LateWorker, model.SilentLateComplete:
 		return []model.Risk{model.Doubled.After(model.ExpiredLease)}
 	case model.CrashRepeatsEffect:
 		return []model.Risk{model.Doubled.After(model.CrashedWorker)}

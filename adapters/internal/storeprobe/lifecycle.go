@@ -65,7 +65,7 @@ func (o *observer) runLifecycle(ctx context.Context, c storefuncs.Call) (sign ot
 	}
 	refusals := o.checkArguments(c.Used, effect)
 	if !o.IsOneCall() {
-		refusals = errors.Join(refusals, o.beginHeld(ctx, c), o.checkLease(c.Used))
+		refusals = errors.Join(refusals, o.beginHeld(ctx, c), o.checkLease(ctx, c))
 		if errors.Is(refusals, errWaits) {
 			return "", refusals // each further call would wait, too
 		}
@@ -110,14 +110,37 @@ func (o *observer) checkArguments(used *storefuncs.UsedArguments, effect *storef
 
 // checkLease returns an error if the kit cannot know the length of the lease. A store without claims needs no lease here,
 // because the plans report the missing claim.
-func (o *observer) checkLease(used *storefuncs.UsedArguments) error {
-	leaseIsKnown := used.Lease.Load() || o.Lease > 0
+func (o *observer) checkLease(ctx context.Context, claimed storefuncs.Call) error {
+	leaseIsKnown := claimed.Used.Lease.Load() || o.Lease > 0
 	if leaseIsKnown || o.Facts.NoLease || o.hasNoClaim {
+		return nil
+	}
+	if o.claimNeverEnds(ctx, claimed) {
+		o.Facts.NoLease = true
 		return nil
 	}
 	return fmt.Errorf("%s does not pass Call.Lease to the store: set %s.Lease to the store's own lease. "+
 		"If a claim never ends, a worker that crashes blocks its message for ever; "+
 		"Contract.NoLease states that, and needs the risk CrashBlocksMessage", o.BeginName(), o.Kind)
+}
+
+// claimNeverEnds reports whether a claim is still there after months, by each clock that the kit can move, and after Prune. Ageing
+// misses a time in a binary value, so such a claim may have a lease.
+func (o *observer) claimNeverEnds(ctx context.Context, c storefuncs.Call) bool {
+	if o.age == nil || o.countBinaryValues() > 0 {
+		return false
+	}
+	if o.canAgeTexts {
+		o.movesText = func(string) bool { return true }
+		defer func() { o.movesText = nil }()
+	}
+	if o.age(farthestAgeing) != nil {
+		return false
+	}
+	if o.Prune != nil {
+		o.drain(ctx, time.Now())
+	}
+	return !o.isGranted(ctx, c, c.Now.Add(farthestAgeing))
 }
 
 const (

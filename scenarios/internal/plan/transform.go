@@ -169,18 +169,6 @@ func WithSimpleKeys(p *Plan) *Plan {
 	return unlessEqual(p, q)
 }
 
-// WithDistinctKeys renames each message that has the name of an earlier one.
-func WithDistinctKeys(p *Plan) *Plan {
-	q := With(p, p.Steps)
-	q.Keys = slices.Clone(p.Keys)
-	for k := range q.Keys {
-		for n := k; slices.Contains(q.Keys[:k], q.Keys[k]); n++ {
-			q.Keys[k] = simpleKey(n)
-		}
-	}
-	return q
-}
-
 // WithShorterKeys cuts so many bytes out of the middle of each consumer and id that is longer than least afterwards; nil:
 // there is none, or two keys would become equal.
 func WithShorterKeys(p *Plan, cut, least int) *Plan {

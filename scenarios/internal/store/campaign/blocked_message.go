@@ -105,7 +105,7 @@ func (g *Campaign) findBlockedMessage(ctx context.Context, total *Totals, _ time
 		return failedPlan{played}
 	}
 	if g.Found != nil {
-		first := finding{Finding: g.blockedFinding(played), report: g.reportFailure(total, played)}
+		first := finding{Finding: g.blockedFinding(played), report: g.reportFailure(total, played), failure: played}
 		g.Found(findings.Report([]finding{first}, ""))
 	}
 	g.blocked = played
@@ -139,6 +139,8 @@ func (g *Campaign) withBlockedMessage(r checker.Report, t *Totals) checker.Repor
 		return r
 	}
 	found := g.blockedFinding(g.blocked)
+	row := rowOf(g.blocked, g.blocked.Judgement.Reason)
+	found.When, found.Result = row.When, row.Result
 	blocked := g.reportFailure(t, g.blocked)
 	if r.Verdict == checker.Violated {
 		found.Steps, found.Plan = blocked.Explain(), blocked.Plan
@@ -154,7 +156,7 @@ func (g *Campaign) withBlockedMessage(r checker.Report, t *Totals) checker.Repor
 		r = blocked
 	}
 	r.Findings = append(r.Findings, found)
-	r.Table = r.Table.Add(rowOf(g.blocked, g.blocked.Judgement.Reason))
+	r.Table = r.Table.Add(row)
 	isAssumed := func(a checker.AcceptedRisk) bool { return a.Risk == model.CrashBlocksMessage }
 	r.Accepted = slices.DeleteFunc(slices.Clone(r.Accepted), isAssumed)
 	r.Scope.LeaseFillsWindow = true

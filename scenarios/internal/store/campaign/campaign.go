@@ -30,6 +30,7 @@ type Campaign struct {
 	outside         outside           // known once a plan has failed
 	blocked         *diagnose.Failure // nil: the campaign has not assumed that a crash blocks a message
 	named           []string          // see handwrittenNames
+	budgetEnds      time.Time         // after a finding, only the phases that the table needs go on then; zero: all do
 	earlierFindings int               // of the test's earlier campaigns
 
 	started    time.Time

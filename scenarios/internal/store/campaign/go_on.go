@@ -10,6 +10,7 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/findings"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
@@ -34,7 +35,11 @@ type finding struct {
 }
 
 // Parts implements [findings.Finding].
-func (f finding) Parts() (checker.Finding, checker.Report) { return f.Finding, f.report }
+func (f finding) Parts() (checker.Finding, checker.Report) {
+	row := f.row()
+	f.When, f.Result = row.When, row.Result
+	return f.Finding, f.report
+}
 
 // WhyLast implements [findings.Finding].
 func (f finding) WhyLast() string {
@@ -68,12 +73,15 @@ func (g *Campaign) reportFindings(ctx context.Context, t *Totals) (checker.Repor
 	if err != nil {
 		return first.report, err
 	}
-	later := &laterRuns{first: g, table: g.table(t), found: first.rows()}
+	later := &laterRuns{first: g, table: g.table(t), found: []finding{first}}
 	r := first.report
 	if t.failure != nil {
 		r = later.report(ctx, g.pastRow(first))
 	}
-	r.Table = later.table.Add(later.found...)
+	r.Table = later.table
+	for _, f := range later.found {
+		r.Table = r.Table.Add(f.rows()...)
+	}
 	return r, nil
 }
 
@@ -83,7 +91,8 @@ func (l *laterRuns) report(ctx context.Context, first finding) checker.Report {
 	if first.nextTarget == nil {
 		first.report.AfterFindings = "The run stopped there, so the store may have further bugs."
 		if first.Fix != "" {
-			first.report.Findings = []checker.Finding{first.Finding}
+			found, _ := first.Parts()
+			first.report.Findings = []checker.Finding{found}
 		}
 		return first.report
 	}
@@ -96,6 +105,7 @@ func (l *laterRuns) report(ctx context.Context, first finding) checker.Report {
 	limits := g.timing()
 	l.timeLeft = limits.unlessComplete(limits.budget)
 	found, ending := findings.GoOn(ctx, l, first)
+	l.found = found
 	r := findings.Report(found, secrets.Hide(ending+unlistedLines(l.assumed, found)))
 	r.Facts, r.Accepted = first.report.Facts, first.report.Accepted // what the test states, and not what the run has assumed
 	return r
@@ -104,7 +114,9 @@ func (l *laterRuns) report(ctx context.Context, first finding) checker.Report {
 // unlistedLines names what the run has assumed for a finding that turned out to have the cause of another one.
 func unlistedLines(assumed []string, found []finding) string {
 	for _, f := range found {
-		assumed = slices.DeleteFunc(assumed, func(line string) bool { return slices.Contains(f.Lines, line) })
+		assumed = slices.DeleteFunc(assumed, func(line string) bool {
+			return slices.Contains(f.Lines, line) || f.widensLineOf(finding{Finding: checker.Finding{Lines: []string{line}}})
+		})
 	}
 	if len(assumed) == 0 {
 		return ""
@@ -112,14 +124,15 @@ func unlistedLines(assumed []string, found []finding) string {
 	return "\nThe test would still fail if you added only these lines:\n      " + strings.Join(assumed, "\n      ")
 }
 
-// laterRuns implements [findings.Test]. Together they get one more budget.
+// laterRuns implements [findings.Test]. Each finishes the phases that its table needs. For the others, they
+// share one more budget.
 type laterRuns struct {
 	first    *Campaign
 	timeLeft time.Duration
 	assumed  []string // the lines of findings, under which the runs have gone on
 
 	table checker.Table // of the latest run
-	found checker.Table // the rows of all findings
+	found []finding
 }
 
 func (l *laterRuns) RunPast(ctx context.Context, latest finding, soFar []finding) (next finding, ending string) {
@@ -133,7 +146,8 @@ func (l *laterRuns) RunPast(ctx context.Context, latest finding, soFar []finding
 		l.timeLeft = min(l.timeLeft, g.timing().budget)
 	}
 	started := time.Now()
-	limited, cancel := context.WithTimeout(ctx, l.timeLeft)
+	again.budgetEnds = started.Add(l.timeLeft)
+	limited, cancel := context.WithTimeout(ctx, max(l.timeLeft, 0)+neededPhasesTimeout)
 	t, err := again.Run(limited)
 	cancel()
 	l.timeLeft -= time.Since(started)
@@ -159,7 +173,6 @@ func (l *laterRuns) RunPast(ctx context.Context, latest finding, soFar []finding
 	case next.report.Verdict == checker.Violated && !g.violatesOwnContract(t.failure):
 		return next, "The run could not go on, because other answers of the store contradict the facts above. Do not state them."
 	}
-	l.found = append(l.found, next.rows()...)
 	return again.pastRow(next), ""
 }
 
@@ -170,11 +183,17 @@ func (g *Campaign) violatesOwnContract(f *diagnose.Failure) bool {
 	return new(checker.Judge).Judge(&h).Verdict == checker.Violated
 }
 
-// Add lists each cause only once. If a call is still wrong in the same way after the run has assumed
+// Add lists each cause only once for each row. If a call is still wrong in the same way after the run has assumed
 // a limit, that limit was not the cause. So a finding without Lines replaces the earlier ones of its cause.
 func (*laterRuns) Add(soFar []finding, f finding) []finding {
+	if slices.ContainsFunc(soFar, f.mayOnlyAddBystandersTo) {
+		return soFar
+	}
+	soFar = slices.DeleteFunc(soFar, f.widensLineOf)
 	hasSameCause := func(known finding) bool {
 		switch {
+		case !known.hasRowOf(f):
+			return false
 		case known.part.Call != "" && f.part.Call != "":
 			return known.part.Call == f.part.Call // two different calls have different code, and so different bugs
 		case known.suspect == suspectCap && f.suspect == suspectCap:
@@ -189,6 +208,25 @@ func (*laterRuns) Add(soFar []finding, f finding) []finding {
 		soFar = slices.DeleteFunc(soFar, hasSameCause)
 	}
 	return append(soFar, f)
+}
+
+// mayOnlyAddBystandersTo reports whether the finding has the harm and the causes of a known bug, and further causes that no control
+// has tested. Only a stepped plan has shrunk to what it needs.
+func (f finding) mayOnlyAddBystandersTo(known finding) bool {
+	hasLine := f.Lines != nil || known.Lines != nil
+	if hasLine || f.rows() == nil || f.failure.Plan.Tier == plan.Stepped {
+		return false
+	}
+	return f.row().Result == known.row().Result && rows.Includes(f.causes(), known.causes())
+}
+
+// widensLineOf reports whether the finding's risk includes that of another one.
+func (f finding) widensLineOf(other finding) bool {
+	return other.offers(model.SilentLateComplete) && len(other.Lines) == 1 && f.offers(model.LateWorker)
+}
+
+func (f finding) offers(risk model.Risk) bool {
+	return slices.ContainsFunc(f.Lines, func(line string) bool { return strings.Contains(line, "scenarios."+string(risk)+",") })
 }
 
 func (g *Campaign) announce(f finding) {

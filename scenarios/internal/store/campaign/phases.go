@@ -43,6 +43,15 @@ const (
 	topUp            phaseName = "further random plans"        // random plans, until the pass is complete or they stop helping
 )
 
+// isNeededForTable is false for the random plans that no row waits for.
+func (p phase) isNeededForTable() bool {
+	return p.name != stepped && p.name != concurrent && p.name != topUp
+}
+
+func (g *Campaign) budgetIsOver() bool {
+	return !g.budgetEnds.IsZero() && time.Now().After(g.budgetEnds)
+}
+
 // phases is a store's whole test, in order. The first round runs once, and the further one while needsFurtherRound says so.
 func (g *Campaign) phases() (firstRound, furtherRound []phase) {
 	c := g.Config
@@ -107,7 +116,7 @@ func (g *Campaign) needsFurtherRound(total *Totals, rounds int, took time.Durati
 		return false
 	case g.Config.Duration > 0:
 		return time.Since(g.runStarted) < g.Config.Duration
-	case g.Config.Plans > 0, g.slowTimeIsOver(concurrent):
+	case g.Config.Plans > 0, g.slowTimeIsOver(concurrent), g.budgetIsOver():
 		return false
 	case rounds >= minFurtherRounds && took > furtherRoundsTimeout:
 		return false
@@ -128,6 +137,13 @@ func (g *Campaign) runRound(ctx context.Context, round []phase, total *Totals) e
 		total.showPhase(fmt.Sprintf("; now: %s, phases left: %d", p.name, len(round)-i-1))
 		started := time.Now()
 		until := started.Add(g.timing().limitOf(p.name, spent))
+		if !p.isNeededForTable() && !g.budgetEnds.IsZero() && until.After(g.budgetEnds) {
+			until = g.budgetEnds
+		}
+		if !p.isNeededForTable() && g.budgetIsOver() {
+			total.missed.byTest = true
+			continue
+		}
 		err := g.stoppingSlowStore(ctx, p.name, func(ctx context.Context) error { return p.run(ctx, total, until) })
 		spent.inRound[p.name] = time.Since(started)
 		if failure := failureIn(err); failure != nil {

@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
+	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 )
 
 // Replay runs the one plan that the settings name, and says how often it fails.
@@ -30,6 +32,11 @@ func (g *Campaign) Replay(ctx context.Context) (checker.Report, error) {
 		return checker.Report{}, err
 	}
 	total.addPlan(played, replayedPlan)
+	if played.Passed() && err == nil {
+		if again := g.searchAgain(ctx, p); again != nil {
+			return g.reportFoundAgain(ctx, total, again)
+		}
+	}
 	total.failure = played // diagnose also reports one that has passed
 	found, diagnosing := g.diagnose(ctx, total)
 	if played.Blocked {
@@ -41,6 +48,40 @@ func (g *Campaign) Replay(ctx context.Context) (checker.Report, error) {
 		found.report.Replay = replays.Plus(found.replays).String()
 	}
 	return withoutCoverage(found.report), errors.Join(err, diagnosing)
+}
+
+// searchAgain is for a plan that has passed. If it counts requests, one more request in the store moves each of its steps, and the bug
+// may still be there. So the same calls meet each other and their faults in each other way. It returns nil if all of these pass.
+func (g *Campaign) searchAgain(ctx context.Context, p *plan.Plan) *diagnose.Played {
+	if g.Target.Upstream == "" || p.Tier != plan.Stepped {
+		return nil
+	}
+	if p.IsSchedule() {
+		search := &pairSearch{Campaign: g, atOnce: g.plansAtOnce(plan.Stepped), hasGap: map[model.Kind]bool{}, onlyCallsOf: p}
+		return failureIn(search.inPool(search.searchPairs)(ctx, newTotals(), time.Now().Add(searchTimeout)))
+	}
+	if !slices.ContainsFunc(p.Steps, plan.Step.CountsRequests) {
+		return nil
+	}
+	traced, err := g.playAlone(ctx, p, playOptions{traced: true})
+	if err != nil {
+		return nil
+	}
+	for _, moved := range plan.AtEachRequest(p, len(traced.Result.Statements())) {
+		if played, err := g.playAlone(ctx, moved, playOptions{}); err == nil && played.Violated() {
+			return played
+		}
+	}
+	return nil
+}
+
+func (g *Campaign) reportFoundAgain(ctx context.Context, total *Totals, failed *diagnose.Played) (checker.Report, error) {
+	total.failure = failed
+	found, err := g.diagnose(ctx, total)
+	if found.report.Verdict == checker.Violated {
+		addHint(&found.report.Reasons[0], plan.SearchedAgain)
+	}
+	return withoutCoverage(found.report), err
 }
 
 // planNamed returns the plan that a text names. The text is a printed plan, or says how to draw one.

@@ -119,9 +119,6 @@ func (g *Campaign) diagnoseViolation(ctx context.Context, b *sandbox.Sandbox, t 
 		return finding{report: g.reportFailure(t, f.InDoubt(doubt)), suspect: suspectAgeing}
 	}
 	found = g.classify(f)
-	if found.nextTarget == nil && !keepsPlan && !g.Config.FailFast {
-		f = g.withFurtherCauses(ctx, t, f)
-	}
 	if ctx.Err() != nil {
 		found.failure, found.report = f, g.reportFailure(t, f)
 		return found

@@ -26,7 +26,8 @@ const firstSchedule = 2_000_000
 type pairSearch struct {
 	*Campaign
 	pairs       []handwritten.Pair
-	repeats     int // see [search.Choices]
+	onlyCallsOf *plan.Plan // a replayed schedule; nil: the search has all pairs
+	repeats     int        // see [search.Choices]
 	atOnce      int
 	skipsAtomic bool // see [pairFaults]
 	lastNumber  atomic.Int64
@@ -61,7 +62,11 @@ func (s *pairSearch) searchPairs(ctx context.Context, until time.Time) error {
 		return err
 	}
 	s.skipsAtomic = s.Config.Shard.Of <= 1 // another shard may have the first pair
-	err = s.searchWithRetries(ctx, handwritten.Pairs(s.Planner.Profile, commits), until)
+	pairs := handwritten.Pairs(s.Planner.Profile, commits)
+	if s.onlyCallsOf != nil {
+		pairs = slices.DeleteFunc(pairs, func(p handwritten.Pair) bool { return !hasCallsOf(p, s.onlyCallsOf) })
+	}
+	err = s.searchWithRetries(ctx, pairs, until)
 	if err != nil || !s.Config.Shard.IsFirst() {
 		return err
 	}
@@ -93,6 +98,14 @@ func (s *pairSearch) searchWithRetries(ctx context.Context, pairs []handwritten.
 	// The requests of a Prune may depend on all other records. That must not end the search of the other calls.
 	s.total.addGaps("all schedules with a Prune: " + s.total.soFar.Search.Why)
 	return s.searchAll(ctx, slices.DeleteFunc(pairs, prunes), until)
+}
+
+// hasCallsOf reports whether a pair has each kind of call that a schedule makes stepwise.
+func hasCallsOf(pair handwritten.Pair, schedule *plan.Plan) bool {
+	steps := slices.Concat(pair.Before.Steps, pair.LeaseEnd, pair.Then)
+	return !slices.ContainsFunc(schedule.Steps, func(call plan.Step) bool {
+		return call.Stepwise && !slices.ContainsFunc(steps, func(s plan.Step) bool { return s.Stepwise && s.Verb == call.Verb })
+	})
 }
 
 func prunes(p handwritten.Pair) bool { return hasPrune(p.Before.Steps) }

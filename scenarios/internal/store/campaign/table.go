@@ -216,6 +216,9 @@ func (g *Campaign) excusedRows(t *Totals) (excused []checker.Row) {
 	if t.witnesses[model.LateWorker] != nil {
 		add(model.LateWorker, model.Doubled, model.ExpiredLease)
 	}
+	if t.witnesses[model.SilentLateComplete] != nil {
+		add(model.SilentLateComplete, model.Doubled, model.ExpiredLease)
+	}
 	if t.witnesses[model.ReleaseAfterComplete] != nil {
 		add(model.ReleaseAfterComplete, model.Doubled, rows.DeferredRelease)
 	}
@@ -246,4 +249,23 @@ func (f finding) rows() (table checker.Table) {
 		table = append(table, rowOf(f.failure, &f.report.Reasons[i]))
 	}
 	return table
+}
+
+// row returns that of the finding's first reason. It is zero for a finding that is no violation.
+func (f finding) row() checker.Row {
+	all := f.rows()
+	if len(all) == 0 {
+		return checker.Row{}
+	}
+	return all[0]
+}
+
+func (f finding) hasRowOf(other finding) bool {
+	own, others := f.row(), other.row()
+	return own.When == others.When && own.Result == others.Result
+}
+
+// causes is for a finding that has a row.
+func (f finding) causes() []model.Cause {
+	return harm.Row(f.failure.Result.History, &f.report.Reasons[0], f.failure.Plan)
 }

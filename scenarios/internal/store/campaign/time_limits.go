@@ -36,8 +36,9 @@ const (
 const (
 	confirmTimeout   = config.DefaultBudget // for failing again on new Postgres backends
 	plainRaceTimeout = 10 * time.Second     // for replacing a race by a plainer one
-	shrinkBudgets    = 2                    // for making the plan small
-	furtherBudgets   = 20                   // one in so many parts of the budget is for finding further causes
+	// neededPhasesTimeout is what a run after a finding gets beyond its budget, for the phases that its table needs.
+	neededPhasesTimeout = time.Minute
+	shrinkBudgets       = 2 // for making the plan small
 )
 
 // timing has all settings on which a time limit depends.

@@ -139,7 +139,7 @@ func singlePlans(p target.Profile) []Case {
 		add("a released message can be claimed again", 2, (*planBuilder).releasedMessage)
 		add("a stale release changes nothing", 3, (*planBuilder).staleReleases)
 	}
-	if p.OneCall == "" && !p.Contract.NoLease && p.Contract.Accepts(model.LateWorker) {
+	if p.OneCall == "" && !p.Contract.NoLease && p.MayCompleteSilently() {
 		add("later calls show what a late completion did", 3, (*planBuilder).lateCompletion)
 	}
 	if p.OneCall != model.ApplyOnce && !p.Contract.NoLease && !p.RealTime {

@@ -31,7 +31,7 @@ type RiskyCall struct {
 // ObservedRisks returns the plans for the risks that the test accepts.
 func ObservedRisks(p target.Profile) (plans []RiskyCalls) {
 	c := p.Contract
-	hasRisk := c.Accepts(model.LateWorker) || c.Accepts(model.ReleaseAfterComplete)
+	hasRisk := p.MayCompleteSilently() || c.Accepts(model.ReleaseAfterComplete)
 	if !hasRisk || p.OneCall != "" || c.ClaimIsMark {
 		return nil
 	}
@@ -48,7 +48,7 @@ func ObservedRisks(p target.Profile) (plans []RiskyCalls) {
 		add((*riskBuilder).releasesAfterDone)
 	}
 	for _, completion := range []model.Kind{model.Complete, model.CompleteClaim, model.CompleteResult} {
-		if slices.Contains(p.Operations, completion) && c.Accepts(model.LateWorker) && !c.NoLease {
+		if slices.Contains(p.Operations, completion) && p.MayCompleteSilently() && !c.NoLease {
 			add(func(b *riskBuilder) { b.lateCompletions(completion) })
 		}
 	}

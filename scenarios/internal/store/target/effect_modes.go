@@ -56,3 +56,8 @@ func (p Profile) MakesEffects() bool { return p.OneCall != "" || p.CommitsEffect
 
 // BlocksForEver reports whether the claim of a crashed worker never ends.
 func (p Profile) BlocksForEver() bool { return p.Contract.NoLease && p.OneCall == "" }
+
+// MayCompleteSilently reports whether the test accepts a late completion that returns nil and changes nothing.
+func (p Profile) MayCompleteSilently() bool {
+	return p.Contract.Accepts(model.LateWorker) || p.Contract.Accepts(model.SilentLateComplete)
+}
