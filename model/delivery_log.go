@@ -42,6 +42,8 @@ type DeliveryEvent struct {
 	// Source is the line of the user's code that has sent a request, made an effect or written a status, such as
 	// "billing/charge.go:17"; empty: it is unknown. The path begins at the root of the repository.
 	Source string
+	// IsUnowned says that a loop's request names no message. Message and Delivery are then only those that the loop had last.
+	IsUnowned bool
 }
 
 // Writes says what became of the writes of a transaction, or of a single statement.

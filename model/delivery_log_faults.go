@@ -14,6 +14,8 @@ const (
 	SurvivesPanics DeliveryStep = "survives-panics"
 	// WorkRefused follows a fault at the request that writes the effect.
 	WorkRefused DeliveryStep = "work-refused"
+	// CheckFailed says that a fault has hit the delivery before it could know whether its message is new.
+	CheckFailed DeliveryStep = "check-failed"
 	// ReconnectOverdue says that the worker has had the time and the deliveries to replace the connections that a fault has ended.
 	ReconnectOverdue DeliveryStep = "reconnect-overdue"
 
@@ -77,6 +79,7 @@ func laterSteps() []DeliveryStep {
 		ServerError, Retried, NetworkBroken, EffectPanics, ServerCrashed, ServerLostData, ServerDataUnseen,
 		EffectExpected, KeyedEffect, KeyMissing, EffectReplayed, CallRefused, ResultMatches, ResultShort, ResultHalf, ResultBeyond,
 		SurvivesPanics, WorkRefused, ReconnectOverdue, WrapperReturned, UnusualKey, Unacknowledged, OfMiddleware, KeyReplaced, ReusedKey,
+		CheckFailed,
 	}
 }
 

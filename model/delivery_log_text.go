@@ -50,6 +50,9 @@ func (e *DeliveryEvent) line() string {
 	if e.Status > 0 {
 		line += fmt.Sprintf(" status=%d", e.Status)
 	}
+	if e.IsUnowned {
+		line += " " + unknownOwner
+	}
 	if e.Source != "" {
 		line += fmt.Sprintf(" source=%+q", e.Source)
 	}
@@ -118,6 +121,9 @@ func (p *lineParser) deliveryEvent(at string) (e DeliveryEvent, err error) {
 	if err == nil && strings.HasPrefix(strings.TrimSpace(p.rest), "status=") {
 		err = p.word(e.setStatus)
 	}
+	if err == nil && strings.HasPrefix(strings.TrimSpace(p.rest), "owner=") {
+		err = p.word(e.setUnowned)
+	}
 	if err == nil && strings.HasPrefix(strings.TrimSpace(p.rest), "source=") {
 		err = p.word(e.setSource)
 	}
@@ -155,6 +161,16 @@ func (e *DeliveryEvent) setStatus(word string) error {
 	if integer(&e.Status)(strings.TrimPrefix(word, "status=")) != nil || e.Status < 100 || e.Status > 999 {
 		return fmt.Errorf("want an HTTP status, such as status=200, not %q", word)
 	}
+	return nil
+}
+
+const unknownOwner = "owner=unknown"
+
+func (e *DeliveryEvent) setUnowned(word string) error {
+	if word != unknownOwner {
+		return fmt.Errorf("want %s, not %q", unknownOwner, word)
+	}
+	e.IsUnowned = true
 	return nil
 }
 

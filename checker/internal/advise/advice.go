@@ -32,8 +32,12 @@ func (a Advice) So(remedy string) Advice {
 	return a
 }
 
-// At blames the line of a step. The zero step has none.
+// At blames the line of a step. The zero step has none. A request without an owner may be about another message, so advice that
+// rests on it is void.
 func (a Advice) At(guilty messagelog.Step) Advice {
+	if guilty.IsUnowned {
+		return Advice{}
+	}
 	a.Line = guilty.Source
 	return a
 }

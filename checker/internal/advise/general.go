@@ -72,7 +72,7 @@ func remedyOfLoss(causes messagelog.Causes) string {
 // decidingLine returns the line of the step on which the verdict rests. For a repeat, that is the check before the last effect.
 // Otherwise it is the message's last step, after which the code acknowledged or refused it.
 func decidingLine(l *model.DeliveryLog, m *messagelog.Message, violated model.InvariantID) string {
-	steps := slices.DeleteFunc(tell.Events(l), func(e messagelog.Step) bool { return e.Source == "" || e.ControlsTransaction() })
+	steps := slices.DeleteFunc(tell.Events(l), func(e messagelog.Step) bool { return e.Source == "" || e.IsUnowned || e.ControlsTransaction() })
 	own := slices.DeleteFunc(slices.Clone(steps), func(e messagelog.Step) bool { return e.Message != m.Number || e.IsCheck })
 	wrong, _ := m.Repeats(l.Lease)
 	if violated != model.AtMostOneEffect || len(wrong) == 0 {

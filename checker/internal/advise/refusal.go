@@ -17,7 +17,7 @@ func OnRefusal(m *messagelog.Message, l *model.DeliveryLog) Advice {
 		return Advice{}
 	}
 	found := causeOfRefusal(traces)
-	if !m.Disturbed || m.OfLoop != nil || slices.ContainsFunc(traces, func(t Trace) bool { return t.Acknowledged }) {
+	if m.OfLoop != nil || !l.Has(model.TimePasses) {
 		return found
 	}
 	latest := traces[len(traces)-1]
@@ -29,7 +29,7 @@ func OnRefusal(m *messagelog.Message, l *model.DeliveryLog) Advice {
 	if l.Has(model.DataAged) {
 		return found.And(fmt.Sprintf("The kit kept delivering the message while it made the data %v older.", waited))
 	}
-	return found.And(fmt.Sprintf("The kit kept delivering the message for %v.", waited))
+	return found.And(fmt.Sprintf("The kit kept delivering the message for %v. If a claim lasts longer, state that with scenarios.HandlerLease.", waited))
 }
 
 // OnRefusedDuplicate is for a webhook that gives a duplicate of a finished message no 2xx.

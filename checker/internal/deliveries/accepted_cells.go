@@ -166,6 +166,8 @@ func mayHaveWritten(t advise.Trace, acknowledged *messagelog.Delivery) bool {
 			return false
 		case t.Delivery == acknowledged && e.HasFailed(): // it has taken that error for a duplicate, whatever else its pipeline wrote
 			return false
+		case t.Delivery == acknowledged && t.Has(model.CheckFailed) && e.Reply() != "no reply": // the same, whatever it has counted or logged
+			return false
 		}
 		return e.Fate != model.RolledBack || t.Overlaps(acknowledged) // the write's lock may have turned the other one away
 	})

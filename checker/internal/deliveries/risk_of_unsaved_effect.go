@@ -98,14 +98,17 @@ func repeatedWrites(traces []advise.Trace) (repeats []messagelog.Repeat) {
 	return repeats
 }
 
-// sqlWrites leaves out what comes before the dedup check.
+// sqlWrites leaves out what comes before the dedup check. It has a write whose connection was cut, because the server may have kept it.
 func sqlWrites(t advise.Trace) []messagelog.Step {
 	requests := t.Requests()
 	check := slices.IndexFunc(requests, isOfRedis)
 	if check < 0 {
 		return nil
 	}
-	return slices.DeleteFunc(t.Changes(requests[check].At, messagelog.Never), isOfRedis)
+	return slices.DeleteFunc(requests[check:], func(e messagelog.Step) bool {
+		mayBeKept := e.Reply() == "no reply" && e.Transaction == 0 && e.MayWrite() && !neverArrived(t, e)
+		return isOfRedis(e) || (!e.IsChange() && !mayBeKept)
+	})
 }
 
 func without(writes, others []messagelog.Step) []messagelog.Step {

@@ -67,7 +67,7 @@ func CausesIn(l *model.DeliveryLog) Causes {
 			if d.outlastsLease(m) {
 				met = met.with(model.ExpiredLease)
 			}
-			if slices.ContainsFunc(deliveries, d.racesWith) {
+			if slices.ContainsFunc(deliveries, d.wasSeenRacing) {
 				met = met.with(model.Race)
 			}
 			deliveries = append(deliveries, d)
@@ -79,6 +79,20 @@ func CausesIn(l *model.DeliveryLog) Causes {
 // racesWith ignores one worker's batch. It also ignores a job beside a delivery, because the log has no end for a job.
 func (d *Delivery) racesWith(other *Delivery) bool {
 	return d.Worker != other.Worker && d.IsJob == other.IsJob && d.Overlaps(other)
+}
+
+// wasSeenRacing is [Delivery.racesWith], but it ends a job with its last step.
+func (d *Delivery) wasSeenRacing(other *Delivery) bool {
+	return d.racesWith(other) && (!d.IsJob || (d.Begun < other.lastStepAt() && other.Begun < d.lastStepAt()))
+}
+
+func (d *Delivery) lastStepAt() time.Duration {
+	for _, e := range slices.Backward(d.Events) {
+		if e.What == model.Statement || e.What == model.Continues || e.What.IsFault() {
+			return e.At
+		}
+	}
+	return d.Begun
 }
 
 // faultsIn returns the causes that single events show. A worker that dies or shuts down also loses its requests, and that is no

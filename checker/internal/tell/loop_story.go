@@ -25,6 +25,7 @@ func loopStory(l *model.DeliveryLog, message string) []messagelog.Step {
 		case isOwn(&e), e.What.OfWorker():
 		case e.DeliveryEvent == rebalance:
 		case hasOrderlyStop && e.What == model.OffsetCommitted: // the last commit before the stop may be too low
+		case e.IsUnowned && matters[e.Message]:
 		case matters[e.Message] && (e.Delivery > 0 || isBreakage(&e)):
 			nameMessage(&e, all[e.Message-1], terms)
 		default:

@@ -103,6 +103,31 @@ func (x *execution) deliverOnce(ctx context.Context, key int, before observe.Res
 	}
 }
 
+// cleanDelivery is one that the oracle has seen.
+type cleanDelivery struct {
+	id         string
+	hasChanged bool // the watched data
+}
+
+// compareWithEarlierClean returns an error if only some clean deliveries have an effect, because the oracle would take a loss for
+// the truth. It compares those with the same place in their order, because a watch may show only the first message.
+func (x *execution) compareWithEarlierClean(place, key int, hasChanged bool) error {
+	s := x.suite
+	latest := cleanDelivery{x.messages.All[key-1].ID, hasChanged}
+	if place == len(s.clean.deliveries) {
+		s.clean.deliveries = append(s.clean.deliveries, latest)
+	}
+	with, without := s.clean.deliveries[place], latest
+	if with.hasChanged == without.hasChanged || !x.Lane.Data.Restores() {
+		return nil
+	}
+	if hasChanged {
+		with, without = without, with
+	}
+	return s.Errorf("clean deliveries disagree, so the kit cannot know the right result. The message %q was acknowledged and had no effect "+
+		"on the watched data, but %q had one. Your code loses messages without any fault, or its effect depends on the id", without.id, with.id)
+}
+
 // refused is the error for a clean delivery that failed.
 func (x *execution) refused(key int) error {
 	err := setUpError(x.find(key, model.HandlerError, model.WorkerCrashed))

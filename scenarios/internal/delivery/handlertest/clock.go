@@ -89,9 +89,13 @@ func (x *execution) letTimePass(ctx context.Context, d time.Duration) error {
 		x.skippedTimers = x.jobs.HasStalledJob() && d > shortWait
 	}
 	pause := rig.Pause{Length: left, Age: x.ageingFor(d), IsTooLong: d > max(x.realTimeUpTo, s.longestPause()), Release: thaw}
+	requestsBefore := x.requestsSoFar()
 	if err := x.Pass(ctx, pause); err != nil {
 		x.noteLeftOut(err)
 		return ctx.Err()
+	}
+	if x.patience > 0 && x.requestsSoFar() != requestsBefore {
+		s.habits.hasTimers.Store(true)
 	}
 	x.logPause(d)
 	if err := cmp.Or(ctx.Err(), x.cleanUp(ctx)); err != nil {
@@ -100,6 +104,15 @@ func (x *execution) letTimePass(ctx context.Context, d time.Duration) error {
 	x.jobs.LetOwnersRenew(ctx)
 	thaw()
 	return x.jobs.Sweep(ctx)
+}
+
+func (x *execution) requestsSoFar() (n int) {
+	for _, c := range x.usedConsumers {
+		if c.Proxy != nil {
+			n += int(c.Proxy.Requests())
+		}
+	}
+	return n
 }
 
 // ageingFor returns the function that ages the data for a pause of this length. It returns nil if the pause needs real time.

@@ -26,6 +26,7 @@ type delivery struct {
 	consumer          *consumer
 	batch             batch
 	hasReturned       atomic.Bool
+	hasRecovered      atomic.Bool // from a panic of its work
 	isOfWrapper       atomic.Bool
 	status            *httpStatus
 	exchange          atomic.Pointer[exchange] // the last one with a middleware; nil: there is none
@@ -181,7 +182,9 @@ func (d *delivery) returned(err error) {
 			d.execution.log(d, p, model.Acknowledged, "")
 		}
 	}
-	if _, panicked := errors.AsType[instance.PanicError](err); panicked && !d.execution.suite.Config.RecoversPanics {
+	_, panicked := errors.AsType[instance.PanicError](err)
+	d.hasRecovered.Store(!panicked && d.did(model.EffectPanics))
+	if panicked && !d.execution.suite.Config.RecoversPanics {
 		d.execution.logCrash(d.consumer) // for the other deliveries of its process
 		d.consumer.Kill()
 	}

@@ -48,7 +48,12 @@ func (s *suite) awaitRefusedMessage(ctx context.Context, stuck *playscenes.Outco
 		if leaseIsTooLong && !mayBeFromAgeing {
 			m.realTimeUpTo = 0 // nothing was broken, so no claim is left
 		}
-		if m.patience > 0 && s.Config.Progress != nil {
+		if m.patience > 0 && s.habits.waitedInVain.Load() {
+			if !s.ageingReplacesWait() {
+				return stuck.LeaveUnconfirmed("The kit had waited in vain for another message, and did not wait again."), nil
+			}
+			m.realTimeUpTo = 0
+		} else if m.patience > 0 && s.Config.Progress != nil {
 			wait := m.patience
 			if !leaseIsTooLong {
 				wait = max(wait, redeliveries*s.pastLease())
@@ -68,7 +73,11 @@ func (s *suite) awaitRefusedMessage(ctx context.Context, stuck *playscenes.Outco
 			return nil, s.Errorf("%w", setUpError(stuck.Log.Events))
 		case leaseMayBeLonger && patient.Unmoved != "" && hasFault:
 			return patient.AddFact(model.LeaseUnknown, patient.Unmoved), nil
-		case s.times.lease <= longestWait: // its steps show the whole wait
+		}
+		if patient != stuck {
+			s.habits.waitedInVain.Store(true)
+		}
+		if s.times.lease <= longestWait { // its steps show the whole wait
 			return patient, nil
 		}
 		return stuck, nil
@@ -80,6 +89,15 @@ func (s *suite) awaitRefusedMessage(ctx context.Context, stuck *playscenes.Outco
 		return patient, nil
 	}
 	return stuck.AddFact(model.EndedInRerun, ""), nil
+}
+
+// ageingReplacesWait reports whether time can reach the code only through its data. Ageing has ended a claim and has moved each
+// stored time, and no worker has acted by itself during a whole wait.
+func (s *suite) ageingReplacesWait() bool {
+	if !s.ages() || !s.HasMeasuredLease() || s.Unmoved() != "" {
+		return false
+	}
+	return !s.times.leaksHeartbeat && !s.habits.hasTimers.Load()
 }
 
 // SharesConnections reports whether one of two new workers handles a message without a request of its own. Code may

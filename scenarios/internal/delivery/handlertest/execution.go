@@ -70,7 +70,7 @@ func (s *suite) newExecution(p *plan.Plan, l *rig.Lane, m mode) *execution {
 	x.KeepsData = m.control == playscenes.KeepsData
 	x.Group.Blocked = &s.blocked
 	x.Group.ExtraWait = m.extraWait
-	if s.Config.OneInstance && isSchedule(p) {
+	if s.Config.OneInstance && p.IsSchedule() {
 		x.Group.Patience = lockPatience
 	}
 	x.Group.Patience += 2 * s.clean.deliveryTime
@@ -83,10 +83,6 @@ func (s *suite) newExecution(p *plan.Plan, l *rig.Lane, m mode) *execution {
 }
 
 // isSchedule reports whether a plan moves its deliveries request by request.
-func isSchedule(p *plan.Plan) bool {
-	return slices.ContainsFunc(p.Steps, func(step plan.Step) bool { return step.Stepwise })
-}
-
 // begunDeliveries returns all deliveries so far.
 func (x *execution) begunDeliveries() []*delivery {
 	x.Mu.Lock()

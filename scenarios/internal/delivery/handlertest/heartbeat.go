@@ -96,7 +96,7 @@ func (s *suite) sendsAfter(ctx context.Context, p *plan.Plan) (sends bool, err e
 func (x *execution) mayStillRenew() bool {
 	s := x.suite
 	mayHaveHeartbeat := s.times.hasHeartbeat || s.times.leaksHeartbeat || s.Config.RenewsClaims
-	if !mayHaveHeartbeat || isSchedule(x.Plan) {
+	if !mayHaveHeartbeat || x.Plan.IsSchedule() {
 		return false
 	}
 	return slices.ContainsFunc(x.begunDeliveries(), func(d *delivery) bool {

@@ -107,6 +107,55 @@ func breaksJob(scene playscenes.Scene) bool {
 	return slices.ContainsFunc(scene.Plan.Steps, func(step plan.Step) bool { return step.Point == plan.InJob })
 }
 
+// waitsUnderWorker reports whether a scene has a long pause that passes in real time, because a worker stands still meanwhile.
+func (s *suite) waitsUnderWorker(scene playscenes.Scene) bool {
+	if scene.Random || !s.ages() || s.agesUnderWorker() {
+		return false
+	}
+	standsStill := false
+	for _, step := range scene.Plan.Steps {
+		if step.Fault == plan.Stall || step.Fault == plan.CutOff || step.Held > 0 {
+			standsStill = true
+		}
+		if standsStill && step.By > shortWait {
+			return step.By <= s.longestPause()
+		}
+	}
+	return false
+}
+
+// overlapWaits plays such scenes at once, each in a lane of its own. It leaves them out if an earlier one has the first finding.
+func (s *suite) overlapWaits(ctx context.Context, scenes []playscenes.Scene, earlier []playscenes.Outcome) ([]playscenes.Outcome, error) {
+	isFirstFinding := func(o playscenes.Outcome) bool { return o.Violated() && !o.Scene.FillsTable }
+	if slices.ContainsFunc(earlier, isFirstFinding) {
+		var leftOut []playscenes.Outcome
+		for _, scene := range scenes {
+			leftOut = append(leftOut, playscenes.Outcome{Scene: scene})
+		}
+		return leftOut, nil
+	}
+	for _, scene := range scenes {
+		if err := s.workload.prepareOracle(ctx, len(scene.Plan.Keys)); err != nil {
+			return nil, err
+		}
+	}
+	lanes, err := s.openLanes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if lanes == 1 {
+		return s.playInOneLane(ctx, scenes)
+	}
+	return playscenes.SideBySide(ctx, scenes, waitsAtOnce, func(scene playscenes.Scene) (*playscenes.Outcome, error) {
+		m := s.withIdleWorkers().with(playscenes.ParallelNamespaces)
+		m.prefersNewLane = true
+		return s.play(ctx, scene, m)
+	}, (*playscenes.Outcome).Violated)
+}
+
+// waitsAtOnce is about how many scenes have a stalled worker if the kit has to wait for its lease.
+const waitsAtOnce = 8
+
 // SpreadRandom implements [playscenes.Spreader]. The oracle learns first, because it needs all lanes for that.
 func (s *suite) SpreadRandom(ctx context.Context) (int, error) {
 	if !s.jobs.AreWaitedFor() {
@@ -152,6 +201,11 @@ func (s *suite) tryLanes(ctx context.Context, n int) (ok bool) {
 
 // enter waits until a plan can run. restores says that the data of its lane is due for a restore; the lane has no other plan then.
 func (s *suite) enter(ctx context.Context, p *plan.Plan, m mode) (l *rig.Lane, restores bool, leave func(), err error) {
+	if m.prefersNewLane {
+		if l, err := s.OpenLane(ctx); err == nil { // otherwise the server has no room, and the plan waits for a usual lane
+			return l, false, func() { s.CloseLane(l) }, nil
+		}
+	}
 	if m.may(playscenes.ParallelNamespaces) {
 		l, leave, err = s.Enter(ctx, rig.Need{Slots: consumersAtOnce / rig.MostLanes, OwnLane: true})
 		if err != nil {

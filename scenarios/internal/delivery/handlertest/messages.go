@@ -51,11 +51,15 @@ func (messageWorkload) cleanResult(ctx context.Context, x *execution, _ int, ord
 	if err != nil {
 		return nil, err
 	}
-	for _, key := range order {
+	for place, key := range order {
+		before := result
 		if key == observe.Pause {
 			result, err = x.readAfterPause(ctx, pause)
 		} else {
 			result, err = x.deliverOnce(ctx, key, result)
+		}
+		if err == nil && !slices.Contains(order, observe.Pause) {
+			err = x.compareWithEarlierClean(place, key, !result.Equal(before))
 		}
 		if err != nil {
 			return nil, err

@@ -20,6 +20,7 @@ type mode struct {
 
 	meeting *meeting // nil: the deliveries begin one after the other
 
+	prefersNewLane  bool // it mostly waits, so more such plans run at once than the test keeps lanes
 	takesStandby    bool // a new worker may have started before the plan
 	sparesJobWorker bool // a crash only cuts the web process off, and its job worker goes on
 	keepsNewWorkers bool // for the next plan, although this one may not reuse any

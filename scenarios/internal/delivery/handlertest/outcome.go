@@ -92,12 +92,14 @@ func (x *execution) finish(ctx context.Context, title string) (*model.DeliveryLo
 			}
 		}
 	}
+	x.logFailedChecks()
 	s := x.suite
-	if s.Upstream == "" && !s.Config.RecoversPanics && x.happened(0, model.EffectPanics) {
-		x.logForAll(model.SharesMemory, "")
-	}
-	if s.Config.RecoversPanics && x.happened(0, model.EffectPanics) {
+	switch {
+	case !x.happened(0, model.EffectPanics):
+	case s.Config.RecoversPanics || x.hasRecoveredPanic():
 		x.logForAll(model.SurvivesPanics, "")
+	case s.Upstream == "":
+		x.logForAll(model.SharesMemory, "")
 	}
 	if s.http.isMiddleware.Load() {
 		x.logForAll(model.OfMiddleware, "")
@@ -109,6 +111,11 @@ func (x *execution) finish(ctx context.Context, title string) (*model.DeliveryLo
 		x.logForAll(model.PauseLeftOut, x.omittedPause)
 	}
 	return x.Recorded(title, s.times.minLease), err
+}
+
+// hasRecoveredPanic reports whether the code itself has turned a panic of its work into an answer.
+func (x *execution) hasRecoveredPanic() bool {
+	return slices.ContainsFunc(x.begunDeliveries(), func(d *delivery) bool { return d.hasRecovered.Load() })
 }
 
 // judge delivers each message until it is done, and judges the plan.

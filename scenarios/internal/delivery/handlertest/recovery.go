@@ -21,7 +21,7 @@ const (
 // checkThatRepeatsEnd gives a finished message to each surviving worker, until that worker no longer repeats the effect. It
 // skips schedules, because the scenes have each of their faults.
 func (x *execution) checkThatRepeatsEnd(ctx context.Context, key int) error {
-	if x.suite.Config.AcceptedCell(model.Doubled) == "" || isSchedule(x.Plan) {
+	if x.suite.Config.AcceptedCell(model.Doubled) == "" || x.Plan.IsSchedule() {
 		return nil
 	}
 	for i, c := range x.consumers {

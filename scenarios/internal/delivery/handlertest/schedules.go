@@ -20,7 +20,8 @@ type race struct {
 	// acknowledgement for both.
 	isResentEvent bool
 	// isLater says that its start state is unusual, and is searched after the others.
-	isLater bool
+	isLater    bool
+	keepsLease bool // no move lets it end
 }
 
 // searchTraits are what the search may assume about the code.
@@ -58,7 +59,7 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 	if err := s.findUnchangedTables(ctx); err != nil {
 		return nil, err
 	}
-	races, err := s.workload.races(ctx)
+	races, faults, err := s.whatToSearch(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -80,7 +81,7 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 	player := &scheduler{
 		suite:  s,
 		races:  races,
-		faults: s.faultsOfSearch(),
+		faults: faults,
 		mode:   m,
 		atOnce: atOnce,
 		traits: s.work.searchTraits(),
@@ -95,6 +96,33 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 		Slow:       player.traits.isSlow,
 		Play:       player.playAndReport,
 	}, nil
+}
+
+// whatToSearch returns for a replay only the start and the faults of its schedule.
+func (s *suite) whatToSearch(ctx context.Context) (races []race, faults []plan.Fault, err error) {
+	if s.Config.Plan == "" {
+		races, err = s.workload.races(ctx)
+		return races, s.faultsOfSearch(), err
+	}
+	text, err := s.Config.PlanText()
+	if err != nil {
+		return nil, nil, err
+	}
+	p, err := plan.Parse(text)
+	if err != nil {
+		return nil, nil, err
+	}
+	start, moves := p.SplitSchedule()
+	r := race{plan: start, keepsLease: true}
+	for _, move := range moves {
+		if move.Verb == plan.ClockStep {
+			r.keepsLease = false
+		}
+		if move.Verb == plan.NextStep && move.Fault != plan.NoFault && !slices.Contains(faults, move.Fault) {
+			faults = append(faults, move.Fault)
+		}
+	}
+	return []race{r}, faults, nil
 }
 
 func (s *suite) faultsOfSearch() []plan.Fault {
@@ -171,6 +199,9 @@ func (s *scheduler) playSchedule(ctx context.Context, schedule *search.Schedule)
 func (s *scheduler) follow(ctx context.Context, x *execution, schedule *search.Schedule) error {
 	r := s.races[schedule.Start]
 	racers := slices.DeleteFunc(x.begunDeliveries(), func(d *delivery) bool { return !d.step.Stepwise })
+	if len(racers) == 0 { // the start of a replayed plan has taken another course
+		return nil
+	}
 	choices := search.Choices{Alike: r.alike, LocksInMemory: s.Config.OneInstance, Repeats: s.clean.repeats * len(racers[0].parts)}
 	for _, d := range racers {
 		choices.Calls = append(choices.Calls, d.Call)
@@ -187,7 +218,7 @@ func (s *scheduler) follow(ctx context.Context, x *execution, schedule *search.S
 		x.jobs.GoFirst(ctx)
 		if !r.isResentEvent {
 			choices.Faults = s.faults
-			choices.LeaseCanEnd = x.canEndLease()
+			choices.LeaseCanEnd = !r.keepsLease && x.canEndLease()
 		}
 		move, more := schedule.Next(choices)
 		if !more {
@@ -221,6 +252,9 @@ func excusesLossAfterCrash(a model.Acceptance) bool {
 // ways than by their own requests.
 func (x *execution) reducerFor(racers []*delivery) *search.Reducer {
 	s := x.suite
+	if len(racers) != 2 { // a shrunk schedule may have one
+		return nil
+	}
 	if racers[0].consumer == racers[1].consumer || s.goroutines.hasPeriodic.Load() {
 		return nil
 	}

@@ -20,6 +20,9 @@ import (
 // killsStalledWorkers reports whether the kit kills a stalled worker before it ages its lease away, as the worker's own timeout would.
 func (s *suite) killsStalledWorkers() bool { return !s.Allowed().Has(playscenes.SkippedTimers) }
 
+// SpareStalledWorkers implements [playscenes.Holder].
+func (s *suite) SpareStalledWorkers() { s.Allow(playscenes.SkippedTimers) }
+
 // HoldEverywhere implements [playscenes.Holder].
 func (s *suite) HoldEverywhere(ctx context.Context) (survives bool, err error) {
 	s.Observe("a stalled worker gave up before its lease ended, so the kit ended each worker whose lease it aged")

@@ -16,6 +16,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/callsite"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -57,6 +58,8 @@ type habits struct {
 	sharesAddresses atomic.Bool // a worker has called the provider at the address of another one
 	hasViolated     atomic.Bool // a plan has failed, even if that was taken back
 	hasIncidental   atomic.Bool // see [instance.Stop.IsIncidental]
+	waitedInVain    atomic.Bool // a message has stayed stuck for the whole wait in real time
+	hasTimers       atomic.Bool // a worker has sent a request while the kit waited for such a message
 }
 
 // consumerPool has the consumers between plans, and knows how the next one can start.
@@ -124,7 +127,7 @@ func (s *suite) modeOf(scene playscenes.Scene) mode {
 		return m
 	case s.isSerial(), s.ages() && hasStep(isLongPause):
 		return s.quickly()
-	case s.isQuick() && isSchedule(scene.Plan):
+	case s.isQuick() && scene.Plan.IsSchedule():
 		return s.quickly()
 	case s.isQuick() && !scene.Random && !hasStep(testsTimers):
 		return s.quickly()
@@ -146,6 +149,7 @@ func (s *suite) execute(ctx context.Context, p *plan.Plan, m mode, then func(con
 		err = s.closeIdle(ctx, l)
 	}
 	x := s.newExecution(p, l, m)
+	x.Callsites = callsite.Of(ctx)
 	forgetPlan := x.NotePlan()
 	defer forgetPlan()
 	err = errors.Join(err, x.prepareKeptWorkers(ctx))
@@ -215,12 +219,25 @@ func (s *suite) playOnce(ctx context.Context, scene playscenes.Scene, m mode) (o
 	return o, neededExtraWait, err
 }
 
-// Play implements [playscenes.Player]. The plans that run alone come first. After a slow violation the rest of them is left
-// out, because a stuck handler would make each of them wait.
+// Play implements [playscenes.Player]. The plans that run alone come first, and those with a long wait last. After a slow violation
+// the rest of them is left out, because a stuck handler would make each of them wait.
 func (s *suite) Play(ctx context.Context, scenes []playscenes.Scene) ([]playscenes.Outcome, error) {
 	if outcomes, err := s.playInLanes(ctx, scenes); outcomes != nil || err != nil {
 		return outcomes, err
 	}
+	long := slices.DeleteFunc(slices.Clone(scenes), func(scene playscenes.Scene) bool { return !s.waitsUnderWorker(scene) })
+	if len(long) < 2 || len(long) == len(scenes) {
+		return s.playInOneLane(ctx, scenes)
+	}
+	outcomes, err := s.playInOneLane(ctx, slices.DeleteFunc(slices.Clone(scenes), s.waitsUnderWorker))
+	if err != nil {
+		return nil, err
+	}
+	waited, err := s.overlapWaits(ctx, long, outcomes)
+	return append(outcomes, waited...), err
+}
+
+func (s *suite) playInOneLane(ctx context.Context, scenes []playscenes.Scene) ([]playscenes.Outcome, error) {
 	outcomes := make([]playscenes.Outcome, len(scenes))
 	play := func(i int, m mode) error {
 		o, err := s.play(ctx, scenes[i], m)
@@ -248,7 +265,7 @@ func (s *suite) Play(ctx context.Context, scenes []playscenes.Scene) ([]playscen
 			if err := play(i, m); err != nil {
 				return nil, err
 			}
-			hadSlowViolation = outcomes[i].Violated() && time.Since(began) > time.Second
+			hadSlowViolation = outcomes[i].Violated() && !scenes[i].FillsTable && time.Since(began) > time.Second
 		}
 	}
 	var group errgroup.Group

@@ -88,7 +88,7 @@ func (s *suite) repliesAfter(ctx context.Context, by time.Duration, then plan.Fa
 // awaitNextSecond keeps the next owner from getting the token of a stalled one, which no real wait would allow. The search
 // has no time for that, but the confirmation of its schedules has.
 func (x *execution) awaitNextSecond(ctx context.Context) {
-	isSearched := x.realTimeUpTo == 0 && isSchedule(x.Plan)
+	isSearched := x.realTimeUpTo == 0 && x.Plan.IsSchedule()
 	if x.suite.times.hasTimeToken && x.isAtWork() && !isSearched {
 		timeout.Pause(ctx, time.Second)
 	}

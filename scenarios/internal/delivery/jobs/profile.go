@@ -29,6 +29,7 @@ type Profile struct {
 	outlastsCutOff atomic.Bool // a web process has kept trying after it was cut off from its servers
 	areSlow        atomic.Bool // after a fault, a job has needed more time than DeferredWork
 	retryLate      atomic.Bool // a control run has seen that, too; unlike areSlow, it replaces no patient run
+	waitedInVain   atomic.Bool // a job has stayed undone for as long as a slow sweeper takes
 	areUnaged      atomic.Bool // a job has stayed undone, and ageing cannot show that it always will
 	maySitIdle     atomic.Bool // a new worker has not asked for jobs
 

@@ -43,9 +43,15 @@ func (p *Profile) announceLongWait() {
 	p.rig.SayWaiting(p.sweeperTimeout(), "a sweeper takes up the job")
 }
 
+// repeatableWait is what a red test spends on one further row of its table.
+const repeatableWait = 10 * time.Second
+
 // AwaitSlowSweeper gives an overdue job as long as a slow sweeper takes, and returns the outcome that counts. replay runs the plan
 // again with that patience.
 func (p *Profile) AwaitSlowSweeper(overdue *playscenes.Outcome, replay func(patience time.Duration) (*playscenes.Outcome, error)) (*playscenes.Outcome, error) {
+	if p.waitedInVain.Load() && p.sweeperTimeout() > repeatableWait {
+		return overdue.LeaveUnconfirmed("The kit had waited in vain for a sweeper, and did not wait again."), nil
+	}
 	patient := overdue
 	if !p.areSlow.Load() && !p.areUnaged.Load() { // otherwise an earlier plan has shown what patience brings
 		p.announceWait(overdue)
@@ -66,6 +72,7 @@ func (p *Profile) AwaitSlowSweeper(overdue *playscenes.Outcome, replay func(pati
 		whyLeaseMayLast = "the kit cannot age the data: " + p.test.WhyNotAged()
 	}
 	if patient.IsProof() || whyLeaseMayLast == "" {
+		p.waitedInVain.Store(!patient.IsProof())
 		return patient, nil
 	}
 	p.areUnaged.Store(true)

@@ -19,8 +19,9 @@ import (
 // consumer is one instance of the team's loop.
 type consumer struct {
 	*rig.Program
-	awaitsRebalance atomic.Bool // another consumer joins, and this one does not know it yet
-	wasRefused      atomic.Bool // a provider has refused a request to its address
+	awaitsRebalance atomic.Bool                   // another consumer joins, and this one does not know it yet
+	refusedWork     atomic.Pointer[instance.Stop] // the latest effect that the kit has failed with an error of the server
+	wasRefused      atomic.Bool                   // a provider has refused a request to its address
 
 	// The mutex of the execution guards the rest.
 	lostCommitReplies map[int]*fault // by partition, the fault that makes the commit in progress lose its reply

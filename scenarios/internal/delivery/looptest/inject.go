@@ -51,6 +51,7 @@ func failHandler(ctx context.Context, p place) plan.Fault {
 	if p.stop == nil || p.stop.Request == nil {
 		return plan.HandlerFailed
 	}
+	p.consumer.refusedWork.Store(p.stop)
 	return plan.ServerError
 }
 

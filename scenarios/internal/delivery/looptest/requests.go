@@ -83,6 +83,7 @@ func (x *execution) ownersOf(c *consumer, s *instance.Stop, open *session) []*de
 func (x *execution) attributeEarlierEvents(open *session, m *message) {
 	for _, at := range open.unnamed {
 		e := &x.Events[at]
+		e.IsUnowned = false
 		if e.Message != m.number {
 			e.Message = m.number
 			e.Delivery = 0 // its delivery may have begun later
@@ -213,10 +214,14 @@ func (x *execution) logStop(c *consumer, from instance.Event) {
 		r := from.Stop.Request
 		if open := c.sessions[sessionID{r.Server, r.Session}]; len(open.deliveries) == 0 {
 			open.unnamed = append(open.unnamed, len(x.Events))
+			e.IsUnowned = true
 		}
 		if from.Stop.Reply.Failed {
 			x.noteFailedStatement(r.Text, from.Detail)
 		}
 	}
 	x.AddStop(e, from)
+	if from.What == model.ServerError && c.refusedWork.Load() == from.Stop {
+		x.AddStop(e, instance.Event{At: from.At, What: model.WorkRefused})
+	}
 }

@@ -25,6 +25,7 @@ func (s *Series) firstConfirmed(ctx context.Context, outcomes []Outcome) (*Outco
 			}
 			*o = *played
 		}
+		s.hideIfKnown(o) // an earlier one of these outcomes may have become a finding
 		if !o.Violated() {
 			s.Add(o)
 			continue

@@ -1,6 +1,7 @@
 package playscenes
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/effectonce/effectonce/checker"
@@ -10,8 +11,10 @@ import (
 
 // This file finds the row of the table to which a log belongs.
 
-// allCausesIn returns what a plan has met. Faults come first, and then the circumstances, the rarest one first.
-func allCausesIn(l *model.DeliveryLog) (faults, circumstances []model.Cause) {
+// causesMetBy returns what a message has met, or with the empty name what any message has. Faults come first, and then the
+// circumstances, the rarest one first.
+func causesMetBy(message string, whole *model.DeliveryLog) (faults, circumstances []model.Cause) {
+	l := partOf(message, whole)
 	faults = checker.CausesIn(l)
 	faultsOfBroker := []model.DeliveryStep{
 		model.SessionOver, model.RefusedCommit, model.UnseenCommit, model.OffsetsReset, model.BrokerDisturbed,
@@ -25,7 +28,7 @@ func allCausesIn(l *model.DeliveryLog) (faults, circumstances []model.Cause) {
 	isDelayed := l.Has(model.TimePasses) && !l.Has(model.HandlerError)
 	isSlow := l.Has(model.OfMiddleware) && pausesAtWork(l)
 	comesAgain := slices.ContainsFunc(l.Events, func(e model.DeliveryEvent) bool { return e.Delivery > 1 })
-	hasOthers := slices.ContainsFunc(l.Events, func(e model.DeliveryEvent) bool { return e.Message > 1 })
+	hasOthers := slices.ContainsFunc(withoutProbes(message, whole), func(e model.DeliveryEvent) bool { return e.Message > 1 })
 	for _, c := range []struct {
 		cause model.Cause
 		holds bool
@@ -40,6 +43,40 @@ func allCausesIn(l *model.DeliveryLog) (faults, circumstances []model.Cause) {
 	}
 	return faults, circumstances
 }
+
+// partOf leaves the other messages out of a log, if the log tells them apart. Watched data has one result for all messages, and
+// a fault of a loop or a relay hits each message that the process holds.
+func partOf(message string, l *model.DeliveryLog) *model.DeliveryLog {
+	hasCommonResult := slices.ContainsFunc([]model.DeliveryStep{model.ResultShort, model.ResultBeyond}, l.Has)
+	if message == "" || hasCommonResult || hasBroker(l) {
+		return l
+	}
+	ofWholePlan := []model.DeliveryStep{model.TimePasses, model.ServerCrashed, model.SurvivesPanics, model.OfMiddleware}
+	part := *l
+	part.Events = slices.DeleteFunc(slices.Clone(l.Events), func(e model.DeliveryEvent) bool {
+		return nameOfMessage(e.Message) != message && !slices.Contains(ofWholePlan, e.What)
+	})
+	return &part
+}
+
+// withoutProbes ends the log of a loop with the last delivery of a message, because the kit then publishes messages of its own to
+// see whether the loop still works.
+func withoutProbes(message string, l *model.DeliveryLog) []model.DeliveryEvent {
+	if !l.OfLoop() {
+		return l.Events
+	}
+	for i, e := range slices.Backward(l.Events) {
+		if e.What == model.Delivered && nameOfMessage(e.Message) == message {
+			return l.Events[:i+1]
+		}
+	}
+	return l.Events
+}
+
+// nameOfMessage returns a [checker.Reason.MessageID].
+func nameOfMessage(number int) string { return fmt.Sprint("m", number) }
+
+func hasBroker(l *model.DeliveryLog) bool { return l.OfLoop() || l.OfRelay() || l.Has(model.InLoop) }
 
 // pausesAtWork reports whether time has passed while a worker stood still before its effect.
 func pausesAtWork(l *model.DeliveryLog) bool {
@@ -57,18 +94,27 @@ func pausesAtWork(l *model.DeliveryLog) bool {
 	return false
 }
 
-// rowOf returns the causes of the row for what has happened in a log. risk excuses it, or is empty.
-func rowOf(l *model.DeliveryLog, risk model.Risk) []model.Cause {
+// rowOfAccepted returns the causes of the row for a harm that a risk has excused.
+func rowOfAccepted(l *model.DeliveryLog, risk model.Risk) []model.Cause {
 	if harm, causes := risk.Cell(); harm != "" {
 		return causes
 	}
-	faults, circumstances := allCausesIn(l)
+	return rowOf("", l, risk)
+}
+
+// rowOf returns the causes of the row for what has happened to a message. risk would excuse it, or is empty.
+func rowOf(message string, l *model.DeliveryLog, risk model.Risk) []model.Cause {
+	faults, circumstances := causesMetBy(message, l)
 	isRepeatedRelease := slices.Contains(faults, model.StoreError) && !l.Has(model.TimePasses)
 	switch {
 	case risk == model.LateWorker && isRepeatedRelease:
 		return []model.Cause{model.StoreError}
 	case risk == model.LateWorker:
 		return []model.Cause{model.ExpiredLease}
+	}
+	// A fault reaches another message through its worker, as a crash does that ends the records in memory.
+	if _, ofCell := risk.Cell(); !rows.Includes(faults, ofCell) {
+		faults, _ = causesMetBy("", l)
 	}
 	if len(faults) == 0 {
 		return circumstances[:min(1, len(circumstances))]

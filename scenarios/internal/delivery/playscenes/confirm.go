@@ -23,10 +23,14 @@ type confirmation struct {
 func (s *Series) confirm(ctx context.Context, first *Outcome, beside []Scene) (*Outcome, error) {
 	defer activity.Of(ctx).Wait("a violation is confirmed or refuted")()
 	c := &confirmation{series: s, first: first, beside: beside}
+	asSeen := *first
 	counts, err := c.run(ctx)
 	// A search that ends with an error can still pass, so the violation has to leave a doubt.
 	if err != nil && (first.IsProof() || ctx.Err() != nil) {
 		s.withdraw(first, note.Deadline, "The test ended before the kit could look at that again")
+	}
+	if err == nil && s.isGoingOn {
+		return s.settleFurther(ctx, asSeen, counts), nil
 	}
 	return counts, err
 }

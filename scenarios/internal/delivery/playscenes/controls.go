@@ -122,6 +122,8 @@ type Holder interface {
 	// HoldEverywhere stalls a worker at each place in real time, and reports whether it failed to time out at some of them.
 	// From then on, a worker that is stalled at such a place survives the end of its lease.
 	HoldEverywhere(context.Context) (survives bool, err error)
+	// SpareStalledWorkers allows the shortcut again.
+	SpareStalledWorkers()
 }
 
 // controlStall decides about a violation in which a stalled worker has outlived an aged lease. In real time, that worker might
@@ -144,6 +146,9 @@ func (s *Series) controlStall(ctx context.Context, stalled *Outcome, found func(
 	s.Forbid(SkippedTimers)
 	reportWithoutShortcut, err := s.runAgain(ctx, found)
 	if err != nil || reportWithoutShortcut.Verdict == checker.Violated {
+		s.postpone(stalled)
+		s.forbidden &^= SkippedTimers
+		s.Player.(Holder).SpareStalledWorkers()
 		return reportWithoutShortcut, err
 	}
 	if fails, err := failsInRealTime(); fails || err != nil {

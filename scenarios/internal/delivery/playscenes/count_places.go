@@ -88,7 +88,8 @@ func (s *Series) resultOf(row rows.Row, r *checker.Report) checker.Row {
 	c := s.countScenes(row.Tags)
 	result := checker.Row{When: row.When, Result: checker.RowPartial}
 	search := s.report.Search
-	needsSearch := search != nil || (s.OfHandler && !s.InProcess)
+	lacksLaterSearch := s.OtherTier != "" && r.Verdict != checker.Pass // only a loop that has passed gets it
+	needsSearch := search != nil || (s.OfHandler && !s.InProcess) || lacksLaterSearch
 	switch {
 	case c.hidden > 0:
 		result.Why = fmt.Sprintf("%s in %d of %d scenes, maybe for a reason in another row", c.hiddenVerdict, c.hidden, c.all())

@@ -19,6 +19,8 @@ type finding struct {
 	causes []model.Cause // of its row
 	// isConfirmed is false for a violation that one run has shown. It is never the verdict.
 	isConfirmed bool
+	// postponed is that run, as long as the kit has yet to try to confirm it.
+	postponed *Outcome
 }
 
 func (f finding) Parts() (checker.Finding, checker.Report) { return f.Finding, f.report }
@@ -45,27 +47,36 @@ func (f finding) hasExcuseFor(other finding) bool {
 	return rows.Includes(otherCauses, causes)
 }
 
-// findingOf takes the report of a confirmed violation. It offers a named risk if one explains it.
-func findingOf(r checker.Report) finding {
-	f := finding{report: r, isConfirmed: true}
-	if l, err := model.ParseDeliveryLog(r.History); err == nil {
-		f.Finding, f.risk = checker.KnownRisk(l)
-		f.causes = rowOf(l, f.risk)
+// covers reports whether a violation is that of the finding, maybe after further causes. A finding that a risk explains covers just
+// what that risk excuses.
+func (f finding) covers(o *Outcome) bool {
+	reason := o.Report.Reasons[0]
+	if f.risk != "" || f.Invariant != reason.Invariant {
+		return false
 	}
-	f.Invariant = r.Reasons[0].Invariant
+	return rows.Includes(slices.Concat(causesMetBy(reason.MessageID, o.Log)), f.causes)
+}
+
+// findingOf takes the report of a confirmed violation. It offers a named risk if one explains it, and to a handler also a cell.
+func (s *Series) findingOf(r checker.Report) finding {
+	f := findingOf(r, s.OfHandler)
+	f.When = s.inOwnWords(f.When)
 	return f
 }
 
-// findingOf offers a cell if no named risk explains the violation of a handler.
-func (s *Series) findingOf(r checker.Report) finding {
-	f := findingOf(r)
-	l, err := model.ParseDeliveryLog(r.History)
-	if f.risk != "" || !s.OfHandler || err != nil {
-		return f
+func findingOf(r checker.Report, offersCell bool) finding {
+	f := finding{report: r, isConfirmed: true}
+	reason := r.Reasons[0]
+	if l, err := model.ParseDeliveryLog(r.History); err == nil {
+		f.Finding, f.risk = checker.KnownRisk(l)
+		if f.risk == "" && offersCell {
+			f.Finding, f.risk = checker.KnownCell(l)
+		}
+		f.causes = rowOf(reason.MessageID, l, f.risk)
 	}
-	f.Finding, f.risk = checker.KnownCell(l)
-	f.Invariant = r.Reasons[0].Invariant
-	f.causes = rowOf(l, "") // a cell has the causes of one delivery, and the harm may need those of another one, too
+	f.Invariant = reason.Invariant
+	f.When = rows.When(f.causes...)
+	f.Result = reason.Wrong
 	return f
 }
 
@@ -82,10 +93,10 @@ func (s *Series) addFinding(f finding) {
 	s.findings = append(slices.DeleteFunc(slices.Clone(s.findings), isReplaced), f)
 }
 
-func (s *Series) addUnconfirmed(o *Outcome) {
-	f := s.findingOf(o.Report)
-	f.isConfirmed = false
-	s.addFinding(f)
+func (s *Series) removeFindings(matches func(finding) bool) {
+	s.findingsMu.Lock()
+	defer s.findingsMu.Unlock()
+	s.findings = slices.DeleteFunc(slices.Clone(s.findings), matches)
 }
 
 func (s *Series) knownFindings() []finding {
@@ -94,31 +105,32 @@ func (s *Series) knownFindings() []finding {
 	return s.findings
 }
 
-// isNew reports whether a violation needs a row of its own. A finding that a risk explains covers just what that risk excuses, so the
-// outcome is judged again as if the test had accepted it. Any other finding covers the same violation after further causes.
-func (s *Series) isNew(o *Outcome) bool {
-	known := s.knownFindings()
+func (s *Series) confirmedFindings() []finding {
+	return slices.DeleteFunc(slices.Clone(s.knownFindings()), func(f finding) bool { return !f.isConfirmed })
+}
+
+// isNewBeside reports whether a violation needs a row of its own. It judges the outcome again, as if the test had accepted the
+// risks of the known findings.
+func (o *Outcome) isNewBeside(known []finding) bool {
+	o.assumeRisksOf(known)
+	return o.Violated() && !slices.ContainsFunc(known, func(f finding) bool { return f.covers(o) })
+}
+
+func (o *Outcome) assumeRisksOf(known []finding) {
 	for _, f := range known {
 		if f.risk != "" && o.Violated() {
 			o.judgeWith(model.RiskAccepted, string(f.risk))
 		}
 	}
-	if !o.Violated() {
-		return false
-	}
-	met := slices.Concat(allCausesIn(o.Log))
-	return !slices.ContainsFunc(known, func(f finding) bool {
-		return f.risk == "" && f.Invariant == o.Report.Reasons[0].Invariant && rows.Includes(met, f.causes)
-	})
 }
 
 // reportOfFindings returns one report for all findings. Its verdict is the worst one that is confirmed.
 func (s *Series) reportOfFindings(ending string) checker.Report {
-	confirmed := slices.DeleteFunc(slices.Clone(s.findings), func(f finding) bool { return !f.isConfirmed })
-	r := findings.Report(confirmed, ending)
-	for _, f := range s.findings {
+	r := findings.Report(s.confirmedFindings(), ending)
+	for _, f := range s.knownFindings() {
 		if !f.isConfirmed {
 			f.Needs = "One run has shown this, and the kit has not confirmed it. " + f.Needs
+			f.Result = checker.RowPartial
 			f.Steps = f.report.Explain()
 			f.Plan = f.report.Plan
 			r.Findings = append(r.Findings, f.Finding)

@@ -9,13 +9,13 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/findings"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
 )
 
-// After its first finding, the test of a handler goes on for one more budget, to fill the other rows of its table.
+// After its first finding, a test goes on to fill the other rows of its table. It plays the remaining scenes, then schedules and
+// random plans for one more budget, and in the end it confirms what needs a wait.
 
-// scenesTimeout is how long the remaining scenes of a middleware may take before that budget begins.
-const scenesTimeout = time.Minute
+// scenesTimeout is for code whose failures make each scene wait.
+const scenesTimeout = 3 * time.Minute
 
 // goOn returns the report of all findings. found receives it before the run goes on.
 func (s *Series) goOn(ctx context.Context, first checker.Report, found func(checker.Report)) checker.Report {
@@ -23,7 +23,7 @@ func (s *Series) goOn(ctx context.Context, first checker.Report, found func(chec
 	_, keysOfQueue := f.risk.Split()
 	hasNamedRisk := f.risk != "" && !f.isCell()
 	stopsHere := s.Config.StopsAtFirst || (s.Config.LeavesTableOpen && !hasNamedRisk)
-	if !s.OfHandler || stopsHere || keysOfQueue != nil { // the kit measures a queue that may lose jobs in another way
+	if stopsHere || keysOfQueue != nil { // the kit measures a queue that may lose jobs in another way
 		return first
 	}
 	s.addFinding(f)
@@ -31,35 +31,40 @@ func (s *Series) goOn(ctx context.Context, first checker.Report, found func(chec
 		return s.reportOfFindings(findings.FailedFast)
 	}
 	found(s.reportOfFindings(""))
-	s.isGoingOn = true
-	s.early = nil
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	budget := s.Config.Work().Budget
-	limit := budget
-	if s.OfMiddleware { // its commonest bugs show in the last scenes
-		limit += scenesTimeout
-	}
-	timer := time.AfterFunc(limit, cancel)
-	defer timer.Stop()
-	deadline := time.Now().Add(limit)
-	s.afterScenes = sync.OnceFunc(func() { timer.Reset(min(budget, time.Until(deadline))) })
 	if s.Config.Progress != nil {
-		s.Config.Progress(fmt.Sprintf("%s: the run goes on for at most %v, to fill its table", s.Name, limit))
+		s.Config.Progress(fmt.Sprintf("%s: the run goes on to fill its table; -failfast ends it here", s.Name))
 	}
-	return s.reportOfFindings(s.findFurther(ctx))
+	s.isGoingOn = true
+	s.postponesWaits = true
+	s.early = nil
+	ending := s.findFurther(ctx)
+	s.postponeFurtherViolations()
+	s.confirmPostponed(ctx)
+	return s.reportOfFindings(ending)
 }
 
 // findFurther adds findings until no plan is left or the time is over. It returns a sentence that says which of them it was.
 func (s *Series) findFurther(ctx context.Context) (ending string) {
+	limited, cancel := context.WithCancel(ctx)
+	defer cancel()
+	budget := s.Config.Work().Budget
+	timer := time.AfterFunc(max(scenesTimeout, budget), cancel)
+	defer timer.Stop()
+	hasPlayedScenes := false
+	s.afterScenes = sync.OnceFunc(func() {
+		hasPlayedScenes = limited.Err() == nil
+		timer.Reset(budget)
+	})
 	for {
-		failure, err := s.findFailure(ctx)
+		failure, err := s.findFailure(limited)
 		if failure != nil && failure.Violated() {
-			s.addFurther(ctx, failure)
+			s.addFurther(limited, failure)
 		}
 		switch {
-		case ctx.Err() != nil:
-			return "The time ended before all plans had run, so there may be further harm. A larger Budget gives the run more time."
+		case limited.Err() != nil && !hasPlayedScenes:
+			return "The time ended before all scenes had run, so there may be further harm."
+		case limited.Err() != nil:
+			return "Each scene has run. A larger Budget tries more races and random plans."
 		case err != nil:
 			return "The run could not go on: " + err.Error()
 		case failure == nil:
@@ -70,44 +75,76 @@ func (s *Series) findFurther(ctx context.Context) (ending string) {
 	}
 }
 
+// settleFurther takes what a confirmation has left of a violation, and returns an outcome with which the run goes on.
+func (s *Series) settleFurther(ctx context.Context, first Outcome, counts *Outcome) *Outcome {
+	if counts.passed() {
+		return counts
+	}
+	if counts.Violated() {
+		s.addFurther(ctx, counts)
+	} else {
+		s.giveUpOnWithdrawn(&counts.Report)
+	}
+	first.hide(first.Report.Reasons[0].Wrong)
+	return &first
+}
+
 func (s *Series) addFurther(ctx context.Context, failed *Outcome) {
-	failed, _ = s.controlLateness(ctx, s.shrink(ctx, failed)) // after an error, the longer plan counts
-	r := s.Failure(failed)
-	r.Replay = fmt.Sprintf("%d of %d", min(failed.runsAlone, 1), max(failed.runsAlone, 1))
+	small := s.withoutBystanders(ctx, s.shrink(ctx, failed))
+	if small == nil {
+		s.explain(failed)
+		return
+	}
+	r := s.Failure(small)
+	r.Replay = fmt.Sprintf("%d of %d", min(small.runsAlone, 1), max(small.runsAlone, 1))
 	f := s.findingOf(r)
-	f.isConfirmed = failed.IsProof() || failed.runsAlone > 0
+	f.isConfirmed = small.IsProof() || small.runsAlone > 0
 	s.addFinding(f)
 }
 
-// hideIfKnown takes the verdict from an outcome that only shows a known finding, so that the run goes on past it.
-//
-// A violation that rests on a wait is not confirmed now, because that alone would take several budgets. It is noted as
-// unconfirmed, and then it is known, too.
+// explain notes that a violation has turned out to be a known finding. Thousands of schedules may have the same causes, so from now
+// on those count as known, too. Each scene gets its own controls.
+func (s *Series) explain(o *Outcome) {
+	if !o.Scene.Random {
+		return
+	}
+	reason := o.Report.Reasons[0]
+	s.findingsMu.Lock()
+	defer s.findingsMu.Unlock()
+	explained := finding{causes: rowOf(reason.MessageID, o.Log, "")}
+	explained.Invariant = reason.Invariant
+	s.explained = append(slices.Clip(s.explained), explained)
+}
+
+func (s *Series) isExplained(o *Outcome) bool {
+	s.findingsMu.Lock()
+	defer s.findingsMu.Unlock()
+	return o.Scene.Random && slices.ContainsFunc(s.explained, func(f finding) bool { return f.covers(o) })
+}
+
+// hideIfKnown takes the verdict from an outcome that shows only a known finding, or whose confirmation is postponed. The run then
+// goes on past it.
 func (s *Series) hideIfKnown(o *Outcome) {
 	if !s.isGoingOn || !o.Violated() {
 		return
 	}
 	verdict := o.Report.Reasons[0].Wrong
-	if s.isNew(o) {
-		needsWait := !o.IsProof() || o.Shortcuts.Has(SkippedTimers)
-		if !needsWait {
+	if o.isNewBeside(s.confirmedFindings()) && !s.isExplained(o) {
+		if !s.postponesWaits || !o.needsWait() {
 			return
 		}
-		if !o.Scene.Random || !s.sharesFaultWithUnconfirmed(o) {
-			s.addUnconfirmed(o)
-		}
+		s.postpone(o)
 	}
 	o.hide(verdict)
 }
 
-// sharesFaultWithUnconfirmed reports whether the row of one of a plan's faults has its violation already. An unconfirmed plan does
-// not shrink, so a random one would add a row with causes that it does not need.
-func (s *Series) sharesFaultWithUnconfirmed(o *Outcome) bool {
-	faults, _ := allCausesIn(o.Log)
-	return slices.ContainsFunc(s.knownFindings(), func(f finding) bool {
-		isSameViolation := !f.isConfirmed && f.Invariant == o.Report.Reasons[0].Invariant
-		return isSameViolation && rows.Includes(faults, f.causes)
-	})
+// postponeFurtherViolations takes those that ran beside the first finding.
+func (s *Series) postponeFurtherViolations() {
+	for _, o := range s.furtherViolations {
+		s.postpone(o)
+		s.tally.hidden[o.Scene.Title] = o.Report.Reasons[0].Wrong
+	}
+	s.furtherViolations = nil
 }
 
 // hasResult reports whether a run that goes on can skip a scene.

@@ -27,6 +27,8 @@ type Outcome struct {
 	RuledOut string
 	// ByNumber is the plan without the names of requests that the code has not sent; nil: it has none.
 	ByNumber *plan.Plan
+	// MissedRequest says that a step holds or breaks a request, and has not met one with the name that it has for it.
+	MissedRequest bool
 	// Shortcuts are those that the run has taken.
 	Shortcuts Shortcuts
 	// Forgot says that a late duplicate went the way of a new message, although the watches show no second effect.
@@ -54,6 +56,14 @@ func (o *Outcome) IsProof() bool {
 // HasWaited reports whether the plan has a violation, and took the recovery time for it.
 func (o *Outcome) HasWaited() bool {
 	return o.Violated() && slices.ContainsFunc([]model.DeliveryStep{model.LoopStalled, model.JobOverdue, model.Unacknowledged}, o.Log.Has)
+}
+
+// clone returns an outcome that can be judged with further facts.
+func (o *Outcome) clone() *Outcome {
+	c, l := *o, *o.Log
+	l.Events = slices.Clone(l.Events)
+	c.Log = &l
+	return &c
 }
 
 // isLeftOut reports whether [Player.Play] has not run the plan to its end.

@@ -22,23 +22,40 @@ func (s *Series) PlayAlone(ctx context.Context, scene Scene, allowed Shortcuts) 
 	return o, err
 }
 
-func (s *Series) playOnce(ctx context.Context, scene Scene, allowed Shortcuts) (*Outcome, error) {
-	if allowed == NoShortcuts { // such a run confirms a violation, and the failure shows it
-		ctx = callsite.Record(ctx)
+func (s *Series) playOnce(ctx context.Context, scene Scene, allowed Shortcuts) (o *Outcome, err error) {
+	if allowed == NoShortcuts {
+		o, err = s.playFaithfully(ctx, scene)
+	} else {
+		o, err = s.Player.PlayAlone(ctx, scene, allowed)
 	}
-	o, err := s.Player.PlayAlone(ctx, scene, allowed)
 	if err != nil {
 		return nil, err
 	}
-	o.hasAskedForLines = allowed == NoShortcuts
-	if o.needsNumbers() {
-		return s.playOnce(ctx, scene.With(o.ByNumber), allowed)
+	if !o.needsNumbers() {
+		return o, s.lookAgainAt(ctx, o)
 	}
-	return o, s.lookAgainAt(ctx, o)
+	o, err = s.playOnce(ctx, scene.With(o.ByNumber), allowed)
+	if err == nil {
+		o.MissedRequest = true
+	}
+	return o, err
+}
+
+// playFaithfully notes the lines of code, because such a run confirms a violation, and the failure shows it.
+func (s *Series) playFaithfully(ctx context.Context, scene Scene) (*Outcome, error) {
+	o, err := s.Player.PlayAlone(callsite.Record(ctx), scene, NoShortcuts)
+	if err == nil {
+		o.hasAskedForLines = true
+	}
+	return o, err
 }
 
 // Play is [Series.PlayAlone] for plans side by side.
 func (s *Series) Play(ctx context.Context, scenes []Scene) ([]Outcome, error) {
+	scenes = slices.Clone(scenes)
+	for i := range scenes {
+		scenes[i].FillsTable = s.isGoingOn
+	}
 	outcomes, err := s.Player.Play(ctx, scenes)
 	for i := 0; i < len(outcomes) && err == nil; i++ {
 		o := &outcomes[i]

@@ -9,11 +9,10 @@ import (
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/findings"
-	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// Some tests cannot go on past a finding: those of loops, those of a queue that loses jobs, and those that have failed before the
-// kit had measured the code. If a risk explains the finding, such a test begins again as if it had accepted that risk.
+// Some tests cannot go on past a finding: those of a queue that loses jobs, and those that have failed before the kit had
+// measured the code. If a risk explains the finding, such a test begins again as if it had accepted that risk.
 
 // Test runs a whole test. found receives the report of a violation before its plan shrinks.
 type Test func(c *config.Config, found func(checker.Report)) (checker.Report, error)
@@ -25,7 +24,7 @@ func RunPastRisks(ctx context.Context, c *config.Config, found func(checker.Repo
 	if err != nil || r.Verdict != checker.Violated || r.Findings != nil {
 		return r, err
 	}
-	first := findingOf(r)
+	first := findingOf(r, false)
 	if first.risk == "" || c.StopsAtFirst || c.Plan != "" {
 		return r, nil
 	}
@@ -54,12 +53,12 @@ func (l *laterRuns) RunPast(ctx context.Context, latest finding, soFar []finding
 	assumed := model.Acceptance{Risk: latest.risk, Reason: "assumed after an earlier finding"}
 	l.assuming.Accepted = append(slices.Clip(l.assuming.Accepted), assumed)
 	l.assuming.StopsAtFirst = true
-	r, err := l.test(&l.assuming, func(r checker.Report) { l.found(l.report(l.Add(soFar, findingOf(r)), "")) })
+	r, err := l.test(&l.assuming, func(r checker.Report) { l.found(l.report(l.Add(soFar, findingOf(r, false)), "")) })
 	l.addRows(r.Table)
 	if r.Verdict != checker.Violated {
 		return finding{}, describeEnding(ctx, &r, err)
 	}
-	return findingOf(r), ""
+	return findingOf(r, false), ""
 }
 
 // addRows prefers the rows of the later run, which has come further. An assumed risk excuses nothing there.
@@ -131,18 +130,4 @@ func KeepAccepted(r, other *checker.Report) {
 			r.Accepted = append(r.Accepted, a)
 		}
 	}
-}
-
-// controlLateness returns the violation that counts. A failure needs a late worker only if its steps pass without the jumps of time.
-func (s *Series) controlLateness(ctx context.Context, o *Outcome) (*Outcome, error) {
-	if _, risk := checker.KnownRisk(o.Log); risk != model.LateWorker || s.Tier != plan.Handler {
-		return o, nil
-	}
-	steps := slices.DeleteFunc(slices.Clone(o.Scene.Plan.Steps), func(step plan.Step) bool { return step.Verb == plan.ClockStep })
-	inTime, err := s.PlayAlone(ctx, SceneOf(s.Player, plan.With(o.Scene.Plan, steps)), NoShortcuts)
-	if err != nil || !inTime.IsProof() {
-		return o, err
-	}
-	inTime.runsAlone = 1
-	return inTime, nil
 }

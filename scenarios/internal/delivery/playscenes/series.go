@@ -72,7 +72,7 @@ func SideBySide(ctx context.Context, scenes []Scene, atOnce int, play func(Scene
 			if err == nil {
 				outcomes[i] = *o
 			}
-			if err != nil || isLast(o) {
+			if err != nil || (isLast(o) && !scenes[i].FillsTable) {
 				ended.Store(true)
 			}
 			return err
@@ -98,7 +98,7 @@ type Series struct {
 	OtherTier plan.Tier
 	// Called says that the code under test has called the kit at an effect at least once.
 	Called *atomic.Bool
-	// OfHandler says that this is the whole test of a handler. It goes on after a finding, and its table has each row.
+	// OfHandler says that this is the whole test of a handler. It can accept cells, and its table has each row.
 	OfHandler bool
 	// OfMiddleware puts the table into the words of HTTP.
 	OfMiddleware bool
@@ -115,6 +115,7 @@ type Series struct {
 
 	report            checker.Report
 	passedEarly       []string          // the titles of scenes
+	doubtsOfOneRow    []string          // each is about a finding that is not confirmed
 	flaky             checker.Report    // has the violations that did not recur
 	longestWait       time.Duration     // how long one plan may wait; see [Series.WaitsFor]
 	waitReason        string            // what it waits for
@@ -133,12 +134,14 @@ type Series struct {
 	early             *Outcome          // see [Series.PlayEarly]; it did not recur
 	lastDrawn         []Scene           // may have run beside a failed one
 
-	tally       tally
-	isGoingOn   bool       // after the first finding
-	afterScenes func()     // starts the budget of such a run; nil: the run has no finding yet
-	hasSearched bool       // so a run that goes on has only random plans left
-	findingsMu  sync.Mutex // plans side by side read findings, and add to it
-	findings    []finding
+	tally          tally
+	isGoingOn      bool       // after the first finding
+	postponesWaits bool       // see [Series.confirmPostponed]
+	afterScenes    func()     // starts the budget of such a run; nil: the run has no finding yet
+	hasSearched    bool       // so a run that goes on has only random plans left
+	findingsMu     sync.Mutex // plans side by side read the next two, and add to them
+	findings       []finding
+	explained      []finding // see [Series.explain]
 }
 
 // Run plays all plans, and reports what they have shown. found receives the report of the first violation before its plan shrinks.
@@ -232,11 +235,9 @@ func (s *Series) conclude(ctx context.Context, failure *Outcome, err error, foun
 // finish makes the report of a confirmed violation.
 func (s *Series) finish(ctx context.Context, failed *Outcome) (checker.Report, error) {
 	activity.Of(ctx).Enter("shrinking and repeating the failed plan")
-	failed, err := s.controlLateness(ctx, s.shrink(ctx, failed))
-	if err != nil {
-		return s.Failure(failed), err
-	}
+	failed = s.withoutBystanders(ctx, s.shrink(ctx, failed)) // no finding is known yet
 	r := s.Failure(failed)
+	var err error
 	r.Replay, err = s.timesFailed(ctx, failed)
 	return r, err
 }

@@ -6,9 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/shrink"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -54,53 +51,15 @@ func (s *Series) shrink(ctx context.Context, failed *Outcome) *Outcome {
 	return o
 }
 
-// Replay plays the one plan that the settings name. It may fail only now and then, so it runs several times.
-func (s *Series) Replay(ctx context.Context) (checker.Report, error) {
-	text, err := s.Config.PlanText()
-	if err != nil {
-		return checker.Report{}, err
-	}
-	p, err := plan.Parse(text)
-	if err != nil {
-		return checker.Report{}, err
-	}
-	if p.Tier != s.Tier {
-		return checker.Report{}, fmt.Errorf("scenarios: %s: EFFECTONCE_PLAN is a plan of the tier %s, and this test needs one of the tier %s", s.Name, p.Tier, s.Tier)
-	}
-	times := max(s.Config.Plans, replays)
-	for n := 1; n <= times; n++ {
-		o, err := s.PlayAlone(ctx, SceneOf(s.Player, p), NoShortcuts)
-		isViolated := err == nil && o.Violated()
-		if isViolated && (o.Shortcuts.Has(Aged) || o.Log.Has(model.PauseLeftOut)) {
-			o, err = s.withPatience(ctx, o)
-		}
-		if err != nil {
-			return checker.Report{}, err
-		}
-		s.Add(o)
-		if o.Doubtful { // such a pass would confirm any fix
-			return s.Failure(o.neverInTime()), nil
-		}
-		if o.Violated() {
-			r := s.Failure(o)
-			r.Replay = fmt.Sprintf("1 of %d", n)
-			return r, nil
-		}
-	}
-	r := s.pass()
-	r.Replay = fmt.Sprintf("0 of %d", times)
-	r.Completeness, r.Shortfalls = checker.Partial, []checker.Shortfall{{What: note.Add(&r, note.OnePlan, "only the plan of EFFECTONCE_PLAN ran")}}
-	return r, nil
-}
-
-// timesFailed says how often a failing plan fails alone, as the printed command runs it. A plan that waits for a stuck message does
-// not run once more.
+// timesFailed says how often a failing plan fails alone, as the printed command runs it. A plan that waits for a stuck message or
+// for a long lease does not run once more.
 func (s *Series) timesFailed(ctx context.Context, o *Outcome) (string, error) {
 	if o.runsAlone == 0 {
 		return fmt.Sprintf("0 of %d", replays), ctx.Err()
 	}
 	failed, runs := 1, o.runsAlone
-	for ; runs < replays && o.IsProof() && !o.HasWaited(); runs++ {
+	hasWaited := o.HasWaited() || o.ended.Sub(o.began) > 2*longPlan
+	for ; runs < replays && o.IsProof() && !hasWaited; runs++ {
 		again, err := s.PlayAlone(ctx, o.Scene, NoShortcuts)
 		if err != nil {
 			return "", err

@@ -5,6 +5,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
 )
 
@@ -42,7 +43,7 @@ func (t *tally) addScenes(scenes ...Scene) {
 // count leaves out the repeats of a plan with several causes, because its log does not say which one has caused them.
 func (t *tally) count(o *Outcome) {
 	for _, a := range o.Report.Accepted {
-		seen := excusedHarm{a.Risk, a.Harm, rowOf(o.Log, a.Risk)}
+		seen := excusedHarm{a.Risk, a.Harm, rowOfAccepted(o.Log, a.Risk)}
 		if !slices.ContainsFunc(t.excused, func(known excusedHarm) bool { return known.covers(seen) }) {
 			t.excused = append(slices.DeleteFunc(t.excused, seen.covers), seen)
 		}
@@ -50,7 +51,7 @@ func (t *tally) count(o *Outcome) {
 	if o.Report.Counts.Unavoidable == 0 && !slices.ContainsFunc(o.Log.Events, putsAside) {
 		return
 	}
-	causes := rowOf(o.Log, "")
+	causes := rowOf("", o.Log, "")
 	if len(causes) == 1 {
 		t.repeats[causes[0]] += o.Report.Counts.Unavoidable
 		t.aside[causes[0]] = t.aside[causes[0]].with(o.Log)
@@ -59,43 +60,78 @@ func (t *tally) count(o *Outcome) {
 
 // AddTable gives the report of the test its table. A red report also gets the lines that would accept its harm.
 func (s *Series) AddTable(r *checker.Report) {
-	if r.Verdict == checker.Violated && s.findings == nil {
-		s.addFinding(s.findingOf(*r))
-		if first := s.findings[0]; first.isCell() {
+	if r.Verdict == checker.Violated && len(s.confirmedFindings()) == 0 {
+		first := s.findingOf(*r)
+		s.addFinding(first)
+		if first.isCell() {
 			r.Findings = []checker.Finding{first.Finding}
 		}
 	}
-	for _, o := range s.furtherViolations {
-		verdict := o.Report.Reasons[0].Wrong
-		if s.isNew(o) {
-			s.addUnconfirmed(o)
-		}
-		s.tally.hidden[o.Scene.Title] = verdict
-	}
+	s.postponeFurtherViolations()
+	s.giveUpOnWithdrawn(r)
 
 	var table checker.Table
+	isInDoubt := s.causesInDoubt(r)
 	for _, row := range rows.All() {
 		result := s.resultOf(row, r)
-		isAlwaysShown := s.OfHandler && (row.Cause == rows.Redelivery || slices.Contains(model.Causes(), row.Cause))
-		if result.Result != checker.RowNotTried || isAlwaysShown {
+		if isInDoubt[row.Cause] {
+			result = checker.Table{result}.InDoubt()[0]
+		}
+		if result.Result != checker.RowNotTried || s.showsUntried(row) {
 			table = append(table, result)
 		}
 	}
-	if len(r.Doubts)+len(s.report.Doubts) > 0 || r.Verdict == checker.Inconclusive {
+	if isInDoubt[anyCause] {
 		table = table.InDoubt()
 	}
 	r.Table = s.withHarms(table)
-	for i := 0; i < len(r.Table) && s.OfMiddleware; i++ {
-		r.Table[i].When = rows.InWordsOfHTTP(r.Table[i].When)
+	for i := range r.Table {
+		r.Table[i].When = s.inOwnWords(r.Table[i].When)
 	}
 }
 
-func (s *Series) withHarms(table checker.Table) checker.Table {
-	for _, f := range s.findings {
-		if f.isConfirmed {
-			reason := f.report.Reasons[0]
-			table = table.Add(checker.Row{When: rows.When(f.causes...), Result: reason.Wrong, Source: reason.Source})
+func (s *Series) showsUntried(row rows.Row) bool {
+	if s.OfHandler {
+		return row.Cause == rows.Redelivery || slices.Contains(model.Causes(), row.Cause)
+	}
+	return s.countScenes(row.Tags).open > 0
+}
+
+// anyCause stands for a question that concerns all rows.
+const anyCause model.Cause = ""
+
+// causesInDoubt returns the rows about which the run has left a question open. A harm that is not confirmed has its row anyway.
+func (s *Series) causesInDoubt(r *checker.Report) map[model.Cause]bool {
+	causeOf := map[note.Kind]model.Cause{
+		note.ShortWindow:       rows.Redelivery,
+		note.SharedExpiry:      rows.Redelivery,
+		note.WatchedTimePassed: rows.Redelivery,
+		note.DroppedEffect:     model.FailedWork,
+		note.SlowSweeper:       model.CrashedWorker,
+		note.OmittedPause:      model.ExpiredLease,
+	}
+	isInDoubt := map[model.Cause]bool{anyCause: r.Verdict == checker.Inconclusive && len(s.findings) == 0}
+	for _, report := range []*checker.Report{r, &s.report} {
+		for _, doubt := range report.Doubts {
+			if !slices.Contains(s.doubtsOfOneRow, doubt) {
+				isInDoubt[causeOf[note.KindOf(report, doubt)]] = true
+			}
 		}
+	}
+	return isInDoubt
+}
+
+func (s *Series) inOwnWords(when string) string {
+	if s.OfMiddleware {
+		return rows.InWordsOfHTTP(when)
+	}
+	return when
+}
+
+func (s *Series) withHarms(table checker.Table) checker.Table {
+	for _, f := range s.confirmedFindings() {
+		reason := f.report.Reasons[0]
+		table = table.Add(checker.Row{When: rows.When(f.causes...), Result: reason.Wrong, Source: reason.Source})
 	}
 	for _, e := range s.tally.excused {
 		at := slices.IndexFunc(s.Config.Accepted, func(a model.Acceptance) bool { return a.Risk == e.risk })
@@ -103,7 +139,7 @@ func (s *Series) withHarms(table checker.Table) checker.Table {
 			table = table.Add(checker.Row{When: rows.When(e.causes...), Result: string(e.harm), Accepted: s.Config.Accepted[at]})
 		}
 	}
-	for _, f := range s.findings {
+	for _, f := range s.knownFindings() {
 		if !f.isConfirmed {
 			table = withUnconfirmed(table, f)
 		}
@@ -118,6 +154,8 @@ func withUnconfirmed(table checker.Table, f finding) checker.Table {
 	switch {
 	case at < 0:
 		return append(table, row)
+	case table[at].Result == f.report.Reasons[0].Wrong && table[at].Accepted.Risk == "": // another plan has confirmed it
+		return table
 	case table[at].HasHarm():
 		return slices.Insert(table, at+1, row)
 	}

@@ -31,6 +31,7 @@ func (s *Series) beginAgain() {
 	observed := s.report.Observed
 	s.Begin()
 	s.furtherViolations = nil
+	s.removeFindings(func(f finding) bool { return f.postponed != nil }) // their plans run again
 	s.excused = nil
 	s.passedEarly = nil
 	s.hasSearched = false
@@ -95,17 +96,21 @@ func (s *Series) doubt(kind note.Kind, why string) {
 
 // withdraw makes a pass partial because of a violation that the kit could not confirm.
 func (s *Series) withdraw(o *Outcome, kind note.Kind, why string) {
-	if s.isGoingOn { // the test has failed anyway, so the doubt concerns only one row
-		s.addUnconfirmed(o)
+	if s.isGoingOn { // the test has failed anyway
+		s.giveUpOn(o)
 		return
 	}
 	doubt := o.violationSentence() + " " + why
+	s.doubtsOfOneRow = append(s.doubtsOfOneRow, doubt)
 	s.doubt(kind, doubt)
 	s.report.KeepEvidence(&o.Report)
-	if !o.Shortcuts.Has(SkippedTimers) {
-		note.Doubt(&s.flaky, kind, doubt)
-		s.flaky.KeepEvidence(&o.Report)
+	if o.Shortcuts.Has(SkippedTimers) { // [Series.controlStall] may still find that the kit has caused it
+		s.postpone(o)
+		return
 	}
+	s.giveUpOn(o)
+	note.Doubt(&s.flaky, kind, doubt)
+	s.flaky.KeepEvidence(&o.Report)
 }
 
 // scope is what a complete pass needs, whatever the settings leave out.
@@ -146,6 +151,10 @@ func (s *Series) count(o *Outcome) {
 func (s *Series) keepDoubts(o *Outcome) {
 	if !o.Violated() {
 		s.report.KeepEvidence(&o.Report)
+		s.giveUpOnWithdrawn(&o.Report)
+	}
+	if len(o.Report.Withdrawn) > 0 {
+		s.doubtsOfOneRow = AppendNew(s.doubtsOfOneRow, o.Report.Doubts...)
 	}
 	s.report.Gaps = AppendNew(s.report.Gaps, o.Report.Gaps...)
 	for _, doubt := range o.Report.Doubts {
@@ -205,20 +214,32 @@ func (s *Series) Failure(o *Outcome) checker.Report {
 			"It cannot see a longer timeout: if your handler has one, raise RecoversWithin.",
 			r.Reasons[0].Shows, observe.Short(s.Config.RecoveryWithoutLease())))
 	}
-	if o.Violated() && o.hidesLines() {
+	if why := o.whyNoLines(); o.Violated() && why != "" {
 		r.Reasons = slices.Clone(r.Reasons)
-		r.Reasons[0].Shows = strings.TrimSpace(r.Reasons[0].Shows + " " + linesAreHidden)
+		r.Reasons[0].Shows = strings.TrimSpace(r.Reasons[0].Shows + " " + why)
 	}
 	return r
 }
 
-const linesAreHidden = "No request has a line of your code. The kit sees lines only on the clients that it opens, so a pool from a DSN hides them."
+const (
+	linesAreHidden = "No request has a line of your code. The kit sees lines only on the clients that it opens, so a pool from a DSN hides them."
+	onlyAdapter    = "The kit has no line to show, because it sees no request, and only the test's own adapter calls the work."
+)
 
-// hidesLines reports whether the kit has asked for the callers of the requests, and got none. It never sees those of a process.
-func (o *Outcome) hidesLines() bool {
+// whyNoLines is empty unless the kit has asked for the callers of the requests, and got none. It never sees those of a process.
+func (o *Outcome) whyNoLines() string {
 	if !o.hasAskedForLines || o.OfProcesses {
-		return false
+		return ""
 	}
-	hasLine := func(e model.DeliveryEvent) bool { return e.What == model.Statement && e.Source != "" }
-	return o.Log.Has(model.Statement) && !slices.ContainsFunc(o.Log.Events, hasLine)
+	hasLine := func(e model.DeliveryEvent) bool { return e.Source != "" }
+	isRequestWithLine := func(e model.DeliveryEvent) bool { return e.What == model.Statement && hasLine(e) }
+	switch {
+	case slices.ContainsFunc(o.Log.Events, isRequestWithLine):
+		return ""
+	case o.Log.Has(model.Statement):
+		return linesAreHidden
+	case o.Log.Has(model.EffectApplied) && !slices.ContainsFunc(o.Log.Events, hasLine):
+		return onlyAdapter
+	}
+	return ""
 }

@@ -28,6 +28,11 @@ func (o *Outcome) inconclusive(limit string) *Outcome {
 	return o
 }
 
+// LeaveUnconfirmed is for a timeout whose confirmation the player has left out.
+func (o *Outcome) LeaveUnconfirmed(why string) *Outcome {
+	return o.inconclusive(o.violationSentence() + " " + why)
+}
+
 // hide lets the run go on past a violation that its table has already. The plan counts for nothing.
 func (o *Outcome) hide(verdict string) {
 	o.Report = checker.Report{Verdict: checker.Pass, Plan: o.Report.Plan}

@@ -36,6 +36,8 @@ type lanes struct {
 	idle      chan *Lane // in which no plan runs that needs it to itself
 	setUpLane func(context.Context, *Lane) error
 	isFull    atomic.Bool // see [Need.WaitsForLane]
+
+	closeFailure atomic.Pointer[error] // see [Rig.CloseLane]
 }
 
 // OpenLane creates a namespace. Close the result.
@@ -150,6 +152,13 @@ func (r *Rig) takeLane(ctx context.Context, n Need) (*Lane, error) {
 	}
 }
 
+// CloseLane closes a lane of [Rig.OpenLane]. The end of the test returns an error of that.
+func (r *Rig) CloseLane(l *Lane) {
+	if err := l.Close(); err != nil {
+		r.closeFailure.Store(&err)
+	}
+}
+
 // CloseOtherLanes closes all lanes but the first. The caller has all slots.
 func (r *Rig) CloseOtherLanes() (err error) {
 	for range len(r.idle) {
@@ -164,6 +173,9 @@ func (r *Rig) CloseOtherLanes() (err error) {
 
 // closeLanes closes all lanes. No plan may be running.
 func (r *Rig) closeLanes() (err error) {
+	if failure := r.closeFailure.Load(); failure != nil {
+		err = *failure
+	}
 	for len(r.idle) > 0 {
 		err = errors.Join(err, (<-r.idle).Close())
 	}

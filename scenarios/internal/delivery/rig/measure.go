@@ -29,6 +29,9 @@ type Profile struct {
 	shortLease    time.Duration // a claim has ended by then, so the kit did not measure it
 }
 
+// HasMeasuredLease reports whether ageing has ended a claim.
+func (r *Rig) HasMeasuredLease() bool { return r.Profile.lease != nil || r.Profile.shortLease > 0 }
+
 // Unmeasured says why a time is unknown. Other errors of a measurement are those of its probe.
 type Unmeasured string
 

@@ -42,6 +42,9 @@ func (r *Run) nameRequests(o *playscenes.Outcome) {
 			continue
 		}
 		named[i].Sent = cmp.Or(aims[at].Hit, step.Sent)
+		if step.CountsRequests() && (step.Sent == plan.RequestName{} || aims[at].Hit != step.Sent) {
+			o.MissedRequest = true
+		}
 		if aims[at].IsMissed {
 			numbered[i].Sent = plan.RequestName{}
 		}

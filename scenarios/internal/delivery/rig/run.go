@@ -31,6 +31,8 @@ type Run struct {
 	Pool *proxy.SessionPool
 	// KeepsData makes this a control run, in which a crash of the server only ends the connections.
 	KeepsData bool
+	// Callsites knows the lines of the test's adapter; nil: the run notes no lines, or has no adapter.
+	Callsites *callsite.Recorder
 	// Aims are filled in before the plan is judged.
 	Aims []Aim
 	// OnEvent sees each event of [Run.Add], under Mu; nil: nothing does.
@@ -208,7 +210,7 @@ func (r *Run) CrashServer(ctx context.Context) (happened bool, err error) {
 func (r *Run) Recorded(title string, lease time.Duration) *model.DeliveryLog {
 	r.Mu.Lock()
 	defer r.Mu.Unlock()
-	for i, line := range r.sent.Lines() {
+	for i, line := range r.Callsites.WithoutAdapter(r.sent).Lines() {
 		r.Events[i].Source = line
 	}
 	return &model.DeliveryLog{Handler: r.rig.Name, Scene: title, Seed: r.rig.Config.Seed, Lease: lease, Events: forLog(r.Events)}

@@ -13,7 +13,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 )
 
-// shortcuts is the set that a test may take. It only shrinks.
+// shortcuts is the set that a test may take.
 type shortcuts struct {
 	forbidden    atomic.Uint32
 	usesPostgres atomic.Bool
@@ -26,6 +26,9 @@ func (s *shortcuts) Allowed() playscenes.Shortcuts { return ^playscenes.Shortcut
 
 // Forbid implements [playscenes.Player].
 func (s *shortcuts) Forbid(forbidden playscenes.Shortcuts) { s.forbidden.Or(uint32(forbidden)) }
+
+// Allow takes [shortcuts.Forbid] back.
+func (s *shortcuts) Allow(allowed playscenes.Shortcuts) { s.forbidden.And(^uint32(allowed)) }
 
 // MayNoticeReuse reports whether the code has named what a reused backend keeps: its pid, or a custom setting.
 func (s *shortcuts) MayNoticeReuse() bool { return s.noticesReuse.Load() }

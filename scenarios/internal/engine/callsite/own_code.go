@@ -16,15 +16,24 @@ import (
 
 // This file tells the user's code from the rest by where a file lies, so it knows no driver and no ORM by name.
 
-// ownLines leaves out the standard library, dependencies, generated code and the kit.
+// ownLines leaves out the standard library, dependencies, generated code and the kit. On the way to a wrapper's work it also notes
+// the lines of the test's adapter.
 func (r *Recorder) ownLines(stack []uintptr) (lines Callers) {
 	frames := runtime.CallersFrames(stack)
+	leadsToWork := false
 	for more := true; more; {
 		var frame runtime.Frame
 		frame, more = frames.Next()
-		if name := r.nameOf(frame.File); name != "" {
-			lines = append(lines, fmt.Sprintf("%s:%d", name, frame.Line))
+		name := r.nameOf(frame.File)
+		if name == "" {
+			leadsToWork = leadsToWork || isWork(frame.Function)
+			continue
 		}
+		line := fmt.Sprintf("%s:%d", name, frame.Line)
+		if leadsToWork {
+			r.noteIfAdapter(line, frame)
+		}
+		lines = append(lines, line)
 	}
 	return lines
 }

@@ -14,6 +14,7 @@ import (
 type Recorder struct {
 	connections sync.Map      // by their ports
 	files       sync.Map      // caches the name under which a failure shows each source file
+	adapter     sync.Map      // says for each line on the way to a wrapper's work whether it belongs to the test's adapter
 	layout      func() layout // tells the user's files from those of libraries
 }
 
