@@ -7,8 +7,8 @@ func (m *moves) begin(s KeyState) {
 	if m.putOff(s) || m.stillCached() {
 		m.next = append(m.next, s)
 	}
-	if m.e.Fault != 0 && m.e.saysBusy() { // its caller tries again, as it would after an error
-		m.next = append(m.next, s)
+	if m.e.Fault != 0 && m.e.saysBusy() {
+		m.beginAsIfFailed(s)
 	}
 	if m.refuseOtherPayload(s) {
 		return
@@ -53,6 +53,17 @@ func (m *moves) putOff(s KeyState) bool {
 		return !m.NoLease && m.passed(call, s.lease) == unclear || expires(s.claimed) || m.windowEnded(s, call) == unclear
 	}
 	return s.State == Done && expires(s.updated)
+}
+
+// beginAsIfFailed is for a call that says "busy" after a fault. Its caller tries again, as it would after an error. So the call may
+// have left the record alone, or may have met a claim that its own first try has written.
+func (m *moves) beginAsIfFailed(s KeyState) {
+	busy, failed := m.e, *m.e
+	failed.Answer = Answer{Outcome: Unknown, Refusal: Failed}
+	m.e = &failed
+	m.next = append(m.next, s)
+	m.begin(s)
+	m.e = busy
 }
 
 // stillCached reports whether a worker may call a message DONE although its TTL has ended for another worker. It was handled, so

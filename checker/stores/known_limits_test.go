@@ -30,6 +30,8 @@ fault 1 "reply-lost" worker=1 from=1 to=9
 		last    = "w3/3 " + begin + "call=10 return=11" + atOnce + "ok claimed"
 		broken  = finish + "call=3 return=7 closed=8" + atOnce + `unknown refusal=failed error="EOF" fault=1`
 		busy    = ` -> ok not-claimed state="PROCESSING" fault=1`
+
+		metOwnClaim = "w1/1 " + begin + "call=1 return=2 called-at=1ms returned-at=2ms" + busy
 	)
 	released := func(end, fault string) []string {
 		return []string{first, release + "call=3 return=" + end + atOnce + "ok" + fault, rival + "ok claimed", last}
@@ -46,7 +48,9 @@ fault 1 "reply-lost" worker=1 from=1 to=9
 		"a broken completion gives its claim back": {"", []string{first, broken, last}, checker.Pass},
 		"it removes a DONE that a rival has seen":  {late, []string{first, broken, rival + `ok not-claimed state="DONE"`, last}, checker.Violated},
 		"a retry outlasts its own claim":           {"", []string{"w1/1 " + begin + "call=1 return=2 called-at=1ms returned-at=1.1s" + busy}, checker.Pass},
-		"a retry meets its own claim":              {late, []string{"w1/1 " + begin + "call=1 return=2 called-at=1ms returned-at=9ms" + busy}, checker.Violated},
+		"a retry meets its own claim":              {"", []string{metOwnClaim, rival + `ok not-claimed state="PROCESSING"`}, checker.Pass},
+		"that claim is taken for DONE":             {"", []string{metOwnClaim, rival + `ok not-claimed state="DONE"`}, checker.Violated},
+		"busy without a fault":                     {"", []string{strings.TrimSuffix(metOwnClaim, " fault=1")}, checker.Violated},
 	} {
 		var text strings.Builder
 		fmt.Fprintf(&text, head, c.accepts)

@@ -31,7 +31,7 @@ func TestPassNamesTheFaultsOfItsScenes(t *testing.T) {
 		}
 	})
 	for scenes, want := range map[string]string{
-		".":          "   lost requests, lost replies, server errors, outages",
+		".":          " places; lost requests, lost replies, server errors, outages",
 		"^the reply": "a worker crashes              not tried   its scenes did not run\n  the store fails               partial ",
 	} {
 		r, err := scenarios.Explore(t.Context(), h, testharness.OnlyScenes(scenes))

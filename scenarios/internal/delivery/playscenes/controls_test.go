@@ -17,9 +17,13 @@ type stalling struct {
 	forbidden             Shortcuts
 }
 
-func (p *stalling) Scenes() [][]Scene { return [][]Scene{{{Title: "first"}}, {{Title: "stall"}}} }
+func (p *stalling) Scenes() [][]Scene {
+	return [][]Scene{{ForHandler("first", "w1 deliver k1")}, {ForHandler("stall", "w1 deliver k1 fault=stall point=before-effect")}}
+}
 
 func (p *stalling) Forbid(some Shortcuts) { p.forbidden |= some }
+
+func (p *stalling) SpareStalledWorkers() { p.forbidden &^= SkippedTimers }
 
 func (p *stalling) HoldEverywhere(context.Context) (bool, error) { return false, nil }
 
@@ -114,7 +118,7 @@ func TestSkippedTimersAreBlamedOnlyAfterControlRun(t *testing.T) {
 		"the worker gives up":    {stalling{timesOut: true}, checker.Pass, 0},
 		"an earlier doubt stays": {stalling{timesOut: true, isStuckOnce: true}, checker.Pass, 1},
 	} {
-		s := &Series{Player: &c.player, Config: &config.Config{NoRandomPlans: true}}
+		s := &Series{Player: &c.player, Config: &config.Config{NoRandomPlans: true, StopsAtFirst: true}}
 		s.Begin()
 		r, err := s.Run(t.Context(), func(checker.Report) { t.Errorf("%s: a violation was told before its control run", name) })
 		if err != nil || r.Verdict != c.want || len(r.Doubts) != c.doubts {

@@ -223,7 +223,7 @@ func (s *Series) Failure(o *Outcome) checker.Report {
 
 const (
 	linesAreHidden = "No request has a line of your code. The kit sees lines only on the clients that it opens, so a pool from a DSN hides them."
-	onlyAdapter    = "The kit has no line to show, because it sees no request, and only the test's own adapter calls the work."
+	onlyAdapter    = "The kit has no line to show: it sees no request, and in your module only the test's adapter leads to the work."
 )
 
 // whyNoLines is empty unless the kit has asked for the callers of the requests, and got none. It never sees those of a process.
@@ -233,12 +233,13 @@ func (o *Outcome) whyNoLines() string {
 	}
 	hasLine := func(e model.DeliveryEvent) bool { return e.Source != "" }
 	isRequestWithLine := func(e model.DeliveryEvent) bool { return e.What == model.Statement && hasLine(e) }
+	hasAdapter := o.Log.Has(model.WrapperReturned) || o.Log.Has(model.OfMiddleware)
 	switch {
 	case slices.ContainsFunc(o.Log.Events, isRequestWithLine):
 		return ""
 	case o.Log.Has(model.Statement):
 		return linesAreHidden
-	case o.Log.Has(model.EffectApplied) && !slices.ContainsFunc(o.Log.Events, hasLine):
+	case hasAdapter && !slices.ContainsFunc(o.Log.Events, hasLine):
 		return onlyAdapter
 	}
 	return ""
