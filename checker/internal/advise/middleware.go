@@ -58,11 +58,12 @@ func adviseOnMissingSave(m *messagelog.Message, r messagelog.Repeat) (found Advi
 	release := first(slices.DeleteFunc(a.Changes(r.First.At, messagelog.Never), func(e messagelog.Step) bool {
 		return slices.ContainsFunc(b.Requests(), e.HasSameRequest) // a success sends that, too
 	}))
+	mayLackSave := lacksSave || isInMemory
 	switch {
 	case a.Has(model.ContextEnded) && lacksSave && isStep(release):
 		return Shows("The client gave up, and %s took the place of the save, although the effect had happened.", release.QuotedRequest()).
 			So("Wait for the endpoint, and release the key only if that has failed. Save with context.WithoutCancel.").At(release), true
-	case a.Has(model.ContextEnded) && b.isClean() && (lacksSave || isInMemory):
+	case a.Has(model.ContextEnded) && b.isClean() && mayLackSave:
 		return Shows("The client gave up, and the response was not saved.").So("Save it with context.WithoutCancel.").At(save), true
 	case a.Has(model.StandsBefore) && a.isClean() && lacksSave:
 		return Shows("The endpoint was slow, and its response was not saved.").So("Start the timeout of the save after the endpoint has returned.").At(save), true

@@ -305,7 +305,8 @@ func finishedIsAcknowledged(m *messagelog.Message, l *model.DeliveryLog) *findin
 
 // isRefusedForKey reports whether a wrapper has refused a key that it need not hold.
 func isRefusedForKey(m *messagelog.Message) bool {
-	return (m.HasUnusualKey || m.ReusesKey) && m.GivenUp && !m.HadEffect()
+	mayBeRefused := m.HasUnusualKey || m.ReusesKey
+	return mayBeRefused && m.GivenUp && !m.HadEffect()
 }
 
 // wrongDelivery returns the number of the delivery that shows the violation: it repeated the effect, or it was acknowledged

@@ -85,12 +85,14 @@ func (t duplicateTraits) keepsMoreThan(other duplicateTraits) bool {
 // learnMiddleware comes first, because the client needs its results to read a response.
 func (s *suite) learnMiddleware(ctx context.Context, series *playscenes.Series) error {
 	c := s.Config
+	needsOwnEffects := s.Watches() || c.DeferredWork > 0
+	needsOwnMessages := c.Events != nil || c.ResendsEvents
 	switch {
 	case !s.http.isMiddleware.Load() && c.KeptApart != nil:
 		return s.Errorf("the option KeepsApart needs a handler of scenarios.Middleware")
 	case !s.http.isMiddleware.Load():
 		return nil
-	case s.Watches() || c.Events != nil || c.DeferredWork > 0 || c.ResendsEvents:
+	case needsOwnEffects, needsOwnMessages:
 		return s.Errorf("scenarios.Middleware has its own endpoint, so it takes no watch, Events, ResendsEvents or DeferredWork; use scenarios.Webhook")
 	}
 	c.RecoversPanics = true

@@ -101,7 +101,8 @@ func (r response) isReplayOf(first response) bool {
 	}
 	isPartOfFirst := r.body != "" && strings.Contains(first.body, r.body)
 	isEncoded := strings.Contains(r.body, base64.StdEncoding.EncodeToString([]byte(first.body))) // as JSON does with a []byte
-	looksLikeWork := r.hasReceipt() || isPartOfFirst || isEncoded || r.status == http.StatusCreated
+	stemsFromFirst := isPartOfFirst || isEncoded
+	looksLikeWork := stemsFromFirst || r.hasReceipt() || r.status == http.StatusCreated
 	return r.hasBodyOf(first) || (r.isSuccess() && looksLikeWork)
 }
 
