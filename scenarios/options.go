@@ -77,7 +77,8 @@ func Plans(n int) Option { return func(c *config.Config) { c.SetPlans("Plans", n
 // HandlerLease tells how long the claims of a handler or a loop last. Without this option the kit measures a lease of up to an
 // hour by ageing the data. If that fails, it waits up to 40 seconds before it calls a message stuck.
 //
-// If the lease is above 5 s, the kit misses what a running loop does until the lease ends, such as using up its retries.
+// If the lease is above 5 s, the kit misses what a running loop does until the lease ends, such as using up its retries. A
+// handler's claim that lasts for hours, and as long as its records, is no lease: a crash leaves its message stuck.
 func HandlerLease(d time.Duration) Option { return func(c *config.Config) { c.SetHandlerLease(d) } }
 
 // AtLeastOnce says that the effects of a handler or a consume loop may happen twice, for example because they are idempotent. The kit

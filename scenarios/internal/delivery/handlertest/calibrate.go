@@ -224,6 +224,7 @@ func (s *suite) measureLease(ctx context.Context) error {
 	if s.Claimless {
 		return nil
 	}
+	s.dropLeaseThatFillsWindow()
 	var short time.Duration
 	if s.times.lease <= config.HandlerLease {
 		short = s.times.lease * 6 / 5
@@ -243,6 +244,20 @@ func (s *suite) measureLease(ctx context.Context) error {
 		}
 	}
 	return err
+}
+
+// dropLeaseThatFillsWindow ignores a stated lease of hours if records last no longer. Such a claim blocks its message for the whole
+// dedup window. To let it end would hide that, and would blame a duplicate that comes after the window.
+func (s *suite) dropLeaseThatFillsWindow() {
+	c := s.Config
+	fillsWindow := s.times.lease > observe.LongestLease && 0 < s.times.window && s.times.window <= s.times.lease
+	if !fillsWindow || c.RedeliveryWindow > 0 || c.MayRepeat { // the options allow that duplicate
+		return
+	}
+	s.Observe(fmt.Sprintf("lease: none, because the stated one of %s lasts for the whole dedup window", observe.Short(s.times.lease)))
+	c.LeaseIsKnown = false
+	c.Lease = config.HandlerLease
+	s.times.lease, s.times.minLease = c.Lease, c.Lease
 }
 
 // findLeaseInKeys finds out whether ageing the keys of Redis alone ends a long claim. Such a lease can end while an SQL
