@@ -82,7 +82,6 @@ func (s *suite) newExecution(p *plan.Plan, l *rig.Lane, m mode) *execution {
 	return x
 }
 
-// isSchedule reports whether a plan moves its deliveries request by request.
 // begunDeliveries returns all deliveries so far.
 func (x *execution) begunDeliveries() []*delivery {
 	x.Mu.Lock()

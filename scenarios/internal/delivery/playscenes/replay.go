@@ -72,8 +72,12 @@ func (s *Series) searchAgain(ctx context.Context, p *plan.Plan, passed *Outcome)
 	}
 	requests := slices.DeleteFunc(slices.Clone(passed.Log.Events), func(e model.DeliveryEvent) bool { return e.What != model.Statement })
 	for _, moved := range plan.AtEachRequest(p, len(requests)) {
-		if o, err := s.replayOnce(ctx, moved); err != nil || o.Violated() {
+		o, err := s.replayOnce(ctx, moved)
+		if err != nil || o.Violated() {
 			return o, err
+		}
+		if o.Doubtful {
+			return o.neverInTime(), nil
 		}
 	}
 	return nil, nil

@@ -106,8 +106,11 @@ func (s *Series) confirmLate(ctx context.Context, o *Outcome) error {
 	scene := o.Scene
 	scene.Control = HoldsStalled
 	held, err := s.PlayAlone(ctx, scene, NoShortcuts)
-	if err != nil || !held.Violated() { // the worker has given up before its lease ended
+	if err != nil {
 		return err
+	}
+	if held.passed() && !held.Doubtful { // the worker has given up before its lease ended
+		return nil
 	}
 	if !held.IsProof() {
 		s.giveUpOn(o)

@@ -3,6 +3,7 @@ package campaign
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -32,8 +33,10 @@ func (g *Campaign) Replay(ctx context.Context) (checker.Report, error) {
 		return checker.Report{}, err
 	}
 	total.addPlan(played, replayedPlan)
+	var unfinished error
 	if played.Passed() && err == nil {
-		if again := g.searchAgain(ctx, p); again != nil {
+		unfinished = g.searchAgain(ctx, p)
+		if again := failureIn(unfinished); again != nil {
 			return g.reportFoundAgain(ctx, total, again)
 		}
 	}
@@ -41,6 +44,10 @@ func (g *Campaign) Replay(ctx context.Context) (checker.Report, error) {
 	found, diagnosing := g.diagnose(ctx, total)
 	if played.Blocked {
 		found.report.Findings = []checker.Finding{g.blockedFinding(played)}
+	}
+	if unfinished != nil {
+		gap := fmt.Sprintf("the plan's calls in each other order (%v), so only the whole test can show a fix", unfinished)
+		found.report.Gaps = append(found.report.Gaps, note.Add(&found.report, note.Untested, gap))
 	}
 	if g.passedLate(played) {
 		found.report.Gaps = append(found.report.Gaps, note.Add(&found.report, note.Untested, slowReplay))
@@ -52,24 +59,36 @@ func (g *Campaign) Replay(ctx context.Context) (checker.Report, error) {
 
 // searchAgain is for a plan that has passed. If it counts requests, one more request in the store moves each of its steps, and the bug
 // may still be there. So the same calls meet each other and their faults in each other way. It returns nil if all of these pass.
-func (g *Campaign) searchAgain(ctx context.Context, p *plan.Plan) *diagnose.Played {
+// Otherwise the error has the plan that failed, or says why the search has not ended.
+func (g *Campaign) searchAgain(ctx context.Context, p *plan.Plan) error {
 	if g.Target.Upstream == "" || p.Tier != plan.Stepped {
 		return nil
 	}
 	if p.IsSchedule() {
 		search := &pairSearch{Campaign: g, atOnce: g.plansAtOnce(plan.Stepped), hasGap: map[model.Kind]bool{}, onlyCallsOf: p}
-		return failureIn(search.inPool(search.searchPairs)(ctx, newTotals(), time.Now().Add(searchTimeout)))
+		total := newTotals()
+		if err := search.inPool(search.searchPairs)(ctx, total, time.Now().Add(searchTimeout)); err != nil {
+			return err
+		}
+		if searched := total.soFar.Search; searched.Completed == nil {
+			return errors.New(searched.Why)
+		}
+		return nil
 	}
 	if !slices.ContainsFunc(p.Steps, plan.Step.CountsRequests) {
 		return nil
 	}
 	traced, err := g.playAlone(ctx, p, playOptions{traced: true})
 	if err != nil {
-		return nil
+		return err
 	}
 	for _, moved := range plan.AtEachRequest(p, len(traced.Result.Statements())) {
-		if played, err := g.playAlone(ctx, moved, playOptions{}); err == nil && played.Violated() {
-			return played
+		played, err := g.playAlone(ctx, moved, playOptions{})
+		if err != nil {
+			return err
+		}
+		if played.Violated() {
+			return failedPlan{played}
 		}
 	}
 	return nil
