@@ -8,10 +8,11 @@ import (
 
 // The plans of this file differ from a given one in one thing. If they end alike, that thing does not matter.
 
-// disturbance is a kind of fault, or a step that is one by itself.
+// disturbance is a kind of fault, a step that is one by itself, or a race in lockstep.
 type disturbance struct {
-	fault Fault
-	verb  Verb
+	fault      Fault
+	verb       Verb
+	isLockstep bool
 }
 
 // disturbancesOf counts a held request as a stall, and a failed effect as a lost request for it.
@@ -27,6 +28,9 @@ func disturbancesOf(s Step) (all []disturbance) {
 	}
 	if s.FailedEffect > 0 {
 		all = append(all, disturbance{fault: EffectRequestLost})
+	}
+	if s.Lockstep {
+		all = append(all, disturbance{isLockstep: true})
 	}
 	return all
 }
@@ -65,6 +69,9 @@ func (d disturbance) leftOutOf(p *Plan) *Plan {
 	for _, s := range p.Steps {
 		switch {
 		case !slices.Contains(disturbancesOf(s), d):
+			steps = append(steps, s)
+		case d.isLockstep:
+			s.Lockstep = false
 			steps = append(steps, s)
 		case s.Verb != d.verb && s.Verb != DeliveryFaultStep:
 			steps = append(steps, s.without(d.fault))

@@ -22,7 +22,22 @@ func (s *suite) requestsOfCheck() (check []plan.RequestName) {
 		}
 		check = append(check, r.sent)
 	}
-	return check
+	return append(check, markAfterRead(s.clean.requests, s.clean.paths[at].requests)...)
+}
+
+// markAfterRead is for code whose two paths part after a read. That code has no mark yet, so its next write still belongs to the check.
+func markAfterRead(ofNew, ofDuplicate []request) []plan.RequestName {
+	shared := 0
+	for shared < min(len(ofNew), len(ofDuplicate)) && ofNew[shared].sent == ofDuplicate[shared].sent {
+		shared++
+	}
+	if shared == 0 || shared == len(ofNew) {
+		return nil
+	}
+	if last, next := ofNew[shared-1], ofNew[shared]; last.onlyReads && !next.onlyReads {
+		return []plan.RequestName{next.sent}
+	}
+	return nil
 }
 
 func (x *execution) logFailedChecks() {
