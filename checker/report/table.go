@@ -32,7 +32,9 @@ type Row struct {
 	Source string `json:"source,omitempty"`
 	// Accepted is the risk or the cell that excuses the harm. It is zero if the harm fails the test, or keeps its pass partial.
 	Accepted model.Acceptance `json:"accepted,omitzero"`
-	_        struct{}
+	// Cell is the harm with its causes, whichever risk excuses it. Only an accepted row has one, if [model.Harm.After] can name it.
+	Cell model.Risk `json:"cell,omitempty"`
+	_    struct{}
 }
 
 // The results of a [Row] without a harm.

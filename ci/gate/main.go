@@ -132,7 +132,7 @@ func parse(args []string) (*options, error) {
 	flags.IntVar(&o.policy.minPlans, "min-plans", defaultMinPlans, "minimum number of distinct plans in each report; use 0 to accept the replay of one plan or history")
 	flags.BoolVar(&o.policy.complete, "complete", false, "every pass must be complete; a partial one, or one that does not say, is inconclusive")
 	flags.BoolVar(&o.policy.forbidsSkips, "forbid-skips", false, "fail if a test was skipped, for example because it found no server")
-	flags.Func("forbid-risk", "`RISK,...` that no test may accept", list(&o.policy.forbidden))
+	flags.Func("forbid-risk", "`RISK,...` that no test may accept, or AtLeastOnce", list(&o.policy.forbidden))
 	flags.Func("allow-waiver", "`INVARIANT,...` that a store may waive; all other waivers fail", list(&o.policy.allowed))
 	flags.Func("promised", "`INVARIANT,...` that must be checked for every store; a store without the capability fails", list(&o.policy.promised))
 	flags.StringVar(&o.policyFile, "policy", "", "`FILE` with these rules, one a line, such as \"require postgres\"; a flag replaces all lines of its name")

@@ -2,6 +2,8 @@ package main
 
 import (
 	"fmt"
+	"html"
+	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -61,6 +63,23 @@ func inlineCode(s string) string {
 		}
 	}
 	return "<code>" + b.String() + "</code>"
+}
+
+// markup matches both forms of [inlineCode], bold type and the mark of a heading. Code matches as a whole, so that no text of a report
+// is taken for markup.
+var markup = regexp.MustCompile("(?m)`[^`\n]*`|<code>[^<]*</code>|[*]{2}|^#+ ")
+
+// plainText removes the markup of an overview. Control characters stay escaped.
+func plainText(markdown string) string {
+	return markup.ReplaceAllStringFunc(markdown, func(marked string) string {
+		if entities, isHTML := strings.CutPrefix(marked, "<code>"); isHTML {
+			return html.UnescapeString(strings.TrimSuffix(entities, "</code>"))
+		}
+		if strings.HasPrefix(marked, "`") {
+			return strings.Trim(marked, "`")
+		}
+		return ""
+	})
 }
 
 // codeBlock returns the text as a code block. Its fence is longer than any fence in the text.

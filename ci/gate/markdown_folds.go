@@ -27,9 +27,9 @@ func (s *summary) markdown() string { return s.overview.String() + s.folds.Strin
 // forTerminal leaves the details out. A terminal cannot fold them, so they would push the overview off the screen.
 func (s *summary) forTerminal() string {
 	if s.folds.Len() == 0 {
-		return s.overview.String()
+		return plainText(s.overview.String())
 	}
-	return s.overview.String() + "\nFor the details, add `-o FILE` or `| less`.\n"
+	return plainText(s.overview.String()) + "\nFor the details, add `-o FILE` or `| less`.\n"
 }
 
 // fold adds details under a trusted title. The text has to begin with a blank line, or GitHub does not render its Markdown.
@@ -43,13 +43,13 @@ func (s *summary) fold(title, text string) {
 func (s *summary) section(title string, items []string) {
 	if len(items) > 0 {
 		fmt.Fprintf(&s.overview, "\n## %s\n", title)
-		s.list(title, items, maxProblemLines)
+		s.foldItems(title, s.list(items, maxProblemLines))
 	}
 }
 
-// list adds the items that fit into maxLines to the overview, and folds the others.
-func (s *summary) list(title string, items []string, maxLines int) {
-	var shown, folded []string
+// list adds the items that fit into maxLines to the overview, and returns the others.
+func (s *summary) list(items []string, maxLines int) (folded []string) {
+	var shown []string
 	lines := 0
 	for _, item := range items {
 		lines += 1 + strings.Count(item, "\n")
@@ -61,9 +61,13 @@ func (s *summary) list(title string, items []string, maxLines int) {
 	}
 	if len(folded) > 0 {
 		shown = append(shown, fmt.Sprintf("and %d more in the details", len(folded)))
-		s.fold(fmt.Sprintf("%s: %d more", title, len(folded)), bullets(folded))
 	}
 	s.overview.WriteString(bullets(shown))
+	return folded
+}
+
+func (s *summary) foldItems(title string, items []string) {
+	s.fold(fmt.Sprintf("%s: %d more", title, len(items)), bullets(items))
 }
 
 // bullets returns a list after a blank line, or nothing if there are no items.

@@ -9,12 +9,18 @@ import (
 	"github.com/effectonce/effectonce/model"
 )
 
-// summary begins with each test's verdict and with the reasons for the exit code. The rest is folded.
+// summary begins with each test's verdict and with the reasons for the exit code. The rest is folded. The end of a long summary is
+// cut, so the folds about failures come before those about passes.
 func (r *result) summary() *summary {
 	s := &summary{}
 	fmt.Fprintf(&s.overview, "# effectonce: %s\n\n%s\n", r.outcome, r.countOutcomes())
 	shown := foldFailures(r.rows)
-	s.list("Tests", verdicts(shown), maxVerdictLines)
+	var failures strings.Builder
+	for i := range shown {
+		shown[i].failure(&failures)
+	}
+	s.fold("The failures, and how to run them again", failures.String())
+	furtherTests := s.list(verdicts(shown), maxVerdictLines)
 	s.section("Missing or unreadable reports", codeLines(r.unusable))
 	s.section("Skipped tests", r.skips.markdown())
 	objections := r.each(func(w *row) []string { return codeLines(w.objections) })
@@ -25,12 +31,8 @@ func (r *result) summary() *summary {
 		r.baseline.addTo(s)
 	}
 
-	var failures strings.Builder
-	for i := range shown {
-		shown[i].failure(&failures)
-	}
-	s.fold("Harm by cause", tablesOfHarm(shown))
-	s.fold("The failures, and how to run them again", failures.String())
+	s.foldItems("Tests", furtherTests)
+	s.fold("Harm by cause", tablesOfHarm(failuresFirst(shown)))
 	s.fold("What ran, and what was not checked", r.coverage(shown))
 	return s
 }

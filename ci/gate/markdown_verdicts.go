@@ -12,15 +12,20 @@ import (
 const maxCauseChars = 300
 
 // verdicts has a list item for each row. Failures come first, because the end of a long list is folded.
-func verdicts(rows []row) []string {
-	var failed, passed []string
-	for i := range rows {
-		w := &rows[i]
-		item := strings.Join(slices.Concat([]string{w.headline()}, w.evidence()), "\n  - ")
+func verdicts(rows []row) (items []string) {
+	for _, w := range failuresFirst(rows) {
+		items = append(items, strings.Join(slices.Concat([]string{w.headline()}, w.evidence()), "\n  - "))
+	}
+	return items
+}
+
+func failuresFirst(rows []row) []row {
+	var failed, passed []row
+	for _, w := range rows {
 		if w.outcome == pass {
-			passed = append(passed, item)
+			passed = append(passed, w)
 		} else {
-			failed = append(failed, item)
+			failed = append(failed, w)
 		}
 	}
 	return slices.Concat(failed, passed)

@@ -1,5 +1,30 @@
 package main
 
+import (
+	"slices"
+	"strings"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+)
+
+// cellOfOldRow reads the words of a table that was stored before its rows had cells. It returns "" if they name none.
+func cellOfOldRow(row checker.Row) model.Risk {
+	wordsOf := map[model.Cause]string{
+		model.FailedWork:    "the work fails",
+		model.Shutdown:      "the service shuts down",
+		model.CrashedWorker: "a worker crashes",
+		model.StoreError:    "the store fails",
+		model.ExpiredLease:  "a worker outlasts its lease",
+		model.Race:          " race",
+	}
+	causes := slices.DeleteFunc(model.Causes(), func(c model.Cause) bool { return !strings.Contains(row.When, wordsOf[c]) })
+	if len(causes) == 0 {
+		return ""
+	}
+	return model.Harm(row.Result).After(causes...)
+}
+
 // renamedSituations maps the situations in a baseline of the first release to their names of today.
 func renamedSituations() map[string]string {
 	return map[string]string{

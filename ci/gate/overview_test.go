@@ -67,8 +67,11 @@ func TestOverviewOfManyTestsFitsOnScreen(t *testing.T) {
 	inputs = append(inputs, input{report: broken(t, "shop")})
 	judged := (&policy{promised: []string{"NoLostEffect"}}).judge(inputs, skips{})
 	s := judged.summary()
-	for _, text := range []string{overviewOf(s.markdown()), s.forTerminal()} {
-		if strings.Count(text, "\n") > screenLines || !strings.Contains(text, "\n\n- `shop`: **violated**\n  - `DoneStaysDone`: ") {
+	for text, failure := range map[string]string{
+		overviewOf(s.markdown()): "\n\n- `shop`: **violated**\n  - `DoneStaysDone`: ",
+		s.forTerminal():          "\n\n- shop: violated\n  - DoneStaysDone: ",
+	} {
+		if strings.Count(text, "\n") > screenLines || !strings.Contains(text, failure) {
 			t.Errorf("want the failure first, and at most %d lines:\n%s", screenLines, text)
 		}
 	}
@@ -89,6 +92,45 @@ func TestCutNoticeIsOutsideOfFolds(t *testing.T) {
 		layout := withoutText(text)
 		if len(text) > limit || strings.Count(layout, foldStart) != strings.Count(layout, foldEnd) {
 			t.Fatalf("cut to %d bytes:\n%s", limit, text)
+		}
+	}
+}
+
+func TestPassesPushNoFailureOutOfSummary(t *testing.T) {
+	var inputs []input
+	for i := range 1000 {
+		r := handled(fmt.Sprint("Test", i, strings.Repeat("/case", 250)), "handler")
+		r.Table = checker.Table{{When: "two workers race", Result: checker.RowOnce}}
+		inputs = append(inputs, input{report: r})
+	}
+	inputs = append(inputs, input{report: broken(t, "shop")})
+	const missing = maxProblemLines + 1
+	var rules policy
+	for i := range missing {
+		rules.require = append(rules.require, fmt.Sprint("TestMissing", i))
+	}
+	judged := rules.judge(inputs, skips{})
+	text := fitSummary(judged.summary().markdown(), maxSummary)
+	for _, want := range []string{cutNotice, "## Violated: `shop`", fmt.Sprint("TestMissing", missing-1)} {
+		if !strings.Contains(text, want) {
+			t.Errorf("the summary lacks %q", want)
+		}
+	}
+}
+
+func TestTerminalGetsPlainText(t *testing.T) {
+	for limit, want := range map[string]string{
+		"open a.db:\nno such file":  `open a.db:\nno such file`,
+		"a | b `c`":                 "a | b `c`",
+		"<code>&#27;[2J</code> **a": "<code>&#27;[2J</code> **a",
+		"\x1b[2J &#27;":             `\x1b[2J &#27;`,
+	} {
+		r := handled("TestOrders", "handler")
+		r.Verdict, r.Limit = checker.Inconclusive, limit
+		judged := new(policy).judge([]input{{report: r}}, skips{})
+		text := judged.summary().forTerminal()
+		if !strings.HasPrefix(text, "effectonce: inconclusive\n") || !strings.Contains(text, "\n  - "+want+"\n") {
+			t.Errorf("want %q in plain text:\n%s", want, text)
 		}
 	}
 }

@@ -66,12 +66,9 @@ func (p *policy) validate() error {
 			return err
 		}
 	}
-	ofQueue, _ := model.QueueLosesJob().Split()
-	risks := append(model.Risks(), model.SilentLateComplete, model.CrashRepeatsEffect, model.Risk(ofQueue))
 	for _, name := range p.forbidden {
-		_, causes := model.Risk(name).Cell()
-		if !slices.Contains(risks, model.Risk(name)) && len(causes) == 0 {
-			return fmt.Errorf("unknown risk %.80q; the risks are %v, and harms with a cause, such as %s", name, risks, model.Doubled.After(model.StoreError))
+		if err := knownRisk(name); err != nil {
+			return err
 		}
 	}
 	if p.minPlans < 0 {
@@ -192,10 +189,10 @@ func (p *policy) row(in input) row {
 			object(violated, "has a waiver for %s, but %s does not list it", w.Invariant, p.source("allow-waiver", ""))
 		}
 	}
+	for _, objection := range p.forbiddenRisksIn(&r.report) {
+		object(violated, "%s", objection)
+	}
 	for _, a := range r.report.Accepted {
-		if name := p.ruleAgainst(a.Risk); name != "" {
-			object(violated, "accepts the risk %s, but %s forbids it", a.Risk, p.source("forbid-risk", name))
-		}
 		if weakened := invariantWeakenedBy(a.Risk); slices.Contains(p.promised, weakened) {
 			object(violated, "accepts the risk %s, but %s requires %s", a.Risk, p.source("promised", weakened), weakened)
 		}

@@ -1,12 +1,70 @@
 package main
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 )
 
-// ruleAgainst returns the forbidden name that applies to a risk, or "".
+// One harm can have several names: that of its cell in the table, and that of each risk which excuses it. A rule against a cell
+// applies under all of them.
+
+// atLeastOnce is the rule against the option of that name. No other rule applies to that option.
+const atLeastOnce = "AtLeastOnce"
+
+func knownRisk(name string) error {
+	ofQueue, _ := model.QueueLosesJob().Split()
+	risks := append(model.Risks(), model.SilentLateComplete, model.CrashRepeatsEffect, model.Risk(ofQueue), atLeastOnce)
+	if slices.Contains(risks, model.Risk(name)) || cellNamed(name) != "" {
+		return nil
+	}
+	return fmt.Errorf("unknown risk %.80q; the risks are %v, and harms with a cause, such as %s", name, risks, model.Doubled.After(model.StoreError))
+}
+
+// cellNamed reads the name of a cell, with its causes in any order. It returns "" for any other name.
+func cellNamed(name string) model.Risk {
+	for _, harm := range []model.Harm{model.Doubled, model.Lost, model.Stuck} {
+		rest, hasHarm := strings.CutPrefix(name, string(harm.After()))
+		if !hasHarm {
+			continue
+		}
+		var causes []model.Cause
+		for cause := range strings.SplitSeq(rest, "And") {
+			if !slices.Contains(model.Causes(), model.Cause(cause)) {
+				return ""
+			}
+			causes = append(causes, model.Cause(cause))
+		}
+		return harm.After(causes...)
+	}
+	return ""
+}
+
+// forbiddenRisksIn returns an objection for each risk of a report that a rule forbids.
+func (p *policy) forbiddenRisksIn(r *checker.Report) (objections []string) {
+	for _, a := range r.Accepted {
+		if name := p.ruleAgainst(a.Risk); name != "" {
+			objections = append(objections, fmt.Sprintf("accepts the risk %s, but %s forbids it", a.Risk, p.source("forbid-risk", name)))
+			continue
+		}
+		for _, row := range r.Table {
+			name := p.ruleAgainstCell(cellOf(row))
+			if name != "" && row.Accepted.Risk == a.Risk {
+				const format = "accepts the risk %s, which has excused %s when %s, but %s forbids %s"
+				objections = append(objections, fmt.Sprintf(format, a.Risk, row.Result, row.When, p.source("forbid-risk", name), name))
+			}
+		}
+	}
+	if slices.Contains(p.forbidden, atLeastOnce) && slices.Contains(r.Facts, checker.RepeatsAccepted) {
+		objections = append(objections, fmt.Sprintf("states %s, but %s forbids it", atLeastOnce, p.source("forbid-risk", atLeastOnce)))
+	}
+	return objections
+}
+
+// ruleAgainst returns the forbidden name that applies to a risk, whether a plan has needed that risk or not. It may be "".
 func (p *policy) ruleAgainst(risk model.Risk) string {
 	name, _ := risk.Split()
 	for _, forbidden := range p.forbidden {
@@ -16,7 +74,29 @@ func (p *policy) ruleAgainst(risk model.Risk) string {
 			return forbidden
 		}
 	}
+	for _, cell := range cellsOf(model.Risk(name)) {
+		if forbidden := p.ruleAgainstCell(cell); forbidden != "" {
+			return forbidden
+		}
+	}
 	return ""
+}
+
+// ruleAgainstCell returns the name of a forbidden cell that overlaps this one, or "".
+func (p *policy) ruleAgainstCell(cell model.Risk) string {
+	for _, forbidden := range p.forbidden {
+		if overlap(cellNamed(forbidden), cell) {
+			return forbidden
+		}
+	}
+	return ""
+}
+
+func cellOf(row checker.Row) model.Risk {
+	if row.Cell != "" {
+		return row.Cell
+	}
+	return cellOfOldRow(row)
 }
 
 // cellsOf returns the cells that would excuse what a risk excuses, so that a test cannot get around a rule with them.

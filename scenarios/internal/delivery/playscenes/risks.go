@@ -68,6 +68,7 @@ func (l *laterRuns) addRows(later checker.Table) {
 		isStated := slices.ContainsFunc(l.first.Accepted, func(a checker.AcceptedRisk) bool { return a.Risk == row.Accepted.Risk })
 		if !isStated {
 			later[i].Accepted = model.Acceptance{}
+			later[i].Cell = ""
 		}
 		isSame := func(known checker.Row) bool { return known.When == row.When && known.Result == row.Result }
 		if at := slices.IndexFunc(l.table, isSame); at >= 0 && row.Source == "" {

@@ -136,7 +136,10 @@ func (s *Series) withHarms(table checker.Table) checker.Table {
 	for _, e := range s.tally.excused {
 		at := slices.IndexFunc(s.Config.Accepted, func(a model.Acceptance) bool { return a.Risk == e.risk })
 		if at >= 0 {
-			table = table.Add(checker.Row{When: rows.When(e.causes...), Result: string(e.harm), Accepted: s.Config.Accepted[at]})
+			row := checker.Row{When: rows.When(e.causes...), Result: string(e.harm)}
+			row.Accepted = s.Config.Accepted[at]
+			row.Cell = rows.Cell(e.harm, e.causes)
+			table = table.Add(row)
 		}
 	}
 	for _, f := range s.knownFindings() {

@@ -53,6 +53,15 @@ func When(causes ...model.Cause) string {
 	return strings.Join(words, " and ")
 }
 
+// Cell names a harm in a row. It is empty if none of the causes is one of [model.Causes].
+func Cell(harm model.Harm, causes []model.Cause) model.Risk {
+	named := slices.DeleteFunc(model.Causes(), func(c model.Cause) bool { return !slices.Contains(causes, c) })
+	if len(named) == 0 {
+		return ""
+	}
+	return harm.After(named...)
+}
+
 // InWordsOfHTTP takes a result of [When].
 func InWordsOfHTTP(when string) string {
 	for _, row := range slices.Backward(All()) { // the words of a later row may begin with those of an earlier one

@@ -208,6 +208,7 @@ func (g *Campaign) excusedRows(t *Totals) (excused []checker.Row) {
 		switch {
 		case at >= 0:
 			row.Accepted = g.stated[at]
+			row.Cell = rows.Cell(h, causes)
 		case !g.Target.Contract.Accepts(risk): // nor has the run assumed it after a finding
 			row.Why = "not accepted, so a pass is partial"
 		}
