@@ -155,6 +155,7 @@ func (x *execution) judge(ctx context.Context, scene playscenes.Scene) (*playsce
 	}
 	o.Shortcuts |= x.shortcutsTaken(l)
 	o.JobWait = x.jobs.JobWait()
+	o.HasAdapter = x.suite.clean.isWrapper || l.Has(model.OfMiddleware)
 	timing := intime.Deliveries{Log: l, Took: x.Now(), Paused: x.plannedPause, Blocked: x.Group.Guessed, Unplanned: unplanned}
 	hasUnavoidableRepeat := o.Report.Counts.Unavoidable > 0 && !x.suite.Config.MayRepeat
 	isLate := hasUnavoidableRepeat && timing.OutlastLease()

@@ -39,6 +39,8 @@ type Outcome struct {
 	JobWait JobWait
 	// OfProcesses says that the workers were real processes.
 	OfProcesses bool
+	// HasAdapter says that a few lines of the test plug the code in, as for a wrapper or a middleware.
+	HasAdapter bool
 
 	excused          bool // its report says why a violation does not count
 	isUnconfirmed    bool // a lost or doubled effect did not recur, maybe because it needs an order that only the search can force

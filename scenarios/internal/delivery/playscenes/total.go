@@ -233,13 +233,12 @@ func (o *Outcome) whyNoLines() string {
 	}
 	hasLine := func(e model.DeliveryEvent) bool { return e.Source != "" }
 	isRequestWithLine := func(e model.DeliveryEvent) bool { return e.What == model.Statement && hasLine(e) }
-	hasAdapter := o.Log.Has(model.WrapperReturned) || o.Log.Has(model.OfMiddleware)
 	switch {
 	case slices.ContainsFunc(o.Log.Events, isRequestWithLine):
 		return ""
 	case o.Log.Has(model.Statement):
 		return linesAreHidden
-	case hasAdapter && !slices.ContainsFunc(o.Log.Events, hasLine):
+	case o.HasAdapter && !slices.ContainsFunc(o.Log.Events, hasLine):
 		return onlyAdapter
 	}
 	return ""
