@@ -98,10 +98,6 @@ func TestFailureNamesItsCause(t *testing.T) {
 		{[]string{"claim without a lease"}, []model.InvariantID{model.TypedAnswers}, []string{"reported no lease-until instead of 30s"}},
 		{[]string{"stale commit"}, []model.InvariantID{model.StaleClaimRefused}, []string{"its claim was stale", "The message had 2 effects, from #3 and #4"}},
 		{[]string{"small cache"}, []model.InvariantID{model.DoneStaysDone}, []string{"This needs the calls for 2 other messages"}},
-		{
-			[]string{"refusal counts an attempt", "stale commit"}, []model.InvariantID{model.StaleClaimRefused, model.AttemptsCountClaims},
-			[]string{"had 2 effects", "reported attempts=2 instead of 1"},
-		},
 	} {
 		t.Run(strings.Join(c.bugs, " and "), func(t *testing.T) {
 			r := testharness.Explore(t, lying(c.bugs...), scenarios.Only(scenarios.Stepped), scenarios.Seed(1), scenarios.Duration(time.Minute), scenarios.Budget(time.Minute))
@@ -118,6 +114,21 @@ func TestFailureNamesItsCause(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// Both bugs need a second worker, and the wrong count of attempts shows first.
+func TestWrongAnswerHidesNoHarm(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a store")
+	h := lying("refusal counts an attempt", "stale commit")
+	r, err := scenarios.Explore(t.Context(), h, scenarios.Only(scenarios.Handwritten, scenarios.Stepped), scenarios.Seed(1), scenarios.Budget(time.Minute))
+	testharness.Must(t, err)
+	var got []model.InvariantID
+	for _, f := range r.Findings {
+		got = append(got, f.Invariant)
+	}
+	if want := []model.InvariantID{model.AttemptsCountClaims, model.StaleClaimRefused}; !slices.Equal(slices.Compact(got), want) {
+		t.Errorf("the findings are %v, want %v\n%s", got, want, r.Explain())
 	}
 }
 

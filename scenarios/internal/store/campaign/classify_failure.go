@@ -2,6 +2,7 @@ package campaign
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/effectonce/effectonce/checker"
@@ -9,6 +10,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/harm"
+	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 
@@ -76,6 +78,9 @@ func (g *Campaign) pastRow(found finding) finding {
 		return found
 	}
 	h, reason := f.Result.History, f.Judgement.Reason
+	if harm.Of(h, reason) == harm.WrongAnswer {
+		return g.pastWrongAnswer(found)
+	}
 	causes := harm.Row(h, reason, nil)
 	isEverywhere := len(causes) == 0 || causes[0] == rows.Redelivery
 	if isEverywhere || reason.Invariant == model.EveryCallReturns {
@@ -85,11 +90,26 @@ func (g *Campaign) pastRow(found finding) finding {
 		Name: "a moment in which " + rows.When(causes...),
 		In:   func(calls []*model.Operation) bool { return rows.Includes(harm.AllCauses(h.Contract, calls), causes) },
 	})
-	if target.FirstBefore(leftOut, h, cmp.Or(reason.ShownBy, reason.WrongOperation)) == nil {
+	if !target.LeaveOut(leftOut, h, reason.Invariant, reason.WrongOperation, cmp.Or(reason.ShownBy, reason.WrongOperation)) {
 		return found // the calls on its own message do not show those causes
 	}
 	found.nextTarget = new(g.Target)
 	found.nextTarget.LeftOut = leftOut
+	found.leavesRowOut = true
+	return found
+}
+
+// pastWrongAnswer leaves out only the same wrong answer, after any cause. It has harmed no message, so it must not hide a harm in its row.
+func (g *Campaign) pastWrongAnswer(found finding) finding {
+	h, reason := found.failure.Result.History, found.failure.Judgement.Reason
+	call := h.Operations[reason.WrongOperation-1].Kind
+	found.nextTarget = new(g.Target)
+	found.nextTarget.LeftOut = append(slices.Clip(g.Target.LeftOut), target.Optional{
+		Name:      fmt.Sprintf("a violation of %s by %s", reason.Invariant, run.MethodOf(call)),
+		In:        func([]*model.Operation) bool { return true },
+		Invariant: reason.Invariant,
+		WrongCall: call,
+	})
 	found.leavesRowOut = true
 	return found
 }

@@ -13,7 +13,8 @@ import (
 const (
 	keptTooLong model.Harm = "KEPT TOO LONG"
 	wrongResult model.Harm = "WRONG RESULT"
-	wrongAnswer model.Harm = "WRONG ANSWER"
+	// WrongAnswer misleads the caller, but has harmed no message yet.
+	WrongAnswer model.Harm = "WRONG ANSWER"
 )
 
 // Of returns what a caller suffers who trusts the store's answers. One invariant can cause several harms, so the answer that has
@@ -29,7 +30,7 @@ func Of(h *model.History, r *checker.Reason) model.Harm {
 	case model.ForgottenAfterWindow:
 		return keptTooLong
 	case model.AttemptsCountClaims:
-		return wrongAnswer
+		return WrongAnswer
 	}
 
 	witness := &h.Operations[cmp.Or(r.ShownBy, r.WrongOperation)-1]
@@ -46,7 +47,7 @@ func Of(h *model.History, r *checker.Reason) model.Harm {
 	case witness.Granted() && r.Fields == nil:
 		return model.Doubled
 	}
-	return wrongAnswer
+	return WrongAnswer
 }
 
 func asksForMessage(o *model.Operation) bool {
@@ -70,13 +71,13 @@ func ofRefusal(o *model.Operation, violated model.InvariantID) model.Harm {
 	case checker.LeadsToTwoOwners(violated): // the refusal only shows that the record has changed
 		return model.Doubled
 	case o.Answer.State == model.Mismatch:
-		return wrongAnswer
+		return WrongAnswer
 	case o.Answer.State == model.Done:
 		return model.Lost
 	case violated == model.TakeoverAfterExpiry:
 		return model.Stuck
 	case saysBusy: // the message comes again
-		return wrongAnswer
+		return WrongAnswer
 	}
 	return model.Lost
 }
@@ -89,6 +90,6 @@ func Outcome(h model.Harm) string {
 		model.Stuck:   "no worker gets on with the message",
 		keptTooLong:   "the store still has a record that should have ended",
 		wrongResult:   "a duplicate gets another result than the stored one",
-		wrongAnswer:   "the store misleads its caller",
+		WrongAnswer:   "the store misleads its caller",
 	}[h]
 }

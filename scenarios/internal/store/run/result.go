@@ -124,11 +124,15 @@ func (x *Execution) readEffects(ctx context.Context) error {
 	return nil
 }
 
+func (r *Result) isLeftOut(reason *checker.Reason) bool {
+	return target.LeaveOut(r.leftOut, r.History, reason.Invariant, reason.WrongOperation, cmp.Or(reason.ShownBy, reason.WrongOperation))
+}
+
 // Judge decides what the history shows. If the machine's clock was set, what looks wrong may be right; if deliveries are
 // left, what looks right may be wrong.
 func (r *Result) Judge(by *checker.Judge) checker.Judgement {
 	j := by.Judge(r.History)
-	if j.Verdict == checker.Violated && !r.Flood.IsWrong && target.FirstBefore(r.leftOut, r.History, cmp.Or(j.Reason.ShownBy, j.Reason.WrongOperation)) != nil {
+	if j.Verdict == checker.Violated && !r.Flood.IsWrong && r.isLeftOut(j.Reason) {
 		r.Known = j.Reason
 		j.Verdict, j.Reason = checker.Pass, nil
 		return j

@@ -17,6 +17,18 @@ type Optional struct {
 	InAllChaos bool
 	// In reports whether the calls on one message have this part.
 	In func(calls []*model.Operation) bool
+	// Invariant limits the part to the violations of that invariant by a call of the kind WrongCall; empty: it has all violations.
+	Invariant model.InvariantID
+	WrongCall model.Kind
+}
+
+// LeaveOut reports whether one of the parts has a violation. wrong and shown are the numbers of the call that has violated the
+// invariant, and of the last call that the violation needs.
+func LeaveOut(parts []Optional, h *model.History, id model.InvariantID, wrong, shown int) bool {
+	isAboutOthers := func(part Optional) bool {
+		return part.Invariant != "" && (part.Invariant != id || part.WrongCall != h.Operations[wrong-1].Kind)
+	}
+	return FirstBefore(slices.DeleteFunc(slices.Clone(parts), isAboutOthers), h, shown) != nil
 }
 
 // FirstBefore returns the first of the parts that a message has met by the end of the operation with this number, or nil.
