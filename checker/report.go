@@ -8,6 +8,9 @@ import (
 // Report is the result for one history or for a whole run. See [report.Report].
 type Report = report.Report
 
+// Evidence has a violation other than a report's own. See [report.Evidence].
+type Evidence = report.Evidence
+
 // Verdict is the result of judging. See [report.Verdict].
 type Verdict = report.Verdict
 

@@ -17,6 +17,7 @@ type part struct {
 	Text   string
 	Quoted bool
 	Call   int
+	Prefix string // see [chapter.Prefix]
 }
 
 // sentence is a line below the headline. More unfolds below it.
@@ -134,7 +135,7 @@ func title(r *checker.Reason) string {
 	}[r.Invariant], "The store broke a promise about #")
 }
 
-// why says why that is wrong, and what mends it.
+// why says why that is wrong.
 func why(r *checker.Report) []sentence {
 	var all []sentence
 	if r.Verdict != checker.Violated {
@@ -154,10 +155,16 @@ func why(r *checker.Report) []sentence {
 			all = append(append(all, sentence{Parts: linked(w.Sentence)}), labelled("Broken promise", w.Statement+".")...)
 		}
 		all = append(all, labelled("The log shows", w.Shows)...)
-		all = append(all, labelled("How to fix it", w.Advice)...)
-		all = append(all, labelled("Look at", w.Source)...)
 	}
 	return append(all, also(r)...)
+}
+
+// remedy says what mends a violation.
+func remedy(r *checker.Report) []sentence {
+	if r.Verdict != checker.Violated || len(r.Reasons) == 0 {
+		return nil
+	}
+	return slices.Concat(labelled("How to fix it", r.Reasons[0].Advice), labelled("Look at", r.Reasons[0].Source))
 }
 
 func plain(text string) sentence { return sentence{Parts: []part{{Text: text}}} }

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"embed"
 	"encoding/base64"
-	"encoding/json"
 	"fmt"
 	"html/template"
 	"io/fs"
@@ -13,7 +12,6 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
 )
 
 //go:embed assets
@@ -22,7 +20,7 @@ var assets embed.FS
 // view is what the template shows.
 type view struct {
 	Style                 template.CSS
-	Script, Timeline      template.JS
+	Script                template.JS
 	StyleHash, ScriptHash string
 
 	Violated, Passed bool
@@ -32,58 +30,74 @@ type view struct {
 	Why              []sentence
 	RunAgain, Plan   string
 	Text             string // for a bug report, for printers, and for browsers without scripts
-	Failure          *failure
+	Table            []tableRow
+	Own              *chapter // the steps of the report's own result, if the header has its headline
+	Chapters         []*chapter
 	Sections         []section
 	IsHandler        bool // or a loop: its sections are short lists
 }
 
 // HTML returns the page of a report. A history that cannot be read is left out, and the page says so.
 func HTML(r *checker.Report) ([]byte, error) {
-	var (
-		t          *timeline
-		f          *failure
-		unreadable error
-	)
-	if model.IsDeliveryLog(r.History) {
-		f, unreadable = newFailure(r)
-	} else {
-		t, unreadable = newTimeline(r)
-	}
-	v := view{Failure: f, Violated: r.Verdict == checker.Violated, Passed: r.Verdict == checker.Pass, IsHandler: r.OfHandler(), Tag: tagOf(r), Name: nameOf(r), RunAgain: r.RunAgain, Plan: r.Plan}
-	v.Headline, v.Why = headline(r, t, f), why(r)
-	v.EffectCount = r.EffectCount()
-	if unreadable != nil {
-		v.Why = append(v.Why, sentence{Parts: []part{{Text: unreadable.Error()}}})
-	}
-	if v.Violated {
-		v.Text, v.Sections = r.Explain(), slices.Concat(harmByCause(r), statementTables(r), furtherFindings(r), acceptedRisks(r))
-		if r.Reading != "" {
-			v.Text += "\n" + r.Reading + "\n"
-		}
-		if r.RunAgain != "" {
-			v.Text += "\nrun again: " + r.RunAgain + "\n"
-		}
-	} else {
-		v.Sections = slices.Concat(harmByCause(r), furtherFindings(r), acceptedRisks(r), summary(r))
-	}
-	if t != nil {
-		data, err := json.Marshal(t) // escapes <, > and &, so that no text can end the element
-		if err != nil {
-			return nil, fmt.Errorf("page: %w", err)
-		}
-		v.Timeline = template.JS(data)
+	v, err := newView(r)
+	if err != nil {
+		return nil, fmt.Errorf("page: %w", err)
 	}
 	v.Style, v.Script = template.CSS(all(assets, "*.css")), template.JS(all(assets, "*.js"))
 	v.StyleHash, v.ScriptHash = hash(string(v.Style)), hash(string(v.Script))
-	page, err := template.ParseFS(assets, "assets/page.html", "assets/sequence.html")
+	page, err := template.ParseFS(assets, "assets/*.html")
 	if err != nil {
 		return nil, fmt.Errorf("page: %w", err)
 	}
 	var b bytes.Buffer
-	if err := page.Execute(&b, v); err != nil {
+	if err := page.ExecuteTemplate(&b, "page.html", v); err != nil {
 		return nil, fmt.Errorf("page: %w", err)
 	}
 	return b.Bytes(), nil
+}
+
+// newView begins a failure with its table. A report without a table, and a run without a violation, begin with their own headline.
+func newView(r *checker.Report) (*view, error) {
+	findings, err := chaptersOfFindings(r)
+	if err != nil {
+		return nil, err
+	}
+	risks, err := chaptersOfRisks(r)
+	if err != nil {
+		return nil, err
+	}
+	v := &view{
+		Violated: r.Verdict == checker.Violated, Passed: r.Verdict == checker.Pass, IsHandler: r.OfHandler(),
+		Tag: tagOf(r), Name: nameOf(r), EffectCount: r.EffectCount(), RunAgain: r.RunAgain, Plan: r.Plan,
+		Table: harmByCause(r.Table, findings, risks), Chapters: slices.Concat(findings, risks),
+	}
+	if v.Violated && len(r.Table) > 0 {
+		v.Headline = headlineOfFindings(r)
+	} else {
+		v.Own, v.Chapters = v.Chapters[0], v.Chapters[1:]
+		v.Headline = v.Own.Headline
+		v.Why = slices.Concat(v.Own.Why, v.Own.Remedy)
+	}
+	if r.AfterFindings != "" {
+		v.Sections = []section{{Title: "The rest of the run", Note: r.AfterFindings}}
+	}
+	if v.Violated {
+		v.Text = asText(r)
+	} else {
+		v.Sections = append(v.Sections, summary(r)...)
+	}
+	return v, nil
+}
+
+func asText(r *checker.Report) string {
+	text := r.Explain()
+	if r.Reading != "" {
+		text += "\n" + r.Reading + "\n"
+	}
+	if r.RunAgain != "" {
+		text += "\nrun again: " + r.RunAgain + "\n"
+	}
+	return text
 }
 
 // all joins the files of one kind, in the order of their names.

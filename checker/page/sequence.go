@@ -14,6 +14,7 @@ import (
 
 // failure is the body of the page for a handler, a loop or a relay.
 type failure struct {
+	Prefix   string // see [chapter.Prefix]
 	Findings []finding
 	Story    *sequence
 	Whole    *sequence // nil if the story has every step
@@ -23,6 +24,7 @@ type failure struct {
 
 // sequence is a table with a row for each step and a column for each worker.
 type sequence struct {
+	Prefix  string // see [chapter.Prefix]
 	Workers []string
 	Rows    []row
 }
@@ -93,6 +95,14 @@ func newFailure(r *checker.Report) (*failure, error) {
 		f.Whole = n.sequence(whole)
 	}
 	return f, nil
+}
+
+func (f *failure) setPrefix(prefix string) {
+	f.Prefix = prefix
+	f.Story.Prefix = prefix
+	if f.Whole != nil {
+		f.Whole.Prefix = prefix
+	}
 }
 
 func newNarrator(l *model.DeliveryLog, told []checker.ToldEvent) *narrator {

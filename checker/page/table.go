@@ -1,19 +1,60 @@
 package page
 
-import "github.com/effectonce/effectonce/checker"
+import (
+	"slices"
+	"strings"
 
-// harmByCause is the table that the terminal shows, too.
-func harmByCause(r *checker.Report) []section {
-	if len(r.Table) == 0 {
-		return nil
-	}
-	s := section{Title: "Harm by cause", Head: []string{"When", "The effect happens", "Remark"}}
-	for _, row := range r.Table {
-		result := cell{Text: row.Result}
-		if row.HasHarm() && row.Accepted.Risk == "" {
-			result.Class = "bad"
+	"github.com/effectonce/effectonce/checker"
+)
+
+// tableRow is a row of the table that the terminal shows, too.
+type tableRow struct {
+	When, Result, Remark string
+	Class                string
+	Links                []link // to the chapters with its steps
+}
+
+type link struct{ ID, Text string }
+
+func isRed(row checker.Row) bool { return row.HasHarm() && row.Accepted.Risk == "" }
+
+func harmByCause(table checker.Table, findings, risks []*chapter) (rows []tableRow) {
+	for _, row := range table {
+		shown := tableRow{When: visible(row.When), Result: visible(row.Result), Remark: visible(row.Remark())}
+		switch {
+		case isRed(row):
+			shown.Class = "bad"
+		case row.HasHarm():
+			shown.Class = "accepted"
+		case row.Result == checker.RowOnce, row.Result == checker.RowAtLeastOnce:
+			shown.Class = "good"
 		}
-		s.Rows = append(s.Rows, []cell{{Text: row.When}, result, {Text: visible(row.Remark())}})
+		for _, c := range chaptersOf(row, findings, risks) {
+			text, _, _ := strings.Cut(c.Label, " of ")
+			shown.Links = append(shown.Links, link{c.ID, text})
+		}
+		rows = append(rows, shown)
 	}
-	return []section{s}
+	return rows
+}
+
+func chaptersOf(row checker.Row, findings, risks []*chapter) []*chapter {
+	if row.Accepted.Risk != "" {
+		return having(risks, func(c *chapter) bool { return c.acceptedAs == row.Accepted.Risk })
+	}
+	ofRow := having(findings, func(c *chapter) bool { return c.finding.When == row.When && c.finding.Result == row.Result })
+	if len(ofRow) > 0 || !isRed(row) {
+		return ofRow
+	}
+	// A finding names only the row of its first reason, and in the report of an earlier release it names none.
+	withSteps := having(findings, func(c *chapter) bool { return len(c.reasons) > 0 || c.Steps != "" })
+	if len(withSteps) == 1 {
+		return withSteps
+	}
+	hasSource := func(reason checker.Reason) bool { return row.Source != "" && reason.Source == row.Source }
+	return having(withSteps, func(c *chapter) bool { return slices.ContainsFunc(c.reasons, hasSource) })
+}
+
+func having(all []*chapter, keeps func(*chapter) bool) []*chapter {
+	return slices.DeleteFunc(slices.Clone(all), func(c *chapter) bool { return !keeps(c) })
 }

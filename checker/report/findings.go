@@ -21,9 +21,18 @@ type Finding struct {
 	// Steps and Plan are the failure's text and its plan. The first finding has neither, because it is the report's own failure.
 	Steps string `json:"steps,omitempty"`
 	Plan  string `json:"plan,omitempty"`
+	// Evidence belongs to Steps. It is nil in the report of an earlier release.
+	Evidence *Evidence `json:"evidence,omitempty"`
 	// Invariant is empty for a blocked message in the report of an earlier release.
 	Invariant model.InvariantID `json:"invariant,omitempty"`
 	_         struct{}
+}
+
+// Evidence has a violation other than the report's own, so that the page can draw it. The fields are those of a [Report].
+type Evidence struct {
+	Reasons []Reason `json:"reasons"`
+	History string   `json:"history"`
+	_       struct{}
 }
 
 // AcceptedRisk is a risk that the test accepts, with what the run saw of it.
@@ -32,6 +41,8 @@ type AcceptedRisk struct {
 	// Seen says what happened, or that nothing did. Steps show one such case.
 	Seen  string `json:"seen"`
 	Steps string `json:"steps,omitempty"`
+	// Evidence belongs to Steps. It is nil in the report of an earlier release.
+	Evidence *Evidence `json:"evidence,omitempty"`
 	// Harm is that of this case. It is empty in the report of a store.
 	Harm model.Harm `json:"harm,omitempty"`
 	_    struct{}

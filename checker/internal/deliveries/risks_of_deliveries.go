@@ -176,7 +176,9 @@ func (r *judgement) noteAccepted(risk model.Risk, f *finding) {
 	reason := f.reason()
 	violation := &tell.Violation{Invariant: reason.Invariant, MessageID: reason.MessageID, Shows: reason.Shows, Advice: reason.Advice, Source: reason.Source}
 	steps := fmt.Sprintf("%s: %s\n\n%s", reason.Wrong, wording.Printable(reason.Sentence), tell.DrawStory(f.log, violation))
-	r.Accepted = append(r.Accepted, report.AcceptedRisk{Acceptance: model.Acceptance{Risk: risk}, Seen: seen, Harm: f.harm(), Steps: steps})
+	accepted := report.AcceptedRisk{Acceptance: model.Acceptance{Risk: risk}, Seen: seen, Harm: f.harm(), Steps: steps}
+	accepted.Evidence = &report.Evidence{Reasons: []report.Reason{reason}, History: f.log.Print()}
+	r.Accepted = append(r.Accepted, accepted)
 }
 
 // KnownRisk looks for a risk with which a violated delivery log passes, and returns the finding that offers it. The risk is empty if

@@ -44,9 +44,9 @@ document.documentElement.className = 'script';
 
 // Older browsers do not unfold the whole log for a link into it.
 function unfoldLinked() {
-  const row = document.querySelector('#whole:not([open]) :target');
+  const row = document.querySelector('.whole:not([open]) :target');
   if (!row) return;
-  byId('whole').open = true;
+  row.closest('.whole').open = true;
   row.scrollIntoView();
 }
 addEventListener('load', unfoldLinked);

@@ -20,18 +20,17 @@ function drawTimeline(view, from, to) {
   const { plan, data } = view, seen = item => item.x1 >= from && item.x0 <= to, lanes = [...plan.lanes.values()];
   const ticks = plan.ticks.filter(tick => tick.x >= from && tick.x <= to);
   const grid = height => ticks.map(tick => item('grid', '', tick.x, 0, null, height));
-  fill('ruler', 30, [], ticks.map(tick => item('tick', tick.text, tick.x, 0)));
-  fill('lanes', plan.height, lanes.map(lane => heading('', lane.worker ? data.lane + lane.worker : 'server', lane.bars + 10)),
+  fill(view.part('ruler'), 30, [], ticks.map(tick => item('tick', tick.text, tick.x, 0)));
+  fill(view.part('lanes'), plan.height, lanes.map(lane => heading('', lane.worker ? data.lane + lane.worker : 'server', lane.bars + 10)),
     [...grid(plan.height), ...lanes.map(lane => line(lane.y)), ...plan.items.filter(seen).flatMap(item => drawItem[item.type](item, view))]);
 
   const rows = [['record', plan.states, drawState], ['effects', plan.effects, drawEffect]].filter(([, items]) => items.length);
   const y = i => i * 34 + 8, height = rows.length * 34;
-  fill('facts', height, rows.map(([title], i) => heading('mute', title, y(i))),
+  fill(view.part('facts'), height, rows.map(([title], i) => heading('mute', title, y(i))),
     [...grid(height), ...rows.flatMap(([, items, draw], i) => [line(i * 34), ...items.filter(seen).map(item => draw(item, y(i), plan))])]);
 }
 
-function fill(id, height, names, items) {
-  const part = byId(id);
+function fill(part, height, names, items) {
   part.style.height = height + 'px';
   part.hidden = !height;
   part.replaceChildren(make('div', { className: 'names' }, ...names), ...items);

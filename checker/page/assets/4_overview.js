@@ -1,7 +1,7 @@
 // drawOverview shows the whole history in a strip: where calls are dense, which were refused, and where the wrong call stands.
 function drawOverview(view) {
-  const strip = byId('overview'), canvas = strip.firstChild, { plan } = view;
-  strip.hidden = plan.boxes.size < 8 || plan.width < byId('timeline').clientWidth * 1.6;
+  const strip = view.part('overview'), canvas = strip.firstChild, { plan } = view;
+  strip.hidden = plan.boxes.size < 8 || plan.width < view.part('timeline').clientWidth * 1.6;
   if (strip.hidden) return;
   const scale = devicePixelRatio, width = canvas.width = strip.clientWidth * scale, height = canvas.height = strip.clientHeight * scale;
   const style = getComputedStyle(document.documentElement), pen = canvas.getContext('2d');

@@ -22,7 +22,7 @@ function showDetail(view) {
     type: 'button', className: 'link any', title: 'Show only this message', onclick: () => view.filter({ message: call.message }),
   }, shorten(message, 80));
   const count = `${(at + 1).toLocaleString('en')} of ${shown.length.toLocaleString('en')}`;
-  byId('detail').replaceChildren(
+  view.part('detail').replaceChildren(
     make('div', { className: 'head' }, make('h2', {}, `#${call.id} ${call.kind}`), span('mute', where), only,
       make('span', { className: 'stepper' }, span('mute', count), step(-1, 'Previous call', '←'), step(1, 'Next call', '→'))),
     make('div', { className: 'columns' }, ...callColumns(view, call)));

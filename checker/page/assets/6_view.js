@@ -1,14 +1,21 @@
 // The view: which calls are shown, which one is chosen, and what the person does.
 
-function openView(data) {
-  const timeline = byId('timeline'), search = byId('search'), worker = byId('worker'), kind = byId('kind');
+// A page has a view for each finding of a store. The keys go to the view that was used last.
+let activeView = null;
+
+// openView takes the prefix of the view's ids.
+function openView(data, prefix) {
+  const part = id => byId(prefix + id);
+  const timeline = part('timeline'), search = part('search'), worker = part('worker'), kind = part('kind');
   const story = new Set(data.story), byNumber = id => data.calls[id - 1];
   const view = {
     data, shown: [], chosen: null, plan: null,
     wrong: new Map(data.reasons.map(reason => [reason.call, reason])),
     recordOf: new Map((data.records || []).map(record => [record.call, record])),
-    choose, filter,
+    choose, filter, part,
   };
+  activeView ??= view;
+  for (const use of ['pointerdown', 'focusin']) part('viewer').addEventListener(use, () => activeView = view);
   let scope = story.size ? 'story' : 'all', only = 0, drawn = [1, 0], paper = 0, side = 0;
 
   const option = (label, value) => make('option', { value }, label);
@@ -17,8 +24,8 @@ function openView(data) {
   kind.append(option('All kinds', ''), ...[...new Set(data.calls.map(call => call.kind))].sort().map(name => option(name, name)));
   const scopes = [['story', 'This failure', story.size], ['all', 'All calls', data.calls.length]].map(([name, label, count]) =>
     make('button', { type: 'button', value: name, onclick: () => filter({ scope: name }) }, `${label} `, make('span', {}, count.toLocaleString('en'))));
-  if (story.size && story.size < data.calls.length) byId('scope').append(...scopes);
-  byId('tools').hidden = data.calls.length < 8;
+  if (story.size && story.size < data.calls.length) part('scope').append(...scopes);
+  part('tools').hidden = data.calls.length < 8;
 
   function fits(call) {
     const text = search.value.toLowerCase();
@@ -41,20 +48,20 @@ function openView(data) {
     const filtered = Boolean(only || search.value || worker.value || kind.value), all = filtered || scope === 'all';
     view.shown = data.calls.filter(call => (all || story.has(call.id)) && fits(call));
     scopes.forEach(button => button.setAttribute('aria-pressed', String(!filtered && button.value === scope)));
-    byId('found').textContent = filtered ? `${view.shown.length.toLocaleString('en')} found` : '';
+    part('found').textContent = filtered ? `${view.shown.length.toLocaleString('en')} found` : '';
     side = parseFloat(getComputedStyle(document.body).getPropertyValue('--side'));
     view.plan = layout(data, view.shown, paper || timeline.clientWidth, side);
-    for (const id of ['ruler', 'lanes', 'facts']) byId(id).style.width = view.plan.width + 'px';
+    for (const id of ['ruler', 'lanes', 'facts']) part(id).style.width = view.plan.width + 'px';
     drawOverview(view);
     if (!view.plan.boxes.has(view.chosen?.id)) view.chosen = view.shown[0] || null;
     draw(true);
     reveal();
     draw(false);
-    if (view.chosen) showDetail(view); else byId('detail').replaceChildren(make('p', { className: 'mute' }, 'No call fits.'));
+    if (view.chosen) showDetail(view); else part('detail').replaceChildren(make('p', { className: 'mute' }, 'No call fits.'));
   }
 
   function draw(force) {
-    const from = timeline.scrollLeft, to = from + timeline.clientWidth, mark = byId('window').style;
+    const from = timeline.scrollLeft, to = from + timeline.clientWidth, mark = part('window').style;
     mark.left = from / view.plan.width * 100 + '%';
     mark.width = timeline.clientWidth / view.plan.width * 100 + '%';
     if (!force && from >= drawn[0] && to <= drawn[1]) return;
@@ -83,10 +90,11 @@ function openView(data) {
     } else {
       filter({ scope: story.has(call.id) ? 'story' : 'all' });
     }
-    history.replaceState(null, '', '#call-' + call.id);
+    history.replaceState(null, '', `#${prefix}call-${call.id}`);
   }
 
   addEventListener('keydown', event => {
+    if (view !== activeView) return;
     const typing = event.target.matches('input, select, textarea');
     if (event.key === 'Escape' && typing) {
       filter({ scope });
@@ -98,7 +106,7 @@ function openView(data) {
     if (event.key === '/') search.focus(); else if (call) choose(call); else return;
     event.preventDefault();
   });
-  const overview = byId('overview');
+  const overview = part('overview');
   overview.onpointerdown = overview.onpointermove = event => {
     if (event.buttons) timeline.scrollLeft = event.offsetX / overview.clientWidth * view.plan.width - timeline.clientWidth / 2;
   };
@@ -108,7 +116,7 @@ function openView(data) {
   addEventListener('beforeprint', () => { paper = 1000; show(); }); // pixels on a sheet across
   addEventListener('afterprint', () => { paper = 0; show(); });
   matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => drawOverview(view));
-  const linked = () => byNumber(/^#call-(\d+)$/.exec(location.hash)?.[1]);
+  const linked = () => byNumber(new RegExp(`^#${prefix}call-(\\d+)$`).exec(location.hash)?.[1]);
   addEventListener('hashchange', () => choose(linked()));
 
   view.chosen = linked() || byNumber(data.reasons[0]?.call) || data.calls[0];
@@ -116,4 +124,4 @@ function openView(data) {
   show();
 }
 
-if (byId('data')) openView(JSON.parse(byId('data').textContent));
+for (const data of document.querySelectorAll('script[data-prefix]')) openView(JSON.parse(data.textContent), data.dataset.prefix);

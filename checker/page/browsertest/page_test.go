@@ -33,6 +33,7 @@ func TestPage(t *testing.T) {
 		"hostile id": hostileID, "light and dark": lightAndDark, "many calls": manyCalls, "deliveries": deliveries, "lost offset": lostOffset,
 		"other connection": otherConnection, "long statement": longStatement, "whole log": wholeLog, "without scripts": withoutScripts,
 		"print": prints, "trace": traceIsRead, "all histories": allHistories,
+		"rows lead to steps": rowsLeadToSteps, "accepted row": acceptedRow, "keys move one timeline": keysMoveOneTimeline,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, ctx) })
 	}
@@ -131,7 +132,7 @@ func lightAndDark(t *testing.T, ctx context.Context) {
 	}
 	for scheme, background := range map[string]string{"light": "rgb(255, 255, 255)", "dark": "rgb(19, 20, 22)"} {
 		passed := &checker.Report{Scenario: "handler", Verdict: checker.Pass, HandWritten: []string{`the request "BEGIN" was lost`, "a worker crashed"}}
-		for _, r := range []*checker.Report{golden(t, "stale_commit_and_the_owners_commit_both_wrote"), golden(t, "lost_complete_that_was_applied"), doubled(t), lost(t), recorded(t, "other_connection"), passed} {
+		for _, r := range []*checker.Report{golden(t, "stale_commit_and_the_owners_commit_both_wrote"), golden(t, "lost_complete_that_was_applied"), doubled(t), lost(t), recorded(t, "other_connection"), passed, withFindings(t, "wrapper")} {
 			p := open(t, ctx, r, wide, "")
 			p.run(emulation.SetEmulatedMedia().WithFeatures([]*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}))
 			p.want("getComputedStyle(document.body).backgroundColor", background)

@@ -131,9 +131,7 @@ func (s *Series) reportOfFindings(ending string) checker.Report {
 		if !f.isConfirmed {
 			f.Needs = "One run has shown this, and the kit has not confirmed it. " + f.Needs
 			f.Result = checker.RowPartial
-			f.Steps = f.report.Explain()
-			f.Plan = f.report.Plan
-			r.Findings = append(r.Findings, f.Finding)
+			r.Findings = append(r.Findings, findings.WithSteps(f.Finding, &f.report))
 		}
 	}
 	return r

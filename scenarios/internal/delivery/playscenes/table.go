@@ -69,6 +69,7 @@ func (s *Series) AddTable(r *checker.Report) {
 	}
 	s.postponeFurtherViolations()
 	s.giveUpOnWithdrawn(r)
+	KeepAccepted(r, &s.report) // a failure knows only the risks that its own plan has needed
 
 	var table checker.Table
 	isInDoubt := s.causesInDoubt(r)

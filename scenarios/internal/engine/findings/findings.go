@@ -60,12 +60,27 @@ func Report[F Finding](found []F, ending string) checker.Report {
 	for i, f := range found {
 		finding, own := f.Parts()
 		if i > 0 { // the report itself shows the steps of the first one
-			finding.Steps = own.Explain()
-			finding.Plan = own.Plan
+			finding = WithSteps(finding, &own)
 		}
 		report.Findings = append(report.Findings, finding)
 	}
 	return report
+}
+
+// WithSteps returns a finding that can stand in the report of another one.
+func WithSteps(f checker.Finding, own *checker.Report) checker.Finding {
+	f.Steps = own.Explain()
+	f.Plan = own.Plan
+	f.Evidence = EvidenceOf(own)
+	return f
+}
+
+// EvidenceOf returns nil for a report without a violation.
+func EvidenceOf(r *checker.Report) *checker.Evidence {
+	if len(r.Reasons) == 0 {
+		return nil
+	}
+	return &checker.Evidence{Reasons: r.Reasons, History: r.History}
 }
 
 func rank(f Finding) int {

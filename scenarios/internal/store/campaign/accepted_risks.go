@@ -7,6 +7,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/findings"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
@@ -35,12 +36,14 @@ func (g *Campaign) acceptedRisks(t *Totals) (risks []checker.AcceptedRisk) {
 				r.Reasons = r.Reasons[:1]
 				risk.Seen = harmOf(a.Risk, &h.Operations[r.Reasons[0].WrongOperation-1])
 				risk.Steps = r.Explain()
+				risk.Evidence = findings.EvidenceOf(&r)
 			}
 		}
 		witness := cmp.Or(t.fallbacks[model.StoreError], t.fallbacks[model.Shutdown])
 		if a.Risk == target.FailingOpen && witness.steps != "" {
 			risk.Seen = "a call reports success although its request has failed"
 			risk.Steps = witness.steps
+			risk.Evidence = witness.evidence
 		}
 		risks = append(risks, risk)
 	}

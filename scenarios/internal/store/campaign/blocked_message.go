@@ -143,7 +143,7 @@ func (g *Campaign) withBlockedMessage(r checker.Report, t *Totals) checker.Repor
 	found.When, found.Result = row.When, row.Result
 	blocked := g.reportFailure(t, g.blocked)
 	if r.Verdict == checker.Violated {
-		found.Steps, found.Plan = blocked.Explain(), blocked.Plan
+		found = findings.WithSteps(found, &blocked)
 		if r.Findings == nil {
 			r.Findings = []checker.Finding{{}} // the report's own failure
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/findings"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
@@ -90,8 +91,9 @@ func (g *Campaign) addGapsOfFallback(r *checker.Report) {
 
 // fallbackWitness is a history with the answers of a fallback, which the model forbids.
 type fallbackWitness struct {
-	harm  model.Harm
-	steps string
+	harm     model.Harm
+	steps    string
+	evidence *checker.Evidence
 }
 
 // noteFallbacks judges the answers that were set aside, until each cause has shown a repeat.
@@ -106,7 +108,7 @@ func (t *Totals) noteFallbacks(r *run.Result) {
 		}
 		if report := checker.Check(answered); report.Verdict == checker.Violated {
 			report.Reasons = report.Reasons[:1]
-			t.fallbacks[cause] = fallbackWitness{harm.Of(answered, &report.Reasons[0]), report.Explain()}
+			t.fallbacks[cause] = fallbackWitness{harm.Of(answered, &report.Reasons[0]), report.Explain(), findings.EvidenceOf(&report)}
 		}
 	}
 }
