@@ -65,12 +65,11 @@ func inlineCode(s string) string {
 	return "<code>" + b.String() + "</code>"
 }
 
-// markup matches both forms of [inlineCode], bold type and the mark of a heading. Code matches as a whole, so that no text of a report
-// is taken for markup.
-var markup = regexp.MustCompile("(?m)`[^`\n]*`|<code>[^<]*</code>|[*]{2}|^#+ ")
-
-// plainText removes the markup of an overview. Control characters stay escaped.
+// plainText removes the markup of an overview: both forms of [inlineCode], bold type and the mark of a heading. Control characters
+// stay escaped.
 func plainText(markdown string) string {
+	// Code matches as a whole, so that no text of a report is taken for markup.
+	markup := regexp.MustCompile("(?m)`[^`\n]*`|<code>[^<]*</code>|[*]{2}|^#+ ")
 	return markup.ReplaceAllStringFunc(markdown, func(marked string) string {
 		if entities, isHTML := strings.CutPrefix(marked, "<code>"); isHTML {
 			return html.UnescapeString(strings.TrimSuffix(entities, "</code>"))
