@@ -5,7 +5,8 @@
 //	}))
 //
 // The kit puts the statements of two workers in each order, fails statements and commits with SQLITE_FULL and SQLITE_BUSY, crashes
-// workers, and ages the data. A file has no network, so no request is lost.
+// workers, and ages the data. A full disk undoes one statement in some plans, and the whole transaction in others. A file has no
+// network, so no request is lost.
 //
 // Drivers differ, so the kit first tries yours on a scratch file: how it runs a script, whether an error comes from Query or from
 // the rows, and which lock its BeginTx takes. If it can commit a statement and still return the context's error, plans have that, too.

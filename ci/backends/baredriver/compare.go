@@ -81,6 +81,7 @@ func Compare(t *testing.T, driver string) {
 			c.run(t, fmt.Sprint(lock, options), func(s *side) { s.transact(&options) })
 		}
 	}
+	compareFullDisk(t, driver)
 }
 
 func calls() map[string]func(*side, example) {

@@ -4,14 +4,19 @@ import (
 	"context"
 )
 
-// fail returns SQLITE_BUSY in place of a statement, if that is wanted and possible, and otherwise SQLITE_FULL. As in SQLite, a write to a
-// full file rolls the whole transaction back.
-func (s *session) fail(st statement, busy bool) error {
+// fail returns SQLITE_BUSY in place of a statement, if that is wanted and possible, and otherwise SQLITE_FULL.
+//
+// After a write to a full file, SQLite undoes either that statement or the whole transaction, so code has to expect both. A locked
+// file always leaves the transaction open. So the mild fault does that, too, and the other one rolls back.
+func (s *session) fail(st statement, isMild bool) error {
 	run := st.run
 	st.isInjected = true
 	st.run = func(own ownConn) error {
-		if busy && s.needsLock(st) {
+		if isMild && s.needsLock(st) {
 			return s.file.driver.busy
+		}
+		if isMild && s.inTransaction && st.writes() {
+			return s.file.driver.full
 		}
 		if st.writes() && s.exec("BEGIN") == nil { // a write on its own fails at its commit, after the rows of its RETURNING
 			_ = run(own)
