@@ -14,6 +14,7 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker/inputfile"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/runfolder"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -92,13 +93,14 @@ type Config struct {
 	Messages int // of each row of the delivery experiment; 0: the default
 
 	IsBusy func() bool // replaces the meter of the machine's load; for tests in virtual time
+	quota  *intime.Quota
 
 	errs error
 }
 
 // New applies the options and then the environment variables. It refuses settings that contradict each other.
 func New(options []Option, short bool) (*Config, error) {
-	c := &Config{Budget: DefaultBudget, Lease: HandlerLease, Short: short, NotKept: notKeptInCI()}
+	c := &Config{Budget: DefaultBudget, Lease: HandlerLease, Short: short, NotKept: notKeptInCI(), quota: intime.WatchQuota("/")}
 	for _, o := range options {
 		o(c)
 	}

@@ -28,5 +28,5 @@ func (c *Config) MachineIsBusy() bool {
 	if c.IsBusy != nil {
 		return c.IsBusy()
 	}
-	return intime.MachineIsBusy()
+	return c.quota.IsThrottled() || intime.MachineIsBusy()
 }
