@@ -146,5 +146,5 @@ func setUpError(events []model.DeliveryEvent) error {
 	if at := slices.IndexFunc(events, func(e model.DeliveryEvent) bool { return e.What == model.HandlerError }); at >= 0 {
 		first = events[at].Detail
 	}
-	return fmt.Errorf("%w: the handler fails for a new message although nothing was broken, so nothing was checked. Its first error:\n%s", observe.ErrRefused, first)
+	return fmt.Errorf("%w: the handler fails for a new message although nothing was broken, so nothing was checked. Its first error:\n%s", observe.ErrRefused, observe.Quote(first))
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/solo"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
@@ -88,7 +89,7 @@ func (x *execution) alwaysFails() error {
 		return fmt.Errorf("the request %s to the provider names no message, so the kit cannot count it; "+
 			"with the option Body, put the id into a field that your loop passes on, such as the address", x.unnamedRequest)
 	}
-	return fmt.Errorf("your loop fails at every message although nothing is broken, so check the set-up of the test; the first error: %s", x.firstError())
+	return fmt.Errorf("your loop fails at every message although nothing is broken, so check the set-up of the test; the first error:\n%s", observe.Quote(x.firstError()))
 }
 
 // waitForDeclaration waits until a consumer has joined the group. A loop may declare its queue first, and a message
