@@ -15,6 +15,10 @@ import (
 
 // readSchema tries the schema once, and finds the pragmas that stay with the connection on which it runs.
 func (all *files) readSchema(ctx context.Context, text string) error {
+	const mostMiB = 64 // its tokens take many times the memory of its text
+	if len(text) > mostMiB<<20 {
+		return fmt.Errorf("the schema has %d MiB, and at most %d are possible; leave out the rows of a dump", len(text)>>20, mostMiB)
+	}
 	statements, err := sqlscript.Split(sqlscript.SQLite, []sqlscript.File{{Name: "schema", Text: text}})
 	if err != nil {
 		return fmt.Errorf("the schema fails: %w", err)

@@ -17,6 +17,9 @@ const (
 	maxCount   = 1_000_000 // a nonce, or the number of a request, delivery or batch
 	maxRounds  = 1000      // without messages
 
+	// maxLines is several times the plan of the largest experiment. A plan in memory takes thirty times the size of its text.
+	maxLines = 1_000_000
+
 	maxPartitions = 100
 	// After its rounds, a chaos plan moves the time to the end of a lease or an ack-timeout, again and again.
 	maxChaosLease = 100 * 24 * time.Hour

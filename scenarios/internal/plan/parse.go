@@ -16,6 +16,9 @@ import (
 //
 // A plan has "effectonce plan 1", workers, keys, steps, and "end" with the number of steps. Line ends or ";" separate them.
 func Parse(text string) (*Plan, error) {
+	if lines := max(strings.Count(text, "\n"), strings.Count(text, "; ")); lines > maxLines {
+		return nil, fmt.Errorf("plan: %d lines, at most %d are possible", lines, maxLines)
+	}
 	p, newNames := &Plan{Tier: Stepped}, oldNames()
 	lines, numbers := numberedLines(text)
 	if len(lines) == 0 {

@@ -77,16 +77,15 @@ const (
 // Remedy is empty for any other kind. The remedy of [checker.WorkMissing] depends on the test's settings, so package report has it.
 func Remedy(kind Kind) string {
 	return map[Kind]string{
-		Deadline:    "Raise go test -timeout.",
-		ShortBudget: "Raise Budget.",
-		ShortWait:   "Set DeferredWork to the longest time that a job needs.",
-		BusyMachine: "Run fewer tests at once, for example with go test -p 1.",
-		OnePlan:     "Unset EFFECTONCE_PLAN to run the whole test.",
-		UnsteadyRequests: "Turn off caches and random choices in the test, so that equal deliveries send equal requests. " +
-			"On MariaDB, a deadlock can have another victim each time: insert the dedup record before any read that locks.",
-		LockInProcess:  "Give each worker its own locks, as separate processes would have.",
-		BackgroundWork: "Let the background work run less often in the test. If it is a sweeper, pass it to Cleanup or Prune instead.",
-		OtherClient:    "Let each worker, loop and job use the client that the kit passes to it.",
+		Deadline:         "Raise go test -timeout.",
+		ShortBudget:      "Raise Budget.",
+		ShortWait:        "Set DeferredWork to the longest time that a job needs.",
+		BusyMachine:      "Run fewer tests at once, for example with go test -p 1.",
+		OnePlan:          "Unset EFFECTONCE_PLAN to run the whole test.",
+		UnsteadyRequests: "Turn off caches and random choices in the test, so that equal deliveries send equal requests.",
+		LockInProcess:    "Give each worker its own locks, as separate processes would have.",
+		BackgroundWork:   "Let the background work run less often in the test. If it is a sweeper, pass it to Cleanup or Prune instead.",
+		OtherClient:      "Let each worker, loop and job use the client that the kit passes to it.",
 		Unconfirmed: "Read the steps in report.html, because this may be a rare bug. Then take random choices out of the test, " +
 			"and state that outlives a message, such as a global cache or lock.",
 		OnlyOnAgedData:    "Use scenarios.Lease as your lease, so that it passes in real time.",
