@@ -36,7 +36,7 @@ import (
 //   - Release may return nil to a stale or late owner, Bury for a message that has ended, and Replay for one that is not DEAD.
 //     A later Begin checks that nothing changed.
 //   - Release may return nil although a fault has broken its request. The message must then be free at the end of the lease.
-//     A [Marker] has no lease, so it must return the error.
+//     Without a lease, as in a [Marker], it stays blocked, just as after an error.
 //   - If the reply to an Extend is lost, a store without times may refuse the owner, because its token may have changed.
 //   - A Begin or a completion by key that fails by a fault may give its own claim back.
 //   - A repeated completion may start the dedup window again.

@@ -85,7 +85,8 @@ func (m *moves) mark() {
 func (m *moves) unmark(s KeyState) {
 	isOwn := s.State == Done && s.Claim == m.e.Presented
 	m.move(m.e.Answer.Outcome == OK, s.forgotten())
-	if !isOwn || m.excuses(TakeoverAfterExpiry) {
+	isBroken := m.e.Fault != 0 // a best-effort Release returns nil then, and leaves the mark as one that returns the error does
+	if !isOwn || isBroken || m.excuses(TakeoverAfterExpiry) {
 		m.stay(true, s)
 	}
 }
