@@ -38,6 +38,8 @@ type Data struct {
 	// SetTimeZone gives new sessions a zone such as "+09:00", as the server's default would. The empty offset undoes that. It
 	// returns [errors.ErrUnsupported] if the DSN or the schema names a zone.
 	SetTimeZone func(ctx context.Context, namespace, offset string) error
+	// StatedOffsets are those of [Database.TimeZone]: that of today, and then any other that the zone has in the year.
+	StatedOffsets []string
 	// Unacknowledged returns a number for each entry that a consumer group has read, by stream and group, in the stream's order.
 	// The number says how often a pending entry was delivered. It is 0 for an acknowledged one.
 	Unacknowledged func(ctx context.Context, namespace string) (map[string][]int, error)

@@ -1,6 +1,7 @@
 package adapters
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,7 +10,10 @@ import (
 )
 
 // TimeZone runs each session on Postgres or MariaDB in the zone of your production server. The zone is an offset such as "+09:00",
-// or a name such as "Asia/Tokyo", which stands for its offset of today.
+// or a name such as "Europe/London". The test runs at the name's offset of today. The kit also tries the lease and the dedup window at
+// its offsets of January and July, and the pass says if they differ there.
+//
+// It does not change your driver. If your DSN for MariaDB has loc, state that with mariadbtest.WithLocation.
 //
 // Without it, a private server runs in UTC, and the kit also tries the lease and the dedup window in sessions at +09:00 and -08:00.
 // They differ there if you compare a time without a zone with now(). The test still passes, and says that it holds only in UTC.
@@ -31,38 +35,50 @@ func (d Database[DB]) TimeZone(zone string) Database[DB] {
 	return d
 }
 
-// prepareInZone reports whether a server has zones. It takes SetTimeZone away, so that the kit tries no other zone.
+// prepareInZone reports whether a server has zones, and no stated one yet.
 func (d *Database[DB]) prepareInZone(zone string) (hasZones bool) {
+	offsets, badZone := offsetsOf(zone, time.Now())
 	d.Data = slices.Clone(d.Data)
 	for i := range d.Data {
 		set, prepare := d.Data[i].SetTimeZone, each(d.Prepare)
-		if set == nil {
+		if set == nil || d.Data[i].StatedOffsets != nil {
 			continue
 		}
 		hasZones = true
-		d.Data[i].SetTimeZone = nil
+		d.Data[i].StatedOffsets = offsets
+		d.Data[i].SetTimeZone = func(ctx context.Context, namespace, offset string) error {
+			if badZone != nil {
+				return badZone
+			}
+			return set(ctx, namespace, cmp.Or(offset, offsets[0]))
+		}
 		d.Prepare = func(ctx context.Context, namespace string) error {
-			offset, err := offsetOf(zone)
-			if err != nil {
-				return err
+			if badZone != nil {
+				return badZone
 			}
 			if err := prepare(ctx, namespace); err != nil {
 				return err
 			}
-			return set(ctx, namespace, offset)
+			return set(ctx, namespace, offsets[0])
 		}
 	}
 	return hasZones
 }
 
-func offsetOf(zone string) (string, error) {
+func offsetsOf(zone string, today time.Time) (offsets []string, _ error) {
 	const layout = "-07:00"
 	if at, err := time.Parse(layout, zone); err == nil {
-		return at.Format(layout), nil
+		return []string{at.Format(layout)}, nil
 	}
 	location, err := time.LoadLocation(zone)
 	if err != nil {
-		return "", fmt.Errorf(`adapters: Database.TimeZone takes an offset such as "+09:00", or a name such as "Asia/Tokyo": %w`, err)
+		return nil, fmt.Errorf(`adapters: Database.TimeZone takes an offset such as "+09:00", or a name such as "Asia/Tokyo": %w`, err)
 	}
-	return time.Now().In(location).Format(layout), nil
+	january := time.Date(today.Year(), time.January, 15, 0, 0, 0, 0, time.UTC)
+	for _, day := range []time.Time{today, january, january.AddDate(0, 6, 0)} {
+		if offset := day.In(location).Format(layout); !slices.Contains(offsets, offset) {
+			offsets = append(offsets, offset)
+		}
+	}
+	return offsets, nil
 }

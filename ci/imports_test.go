@@ -121,7 +121,7 @@ func importRules() []importRule {
 		{"scenarios/internal/engine/reuse", nil},
 		{"scenarios/internal/engine/note", own("checker")},
 		{"scenarios/internal/engine/rows", engine("plan")},
-		{"scenarios/internal/engine/zones", own("scenarios/internal/engine/note", "adapters", "checker")},
+		{"scenarios/internal/engine/zones", own("scenarios/internal/engine/note", "adapters", "checker", "chaos/proxy")},
 		{"scenarios/internal/engine/findings", own("checker")},
 		{"scenarios/internal/engine/runfolder", own("adapters/testrun")},
 		{"scenarios/internal/engine/secrets", nil},
@@ -130,7 +130,7 @@ func importRules() []importRule {
 		{"scenarios/internal/engine/intime", engine("checker", "timeout")},
 		{"scenarios/internal/plan", own("model", "model/textfile", "chaos/proxy")},
 		{"scenarios/internal/engine/statement", own("chaos/proxy")},
-		{"scenarios/internal/engine/instance", engine("callsite", "statement", "adapters", "chaos/proxy", "goexit", "timeout", "plan")},
+		{"scenarios/internal/engine/instance", engine("zones", "callsite", "statement", "adapters", "chaos/proxy", "goexit", "timeout", "plan")},
 		{"scenarios/internal/engine/child", append(engine("instance", "interference", "activity", "secrets", "timeout"), "golang.org/x/sys/unix")},
 		{"scenarios/internal/engine/search", engine("note", "statement", "checker", "chaos/proxy", "plan", "instance")},
 		{"scenarios/internal/delivery/observe", engine("note", "checker", "callsite", "statement", "adapters", "envelope", "scenarios/internal/database/ageing", "timeout", "plan", "instance")},
@@ -162,7 +162,7 @@ func importRules() []importRule {
 		{"scenarios/internal/delivery/handlertest", append(engine("rows", "intime", "note", "callsite", "jobs", "activity", "statement", "solo", "envelope", "scenarios/internal/database/ageing", "reuse", "instance", "search", "observe", "adapters", "chaos/proxy", "checker", "goexit", "timeout", "plan", "playscenes", "rig", "config"), errgroup, "pgregory.net/rapid")},
 		{"scenarios/internal/delivery/looptest", append(engine("rows", "intime", "note", "statement", "handlertest", "solo", "envelope", "adapters", "chaos/proxy", "checker", "instance", "observe", "goexit", "timeout", "plan", "playscenes", "rig", "config"), errgroup, "pgregory.net/rapid")},
 		{"scenarios/internal/delivery/relaytest", append(engine("rows", "note", "adapters", "chaos/proxy", "checker", "envelope", "instance", "observe", "goexit", "timeout", "plan", "playscenes", "rig", "config"), "pgregory.net/rapid")},
-		{"scenarios", engine("note", "model/textfile", "adapters/testrun", "activity", "playscenes", "interference", "relaytest", "chaos/proxy", "checker/inputfile", "secrets", "adapters", "checker", "goexit", "plan", "target", "worker", "config", "campaign", "report", "experiment", "handlertest", "looptest", "selfcheck", "fakeclock")},
+		{"scenarios", engine("zones", "note", "model/textfile", "adapters/testrun", "activity", "playscenes", "interference", "relaytest", "chaos/proxy", "checker/inputfile", "secrets", "adapters", "checker", "goexit", "plan", "target", "worker", "config", "campaign", "report", "experiment", "handlertest", "looptest", "selfcheck", "fakeclock")},
 
 		// Tests of a handler, one package for each server.
 		{"scenarios/internal/database/...", own("model/textfile")},
@@ -171,7 +171,7 @@ func importRules() []importRule {
 		{"scenarios/internal/database/redisguard", append(engine("chaos/shortage", "adapters/namespaces", "interference"), goRedis)},
 		{"scenarios/internal/database/sqlite", append(engine("chaos/shortage", "callsite", "scenarios/internal/database/sqlscript"), pgx)},
 		{"scenarios/sqlitetest", engine("chaos/shortage", "instance", "interference", "adapters", "scenarios/internal/database/...")}, // the user's test imports the driver
-		{"scenarios/pgtest", append(engine("chaos/shortage", "callsite", "instance", "interference", "secrets", "adapters", "adapters/namespaces", "address", "scenarios/internal/database/...", "adapters/backend/pgserver", "model", "scenarios"), pgx)},
+		{"scenarios/pgtest", append(engine("zones", "chaos/shortage", "callsite", "instance", "interference", "secrets", "adapters", "adapters/namespaces", "address", "scenarios/internal/database/...", "adapters/backend/pgserver", "model", "scenarios"), pgx)},
 		{"scenarios/kafkatest", engine("solo", "interference", "adapters", "chaos/kafka", "model", "scenarios")},
 		{"scenarios/natstest", append(engine("solo", "interference", "adapters", "chaos/nats", "model", "scenarios"), nats)},
 		{"scenarios/rabbittest", append(engine("interference", "secrets", "adapters", "adapters/backend/rabbitserver", "chaos/rabbit", "model", "scenarios"), amqp)},

@@ -24,6 +24,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/zones"
 	"github.com/effectonce/effectonce/scenarios/internal/experiment"
 	"github.com/effectonce/effectonce/scenarios/internal/output/report"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -86,7 +87,7 @@ func settings(opts []Option, short bool) (*config.Config, error) {
 
 // verify runs plans until enough happened or one fails, and reports.
 func verify(ctx context.Context, t target.Target, c *config.Config) (checker.Report, error) {
-	ctx, meter := activity.New(ctx)
+	ctx, meter := activity.New(zones.WithSessions(ctx))
 	defer tellProgress(meter, t.Harness, c)()
 	r, spoiled, err := interference.Run(ctx, func(ctx context.Context) (checker.Report, error) { return keepViolation(ctx, t, c) })
 	if spoiled != "" {
@@ -186,6 +187,9 @@ func runPlans(ctx context.Context, t target.Target, c *config.Config, found func
 		r, err = runStore(ctx, t, c, found)
 	} else {
 		r, err = playscenes.RunPastRisks(ctx, c, found, testOf(ctx, t.Harness))
+	}
+	if err == nil && failsOnlyInZone(ctx, t, c, &r) {
+		r.Reasons = withZoneHint(r.Reasons, t.Harness)
 	}
 	r.Observed = append(r.Observed, c.IdleOptions(entry)...)
 	return r, err

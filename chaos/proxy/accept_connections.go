@@ -98,6 +98,7 @@ type Proxy struct {
 	network     *BrokenNetwork // nil: the network is fine
 	connections map[*connection]struct{}
 	protocols   []string // how connections were read, each way once
+	timeZone    string
 
 	unreachable     error // why the last dial to the upstream failed
 	tls             error // why the last client that wanted TLS could not connect
@@ -140,6 +141,13 @@ func (p *Proxy) Requests() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.requests
+}
+
+// TimeZone returns the zone of the Postgres session that has got the latest reply. It is empty for other servers.
+func (p *Proxy) TimeZone() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.timeZone
 }
 
 // Cuts returns how many places these requests had at which [BatchCut] can end the connection between two commands.

@@ -88,6 +88,9 @@ func (c *connection) readReplies(b []byte) (out []byte, ends []int) {
 			continue
 		}
 		message, status := b[:n], c.conversation.Status()
+		if status.TimeZone != "" {
+			c.proxy.timeZone = status.TimeZone
+		}
 		if b = b[n:]; c.partial != nil {
 			message, c.partial = append(c.partial, message...), nil
 		}

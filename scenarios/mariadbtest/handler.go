@@ -42,6 +42,7 @@ import (
 	"database/sql"
 	"io/fs"
 	"testing"
+	"time"
 
 	"github.com/go-sql-driver/mysql"
 
@@ -132,6 +133,9 @@ func newDatabase[DB *sql.DB | string | scenarios.Address](t testing.TB, schema s
 			config, err := d.configOf(namespace, addrs[0])
 			if err != nil {
 				return db, err
+			}
+			if location, isStated := alive.Value(locationKey{}).(*time.Location); isStated {
+				config.Loc = location
 			}
 			return connect[DB](alive, config)
 		},

@@ -2,9 +2,11 @@ package mariadbtest
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/go-sql-driver/mysql"
 
@@ -12,6 +14,25 @@ import (
 )
 
 // A database of MariaDB has no zone of its own, so the zone is a parameter of each worker's DSN.
+
+// WithLocation gives the driver the parameter loc of your production DSN, such as "Asia/Tokyo". The driver then writes and reads each
+// DATETIME in that zone, and otherwise in UTC. The zone of the server is another setting:
+//
+//	mariadbtest.WithLocation(db.TimeZone("Asia/Tokyo"), "Asia/Tokyo")
+func WithLocation[DB *sql.DB | string](db scenarios.Database[DB], name string) scenarios.Database[DB] {
+	connect := db.Connect
+	db.Connect = func(alive context.Context, namespace string, addrs []string) (opened DB, err error) {
+		location, err := time.LoadLocation(name)
+		if err != nil {
+			return opened, fmt.Errorf(`mariadbtest: WithLocation takes a name such as "Asia/Tokyo": %w`, err)
+		}
+		return connect(context.WithValue(alive, locationKey{}, location), namespace, addrs)
+	}
+	return db
+}
+
+// locationKey is for the context of one Connect, because the copies of a Database share that function.
+type locationKey struct{}
 
 // zoneSetter returns nil for an address, which has no parameters.
 func zoneSetter[DB any](d *databases) func(ctx context.Context, name, offset string) error {

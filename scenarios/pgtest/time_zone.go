@@ -4,7 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
+
+	"github.com/effectonce/effectonce/scenarios/internal/engine/zones"
 )
 
 // hasOwnZone is true if the server's default does not decide the zone of a session.
@@ -25,8 +26,8 @@ func (d *databases) setTimeZone(ctx context.Context, name, offset string) error 
 		}
 	}
 	zone := "DEFAULT"
-	if offset != "" { // Postgres reads an offset as POSIX does, with plus for the west
-		zone = literal("UTC" + strings.NewReplacer("+", "-", "-", "+").Replace(offset))
+	if offset != "" {
+		zone = literal(zones.NameInPostgres(offset))
 	}
 	if _, err := db.Exec(ctx, "ALTER DATABASE "+name+" SET timezone = "+zone); err != nil {
 		return failed("set the time zone", err)

@@ -50,9 +50,13 @@ func (c *postgresConversation) readServerMessage(kind byte, body []byte) error {
 		if len(body) >= 4 {
 			c.backend = binary.BigEndian.Uint32(body)
 		}
+	case 'S': // ParameterStatus
+		if zone, isZone := bytes.CutPrefix(body, []byte("TimeZone\x00")); isZone {
+			c.timeZone = string(bytes.TrimSuffix(zone, []byte{0}))
+		}
 	case 'W': // CopyBothResponse
 		return errors.New("a COPY in both directions, as replication uses it")
-	case 'A', 'D', 'H', 'N', 'R', 'S', 'V', 'c', 'd', 't', 'v':
+	case 'A', 'D', 'H', 'N', 'R', 'V', 'c', 'd', 't', 'v':
 	default:
 		return errors.New("an answer of an unknown type")
 	}

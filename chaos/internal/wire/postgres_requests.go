@@ -43,6 +43,7 @@ type postgresConversation struct {
 	started        bool   // the start-up packet came, so messages have types from now on
 	transaction    byte   // as the server said last: 'I' none, 'T' open, 'E' failed
 	backend        uint32 // from BackendKeyData
+	timeZone       string // from ParameterStatus
 	answer         string
 	summary        summary
 
@@ -78,7 +79,8 @@ func newPostgresConversation() *postgresConversation {
 func (c *postgresConversation) Status() Status {
 	return Status{
 		InRequest: c.size > 0, Answered: c.size == 0 && len(c.expected) == 0, WantsRest: c.wantsCopyData,
-		Answer: c.answer, Backend: c.backend, Session: c.backend, InTransaction: c.transaction != 'I', Message: c.summary.last,
+		TimeZone: c.timeZone,
+		Answer:   c.answer, Backend: c.backend, Session: c.backend, InTransaction: c.transaction != 'I', Message: c.summary.last,
 		Raised: c.summary.raised,
 	}
 }

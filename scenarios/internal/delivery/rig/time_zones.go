@@ -13,18 +13,19 @@ import (
 // TimeQuestion says how a lease or a window differs from the measured one, or nothing.
 type TimeQuestion func() (wrong string, err error)
 
-// TryZones asks for the measured lease and window again, east and west of UTC. The probes have to open new sessions in the first lane.
+// TryZones asks for the measured lease and window again, in other zones. The probes have to open new sessions in the first lane.
 func (r *Rig) TryZones(ctx context.Context, report *checker.Report, claim ClaimProbe, window WindowProbe, more ...TimeQuestion) {
 	if !zones.CanSet(r.Harness) || !r.Config.HasTier(plan.Handwritten) {
 		return
 	}
 	questions := append(r.timeQuestions(claim, window), more...)
 	if questions == nil {
-		r.NotChecked("sessions in other time zones, because the kit has measured no end of a lease or of the window")
+		hasOtherZones := len(zones.Stated(r.Harness)) != 1
+		r.NotCheckedIf(hasOtherZones, "sessions in other time zones, because the kit has measured no end of a lease or of the window")
 		return
 	}
 	r.meter.Enter("trying other time zones")
-	zones.Report(report, func(offset string) (wrong string, err error) {
+	zones.Report(ctx, report, r.Harness, func(offset string) (wrong string, err error) {
 		if err := zones.Set(ctx, r.Harness, r.First.Namespace, offset); err != nil {
 			return "", err
 		}

@@ -21,6 +21,7 @@ import (
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/callsite"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/zones"
 )
 
 // Instance stands for one process of the team's program.
@@ -65,6 +66,7 @@ func Start(ctx context.Context, h *adapters.Harness, namespace string, worker in
 	if err != nil {
 		return nil, err
 	}
+	zones.Watch(ctx, p)
 	i.Proxy = p
 	i.Env.Addr = p.Addr()
 	for _, upstream := range h.MoreUpstreams {

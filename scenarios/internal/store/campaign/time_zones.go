@@ -10,7 +10,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
-	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
 )
 
 // triesZones is false after a finding, because only a pass shows the result.
@@ -23,17 +22,19 @@ func (g *Campaign) triesZones() bool {
 func (g *Campaign) tryZones(ctx context.Context, total *Totals, _ time.Time) error {
 	plans := handwritten.AboutTime(g.Planner.Profile)
 	if plans != nil {
-		zones.Report(&total.soFar, func(offset string) (string, error) { return g.playInZone(ctx, plans, offset) })
+		zones.Report(ctx, &total.soFar, g.Target.Harness, func(offset string) (string, error) { return g.playInZone(ctx, plans, offset) })
 	}
 	return ctx.Err()
 }
 
 // playInZone is a [zones.Probe].
 func (g *Campaign) playInZone(ctx context.Context, plans []*plan.Plan, offset string) (wrong string, err error) {
-	b := g.sandboxInZone(offset)
+	b := g.newSandbox()
+	b.Target.Harness = zones.In(g.Target.Harness, offset)
 	defer func() { err = errors.Join(err, b.Close(ctx)) }()
 	for _, p := range plans {
 		played, err := g.play(callsite.Record(ctx), b, p, playOptions{traced: true})
+		zones.Watch(ctx, b.Proxies()...)
 		switch {
 		case err != nil:
 			return "", err
@@ -44,26 +45,6 @@ func (g *Campaign) playInZone(ctx context.Context, plans []*plan.Plan, offset st
 		}
 	}
 	return "", nil
-}
-
-func (g *Campaign) sandboxInZone(offset string) *sandbox.Sandbox {
-	h := g.Target.Harness
-	zoned := *h
-	zoned.Prepare = func(ctx context.Context, namespace string) error {
-		if err := h.Prepare(ctx, namespace); err != nil {
-			return err
-		}
-		if err := zones.Set(ctx, h, namespace, offset); err != nil {
-			return errors.Join(err, h.Drop(ctx, namespace))
-		}
-		return nil
-	}
-	zoned.Drop = func(ctx context.Context, namespace string) error { // a later namespace may get the same database
-		return errors.Join(zones.Set(ctx, h, namespace, ""), h.Drop(ctx, namespace))
-	}
-	b := g.newSandbox()
-	b.Target.Harness = &zoned
-	return b
 }
 
 // lineOfWrongCall is empty if the kit cannot see the store's lines.
