@@ -40,9 +40,9 @@ import (
 //   - If the reply to an Extend is lost, a store without times may refuse the owner, because its token may have changed.
 //   - A Begin or a completion by key that fails by a fault may give its own claim back.
 //   - A repeated completion may start the dedup window again.
-//   - A TTL may run late, and a duplicate may renew it. Begin must treat the message as new one and a half windows after its
-//     last use, or three with ExpiresLate. Until then a worker's cache may call it DONE. Other calls may find the record for
-//     longer.
+//   - A TTL may run late, and a duplicate may renew it. Begin must treat the message as new three windows after its last use,
+//     and a pass says so if it takes more than one and a half. A [model.Store] gets three only with ExpiresLate. Until then a
+//     worker's cache may call it DONE. Other calls may find the record for longer.
 //   - A refusal needs only the state and a kept result, and Extend needs no record. Reasons, UpdatedAt of a claim, and the
 //     attempts of a DONE record are not checked.
 //

@@ -83,6 +83,9 @@ func (h *handle) WhyNotAged() string { return h.observed.WhyNotAged }
 // BindsClaims reports whether only the store that made a claim can use it.
 func (h *handle) BindsClaims() bool { return h.observed.BindsClaims }
 
+// KeptFor is an age far beyond the TTL at which a DONE record was still refused. It is zero if the probe has seen none.
+func (h *handle) KeptFor() time.Duration { return h.observed.KeptFor }
+
 // JobIsIdle reports whether Prune goes by a clock that the plans cannot move.
 func (h *handle) JobIsIdle() bool { return h.observed.JobIsIdle }
 

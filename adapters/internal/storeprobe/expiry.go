@@ -53,6 +53,38 @@ func (o *observer) observeEnding(ctx context.Context, pass func(time.Duration) t
 	return neverEnds
 }
 
+// measureLateEnd notes the last half window in which a record was still refused, if that is later than a rounded or jittered TTL
+// would be. It notes nothing unless the record then ends, because a worker's cache does not age.
+func (o *observer) measureLateEnd(ctx context.Context, pass func(time.Duration) time.Time) {
+	steps := append(o.stepsTo(o.TTL*3/2), o.TTL/2, o.TTL/2, o.TTL)
+	now := pass(0)
+	var messages []storefuncs.Call
+	for range steps {
+		c, isDone := o.handleNew(ctx, now)
+		if !isDone {
+			return // the plans report the failed call
+		}
+		messages = append(messages, c)
+	}
+	var age, keptFor time.Duration
+	for i, step := range steps {
+		age += step
+		c := messages[i]
+		c.Now = pass(step)
+		c.Effect = storefuncs.NoEffect{}
+		_, granted, _, err := o.CallBegin(ctx, c)
+		switch {
+		case err != nil:
+			return
+		case granted:
+			o.KeptFor = keptFor
+			return
+		case age > o.TTL:
+			keptFor = age
+		}
+	}
+}
+
 // answersOtherwise reports whether time has had an effect on a message that was refused. The plans judge the new answer.
 func (o *observer) answersOtherwise(ctx context.Context, c storefuncs.Call, now time.Time, before model.State) bool {
 	c.Now = now
@@ -78,14 +110,22 @@ func (o *observer) observeJob(ctx context.Context) {
 }
 
 func (o *observer) endingByOwnClock(ctx context.Context) ending {
-	pass := func(d time.Duration) time.Time {
-		o.passTime(d)
-		return time.Now()
-	}
 	if !o.skipsTime() {
-		return o.observeEnding(ctx, pass, o.TTL+shortestRealTime, 2*o.TTL)
+		return o.observeEnding(ctx, o.passOwnClock, o.TTL+shortestRealTime, 2*o.TTL)
 	}
-	return o.observeEnding(ctx, pass, o.stepsTo(o.longAfter())...)
+	return o.observeEnding(ctx, o.passOwnClock, o.stepsTo(o.longAfter())...)
+}
+
+func (o *observer) passOwnClock(d time.Duration) time.Time {
+	o.passTime(d)
+	return time.Now()
+}
+
+// observeLateEnd is for a store with its own clock. It waits for no window in real time.
+func (o *observer) observeLateEnd(ctx context.Context) {
+	if o.TTL > 0 && o.Facts.Clock == model.ServerClock && o.skipsTime() && !o.Facts.ExpiresInPrune {
+		o.measureLateEnd(ctx, o.passOwnClock)
+	}
 }
 
 // stepsTo stops once before the end of the TTL, as the plans do, because ageing does not move a time that has become too old.

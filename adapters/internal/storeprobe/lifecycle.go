@@ -256,5 +256,8 @@ func (o *observer) observeForgetting(ctx context.Context, c storefuncs.Call, sta
 	if o.endingByCallNow == neverEnds {
 		return doneStays
 	}
+	if o.endingByCallNow == endsByItself {
+		o.measureLateEnd(ctx, pass)
+	}
 	return ""
 }

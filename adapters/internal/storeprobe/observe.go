@@ -52,6 +52,8 @@ type Observed struct {
 	JobIsIdle       bool   // Prune goes by the real clock, which the plans cannot move
 	JobKeepsRecords bool   // an expired record has outlasted Prune
 
+	KeptFor time.Duration // a DONE record was still refused at this age, long after its TTL; 0: none was
+
 	StoresKey      func(consumer, id string) error // see StoredKeys in storehandle
 	UnstorableKeys string
 

@@ -62,6 +62,7 @@ func (o *observer) observe(ctx context.Context) error {
 		o.observeCount(ctx)
 		o.observePurge(ctx)
 	}
+	o.observeLateEnd(ctx)
 	if err := o.observeOwner(ctx); err != nil {
 		return err
 	}

@@ -46,6 +46,10 @@ func (g *Campaign) addDesigns(r *checker.Report, t *Totals) {
 		const blocks = "an expired record blocks its key until Prune runs; Contract: scenarios.Contract{Retention: model.ByItself} forbids that"
 		lines = append(lines, note.Add(r, note.Caveat, blocks))
 	}
+	if p.Plug != nil && p.Plug.KeptFor() > 0 {
+		const late = "window: a message was still refused %s after its completion, although the TTL is %s"
+		lines = append(lines, note.Add(r, note.Caveat, fmt.Sprintf(late, formatHours(p.Plug.KeptFor()), formatHours(p.Contract.Window))))
+	}
 	if p.Plug != nil && p.Plug.SkippedPrune() != "" {
 		r.Gaps = append(r.Gaps, note.Add(r, note.Untested, p.Plug.SkippedPrune()))
 	}

@@ -49,6 +49,7 @@ type Plug interface {
 	Ages() (data, leases bool)
 	WhyNotAged() string
 	BindsClaims() bool
+	KeptFor() time.Duration
 	JobIsIdle() bool
 	JobKeepsRecords() bool
 	StoredKeys() (accepts func(consumer, id string) error, gap string)
