@@ -27,7 +27,8 @@ func OnLoss(m *messagelog.Message, l *model.DeliveryLog, acknowledged *messagelo
 	case WasOnlyReplayed(m, missing):
 		return OnSharedKey(m)
 	case slices.ContainsFunc(traces, func(t Trace) bool { return t.IsJob }):
-		return cmp.Or(adviseOnOwnMark(traces), adviseOnLostJob(traces).And(adviseOnQueueKeys(l, traces).Facts))
+		ofLostJob := adviseOnLostJob(traces).afterCrashOfJob(traces)
+		return cmp.Or(adviseOnOwnMark(traces), ofLostJob.And(adviseOnQueueKeys(l, traces).Facts))
 	case metOwnRecord && m.Kind == "":
 		return ofOwnRecord
 	case failed && by.wroteStatusBefore(fault.At):

@@ -101,3 +101,23 @@ func adviseOnLostJob(traces []Trace) Advice {
 	}
 	return Shows("The job had sent %s when it failed, and no worker took it again.", write.QuotedRequest()).At(write)
 }
+
+// afterCrashOfJob adds the remedy if the worker of the last job has died. Without a write to blame, it names that job's last request.
+func (a Advice) afterCrashOfJob(traces []Trace) Advice {
+	jobs := slices.DeleteFunc(slices.Clone(traces), func(t Trace) bool { return !t.IsJob })
+	job := jobs[len(jobs)-1]
+	crash, hasCrashed := job.Last(model.WorkerCrashed)
+	requests := job.Requests()
+	if !hasCrashed || crash.Detail == model.EndOfTest || requests == nil {
+		return a
+	}
+	if a.Facts == "" {
+		request := last(requests)
+		a = Shows("The job's worker died after %s, and no worker took the job again.", request.QuotedRequest()).At(request)
+	}
+	readsStream := slices.ContainsFunc(requests, func(e messagelog.Step) bool { return e.Verb() == "XREADGROUP" })
+	if readsStream {
+		return a.So("Acknowledge an entry only after its effect, and let each worker claim the pending entries of dead ones, as XAUTOCLAIM does.")
+	}
+	return a.So("Keep a job stored until its effect is done, and let another worker take it after a lease.")
+}
