@@ -14,6 +14,7 @@ const (
 	OffsetsReset    DeliveryStep = "offsets-reset"    // the group begins again at Offset
 	SessionOver     DeliveryStep = "session-over"     // the broker takes the worker for dead
 	Rebalance       DeliveryStep = "rebalance"        // the broker tells the worker to join its group again
+	TopicMissing    DeliveryStep = "topic-missing"    // the worker has asked for the topic that Detail names, which does not exist
 	LoopStarted     DeliveryStep = "loop-started"
 	LoopReturned    DeliveryStep = "loop-returned" // by itself, or because its context has ended
 	BrokerDisturbed DeliveryStep = "broker-disturbed"
@@ -52,6 +53,7 @@ func loopSteps() []DeliveryStep {
 		Published, OffsetCommitted, RefusedCommit, UnseenCommit, CommittedEarly, CommittedBack, OffsetsReset, SessionOver, LoopStarted, LoopReturned,
 		BrokerDisturbed, EndsPassed, EndsWaiting, EndsElsewhere, EndsRepeated, EndsRetried, EndsUnclear, EndsDropped, NeverCommits, MayRepeat,
 		AcksMessages, KeepsOrder, LoopPanicked, NeverWorks, LoopStalled, BrokerSaw, StopsCleanly, MaySkip, WordsOfBroker, Rebalance,
+		TopicMissing,
 	}
 }
 

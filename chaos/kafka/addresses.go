@@ -4,6 +4,7 @@ import (
 	"net"
 	"strconv"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -40,6 +41,7 @@ func (l *link) replaceAddresses(response kmsg.Response) error {
 	switch r := response.(type) {
 	case *kmsg.MetadataResponse:
 		l.learnTopics(r)
+		l.tellMissingTopics(r)
 		for i := range r.Brokers {
 			found = append(found, address{&r.Brokers[i].Host, &r.Brokers[i].Port})
 		}
@@ -82,6 +84,22 @@ func (l *link) learnTopics(r *kmsg.MetadataResponse) {
 	for _, t := range r.Topics {
 		if t.Topic != nil {
 			l.seen.topicNames[t.TopicID] = *t.Topic
+		}
+	}
+}
+
+// OnMissingTopic calls a function whenever the broker tells the client that a topic does not exist. A write to such a topic ends
+// there, so no produce request shows it.
+func (c *Connection) OnMissingTopic(notify func(name string)) { c.onMissingTopic.Store(&notify) }
+
+func (l *link) tellMissingTopics(r *kmsg.MetadataResponse) {
+	notify := l.onMissingTopic.Load()
+	if notify == nil {
+		return
+	}
+	for _, t := range r.Topics {
+		if t.Topic != nil && t.ErrorCode == kerr.UnknownTopicOrPartition.Code {
+			(*notify)(*t.Topic)
 		}
 	}
 }

@@ -63,9 +63,10 @@ type Connection struct {
 	expiring sync.Mutex   // no JoinGroup or SyncGroup begins meanwhile
 	syncs    atomic.Int32 // without a reply
 
-	firstFetches sync.Map // offsets, by topicPartition
-	onRebalance  atomic.Pointer[func()]
-	onRequest    atomic.Pointer[func(name string, hasReply bool) (refuse, loseReply bool)]
+	firstFetches   sync.Map // offsets, by topicPartition
+	onRebalance    atomic.Pointer[func()]
+	onMissingTopic atomic.Pointer[func(name string)]
+	onRequest      atomic.Pointer[func(name string, hasReply bool) (refuse, loseReply bool)]
 
 	partitionFault atomic.Pointer[partitionFault]
 	onPublish      atomic.Pointer[func([]byte) (bool, func())]

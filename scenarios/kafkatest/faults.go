@@ -94,6 +94,11 @@ func (c *client) OnRequest(decide func(name string, hasReply bool) (refuse, lose
 // OnRebalance tells the log when the consumer learns that it may lose its partitions.
 func (c *client) OnRebalance(notify func()) { c.connection.OnRebalance(notify) }
 
+// OnMissingTopic tells the log when the consumer asks for a topic that does not exist.
+func (c *client) OnMissingTopic(notify func(name string)) {
+	c.connection.OnMissingTopic(func(name string) { notify(c.broker.shown(name)) })
+}
+
 // NeverDoes lists what a pass has not checked.
 func (b *broker) NeverDoes() []string {
 	return []string{"gaps in offsets, aborted records and a start at the newest offset, because no plan on Kafka has them"}

@@ -2,6 +2,7 @@ package advise
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
@@ -19,7 +20,18 @@ func (a Advice) Complete(l *model.DeliveryLog, m *messagelog.Message, violated m
 	if a.Line == "" {
 		a.Line = decidingLine(l, m, violated)
 	}
-	return a
+	return a.withMissingTopic(l)
+}
+
+// withMissingTopic is for a loop that may only lack a topic which production has.
+func (a Advice) withMissingTopic(l *model.DeliveryLog) Advice {
+	at := slices.IndexFunc(l.Events, func(e model.DeliveryEvent) bool { return e.What == model.TopicMissing })
+	if at < 0 {
+		return a
+	}
+	a.Remedy += " If production has that topic, create it when your loop starts in the test, " +
+		"or let the client create it, as kgo.AllowAutoTopicCreation does."
+	return a.And(fmt.Sprintf("The loop asked for the topic %q, which the test's broker does not have.", l.Events[at].Detail))
 }
 
 func generalRemedy(l *model.DeliveryLog, violated model.InvariantID) string {

@@ -23,7 +23,7 @@ func loopStory(l *model.DeliveryLog, message string) []messagelog.Step {
 	for _, e := range told {
 		switch {
 		case isOwn(&e), e.What.OfWorker():
-		case e.DeliveryEvent == rebalance:
+		case e.DeliveryEvent == rebalance, e.What == model.TopicMissing:
 		case hasOrderlyStop && e.What == model.OffsetCommitted: // the last commit before the stop may be too low
 		case e.IsUnowned && matters[e.Message]:
 		case matters[e.Message] && (e.Delivery > 0 || isBreakage(&e)):

@@ -50,6 +50,7 @@ func loopWords(l *model.DeliveryLog) map[model.DeliveryStep]string {
 		model.OffsetsReset:    "the group begins again at offset %d",
 		model.SessionOver:     t.SessionOver,
 		model.Rebalance:       "learns of a rebalance",
+		model.TopicMissing:    "asks for a topic that does not exist",
 		model.LoopStarted:     "the loop starts",
 		model.LoopReturned:    "the loop returns",
 		model.LoopPanicked:    "THE PANIC ENDS THE LOOP",

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -66,6 +67,21 @@ type groupMember interface {
 	OnRebalance(notify func())
 }
 
+// topicUser is a client whose broker refuses a topic that nobody has created.
+type topicUser interface {
+	OnMissingTopic(notify func(name string))
+}
+
+// logMissingTopics logs each topic once, because a client asks again and again.
+func (x *execution) logMissingTopics(client topicUser, worker int) {
+	var logged sync.Map
+	client.OnMissingTopic(func(name string) {
+		if _, isLogged := logged.LoadOrStore(name, true); !isLogged {
+			x.Log(model.DeliveryEvent{Worker: worker, What: model.TopicMissing, Detail: name})
+		}
+	})
+}
+
 // start starts a consumer. When it dies or its loop returns, another one follows.
 func (x *execution) start(ctx context.Context, worker int) {
 	c := &consumer{
@@ -87,6 +103,9 @@ func (x *execution) start(ctx context.Context, worker int) {
 			x.Log(model.DeliveryEvent{Worker: worker, What: model.Rebalance})
 			c.awaitsRebalance.Store(false)
 		})
+	}
+	if client, is := c.Client.(topicUser); is {
+		x.logMissingTopics(client, worker)
 	}
 	env := adapters.LoopEnv{Env: c.Env, Client: c.Client, Message: func(value []byte) adapters.Message { return x.receive(c, value) }}
 	env.Alive = observe.WithSink(env.Alive, x.planCtx, func(ctx context.Context, r *observe.Request) (*observe.Answer, error) {

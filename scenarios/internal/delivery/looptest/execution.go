@@ -305,7 +305,7 @@ func (x *execution) noteProgress(e *model.DeliveryEvent) {
 		x.Failure = cmp.Or(x.Failure, playscenes.ErrLeftOut)
 	}
 	switch e.What {
-	case model.Published, model.LoopReturned, model.Statement, model.CommittedBack, model.Rebalance:
+	case model.Published, model.LoopReturned, model.Statement, model.CommittedBack, model.Rebalance, model.TopicMissing:
 		// These are no progress.
 	case model.EffectApplied, model.KeyedEffect, model.EffectWritten, model.OffsetCommitted:
 		x.Returns = 0
