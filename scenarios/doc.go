@@ -11,8 +11,8 @@
 // # The names that you need
 //
 //   - In each test: [Test], [MustRun] and [Complete]. [Accept] states a risk that you can live with.
-//   - For a handler: [Handler], [Message], and a [Database] from package pgtest, mariadbtest or redistest. [Webhook] adapts an
-//     http.Handler, [Idempotent] a wrapper, and [Middleware] an Idempotency-Key middleware.
+//   - For a handler: [Handler], [Message], and a [Database] from package pgtest, mariadbtest, sqlitetest or redistest. [Webhook]
+//     adapts an http.Handler, [Idempotent] a wrapper, and [Middleware] an Idempotency-Key middleware.
 //     [Both] joins two servers, and [InProcess] needs none.
 //   - For a store: [ByKey], [ByClaim], [Marker] or [Inbox], whose functions get a [Call]. Pass the store to the method Store of a
 //     Database, to [InMemory], or to [InMemoryWithFakeClock].

@@ -33,7 +33,7 @@ func (r *Report) Outcome() string {
 	case r.Verdict == Violated:
 		return "a plan violated an invariant"
 	case r.isInDoubt() && len(r.Withdrawn) > 0:
-		return "a plan went wrong and the " + r.Scenario + " may be the cause"
+		return "the failure of one plan was not confirmed"
 	case r.isInDoubt():
 		return "no bug was proved but doubts remain"
 	case r.Scenario == relayScenario:

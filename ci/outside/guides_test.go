@@ -1,6 +1,7 @@
 package outside_test
 
 import (
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -94,14 +95,14 @@ func (s *userModule) mustPassOrSkip(command, want string) (output string) {
 }
 
 // The page says what its test prints without the options, and that it fails without the release. The README shows
-// the test without the options, and table.md shows its table.
+// the test without the options and its failure, and table.md shows its table.
 func TestWrapperPage(t *testing.T) {
 	testlevel.Long(t, "it compiles and runs a listing in another module")
 	files := shownFiles(t, manual+"wrapper.md")
 	s := newModule(t, files)
 	s.useServersOfCaller()
 	out := s.mustPassOrSkip("EFFECTONCE_SEED=1 EFFECTONCE_COMPLETE=1 go test -count=1 -v .", "TestDo: pass, ")
-	wantExcerpt(t, out, blocks(t, readFile(t, manual+"table.md"), "text", 1)[0])
+	wantExcerpt(t, out, blocks(t, readFile(t, manual+"table.md"), "text", 2)[0])
 
 	listing := files["wrapper_test.go"]
 	options := regexp.MustCompile(`(?m)^\t\t(scenarios\.Accept\(.*\), )".*\n`)
@@ -110,8 +111,10 @@ func TestWrapperPage(t *testing.T) {
 		printed = append(printed, option[1])
 	}
 	wrapper, _, _ := strings.Cut(listing, "func TestDo(")
-	s.write("wrapper_test.go", wrapper+listingAfter(t, readFile(t, "../../README.md"), "## Test a wrapper"))
-	s.expect("go test -count=1 .", 1, printed...)
+	readme := readFile(t, "../../README.md")
+	s.write("wrapper_test.go", wrapper+listingAfter(t, readme, "This tests a function"))
+	s.expect("go test -count=1 . >failure.txt; status=$?; cat failure.txt; exit $status", 1, printed...)
+	wantExcerpt(t, readFile(t, filepath.Join(s.dir, "failure.txt")), blocks(t, readme, "text", 1)[0])
 
 	s.write("wrapper_test.go", listing)
 	s.edit("wrapper_test.go", "rdb.Del(context.WithoutCancel(ctx), key)", "")

@@ -92,7 +92,7 @@ func (s *Series) resultOf(row rows.Row, r *checker.Report) checker.Row {
 	needsSearch := search != nil || (s.OfHandler && !s.InProcess) || lacksLaterSearch
 	switch {
 	case c.hidden > 0:
-		result.Why = fmt.Sprintf("%s in %d of %d scenes, maybe for a reason in another row", c.hiddenVerdict, c.hidden, c.all())
+		result.Why = fmt.Sprintf("%s in %d of %d scenes, which the bug of a red row may explain", c.hiddenVerdict, c.hidden, c.all())
 	case s.Unreached[row.Cause] != "":
 		result.Result = checker.RowNotTried
 		result.Why = s.Unreached[row.Cause]

@@ -14,15 +14,15 @@ import (
 )
 
 // The file is a report of TestPostgres in package scenarios, cut down to the fields that a summary reads.
-func TestReadmeShowsSummaryOfPostgres(t *testing.T) {
+func TestManualShowsSummaryOfPostgres(t *testing.T) {
 	stored, err := os.ReadFile("testdata/postgres.json")
 	testharness.Must(t, err)
 	var r checker.Report
 	testharness.Must(t, json.Unmarshal(stored, &r))
-	readme, err := os.ReadFile("../../../../README.md")
+	page, err := os.ReadFile("../../../manual/table.md")
 	testharness.Must(t, err)
-	if summary := report.Summary(&r); !strings.Contains(string(readme), "```text\n"+summary+"```\n") {
-		t.Errorf("the README does not show this summary:\n%s", summary)
+	if summary := report.Summary(&r); !strings.Contains(string(page), "```text\n"+summary+"```\n") {
+		t.Errorf("the page does not show this summary:\n%s", summary)
 	}
 }
 

@@ -138,7 +138,7 @@ func (g *Campaign) missingWork(row causeRow, t *Totals, r *checker.Report) strin
 	case t.failure != nil:
 		return "the run ended early"
 	case t.hidden[row.cause]:
-		return "some of its plans failed, maybe for a reason in another row"
+		return "some of its plans failed, which the bug of a red row may explain"
 	case slices.ContainsFunc(r.Scope.HandWritten, isOpen):
 		return "some hand-written plans did not run"
 	case row.cause == model.Race && !hasRacedAll(r):
@@ -146,7 +146,7 @@ func (g *Campaign) missingWork(row causeRow, t *Totals, r *checker.Report) strin
 	}
 	for _, class := range row.classes {
 		if g.Planner.Profile.WhyNotTried(class) == "" && addUpClass(r.Matrix, class).Faults == 0 {
-			return "its hand-written plans passed, but the run did not get to count effects under " + nameOfClass(class, r.Scope)
+			return "its fixed plans passed, but no chaos plan has had " + nameOfClass(class, r.Scope)
 		}
 	}
 	return ""
