@@ -1,57 +1,104 @@
 package ci_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 )
 
-// layerOf numbers the folders of scenarios/internal from the bottom. It is -1 for an unknown one.
-func layerOf(folder string) int {
-	layers := [][]string{
-		{"plan"},
-		{"engine"},
-		{"config", "database"},
-		{"output"},
-		{"store", "delivery"},
-		{"experiment", "selfcheck"},
-		{"scenarios"}, // the public package
-		{"address", "fixture"},
+const internal = "scenarios/internal/"
+
+// layers lists the parts of the module from the bottom. A package may import its own part, and the parts of lower layers. A name that
+// ends in "/..." includes the packages below it, unless a longer name has them.
+func layers() [][]string {
+	return [][]string{
+		{"model/..."},
+		{"checker/internal/wording", "chaos/..."},
+		{"checker/internal/messagelog"},
+		{"checker/internal/tell"},
+		{"checker/internal/advise", "checker/report"},
+		{"checker/internal/deliveries", "checker/stores"},
+		{"checker/...", "adapters/..."},
+		{"ci/...", internal + "plan"},
+		{internal + "engine/..."},
+		{internal + "config", internal + "database/..."},
+		{internal + "output/..."},
+		{internal + "store/...", internal + "delivery/..."},
+		{internal + "experiment", internal + "selfcheck"},
+		{"scenarios"},
+		{internal + "address"},
+		{"scenarios/..."}, // pgtest, kafkatest and the like
+		{internal + "fixture/..."},
 	}
-	return slices.IndexFunc(layers, func(layer []string) bool { return slices.Contains(layer, folder) })
 }
 
-func folderOf(path string) (folder string, hasLayer bool) {
-	if path == module+"/scenarios" {
-		return "scenarios", true
+// partOf returns the empty part for a package that no layer has.
+func partOf(path string) (part string, layer int) {
+	name := strings.TrimPrefix(path, module+"/")
+	for i, parts := range layers() {
+		for _, pattern := range parts {
+			if pattern == name {
+				return pattern, i
+			}
+			skipsInternal := strings.HasPrefix(name, internal) && !strings.HasPrefix(pattern, internal)
+			if matches(pattern, name) && !skipsInternal && len(pattern) > len(part) {
+				part, layer = pattern, i
+			}
+		}
 	}
-	below, hasLayer := strings.CutPrefix(path, module+"/scenarios/internal/")
-	folder, _, _ = strings.Cut(below, "/")
-	return folder, hasLayer
+	return part, layer
+}
+
+func checkLayers(p listed) error {
+	own, ownLayer := partOf(p.ImportPath)
+	if own == "" {
+		return fmt.Errorf("%s has no layer; add it to ci/layers_test.go and to scenarios/internal/README.md", p.ImportPath)
+	}
+	upwards := slices.DeleteFunc(slices.Clone(p.Imports), func(imported string) bool {
+		part, layer := partOf(imported)
+		return !inModule(imported) || part == own || layer < ownLayer
+	})
+	if len(upwards) > 0 {
+		return fmt.Errorf("%s imports %s, which is not in a lower layer", p.ImportPath, strings.Join(upwards, " and "))
+	}
+	return nil
 }
 
 func TestNoImportRunsUpwards(t *testing.T) {
-	checked := 0
-	for path, p := range list(t) {
-		from, hasLayer := folderOf(path)
-		if !hasLayer {
+	packages := list(t)
+	if packages[module+"/scenarios"].Imports == nil {
+		t.Error("go list shows no import of the package scenarios")
+	}
+	for path, p := range packages {
+		if !inModule(path) {
 			continue
 		}
-		if layerOf(from) < 0 {
-			t.Errorf("%s has no layer; add it to layerOf and to scenarios/internal/README.md", from)
-		}
-		for _, imported := range p.Imports {
-			to, hasLayer := folderOf(imported)
-			if !hasLayer || to == from {
-				continue
-			}
-			checked++
-			if layerOf(to) >= layerOf(from) {
-				t.Errorf("%s imports %s, which is not in a lower layer", path, imported)
-			}
+		if err := checkLayers(p); err != nil {
+			t.Error(err)
 		}
 	}
-	if checked == 0 {
-		t.Error("go list shows no import between the folders")
+}
+
+func TestWrongImportIsFound(t *testing.T) {
+	for _, c := range []struct {
+		from, to  string
+		isAllowed bool
+	}{
+		{internal + "store/run", internal + "store/target", true},
+		{internal + "store/run", internal + "engine/instance", true},
+		{internal + "store/run", internal + "delivery/rig", false},
+		{internal + "delivery/rig", internal + "store/run", false},
+		{internal + "unknown", "model", false},
+		{"model", "checker", false},
+		{"checker/internal/messagelog", "checker/internal/advise", false},
+		{"adapters", "checker", false},
+		{"scenarios", "scenarios/pgtest", false},
+		{"scenarios/pgtest", internal + "fixture/testharness", false},
+	} {
+		err := checkLayers(listed{ImportPath: module + "/" + c.from, Imports: []string{module + "/" + c.to}})
+		if (err == nil) != c.isAllowed {
+			t.Errorf("%s imports %s: %v", c.from, c.to, err)
+		}
 	}
 }
