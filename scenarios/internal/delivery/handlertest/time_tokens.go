@@ -48,15 +48,11 @@ func (s *suite) findTimeToken(ctx context.Context) error {
 		return nil
 	}
 	for _, then := range []plan.Fault{plan.NoFault, plan.EffectRequestLost} {
-		usual, err := s.repliesAfter(ctx, 0, then)
+		differs, err := s.repliesDifferByAge(ctx, then)
 		if err != nil {
 			return err
 		}
-		aged, err := s.repliesAfter(ctx, 2*time.Second, then)
-		if err != nil {
-			return err
-		}
-		if !slices.Equal(usual, aged) {
+		if differs {
 			s.times.hasTimeToken = true
 		}
 	}
@@ -65,8 +61,43 @@ func (s *suite) findTimeToken(ctx context.Context) error {
 	return nil
 }
 
+// reply is what a request has got.
+type reply struct{ request, summary string }
+
+// repliesDifferByAge ignores a request whose reply differs without ageing, too, as that of a counter does.
+func (s *suite) repliesDifferByAge(ctx context.Context, then plan.Fault) (bool, error) {
+	usual, err := s.repliesAfter(ctx, 0, then)
+	if err != nil {
+		return false, err
+	}
+	aged, err := s.repliesAfter(ctx, 2*time.Second, then)
+	if err != nil || slices.Equal(summariesOf(usual, nil), summariesOf(aged, nil)) {
+		return false, err
+	}
+	control, err := s.repliesAfter(ctx, 0, then)
+	isUnsteady := map[string]bool{}
+	for _, r := range usual {
+		isSentAgain := slices.ContainsFunc(control, func(other reply) bool { return other.request == r.request })
+		if isSentAgain && !slices.Contains(control, r) {
+			isUnsteady[r.request] = true
+		}
+	}
+	return !slices.Equal(summariesOf(usual, isUnsteady), summariesOf(aged, isUnsteady)), err
+}
+
+// summariesOf returns a set, because a worker may repeat a request.
+func summariesOf(replies []reply, isLeftOut map[string]bool) (summaries []string) {
+	for _, r := range replies {
+		if !isLeftOut[r.request] {
+			summaries = append(summaries, r.summary)
+		}
+	}
+	slices.Sort(summaries)
+	return slices.Compact(summaries)
+}
+
 // repliesAfter ages the claim of a stalled worker, and lets it go on.
-func (s *suite) repliesAfter(ctx context.Context, by time.Duration, then plan.Fault) (replies []string, err error) {
+func (s *suite) repliesAfter(ctx context.Context, by time.Duration, then plan.Fault) (replies []reply, err error) {
 	err = s.execute(ctx, s.withClaim(plan.Stall, ""), s.quickly(), func(ctx context.Context, x *execution) error {
 		d := x.lastDelivery()
 		if !x.canAge() || d.Stop() == nil {
@@ -76,13 +107,12 @@ func (s *suite) repliesAfter(ctx context.Context, by time.Duration, then plan.Fa
 		err := errors.Join(x.letTimePass(ctx, by), x.letGo(ctx, d, rig.FaultAt(d.Stop(), then)))
 		for _, stop := range d.Trace()[before:] {
 			if !stop.IsPreamble() && !stop.IsIncidental {
-				replies = append(replies, x.withoutIDs(stop.Reply.Summary))
+				replies = append(replies, reply{x.withoutIDs(stop.Request.Text), x.withoutIDs(stop.Reply.Summary)})
 			}
 		}
 		return err
 	})
-	slices.Sort(replies)
-	return slices.Compact(replies), err
+	return replies, err
 }
 
 // awaitNextSecond keeps the next owner from getting the token of a stalled one, which no real wait would allow. The search
