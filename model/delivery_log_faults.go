@@ -70,6 +70,9 @@ const (
 	AfterReply    = "after the reply to "
 )
 
+// NoReply is the reply of a [Statement] whose connection ended before the server had answered.
+const NoReply = "no reply"
+
 // ProviderUnavailable is the detail of [ServerError] if the request went to a provider and was not an effect.
 const ProviderUnavailable = "status 503 from the provider"
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/chaos/internal/wire"
+	"github.com/effectonce/effectonce/model"
 )
 
 // Gate decides when each request reaches the server, and whether it breaks. Handshakes and pings bypass it. What a
@@ -124,7 +125,7 @@ type forwarding struct {
 
 // Reply is what became of a [Request].
 type Reply struct {
-	// Summary is "INSERT 0 1", "1 row: true", "OK", "nil", "error 23505: ...", "no reply" or the like. Of the user's
+	// Summary is "INSERT 0 1", "1 row: true", "OK", "nil", "error 23505: ...", [model.NoReply] or the like. Of the user's
 	// data it shows only booleans and integers of one digit.
 	Summary       string
 	Failed        bool // the server answered with an error
@@ -204,7 +205,7 @@ func (c *connection) endGated(answered bool) {
 	if r == nil {
 		return
 	}
-	reply := Reply{Summary: "no reply", Lost: !answered, Executed: r.decided || r.head != nil}
+	reply := Reply{Summary: model.NoReply, Lost: !answered, Executed: r.decided || r.head != nil}
 	if a := c.fault; a != nil && a.state.Fired {
 		reply.Broken = a.state.Kind
 		reply.Executed = a.state.Outcome() != NotExecuted

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
-	"github.com/effectonce/effectonce/checker/internal/tell"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -48,54 +47,30 @@ func (a Advice) And(fact string) Advice {
 	return a
 }
 
-// Trace is a delivery with its told events.
-type Trace struct {
-	*messagelog.Delivery
-	steps []messagelog.Step
-}
+// trace adds the questions of the advice to a delivery's trace.
+type trace struct{ messagelog.Trace }
 
-// Traces lists the deliveries of a message in the order in which they began.
-func Traces(m *messagelog.Message) (traces []Trace) {
-	if m.Facts.Steps == nil {
-		m.Facts.Steps = groupBy(tell.Events(m.Facts.Log), func(e messagelog.Step) messagelog.DeliveryID { return messagelog.DeliveryOfEvent(&e) })
-	}
-	for _, d := range m.InOrder() {
-		id := messagelog.DeliveryID{Message: m.Number, Number: d.Events[0].Delivery}
-		traces = append(traces, Trace{d, m.Facts.Steps[id]})
+// tracesOf lists the deliveries of a message in the order in which they began.
+func tracesOf(m *messagelog.Message) (traces []trace) {
+	for _, t := range m.Traces() {
+		traces = append(traces, trace{t})
 	}
 	return traces
 }
 
-// TraceOf returns the trace of a delivery, which must be in the list.
-func TraceOf(traces []Trace, d *messagelog.Delivery) Trace {
-	return traces[slices.IndexFunc(traces, func(t Trace) bool { return t.Delivery == d })]
+// traceOf returns the trace of a delivery, which must be in the list.
+func traceOf(traces []trace, d *messagelog.Delivery) trace {
+	return traces[slices.IndexFunc(traces, func(t trace) bool { return t.Delivery == d })]
 }
 
-func (t Trace) where(holds func(*messagelog.Step) bool) (found []messagelog.Step) {
-	for i := range t.steps {
-		if holds(&t.steps[i]) {
-			found = append(found, t.steps[i])
-		}
-	}
-	return found
-}
+func (t trace) changedData() bool { return t.Changes(0, messagelog.Never) != nil }
 
-// Requests returns the delivery's requests to the database, or nil if it sent none.
-func (t Trace) Requests() []messagelog.Step { return t.where((*messagelog.Step).IsRequest) }
-
-// Changes returns the requests in [from, until) that have left something in the database, or nil if there are none.
-func (t Trace) Changes(from, until time.Duration) []messagelog.Step {
-	return t.where(func(e *messagelog.Step) bool { return e.IsChange() && from <= e.At && e.At < until })
-}
-
-func (t Trace) changedData() bool { return t.Changes(0, messagelog.Never) != nil }
-
-func (t Trace) madeEffect() bool {
+func (t trace) madeEffect() bool {
 	return t.Has(model.EffectApplied, model.KeyedEffect, model.EffectWritten)
 }
 
 // failure returns the last fault that the delivery met as an error before it returned, unless a retry made up for it.
-func (t Trace) failure() (model.DeliveryEvent, bool) {
+func (t trace) failure() (model.DeliveryEvent, bool) {
 	for _, e := range slices.Backward(t.Events) {
 		switch e.What {
 		case model.Retried:
@@ -111,7 +86,7 @@ func (t Trace) failure() (model.DeliveryEvent, bool) {
 }
 
 // failedAt returns when the delivery failed or crashed, or never if it did neither.
-func (t Trace) failedAt() time.Duration {
+func (t trace) failedAt() time.Duration {
 	if e, failed := t.failure(); failed {
 		return e.At
 	}
@@ -122,10 +97,10 @@ func (t Trace) failedAt() time.Duration {
 }
 
 // isClean reports whether the kit has broken nothing in the delivery. A pause does not count.
-func (t Trace) isClean() bool { return t.failedAt() == messagelog.Never && !t.Has(model.Retried) }
+func (t trace) isClean() bool { return t.failedAt() == messagelog.Never && !t.Has(model.Retried) }
 
 // triedAgain reports whether a request after this time repeats one from before it.
-func (t Trace) triedAgain(after time.Duration) bool {
+func (t trace) triedAgain(after time.Duration) bool {
 	requests := t.Requests()
 	for _, again := range requests {
 		isOriginal := func(e messagelog.Step) bool { return e.At <= after && e.HasSameRequest(again) }
@@ -137,10 +112,10 @@ func (t Trace) triedAgain(after time.Duration) bool {
 }
 
 // strayWrite returns a write that another connection committed while the delivery's transaction did not commit.
-func (t Trace) strayWrite() (messagelog.Step, bool) {
-	for _, e := range t.steps {
+func (t trace) strayWrite() (messagelog.Step, bool) {
+	for _, e := range t.Steps {
 		isCommit := func(end messagelog.Step) bool { return end.Transaction == e.Outside && end.Writes == model.Kept }
-		if e.Outside > 0 && !slices.ContainsFunc(t.steps, isCommit) {
+		if e.Outside > 0 && !slices.ContainsFunc(t.Steps, isCommit) {
 			return e, true
 		}
 	}
@@ -148,7 +123,7 @@ func (t Trace) strayWrite() (messagelog.Step, bool) {
 }
 
 // mentionsTableOf reports whether a request of the delivery names the table of a write.
-func (t Trace) mentionsTableOf(write messagelog.Step) bool {
+func (t trace) mentionsTableOf(write messagelog.Step) bool {
 	return slices.ContainsFunc(t.Requests(), func(e messagelog.Step) bool { return e.HasWord(write.Table()) })
 }
 

@@ -88,10 +88,10 @@ func decidingLine(l *model.DeliveryLog, m *messagelog.Message, violated model.In
 	own := slices.DeleteFunc(slices.Clone(steps), func(e messagelog.Step) bool { return e.Message != m.Number || e.IsCheck })
 	wrong, _ := m.Repeats(l.Lease)
 	if violated != model.AtMostOneEffect || len(wrong) == 0 {
-		return cmp.Or(last(own).Source, last(steps).Source)
+		return cmp.Or(messagelog.Last(own).Source, messagelog.Last(steps).Source)
 	}
 	again := slices.DeleteFunc(slices.Clone(own), func(e messagelog.Step) bool { return e.Delivery != wrong[0].Second.Of })
-	return cmp.Or(first(again).Source, last(own).Source)
+	return cmp.Or(first(again).Source, messagelog.Last(own).Source)
 }
 
 // OnUnusualKey replaces the remedy for a message whose key some stores confuse with another one.

@@ -2,7 +2,6 @@ package advise
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/model"
@@ -23,8 +22,6 @@ func first(steps []messagelog.Step) messagelog.Step {
 	return steps[0]
 }
 
-func last(steps []messagelog.Step) messagelog.Step { return first(steps[max(0, len(steps)-1):]) }
-
 // only returns the first step if all of them have the same request.
 func only(steps []messagelog.Step) messagelog.Step {
 	one := first(steps)
@@ -40,31 +37,13 @@ func callOf(l *model.DeliveryLog, effect messagelog.Effect) messagelog.Step {
 }
 
 // work returns the requests of a delivery, without those that only begin or end a transaction.
-func (t Trace) work() []messagelog.Step {
-	return t.where(func(e *messagelog.Step) bool { return e.IsRequest() && !e.ControlsTransaction() })
-}
-
-// StepHitBy returns the request or the effect whose error the code got from a fault. The log has such a fault right after its request.
-func (t Trace) StepHitBy(fault model.DeliveryEvent) messagelog.Step {
-	switch {
-	case fault.What == model.EffectFails:
-		return messagelog.Step{DeliveryEvent: fault}
-	case fault.Detail == model.ProviderUnavailable:
-		return messagelog.Step{}
-	case isOneOf(fault.What, model.ServerError, model.LostRequest, model.LostReply, model.LostLastReply), endsContextAtRequest(fault):
-		return last(t.where(func(e *messagelog.Step) bool { return e.What == model.Statement && e.At <= fault.At }))
-	}
-	return messagelog.Step{}
-}
-
-func endsContextAtRequest(e model.DeliveryEvent) bool {
-	namesRequest := strings.HasPrefix(e.Detail, model.DuringRequest) || strings.HasPrefix(e.Detail, model.AfterReply)
-	return e.What == model.ContextEnded && namesRequest
+func (t trace) work() []messagelog.Step {
+	return t.Where(func(e *messagelog.Step) bool { return e.IsRequest() && !e.ControlsTransaction() })
 }
 
 // lastRefusedWrite returns the delivery's last request if that is a write which changed nothing. The code has then decided by its reply.
-func (t Trace) lastRefusedWrite() messagelog.Step {
-	e := last(t.work())
+func (t trace) lastRefusedWrite() messagelog.Step {
+	e := messagelog.Last(t.work())
 	isRedisWrite := isStep(e) && !e.IsSQL() && !messagelog.ReadsRedis.MatchString(e.Verb())
 	if e.IsNoOpWrite() || (isRedisWrite && e.FoundNothing()) {
 		return e
@@ -72,21 +51,9 @@ func (t Trace) lastRefusedWrite() messagelog.Step {
 	return messagelog.Step{}
 }
 
-// Unlocks reports whether a request deletes a key of Redis that the delivery has set. A script is taken to do so if it follows the
-// write of another key.
-func (t Trace) Unlocks(e *messagelog.Step) bool {
-	earlier := t.Changes(0, e.At)
-	if t.IsJob || e.IsSQL() || !e.TouchesAny(earlier) {
-		return false
-	}
-	previous := last(earlier)
-	followsOtherKey := !previous.IsSQL() && !e.Touches(previous)
-	return e.IsDeletion() || (isOneOf(e.Verb(), "EVAL", "EVALSHA") && followsOtherKey)
-}
-
 // firstToTouch returns the delivery's first request that names the table or the key of one of the writes.
-func (t Trace) firstToTouch(writes []messagelog.Step) messagelog.Step {
-	return first(t.where(func(e *messagelog.Step) bool { return e.IsRequest() && e.TouchesAny(writes) }))
+func (t trace) firstToTouch(writes []messagelog.Step) messagelog.Step {
+	return first(t.Where(func(e *messagelog.Step) bool { return e.IsRequest() && e.TouchesAny(writes) }))
 }
 
 // changesOfOthers returns the changes that were made for the other messages.
@@ -95,7 +62,7 @@ func changesOfOthers(m *messagelog.Message, l *model.DeliveryLog) (changes []mes
 		if other.Number == m.Number {
 			continue
 		}
-		for _, t := range Traces(other) {
+		for _, t := range tracesOf(other) {
 			changes = append(changes, t.Changes(0, messagelog.Never)...)
 		}
 	}
@@ -103,10 +70,10 @@ func changesOfOthers(m *messagelog.Message, l *model.DeliveryLog) (changes []mes
 }
 
 // overwritingWrite returns the update with which the deliveries change a row that they have read before.
-func overwritingWrite(traces []Trace) messagelog.Step {
+func overwritingWrite(traces []trace) messagelog.Step {
 	var writes []messagelog.Step
 	for _, t := range traces {
-		writes = append(writes, t.where(func(write *messagelog.Step) bool {
+		writes = append(writes, t.Where(func(write *messagelog.Step) bool {
 			isEarlierRead := func(e messagelog.Step) bool {
 				return e.At < write.At && !e.IsChange() && e.Touches(*write)
 			}

@@ -10,7 +10,7 @@ import (
 
 // This file is for a delivery that met an error, and was acknowledged without its effect.
 
-func adviseOnIgnoredError(by Trace, fault model.DeliveryEvent) Advice {
+func adviseOnIgnoredError(by trace, fault model.DeliveryEvent) Advice {
 	later := by.Changes(fault.At, by.Returned+1)
 	failed := by.StepHitBy(fault)
 	isCommit := strings.HasSuffix(strings.ToUpper(fault.Detail), "COMMIT")
@@ -41,16 +41,16 @@ func adviseOnIgnoredError(by Trace, fault model.DeliveryEvent) Advice {
 }
 
 // wroteStatusBefore reports whether a webhook had written its status by then.
-func (t Trace) wroteStatusBefore(at time.Duration) bool {
+func (t trace) wroteStatusBefore(at time.Duration) bool {
 	written, found := t.Last(model.StatusWritten)
 	return found && written.At <= at
 }
 
-func adviseOnEarlyStatus(by Trace) Advice {
-	written := last(by.where(is(model.StatusWritten)))
+func adviseOnEarlyStatus(by trace) Advice {
+	written := messagelog.Last(by.Where(is(model.StatusWritten)))
 	unfinished := "its work was done"
 	isCommit := func(e *messagelog.Step) bool { return e.At >= written.At && e.Verb() == "COMMIT" }
-	if by.where(isCommit) != nil {
+	if by.Where(isCommit) != nil {
 		unfinished = "the commit"
 	}
 	return Shows("The status %s was written before %s, so the error could not change it.", written.Detail, unfinished).

@@ -9,7 +9,7 @@ import (
 )
 
 // adviseOnUnlockedRow is for two deliveries at once that decide by a row which exists, and then update it.
-func adviseOnUnlockedRow(a, b Trace) Advice {
+func adviseOnUnlockedRow(a, b trace) Advice {
 	read, found := a.decidingRead()
 	otherRead, foundOther := b.decidingRead()
 	isSameRead := found && foundOther && read.HasSameRequest(otherRead)
@@ -22,9 +22,9 @@ func adviseOnUnlockedRow(a, b Trace) Advice {
 
 // decidingRead returns the first read of a table that the delivery updates later, if it found one row. An earlier request that
 // found nothing may be the real check, and the lock would come too late for it.
-func (t Trace) decidingRead() (messagelog.Step, bool) {
+func (t trace) decidingRead() (messagelog.Step, bool) {
 	for _, e := range t.Requests() {
-		updates := t.where(func(update *messagelog.Step) bool {
+		updates := t.Where(func(update *messagelog.Step) bool {
 			return update.IsChange() && update.Verb() == "UPDATE" && e.HasWord(update.Table())
 		})
 		if updates != nil {
@@ -38,7 +38,7 @@ func (t Trace) decidingRead() (messagelog.Step, bool) {
 }
 
 // hasDedupRecord reports whether the delivery inserts a row under a guard, or into a table that it reads.
-func (t Trace) hasDedupRecord() bool {
+func (t trace) hasDedupRecord() bool {
 	requests := t.Requests()
 	return slices.ContainsFunc(requests, func(insert messagelog.Step) bool {
 		isGuarded := insert.HasAnyWord("CONFLICT", "IGNORE", "DUPLICATE", "EXISTS")
@@ -54,7 +54,7 @@ func readsOneUnlockedRow(e *messagelog.Step) bool {
 }
 
 // transactionBesideWatch returns a transaction of Redis that followed a WATCH on another connection.
-func (t Trace) transactionBesideWatch() (messagelog.Step, bool) {
+func (t trace) transactionBesideWatch() (messagelog.Step, bool) {
 	watcher := 0
 	for _, e := range t.Requests() {
 		switch {
@@ -68,9 +68,9 @@ func (t Trace) transactionBesideWatch() (messagelog.Step, bool) {
 }
 
 // writeAfterWait returns the write that the delivery made right after it had waited for a lock, or the zero step.
-func (t Trace) writeAfterWait() messagelog.Step {
+func (t trace) writeAfterWait() messagelog.Step {
 	wait, hasWaited := t.Last(model.WaitsForLock)
-	resumed := first(t.where(func(e *messagelog.Step) bool { return e.IsRequest() && e.At >= wait.At }))
+	resumed := first(t.Where(func(e *messagelog.Step) bool { return e.IsRequest() && e.At >= wait.At }))
 	if !hasWaited || !resumed.IsChange() {
 		return messagelog.Step{}
 	}

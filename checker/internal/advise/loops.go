@@ -18,16 +18,11 @@ import (
 // Loop is the log of a consume loop, with the words of its broker.
 type Loop struct {
 	tell.Terms
-	Log      *model.DeliveryLog
-	Messages []*messagelog.Message
-	Acks     bool // the loop acknowledges single messages
-	Facts    *messagelog.Facts
+	messagelog.Loop
 }
 
-// NewLoop takes the messages of the log.
-func NewLoop(l *model.DeliveryLog, messages []*messagelog.Message) Loop {
-	return Loop{Terms: tell.TermsOf(l), Log: l, Messages: messages, Acks: l.Has(model.AcksMessages), Facts: messagelog.FactsOf(l)}
-}
+// NewLoop adds the words.
+func NewLoop(loop messagelog.Loop) Loop { return Loop{tell.TermsOf(loop.Log), loop} }
 
 // RecoveryTimeCaveat is added to each verdict that rests on the recovery time.
 const RecoveryTimeCaveat = "A longer back-off or lease looks the same; scenarios.RecoversWithin makes the kit wait for it."
@@ -170,7 +165,7 @@ func (j *Loop) adviseOnCommit(m *messagelog.Message, commit model.DeliveryEvent,
 		return Shows("The effect was written, but its transaction had not committed.").
 			So("Commit the transaction first. If it fails, all of its messages have to be handled again.")
 	case now == messagelog.AtWork && m.CameAgain(commit.At) && !wasCutShort(m, j.Log, commit):
-		before := slices.DeleteFunc(Traces(m), func(t Trace) bool { return t.Begun > commit.At })
+		before := slices.DeleteFunc(tracesOf(m), func(t trace) bool { return t.Begun > commit.At })
 		return adviseOnSkip(m, before, before[len(before)-1])
 	case now == messagelog.Unread && j.Log.Has(model.CommittedEarly):
 		return Remedy(j.TooHigh)
@@ -183,7 +178,7 @@ func (j *Loop) adviseOnCommit(m *messagelog.Message, commit model.DeliveryEvent,
 	case now == messagelog.Unread || len(m.Deliveries) == 0:
 		return Shows("The log has no request and no call of the kit for this message.")
 	}
-	traces := Traces(m)
+	traces := tracesOf(m)
 	return adviseOnRetry(traces[len(traces)-1])
 }
 
@@ -195,7 +190,7 @@ func (j *Loop) commitsUnread(commit model.DeliveryEvent) bool {
 
 // hasKeptWork reports whether a delivery has left something, such as a mark. The bug may then lie in the handler.
 func hasKeptWork(m *messagelog.Message) bool {
-	return slices.ContainsFunc(Traces(m), func(t Trace) bool { return t.changedData() || t.madeEffect() })
+	return slices.ContainsFunc(tracesOf(m), func(t trace) bool { return t.changedData() || t.madeEffect() })
 }
 
 func (j *Loop) adviseOnCommitAfterFailure(commit model.DeliveryEvent) Advice {
@@ -210,9 +205,9 @@ func (j *Loop) adviseOnCommitAfterFailure(commit model.DeliveryEvent) Advice {
 
 // OnRace is for different messages that two consumers handled at once.
 func (j *Loop) OnRace(numbers map[int]bool) Advice {
-	var traces []Trace
+	var traces []trace
 	for _, number := range slices.Sorted(maps.Keys(numbers)) {
-		traces = append(traces, Traces(j.Messages[number-1])...)
+		traces = append(traces, tracesOf(j.Messages[number-1])...)
 	}
 	return adviseOnTwoMessages(traces...)
 }

@@ -18,15 +18,15 @@ const (
 
 // OnLoss says why a handler has acknowledged a message without its effect. missing is the name of that effect.
 func OnLoss(m *messagelog.Message, l *model.DeliveryLog, acknowledged *messagelog.Delivery, missing string) Advice {
-	traces := slices.DeleteFunc(Traces(m), Trace.isBrokenPoll)
-	by := TraceOf(traces, acknowledged)
+	traces := slices.DeleteFunc(tracesOf(m), trace.isBrokenPoll)
+	by := traceOf(traces, acknowledged)
 	fault, failed := by.failure()
 	ofOwnRecord, metOwnRecord := adviseOnOwnRecord(l, by)
 	isOnlyDelivery := len(traces) == 1
 	switch {
 	case WasOnlyReplayed(m, missing):
 		return OnSharedKey(m)
-	case slices.ContainsFunc(traces, func(t Trace) bool { return t.IsJob }):
+	case slices.ContainsFunc(traces, func(t trace) bool { return t.IsJob }):
 		ofLostJob := adviseOnLostJob(traces).afterCrashOfJob(traces)
 		return cmp.Or(adviseOnOwnMark(traces), ofLostJob.And(adviseOnQueueKeys(l, traces).Facts))
 	case metOwnRecord && m.Kind == "":
@@ -59,19 +59,19 @@ func isAloneAndUndisturbed(m *messagelog.Message, l *model.DeliveryLog) bool {
 	return len(messagelog.Read(l)) == 1 && !m.Disturbed
 }
 
-func (t Trace) overlapsAny(others []Trace) bool {
-	return slices.ContainsFunc(others, func(other Trace) bool { return t.Overlaps(other.Delivery) })
+func (t trace) overlapsAny(others []trace) bool {
+	return slices.ContainsFunc(others, func(other trace) bool { return t.Overlaps(other.Delivery) })
 }
 
 // isBrokenPoll reports whether a job has only waited at its queue when the connection ended.
-func (t Trace) isBrokenPoll() bool {
+func (t trace) isBrokenPoll() bool {
 	requests := t.Requests()
 	isWork := func(e messagelog.Step) bool { return !e.IsBrokenWait() }
 	return t.IsJob && len(requests) > 0 && !slices.ContainsFunc(requests, isWork)
 }
 
 // leavesWriteOpen reports whether the last request of a delivery is a write, and its transaction has not ended.
-func (t Trace) leavesWriteOpen() bool {
+func (t trace) leavesWriteOpen() bool {
 	requests := t.Requests()
 	if len(requests) == 0 {
 		return false
@@ -92,16 +92,16 @@ func WasOnlyReplayed(m *messagelog.Message, name string) bool {
 // OnSharedKey is for an effect that the provider ignored, because another message had used its key.
 func OnSharedKey(m *messagelog.Message) Advice {
 	found := Shows("The provider knew the idempotency key from another request.").So("Give each effect of each message its own key.")
-	for _, t := range Traces(m) {
-		if replayed := t.where(is(model.EffectReplayed)); replayed != nil {
-			return found.At(last(replayed))
+	for _, t := range tracesOf(m) {
+		if replayed := t.Where(is(model.EffectReplayed)); replayed != nil {
+			return found.At(messagelog.Last(replayed))
 		}
 	}
 	return found
 }
 
 // adviseOnRetry is for a delivery whose last broken request was sent again.
-func adviseOnRetry(by Trace) Advice {
+func adviseOnRetry(by trace) Advice {
 	requests := by.Requests()
 	if len(requests) < 2 || !by.Has(model.LostReply, model.LostLastReply) {
 		return Advice{}
@@ -117,8 +117,8 @@ func adviseOnRetry(by Trace) Advice {
 }
 
 // adviseOnSkip is for a delivery without a fault, after or beside others that did not finish the message.
-func adviseOnSkip(m *messagelog.Message, traces []Trace, by Trace) Advice {
-	others := slices.DeleteFunc(slices.Clone(traces), func(t Trace) bool { return t.Delivery == by.Delivery || t.Begun > by.Returned })
+func adviseOnSkip(m *messagelog.Message, traces []trace, by trace) Advice {
+	others := slices.DeleteFunc(slices.Clone(traces), func(t trace) bool { return t.Delivery == by.Delivery || t.Begun > by.Returned })
 	if len(others) == 0 || !by.isClean() {
 		return Advice{}
 	}
@@ -131,7 +131,7 @@ func adviseOnSkip(m *messagelog.Message, traces []Trace, by Trace) Advice {
 			return strayAdvice(stray).And("The next delivery found it.")
 		}
 	}
-	failures := len(slices.DeleteFunc(slices.Clone(others), Trace.isClean))
+	failures := len(slices.DeleteFunc(slices.Clone(others), trace.isClean))
 	switch {
 	case by.overlapsAny(others) && m.IsOfHandler():
 		return Shows("One worker acknowledged the message while another one had not finished it.").
@@ -145,7 +145,7 @@ func adviseOnSkip(m *messagelog.Message, traces []Trace, by Trace) Advice {
 }
 
 // adviseOnSkipAfterFailure says what a failed delivery has left behind that made the next one skip the work.
-func adviseOnSkipAfterFailure(first, next Trace) Advice {
+func adviseOnSkipAfterFailure(first, next trace) Advice {
 	failedAt := first.failedAt()
 	switch {
 	case failedAt == messagelog.Never || failedAt > next.Begun:
@@ -172,7 +172,7 @@ func adviseOnSkipAfterFailure(first, next Trace) Advice {
 }
 
 // adviseOnMarkOfFailure names the write of a failed delivery that the next one has met.
-func adviseOnMarkOfFailure(first, next Trace) Advice {
+func adviseOnMarkOfFailure(first, next trace) Advice {
 	changes := first.Changes(0, messagelog.Never)
 	beforeFailure := len(first.Changes(0, first.failedAt()))
 	candidates := changes[:max(1, beforeFailure)] // later changes may be mere clean-up
@@ -192,9 +192,9 @@ func adviseOnMarkOfFailure(first, next Trace) Advice {
 }
 
 // commitAfterError returns the end of a transaction that had a write before the delivery's failure, and was committed after it.
-func (t Trace) commitAfterError() []messagelog.Step {
+func (t trace) commitAfterError() []messagelog.Step {
 	before := t.Changes(0, t.failedAt())
-	return t.where(func(e *messagelog.Step) bool {
+	return t.Where(func(e *messagelog.Step) bool {
 		isInTransaction := func(write messagelog.Step) bool { return write.Transaction == e.Transaction }
 		return commits(e) && e.At > t.failedAt() && slices.ContainsFunc(before, isInTransaction)
 	})
@@ -204,19 +204,19 @@ func (t Trace) commitAfterError() []messagelog.Step {
 func commits(e *messagelog.Step) bool { return e.Transaction > 0 && e.Writes == model.Kept }
 
 // implicitCommit returns the statements that have committed a transaction without asking for it, as DDL does on MySQL.
-func (t Trace) implicitCommit() []messagelog.Step {
-	return t.where(func(e *messagelog.Step) bool {
+func (t trace) implicitCommit() []messagelog.Step {
+	return t.Where(func(e *messagelog.Step) bool {
 		return commits(e) && isOneOf(e.Verb(), "CREATE", "ALTER", "DROP", "TRUNCATE", "LOCK")
 	})
 }
 
 // adviseOnOtherMessage is for a first delivery that met no fault.
-func adviseOnOtherMessage(m *messagelog.Message, l *model.DeliveryLog, by Trace) Advice {
+func adviseOnOtherMessage(m *messagelog.Message, l *model.DeliveryLog, by trace) Advice {
 	for _, other := range messagelog.Read(l) {
 		if other.Number == m.Number {
 			continue
 		}
-		for _, t := range Traces(other) {
+		for _, t := range tracesOf(other) {
 			if t.Worker != by.Worker && by.Overlaps(t.Delivery) && m.Result != nil {
 				return adviseOnTwoMessages(by, t)
 			}
@@ -238,27 +238,27 @@ func adviseOnOtherMessage(m *messagelog.Message, l *model.DeliveryLog, by Trace)
 }
 
 // adviseOnTwoMessages is for two messages that were both acknowledged, although the data lacks the effect of one.
-func adviseOnTwoMessages(both ...Trace) Advice {
+func adviseOnTwoMessages(both ...trace) Advice {
 	for _, t := range both {
 		if !t.isClean() {
 			return Advice{}
 		}
 	}
 	for _, t := range both {
-		refused := t.where(func(e *messagelog.Step) bool {
+		refused := t.Where(func(e *messagelog.Step) bool {
 			return e.IsRequest() && (strings.HasPrefix(e.Reply(), "error ") || e.IsAborted())
 		})
 		if refused == nil {
 			continue
 		}
-		conflict := last(refused)
+		conflict := messagelog.Last(refused)
 		if t.Changes(conflict.At, messagelog.Never) == nil {
 			return Shows("%s failed because of another message, and its message was acknowledged.", conflict.QuotedRequest()).
 				So("A conflict is a reason to try again, and no duplicate.").At(conflict)
 		}
 	}
 	for _, t := range both {
-		missed := t.where((*messagelog.Step).IsNoOpWrite)
+		missed := t.Where((*messagelog.Step).IsNoOpWrite)
 		if missed != nil {
 			return Shows("Two messages were handled at once, and %s changed nothing for one of them.", missed[0].QuotedRequest()).At(missed[0])
 		}

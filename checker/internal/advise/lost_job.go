@@ -12,7 +12,7 @@ import (
 
 // HintOfDeadLetters is for a job that has met an error and has survived it. It ends with a space, unless it is empty.
 func HintOfDeadLetters(m *messagelog.Message) string {
-	for _, t := range Traces(m) {
+	for _, t := range tracesOf(m) {
 		_, failed := t.failure()
 		survivedError := failed && !t.Has(model.WorkerCrashed)
 		if t.IsJob && survivedError && !slices.ContainsFunc(t.Requests(), isPop) {
@@ -25,7 +25,7 @@ func HintOfDeadLetters(m *messagelog.Message) string {
 func isPop(e messagelog.Step) bool { return e.Removes() }
 
 // adviseOnOwnMark is for a job that has met what an earlier try had written for its message, and has not tried again.
-func adviseOnOwnMark(traces []Trace) Advice {
+func adviseOnOwnMark(traces []trace) Advice {
 	var marks, refusals []messagelog.Step
 	for _, t := range traces {
 		for _, e := range t.Requests() {
@@ -48,7 +48,7 @@ func adviseOnOwnMark(traces []Trace) Advice {
 }
 
 // adviseOnQueueKeys is for a test that accepts [model.QueueLosesJob], and whose job was lost at a request to other keys.
-func adviseOnQueueKeys(l *model.DeliveryLog, traces []Trace) Advice {
+func adviseOnQueueKeys(l *model.DeliveryLog, traces []trace) Advice {
 	var named []string
 	for _, risk := range messagelog.AcceptedIn(l) {
 		_, keys := risk.Split()
@@ -62,7 +62,7 @@ func adviseOnQueueKeys(l *model.DeliveryLog, traces []Trace) Advice {
 		if !t.IsJob || !failed || fault.What == model.EffectFails {
 			continue
 		}
-		sent := t.where(func(e *messagelog.Step) bool { return e.IsRequest() && e.At <= fault.At })
+		sent := t.Where(func(e *messagelog.Step) bool { return e.IsRequest() && e.At <= fault.At })
 		if sent == nil {
 			continue
 		}
@@ -75,8 +75,8 @@ func adviseOnQueueKeys(l *model.DeliveryLog, traces []Trace) Advice {
 }
 
 // adviseOnLostJob names the write that left a failed job in a state from which no worker took it again.
-func adviseOnLostJob(traces []Trace) Advice {
-	jobs := slices.DeleteFunc(slices.Clone(traces), func(t Trace) bool { return !t.IsJob || !t.changedData() })
+func adviseOnLostJob(traces []trace) Advice {
+	jobs := slices.DeleteFunc(slices.Clone(traces), func(t trace) bool { return !t.IsJob || !t.changedData() })
 	if len(jobs) == 0 {
 		return Advice{}
 	}
@@ -91,11 +91,11 @@ func adviseOnLostJob(traces []Trace) Advice {
 			stored = append(stored, t.Changes(0, messagelog.Never)...)
 		}
 	}
-	atQueue := job.where(func(e *messagelog.Step) bool { return e.IsChange() && e.TouchesAny(stored) })
+	atQueue := job.Where(func(e *messagelog.Step) bool { return e.IsChange() && e.TouchesAny(stored) })
 	if atQueue == nil {
 		return Advice{}
 	}
-	write := last(atQueue)
+	write := messagelog.Last(atQueue)
 	if write.At >= failedAt {
 		return Shows("After its error, the job sent %s, and no worker took it again.", write.QuotedRequest()).At(write)
 	}
@@ -103,8 +103,8 @@ func adviseOnLostJob(traces []Trace) Advice {
 }
 
 // afterCrashOfJob adds the remedy if the worker of the last job has died. Without a write to blame, it names that job's last request.
-func (a Advice) afterCrashOfJob(traces []Trace) Advice {
-	jobs := slices.DeleteFunc(slices.Clone(traces), func(t Trace) bool { return !t.IsJob })
+func (a Advice) afterCrashOfJob(traces []trace) Advice {
+	jobs := slices.DeleteFunc(slices.Clone(traces), func(t trace) bool { return !t.IsJob })
 	job := jobs[len(jobs)-1]
 	crash, hasCrashed := job.Last(model.WorkerCrashed)
 	requests := job.Requests()
@@ -112,7 +112,7 @@ func (a Advice) afterCrashOfJob(traces []Trace) Advice {
 		return a
 	}
 	if a.Facts == "" {
-		request := last(requests)
+		request := messagelog.Last(requests)
 		a = Shows("The job's worker died after %s, and no worker took the job again.", request.QuotedRequest()).At(request)
 	}
 	readsStream := slices.ContainsFunc(requests, func(e messagelog.Step) bool { return e.Verb() == "XREADGROUP" })

@@ -15,18 +15,18 @@ func OnMiddleware(a Advice, m *messagelog.Message, violated model.InvariantID) A
 	l := m.Facts.Log
 	if l.Has(model.ReusedKey) {
 		return Remedy("Put the user and the whole path into the record's key. Save a hash of the body, and answer 422 if a duplicate has another one.").
-			At(first(Traces(m)[0].work()))
+			At(first(tracesOf(m)[0].work()))
 	}
 	if repeats, _ := m.Repeats(l.Lease); violated == model.AtMostOneEffect && repeats != nil {
 		if found, explains := adviseOnMissingSave(m, repeats[0]); explains {
 			return found
 		}
 	}
-	if violated == model.NoLostEffect && slices.ContainsFunc(Traces(m), Trace.isAcknowledgedByRefusal) {
+	if violated == model.NoLostEffect && slices.ContainsFunc(tracesOf(m), trace.isAcknowledgedByRefusal) {
 		return Advice{Facts: "An unfinished request got the same answer as a finished one, so the client could not tell them apart.", Line: a.Line}.
 			So("Give these two different answers. Release the key if the endpoint fails, and give the claim a short lease.")
 	}
-	if violated == model.EveryMessageEnds && slices.ContainsFunc(Traces(m), func(t Trace) bool { return t.Acknowledged }) {
+	if violated == model.EveryMessageEnds && slices.ContainsFunc(tracesOf(m), func(t trace) bool { return t.Acknowledged }) {
 		return Shows("The endpoint has succeeded, but no duplicate gets its response.").
 			So("Save each success with context.WithoutCancel, and give the claim a short lease in case that fails.")
 	}
@@ -38,16 +38,16 @@ func OnMiddleware(a Advice, m *messagelog.Message, violated model.InvariantID) A
 	return a
 }
 
-func (t Trace) isAcknowledgedByRefusal() bool {
+func (t trace) isAcknowledgedByRefusal() bool {
 	answer, isAcknowledged := t.Last(model.Acknowledged)
 	return isAcknowledged && answer.Status/100 != 2
 }
 
 // adviseOnMissingSave is for a request that has ended before its duplicate came, and has left no record.
 func adviseOnMissingSave(m *messagelog.Message, r messagelog.Repeat) (found Advice, explains bool) {
-	traces := Traces(m)
-	a := TraceOf(traces, m.Deliveries[r.First.Of])
-	b := TraceOf(traces, m.Deliveries[r.Second.Of])
+	traces := tracesOf(m)
+	a := traceOf(traces, m.Deliveries[r.First.Of])
+	b := traceOf(traces, m.Deliveries[r.Second.Of])
 	if a.Returned > b.Begun {
 		return Advice{}, false
 	}
@@ -70,7 +70,7 @@ func adviseOnMissingSave(m *messagelog.Message, r messagelog.Repeat) (found Advi
 	case isPlainDuplicate && !isInMemory:
 		return Shows("The first request has succeeded, and left no record that its duplicate found.").
 			So("Save each 2xx under a key that is the same for a duplicate. A response without WriteHeader has the status 200.").
-			At(last(a.Changes(0, messagelog.Never))), true
+			At(messagelog.Last(a.Changes(0, messagelog.Never))), true
 	case isInMemory && m.Facts.Crashes() != nil:
 		return Shows("The crash has erased the record.").So("Keep the records in a store that outlives the process."), true
 	case isPlainDuplicate && a.Worker != b.Worker:

@@ -37,7 +37,7 @@ func (r repetition) adviseOnOverlap() Advice {
 	hasLostClaim := func() bool {
 		return (hasWaited && r.message.LostClaim(owner.Delivery, lastEffectAt, l.Lease)) || owner.CutOff <= rival.Begun
 	}
-	third := slices.IndexFunc(r.traces, func(t Trace) bool {
+	third := slices.IndexFunc(r.traces, func(t trace) bool {
 		isOther := t.Delivery != owner.Delivery && t.Delivery != rival.Delivery
 		return isOther && t.Overlaps(owner.Delivery) && t.Returned <= max(owner.Begun, rival.Begun)
 	})
@@ -69,17 +69,17 @@ func (r repetition) adviseOnOverlap() Advice {
 }
 
 // hasCommittedBy reports whether a change of the delivery was visible by then.
-func (t Trace) hasCommittedBy(at time.Duration) bool {
+func (t trace) hasCommittedBy(at time.Duration) bool {
 	return slices.ContainsFunc(t.Changes(0, at), func(write messagelog.Step) bool {
 		endsLater := func(e *messagelog.Step) bool { return e.Transaction == write.Transaction && e.At >= at }
-		return write.Transaction == 0 || t.where(endsLater) == nil
+		return write.Transaction == 0 || t.Where(endsLater) == nil
 	})
 }
 
 // unfencedMark returns the write with which a worker finished its claim after it had lost it. The claim was taken before claimedBy.
-func (t Trace) unfencedMark(claimedBy time.Duration) messagelog.Step {
-	claim := last(t.Changes(0, claimedBy))
-	return last(t.where(func(e *messagelog.Step) bool {
+func (t trace) unfencedMark(claimedBy time.Duration) messagelog.Step {
+	claim := messagelog.Last(t.Changes(0, claimedBy))
+	return messagelog.Last(t.Where(func(e *messagelog.Step) bool {
 		isInTransaction := e.IsChange() && e.Transaction > 0
 		return isInTransaction && e.At >= claimedBy && e.Touches(claim)
 	}))
@@ -98,7 +98,7 @@ func (r repetition) takeover() messagelog.Step {
 }
 
 // adviseOnRacingChecks is for two overlapping deliveries that met no fault and no expired claim.
-func (r repetition) adviseOnRacingChecks(a, b Trace) Advice {
+func (r repetition) adviseOnRacingChecks(a, b trace) Advice {
 	both := r.howBothPassed()
 	isSQL := b.Requests() == nil || slices.ContainsFunc(b.Requests(), func(e messagelog.Step) bool { return e.IsSQL() })
 	unwatched, isUnwatched := a.transactionBesideWatch()
@@ -125,7 +125,7 @@ func (r repetition) howBothPassed() Advice {
 	both := Shows("Both workers passed the dedup check.")
 	writes := slices.Concat(r.a.Changes(0, messagelog.Never), r.b.Changes(0, messagelog.Never))
 	beforeEffect := func(holds func(*messagelog.Step) bool) messagelog.Step {
-		return last(r.b.where(func(e *messagelog.Step) bool {
+		return messagelog.Last(r.b.Where(func(e *messagelog.Step) bool {
 			isEarlierRequest := e.IsRequest() && e.At < r.second.At
 			return isEarlierRequest && e.TouchesAny(writes) && holds(e)
 		}))
@@ -133,7 +133,7 @@ func (r repetition) howBothPassed() Advice {
 	refused := beforeEffect((*messagelog.Step).IsNoOpWrite)
 	lock := beforeEffect(func(e *messagelog.Step) bool { return e.IsChange() && !r.second.Transaction })
 	check := beforeEffect(func(e *messagelog.Step) bool { return !e.IsChange() && e.Table() == "" && e.FoundNothing() })
-	release := first(r.a.where(func(e *messagelog.Step) bool {
+	release := first(r.a.Where(func(e *messagelog.Step) bool {
 		isBetween := r.first.At < e.At && e.At < lock.At
 		return e.IsChange() && isBetween && e.Touches(lock)
 	}))

@@ -59,21 +59,21 @@ func (j *Loop) messageAt(commit model.DeliveryEvent) *messagelog.Message {
 }
 
 // lastTraceBefore returns the delivery of a message that the committing consumer had begun last.
-func lastTraceBefore(m *messagelog.Message, commit model.DeliveryEvent) (_ Trace, found bool) {
-	for _, t := range slices.Backward(Traces(m)) {
+func lastTraceBefore(m *messagelog.Message, commit model.DeliveryEvent) (_ trace, found bool) {
+	for _, t := range slices.Backward(tracesOf(m)) {
 		if t.Worker == commit.Worker && t.Begun <= commit.At {
 			return t, true
 		}
 	}
-	return Trace{}, false
+	return trace{}, false
 }
 
 // isBusyBeside reports whether a delivery was unfinished at the commit, although another one had done its work meanwhile.
-func (t Trace) isBusyBeside(other Trace, commit model.DeliveryEvent) bool {
+func (t trace) isBusyBeside(other trace, commit model.DeliveryEvent) bool {
 	hasWorked := other.Changes(0, commit.At) != nil || other.madeEffect()
 	pause, hasPaused := t.Last(model.StandsBefore, model.LateRequest, model.Continues)
 	isPaused := hasPaused && pause.What != model.Continues
-	goesOn := t.where(func(e *messagelog.Step) bool { return e.IsRequest() && e.At > commit.At }) != nil
+	goesOn := t.Where(func(e *messagelog.Step) bool { return e.IsRequest() && e.At > commit.At }) != nil
 	return hasWorked && (isPaused || goesOn)
 }
 

@@ -12,7 +12,7 @@ import (
 
 // OnRefusal says why a handler keeps returning an error, and how long the kit has waited.
 func OnRefusal(m *messagelog.Message, l *model.DeliveryLog) Advice {
-	traces := Traces(m)
+	traces := tracesOf(m)
 	if len(traces) == 0 {
 		return Advice{}
 	}
@@ -38,7 +38,7 @@ func OnRefusedDuplicate() Advice {
 		So("Answer a finished duplicate with a 2xx. If your sender takes that other answer for a success, say so with scenarios.WebhookUntil.")
 }
 
-func causeOfRefusal(traces []Trace) Advice {
+func causeOfRefusal(traces []trace) Advice {
 	first, last := traces[0], traces[len(traces)-1]
 	if unlock, found := unlockElsewhere(first); found {
 		return Shows("%s went over another connection than its lock.", unlock.QuotedRequest()).
@@ -49,7 +49,7 @@ func causeOfRefusal(traces []Trace) Advice {
 			So("Release the lock on each path, or take a lock of the transaction.").At(lock)
 	}
 	endless, isEndless := endlessKey(first, last)
-	wasAcknowledged := slices.ContainsFunc(traces, func(t Trace) bool { return t.Acknowledged })
+	wasAcknowledged := slices.ContainsFunc(traces, func(t trace) bool { return t.Acknowledged })
 	refusal, _ := last.Last(model.HandlerError)
 	switch {
 	case wasAcknowledged && refusal.Status > 0:
@@ -70,7 +70,7 @@ func causeOfRefusal(traces []Trace) Advice {
 }
 
 // adviseOnBlockingWrite blames the last write of a failed delivery to the key or the table that refuses the message.
-func adviseOnBlockingWrite(earlier []Trace, refused Trace) Advice {
+func adviseOnBlockingWrite(earlier []trace, refused trace) Advice {
 	for _, t := range slices.Backward(earlier) {
 		write := t.lastWriteThatRefuses(refused)
 		fault, hasFailed := t.failure()
@@ -96,10 +96,10 @@ func adviseOnBlockingWrite(earlier []Trace, refused Trace) Advice {
 
 // lastWriteThatRefuses goes back from the last request of the refused delivery. What that delivery could
 // change is a lock or a log.
-func (t Trace) lastWriteThatRefuses(refused Trace) messagelog.Step {
+func (t trace) lastWriteThatRefuses(refused trace) messagelog.Step {
 	own := refused.Changes(0, messagelog.Never)
 	for _, request := range slices.Backward(refused.work()) {
-		write := last(t.where(func(e *messagelog.Step) bool { return e.IsChange() && request.Touches(*e) }))
+		write := messagelog.Last(t.Where(func(e *messagelog.Step) bool { return e.IsChange() && request.Touches(*e) }))
 		isOnlyRequest := len(refused.work()) == 1 // such as a script or an upsert, which always looks like a change
 		if isStep(write) && (isOnlyRequest || !write.TouchesAny(own)) {
 			return write
@@ -109,7 +109,7 @@ func (t Trace) lastWriteThatRefuses(refused Trace) messagelog.Step {
 }
 
 // unlockElsewhere finds the release of an advisory lock by a session that does not hold it.
-func unlockElsewhere(t Trace) (messagelog.Step, bool) {
+func unlockElsewhere(t trace) (messagelog.Step, bool) {
 	holder := 0
 	for _, e := range t.Requests() {
 		switch {
@@ -125,10 +125,10 @@ func unlockElsewhere(t Trace) (messagelog.Step, bool) {
 }
 
 // unreleasedLock finds an advisory lock that the first delivery has kept, and that was the last request of the last one.
-func unreleasedLock(holder, refused Trace) (messagelog.Step, bool) {
-	lock, attempt := first(holder.where(locksSession)), last(refused.work())
+func unreleasedLock(holder, refused trace) (messagelog.Step, bool) {
+	lock, attempt := first(holder.Where(locksSession)), messagelog.Last(refused.work())
 	isTaken := isStep(lock) && !lock.FoundNothing()
-	isFreed := holder.where(unlocksSession) != nil || holder.Has(model.WorkerCrashed)
+	isFreed := holder.Where(unlocksSession) != nil || holder.Has(model.WorkerCrashed)
 	if !isTaken || isFreed {
 		return lock, false
 	}
@@ -147,7 +147,7 @@ func unlocksSession(e *messagelog.Step) bool {
 
 // endlessKey returns the last change of the first delivery. It reports whether that change set a Redis key without an expiry, and
 // the last delivery failed to set the same key.
-func endlessKey(first, last Trace) (messagelog.Step, bool) {
+func endlessKey(first, last trace) (messagelog.Step, bool) {
 	changes := first.Changes(0, messagelog.Never)
 	if changes == nil {
 		return messagelog.Step{}, false

@@ -5,7 +5,6 @@ import (
 	"sync"
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
-	"github.com/effectonce/effectonce/checker/internal/tell"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -17,30 +16,31 @@ const remedyOutbox = "No order of a publish and a commit is safe. " +
 // Relay is the log of an outbox relay.
 type Relay struct {
 	Events   []*messagelog.OutboxEvent
-	told     func() map[int][]messagelog.Step // by event
+	steps    func() map[int][]messagelog.Step // by event
 	isPolled map[string]bool                  // by table; a cache for polls
 }
 
-// NewRelay reads a log.
-func NewRelay(l *model.DeliveryLog) Relay {
-	told := sync.OnceValue(func() map[int][]messagelog.Step {
-		return groupBy(tell.Events(l), func(e messagelog.Step) int { return e.Message })
+// NewRelay takes the events of the log.
+func NewRelay(l *model.DeliveryLog, events []*messagelog.OutboxEvent) Relay {
+	steps := sync.OnceValue(func() map[int][]messagelog.Step {
+		return groupBy(messagelog.Steps(l), func(e messagelog.Step) int { return e.Message })
 	})
-	return Relay{Events: messagelog.OutboxEventsOf(l), told: told, isPolled: map[string]bool{}}
+	return Relay{Events: events, steps: steps, isPolled: map[string]bool{}}
 }
 
 // writerTrace returns what the writer of an event did for it.
-func (j Relay) writerTrace(e *messagelog.OutboxEvent) Trace {
-	ofEvent := Trace{steps: j.told()[e.Number]}
-	return Trace{steps: ofEvent.where(func(step *messagelog.Step) bool { return step.Worker == e.Writer })}
+func (j Relay) writerTrace(e *messagelog.OutboxEvent) trace {
+	ofEvent := messagelog.Trace{Steps: j.steps()[e.Number]}
+	own := ofEvent.Where(func(step *messagelog.Step) bool { return step.Worker == e.Writer })
+	return trace{messagelog.Trace{Steps: own}}
 }
 
 // relayTrace returns what the relays did. Their requests belong to no event.
-func (j Relay) relayTrace() Trace { return Trace{steps: j.told()[0]} }
+func (j Relay) relayTrace() trace { return trace{messagelog.Trace{Steps: j.steps()[0]}} }
 
 // outboxWrites returns the kept writes of a writer to a table that the relay reads.
 func (j Relay) outboxWrites(e *messagelog.OutboxEvent) []messagelog.Step {
-	return j.writerTrace(e).where(func(write *messagelog.Step) bool { return write.IsChange() && j.polls(write.Table()) })
+	return j.writerTrace(e).Where(func(write *messagelog.Step) bool { return write.IsChange() && j.polls(write.Table()) })
 }
 
 func (j Relay) hasOutboxWrite(e *messagelog.OutboxEvent) bool { return j.outboxWrites(e) != nil }
@@ -55,12 +55,12 @@ func (j Relay) polls(table string) bool {
 
 // pollFor returns the request with which the relays look for these rows, if there is only one.
 func (j Relay) pollFor(rows []messagelog.Step) messagelog.Step {
-	return only(j.relayTrace().where(func(e *messagelog.Step) bool { return e.Verb() == "SELECT" && e.TouchesAny(rows) && !e.IsChange() }))
+	return only(j.relayTrace().Where(func(e *messagelog.Step) bool { return e.Verb() == "SELECT" && e.TouchesAny(rows) && !e.IsChange() }))
 }
 
 // onlyChangeOf returns the write with which the relays take these rows out of the outbox, if there is only one.
 func (j Relay) onlyChangeOf(rows []messagelog.Step) messagelog.Step {
-	return only(j.relayTrace().where(func(e *messagelog.Step) bool { return e.IsChange() && e.TouchesAny(rows) }))
+	return only(j.relayTrace().Where(func(e *messagelog.Step) bool { return e.IsChange() && e.TouchesAny(rows) }))
 }
 
 // OnPhantom is for an event that was published, although its transaction never committed.
@@ -92,21 +92,6 @@ func (j Relay) OnOrder(e, later *messagelog.OutboxEvent) Advice {
 	return Remedy("Read the rows in the order of a sequence, and publish an event only after the broker has acknowledged the earlier ones of its key.")
 }
 
-// IsPassed reports whether the relay seems to have skipped the event: no fault hit it, and the relay has published another event
-// whose write began later and committed earlier.
-func (j Relay) IsPassed(e *messagelog.OutboxEvent) bool {
-	if e.Has(model.WorkerCrashed, model.PublishRefused, model.PublishSent) {
-		return false
-	}
-	if slices.ContainsFunc(j.Events, (*messagelog.OutboxEvent).IsSentByWriter) {
-		return false
-	}
-	return slices.ContainsFunc(j.Events, func(other *messagelog.OutboxEvent) bool {
-		beganLater := other.Lines[model.Delivered] > e.Lines[model.Delivered]
-		return beganLater && len(other.Copies) > 0 && other.Lines[model.EventCommitted] < e.Lines[model.EventCommitted]
-	})
-}
-
 // OnMissing is for a committed event that the broker lacks.
 func (j Relay) OnMissing(e *messagelog.OutboxEvent) Advice {
 	crash, crashed := e.First(model.WorkerCrashed)
@@ -116,7 +101,7 @@ func (j Relay) OnMissing(e *messagelog.OutboxEvent) Advice {
 	writerCrashed := crashed && crash.Worker == e.Writer
 	relayCrashed := crashed && crash.Worker != e.Writer
 	switch {
-	case j.IsPassed(e):
+	case e.IsPassed(j.Events):
 		return Shows("A later row became visible first and was published, and the relay never sent this one.").
 			So("A cursor on a sequence or a timestamp passes such a row. Mark each row, or read only below the oldest open transaction.").
 			At(j.pollFor(rows))

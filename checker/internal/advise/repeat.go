@@ -20,8 +20,8 @@ const (
 type repetition struct {
 	log           *model.DeliveryLog
 	message       *messagelog.Message
-	traces        []Trace // all deliveries of the message
-	a, b          Trace   // a made the first effect, and b the second; they may be the same delivery
+	traces        []trace // all deliveries of the message
+	a, b          trace   // a made the first effect, and b the second; they may be the same delivery
 	first, second messagelog.Effect
 	twice         []messagelog.Step // the changes of a that were made again
 }
@@ -35,17 +35,17 @@ func OnRepeat(m *messagelog.Message, l *model.DeliveryLog, r messagelog.Repeat) 
 		return Shows("The provider honours idempotency keys, and got none.").
 			So("Send one that is derived from the message alone. If this request cannot have one, say so with Provider.Keyless.").At(callOf(l, r.First))
 	}
-	traces := Traces(m)
-	a := TraceOf(traces, m.Deliveries[r.First.Of])
-	b := TraceOf(traces, m.Deliveries[r.Second.Of])
+	traces := tracesOf(m)
+	a := traceOf(traces, m.Deliveries[r.First.Of])
+	b := traceOf(traces, m.Deliveries[r.Second.Of])
 	return repetition{log: l, message: m, traces: traces, a: a, b: b, first: r.First, second: r.Second, twice: changedTwice(a, b)}.advise()
 }
 
 // OnResult is for watched data with too many effects. The kit does not know which deliveries wrote them, so one pair has to have
 // more changes in common than any other.
 func OnResult(m *messagelog.Message, l *model.DeliveryLog) Advice {
-	traces := Traces(m)
-	writers := slices.DeleteFunc(slices.Clone(traces), func(t Trace) bool {
+	traces := tracesOf(m)
+	writers := slices.DeleteFunc(slices.Clone(traces), func(t trace) bool {
 		return t.IsJob != m.HasJob || t.Changes(0, m.Result.At+1) == nil
 	})
 	if len(writers) > 2 {
@@ -55,14 +55,14 @@ func OnResult(m *messagelog.Message, l *model.DeliveryLog) Advice {
 		return Advice{}
 	}
 	a, b := writers[0], writers[len(writers)-1]
-	if a.IsJob && last(changedTwice(b, a)).At < last(changedTwice(a, b)).At { // a job may begin with a claim that it loses
+	if a.IsJob && messagelog.Last(changedTwice(b, a)).At < messagelog.Last(changedTwice(a, b)).At { // a job may begin with a claim that it loses
 		a, b = b, a
 	}
 	r := repetition{log: l, message: m, traces: traces, a: a, b: b, twice: changedTwice(a, b)}
 	if len(r.twice) == 0 {
 		return r.adviseOnChangeOfDuplicate()
 	}
-	again := b.where(func(e *messagelog.Step) bool { return e.IsChange() && e.HasSameRequest(r.twice[0]) })
+	again := b.Where(func(e *messagelog.Step) bool { return e.IsChange() && e.HasSameRequest(r.twice[0]) })
 	r.first = messagelog.Effect{At: r.twice[0].At, Transaction: true}
 	r.second = messagelog.Effect{At: again[len(again)-1].At, Transaction: true}
 	found := r.advise()
@@ -73,14 +73,14 @@ func OnResult(m *messagelog.Message, l *model.DeliveryLog) Advice {
 }
 
 // closestPair returns the two deliveries with the most changes in common, or nil if there is a tie.
-func closestPair(writers []Trace) (pair []Trace) {
+func closestPair(writers []trace) (pair []trace) {
 	most := 0
 	for i, a := range writers {
 		for _, b := range writers[i+1:] {
 			common := len(changedTwice(a, b))
 			switch {
 			case common > most:
-				pair = []Trace{a, b}
+				pair = []trace{a, b}
 				most = common
 			case common == most:
 				pair = nil
@@ -91,7 +91,7 @@ func closestPair(writers []Trace) (pair []Trace) {
 }
 
 // changedTwice returns the changes of a that b has made, too. If a and b are the same delivery, the copy has to come later.
-func changedTwice(a, b Trace) []messagelog.Step {
+func changedTwice(a, b trace) []messagelog.Step {
 	again := b.Changes(0, messagelog.Never)
 	return slices.DeleteFunc(a.Changes(0, messagelog.Never), func(first messagelog.Step) bool {
 		return !slices.ContainsFunc(again, func(e messagelog.Step) bool {
@@ -139,13 +139,13 @@ func (r repetition) advise() Advice {
 }
 
 // adviseOnErrorBefore is for a delivery that went on to its effect after an error.
-func adviseOnErrorBefore(t Trace, effectAt time.Duration) (found Advice, explains bool) {
+func adviseOnErrorBefore(t trace, effectAt time.Duration) (found Advice, explains bool) {
 	changedData := t.changedData()
-	for _, e := range t.steps {
+	for _, e := range t.Steps {
 		if e.Fate != model.RolledBack || e.At >= effectAt {
 			continue
 		}
-		isSentAgain := slices.ContainsFunc(t.steps, func(again messagelog.Step) bool { return again.At > e.At && again.HasSameRequest(e) })
+		isSentAgain := slices.ContainsFunc(t.Steps, func(again messagelog.Step) bool { return again.At > e.At && again.HasSameRequest(e) })
 		if changedData && !isSentAgain && t.triedAgain(e.At) {
 			return Shows("%s was rolled back, and the retry left it out.", e.QuotedRequest()).
 				So("Repeat the whole transaction in each attempt.").At(e), true
@@ -158,7 +158,7 @@ func adviseOnErrorBefore(t Trace, effectAt time.Duration) (found Advice, explain
 	if isOneOf(fault.What, model.ContextEnded, model.EffectFails, model.EffectPanics) {
 		return Advice{}, false // no request of the dedup check has failed
 	}
-	sqlAfterFault := t.where(func(e *messagelog.Step) bool {
+	sqlAfterFault := t.Where(func(e *messagelog.Step) bool {
 		isBetween := fault.At < e.At && e.At < effectAt
 		return e.IsRequest() && isBetween && e.IsSQL()
 	})
@@ -186,7 +186,7 @@ func (r repetition) adviseOnJob() Advice {
 	failedBetween := r.first.At <= failedAt && failedAt <= r.b.Begun
 	endedThere := failedBetween && r.a.Changes(failedAt, messagelog.Never) == nil
 	mark := r.writeOutsideEffect()
-	missedMark := isStep(mark) && last(r.twice).At <= failedAt && failedAt < mark.At
+	missedMark := isStep(mark) && messagelog.Last(r.twice).At <= failedAt && failedAt < mark.At
 	if endedThere || missedMark {
 		return Shows("A job ended after its effect, and the next run made the effect again.").So(remedyOneTransaction).At(mark)
 	}
@@ -200,7 +200,7 @@ func (r repetition) sharedClaimOfJobs() (claim messagelog.Step, isShared bool) {
 	if !isUndisturbed || !areJobsOfTwoWorkers {
 		return claim, false
 	}
-	storing := slices.DeleteFunc(slices.Clone(r.traces), func(t Trace) bool { return t.IsJob || !t.changedData() })
+	storing := slices.DeleteFunc(slices.Clone(r.traces), func(t trace) bool { return t.IsJob || !t.changedData() })
 	if len(storing) != 1 {
 		return claim, false // each worker may have had a job of its own
 	}
@@ -215,8 +215,8 @@ func (r repetition) writeOutsideEffect() messagelog.Step {
 	isRepeated := func(e *messagelog.Step) bool {
 		return e.IsChange() && slices.ContainsFunc(r.twice, e.HasSameRequest) && !r.b.Unlocks(e)
 	}
-	effect := last(r.b.where(isRepeated))
-	return last(r.b.where(func(e *messagelog.Step) bool {
+	effect := messagelog.Last(r.b.Where(isRepeated))
+	return messagelog.Last(r.b.Where(func(e *messagelog.Step) bool {
 		isInSameTransaction := e.Transaction > 0 && e.Transaction == effect.Transaction
 		isLaterChange := e.IsChange() && e.At > effect.At
 		return isLaterChange && !isInSameTransaction && !r.b.Unlocks(e)
@@ -281,7 +281,7 @@ func (r repetition) adviseOnFailureAfterEffect() Advice {
 // adviseOnCleanDuplicate is for a duplicate that came after a delivery without a fault.
 func (r repetition) adviseOnCleanDuplicate() Advice {
 	a, b := r.a, r.b
-	between := slices.IndexFunc(r.traces, func(t Trace) bool {
+	between := slices.IndexFunc(r.traces, func(t trace) bool {
 		return t.Delivery != a.Delivery && t.Delivery != b.Delivery && t.Changes(a.Returned, b.Begun) != nil
 	})
 	hasWaited := slices.ContainsFunc(r.log.Events, func(e model.DeliveryEvent) bool {
@@ -313,7 +313,7 @@ func (r repetition) adviseOnCleanDuplicate() Advice {
 
 // expiringMark returns the write that gave the dedup record its TTL. Only Redis has such writes.
 func (r repetition) expiringMark() messagelog.Step {
-	return last(r.a.where(func(e *messagelog.Step) bool {
+	return messagelog.Last(r.a.Where(func(e *messagelog.Step) bool {
 		isRemoved := slices.ContainsFunc(r.a.Changes(e.At+1, messagelog.Never), e.Touches) // such as a lock
 		changesRedis := e.IsChange() && !e.IsSQL()
 		return changesRedis && setsTTL(e) && !isRemoved
@@ -327,7 +327,7 @@ func setsTTL(e *messagelog.Step) bool {
 // adviseOnUndetectedDuplicate is for a duplicate that sent the same requests as the first delivery, and got the same replies.
 func (r repetition) adviseOnUndetectedDuplicate() Advice {
 	duplicate := r.b
-	guards := duplicate.where(func(e *messagelog.Step) bool {
+	guards := duplicate.Where(func(e *messagelog.Step) bool {
 		return e.IsChange() && e.HasAnyWord("NOTHING", "IGNORE", "NX", "SETNX")
 	})
 	if guards != nil {
@@ -335,7 +335,7 @@ func (r repetition) adviseOnUndetectedDuplicate() Advice {
 			So("Let it meet a unique key that is the same in each delivery of a message.").At(guards[0])
 	}
 	written := duplicate.Changes(0, messagelog.Never)
-	checks := duplicate.where(func(e *messagelog.Step) bool {
+	checks := duplicate.Where(func(e *messagelog.Step) bool {
 		mayBeCheck := e.FoundNothing() || e.HasAnyWord("CONFLICT", "DUPLICATE")
 		return e.IsRequest() && e.TouchesAny(written) && mayBeCheck
 	})
@@ -359,15 +359,15 @@ func (r repetition) repeatedEffect() messagelog.Step {
 }
 
 // deletion returns the requests with which a delivery may have removed its own record before the second effect.
-func (r repetition) deletion(t Trace) []messagelog.Step {
-	return t.where(func(e *messagelog.Step) bool {
+func (r repetition) deletion(t trace) []messagelog.Step {
+	return t.Where(func(e *messagelog.Step) bool {
 		return e.IsChange() && e.At < r.second.At && e.IsDeletion()
 	})
 }
 
 // haveSameRequestsAndReplies reports whether two deliveries sent the same requests, and got the same replies. A counter answers with
 // its new value, which says nothing about the message.
-func haveSameRequestsAndReplies(a, b Trace) bool {
+func haveSameRequestsAndReplies(a, b trace) bool {
 	return slices.EqualFunc(a.Requests(), b.Requests(), func(x, y messagelog.Step) bool {
 		bothCount := x.HasSameRequest(y) && onlyCounts(x) && onlyCounts(y)
 		return bothCount || x.Detail == y.Detail
@@ -400,11 +400,11 @@ func (r repetition) adviseOnChangeOfDuplicate() Advice {
 		return Advice{}
 	}
 	changes := r.b.Changes(0, messagelog.Never)
-	refused := r.b.where((*messagelog.Step).IsNoOpWrite)
+	refused := r.b.Where((*messagelog.Step).IsNoOpWrite)
 	if len(changes) != 1 || refused == nil {
 		return Advice{}
 	}
-	lastRefused := last(refused)
+	lastRefused := messagelog.Last(refused)
 	return Shows("%s changed nothing for the duplicate, but %s was kept.", lastRefused.QuotedRequest(), changes[0].QuotedRequest()).
 		So("Check for a duplicate before each write, in the same transaction.").At(changes[0])
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
-	"github.com/effectonce/effectonce/checker/internal/tell"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -19,7 +18,7 @@ const remedyNewTransaction = "Roll back after an error, and repeat the whole tra
 func (r repetition) adviseOnWriteAfterError() (found Advice, explains bool) {
 	var steps, copies []messagelog.Step
 	for _, t := range r.traces {
-		steps = append(steps, t.steps...)
+		steps = append(steps, t.Steps...)
 	}
 	for _, e := range steps {
 		if e.IsChange() && slices.ContainsFunc(r.twice, e.HasSameRequest) {
@@ -60,7 +59,7 @@ func (r repetition) adviseOnRetryAfterRollback() (found Advice, explains bool) {
 }
 
 // adviseOnOwnRecord is for a retry that has skipped the work, because it met the insert of the attempt before.
-func adviseOnOwnRecord(l *model.DeliveryLog, by Trace) (found Advice, explains bool) {
+func adviseOnOwnRecord(l *model.DeliveryLog, by trace) (found Advice, explains bool) {
 	if by.isInBatch(l) {
 		return Advice{}, false
 	}
@@ -75,7 +74,7 @@ func adviseOnOwnRecord(l *model.DeliveryLog, by Trace) (found Advice, explains b
 		}
 		second := requests[i+1+again]
 		isRefused := second.Transaction == first.Transaction && hitDuplicateKey(&second)
-		if isRefused && hasErrorBetween(by.steps, first.At, second.At) && by.Changes(second.At, messagelog.Never) == nil {
+		if isRefused && hasErrorBetween(by.Steps, first.At, second.At) && by.Changes(second.At, messagelog.Never) == nil {
 			return Shows("After an error, %s was sent again in the same transaction, so it met its own write.", first.QuotedRequest()).
 				So(remedyNewTransaction), true
 		}
@@ -84,7 +83,7 @@ func adviseOnOwnRecord(l *model.DeliveryLog, by Trace) (found Advice, explains b
 }
 
 // isInBatch reports whether the worker had another message at the same time. Equal statements may then be for different messages.
-func (t Trace) isInBatch(l *model.DeliveryLog) bool {
+func (t trace) isInBatch(l *model.DeliveryLog) bool {
 	return slices.ContainsFunc(messagelog.Read(l), func(m *messagelog.Message) bool {
 		isBeside := func(d *messagelog.Delivery) bool { return d.Worker == t.Worker && d.Overlaps(t.Delivery) }
 		return m.Number != t.Events[0].Message && slices.ContainsFunc(m.InOrder(), isBeside)
@@ -93,7 +92,7 @@ func (t Trace) isInBatch(l *model.DeliveryLog) bool {
 
 // hitDuplicateKey reports whether an insert has changed nothing because its row exists.
 func hitDuplicateKey(e *messagelog.Step) bool {
-	replies := []string{"INSERT 0 0", "OK, 0 rows", "0 rows", tell.PostgresDuplicateKey, tell.MySQLDuplicateKey}
+	replies := []string{"INSERT 0 0", "OK, 0 rows", "0 rows", messagelog.PostgresDuplicateKey, messagelog.MySQLDuplicateKey}
 	return slices.ContainsFunc(replies, func(reply string) bool { return strings.HasPrefix(e.Reply(), reply) })
 }
 

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/checker/internal/advise"
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/checker/report"
@@ -83,9 +82,9 @@ func (j *riskJudge) explainsRepeat(m *messagelog.Message, r messagelog.Repeat, c
 		isCleanAck := func(d *messagelog.Delivery) bool { return d.Acknowledged && d.Returned <= second.Begun && !hasMet(d) }
 		return !slices.ContainsFunc(m.InOrder(), isCleanAck)
 	}
-	traces := advise.Traces(m)
-	a, b := advise.TraceOf(traces, first), advise.TraceOf(traces, second)
-	return slices.ContainsFunc(traces, func(late advise.Trace) bool {
+	traces := m.Traces()
+	a, b := messagelog.TraceOf(traces, first), messagelog.TraceOf(traces, second)
+	return slices.ContainsFunc(traces, func(late messagelog.Trace) bool {
 		end := messagelog.Never
 		if slices.Contains(causes, model.ExpiredLease) {
 			end = leaseEnd(late, j.log.Lease)
@@ -98,12 +97,12 @@ func (j *riskJudge) explainsRepeat(m *messagelog.Message, r messagelog.Repeat, c
 
 // crashMayHaveErasedRecord is for records in the memory of a process. They end with it, whichever message it was handling.
 func (j *riskJudge) crashMayHaveErasedRecord(m *messagelog.Message, r messagelog.Repeat) bool {
-	second := advise.TraceOf(advise.Traces(m), m.Deliveries[r.Second.Of])
+	second := messagelog.TraceOf(m.Traces(), m.Deliveries[r.Second.Of])
 	isBetween := func(crash time.Duration) bool { return r.First.At <= crash && crash <= second.Begun }
 	return !asksStoreBefore(second, r.Second) && slices.ContainsFunc(m.Facts.Crashes(), isBetween)
 }
 
-func asksStoreBefore(t advise.Trace, effect messagelog.Effect) bool {
+func asksStoreBefore(t messagelog.Trace, effect messagelog.Effect) bool {
 	requests := slices.DeleteFunc(t.Requests(), func(e messagelog.Step) bool { return e.ControlsTransaction() || e.At > effect.At })
 	if effect.Transaction { // the effect is a request, too; if the handler has sent it itself, the log does not say which one
 		return len(requests) != 1
@@ -135,27 +134,27 @@ func firstAcknowledged(m *messagelog.Message) (first *messagelog.Delivery) {
 // hasLeftTrace reports whether one delivery has met all causes, and may have left something in the store before a delivery was
 // acknowledged. acknowledged is nil if any time counts.
 func (j *riskJudge) hasLeftTrace(m *messagelog.Message, causes []model.Cause, acknowledged *messagelog.Delivery) bool {
-	traces := advise.Traces(m)
-	return slices.ContainsFunc(traces, func(t advise.Trace) bool {
+	traces := m.Traces()
+	return slices.ContainsFunc(traces, func(t messagelog.Trace) bool {
 		if !m.CausesOf(t.Delivery).Include(causes...) {
 			return false
 		}
 		if acknowledged == nil || t.IsJob { // a job begins after its acknowledgement
 			return mayHaveWritten(t, nil) || metRecordInMemory(traces[len(traces)-1], t)
 		}
-		return mayHaveWritten(t, acknowledged) || metRecordInMemory(advise.TraceOf(traces, acknowledged), t)
+		return mayHaveWritten(t, acknowledged) || metRecordInMemory(messagelog.TraceOf(traces, acknowledged), t)
 	})
 }
 
 // metRecordInMemory reports whether a delivery has ended without a request, so that the writer's record may be in memory. If both
 // are the same delivery, it may also have failed to connect.
-func metRecordInMemory(reader, writer advise.Trace) bool {
+func metRecordInMemory(reader, writer messagelog.Trace) bool {
 	failedToConnect := reader.Delivery == writer.Delivery && reader.MayHaveFailedToConnect()
 	return reader.Requests() == nil && writer.Begun <= reader.Returned && !failedToConnect
 }
 
 // mayHaveWritten asks for a write before an acknowledgement, unless that is nil.
-func mayHaveWritten(t advise.Trace, acknowledged *messagelog.Delivery) bool {
+func mayHaveWritten(t messagelog.Trace, acknowledged *messagelog.Delivery) bool {
 	return slices.ContainsFunc(t.Requests(), func(e messagelog.Step) bool {
 		switch {
 		case !e.MayWrite() || neverArrived(t, e):
@@ -166,15 +165,15 @@ func mayHaveWritten(t advise.Trace, acknowledged *messagelog.Delivery) bool {
 			return false
 		case t.Delivery == acknowledged && e.HasFailed(): // it has taken that error for a duplicate, whatever else its pipeline wrote
 			return false
-		case t.Delivery == acknowledged && t.Has(model.CheckFailed) && e.Reply() != "no reply": // the same, whatever it has counted or logged
+		case t.Delivery == acknowledged && t.Has(model.CheckFailed) && e.IsAnswered(): // the same, whatever it has counted or logged
 			return false
 		}
 		return e.Fate != model.RolledBack || t.Overlaps(acknowledged) // the write's lock may have turned the other one away
 	})
 }
 
-func neverArrived(t advise.Trace, request messagelog.Step) bool {
-	return request.Reply() == "no reply" && slices.ContainsFunc(t.Events, func(fault model.DeliveryEvent) bool {
+func neverArrived(t messagelog.Trace, request messagelog.Step) bool {
+	return !request.IsAnswered() && slices.ContainsFunc(t.Events, func(fault model.DeliveryEvent) bool {
 		return fault.What == model.LostRequest && t.StepHitBy(fault).DeliveryEvent == request.DeliveryEvent
 	})
 }

@@ -15,14 +15,16 @@ import (
 
 // loopJudge has one method for each guarantee.
 type loopJudge struct {
-	advise.Loop
+	messagelog.Loop
+	words advise.Loop // for the text of a violation; no verdict rests on them
 
 	onlyShutdown bool // see [loopJudge.isOnlyShutdown]
 	killed       time.Duration
 }
 
 func newLoopJudge(l *model.DeliveryLog, all []*messagelog.Message) *loopJudge {
-	j := &loopJudge{Loop: advise.NewLoop(l, all)}
+	loop := messagelog.LoopOf(l, all)
+	j := &loopJudge{Loop: loop, words: advise.NewLoop(loop)}
 	j.onlyShutdown, j.killed = j.isOnlyShutdown()
 	return j
 }
@@ -108,5 +110,5 @@ func (j *loopJudge) metOnlyShutdown(m *messagelog.Message) bool {
 
 // unclearPlace says why a message is not proved to be lost.
 func (j *loopJudge) unclearPlace(topic string) string {
-	return fmt.Sprintf("your loop wrote to the %s %s, but no message of this test can be found in it; if it is for dead letters, call env.PutAside", j.Topic, topic)
+	return fmt.Sprintf("your loop wrote to the %s %s, but no message of this test can be found in it; if it is for dead letters, call env.PutAside", j.words.Topic, topic)
 }

@@ -15,15 +15,17 @@ import (
 // This file judges an outbox relay. It compares what the writers have committed with what the broker holds in the end.
 
 type relayJudge struct {
-	advise.Relay
-	log   *model.DeliveryLog
-	tails map[stream][]streamTail // nil if the test does not check the order
+	events []*messagelog.OutboxEvent
+	words  advise.Relay // for the text of a violation; no verdict rests on them
+	log    *model.DeliveryLog
+	tails  map[stream][]streamTail // nil if the test does not check the order
 }
 
 func newRelayJudge(l *model.DeliveryLog) relayJudge {
-	j := relayJudge{Relay: advise.NewRelay(l), log: l}
+	events := messagelog.OutboxEventsOf(l)
+	j := relayJudge{events: events, words: advise.NewRelay(l, events), log: l}
 	if l.Has(model.KeepsOrder) {
-		j.tails = tailsOf(j.Events)
+		j.tails = tailsOf(j.events)
 	}
 	return j
 }
@@ -32,7 +34,7 @@ func newRelayJudge(l *model.DeliveryLog) relayJudge {
 func (r *judgement) judgeRelay(l *model.DeliveryLog) {
 	j := newRelayJudge(l)
 	r.Scenario = "relay"
-	for _, e := range j.Events {
+	for _, e := range j.events {
 		r.Counts.Keys++
 		r.Counts.Operations += len(e.Copies)
 		if len(e.Copies) == 0 && e.Has(model.MessageAside) {
@@ -48,7 +50,7 @@ func (r *judgement) judgeRelay(l *model.DeliveryLog) {
 		j.onlyCommittedIsPublished, j.idIsKept, j.keyOrderIsKept, j.committedIsPublished, j.relayGoesOn,
 	}
 	for _, guarantee := range guarantees {
-		for _, e := range j.Events {
+		for _, e := range j.events {
 			if found := guarantee(e); found != nil {
 				r.fail(found, e.Write)
 				return
@@ -62,7 +64,7 @@ func (j relayJudge) onlyCommittedIsPublished(e *messagelog.OutboxEvent) *finding
 		return nil
 	}
 	sentence := fmt.Sprintf("%s was published, although its transaction never committed", e)
-	return violates(&e.Message, j.log, model.NoPhantomEvent, "PHANTOM", sentence, j.OnPhantom(e))
+	return violates(&e.Message, j.log, model.NoPhantomEvent, "PHANTOM", sentence, j.words.OnPhantom(e))
 }
 
 func (j relayJudge) idIsKept(e *messagelog.OutboxEvent) *finding {
@@ -131,7 +133,7 @@ func (j relayJudge) keyOrderIsKept(e *messagelog.OutboxEvent) *finding {
 	if !j.isOvertaken(e) {
 		return nil
 	}
-	for _, later := range j.Events {
+	for _, later := range j.events {
 		if later.Key != e.Key || later.Lines[model.Delivered] < e.Lines[model.EventCommitted] {
 			continue
 		}
@@ -147,7 +149,7 @@ func (j relayJudge) keyOrderIsKept(e *messagelog.OutboxEvent) *finding {
 					advise.Remedy("Publish with the event's key, and with a partitioner that hashes it."))
 			case other.Offset < first.Offset:
 				sentence := fmt.Sprintf("%s was published before %s, which has the same key and was committed before its write began", later, e)
-				return violates(&e.Message, j.log, model.KeyOrderKept, "OUT OF ORDER", sentence, j.OnOrder(e, later))
+				return violates(&e.Message, j.log, model.KeyOrderKept, "OUT OF ORDER", sentence, j.words.OnOrder(e, later))
 			}
 		}
 	}
@@ -160,11 +162,11 @@ func (j relayJudge) committedIsPublished(e *messagelog.OutboxEvent) *finding {
 		return nil
 	}
 	wrong := "MISSING"
-	if j.IsPassed(e) {
+	if e.IsPassed(j.events) {
 		wrong = "LOST"
 	}
 	sentence := fmt.Sprintf("%s was committed, but not published within %s, nor after a restart of the relay", e, wording.Escaped(stalled.Detail))
-	return violates(&e.Message, j.log, model.NoLostEffect, wrong, sentence, j.OnMissing(e).And(advise.RecoveryTimeCaveat))
+	return violates(&e.Message, j.log, model.NoLostEffect, wrong, sentence, j.words.OnMissing(e).And(advise.RecoveryTimeCaveat))
 }
 
 func (j relayJudge) relayGoesOn(e *messagelog.OutboxEvent) *finding {

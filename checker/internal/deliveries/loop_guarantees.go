@@ -54,12 +54,12 @@ func (j *loopJudge) orderlyStopRepeatsNothing(m *messagelog.Message) *finding {
 func (j *loopJudge) explainStop(m *messagelog.Message) (string, advise.Advice) {
 	back := slices.IndexFunc(j.Log.Events, func(e model.DeliveryEvent) bool { return e.What == model.CommittedBack })
 	if back >= 0 {
-		return j.Name(m) + " was handled again after an orderly stop",
+		return j.words.Name(m) + " was handled again after an orderly stop",
 			advise.Shows("A commit moved the group back to offset %d.", j.Log.Events[back].Offset).
 				So("Commit no offset below one that is already committed.")
 	}
-	return fmt.Sprintf("%s was handled again after an orderly stop, because the loop did not %s it before it returned", j.Name(m), j.Commit),
-		j.OnStop(m)
+	return fmt.Sprintf("%s was handled again after an orderly stop, because the loop did not %s it before it returned", j.words.Name(m), j.words.Commit),
+		j.words.OnStop(m)
 }
 
 // repeatsAcrossStop reports whether the loop returned between two deliveries that made the same effect. A repeat within one run
@@ -98,8 +98,8 @@ func (j *loopJudge) deadLetterIsWrittenOnce(m *messagelog.Message) *finding {
 		return nil
 	}
 	return violates(m, j.Log, model.EveryMessageEnds, "NEVER ENDS",
-		fmt.Sprintf("the loop wrote %s to the %s %q again and again, because it did not %s it", j.Name(m), j.Topic, again.Detail, j.Commit),
-		advise.Remedy(fmt.Sprintf("Once a message is in a dead-letter %s, %s, and go on with the next message.", j.Topic, j.CommitOffset)))
+		fmt.Sprintf("the loop wrote %s to the %s %q again and again, because it did not %s it", j.words.Name(m), j.words.Topic, again.Detail, j.words.Commit),
+		advise.Remedy(fmt.Sprintf("Once a message is in a dead-letter %s, %s, and go on with the next message.", j.words.Topic, j.words.CommitOffset)))
 }
 
 // workIsAcknowledged holds for single acks only. A loop with offsets may keep them in its database.
@@ -108,7 +108,7 @@ func (j *loopJudge) workIsAcknowledged(m *messagelog.Message) *finding {
 		return nil
 	}
 	return violates(m, j.Log, model.EveryMessageEnds, "NEVER ENDS",
-		fmt.Sprintf("the effect of %s happened, but the loop acknowledges no message, so each comes again", j.Name(m)),
+		fmt.Sprintf("the effect of %s happened, but the loop acknowledges no message, so each comes again", j.words.Name(m)),
 		advise.Remedy("Call Ack once the work is done."))
 }
 
@@ -116,12 +116,12 @@ func (j *loopJudge) onlyFailuresArePutAside(m *messagelog.Message) *finding {
 	if !m.Aside || m.HadEffect() || m.Has(model.NeverWorks) {
 		return nil
 	}
-	moved := fmt.Sprintf("the loop moved %s to another place, although ", j.Name(m))
+	moved := fmt.Sprintf("the loop moved %s to another place, although ", j.words.Name(m))
 	switch {
 	case j.metOnlyShutdown(m):
 		return violates(m, j.Log, model.NoLostEffect, "PUT ASIDE", moved+"it had only been asked to end",
 			advise.Remedy(fmt.Sprintf("Do not count an error as a failure of the message once the context has ended. "+
-				"Return and do not %s, and the message comes again.", j.CommitOffset)))
+				"Return and do not %s, and the message comes again.", j.words.CommitOffset)))
 	case !j.isBroken() && !j.Facts.Has(model.EffectFails) && !j.Facts.Has(model.NeverWorks):
 		return violates(m, j.Log, model.NoLostEffect, "PUT ASIDE", moved+"nothing had failed",
 			advise.Shows("The messages have the kit's format, unless the test gives its own with the option Body."))
@@ -142,23 +142,23 @@ func (j *loopJudge) acknowledgedHasEffect(m *messagelog.Message) *finding {
 func (j *loopJudge) explainLoss(m *messagelog.Message) (sentence string, found advise.Advice) {
 	switch {
 	case m.Has(model.EndsRetried):
-		sentence, found = j.HowCopyEnded(m)
+		sentence, found = j.words.HowCopyEnded(m)
 	case j.Acks:
-		sentence, found = j.HowAcked(m)
+		sentence, found = j.words.HowAcked(m)
 	default:
-		sentence, found = j.HowLost(m)
+		sentence, found = j.words.HowLost(m)
 	}
 	missing := missingEffect(m)
 	if missing != "" && (j.isBroken(model.LateRequest, model.StandsBefore) || j.Facts.Has(model.EffectFails)) {
 		sentence += "; " + missing
 	} else if missing != "" { // nothing failed, so the log does not show how far the work was
-		sentence = fmt.Sprintf("%s counts as done, but %s", j.Name(m), missing)
+		sentence = fmt.Sprintf("%s counts as done, but %s", j.words.Name(m), missing)
 		if !advise.WasPassedBeforeWork(m) {
-			found = j.OnUnfinished(m)
+			found = j.words.OnUnfinished(m)
 		}
 		if both := messagelog.Racing(j.Messages); len(both) > 0 {
 			sentence = "two consumers handled different messages at once, and " + missing
-			found = j.OnRace(both)
+			found = j.words.OnRace(both)
 		}
 	}
 	if slices.ContainsFunc(m.Expected, func(effect string) bool { return advise.WasOnlyReplayed(m, effect) }) {
@@ -175,8 +175,8 @@ func (j *loopJudge) brokerGivesNothingUp(m *messagelog.Message) *finding {
 	if j.maySkip(m) || m.Has(model.EndsWaiting) {
 		return nil // the test accepts the loss, or another copy still waits
 	}
-	sentence := fmt.Sprintf("the server gave up on %s after %s, and its effect never happened", j.Name(m), dropped.Detail)
-	return violates(m, j.Log, model.NoLostEffect, "GIVEN UP", sentence, advise.Remedy(j.GivenUp))
+	sentence := fmt.Sprintf("the server gave up on %s after %s, and its effect never happened", j.words.Name(m), dropped.Detail)
+	return violates(m, j.Log, model.NoLostEffect, "GIVEN UP", sentence, advise.Remedy(j.words.GivenUp))
 }
 
 func (j *loopJudge) uncommittedHasEffect(m *messagelog.Message) *finding {
@@ -187,7 +187,7 @@ func (j *loopJudge) uncommittedHasEffect(m *messagelog.Message) *finding {
 	if stalled, ok := m.Last(model.LoopStalled); ok {
 		outcome = "did not happen within " + stalled.Detail
 	}
-	sentence := fmt.Sprintf("the effect of %s %s, and the loop never commits an offset", j.Name(m), outcome)
+	sentence := fmt.Sprintf("the effect of %s %s, and the loop never commits an offset", j.words.Name(m), outcome)
 	return violates(m, j.Log, model.NoLostEffect, "MISSING", sentence,
 		advise.Shows("Without a committed offset the kit cannot tell a lost message from one that still waits.").And(advise.RecoveryTimeCaveat))
 }
@@ -196,7 +196,7 @@ func (j *loopJudge) loopSurvivesPanic(m *messagelog.Message) *finding {
 	if !m.Has(model.LoopPanicked) {
 		return nil
 	}
-	return violates(m, j.Log, model.EveryCallReturns, "DIES", fmt.Sprintf("the panic at %s ended the loop", j.Name(m)),
+	return violates(m, j.Log, model.EveryCallReturns, "DIES", fmt.Sprintf("the panic at %s ended the loop", j.words.Name(m)),
 		advise.Shows("The option RecoversPanics demands that the loop survives.").
 			So("Recover around the handler, and treat the panic as an error of the message."))
 }
@@ -210,11 +210,11 @@ func (j *loopJudge) loopGoesOn(m *messagelog.Message) *finding {
 }
 
 func (j *loopJudge) explainStall(m *messagelog.Message, stalled model.DeliveryEvent) (string, advise.Advice) {
-	sentence := fmt.Sprintf("%s was not handled for %s, although nothing was broken any more", j.Name(m), stalled.Detail)
+	sentence := fmt.Sprintf("%s was not handled for %s, although nothing was broken any more", j.words.Name(m), stalled.Detail)
 	var found advise.Advice
 	if bad := slices.IndexFunc(j.Messages, isWaitingPoison); bad >= 0 {
 		sentence = fmt.Sprintf("%s was not handled for %s, because the loop did not get past %s",
-			j.Name(m), stalled.Detail, j.Name(j.Messages[bad]))
+			j.words.Name(m), stalled.Detail, j.words.Name(j.Messages[bad]))
 		found = j.adviceForPoison()
 	} else if m.HadEffect() {
 		sentence += "; only a restart helped"
@@ -229,7 +229,7 @@ func isWaitingPoison(m *messagelog.Message) bool {
 
 func (j *loopJudge) adviceForPoison() advise.Advice {
 	return advise.Shows("Neither a retry nor a restart mends such a message.").
-		So(fmt.Sprintf("Move it to a dead-letter %s or skip it, and %s.", j.Topic, j.CommitOffset))
+		So(fmt.Sprintf("Move it to a dead-letter %s or skip it, and %s.", j.words.Topic, j.words.CommitOffset))
 }
 
 // badMessageEnds leaves a message that blocks others to loopGoesOn.
@@ -237,7 +237,7 @@ func (j *loopJudge) badMessageEnds(m *messagelog.Message) *finding {
 	if !isWaitingPoison(m) || j.keepsOwnOffsets() || j.Facts.Has(model.LoopStalled) {
 		return nil
 	}
-	sentence := fmt.Sprintf("the loop never gave up on %s, so it comes again and again", j.Name(m))
+	sentence := fmt.Sprintf("the loop never gave up on %s, so it comes again and again", j.words.Name(m))
 	return violates(m, j.Log, model.EveryMessageEnds, "NEVER ENDS", sentence, j.adviceForPoison().And(advise.RecoveryTimeCaveat))
 }
 
@@ -247,7 +247,7 @@ func (j *loopJudge) restartHandlesTheRest(m *messagelog.Message) *finding {
 		return nil
 	}
 	sentence := fmt.Sprintf("%s %d was never handled, although nothing was broken any more and a new consumer had started",
-		j.Offset, waiting.Offset)
+		j.words.Offset, waiting.Offset)
 	if failed, ok := m.Last(model.HandlerError); ok {
 		sentence += fmt.Sprintf("; its last error was %q", wording.Short(failed.Detail))
 	}
@@ -284,7 +284,7 @@ func (j *loopJudge) keyOrderIsKept() *finding {
 			earlier, _ := before.First(model.Published)
 			return violates(m, j.Log, model.KeyOrderKept, "OUT OF ORDER",
 				fmt.Sprintf("the effect of %[1]s %[2]d happened before that of %[1]s %[3]d, and both have the key %[4]q",
-					j.Offset, e.Offset, earlier.Offset, e.Detail),
+					j.words.Offset, e.Offset, earlier.Offset, e.Detail),
 				advise.Remedy("Let one worker handle all messages of a key, one after the other, and finish a failed message before the next one."))
 		}
 		last[at] = m

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/checker/internal/advise"
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/model"
 )
@@ -34,14 +33,14 @@ func (j *riskJudge) risksOfUnsavedEffects(blamed *messagelog.Message) (needed []
 		suspects = j.messages
 	}
 	for _, m := range suspects {
-		traces := advise.Traces(m)
+		traces := m.Traces()
 		repeats, _ := m.Repeats(j.log.Lease)
 		if blamed.HasSurplus() {
 			repeats = append(repeats, repeatedWrites(traces)...)
 		}
 		for _, r := range repeats {
-			a := advise.TraceOf(traces, m.Deliveries[r.First.Of])
-			b := advise.TraceOf(traces, m.Deliveries[r.Second.Of])
+			a := messagelog.TraceOf(traces, m.Deliveries[r.First.Of])
+			b := messagelog.TraceOf(traces, m.Deliveries[r.Second.Of])
 			couldBeAtomic := r.IsInTransaction() && !slices.ContainsFunc(a.Requests(), isOfRedis)
 			switch {
 			case couldBeAtomic, r.IsPreventableByKey():
@@ -67,7 +66,7 @@ func (j *riskJudge) risksOfUnsavedEffects(blamed *messagelog.Message) (needed []
 func stoppedSave() model.Risk { return model.Doubled.After(model.Shutdown) }
 
 // followsStoppedSave reports whether the context of the first delivery ended before it had saved its record.
-func followsStoppedSave(r messagelog.Repeat, a, b advise.Trace) bool {
+func followsStoppedSave(r messagelog.Repeat, a, b messagelog.Trace) bool {
 	ended, hasEnded := a.Last(model.ContextEnded)
 	savedAt := recordSavedAt(a, r.First.At, writesOfRecord(b, r.Second.At))
 	return a.Delivery != b.Delivery && hasEnded && ended.At <= min(savedAt, r.Second.At)
@@ -77,7 +76,7 @@ func isOfRedis(request messagelog.Step) bool { return !request.IsSQL() }
 
 // repeatedWrites pairs each effect in the watched data with each later one. The first SQL write of a delivery stands for its
 // effect, and so does a write that it sends again after a lost reply.
-func repeatedWrites(traces []advise.Trace) (repeats []messagelog.Repeat) {
+func repeatedWrites(traces []messagelog.Trace) (repeats []messagelog.Repeat) {
 	var effects []messagelog.Effect
 	logs := writesOfDuplicates(traces)
 	for _, t := range traces {
@@ -99,14 +98,14 @@ func repeatedWrites(traces []advise.Trace) (repeats []messagelog.Repeat) {
 }
 
 // sqlWrites leaves out what comes before the dedup check. It has a write whose connection was cut, because the server may have kept it.
-func sqlWrites(t advise.Trace) []messagelog.Step {
+func sqlWrites(t messagelog.Trace) []messagelog.Step {
 	requests := t.Requests()
 	check := slices.IndexFunc(requests, isOfRedis)
 	if check < 0 {
 		return nil
 	}
 	return slices.DeleteFunc(requests[check:], func(e messagelog.Step) bool {
-		mayBeKept := e.Reply() == "no reply" && e.Transaction == 0 && e.MayWrite() && !neverArrived(t, e)
+		mayBeKept := !e.IsAnswered() && e.Transaction == 0 && e.MayWrite() && !neverArrived(t, e)
 		return isOfRedis(e) || (!e.IsChange() && !mayBeKept)
 	})
 }
@@ -117,10 +116,10 @@ func without(writes, others []messagelog.Step) []messagelog.Step {
 
 // writesOfDuplicates returns what a delivery writes even if it skips the work, such as a log of requests. Such a delivery has met no
 // fault, and has left out a write that two others have made.
-func writesOfDuplicates(traces []advise.Trace) (logs []messagelog.Step) {
+func writesOfDuplicates(traces []messagelog.Trace) (logs []messagelog.Step) {
 	for _, t := range traces {
 		own := sqlWrites(t)
-		workers := slices.DeleteFunc(slices.Clone(traces), func(other advise.Trace) bool { return len(without(sqlWrites(other), own)) == 0 })
+		workers := slices.DeleteFunc(slices.Clone(traces), func(other messagelog.Trace) bool { return len(without(sqlWrites(other), own)) == 0 })
 		metFault := slices.ContainsFunc(t.Events, func(e model.DeliveryEvent) bool { return e.What.IsFault() })
 		if len(workers) > 1 && !metFault {
 			logs = append(logs, own...)
@@ -129,7 +128,7 @@ func writesOfDuplicates(traces []advise.Trace) (logs []messagelog.Step) {
 	return logs
 }
 
-func lostSQLReply(t advise.Trace, from, to time.Duration) bool {
+func lostSQLReply(t messagelog.Trace, from, to time.Duration) bool {
 	return slices.ContainsFunc(t.Events, func(e model.DeliveryEvent) bool {
 		isBetween := from <= e.At && e.At <= to
 		return e.What == model.LostReply && isBetween && !isOfRedis(t.StepHitBy(e))
@@ -137,7 +136,7 @@ func lostSQLReply(t advise.Trace, from, to time.Duration) bool {
 }
 
 // followsUnsavedEffect gets the deliveries of the two effects. The request of a dead worker may arrive after that of its successor.
-func followsUnsavedEffect(r messagelog.Repeat, a, b advise.Trace) bool {
+func followsUnsavedEffect(r messagelog.Repeat, a, b messagelog.Trace) bool {
 	if a.Delivery == b.Delivery {
 		return r.IsInTransaction() && lostSQLReply(a, r.First.At, r.Second.At)
 	}
@@ -162,7 +161,7 @@ func followsUnsavedEffect(r messagelog.Repeat, a, b advise.Trace) bool {
 }
 
 // writesOfRecord returns the writes after the effect to what the delivery had looked at before it, apart from an unlock.
-func writesOfRecord(t advise.Trace, effectAt time.Duration) []messagelog.Step {
+func writesOfRecord(t messagelog.Trace, effectAt time.Duration) []messagelog.Step {
 	return slices.DeleteFunc(t.Changes(effectAt+1, messagelog.Never), func(write messagelog.Step) bool {
 		wasChecked := slices.ContainsFunc(t.Requests(), func(e messagelog.Step) bool { return e.At < effectAt && e.Touches(write) })
 		return !wasChecked || t.Unlocks(&write)
@@ -170,7 +169,7 @@ func writesOfRecord(t advise.Trace, effectAt time.Duration) []messagelog.Step {
 }
 
 // recordSavedAt returns when a delivery had made all writes of a record, or never.
-func recordSavedAt(t advise.Trace, effectAt time.Duration, record []messagelog.Step) time.Duration {
+func recordSavedAt(t messagelog.Trace, effectAt time.Duration, record []messagelog.Step) time.Duration {
 	for _, write := range t.Changes(effectAt+1, messagelog.Never) {
 		if len(record) == 0 || !write.HasSameRequest(record[0]) {
 			continue
@@ -184,12 +183,12 @@ func recordSavedAt(t advise.Trace, effectAt time.Duration, record []messagelog.S
 }
 
 // followsStall reports whether a lease had ended under one of the two deliveries, or a late worker had freed its claim.
-func followsStall(m *messagelog.Message, r messagelog.Repeat, traces []advise.Trace, lease time.Duration) bool {
-	a := advise.TraceOf(traces, m.Deliveries[r.First.Of])
-	b := advise.TraceOf(traces, m.Deliveries[r.Second.Of])
+func followsStall(m *messagelog.Message, r messagelog.Repeat, traces []messagelog.Trace, lease time.Duration) bool {
+	a := messagelog.TraceOf(traces, m.Deliveries[r.First.Of])
+	b := messagelog.TraceOf(traces, m.Deliveries[r.Second.Of])
 	if a.Delivery == b.Delivery {
 		return false
 	}
 	return m.LostClaim(a.Delivery, r.Second.At, lease) || m.LostClaim(b.Delivery, r.First.At, lease) ||
-		slices.ContainsFunc(traces, func(late advise.Trace) bool { return causesRepeat(late, claimEnd(late, lease), r, a, b) })
+		slices.ContainsFunc(traces, func(late messagelog.Trace) bool { return causesRepeat(late, claimEnd(late, lease), r, a, b) })
 }

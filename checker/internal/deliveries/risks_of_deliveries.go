@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/effectonce/effectonce/checker/internal/advise"
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/checker/internal/tell"
 	"github.com/effectonce/effectonce/checker/internal/wording"
@@ -71,14 +70,14 @@ func repeatsFollowLateWorker(m *messagelog.Message, l *model.DeliveryLog) bool {
 	if len(wrong) == 0 || m.Renews || m.HasSurplus() {
 		return false
 	}
-	traces := advise.Traces(m)
+	traces := m.Traces()
 	for _, r := range wrong {
 		if r.IsInTransaction() || r.IsPreventableByKey() {
 			return false
 		}
-		a := advise.TraceOf(traces, m.Deliveries[r.First.Of])
-		b := advise.TraceOf(traces, m.Deliveries[r.Second.Of])
-		if !slices.ContainsFunc(traces, func(late advise.Trace) bool { return causesRepeat(late, claimEnd(late, l.Lease), r, a, b) }) {
+		a := messagelog.TraceOf(traces, m.Deliveries[r.First.Of])
+		b := messagelog.TraceOf(traces, m.Deliveries[r.Second.Of])
+		if !slices.ContainsFunc(traces, func(late messagelog.Trace) bool { return causesRepeat(late, claimEnd(late, l.Lease), r, a, b) }) {
 			return false
 		}
 	}
@@ -87,7 +86,7 @@ func repeatsFollowLateWorker(m *messagelog.Message, l *model.DeliveryLog) bool {
 
 // causesRepeat reports whether this delivery, whose own claim was over at end, has freed the claim of a or b for the other one.
 // a and b made the two effects of r.
-func causesRepeat(t advise.Trace, end time.Duration, r messagelog.Repeat, a, b advise.Trace) bool {
+func causesRepeat(t messagelog.Trace, end time.Duration, r messagelog.Repeat, a, b messagelog.Trace) bool {
 	if a.Delivery == b.Delivery { // one worker has run the job twice
 		return a.IsJob && overwritesClaimOf(t, end, a, r.Second.At)
 	}
@@ -98,11 +97,11 @@ func causesRepeat(t advise.Trace, end time.Duration, r messagelog.Repeat, a, b a
 }
 
 // claimEnd returns when a worker becomes a late one: with its lease, or with a release that it sends again.
-func claimEnd(t advise.Trace, lease time.Duration) time.Duration {
+func claimEnd(t messagelog.Trace, lease time.Duration) time.Duration {
 	return min(leaseEnd(t, lease), unseenReleaseAt(t))
 }
 
-func leaseEnd(t advise.Trace, lease time.Duration) time.Duration {
+func leaseEnd(t messagelog.Trace, lease time.Duration) time.Duration {
 	if t.IsJob { // its lease is not the handler's
 		return t.CutOff
 	}
@@ -111,7 +110,7 @@ func leaseEnd(t advise.Trace, lease time.Duration) time.Duration {
 
 // unseenReleaseAt returns when a delivery lost the reply to a release that it then sent again, or never. The server has freed the
 // claim with the first one, so the second one can meet a rival's record.
-func unseenReleaseAt(t advise.Trace) time.Duration {
+func unseenReleaseAt(t messagelog.Trace) time.Duration {
 	hasFailed := false
 	for _, e := range t.Events {
 		switch e.What {
@@ -130,7 +129,7 @@ func unseenReleaseAt(t advise.Trace) time.Duration {
 
 // tookMessageAt returns when the delivery took the message for its effect, or zero if it sent no request. That is its first request.
 // A job may begin with a sweep, so there the last pop before the effect counts.
-func tookMessageAt(t advise.Trace, effectAt time.Duration) (at time.Duration) {
+func tookMessageAt(t messagelog.Trace, effectAt time.Duration) (at time.Duration) {
 	for i, e := range t.Requests() {
 		switch {
 		case i == 0:
@@ -146,7 +145,7 @@ func tookMessageAt(t advise.Trace, effectAt time.Duration) (at time.Duration) {
 
 // overwritesClaimOf reports whether the delivery changed the data after the end of its claim, between its successor's claim and takenAgain. At
 // takenAgain a third worker took the message. If that worker came before the change, it only raced for the takeover.
-func overwritesClaimOf(t advise.Trace, end time.Duration, successor advise.Trace, takenAgain time.Duration) bool {
+func overwritesClaimOf(t messagelog.Trace, end time.Duration, successor messagelog.Trace, takenAgain time.Duration) bool {
 	own := t.Changes(0, messagelog.Never)
 	claims := successor.Changes(0, messagelog.Never)
 	if t.Delivery == successor.Delivery || len(own) == 0 || len(claims) == 0 {

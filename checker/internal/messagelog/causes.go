@@ -203,15 +203,14 @@ func (e *Step) MayWrite() bool {
 	if isDiscarded || (isSingle && e.HasFailed()) {
 		return false
 	}
-	isAnswered := e.Reply() != "no reply"
 	if e.IsSQL() {
-		changedNothing := isAnswered && e.IsNoOpWrite()
+		changedNothing := e.IsAnswered() && e.IsNoOpWrite()
 		selectsFromTable := e.Verb() == "SELECT" && e.HasWord("FROM") && !selectsFromFunction.MatchString(e.Request())
 		onlyReads := selectsFromTable && !e.HasWord("FOR")
 		return !isSingle || (!changedNothing && !onlyReads)
 	}
 	isConditional := strings.HasSuffix(e.Verb(), "NX") || e.HasWord("NX")
-	wasRefused := isConditional && isAnswered && e.FoundNothing()
+	wasRefused := isConditional && e.IsAnswered() && e.FoundNothing()
 	if isSingle && wasRefused {
 		return false
 	}
@@ -248,7 +247,8 @@ func (c *deadConnections) mayBeIn(worker int) bool {
 // noteAcknowledged takes a worker for healed once a later delivery has got replies and has succeeded.
 func (c *deadConnections) noteAcknowledged(d *Delivery) {
 	last, hasSent := d.Last(model.Statement)
-	isAnswered := hasSent && !strings.HasSuffix(last.Detail, "no reply")
+	request := Step{DeliveryEvent: last}
+	isAnswered := hasSent && request.IsAnswered()
 	if d.mayHaveDeadConnection && d.CutOff == Never && isAnswered {
 		c.mayHave[d.Worker] = false
 	}

@@ -18,8 +18,8 @@ type Facts struct {
 	Pauses         []time.Duration // when each pause ended
 
 	Log *model.DeliveryLog
-	// Steps is nil until the first advice needs it.
-	Steps map[DeliveryID][]Step
+	// steps is nil until the first trace needs it.
+	steps map[DeliveryID][]Step
 }
 
 // DeliveryID names one delivery, or one job, of a message.

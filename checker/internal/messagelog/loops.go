@@ -8,6 +8,19 @@ import (
 	"github.com/effectonce/effectonce/model"
 )
 
+// Loop is the log of a consume loop.
+type Loop struct {
+	Log      *model.DeliveryLog
+	Messages []*Message
+	Acks     bool // the loop acknowledges single messages
+	Facts    *Facts
+}
+
+// LoopOf takes the messages of the log.
+func LoopOf(l *model.DeliveryLog, messages []*Message) Loop {
+	return Loop{Log: l, Messages: messages, Acks: l.Has(model.AcksMessages), Facts: FactsOf(l)}
+}
+
 // A consume loop returns nothing for a single message. This file reads from its commits how far each message has come.
 
 // progress is how far the handling of a message was at an instant.

@@ -40,7 +40,7 @@ func (d *Delivery) metFaultInSave(r Repeat) bool {
 			beforeEffect = append(beforeEffect, Step{DeliveryEvent: e})
 		case e.What == model.Statement:
 			hit = Step{DeliveryEvent: e}
-			hit.Detail = hit.Request() + " → no reply" // whatever has become of it
+			hit.Detail = hit.Request() + " → " + model.NoReply // whatever has become of it
 		case slices.Contains([]model.DeliveryStep{model.LostRequest, model.LostReply, model.ServerError}, e.What):
 			isOfSave := hit.MayWrite() || hit.ControlsTransaction() || hit.TouchesAny(beforeEffect)
 			if isOfSave && e.At <= r.Second.At && d.brokenBetween(e.At, e.At) {

@@ -80,3 +80,18 @@ func (e *OutboxEvent) FirstIn(topic string) *Publication {
 	}
 	return nil
 }
+
+// IsPassed reports whether the relay seems to have skipped the event: no fault hit it, and the relay has published another event
+// whose write began later and committed earlier.
+func (e *OutboxEvent) IsPassed(all []*OutboxEvent) bool {
+	if e.Has(model.WorkerCrashed, model.PublishRefused, model.PublishSent) {
+		return false
+	}
+	if slices.ContainsFunc(all, (*OutboxEvent).IsSentByWriter) {
+		return false
+	}
+	return slices.ContainsFunc(all, func(other *OutboxEvent) bool {
+		beganLater := other.Lines[model.Delivered] > e.Lines[model.Delivered]
+		return beganLater && len(other.Copies) > 0 && other.Lines[model.EventCommitted] < e.Lines[model.EventCommitted]
+	})
+}

@@ -10,7 +10,7 @@ import (
 	"github.com/effectonce/effectonce/model"
 )
 
-// Step is an event of a log, with its text and with what became of its write. Package tell fills it in.
+// Step is an event of a log, with what became of its write. Package tell adds its text and its marks, on which no verdict rests.
 type Step struct {
 	model.DeliveryEvent // of a loop: a delivery has the offset of its message, too
 	Text                string
@@ -31,6 +31,16 @@ type Step struct {
 	Outside int          // the transaction that the delivery had open on another connection
 }
 
+// Steps returns a step for each event of a log.
+func Steps(l *model.DeliveryLog) []Step {
+	steps := make([]Step, len(l.Events))
+	for i, e := range l.Events {
+		steps[i].DeliveryEvent = e
+	}
+	followTransactions(steps)
+	return steps
+}
+
 // Request is the text of a statement, without its reply.
 func (e *Step) Request() string {
 	request, _ := requestAndReply(&e.DeliveryEvent)
@@ -42,6 +52,9 @@ func (e *Step) Reply() string {
 	_, reply := requestAndReply(&e.DeliveryEvent)
 	return reply
 }
+
+// IsAnswered is false for a request whose connection ended before the server had replied.
+func (e *Step) IsAnswered() bool { return e.Reply() != model.NoReply }
 
 // Verb is the first word of the request, in capitals.
 func (e *Step) Verb() string {
@@ -171,7 +184,7 @@ func IsOptionOrValue(word string) bool {
 
 // IsBrokenWait reports whether a blocking command of Redis has ended without an answer.
 func (e *Step) IsBrokenWait() bool {
-	return e.Reply() == "no reply" && blocksRedis.MatchString(e.Request())
+	return !e.IsAnswered() && blocksRedis.MatchString(e.Request())
 }
 
 var blocksRedis = regexp.MustCompile(`^(B[LRZ]M?(POP|MOVE)|XREAD.* BLOCK )`)
@@ -187,7 +200,7 @@ func RedisCommand(command string) (verb string, words []string) {
 var (
 	writesRows          = regexp.MustCompile(`(?i)(?:^|[;()])\s*(?:INSERT|UPDATE|DELETE|REPLACE|MERGE|COPY)\s+(?:(?:IGNORE|INTO|FROM|ONLY)\s+)*([^\s(;]+)`)
 	selectsFromFunction = regexp.MustCompile(`(?i)\bFROM\s+[\w."]+\s*\(`)
-	changesNothing      = regexp.MustCompile(`^((INSERT 0|UPDATE|DELETE|MERGE) 0$|OK, 0 rows|0 rows|1 row: (false|0)$|error |no reply)`)
+	changesNothing      = regexp.MustCompile(`^((INSERT 0|UPDATE|DELETE|MERGE) 0$|OK, 0 rows|0 rows|1 row: (false|0)$|error |` + model.NoReply + `)`)
 )
 
 // requestAndReply splits the detail of a statement.

@@ -58,7 +58,7 @@ func findChatter(story []messagelog.Step, reason *Violation) []bool {
 	adviceText := reason.Shows + reason.Advice
 	mayFold := func(i int) bool {
 		e := &story[i]
-		hasFailed := strings.Contains(e.Reply(), "error") || strings.Contains(e.Reply(), "no reply") || e.IsAborted()
+		hasFailed := strings.Contains(e.Reply(), "error") || !e.IsAnswered() || e.IsAborted()
 		matters := isDisturbed[i] || hasFailed || reason.pointsAt(e)
 		if !e.IsRequest() || matters {
 			return false

@@ -19,7 +19,6 @@ func Events(l *model.DeliveryLog) []messagelog.Step {
 	if l.Has(model.JobBegins) {
 		dropRepeatedFaults(told)
 	}
-	tellTransactions(told)
 	tellIdleJobs(told)
 	nameConnections(told)
 	switch {
@@ -49,12 +48,13 @@ func tellEach(l *model.DeliveryLog) []messagelog.Step {
 	}
 	words := wordsOf(l)
 	isOfMiddleware := l.Has(model.OfMiddleware)
-	told := make([]messagelog.Step, len(l.Events))
+	told := messagelog.Steps(l)
 	for i, e := range l.Events {
 		of := delivery{e.Message, e.Delivery}
 		isKeptWrite := e.What == model.EffectWritten && hasCommitted[of]
-		isEffect := e.What == model.EffectApplied || e.What == model.KeyedEffect || isKeptWrite
-		told[i] = messagelog.Step{DeliveryEvent: e, Text: tell(&e, words), IsCheck: !isMoreThanCheck[of], IsEffect: isEffect}
+		told[i].Text = tell(&e, words)
+		told[i].IsCheck = !isMoreThanCheck[of]
+		told[i].IsEffect = e.What == model.EffectApplied || e.What == model.KeyedEffect || isKeptWrite
 		if e.Status > 0 {
 			tellStatus(&told[i], isOfMiddleware)
 		}

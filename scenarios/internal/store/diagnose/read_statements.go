@@ -47,7 +47,7 @@ func isScript(s run.Statement) bool {
 
 // wasExecuted is also true if the client has not got the server's reply.
 func wasExecuted(s run.Statement) bool {
-	return s.Reply != "no reply" && !strings.HasPrefix(s.Reply, "error ")
+	return s.Reply != model.NoReply && !strings.HasPrefix(s.Reply, "error ")
 }
 
 // mayHaveChanged is true for each script and each WITH, because their replies do not count the changes.

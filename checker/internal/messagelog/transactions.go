@@ -1,12 +1,10 @@
-package tell
+package messagelog
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -22,8 +20,8 @@ const (
 // transaction is an SQL transaction that has not ended yet.
 type transaction struct {
 	number, worker int
-	delivery       messagelog.DeliveryID
-	writes         []*messagelog.Step
+	delivery       DeliveryID
+	writes         []*Step
 	savepoints     []int // how many writes came before each; the log masks their names
 }
 
@@ -36,8 +34,8 @@ func (t *transaction) end(from int, fate model.Writes) {
 	t.writes = t.writes[:from]
 }
 
-func (t *transaction) follow(e *messagelog.Step) {
-	if messagelog.IsWrite(&e.DeliveryEvent) {
+func (t *transaction) follow(e *Step) {
+	if IsWrite(&e.DeliveryEvent) {
 		t.writes = append(t.writes, e)
 	}
 	last := len(t.savepoints) - 1
@@ -46,7 +44,7 @@ func (t *transaction) follow(e *messagelog.Step) {
 		t.end(0, model.RolledBack)
 	case e.Writes == "" && (e.HasWord("COMMIT") || e.Verb() == "END"): // the log does not show whether the commit has worked
 		t.end(0, "")
-	case strings.HasPrefix(e.Reply(), "error ") || e.Reply() == "no reply":
+	case strings.HasPrefix(e.Reply(), "error ") || !e.IsAnswered():
 		return
 	case e.Verb() == "SAVEPOINT":
 		t.savepoints = append(t.savepoints, len(t.writes))
@@ -60,19 +58,19 @@ func (t *transaction) follow(e *messagelog.Step) {
 	}
 }
 
-// tellTransactions finds out what became of each write.
-func tellTransactions(told []messagelog.Step) {
+// followTransactions finds out what became of each write.
+func followTransactions(steps []Step) {
 	lastLine := map[int]int{} // by transaction
-	for i := range told {
-		lastLine[told[i].Transaction] = i
+	for i := range steps {
+		lastLine[steps[i].Transaction] = i
 	}
 	tracker := transactionTracker{
 		open:       map[int]*transaction{},
 		abandoned:  map[int][]*transaction{},
-		ofDelivery: map[messagelog.DeliveryID][]*transaction{},
+		ofDelivery: map[DeliveryID][]*transaction{},
 	}
-	for i := range told {
-		e := &told[i]
+	for i := range steps {
+		e := &steps[i]
 		switch {
 		case e.What == model.WorkerCrashed:
 			tracker.rollBackAbandoned(e.Worker)
@@ -81,19 +79,19 @@ func tellTransactions(told []messagelog.Step) {
 				tracker.rollBackAbandoned(worker)
 			}
 		case e.What == model.Statement && e.Transaction == 0:
-			tellSingleStatement(e, tracker.openOf(messagelog.DeliveryOfEvent(e)))
+			followSingleStatement(e, tracker.openOf(DeliveryOfEvent(e)))
 		case e.What == model.Statement:
 			tracker.follow(e, lastLine[e.Transaction] == i)
 		}
 	}
-	clearDoubtfulRollbacks(told)
+	clearDoubtfulRollbacks(steps)
 }
 
 // transactionTracker has the transactions that are open at some point of a log.
 type transactionTracker struct {
-	open       map[int]*transaction                     // by number
-	abandoned  map[int][]*transaction                   // by worker: open, and without a later statement
-	ofDelivery map[messagelog.DeliveryID][]*transaction // may still list some that have ended
+	open       map[int]*transaction          // by number
+	abandoned  map[int][]*transaction        // by worker: open, and without a later statement
+	ofDelivery map[DeliveryID][]*transaction // may still list some that have ended
 }
 
 func (tr *transactionTracker) rollBackAbandoned(worker int) {
@@ -105,20 +103,20 @@ func (tr *transactionTracker) rollBackAbandoned(worker int) {
 }
 
 // openOf returns the open transactions that a delivery has used.
-func (tr *transactionTracker) openOf(id messagelog.DeliveryID) []*transaction {
+func (tr *transactionTracker) openOf(id DeliveryID) []*transaction {
 	hasEnded := func(t *transaction) bool { return tr.open[t.number] != t }
 	tr.ofDelivery[id] = slices.DeleteFunc(tr.ofDelivery[id], hasEnded)
 	return tr.ofDelivery[id]
 }
 
 // follow applies a statement to its transaction. isLast says that the log has no later statement of that transaction.
-func (tr *transactionTracker) follow(e *messagelog.Step, isLast bool) {
+func (tr *transactionTracker) follow(e *Step, isLast bool) {
 	t, isOpen := tr.open[e.Transaction]
 	if !isOpen {
 		t = &transaction{number: e.Transaction, worker: e.Worker}
 		tr.open[t.number] = t
 	}
-	id := messagelog.DeliveryOfEvent(e)
+	id := DeliveryOfEvent(e)
 	if !isOpen || t.delivery != id {
 		t.delivery = id
 		tr.ofDelivery[id] = append(tr.ofDelivery[id], t)
@@ -134,15 +132,15 @@ func (tr *transactionTracker) follow(e *messagelog.Step, isLast bool) {
 
 // clearDoubtfulRollbacks makes the fate of a rolled-back insert unknown if a later insert has met its row. A MySQL table may have no
 // transactions, so the row can outlive the rollback.
-func clearDoubtfulRollbacks(told []messagelog.Step) {
+func clearDoubtfulRollbacks(steps []Step) {
 	type insert struct {
 		message int
 		request string
 	}
 	isKept := map[string]bool{} // by request
 	lastMet := map[insert]time.Duration{}
-	for i := range told {
-		e := &told[i]
+	for i := range steps {
+		e := &steps[i]
 		if e.Fate == model.Kept {
 			isKept[e.Request()] = true
 		}
@@ -150,8 +148,8 @@ func clearDoubtfulRollbacks(told []messagelog.Step) {
 			lastMet[insert{e.Message, e.Request()}] = e.At
 		}
 	}
-	for i := range told {
-		e := &told[i]
+	for i := range steps {
+		e := &steps[i]
 		if e.Fate != model.RolledBack || e.Verb() != "INSERT" || !strings.HasPrefix(e.Reply(), "OK") {
 			continue
 		}
@@ -161,55 +159,15 @@ func clearDoubtfulRollbacks(told []messagelog.Step) {
 	}
 }
 
-// tellSingleStatement handles a statement outside any transaction. It notes if the delivery had a transaction open meanwhile.
-func tellSingleStatement(e *messagelog.Step, open []*transaction) {
-	if !messagelog.IsWrite(&e.DeliveryEvent) || e.Writes == "" {
+// followSingleStatement handles a statement outside any transaction. It notes if the delivery had a transaction open meanwhile.
+func followSingleStatement(e *Step, open []*transaction) {
+	if !IsWrite(&e.DeliveryEvent) || e.Writes == "" {
 		return
 	}
 	e.Fate = e.Writes
 	for _, t := range open {
-		if t.worker == e.Worker && t.delivery == (messagelog.DeliveryID{Message: e.Message, Number: e.Delivery}) {
+		if t.worker == e.Worker && t.delivery == (DeliveryID{Message: e.Message, Number: e.Delivery}) {
 			e.Outside = t.number
-		}
-	}
-}
-
-// numbering counts ids from 1, in the order of their first use.
-type numbering map[int]int
-
-func (n numbering) of(id int) int {
-	if n[id] == 0 {
-		n[id] = len(n) + 1
-	}
-	return n[id]
-}
-
-// nameConnections fills in Via and Remark. It renumbers connections and transactions, so that a part of a log has no gaps. If a worker
-// has only one connection, that one gets no name.
-func nameConnections(told []messagelog.Step) {
-	connections := map[int]numbering{} // by worker
-	transactions := numbering{}
-	for _, e := range told {
-		if connections[e.Worker] == nil {
-			connections[e.Worker] = numbering{}
-		}
-		if e.Connection > 0 {
-			connections[e.Worker].of(e.Connection)
-		}
-	}
-	for i := range told {
-		e := &told[i]
-		var via []string
-		if own := connections[e.Worker]; e.Connection > 0 && len(own) > 1 {
-			via = append(via, fmt.Sprint("c", own.of(e.Connection)))
-		}
-		if e.Transaction > 0 {
-			via = append(via, fmt.Sprint("tx", transactions.of(e.Transaction)))
-		}
-		e.Via = strings.Join(via, " ")
-		e.Remark = strings.ReplaceAll(string(e.Fate), "-", " ")
-		if e.Outside > 0 {
-			e.Remark += fmt.Sprintf(": another connection sent it, outside tx%d", transactions.of(e.Outside))
 		}
 	}
 }
