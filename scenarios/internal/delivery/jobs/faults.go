@@ -143,14 +143,20 @@ func (w *Worker) failWork(at *instance.Stop, d Delivery) plan.Fault {
 	return rig.FaultAt(at, plan.EffectRequestLost)
 }
 
-// postpone lets the fault wait for the reply to a request, or for the end of an effect. The caller holds the mutex.
+// postpone lets the fault wait for the reply to a request, or for the end of an effect. Each worker's claim waits so, and the one that
+// finds the job gets the fault. The caller holds the mutex.
 func (w *Worker) postpone(at *instance.Stop, d Delivery) {
 	if at.Request == nil {
 		w.afterEffect = d
 		return
 	}
 	at.AfterReply(func(later *instance.Stop) plan.Fault {
-		return rig.Locked(&w.profile.mu, func() plan.Fault { return w.take(later, d) })
+		w.profile.mu.Lock()
+		defer w.profile.mu.Unlock()
+		if w.idlePolls[at.Request.Connection] == at {
+			return plan.NoFault
+		}
+		return w.take(later, d)
 	})
 }
 

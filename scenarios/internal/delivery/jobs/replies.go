@@ -35,6 +35,7 @@ func (w *Worker) noteReply(at *instance.Stop, hasDelivery, isBesideDelivery bool
 	w.inJob[r.Connection] = isOfJob && at.Reply.InTransaction
 	if !isOfJob {
 		w.lastPoll[kind] = arrived
+		w.idlePolls[r.Connection] = at
 		return false
 	}
 

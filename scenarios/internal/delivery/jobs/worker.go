@@ -27,11 +27,12 @@ type Worker struct {
 	latestMessage int            // of its last job
 	outage        string         // that may have left broken connections; empty: there was none
 
-	pending  map[*instance.Stop]time.Time // requests without a reply, and when they arrived
-	lastPoll map[string]time.Time         // by kind
-	lastSent map[string]time.Time         // by kind, for all requests
-	repeats  map[exchange]int
-	inJob    map[int]bool // by connection: its open transaction has more than polls
+	pending   map[*instance.Stop]time.Time // requests without a reply, and when they arrived
+	lastPoll  map[string]time.Time         // by kind
+	lastSent  map[string]time.Time         // by kind, for all requests
+	repeats   map[exchange]int
+	inJob     map[int]bool           // by connection: its open transaction has more than polls
+	idlePolls map[int]*instance.Stop // by connection: its latest request that has found no job
 
 	movedAt   time.Time // a job
 	heldAt    time.Time // by [Tracker.Freeze]
@@ -63,6 +64,7 @@ func (t *Tracker) Follow(ctx context.Context, process *Process, number int, outa
 		lastSent:      map[string]time.Time{},
 		repeats:       map[exchange]int{},
 		inJob:         map[int]bool{},
+		idlePolls:     map[int]*instance.Stop{},
 	}
 	t.profile.mu.Lock() // a request may come before Go has returned
 	defer t.profile.mu.Unlock()
