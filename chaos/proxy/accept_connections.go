@@ -143,7 +143,8 @@ func (p *Proxy) Requests() int {
 	return p.requests
 }
 
-// TimeZone returns the zone of the Postgres session that has got the latest reply. It is empty for other servers.
+// TimeZone returns the zone of the SQL session that has got the latest reply. For MySQL that is the value which the client has set,
+// with its quotes, or DEFAULT. It is empty for other servers.
 func (p *Proxy) TimeZone() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()

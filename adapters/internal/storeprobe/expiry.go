@@ -123,7 +123,8 @@ func (o *observer) passOwnClock(d time.Duration) time.Time {
 
 // observeLateEnd is for a store with its own clock. It waits for no window in real time.
 func (o *observer) observeLateEnd(ctx context.Context) {
-	if o.TTL > 0 && o.Facts.Clock == model.ServerClock && o.skipsTime() && !o.Facts.ExpiresInPrune {
+	expiresByItself := o.TTL > 0 && o.Facts.Clock == model.ServerClock && !o.Facts.ExpiresInPrune
+	if expiresByItself && o.skipsTime() {
 		o.measureLateEnd(ctx, o.passOwnClock)
 	}
 }

@@ -50,6 +50,8 @@ type mysqlConversation struct {
 	id              uint32 // of the connection
 	size            int    // bytes of this request so far
 	sent            progress
+	zone            string // of the session
+	zoneOfWork      string // of its latest statement that was no ping
 
 	expected   []mysqlPending // the answers that the server owes
 	reply      mysqlReply     // the first of them
@@ -65,14 +67,14 @@ type mysqlPending struct {
 }
 
 func newMySQLConversation() *mysqlConversation {
-	return &mysqlConversation{client: mysqlMessage{commands: true}, transaction: 'I', statements: map[string]preparedStatement{}}
+	return &mysqlConversation{client: mysqlMessage{commands: true}, transaction: 'I', zone: defaultZone, statements: map[string]preparedStatement{}}
 }
 
 func (c *mysqlConversation) Status() Status {
 	return Status{
 		InRequest: c.size > 0, Answered: c.size == 0 && len(c.expected) == 0, Answer: c.answer,
 		Session: c.id, InTransaction: c.transaction != 'I', Message: c.summary.last,
-		Replacement: c.summary.replacement, Raised: c.summary.raised,
+		Replacement: c.summary.replacement, Raised: c.summary.raised, TimeZone: c.zoneOfWork,
 		HidesTLS: !c.started && c.offered&mysqlTLS != 0,
 	}
 }
@@ -107,6 +109,7 @@ func (c *mysqlConversation) readClientMessage(body []byte) (Request, error) {
 	switch command, rest := body[0], body[1:]; command {
 	case mysqlQuery:
 		s := readMySQLStatement(rest, c.transaction)
+		c.followZone(s)
 		c.expect(mysqlPending{kind: resultAnswer})
 		return c.executes("query: "+s.name, s.sql, s.isPing), nil
 	case mysqlPrepare:
@@ -121,6 +124,7 @@ func (c *mysqlConversation) readClientMessage(body []byte) (Request, error) {
 		if s.name == "" {
 			s.name = "?"
 		}
+		c.followZone(s)
 		c.expect(mysqlPending{kind: resultAnswer})
 		return c.executes("execute: "+s.name, s.sql, s.isPing && c.transaction == 'I'), nil
 	case mysqlCloseStatement:

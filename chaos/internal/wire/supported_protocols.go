@@ -98,7 +98,7 @@ type Status struct {
 	Database      int    // that a Redis client has asked for last
 	Backend       uint32 // the process number that a Postgres server announced; 0: unknown
 	Session       uint32 // Backend, or the connection id of MySQL
-	TimeZone      string // that a Postgres server has reported last for the session; empty: unknown
+	TimeZone      string // of the session, as Postgres has reported it or a MySQL client has set it; empty: unknown
 	InTransaction bool
 	Message       Message // the server's last complete one
 	Replacement   string  // what the client gets in place of that message; empty: the message itself

@@ -9,8 +9,8 @@ import (
 	"github.com/effectonce/effectonce/chaos/proxy"
 )
 
-// The kit sets a zone as a server's default does. A client overrides that if it names a zone at its login, as pgjdbc does. Postgres
-// reports the zone of each session, so the workers' proxies know whether a probe has had its zone.
+// The kit sets a zone as a server's default does. A client overrides that if it names a zone at its login, as pgjdbc does, or sets
+// one later. The workers' proxies follow the zone of each session, so they know whether a probe has had its zone.
 
 // sessions has the proxies of the probe that runs.
 type sessions struct {
@@ -63,12 +63,17 @@ func withSessionsChecked(ctx context.Context, probe Probe) Probe {
 		s.setProbing(true)
 		wrong, err = probe(offset)
 		for _, p := range s.setProbing(false) {
-			if zone := p.TimeZone(); zone != "" && zone != NameInPostgres(offset) {
-				return "", ownZone(zone)
+			if zone := p.TimeZone(); zone != "" && !isNameOf(zone, offset) {
+				return "", ownZone(strings.Trim(zone, "'"))
 			}
 		}
 		return wrong, err
 	}
+}
+
+// isNameOf reports whether a session's zone is the one that the kit gives to Postgres or MariaDB for an offset.
+func isNameOf(zone, offset string) bool {
+	return zone == NameInPostgres(offset) || zone == "'"+offset+"'"
 }
 
 // NameInPostgres writes an offset as POSIX does, with plus for the west.
