@@ -130,13 +130,11 @@ func TestScriptRunsReadmeCommands(t *testing.T) {
 	}
 }
 
-// "…" stands for lines that the page leaves out.
-func TestManualShowsDemo(t *testing.T) {
+func TestDemoShowsBug(t *testing.T) {
 	testlevel.CI(t, "it builds and runs a program")
 	const demoCommand = "go run ./scenarios/demo"
-	page := readText(t, "scenarios/manual/how-it-works.md")
-	if !strings.Contains(page, "\n    "+demoCommand+"\n") {
-		t.Fatal("the page does not show the demo's command")
+	if !strings.Contains(readText(t, "README.md"), "`"+demoCommand+"`") {
+		t.Fatal("the README does not show the demo's command")
 	}
 	cmd := exec.CommandContext(t.Context(), "go", strings.Fields(demoCommand)[1:]...)
 	cmd.Dir = root
@@ -144,21 +142,10 @@ func TestManualShowsDemo(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%s: %v\n%s", demoCommand, err, out)
 	}
-	picture, found := betweenWords(page, "\n```\nDOUBLED: ", "```\n")
-	if !found {
-		t.Fatal("the page does not show the demo's failure")
-	}
-	normal := func(text string) string { return regexp.MustCompile(` *\d+ ms`).ReplaceAllString(text, "0 ms") }
-	left := normal(string(out))
-	for line := range strings.Lines(normal("DOUBLED: " + picture)) {
-		if strings.TrimSpace(line) == "…" {
-			continue
+	for _, want := range []string{"DOUBLED: When two workers received the message at once", "THE EFFECT HAPPENS", "Fix: Claim the message before the work"} {
+		if !strings.Contains(string(out), want) {
+			t.Errorf("the demo does not print %q:\n%s", want, out)
 		}
-		_, after, found := strings.Cut(left, line)
-		if !found {
-			t.Fatalf("the page shows the line %q, which the demo does not print there:\n%s", line, out)
-		}
-		left = after
 	}
 }
 

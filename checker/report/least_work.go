@@ -58,7 +58,7 @@ type Shortfall struct {
 }
 
 // leastWork returns the shortfalls of a report, with one entry for each requirement. The table here is for stores, inboxes and
-// consumers. scenarios/manual/coverage.md gives the reason for each row.
+// consumers. checker/README.md gives the reason for each row.
 func leastWork(r *Report) [][]Shortfall {
 	if r.OfHandler() {
 		return leastWorkOfScenes(r)

@@ -90,7 +90,7 @@ func TestWaiverHoldsOnItsLastDay(t *testing.T) {
 }
 
 func TestPolicyOfPageIsRead(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join("..", "..", "scenarios", "manual", "ci.md"))
+	page, err := os.ReadFile("README.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -50,12 +50,12 @@ func TestWebhookPage(t *testing.T) {
 
 func TestRedisStreamPage(t *testing.T) {
 	testlevel.Long(t, "it plays the scenes of a job in another module, twice")
-	s := newReadmeModule(t, "stream_test.go")
+	s := newReadmeModule(t, "stream.go", "stream_test.go")
 	s.useServersOfCaller()
 	const test = "EFFECTONCE_ONLY=handwritten go test -count=1 -v ."
 	s.mustPassOrSkip(test, "TestStream: pass, ")
 
-	s.edit("stream_test.go", "Block: -1", "NoAck: true, Block: -1")
+	s.edit("stream.go", "Block: -1", "NoAck: true, Block: -1")
 	s.expect(test, 1, "LOST: ")
 }
 

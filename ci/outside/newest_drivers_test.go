@@ -38,7 +38,7 @@ func needNewDriver() map[string]string {
 func TestNewestDrivers(t *testing.T) {
 	testlevel.Long(t, "it compiles a module with many libraries")
 	s := newReadmeModule(t, "dedup.go", "responses.go", "responses_test.go", "postgres.go", "postgres_test.go",
-		"inbox.go", "inbox_test.go", "charge_test.go", "outbox_test.go")
+		"inbox.go", "inbox_test.go", "charge_test.go", "outbox.go", "outbox_test.go")
 	shown := shownFiles(t, manual+"handler.md", manual+"loop.md")
 	shown["emails_test.go"] = readFile(t, "testdata/userstore/emails_test.go")
 	for _, name := range []string{"orders.go", "orders_test.go", "consumer_test.go", "emails_test.go"} {

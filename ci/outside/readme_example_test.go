@@ -127,7 +127,8 @@ func listingAfter(t *testing.T, page, words string) string {
 func TestStoresAndPatterns(t *testing.T) {
 	testlevel.Long(t, "it compiles and runs listings in another module")
 	s := newReadmeModule(t, "dedup.go", "dedup_test.go", "memory.go", "memory_test.go", "clock_test.go", "postgres.go", "postgres_test.go",
-		"inbox.go", "inbox_test.go", "responses.go", "responses_test.go", "locks.go", "lease_test.go", "charge_test.go", "outbox_test.go")
+		"inbox.go", "inbox_test.go", "responses.go", "responses_test.go", "locks.go", "lease_test.go", "charge_test.go",
+		"outbox.go", "outbox_test.go")
 	s.useServersOfCaller()
 	out, err := s.run("EFFECTONCE_OUT=runs go test -count=1 -v .")
 	skipped := strings.Count(out, "the test was skipped, so it has checked nothing")
