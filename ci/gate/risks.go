@@ -46,7 +46,11 @@ func cellNamed(name string) model.Risk {
 // forbiddenRisksIn returns an objection for each risk of a report that a rule forbids.
 func (p *policy) forbiddenRisksIn(r *checker.Report) (objections []string) {
 	for _, a := range r.Accepted {
-		if name := p.ruleAgainst(a.Risk); name != "" {
+		name := p.ruleAgainst(a.Risk)
+		if name == "" && a.Risk == model.LateWorker && !r.OfHandler() { // there it includes the narrower risk
+			name = p.ruleAgainst(model.SilentLateComplete)
+		}
+		if name != "" {
 			objections = append(objections, fmt.Sprintf("accepts the risk %s, but %s forbids it", a.Risk, p.source("forbid-risk", name)))
 			continue
 		}
@@ -74,7 +78,7 @@ func (p *policy) ruleAgainst(risk model.Risk) string {
 			return forbidden
 		}
 	}
-	for _, cell := range cellsOf(model.Risk(name)) {
+	for _, cell := range excusedBy(model.Risk(name)) {
 		if forbidden := p.ruleAgainstCell(cell); forbidden != "" {
 			return forbidden
 		}
@@ -113,6 +117,18 @@ func cellsOf(risk model.Risk) []model.Risk {
 		return []model.Risk{model.Lost.After(model.CrashedWorker)}
 	}
 	return []model.Risk{risk}
+}
+
+// excusedBy adds the cells that a risk only touches. A failed request can stop a worker where a crash does.
+func excusedBy(risk model.Risk) []model.Risk {
+	cells := cellsOf(risk)
+	switch risk {
+	case model.CrashRepeatsEffect:
+		return append(cells, model.Doubled.After(model.StoreError))
+	case model.CrashBlocksMessage:
+		return append(cells, model.Lost.After(model.StoreError), model.Stuck.After(model.StoreError))
+	}
+	return cells
 }
 
 // overlap reports whether two risks are cells with the same harm, and one has all causes of the other.

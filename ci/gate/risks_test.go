@@ -46,8 +46,8 @@ func TestEachRiskMeetsEachRule(t *testing.T) {
 		model.LateWorker:           {"LateWorker", "DoubledAfterExpiredLease"},
 		model.SilentLateComplete:   {"SilentLateComplete", "LateWorker", "DoubledAfterExpiredLease"},
 		model.ReleaseAfterComplete: {"ReleaseAfterComplete"},
-		model.CrashBlocksMessage:   {"CrashBlocksMessage", "LostAfterCrashedWorker", "StuckAfterCrashedWorker"},
-		model.CrashRepeatsEffect:   {"CrashRepeatsEffect", "DoubledAfterCrashedWorker"},
+		model.CrashBlocksMessage:   {"CrashBlocksMessage", "LostAfterCrashedWorker", "StuckAfterCrashedWorker", "LostAfterStoreError", "StuckAfterStoreError"},
+		model.CrashRepeatsEffect:   {"CrashRepeatsEffect", "DoubledAfterCrashedWorker", "DoubledAfterStoreError"},
 		model.QueueLosesJob():      {"QueueLosesJob", "LostAfterCrashedWorker"},
 	}
 	rules := []string{atLeastOnce}
@@ -70,6 +70,14 @@ func TestEachRiskMeetsEachRule(t *testing.T) {
 				t.Errorf("-forbid-risk %s fails a test that accepts %s: %v", rule, risk, got)
 			}
 		}
+	}
+}
+
+func TestWiderRiskOfStoreGetsAroundNoRule(t *testing.T) {
+	r := accepting(model.LateWorker)
+	r.Scenario = "default"
+	if !isForbidden(t, r, string(model.SilentLateComplete)) {
+		t.Error("LateWorker includes SilentLateComplete, but is allowed")
 	}
 }
 
