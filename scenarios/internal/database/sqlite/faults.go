@@ -8,6 +8,9 @@ import (
 //
 // After a write to a full file, SQLite undoes either that statement or the whole transaction, so code has to expect both. A locked
 // file always leaves the transaction open. So the mild fault does that, too, and the other one rolls back.
+//
+// The first write of a transaction has three outcomes, because it can also find the file locked. Its mild fault is that lock. The
+// other one keeps the transaction open, which has nothing to lose yet, unless the code relies on a savepoint.
 func (s *session) fail(st statement, isMild bool) error {
 	run := st.run
 	st.isInjected = true
@@ -15,7 +18,9 @@ func (s *session) fail(st statement, isMild bool) error {
 		if isMild && s.needsLock(st) {
 			return s.file.driver.busy
 		}
-		if isMild && s.inTransaction && st.writes() {
+		hasNothingToLose := s.holds < writeLock && !s.hasSavepoint
+		undoesOnlyStatement := isMild || hasNothingToLose
+		if undoesOnlyStatement && s.inTransaction && st.writes() {
 			return s.file.driver.full
 		}
 		if st.writes() && s.exec("BEGIN") == nil { // a write on its own fails at its commit, after the rows of its RETURNING

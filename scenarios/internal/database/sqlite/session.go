@@ -21,6 +21,7 @@ type session struct {
 	waitsFor      chan struct{}    // the file's channel, while a statement waits
 	tx            driver.Tx        // of the last BeginTx
 	inTransaction bool
+	hasSavepoint  bool // that transaction has set one
 	holds         lock
 }
 
@@ -138,8 +139,10 @@ func (s *session) followTransaction(st statement, err error) {
 	switch {
 	case !s.inTransaction:
 		s.holds = noLock
+		s.hasSavepoint = false
 	case !isBusy(err) && !st.isInjected: // a write that violates a constraint keeps its lock, too
 		s.holds = max(s.holds, st.locks)
+		s.hasSavepoint = s.hasSavepoint || st.verb == "SAVEPOINT"
 	}
 	if wasOpen && !s.inTransaction {
 		s.file.wakeWaiters()

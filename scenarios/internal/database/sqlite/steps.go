@@ -177,17 +177,15 @@ func keyDataOf(session uint32) *pgproto3.BackendKeyData {
 func (l *line) answer(server *pgproto3.Backend, ticket string, s *step) error {
 	if ticket != s.ticket { // the proxy has replaced it with RAISE 'message' USING ERRCODE = 'code'
 		const conflict = "'40001'"
-		_, message, _ := strings.Cut(ticket, "RAISE '")
-		message, _, _ = strings.Cut(message, "'")
 		err := l.fail(s.statement, strings.Contains(ticket, conflict))
 		if s.commits() {
 			server.Send(&pgproto3.CommandComplete{CommandTag: []byte("ROLLBACK")})
 		}
-		code := "FULL"
+		response := &pgproto3.ErrorResponse{Code: "FULL", Message: "injected by effectonce: disk full"}
 		if isBusy(err) {
-			code = "BUSY"
+			response = &pgproto3.ErrorResponse{Code: "BUSY", Message: "injected by effectonce: conflict with another transaction"}
 		}
-		server.Send(&pgproto3.ErrorResponse{Code: code, Message: message})
+		server.Send(response)
 		return err
 	}
 	if err := l.run(s.ctx, s.statement); err != nil {
