@@ -55,7 +55,7 @@ func (o *observer) observeEnding(ctx context.Context, pass func(time.Duration) t
 
 // measureLateEnd notes the last half window in which a record was still refused, if that is later than a rounded or jittered TTL
 // would be. It notes nothing unless the record then ends, because a worker's cache does not age.
-func (o *observer) measureLateEnd(ctx context.Context, pass func(time.Duration) time.Time) {
+func (o *observer) measureLateEnd(ctx context.Context, ends ending, pass func(time.Duration) time.Time) {
 	steps := append(o.stepsTo(o.TTL*3/2), o.TTL/2, o.TTL/2, o.TTL)
 	now := pass(0)
 	var messages []storefuncs.Call
@@ -72,6 +72,9 @@ func (o *observer) measureLateEnd(ctx context.Context, pass func(time.Duration) 
 		c := messages[i]
 		c.Now = pass(step)
 		c.Effect = storefuncs.NoEffect{}
+		if ends == endsInPrune {
+			o.drain(ctx, c.Now.Add(-o.TTL))
+		}
 		_, granted, _, err := o.CallBegin(ctx, c)
 		switch {
 		case err != nil:
@@ -123,10 +126,14 @@ func (o *observer) passOwnClock(d time.Duration) time.Time {
 
 // observeLateEnd is for a store with its own clock. It waits for no window in real time.
 func (o *observer) observeLateEnd(ctx context.Context) {
-	expiresByItself := o.TTL > 0 && o.Facts.Clock == model.ServerClock && !o.Facts.ExpiresInPrune
-	if expiresByItself && o.skipsTime() {
-		o.measureLateEnd(ctx, o.passOwnClock)
+	if o.TTL == 0 || o.Facts.Clock != model.ServerClock || !o.skipsTime() {
+		return
 	}
+	ends := endsByItself
+	if o.Facts.ExpiresInPrune {
+		ends = endsInPrune
+	}
+	o.measureLateEnd(ctx, ends, o.passOwnClock)
 }
 
 // stepsTo stops once before the end of the TTL, as the plans do, because ageing does not move a time that has become too old.

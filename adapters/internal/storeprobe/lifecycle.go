@@ -256,8 +256,6 @@ func (o *observer) observeForgetting(ctx context.Context, c storefuncs.Call, sta
 	if o.endingByCallNow == neverEnds {
 		return doneStays
 	}
-	if o.endingByCallNow == endsByItself {
-		o.measureLateEnd(ctx, pass)
-	}
+	o.measureLateEnd(ctx, o.endingByCallNow, pass)
 	return ""
 }
