@@ -8,7 +8,7 @@ import "strings"
 const defaultZone = "DEFAULT"
 
 // zoneSetBy returns the first token of the value that a SET gives to time_zone, such as '+09:00' with its quotes. It is empty for
-// any other statement.
+// any other statement, and for a SET STATEMENT, which leaves the session as it is.
 func zoneSetBy(s preparedStatement) (zone string) {
 	if s.name != "SET" {
 		return ""
@@ -17,6 +17,8 @@ func zoneSetBy(s preparedStatement) (zone string) {
 	for kind, token := range MySQL.sqlTokens(s.sql) {
 		switch {
 		case kind == spaceToken, token == "=", token == ":":
+		case kind == wordToken && strings.EqualFold(token, "STATEMENT"):
+			return ""
 		case awaitsValue:
 			zone = token
 			awaitsValue = false

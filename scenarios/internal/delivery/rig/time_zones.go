@@ -34,9 +34,9 @@ func (r *Rig) TryZones(ctx context.Context, report *checker.Report, claim ClaimP
 	})
 }
 
-// timeQuestions keep some distance from the measured ends, because a zone moves those by hours.
+// timeQuestions keep some distance from the measured ends, because a zone moves those by an hour or more.
 func (r *Rig) timeQuestions(claim ClaimProbe, window WindowProbe) (questions []TimeQuestion) {
-	const distance = time.Hour
+	const distance = 30 * time.Minute
 	add := func(what string, hasEnded func(time.Duration) (bool, error), least, most time.Duration) {
 		questions = append(questions, func() (string, error) {
 			if isEarly, err := hasEnded(max(least-distance, 0)); isEarly || err != nil {

@@ -3,8 +3,10 @@ package zones
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
 )
@@ -50,10 +52,11 @@ func (s *sessions) setProbing(isProbing bool) (watched []*proxy.Proxy) {
 }
 
 // ownZone is the error of a probe whose sessions had another zone.
-type ownZone string
+type ownZone struct{ zone, insteadOf string }
 
-func (z ownZone) Error() string { return fmt.Sprintf("your client sets the zone %q itself", string(z)) }
+func (z ownZone) Error() string { return fmt.Sprintf("your client sets the zone %q itself", z.zone) }
 
+// withSessionsChecked doubts only a probe that finds nothing. Whatever a probe finds, controls show whether the zone has caused it.
 func withSessionsChecked(ctx context.Context, probe Probe) Probe {
 	s, isInTest := ctx.Value(sessionsKey{}).(*sessions)
 	if !isInTest {
@@ -63,20 +66,34 @@ func withSessionsChecked(ctx context.Context, probe Probe) Probe {
 		s.setProbing(true)
 		wrong, err = probe(offset)
 		for _, p := range s.setProbing(false) {
-			if zone := p.TimeZone(); zone != "" && !isNameOf(zone, offset) {
-				return "", ownZone(strings.Trim(zone, "'"))
+			zone := p.TimeZone()
+			if wrong == "" && zone != "" && !hasOffset(zone, offset) {
+				return "", ownZone{zone: strings.Trim(zone, "'"), insteadOf: offset}
 			}
 		}
 		return wrong, err
 	}
 }
 
-// isNameOf reports whether a session's zone is the one that the kit gives to Postgres or MariaDB for an offset.
-func isNameOf(zone, offset string) bool {
-	return zone == NameInPostgres(offset) || zone == "'"+offset+"'"
+// hasOffset reports whether the zone of a session has an offset today. MariaDB's zones have quotes.
+func hasOffset(zone, offset string) bool {
+	if zone == NameInPostgres(offset) || zone == "'"+offset+"'" {
+		return true
+	}
+	location, err := time.LoadLocation(strings.Trim(zone, "'"))
+	return err == nil && time.Now().In(location).Format("-07:00") == offset
 }
 
-// NameInPostgres writes an offset as POSIX does, with plus for the west.
+// NameInPostgres returns a zone that always has this offset. Code may load the zone of its session by name, so whole hours get a name
+// of the tz database. Both forms have plus for the west, as POSIX has.
 func NameInPostgres(offset string) string {
-	return "UTC" + strings.NewReplacer("+", "-", "-", "+").Replace(offset)
+	flipped := strings.NewReplacer("+", "-", "-", "+").Replace(offset)
+	hours, err := strconv.Atoi(strings.TrimSuffix(flipped, ":00"))
+	switch {
+	case err != nil:
+		return "UTC" + flipped
+	case hours == 0:
+		return "Etc/UTC"
+	}
+	return fmt.Sprintf("Etc/GMT%+d", hours)
 }

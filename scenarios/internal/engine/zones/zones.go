@@ -76,12 +76,12 @@ func Report(ctx context.Context, r *checker.Report, h *adapters.Harness, probe P
 		caveat = "the pass holds only for sessions at " + usual + ": at %s, which your zone has in another season, %s. " +
 			"That is a bug, unless your code converts its times to that zone. To fail for it, state .TimeZone(%[1]q)"
 	}
-	offset, wrong, err := firstDifference(withSessionsChecked(ctx, probe), usual, offsets)
+	offset, wrong, err := firstDifference(ctx, probe, usual, offsets)
 	switch {
 	case err != nil:
 		gap := fmt.Sprintf("sessions in other time zones (%v)", err)
-		if _, hasOwnZone := errors.AsType[ownZone](err); hasOwnZone && Stated(h) != nil {
-			gap = note.Add(r, note.Untested, fmt.Sprintf("sessions in the stated time zone (%v)", err))
+		if own, hasOwnZone := errors.AsType[ownZone](err); hasOwnZone && Stated(h) != nil {
+			gap = note.Add(r, note.Untested, fmt.Sprintf("sessions at %s, an offset of the stated time zone (%v)", own.insteadOf, err))
 		}
 		r.Gaps = append(r.Gaps, gap)
 	case wrong == "":
@@ -92,9 +92,10 @@ func Report(ctx context.Context, r *checker.Report, h *adapters.Harness, probe P
 }
 
 // firstDifference blames a zone only if the probe fails there twice, and passes in the usual zone between the two.
-func firstDifference(probe Probe, usual string, offsets []string) (offset, wrong string, err error) {
+func firstDifference(ctx context.Context, probe Probe, usual string, offsets []string) (offset, wrong string, err error) {
+	checked := withSessionsChecked(ctx, probe)
 	for _, offset = range offsets {
-		wrong, err = probe(offset)
+		wrong, err = checked(offset)
 		if wrong != "" || err != nil {
 			break
 		}
