@@ -1,7 +1,6 @@
 package main
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
@@ -18,7 +17,12 @@ func cellOfOldRow(row checker.Row) model.Risk {
 		model.ExpiredLease:  "a worker outlasts its lease",
 		model.Race:          " race",
 	}
-	causes := slices.DeleteFunc(model.Causes(), func(c model.Cause) bool { return !strings.Contains(row.When, wordsOf[c]) })
+	var causes []model.Cause
+	for cause, words := range wordsOf {
+		if strings.Contains(row.When, words) {
+			causes = append(causes, cause)
+		}
+	}
 	if len(causes) == 0 {
 		return ""
 	}

@@ -118,6 +118,9 @@ func violated(m *messagelog.Message, l *model.DeliveryLog) *finding {
 		finishedIsAcknowledged(m, l))
 }
 
+// verdictLost says that a message has ended without its effect. Its invariant also covers messages that may still be waiting.
+const verdictLost = string(model.Lost)
+
 // finding is a violation whose text is not written yet. Writing it reads the whole log, so that happens only for the
 // finding that is reported.
 type finding struct {
@@ -216,12 +219,12 @@ func noLostEffect(m *messagelog.Message, l *model.DeliveryLog) *finding {
 	}
 	switch {
 	case m.Aside && m.Half:
-		return violates(m, l, model.NoLostEffect, "LOST", "the message was put aside with half of its effect: "+m.Result.Detail,
+		return violates(m, l, model.NoLostEffect, verdictLost, "the message was put aside with half of its effect: "+m.Result.Detail,
 			advise.Remedy("Write all parts in one transaction, or undo the first part before the message becomes a dead letter."))
 	case m.Half:
 		sentence = "the message was acknowledged with half of its effect: " + m.Result.Detail
 	case m.Aside:
-		return violates(m, l, model.NoLostEffect, "LOST", "the handler put the message aside, although nothing had failed", advise.Remedy(l.Advice))
+		return violates(m, l, model.NoLostEffect, verdictLost, "the handler put the message aside, although nothing had failed", advise.Remedy(l.Advice))
 	case m.Kind != "" && m.Result != nil && m.Result.What == model.ResultShort:
 		sentence = "all events were acknowledged, but the result is wrong: " + m.Result.Detail
 	case m.Result != nil && m.Result.What == model.ResultShort:
@@ -230,13 +233,13 @@ func noLostEffect(m *messagelog.Message, l *model.DeliveryLog) *finding {
 		sentence = fmt.Sprintf("the message was acknowledged without its %s, which happened only because the message came once more", effectCalled(name))
 	}
 	if m.Overdue != "" {
-		return suffers(m, l, model.NoLostEffect, "LOST", func() (string, advise.Advice) {
+		return suffers(m, l, model.NoLostEffect, verdictLost, func() (string, advise.Advice) {
 			return sentence + ". That did not change within " + m.Overdue,
 				advise.OnLoss(m, l, by, name).And(advise.HintOfDeadLetters(m) + "The kit cannot tell a lost job from one that waits for a slower sweeper. " +
 					"If you have one, give it to the database with Cleanup, or state its period with RecoversWithin.")
 		})
 	}
-	return suffers(m, l, model.NoLostEffect, "LOST", func() (string, advise.Advice) {
+	return suffers(m, l, model.NoLostEffect, verdictLost, func() (string, advise.Advice) {
 		return sentence, cmp.Or(advise.OnLoss(m, l, by, name), advise.Remedy(l.Advice))
 	})
 }

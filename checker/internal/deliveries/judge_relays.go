@@ -163,7 +163,7 @@ func (j relayJudge) committedIsPublished(e *messagelog.OutboxEvent) *finding {
 	}
 	wrong := "MISSING"
 	if e.IsPassed(j.events) {
-		wrong = "LOST"
+		wrong = verdictLost
 	}
 	sentence := fmt.Sprintf("%s was committed, but not published within %s, nor after a restart of the relay", e, wording.Escaped(stalled.Detail))
 	return violates(&e.Message, j.log, model.NoLostEffect, wrong, sentence, j.words.OnMissing(e).And(advise.RecoveryTimeCaveat))

@@ -136,7 +136,7 @@ func (j *loopJudge) acknowledgedHasEffect(m *messagelog.Message) *finding {
 	if j.keepsOwnOffsets() || m.Has(model.EndsWaiting, model.EndsDropped) {
 		return nil // the broker has no acknowledgement for it
 	}
-	return suffers(m, j.Log, model.NoLostEffect, "LOST", func() (string, advise.Advice) { return j.explainLoss(m) })
+	return suffers(m, j.Log, model.NoLostEffect, verdictLost, func() (string, advise.Advice) { return j.explainLoss(m) })
 }
 
 func (j *loopJudge) explainLoss(m *messagelog.Message) (sentence string, found advise.Advice) {

@@ -44,7 +44,7 @@ func (j *riskJudge) excuse(f *finding) []model.Risk {
 func (j *riskJudge) excuseByNamedRisks(f *finding) []model.Risk {
 	m := f.of
 	isOpenRepeat := f.invariant == model.AtMostOneEffect && !m.RepeatIsExcused
-	isOpenLoss := f.wrong == "LOST" && !m.MayBeLost && !m.Aside
+	isOpenLoss := f.wrong == verdictLost && !m.MayBeLost && !m.Aside
 	for _, risk := range j.risks {
 		switch {
 		case risk == model.LateWorker && isOpenRepeat && repeatsFollowLateWorker(m, j.log):

@@ -3,6 +3,8 @@ package playscenes
 import (
 	"context"
 	"fmt"
+
+	"github.com/effectonce/effectonce/model"
 )
 
 // First plays the scene in which nothing goes wrong, and returns its outcome if it fails. It also finds code that uses the kit in a
@@ -38,7 +40,7 @@ func (s *Series) First(ctx context.Context, undisturbed Scene) (*Outcome, error)
 // checkCalled returns an error if the code under test never calls the kit. Its effects may then happen, but the kit cannot count
 // them. Code that takes a new message for a duplicate calls the kit only when a message comes again, so a few more scenes run.
 func (s *Series) checkCalled(ctx context.Context, lost *Outcome) error {
-	if lost.Report.Reasons[0].Wrong != "LOST" || s.Called.Load() {
+	if model.Harm(lost.Report.Reasons[0].Wrong) != model.Lost || s.Called.Load() {
 		return nil
 	}
 	for _, scene := range s.Scenes()[0] {
