@@ -18,6 +18,7 @@ import (
 type sceneCount struct {
 	passed, missed, open, hidden int
 	hiddenVerdict                string
+	firstMissed                  string   // its title
 	faults                       []string // the tags of the scenes that have passed
 	places                       []string // that those scenes have hit
 	ruledOut                     []Scene  // each with its reason in unreachable
@@ -64,6 +65,7 @@ func (s *Series) countScene(c *sceneCount, scene Scene) {
 		// A request that does not recur on its path is no place.
 	default:
 		c.missed++
+		c.firstMissed = cmp.Or(c.firstMissed, scene.Title)
 	}
 }
 
@@ -104,7 +106,7 @@ func (s *Series) resultOf(row rows.Row, r *checker.Report) checker.Row {
 	case s.report.Scope == nil && r.Verdict != checker.Pass:
 		result.Why = "the run ended early"
 	case c.missed > 0:
-		result.Why = fmt.Sprintf("%d of %d scenes proved nothing", c.missed, c.all())
+		result.Why = fmt.Sprintf("the kit could not bring about %d of %d scenes, such as: %s", c.missed, c.all(), c.firstMissed)
 	case row.Cause == model.Race && needsSearch && !hasSearchedRaces(search):
 		result.Why = "the search of schedules did not finish"
 	case s.OpenCauses[row.Cause] != "":
@@ -140,7 +142,7 @@ func hasSearchedRaces(search *checker.Search) bool {
 func (s *Series) whyNotTried(cause model.Cause, c *sceneCount, r *checker.Report) string {
 	switch {
 	case c.missed > 0:
-		return "its scenes proved nothing"
+		return "the kit could not bring about its scenes"
 	case cause == model.StoreError && s.InProcess:
 		return "the kit sees no server"
 	case c.open > 0, s.report.Scope == nil && r.Verdict != checker.Pass:
