@@ -259,7 +259,7 @@ type userModule struct {
 // newReadmeModule makes a module with files from the pages and from testdata/userstore.
 func newReadmeModule(t *testing.T, names ...string) *userModule {
 	t.Helper()
-	shown := shownFiles(t, "../../README.md", manual+"store.md", manual+"patterns.md", manual+"handler.md", manual+"loop.md",
+	shown := shownFiles(t, "../../README.md", manual+"store.md", manual+"handler.md", manual+"loop.md",
 		manual+"http.md", manual+"relay.md", manual+"redis-streams.md", manual+"rabbitmq.md", manual+"events.md", manual+"jobs.md",
 		manual+"middleware.md")
 	files := map[string]string{}
