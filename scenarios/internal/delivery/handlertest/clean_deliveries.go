@@ -3,6 +3,7 @@ package handlertest
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -109,6 +110,8 @@ type cleanDelivery struct {
 	hasChanged bool // the watched data
 }
 
+var errCleanDisagree = errors.New("clean deliveries disagree")
+
 // compareWithEarlierClean returns an error if only some clean deliveries have an effect, because the oracle would take a loss for
 // the truth. It compares those with the same place in their order, because a watch may show only the first message.
 func (x *execution) compareWithEarlierClean(place, key int, hasChanged bool) error {
@@ -124,8 +127,8 @@ func (x *execution) compareWithEarlierClean(place, key int, hasChanged bool) err
 	if hasChanged {
 		with, without = without, with
 	}
-	return s.Errorf("clean deliveries disagree, so the kit cannot know the right result. The message %q was acknowledged and had no effect "+
-		"on the watched data, but %q had one. Your code loses messages without any fault, or its effect depends on the id", without.id, with.id)
+	return s.Errorf("%w, so the kit cannot know the right result. The message %q was acknowledged and had no effect "+
+		"on the watched data, but %q had one. Your code loses messages without any fault, or its effect depends on the id", errCleanDisagree, without.id, with.id)
 }
 
 // refused is the error for a clean delivery that failed.

@@ -55,7 +55,8 @@ func (s *suite) tryKeepingForOracle(ctx context.Context, isUsual func(observe.Re
 	if works {
 		return err
 	}
-	if err != nil && !errors.Is(err, observe.ErrRefused) { // the kit has failed, and not the worker
+	hasWorkerFailed := errors.Is(err, observe.ErrRefused) || errors.Is(err, errCleanDisagree)
+	if err != nil && !hasWorkerFailed {
 		return err
 	}
 	return s.keepNoWorkers(ctx)
