@@ -51,9 +51,14 @@ func (s *suite) playInLockstep(ctx context.Context, scene playscenes.Scene, m mo
 		wanted = 0
 	}
 	met := 0
+	var start headStart
 	for began := time.Now(); o == nil || (met < wanted && time.Since(began) < lockstepTimeout); {
-		m.meeting = &meeting{delay: met % distinctDelays * spinsPerDelay}
+		m.meeting = &meeting{headStart: start}
 		err = s.execute(ctx, scene.Plan, m, func(ctx context.Context, x *execution) (err error) {
+			if !m.meeting.isMissed.Load() {
+				met++
+				start.shiftFrom(x.lastWorkerWithEffect())
+			}
 			if o == nil || x.hasSecondEffect() {
 				o, err = x.judge(ctx, scene)
 			}
@@ -61,9 +66,6 @@ func (s *suite) playInLockstep(ctx context.Context, scene playscenes.Scene, m mo
 		})
 		if err != nil || o.Violated() {
 			return o, err
-		}
-		if !m.meeting.isMissed.Load() {
-			met++
 		}
 	}
 	s.QualifyIf(met < enoughMeetings, model.Race, fmt.Sprintf("two claims in memory met only %d of %d times, which needs two idle cores and quick work", met, enoughMeetings))
@@ -74,11 +76,58 @@ func (x *execution) hasSecondEffect() bool {
 	return len(x.find(1, model.EffectApplied, model.KeyedEffect)) > len(x.effectNames(1))
 }
 
+// lastWorkerWithEffect returns 0 if the message had no effect.
+func (x *execution) lastWorkerWithEffect() int {
+	effects := x.find(1, model.EffectApplied, model.KeyedEffect)
+	if len(effects) == 0 {
+		return 0
+	}
+	return effects[len(effects)-1].Worker
+}
+
+// headStart lets two workers reach their claims together. One of them is usually microseconds faster on its way from the barrier,
+// and the gap in a claim lasts nanoseconds. So the winner of a race leaves later in the next one, until the two win in turn.
+type headStart struct {
+	spins int // positive for worker 1, negative for worker 2
+	step  int // the last change
+}
+
+// A step grows while the same worker wins, and shrinks when the other one does. The limits are in spins.
+const minStep, maxStep = 8, 4096
+
+func (h *headStart) shiftFrom(winner int) {
+	var direction int
+	switch winner {
+	case 1:
+		direction = -1
+	case 2:
+		direction = 1
+	default:
+		return
+	}
+	size := max(h.step, -h.step)
+	if direction*h.step > 0 {
+		size = min(size*3/2, maxStep)
+	} else {
+		size = max(size/2, minStep)
+	}
+	h.step = direction * size
+	h.spins += h.step
+}
+
+// delayOf returns how many spins a worker waits after the barrier.
+func (h headStart) delayOf(worker int) int {
+	if worker == 1 {
+		return max(-h.spins, 0)
+	}
+	return max(h.spins, 0)
+}
+
 // meeting is a barrier for two deliveries. They spin, because a claim in memory is over in nanoseconds.
 type meeting struct {
-	turn     atomic.Int64
-	isMissed atomic.Bool
-	delay    int // of the second delivery, in spins
+	turn      atomic.Int64
+	isMissed  atomic.Bool
+	headStart headStart
 }
 
 const (
@@ -86,8 +135,6 @@ const (
 	handshakes = 16
 	// maxSpins takes some milliseconds.
 	maxSpins = 3_000_000
-	// The worker that leaves the barrier last would always be the same one, so its delay differs from run to run.
-	distinctDelays, spinsPerDelay = 16, 8
 )
 
 // meet waits for the other delivery, if the step is in lockstep.
@@ -103,7 +150,7 @@ func (d *delivery) meet() {
 		m.turn.Add(1)
 	}
 	m.await(handshakes)
-	for range m.delay * int(seat) {
+	for range m.headStart.delayOf(d.step.Worker) {
 		m.isMissed.Load()
 	}
 }
