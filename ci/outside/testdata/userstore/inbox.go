@@ -13,8 +13,12 @@ const InboxTable = `create table inbox (key text primary key)`
 func Once(ctx context.Context, pool *pgxpool.Pool, key string, work func(pgx.Tx) error) (first bool, err error) {
 	err = pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
 		tag, err := tx.Exec(ctx, `insert into inbox values ($1) on conflict do nothing`, key)
-		if first = tag.RowsAffected() == 1; !first {
+		if err != nil {
 			return err
+		}
+		first = tag.RowsAffected() == 1
+		if !first {
+			return nil
 		}
 		return work(tx)
 	})
