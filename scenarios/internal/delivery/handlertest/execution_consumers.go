@@ -58,9 +58,18 @@ func (x *execution) consumer(ctx context.Context, step *plan.Step) (*consumer, e
 	return c, err
 }
 
-// start gives the plan one more consumer.
+// start gives the plan one more consumer. A fault that waits for a job may hit a worker during its start. If the start then fails,
+// the worker starts again, as it does in production. That ends, because each fault fires once.
 func (x *execution) start(ctx context.Context, worker int, offset int64) (*consumer, error) {
-	c, err := x.acquire(ctx, offset, func(c *consumer) { x.suite.work.join(ctx, x, c, worker) })
+	var starting *consumer
+	c, err := x.acquire(ctx, offset, func(c *consumer) {
+		starting = c
+		x.suite.work.join(ctx, x, c, worker)
+	})
+	if err != nil && starting != nil && starting.jobs.HasMetFault() {
+		starting.jobs.NoteFault(instance.Event{At: time.Now(), What: model.WorkerCrashed})
+		return x.start(ctx, worker, offset)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -33,6 +33,12 @@ func NewProcess(i *instance.Instance) *Process { return &Process{instance: i} }
 // Worker returns nil if no plan follows the jobs of this process.
 func (p *Process) Worker() *Worker { return p.worker.Load() }
 
+// HasMetFault reports whether a fault of the present plan has hit the job worker.
+func (p *Process) HasMetFault() bool {
+	w := p.Worker()
+	return w != nil && rig.Locked(&w.profile.mu, w.hasFailed)
+}
+
 // script hands each request to the worker of the present plan.
 func (p *Process) script(outage time.Duration) instance.Script {
 	return instance.Script{
