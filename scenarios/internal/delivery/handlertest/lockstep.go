@@ -27,6 +27,7 @@ func (s messageWorkload) lockstep() []playscenes.Scene {
 	if !isInMemory || s.workers.doJobs || s.Watches() {
 		return nil
 	}
+	s.QualifyIf(true, model.Race, "races in memory are sampled, so a narrow gap can be missed")
 	// Each of the many takeovers would have to wait for a lease in real time.
 	s.QualifyIf(!s.Claimless, model.Race, "not tried in the takeover of a claim in memory")
 	return []playscenes.Scene{
