@@ -161,7 +161,7 @@ type Point string
 
 // The points, in order. The first call of the store comes after BeforeBegin, the second one after AfterEffect.
 const (
-	BeforeBegin   Point = "before-begin"
+	BeforeBegin   Point = "before-begin" // loop tier: Step.Request counts from the moment at which the consumer receives k1
 	AfterBegin    Point = "after-begin"
 	BeforeEffect  Point = "before-effect"
 	AfterEffect   Point = "after-effect"

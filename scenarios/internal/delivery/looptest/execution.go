@@ -111,10 +111,9 @@ func (s *suite) newExecution(p *plan.Plan, m mode) *execution {
 			writesWithoutIDSinceCommit: map[string]int{},
 		},
 		setUp: setUp{
-			serverErrors:       map[int][]instance.ServerError{},
-			requestsByDelivery: map[int][]request{},
-			requestNames:       map[int]plan.RequestName{},
-			allNames:           rig.RequestNames{},
+			serverErrors: map[int][]instance.ServerError{},
+			requestNames: map[int]plan.RequestName{},
+			allNames:     rig.RequestNames{},
 		},
 	}
 	x.OnEvent = x.noteProgress

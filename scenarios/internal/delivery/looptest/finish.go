@@ -40,9 +40,6 @@ func (x *execution) completeLog() (happened bool) {
 		x.learnFromFirstPlan()
 	}
 	x.learnBrokerStops()
-	if x.learns != nil {
-		x.learns.requests = x.requestsOn(*x.learns)
-	}
 	happened = x.ageingErr == nil && !x.missedLimit
 	for _, m := range x.messages {
 		x.noteEnd(m)

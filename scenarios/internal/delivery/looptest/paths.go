@@ -14,24 +14,29 @@ import (
 
 // This file brings the faults of package rows to the places of a loop's paths.
 
-// path is one way through the loop for the faulted message.
+// path is one way through the loop for a message.
 type path struct {
 	name     string // follows the name of each of its places; empty: the message is new
 	steps    string // lead the message there
+	message  int
 	delivery int
+	isLone   bool // see [lonePath]
 	requests []request
 }
 
 // request is one request of a delivery to the database.
 type request struct {
-	number         int // in its delivery, from 1
-	name           plan.RequestName
-	errors         []instance.ServerError
-	followsFailure bool
+	number int // in its delivery, from 1
+	name   plan.RequestName
+	errors []instance.ServerError
+}
+
+func hasKind(requests []request, name plan.RequestName) bool {
+	return slices.ContainsFunc(requests, func(r request) bool { return r.name.Kind == name.Kind })
 }
 
 func (s *suite) cleanPath() path {
-	p := path{steps: threeMessages}
+	p := path{steps: threeMessages, message: faultedMessage}
 	for n := 1; n <= s.requests; n++ {
 		p.requests = append(p.requests, request{number: n, name: s.requestNames[n], errors: s.serverErrors[n]})
 	}
@@ -46,14 +51,15 @@ func (s *suite) mayHaveClaims() bool {
 // branches have the faulted message last, because a request without an id belongs to the latest message.
 func branches() []path {
 	return []path{
-		{name: " for a duplicate", steps: "publish k1; publish k2; publish k2", delivery: 2},
-		{name: " after failed work", steps: atLast + "handler-failed rounds=1", delivery: 1},
+		{name: " for a duplicate", steps: "publish k1; publish k2; publish k2", message: faultedMessage, delivery: 2},
+		{name: " after failed work", steps: atLast + "handler-failed rounds=1", message: faultedMessage, delivery: 1},
+		lonePath(),
 	}
 }
 
 // learnBranches ignores a violation, because the scenes have the same situations.
 func (s *suite) learnBranches(ctx context.Context) error {
-	if s.requests == 0 {
+	if s.Upstream == "" {
 		return nil
 	}
 	for _, p := range branches() {
@@ -66,16 +72,32 @@ func (s *suite) learnBranches(ctx context.Context) error {
 	return nil
 }
 
-// requestsOn returns each kind of request once, because a loop may repeat them until it succeeds. The caller holds x.Mu.
-func (x *execution) requestsOn(p path) (requests []request) {
-	for _, r := range x.requestsByDelivery[p.delivery] {
-		isOnPath := r.followsFailure == (p.delivery == 1)
-		isKnown := slices.ContainsFunc(requests, func(known request) bool { return known.name.Kind == r.name.Kind })
-		if isOnPath && !isKnown {
-			requests = append(requests, r)
-		}
+// learnRequest adds a request to the path that the plan learns. The path gets each kind of request once, because a loop may repeat
+// them until it succeeds. The caller holds x.Mu.
+func (d *delivery) learnRequest(s *instance.Stop, namesMessage bool) {
+	p := d.execution.learns
+	if p == nil || s.Number == 0 {
+		return
 	}
-	return requests
+	r := request{number: d.consumer.requests - d.requestsBefore, name: d.latestName(), errors: s.ServerErrors()}
+	if p.includes(d, s, namesMessage) && !hasKind(p.requests, r.name) {
+		p.requests = append(p.requests, r)
+	}
+}
+
+// includes reports whether the latest request of a delivery is a place on the path. The caller holds x.Mu.
+func (p path) includes(d *delivery, s *instance.Stop, namesMessage bool) bool {
+	if d.message.number != p.message || d.number != p.delivery {
+		return false
+	}
+	if p.isLone {
+		return !namesMessage && d.needsLonePath(s)
+	}
+	hasProbe := len(d.execution.messages) > len(d.execution.Plan.Keys)
+	if d.ended && hasProbe && !namesMessage {
+		return false // the loop has gone on to the probe
+	}
+	return d.hasFailed == (p.delivery == 1)
 }
 
 func (s *suite) scenesOfBranches() (scenes []playscenes.Scene) {
@@ -173,7 +195,11 @@ func (p path) sceneAt(title, words string, f rows.Fault, at playscenes.Place) pl
 	if p.delivery > 1 {
 		words += fmt.Sprint(" delivery=", p.delivery)
 	}
-	scene := sceneOf(inWordsOfLoop(title), 1, steps+"; delivery-fault k2 "+words+playscenes.WordsOf(f.At))
+	if p.isLone {
+		words += " point=" + string(plan.BeforeBegin)
+	}
+	steps += fmt.Sprintf("; delivery-fault k%d %s%s", p.message, words, playscenes.WordsOf(f.At))
+	scene := sceneOf(inWordsOfLoop(title), 1, steps)
 	last := scene.Plan.Steps[len(scene.Plan.Steps)-1]
 	scene = scene.Showing(playscenes.Any(tracesOf(last)...)).Needing(need)
 	if f.Name == plan.Stall {

@@ -34,11 +34,13 @@ func (x *execution) attribute(c *consumer, s *instance.Stop) []*delivery {
 	}
 	open := c.sessions[id]
 
+	x.beginLoneDelivery(c)
 	owners := x.ownersOf(c, s, open)
 	open.deliveries = append(open.deliveries, owners...)
 	if len(owners) == 0 {
 		owners = open.deliveries
 	}
+	namesMessage := len(owners) > 0 // itself, or through its transaction
 	if len(owners) == 0 && r.Role == proxy.Statement {
 		x.writesWithoutID[statement.Kind(r)]++
 		x.writesWithoutIDSinceCommit[statement.Kind(r)]++
@@ -51,6 +53,9 @@ func (x *execution) attribute(c *consumer, s *instance.Stop) []*delivery {
 		x.lastRequestAt = time.Now()
 	}
 	x.countRequest(c, s, owners)
+	for _, d := range owners {
+		d.learnRequest(s, namesMessage)
+	}
 	return owners
 }
 
@@ -107,10 +112,6 @@ func (x *execution) countRequest(c *consumer, s *instance.Stop, owners []*delive
 	}
 	for _, d := range owners {
 		c.owners[s] = d
-		if d.message.number == faultedMessage && s.Number > 0 {
-			r := request{c.requests - d.requestsBefore, d.latestName(), s.ServerErrors(), d.hasFailed}
-			x.requestsByDelivery[d.number] = append(x.requestsByDelivery[d.number], r)
-		}
 		if d.message.number != faultedMessage || d.number != 1 {
 			continue
 		}
@@ -162,6 +163,10 @@ func (x *execution) guessDeliveries(c *consumer, r *proxy.Request) []*delivery {
 func (x *execution) deliveryAt(c *consumer, m *message, request string) *delivery {
 	m.attempts.noteRequest(request)
 	d := c.latest[m]
+	if d != nil && d.isUnnamed() {
+		d.firstRequest = request
+		return d
+	}
 	mayBeNew := d != nil && d.firstRequest != "" && d.applying == nil
 	repeatsOpener := mayBeNew && d.firstRequest == request
 	followsCommit := mayBeNew && d.ended

@@ -264,9 +264,16 @@ func (s *suite) scenesOfDatabase() []playscenes.Scene {
 	}
 	const restarts = "; delivery-fault k3 fault=crash point=after-commit" // a cache in the process would answer the duplicate
 	const atDuplicate = threeMessages + "; publish k2; delivery-fault k2 delivery=2 fault="
-	return append(scenes,
+	for _, scene := range []playscenes.Scene{
 		sceneOf("the database was unreachable when a duplicate came to a new consumer", 1, atDuplicate+"outage request=1"+restarts).
 			Tagged(rows.Outages),
 		sceneOf("the database failed a new consumer's first request for a duplicate", 1, atDuplicate+"server-error request=1"+restarts).
-			Tagged(rows.ServerErrors))
+			Tagged(rows.ServerErrors),
+	} {
+		if s.hasLonePlaces() { // the row then names what was not tried
+			scene = scene.Unless("the requests for a duplicate name no message", received())
+		}
+		scenes = append(scenes, scene)
+	}
+	return scenes
 }

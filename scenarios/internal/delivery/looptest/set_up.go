@@ -39,8 +39,6 @@ type setUp struct {
 	serverErrors map[int][]instance.ServerError // by request number, the errors that the server can answer with
 	requestNames map[int]plan.RequestName       // by request number
 
-	requestsByDelivery map[int][]request // of faultedMessage
-
 	allNames       rig.RequestNames // counts the requests of all consumers
 	unnamedRequest string           // a request to the provider that had no id of a message
 

@@ -114,6 +114,9 @@ func (s *Series) resultOf(row rows.Row, r *checker.Report) checker.Row {
 	default:
 		return s.harmless(row, c)
 	}
+	for _, remark := range s.tally.aside[row.Cause].remarks() {
+		result.Why += "; " + remark
+	}
 	return result
 }
 

@@ -42,7 +42,8 @@ func (r *Run) nameRequests(o *playscenes.Outcome) {
 			continue
 		}
 		named[i].Sent = cmp.Or(aims[at].Hit, step.Sent)
-		if step.CountsRequests() && (step.Sent == plan.RequestName{} || aims[at].Hit != step.Sent) {
+		countsRequests := step.CountsRequests() || step.Point == plan.BeforeBegin
+		if countsRequests && (step.Sent == plan.RequestName{} || aims[at].Hit != step.Sent) {
 			o.MissedRequest = true
 		}
 		if aims[at].IsMissed {
