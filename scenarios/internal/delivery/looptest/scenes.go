@@ -96,7 +96,7 @@ func lateDuplicateScene(after time.Duration) playscenes.Scene {
 
 // Scenes implements [playscenes.Player]. The first batch needs no broken broker, and finds most mistakes.
 func (s *suite) Scenes() [][]playscenes.Scene {
-	passed := "a later one was committed"
+	passed := "a commit had passed it"
 	if s.Loop.Acks {
 		passed = "it was acknowledged"
 	}

@@ -114,13 +114,30 @@ func (x *execution) awaitDeferred(ctx context.Context) {
 	}
 }
 
-// awaitWorkAfterCommit is for a loop that commits first. In a plan without faults, chance would decide whether the end
-// of the test cuts its work short. The scenes with a fault show that loss each time.
+// awaitWorkAfterCommit is for a loop that commits first. If the end of the plan cut its work short, the plan's fault would get
+// the blame for that loss. The scenes with a crash show it each time.
 func (x *execution) awaitWorkAfterCommit(ctx context.Context) {
-	if rig.Locked(&x.Mu, func() bool { return x.faultsFired == 0 && x.hasLost() }) {
-		x.wait(ctx, quietPeriod, func() bool { return !x.hasLost() })
+	if rig.Locked(&x.Mu, x.mayWorkAfterCommit) {
+		x.wait(ctx, quietPeriod, func() bool { return !x.mayWorkAfterCommit() })
 		x.Check("look at the messages", x.look(ctx))
 	}
+}
+
+// mayWorkAfterCommit is false if a fault has hit a message that lacks its effect, because a wait would let a retry in memory hide
+// that loss. The caller holds x.Mu.
+func (x *execution) mayWorkAfterCommit() bool {
+	explainsLoss := func(e model.DeliveryEvent) bool {
+		return e.What.IsFault() && e.Message > 0 && x.isCommittedWithoutEffect(x.messages[e.Message-1])
+	}
+	return slices.ContainsFunc(x.messages, x.isCommittedWithoutEffect) && !slices.ContainsFunc(x.Events, explainsLoss)
+}
+
+// isCommittedWithoutEffect is false for a dead letter. The caller holds x.Mu.
+func (x *execution) isCommittedWithoutEffect(m *message) bool {
+	if !m.isOpen() || m.defect != "" {
+		return false
+	}
+	return x.isCommitted(m) && len(x.suite.outputs.deadLetters(m, x.elsewhere)) == 0
 }
 
 // stop ends all consumers. After it, nobody has a message in memory.
