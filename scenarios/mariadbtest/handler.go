@@ -35,6 +35,11 @@
 //   - On a private server or container, begin the schema with SET GLOBAL innodb_snapshot_isolation=OFF;. The kit then does not
 //     crash that server.
 //   - On an existing server, add ?innodb_snapshot_isolation=OFF to the DSN.
+//
+// # Limits
+//
+// A deadlock can have another victim each time, so that a search cannot repeat its schedules. Insert the dedup record before any
+// read that locks.
 package mariadbtest
 
 import (

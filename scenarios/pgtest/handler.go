@@ -35,6 +35,10 @@
 //
 // To restore a large database quickly, the kit adds the trigger effectonce_undo to each table if it is a superuser. Your code
 // can see that trigger in the catalog. 600 rows or 30 empty tables count as large.
+//
+// # Limits
+//
+// No plan cancels a commit while it waits for a standby.
 package pgtest
 
 import (
