@@ -42,7 +42,8 @@ func (s *suite) Describe(*checker.Report) {
 	if !s.buffersMessages {
 		s.Observe(fmt.Sprintf("recovery time %v: a loop that leaves a message waiting for longer is stuck (option RecoversWithin)", s.recoveryTime()))
 	}
-	s.UnmetIf(s.Upstream != "" && s.requests == 0 && !s.hasLonePlaces(), note.OtherClient, "faults of the database, because the kit saw no request that belongs to a message")
+	hasRequests := s.requests > 0 || len(s.requestsOfFirstMessage()) > 0
+	s.UnmetIf(s.Upstream != "" && !hasRequests, note.OtherClient, "faults of the database, because the kit saw no request that belongs to a message")
 	s.UnmetIf(s.watch != nil && c.KeepsOrder, note.WatchWithoutOrder, "the order of watched effects; InOrder sees only those through Apply, ApplyTx and the provider")
 	s.UnmetIf(s.watchesTotal() && c.MayRepeat, note.RepeatsCancelOut, rig.CancelOut)
 	s.UnmetIf(observe.Has(s.Harness, adapters.CleansUp) && !s.canAge, note.NoAgeing, "the cleanup job, because the data cannot be aged")
@@ -72,9 +73,7 @@ func (s *suite) Describe(*checker.Report) {
 	for _, cause := range []model.Cause{model.FailedWork, model.Shutdown, model.CrashedWorker, model.StoreError} {
 		s.QualifyIf(s.mayHaveClaims(), cause, "not tried in the takeover of a claim")
 	}
-	for _, cause := range []model.Cause{model.Shutdown, model.CrashedWorker, model.StoreError} {
-		s.QualifyIf(s.hasLonePlaces(), cause, "some requests have no id, and are not tried for a duplicate")
-	}
+	s.qualifyRequestsWithoutID()
 	s.ListMissedFaults("the loop never came to that point")
 }
 

@@ -20,7 +20,6 @@ type path struct {
 	steps    string // lead the message there
 	message  int
 	delivery int
-	isLone   bool // see [lonePath]
 	requests []request
 }
 
@@ -28,12 +27,12 @@ type path struct {
 type request struct {
 	number int // in its delivery, from 1
 	name   plan.RequestName
+	text   string // on Redis with its key; empty on the clean path
 	errors []instance.ServerError
 }
 
-func hasKind(requests []request, name plan.RequestName) bool {
-	return slices.ContainsFunc(requests, func(r request) bool { return r.name.Kind == name.Kind })
-}
+func (r request) hasKindOf(other request) bool { return r.name.Kind == other.name.Kind }
+func (r request) hasTextOf(other request) bool { return r.text == other.text }
 
 func (s *suite) cleanPath() path {
 	p := path{steps: threeMessages, message: faultedMessage}
@@ -53,7 +52,6 @@ func branches() []path {
 	return []path{
 		{name: " for a duplicate", steps: "publish k1; publish k2; publish k2", message: faultedMessage, delivery: 2},
 		{name: " after failed work", steps: atLast + "handler-failed rounds=1", message: faultedMessage, delivery: 1},
-		lonePath(),
 	}
 }
 
@@ -62,7 +60,7 @@ func (s *suite) learnBranches(ctx context.Context) error {
 	if s.Upstream == "" {
 		return nil
 	}
-	for _, p := range branches() {
+	for _, p := range slices.Concat(branches(), pathsOfFirstMessage()) {
 		scene := sceneOf("", 1, p.steps)
 		if _, err := s.play(ctx, scene, mode{lane: s.First, firstOffset: s.takeOffsets(scene.Plan), learns: &p}); err != nil {
 			return err
@@ -72,32 +70,33 @@ func (s *suite) learnBranches(ctx context.Context) error {
 	return nil
 }
 
-// learnRequest adds a request to the path that the plan learns. The path gets each kind of request once, because a loop may repeat
-// them until it succeeds. The caller holds x.Mu.
-func (d *delivery) learnRequest(s *instance.Stop, namesMessage bool) {
+// learnRequest adds a request to the path that the plan learns. The caller holds x.Mu.
+func (d *delivery) learnRequest(at *instance.Stop, hasID bool) {
 	p := d.execution.learns
-	if p == nil || s.Number == 0 {
+	if p == nil || d.message.number != p.message || d.number != p.delivery {
 		return
 	}
-	r := request{number: d.consumer.requests - d.requestsBefore, name: d.latestName(), errors: s.ServerErrors()}
-	if p.includes(d, s, namesMessage) && !hasKind(p.requests, r.name) {
+	r := request{number: d.consumer.requests - d.requestsBefore, name: d.latestName(), text: at.Request.Text, errors: at.ServerErrors()}
+	var isPlace bool
+	if p.isOfFirstMessage() {
+		isPlace = !hasID && d.isPlaceOfFirstMessage(r, at)
+	} else {
+		isPlace = d.isPlaceOfBranch(r, hasID || at.Request.InTransaction)
+	}
+	if isPlace {
 		p.requests = append(p.requests, r)
 	}
 }
 
-// includes reports whether the latest request of a delivery is a place on the path. The caller holds x.Mu.
-func (p path) includes(d *delivery, s *instance.Stop, namesMessage bool) bool {
-	if d.message.number != p.message || d.number != p.delivery {
-		return false
-	}
-	if p.isLone {
-		return !namesMessage && d.needsLonePath(s)
-	}
-	hasProbe := len(d.execution.messages) > len(d.execution.Plan.Keys)
-	if d.ended && hasProbe && !namesMessage {
+// isPlaceOfBranch takes each kind of request once, because a loop may repeat them until it succeeds. The caller holds x.Mu.
+func (d *delivery) isPlaceOfBranch(r request, hasOwner bool) bool {
+	x := d.execution
+	hasProbe := len(x.messages) > len(x.Plan.Keys)
+	if d.ended && hasProbe && !hasOwner {
 		return false // the loop has gone on to the probe
 	}
-	return d.hasFailed == (p.delivery == 1)
+	isOnPath := d.hasFailed == (d.number == 1)
+	return isOnPath && !slices.ContainsFunc(x.learns.requests, r.hasKindOf)
 }
 
 func (s *suite) scenesOfBranches() (scenes []playscenes.Scene) {
@@ -195,7 +194,7 @@ func (p path) sceneAt(title, words string, f rows.Fault, at playscenes.Place) pl
 	if p.delivery > 1 {
 		words += fmt.Sprint(" delivery=", p.delivery)
 	}
-	if p.isLone {
+	if p.isOfFirstMessage() {
 		words += " point=" + string(plan.BeforeBegin)
 	}
 	steps += fmt.Sprintf("; delivery-fault k%d %s%s", p.message, words, playscenes.WordsOf(f.At))

@@ -34,13 +34,13 @@ func (x *execution) attribute(c *consumer, s *instance.Stop) []*delivery {
 	}
 	open := c.sessions[id]
 
-	x.beginLoneDelivery(c)
+	x.beginFirstDelivery(c)
 	owners := x.ownersOf(c, s, open)
+	hasID := len(owners) > 0
 	open.deliveries = append(open.deliveries, owners...)
 	if len(owners) == 0 {
 		owners = open.deliveries
 	}
-	namesMessage := len(owners) > 0 // itself, or through its transaction
 	if len(owners) == 0 && r.Role == proxy.Statement {
 		x.writesWithoutID[statement.Kind(r)]++
 		x.writesWithoutIDSinceCommit[statement.Kind(r)]++
@@ -53,8 +53,14 @@ func (x *execution) attribute(c *consumer, s *instance.Stop) []*delivery {
 		x.lastRequestAt = time.Now()
 	}
 	x.countRequest(c, s, owners)
+	if s.Number == 0 {
+		return owners // a prepare is no place
+	}
+	if !hasID {
+		x.suite.noteEarlyRequest(c, s)
+	}
 	for _, d := range owners {
-		d.learnRequest(s, namesMessage)
+		d.learnRequest(s, hasID)
 	}
 	return owners
 }

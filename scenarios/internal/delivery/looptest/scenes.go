@@ -270,7 +270,7 @@ func (s *suite) scenesOfDatabase() []playscenes.Scene {
 		sceneOf("the database failed a new consumer's first request for a duplicate", 1, atDuplicate+"server-error request=1"+restarts).
 			Tagged(rows.ServerErrors),
 	} {
-		if s.hasLonePlaces() { // the row then names what was not tried
+		if len(s.requestsOfFirstMessage()) > 0 { // the row then names what was not tried
 			scene = scene.Unless("the requests for a duplicate name no message", received())
 		}
 		scenes = append(scenes, scene)

@@ -28,9 +28,10 @@ type suite struct {
 	brokerTraits
 	timing
 	seenOnce
-	branches    []path
-	brokerStops brokerStops
-	readers     readers
+	branches      []path
+	earlyRequests map[earlyRequest]bool
+	brokerStops   brokerStops
+	readers       readers
 }
 
 // cleanDelivery is what the loop does for a message when nothing fails. The first plan shows it.
@@ -82,6 +83,7 @@ type seenOnce struct {
 
 func newSuite(h *adapters.Harness, c *config.Config) *suite {
 	s := &suite{Rig: rig.New(h, c, plan.Loop), kinds: kindsOf(h.Loop)}
+	s.earlyRequests = map[earlyRequest]bool{}
 	s.repeats = maxCountedRepeats
 	s.PlansAtOnce = parallelPlans(h, c)
 	s.brokerStops.byTitle = map[string]brokerStop{}
