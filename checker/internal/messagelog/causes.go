@@ -98,16 +98,18 @@ func (d *Delivery) lastStepAt() time.Duration {
 // faultsIn returns the causes that single events show. A worker that dies or shuts down also loses its requests, and that is no
 // error of the store.
 func faultsIn(events []model.DeliveryEvent, facts *Facts) (met Causes) {
-	isStopped := map[int]bool{} // by worker
+	stoppedBy := map[int]model.Cause{} // by worker
 	for i, e := range events {
 		cause := causeOf(e, events[i+1:], facts)
 		switch {
 		case e.What == model.Delivered, e.What == model.LoopStarted:
-			isStopped[e.Worker] = false
+			delete(stoppedBy, e.Worker)
+		case e.What == model.JobBegins && stoppedBy[e.Worker] == model.CrashedWorker: // a worker that shuts down may still take a job
+			delete(stoppedBy, e.Worker)
 		case cause == model.CrashedWorker, cause == model.Shutdown:
-			isStopped[e.Worker] = true
+			stoppedBy[e.Worker] = cause
 			met = met.with(cause)
-		case cause != "" && (!isStopped[e.Worker] || e.What == model.ServerCrashed):
+		case cause != "" && (stoppedBy[e.Worker] == "" || e.What == model.ServerCrashed):
 			met = met.with(cause)
 		}
 	}
