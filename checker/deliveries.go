@@ -3,6 +3,7 @@ package checker
 import (
 	"time"
 
+	"github.com/effectonce/effectonce/checker/internal/advise"
 	"github.com/effectonce/effectonce/checker/internal/deliveries"
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/model"
@@ -10,7 +11,7 @@ import (
 
 // JudgeDeliveries judges what a handler did with its messages.
 func JudgeDeliveries(l *model.DeliveryLog) Report {
-	return deliveries.JudgeDeliveries(l)
+	return deliveries.JudgeDeliveries(l, advise.Explainer{})
 }
 
 // ExcusedByDelay reports whether a repeated effect was excused only because the machine or the handler was slow: its deliveries

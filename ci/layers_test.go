@@ -17,8 +17,9 @@ func layers() [][]string {
 		{"checker/internal/wording", "chaos/..."},
 		{"checker/internal/messagelog"},
 		{"checker/internal/tell"},
-		{"checker/internal/advise", "checker/report"},
-		{"checker/internal/deliveries", "checker/stores"},
+		{"checker/report"},
+		judges(),
+		{"checker/internal/advise"},
 		{"checker/...", "adapters/..."},
 		{"ci/...", internal + "plan"},
 		{internal + "engine/..."},
@@ -32,6 +33,9 @@ func layers() [][]string {
 		{internal + "fixture/..."},
 	}
 }
+
+// judges decide verdicts. They lie above package tell only because a report prints itself, and must not import it.
+func judges() []string { return []string{"checker/internal/deliveries", "checker/stores"} }
 
 // partOf returns the empty part for a package that no layer has.
 func partOf(path string) (part string, layer int) {
@@ -54,6 +58,9 @@ func checkLayers(p listed) error {
 	own, ownLayer := partOf(p.ImportPath)
 	if own == "" {
 		return fmt.Errorf("%s has no layer; add it to ci/layers_test.go and to scenarios/internal/README.md", p.ImportPath)
+	}
+	if slices.Contains(judges(), own) && slices.Contains(p.Imports, module+"/checker/internal/tell") {
+		return fmt.Errorf("%s imports tell, so a printed word could decide a verdict", p.ImportPath)
 	}
 	upwards := slices.DeleteFunc(slices.Clone(p.Imports), func(imported string) bool {
 		part, layer := partOf(imported)
@@ -92,6 +99,10 @@ func TestWrongImportIsFound(t *testing.T) {
 		{internal + "unknown", "model", false},
 		{"model", "checker", false},
 		{"checker/internal/messagelog", "checker/internal/advise", false},
+		{"checker/internal/deliveries", "checker/internal/advise", false},
+		{"checker/internal/deliveries", "checker/internal/tell", false},
+		{"checker/stores", "checker/internal/tell", false},
+		{"checker/internal/advise", "checker/internal/deliveries", true},
 		{"adapters", "checker", false},
 		{"scenarios", "scenarios/pgtest", false},
 		{"scenarios/pgtest", internal + "fixture/testharness", false},

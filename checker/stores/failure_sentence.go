@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/effectonce/effectonce/checker/internal/tell"
 	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
 )
@@ -161,11 +160,11 @@ func answerInWords(h *model.History, e *model.Event) string {
 	case e.Kind.Claims():
 		return fmt.Sprintf("%s refused %s and reported %s", store, call(e), cmp.Or(wording.Short(wording.Escaped(string(a.State))), "no record"))
 	case e.Kind == model.Deliver || e.Kind == model.ApplyOnce:
-		return fmt.Sprintf("%s reported %s as %s", store, call(e), tell.Answered(h, &plain))
+		return fmt.Sprintf("%s reported %s as %s", store, call(e), wording.Answered(h, &plain))
 	case e.Kind == model.Complete || e.Kind == model.Replay || e.Kind.Fenced():
 		return fmt.Sprintf("%s accepted %s", store, call(e))
 	}
-	return fmt.Sprintf("%s answered %s with %s", store, call(e), tell.Answered(h, &plain))
+	return fmt.Sprintf("%s answered %s with %s", store, call(e), wording.Answered(h, &plain))
 }
 
 // recordBefore lists the states that the record can have been in before the operation. It is empty if there was no

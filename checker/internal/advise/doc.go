@@ -1,2 +1,3 @@
-// Package advise says what the steps of a violation show, and how to fix the code. The judge calls it once it has a verdict.
+// Package advise says what the steps of a violation show, and how to fix the code. It words what the judge has decided,
+// and the judge cannot import it. Begin at [Explainer].
 package advise

@@ -14,8 +14,8 @@ import (
 // This file says which findings of a handler an accepted cell excuses. [model.Harm.After] has the rules.
 
 // harm is empty for a finding that no cell covers, such as a handler that hangs.
-func (f *finding) harm() model.Harm {
-	switch f.invariant {
+func (f *Violation) harm() model.Harm {
+	switch f.Invariant {
 	case model.AtMostOneEffect:
 		return model.Doubled
 	case model.NoLostEffect:
@@ -27,8 +27,8 @@ func (f *finding) harm() model.Harm {
 }
 
 // excuseByCells returns the cells that excuse a finding or some of its repeats, and marks the message.
-func (j *riskJudge) excuseByCells(f *finding) []model.Risk {
-	m := f.of
+func (j *riskJudge) excuseByCells(f *Violation) []model.Risk {
+	m := f.Of
 	lostRows := m.Facts.Details[model.ServerLostData] != "" // no cell covers a database that forgets
 	if !m.IsOfHandler() || lostRows {
 		return nil
@@ -181,12 +181,12 @@ func neverArrived(t messagelog.Trace, request messagelog.Step) bool {
 // KnownCell is [KnownRisk] for cells. It looks for the narrowest one that excuses the violation of a log.
 func KnownCell(l *model.DeliveryLog) (report.Finding, model.Risk) {
 	accepted := messagelog.AcceptedIn(l)
-	before := judgeDeliveries(l, accepted)
+	before := judgeDeliveries(l, accepted, silent{})
 	if before.Verdict != report.Violated {
 		return report.Finding{}, ""
 	}
 	reason := before.Reasons[0]
-	harm := (&finding{invariant: reason.Invariant}).harm()
+	harm := (&Violation{Invariant: reason.Invariant}).harm()
 	if harm == "" {
 		return report.Finding{}, ""
 	}
@@ -195,7 +195,7 @@ func KnownCell(l *model.DeliveryLog) (report.Finding, model.Risk) {
 	}
 	for _, causes := range cellsWithin(messagelog.CausesIn(l)) {
 		cell := harm.After(causes...)
-		after := judgeDeliveries(l, append(slices.Clip(accepted), cell))
+		after := judgeDeliveries(l, append(slices.Clip(accepted), cell), silent{})
 		if !slices.ContainsFunc(after.Reasons, isSame) {
 			return report.Finding{Lines: []string{wording.LineToAccept(cell)}}, cell
 		}

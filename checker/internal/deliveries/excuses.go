@@ -89,48 +89,48 @@ func logHas(step model.DeliveryStep) func(*messagelog.Facts) bool {
 	return func(f *messagelog.Facts) bool { return f.Has(step) }
 }
 
-func (v violations) include(f *finding) bool {
-	isOfEffect := f.invariant == model.NoLostEffect || f.invariant == model.AtMostOneEffect
+func (v violations) include(f *Violation) bool {
+	isOfEffect := f.Invariant == model.NoLostEffect || f.Invariant == model.AtMostOneEffect
 	switch v {
 	case ofEffect:
 		return isOfEffect
 	case notOfEffect:
 		return !isOfEffect
 	case notDoubled:
-		return f.invariant != model.AtMostOneEffect
+		return f.Invariant != model.AtMostOneEffect
 	case proved:
-		return f.log.CanProve(f.invariant)
+		return f.Log.CanProve(f.Invariant)
 	case restsOnWait:
-		return !f.log.CanProve(f.invariant)
+		return !f.Log.CanProve(f.Invariant)
 	}
 	return true
 }
 
 // excuses reports whether a row of the table covers a finding. The report then says what is left open, and keeps the log.
-func (r *judgement) excuses(table []excuse, facts *messagelog.Facts, found *finding) bool {
+func (r *judgement) excuses(table []excuse, facts *messagelog.Facts, found *Violation) bool {
 	for _, e := range table {
 		if !e.applies(facts, found) {
 			continue
 		}
-		detail := facts.Details[e.fact]
+		text := func() string { return e.tell(r.reasonOf(found), facts.Details[e.fact], r.Scenario) }
 		switch {
 		case e.result == notChecked && r.Gaps == nil:
-			r.Gaps = []string{e.tell(found, detail, r.Scenario)}
+			r.Gaps = []string{text()}
 		case e.result == partialPass && r.Doubts == nil:
-			r.setDoubt(report.NoteKind(e.fact), e.tell(found, detail, r.Scenario))
+			r.setDoubt(report.NoteKind(e.fact), text())
 		case e.result == inconclusive:
 			r.Verdict = report.Inconclusive
-			r.Limit = e.tell(found, detail, r.Scenario)
+			r.Limit = text()
 		}
 		if r.Withdrawn == nil {
-			r.Withdrawn = []report.Withdrawn{{Reason: found.reason(), History: found.log.Print(), IsSettled: e.result == notChecked}}
+			r.Withdrawn = []report.Withdrawn{{Reason: r.reasonOf(found), History: found.Log.Print(), IsSettled: e.result == notChecked}}
 		}
 		return true
 	}
 	return false
 }
 
-func (e excuse) applies(facts *messagelog.Facts, found *finding) bool {
+func (e excuse) applies(facts *messagelog.Facts, found *Violation) bool {
 	if !facts.Has(e.fact) {
 		return false
 	}
@@ -141,17 +141,17 @@ func (e excuse) applies(facts *messagelog.Facts, found *finding) bool {
 }
 
 // tell fills in the placeholders of the excuse's text.
-func (e excuse) tell(found *finding, detail, entry string) string {
+func (e excuse) tell(seen report.Reason, detail, entry string) string {
 	wrong := "wrong"
-	switch found.invariant {
+	switch seen.Invariant {
 	case model.AtMostOneEffect:
 		wrong = "doubled"
 	case model.NoLostEffect:
 		wrong = "lost"
 	}
 	return strings.NewReplacer(
-		"{seen}", found.reason().Sentence, "{detail}", wording.Printable(detail), "{entry}", entry,
-		"{WRONG}", found.wrong, "{wrong}", wrong,
+		"{seen}", seen.Sentence, "{detail}", wording.Printable(detail), "{entry}", entry,
+		"{WRONG}", seen.Wrong, "{wrong}", wrong,
 	).Replace(e.text)
 }
 

@@ -1,14 +1,11 @@
 package deliveries
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"sort"
 
-	"github.com/effectonce/effectonce/checker/internal/advise"
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
-	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -16,14 +13,12 @@ import (
 
 type relayJudge struct {
 	events []*messagelog.OutboxEvent
-	words  advise.Relay // for the text of a violation; no verdict rests on them
 	log    *model.DeliveryLog
 	tails  map[stream][]streamTail // nil if the test does not check the order
 }
 
 func newRelayJudge(l *model.DeliveryLog) relayJudge {
-	events := messagelog.OutboxEventsOf(l)
-	j := relayJudge{events: events, words: advise.NewRelay(l, events), log: l}
+	j := relayJudge{events: messagelog.OutboxEventsOf(l), log: l}
 	if l.Has(model.KeepsOrder) {
 		j.tails = tailsOf(j.events)
 	}
@@ -46,7 +41,7 @@ func (r *judgement) judgeRelay(l *model.DeliveryLog) {
 			}
 		}
 	}
-	guarantees := []func(*messagelog.OutboxEvent) *finding{
+	guarantees := []func(*messagelog.OutboxEvent) *Violation{
 		j.onlyCommittedIsPublished, j.idIsKept, j.keyOrderIsKept, j.committedIsPublished, j.relayGoesOn,
 	}
 	for _, guarantee := range guarantees {
@@ -59,26 +54,31 @@ func (r *judgement) judgeRelay(l *model.DeliveryLog) {
 	}
 }
 
-func (j relayJudge) onlyCommittedIsPublished(e *messagelog.OutboxEvent) *finding {
+func (j relayJudge) violates(e *messagelog.OutboxEvent, id model.InvariantID, wrong string, kind Kind) *Violation {
+	found := violates(&e.Message, j.log, id, wrong, kind)
+	found.Event = e
+	found.Events = j.events
+	return found
+}
+
+func (j relayJudge) onlyCommittedIsPublished(e *messagelog.OutboxEvent) *Violation {
 	if len(e.Copies) == 0 || e.Has(model.EventCommitted) {
 		return nil
 	}
-	sentence := fmt.Sprintf("%s was published, although its transaction never committed", e)
-	return violates(&e.Message, j.log, model.NoPhantomEvent, "PHANTOM", sentence, j.words.OnPhantom(e))
+	return j.violates(e, model.NoPhantomEvent, "PHANTOM", PhantomEvent)
 }
 
-func (j relayJudge) idIsKept(e *messagelog.OutboxEvent) *finding {
+func (j relayJudge) idIsKept(e *messagelog.OutboxEvent) *Violation {
 	for _, again := range e.Copies {
 		first := e.FirstIn(again.Detail)
 		for _, name := range slices.Sorted(maps.Keys(first.Ids)) {
-			before, after := first.Ids[name], again.Ids[name]
-			if before == after {
+			if first.Ids[name] == again.Ids[name] {
 				continue
 			}
-			sentence := fmt.Sprintf("%s was published twice, and its %s changed from %q to %q", e, wording.Escaped(name), before, after)
-			return violates(&e.Message, j.log, model.EventIDKept, "NEW ID", sentence,
-				advise.Shows("A consumer knows a duplicate by its id.").
-					So("Make the id when the event is written, store it in the outbox row, and publish that one."))
+			found := j.violates(e, model.EventIDKept, "NEW ID", NewEventID)
+			found.Copy = again
+			found.Name = name
+			return found
 		}
 	}
 	return nil
@@ -129,7 +129,7 @@ func (j relayJudge) isOvertaken(e *messagelog.OutboxEvent) bool {
 }
 
 // keyOrderIsKept compares first copies in one topic. Overlapping transactions have no order.
-func (j relayJudge) keyOrderIsKept(e *messagelog.OutboxEvent) *finding {
+func (j relayJudge) keyOrderIsKept(e *messagelog.OutboxEvent) *Violation {
 	if !j.isOvertaken(e) {
 		return nil
 	}
@@ -142,40 +142,37 @@ func (j relayJudge) keyOrderIsKept(e *messagelog.OutboxEvent) *finding {
 			if other == nil {
 				continue
 			}
+			var kind Kind
 			switch {
 			case other.Partition != first.Partition:
-				sentence := fmt.Sprintf("%s and %s have the same key and lie in different partitions, so they have no order", e, later)
-				return violates(&e.Message, j.log, model.KeyOrderKept, "OUT OF ORDER", sentence,
-					advise.Remedy("Publish with the event's key, and with a partitioner that hashes it."))
+				kind = KeyInTwoPartitions
 			case other.Offset < first.Offset:
-				sentence := fmt.Sprintf("%s was published before %s, which has the same key and was committed before its write began", later, e)
-				return violates(&e.Message, j.log, model.KeyOrderKept, "OUT OF ORDER", sentence, j.words.OnOrder(e, later))
+				kind = OvertakenEvent
+			default:
+				continue
 			}
+			found := j.violates(e, model.KeyOrderKept, "OUT OF ORDER", kind)
+			found.Later = later
+			return found
 		}
 	}
 	return nil
 }
 
-func (j relayJudge) committedIsPublished(e *messagelog.OutboxEvent) *finding {
-	stalled, waited := e.Last(model.LoopStalled)
-	if !waited || len(e.Copies) > 0 {
+func (j relayJudge) committedIsPublished(e *messagelog.OutboxEvent) *Violation {
+	if !e.Has(model.LoopStalled) || len(e.Copies) > 0 {
 		return nil
 	}
 	wrong := "MISSING"
 	if e.IsPassed(j.events) {
 		wrong = verdictLost
 	}
-	sentence := fmt.Sprintf("%s was committed, but not published within %s, nor after a restart of the relay", e, wording.Escaped(stalled.Detail))
-	return violates(&e.Message, j.log, model.NoLostEffect, wrong, sentence, j.words.OnMissing(e).And(advise.RecoveryTimeCaveat))
+	return j.violates(e, model.NoLostEffect, wrong, UnpublishedEvent)
 }
 
-func (j relayJudge) relayGoesOn(e *messagelog.OutboxEvent) *finding {
-	stalled, waited := e.Last(model.LoopStalled)
-	if !waited {
+func (j relayJudge) relayGoesOn(e *messagelog.OutboxEvent) *Violation {
+	if !e.Has(model.LoopStalled) {
 		return nil
 	}
-	sentence := fmt.Sprintf("%s waited for %s although nothing was broken any more, and was published only after a restart of the relay",
-		e, wording.Escaped(stalled.Detail))
-	return violates(&e.Message, j.log, model.EveryMessageEnds, "STUCK", sentence,
-		advise.Shows(advise.RecoveryTimeCaveat).So("Let the relay resume by itself, or return an error, so that its supervisor starts it again."))
+	return j.violates(e, model.EveryMessageEnds, "STUCK", StalledRelay)
 }

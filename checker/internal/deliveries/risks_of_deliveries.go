@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
-	"github.com/effectonce/effectonce/checker/internal/tell"
 	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
@@ -34,16 +33,16 @@ func newRiskJudge(l *model.DeliveryLog, messages []*messagelog.Message, risks []
 
 // excuse returns the risks that together excuse a finding, or nil. It marks the message, which then passes that guarantee.
 // A named risk is narrower than a cell, so it comes first.
-func (j *riskJudge) excuse(f *finding) []model.Risk {
+func (j *riskJudge) excuse(f *Violation) []model.Risk {
 	if needed := j.excuseByNamedRisks(f); needed != nil {
 		return needed
 	}
 	return j.excuseByCells(f)
 }
 
-func (j *riskJudge) excuseByNamedRisks(f *finding) []model.Risk {
-	m := f.of
-	isOpenRepeat := f.invariant == model.AtMostOneEffect && !m.RepeatIsExcused
+func (j *riskJudge) excuseByNamedRisks(f *Violation) []model.Risk {
+	m := f.Of
+	isOpenRepeat := f.Invariant == model.AtMostOneEffect && !m.RepeatIsExcused
 	isOpenLoss := f.wrong == verdictLost && !m.MayBeLost && !m.Aside
 	for _, risk := range j.risks {
 		switch {
@@ -156,7 +155,7 @@ func overwritesClaimOf(t messagelog.Trace, end time.Duration, successor messagel
 }
 
 // noteAccepted keeps the steps of the first finding that a risk has excused.
-func (r *judgement) noteAccepted(risk model.Risk, f *finding) {
+func (r *judgement) noteAccepted(risk model.Risk, f *Violation) {
 	if slices.ContainsFunc(r.Accepted, func(a report.AcceptedRisk) bool { return a.Risk == risk }) {
 		return
 	}
@@ -167,16 +166,15 @@ func (r *judgement) noteAccepted(risk model.Risk, f *finding) {
 		seen = "a plan has needed it"
 	case risk == model.CrashRepeatsEffect:
 		seen = "an effect repeats if its worker does not get to save the record"
-	case risk == model.LateWorker && slices.Contains(messagelog.AcceptedIn(f.log), model.CrashRepeatsEffect):
+	case risk == model.LateWorker && slices.Contains(messagelog.AcceptedIn(f.Log), model.CrashRepeatsEffect):
 		seen = "an effect can repeat if a worker goes on after its lease"
 	case risk == model.LateWorker:
 		seen = "a late worker can free the message of its successor, so that an effect repeats"
 	}
-	reason := f.reason()
-	violation := &tell.Violation{Invariant: reason.Invariant, MessageID: reason.MessageID, Shows: reason.Shows, Advice: reason.Advice, Source: reason.Source}
-	steps := fmt.Sprintf("%s: %s\n\n%s", reason.Wrong, wording.Printable(reason.Sentence), tell.DrawStory(f.log, violation))
+	reason := r.reasonOf(f)
+	steps := fmt.Sprintf("%s: %s\n\n%s", reason.Wrong, wording.Printable(reason.Sentence), r.explainer.DrawStory(f.Log, &reason))
 	accepted := report.AcceptedRisk{Acceptance: model.Acceptance{Risk: risk}, Seen: seen, Harm: f.harm(), Steps: steps}
-	accepted.Evidence = &report.Evidence{Reasons: []report.Reason{reason}, History: f.log.Print()}
+	accepted.Evidence = &report.Evidence{Reasons: []report.Reason{reason}, History: f.Log.Print()}
 	r.Accepted = append(r.Accepted, accepted)
 }
 
@@ -185,7 +183,7 @@ func (r *judgement) noteAccepted(risk model.Risk, f *finding) {
 func KnownRisk(l *model.DeliveryLog) (report.Finding, model.Risk) {
 	accepted := messagelog.AcceptedIn(l)
 	explains := func(risk model.Risk, with ...model.Risk) bool {
-		r := judgeDeliveries(l, append(slices.Concat(accepted, with), risk))
+		r := judgeDeliveries(l, append(slices.Concat(accepted, with), risk), silent{})
 		return r.Verdict == report.Pass && slices.ContainsFunc(r.Accepted, func(a report.AcceptedRisk) bool { return a.Risk == risk })
 	}
 	// A repeated release needs no lease, so a cell says better what it is about. But a loop or a test with watches has no such cell.

@@ -21,6 +21,30 @@ func LoopOf(l *model.DeliveryLog, messages []*Message) Loop {
 	return Loop{Log: l, Messages: messages, Acks: l.Has(model.AcksMessages), Facts: FactsOf(l)}
 }
 
+// IsBroken reports whether the plan has broken more than single effects. The steps in but do not count.
+func (j *Loop) IsBroken(but ...model.DeliveryStep) bool {
+	for fault := range j.Facts.MessageFaults {
+		if fault != model.EffectFails && !slices.Contains(but, fault) {
+			return true
+		}
+	}
+	return false
+}
+
+// MissingEffect returns an expected effect that did not happen. One without a name counts only beside another effect.
+func (m *Message) MissingEffect() (name string, isMissing bool) {
+	for _, name := range m.Expected {
+		hasHappened := slices.ContainsFunc(m.Effects, func(e Effect) bool { return e.Name == name })
+		if !hasHappened && (name != "" || m.HadEffect()) {
+			return name, true
+		}
+	}
+	return "", false
+}
+
+// IsWaitingPoison reports whether a message that can never work is still at the broker in the end.
+func (m *Message) IsWaitingPoison() bool { return m.Has(model.NeverWorks) && m.Has(model.EndsWaiting) }
+
 // A consume loop returns nothing for a single message. This file reads from its commits how far each message has come.
 
 // progress is how far the handling of a message was at an instant.

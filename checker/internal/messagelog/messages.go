@@ -126,6 +126,12 @@ func (m *Message) HadEffect() bool {
 // HasSurplus reports whether the watched data shows more than one effect.
 func (m *Message) HasSurplus() bool { return m.Result != nil && m.Result.What == model.ResultBeyond }
 
+// HasShortResult reports whether the watched data lacks an effect.
+func (m *Message) HasShortResult() bool { return m.Result != nil && m.Result.What == model.ResultShort }
+
+// HasHalfResult reports whether the watched data is as in the middle of a clean delivery.
+func (m *Message) HasHalfResult() bool { return m.Result != nil && m.Half }
+
 // IsOfHandler reports whether the kit has called a handler with the message, as opposed to a consume loop reading it.
 func (m *Message) IsOfHandler() bool { return m.OfLoop == nil && !m.InLoop }
 

@@ -249,7 +249,7 @@ func (t *operationTable) answer(o *model.Operation) string {
 	}
 	told.Answer.LeaseUntil = t.rounded(o.Answer.LeaseUntil)
 	told.Answer.UpdatedAt = t.rounded(o.Answer.UpdatedAt)
-	return Answered(t.h, &told)
+	return wording.Answered(t.h, &told)
 }
 
 // time returns when the operation happened, by the clock that decides about leases. It adds the end of a call that took long.
@@ -280,13 +280,4 @@ func (t *operationTable) rounded(i model.Instant) model.Instant {
 		return t.h.Epoch.Add(offset.Round(time.Millisecond))
 	}
 	return t.h.Epoch.Add(offset.Round(100 * time.Millisecond))
-}
-
-// Answered returns the answer as the history prints it, without the parts that need not be said.
-func Answered(h *model.History, o *model.Operation) string {
-	answer := h.PrintAnswer(o)
-	if o.Kind != model.Complete && (!o.Kind.Fenced() || o.Kind == model.Extend) { // the rest of the answer says more than ok
-		answer = strings.TrimPrefix(answer, "ok ")
-	}
-	return wording.Plain(strings.Replace(answer, ` state="PROCESSING"`, "", 1))
 }

@@ -148,3 +148,12 @@ func LineToAccept(risk model.Risk) string {
 	}
 	return fmt.Sprintf(`scenarios.Accept(scenarios.%s, "why that is so")`, name)
 }
+
+// Answered returns the answer as the history prints it, without the parts that need not be said.
+func Answered(h *model.History, o *model.Operation) string {
+	answer := h.PrintAnswer(o)
+	if o.Kind != model.Complete && (!o.Kind.Fenced() || o.Kind == model.Extend) { // the rest of the answer says more than ok
+		answer = strings.TrimPrefix(answer, "ok ")
+	}
+	return Plain(strings.Replace(answer, ` state="PROCESSING"`, "", 1))
+}
