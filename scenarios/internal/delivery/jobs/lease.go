@@ -57,6 +57,7 @@ func (p *Profile) MeasureLease(ctx context.Context) error {
 	p.rig.UntestedIf(isUnknown, unknownLease)
 	if isUnknown {
 		p.rig.LeaveOpen(model.ExpiredLease, "tried for the handler, but not for its job")
+		p.leaveOutTakeover()
 	}
 	if !job.isDone || job.aged == 0 {
 		return nil
@@ -150,12 +151,36 @@ func (p *Profile) findSweepAtStart(ctx context.Context, undone crashedJob) (cras
 func (p *Profile) learnTakeover(ctx context.Context, firstWithLease int) error {
 	effect := 1 + slices.IndexFunc(p.stops[:p.stopsPerJob], func(s stop) bool { return s.isEffect })
 	p.crashStop = max(firstWithLease, effect)
+	if err := p.watchTakeover(ctx); err != nil || p.takeover != nil {
+		return err
+	}
+
+	// A slow timer has fired by chance while the kit measured the lease. No scene can count on that, so a start takes its place.
+	if !p.sweepsAtStart && !p.test.IsOneProcess() {
+		p.sweepsAtStart = true
+		if err := p.watchTakeover(ctx); err != nil || p.takeover != nil {
+			return err
+		}
+		p.sweepsAtStart = false
+	}
+	p.leaveOutTakeover()
+	return nil
+}
+
+// watchTakeover notes the stops that follow the end of the lease.
+func (p *Profile) watchTakeover(ctx context.Context) error {
 	return p.test.Probe(ctx, planOf(p.takeoverSteps("")), Mode{}, func(_ context.Context, t *Tracker) error {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.takeover = eachKindOnce(t.passed[t.passedBeforePause:])
 		return nil
 	})
+}
+
+func (p *Profile) leaveOutTakeover() {
+	for _, cause := range model.Causes() {
+		p.rig.QualifyIf(true, cause, "not tried in the takeover of a job, where no worker took it up right after its lease")
+	}
 }
 
 func eachKindOnce(stops []stop) (first []stop) {

@@ -137,10 +137,10 @@ func (t *Tracker) AgeUnderStalledJob(ctx context.Context, by time.Duration) erro
 	return nil
 }
 
-// BeginClockStep is for a pause that the plan asks for. Until a job has met a fault, a sweeper has nothing to find there.
+// BeginClockStep is for a pause that the plan asks for.
 func (t *Tracker) BeginClockStep() (end func()) {
-	t.skipsSweeper = t.profile.sweepsAtStart && !t.hasBrokenJob()
-	return func() { t.skipsSweeper = false }
+	t.isInClockStep = true
+	return func() { t.isInClockStep = false }
 }
 
 // Sweep gives the workers their turn after a pause. If they only sweep when they start, it starts one more.
@@ -150,7 +150,7 @@ func (t *Tracker) Sweep(ctx context.Context) error {
 	}
 	t.mayNeedSweep = true
 	t.noteActivity()
-	if t.profile.sweepsAtStart && !t.skipsSweeper && !t.run.Plan.IsFaultless() {
+	if t.needsNewSweeper() {
 		started, err := t.execution.AddWorker(ctx)
 		if err != nil {
 			return err
@@ -160,4 +160,12 @@ func (t *Tracker) Sweep(ctx context.Context) error {
 		}
 	}
 	return t.restAfterPause(ctx)
+}
+
+// needsNewSweeper is asked after the pause, because a slow job may meet its fault only when the pause has begun.
+func (t *Tracker) needsNewSweeper() bool {
+	if !t.profile.sweepsAtStart || t.skipsSweeper || t.run.Plan.IsFaultless() {
+		return false
+	}
+	return !t.isInClockStep || t.hasBrokenJob() // otherwise a sweeper has nothing to find
 }

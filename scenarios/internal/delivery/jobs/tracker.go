@@ -43,6 +43,7 @@ type Tracker struct {
 	// Only the goroutine of the plan uses the rest.
 	mayNeedSweep     bool // time has passed since the workers were last at rest
 	skipsSweeper     bool // no worker starts after the present pause; see [Tracker.Sweep]
+	isInClockStep    bool // the plan has asked for the present pause
 	hasAgedBrokenJob bool // see [wait.endLeases]
 	hasLooked        bool // whether the jobs are done
 	areDone          bool // at the last look, and no delivery has begun since
