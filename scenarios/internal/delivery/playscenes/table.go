@@ -95,7 +95,8 @@ func (s *Series) showsUntried(row rows.Row) bool {
 	if s.OfHandler {
 		return row.Cause == rows.Redelivery || slices.Contains(model.Causes(), row.Cause)
 	}
-	return s.countScenes(row.Tags).open > 0
+	c := s.countScenes(row.Tags)
+	return c.all() > 0 || c.ruledOut != nil
 }
 
 // anyCause stands for a question that concerns all rows.
