@@ -16,36 +16,38 @@ type Explainer struct{}
 // explanation returns the advice for one kind of violation, and the sentence that completes "When …, ".
 type explanation func(*deliveries.Violation) (sentence string, a Advice)
 
-var explanations = [deliveries.Kinds]explanation{
-	deliveries.SurplusInData:    explainSurplus,
-	deliveries.RepeatedEffect:   explainRepeat,
-	deliveries.RefusedDuplicate: explainRefusedDuplicate,
-	deliveries.AckWithoutEffect: explainEarlyAck,
-	deliveries.Hang:             explainHang,
-	deliveries.EndlessRefusal:   explainRefusal,
-	deliveries.MissingAck:       explainMissingAck,
-	deliveries.WrongResult:      explainWrongResult,
+func explanations() [deliveries.Kinds]explanation {
+	return [...]explanation{
+		deliveries.SurplusInData:    explainSurplus,
+		deliveries.RepeatedEffect:   explainRepeat,
+		deliveries.RefusedDuplicate: explainRefusedDuplicate,
+		deliveries.AckWithoutEffect: explainEarlyAck,
+		deliveries.Hang:             explainHang,
+		deliveries.EndlessRefusal:   explainRefusal,
+		deliveries.MissingAck:       explainMissingAck,
+		deliveries.WrongResult:      explainWrongResult,
 
-	deliveries.RepeatAfterStop:       inLoop((*Loop).explainStop),
-	deliveries.RepeatedDeadLetter:    inLoop((*Loop).explainDeadLetters),
-	deliveries.NoAckAtAll:            inLoop((*Loop).explainNoAck),
-	deliveries.AsideAtShutdown:       inLoop((*Loop).explainAsideAtShutdown),
-	deliveries.AsideWithoutFailure:   inLoop((*Loop).explainNeedlessAside),
-	deliveries.CommitWithoutEffect:   inLoop((*Loop).explainLoss),
-	deliveries.DroppedByBroker:       inLoop((*Loop).explainDrop),
-	deliveries.MissingWithoutCommits: inLoop((*Loop).explainMissing),
-	deliveries.FatalPanic:            inLoop((*Loop).explainPanic),
-	deliveries.StalledLoop:           inLoop((*Loop).explainStall),
-	deliveries.EndlessPoison:         inLoop((*Loop).explainPoison),
-	deliveries.NeverHandled:          inLoop((*Loop).explainNeverHandled),
-	deliveries.EffectsOutOfOrder:     explainOrderOfEffects,
+		deliveries.RepeatAfterStop:       inLoop((*Loop).explainStop),
+		deliveries.RepeatedDeadLetter:    inLoop((*Loop).explainDeadLetters),
+		deliveries.NoAckAtAll:            inLoop((*Loop).explainNoAck),
+		deliveries.AsideAtShutdown:       inLoop((*Loop).explainAsideAtShutdown),
+		deliveries.AsideWithoutFailure:   inLoop((*Loop).explainNeedlessAside),
+		deliveries.CommitWithoutEffect:   inLoop((*Loop).explainLoss),
+		deliveries.DroppedByBroker:       inLoop((*Loop).explainDrop),
+		deliveries.MissingWithoutCommits: inLoop((*Loop).explainMissing),
+		deliveries.FatalPanic:            inLoop((*Loop).explainPanic),
+		deliveries.StalledLoop:           inLoop((*Loop).explainStall),
+		deliveries.EndlessPoison:         inLoop((*Loop).explainPoison),
+		deliveries.NeverHandled:          inLoop((*Loop).explainNeverHandled),
+		deliveries.EffectsOutOfOrder:     explainOrderOfEffects,
 
-	deliveries.PhantomEvent:       explainPhantom,
-	deliveries.NewEventID:         explainNewID,
-	deliveries.KeyInTwoPartitions: explainSpreadKey,
-	deliveries.OvertakenEvent:     explainOvertaking,
-	deliveries.UnpublishedEvent:   explainUnpublished,
-	deliveries.StalledRelay:       explainStalledRelay,
+		deliveries.PhantomEvent:       explainPhantom,
+		deliveries.NewEventID:         explainNewID,
+		deliveries.KeyInTwoPartitions: explainSpreadKey,
+		deliveries.OvertakenEvent:     explainOvertaking,
+		deliveries.UnpublishedEvent:   explainUnpublished,
+		deliveries.StalledRelay:       explainStalledRelay,
+	}
 }
 
 func inLoop(explain func(*Loop, *messagelog.Message) (string, Advice)) explanation {
@@ -57,7 +59,7 @@ func inLoop(explain func(*Loop, *messagelog.Message) (string, Advice)) explanati
 
 // Explain says what has happened, and adds the cause and the fix if the log shows them.
 func (Explainer) Explain(v *deliveries.Violation) deliveries.Explanation {
-	sentence, a := explanations[v.Kind](v)
+	sentence, a := explanations()[v.Kind](v)
 	if v.Of.HasUnusualKey {
 		a = OnUnusualKey(a)
 	}
