@@ -25,6 +25,7 @@ type path struct {
 	first    int       // the index of the first one that belongs to the path
 	// The delivery comes to so many effects in some runs, and in all of them.
 	effects, usualEffects int
+	isAcknowledged        bool // set for a retry and a takeover
 }
 
 type pathKind int
@@ -54,6 +55,9 @@ func (s *suite) learnPaths(ctx context.Context) error {
 			p, err := s.learnPath(ctx, p)
 			if err != nil {
 				return err
+			}
+			if p.kind == inTakeover && !p.isAcknowledged {
+				s.QualifyEachCause("not tried in a takeover, where the next delivery after the lease failed")
 			}
 			isLikeNew := p.kind == inRetry && haveSameTexts(p.requests, clean.requests)
 			if !isLikeNew && !slices.ContainsFunc(s.clean.paths, p.hasSamePlacesAs) {
@@ -85,9 +89,7 @@ func (s *suite) branchesOf(clean path) (paths []path) {
 		paths = append(paths, s.earlyDuplicateOf(clean))
 	}
 	if !s.ages() && !s.leaseIsShort() {
-		for _, cause := range model.Causes() {
-			s.QualifyIf(true, cause, "not tried in a takeover, where "+mustAwaitLease)
-		}
+		s.QualifyEachCause("not tried in a takeover, where " + mustAwaitLease)
 		return paths
 	}
 	steps := fmt.Sprintf("w3 deliver k# fault=crash %s; clock by=%v; w1 deliver k#", s.times.claim.at, s.longPause())
@@ -142,7 +144,8 @@ func (s *suite) takePath(ctx context.Context, p path, m mode) (path, error) {
 			}
 			return nil
 		case inRetry, inTakeover:
-			if !d.did(model.Acknowledged) {
+			p.isAcknowledged = d.did(model.Acknowledged)
+			if !p.isAcknowledged {
 				return nil
 			}
 			p.effects = min(d.effectsSoFar(), max(s.clean.effectStops, 1))

@@ -31,6 +31,8 @@ const afterClaim = 2
 const unknownLease = "a job that outlasts its lease, because no sweeper took up a crashed job right after the kit had aged the data; " +
 	"let your sweeper run more often in the test, or give it to the database with Cleanup"
 
+const noTakeover = "not tried in the takeover of a job, where no worker took it up right after its lease"
+
 // MeasureLease crashes a job as soon as it has a lease. If no worker finishes that job, the scenes will show whether it is lost
 // or only waits for a slow timer. No scene can end its lease then.
 func (p *Profile) MeasureLease(ctx context.Context) error {
@@ -57,7 +59,7 @@ func (p *Profile) MeasureLease(ctx context.Context) error {
 	p.rig.UntestedIf(isUnknown, unknownLease)
 	if isUnknown {
 		p.rig.LeaveOpen(model.ExpiredLease, "tried for the handler, but not for its job")
-		p.leaveOutTakeover()
+		p.rig.QualifyEachCause(noTakeover)
 	}
 	if !job.isDone || job.aged == 0 {
 		return nil
@@ -163,7 +165,7 @@ func (p *Profile) learnTakeover(ctx context.Context, firstWithLease int) error {
 		}
 		p.sweepsAtStart = false
 	}
-	p.leaveOutTakeover()
+	p.rig.QualifyEachCause(noTakeover)
 	return nil
 }
 
@@ -175,12 +177,6 @@ func (p *Profile) watchTakeover(ctx context.Context) error {
 		p.takeover = eachKindOnce(t.passed[t.passedBeforePause:])
 		return nil
 	})
-}
-
-func (p *Profile) leaveOutTakeover() {
-	for _, cause := range model.Causes() {
-		p.rig.QualifyIf(true, cause, "not tried in the takeover of a job, where no worker took it up right after its lease")
-	}
 }
 
 func eachKindOnce(stops []stop) (first []stop) {

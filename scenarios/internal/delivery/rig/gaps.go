@@ -91,6 +91,13 @@ func (g *Gaps) QualifyIf(holds bool, cause model.Cause, remark string) {
 	g.conditions[cause] = playscenes.AppendNew(g.conditions[cause], remark)
 }
 
+// QualifyEachCause adds a remark to the row of each cause that a test can accept, because a whole path was left out.
+func (g *Gaps) QualifyEachCause(remark string) {
+	for _, cause := range model.Causes() {
+		g.QualifyIf(true, cause, remark)
+	}
+}
+
 // NotAsked lists what an option would check.
 func (g *Gaps) NotAsked(option, checks string) {
 	g.NotChecked(checks + " (option " + option + ")")
