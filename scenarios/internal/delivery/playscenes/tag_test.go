@@ -30,8 +30,8 @@ func TestPassGoesByTags(t *testing.T) {
 
 	r := s.pass()
 	s.AddTable(&r)
-	want := []string{"the message comes again", "a worker crashes"}
-	if !slices.EqualFunc(r.Table, want, func(row checker.Row, when string) bool { return row.When == when && row.Result == checker.RowOnce }) {
+	want := []string{"the message comes again: once", "a worker crashes: once", "the store fails: not tried"}
+	if !slices.EqualFunc(r.Table, want, func(row checker.Row, line string) bool { return row.When+": "+row.Result == line }) {
 		t.Errorf("want only the rows %q:\n%s", want, strings.Join(r.Table.Lines(), "\n"))
 	}
 	html, err := page.HTML(&r)
