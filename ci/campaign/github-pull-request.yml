@@ -28,7 +28,7 @@ jobs:
           go-version-file: ${{ env.MODULE }}/go.mod
           cache-dependency-path: ${{ env.MODULE }}/go.sum
       - name: servers
-        run: sudo apt-get update -q && sudo apt-get install -q -y --no-install-recommends postgresql
+        run: sudo apt-get update -q && sudo apt-get install -q -y --no-install-recommends postgresql # yours: such as redis-server
       - name: tests
         run: go test -count=1 -timeout 15m ./...
       - name: gate
