@@ -236,6 +236,17 @@ func (e *Event) isBareRefusal() bool {
 
 func (e *Event) saysBusy() bool { return e.isBareRefusal() && e.Answer.State == Processing }
 
+// asFailed returns the event as if its call had returned an error. It copies the operation, too, because that belongs to the history.
+func (e *Event) asFailed() *Event {
+	operation := *e.Operation
+	operation.Answer = Answer{Outcome: Unknown, Refusal: Failed}
+	operation.Closed = operation.Return
+
+	failed := *e
+	failed.Operation = &operation
+	return &failed
+}
+
 // end is End, with the largest number instead of zero.
 func (e *Event) end() int64 {
 	if end := e.End(); end != 0 {

@@ -58,9 +58,8 @@ func (m *moves) putOff(s KeyState) bool {
 // beginAsIfFailed is for a call that says "busy" after a fault. Its caller tries again, as it would after an error. So the call may
 // have left the record alone, or may have met a claim that its own first try has written.
 func (m *moves) beginAsIfFailed(s KeyState) {
-	busy, failed := m.e, *m.e
-	failed.Answer = Answer{Outcome: Unknown, Refusal: Failed}
-	m.e = &failed
+	busy := m.e
+	m.e = busy.asFailed()
 	m.next = append(m.next, s)
 	m.begin(s)
 	m.e = busy
