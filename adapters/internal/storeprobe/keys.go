@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/effectonce/effectonce/adapters/internal/storefuncs"
+	"github.com/effectonce/effectonce/model"
 )
 
 // longestKey is longer than every key of a plan, in bytes.
@@ -62,9 +63,12 @@ func (o *observer) observeShortestID(ctx context.Context) {
 // observeKeys finds the keys for which the store returns an error, and leaves them out of the plans. Such an error is no
 // violation, because the caller sees it. It would not see that the store takes two keys for one.
 func (o *observer) observeKeys(ctx context.Context) {
+	failsClosed := o.failsClosed(ctx)
 	accepts, refused := o.findKeys(func(c storefuncs.Call) bool {
-		_, _, _, err := o.CallBegin(ctx, c)
-		return err != nil
+		_, granted, state, err := o.CallBegin(ctx, c)
+		saysBusy := !granted && state == model.Processing
+		isErrorLikely := failsClosed || (o.ledger.Statement != nil && isNoText(c.Key()))
+		return err != nil || (saysBusy && isErrorLikely)
 	})
 	if refused != nil {
 		o.Facts.AcceptsKey = accepts
@@ -72,6 +76,17 @@ func (o *observer) observeKeys(ctx context.Context) {
 	}
 	o.observeUnstorableKeys(ctx, accepts)
 }
+
+// failsClosed reports whether Begin says "busy" in place of an error. For another store, that answer to a new key is a bug.
+func (o *observer) failsClosed(ctx context.Context) bool {
+	ended, cancel := context.WithCancel(ctx)
+	cancel()
+	_, granted, state, _ := o.CallBegin(ended, o.newCall())
+	return !granted && state == model.Processing
+}
+
+// isNoText reports whether an SQL server may refuse the key in any column of text.
+func isNoText(key string) bool { return strings.Contains(key, "\x00") || !utf8.ValidString(key) }
 
 // longestUsualKey fits into an index of each SQL server.
 const longestUsualKey = 190
@@ -84,7 +99,7 @@ func (o *observer) observeUnstorableKeys(ctx context.Context, accepts func(consu
 	}
 	stores, names := o.findKeys(func(c storefuncs.Call) bool {
 		key := c.Consumer + c.ID
-		mayBeRefused := len(key) > longestUsualKey || strings.Contains(key, "\x00") || !utf8.ValidString(key)
+		mayBeRefused := len(key) > longestUsualKey || isNoText(key)
 		return mayBeRefused && o.getsThroughTwice(ctx, c)
 	})
 	if names == nil {

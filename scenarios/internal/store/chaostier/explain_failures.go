@@ -86,8 +86,7 @@ func endCallsAt(h *model.History, crash *model.Operation) {
 
 // failed reports whether a healthy store would not give this answer to a healthy caller, or might not.
 func failed(o *model.Operation) bool {
-	return o.Kind != model.ServerCrash && o.Return != 0 &&
-		(o.Answer.Outcome != model.OK || o.Kind == model.Deliver && o.Answer.DeliveryResult == model.ResultInFlight)
+	return o.Kind != model.ServerCrash && o.Return != 0 && !run.Succeeded(o)
 }
 
 // causeOf is the environment fault that explains a failed call; nil: none does.

@@ -101,10 +101,12 @@ func (c *chaosRun) operations() (n int) {
 // everyCallFailed reports whether the server was called after the given number of operations, and no call succeeded.
 func (c *chaosRun) everyCallFailed(since int) bool {
 	failed, succeeded := 0, 0
-	c.run.Log.Do(func(h *model.History, _ []run.Note) {
+	c.run.Log.Do(func(h *model.History, notes []run.Note) {
 		for i := since; i < len(h.Operations); i++ {
 			switch o := &h.Operations[i]; {
 			case o.Kind == model.External || o.Kind == model.ServerCrash || o.Return == 0:
+			case run.SaysBusy(o) && c.causeOf(h.Operations, notes, i) != nil:
+				failed++
 			case o.Answer.Outcome == model.OK:
 				succeeded++
 			default:

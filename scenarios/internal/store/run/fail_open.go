@@ -78,17 +78,34 @@ func MayBeFallback(o *model.Operation) bool {
 	return o.Kind != model.ServerCrash && (o.Answer.Yes || !o.Kind.Claims())
 }
 
+// exposure is what may have failed a call, whatever the store has answered.
+type exposure struct {
+	outage              bool
+	mayHaveWaited       bool // for long enough to give a request up
+	timeout             bool // the call has returned without the reply to a request
+	requestMayBeDelayed bool // it may still reach the server
+}
+
+func (x *Execution) exposureOf(c *call, took time.Duration) (met exposure) {
+	server := x.Sandbox.Proxy(c.worker.Number)
+	met.mayHaveWaited = server != nil && took >= shortestTimeout
+	met.timeout = met.mayHaveWaited && (c.leftRequest || server.Unanswered() > 0)
+
+	x.fallbacks.mu.Lock()
+	defer x.fallbacks.mu.Unlock()
+	met.outage = x.fallbacks.outages > 0 || x.fallbacks.repairedAt.After(c.started)
+	met.requestMayBeDelayed = met.timeout || (met.mayHaveWaited && met.outage)
+	return met
+}
+
 // setFallbackAside takes an answer out of the history if the store's fallback may have given it.
 func (x *Execution) setFallbackAside(c *call, took time.Duration, isOffline bool) {
+	met := x.exposureOf(c, took)
 	f, o := &x.fallbacks, &c.ops[0]
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	server := x.Sandbox.Proxy(o.Worker)
-	mayHaveTimedOut := server != nil && took >= shortestTimeout
-	hasTimedOut := mayHaveTimedOut && (c.leftRequest || server.Unanswered() > 0)
-	metOutage := f.outages > 0 || f.repairedAt.After(c.started)
 	wasBroken := c.fired.fired || c.steps[0].Cancelled
-	metFault := wasBroken || hasTimedOut || metOutage
+	metFault := wasBroken || met.timeout || met.outage
 	isReconnecting := f.isReconnecting(o.Worker)
 
 	// A fallback may keep its own claims in memory, and refuse their duplicates.
@@ -99,7 +116,7 @@ func (x *Execution) setFallbackAside(c *call, took time.Duration, isOffline bool
 	if isAnswered && o.Kind.Claims() && !o.Answer.Yes {
 		isFallback = mayBeFromMemory
 	}
-	if isReconnecting && !metOutage {
+	if isReconnecting && !met.outage {
 		f.failures[o.Worker]++
 		f.reconnected[o.Worker] = isAnswered && !isFallback && !isOffline
 	}
@@ -108,9 +125,9 @@ func (x *Execution) setFallbackAside(c *call, took time.Duration, isOffline bool
 	}
 	f.setAside(o)
 	switch {
-	case hasTimedOut, mayHaveTimedOut && metOutage: // its request may still be on its way
+	case met.requestMayBeDelayed:
 		o.Answer.Refusal = model.TimedOut
-	case isOffline && !mayHaveTimedOut && !c.fired.fired:
+	case isOffline && !met.mayHaveWaited && !c.fired.fired:
 		o.Answer.Outcome = model.NotApplied
 	}
 }

@@ -33,6 +33,8 @@ type call struct {
 	before  traffic
 	started time.Time
 
+	beganInTransaction bool // an earlier call of the worker has leaked one
+
 	failed      error // of the kit or the worker process
 	fired       fired
 	gated       bool // the plan has put its requests in order
@@ -72,6 +74,7 @@ func (x *Execution) begin(ctx context.Context, c *call) (err error) {
 	}
 	c.handle = x.Sandbox.Handle(w.Number)
 	c.before, c.started = x.traffic(w, c.handle), time.Now()
+	c.beganInTransaction = x.inSQLTransaction(w.Number)
 	p := pending{excused: c.armed != nil}
 	if server := x.Sandbox.Proxy(w.Number); server != nil {
 		p.countRequests = server.Requests
@@ -86,6 +89,7 @@ func (x *Execution) begin(ctx context.Context, c *call) (err error) {
 // end records the answer of a call.
 func (x *Execution) end(ctx context.Context, c *call) (Called, error) {
 	w, s, ops, took := c.worker, &c.steps[0], c.ops, time.Since(c.started)
+	x.awaitAbandonedTransaction(ctx, c)
 	if !x.Log.returned(ops, x.Clock.AtReturn(x.Now())) {
 		return Called{}, ErrGivenUp
 	}
@@ -104,6 +108,7 @@ func (x *Execution) end(ctx context.Context, c *call) (Called, error) {
 	if x.Sandbox.Target.FailsOpen() {
 		x.setFallbackAside(c, took, isOffline)
 	}
+	x.keepBusyCallOpen(c, took)
 	x.nameFaults(c, took)
 	x.Log.write(ops, c.started.Add(took), anyUnknown(ops) && x.isOver(ctx, s, ops, c.fired, took), isOffline)
 	if !x.unseen(s) {
@@ -179,7 +184,7 @@ func (x *Execution) faultOf(s *plan.Step, o *model.Operation, what fired, took t
 		return string(plan.ContextCancelled)
 	case o.Answer.Refusal == model.TimedOut:
 		return storeTimeout // its length is the store's choice, but how fast the call is depends on the machine
-	case !succeeded(o) && took > x.slowAfter(o):
+	case !Succeeded(o) && took > x.slowAfter(o):
 		return slowCall
 	}
 	return ""
@@ -196,9 +201,10 @@ const (
 // UnknownProtocol is the situation of a fault at a request whose protocol the proxy does not know.
 const UnknownProtocol = "requests told apart by quiet time"
 
-// succeeded reports whether the caller got the result that it wanted.
-func succeeded(o *model.Operation) bool {
-	return o.Answer.Outcome == model.OK && (o.Kind != model.Deliver || o.Answer.DeliveryResult != model.ResultInFlight)
+// Succeeded reports whether the caller got the result that it wanted.
+func Succeeded(o *model.Operation) bool {
+	isInFlight := o.Kind == model.Deliver && o.Answer.DeliveryResult == model.ResultInFlight
+	return o.Answer.Outcome == model.OK && !isInFlight && !SaysBusy(o)
 }
 
 // slowLimit is when an error is put down to the machine, because a timeout of the store may have ended the call.
