@@ -53,6 +53,8 @@ type Judgement struct {
 	FaultPlaces []report.FaultPlace
 	// Excused has the messages that pass only because risks are accepted, each with the risks that it needs.
 	Excused map[model.Key][]model.Risk
+	// WrongAnswers has the number of the first wrong answer for each message with one. Reason explains only the earliest.
+	WrongAnswers map[model.Key]int
 
 	// Deprecated: Use Situations.
 	Marks model.Situations
@@ -274,6 +276,7 @@ func (j *Judge) explain(rules *model.Rules, out *Judgement) (found *violation, l
 		}
 		if g.violated = f != nil; g.violated {
 			found = earlier(found, f)
+			out.addWrongAnswer(f)
 		}
 	}
 	ofPrune := counts.wrongCount(rules, j.prunes)
@@ -284,6 +287,13 @@ func (j *Judge) explain(rules *model.Rules, out *Judgement) (found *violation, l
 		return found, limit
 	}
 	return earlier(found, ofPrune), limit
+}
+
+func (out *Judgement) addWrongAnswer(f *violation) {
+	if out.WrongAnswers == nil {
+		out.WrongAnswers = map[model.Key]int{}
+	}
+	out.WrongAnswers[f.key] = f.event.ID
 }
 
 func earlier(f, g *violation) *violation {

@@ -138,15 +138,25 @@ func (t *Totals) noteHarm(played *diagnose.Played) {
 	t.noteExcused(r.History, &played.Judgement)
 	switch {
 	case r.Known != nil:
-		causes := harm.Row(r.History, r.Known, nil)
-		if slices.Contains(causes, model.Race) { // the row of each other cause is about that cause alone
-			causes = []model.Cause{model.Race}
-		}
-		for _, cause := range causes {
-			t.hidden[cause] = true
+		t.hide(harm.Row(r.History, r.Known, nil))
+		known := r.History.Operations[r.Known.WrongOperation-1].Key
+		for message, answer := range played.Judgement.WrongAnswers {
+			if message != known { // the sweep has a message for each fault
+				t.hide(harm.RowOfAnswer(r.History, answer))
+			}
 		}
 	case played.Passed() && r.Unjudged != nil:
 		t.noteFallbacks(r)
+	}
+}
+
+// hide keeps the rows of a violation that the run leaves out from saying "once".
+func (t *Totals) hide(causes []model.Cause) {
+	if slices.Contains(causes, model.Race) { // the row of each other cause is about that cause alone
+		causes = []model.Cause{model.Race}
+	}
+	for _, cause := range causes {
+		t.hidden[cause] = true
 	}
 }
 

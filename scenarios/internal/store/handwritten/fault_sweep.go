@@ -10,9 +10,9 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 
-// The fault sweep tries every operation on a record in every state with every fault. A run on a slow server has too few
-// random plans for that. If a call turns out to make several requests, a follow-up plan loses each of them, and the reply to
-// each, because a COMMIT matters most.
+// The fault sweep tries every operation on a record in every state with every fault, and each retry. A run on a slow server has too
+// few random plans for that. If a call turns out to make several requests, a follow-up plan loses each of them, and the reply
+// to each, because a COMMIT matters most.
 
 const faultSweepName = "every operation is tried with every fault in every state"
 
@@ -23,7 +23,34 @@ const maxLaterFaults = 200
 type sweptCall struct {
 	operation model.Kind
 	state     model.State
-	expired   bool // the lease is over, so a claim takes another path through the store
+	path      path
+}
+
+// path says how an earlier try has left an unfinished record. A store sends other requests for each of them.
+type path int
+
+const (
+	byState         path = iota // the message is new, held, or finished
+	afterCrash                  // its worker has crashed
+	afterFailedWork             // its worker has released it, or its effect has failed inside the one call
+)
+
+// retries lists the calls that get a message after an earlier try.
+func retries(p target.Profile) (all []sweptCall) {
+	if !p.HasRequests() {
+		return nil // a fault cannot reach into the call
+	}
+	for _, operation := range p.Operations {
+		if operation.Claims() && !p.Contract.NoLease {
+			all = append(all, sweptCall{operation, model.Processing, afterCrash})
+		}
+		canBeReleased := operation.Claims() && p.Releases
+		canFail := operation == model.ApplyOnce && p.Infallible == ""
+		if canBeReleased || canFail {
+			all = append(all, sweptCall{operation, model.Processing, afterFailedWork})
+		}
+	}
+	return all
 }
 
 // writesDone reports whether the call completes a claim, and has no effect that would show its loss.
@@ -85,11 +112,14 @@ func faultSweep(p target.Profile) []Case {
 			faults = append(faults, requestFault{fault: plan.ContextCancelled})
 		}
 		all = append(all, sweepCase(p, call, faults, (*planBuilder).sweepCall))
-		meetsClaim := call.state == model.Processing && call.operation.Claims()
-		if meetsClaim && p.HasRequests() && !p.Contract.NoLease {
-			call.expired = true
-			all = append(all, sweepCase(p, call, []requestFault{{}}, (*planBuilder).sweepCall))
+	}
+	for _, call := range retries(p) {
+		// The store learns of its path from the first reply. Most faults keep that reply from it, so the other paths cover them.
+		faults := []requestFault{{}}
+		if p.HasServer {
+			faults = append(faults, requestFault{fault: plan.ReplyLost, request: 1})
 		}
+		all = append(all, sweepCase(p, call, faults, (*planBuilder).sweepCall))
 	}
 	if p.Batches {
 		all = append(all, sweepCase(p, sweptCall{operation: model.Deliver}, firstFaults(p, model.Deliver), (*planBuilder).sweepBatch))
@@ -117,7 +147,7 @@ func sweepCase(p target.Profile, call sweptCall, faults []requestFault, sweep fu
 			}
 			next := sweepCase(p, call, later[:min(len(later), maxLaterFaults)], sweep)
 			next.FollowUp = nil
-			if !call.expired {
+			if call.path == byState {
 				next.Places = laterPlaces(p, call, traffic.Requests)
 			}
 			if len(later) > maxLaterFaults {
@@ -204,11 +234,11 @@ func endsOfContext(p target.Profile, call sweptCall, traffic plan.CallTraffic) (
 	return all
 }
 
-// serverErrors lets the server fail a request, where a store could take that for an answer. The search does so for an inbox and a
-// consumer. A conflict needs a rival, so only a claim that has to be refused anyway meets one.
+// serverErrors lets the server fail a request, where a store could take that for an answer. The search does so for the
+// first try of an inbox or a consumer. A conflict needs a rival, so only a claim that has to be refused anyway meets one.
 func serverErrors(p target.Profile, call sweptCall, request int) []requestFault {
 	isClaim := call.operation.Claims()
-	hasToRefuse := isClaim && call.state != model.Absent && !call.expired
+	hasToRefuse := isClaim && call.state != model.Absent && call.path == byState
 	if p.OnFile && (hasToRefuse || !isClaim) { // any writer locks the whole file
 		return []requestFault{{fault: plan.Conflict, request: request}}
 	}
@@ -216,7 +246,7 @@ func serverErrors(p target.Profile, call sweptCall, request int) []requestFault 
 		return nil
 	}
 	usesOpenClaim := call.state == model.Processing && usesClaim(call.operation)
-	if !isClaim && !usesOpenClaim {
+	if !isClaim && !usesOpenClaim && call.path == byState {
 		return nil
 	}
 	all := []requestFault{{fault: plan.ServerError, request: request}}
@@ -299,8 +329,14 @@ func (b *planBuilder) prepareState(call sweptCall) {
 	}
 	b.begin(1)
 	switch {
-	case call.expired:
+	case call.path == afterCrash:
 		b.endLease()
+	case call.path == afterFailedWork && b.OneCall != "":
+		b.last().Fault = plan.HandlerFailed
+		b.awaitRetry()
+	case call.path == afterFailedWork:
+		b.call(1, model.Release)
+		b.moveClock(b.ClockMargin())
 	case b.OneCall == model.Deliver && call.state == model.Processing:
 		b.breakLastCall(requestFault{fault: plan.ReplyLost, request: 2}) // the first request has claimed the message
 	case call.state == model.Absent:

@@ -45,6 +45,20 @@ func Row(h *model.History, r *checker.Reason, small *plan.Plan) []model.Cause {
 	return others[:min(1, len(others))]
 }
 
+// RowOfAnswer is [Row] for a wrong answer that no reason explains. Each call on its message may have led to it.
+func RowOfAnswer(h *model.History, number int) []model.Cause {
+	wrong := &h.Operations[number-1]
+	var r checker.Reason
+	for i := range h.Operations {
+		o := &h.Operations[i]
+		isEarlier := o.ID <= number || o.Call < wrong.Return
+		if o.Key == wrong.Key && isEarlier {
+			r.Operations = append(r.Operations, o.ID)
+		}
+	}
+	return Row(h, &r, nil)
+}
+
 // AllCauses returns what calls without a fault have met.
 func AllCauses(c model.Contract, calls []*model.Operation) []model.Cause {
 	met := causeSet{}
