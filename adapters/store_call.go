@@ -75,7 +75,8 @@ func (c Call) Result() []byte {
 	return slices.Clone(c.args.Result)
 }
 
-// Replay takes the stored response that Begin has found for a DONE message. The spaces of JSON may differ.
+// Replay takes the stored response that Begin has found for a DONE message. The spaces of JSON may differ. For any other message,
+// Begin may pass nil.
 func (c Call) Replay(result []byte) {
 	if c.args.Used != nil {
 		c.args.Used.Replay.Store(true)

@@ -63,6 +63,9 @@ func (j *Judge) candidates(rules *model.Rules, found *violation) []model.Invaria
 	if j.hasOverlappingClaim(found.event) {
 		order = movedBefore(order, model.ExclusiveClaim, model.NoEarlySteal)
 	}
+	if rules.NoLease && !found.wasReleased() { // no lease and no delay could have been cut short
+		order = slices.DeleteFunc(order, func(id model.InvariantID) bool { return id == model.NoEarlySteal })
+	}
 	return order
 }
 

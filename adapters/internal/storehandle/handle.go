@@ -116,6 +116,9 @@ func (h *handle) Designs() (results, fingerprints bool) {
 	return h.observed.KeepsResults, h.functions.ErrMismatch != nil
 }
 
+// ReplaysIfHeld reports whether an empty result means that the message is held.
+func (h *handle) ReplaysIfHeld() bool { return h.observed.ReplaysIfHeld }
+
 // EffectByKey reports whether a completion by key commits the effect, or makes it where the kit cannot judge it.
 func (h *handle) EffectByKey() (commits, isIgnored bool) {
 	return h.observed.ByKeyEffect == storeprobe.EffectInTransaction, h.observed.ByKeyEffect == storeprobe.EffectOutsideTransaction
@@ -221,8 +224,9 @@ func (h *handle) claim(ctx context.Context, c storefuncs.Call) (any, model.Recor
 // refusal returns the record for a refused Begin of a store that keeps results. If the store does not say why it refused,
 // a call of Call.Replay means DONE. A JSON result is compacted, because its spaces may differ.
 func (h *handle) refusal(state model.State, found *storefuncs.Replayed) model.Record {
+	meansHeld := h.observed.ReplaysIfHeld && len(found.Result) == 0
 	switch {
-	case state == model.Absent && found.IsSet:
+	case state == model.Absent && found.IsSet && !meansHeld:
 		state = model.Done
 	case state == model.Absent, state == model.Processing:
 		return model.Record{State: model.Processing}

@@ -108,14 +108,14 @@ func (o *observer) checkArguments(used *storefuncs.UsedArguments, effect *storef
 	return nil
 }
 
-// checkLease returns an error if the kit cannot know the length of the lease. A store without claims needs no lease here,
-// because the plans report the missing claim.
+// checkLease returns an error if the kit cannot know the length of the lease. A store without claims has none,
+// and the plans report the missing claim.
 func (o *observer) checkLease(ctx context.Context, claimed storefuncs.Call) error {
 	leaseIsKnown := claimed.Used.Lease.Load() || o.Lease > 0
-	if leaseIsKnown || o.Facts.NoLease || o.hasNoClaim {
+	if leaseIsKnown || o.Facts.NoLease {
 		return nil
 	}
-	if o.claimNeverEnds(ctx, claimed) {
+	if o.hasNoClaim || o.claimNeverEnds(ctx, claimed) {
 		o.Facts.NoLease = true
 		return nil
 	}
@@ -157,7 +157,9 @@ func (o *observer) beginHeld(outer context.Context, c storefuncs.Call) error {
 	ctx, cancel := context.WithTimeout(outer, heldTimeout)
 	defer cancel()
 	started := time.Now()
+	c.Replayed = new(storefuncs.Replayed)
 	_, granted, _, err := o.CallBegin(ctx, c)
+	o.ReplaysIfHeld = !granted && c.Replayed.IsSet && !o.ExplainsRefusal()
 	// If a store with tokens grants the message again, a lease of zero is the likelier cause.
 	o.hasNoClaim = granted && o.Complete == nil
 	wasSlow := ctx.Err() == nil && time.Since(started) > longestHeldWait
@@ -171,8 +173,8 @@ func (o *observer) beginHeld(outer context.Context, c storefuncs.Call) error {
 	case err != nil:
 		return fmt.Errorf("%s failed for a message that another worker holds; if that is its answer, set ErrBusy to this error, "+
 			"and otherwise fix the store: %w", o.BeginName(), err)
-	case c.Used.Replay.Load() && !o.ExplainsRefusal():
-		return fmt.Errorf("%s calls Call.Replay for a message that is not DONE; leave that call out, or set ErrBusy", o.BeginName())
+	case o.ReplaysIfHeld && len(c.Replayed.Result) > 0:
+		return fmt.Errorf("%s calls Call.Replay with a result for a message that is not DONE; leave that call out, or set ErrBusy", o.BeginName())
 	}
 	return nil
 }

@@ -38,6 +38,8 @@ type Observed struct {
 	Commits      bool // Complete makes the effect
 	ByKeyEffect  effectPlacement
 	KeepsResults bool
+	// ReplaysIfHeld says that only an empty result tells a held message from a DONE one, because Begin always calls Call.Replay.
+	ReplaysIfHeld bool
 	// PassesRealTime makes Call.Now the real time. The store may mix Call.Now with another clock, so the two have to agree.
 	PassesRealTime bool
 	Ages           bool     // plans make the data older instead of waiting

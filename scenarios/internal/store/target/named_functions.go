@@ -56,6 +56,7 @@ type Plug interface {
 	IsOnAnyServer() bool
 	SkippedPrune() string
 	Designs() (results, fingerprints bool)
+	ReplaysIfHeld() bool
 	EffectByKey() (commits, isIgnored bool)
 	CommitByKey(ctx context.Context, consumer, id string, now time.Time, e model.Effect) error
 	Carrying(ctx context.Context, otherPayload bool, result []byte) context.Context
