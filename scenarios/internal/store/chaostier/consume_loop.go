@@ -186,10 +186,13 @@ func (l *loop) unlocks(d *delivery) bool {
 
 // completion is the call that makes the message DONE.
 func (l *loop) completion(d *delivery) model.Kind {
+	h := l.chaos.run.Sandbox.Handle(l.consumer.worker.Number)
 	switch {
+	case d.mode == plan.Committed && h.Committer == nil && h.CommitsByKey:
+		return model.Complete
 	case d.mode == plan.Committed:
 		return model.CommitEffect
-	case l.chaos.run.Sandbox.Handle(l.consumer.worker.Number).Fencer != nil:
+	case h.Fencer != nil:
 		return model.CompleteClaim
 	}
 	return model.Complete

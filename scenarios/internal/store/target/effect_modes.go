@@ -17,7 +17,7 @@ func (p Profile) EffectModes() []plan.EffectMode {
 		return []plan.EffectMode{plan.InInbox}
 	}
 	var all []plan.EffectMode
-	if p.CommitsEffects {
+	if p.CommitsEffects || p.CommitsByKey {
 		all = append(all, plan.Committed)
 	}
 	for _, g := range model.Guards() {
