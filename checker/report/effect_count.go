@@ -12,8 +12,8 @@ import (
 // EffectCount says in a few lines what became of the messages. The test's summary, the page and the gate all show these lines.
 // Only a pass has any, because other runs may end before their messages are settled. The lines quote no text of the report.
 //
-// For a store it reads Matrix, because only the chaos tier delivers each message until it is settled. The field Effects also counts
-// the other tiers, whose plans may end before a message has had its effect.
+// For a store it reads Matrix, because only the chaos tier delivers each message until it is settled. The first line then says how
+// much that tier ran. The field Effects also counts the other tiers, whose plans may end before a message has had its effect.
 func (r *Report) EffectCount() []string {
 	if r.Verdict != Pass {
 		return nil
@@ -22,28 +22,32 @@ func (r *Report) EffectCount() []string {
 		return []string{deliveriesOfScenes(r) + r.Outcome()}
 	}
 	var lines []string
+	ranChaos := addUp(r.Matrix).Messages > 0
+	if ranChaos {
+		lines = append(lines, deliveriesOfChaos(r))
+	}
+	if hidesReasonOfRefusal(r) {
+		lines = append(lines, warningOfRefusal(r))
+	}
 	if len(r.Doubts) > 0 {
 		lines = append(lines, "no bug was proved but doubts remain")
 	}
-	if addUp(r.Matrix).Messages == 0 {
+	if !ranChaos {
 		return append(lines, lineWithoutChaos(r))
 	}
-	lines = append(lines, deliveriesOfChaos(r))
 
+	// The other modes have a receiver that drops duplicates. The kit plays that receiver, so their counts say nothing about the store.
 	committed := withModes(r.Matrix, "committed", "inbox", "own")
-	guarded := withModes(r.Matrix, string(model.UniqueKey), string(model.ForwardOnly), string(model.IdempotencyKey))
-	unguarded := withModes(r.Matrix, string(model.Unguarded), string(model.FencingToken))
+	outside := addUp(withModes(r.Matrix, string(model.Unguarded), string(model.FencingToken)))
+	commits := addUp(committed).Messages > 0
 	switch {
-	case addUp(committed).Messages > 0:
-		lines = append(lines, exactlyOnceLine("committed effect", committed))
+	case commits:
+		lines = append(lines, exactlyOnceLine(r, committed))
 	case len(r.Doubts) == 0:
-		lines = append(lines, "within the dedup window, the store never granted a message that was held or DONE"+exceptions(r))
+		lines = append(lines, lineOfGrants(r))
 	}
-	if addUp(guarded).Messages > 0 {
-		lines = append(lines, exactlyOnceLine("external effect that its receiver deduplicates", guarded))
-	}
-	if addUp(unguarded).Messages > 0 {
-		lines = append(lines, unguardedLine(addUp(unguarded)))
+	if outside.Extra > 0 {
+		lines = append(lines, lineOfRepeats(outside, commits))
 	}
 	return lines
 }
@@ -59,6 +63,27 @@ func deliveriesOfScenes(r *Report) string {
 	return delivered(r.Counts.Keys, r.Counts.Operations) + ": "
 }
 
+func deliveriesOfChaos(r *Report) string {
+	total := addUp(r.Matrix)
+	if total.Deliveries == 0 { // older releases counted neither the deliveries nor the faults of this tier
+		return "the chaos tier delivered " + wording.Counted(total.Messages, "message")
+	}
+	return fmt.Sprintf("%s under %s", delivered(total.Messages, total.Deliveries), wording.Counted(r.Counts.ChaosFaults, "injected fault"))
+}
+
+// hidesReasonOfRefusal reports whether a caller may take the claim of a crashed worker for DONE. An inbox or a marker has no lease.
+func hidesReasonOfRefusal(r *Report) bool {
+	return hasFact(r, "no-record") && !hasFact(r, "no-lease")
+}
+
+func warningOfRefusal(r *Report) string {
+	const warning = "Begin says false for both held and DONE. A caller that acknowledges false loses a crashed worker's message. "
+	if r.Scope != nil && !r.Scope.NamesFunctions {
+		return warning + "Return the record's state"
+	}
+	return warning + "Set ErrBusy"
+}
+
 func lineWithoutChaos(r *Report) string {
 	judged := wording.Counted(r.Counts.Operations, "call")
 	if len(r.Doubts) > 0 {
@@ -67,16 +92,24 @@ func lineWithoutChaos(r *Report) string {
 	return fmt.Sprintf("the checked invariants held in %s%s; only the chaos tier counts effects", judged, exceptions(r))
 }
 
-func deliveriesOfChaos(r *Report) string {
+// lineOfGrants is for a store that commits no effect. Its caller can rely only on its answers.
+func lineOfGrants(r *Report) string {
 	total := addUp(r.Matrix)
-	line := fmt.Sprintf("%s under %s", delivered(total.Messages, total.Deliveries), wording.Counted(r.Counts.ChaosFaults, "injected fault"))
-	if total.Deliveries == 0 { // older releases counted neither the deliveries nor the faults of this tier
-		line = "the chaos tier delivered " + wording.Counted(total.Messages, "message")
+	line := "the store never granted a message that was held or DONE" + exceptions(r)
+	switch {
+	case total.Lost > 0:
+		line += "; messages without an effect: " + wording.Grouped(total.Lost)
+	case slices.Contains(r.Checked(), model.NoLostEffect):
+		line = "no message was lost, and the store never granted one that was held or DONE" + exceptions(r)
 	}
-	if neededRisk(r) {
-		line += "; messages that needed an accepted risk are not counted"
+	return line + deadLetters(total)
+}
+
+func deadLetters(c MatrixCell) string {
+	if c.Dead == 0 {
+		return ""
 	}
-	return line
+	return "; dead letters without an effect: " + wording.Grouped(c.Dead)
 }
 
 func delivered(messages, deliveries int) string {
@@ -113,13 +146,13 @@ func exceptions(r *Report) string {
 
 // exactlyOnceLine is the line for effects that should happen exactly once. It goes by the counts alone, because a fact or a risk
 // can lift that guarantee in some cells.
-func exactlyOnceLine(effect string, cells Matrix) string {
+func exactlyOnceLine(r *Report, cells Matrix) string {
 	total := addUp(cells)
-	line := fmt.Sprintf("each %s happened exactly once: %s", effect, shareOnce(total))
+	line := fmt.Sprintf("each committed effect happened exactly once: %s", shareOnce(total))
 	if total.Lost+total.Repeated > 0 {
-		line = fmt.Sprintf("not each %s happened exactly once: %s did", effect, shareOnce(total))
+		line = fmt.Sprintf("not each committed effect happened exactly once: %s did", shareOnce(total))
 		if total.Repeated == 0 {
-			line = fmt.Sprintf("each %s happened at most once: %s happened", effect, shareOnce(total))
+			line = fmt.Sprintf("each committed effect happened at most once: %s happened", shareOnce(total))
 		}
 		if total.Lost > 0 {
 			line += fmt.Sprintf(", %s got lost", wording.Grouped(total.Lost))
@@ -135,10 +168,10 @@ func exactlyOnceLine(effect string, cells Matrix) string {
 	if network.Messages >= EnoughMessages {
 		line += fmt.Sprintf("; %s under toxiproxy's network faults", shareOnce(network))
 	}
-	if total.Dead > 0 {
-		line += "; dead letters without an effect: " + wording.Grouped(total.Dead)
+	if neededRisk(r) {
+		line += "; messages that needed an accepted risk are not counted"
 	}
-	return line
+	return line + deadLetters(total)
 }
 
 func breaksGuarantee(c MatrixCell) bool { return c.Guaranteed && c.Lost+c.Repeated > 0 }
@@ -149,19 +182,16 @@ func shareOnce(c MatrixCell) string {
 	return wording.Grouped(c.Once) + " of " + wording.Grouped(c.Messages-c.Dead)
 }
 
-// unguardedLine is for external effects such as an e-mail, which a second worker repeats if the first one fails before DONE.
-func unguardedLine(c MatrixCell) string {
-	line := fmt.Sprintf("%s had %s", wording.Counted(c.Messages, "unguarded external effect"), wording.Counted(c.Extra, "repeat"))
-	const cause = ": a worker failed or stalled between its effect and DONE"
-	switch {
-	case c.Unavoidable == 0:
-	case c.Unavoidable == c.Extra:
-		line += ", which no store could prevent" + cause
-	default:
-		line += ", and no store could prevent " + wording.Grouped(c.Unavoidable) + " of them" + cause
+// lineOfRepeats is for work such as an e-mail. Only a sample of the messages has such work.
+func lineOfRepeats(c MatrixCell, commits bool) string {
+	work := "the work"
+	if commits {
+		work = "work outside the store"
 	}
-	if c.Lost > 0 {
-		line += "; " + wording.Grouped(c.Lost) + " got lost"
+	line := fmt.Sprintf("%s can still run twice if Complete comes late or never: %s in a sample of %s",
+		work, wording.Counted(c.Extra, "repeat"), wording.Grouped(c.Messages))
+	if c.Unavoidable < c.Extra {
+		line += fmt.Sprintf(", of which %s may have another cause", wording.Grouped(c.Extra-c.Unavoidable))
 	}
 	return line
 }

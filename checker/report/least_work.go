@@ -91,12 +91,16 @@ func leastWork(r *Report) [][]Shortfall {
 	}
 }
 
-// Assess sets Completeness and Shortfalls from the report's other fields. Call it again after adding up shards.
+// Assess sets Completeness and Shortfalls from the report's other fields, and takes the violated invariants out of Unchecked. Call
+// it again after adding up shards.
 func (r *Report) Assess() {
 	r.Completeness = ""
 	r.Shortfalls = nil
 	if len(r.Doubts) > 0 {
 		r.Table = r.Table.InDoubt()
+	}
+	if slices.ContainsFunc(r.Unchecked, r.isViolated) { // another call than the one that its reason names has shown it
+		r.Unchecked = slices.DeleteFunc(slices.Clone(r.Unchecked), r.isViolated)
 	}
 	if r.Scope == nil || r.Verdict == Violated || r.Verdict == Undecided {
 		return

@@ -105,6 +105,13 @@ func (r *Report) Checked() []model.InvariantID {
 	return ids
 }
 
+func (r *Report) isViolated(u UncheckedInvariant) bool {
+	isReason := func(reason Reason) bool { return reason.Invariant == u.Invariant }
+	return slices.ContainsFunc(r.Reasons, isReason) || slices.ContainsFunc(r.Findings, func(f Finding) bool {
+		return f.Invariant == u.Invariant || (f.Evidence != nil && slices.ContainsFunc(f.Evidence.Reasons, isReason))
+	})
+}
+
 func (r *Report) relayOutcome() string {
 	text := "each committed event was published and no other" + r.exceptWithdrawn()
 	if r.Effects.None > 0 {

@@ -26,13 +26,16 @@ type Row struct {
 	Why string `json:"why,omitempty"`
 	// Faults names the kinds of fault that did no harm, if the cause has several.
 	Faults []string `json:"faults,omitempty"`
-	// Repeats counts the effects that happened again although the code was right.
+	// Repeats counts the effects that happened again although the code was right. A repeat after several causes is in no row.
 	Repeats int `json:"repeats,omitempty"`
+	// Again completes "once, or again …". It is for a store that commits no effect, because no such store can prevent that repeat.
+	Again string `json:"again,omitempty"`
 	// Source is the line to look at; see [Reason].
 	Source string `json:"source,omitempty"`
 	// Accepted is the risk or the cell that excuses the harm. It is zero if the harm fails the test, or keeps its pass partial.
 	Accepted model.Acceptance `json:"accepted,omitzero"`
-	// Cell is the harm with its causes, whichever risk excuses it. Only an accepted row has one, if [model.Harm.After] can name it.
+	// Cell is the harm with its causes, whichever risk excuses it. Only a row that is accepted or has repeats has one, if
+	// [model.Harm.After] can name it.
 	Cell model.Risk `json:"cell,omitempty"`
 	_    struct{}
 }
@@ -50,14 +53,19 @@ func (r Row) HasHarm() bool {
 	return !slices.Contains([]string{RowOnce, RowAtLeastOnce, RowPartial, RowNotTried}, r.Result)
 }
 
+func (r Row) mayRunAgain() bool { return r.Result == RowOnce && r.Again != "" }
+
 // Remark is what a row says beside its result.
 func (r Row) Remark() string {
 	var parts []string
+	if r.mayRunAgain() {
+		parts = append(parts, "or again "+r.Again)
+	}
 	if r.Places > 0 && r.Result != RowPartial {
 		parts = append(parts, "at "+wording.Counted(r.Places, "place"))
 	}
-	if r.Repeats > 0 && r.Result == RowOnce {
-		parts = append(parts, "apart from "+wording.Counted(r.Repeats, "repeat")+" that no code can prevent")
+	if r.Repeats > 0 && r.Result == RowOnce && !r.mayRunAgain() { // the result has one count, above the table
+		parts = append(parts, "apart from repeats that no code can prevent")
 	}
 	if harm, _ := r.Accepted.Risk.Cell(); harm != "" {
 		parts = append(parts, fmt.Sprintf("accepted: %q", r.Accepted.Reason))
@@ -123,9 +131,17 @@ func (t Table) Lines() (lines []string) {
 		whenWidth = max(whenWidth, utf8.RuneCountInString(row.When))
 		resultWidth = max(resultWidth, utf8.RuneCountInString(row.Result))
 	}
-	lines = []string{fmt.Sprintf("%-*s   the effect happens", whenWidth, "when")}
+	heading := "the effect happens"
+	if slices.ContainsFunc(t, Row.mayRunAgain) {
+		heading = "the work runs"
+	}
+	lines = []string{fmt.Sprintf("%-*s   %s", whenWidth, "when", heading)}
 	for _, row := range t {
 		line := fmt.Sprintf("%-*s   %-*s   %s", whenWidth, row.When, resultWidth, row.Result, row.Remark())
+		if row.mayRunAgain() {
+			row.Places, row.Faults = 0, nil // the line has no room for them, and the page shows them
+			line = fmt.Sprintf("%-*s   %s, %s", whenWidth, row.When, row.Result, row.Remark())
+		}
 		lines = append(lines, wording.Printable(strings.TrimSpace(line)))
 	}
 	return lines

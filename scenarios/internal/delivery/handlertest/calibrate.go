@@ -216,7 +216,7 @@ func (s *suite) probeClaim(ctx context.Context) (err error) {
 // reportNoLease is silent for job workers, because the lease of their jobs is what matters.
 func (s *suite) reportNoLease() {
 	if !s.workers.doJobs {
-		s.Observe("lease: none, a crashed worker's message can be handled at once")
+		s.Observe("lease: none, so no delivery waits for a crashed worker")
 	}
 }
 

@@ -123,6 +123,9 @@ func (s *Series) resultOf(row rows.Row, r *checker.Report) checker.Row {
 // harmless returns the row of a cause whose scenes have all passed.
 func (s *Series) harmless(row rows.Row, c *sceneCount) checker.Row {
 	result := checker.Row{When: row.When, Result: checker.RowOnce, Places: len(c.places), Repeats: s.tally.repeats[row.Cause]}
+	if result.Repeats > 0 {
+		result.Cell = rows.Cell(model.Doubled, []model.Cause{row.Cause})
+	}
 	if s.Config.MayRepeat || s.Tier == plan.Relay {
 		result.Result = checker.RowAtLeastOnce
 	}

@@ -22,11 +22,11 @@ func TestRapidFlags(t *testing.T) {
 	}
 	const note = "-rapid.checks does not apply to this test; set EFFECTONCE_PLANS"
 	for _, c := range []struct{ flags, variables, want, unwanted string }{
-		{"-test.v -rapid.seed=5", "", "; seed 5\n", note},
-		{"-test.v", "RAPID_SEED=6", "; seed 6\n", note},
-		{"-test.v -rapid.seed=5", "EFFECTONCE_SEED=0", "; seed 0\n", note},
-		{"-test.v -rapid.seed=5", "WITH_SEED_OPTION=1", "; seed 9\n", note},
-		{"-test.v -rapid.seed=0", "RAPID_CHECKS=7", note, "; seed 0\n"},
+		{"-test.v -rapid.seed=5", "", ", seed 5\n", note},
+		{"-test.v", "RAPID_SEED=6", ", seed 6\n", note},
+		{"-test.v -rapid.seed=5", "EFFECTONCE_SEED=0", ", seed 0\n", note},
+		{"-test.v -rapid.seed=5", "WITH_SEED_OPTION=1", ", seed 9\n", note},
+		{"-test.v -rapid.seed=0", "RAPID_CHECKS=7", note, ", seed 0\n"},
 		{"-test.v -rapid.checks=100", "", note, "FAIL"}, // 100 is the default
 	} {
 		cmd := exec.CommandContext(t.Context(), os.Args[0], strings.Fields("-test.run=^TestRapidFlags$ "+c.flags)...)

@@ -12,25 +12,34 @@ import (
 
 // Summary is the text of a passed test, for a reviewer. The page has the bounds of the search, the measurements and all gaps.
 func Summary(r *checker.Report) string {
-	lines := slices.Concat(
-		[]string{headline(r)},
-		whyPartial(r),
-		r.EffectCount(),
-		r.Table.Lines(),
-		untestedFaults(r),
-		reading(r),
-		caveats(r),
-		allowed(r),
-		worthAdding(r),
-	)
-	lines = append(lines, pointToPage(r))
+	summarize := summaryOfStore
+	if r.OfHandler() {
+		summarize = summaryOfHandler
+	}
+	lines := summarize(r)
 	for i, line := range lines {
 		lines[i] = strings.ReplaceAll(line, "\n", " ") // a doubt can quote an error
 	}
 	return strings.Join(lines, "\n  ") + "\n"
 }
 
-func headline(r *checker.Report) string {
+func summaryOfHandler(r *checker.Report) []string {
+	amounts := counted(r.Counts.Plans, "plan") + ", " + counted(r.Counts.Faults, "fault")
+	return slices.Concat(
+		[]string{fmt.Sprintf("%s, %s%s; seed %d", verdict(r), amounts, replays(r), r.Seed)},
+		whyPartial(r),
+		r.EffectCount(),
+		r.Table.Lines(),
+		caveats(r),
+		labelled("not tried: ", note.Texts(r, note.Untested)),
+		allowed(r),
+		worthAdding(r),
+		[]string{pointToPage(r)},
+	)
+}
+
+// verdict begins the first line.
+func verdict(r *checker.Report) string {
 	words := []string{string(r.Verdict)}
 	if r.Completeness != "" {
 		words = append(words, string(r.Completeness))
@@ -38,20 +47,19 @@ func headline(r *checker.Report) string {
 	if n := len(r.Accepted); n > 0 {
 		words = append(words, fmt.Sprint("accepted risks: ", n))
 	}
-	words = append(words, counted(r.Counts.Plans, "plan"))
-	ranChaos := slices.ContainsFunc(r.Matrix, func(c checker.MatrixCell) bool { return c.Messages > 0 })
-	if !ranChaos { // otherwise the effect count has the faults
-		words = append(words, counted(r.Counts.Faults, "fault"))
-	}
-	parts := []string{r.Store + ": " + strings.Join(words, ", ")}
+	return r.Store + ": " + strings.Join(words, ", ")
+}
+
+// replays continues the first line if plans of earlier runs have passed.
+func replays(r *checker.Report) (text string) {
 	if runs := passedReplays(r); runs > 0 {
-		parts = append(parts, fmt.Sprintf("the plan passed %d of %d times", runs, runs))
+		text += fmt.Sprintf("; the plan passed %d of %d times", runs, runs)
 	}
 	kept := slices.DeleteFunc(slices.Clone(r.HandWritten), func(name string) bool { return !strings.HasPrefix(name, "testdata") })
 	if len(kept) > 0 {
-		parts = append(parts, fmt.Sprint("kept plans that passed: ", len(kept)))
+		text += fmt.Sprint("; kept plans that passed: ", len(kept))
 	}
-	return fmt.Sprintf("%s; seed %d", strings.Join(parts, "; "), r.Seed)
+	return text
 }
 
 // whyPartial names one reason why the pass is partial.
@@ -83,18 +91,14 @@ func briefly(r *checker.Report, s checker.Shortfall) string {
 	return s.What
 }
 
-func reading(r *checker.Report) []string {
-	if r.Reading == "" {
-		return nil
-	}
-	return []string{r.Reading}
+// caveats are the observations that narrow what a pass seems to prove.
+func caveats(r *checker.Report) []string {
+	return slices.Concat(note.Texts(r, note.Choice), note.Texts(r, note.Caveat))
 }
 
-// caveats are the observations and gaps that narrow what a pass seems to prove.
-func caveats(r *checker.Report) []string {
-	lines := slices.Concat(note.Texts(r, note.Choice), note.Texts(r, note.Caveat))
-	for _, gap := range note.Texts(r, note.Untested) {
-		lines = append(lines, "not tried: "+gap)
+func labelled(label string, texts []string) (lines []string) {
+	for _, text := range texts {
+		lines = append(lines, label+text)
 	}
 	return lines
 }

@@ -36,11 +36,13 @@ func (g *Campaign) addDesigns(r *checker.Report, t *Totals) {
 			"window: a message is remembered for %v less the time since its first claim, and that end may take a live claim", p.Contract.Window))
 	}
 	if p.Ages {
-		lines = append(lines, note.Add(r, note.Caveat, "time: the kit aged the server's data instead of waiting. "+
-			"It moved no time in the name of a key, so it would miss a day in the key. It would also miss too early a deadline in a token or an encoded value"))
+		const aged = "time: the kit aged the server's data instead of waiting. It moved no time in the name of a key, so it would miss " +
+			"a day in the key. It would also miss too early a deadline in a token or an encoded value"
+		r.Notes = append(r.Notes, checker.Note{Kind: note.Untested, Text: aged, Brief: "a date in a key"})
+		lines = append(lines, aged)
 	}
 	if g.Target.FakeClock != nil {
-		lines = append(lines, note.Add(r, note.Caveat, "time: the store ran on a fake clock, which crossed midnight in UTC"))
+		lines = append(lines, "time: the store ran on a fake clock, which crossed midnight in UTC")
 	}
 	if p.Contract.ExpiresInPrune {
 		const blocks = "an expired record blocks its key until Prune runs; Contract: scenarios.Contract{Retention: model.ByItself} forbids that"
@@ -59,9 +61,6 @@ func (g *Campaign) addDesigns(r *checker.Report, t *Totals) {
 	needsAgeing := p.WindowIsTooLong() && p.Contract.Retention == model.ByItself
 	if needsAgeing && p.Plug != nil && p.Plug.WhyNotAged() != "" {
 		note.Add(r, note.Probed, p.Plug.WhyNotAged())
-	}
-	if p.CommitsByKey {
-		lines = append(lines, "effects by key: each plan outside the chaos tier has counted the effects that the completion commits")
 	}
 	if p.IgnoresEffect {
 		lines = append(lines, note.Add(r, note.Caveat, "ignored: the effect that the completion by key makes with Call.Apply, because no transaction joins it to DONE"))

@@ -77,7 +77,6 @@ func (g *Campaign) report(t *Totals) checker.Report {
 	if g.Target.OpenConsumer != nil && g.Target.Upstream == "" && !g.Server.Asked.Alive.Load() {
 		r.Gaps = append(r.Gaps, aliveNeverAsked)
 	}
-	r.Unchecked = g.uncheckedInvariants(r.Counts)
 	r.Waivers = checker.WaiversOf(g.Target.Contract)
 	r.MissedSituations = g.missedSituations(t)
 	if g.Config.HasTier(plan.Handwritten) || g.Config.HasTier(plan.Stepped) { // the other tiers do not aim at single calls
@@ -86,6 +85,7 @@ func (g *Campaign) report(t *Totals) checker.Report {
 	if g.Config.HasTier(plan.Chaos) {
 		r.Matrix = t.matrix(g.Planner.Profile, g.Config.HasClass)
 	}
+	r.Unchecked = g.uncheckedInvariants(&r)
 	g.withdrawFailedEffects(&r, t)
 	r.Accepted = g.acceptedRisks(t)
 	for _, name := range g.requiredSituations() {

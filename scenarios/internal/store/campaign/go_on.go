@@ -108,6 +108,7 @@ func (l *laterRuns) report(ctx context.Context, first finding) checker.Report {
 	l.found = found
 	r := findings.Report(found, secrets.Hide(ending+unlistedLines(l.assumed, found)))
 	r.Facts, r.Accepted = first.report.Facts, first.report.Accepted // what the test states, and not what the run has assumed
+	r.Assess()
 	return r
 }
 

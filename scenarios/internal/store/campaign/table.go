@@ -68,14 +68,13 @@ func (g *Campaign) resultOf(row causeRow, t *Totals, r *checker.Report) checker.
 	if result.Why == "" {
 		result.Places = countPlaces(t.sweptFaults, row.cause)
 		result.Why = g.conditionOf(row.cause)
+		result.Again = g.whenWorkRunsAgain(row.cause)
 	}
 	if t.failure != nil || t.hidden[row.cause] { // any of its faults may have done harm
 		return result
 	}
 	for _, class := range row.classes {
-		sum := addUpClass(r.Matrix, class)
-		result.Repeats += sum.Unavoidable
-		if len(row.classes) > 1 && sum.Faults > 0 {
+		if len(row.classes) > 1 && addUpClass(r.Matrix, class).Faults > 0 {
 			result.Faults = append(result.Faults, nameOfClass(class, r.Scope))
 		}
 	}
@@ -99,12 +98,28 @@ func (g *Campaign) conditionOf(cause model.Cause) string {
 	p := g.Planner.Profile
 	switch {
 	case cause == model.CrashedWorker && g.hidesReasonOfRefusal():
-		return "only if the caller retries a refusal, because Begin does not say whether a message is held or DONE; " +
-			"test that caller with scenarios.Idempotent"
+		return "only if the caller retries a refusal"
 	case cause == model.Shutdown && p.OnFile:
 		return "not tried inside a call"
 	}
 	return ""
+}
+
+// whenWorkRunsAgain names the repeat that a store cannot prevent unless it commits the effect. The message has to come free before it
+// is DONE, by a release or at the end of its lease.
+func (g *Campaign) whenWorkRunsAgain(cause model.Cause) string {
+	p := g.Planner.Profile
+	isReleased := cause == model.FailedWork && p.Releases
+	if p.MakesEffects() || p.CommitsByKey || (p.Contract.NoLease && !isReleased) {
+		return ""
+	}
+	return map[model.Cause]string{
+		model.FailedWork:    "if it failed after its effect",
+		model.Shutdown:      "if that stopped Complete",
+		model.CrashedWorker: "if it crashed before Complete",
+		model.StoreError:    "if Complete failed",
+		model.ExpiredLease:  "in its successor",
+	}[cause]
 }
 
 // hidesReasonOfRefusal reports whether a caller may take the claim of a crashed worker for DONE, and so lose its message.

@@ -9,7 +9,7 @@ import (
 )
 
 // uncheckedInvariants lists the invariants that this run did not check, with the reason. Some were measured all the same.
-func (g *Campaign) uncheckedInvariants(measured checker.Counts) []checker.UncheckedInvariant {
+func (g *Campaign) uncheckedInvariants(r *checker.Report) []checker.UncheckedInvariant {
 	var cells []checker.UncheckedInvariant
 	add := func(id model.InvariantID, why string) {
 		cells = append(cells, checker.UncheckedInvariant{Invariant: id, Why: why})
@@ -17,14 +17,21 @@ func (g *Campaign) uncheckedInvariants(measured checker.Counts) []checker.Unchec
 	offered := g.Target.Operations(&g.found)
 	for _, i := range model.Invariants() {
 		if i.ID == model.StaleClaimRefused && g.completesByKey() {
-			cells = append(cells, g.uncheckedLateOwner(measured))
+			cells = append(cells, g.uncheckedLateOwner(r.Counts))
 			continue
 		}
 		ofHandlers := i.Kinds == nil
 		byTTL := i.ID == model.ForgottenAfterWindow && g.found.Lacks(model.Prune) && g.Target.Contract.Retention == model.ByItself
 		byKey := g.found.CommitsByKey && slices.Contains(i.Kinds, model.ApplyOnce) // an invariant of effects
-		if !ofHandlers && !byTTL && !byKey && !slices.ContainsFunc(i.Kinds, func(k model.Kind) bool { return slices.Contains(offered, k) }) {
-			add(i.ID, g.Target.WhyUnchecked(i.Kinds, g.found.Plugged))
+		if ofHandlers || byTTL || byKey || slices.ContainsFunc(i.Kinds, func(k model.Kind) bool { return slices.Contains(offered, k) }) {
+			continue
+		}
+		why := g.Target.WhyUnchecked(i.Kinds, g.found.Plugged)
+		if i.ID == model.NoLostEffect {
+			why = g.whyLossIsUnchecked(r)
+		}
+		if why != "" {
+			add(i.ID, why)
 		}
 	}
 	for _, u := range g.uncheckedByContract() {
@@ -36,6 +43,24 @@ func (g *Campaign) uncheckedInvariants(measured checker.Counts) []checker.Unchec
 		add(w.Invariant, "waived: "+w.Reason)
 	}
 	return cells
+}
+
+// whyLossIsUnchecked is empty if a store that commits no effect has earned NoLostEffect. The workers of the chaos tier acknowledge a
+// message only if the store has called it DONE, and the kit counts their work. So the store has lost none if each has had its work.
+func (g *Campaign) whyLossIsUnchecked(r *checker.Report) string {
+	switch {
+	case g.claimFillsWindow():
+		return "a crash blocks a message for its whole dedup window; give each claim a shorter lease"
+	case g.hidesReasonOfRefusal():
+		return "Begin does not say whether a message is held or DONE"
+	case len(g.Target.Contract.Waivers) > 0:
+		return "a waived invariant may hide a loss"
+	case r.Counts.ChaosFaults == 0:
+		return "the chaos tier has not run"
+	case slices.ContainsFunc(r.Matrix, func(c checker.MatrixCell) bool { return c.Lost > 0 }):
+		return "a message of the chaos tier has had no effect"
+	}
+	return ""
 }
 
 type uncheckedIf struct {

@@ -33,8 +33,10 @@ func (p Profile) WhyNotTried(c plan.FaultClass) string {
 		return "the store runs in the test process, without a server"
 	case c == plan.ClassEffect && p.OneCall != "":
 		return "the effect needs no request of its own that could be lost"
-	case c == plan.ClassWindow && (!p.Prunes || p.Contract.Retention == model.ByItself):
-		return "the kit cannot prune the records"
+	case c == plan.ClassWindow && p.Contract.Retention == model.ByItself:
+		return "these faults move the cut-off of Prune, but the records end by their TTL"
+	case c == plan.ClassWindow && !p.Prunes:
+		return "the test calls no Prune"
 	case c == plan.ClassWindow && p.RealTime, c == plan.ClassClock && p.RealTime:
 		return "without " + p.SkipsBy() + " the kit would have to wait in real time"
 	case c == plan.ClassServerCrash && (server.Kill == nil || server.Restart == nil):

@@ -91,7 +91,7 @@ func (p Plugged) WithoutInterface(name string) string {
 	case p.NeedsClaim && name == "Fencer":
 		return "Complete gets no claim"
 	case p.NeedsClaim && name == "EffectCommitter":
-		return "Complete commits no effect"
+		return "no Call.ApplyTx in Complete"
 	}
 	return "no " + name
 }
