@@ -12,14 +12,15 @@
 // report of an earlier run still counts. Files that contradict each other are unusable, and a history that proves a
 // violation is one, whatever the report beside it says.
 //
-// The summary begins with each test's verdict and effect count. The details are folded, and left out on a terminal.
+// The summary begins with each file or rule that the command line has turned off. Each test's verdict and effect count follow, and
+// the invariants that were checked. The details are folded, and left out on a terminal.
 //
 // The summary names each test that the kit saw skip. Such a test satisfies neither -require nor a baseline, even if the folder
 // has an earlier report of it. Apart from that, a skip changes the exit code only under -forbid-skips.
 //
 // Exit codes:
 //   - 0: every report passed
-//   - 1: violated: a report has a violation, or a waiver, a risk or a missing capability that the rules forbid
+//   - 1: violated: a report has a violation, or a waiver or a risk that the rules forbid; or a promised invariant was not checked
 //   - 2: unusable: a report or a shard is missing or unreadable, files contradict each other, a flag or the policy file is wrong,
 //     or a test was skipped under -forbid-skips
 //   - 3: undecided: the checker reached a time limit
@@ -90,7 +91,7 @@ func run(args []string, stdout, stderr io.Writer) outcome {
 		fmt.Fprintf(stderr, "gate: -o: %v\n", err)
 		result.outcome = worse(result.outcome, unusable)
 	}
-	return result.outcome
+	return result.outcome.exitCode()
 }
 
 // isTerminal is false in CI, where a runner may record its log through a terminal.
@@ -132,9 +133,9 @@ func parse(args []string) (*options, error) {
 	flags.IntVar(&o.policy.minPlans, "min-plans", defaultMinPlans, "minimum number of distinct plans in each report; use 0 to accept the replay of one plan or history")
 	flags.BoolVar(&o.policy.complete, "complete", false, "every pass must be complete; a partial one, or one that does not say, is inconclusive")
 	flags.BoolVar(&o.policy.forbidsSkips, "forbid-skips", false, "fail if a test was skipped, for example because it found no server")
-	flags.Func("forbid-risk", "`RISK,...` that no test may accept, or AtLeastOnce", list(&o.policy.forbidden))
+	flags.Func("forbid-risk", "`RISK,...` that no test may accept; also AtLeastOnce, CompletesByKey, LosesOnCrash, WindowFromClaim and Cap", list(&o.policy.forbidden))
 	flags.Func("allow-waiver", "`INVARIANT,...` that a store may waive; all other waivers fail", list(&o.policy.allowed))
-	flags.Func("promised", "`INVARIANT,...` that must be checked for every store; a store without the capability fails", list(&o.policy.promised))
+	flags.Func("promised", "`INVARIANT,...` that must be checked for every store; its pass names those that are", list(&o.policy.promised))
 	flags.StringVar(&o.policyFile, "policy", "", "`FILE` with these rules, one a line, such as \"require postgres\"; a flag replaces all lines of its name")
 	flags.StringVar(&o.baseline, "baseline", "", "`DIR` with the reports of an earlier run; the summary says what got worse since")
 	flags.BoolVar(&o.failIfWorse, "fail-if-worse", false, "fail if something got worse since the baseline, or if it cannot be read")
@@ -143,6 +144,7 @@ func parse(args []string) (*options, error) {
 		return o, err
 	}
 	o.paths = flags.Args()
+	o.policy.unused = unusedValues(flags, args)
 	for _, p := range o.paths {
 		if strings.HasPrefix(p, "-") {
 			return o, fmt.Errorf("%s comes after a folder; put flags first", p)
@@ -161,7 +163,7 @@ func (o *options) usage(to io.Writer) {
 	fmt.Fprintln(to, "usage: gate [flags] DIR-or-report.json...")
 	o.flags.SetOutput(to)
 	o.flags.PrintDefaults()
-	fmt.Fprintln(to, "exit code: 0 pass, 1 violated, 2 unusable, 3 undecided, 4 inconclusive")
+	fmt.Fprintln(to, "exit code: 0 pass, 1 violated or not checked, 2 unusable, 3 undecided, 4 inconclusive")
 }
 
 // list parses a flag with names separated by commas. The flag may be repeated. An empty name is an error, because an

@@ -13,7 +13,11 @@ import (
 // cut, so the folds about failures come before those about passes.
 func (r *result) summary() *summary {
 	s := &summary{}
-	fmt.Fprintf(&s.overview, "# effectonce: %s\n\n%s\n", r.outcome, r.countOutcomes())
+	fmt.Fprintf(&s.overview, "# effectonce: %s\n", r.outcome)
+	if len(r.unused) > 0 {
+		fmt.Fprintf(&s.overview, "\n**These are off:**\n%s", bullets(codeLines(r.unused)))
+	}
+	fmt.Fprintf(&s.overview, "\n%s\n", r.countOutcomes())
 	shown := foldFailures(r.rows)
 	var failures strings.Builder
 	for i := range shown {
@@ -30,6 +34,7 @@ func (r *result) summary() *summary {
 	if r.baseline != nil {
 		r.baseline.addTo(s)
 	}
+	section(&s.overview, "Invariants of the stores", invariants(shown))
 
 	s.foldItems("Tests", furtherTests)
 	s.fold("Harm by cause", tablesOfHarm(failuresFirst(shown)))
@@ -64,7 +69,6 @@ func (r *result) coverage(shown []row) string {
 	section(&b, "Situations that no plan reached", r.each((*row).missedSituationLines))
 	section(&b, "Accepted risks", r.each((*row).acceptedRiskLines))
 	section(&b, "Waivers", r.each((*row).waiverLines))
-	section(&b, "Invariants that were not checked", r.each((*row).uncheckedInvariantLines))
 	section(&b, "What was not tried", r.each(func(w *row) []string { return codeLines(w.gaps()) }))
 	section(&b, "Enumerated and observed", r.each(func(w *row) []string { return codeLines(w.scope()) }))
 	section(&b, "Lost or repeated effects without a guarantee", r.each((*row).unguaranteedEffectLines))
@@ -103,22 +107,6 @@ func (w *row) waiverLines() (lines []string) {
 	return lines
 }
 
-// uncheckedInvariantLines has one line for each reason.
-func (w *row) uncheckedInvariantLines() (lines []string) {
-	var whys []string
-	same := map[string][]string{}
-	for _, c := range w.uncheckedInvariants() {
-		if same[c.Why] == nil {
-			whys = append(whys, c.Why)
-		}
-		same[c.Why] = append(same[c.Why], string(c.Invariant))
-	}
-	for _, why := range whys {
-		lines = append(lines, inlineCodes(same[why])+": "+inlineCode(why))
-	}
-	return lines
-}
-
 func (w *row) unguaranteedEffectLines() (lines []string) {
 	for _, c := range w.report.Matrix {
 		if !c.Guaranteed && (c.Lost > 0 || c.Extra > 0) {
@@ -130,7 +118,7 @@ func (w *row) unguaranteedEffectLines() (lines []string) {
 
 func (r *result) countOutcomes() string {
 	var parts []string
-	for o := pass; o <= inconclusive; o++ {
+	for o := pass; o <= notChecked; o++ {
 		n := r.countUnusable()
 		if o != unusable {
 			n = 0
@@ -148,24 +136,11 @@ func (r *result) countOutcomes() string {
 	if len(r.rows) == 1 {
 		reports = "report"
 	}
-	text := fmt.Sprintf("%d %s read; %s. Exit code %d.", len(r.rows), reports, strings.Join(parts, ", "), r.outcome)
+	text := fmt.Sprintf("%d %s read; %s. Exit code %d.", len(r.rows), reports, strings.Join(parts, ", "), r.outcome.exitCode())
 	if n := len(r.skips.tests); n > 0 {
 		text += fmt.Sprintf(" **Skipped tests: %d.**", n)
 	}
 	return text
-}
-
-// uncheckedInvariants returns the invariants that were not checked, each once and without the waivers.
-func (w *row) uncheckedInvariants() []checker.UncheckedInvariant {
-	var cells []checker.UncheckedInvariant
-	for _, c := range w.report.Unchecked {
-		waived := slices.ContainsFunc(w.waivers, func(v checker.Waiver) bool { return v.Invariant == c.Invariant })
-		listed := slices.ContainsFunc(cells, func(d checker.UncheckedInvariant) bool { return d.Invariant == c.Invariant })
-		if !waived && !listed {
-			cells = append(cells, c)
-		}
-	}
-	return cells
 }
 
 // failure writes the explanation of a report that did not pass, and how to replay it.

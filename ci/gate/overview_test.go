@@ -41,7 +41,7 @@ func TestGateAndPageShowEffectCountOfTerminal(t *testing.T) {
 
 func TestOldReportsClaimNoDeliveries(t *testing.T) {
 	for _, folder := range []string{"285c3f7/pass", "2a45bca/pass", "d8dfd00/pass", "b2cd4b3/complete", "fdc246f7/accepted"} {
-		wantGate(t, "../releases/testdata/"+folder, pass, "\n  - the chaos tier delivered ", " happened exactly once: ")
+		wantGate(t, "../releases/testdata/"+folder, pass, "\n  - the chaos tier delivered ")
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/effectonce/effectonce/model"
 )
 
-// outcome is the result for one report or for all of them. Its value is the exit code.
+// outcome is the result for one report or for all of them. Its value is the exit code, apart from notChecked.
 type outcome int
 
 const (
@@ -19,21 +19,30 @@ const (
 	unusable
 	undecided
 	inconclusive
+	notChecked // a promised invariant; it has the exit code of violated, because no further run would change it
 )
 
+func (o outcome) exitCode() outcome {
+	if o == notChecked {
+		return violated
+	}
+	return o
+}
+
 func (o outcome) String() string {
-	return [...]string{"pass", "violated", "unusable", "undecided", "inconclusive"}[o]
+	return [...]string{"pass", "violated", "unusable", "undecided", "inconclusive", "not checked"}[o]
 }
 
 // worse picks the exit code if several apply. The summary lists all outcomes. The order, worst first:
 //   - violated: a violation is proved, whatever a missing report would say. A script that retries on exit code 2 must not
 //     hide it.
+//   - notChecked
 //   - unusable: the report could contain anything.
 //   - undecided: the checker may have missed a violation.
 //   - inconclusive
 func worse(a, b outcome) outcome {
 	weight := func(o outcome) int {
-		return slices.Index([]outcome{pass, inconclusive, undecided, unusable, violated}, o)
+		return slices.Index([]outcome{pass, inconclusive, undecided, unusable, notChecked, violated}, o)
 	}
 	if weight(b) > weight(a) {
 		return b
@@ -57,7 +66,9 @@ type policy struct {
 	forbidsSkips bool
 
 	lines   map[string]string // where the policy file has each rule
+	written []policyLine      // the rules of that file, in its order
 	expired []string          // the waivers of the file whose end date has passed
+	unused  []string          // a sentence for each file, line or value that the command line has turned off
 }
 
 func (p *policy) validate() error {
@@ -109,6 +120,7 @@ type result struct {
 	rows     []row
 	unusable []string // missing and unreadable reports, with the reason
 	expired  []string // see [policy.expired]
+	unused   []string // see [policy.unused]
 
 	skips          skips
 	forbiddenSkips []string // a sentence for each skip, if the rules forbid them
@@ -117,7 +129,7 @@ type result struct {
 }
 
 func (p *policy) judge(inputs []input, skipped skips) result {
-	all := result{expired: p.expired, skips: skipped, unusable: slices.Clone(skipped.unreadable)}
+	all := result{expired: p.expired, unused: p.unused, skips: skipped, unusable: slices.Clone(skipped.unreadable)}
 	for _, in := range inputs {
 		if in.err != nil {
 			all.unusable = append(all.unusable, in.path+": "+in.err.Error())
@@ -174,7 +186,7 @@ func (r *result) adviceFor(store string) string {
 func (p *policy) row(in input) row {
 	r := row{path: in.path, report: in.report, running: in.running, waivers: waivers(&in.report), outcome: outcomeOf(in.report.Verdict), shards: in.shards}
 	r.isOutdated = in.isOutdated
-	r.remarks = p.remarksOnPromises(&in.report)
+	r.remarks = slices.Concat(p.remarksOnPromises(&in.report), p.remarksOnRepeats(&in.report))
 	r.report.Assess() // from its counts, whatever it says of itself
 	for _, shard := range in.failed {
 		r.failed = append(r.failed, row{path: shard.path, report: shard.report, running: shard.running})
@@ -198,8 +210,9 @@ func (p *policy) row(in input) row {
 		}
 	}
 	for _, c := range r.report.Unchecked {
-		if slices.Contains(p.promised, string(c.Invariant)) {
-			object(violated, "was not checked for %s, but %s requires it: %s", c.Invariant, p.source("promised", string(c.Invariant)), c.Why)
+		if slices.Contains(p.promised, string(c.Invariant)) && r.report.Verdict != checker.Violated { // that run has ended early
+			const format = "was not checked for %s, but %s requires it: %s. Change that, or promise only the invariants that are checked"
+			object(notChecked, format, c.Invariant, p.source("promised", string(c.Invariant)), c.Why)
 		}
 	}
 	if r.report.Verdict != checker.Pass {

@@ -56,6 +56,7 @@ func parsePolicy(path, text string, today time.Time) (*policy, error) {
 			return nil, fmt.Errorf("%s: %w", at, err)
 		}
 		p.lines[rule], p.lines[rule+" "+name] = path, at
+		p.written = append(p.written, policyLine{at, rule, line})
 	}
 	if len(p.lines) == 0 {
 		return nil, fmt.Errorf("%s:%d: the file has no rule; write one, such as %q", path, max(1, number), examples()["require"])
@@ -178,6 +179,7 @@ func (p *policy) readWaiver(text, at string, today time.Time) (invariant string,
 // fillIn takes the rules of a policy file, except for those that a flag has set.
 func (p *policy) fillIn(file *policy, isSet func(flag string) bool) {
 	p.lines = file.lines
+	p.unused = append(p.unused, replacedLines(file, isSet)...)
 	for rule, take := range map[string]func(){
 		"require":      func() { p.require = file.require },
 		"complete":     func() { p.complete = file.complete },

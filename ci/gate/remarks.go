@@ -88,3 +88,25 @@ func (p *policy) remarksOnPromises(r *checker.Report) (remarks []string) {
 	}
 	return remarks
 }
+
+// remarksOnRepeats names the repeats that a forbidden cell seems to rule out. The rule is about what a test accepts, and no test has
+// to accept a repeat that no code can prevent.
+func (p *policy) remarksOnRepeats(r *checker.Report) (remarks []string) {
+	for _, row := range r.Table {
+		if row.Result != checker.RowOnce || (row.Repeats == 0 && row.Again == "") {
+			continue
+		}
+		row.Result = string(model.Doubled)
+		rule := p.ruleAgainstCell(cellOf(row))
+		if rule == "" {
+			continue
+		}
+		seen := fmt.Sprintf("at least %d of its repeats came when %s", row.Repeats, row.When)
+		if row.Again != "" {
+			seen = fmt.Sprintf("when %s, the work runs again %s", row.When, row.Again)
+		}
+		const format = "%s. `-forbid-risk %s` does not forbid that, because no code can prevent it."
+		remarks = append(remarks, fmt.Sprintf(format, inlineCode(seen), rule))
+	}
+	return remarks
+}

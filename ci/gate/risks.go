@@ -15,9 +15,34 @@ import (
 // atLeastOnce is the rule against the option of that name. No other rule applies to that option.
 const atLeastOnce = "AtLeastOnce"
 
+// excusingFact is a field of a store's contract that excuses a harm. As for atLeastOnce, only its own name forbids it.
+type excusingFact struct {
+	name   string
+	stored string // how it begins in [checker.Report.Facts]
+}
+
+func excusingFacts() []excusingFact {
+	return []excusingFact{
+		{"CompletesByKey", "completes-by-key="},
+		{"LosesOnCrash", "loses-on-crash="},
+		{"WindowFromClaim", "window-from-claim="},
+		{"Cap", "cap="},
+	}
+}
+
+// holdsFor also counts a cap that the kit has measured. Otherwise a test would get around the rule by deleting its line.
+func (f excusingFact) holdsFor(r *checker.Report) bool {
+	isStated := slices.ContainsFunc(r.Facts, func(fact string) bool { return strings.HasPrefix(fact, f.stored) })
+	isMeasuredCap := func(text string) bool { return strings.HasPrefix(text, "cap: the store forgot") }
+	return isStated || (f.name == "Cap" && slices.ContainsFunc(r.Observed, isMeasuredCap))
+}
+
 func knownRisk(name string) error {
 	ofQueue, _ := model.QueueLosesJob().Split()
 	risks := append(model.Risks(), model.SilentLateComplete, model.CrashRepeatsEffect, model.Risk(ofQueue), atLeastOnce)
+	for _, fact := range excusingFacts() {
+		risks = append(risks, model.Risk(fact.name))
+	}
 	if slices.Contains(risks, model.Risk(name)) || cellNamed(name) != "" {
 		return nil
 	}
@@ -64,6 +89,11 @@ func (p *policy) forbiddenRisksIn(r *checker.Report) (objections []string) {
 	}
 	if slices.Contains(p.forbidden, atLeastOnce) && slices.Contains(r.Facts, checker.RepeatsAccepted) {
 		objections = append(objections, fmt.Sprintf("states %s, but %s forbids it", atLeastOnce, p.source("forbid-risk", atLeastOnce)))
+	}
+	for _, fact := range excusingFacts() {
+		if slices.Contains(p.forbidden, fact.name) && fact.holdsFor(r) {
+			objections = append(objections, fmt.Sprintf("has a store with %s, but %s forbids it", fact.name, p.source("forbid-risk", fact.name)))
+		}
 	}
 	return objections
 }
