@@ -19,5 +19,8 @@
 // The folder af1a86c7 has only what that release added, and its inputs come from real runs. Each verdict in logs.txt depends on a
 // new step or on an accepted harm after a cause. The release changed no table, Redis key or word of a plan.
 //
+// The folder d9c26a98 also comes from real runs. Its logs.txt, histories.txt and plans.txt have each word that the release
+// added, but only some verdicts depend on that word. The release changed no table or Redis key.
+//
 // Never write these files anew. Add a folder for the next release instead.
 package releases

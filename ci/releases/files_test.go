@@ -124,6 +124,8 @@ func TestStoredFailuresFailAgain(t *testing.T) {
 		{"af1a86c7/blocked", []string{"plan.txt"}, marksForEver, nil},
 		{"af1a86c7/result", both, inventsResult, nil},
 		{"af1a86c7/keys", both, foldsCase, nil},
+		{"d9c26a98/gives-up", both, savesWithRequest, nil},
+		{"d9c26a98/body", both, ignoresBody, []scenarios.Option{scenarios.KeepsApart(scenarios.OtherBody)}},
 	} {
 		t.Run(c.run, func(t *testing.T) {
 			then := decoded[checker.Report](t, c.run+"/report.json")
@@ -157,7 +159,7 @@ func verdictLine(r checker.Report) string {
 
 // The line before each log has the verdict and the invariants that its release found.
 func TestStoredLogsKeepTheirVerdicts(t *testing.T) {
-	for _, entry := range storedEntries(t, "logs.txt", "d8dfd00", "b2cd4b3", "fdc246f7", "57d6024a", "357ec4e1", "af1a86c7") {
+	for _, entry := range storedEntries(t, "logs.txt", "d8dfd00", "b2cd4b3", "fdc246f7", "57d6024a", "357ec4e1", "af1a86c7", "d9c26a98") {
 		then, text, _ := strings.Cut(entry+"\n", "\n")
 		log, err := model.ParseDeliveryLog(text)
 		must(t, err)
@@ -169,7 +171,7 @@ func TestStoredLogsKeepTheirVerdicts(t *testing.T) {
 
 // Each history has a word that its release added.
 func TestStoredHistoriesKeepTheirVerdicts(t *testing.T) {
-	for _, entry := range storedEntries(t, "histories.txt", "b2cd4b3", "fdc246f7", "57d6024a", "357ec4e1", "af1a86c7") {
+	for _, entry := range storedEntries(t, "histories.txt", "b2cd4b3", "fdc246f7", "57d6024a", "357ec4e1", "af1a86c7", "d9c26a98") {
 		then, text, _ := strings.Cut(entry+"\n", "\n")
 		history, err := model.Parse(text)
 		must(t, err)
@@ -187,6 +189,7 @@ func TestStoredReportsKeepTheirCompleteness(t *testing.T) {
 		"57d6024a/partial", "57d6024a/skips/TestBoth/20261231-082229-mr3jixp3",
 		"357ec4e1/file", "357ec4e1/repeat",
 		"af1a86c7/wrapper", "af1a86c7/open", "af1a86c7/repeats",
+		"d9c26a98/claims", "d9c26a98/silent", "d9c26a98/middleware",
 	} {
 		then := decoded[checker.Report](t, run+"/report.json")
 		now := then

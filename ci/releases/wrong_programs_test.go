@@ -2,6 +2,7 @@ package releases_test
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"maps"
 	"net/http"
@@ -352,3 +353,45 @@ func inventsResult(t *testing.T) scenarios.Harness {
 
 // foldsCase is a wrapper that confuses two keys if they differ only in case.
 func foldsCase(t *testing.T) scenarios.Harness { return inboxWrapper(t, strings.ToLower, nil) }
+
+// replaysByKey is a middleware that gives each request with a known key the first response, whatever its body is. It saves that
+// response with the context that ofSave makes of the request's.
+func replaysByKey(t *testing.T, ofSave func(context.Context) context.Context) scenarios.Harness {
+	const unlock = `return redis.call('GET', KEYS[1]) == ARGV[1] and redis.call('DEL', KEYS[1]) or 0`
+	serve := func(rdb *redis.Client, endpoint http.Handler, r *http.Request) (status int, body string) {
+		key, token := r.Header.Get("Idempotency-Key"), rand.Text()
+		found, err := rdb.SetArgs(r.Context(), key, token, redis.SetArgs{Mode: "NX", Get: true, TTL: time.Minute}).Result()
+		if saved, isDone := strings.CutPrefix(found, "done:"); isDone {
+			return http.StatusCreated, saved
+		}
+		if !errors.Is(err, redis.Nil) {
+			return http.StatusConflict, ""
+		}
+		response := httptest.NewRecorder()
+		endpoint.ServeHTTP(response, r)
+		if response.Code >= http.StatusInternalServerError {
+			rdb.Eval(context.WithoutCancel(r.Context()), unlock, []string{key}, token)
+			return response.Code, ""
+		}
+		rdb.Set(ofSave(r.Context()), key, "done:"+response.Body.String(), 24*time.Hour)
+		return response.Code, response.Body.String()
+	}
+	return redistest.Handler(t, func(rdb *redis.Client) scenarios.Handler {
+		return scenarios.Middleware(func(endpoint http.Handler) http.Handler {
+			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				status, body := serve(rdb, endpoint, r)
+				w.Header().Set("Content-Type", "application/json")
+				w.WriteHeader(status)
+				_, _ = w.Write([]byte(body))
+			})
+		})
+	})
+}
+
+// ignoresBody is wrong only under KeepsApart.
+func ignoresBody(t *testing.T) scenarios.Harness { return replaysByKey(t, context.WithoutCancel) }
+
+// savesWithRequest does not save the response if the client has given up.
+func savesWithRequest(t *testing.T) scenarios.Harness {
+	return replaysByKey(t, func(ctx context.Context) context.Context { return ctx })
+}

@@ -1,0 +1,53 @@
+package releases_test
+
+import (
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/effectonce/effectonce/ci/testlevel"
+)
+
+// Each code is the one that the gate of d9c26a98 gave. A new run may earn a promise, but a stored report has only its old evidence.
+func TestStoredReportsKeepTheirExitCodes(t *testing.T) {
+	testlevel.CI(t, "it builds the gate")
+	gate := buildGate(t)
+	for args, want := range map[string]int{
+		"claims silent middleware": 0,
+		"gives-up":                 1,
+		"body":                     1,
+
+		"-policy gate.policy claims":     0,
+		"-policy gate.policy middleware": 0,
+		"-policy gate.policy silent":     1,
+
+		// The store claims is a ByClaim with ErrBusy, and commits no effect.
+		"-promised ExclusiveClaim claims":                   0,
+		"-promised StaleClaimRefused claims":                0,
+		"-promised NoLostEffect claims":                     1,
+		"-promised AtMostOneEffect claims":                  1,
+		"-promised NoLostEffect,AtMostOneEffect middleware": 0,
+
+		// The store silent accepts SilentLateComplete, and its pass is partial.
+		"-promised StaleClaimRefused silent":           0,
+		"-forbid-risk ReleaseAfterComplete silent":     0,
+		"-forbid-risk LateWorker silent":               1,
+		"-forbid-risk DoubledAfterExpiredLease silent": 1,
+		"-complete silent":                             4,
+
+		"-complete -require claims,middleware claims middleware": 0,
+		"-require middleware claims":                             2,
+		"-min-plans 1000 claims":                                 4,
+
+		"-baseline claims -fail-if-worse claims":     0,
+		"-baseline silent -fail-if-worse silent":     0,
+		"-baseline middleware -fail-if-worse claims": 4,
+	} {
+		cmd := exec.CommandContext(t.Context(), gate, strings.Fields(args)...)
+		cmd.Dir = "testdata/d9c26a98"
+		out, err := cmd.CombinedOutput()
+		if cmd.ProcessState.ExitCode() != want {
+			t.Errorf("gate %s: %v, want exit code %d:\n%s", args, err, want, out)
+		}
+	}
+}
