@@ -21,12 +21,16 @@ func BenchmarkListings(b *testing.B) {
 		b.Fatal(err)
 	}
 	for _, p := range []program{
-		{name: "stores", listings: "dedup", files: []string{storesOfManual}, wrong: "TestLock"},
+		{name: "stores", listings: "dedup", files: []string{storesOfManual}, without: filesOfMiddleware(), wrong: "TestLock"},
+		{name: "middleware", listings: "dedup", files: []string{storesOfManual}, without: filesOfFirstStore(), sample: []string{"TestMiddleware"}},
 		{name: "handlers", listings: "orders"},
 		{name: "relay", module: "ci/outside/testdata/outbox"},
 	} {
 		b.Run(p.name, func(b *testing.B) {
 			files, tests := p.filesIn(b, tree)
+			if p.sample != nil {
+				tests = p.sample
+			}
 			tests = slices.DeleteFunc(tests, isJobWorker) // each takes many minutes
 			before, after := buildAgainst(b, tree, files), buildAgainst(b, today, files)
 			for _, test := range tests {

@@ -39,6 +39,9 @@ func (p program) filesIn(t testing.TB, tree string) (files map[string]string, te
 	if p.module != "" {
 		files = filesBelow(t, filepath.Join(tree, p.module), "")
 	}
+	for _, name := range p.without {
+		delete(files, name)
+	}
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		if filepath.Dir(name) == "." && strings.HasSuffix(name, "_test.go") && !strings.HasPrefix(name, "wrong_") {
 			for _, found := range regexp.MustCompile(`(?m)^func (Test\w+)\(t `).FindAllStringSubmatch(files[name], -1) {

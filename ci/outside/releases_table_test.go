@@ -6,6 +6,7 @@ type program struct {
 
 	listings string   // the listings of this package, from all pages of the release
 	files    []string // patterns for further files of that package
+	without  []string // listings and files that are left out
 	folders  []string // patterns for files that keep their path
 	module   string   // or a folder with a go.mod
 
@@ -19,6 +20,10 @@ type program struct {
 
 // storesOfManual matches the files of package dedup since 357ec4e1. It leaves out emails_test.go, which is of package orders.
 const storesOfManual = "ci/outside/testdata/userstore/[^e]*.go"
+
+// In d9c26a98, the first store and the middleware of the manual both declare the name record. So a program leaves out one of them.
+func filesOfFirstStore() []string { return []string{"dedup_test.go"} }
+func filesOfMiddleware() []string { return []string{"idempotency_key.go", "middleware_test.go"} }
 
 // programs has a sample that meets each entry and each server of each release.
 func programs() []program {
@@ -128,6 +133,20 @@ func programs() []program {
 		{release: "af1a86c7", name: "backends", module: "ci/backends", plans: 8, sample: []string{"TestHandlerComparesTimeOfMessage"}},
 		tutorial("af1a86c7"),
 		serviceInPython("af1a86c7", "scenarios/manual/process.md"),
+
+		// The sample has the listings whose logic is new. Its other listings, its template and its four modules are those of af1a86c7.
+		lockOfReadme("d9c26a98", filesOfMiddleware()...),
+		{release: "d9c26a98", name: "stores", listings: "dedup", files: []string{storesOfManual}, without: filesOfMiddleware(), wrong: "TestLock", plans: 100,
+			sample:   []string{"TestInbox"},
+			settings: []string{"EFFECTONCE_COMPLETE=0", "EFFECTONCE_BUDGET=2m"}, // the plans must reach each situation, also on a busy machine
+			commands: []string{"go tool gate -forbid-skips -require TestInbox -promised AtMostOneEffect runs"}},
+		{release: "d9c26a98", name: "guides", listings: "dedup", files: []string{storesOfManual}, without: filesOfFirstStore(), wrong: "TestLock", plans: 4,
+			sample:   []string{"TestMiddleware", "TestWebhook"},
+			settings: []string{"EFFECTONCE_ONLY=handwritten"},
+			commands: []string{
+				"go tool gate -forbid-skips -require TestMiddleware,TestWebhook -forbid-risk LateWorker runs",
+				"go tool gate -forbid-risk DoubledAfterCrashedWorker runs; test $? = 1", // TestWebhook accepts that harm under another name
+			}},
 	}
 }
 
@@ -137,9 +156,9 @@ func pageOf(release, path string) string {
 }
 
 // lockOfReadme has a store whose Release names no owner. The test must find that, and pass the README's gate after the README's fix.
-func lockOfReadme(release string) program {
+func lockOfReadme(release string, without ...string) program {
 	const endOfStore = "/^\t\t}$/"
-	return program{release: release, name: "readme", listings: "dedup", files: []string{storesOfManual}, wrong: "TestLock", plans: 100,
+	return program{release: release, name: "readme", listings: "dedup", files: []string{storesOfManual}, without: without, wrong: "TestLock", plans: 100,
 		sample:   []string{},
 		settings: []string{"EFFECTONCE_BUDGET=2m"}, // the plans must reach each situation, also on a busy machine
 		commands: []string{

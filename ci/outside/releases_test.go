@@ -73,11 +73,19 @@ func TestEachListingOfReleasesRuns(t *testing.T) {
 	for _, p := range programs() {
 		releases[p.release] = append(releases[p.release], p.listings)
 	}
+	// One program is enough for a listing that has the same text in several releases.
+	names, hasProgram := map[string]string{}, map[string]bool{}
 	for release, packages := range releases {
 		for name, text := range listingsIn(t, treeOf(t, release)) {
-			if !slices.Contains(packages, packageOf(text)) {
-				t.Errorf("no program has the listing %s of %s", name, release)
+			names[text] = name + " of " + release
+			if slices.Contains(packages, packageOf(text)) {
+				hasProgram[text] = true
 			}
+		}
+	}
+	for text, name := range names {
+		if !hasProgram[text] {
+			t.Errorf("no program has the listing %s", name)
 		}
 	}
 }
