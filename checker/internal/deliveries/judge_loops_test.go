@@ -13,6 +13,12 @@ import (
 // judgedLoop judges the log of a loop. Each line of events lacks only its time.
 func judgedLoop(t *testing.T, events string) checker.Report {
 	t.Helper()
+	return checker.JudgeDeliveries(untimedLog(t, events))
+}
+
+// untimedLog parses events as [judgedLoop] takes them.
+func untimedLog(t *testing.T, events string) *model.DeliveryLog {
+	t.Helper()
 	lines := strings.Split(events, "; ")
 	for i, line := range lines {
 		lines[i] = fmt.Sprintf("%v %s", time.Duration(i)*time.Millisecond, line)
@@ -21,7 +27,7 @@ func judgedLoop(t *testing.T, events string) checker.Report {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return checker.JudgeDeliveries(l)
+	return l
 }
 
 const (
