@@ -64,7 +64,7 @@ func (Explainer) Explain(v *deliveries.Violation) deliveries.Explanation {
 		a = OnUnusualKey(a)
 	}
 	sentence = "When " + v.Log.Scene + ", " + sentence + "."
-	if v.Log.Has(model.OfMiddleware) {
+	if v.Log.Has(model.OfMiddleware) && !v.Log.OfRelay() {
 		sentence = tell.InWordsOfHTTP(sentence)
 		a = OnMiddleware(a, v.Of, v.Invariant)
 	}

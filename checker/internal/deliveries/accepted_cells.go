@@ -45,6 +45,7 @@ func (j *riskJudge) excuseByCells(f *Violation) []model.Risk {
 		case harm == model.Lost && j.explainsLoss(m, causes):
 			m.MayBeLost = true
 			return []model.Risk{risk}
+		case f.Kind == RefusedDuplicate: // its effect has happened twice, too, which a cell of Stuck does not cover
 		case harm == model.Stuck && j.hasLeftTrace(m, causes, nil):
 			m.MayBeStuck = true
 			return []model.Risk{risk}

@@ -226,24 +226,11 @@ func (g logGenerator) build(base int, edits []uint64) *model.DeliveryLog {
 		edited := cloneLog(l)
 		g.edit(edited, rand.New(rand.NewPCG(seed, 11)))
 		parsed, err := model.ParseDeliveryLog(edited.Print()) // the parser refuses more than Validate does
-		if err == nil && len(parsed.Events) > 0 && !hitsKnownBug(parsed) {
+		if err == nil && len(parsed.Events) > 0 {
 			l = parsed
 		}
 	}
 	return cloneLog(l)
-}
-
-// hitsKnownBug reports whether the judge may panic or hang on a log that the parser accepts. Delete each case with its bug.
-func hitsKnownBug(l *model.DeliveryLog) bool {
-	if l.OfRelay() {
-		return l.Has(model.OfMiddleware) // the advice panics, because the event of a relay has no Facts
-	}
-	if l.Has(model.ResultHalf) {
-		return true // the advice panics if no model.ResultShort follows
-	}
-	// A cell of model.Stuck excuses a RefusedDuplicate, and the judge then finds the same violation again, for ever.
-	isRefusal := func(e model.DeliveryEvent) bool { return e.Status/100 == 4 }
-	return slices.ContainsFunc(l.Events, isRefusal) && len(checker.CausesIn(l)) > 0
 }
 
 // edit removes an event, or adds one to the same delivery.

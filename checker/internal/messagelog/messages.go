@@ -155,6 +155,9 @@ func Read(l *model.DeliveryLog) []*Message {
 	if r.isLoop {
 		endAtLastWork(r.messages)
 	}
+	for _, m := range r.messages {
+		m.Half = m.Half && m.Result != nil // a log of another program may lack the result that has to follow
+	}
 	return r.messages
 }
 
