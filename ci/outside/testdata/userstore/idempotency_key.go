@@ -14,8 +14,8 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// record is a claim until it has a status.
-type record struct {
+// entry is a claim until it has a status.
+type entry struct {
 	Token  string
 	Status int
 	Header http.Header
@@ -34,10 +34,10 @@ func IdempotencyKey(rdb *redis.Client) func(http.Handler) http.Handler {
 				return
 			}
 			key := asJSON([]string{userOf(r), r.Method, r.URL.Path, r.Header.Get("Idempotency-Key")})
-			claim := asJSON(record{Token: rand.Text()})
+			claim := asJSON(entry{Token: rand.Text()})
 			held, err := rdb.SetArgs(r.Context(), key, claim, redis.SetArgs{Mode: "NX", Get: true, TTL: 30 * time.Second}).Result()
 
-			var found record
+			var found entry
 			switch {
 			case errors.Is(err, redis.Nil), held == claim: // go-redis may have sent the claim twice
 				runOnce(rdb, key, claim, endpoint, r).send(w)
@@ -52,7 +52,7 @@ func IdempotencyKey(rdb *redis.Client) func(http.Handler) http.Handler {
 	}
 }
 
-func runOnce(rdb *redis.Client, key, claim string, endpoint http.Handler, r *http.Request) record {
+func runOnce(rdb *redis.Client, key, claim string, endpoint http.Handler, r *http.Request) entry {
 	ctx := context.WithoutCancel(r.Context()) // a client that gives up must not stop the save
 	isFinal := false
 	defer func() {
@@ -63,7 +63,7 @@ func runOnce(rdb *redis.Client, key, claim string, endpoint http.Handler, r *htt
 
 	w := httptest.NewRecorder()
 	endpoint.ServeHTTP(w, r)
-	response := record{Status: w.Code, Header: w.Header(), Body: w.Body.Bytes()}
+	response := entry{Status: w.Code, Header: w.Header(), Body: w.Body.Bytes()}
 	isFinal = w.Code < http.StatusInternalServerError
 	if !isFinal {
 		return response
@@ -74,13 +74,13 @@ func runOnce(rdb *redis.Client, key, claim string, endpoint http.Handler, r *htt
 	return response
 }
 
-func (r record) send(w http.ResponseWriter) {
+func (r entry) send(w http.ResponseWriter) {
 	maps.Copy(w.Header(), r.Header)
 	w.WriteHeader(r.Status)
 	_, _ = w.Write(r.Body)
 }
 
-func asJSON[T record | []string](value T) string {
+func asJSON[T entry | []string](value T) string {
 	text, _ := json.Marshal(value)
 	return string(text)
 }
