@@ -168,7 +168,8 @@ func TestStoresAndPatterns(t *testing.T) {
 		}
 		// Servers are killed, but never one that the caller has named.
 		own := strings.Contains(printed, "a private process")
-		if crashed := regexp.MustCompile(`the store fails .*server crashes`).MatchString(printed); own && !crashed || strings.Contains(printed, "(from EFFECTONCE_") && crashed {
+		crashed := !regexp.MustCompile(`not tried: .*server crashes`).MatchString(printed)
+		if own && !crashed || strings.Contains(printed, "(from EFFECTONCE_") && crashed {
 			t.Errorf("%s: the server is the test's own: %v; it was killed: %v\n%s", test, own, crashed, printed)
 		}
 	}
