@@ -66,7 +66,7 @@ func TestReadmeHandlers(t *testing.T) {
 	}
 }
 
-// The README says why its store fails, what the failure offers, and how the store passes.
+// The README says why its store fails, what the failure offers, and how the store passes its test and the gate.
 func TestReadmeStore(t *testing.T) {
 	testlevel.CI(t, "it compiles and runs listings in another module")
 	s := newReadmeModule(t, "lock_test.go")
@@ -94,7 +94,8 @@ func TestReadmeStore(t *testing.T) {
 	s.edit("lock_test.go", byKey, listingAfter(t, readme, "Import `crypto/rand`"))
 	s.edit("lock_test.go", `"context"`, `"context"; "crypto/rand"`)
 	// A busy machine must not make the pass partial.
-	s.expect("EFFECTONCE_COMPLETE=1 EFFECTONCE_BUDGET=1s go test -v .", 0, "TestLock: pass, complete")
+	const settings = `set -e; export EFFECTONCE_COMPLETE=1 EFFECTONCE_BUDGET=1s GOFLAGS="$GOFLAGS -v"` + "\n"
+	s.expect(settings+shownCommands(t, readme, "runs="), 0, "TestLock: pass, complete", "No message was lost", "# effectonce: pass")
 }
 
 // Some pages show only a part of a file that these tests run.

@@ -8,22 +8,34 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/output/report"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// The file is a report of TestPostgres in package scenarios, cut down to the fields that a summary reads.
-func TestManualShowsSummaryOfPostgres(t *testing.T) {
-	stored, err := os.ReadFile("testdata/postgres.json")
-	testharness.Must(t, err)
-	var r checker.Report
-	testharness.Must(t, json.Unmarshal(stored, &r))
+// The files are reports of real runs on Postgres, cut down to the fields that a summary reads.
+func TestManualShowsSummariesOfStores(t *testing.T) {
 	page, err := os.ReadFile("../../../manual/table.md")
 	testharness.Must(t, err)
-	if summary := report.Summary(&r); !strings.Contains(string(page), "```text\n"+summary+"```\n") {
-		t.Errorf("the page does not show this summary:\n%s", summary)
+
+	ordinary := storedReport(t, "testdata/ordinary_store.json")
+	ordinary.Notes = []checker.Note{{Kind: note.Untested, Brief: "a date in a key"}} // no file has the notes of its run
+	committing := storedReport(t, "testdata/postgres.json")
+	countOfEffects := strings.TrimSpace(strings.Split(report.Summary(&committing), "\n")[1]) + "\n"
+	for _, text := range []string{report.Summary(&ordinary), countOfEffects} {
+		if !strings.Contains(string(page), "```text\n"+text+"```\n") {
+			t.Errorf("the page does not show:\n%s", text)
+		}
 	}
+}
+
+func storedReport(t *testing.T, path string) (r checker.Report) {
+	t.Helper()
+	stored, err := os.ReadFile(path)
+	testharness.Must(t, err)
+	testharness.Must(t, json.Unmarshal(stored, &r))
+	return r
 }
 
 // passByKey is the pass of a store that commits no effect, on a server that the test cannot kill.
