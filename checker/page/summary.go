@@ -107,7 +107,8 @@ func matrix(r *checker.Report) section {
 		mode := m.EffectMode
 		if !m.Guaranteed {
 			mode += " *"
-			s.Note = "Each effect in a column without * must happen exactly once. The others are only measured. " + enough
+			s.Note = "Each effect in a column without * must happen exactly once. The others are only measured. " + enough +
+				" Under unique-key, forward-only and idempotency-key, the receiver drops the duplicates, and not the store."
 		}
 		if !slices.Contains(modes, mode) {
 			modes = append(modes, mode)
