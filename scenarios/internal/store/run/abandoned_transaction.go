@@ -20,13 +20,10 @@ func (x *Execution) awaitAbandonedTransaction(ctx context.Context, c *call) {
 		return
 	}
 	waited := timeout.NewStopwatch()
-	for x.inSQLTransaction(c.worker.Number) && waited.Total < timeout.Grace && ctx.Err() == nil {
+	for c.isInTransaction() && waited.Total < timeout.Grace && ctx.Err() == nil {
 		timeout.Pause(ctx, transactionPollInterval)
 		waited.Tick(time.Time{})
 	}
 }
 
-func (x *Execution) inSQLTransaction(worker int) bool {
-	server := x.Sandbox.Proxy(worker)
-	return server != nil && server.InSQLTransaction()
-}
+func (c *call) isInTransaction() bool { return c.server != nil && c.server.InSQLTransaction() }

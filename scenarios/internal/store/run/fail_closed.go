@@ -19,7 +19,7 @@ func SaysBusy(o *model.Operation) bool {
 // keepBusyCallOpen records "busy" as an unknown outcome if a request of the call may still take effect, or hold a lock.
 func (x *Execution) keepBusyCallOpen(c *call, took time.Duration) {
 	o := &c.ops[0]
-	if !SaysBusy(o) || x.Sandbox.Target.Upstream == "" {
+	if !SaysBusy(o) || c.server == nil {
 		return
 	}
 	met := x.exposureOf(c, took)

@@ -87,9 +87,8 @@ type exposure struct {
 }
 
 func (x *Execution) exposureOf(c *call, took time.Duration) (met exposure) {
-	server := x.Sandbox.Proxy(c.worker.Number)
-	met.mayHaveWaited = server != nil && took >= shortestTimeout
-	met.timeout = met.mayHaveWaited && (c.leftRequest || server.Unanswered() > 0)
+	met.mayHaveWaited = c.server != nil && took >= shortestTimeout
+	met.timeout = met.mayHaveWaited && (c.leftRequest || c.server.Unanswered() > 0)
 
 	x.fallbacks.mu.Lock()
 	defer x.fallbacks.mu.Unlock()

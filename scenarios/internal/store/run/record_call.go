@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
@@ -28,6 +29,7 @@ type call struct {
 	at     int
 
 	handle  *worker.Handle
+	server  *proxy.Proxy      // nil: the store has none
 	ops     []model.Operation // nil: the worker cannot make the call
 	armed   *armed
 	before  traffic
@@ -74,10 +76,11 @@ func (x *Execution) begin(ctx context.Context, c *call) (err error) {
 	}
 	c.handle = x.Sandbox.Handle(w.Number)
 	c.before, c.started = x.traffic(w, c.handle), time.Now()
-	c.beganInTransaction = x.inSQLTransaction(w.Number)
+	c.server = x.Sandbox.Proxy(w.Number)
+	c.beganInTransaction = c.isInTransaction()
 	p := pending{excused: c.armed != nil}
-	if server := x.Sandbox.Proxy(w.Number); server != nil {
-		p.countRequests = server.Requests
+	if c.server != nil {
+		p.countRequests = c.server.Requests
 	}
 	if c.ops = x.Log.begin(w, c.handle, c.steps, c.at, p, x.Clock.AtCall(x.Now())); c.ops == nil {
 		c.armed.settle(ctx)
