@@ -32,7 +32,7 @@ import (
 //   - While another call on the message runs, Begin or Once may answer "busy" or fail, because the message comes again. On an
 //     SQL server, any call may lose a deadlock or a serialization conflict.
 //   - Begin may answer "busy" in place of an error, so a store may fail closed. It must never answer false or DONE instead.
-//   - Begin may also answer PROCESSING, without further fields, while a Prune runs, and for a DONE message until its last lease
+//   - Begin may also answer PROCESSING, without further fields, while any other call runs, and for a DONE message until its last lease
 //     is over. It may fail if a lease or a TTL ends on the server's clock during the call.
 //   - Release may return nil to a stale or late owner, Bury for a message that has ended, and Replay for one that is not DEAD.
 //     A later Begin checks that nothing changed.

@@ -1,14 +1,24 @@
 package model
 
-import "slices"
+import (
+	"math"
+	"slices"
+)
 
-// setContendedClaims finds the refused claims that a rival may have caused. A rival is a call on the same message, or a Prune. A run in
-// lockstep has a hundred messages, so each claim is compared only with its own rivals.
+// setContendedClaims finds the refused claims that a rival may have caused.
+//
+// For "busy", any call is a rival: a lock may cover a file, a page or a shard, and the message comes again. For another refusal
+// it is a call on the same message. A run in lockstep has a hundred messages, so no claim is compared with all calls.
 func setContendedClaims(events []Event) {
 	var byKey map[Key][]*Event
 	var prunes []*Event
+	var lastToEnd *Event // of the earlier calls
 	for i := range events {
 		e := &events[i]
+		earlier := lastToEnd
+		if e.Kind != External && (lastToEnd == nil || e.knownEnd() > lastToEnd.knownEnd()) {
+			lastToEnd = e
+		}
 		if !e.mayBeContended() {
 			continue
 		}
@@ -18,17 +28,39 @@ func setContendedClaims(events []Event) {
 		e.refusedBesidePrune = slices.ContainsFunc(prunes, func(prune *Event) bool {
 			return prune.Call <= e.Return && e.Call <= prune.end()
 		})
-		ofKey := byKey[e.Key]
 		if e.saysBusy() {
-			touchesRecord := func(rival *Event) bool { return rival.Kind != External && e.racesWith(rival) }
-			e.Contended = slices.ContainsFunc(ofKey, touchesRecord) || slices.ContainsFunc(prunes, e.racesWith)
+			e.Contended = e.racesWithAny(earlier, nextCall(events[i+1:]))
 			continue
 		}
 		// The refusal may mean DONE, so only a claim that the store has undone excuses it.
+		ofKey := byKey[e.Key]
 		e.Contended = slices.ContainsFunc(ofKey, func(rival *Event) bool {
 			return e.racesWith(rival) && rival.mayHaveUndoneClaim(ofKey)
 		})
 	}
+}
+
+// nextCall returns the first call of the store, or nil.
+func nextCall(events []Event) *Event {
+	for i := range events {
+		if events[i].Kind != External {
+			return &events[i]
+		}
+	}
+	return nil
+}
+
+func (e *Event) racesWithAny(rivals ...*Event) bool {
+	return slices.ContainsFunc(rivals, func(rival *Event) bool { return rival != nil && e.racesWith(rival) })
+}
+
+// knownEnd is the last moment at which a call is known to be open. Unlike [Event.end], it does not wait for a call that has
+// returned and was never closed.
+func (e *Event) knownEnd() int64 {
+	if e.Return == 0 {
+		return math.MaxInt64
+	}
+	return max(e.Return, e.Closed)
 }
 
 // mayBeContended reports whether a claim was refused beside another call, without saying that its message is finished.
@@ -42,8 +74,7 @@ func (e *Event) mayBeContended() bool {
 
 // racesWith reports whether another call was open at some moment of this one, which has returned.
 func (e *Event) racesWith(rival *Event) bool {
-	endedBefore := rival.Return != 0 && max(rival.Return, rival.Closed) < e.Call
-	return rival.ID != e.ID && rival.Call <= e.Return && !endedBefore
+	return rival.ID != e.ID && rival.Call <= e.Return && e.Call <= rival.knownEnd()
 }
 
 func groupByKey(events []Event) (byKey map[Key][]*Event, prunes []*Event) {

@@ -24,8 +24,8 @@ type Event struct {
 	// it is unknown which of the two claims the handle holds.
 	Disputed bool
 	// Contended is true if another delivery of the same message was open at the same time, or if the delivery failed
-	// together with its batch because of another message. For a claim that was told to come again, any call on the message
-	// counts, and any Prune.
+	// together with its batch because of another message. For a claim that was told to come again, any call of the
+	// store counts.
 	Contended bool
 	// Latest is the latest time that any worker's clock had shown by the end of the operation. It is set only if
 	// the history has deliveries.

@@ -38,7 +38,10 @@ end 5
 	}{
 		"busy beside a rival":              {"m-1", beside, "500ms", done, "501ms", busy, done, checker.Pass},
 		"busy after the last lease":        {"m-1", before, "500ms", busy, "501ms", busy, done, checker.Violated},
-		"busy beside another message":      {"m-2", beside, "500ms", claimed, "501ms", busy, done, checker.Violated},
+		"busy beside another message":      {"m-2", beside, "500ms", claimed, "501ms", busy, done, checker.Pass},
+		"busy after another message":       {"m-2", before, "500ms", claimed, "501ms", busy, done, checker.Violated},
+		"still busy after that message":    {"m-2", beside, "500ms", claimed, "501ms", busy, busy, checker.Violated},
+		"refused beside another message":   {"m-2", beside, "4s", claimed, "4s", refused, claimed, checker.Violated},
 		"busy while the owner's lock runs": {"m-1", before, "100ms", done, "101ms", busy, done, checker.Pass},
 		"busy by a duplicate's lock":       {"m-1", before, "900ms", done, "901ms", busy, done, checker.Pass},
 		"busy while the record ends":       {"m-1", before, "500ms", done, "1.2s", busy, claimed, checker.Pass},
