@@ -301,6 +301,9 @@ func (b *harnessBuilder) subject(ctx context.Context, namespace string, f *store
 		Precision:  b.server.Precision,
 		Gaps:       b.server.Gaps,
 	}
+	if b.Settled != nil && b.statement != nil {
+		s.Settled = func(ctx context.Context) error { return b.Settled(ctx, namespace) }
+	}
 	if b.server.Size != nil {
 		s.Size = func() (map[string]int, error) { return b.server.Size(ctx, namespace) }
 	}

@@ -63,30 +63,41 @@ func (o *observer) observeShortestID(ctx context.Context) {
 // observeKeys finds the keys for which the store returns an error, and leaves them out of the plans. Such an error is no
 // violation, because the caller sees it. It would not see that the store takes two keys for one.
 func (o *observer) observeKeys(ctx context.Context) {
-	failsClosed := o.failsClosed(ctx)
+	refusal := "returns an error"
 	accepts, refused := o.findKeys(func(c storefuncs.Call) bool {
+		before := o.countRows()
 		_, granted, state, err := o.CallBegin(ctx, c)
-		saysBusy := !granted && state == model.Processing
-		isErrorLikely := failsClosed || (o.ledger.Statement != nil && isNoText(c.Key()))
-		return err != nil || (saysBusy && isErrorLikely)
+		if err != nil || granted || state != model.Processing {
+			return err != nil
+		}
+		// A store that fails closed says "busy" if its server refuses the key. If it has written a row, it does not find its own claim.
+		hidesError := o.IsOnAnyServer || (before >= 0 && o.countRows() == before)
+		if hidesError {
+			refusal = `says "busy" or returns an error`
+		}
+		return hidesError
 	})
 	if refused != nil {
 		o.Facts.AcceptsKey = accepts
-		o.Gaps = append(o.Gaps, "keys for which "+o.BeginName()+" returns an error: those with "+strings.Join(refused, ", "))
+		o.Gaps = append(o.Gaps, "keys for which "+o.BeginName()+" "+refusal+": those with "+strings.Join(refused, ", "))
 	}
 	o.observeUnstorableKeys(ctx, accepts)
 }
 
-// failsClosed reports whether Begin says "busy" in place of an error. For another store, that answer to a new key is a bug.
-func (o *observer) failsClosed(ctx context.Context) bool {
-	ended, cancel := context.WithCancel(ctx)
-	cancel()
-	_, granted, state, _ := o.CallBegin(ended, o.newCall())
-	return !granted && state == model.Processing
+// countRows returns -1 if the store has no tables that the kit can read.
+func (o *observer) countRows() (rows int) {
+	if o.ledger.Statement == nil || o.size == nil {
+		return -1
+	}
+	tables, err := o.size()
+	if err != nil {
+		return -1
+	}
+	for _, n := range tables {
+		rows += n
+	}
+	return rows
 }
-
-// isNoText reports whether an SQL server may refuse the key in any column of text.
-func isNoText(key string) bool { return strings.Contains(key, "\x00") || !utf8.ValidString(key) }
 
 // longestUsualKey fits into an index of each SQL server.
 const longestUsualKey = 190
@@ -99,7 +110,7 @@ func (o *observer) observeUnstorableKeys(ctx context.Context, accepts func(consu
 	}
 	stores, names := o.findKeys(func(c storefuncs.Call) bool {
 		key := c.Consumer + c.ID
-		mayBeRefused := len(key) > longestUsualKey || isNoText(key)
+		mayBeRefused := len(key) > longestUsualKey || strings.Contains(key, "\x00") || !utf8.ValidString(key)
 		return mayBeRefused && o.getsThroughTwice(ctx, c)
 	})
 	if names == nil {

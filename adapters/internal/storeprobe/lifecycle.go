@@ -65,7 +65,14 @@ func (o *observer) runLifecycle(ctx context.Context, c storefuncs.Call) (sign ot
 	}
 	refusals := o.checkArguments(c.Used, effect)
 	if !o.IsOneCall() {
-		refusals = errors.Join(refusals, o.beginHeld(ctx, c), o.checkLease(ctx, c))
+		wasSettled := o.isSettled(ctx)
+		refusals = errors.Join(refusals, o.beginHeld(ctx, c))
+		if refusals == nil && wasSettled && !o.isSettled(ctx) {
+			o.Close = nil // it may wait for that transaction, as each further call would
+			return "", fmt.Errorf("%s leaves its transaction open when it refuses a held message. Its locks keep each worker from that "+
+				"message, which is then STUCK: end the transaction on each path, for example with a deferred Rollback", o.BeginName())
+		}
+		refusals = errors.Join(refusals, o.checkLease(ctx, c))
 		if errors.Is(refusals, errWaits) {
 			return "", refusals // each further call would wait, too
 		}
@@ -81,6 +88,16 @@ func (o *observer) runLifecycle(ctx context.Context, c storefuncs.Call) (sign ot
 		return sign, refusals
 	}
 	return o.observeForgetting(ctx, c, started), nil
+}
+
+// rollbackTimeout is far more than a driver needs to end an abandoned transaction, also on a busy machine.
+const rollbackTimeout = 5 * time.Second
+
+// isSettled reports whether each transaction of the store ends. It is true if the kit cannot see them.
+func (o *observer) isSettled(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, rollbackTimeout)
+	defer cancel()
+	return o.settled == nil || o.settled(ctx) == nil || ctx.Err() == nil
 }
 
 // beginNew makes the first call about a message, and returns the claim.

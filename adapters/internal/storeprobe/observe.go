@@ -25,6 +25,7 @@ type Subject struct {
 	Age       func(by time.Duration) error   // see adapters.Data
 
 	// These come from adapters.StoreServer, and are optional, too.
+	Settled   func(context.Context) error
 	AgeTexts  func(by time.Duration, moves func(place string) bool) error
 	Size      func() (map[string]int, error)
 	Precision time.Duration
@@ -102,6 +103,7 @@ func newObserver(s Subject) *observer {
 		size:       s.Size,
 		values:     s.Values,
 		reopen:     s.Reopen,
+		settled:    s.Settled,
 		isInMemory: s.IsInMemory,
 	}
 	if s.Age != nil {

@@ -24,6 +24,7 @@ type observer struct {
 	values   func() (map[string]int, error)        // see [Subject.Values]; nil: the server has no tables
 	age      func(by time.Duration) error          // nil: it cannot make them older
 	reopen   func() (*storefuncs.Functions, error) // returns another worker's store
+	settled  func(context.Context) error           // see adapters.Harness; nil: the server has no transactions
 	messages int                                   // numbers the ids
 
 	endingByCallNow ending
