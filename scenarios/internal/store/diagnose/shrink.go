@@ -171,13 +171,25 @@ func (r *Shrinker) asGood(f *Failure) bool {
 	if is == was || r.reasonFixed {
 		return is == was
 	}
-	if is == model.TypedAnswers {
-		return false // a smaller plan is no gain if it hides what the wrong answer leads to
+	if is == model.TypedAnswers { // a smaller plan is no gain if it hides what the wrong answer leads to
+		return len(f.Plan.Steps) < len(r.best.Plan.Steps) && clearsRefusedCall(f, r.best)
 	}
 	// TypedAnswers is the reason if there is no better one. And an effect that seemed lost was confused with another
 	// message's effect if two keys are enough to show that.
 	saysMore := was == model.TypedAnswers || was == model.NoLostEffect && is == model.KeysIndependent
 	return len(f.Plan.Steps) < len(r.best.Plan.Steps) && (checker.IsWider(is, was) || saysMore)
+}
+
+// clearsRefusedCall reports whether a plan shows that a call was blamed wrongly. That call has returned an error, and seemed to have
+// changed the record all the same. But the smaller plan gets the answer that showed this without any such call.
+func clearsRefusedCall(smaller, known *Failure) bool {
+	reason, calls := known.Judgement.Reason, known.Result.History.Operations
+	if reason.ShownBy == 0 || calls[reason.WrongOperation-1].Answer.Outcome == model.OK {
+		return false
+	}
+	left := smaller.Result.History.Operations
+	hasError := slices.ContainsFunc(left, func(o model.Operation) bool { return o.Answer.Outcome != model.OK })
+	return !hasError && left[smaller.Judgement.Reason.WrongOperation-1].Answer == calls[reason.ShownBy-1].Answer
 }
 
 // Fails runs a plan in a fresh namespace. It returns nil if nothing is violated. A flaky plan has to fail in two of three
