@@ -85,7 +85,7 @@ func (g *Campaign) report(t *Totals) checker.Report {
 	if g.Config.HasTier(plan.Chaos) {
 		r.Matrix = t.matrix(g.Planner.Profile, g.Config.HasClass)
 	}
-	r.Unchecked = g.uncheckedInvariants(&r)
+	r.Unchecked = g.uncheckedInvariants(&r, t)
 	g.withdrawFailedEffects(&r, t)
 	r.Accepted = g.acceptedRisks(t)
 	for _, name := range g.requiredSituations() {

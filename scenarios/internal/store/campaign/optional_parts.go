@@ -10,11 +10,15 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 
+const unusualKeys = "an unusual key or a second consumer"
+
+func isOfUnusualKeys(part target.Optional) bool { return part.Name == unusualKeys }
+
 // optionalParts lists the parts that a run can leave out. The first ones cost the least coverage.
 func optionalParts(c model.Contract) []target.Optional {
 	var parts []target.Optional
 	if c.AcceptsKey == nil || c.AcceptsKey("orders", "m1") == nil {
-		parts = append(parts, target.Optional{Name: "an unusual key or a second consumer", In: hasUnusualKey(), Without: plan.WithSimpleKeys})
+		parts = append(parts, target.Optional{Name: unusualKeys, In: hasUnusualKey(), Without: plan.WithSimpleKeys})
 	}
 	parts = append(parts,
 		target.Optional{Name: "an unusual result", In: has(hasUnusualResult)},

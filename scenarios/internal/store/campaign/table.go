@@ -110,7 +110,7 @@ func (g *Campaign) conditionOf(cause model.Cause) string {
 func (g *Campaign) whenWorkRunsAgain(cause model.Cause) string {
 	p := g.Planner.Profile
 	isReleased := cause == model.FailedWork && p.Releases
-	if p.MakesEffects() || p.CommitsByKey || (p.Contract.NoLease && !isReleased) {
+	if g.commitsEffect() || (p.Contract.NoLease && !isReleased) {
 		return ""
 	}
 	return map[model.Cause]string{
@@ -120,6 +120,10 @@ func (g *Campaign) whenWorkRunsAgain(cause model.Cause) string {
 		model.StoreError:    "if Complete failed",
 		model.ExpiredLease:  "in its successor",
 	}[cause]
+}
+
+func (g *Campaign) commitsEffect() bool {
+	return g.Planner.Profile.MakesEffects() || g.Planner.Profile.CommitsByKey
 }
 
 // hidesReasonOfRefusal reports whether a caller may take the claim of a crashed worker for DONE, and so lose its message.
@@ -152,7 +156,7 @@ func (g *Campaign) missingWork(row causeRow, t *Totals, r *checker.Report) strin
 	switch {
 	case t.failure != nil:
 		return "the run ended early"
-	case t.hidden[row.cause]:
+	case t.hidden[row.cause], row.cause == rows.UnusualKey && slices.ContainsFunc(g.Target.LeftOut, isOfUnusualKeys):
 		return "some of its plans failed, which the bug of a red row may explain"
 	case slices.ContainsFunc(r.Scope.HandWritten, isOpen):
 		return "some hand-written plans did not run"
@@ -226,6 +230,9 @@ func (g *Campaign) excusedRows(t *Totals) (excused []checker.Row) {
 			row.Cell = rows.Cell(h, causes)
 		case !g.Target.Contract.Accepts(risk): // nor has the run assumed it after a finding
 			row.Why = "not accepted, so a pass is partial"
+		}
+		if h == model.Doubled && row.Why == "" && g.commitsEffect() {
+			row.Why = "only work outside the store"
 		}
 		excused = append(excused, row)
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // uncheckedInvariants lists the invariants that this run did not check, with the reason. Some were measured all the same.
-func (g *Campaign) uncheckedInvariants(r *checker.Report) []checker.UncheckedInvariant {
+func (g *Campaign) uncheckedInvariants(r *checker.Report, t *Totals) []checker.UncheckedInvariant {
 	var cells []checker.UncheckedInvariant
 	add := func(id model.InvariantID, why string) {
 		cells = append(cells, checker.UncheckedInvariant{Invariant: id, Why: why})
@@ -27,8 +27,11 @@ func (g *Campaign) uncheckedInvariants(r *checker.Report) []checker.UncheckedInv
 			continue
 		}
 		why := g.Target.WhyUnchecked(i.Kinds, g.found.Plugged)
-		if i.ID == model.NoLostEffect {
-			why = g.whyLossIsUnchecked(r)
+		switch {
+		case i.ID == model.NoLostEffect:
+			why = g.whyLossIsUnchecked(r, t)
+		case g.Target.Contract.ClaimIsMark && slices.Contains(i.Kinds, model.CommitEffect):
+			why = "a Marker has no Complete"
 		}
 		if why != "" {
 			add(i.ID, why)
@@ -47,18 +50,20 @@ func (g *Campaign) uncheckedInvariants(r *checker.Report) []checker.UncheckedInv
 
 // whyLossIsUnchecked is empty if a store that commits no effect has earned NoLostEffect. The workers of the chaos tier acknowledge a
 // message only if the store has called it DONE, and the kit counts their work. So the store has lost none if each has had its work.
-func (g *Campaign) whyLossIsUnchecked(r *checker.Report) string {
+func (g *Campaign) whyLossIsUnchecked(r *checker.Report, t *Totals) string {
 	switch {
 	case g.claimFillsWindow():
-		return "a crash blocks a message for its whole dedup window; give each claim a shorter lease"
+		return "a crash blocks a message for its whole dedup window"
 	case g.hidesReasonOfRefusal():
 		return "Begin does not say whether a message is held or DONE"
 	case len(g.Target.Contract.Waivers) > 0:
 		return "a waived invariant may hide a loss"
-	case r.Counts.ChaosFaults == 0:
-		return "the chaos tier has not run"
 	case slices.ContainsFunc(r.Matrix, func(c checker.MatrixCell) bool { return c.Lost > 0 }):
 		return "a message of the chaos tier has had no effect"
+	case t.failure != nil, g.Target.LeftOut != nil:
+		return "a plan has failed"
+	case r.Counts.ChaosFaults == 0:
+		return "the chaos tier has not run"
 	}
 	return ""
 }

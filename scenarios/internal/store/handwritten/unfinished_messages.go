@@ -13,6 +13,9 @@ type Unfinished struct {
 	Plan   *plan.Plan
 }
 
+// requestsOfClaim has room for a transaction with a few statements.
+const requestsOfClaim = 6
+
 // UnfinishedMessages is for a store whose claim lasts for the whole dedup window.
 func UnfinishedMessages(p target.Profile) (all []Unfinished) {
 	add := func(afterClaim func(*planBuilder), causes ...model.Cause) {
@@ -32,6 +35,14 @@ func UnfinishedMessages(p target.Profile) (all []Unfinished) {
 	}
 	add(givesUp, model.FailedWork)
 	add(givesUp, model.Shutdown)
+	if p.Releases && p.HasServer { // the server may execute a request that the driver has given up, and the worker then releases nothing
+		for request := 1; request <= requestsOfClaim; request++ {
+			add(func(b *planBuilder) {
+				b.breakLastCall(requestFault{fault: plan.ContextCancelled, request: request})
+				givesUp(b)
+			}, model.Shutdown)
+		}
+	}
 	add(func(b *planBuilder) { b.add(plan.Step{Worker: 1, Verb: plan.CrashStep}) }, model.CrashedWorker)
 	add(func(b *planBuilder) { b.last().Fault = plan.Unseen }, model.StoreError)
 	if p.Releases && p.Contract.ClaimIsMark { // the duplicate is acknowledged before the first worker gives up
