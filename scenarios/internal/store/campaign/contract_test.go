@@ -81,7 +81,7 @@ func TestReportListsUncheckedInvariants(t *testing.T) {
 		"StaleClaimRefused: completes by key: one worker",
 		"StaleClaimRefusedAfterForgetting: no Fencer",
 		"AtMostOneEffect: no EffectCommitter",
-		"NoLostEffect: no EffectCommitter",
+		"NoLostEffect: the chaos tier has not run",
 		"BalanceKept: no EffectCommitter",
 		"SurvivesRestart: the store runs in the test process, without a server",
 	}
