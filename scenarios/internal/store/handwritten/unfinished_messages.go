@@ -13,8 +13,12 @@ type Unfinished struct {
 	Plan   *plan.Plan
 }
 
-// requestsOfClaim has room for a transaction with a few statements.
-const requestsOfClaim = 6
+const (
+	// requestsOfClaim has room for a transaction with a few statements.
+	requestsOfClaim = 6
+	// A driver notices in another goroutine that its context has ended. On a busy machine the reply sometimes comes first.
+	shutdownsAtRequest = 4
+)
 
 // UnfinishedMessages is for a store whose claim lasts for the whole dedup window.
 func UnfinishedMessages(p target.Profile) (all []Unfinished) {
@@ -37,10 +41,12 @@ func UnfinishedMessages(p target.Profile) (all []Unfinished) {
 	add(givesUp, model.Shutdown)
 	if p.Releases && p.HasServer { // the server may execute a request that the driver has given up, and the worker then releases nothing
 		for request := 1; request <= requestsOfClaim; request++ {
-			add(func(b *planBuilder) {
-				b.breakLastCall(requestFault{fault: plan.ContextCancelled, request: request})
-				givesUp(b)
-			}, model.Shutdown)
+			for range shutdownsAtRequest {
+				add(func(b *planBuilder) {
+					b.breakLastCall(requestFault{fault: plan.ContextCancelled, request: request})
+					givesUp(b)
+				}, model.Shutdown)
+			}
 		}
 	}
 	add(func(b *planBuilder) { b.add(plan.Step{Worker: 1, Verb: plan.CrashStep}) }, model.CrashedWorker)
