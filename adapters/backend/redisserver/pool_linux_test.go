@@ -1,6 +1,7 @@
 package redisserver
 
 import (
+	"context"
 	"flag"
 	"runtime"
 	"strconv"
@@ -44,6 +45,29 @@ func TestStoreBesideOtherTestsGetsFaults(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A run leaves its namespace to a call that does not return.
+func TestNamespaceOfEndedTestPreventsNoFault(t *testing.T) {
+	testlevel.CI(t, "it has to start a server")
+	t.Setenv("EFFECTONCE_BACKEND", "process")
+	pool := Pool()
+	takeWithNamespace := func(sub *testing.T, namespace string) *server.Taken {
+		taken := pool.Take(sub)
+		t.Cleanup(func() { _ = taken.Close() })
+		prepare := taken.Prepare(func(context.Context, string) error { return nil })
+		if err := prepare(sub.Context(), namespace); err != nil {
+			sub.Fatal(err)
+		}
+		return taken
+	}
+	t.Run("stuck store", func(t *testing.T) { takeWithNamespace(t, "stuck_1") })
+	t.Run("right store", func(t *testing.T) {
+		faults, _ := takeWithNamespace(t, "right_1").AllFaults(func() {})
+		if err := faults.Kill(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // numberedTest lets one test hold several servers, because a pool tells tests apart by comparing them.

@@ -64,6 +64,9 @@ func (p *Pool) Take(t Test) *Taken {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		m.tests = slices.DeleteFunc(m.tests, func(other Test) bool { return other == t })
+		if len(m.tests) == 0 {
+			m.forgetAll() // a run leaves its namespace to a call that does not return
+		}
 	})
 	return &Taken{Server: m.shared.Need(t), member: m, pool: p}
 }
@@ -167,6 +170,12 @@ func (m *member) forget(namespace string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delete(m.namespaces, namespace)
+}
+
+func (m *member) forgetAll() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	clear(m.namespaces)
 }
 
 // Faults returns Kill and Restart, if the server is private. Kill returns [errors.ErrUnsupported] while the server has several
